@@ -19,17 +19,20 @@ enum mcp_revision {
 	MCP_2025_06_18,
 	MCP_2025_11_25,
 	MCP_2026_07_28,
+	/* Only servers may speak these. Session ids hold the numbers, so they come last. */
+	MCP_2024_10_07,
+	MCP_2024_11_05,
 	MCP_REVISIONS
 };
 
 #define MCP_REVISION_LIST "[\"2026-07-28\",\"2025-11-25\",\"2025-06-18\",\"2025-03-26\"]"
 
-enum mcp_revision mcp_revision_parse(struct slice name);
+enum mcp_revision mcp_revision_parse(struct slice name); /* of those in MCP_REVISION_LIST */
 struct slice mcp_revision_name(enum mcp_revision revision);
 
 static inline bool mcp_is_legacy(enum mcp_revision revision)
 {
-	return revision < MCP_2026_07_28;
+	return revision != MCP_2026_07_28;
 }
 
 enum mcp_method {
@@ -134,6 +137,12 @@ struct mcp_message {
 
 /* Reads the view's document. False: it is no JSON-RPC message; `message->id` is set if it could be read. */
 bool mcp_read(const struct json_parser *p, struct mcp_message *message, struct mcp_error *error);
+
+/* `id` is a number. Some servers return it as a string. */
+static inline bool mcp_responds_to(const struct mcp_message *response, struct slice id)
+{
+	return slice_equal(response->id, id) || slice_equal(slice_strip(response->id, "\""), id);
+}
 
 /* A request or notification, in no revision. One that the gateway makes itself needs only `method`. */
 struct mcp_request {

@@ -6,11 +6,13 @@
 static const struct slice revisions[MCP_REVISIONS] = {[MCP_2025_03_26] = SLICE_INIT("2025-03-26"),
 	[MCP_2025_06_18] = SLICE_INIT("2025-06-18"),
 	[MCP_2025_11_25] = SLICE_INIT("2025-11-25"),
-	[MCP_2026_07_28] = SLICE_INIT("2026-07-28")};
+	[MCP_2026_07_28] = SLICE_INIT("2026-07-28"),
+	[MCP_2024_10_07] = SLICE_INIT("2024-10-07"),
+	[MCP_2024_11_05] = SLICE_INIT("2024-11-05")};
 
 enum mcp_revision mcp_revision_parse(struct slice name)
 {
-	enum mcp_revision revision = MCP_REVISIONS - 1;
+	enum mcp_revision revision = MCP_2026_07_28;
 
 	while (revision != MCP_REVISION_UNKNOWN && !slice_equal(name, revisions[revision]))
 		revision--;

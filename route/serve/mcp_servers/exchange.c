@@ -1,12 +1,18 @@
 /* Sends the caller's request once handshake.c has found the revision and the session, and follows it to its end. */
+#include "core/seeded_hash.h"
 #include "route/serve/mcp_servers/notification.h"
 #include "route/serve/mcp_servers/exchange_internal.h"
 
 #include <assert.h>
+#include <stdio.h>
+#include <sys/param.h>
 
-enum { REFUSALS_MAX = 3, NOTICE_BYTES = 256 + MCP_ID_BYTES_MAX };
+enum { REFUSALS_MAX = 3, FAILED_RESUMPTIONS_MAX = 2, NOTICE_BYTES = 256 + MCP_ID_BYTES_MAX };
 #define RESUME_DEFAULT_NS (250 * NS_PER_MS)
 #define RESUME_MIN_NS (20 * NS_PER_MS)
+#define PROBE_NS (3 * NS_PER_S)
+#define CHECK_NS (10 * NS_PER_S)
+#define SAME_FAILURE_NS (10 * NS_PER_S)
 
 static struct mcp_exchange *exchange_of(struct mcp_transfer *transfer)
 {
@@ -18,6 +24,11 @@ void mcp_exchange_wake_after(struct mcp_exchange *exchange, uint64_t wait_ns)
 	struct mcp_servers *own = exchange->server->own;
 
 	timer_arm(mcp_timers(own), &exchange->wake, mcp_now_ns(own) + wait_ns);
+}
+
+uint64_t mcp_exchange_patience_ns(const struct mcp_exchange *exchange, enum phase phase)
+{
+	return MIN(phase == DISCOVERING ? PROBE_NS : CHECK_NS, exchange->server->settings->upstream.timeout_ns / 2);
 }
 
 /* ---- the end ---- */
@@ -40,7 +51,9 @@ static void end(struct mcp_exchange *exchange)
 
 	assert(exchange->phase != ENDED && exchange->server->holds > 0);
 	note_progress(exchange);
-	if (exchange->phase == CONFIRMING && exchange->report.session.id.size)
+	if (exchange->channel)
+		mcp_channel_close(exchange->channel);
+	if ((exchange->phase == INITIALIZING || exchange->phase == CONFIRMING) && exchange->report.session.id.size)
 		mcp_notification_delete(exchange->server, &exchange->report.session);
 	mcp_handshake_give_up_claim(exchange);
 	exchange->phase = ENDED;
@@ -74,6 +87,41 @@ void mcp_exchange_cancel(struct mcp_exchange *exchange)
 	end(exchange);
 }
 
+bool mcp_note_failure(struct mcp_server *server, const char *why)
+{
+	struct mcp_shared *shared = server->shared;
+	uint64_t now_ns = mcp_now_ns(server->own);
+	bool is_new;
+
+	pthread_mutex_lock(&server->own->registry->lock);
+	is_new = strcmp(shared->last_failure, why) != 0 || shared->last_failure_ns + SAME_FAILURE_NS < now_ns;
+	snprintf(shared->last_failure, sizeof(shared->last_failure), "%s", why);
+	shared->last_failure_ns = now_ns;
+	pthread_mutex_unlock(&server->own->registry->lock);
+	return is_new;
+}
+
+/* A fetch reports its own failures, and many servers have no stream to listen to. */
+static void report_failure(struct mcp_exchange *exchange, enum mcp_failure failure, const char *why)
+{
+	struct mcp_server *server = exchange->server;
+	struct log_writer *log = server->own->worker->log;
+
+	if (exchange->ask.caller->key_id && !asks(exchange, MCP_LISTEN) && mcp_note_failure(server, why) && log)
+		log_event(log, LOG_WARN, "a request to an MCP server failed",
+			LOG_TEXT("server", slice_of_string(server->shared->name)),
+			LOG_TEXT("method", mcp_methods[exchange->ask.request->method].name),
+			LOG_TEXT("cause", slice_of_string(why)));
+	exchange->handler->on_failed(exchange->owner, failure, why);
+}
+
+static void give_up_session(struct mcp_exchange *exchange)
+{
+	if (exchange->report.session.id.size)
+		mcp_notification_delete(exchange->server, &exchange->report.session);
+	mcp_handshake_forget(exchange, false);
+}
+
 void mcp_exchange_fail(struct mcp_exchange *exchange, enum mcp_failure failure, const char *why)
 {
 	struct mcp_server *server = exchange->server;
@@ -82,36 +130,60 @@ void mcp_exchange_fail(struct mcp_exchange *exchange, enum mcp_failure failure, 
 	if (failure == MCP_FAILURE_UNREACHABLE && exchange->ask.caller->key_id &&
 		!mcp_server_cached(server, MCP_TOOLS)->failed)
 		mcp_shared_expire_all(server->own->registry, server->shared);
+	/* A lost session may also get silence or nonsense. The one for lists has no state that would be missed. */
+	if (failure != MCP_FAILURE_UNREACHABLE && asks(exchange, MCP_TOOLS_LIST) && exchange->phase >= ASKING &&
+		exchange->report.session.id.size)
+		give_up_session(exchange);
 	mcp_exchange_cancel(exchange);
-	exchange->handler->on_failed(exchange->owner, failure, why);
+	report_failure(exchange, failure, why);
+}
+
+static const char *meaning_of(const struct upstream_settings *upstream, unsigned status)
+{
+	if (status == 401)
+		return upstream->header_count || upstream->credential.identity.given
+			       ? ", so it does not take the gateway's credentials"
+			       : ", so it wants credentials, and has no headers or identity in its settings";
+	if (status == 403)
+		return ", so a right is missing or a firewall is in the way";
+	return "";
 }
 
 void mcp_exchange_fail_by_status(struct mcp_exchange *exchange)
 {
 	unsigned status = exchange->transfer.status;
+	char why[UPSTREAM_CAUSE_BYTES];
 
+	snprintf(why, sizeof(why), "it refused %s with %s %d%s",
+		exchange->phase < CHECKING ? "the handshake" : "the request", status < 300 ? "the error" : "status",
+		status < 300 ? exchange->refusal.code : (int)status,
+		exchange->phase == CONNECTING && (status == 404 || status == 405)
+			? ", so its url may be wrong"
+			: meaning_of(&exchange->server->settings->upstream, status));
 	end(exchange);
-	exchange->handler->on_failed(exchange->owner, MCP_FAILURE_STATUS,
-		status == 401 || status == 403 ? "it refused the gateway's credentials" : "it refused the request");
+	report_failure(exchange, MCP_FAILURE_STATUS, why);
 }
 
 static void on_deadline(struct timer *timer)
 {
-	mcp_exchange_fail(
-		container_of(timer, struct mcp_exchange, deadline), MCP_FAILURE_TIMEOUT, "it did not respond in time");
+	struct mcp_exchange *exchange = container_of(timer, struct mcp_exchange, deadline);
+	bool is_last = exchange->last_deadline_ns && mcp_now_ns(exchange->server->own) >= exchange->last_deadline_ns;
+
+	mcp_exchange_fail(exchange, MCP_FAILURE_TIMEOUT,
+		is_last ? "it did not finish within total_timeout_ms" : "it did not respond in time");
 }
 
 /* ---- sending ---- */
 
-/* It is random, since other shards and nodes share the session. */
+/*
+ * It is random, since other shards and nodes share the session. It is a number, as those of the SDKs are, of 14 digits
+ * at most, which every language prints exactly.
+ */
 static struct slice draw_id(const struct mcp_exchange *exchange, char memory[ID_BYTES])
 {
-	uint64_t number = rand_u64(&exchange->transfer.worker->shard->rand);
 	struct text id = text_over(memory, ID_BYTES);
 
-	text_char(&id, '"');
-	text_hex(&id, &number, sizeof(number));
-	text_char(&id, '"');
+	text_u64(&id, (rand_u64(&exchange->transfer.worker->shard->rand) >> 18) + 1);
 	return text_slice(&id);
 }
 
@@ -124,8 +196,10 @@ static void post(struct mcp_exchange *exchange, enum phase phase, const struct m
 		.once = request->method == MCP_TOOLS_CALL};
 
 	/* No id may be used twice in a session. */
-	if (phase == INITIALIZING)
+	if (phase == INITIALIZING || phase == TRYING)
 		outgoing.id = SLICE("0");
+	if (phase == TRYING)
+		outgoing.session.id = SLICE("");
 	if (phase == CHECKING)
 		outgoing.id = draw_id(exchange, exchange->refusal.check_id);
 	if (phase == ASKING) {
@@ -157,6 +231,8 @@ void mcp_exchange_post_own(struct mcp_exchange *exchange, enum phase phase, enum
 	exchange->own_request =
 		(struct mcp_request){.method = method, .capabilities = exchange->ask.caller->capabilities};
 	post(exchange, phase, &exchange->own_request);
+	if (phase == CHECKING || phase == TRYING || (phase == DISCOVERING && !exchange->probes_again))
+		mcp_exchange_wake_after(exchange, mcp_exchange_patience_ns(exchange, phase));
 }
 
 void mcp_exchange_ask(struct mcp_exchange *exchange)
@@ -171,20 +247,6 @@ void mcp_exchange_ask(struct mcp_exchange *exchange)
 	}
 }
 
-static void on_wake(struct timer *timer)
-{
-	struct mcp_exchange *exchange = container_of(timer, struct mcp_exchange, wake);
-
-	if (exchange->phase == PREPARING) {
-		mcp_handshake_advance(exchange);
-	} else if (exchange->phase == RESUMING) {
-		get(exchange, RESUMING);
-	} else {
-		exchange->phase = PREPARING; /* the session is open, and nothing was asked */
-		respond(exchange, NULL);
-	}
-}
-
 /* ---- the response to the caller's request ---- */
 
 static void resume_later(struct mcp_exchange *exchange)
@@ -196,13 +258,21 @@ static void resume_later(struct mcp_exchange *exchange)
 	mcp_exchange_wake_after(exchange, wait_ns < RESUME_MIN_NS ? RESUME_MIN_NS : wait_ns);
 }
 
-/* The server has refused the request unread. */
+static void fail_to_resume(struct mcp_exchange *exchange, const char *why)
+{
+	if (++exchange->failed_resumptions < FAILED_RESUMPTIONS_MAX && !asks(exchange, MCP_LISTEN))
+		resume_later(exchange);
+	else
+		mcp_exchange_fail(exchange, MCP_FAILURE_BROKEN, why);
+}
+
+/* The server has refused the request unread, or it is one that may be repeated. */
 static void ask_again(struct mcp_exchange *exchange, bool is_for_revision)
 {
 	bool knew_better = exchange->has_opened || (exchange->has_discovered && !is_legacy(exchange));
 
 	mcp_handshake_forget(exchange, is_for_revision);
-	exchange->phase = PREPARING;
+	exchange->phase = CHECKING;
 	exchange->report.sent = false;
 	if (!knew_better && exchange->refusals++ < REFUSALS_MAX)
 		mcp_handshake_advance(exchange);
@@ -210,20 +280,57 @@ static void ask_again(struct mcp_exchange *exchange, bool is_for_revision)
 		mcp_exchange_fail_by_status(exchange);
 }
 
+/* A hash of an error's message if that speaks of a session or its start, and else 0. */
+static uint64_t session_words(const struct mcp_message *response)
+{
+	struct slice text = response && response->kind == MCP_ERROR
+				    ? mcp_string(response->json, response->body, SLICE("message"))
+				    : SLICE_NONE;
+
+	if (!text.size || !(slice_contains(text, SLICE("ession")) || slice_contains(text, SLICE("nitializ"))))
+		return 0;
+	return seeded_hash(0, text) | 1;
+}
+
+/* For a session that has ended the protocol says 404. Servers also say 400, 401, 500, or an error within a 200. */
+static bool may_mean_lost_session(const struct mcp_exchange *exchange, const struct mcp_message *response)
+{
+	unsigned status = exchange->transfer.status;
+
+	/* A 404 for a GET may only mean that the server has no stream, so it says nothing of the session. */
+	if ((status < 400 && !(response && response->kind == MCP_ERROR)) || status == 429 ||
+		exchange->transfer.outgoing.method != HTTP_POST)
+		return false;
+	if (is_legacy(exchange) && session_words(response))
+		return true;
+	if (has_code(response, MCP_METHOD_NOT_FOUND))
+		return false;
+	if (status == 400 || (status == 404 && is_legacy(exchange)))
+		return true;
+	return exchange->report.session.id.size && !exchange->has_opened &&
+	       (status >= 400 ||
+		       !(has_code(response, MCP_INVALID_PARAMS) || has_code(response, MCP_RESOURCE_NOT_FOUND)));
+}
+
 /*
- * For a session that has ended the protocol says 404, and many servers say 400, as they do for a revision. But a tool
- * that has run can fail with either. So a request that has no effect goes the same way, to see if it is refused alike.
+ * A tool that has run can fail in each of those ways. So a request without an effect follows, to see if it is refused
+ * alike. A server with tools surely serves their list, while it may not know `ping`.
  */
 static void check_refusal(struct mcp_exchange *exchange, const struct mcp_message *response)
 {
 	struct mcp_transfer *transfer = &exchange->transfer;
+	bool has_tools = asks(exchange, MCP_TOOLS_CALL) || exchange->server->shared->offers & MCP_OFFERS_TOOLS;
 
 	note_progress(exchange);
 	exchange->refusal = (struct refusal){.status = transfer->status,
 		.code = response ? response->code : 0,
-		.error = response ? text_slice(&transfer->document) : SLICE_NONE};
+		.error = response && !denies_access(transfer->status) ? text_slice(&transfer->document) : SLICE_NONE,
+		.words = session_words(response)};
 	transfer->document = (struct text){0};
-	mcp_exchange_post_own(exchange, CHECKING, is_legacy(exchange) ? MCP_PING : MCP_DISCOVER);
+	mcp_exchange_post_own(exchange, CHECKING,
+		!is_legacy(exchange) ? MCP_DISCOVER
+		: has_tools          ? MCP_TOOLS_LIST
+				     : MCP_PING);
 }
 
 /* The refusal was the answer to the request itself. */
@@ -242,10 +349,38 @@ static void pass_refusal(struct mcp_exchange *exchange)
 		mcp_exchange_fail_by_status(exchange);
 }
 
+/* Any other status may also be an outage or a bad token, after which the session goes on. So a new one is tried. */
 static void checked(struct mcp_exchange *exchange, const struct mcp_message *response)
 {
-	if (exchange->transfer.status == exchange->refusal.status &&
-		(response ? response->code : 0) == exchange->refusal.code)
+	struct refusal *refusal = &exchange->refusal;
+
+	if (refusal->words != session_words(response))
+		refusal->words = 0;
+	if (exchange->transfer.status != refusal->status || (response ? response->code : 0) != refusal->code ||
+		(response && response->kind == MCP_RESULT))
+		pass_refusal(exchange);
+	else if (refusal->status == 400 || refusal->status == 404)
+		ask_again(exchange, false);
+	else
+		mcp_exchange_post_own(exchange, TRYING, MCP_INITIALIZE);
+}
+
+/* The session is lost if a new one opens. But a 5xx or a vague error may have come from a tool that brought it down. */
+static void tried(struct mcp_exchange *exchange, const struct mcp_message *response)
+{
+	const struct refusal *refusal = &exchange->refusal;
+	bool is_unread = refusal->status < 500 && (refusal->status >= 400 || refusal->words);
+	struct mcp_server_session trial = exchange->report.session;
+
+	if (!response || response->kind != MCP_RESULT) {
+		pass_refusal(exchange);
+		return;
+	}
+	trial.id = exchange->transfer.session_id;
+	if (trial.id.size)
+		mcp_notification_delete(exchange->server, &trial);
+	give_up_session(exchange);
+	if (!exchange->has_opened && (is_unread || !asks(exchange, MCP_TOOLS_CALL)))
 		ask_again(exchange, false);
 	else
 		pass_refusal(exchange);
@@ -254,22 +389,22 @@ static void checked(struct mcp_exchange *exchange, const struct mcp_message *res
 static void answered(struct mcp_exchange *exchange, const struct mcp_message *response)
 {
 	const struct mcp_transfer *transfer = &exchange->transfer;
-	/* A 404 for a GET may only mean that the server has no stream, so it says nothing of the session. */
-	bool may_be_unread = transfer->outgoing.method == HTTP_POST && !has_code(response, MCP_METHOD_NOT_FOUND) &&
-			     (transfer->status == 400 || (transfer->status == 404 && exchange->report.session.id.size));
 
-	if (may_be_unread && has_code(response, MCP_UNSUPPORTED_VERSION))
+	if (has_code(response, MCP_UNSUPPORTED_VERSION) && (transfer->status == 400 || transfer->status == 404) &&
+		transfer->outgoing.method == HTTP_POST)
 		ask_again(exchange, true);
-	else if (may_be_unread)
+	else if (may_mean_lost_session(exchange, response))
 		check_refusal(exchange, response);
-	else if (exchange->phase == RESUMING && transfer->status != 200)
-		mcp_exchange_fail(exchange, MCP_FAILURE_BROKEN, "it refused to resume its stream");
-	else if (response)
+	else if (exchange->phase == RESUMING && transfer->status >= 300)
+		fail_to_resume(exchange, "it refused to resume its stream");
+	else if (response && !denies_access(transfer->status))
 		respond(exchange, response);
-	else if (transfer->status != 200)
+	else if (transfer->status >= 300)
 		mcp_exchange_fail_by_status(exchange);
 	else if (transfer->is_stream && is_legacy(exchange) && transfer->last_event_id.size)
 		resume_later(exchange);
+	else if (transfer->has_bad_event)
+		mcp_exchange_fail(exchange, MCP_FAILURE_MALFORMED, "it sent an event that is no JSON-RPC message");
 	else
 		mcp_exchange_fail(exchange, MCP_FAILURE_BROKEN, "its stream ended before the response");
 }
@@ -278,12 +413,13 @@ static void on_end(struct mcp_transfer *transfer, const struct mcp_message *resp
 {
 	struct mcp_exchange *exchange = exchange_of(transfer);
 
-	if (transfer->status == 401 || transfer->status == 403)
-		mcp_exchange_fail_by_status(exchange);
-	else if (exchange->phase < CHECKING)
+	timer_disarm(mcp_timers(exchange->server->own), &exchange->wake);
+	if (exchange->phase < CHECKING)
 		mcp_handshake_continue(exchange, response);
 	else if (exchange->phase == CHECKING)
 		checked(exchange, response);
+	else if (exchange->phase == TRYING)
+		tried(exchange, response);
 	else
 		answered(exchange, response);
 }
@@ -292,38 +428,72 @@ static void on_failed(struct mcp_transfer *transfer, enum mcp_failure failure, c
 {
 	struct mcp_exchange *exchange = exchange_of(transfer);
 
-	if (exchange->phase == DISCOVERING && failure == MCP_FAILURE_MALFORMED && transfer->status)
-		mcp_handshake_continue(exchange, NULL);
-	else if (exchange->phase == CHECKING)
+	if (exchange->phase == DISCOVERING && failure != MCP_FAILURE_UNREACHABLE && failure != MCP_FAILURE_MEMORY)
+		on_end(transfer, NULL);
+	else if (exchange->phase == CHECKING || exchange->phase == TRYING)
 		pass_refusal(exchange);
+	else if (exchange->phase == RESUMING && (failure == MCP_FAILURE_UNREACHABLE || failure == MCP_FAILURE_BROKEN))
+		fail_to_resume(exchange, why);
 	else
 		mcp_exchange_fail(exchange, failure, why);
 }
 
+static void on_wake(struct timer *timer)
+{
+	struct mcp_exchange *exchange = container_of(timer, struct mcp_exchange, wake);
+
+	if (exchange->phase == PREPARING) {
+		mcp_handshake_advance(exchange);
+	} else if (exchange->phase == RESUMING) {
+		get(exchange, RESUMING);
+	} else if (exchange->phase == ASKING) {
+		exchange->phase = PREPARING; /* the session is open, and nothing was asked */
+		respond(exchange, NULL);
+	} else if (exchange->phase == CONNECTING) {
+		mcp_handshake_connected(exchange, SLICE_NONE, 0);
+	} else {
+		mcp_transfer_stop(&exchange->transfer);
+		exchange->transfer.status = 0;
+		on_end(&exchange->transfer, NULL);
+	}
+}
+
 /* ---- what comes before the response ---- */
 
-void mcp_exchange_refuse(struct mcp_exchange *exchange, const struct mcp_message *message)
+void mcp_answer_alone(
+	struct mcp_server *server, const struct mcp_server_session *session, const struct mcp_message *request)
 {
 	const struct mcp_error error = {
 		MCP_METHOD_NOT_FOUND, SLICE("No client can be asked on this stream."), SLICE_NONE};
 	char memory[NOTICE_BYTES];
 	struct text reply = text_over(memory, sizeof(memory));
 
-	if (message->kind != MCP_REQUEST || !is_legacy(exchange))
-		return;
-	mcp_error_print(&reply, message->id, &error);
-	mcp_notification_post(exchange->server, &exchange->report.session, text_or(&reply, SLICE_NONE));
+	if (request->method == MCP_PING) {
+		text_literal(&reply, "{\"jsonrpc\":\"2.0\",\"result\":{},\"id\":");
+		text_add(&reply, request->id);
+		text_char(&reply, '}');
+	} else {
+		mcp_error_print(&reply, request->id, &error);
+	}
+	mcp_notification_post(server, session, text_or(&reply, SLICE_NONE));
 }
 
-static void answer_ping(struct mcp_exchange *exchange, struct slice id)
+void mcp_exchange_refuse(struct mcp_exchange *exchange, const struct mcp_message *message)
 {
-	char memory[NOTICE_BYTES];
-	struct text reply = text_over(memory, sizeof(memory));
+	if (message->kind == MCP_REQUEST && is_legacy(exchange))
+		mcp_answer_alone(exchange->server, &exchange->report.session, message);
+}
 
-	text_literal(&reply, "{\"jsonrpc\":\"2.0\",\"result\":{},\"id\":");
-	text_add(&reply, id);
-	text_char(&reply, '}');
-	mcp_notification_post(exchange->server, &exchange->report.session, text_or(&reply, SLICE_NONE));
+/* Progress never shortens the time, which may be that for a person's answer. */
+static void extend_deadline(struct mcp_exchange *exchange)
+{
+	const struct mcp_server *server = exchange->server;
+	uint64_t due_ns = mcp_now_ns(server->own) + server->settings->upstream.timeout_ns;
+
+	exchange->last_deadline_ns = exchange->report.sent_ns + server->settings->total_timeout_ns;
+	due_ns = MIN(due_ns, exchange->last_deadline_ns);
+	if (due_ns > exchange->deadline.deadline_ns)
+		timer_arm(mcp_timers(server->own), &exchange->deadline, due_ns);
 }
 
 static void on_message(struct mcp_transfer *transfer, const struct mcp_message *message)
@@ -334,25 +504,32 @@ static void on_message(struct mcp_transfer *transfer, const struct mcp_message *
 	if (exchange->phase < ASKING || (message->kind == MCP_REQUEST && !is_legacy(exchange)))
 		return;
 	if (message->kind == MCP_REQUEST && message->method == MCP_PING) {
-		answer_ping(exchange, message->id);
+		mcp_exchange_refuse(exchange, message);
 		return;
 	}
 	/* The watch hears of the same change as a client's stream. Fetching for both would tell clients twice. */
 	if (exchange->ask.caller->key_id && !(asks(exchange, MCP_LISTEN) && server->shared->watched))
 		mcp_shared_notice(server->own->registry, server->shared, message->method, false);
 	note_progress(exchange);
+	if (message->method == MCP_PROGRESS && !exchange->ask.timeout_ns)
+		extend_deadline(exchange);
 	exchange->handler->on_message(exchange->owner, message);
 }
 
-/* A legacy server acknowledges a stream by its head. */
+/* A legacy server acknowledges a stream by its head. One that opens a stream for a notification may never end it. */
 static void on_events(struct mcp_transfer *transfer)
 {
 	struct mcp_exchange *exchange = exchange_of(transfer);
 	const struct mcp_message acknowledgement = {
 		.kind = MCP_NOTIFICATION, .method = MCP_ACKNOWLEDGED, .body = JSON_NONE};
 
-	if (exchange->phase == ASKING && asks(exchange, MCP_LISTEN) && is_legacy(exchange))
+	exchange->failed_resumptions = 0;
+	if (exchange->phase == CONFIRMING) {
+		mcp_transfer_stop(transfer);
+		on_end(transfer, NULL);
+	} else if (exchange->phase == ASKING && asks(exchange, MCP_LISTEN) && is_legacy(exchange)) {
 		exchange->handler->on_message(exchange->owner, &acknowledgement);
+	}
 }
 
 /* ---- the owner's side ---- */
@@ -360,7 +537,7 @@ static void on_events(struct mcp_transfer *transfer)
 struct mcp_exchange *mcp_exchange_open(struct mcp_server *server, struct arena *arena, const struct mcp_ask *ask,
 	const struct mcp_exchange_handler *handler, void *owner)
 {
-	static const struct mcp_transfer_handler transfer_handler = {on_events, on_message, on_end, on_failed};
+	static const struct mcp_transfer_handler transfer_handler = {on_events, on_message, on_end, on_failed, NULL};
 	struct mcp_exchange *exchange = arena_alloc(arena, sizeof(*exchange));
 
 	if (!exchange)

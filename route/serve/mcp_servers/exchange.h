@@ -2,7 +2,7 @@
  * One JSON-RPC request to one MCP server, in whichever revision the server speaks. The exchange finds the revision,
  * opens the caller's session with a legacy server, reads JSON or events, and resumes a stream that was closed.
  *
- * A request is sent a second time only after the server has refused it unread, for its session, revision or token.
+ * A tool call is sent a second time only after the server has refused it unread, for its session, revision or token.
  */
 #ifndef ROUTE_SERVE_MCP_SERVERS_EXCHANGE_H
 #define ROUTE_SERVE_MCP_SERVERS_EXCHANGE_H
@@ -67,7 +67,7 @@ struct mcp_ask {
 	const struct mcp_request *request;
 	struct slice param_headers; /* whole lines, for a server of 2026-07-28 */
 	struct slice headers;       /* whole lines for any server, such as traceparent */
-	uint64_t timeout_ns;        /* from the start to the response; 0: the server's timeout_ms */
+	uint64_t timeout_ns; /* from the start to the response; 0: the server's timeout_ms, anew at each progress */
 };
 
 struct mcp_exchange_report {

@@ -1,5 +1,7 @@
 /* Fetches one list of one server, page by page, in the gateway's own session. */
 #include "core/clock.h"
+#include "core/seeded_hash.h"
+#include "route/serve/mcp_servers/exchange_internal.h"
 #include "route/serve/mcp_servers/view.h"
 
 #include <assert.h>
@@ -8,6 +10,7 @@
 #include <stdlib.h>
 
 enum { PAGES_MAX = 1000, CURSOR_BYTES_MAX = 8192, WARNINGS_MAX = 8 };
+#define CURSOR_NAME "\"cursor\":"
 #define TTL_DEFAULT_NS (60 * NS_PER_S)
 #define TTL_MAX_NS (300 * NS_PER_S)
 
@@ -23,6 +26,7 @@ struct mcp_fetch {
 	struct mcp_request request;
 	struct mcp_exchange *exchange;
 	unsigned page_count;
+	uint64_t first_page, last_page; /* hashes of their entries */
 	/* What was left out. It is logged only if the list is new. */
 	unsigned omission_count;
 	struct omission {
@@ -109,6 +113,7 @@ static void finish(struct mcp_fetch *fetch, const char *problem)
 		mcp_list_give(result->list);
 		result->list = NULL;
 		result->status = fetch->exchange ? mcp_exchange_report(fetch->exchange)->status : 0;
+		mcp_note_failure(server, problem);
 		if (strcmp(mcp_server_cached(server, fetch->kind)->problem, problem) != 0)
 			warn(fetch, "an MCP server gave no list", SLICE_NONE, problem);
 	}
@@ -135,10 +140,15 @@ static void on_message(void *owner, const struct mcp_message *message)
 	mcp_exchange_refuse(((struct mcp_fetch *)owner)->exchange, message);
 }
 
+/* Some servers mean the end by an empty cursor, and refuse it when it comes back. */
+static bool is_past_the_end(const struct mcp_fetch *fetch)
+{
+	return slice_equal(text_slice(&fetch->cursor), SLICE(CURSOR_NAME "\"\""));
+}
+
 static void on_failed(void *owner, enum mcp_failure failure, const char *why)
 {
-	(void)failure;
-	finish(owner, why);
+	finish(owner, failure == MCP_FAILURE_STATUS && is_past_the_end(owner) ? NULL : why);
 }
 
 static void on_response(void *owner, const struct mcp_message *response);
@@ -198,7 +208,7 @@ static void turn_page(struct mcp_fetch *fetch, struct slice cursor)
 		return;
 	}
 	fetch->cursor = text_over(fetch->cursor_memory, sizeof(fetch->cursor_memory));
-	text_literal(&fetch->cursor, "\"cursor\":");
+	text_literal(&fetch->cursor, CURSOR_NAME);
 	text_add(&fetch->cursor, cursor);
 	if (fetch->cursor.full) {
 		finish(fetch, "its cursor is too long");
@@ -220,6 +230,20 @@ static bool has_no_such_list(const struct mcp_fetch *fetch, const struct mcp_mes
 					     (offers && !(offers & offer)));
 }
 
+/* Some servers ignore the cursor, or begin anew behind the last page. An empty page may lead to a fuller one. */
+static bool is_page_again(struct mcp_fetch *fetch, const struct json_parser *json, json_ref entries, json_ref cursor)
+{
+	uint64_t page = seeded_hash(0, json_raw(json, entries));
+	bool is_again = fetch->page_count && (page == fetch->first_page || page == fetch->last_page);
+
+	fetch->last_page = page;
+	if (!fetch->page_count)
+		fetch->first_page = page;
+	return is_again && (json_count(json, entries) || cursor == JSON_NONE ||
+				   slice_equal(slice_after(text_slice(&fetch->cursor), strlen(CURSOR_NAME)),
+					   json_raw(json, cursor)));
+}
+
 static void on_response(void *owner, const struct mcp_message *response)
 {
 	struct mcp_fetch *fetch = owner;
@@ -230,10 +254,15 @@ static void on_response(void *owner, const struct mcp_message *response)
 
 	take_ttl(fetch, json, response->body);
 	if (response->kind == MCP_ERROR || !json_is(json, entries, JSON_ARRAY)) {
-		const char *problem =
-			response->kind == MCP_ERROR ? "it responded with an error" : "its result has no list";
+		char problem[64] = "its result has no list";
 
-		finish(fetch, has_no_such_list(fetch, response) ? NULL : problem);
+		if (response->kind == MCP_ERROR)
+			snprintf(problem, sizeof(problem), "it responded with the error %d", response->code);
+		finish(fetch, has_no_such_list(fetch, response) || is_past_the_end(fetch) ? NULL : problem);
+		return;
+	}
+	if (is_page_again(fetch, json, entries, cursor)) {
+		finish(fetch, NULL);
 		return;
 	}
 	rc = take_entries(fetch, json, entries);
@@ -275,6 +304,24 @@ uint64_t mcp_fetch_start(struct mcp_server *server, enum mcp_list_kind kind)
 	mcp_list_give(fetch->result.list);
 	close_fetch(fetch);
 	return 0;
+}
+
+void mcp_fetch_ahead(struct mcp_servers *own, bool reloaded)
+{
+	const struct settings *settings = own->current->shared->settings;
+
+	for (unsigned i = 0; own->worker->shard->index == 0 && !own->draining && i < settings->project_count; i++) {
+		const struct project_settings *project = &settings->projects[i];
+
+		for (unsigned index = 0; index < project->server_count; index++) {
+			struct mcp_server *server = project->servers[index].upstream.per_caller
+							    ? NULL
+							    : mcp_server_get(own, own->current, project, index);
+
+			if (server && (reloaded || !mcp_server_cached(server, MCP_TOOLS)->version))
+				mcp_fetch_start(server, MCP_TOOLS);
+		}
+	}
 }
 
 void mcp_fetch_stop(struct mcp_server *server)

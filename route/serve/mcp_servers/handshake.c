@@ -1,6 +1,7 @@
 /*
  * mcp_handshake_advance() chooses the next request from what is known of the server: server/discover, then for a legacy
  * server `initialize` and its notification, then the caller's own. A refusal corrects what is known, and leads back.
+ * A server that takes no POST at its URL may have the older transport, and gets `initialize` again in a channel.
  */
 #include "route/serve/mcp_servers/exchange_internal.h"
 #include "route/serve/mcp_servers/sessions.h"
@@ -27,9 +28,9 @@ static void ask_in(struct mcp_exchange *exchange, enum mcp_revision revision, st
 	mcp_exchange_ask(exchange);
 }
 
-static void initialize(struct mcp_exchange *exchange)
+static void initialize(struct mcp_exchange *exchange, struct slice channel_id)
 {
-	use(exchange, MCP_2025_11_25, SLICE_NONE);
+	use(exchange, MCP_2025_11_25, channel_id);
 	mcp_exchange_post_own(exchange, INITIALIZING, MCP_INITIALIZE);
 }
 
@@ -42,7 +43,7 @@ static void claim_session(struct mcp_exchange *exchange)
 	if (claim == MCP_CLAIM_FOUND)
 		ask_in(exchange, session.revision, session.id);
 	else if (claim == MCP_CLAIM_GRANTED)
-		initialize(exchange);
+		initialize(exchange, SLICE_NONE);
 	else
 		mcp_exchange_wake_after(exchange, CLAIM_LOOK_NS);
 }
@@ -78,7 +79,7 @@ void mcp_handshake_advance(struct mcp_exchange *exchange)
 		use(exchange, MCP_2026_07_28, SLICE_NONE);
 		mcp_exchange_post_own(exchange, DISCOVERING, MCP_DISCOVER);
 	} else if (asks(exchange, MCP_INITIALIZE)) {
-		initialize(exchange);
+		initialize(exchange, SLICE_NONE);
 	} else {
 		claim_session(exchange);
 	}
@@ -119,14 +120,14 @@ static bool supports_modern(const struct json_parser *json, json_ref result)
 	return false;
 }
 
-/* A server that is in trouble may speak both revisions, so only a plain refusal leads to `initialize`. */
+/* A legacy server, or a guard before it, may do anything with a method that it does not know, even stay silent. */
 static void discovered(struct mcp_exchange *exchange, const struct mcp_message *response)
 {
 	const struct json_parser *json = exchange->transfer.worker->json;
 	struct mcp_shared *shared = exchange->server->shared;
 	unsigned status = exchange->transfer.status;
 
-	if (status == 429 || status > 501) {
+	if (status == 429) {
 		mcp_exchange_fail_by_status(exchange);
 		return;
 	}
@@ -136,34 +137,80 @@ static void discovered(struct mcp_exchange *exchange, const struct mcp_message *
 	} else if (has_code(response, MCP_HEADER_MISMATCH) || has_code(response, MCP_CAPABILITY_MISSING)) {
 		shared->revision = MCP_2026_07_28;
 	}
+	exchange->probe_has_failed = !response && (status < 400 || status >= 500);
 	exchange->has_discovered = true;
 	mcp_handshake_advance(exchange);
+}
+
+void mcp_handshake_connected(struct mcp_exchange *exchange, struct slice session_id, unsigned status)
+{
+	timer_disarm(mcp_timers(exchange->server->own), &exchange->wake);
+	if (session_id.data) {
+		exchange->channel = NULL;
+		initialize(exchange, session_id);
+		return;
+	}
+	if (denies_access(status))
+		exchange->transfer.status = status;
+	exchange->server->shared->revision = MCP_REVISION_UNKNOWN;
+	mcp_exchange_fail_by_status(exchange);
+}
+
+static void connect_channel(struct mcp_exchange *exchange)
+{
+	exchange->phase = CONNECTING;
+	exchange->channel = mcp_channel_open(exchange);
+	if (exchange->channel)
+		mcp_exchange_wake_after(exchange, mcp_exchange_patience_ns(exchange, CONNECTING));
+	else
+		mcp_exchange_fail(exchange, MCP_FAILURE_MEMORY, "out of memory");
+}
+
+static void initialize_refused(struct mcp_exchange *exchange, const struct mcp_message *response)
+{
+	unsigned status = exchange->transfer.status;
+	bool has_other_ways = status < 429 && !denies_access(status) && !exchange->report.session.id.size;
+	/* It may have been upgraded, or was too slow for the probe. */
+	bool may_be_modern = (response || status == 400) && !exchange->probes_again &&
+			     (!exchange->has_discovered || exchange->probe_has_failed);
+
+	exchange->refusal.code = response ? response->code : 0;
+	if (has_other_ways && may_be_modern) {
+		mcp_handshake_give_up_claim(exchange);
+		exchange->server->shared->revision = MCP_REVISION_UNKNOWN;
+		exchange->has_discovered = false;
+		exchange->probes_again = true;
+		mcp_handshake_advance(exchange);
+	} else if (has_other_ways && (status == 400 || status == 404 || status == 405)) {
+		connect_channel(exchange);
+	} else if (response || status >= 300) {
+		mcp_exchange_fail_by_status(exchange);
+	} else {
+		mcp_exchange_fail(exchange, MCP_FAILURE_BROKEN, "its stream ended before the response to `initialize`");
+	}
 }
 
 static void initialized(struct mcp_exchange *exchange, const struct mcp_message *response)
 {
 	const struct json_parser *json = exchange->transfer.worker->json;
 	struct mcp_shared *shared = exchange->server->shared;
-	enum mcp_revision revision;
+	struct slice id = exchange->report.session.id, version;
+	enum mcp_revision revision = MCP_REVISIONS - 1;
 
 	if (!response || response->kind != MCP_RESULT) {
-		if (exchange->has_discovered || exchange->transfer.status >= 429) {
-			mcp_exchange_fail_by_status(exchange);
-			return;
-		}
-		mcp_handshake_give_up_claim(exchange);
-		shared->revision = MCP_REVISION_UNKNOWN; /* it may have been upgraded */
-		mcp_handshake_advance(exchange);
+		initialize_refused(exchange, response);
 		return;
 	}
-	revision = mcp_revision_parse(mcp_string(json, response->body, SLICE("protocolVersion")));
+	version = mcp_string(json, response->body, SLICE("protocolVersion"));
+	while (revision != MCP_REVISION_UNKNOWN && !slice_equal(version, mcp_revision_name(revision)))
+		revision--;
 	if (revision == MCP_REVISION_UNKNOWN || !mcp_is_legacy(revision)) {
 		mcp_exchange_fail(
-			exchange, MCP_FAILURE_MALFORMED, "it speaks no revision from 2025-03-26 to 2026-07-28");
+			exchange, MCP_FAILURE_MALFORMED, "it speaks no revision from 2024-10-07 to 2026-07-28");
 		return;
 	}
 	shared->offers = read_offers(json, response->body);
-	use(exchange, revision, exchange->transfer.session_id);
+	use(exchange, revision, mcp_is_channel(id) ? id : exchange->transfer.session_id);
 	mcp_exchange_post_own(exchange, CONFIRMING, MCP_INITIALIZED);
 }
 
@@ -200,6 +247,8 @@ void mcp_handshake_forget(struct mcp_exchange *exchange, bool revision_too)
 	const struct mcp_server_session *brought = mcp_caller_session(exchange->ask.caller, exchange->server);
 	struct slice id = exchange->report.session.id;
 
+	if (mcp_is_channel(id))
+		mcp_channel_end(exchange->server, id);
 	if (id.size)
 		mcp_sessions_forget(exchange->server, exchange->ask.caller, id);
 	if (brought && slice_equal(brought->id, id))

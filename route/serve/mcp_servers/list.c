@@ -4,9 +4,12 @@
 #include "core/glob.h"
 #include "core/seeded_hash.h"
 #include "proto/mcp/headers.h"
+#include "proto/mcp/members.h"
 
 #include <errno.h>
 #include <stdlib.h>
+
+#define SCHEMA_TYPE "\"type\":\"object\""
 
 const struct mcp_list_traits mcp_list_traits[MCP_LIST_KINDS] = {
 	[MCP_TOOLS] = {SLICE_INIT("tools"), SLICE_INIT("name"), MCP_TOOLS_LIST, MCP_TOOLS_CHANGED, true},
@@ -36,11 +39,34 @@ void mcp_list_give(struct mcp_list *list)
 	free(list);
 }
 
+/* The SDKs check the types of these members, in an entry and in its inputSchema. */
+static bool has_wrong_type(const struct json_parser *json, json_ref object)
+{
+	static const struct {
+		struct slice name;
+		enum json_type type;
+	} members[] = {{SLICE_INIT("title"), JSON_STRING}, {SLICE_INIT("description"), JSON_STRING},
+		{SLICE_INIT("mimeType"), JSON_STRING}, {SLICE_INIT("annotations"), JSON_OBJECT},
+		{SLICE_INIT("outputSchema"), JSON_OBJECT}, {SLICE_INIT("_meta"), JSON_OBJECT},
+		{SLICE_INIT("properties"), JSON_OBJECT}, {SLICE_INIT("required"), JSON_ARRAY},
+		{SLICE_INIT("arguments"), JSON_ARRAY}, {SLICE_INIT("icons"), JSON_ARRAY}};
+
+	for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
+		json_ref member = json_member(json, object, members[i].name);
+
+		if (member != JSON_NONE && !json_is(json, member, JSON_NULL) && !json_is(json, member, members[i].type))
+			return true;
+	}
+	return false;
+}
+
 /* One entry that a client's SDK cannot read would cost the client the whole list. NULL: it is good. */
 static const char *check_entry(const struct json_parser *json, json_ref entry, enum mcp_list_kind kind)
 {
 	const struct mcp_list_traits *traits = &mcp_list_traits[kind];
 	struct slice name = mcp_string(json, entry, traits->key);
+	json_ref schema = json_member(json, entry, SLICE("inputSchema")),
+		 type = json_member(json, schema, SLICE("type"));
 	unsigned names = 0;
 
 	if (!name.size || !mcp_string(json, entry, SLICE("name")).data)
@@ -51,19 +77,44 @@ static const char *check_entry(const struct json_parser *json, json_ref entry, e
 		names += slice_equal(json_key(json, member), traits->key);
 	if (names > 1)
 		return "it has two names";
-	if (kind == MCP_TOOLS && !json_is(json, json_member(json, entry, SLICE("inputSchema")), JSON_OBJECT))
+	if (kind == MCP_TOOLS && !json_is(json, schema, JSON_OBJECT))
 		return "it has no inputSchema";
-	return NULL;
+	if (type != JSON_NONE && !slice_equal(json_string(json, type), SLICE("object")))
+		return "its inputSchema is not of the type object";
+	return has_wrong_type(json, entry) || has_wrong_type(json, schema) ? "one of its members has the wrong type"
+									   : NULL;
 }
 
-/* `name` is the raw string within `raw`. A prefix needs no escapes. */
-static void add_with_prefix(struct text *text, struct slice raw, struct slice name, struct slice prefix)
+/*
+ * Python's SDK takes null for a missing member, and a schema without a type. TypeScript's refuses the whole list for
+ * either, so both are mended. `name` gets the prefix, which needs no escapes.
+ */
+static void write_object(
+	struct text *text, const struct json_parser *json, json_ref object, json_ref name, struct slice prefix)
 {
-	size_t before = (size_t)(name.data - raw.data) + 1;
+	text_char(text, '{');
+	if (slice_equal(json_key(json, object), SLICE("inputSchema")) &&
+		json_member(json, object, SLICE("type")) == JSON_NONE)
+		text_literal(text, SCHEMA_TYPE);
+	for (json_ref member = json_first(json, object); member != JSON_NONE; member = json_next(json, member)) {
+		struct slice key = json_key(json, member), raw = json_raw(json, member);
 
-	text_add(text, slice_of(raw.data, before));
-	text_add(text, prefix);
-	text_add(text, slice_after(raw, before));
+		if (json_type(json, member) == JSON_NULL)
+			continue;
+		members_add(text, json_key_raw(json, member));
+		text_char(text, ':');
+		if (member == name) {
+			text_char(text, '"');
+			text_add(text, prefix);
+			text_add(text, slice_after(raw, 1));
+		} else if (json_type(json, member) == JSON_OBJECT && name != JSON_NONE &&
+			   (slice_equal(key, SLICE("inputSchema")) || slice_equal(key, SLICE("annotations")))) {
+			write_object(text, json, member, JSON_NONE, SLICE_NONE);
+		} else {
+			text_add(text, raw);
+		}
+	}
+	text_char(text, '}');
 }
 
 int mcp_list_add(struct mcp_list *list, enum mcp_list_kind kind, const struct mcp_server_settings *server,
@@ -72,7 +123,8 @@ int mcp_list_add(struct mcp_list *list, enum mcp_list_kind kind, const struct mc
 	const struct mcp_list_traits *traits = &mcp_list_traits[kind];
 	struct slice raw = json_raw(json, entry), name = mcp_string(json, entry, traits->key);
 	struct slice prefix = traits->has_prefix ? slice_of_string(server->prefix) : SLICE_NONE;
-	size_t bytes_max = name.size + prefix.size + 2 * raw.size; /* the marks are no longer than the entry */
+	size_t json_bytes_max = prefix.size + raw.size + sizeof(SCHEMA_TYPE);
+	size_t bytes_max = name.size + raw.size + json_bytes_max; /* the marks are no longer than the entry */
 	uint64_t digest = seeded_hash(0, raw);
 	struct text marks, whole;
 
@@ -92,8 +144,12 @@ int mcp_list_add(struct mcp_list *list, enum mcp_list_kind kind, const struct mc
 	*why = kind == MCP_TOOLS ? mcp_marks_read(json, json_member(json, entry, SLICE("inputSchema")), &marks) : NULL;
 	if (*why)
 		return -EINVAL;
-	whole = text_over(marks.data + marks.size, prefix.size + raw.size);
-	add_with_prefix(&whole, raw, json_raw(json, json_member(json, entry, traits->key)), prefix);
+	whole = text_over(marks.data + marks.size, json_bytes_max);
+	write_object(&whole, json, entry, json_member(json, entry, traits->key), prefix);
+	if (whole.full) {
+		*why = "it has two schemas";
+		return -EINVAL;
+	}
 	list->entries[list->count++] = (struct mcp_entry){(uint32_t)list->size, (uint32_t)name.size,
 		(uint32_t)marks.size, (uint32_t)whole.size, seeded_hash(digest, prefix)};
 	list->size += name.size + marks.size + whole.size;

@@ -40,11 +40,6 @@ static void end(struct mcp_transfer *transfer)
 	free(notification);
 }
 
-static void on_events(struct mcp_transfer *transfer)
-{
-	(void)transfer;
-}
-
 static void on_message(struct mcp_transfer *transfer, const struct mcp_message *message)
 {
 	(void)message;
@@ -97,7 +92,7 @@ static struct slice keep(struct arena *arena, struct request *from, struct slice
 static int start(struct mcp_server *server, enum http_method method, const struct mcp_server_session *session,
 	struct request *from, struct slice message)
 {
-	static const struct mcp_transfer_handler handler = {on_events, on_message, on_message, on_failed};
+	static const struct mcp_transfer_handler handler = {NULL, on_message, on_message, on_failed, NULL};
 	struct mcp_servers *own = server->own;
 	const struct held_owner workspace = workspace_held_owner(own->worker->services, server->project->workspace);
 	struct mcp_outgoing outgoing = {.method = method, .session = *session};

@@ -3,7 +3,7 @@
 #define ROUTE_SERVE_MCP_SERVERS_TRANSFER_H
 
 #include "proto/http/sse.h"
-#include "route/serve/mcp_servers/exchange.h"
+#include "route/serve/mcp_servers/channel.h"
 #include "route/serve/upstream/upstream.h"
 
 struct mcp_server;
@@ -12,10 +12,12 @@ struct mcp_transfer;
 /* Any of these may stop the transfer, start it again, or free it once it is closed. Messages lie in the view,
  * and `why` lasts only for the callback. */
 struct mcp_transfer_handler {
-	void (*on_events)(struct mcp_transfer *transfer); /* a stream has begun */
+	void (*on_events)(struct mcp_transfer *transfer); /* a stream has begun; may be NULL */
 	void (*on_message)(struct mcp_transfer *transfer, const struct mcp_message *message);
 	void (*on_end)(struct mcp_transfer *transfer, const struct mcp_message *response); /* NULL: it had none */
 	void (*on_failed)(struct mcp_transfer *transfer, enum mcp_failure failure, const char *why);
+	/* Only a channel has it, and then gets responses as messages too. NULL data: the path is of another origin. */
+	void (*on_endpoint)(struct mcp_transfer *transfer, struct slice path);
 };
 
 /* What it points to must last until the transfer ends. */
@@ -43,25 +45,32 @@ struct mcp_transfer {
 	uint64_t retry_ms; /* 0: it named none */
 	/* Private. */
 	struct mcp_outgoing outgoing;
+	struct mcp_server *server; /* only for starting, unless the owner holds it */
 	struct shard_snapshot *snapshot;
 	const struct backend *backend;
 	struct upstream_call upstream;
 	struct text lines; /* of the request's head */
+	struct text spare; /* memory for the next document that has to be mended */
 	struct sse_parser events;
 	struct sse_resumption resumption;
-	struct timer linger;
+	struct slice path; /* after a redirect, or in a channel; NULL data: that of the server's URL */
+	unsigned redirect_count;
+	struct mcp_reader reader;
+	struct timer timer; /* ends the response, or looks into the reader's inbox */
+	uint64_t look_ns;
 	uint64_t generation; /* of the view, when it held `document` */
 	bool *stopped;       /* tells a loop over events to leave the transfer alone */
-	bool is_stream, has_response, paused;
+	bool is_stream, has_response, has_bad_event, is_redirected, paused;
 };
 
 /* Borrows the server's snapshot until mcp_transfer_close(). */
-void mcp_transfer_init(struct mcp_transfer *transfer, const struct mcp_server *server, struct arena *arena,
+void mcp_transfer_init(struct mcp_transfer *transfer, struct mcp_server *server, struct arena *arena,
 	const struct mcp_transfer_handler *handler);
 void mcp_transfer_close(struct mcp_transfer *transfer);
 
 /* No callback comes from inside these. */
 void mcp_transfer_start(struct mcp_transfer *transfer, const struct mcp_outgoing *outgoing);
+void mcp_transfer_stop(struct mcp_transfer *transfer);
 void mcp_transfer_pause(struct mcp_transfer *transfer, bool paused);
 
 /* Whether any byte of the last request may have left. */

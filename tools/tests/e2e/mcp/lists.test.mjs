@@ -26,7 +26,7 @@ const SERVERS = {
   second: { revision: LEGACY, tools: [tool("two"), tool("same", () => "second")], capabilities: { tools: {} } },
   many: { tools: numbered(1500), pageSize: 400 },
   heavy: { tools: numbered(100, { description: "x".repeat(100000) }), pageSize: 50 },
-  endless: { intercept: result({ tools: [tool("again")], nextCursor: "" }) },
+  endless: { intercept: (record, response) => result({ tools: [tool("again", undefined, { title: `Page ${record.body?.id}` })], nextCursor: "" })(record, response) },
   flawed: {
     tools: [null, 7, { name: 5 }, { name: "no_schema" }, tool("n".repeat(300)), marked("number", { type: "number", "x-mcp-header": "A" }),
       marked("spaced", { type: "string", "x-mcp-header": "a b" }), marked("good", { type: "string", "x-mcp-header": "A" })],
@@ -35,7 +35,7 @@ const SERVERS = {
   html: { intercept: listing((response) => response.end("<html>")) },
   shapeless: { intercept: result({ tools: "none" }) },
   locked: { intercept: (_, response) => response.writeHead(401).end() },
-  ancient: { revision: "2024-10-07" },
+  ancient: { revision: "2023-01-01" },
   silent: { intercept: () => true },
   brief: { tools: [tool("old")], ttlMs: 0, capabilities: { tools: {} } },
   mute: { tools: [tool("old")], capabilities: { tools: {} } },
@@ -139,7 +139,6 @@ const tests = {
   "a server that is down, silent or malformed takes only its own tools away": async ({ front, servers }) => {
     const client = await front.connect("troubled", MODERN);
     assert.equal(await client.say("good_ok"), "ok");
-    assert.equal(servers.silent.requests.length, 0);
     await lists(client, ["good_ok"]);
     assert.ok(servers.silent.requests.length);
     assert.match(await client.say("late_ok"), /^error: .*late/);
@@ -167,7 +166,7 @@ async function open(build) {
     equal: [one("first", { prefix: "" }), one("second", { prefix: "" })],
     huge: [one("many", { max_tools: 1200 }), one("heavy"), one("endless", { max_tools: 20 })],
     flawed: all("flawed"),
-    troubled: all("late", "silent", "html", "shapeless", "locked", "ancient", "good"),
+    troubled: [one("late"), one("silent", { timeout_ms: 4000 }), ...all("html", "shapeless", "locked", "ancient", "good")],
   } });
   return { front, servers, close: () => front.close().finally(() => servers.late.close()) };
 }
