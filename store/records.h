@@ -24,6 +24,7 @@ enum record_table {
 	RECORDS_SECRETS = 's',         /* the SHA-256 of secrets that exist or existed, with the id of a declared key */
 	RECORDS_NOTICES = 'n',         /* what was told of keys and workspaces: route/outputs/notify/watch.h */
 	RECORDS_RECOMMENDATIONS = 'R', /* that were applied or dismissed */
+	RECORDS_ACCOUNTS = 'm', /* at MCP servers: names of sealed rows, see route/serve/accounts/table.c */
 	RECORDS_TOKENS = 'o',
 	RECORDS_PERSONAL_KEYS = 'P',
 	RECORDS_PROJECTS = 'p',

@@ -6,6 +6,7 @@
 #include "route/cluster/lifecycle.h"
 #include "route/gateway/shard.h"
 #include "route/gateway/meters.h"
+#include "route/serve/accounts/accounts.h"
 #include "route/serve/batches/batches.h"
 #include "route/serve/residency/residency.h"
 #include "route/metering/limits/accounts.h"
@@ -101,6 +102,8 @@ static void resume_jobs(struct gateway_shard *gs, void *context)
 void handover_accept(struct gateway *gateway)
 {
 	limit_book_accounts(gateway->limits)->inheriting = false;
+	if (CONFIG(MCP_GATEWAY))
+		accounts_pause(gateway->services.accounts, false);
 	if (CONFIG(CLUSTER) && gateway->services.cluster)
 		resume_cluster(gateway);
 	each_server(gateway, http_server_resume);
@@ -132,13 +135,13 @@ static void find_pages(struct gateway_shard *gs, void *found)
 		*(bool *)found = true;
 }
 
-/* Queries, admin changes, files and lookups of unknown keys need the databases, so they get a moment to finish. */
+/* Queries, changes, files, lookups of unknown keys and renewals need the databases, so they get a moment to finish. */
 static void wait_for_pages(struct gateway *gateway)
 {
 	uint64_t deadline_ns = clock_monotonic_ns() + PAGES_WAIT_NS;
 
 	for (;;) {
-		bool found = false;
+		bool found = CONFIG(MCP_GATEWAY) && !accounts_pause(gateway->services.accounts, true);
 
 		gateway_each_shard(gateway, find_pages, &found);
 		if (!found || clock_monotonic_ns() >= deadline_ns)

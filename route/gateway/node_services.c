@@ -25,6 +25,7 @@
 #include "route/outputs/sinks/sinks.h"
 #include "route/outputs/telemetry/exporter.h"
 #include "route/control/access/lockout.h"
+#include "route/serve/accounts/accounts.h"
 #include "route/serve/mcp_servers/servers.h"
 #include "tls/ticket.h"
 
@@ -81,6 +82,10 @@ static int open_shared(struct node *node, char *why, size_t why_bytes)
 		(CONFIG(MCP_GATEWAY) && !node->gateway.mcp_registry)) {
 		snprintf(why, why_bytes, "out of memory");
 		return -ENOMEM;
+	}
+	if (CONFIG(MCP_GATEWAY) && accounts_open(services, node->gateway.log) < 0) {
+		snprintf(why, why_bytes, "the accounts at MCP servers cannot be read");
+		return -EIO;
 	}
 	return offload_open(&services->offload, (services->shard_count + 1) / 2, &node->spawner,
 		node->options.ring.without, why, why_bytes);
@@ -337,8 +342,10 @@ void node_close(struct node *node)
 	free(node->gateway.services.openapi);
 	if (CONFIG(SEMANTIC_CACHE))
 		semantic_close(node->gateway.services.semantic);
-	if (CONFIG(MCP_GATEWAY))
+	if (CONFIG(MCP_GATEWAY)) {
 		mcp_registry_close(node->gateway.mcp_registry);
+		accounts_close(node->gateway.services.accounts);
+	}
 	peers_close(node->gateway.services.peers);
 	peers_close(node->gateway.services.admin_peers);
 	courier_close(node->gateway.services.courier);

@@ -9,6 +9,7 @@
 #include "route/metering/limits/reset.h"
 #include "route/metering/runs/table.h"
 #include "route/outputs/notify/watch.h"
+#include "route/serve/accounts/accounts.h"
 #include "route/serve/batches/batches.h"
 #include "route/admin/recommendations/weekly.h"
 
@@ -84,6 +85,8 @@ static void run_tick(void *context, struct shard *shard, struct settings_ref *cu
 		return;
 	limit_recount(gateway->limits, current->settings, gateway->services.store, snapshot_of(current)->limits);
 	limit_book_store(gateway->limits, gateway->services.store, shard);
+	if (CONFIG(MCP_GATEWAY))
+		accounts_tick(gateway->services.accounts, shard, snapshot_of(current)->keys);
 	if (gateway->services.weekly)
 		weekly_tick(gateway->services.weekly, shard, snapshot_of(current));
 }

@@ -232,6 +232,26 @@ bool project_glob_counts(
 	       (strncmp(glob, project->id, strlen(project->id)) == 0 && glob[strlen(project->id)] == '/');
 }
 
+bool project_may_reach(
+	const struct project_settings *project, const struct key_settings *key, const struct mcp_server_settings *server)
+{
+	char memory[NAME_BYTES_MAX];
+	struct text start = text_over(memory, sizeof(memory));
+
+	text_string(&start, project->id);
+	text_char(&start, '/');
+	text_string(&start, server->prefix);
+	for (unsigned i = 0; i < key->endpoints.count; i++) {
+		const char *glob = key->endpoints.list[i];
+		const struct slice literal = slice_of(glob, strcspn(glob, "*?"));
+
+		if (project_glob_counts(project, server, glob) &&
+			(slice_starts_with(literal, text_slice(&start)) || slice_starts_with(text_slice(&start), literal)))
+			return true;
+	}
+	return false;
+}
+
 bool project_allows(const struct project_settings *project, const struct key_settings *key,
 	const struct mcp_server_settings *server, struct slice name)
 {

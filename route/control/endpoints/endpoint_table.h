@@ -50,6 +50,10 @@ const struct project_settings *project_find(
 bool project_glob_counts(
 	const struct project_settings *project, const struct mcp_server_settings *server, const char *glob);
 
+/* Whether a glob that counts may match a name that begins with PROJECT/PREFIX. */
+bool project_may_reach(
+	const struct project_settings *project, const struct key_settings *key, const struct mcp_server_settings *server);
+
 /* Whether a glob that counts matches PROJECT/PREFIXNAME. A name of over 512 bytes never matches. */
 bool project_allows(const struct project_settings *project, const struct key_settings *key,
 	const struct mcp_server_settings *server, struct slice name);

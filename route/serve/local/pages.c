@@ -13,6 +13,7 @@ const struct route *const page_routes[] = {
 	page_conversations_routes,
 	page_balance_routes,
 	page_holder_routes,
+	page_holder_accounts_routes,
 	page_holder_keys_routes,
 	page_holder_receipts_routes,
 	page_dashboard_routes,

@@ -1,0 +1,509 @@
+/*
+ * One ask, on the courier's thread. A request holds each, so a drain of the shards waits for them.
+ *
+ *   look -> claim here -> ask the other nodes -> look again -> the flow's requests -> store -> tell the others -> reply
+ */
+#include "route/serve/accounts/flow.h"
+
+#include "core/clock.h"
+#include "core/kconfig.h"
+#include "route/control/snapshot/backends.h"
+#include "route/outputs/notify/post.h"
+#include "tls/client.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+enum { MEMORY_BYTES_MAX = 8 << 20, HEAD_FRAME_BYTES = 512 };
+
+#define REQUEST_TIMEOUT_NS (15 * NS_PER_S)
+#define CLAIM_WAIT_NS (20 * NS_PER_S) /* outlasts another's request, and the news of a node's death */
+#define CLAIM_PAUSE_NS (100 * NS_PER_MS)
+
+struct job {
+	struct account_ask *ask;
+	struct accounts *accounts;
+	struct flow flow;
+	struct account_id claim, written[ROUND_ROWS_MAX];
+	unsigned written_count;
+	bool has_claim;
+	uint64_t deadline_ns;
+	struct timer pause;
+	struct account_round round;
+	struct records_work saving;
+	struct post post;
+	struct tls_client *issuers; /* those of identity.ca */
+};
+
+static struct shard *thread_of(const struct job *job)
+{
+	return &job->accounts->services->courier->shard;
+}
+
+static struct account read_part(struct job *job, uint8_t part)
+{
+	struct account_id id = job->ask->id;
+	struct account account;
+
+	id.part = part;
+	account_read(job->accounts, &id, &job->flow.exchange.memory, &account);
+	return account;
+}
+
+/* ---- the end ---- */
+
+static void on_replied(struct letter *letter)
+{
+	struct account_ask *ask = container_of(letter, struct account_ask, letter);
+
+	ask->done(ask);
+}
+
+static void fail(struct job *job, int result, const char *why)
+{
+	if (job->ask->result)
+		return;
+	job->ask->result = result;
+	snprintf(job->ask->why, sizeof(job->ask->why), "%s", why);
+}
+
+static void give_text(struct job *job, const char *text)
+{
+	job->ask->text = job->ask->result ? NULL : strdup(text);
+	if (!job->ask->text)
+		fail(job, -ENOMEM, "out of memory");
+}
+
+static bool is_usable(const struct job *job, const struct account *account)
+{
+	return shard_wall_ns(thread_of(job)) < account->expires_ns &&
+	       !account_has(account, FIELD_ACCESS_TOKEN, job->ask->rejected);
+}
+
+/* A token that has not expired serves although its renewal has failed. */
+static void give_token(struct job *job)
+{
+	const struct account account = read_part(job, PART_ACCOUNT);
+	uint64_t wall_ns = shard_wall_ns(thread_of(job));
+
+	if (job->flow.exchange.memory.failed) {
+		fail(job, -ENOMEM, "out of memory");
+	} else if (!account_connected_since(&account, job->ask->server, wall_ns)) {
+		job->ask->result = -ENOENT;
+	} else if (!account_is_saved(job->accounts, &job->ask->id)) {
+		fail(job, -EAGAIN, "the token is not stored yet");
+	} else if (!is_usable(job, &account)) {
+		fail(job, -EPROTO, "the server refuses the account's token (disconnect, and connect again)");
+	} else {
+		job->ask->result = 0;
+		job->ask->life_ns = wall_ns < account.renew_at_ns ? MIN(account.renew_at_ns - wall_ns, NS_PER_DAY)
+								  : MIN(account.expires_ns - wall_ns, NS_PER_S);
+		give_text(job, account.fields[FIELD_ACCESS_TOKEN]);
+	}
+}
+
+static void reply(struct account_round *round)
+{
+	struct job *job = container_of(round, struct job, round);
+	struct account_ask *ask = job->ask;
+
+	if (ask->verb == ACCOUNT_TOKEN)
+		give_token(job);
+	else if (ask->verb == ACCOUNT_LINK)
+		give_text(job, job->flow.authorize_url);
+	if (job->has_claim)
+		account_unclaim(job->accounts, &job->claim);
+	token_exchange_end(&job->flow.exchange);
+	if (CONFIG(TLS))
+		tls_client_give(&job->issuers);
+	shard_send(ask->shard, &ask->letter, on_replied, thread_of(job));
+	free(job);
+}
+
+static void begin_round(
+	struct job *job, const struct account_id *ids, unsigned count, void (*done)(struct account_round *round))
+{
+	job->round = (struct account_round){.accounts = job->accounts, .done = done, .is_clear = true};
+	if (CONFIG(CLUSTER) && job->accounts->services->cluster && count)
+		account_round_start(&job->round, ids, count, &job->flow.exchange.memory);
+	else
+		done(&job->round);
+}
+
+/* The ask's own row may have come from another node, and not be stored here yet. */
+static int save_rows(struct records_work *work)
+{
+	struct job *job = container_of(work, struct job, saving);
+	int rc = account_save(job->accounts, work, &job->ask->id);
+
+	for (unsigned i = 0; rc == 0 && i < job->written_count; i++)
+		rc = account_save(job->accounts, work, &job->written[i]);
+	return rc;
+}
+
+static void on_saved(struct records_work *work)
+{
+	struct job *job = container_of(work, struct job, saving);
+
+	if (work->result < 0)
+		fail(job, -EAGAIN, "the gateway's store cannot be written");
+	begin_round(job, job->written, job->written_count, reply);
+}
+
+static void finish(struct job *job)
+{
+	if (!job->written_count && account_is_saved(job->accounts, &job->ask->id)) {
+		reply(&job->round);
+		return;
+	}
+	job->saving = (struct records_work){.shard = thread_of(job), .work = save_rows, .done = on_saved};
+	records_work_start(job->accounts->services->store, &job->saving);
+}
+
+/* ---- what a flow has found ---- */
+
+static void write_row(struct job *job, struct account_id id, const struct account *account)
+{
+	job->written[job->written_count++] = id;
+	if (!account_write(job->accounts, &id, account))
+		fail(job, -ENOMEM, "out of memory");
+}
+
+/* The new row wins over the one that is there, also if that came from a node whose clock is ahead. */
+static void replace_row(struct job *job, struct account_id id, struct account account)
+{
+	struct account old;
+
+	account_read(job->accounts, &id, &job->flow.exchange.memory, &old);
+	account.since_ns = MAX(shard_wall_ns(thread_of(job)), old.since_ns + 1);
+	write_row(job, id, &account);
+}
+
+static struct account_id registration_id(const struct job *job)
+{
+	struct account_id id = account_id_of("", NULL, job->ask->server);
+
+	id.part = PART_REGISTRATION;
+	return id;
+}
+
+static void take_renewal(struct job *job, bool is_done)
+{
+	struct flow *flow = &job->flow;
+	bool has_ended = !is_done && flow->error && strcmp(flow->error, "invalid_grant") == 0;
+
+	flow->account.renewals++;
+	if (has_ended)
+		flow->account =
+			(struct account){.since_ns = flow->account.since_ns, .renewals = flow->account.renewals};
+	if (is_done || has_ended || flow->has_rotated)
+		write_row(job, job->ask->id, &flow->account);
+}
+
+static void take_link(struct job *job, bool is_done)
+{
+	struct account *link = &job->flow.account;
+
+	if (!is_done)
+		return;
+	link->expires_ns = shard_wall_ns(thread_of(job)) + ACCOUNT_LINK_S * NS_PER_S;
+	replace_row(job, job->ask->id, *link);
+	link->fields[FIELD_KEY_ID] = link->fields[FIELD_STATE] = link->fields[FIELD_VERIFIER] = NULL;
+	if (job->flow.has_registered)
+		replace_row(job, registration_id(job), *link);
+}
+
+static void take_account(struct job *job, bool is_done)
+{
+	struct account *account = &job->flow.account;
+	struct account_id id = job->ask->id;
+
+	id.part = PART_ACCOUNT;
+	account->fields[FIELD_STATE] = account->fields[FIELD_VERIFIER] = NULL;
+	if (is_done)
+		replace_row(job, id, *account);
+}
+
+static void end_flow(struct job *job)
+{
+	static void (*const takers[])(struct job *, bool) = {
+		[ACCOUNT_TOKEN] = take_renewal, [ACCOUNT_LINK] = take_link, [ACCOUNT_REDEEM] = take_account};
+	struct token_exchange *exchange = &job->flow.exchange;
+	struct log_writer *log = job->accounts->services->courier->log;
+
+	if (exchange->memory.failed)
+		fail(job, -ENOMEM, "out of memory");
+	if (token_exchange_failed(exchange))
+		fail(job, -EPROTO, exchange->why);
+	if (job->ask->result && log)
+		log_event(log, LOG_WARN, "an account at an MCP server got no token",
+			LOG_TEXT("server", slice_of_string(job->ask->server->upstream.full_name)),
+			LOG_TEXT("why", slice_of_string(job->ask->why)));
+	takers[job->ask->verb](job, job->ask->result == 0);
+	finish(job);
+}
+
+/* ---- a flow's requests ---- */
+
+static void go_on(struct job *job);
+
+static void on_response(struct post *post)
+{
+	struct job *job = container_of(post, struct job, post);
+	struct flow *flow = &job->flow;
+	struct text answer = post->answer;
+
+	if (!post->status)
+		token_exchange_unanswered(&flow->exchange, post->failure);
+	else if (!flow->intercept || !flow->intercept(flow, &post->answer_head, text_slice(&answer)))
+		token_exchange_read(&flow->exchange, post->status, text_slice(&answer), shard_wall_ns(thread_of(job)));
+	if (answer.data)
+		explicit_bzero(answer.data, answer.size);
+	free(answer.data);
+	go_on(job);
+}
+
+/* The server's `tls` is for its own host. Elsewhere identity.ca applies, or else the system's CAs. */
+static void choose_trust(struct job *job, struct post *post)
+{
+	const struct account_ask *ask = job->ask;
+	const struct backend *backend =
+		backend_groups(ask->snapshot->backends, ask->project)[ask->server - ask->project->servers].backends;
+	const char *ca = backend->settings->credential.identity.ca;
+	struct tls_client **issuers = ca ? &job->issuers : &post->courier->issuers;
+
+	if (backend->issuers && flow_is_own_host(&job->flow, &post->url) &&
+		(!ca || post->url.port == backend->url->port)) {
+		post->issuers = backend->issuers;
+		post->trust = backend->trust;
+		post->server_name = slice_of_nonempty(backend->settings->tls_server_name);
+	} else if (token_exchange_load_issuers(&job->flow.exchange, issuers)) {
+		post->issuers = *issuers;
+		post->trust = slice_of_string(token_exchange_print(&job->flow.exchange, "identity %s", ca ? ca : ""));
+	}
+}
+
+/* False: the flow has failed. */
+static bool send_request(struct job *job)
+{
+	struct token_exchange *exchange = &job->flow.exchange;
+	const struct token_exchange_request *request = &exchange->request;
+	struct text head = token_exchange_text(
+		exchange, HEAD_FRAME_BYTES + request->url.path.size + request->url.host.size + request->headers.size);
+
+	job->post = (struct post){.courier = job->accounts->services->courier,
+		.url = request->url,
+		.allow = flow_allowed(&job->flow, &request->url),
+		.body = text_slice(&request->body),
+		.timeout_ns = REQUEST_TIMEOUT_NS,
+		.keeps_answer = true,
+		.done = on_response};
+	choose_trust(job, &job->post);
+	post_begin_head(&head, request->method, request->url.path);
+	text_add(&head, text_slice(&request->headers));
+	if (!post_end_head(&job->post, &head) || request->headers.full || request->body.full)
+		token_exchange_fail(exchange, "the request to %s would be too long", request->peer);
+	if (job->ask->server->upstream.lacks_secrets)
+		token_exchange_fail(exchange, "the server's secrets have not reached this node");
+	if (!token_exchange_failed(exchange) && post_start(&job->post))
+		return true;
+	token_exchange_unanswered(exchange, job->post.failure);
+	return false;
+}
+
+static void go_on(struct job *job)
+{
+	if (job->flow.exchange.state != TOKEN_EXCHANGE_ASKS || !send_request(job))
+		end_flow(job);
+}
+
+/* ---- the verbs ---- */
+
+static bool needs_renewal(struct job *job)
+{
+	const struct account *account = &job->flow.account;
+	uint64_t wall_ns = shard_wall_ns(thread_of(job));
+
+	return account_connected_since(account, job->ask->server, wall_ns) && account->fields[FIELD_REFRESH_TOKEN] &&
+	       (wall_ns >= account->renew_at_ns || !is_usable(job, account));
+}
+
+/* The link names the server. It is of no use if that has since gone, or got another URL. */
+static bool is_open_link(struct job *job)
+{
+	const struct account *link = &job->flow.account;
+	struct account_ask *ask = job->ask;
+
+	if (account_has(link, FIELD_STATE, ask->state) && shard_wall_ns(thread_of(job)) < link->expires_ns)
+		ask->server =
+			account_find_server(ask->snapshot, slice_of_string(link->fields[FIELD_SERVER]), &ask->project);
+	else
+		ask->server = NULL;
+	if (ask->server && account_has(link, FIELD_SERVER_URL, ask->server->url))
+		return true;
+	fail(job, -ENOENT, "the link was used already, or has expired");
+	return false;
+}
+
+/* Reads the ask's row anew. False: there is nothing to do. */
+static bool has_work(struct job *job)
+{
+	job->flow.account = read_part(job, job->ask->id.part);
+	if (job->ask->verb == ACCOUNT_TOKEN)
+		return needs_renewal(job);
+	return job->ask->verb != ACCOUNT_REDEEM || is_open_link(job);
+}
+
+/*
+ * A new link takes the place of the caller's oldest. An issuer that has forgotten a registration tells only the
+ * browser, so one is renewed sooner for a caller who has left a link unused.
+ */
+static void begin_link(struct job *job)
+{
+	struct account_ask *ask = job->ask;
+	const struct account_id registration = registration_id(job);
+	uint64_t oldest_ns = UINT64_MAX, reuse_ns = NS_PER_DAY;
+	struct flow *flow = &job->flow;
+
+	for (uint8_t part = PART_LINK; part < PART_LINK + LINKS_MAX; part++) {
+		const struct account link = read_part(job, part);
+
+		if (link.expires_ns)
+			reuse_ns = 60 * NS_PER_S;
+		if (link.expires_ns < oldest_ns) {
+			oldest_ns = link.expires_ns;
+			ask->id.part = part;
+		}
+	}
+	account_read(job->accounts, &registration, &flow->exchange.memory, &flow->registration);
+	if (flow->registration.since_ns + reuse_ns < shard_wall_ns(thread_of(job)))
+		flow->registration = (struct account){0};
+	account_print_state(&ask->id, slice_of_string(ask->cookie), ask->state);
+	flow->account = (struct account){.fields = {[FIELD_SERVER] = ask->server->upstream.full_name,
+						 [FIELD_SERVER_URL] = ask->server->url,
+						 [FIELD_KEY_ID] = ask->key_id,
+						 [FIELD_REDIRECT_URI] = ask->redirect_uri,
+						 [FIELD_STATE] = ask->state,
+						 [FIELD_VERIFIER] = ask->verifier}};
+	flow_discover(flow);
+}
+
+/* A code from another issuer must not reach this one (RFC 9207). The link is spent whatever comes of it. */
+static void begin_redeeming(struct job *job)
+{
+	const struct account_ask *ask = job->ask;
+	const struct account *link = &job->flow.account;
+
+	replace_row(job, ask->id, (struct account){0});
+	if (ask->issuer ? !account_has(link, FIELD_ISSUER, ask->issuer) : link->fields[FIELD_SENDS_ISS] != NULL)
+		fail(job, -ENOENT, "the response does not name the issuer that was asked");
+	else if (!ask->code)
+		fail(job, -ENOENT, "the issuer has not granted access");
+	else
+		flow_grant(&job->flow, ask->code);
+}
+
+static void work(struct job *job)
+{
+	struct account_ask *ask = job->ask;
+
+	job->flow.server = ask->server;
+	job->flow.allow = &ask->snapshot->settings->webhooks_allow;
+	job->flow.exchange.credential = &ask->server->upstream.credential;
+	if (ask->verb == ACCOUNT_TOKEN)
+		flow_grant(&job->flow, NULL);
+	else if (ask->verb == ACCOUNT_LINK)
+		begin_link(job);
+	else if (ask->verb == ACCOUNT_REDEEM)
+		begin_redeeming(job);
+	else if (job->flow.account.since_ns || job->accounts->services->cluster)
+		replace_row(job, ask->id, (struct account){0});
+	if (ask->verb == ACCOUNT_DISCONNECT || ask->result)
+		finish(job);
+	else
+		go_on(job);
+}
+
+/* ---- the claim ---- */
+
+/* Nobody waits for a renewal while the token still works. */
+static void try_later(struct job *job)
+{
+	struct shard *thread = thread_of(job);
+
+	if (job->has_claim)
+		account_unclaim(job->accounts, &job->claim);
+	job->has_claim = false;
+	if (shard_now_ns(thread) < job->deadline_ns &&
+		!(job->ask->verb == ACCOUNT_TOKEN && is_usable(job, &job->flow.account))) {
+		token_exchange_end(&job->flow.exchange);
+		timer_arm(
+			&thread->timers, &job->pause, shard_now_ns(thread) + rand_below(&thread->rand, CLAIM_PAUSE_NS));
+		return;
+	}
+	fail(job, -EAGAIN, "the account is busy, or the cluster's other nodes do not respond");
+	finish(job);
+}
+
+static void on_asked(struct account_round *round)
+{
+	struct job *job = container_of(round, struct job, round);
+
+	if (!has_work(job))
+		finish(job);
+	else if (round->is_clear)
+		work(job);
+	else
+		try_later(job);
+}
+
+/* A refresh token and a link work once, so the whole cluster must agree on who uses them. */
+static void try_now(struct timer *pause)
+{
+	struct job *job = container_of(pause, struct job, pause);
+	bool spends = job->ask->verb == ACCOUNT_TOKEN || job->ask->verb == ACCOUNT_REDEEM;
+
+	job->flow.exchange = (struct token_exchange){.state = TOKEN_EXCHANGE_ASKS};
+	config_memory_init(&job->flow.exchange.memory, MEMORY_BYTES_MAX);
+	if (!has_work(job)) {
+		finish(job);
+		return;
+	}
+	job->claim = job->ask->id;
+	if (!spends)
+		job->claim.part = (uint8_t)job->ask->verb; /* which no part equals */
+	job->has_claim = (!spends || job->accounts->in_touch) && account_claim(job->accounts, &job->claim);
+	if (job->has_claim)
+		begin_round(job, &job->claim, spends, on_asked);
+	else
+		try_later(job);
+}
+
+static void on_ask(struct letter *letter)
+{
+	struct account_ask *ask = container_of(letter, struct account_ask, letter);
+	struct shard *thread = &ask->accounts->services->courier->shard;
+	struct job *job = calloc(1, sizeof(*job));
+
+	if (!job) {
+		ask->result = -ENOMEM;
+		shard_send(ask->shard, letter, on_replied, thread);
+		return;
+	}
+	job->ask = ask;
+	job->accounts = ask->accounts;
+	job->deadline_ns = shard_now_ns(thread) + CLAIM_WAIT_NS;
+	timer_init(&job->pause, try_now);
+	try_now(&job->pause);
+}
+
+void account_ask_start(struct accounts *accounts, struct account_ask *ask)
+{
+	ask->accounts = accounts;
+	ask->result = 0;
+	ask->text = NULL;
+	ask->why[0] = '\0';
+	shard_send(&accounts->services->courier->shard, &ask->letter, on_ask, ask->shard);
+}

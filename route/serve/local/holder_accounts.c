@@ -1,0 +1,283 @@
+/* /v1/me/accounts and /oauth/callback: a caller lists, connects and disconnects their own accounts at MCP servers. */
+#include "route/serve/local/holder.h"
+
+#include "core/base64.h"
+#include "core/json_write.h"
+#include "route/control/endpoints/endpoint_table.h"
+#include "route/serve/accounts/accounts.h"
+#include "route/serve/local/pages.h"
+#include "route/serve/request/challenge.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+enum { SECRET_BYTES = 32, ORIGIN_BYTES_MAX = 280, BODY_BYTES = 1024 };
+
+struct change {
+	struct account_ask ask;
+	struct request *request;
+	char cookie[BASE64_BYTES(SECRET_BYTES) + 1], verifier[BASE64_BYTES(SECRET_BYTES) + 1];
+	char redirect_uri[ORIGIN_BYTES_MAX];
+};
+
+/* An end user whom a header names is no caller: anybody with the key could name them. NULL: the key calls. */
+static const char *user_of(const struct request *request)
+{
+	return request->person && request->person->issuer ? request->person->user : NULL;
+}
+
+static bool may_connect(
+	const struct request *request, const struct project_settings *project, const struct mcp_server_settings *server)
+{
+	return server->upstream.credential.identity.source == SOURCE_USER_OAUTH &&
+	       strcmp(project->workspace, request->key->workspace) == 0 && (request->key->scopes & SCOPE_ENDPOINTS) &&
+	       project_may_reach(project, request->key, server);
+}
+
+static void print_account(const struct request *request, const struct project_settings *project,
+	const struct mcp_server_settings *server, struct text *json)
+{
+	const struct account_id id = account_id_of(request->key->id, user_of(request), server);
+
+	json_put_string(json, "project", project->id);
+	json_put_string(json, "server", server->upstream.name);
+	json_put_bool(json, "connected",
+		account_connection(request->worker->services->accounts, &id, server, request->received_wall_ns));
+	text_char(json, '}');
+}
+
+static void print_accounts(const struct request *request, struct text *json)
+{
+	text_literal(json, "{\"object\":\"list\",\"data\":[");
+	for (unsigned i = 0; CONFIG(MCP_GATEWAY) && i < request->settings->project_count; i++) {
+		const struct project_settings *project = &request->settings->projects[i];
+
+		for (unsigned k = 0; k < project->server_count; k++) {
+			if (!may_connect(request, project, &project->servers[k]))
+				continue;
+			json_put_object(json, NULL);
+			print_account(request, project, &project->servers[k], json);
+		}
+	}
+	text_literal(json, "]}\n");
+}
+
+static void page_accounts(struct request *request)
+{
+	if (holder_admit(request))
+		request_answer_printed(request, MEDIA_JSON, print_accounts);
+}
+
+/* ---- the cookie ---- */
+
+static bool is_https(const struct request *request)
+{
+	char memory[ORIGIN_BYTES_MAX] = "";
+	struct text origin = text_over(memory, sizeof(memory));
+
+	challenge_print_origin(request, &origin);
+	return slice_starts_with(text_slice(&origin), SLICE("https:"));
+}
+
+/* Each link has its own. With the prefix, no other host of the domain can plant its cookie in a browser. */
+static struct slice cookie_name(struct request *request, const char *state)
+{
+	return arena_format(&request->arena, SLICE("tollgate"), "%stollgate-%.*s", is_https(request) ? "__Host-" : "",
+		(int)strcspn(state, "."), state);
+}
+
+static void set_cookie(const struct change *change, const char *value, struct text *headers)
+{
+	struct slice name = cookie_name(change->request, change->ask.state);
+
+	text_format(headers, "Set-Cookie: %.*s=%s; Max-Age=%d; HttpOnly; SameSite=Lax; Path=%s\r\n",
+		SLICE_ARGUMENTS(name), value, *value ? ACCOUNT_LINK_S : 0,
+		is_https(change->request) ? "/; Secure" : ACCOUNT_CALLBACK_PATH);
+}
+
+/* Finds the link of a state, if the browser has that link's cookie. */
+static bool find_link(struct request *request, struct slice state, struct account_ask *ask)
+{
+	struct slice cookies = request_header(request, SLICE("cookie")), rest = state, name;
+
+	if (base64_decode_url(slice_cut(&rest, '.'), &ask->id, sizeof(ask->id)).size != sizeof(ask->id))
+		return false;
+	account_print_state(&ask->id, SLICE(""), ask->state);
+	name = cookie_name(request, ask->state);
+	while (cookies.size) {
+		struct slice value = slice_trim(slice_cut(&cookies, ';'));
+
+		if (!slice_equal(slice_cut(&value, '='), name))
+			continue;
+		account_print_state(&ask->id, value, ask->state);
+		if (slice_equal(state, slice_of_string(ask->state)))
+			return true;
+	}
+	return false;
+}
+
+/* ---- responses ---- */
+
+/* People read this in a browser. It is plain text, and the URL's code goes to no other page. */
+static void answer_browser(struct request *request, unsigned status, const char *why, const struct change *change)
+{
+	struct response response;
+
+	response_init(&response, request, status, SLICE("text/plain; charset=utf-8"));
+	text_literal(&response.headers,
+		"Cache-Control: no-store\r\nReferrer-Policy: no-referrer\r\nX-Content-Type-Options: nosniff\r\n");
+	text_string(&response.headers, why ? "" : "Location: /ui/me\r\n");
+	if (change && change->ask.result != -EAGAIN)
+		set_cookie(change, "", &response.headers);
+	response_set_body(&response, request,
+		why ? arena_format(&request->arena, SLICE_NONE,
+			      "The account was not connected: %s.\nGo back to /ui/me, and connect again.\n", why)
+		    : SLICE("The account is connected.\n"));
+	request_send(request, &response);
+}
+
+static void answer_caller(const struct change *change)
+{
+	const struct account_ask *ask = &change->ask;
+	struct request *request = change->request;
+	struct text json = arena_text(&request->arena, BODY_BYTES + slice_of_string(ask->text).size);
+	struct response response;
+
+	response_init(&response, request, 200, MEDIA_JSON);
+	text_literal(&response.headers, "Cache-Control: no-store\r\n");
+	text_char(&json, '{');
+	if (ask->verb == ACCOUNT_LINK) {
+		set_cookie(change, change->cookie, &response.headers);
+		json_put_string(&json, "authorize_url", ask->text);
+	}
+	print_account(request, ask->project, ask->server, &json);
+	response_set_body(&response, request, text_or(&json, SLICE_NONE));
+	request_send(request, &response);
+}
+
+static void answer(const struct change *change)
+{
+	const struct account_ask *ask = &change->ask;
+	struct request *request = change->request;
+	struct slice message = arena_format(&request->arena, SLICE(""), "The account cannot be changed: %s.", ask->why);
+	unsigned status = ask->result == -ENOENT ? 400 : ask->result == -EPROTO ? 502 : 503;
+
+	if (ask->verb == ACCOUNT_REDEEM)
+		answer_browser(request, ask->result ? status : 303, ask->result ? ask->why : NULL, change);
+	else if (ask->result == 0)
+		answer_caller(change);
+	else if (status == 502)
+		page_refuse(request, 502, SLICE("discovery_failed"), message, SLICE_NONE);
+	else
+		request_refuse_overloaded(request, SLICE("overloaded"), message);
+}
+
+static void on_done(struct account_ask *ask)
+{
+	const struct change *change = container_of(ask, struct change, ask);
+
+	if (CONFIG(MCP_GATEWAY) && !change->request->gone)
+		answer(change);
+	free(ask->text);
+	request_release(change->request);
+}
+
+/* ---- requests ---- */
+
+static bool find_account(struct change *change)
+{
+	struct request *request = change->request;
+	struct account_ask *ask = &change->ask;
+
+	if (!holder_admit(request))
+		return false;
+	ask->server =
+		CONFIG(MCP_GATEWAY) ? account_find_server(request->snapshot, request->argument, &ask->project) : NULL;
+	if (!ask->server || !may_connect(request, ask->project, ask->server)) {
+		page_refuse(request, 404, SLICE("account_not_found"),
+			SLICE("You can connect no such server. GET /v1/me/accounts lists those that you can."),
+			SLICE_NONE);
+		return false;
+	}
+	ask->id = account_id_of(request->key->id, user_of(request), ask->server);
+	ask->key_id = user_of(request) ? NULL : request->key->id;
+	return true;
+}
+
+static const char *draw_secret(char secret[static BASE64_BYTES(SECRET_BYTES) + 1])
+{
+	struct text text = text_over(secret, BASE64_BYTES(SECRET_BYTES));
+	char bytes[SECRET_BYTES];
+
+	rand_system(bytes, sizeof(bytes));
+	base64_encode_url(&text, slice_of(bytes, sizeof(bytes)));
+	return secret;
+}
+
+static bool prepare_link(struct change *change)
+{
+	struct text uri = text_over(change->redirect_uri, sizeof(change->redirect_uri) - 1);
+	struct url_parts url;
+
+	challenge_print_origin(change->request, &uri);
+	text_literal(&uri, ACCOUNT_CALLBACK_PATH);
+	if (uri.full || !url_split(text_slice(&uri), &url) || !slice_equal(url.path, SLICE(ACCOUNT_CALLBACK_PATH))) {
+		request_refuse_invalid(change->request, SLICE("invalid_value"),
+			SLICE("The Host header has to name the gateway as a browser reaches it."), SLICE("Host"));
+		return false;
+	}
+	change->ask.redirect_uri = change->redirect_uri;
+	change->ask.cookie = draw_secret(change->cookie);
+	change->ask.verifier = draw_secret(change->verifier);
+	return find_account(change);
+}
+
+static bool read_callback(struct change *change)
+{
+	struct request *request = change->request;
+	struct slice query = request->http->head.query, name, value, state = SLICE("");
+
+	while (request_next_parameter(request, &query, &name, &value)) {
+		if (slice_equal(name, SLICE("state")))
+			state = value;
+		else if (slice_equal(name, SLICE("code")))
+			change->ask.code = arena_copy(&request->arena, value).data;
+		else if (slice_equal(name, SLICE("iss")))
+			change->ask.issuer = arena_copy(&request->arena, value).data;
+	}
+	if (CONFIG(MCP_GATEWAY) && find_link(request, state, &change->ask))
+		return true;
+	answer_browser(request, 400, "the link was made in another browser, was used already, or has expired", NULL);
+	return false;
+}
+
+static void page_change(struct request *request)
+{
+	static bool (*const preparers[])(struct change *) = {
+		[ACCOUNT_LINK] = prepare_link, [ACCOUNT_REDEEM] = read_callback, [ACCOUNT_DISCONNECT] = find_account};
+	struct change *change = arena_zalloc(&request->arena, sizeof(*change));
+
+	if (!change) {
+		request_refuse_memory(request);
+		return;
+	}
+	change->request = request;
+	change->ask = (struct account_ask){.shard = request->worker->shard,
+		.done = on_done,
+		.verb = request->route->verb,
+		.snapshot = request->snapshot};
+	if (!preparers[change->ask.verb](change) || !CONFIG(MCP_GATEWAY))
+		return;
+	request_hold(request);
+	account_ask_start(request->worker->services->accounts, &change->ask);
+}
+
+const struct route page_holder_accounts_routes[] = {
+	{HTTP_GET, SLICE_INIT("/v1/me/accounts"), ACCESS_KEY, UINT32_MAX, .handle = page_accounts},
+	{HTTP_POST, SLICE_INIT("/v1/me/accounts/**"), ACCESS_KEY, UINT32_MAX, BODY_BYTES, .verb = ACCOUNT_LINK,
+		.handle = page_change},
+	{HTTP_DELETE, SLICE_INIT("/v1/me/accounts/**"), ACCESS_KEY, UINT32_MAX, .verb = ACCOUNT_DISCONNECT,
+		.handle = page_change},
+	{HTTP_GET, SLICE_INIT(ACCOUNT_CALLBACK_PATH), ACCESS_OPEN, .verb = ACCOUNT_REDEEM, .handle = page_change},
+	{0},
+};
