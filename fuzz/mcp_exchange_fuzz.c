@@ -56,6 +56,7 @@ NOT_REACHED(http_call_pause)
 NOT_REACHED(http_call_resume)
 NOT_REACHED(shard_snapshot_regional_origin)
 NOT_REACHED(mcp_server_get)
+NOT_REACHED(mcp_personal_get)
 
 static void check_message(struct slice body, struct pending *pending)
 {
@@ -204,7 +205,7 @@ static void call_tool(struct mcp_server *server, struct slice responses, struct 
 static void exchange_with(unsigned revision, struct slice responses, struct cuts cuts, struct text *record)
 {
 	struct mcp_servers own = {.registry = mcp_registry_open()};
-	struct mcp_server server = {.own = &own, .shared = mcp_shared_borrow(own.registry, "p/s", 0)};
+	struct mcp_server server = {.own = &own, .shared = mcp_shared_borrow(own.registry, "p/s", 0, NULL)};
 
 	fixture_reset();
 	run.request = fixture_open_request(0);

@@ -20,8 +20,7 @@ enum { TRIES_WHILE_CALLS_WAIT = 3, SETTINGS_BYTES_MAX = 1 << 20, HEAD_FRAME_BYTE
 #define RETRY_FIRST_NS (250 * NS_PER_MS)
 #define RETRY_MAX_NS (30 * NS_PER_S)
 #define RETRY_AFTER_MAX_NS (300 * NS_PER_S)
-#define READ_AGAIN_NS NS_PER_S            /* files and variables */
-#define ENDLESS_TOKEN_NS (300 * NS_PER_S) /* a token whose issuer names no end is renewed this often */
+#define READ_AGAIN_NS NS_PER_S /* files and variables */
 
 struct renewals {
 	struct courier *courier;
@@ -86,7 +85,7 @@ static uint64_t take_token(struct renewal *renewal)
 		log_outcome(renewal, LOG_INFO, "a credential was renewed again", NULL);
 	renewal->failures = 0;
 	if (!life_ns)
-		return exchange->asked ? ENDLESS_TOKEN_NS : READ_AGAIN_NS;
+		return exchange->asked ? TOKEN_ENDLESS_RENEW_NS : READ_AGAIN_NS;
 	return MAX(after_ns - MIN(spent_ns, after_ns), RETRY_FIRST_NS);
 }
 

@@ -54,7 +54,7 @@ const struct credential_settings *token_slot_read(
 
 void token_slot_ask(struct token_slot *slot, struct shard *from)
 {
-	if (!atomic_exchange(&slot->asked, true))
+	if (!atomic_exchange(&slot->asked, true) && slot->renewal_thread)
 		shard_post(slot->renewal_thread, &slot->ask, from);
 }
 

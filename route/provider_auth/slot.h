@@ -10,6 +10,8 @@
 #include "core/shard.h"
 #include "route/provider_auth/token_exchange.h"
 
+#define TOKEN_ENDLESS_RENEW_NS (300 * NS_PER_S) /* a token whose issuer names no end is renewed this often */
+
 struct settings;
 
 struct token_copy {
@@ -27,8 +29,8 @@ struct token_slot {
 	_Atomic uint64_t next_ask_ns;
 	atomic_uint users; /* credentials of snapshots */
 	metric renewals, failures;
-	struct shard *renewal_thread;
-	struct letter ask; /* the renewal thread sets `open` */
+	struct shard *renewal_thread; /* NULL: the calls that wait take turns at renewing it */
+	struct letter ask;            /* the renewal thread sets `open` */
 	pthread_mutex_t why_lock;
 	char why[TOKEN_EXCHANGE_WHY_BYTES];
 	struct token_copy copies[2];

@@ -128,6 +128,10 @@ static void finish_server(
 	server->upstream.per_caller =
 		server->caller_header || server->forward_headers.count || identity_is_callers(identity);
 	settings_check_caller_headers(load, server, node);
+	if (identity->source == SOURCE_TOKEN_EXCHANGE) {
+		server->token_endpoint.tls_ca = identity->ca;
+		derive_urls(load, &server->token_endpoint, &identity->token_url, 1, false);
+	}
 	if (identity->token_url && !identity->resource && url.data &&
 		!(identity->source == SOURCE_TOKEN_EXCHANGE && identity->audience))
 		identity->resource = config_copy(load->walk.memory, slice_cut(&url, '?')); /* a query may be secret */

@@ -97,6 +97,18 @@ static struct named_health *find_health(const struct maker *maker, const struct 
 	return named_health_of(maker->deployments, text_slice(&name));
 }
 
+static void make_backend(
+	const struct maker *maker, const struct upstream_settings *settings, unsigned index, struct backend *backend)
+{
+	backend->settings = settings;
+	backend->url = &settings->urls[index];
+	backend->allow = settings->guarded ? &maker->snapshot->settings->webhooks_allow : NULL;
+	backend->hosts = config_alloc(&maker->table->memory, maker->shard_count, sizeof(struct backend_host *));
+	set_headers(maker->table, backend);
+	if (CONFIG(TLS) && backend->url->tls)
+		set_tls(maker, backend);
+}
+
 static void make_group(const struct maker *maker, const struct upstream_settings *settings, struct backend_group *group)
 {
 	struct config_memory *memory = &maker->table->memory;
@@ -106,13 +118,7 @@ static void make_group(const struct maker *maker, const struct upstream_settings
 	for (; !memory->failed && group->count < settings->url_count; group->count++) {
 		struct backend *backend = &group->backends[group->count];
 
-		backend->settings = settings;
-		backend->url = &settings->urls[group->count];
-		backend->allow = settings->guarded ? &maker->snapshot->settings->webhooks_allow : NULL;
-		backend->hosts = config_alloc(memory, maker->shard_count, sizeof(struct backend_host *));
-		set_headers(maker->table, backend);
-		if (CONFIG(TLS) && backend->url->tls)
-			set_tls(maker, backend);
+		make_backend(maker, settings, group->count, backend);
 		backend->health = find_health(maker, group);
 		memory->failed |= !backend->health;
 	}
@@ -126,8 +132,11 @@ static struct backend_group *make_groups(const struct maker *maker, const struct
 	while (project_upstream(project, count))
 		count++;
 	groups = count ? config_alloc(&maker->table->memory, count, sizeof(*groups)) : NULL;
-	for (unsigned i = 0; groups && i < count; i++)
+	for (unsigned i = 0; groups && i < count; i++) {
 		make_group(maker, project_upstream(project, i), &groups[i]);
+		if (i < project->server_count && project->servers[i].token_endpoint.url_count)
+			make_backend(maker, &project->servers[i].token_endpoint, 0, &groups[i].token_endpoint);
+	}
 	return groups;
 }
 

@@ -29,6 +29,7 @@ struct backend {
 struct backend_group {
 	struct backend *backends;
 	unsigned count;
+	struct backend token_endpoint;      /* of a server with `token_exchange`; it has no health */
 	struct retry_budget *retry_budgets; /* by the shard's index */
 };
 

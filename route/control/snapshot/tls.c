@@ -236,8 +236,13 @@ static int make_upstream_clients(struct snapshot_tls *tls, const struct settings
 	int rc = 0;
 
 	for (unsigned p = 0; p < settings->project_count; p++)
-		for (unsigned i = 0; !rc && (upstream = project_upstream(&settings->projects[p], i)); i++)
+		for (unsigned i = 0; !rc && (upstream = project_upstream(&settings->projects[p], i)); i++) {
+			const struct identity_settings *identity = &upstream->credential.identity;
+
 			rc = add_upstream_client(tls, upstream, why, why_bytes);
+			if (!rc && identity->source == SOURCE_TOKEN_EXCHANGE && identity->ca)
+				rc = add_hook_client(tls, identity->ca, upstream->full_name, why, why_bytes);
+		}
 	return rc;
 }
 

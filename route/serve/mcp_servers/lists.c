@@ -16,7 +16,8 @@ static uint64_t await_all(const struct mcp_view *view, uint64_t since_ns)
 	for (unsigned i = 0; i < view->project->server_count; i++) {
 		struct mcp_server *server = mcp_view_server(view, i);
 
-		for (unsigned kind = 0; server && kind < MCP_LIST_KINDS; kind++)
+		for (unsigned kind = 0; server && !server->settings->upstream.per_caller && kind < MCP_LIST_KINDS;
+			kind++)
 			if (mcp_server_cached(server, kind)->started_ns < since_ns && mcp_fetch_start(server, kind))
 				until_ns = since_ns + MCP_FETCH_NS + NS_PER_S;
 	}

@@ -54,6 +54,11 @@ struct mcp_found {
 int mcp_lists_find(struct request *request, const struct project_settings *project, enum mcp_list_kind kind,
 	struct slice name, struct mcp_found *found);
 
+/* Whether the server's only tool for this caller is `connect`, and the members of its result. NULL data: out of memory.
+ */
+bool mcp_offers_connect(struct request *request, const struct project_settings *project, unsigned server);
+struct slice mcp_connect_result(struct request *request, const struct mcp_server_settings *server);
+
 struct mcp_page {
 	struct slice members; /* "tools":[...] and perhaps ,"nextCursor":"...", in the request's arena */
 	uint64_t ttl_ms;

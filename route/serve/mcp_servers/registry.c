@@ -31,30 +31,41 @@ void mcp_registry_close(struct mcp_registry *registry)
 	free(registry);
 }
 
-static struct mcp_shared *find_or_add(struct mcp_registry *registry, const char *name, uint64_t fingerprint)
+static struct mcp_shared *find_or_add(
+	struct mcp_registry *registry, const char *name, uint64_t fingerprint, const struct mcp_owner *owner)
 {
 	size_t name_bytes = strlen(name) + 1;
 	struct mcp_shared *shared;
 
 	list_for_each (known, &registry->servers, struct mcp_shared, link)
-		if (known->fingerprint == fingerprint && strcmp(known->name, name) == 0)
+		if (known->fingerprint == fingerprint && strcmp(known->name, name) == 0 &&
+			strcmp(known->owner.caller, owner->caller) == 0)
 			return known;
 	shared = calloc(1, sizeof(*shared) + name_bytes);
-	if (!shared)
+	if (!shared || (owner->has_token && !(shared->token = calloc(1, sizeof(*shared->token))))) {
+		free(shared);
 		return NULL;
+	}
+	if (shared->token)
+		pthread_mutex_init(&shared->token->slot.why_lock, NULL);
+	if (owner->common)
+		owner->common->users++;
+	shared->owner = *owner;
 	shared->fingerprint = fingerprint;
 	memcpy(shared->name, name, name_bytes);
 	list_init(&shared->sessions);
+	list_init(&shared->channels);
 	list_append(&registry->servers, &shared->link);
 	return shared;
 }
 
-struct mcp_shared *mcp_shared_borrow(struct mcp_registry *registry, const char *name, uint64_t fingerprint)
+struct mcp_shared *mcp_shared_borrow(
+	struct mcp_registry *registry, const char *name, uint64_t fingerprint, const struct mcp_owner *owner)
 {
 	struct mcp_shared *shared;
 
 	pthread_mutex_lock(&registry->lock);
-	shared = find_or_add(registry, name, fingerprint);
+	shared = find_or_add(registry, name, fingerprint, owner ? owner : &(struct mcp_owner){.common = NULL});
 	if (shared)
 		shared->users++;
 	pthread_mutex_unlock(&registry->lock);
@@ -76,6 +87,11 @@ bool mcp_shared_give(struct mcp_registry *registry, struct mcp_shared *shared, b
 		for (unsigned kind = 0; kind < MCP_LIST_KINDS; kind++)
 			mcp_list_give(shared->lists[kind].cached.list);
 		mcp_sessions_free(&shared->sessions);
+		if (shared->owner.common)
+			mcp_shared_give(registry, shared->owner.common, true);
+		if (shared->token)
+			explicit_bzero(shared->token, sizeof(*shared->token));
+		free(shared->token);
 		free(shared->instructions);
 		free(shared);
 	}
@@ -120,6 +136,21 @@ static bool replace(struct mcp_cached *cached, struct mcp_cached *next)
 	return is_new;
 }
 
+/* A caller's list stays private, and a refusal of one caller says nothing of the server. */
+static void tell_common(const struct mcp_shared *shared, enum mcp_list_kind kind, struct mcp_cached outcome)
+{
+	struct mcp_shared *common = shared->owner.common;
+
+	if (outcome.status == 401 || outcome.status == 403 ||
+		(shared->token && !token_slot_is_valid(&shared->token->slot, outcome.finished_ns)))
+		return;
+	outcome.list = NULL;
+	outcome.version = ++common->lists[kind].version;
+	common->lists[kind].cached = outcome;
+	common->list_failures += outcome.failed;
+	common->revision = shared->revision;
+}
+
 bool mcp_shared_publish(struct mcp_registry *registry, struct mcp_shared *shared, enum mcp_list_kind kind,
 	const struct mcp_cached *fetched)
 {
@@ -128,6 +159,8 @@ bool mcp_shared_publish(struct mcp_registry *registry, struct mcp_shared *shared
 
 	pthread_mutex_lock(&registry->lock);
 	shared->list_failures += next.failed;
+	if (shared->owner.common)
+		tell_common(shared, kind, next);
 	if (next.started_ns >= cached->started_ns)
 		is_new = replace(cached, &next);
 	shared->lists[kind].version = cached->version;
@@ -187,7 +220,8 @@ static uint64_t count_list_failures(const struct mcp_shared *shared)
 static bool has_successor(const struct mcp_registry *registry, const struct mcp_shared *shared)
 {
 	for (const struct list *link = shared->link.next; link != &registry->servers; link = link->next)
-		if (strcmp(container_of(link, struct mcp_shared, link)->name, shared->name) == 0)
+		if (!container_of(link, struct mcp_shared, link)->owner.common &&
+			strcmp(container_of(link, struct mcp_shared, link)->name, shared->name) == 0)
 			return true;
 	return false;
 }
@@ -212,7 +246,7 @@ void mcp_registry_print_metrics(struct mcp_registry *registry, struct text *text
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		metrics_print_head(text, rows[i].name, rows[i].type, rows[i].help);
 		list_for_each (shared, &registry->servers, const struct mcp_shared, link)
-			if (last_fetch(shared)->version && !has_successor(registry, shared))
+			if (!shared->owner.common && last_fetch(shared)->version && !has_successor(registry, shared))
 				metrics_print_labelled(
 					text, rows[i].name, "server", shared->name, rows[i].value(shared));
 	}

@@ -35,7 +35,23 @@ struct mcp_cached {
 	uint64_t unseen_changes;    /* announcements after which the list was the same */
 };
 
+/* One caller's token for one server. */
+struct mcp_token {
+	struct token_slot slot;
+	atomic_bool renewing; /* the shard that has set it is the slot's writer */
+	_Atomic uint64_t renew_ns;
+};
+
+/* A server with `per_caller` is there once for each caller, and once in common, only to say how it is doing. */
+struct mcp_owner {
+	struct mcp_shared *common; /* NULL: no caller owns this one */
+	char caller[1 + sizeof(((struct key_settings *)NULL)->id) + PERSON_NAME_BYTES];
+	bool has_token;
+};
+
 struct mcp_shared {
+	struct mcp_owner owner;
+	struct mcp_token *token; /* NULL: its owner has none */
 	struct list link;
 	uint64_t fingerprint; /* of its settings */
 	unsigned users;       /* shards */
@@ -50,6 +66,10 @@ struct mcp_shared {
 	} lists[MCP_LIST_KINDS];
 	struct list sessions; /* the least recently used first */
 	unsigned session_count;
+	struct list channels;                    /* likewise */
+	char last_failure[UPSTREAM_CAUSE_BYTES]; /* the cause, of a list or any other request; it stays after a success
+						  */
+	uint64_t last_failure_ns;                /* 0: there was none */
 	uint64_t list_failures;
 	char *instructions; /* from malloc(); NULL: none */
 	char name[];        /* PROJECT/NAME */
@@ -64,8 +84,9 @@ struct mcp_registry {
 	unsigned stream_count;
 };
 
-/* NULL: out of memory. */
-struct mcp_shared *mcp_shared_borrow(struct mcp_registry *registry, const char *name, uint64_t fingerprint);
+/* `owner` may be NULL. NULL: out of memory. */
+struct mcp_shared *mcp_shared_borrow(
+	struct mcp_registry *registry, const char *name, uint64_t fingerprint, const struct mcp_owner *owner);
 
 /* False: the caller is its last user and keeps it, since it has sessions to end. `at_once` forgets them. */
 bool mcp_shared_give(struct mcp_registry *registry, struct mcp_shared *shared, bool at_once);

@@ -5,6 +5,7 @@
 #include "route/control/endpoints/endpoint_table.h"
 #include "route/control/snapshot/backends.h"
 #include "route/serve/mcp_servers/notification.h"
+#include "route/serve/mcp_servers/personal.h"
 #include "route/serve/mcp_servers/sessions.h"
 
 #include <assert.h>
@@ -26,7 +27,7 @@ uint32_t mcp_server_tag(const struct mcp_server_settings *server)
 static uint64_t mix_identity(uint64_t hash, const struct identity_settings *identity)
 {
 	const char *const parts[] = {identity->token_url, identity->audience, identity->scope, identity->tenant_id,
-		identity->client_id, identity->credentials_file, identity->credentials_json};
+		identity->client_id, identity->credentials_file, identity->credentials_json, identity->resource};
 
 	for (size_t i = 0; identity->given && i < sizeof(parts) / sizeof(parts[0]); i++)
 		hash = mix(hash + identity->source, parts[i] ? parts[i] : "");
@@ -45,6 +46,9 @@ static uint64_t fingerprint(const struct mcp_servers *own, const struct project_
 		hash = mix(mix(hash, upstream->headers[i].name), upstream->headers[i].value);
 	for (unsigned i = 0; i < settings->tools.count; i++)
 		hash = mix(hash, settings->tools.list[i]);
+	for (unsigned i = 0; i < settings->forward_headers.count; i++)
+		hash = mix(hash + 1, settings->forward_headers.list[i]);
+	hash = mix(hash, settings->caller_header ? settings->caller_header : "");
 	return mix_identity(hash, &upstream->credential.identity);
 }
 
@@ -73,12 +77,13 @@ static void follow_current(struct mcp_server *server)
 	const struct key_settings member = {.workspace = server->project->workspace};
 	const struct project_settings *project =
 		project_find(own->current->shared->endpoints, slice_of_string(server->project->id), &member);
+	const struct mcp_shared *common = server->shared->owner.common ? server->shared->owner.common : server->shared;
 
 	for (unsigned i = 0; project && i < project->server_count; i++) {
-		if (strcmp(project->servers[i].upstream.full_name, server->shared->name) == 0 &&
-			fingerprint(own, project, &project->servers[i]) == server->shared->fingerprint) {
+		if (strcmp(project->servers[i].upstream.full_name, common->name) == 0 &&
+			fingerprint(own, project, &project->servers[i]) == common->fingerprint) {
 			bind_to(server, own->current, project, i);
-			server->removed = false;
+			server->removed = server->personal && server->personal->has_left;
 			return;
 		}
 	}
@@ -87,20 +92,19 @@ static void follow_current(struct mcp_server *server)
 }
 
 static struct mcp_server *add(struct mcp_servers *own, struct shard_snapshot *snapshot,
-	const struct project_settings *project, unsigned index)
+	const struct project_settings *project, unsigned index, struct mcp_shared *shared, struct mcp_server **bucket)
 {
-	const struct mcp_server_settings *settings = &project->servers[index];
-	struct mcp_server *server = calloc(1, sizeof(*server)), **bucket = bucket_of(own, settings->upstream.full_name);
+	struct mcp_server *server = shared ? calloc(1, sizeof(*server)) : NULL;
 
-	if (server)
-		server->shared = mcp_shared_borrow(
-			own->registry, settings->upstream.full_name, fingerprint(own, project, settings));
-	if (!server || !server->shared) {
-		free(server);
+	if (!server) {
+		if (shared)
+			mcp_shared_give(own->registry, shared, true);
 		return NULL;
 	}
 	server->own = own;
-	server->tag = mcp_server_tag(settings);
+	server->shared = shared;
+	server->bucket = bucket;
+	server->tag = mcp_server_tag(&project->servers[index]);
 	bind_to(server, snapshot, project, index);
 	follow_current(server);
 	list_append(&own->all, &server->link);
@@ -121,7 +125,16 @@ struct mcp_server *mcp_server_get(struct mcp_servers *own, struct shard_snapshot
 			(strcmp(server->shared->name, name) == 0 &&
 				server->shared->fingerprint == fingerprint(own, project, settings)))
 			return server;
-	return add(own, snapshot, project, index);
+	return add(own, snapshot, project, index,
+		mcp_shared_borrow(own->registry, name, fingerprint(own, project, settings), NULL),
+		bucket_of(own, name));
+}
+
+struct mcp_server *mcp_server_add_like(
+	const struct mcp_server *common, struct mcp_shared *shared, struct mcp_server **bucket)
+{
+	return add(common->own, common->snapshot, common->project,
+		(unsigned)(common->settings - common->project->servers), shared, bucket);
 }
 
 struct mcp_servers *mcp_servers_open(
@@ -134,6 +147,7 @@ struct mcp_servers *mcp_servers_open(
 	own->worker = worker;
 	own->registry = registry;
 	own->current = current;
+	own->personal_counts.seed = worker->services->sketch_seed;
 	list_init(&own->all);
 	list_init(&own->waits);
 	list_init(&own->notifications);
@@ -157,7 +171,7 @@ void mcp_servers_configure(struct mcp_servers *own, struct shard_snapshot *curre
 /* The last shard to let go of a server ends its sessions first, unless there is no time for that. */
 static void drop(struct mcp_server *server, bool at_once)
 {
-	struct mcp_server **at = bucket_of(server->own, server->shared->name);
+	struct mcp_server **at = server->bucket;
 
 	if (!mcp_shared_give(server->own->registry, server->shared, at_once)) {
 		mcp_sessions_end_idle(server, 0);
@@ -169,6 +183,7 @@ static void drop(struct mcp_server *server, bool at_once)
 	list_remove(&server->link);
 	for (unsigned kind = 0; kind < MCP_LIST_KINDS; kind++)
 		mcp_list_give(server->copies[kind].list);
+	mcp_personal_free(server);
 	shard_snapshot_give(server->snapshot);
 	free(server);
 }
@@ -179,6 +194,8 @@ void mcp_servers_sweep(struct mcp_servers *own)
 		struct mcp_server *server = container_of(link, struct mcp_server, link);
 
 		next = link->next;
+		if (server->personal)
+			mcp_personal_sweep(server);
 		if (server->removed && !server->holds)
 			drop(server, false);
 		else
@@ -204,8 +221,9 @@ bool mcp_servers_finish(struct mcp_servers *own)
 	timer_disarm(mcp_timers(own), &own->stream_timer);
 	list_for_each_safe (server, &own->all, struct mcp_server, link) {
 		mcp_fetch_stop(server);
-		assert(!server->holds);
-		drop(server, is_late);
+		assert(server->holds == server->channel_count);
+		if (!server->channel_count) /* they close once no shard reads them */
+			drop(server, is_late);
 	}
 	if (is_late)
 		mcp_notifications_cancel(own);

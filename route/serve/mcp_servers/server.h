@@ -2,10 +2,11 @@
 #ifndef ROUTE_SERVE_MCP_SERVERS_SERVER_H
 #define ROUTE_SERVE_MCP_SERVERS_SERVER_H
 
+#include "core/tally.h"
 #include "route/serve/call/shard.h"
 #include "route/serve/mcp_servers/registry.h"
 
-enum { MCP_SERVER_BUCKETS = 64, MCP_SESSION_COPIES = 512 };
+enum { MCP_SERVER_BUCKETS = 64, MCP_PERSONAL_BUCKETS = 1024, MCP_SESSION_COPIES = 512 };
 
 struct mcp_servers {
 	struct worker *worker;
@@ -19,7 +20,10 @@ struct mcp_servers {
 	unsigned notification_count;
 	struct timer stream_timer;
 	bool draining;
-	uint64_t finish_by_ns; /* 0: requests may still run */
+	uint64_t finish_by_ns;                                     /* 0: requests may still run */
+	struct mcp_server *personal_buckets[MCP_PERSONAL_BUCKETS]; /* by fingerprint */
+	struct tally personal_counts;                              /* by key */
+	unsigned personal_count;
 };
 
 /* It is made at its first use. Only a sweep frees it, so a pointer is good for one event, or while it is held. */
@@ -31,13 +35,13 @@ struct mcp_server {
 	const struct mcp_server_settings *settings;
 	const struct backend *backend;
 	uint32_t tag;
-	unsigned holds;
+	unsigned holds, channel_count; /* each channel is among the holds */
 	bool removed; /* from the configuration */
 	struct mcp_cached copies[MCP_LIST_KINDS];
 	struct mcp_fetch *fetches[MCP_LIST_KINDS]; /* NULL: none runs */
 	struct mcp_feed *watch;                    /* NULL: this shard does not watch it */
 	struct list link;
-	struct mcp_server *next; /* in its bucket */
+	struct mcp_server **bucket, *next;
 };
 
 static inline struct mcp_servers *mcp_servers_of(const struct request *request)
@@ -58,6 +62,29 @@ static inline struct timers *mcp_timers(const struct mcp_servers *own)
 /* `project` is of `snapshot`. NULL: out of memory. */
 struct mcp_server *mcp_server_get(struct mcp_servers *own, struct shard_snapshot *snapshot,
 	const struct project_settings *project, unsigned index);
+
+/* A second instance of `common`, in that bucket. It takes over `shared`, which may be NULL. NULL: out of memory. */
+struct mcp_server *mcp_server_add_like(
+	const struct mcp_server *common, struct mcp_shared *shared, struct mcp_server **bucket);
+
+/* personal.c: the instance of a server with `per_caller` that belongs to the request's caller. NULL: there is no room.
+ */
+struct mcp_server *mcp_personal_get(struct mcp_server *common, struct request *request);
+
+/* The server as the request's caller knows it. `request` may be NULL, and so may `server` and the result. */
+static inline struct mcp_server *mcp_server_for(struct mcp_server *server, struct request *request)
+{
+	return server && server->settings->upstream.per_caller && request && request->key
+		       ? mcp_personal_get(server, request)
+		       : server;
+}
+
+static inline struct mcp_server *mcp_server_of(
+	struct request *request, const struct project_settings *project, unsigned index)
+{
+	return mcp_server_for(
+		mcp_server_get(mcp_servers_of(request), request->shard_snapshot, project, index), request);
+}
 
 /* Valid until the next call for the same server and kind. */
 static inline const struct mcp_cached *mcp_server_cached(struct mcp_server *server, enum mcp_list_kind kind)

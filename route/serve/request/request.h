@@ -67,7 +67,6 @@ struct request {
 	const struct workspace_settings *workspace; /* the key's; NULL: unknown */
 	const struct limit_subject *subject;        /* the key's limits */
 	const struct limit_answer *admission;       /* by route/serve/call/admission.c; NULL: it was not asked */
-	const struct mcp_origin *mcp_origin;        /* NULL: no MCP server has needed its headers */
 	bool master_key;                            /* the caller sent the master key */
 	struct {
 		const struct admin_token_settings *token; /* NULL: the master key */

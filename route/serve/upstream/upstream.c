@@ -23,6 +23,8 @@ static const struct credential_settings *renewing_credential(const struct upstre
 	const struct credential_settings *credential =
 		options->backend ? &options->backend->settings->credential : options->provider.credential;
 
+	if (options->caller && options->caller->credential)
+		return options->caller->credential;
 	return credential && (credential->slot || credential->identity.given) ? credential : NULL;
 }
 
@@ -103,7 +105,8 @@ static size_t head_bytes(const struct upstream_options *options, const struct cr
 		bytes += SIGNATURE_BYTES + strlen(credential->access_key_id) +
 			 slice_of_string(credential->session_token).size;
 	if (options->backend)
-		return bytes + strlen(options->backend->url->path) + options->backend->header_lines.size;
+		return bytes + strlen(options->backend->url->path) + options->backend->header_lines.size +
+		       (options->caller ? options->caller->lines.size : 0);
 	return bytes + strlen(request->provider->host) + upstream_configured_bytes(request) +
 	       slice_of_string(request->provider->api_version).size + request->content_type.size +
 	       request->anthropic_version.size + request->anthropic_beta.size;
@@ -111,7 +114,8 @@ static size_t head_bytes(const struct upstream_options *options, const struct cr
 
 static void add_request_line(const struct upstream_options *options, struct text *head)
 {
-	struct slice base = slice_of_string(options->backend ? options->backend->url->path : NULL);
+	struct slice base =
+		slice_of_string(options->backend && !options->has_whole_path ? options->backend->url->path : NULL);
 
 	text_add(head, options->method);
 	text_char(head, ' ');
@@ -142,6 +146,8 @@ static struct slice write_head(struct upstream_call *call)
 	add_request_line(options, head);
 	if (options->backend) {
 		text_add(head, options->backend->header_lines);
+		if (options->caller)
+			text_add(head, options->caller->lines);
 		dialect_authorize_bearer(&request, head);
 	} else {
 		upstream_add_headers(&request, slice_equal(options->method, SLICE("POST")), head);
@@ -168,6 +174,8 @@ static enum upstream_problem take_origin(struct upstream_call *call)
 {
 	const struct upstream_options *options = &call->options;
 
+	if (options->backend && options->backend->settings->per_caller && !options->caller)
+		return UPSTREAM_NO_MEMORY; /* nothing else leaves a request without its caller */
 	if (options->backend)
 		return backend_address_aim(&call->address, &call->http);
 	call->http.origin =
@@ -195,6 +203,8 @@ static bool has_to_wait(struct upstream_call *call, uint64_t now_ns)
 	const struct upstream_options *options = &call->options;
 	const struct credential_settings *credential = renewing_credential(options);
 
+	if (options->caller && options->caller->credential)
+		options->caller->renew(options->caller->owner);
 	return (options->backend && backend_address_is_coming(&call->address, now_ns)) ||
 	       (credential && credential->slot && upstream_token_is_coming(&call->token, credential->slot, now_ns));
 }
@@ -237,7 +247,7 @@ static void begin_waiting(struct upstream_call *call)
 		.head = &call->head};
 	call->problem = options->backend ? backend_address_open(&call->address, options->snapshot, options->backend)
 					 : UPSTREAM_READY;
-	call->wait_until_ns = shard_now_ns(shard_of(call)) + options->wait_max_ns;
+	call->wait_until_ns = shard_now_ns(shard_of(call)) + (options->caller && options->caller->credential ? TOKEN_WAIT_NS : options->wait_max_ns);
 	look(&call->timer);
 }
 

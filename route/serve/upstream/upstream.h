@@ -39,12 +39,21 @@ enum upstream_on_401 {
 	UPSTREAM_REPORT, /* nothing: the owner gets the response */
 };
 
+/* For whom a request goes to a backend with `per_caller`. */
+struct upstream_caller {
+	struct slice lines;                           /* whole header lines */
+	const struct credential_settings *credential; /* its slot has the caller's token; NULL: the backend's applies */
+	void (*renew)(void *owner);                   /* starts a renewal of that token, if one is due */
+	void *owner;
+};
+
 struct upstream_options {
 	const struct upstream_handler *handler;
 	struct shard_snapshot *snapshot;
 	struct arena *arena;
-	const struct backend *backend;    /* of the snapshot; NULL: the request goes to a provider */
-	struct upstream_request provider; /* that provider, its credential, and what its dialect writes */
+	const struct backend *backend;        /* of the snapshot; NULL: the request goes to a provider */
+	const struct upstream_caller *caller; /* NULL: nobody */
+	struct upstream_request provider;     /* that provider, its credential, and what its dialect writes */
 	unsigned provider_index;
 	struct slice method;      /* NULL data: `lines` are the whole head */
 	struct slice path, query; /* a backend's path is below its URL; NULL data in `path`: out of memory */
@@ -54,9 +63,10 @@ struct upstream_options {
 	unsigned piece_count;
 	struct http_upload *upload;
 	struct http_timeouts timeouts;
-	uint64_t wait_max_ns;    /* for an address and a token */
+	uint64_t wait_max_ns;    /* for an address and a token; with a caller's token, TOKEN_WAIT_NS */
 	uint64_t body_bytes_max; /* of the response */
 	uint32_t head_bytes_max; /* likewise; 0: UPSTREAM_RESPONSE_HEAD_BYTES_MAX */
+	bool has_whole_path;     /* `path` replaces that of the backend's URL */
 	bool upgrade, once;      /* as in struct http_call */
 	bool paused;             /* as after upstream_pause() */
 	enum upstream_on_401 on_401;

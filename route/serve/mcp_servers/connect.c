@@ -1,0 +1,79 @@
+/* What a server offers a caller who has no token for it: nothing, or with `user_oauth` the one tool `connect`. */
+#include "route/serve/mcp_servers/personal.h"
+
+#include "core/json_write.h"
+#include "route/serve/request/challenge.h"
+
+enum { MESSAGE_BYTES = 1024 };
+#define TTL_NS NS_PER_S /* a client that does not listen for changes asks again */
+
+static bool has_connect_tool(const struct mcp_server *server)
+{
+	return mcp_is_stranger(server) && server->settings->upstream.credential.identity.source == SOURCE_USER_OAUTH;
+}
+
+/* It has a parser of its own, since the worker's holds the client's request. False: out of memory. */
+static bool add_tool(struct mcp_list *list, const struct mcp_server_settings *server)
+{
+	static char all[] = "*", *globs[] = {all};
+	const struct mcp_server_settings unfiltered = {
+		.prefix = server->prefix, .tools = {.list = globs, .count = 1}, .max_tools = 1};
+	char memory[MESSAGE_BYTES + BUFFER_PADDING_BYTES] = "";
+	struct text tool = text_over(memory, MESSAGE_BYTES);
+	struct json_parser *json = json_parser_open(MESSAGE_BYTES);
+	struct json_error syntax;
+	const char *why;
+	bool is_added;
+
+	text_format(&tool,
+		"{\"name\":\"" MCP_CONNECT_TOOL
+		"\",\"description\":\"The tools of %s need the user's own account, which is "
+		"not connected yet. This returns the link at which the user connects it.\","
+		"\"inputSchema\":{\"type\":\"object\",\"properties\":{}},\"annotations\":{\"readOnlyHint\":true}}",
+		server->upstream.name);
+	is_added = json && json_parse(json, text_slice(&tool), &syntax) == 0 &&
+		   mcp_list_add(list, MCP_TOOLS, &unfiltered, json, 0, &why) == 0;
+	if (json)
+		json_parser_close(json);
+	return is_added;
+}
+
+void mcp_stranger_publish(struct mcp_server *server, enum mcp_list_kind kind)
+{
+	struct mcp_cached result = *mcp_server_cached(server, kind);
+
+	if (result.list) {
+		result.list->references++;
+	} else if (!(result.list = mcp_list_make()) ||
+		   (kind == MCP_TOOLS && has_connect_tool(server) && !add_tool(result.list, server->settings)) ||
+		   !mcp_list_seal(result.list)) {
+		mcp_list_give(result.list);
+		return;
+	}
+	result.started_ns = result.finished_ns = mcp_now_ns(server->own);
+	result.ttl_ns = TTL_NS;
+	result.changes.all = server->shared->lists[kind].changes;
+	mcp_shared_publish(server->own->registry, server->shared, kind, &result);
+}
+
+bool mcp_offers_connect(struct request *request, const struct project_settings *project, unsigned server)
+{
+	return request && project->servers[server].upstream.per_caller &&
+	       has_connect_tool(mcp_server_of(request, project, server));
+}
+
+struct slice mcp_connect_result(struct request *request, const struct mcp_server_settings *server)
+{
+	char memory[MESSAGE_BYTES];
+	struct text message = text_over(memory, sizeof(memory));
+	struct text json = arena_text(&request->arena, 8 * MESSAGE_BYTES);
+
+	text_literal(&message, "Ask the user to open ");
+	challenge_print_origin(request, &message);
+	text_format(
+		&message, "/ui/me and to press Connect beside %s. Its tools appear afterwards.", server->upstream.name);
+	text_literal(&json, "\"content\":[{\"type\":\"text\"");
+	json_put_text(&json, "text", text_slice(&message));
+	text_literal(&json, "}]");
+	return text_or(&json, SLICE_NONE);
+}
