@@ -7,7 +7,7 @@
 enum { MESSAGE_BYTES = 1024 };
 #define TTL_NS NS_PER_S /* a client that does not listen for changes asks again */
 
-static bool has_connect_tool(const struct mcp_server *server)
+bool mcp_has_connect_tool(const struct mcp_server *server)
 {
 	return mcp_is_stranger(server) && server->settings->upstream.credential.identity.source == SOURCE_USER_OAUTH;
 }
@@ -45,7 +45,7 @@ void mcp_stranger_publish(struct mcp_server *server, enum mcp_list_kind kind)
 	if (result.list) {
 		result.list->references++;
 	} else if (!(result.list = mcp_list_make()) ||
-		   (kind == MCP_TOOLS && has_connect_tool(server) && !add_tool(result.list, server->settings)) ||
+		   (kind == MCP_TOOLS && mcp_has_connect_tool(server) && !add_tool(result.list, server->settings)) ||
 		   !mcp_list_seal(result.list)) {
 		mcp_list_give(result.list);
 		return;
@@ -58,11 +58,11 @@ void mcp_stranger_publish(struct mcp_server *server, enum mcp_list_kind kind)
 
 bool mcp_offers_connect(struct request *request, const struct project_settings *project, unsigned server)
 {
-	return request && project->servers[server].upstream.per_caller &&
-	       has_connect_tool(mcp_server_of(request, project, server));
+	return mcp_has_connect_tool(mcp_server_of(request, project, server));
 }
 
-struct slice mcp_connect_result(struct request *request, const struct mcp_server_settings *server)
+struct slice mcp_connect_reply(
+	struct request *request, const struct mcp_server_settings *server, struct slice id, enum mcp_revision revision)
 {
 	char memory[MESSAGE_BYTES];
 	struct text message = text_over(memory, sizeof(memory));
@@ -75,5 +75,5 @@ struct slice mcp_connect_result(struct request *request, const struct mcp_server
 	text_literal(&json, "\"content\":[{\"type\":\"text\"");
 	json_put_text(&json, "text", text_slice(&message));
 	text_literal(&json, "}]");
-	return text_or(&json, SLICE_NONE);
+	return json.full ? SLICE_NONE : mcp_result_write(&request->arena, id, revision, text_slice(&json));
 }

@@ -5,6 +5,7 @@
 #ifndef ROUTE_SERVE_MCP_SERVERS_LISTS_H
 #define ROUTE_SERVE_MCP_SERVERS_LISTS_H
 
+#include "proto/mcp/mcp.h"
 #include "route/serve/request/request.h"
 
 enum mcp_list_kind { MCP_TOOLS, MCP_PROMPTS, MCP_RESOURCES, MCP_TEMPLATES, MCP_LIST_KINDS };
@@ -54,10 +55,10 @@ struct mcp_found {
 int mcp_lists_find(struct request *request, const struct project_settings *project, enum mcp_list_kind kind,
 	struct slice name, struct mcp_found *found);
 
-/* Whether the server's only tool for this caller is `connect`, and the members of its result. NULL data: out of memory.
- */
+/* Whether the server's only tool for this caller is `connect`, and the response to its call. NULL data: no memory. */
 bool mcp_offers_connect(struct request *request, const struct project_settings *project, unsigned server);
-struct slice mcp_connect_result(struct request *request, const struct mcp_server_settings *server);
+struct slice mcp_connect_reply(
+	struct request *request, const struct mcp_server_settings *server, struct slice id, enum mcp_revision revision);
 
 struct mcp_page {
 	struct slice members; /* "tools":[...] and perhaps ,"nextCursor":"...", in the request's arena */

@@ -29,6 +29,7 @@ void mcp_personal_renew(void *server);
 
 /* connect.c: stands in for the fetch of a stranger's list. */
 void mcp_stranger_publish(struct mcp_server *server, enum mcp_list_kind kind);
+bool mcp_has_connect_tool(const struct mcp_server *server); /* accepts NULL */
 
 static inline bool mcp_is_stranger(const struct mcp_server *server)
 {
