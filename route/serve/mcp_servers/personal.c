@@ -98,9 +98,27 @@ static void leave(struct mcp_server *server)
 	mcp_watch_stop(server);
 }
 
+static uint64_t connection_of(const struct mcp_server *server, const struct account_id *account)
+{
+	struct worker *worker = server->own->worker;
+
+	return account_connection(worker->services->accounts, account, server->settings, shard_wall_ns(worker->shard));
+}
+
 static bool uses_accounts(const struct mcp_server *server)
 {
 	return server->settings->upstream.credential.identity.source == SOURCE_USER_OAUTH;
+}
+
+static void follow_account(struct mcp_server *server)
+{
+	struct mcp_personal *personal = server->personal;
+	uint64_t generation = uses_accounts(server) ? accounts_generation(server->own->worker->services->accounts) : 0;
+
+	if (generation != personal->accounts_generation &&
+		connection_of(server, &personal->account) != personal->connection)
+		leave(server);
+	personal->accounts_generation = generation;
 }
 
 static struct mcp_server *add(
@@ -115,8 +133,14 @@ static struct mcp_server *add(
 		free(personal);
 		return NULL;
 	}
+	if (uses_accounts(common)) {
+		personal->account =
+			account_id_of(key_id.data, request->person ? request->person->user : NULL, common->settings);
+		personal->accounts_generation = accounts_generation(own->worker->services->accounts);
+		personal->connection = connection_of(common, &personal->account);
+	}
 	server = mcp_server_add_like(common,
-		mcp_shared_borrow(own->registry, common->shared->name, hash, owner),
+		mcp_shared_borrow(own->registry, common->shared->name, hash + personal->connection, owner),
 		&own->personal_buckets[hash % MCP_PERSONAL_BUCKETS]);
 	if (!server) {
 		tally_subtract(&own->personal_counts, key_id, 1);
@@ -127,7 +151,7 @@ static struct mcp_server *add(
 	server->personal = personal;
 	memcpy(personal->key_id, key_id.data, key_id.size);
 	personal->is_stranger =
-		uses_accounts(common) ? true : owner->has_token && !has_own_token(request);
+		uses_accounts(common) ? !personal->connection : owner->has_token && !has_own_token(request);
 	personal->credential.slot = owner->has_token ? &server->shared->token->slot : NULL;
 	personal->credential.identity.given = true;
 	personal->upstream = (struct upstream_caller){.credential = owner->has_token ? &personal->credential : NULL,
@@ -152,6 +176,7 @@ static struct mcp_server *find_or_add(struct mcp_server *common, const struct re
 		if (server->shared->owner.common != common->shared ||
 			strcmp(server->shared->owner.caller, owner.caller) != 0)
 			continue;
+		follow_account(server);
 		if (!server->personal->has_left)
 			return server;
 	}
@@ -177,6 +202,7 @@ void mcp_personal_sweep(struct mcp_server *server)
 	struct mcp_personal *personal = server->personal;
 	uint64_t idle_ns = mcp_now_ns(server->own) - personal->used_ns;
 
+	follow_account(server);
 	if (idle_ns >= MCP_SESSION_IDLE_NS ||
 		(idle_ns >= BUSY_NS && exceeds_share(server->own, personal->key_id, IDLE_SHARE)))
 		leave(server);

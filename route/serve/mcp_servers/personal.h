@@ -5,6 +5,7 @@
 #ifndef ROUTE_SERVE_MCP_SERVERS_PERSONAL_H
 #define ROUTE_SERVE_MCP_SERVERS_PERSONAL_H
 
+#include "route/serve/accounts/accounts.h"
 #include "route/serve/mcp_servers/server.h"
 
 #define MCP_CONNECT_TOOL "connect"
@@ -19,6 +20,9 @@ struct mcp_personal {
 	/* Of `token_exchange`: that token of the person which lasts longest, from malloc(). */
 	char *subject_token;
 	uint64_t subject_expires_at_ns;
+	/* Of `user_oauth`. Another connection gets another instance. */
+	struct account_id account;
+	uint64_t connection, accounts_generation;
 };
 
 void mcp_personal_sweep(struct mcp_server *server);

@@ -14,6 +14,7 @@ struct renewal {
 	struct shard_snapshot *snapshot;
 	uint64_t started_ns;
 	struct arena arena;
+	struct account_ask ask;
 	struct credential_settings credential; /* the server's, with the person's token as its key */
 	struct token_exchange exchange;
 	struct upstream_call upstream;
@@ -114,6 +115,38 @@ static void trade(struct renewal *renewal)
 			.body_bytes_max = TOKEN_EXCHANGE_DOCUMENT_BYTES_MAX});
 }
 
+/* ---- user_oauth ---- */
+
+static void on_account(struct account_ask *ask)
+{
+	const struct token token = {.parts[TOKEN_KEY] = ask->text, .life_ns = ask->life_ns};
+
+	finish(container_of(ask, struct renewal, ask), ask->result ? NULL : &token, token.life_ns, ask->why);
+	if (token.parts[TOKEN_KEY])
+		explicit_bzero(token.parts[TOKEN_KEY], strlen(token.parts[TOKEN_KEY]));
+	free(token.parts[TOKEN_KEY]);
+}
+
+static void ask_account(struct renewal *renewal)
+{
+	const struct mcp_server *server = renewal->server;
+	uint64_t generation;
+	const struct credential_settings *rejected =
+		server->shared->token->slot.asked
+			? token_slot_read(&server->personal->credential, &renewal->arena, &generation)
+			: NULL;
+
+	renewal->ask = (struct account_ask){.shard = server->own->worker->shard,
+		.done = on_account,
+		.verb = ACCOUNT_TOKEN,
+		.id = server->personal->account,
+		.snapshot = renewal->snapshot->shared,
+		.project = server->project,
+		.server = server->settings,
+		.rejected = rejected ? rejected->api_key : NULL};
+	account_ask_start(server->own->worker->services->accounts, &renewal->ask);
+}
+
 void mcp_personal_renew(void *owner)
 {
 	struct mcp_server *server = owner;
@@ -137,5 +170,8 @@ void mcp_personal_renew(void *owner)
 	renewal->snapshot = shard_snapshot_borrow(server->snapshot);
 	renewal->started_ns = now_ns;
 	arena_init(&renewal->arena, &server->own->worker->shard->arenas, REQUEST_ARENA_BYTES_MAX);
-	trade(renewal);
+	if (server->settings->token_endpoint.url_count)
+		trade(renewal);
+	else
+		ask_account(renewal);
 }
