@@ -560,7 +560,7 @@ struct mcp_exchange *mcp_exchange_open(struct mcp_server *server, struct arena *
 struct mcp_exchange *mcp_exchange_start(struct request *request, const struct project_settings *project,
 	unsigned server, const struct mcp_ask *ask, const struct mcp_exchange_handler *handler, void *owner)
 {
-	struct mcp_server *known = mcp_server_get(mcp_servers_of(request), request->shard_snapshot, project, server);
+	struct mcp_server *known = mcp_server_of(request, project, server);
 
 	return known ? mcp_exchange_open(known, &request->arena, ask, handler, owner) : NULL;
 }

@@ -2,6 +2,7 @@
 #include "core/clock.h"
 #include "core/seeded_hash.h"
 #include "route/serve/mcp_servers/exchange_internal.h"
+#include "route/serve/mcp_servers/personal.h"
 #include "route/serve/mcp_servers/view.h"
 
 #include <assert.h>
@@ -75,7 +76,7 @@ static void warn(const struct mcp_fetch *fetch, const char *message, struct slic
 static void warn_of_equal_names(const struct mcp_fetch *fetch)
 {
 	struct mcp_server *server = fetch->server;
-	const struct mcp_view view = {server->own, server->snapshot, server->project, NULL};
+	const struct mcp_view view = {.own = server->own, .snapshot = server->snapshot, .project = server->project};
 	unsigned index = (unsigned)(server->settings - server->project->servers), count = 0;
 	struct mcp_lineup lineup;
 	const struct mcp_list *list;
@@ -288,6 +289,10 @@ uint64_t mcp_fetch_start(struct mcp_server *server, enum mcp_list_kind kind)
 
 	if (fetch)
 		return awaited_since_ns(fetch);
+	if (mcp_is_stranger(server)) {
+		mcp_stranger_publish(server, kind);
+		return 0;
+	}
 	fetch = calloc(1, sizeof(*fetch));
 	if (!fetch)
 		return 0;

@@ -146,7 +146,7 @@ void mcp_notifications_cancel(struct mcp_servers *own)
 int mcp_server_post(struct request *request, const struct project_settings *project, unsigned server,
 	const struct mcp_server_session *session, struct slice message)
 {
-	struct mcp_server *known = mcp_server_get(mcp_servers_of(request), request->shard_snapshot, project, server);
+	struct mcp_server *known = mcp_server_of(request, project, server);
 
 	return known ? start(known, HTTP_POST, session, request, message) : -ENOMEM;
 }

@@ -3,7 +3,7 @@
 #include "core/clock.h"
 #include "proto/llm/repair/surrogates.h"
 #include "proto/mcp/headers.h"
-#include "route/serve/mcp_servers/server.h"
+#include "route/serve/mcp_servers/personal.h"
 #include "route/serve/request/respond.h"
 #include "route/settings/text.h"
 
@@ -509,6 +509,7 @@ static void send_request(struct mcp_transfer *transfer)
 		.snapshot = transfer->snapshot,
 		.arena = transfer->arena,
 		.backend = transfer->backend,
+		.caller = transfer->caller,
 		.method = methods[outgoing->method],
 		.path = transfer->path.data ? transfer->path : SLICE(""),
 		.has_whole_path = transfer->path.data != NULL,
@@ -580,6 +581,7 @@ void mcp_transfer_init(struct mcp_transfer *transfer, struct mcp_server *server,
 		.message_bytes_max = server->settings->max_response_bytes,
 		.server = server,
 		.snapshot = shard_snapshot_borrow(server->snapshot),
+		.caller = mcp_personal_borrow(server, arena),
 		.backend = server->backend};
 	timer_init(&transfer->timer, on_timer);
 }
@@ -587,5 +589,6 @@ void mcp_transfer_init(struct mcp_transfer *transfer, struct mcp_server *server,
 void mcp_transfer_close(struct mcp_transfer *transfer)
 {
 	mcp_transfer_stop(transfer);
+	mcp_personal_give(transfer->caller);
 	shard_snapshot_give(transfer->snapshot);
 }

@@ -48,6 +48,7 @@ struct mcp_transfer {
 	struct mcp_server *server; /* only for starting, unless the owner holds it */
 	struct shard_snapshot *snapshot;
 	const struct backend *backend;
+	const struct upstream_caller *caller; /* NULL: the server does not learn who calls */
 	struct upstream_call upstream;
 	struct text lines; /* of the request's head */
 	struct text spare; /* memory for the next document that has to be mended */
