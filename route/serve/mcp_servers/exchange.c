@@ -237,8 +237,8 @@ void mcp_exchange_post_own(struct mcp_exchange *exchange, enum phase phase, enum
 
 void mcp_exchange_ask(struct mcp_exchange *exchange)
 {
-	if (asks(exchange, MCP_INITIALIZE)) {
-		exchange->phase = ASKING;
+	if (asks(exchange, MCP_INITIALIZE) || exchange->refusal.stands) {
+		exchange->phase = exchange->refusal.stands ? CHECKING : ASKING;
 		mcp_exchange_wake_after(exchange, 0);
 	} else if (asks(exchange, MCP_LISTEN) && is_legacy(exchange)) {
 		get(exchange, ASKING);
@@ -368,7 +368,7 @@ static void checked(struct mcp_exchange *exchange, const struct mcp_message *res
 /* The session is lost if a new one opens. But a 5xx or a vague error may have come from a tool that brought it down. */
 static void tried(struct mcp_exchange *exchange, const struct mcp_message *response)
 {
-	const struct refusal *refusal = &exchange->refusal;
+	struct refusal *refusal = &exchange->refusal;
 	bool is_unread = refusal->status < 500 && (refusal->status >= 400 || refusal->words);
 	struct mcp_server_session trial = exchange->report.session;
 
@@ -380,10 +380,13 @@ static void tried(struct mcp_exchange *exchange, const struct mcp_message *respo
 	if (trial.id.size)
 		mcp_notification_delete(exchange->server, &trial);
 	give_up_session(exchange);
-	if (!exchange->has_opened && (is_unread || !asks(exchange, MCP_TOOLS_CALL)))
+	refusal->stands = exchange->has_opened || (!is_unread && asks(exchange, MCP_TOOLS_CALL));
+	if (refusal->stands) {
+		exchange->server->shared->loses_unclearly = true;
+		mcp_handshake_advance(exchange);
+	} else {
 		ask_again(exchange, false);
-	else
-		pass_refusal(exchange);
+	}
 }
 
 static void answered(struct mcp_exchange *exchange, const struct mcp_message *response)
@@ -449,6 +452,8 @@ static void on_wake(struct timer *timer)
 	} else if (exchange->phase == ASKING) {
 		exchange->phase = PREPARING; /* the session is open, and nothing was asked */
 		respond(exchange, NULL);
+	} else if (exchange->phase == CHECKING || exchange->phase == TRYING) {
+		pass_refusal(exchange);
 	} else if (exchange->phase == CONNECTING) {
 		mcp_handshake_connected(exchange, SLICE_NONE, 0);
 	} else {

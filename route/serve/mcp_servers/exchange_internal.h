@@ -16,6 +16,7 @@ struct refusal {
 	int32_t code;       /* 0: it had no JSON-RPC error */
 	struct slice error; /* that error's document, in the arena */
 	uint64_t words;     /* a hash of that error's message, if it speaks of the session; else 0 */
+	bool stands;        /* the caller gets it, once a new session is open for its next request */
 	char check_id[ID_BYTES];
 };
 

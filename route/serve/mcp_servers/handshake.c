@@ -34,18 +34,23 @@ static void initialize(struct mcp_exchange *exchange, struct slice channel_id)
 	mcp_exchange_post_own(exchange, INITIALIZING, MCP_INITIALIZE);
 }
 
-static void claim_session(struct mcp_exchange *exchange)
+/* `brought` may be NULL. If not, it is used unless the process has a session in its place. */
+static void claim_session(struct mcp_exchange *exchange, const struct mcp_server_session *brought)
 {
 	struct mcp_server_session session;
 	enum mcp_claim claim = mcp_sessions_claim(exchange->server, exchange->ask.caller, &session);
 
 	exchange->has_claim = claim == MCP_CLAIM_GRANTED;
-	if (claim == MCP_CLAIM_FOUND)
+	if (claim == MCP_CLAIM_FOUND) {
 		ask_in(exchange, session.revision, session.id);
-	else if (claim == MCP_CLAIM_GRANTED)
-		initialize(exchange, SLICE_NONE);
-	else
+	} else if (claim != MCP_CLAIM_GRANTED) {
 		mcp_exchange_wake_after(exchange, CLAIM_LOOK_NS);
+	} else if (brought) {
+		mcp_handshake_give_up_claim(exchange);
+		ask_in(exchange, brought->revision, brought->id);
+	} else {
+		initialize(exchange, SLICE_NONE);
+	}
 }
 
 /* A session of the process comes first: the caller has one only because the server has ended the one that it brings. */
@@ -56,12 +61,14 @@ static bool ask_in_known_session(struct mcp_exchange *exchange)
 
 	if (asks(exchange, MCP_INITIALIZE))
 		return false;
-	if (!mcp_sessions_recall(exchange->server, exchange->ask.caller, &session)) {
-		if (!brought || exchange->own_session_ended)
-			return false;
-		session = *brought;
-	}
-	ask_in(exchange, session.revision, session.id);
+	if (mcp_sessions_recall(exchange->server, exchange->ask.caller, &session))
+		ask_in(exchange, session.revision, session.id);
+	else if (!brought || exchange->own_session_ended)
+		return false;
+	else if (exchange->server->shared->loses_unclearly) /* then trying the ended one would cost the call */
+		claim_session(exchange, brought);
+	else
+		ask_in(exchange, brought->revision, brought->id);
 	return true;
 }
 
@@ -81,7 +88,7 @@ void mcp_handshake_advance(struct mcp_exchange *exchange)
 	} else if (asks(exchange, MCP_INITIALIZE)) {
 		initialize(exchange, SLICE_NONE);
 	} else {
-		claim_session(exchange);
+		claim_session(exchange, NULL);
 	}
 }
 

@@ -26,7 +26,12 @@ const SERVERS = {
   second: { revision: LEGACY, tools: [tool("two"), tool("same", () => "second")], capabilities: { tools: {} } },
   many: { tools: numbered(1500), pageSize: 400 },
   heavy: { tools: numbered(100, { description: "x".repeat(100000) }), pageSize: 50 },
-  endless: { intercept: (record, response) => result({ tools: [tool("again", undefined, { title: `Page ${record.body?.id}` })], nextCursor: "" })(record, response) },
+  endless: {
+    intercept(record, response) {
+      const page = Number(record.body?.params?.cursor ?? 0);
+      return result({ tools: [tool("again", undefined, { title: `Page ${page}` })], nextCursor: String(page + 1) })(record, response);
+    },
+  },
   flawed: {
     tools: [null, 7, { name: 5 }, { name: "no_schema" }, tool("n".repeat(300)), marked("number", { type: "number", "x-mcp-header": "A" }),
       marked("spaced", { type: "string", "x-mcp-header": "a b" }), marked("good", { type: "string", "x-mcp-header": "A" })],

@@ -241,9 +241,11 @@ const tests = {
   },
 
   "a server's removal and the gateway's stop end the sessions that the gateway keeps": async ({ front, servers, projects }) => {
-    assert.ok(servers.hurried.sessions.size);
+    // The gateway never learns of a session whose `initialize` has timed out.
+    const hasSession = () => [...servers.hurried.sessions.values()].some(({ ready }) => ready);
+    assert.ok(hasSession());
     await front.reload({ projects: { all: projects.all } });
-    await eventually(() => !servers.hurried.sessions.size, "the end of a removed server's sessions");
+    await eventually(() => !hasSession(), "the end of a removed server's sessions");
     await (await front.connect("all", MODERN)).say("legacy_echo", { text: "" });
     const id = calls(servers.legacy, "echo").at(-1).headers["mcp-session-id"];
     await front.gateway.stop();
