@@ -152,6 +152,8 @@ static struct mcp_server *add(
 	memcpy(personal->key_id, key_id.data, key_id.size);
 	personal->is_stranger =
 		uses_accounts(common) ? !personal->connection : owner->has_token && !has_own_token(request);
+	if (personal->is_stranger) /* the gateway answers for it, and needs no session */
+		server->shared->revision = MCP_2026_07_28;
 	personal->credential.slot = owner->has_token ? &server->shared->token->slot : NULL;
 	personal->credential.identity.given = true;
 	personal->upstream = (struct upstream_caller){.credential = owner->has_token ? &personal->credential : NULL,
