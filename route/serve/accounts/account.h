@@ -78,7 +78,7 @@ static inline bool account_has(const struct account *account, enum account_field
 /* ---- table.c: any thread ---- */
 
 /* Copies a row into `memory`, and returns its packed form. Without a row, that is empty and *account is zeroed. */
-struct slice account_read(
+struct slice account_copy(
 	struct accounts *accounts, const struct account_id *id, struct config_memory *memory, struct account *account);
 uint64_t account_connected_since(
 	const struct account *account, const struct mcp_server_settings *server, uint64_t wall_ns);

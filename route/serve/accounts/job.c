@@ -48,7 +48,7 @@ static struct account read_part(struct job *job, uint8_t part)
 	struct account account;
 
 	id.part = part;
-	account_read(job->accounts, &id, &job->flow.exchange.memory, &account);
+	account_copy(job->accounts, &id, &job->flow.exchange.memory, &account);
 	return account;
 }
 
@@ -176,7 +176,7 @@ static void replace_row(struct job *job, struct account_id id, struct account ac
 {
 	struct account old;
 
-	account_read(job->accounts, &id, &job->flow.exchange.memory, &old);
+	account_copy(job->accounts, &id, &job->flow.exchange.memory, &old);
 	account.since_ns = MAX(shard_wall_ns(thread_of(job)), old.since_ns + 1);
 	write_row(job, id, &account);
 }
@@ -377,7 +377,7 @@ static void begin_link(struct job *job)
 			ask->id.part = part;
 		}
 	}
-	account_read(job->accounts, &registration, &flow->exchange.memory, &flow->registration);
+	account_copy(job->accounts, &registration, &flow->exchange.memory, &flow->registration);
 	if (flow->registration.since_ns + reuse_ns < shard_wall_ns(thread_of(job)))
 		flow->registration = (struct account){0};
 	account_print_state(&ask->id, slice_of_string(ask->cookie), ask->state);

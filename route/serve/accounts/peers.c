@@ -106,7 +106,7 @@ static void serve(void *context, struct cluster_request *request)
 		rc = -EBUSY;
 	config_memory_init(&memory, SIZE_MAX);
 	if (rc == 0)
-		value = account_read(accounts, (const struct account_id *)name.data, &memory, &account);
+		value = account_copy(accounts, (const struct account_id *)name.data, &memory, &account);
 	reply = memory.failed ? NULL : malloc(value.size + 1);
 	if (reply)
 		memcpy(reply, value.data, value.size);
@@ -146,7 +146,7 @@ static struct slice pack_rows(
 	size_t bytes = 0;
 
 	for (unsigned i = 0; i < count; i++) {
-		values[i] = account_read(accounts, &ids[i], memory, &account);
+		values[i] = account_copy(accounts, &ids[i], memory, &account);
 		bytes += 2 * PACK_VARINT_BYTES_MAX + sizeof(*ids) + values[i].size;
 	}
 	writer = packer_over(config_alloc(memory, bytes, 1), bytes);

@@ -194,7 +194,7 @@ static struct account_row *lock_row(struct accounts *accounts, const struct acco
 	return trie_get(&accounts->rows, account_name(id));
 }
 
-struct slice account_read(
+struct slice account_copy(
 	struct accounts *accounts, const struct account_id *id, struct config_memory *memory, struct account *account)
 {
 	const struct account_row *row = lock_row(accounts, id);
@@ -293,7 +293,7 @@ int account_save(struct accounts *accounts, struct records_work *work, const str
 	if (account_is_saved(accounts, id))
 		return 0;
 	config_memory_init(&memory, SIZE_MAX);
-	records[1].value = account_read(accounts, id, &memory, &account);
+	records[1].value = account_copy(accounts, id, &memory, &account);
 	rc = memory.failed ? -ENOMEM : records_write_now(work, records, 2);
 	row = lock_row(accounts, id);
 	if (rc == 0 && slice_equal(records[1].value, slice_of(row->bytes, row->size)))

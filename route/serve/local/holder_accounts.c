@@ -126,7 +126,7 @@ static void answer_browser(struct request *request, unsigned status, const char 
 	response_init(&response, request, status, SLICE("text/plain; charset=utf-8"));
 	text_literal(&response.headers,
 		"Cache-Control: no-store\r\nReferrer-Policy: no-referrer\r\nX-Content-Type-Options: nosniff\r\n");
-	text_string(&response.headers, why ? "" : "Location: /ui/me\r\n");
+	text_string(&response.headers, why ? "" : "Refresh: 0; url=/ui/me\r\n");
 	if (change && change->ask.result != -EAGAIN)
 		set_cookie(change, "", &response.headers);
 	response_set_body(&response, request,
@@ -163,7 +163,7 @@ static void answer(const struct change *change)
 	unsigned status = ask->result == -ENOENT ? 400 : ask->result == -EPROTO ? 502 : 503;
 
 	if (ask->verb == ACCOUNT_REDEEM)
-		answer_browser(request, ask->result ? status : 303, ask->result ? ask->why : NULL, change);
+		answer_browser(request, ask->result ? status : 200, ask->result ? ask->why : NULL, change);
 	else if (ask->result == 0)
 		answer_caller(change);
 	else if (status == 502)

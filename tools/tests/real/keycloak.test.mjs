@@ -4,38 +4,15 @@ import assert from "node:assert/strict";
 import { Client, StreamableHTTPClientTransport, UnauthorizedError } from "@modelcontextprotocol/client";
 import { browserSuite, nusd } from "../e2e/dashboard/browser.mjs";
 import { admin } from "../e2e/support/admin.mjs";
-import { chat, eventually, freePort, post, start, startMock } from "../e2e/support/harness.mjs";
+import { chat, eventually, post, startMock } from "../e2e/support/harness.mjs";
 import { openProjects, send } from "../e2e/support/http_project.mjs";
 import { followRecipe } from "../e2e/support/issuers.mjs";
 import { startMcpServer, tool } from "../e2e/support/mcp_server.mjs";
+import { PASSWORD, allowRegistration, enter, managerOf, mapper, startKeycloak, tokenOf } from "./keycloak.mjs";
 
-const REALM = "company", PASSWORD = "password-for-tests", SECRET = "a secret: +&%";
+const REALM = "company", SECRET = "a secret: +&%";
 const PEOPLE = { ada: ["/platform", "/engineering"], alan: ["/engineering"], lena: ["/search-leads"], mia: ["/search"] };
 const OTHER_TEAM = /Customer care|helpdesk|customer-7/;
-
-async function startKeycloak(build, folder) {
-  const port = await freePort();
-  const { child } = await start(`${build}/real/keycloak/bin/kc.sh`,
-    ["start", "--optimized", "--http-enabled=true", "--hostname-strict=false", "--cache=local", "--http-host=127.0.0.1", `--http-port=${port}`],
-    { ready: /Listening on/, env: { KC_BOOTSTRAP_ADMIN_USERNAME: "admin", KC_BOOTSTRAP_ADMIN_PASSWORD: PASSWORD, DBUS_SYSTEM_BUS_ADDRESS: `unix:path=${folder}/no-bus`,
-      JAVA_OPTS_APPEND: "-XX:TieredStopAtLevel=1" } });
-  return { base: `http://127.0.0.1:${port}`, close: () => child.kill() }; // the script passes SIGTERM on to Java
-}
-
-async function tokenOf(base, realm, client_id, username) {
-  const body = new URLSearchParams({ grant_type: "password", client_id, username, password: PASSWORD });
-  const response = await fetch(`${base}/realms/${realm}/protocol/openid-connect/token`, { method: "POST", body });
-  return response.ok ? (await response.json()).access_token : null;
-}
-
-// Calls Keycloak's admin API, whose tokens last a minute. A POST gives the new object's id.
-const managerOf = (base) => async (method, path, body) => {
-  const token = await eventually(() => tokenOf(base, "master", "admin-cli", "admin"), "Keycloak's admin signs in", 120000);
-  const response = await fetch(`${base}/admin/realms${path}`, { method, body: JSON.stringify(body), headers: { authorization: `Bearer ${token}`, "content-type": "application/json" } });
-  const text = await response.text();
-  assert.ok(response.ok, `${method} ${path}: ${response.status} ${text}`);
-  return text ? JSON.parse(text) : response.headers.get("location")?.split("/").at(-1);
-};
 
 // What the company has before: its people, and a client with Keycloak's defaults.
 const makeRealm = (manage) => manage("POST", "", {
@@ -45,16 +22,13 @@ const makeRealm = (manage) => manage("POST", "", {
 }).then(() => manage("POST", `/${REALM}/clients`, { clientId: "older", publicClient: true, directAccessGrantsEnabled: true }));
 
 async function takeSteps(manage, home) {
-  const mapper = (protocolMapper, config) => ({ name: protocolMapper, protocol: "openid-connect", protocolMapper, config: { "access.token.claim": "true", ...config } });
   const scope = await manage("POST", `/${REALM}/client-scopes`, { name: "tollgate", protocol: "openid-connect", protocolMappers: [
     mapper("oidc-audience-mapper", { "included.custom.audience": "tollgate" }), mapper("oidc-group-membership-mapper", { "claim.name": "groups", "full.path": "true" })] });
   await manage("PUT", `/${REALM}/default-default-client-scopes/${scope}`);
 
   await manage("POST", `/${REALM}/clients`, { clientId: "tollgate-dashboard", publicClient: true, redirectUris: [home], webOrigins: ["+"], attributes: { "post.logout.redirect.uris": home } });
 
-  const policy = (await manage("GET", `/${REALM}/components`)).find(({ providerId }) => providerId === "trusted-hosts");
-  await manage("PUT", `/${REALM}/components/${policy.id}`,
-    { ...policy, config: { ...policy.config, "trusted-hosts": ["localhost", "127.0.0.1"], "host-sending-registration-request-must-match": ["false"] } });
+  await allowRegistration(manage, REALM);
 }
 
 async function open(build) {
@@ -74,12 +48,6 @@ async function open(build) {
   Object.assign(world, { build, base, keycloak, manage, follow: (edit) => followRecipe(world, "Keycloak", `${keycloak.base}/realms/${REALM}`, { sections, edit }) });
   await world.follow();
   return world;
-}
-
-async function enter({ page }, username) {
-  await page.locator("#username").fill(username);
-  await page.locator("#password").fill(PASSWORD);
-  await page.locator("#kc-login").click();
 }
 
 const toKeycloak = ({ page }) => page.getByRole("button", { name: /^Sign in with 127/ }).click();

@@ -115,6 +115,26 @@ Own usage:
       status: 201
       answer: { secret: string -- It is shown only once., $with: PersonalKey }
     DELETE /v1/me/keys/{id}: { id: revokeOwnKey, summary: Revoke such a key, answer: PersonalKey }
+    GET /v1/me/accounts:
+      id: listOwnAccounts
+      summary: List the MCP servers at which the caller can connect an account
+      answer: { object: =list, data: [Account] }
+    POST /v1/me/accounts/{project}/{server}:
+      route: POST /v1/me/accounts/{id}
+      id: connectOwnAccount
+      summary: Make a link that connects an account, and set the cookie that it needs
+      answer: { authorize_url: string -- It works once and for 10 minutes., $with: Account }
+    DELETE /v1/me/accounts/{project}/{server}:
+      route: DELETE /v1/me/accounts/{id}
+      id: disconnectOwnAccount
+      summary: Forget an account's tokens
+      answer: Account
+    GET /oauth/callback:
+      id: finishConnecting
+      summary: Where an issuer sends the browser that has opened such a link
+      query: { state: string, code?: string, iss?: string }
+      status: 200 400 502 503
+      media: [text/plain]
     GET /v1/me/spend:
       id: getOwnSpend
       summary: Sum the caller's spend
@@ -140,6 +160,7 @@ Own usage:
         $with: Gathered
 
   schemas:
+    Account: { project: string, server: string, connected: boolean }
     OwnRange: { since?: string -- By default 30 days before the end; at most 93., until?: string -- The end; it is excluded. }
 
 Money:

@@ -1,5 +1,6 @@
 // The page of a key's holder. It calls only /v1/me, the routes below it and /v1/models.
 import { useState } from "preact/hooks";
+import { Accounts } from "../components/accounts";
 import { Action } from "../components/actions";
 import { type CallError, Cause } from "../components/cause";
 import { Chart } from "../components/chart";
@@ -324,6 +325,7 @@ function Overview() {
         <Failure error={error} />
         {data && (
           <>
+            <Accounts bearer={bearer()} />
             <Budgets {...data} />
             {!bearer() && data.personal_keys > 0 && <OwnKeys max={data.personal_keys} />}
             {data.sees_calls ? (

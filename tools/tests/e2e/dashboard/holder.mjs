@@ -33,7 +33,7 @@ const tests = {
     assert.deepEqual((await tab.table("Budgets")).map((row) => [row.Limit, row.Used.startsWith("Shared")]), [["$5.00", false], ["$2.00", false], ["$50.00", true], ["$500.00", true]]);
     assert.deepEqual((await tab.table("Requests")).map((row) => [row["Time (local)"].match(/req_\w+/)[0], row.Error]), [[ids[1], "Model not found"], [ids[0], "–"]]);
     assert.deepEqual((await tab.table("Models")).map((row) => row.Model), ["test/mock", "test/rescued"]);
-    assert.deepEqual(asked, new Set(ROUTES.map((route) => route.split("?")[0])));
+    assert.deepEqual(asked, new Set([...ROUTES.map((route) => route.split("?")[0]), "/v1/me/accounts"]));
     assert.ok(!(await tab.page.content()).includes(secretOf("alpha")));
     assert.equal(await tab.top.getByRole("button", { name: "Copy token" }).count(), 0);
     await tab.inspect("me");

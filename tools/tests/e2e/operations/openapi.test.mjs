@@ -8,6 +8,8 @@ import { openAlone, tokenOf } from "../support/bounds_world.mjs";
 import { withCluster } from "../support/cluster_world.mjs";
 import { codeSpans, rows } from "../docs/pages.mjs";
 import { KEY, MASTER_KEY, run } from "../support/harness.mjs";
+import { openMcpGateway } from "../support/mcp_client.mjs";
+import { consent, makeLink, startGuardedServer, startStrictIssuer } from "../support/oauth_server.mjs";
 import { walkBatches, walkCluster, walkable, walks } from "../support/openapi_walk.mjs";
 import { openWeek } from "../support/week.mjs";
 
@@ -144,6 +146,19 @@ const tests = {
       for (const path of ["me", "status", "cache", "cluster", "spend"]) await call("GET", `/admin/${path}`, undefined, lead);
     } finally {
       await own.close();
+    }
+  },
+
+  "the answers of accounts": async (world) => {
+    const issuer = await startStrictIssuer(), server = await startGuardedServer(issuer), by = { key: KEY };
+    const own = await openMcpGateway(world.build, { keys: { agent: { secret: KEY } }, projects: { tools: [{ name: "jira", server, identity: { source: "user_oauth" } }] } }), call = caller(world, own.base);
+    try {
+      const link = await makeLink(new URL(own.base), by.key, "tools/jira");
+      await call("GET", `${await consent(link, "ada")}`, undefined, { headers: { cookie: link.cookie } });
+      await call("GET", "/oauth/callback", undefined, { status: 400 });
+      for (const [method, path] of [["GET", ""], ["POST", "/tools/jira"], ["DELETE", "/tools/jira"]]) await call(method, `/v1/me/accounts${path}`, undefined, by);
+    } finally {
+      await own.close().finally(issuer.close);
     }
   },
 
