@@ -153,6 +153,7 @@ struct mcp_servers *mcp_servers_open(
 	list_init(&own->notifications);
 	list_init(&own->streams);
 	timer_init(&own->stream_timer, mcp_streams_tick);
+	mcp_fetch_ahead(own, false);
 	return own;
 }
 
@@ -166,6 +167,7 @@ void mcp_servers_configure(struct mcp_servers *own, struct shard_snapshot *curre
 		if (reloaded)
 			mcp_shared_expire_all(own->registry, server->shared);
 	}
+	mcp_fetch_ahead(own, reloaded);
 }
 
 /* The last shard to let go of a server ends its sessions first, unless there is no time for that. */

@@ -102,6 +102,7 @@ void mcp_exchange_refuse(struct mcp_exchange *exchange, const struct mcp_message
 /* fetch.c. The first does nothing while one runs, and returns since when the list is awaited; 0: out of memory. */
 uint64_t mcp_fetch_start(struct mcp_server *server, enum mcp_list_kind kind);
 void mcp_fetch_stop(struct mcp_server *server);
+void mcp_fetch_ahead(struct mcp_servers *own, bool reloaded); /* the tools, before a client asks for them */
 
 /* lists.c: a fetch has ended. */
 void mcp_lists_wake(struct mcp_servers *own);
