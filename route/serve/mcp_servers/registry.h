@@ -56,7 +56,8 @@ struct mcp_shared {
 	uint64_t fingerprint; /* of its settings */
 	unsigned users;       /* shards */
 	_Atomic(enum mcp_revision) revision;
-	atomic_bool stateless; /* a legacy server that hands out no session */
+	atomic_bool stateless;       /* a legacy server that hands out no session */
+	atomic_bool loses_unclearly; /* it has refused a lost session in a way that a tool could have caused too */
 	atomic_uint offers;
 	atomic_bool watched, watch_tried; /* a shard runs its watch; that has opened or failed */
 	struct {
