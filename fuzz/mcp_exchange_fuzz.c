@@ -1,7 +1,7 @@
 /*
- * Fuzzes one tool call's exchange with an MCP server: discovery, the handshake, JSON and streams, refusals and
- * resumption. The exchange ends once, and does the same whether bodies come whole or in pieces. Whatever the server
- * says, each request is one head and one JSON-RPC message, and the call is sent again only after a refusal.
+ * Fuzzes one tool call's exchange with an MCP server: discovery, the handshake, JSON and streams, refusals, redirects,
+ * channels and resumption. The exchange ends once, and does the same whether bodies come whole or in pieces. Whatever
+ * the server says, each request is one head and one JSON-RPC message, and the call is sent again only after a refusal.
  *
  * An input: a byte that chooses what is known of the server, a byte that seeds the pieces, then HTTP responses with a
  * form feed after each. They answer the requests in order. An "@" in a body stands for the request's id.
@@ -138,6 +138,15 @@ static void send_body(struct pending *pending, struct slice body, struct cuts *c
 	}
 }
 
+/* An error within a 200 must speak of the session, which it may do in escapes. */
+static bool may_be_unread(unsigned status, struct slice body)
+{
+	if (status >= 400)
+		return status < 500;
+	return status == 307 || status == 308 || slice_contains(body, SLICE("ession")) ||
+	       slice_contains(body, SLICE("nitializ")) || slice_contains(body, SLICE("\\u"));
+}
+
 static void respond(struct pending *pending, struct slice bytes, struct cuts *cuts)
 {
 	struct http_call *call = pending->call;
@@ -147,7 +156,7 @@ static void respond(struct pending *pending, struct slice bytes, struct cuts *cu
 		call->handler->on_failed(call, bytes.size ? HTTP_FAILURE_PROTOCOL : HTTP_FAILURE_SEND, 0, SLICE_NONE);
 		return;
 	}
-	if (pending->calls_tool && (call->head->status == 400 || call->head->status == 404))
+	if (pending->calls_tool && may_be_unread(call->head->status, bytes))
 		run.tool_may_have_run = false;
 	call->handler->on_head(call);
 	send_body(pending, fill_in_id(bytes, pending->id), cuts);
@@ -170,7 +179,7 @@ static void on_message(void *owner, const struct mcp_message *message)
 static void on_response(void *owner, const struct mcp_message *message)
 {
 	(void)owner;
-	assert(message->kind == MCP_ERROR || (message->kind == MCP_RESULT && slice_equal(message->id, run.tool_id)));
+	assert(message->kind == MCP_ERROR || (message->kind == MCP_RESULT && mcp_responds_to(message, run.tool_id)));
 	note(run.record, json_document(run.request->worker->json));
 	run.ending_count++;
 }
