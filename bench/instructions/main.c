@@ -44,6 +44,13 @@ enum { TURNS_SMALL = 1, TURNS_LARGE = 5, TURNS = 2 * TURNS_LARGE + TURNS_SMALL }
 #define ISSUER                                                                                                         \
 	"identity: { issuers: [{ issuer: \"https://id.example\", jwks_url: \"http://10.0.0.2/keys\", "                 \
 	"audience: tollgate, keys: [{ key: plain }] }] }\n"
+#define PROJECT "projects: [{ id: tools, kind: mcp, servers: [{ name: s, url: \"http://10.0.0.2/mcp\" }] }]\n"
+
+#define TOOL_HEADERS "\r\nMCP-Protocol-Version: 2026-07-28\r\nMcp-Method: tools/call\r\nMcp-Name: s_find"
+#define TOOL_CALL                                                                                                      \
+	"{\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"tools/call\",\"params\":{\"name\":\"s_find\","                     \
+	"\"arguments\":{\"query\":\"Hello.\"},\"_meta\":{\"io.modelcontextprotocol/protocolVersion\":\"2026-07-28\","  \
+	"\"io.modelcontextprotocol/clientCapabilities\":{}}}}"
 
 static const char configuration[] =
 	"listen: [{ address: \"10.0.0.1:80\" }]\n"
@@ -152,6 +159,10 @@ static const struct scenario scenarios[] = {
 	{"agent-everything", run_turns, .request = {CHAT, EVERYTHING_KEY, NULL, "[DONE]", AGENT(false, 120000)}},
 #endif
 	{"agent-500k", run_turns, .request = {CHAT, PLAIN_KEY, NULL, "[DONE]", AGENT(false, 500000)}},
+#ifdef CONFIG_MCP_GATEWAY
+	{"tool-call", run_calls, .request = {"/mcp/tools", PLAIN_KEY TOOL_HEADERS, TOOL_CALL, .answer_end = "complete"},
+		.more_settings = PROJECT},
+#endif
 	{"idle-tick", run_ticks, .request = {0}},
 #ifdef CONFIG_CLUSTER
 	{"cluster-call", run_calls, .request = {CHAT, PLAIN_KEY, UNARY, .answer_end = "total_tokens"},
@@ -291,7 +302,7 @@ int main(int argc, char **argv)
 			continue;
 		world = world_open(scenario);
 		peers_connect(&world->peers, world->sim, sim_process_host(world->gateway.process));
-		if (scenario->more_settings) /* the issuer is up only now */
+		if (scenario->more_settings) /* the issuer and the MCP server are up only now */
 			sim_run_until(world->sim, sim_now_ns(world->sim) + 5 * NS_PER_S);
 		scenario->run(&world->peers, &scenario->request, SIZE_LARGE);
 		count(&world->peers, scenario, SIZE_SMALL);

@@ -117,6 +117,25 @@ static bool request_complete(const struct peer *peer)
 	       head_end + 4 + strtoul(length + strlen("Content-Length:"), NULL, 10) == peer->inbox + peer->inbox_bytes;
 }
 
+/* A server of 2026-07-28 with one tool. The gateway's ids are strings. */
+static void answer_as_mcp_server(struct peer *peer)
+{
+	const char *id = strstr(peer->inbox, "\"id\":");
+	const char *result = "\"content\":[{\"type\":\"text\",\"text\":\"Hello from the " WORD ".\"}]";
+	char answer[512];
+
+	if (!id)
+		errx(1, "the gateway sent the MCP server a message without an id");
+	if (strstr(id, "server/discover"))
+		result = "\"supportedVersions\":[\"2026-07-28\"],\"capabilities\":{\"tools\":{}}";
+	else if (strstr(id, "tools/list"))
+		result = "\"ttlMs\":60000,\"tools\":[{\"name\":\"find\",\"inputSchema\":{\"type\":\"object\"}}]";
+	snprintf(answer, sizeof(answer), "{\"jsonrpc\":\"2.0\",%.*s,\"result\":{\"resultType\":\"complete\",%s}}",
+		(int)strcspn(id, ","), id, result);
+	clear_inbox(peer);
+	send_json(peer, "HTTP/1.1 200 OK\r\n", slice_of_string(answer));
+}
+
 static void on_request_bytes(struct sim_peer *socket, const char *bytes, size_t size)
 {
 	struct peer *peer = socket->user;
@@ -124,6 +143,10 @@ static void on_request_bytes(struct sim_peer *socket, const char *bytes, size_t 
 	collect(socket, bytes, size);
 	if (!request_complete(peer))
 		return;
+	if (strncmp(peer->inbox, "POST /mcp ", 10) == 0) {
+		answer_as_mcp_server(peer);
+		return;
+	}
 	if (strncmp(peer->inbox, "GET ", 4) == 0) {
 		clear_inbox(peer);
 		send_json(peer, "HTTP/1.1 200 OK\r\n", SLICE(TOKEN_KEYS));
