@@ -190,6 +190,7 @@ bool person_may_ask(const struct person *person, struct slice path)
 {
 	if (!person->projects)
 		return true;
+	path.size -= slice_ends_with(path, SLICE("/"));
 	for (unsigned i = 0; i < person->issuer->audiences.count; i++)
 		if (person->projects >> i & 1 && slice_equal(project_path(person->issuer->audiences.list[i]), path))
 			return true;

@@ -4,7 +4,8 @@
 
 #include "route/providers/dialects/dialect.h"
 
-extern const struct dialect dialect_mcp; /* only prints errors, with the id null */
+extern const struct dialect dialect_mcp;      /* only prints errors, with the id null */
+extern const struct dialect dialect_mcp_page; /* the same for a web page that may read the response */
 
 /* Clients show only the message, so it begins with the code. `id` is JSON; NULL data is written as null. */
 void mcp_api_error_print(const struct api_error *error, struct slice request_id, struct slice id, struct text *json);

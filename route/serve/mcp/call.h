@@ -1,6 +1,7 @@
 /*
  * One HTTP request to an MCP project. The gateway answers some methods itself, in CALL_PLAN, and forwards the others to
- * one server, in CALL_AWAIT. `initialize` passes the limits too. Only tools/call has a price and a receipt.
+ * one server, in CALL_AWAIT. Its own methods that reach servers pass the limits too. Only tools/call has a price and a
+ * receipt.
  */
 #ifndef ROUTE_SERVE_MCP_CALL_H
 #define ROUTE_SERVE_MCP_CALL_H
@@ -27,7 +28,7 @@ typedef enum call_step mcp_step(struct mcp_call *call);
 struct mcp_client {
 	enum mcp_revision revision;
 	struct mcp_caller caller;
-	bool has_session, takes_events;
+	bool has_session, takes_events, is_foreign_page;
 	struct timer keepalive;
 };
 
@@ -40,6 +41,7 @@ struct mcp_upstream {
 	struct mcp_ask ask;
 	struct mcp_exchange *exchange;      /* the latest */
 	const struct mcp_message *response; /* while the exchange reports it */
+	bool is_connect;                    /* the tool `connect`, which is free, and which the gateway answers */
 	bool is_running, was_reached, has_error, needs_input;
 };
 
@@ -55,18 +57,22 @@ struct mcp_call {
 	const struct project_settings *project;
 	struct mcp_client client;
 	/* What the client sent. */
-	bool is_read, has_state, has_arguments;
-	struct mcp_message message; /* its references are valid after mcp_view() */
-	uint64_t view_generation;   /* of the view when it last held the body; 0: never */
-	uint64_t digest;            /* to which a `requestState` is bound; 0: it has not been made */
+	bool is_read, is_valid, has_state; /* is_valid: the protocol allows the message */
+	size_t argument_bytes;             /* of the member `arguments`, with which asked.members begins; 0: none */
+	struct mcp_message message;        /* its references are valid after mcp_view() */
+	uint64_t view_generation;          /* of the view when it last held the body; 0: never */
+	uint64_t digest;                   /* to which a `requestState` is bound; 0: it has not been made */
 	struct slice id;
 	struct mcp_request asked;
 	struct mcp_error params_error; /* code 0: none */
 	struct slice server_state;     /* the member `requestState`, unsealed; guardrails do not see it */
-	struct slice guarded_uri;      /* of resources/read, as guardrails have left it; NULL data: there are none */
+	struct slice guarded_uri;      /* the subject, as guardrails have left it; NULL data: there are none */
+	struct slice answer;           /* an object: a response's `result` or `error`, or a retry's `inputResponses` */
 	struct slice asker;            /* of a response: the server's session and its id for the question, packed */
 	/* What is being done. */
-	mcp_step *resume; /* follows the wait in CALL_PLAN or CALL_AWAIT */
+	mcp_step *resume;                    /* follows the wait in CALL_PLAN or CALL_AWAIT */
+	mcp_step *admitted;                  /* CALL_AWAIT of a method that is not forwarded */
+	struct mcp_own_session *own_session; /* NULL: the call has none */
 	struct mcp_lists_wait lists;
 	struct mcp_fanout *fanout;
 	struct mcp_upstream upstream;
@@ -101,6 +107,11 @@ static inline bool mcp_is_tool_call(const struct mcp_call *call)
 	return call->message.kind == MCP_REQUEST && call->asked.method == MCP_TOOLS_CALL;
 }
 
+static inline bool mcp_is_response(const struct mcp_call *call)
+{
+	return call->message.kind == MCP_RESULT || call->message.kind == MCP_ERROR;
+}
+
 static inline struct mcp_seal mcp_seal_for(const struct mcp_call *call, enum mcp_seal_purpose purpose)
 {
 	return (struct mcp_seal){.keys = &call->shard->keys,
@@ -125,10 +136,13 @@ static inline struct api_error mcp_error_node_unanswered(void)
 /* ---- read.c ---- */
 
 call_step_function mcp_accept_head, step_mcp_received, step_mcp_read;
+bool mcp_check_origin(struct request *request); /* false: a page of another site has sent it */
+void mcp_answer_preflight(struct request *request);
 
 /* These return the thread's view, holding the body, or the members of `asked` as one object. NULL: out of memory. */
 const struct json_parser *mcp_view(struct mcp_call *call);
 const struct json_parser *mcp_view_members(struct mcp_call *call);
+const struct json_parser *mcp_view_params(struct mcp_call *call, json_ref *params); /* as guardrails have left them */
 
 /* Replaces the members of `asked`: those of the view but `name`, in any case, and then `with`. False: out of memory. */
 bool mcp_replace_member(struct mcp_call *call, struct slice name, struct slice with);
@@ -140,6 +154,7 @@ struct slice mcp_endpoint_name(struct mcp_call *call); /* PROJECT/TOOL; NULL dat
 call_step_function step_mcp_plan;
 enum call_step mcp_check_method(struct mcp_call *call);
 bool mcp_is_forwarded(const struct mcp_call *call);
+bool mcp_passes_content(const struct mcp_call *call); /* whether a server may get any of the message's bytes */
 enum call_step mcp_await_lists(struct mcp_call *call, enum mcp_list_kind kind, struct slice name, mcp_step *then);
 
 /* For a handler to return. `then` finds the outcome in post_result and reply. */
@@ -148,17 +163,23 @@ enum call_step mcp_await_post(struct mcp_call *call, struct mcp_envelope envelop
 /* ---- session.c ---- */
 
 enum call_step mcp_open_session(struct mcp_call *call, struct slice session_id);
-mcp_step mcp_initialize, mcp_open_server_sessions, mcp_set_level, mcp_end_session;
+mcp_step mcp_initialize, mcp_set_level, mcp_end_session;
+void mcp_ignore_message(void *owner, const struct mcp_message *message); /* for an exchange's handler */
 void mcp_cancel_fanout(struct mcp_call *call);
 void mcp_take_note(struct mcp_shard *shard, const struct mcp_envelope *envelope);
 uint8_t mcp_log_level(const struct mcp_call *call); /* the lowest that the client gets; 0: none */
 bool mcp_is_wanted_log(const struct mcp_call *call, const struct mcp_message *message);
 void pack_server_session(struct packer *p, const struct mcp_server_session *session);
-void unpack_server_session(struct unpacker *u, struct mcp_server_session *session);
+void unpack_server_session(const struct mcp_call *call, struct unpacker *u, struct mcp_server_session *session);
 
 /* Sends a message into a server's session. Returns as mcp_server_post(), or -ENOENT if the server is gone. */
 int mcp_send_to_session(struct mcp_call *call, const struct mcp_server_session *session, struct slice message);
 enum call_step mcp_refuse_unsent(struct mcp_call *call, int err); /* for -ENOMEM and -EDQUOT */
+
+/* ---- own_session.c ---- */
+
+mcp_step mcp_open_own_session; /* leads to mcp_start_exchange() */
+void mcp_close_own_session(struct mcp_call *call);
 
 /* ---- target.c, forward.c ---- */
 
@@ -168,6 +189,11 @@ enum call_step mcp_start_exchange(struct mcp_call *call);
 void mcp_stop_exchange(struct mcp_call *call);
 struct api_error mcp_server_error(
 	struct mcp_call *call, const struct mcp_server_settings *server, enum mcp_failure failure, const char *why);
+
+static inline unsigned mcp_server_index(const struct mcp_call *call)
+{
+	return (unsigned)(call->upstream.server - call->project->servers);
+}
 
 /* These end the wait in CALL_AWAIT. */
 void mcp_resume(struct mcp_call *call, mcp_step *step);
@@ -190,6 +216,7 @@ void mcp_unlist_call(struct mcp_call *call);
 enum call_step mcp_refuse(struct mcp_call *call, unsigned status, struct mcp_error error);
 enum call_step mcp_refuse_params(struct mcp_call *call, const char *message);
 enum call_step mcp_reply(struct mcp_call *call, struct slice members);
+enum call_step mcp_greet(struct mcp_call *call, struct slice members);       /* adds the servers' instructions */
 enum call_step mcp_reply_with(struct mcp_call *call, struct slice response); /* NULL data: out of memory */
 mcp_step mcp_accept;                                                         /* 202 */
 

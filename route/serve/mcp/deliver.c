@@ -2,8 +2,10 @@
 #include "route/serve/mcp/input.h"
 
 #include "route/cluster/members.h"
+#include "route/serve/mcp_servers/notification.h"
 
 #include <assert.h>
+#include <errno.h>
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -127,6 +129,14 @@ static bool take_update(struct worker *worker, struct mcp_delivery *delivery, co
 	return true;
 }
 
+/* A legacy client whose cancellation cannot be passed on is told so, and its call goes on. */
+static bool can_tell_server(const struct mcp_call *call)
+{
+	return !mcp_client_is_legacy(call) || !call->upstream.is_running ||
+	       !mcp_is_legacy(mcp_exchange_report(call->upstream.exchange)->session.revision) ||
+	       mcp_may_notify(call->request);
+}
+
 bool mcp_deliver(struct worker *worker, struct mcp_delivery *delivery, const struct mcp_envelope *envelope)
 {
 	struct mcp_shard *shard = call_shard_of(worker)->mcp;
@@ -143,7 +153,9 @@ bool mcp_deliver(struct worker *worker, struct mcp_delivery *delivery, const str
 		return false;
 	if (envelope->verb == MCP_VERB_RETRY)
 		return mcp_take_retry(call, delivery, envelope->body);
-	if (envelope->verb == MCP_VERB_CANCEL)
+	if (envelope->verb == MCP_VERB_CANCEL && !can_tell_server(call))
+		err = -EDQUOT;
+	else if (envelope->verb == MCP_VERB_CANCEL)
 		abandon(call);
 	else if (envelope->verb == MCP_VERB_ANSWER)
 		err = mcp_take_answer(call, envelope);

@@ -2,6 +2,7 @@
 #include "route/serve/mcp/input.h"
 
 #include "route/serve/call/trace.h"
+#include "route/serve/mcp_servers/links.h"
 
 #include <assert.h>
 
@@ -9,13 +10,14 @@
 
 static struct cost price_of(const struct mcp_call *call)
 {
-	struct cost cost = price_with_fee(call->upstream.server->upstream.per_call_nusd, call_fee_ppm(&call->base));
+	struct cost cost = price_with_fee(call->upstream.is_connect ? 0 : call->upstream.server->upstream.per_call_nusd,
+		call_fee_ppm(&call->base));
 
 	cost.source = cost.total_nusd ? COST_SOURCE_CONFIGURED : COST_SOURCE_NONE;
 	return cost;
 }
 
-/* `initialize`, prompts, resources and completions are free and belong to no run, but count in rate limits. */
+/* All but tool calls are free and belong to no run, but count in rate limits. */
 enum call_step step_mcp_price(struct call *base)
 {
 	struct mcp_call *call = mcp_call_of(base);
@@ -137,6 +139,8 @@ static enum call_step take_response(struct mcp_call *call)
 	}
 	call->reply = mcp_response_rewrite(
 		&call->request->arena, json, response, call->asked.method, call->client.revision, call->id);
+	if (call->project->server_count > 1 && response->kind == MCP_RESULT)
+		call->reply = mcp_mark_links(call->request, call->project, mcp_server_index(call), call->reply);
 	return call->reply.data ? CALL_NEXT : call_fail(&call->base, api_error_no_memory());
 }
 
@@ -180,13 +184,16 @@ static void on_message(void *owner, const struct mcp_message *message)
 
 /* ---- the start ---- */
 
-/* Of the client's headers, only its trace goes upstream. NULL data: out of memory. */
-static struct slice write_trace_headers(struct request *request)
+/* Of the client's headers, its trace goes upstream, but no free text past guardrails. NULL data: out of memory. */
+static struct slice write_trace_headers(struct request *request, bool is_guarded)
 {
 	struct slice parent = request_header(request, SLICE("traceparent"));
-	struct slice state = parent.data ? request_header(request, SLICE("tracestate")) : SLICE_NONE;
+	struct slice state = parent.data && !is_guarded ? request_header(request, SLICE("tracestate")) : SLICE_NONE;
+	struct trace_context context;
 	struct text lines;
 
+	if (is_guarded && (parent.size != TRACEPARENT_BYTES || !trace_context_parse(parent, &context)))
+		parent = SLICE_NONE;
 	if (!parent.data && !request_is_traced(request))
 		return SLICE("");
 	lines = arena_text(&request->arena, 64 + TRACEPARENT_BYTES + parent.size + state.size);
@@ -209,8 +216,8 @@ enum call_step mcp_start_exchange(struct mcp_call *call)
 	struct mcp_upstream *upstream = &call->upstream;
 
 	assert(!upstream->is_running);
-	upstream->exchange = mcp_exchange_start(call->request, call->project,
-		(unsigned)(upstream->server - call->project->servers), &upstream->ask, &handler, call);
+	upstream->exchange = mcp_exchange_start(
+		call->request, call->project, mcp_server_index(call), &upstream->ask, &handler, call);
 	upstream->is_running = upstream->exchange != NULL;
 	return upstream->is_running ? CALL_WAIT : call_fail(&call->base, api_error_no_memory());
 }
@@ -220,13 +227,19 @@ enum call_step step_mcp_forward(struct call *base)
 	struct mcp_call *call = mcp_call_of(base);
 	struct mcp_ask *ask = &call->upstream.ask;
 
-	if (call->asked.method == MCP_INITIALIZE)
-		return mcp_open_server_sessions(call);
+	if (call->admitted) {
+		call->upstream.was_reached = true;
+		return call->admitted(call);
+	}
+	if (call->upstream.is_connect) {
+		call->reply = mcp_connect_reply(call->request, call->upstream.server, call->id, call->client.revision);
+		return call->reply.data ? CALL_NEXT : call_fail(base, api_error_no_memory());
+	}
 	ask->caller = &call->client.caller;
 	ask->request = &call->upstream.request;
-	ask->headers = write_trace_headers(call->request);
+	ask->headers = write_trace_headers(call->request, base->guard);
 	if (!ask->headers.data)
 		return call_fail(base, api_error_no_memory());
 	mcp_start_keepalive(call);
-	return mcp_start_exchange(call);
+	return call->client.has_session ? mcp_start_exchange(call) : mcp_open_own_session(call);
 }

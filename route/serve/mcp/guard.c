@@ -1,11 +1,14 @@
 /*
- * The guardrails of a forwarded request. Its members are checked as a model's call of a function, which the walk of
+ * The guardrails. Every message passes step_mcp_guard(), and later steps take what a server gets only from what that
+ * has left: `asked`, `guarded_uri` and `answer`. These are checked as a model's call of a function, which the walk of
  * requests knows. The response has a walk of its own, since nearly all of it is the server's text.
  */
 #include "route/serve/mcp/call.h"
 
 #include "proto/mcp/members.h"
 #include "route/content/guardrails/personal.h"
+
+#include <sys/param.h>
 
 /* ---- the response ---- */
 
@@ -124,25 +127,64 @@ enum call_step step_mcp_guard_answer(struct call *base)
 
 /* ---- the request ---- */
 
-/* The arguments follow the name at once, so that no other member can pass for the call in a hook's `tool_calls`. */
+static bool is_answer(const struct mcp_call *call)
+{
+	return call->is_retry || mcp_is_response(call);
+}
+
+static bool calls_tool(const struct mcp_call *call)
+{
+	return mcp_is_tool_call(call) && !call->is_retry;
+}
+
+static struct slice without_braces(struct slice object)
+{
+	return slice_of(object.data + 1, object.size - 2);
+}
+
+static void add_object(struct guard *guard, struct text *json, struct slice opening, struct slice members)
+{
+	if (!members.size)
+		return;
+	guard_add(guard, json, opening);
+	guard_add(guard, json, members);
+	guard_add(guard, json, SLICE("}"));
+}
+
+/* The walk reads `parameters` and `metadata` as JSON texts, so no member in them can pass for an id or for the call. */
 static void check_request(struct call *base)
 {
 	const struct mcp_call *call = mcp_call_of(base);
 	struct guard *guard = &base->guard->guard;
+	struct slice others = call->asked.members;
 	struct text json = {0};
 
 	guard_check_size(guard, call->request->http->body.size);
-	if (mcp_is_tool_call(call))
+	if (calls_tool(call))
 		guard_check_tool(guard, call->asked.subject);
 	guard_add(guard, &json, SLICE("{\"function\":{\"name\":"));
 	guard_add_quoted(guard, &json, call->asked.subject.data ? call->asked.subject : SLICE(""));
-	if (mcp_is_tool_call(call) && !call->has_arguments) /* so that hooks see the call */
+	if (is_answer(call)) {
+		others = without_braces(call->answer);
+	} else if (call->argument_bytes) {
+		guard_add(guard, &json, SLICE(","));
+		guard_add(guard, &json, slice_of(others.data, call->argument_bytes));
+		others = slice_after(others, MIN(others.size, call->argument_bytes + strlen(",")));
+	} else if (calls_tool(call)) { /* so that hooks see the call */
 		guard_add(guard, &json, SLICE(",\"arguments\":{}"));
-	guard_add(guard, &json, call->asked.members.size ? SLICE(",") : SLICE(""));
-	guard_add(guard, &json, call->asked.members);
+	}
+	add_object(guard, &json, SLICE(",\"parameters\":{"), others);
+	add_object(guard, &json, SLICE(",\"metadata\":{"), call->asked.meta);
 	guard_add(guard, &json, SLICE("}}"));
 	if (guard_parse(guard, call_parser(base), text_slice(&json)))
 		base->guard->content = personal_hide(guard, call_parser(base));
+}
+
+static struct slice object_of(const struct json_parser *json, json_ref function, struct slice name)
+{
+	json_ref member = json_member(json, function, name);
+
+	return json_is(json, member, JSON_OBJECT) ? json_raw(json, member) : SLICE("{}");
 }
 
 /* The client's name or URI chooses the server. A URI may hold arguments, so the server gets the edited one. */
@@ -151,18 +193,29 @@ static void take_members(struct call *base)
 	struct mcp_call *call = mcp_call_of(base);
 	struct json_parser *json = call_parser(base);
 	struct guard *guard = &base->guard->guard;
-	struct text members = {0}, uri = {0};
-	json_ref name;
+	struct text members = {0}, meta = {0}, uri = {0};
+	json_ref function, arguments;
+	struct slice others;
 
 	if (!guard_parse(guard, json, base->guard->content) ||
 		!guard_reserve(guard, &members, base->guard->content.size))
 		return;
-	name = json_first(json, json_first(json, 0));
-	for (json_ref member = json_next(json, name); member != JSON_NONE; member = json_next(json, member))
-		members_copy(&members, json, member);
+	function = json_first(json, 0);
+	others = object_of(json, function, SLICE("parameters"));
+	if (is_answer(call)) {
+		text_add(&members, others);
+		call->answer = text_slice(&members);
+		return;
+	}
+	arguments = json_member(json, function, SLICE("arguments"));
+	if (arguments != JSON_NONE)
+		members_copy(&members, json, arguments);
+	members_add(&members, without_braces(others));
 	call->asked.members = text_slice(&members);
-	if (call->asked.method == MCP_RESOURCES_READ) {
-		guard_add(guard, &uri, json_string(json, name));
+	guard_add(guard, &meta, without_braces(object_of(json, function, SLICE("metadata"))));
+	call->asked.meta = text_slice(&meta);
+	if (slice_equal(mcp_methods[call->asked.method].subject, SLICE("uri"))) {
+		guard_add(guard, &uri, json_string(json, json_first(json, function)));
 		call->guarded_uri = text_slice(&uri);
 	}
 }
@@ -180,14 +233,24 @@ static enum call_step ask_about_request(struct call *call)
 static enum call_step check(struct call *base)
 {
 	struct mcp_call *call = mcp_call_of(base);
+	struct guard *guard = &base->guard->guard;
 
 	base->guard->endpoint = mcp_endpoint_name(call);
-	base->guard->guard.answer_calls_tools = mcp_is_tool_call(call); /* so the hooks of tool calls are asked too */
-	return guard_search(base, call->asked.members.size, check_request, ask_about_request);
+	guard->answer_calls_tools = calls_tool(call); /* so the hooks of tool calls are asked too */
+	/* Only a forwarded request has a response to restore. Another's placeholders would pass for those of a call. */
+	if (guard->policy.action == GUARD_MASK && !mcp_is_forwarded(call))
+		guard->policy.action = GUARD_REDACT;
+	return guard_search(base, call->asked.members.size + call->asked.meta.size + call->answer.size, check_request,
+		ask_about_request);
 }
 
 enum call_step step_mcp_guard(struct call *base)
 {
-	return call_has_guardrails(base) && mcp_is_forwarded(mcp_call_of(base)) ? guard_start(base, walk_content, check)
-										: CALL_NEXT;
+	struct mcp_call *call = mcp_call_of(base);
+
+	call->is_valid = true;
+	if (mcp_passes_content(call))
+		return call_has_guardrails(base) ? guard_start(base, walk_content, check) : CALL_NEXT;
+	call->asked.members = call->asked.meta = SLICE_NONE;
+	return CALL_NEXT;
 }

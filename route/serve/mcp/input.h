@@ -62,6 +62,7 @@ struct slice mcp_relay_to_legacy(void *context, struct arena *arena, const struc
 	const struct mcp_message *message);
 enum call_step mcp_ask_legacy_client(struct mcp_call *call, json_ref result);
 mcp_step mcp_pass_response;
+void mcp_decline_question(struct mcp_call *call); /* the asker gets an error in place of the response */
 int mcp_take_answer(struct mcp_call *call, const struct mcp_envelope *envelope); /* 0, -ENOMEM or -EDQUOT */
 
 /* ---- input_state.c: a client of 2026-07-28 ---- */

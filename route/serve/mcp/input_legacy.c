@@ -226,15 +226,18 @@ static enum call_step refuse_response(struct mcp_call *call)
 static enum call_step write_response(struct call *base)
 {
 	struct mcp_call *call = mcp_call_of(base);
-	const struct json_parser *json = mcp_view(call);
 	struct unpacker u = unpacker_over(call->asker);
+	struct text json = arena_text(&call->request->arena, 64 + call->asker.size + call->answer.size);
 	struct mcp_server_session session;
 
-	unpack_server_session(&u, &session);
-	if (json)
-		call->reply = mcp_response_rewrite(&call->request->arena, json, &call->message, MCP_METHOD_OTHER,
-			session.revision, unpack_rest(&u));
-	return json && call->reply.data ? CALL_NEXT : call_refuse_memory(base);
+	unpack_server_session(call, &u, &session);
+	text_literal(&json, "{\"jsonrpc\":\"2.0\",\"id\":");
+	text_add(&json, unpack_rest(&u));
+	text_add(&json, call->message.kind == MCP_RESULT ? SLICE(",\"result\":") : SLICE(",\"error\":"));
+	text_add(&json, call->answer);
+	text_char(&json, '}');
+	call->reply = text_slice(&json);
+	return json.full ? call_refuse_memory(base) : CALL_NEXT;
 }
 
 static enum call_step send_response(struct call *base)
@@ -244,7 +247,7 @@ static enum call_step send_response(struct call *base)
 	struct mcp_server_session session;
 	int err;
 
-	unpack_server_session(&u, &session);
+	unpack_server_session(call, &u, &session);
 	err = mcp_send_to_session(call, &session, call->reply);
 	call->reply = SLICE_NONE;
 	if (err == -ENOENT)
@@ -268,27 +271,59 @@ static enum call_step confirm_answer(struct mcp_call *call)
 	return call_refuse(&call->base, mcp_error_node_unanswered());
 }
 
-static enum call_step respond_to_call(struct mcp_call *call, struct unpacker *u)
+static struct mcp_envelope envelope_to_call(const struct mcp_call *call, struct unpacker *u, struct slice result)
 {
-	struct mcp_envelope envelope = {.verb = MCP_VERB_ANSWER};
+	struct mcp_envelope envelope = {
+		.verb = MCP_VERB_ANSWER, .key_id = slice_of_string(call->request->key->id), .body = result};
 
 	unpack_address(u, &envelope.to);
 	envelope.number = unpack_u32(u);
-	if (call->message.kind == MCP_RESULT)
-		envelope.body = json_raw(call->message.json, call->message.body);
-	return mcp_await_post(call, envelope, MCP_POST_WAIT_NS, confirm_answer);
+	return envelope;
+}
+
+/* The gateway's ids are strings without escapes. Returns as mcp_unseal(). */
+static int open_id(struct mcp_call *call, struct unpacker *u)
+{
+	const struct mcp_seal seal = mcp_seal_for(call, MCP_SEAL_REQUEST_ID);
+	struct slice state = SLICE_NONE;
+	int err = slice_starts_with(call->id, SLICE("\""))
+			  ? mcp_unseal(&seal, &call->request->arena, slice_of(call->id.data + 1, call->id.size - 2),
+				    &state)
+			  : -EBADMSG;
+
+	*u = unpacker_over(state);
+	return err;
 }
 
 enum call_step mcp_pass_response(struct mcp_call *call)
 {
-	const struct mcp_seal seal = mcp_seal_for(call, MCP_SEAL_REQUEST_ID);
-	const struct json_parser *json = mcp_view(call);
-	struct slice state;
+	struct slice result = call->message.kind == MCP_RESULT ? call->answer : SLICE_NONE;
 	struct unpacker u;
-	int err = json ? mcp_unseal(&seal, &call->request->arena, mcp_string(json, 0, SLICE("id")), &state) : -ENOMEM;
+	int err = open_id(call, &u);
 
 	if (err)
 		return err == -ENOMEM ? call_refuse_memory(&call->base) : refuse_response(call);
-	u = unpacker_over(state);
-	return unpack_u8(&u) == ID_OF_SERVER ? respond_to_server(call, &u) : respond_to_call(call, &u);
+	if (unpack_u8(&u) == ID_OF_SERVER)
+		return respond_to_server(call, &u);
+	return mcp_await_post(call, envelope_to_call(call, &u, result), MCP_POST_WAIT_NS, confirm_answer);
+}
+
+/* If this fails too, the question stays open until its time is over. */
+void mcp_decline_question(struct mcp_call *call)
+{
+	const struct mcp_error error = {
+		.code = MCP_INVALID_REQUEST, .message = SLICE("The gateway's guardrails refused the client's answer.")};
+	struct mcp_server_session session;
+	struct unpacker u;
+
+	if (open_id(call, &u))
+		return;
+	if (unpack_u8(&u) == ID_OF_SERVER) {
+		unpack_server_session(call, &u, &session);
+		mcp_send_to_session(call, &session, mcp_error_write(&call->request->arena, unpack_rest(&u), &error));
+	} else {
+		const struct mcp_envelope envelope = envelope_to_call(call, &u, SLICE_NONE);
+
+		mcp_post(call->request, &envelope, MCP_POST_WAIT_NS, NULL);
+	}
 }

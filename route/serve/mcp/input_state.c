@@ -289,17 +289,12 @@ static enum call_step pass_next_response(struct mcp_call *call)
 
 enum call_step mcp_retry(struct mcp_call *call)
 {
-	const struct json_parser *json = mcp_view(call);
-	json_ref responses = json ? json_member(json, call->message.body, SLICE("inputResponses")) : JSON_NONE;
-	struct mcp_envelope envelope = {.verb = MCP_VERB_RETRY, .to = call->address, .body = SLICE("{}")};
+	const struct mcp_envelope envelope = {.verb = MCP_VERB_RETRY, .to = call->address, .body = call->answer};
 	uint64_t longest_ns = 0;
 
-	if (!json)
-		return call_refuse_memory(&call->base);
-	if (responses != JSON_NONE)
-		envelope.body = json_raw(json, responses);
 	for (unsigned i = 0; i < call->project->server_count; i++)
-		longest_ns = MAX(longest_ns, call->project->servers[i].upstream.timeout_ns);
+		longest_ns = MAX(longest_ns,
+			MAX(call->project->servers[i].upstream.timeout_ns, call->project->servers[i].total_timeout_ns));
 	mcp_start_keepalive(call);
 	return mcp_await_post(call, envelope, longest_ns + MCP_INPUT_WAIT_NS, pass_next_response);
 }

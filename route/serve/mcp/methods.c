@@ -1,6 +1,8 @@
 /* The table of methods, and the small ones among those that the gateway answers itself. */
 #include "route/serve/mcp/input.h"
 
+#include "route/serve/mcp_servers/greeting.h"
+#include "route/serve/mcp_servers/links.h"
 #include "route/serve/mcp_servers/subscriptions.h"
 
 #include <errno.h>
@@ -44,12 +46,22 @@ static enum call_step ping(struct mcp_call *call)
 	return mcp_reply(call, SLICE(""));
 }
 
+#define DISCOVERY(revisions)                                                                                           \
+	SLICE("\"supportedVersions\":" revisions ",\"capabilities\":" MCP_OWN_CAPABILITIES                             \
+	      ",\"ttlMs\":60000,\"cacheScope\":\"private\",\"_meta\":{\"" MCP_META "serverInfo\":" MCP_OWN_INFO "}")
+
+/* Only a legacy client can be told from others of its key, and so keep its state at a server between two calls. */
+static enum call_step reply_to_discover(struct mcp_call *call)
+{
+	return mcp_greet(call, mcp_needs_sessions(call->request, call->project)
+				       ? DISCOVERY("[\"2025-11-25\",\"2025-06-18\",\"2025-03-26\"]")
+				       : DISCOVERY(MCP_REVISION_LIST));
+}
+
+/* The gateway greets a server on the way to its first list. */
 static enum call_step discover(struct mcp_call *call)
 {
-	return mcp_reply(
-		call, SLICE("\"supportedVersions\":" MCP_REVISION_LIST ",\"capabilities\":" MCP_OWN_CAPABILITIES
-			    ",\"ttlMs\":60000,\"cacheScope\":\"private\",\"_meta\":{\"" MCP_META
-			    "serverInfo\":" MCP_OWN_INFO "}"));
+	return mcp_await_lists(call, MCP_TOOLS, SLICE_NONE, reply_to_discover);
 }
 
 static enum mcp_list_kind list_kind(const struct mcp_call *call)
@@ -79,7 +91,9 @@ static enum call_step reply_with_page(struct mcp_call *call)
 	err = mcp_lists_page(call->request, call->project, list_kind(call), cursor, &page);
 	if (err == -EINVAL)
 		return mcp_refuse_params(call, "The cursor is unknown. Ask for the list again, without a cursor.");
-	if (err)
+	if (!err && list_kind(call) == MCP_TOOLS)
+		page.members = mcp_mark_views(call->request, call->project, page.members);
+	if (err || !page.members.data)
 		return call_refuse_memory(&call->base);
 	if (mcp_client_is_legacy(call))
 		return mcp_reply(call, page.members);
@@ -99,12 +113,23 @@ static enum call_step list(struct mcp_call *call)
 
 static void start_listening(struct mcp_call *call)
 {
-	mcp_listen(call->request, call->project, &call->client.caller, &call->message);
+	json_ref params;
+	const struct json_parser *json = mcp_view_params(call, &params);
+
+	if (json)
+		mcp_listen(call->request, call->project, &call->client.caller, call->id, json, params);
+	else
+		request_refuse_memory(call->request);
 }
 
 static void start_subscribing(struct mcp_call *call)
 {
-	mcp_subscribe(call->request, call->project, &call->client.caller, &call->message, mcp_spread_of(call->request));
+	const struct mcp_request asked = {.method = call->asked.method,
+		.subject = call->guarded_uri.data ? call->guarded_uri : call->asked.subject,
+		.capabilities = call->client.caller.capabilities};
+
+	mcp_subscribe(
+		call->request, call->project, &call->client.caller, call->id, &asked, mcp_spread_of(call->request));
 }
 
 static void start_stream(struct mcp_call *call)
@@ -120,13 +145,20 @@ static void start_stream(struct mcp_call *call)
 static enum call_step listen_to_changes(struct mcp_call *call)
 {
 	call->hand_over = start_listening;
-	return mcp_view(call) ? CALL_ANSWER : call_refuse_memory(&call->base);
+	return CALL_ANSWER;
+}
+
+static enum call_step hand_over_subscription(struct mcp_call *call)
+{
+	limits_settle(&call->base);
+	call->hand_over = start_subscribing;
+	return CALL_ANSWER;
 }
 
 static enum call_step subscribe(struct mcp_call *call)
 {
-	call->hand_over = start_subscribing;
-	return mcp_view(call) ? CALL_ANSWER : call_refuse_memory(&call->base);
+	call->admitted = hand_over_subscription;
+	return CALL_NEXT;
 }
 
 static enum call_step open_stream(struct mcp_call *call)
@@ -136,6 +168,11 @@ static enum call_step open_stream(struct mcp_call *call)
 }
 
 /* ---- notifications ---- */
+
+static enum call_step confirm_cancellation(struct mcp_call *call)
+{
+	return call->post_result == -EDQUOT ? mcp_refuse_unsent(call, -EDQUOT) : mcp_accept(call);
+}
 
 static enum call_step cancel_call(struct mcp_call *call)
 {
@@ -148,7 +185,7 @@ static enum call_step cancel_call(struct mcp_call *call)
 	if (id == JSON_NONE)
 		return mcp_accept(call);
 	mcp_address_of(call, json_raw(json, id), &envelope.to);
-	return mcp_await_post(call, envelope, MCP_POST_WAIT_NS, mcp_accept);
+	return mcp_await_post(call, envelope, MCP_POST_WAIT_NS, confirm_cancellation);
 }
 
 static enum call_step take_notification(struct mcp_call *call)
@@ -175,28 +212,34 @@ static const struct method {
 	mcp_step *handle;
 	enum clients clients;
 	bool needs_session;
+	bool passes_content; /* else the gateway writes all that servers get */
 } methods[MCP_METHODS] = {
-	[MCP_TOOLS_CALL] = {mcp_find_target, .clients = BOTH},
-	[MCP_PROMPTS_GET] = {mcp_find_target, .clients = BOTH},
-	[MCP_RESOURCES_READ] = {mcp_find_target, .clients = BOTH},
-	[MCP_COMPLETE] = {mcp_find_target, .clients = BOTH},
+	[MCP_TOOLS_CALL] = {mcp_find_target, .clients = BOTH, .passes_content = true},
+	[MCP_PROMPTS_GET] = {mcp_find_target, .clients = BOTH, .passes_content = true},
+	[MCP_RESOURCES_READ] = {mcp_find_target, .clients = BOTH, .passes_content = true},
+	[MCP_COMPLETE] = {mcp_find_target, .clients = BOTH, .passes_content = true},
 	[MCP_TOOLS_LIST] = {list, .clients = BOTH},
 	[MCP_PROMPTS_LIST] = {list, .clients = BOTH},
 	[MCP_RESOURCES_LIST] = {list, .clients = BOTH},
 	[MCP_TEMPLATES_LIST] = {list, .clients = BOTH},
 	[MCP_DISCOVER] = {discover, .clients = NEW},
-	[MCP_LISTEN] = {listen_to_changes, .clients = NEW},
+	[MCP_LISTEN] = {listen_to_changes, .clients = NEW, .passes_content = true},
 	[MCP_INITIALIZE] = {mcp_initialize, .clients = LEGACY},
 	[MCP_PING] = {ping, .clients = LEGACY},
 	[MCP_SET_LEVEL] = {mcp_set_level, .clients = LEGACY, .needs_session = true},
-	[MCP_SUBSCRIBE] = {subscribe, .clients = LEGACY, .needs_session = true},
-	[MCP_UNSUBSCRIBE] = {subscribe, .clients = LEGACY, .needs_session = true},
+	[MCP_SUBSCRIBE] = {subscribe, .clients = LEGACY, .needs_session = true, .passes_content = true},
+	[MCP_UNSUBSCRIBE] = {subscribe, .clients = LEGACY, .needs_session = true, .passes_content = true},
 };
 
 bool mcp_is_forwarded(const struct mcp_call *call)
 {
 	return call->message.kind == MCP_REQUEST && methods[call->asked.method].handle == mcp_find_target &&
 	       !call->is_retry;
+}
+
+bool mcp_passes_content(const struct mcp_call *call)
+{
+	return call->message.kind == MCP_REQUEST ? methods[call->asked.method].passes_content : mcp_is_response(call);
 }
 
 static enum call_step refuse_http_method(struct mcp_call *call)

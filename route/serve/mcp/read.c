@@ -2,8 +2,10 @@
 #include "route/serve/mcp/input.h"
 
 #include "proto/json/arena.h"
+#include "proto/llm/repair/surrogates.h"
 #include "proto/mcp/headers.h"
 #include "proto/mcp/members.h"
+#include "route/providers/dialects/mcp.h"
 #include "store/sealed.h"
 
 #include <errno.h>
@@ -42,6 +44,35 @@ static bool allows_origin(const struct request *request, struct slice origin)
 	return is_loopback_host(origin) || slice_equal_nocase(origin, request_header(request, SLICE("host")));
 }
 
+bool mcp_check_origin(struct request *request)
+{
+	struct slice origin = request_header(request, SLICE("origin"));
+	bool is_allowed = !origin.data || allows_origin(request, origin);
+
+	request->dialect = origin.data && is_allowed ? &dialect_mcp_page : &dialect_mcp;
+	return is_allowed;
+}
+
+static const struct api_error foreign_page = {.status = 403,
+	.code = SLICE_INIT("origin_not_allowed"),
+	.message = SLICE_INIT("Web pages of other sites may not call this gateway. Send no Origin header.")};
+
+/* A preflight has no key, so its answer is the same for any project. The wildcard does not cover Authorization. */
+void mcp_answer_preflight(struct request *request)
+{
+	struct response response;
+
+	if (!mcp_check_origin(request)) {
+		request_refuse(request, &foreign_page);
+		return;
+	}
+	response_init(&response, request, 200, MEDIA_JSON);
+	text_literal(&response.headers,
+		"Access-Control-Allow-Methods: GET, POST, DELETE\r\n"
+		"Access-Control-Allow-Headers: Authorization, *\r\nAccess-Control-Max-Age: 600\r\n");
+	request_send(request, &response);
+}
+
 static bool takes_events(const struct request *request)
 {
 	struct slice accept = request_header(request, SLICE("accept"));
@@ -54,13 +85,9 @@ enum call_step mcp_accept_head(struct call *base)
 {
 	struct mcp_call *call = mcp_call_of(base);
 	struct request *request = call->request;
-	struct slice origin = request_header(request, SLICE("origin"));
 
-	if (origin.data && !allows_origin(request, origin))
-		return call_refuse(base,
-			api_error_of(403, SLICE("origin_not_allowed"),
-				SLICE("Web pages of other sites may not call this gateway. Send no Origin header."),
-				SLICE_NONE));
+	if (call->client.is_foreign_page)
+		return call_refuse(base, foreign_page);
 	call->project = project_find(request->snapshot->endpoints, request->argument, request->key);
 	if (!call->project || call->project->kind != PROJECT_MCP)
 		return call_refuse(
@@ -87,6 +114,23 @@ static enum call_step refuse_json(struct mcp_call *call, const struct json_error
 	return mcp_refuse(call, 400, (struct mcp_error){.code = MCP_PARSE_ERROR, .message = message});
 }
 
+static void read_params(struct mcp_call *call, const struct json_parser *json, json_ref params)
+{
+	json_ref arguments = json_member(json, params, SLICE("arguments"));
+
+	if (json_is(json, arguments, JSON_OBJECT)) {
+		struct slice value = json_raw(json, arguments);
+
+		call->argument_bytes = (size_t)(value.data - json_key_raw(json, arguments).data) + value.size;
+	}
+	call->has_state = json_member(json, params, SLICE("requestState")) != JSON_NONE;
+	if (call->has_state) {
+		json_ref responses = json_member(json, params, SLICE("inputResponses"));
+
+		call->answer = json_is(json, responses, JSON_OBJECT) ? json_raw(json, responses) : SLICE("{}");
+	}
+}
+
 /* May run on the offload thread. What is wrong with `params` waits until the revision and method are checked. */
 static enum call_step read_message(struct call *base)
 {
@@ -99,6 +143,11 @@ static enum call_step read_message(struct call *base)
 	struct mcp_error error;
 	bool is_valid;
 
+	if (err == -EINVAL) { /* half an emoji becomes U+FFFD, for the guardrails and the server alike */
+		repair_surrogates((char *)(uintptr_t)request->http->body.data, request->http->body.size);
+		err = json_parse_bounded(
+			json, request->http->body, request->settings->http.max_json_values, &json_error);
+	}
 	if (err == -ERANGE)
 		return call_refuse(
 			base, api_error_of(413, SLICE("too_many_values"),
@@ -113,10 +162,11 @@ static enum call_step read_message(struct call *base)
 	if (!is_valid)
 		return mcp_refuse(call, 400, error);
 	call->is_read = true;
-	if (message->kind != MCP_REQUEST && message->kind != MCP_NOTIFICATION)
+	if (mcp_is_response(call)) {
+		call->answer = json_raw(json, message->body);
 		return CALL_NEXT;
-	call->has_state = json_member(json, message->body, SLICE("requestState")) != JSON_NONE;
-	call->has_arguments = json_is(json, json_member(json, message->body, SLICE("arguments")), JSON_OBJECT);
+	}
+	read_params(call, json, message->body);
 	err = mcp_request_read(json, message, &request->arena, &call->asked, &call->params_error);
 	if (!err && request->offloaded && !mcp_digest_request(call)) /* it may be needed later, on the shard */
 		err = -ENOMEM;
@@ -154,6 +204,14 @@ const struct json_parser *mcp_view_members(struct mcp_call *call)
 	struct json_parser *json = call_parser(&call->base);
 
 	return json_parse_pieces(json, &call->request->arena, pieces, 3) ? NULL : json;
+}
+
+const struct json_parser *mcp_view_params(struct mcp_call *call, json_ref *params)
+{
+	const struct json_parser *json = call->base.guard ? mcp_view_members(call) : mcp_view(call);
+
+	*params = call->base.guard ? 0 : call->message.body;
+	return json;
 }
 
 bool mcp_replace_member(struct mcp_call *call, struct slice name, struct slice with)

@@ -2,6 +2,7 @@
 #include "route/serve/mcp/input.h"
 
 #include "route/providers/dialects/mcp.h"
+#include "route/serve/mcp_servers/greeting.h"
 
 enum call_step mcp_refuse(struct mcp_call *call, unsigned status, struct mcp_error error)
 {
@@ -30,6 +31,12 @@ enum call_step mcp_reply_with(struct mcp_call *call, struct slice response)
 enum call_step mcp_reply(struct mcp_call *call, struct slice members)
 {
 	return mcp_reply_with(call, mcp_result_write(&call->request->arena, call->id, call->client.revision, members));
+}
+
+enum call_step mcp_greet(struct mcp_call *call, struct slice members)
+{
+	members = mcp_with_instructions(call->request, call->project, members);
+	return members.data ? mcp_reply(call, members) : call_refuse_memory(&call->base);
 }
 
 enum call_step mcp_accept(struct mcp_call *call)
@@ -164,14 +171,19 @@ void mcp_end_with_error(struct call *base)
 }
 
 /*
- * The gateway's refusals have their HTTP status. The failure of one server is an error within a 200, since some clients
- * end their whole session at any other status.
+ * Some clients end their whole session at any status but 200. So the failure of one server is an error within a 200,
+ * and so is the refusal of a legacy client's valid request. A 401 stays, since it makes a client sign in.
  */
 static unsigned status_to_send(const struct mcp_call *call)
 {
+	bool is_legacy_request =
+		call->is_valid && call->id.data && !mcp_is_response(call) && mcp_client_is_legacy(call);
+
 	if (call->status)
 		return call->status;
-	return call->base.outcome == OUTCOME_FAILED && call->request->status != 401 ? 200 : call->request->status;
+	return (call->base.outcome == OUTCOME_FAILED || is_legacy_request) && call->request->status != 401
+		       ? 200
+		       : call->request->status;
 }
 
 /* A cancelled request gets no response. */
@@ -186,6 +198,8 @@ static void end_cancelled(struct mcp_call *call)
 static void hand_over(struct mcp_call *call)
 {
 	call->request->events = NULL;
+	if (call->base.guard)
+		call_count_guardrails(&call->base);
 	call_fini(&call->base);
 	call->hand_over(call);
 }

@@ -6,7 +6,8 @@
 #include "route/serve/mcp/call.h"
 
 #include "core/rand.h"
-#include "route/control/endpoints/endpoint_table.h"
+#include "route/serve/mcp_servers/greeting.h"
+#include "route/serve/mcp_servers/notification.h"
 #include "route/serve/mcp_servers/subscriptions.h"
 #include "route/serve/request/held.h"
 
@@ -33,8 +34,9 @@ void pack_server_session(struct packer *p, const struct mcp_server_session *sess
 	pack_string(p, session->id);
 }
 
-void unpack_server_session(struct unpacker *u, struct mcp_server_session *session)
+void unpack_server_session(const struct mcp_call *call, struct unpacker *u, struct mcp_server_session *session)
 {
+	*session = (struct mcp_server_session){.key_id = call->request->key->id};
 	session->server = unpack_u32(u);
 	session->revision = unpack_u8(u);
 	session->id = unpack_string(u);
@@ -80,7 +82,7 @@ static void on_end(struct mcp_call *call)
 		call_wake(&call->base, call->fanout->waiting_step);
 }
 
-static void on_message(void *owner, const struct mcp_message *message)
+void mcp_ignore_message(void *owner, const struct mcp_message *message)
 {
 	(void)owner, (void)message;
 }
@@ -100,7 +102,7 @@ static void on_failed(void *owner, enum mcp_failure failure, const char *why)
 /* `servers` has a bit for each. */
 static enum call_step fan_out(struct mcp_call *call, uint64_t servers, struct slice members, mcp_step *then)
 {
-	static const struct mcp_exchange_handler handler = {on_message, on_response, on_failed};
+	static const struct mcp_exchange_handler handler = {mcp_ignore_message, on_response, on_failed};
 	struct mcp_fanout *fanout = call->fanout = arena_zalloc(&call->request->arena, sizeof(*fanout));
 	struct mcp_ask ask = {.caller = &call->client.caller, .timeout_ns = FANOUT_WAIT_NS};
 
@@ -190,7 +192,7 @@ static bool read_server_sessions(struct mcp_call *call, struct unpacker *u)
 	if (count && !sessions)
 		return false;
 	for (unsigned i = 0; i < count; i++)
-		unpack_server_session(u, &sessions[i]);
+		unpack_server_session(call, u, &sessions[i]);
 	call->client.caller.sessions = sessions;
 	call->client.caller.session_count = count;
 	return true;
@@ -244,6 +246,12 @@ static struct slice seal_session(struct mcp_call *call)
 
 /* ---- the methods ---- */
 
+/* A reply that has passed the limits goes on to settle them. */
+static enum call_step settle_with(enum call_step replied)
+{
+	return replied == CALL_ANSWER ? CALL_NEXT : replied;
+}
+
 static enum call_step reply_to_initialize(struct mcp_call *call)
 {
 	char memory[512];
@@ -255,32 +263,12 @@ static enum call_step reply_to_initialize(struct mcp_call *call)
 	text_literal(&members, "\"protocolVersion\":");
 	text_json(&members, mcp_revision_name(call->client.revision));
 	text_literal(&members, ",\"capabilities\":" MCP_OWN_CAPABILITIES ",\"serverInfo\":" MCP_OWN_INFO);
-	call->reply = mcp_result_write(&call->request->arena, call->id, call->client.revision, text_slice(&members));
-	return call->reply.data ? CALL_NEXT : call_refuse_memory(&call->base);
+	return settle_with(mcp_greet(call, text_slice(&members)));
 }
 
-/* Returns what a glob's matches begin with. */
-static struct slice literal_start(const char *glob)
+static enum call_step open_server_sessions(struct mcp_call *call)
 {
-	return slice_of(glob, strcspn(glob, "*?"));
-}
-
-/* Whether one of the key's globs may match a name that begins with PROJECT/PREFIX. */
-static bool may_use(const struct mcp_call *call, const struct mcp_server_settings *server)
-{
-	const struct strings *globs = &call->request->key->endpoints;
-	char memory[256];
-	struct text start = text_over(memory, sizeof(memory));
-
-	text_string(&start, call->project->id);
-	text_char(&start, '/');
-	text_string(&start, server->prefix);
-	for (unsigned i = 0; i < globs->count; i++)
-		if (project_glob_counts(call->project, server, globs->list[i]) &&
-			(slice_starts_with(literal_start(globs->list[i]), text_slice(&start)) ||
-				slice_starts_with(text_slice(&start), literal_start(globs->list[i]))))
-			return true;
-	return false;
+	return fan_out(call, mcp_usable_servers(call->project, call->request->key), SLICE_NONE, reply_to_initialize);
 }
 
 /* Servers keep the sessions that it opens, so it goes on to the key's limits. */
@@ -301,22 +289,13 @@ enum call_step mcp_initialize(struct mcp_call *call)
 	client->caller.capabilities =
 		mcp_capabilities_read(json, json_member(json, call->message.body, SLICE("capabilities")));
 	rand_system(client->caller.name, sizeof(client->caller.name));
+	call->admitted = open_server_sessions;
 	return CALL_NEXT;
-}
-
-enum call_step mcp_open_server_sessions(struct mcp_call *call)
-{
-	uint64_t servers = 0;
-
-	call->upstream.was_reached = true;
-	for (unsigned i = 0; i < call->project->server_count; i++)
-		servers |= (uint64_t)may_use(call, &call->project->servers[i]) << i;
-	return fan_out(call, servers, SLICE_NONE, reply_to_initialize);
 }
 
 static enum call_step reply_empty(struct mcp_call *call)
 {
-	return mcp_reply(call, SLICE(""));
+	return settle_with(mcp_reply(call, SLICE("")));
 }
 
 static enum call_step pass_level_on(struct mcp_call *call)
@@ -333,6 +312,12 @@ static enum call_step pass_level_on(struct mcp_call *call)
 	return fan_out(call, servers, call->asked.members, reply_empty);
 }
 
+static enum call_step go_to_limits(struct mcp_call *call)
+{
+	call->admitted = pass_level_on;
+	return CALL_NEXT;
+}
+
 enum call_step mcp_set_level(struct mcp_call *call)
 {
 	const struct json_parser *json = mcp_view(call);
@@ -342,7 +327,9 @@ enum call_step mcp_set_level(struct mcp_call *call)
 		return call_refuse_memory(&call->base);
 	if (!level)
 		return mcp_refuse_params(call, "`params.level` must be a log level, from \"debug\" to \"emergency\".");
-	return spread_note(call, level, pass_level_on);
+	call->asked.members =
+		arena_format(&call->request->arena, SLICE_NONE, "\"level\":\"%s\"", mcp_log_level_name(level).data);
+	return call->asked.members.data ? spread_note(call, level, go_to_limits) : call_refuse_memory(&call->base);
 }
 
 static enum call_step confirm_end(struct mcp_call *call)
@@ -353,6 +340,8 @@ static enum call_step confirm_end(struct mcp_call *call)
 
 enum call_step mcp_end_session(struct mcp_call *call)
 {
+	if (call->client.caller.session_count && !mcp_may_notify(call->request))
+		return mcp_refuse_unsent(call, -EDQUOT);
 	mcp_client_end(call->request, call->project, &call->client.caller, mcp_spread_of(call->request));
 	return spread_note(call, NOTE_ENDED, confirm_end);
 }

@@ -1,8 +1,6 @@
 /* The kind of call: its routes, its table of steps, and its handlers for a request's events. */
 #include "route/serve/mcp/input.h"
 
-#include "route/providers/dialects/mcp.h"
-
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -22,7 +20,13 @@ static bool has_receipt(const struct mcp_call *call)
 
 static enum call_step write_receipt(struct call *base)
 {
-	if (has_receipt(mcp_call_of(base)))
+	struct mcp_call *call = mcp_call_of(base);
+
+	if (call->own_session)
+		mcp_close_own_session(call);
+	if (base->guard && mcp_is_response(call) && guard_refuses(&base->guard->guard))
+		mcp_decline_question(call);
+	if (has_receipt(call))
 		return step_receipt(base);
 	limits_settle(base);
 	return CALL_NEXT;
@@ -43,7 +47,7 @@ static const struct call_step_row steps[CALL_DONE] = {
 	[CALL_PRICE] = {step_mcp_price, NULL, TO(REFUSE)},
 	[CALL_LIMIT_ADDRESS] = {step_limit_address, step_address_decided, TO(REFUSE)},
 	[CALL_LIMIT_KEY] = {step_limit_key, step_key_decided, TO(REFUSE)},
-	[CALL_AWAIT] = {step_mcp_forward, resume, TO(REFUSE) | TO(FAIL)},
+	[CALL_AWAIT] = {step_mcp_forward, resume, TO(REFUSE) | TO(FAIL) | TO(ANSWER)},
 	[CALL_SETTLE] = {step_mcp_settle, NULL, 0},
 	[CALL_GUARD_ANSWER] = {step_mcp_guard_answer, step_guard_resume, TO(FAIL)},
 	[CALL_RECEIPT] = {write_receipt, step_go_on, 0},
@@ -70,6 +74,8 @@ static void cancel(struct call *base)
 	mcp_lists_cancel(&call->lists);
 	mcp_cancel_fanout(call);
 	mcp_stop_exchange(call);
+	if (call->own_session)
+		mcp_close_own_session(call);
 	if (call->is_retry && base->outcome == OUTCOME_ABANDONED) /* without memory, the call runs to its end */
 		mcp_post(call->request,
 			&(struct mcp_envelope){.verb = MCP_VERB_CANCEL,
@@ -189,8 +195,8 @@ static void on_head(struct request *request)
 	static const struct request_events events = {
 		.body = on_body_piece, .drained = on_drained, .broken = on_broken, .done = on_done, .freed = on_freed};
 	struct mcp_call *call = arena_alloc(&request->arena, sizeof(*call));
+	bool is_foreign_page = !mcp_check_origin(request);
 
-	request->dialect = &dialect_mcp;
 	if (!call) {
 		request_refuse_memory(request);
 		return;
@@ -199,18 +205,24 @@ static void on_head(struct request *request)
 	memset(&call->request, 0, sizeof(*call) - offsetof(struct mcp_call, request));
 	call->request = request;
 	call->shard = call->base.shard->mcp;
+	call->client.is_foreign_page = is_foreign_page;
 	list_init(&call->link);
 	request->events = &events;
 	call_start(&call->base, CALL_AUTHENTICATE);
 }
 
-#define ROUTE(method)                                                                                                  \
+#define ROUTE(method, path)                                                                                            \
 	{                                                                                                              \
-		method, SLICE_INIT("/mcp/*"), ACCESS_KEY, SCOPE_ENDPOINTS, .subject = API_MCP_TOOL, .begin = on_head,  \
-									   .handle = on_body_end                       \
+		method, SLICE_INIT(path), ACCESS_KEY, SCOPE_ENDPOINTS, .subject = API_MCP_TOOL, .begin = on_head,      \
+								       .handle = on_body_end                           \
+	}
+#define ROUTES(path)                                                                                                   \
+	ROUTE(HTTP_POST, path), ROUTE(HTTP_GET, path), ROUTE(HTTP_DELETE, path),                                       \
+	{                                                                                                              \
+		HTTP_OPTIONS, SLICE_INIT(path), ACCESS_OPEN, .handle = mcp_answer_preflight                            \
 	}
 
-static const struct route routes[] = {ROUTE(HTTP_POST), ROUTE(HTTP_GET), ROUTE(HTTP_DELETE), {0}};
+static const struct route routes[] = {ROUTES("/mcp/*"), ROUTES("/mcp/*/"), {0}};
 
 const struct route *const mcp_routes[] = {routes, NULL};
 

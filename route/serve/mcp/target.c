@@ -3,6 +3,7 @@
 
 #include "core/json_write.h"
 #include "proto/mcp/headers.h"
+#include "route/serve/mcp_servers/links.h"
 #include "route/serve/upstream/upstream.h"
 
 #include <errno.h>
@@ -86,11 +87,18 @@ static enum call_step fail_unlisted(struct mcp_call *call, const struct mcp_foun
 		mcp_server_error(call, &call->project->servers[found->server], MCP_FAILURE_UNREACHABLE, why));
 }
 
+static bool has_marked_links(const struct mcp_call *call)
+{
+	return call->project->server_count > 1 && slice_contains(call->asked.members, MCP_LINK_MARK);
+}
+
 static enum call_step edit_request(struct call *base)
 {
 	struct mcp_call *call = mcp_call_of(base);
 	struct mcp_upstream *upstream = &call->upstream;
 
+	if (has_marked_links(call) && !mcp_unmark_links(&call->request->arena, upstream->server, &call->asked.members))
+		return call_refuse_memory(base);
 	if (call->asked.method == MCP_COMPLETE && !rewrite_reference(call, upstream->own_name))
 		return call_refuse_memory(base);
 	if (call->server_state.data &&
@@ -110,7 +118,8 @@ static enum call_step take_request(struct call *base)
 		return CALL_ABANDON;
 	}
 	upstream->request = call->asked;
-	upstream->request.subject = call->guarded_uri.data ? call->guarded_uri : upstream->own_name;
+	upstream->request.subject =
+		call->guarded_uri.data ? mcp_link_read(call->project, call->guarded_uri).uri : upstream->own_name;
 	upstream->request.capabilities = call->client.caller.capabilities;
 	upstream->request.log_level = mcp_log_level(call);
 	return CALL_NEXT;
@@ -128,7 +137,10 @@ static enum call_step take_target(struct mcp_call *call)
 		return fail_unlisted(call, &found);
 	upstream->server = &call->project->servers[found.server];
 	upstream->own_name = found.name;
-	if (!found.marks.size && !call->server_state.data && call->asked.method != MCP_COMPLETE)
+	upstream->is_connect = upstream->server->upstream.per_caller && mcp_is_tool_call(call) &&
+			       mcp_offers_connect(call->request, call->project, found.server);
+	if (!found.marks.size && !call->server_state.data && call->asked.method != MCP_COMPLETE &&
+		!has_marked_links(call))
 		return take_request(&call->base);
 	if (found.marks.size && !(upstream->marks = arena_copy(&call->request->arena, found.marks)).data)
 		return call_refuse_memory(&call->base);
@@ -137,8 +149,9 @@ static enum call_step take_target(struct mcp_call *call)
 
 static enum call_step read_reference(struct mcp_call *call)
 {
-	const struct json_parser *json = mcp_view(call);
-	json_ref reference = json ? json_member(json, call->message.body, SLICE("ref")) : JSON_NONE;
+	json_ref params;
+	const struct json_parser *json = mcp_view_params(call, &params);
+	json_ref reference = json ? json_member(json, params, SLICE("ref")) : JSON_NONE;
 	struct slice type, name = SLICE_NONE;
 
 	if (!json)

@@ -4,6 +4,7 @@
  * A server that takes no POST at its URL may have the older transport, and gets `initialize` again in a channel.
  */
 #include "route/serve/mcp_servers/exchange_internal.h"
+#include "route/serve/mcp_servers/greeting.h"
 #include "route/serve/mcp_servers/sessions.h"
 
 #define CLAIM_LOOK_NS (5 * NS_PER_MS)
@@ -140,6 +141,7 @@ static void discovered(struct mcp_exchange *exchange, const struct mcp_message *
 	}
 	if (response && response->kind == MCP_RESULT && supports_modern(json, response->body)) {
 		shared->offers = read_offers(json, response->body);
+		mcp_keep_instructions(exchange->server, json, response->body);
 		shared->revision = MCP_2026_07_28;
 	} else if (has_code(response, MCP_HEADER_MISMATCH) || has_code(response, MCP_CAPABILITY_MISSING)) {
 		shared->revision = MCP_2026_07_28;
@@ -217,6 +219,7 @@ static void initialized(struct mcp_exchange *exchange, const struct mcp_message 
 		return;
 	}
 	shared->offers = read_offers(json, response->body);
+	mcp_keep_instructions(exchange->server, json, response->body);
 	use(exchange, revision, mcp_is_channel(id) ? id : exchange->transfer.session_id);
 	mcp_exchange_post_own(exchange, CONFIRMING, MCP_INITIALIZED);
 }

@@ -41,7 +41,10 @@ static struct holder holder_of(const struct mcp_server *server, const struct mcp
 
 static struct mcp_server_session session_of(const struct mcp_server *server, const struct mcp_session *kept)
 {
-	return (struct mcp_server_session){server->tag, kept->revision, slice_of(kept->id, kept->id_bytes)};
+	return (struct mcp_server_session){.server = server->tag,
+		.revision = kept->revision,
+		.id = slice_of(kept->id, kept->id_bytes),
+		.key_id = kept->holder.key_id};
 }
 
 static struct mcp_session *make(

@@ -5,6 +5,7 @@
 #include "route/control/endpoints/endpoint_table.h"
 #include "route/serve/call/revocation.h"
 #include "route/serve/mcp_servers/feed.h"
+#include "route/serve/mcp_servers/links.h"
 #include "route/serve/mcp_servers/sessions.h"
 #include "route/serve/request/authenticate.h"
 #include "route/serve/request/page_events.h"
@@ -78,15 +79,40 @@ static void notify(struct mcp_stream *stream, enum mcp_method method, struct sli
 	arena_fini(&arena);
 }
 
+/* An update may name a part of the resource that was subscribed to. */
+static bool is_subscribed(struct slice uris, struct slice uri)
+{
+	while (uris.size) {
+		struct slice whole = slice_cut(&uris, '\0'), rest = slice_after(uri, whole.size);
+
+		if (slice_starts_with(uri, whole) &&
+			(!rest.size || slice_ends_with(whole, SLICE("/")) || memchr("/?#", rest.data[0], 3)))
+			return true;
+	}
+	return false;
+}
+
+static bool is_watched(struct mcp_stream *stream, struct slice uri)
+{
+	list_for_each (feed, &stream->feeds, struct mcp_feed, link)
+		if (is_subscribed(feed->uris, mcp_link_read(stream->project, uri).uri))
+			return true;
+	return false;
+}
+
 /* Confirms the subscription, and drops the URIs that no server watches. */
 static void acknowledge(struct mcp_stream *stream)
 {
 	struct arena arena = scratch_of(stream);
 	struct text json = arena_text(&arena, FRAME_BYTES + MCP_URIS_JSON_BYTES(stream->uris));
-	struct text granted = text_over((void *)(uintptr_t)stream->uris.data, stream->uris.size);
+	struct text granted = arena_text(&stream->request->arena, stream->uris.size);
 
-	list_for_each (feed, &stream->feeds, struct mcp_feed, link)
-		text_add(&granted, feed->uris);
+	for (struct slice rest = stream->uris; rest.size;) {
+		struct slice uri = slice_cut(&rest, '\0');
+
+		if (is_watched(stream, uri))
+			text_add(&granted, slice_of(uri.data, uri.size + 1));
+	}
 	stream->uris = text_slice(&granted);
 	json_put_object(&json, "notifications");
 	for (unsigned kind = 0; kind < MCP_TEMPLATES; kind++)
@@ -120,23 +146,10 @@ static bool begin(struct mcp_stream *stream)
 
 /* ---- what the servers say ---- */
 
-/* An update may name a part of the resource that was subscribed to. */
-static bool is_subscribed(struct slice uris, struct slice uri)
-{
-	while (uris.size) {
-		struct slice whole = slice_cut(&uris, '\0'), rest = slice_after(uri, whole.size);
-
-		if (slice_starts_with(uri, whole) &&
-			(!rest.size || slice_ends_with(whole, SLICE("/")) || memchr("/?#", rest.data[0], 3)))
-			return true;
-	}
-	return false;
-}
-
 /* NULL key: it has ended, or its token has. NULL project: it is gone. */
 static struct mcp_view current_view(const struct mcp_stream *stream)
 {
-	const struct request *request = stream->request;
+	struct request *request = stream->request;
 	struct mcp_servers *own = mcp_servers_of(request);
 	const struct snapshot *current = own->current->shared;
 	const struct key_settings *key =
@@ -146,9 +159,10 @@ static struct mcp_view current_view(const struct mcp_stream *stream)
 
 	if (revocation_key_end(key, wall_ns) != KEY_END_NONE || !(key->scopes & SCOPE_ENDPOINTS) ||
 		(request->person && request->person->expires_at_ns <= wall_ns))
-		return (struct mcp_view){own, own->current, NULL, NULL};
+		return (struct mcp_view){own, own->current, NULL, NULL, NULL};
 	project = project_find(current->endpoints, slice_of_string(stream->project->id), key);
-	return (struct mcp_view){own, own->current, project && project->kind == PROJECT_MCP ? project : NULL, key};
+	return (struct mcp_view){
+		own, own->current, project && project->kind == PROJECT_MCP ? project : NULL, key, request};
 }
 
 /* A legacy client may have subscribed in its own session through another node, so that session needs no filter. */
@@ -159,6 +173,26 @@ static bool hears_update(const struct mcp_stream *stream, const struct mcp_feed 
 	if (!view.project || !project_allows(view.project, view.key, feed->server->settings, SLICE_NONE))
 		return false;
 	return is_subscribed(feed->uris, uri) || mcp_caller_session(&stream->caller, feed->server);
+}
+
+/* A client that has subscribed to the URI with its server's mark gets it so. */
+static void tell_update(struct mcp_stream *stream, const struct mcp_feed *feed, struct arena *arena, struct slice uri)
+{
+	struct text marked = arena_text(arena, uri.size + MCP_LINK_MARK_BYTES_MAX);
+	struct text member = arena_text(arena, FRAME_BYTES + 6 * uri.size);
+	char memory[MCP_URIS_BYTES_MAX];
+	struct text uris = text_over(memory, sizeof(memory));
+
+	text_add(&marked, uri);
+	mcp_link_print_mark(&marked, uri, feed->server->settings);
+	if (!stream->id.data)
+		mcp_subscriber_read(feed->server->own->registry, stream->subscriber, &uris);
+	for (struct slice rest = stream->id.data ? stream->uris : text_slice(&uris); rest.size;)
+		if (slice_equal(slice_cut(&rest, '\0'), text_slice(&marked)))
+			uri = text_slice(&marked);
+	json_put_text(&member, "uri", uri);
+	if (!member.full)
+		notify(stream, MCP_RESOURCE_UPDATED, text_slice(&member));
 }
 
 static bool is_list_change(enum mcp_method method)
@@ -175,11 +209,8 @@ static bool on_feed_message(struct mcp_feed *feed, const struct mcp_message *mes
 	struct slice event = SLICE_NONE, uri = mcp_string(json, message->body, SLICE("uri"));
 
 	if (message->method == MCP_RESOURCE_UPDATED) {
-		struct text member = arena_text(&arena, FRAME_BYTES + 6 * uri.size);
-
-		json_put_text(&member, "uri", uri);
-		if (uri.data && !member.full && stream->request->head_sent && hears_update(stream, feed, uri))
-			notify(stream, MCP_RESOURCE_UPDATED, text_slice(&member));
+		if (uri.data && stream->request->head_sent && hears_update(stream, feed, uri))
+			tell_update(stream, feed, &arena, uri);
 	} else if (stream->relay && mcp_is_legacy(session->revision) && !is_list_change(message->method) &&
 		   begin(stream)) {
 		event = mcp_event_write(&arena, stream->relay(stream->relay_context, &arena, session, message));
@@ -269,12 +300,14 @@ static void review(struct mcp_stream *stream, const struct mcp_view *view)
 {
 	bool has_begun = stream->request->head_sent;
 	bool is_late = mcp_now_ns(view->own) >= stream->request->received_ns + BEGIN_WITHIN_NS;
+	bool has_lists = has_begun || mcp_stream_has_lists(stream, view);
 	int changed;
 
-	if (!has_begun && !mcp_stream_has_lists(stream, view) && !is_late)
+	/* A legacy client's first call may come at once, and its server's question must find the feed open. */
+	if (!has_lists && !is_late && !stream->relay)
 		return;
 	changed = mcp_stream_review(stream, view);
-	if (changed < 0 || ((!stream->is_settling || is_late) && !begin(stream))) {
+	if (changed < 0 || (((has_lists && !stream->is_settling) || is_late) && !begin(stream))) {
 		end_with_error(stream, 503, SLICE("The gateway is out of memory."));
 		return;
 	}
@@ -364,7 +397,7 @@ static void start(struct mcp_stream *stream)
 	if (rc < 0) {
 		mcp_answer_error(request, rc == -EMFILE ? 429 : 503, stream->id, MCP_INTERNAL_ERROR,
 			rc == -EMFILE
-				? SLICE("too_many_streams: This project has reached its max_streams. Close a stream, or try again later.")
+				? SLICE("too_many_streams: This key has its share of the project's max_streams. Close a stream, or try again later.")
 			: rc == -ENOMEM ? SLICE("The gateway is out of memory.")
 					: SLICE("draining: This gateway is shutting down. Try again."));
 		return;
@@ -430,25 +463,24 @@ static int read_uris(struct mcp_stream *stream, const struct json_parser *json, 
 }
 
 void mcp_listen(struct request *request, const struct project_settings *project, const struct mcp_caller *caller,
-	const struct mcp_message *message)
+	struct slice id, const struct json_parser *json, json_ref params)
 {
-	const struct json_parser *json = message->json;
-	json_ref filter = json_member(json, message->body, SLICE("notifications"));
+	json_ref filter = json_member(json, params, SLICE("notifications"));
 	struct mcp_stream *stream = make(request, project, caller);
 	int rc = -EINVAL;
 
 	if (!stream)
 		return;
-	stream->id = arena_copy(&request->arena, message->id);
+	stream->id = id;
 	for (unsigned kind = 0; kind < MCP_TEMPLATES; kind++)
 		stream->wants[kind] = json_is(json, json_member(json, filter, filter_names[kind]), JSON_TRUE);
 	stream->wants[MCP_TEMPLATES] = stream->wants[MCP_RESOURCES];
 	if (json_is(json, filter, JSON_OBJECT))
 		rc = read_uris(stream, json, json_member(json, filter, SLICE("resourceSubscriptions")));
 	if (rc == -EINVAL)
-		mcp_answer_error(request, 400, message->id, MCP_INVALID_PARAMS,
+		mcp_answer_error(request, 400, id, MCP_INVALID_PARAMS,
 			SLICE("`params.notifications` must be an object, and its `resourceSubscriptions` a list of at most 256 URIs and 32 KiB."));
-	else if (rc < 0 || !stream->id.data)
+	else if (rc < 0)
 		request_refuse_memory(request);
 	else
 		start(stream);

@@ -1,6 +1,8 @@
 /* Brings a stream's digests and feeds up to date with the cache, the configuration and the client's subscriptions. */
 #include "core/seeded_hash.h"
 #include "route/serve/mcp_servers/feed.h"
+#include "route/serve/mcp_servers/greeting.h"
+#include "route/serve/mcp_servers/links.h"
 #include "route/serve/mcp_servers/sessions.h"
 #include "route/serve/mcp_servers/stream.h"
 
@@ -46,8 +48,7 @@ static uint64_t digest_inputs(const struct mcp_stream *stream, const struct mcp_
 	return digest;
 }
 
-/* Also sets `is_seen` for each server of which the key sees anything. */
-static uint64_t digest_list(const struct mcp_view *view, enum mcp_list_kind kind, bool *is_seen)
+static uint64_t digest_list(const struct mcp_view *view, enum mcp_list_kind kind)
 {
 	struct mcp_lineup lineup;
 	uint64_t digest = 0;
@@ -56,13 +57,10 @@ static uint64_t digest_list(const struct mcp_view *view, enum mcp_list_kind kind
 	for (unsigned i = 0; i < view->project->server_count; i++) {
 		const struct mcp_list *list = lineup.lists[i];
 
-		for (uint32_t k = 0; list && k < list->count; k++) {
-			if (mcp_lineup_shows(&lineup, i, &list->entries[k])) {
+		for (uint32_t k = 0; list && k < list->count; k++)
+			if (mcp_lineup_shows(&lineup, i, &list->entries[k]))
 				digest =
 					seeded_hash_u64(digest, list->entries[k].digest + lineup.unseen_changes[i] + 1);
-				is_seen[i] = true;
-			}
-		}
 	}
 	return digest;
 }
@@ -91,9 +89,9 @@ static bool keep_feed(struct mcp_stream *stream, struct list *old, struct mcp_se
 }
 
 /* A legacy client also hears what a server says in its own session, as it would without the gateway. */
-static bool arrange_feeds(
-	struct mcp_stream *stream, const struct mcp_view *view, struct slice uris, const bool *is_seen)
+static bool arrange_feeds(struct mcp_stream *stream, const struct mcp_view *view, struct slice uris)
 {
+	uint64_t heard = stream->relay ? mcp_usable_servers(view->project, view->key) : 0;
 	unsigned owners[MCP_URIS_MAX], count = 0;
 	char memory[MCP_URIS_BYTES_MAX];
 	struct list old;
@@ -115,10 +113,14 @@ static bool arrange_feeds(
 		for (unsigned k = 0; server && k < count; k++) {
 			struct slice uri = slice_cut(&rest, '\0');
 
-			if (owners[k] == i && server->shared->offers & MCP_OFFERS_SUBSCRIBE)
-				text_add(&its, slice_of(uri.data, uri.size + 1));
+			if (owners[k] == i && server->shared->offers & MCP_OFFERS_SUBSCRIBE) {
+				text_add(&its, mcp_link_read(view->project, uri).uri);
+				text_char(&its, '\0');
+			}
 		}
-		if (its.size || (server && is_seen[i] && mcp_caller_session(&stream->caller, server)))
+		if (its.size ||
+			(server && heard >> i & 1 &&
+				(mcp_caller_session(&stream->caller, server) || mcp_server_keeps_sessions(server))))
 			has_memory = keep_feed(stream, &old, server, text_slice(&its));
 	}
 	list_take_each (feed, &old, struct mcp_feed, link)
@@ -130,18 +132,17 @@ static int review_all(struct mcp_stream *stream, const struct mcp_view *view)
 {
 	char memory[MCP_URIS_BYTES_MAX];
 	struct text subscribed = text_over(memory, sizeof(memory));
-	bool is_seen[PROJECT_SERVERS_MAX] = {false};
 	int changed = 0;
 
 	for (unsigned kind = 0; kind < MCP_LIST_KINDS; kind++) {
-		uint64_t digest = stream->wants[kind] ? digest_list(view, kind, is_seen) : 0;
+		uint64_t digest = stream->wants[kind] ? digest_list(view, kind) : 0;
 
 		changed |= (digest != stream->seen[kind]) << kind;
 		stream->seen[kind] = digest;
 	}
 	stream->version = mcp_subscriber_read(view->own->registry, stream->subscriber, &subscribed);
-	return arrange_feeds(stream, view, stream->id.data ? stream->uris : text_slice(&subscribed), is_seen) ? changed
-													      : -ENOMEM;
+	return arrange_feeds(stream, view, stream->id.data ? stream->uris : text_slice(&subscribed)) ? changed
+												     : -ENOMEM;
 }
 
 int mcp_stream_review(struct mcp_stream *stream, const struct mcp_view *view)

@@ -16,8 +16,8 @@ struct subscribing {
 	const struct project_settings *project;
 	const struct mcp_caller *caller;
 	mcp_spread *spread;
-	struct slice id;
-	struct mcp_request asked;
+	struct slice id, uri;
+	struct mcp_request asked; /* has the URI without its mark */
 	struct mcp_lists_wait wait;
 	struct mcp_exchange *exchange;
 	struct timer timer;
@@ -93,7 +93,7 @@ static void note(struct subscribing *own)
 {
 	const struct mcp_subscriber_key client = client_of(own->request, own->project, own->caller);
 	bool subscribes = own->asked.method == MCP_SUBSCRIBE;
-	int rc = mcp_subscriber_change(&client, own->asked.subject, subscribes);
+	int rc = mcp_subscriber_change(&client, own->uri, subscribes);
 
 	own->answer_by_ns = client.now_ns + MCP_PATIENCE_NS;
 	if (rc == -E2BIG)
@@ -102,8 +102,8 @@ static void note(struct subscribing *own)
 		request_refuse_memory(own->request);
 	else if (!own->spread)
 		look(&own->timer);
-	else if (!tell(own->request, &client, subscribes ? MCP_UPDATE_SUBSCRIBED : MCP_UPDATE_UNSUBSCRIBED,
-			 own->asked.subject, own->spread, on_told))
+	else if (!tell(own->request, &client, subscribes ? MCP_UPDATE_SUBSCRIBED : MCP_UPDATE_UNSUBSCRIBED, own->uri,
+			 own->spread, on_told))
 		request_refuse_memory(own->request);
 }
 
@@ -155,11 +155,12 @@ static void on_lists(struct mcp_lists_wait *wait)
 	struct subscribing *own = container_of(wait, struct subscribing, wait);
 	const struct mcp_view view = mcp_view_of(own->request, own->project);
 	struct mcp_found found;
-	struct mcp_server *server = mcp_view_find(&view, MCP_RESOURCES, own->asked.subject, &found) == 0
+	struct mcp_server *server = mcp_view_find(&view, MCP_RESOURCES, own->uri, &found) == 0
 					    ? mcp_view_server(&view, found.server)
 					    : NULL;
 	bool is_offered = server && server->shared->offers & MCP_OFFERS_SUBSCRIBE;
 
+	own->asked.subject = found.name;
 	if (is_offered && mcp_is_legacy(server->shared->revision))
 		ask_server(own, server);
 	else if (is_offered || own->asked.method == MCP_UNSUBSCRIBE)
@@ -182,36 +183,33 @@ static void on_broken(struct request *request, unsigned status)
 }
 
 void mcp_subscribe(struct request *request, const struct project_settings *project, const struct mcp_caller *caller,
-	const struct mcp_message *message, mcp_spread *spread)
+	struct slice id, const struct mcp_request *asked, mcp_spread *spread)
 {
 	static const struct request_events events = {.broken = on_broken, .done = page_done, .freed = page_freed};
-	struct slice uri = mcp_string(message->json, message->body, SLICE("uri"));
 	struct subscribing *own;
 
-	if (!is_uri(uri)) {
-		mcp_answer_error(request, 200, message->id, MCP_INVALID_PARAMS,
+	if (!is_uri(asked->subject)) {
+		mcp_answer_error(request, 200, id, MCP_INVALID_PARAMS,
 			SLICE("`params.uri` must be a URI of at most 2048 bytes."));
 		return;
 	}
 	own = arena_alloc(&request->arena, sizeof(*own));
-	if (own)
-		*own = (struct subscribing){.request = request,
-			.project = project,
-			.caller = caller,
-			.spread = spread,
-			.id = arena_copy(&request->arena, message->id),
-			.asked = {.method = message->method,
-				.subject = arena_copy(&request->arena, uri),
-				.capabilities = caller->capabilities},
-			.wait.ready = on_lists};
-	if (!own || !own->id.data || !own->asked.subject.data) {
+	if (!own) {
 		request_refuse_memory(request);
 		return;
 	}
+	*own = (struct subscribing){.request = request,
+		.project = project,
+		.caller = caller,
+		.spread = spread,
+		.id = id,
+		.uri = asked->subject,
+		.asked = *asked,
+		.wait.ready = on_lists};
 	timer_init(&own->timer, look);
 	request->events = &events;
 	request->handler = own;
-	if (mcp_lists_prepare(&own->wait, request, project, MCP_RESOURCES, own->asked.subject))
+	if (mcp_lists_prepare(&own->wait, request, project, MCP_RESOURCES, own->uri))
 		on_lists(&own->wait);
 }
 

@@ -2,6 +2,7 @@
 
 #include "core/clock.h"
 #include "core/seeded_hash.h"
+#include "core/tally.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -14,6 +15,7 @@ struct mcp_audience {
 	struct list link;
 	struct list idle; /* those without a stream, the oldest first */
 	unsigned count, idle_count, stream_count;
+	struct tally streams_by_key;
 	char project[];
 };
 
@@ -130,14 +132,21 @@ static struct mcp_subscriber *find_or_add(const struct mcp_subscriber_key *clien
 	return subscriber;
 }
 
+/* A key gets no more streams than are left, so it leaves room for the others. */
 static int attach(const struct mcp_subscriber_key *client, bool replaces, struct mcp_subscriber *subscriber)
 {
+	struct mcp_audience *audience = subscriber->audience;
+	struct slice key_id = slice_of_string(subscriber->key_id);
+
 	if (subscriber->stream && !replaces)
 		return -EBUSY;
-	if (!subscriber->stream && subscriber->audience->stream_count >= client->project->max_streams)
-		return -EMFILE;
 	if (!subscriber->stream) {
-		subscriber->audience->stream_count++;
+		if (tally_get(&audience->streams_by_key, key_id) + audience->stream_count >=
+			client->project->max_streams)
+			return -EMFILE;
+		if (!tally_add(&audience->streams_by_key, key_id, 1))
+			return -ENOMEM;
+		audience->stream_count++;
 		client->registry->stream_count++;
 	}
 	subscriber->stream = ++subscriber->stream_count;
@@ -149,6 +158,7 @@ static void end_stream(struct mcp_registry *registry, struct mcp_subscriber *sub
 {
 	assert(subscriber->audience->stream_count > 0 && registry->stream_count > 0);
 	subscriber->stream = 0;
+	tally_subtract(&subscriber->audience->streams_by_key, slice_of_string(subscriber->key_id), 1);
 	subscriber->audience->stream_count--;
 	registry->stream_count--;
 }

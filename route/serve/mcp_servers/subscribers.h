@@ -35,7 +35,7 @@ struct mcp_subscriber_key {
 
 /*
  * Gives the client a stream, which replaces its present one if `replaces`. 0; -EBUSY if it has one; -EMFILE at the
- * project's max_streams; -ENOMEM. The subscriber lasts until it is detached.
+ * key's share of max_streams; -ENOMEM. The subscriber lasts until it is detached.
  */
 int mcp_subscriber_attach(const struct mcp_subscriber_key *client, const struct ulid *request_id, bool replaces,
 	struct mcp_subscriber **subscriber, uint64_t *stream);

@@ -1,7 +1,7 @@
 /*
  * What servers tell clients outside any call. Those that take a request answer it, errors included, and
- * take over request->events and request->handler. The request is authenticated, and is no call. `message` lies in the
- * worker's view. `caller` and what it points to lie in the request's arena.
+ * take over request->events and request->handler. The request is authenticated, and is no call. `id`, `caller` and
+ * what they point to lie in the request's arena.
  */
 #ifndef ROUTE_SERVE_MCP_SERVERS_SUBSCRIPTIONS_H
 #define ROUTE_SERVE_MCP_SERVERS_SUBSCRIPTIONS_H
@@ -10,7 +10,7 @@
 
 /* subscriptions/listen of a client of 2026-07-28. */
 void mcp_listen(struct request *request, const struct project_settings *project, const struct mcp_caller *caller,
-	const struct mcp_message *message);
+	struct slice id, const struct json_parser *json, json_ref params);
 
 /*
  * Returns a legacy server's request or notification as the client is to see it, in memory from `arena`. `message` lies
@@ -50,7 +50,7 @@ bool mcp_hear_update(struct worker *worker, const struct mcp_update *update);
 
 /* resources/subscribe and resources/unsubscribe of a legacy client. `spread` is NULL without a cluster. */
 void mcp_subscribe(struct request *request, const struct project_settings *project, const struct mcp_caller *caller,
-	const struct mcp_message *message, mcp_spread *spread);
+	struct slice id, const struct mcp_request *asked, mcp_spread *spread);
 
 /* After mcp_stream_open() in a cluster: ends the client's earlier streams on the other nodes. */
 void mcp_client_opened(struct request *request, const struct project_settings *project, const struct mcp_caller *caller,

@@ -2,10 +2,13 @@
 
 #include "core/glob.h"
 #include "route/control/endpoints/endpoint_table.h"
+#include "route/serve/mcp_servers/links.h"
+#include "route/serve/mcp_servers/personal.h"
 
 #include <errno.h>
 
 #define SHORT_PATIENCE_NS (250 * NS_PER_MS) /* for a server that failed last time, or whose list is merely old */
+#define FIRST_PATIENCE_NS (10 * NS_PER_S)   /* for a server's first list, while another server has given its own */
 #define BACKGROUND_TTL_NS (60 * NS_PER_S)
 #define BACKGROUND_RETRY_NS (5 * NS_PER_S)
 
@@ -14,9 +17,17 @@ static struct slice prefix_of(const struct mcp_view *view, enum mcp_list_kind ki
 	return mcp_list_traits[kind].has_prefix ? slice_of_string(view->project->servers[index].prefix) : SLICE_NONE;
 }
 
+/* The tool `connect` stands for all tools of its server. */
+static bool is_connect(const struct mcp_view *view, unsigned index, struct slice own_name)
+{
+	return slice_equal(own_name, SLICE(MCP_CONNECT_TOOL)) && mcp_has_connect_tool(mcp_view_server(view, index)) &&
+	       project_may_reach(view->project, view->key, &view->project->servers[index]);
+}
+
 static bool allows(const struct mcp_view *view, unsigned index, struct slice own_name)
 {
-	return !view->key || project_allows(view->project, view->key, &view->project->servers[index], own_name);
+	return !view->key || project_allows(view->project, view->key, &view->project->servers[index], own_name) ||
+	       is_connect(view, index, own_name);
 }
 
 /* Whether the key may use that server's resources. */
@@ -39,7 +50,8 @@ static struct mcp_server *candidate(
 	if (!slice_starts_with(name, prefix))
 		return NULL;
 	*own_name = slice_after(name, prefix.size);
-	if (kind == MCP_TOOLS && !glob_match_any(&view->project->servers[index].tools, *own_name))
+	if (kind == MCP_TOOLS && !glob_match_any(&view->project->servers[index].tools, *own_name) &&
+		!is_connect(view, index, *own_name))
 		return NULL;
 	return allows(view, index, mcp_list_traits[kind].has_prefix ? *own_name : SLICE_NONE)
 		       ? mcp_view_server(view, index)
@@ -76,6 +88,8 @@ static uint64_t renew(
 {
 	const struct mcp_cached *cached = mcp_server_cached(server, kind);
 	bool has_failed_since = cached->failed && cached->finished_ns > since_ns;
+	bool was_silent =
+		cached->failed && (cached->list || cached->finished_ns - cached->started_ns > MCP_PATIENCE_NS);
 	uint64_t started_ns;
 
 	if (has_failed_since || cached->started_ns > since_ns ||
@@ -84,12 +98,26 @@ static uint64_t renew(
 	started_ns = mcp_fetch_start(server, kind);
 	if (!started_ns)
 		return 0;
-	return (started_ns < since_ns ? started_ns : since_ns) + (cached->failed ? SHORT_PATIENCE_NS : patience_ns);
+	return (started_ns < since_ns ? started_ns : since_ns) + (was_silent ? SHORT_PATIENCE_NS : patience_ns);
 }
 
 static uint64_t later(uint64_t a_ns, uint64_t b_ns)
 {
 	return a_ns > b_ns ? a_ns : b_ns;
+}
+
+/* Many clients list only once, so a list that would lack a server altogether waits longer. */
+static uint64_t list_patience_ns(const struct mcp_view *view, struct mcp_server *server, enum mcp_list_kind kind)
+{
+	if (mcp_server_cached(server, kind)->list)
+		return is_void(server, kind) ? MCP_PATIENCE_NS : SHORT_PATIENCE_NS;
+	for (unsigned i = 0; i < view->project->server_count; i++) {
+		struct mcp_server *other = mcp_view_server(view, i);
+
+		if (other && mcp_server_cached(other, kind)->list)
+			return FIRST_PATIENCE_NS;
+	}
+	return MCP_FETCH_NS;
 }
 
 uint64_t mcp_view_refresh(const struct mcp_view *view, enum mcp_list_kind kind, uint64_t since_ns)
@@ -101,8 +129,7 @@ uint64_t mcp_view_refresh(const struct mcp_view *view, enum mcp_list_kind kind, 
 
 		if (server)
 			until_ns =
-				later(until_ns, renew(server, kind, 0, since_ns,
-							is_void(server, kind) ? MCP_PATIENCE_NS : SHORT_PATIENCE_NS));
+				later(until_ns, renew(server, kind, 0, since_ns, list_patience_ns(view, server, kind)));
 	}
 	return until_ns;
 }
@@ -144,7 +171,7 @@ static bool find_listed(
 	       (kind == MCP_RESOURCES && look_up(view, MCP_TEMPLATES, name, true, found));
 }
 
-/* A tool's result may link to a resource that no list has. It can be read if only one server has resources at all. */
+/* A URI that no list has needs no mark if only one server has resources at all. */
 static unsigned only_server_of_resources(const struct mcp_view *view)
 {
 	unsigned only = MCP_NO_SERVER;
@@ -163,6 +190,13 @@ static unsigned only_server_of_resources(const struct mcp_view *view)
 
 int mcp_view_find(const struct mcp_view *view, enum mcp_list_kind kind, struct slice name, struct mcp_found *found)
 {
+	if (kind == MCP_RESOURCES) {
+		const struct mcp_link link = mcp_link_read(view->project, name);
+
+		*found = (struct mcp_found){.server = link.server, .name = link.uri};
+		if (link.server != MCP_NO_SERVER)
+			return mcp_view_has_resources(view, link.server) ? 0 : -ENOENT;
+	}
 	if (find_listed(view, kind, name, found))
 		return 0;
 	*found = (struct mcp_found){

@@ -7,7 +7,7 @@
 #include "route/serve/mcp_servers/server.h"
 
 #define MCP_TTL_MIN_NS NS_PER_S
-#define MCP_FETCH_NS (10 * NS_PER_S)   /* for all pages of a list */
+#define MCP_FETCH_NS (30 * NS_PER_S)   /* for all pages of a list */
 #define MCP_PATIENCE_NS (2 * NS_PER_S) /* how long one slow server delays what the others could answer */
 #define MCP_NO_SERVER UINT32_MAX
 
@@ -18,16 +18,17 @@ struct mcp_view {
 	struct shard_snapshot *snapshot;
 	const struct project_settings *project;
 	const struct key_settings *key; /* NULL: everything is seen */
+	struct request *request;        /* names the caller; NULL: there is none */
 };
 
-static inline struct mcp_view mcp_view_of(const struct request *request, const struct project_settings *project)
+static inline struct mcp_view mcp_view_of(struct request *request, const struct project_settings *project)
 {
-	return (struct mcp_view){mcp_servers_of(request), request->shard_snapshot, project, request->key};
+	return (struct mcp_view){mcp_servers_of(request), request->shard_snapshot, project, request->key, request};
 }
 
 static inline struct mcp_server *mcp_view_server(const struct mcp_view *view, unsigned index)
 {
-	return mcp_server_get(view->own, view->snapshot, view->project, index);
+	return mcp_server_for(mcp_server_get(view->own, view->snapshot, view->project, index), view->request);
 }
 
 /*

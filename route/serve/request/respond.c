@@ -2,6 +2,7 @@
 #include "route/serve/request/respond.h"
 
 #include "route/serve/request/capture.h"
+#include "route/providers/dialects/mcp.h"
 #include "route/serve/request/challenge.h"
 #include "route/serve/request/held.h"
 
@@ -17,6 +18,9 @@ void response_init(struct response *response, struct request *request, unsigned 
 	header_add(&response->headers, SLICE("x-request-id: "), request_id(request));
 	if (request->dialect->id_header.data)
 		header_add(&response->headers, request->dialect->id_header, request_id(request));
+	if (request->dialect == &dialect_mcp_page)
+		text_literal(
+			&response->headers, "Access-Control-Allow-Origin: *\r\nAccess-Control-Expose-Headers: *\r\n");
 }
 
 void response_set_body(struct response *response, struct request *request, struct slice body)

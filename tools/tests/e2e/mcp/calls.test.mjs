@@ -110,14 +110,16 @@ const calls = {
       assert.equal((await new Client(world.base, "tools", MODERN, { key }).request("tools/list")).error.data.status, status);
   },
 
-  async "limits and budgets refuse with their status and code, and lists still work"(world) {
+  async "limits and budgets refuse a legacy client within a 200, and lists still work"(world) {
     for (const [key, status, code] of [["limited", 429, "rate_limit_exceeded"], ["poor", 402, "budget_exceeded"]]) {
-      const client = await world.connect("tools", LEGACY, { key }), before = world.new.received("tools/call").length;
+      const client = await world.connect("tools", LEGACY, { key, ...tag(key) }), before = world.new.received("tools/call").length;
       const answers = await Promise.all(Array.from({ length: 8 }, () => client.call("new_echo"))), refused = answers.filter(({ error }) => error);
       assert.deepEqual([refused.length, world.new.received("tools/call").length - before], [5, 3]);
-      for (const answer of refused) assert.ok(answer.status === status && answer.error.message.startsWith(`${code}: `) && answer.id > 1, JSON.stringify(answer));
+      for (const answer of refused) assert.ok(answer.status === 200 && answer.error.data.status === status && answer.error.message.startsWith(`${code}: `) && answer.id > 1, JSON.stringify(answer));
       assert.ok((await client.request("tools/list")).result);
-      assert.equal((await client.request("resources/read", { uri: "new://notes" })).status, key === "poor" ? 200 : 429);
+      assert.equal((await client.request("resources/read", { uri: "new://notes" })).error?.data.status, key === "poor" ? undefined : 429);
+      assert.equal((await world.tagged(key, 8)).filter((receipt) => receipt.status === status).length, 5);
+      assert.equal((await (await world.connect("tools", MODERN, { key })).call("new_echo")).status, status);
     }
     await world.connect("tools", LEGACY, { key: "poor" });
   },
@@ -126,9 +128,9 @@ const calls = {
     const client = new Client(world.base, "tools", LEGACY, { key: "restless" });
     const initialize = () => client.request("initialize", { protocolVersion: LEGACY, capabilities: { sampling: {} } });
     const opened = () => world.old.received("initialize").filter(({ body }) => body.params.capabilities.sampling).length;
-    assert.deepEqual([(await initialize()).status, (await initialize()).status], [200, 200]);
+    assert.deepEqual([(await initialize()).error, (await initialize()).error], [undefined, undefined]);
     const before = opened(), { status, error } = await initialize();
-    assert.deepEqual([status, error?.data.code, opened()], [429, "rate_limit_exceeded", before]);
+    assert.deepEqual([status, error?.data.code, opened()], [200, "rate_limit_exceeded", before]);
   },
 
   async "progress passes, and logs from the client's level on"(world) {
@@ -265,7 +267,7 @@ const calls = {
     const client = await world.connect("tools", LEGACY, { key: "blocked" }), before = world.new.received("tools/call").length;
     for (const [name, values, kind] of [["new_echo", { a: [{ b: "ann@example.org" }] }, "email"], ["new_echo", { sql: "DROP TABLE" }, "deny_pattern"], ["new_fail", {}, "tool"]]) {
       const { status, error } = await client.call(name, values);
-      assert.deepEqual([status, error.data.code, error.data.kind], [422, "guardrail_blocked", kind]);
+      assert.deepEqual([status, error.data.status, error.data.code, error.data.kind], [200, 422, "guardrail_blocked", kind]);
     }
     assert.equal(world.new.received("tools/call").length, before);
     assert.equal((await client.call("new_person", {}, tag("withheld"))).error.data.code, "guardrail_blocked");

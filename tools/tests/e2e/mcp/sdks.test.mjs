@@ -22,6 +22,7 @@ const QUESTION = { message: "What is your name?", requestedSchema: { type: "obje
 const ANSWER = { action: "accept", content: { name: "Ada" } };
 const KEY = secretOf("agent");
 const NOTE = "note://one";
+const REFUSED = { limited: { limits: { rph: 1 } }, poor: { budget: { monthly_usd: 0.0001 } }, guarded: { guardrails: { allowed_tools: ["s_greet"] } } };
 
 const said = (text) => ({ content: [{ type: "text", text }] });
 const progressOf = ({ progressToken }) => ({ method: "notifications/progress", params: { progressToken, progress: 1, total: 2 } });
@@ -123,7 +124,8 @@ const CONNECT = {
     return {
       client, revision: client.getNegotiatedProtocolVersion(),
       call: (params, options) => client.callTool(params, options),
-      listen: () => client.listen({ toolsListChanged: true, resourceSubscriptions: [NOTE] }),
+      listen: () => (client.getNegotiatedProtocolVersion() === MODERN ? client.listen({ toolsListChanged: true, resourceSubscriptions: [NOTE] })
+        : client.subscribeResource({ uri: NOTE })),
     };
   },
   [LEGACY]: async (url) => {
@@ -161,8 +163,9 @@ async function hears({ client, listen }, server) {
   }, "both notifications");
 }
 
+// Clients that would rather speak 2026-07-28 keep their state at a legacy server by speaking its revision.
 const expected = (revision, serverRevision) => ({
-  revision, tools: ["s_add", "s_greet"], sum: `5 in ${serverRevision}`, progress: [1], greeting: "Hello, Ada!", prompt: "Review this", note: "The note one",
+  revision: serverRevision === LEGACY ? LEGACY : revision, tools: ["s_add", "s_greet"], sum: `5 in ${serverRevision}`, progress: [1], greeting: "Hello, Ada!", prompt: "Review this", note: "The note one",
 });
 
 const tests = Object.fromEntries([MODERN, LEGACY].flatMap((revision) => Object.entries(SERVERS).flatMap(([name, [serverRevision]]) => [
@@ -179,10 +182,19 @@ const tests = Object.fromEntries([MODERN, LEGACY].flatMap((revision) => Object.e
     assert.deepEqual(ofPython.find((line) => line.url === urlOf(name) && line.revision === revision).seen, expected(revision, serverRevision))],
 ])));
 
+tests["Python's legacy client is told why a call is refused, and goes on"] = async ({ urlOf }) => {
+  const { code, stdout, stderr } = await run(`${TESTS}/python`, [`${TESTS}/clients/mcp_refused.py`, urlOf("typescript-legacy"), ...Object.keys(REFUSED).map(secretOf)]);
+  assert.equal(code, 0, stderr);
+  assert.deepEqual(stdout.trim().split("\n"), ["rate_limit_exceeded", "budget_exceeded", "guardrail_blocked"].map((cause) => `${cause}, then 2 tools`));
+};
+
 async function open(build) {
   const servers = Object.fromEntries(await Promise.all(Object.entries(SERVERS).map(async ([name, [revision, begin]]) => [name, await begin(revision)])));
   const names = Object.keys(servers);
-  const front = await openMcpGateway(build, { projects: Object.fromEntries(names.map((name) => [name, [{ name: "s", server: servers[name] }]])) });
+  const front = await openMcpGateway(build, {
+    keys: { agent: {}, ...REFUSED },
+    projects: Object.fromEntries(names.map((name) => [name, [{ name: "s", server: servers[name], price: { per_call_usd: 0.001 } }]])),
+  });
   const urlOf = (name) => `${front.base}/mcp/${name}`;
   // A list does not wait long for a server that is still starting.
   for (const name of names) await eventually(async () => (await (await front.connect(name, MODERN)).list()).length, `the tools of ${name}`, 60000);

@@ -165,7 +165,7 @@ const last = {
 async function open(build, revision, serverRevision) {
   const server = await startMcpServer({ revision: serverRevision, tools: [tool("shown")], resources: RESOURCES });
   const front = await openMcpGateway(build, {
-    projects: { p: [{ name: "s", server }] }, project: { max_streams: 2 }, keys: { agent: {}, other: { endpoints: ["p/s_shown"] } },
+    projects: { p: [{ name: "s", server }] }, project: { max_streams: 4 }, keys: { agent: {}, other: { endpoints: ["p/s_shown"] } },
     drain_timeout_ms: 600000, http: { keepalive_ms: 100 },
   });
   const world = {

@@ -1,0 +1,88 @@
+#include "route/serve/mcp_servers/greeting.h"
+
+#include "route/control/endpoints/endpoint_table.h"
+#include "route/serve/mcp_servers/view.h"
+
+#include <stdlib.h>
+
+enum { INSTRUCTIONS_BYTES_MAX = 32 * 1024, HEADING_BYTES_MAX = 256 };
+
+uint64_t mcp_usable_servers(const struct project_settings *project, const struct key_settings *key)
+{
+	uint64_t servers = 0;
+
+	for (unsigned i = 0; i < project->server_count; i++)
+		servers |= (uint64_t)project_may_reach(project, key, &project->servers[i]) << i;
+	return servers;
+}
+
+static struct mcp_server *usable_server(const struct mcp_view *view, unsigned index)
+{
+	return project_may_reach(view->project, view->key, &view->project->servers[index])
+		       ? mcp_view_server(view, index)
+		       : NULL;
+}
+
+bool mcp_needs_sessions(struct request *request, const struct project_settings *project)
+{
+	const struct mcp_view view = mcp_view_of(request, project);
+
+	for (unsigned i = 0; i < project->server_count; i++) {
+		const struct mcp_server *server = usable_server(&view, i);
+
+		if (server && !project->servers[i].shared_session && mcp_server_may_keep_sessions(server))
+			return true;
+	}
+	return false;
+}
+
+void mcp_keep_instructions(struct mcp_server *server, const struct json_parser *json, json_ref result)
+{
+	struct slice text = api_error_excerpt(mcp_string(json, result, SLICE("instructions")), INSTRUCTIONS_BYTES_MAX);
+	char *copy = text.size ? strndup(text.data, text.size) : NULL, *old;
+
+	pthread_mutex_lock(&server->own->registry->lock);
+	old = server->shared->instructions;
+	server->shared->instructions = copy;
+	pthread_mutex_unlock(&server->own->registry->lock);
+	free(old);
+}
+
+/* A server names its tools without their prefix, so the heading tells the model which are meant. */
+static void add_instructions(struct text *all, struct arena *arena, const struct mcp_server *server)
+{
+	const struct mcp_server_settings *settings = server->settings;
+	struct slice text;
+
+	pthread_mutex_lock(&server->own->registry->lock);
+	text = slice_of_string(server->shared->instructions);
+	if (text.size && !arena_text_reserve(arena, all, HEADING_BYTES_MAX + text.size))
+		all->full = true;
+	if (text.size && all->size)
+		text_literal(all, "\n\n");
+	if (text.size && *settings->prefix)
+		text_format(all, "For the tools and prompts whose names begin with `%s`:\n", settings->prefix);
+	text_add(all, text);
+	pthread_mutex_unlock(&server->own->registry->lock);
+}
+
+struct slice mcp_with_instructions(
+	struct request *request, const struct project_settings *project, struct slice members)
+{
+	const struct mcp_view view = mcp_view_of(request, project);
+	struct text all = {0}, json;
+
+	for (unsigned i = 0; i < project->server_count && !all.full; i++) {
+		const struct mcp_server *server = usable_server(&view, i);
+
+		if (server)
+			add_instructions(&all, &request->arena, server);
+	}
+	if (all.full || !all.size)
+		return all.full ? SLICE_NONE : members;
+	json = arena_text(&request->arena, members.size + 32 + 6 * all.size);
+	text_add(&json, members);
+	text_literal(&json, ",\"instructions\":");
+	text_json(&json, text_slice(&all));
+	return text_or(&json, SLICE_NONE);
+}

@@ -1,0 +1,33 @@
+/* What a client's greeting, `initialize` or server/discover, takes from the servers that its key may use. */
+#ifndef ROUTE_SERVE_MCP_SERVERS_GREETING_H
+#define ROUTE_SERVE_MCP_SERVERS_GREETING_H
+
+#include "route/serve/mcp_servers/server.h"
+
+/* A bit for each server of which the key may use anything. */
+uint64_t mcp_usable_servers(const struct project_settings *project, const struct key_settings *key);
+
+/* The second is also true of a server that has never answered. */
+static inline bool mcp_server_keeps_sessions(const struct mcp_server *server)
+{
+	enum mcp_revision revision = server->shared->revision;
+
+	return revision != MCP_REVISION_UNKNOWN && mcp_is_legacy(revision) && !server->shared->stateless;
+}
+
+static inline bool mcp_server_may_keep_sessions(const struct mcp_server *server)
+{
+	return server->shared->revision == MCP_REVISION_UNKNOWN || mcp_server_keeps_sessions(server);
+}
+
+/* Whether a client without a session may lose its state at a server after each request. */
+bool mcp_needs_sessions(struct request *request, const struct project_settings *project);
+
+/* Takes the result of a server's greeting. */
+void mcp_keep_instructions(struct mcp_server *server, const struct json_parser *json, json_ref result);
+
+/* Returns `members`, with `instructions` if there are any. NULL data: out of memory. */
+struct slice mcp_with_instructions(
+	struct request *request, const struct project_settings *project, struct slice members);
+
+#endif
