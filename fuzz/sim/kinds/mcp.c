@@ -29,6 +29,7 @@ static void print_project(const struct scenario *s, struct bytes *yaml)
 		bytes_print(yaml, "      - { name: %s, url: \"", servers[i].name);
 		kind_print_origin(s, i, yaml);
 		bytes_print(yaml, "/mcp\", price: { per_call_usd: 0.%09d }, ", servers[i].price_nusd);
+		bytes_print(yaml, "shared_session: %s, ", s->seed % 2 ? "true" : "false");
 		kind_print_access(s, yaml);
 		bytes_add(yaml, SLICE(" }\n"));
 	}
@@ -105,11 +106,15 @@ static void read_result(struct scenario *s, struct call *call, struct slice resu
 		WRONG_BYTES(s, call, "the result is not that of attempt %u", attempt->number);
 }
 
-/* A call that fails after its admission has the status 200 too. */
+/* A call that fails after its admission has the status 200 too, and so has a legacy client's refusal. */
 static void read_error(struct scenario *s, struct call *call, struct slice error)
 {
 	struct slice message = look_string(look_member(error, "message"));
+	int64_t status = 0;
 
+	look_integer(look_member(look_member(error, "data"), "status"), &status);
+	if (call->status == 200 && (status == 402 || status == 429))
+		call->status = (unsigned)status;
 	call->error_event = true;
 	if (!message.size)
 		answer_wrong(s, call, "answers are well-formed", "a response has neither a result nor an error");

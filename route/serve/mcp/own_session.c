@@ -11,7 +11,7 @@
 #include "route/serve/mcp_servers/sessions.h"
 #include "route/serve/mcp_servers/view.h"
 
-#define LISTEN_WITHIN_NS NS_PER_S /* some servers send a stream's head only with its first event */
+#define LISTEN_WITHIN_NS MCP_PATIENCE_NS /* some servers send a stream's head only with its first event */
 
 /* It lies in the arena of a request that it holds. A feed's handler may not close it, so the timer takes each step. */
 struct mcp_own_session {

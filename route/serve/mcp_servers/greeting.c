@@ -3,9 +3,7 @@
 #include "route/control/endpoints/endpoint_table.h"
 #include "route/serve/mcp_servers/view.h"
 
-#include <stdlib.h>
-
-enum { INSTRUCTIONS_BYTES_MAX = 32 * 1024, HEADING_BYTES_MAX = 256 };
+enum { HEADING_BYTES_MAX = 256 };
 
 uint64_t mcp_usable_servers(const struct project_settings *project, const struct key_settings *key)
 {
@@ -34,18 +32,6 @@ bool mcp_needs_sessions(struct request *request, const struct project_settings *
 			return true;
 	}
 	return false;
-}
-
-void mcp_keep_instructions(struct mcp_server *server, const struct json_parser *json, json_ref result)
-{
-	struct slice text = api_error_excerpt(mcp_string(json, result, SLICE("instructions")), INSTRUCTIONS_BYTES_MAX);
-	char *copy = text.size ? strndup(text.data, text.size) : NULL, *old;
-
-	pthread_mutex_lock(&server->own->registry->lock);
-	old = server->shared->instructions;
-	server->shared->instructions = copy;
-	pthread_mutex_unlock(&server->own->registry->lock);
-	free(old);
 }
 
 /* A server names its tools without their prefix, so the heading tells the model which are meant. */

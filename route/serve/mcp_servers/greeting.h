@@ -23,9 +23,6 @@ static inline bool mcp_server_may_keep_sessions(const struct mcp_server *server)
 /* Whether a client without a session may lose its state at a server after each request. */
 bool mcp_needs_sessions(struct request *request, const struct project_settings *project);
 
-/* Takes the result of a server's greeting. */
-void mcp_keep_instructions(struct mcp_server *server, const struct json_parser *json, json_ref result);
-
 /* Returns `members`, with `instructions` if there are any. NULL data: out of memory. */
 struct slice mcp_with_instructions(
 	struct request *request, const struct project_settings *project, struct slice members);

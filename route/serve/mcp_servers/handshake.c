@@ -4,9 +4,11 @@
  * A server that takes no POST at its URL may have the older transport, and gets `initialize` again in a channel.
  */
 #include "route/serve/mcp_servers/exchange_internal.h"
-#include "route/serve/mcp_servers/greeting.h"
 #include "route/serve/mcp_servers/sessions.h"
 
+#include <stdlib.h>
+
+enum { INSTRUCTIONS_BYTES_MAX = 32 * 1024 };
 #define CLAIM_LOOK_NS (5 * NS_PER_MS)
 
 void mcp_handshake_give_up_claim(struct mcp_exchange *exchange)
@@ -115,6 +117,18 @@ static unsigned read_offers(const struct json_parser *json, json_ref result)
 	return offers;
 }
 
+static void keep_instructions(struct mcp_server *server, const struct json_parser *json, json_ref result)
+{
+	struct slice text = api_error_excerpt(mcp_string(json, result, SLICE("instructions")), INSTRUCTIONS_BYTES_MAX);
+	char *copy = text.size ? strndup(text.data, text.size) : NULL, *old;
+
+	pthread_mutex_lock(&server->own->registry->lock);
+	old = server->shared->instructions;
+	server->shared->instructions = copy;
+	pthread_mutex_unlock(&server->own->registry->lock);
+	free(old);
+}
+
 static bool supports_modern(const struct json_parser *json, json_ref result)
 {
 	json_ref versions = json_member(json, result, SLICE("supportedVersions"));
@@ -141,7 +155,7 @@ static void discovered(struct mcp_exchange *exchange, const struct mcp_message *
 	}
 	if (response && response->kind == MCP_RESULT && supports_modern(json, response->body)) {
 		shared->offers = read_offers(json, response->body);
-		mcp_keep_instructions(exchange->server, json, response->body);
+		keep_instructions(exchange->server, json, response->body);
 		shared->revision = MCP_2026_07_28;
 	} else if (has_code(response, MCP_HEADER_MISMATCH) || has_code(response, MCP_CAPABILITY_MISSING)) {
 		shared->revision = MCP_2026_07_28;
@@ -219,7 +233,7 @@ static void initialized(struct mcp_exchange *exchange, const struct mcp_message 
 		return;
 	}
 	shared->offers = read_offers(json, response->body);
-	mcp_keep_instructions(exchange->server, json, response->body);
+	keep_instructions(exchange->server, json, response->body);
 	use(exchange, revision, mcp_is_channel(id) ? id : exchange->transfer.session_id);
 	mcp_exchange_post_own(exchange, CONFIRMING, MCP_INITIALIZED);
 }
