@@ -276,7 +276,7 @@ async function open(build) {
   const servers = {};
   for (const [name, options] of Object.entries(kinds)) servers[name] = await startMcpServer({ tools: TOOLS, intercept: misbehave, ...options });
   const settings = (name, more, kind = name) =>
-    ({ name, server: servers[kind], url: `${servers[kind].url}?tenant=a`, headers: { "X-Token": `of-${name}` }, max_response_bytes: 100000, ...more });
+    ({ name, server: servers[kind], url: `${servers[kind].url}?tenant=a`, headers: { "X-Token": `of-${name}` }, max_response_bytes: 100000, shared_session: true, ...more });
   const issuer = http.createServer((_, response) =>
     response.writeHead(200, JSON_TYPE).end(JSON.stringify({ access_token: issuer.token, token_type: "Bearer", expires_in: 3600 })));
   await once(Object.assign(issuer, { token: "first" }).listen(0, "127.0.0.1").unref(), "listening");
