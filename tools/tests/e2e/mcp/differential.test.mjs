@@ -10,6 +10,7 @@ import { openMcpGateway, secretOf } from "../support/mcp_client.mjs";
 import { ODDITIES, startOddServer } from "../support/mcp_odd_server.mjs";
 
 const SEED = Number(process.env.SEED ?? randomInt(2 ** 31)), DRAWS = Number(process.env.MCP_DRAWS ?? 30), AT_ONCE = 10;
+const ROUND = 30; // the draws of one test, which has a time limit
 
 async function connect(url, Transport = StreamableHTTPClientTransport) {
   const client = new Client({ name: "differential", version: "1" });
@@ -61,12 +62,12 @@ async function compare(front, { id, habits, server }) {
   }), expected);
 }
 
-const compareAll = (group) => async ({ front, cases }) => {
-  const waiting = [...cases[group]], faults = [];
+const compareAll = (group, from, to) => async ({ front, cases }) => {
+  const waiting = cases[group].slice(from, to), count = waiting.length, faults = [];
   await Promise.all(Array.from({ length: AT_ONCE }, async () => {
     for (let next; (next = waiting.pop());) await compare(front, next).catch((error) => faults.push(`${JSON.stringify(next.habits)}: ${error.message}`));
   }));
-  assert.ok(!faults.length, `${faults.length} of ${cases[group].length} differ, with SEED=${SEED}:\n${faults.join("\n")}`);
+  assert.ok(!faults.length, `${faults.length} of ${count} differ, with SEED=${SEED}:\n${faults.join("\n")}`);
 };
 
 function draw(below) {
@@ -88,5 +89,6 @@ async function open(build) {
 
 export const suites = [{ name: "odd servers", open, tests: {
   "each habit alone is survived as the SDK survives it": compareAll("alone"),
-  [`${DRAWS} combinations of habits are too, with SEED=${SEED}`]: compareAll("drawn"),
+  ...Object.fromEntries(Array.from({ length: Math.ceil(DRAWS / ROUND) }, (_, round) =>
+    [`so are drawn combinations of habits, in round ${round + 1} of SEED=${SEED}`, compareAll("drawn", round * ROUND, (round + 1) * ROUND)])),
 } }];
