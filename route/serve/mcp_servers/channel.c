@@ -47,7 +47,8 @@ static void make_room(const struct mcp_channel *newest)
 static void dismiss(struct mcp_reader *reader)
 {
 	list_remove(&reader->link);
-	reader->has_ended = reader->has_news = true;
+	reader->has_ended = true;
+	reader->has_news = true;
 }
 
 static bool has_progress_token(struct slice meta, struct slice token)
