@@ -21,7 +21,7 @@ enum json_type { JSON_NULL, JSON_FALSE, JSON_TRUE, JSON_INTEGER, JSON_NUMBER, JS
 typedef uint32_t json_ref;
 #define JSON_NONE UINT32_MAX
 
-enum { JSON_DEPTH_MAX = 128 };
+enum { JSON_DEPTH_MAX = 256 };
 
 struct json_error {
 	size_t offset;       /* of the offending byte, from 0 */
@@ -57,7 +57,7 @@ struct slice json_raw(const struct json_parser *p, json_ref value); /* the value
 struct slice json_string(
 	const struct json_parser *p, json_ref value); /* unescaped; valid until the next parse, as is `document` */
 bool json_integer(
-	const struct json_parser *p, json_ref value, int64_t *integer); /* also 3.0; false when not integral */
+	const struct json_parser *p, json_ref value, int64_t *integer); /* also 3.0; false unless an int64_t holds it */
 bool json_number(const struct json_parser *p, json_ref value, double *number);
 
 /* Member of an object by unescaped key; JSON_NONE when absent or not an object. */
