@@ -58,7 +58,7 @@ $B/fuzz/batch_upload_fuzz: $(call with_fixture,$(addprefix batches/,intake uploa
 $B/fuzz/batch_result_fuzz: $(call with_fixture,$(addprefix batches/,result batch_status job_record)) \
 	$B/route/content/provider_objects/provider_object.o
 $B/fuzz/mcp_exchange_fuzz: $(call with_fixture,$(addprefix mcp_servers/,exchange handshake transfer notification sessions \
-	registry list) $(addprefix upstream/,cause token upstream))
+	registry list channel) $(addprefix upstream/,cause token upstream))
 $B/fuzz/realtime_fuzz: $(call with_fixture,$(addprefix realtime/,client_events provider_events edit guard part model) \
 	call/guard_start call/guard_work)
 $B/fuzz/route_headers_fuzz: $(call with_fixture,proxy/headers call/limit_headers) \
