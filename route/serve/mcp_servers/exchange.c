@@ -87,27 +87,15 @@ void mcp_exchange_cancel(struct mcp_exchange *exchange)
 	end(exchange);
 }
 
-bool mcp_note_failure(struct mcp_server *server, const char *why)
-{
-	struct mcp_shared *shared = server->shared;
-	uint64_t now_ns = mcp_now_ns(server->own);
-	bool is_new;
-
-	pthread_mutex_lock(&server->own->registry->lock);
-	is_new = strcmp(shared->last_failure, why) != 0 || shared->last_failure_ns + SAME_FAILURE_NS < now_ns;
-	snprintf(shared->last_failure, sizeof(shared->last_failure), "%s", why);
-	shared->last_failure_ns = now_ns;
-	pthread_mutex_unlock(&server->own->registry->lock);
-	return is_new;
-}
-
 /* A fetch reports its own failures, and many servers have no stream to listen to. */
 static void report_failure(struct mcp_exchange *exchange, enum mcp_failure failure, const char *why)
 {
 	struct mcp_server *server = exchange->server;
 	struct log_writer *log = server->own->worker->log;
+	uint64_t warning = seeded_hash(mcp_now_ns(server->own) / SAME_FAILURE_NS, slice_of_string(why));
 
-	if (exchange->ask.caller->key_id && !asks(exchange, MCP_LISTEN) && mcp_note_failure(server, why) && log)
+	if (log && exchange->ask.caller->key_id && !asks(exchange, MCP_LISTEN) &&
+		atomic_exchange(&server->shared->last_warning, warning) != warning)
 		log_event(log, LOG_WARN, "a request to an MCP server failed",
 			LOG_TEXT("server", slice_of_string(server->shared->name)),
 			LOG_TEXT("method", mcp_methods[exchange->ask.request->method].name),

@@ -75,9 +75,6 @@ uint64_t mcp_exchange_patience_ns(
 void mcp_answer_alone(
 	struct mcp_server *server, const struct mcp_server_session *session, const struct mcp_message *request);
 
-/* Keeps the cause for operators. True: it is not the one that was kept a moment ago. */
-bool mcp_note_failure(struct mcp_server *server, const char *why);
-
 /* handshake.c. The first two lead to mcp_exchange_ask() or to a failure. `response` may be NULL. */
 void mcp_handshake_advance(struct mcp_exchange *exchange);
 void mcp_handshake_continue(struct mcp_exchange *exchange, const struct mcp_message *response);

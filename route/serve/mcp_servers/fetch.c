@@ -114,7 +114,6 @@ static void finish(struct mcp_fetch *fetch, const char *problem)
 		mcp_list_give(result->list);
 		result->list = NULL;
 		result->status = fetch->exchange ? mcp_exchange_report(fetch->exchange)->status : 0;
-		mcp_note_failure(server, problem);
 		if (strcmp(mcp_server_cached(server, fetch->kind)->problem, problem) != 0)
 			warn(fetch, "an MCP server gave no list", SLICE_NONE, problem);
 	}
