@@ -73,7 +73,7 @@ const API = [
   ["single quotes", body("{'model':'x'}"), 400, "invalid_json", /byte/],
   ["a bare word", body('{"model":tru}'), 400, "invalid_json", /byte/],
   ["a bad number", body('{"model":01}'), 400, "invalid_json", /byte/],
-  ["a number beyond the range", body(`{"model":"test/mock",${messages},"seed":1e999}`), 400, "invalid_json"],
+  ["a count below any double", body(`{"model":"test/mock",${messages},"max_tokens":-1e999}`), 400, "invalid_value", "max_tokens"],
   ["a bad escape", body('{"model":"\\q"}'), 400, "invalid_json", /byte/],
   ["a lone surrogate", body('{"model":"\\ud800"}'), 400, "invalid_json"],
   ["a control character in a string", body('{"model":"a\nb"}'), 400, "invalid_json", /byte/],
