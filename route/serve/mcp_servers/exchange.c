@@ -357,7 +357,7 @@ static void checked(struct mcp_exchange *exchange, const struct mcp_message *res
 static void tried(struct mcp_exchange *exchange, const struct mcp_message *response)
 {
 	struct refusal *refusal = &exchange->refusal;
-	bool is_unread = refusal->status < 500 && (refusal->status >= 400 || refusal->words);
+	bool is_unread = !exchange->has_begun && refusal->status < 500 && (refusal->status >= 400 || refusal->words);
 	struct mcp_server_session trial = exchange->report.session;
 
 	if (!response || response->kind != MCP_RESULT) {
@@ -504,6 +504,7 @@ static void on_message(struct mcp_transfer *transfer, const struct mcp_message *
 	if (exchange->ask.caller->key_id && !(asks(exchange, MCP_LISTEN) && server->shared->watched))
 		mcp_shared_notice(server->own->registry, server->shared, message->method, false);
 	note_progress(exchange);
+	exchange->has_begun = true;
 	if (message->method == MCP_PROGRESS && !exchange->ask.timeout_ns)
 		extend_deadline(exchange);
 	exchange->handler->on_message(exchange->owner, message);

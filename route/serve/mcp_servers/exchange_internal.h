@@ -37,6 +37,7 @@ struct mcp_exchange {
 	unsigned refusals, failed_resumptions;
 	bool has_claim, has_discovered, has_opened; /* has_opened: the session is new */
 	bool own_session_ended;
+	bool has_begun; /* the server has sent a message for the caller's request, so it has read that */
 	bool probe_has_failed, probes_again; /* server/discover told nothing; it is sent again, with all the time */
 	char id[ID_BYTES];
 };

@@ -95,6 +95,19 @@ const tests = {
     plain.intercept = () => false;
   },
 
+  "nor does one that has reported progress, whatever its error says": async ({ front, servers: { plain } }) => {
+    const client = await front.connect("plain", LEGACY), before = plain.received("tools/call").length;
+    const event = (message) => `data: ${JSON.stringify({ jsonrpc: "2.0", ...message })}\n\n`;
+    plain.intercept = ({ headers: { "mcp-session-id": id }, body }, response) => {
+      const progress = body?.method === "tools/call" && plain.sessions.delete(id) ? event({ method: "notifications/progress", params: { ...body.params._meta, progress: 1 } }) : "";
+      return id && !plain.sessions.has(id) && response.writeHead(200, { "content-type": "text/event-stream" })
+        .end(progress + event({ id: body?.id, error: { code: -32001, message: "Session expired" } }));
+    };
+    const { error } = await client.call("echo", {}, { _meta: { progressToken: 1 } });
+    plain.intercept = () => false;
+    assert.deepEqual([plain.received("tools/call").length, error.message], [before + 1, "Session expired"]);
+  },
+
   "progress starts timeout_ms anew, up to total_timeout_ms, also for a client that takes no stream": async ({ front }) => {
     const work = async (project, steps, headers) => (await (await front.connect(project, LEGACY)).call("work", { steps, pause: 100 }, { _meta: { progressToken: 1 }, headers }));
     const [streamed, whole, endless] = await Promise.all([work("patient", 35), work("patient", 35, { accept: "application/json" }), work("bounded", 80)]);
