@@ -1,16 +1,18 @@
 #include "route/serve/mcp_servers/exchange_internal.h"
 #include "route/serve/mcp_servers/sessions.h"
+#include "route/serve/request/held.h"
 
 #include <stdlib.h>
 
-enum { KEY_CHANNELS_MAX = 256 };
+enum { KEY_CHANNELS_MAX = 256, KEPT_BYTES_MAX = 16 * 1024 };
 #define LOOK_NS (200 * NS_PER_MS)
 
 struct mcp_channel {
 	struct mcp_transfer transfer;
 	struct mcp_server *server;   /* held */
 	struct mcp_exchange *opener; /* NULL: the server has named its endpoint */
-	struct arena arena;
+	struct arena arena, buffers; /* the second is for events, and counts in the workspace */
+	struct holding held;
 	struct timer timer;
 	char key_id[sizeof(((struct key_settings *)NULL)->id)];
 	/* Under the lock. */
@@ -102,6 +104,25 @@ static void deliver(struct mcp_reader *reader, struct slice message, uint64_t in
 
 /* ---- the channel's own shard ---- */
 
+static struct held_owner find_owner(const struct holding *held)
+{
+	const struct mcp_server *server =
+		container_of((struct holding *)(uintptr_t)held, struct mcp_channel, held)->server;
+
+	return workspace_held_owner(server->own->worker->services, server->project->workspace);
+}
+
+/* An idle session must not keep the memory of its largest message. */
+static void renew_buffers(struct mcp_transfer *transfer)
+{
+	struct mcp_channel *channel = container_of(transfer, struct mcp_channel, transfer);
+
+	arena_fini(&channel->buffers);
+	transfer->arena = transfer->events.arena = &channel->buffers;
+	transfer->events.pending = transfer->events.joined = (struct text){0};
+	transfer->document = transfer->spare = transfer->last_event_id = (struct text){0};
+}
+
 void mcp_channel_close(struct mcp_channel *channel)
 {
 	struct mcp_server *server = channel->server;
@@ -114,6 +135,7 @@ void mcp_channel_close(struct mcp_channel *channel)
 	timer_disarm(mcp_timers(server->own), &channel->timer);
 	mcp_transfer_close(&channel->transfer);
 	arena_fini(&channel->arena);
+	arena_fini(&channel->buffers);
 	server->channel_count--;
 	server->holds--;
 	free(channel);
@@ -126,6 +148,8 @@ static void look(struct timer *timer)
 	uint64_t now_ns = mcp_now_ns(server->own);
 	bool is_over;
 
+	if (channel->buffers.used_bytes > KEPT_BYTES_MAX && sse_at_boundary(&channel->transfer.events))
+		renew_buffers(&channel->transfer);
 	pthread_mutex_lock(lock_of(server));
 	if (!list_empty(&channel->readers) && channel->idle_until_ns)
 		channel->idle_until_ns = now_ns + MCP_SESSION_IDLE_NS;
@@ -202,8 +226,7 @@ static void on_failed(struct mcp_transfer *transfer, enum mcp_failure failure, c
 
 struct mcp_channel *mcp_channel_open(struct mcp_exchange *opener)
 {
-	static const struct mcp_transfer_handler handler = {
-		.on_message = on_message, .on_end = on_end, .on_failed = on_failed, .on_endpoint = on_endpoint};
+	static const struct mcp_transfer_handler handler = {renew_buffers, on_message, on_end, on_failed, on_endpoint};
 	struct mcp_channel *channel = calloc(1, sizeof(*channel));
 	struct mcp_server *server = opener->server;
 	const char *key_id = opener->ask.caller->key_id;
@@ -222,6 +245,9 @@ struct mcp_channel *mcp_channel_open(struct mcp_exchange *opener)
 	list_init(&channel->readers);
 	timer_init(&channel->timer, look);
 	arena_init(&channel->arena, &server->own->worker->shard->arenas, REQUEST_ARENA_BYTES_MAX);
+	channel->buffers = channel->arena;
+	channel->buffers.holding = &channel->held;
+	channel->held.find_owner = find_owner;
 	mcp_transfer_init(&channel->transfer, server, &channel->arena, &handler);
 	mcp_transfer_start(&channel->transfer,
 		&(struct mcp_outgoing){

@@ -22,6 +22,7 @@ async function startOlderSdkServer() {
     const transport = new SSEServerTransport("/messages", response), mcp = new McpServer({ name: "older", version: "1" });
     let count = 0;
     mcp.registerTool("count", {}, () => said(String(++count)));
+    mcp.registerTool("large", {}, () => said("x".repeat(3e6)));
     mcp.registerTool("greet", {}, async () => said((await mcp.server.elicitInput(QUESTION)).content.name));
     sessions.set(transport.sessionId, { transport, mcp });
     response.on("close", () => sessions.delete(transport.sessionId));
@@ -141,6 +142,16 @@ const tests = {
     const before = [...older.sessions.keys()];
     await clients[0].send(undefined, { method: "DELETE" });
     await eventually(() => before.some((id) => !older.sessions.has(id)), "the end of the session's stream");
+  },
+
+  "its buffers count in the workspace, and are given back between events": async ({ front, servers: { older } }) => {
+    const client = await front.connect("older", LEGACY), { transport } = [...older.sessions.values()].at(-1);
+    const held = async () => Number(/held_bytes{workspace="default"} (\d+)/.exec(await front.metrics())?.[1] ?? 0);
+    transport.res.write(`data: ${"x".repeat(3e6)}`);
+    await eventually(async () => await held() > 3e6, "the count of half an event");
+    transport.res.write("\n\n");
+    await eventually(async () => await held() < 1e6, "the release");
+    assert.equal((await client.say("large")).length, 3e6);
   },
 
   "its announcements renew the list, and its streams end with its removal": async ({ front, projects, servers: { older } }) => {
