@@ -1,6 +1,7 @@
 #include "route/serve/mcp_servers/lists.h"
 
 #include "core/json_write.h"
+#include "route/control/endpoints/endpoint_table.h"
 #include "route/serve/mcp_servers/view.h"
 
 #include <errno.h>
@@ -123,6 +124,26 @@ static struct slice next_shown(const struct mcp_lineup *lineup, struct place *pl
 	return SLICE_NONE;
 }
 
+/* An error would also take away the entries of the other servers, and makes some clients give up for good. */
+static void name_missing_servers(const struct mcp_lineup *lineup, struct arena *arena, struct text *json)
+{
+	const struct mcp_view *view = lineup->view;
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < view->project->server_count; i++) {
+		const struct mcp_server_settings *server = &view->project->servers[i];
+
+		if (!lineup->is_down[i] || !project_may_reach(view->project, view->key, server))
+			continue;
+		json->full |= !arena_text_reserve(arena, json, strlen(server->upstream.name) + PAGE_FRAME_BYTES);
+		if (!count++)
+			text_literal(json, ",\"_meta\":{\"tollgate/unavailableServers\":[");
+		json_put_string(json, NULL, server->upstream.name);
+	}
+	if (count)
+		text_literal(json, "]}");
+}
+
 int mcp_lists_page(struct request *request, const struct project_settings *project, enum mcp_list_kind kind,
 	struct slice cursor, struct mcp_page *page)
 {
@@ -151,6 +172,7 @@ int mcp_lists_page(struct request *request, const struct project_settings *proje
 		text_u64(&json, place.entry);
 		text_char(&json, '"');
 	}
+	name_missing_servers(&lineup, &request->arena, &json);
 	*page = (struct mcp_page){text_slice(&json), lineup.ttl_ns / NS_PER_MS};
 	return json.full ? -ENOMEM : 0;
 }

@@ -269,7 +269,7 @@ void mcp_view_line_up(const struct mcp_view *view, enum mcp_list_kind kind, stru
 		if (!cached)
 			continue;
 		lineup->lists[i] = cached->list;
-		lineup->is_down[i] = cached->failed;
+		lineup->is_down[i] = cached->failed || !cached->version;
 		lineup->unseen_changes[i] = cached->unseen_changes;
 		end_ns = later(cached->finished_ns + cached->ttl_ns, now_ns);
 		if (end_ns - now_ns < lineup->ttl_ns)

@@ -146,6 +146,7 @@ const tests = {
     assert.equal(await client.say("good_ok"), "ok");
     await lists(client, ["good_ok"]);
     assert.ok(servers.silent.requests.length);
+    assert.deepEqual((await client.request("tools/list")).result._meta, { "tollgate/unavailableServers": ["late", "silent", "html", "shapeless", "locked", "ancient"] });
     assert.match(await client.say("late_ok"), /^error: .*late/);
     for (const name of ["late", "html", "shapeless", "locked", "ancient"])
       await eventually(() => front.logged("gave no list").some((line) => line.includes(`troubled/${name}`)), `a warning of ${name}`);
