@@ -174,6 +174,7 @@ static void on_message(void *owner, const struct mcp_message *message)
 	assert(!run.ending_count && (message->kind == MCP_REQUEST || message->kind == MCP_NOTIFICATION));
 	note(run.record, json_document(run.request->worker->json));
 	mcp_exchange_refuse(*(struct mcp_exchange **)owner, message);
+	run.tool_may_have_run = true; /* whatever the response says */
 }
 
 static void on_response(void *owner, const struct mcp_message *message)

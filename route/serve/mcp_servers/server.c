@@ -223,8 +223,8 @@ bool mcp_servers_finish(struct mcp_servers *own)
 	timer_disarm(mcp_timers(own), &own->stream_timer);
 	list_for_each_safe (server, &own->all, struct mcp_server, link) {
 		mcp_fetch_stop(server);
-		assert(server->holds == server->channel_count);
-		if (!server->channel_count) /* they close once no shard reads them */
+		assert(server->holds == server->channel_count || server->personal); /* its last messages hold that */
+		if (!server->holds) /* channels close once no shard reads them */
 			drop(server, is_late);
 	}
 	if (is_late)

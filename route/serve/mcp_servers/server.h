@@ -36,7 +36,8 @@ struct mcp_server {
 	const struct backend *backend;
 	uint32_t tag;
 	unsigned holds, channel_count; /* each channel is among the holds */
-	bool removed; /* from the configuration */
+	bool removed;                  /* from the configuration */
+	struct mcp_personal *personal; /* NULL: it is not one caller's own */
 	struct mcp_cached copies[MCP_LIST_KINDS];
 	struct mcp_fetch *fetches[MCP_LIST_KINDS]; /* NULL: none runs */
 	struct mcp_feed *watch;                    /* NULL: this shard does not watch it */
