@@ -28,7 +28,7 @@ typedef enum call_step mcp_step(struct mcp_call *call);
 struct mcp_client {
 	enum mcp_revision revision;
 	struct mcp_caller caller;
-	bool has_session, takes_events, is_foreign_page;
+	bool has_session, is_foreign_page;
 	struct timer keepalive;
 };
 
@@ -58,7 +58,7 @@ struct mcp_call {
 	struct mcp_client client;
 	/* What the client sent. */
 	bool is_read, is_valid, has_state; /* is_valid: the protocol allows the message */
-	size_t argument_bytes;             /* of the member `arguments`, with which asked.members begins; 0: none */
+	size_t argument_bytes;             /* for guardrails: of the member `arguments`, which comes first; 0: none */
 	struct mcp_message message;        /* its references are valid after mcp_view() */
 	uint64_t view_generation;          /* of the view when it last held the body; 0: never */
 	uint64_t digest;                   /* to which a `requestState` is bound; 0: it has not been made */

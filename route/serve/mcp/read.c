@@ -73,14 +73,6 @@ void mcp_answer_preflight(struct request *request)
 	request_send(request, &response);
 }
 
-static bool takes_events(const struct request *request)
-{
-	struct slice accept = request_header(request, SLICE("accept"));
-
-	return !request->internal && (slice_contains(accept, SLICE("text/event-stream")) || !accept.data ||
-					     slice_contains(accept, SLICE("*/*")));
-}
-
 enum call_step mcp_accept_head(struct call *base)
 {
 	struct mcp_call *call = mcp_call_of(base);
@@ -96,7 +88,6 @@ enum call_step mcp_accept_head(struct call *base)
 	if (!request_check_media_type(request, false, &base->error))
 		return CALL_REFUSE;
 	request->http->body_max_bytes = MIN(request->http->body_max_bytes, BODY_BYTES_MAX);
-	call->client.takes_events = takes_events(request);
 	call->client.caller.key_id = request->key->id;
 	_Static_assert(sizeof(call->client.caller.name) == SEALED_HASH_BYTES, "a person's hash is a name");
 	if (request->person) /* a session's own name replaces it */
@@ -116,7 +107,8 @@ static enum call_step refuse_json(struct mcp_call *call, const struct json_error
 
 static void read_params(struct mcp_call *call, const struct json_parser *json, json_ref params)
 {
-	json_ref arguments = json_member(json, params, SLICE("arguments"));
+	json_ref arguments =
+		call_has_guardrails(&call->base) ? json_member(json, params, SLICE("arguments")) : JSON_NONE;
 
 	if (json_is(json, arguments, JSON_OBJECT)) {
 		struct slice value = json_raw(json, arguments);
@@ -285,12 +277,13 @@ static enum call_step find_revision(struct mcp_call *call)
 
 static enum call_step check_client(struct mcp_call *call)
 {
-	struct slice session_id = request_header(call->request, SLICE("mcp-session-id"));
+	struct slice session_id;
 
 	if (!mcp_client_is_legacy(call))
 		return call->message.kind == MCP_REQUEST && call->id.data && !call->params_error.code
 			       ? check_new_request(call)
 			       : CALL_NEXT;
+	session_id = request_header(call->request, SLICE("mcp-session-id"));
 	return session_id.data && call->asked.method != MCP_INITIALIZE ? mcp_open_session(call, session_id) : CALL_NEXT;
 }
 

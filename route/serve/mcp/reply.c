@@ -48,15 +48,23 @@ enum call_step mcp_accept(struct mcp_call *call)
 
 /* ---- a stream, which begins only when there is something to send before the response ---- */
 
+static bool takes_events(const struct request *request)
+{
+	struct slice accept = request_header(request, SLICE("accept"));
+
+	return !request->internal && (slice_contains(accept, SLICE("text/event-stream")) || !accept.data ||
+					     slice_contains(accept, SLICE("*/*")));
+}
+
 static bool open_stream(struct mcp_call *call)
 {
 	struct request *request = call->request;
 	struct response head;
 
-	if (request->gone || !call->client.takes_events)
+	if (request->gone || request->head_sent)
+		return !request->gone;
+	if (!takes_events(request))
 		return false;
-	if (request->head_sent)
-		return true;
 	response_init(&head, request, 200, MEDIA_EVENTS);
 	text_literal(&head.headers, "Cache-Control: no-cache\r\nX-Accel-Buffering: no\r\n");
 	limit_add_headers(&call->base, &head.headers);

@@ -125,26 +125,30 @@ static enum call_step take_request(struct call *base)
 	return CALL_NEXT;
 }
 
-static enum call_step take_target(struct mcp_call *call)
+static enum call_step take_found(struct mcp_call *call, const struct mcp_found *found)
 {
 	struct mcp_upstream *upstream = &call->upstream;
+
+	upstream->server = &call->project->servers[found->server];
+	upstream->own_name = found->name;
+	upstream->is_connect = upstream->server->upstream.per_caller && mcp_is_tool_call(call) &&
+			       mcp_offers_connect(call->request, call->project, found->server);
+	if (!found->marks.size && !call->server_state.data && call->asked.method != MCP_COMPLETE &&
+		!has_marked_links(call))
+		return take_request(&call->base);
+	if (found->marks.size && !(upstream->marks = arena_copy(&call->request->arena, found->marks)).data)
+		return call_refuse_memory(&call->base);
+	return call_offload(&call->base, call->request->http->body.size, edit_request, take_request);
+}
+
+static enum call_step take_target(struct mcp_call *call)
+{
 	struct mcp_found found;
-	int err = mcp_lists_find(call->request, call->project, upstream->kind, call->asked.subject, &found);
+	int err = mcp_lists_find(call->request, call->project, call->upstream.kind, call->asked.subject, &found);
 
 	if (err == -ENOENT)
 		return refuse_unknown(call);
-	if (err)
-		return fail_unlisted(call, &found);
-	upstream->server = &call->project->servers[found.server];
-	upstream->own_name = found.name;
-	upstream->is_connect = upstream->server->upstream.per_caller && mcp_is_tool_call(call) &&
-			       mcp_offers_connect(call->request, call->project, found.server);
-	if (!found.marks.size && !call->server_state.data && call->asked.method != MCP_COMPLETE &&
-		!has_marked_links(call))
-		return take_request(&call->base);
-	if (found.marks.size && !(upstream->marks = arena_copy(&call->request->arena, found.marks)).data)
-		return call_refuse_memory(&call->base);
-	return call_offload(&call->base, call->request->http->body.size, edit_request, take_request);
+	return err ? fail_unlisted(call, &found) : take_found(call, &found);
 }
 
 static enum call_step read_reference(struct mcp_call *call)
@@ -175,10 +179,14 @@ enum call_step mcp_find_target(struct mcp_call *call)
 {
 	static const enum mcp_list_kind kinds[MCP_METHODS] = {
 		[MCP_TOOLS_CALL] = MCP_TOOLS, [MCP_PROMPTS_GET] = MCP_PROMPTS, [MCP_RESOURCES_READ] = MCP_RESOURCES};
+	const struct mcp_view view = mcp_view_of(call->request, call->project);
+	struct mcp_found found;
 
 	call->upstream.kind = kinds[call->asked.method];
 	if (call->asked.method == MCP_COMPLETE && read_reference(call) == CALL_REFUSE)
 		return CALL_REFUSE;
 	mcp_list_call(call);
+	if (mcp_view_knows(&view, call->upstream.kind, call->asked.subject, &found))
+		return take_found(call, &found);
 	return mcp_await_lists(call, call->upstream.kind, call->asked.subject, take_target);
 }

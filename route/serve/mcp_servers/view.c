@@ -240,6 +240,15 @@ static uint64_t seek_in(
 	return until_ns;
 }
 
+bool mcp_view_knows(const struct mcp_view *view, enum mcp_list_kind kind, struct slice name, struct mcp_found *found)
+{
+	uint64_t now_ns = mcp_now_ns(view->own);
+
+	/* Marks lie in the list, which seeking may replace. */
+	return mcp_list_traits[kind].has_prefix && look_up(view, kind, name, false, found) && !found->marks.size &&
+	       seek_in(view, kind, name, found->server, now_ns) <= now_ns;
+}
+
 uint64_t mcp_view_seek(const struct mcp_view *view, enum mcp_list_kind kind, struct slice name, uint64_t since_ns)
 {
 	struct mcp_found found;

@@ -43,6 +43,9 @@ void mcp_view_maintain(const struct mcp_view *view, enum mcp_list_kind kind);
 
 int mcp_view_find(const struct mcp_view *view, enum mcp_list_kind kind, struct slice name, struct mcp_found *found);
 
+/* Seeks and finds a tool or prompt with one look-up. False: the caller has to do both. */
+bool mcp_view_knows(const struct mcp_view *view, enum mcp_list_kind kind, struct slice name, struct mcp_found *found);
+
 /* The cached lists of one kind, by the server's index. */
 struct mcp_lineup {
 	const struct mcp_view *view;
