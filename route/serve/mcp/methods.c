@@ -142,8 +142,14 @@ static void start_stream(struct mcp_call *call)
 		mcp_client_opened(request, call->project, &call->client.caller, spread);
 }
 
+/* What guardrails have left is parsed on the shard, so it must be small. */
 static enum call_step listen_to_changes(struct mcp_call *call)
 {
+	enum { GUARDED_BYTES_MAX = 128 * 1024 };
+
+	if (call->base.guard && call->asked.members.size > GUARDED_BYTES_MAX)
+		return mcp_refuse_params(
+			call, "Under guardrails, the `params` of this method may have at most 128 KiB.");
 	call->hand_over = start_listening;
 	return CALL_ANSWER;
 }

@@ -31,6 +31,7 @@ async function loop(world, name, run, revision) {
       await client.call("wiki_search"),
       await send(world, "GET", "/api/web/page", { key, headers }),
     ];
+    if (revision === LEGACY) answers[1].status = answers[1].error?.data.status ?? 200; // its refusals come within a 200
     if (answers.some(({ status }) => status === 200)) continue;
     assert.deepEqual(answers.map(({ status, headers }) => [status, headers["x-should-retry"]]), Array(3).fill([402, "false"]));
     assert.deepEqual([answers[0].code, answers[2].code], ["run_exceeded", "run_exceeded"]);

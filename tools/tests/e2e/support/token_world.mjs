@@ -42,7 +42,7 @@ export function suite(name, tests, settingsOf = () => ({})) {
       identity: { issuers: [first, { issuer: other.url, audience: "tollgate", ...RULES }] },
       workspaces: [{ id: "metered", users: { header: "x-user", limits: { rpd: 1000 }, budget: { monthly_usd: 0.01 } } }],
       keys: [{ name: "demo", secret: KEY }, { name: "dotted", secret: "ey.looks.like-a-token" }, { name: "staff", runs: { max_calls: 1 } }, { name: "spare" }, { name: "metered", workspace: "metered" }],
-      projects: [{ id: "tools", kind: "mcp", servers: [{ name: "s", url: server.url }] }, { id: "web", kind: "http", routes: [{ name: "all", path: "/**", upstreams: [world.a.url] }] }],
+      projects: [{ id: "tools", kind: "mcp", servers: [{ name: "s", url: server.url, shared_session: true }] }, { id: "web", kind: "http", routes: [{ name: "all", path: "/**", upstreams: [world.a.url] }] }],
       ...(await settingsOf(world)),
     };
   });
