@@ -5,7 +5,7 @@
 #include "route/serve/request/challenge.h"
 
 enum { MESSAGE_BYTES = 1024 };
-#define TTL_NS NS_PER_S /* a client that does not listen for changes asks again */
+#define TTL_NS (60 * NS_PER_S)
 
 bool mcp_has_connect_tool(const struct mcp_server *server)
 {
@@ -51,7 +51,7 @@ void mcp_stranger_publish(struct mcp_server *server, enum mcp_list_kind kind)
 		return;
 	}
 	result.started_ns = result.finished_ns = mcp_now_ns(server->own);
-	result.ttl_ns = TTL_NS;
+	result.ttl_ns = mcp_has_connect_tool(server) ? NS_PER_S : TTL_NS; /* a client that does not listen asks again */
 	result.changes.all = server->shared->lists[kind].changes;
 	mcp_shared_publish(server->own->registry, server->shared, kind, &result);
 }

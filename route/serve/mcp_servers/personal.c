@@ -110,22 +110,27 @@ static bool uses_accounts(const struct mcp_server *server)
 	return server->settings->upstream.credential.identity.source == SOURCE_USER_OAUTH;
 }
 
-static void follow_account(struct mcp_server *server)
+/* An account whose token runs out ends without a new generation, so a sweep always looks. */
+static void follow_account(struct mcp_server *server, bool always)
 {
 	struct mcp_personal *personal = server->personal;
-	uint64_t generation = uses_accounts(server) ? accounts_generation(server->own->worker->services->accounts) : 0;
+	uint64_t generation;
 
-	if (generation != personal->accounts_generation &&
+	if (!uses_accounts(server))
+		return;
+	generation = accounts_generation(server->own->worker->services->accounts);
+	if ((always || generation != personal->accounts_generation) &&
 		connection_of(server, &personal->account) != personal->connection)
 		leave(server);
 	personal->accounts_generation = generation;
 }
 
 static struct mcp_server *add(
-	struct mcp_server *common, const struct request *request, const struct mcp_owner *owner, uint64_t hash)
+	struct mcp_server *common, const struct request *request, struct mcp_owner *owner, uint64_t hash)
 {
 	struct mcp_servers *own = common->own;
 	struct slice key_id = slice_of_string(request->key->id);
+	bool has_source = identity_is_callers(&common->settings->upstream.credential.identity);
 	struct mcp_personal *personal = exceeds_share(own, key_id.data, 1) ? NULL : calloc(1, sizeof(*personal));
 	struct mcp_server *server;
 
@@ -139,6 +144,8 @@ static struct mcp_server *add(
 		personal->accounts_generation = accounts_generation(own->worker->services->accounts);
 		personal->connection = connection_of(common, &personal->account);
 	}
+	owner->is_stranger = uses_accounts(common) ? !personal->connection : has_source && !has_own_token(request);
+	owner->has_token = has_source && !owner->is_stranger;
 	server = mcp_server_add_like(common,
 		mcp_shared_borrow(own->registry, common->shared->name, hash + personal->connection, owner),
 		&own->personal_buckets[hash % MCP_PERSONAL_BUCKETS]);
@@ -150,9 +157,7 @@ static struct mcp_server *add(
 	own->personal_count++;
 	server->personal = personal;
 	memcpy(personal->key_id, key_id.data, key_id.size);
-	personal->is_stranger =
-		uses_accounts(common) ? !personal->connection : owner->has_token && !has_own_token(request);
-	if (personal->is_stranger) /* the gateway answers for it, and needs no session */
+	if (owner->is_stranger) /* the gateway answers for it, and needs no session */
 		server->shared->revision = MCP_2026_07_28;
 	personal->credential.slot = owner->has_token ? &server->shared->token->slot : NULL;
 	personal->credential.identity.given = true;
@@ -164,8 +169,7 @@ static struct mcp_server *add(
 
 static struct mcp_server *find_or_add(struct mcp_server *common, const struct request *request)
 {
-	struct mcp_owner owner = {.common = common->shared,
-		.has_token = identity_is_callers(&common->settings->upstream.credential.identity)};
+	struct mcp_owner owner = {.common = common->shared};
 	struct text name = text_over(owner.caller, sizeof(owner.caller) - 1);
 	uint64_t hash;
 
@@ -178,7 +182,7 @@ static struct mcp_server *find_or_add(struct mcp_server *common, const struct re
 		if (server->shared->owner.common != common->shared ||
 			strcmp(server->shared->owner.caller, owner.caller) != 0)
 			continue;
-		follow_account(server);
+		follow_account(server, false);
 		if (!server->personal->has_left)
 			return server;
 	}
@@ -204,7 +208,7 @@ void mcp_personal_sweep(struct mcp_server *server)
 	struct mcp_personal *personal = server->personal;
 	uint64_t idle_ns = mcp_now_ns(server->own) - personal->used_ns;
 
-	follow_account(server);
+	follow_account(server, true);
 	if (idle_ns >= MCP_SESSION_IDLE_NS ||
 		(idle_ns >= BUSY_NS && exceeds_share(server->own, personal->key_id, IDLE_SHARE)))
 		leave(server);

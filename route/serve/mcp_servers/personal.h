@@ -15,8 +15,7 @@ struct mcp_personal {
 	struct credential_settings credential;
 	char key_id[sizeof(((struct key_settings *)NULL)->id)];
 	uint64_t used_ns;
-	bool has_left;    /* it is not found any more, and goes when nothing holds it */
-	bool is_stranger; /* the caller has no token to trade, or has not connected: nothing is sent */
+	bool has_left; /* it is not found any more, and goes when nothing holds it */
 	/* Of `token_exchange`: that token of the person which lasts longest, from malloc(). */
 	char *subject_token;
 	uint64_t subject_expires_at_ns;
@@ -37,7 +36,7 @@ bool mcp_has_connect_tool(const struct mcp_server *server); /* accepts NULL */
 
 static inline bool mcp_is_stranger(const struct mcp_server *server)
 {
-	return server && server->personal && server->personal->is_stranger;
+	return server && server->shared->owner.is_stranger;
 }
 
 /* The caller of a transfer, which holds the server until it is given back. NULL: there is none, or no memory. */

@@ -147,6 +147,11 @@ static void ask_account(struct renewal *renewal)
 	account_ask_start(server->own->worker->services->accounts, &renewal->ask);
 }
 
+static bool is_due(const struct mcp_token *kept, uint64_t now_ns)
+{
+	return now_ns >= kept->renew_ns || kept->slot.asked;
+}
+
 void mcp_personal_renew(void *owner)
 {
 	struct mcp_server *server = owner;
@@ -154,13 +159,9 @@ void mcp_personal_renew(void *owner)
 	uint64_t now_ns = mcp_now_ns(server->own);
 	struct renewal *renewal;
 
-	if (server->personal->is_stranger) {
-		kept->slot.given_up = true;
+	if (!is_due(kept, now_ns) || atomic_exchange(&kept->renewing, true))
 		return;
-	}
-	if ((now_ns < kept->renew_ns && !kept->slot.asked) || atomic_exchange(&kept->renewing, true))
-		return;
-	renewal = calloc(1, sizeof(*renewal));
+	renewal = is_due(kept, now_ns) ? calloc(1, sizeof(*renewal)) : NULL; /* another shard may just have finished */
 	kept->renewing = renewal != NULL;
 	if (!renewal)
 		return;

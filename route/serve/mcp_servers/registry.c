@@ -141,7 +141,7 @@ static void tell_common(const struct mcp_shared *shared, enum mcp_list_kind kind
 {
 	struct mcp_shared *common = shared->owner.common;
 
-	if (outcome.status == 401 || outcome.status == 403 ||
+	if (shared->owner.is_stranger || outcome.status == 401 || outcome.status == 403 ||
 		(shared->token && !token_slot_is_valid(&shared->token->slot, outcome.finished_ns)))
 		return;
 	outcome.list = NULL;

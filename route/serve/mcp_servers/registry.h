@@ -47,6 +47,7 @@ struct mcp_owner {
 	struct mcp_shared *common; /* NULL: no caller owns this one */
 	char caller[1 + sizeof(((struct key_settings *)NULL)->id) + PERSON_NAME_BYTES];
 	bool has_token;
+	bool is_stranger; /* the caller has no token to trade, or has not connected: nothing is sent */
 };
 
 struct mcp_shared {
@@ -67,8 +68,9 @@ struct mcp_shared {
 	} lists[MCP_LIST_KINDS];
 	struct list sessions; /* the least recently used first */
 	unsigned session_count;
-	struct list channels;          /* likewise */
-	_Atomic uint64_t last_warning; /* a hash, so that the log does not repeat it for each request */
+	struct list channels;                    /* likewise */
+	char last_failure[UPSTREAM_CAUSE_BYTES]; /* its cause, for any request; it stays after a success */
+	uint64_t last_failure_ns;                /* 0: there was none */
 	uint64_t list_failures;
 	char *instructions; /* from malloc(); NULL: none */
 	char name[];        /* PROJECT/NAME */

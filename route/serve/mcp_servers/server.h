@@ -68,8 +68,7 @@ struct mcp_server *mcp_server_get(struct mcp_servers *own, struct shard_snapshot
 struct mcp_server *mcp_server_add_like(
 	const struct mcp_server *common, struct mcp_shared *shared, struct mcp_server **bucket);
 
-/* personal.c: the instance of a server with `per_caller` that belongs to the request's caller. NULL: there is no room.
- */
+/* personal.c: the caller's own instance of a server with `per_caller`. NULL: there is no room. */
 struct mcp_server *mcp_personal_get(struct mcp_server *common, struct request *request);
 
 /* The server as the request's caller knows it. `request` may be NULL, and so may `server` and the result. */

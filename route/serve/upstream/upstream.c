@@ -247,7 +247,8 @@ static void begin_waiting(struct upstream_call *call)
 		.head = &call->head};
 	call->problem = options->backend ? backend_address_open(&call->address, options->snapshot, options->backend)
 					 : UPSTREAM_READY;
-	call->wait_until_ns = shard_now_ns(shard_of(call)) + (options->caller && options->caller->credential ? TOKEN_WAIT_NS : options->wait_max_ns);
+	call->wait_until_ns = shard_now_ns(shard_of(call)) +
+			      (options->caller && options->caller->credential ? TOKEN_WAIT_NS : options->wait_max_ns);
 	look(&call->timer);
 }
 

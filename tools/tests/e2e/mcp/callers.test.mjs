@@ -11,7 +11,7 @@ import { McpServer } from "@modelcontextprotocol/sdk/server/mcp.js";
 import { StreamableHTTPServerTransport } from "@modelcontextprotocol/sdk/server/streamableHttp.js";
 import { SubscribeRequestSchema } from "@modelcontextprotocol/sdk/types.js";
 import { createLocalJWKSet, jwtVerify } from "jose";
-import { admin, metric } from "../support/admin.mjs";
+import { admin, metric, receiptOf } from "../support/admin.mjs";
 import { issue } from "../support/certificates.mjs";
 import { eventually, run, temporaryFolder } from "../support/harness.mjs";
 import { send } from "../support/http_project.mjs";
@@ -21,7 +21,7 @@ import { LEGACY, MODERN, startMcpServer, tool } from "../support/mcp_server.mjs"
 
 const ACCESS_TOKEN = "urn:ietf:params:oauth:token-type:access_token", EXCHANGE = "urn:ietf:params:oauth:grant-type:token-exchange";
 const NOTE = "note://one", SECRET = "s+cret&100%", HIDDEN = "…";
-const toolOf = (caller) => `of_${Buffer.from(caller).toString("hex")}`;
+const toolOf = (caller) => `of_${Buffer.from(caller).toString("hex").slice(0, 60)}`;
 
 // A server on the official SDK. `callerOf(headers)` says who calls, or nothing for a 401. Each caller has a tool of their own, and a request
 // without a caller, or in another's session, is noted in `faults`.
@@ -115,7 +115,7 @@ const tests = {
   async "a person's name stays one header value, and cannot pass for a key"({ front, as }) {
     for (const sub of ["eve\r\nX-Admin: yes", "a, b", " edge", "Zoë 名", "key:key_1"]) {
       const client = await as(sub, "named", MODERN), { headers, result } = await client.call("s_who"), seen = JSON.parse(result.content[0].text);
-      const { user } = await eventually(async () => (await front.receipts("limit=50")).find(({ id }) => id === headers["x-request-id"]), "its receipt");
+      const { user } = await receiptOf(front, headers["x-request-id"]);
       assert.equal(Buffer.from(seen.caller, "latin1").toString(), user.replace(/^key:/, "key%3A"));
       assert.equal(seen.headers["x-admin"], undefined);
     }
@@ -193,7 +193,7 @@ const tests = {
       assert.match(await (await as(sub, "traded", MODERN)).say("s_who"), sub === "ivy" ? /no valid token/ : /401|credentials/);
       assert.equal(await metric(front, 'tollgate_mcp_server_up{server="traded/s"}'), 1);
     }
-    assert.match(front.logged("a caller got no token")[0], /status 400: invalid_request/);
+    assert.match(await eventually(() => front.logged("a caller got no token")[0], "the warning"), /status 400: invalid_request/);
     assert.equal((await who(await as("ada", "traded", MODERN))).caller, "ada");
     endpoint.refused.clear();
     await eventually(async () => (await (await as("ivy", "traded", MODERN)).list()).includes("s_who"), "her tools");
@@ -250,6 +250,27 @@ const tests = {
     }
   },
 
+  async "the people of one key cannot take all places, and idle ones make room"({ build, issuer, settings, unasked }) {
+    const servers = Array.from({ length: 64 }, (_, n) => ({ name: `s${n}`, server: { url: unasked.url, close() {} }, identity: { source: "user_oauth" } }));
+    const front = await openMcpGateway(build, { ...settings, shards: 1, projects: { many: servers } });
+    const count = async (sub) => (await (await front.connect("many", MODERN, sub && { headers: { authorization: `Bearer ${await issuer.token({ sub })}` } })).list()).length;
+    try {
+      for (let n = 0; n < 16384 / servers.length; n++) await count(`person ${n}`);
+      assert.equal(await count(), servers.length);
+      await eventually(async () => await count("the last") === servers.length, "room for one more", 60000);
+    } finally {
+      await front.close();
+    }
+  },
+
+  async "a reload keeps a caller's token, and another caller_header takes effect"({ front, settings, as, endpoint, modern }) {
+    const client = await as("lee", "traded", LEGACY), { session } = await who(client), other = await as("lee", "forwarding", MODERN);
+    await other.say("s_echo");
+    await front.reload({ projects: { ...settings.projects, forwarding: [{ name: "s", server: modern, caller_header: "X-Later" }] } });
+    await other.say("s_echo");
+    assert.deepEqual([(await who(client)).session, endpoint.grantsOf("lee").length, modern.received("tools/call").at(-1).headers["x-later"]], [session, 1, "lee"]);
+  },
+
   async "a stop ends each caller's sessions as that caller"({ front, as, traded, named }) {
     await (await as("kim", "traded", MODERN)).list();
     await front.restart();
@@ -264,7 +285,7 @@ async function open(build) {
   const traded = await startSdkServer(({ authorization }) => [endpoint.tokens.get(authorization?.slice("Bearer ".length))].find((sub) => !banned.has(sub)));
   const [plain, modern, unasked, gone] = await Promise.all([1, 2, 3, 4].map(() => startMcpServer({ tools: [tool("echo")] })));
   gone.intercept = (_, response) => response.writeHead(503).end();
-  const front = await openMcpGateway(build, {
+  const settings = {
     keys: { agent: {}, staff: {}, narrow: { endpoints: ["own/s_search"] }, outsider: { endpoints: ["named/*"] } },
     identity: { issuers: [{ issuer: issuer.url, audience: ["tollgate"], keys: [{ claim: "groups", value: "engineering", key: "staff", personal_keys: 1 }] }] },
     webhooks: { allow: ["127.0.0.1"] },
@@ -277,9 +298,10 @@ async function open(build) {
       service: [["with"], ["without", ""]].map(([scope, resource]) =>
         ({ name: scope, server: plain, url: `${plain.url}?key=private`, identity: { source: "oauth2", ...endpoint.identity, scope, resource } })),
     },
-  });
+  };
+  const front = await openMcpGateway(build, settings);
   return {
-    build, folder, front, issuer, endpoint, named, traded, plain, modern, unasked, banned,
+    build, folder, settings, front, issuer, endpoint, named, traded, plain, modern, unasked, banned,
     as: async (sub, project, revision, headers) => front.connect(project, revision, { headers: { authorization: `Bearer ${await issuer.token({ sub })}`, ...headers } }),
     close: () => front.close().finally(() => Promise.all([issuer.close(), endpoint.close(), fs.promises.rm(folder, { recursive: true })])),
   };
