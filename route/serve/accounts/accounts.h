@@ -72,7 +72,7 @@ struct account_ask {
 	/* 0; -ENOENT: not connected, or no such link; -EPROTO: the server or its issuer failed; -EAGAIN; -ENOMEM. */
 	int result;
 	char *text;       /* the token or the URL, for the asker to wipe and free(); NULL: there is none */
-	uint64_t life_ns; /* for so long the asker may use the token without asking again */
+	uint64_t life_ns; /* for so long after it asked, the asker may use the token */
 	char why[TOKEN_EXCHANGE_WHY_BYTES]; /* of a failure; it holds no secret */
 	struct accounts *accounts;          /* private */
 };

@@ -29,7 +29,7 @@ struct job {
 	struct account_id claim, written[ROUND_ROWS_MAX];
 	unsigned written_count;
 	bool has_claim;
-	uint64_t deadline_ns;
+	uint64_t started_ns;
 	struct timer pause;
 	struct account_round round;
 	struct records_work saving;
@@ -100,6 +100,7 @@ static void give_token(struct job *job)
 		job->ask->result = 0;
 		job->ask->life_ns = wall_ns < account.renew_at_ns ? MIN(account.renew_at_ns - wall_ns, NS_PER_DAY)
 								  : MIN(account.expires_ns - wall_ns, NS_PER_S);
+		job->ask->life_ns += shard_now_ns(thread_of(job)) - job->started_ns;
 		give_text(job, account.fields[FIELD_ACCESS_TOKEN]);
 	}
 }
@@ -436,7 +437,7 @@ static void try_later(struct job *job)
 	if (job->has_claim)
 		account_unclaim(job->accounts, &job->claim);
 	job->has_claim = false;
-	if (shard_now_ns(thread) < job->deadline_ns &&
+	if (shard_now_ns(thread) < job->started_ns + CLAIM_WAIT_NS &&
 		!(job->ask->verb == ACCOUNT_TOKEN && is_usable(job, &job->flow.account))) {
 		token_exchange_end(&job->flow.exchange);
 		timer_arm(
@@ -494,7 +495,7 @@ static void on_ask(struct letter *letter)
 	}
 	job->ask = ask;
 	job->accounts = ask->accounts;
-	job->deadline_ns = shard_now_ns(thread) + CLAIM_WAIT_NS;
+	job->started_ns = shard_now_ns(thread);
 	timer_init(&job->pause, try_now);
 	try_now(&job->pause);
 }

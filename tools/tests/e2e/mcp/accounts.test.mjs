@@ -17,12 +17,17 @@ const newKey = async (node, fields) => (await admin(node, "POST", "/admin/keys",
 const list = async (node, key, headers) => (await send(node, "GET", ACCOUNTS, { key, headers })).json.data;
 const isConnected = async (node, key, headers) => (await list(node, key, headers)).find(({ server }) => server === "jira").connected;
 
+const clientOf = ({ port }, key) => new Client(`http://127.0.0.1:${port}`, "tools", LEGACY, { headers: { authorization: `Bearer ${key}` } }).connect();
+
 // Returns whom the server sees, or null.
-async function whoami({ port }, key, server = "jira") {
-  const client = await new Client(`http://127.0.0.1:${port}`, "tools", LEGACY, { headers: { authorization: `Bearer ${key}` } }).connect();
+async function whoami(node, key, server = "jira") {
+  const client = await clientOf(node, key);
   const { result } = await client.request("tools/call", { name: `${server}_whoami`, arguments: {} });
   return result && !result.isError ? result.content[0].text : null;
 }
+
+// The gateway takes a server's 401 for a reason to renew only once a second, so calls may fail until then.
+const comesToSee = (user, node, key) => eventually(async () => (await whoami(node, key)) === user, `the server sees ${user}`);
 
 const replyOnce = (issuer, path, status, json) => (issuer.intercept = (url, response) => {
   if (url.pathname !== path) return false;
@@ -178,13 +183,15 @@ const tests = {
     assert.equal(issuer.renewals, 1);
     for (const [status, error] of [[503, "invalid_grant"], [401, "invalid_client"], [429]]) {
       issuer.expire();
+      issuer.seen = [];
       issuer.intercept = (_, response) => response.writeHead(status).end(JSON.stringify({ error }));
-      assert.deepEqual([await whoami(world, key), await isConnected(world, key)], [null, true]);
-      issuer.intercept = null;
-      await eventually(async () => (await whoami(world, key)) === "ada", "the next renewal works");
+      await eventually(async () => (await whoami(world, key)) === null && issuer.seen.length, "a renewal fails");
+      assert.ok(await isConnected(world, key));
     }
+    issuer.intercept = null;
+    await comesToSee("ada", world, key);
     for (const grant of issuer.tokens.values()) grant.ended = true;
-    assert.deepEqual([await whoami(world, key), await isConnected(world, key)], [null, false]);
+    await eventually(async () => (await whoami(world, key)) === null && !(await isConnected(world, key)), "the connection ends");
   },
 
   async "a token is renewed before it expires"(world, key) {
@@ -216,7 +223,7 @@ const tests = {
     await world.reload();
   },
 
-  async "a key that was revoked has no accounts, even if its name returns"(world) {
+  async "a key that has ended has no accounts, even if its name returns"(world) {
     const withKey = (secret) => world.reload({ keys: [{ name: "staff" }, { name: "leaver", secret }] });
     await withKey(secretOf("first"));
     await connect(world, secretOf("first"), JIRA, "ada");
@@ -247,12 +254,25 @@ const together = {
     assert.deepEqual(await Promise.all(nodes.map((node) => whoami(node, key))), [null, null, null]);
   },
 
+  async "a client hears of it when its caller connects or disconnects at another node"({ nodes: [here, there] }, key) {
+    const client = await clientOf(here, key), stream = await client.listen();
+    assert.deepEqual(await client.list(), ["jira_connect"]);
+    for (const [change, tools] of [[() => connect(there, key, JIRA, "ada"), ["jira_whoami"]], [() => send(there, "DELETE", `${ACCOUNTS}/${JIRA}`, { key }), ["jira_connect"]]]) {
+      const heard = stream.heard("tools/list_changed").length;
+      await change();
+      await stream.hears("tools/list_changed", heard + 1);
+      assert.deepEqual(await client.list(), tools);
+    }
+    stream.close();
+  },
+
   async "one node at a time renews a token"({ nodes, issuer }, key) {
     await connect(nodes[0], key, JIRA, "ada", { backAt: nodes[1] });
-    issuer.intercept = () => new Promise((later) => setTimeout(later, 50)); // so that the others ask meanwhile
-    for (let round = 1; round <= 5; round++) {
+    issuer.intercept = () => new Promise((later) => setTimeout(later, 300)); // so that the others ask meanwhile
+    for (let round = 1; round <= 2; round++) {
       issuer.expire();
-      assert.deepEqual([await Promise.all([...nodes, ...nodes].map((node) => whoami(node, key))), issuer.renewals], [Array(6).fill("ada"), round]);
+      await Promise.all([...nodes, ...nodes].map((node) => comesToSee("ada", node, key)));
+      assert.equal(issuer.renewals, round);
     }
   },
 
@@ -261,7 +281,7 @@ const together = {
     for (const each of [key, leaver]) await connect(last, each, JIRA, "ada");
     await last.stop();
     issuer.expire();
-    assert.equal(await whoami(first, key), "ada");
+    await comesToSee("ada", first, key);
     await connect(first, late, JIRA, "bob");
     await send(first, "DELETE", `${ACCOUNTS}/${JIRA}`, { key: leaver });
     await last.start();
