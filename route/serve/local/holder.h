@@ -9,7 +9,8 @@
 
 enum { HOLDER_CALLS = 100 /* the newest of a range */, HOLDER_DAYS_DEFAULT = 30 };
 
-extern const struct route page_holder_routes[], page_holder_accounts_routes[], page_holder_keys_routes[], page_holder_receipts_routes[];
+extern const struct route page_holder_routes[], page_holder_accounts_routes[], page_holder_keys_routes[],
+	page_holder_receipts_routes[];
 
 /* Finds the holder, and counts the request against their rate. Once, on the node that was asked. False: it was refused.
  */

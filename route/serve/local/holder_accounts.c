@@ -13,6 +13,9 @@
 
 enum { SECRET_BYTES = 32, ORIGIN_BYTES_MAX = 280, BODY_BYTES = 1024 };
 
+/* The callback's URL has the code, so no page may learn it. */
+#define BACK_TO_PAGE "; url=/ui/me\r\nReferrer-Policy: no-referrer\r\n"
+
 struct change {
 	struct account_ask ask;
 	struct request *request;
@@ -118,22 +121,32 @@ static bool find_link(struct request *request, struct slice state, struct accoun
 
 /* ---- responses ---- */
 
-/* People read this in a browser. It is plain text, and the URL's code goes to no other page. */
-static void answer_browser(struct request *request, unsigned status, const char *why, const struct change *change)
+/* A browser shows the callback's refusal for a while, and then goes back to its page. */
+static void refuse(struct request *request, int result, const char *why)
+{
+	struct api_error error = api_error_of(result == -ENOENT ? 400 : 502, SLICE("consent_failed"),
+		arena_format(&request->arena, SLICE(""), "The account was not changed: %s.", why), SLICE_NONE);
+	struct response response;
+
+	if (result != -ENOENT && result != -EPROTO) {
+		request_refuse_overloaded(request, SLICE("overloaded"), error.message);
+		return;
+	}
+	response_init_error(&response, request, &error);
+	if (request->route->verb == ACCOUNT_REDEEM)
+		text_literal(&response.headers, "Refresh: 10" BACK_TO_PAGE);
+	request_send(request, &response);
+}
+
+static void answer_browser(const struct change *change)
 {
 	struct response response;
 
-	response_init(&response, request, status, SLICE("text/plain; charset=utf-8"));
-	text_literal(&response.headers,
-		"Cache-Control: no-store\r\nReferrer-Policy: no-referrer\r\nX-Content-Type-Options: nosniff\r\n");
-	text_string(&response.headers, why ? "" : "Refresh: 0; url=/ui/me\r\n");
-	if (change && change->ask.result != -EAGAIN)
-		set_cookie(change, "", &response.headers);
-	response_set_body(&response, request,
-		why ? arena_format(&request->arena, SLICE_NONE,
-			      "The account was not connected: %s.\nGo back to /ui/me, and connect again.\n", why)
-		    : SLICE("The account is connected.\n"));
-	request_send(request, &response);
+	response_init(&response, change->request, 200, SLICE("text/plain; charset=utf-8"));
+	text_literal(&response.headers, "Cache-Control: no-store\r\nRefresh: 0" BACK_TO_PAGE);
+	set_cookie(change, "", &response.headers);
+	response_set_body(&response, change->request, SLICE("The account is connected.\n"));
+	request_send(change->request, &response);
 }
 
 static void answer_caller(const struct change *change)
@@ -157,19 +170,12 @@ static void answer_caller(const struct change *change)
 
 static void answer(const struct change *change)
 {
-	const struct account_ask *ask = &change->ask;
-	struct request *request = change->request;
-	struct slice message = arena_format(&request->arena, SLICE(""), "The account cannot be changed: %s.", ask->why);
-	unsigned status = ask->result == -ENOENT ? 400 : ask->result == -EPROTO ? 502 : 503;
-
-	if (ask->verb == ACCOUNT_REDEEM)
-		answer_browser(request, ask->result ? status : 200, ask->result ? ask->why : NULL, change);
-	else if (ask->result == 0)
-		answer_caller(change);
-	else if (status == 502)
-		page_refuse(request, 502, SLICE("discovery_failed"), message, SLICE_NONE);
+	if (change->ask.result)
+		refuse(change->request, change->ask.result, change->ask.why);
+	else if (change->ask.verb == ACCOUNT_REDEEM)
+		answer_browser(change);
 	else
-		request_refuse_overloaded(request, SLICE("overloaded"), message);
+		answer_caller(change);
 }
 
 static void on_done(struct account_ask *ask)
@@ -247,7 +253,7 @@ static bool read_callback(struct change *change)
 	}
 	if (CONFIG(MCP_GATEWAY) && find_link(request, state, &change->ask))
 		return true;
-	answer_browser(request, 400, "the link was made in another browser, was used already, or has expired", NULL);
+	refuse(request, -ENOENT, "the link was made in another browser, was used already, or has expired");
 	return false;
 }
 

@@ -68,7 +68,7 @@ async function open(build) {
     projects: { tools: [{ name: "jira", server: jira, identity: { source: "user_oauth" } }, { name: "wiki", server: wiki, identity: exchange }] } }) });
   await Promise.all(cluster.nodes.map(discovery));
   const tokens = await Promise.all(PEOPLE.map((name) => tokenOf(keycloak.base, "company", "apps", name)));
-  return { base: cluster.nodes[0].base, cluster, tokens, close: () => cluster.close().finally(() => [keycloak, jira, wiki].map((each) => each.close())) };
+  return { build, base: cluster.nodes[0].base, cluster, tokens, close: () => cluster.close().finally(() => [keycloak, jira, wiki].map((each) => each.close())) };
 }
 
 // Resolves with what `use(client)` gives for each person.

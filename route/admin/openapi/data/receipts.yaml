@@ -133,7 +133,6 @@ Own usage:
       id: finishConnecting
       summary: Where an issuer sends the browser that has opened such a link
       query: { state: string, code?: string, iss?: string }
-      status: 200 400 502 503
       media: [text/plain]
     GET /v1/me/spend:
       id: getOwnSpend

@@ -7,7 +7,7 @@ import { browserSuite } from "./browser.mjs";
 async function open(build) {
   const issuer = await startStrictIssuer(), server = await startGuardedServer(issuer);
   const world = await openMcpGateway(build, { projects: { tools: [{ name: "jira", server, identity: { source: "user_oauth" } }] } });
-  return { ...world, issuer, close: () => world.close().finally(issuer.close) };
+  return { ...world, build, issuer, close: () => world.close().finally(issuer.close) };
 }
 
 const tests = {

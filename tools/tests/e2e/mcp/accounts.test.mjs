@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { admin } from "../support/admin.mjs";
+import { issue } from "../support/certificates.mjs";
 import { clusterSuite } from "../support/cluster_world.mjs";
 import { MASTER_KEY, eventually, run } from "../support/harness.mjs";
 import { openProjects, send } from "../support/http_project.mjs";
@@ -35,9 +36,9 @@ const replyOnce = (issuer, path, status, json) => (issuer.intercept = (url, resp
   return response.writeHead(status).end(JSON.stringify(json));
 });
 
-async function refusalOf(world, key) {
-  const { status, code, json, headers } = await send(world, "POST", `${ACCOUNTS}/${JIRA}`, { key });
-  assert.deepEqual([status, code, headers["set-cookie"]], [502, "discovery_failed", undefined]);
+async function refusalOf(world, key, account = JIRA) {
+  const { status, code, json, headers } = await send(world, "POST", `${ACCOUNTS}/${account}`, { key });
+  assert.deepEqual([status, code, headers["set-cookie"]], [502, "consent_failed", undefined]);
   return json.error.message;
 }
 
@@ -110,7 +111,7 @@ const tests = {
       const link = await makeLink(world, key, JIRA);
       replyOnce(world.issuer, "/token", status, json);
       const page = await comeBack(world, await consent(link, "ada"), link.cookie);
-      assert.deepEqual([page.status, page.headers["content-type"], page.body.includes("<b>")], [502, "text/plain; charset=utf-8", false]);
+      assert.deepEqual([page.status, page.code, page.body.includes("<b>")], [502, "consent_failed", false]);
     }
     assert.deepEqual([await isConnected(world, key), world.gateway.child.output().includes("<b>")], [false, false]);
   },
@@ -172,6 +173,27 @@ const tests = {
     await world.reload({ webhooks: { allow: ["127.0.0.2"] } });
     useIssuer(others[0]);
     assert.equal((await makeLink(world, key, JIRA)).url.hostname, "127.0.0.2");
+    await world.reload();
+  },
+
+  async "a server that was set through the admin API has no exception for its own host"(world, key) {
+    const servers = [{ name: "jira", url: world.jira.url.replace("127.0.0.1", "localhost"), identity: OAUTH }];
+    assert.equal((await admin(world, "POST", "/admin/projects", { id: "typed", kind: "mcp", servers })).status, 201);
+    assert.match(await refusalOf(world, key, "typed/jira"), /the server at localhost .* private and not in webhooks\.allow/);
+    await admin(world, "DELETE", "/admin/projects/typed");
+  },
+
+  async "a server with https has an issuer with https, and its CA counts on its host"(world, key) {
+    issue(world.folder, "server", { names: "IP:127.0.0.1" });
+    const tls = { key: fs.readFileSync(`${world.folder}/server.key`), cert: fs.readFileSync(`${world.folder}/server.pem`) }, server = await startGuardedServer(world.issuer, tls);
+    const use = (more) => world.reload({ projects: [{ id: "tools", kind: "mcp", servers: [{ name: "jira", url: server.url, identity: OAUTH, ...more }] }] });
+    world.closers.push(server);
+    await use();
+    assert.match(await refusalOf(world, key), /the server at 127\.0\.0\.1 did not respond/);
+    await use({ tls: { ca: `${world.folder}/issuer.pem` } });
+    assert.match(await refusalOf(world, key), /the issuer lacks https/);
+    server.documents = { "/register": { client_id: "old" } };
+    assert.equal((await makeLink(world, key, JIRA)).url.protocol, "https:");
     await world.reload();
   },
 

@@ -95,9 +95,9 @@ export async function startStrictIssuer(host = "127.0.0.1", address = host) {
 }
 
 // Its tool `whoami` names the token's user. A test may change `challenge` and `documents`, which are by path; a string is a redirect.
-export async function startGuardedServer(issuer) {
+export async function startGuardedServer(issuer, tls) {
   const grantOf = ({ authorization }) => issuer.tokens.get(authorization?.replace(/^Bearer /, ""));
-  const server = await startMcpServer({ revision: LEGACY, tools: [tool("whoami", (_, call) => grantOf(call.headers).user)] }), serve = server.serve.bind(server);
+  const server = await startMcpServer({ revision: LEGACY, tls, tools: [tool("whoami", (_, call) => grantOf(call.headers).user)] }), serve = server.serve.bind(server);
   issuer.resources.add(server.url);
   server.reset = () => Object.assign(server, {
     challenge: `Bearer error_description="no scope=wrong", resource_metadata="${server.url}/about", scope="read write"`,
