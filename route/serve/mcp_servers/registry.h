@@ -68,9 +68,8 @@ struct mcp_shared {
 	} lists[MCP_LIST_KINDS];
 	struct list sessions; /* the least recently used first */
 	unsigned session_count;
-	struct list channels;                    /* likewise */
-	char last_failure[UPSTREAM_CAUSE_BYTES]; /* its cause, for any request; it stays after a success */
-	uint64_t last_failure_ns;                /* 0: there was none */
+	struct list channels;          /* likewise */
+	_Atomic uint64_t last_warning; /* a hash, so that the log does not repeat it for each request */
 	uint64_t list_failures;
 	char *instructions; /* from malloc(); NULL: none */
 	char name[];        /* PROJECT/NAME */
