@@ -262,8 +262,9 @@ const tests = {
 // Each test has a new key, and must leave the issuer without a complaint.
 const fresh = (nodeOf, all) => Object.fromEntries(Object.entries(all).map(([title, test]) => [title, async (world) => {
   for (const each of [world.issuer, world.jira]) each.reset();
+  world.issuer.faults = [];
   await test(world, (await newKey(nodeOf(world))).secret);
-  assert.deepEqual(world.issuer.faults.splice(0), []);
+  assert.deepEqual(world.issuer.faults, []);
 }]));
 
 const together = {
