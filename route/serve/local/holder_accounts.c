@@ -124,12 +124,14 @@ static bool find_link(struct request *request, struct slice state, struct accoun
 /* A browser shows the callback's refusal for a while, and then goes back to its page. */
 static void refuse(struct request *request, int result, const char *why)
 {
-	struct api_error error = api_error_of(result == -ENOENT ? 400 : 502, SLICE("consent_failed"),
-		arena_format(&request->arena, SLICE(""), "The account was not changed: %s.", why), SLICE_NONE);
+	const struct slice message = arena_format(&request->arena, SLICE(""), "The account was not changed: %s.", why);
+	const struct api_error error = result == -ENOENT
+					       ? api_error_of(400, SLICE("consent_failed"), message, SLICE_NONE)
+					       : api_error_of(502, SLICE("consent_failed"), message, SLICE_NONE);
 	struct response response;
 
 	if (result != -ENOENT && result != -EPROTO) {
-		request_refuse_overloaded(request, SLICE("overloaded"), error.message);
+		request_refuse_overloaded(request, SLICE("overloaded"), message);
 		return;
 	}
 	response_init_error(&response, request, &error);
