@@ -8,7 +8,7 @@
 #include "store/records.h"
 
 /* A caller has up to LINKS_MAX open links to a server. A server's registration belongs to no caller. */
-enum { PART_ACCOUNT = 'a', PART_REGISTRATION = 'r', PART_LINK = '0', LINKS_MAX = 4, ROUND_ROWS_MAX = 2 };
+enum { PART_ACCOUNT = 'a', PART_REGISTRATION = 'r', PART_LINK = '0', LINKS_MAX = 4 };
 
 /* These numbers are stored, so new ones go to the end. */
 enum account_field {
@@ -99,15 +99,15 @@ void account_unclaim(struct accounts *accounts, const struct account_id *id);
 
 void account_peers_open(struct accounts *accounts);
 
-/* Sends rows to every live member. Embedded in its owner; it runs on the courier's thread. */
+/* Sends a row to every live member. Embedded in its owner; it runs on the courier's thread. */
 struct account_round {
 	struct accounts *accounts;
 	void (*done)(struct account_round *round); /* may run at once */
-	bool is_clear; /* all have replied, their version of the first row is merged, and none has claimed it */
+	bool is_clear; /* all have replied, their version of the row is merged, and none has claimed it */
+	struct account_id id;
 	unsigned waiting;
 };
 
-void account_round_start(
-	struct account_round *round, const struct account_id *ids, unsigned count, struct config_memory *memory);
+void account_round_start(struct account_round *round, const struct account_id *id, struct config_memory *memory);
 
 #endif

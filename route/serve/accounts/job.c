@@ -26,9 +26,8 @@ struct job {
 	struct account_ask *ask;
 	struct accounts *accounts;
 	struct flow flow;
-	struct account_id claim, written[ROUND_ROWS_MAX];
-	unsigned written_count;
-	bool has_claim;
+	struct account_id claim, written; /* the last row that it wrote, which the other nodes need at once */
+	bool has_claim, has_written;
 	uint64_t started_ns;
 	struct timer pause;
 	struct account_round round;
@@ -123,12 +122,12 @@ static void reply(struct account_round *round)
 	free(job);
 }
 
-static void begin_round(
-	struct job *job, const struct account_id *ids, unsigned count, void (*done)(struct account_round *round))
+/* With a NULL `id` there is nothing to send. */
+static void begin_round(struct job *job, const struct account_id *id, void (*done)(struct account_round *round))
 {
 	job->round = (struct account_round){.accounts = job->accounts, .done = done, .is_clear = true};
-	if (CONFIG(CLUSTER) && job->accounts->services->cluster && count)
-		account_round_start(&job->round, ids, count, &job->flow.exchange.memory);
+	if (CONFIG(CLUSTER) && job->accounts->services->cluster && id)
+		account_round_start(&job->round, id, &job->flow.exchange.memory);
 	else
 		done(&job->round);
 }
@@ -139,9 +138,7 @@ static int save_rows(struct records_work *work)
 	struct job *job = container_of(work, struct job, saving);
 	int rc = account_save(job->accounts, work, &job->ask->id);
 
-	for (unsigned i = 0; rc == 0 && i < job->written_count; i++)
-		rc = account_save(job->accounts, work, &job->written[i]);
-	return rc;
+	return rc == 0 && job->has_written ? account_save(job->accounts, work, &job->written) : rc;
 }
 
 static void on_saved(struct records_work *work)
@@ -150,12 +147,12 @@ static void on_saved(struct records_work *work)
 
 	if (work->result < 0)
 		fail(job, -EAGAIN, "the gateway's store cannot be written");
-	begin_round(job, job->written, job->written_count, reply);
+	begin_round(job, job->has_written ? &job->written : NULL, reply);
 }
 
 static void finish(struct job *job)
 {
-	if (!job->written_count && account_is_saved(job->accounts, &job->ask->id)) {
+	if (!job->has_written && account_is_saved(job->accounts, &job->ask->id)) {
 		reply(&job->round);
 		return;
 	}
@@ -167,7 +164,8 @@ static void finish(struct job *job)
 
 static void write_row(struct job *job, struct account_id id, const struct account *account)
 {
-	job->written[job->written_count++] = id;
+	job->written = id;
+	job->has_written = true;
 	if (!account_write(job->accounts, &id, account))
 		fail(job, -ENOMEM, "out of memory");
 }
@@ -205,15 +203,16 @@ static void take_renewal(struct job *job, bool is_done)
 
 static void take_link(struct job *job, bool is_done)
 {
-	struct account *link = &job->flow.account;
+	struct account *link = &job->flow.account, registration = *link;
 
 	if (!is_done)
 		return;
+	registration.fields[FIELD_KEY_ID] = registration.fields[FIELD_STATE] = registration.fields[FIELD_VERIFIER] =
+		NULL;
+	if (job->flow.has_registered)
+		replace_row(job, registration_id(job), registration);
 	link->expires_ns = shard_wall_ns(thread_of(job)) + ACCOUNT_LINK_S * NS_PER_S;
 	replace_row(job, job->ask->id, *link);
-	link->fields[FIELD_KEY_ID] = link->fields[FIELD_STATE] = link->fields[FIELD_VERIFIER] = NULL;
-	if (job->flow.has_registered)
-		replace_row(job, registration_id(job), *link);
 }
 
 static void take_account(struct job *job, bool is_done)
@@ -477,7 +476,7 @@ static void try_now(struct timer *pause)
 		job->claim.part = (uint8_t)job->ask->verb; /* which no part equals */
 	job->has_claim = (!spends || job->accounts->in_touch) && account_claim(job->accounts, &job->claim);
 	if (job->has_claim)
-		begin_round(job, &job->claim, spends, on_asked);
+		begin_round(job, spends ? &job->claim : NULL, on_asked);
 	else
 		try_later(job);
 }

@@ -3,7 +3,7 @@
  * brings it to the live members at once, and keeps two nodes from using one refresh token: a node first claims the row
  * in its own table and then asks the others, so of two that try together, at least one sees the other's claim.
  *
- * A request is the rows' names and values, as strings. The reply is the receiver's value of the first, or -EBUSY.
+ * A request is a row's id and value. The reply is the receiver's value, or -EBUSY.
  */
 #include "route/serve/accounts/account.h"
 
@@ -90,23 +90,22 @@ static bool on_stop(void *context, enum cluster_stop why)
 static void serve(void *context, struct cluster_request *request)
 {
 	struct accounts *accounts = context;
-	struct unpacker rows = unpacker_over(request->body), first = rows;
-	struct slice name = unpack_string(&first), value = SLICE("");
-	int rc = name.size == sizeof(struct account_id) ? 0 : -EBADMSG;
+	const struct account_id *id = (const struct account_id *)request->body.data;
+	struct slice value = SLICE("");
 	struct config_memory memory;
 	struct account account;
 	char *reply;
+	int rc = 0;
 
-	while (rc == 0 && unpack_has_more(&rows)) {
-		struct slice id = unpack_string(&rows);
-
-		rc = account_merge(accounts, id, unpack_string(&rows)) ? 0 : -ENOMEM;
-	}
-	if (rc == 0 && account_is_claimed(accounts, (const struct account_id *)name.data))
-		rc = -EBUSY;
 	config_memory_init(&memory, SIZE_MAX);
-	if (rc == 0)
-		value = account_copy(accounts, (const struct account_id *)name.data, &memory, &account);
+	if (request->body.size < sizeof(*id))
+		rc = -EBADMSG;
+	else if (!account_merge(accounts, account_name(id), slice_after(request->body, sizeof(*id))))
+		rc = -ENOMEM;
+	else if (account_is_claimed(accounts, id))
+		rc = -EBUSY;
+	else
+		value = account_copy(accounts, id, &memory, &account);
 	reply = memory.failed ? NULL : malloc(value.size + 1);
 	if (reply)
 		memcpy(reply, value.data, value.size);
@@ -118,17 +117,15 @@ static void serve(void *context, struct cluster_request *request)
 struct peer_call {
 	struct cluster_call rpc;
 	struct account_round *round;
-	struct account_id id;
 };
 
 /* A node of a release without accounts renews nothing. */
 static void on_reply(struct cluster_call *rpc)
 {
-	const struct peer_call *call = container_of(rpc, struct peer_call, rpc);
-	struct account_round *round = call->round;
+	struct account_round *round = container_of(rpc, struct peer_call, rpc)->round;
 
 	if (rpc->result != -ENOSYS)
-		round->is_clear &= rpc->result == 0 && account_merge(round->accounts, account_name(&call->id),
+		round->is_clear &= rpc->result == 0 && account_merge(round->accounts, account_name(&round->id),
 							       slice_of(rpc->reply, rpc->reply_bytes));
 	if (rpc->reply)
 		explicit_bzero(rpc->reply, rpc->reply_bytes);
@@ -137,46 +134,27 @@ static void on_reply(struct cluster_call *rpc)
 		round->done(round);
 }
 
-static struct slice pack_rows(
-	struct accounts *accounts, const struct account_id *ids, unsigned count, struct config_memory *memory)
-{
-	struct slice values[ROUND_ROWS_MAX];
-	struct account account;
-	struct packer writer;
-	size_t bytes = 0;
-
-	for (unsigned i = 0; i < count; i++) {
-		values[i] = account_copy(accounts, &ids[i], memory, &account);
-		bytes += 2 * PACK_VARINT_BYTES_MAX + sizeof(*ids) + values[i].size;
-	}
-	writer = packer_over(config_alloc(memory, bytes, 1), bytes);
-	for (unsigned i = 0; i < count; i++) {
-		pack_string(&writer, account_name(&ids[i]));
-		pack_string(&writer, values[i]);
-	}
-	return packed(&writer);
-}
-
-void account_round_start(
-	struct account_round *round, const struct account_id *ids, unsigned count, struct config_memory *memory)
+void account_round_start(struct account_round *round, const struct account_id *id, struct config_memory *memory)
 {
 	const struct services *services = round->accounts->services;
 	const struct cluster_member *members[CONFIG_CLUSTER_MAX_NODES];
 	unsigned member_count = cluster_members(services->cluster, members);
 	struct peer_call *calls = config_alloc(memory, member_count, sizeof(*calls));
-	struct slice body = pack_rows(round->accounts, ids, count, memory);
+	struct account account;
+	struct slice value = account_copy(round->accounts, id, memory, &account);
 
+	round->id = *id;
 	round->is_clear = !memory->failed;
 	for (unsigned i = 1; !memory->failed && i < member_count; i++) {
 		if (!cluster_member_is_up(members[i]))
 			continue;
 		calls[i] = (struct peer_call){.round = round,
-			.id = ids[0],
 			.rpc = {.shard = &services->courier->shard,
 				.done = on_reply,
 				.node = members[i]->id,
 				.service = CLUSTER_SERVICE_ACCOUNTS,
-				.body = body,
+				.head = account_name(&round->id),
+				.body = value,
 				.timeout_ns = REPLY_WAIT_NS}};
 		round->waiting++;
 		cluster_call_start(services->cluster, &calls[i].rpc);
