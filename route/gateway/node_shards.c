@@ -86,7 +86,7 @@ static void run_tick(void *context, struct shard *shard, struct settings_ref *cu
 	limit_recount(gateway->limits, current->settings, gateway->services.store, snapshot_of(current)->limits);
 	limit_book_store(gateway->limits, gateway->services.store, shard);
 	if (CONFIG(MCP_GATEWAY))
-		accounts_tick(gateway->services.accounts, shard, snapshot_of(current)->keys);
+		accounts_tick(gateway->services.accounts, shard, snapshot_of(current));
 	if (gateway->services.weekly)
 		weekly_tick(gateway->services.weekly, shard, snapshot_of(current));
 }

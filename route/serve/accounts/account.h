@@ -14,6 +14,7 @@ enum { PART_ACCOUNT = 'a', PART_REGISTRATION = 'r', PART_LINK = '0', LINKS_MAX =
 enum account_field {
 	FIELD_SERVER, /* PROJECT/NAME */
 	FIELD_SERVER_URL,
+	FIELD_WORKSPACE,
 	FIELD_KEY_ID, /* of a caller that is a key */
 	FIELD_ISSUER,
 	FIELD_TOKEN_URL,
@@ -45,7 +46,7 @@ struct account_row {
 	struct account_id id;
 	struct account account; /* points into `bytes` */
 	struct list unsaved, unpublished;
-	bool saw_key; /* this node has known its FIELD_KEY_ID */
+	bool was_known; /* this node has known its server and its key */
 	size_t size;
 	char bytes[];
 };
@@ -82,6 +83,10 @@ struct slice account_copy(
 	struct accounts *accounts, const struct account_id *id, struct config_memory *memory, struct account *account);
 uint64_t account_connected_since(
 	const struct account *account, const struct mcp_server_settings *server, uint64_t wall_ns);
+
+/* NULL: the row's server has gone, takes no accounts any more, or is now another workspace's. */
+const struct mcp_server_settings *account_server(
+	const struct snapshot *snapshot, const struct account *account, const struct project_settings **project);
 
 /* Both keep the row that is there if it is newer. False: out of memory. */
 bool account_write(struct accounts *accounts, const struct account_id *id, const struct account *account);

@@ -13,7 +13,6 @@
 enum { ACCOUNT_DIGEST_BYTES = 32, ACCOUNT_LINK_S = 600, ACCOUNT_STATE_BYTES = 96 };
 
 struct log;
-struct tenant_index;
 
 /* A caller at a server. It is the same on every node. */
 struct account_id {
@@ -24,13 +23,13 @@ struct account_id {
 int accounts_open(struct services *services, struct log *log); /* sets services->accounts, before cluster_start() */
 void accounts_close(struct accounts *accounts);                /* after the store; accepts NULL */
 
-/* On the tenancy's thread: forgets the accounts of revoked keys, and stores what other nodes have sent. */
-void accounts_tick(struct accounts *accounts, struct shard *shard, const struct tenant_index *keys);
+/* On the tenancy's thread: forgets the accounts of ended keys and servers, and stores what other nodes have sent. */
+void accounts_tick(struct accounts *accounts, struct shard *shard, const struct snapshot *snapshot);
 
 /* While it is paused, nothing is renewed or changed. True: nothing of that is under way. */
 bool accounts_pause(struct accounts *accounts, bool paused);
 
-/* `name` is PROJECT/SERVER. NULL: there is no such server. */
+/* `name` is PROJECT/SERVER. NULL: there is no such server with user_oauth. */
 const struct mcp_server_settings *account_find_server(
 	const struct snapshot *snapshot, struct slice name, const struct project_settings **project);
 

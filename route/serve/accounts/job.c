@@ -89,7 +89,8 @@ static void give_token(struct job *job)
 
 	if (job->flow.exchange.memory.failed) {
 		fail(job, -ENOMEM, "out of memory");
-	} else if (!account_connected_since(&account, job->ask->server, wall_ns)) {
+	} else if (!account_connected_since(&account, job->ask->server, wall_ns) ||
+		   !account_has(&account, FIELD_WORKSPACE, job->ask->project->workspace)) {
 		job->ask->result = -ENOENT;
 	} else if (!account_is_saved(job->accounts, &job->ask->id)) {
 		fail(job, -EAGAIN, "the token is not stored yet");
@@ -335,12 +336,9 @@ static bool is_open_link(struct job *job)
 {
 	const struct account *link = &job->flow.account;
 	struct account_ask *ask = job->ask;
+	bool is_open = account_has(link, FIELD_STATE, ask->state) && shard_wall_ns(thread_of(job)) < link->expires_ns;
 
-	if (account_has(link, FIELD_STATE, ask->state) && shard_wall_ns(thread_of(job)) < link->expires_ns)
-		ask->server =
-			account_find_server(ask->snapshot, slice_of_string(link->fields[FIELD_SERVER]), &ask->project);
-	else
-		ask->server = NULL;
+	ask->server = is_open ? account_server(ask->snapshot, link, &ask->project) : NULL;
 	if (ask->server && account_has(link, FIELD_SERVER_URL, ask->server->url))
 		return true;
 	fail(job, -ENOENT, "the link was used already, or has expired");
@@ -383,6 +381,7 @@ static void begin_link(struct job *job)
 	account_print_state(&ask->id, slice_of_string(ask->cookie), ask->state);
 	flow->account = (struct account){.fields = {[FIELD_SERVER] = ask->server->upstream.full_name,
 						 [FIELD_SERVER_URL] = ask->server->url,
+						 [FIELD_WORKSPACE] = ask->project->workspace,
 						 [FIELD_KEY_ID] = ask->key_id,
 						 [FIELD_REDIRECT_URI] = ask->redirect_uri,
 						 [FIELD_STATE] = ask->state,

@@ -55,9 +55,19 @@ const struct mcp_server_settings *account_find_server(
 {
 	*project = project_find_any(snapshot->endpoints, slice_cut(&name, '/'));
 	for (unsigned i = 0; *project && i < (*project)->server_count; i++)
-		if (slice_equal(name, slice_of_string((*project)->servers[i].upstream.name)))
+		if (slice_equal(name, slice_of_string((*project)->servers[i].upstream.name)) &&
+			(*project)->servers[i].upstream.credential.identity.source == SOURCE_USER_OAUTH)
 			return &(*project)->servers[i];
 	return NULL;
+}
+
+const struct mcp_server_settings *account_server(
+	const struct snapshot *snapshot, const struct account *account, const struct project_settings **project)
+{
+	const struct mcp_server_settings *server =
+		account_find_server(snapshot, slice_of_string(account->fields[FIELD_SERVER]), project);
+
+	return server && account_has(account, FIELD_WORKSPACE, (*project)->workspace) ? server : NULL;
 }
 
 /* ---- rows ---- */
@@ -141,9 +151,9 @@ static bool put(struct accounts *accounts, struct account_row *row, enum source 
 		return true;
 	}
 	row->account = unpack(slice_of(row->bytes, row->size));
-	row->saw_key = old && old->saw_key;
 	is_news = !old || old->account.since_ns != row->account.since_ns ||
 		  !old->account.expires_ns != !row->account.expires_ns;
+	row->was_known = !is_news && old->was_known;
 	if (!trie_put(&accounts->rows, account_name(&row->id), row, free_row))
 		return false;
 	if (source != FROM_STORE)
@@ -333,17 +343,19 @@ static void on_saved(struct records_work *work)
 	container_of(work, struct accounts, saving)->is_saving = false;
 }
 
-/* In a cluster, an account may arrive before its key. So a key that is missing counts only if it was here before. */
-static bool has_lost_key(const struct accounts *accounts, struct account_row *row, const struct tenant_index *keys)
+/* In a cluster, a row may arrive before its key or server. So one that is missing counts only if it was here before. */
+static bool is_orphan(const struct accounts *accounts, struct account_row *row, const struct snapshot *snapshot)
 {
 	const char *id = row->account.fields[FIELD_KEY_ID];
-	const struct key_settings *key = id ? tenant_index_item(keys, TENANT_KEY, slice_of_string(id)) : NULL;
+	const struct key_settings *key = id ? tenant_index_item(snapshot->keys, TENANT_KEY, slice_of_string(id)) : NULL;
+	const struct project_settings *project;
+	bool is_known = (key || !id) && account_server(snapshot, &row->account, &project);
 
-	row->saw_key |= key != NULL;
-	return key ? key->revoked_at_ns != 0 : id && (row->saw_key || !accounts->services->cluster);
+	row->was_known |= is_known;
+	return (key && key->revoked_at_ns) || (!is_known && (row->was_known || !accounts->services->cluster));
 }
 
-static bool forget_revoked(struct accounts *accounts, const struct tenant_index *keys)
+static bool forget_orphans(struct accounts *accounts, const struct snapshot *snapshot)
 {
 	bool good = true;
 
@@ -352,7 +364,7 @@ static bool forget_revoked(struct accounts *accounts, const struct tenant_index 
 		struct account_row *row = at->value;
 		const struct account_id id = row->id;
 
-		if (has_lost_key(accounts, row, keys))
+		if (row->account.fields[FIELD_SERVER] && is_orphan(accounts, row, snapshot))
 			good &= put(accounts, pack(&id, &(struct account){.since_ns = row->account.since_ns + 1}),
 				FROM_HERE);
 		at = trie_after(&accounts->rows, account_name(&id));
@@ -361,14 +373,14 @@ static bool forget_revoked(struct accounts *accounts, const struct tenant_index 
 	return good;
 }
 
-void accounts_tick(struct accounts *accounts, struct shard *shard, const struct tenant_index *keys)
+void accounts_tick(struct accounts *accounts, struct shard *shard, const struct snapshot *snapshot)
 {
 	uint64_t generation = accounts_generation(accounts);
 	struct account_id id;
 
-	if ((keys->id != accounts->swept_keys || generation != accounts->swept_generation) &&
-		forget_revoked(accounts, keys)) {
-		accounts->swept_keys = keys->id;
+	if ((snapshot->keys->id != accounts->swept_keys || generation != accounts->swept_generation) &&
+		forget_orphans(accounts, snapshot)) {
+		accounts->swept_keys = snapshot->keys->id;
 		accounts->swept_generation = generation;
 	}
 	if (accounts->is_saving || !find_unsaved(accounts, &id))

@@ -245,6 +245,35 @@ const tests = {
     await world.reload();
   },
 
+  async "a server that has gone has no accounts, even if its name returns"(world, key) {
+    await eventually(async () => {
+      await connect(world, key, JIRA, "ada");
+      await world.reload({ projects: [] });
+      await new Promise((later) => setTimeout(later, 600)); // the gateway looks four times a second
+      await world.reload();
+      return !(await isConnected(world, key));
+    }, "the account is forgotten");
+  },
+
+  async "neither an account nor a link follows its project into another workspace"(world) {
+    const ada = await world.people.token({ sub: "ada" }), link = await makeLink(world, ada, JIRA);
+    await connect(world, ada, JIRA, "ada");
+    await world.reload({ projects: [{ ...projectsOf(world)[0], workspace: "other" }], keys: [{ name: "staff", workspace: "other" }] });
+    assert.equal((await comeBack(world, await consent(link, "ada"), link.cookie)).status, 400);
+    await eventually(async () => !(await isConnected(world, ada)), "the account is forgotten");
+    assert.equal(await whoami(world, ada), null);
+    await world.reload();
+  },
+
+  async "a key that is revoked through the API is forgotten, as its open link shows"(world) {
+    await eventually(async () => {
+      const { id, secret } = await newKey(world), link = await makeLink(world, secret, JIRA), back = await consent(link, "ada");
+      await admin(world, "DELETE", `/admin/keys/${id}`);
+      await new Promise((later) => setTimeout(later, 600)); // the gateway looks four times a second
+      return (await comeBack(world, back, link.cookie)).status === 400;
+    }, "the link is forgotten");
+  },
+
   async "a key that has ended has no accounts, even if its name returns"(world) {
     const withKey = (secret) => world.reload({ keys: [{ name: "staff" }, { name: "leaver", secret }] });
     await withKey(secretOf("first"));
