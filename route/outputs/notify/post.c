@@ -77,8 +77,9 @@ static void on_failed(struct http_call *call, enum http_failure failure, int err
 static const struct http_proxy *choose_proxy(const struct post *post)
 {
 	const struct url_parts *url = &post->url;
+	const struct proxy_rules *rules = post->proxy ? post->proxy : post->courier->proxy;
 
-	return post->direct ? NULL : proxy_choose(post->courier->proxy, url->https, url->host, url->port);
+	return post->direct ? NULL : proxy_choose(rules, url->https, url->host, url->port);
 }
 
 /* Posts with `allow` have their own origins: they must not use the addresses or connections of other posts. */

@@ -19,8 +19,9 @@ struct post {
 	struct slice server_name;   /* that the certificate must have, and part of `trust`; NULL data: the host */
 	struct slice head, body;
 	uint64_t timeout_ns;
-	const struct strings *allow; /* only public addresses and these are allowed; NULL: any */
-	bool direct;                 /* never through the outbound proxy, as for a service of this host */
+	const struct strings *allow;     /* only public addresses and these are allowed; NULL: any */
+	bool direct;                     /* never through the outbound proxy, as for a service of this host */
+	const struct proxy_rules *proxy; /* NULL: the gateway's */
 	bool keeps_answer;
 	void (*done)(struct post *post);
 	/* Results. */

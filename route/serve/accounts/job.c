@@ -266,17 +266,21 @@ static void on_response(struct post *post)
 	go_on(job);
 }
 
-/* The server's `tls` is for its own host. Elsewhere identity.ca applies, or else the system's CAs. */
-static void choose_trust(struct job *job, struct post *post)
+/* The server's `tls` and `proxy` are for its own host. Elsewhere identity.ca applies, or else the system's CAs. */
+static void choose_way(struct job *job, struct post *post)
 {
 	const struct account_ask *ask = job->ask;
 	const struct backend *backend =
 		backend_groups(ask->snapshot->backends, ask->project)[ask->server - ask->project->servers].backends;
 	const char *ca = backend->settings->credential.identity.ca;
 	struct tls_client **issuers = ca ? &job->issuers : &post->courier->issuers;
+	bool is_own_host = flow_is_own_host(&job->flow, &post->url);
 
-	if (backend->issuers && flow_is_own_host(&job->flow, &post->url) &&
-		(!ca || post->url.port == backend->url->port)) {
+	if (is_own_host && backend->settings->proxy_url) {
+		post->proxy = backend->settings->proxy_rules;
+		post->direct = !post->proxy;
+	}
+	if (backend->issuers && is_own_host && (!ca || post->url.port == backend->url->port)) {
 		post->issuers = backend->issuers;
 		post->trust = backend->trust;
 		post->server_name = slice_of_nonempty(backend->settings->tls_server_name);
@@ -301,7 +305,7 @@ static bool send_request(struct job *job)
 		.timeout_ns = REQUEST_TIMEOUT_NS,
 		.keeps_answer = true,
 		.done = on_response};
-	choose_trust(job, &job->post);
+	choose_way(job, &job->post);
 	post_begin_head(&head, request->method, request->url.path);
 	text_add(&head, text_slice(&request->headers));
 	if (!post_end_head(&job->post, &head) || request->headers.full || request->body.full)

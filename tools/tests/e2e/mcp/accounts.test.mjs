@@ -1,6 +1,9 @@
 // identity.source: user_oauth. Callers connect accounts of their own, at an issuer that forgives nothing.
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import fs from "node:fs";
+import http from "node:http";
+import net from "node:net";
 import { admin } from "../support/admin.mjs";
 import { issue } from "../support/certificates.mjs";
 import { clusterSuite } from "../support/cluster_world.mjs";
@@ -194,6 +197,20 @@ const tests = {
     assert.match(await refusalOf(world, key), /the issuer lacks https/);
     server.documents = { "/register": { client_id: "old" } };
     assert.equal((await makeLink(world, key, JIRA)).url.protocol, "https:");
+    await world.reload();
+  },
+
+  async "a server's own proxy is the way to its host"(world, key) {
+    const tunnels = new Set(), proxy = http.createServer().on("connect", ({ url }, client) => {
+      const far = net.connect(url.split(":")[1], "127.0.0.1", () => client.write("HTTP/1.1 200 OK\r\n\r\n"));
+      for (const [from, to] of [[client, far], [far, client]]) from.on("error", () => to.destroy()).pipe(to);
+      tunnels.add(`http://${url}`);
+    });
+    await once(proxy.listen(0, "127.0.0.1"), "listening");
+    world.closers.push({ close: () => void proxy.close() });
+    await world.reload({ projects: [{ id: "tools", kind: "mcp", servers: [{ name: "jira", url: world.jira.url, identity: OAUTH, proxy: `http://127.0.0.1:${proxy.address().port}` }] }] });
+    await connect(world, key, JIRA, "ada");
+    assert.deepEqual(tunnels, new Set([new URL(world.jira.url).origin, world.issuer.url]));
     await world.reload();
   },
 
