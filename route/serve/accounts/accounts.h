@@ -7,16 +7,17 @@
 
 #include "route/provider_auth/token_exchange.h"
 #include "route/serve/request/request.h"
+#include "store/sealed.h"
 
 #define ACCOUNT_CALLBACK_PATH "/oauth/callback"
 
-enum { ACCOUNT_DIGEST_BYTES = 32, ACCOUNT_LINK_S = 600, ACCOUNT_STATE_BYTES = 96 };
+enum { ACCOUNT_LINK_S = 600, ACCOUNT_STATE_BYTES = 64 };
 
 struct log;
 
 /* A caller at a server. It is the same on every node. */
 struct account_id {
-	uint8_t digest[ACCOUNT_DIGEST_BYTES];
+	char digest[SEALED_HASH_BYTES];
 	uint8_t part; /* the account itself, or a link to it: see account.h */
 };
 

@@ -5,9 +5,7 @@
 #include "core/kconfig.h"
 #include "core/log.h"
 #include "route/control/endpoints/endpoint_table.h"
-#include "route/control/tenancy/keys.h"
 #include "route/control/tenancy/tenant_index.h"
-#include "store/sealed.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -16,13 +14,6 @@
 enum { SAVED_A_TICK = 8 };
 
 #define SEALED_OWNER SLICE("/accounts") /* no workspace has this id */
-
-/* Hashing allocates nothing, and no two callers may ever share an id. */
-static void hash_or_abort(struct slice text, uint8_t digest[static SECRET_HASH_BYTES])
-{
-	if (!secret_hash(text, digest))
-		abort();
-}
 
 struct account_id account_id_of(const char *key_id, const char *user, const struct mcp_server_settings *server)
 {
@@ -34,19 +25,19 @@ struct account_id account_id_of(const char *key_id, const char *user, const stru
 	text_string(&name, user ? "\nuser " : "\nkey ");
 	text_string(&name, user ? user : key_id);
 	assert(!name.full);
-	hash_or_abort(text_slice(&name), id.digest);
+	sealed_hash(text_slice(&name), id.digest);
 	return id;
 }
 
 void account_print_state(const struct account_id *link, struct slice cookie, char state[static ACCOUNT_STATE_BYTES])
 {
 	struct text text = text_over(state, ACCOUNT_STATE_BYTES - 1);
-	uint8_t hash[SECRET_HASH_BYTES];
+	char hash[SEALED_HASH_BYTES];
 
 	base64_encode_url(&text, account_name(link));
 	text_char(&text, '.');
-	hash_or_abort(cookie, hash);
-	base64_encode_url(&text, secret_hash_slice(hash));
+	sealed_hash(cookie, hash);
+	base64_encode_url(&text, slice_of(hash, sizeof(hash)));
 	state[text.size] = '\0';
 }
 
