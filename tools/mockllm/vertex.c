@@ -10,6 +10,7 @@
 #include <xxhash.h>
 
 enum { BYTES_PER_TOKEN = 4, INSTANCES_MAX = 250, DIMENSIONS_DEFAULT = 64, DIMENSIONS_MAX = 3072, FRAME_BYTES = 128 };
+enum { REQUESTS_MAX = 100, PREDICT_TOKENS_MAX = 20000 };
 
 struct place {
 	struct slice project, publisher, model, method;
@@ -52,7 +53,7 @@ enum mock_path mock_vertex_path(struct slice path)
 		enum mock_path id;
 	} apis[] = {
 		{"google", "generateContent|streamGenerateContent|countTokens", MOCK_GEMINI},
-		{"google", "embedContent|predict", MOCK_VERTEX_EMBED},
+		{"google", "embedContent|batchEmbedContents|predict", MOCK_VERTEX_EMBED},
 		{"anthropic", "rawPredict|streamRawPredict", MOCK_MESSAGES},
 	};
 	struct place place = place_of(path);
@@ -105,6 +106,8 @@ static bool check_claude(struct mock_connection *c, const struct json_parser *p,
 		return refuse_as_anthropic(c, "anthropic_version: Field required");
 	if (c->request.path == MOCK_MESSAGES && mock_find(p, 0, "model|service_tier") != JSON_NONE)
 		return refuse_as_anthropic(c, "Extra inputs are not permitted");
+	if (mock_find(p, 0, "messages.*.content.*.source.url") != JSON_NONE)
+		return refuse_as_anthropic(c, "messages.0.content.0.image.source: URL sources are not supported");
 	if (is(method, "streamRawPredict") != (mock_find(p, 0, "?stream=true") != JSON_NONE))
 		return refuse(c, 400, "The simulator streams with streamRawPredict and \"stream\": true together.");
 	return check_betas(c);
@@ -149,14 +152,19 @@ static bool predicts(const struct mock_connection *c)
 	return is(place_of(c->head.path).method, "predict");
 }
 
-static bool check_embed(struct mock_connection *c, const struct json_parser *p)
+static bool batches(const struct mock_connection *c)
+{
+	return is(place_of(c->head.path).method, "batchEmbedContents");
+}
+
+static bool check_one_embed(struct mock_connection *c, const struct json_parser *p, json_ref request)
 {
 	struct mock_request *r = &c->request;
-	json_ref texts = mock_find(p, 0, predicts(c) ? "instances" : "content");
-	json_ref size = mock_find(p, 0, "parameters|embedContentConfig.outputDimensionality");
+	json_ref texts = mock_find(p, request, predicts(c) ? "instances" : "content");
+	json_ref size = mock_find(p, request, "parameters|embedContentConfig.outputDimensionality");
 	int64_t dimensions = DIMENSIONS_DEFAULT;
 
-	for (json_ref m = json_first(p, 0); m != JSON_NONE; m = json_next(p, m))
+	for (json_ref m = json_first(p, request); m != JSON_NONE; m = json_next(p, m))
 		if (!is(json_key(p, m), predicts(c) ? "instances|parameters" : "content|embedContentConfig"))
 			return refuse(c, 400, "Invalid JSON payload received. Unknown name: Cannot find field.");
 	if (mock_find(p, texts, predicts(c) ? "*.content" : "parts.*.text") == JSON_NONE)
@@ -172,7 +180,41 @@ static bool check_embed(struct mock_connection *c, const struct json_parser *p)
 	r->prompt_tokens = (uint32_t)(json_raw(p, texts).size / r->input_count / BYTES_PER_TOKEN) + 1;
 	r->dimensions = (uint32_t)dimensions;
 	r->predicts = predicts(c);
+	if (r->predicts && r->input_count > 1 && r->input_count * r->prompt_tokens > PREDICT_TOKENS_MAX)
+		return refuse(c, 400, "Unable to submit request because the input token count is above 20000.");
 	return true;
+}
+
+/* The limit of a batch is that of the Gemini API, since Vertex states none. */
+static bool check_embed(struct mock_connection *c, const struct json_parser *p)
+{
+	json_ref requests = mock_find(p, 0, "requests");
+
+	if (!batches(c))
+		return check_one_embed(c, p, 0);
+	if (!json_is(p, requests, JSON_ARRAY) || json_count(p, 0) != 1 || !json_count(p, requests) ||
+		json_count(p, requests) > REQUESTS_MAX)
+		return refuse(c, 400, "BatchEmbedContentsRequest.requests: at least 1 and at most 100 requests.");
+	for (json_ref one = json_first(p, requests); one != JSON_NONE; one = json_next(p, one))
+		if (!json_is(p, one, JSON_OBJECT))
+			return refuse(c, 400, "Invalid value at 'requests'.");
+		else if (!check_one_embed(c, p, one))
+			return false;
+	c->request.input_count = json_count(p, requests);
+	return true;
+}
+
+static void write_batch(const struct mock_request *r, struct text *t)
+{
+	text_literal(t, "{\"embeddings\":[");
+	for (uint32_t i = 0; i < r->input_count; i++) {
+		text_string(t, i ? ",{\"values\":" : "{\"values\":");
+		mock_vector_floats(t, r, i);
+		text_char(t, '}');
+	}
+	text_literal(t, "],\"usageMetadata\":{\"promptTokenCount\":");
+	text_u64(t, (uint64_t)r->prompt_tokens * r->input_count);
+	text_literal(t, "}}");
 }
 
 static void write_vectors(struct mock_connection *c)
@@ -180,6 +222,11 @@ static void write_vectors(struct mock_connection *c)
 	const struct mock_request *r = &c->request;
 	struct text t = mock_body_open(c, FRAME_BYTES * (r->input_count + 1) + mock_vectors_bytes(r));
 
+	if (batches(c)) {
+		write_batch(r, &t);
+		mock_body_finish(c, 200, SLICE_NONE, &t);
+		return;
+	}
 	text_string(&t, r->predicts ? "{\"predictions\":[" : "");
 	for (uint32_t i = 0; i < r->input_count; i++) {
 		text_string(&t, i ? "," : "");
