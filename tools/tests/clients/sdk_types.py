@@ -1,6 +1,8 @@
 """Prints what the pinned SDKs' request and usage types have, in the lines of `build/reference known`."""
 
 import importlib
+import inspect
+import re
 import typing
 from collections.abc import Iterator
 
@@ -75,12 +77,21 @@ def usage_paths(hint: object, path: str) -> Iterator[str]:
             yield from usage_paths(field.annotation, f"{path}.{name}" if path else name)
 
 
+def gemini_members() -> Iterator[str]:
+    """Google's types are not those of the wire, so this reads the functions that write the root of a request."""
+    for platform in ("mldev", "vertex"):
+        for writer, root in (("Parameters", "to_object"), ("Config", "parent_object")):
+            source = inspect.getsource(load(f"google.genai.models._GenerateContent{writer}_to_{platform}"))
+            yield from re.findall(rf"setv\(\s*{root},\s*\['([a-z]\w*)'", source)
+
+
 def lines() -> Iterator[str]:
     for api, name in REQUESTS:
         members = types.get_type_hints(load(name))
         yield from (f"member {api} {member}" for member in members.keys() - SENT_AS_HEADERS)
         yield from (f"tool {kind}" for tool in objects(members.get("tools")) for kind in type_names(tool))
         yield from (f"part {kind}" for held in ("messages", "input", "system") for kind in part_types(members.get(held)))
+    yield from (f"member gemini.generate_content {member}" for member in gemini_members())
     for api, name in USAGES:
         yield from (f"usage {api} {path}" for path in usage_paths(load(name), ""))
 
