@@ -83,7 +83,9 @@ static struct route_match find_by_other_spelling(enum http_method method, struct
 		return service_find_route(method, alias);
 	if (slice_starts_with(path, deployments))
 		return find_at_deployment(method, slice_after(path, deployments.size));
-	if (slice_starts_with(path, SLICE("/openai/v1/")))
+	if (slice_starts_with(path, SLICE("/v1beta/interactions"))) /* of Google's older libraries */
+		path = slice_after(path, strlen("/v1beta"));
+	else if (slice_starts_with(path, SLICE("/openai/v1/")))
 		path = slice_after(path, strlen("/openai/v1"));
 	else if (slice_starts_with(path, SLICE("/openai/")))
 		path = slice_after(path, strlen("/openai"));
@@ -149,7 +151,9 @@ static void choose_page_dialect(struct request *request)
 {
 	struct slice path = request->http->head.path;
 
-	if (slice_starts_with(path, SLICE("/v1beta/")) ||
+	if (request->route && request->route->dialect)
+		request->dialect = request->route->dialect;
+	else if (slice_starts_with(path, SLICE("/v1beta/")) ||
 		(slice_starts_with(path, SLICE("/v1/")) && request_header(request, SLICE("x-goog-api-key")).data))
 		request->dialect = &dialect_gemini;
 }

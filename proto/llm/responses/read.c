@@ -65,6 +65,7 @@ static const struct chat_field fields[] = {
 	{"include", read_include, 0}, {"truncation", read_truncation, 0}, {"conversation", NULL, CHAT_OWN_OPTIONS},
 	{"prompt", NULL, CHAT_OWN_OPTIONS}, {.name = "store"},  /* the gateway keeps conversations itself */
 	{.name = "previous_response_id"}, {.name = "metadata"}, /* the answer repeats it */
+	{.name = RESPONSES_INTERACTIONS_MEMBER},
 };
 
 /* Before the input, wherever it stands in the document. */

@@ -28,6 +28,9 @@
 	SLICE("The earlier part of this conversation was replaced by the summary that follows. "                       \
 	      "Go on from there, and do not repeat work that is done. ")
 
+/* The member for what a client of Google's Interactions API says, and this API cannot: proto/llm/interactions. */
+#define RESPONSES_INTERACTIONS_MEMBER "x-interactions-options"
+
 /* The function that stands for a client's tool search. */
 #define RESPONSES_SEARCH_TOOL SLICE("tool_search")
 

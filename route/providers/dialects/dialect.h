@@ -92,7 +92,7 @@ struct dialect {
 
 extern const struct dialect dialect_openai, dialect_responses, dialect_anthropic, dialect_anthropic_count,
 	dialect_azure, dialect_azure_responses, dialect_bedrock, dialect_cohere, dialect_gemini, dialect_mistral;
-extern const struct dialect dialect_responses_count, dialect_rerank, dialect_cohere_rerank;
+extern const struct dialect dialect_responses_count, dialect_interactions, dialect_rerank, dialect_cohere_rerank;
 
 /* The members that all dialects share whose providers answer as OpenAI does. */
 #define DIALECT_SPEAKS_OPENAI                                                                                          \

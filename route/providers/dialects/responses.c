@@ -2,7 +2,7 @@
 #include "route/providers/dialects/dialect.h"
 
 #include "proto/llm/anthropic/anthropic.h"
-#include "proto/llm/responses/responses.h"
+#include "proto/llm/interactions/interactions.h"
 #include "route/providers/dialects/errors.h"
 
 static int read_request(
@@ -46,6 +46,25 @@ const struct dialect dialect_responses = {
 	.errors = dialect_errors_openai,
 	.read_request = read_request,
 	.print_error = api_error_print,
+	.print_stream_error = print_stream_error,
+};
+
+/* Google's errors of this API have a word as their code, as OpenAI's do. */
+static void print_interactions_error(const struct api_error *error, struct slice request_id, struct text *json)
+{
+	struct api_error own = *error;
+
+	if (slice_equal(own.param, SLICE("previous_response_id")))
+		own.param = SLICE("previous_interaction_id");
+	api_error_print(&own, request_id, json);
+}
+
+/* For clients alone. It has a `chat` of its own, so that every request is translated. */
+const struct dialect dialect_interactions = {
+	.name = "interactions",
+	.chat = &chat_interactions,
+	.read_request = read_request,
+	.print_error = print_interactions_error,
 	.print_stream_error = print_stream_error,
 };
 

@@ -1,6 +1,7 @@
-/* The routes for a kept response: fetch it, list its input, cancel it, or delete it. */
+/* The routes for a kept response: fetch it, list its input, cancel it, or delete it. An interaction is one too. */
 #include "route/serve/local/pages.h"
 
+#include "proto/llm/interactions/interactions.h"
 #include "route/content/stored/background.h"
 #include "route/serve/request/offload.h"
 
@@ -50,6 +51,8 @@ static void write_page(void *user)
 	page->body = json_raw(page->parser, member);
 	if (items)
 		page->body = write_items(page->request, page->stored->inherited, page->body);
+	else if (page->request->dialect == &dialect_interactions)
+		page->body = interactions_of_response(page->parser, member, &page->request->arena);
 }
 
 static void send_page(void *user)
@@ -211,5 +214,9 @@ const struct route page_responses_routes[] = {
 		.handle = ask, .verb = CANCEL},
 	{HTTP_GET, SLICE_INIT("/v1/responses/**"), ACCESS_KEY, SCOPE_RESPONSES, .handle = show, .verb = SHOW},
 	{HTTP_DELETE, SLICE_INIT("/v1/responses/**"), ACCESS_KEY, SCOPE_RESPONSES, .handle = ask, .verb = REMOVE},
+	{HTTP_GET, SLICE_INIT("/v1/interactions/*"), ACCESS_KEY, SCOPE_RESPONSES, .handle = show, .verb = SHOW,
+		.dialect = &dialect_interactions},
+	{HTTP_DELETE, SLICE_INIT("/v1/interactions/*"), ACCESS_KEY, SCOPE_RESPONSES, .handle = ask, .verb = REMOVE,
+		.dialect = &dialect_interactions},
 	{0},
 };

@@ -73,6 +73,8 @@ void model_end_with_error(struct call *base)
 		cache_write_error(call);
 	if (guard_watches_answer(call))
 		base->last_bytes = guard_pass_error(call, base->last_bytes);
+	if (call_is_interaction(call))
+		interaction_reshape_end(call);
 }
 
 static bool refusal_counts(const struct model_call *call)
@@ -114,5 +116,7 @@ enum call_step step_model_answer(struct call *base)
 		return background_end(call);
 	if (call->body.usage_wait)
 		unfinished_end(call);
+	if (call_is_interaction(call) && (base->outcome == OUTCOME_SERVED || base->outcome == OUTCOME_REPLAYED))
+		return interaction_answer(call);
 	return step_answer(base);
 }

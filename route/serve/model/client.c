@@ -131,11 +131,13 @@ static const struct route routes[] = {API_ROWS(ROUTE){0}};
 			.subject = api, .begin = on_head, .handle = on_body_end, .dialect = &dialect_gemini            \
 	}
 
-/* Gemini's methods that have no API of their own. */
+/* Google's methods that have no API of their own. */
 static const struct route gemini_routes[] = {
 	GEMINI_ROUTE("streamGenerateContent", API_GEMINI, SCOPE_CHAT),
 	GEMINI_ROUTE("batchEmbedContents", API_EMBEDDINGS, SCOPE_EMBEDDINGS),
 	GEMINI_ROUTE("embedContent", API_EMBEDDINGS, SCOPE_EMBEDDINGS),
+	{HTTP_POST, SLICE_INIT("/v1/interactions"), ACCESS_KEY, SCOPE_RESPONSES, .subject = API_RESPONSES,
+		.begin = on_head, .handle = on_body_end, .dialect = &dialect_interactions},
 	{0},
 };
 

@@ -18,7 +18,7 @@ FLOORS = {
 # The subfolders of a folder, from the ground up. Each may include only those before it. "*" is the folder's own files.
 ORDERS = {
     "proto": "json http mcp gossip language pii llm",
-    "proto/llm": "chat known repair openai responses anthropic gemini bedrock cohere fit",
+    "proto/llm": "chat known repair openai responses anthropic gemini interactions bedrock cohere fit",
     "route": "types providers settings provider_auth oidc cluster metering routing control content outputs serve admin gateway",
     "route/providers": "dialects kinds catalog",
     "route/metering": "money escrow totals limits cluster_limits runs",

@@ -254,6 +254,26 @@ Models:
       sets: DecisionHeaders
       answer: { $with: GeminiEmbedded, embeddings: [{ values: [number] }] }
       error: GeminiError
+    POST /v1/interactions:
+      id: createInteraction
+      summary: Create an interaction in Google's format
+      headers: CallHeaders
+      body:
+        $with: Routed
+        input?: { $or: [string, InteractionStep, [InteractionStep]] }
+        system_instruction?: string
+        previous_interaction_id?: string
+        store?: boolean
+        stream?: boolean
+        tools?: [{ type: =function, name: string, description?: string, parameters?: object, $others: any }]
+        generation_config?: object
+        response_format?: { $or: [object, [object]] }
+        $others: any
+      sets: DecisionHeaders
+      answer: Interaction
+      events: { event_type: string, index?: integer, interaction?: Interaction, step?: InteractionStep, delta?: object, error?: object }
+    GET /v1/interactions/{id}: { id: getInteraction, summary: Read a stored interaction, answer: Interaction }
+    DELETE /v1/interactions/{id}: { id: deleteInteraction, summary: Delete a stored interaction, answer: object }
     GET /v1beta/models:
       id: listGeminiModels
       summary: List this key's models in Gemini's format
@@ -403,6 +423,16 @@ Models:
       responseId?: string
       x-llm-gateway?: CallSummary
       $others: any
+    InteractionStep: { type: string, $others: any }
+    Interaction:
+      $with: Served
+      object: =interaction
+      id: string
+      status: string
+      created: string
+      previous_interaction_id?: string
+      steps?: [InteractionStep]
+      usage?: { total_input_tokens: integer, total_cached_tokens: integer, total_output_tokens: integer, total_thought_tokens: integer, total_tokens: integer }
     GeminiInput: { content: GeminiContent, taskType?: string, title?: string, outputDimensionality?: integer, $others: any }
     GeminiEmbedded: { usageMetadata?: { promptTokenCount: integer }, x-llm-gateway?: CallSummary }
     GeminiModel: { name: string, displayName: string, inputTokenLimit?: integer, outputTokenLimit?: integer, supportedGenerationMethods: [string] }

@@ -54,7 +54,7 @@ enum call_step step_expand_references(struct call *base)
 	struct model_call *call = model_call_of(base);
 	struct payload *payload = &call->payload;
 
-	if (call->request->dialect != &dialect_responses)
+	if (call->request->dialect != &dialect_responses && !call_is_interaction(call))
 		return CALL_NEXT;
 	if (!payload->conversation)
 		payload->conversation = arena_zalloc(&call->request->arena, sizeof(*payload->conversation));

@@ -3,6 +3,7 @@
 #include "route/serve/model/intake/intake.h"
 
 #include "core/clock.h"
+#include "proto/llm/interactions/interactions.h"
 #include "route/serve/attempt/upload.h"
 #include "route/serve/model/state/wait.h"
 #include "route/content/stored/conversation.h"
@@ -81,6 +82,32 @@ static bool read_form(struct model_call *call)
 	return payload->form != NULL;
 }
 
+/* The new body is about as large as the client's, unless it has many tiny steps or escapes. */
+static __attribute__((noinline)) bool rewrite_interaction(struct payload *payload, struct api_error *refusal)
+{
+	const size_t bytes = payload->body.size, capacities[] = {bytes + bytes / 4, INTERACTIONS_GROWTH_MAX * bytes};
+	static const char padding[BUFFER_PADDING_BYTES];
+	struct arena *arena = &payload->request->arena;
+
+	if (!payload_parse(payload, refusal))
+		return false;
+	for (size_t i = 0; i < sizeof(capacities) / sizeof(capacities[0]); i++) {
+		struct text body = arena_text(arena, capacities[i] + INTERACTIONS_FRAME_BYTES + sizeof(padding));
+
+		if (interactions_write_request(
+			    &(struct interactions_request){payload->json, arena, &body, &payload->problem})) {
+			*refusal = api_error_invalid(&payload->problem);
+			return false;
+		}
+		text_add(&body, slice_of(padding, sizeof(padding)));
+		if (!body.full) {
+			payload->body = slice_of(body.data, body.size - sizeof(padding));
+			return true;
+		}
+	}
+	return api_error_refuse_memory(refusal);
+}
+
 static enum call_step read_body(struct call *base, struct slice *tags)
 {
 	struct model_call *call = model_call_of(base);
@@ -90,6 +117,10 @@ static enum call_step read_body(struct call *base, struct slice *tags)
 	/* A shadow has no path, and its body is in normal form already. */
 	if (call->request->dialect == &dialect_gemini && !call->shadow &&
 		!payload_normalize(&call->payload, &base->error))
+		return CALL_REFUSE;
+	/* A request that continues a conversation is read again, and is rewritten by then. */
+	if (call_is_interaction(call) && !call->payload.conversation &&
+		!rewrite_interaction(&call->payload, &base->error))
 		return CALL_REFUSE;
 	if (!payload_read(&call->payload, &base->error))
 		return CALL_REFUSE;

@@ -29,6 +29,8 @@ bool client_stream_send(struct model_call *call, struct slice bytes)
 	if (call->stream.recording.bytes_max)
 		recording_add(&call->stream.recording, &request->arena, bytes);
 	call->stream.last_write_ns = request_now_ns(request);
+	if (call_is_interaction(call))
+		return interaction_send_events(call, bytes, may_wait(call));
 	return may_wait(call) ? request_write_unhurried(request, bytes) : request_write(request, bytes);
 }
 

@@ -16,6 +16,11 @@ bool client_stream_send(struct model_call *call, struct slice bytes);        /* 
 void client_stream_pause(struct model_call *call); /* no keep-alive is sent until it is opened again */
 void client_stream_stop_timers(struct model_call *call);
 
+/* interaction.c: the last change to what a client of Google's Interactions API gets. */
+bool interaction_send_events(struct model_call *call, struct slice events, bool may_wait); /* as client_stream_send() */
+enum call_step interaction_answer(struct model_call *call); /* step_answer(), of a call that was served or replayed */
+void interaction_reshape_end(struct model_call *call);      /* of a stream: its `last_bytes` */
+
 /* summary.c. A stream's summary is a comment before its last event, or a member of that event where comments are
  * refused. */
 void summary_print(const struct model_call *call, const struct attempt *attempt, struct text *json);

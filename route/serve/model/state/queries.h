@@ -23,6 +23,11 @@ static inline void call_skip(struct model_call *call, const struct candidate *ca
 	call_add_verdict(call, candidate->model, verdict);
 }
 
+static inline bool call_is_interaction(const struct model_call *call)
+{
+	return call->request->dialect == &dialect_interactions;
+}
+
 static inline bool call_may_use(const struct model_call *call, const struct model_settings *model)
 {
 	const struct request *request = call->request;

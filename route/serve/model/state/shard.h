@@ -25,6 +25,7 @@ struct model_shard {
 	struct analysis_terms *terms;
 	struct memo *memo; /* the offload thread uses it too */
 	struct cache_shard *cache;
+	struct json_parser *reshaping; /* of events on their way out, while the view is in use; NULL: none so far */
 	struct freelist spare_calls;
 	_Atomic(struct node_queue *) busy_queue; /* the queue's owner sets it while calls wait on any shard */
 	struct node_queue *own_queue;            /* NULL: this shard does not own it, or no call has waited yet */

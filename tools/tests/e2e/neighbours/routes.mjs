@@ -114,6 +114,8 @@ export const ROUTES = {
   "POST /v1beta/models/{id}:countTokens": gemini("countTokens", { contents }),
   "POST /v1beta/models/{id}:embedContent": gemini("embedContent", { content: { parts: [many({ text: "a" }), { text: TEXT }] } }),
   "POST /v1beta/models/{id}:batchEmbedContents": gemini("batchEmbedContents", { requests: [{ content: { parts: [many({ text: "a" }), { text: TEXT }] } }] }),
+  "POST /v1/interactions": [{ ...TRANSLATED, body: { model, store: false, input: [many({ type: "text", text: "a" }), { type: "text", text: TEXT }] } },
+    { name: "streamed", model: "local", maxBytes: 4 * MiB, body: { model, stream: true, store: false, system_instruction: TEXT, input: "a" } }],
   "GET /v1/realtime": { request: "GET /v1/realtime?model={model}", model: "gpt", upgrades: true, refusedBy: "openai" },
   "POST /api/{project}/{slug}": [endpoint("list", { text: TEXT, list: [many(1)] }, { maxBytes: 16 * MiB }),
     endpoint("tree", nested(12), { outcome: /422/ }),
@@ -122,6 +124,8 @@ export const ROUTES = {
 
   "GET /v1/responses/{id}": response,
   "DELETE /v1/responses/{id}": response,
+  "GET /v1/interactions/{id}": response,
+  "DELETE /v1/interactions/{id}": response,
   "GET /v1/responses/{id}/input_items": response,
   "POST /v1/responses/{id}/cancel": { ...response, outcome: /response_not_cancellable/ },
   "POST /v1/conversations": { body: conversation.state, maxBytes: STORED_BYTES },

@@ -29,6 +29,7 @@ export const MODEL_ROUTES = [
   ["/v1/audio/translations", form("gpt", "file")],
   ["/v1/rerank", { model: "ranker", query: "Hello.", documents: ["Hello."] }],
   ["/v1beta/models/gemini:generateContent", { contents }],
+  ["/v1/interactions", { model: "gemini", input: "Hello." }],
   ["/v1beta/models/gemini:countTokens", { contents }],
   ["/v1beta/models/gemini:embedContent", { content: contents[0] }],
 ].map(([path, body]) => (typeof body === "string" ? [path, body, "multipart/form-data; boundary=b"] : [path, JSON.stringify(body), "application/json"]));

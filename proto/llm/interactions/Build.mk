@@ -1,0 +1,1 @@
+obj-y += options.o reply.o request.o steps.o
