@@ -12,7 +12,7 @@ import { connect } from "../support/sockets.mjs";
 const ONE = "key-of-one-for-tests-0123456789", OTHER = "key-of-other-for-tests-0123456789", IN_A_ROW = 3;
 const PROVIDERS = { gpt: ["openai", "/v1"], claude: ["anthropic", ""], gemini: ["gemini", "/v1beta"], ranker: ["openai_compatible", "/v1"] };
 const REALTIME = ["/v1/realtime?model=gpt", '"gpt"'], ROUTES = [...MODEL_ROUTES, REALTIME];
-const isChat = ([path]) => /(chat\/completions|responses|messages|generateContent)$/.test(path);
+const isChat = ([path]) => /(chat\/completions|responses|interactions|messages|generateContent)$/.test(path);
 const modelOf = ([path, body]) => `${path}${body}`.match(/gpt|claude|gemini|ranker/)[0];
 const chatOf = (model) => ["/v1/chat/completions", JSON.stringify({ model, messages: [{ role: "user", content: "Hello." }] }), "application/json"];
 
