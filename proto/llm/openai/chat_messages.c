@@ -1,5 +1,6 @@
 /* Reads the messages of a request in OpenAI's dialect (chat completions) into the form of a chat. */
 #include "proto/llm/openai/chat.h"
+#include "proto/llm/openai/custom.h"
 
 static int refuse_message(struct chat_reading *r, struct slice message)
 {
@@ -241,11 +242,12 @@ static int read_tool_result(struct chat_reading *r, json_ref value)
 
 static int read_tool_call(struct chat_reading *r, struct chat_message *message, json_ref value)
 {
-	json_ref function = json_member(r->p, value, SLICE("function"));
 	struct slice type = chat_member_text(r->p, value, SLICE("type"));
+	bool custom = slice_equal(type, SLICE("custom"));
+	json_ref function = json_member(r->p, value, custom ? SLICE("custom") : SLICE("function"));
 	struct chat_part *part;
 
-	if (type.data && !slice_equal(type, SLICE("function"))) {
+	if (type.data && !custom && !slice_equal(type, SLICE("function"))) {
 		chat_need(r->chat, CHAT_OWN_TOOLS, SLICE("messages"));
 		return 0;
 	}
@@ -259,6 +261,8 @@ static int read_tool_call(struct chat_reading *r, struct chat_message *message, 
 	part->signature = chat_openai_read_signature(r->p, value);
 	if (!part->id.size || !part->name.size)
 		return refuse_message(r, SLICE("Each of 'tool_calls' needs an id and a function with a name."));
+	if (custom) /* it gets no origin, since a provider of this dialect is to see a function too */
+		return chat_read_custom_input(r, function, part);
 	if (!part->arguments.size)
 		part->arguments = SLICE("{}");
 	if (!chat_is_object(part->arguments))

@@ -1,5 +1,6 @@
 /* Reads a request in OpenAI's dialect (chat completions) into the form of a chat. */
 #include "proto/llm/openai/chat.h"
+#include "proto/llm/openai/custom.h"
 
 #include <limits.h>
 
@@ -13,10 +14,31 @@ static bool is_function(const struct json_parser *p, json_ref value)
 	return type.data ? slice_equal(type, SLICE("function")) : json_member(p, value, SLICE("function")) != JSON_NONE;
 }
 
+static bool is_custom(const struct json_parser *p, json_ref value)
+{
+	return slice_equal(chat_member_text(p, value, SLICE("type")), SLICE("custom"));
+}
+
+/* A stream holds one custom call at a time, so only a provider of this dialect can give several answers with them. */
+static int read_custom(struct chat_reading *r, json_ref custom)
+{
+	json_ref grammar = json_member(r->p, json_member(r->p, custom, SLICE("format")), SLICE("grammar"));
+	struct slice n = chat_member_json(r->p, 0, SLICE("n"));
+	int err = chat_read_tool(r, custom, SLICE("parameters"));
+
+	if (n.data && !slice_equal(n, SLICE("1")))
+		chat_need(r->chat, CHAT_OWN_TOOLS, SLICE("tools"));
+	if (!err)
+		err = chat_make_custom(r, r->chat->last_tool, grammar);
+	return err ? err : chat_read_origin(r, CHAT_FORM_CUSTOM, SLICE_NONE, &r->chat->last_tool->origin);
+}
+
 static int read_tool(struct chat_reading *r, json_ref value)
 {
 	int err;
 
+	if (is_custom(r->p, value))
+		return read_custom(r, json_member(r->p, value, SLICE("custom")));
 	if (!is_function(r->p, value)) {
 		chat_need(r->chat, CHAT_OWN_TOOLS, SLICE("tools"));
 		return 0;
@@ -44,9 +66,11 @@ int chat_openai_read_choice(struct chat_reading *r, json_ref value)
 		chat->choice = CHAT_CHOICE_NONE;
 	} else if (slice_equal(word, SLICE("required")) || slice_equal(json_raw(r->p, value), SLICE("\"any\""))) { /* Mistral's */
 		chat->choice = CHAT_CHOICE_REQUIRED;
-	} else if (is_function(r->p, value)) {
+	} else if (is_function(r->p, value) || is_custom(r->p, value)) {
+		json_ref tool = json_member(r->p, value, is_custom(r->p, value) ? SLICE("custom") : SLICE("function"));
+
 		chat->choice = CHAT_CHOICE_TOOL;
-		chat->choice_name = chat_member_text(r->p, json_member(r->p, value, SLICE("function")), SLICE("name"));
+		chat->choice_name = chat_member_text(r->p, tool, SLICE("name"));
 		if (!chat->choice_name.size)
 			return chat_read_refuse(
 				r, CHAT_INVALID, SLICE("'tool_choice' names no function."), SLICE("tool_choice"));

@@ -1,5 +1,7 @@
 /* Streams in OpenAI's dialect (chat completions), event by event: chunks taken apart, and put together. */
 #include "proto/llm/openai/chat.h"
+#include "proto/llm/openai/custom.h"
+#include "core/arena_text.h"
 
 #include "proto/llm/openai/call_pieces.h"
 
@@ -363,12 +365,16 @@ static void write_call(
 	open_delta(w, frame, event, out);
 	text_literal(out, "\"tool_calls\":[{\"index\":");
 	if (event->kind == CHAT_EVENT_TOOL) {
+		bool custom = chat_is_custom(event->origin);
+
+		w->kept.form = custom ? CHAT_FORM_CUSTOM : CHAT_FORM_FUNCTION;
 		text_u64(out, (*count)++);
 		text_literal(out, ",\"id\":");
 		text_json(out, event->id);
-		text_literal(out, ",\"type\":\"function\",\"function\":{\"name\":");
+		text_string(out, custom ? ",\"type\":\"custom\",\"custom\":{\"name\":"
+					: ",\"type\":\"function\",\"function\":{\"name\":");
 		text_json(out, event->name);
-		text_literal(out, ",\"arguments\":\"\"}");
+		text_string(out, custom ? ",\"input\":\"\"}" : ",\"arguments\":\"\"}");
 		chat_openai_write_signature(out, event->signature);
 		text_literal(out, "}]");
 	} else {
@@ -378,6 +384,41 @@ static void write_call(
 		text_literal(out, "}}]");
 	}
 	close_delta(frame, CHAT_FINISH_NONE, out);
+}
+
+static void reserve(struct chat_writer *w, struct text *text, size_t bytes, struct text *out)
+{
+	if (!arena_text_reserve(w->kept.arena, text, bytes))
+		out->full = w->kept.no_memory = true;
+}
+
+/* A custom call's input is known only once its arguments are whole. Returns true if the event was a piece of those. */
+static bool hold_input(
+	struct chat_writer *w, const struct chat_frame *frame, const struct chat_event *event, struct text *out)
+{
+	enum { ESCAPE_BYTES = 6, FRAME_BYTES = 1024 };
+	struct text *held = &w->kept.output;
+
+	if (event->kind == CHAT_EVENT_ARGUMENTS) {
+		out->full |= held->size + event->text.size > w->kept.bytes_max;
+		reserve(w, held, event->text.size, out);
+		text_add(held, event->text);
+		return true;
+	}
+	if (event->kind != CHAT_EVENT_TOOL && event->kind != CHAT_EVENT_FINISH && event->kind != CHAT_EVENT_END)
+		return false;
+	/* The room that the caller made is for the event itself. */
+	reserve(w, out, out->capacity - out->size + ESCAPE_BYTES * held->size + FRAME_BYTES, out);
+	open_delta(w, frame, event, out);
+	text_literal(out, "\"tool_calls\":[{\"index\":");
+	text_u64(out, w->tool_counts[event->choice] - 1);
+	text_literal(out, ",\"custom\":{\"input\":");
+	chat_write_custom_input(out, text_slice(held));
+	text_literal(out, "}}]");
+	close_delta(frame, CHAT_FINISH_NONE, out);
+	held->size = 0;
+	w->kept.form = CHAT_FORM_FUNCTION;
+	return false;
 }
 
 static void write_end(const struct chat_writer *w, const struct chat_frame *frame, struct text *out)
@@ -405,6 +446,8 @@ void chat_openai_write_event(
 	struct chat_writer *w, const struct chat_event *event, const struct chat_frame *frame, struct text *out)
 {
 	assert(event->choice < CHAT_CHOICES_MAX);
+	if (w->kept.form == CHAT_FORM_CUSTOM && hold_input(w, frame, event, out))
+		return;
 	switch (event->kind) {
 	case CHAT_EVENT_START:
 		chat_openai_take_id(w, event->id);

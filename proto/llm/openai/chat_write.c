@@ -1,5 +1,6 @@
 /* Writes a chat's messages as a request in OpenAI's dialect (chat completions) has them. */
 #include "proto/llm/openai/chat.h"
+#include "proto/llm/openai/custom.h"
 
 /* Between two elements; the first one opens nothing. */
 static void separate(struct text *t, bool *first)
@@ -127,7 +128,8 @@ void chat_openai_write_signature(struct text *t, struct slice signature)
 	text_literal(t, "}}");
 }
 
-static void write_calls(struct text *t, const struct chat_parts *parts, bool with_indexes)
+/* A provider sees only functions, and a client its custom tools too. */
+static void write_calls(struct text *t, const struct chat_parts *parts, bool with_indexes, bool for_client)
 {
 	bool first = true;
 
@@ -138,10 +140,17 @@ static void write_calls(struct text *t, const struct chat_parts *parts, bool wit
 		first = false;
 		text_literal(t, "{\"id\":");
 		text_json(t, part->id);
-		text_literal(t, ",\"type\":\"function\",\"function\":{\"name\":");
-		text_json(t, part->name);
-		text_literal(t, ",\"arguments\":");
-		text_json(t, part->arguments);
+		if (for_client && chat_is_custom(part->origin)) {
+			text_literal(t, ",\"type\":\"custom\",\"custom\":{\"name\":");
+			text_json(t, part->name);
+			text_literal(t, ",\"input\":");
+			chat_write_custom_input(t, part->arguments);
+		} else {
+			text_literal(t, ",\"type\":\"function\",\"function\":{\"name\":");
+			text_json(t, part->name);
+			text_literal(t, ",\"arguments\":");
+			text_json(t, part->arguments);
+		}
 		text_char(t, '}');
 		chat_openai_write_signature(t, part->signature);
 		if (with_indexes)
@@ -154,7 +163,7 @@ static void write_calls(struct text *t, const struct chat_parts *parts, bool wit
 
 void chat_openai_write_calls(struct text *t, const struct chat_parts *parts)
 {
-	write_calls(t, parts, false);
+	write_calls(t, parts, false, true);
 }
 
 void chat_openai_write_image(struct text *t, const struct chat_part *image)
@@ -218,7 +227,7 @@ static void write_assistant(const struct chat_openai_flavour *flavour, struct ch
 		write_reasoning(t, &message->parts);
 	chat_openai_write_details(t, &message->parts);
 	chat_openai_write_images(t, &message->parts, true);
-	write_calls(t, &message->parts, flavour->indexes_calls);
+	write_calls(t, &message->parts, flavour->indexes_calls, false);
 	if (chat->prefix && !message->next)
 		text_literal(t, ",\"prefix\":true");
 	text_char(t, '}');

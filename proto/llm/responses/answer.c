@@ -1,6 +1,7 @@
 /* Whole answers of the Responses API, read into the form of a chat and written from it. */
 #include "proto/llm/responses/responses.h"
 
+#include "proto/llm/openai/custom.h"
 #include "core/arena_text.h"
 #include "proto/llm/chat/media_type.h"
 #include "proto/llm/chat/signature.h"
@@ -303,7 +304,7 @@ static const struct {
 	void (*write)(struct text *t, struct slice arguments); /* the value of `key` */
 } call_forms[] = {
 	[CHAT_FORM_FUNCTION] = {"function_call", "fc_", "arguments", write_string},
-	[CHAT_FORM_CUSTOM] = {"custom_tool_call", "ctc_", "input", responses_write_custom_input},
+	[CHAT_FORM_CUSTOM] = {"custom_tool_call", "ctc_", "input", chat_write_custom_input},
 	[CHAT_FORM_SEARCH] = {"tool_search_call", "tsc_", "arguments", responses_write_search_arguments},
 };
 
@@ -344,41 +345,6 @@ void responses_write_search_arguments(struct text *t, struct slice arguments)
 	for (size_t i = begin; i < t->size; i++)
 		if (t->data[i] == '\n' || t->data[i] == '\r')
 			t->data[i] = ' '; /* valid strings hold none of these */
-}
-
-/* The member `input` of an object that is valid JSON, with its quotes. NULL data: it is absent, or no string. */
-static struct slice find_input(struct slice object)
-{
-	struct nesting nesting = {0};
-	struct slice key = SLICE_NONE;
-	size_t begin = 0;
-
-	for (size_t i = 0; i < object.size; i++) {
-		bool was_in_string = nesting.in_string;
-
-		nesting_step(&nesting, object.data[i]);
-		if (nesting.depth != 1)
-			continue;
-		if (!was_in_string) {
-			begin = i;
-			key = object.data[i] == ',' ? SLICE_NONE : key;
-		} else if (!nesting.in_string) {
-			if (slice_equal(key, SLICE("\"input\"")))
-				return slice_of(object.data + begin, i + 1 - begin);
-			key = slice_of(object.data + begin, i + 1 - begin);
-		}
-	}
-	return SLICE_NONE;
-}
-
-void responses_write_custom_input(struct text *t, struct slice arguments)
-{
-	struct slice input = chat_is_object(arguments) ? find_input(arguments) : SLICE_NONE;
-
-	if (input.data)
-		text_add(t, input);
-	else
-		text_json(t, arguments);
 }
 
 static void close_item(struct text *t, const char *status)

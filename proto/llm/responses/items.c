@@ -1,6 +1,7 @@
 /* Reads the input of a request to the Responses API, a text or a list of items, into the messages of a chat. */
 #include "proto/llm/responses/responses.h"
 
+#include "proto/llm/openai/custom.h"
 #include "core/arena_text.h"
 
 #define INPUT SLICE("input")
@@ -176,18 +177,6 @@ static int read_configuration(struct chat_reading *r, json_ref item)
 	return 0;
 }
 
-static int read_custom_input(struct chat_reading *r, json_ref item, struct chat_part *call)
-{
-	struct slice input = chat_member_json(r->p, item, SLICE("input"));
-	struct text arguments = arena_text(r->chat->arena, input.size + sizeof("{\"input\":\"\"}"));
-
-	text_literal(&arguments, "{\"input\":");
-	text_add(&arguments, input.data ? input : SLICE("\"\""));
-	text_char(&arguments, '}');
-	call->arguments = text_slice(&arguments);
-	return arguments.full ? -ENOMEM : 0;
-}
-
 /* NULL: chat->err is set. */
 static struct chat_part *add_call(struct chat_reading *r, json_ref item, struct slice name)
 {
@@ -215,7 +204,7 @@ static int read_call(struct chat_reading *r, json_ref item)
 	if (responses_read_origin(r, custom ? CHAT_FORM_CUSTOM : CHAT_FORM_FUNCTION, group, &part->origin) < 0)
 		return -ENOMEM;
 	if (custom)
-		return read_custom_input(r, item, part);
+		return chat_read_custom_input(r, item, part);
 	if (!part->arguments.size)
 		part->arguments = SLICE("{}");
 	if (!chat_is_object(part->arguments))

@@ -165,9 +165,6 @@ const char *responses_call_prefix(enum chat_tool_form form);
 /* The arguments of a tool search are an object, and no string. They come out in one line, or as {} if they are none. */
 void responses_write_search_arguments(struct text *t, struct slice arguments);
 
-/* The free text of a custom tool's call, quoted: the `input` of its arguments, or all of them where they have none. */
-void responses_write_custom_input(struct text *t, struct slice arguments);
-
 /* An image from its opening brace to its status. The writer adds the `result`. */
 void responses_open_image(
 	struct text *t, const struct chat_frame *frame, uint32_t place, struct slice media_type, const char *status);

@@ -10,6 +10,7 @@
  */
 #include "proto/llm/responses/responses.h"
 
+#include "proto/llm/openai/custom.h"
 #include "core/arena_text.h"
 
 enum { KEPT_FIRST_BYTES = 2048, EVENT_BYTES = 512 };
@@ -199,7 +200,7 @@ static void close_input(struct chat_writer *w, const struct chat_frame *frame, s
 	open_item_event(w, "response.custom_tool_call_input.delta", frame, out);
 	text_literal(out, ",\"delta\":");
 	begin = out->size;
-	responses_write_custom_input(out, kept_from(w, w->kept.text_at));
+	chat_write_custom_input(out, kept_from(w, w->kept.text_at));
 	w->kept.output.size = w->kept.text_at - 1;
 	keep(w, slice_after(text_slice(out), begin), out);
 	close_event(out);

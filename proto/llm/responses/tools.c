@@ -4,41 +4,11 @@
  */
 #include "proto/llm/responses/responses.h"
 
+#include "proto/llm/openai/custom.h"
 #include "core/arena_text.h"
 #include "proto/llm/chat/deferred.h"
 
 enum { NAMESPACE_BYTES_MAX = 256 }; /* each of its tools gets a copy of the name */
-
-static int add_description(struct chat_reading *r, struct chat_tool *tool, struct slice heading, struct slice more)
-{
-	struct text description;
-
-	if (!more.size)
-		return 0;
-	tool->description = chat_unescaped(tool->description, tool->escaped);
-	tool->escaped.view = NULL;
-	description = arena_text(r->chat->arena, tool->description.size + 2 + heading.size + more.size);
-	text_add(&description, tool->description);
-	text_string(&description, description.size ? "\n\n" : "");
-	text_add(&description, heading);
-	text_add(&description, more);
-	tool->description = text_slice(&description);
-	return description.full ? -ENOMEM : 0;
-}
-
-/* A custom tool becomes a function of one string. Its grammar is described, and no longer enforced. */
-static int make_function(struct chat_reading *r, struct chat_tool *tool, json_ref value)
-{
-	struct slice grammar = chat_member_text(r->p, json_member(r->p, value, SLICE("format")), SLICE("definition"));
-
-	tool->parameters = SLICE("{\"type\":\"object\",\"properties\":{\"input\":{\"type\":\"string\"}},"
-				 "\"required\":[\"input\"],\"additionalProperties\":false}");
-	tool->parameters_value = 0;
-	tool->untyped = false;
-	if (grammar.size)
-		chat_drop(r->chat, SLICE("tools.format"));
-	return add_description(r, tool, SLICE("The string `input` follows this grammar:\n"), grammar);
-}
 
 bool responses_runs_at_client(const struct json_parser *p, json_ref search)
 {
@@ -76,7 +46,7 @@ static int read_member_tool(struct chat_reading *r, json_ref value, struct slice
 	}
 	err = chat_read_tool(r, value, SLICE("parameters"));
 	if (!err && form == CHAT_FORM_CUSTOM)
-		err = make_function(r, r->chat->last_tool, value);
+		err = chat_make_custom(r, r->chat->last_tool, json_member(r->p, value, SLICE("format")));
 	if (err)
 		return err;
 	chat_read_deferral(r, value);
@@ -98,7 +68,7 @@ static int read_namespace(struct chat_reading *r, json_ref value)
 		err = read_member_tool(r, v, group);
 	if (err || r->chat->last_tool == before)
 		return err;
-	return add_description(r, r->chat->last_tool, SLICE("About all tools with this prefix: "),
+	return chat_add_description(r, r->chat->last_tool, SLICE("About all tools with this prefix: "),
 		chat_member_text(r->p, value, SLICE("description")));
 }
 

@@ -1,6 +1,6 @@
 // Real coding agents do a task through the gateway, on the key of docs/coding-agents.md. The simulator plays the model.
 import assert from "node:assert/strict";
-import { AGENTS, CLAUDE, CODEX, CODEX_6, GEMINI_CLI, OPENCODE, TITLE, costOf } from "./cast.mjs";
+import { AGENTS, CLAUDE, CODEX, CODEX_6, COPILOT, GEMINI_CLI, OPENCODE, TITLE, costOf } from "./cast.mjs";
 import { work } from "./desk.mjs";
 
 const ADDRESS = "ada@example.org", MASKED = "(<EMAIL_[0-9]+>)";
@@ -107,6 +107,15 @@ function searchesTools(build, target) {
   });
 }
 
+// Copilot CLI edits files with apply_patch, which is a custom tool.
+function patches(build, target) {
+  const patch = "*** Begin Patch\n*** Add File: OWNER\n+$1\n*** End Patch\n";
+  return finishes(build, COPILOT, {
+    ...target,
+    steps: thinking([readTeam(COPILOT), { when: `Maintainer: ${MASKED}`, tool: "apply_patch", input: { input: patch } }, { ...REPORT, when: "Added 1 file" }]),
+  });
+}
+
 const each = (targets, name, test) => targets.map((target) => [`${name} ${target.model}`, (build) => test(build, target)]);
 
 const cases = [
@@ -129,6 +138,9 @@ const cases = [
 
   ["Gemini CLI with its configured model", (build) => finishes(build, GEMINI_CLI, GEMINI)],
   ...each([ANTHROPIC, OPENAI, LOCAL], "Gemini CLI with", (build, target) => finishes(build, GEMINI_CLI, chosen(target))),
+
+  ["Copilot CLI with its configured model", (build) => patches(build, { model: "gpt-5.5", api: "responses" })],
+  ...each([ANTHROPIC], "Copilot CLI with", (build, target) => finishes(build, COPILOT, chosen(target))),
 
   ...AGENTS.map((agent) => [`${agent.heading} loops up to its run's calls`, (build) => isStopped(build, agent, "--run-max-calls 3", "max_calls")]),
   ...[CLAUDE, CODEX_6, OPENCODE].map((agent) => [`${agent.heading} loops up to its run's budget`, (build) => isStopped(build, agent, "--run-budget-usd 0.8", "budget_usd")]),

@@ -22,6 +22,11 @@ export const GEMINI_CLI = {
   heading: "Gemini CLI", settingsFile: ".gemini/settings.json",
   shell: (command) => ({ tool: "run_shell_command", input: { command } }),
 };
+// Chat Completions have no place for OpenAI's encrypted reasoning that Copilot CLI would send back.
+export const COPILOT = {
+  heading: "Copilot CLI", dropsSignatures: true,
+  shell: (command) => ({ tool: "bash", input: { command, description: "A step of the task" } }),
+};
 export const AGENTS = [CLAUDE, CODEX_6, OPENCODE, GEMINI_CLI];
 
 // opencode asks for a title beside its task.
