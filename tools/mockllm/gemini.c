@@ -8,6 +8,7 @@
 #include <xxhash.h>
 
 #include <assert.h>
+#include <stdlib.h>
 
 enum { BYTES_PER_TOKEN = 4, CANDIDATES_MAX = 8, STOPS_MAX = 5 };
 enum { EMBEDS_MAX = 100, DIMENSIONS_DEFAULT = 64, DIMENSIONS_MAX = 4096 };
@@ -170,7 +171,7 @@ static bool check_part(
 	struct mock_connection *c, const struct json_parser *p, json_ref part, bool user, struct turn *turn)
 {
 	static const char *const known[] = {"text", "inlineData", "fileData", "functionCall", "functionResponse",
-		"thought", "thoughtSignature", NULL};
+		"thought", "thoughtSignature", "partMetadata", NULL};
 	static const char *const inline_names[] = {"mimeType", "data", NULL}, *const file_names[] = {
 										      "mimeType", "fileUri", NULL};
 	static const char *const data_names[] = {
@@ -201,7 +202,8 @@ static bool check_content(struct mock_connection *c, const struct json_parser *p
 {
 	static const char *const known[] = {"role", "parts", NULL};
 	json_ref parts = member(p, content, "parts"), role = member(p, content, "role");
-	bool user = role == JSON_NONE || slice_equal(json_string(p, role), SLICE("user"));
+	bool user = role == JSON_NONE || slice_equal(json_string(p, role), SLICE("user")) ||
+		    slice_equal(json_string(p, role), SLICE("tool")); /* as in the README of Google's SDK */
 
 	if (!check_names(c, p, content, known))
 		return false;
@@ -338,7 +340,7 @@ static bool check_options(struct mock_connection *c, const struct json_parser *p
 {
 	static const char *const known[] = {"maxOutputTokens", "temperature", "topP", "topK", "stopSequences",
 		"candidateCount", "seed", "presencePenalty", "frequencyPenalty", "responseLogprobs", "logprobs",
-		"responseMimeType", "responseSchema", "responseJsonSchema", "responseModalities", "thinkingConfig", NULL};
+		"responseMimeType", "enableEnhancedCivicAnswers", "responseSchema", "responseJsonSchema", "responseModalities", "thinkingConfig", NULL};
 	json_ref config = member(p, 0, "generationConfig"), limit = member(p, config, "maxOutputTokens");
 	json_ref heat = member(p, config, "temperature"), stops = member(p, config, "stopSequences");
 	json_ref count = member(p, config, "candidateCount");
@@ -422,10 +424,32 @@ static bool check_count(struct mock_connection *c, const struct json_parser *p)
 	return true;
 }
 
+/* What earlier requests wrote is read again, and billed as prompt. gemini_answer.c writes the token. */
+static bool check_token(struct mock_connection *c, const struct json_parser *p)
+{
+	struct slice token = mock_string(p, 0, "continuationToken");
+	struct slice key = http_header(&c->head, SLICE("x-goog-api-key"));
+	struct mock_request *r = &c->request;
+	char digits[MOCK_TOKEN_BYTES + 1] = {0};
+	uint64_t number;
+
+	r->token_seal = (uint32_t)(r->content_hash ^ XXH3_64bits(key.data, key.size));
+	if (!token.size)
+		return true;
+	memcpy(digits, token.data, token.size == MOCK_TOKEN_BYTES ? MOCK_TOKEN_BYTES : 0);
+	number = strtoull(digits, NULL, 16);
+	if (number >> 32 != r->token_seal)
+		return refuse(c, "The continuation token is not valid for this request.");
+	r->written_words = (uint32_t)number;
+	r->prompt_tokens += r->written_words;
+	return true;
+}
+
 static bool check(struct mock_connection *c, const struct json_parser *p)
 {
 	static const char *const known[] = {"contents", "systemInstruction", "tools", "toolConfig", "safetySettings",
-		"generationConfig", "cachedContent", "labels", NULL};
+		"serviceTier", "store", "cacheControl", "modelArmorConfig", "outputConfig",
+		"generationConfig", "cachedContent", "labels", "continuationToken", NULL};
 	static const char *const system_names[] = {"role", "parts", NULL};
 	struct mock_request *r = &c->request;
 	struct slice contents;
@@ -439,7 +463,7 @@ static bool check(struct mock_connection *c, const struct json_parser *p)
 	contents = json_raw(p, member(p, 0, "contents"));
 	r->content_hash = XXH3_64bits(contents.data, contents.size);
 	r->prompt_tokens = (uint32_t)(contents.size / BYTES_PER_TOKEN) + 1;
-	return true;
+	return check_token(c, p);
 }
 
 static void write_answer(struct mock_connection *c)

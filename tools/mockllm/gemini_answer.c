@@ -5,6 +5,7 @@
  * A model's name asks for more than text: "thinking" for thoughts before the answer, "tool" for a call, "parallel" for
  * a second one, "empty-input" for a call without arguments, "cached" for tokens of a cache, "safety" for an answer that
  * is withheld, "blocked" for a prompt that is, "error-first" for an error as the first event, "json" for a JSON text.
+ * With "per-request-N" a request ends after N tokens with CONTINUATION and a token, as those of Gemini 4 do.
  */
 #include "tools/mockllm/mock.h"
 
@@ -14,17 +15,34 @@ enum { FRAME_BYTES = 4096, CACHED_TOKENS = 100, THOUGHT_TOKENS = 2, CALL_TOKENS 
 
 #define OVERLOADED "{\"error\":{\"code\":503,\"message\":\"The model is overloaded.\",\"status\":\"UNAVAILABLE\"}}"
 
-static uint32_t words_of(const struct mock_request *r, bool *cut)
+/* The request's limit is that of the whole answer. */
+static uint32_t words_left(const struct mock_request *r, bool *cut)
 {
 	uint32_t words = mock_words(r, cut);
 
-	return r->plan.safety || r->plan.blocked ? 0 : words;
+	return r->plan.safety || r->plan.blocked || words < r->written_words ? 0 : words - r->written_words;
+}
+
+static bool goes_on(const struct mock_request *r)
+{
+	bool cut;
+
+	return r->plan.request_words && words_left(r, &cut) > r->plan.request_words;
+}
+
+static uint32_t words_of(const struct mock_request *r, bool *cut)
+{
+	uint32_t words = words_left(r, cut);
+
+	return goes_on(r) ? r->plan.request_words : words;
 }
 
 static const char *finish_reason(const struct mock_request *r)
 {
 	bool cut;
 
+	if (goes_on(r))
+		return "CONTINUATION";
 	words_of(r, &cut);
 	return r->plan.safety ? "SAFETY" : cut ? "MAX_TOKENS" : "STOP";
 }
@@ -88,7 +106,7 @@ static void open_candidate(struct text *t)
 }
 
 /* `finish`: NULL for none. */
-static void close_candidate(struct text *t, unsigned index, const char *finish)
+static void close_candidate(struct text *t, const struct mock_request *r, unsigned index, const char *finish)
 {
 	text_literal(t, "],\"role\":\"model\"}");
 	if (finish) {
@@ -96,6 +114,8 @@ static void close_candidate(struct text *t, unsigned index, const char *finish)
 		text_string(t, finish);
 		text_char(t, '"');
 	}
+	if (finish && goes_on(r))
+		text_format(t, ",\"continuationToken\":\"%08x%08x\"", r->token_seal, r->written_words + r->plan.request_words);
 	text_literal(t, ",\"index\":");
 	text_u64(t, index);
 	text_literal(t, ",\"safetyRatings\":[]}");
@@ -127,7 +147,7 @@ static void write_parts(struct text *t, const struct mock_request *r, unsigned i
 	}
 	text_literal(t, "{\"text\":\"");
 	for (uint32_t i = 0; i < words; i++)
-		text_add(t, mock_say(r, index, i));
+		text_add(t, mock_say(r, index, r->written_words + i));
 	text_literal(t, "\"}");
 }
 
@@ -148,7 +168,7 @@ void mock_gemini_write(struct mock_connection *c)
 			text_string(&t, i ? "," : "");
 			open_candidate(&t);
 			write_parts(&t, r, i, words);
-			close_candidate(&t, i, finish_reason(r));
+			close_candidate(&t, r, i, finish_reason(r));
 		}
 		text_char(&t, ']');
 		write_tail(&t, r, words * r->choices);
@@ -197,7 +217,7 @@ static void add_parts(struct mock_connection *c, unsigned index, struct slice pa
 	text_literal(&t, "{\"candidates\":[");
 	open_candidate(&t);
 	text_add(&t, parts);
-	close_candidate(&t, index, NULL);
+	close_candidate(&t, &c->request, index, NULL);
 	text_char(&t, ']');
 	write_tail(&t, &c->request, c->events.next * c->request.choices);
 	send_event(c, &t);
@@ -261,7 +281,7 @@ void mock_gemini_begin(struct mock_connection *c)
 
 static void add_token(struct mock_connection *c)
 {
-	uint32_t word = c->events.next++;
+	uint32_t word = c->request.written_words + c->events.next++;
 	char memory[64];
 
 	for (unsigned i = 0; i < c->request.choices; i++) {
@@ -286,7 +306,7 @@ static void add_reasons(struct mock_connection *c)
 		text_string(&t, i ? "," : "");
 		open_candidate(&t);
 		text_literal(&t, "{\"text\":\"\"}");
-		close_candidate(&t, i, finish_reason(r));
+		close_candidate(&t, r, i, finish_reason(r));
 	}
 	text_char(&t, ']');
 	write_tail(&t, r, c->events.next * r->choices);

@@ -32,6 +32,7 @@ enum {
 	MOCK_WORD_BYTES = 6, /* every token of an answer has this size, so that an event is a copy and a patch */
 	MOCK_MODEL_MAX_BYTES = 200,
 	MOCK_TOOL_NAME_BYTES = 129,
+	MOCK_TOKEN_BYTES = 16, /* of a continuationToken: hexadecimal digits, which are base64 too */
 	MOCK_ERROR_BYTES = 4096, /* bound of an error's body */
 	MOCK_EVENT_BYTES = 1280, /* bound of one event with its chunk frame */
 };
@@ -105,6 +106,7 @@ struct mock_plan {
 	unsigned retry_after_s; /* 0: no header */
 	uint32_t words;         /* tokens of the answer */
 	bool words_fixed;       /* by the model's name: max_tokens does not cut it */
+	uint32_t request_words; /* that Gemini writes before it asks for a further request; 0: all */
 	uint64_t head_delay_ns;
 	uint64_t interval_ns; /* between tokens; 0: as fast as it goes */
 	bool no_usage, tool, parallel, empty_input, thinking, cached, error_first, json, safety, blocked;
@@ -158,6 +160,8 @@ struct mock_request {
 	bool stream, include_usage, base64;
 	unsigned choices; /* n */
 	uint32_t max_words;
+	uint32_t written_words; /* by the requests that this one continues */
+	uint32_t token_seal;    /* of the key and the contents, for which alone a continuationToken holds */
 	uint32_t prompt_tokens;
 	struct mock_cache_use cache;
 	uint32_t input_count; /* embeddings, moderations */

@@ -9,6 +9,7 @@
 enum option {
 	EVENTS,
 	WORDS,
+	PER_REQUEST,
 	PACED,
 	STATUS,
 	RETRY_AFTER,
@@ -35,6 +36,7 @@ static const struct {
 } options_table[] = {
 	{SLICE("events-"), EVENTS, true},
 	{SLICE("words-"), WORDS, true},
+	{SLICE("per-request-"), PER_REQUEST, true},
 	{SLICE("paced-"), PACED, true},
 	{SLICE("status-"), STATUS, true},
 	{SLICE("retry-after-"), RETRY_AFTER, true},
@@ -104,6 +106,9 @@ static void apply(struct mock_plan *plan, enum option option, unsigned number)
 		break;
 	case WORDS: /* unlike events, these end at the request's limit */
 		plan->words = number;
+		break;
+	case PER_REQUEST:
+		plan->request_words = number;
 		break;
 	case PACED:
 		plan->interval_ns = number * NS_PER_MS;

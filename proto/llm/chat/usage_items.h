@@ -8,6 +8,7 @@
 enum usage_item_kind {
 	USAGE_ITEM_ANSWER,     /* a turn of the model that answers, or of one that declined to */
 	USAGE_ITEM_COMPACTION, /* the call's own tokens, which its usage leaves out */
+	USAGE_ITEM_EARLIER,    /* the same of an earlier request for one long answer */
 	USAGE_ITEM_ADVICE,     /* the tokens of another model */
 };
 

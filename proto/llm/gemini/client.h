@@ -7,6 +7,7 @@
  *   - Media are in the standard alphabet of base64, and schemas name their types in lower case.
  *   - A schema's `nullable` part is an `anyOf` of that part and GEMINI_NULL_SCHEMA, as JSON Schema has it.
  *   - Packed thoughts (thoughts.h) are the part's `thinking_blocks`, so that guardrails can read them.
+ *   - A `continuationToken` is Google's own, without the gateway's mark.
  *   - A request to count is flat, and a request to embed is one of OpenAI's.
  *
  * Pure.
@@ -23,6 +24,7 @@ enum gemini_method { GEMINI_GENERATE, GEMINI_STREAM, GEMINI_COUNT, GEMINI_EMBED,
 struct gemini_call {
 	struct slice model;
 	enum gemini_method method;
+	struct slice *token_mark; /* gets the mark of a `continuationToken`, in the view; may be NULL */
 };
 
 /* The method that a path ends with; GEMINI_METHODS: none. */
@@ -35,6 +37,9 @@ int gemini_write_normal(const struct json_parser *p, const struct gemini_call *c
 /* A member's name in camel case, which may be in `memory`. */
 enum { GEMINI_NAME_BYTES = 64 };
 struct slice gemini_name_of(const struct json_parser *p, json_ref member, char memory[static GEMINI_NAME_BYTES]);
+
+/* Google's older libraries send an enum as its number. Writes its name, if `names` has one, and else the value. */
+void gemini_write_enum(const struct json_parser *p, json_ref value, const char *const *names, struct text *out);
 
 /* client_embeddings.c: the members after `model`, and the way back from OpenAI's answer (0; -EPROTO; -ENOMEM). */
 int gemini_write_inputs(
@@ -56,6 +61,12 @@ void gemini_write_event(
 size_t gemini_event_room(
 	const struct chat_writer *writer, const struct chat_event *event, const struct chat_frame *frame);
 
+/* token.c. `origin` names a deployment. The first adds an edit to the answer or event in the view, if it has a token.
+ */
+void gemini_mark_token(const struct json_parser *p, uint64_t origin, struct arena *arena, struct json_edits *edits);
+struct slice gemini_cut_mark(struct slice *token); /* NULL data: it has none */
+bool gemini_mark_names(struct slice mark, uint64_t origin);
+
 /* passing.c: between a client and a provider that both speak this dialect. */
 enum gemini_purpose { GEMINI_TO_GENERATE, GEMINI_TO_COUNT, GEMINI_TO_COUNT_AT_VERTEX };
 
@@ -63,7 +74,7 @@ struct gemini_passing {
 	const struct chat_target *target;
 	enum gemini_purpose purpose;
 	uint64_t default_tokens; /* the output limit of a request that sets none; 0: none */
-	bool without_signatures;
+	bool without_signatures, to_vertex;
 	struct chat *notes; /* gets the names of what is left out */
 };
 

@@ -53,6 +53,10 @@ static bool is_extension(const struct json_parser *p, json_ref member)
 	return is_named(p, member, SLICE("x-routing-hints")) || is_named(p, member, SLICE("x-fallback-chain"));
 }
 
+static const char *const task_types[] = {"TASK_TYPE_UNSPECIFIED", "RETRIEVAL_QUERY", "RETRIEVAL_DOCUMENT",
+	"SEMANTIC_SIMILARITY", "CLASSIFICATION", "CLUSTERING", "QUESTION_ANSWERING", "FACT_VERIFICATION",
+	"CODE_RETRIEVAL_QUERY", NULL};
+
 /* Options stand in a request, or in its embedContentConfig. */
 static void write_options(const struct json_parser *p, json_ref holder, struct text *out, json_ref *dimensions)
 {
@@ -66,6 +70,9 @@ static void write_options(const struct json_parser *p, json_ref holder, struct t
 			*dimensions = m;
 		} else if (json_is(p, m, JSON_OBJECT) && is_named(p, m, SLICE("embedContentConfig"))) {
 			write_options(p, m, out, dimensions);
+		} else if (is_named(p, m, SLICE("taskType"))) {
+			gemini_write_key(out, SLICE("taskType"));
+			gemini_write_enum(p, m, task_types, out);
 		} else {
 			gemini_write_key(out, gemini_name_of(p, m, memory));
 			text_add(out, json_raw(p, m));

@@ -12,6 +12,8 @@
 /* What Google takes in place of a signature, for a call that none of its models made. */
 #define GEMINI_NO_SIGNATURE "skip_thought_signature_validator"
 
+#define GEMINI_TOKEN "continuationToken"
+
 int gemini_write_request(
 	struct chat *chat, const struct chat_target *target, struct text *body, struct api_problem *problem);
 int gemini_read_answer(const struct json_parser *p, struct chat *chat, struct chat_answer *answer);
@@ -34,6 +36,9 @@ bool gemini_read_usage(const struct json_parser *p, struct usage *usage);
 enum gemini_end { GEMINI_GOES_ON, GEMINI_ENDED, GEMINI_FAILED };
 enum gemini_end gemini_read_end(
 	const struct json_parser *p, json_ref candidate, bool has_calls, enum chat_finish *finish);
+
+/* token.c. As JSON, the token of an answer or event that a further request can continue; else NULL data. */
+struct slice gemini_continuation(const struct json_parser *p);
 
 /* Whether the prompt was refused, for which there is no candidate. */
 bool gemini_is_blocked(const struct json_parser *p);

@@ -10,6 +10,7 @@ struct writing {
 	struct arena *arena;
 	struct text *out;
 	struct api_problem *problem;
+	struct slice *token_mark;
 	int err;
 };
 
@@ -54,6 +55,20 @@ static void write_raw(struct writing *w, json_ref value)
 	text_add(w->out, json_raw(w->p, value));
 }
 
+void gemini_write_enum(const struct json_parser *p, json_ref value, const char *const *names, struct text *out)
+{
+	int64_t number;
+
+	if (!json_integer(p, value, &number))
+		number = -1;
+	for (; *names && number; number--)
+		names++;
+	if (*names)
+		text_json(out, slice_of_string(*names));
+	else
+		text_add(out, json_raw(p, value));
+}
+
 /* A table ends with a row that has no name. It is for all other members. */
 static const struct member *row_of(const struct member *rows, struct slice name)
 {
@@ -82,9 +97,11 @@ static write_value write_schema;
 
 static void write_type(struct writing *w, json_ref value)
 {
+	static const char *const types[] = {
+		"TYPE_UNSPECIFIED", "STRING", "NUMBER", "INTEGER", "BOOLEAN", "ARRAY", "OBJECT", "NULL", NULL};
 	size_t begin = w->out->size;
 
-	write_raw(w, value);
+	gemini_write_enum(w->p, value, types, w->out);
 	for (size_t i = begin; i < w->out->size; i++)
 		w->out->data[i] = (char)tolower((unsigned char)w->out->data[i]);
 }
@@ -182,6 +199,19 @@ static void write_base64(struct writing *w, json_ref value)
 	text_string(out, size % 4 == 2 ? "==\"" : "=\"");
 }
 
+static void write_token(struct writing *w, json_ref value)
+{
+	struct slice token = json_string(w->p, value), mark = gemini_cut_mark(&token);
+
+	if (!mark.data) {
+		write_raw(w, value);
+		return;
+	}
+	if (w->token_mark)
+		*w->token_mark = mark;
+	text_json(w->out, token);
+}
+
 static void write_thoughts(struct writing *w, struct slice signature)
 {
 	char *memory = arena_alloc(w->arena, signature.size);
@@ -216,6 +246,25 @@ static void write_objects(struct writing *w, json_ref value)
 	write_list(w, value, write_object);
 }
 
+static void write_mode(struct writing *w, json_ref value)
+{
+	static const char *const modes[] = {"MODE_UNSPECIFIED", "AUTO", "ANY", "NONE", "VALIDATED", NULL};
+
+	gemini_write_enum(w->p, value, modes, w->out);
+}
+
+static void write_modality(struct writing *w, json_ref value)
+{
+	static const char *const modalities[] = {"MODALITY_UNSPECIFIED", "TEXT", "IMAGE", "AUDIO", NULL};
+
+	gemini_write_enum(w->p, value, modalities, w->out);
+}
+
+static void write_modalities(struct writing *w, json_ref value)
+{
+	write_list(w, value, write_modality);
+}
+
 /* What the gateway looks into, the most frequent first. The others may hold the user's own data, and are copied. */
 static const struct member members[] = {
 	{SLICE_INIT("text"), write_raw},
@@ -238,6 +287,9 @@ static const struct member members[] = {
 	{SLICE_INIT("generationConfig"), write_object},
 	{SLICE_INIT("thinkingConfig"), write_object},
 	{SLICE_INIT("responseSchema"), write_top_schema},
+	{SLICE_INIT("responseModalities"), write_modalities},
+	{SLICE_INIT("mode"), write_mode},
+	{SLICE_INIT("continuationToken"), write_token},
 	{.write = write_raw},
 };
 
@@ -300,7 +352,7 @@ static void write_request(struct writing *w, enum gemini_method method)
 int gemini_write_normal(const struct json_parser *p, const struct gemini_call *call, struct arena *arena,
 	struct text *out, struct api_problem *problem)
 {
-	struct writing w = {p, arena, out, problem, 0};
+	struct writing w = {p, arena, out, problem, call->token_mark, 0};
 
 	if (json_type(p, 0) != JSON_OBJECT)
 		return chat_refuse(

@@ -264,6 +264,7 @@ int gemini_read_request(const struct json_parser *p, struct chat *chat, struct a
 		{"toolConfig", read_tool_config, 0},
 		{"generationConfig", read_options, 0},
 		{"cachedContent", NULL, CHAT_OWN_OPTIONS},
+		{"continuationToken", NULL, CHAT_OWN_OPTIONS},
 		{.name = "x-routing-hints"},
 		{.name = "x-fallback-chain"},
 	};

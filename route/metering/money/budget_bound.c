@@ -218,6 +218,7 @@ enum member_use {
 	USE_PREDICTION,
 	USE_SPEED,
 	USE_RESUMPTION, /* its token stands for the sealed end of a turn, which is as large as a file may be */
+	USE_CONTINUATION,
 	USE_TRUNCATION, /* unless it is "disabled" */
 	USE_UNBOUNDED,
 	USE_UNBOUNDED_LIST, /* unless it is empty */
@@ -246,11 +247,28 @@ static const struct member {
 	{SLICE_INIT("contents"), USE_CONTENTS},
 	{SLICE_INIT("systemInstruction"), USE_CONTENTS},
 	{SLICE_INIT("cachedContent"), USE_UNBOUNDED},
+	{SLICE_INIT("continuationToken"), USE_CONTINUATION},
 };
 
 static json_ref first_of_list(const struct json_parser *json, json_ref value)
 {
 	return json_type(json, value) == JSON_ARRAY ? json_first(json, value) : JSON_NONE;
+}
+
+/*
+ * Gemini bills what an answer's earlier requests wrote as prompt. That is less than the answer's limit, which holds for
+ * all of them together. Without a limit, it is as large as a file may be.
+ */
+static void read_continuation(const struct json_parser *json, struct prompt_bound *bound)
+{
+	json_ref limit = json_member(json, json_member(json, 0, SLICE("generationConfig")), SLICE("maxOutputTokens"));
+	int64_t tokens;
+
+	if (limit != JSON_NONE && json_integer(json, limit, &tokens) && tokens > 0)
+		bound->bytes += MIN((uint64_t)tokens, UINT32_MAX);
+	else
+		bound->files++;
+	bound->may_vary = true;
 }
 
 static void read_member(
@@ -276,6 +294,9 @@ static void read_member(
 	case USE_RESUMPTION:
 		bound->files += is_given(json, value, SLICE("token"));
 		bound->may_vary |= is_given(json, value, SLICE("token"));
+		break;
+	case USE_CONTINUATION:
+		read_continuation(json, bound);
 		break;
 	case USE_TRUNCATION:
 		bound->may_vary |= !slice_equal(json_raw(json, value), SLICE("\"disabled\""));

@@ -130,6 +130,8 @@ static const struct wording {
 
 	{CAUSE_OBJECT_GONE, 404, .word = "invalid_request_error", .part = " with id '"}, /* its items and conversations */
 
+	{CAUSE_UNSUPPORTED, 403, .start = "You invoked an unsupported model or your request did not allow prompt caching"}, /* Bedrock */
+
 	/* Engines answer 500 for any exception. */
 	{CAUSE_UNSUPPORTED, 500, .part = " input is not supported"}, /* llama.cpp: images, audio */
 	{CAUSE_UNSUPPORTED, 500, .part = " requires --jinja flag"}, /* llama.cpp: tools */

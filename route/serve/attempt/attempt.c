@@ -11,6 +11,7 @@
 
 static const struct http_call_handler http_handler;
 static void catch_up(struct attempt *attempt);
+static void cut_answer(struct attempt *attempt);
 static timer_expired look_for_token;
 
 /* ---- the end ---- */
@@ -30,13 +31,15 @@ static void stop(struct attempt *attempt, enum deployment_outcome outcome)
 	timer_disarm(request_timers(attempt->request), &attempt->first_token_timer);
 	if (attempt->token)
 		timer_disarm(request_timers(attempt->request), &attempt->token->wait);
+	if (attempt->long_answer)
+		timer_disarm(request_timers(attempt->request), &attempt->long_answer->timer);
 	if (attempt->inflation)
 		body_stop_inflation(attempt);
 	deployment_leave(attempt, outcome);
 	attempt_forget_answer(attempt);
 }
 
-static void report_failed(struct attempt *attempt)
+static void stop_failed(struct attempt *attempt)
 {
 	enum deployment_outcome outcome = attempt->unwritten ? DEPLOYMENT_ABANDONED : deployment_outcome_of(attempt);
 
@@ -44,7 +47,25 @@ static void report_failed(struct attempt *attempt)
 	stop(attempt, attempt->options.repeats && outcome == DEPLOYMENT_FAULT ? DEPLOYMENT_ABANDONED : outcome);
 	if (!attempt->unwritten)
 		metric_add(&attempt->shard->metrics.failures[attempt->failure.kind], 1);
-	attempt->options.sink->failed(attempt);
+}
+
+/* To its deployment each request for a long answer is a call of its own. */
+static void report_unfinished(struct attempt *attempt)
+{
+	stop(attempt, DEPLOYMENT_SERVED);
+	long_answer_book_request(attempt);
+	attempt->state = ATTEMPT_SENDING;
+	attempt->connection.pauses = 0;
+	attempt->long_answer->state = LONG_ANSWER_WAITS;
+	attempt->options.sink->unfinished(attempt);
+}
+
+/* What the earlier requests wrote is paid for, so the client gets it. */
+static void rescue_answer(struct attempt *attempt)
+{
+	stop_failed(attempt);
+	attempt->long_answer->state = LONG_ANSWER_BROKEN;
+	cut_answer(attempt);
 }
 
 /* What follows a stream's end marker is read and dropped, so that the connection gets back to its pool. */
@@ -61,11 +82,17 @@ static void report_served(struct attempt *attempt)
 /* Every callback of a running attempt ends here: flushes its output, and reports its end if it has ended. */
 static void report(struct attempt *attempt)
 {
+	if (attempt->state == ATTEMPT_FAILED && long_answer_is(attempt, LONG_ANSWER_GOES_ON))
+		rescue_answer(attempt);
 	sink_flush(attempt);
-	if (attempt->state == ATTEMPT_SERVED)
+	if (attempt->state == ATTEMPT_SERVED) {
 		report_served(attempt);
-	else if (attempt->state == ATTEMPT_FAILED)
-		report_failed(attempt);
+	} else if (attempt->state == ATTEMPT_FAILED) {
+		stop_failed(attempt);
+		attempt->options.sink->failed(attempt);
+	} else if (attempt->state == ATTEMPT_UNFINISHED) {
+		report_unfinished(attempt);
+	}
 }
 
 void attempt_report(struct attempt *attempt)
@@ -237,14 +264,11 @@ bool attempt_start(struct attempt *attempt)
 	return false;
 }
 
-/* To its deployment each batch of embeddings is a call of its own. */
-static void send_next_batch(struct attempt *attempt)
+/* For a batch of embeddings or for a long answer. No client reads these failures of a long answer. */
+static void send_further_request(struct attempt *attempt)
 {
 	enum receipt_verdict verdict;
 
-	assert(attempt->state == ATTEMPT_COLLECTING && attempt->vectors);
-	stop(attempt, DEPLOYMENT_SERVED);
-	attempt->state = ATTEMPT_SENDING;
 	if (attempt_time_left_ns(attempt->payload, attempt->candidate->provider) == 0) {
 		attempt_fail(attempt, FAILURE_TOTAL_TIMEOUT,
 			SLICE("The provider took too long for all the texts of the request. Send fewer."));
@@ -258,6 +282,15 @@ static void send_next_batch(struct attempt *attempt)
 	attempt_fail(attempt, FAILURE_RATE_LIMITED,
 		SLICE("The provider's limit is reached before all texts of the request were sent. Send fewer."));
 	attempt->failure.skipped = verdict;
+}
+
+/* To its deployment each batch of embeddings is a call of its own. */
+static void send_next_batch(struct attempt *attempt)
+{
+	assert(attempt->state == ATTEMPT_COLLECTING && attempt->vectors);
+	stop(attempt, DEPLOYMENT_SERVED);
+	attempt->state = ATTEMPT_SENDING;
+	send_further_request(attempt);
 }
 
 void attempt_pause(struct attempt *attempt, enum attempt_pause why)
@@ -376,6 +409,45 @@ static void take_large_reading(struct job *job)
 	size_t bytes = collect_bytes(job->attempt) + (chat ? chat->echo.size : 0);
 
 	take_reading(job->attempt, &job->reading, bytes >= OFFLOAD_BYTES ? job : NULL);
+}
+
+/* Serves a long answer as far as it came. No request is under way. */
+static void cut_answer(struct attempt *attempt)
+{
+	struct job *job;
+
+	attempt_count_unfinished_usage(attempt);
+	attempt->unwritten = false;
+	attempt->head.status = 200;
+	attempt->state = attempt->payload->stream ? ATTEMPT_STREAMING : ATTEMPT_COLLECTING;
+	if (attempt->payload->stream) {
+		events_cut(attempt);
+	} else if ((job = new_job(attempt))) {
+		collect_read_kept(attempt, &job->reading);
+		take_large_reading(job);
+	} else {
+		attempt_fail_memory(attempt);
+	}
+}
+
+void attempt_go_on(struct attempt *attempt, bool paid)
+{
+	assert(attempt_waits_to_go_on(attempt));
+	attempt->long_answer->state = paid ? LONG_ANSWER_GOES_ON : LONG_ANSWER_UNPAID;
+	timer_arm(request_timers(attempt->request), &attempt->long_answer->timer, request_now_ns(attempt->request));
+}
+
+void attempt_continue_answer(struct timer *timer)
+{
+	struct long_answer *whole = container_of(timer, struct long_answer, timer);
+
+	if (request_postpones(whole->attempt->request, timer))
+		return;
+	if (whole->state == LONG_ANSWER_GOES_ON)
+		send_further_request(whole->attempt);
+	else
+		cut_answer(whole->attempt);
+	report(whole->attempt);
 }
 
 static size_t estimated_bytes_in_turn(const struct attempt *attempt)

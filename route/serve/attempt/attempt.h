@@ -14,6 +14,7 @@
 #include "proto/http/sse.h"
 #include "proto/json/arena.h"
 #include "proto/json/shape.h"
+#include "route/serve/attempt/long_answer.h"
 #include "route/serve/attempt/shard.h"
 #include "route/serve/attempt/payload.h"
 #include "route/serve/attempt/usage.h"
@@ -31,8 +32,9 @@ struct attempt_sink {
 	void (*bytes)(struct attempt *attempt, struct slice bytes);
 	void (*summarize)(struct attempt *attempt, struct text *json); /* appends the value of `x-llm-gateway` */
 	bool (*may_hold)(struct attempt *attempt, size_t bytes);       /* for one large event; false fails it */
-	void (*served)(struct attempt *attempt); /* attempt->answer has what bytes() did not get */
-	void (*failed)(struct attempt *attempt); /* attempt->failure says why */
+	void (*unfinished)(struct attempt *attempt); /* it waits for attempt_go_on(): see long_answer.h */
+	void (*served)(struct attempt *attempt);     /* attempt->answer has what bytes() did not get */
+	void (*failed)(struct attempt *attempt);     /* attempt->failure says why */
 };
 
 struct attempt_options {
@@ -56,7 +58,8 @@ enum attempt_state {
 	ATTEMPT_STREAMING,  /* events, or audio */
 	ATTEMPT_SERVED,
 	ATTEMPT_FAILED,
-	ATTEMPT_CANCELLED
+	ATTEMPT_CANCELLED,
+	ATTEMPT_UNFINISHED /* a request for a long answer has ended, and the sink is about to hear of it */
 };
 
 /* Why nothing is read from the provider. */
@@ -158,7 +161,9 @@ struct attempt {
 	} whole;                     /* over all batches of embeddings */
 	struct inflation *inflation; /* NULL: the answer is not compressed */
 	struct collected collected;
-	struct vectors *vectors; /* of embeddings */
+	struct vectors *vectors;         /* of embeddings */
+	struct long_answer *long_answer; /* NULL: it has taken one request so far */
+	uint64_t limit_tokens;           /* of output, as a translated request has it; 0: none */
 	struct recovery recovery;
 	/* The results. */
 	struct provider_head from_head;
@@ -192,6 +197,24 @@ int attempt_write_body(struct attempt *attempt);
 
 /* Cancels a running attempt; the sink is not called again. The caller holds the request. */
 void attempt_cancel(struct attempt *attempt, enum deployment_outcome outcome);
+
+/* After sink->unfinished(): makes the next request in the shard's next turn, or else ends the answer then. */
+void attempt_go_on(struct attempt *attempt, bool paid);
+
+static inline bool attempt_waits_to_go_on(const struct attempt *attempt)
+{
+	return attempt->long_answer && attempt->long_answer->state == LONG_ANSWER_WAITS;
+}
+
+/* The usage of all its requests. */
+static inline struct usage attempt_whole_usage(const struct attempt *attempt)
+{
+	struct usage usage = attempt->usage;
+
+	if (attempt->long_answer)
+		usage_add_tokens(&usage, &attempt->long_answer->usage);
+	return usage;
+}
 
 /* These do nothing to an attempt that does not run. */
 void attempt_pause(struct attempt *attempt, enum attempt_pause why);

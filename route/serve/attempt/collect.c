@@ -2,6 +2,7 @@
 #include "route/serve/attempt/internal.h"
 
 #include "proto/llm/fit/restore.h"
+#include "proto/llm/gemini/client.h"
 #include "proto/llm/repair/judge.h"
 #include "proto/llm/repair/passthrough.h"
 #include "proto/llm/repair/surrogates.h"
@@ -104,9 +105,15 @@ void collect_data(struct attempt *attempt, struct slice data, struct buffer *buf
 	}
 }
 
+/* Of the attempt's earlier requests. */
+static size_t kept_bytes(const struct attempt *attempt)
+{
+	return attempt->long_answer ? attempt->long_answer->kept_bytes : vectors_kept_bytes(attempt);
+}
+
 size_t collect_bytes(const struct attempt *attempt)
 {
-	return attempt->collected.before_bytes + attempt->collected.body.size + vectors_kept_bytes(attempt);
+	return attempt->collected.before_bytes + attempt->collected.body.size + kept_bytes(attempt);
 }
 
 bool collect_detach(struct attempt *attempt)
@@ -152,6 +159,21 @@ static int judge_chat(struct attempt *attempt, struct chat_answer *chat)
 	return err == -ENODATA && attempt_passes_silence(attempt, said, &chat->usage) ? 0 : err;
 }
 
+static int take_chat(struct attempt *attempt, struct reading *reading)
+{
+	int err = judge_chat(attempt, &reading->chat);
+
+	if (err)
+		return err;
+	if (attempt->changes)
+		fit_restore_answer(attempt->changes, &reading->chat);
+	if (!reading->chat.id.size)
+		reading->chat.id = request_id(attempt->request);
+	attempt->notes.interrupted = chat_is_interrupted(&reading->chat);
+	reading->figures.finish_reason = chat_finish_name(reading->chat.finish);
+	return 0;
+}
+
 static int read_chat(struct attempt *attempt, struct reading *reading)
 {
 	struct chat *parts = arena_alloc(&attempt->request->arena, sizeof(*parts));
@@ -164,18 +186,20 @@ static int read_chat(struct attempt *attempt, struct reading *reading)
 	reading->chat.usage = (struct usage){0};
 	err = attempt->candidate->dialect->chat->read_answer(attempt->payload->json, parts, &reading->chat);
 	reading->figures.usage = reading->chat.usage;
-	if (!err)
-		err = judge_chat(attempt, &reading->chat);
 	if (err)
 		return err;
-	if (attempt->changes)
-		fit_restore_answer(attempt->changes, &reading->chat);
-	if (!reading->chat.id.size)
-		reading->chat.id = request_id(attempt->request);
-	attempt->notes.interrupted = chat_is_interrupted(&reading->chat);
-	reading->figures.finish_reason = chat_finish_name(reading->chat.finish);
 	reading->figures.output_bytes = reading->chat.output_bytes;
-	return 0;
+	if (long_answer_take_finish(attempt, &reading->chat.usage) < 0 ||
+		(attempt->long_answer && long_answer_join(attempt->long_answer, &reading->chat) < 0))
+		return -ENOMEM;
+	return long_answer_is(attempt, LONG_ANSWER_HAS_TOKEN) ? 0 : take_chat(attempt, reading);
+}
+
+void collect_read_kept(struct attempt *attempt, struct reading *reading)
+{
+	*reading = (struct reading){.chat = attempt->long_answer->answer};
+	reading->chat.finish = CHAT_FINISH_LENGTH;
+	reading->result = take_chat(attempt, reading);
 }
 
 static int repair_calls(struct attempt *attempt, struct api_answer *figures)
@@ -333,7 +357,7 @@ static int set_answer(struct attempt *attempt, struct slice body)
 static int write_translated(struct attempt *attempt, const struct chat_answer *chat, struct slice summary)
 {
 	size_t size = attempt->collected.body.size;
-	size_t capacity = size + size / 4 + vectors_kept_bytes(attempt) + summary.size + 2048;
+	size_t capacity = size + size / 4 + kept_bytes(attempt) + summary.size + 2048;
 	struct chat_frame frame;
 	int err;
 
@@ -371,6 +395,9 @@ static int write_edited(struct attempt *attempt, const struct api_answer *figure
 	json_edits_init(&edits);
 	openai_edit_answer(payload->json, figures, attempt->model_json, summary, strlen(SUMMARY_MEMBER), added, &edits);
 	dialect_edit_finish(attempt->candidate->dialect, payload->json, &edits);
+	if (payload->api == API_GEMINI)
+		gemini_mark_token(
+			payload->json, plan_attempt_name(attempt->candidate), &attempt->request->arena, &edits);
 	if (payload->conversation)
 		conversation_edit_answer(payload->conversation, 0, &edits);
 	if (edits.full)
@@ -418,8 +445,12 @@ bool collect_commit(struct attempt *attempt, struct reading *reading)
 	attempt_set_finish_reason(attempt, reading->figures.finish_reason);
 	attempt->answer.media_type =
 		attempt->payload->media.plain ? SLICE("text/plain; charset=utf-8") : SLICE("application/json");
-	if (!sink_commit(attempt))
+	if (!attempt->committed && !sink_commit(attempt))
 		return false;
+	if (long_answer_is(attempt, LONG_ANSWER_HAS_TOKEN)) {
+		attempt_leave_unfinished(attempt);
+		return false;
+	}
 	reading->summary = sink_summary(attempt);
 	return reading->summary.data != NULL;
 }

@@ -27,9 +27,9 @@ void deployment_read_head(struct attempt *attempt)
 	if (attempt->deployment_call.probes_credential &&
 		attempt->head.status / 100 == 2) /* a stream may end much later */
 		deployment_call_accepted(&attempt->deployment_call, attempt->request->worker->health);
-	/* The request succeeded without `stream_options`, so they caused the refusal. */
-	if ((attempt->left_out & OPTION_STREAM_OPTIONS) && attempt->head.status == 200)
-		state_of(attempt)->refused_options |= OPTION_STREAM_OPTIONS;
+	/* The request succeeded without what the gateway had added, so that caused the refusal. */
+	if (attempt->left_out && !(attempt->left_out & OPTION_DOUBTFUL) && attempt->head.status == 200)
+		state_of(attempt)->refused_options |= attempt->left_out & OPTIONS_ADDED;
 }
 
 uint8_t deployment_refused_options(const struct attempt *attempt)
@@ -55,7 +55,7 @@ enum deployment_outcome deployment_outcome_of(const struct attempt *attempt)
 	const struct failure *failure = &attempt->failure;
 
 	if (attempt->state == ATTEMPT_SERVED) /* a continuation's first token says nothing about an answer's */
-		return attempt->options.continues ? DEPLOYMENT_ANSWERED : DEPLOYMENT_SERVED;
+		return attempt->options.continues || attempt->long_answer ? DEPLOYMENT_ANSWERED : DEPLOYMENT_SERVED;
 	if (failure->kind == FAILURE_CREDENTIAL && attempt->token && attempt->token->excused)
 		return DEPLOYMENT_ABANDONED;
 	if (failure->kind == FAILURE_CREDENTIAL && attempt->token &&
@@ -72,7 +72,8 @@ void deployment_leave(struct attempt *attempt, enum deployment_outcome outcome)
 {
 	const struct worker *worker = attempt->request->worker;
 	bool stream = attempt->payload->stream;
-	uint64_t until_ns = stream && attempt->committed ? attempt->committed_ns : shard_now_ns(worker->shard);
+	bool by_first_token = stream && attempt->committed && attempt->committed_ns >= attempt->started_ns;
+	uint64_t until_ns = by_first_token ? attempt->committed_ns : shard_now_ns(worker->shard);
 	struct deployment_end end = {.outcome = outcome,
 		.kind = stream ? BALANCE_STREAM : BALANCE_UNARY,
 		.took_ns = until_ns - attempt->started_ns,

@@ -4,6 +4,7 @@
  */
 #include "route/serve/attempt/internal.h"
 
+#include "proto/llm/gemini/client.h"
 #include "proto/llm/repair/judge.h"
 #include "route/content/stored/conversation.h"
 
@@ -37,6 +38,11 @@ void events_begin(struct attempt *attempt)
 	sse_init_growing(&stream->sse, arena, attempt->shard->event_joined, STREAM_EVENT_BYTES);
 	stream->sse.event_max = event_bytes_max(attempt);
 	event_stream_init(&stream->messages, arena, stream->sse.event_max);
+	if (attempt->long_answer) { /* the client's stream goes on */
+		stream->reader.ended = 0;
+		stream->reader.usage = attempt->usage;
+		return;
+	}
 	stream->written = text_over(attempt->shard->event_written, STREAM_WRITTEN_BYTES);
 	stream->reader = (struct chat_reader){.arena = arena,
 		.id_seed = attempt_id_seed(attempt),
@@ -94,6 +100,9 @@ static unsigned edit_named(struct attempt *attempt, struct slice data, const str
 	attempt->candidate->dialect->edit_event(payload->json, attempt->model_json, &edits);
 	if (read->lacks_call_id && payload->api == API_MESSAGES)
 		edit_call_id(attempt, &edits);
+	if (payload->api == API_GEMINI)
+		gemini_mark_token(
+			payload->json, plan_attempt_name(attempt->candidate), &attempt->request->arena, &edits);
 	if (read->stops_for_tools)
 		edit_stop_reason(payload->json, &edits);
 	if (payload->conversation)

@@ -104,12 +104,30 @@ static bool owes_usage(const struct attempt *attempt)
 
 void events_end(struct attempt *attempt)
 {
+	if (long_answer_is(attempt, LONG_ANSWER_HAS_TOKEN)) {
+		if (sink_commit_stream(attempt))
+			attempt_leave_unfinished(attempt);
+		return;
+	}
 	if (!attempt->payload->form && !events_check_content(attempt))
 		return;
 	if (attempt->translates || owes_usage(attempt) || attempt->payload->api == API_GEMINI) /* it has no end event */
 		write_end(attempt);
 	else
 		events_end_with(attempt, attempt->request->dialect->end_event);
+}
+
+void events_cut(struct attempt *attempt)
+{
+	struct translated finish = {.error = JSON_NONE};
+	int err = translate_cut(attempt, &finish);
+
+	if (err) {
+		events_fail(attempt, err);
+		return;
+	}
+	events_pass(attempt, &finish);
+	events_end(attempt);
 }
 
 struct chat_writer events_writer_behind(const struct attempt *attempt, struct arena *arena)

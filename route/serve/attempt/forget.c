@@ -11,7 +11,7 @@ static bool is_surely_sent(const struct http_call *http)
 
 bool attempt_needs_request(const struct attempt *attempt)
 {
-	return attempt->recovery.possible || !is_surely_sent(&attempt->http);
+	return attempt->recovery.possible || long_answer_is_possible(attempt) || !is_surely_sent(&attempt->http);
 }
 
 /* Changes that the response must undo lie there, and so may the reason why an earlier attempt was not written. */

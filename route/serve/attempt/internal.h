@@ -29,6 +29,7 @@ void attempt_fail_memory(struct attempt *attempt);
 void attempt_fail_size(struct attempt *attempt, enum failure_kind kind, struct slice message);
 void attempt_fail_http(struct attempt *attempt, enum http_failure failure, int error);
 void attempt_serve(struct attempt *attempt);
+void attempt_leave_unfinished(struct attempt *attempt); /* a request for a long answer has ended with a token */
 bool sink_commit(struct attempt *attempt);
 bool sink_commit_stream(struct attempt *attempt);   /* also sends the held opening events */
 struct slice sink_summary(struct attempt *attempt); /* SUMMARY_MEMBER and its value */
@@ -46,7 +47,16 @@ struct slice sink_copy_event(struct attempt *attempt, const struct event_out *ev
 
 /* deployment.c: what routing knows and learns. */
 void deployment_read_head(struct attempt *attempt);
-enum refusable_option { OPTION_SAMPLING = 1, OPTION_EFFORT = 2, OPTION_STREAM_OPTIONS = 4 };
+enum refusable_option {
+	OPTION_SAMPLING = 1,
+	OPTION_EFFORT = 2,
+	/* What the gateway adds by itself. A deployment remembers these once a request without them has succeeded. */
+	OPTION_STREAM_OPTIONS = 4,
+	OPTION_PROMPT_CACHE = 8,
+	OPTION_SEALED_REASONING = 16,
+	OPTIONS_ADDED = OPTION_STREAM_OPTIONS | OPTION_PROMPT_CACHE | OPTION_SEALED_REASONING,
+	OPTION_DOUBTFUL = 128, /* the caller may have provoked the refusal, so the deployment remembers nothing */
+};
 uint8_t deployment_refused_options(const struct attempt *attempt);
 /* Omits the option from this call's next attempt; if `lasting`, from all calls. False: it was omitted already. */
 bool deployment_leave_out(struct attempt *attempt, enum refusable_option option, bool lasting);
@@ -76,6 +86,17 @@ void continuation_prepare(struct attempt *attempt); /* the view holds the payloa
 int continuation_edit_chat(struct attempt *attempt, struct chat *chat);
 bool continuation_take_event(struct attempt *attempt, struct chat_event *event); /* false: the client has it */
 
+/* long_answer.c. The second and third run on either thread, with a request's last document in the view. */
+bool long_answer_is_possible(const struct attempt *attempt);
+int long_answer_take_finish(struct attempt *attempt, const struct usage *usage); /* 1: it can go on; 0; -ENOMEM */
+int long_answer_join(struct long_answer *whole, struct chat_answer *latest); /* `latest` gets all parts; 0; -ENOMEM */
+void long_answer_book_request(struct attempt *attempt);
+
+static inline bool long_answer_is(const struct attempt *attempt, enum long_answer_state state)
+{
+	return attempt->long_answer && attempt->long_answer->state == state;
+}
+
 /* embeddings.c: the view holds the payload for the first two, and an answer for the others. */
 int vectors_open(struct attempt *attempt);       /* 1: the provider has a dialect of its own; 0; -ENOMEM */
 int vectors_check_size(struct attempt *attempt); /* 0; -EINVAL with payload->problem; -ENOMEM */
@@ -91,6 +112,7 @@ int send_write_request(struct attempt *attempt); /* either thread: sets the head
 void send_fail(struct attempt *attempt, int err);
 
 void attempt_report(struct attempt *attempt); /* attempt.c; a timer's callback calls it last */
+timer_expired attempt_continue_answer;
 void body_stop_inflation(struct attempt *attempt);
 
 /* timeouts.c */
@@ -115,9 +137,10 @@ int collect_parse(struct attempt *attempt, struct slice document); /* as json_pa
 size_t collect_bytes(const struct attempt *attempt);               /* includes earlier batches */
 /* Copies the body out of the connection's memory, before a wait. False: out of memory. */
 bool collect_detach(struct attempt *attempt);
-void collect_read(struct attempt *attempt, struct reading *reading);   /* either thread */
-bool collect_commit(struct attempt *attempt, struct reading *reading); /* false: it has failed, or a batch is due */
-void collect_write(struct attempt *attempt, struct reading *reading);  /* either thread */
+void collect_read(struct attempt *attempt, struct reading *reading);      /* either thread */
+bool collect_commit(struct attempt *attempt, struct reading *reading);    /* false: it has failed, or a batch is due */
+void collect_read_kept(struct attempt *attempt, struct reading *reading); /* of a long answer that cannot go on */
+void collect_write(struct attempt *attempt, struct reading *reading);     /* either thread */
 void collect_serve(struct attempt *attempt, const struct reading *reading);
 
 /* An empty answer that stopped and was counted is the model's own. It passes where no fallback can give a better one.
@@ -139,6 +162,7 @@ struct translated {
 	struct slice written;
 	bool content, ended;
 	bool lacks_call_id;
+	bool no_memory;
 	bool stops_for_tools; /* although the provider gave another reason */
 	json_ref error;       /* the provider's own; the caller begins it as JSON_NONE, and the rest as zeros */
 };
@@ -148,6 +172,7 @@ int translate_delta(
 /* Reads a passthrough chunk's tool calls and finish. They replace the chunk's own if reader.calls_repaired. */
 int translate_calls(struct attempt *attempt, json_ref choices, struct translated *event);
 int translate_rest(struct attempt *attempt, struct translated *event); /* calls of choices that never finished */
+int translate_cut(struct attempt *attempt, struct translated *event);  /* the finish of an answer that cannot go on */
 int translate_end(struct attempt *attempt, struct slice members, struct slice *written, struct slice *last);
 
 /* events_end.c */
@@ -157,6 +182,7 @@ void events_pass(struct attempt *attempt, const struct translated *event);
 bool events_check_content(struct attempt *attempt); /* at the provider's end; false: the attempt has failed */
 void events_end_with(struct attempt *attempt, struct slice last);
 void events_end(struct attempt *attempt); /* writes the last events of the client's dialect */
+void events_cut(struct attempt *attempt); /* the same for a long answer that cannot go on */
 /* A writer that knows what the client has seen of `attempt`, which may be NULL, and of those that it continues. */
 struct chat_writer events_writer_behind(const struct attempt *attempt, struct arena *arena);
 

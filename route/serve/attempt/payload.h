@@ -32,6 +32,7 @@ struct payload {
 	struct payload_counts counts;
 	struct slice own_credential;    /* the caller's header lines, if the plan is to use them; else NULL data */
 	struct slice tools, tool_names; /* as struct chat_reader has them */
+	struct slice token_mark;        /* names the only deployment that can continue its answer; NULL data: none */
 	bool stream;
 	bool without_signatures; /* a provider could not read its signatures: they are left out */
 	bool is_form;            /* the body is announced as one */

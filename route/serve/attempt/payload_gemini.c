@@ -48,8 +48,8 @@ static int write_normal(struct payload *payload, const struct gemini_call *asked
 bool payload_normalize(struct payload *payload, struct api_error *refusal)
 {
 	struct request *request = payload->request;
-	const struct gemini_call asked = {
-		request_unescape(request, request->argument), gemini_method_of(request->route->path)};
+	const struct gemini_call asked = {request_unescape(request, request->argument),
+		gemini_method_of(request->route->path), &payload->token_mark};
 	int err;
 
 	if (asked.method == GEMINI_STREAM && !asks_for_events(request)) {
@@ -60,6 +60,10 @@ bool payload_normalize(struct payload *payload, struct api_error *refusal)
 	if (!payload_parse(payload, refusal))
 		return false;
 	err = write_normal(payload, &asked);
+	if (!err && payload->token_mark.data) {
+		payload->token_mark = arena_copy(&request->arena, payload->token_mark);
+		err = payload->token_mark.data ? 0 : -ENOMEM;
+	}
 	if (err)
 		*refusal = err == -EINVAL ? api_error_invalid(&payload->problem) : api_error_no_memory();
 	return !err;

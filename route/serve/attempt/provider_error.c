@@ -84,24 +84,73 @@ static void read_error(struct attempt *attempt, struct provider_error *error)
 		error->type = slice_cut(&type, ':');
 }
 
-static bool mentions(struct slice text, struct slice word)
+/* ---- what the gateway has added ---- */
+
+/* How a refusal names each member that the gateway adds to a request by itself. */
+static const struct {
+	enum refusable_option option;
+	struct slice name;
+} added_members[] = {
+	{OPTION_PROMPT_CACHE, SLICE_INIT("prompt_cache_key")},
+	{OPTION_PROMPT_CACHE, SLICE_INIT("cache_control")},
+	{OPTION_PROMPT_CACHE, SLICE_INIT("cachePoint")},
+	{OPTION_PROMPT_CACHE, SLICE_INIT("prompt caching")}, /* Bedrock */
+	{OPTION_SEALED_REASONING, SLICE_INIT("reasoning.encrypted_content")},
+	{OPTION_SEALED_REASONING, SLICE_INIT("Encrypted content is not supported")}, /* OpenAI */
+	{OPTION_STREAM_OPTIONS, SLICE_INIT("stream_options")},
+};
+
+/* A caller's own stream_options count as the gateway's if they ask for no more. */
+static unsigned added_options(const struct attempt *attempt)
 {
-	return text.size && memmem(text.data, text.size, word.data, word.size);
+	const struct dialect *dialect = attempt->candidate->dialect;
+	unsigned options = attempt->notes.uses_prompt_cache ? OPTION_PROMPT_CACHE : 0;
+
+	if (attempt->payload->stream && dialect->chat == &chat_openai && !attempt->payload->asked.more_stream_options)
+		options |= OPTION_STREAM_OPTIONS;
+	if (dialect->chat == &chat_responses && dialect_translates(attempt->request->dialect, dialect))
+		options |= OPTION_SEALED_REASONING;
+	return options;
 }
 
 /*
- * Whether the provider refuses `stream_options`. Without them every caller's streams may lose their usage, so one
- * caller must not be able to provoke this: the caller's options must be no more than the gateway's, and the deployment
- * remembers the refusal only once the retry has succeeded.
+ * Whether the deployment would refuse the member of every caller. It would not if it only objects to a mark's place in
+ * this request, or quotes the caller. Neither can be so for stream_options, which are the same in all requests.
  */
-static bool refuses_stream_options(const struct attempt *attempt, const struct provider_error *error)
+static bool refuses_for_all(const struct attempt *attempt, const struct provider_error *error, size_t member)
 {
-	const struct slice name = SLICE("stream_options");
+	static const char *const words[] = {"nrecognized", "nknown", "nsupported", "not supported", "Extra inputs",
+		"extraneous", "nexpected", "not allow"};
 
-	return attempt->payload->stream && attempt->candidate->dialect->chat == &chat_openai &&
-	       !attempt->payload->asked.more_stream_options &&
-	       (mentions(error->message, name) || mentions(error->param, name));
+	if (added_members[member].option == OPTION_STREAM_OPTIONS)
+		return true;
+	if (slice_contains(attempt->payload->body, added_members[member].name))
+		return false;
+	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+		if (slice_contains(error->message, slice_of_string(words[i])))
+			return true;
+	return false;
 }
+
+/* A server that validates by a schema names the member beside its message, and so somewhere in `raw`. */
+static bool leave_out_added(struct attempt *attempt, const struct provider_error *error)
+{
+	unsigned added = added_options(attempt) & ~(unsigned)attempt->left_out;
+
+	for (size_t i = 0; i < sizeof(added_members) / sizeof(added_members[0]); i++) {
+		struct slice name = added_members[i].name;
+		bool is_named = slice_contains(error->message, name) || slice_contains(error->param, name);
+
+		if (!(added & added_members[i].option) || (!is_named && !slice_contains(error->raw, name)))
+			continue;
+		if (!is_named || !refuses_for_all(attempt, error, i))
+			deployment_leave_out(attempt, OPTION_DOUBTFUL, false);
+		return deployment_leave_out(attempt, added_members[i].option, false);
+	}
+	return false;
+}
+
+/* ---- refusals ---- */
 
 /* Whether the refusal taught the gateway something to leave out of the next attempt. */
 static bool learn(struct attempt *attempt, const struct provider_error *error, enum error_cause cause)
@@ -121,7 +170,7 @@ static bool learn(struct attempt *attempt, const struct provider_error *error, e
 	if (dialect_refuses_effort(error))
 		return deployment_leave_out(attempt, OPTION_EFFORT, false);
 	/* This check is last: the refusals above may quote the caller, and their fix would be taken for this one's. */
-	return refuses_stream_options(attempt, error) && deployment_leave_out(attempt, OPTION_STREAM_OPTIONS, false);
+	return cause != CAUSE_TOO_LONG && leave_out_added(attempt, error);
 }
 
 static void take_refusal(struct attempt *attempt, const struct error_reading *reading)

@@ -59,6 +59,8 @@ static inline struct chat_target target_of(const struct attempt *attempt)
 	struct chat_target target = dialect_target(candidate->model, candidate->deployment, candidate->provider);
 
 	target.without_stream_options = attempt->left_out & OPTION_STREAM_OPTIONS;
+	if (attempt->left_out & OPTION_SEALED_REASONING) /* only a model that does not reason refuses it */
+		target.reasoning = false;
 	if (attempt->left_out & OPTION_EFFORT)
 		target.traits.thinking = THINKING_NEVER;
 	if (attempt->left_out & OPTION_SAMPLING) {
@@ -91,7 +93,7 @@ static struct fit fit_of(const struct attempt *attempt, struct chat_target *targ
 		.arena = &attempt->request->arena,
 		.provider = candidate->provider->name,
 		.without_signatures = payload->without_signatures,
-		.conversation = attempt->options.conversation,
+		.conversation = attempt->left_out & OPTION_PROMPT_CACHE ? 0 : attempt->options.conversation,
 	};
 }
 
@@ -125,11 +127,11 @@ static int write_for_gemini(
 	struct gemini_passing passing = {
 		.target = target, .without_signatures = payload->without_signatures, .notes = notes};
 
+	passing.to_vertex = attempt->candidate->dialect != &dialect_gemini;
 	if (payload->api == API_GEMINI)
 		passing.default_tokens = output_cap_tokens(attempt);
 	else
-		passing.purpose =
-			attempt->candidate->dialect == &dialect_gemini ? GEMINI_TO_COUNT : GEMINI_TO_COUNT_AT_VERTEX;
+		passing.purpose = passing.to_vertex ? GEMINI_TO_COUNT_AT_VERTEX : GEMINI_TO_COUNT;
 	gemini_write_passing(payload->json, &passing, body);
 	return 0;
 }
@@ -191,6 +193,7 @@ static int translate_chat(struct attempt *attempt)
 		return err;
 	keep_changes(attempt, &fit);
 	attempt->notes.uses_prompt_cache = fit.uses_prompt_cache;
+	attempt->limit_tokens = (uint64_t)chat->max_tokens;
 	return write_anew(attempt, chat, &target);
 }
 
@@ -512,10 +515,22 @@ int attempt_write_body(struct attempt *attempt)
 	return unknown_fields_write_body(attempt, write_with_defaults);
 }
 
+/* As Google's SDKs do, it repeats the first request with the token. The limit in it is that of the whole answer. */
+static int write_further_request(struct attempt *attempt)
+{
+	attempt->body[0] = iovec_of(attempt->long_answer->first_body);
+	attempt->body[1] = iovec_of(attempt->long_answer->body_end);
+	attempt->http.body = attempt->body;
+	attempt->http.body_count = 2;
+	return write_head(attempt);
+}
+
 int send_write_request(struct attempt *attempt)
 {
 	int err;
 
+	if (attempt->long_answer)
+		return write_further_request(attempt);
 	attempt->model_json = quoted(attempt, attempt->candidate->model->id, attempt->candidate->model->id_json);
 	if (!attempt->model_json.data)
 		return -ENOMEM;

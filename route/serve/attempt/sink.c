@@ -87,6 +87,12 @@ void attempt_serve(struct attempt *attempt)
 	attempt->state = ATTEMPT_SERVED;
 }
 
+void attempt_leave_unfinished(struct attempt *attempt)
+{
+	assert(attempt_is_receiving(attempt) && attempt->committed);
+	attempt->state = ATTEMPT_UNFINISHED;
+}
+
 bool sink_commit(struct attempt *attempt)
 {
 	assert(attempt_is_receiving(attempt) && !attempt->committed);

@@ -34,7 +34,7 @@ void timeouts_await_first_token(struct attempt *attempt)
 {
 	uint64_t wait_ns = attempt->candidate->provider->first_token_ns;
 
-	if (attempt->payload->stream && wait_ns && !upload_is_open(attempt->payload->upload) &&
+	if (attempt->payload->stream && wait_ns && !attempt->committed && !upload_is_open(attempt->payload->upload) &&
 		!may_be_silent(attempt->candidate))
 		timer_arm(request_timers(attempt->request), &attempt->first_token_timer,
 			request_now_ns(attempt->request) + wait_ns);

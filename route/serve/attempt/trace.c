@@ -70,6 +70,8 @@ void trace_set_headers(const struct attempt *attempt, struct upstream_request *u
 
 static void describe_outcome(const struct attempt *attempt, struct span *span)
 {
+	const struct usage usage = attempt_whole_usage(attempt);
+
 	span->failed = attempt->state == ATTEMPT_FAILED;
 	if (span->failed) {
 		span_set_text(span, SPAN_ERROR, slice_of_string(failure_kind_name(attempt->failure.kind)));
@@ -82,11 +84,11 @@ static void describe_outcome(const struct attempt *attempt, struct span *span)
 	}
 	if (span->stream && attempt->committed)
 		span->numbers[SPAN_FIRST_CHUNK_NS] = attempt->committed_ns - attempt->whole.begun_ns;
-	span->numbers[SPAN_INPUT_TOKENS] = attempt->usage.prompt_tokens;
-	span->numbers[SPAN_OUTPUT_TOKENS] = attempt->usage.completion_tokens;
-	span->numbers[SPAN_CACHE_READ_TOKENS] = attempt->usage.cached_tokens;
-	span->numbers[SPAN_CACHE_WRITE_TOKENS] = attempt->usage.cache_write_tokens;
-	span->numbers[SPAN_REASONING_TOKENS] = attempt->usage.reasoning_tokens;
+	span->numbers[SPAN_INPUT_TOKENS] = usage.prompt_tokens;
+	span->numbers[SPAN_OUTPUT_TOKENS] = usage.completion_tokens;
+	span->numbers[SPAN_CACHE_READ_TOKENS] = usage.cached_tokens;
+	span->numbers[SPAN_CACHE_WRITE_TOKENS] = usage.cache_write_tokens;
+	span->numbers[SPAN_REASONING_TOKENS] = usage.reasoning_tokens;
 }
 
 /* The client's limit or the gateway's cap, whichever is lower. 0: there is none. */

@@ -173,6 +173,18 @@ static bool restore_event(struct translation *translation, struct chat_event *ev
 	return true;
 }
 
+/* Whether a further request can continue the answer, so that its client gets no finish yet. */
+static bool goes_on(struct translation *translation)
+{
+	struct attempt *attempt = translation->attempt;
+	int result = 0;
+
+	if (!attempt->long_answer || long_answer_is(attempt, LONG_ANSWER_GOES_ON))
+		result = long_answer_take_finish(attempt, &attempt->stream.reader.usage);
+	translation->result->no_memory = result < 0;
+	return result > 0;
+}
+
 static void on_event(struct chat_sink *sink, const struct chat_event *told)
 {
 	struct translation *translation = container_of(sink, struct translation, sink);
@@ -189,6 +201,8 @@ static void on_event(struct chat_sink *sink, const struct chat_event *told)
 	case CHAT_EVENT_START:
 		break;
 	case CHAT_EVENT_FINISH:
+		if (goes_on(translation))
+			return;
 		take_finish(translation, &event);
 		break;
 	case CHAT_EVENT_SIGNATURE:
@@ -275,7 +289,7 @@ int translate_event(struct attempt *attempt, struct translated *event)
 
 	begin_reading(&translation, attempt, event);
 	err = attempt->candidate->dialect->chat->read_event(&stream->reader, attempt->payload->json, &translation.sink);
-	if (take_usage(attempt, event) < 0)
+	if (take_usage(attempt, event) < 0 || event->no_memory)
 		err = -ENOMEM;
 	if (!attempt->translates)
 		stream->writer.kept.sequence = stream->reader.sequence;
@@ -327,6 +341,13 @@ int translate_rest(struct attempt *attempt, struct translated *event)
 			err = call_pieces_finish(&telling, CHAT_FINISH_TOOLS);
 	}
 	return end_reading(&translation, err);
+}
+
+int translate_cut(struct attempt *attempt, struct translated *event)
+{
+	const struct chat_event finish = {.kind = CHAT_EVENT_FINISH, .finish = CHAT_FINISH_LENGTH, .error = JSON_NONE};
+
+	return translate_delta(attempt, &finish, event);
 }
 
 int translate_end(struct attempt *attempt, struct slice members, struct slice *written, struct slice *last)

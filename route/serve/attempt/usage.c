@@ -71,7 +71,7 @@ int attempt_read_billing(struct attempt *attempt)
 /* Items show that the provider counted, even if the usage is 0, as it is for a call that only compacted. */
 static bool has_items(const struct attempt *attempt)
 {
-	return attempt->notes.items && attempt->notes.items->count;
+	return attempt->notes.items && attempt->notes.items->count && !attempt->long_answer;
 }
 
 void attempt_estimate_prompt(struct attempt *attempt)
@@ -162,6 +162,10 @@ void attempt_count_unfinished_usage(struct attempt *attempt)
 {
 	if (attempt->vectors && attempt->translates && !attempt->committed)
 		vectors_estimate_usage(attempt);
+	else if (attempt->long_answer && !attempt->usage.present && !attempt->output_bytes &&
+		 !attempt_may_be_billed(attempt))
+		attempt->usage = (struct usage){
+			.present = true, .tier = attempt->usage.tier, .estimated = attempt_was_hung_up_on(attempt)};
 	else if (has_interim_usage(attempt) || (attempt->state == ATTEMPT_FAILED && attempt->failure.too_large))
 		count_partial_usage(attempt);
 }
@@ -236,7 +240,7 @@ bool attempt_failure_is_billed(const struct attempt *attempt)
 {
 	const struct usage *usage = &attempt->usage;
 
-	if (attempt_may_be_billed(attempt))
+	if (attempt_may_be_billed(attempt) || attempt->long_answer)
 		return true;
 	if (!usage->present)
 		return has_items(attempt);
@@ -262,7 +266,7 @@ void attempt_frame(const struct attempt *attempt, struct slice members, struct c
 	payload_frame(attempt->payload, frame);
 	frame->model_json = attempt->model_json;
 	frame->members = members;
-	frame->usage = attempt->usage;
+	frame->usage = attempt_whole_usage(attempt);
 	frame->usage.present = true;
 	if (attempt->options.continues)
 		usage_add_tokens(&frame->usage, attempt->options.usage_before);

@@ -1,7 +1,7 @@
 /*
  * The steps that make attempts: one candidate after another, until one serves or none is left. A hedge is a second
- * attempt beside the first; a continuation follows a stream that broke; a repeat follows the last candidate. This file
- * is the sink of every attempt.
+ * attempt beside the first; a continuation follows a stream that broke; a repeat follows the last candidate. An attempt
+ * with a long answer comes back here before each further request. This file is the sink of every attempt.
  */
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/guardrails/guard.h"
@@ -79,7 +79,8 @@ void model_cancel(struct call *base)
 		attempt = rival;
 	keep_only(call, attempt);
 	/* Embeddings have the usage of their earlier batches while they wait for the next. */
-	if (call->base.outcome == OUTCOME_ABANDONED && (attempt->usage.present || attempt_may_be_billed(attempt)))
+	if (call->base.outcome == OUTCOME_ABANDONED &&
+		(attempt->usage.present || attempt->long_answer || attempt_may_be_billed(attempt)))
 		unfinished_charge(call, attempt);
 	attempt_cancel(attempt, DEPLOYMENT_ABANDONED);
 	hand_on_place(call, attempt);
@@ -159,6 +160,7 @@ static const struct attempt_sink sink = {
 	.bytes = on_bytes,
 	.summarize = on_summarize,
 	.may_hold = on_may_hold,
+	.unfinished = on_ended,
 	.served = on_ended,
 	.failed = on_ended,
 };
@@ -386,12 +388,26 @@ static enum call_step pause_or_give_up(struct model_call *call)
 	return repeat_pause(call) ? CALL_WAIT : room_or_refusal(call, give_up(call));
 }
 
+/* Nothing more is bought for a client that has left. */
+static enum call_step go_on_answering(struct model_call *call, struct attempt *attempt)
+{
+	enum admission admission =
+		call->body.usage_wait ? ADMISSION_REFUSED : budget_admit_further(call, attempt->candidate);
+
+	if (admission == ADMISSION_PENDING)
+		return CALL_WAIT;
+	attempt_go_on(attempt, admission == ADMITTED);
+	return CALL_NEXT;
+}
+
 enum call_step step_attempt(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 	const struct candidate *candidate;
 	bool may_go_on = true;
 
+	if (call->attempts.latest && attempt_waits_to_go_on(call->attempts.latest))
+		return go_on_answering(call, call->attempts.latest);
 	assert(!call->attempts.latest || !attempt_is_running(call->attempts.latest));
 	if (call->attempts.repeat && timer_armed(&call->attempts.repeat->timer))
 		return CALL_WAIT; /* a credential's owner shard replied during the pause */
@@ -430,10 +446,12 @@ void attempts_reorder(struct model_call *call, const struct candidate *failed, c
 {
 	unsigned index = (unsigned)(failed - call->plan.candidates);
 
-	if (failure->try_same_again)
+	if (failure->try_same_again) {
 		call->attempts.next_candidate = index;
-	else if (failure->provider_fault && !call_has_failover(call))
+		call->attempts.excused_count++; /* the gateway wrote what was refused, and does so only once */
+	} else if (failure->provider_fault && !call_has_failover(call)) {
 		plan_other_provider_first(&call->plan, index, call->attempts.next_candidate);
+	}
 }
 
 static void note_failure(struct model_call *call, const struct attempt *attempt)
@@ -530,6 +548,10 @@ enum call_step step_attempt_ended(struct call *base)
 
 	if (attempt->state == ATTEMPT_SERVED)
 		return call->body.usage_wait ? unfinished_take_usage(call) : CALL_NEXT;
+	if (attempt_waits_to_go_on(attempt)) {
+		budget_price_further(call, attempt);
+		return CALL_ATTEMPT;
+	}
 	assert(attempt->state == ATTEMPT_FAILED);
 	note_failure(call, attempt);
 	if (call->stream.first_content_ns)

@@ -102,6 +102,12 @@ static struct slice fallback_reason(struct model_call *call)
 
 static struct slice reason_of(struct model_call *call)
 {
+	const struct long_answer *whole = call->attempts.latest->long_answer;
+
+	if (whole && whole->state == LONG_ANSWER_BROKEN)
+		return SLICE("a further request for a long response failed");
+	if (whole && whole->state == LONG_ANSWER_UNPAID)
+		return SLICE("no further request for a long response was paid for");
 	if (call->attempts.broken)
 		return SLICE("the next candidate continued a broken stream");
 	if (call->base.outcome == OUTCOME_SERVED && call->base.receipt.attempt_count)

@@ -50,6 +50,10 @@ static inline bool price_applies(const struct model_call *call, const struct can
 /* budget.c */
 enum admission budget_admit(struct model_call *call, const struct candidate *candidate);
 
+/* For a long answer. The first charges the requests so far and prices the next one; the second reserves for that. */
+void budget_price_further(struct model_call *call, struct attempt *attempt);
+enum admission budget_admit_further(struct model_call *call, const struct candidate *candidate);
+
 /* Reserves free tokens for an output of `output_tokens`. A replay never caps an output. */
 void budget_draw_replayed(struct model_call *call, const struct candidate *candidate, uint64_t output_tokens);
 

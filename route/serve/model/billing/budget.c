@@ -113,7 +113,8 @@ static const struct allowance *allowance_of(const struct model_call *call, const
 {
 	const struct charge *earlier = &call->bill.earlier;
 
-	if (earlier->cost.total_nusd || earlier->free_tokens || call->bill.earlier_unaccounted_nusd)
+	if (earlier->cost.total_nusd || earlier->free_tokens || call->bill.earlier_unaccounted_nusd ||
+		(call->attempts.latest && call->attempts.latest->long_answer))
 		return NULL;
 	return bill_allowance(call, candidate->model);
 }
@@ -303,6 +304,35 @@ enum admission budget_admit(struct model_call *call, const struct candidate *can
 	if (admission != ADMITTED || !budget->open_ended || call->inputs.replayed)
 		return admission;
 	return reserve_output(call, candidate);
+}
+
+/* ---- a long answer ---- */
+
+/* The next request has all that was written in its prompt, and may write the rest of the answer's limit. */
+void budget_price_further(struct model_call *call, struct attempt *attempt)
+{
+	struct candidate *candidate = &call->plan.candidates[attempt->candidate - call->plan.candidates];
+	const struct usage_items *requests = attempt->notes.items;
+	struct call_budget *budget = &call->budget;
+
+	bill_add(call, attempt, bill_cost(call, attempt));
+	if (!candidate->most_nusd || !output_is_priced(call, candidate))
+		return;
+	attempt->long_answer->cost_nusd = call->base.charge.cost.total_nusd - call->bill.earlier.cost.total_nusd;
+	budget->prompt_tokens += requests->list[requests->count - 1].usage.completion_tokens;
+	budget->output_tokens = attempt->limit_tokens
+					? attempt->limit_tokens - attempt->long_answer->usage.completion_tokens
+					: output_model_tokens(candidate->model);
+	budget->asked_for = NULL;
+	candidate->most_nusd = add_nusd(attempt->long_answer->cost_nusd,
+		price_most_nusd(call, candidate->model, budget->prompt_tokens, budget->output_tokens));
+}
+
+enum admission budget_admit_further(struct model_call *call, const struct candidate *candidate)
+{
+	if (call->base.limits.key.ask.price_count == 0)
+		return ADMITTED;
+	return call->budget.extending ? ADMISSION_PENDING : reserve_least(call, candidate);
 }
 
 /* ---- a replay ---- */

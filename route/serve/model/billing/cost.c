@@ -80,7 +80,7 @@ struct usage cost_counted_usage(const struct attempt *attempt)
 	struct usage usage = attempt->usage;
 
 	for (unsigned i = 0; items && i < items->count; i++)
-		if (items->list[i].kind == USAGE_ITEM_COMPACTION)
+		if (items->list[i].kind == USAGE_ITEM_COMPACTION || items->list[i].kind == USAGE_ITEM_EARLIER)
 			usage_add_tokens(&usage, &items->list[i].usage);
 	return usage;
 }

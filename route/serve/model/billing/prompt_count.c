@@ -247,7 +247,7 @@ void prompt_count_learn(struct model_call *call, const struct attempt *served)
 	if (call->body.count->query)
 		count_query_refund(call);
 	if (usage->present && !usage->estimated && usage->prompt_tokens && usage->prompt_tokens <= UINT32_MAX &&
-		!call->payload.without_signatures && call->payload.api != API_COMPACT)
+		!call->payload.without_signatures && call->payload.api != API_COMPACT && !served->long_answer)
 		remember(call, served->candidate, usage->prompt_tokens);
 }
 

@@ -75,6 +75,8 @@ static int64_t beyond_charge_nusd(const struct model_call *call, const struct at
 	}
 	if (attempt->notes.prompt_counted)
 		return most_nusd - tokens_nusd(call, attempt, prompt_tokens, usage->completion_tokens);
+	if (attempt->long_answer) /* its charge includes its earlier requests */
+		most_nusd = add_nusd(most_nusd, attempt->long_answer->cost_nusd);
 	return most_nusd - (call->base.charge.cost.total_nusd - call->bill.earlier.cost.total_nusd);
 }
 

@@ -41,7 +41,7 @@ struct cache_entry cache_entry_of(const struct model_call *call)
 		.stored_ns = wall_ns,
 		.expires_ns = wall_ns + call->cache->policy.settings.ttl_s * NS_PER_S,
 		.cost_nusd = call->base.charge.cost.total_nusd - call->bill.earlier.cost.total_nusd,
-		.usage = attempt->usage,
+		.usage = attempt_whole_usage(attempt),
 		.server = cache_server_of(attempt->candidate->provider),
 		.workspace = slice_of_string(call->request->key->workspace),
 		.key_id = slice_of_string(call->request->key->id),

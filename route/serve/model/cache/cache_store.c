@@ -132,7 +132,8 @@ static enum call_step store_answer(struct model_call *call)
 	if (!take_answer(call, entry))
 		return land(call, FLIGHT_UNSHARED);
 	if (!is_whole(call, entry)) /* followers asked for the same limit, but have budgets of their own */
-		return land(call, call->budget.output_cap_tokens ? FLIGHT_FAILED : FLIGHT_DONE);
+		return land(call, call->budget.output_cap_tokens || call->attempts.latest->long_answer ? FLIGHT_FAILED
+												       : FLIGHT_DONE);
 	return is_kept(call) ? call_offload(&call->base, cache_entry_answer_bytes(entry), encode_answer, put_answer)
 			     : land(call, FLIGHT_DONE);
 }

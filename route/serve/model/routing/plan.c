@@ -3,6 +3,7 @@
 #include "route/serve/model/intake/intake.h"
 #include "route/serve/model/routing/routing.h"
 
+#include "proto/llm/gemini/client.h"
 #include "route/serve/model/routing/provider_objects.h"
 #include "route/serve/model/routing/prompt_cache.h"
 #include "route/serve/model/replay/recall.h"
@@ -250,6 +251,15 @@ static bool refuse_images(struct payload *payload)
 	return false;
 }
 
+static bool refuse_token(struct payload *payload)
+{
+	payload->problem = (struct api_problem){SLICE("unsupported_feature"),
+		SLICE("The deployment that made this 'continuationToken' does not serve this request. Send the request "
+		      "that got the token, or begin again without it."),
+		SLICE("continuationToken")};
+	return false;
+}
+
 /* The chat is read only where a candidate may lack something: a foreign dialect, or a model that lists what it can do.
  */
 static bool can_serve(struct model_call *call, const struct candidate *candidate)
@@ -258,6 +268,8 @@ static bool can_serve(struct model_call *call, const struct candidate *candidate
 	bool translated = dialect_translates(payload->request->dialect, candidate->dialect);
 	uint32_t has;
 
+	if (payload->token_mark.data && !gemini_mark_names(payload->token_mark, plan_attempt_name(candidate)))
+		return refuse_token(payload);
 	if (!payload_is_chat(payload) ||
 		(!translated && candidate->model->capabilities.count == 0 && !candidate->dialect->lacks))
 		return true;
