@@ -118,6 +118,23 @@ static bool lacks_type(void *context, json_ref file)
 	return mock_find(context, file, "mimeType") == JSON_NONE;
 }
 
+static bool lacks_role(void *context, json_ref content)
+{
+	return mock_find(context, content, "role") == JSON_NONE;
+}
+
+/* The members are those that Google's SDK refuses to send to Vertex. */
+static bool check_gemini_members(struct mock_connection *c, struct json_parser *p)
+{
+	if (mock_find(p, 0, "store|cacheControl") != JSON_NONE ||
+		mock_find(p, 0, "contents.*.parts.*.partMetadata") != JSON_NONE ||
+		mock_find(p, 0, "generationConfig.enableEnhancedCivicAnswers") != JSON_NONE)
+		return refuse(c, 400, "Invalid JSON payload received. Unknown name: Cannot find field.");
+	if (mock_select(p, 0, SLICE("contents.*"), &(struct mock_filter){lacks_role, p}) != JSON_NONE)
+		return refuse(c, 400, "Please use a valid role: user, model.");
+	return true;
+}
+
 static bool check_gemini(struct mock_connection *c, struct json_parser *p, struct slice method)
 {
 	c->request.stream = is(method, "streamGenerateContent");
@@ -129,7 +146,7 @@ static bool check_gemini(struct mock_connection *c, struct json_parser *p, struc
 	if (mock_select(p, 0, SLICE("contents.*.parts.*.fileData"), &(struct mock_filter){lacks_type, p}) != JSON_NONE)
 		return refuse(
 			c, 400, "Unable to submit request because it has an empty mimeType parameter in fileData.");
-	return true;
+	return check_gemini_members(c, p);
 }
 
 bool mock_vertex_read_model(struct mock_connection *c)

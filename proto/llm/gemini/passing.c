@@ -10,7 +10,7 @@ struct copy {
 	const struct json_parser *p;
 	const struct gemini_passing *passing;
 	struct text *out;
-	bool turn_has_call;
+	bool to_vertex, turn_has_call;
 };
 
 /* Writes a member, another one in its place, or nothing. */
@@ -53,6 +53,18 @@ static void descend(struct copy *c, json_ref member, struct slice name, copy_mem
 	copy_value(c, member, copy);
 }
 
+/* Vertex refuses what only the Gemini API has. */
+static void keep_if_known(struct copy *c, json_ref member, struct slice name)
+{
+	static const char *const lacked[] = {
+		"store", "cacheControl", "partMetadata", "enableEnhancedCivicAnswers", NULL};
+
+	if (c->to_vertex && slice_is_among(name, lacked))
+		chat_drop(c->passing->notes, name);
+	else
+		keep(c, member, name);
+}
+
 /* ---- contents ---- */
 
 static void copy_in_call(struct copy *c, json_ref member, struct slice name)
@@ -69,7 +81,7 @@ static void copy_in_part(struct copy *c, json_ref member, struct slice name)
 		 (c->passing->without_signatures && slice_equal(name, SLICE("thoughtSignature"))))
 		chat_drop(c->passing->notes, SLICE("thoughtSignature"));
 	else
-		keep(c, member, name);
+		keep_if_known(c, member, name);
 }
 
 /* From Gemini 3 on, a turn's first call needs a signature. */
@@ -80,7 +92,6 @@ static void copy_part(struct copy *c, json_ref part)
 	bool is_signed =
 		!passing->without_signatures && json_member(c->p, part, SLICE("thoughtSignature")) != JSON_NONE;
 
-	gemini_separate(c->out);
 	copy_value(c, part, copy_in_part);
 	if (calls && !is_signed && !c->turn_has_call && passing->target->traits.thinking == THINKING_BY_EFFORT &&
 		!c->out->full) {
@@ -91,17 +102,34 @@ static void copy_part(struct copy *c, json_ref part)
 		calls || (c->turn_has_call && json_member(c->p, part, SLICE("functionResponse")) == JSON_NONE);
 }
 
-static void copy_in_content(struct copy *c, json_ref member, struct slice name)
+static void copy_list(struct copy *c, json_ref list, struct slice name, void (*copy)(struct copy *c, json_ref element))
 {
-	if (!slice_equal(name, SLICE("parts")) || json_type(c->p, member) != JSON_ARRAY) {
-		keep(c, member, name);
-		return;
-	}
 	gemini_write_key(c->out, name);
 	text_char(c->out, '[');
-	for (json_ref part = json_first(c->p, member); part != JSON_NONE; part = json_next(c->p, part))
-		copy_part(c, part);
+	for (json_ref v = json_first(c->p, list); v != JSON_NONE; v = json_next(c->p, v)) {
+		gemini_separate(c->out);
+		copy(c, v);
+	}
 	text_char(c->out, ']');
+}
+
+static void copy_in_content(struct copy *c, json_ref member, struct slice name)
+{
+	if (slice_equal(name, SLICE("parts")) && json_type(c->p, member) == JSON_ARRAY)
+		copy_list(c, member, name, copy_part);
+	else
+		keep(c, member, name);
+}
+
+/* The Gemini API takes a content without a role for the user's, and Vertex refuses it. */
+static void copy_content(struct copy *c, json_ref content)
+{
+	copy_value(c, content, copy_in_content);
+	if (c->to_vertex && json_member(c->p, content, SLICE("parts")) != JSON_NONE &&
+		json_member(c->p, content, SLICE("role")) == JSON_NONE && !c->out->full) {
+		c->out->size--;
+		text_literal(c->out, ",\"role\":\"user\"}");
+	}
 }
 
 /* ---- schemas: `nullable` gets Google's spelling back ---- */
@@ -175,7 +203,7 @@ static void copy_in_options(struct copy *c, json_ref member, struct slice name)
 	else if (slice_equal(name, SLICE("responseSchema")))
 		descend(c, member, name, copy_in_schema);
 	else if (!slice_equal(name, SLICE("maxOutputTokens")))
-		keep(c, member, name);
+		keep_if_known(c, member, name);
 }
 
 /* 0: there is none. */
@@ -214,18 +242,17 @@ static void write_options(struct copy *c)
 
 static void copy_in_request(struct copy *c, json_ref member, struct slice name)
 {
-	static const struct slice left_out[] = {SLICE_INIT("model"), SLICE_INIT("stream"),
-		SLICE_INIT("generationConfig"), SLICE_INIT("x-routing-hints"), SLICE_INIT("x-fallback-chain")};
+	static const char *const left_out[] = {
+		"model", "stream", "generationConfig", "x-routing-hints", "x-fallback-chain", NULL};
 
-	for (size_t i = 0; i < sizeof(left_out) / sizeof(left_out[0]); i++)
-		if (slice_equal(name, left_out[i]))
-			return;
+	if (slice_is_among(name, left_out))
+		return;
 	if (slice_equal(name, SLICE("contents")))
-		descend(c, member, name, copy_in_content);
+		copy_list(c, member, name, copy_content);
 	else if (slice_equal(name, SLICE("tools")))
 		descend(c, member, name, copy_in_tool);
 	else if (c->passing->purpose != GEMINI_TO_COUNT_AT_VERTEX || slice_equal(name, SLICE("systemInstruction")))
-		keep(c, member, name);
+		keep_if_known(c, member, name);
 	else
 		chat_drop(c->passing->notes, name);
 }
@@ -235,6 +262,7 @@ void gemini_write_passing(const struct json_parser *p, const struct gemini_passi
 	struct copy c = {.p = p, .passing = passing, .out = out};
 	bool wraps = passing->purpose == GEMINI_TO_COUNT;
 
+	c.to_vertex = passing->to_vertex || passing->purpose == GEMINI_TO_COUNT_AT_VERTEX;
 	text_string(out, wraps ? "{\"generateContentRequest\":{\"model\":" : "{");
 	if (wraps)
 		gemini_write_model(out, passing->target->model);
