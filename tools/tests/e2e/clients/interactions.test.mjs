@@ -106,6 +106,12 @@ const withSimulator = {
     }
   }),
 
+  "a response that takes Gemini several requests is one interaction": (world) => bothWays([GEMINI], async (how) => {
+    const answer = await create(google(world), { ...how, input: "Say hello. [mock-per-request-10]" });
+    assert.match(textOf(answer), WORDS);
+    assert.deepEqual([answer.status, answer.usage.total_output_tokens, typeof (await sent(world)).continuationToken], ["completed", 26, "string"]);
+  }),
+
   async "a stored interaction is read and deleted by its key alone, under both versions"(world) {
     const other = await makeKey(world, "other", {});
     for (const version of ["v1", "v1beta"]) {
