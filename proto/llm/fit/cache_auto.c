@@ -142,7 +142,7 @@ static bool block_takes_mark(const struct passthrough *passthrough, json_ref blo
 
 	if (slice_equal(type, SLICE("text")))
 		return !fit_is_blank(passthrough, json_member(passthrough->p, block, SLICE("text")));
-	return fit_is_listed(types, type);
+	return slice_is_among(type, types);
 }
 
 /* Returns the last block of a content that takes a mark, the content itself if it is a string, or `otherwise`. */

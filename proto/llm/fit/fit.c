@@ -67,14 +67,6 @@ void fit_drop(struct fit *fit, struct slice *value, struct slice name)
 	*value = SLICE_NONE;
 }
 
-bool fit_is_listed(const char *const *list, struct slice word)
-{
-	for (; list && *list; list++)
-		if (slice_equal(word, slice_of_string(*list)))
-			return true;
-	return false;
-}
-
 static bool take_from_dropped(struct chat *chat, struct slice name)
 {
 	for (unsigned i = 0; i < chat->dropped_count; i++) {

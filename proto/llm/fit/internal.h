@@ -17,7 +17,6 @@ bool fit_open_chat(struct fit *fit);
 bool fit_open_changes(struct fit *fit);
 void fit_note(struct fit *fit, struct slice name);
 void fit_drop(struct fit *fit, struct slice *value, struct slice name); /* clears *value, and notes it if it was set */
-bool fit_is_listed(const char *const *list, struct slice word);
 
 static inline bool fit_wants_reasoning(const struct fit *fit)
 {

@@ -54,7 +54,7 @@ void fit_options(struct fit *fit, enum fit_ending ending)
 		chat->stop_count = 0;
 		fit_note(fit, SLICE("stop"));
 	}
-	if (fit->rules->fields && !fit_is_listed(fit->rules->fields, SLICE("verbosity")))
+	if (fit->rules->fields && !slice_is_among(SLICE("verbosity"), fit->rules->fields))
 		fit_drop(fit, &chat->verbosity, chat->verbosity_param);
 	chat->user = fit_user(fit, chat->user);
 }

@@ -107,7 +107,7 @@ static void find_fields(struct root *root, const struct api_request *request)
 		if (v == request->model_value || v == request->stream_value || v == request->stream_options)
 			continue;
 		key = json_key(p, v);
-		if (known && !fit_is_listed(known, key) && !json_is_edited(root->edits, root->passthrough.p, v)) {
+		if (known && !slice_is_among(key, known) && !json_is_edited(root->edits, root->passthrough.p, v)) {
 			edit(root, v, fit_map_drop(&root->passthrough, v));
 			continue;
 		}

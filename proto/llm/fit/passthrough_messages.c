@@ -65,7 +65,7 @@ static struct slice map_chat_member(struct passthrough *passthrough, json_ref me
 	const char *const *known = passthrough->fit->rules->message_fields;
 	struct slice key = json_key(passthrough->p, member);
 
-	if (known && !fit_is_listed(known, key))
+	if (known && !slice_is_among(key, known))
 		return fit_map_drop(passthrough, member);
 	if (known && slice_equal(key, SLICE("content")))
 		return fit_map(passthrough, member, map_part);
@@ -260,7 +260,7 @@ static struct slice map_block(struct passthrough *passthrough, json_ref block)
 	if (slice_equal(type, SLICE("redacted_thinking")))
 		return map_thought(passthrough, block, SLICE("data"));
 	passthrough->calling |= slice_equal(type, SLICE("tool_use"));
-	return fit_is_listed(fitted, type) ? fit_map(passthrough, block, map_block_member) : FIT_SAME;
+	return slice_is_among(type, fitted) ? fit_map(passthrough, block, map_block_member) : FIT_SAME;
 }
 
 static struct slice map_marked_block(struct passthrough *passthrough, json_ref block)

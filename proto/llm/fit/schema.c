@@ -216,7 +216,7 @@ static bool take_place(json_ref *place, json_ref member)
 static bool can_keep(const struct reduction *r, const struct keyword *keyword, json_ref member, struct places *places)
 {
 	if (keyword->values)
-		return fit_is_listed(keyword->values, json_raw(r->p, member));
+		return slice_is_among(json_raw(r->p, member), keyword->values);
 	if (keyword->shape == LIST_OF_ONE)
 		return true;
 	if (places->constant && slice_equal(keyword->name, SLICE("enum")))

@@ -5,6 +5,7 @@
  *   - `model` and `stream` are members, as in the other APIs.
  *   - The protocol's names are in camel case, its lists are arrays, and it has no nulls.
  *   - Media are in the standard alphabet of base64, and schemas name their types in lower case.
+ *   - No enum of the protocol is a number, and the members of an integer's `enum` are.
  *   - A schema's `nullable` part is an `anyOf` of that part and GEMINI_NULL_SCHEMA, as JSON Schema has it.
  *   - Packed thoughts (thoughts.h) are the part's `thinking_blocks`, so that guardrails can read them.
  *   - A `continuationToken` is Google's own, without the gateway's mark.

@@ -109,12 +109,13 @@ static void write_type(struct writing *w, json_ref value)
 /* Google's libraries write integers of 64 bits as strings. */
 static void write_count(struct writing *w, json_ref value)
 {
-	struct slice digits = json_string(w->p, value);
+	struct slice number = json_string(w->p, value),
+		     digits = slice_after(number, slice_starts_with(number, SLICE("-")));
 	bool is_number = digits.size == 1 || (digits.size && digits.data[0] != '0');
 
 	for (size_t i = 0; i < digits.size; i++)
 		is_number &= isdigit((unsigned char)digits.data[i]) != 0;
-	text_add(w->out, is_number && digits.size < 19 ? digits : json_raw(w->p, value));
+	text_add(w->out, is_number && digits.size < 19 ? number : json_raw(w->p, value));
 }
 
 static void write_schemas(struct writing *w, json_ref value)
@@ -134,6 +135,14 @@ static void write_properties(struct writing *w, json_ref object)
 		write_schema(w, m);
 	}
 	text_char(w->out, '}');
+}
+
+/* Google's Schema has the members of every enum as strings, and no integer equals one of those. */
+static bool is_integer(const struct json_parser *p, json_ref schema)
+{
+	struct slice type = chat_member_json(p, schema, SLICE("type"));
+
+	return slice_equal_nocase(type, SLICE("\"integer\"")) || slice_equal(type, SLICE("3"));
 }
 
 static void write_keywords(struct writing *w, json_ref schema, json_ref left_out)
@@ -158,7 +167,10 @@ static void write_keywords(struct writing *w, json_ref schema, json_ref left_out
 		if (m == left_out)
 			continue;
 		gemini_write_key(w->out, name);
-		row_of(keywords, name)->write(w, m);
+		if (slice_equal(name, SLICE("enum")) && is_integer(w->p, schema))
+			write_list(w, m, write_count);
+		else
+			row_of(keywords, name)->write(w, m);
 	}
 	text_char(w->out, '}');
 }

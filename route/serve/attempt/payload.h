@@ -122,7 +122,8 @@ bool payload_read_counts(struct payload *payload, struct api_error *refusal);
 /* Lowers each token limit above `tokens` that has no edit yet. The view holds the payload. 0; -ENOMEM. */
 int payload_lower_limits(const struct payload *payload, uint64_t tokens, struct json_edits *edits);
 
-/* payload_gemini.c, for a client of Gemini's API: see proto/llm/gemini/client.h. Both use the request's route. */
+/* payload_gemini.c, for a client of Gemini's API: see proto/llm/gemini/client.h. They use the request's route. */
+bool payload_asks_for_array(const struct payload *payload);                 /* for a stream that has no events */
 bool payload_normalize(struct payload *payload, struct api_error *refusal); /* before payload_read() */
 /* Turns OpenAI's list of vectors, which such a call was served with, into Google's. */
 struct response;

@@ -12,12 +12,12 @@
 
 enum { FRAME_BYTES = 1024, GROWTHS_MAX = 5 };
 
-static bool asks_for_events(const struct request *request)
+bool payload_asks_for_array(const struct payload *payload)
 {
-	for (struct slice rest = request->http->head.query; rest.size;)
+	for (struct slice rest = payload->request->http->head.query; rest.size;)
 		if (slice_equal(slice_cut(&rest, '&'), SLICE("alt=sse")))
-			return true;
-	return false;
+			return false;
+	return gemini_method_of(payload->request->route->path) == GEMINI_STREAM;
 }
 
 /* The normal form is about as large as the request, unless packed thoughts need many escapes. */
@@ -52,11 +52,6 @@ bool payload_normalize(struct payload *payload, struct api_error *refusal)
 		gemini_method_of(request->route->path), &payload->token_mark};
 	int err;
 
-	if (asked.method == GEMINI_STREAM && !asks_for_events(request)) {
-		*refusal = api_error_of(400, SLICE("invalid_query"),
-			SLICE("The gateway streams only server-sent events. Add ?alt=sse to the path."), SLICE("alt"));
-		return false;
-	}
 	if (!payload_parse(payload, refusal))
 		return false;
 	err = write_normal(payload, &asked);

@@ -75,6 +75,8 @@ void model_end_with_error(struct call *base)
 		base->last_bytes = guard_pass_error(call, base->last_bytes);
 	if (call_is_interaction(call))
 		interaction_reshape_end(call);
+	if (call_streams_array(call))
+		array_reshape_end(call);
 }
 
 static bool refusal_counts(const struct model_call *call)
@@ -118,5 +120,7 @@ enum call_step step_model_answer(struct call *base)
 		unfinished_end(call);
 	if (call_is_interaction(call) && (base->outcome == OUTCOME_SERVED || base->outcome == OUTCOME_REPLAYED))
 		return interaction_answer(call);
+	if (call_streams_array(call) && (base->outcome == OUTCOME_SERVED || base->outcome == OUTCOME_REPLAYED))
+		array_reshape_end(call);
 	return step_answer(base);
 }

@@ -446,12 +446,12 @@ void attempts_reorder(struct model_call *call, const struct candidate *failed, c
 {
 	unsigned index = (unsigned)(failed - call->plan.candidates);
 
-	if (failure->try_same_again) {
+	if (failure->try_same_again)
 		call->attempts.next_candidate = index;
-		call->attempts.excused_count++; /* the gateway wrote what was refused, and does so only once */
-	} else if (failure->provider_fault && !call_has_failover(call)) {
+	else if (failure->provider_fault && !call_has_failover(call))
 		plan_other_provider_first(&call->plan, index, call->attempts.next_candidate);
-	}
+	/* What the gateway has learnt to leave out is refused only once, whereas a new token may be refused again. */
+	call->attempts.excused_count += failure->try_same_again && failure->kind != FAILURE_CREDENTIAL;
 }
 
 static void note_failure(struct model_call *call, const struct attempt *attempt)

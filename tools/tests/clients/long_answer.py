@@ -4,7 +4,7 @@ import sys
 from google import genai
 
 url, key, model, form = sys.argv[1:]
-client = genai.Client(api_key=key, http_options={"base_url": url})
+client = genai.Client(api_key=key, http_options={"base_url": url, "api_version": "v1beta"})
 request = {"model": model, "contents": "Say hello.", "config": {"max_output_tokens": 22}}
 if form == "stream":
     print("".join(chunk.text or "" for chunk in client.models.generate_content_stream(**request)), end="")

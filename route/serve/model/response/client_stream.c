@@ -31,6 +31,8 @@ bool client_stream_send(struct model_call *call, struct slice bytes)
 	call->stream.last_write_ns = request_now_ns(request);
 	if (call_is_interaction(call))
 		return interaction_send_events(call, bytes, may_wait(call));
+	if (call_streams_array(call))
+		return array_send_events(call, bytes);
 	return may_wait(call) ? request_write_unhurried(request, bytes) : request_write(request, bytes);
 }
 
@@ -60,16 +62,21 @@ static void add_summary(const struct model_call *call, struct text *headers)
 
 static bool send_events_head(struct model_call *call)
 {
+	bool is_array = call_streams_array(call);
 	struct response head;
 
 	if (call->request->head_sent)
 		return true;
 	arena_use_temporary(&call->request->arena, true);
-	response_init(&head, call->request, 200, MEDIA_EVENTS);
+	response_init(&head, call->request, 200, is_array ? MEDIA_JSON : MEDIA_EVENTS);
 	arena_use_temporary(&call->request->arena, false);
 	text_literal(&head.headers, "Cache-Control: no-cache\r\n");
 	add_summary(call, &head.headers);
-	return send_head(call, &head);
+	if (!send_head(call, &head))
+		return false;
+	if (is_array)
+		request_write(call->request, SLICE("["));
+	return true;
 }
 
 /* The cost of speech is known up front, since it is priced by the request's text. */

@@ -21,6 +21,15 @@ bool interaction_send_events(struct model_call *call, struct slice events, bool 
 enum call_step interaction_answer(struct model_call *call); /* step_answer(), of a call that was served or replayed */
 void interaction_reshape_end(struct model_call *call);      /* of a stream: its `last_bytes` */
 
+/* array.c: likewise for a stream of Gemini's API that is one JSON array. */
+bool array_send_events(struct model_call *call, struct slice events);
+void array_reshape_end(struct model_call *call); /* also a whole stream that is replayed */
+
+static inline bool call_streams_array(const struct model_call *call)
+{
+	return call->payload.api == API_GEMINI && payload_asks_for_array(&call->payload);
+}
+
 /* summary.c. A stream's summary is a comment before its last event, or a member of that event where comments are
  * refused. */
 void summary_print(const struct model_call *call, const struct attempt *attempt, struct text *json);

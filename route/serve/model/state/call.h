@@ -118,7 +118,7 @@ struct call_attempts {
 /* A response that is streamed to the client as it arrives: client_stream.c. */
 struct client_stream {
 	bool opened, paused;
-	bool lost_events;          /* memory ran out for an interaction's events, so it is broken off */
+	bool lost_events;          /* memory ran out for events that are reshaped, so it is broken off */
 	uint64_t first_content_ns; /* 0: the client has seen nothing of any attempt */
 	uint64_t last_content_ns;  /* when the provider's bytes last came */
 	uint64_t last_write_ns;

@@ -162,7 +162,6 @@ const tests = {
     await refusal(call(world, generate, HELLO, OTHER_KEY), 403, "PERMISSION_DENIED", "model_not_allowed");
     await refusal(call(world, "test/mock:embedContent", {}, OTHER_KEY), 403, "PERMISSION_DENIED", "scope_missing");
     await refusal(call(world, "none:generateContent", HELLO), 404, "NOT_FOUND", "model_not_found");
-    await refusal(call(world, "test/mock:streamGenerateContent", HELLO), 400, "INVALID_ARGUMENT", "invalid_query");
     await refusal(fetch(`${world.base}/v1beta/models`), 401, "UNAUTHENTICATED", "invalid_api_key");
     for (const [body, reason] of [["{", "invalid_json"], [[], "invalid_type"], [{}, "missing_required_parameter"], [{ contents: [HELLO.contents] }, "invalid_type"],
       [{ contents: [{ role: "assistant", parts: [] }] }, "invalid_value"], [{ contents: [{ parts: [result] }] }, "invalid_value"],

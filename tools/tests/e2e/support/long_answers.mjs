@@ -25,7 +25,7 @@ export async function openLongAnswers(build, extra = "") {
   const provider = `http://127.0.0.1:${relay.address().port}`;
   const world = await openWorld(build, {
     shards: 2, keepaliveMs: 60000, extra,
-    extraProviders: `  - { name: google, kind: gemini, base_url: "${provider}/v1beta", credentials: [{ name: a, api_key: upstream-a }, { name: b, api_key: upstream-b }] }\n`,
+    extraProviders: `  - { name: google, kind: gemini, base_url: "${provider}/v1beta", unknown_fields: drop, credentials: [{ name: a, api_key: upstream-a }, { name: b, api_key: upstream-b }] }\n`,
     extraModels: `  - { id: long, provider: google, upstream_model: ${UPSTREAM}, max_output_tokens: 100, fallback: [test/mock], ${PRICE} }
   - { id: at-once, provider: google, upstream_model: mock-words-25, ${PRICE} }
   - { id: endless, provider: google, upstream_model: mock-words-1000-per-request-1, ${PRICE} }
