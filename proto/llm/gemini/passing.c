@@ -113,6 +113,25 @@ static void copy_list(struct copy *c, json_ref list, struct slice name, void (*c
 	text_char(c->out, ']');
 }
 
+static void copy_in_content(struct copy *c, json_ref member, struct slice name)
+{
+	if (slice_equal(name, SLICE("parts")) && json_type(c->p, member) == JSON_ARRAY)
+		copy_list(c, member, name, copy_part);
+	else
+		keep(c, member, name);
+}
+
+/* The Gemini API takes a content without a role for the user's, and Vertex refuses it. */
+static void copy_content(struct copy *c, json_ref content)
+{
+	copy_value(c, content, copy_in_content);
+	if (c->to_vertex && json_member(c->p, content, SLICE("parts")) != JSON_NONE &&
+		json_member(c->p, content, SLICE("role")) == JSON_NONE && !c->out->full) {
+		c->out->size--;
+		text_literal(c->out, ",\"role\":\"user\"}");
+	}
+}
+
 /* ---- schemas: `nullable` and `enum` get Google's spelling back ---- */
 
 static copy_member copy_in_schema;
@@ -132,18 +151,12 @@ static json_ref nullable_part(const struct json_parser *p, json_ref list)
 	return fits ? part : JSON_NONE;
 }
 
-static void copy_enum(struct copy *c, json_ref list, struct slice name)
+static void copy_enum_member(struct copy *c, json_ref value)
 {
-	gemini_write_key(c->out, name);
-	text_char(c->out, '[');
-	for (json_ref v = json_first(c->p, list); v != JSON_NONE; v = json_next(c->p, v)) {
-		gemini_separate(c->out);
-		if (json_type(c->p, v) == JSON_NUMBER)
-			text_json(c->out, json_raw(c->p, v));
-		else
-			text_add(c->out, json_raw(c->p, v));
-	}
-	text_char(c->out, ']');
+	if (json_type(c->p, value) == JSON_INTEGER)
+		text_json(c->out, json_raw(c->p, value));
+	else
+		text_add(c->out, json_raw(c->p, value));
 }
 
 static void copy_in_schema(struct copy *c, json_ref member, struct slice name)
@@ -158,7 +171,7 @@ static void copy_in_schema(struct copy *c, json_ref member, struct slice name)
 		text_literal(c->out, "true");
 		copy_members(c, part, copy_in_schema);
 	} else if (slice_equal(name, SLICE("enum")) && json_type(c->p, member) == JSON_ARRAY) {
-		copy_enum(c, member, name);
+		copy_list(c, member, name, copy_enum_member);
 	} else if (slice_equal(name, SLICE("properties"))) {
 		descend(c, member, name, copy_property);
 	} else if (is_list || slice_equal(name, SLICE("items")) || slice_equal(name, SLICE("additionalProperties"))) {

@@ -67,8 +67,9 @@ enum attempt_pause { PAUSE_CLIENT = 1, PAUSE_UPLOAD = 2, PAUSE_OFFLOAD = 4, PAUS
 
 struct attempt_answer {
 	struct slice media_type; /* of a whole response or audio; set from commit() on */
-	unsigned piece_count;    /* of a whole answer, in attempt->pieces */
-	struct slice last;       /* a stream's last event, or the end of the audio; valid during served() */
+	struct iovec *pieces;    /* of a whole answer, in the arena */
+	unsigned piece_count;
+	struct slice last; /* a stream's last event, or the end of the audio; valid during served() */
 };
 
 /* A provider's whole body. It stays in its receive buffer where it came in one piece. */
@@ -158,12 +159,12 @@ struct attempt {
 	uint64_t started_ns, committed_ns;
 	struct {
 		uint64_t begun_ns, ended_ns;
-	} whole;                     /* over all batches of embeddings */
-	struct inflation *inflation; /* NULL: the answer is not compressed */
+		uint64_t limit_tokens; /* of output, as a translated request has it; 0: none */
+	} whole;                       /* over all its requests */
+	struct inflation *inflation;   /* NULL: the answer is not compressed */
 	struct collected collected;
 	struct vectors *vectors;         /* of embeddings */
 	struct long_answer *long_answer; /* NULL: it has taken one request so far */
-	uint64_t limit_tokens;           /* of output, as a translated request has it; 0: none */
 	struct recovery recovery;
 	/* The results. */
 	struct provider_head from_head;
@@ -174,7 +175,6 @@ struct attempt {
 	char finish_reason[32];
 	unsigned finish_reason_size;
 	struct attempt_answer answer;
-	struct iovec *pieces; /* of a whole answer, in the arena */
 	/* Large, and written before they are read: attempt_init() does not clear these. */
 	struct failure failure;
 	struct http_call http;

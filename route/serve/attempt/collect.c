@@ -346,10 +346,10 @@ void collect_read(struct attempt *attempt, struct reading *reading)
 /* The transcript of silence is empty. */
 static int set_answer(struct attempt *attempt, struct slice body)
 {
-	attempt->pieces = arena_alloc(&attempt->request->arena, sizeof(*attempt->pieces));
-	if (!attempt->pieces)
+	attempt->answer.pieces = arena_alloc(&attempt->request->arena, sizeof(*attempt->answer.pieces));
+	if (!attempt->answer.pieces)
 		return -ENOMEM;
-	attempt->pieces[0] = iovec_of(body);
+	attempt->answer.pieces[0] = iovec_of(body);
 	attempt->answer.piece_count = body.size > 0;
 	return 0;
 }
@@ -389,8 +389,9 @@ static int write_edited(struct attempt *attempt, const struct api_answer *figure
 	struct json_edits edits;
 	size_t size;
 
-	attempt->pieces = arena_alloc(&attempt->request->arena, JSON_PIECES_MAX * sizeof(*attempt->pieces));
-	if (!added || !attempt->pieces)
+	attempt->answer.pieces =
+		arena_alloc(&attempt->request->arena, JSON_PIECES_MAX * sizeof(*attempt->answer.pieces));
+	if (!added || !attempt->answer.pieces)
 		return -ENOMEM;
 	json_edits_init(&edits);
 	openai_edit_answer(payload->json, figures, attempt->model_json, summary, strlen(SUMMARY_MEMBER), added, &edits);
@@ -402,7 +403,7 @@ static int write_edited(struct attempt *attempt, const struct api_answer *figure
 		conversation_edit_answer(payload->conversation, 0, &edits);
 	if (edits.full)
 		return -E2BIG;
-	attempt->answer.piece_count = json_edited(&edits, attempt->collected.body, attempt->pieces, &size);
+	attempt->answer.piece_count = json_edited(&edits, attempt->collected.body, attempt->answer.pieces, &size);
 	return 0;
 }
 

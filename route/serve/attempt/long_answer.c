@@ -18,7 +18,7 @@ static bool has_room(const struct attempt *attempt, const struct usage *usage)
 	const struct long_answer *whole = attempt->long_answer;
 	uint64_t tokens = usage->completion_tokens + (whole ? whole->usage.completion_tokens : 0);
 
-	return usage->present && (!attempt->limit_tokens || tokens < attempt->limit_tokens) &&
+	return usage->present && (!attempt->whole.limit_tokens || tokens < attempt->whole.limit_tokens) &&
 	       (!whole || attempt->notes.items->count + 1 < REQUESTS_MAX);
 }
 

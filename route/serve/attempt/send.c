@@ -193,7 +193,7 @@ static int translate_chat(struct attempt *attempt)
 		return err;
 	keep_changes(attempt, &fit);
 	attempt->notes.uses_prompt_cache = fit.uses_prompt_cache;
-	attempt->limit_tokens = (uint64_t)chat->max_tokens;
+	attempt->whole.limit_tokens = (uint64_t)chat->max_tokens;
 	return write_anew(attempt, chat, &target);
 }
 

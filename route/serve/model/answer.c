@@ -19,7 +19,7 @@ static bool prepare_whole(struct model_call *call, const struct attempt *attempt
 	response_init(response, call->request, 200, attempt->answer.media_type);
 	headers_add(call, &response->headers);
 	headers_add_cost(call, &response->headers);
-	response->body = attempt->pieces;
+	response->body = attempt->answer.pieces;
 	response->body_count = attempt->answer.piece_count;
 	return !response->headers.full;
 }

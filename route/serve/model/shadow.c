@@ -45,7 +45,7 @@ static struct slice text_of_answer(struct model_call *call)
 	const struct attempt *attempt = call->attempts.latest;
 	json_ref content;
 
-	if (json_parse_pieces(json, &call->request->arena, attempt->pieces, attempt->answer.piece_count))
+	if (json_parse_pieces(json, &call->request->arena, attempt->answer.pieces, attempt->answer.piece_count))
 		return SLICE_NONE;
 	content = content_of(json, call->payload.api);
 	if (content == JSON_NONE)

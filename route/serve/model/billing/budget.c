@@ -320,8 +320,8 @@ void budget_price_further(struct model_call *call, struct attempt *attempt)
 		return;
 	attempt->long_answer->cost_nusd = call->base.charge.cost.total_nusd - call->bill.earlier.cost.total_nusd;
 	budget->prompt_tokens += requests->list[requests->count - 1].usage.completion_tokens;
-	budget->output_tokens = attempt->limit_tokens
-					? attempt->limit_tokens - attempt->long_answer->usage.completion_tokens
+	budget->output_tokens = attempt->whole.limit_tokens
+					? attempt->whole.limit_tokens - attempt->long_answer->usage.completion_tokens
 					: output_model_tokens(candidate->model);
 	budget->asked_for = NULL;
 	candidate->most_nusd = add_nusd(attempt->long_answer->cost_nusd,

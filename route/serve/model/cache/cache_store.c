@@ -62,8 +62,9 @@ static bool take_answer(struct model_call *call, struct cache_entry *entry)
 	if (call->payload.stream && !call->cache->recorder.cut)
 		cache_recorder_fill(&call->cache->recorder, entry);
 	else if (!call->payload.stream &&
-		 iovec_bytes(attempt->pieces, attempt->answer.piece_count) < CACHE_WHOLE_BYTES_MAX)
-		entry->answer = arena_join_padded(&call->request->arena, attempt->pieces, attempt->answer.piece_count);
+		 iovec_bytes(attempt->answer.pieces, attempt->answer.piece_count) < CACHE_WHOLE_BYTES_MAX)
+		entry->answer =
+			arena_join_padded(&call->request->arena, attempt->answer.pieces, attempt->answer.piece_count);
 	return entry->answer.data != NULL;
 }
 

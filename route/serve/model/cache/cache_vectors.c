@@ -255,7 +255,7 @@ static enum call_step write_answer(struct call *base)
 
 	if (attempt)
 		cache->entry.answer =
-			arena_join_padded(&call->request->arena, attempt->pieces, attempt->answer.piece_count);
+			arena_join_padded(&call->request->arena, attempt->answer.pieces, attempt->answer.piece_count);
 	if (vectors->missing_count && !read_bought(call)) {
 		enum failure_kind kind = cache->entry.answer.data ? FAILURE_BAD_ANSWER : FAILURE_NO_MEMORY;
 
@@ -275,8 +275,8 @@ enum call_step cache_vectors_answer(struct model_call *call, call_step_function 
 {
 	const struct attempt *attempt = call->attempts.latest;
 	struct cache_vectors *vectors = call->cache->vectors;
-	size_t bytes =
-		attempt ? iovec_bytes(attempt->pieces, attempt->answer.piece_count) : call->cache->entry.answer.size;
+	size_t bytes = attempt ? iovec_bytes(attempt->answer.pieces, attempt->answer.piece_count)
+			       : call->cache->entry.answer.size;
 
 	vectors->summary = cache_summary(call);
 	if (call->request->http) /* store the client's original request */

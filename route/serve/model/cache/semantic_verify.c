@@ -69,10 +69,10 @@ static void on_answered(struct model_call *shadow)
 	struct cache_entry fresh = {.api = shadow->payload.api};
 
 	if (shadow->base.outcome != OUTCOME_SERVED ||
-		iovec_bytes(attempt->pieces, attempt->answer.piece_count) >= CACHE_WHOLE_BYTES_MAX)
+		iovec_bytes(attempt->answer.pieces, attempt->answer.piece_count) >= CACHE_WHOLE_BYTES_MAX)
 		return;
 	fresh.finish = chat_finish_of(slice_of(attempt->finish_reason, attempt->finish_reason_size));
-	fresh.answer = arena_join_padded(&shadow->request->arena, attempt->pieces, attempt->answer.piece_count);
+	fresh.answer = arena_join_padded(&shadow->request->arena, attempt->answer.pieces, attempt->answer.piece_count);
 	if (!fresh.answer.data || fresh.finish == CHAT_FINISH_LENGTH)
 		return;
 	call->semantic->job.answers[1] = beginning_of_text(call, &fresh);
