@@ -4,6 +4,7 @@
 #include <memory>
 #include <new>
 #include <string>
+#include <vector>
 
 extern "C" {
 #include "proto/json/regex.h"
@@ -16,8 +17,15 @@ static const int64_t bounds_bytes[] = {128 << 10, 4 << 20};
 /* The table of a Unicode property takes time to build and stays, outside the bound. */
 enum { PROPERTY_BYTES = 32 << 10 };
 
+enum { LOOKAHEADS_MAX = 8 };
+
+/* Each lookahead at the start is an expression of its own, and what follows them is the last. */
 struct regex {
-	std::unique_ptr<RE2> re2;
+	struct part {
+		std::unique_ptr<RE2> re2;
+		bool negated;
+	};
+	std::vector<part> parts;
 	uint32_t width;
 };
 
@@ -57,22 +65,35 @@ static void explain(const RE2 &re2, struct text *why)
 		text_string(why, error.substr(0, error.find(':')).c_str());
 }
 
+static bool add_part(struct regex *regex, const std::string &pattern, bool negated, struct text *why)
+{
+	std::string memory(REGEX_GROWTH_MAX * pattern.size(), '\0');
+	struct text rewritten = text_over(memory.data(), memory.size());
+	uint32_t width = regex_rewrite(slice_of(pattern.data(), pattern.size()), &rewritten, why);
+
+	if (!width)
+		return false;
+	regex->width += width;
+	regex->parts.push_back({compile(text_slice(&rewritten)), negated});
+	if (!regex->parts.back().re2->ok())
+		explain(*regex->parts.back().re2, why);
+	return regex->parts.back().re2->ok();
+}
+
 extern "C" {
 
 struct regex *regex_compile(struct slice pattern, struct text *why)
 try {
-	std::string memory(REGEX_GROWTH_MAX * pattern.size, '\0');
-	struct text rewritten = text_over(memory.data(), memory.size());
+	const std::string start = pattern.size && pattern.data[0] == '^' ? "^" : "";
+	struct slice rest = slice_after(pattern, start.size()), inner;
 	auto made = std::make_unique<struct regex>();
+	bool negated;
 
-	made->width = regex_rewrite(pattern, &rewritten, why);
-	if (!made->width)
-		return nullptr;
-	made->re2 = compile(text_slice(&rewritten));
-	if (made->re2->ok())
-		return made.release();
-	explain(*made->re2, why);
-	return nullptr;
+	while (!start.empty() && made->parts.size() < LOOKAHEADS_MAX &&
+		(inner = regex_take_lookahead(&rest, &negated)).data)
+		if (!add_part(made.get(), "^(?:" + std::string(inner.data, inner.size) + ")", negated, why))
+			return nullptr;
+	return add_part(made.get(), start + std::string(rest.data, rest.size), false, why) ? made.release() : nullptr;
 } catch (const std::bad_alloc &) {
 	text_string(why, "out of memory");
 	return nullptr;
@@ -85,7 +106,12 @@ void regex_free(struct regex *regex)
 
 bool regex_search(const struct regex *regex, struct slice text, bool *failed)
 try {
-	return regex->re2->Match(re2::StringPiece(text.data, text.size), 0, text.size, RE2::UNANCHORED, nullptr, 0);
+	const re2::StringPiece piece(text.data, text.size);
+
+	for (const auto &part : regex->parts)
+		if (part.re2->Match(piece, 0, text.size, RE2::UNANCHORED, nullptr, 0) == part.negated)
+			return false;
+	return true;
 } catch (const std::bad_alloc &) {
 	*failed = true;
 	return false;
@@ -93,7 +119,11 @@ try {
 
 size_t regex_bytes(const struct regex *regex)
 {
-	return (size_t)regex->re2->options().max_mem() + count_properties(regex->re2->pattern()) * PROPERTY_BYTES;
+	size_t bytes = 0;
+
+	for (const auto &part : regex->parts)
+		bytes += (size_t)part.re2->options().max_mem() + count_properties(part.re2->pattern()) * PROPERTY_BYTES;
+	return bytes;
 }
 
 uint32_t regex_width(const struct regex *regex)

@@ -1,6 +1,6 @@
 /*
  * Regular expressions as JSON Schema writes them (ECMA-262, by code points), matched by RE2 in time that is linear in
- * the text. Lookaround and backreferences have no such matcher, and are refused by name.
+ * the text. Backreferences, and lookaround but for lookahead at the start, have no such matcher and are refused.
  *
  * Any thread may match. RE2 builds its automaton as it goes, under a lock of the expression and within regex_bytes().
  */

@@ -299,3 +299,38 @@ uint32_t regex_rewrite(struct slice pattern, struct text *out, struct text *why)
 	assert(!out->full);
 	return (uint32_t)r.widths[0];
 }
+
+/* ---- lookahead ---- */
+
+/* Where the first `wanted` stands that is in no group or class and not escaped. text.size or more: nowhere. */
+static size_t find_outside(struct slice text, char wanted)
+{
+	bool in_class = false;
+	size_t depth = 0, i = 0;
+
+	for (; i < text.size && (in_class || depth || text.data[i] != wanted); i++) {
+		char c = text.data[i];
+
+		if (c == '\\')
+			i++;
+		else if (in_class || c == '[')
+			in_class = c != ']';
+		else if (c == '(' || (c == ')' && depth))
+			depth = c == '(' ? depth + 1 : depth - 1;
+	}
+	return i;
+}
+
+struct slice regex_take_lookahead(struct slice *rest, bool *negated)
+{
+	struct slice inner = slice_after(*rest, strlen("(?=")), after;
+
+	*negated = slice_starts_with(*rest, SLICE("(?!"));
+	if (!*negated && !slice_starts_with(*rest, SLICE("(?=")))
+		return SLICE_NONE;
+	after = slice_after(inner, find_outside(inner, ')'));
+	if (!after.size || (after.size > 1 && strchr("*+?{", after.data[1])) || find_outside(*rest, '|') < rest->size)
+		return SLICE_NONE;
+	*rest = slice_after(after, 1);
+	return slice_of(inner.data, inner.size - after.size);
+}

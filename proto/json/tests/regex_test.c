@@ -6,6 +6,8 @@
 #include <stddef.h>
 #include <cmocka.h>
 
+#define LOOKAHEAD "lookahead is not supported"
+
 static struct regex *compile(const char *pattern, struct text *why)
 {
 	static char memory[128];
@@ -38,6 +40,17 @@ static void matches_as_javascript_does(void **state)
 		{"^a{,2}b{2}$", "a{,2}bb", true},
 		{"^\\p{L}{1,100}$", "\303\206r\303\270", true},
 		{"", "", true},
+		{"^(?=.{1,3}$)a+$", "aaa", true},
+		{"^(?=.{1,3}$)a+$", "aaaa", false},
+		{"^(?=.*\\d)(?!.*[)|])(?=b|a\\))(a|b).+", "b1", true},
+		{"^(?=.*\\d)(?!.*[)|])(?=b|a\\))(a|b).+", "b1|", false},
+		{"^(?=.*\\d)(?!.*[)|])(?=b|a\\))(a|b).+", "a1b", false},
+		{"^(?=a|b)", "cb", false},
+		{"^(?!)", "", false},
+		/* zod's hostname() */
+		{"^(?=.{1,253}\\.?$)[a-zA-Z0-9](?:[a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?"
+		 "(?:\\.[a-zA-Z0-9](?:[-0-9a-zA-Z]{0,61}[0-9a-zA-Z])?)*\\.?$",
+			"example.com", true},
 	};
 
 	(void)state;
@@ -55,7 +68,13 @@ static void matches_as_javascript_does(void **state)
 static void names_what_it_refuses(void **state)
 {
 	static const char *const rows[][2] = {
-		{"(?=a)", "lookahead is not supported"},
+		{"(?=a)", LOOKAHEAD},
+		{"^(?=a)a|b", LOOKAHEAD},
+		{"^(?=a)?b", LOOKAHEAD},
+		{"^a(?=b)", LOOKAHEAD},
+		{"^(?=(?!a))", LOOKAHEAD},
+		{"^(?=a\\", LOOKAHEAD},
+		{"^(?=a)(?=a)(?=a)(?=a)(?=a)(?=a)(?=a)(?=a)(?=a)", LOOKAHEAD},
 		{"(?<!a)b", "lookbehind is not supported"},
 		{"(a)\\1", "backreferences are not supported"},
 		{"(?<a>a)\\k<a>", "backreferences are not supported"},
