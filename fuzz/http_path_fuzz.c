@@ -19,10 +19,11 @@ static void check_decoded(struct slice normal)
 		assert(slice_equal(rest, SLICE("a")) || slice_equal(rest, SLICE("a/")));
 	}
 	for (size_t i = 0; i < path.size; i++)
-		assert((unsigned char)path.data[i] >= ' ' && path.data[i] != '\\' && path.data[i] != ';');
+		assert((unsigned char)path.data[i] >= ' ' && path.data[i] != '\\');
 	while (path.size) {
-		struct slice segment = slice_trim(slice_cut(&path, '/'));
+		struct slice segment = slice_cut(&path, '/');
 
+		segment = slice_trim(slice_cut(&segment, ';'));
 		assert(!slice_equal(segment, SLICE(".")) && !slice_equal(segment, SLICE("..")));
 	}
 	free(decoded);

@@ -44,8 +44,6 @@ static const char *objection_to_byte(int c)
 		return "a control character";
 	if (c == '\\')
 		return "a backslash";
-	if (c == ';') /* Servlet containers drop it with the rest of its segment. */
-		return "a semicolon";
 	return c == 0xc0 || c == 0xc1 ? "an overlong UTF-8 sequence" : NULL;
 }
 
@@ -77,9 +75,26 @@ static struct slice cut_decoded(struct slice *path)
 	return slice_cut(path, '/');
 }
 
-/* What a server would misread that decodes twice, that decodes before it splits, or that trims a segment. */
+/* Servlet containers drop a semicolon with the rest of its segment, and some of them after decoding. */
+static struct slice without_parameters(struct slice segment)
+{
+	for (struct slice rest = segment; rest.size;) {
+		size_t size = segment.size - rest.size;
+
+		if (take_byte(&rest) == ';')
+			return slice_of(segment.data, size);
+	}
+	return segment;
+}
+
+/* What a server would misread that decodes twice or before it splits, or that trims a segment or its parameters. */
 static const char *objection_to_segment(struct slice segment)
 {
+	struct slice bare = without_parameters(segment);
+
+	if (bare.size < segment.size &&
+		(!bare.size || is_dots_and_spaces(bare) || slice_contains(segment, ENCODED_SLASH)))
+		return "a semicolon that begins a segment, follows its dots, or shares it with an encoded slash";
 	for (struct slice rest = segment; rest.data;) {
 		struct slice piece = cut_decoded(&rest);
 
@@ -97,7 +112,7 @@ static const char *objection_to_segment(struct slice segment)
 static const char *add_segment(struct slice segment, struct text *normal)
 {
 	char *begin = normal->data + normal->size, *at = begin;
-	bool has_escape = false;
+	bool is_plain = true;
 
 	while (segment.size) {
 		bool escaped = segment.data[0] == '%';
@@ -105,17 +120,18 @@ static const char *add_segment(struct slice segment, struct text *normal)
 
 		if (!is_unreserved(c) && objection_to_byte(c))
 			return objection_to_byte(c);
-		if (is_unreserved(c) || (!escaped && strchr("!$&'()*+,=:@", c))) {
+		if (is_unreserved(c) || (!escaped && strchr("!$&'()*+,;=:@", c))) {
+			is_plain &= c != ';';
 			*at++ = (char)c;
 			continue;
 		}
 		*at++ = '%';
 		*at++ = "0123456789ABCDEF"[c >> 4];
 		*at++ = "0123456789ABCDEF"[c & 15];
-		has_escape = true;
+		is_plain = false;
 	}
 	normal->size += (size_t)(at - begin);
-	return has_escape ? objection_to_segment(slice_of(begin, (size_t)(at - begin))) : NULL;
+	return is_plain ? NULL : objection_to_segment(slice_of(begin, (size_t)(at - begin)));
 }
 
 /* `normal` ends with a slash and the segment that begins at `start`. False: that segment leaves the root. */
@@ -175,7 +191,10 @@ static enum http_path_match match_segment(struct slice literal, struct slice seg
 	return i == literal.size && !segment.size ? match : HTTP_PATH_DIFFERS;
 }
 
-static enum http_path_match match_segments(struct slice pattern, struct slice normal, bool decoded)
+/* What a server may do to a path before it looks for its handler. */
+enum reading { AS_SENT = 0, SPLITS_DECODED = 1, DROPS_PARAMETERS = 2, READINGS = 4 };
+
+static enum http_path_match match_segments(struct slice pattern, struct slice normal, unsigned reading)
 {
 	enum http_path_match match = HTTP_PATH_MATCHES;
 
@@ -183,11 +202,13 @@ static enum http_path_match match_segments(struct slice pattern, struct slice no
 	normal = slice_after(normal, 1);
 	while (pattern.size && match != HTTP_PATH_DIFFERS) {
 		struct slice wanted = slice_cut(&pattern, '/');
-		struct slice segment = decoded ? cut_decoded(&normal) : slice_cut(&normal, '/');
+		struct slice segment = reading & SPLITS_DECODED ? cut_decoded(&normal) : slice_cut(&normal, '/');
 		enum http_path_match one;
 
 		if (slice_equal(wanted, SLICE("**")))
 			return match;
+		if (reading & DROPS_PARAMETERS)
+			segment = without_parameters(segment);
 		one = segment.size && slice_equal(wanted, SLICE("*")) ? HTTP_PATH_MATCHES
 								      : match_segment(wanted, segment);
 		if (one < match)
@@ -198,10 +219,13 @@ static enum http_path_match match_segments(struct slice pattern, struct slice no
 
 enum http_path_match http_path_match(struct slice pattern, struct slice normal)
 {
-	enum http_path_match match = match_segments(pattern, normal, false);
+	enum http_path_match match = match_segments(pattern, normal, AS_SENT);
 
-	if (normal.size && memchr(normal.data, '%', normal.size) && match_segments(pattern, normal, true) != match)
-		return HTTP_PATH_MAY_MATCH;
+	if (!normal.size || (!memchr(normal.data, '%', normal.size) && !memchr(normal.data, ';', normal.size)))
+		return match;
+	for (unsigned reading = AS_SENT + 1; reading < READINGS; reading++)
+		if (match_segments(pattern, normal, reading) != match)
+			return HTTP_PATH_MAY_MATCH;
 	return match;
 }
 

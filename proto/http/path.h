@@ -16,7 +16,7 @@ enum { HTTP_PATH_GROWTH = 3 }; /* a byte may become an escape */
  */
 const char *http_path_normalise(struct slice path, struct text *normal);
 
-/* MAY_MATCH: it depends on whether a server ignores case, or splits the path at an encoded slash. */
+/* MAY_MATCH: it depends on whether a server ignores case, splits at an encoded slash, or drops ";parameters". */
 enum http_path_match { HTTP_PATH_DIFFERS, HTTP_PATH_MAY_MATCH, HTTP_PATH_MATCHES };
 
 /*

@@ -31,10 +31,11 @@ static void test_what_servers_disagree_about_is_refused(void **state)
 		{"/%2fb", "slash"}, {"/a%2F", "slash"}, {"/a%2F%2fb", "slash"}, {"/a%2f..", "dot segment"},
 		{"/a%2f%2e%2fb", "dot segment"}, {"/..%2fa", "dot segment"}, {"/a%2f..%3f", "dot segment"},
 		{"/a%252fb", "twice"}, {"/a\\b", "backslash"}, {"/a%5cb", "backslash"}, {"/a/..;/b", "semicolon"},
-		{"/a%3b", "semicolon"}, {"/a%00", "control"}, {"/a%0d%0a", "control"}, {"/a\t", "control"},
-		{"/a%", "no escape"}, {"/a%4", "no escape"}, {"/%u002e", "no escape"}, {"/%252e%252e", "twice"},
-		{"/%25%32%65", "twice"}, {"/%c0%ae", "overlong"}, {"/a/..%20", "dot segment"},
-		{"/a/..%3f", "dot segment"}, {"/a/%20../b", "dot segment"}};
+		{"/a/..%3bx/b", "semicolon"}, {"/a/.;x", "semicolon"}, {"/a/;x/b", "semicolon"},
+		{"/a;x%2fb", "semicolon"}, {"/a%2f..;x", "semicolon"}, {"/%20..;", "semicolon"}, {"/a%00", "control"},
+		{"/a%0d%0a", "control"}, {"/a\t", "control"}, {"/a%", "no escape"}, {"/a%4", "no escape"},
+		{"/%u002e", "no escape"}, {"/%252e%252e", "twice"}, {"/%25%32%65", "twice"}, {"/%c0%ae", "overlong"},
+		{"/a/..%20", "dot segment"}, {"/a/..%3f", "dot segment"}, {"/a/%20../b", "dot segment"}};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
@@ -62,7 +63,9 @@ static void test_patterns_match_whole_segments(void **state)
 		{"/a/b", "/A/c", HTTP_PATH_DIFFERS}, {"/@", "/%60", HTTP_PATH_DIFFERS},
 		{"/a/**", "/a/b%2Fc/d", HTTP_PATH_MATCHES}, {"/a/*", "/a/b%2Fc", HTTP_PATH_MAY_MATCH},
 		{"/a/*/c", "/a/b%2Fc", HTTP_PATH_MAY_MATCH}, {"/a/**", "/A%2Fb", HTTP_PATH_MAY_MATCH},
-		{"/a/*/d", "/a/b%2Fc", HTTP_PATH_DIFFERS}};
+		{"/a/*/d", "/a/b%2Fc", HTTP_PATH_DIFFERS}, {"/a/*", "/a/1,2;3,4", HTTP_PATH_MATCHES},
+		{"/a/b", "/a/b;c", HTTP_PATH_MAY_MATCH}, {"/a/**", "/a%3Bx/b", HTTP_PATH_MAY_MATCH},
+		{"/a/b/c", "/a%2Fb/c;d", HTTP_PATH_MAY_MATCH}, {"/a/b", "/a/c;b", HTTP_PATH_DIFFERS}};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)

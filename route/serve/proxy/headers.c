@@ -4,6 +4,7 @@
 #include "route/control/access/client_address.h"
 #include "route/control/tenancy/keys.h"
 #include "route/serve/call/trace.h"
+#include "route/serve/request/challenge.h"
 #include "route/settings/networks.h"
 
 enum { HOP_NAMES_MAX = 16, OWN_REQUEST_BYTES = 432, OWN_RESPONSE_BYTES = 1000 };
@@ -155,6 +156,7 @@ static void add_subprotocols(struct slice list, struct text *text)
 static void add_callers_headers(const struct proxy_call *call, struct text *text)
 {
 	const struct http_head *head = proxy_request_head(call);
+	const struct slice key = key_presented(head);
 
 	for (unsigned i = 0; i < head->header_count; i++) {
 		const struct http_header *header = &head->headers[i];
@@ -169,7 +171,7 @@ static void add_callers_headers(const struct proxy_call *call, struct text *text
 			header_add_number(text, SLICE("Max-Forwards: "), hops - 1);
 		else if (is_named(header->name, SLICE("sec-websocket-protocol")))
 			add_subprotocols(header->value, text);
-		else
+		else if (!key.size || !slice_ends_with(header->value, key)) /* some SDKs send it twice */
 			add_line(text, header);
 	}
 }
@@ -264,39 +266,62 @@ static bool take_origin(struct slice *url, const struct backend *backend, struct
 }
 
 /* A URL below the upstream's base is the project's. Any other path of the upstream must not become the gateway's. */
-static void add_location(const struct proxy_call *call, const struct http_header *header, struct text *text)
+static void add_url(const struct proxy_call *call, struct slice url, bool whole, struct text *text)
 {
 	const struct backend *backend = proxy_backend(call);
-	struct slice scheme = backend->url->tls ? SLICE("https:") : SLICE("http:"), path = header->value;
+	struct slice scheme = backend->url->tls ? SLICE("https:") : SLICE("http:"), path = url;
 
 	if (!take_origin(&path, backend, scheme)) {
-		add_line(text, header);
-		return;
-	}
-	text_add(text, header->name);
-	if (take_prefix(&path, slice_of_string(backend->url->path), slice_equal)) {
-		text_literal(text, ": " PROXY_PREFIX);
+		path = url;
+	} else if (take_prefix(&path, slice_of_string(backend->url->path), slice_equal)) {
+		if (whole && request_header(call->base.request, SLICE("host")).size)
+			challenge_print_origin(call->base.request, text);
+		text_literal(text, PROXY_PREFIX);
 		text_string(text, call->base.endpoint->project->id);
 	} else {
-		text_literal(text, ": ");
 		text_add(text, scheme);
 		text_literal(text, "//");
 		text_add(text, backend->authority);
 	}
-	header_add(text, SLICE(""), path);
+	text_add(text, path);
 }
 
-static bool is_location(struct slice name)
+/* RFC 8288. The URLs are written whole, since SDKs put their base URL before a path. */
+static void add_links(const struct proxy_call *call, struct slice links, struct text *text)
 {
-	return is_named(name, SLICE("location")) || is_named(name, SLICE("content-location"));
+	bool quoted = false, escaped = false;
+
+	while (links.size) {
+		char c = links.data[0];
+		const char *end = c == '<' && !quoted ? memchr(links.data, '>', links.size) : NULL;
+
+		text_char(text, c);
+		quoted ^= c == '"' && !escaped;
+		escaped = c == '\\' && !escaped;
+		if (end)
+			add_url(call, slice_of(links.data + 1, (size_t)(end - links.data) - 1), true, text);
+		links = slice_after(links, end ? (size_t)(end - links.data) : 1);
+	}
+}
+
+static bool has_urls(struct slice name)
+{
+	return is_named(name, SLICE("location")) || is_named(name, SLICE("content-location")) ||
+	       is_named(name, SLICE("link"));
 }
 
 /* `limited`: the gateway has reported its own rate limits, which the upstream's would be mixed up with. */
 static void add_upstreams_header(
 	const struct proxy_call *call, const struct http_header *header, bool limited, struct text *text)
 {
-	if (is_location(header->name)) {
-		add_location(call, header, text);
+	if (has_urls(header->name)) {
+		text_add(text, header->name);
+		text_literal(text, ": ");
+		if (is_named(header->name, SLICE("link")))
+			add_links(call, header->value, text);
+		else
+			add_url(call, header->value, false, text);
+		text_literal(text, "\r\n");
 	} else if (is_named(header->name, SLICE("x-request-id")) ||
 		   (limited && begins_with(header->name, SLICE("x-ratelimit-")))) {
 		text_literal(text, "X-Upstream-");
@@ -310,11 +335,13 @@ static size_t response_bytes(const struct proxy_call *call)
 {
 	const struct http_head *head = &call->attempt.upstream.head;
 	size_t bytes = OWN_RESPONSE_BYTES + http_header_lines_bytes(head) + head->header_count * strlen("Upstream-");
+	size_t url_bytes = strlen("https://" PROXY_PREFIX) + proxy_backend(call)->authority.size +
+			   call->base.endpoint->name.size + request_header(call->base.request, SLICE("host")).size;
 
 	for (unsigned i = 0; i < head->header_count; i++)
-		if (is_location(head->headers[i].name))
-			bytes += strlen("https://") + proxy_backend(call)->authority.size +
-				 call->base.endpoint->name.size;
+		if (has_urls(head->headers[i].name))
+			for (struct slice rest = head->headers[i].value; rest.data; slice_cut(&rest, '>'))
+				bytes += url_bytes;
 	return bytes;
 }
 
@@ -331,6 +358,8 @@ struct text proxy_write_response_headers(const struct proxy_call *call, const st
 	for (unsigned i = 0; i < head->header_count; i++)
 		if (!is_of_hop(head, i, hop_headers) && !is_listed(head->headers[i].name, of_the_origin))
 			add_upstreams_header(call, &head->headers[i], limited, &text);
+	if (request_header(request, SLICE("x-gateway-key")).data) /* it may have had any name: see key.c */
+		text_literal(&text, "Cache-Control: private\r\n");
 	add_via(head, &text);
 	if (head->status == 101)
 		text_literal(&text, WEBSOCKET_UPGRADE_LINES);

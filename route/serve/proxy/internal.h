@@ -68,6 +68,10 @@ static inline const struct backend *proxy_backend(const struct proxy_call *call)
 /* Ends an open call with base.error from outside its steps, also after its response has begun. */
 void proxy_stop(struct proxy_call *call);
 
+/* ---- key.c ---- */
+
+void proxy_move_key(struct request *request, const struct project_settings *project);
+
 /* ---- match.c ---- */
 
 call_step_function proxy_match, proxy_admit_again;

@@ -8,7 +8,7 @@
  * Takes a path below /api/ from the defined endpoints, unless its project is one of theirs. Call it in on_head, since
  * it lifts the server's bound on the body.
  */
-void proxy_find_route(const struct request *request, struct route_match *match);
+void proxy_find_route(struct request *request, struct route_match *match);
 
 void proxy_metrics_print(const struct snapshot *snapshot, struct text *text); /* any thread */
 

@@ -135,7 +135,7 @@ static void on_head(struct request *request)
 }
 
 /* A project that does not exist is refused by the endpoints where they take the method, since they suggest a name. */
-void proxy_find_route(const struct request *request, struct route_match *match)
+void proxy_find_route(struct request *request, struct route_match *match)
 {
 	static const struct route route = {.path = SLICE_INIT(PROXY_PREFIX "**"),
 		.access = ACCESS_KEY,
@@ -153,6 +153,8 @@ void proxy_find_route(const struct request *request, struct route_match *match)
 	if (project ? project->kind != PROJECT_HTTP : match->route != NULL)
 		return;
 	*match = (struct route_match){.route = &route, .argument = below};
+	if (project)
+		proxy_move_key(request, project);
 	http->proxied = true;
 	http->body_max_bytes = INT64_MAX; /* body.c holds it to its route's */
 }

@@ -1,0 +1,53 @@
+// What an API's own SDK does through an HTTP route: where it puts its key, how it pages, and what its paths have.
+import assert from "node:assert/strict";
+import { KEY } from "../support/harness.mjs";
+import { projectSuite, send } from "../support/http_project.mjs";
+
+const settingsOf = ({ a }) => ({ lockout: { failures: 0 }, projects: [{ id: "hub", kind: "http", routes: [
+  { name: "dear", path: "/dear/report", upstreams: [a.url] },
+  { name: "lab", path: "/lab/**", upstreams: [a.url], headers: { Accept: "application/json", "PRIVATE-TOKEN": "the-upstream's" } },
+  { name: "all", upstreams: [`${a.url}/base`] }] }] });
+
+const tests = {
+  async "the key is taken under any scheme or in the route's own header, and never passes"(world) {
+    const places = (key) => [`token ${key}`, `ApiKey  ${key}`, key, `Basic ${btoa(`me:${key}`)}`, `basic ${btoa(`${key}:`)}`].map((authorization) => ({ authorization }))
+      .concat({ accept: "*/*", "private-token": key }, { authorization: `Bearer ${key}`, apikey: key, "private-token": key });
+    for (const path of ["/api/hub/lab/1", "/api/hub/other"]) {
+      for (const headers of places(KEY)) {
+        assert.equal((await send(world, "GET", path, { key: null, headers })).status, 200, JSON.stringify(headers));
+        const got = world.a.seen.at(-1).headers;
+        assert.deepEqual([got.authorization, got.apikey, got["x-gateway-key"], got["private-token"]], [undefined, undefined, undefined, path.includes("lab") ? "the-upstream's" : undefined]);
+      }
+      for (const headers of [...places("wrong"), { accept: KEY }, { "other-token": KEY }, { authorization: "Basic !" }, { authorization: "" }])
+        assert.equal((await send(world, "GET", path, { key: null, headers })).status, 401, JSON.stringify(headers));
+    }
+    assert.equal((await send(world, "GET", "/api/hub/lab/1", { key: null, headers: { "private-token": KEY } })).headers["cache-control"], "private");
+    assert.equal((await send(world, "GET", "/v1/models", { key: null, headers: { authorization: `token ${KEY}` } })).status, 401);
+  },
+
+  async "Link leads back to the gateway"(world) {
+    const { url } = world.a, own = `http://127.0.0.1:${world.port}/api/hub`;
+    for (const [link, expected = link] of [
+      [`<${url}/base/issues?page=2&a=b,c>; rel="next", </base>; rel=first`, `<${own}/issues?page=2&a=b,c>; rel="next", <${own}>; rel=first`],
+      [`<a>; title="\\" <${url}/base/a>", <${url}/base/b>`, `<a>; title="\\" <${url}/base/a>", <${own}/b>`],
+      ["</admin/keys>", `<${url}/admin/keys>`], ["</base>,".repeat(400), `<${own}>,`.repeat(400)],
+      ["<https://other.example/base/a>, <?page=2>, <>"], [`<${url}/base`]]) {
+      world.a.handle = (request, response) => response.writeHead(200, { link }).end();
+      assert.equal((await send(world, "GET", "/api/hub/issues", { maxHeaderSize: 1 << 16 })).headers.link, expected);
+    }
+    world.a.handle = (request, response) => response.writeHead(200, { link: "</base>" }).end();
+    const secure = await send(world, "GET", "/api/hub/issues", { headers: { "x-forwarded-proto": "https" } });
+    assert.equal(secure.headers.link, `<${own.replace("http", "https")}>`);
+  },
+
+  async "a semicolon passes where it changes no route"(world) {
+    for (const path of ["/driving/13.38,52.51;13.39,52.52", "/driving/1%3B2", "/a;v=1/b"]) {
+      assert.equal((await send(world, "GET", `/api/hub${path}`)).status, 200);
+      assert.equal(world.a.seen.at(-1).url, `/base${path}`);
+    }
+    for (const [path, status] of [["/dear/report;x", 404], ["/dear%3Bx/report", 404], ["/a/..;/dear/report", 400], ["/;/dear/report", 400]])
+      assert.equal((await send(world, "GET", `/api/hub${path}`)).status, status, path);
+  },
+};
+
+export const suites = [projectSuite("http for SDKs", settingsOf, tests)];
