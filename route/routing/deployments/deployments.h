@@ -65,6 +65,7 @@ struct deployment_credential {
 	struct blame blames[FAMILY_COUNT];                 /* for its rejection */
 	uint32_t number;                                   /* from 1 */
 	_Atomic(const struct token_slot *) rejected_token; /* a new token there ends the rejection; never followed */
+	_Atomic uint64_t polls_wait_until_ns;              /* as the provider of its batches has asked */
 	char name[];                                       /* provider/credential */
 };
 

@@ -4,4 +4,4 @@ obj-y += create.o checks.o envelope.o file_price.o intake.o lines.o list.o locat
 obj-y += booking.o job.o job_record.o result.o poll.o search.o
 # What both use.
 obj-y += batch_status.o credentials.o splitter.o transfer.o
-test-y += splitter_test
+test-y += pause_test splitter_test

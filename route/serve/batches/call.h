@@ -38,6 +38,7 @@ struct object_call {
 	struct intake *intake; /* NULL: its body does not stream */
 	struct job_record record;
 	struct slice row, body;
+	struct text dropped;        /* what any of its lines has lost, for X-Gateway-Dropped */
 	struct named_objects named; /* by `body` */
 	struct reservation_part *parts[JOB_MODELS_MAX];
 	unsigned part_count;

@@ -118,6 +118,7 @@ static struct job *add_job(struct job_shard *jobs, struct slice row, unsigned mo
 		return NULL;
 	job->shard = jobs;
 	job->wait_ns = WAIT_FIRST_NS;
+	job->added_ns = shard_now_ns(shard_of(job));
 	timer_init(&job->timer, on_due);
 	list_append(&jobs->jobs, &job->link);
 	if (job_set_row(job, row) && poll_hold(job))
@@ -175,6 +176,7 @@ static bool take_event(struct job_shard *jobs, struct job_message *message)
 		plan_poll(job, job->wait_ns);
 	} else if (job) {
 		job->hurried = true;
+		job->ask_at_ns = 0;
 		plan_poll(job, 0);
 	}
 	return job != NULL;

@@ -1,11 +1,12 @@
 /*
  * A job sees one batch through, from its reservation to its last receipt, whether or not a client asks. It lives on the
- * shard that owns its workspace's budgets. Each poll holds the money anew, asks the provider, and books what has
- * ended.
+ * shard that owns its workspace's budgets. Each poll holds the money anew, asks the provider if that is due, and
+ * books what has ended.
  */
 #ifndef ROUTE_SERVE_BATCHES_JOB_H
 #define ROUTE_SERVE_BATCHES_JOB_H
 
+#include "core/clock.h"
 #include "route/metering/limits/hold.h"
 #include "route/serve/batches/job_record.h"
 #include "route/serve/batches/batch_status.h"
@@ -13,6 +14,8 @@
 
 /* Each job asks its provider again and again, maybe on a credential that others share. */
 enum { WORKSPACE_JOBS_MAX = 1000 };
+
+#define JOB_PAUSE_MAX_NS (300 * NS_PER_S)
 
 struct job_shard {
 	struct call_shard *calls;
@@ -35,6 +38,8 @@ struct job {
 	struct poll *poll;
 	struct timer timer;
 	uint64_t wait_ns;
+	uint64_t added_ns;
+	uint64_t ask_at_ns;      /* earlier polls only hold the money */
 	uint64_t polled_wall_ns; /* when its latest poll began */
 	bool creating;           /* a call is asking the provider for the batch, and alone writes the row */
 	bool hurried;            /* a client has seen it end during a poll */
@@ -86,6 +91,12 @@ struct job_message {
 };
 
 void job_tell(struct request *request, struct job_message *message);
+
+/* The pause between questions to the provider. A result is so booked late by at most an eighth of its batch's time. */
+static inline uint64_t job_pause_ns(uint64_t age_ns)
+{
+	return age_ns / 8 < JOB_PAUSE_MAX_NS ? age_ns / 8 : JOB_PAUSE_MAX_NS;
+}
 
 bool job_set_row(struct job *job, struct slice row); /* copies it; false: out of memory */
 void job_note_held(struct job *job);                 /* a poll has bound its end user */

@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-enum { OPENAI_LINES_MAX = 50000, ANTHROPIC_LINES_MAX = 100000, FRAME_BYTES = 128 };
+enum { OPENAI_LINES_MAX = 50000, ANTHROPIC_LINES_MAX = 100000, FRAME_BYTES = 128, DROPPED_BYTES_MAX = 256 };
 enum { ADVISORS_BYTES_MAX = 4096 }; /* several dozen models; any further one is priced when it is booked */
 
 static bool is_file(const struct intake *intake)
@@ -101,6 +101,7 @@ static enum call_step check_line(struct intake *intake)
 		return refuse_line(intake, SLICE("All lines of a file need the same 'url'."), SLICE("url"));
 	if (is_file(intake))
 		intake->line.api = envelope->api;
+	intake->line.betas = call->transfer.anthropic_beta;
 	if (!open_envelope(intake, envelope) || !line_start(&intake->line, &call->base, envelope->body))
 		return object_fail_memory(call);
 	intake->stage = LINE_CHECKING;
@@ -220,6 +221,31 @@ static bool keep_checks(struct intake *intake)
 	return true;
 }
 
+static bool lists(struct slice list, struct slice name)
+{
+	while (list.size)
+		if (slice_equal(slice_cut(&list, ','), name))
+			return true;
+	return false;
+}
+
+/* Names beyond the bound are left out. */
+static void keep_dropped(struct intake *intake)
+{
+	struct text *all = &intake->call->dropped;
+
+	for (struct slice rest = intake->line.dropped; rest.size;) {
+		struct slice name = slice_cut(&rest, ',');
+
+		if (!all->data)
+			*all = arena_text(&intake->call->base.request->arena, DROPPED_BYTES_MAX);
+		if (lists(text_slice(all), name) || all->size + name.size >= all->capacity)
+			continue;
+		text_string(all, all->size ? "," : "");
+		text_add(all, name);
+	}
+}
+
 static void count_tokens(struct job_tokens *tokens, const struct line *line)
 {
 	tokens->prompt += line->most.prompt_tokens;
@@ -264,6 +290,7 @@ static enum call_step accept_line(struct intake *intake)
 
 	if (next != CALL_NEXT)
 		return next;
+	keep_dropped(intake);
 	intake->call->transfer.option = intake->line.option;
 	intake->stage = LINE_PASSING;
 	intake->passed_pieces = 0;

@@ -171,6 +171,17 @@ static void take_batch(struct poll *poll)
 		poll_store(poll, save_status, poll->status.ended ? booking_start : poll_end);
 }
 
+static bool take_turn(struct poll *poll)
+{
+	struct job *job = poll->job;
+	uint64_t now_ns = request_now_ns(poll->call.request);
+
+	if (now_ns < job->ask_at_ns || transfer_should_wait(&poll->transfer))
+		return false;
+	job->ask_at_ns = now_ns + job_pause_ns(now_ns - job->added_ns);
+	return true;
+}
+
 static void ask_provider(struct poll *poll)
 {
 	const struct job_record *record = &poll->job->record;
@@ -179,6 +190,8 @@ static void ask_provider(struct poll *poll)
 	poll->transfer.option = credentials_find(poll->call.request, record->credential);
 	if (!poll->transfer.option)
 		poll_fail(poll, "no model has its credential any more");
+	else if (!take_turn(poll))
+		poll_end(poll);
 	else if (!record->batch_id.size)
 		search_start(poll);
 	else

@@ -4,9 +4,9 @@
 #include "core/kconfig.h"
 #include "route/serve/batches/intake.h"
 #include "route/serve/call/guard.h"
+#include "route/serve/request/challenge.h"
 
 #include <assert.h>
-#include <ctype.h>
 #include <stdlib.h>
 
 enum { CREATE_BYTES_MAX = 64 * 1024, HOST_BYTES_MAX = 256 };
@@ -35,26 +35,14 @@ static const struct verb_row *verb_of(const struct call *base)
 
 /* ---- the head ---- */
 
-static bool is_host(struct slice host)
-{
-	for (size_t i = 0; i < host.size; i++)
-		if (!isalnum((unsigned char)host.data[i]) && !memchr(".-_:[]", host.data[i], strlen(".-_:[]")))
-			return false;
-	return host.size && host.size <= HOST_BYTES_MAX;
-}
-
 /* It only ever goes back to the client that named it. Without a host the URL is relative, which SDKs take too. */
 static struct slice origin_of(struct request *request)
 {
 	struct slice host = request_header(request, SLICE("host"));
-	bool secure = request->http->over_tls ||
-		      slice_starts_with(request_header(request, SLICE("x-forwarded-proto")), SLICE("https"));
 	struct text origin = arena_text(&request->arena, strlen("https://") + HOST_BYTES_MAX);
 
-	if (is_host(host)) {
-		text_string(&origin, secure ? "https://" : "http://");
-		text_add(&origin, host);
-	}
+	if (host.size && host.size <= HOST_BYTES_MAX && slice_is_alnum_or(host, ".-_:[]"))
+		challenge_print_origin(request, &origin);
 	return text_or(&origin, SLICE_NONE);
 }
 

@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "proto/http/chunked.h"
 #include "route/providers/kinds/provider_kind.h"
+#include "route/routing/deployments/retry_after.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -47,8 +48,22 @@ static void on_data(struct upstream_call *upstream, struct slice data)
 	}
 }
 
+static void note_retry_after(struct transfer *transfer, const struct http_head *head)
+{
+	const struct request *request = transfer->request;
+	_Atomic uint64_t *shared_ns = &transfer->option->of->credential->polls_wait_until_ns;
+	uint64_t until_ns;
+
+	transfer->retry_after_s = retry_after_read(head, shard_wall_ns(request->worker->shard));
+	until_ns = request_now_ns(request) + transfer->retry_after_s * NS_PER_S;
+	if (until_ns > atomic_load(shared_ns)) /* of two at once, either will do */
+		atomic_store(shared_ns, until_ns);
+}
+
 static void on_end(struct upstream_call *upstream)
 {
+	if (upstream->head.status == 429 || upstream->head.status == 503)
+		note_retry_after(transfer_of(upstream), &upstream->head);
 	end(transfer_of(upstream), upstream->head.status, "its response is not what its API describes");
 }
 
@@ -90,7 +105,8 @@ bool transfer_parse(const struct transfer *transfer)
 struct api_error transfer_error(struct transfer *transfer)
 {
 	struct arena *arena = &transfer->request->arena;
-	struct api_error error = {.status = 502, .code = SLICE("upstream_error")};
+	struct api_error error = {
+		.status = 502, .code = SLICE("upstream_error"), .retry_after_s = transfer->retry_after_s};
 	const struct slice plain = SLICE("The provider failed.");
 	struct provider_error told = {0};
 
@@ -155,7 +171,7 @@ void transfer_start(struct transfer *transfer, const struct transfer_ask *ask)
 
 	assert(!transfer->running);
 	transfer->running = true;
-	transfer->status = 0;
+	transfer->status = transfer->retry_after_s = 0;
 	transfer->body.size = 0;
 	transfer->chunked = ask->streamed_bytes == UPSTREAM_CHUNKED;
 	transfer->upload = (struct http_upload){.left = ask->streamed_bytes};

@@ -17,7 +17,8 @@ struct transfer {
 	void (*room)(struct transfer *transfer);                     /* transfer_is_behind() may be false again */
 	/* Out. */
 	bool running;
-	unsigned status; /* of a complete response; 0: there is none, and `cause` says why */
+	unsigned status;        /* of a complete response; 0: there is none, and `cause` says why */
+	uint32_t retry_after_s; /* as a 429 or a 503 has asked; 0: it has not */
 	char cause[UPSTREAM_CAUSE_BYTES];
 	struct text body; /* padded */
 	/* Its own. */
@@ -43,6 +44,12 @@ void transfer_cancel(struct transfer *transfer); /* does nothing unless it runs;
 bool transfer_write(struct transfer *transfer, struct slice bytes);
 bool transfer_end_body(struct transfer *transfer);
 bool transfer_is_behind(struct transfer *transfer); /* sends what was written; true: wait for room() */
+
+/* Whether the provider has asked, in a response to any transfer with this credential, to be left alone for now. */
+static inline bool transfer_should_wait(const struct transfer *transfer)
+{
+	return request_now_ns(transfer->request) < atomic_load(&transfer->option->of->credential->polls_wait_until_ns);
+}
 
 static inline bool transfer_succeeded(const struct transfer *transfer)
 {

@@ -107,6 +107,8 @@ enum call_step object_serve_json(struct object_call *call, const struct text *js
 	response_init(response, call->base.request, 200, MEDIA_JSON);
 	response_set_body(response, call->base.request, text_or(json, SLICE_NONE));
 	limit_add_headers(&call->base, &response->headers);
+	if (call->dropped.size)
+		header_add(&response->headers, SLICE("X-Gateway-Dropped: "), text_slice(&call->dropped));
 	if (response->headers.full)
 		return object_fail_memory(call);
 	call->base.outcome = OUTCOME_SERVED;

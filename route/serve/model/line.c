@@ -70,6 +70,32 @@ static void keep_first_credential(struct plan *plan)
 	plan->candidate_count = 1;
 }
 
+/*
+ * A beta raises the limit of Claude 4.6 and later. The line then has copies of its model and deployment with that
+ * limit, so that fitting and pricing agree. A lower limit of the operator's stays. False: out of memory.
+ */
+static bool allow_long_output(struct model_call *call, struct candidate *candidate)
+{
+	enum { USUAL_OUTPUT_TOKENS = 128000, LONG_OUTPUT_TOKENS = 300000 };
+	struct model_settings *model;
+	struct deployment_settings *deployment;
+
+	if (!slice_contains(call->objects->line->betas, SLICE("output-300k-")) ||
+		candidate->deployment->traits.thinking != THINKING_ADAPTIVE ||
+		candidate->model->max_output_tokens < USUAL_OUTPUT_TOKENS)
+		return true;
+	model = arena_alloc(&call->request->arena, sizeof(*model));
+	deployment = arena_alloc(&call->request->arena, sizeof(*deployment));
+	if (!model || !deployment)
+		return false;
+	*model = *candidate->model;
+	*deployment = *candidate->deployment;
+	model->max_output_tokens = deployment->traits.max_output_tokens = LONG_OUTPUT_TOKENS;
+	candidate->model = model;
+	candidate->deployment = deployment;
+	return true;
+}
+
 static enum call_step price_line(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
@@ -81,7 +107,7 @@ static enum call_step price_line(struct call *base)
 		return refuse(
 			base, SLICE("A model that is hosted or priced by the hour takes no batches."), SLICE("model"));
 	keep_first_credential(&call->plan);
-	return step_price(base);
+	return allow_long_output(call, &call->plan.candidates[0]) ? step_price(base) : call_refuse_memory(base);
 }
 
 /* Nothing can stop a batch midway, so all that a line may write is reserved. Where that is not known, it is capped. */
@@ -169,6 +195,7 @@ static enum call_step finish(struct call *base)
 	if (!line->error) {
 		line->body = call->first_attempt.body;
 		line->body_count = call->first_attempt.http.body_count;
+		line->dropped = call->first_attempt.dropped;
 	}
 	if (base->guard)
 		call_count_guardrails(base);

@@ -14,6 +14,7 @@
 struct line {
 	const struct dialect *dialect; /* the provider_kind's batch_dialect */
 	enum api api;
+	struct slice betas; /* of Anthropic, for the whole batch */
 	void (*done)(struct line *line);
 	/* In: the credential of the earlier lines; NULL: there are none. Out: what serves this one. */
 	const struct deployment_option *option;
@@ -21,6 +22,7 @@ struct line {
 	const struct api_error *error; /* NULL: the line passed */
 	const struct iovec *body;
 	unsigned body_count;
+	struct slice dropped;    /* as in X-Gateway-Dropped */
 	int64_t most_nusd;       /* at the batch price; -1 without a budget */
 	struct price_bound most; /* the tokens that most_nusd pays for, beside any side calls */
 	bool has_side_calls;

@@ -51,6 +51,7 @@ function readLines(content, endpoint) {
 
 export async function openBatchProvider() {
   // `pause(stage)`, if set, is awaited at "upload", "create" (the batch exists), "retrieve" and halfway through "results".
+  // It may throw an error with a `status` and `headers`.
   // `spoil(content)`, if set, gives what a download sends in place of that content.
   const provider = { files: new Map(), batches: new Map(), chats: [], pause: null, spoil: null };
   const pause = (stage) => provider.pause?.(stage);
@@ -182,13 +183,13 @@ export async function openBatchProvider() {
   };
 
   const server = http.createServer(async (request, response) => {
-    const reply = (status, json) => response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(json, null, 2));
+    const reply = (status, json, headers) => response.writeHead(status, { "content-type": "application/json", ...headers }).end(JSON.stringify(json, null, 2));
     try {
       if (request.method === "POST") await pause("upload");
       const json = await route(request, response, Buffer.concat(await request.toArray()));
       if (json) reply(200, json);
     } catch (error) {
-      reply(error.status ?? 400, { type: "error", error: { type: "invalid_request_error", message: error.message } });
+      reply(error.status ?? 400, { type: "error", error: { type: "invalid_request_error", message: error.message } }, error.headers);
     }
   });
   server.keepAliveTimeout = server.requestTimeout = 0;
