@@ -190,14 +190,16 @@ static void begin_token_file(struct token_exchange *exchange, const struct ident
 	aws_ask_web_identity(exchange, &role, identity->token_file);
 }
 
-void aws_begin(struct token_exchange *exchange)
+void aws_find_keys(struct token_exchange *exchange, void (*then)(struct token_exchange *exchange))
 {
 	const struct credential_settings *own = exchange->credential;
 	const struct identity_settings *identity = &own->identity;
+	struct aws *aws = config_alloc(&exchange->memory, 1, sizeof(*aws));
 
-	exchange->progress = config_alloc(&exchange->memory, 1, sizeof(struct aws));
-	if (!exchange->progress)
+	if (!aws)
 		return;
+	*aws = (struct aws){.then = then, .outer_progress = exchange->progress};
+	exchange->progress = aws;
 	if (identity->token_file) {
 		begin_token_file(exchange, identity);
 		return;
@@ -210,4 +212,9 @@ void aws_begin(struct token_exchange *exchange)
 		aws_ask_container(exchange))
 		return;
 	aws_ask_instance(exchange);
+}
+
+void aws_begin(struct token_exchange *exchange)
+{
+	aws_find_keys(exchange, token_exchange_finish);
 }

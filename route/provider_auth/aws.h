@@ -16,8 +16,16 @@ struct aws {
 	struct aws_file credentials, config;
 	struct aws_role roles[AWS_ROLES_MAX]; /* still to be assumed, the last one first */
 	unsigned role_count;
-	const char *instance_url, *instance_token;
+	const char *instance_url, *instance_token; /* NULL: the instance is not being asked */
+	void (*then)(struct token_exchange *exchange);
+	void *outer_progress;
 };
+
+/* For another source: finds keys, and calls then() with them in exchange->token, and with its own progress. */
+void aws_find_keys(struct token_exchange *exchange, void (*then)(struct token_exchange *exchange));
+
+/* Uses those keys up for a signed GetCallerIdentity, in the JSON that Google's STS takes as a subject token. */
+char *aws_prove_identity(struct token_exchange *exchange, const char *audience);
 
 /* exchange->token has keys: assumes the next role with them, or finishes. */
 void aws_go_on(struct token_exchange *exchange);

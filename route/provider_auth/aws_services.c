@@ -2,28 +2,49 @@
 #include "route/provider_auth/aws.h"
 
 #include "core/arena_text.h"
+#include "core/clock.h"
+#include "core/json_write.h"
 #include "proto/llm/bedrock/sigv4.h"
 #include "route/providers/dialects/aws_region.h"
+
+/* While AWS cannot issue new keys, an instance keeps serving the old ones, which stay valid past their Expiration. */
+#define INSTANCE_LIFE_MIN_NS (600 * NS_PER_S)
 
 typedef struct slice field_reader(struct token_exchange *exchange, struct slice body, const char *name);
 
 static void take_keys(struct token_exchange *exchange, struct slice body, field_reader *field, const char *session_name)
 {
+	const struct aws *aws = exchange->progress;
+	struct slice expiration = slice_trim(field(exchange, body, "Expiration"));
 	char **parts = exchange->token.parts;
+	uint64_t end_ns;
 
 	parts[TOKEN_AWS_ID] = token_exchange_required(exchange, "AccessKeyId", field(exchange, body, "AccessKeyId"));
 	parts[TOKEN_AWS_SECRET] =
 		token_exchange_required(exchange, "SecretAccessKey", field(exchange, body, "SecretAccessKey"));
 	parts[TOKEN_AWS_SESSION] = token_exchange_required(exchange, session_name, field(exchange, body, session_name));
-	token_exchange_expires_at(exchange, "Expiration", slice_trim(field(exchange, body, "Expiration")));
+	if (aws->instance_url && expiration.size && read_time(expiration, &end_ns) &&
+		end_ns < exchange->wall_ns + INSTANCE_LIFE_MIN_NS)
+		exchange->token.life_ns = INSTANCE_LIFE_MIN_NS;
+	else
+		token_exchange_expires_at(exchange, "Expiration", expiration);
 	aws_go_on(exchange);
 }
 
 /* ---- STS ---- */
 
-static const char *region_of(const struct token_exchange *exchange)
+/* Only Google's credentials have none of their own. STS confirms an identity in any region. */
+static const char *region_of(struct token_exchange *exchange)
 {
-	return exchange->credential->region ? exchange->credential->region : "us-east-1";
+	const char *region = token_exchange_setting(exchange,
+		token_exchange_setting(exchange, exchange->credential->region, "AWS_REGION"), "AWS_DEFAULT_REGION");
+
+	return region && check_name(slice_of_string(region)) ? region : "us-east-1";
+}
+
+static char *sts_host(struct token_exchange *exchange)
+{
+	return token_exchange_print(exchange, "sts.%s.%s", region_of(exchange), aws_region_domain(region_of(exchange)));
 }
 
 static void read_sts(struct token_exchange *exchange, struct slice body)
@@ -37,8 +58,7 @@ static void ask_sts(struct token_exchange *exchange, const char *action, const s
 		exchange, token_exchange_variable(exchange, "AWS_ENDPOINT_URL_STS"), "AWS_ENDPOINT_URL");
 
 	if (!url)
-		url = token_exchange_print(
-			exchange, "https://sts.%s.%s", region_of(exchange), aws_region_domain(region_of(exchange)));
+		url = token_exchange_print(exchange, "https://%s", sts_host(exchange));
 	token_exchange_ask(exchange, "AWS STS", "POST", url, read_sts);
 	token_exchange_form(exchange, "Action", action);
 	token_exchange_form(exchange, "Version", "2011-06-15");
@@ -58,47 +78,104 @@ void aws_ask_web_identity(struct token_exchange *exchange, const struct aws_role
 		exchange, "WebIdentityToken", token_exchange_file_line(exchange, "the token file", token_file));
 }
 
-static void sign(struct token_exchange *exchange)
+static struct slice time_of(struct token_exchange *exchange)
 {
-	const struct token_exchange_request *request = &exchange->request;
-	char *const *parts = exchange->token.parts;
+	char time[SIGV4_TIME_BYTES + 1] = "";
+
+	sigv4_time(exchange->wall_ns, time);
+	return slice_of_string(token_exchange_copy(exchange, slice_of_string(time)));
+}
+
+/* The Authorization of a POST to STS, of which `request` has the path, the query and the headers. */
+static char *authorize(struct token_exchange *exchange, struct sigv4_request request, struct slice body)
+{
+	char *const *parts = exchange->token.parts, hash[SIGV4_HEX_BYTES];
 	const struct sigv4_credentials keys = {slice_of_string(parts[TOKEN_AWS_ID]),
 		slice_of_string(parts[TOKEN_AWS_SECRET]), slice_of_string(region_of(exchange)), SLICE("sts")};
-	char time[SIGV4_TIME_BYTES + 1] = "", hash[SIGV4_HEX_BYTES];
+	const struct iovec piece = iovec_of(body);
+	struct text value = token_exchange_text(exchange, 512 + keys.access_key_id.size);
+
+	request.method = SLICE("POST");
+	request.time = time_of(exchange);
+	request.body_hash = slice_of(hash, sizeof(hash));
+	if (token_exchange_failed(exchange) || sigv4_hash(&piece, 1, hash) < 0 ||
+		sigv4_authorization(&request, &keys, &value) < 0 || value.full)
+		token_exchange_fail(exchange, "the request to AWS STS cannot be signed");
+	return value.data;
+}
+
+static void sign(struct token_exchange *exchange)
+{
+	const char *session = exchange->token.parts[TOKEN_AWS_SESSION];
 	const struct sigv4_header headers[] = {
 		{SLICE("content-type"), SLICE(TOKEN_EXCHANGE_FORM_TYPE)},
 		{SLICE("host"), slice_of_string(token_exchange_authority(exchange))},
-		{SLICE("x-amz-date"), slice_of(time, SIGV4_TIME_BYTES)},
-		{SLICE("x-amz-security-token"), slice_of_string(parts[TOKEN_AWS_SESSION])},
+		{SLICE("x-amz-date"), time_of(exchange)},
+		{SLICE("x-amz-security-token"), slice_of_string(session)},
 	};
-	const struct sigv4_request signed_request = {.method = SLICE("POST"),
-		.path = request->url.path,
-		.headers = headers,
-		.header_count = parts[TOKEN_AWS_SESSION] ? 4 : 3,
-		.time = slice_of(time, SIGV4_TIME_BYTES),
-		.body_hash = slice_of(hash, sizeof(hash))};
-	const struct iovec body = iovec_of(text_slice(&request->body));
-	struct text value = token_exchange_text(exchange, 512 + keys.access_key_id.size);
+	const struct sigv4_request request = {
+		.path = exchange->request.url.path, .headers = headers, .header_count = session ? 4 : 3};
 
-	sigv4_time(exchange->wall_ns, time);
-	if (sigv4_hash(&body, 1, hash) < 0 || sigv4_authorization(&signed_request, &keys, &value) < 0 || value.full)
-		token_exchange_fail(exchange, "the request to AWS STS cannot be signed");
-	token_exchange_header(exchange, "X-Amz-Date", time);
-	token_exchange_header(exchange, "X-Amz-Security-Token", parts[TOKEN_AWS_SESSION]);
-	token_exchange_header(exchange, "Authorization", value.data);
+	token_exchange_header(exchange, "X-Amz-Date", time_of(exchange).data);
+	token_exchange_header(exchange, "X-Amz-Security-Token", session);
+	token_exchange_header(
+		exchange, "Authorization", authorize(exchange, request, text_slice(&exchange->request.body)));
 }
 
 void aws_go_on(struct token_exchange *exchange)
 {
 	struct aws *aws = exchange->progress;
 
+	aws->instance_url = NULL;
+	if (token_exchange_failed(exchange))
+		return;
 	if (!aws->role_count) {
-		token_exchange_finish(exchange);
+		exchange->progress = aws->outer_progress;
+		aws->then(exchange);
 		return;
 	}
 	ask_sts(exchange, "AssumeRole", &aws->roles[--aws->role_count]);
 	if (!token_exchange_failed(exchange))
 		sign(exchange);
+}
+
+/* ---- a proof for Google (AIP-4117) ---- */
+
+#define CALLER_QUERY "Action=GetCallerIdentity&Version=2011-06-15"
+
+static void put_header(struct text *json, struct sigv4_header header)
+{
+	json_put_object(json, NULL);
+	json_put_text(json, "key", header.name);
+	json_put_text(json, "value", header.value);
+	text_char(json, '}');
+}
+
+/* Google sends the request, not the gateway. The audience is signed, so that no other pool can use the proof. */
+char *aws_prove_identity(struct token_exchange *exchange, const char *audience)
+{
+	char **parts = exchange->token.parts, *host = sts_host(exchange);
+	struct sigv4_header headers[4] = {{SLICE("host"), slice_of_string(host)},
+		{SLICE("x-amz-date"), time_of(exchange)},
+		{SLICE("x-amz-security-token"), slice_of_string(parts[TOKEN_AWS_SESSION])}};
+	struct sigv4_request request = {.path = SLICE("/"), .query = SLICE(CALLER_QUERY), .headers = headers};
+	struct text json = token_exchange_text(exchange, TOKEN_BYTES_MAX);
+
+	request.header_count = parts[TOKEN_AWS_SESSION] ? 4 : 3;
+	headers[request.header_count - 1] =
+		(struct sigv4_header){SLICE("x-goog-cloud-target-resource"), slice_of_string(audience)};
+	text_literal(&json, "{\"headers\":[");
+	put_header(&json, (struct sigv4_header){
+				  SLICE("Authorization"), slice_of_string(authorize(exchange, request, SLICE("")))});
+	for (unsigned i = 0; i < request.header_count; i++)
+		put_header(&json, headers[i]);
+	text_literal(&json, "],\"method\":\"POST\"");
+	json_put_string(&json, "url", token_exchange_print(exchange, "https://%s?" CALLER_QUERY, host));
+	text_char(&json, '}');
+	if (json.full)
+		token_exchange_fail(exchange, "the proof of the AWS identity would be too long");
+	parts[TOKEN_AWS_ID] = parts[TOKEN_AWS_SECRET] = parts[TOKEN_AWS_SESSION] = NULL;
+	return token_exchange_copy(exchange, text_slice(&json));
 }
 
 /* ---- containers ---- */

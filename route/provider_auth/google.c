@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "core/json_write.h"
 #include "core/kconfig.h"
+#include "route/provider_auth/aws.h"
 #include "route/provider_auth/rs256.h"
 
 #define TOKEN_URL "https://oauth2.googleapis.com/token"
@@ -213,6 +214,14 @@ static void ask_for_subject(struct token_exchange *exchange, json_ref source)
 	}
 }
 
+/* The file's addresses are not used: the keys are found as for Bedrock. */
+static void swap_aws_identity(struct token_exchange *exchange)
+{
+	const char *proof = aws_prove_identity(exchange, ((struct google *)exchange->progress)->exchange.audience);
+
+	swap_subject_token(exchange, slice_of_string(token_exchange_encode(exchange, proof)));
+}
+
 static void unsupported(struct token_exchange *exchange, json_ref object, const char *name)
 {
 	if (token_exchange_child(exchange, object, name) != JSON_NONE)
@@ -226,10 +235,12 @@ static void begin_external(struct token_exchange *exchange, json_ref file)
 		 format = token_exchange_child(exchange, source, "format");
 	const char *url = token_exchange_member(exchange, file, "service_account_impersonation_url");
 	const char *path = token_exchange_member(exchange, source, "file");
+	bool at_aws = strcmp(member_or(exchange, source, "environment_id", ""), "aws1") == 0;
 	struct google *google = exchange->progress;
 
 	unsupported(exchange, source, "executable");
-	unsupported(exchange, source, "environment_id");
+	if (!at_aws)
+		unsupported(exchange, source, "environment_id");
 	unsupported(exchange, source, "certificate");
 	unsupported(exchange, file, "client_secret");
 	if (url && google->impersonation_url)
@@ -242,7 +253,9 @@ static void begin_external(struct token_exchange *exchange, json_ref file)
 	google->exchange.user_project = token_exchange_member(exchange, file, "workforce_pool_user_project");
 	if (strcmp(member_or(exchange, format, "type", "text"), "json") == 0)
 		google->exchange.subject_member = required(exchange, format, "subject_token_field_name");
-	if (path)
+	if (at_aws)
+		aws_find_keys(exchange, swap_aws_identity);
+	else if (path)
 		swap_subject_token(exchange, token_exchange_file(exchange, "credential_source.file", path));
 	else
 		ask_for_subject(exchange, source);

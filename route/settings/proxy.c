@@ -246,6 +246,17 @@ static void derive_project(struct settings_load *load, const struct project_sett
 	}
 }
 
+static void warn_of_other_variables(struct settings_load *load)
+{
+	static const char *const names[] = {"all_proxy", "ALL_PROXY", "http_proxy", "HTTP_PROXY"};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (variable(load->source, names[i]).size)
+			settings_warning(load, NULL, NULL,
+				"%s is ignored, so connections are direct (expected HTTPS_PROXY or proxy.url)",
+				names[i]);
+}
+
 /* Earlier releases ignored the variables, so one that cannot be used must not stop the start. */
 void settings_derive_proxies(struct settings_load *load)
 {
@@ -261,6 +272,8 @@ void settings_derive_proxies(struct settings_load *load)
 	if (unusable)
 		settings_warning(load, NULL, NULL,
 			"%s is ignored, so connections are direct (expected " EXPECTED_PROXY_URL ")", unusable);
+	else if (!settings->proxy.rules && !settings->proxy.url)
+		warn_of_other_variables(load);
 	for (unsigned i = 0; i < settings->project_count; i++)
 		derive_project(load, &settings->projects[i]);
 	for (unsigned i = 0; i < settings->provider_count; i++) {

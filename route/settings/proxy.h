@@ -36,7 +36,7 @@ const struct proxy_rules *proxy_rules_of_environment(
 bool check_proxy_url(struct slice text); /* or "none" */
 bool check_proxy_bypass(struct slice text);
 
-#define EXPECTED_PROXY_URL "http://[USER:PASSWORD@]HOST[:PORT]"
+#define EXPECTED_PROXY_URL "http://HOST[:PORT], with or without a user and a password"
 #define EXPECTED_PROXY_BYPASS "a domain or an address, each with an optional port, a network such as 10.0.0.0/8, or *"
 
 #endif

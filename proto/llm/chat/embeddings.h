@@ -32,6 +32,7 @@ struct embeddings_dialect {
 	bool (*read_usage)(const struct json_parser *p, struct usage *usage);
 	struct slice tokens_header; /* of an answer whose body does not say it; NULL data: none */
 	uint32_t inputs_max;        /* of one call; 0: as many as there are */
+	uint32_t tokens_max;        /* of all inputs of one call, if there are several; 0: any */
 	bool takes_input_type, takes_gemini_options;
 };
 

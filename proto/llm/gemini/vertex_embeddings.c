@@ -1,15 +1,18 @@
-/* Embeddings at Vertex AI: embedContent for Gemini's models, which takes one text, and predict for the older ones. */
+/* Embeddings at Vertex AI: batchEmbedContents for Gemini's models, and predict for the older ones. */
 #include "proto/llm/chat/embeddings.h"
 #include "proto/llm/gemini/client.h"
 #include "proto/llm/gemini/gemini.h"
 #include "proto/llm/openai/openai.h"
+
+/* Google states this limit for predict, and none for batchEmbedContents. */
+enum { CALL_TOKENS_MAX = 20000 };
 
 static json_ref options_of(const struct json_parser *p)
 {
 	return json_member(p, 0, SLICE(EMBEDDINGS_GEMINI_OPTIONS));
 }
 
-/* Ends the object of options, which is open, and the request. */
+/* Ends the object of options, which is open, and the one around it. */
 static void close_request(const struct embeddings *request, struct text *body)
 {
 	if (request->dimensions) {
@@ -19,33 +22,42 @@ static void close_request(const struct embeddings *request, struct text *body)
 	text_literal(body, "}}");
 }
 
-static int write_content(const struct json_parser *p, const struct embeddings *request, struct slice model,
+static int write_contents(const struct json_parser *p, const struct embeddings *request, struct slice model,
 	struct text *body, struct api_problem *problem)
 {
+	json_ref input = embeddings_input(p, request->first);
+
 	(void)model, (void)problem;
-	text_literal(body, "{\"content\":{\"role\":\"user\",\"parts\":[{\"text\":");
-	text_json(body, json_string(p, embeddings_input(p, request->first)));
-	text_literal(body, "}]}");
-	if (!request->dimensions && options_of(p) == JSON_NONE) {
-		text_char(body, '}');
-		return 0;
+	text_literal(body, "{\"requests\":[");
+	for (uint32_t i = 0; i < request->count; i++, input = json_next(p, input)) {
+		text_string(body, i ? "," : "");
+		text_literal(body, "{\"content\":{\"role\":\"user\",\"parts\":[{\"text\":");
+		text_json(body, json_string(p, input));
+		text_literal(body, "}]},\"embedContentConfig\":{");
+		gemini_write_embedding_options(p, body);
+		close_request(request, body);
 	}
-	text_literal(body, ",\"embedContentConfig\":{");
-	gemini_write_embedding_options(p, body);
-	close_request(request, body);
+	text_literal(body, "]}");
 	return 0;
 }
 
-static json_ref only_vector(const struct json_parser *p)
+static json_ref embeddings(const struct json_parser *p)
 {
-	return json_member(p, json_member(p, 0, SLICE("embedding")), SLICE("values"));
+	return json_member(p, 0, SLICE("embeddings"));
+}
+
+static json_ref values(const struct json_parser *p, json_ref embedding)
+{
+	return json_member(p, embedding, SLICE("values"));
 }
 
 const struct embeddings_dialect embeddings_vertex_content = {
-	.write_request = write_content,
-	.vectors = only_vector,
+	.write_request = write_contents,
+	.vectors = embeddings,
+	.numbers = values,
 	.read_usage = gemini_read_usage,
-	.inputs_max = 1,
+	.inputs_max = 100,
+	.tokens_max = CALL_TOKENS_MAX,
 	.takes_gemini_options = true,
 };
 
@@ -113,5 +125,6 @@ const struct embeddings_dialect embeddings_vertex_predict = {
 	.numbers = numbers,
 	.read_usage = read_statistics,
 	.inputs_max = 250,
+	.tokens_max = CALL_TOKENS_MAX,
 	.takes_gemini_options = true,
 };

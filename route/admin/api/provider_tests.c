@@ -291,6 +291,16 @@ static unsigned find_provider(const struct settings *settings, struct slice name
 
 /* ---- a connection ---- */
 
+static struct slice write_body(struct arena *arena, const char *form, struct slice model)
+{
+	const char *place = strstr(form, "{model}");
+	struct slice name = place ? arena_quote(arena, model) : SLICE_NONE;
+
+	return place ? arena_format(arena, SLICE_NONE, "%.*s%.*s%s", (int)(place - form), form, (int)name.size,
+			       name.data, place + strlen("{model}"))
+		     : slice_of_string(form);
+}
+
 static void test_connection(struct provider_test *test, const struct connection_settings *connection)
 {
 	const struct provider_settings *provider = test->asked.provider;
@@ -315,7 +325,8 @@ static void test_connection(struct provider_test *test, const struct connection_
 	if (provider->kind->test_body) {
 		test->asked.dialect = provider_kind_of(provider, deployment)->dialect;
 		test->asked.model = slice_of_string(deployment->upstream_model);
-		test->body = iovec_of(slice_of_string(provider_kind_of(provider, deployment)->test_body));
+		test->body = iovec_of(write_body(
+			&test->request->arena, provider_kind_of(provider, deployment)->test_body, test->asked.model));
 	}
 	start(test);
 }

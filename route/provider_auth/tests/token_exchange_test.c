@@ -205,7 +205,7 @@ static void test_refusals(void **state)
 				"{\"type\":\"service_account\",\"client_email\":\"e\",\"private_key\":\"k\"}")},
 			.expected = CONFIG(TLS) ? "private_key cannot sign" : "needs CONFIG_TLS"},
 		{OF(GOOGLE), .world = {POOL("{\"executable\":{}}")}, .expected = "has executable,"},
-		{OF(GOOGLE), .world = {POOL("{\"environment_id\":\"aws1\"}")}, .expected = "has environment_id,"},
+		{OF(GOOGLE), .world = {POOL("{\"environment_id\":\"aws2\"}")}, .expected = "has environment_id,"},
 		{OF(GOOGLE), .world = {POOL("7")}, .expected = "have no url"},
 	};
 

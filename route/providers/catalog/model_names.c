@@ -140,6 +140,8 @@ const char *catalog_provider_of(const struct provider_settings *provider)
 		{"openrouter.ai *.openrouter.ai", .name = "openrouter"},
 		{"api.perplexity.ai", .name = "perplexity"},
 		{"api.x.ai", .name = "xai"},
+		{"*", "bedrock", .kind = "bedrock_mantle"},
+		{"*", "anthropic", .kind = "anthropic_aws"},
 	};
 
 	for (size_t i = 0; provider->host && i < sizeof(services) / sizeof(services[0]); i++)

@@ -1,34 +1,27 @@
 /* Anthropic's row of the table of dialects. */
-#include "route/providers/dialects/dialect.h"
+#include "route/providers/dialects/anthropic.h"
 
-#include "proto/llm/anthropic/anthropic.h"
-#include "route/providers/dialects/errors.h"
 #include "route/providers/dialects/upstream.h"
 
 #define VERSION_DEFAULT SLICE("2023-06-01")
 
-static void add_line(struct text *head, struct slice name, struct slice value)
-{
-	if (!value.size)
-		return;
-	text_add(head, name);
-	text_add(head, value);
-	text_literal(head, "\r\n");
-}
-
-/* A body that stays as it is keeps the version that it was written for. */
-static void authorize(const struct upstream_request *request, struct text *head)
+void anthropic_add_versions(const struct upstream_request *request, struct text *head)
 {
 	struct slice version = slice_of_string(request->provider->api_version);
 
-	upstream_authorize_key(request, SLICE("x-api-key"), head);
 	if (request->anthropic_version.size)
 		version = request->anthropic_version;
-	add_line(head, SLICE("anthropic-version: "), version.size ? version : VERSION_DEFAULT);
-	add_line(head, SLICE("anthropic-beta: "), request->anthropic_beta);
+	upstream_add_line(head, SLICE("anthropic-version"), version.size ? version : VERSION_DEFAULT);
+	upstream_add_line(head, SLICE("anthropic-beta"), request->anthropic_beta);
 }
 
-static void read_error(const struct json_parser *p, struct provider_error *error)
+static void authorize(const struct upstream_request *request, struct text *head)
+{
+	upstream_authorize_key(request, SLICE("x-api-key"), head);
+	anthropic_add_versions(request, head);
+}
+
+void anthropic_read_error(const struct json_parser *p, struct provider_error *error)
 {
 	json_ref details;
 
@@ -89,16 +82,11 @@ static void print_error(const struct api_error *error, struct slice request_id, 
 
 const struct dialect dialect_anthropic = {
 	.name = "anthropic",
-	.chat = &chat_anthropic,
+	DIALECT_ANSWERS_MESSAGES,
 	.paths = {[API_CHAT_COMPLETIONS] = "/messages"},
 	.authorize = authorize,
 	.edit_request = anthropic_edit_request,
-	.read_answer = anthropic_read_figures,
-	.read_items = anthropic_read_items,
-	.edit_event = anthropic_edit_event,
-	.event_name = chat_event_name,
-	.read_error = read_error,
-	.errors = dialect_errors_anthropic,
+	.read_error = anthropic_read_error,
 	.read_request = read_request,
 	.print_error = print_error,
 	.error_event = {"event: error\ndata: ", 19},
@@ -109,13 +97,11 @@ const struct dialect dialect_anthropic = {
 /* How many tokens a request of Messages has: what the provider itself says, where it can. */
 const struct dialect dialect_anthropic_count = {
 	.name = "anthropic",
-	.chat = &chat_anthropic,
+	DIALECT_ANSWERS_COUNTS,
 	.paths = {[API_COUNT_TOKENS] = "/messages/count_tokens"},
 	.authorize = authorize,
 	.edit_request = anthropic_edit_request,
-	.read_answer = anthropic_read_counted,
-	.read_error = read_error,
-	.errors = dialect_errors_anthropic,
+	.read_error = anthropic_read_error,
 	.read_request = read_request,
 	.print_error = print_error,
 	.id_header = {"request-id: ", 12},

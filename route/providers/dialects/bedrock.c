@@ -1,36 +1,14 @@
-/*
- * Bedrock's row of the table of dialects, which providers alone speak: the model is one segment of the path, each
- * request is signed as it is sent, or carries a key, and streams are AWS's own.
- */
+/* The rows of AWS's services. Paths and the places of API keys are those of the SDKs. */
+#include "route/providers/dialects/bedrock.h"
+
 #include "proto/llm/bedrock/sigv4.h"
-#include "route/providers/dialects/errors.h"
+#include "proto/llm/responses/responses.h"
+#include "route/providers/dialects/anthropic.h"
 #include "route/providers/dialects/upstream.h"
 
 #include <assert.h>
 
-static void write_path(const struct upstream_request *request, struct text *head)
-{
-	text_literal(head, "/model/");
-	upstream_add_segment(head, request->model);
-	if (request->api == API_EMBEDDINGS)
-		text_literal(head, "/invoke");
-	else
-		text_string(head, request->stream ? "/converse-stream" : "/converse");
-}
-
-/* The body of such a call is its model's own: Cohere's, or Amazon's. */
-static const struct embeddings_dialect *embeddings_of(struct slice model)
-{
-	return slice_contains(model, SLICE("cohere.")) ? &embeddings_bedrock_cohere : &embeddings_titan;
-}
-
-static void add_header(struct text *head, const struct sigv4_header *header)
-{
-	text_add(head, header->name);
-	text_literal(head, ": ");
-	text_add(head, header->value);
-	text_literal(head, "\r\n");
-}
+/* ---- signing ---- */
 
 /* What stands between two marks in the head so far, which upstream_head() began. */
 static struct slice between(const struct text *head, struct slice before, struct slice behind)
@@ -46,14 +24,14 @@ static struct slice between(const struct text *head, struct slice before, struct
 }
 
 /* Signs what is written so far, and what a proxy leaves as it is of the rest. */
-static int sign(const struct upstream_request *request, struct text *head)
+static int sign(const struct upstream_request *request, struct slice service, struct text *head)
 {
 	const struct credential_settings *own = request->credential;
 	const char *region = own->region ? own->region : request->provider->aws_region;
 	struct sigv4_credentials credentials = {.access_key_id = slice_of_string(own->access_key_id),
 		.secret_access_key = slice_of_string(own->secret_access_key),
 		.region = region ? slice_of_string(region) : SLICE("us-east-1"),
-		.service = SLICE("bedrock")};
+		.service = service};
 	char time[SIGV4_TIME_BYTES], hash[SIGV4_HEX_BYTES];
 	enum { HASH = 2, TOKEN = 4 };
 	const struct sigv4_header headers[] = {
@@ -75,23 +53,45 @@ static int sign(const struct upstream_request *request, struct text *head)
 		return err;
 	sigv4_time(request->wall_ns, time);
 	for (unsigned i = HASH; i < signed_request.header_count; i++)
-		add_header(head, &headers[i]);
+		upstream_add_line(head, headers[i].name, headers[i].value);
 	text_literal(head, "Authorization: ");
 	err = sigv4_authorization(&signed_request, &credentials, head);
 	text_literal(head, "\r\n");
 	return err;
 }
 
+/* False: the credential has no AWS keys. */
+static bool add_signature(const struct upstream_request *request, struct slice service, struct text *head)
+{
+	if (!request->credential || !request->credential->access_key_id)
+		return false;
+	if (!head->full && sign(request, service, head) < 0)
+		head->full = true; /* what is not signed is not sent */
+	return true;
+}
+
+/* ---- Converse: the model is one segment of the path, and streams are AWS's own ---- */
+
+static void write_path(const struct upstream_request *request, struct text *head)
+{
+	text_literal(head, "/model/");
+	upstream_add_segment(head, request->model);
+	if (request->api == API_EMBEDDINGS)
+		text_literal(head, "/invoke");
+	else
+		text_string(head, request->stream ? "/converse-stream" : "/converse");
+}
+
+/* The body of such a call is its model's own: Cohere's, or Amazon's. */
+static const struct embeddings_dialect *embeddings_of(struct slice model)
+{
+	return slice_contains(model, SLICE("cohere.")) ? &embeddings_bedrock_cohere : &embeddings_titan;
+}
+
 static void authorize(const struct upstream_request *request, struct text *head)
 {
-	if (!request->credential || head->full)
-		return;
-	if (!request->credential->access_key_id) {
+	if (!add_signature(request, SLICE("bedrock"), head))
 		dialect_authorize_bearer(request, head);
-		return;
-	}
-	if (sign(request, head) < 0)
-		head->full = true; /* what is not signed is not sent */
 }
 
 /* {"message":...}, of some services {"Message":...}; its kind is in a header, of some in "__type" behind a "#". */
@@ -137,3 +137,45 @@ const struct dialect dialect_bedrock = {
 	.read_error = read_error,
 	.event_stream = true,
 };
+
+/* ---- the vendors' own APIs ---- */
+
+static void authorize_mantle(const struct upstream_request *request, struct text *head)
+{
+	if (!add_signature(request, SLICE("bedrock-mantle"), head))
+		dialect_authorize_bearer(request, head);
+	if (request->dialect->chat == &chat_anthropic)
+		anthropic_add_versions(request, head);
+}
+
+static void authorize_platform(const struct upstream_request *request, struct text *head)
+{
+	if (!add_signature(request, SLICE("aws-external-anthropic"), head))
+		upstream_authorize_key(request, SLICE("x-api-key"), head);
+	anthropic_add_versions(request, head);
+}
+
+const struct dialect dialect_mantle_responses = {
+	.name = "responses",
+	.chat = &chat_responses,
+	.paths = {[API_CHAT_COMPLETIONS] = "/openai/v1/responses", [API_COMPACT] = "/openai/v1/responses/compact"},
+	.authorize = authorize_mantle,
+	.edit_request = responses_edit_request,
+	.read_answer = responses_read_figures,
+	.edit_event = responses_edit_event,
+	.event_name = chat_event_name,
+	.read_error = openai_read_error,
+	.errors = dialect_errors_openai,
+};
+
+#define MESSAGES_AT(base)                                                                                              \
+	.name = "anthropic", .paths = {[API_CHAT_COMPLETIONS] = base "/messages"}, DIALECT_ANSWERS_MESSAGES,           \
+	.edit_request = anthropic_edit_request, .read_error = anthropic_read_error
+#define COUNTS_AT(base)                                                                                                \
+	.name = "anthropic", .paths = {[API_COUNT_TOKENS] = base "/messages/count_tokens"}, DIALECT_ANSWERS_COUNTS,    \
+	.edit_request = anthropic_edit_request, .read_error = anthropic_read_error
+
+const struct dialect dialect_mantle_claude = {MESSAGES_AT("/anthropic/v1"), .authorize = authorize_mantle};
+const struct dialect dialect_mantle_claude_count = {COUNTS_AT("/anthropic/v1"), .authorize = authorize_mantle};
+const struct dialect dialect_aws_claude = {MESSAGES_AT(""), .authorize = authorize_platform};
+const struct dialect dialect_aws_claude_count = {COUNTS_AT(""), .authorize = authorize_platform};

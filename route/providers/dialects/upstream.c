@@ -23,7 +23,7 @@ static void add_host(const struct upstream_request *request, struct text *head)
 	text_literal(head, "\r\n");
 }
 
-static void add_line(struct text *head, struct slice name, struct slice value)
+void upstream_add_line(struct text *head, struct slice name, struct slice value)
 {
 	if (value.size == 0)
 		return;
@@ -56,7 +56,7 @@ void upstream_authorize_key(const struct upstream_request *request, struct slice
 	if (credential && credential->identity.given)
 		dialect_authorize_bearer(request, head);
 	else if (credential)
-		add_line(head, name, slice_of_string(credential->api_key));
+		upstream_add_line(head, name, slice_of_string(credential->api_key));
 }
 
 struct slice upstream_stream_type(const struct dialect *dialect)
@@ -117,14 +117,14 @@ static void add_configured(const struct upstream_request *request, struct text *
 {
 	const struct named_value *headers = request->provider->headers;
 
-	add_line(head, SLICE("OpenAI-Organization"), organization_of(request));
-	add_line(head, SLICE("x-goog-user-project"), quota_project_of(request));
+	upstream_add_line(head, SLICE("OpenAI-Organization"), organization_of(request));
+	upstream_add_line(head, SLICE("x-goog-user-project"), quota_project_of(request));
 	for (unsigned i = 0; i < request->provider->header_count; i++) {
 		struct slice name = slice_of_string(headers[i].name);
 
 		/* A provider without credentials may have this header, and a workspace's connection replaces it. */
 		if (!request->credential || !slice_equal_nocase(name, SLICE("authorization")))
-			add_line(head, name, slice_of_string(headers[i].value));
+			upstream_add_line(head, name, slice_of_string(headers[i].value));
 	}
 }
 
@@ -152,8 +152,8 @@ void upstream_head(const struct upstream_request *request, struct text *head)
 	if (request->own_credential.size)
 		text_add(head, request->own_credential);
 	add_configured(request, head);
-	add_line(head, SLICE("traceparent"), request->traceparent);
-	add_line(head, SLICE("tracestate"), request->tracestate);
+	upstream_add_line(head, SLICE("traceparent"), request->traceparent);
+	upstream_add_line(head, SLICE("tracestate"), request->tracestate);
 	text_literal(head, "\r\n");
 }
 
@@ -161,7 +161,7 @@ void upstream_add_headers(const struct upstream_request *request, bool has_body,
 {
 	add_host(request, head);
 	request->dialect->authorize(request, head);
-	add_line(head, SLICE("Content-Type"), request->content_type);
+	upstream_add_line(head, SLICE("Content-Type"), request->content_type);
 	if (request->body_bytes == UPSTREAM_CHUNKED) {
 		text_literal(head, "Transfer-Encoding: chunked\r\n");
 	} else if (has_body) {

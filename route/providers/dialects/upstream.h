@@ -32,6 +32,8 @@ enum { UPSTREAM_HEAD_BYTES = 4096 }; /* ends at `full` when names and keys are l
 /* A name as a segment of a path: what is not unreserved (RFC 3986, 2.3) is percent-encoded. */
 void upstream_add_segment(struct text *head, struct slice name);
 
+void upstream_add_line(struct text *head, struct slice name, struct slice value); /* nothing for an empty value */
+
 /* Appends a key in the header `name`. An identity's token goes in Authorization instead. */
 void upstream_authorize_key(const struct upstream_request *request, struct slice name, struct text *head);
 

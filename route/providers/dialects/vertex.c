@@ -1,9 +1,8 @@
 /* See vertex.h. */
 #include "route/providers/dialects/vertex.h"
 
-#include "proto/llm/anthropic/anthropic.h"
 #include "proto/llm/gemini/client.h"
-#include "route/providers/dialects/errors.h"
+#include "route/providers/dialects/anthropic.h"
 #include "route/providers/dialects/upstream.h"
 
 #include <ctype.h>
@@ -53,7 +52,7 @@ static const struct embeddings_dialect *embeddings_of(struct slice model)
 static const char *gemini_method(const struct upstream_request *request)
 {
 	if (request->api == API_EMBEDDINGS)
-		return embeddings_of(request->model) == &embeddings_vertex_content ? ":embedContent" : ":predict";
+		return embeddings_of(request->model) == &embeddings_vertex_content ? ":batchEmbedContents" : ":predict";
 	if (request->api == API_GEMINI_COUNT)
 		return ":countTokens";
 	return request->stream ? ":streamGenerateContent?alt=sse" : ":generateContent";
@@ -183,7 +182,7 @@ static void read_claude_error(const struct json_parser *p, struct provider_error
 {
 	read_google_error(p, error);
 	if (!error->type.size)
-		dialect_anthropic.read_error(p, error);
+		anthropic_read_error(p, error);
 }
 
 static const struct dialect_field claude_fields[] = {
@@ -194,27 +193,20 @@ static const struct dialect_field claude_fields[] = {
 
 const struct dialect dialect_vertex_claude = {
 	.name = "vertex",
-	.chat = &chat_anthropic,
+	DIALECT_ANSWERS_MESSAGES,
 	.paths = {[API_CHAT_COMPLETIONS] = "/publishers/"},
 	.write_path = write_claude_path,
 	.fields = claude_fields,
 	.authorize = authorize_claude,
 	.edit_request = edit_call,
-	.read_answer = anthropic_read_figures,
-	.read_items = anthropic_read_items,
-	.edit_event = anthropic_edit_event,
-	.event_name = chat_event_name,
 	.read_error = read_claude_error,
-	.errors = dialect_errors_anthropic,
 };
 
 const struct dialect dialect_vertex_claude_count = {
 	.name = "vertex",
-	.chat = &chat_anthropic,
+	DIALECT_ANSWERS_COUNTS,
 	.paths = {[API_COUNT_TOKENS] = "/publishers/anthropic/models/count-tokens:rawPredict"},
 	.authorize = authorize_claude,
 	.edit_request = edit_count,
-	.read_answer = anthropic_read_counted,
 	.read_error = read_claude_error,
-	.errors = dialect_errors_anthropic,
 };

@@ -4,6 +4,7 @@
  * route/providers/dialects/.
  */
 #include "proto/llm/fit/rules.h"
+#include "route/providers/dialects/bedrock.h"
 #include "route/providers/dialects/errors.h"
 #include "route/providers/dialects/upstream.h"
 #include "route/providers/dialects/vertex.h"
@@ -114,20 +115,34 @@ static void write_azure_list_prefix(const struct provider_settings *provider, st
 		text_literal(path, "/openai");
 }
 
+/* The members of all kinds that speak Anthropic's API, and of all at AWS. */
+#define CLAUDE .rules = &fit_anthropic, .sampling_before_version = "2026-10-21", .image_tokens = IMAGE_TOKENS_ANTHROPIC
+#define AT_AWS .default_region = "us-east-1", .credential_fields = CREDENTIAL_AWS
+#define ONE_TOKEN_OF_CLAUDE "\"max_tokens\":1,\"messages\":[{\"role\":\"user\",\"content\":\"Hi\"}]}"
+
 static const struct provider_kind vertex_claude = {
 	.name = "vertex",
-	.rules = &fit_anthropic,
+	CLAUDE,
 	.dialect = &dialect_vertex_claude,
 	.count_dialect = &dialect_vertex_claude_count,
 	.body_version = vertex_claude_version,
-	.sampling_before_version = "2026-10-21",
-	.image_tokens = IMAGE_TOKENS_ANTHROPIC,
-	.test_body = "{\"anthropic_version\":\"" VERTEX_CLAUDE_VERSION "\",\"max_tokens\":1,"
-		     "\"messages\":[{\"role\":\"user\",\"content\":\"Hi\"}]}",
+	.refuses_urls = true,
+	.test_body = "{\"anthropic_version\":\"" VERTEX_CLAUDE_VERSION "\"," ONE_TOKEN_OF_CLAUDE,
 };
 
+static const struct provider_kind mantle_claude = {
+	.name = "bedrock_mantle",
+	CLAUDE,
+	.dialect = &dialect_mantle_claude,
+	.count_dialect = &dialect_mantle_claude_count,
+	.refuses_urls = true,
+	.test_body = "{\"model\":{model}," ONE_TOKEN_OF_CLAUDE,
+};
+
+/* It counts images as OpenAI does at most, and lists its models. */
+#define USUAL .image_tokens = IMAGE_TOKENS_OPENAI, .list_path = "/models"
 /* The members of a kind that takes the same requests as any other server with OpenAI's API. */
-#define COMPATIBLE .rules = &fit_compatible, .image_tokens = IMAGE_TOKENS_OPENAI, .list_path = "/models"
+#define COMPATIBLE .rules = &fit_compatible, USUAL
 #define ENGINE COMPATIBLE, .dialect = &dialect_openai, .credentials_optional = true
 
 const struct provider_kind provider_kinds[] = {
@@ -140,19 +155,16 @@ const struct provider_kind provider_kinds[] = {
 		.input_count_dialect = &dialect_responses_count,
 		.batch_dialect = &dialect_openai,
 		.output_cap_name = CAP_MAX_COMPLETION_TOKENS,
-		.image_tokens = IMAGE_TOKENS_OPENAI,
-		.list_path = "/models",
+		USUAL,
 	},
 	{
 		.name = "anthropic",
-		.rules = &fit_anthropic,
+		CLAUDE,
 		.url = "https://api.anthropic.com/v1",
 		.version_path = "/v1",
 		.dialect = &dialect_anthropic,
 		.count_dialect = &dialect_anthropic_count,
 		.batch_dialect = &dialect_anthropic,
-		.sampling_before_version = "2026-10-21",
-		.image_tokens = IMAGE_TOKENS_ANTHROPIC,
 		.list_path = "/models",
 	},
 	{
@@ -162,16 +174,14 @@ const struct provider_kind provider_kinds[] = {
 		.url = "https://generativelanguage.googleapis.com/v1beta",
 		.version_path = "/v1beta",
 		.dialect = &dialect_gemini,
-		.image_tokens = IMAGE_TOKENS_OPENAI,
-		.list_path = "/models",
+		USUAL,
 	},
 	{
 		.name = "mistral",
 		.rules = &fit_mistral,
 		.url = "https://api.mistral.ai/v1",
 		.dialect = &dialect_mistral,
-		.image_tokens = IMAGE_TOKENS_OPENAI,
-		.list_path = "/models",
+		USUAL,
 	},
 	{
 		.name = "cohere",
@@ -180,8 +190,7 @@ const struct provider_kind provider_kinds[] = {
 		.version_path = "/v2",
 		.dialect = &dialect_cohere,
 		.rerank_dialect = &dialect_cohere_rerank,
-		.image_tokens = IMAGE_TOKENS_OPENAI,
-		.list_path = "/models",
+		USUAL,
 		.write_list_prefix = write_cohere_list_prefix,
 	},
 	{
@@ -189,28 +198,47 @@ const struct provider_kind provider_kinds[] = {
 		.rules = &fit_groq,
 		.url = "https://api.groq.com/openai/v1",
 		.dialect = &groq,
-		.image_tokens = IMAGE_TOKENS_OPENAI,
-		.list_path = "/models",
+		USUAL,
 	},
 	{
 		.name = "together",
 		.rules = &fit_together,
 		.url = "https://api.together.ai/v1",
 		.dialect = &together,
-		.image_tokens = IMAGE_TOKENS_OPENAI,
-		.list_path = "/models",
+		USUAL,
 	},
 	{
 		.name = "bedrock",
 		.rules = &fit_bedrock,
 		.url = "https://bedrock-runtime.{region}",
 		.dialect = &dialect_bedrock,
-		.default_region = "us-east-1",
-		.credential_fields = CREDENTIAL_AWS,
+		AT_AWS,
 		.image_tokens = IMAGE_TOKENS_OPENAI,
 		/* Another host lists its models, so a test asks for one token. */
 		.test_body = "{\"messages\":[{\"role\":\"user\",\"content\":[{\"text\":\"Hi\"}]}],"
 			     "\"inferenceConfig\":{\"maxTokens\":1}}",
+	},
+	{
+		.name = "bedrock_mantle",
+		.rules = &fit_openai,
+		.url = "https://bedrock-mantle.{region}.api.aws",
+		AT_AWS,
+		.for_claude = &mantle_claude,
+		.dialect = &dialect_mantle_responses,
+		.responses_dialect = &dialect_mantle_responses,
+		.image_tokens = IMAGE_TOKENS_OPENAI,
+		.test_body = "{\"model\":{model},\"input\":\"Hi\",\"max_output_tokens\":16,\"store\":false}",
+	},
+	/* It has batches, but their bodies are streamed, and a signature needs the whole body first. */
+	{
+		.name = "anthropic_aws",
+		CLAUDE,
+		.url = "https://aws-external-anthropic.{region}.api.aws/v1",
+		.version_path = "/v1",
+		AT_AWS,
+		.dialect = &dialect_aws_claude,
+		.count_dialect = &dialect_aws_claude_count,
+		.test_body = "{\"model\":{model}," ONE_TOKEN_OF_CLAUDE,
 	},
 	{
 		.name = "azure",
@@ -224,8 +252,7 @@ const struct provider_kind provider_kinds[] = {
 		.effort_since_version = "2024-12-01",
 		.responses_since_version = "2025-03-01",
 		.unversioned_suffix = "/v1",
-		.image_tokens = IMAGE_TOKENS_OPENAI,
-		.list_path = "/models",
+		USUAL,
 		.write_list_prefix = write_azure_list_prefix,
 	},
 	{

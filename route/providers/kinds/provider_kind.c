@@ -33,11 +33,11 @@ const char *provider_aws_region(const struct provider_settings *provider)
 void provider_default_url(const struct provider_settings *provider, struct text *url)
 {
 	const struct provider_kind *kind = provider->kind;
-	const char *region = provider_aws_region(provider);
+	const char *region = provider_aws_region(provider), *domain = region ? strchr(kind->url, '}') + 1 : NULL;
 
 	if (region)
-		text_format(url, "%.*s%s.%s", (int)(strlen(kind->url) - strlen("{region}")), kind->url, region,
-			aws_region_domain(region));
+		text_format(url, "%.*s%s.%s", (int)strcspn(kind->url, "{"), kind->url, region,
+			*domain ? domain + 1 : aws_region_domain(region));
 	else if (kind->write_url)
 		kind->write_url(provider, url);
 	else if (kind->url)

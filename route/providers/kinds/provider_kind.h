@@ -30,7 +30,7 @@ enum output_cap_name {
 
 struct provider_kind {
 	const char *name; /* first, as SCHEMA_ROW requires */
-	const char *url;  /* the default base_url; NULL: none. "{region}" at its end: one of AWS, and its domain */
+	const char *url;  /* the default base_url; NULL: none. "{region}": one of AWS; at the end, with its domain */
 	const char *default_region; /* for `url`, where the first credential names none */
 	const char *version_path;   /* taken where base_url is a bare host; NULL: none */
 	/* For a kind that takes `project` and `location`: its default base_url, and what follows base_url's path. */
@@ -53,6 +53,7 @@ struct provider_kind {
 	uint32_t image_tokens;       /* the most that one image can count, for reserving money */
 	bool image_may_be_recording; /* the provider reads any medium that an image part holds or names */
 	bool needs_media_types;      /* as in struct chat_target */
+	bool refuses_urls;           /* images and files must be inline */
 	bool call_ids_by_model;      /* only Gemini 3 and later take the ids of tool calls */
 	struct slice (*body_version)(struct slice asked); /* NULL: the API's version is not in the body */
 
@@ -66,7 +67,7 @@ struct provider_kind {
 	/* A credential is tested by listing the models or, where list_path is NULL, by posting test_body as a chat. */
 	const char *list_path;
 	void (*write_list_prefix)(const struct provider_settings *provider, struct text *path); /* NULL: base_url's */
-	const char *test_body;
+	const char *test_body; /* "{model}" stands for the name, as JSON */
 };
 
 /* A row without a name ends the table. */

@@ -12,6 +12,7 @@
 #include <sys/param.h>
 
 enum { BATCHES_MAX = 256, BATCH_TOKENS_MAX = 999999999 };
+enum { MARK_TOKENS = 2 }; /* that a model may put around a text */
 
 struct vectors {
 	const struct embeddings_dialect *dialect; /* NULL: OpenAI's */
@@ -84,13 +85,30 @@ int vectors_check_size(struct attempt *attempt)
 	return chat_refuse(&attempt->payload->problem, SLICE("body_too_large"), message, SLICE("input"));
 }
 
-static int choose_batch(struct vectors *vectors, struct api_problem *problem)
+/* How many of the batch's texts surely fit, and at least one. A token may be as short as a byte, as digits are. */
+static uint32_t count_fitting(const struct json_parser *json, const struct embeddings *batch, uint64_t tokens_max)
+{
+	json_ref input = embeddings_input(json, batch->first);
+	uint64_t tokens = 0;
+	uint32_t count = 0;
+
+	for (; count < batch->count; count++, input = json_next(json, input)) {
+		tokens += json_string(json, input).size + MARK_TOKENS;
+		if (count && tokens > tokens_max)
+			break;
+	}
+	return count;
+}
+
+static int choose_batch(const struct json_parser *json, struct vectors *vectors, struct api_problem *problem)
 {
 	struct embeddings *batch = &vectors->batch;
 	uint32_t rest = batch->input_count - vectors->count, most = vectors->dialect->inputs_max;
 
 	batch->first = vectors->count;
 	batch->count = most && rest > most ? most : rest;
+	if (vectors->dialect->tokens_max)
+		batch->count = count_fitting(json, batch, vectors->dialect->tokens_max);
 	if (!most || batch->input_count <= most * BATCHES_MAX)
 		return 0;
 	return chat_refuse(problem, SLICE("unsupported_feature"),
@@ -109,7 +127,7 @@ int vectors_write_request(struct attempt *attempt, struct chat *dropped, struct 
 	chat_init(dropped, &attempt->request->arena);
 	err = embeddings_read_request(payload->json, &vectors->batch, dropped, &payload->problem);
 	if (!err)
-		err = choose_batch(vectors, &payload->problem);
+		err = choose_batch(payload->json, vectors, &payload->problem);
 	if (err)
 		return err;
 	if (vectors->batch.input_type.data && !vectors->dialect->takes_input_type)

@@ -71,6 +71,12 @@ static bool is_refused_somewhere(const struct row *row)
 	return false;
 }
 
+/* Names the models beside Claude, where that has an API of its own. */
+static const char *others_of(const struct provider_kind *kind)
+{
+	return !kind->for_claude ? "" : kind->responses_dialect ? "GPT at " : "Gemini at ";
+}
+
 static void print_kinds(struct text *page, const struct row *row, enum service service)
 {
 	const size_t cell_at = page->size;
@@ -81,7 +87,7 @@ static void print_kinds(struct text *page, const struct row *row, enum service s
 	}
 	for (const struct provider_kind *kind = provider_kinds; kind->name; kind++) {
 		if (service_of(kind, row) == service && named_for(kind) == kind)
-			print_name(page, cell_at, kind->for_claude ? "Gemini at " : "", kind->name);
+			print_name(page, cell_at, others_of(kind), kind->name);
 		if (kind->for_claude && service_of(kind->for_claude, row) == service)
 			print_name(page, cell_at, "Claude at ", kind->name);
 	}

@@ -14,6 +14,8 @@ providers:
 
 - name: "bedrock"
   models:
+  # Mantle's name has no date. The rates are those of the dated one.
+  - { names: "anthropic.claude-haiku-4-5", price: { input: 1.1, cached_input: 0.11, cache_write: 1.375, cache_write_1h: 2.2, output: 5.5 } }
   # Earlier spellings in genai-prices, which a configuration may have through a wildcard.
   - { names: "nvidia.nemotron-nano-3-30b:0", price: { input: 0.06, output: 0.24 } }
   - { names: "nvidia.nemotron-super-3-120b:0", price: { input: 0.15, output: 0.65 } }

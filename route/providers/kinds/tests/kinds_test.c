@@ -21,6 +21,8 @@ static const struct {
 	{"groq", "https://api.groq.com/openai/v1", "max_tokens", ""},
 	{"together", "https://api.together.ai/v1", "max_tokens", "stop logprobs top_logprobs"},
 	{"bedrock", "https://bedrock-runtime.us-east-1.amazonaws.com", "max_tokens", ""},
+	{"bedrock_mantle", "https://bedrock-mantle.us-east-1.api.aws", "max_tokens", ""},
+	{"anthropic_aws", "https://aws-external-anthropic.us-east-1.api.aws/v1", "max_tokens", ""},
 	{"azure", "", "max_tokens", ""},
 	{"vertex", "https://aiplatform.googleapis.com", "max_tokens", ""},
 	{"openrouter", "https://openrouter.ai/api/v1", "max_tokens", ""},

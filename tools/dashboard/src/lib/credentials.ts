@@ -106,15 +106,18 @@ type TypeName = keyof typeof TYPES;
 
 const SOURCES: TypeName[] = ["aws", "azure", "google", "oauth2"];
 const USUAL: TypeName[] = ["api_key", "api_key_file", "oauth2", "azure", "google"];
+const AT_AWS: TypeName[] = ["api_key", "access_key_id", "aws", "api_key_file"];
 /** The first is the default. A fixed token would last Vertex only an hour. */
 const TYPES_OF_KIND: Record<string, TypeName[]> = {
   azure: ["api_key", "azure", "api_key_file", "oauth2"],
-  bedrock: ["api_key", "access_key_id", "aws", "api_key_file"],
+  bedrock: AT_AWS,
+  bedrock_mantle: AT_AWS,
+  anthropic_aws: AT_AWS,
   vertex: ["google", "api_key_file"],
 };
 
 const regionFields = (kind?: string): Field[] =>
-  kind === "bedrock" ? [{ path: "region", label: "AWS region", placeholder: "us-east-1" }] : [];
+  TYPES_OF_KIND[kind ?? ""] === AT_AWS ? [{ path: "region", label: "AWS region", placeholder: "us-east-1" }] : [];
 
 /** The form of a new credential. `choice` picks the type, and `source` is set for an identity. */
 export function newCredential(kind: string | undefined, edits: Edits) {

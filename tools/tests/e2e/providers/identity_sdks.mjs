@@ -1,6 +1,6 @@
 // Runs for providers/identity_sdks.test.mjs in a network namespace that has only loopback.
 //
-// usage: node identity_sdks.mjs BUILD aws|azure|google|metadata|load
+// usage: node identity_sdks.mjs BUILD aws|azure|google|metadata|outage|load
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -10,7 +10,7 @@ import path from "node:path";
 import readline from "node:readline";
 import { openCloud } from "../support/cloud.mjs";
 import { temporaryFolder } from "../support/harness.mjs";
-import { hasOnlyLoopback, oauth2Of, providerOf, waysOf, withGateway } from "../support/identities.mjs";
+import { awsPool, hasOnlyLoopback, oauth2Of, providerOf, role, waysOf, withGateway } from "../support/identities.mjs";
 
 assert.ok(hasOnlyLoopback(), "these requests must not reach a real metadata service");
 
@@ -74,6 +74,21 @@ async function checkMetadata() {
   assert.ok(proxied[0]?.includes(ADDRESS), "another issuer is reached through the proxy");
 }
 
+// An instance serves keys past their Expiration while AWS cannot issue new ones. A role's keys do end then.
+async function checkOutage() {
+  const { identity, env, owner } = wayNamed("aws: an instance");
+  cloud.ofInstance = { Expiration: "2020-01-01T00:00:00Z" };
+  const pool = { source: "google", metadata: true, credentials_json: awsPool(cloud) };
+  const providers = Object.entries({ own: identity, pool, role: { ...identity, role_arn: role("models") } }).map(([name, each]) => providerOf(cloud, name, { identity: each }));
+  await withGateway(world, { providers, env }, async ({ ownerOf, stateOf }) => {
+    assert.deepEqual([await ownerOf("own"), await ownerOf("pool"), await ownerOf("role")], [owner, `${owner} > pool`, `${owner} > models`]);
+    assert.ok((await stateOf("own")).token.expires_in_s <= 600 && (await stateOf("role")).token.expires_in_s > 600);
+  });
+  const python = spawn(`${TESTS}/python`, [`${TESTS}/clients/sign_in.py`], { stdio: ["pipe", "pipe", "inherit"] });
+  python.stdin.end(`${JSON.stringify({ env: { HOME: "/nonexistent", ...env }, identity })}\n`);
+  assert.equal(String(Buffer.concat(await python.stdout.toArray())), "done\n", "botocore takes them too");
+}
+
 async function checkLoad() {
   const chosen = ["aws: a role on top of web identity", "azure: App Service", "google: workload identity that impersonates"].map(wayNamed);
   chosen.push({ identity: oauth2Of(cloud), owner: "client" });
@@ -98,6 +113,6 @@ async function checkLoad() {
   console.log(`${cloud.calls.length} calls, ${cloud.asked.length} requests for tokens`);
 }
 
-await ({ metadata: checkMetadata, load: checkLoad }[part] ?? compareWithSdk)(part);
+await ({ metadata: checkMetadata, outage: checkOutage, load: checkLoad }[part] ?? compareWithSdk)(part);
 fs.rmSync(folder, { recursive: true });
 process.exit(0);

@@ -25,6 +25,7 @@ const tests = {
   "the gateway asks Azure what azure-identity asks": inNamespace("azure"),
   "the gateway asks Google what google-auth asks": inNamespace("google"),
   "a metadata service is asked only with the flag, and never through a proxy": inNamespace("metadata"),
+  "an instance's keys are used past their expiry, as botocore does": inNamespace("outage"),
   "tokens that last 5 s are renewed under load, and no call fails": inNamespace("load"),
 };
 

@@ -112,12 +112,20 @@ const tests = {
   },
 
   async "embeddings go in batches that the model takes, and their tokens add up"(world) {
-    for (const [model, method, texts, calls] of [["gemini-embedding-001", "embedContent", 3, 3], ["text-embedding-005", "predict", 251, 2]]) {
+    for (const [model, method, texts, calls] of [["gemini-embedding-001", "batchEmbedContents", 301, 4], ["text-embedding-005", "predict", 251, 2]]) {
       const embed = async (count) => JSON.parse((await call(world, "/v1/embeddings", { model: `vertex/${model}`, input: Array(count).fill("A text."), dimensions: 8 })).text);
       const one = await embed(1), before = world.seen.length, { data, usage } = await embed(texts);
       assert.deepEqual(world.seen.slice(before).map(({ url }) => url), Array(calls).fill(`${PLACE}/publishers/google/models/${model}:${method}`));
       assert.deepEqual([data.length, data.at(-1).index, data.at(-1).embedding.length, usage.prompt_tokens], [texts, texts - 1, 8, texts * one.usage.prompt_tokens]);
     }
+  },
+
+  async "long texts are split so that no request has over 20,000 tokens"(world) {
+    const input = [...Array.from({ length: 100 }, (_, i) => `${i} `.padEnd(1600, "word ")), "word ".repeat(6000), "last"], before = world.seen.length;
+    const { data } = JSON.parse((await call(world, "/v1/embeddings", { model: "vertex/text-embedding-005", input, dimensions: 8 })).text);
+    assert.deepEqual(data.map(({ index }) => index), [...input.keys()]);
+    assert.deepEqual(world.seen.slice(before).flatMap(({ body }) => body.instances.map(({ content }) => content)), input);
+    assert.equal(world.seen.length - before, 11);
   },
 
   async "finish reasons and service tiers that only Vertex has"(world) {

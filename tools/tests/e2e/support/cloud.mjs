@@ -57,14 +57,14 @@ function ownerOfToken(cloud, token) {
 }
 
 // Signature Version 4. Returns { owner, region }, or { code } as AWS names the fault.
-function checkSignature(cloud, { method, target, headers, text }, service) {
+function checkSignature(cloud, { method, target, query, headers, text }, service) {
   const [, id, scope, names, signature] =
     headers.authorization?.match(/^AWS4-HMAC-SHA256 Credential=(\w+)\/(\S+?), ?SignedHeaders=(\S+?), ?Signature=(\w+)$/) ?? [];
   const known = cloud.issued.get(id), time = headers["x-amz-date"];
   if (!known || known.session !== headers["x-amz-security-token"]) return { code: "UnrecognizedClientException" };
   if (known.endsMs <= Date.now()) return { code: "ExpiredTokenException" };
   const signed = names.split(";"), region = scope.split("/")[1];
-  const canonical = [method, target.split("/").map(encodeURIComponent).join("/"), "",
+  const canonical = [method, target.split("/").map(encodeURIComponent).join("/"), String(new URLSearchParams(Object.entries(query).sort())),
     ...signed.map((name) => `${name}:${headers[name]}`), "", names, sha256(text)].join("\n");
   const key = [time.slice(0, 8), region, service, "aws4_request"].reduce(hmac, `AWS4${known.secret}`);
   const skewMs = Math.abs(Date.now() - Date.parse(time.replace(/(....)(..)(..T..)(..)/, "$1-$2-$3:$4:")));
@@ -139,10 +139,22 @@ function googleToken(cloud, request) {
   return bearer(cloud, "user");
 }
 
-function googleExchange(cloud, { form }) {
+// Google sends the signed request of the subject token to AWS, and so learns who has signed it.
+function checkAwsProof(cloud, request) {
+  const proof = JSON.parse(decodeURIComponent(request.form.subject_token)), url = new URL(proof.url);
+  const headers = Object.fromEntries(proof.headers.map(({ key, value }) => [key.toLowerCase(), value]));
+  const { owner, region } = checkSignature(cloud, { method: proof.method, target: url.pathname, query: Object.fromEntries(url.searchParams), headers, text: "" }, "sts");
+  demand(owner && url.host === `sts.${region}.amazonaws.com` && headers.host === url.host && url.searchParams.get("Action") === "GetCallerIdentity" &&
+    headers["x-goog-cloud-target-resource"] === request.form.audience, 400, { error: "invalid_grant" });
+  request.form.subject_token = { url: proof.url, method: proof.method, owner, headers: proof.headers.map(({ key }) => key).sort() };
+  return `${owner} > pool`;
+}
+
+function googleExchange(cloud, request) {
+  const { form } = request, ofAws = form.subject_token_type === "urn:ietf:params:aws:token-type:aws4_request";
   demand(form.grant_type === "urn:ietf:params:oauth:grant-type:token-exchange" && form.audience?.startsWith("//iam.googleapis.com/") &&
-    form.subject_token === cloud.subjectToken && form.subject_token_type && form.requested_token_type && form.scope, 400, { error: "invalid_grant" });
-  return { ...bearer(cloud, "pool"), issued_token_type: form.requested_token_type };
+    (ofAws || form.subject_token === cloud.subjectToken) && form.subject_token_type && form.requested_token_type && form.scope, 400, { error: "invalid_grant" });
+  return { ...bearer(cloud, ofAws ? checkAwsProof(cloud, request) : "pool"), issued_token_type: form.requested_token_type };
 }
 
 function impersonate(cloud, request) {
@@ -165,7 +177,7 @@ const ISSUERS = {
   "GET /container": withHeader("authorization", AGENT_TOKEN, (cloud) => mintKeys(cloud, "container")),
   "PUT /latest/api/token": withHeader("x-aws-ec2-metadata-token-ttl-seconds", "21600", (cloud) => mint(cloud, "session")),
   [`GET ${ROLES}`]: (cloud, request) => instanceSession(cloud, request) ?? "the+role",
-  [`GET ${ROLES}the+role`]: (cloud, request) => instanceSession(cloud, request) ?? { Code: "Success", Type: "AWS-HMAC", ...mintKeys(cloud, "instance") },
+  [`GET ${ROLES}the+role`]: (cloud, request) => instanceSession(cloud, request) ?? { Code: "Success", Type: "AWS-HMAC", ...mintKeys(cloud, "instance"), ...cloud.ofInstance },
   [`POST /${CLIENT.tenant}/oauth2/v2.0/token`]: entra,
   "GET /metadata/identity/oauth2/token": withHeader("metadata", "true", (cloud, request) =>
     ({ ...managedIdentity(cloud, request, "2018-02-01"), expires_in: String(cloud.lifeS) })),
@@ -186,6 +198,24 @@ const DISCOVERY = {
   "GET /computeMetadata/v1/project/project-id": () => "project",
   "GET /computeMetadata/v1/universe/universe-domain": () => "googleapis.com",
 };
+
+// Bedrock's Mantle endpoint and Claude Platform on AWS, at their own paths. Each takes an API key in its own header.
+function provideNatively(cloud, request) {
+  const { target, headers, json } = request, isPlatform = target.startsWith("/v1/");
+  cloud.calls.push(request);
+  const key = isPlatform ? headers["x-api-key"] : headers.authorization?.match(/^Bearer (.*)/)?.[1];
+  const caller = key ? { owner: ownerOfToken(cloud, key) } : checkSignature(cloud, request, isPlatform ? "aws-external-anthropic" : "bedrock-mantle");
+  demand(caller.owner, 401, { type: "error", error: { type: "authentication_error", message: caller.code ?? "Invalid key." } });
+  demand(json.model && (!isPlatform || headers["anthropic-workspace-id"]) && (target.endsWith("/responses") || headers["anthropic-version"]),
+    400, { type: "error", error: { type: "invalid_request_error", message: "A required field or header is missing." } });
+  request.verified = caller;
+  const usage = { input_tokens: 1000, output_tokens: 100 };
+  if (target.endsWith("/count_tokens")) return { input_tokens: 4321 };
+  if (target.endsWith("/messages"))
+    return { id: "msg_1", type: "message", role: "assistant", model: json.model, content: [{ type: "text", text: caller.owner }], stop_reason: "end_turn", usage };
+  return { id: "resp_1", object: "response", status: "completed", model: json.model, usage,
+    output: [{ type: "message", id: "msg_1", role: "assistant", status: "completed", content: [{ type: "output_text", text: caller.owner, annotations: [] }] }] };
+}
 
 // Each kind has its own place for a key, and all take a token as a bearer. The answer's text names whom the token was issued to.
 function provide(cloud, request) {
@@ -220,6 +250,7 @@ async function readRequest(incoming) {
 async function answer(cloud, request) {
   const route = `${request.method} ${request.target}`;
   if (/^\/(llm|model)\//.test(request.target)) return provide(cloud, request);
+  if (/^(\/anthropic)?\/v1\/messages(\/count_tokens)?$|^\/openai\/v1\/responses$/.test(request.target)) return provideNatively(cloud, request);
   if (DISCOVERY[route]) return DISCOVERY[route](cloud);
   cloud.asked.push(request);
   await cloud.gate;
@@ -242,8 +273,9 @@ async function serve(cloud, incoming, response) {
   response.end(isText ? body : JSON.stringify(body));
 }
 
-// `asked` has the requests for tokens, `calls` those to the provider. A test may set `lifeS`, `fault(request)`, which returns
-// { status, body, headers } or nothing, and `gate`, a promise that the issuers wait for. FOLDER/issuer.pem is the CA of `secureUrl`.
+// `asked` has the requests for tokens, `calls` those to the provider. A test may set `lifeS`, `ofInstance`, which replaces members of
+// an instance's keys, `fault(request)`, which returns { status, body, headers } or nothing, and `gate`, a promise that the issuers wait for.
+// FOLDER/issuer.pem is the CA of `secureUrl`.
 export async function openCloud(folder) {
   const cloud = { lifeS: 3600, asked: [], calls: [], subjectToken: SUBJECT_TOKEN, rsa: crypto.generateKeyPairSync("rsa", { modulusLength: 2048 }),
     issued: new Map([[AWS_KEYS.id, { owner: "keys", secret: AWS_KEYS.secret, endsMs: Infinity }]]), ca: path.join(folder, "issuer.pem") };

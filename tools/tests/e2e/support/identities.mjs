@@ -61,6 +61,12 @@ function azureWays({ url, secureUrl, ca }, file) {
 export const serviceAccount = ({ url, rsa }) => ({ type: "service_account", project_id: "project", private_key_id: "key-1", client_email: SERVICE_ACCOUNT,
   private_key: rsa.privateKey.export({ type: "pkcs8", format: "pem" }), token_uri: `${url}/token`, universe_domain: "googleapis.com" });
 
+// As gcloud writes it, but with the metadata service at the mock. Only Google would call the last URL.
+export const awsPool = ({ url }) => ({ type: "external_account", audience: "//iam.googleapis.com/projects/1/locations/global/workloadIdentityPools/p/providers/aws",
+  subject_token_type: "urn:ietf:params:aws:token-type:aws4_request", token_url: `${url}/v1/token`,
+  credential_source: { environment_id: "aws1", region_url: `${url}/latest/meta-data/placement/availability-zone`, url: `${url}/latest/meta-data/iam/security-credentials`,
+    regional_cred_verification_url: "https://sts.{region}.amazonaws.com?Action=GetCallerIdentity&Version=2011-06-15" } });
+
 function googleWays(cloud, file) {
   const { url, secureUrl, ca } = cloud, identity = { source: "google", ca };
   const way = (owner, name, content) => ({ owner, identity, env: { GOOGLE_APPLICATION_CREDENTIALS: file(name, content) } });
@@ -80,6 +86,8 @@ function googleWays(cloud, file) {
     "a workforce pool, whose subject token is at a URL": way("pool", "workforce.json", { ...pool, workforce_pool_user_project: "payer",
       audience: "//iam.googleapis.com/locations/global/workforcePools/p/providers/k",
       credential_source: { url: `${url}/subject`, headers: { "X-Agent": AGENT_TOKEN }, format: { type: "json", subject_token_field_name: "value" } } }),
+    "workload identity at AWS": { owner: "keys > pool > robot", identity, env: { GOOGLE_APPLICATION_CREDENTIALS: file("aws-pool.json", { ...awsPool(cloud), ...impersonation }),
+      AWS_ACCESS_KEY_ID: AWS_KEYS.id, AWS_SECRET_ACCESS_KEY: AWS_KEYS.secret, AWS_REGION: "eu-west-1" } },
     "the metadata server": { owner: "instance", identity: { ...identity, metadata: true }, env: { GCE_METADATA_HOST: new URL(url).host, GCE_METADATA_IP: new URL(url).host } },
   };
 }

@@ -1,0 +1,19 @@
+/* What the rows of all providers share that speak Anthropic's API. */
+#ifndef ROUTE_PROVIDERS_DIALECTS_ANTHROPIC_H
+#define ROUTE_PROVIDERS_DIALECTS_ANTHROPIC_H
+
+#include "proto/llm/anthropic/anthropic.h"
+#include "route/providers/dialects/errors.h"
+
+#define DIALECT_ANSWERS_MESSAGES                                                                                       \
+	.chat = &chat_anthropic, .read_answer = anthropic_read_figures, .read_items = anthropic_read_items,            \
+	.edit_event = anthropic_edit_event, .event_name = chat_event_name, .errors = dialect_errors_anthropic
+#define DIALECT_ANSWERS_COUNTS                                                                                         \
+	.chat = &chat_anthropic, .read_answer = anthropic_read_counted, .errors = dialect_errors_anthropic
+
+/* Appends anthropic-version and anthropic-beta. A body that stays as it is keeps those that it was written for. */
+void anthropic_add_versions(const struct upstream_request *request, struct text *head);
+
+void anthropic_read_error(const struct json_parser *p, struct provider_error *error);
+
+#endif

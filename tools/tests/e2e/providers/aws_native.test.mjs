@@ -1,0 +1,55 @@
+// AWS's services with the vendors' own APIs, under a role. clouds_python.test.mjs compares the requests with those of the SDKs.
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { AWS_KEYS, openCloud } from "../support/cloud.mjs";
+import { temporaryFolder, until } from "../support/harness.mjs";
+import { awsPool, providerOf, waysOf, withGateway } from "../support/identities.mjs";
+
+// In USD, for the mock's 1,000 tokens in and 100 out.
+const COSTS = { "mantle/anthropic.claude-opus-5-5": 0.0066, "mantle/anthropic.claude-haiku-4-5": 0.00165, "mantle/openai.gpt-5.5": 0.0088, "platform/claude-opus-5-5": 0.006 };
+
+async function open(build) {
+  const folder = temporaryFolder(), cloud = await openCloud(folder);
+  const { identity, env, owner } = waysOf(cloud, folder).find(({ name }) => name === "aws: web identity"), credentials = [{ identity }];
+  const providers = [{ name: "mantle", kind: "bedrock_mantle", base_url: cloud.url, credentials },
+    { name: "platform", kind: "anthropic_aws", base_url: `${cloud.url}/v1`, headers: { "anthropic-workspace-id": "wrkspc_1" }, credentials }];
+  const models = Object.keys(COSTS).map((id) => ({ id, provider: id.split("/")[0] }));
+  return { build, folder, cloud, env, owner, providers, models, close: async () => [cloud.close(), fs.rmSync(folder, { recursive: true })] };
+}
+
+const tests = {
+  "a role signs for each, and a call costs what that service takes": (world) => withGateway(world, { ...world, more: { models: world.models } }, async ({ call, admin }) => {
+    for (const [model, usd] of Object.entries(COSTS)) {
+      const { owner, headers, error } = await call(model);
+      assert.deepEqual([error, owner, world.cloud.calls.at(-1).verified.region], [undefined, world.owner, "eu-west-1"], model);
+      const cost = await until(async () => JSON.parse(await admin(`/admin/receipts/${headers.get("x-request-id")}`)).cost, "the receipt");
+      assert.equal(cost.provider_cost_usd, usd, model);
+    }
+    world.cloud.revoke(world.owner);
+    assert.equal((await call("platform/claude-opus-5-5")).owner, world.owner, "rejected keys are renewed");
+  }),
+
+  "a connection has an API key or a key pair, and its test names a model": (world) => withGateway(world, { ...world, more: { models: world.models } }, async ({ admin }) => {
+    world.cloud.accept("own-key-of-a-workspace", "own");
+    for (const provider of ["mantle", "platform"])
+      for (const [owner, secret] of [["own", { api_key: "own-key-of-a-workspace" }], ["keys", { access_key_id: AWS_KEYS.id, secret_access_key: AWS_KEYS.secret }]]) {
+        const { id } = JSON.parse(await admin("/admin/connections", { name: `${provider}-${owner}`, workspace: "default", provider, ...secret }));
+        const result = JSON.parse(await admin(`/admin/connections/${id}/test`, {}));
+        assert.deepEqual([result.ok, world.cloud.calls.at(-1).verified?.owner], [true, owner], JSON.stringify(result));
+      }
+  }),
+
+  async "Google's file for AWS works with a role, which has a session token"(world) {
+    const providers = [providerOf(world.cloud, "p", { identity: { source: "google", credentials_json: awsPool(world.cloud) } })];
+    await withGateway(world, { providers, env: world.env }, async ({ ownerOf }) => assert.equal(await ownerOf("p"), `${world.owner} > pool`));
+  },
+
+  async "a proxy variable that is ignored is named in the log, with what is expected"(world) {
+    const providers = [providerOf(world.cloud, "p", { api_key: "unused" })], nowhere = "127.0.0.1:1";
+    for (const [env, warning] of [[{ ALL_PROXY: `http://${nowhere}` }, /ALL_PROXY is ignored.*expected HTTPS_PROXY/], [{ http_proxy: `http://${nowhere}` }, /http_proxy is ignored/],
+      [{ HTTPS_PROXY: `https://${nowhere}` }, /HTTPS_PROXY is ignored.*expected http:\/\/HOST\[:PORT\]/], [{ HTTP_PROXY: `http://${nowhere}`, HTTPS_PROXY: `http://${nowhere}` }, /^(?![^]*is ignored)/]])
+      await withGateway(world, { providers, env }, async ({ gateway }) => assert.match(gateway.child.output(), warning));
+  },
+};
+
+export const suites = [{ name: "native APIs at AWS", open, tests }];
