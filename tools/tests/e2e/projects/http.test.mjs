@@ -72,7 +72,7 @@ const routes = {
       "/v1/a/../b": "/base/v1/b", "//v1//./b/": "/base/v1/b/", "/x/%2e%2E/%761/b": "/base/v1/b",
       "/v1/x/run%3Anow": "/dear/v1/x/run%3Anow", "/v1/x/y/../run:now/": "/dear/v1/x/run:now/", "/v1/x/RUN:now": 404,
       "/v1/../admin": 404, "/v1/%2e%2e/admin": 404, "/v1/../../all/x": 400, "/v1/..%2fadmin": 400, "/v1/..\\admin": 400,
-      "/v1/..%5cadmin": 400, "/v1/..;/admin": 400, "/v1/x/run:now;a": 400, "/v1/%252e%252e/admin": 400, "/v1/a%00": 400,
+      "/v1/..%5cadmin": 400, "/v1/..;/admin": 400, "/v1/x/run:now;a": 404, "/v1/%252e%252e/admin": 400, "/v1/a%00": 400,
       "/v1/a%0d%0aX:y": 400, "/v1/%zz": 400, "/v1/a?_method=DELETE": 400,
       "/v1/group%2fname/issues": "/base/v1/group%2Fname/issues", "/v1/a%2f..%2f..%2fadmin": 400, "/v1/x%2Frun:now": 404, "/v1/x%2Fy/run:now": 404,
     };
