@@ -296,8 +296,8 @@ static struct slice write_body(struct arena *arena, const char *form, struct sli
 	const char *place = strstr(form, "{model}");
 	struct slice name = place ? arena_quote(arena, model) : SLICE_NONE;
 
-	return place ? arena_format(arena, SLICE_NONE, "%.*s%.*s%s", (int)(place - form), form, (int)name.size,
-			       name.data, place + strlen("{model}"))
+	return place ? arena_format(arena, slice_of_string(form), "%.*s%.*s%s", (int)(place - form), form,
+			       (int)name.size, name.data, place + strlen("{model}"))
 		     : slice_of_string(form);
 }
 
