@@ -23,7 +23,8 @@ def aws(url: str, key_id: str, secret: str, request_json: str) -> None:
         keys = botocore.credentials.Credentials(key_id, secret)
         return types.SimpleNamespace(region_name=region_name, get_credentials=lambda: keys)
 
-    sys.modules["boto3"] = types.SimpleNamespace(Session=session)  # type: ignore[assignment]
+    boto3: Any = types.SimpleNamespace(Session=session)
+    sys.modules["boto3"] = boto3
     given: dict[str, Any] = {"aws_access_key": key_id, "aws_secret_key": secret, "aws_region": REGION, "max_retries": 0}
     for client, model in (
         (anthropic.AnthropicBedrockMantle(base_url=f"{url}/anthropic", **given), "anthropic.claude-opus-5-5"),
@@ -48,4 +49,5 @@ def vertex(url: str, texts_json: str) -> None:
     print(json.dumps([embedding.values for embedding in response.embeddings or []]))
 
 
-{"aws": aws, "vertex": vertex}[sys.argv[2]](sys.argv[1], *sys.argv[3:])  # type: ignore[operator]
+CLOUDS: dict[str, Any] = {"aws": aws, "vertex": vertex}
+CLOUDS[sys.argv[2]](sys.argv[1], *sys.argv[3:])
