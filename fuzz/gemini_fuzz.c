@@ -136,7 +136,7 @@ static void fuzz_request(struct room *room, enum gemini_method method, unsigned 
 	struct json_error error;
 	char *normal;
 	int err = gemini_write_normal(
-		room->json, &(struct gemini_call){SLICE("m"), method}, &room->arena, &out, &problem);
+		room->json, &(struct gemini_call){SLICE("m"), method, NULL}, &room->arena, &out, &problem);
 
 	if (check_refusal(err, &problem))
 		return;

@@ -340,7 +340,8 @@ static bool check_options(struct mock_connection *c, const struct json_parser *p
 {
 	static const char *const known[] = {"maxOutputTokens", "temperature", "topP", "topK", "stopSequences",
 		"candidateCount", "seed", "presencePenalty", "frequencyPenalty", "responseLogprobs", "logprobs",
-		"responseMimeType", "enableEnhancedCivicAnswers", "responseSchema", "responseJsonSchema", "responseModalities", "thinkingConfig", NULL};
+		"responseMimeType", "enableEnhancedCivicAnswers", "responseSchema", "responseJsonSchema",
+		"responseModalities", "thinkingConfig", NULL};
 	json_ref config = member(p, 0, "generationConfig"), limit = member(p, config, "maxOutputTokens");
 	json_ref heat = member(p, config, "temperature"), stops = member(p, config, "stopSequences");
 	json_ref count = member(p, config, "candidateCount");

@@ -359,7 +359,7 @@ static void refused(void **state)
 			"web_search_options"},
 		{&chat_openai, &chat_anthropic, OPENAI "\"functions\":[]," USER "}", "unsupported_feature",
 			"functions"},
-		{&chat_openai, &chat_anthropic, OPENAI "\"tools\":[{\"type\":\"custom\"}]," USER "}",
+		{&chat_openai, &chat_anthropic, OPENAI "\"tools\":[{\"type\":\"web_search\"}]," USER "}",
 			"unsupported_feature", "tools"},
 		{&chat_openai, &chat_anthropic, OPENAI "\"tools\":{}," USER "}", "invalid_type", "tools"},
 		{&chat_openai, &chat_anthropic,

@@ -49,7 +49,7 @@ static void on_served(struct attempt *from)
 	assert_true(heard.committed);
 	heard.ended = true;
 	for (unsigned i = 0; i < from->answer.piece_count; i++)
-		capture(heard.rest, slice_of(from->pieces[i].iov_base, from->pieces[i].iov_len));
+		capture(heard.rest, slice_of(from->answer.pieces[i].iov_base, from->answer.pieces[i].iov_len));
 	capture(heard.rest, from->answer.last);
 }
 

@@ -132,7 +132,7 @@ function checkInstaller(program, words) {
 const checkAgentPage = (text) => assert.ok(read("docs/coding-agents.md").includes(text), "only the agents of coding-agents.md are tested");
 
 const NOT_RUN = [
-  [/^(claude|codex|gemini|opencode)$/, (program, words) => checkAgentPage([program, ...words].join(" "))],
+  [/^(claude|codex|copilot|gemini|opencode)$/, (program, words) => checkAgentPage([program, ...words].join(" "))],
   [/^(apt|tar|npx|docker|tollgate-.*\/tollgate)$/, checkInstaller],
   [/^make$/, (_, words) => checkMake(words)],
   [/^build\/sim$/, (_, words) => checkSimulation("fuzz/sim", words)],

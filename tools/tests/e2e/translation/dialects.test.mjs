@@ -112,7 +112,7 @@ const tests = {
   async "what a provider cannot do is refused by name before it is called"(world) {
     const before = (await world.mock.stats()).requests;
     for (const [param, more] of [["n", { n: 2 }], ["logprobs", { logprobs: true }],
-      ["tools", { tools: [{ type: "custom", custom: { name: "c" } }] }]]) {
+      ["tools", { tools: [{ type: "web_search" }] }]]) {
       const error = await refusal(openai(world).chat.completions.create({ model: "claude/mock", messages, ...more }));
       assert.equal(error.status, 400);
       assert.equal(error.code, "unsupported_feature");
