@@ -44,7 +44,9 @@ const LONG = [...ALONE, ...[
   "operations/what_if", "outputs/live", "outputs/watch", "providers/engines", "routing/breakers", "store/clocks",
   "access/endless", "access/leaving", "operations/held_bytes", "routing/apart",
   "access/bounds", "access/personal_keys",
-  "dashboard/overview", "dashboard/tenants",
+  "dashboard/overview", "dashboard/tenants", "dashboard/accounts",
+  "mcp/accounts", "mcp/callers", "mcp/clients", "mcp/differential", "mcp/odd_servers",
+  "clients/gemini_readme", "clients/long_answers_python", "providers/clouds_python",
 ].map(fileOf)];
 // The other files mostly wait.
 const WIDTH = Math.min(os.availableParallelism() + 1, 8);
