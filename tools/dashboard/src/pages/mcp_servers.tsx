@@ -84,14 +84,15 @@ export function useServerColumns(project: Project) {
   const stateOf = ({ name }: Server) => states.data?.servers.find((each) => each.name === name);
 
   function toolsCell(server: Server) {
-    const tools = stateOf(server)?.tools ?? [];
+    const { tools = [], state, tool_count } = stateOf(server) ?? {};
+    const none = state === "up" && tool_count === null ? "Each caller's own" : NONE;
     const globs = server.tools.map((glob) => server.prefix + glob).join(", ");
     const opener = (
       <Opener label={counted(tools.length, "tool")} title={`Tools of ${project.id}/${server.name}`} sheet>
         {() => <Tools project={project} tools={tools} />}
       </Opener>
     );
-    return <Named name={tools.length ? opener : NONE} detail={globs} />;
+    return <Named name={tools.length ? opener : none} detail={globs} />;
   }
 
   const columns: Column<Server>[] = [

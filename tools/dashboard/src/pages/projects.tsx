@@ -11,7 +11,7 @@ import { Named } from "../components/values";
 import { ApiError, ask, change } from "../lib/api";
 import type { Field } from "../lib/fields";
 import { useList } from "../lib/hooks";
-import { type JsonObject, isObject } from "../lib/json";
+import { type JsonObject, getPath, isObject } from "../lib/json";
 import { BUDGET_FIELDS, REQUEST_LIMIT_FIELDS, useWorkspaceField } from "../lib/objects";
 import { type HttpRoute, METHODS, type Project, type Server, type Upstream } from "../lib/projects";
 import { pageUrl } from "../lib/router";
@@ -28,6 +28,8 @@ interface Kind<T extends Upstream> {
   items: (project: Project) => T[];
   fields: Field[];
   defaults: object;
+  /** Makes what the admin API takes of a form's values. */
+  finish?: (item: JsonObject) => JsonObject;
   useColumns: (project: Project) => { columns: Column<T>[]; notice?: ComponentChildren };
   urls: (item: T) => string[];
   clientSettings?: (project: Project) => ComponentChildren;
@@ -46,6 +48,24 @@ const HEADERS: Field = {
 };
 const PRICE: Field = { path: "price.per_call_usd", label: "USD a call", kind: "usd", placeholder: "0" };
 const TIMEOUT: Field = { path: "timeout_ms", label: "Timeout (ms)", kind: "number", placeholder: "60000" };
+
+const CALLER_FIELDS = (
+  [
+    { path: "caller_header", label: "Header that names the caller", placeholder: "X-Forwarded-User" },
+    { path: "forward_headers", label: "Client's headers to pass on", kind: "list" },
+    {
+      path: "identity.source",
+      label: "Accounts",
+      kind: "select",
+      placeholder: "None",
+      choices: [["user_oauth", "Each caller connects their own"]],
+    },
+    { path: "identity.client_id", label: "Client ID", hint: "Without one, the gateway registers itself." },
+    { path: "identity.client_secret", label: "Client secret", kind: "secret" },
+    { path: "identity.scope", label: "Scope" },
+    { path: "shared_session", label: "Clients of 2026-07-28 on one key share a session", kind: "flag" },
+  ] satisfies Field[]
+).map((field) => ({ ...field, group: "Callers" }));
 
 const MCP: Kind<Server> = {
   kind: "mcp",
@@ -69,9 +89,12 @@ const MCP: Kind<Server> = {
     },
     { path: "needs_grant", label: "Only for keys whose endpoints name this project", kind: "flag" },
     TIMEOUT,
+    { path: "total_timeout_ms", label: "Timeout with progress (ms)", kind: "number", placeholder: "3600000" },
     PRICE,
+    ...CALLER_FIELDS,
   ],
   defaults: {},
+  finish: (server) => (getPath(server, "identity.source") ? server : { ...server, identity: null }),
   useColumns: useServerColumns,
   urls: (server) => [server.url],
   clientSettings: (project) => <ClientSettings project={project} />,
@@ -162,6 +185,7 @@ function ProjectCard<T extends Upstream>({ project, of }: { project: Project; of
   const path = `/admin/projects/${project.id}`;
   const items = of.items(project);
   const { columns, notice } = of.useColumns(project);
+  const { finish = (item) => item } = of;
 
   // A PATCH replaces the whole list, which somebody may have changed since the page was loaded.
   async function save(done: string, name: string | null, make: (list: object[], at: number) => object[]) {
@@ -191,7 +215,7 @@ function ProjectCard<T extends Upstream>({ project, of }: { project: Project; of
         readOnly={!editable}
         submit="Save"
         onSubmit={(_, patch) =>
-          save(`Saved ${item.name}`, item.name, (list, at) => list.with(at, edited(list[at] ?? {}, patch)))
+          save(`Saved ${item.name}`, item.name, (list, at) => list.with(at, finish(edited(list[at] ?? {}, patch))))
         }
       />
       {editable && item !== items[0] && <Action label="Move up" run={() => moveUp(item)} />}
@@ -233,7 +257,7 @@ function ProjectCard<T extends Upstream>({ project, of }: { project: Project; of
                 label={`New ${of.item}`}
                 object={of.defaults}
                 submit="Create"
-                onSubmit={(item) => save(`Created the ${of.item}`, null, (list) => [...list, item])}
+                onSubmit={(item) => save(`Created the ${of.item}`, null, (list) => [...list, finish(item)])}
               />
               <Delete name={`${project.id} with its ${of.item}s`} path={path} />
             </>

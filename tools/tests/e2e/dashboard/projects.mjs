@@ -67,6 +67,24 @@ export const projects = {
     await tab.inspect("mcp-client");
   }),
 
+  "a server's form sets how callers reach it, keeps its secret, and takes that back": closing(async (tab, world, own) => {
+    const wiki = own(await startMcpServer({ tools: [tool("search")] }));
+    await admin(world, "POST", "projects", { id: "people", kind: "mcp", servers: [{ name: "jira", url: wiki.url }] });
+    const saved = async (values) => {
+      await tab.click("Edit", tab.card("people"));
+      await tab.top.getByText("Callers", { exact: true }).click();
+      await tab.submit(values, "Save");
+      const [{ caller_header, forward_headers, identity }] = (await admin(world, "GET", "projects/people")).servers;
+      return [caller_header, forward_headers, identity?.source, identity?.client_secret];
+    };
+    await tab.open("mcp");
+    assert.deepEqual(await saved({ Accounts: ["user_oauth"], "Client ID": "gateway", "Client secret": "hidden-secret", "Header that names the caller": "X-Who" }),
+      ["X-Who", [], "user_oauth", "…"]);
+    assert.deepEqual(await saved({ "Client's headers to pass on": "X-Tenant" }), ["X-Who", ["X-Tenant"], "user_oauth", "…"]);
+    assert.deepEqual(await saved({ Accounts: [""], "Header that names the caller": "" }), [null, ["X-Tenant"], undefined, undefined]);
+    await admin(world, "DELETE", "projects/people");
+  }),
+
   "an owner allows a server's private address from its form": async (tab, world) => {
     await admin(world, "POST", "projects", { id: "inside", kind: "mcp" });
     await tab.open("mcp");
