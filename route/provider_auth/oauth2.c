@@ -35,6 +35,6 @@ void oauth2_begin(struct token_exchange *exchange)
 	}
 	token_exchange_form(exchange, "scope", identity->scope);
 	token_exchange_form(exchange, "audience", identity->audience);
-	token_exchange_form(
-		exchange, "resource", identity->resource && *identity->resource ? identity->resource : NULL);
+	if (identity->resource && *identity->resource && !exchange->asked) /* see may_refuse_resource() */
+		token_exchange_form(exchange, "resource", identity->resource);
 }

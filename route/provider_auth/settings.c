@@ -62,7 +62,8 @@ bool token_exchange_settings_equal(const struct credential_settings *a, const st
 		if (!slice_equal(slice_of_string(*text), slice_of_string(*next_text(&other, &k))))
 			return false;
 	return a->identity.given == b->identity.given && a->identity.source == b->identity.source &&
-	       a->identity.metadata == b->identity.metadata && a->identity.basic_auth == b->identity.basic_auth;
+	       a->identity.metadata == b->identity.metadata && a->identity.basic_auth == b->identity.basic_auth &&
+	       a->identity.resource_is_default == b->identity.resource_is_default;
 }
 
 struct credential_settings token_exchange_settings_copy(

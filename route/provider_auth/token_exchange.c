@@ -73,9 +73,20 @@ void token_exchange_begin(struct token_exchange *exchange, const struct credenti
 	check_step(exchange);
 }
 
+/* Entra ID and others refuse a `resource`. A person's token is never asked for without it: that would be a wider one.
+ */
+static bool may_refuse_resource(const struct token_exchange *exchange, unsigned status)
+{
+	const struct identity_settings *identity = &exchange->credential->identity;
+
+	return identity->source == SOURCE_OAUTH2 && identity->resource_is_default && !exchange->asked &&
+	       status >= 400 && status <= 403;
+}
+
 void token_exchange_read(struct token_exchange *exchange, unsigned status, struct slice body, uint64_t wall_ns)
 {
 	token_exchange_reader *read = exchange->read;
+	bool asks_again = may_refuse_resource(exchange, status);
 
 	assert(exchange->state == TOKEN_EXCHANGE_ASKS);
 	exchange->read = NULL;
@@ -83,6 +94,8 @@ void token_exchange_read(struct token_exchange *exchange, unsigned status, struc
 	exchange->wall_ns = wall_ns;
 	if (status / 100 == 2)
 		read(exchange, body);
+	else if (asks_again)
+		oauth2_begin(exchange);
 	else
 		token_exchange_refused(exchange, status, body);
 	check_step(exchange);

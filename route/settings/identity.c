@@ -47,7 +47,7 @@ static const struct schema_field identity_fields[] = {
 		.max = 2048,
 		.meaning =
 			"`oauth2`, `token_exchange`: sent as `resource`. Unset: an MCP server's URL without its query, "
-			"unless `token_exchange` has an `audience`. `\"\"`: nothing, as Entra ID requires."},
+			"unless `token_exchange` has an `audience`. `\"\"`: nothing."},
 	ROW(tenant_id, "`azure`: replaces `AZURE_TENANT_ID`."),
 	ROW(token_file, "`aws`, `azure`: replaces `AWS_WEB_IDENTITY_TOKEN_FILE` or `AZURE_FEDERATED_TOKEN_FILE`."),
 	ROW(profile, "`aws`: replaces `AWS_PROFILE`. Keys and roles in the environment are then ignored."),

@@ -132,8 +132,9 @@ static void finish_server(
 		server->token_endpoint.tls_ca = identity->ca;
 		derive_urls(load, &server->token_endpoint, &identity->token_url, 1, false);
 	}
-	if (identity->token_url && !identity->resource && url.data &&
-		!(identity->source == SOURCE_TOKEN_EXCHANGE && identity->audience))
+	identity->resource_is_default = identity->token_url && !identity->resource && url.data &&
+					!(identity->source == SOURCE_TOKEN_EXCHANGE && identity->audience);
+	if (identity->resource_is_default)
 		identity->resource = config_copy(load->walk.memory, slice_cut(&url, '?')); /* a query may be secret */
 	derive_urls(load, &server->upstream, &server->url, 1, false);
 	if (!server->prefix)

@@ -21,6 +21,7 @@ struct identity_settings {
 	bool given;
 	bool metadata; /* the instance's metadata service may be asked */
 	bool basic_auth;
+	bool resource_is_default; /* the gateway chose it */
 	enum identity_source source;
 	char *scope, *ca;
 	char *token_url, *audience, *resource;

@@ -66,6 +66,7 @@ async function startTokenEndpoint(issuer, folder) {
     const access_token = `traded-${randomUUID()}`, expires_in = own.lifeOf[sub] ?? 3600;
     own.grants.push({ sub, ...form });
     assert.ok(!own.refused.has(sub));
+    assert.ok(!(form.scope?.startsWith("entra") && form.resource)); // as Entra ID refuses it
     own.tokens.set(access_token, sub);
     return { access_token, issued_token_type: ACCESS_TOKEN, token_type: "Bearer", expires_in };
   }
@@ -89,9 +90,12 @@ const tests = {
     assert.deepEqual([named.requests, traded.requests, endpoint.grants.filter(({ grant_type }) => grant_type === EXCHANGE)], [[], [], []]);
   },
 
-  async "client credentials name the server as their resource, unless a setting leaves it out"({ endpoint, plain }) {
-    await eventually(() => endpoint.grantsOf("the gateway").length === 2, "both tokens");
-    assert.deepEqual(Object.fromEntries(endpoint.grantsOf("the gateway").map(({ scope, resource }) => [scope, resource])), { with: plain.url, without: undefined });
+  async "client credentials name the server as their resource, unless a setting or the issuer is against it"({ front, endpoint, plain }) {
+    const asked = (scope) => endpoint.grantsOf("the gateway").filter((each) => each.scope === scope).map(({ resource }) => resource);
+    await eventually(() => ["with", "without", "entra", "entra_written"].every((scope) => asked(scope).length > (scope.startsWith("entra") ? 1 : 0)), "the requests");
+    assert.deepEqual([asked("with"), asked("without"), asked("entra"), new Set(asked("entra_written"))],
+      [[plain.url], [undefined], [plain.url, undefined], new Set(["urn:written"])]);
+    assert.equal(await (await front.connect("service", MODERN)).say("entra_echo", { text: "hi" }), await (await front.connect("service", MODERN)).say("with_echo", { text: "hi" }));
   },
 
   async "the gateway names the caller, whatever the client sends, and each has their own list and session"({ front, as, named }) {
@@ -173,7 +177,7 @@ const tests = {
         assert.match(await client.say("s_who"), /Unknown tool/);
       }
     }
-    assert.deepEqual([endpoint.grants.length, front.logged("gave no list")], [before, []]);
+    assert.deepEqual([endpoint.grants.length, front.logged("gave no list").filter((line) => line.includes("traded/"))], [before, []]);
   },
 
   async "a token is renewed before it ends, and when the server refuses it"({ as, endpoint }) {
@@ -295,7 +299,7 @@ async function open(build) {
       traded: [{ name: "s", server: traded, identity: { source: "token_exchange", ...endpoint.identity, audience: "jira", scope: "read write" } }, { name: "plain", server: plain }],
       own: [{ name: "s", server: unasked, identity: { source: "user_oauth" }, tools: ["search"], price: { per_call_usd: 1 } }],
       gone: [{ name: "s", server: gone, caller_header: "X-User" }],
-      service: [["with"], ["without", ""]].map(([scope, resource]) =>
+      service: [["with"], ["without", ""], ["entra"], ["entra_written", "urn:written"]].map(([scope, resource]) =>
         ({ name: scope, server: plain, url: `${plain.url}?key=private`, identity: { source: "oauth2", ...endpoint.identity, scope, resource } })),
     },
   };
