@@ -13,11 +13,14 @@ enum { INSTANCES_MAX = 16384, IDLE_SHARE = 4, LINE_BYTES = 256 };
 
 /* ---- what a request brings ---- */
 
-static bool forwards(const struct mcp_server_settings *server, struct slice name)
+/* A proxy that signs people in may repeat their token in a header of any name. */
+static bool forwards(const struct mcp_server_settings *server, const struct http_head *head, unsigned index)
 {
+	const struct http_header *header = &head->headers[index];
+
 	for (unsigned i = 0; i < server->forward_headers.count; i++)
-		if (slice_equal_nocase(name, slice_of_string(server->forward_headers.list[i])))
-			return true;
+		if (slice_equal_nocase(header->name, slice_of_string(server->forward_headers.list[i])))
+			return !key_presented(head).size || !slice_contains(header->value, key_presented(head));
 	return false;
 }
 
@@ -53,7 +56,7 @@ static bool take_lines(struct mcp_server *server, const struct request *request,
 		name_caller(request, &lines);
 	}
 	for (unsigned i = 0; i < head->header_count; i++) {
-		if (forwards(server->settings, head->headers[i].name)) {
+		if (forwards(server->settings, head, i)) {
 			text_add(&lines, head->headers[i].name);
 			header_add(&lines, SLICE(": "), head->headers[i].value);
 		}

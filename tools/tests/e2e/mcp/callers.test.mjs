@@ -139,6 +139,13 @@ const tests = {
     for (const { body, headers } of modern.received("tools/call")) assert.equal(headers["x-tenant"], tenants[body.params.arguments.n]);
   },
 
+  async "a header that repeats the caller's key or token does not go on"({ front, issuer }) {
+    for (const secret of [secretOf("agent"), await issuer.token({ sub: "cy" })]) {
+      const client = await front.connect("named", MODERN, { headers: { "authorization": `Bearer ${secret}`, "x-tenant": `Bearer ${secret}` } });
+      assert.equal((await who(client)).headers["x-tenant"], undefined);
+    }
+  },
+
   async "a change or an update for one caller reaches only that caller"({ as, named }) {
     const [fay, gus] = await Promise.all(["fay", "gus"].map((sub) => as(sub, "named", MODERN)));
     const [hers, his] = await Promise.all([fay, gus].map((client) => client.listen([NOTE])));
