@@ -171,6 +171,9 @@ void settings_check_bearer_identity(struct settings_load *load, const struct ide
 			"identity: only the configuration file sets this (expected source user_oauth without ca, or null)");
 		return;
 	}
+	/* A line break would add lines, such as a URL, to the text in which a project's secrets are sealed. */
+	if (load->walk.typed && identity->client_secret && strchr(identity->client_secret, '\n'))
+		settings_error(load, node, "client_secret", "client_secret has a line break (expected one line)");
 	check_fields(load, identity, of_mcp_server, node);
 	if (identity->source == SOURCE_AWS)
 		settings_error(
