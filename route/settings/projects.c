@@ -104,7 +104,6 @@ static void finish_upstream(struct settings_load *load, const struct project_set
 	const struct identity_settings *identity = &upstream->credential.identity;
 
 	upstream->guarded = load->walk.typed; /* JSON comes from the admin API, or from the store */
-	upstream->mentions_headers = config_member(node, "headers") != NULL;
 	if (project->id && upstream->name)
 		upstream->full_name = join(load, project->id, "/", upstream->name);
 	for (unsigned i = 0; upstream->name && project_upstream(project, i) != upstream; i++)

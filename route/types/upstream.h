@@ -17,12 +17,11 @@ struct upstream_url {
 /* What a server and a route have in common: where they are, and how they are reached. */
 struct upstream_settings {
 	char *name;
-	char *full_name; /* PROJECT/NAME */
-	bool guarded; /* It came through the admin API: `webhooks.allow` applies, and it has no identity, tls or proxy.
-		       */
+	char *full_name;    /* PROJECT/NAME */
+	bool guarded;       /* It came through the admin API: `webhooks.allow` applies, and it has no tls or proxy. */
 	bool lacks_secrets; /* The values of its headers have not reached this node, so nothing may be sent to it. */
 	bool per_caller;    /* It is an MCP server that learns who calls, so nothing is sent to it without a caller. */
-	bool url_from_variable, mentions_headers;
+	bool url_from_variable;
 	unsigned url_count, header_count; /* A server has one URL. */
 	struct upstream_url *urls;
 	struct named_value *headers;

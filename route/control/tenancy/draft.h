@@ -65,6 +65,8 @@ bool draft_bind_token(struct draft *draft, struct tenant *token, const struct co
 bool draft_check_upstreams(
 	struct draft *draft, const struct project_settings *project, const struct project_settings *before);
 bool draft_seal_project(struct draft *draft, struct tenant *after, const struct project_settings *before);
+/* Gives each server or route of `patch` the `headers` and `identity` that it leaves out. False: refused. */
+bool draft_keep_secret_members(struct draft *draft, const struct config_node *stored, struct config_node *patch);
 
 /* Whether its patterns are compiled, or in use already. False: refused, or it waits. */
 bool draft_check_patterns(struct draft *draft, struct tenant *tenant);

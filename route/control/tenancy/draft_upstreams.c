@@ -54,13 +54,47 @@ static size_t header_bytes(const struct upstream_settings *upstream)
 	return bytes;
 }
 
+static const struct config_node *find_namesake(const struct config_node *list, const struct config_node *upstream)
+{
+	const struct config_node *name = config_member(upstream, "name");
+
+	for (const struct config_entry *entry = name && list ? list->first : NULL; entry; entry = entry->next)
+		if (slice_equal(config_member(entry->value, "name")->text, name->text))
+			return entry->value;
+	return NULL;
+}
+
+/* It works on the trees, so that what is kept passes the same checks as what is sent. */
+bool draft_keep_secret_members(struct draft *d, const struct config_node *stored, struct config_node *patch)
+{
+	static const struct {
+		const char *list, *member;
+	} kept[] = {{"servers", "headers"}, {"servers", "identity"}, {"routes", "headers"}};
+
+	for (size_t i = 0; i < sizeof(kept) / sizeof(kept[0]); i++) {
+		const struct config_node *list = config_member(patch, kept[i].list);
+
+		for (const struct config_entry *entry = list ? list->first : NULL; entry; entry = entry->next) {
+			const struct config_node *old = config_member(
+				find_namesake(config_member(stored, kept[i].list), entry->value), kept[i].member);
+			struct config_node *copy;
+
+			if (!old || !old->count || config_member(entry->value, kept[i].member))
+				continue;
+			copy = json_config_add_map(&d->document, entry->value, kept[i].member);
+			if (!copy)
+				return draft_refuse_tree(d);
+			*copy = *old;
+		}
+	}
+	return true;
+}
+
 bool draft_seal_project(struct draft *d, struct tenant *after, const struct project_settings *before)
 {
 	struct project_settings *project = &after->item.project;
 	const struct upstream_settings *upstream;
 
-	if (before)
-		project_keep_headers(project, before, &after->memory);
 	if (project_unseal(project, slice_of_string(before && before->sealed ? before->sealed : PROJECT_NO_SECRETS),
 		    &after->memory) < 0)
 		return draft_refuse_memory(d);

@@ -26,28 +26,6 @@ bool project_has_headers(const struct project_settings *project)
 	return false;
 }
 
-static void hide_headers(
-	struct upstream_settings *after, const struct upstream_settings *before, struct config_memory *memory)
-{
-	after->headers = config_alloc(memory, before->header_count, sizeof(*after->headers));
-	after->header_count = after->headers ? before->header_count : 0;
-	for (unsigned i = 0; i < after->header_count; i++) {
-		after->headers[i].name = config_copy(memory, slice_of_string(before->headers[i].name));
-		after->headers[i].value = config_copy(memory, SLICE(SCHEMA_HIDDEN_SECRET));
-	}
-}
-
-void project_keep_headers(
-	struct project_settings *after, const struct project_settings *before, struct config_memory *memory)
-{
-	struct upstream_settings *new, *old;
-
-	for (unsigned i = 0; after->kind == before->kind && (new = project_upstream(after, i)); i++)
-		for (unsigned k = 0; !new->mentions_headers && (old = project_upstream(before, k)); k++)
-			if (old->header_count && strcmp(old->name, new->name) == 0)
-				hide_headers(new, old, memory);
-}
-
 static char letter_of(const struct project_settings *project)
 {
 	return project->kind == PROJECT_MCP ? 's' : 'r';

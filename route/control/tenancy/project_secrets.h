@@ -13,10 +13,6 @@
 
 bool project_has_headers(const struct project_settings *project);
 
-/* Gives each server or route that does not mention `headers` the names of those that it had in `before`. */
-void project_keep_headers(
-	struct project_settings *after, const struct project_settings *before, struct config_memory *memory);
-
 /* Replaces the hidden values by those of `sealed`, and sets `lacks_secrets` where one stays hidden. 0, -ENOMEM. */
 int project_unseal(struct project_settings *project, struct slice sealed, struct config_memory *memory);
 

@@ -191,13 +191,15 @@ static bool store_tree(
 	return draft_commit(d, verb, 200, before, item, after);
 }
 
-static bool update_stored(struct draft *d, const void *item, struct tenant *before, const struct config_node *patch)
+static bool update_stored(struct draft *d, const void *item, struct tenant *before, struct config_node *patch)
 {
 	const void *stored_item = before ? (const void *)&before->item : item;
 	struct config_node *tree = tenant_tree(d->ask->kind, stored_item, d->tenancy->json, &d->document);
 
 	if (!tree)
 		return draft_refuse_tree(d);
+	if (!draft_keep_secret_members(d, tree, patch))
+		return false;
 	draft_merge(tree, patch);
 	return store_tree(d, "update", item, before, tree);
 }

@@ -56,6 +56,19 @@ const tests = {
     for (const node of [a, b]) await comesTo(node, first, "hidden-4");
   },
 
+  async "a server's settings for its callers reach another node, which keeps the client's secret for its URL alone"({ nodes: [a, b], first, second, folder }) {
+    const identity = { source: "user_oauth", client_id: "c", client_secret: "hidden-client", scope: "s" }, target = "/admin/projects/tools";
+    const server = { name: "s", url: first.url, caller_header: "X-User", forward_headers: ["X-Tenant"] };
+    assert.equal((await a.admin("PUT", target, { kind: "mcp", servers: [{ ...server, identity }] })).status, 201);
+    await eventually(async () => (await b.admin("GET", target)).status === 200, "the project", PATIENCE_MS);
+    await eventually(async () => (await b.admin("PATCH", target, { servers: [server] })).status === 200, "its secret", PATIENCE_MS);
+    await restartWith(b, {});
+    const [shown] = (await b.admin("PATCH", target, { servers: [server] })).body.servers;
+    assert.deepEqual(shown, { ...shown, ...server, identity: { ...identity, client_secret: "…" } });
+    assert.equal((await b.admin("PATCH", target, { servers: [{ ...server, url: second.url }] })).body.error.code, "secret_required");
+    assert.equal((await run("grep", ["-rlF", "hidden-", folder])).stdout, "");
+  },
+
   async "headers that are removed, and a project that is deleted, leave no value behind"({ nodes: [a, b], first }) {
     await ok(a, "PATCH", route(first, null));
     await comesTo(b, first, undefined);

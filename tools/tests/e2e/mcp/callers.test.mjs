@@ -249,6 +249,26 @@ const tests = {
     assert.doesNotMatch(`${(await admin(front, "GET", "/admin/projects")).body}${(await admin(front, "GET", "/admin/audit")).body}`, /hidden-secret|cret&100/);
   },
 
+  async "a server that leaves out its identity keeps it, at its own URL, and what it keeps is checked"({ front }) {
+    const identity = { source: "user_oauth", client_id: "c", client_secret: "hidden-secret", scope: null }, server = { name: "s", url: "http://127.0.0.1:9/mcp" };
+    const put = async (more) => (await admin(front, "PUT", "/admin/projects/kept", { kind: "mcp", servers: [{ ...server, ...more }] })).json;
+    await put({ identity });
+    assert.deepEqual((await put({ max_tools: 5 })).servers[0].identity, { ...identity, client_secret: HIDDEN });
+    assert.equal((await put({ url: "http://127.0.0.1:9/elsewhere" })).error.code, "secret_required");
+    assert.equal((await put({ identity: null, headers: { "Authorization": "Bearer fixed", "X-User": "u" } })).servers[0].identity, null);
+    assert.match((await put({ identity })).error.message, /decides the header Authorization/);
+    assert.match((await put({ caller_header: "X-User" })).error.message, /cannot name/);
+  },
+
+  async "a client_secret cannot bind a server's stored headers to another URL"({ front }) {
+    const put = async (server) => (await admin(front, "PUT", "/admin/projects/bound", { kind: "mcp", servers: [{ name: "s", ...server }] })).json;
+    const [url, other] = ["mcp", "elsewhere"].map((last) => `http://127.0.0.1:9/${last}`);
+    await put({ url, headers: { "X-Key": "hidden-secret" } });
+    const { error } = await put({ url, identity: { source: "user_oauth", client_id: "c", client_secret: `x\nu${other}` } });
+    assert.equal((await put({ url: other, identity: null })).error?.code, "secret_required");
+    assert.match(error.message, /client_secret/);
+  },
+
   async "the two sources are for MCP servers only"({ build, folder, endpoint }) {
     for (const identity of [{ source: "user_oauth" }, { source: "token_exchange", ...endpoint.identity }]) {
       const route = { kind: "http", servers: [], routes: [{ name: "r", upstreams: ["http://127.0.0.1:9"], identity }] };
