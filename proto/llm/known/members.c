@@ -148,6 +148,7 @@ const struct known_member known_members[] = {
 	{SLICE_INIT("toolConfig"), GEMINI},
 	/* The gateway's own. */
 	{SLICE_INIT("x-gemini-options"), EMBEDDINGS},
+	{SLICE_INIT("x-interactions-options"), RESPONSES},
 	{SLICE_INIT("x-fallback-chain"), ALL},
 	{SLICE_INIT("x-routing-hints"), ALL},
 	{.name = {0}},

@@ -31,6 +31,7 @@ const tests = {
   async "the Gemini API gets it as it is, also with unknown_fields: refuse"(world) {
     assert.equal(await call(world, "strict:generateContent", FOR_GEMINI_API), null);
     assert.deepEqual(await sent(world), FOR_GEMINI_API);
+    assert.equal((await post(world, "/v1/interactions", { model: "strict", input: "Say hello." })).status, 200);
   },
 };
 
