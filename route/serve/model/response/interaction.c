@@ -18,6 +18,7 @@ bool interaction_send_events(struct model_call *call, struct slice events, bool 
 	if (!shard->reshaping)
 		shard->reshaping = json_parser_open_like(request->worker->json);
 	arena_init(&scratch, &request->worker->shard->arenas, REQUEST_ARENA_BYTES_MAX);
+	scratch.holding = request->arena.holding;
 	if (shard->reshaping && !call->stream.lost_events)
 		reshaped = interactions_of_events(shard->reshaping, events, &scratch);
 	if (reshaped.data)
