@@ -110,14 +110,21 @@ static void write_usage(const struct json_parser *p, json_ref usage, struct text
 	text_char(t, '}');
 }
 
+/* A call with broken arguments is left out, so the client must not take the rest for all. */
 static struct slice status_of(const struct json_parser *p, json_ref response)
 {
 	struct slice status = chat_member_text(p, response, SLICE("status"));
 	json_ref item = chat_first(p, json_member(p, response, SLICE("output")));
 
-	while (item != JSON_NONE && !is_whole_call(p, item))
-		item = json_next(p, item);
-	return item != JSON_NONE && slice_equal(status, SLICE("completed")) ? SLICE("requires_action") : status;
+	if (!slice_equal(status, SLICE("completed")))
+		return status;
+	for (; item != JSON_NONE; item = json_next(p, item)) {
+		if (is_whole_call(p, item))
+			status = SLICE("requires_action");
+		else if (interactions_is(p, item, "function_call"))
+			return SLICE("incomplete");
+	}
+	return status;
 }
 
 /* All but its steps and its closing brace. */

@@ -116,7 +116,8 @@ const withSimulator = {
     const other = await makeKey(world, "other", {});
     for (const version of ["v1", "v1beta"]) {
       const interactions = google(world, KEY, version), made = await interactions.create({ model: GEMINI, input: "Say hello." });
-      await assert.rejects(google(world, other, version).get(made.id), { status: 404 });
+      for (const verb of ["get", "delete"]) await assert.rejects(google(world, other, version)[verb](made.id), { status: 404 });
+      assert.equal((await ask(world, { model: GEMINI, input: "More.", previous_interaction_id: made.id }, other)).code, 404);
       assert.deepEqual((await interactions.get(made.id)).steps, made.steps);
       await interactions.delete(made.id);
       await assert.rejects(interactions.get(made.id), { status: 404 });
@@ -206,6 +207,17 @@ const withScripts = {
     const broken = await script(world, { ...events(chunk({ content: "So" })), cut: true }, { model: "openai_compatible/m" });
     assert.deepEqual([broken.event_type, typeof broken.error.code, typeof broken.error.message], ["error", "string", "string"]);
     assert.doesNotMatch(broken.raw, /event: (response|done)/);
+  },
+
+  async "a call without arguments is a call, and one with broken arguments makes it incomplete"(world) {
+    for (const [written, status] of [["", "requires_action"], ['{"ci', "incomplete"]]) {
+      const tool_calls = [{ index: 0, id: "c", type: "function", function: { name: "weather", arguments: written } }];
+      for (const answer of [completion({ tool_calls }, "tool_calls"), events(chunk({ tool_calls }), chunk({}, "tool_calls"), "[DONE]")]) {
+        world.script = answer;
+        const raw = await (await post(world, "/v1/interactions", { model: "openai_compatible/m", input: "Go.", tools, stream: answer.stream })).text();
+        assert.equal([...raw.matchAll(/"status":"(\w+)"/g)].at(-1)?.[1], status, raw);
+      }
+    }
   },
 
   async "a mask covers the request, and the client gets its values back"(world) {
