@@ -107,6 +107,44 @@ static int write_format(const struct interactions_request *r, json_ref format)
 	return 0;
 }
 
+/* ---- safety ---- */
+
+/* generateContent has the same words as this API, in capitals. Google judges them. */
+static void write_capitals(const struct interactions_request *r, const char *beginning, struct slice word)
+{
+	text_string(r->out, beginning);
+	for (size_t i = 0; i < word.size; i++)
+		text_char(r->out, word.data[i] >= 'a' && word.data[i] <= 'z' ? (char)(word.data[i] - 'a' + 'A') : '_');
+	text_char(r->out, '"');
+}
+
+/* In the form of generateContent, since Gemini gets this member as it stands: see `own_fields` in fit/rules.h. */
+static int write_safety(const struct interactions_request *r, json_ref settings)
+{
+	bool valid = json_type(r->p, settings) == JSON_ARRAY;
+
+	text_literal(r->out, ",\"safety_settings\":[");
+	for (json_ref v = chat_first(r->p, settings); v != JSON_NONE && valid; v = json_next(r->p, v)) {
+		struct slice type = chat_member_text(r->p, v, SLICE("type"));
+		struct slice threshold = chat_member_text(r->p, v, SLICE("threshold"));
+		struct slice method = chat_member_text(r->p, v, SLICE("method"));
+
+		valid = type.size && threshold.size;
+		gemini_separate(r->out);
+		write_capitals(r, "{\"category\":\"HARM_CATEGORY_", type);
+		write_capitals(r, ",\"threshold\":\"", threshold);
+		if (method.size)
+			write_capitals(r, ",\"method\":\"", method);
+		text_char(r->out, '}');
+	}
+	text_char(r->out, ']');
+	if (valid)
+		return 0;
+	return chat_refuse(r->problem, CHAT_INVALID,
+		SLICE("'safety_settings' has to be an array of objects with a 'type' and a 'threshold'."),
+		SLICE("safety_settings"));
+}
+
 /* ---- members ---- */
 
 struct member {
@@ -127,6 +165,7 @@ static const struct member request_members[] = {
 	{.name = "tools", .write = write_tools},
 	{.name = "generation_config"},
 	{.name = "response_format", .write = write_format},
+	{.name = "safety_settings", .write = write_safety},
 	{.name = "x-routing-hints", .becomes = "x-routing-hints"},
 	{.name = "x-fallback-chain", .becomes = "x-fallback-chain"},
 	{.name = "agent", .refusal = "The gateway serves models, and none of Google's agents. Send 'model'."},
