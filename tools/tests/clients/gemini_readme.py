@@ -42,7 +42,7 @@ def main(url: str, key: str, *headings: str) -> None:
         for heading in headings:
             with contextlib.redirect_stdout(io.StringIO()) as output:
                 for code in found[heading]:
-                    exec(compile(code, heading, "exec"), names)
+                    exec(compile(code, heading, "exec"), names)  # noqa: S102 (the examples of the pinned package)
             printed[heading] = output.getvalue()
     print(json.dumps(printed))
 
