@@ -113,12 +113,19 @@ static void copy_list(struct copy *c, json_ref list, struct slice name, void (*c
 	text_char(c->out, ']');
 }
 
+/* The README of Google's SDK gives results the role `tool`. Gemini refuses that from 3.6 on, and `function` too. */
 static void copy_in_content(struct copy *c, json_ref member, struct slice name)
 {
-	if (slice_equal(name, SLICE("parts")) && json_type(c->p, member) == JSON_ARRAY)
+	static const char *const old_roles[] = {"tool", "function", NULL};
+
+	if (slice_equal(name, SLICE("parts")) && json_type(c->p, member) == JSON_ARRAY) {
 		copy_list(c, member, name, copy_part);
-	else
+	} else if (slice_equal(name, SLICE("role")) && slice_is_among(json_string(c->p, member), old_roles)) {
+		gemini_write_key(c->out, name);
+		text_literal(c->out, "\"user\"");
+	} else {
 		keep(c, member, name);
+	}
 }
 
 /* The Gemini API takes a content without a role for the user's, and Vertex refuses it. */
