@@ -191,15 +191,15 @@ static enum http_path_match match_segment(struct slice literal, struct slice seg
 	return i == literal.size && !segment.size ? match : HTTP_PATH_DIFFERS;
 }
 
-/* What a server may do to a path before it looks for its handler. */
-enum reading { AS_SENT = 0, SPLITS_DECODED = 1, DROPS_PARAMETERS = 2, READINGS = 4 };
+/* What a server may do to a path before it looks for its handler. Fastify 4 begins the query at a semicolon. */
+enum reading { AS_SENT = 0, SPLITS_DECODED = 1, DROPS_PARAMETERS = 2, ENDS_AT_SEMICOLON = 4, READINGS = 8 };
 
 static enum http_path_match match_segments(struct slice pattern, struct slice normal, unsigned reading)
 {
 	enum http_path_match match = HTTP_PATH_MATCHES;
 
 	pattern = slice_after(pattern, 1);
-	normal = slice_after(normal, 1);
+	normal = slice_after(reading & ENDS_AT_SEMICOLON ? without_parameters(normal) : normal, 1);
 	while (pattern.size && match != HTTP_PATH_DIFFERS) {
 		struct slice wanted = slice_cut(&pattern, '/');
 		struct slice segment = reading & SPLITS_DECODED ? cut_decoded(&normal) : slice_cut(&normal, '/');

@@ -65,7 +65,9 @@ static void test_patterns_match_whole_segments(void **state)
 		{"/a/*/c", "/a/b%2Fc", HTTP_PATH_MAY_MATCH}, {"/a/**", "/A%2Fb", HTTP_PATH_MAY_MATCH},
 		{"/a/*/d", "/a/b%2Fc", HTTP_PATH_DIFFERS}, {"/a/*", "/a/1,2;3,4", HTTP_PATH_MATCHES},
 		{"/a/b", "/a/b;c", HTTP_PATH_MAY_MATCH}, {"/a/**", "/a%3Bx/b", HTTP_PATH_MAY_MATCH},
-		{"/a/b/c", "/a%2Fb/c;d", HTTP_PATH_MAY_MATCH}, {"/a/b", "/a/c;b", HTTP_PATH_DIFFERS}};
+		{"/a/b/c", "/a%2Fb/c;d", HTTP_PATH_MAY_MATCH}, {"/a/b", "/a/c;b", HTTP_PATH_DIFFERS},
+		{"/a/b", "/a/b;c/d", HTTP_PATH_MAY_MATCH}, {"/a/*/c", "/a/b;/c", HTTP_PATH_MAY_MATCH},
+		{"/a/**", "/a/b;c/d", HTTP_PATH_MATCHES}};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)

@@ -1,6 +1,6 @@
 // What an API's own SDK does through an HTTP route: where it puts its key, how it pages, and what its paths have.
 import assert from "node:assert/strict";
-import { KEY } from "../support/harness.mjs";
+import { KEY, MASTER_KEY, until } from "../support/harness.mjs";
 import { projectSuite, send } from "../support/http_project.mjs";
 
 const settingsOf = ({ a }) => ({ lockout: { failures: 0 }, projects: [{ id: "hub", kind: "http", routes: [
@@ -25,6 +25,22 @@ const tests = {
     assert.equal((await send(world, "GET", "/v1/models", { key: null, headers: { authorization: `token ${KEY}` } })).status, 401);
   },
 
+  async "a key in a usual header comes first, and no key is logged or kept"(world) {
+    const ids = [];
+    for (const headers of [{ authorization: "token its-own", "x-api-key": KEY }, { authorization: "Bearer its-own", "x-gateway-key": KEY },
+      { "private-token": "its-own", authorization: `Bearer ${KEY}` }, { authorization: "", "private-token": KEY }, { authorization: `Basic ${btoa(`me:${KEY}`)}` }]) {
+      const { status, id } = await send(world, "GET", "/api/hub/other", { key: null, headers });
+      assert.equal(status, 200, JSON.stringify(headers));
+      ids.push(id);
+    }
+    assert.deepEqual(world.a.seen.map(({ headers }) => headers["private-token"]), [undefined, undefined, "its-own", undefined, undefined]);
+    let shown = JSON.stringify(world.a.seen.map(({ headers }) => headers));
+    for (const id of ids)
+      shown += await until(() => send(world, "GET", `/admin/receipts/${id}`, { key: MASTER_KEY }).then(({ status, body }) => status === 200 && body), "the receipt");
+    shown += world.gateway.child.output();
+    assert.ok(!shown.includes(KEY) && !shown.includes(btoa(`me:${KEY}`)));
+  },
+
   async "Link leads back to the gateway"(world) {
     const { url } = world.a, own = `http://127.0.0.1:${world.port}/api/hub`;
     for (const [link, expected = link] of [
@@ -45,7 +61,7 @@ const tests = {
       assert.equal((await send(world, "GET", `/api/hub${path}`)).status, 200);
       assert.equal(world.a.seen.at(-1).url, `/base${path}`);
     }
-    for (const [path, status] of [["/dear/report;x", 404], ["/dear%3Bx/report", 404], ["/a/..;/dear/report", 400], ["/;/dear/report", 400]])
+    for (const [path, status] of [["/dear/report;x", 404], ["/dear/report;x/more", 404], ["/dear%3Bx/report", 404], ["/a/..;/dear/report", 400], ["/;/dear/report", 400]])
       assert.equal((await send(world, "GET", `/api/hub${path}`)).status, status, path);
   },
 };
