@@ -36,6 +36,8 @@ static void on_due(struct timer *timer)
 	bool has_turn = !job->shard->paused && job->shard->poll_count < POLLS_MAX;
 
 	assert(!job->poll && !job->creating);
+	if (job->hurried)
+		job->news_ns = shard_now_ns(shard_of(job));
 	job->hurried = false;
 	job->polled_wall_ns = shard_wall_ns(shard_of(job));
 	if ((has_turn || job->lacks_user) && poll_start(job, !has_turn))
@@ -118,7 +120,7 @@ static struct job *add_job(struct job_shard *jobs, struct slice row, unsigned mo
 		return NULL;
 	job->shard = jobs;
 	job->wait_ns = WAIT_FIRST_NS;
-	job->added_ns = shard_now_ns(shard_of(job));
+	job->news_ns = shard_now_ns(shard_of(job));
 	timer_init(&job->timer, on_due);
 	list_append(&jobs->jobs, &job->link);
 	if (job_set_row(job, row) && poll_hold(job))
@@ -176,7 +178,6 @@ static bool take_event(struct job_shard *jobs, struct job_message *message)
 		plan_poll(job, job->wait_ns);
 	} else if (job) {
 		job->hurried = true;
-		job->ask_at_ns = 0;
 		plan_poll(job, 0);
 	}
 	return job != NULL;

@@ -12,10 +12,10 @@
 #include "route/serve/batches/batch_status.h"
 #include "route/serve/call/shared.h"
 
+#include <sys/param.h>
+
 /* Each job asks its provider again and again, maybe on a credential that others share. */
 enum { WORKSPACE_JOBS_MAX = 1000 };
-
-#define JOB_PAUSE_MAX_NS (300 * NS_PER_S)
 
 struct job_shard {
 	struct call_shard *calls;
@@ -38,8 +38,8 @@ struct job {
 	struct poll *poll;
 	struct timer timer;
 	uint64_t wait_ns;
-	uint64_t added_ns;
-	uint64_t ask_at_ns;      /* earlier polls only hold the money */
+	uint64_t news_ns;        /* when it was added, or last had a reason to hurry */
+	uint64_t asked_ns;       /* when a poll last asked the provider; the others only hold the money */
 	uint64_t polled_wall_ns; /* when its latest poll began */
 	bool creating;           /* a call is asking the provider for the batch, and alone writes the row */
 	bool hurried;            /* a client has seen it end during a poll */
@@ -92,10 +92,11 @@ struct job_message {
 
 void job_tell(struct request *request, struct job_message *message);
 
-/* The pause between questions to the provider. A result is so booked late by at most an eighth of its batch's time. */
-static inline uint64_t job_pause_ns(uint64_t age_ns)
+/* Whether to ask the provider. A result is so booked late by at most an eighth of the time without news. */
+static inline bool job_is_due(const struct job *job, uint64_t now_ns)
 {
-	return age_ns / 8 < JOB_PAUSE_MAX_NS ? age_ns / 8 : JOB_PAUSE_MAX_NS;
+	return job->asked_ns <= job->news_ns ||
+	       now_ns - job->asked_ns >= MIN((job->asked_ns - job->news_ns) / 8, 300 * NS_PER_S);
 }
 
 bool job_set_row(struct job *job, struct slice row); /* copies it; false: out of memory */

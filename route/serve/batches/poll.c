@@ -169,6 +169,8 @@ static void take_batch(struct poll *poll)
 		poll_fail(poll, poll->transfer.cause);
 	else
 		poll_store(poll, save_status, poll->status.ended ? booking_start : poll_end);
+	if (poll->status.ended) /* a booking that breaks off is soon tried again */
+		poll->job->news_ns = request_now_ns(poll->call.request);
 }
 
 static bool take_turn(struct poll *poll)
@@ -176,9 +178,10 @@ static bool take_turn(struct poll *poll)
 	struct job *job = poll->job;
 	uint64_t now_ns = request_now_ns(poll->call.request);
 
-	if (now_ns < job->ask_at_ns || transfer_should_wait(&poll->transfer))
+	if (!job_is_due(job, now_ns) ||
+		now_ns < atomic_load(&poll->transfer.option->of->credential->polls_wait_until_ns))
 		return false;
-	job->ask_at_ns = now_ns + job_pause_ns(now_ns - job->added_ns);
+	job->asked_ns = now_ns;
 	return true;
 }
 

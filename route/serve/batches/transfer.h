@@ -45,12 +45,6 @@ bool transfer_write(struct transfer *transfer, struct slice bytes);
 bool transfer_end_body(struct transfer *transfer);
 bool transfer_is_behind(struct transfer *transfer); /* sends what was written; true: wait for room() */
 
-/* Whether the provider has asked, in a response to any transfer with this credential, to be left alone for now. */
-static inline bool transfer_should_wait(const struct transfer *transfer)
-{
-	return request_now_ns(transfer->request) < atomic_load(&transfer->option->of->credential->polls_wait_until_ns);
-}
-
 static inline bool transfer_succeeded(const struct transfer *transfer)
 {
 	return transfer->status / 100 == 2;
