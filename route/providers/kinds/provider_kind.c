@@ -75,14 +75,12 @@ void provider_list_path(
 	provider_resource_path(provider, credential, slice_of_string(provider->kind->list_path), path);
 }
 
-static bool serves_responses(const struct provider_settings *provider)
+static bool serves_responses(const struct provider_settings *provider, const struct provider_kind *kind)
 {
-	const char *since = provider->kind->responses_since_version;
+	const char *since = kind->responses_since_version;
 
-	if (!provider->kind->responses_dialect)
-		return false;
 	if (!since || provider_is_unversioned(provider))
-		return true;
+		return kind->responses_dialect != NULL;
 	return provider->api_version && strcmp(provider->api_version, since) >= 0;
 }
 
@@ -93,7 +91,7 @@ const struct dialect *dialect_of_call(const struct provider_settings *provider, 
 
 	if (api == API_CHAT_COMPLETIONS)
 		return kind->dialect;
-	if ((api == API_RESPONSES || api == API_COMPACT) && serves_responses(provider) &&
+	if ((api == API_RESPONSES || api == API_COMPACT) && serves_responses(provider, kind) &&
 		dialect_model_lists(model, "responses"))
 		return kind->responses_dialect;
 	if (api == API_INPUT_TOKENS && kind->input_count_dialect && dialect_model_lists(model, "responses"))
@@ -117,9 +115,11 @@ static bool wants_responses(const struct model_traits *traits, const struct chat
 const struct dialect *dialect_of_chat(
 	const struct provider_settings *provider, const struct deployment_settings *deployment, const struct chat *chat)
 {
-	if (serves_responses(provider) && wants_responses(&deployment->traits, chat))
-		return provider->kind->responses_dialect;
-	return provider_kind_of(provider, deployment)->dialect;
+	const struct provider_kind *kind = provider_kind_of(provider, deployment);
+
+	if (serves_responses(provider, kind) && wants_responses(&deployment->traits, chat))
+		return kind->responses_dialect;
+	return kind->dialect;
 }
 
 static bool version_samples(const struct provider_kind *kind, const char *version)

@@ -13,7 +13,8 @@ enum { NAMES_BYTES = 256 };
 /* The rules of a provider's kind may know more than the API does. */
 static bool is_known(const struct attempt *attempt, json_ref member)
 {
-	const struct fit_rules *rules = attempt->candidate->provider->kind->rules;
+	const struct candidate *candidate = attempt->candidate;
+	const struct fit_rules *rules = provider_kind_of(candidate->provider, candidate->deployment)->rules;
 	struct slice name = json_key(attempt->payload->json, member);
 
 	return member_is_known(attempt->payload->api, name) || slice_is_among(name, rules->own_fields) ||

@@ -2,11 +2,17 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { AWS_KEYS, openCloud } from "../support/cloud.mjs";
-import { temporaryFolder, until } from "../support/harness.mjs";
+import { chat, post, temporaryFolder, until } from "../support/harness.mjs";
 import { awsPool, providerOf, waysOf, withGateway } from "../support/identities.mjs";
 
 // In USD, for the mock's 1,000 tokens in and 100 out.
 const COSTS = { "mantle/anthropic.claude-opus-5-5": 0.0066, "mantle/anthropic.claude-haiku-4-5": 0.00165, "mantle/openai.gpt-5.5": 0.0088, "platform/claude-opus-5-5": 0.006 };
+
+const BETAS = "claude-code-20250219,context-management-2025-06-27,interleaved-thinking-2025-05-14";
+const OF_CLAUDE_CODE = { max_tokens: 2000, stream: true, messages: [{ role: "user", content: "Hi" }], context_management: { edits: [{ type: "clear_thinking_20251015", keep: "all" }] } };
+
+const costOf = (admin, headers) =>
+  until(async () => JSON.parse(await admin(`/admin/receipts/${headers.get("x-request-id")}`)).cost?.provider_cost_usd, "the receipt");
 
 async function open(build) {
   const folder = temporaryFolder(), cloud = await openCloud(folder);
@@ -22,12 +28,27 @@ const tests = {
     for (const [model, usd] of Object.entries(COSTS)) {
       const { owner, headers, error } = await call(model);
       assert.deepEqual([error, owner, world.cloud.calls.at(-1).verified.region], [undefined, world.owner, "eu-west-1"], model);
-      const cost = await until(async () => JSON.parse(await admin(`/admin/receipts/${headers.get("x-request-id")}`)).cost, "the receipt");
-      assert.equal(cost.provider_cost_usd, usd, model);
+      assert.equal(await costOf(admin, headers), usd, model);
     }
     world.cloud.revoke(world.owner);
     assert.equal((await call("platform/claude-opus-5-5")).owner, world.owner, "rejected keys are renewed");
   }),
+
+  "streams cost the same, passed or translated, and keep their betas and context_management": (world) =>
+    withGateway(world, { ...world, more: { models: world.models } }, async (gateway) => {
+      const stream = async (target, body, headers) => {
+        const response = await post(gateway, target, body, { headers }), text = await response.text();
+        assert.ok(response.headers.get("content-type").startsWith("text/event-stream") && text.includes(world.owner) && !text.includes('"error":{'), text);
+        assert.equal(await costOf(gateway.admin, response.headers), COSTS[body.model], `${body.model} at ${target}`);
+        return world.cloud.calls.at(-1);
+      };
+      for (const model of Object.keys(COSTS)) {
+        await stream("/v1/chat/completions", chat(model, { stream: true }));
+        await stream("/v1/responses", { model, input: "Hi", stream: true, store: false });
+        const { json, headers } = await stream("/v1/messages?beta=true", { model, ...OF_CLAUDE_CODE }, { "anthropic-version": "2023-06-01", "anthropic-beta": BETAS });
+        if (model.includes("claude")) assert.deepEqual([json, headers["anthropic-beta"]], [{ model: model.split("/")[1], ...OF_CLAUDE_CODE }, BETAS]);
+      }
+    }),
 
   "a connection has an API key or a key pair, and its test names a model": (world) => withGateway(world, { ...world, more: { models: world.models } }, async ({ admin }) => {
     world.cloud.accept("own-key-of-a-workspace", "own");

@@ -199,6 +199,25 @@ const DISCOVERY = {
   "GET /computeMetadata/v1/universe/universe-domain": () => "googleapis.com",
 };
 
+// The events that add up to a whole answer with one text.
+function eventsOf(whole) {
+  const { content, output, usage } = whole, place = { item_id: output?.[0].id, output_index: 0, content_index: 0 };
+  return output ? [
+    { type: "response.created", response: { ...whole, status: "in_progress", output: [], usage: null } },
+    { type: "response.output_item.added", output_index: 0, item: { ...output[0], status: "in_progress", content: [] } },
+    { type: "response.output_text.delta", ...place, delta: output[0].content[0].text },
+    { type: "response.output_item.done", output_index: 0, item: output[0] },
+    { type: "response.completed", response: whole },
+  ].map((event, i) => ({ ...event, sequence_number: i })) : [
+    { type: "message_start", message: { ...whole, content: [], stop_reason: null, usage: { ...usage, output_tokens: 1 } } },
+    { type: "content_block_start", index: 0, content_block: { type: "text", text: "" } },
+    { type: "content_block_delta", index: 0, delta: { type: "text_delta", text: content[0].text } },
+    { type: "content_block_stop", index: 0 },
+    { type: "message_delta", delta: { stop_reason: whole.stop_reason }, usage: { output_tokens: usage.output_tokens } },
+    { type: "message_stop" },
+  ];
+}
+
 // Bedrock's Mantle endpoint and Claude Platform on AWS, at their own paths. Each takes an API key in its own header.
 function provideNatively(cloud, request) {
   const { target, headers, json } = request, isPlatform = target.startsWith("/v1/");
@@ -268,6 +287,8 @@ async function serve(cloud, incoming, response) {
     throw error;
   });
   request.status = status;
+  if (request.verified && request.json?.stream)
+    return void response.writeHead(status, { "content-type": "text/event-stream" }).end(eventsOf(body).map((event) => `event: ${event.type}\ndata: ${JSON.stringify(event)}\n\n`).join(""));
   const isText = typeof body === "string";
   response.writeHead(status, { "content-type": isText ? "text/plain" : "application/json", "metadata-flavor": "Google", ...headers });
   response.end(isText ? body : JSON.stringify(body));
