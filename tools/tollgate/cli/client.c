@@ -279,6 +279,26 @@ struct slice client_text(const struct client *client, json_ref object, const cha
 	return json_type(p, value) == JSON_STRING ? json_string(p, value) : json_raw(p, value);
 }
 
+bool client_has_text(const struct client *client, json_ref object, const char *path, const char *text)
+{
+	return slice_equal(client_text(client, object, path), slice_of_string(text));
+}
+
+json_ref client_first(const struct client *client, json_ref object, const char *path)
+{
+	json_ref list = client_find(client, object, path);
+
+	return list == JSON_NONE ? JSON_NONE : json_first(client->parser, list);
+}
+
+void client_print_warnings(const struct client *client)
+{
+	for (json_ref at = client_first(client, 0, "warnings"); at != JSON_NONE; at = json_next(client->parser, at)) {
+		terminal_print(json_string(client->parser, at), stderr);
+		fputc('\n', stderr);
+	}
+}
+
 void client_show(const struct client *client, json_ref value)
 {
 	struct slice raw = json_raw(client->parser, value);

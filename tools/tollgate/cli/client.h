@@ -33,7 +33,8 @@ void client_close(struct client *client);
 
 /* Notes a failure, and prints it unless the client is quiet. Returns false. */
 bool client_fail(struct client *client, const char *format, ...) __attribute__((format(printf, 2, 3)));
-void client_print_error(const struct client *client); /* the last failure */
+void client_print_error(const struct client *client);    /* the last failure */
+void client_print_warnings(const struct client *client); /* those of the last response */
 
 /* GETs and parses. Returns true on 200, and otherwise prints the error. The view lives until the next call. */
 bool client_get(struct client *client, const char *path);
@@ -64,6 +65,10 @@ json_ref client_find(const struct client *client, json_ref object, const char *p
 
 /* The same value as text, exactly as written, so that money stays exact; "-" when there is none. */
 struct slice client_text(const struct client *client, json_ref object, const char *path);
+bool client_has_text(const struct client *client, json_ref object, const char *path, const char *text);
+
+/* The first item of the list at `path`, for json_next(); JSON_NONE if the list is empty or missing. */
+json_ref client_first(const struct client *client, json_ref object, const char *path);
 
 /* Prints a line of JSON with --json, else an outline. */
 void client_show(const struct client *client, json_ref value);

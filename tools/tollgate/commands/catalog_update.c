@@ -175,17 +175,6 @@ static void print_summary(const struct genai_conversion *conversion, FILE *to)
 			stderr);
 }
 
-static void print_warnings(const struct client *client)
-{
-	json_ref list = client_find(client, 0, "warnings");
-
-	for (json_ref one = list == JSON_NONE ? list : json_first(client->parser, list); one != JSON_NONE;
-		one = json_next(client->parser, one)) {
-		terminal_print(json_string(client->parser, one), stderr);
-		fputc('\n', stderr);
-	}
-}
-
 /* Sends the update to the gateway. If `update` is NULL, the gateway removes its update. */
 static int tell_gateway(struct client *client, struct update *update)
 {
@@ -194,7 +183,7 @@ static int tell_gateway(struct client *client, struct update *update)
 	if (client->json) {
 		client_show(client, 0);
 	} else {
-		print_warnings(client);
+		client_print_warnings(client);
 		printf("%s uses %s prices\n", client->url, update ? "these" : "the built-in");
 	}
 	if (update)

@@ -39,23 +39,6 @@ static const struct column rights_columns[] = {
 
 /* ---- status ---- */
 
-static json_ref first_of(const struct client *client, json_ref object, const char *path)
-{
-	json_ref list = client_find(client, object, path);
-
-	return list == JSON_NONE ? JSON_NONE : json_first(client->parser, list);
-}
-
-static bool is_true(const struct client *client, json_ref object, const char *path)
-{
-	return slice_equal(client_text(client, object, path), SLICE("true"));
-}
-
-static bool has_state(const struct client *client, json_ref member, const char *state)
-{
-	return slice_equal(client_text(client, member, "state"), slice_of_string(state));
-}
-
 static struct slice join_words(const struct client *client, json_ref first, char memory[static CELL_BYTES])
 {
 	struct text text = text_over(memory, CELL_BYTES);
@@ -70,13 +53,15 @@ static struct slice join_words(const struct client *client, json_ref first, char
 
 static void add_row(const struct client *client, struct table *table, json_ref row)
 {
-	bool stopped = !has_state(client, row, "left") && is_true(client, row, "stopped");
-	bool draining = has_state(client, row, "alive") && is_true(client, row, "draining");
+	bool stopped =
+		!client_has_text(client, row, "state", "left") && client_has_text(client, row, "stopped", "true");
+	bool draining =
+		client_has_text(client, row, "state", "alive") && client_has_text(client, row, "draining", "true");
 	char memory[CELL_BYTES];
 
 	for (const struct column *column = table->columns; column->head; column++) {
 		if (strcmp(column->path, "keys") == 0)
-			table_add(table, join_words(client, first_of(client, row, "keys"), memory));
+			table_add(table, join_words(client, client_first(client, row, "keys"), memory));
 		else if (column->kind == COLUMN_STATE && stopped)
 			table_add(table, SLICE("stopped"));
 		else if (column->kind == COLUMN_STATE && draining)
@@ -89,12 +74,12 @@ static void add_row(const struct client *client, struct table *table, json_ref r
 /* A dead member counts, since it may only be cut off. */
 static bool keys_differ(const struct client *client)
 {
-	json_ref self = first_of(client, 0, "members");
+	json_ref self = client_first(client, 0, "members");
 
 	for (json_ref member = self; member != JSON_NONE; member = json_next(client->parser, member)) {
 		bool same = slice_equal(client_text(client, member, "keys"), client_text(client, self, "keys"));
 
-		if (!same && !has_state(client, member, "left"))
+		if (!same && !client_has_text(client, member, "state", "left"))
 			return true;
 	}
 	return false;
@@ -106,7 +91,7 @@ static bool print_table(const struct client *client, const struct column *column
 	bool good;
 
 	table_init(&table, columns, terminal_of(stdout));
-	for (json_ref row = first_of(client, 0, path); row != JSON_NONE; row = json_next(client->parser, row))
+	for (json_ref row = client_first(client, 0, path); row != JSON_NONE; row = json_next(client->parser, row))
 		add_row(client, &table, row);
 	good = table_print(&table, stdout);
 	table_fini(&table);
@@ -123,7 +108,7 @@ static bool print_voters(const struct client *client)
 		puts("\nTakeover is on.");
 	else if (slice_equal(takeover, SLICE("no_majority")))
 		puts("\nThis node reaches no majority of the voters.");
-	if (first_of(client, 0, "voters") == JSON_NONE)
+	if (client_first(client, 0, "voters") == JSON_NONE)
 		return true;
 	putchar('\n');
 	return print_table(client, voter_columns, "voters");
@@ -147,23 +132,23 @@ static void print_alarm(const struct client *client, json_ref problem, const cha
 static bool print_status(const struct client *client)
 {
 	char memory[CELL_BYTES];
-	json_ref alarm = first_of(client, 0, "alarms");
+	json_ref alarm = client_first(client, 0, "alarms");
 	struct slice alarms = join_words(client, alarm, memory);
 
 	if (!print_table(client, member_columns, "members") || !print_voters(client))
 		return false;
-	if (!is_true(client, 0, "enabled"))
+	if (!client_has_text(client, 0, "enabled", "true"))
 		puts("\nThis gateway is not in a cluster (cluster.enabled).");
 	if (keys_differ(client))
 		puts("\nThe members' cluster keys differ. Finish this step of the rotation before the next.");
-	for (json_ref at = first_of(client, 0, "problems"); at != JSON_NONE; at = json_next(client->parser, at))
+	for (json_ref at = client_first(client, 0, "problems"); at != JSON_NONE; at = json_next(client->parser, at))
 		print_alarm(client, at, "Problem");
-	for (json_ref at = first_of(client, 0, "past_alarms"); at != JSON_NONE; at = json_next(client->parser, at))
+	for (json_ref at = client_first(client, 0, "past_alarms"); at != JSON_NONE; at = json_next(client->parser, at))
 		print_alarm(
 			client, at, client_find(client, at, "ended_at") == JSON_NONE ? "Earlier alarm" : "Ended alarm");
 	if (alarm != JSON_NONE && client_find(client, 0, "past_alarms") == JSON_NONE) /* an older release */
 		printf("\nAlarms since this node started: %.*s\n", (int)alarms.size, alarms.data);
-	if (first_of(client, 0, "rights.workspaces") == JSON_NONE)
+	if (client_first(client, 0, "rights.workspaces") == JSON_NONE)
 		return true;
 	putchar('\n');
 	return print_table(client, rights_columns, "rights.workspaces");

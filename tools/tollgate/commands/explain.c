@@ -15,37 +15,21 @@ static const struct column columns[] = {
 	{0},
 };
 
-/* Returns a member's text as written, or "-" if it is null or missing. */
-static struct slice value_of(const struct json_parser *p, json_ref of, struct slice name)
-{
-	json_ref value = json_member(p, of, name);
-
-	if (value == JSON_NONE || json_type(p, value) == JSON_NULL)
-		return SLICE("-");
-	return json_type(p, value) == JSON_STRING ? json_string(p, value) : json_raw(p, value);
-}
-
-static bool has(const struct json_parser *p, struct slice name)
-{
-	json_ref value = json_member(p, 0, name);
-
-	return value != JSON_NONE && json_type(p, value) != JSON_NULL;
-}
-
-static void print_value(const struct json_parser *p, const char *before, struct slice name)
+static void print_value(const struct client *client, const char *before, const char *name)
 {
 	fputs(before, stdout);
-	terminal_print(value_of(p, 0, name), stdout);
+	terminal_print(client_text(client, 0, name), stdout);
 }
 
-static void print_error(const struct json_parser *p)
+static void print_error(const struct client *client)
 {
 	static const struct {
 		const char *before, *name;
 	} parts[] = {{" ", "code"}, {", kind ", "kind"}, {", scope ", "scope"}, {": ", "message"}};
+	const struct json_parser *p = client->parser;
 	json_ref error = json_member(p, 0, SLICE("error"));
 
-	print_value(p, "\nfailed with ", SLICE("status"));
+	print_value(client, "\nfailed with ", "status");
 	for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++) {
 		json_ref value = json_member(p, error, slice_of_string(parts[i].name));
 
@@ -61,38 +45,40 @@ static bool calls_no_model(const struct json_parser *p)
 	return json_member(p, 0, SLICE("endpoint")) != JSON_NONE;
 }
 
-static void print_head(const struct json_parser *p)
+static void print_head(const struct client *client)
 {
-	print_value(p, "", SLICE("request_id"));
-	print_value(p, "  ", SLICE("timestamp"));
-	print_value(p, "\nasked for ", calls_no_model(p) ? SLICE("endpoint") : SLICE("requested_model"));
-	if (has(p, SLICE("winner")))
-		print_value(p, ", served by ", SLICE("winner"));
-	if (has(p, SLICE("strategy"))) {
-		print_value(p, " (", SLICE("strategy"));
-		print_value(p, "): ", SLICE("reason"));
+	const struct json_parser *p = client->parser;
+
+	print_value(client, "", "request_id");
+	print_value(client, "  ", "timestamp");
+	print_value(client, "\nasked for ", calls_no_model(p) ? "endpoint" : "requested_model");
+	if (client_find(client, 0, "winner") != JSON_NONE)
+		print_value(client, ", served by ", "winner");
+	if (client_find(client, 0, "strategy") != JSON_NONE) {
+		print_value(client, " (", "strategy");
+		print_value(client, "): ", "reason");
 	}
-	if (has(p, SLICE("error")))
-		print_error(p);
-	if (has(p, SLICE("score"))) {
-		print_value(p, "\nbucket ", SLICE("bucket"));
-		print_value(p, ", score ", SLICE("score"));
+	if (client_find(client, 0, "error") != JSON_NONE)
+		print_error(client);
+	if (client_find(client, 0, "score") != JSON_NONE) {
+		print_value(client, "\nbucket ", "bucket");
+		print_value(client, ", score ", "score");
 		if (json_is(p, json_member(p, 0, SLICE("unsure")), JSON_TRUE))
 			fputs(", in doubt the harder one", stdout);
 	}
-	if (has(p, SLICE("rule")))
-		print_value(p, "\nby rule ", SLICE("rule"));
-	if (has(p, SLICE("priority"))) {
-		print_value(p, "\nranked by ", SLICE("priority"));
-		print_value(p, ": quality at least ", SLICE("quality_needed"));
+	if (client_find(client, 0, "rule") != JSON_NONE)
+		print_value(client, "\nby rule ", "rule");
+	if (client_find(client, 0, "priority") != JSON_NONE) {
+		print_value(client, "\nranked by ", "priority");
+		print_value(client, ": quality at least ", "quality_needed");
 		if (json_is(p, json_member(p, 0, SLICE("quality_asked")), JSON_TRUE))
 			fputs(" (asked for)", stdout);
-		if (has(p, SLICE("max_latency_ms")))
-			print_value(p, ", first token within ms ", SLICE("max_latency_ms"));
-		print_value(p, ", tokens ", SLICE("tokens"));
+		if (client_find(client, 0, "max_latency_ms") != JSON_NONE)
+			print_value(client, ", first token within ms ", "max_latency_ms");
+		print_value(client, ", tokens ", "tokens");
 	}
-	if (has(p, SLICE("output_cap"))) {
-		print_value(p, "\nthe gateway capped the response at ", SLICE("output_cap"));
+	if (client_find(client, 0, "output_cap") != JSON_NONE) {
+		print_value(client, "\nthe gateway capped the response at ", "output_cap");
 		fputs(" tokens", stdout);
 	}
 	fputs("\n\n", stdout);
@@ -140,7 +126,7 @@ static int explain(struct client *client, const char *id)
 		client_show(client, 0);
 		return CLI_DONE;
 	}
-	print_head(client->parser);
+	print_head(client);
 	if (calls_no_model(client->parser)) {
 		puts("Nothing was ranked: this is a tool or HTTP call.");
 		return CLI_DONE;

@@ -5,22 +5,12 @@
 
 enum { TIMEOUT_S = 300 }; /* each provider is asked for its models */
 
-static json_ref first_of(const struct client *client, const char *list)
-{
-	json_ref array = client_find(client, 0, list);
-
-	return array == JSON_NONE ? JSON_NONE : json_first(client->parser, array);
-}
-
 static void print_result(const struct client *client)
 {
 	struct slice count = client_text(client, 0, "change_count");
 
-	for (json_ref at = first_of(client, "warnings"); at != JSON_NONE; at = json_next(client->parser, at)) {
-		terminal_print(json_string(client->parser, at), stderr);
-		fputc('\n', stderr);
-	}
-	for (json_ref at = first_of(client, "changes"); at != JSON_NONE; at = json_next(client->parser, at)) {
+	client_print_warnings(client);
+	for (json_ref at = client_first(client, 0, "changes"); at != JSON_NONE; at = json_next(client->parser, at)) {
 		terminal_print(client_text(client, at, "change"), stdout);
 		putchar(' ');
 		terminal_print(client_text(client, at, "path"), stdout);

@@ -52,11 +52,6 @@ static void say(const struct client *client, json_ref object, const char *path, 
 	printf("%.*s%s", (int)value.size, value.data, after);
 }
 
-static bool is(const struct client *client, json_ref object, const char *path, const char *value)
-{
-	return slice_equal(client_text(client, object, path), slice_of_string(value));
-}
-
 static bool finish_table(struct table *table)
 {
 	bool good = table_print(table, stdout);
@@ -76,7 +71,7 @@ static bool print_group(const struct client *client, const char *name, const cha
 	json_ref group = client_find(client, 0, name);
 	struct table table;
 
-	if (is(client, group, "receipts", "0"))
+	if (client_has_text(client, group, "receipts", "0"))
 		return true;
 	putchar('\n');
 	say(client, group, "receipts", what);
@@ -92,14 +87,14 @@ static bool print_group(const struct client *client, const char *name, const cha
 
 static bool print_list(const struct client *client, const char *name, const struct column *columns)
 {
-	json_ref list = client_find(client, 0, name);
+	json_ref first = client_first(client, 0, name);
 	struct table table;
 
-	if (list == JSON_NONE || json_first(client->parser, list) == JSON_NONE)
+	if (first == JSON_NONE)
 		return true;
 	putchar('\n');
 	table_init(&table, columns, terminal_of(stdout));
-	for (json_ref row = json_first(client->parser, list); row != JSON_NONE; row = json_next(client->parser, row))
+	for (json_ref row = first; row != JSON_NONE; row = json_next(client->parser, row))
 		for (const struct column *column = columns; column->head; column++)
 			table_add(&table, client_text(client, row, column->path));
 	return finish_table(&table);
@@ -107,12 +102,12 @@ static bool print_list(const struct client *client, const char *name, const stru
 
 static void print_ignored(const struct client *client)
 {
-	json_ref list = client_find(client, 0, "ignored");
+	json_ref first = client_first(client, 0, "ignored");
 
-	if (list == JSON_NONE || json_first(client->parser, list) == JSON_NONE)
+	if (first == JSON_NONE)
 		return;
 	puts("\nThe replay ignores these fields, wholly or in part:");
-	for (json_ref row = json_first(client->parser, list); row != JSON_NONE; row = json_next(client->parser, row)) {
+	for (json_ref row = first; row != JSON_NONE; row = json_next(client->parser, row)) {
 		fputs("  ", stdout);
 		say(client, row, "field", ": ");
 		say(client, row, "reason", "\n");
@@ -128,10 +123,10 @@ static bool show(const struct client *client)
 	say(client, 0, "coverage.receipts", " receipts of ");
 	say(client, 0, "coverage.node", " since ");
 	say(client, 0, "coverage.since",
-		is(client, 0, "coverage.whole", "true") ? ".\n" : ". Other nodes have their own.\n");
-	if (!is(client, 0, "assumed", "0"))
+		client_has_text(client, 0, "coverage.whole", "true") ? ".\n" : ". Other nodes have their own.\n");
+	if (!client_has_text(client, 0, "assumed", "0"))
 		say(client, 0, "assumed", " lack a fact that this configuration reads, which was estimated.\n");
-	if (!is(client, 0, "without_history", "0"))
+	if (!client_has_text(client, 0, "without_history", "0"))
 		say(client, 0, "without_history", " would go to a provider whose latency is not known.\n");
 	print_ignored(client);
 	return print_group(client, "replayed", " were replayed, and ") &&
