@@ -152,3 +152,11 @@ bool table_print(struct table *table, FILE *to)
 	free_cells(table);
 	return true;
 }
+
+bool table_finish(struct table *table, FILE *to)
+{
+	bool good = table_print(table, to);
+
+	table_fini(table);
+	return good;
+}

@@ -46,5 +46,6 @@ void table_add(struct table *table, struct slice cell);
 
 /* Prints the rows added since the last call, with a header if the columns changed. False after a line on stderr. */
 bool table_print(struct table *table, FILE *to);
+bool table_finish(struct table *table, FILE *to); /* table_print(), and then table_fini() */
 
 #endif

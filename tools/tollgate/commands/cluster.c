@@ -88,14 +88,11 @@ static bool keys_differ(const struct client *client)
 static bool print_table(const struct client *client, const struct column *columns, const char *path)
 {
 	struct table table;
-	bool good;
 
 	table_init(&table, columns, terminal_of(stdout));
 	for (json_ref row = client_first(client, 0, path); row != JSON_NONE; row = json_next(client->parser, row))
 		add_row(client, &table, row);
-	good = table_print(&table, stdout);
-	table_fini(&table);
-	return good;
+	return table_finish(&table, stdout);
 }
 
 static bool print_voters(const struct client *client)

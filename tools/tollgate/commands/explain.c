@@ -89,16 +89,13 @@ static bool print_candidates(const struct client *client)
 	const struct json_parser *p = client->parser;
 	json_ref list = client_find(client, 0, "candidates");
 	struct table table;
-	bool good;
 
 	table_init(&table, columns, terminal_of(stdout));
 	if (list != JSON_NONE && json_type(p, list) == JSON_ARRAY)
 		for (json_ref one = json_first(p, list); one != JSON_NONE; one = json_next(p, one))
 			for (const struct column *column = columns; column->head; column++)
 				table_add(&table, client_text(client, one, column->path));
-	good = table_print(&table, stdout);
-	table_fini(&table);
-	return good;
+	return table_finish(&table, stdout);
 }
 
 /* Prints whether repeating the ranking gave the same order. */

@@ -52,14 +52,6 @@ static void say(const struct client *client, json_ref object, const char *path, 
 	printf("%.*s%s", (int)value.size, value.data, after);
 }
 
-static bool finish_table(struct table *table)
-{
-	bool good = table_print(table, stdout);
-
-	table_fini(table);
-	return good;
-}
-
 static bool print_group(const struct client *client, const char *name, const char *what)
 {
 	static const struct column columns[] = {
@@ -82,7 +74,7 @@ static bool print_group(const struct client *client, const char *name, const cha
 		for (const struct column *side = columns + 1; side->head; side++)
 			table_add(&table, client_text(client, client_find(client, group, side->path), figures[i].path));
 	}
-	return finish_table(&table);
+	return table_finish(&table, stdout);
 }
 
 static bool print_list(const struct client *client, const char *name, const struct column *columns)
@@ -97,7 +89,7 @@ static bool print_list(const struct client *client, const char *name, const stru
 	for (json_ref row = first; row != JSON_NONE; row = json_next(client->parser, row))
 		for (const struct column *column = columns; column->head; column++)
 			table_add(&table, client_text(client, row, column->path));
-	return finish_table(&table);
+	return table_finish(&table, stdout);
 }
 
 static void print_ignored(const struct client *client)

@@ -178,8 +178,7 @@ static bool print_table(const struct comparison *c, const struct column *columns
 
 	table_init(&table, columns, terminal_of(stdout));
 	add_rows(c, &table);
-	good = table_print(&table, stdout);
-	table_fini(&table);
+	good = table_finish(&table, stdout);
 	putchar('\n');
 	return good;
 }

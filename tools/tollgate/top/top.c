@@ -56,16 +56,13 @@ void top_print_summary(const struct frame *frame, struct terminal terminal, FILE
 bool top_print_rows(enum view_index view, struct rows rows, unsigned selected, struct terminal terminal, FILE *to)
 {
 	struct table table;
-	bool good;
 
 	table_init(&table, views[view].columns, terminal);
 	table.selected = selected;
 	for (unsigned i = 0; i < rows.count; i++)
 		for (unsigned column = 0; column < table.column_count; column++)
 			table_add(&table, slice_of_string(cell(&rows.list[i], column)));
-	good = table_print(&table, to);
-	table_fini(&table);
-	return good;
+	return table_finish(&table, to);
 }
 
 static void print_member(const char *before, const char *name, const char *value, enum column_kind kind)
