@@ -165,12 +165,8 @@ static bool status(struct client *client)
 
 static void add_member(struct text *json, const char *name, const char *value)
 {
-	if (!value)
-		return;
-	text_char(json, ',');
-	text_json(json, slice_of_string(name));
-	text_char(json, ':');
-	text_json(json, slice_of_string(value));
+	if (value)
+		json_put_string(json, name, value);
 }
 
 static bool ask_rehome(struct client *client, const struct arguments *arguments, bool dry_run)

@@ -89,23 +89,18 @@ static void add_value(struct text *json, enum form form, const char *text)
 static void add_member(const struct arguments *arguments, unsigned member, struct text *json)
 {
 	enum form form = members[member].form;
-	bool many = form == FORM_LIST || form == FORM_PAIRS, first = true;
+	bool many = form == FORM_LIST || form == FORM_PAIRS;
 	const char *last = "";
 
-	text_json(json, slice_of_string(members[member].name));
-	text_char(json, ':');
+	json_put(json, members[member].name);
 	if (many)
 		text_char(json, form == FORM_LIST ? '[' : '{');
 	for (unsigned i = 0; i < arguments->count; i++) {
 		if (strcmp(arguments->given[i].option->name, members[member].option) != 0)
 			continue;
 		last = arguments->given[i].value;
-		if (!many)
-			continue;
-		if (!first)
-			text_char(json, ',');
-		first = false;
-		add_value(json, form, last);
+		if (many)
+			add_value(json_put(json, NULL), form, last);
 	}
 	if (many)
 		text_char(json, form == FORM_LIST ? ']' : '}');
@@ -117,7 +112,6 @@ static void add_member(const struct arguments *arguments, unsigned member, struc
 static bool print_body(const struct arguments *arguments, const char *id, struct text *json)
 {
 	const char *part = NULL;
-	bool first = !id;
 
 	text_char(json, '{');
 	if (id)
@@ -129,13 +123,9 @@ static bool print_body(const struct arguments *arguments, const char *id, struct
 			text_char(json, '}');
 			part = NULL;
 		}
-		if (!first)
-			text_char(json, ',');
-		first = false;
 		if (members[m].part && !part) {
 			part = members[m].part;
-			text_json(json, slice_of_string(part));
-			text_literal(json, ":{");
+			json_put_object(json, part);
 		}
 		add_member(arguments, m, json);
 	}
