@@ -122,8 +122,7 @@ bool client_open(struct client *client, const struct arguments *arguments)
 void client_close(struct client *client)
 {
 	http_answer_fini(&client->answer);
-	if (client->parser)
-		json_parser_close(client->parser);
+	json_parser_close(client->parser);
 	client->parser = NULL;
 }
 
@@ -314,11 +313,6 @@ bool client_is_id(const char *text)
 	return *text && !text[strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-")];
 }
 
-static bool is_unreserved(char c)
-{
-	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || (c && strchr("-._~", c));
-}
-
 bool client_add_query(char *path, size_t capacity, const char *name, const char *value)
 {
 	size_t size = strlen(path);
@@ -330,7 +324,7 @@ bool client_add_query(char *path, size_t capacity, const char *name, const char 
 	for (; *value; value++) {
 		if (capacity - size < 4)
 			return false;
-		if (is_unreserved(*value))
+		if (slice_is_alnum_or(slice_of(value, 1), "-._~"))
 			n = snprintf(path + size, capacity - size, "%c", *value);
 		else
 			n = snprintf(path + size, capacity - size, "%%%02X", (unsigned char)*value);

@@ -33,13 +33,11 @@ static const struct column columns[] = {
 
 static bool run_verb(struct client *client, const struct arguments *arguments)
 {
-	const struct client_filter filters[] = {{0}};
 	const char *method = verb_is(arguments, "create") ? "POST" : verb_is(arguments, "show") ? "GET" : "DELETE";
 	char path[CLIENT_PATH_BYTES] = "/admin/tokens";
 
 	if (verb_is(arguments, "list"))
-		return listing_print(client,
-			&(struct listing){.path = "/admin/tokens?limit=1000", .filters = filters, .columns = columns});
+		return listing_print(client, &(struct listing){.path = "/admin/tokens?limit=1000", .columns = columns});
 	if (arguments->operand)
 		snprintf(path, sizeof(path), "/admin/tokens/%s", arguments->operand);
 	if (!tenant_ask(client, arguments, method, path, NULL))

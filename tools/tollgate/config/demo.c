@@ -106,7 +106,7 @@ static void on_request(void *context, struct http_request *request)
 	struct demo *demo = context;
 	char memory[ANSWER_BYTES];
 	struct text out = text_over(memory, sizeof(memory));
-	json_ref messages = JSON_NONE, stream;
+	json_ref messages = JSON_NONE;
 	struct json_error error;
 	struct reply reply;
 	bool streams;
@@ -118,8 +118,7 @@ static void on_request(void *context, struct http_request *request)
 			request, 400, JSON_HEADER, SLICE("{\"error\":{\"message\":\"The demo model only chats.\"}}"));
 		return;
 	}
-	stream = json_member(demo->json, 0, SLICE("stream"));
-	streams = stream != JSON_NONE && json_type(demo->json, stream) == JSON_TRUE;
+	streams = json_is(demo->json, json_member(demo->json, 0, SLICE("stream")), JSON_TRUE);
 	reply = make_reply(demo->json, messages);
 	demo->answer_count++;
 	(streams ? write_events : write_whole)(demo, &reply, &out);
@@ -252,8 +251,7 @@ void demo_close(struct demo *demo)
 		shard_join(&demo->shard);
 	}
 	http_server_close(demo->server);
-	if (demo->json)
-		json_parser_close(demo->json);
+	json_parser_close(demo->json);
 	shard_close(&demo->shard);
 	sem_destroy(&demo->started);
 	free(demo);

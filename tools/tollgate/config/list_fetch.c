@@ -176,8 +176,7 @@ void list_fetch_close(struct list_fetch *fetch)
 {
 	if (!fetch)
 		return;
-	if (fetch->json)
-		json_parser_close(fetch->json);
+	json_parser_close(fetch->json);
 	explicit_bzero(fetch->header_memory, sizeof(fetch->header_memory));
 	explicit_bzero(&fetch->proxy, sizeof(fetch->proxy));
 	list_auth_close(fetch->exchange);

@@ -7,12 +7,9 @@
 bool parts_is_own(struct slice section, bool fixes_keys)
 {
 	static const char *const own[] = {"listen", "admin", "data_dir", "disk_reserve_bytes", "durability", "region",
-		"shards", "io", "log", "proxy", "telemetry", "receipt_sinks", "cluster"};
+		"shards", "io", "log", "proxy", "telemetry", "receipt_sinks", "cluster", NULL};
 
-	for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++)
-		if (slice_equal(section, slice_of_string(own[i])))
-			return true;
-	return fixes_keys && slice_equal(section, SLICE("keys"));
+	return slice_is_among(section, own) || (fixes_keys && slice_equal(section, SLICE("keys")));
 }
 
 static struct text make_text(struct config_memory *memory, size_t capacity)

@@ -30,11 +30,6 @@ static bool ask(const struct control *control, enum message_type type, struct sl
 	return rc == 0 && answer->type == MESSAGE_OK;
 }
 
-static struct unpacker unpacker_of(const struct message *message)
-{
-	return unpacker_over(message->body);
-}
-
 /* ---- kept content ---- */
 
 static int unpack_found(struct unpacker u, struct vault_found *found)
@@ -73,7 +68,7 @@ int retired_forward_kept(void *control, struct store_sealed *asked)
 	stored_pack(&p, asked);
 	if (!p.full && ask(control, MESSAGE_KEPT, slice_of(question, (size_t)(p.at - question)), 2 * HANDOVER_TIMEOUT_S,
 			       &answer))
-		rc = unpack_found(unpacker_of(&answer), &asked->found);
+		rc = unpack_found(unpacker_over(answer.body), &asked->found);
 	message_fini(&answer);
 	sealed_free(question, bytes);
 	return rc;
@@ -90,7 +85,7 @@ static bool replaces_nothing(struct slice found, struct slice value)
 void retired_answer_kept(struct control *control, struct control_request *request)
 {
 	struct store_sealed asked = {.replaces = replaces_nothing};
-	struct unpacker u = unpacker_of(&request->message);
+	struct unpacker u = unpacker_over(request->message.body);
 	size_t bytes;
 	char *answer;
 

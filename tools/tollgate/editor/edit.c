@@ -33,11 +33,9 @@ static bool check_member(struct edit *edit, json_ref member, const char *const *
 	struct slice name = json_key(edit->body, member);
 	enum json_type type = json_type(edit->body, member);
 
-	while (*fields && !slice_equal(name, slice_of_string(*fields)))
-		fields++;
-	if (!*fields)
+	if (!slice_is_among(name, fields))
 		reload_job_refuse(edit->job, 400, SLICE("unknown_field"), "Remove this field.", name);
-	else if (type != JSON_STRING && type != JSON_NULL && strcmp(*fields, "changes") != 0) /* the only list */
+	else if (type != JSON_STRING && type != JSON_NULL && !slice_equal(name, SLICE("changes"))) /* the only list */
 		reload_job_refuse(edit->job, 400, SLICE("invalid_type"), "This field has to be a string.", name);
 	else
 		return true;
@@ -69,8 +67,7 @@ struct slice edit_field(const struct edit *edit, const char *name)
 {
 	json_ref value = json_member(edit->body, 0, slice_of_string(name));
 
-	return value != JSON_NONE && json_type(edit->body, value) == JSON_STRING ? json_string(edit->body, value)
-										 : SLICE_NONE;
+	return json_is(edit->body, value, JSON_STRING) ? json_string(edit->body, value) : SLICE_NONE;
 }
 
 bool edit_requires(struct edit *edit, const char *name)

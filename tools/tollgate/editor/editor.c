@@ -283,8 +283,7 @@ static void run_task(const struct editor *editor, struct reload_job *job, void (
 	if (job)
 		config_file_open(&edit);
 	task(&edit);
-	if (edit.body)
-		json_parser_close(edit.body);
+	json_parser_close(edit.body);
 	config_memory_fini(&edit.memory);
 	snapshot_give(&edit.snapshot);
 }
