@@ -457,16 +457,6 @@ static struct item *copy_of_input(struct adapter *a, struct item *item)
 	return copy;
 }
 
-static bool lists_name(const struct item *list, const char *name)
-{
-	EACH(entry, list)
-	{
-		if (strcmp(item_text(entry, "model_name"), name) == 0)
-			return true;
-	}
-	return false;
-}
-
 /* An entry for any model of any provider becomes one for each provider whose key is set. */
 static void add_wildcard(struct adapter *a, struct item *list, struct item *star, const char *name)
 {
@@ -491,8 +481,8 @@ void deployment_expand_stars(struct adapter *a, struct item *list)
 			bool has_own_prefix = service->names[1] && globs_match("*_ai *_nim", service->names[1]);
 			const char *name = adapt_format(a, "%s/*", service->names[has_own_prefix]);
 
-			if (!service->keyless && input_first_set(a, service->keys) && !lists_name(list, name) &&
-				!lists_name(&old, name))
+			if (!service->keyless && input_first_set(a, service->keys) &&
+				!item_has_entry(list, "model_name", name) && !item_has_entry(&old, "model_name", name))
 				add_wildcard(a, list, entry, name);
 		}
 		if (list->last == last)

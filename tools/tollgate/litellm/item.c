@@ -39,6 +39,16 @@ const char *item_text(const struct item *map, const char *path)
 	return item ? item->text : "";
 }
 
+bool item_has_entry(const struct item *list, const char *path, const char *text)
+{
+	EACH(entry, list)
+	{
+		if (strcmp(item_text(entry, path), text) == 0)
+			return true;
+	}
+	return false;
+}
+
 bool item_equal(const struct item *a, const struct item *b)
 {
 	const struct item *other = item_first(b);

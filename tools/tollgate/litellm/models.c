@@ -365,16 +365,6 @@ static struct item *find_model(struct adapter *a, const char *name, struct item 
 	return NULL;
 }
 
-static bool is_id(const struct adapter *a, const char *name)
-{
-	EACH(model, item_member(a->out, "models"))
-	{
-		if (strcmp(item_text(model, "id"), name) == 0)
-			return true;
-	}
-	return false;
-}
-
 static void add_aliases(struct adapter *a, struct item *map)
 {
 	if (!adapt_expect(a, map, CONFIG_MAP))
@@ -386,7 +376,8 @@ static void add_aliases(struct adapter *a, struct item *map)
 		adapt_note(alias, ADAPT_UNDERSTOOD, "models.aliases");
 		if (!model || strcmp(item_text(model, "id"), alias->name) == 0)
 			continue;
-		if (valid_id(a, alias->name) != alias->name || is_id(a, alias->name))
+		if (valid_id(a, alias->name) != alias->name ||
+			item_has_entry(item_member(a->out, "models"), "id", alias->name))
 			add_rule(a, input_literal(a, alias->name), model, alias);
 		else if (!list_has(item_member(model, "aliases"), alias->name))
 			item_push(a, model, "aliases", item_string(a, alias->name, alias));
