@@ -121,11 +121,10 @@ void cluster_note_problem(
 
 static void print_time(struct text *json, const char *name, uint64_t wall_ns)
 {
-	if (!json_put_known(json, name, wall_ns))
-		return;
-	text_char(json, '"');
-	text_rfc3339(json, wall_ns);
-	text_char(json, '"');
+	if (wall_ns)
+		json_put_time(json, name, wall_ns);
+	else
+		json_put_null(json, name);
 }
 
 static void print_alarm(const struct cluster *cluster, unsigned alarm, struct text *json)

@@ -67,20 +67,13 @@ static struct slice alerts_of(struct request *request)
 	const struct json_parser *json = request->worker->json;
 	size_t bytes = request->http->body.size + ROW_BYTES;
 	struct text text = arena_text(&request->arena, bytes);
-	bool first = true;
 
 	if (!text.data)
 		return SLICE_NONE;
 	text_literal(&text, "{\"alerts\":{");
-	for (json_ref m = json_first(json, 0); m != JSON_NONE; m = json_next(json, m)) {
-		if (slice_equal(json_key(json, m), SLICE("workspace")))
-			continue;
-		text_string(&text, first ? "" : ",");
-		text_json(&text, json_key(json, m));
-		text_char(&text, ':');
-		text_add(&text, json_raw(json, m));
-		first = false;
-	}
+	for (json_ref m = json_first(json, 0); m != JSON_NONE; m = json_next(json, m))
+		if (!slice_equal(json_key(json, m), SLICE("workspace")))
+			text_add(json_put_key(&text, json_key(json, m)), json_raw(json, m));
 	text_literal(&text, "}}");
 	return text.full ? SLICE_NONE : text_slice(&text);
 }

@@ -163,8 +163,7 @@ static void print_queue(struct census *census, struct text *json)
 		json_put_u64(&key->json, "calls", key->call_count);
 		json_put_u64(&key->json, "longest_wait_ms", key->longest_ns / NS_PER_MS);
 		text_char(&key->json, '}');
-		text_string(json, i ? "," : "");
-		text_add(json, text_slice(&key->json));
+		text_add(json_put(json, NULL), text_slice(&key->json));
 		json->full |= key->json.full;
 	}
 	text_char(json, ']');
@@ -179,8 +178,7 @@ static void answer(struct census *census)
 
 	text_literal(&json, "{\"object\":\"list\",\"data\":[");
 	for (unsigned i = 0; i < census->count; i++) {
-		text_string(&json, i ? "," : "");
-		text_add(&json, text_slice(&census->rows[i].json));
+		text_add(json_put(&json, NULL), text_slice(&census->rows[i].json));
 		json.full |= census->rows[i].json.full;
 	}
 	text_string(&json, census->has_more ? "],\"has_more\":true" : "],\"has_more\":false");

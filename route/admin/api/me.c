@@ -29,17 +29,14 @@ static void print_bounds(const struct bounds *bounds, struct text *json)
 
 static void print_routes(enum admin_role role, const struct bounds *bounds, struct text *json)
 {
-	const char *opening = "\"";
-
 	for (const struct route *const *table = admin_routes; *table; table++) {
 		for (const struct route *route = *table; route->handle; route++) {
 			if (route->access != ACCESS_ADMIN || !role_may(role, route->permission) ||
 				!serves(route, bounds))
 				continue;
-			text_string(json, opening);
+			text_char(json_put(json, NULL), '"');
 			route_print(route, json);
 			text_char(json, '"');
-			opening = ",\"";
 		}
 	}
 }

@@ -91,7 +91,6 @@ static void print_model(const struct model_settings *model, uint64_t wall_ns, st
 static void print_models(const struct request *request, struct text *json)
 {
 	const struct question *question = request->handler;
-	unsigned count = 0;
 
 	text_literal(json, "{\"data\":[");
 	for (unsigned i = 0; i < request->settings->model_count; i++) {
@@ -100,8 +99,7 @@ static void print_models(const struct request *request, struct text *json)
 		if (model->unlisted || (question->viewer.key && !model_index_shows(request->snapshot->model_index,
 									question->viewer, model)))
 			continue;
-		text_string(json, count++ ? "," : "");
-		print_model(model, request->received_wall_ns, json);
+		print_model(model, request->received_wall_ns, json_put(json, NULL));
 	}
 	text_literal(json, "]}\n");
 }

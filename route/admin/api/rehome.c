@@ -47,10 +47,8 @@ static void print_answer(const struct rehome *rehome, struct text *json)
 	escrow_print_node(cluster, move->rehome.lost, json_put(json, "lost"));
 	json_put_usd(json, "at_risk_usd", move->rehome.at_risk_nusd);
 	json_put_array(json, "unconfirmed");
-	for (unsigned i = 0; i < move->unconfirmed_count; i++) {
-		text_string(json, i ? "," : "");
-		escrow_print_node(cluster, move->unconfirmed[i], json);
-	}
+	for (unsigned i = 0; i < move->unconfirmed_count; i++)
+		escrow_print_node(cluster, move->unconfirmed[i], json_put(json, NULL));
 	text_literal(json, "]}");
 }
 

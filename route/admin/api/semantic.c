@@ -57,7 +57,6 @@ static void print_matches(const struct request *request, struct text *json)
 {
 	const struct preview *preview = request->handler;
 	struct cache_entry entry;
-	unsigned printed = 0;
 
 	text_literal(json, "{\"object\":\"list\",\"data\":[");
 	for (unsigned i = 0; i < preview->job.found; i++) {
@@ -66,9 +65,7 @@ static void print_matches(const struct request *request, struct text *json)
 		if (entry.stored_ns < cache_workspace_created_ns(request) ||
 			cache_time_is_void(entry.stored_ns, request->received_wall_ns))
 			continue;
-		if (printed++)
-			text_char(json, ',');
-		print_match(&preview->matches[i], &entry, json);
+		print_match(&preview->matches[i], &entry, json_put(json, NULL));
 	}
 	text_literal(json, "]}\n");
 }

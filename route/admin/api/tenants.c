@@ -31,9 +31,7 @@ struct slice admin_with_list(struct request *request, struct slice json, const c
 	if (!end)
 		return SLICE_NONE;
 	text_add(&text, slice_of(json.data, (size_t)(end - json.data)));
-	text_literal(&text, ",\"");
-	text_string(&text, name);
-	text_literal(&text, "\":[");
+	text_format(&text, ",\"%s\":[", name);
 	text_add(&text, items);
 	text_literal(&text, "]}");
 	return text_or(&text, SLICE_NONE);
@@ -44,10 +42,10 @@ static void add_unmatched(const struct request *request, json_ref object, struct
 {
 	enum { CHECKED_MAX = 64, ENTRY_BYTES = 257 };
 	const struct json_parser *json = request->worker->json;
-	json_ref list = object != JSON_NONE && json_type(json, object) == JSON_OBJECT ? json_member(json, object, name) : JSON_NONE;
+	json_ref list = json_member(json, object, name);
 	unsigned count = 0;
 
-	if (list == JSON_NONE || json_type(json, list) != JSON_ARRAY)
+	if (!json_is(json, list, JSON_ARRAY))
 		return;
 	for (json_ref m = json_first(json, list); m != JSON_NONE && count++ < CHECKED_MAX; m = json_next(json, m)) {
 		char entry[ENTRY_BYTES] = "";

@@ -192,14 +192,11 @@ static void print_member(const struct merging *merging, json_ref member, size_t 
 {
 	struct slice name = json_key(merging->json, member);
 
-	text_json(out, name);
-	text_char(out, ':');
+	json_put_key(out, name);
 	if (slice_equal(name, SLICE("data"))) {
 		text_char(out, '[');
-		for (size_t i = from; i < to; i++) {
-			text_string(out, i > from ? "," : "");
-			print_object(&merging->rows[i], out);
-		}
+		for (size_t i = from; i < to; i++)
+			print_object(&merging->rows[i], json_put(out, NULL));
 		text_char(out, ']');
 	} else if (slice_equal(name, SLICE("total"))) {
 		print_object(&merging->total, out);
@@ -266,10 +263,8 @@ static void print_sums(struct merging *merging)
 	text_char(out, '{');
 	if (!merging->rows)
 		sum_row_print(&merging->total, false, out);
-	for (json_ref at = json_first(json, 0); merging->rows && at != JSON_NONE; at = json_next(json, at)) {
-		text_string(out, out->size > 1 ? "," : "");
+	for (json_ref at = json_first(json, 0); merging->rows && at != JSON_NONE; at = json_next(json, at))
 		print_member(merging, at, from, to, out);
-	}
 	fanout_print_unanswered(fanout, out);
 	text_literal(out, "}\n");
 }
@@ -339,8 +334,7 @@ static void print_audit(struct merging *merging)
 	out = open_output(merging, 0, to, AUDIT_NODE_BYTES);
 	text_literal(out, "{\"object\":\"list\",\"data\":[");
 	for (size_t i = 0; i < to; i++) {
-		text_string(out, i ? "," : "");
-		text_add(out, slice_of(rows[i].names.data, rows[i].names.size - 1));
+		text_add(json_put(out, NULL), slice_of(rows[i].names.data, rows[i].names.size - 1));
 		json_put_text(out, "node", fanout->sources[rows[i].figures[0]].member->name);
 		text_char(out, '}');
 	}

@@ -153,10 +153,8 @@ static uint64_t percentile_us(const struct sums *sums, unsigned percent)
 
 static void print_latency(struct text *json, const struct sums *sums)
 {
-	if (!sums->served) {
-		text_literal(json, "null");
+	if (!json_put_known(json, "latency_ms", sums->served))
 		return;
-	}
 	text_char(json, '{');
 	text_milli(json_put(json, "mean"), sums->latency_us / sums->served);
 	text_milli(json_put(json, "p50"), percentile_us(sums, 50));
@@ -177,7 +175,7 @@ static void print_sums(struct text *json, const struct sums *sums)
 	json_put_u64(json, "rate_limit", sums->rate_limited);
 	json_put_u64(json, "other", sums->refused_otherwise);
 	text_char(json, '}');
-	print_latency(json_put(json, "latency_ms"), sums);
+	print_latency(json, sums);
 	text_char(json, '}');
 }
 
