@@ -19,6 +19,7 @@
 #include "route/outputs/telemetry/telemetry.h"
 #include "route/control/tenancy/tenancy.h"
 
+#include <inttypes.h>
 #include <stddef.h>
 #include <stdlib.h>
 
@@ -81,9 +82,7 @@ static void print_savings(const struct savings *savings, struct text *text)
 		struct savings alone = {0};
 
 		alone.nusd[part] = savings->nusd[part];
-		text_literal(text, "tollgate_savings_part_usd{part=\"");
-		text_string(text, savings_parts[part].label);
-		text_literal(text, "\"} ");
+		text_format(text, "tollgate_savings_part_usd{part=\"%s\"} ", savings_parts[part].label);
 		text_usd(text, savings_total_nusd(&alone));
 		text_char(text, '\n');
 	}
@@ -129,16 +128,7 @@ static const char *const side_names[TLS_SIDE_COUNT] = {"server", "client"};
 static void add_sample(
 	struct text *text, const char *name, const char *side, const char *label, const char *value, uint64_t number)
 {
-	text_string(text, name);
-	text_literal(text, "{side=\"");
-	text_string(text, side);
-	text_literal(text, "\",");
-	text_string(text, label);
-	text_literal(text, "=\"");
-	text_string(text, value);
-	text_literal(text, "\"} ");
-	text_u64(text, number);
-	text_char(text, '\n');
+	text_format(text, "%s{side=\"%s\",%s=\"%s\"} %" PRIu64 "\n", name, side, label, value, number);
 }
 
 static void print_expiry(const struct gateway *gateway, struct text *text)

@@ -356,8 +356,7 @@ static int open_listeners(struct gateway_shard *gs, const struct snapshot *snaps
 {
 	const struct settings *settings = snapshot->settings;
 
-	gs->listeners = calloc(
-		settings_listener_total(settings) ? settings_listener_total(settings) : 1, sizeof(*gs->listeners));
+	gs->listeners = calloc(settings_listener_total(settings) ?: 1, sizeof(*gs->listeners));
 	if (!gs->listeners)
 		return -ENOMEM;
 	gs->listener_count = settings_listener_total(settings);
@@ -429,8 +428,7 @@ static void free_all(struct gateway_shard *gs)
 	key_cache_wipe(&gs->tenancy.keys);
 	if (CONFIG(TLS))
 		token_cache_close(gs->tenancy.tokens);
-	if (gs->calls.worker.json)
-		json_parser_close(gs->calls.worker.json);
+	json_parser_close(gs->calls.worker.json);
 	free(gs);
 }
 

@@ -70,15 +70,13 @@ static void send_page(void *user)
 {
 	const struct page *page = user;
 	struct request *request = page->request;
-	struct text workspace = arena_text(&request->arena, page->name->owner.size + 1);
+	struct slice workspace = arena_copy_padded(&request->arena, page->name->owner);
 	const struct tenancy_note note = {
 		.kind = "content", .verb = "read", .object = page->name->id, .workspace = workspace.data};
 
 	if (request->gone)
 		return;
-	text_add(&workspace, page->name->owner);
-	text_char(&workspace, '\0');
-	if (!page->body.data || workspace.full)
+	if (!page->body.data || !workspace.data)
 		request_refuse_memory(request);
 	else
 		admin_note(request, &note, page->body);

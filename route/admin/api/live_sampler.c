@@ -41,13 +41,10 @@ static void add_change(const struct services *services, uint64_t wall_ns, struct
 static bool is_public(struct slice action)
 {
 	static const char *const kinds[] = {"key", "team", "workspace", "project", "endpoint", "connection",
-		"deployment", "routing", "cache", "guardrails", "recommendation"};
+		"deployment", "routing", "cache", "guardrails", "recommendation", NULL};
 	struct slice kind = slice_cut(&action, '.');
 
-	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
-		if (slice_equal(kind, slice_of_string(kinds[i])))
-			return !slice_equal(action, SLICE("search")); /* audited, but no change */
-	return false;
+	return slice_is_among(kind, kinds) && !slice_equal(action, SLICE("search")); /* audited, but no change */
 }
 
 /* A record may be megabytes long, so it is not parsed. These members precede nested objects, and need no escapes. */

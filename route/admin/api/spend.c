@@ -8,15 +8,14 @@
 #include <sys/param.h>
 
 enum { ROWS_DEFAULT = 100, ROWS_MAX = 1000, TAG_BYTES_MAX = 140 /* as much as a receipt keeps */ };
-#define DAY_NS (UINT64_C(86400) * 1000000000)
 
 static bool read_day(struct slice value, uint32_t *day)
 {
 	uint64_t wall_ns;
 
-	if (!parameter_time(value, &wall_ns) || wall_ns / DAY_NS >= UINT32_MAX)
+	if (!parameter_time(value, &wall_ns) || wall_ns / NS_PER_DAY >= UINT32_MAX)
 		return false;
-	*day = (uint32_t)(wall_ns / DAY_NS);
+	*day = (uint32_t)(wall_ns / NS_PER_DAY);
 	return true;
 }
 

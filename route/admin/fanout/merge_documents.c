@@ -91,8 +91,7 @@ static void merge_documents(struct fanout *fanout, document_reader *read, void (
 		good = fanout->sources[i].failed || read_document(&merging, &fanout->sources[i], read);
 	if (good)
 		print(&merging);
-	if (merging.json)
-		json_parser_close(merging.json);
+	json_parser_close(merging.json);
 	free(merging.texts.data);
 	free(merging.rows);
 }

@@ -131,8 +131,7 @@ static void work(void *user)
 	store_query_fini(&merge->query);
 	timings_clear(&merge->timings);
 	names_clear(&merge->names);
-	if (merge->json)
-		json_parser_close(merge->json);
+	json_parser_close(merge->json);
 }
 
 static void send_output(void *user)

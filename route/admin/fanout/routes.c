@@ -27,14 +27,7 @@ static void add_parameter(struct fanout *fanout, const char *name, uint64_t valu
 
 static void add_until(struct fanout *fanout, uint64_t wall_ns)
 {
-	struct text *query = &fanout->query;
-	size_t point;
-
-	add_parameter(fanout, "&until=", wall_ns / NS_PER_S);
-	point = query->size;
-	text_u64(query, NS_PER_S + wall_ns % NS_PER_S); /* a 1, then nine digits */
-	if (!query->full)
-		query->data[point] = '.';
+	text_format(&fanout->query, "&until=%llu.%09llu", wall_ns / NS_PER_S, wall_ns % NS_PER_S);
 }
 
 static void pass_cursor(struct fanout *fanout)

@@ -37,14 +37,9 @@ static void print_day(struct text *json, uint32_t day)
 
 void alert_begin_text(struct text *json, const char *what, const char *workspace, const char *kind, const char *id)
 {
-	text_literal(json, ",\"text\":\"tollgate: ");
-	text_string(json, what);
-	text_literal(json, " (workspace ");
-	text_string(json, workspace);
+	text_format(json, ",\"text\":\"tollgate: %s (workspace %s", what, workspace);
 	if (id) {
-		text_literal(json, ", ");
-		text_string(json, kind);
-		text_char(json, ' ');
+		text_format(json, ", %s ", kind);
 		for (size_t i = 0; i < TEXT_ID_BYTES_MAX && id[i]; i++)
 			text_char(json, isalnum((unsigned char)id[i]) || strchr("_-.=/:*", id[i]) ? id[i] : '?');
 	}
@@ -64,9 +59,7 @@ static void print_text(const struct report *r, struct text *json)
 	text_usd(json, r->account->used_nusd);
 	text_literal(json, " of ");
 	text_usd(json, r->scope->limits_nusd[r->window]);
-	text_literal(json, " USD ");
-	text_string(json, budget_window_name(r->window));
-	text_char(json, '"');
+	text_format(json, " USD %s\"", budget_window_name(r->window));
 }
 
 static void print_body(const struct webhook_shard *own, const struct report *r, struct text *json)

@@ -68,10 +68,7 @@ struct watch {
 
 static int compare(const struct notice *notice, struct slice id)
 {
-	size_t size = notice->id_bytes < id.size ? notice->id_bytes : id.size;
-	int order = memcmp(notice->id, id.data, size);
-
-	return order ? order : (int)notice->id_bytes - (int)id.size;
+	return slice_compare(slice_of(notice->id, notice->id_bytes), id);
 }
 
 static unsigned place_of(const struct watch *watch, struct slice id)
@@ -349,8 +346,7 @@ static bool follow_snapshot(struct watch *watch, struct snapshot *snapshot)
 	free(watch->hours);
 	watch->hours = hours;
 	watch->hour_count = count;
-	if (watch->snapshot)
-		snapshot_give(&watch->snapshot);
+	snapshot_give(&watch->snapshot);
 	watch->snapshot = snapshot_borrow(snapshot);
 	return true;
 }
@@ -476,8 +472,7 @@ void watch_close(struct watch *watch)
 		return;
 	for (unsigned i = 0; i < watch->told_count; i++) /* written, perhaps, and not told */
 		drop(watch->reports[i]);
-	if (watch->snapshot)
-		snapshot_give(&watch->snapshot);
+	snapshot_give(&watch->snapshot);
 	free(watch->hours);
 	free(watch->notices);
 	free(watch);
