@@ -16,28 +16,18 @@
 struct wish {
 	struct letter message;
 	struct gateway_shard *gateway_shard;
-	void (*grant)(struct wish *wish);
+	void (*grant)(struct gateway_shard *gs);
 };
 
 static void wish_opened(struct letter *message)
 {
 	struct wish *wish = container_of(message, struct wish, message);
 
-	wish->grant(wish);
+	wish->grant(wish->gateway_shard);
 	free(wish);
 }
 
-static void grant_drain(struct wish *wish)
-{
-	gateway_shard_drain(wish->gateway_shard);
-}
-
-static void grant_abort(struct wish *wish)
-{
-	gateway_shard_abort(wish->gateway_shard);
-}
-
-static int tell_all(struct gateway *gateway, void (*grant)(struct wish *wish))
+static int tell_all(struct gateway *gateway, void (*grant)(struct gateway_shard *gs))
 {
 	int err = 0;
 
@@ -66,12 +56,12 @@ int gateway_drain(struct gateway *gateway)
 	sinks_drain(gateway->services.sinks);
 	if (CONFIG(CLUSTER) && gateway->services.cluster)
 		cluster_drain(gateway->services.cluster);
-	return tell_all(gateway, grant_drain);
+	return tell_all(gateway, gateway_shard_drain);
 }
 
 int gateway_abort(struct gateway *gateway)
 {
-	return tell_all(gateway, grant_abort);
+	return tell_all(gateway, gateway_shard_abort);
 }
 
 bool gateway_quiet(const struct gateway *gateway)

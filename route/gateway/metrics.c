@@ -88,38 +88,37 @@ static void print_savings(const struct savings *savings, struct text *text)
 	}
 }
 
+static void print_one(struct text *text, const char *name, enum metrics_type type, const char *help, uint64_t value)
+{
+	metrics_print_head(text, name, type, help);
+	metrics_print_sample(text, name, value);
+}
+
 static void print_store(const struct gateway *gateway, struct text *text)
 {
 	struct store_counts counts = store_counts(gateway->services.store);
 
-	metrics_print_head(text, "tollgate_store_receipts_total", METRICS_COUNTER, "Receipts committed.");
-	metrics_print_sample(text, "tollgate_store_receipts_total", counts.receipts);
-	metrics_print_head(text, "tollgate_store_receipts_expired_total", METRICS_COUNTER,
-		"Receipts blanked since the start, their retention over.");
-	metrics_print_sample(text, "tollgate_store_receipts_expired_total", counts.expired);
-	metrics_print_head(text, "tollgate_retention_clock_ahead_seconds", METRICS_GAUGE,
-		"How far the clock is ahead of the time by which things are erased.");
-	metrics_print_sample(text, "tollgate_retention_clock_ahead_seconds", tenancy_clock_ahead_s(gateway->services.tenancy));
-	metrics_print_head(text, "tollgate_store_groups_total", METRICS_COUNTER, "Groups committed.");
-	metrics_print_sample(text, "tollgate_store_groups_total", counts.groups);
-	metrics_print_head(text, "tollgate_store_failed_commits_total", METRICS_COUNTER, "Commits that failed.");
-	metrics_print_sample(text, "tollgate_store_failed_commits_total", counts.failed_commits);
-	metrics_print_head(text, "tollgate_store_damaged", METRICS_GAUGE, "1 once this process has met damage in data_dir.");
-	metrics_print_sample(text, "tollgate_store_damaged", counts.damaged);
-	metrics_print_head(text, "tollgate_store_journal_bytes", METRICS_GAUGE,
-		"Receipts appended and not yet committed, in bytes.");
-	metrics_print_sample(text, "tollgate_store_journal_bytes", counts.journal_used_bytes);
-	metrics_print_head(text, "tollgate_sealed_rows", METRICS_GAUGE, "Rows of kept content.");
-	metrics_print_sample(text, "tollgate_sealed_rows", counts.sealed_rows);
-	metrics_print_head(text, "tollgate_sealed_bytes", METRICS_GAUGE, "Their size, as quotas count it.");
-	metrics_print_sample(text, "tollgate_sealed_bytes", counts.sealed_bytes);
-	metrics_print_head(text, "tollgate_sealed_expired_total", METRICS_COUNTER,
-		"Sealed rows whose time was over, since the start.");
-	metrics_print_sample(text, "tollgate_sealed_expired_total", counts.sealed_expired);
-	metrics_print_head(text, "tollgate_sealed_evicted_total", METRICS_COUNTER, "Rows that a quota pushed out.");
-	metrics_print_sample(text, "tollgate_sealed_evicted_total", counts.sealed_evicted);
-	metrics_print_head(text, "tollgate_store_writable", METRICS_GAUGE, "1 when receipts can be stored.");
-	metrics_print_sample(text, "tollgate_store_writable", store_writable(gateway->services.store));
+	print_one(text, "tollgate_store_receipts_total", METRICS_COUNTER, "Receipts committed.", counts.receipts);
+	print_one(text, "tollgate_store_receipts_expired_total", METRICS_COUNTER,
+		"Receipts blanked since the start, their retention over.", counts.expired);
+	print_one(text, "tollgate_retention_clock_ahead_seconds", METRICS_GAUGE,
+		"How far the clock is ahead of the time by which things are erased.",
+		tenancy_clock_ahead_s(gateway->services.tenancy));
+	print_one(text, "tollgate_store_groups_total", METRICS_COUNTER, "Groups committed.", counts.groups);
+	print_one(text, "tollgate_store_failed_commits_total", METRICS_COUNTER, "Commits that failed.",
+		counts.failed_commits);
+	print_one(text, "tollgate_store_damaged", METRICS_GAUGE, "1 once this process has met damage in data_dir.",
+		counts.damaged);
+	print_one(text, "tollgate_store_journal_bytes", METRICS_GAUGE,
+		"Receipts appended and not yet committed, in bytes.", counts.journal_used_bytes);
+	print_one(text, "tollgate_sealed_rows", METRICS_GAUGE, "Rows of kept content.", counts.sealed_rows);
+	print_one(text, "tollgate_sealed_bytes", METRICS_GAUGE, "Their size, as quotas count it.", counts.sealed_bytes);
+	print_one(text, "tollgate_sealed_expired_total", METRICS_COUNTER,
+		"Sealed rows whose time was over, since the start.", counts.sealed_expired);
+	print_one(text, "tollgate_sealed_evicted_total", METRICS_COUNTER, "Rows that a quota pushed out.",
+		counts.sealed_evicted);
+	print_one(text, "tollgate_store_writable", METRICS_GAUGE, "1 when receipts can be stored.",
+		store_writable(gateway->services.store));
 	print_savings(&counts.savings, text);
 }
 
@@ -165,12 +164,9 @@ static void print_tls(const struct gateway *gateway, struct text *text)
 				tls_cause_name(cause),
 				gateway_sum(gateway, offsetof(struct gateway_metrics, tls_failed) +
 							     (side * TLS_CAUSE_COUNT + cause) * sizeof(metric)));
-	text_literal(text,
-		"# HELP tollgate_tls_handshakes_delayed_total Steps of TLS handshakes that waited for their turn.\n"
-		"# TYPE tollgate_tls_handshakes_delayed_total counter\n"
-		"tollgate_tls_handshakes_delayed_total ");
-	text_u64(text, gateway_sum(gateway, offsetof(struct gateway_metrics, tls_delayed)));
-	text_char(text, '\n');
+	print_one(text, "tollgate_tls_handshakes_delayed_total", METRICS_COUNTER,
+		"Steps of TLS handshakes that waited for their turn.",
+		gateway_sum(gateway, offsetof(struct gateway_metrics, tls_delayed)));
 	print_expiry(gateway, text);
 }
 
@@ -205,11 +201,9 @@ static void print_metrics(const struct request *request, struct text *text)
 	telemetry_print(gateway->services.telemetry, text);
 	if (CONFIG(TLS))
 		print_tls(gateway, text);
-	if (gateway->log) {
-		metrics_print_head(text, "tollgate_log_records_dropped_total", METRICS_COUNTER,
-			"Log records lost: too many at once, or not writable.");
-		metrics_print_sample(text, "tollgate_log_records_dropped_total", log_dropped(gateway->log));
-	}
+	if (gateway->log)
+		print_one(text, "tollgate_log_records_dropped_total", METRICS_COUNTER,
+			"Log records lost: too many at once, or not writable.", log_dropped(gateway->log));
 }
 
 static void refuse(struct request *request, unsigned status, struct slice code, struct slice message)

@@ -134,12 +134,9 @@ int node_use_config(struct node *node, struct snapshot *config, char *why, size_
 		snapshot_give(&config);
 		return -EINVAL;
 	}
-	if (CONFIG(CLUSTER) && node->gateway.services.cluster && cluster_reload(node->gateway.services.cluster, &settings->cluster) < 0) {
-		snprintf(why, why_bytes, "out of memory");
-		snapshot_give(&config);
-		return -ENOMEM;
-	}
-	if (!renewals_bind(node->gateway.renewals, config->settings) ||
+	if ((CONFIG(CLUSTER) && node->gateway.services.cluster &&
+		    cluster_reload(node->gateway.services.cluster, &settings->cluster) < 0) ||
+		!renewals_bind(node->gateway.renewals, config->settings) ||
 		(CONFIG(TLS) && !issuers_bind(node->gateway.issuers, &config->settings->access.callers))) {
 		snprintf(why, why_bytes, "out of memory");
 		snapshot_give(&config);

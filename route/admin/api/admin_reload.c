@@ -256,7 +256,7 @@ static struct reload_job *make_job(struct request *request, struct file_change *
 	return job->errors.full || job->answer.full || job->changes.text.full || job->warnings.text.full ? NULL : job;
 }
 
-static void start_job(struct request *request, struct file_change *change)
+void admin_change_file(struct request *request, struct file_change *change)
 {
 	struct reload_queue *queue = request->worker->services->reloads;
 	struct reload_job *job;
@@ -280,12 +280,7 @@ static void start_job(struct request *request, struct file_change *change)
 
 static void admin_reload(struct request *request)
 {
-	start_job(request, NULL);
-}
-
-void admin_change_file(struct request *request, struct file_change *change)
-{
-	start_job(request, change);
+	admin_change_file(request, NULL);
 }
 
 #define EDITOR_ROUTE(method, path, task)                                                                               \

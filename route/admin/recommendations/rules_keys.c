@@ -59,11 +59,9 @@ static void find_idle(struct review *review)
 {
 	if (review->traffic.last_ns + IDLE_DAYS * LIMIT_DAY_NS <= review->coverage.until_ns)
 		return;
-	for (const struct trie_entry *at = NULL; row_next(&review->traffic.snapshot->keys->by_id[TENANT_KEY], &at);) {
-		if (!review_goes_on(review))
-			return;
+	for (const struct trie_entry *at = NULL;
+		row_next(&review->traffic.snapshot->keys->by_id[TENANT_KEY], &at) && review_goes_on(review);)
 		judge_idle(review, at->value);
-	}
 }
 
 static int64_t keys_closed(struct review *review, const struct recommendation *applied)
