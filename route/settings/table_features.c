@@ -11,12 +11,8 @@
 	}
 
 static const struct schema_field lockout_fields[] = {
-	{.name = "failures",
-		.type = SCHEMA_INTEGER,
-		MEMBER(struct settings, access.lockout.failures),
-		.max = 1000000,
-		.fallback = "10",
-		.meaning = "This many failures in a window lock out the address and the presented key. 0: no lockout."},
+	ROW_INT("failures", struct settings, access.lockout.failures, 0, 1000000, "10",
+		"This many failures in a window lock out the address and the presented key. 0: no lockout."),
 	ROW_SECONDS("window_s", access.lockout.window_ns, "60", "The length of that window."),
 	ROW_SECONDS("lock_s", access.lockout.lock_ns, "900", "How long a lockout lasts."),
 };
@@ -32,12 +28,8 @@ static bool check_header(struct slice text)
 }
 
 static const struct schema_field telemetry_fields[] = {
-	{.name = "otlp_endpoint",
-		.type = SCHEMA_STRING,
-		MEMBER(struct settings, telemetry.otlp_endpoint),
-		.check = check_url,
-		.expected = EXPECTED_URL,
-		.meaning = "An OTLP/HTTP receiver. Unset: `OTEL_EXPORTER_OTLP_ENDPOINT`, or nothing is exported."},
+	ROW_CHECKED("otlp_endpoint", struct settings, telemetry.otlp_endpoint, check_url, EXPECTED_URL, NULL,
+		"An OTLP/HTTP receiver. Unset: `OTEL_EXPORTER_OTLP_ENDPOINT`, or nothing is exported."),
 	{.name = "otlp_header",
 		.type = SCHEMA_STRING,
 		MEMBER(struct settings, telemetry.otlp_header),
@@ -60,20 +52,10 @@ static const struct schema_field telemetry_fields[] = {
 		.unit = 1000000,
 		.fallback = "60000",
 		.meaning = "The time between two exports of metrics. 0: only traces are exported."},
-	{.name = "trace_percent",
-		.type = SCHEMA_DECIMAL,
-		MEMBER(struct settings, telemetry.trace_ppm),
-		.digits = 4,
-		.max = 1000000,
-		.fallback = "100",
-		.meaning = "The share of requests without a `traceparent` whose spans are exported."},
-	{.name = "service_name",
-		.type = SCHEMA_STRING,
-		MEMBER(struct settings, telemetry.service_name),
-		.min = 1,
-		.max = 128,
-		.fallback = "tollgate",
-		.meaning = "The `service.name` of exported traces and metrics. Unset: `OTEL_SERVICE_NAME`, if set."},
+	ROW_DECIMAL("trace_percent", struct settings, telemetry.trace_ppm, 4, 1000000, "100",
+		"The share of requests without a `traceparent` whose spans are exported."),
+	ROW_TEXT_UP_TO("service_name", struct settings, telemetry.service_name, 128, "tollgate",
+		"The `service.name` of exported traces and metrics. Unset: `OTEL_SERVICE_NAME`, if set."),
 	{.name = "resource_attributes",
 		.type = SCHEMA_PAIRS,
 		.offset = offsetof(struct settings, telemetry.resource_attributes),
@@ -156,26 +138,13 @@ static void finish_endpoint_budget(struct schema_walk *walk, const struct config
 }
 
 #define ROW_TEMPLATE(n, m, says)                                                                                       \
-	{                                                                                                              \
-		.name = (n), .type = SCHEMA_STRING, MEMBER(struct endpoint_settings, m), .check = template_check,      \
-		.expected = EXPECTED_TEMPLATE, .meaning = (says)                                                       \
-	}
+	ROW_CHECKED(n, struct endpoint_settings, m, template_check, EXPECTED_TEMPLATE, NULL, says)
 
 static const struct schema_field endpoint_fields[] = {
-	{.name = "slug",
-		.type = SCHEMA_STRING,
-		MEMBER(struct endpoint_settings, slug),
-		.required = true,
-		.check = check_name,
-		.expected = EXPECTED_NAME,
-		.meaning = "The endpoint's name in its path, unique within the project."},
-	{.name = "model",
-		.type = SCHEMA_STRING,
-		MEMBER(struct endpoint_settings, model),
-		.check = check_model_id,
-		.expected = EXPECTED_MODEL_ID,
-		.fallback = "auto",
-		.meaning = "The model that serves it, or `auto`."},
+	ROW_REQUIRED("slug", struct endpoint_settings, slug, check_name, EXPECTED_NAME,
+		"The endpoint's name in its path, unique within the project."),
+	ROW_CHECKED("model", struct endpoint_settings, model, check_model_id, EXPECTED_MODEL_ID, "auto",
+		"The model that serves it, or `auto`."),
 	ROW_TEMPLATE("system_prompt", system_prompt, "The template of the system message."),
 	ROW_TEMPLATE("user_template", user_template, "The template of the user message. Unset: the input itself."),
 	{.name = "input_schema",
@@ -209,33 +178,13 @@ static const struct schema_field endpoint_fields[] = {
 const struct schema endpoint_schema = SCHEMA(endpoint_fields);
 
 static const struct schema_field project_fields[] = {
-	{.name = "id",
-		.type = SCHEMA_STRING,
-		MEMBER(struct project_settings, id),
-		.required = true,
-		.check = check_name,
-		.expected = EXPECTED_NAME,
-		.meaning = "The project's unique name."},
-	{.name = "workspace",
-		.type = SCHEMA_STRING,
-		MEMBER(struct project_settings, workspace),
-		.check = check_name,
-		.expected = EXPECTED_NAME,
-		.fallback = "default",
-		.meaning = "The workspace whose keys may call it."},
-	{.name = "kind",
-		.type = SCHEMA_ENUM,
-		MEMBER(struct project_settings, kind),
-		.names = project_kind_names,
-		.fallback = "endpoints",
-		.meaning = "Whether it has `endpoints`, MCP `servers` or HTTP `routes`."},
-	{.name = "endpoints",
-		.type = SCHEMA_LIST,
-		MEMBER(struct project_settings, endpoints),
-		.count_offset = offsetof(struct project_settings, endpoint_count),
-		.item_size = sizeof(struct endpoint_settings),
-		.object = &endpoint_schema,
-		.meaning = "The endpoints, each served at `POST /api/PROJECT/SLUG`."},
+	ROW_REQUIRED("id", struct project_settings, id, check_name, EXPECTED_NAME, "The project's unique name."),
+	ROW_CHECKED("workspace", struct project_settings, workspace, check_name, EXPECTED_NAME, "default",
+		"The workspace whose keys may call it."),
+	ROW_ENUM("kind", struct project_settings, kind, project_kind_names, "endpoints",
+		"Whether it has `endpoints`, MCP `servers` or HTTP `routes`."),
+	ROW_ITEMS("endpoints", SCHEMA_LIST, struct project_settings, endpoints, endpoint_count, endpoint_schema,
+		"The endpoints, each served at `POST /api/PROJECT/SLUG`."),
 	{.name = "servers",
 		.type = SCHEMA_LIST,
 		MEMBER(struct project_settings, servers),

@@ -5,16 +5,8 @@
 #include "route/settings/tables.h"
 
 /* USD per million tokens is micro-USD a token, 10^6 pico-USD: six decimals are exact. At most a USD a token. */
-#define ROW_TOKEN(n, m, says)                                                                                          \
-	{                                                                                                              \
-		.name = (n), .type = SCHEMA_DECIMAL, MEMBER(struct price_settings, m), .digits = 6,                    \
-		.max = INT64_C(1000000000000), .meaning = (says)                                                       \
-	}
-#define ROW_NUSD(n, m, says)                                                                                           \
-	{                                                                                                              \
-		.name = (n), .type = SCHEMA_DECIMAL, MEMBER(struct price_settings, m), .digits = 9,                    \
-		.max = INT64_C(1000000000000), .meaning = (says)                                                       \
-	}
+#define ROW_TOKEN(n, m, says) ROW_DECIMAL(n, struct price_settings, m, 6, INT64_C(1000000000000), NULL, says)
+#define ROW_NUSD(n, m, says) ROW_DECIMAL(n, struct price_settings, m, 9, INT64_C(1000000000000), NULL, says)
 
 static const struct schema_field above_fields[] = {
 	{.name = "tokens",
@@ -24,28 +16,13 @@ static const struct schema_field above_fields[] = {
 		.max = INT32_MAX,
 		.required = true,
 		.meaning = "These prices apply when the prompt has more tokens than this."},
-	{.name = "input",
-		.type = SCHEMA_DECIMAL,
-		MEMBER(struct price_settings, above_input_pusd),
-		.digits = 6,
-		.max = INT64_C(1000000000000),
-		.absent = -1,
-		.meaning = "USD per million prompt tokens. Unset: the base price."},
-	{.name = "cached_input",
-		.type = SCHEMA_DECIMAL,
-		MEMBER(struct price_settings, above_cached_input_pusd),
-		.digits = 6,
-		.max = INT64_C(1000000000000),
-		.absent = -1,
-		.meaning = "USD per million cached tokens. Unset: the base `cached_input` if given, otherwise this "
-			   "`input`."},
-	{.name = "output",
-		.type = SCHEMA_DECIMAL,
-		MEMBER(struct price_settings, above_output_pusd),
-		.digits = 6,
-		.max = INT64_C(1000000000000),
-		.absent = -1,
-		.meaning = "USD per million output tokens. Unset: the base price."},
+	ROW_OPTIONAL_DECIMAL("input", struct price_settings, above_input_pusd, 6, INT64_C(1000000000000),
+		"USD per million prompt tokens. Unset: the base price."),
+	ROW_OPTIONAL_DECIMAL("cached_input", struct price_settings, above_cached_input_pusd, 6, INT64_C(1000000000000),
+		"USD per million cached tokens. Unset: the base `cached_input` if given, otherwise this "
+		"`input`."),
+	ROW_OPTIONAL_DECIMAL("output", struct price_settings, above_output_pusd, 6, INT64_C(1000000000000),
+		"USD per million output tokens. Unset: the base price."),
 	ROW_TOKEN("cache_write", above_cache_write_pusd,
 		"USD per million tokens written to the cache. Unset or 0: as in the base price."),
 	ROW_TOKEN("cache_write_1h", above_cache_write_1h_pusd,
@@ -90,11 +67,8 @@ static const struct schema_field price_fields[] = {
 	ROW_NUSD("image", image_nusd, "USD per generated image, where the request is not priced by tokens."),
 	ROW_NUSD("per_minute", per_minute_nusd,
 		"USD per minute of transcribed audio, where the request is not priced by tokens."),
-	{.name = "min_audio_s",
-		.type = SCHEMA_INTEGER,
-		MEMBER(struct price_settings, min_audio_s),
-		.max = 3600,
-		.meaning = "A shorter recording is charged `per_minute` as if it had this many seconds."},
+	ROW_INT("min_audio_s", struct price_settings, min_audio_s, 0, 3600, NULL,
+		"A shorter recording is charged `per_minute` as if it had this many seconds."),
 	ROW_NUSD("per_million_chars", per_million_chars_nusd, "USD per million characters of speech."),
 	ROW_NUSD("per_search", per_search_nusd,
 		"USD per rerank of up to 100 documents, where the request is not priced by tokens."),
@@ -133,12 +107,8 @@ static bool parse_hours(struct slice text, void *field, struct config_memory *me
 const char *const price_tier_names[] = {"standard", "priority", "flex", "batch", NULL}; /* enum usage_tier */
 
 static const struct schema_field variant_fields[] = {
-	{.name = "service_tier",
-		.type = SCHEMA_ENUM,
-		MEMBER(struct price_variant, tier),
-		.names = price_tier_names,
-		.fallback = "standard",
-		.meaning = "The service tier that the provider reports in its response."},
+	ROW_ENUM("service_tier", struct price_variant, tier, price_tier_names, "standard",
+		"The service tier that the provider reports in its response."),
 	{.name = "since",
 		.type = SCHEMA_PARSED,
 		MEMBER(struct price_variant, since_s),

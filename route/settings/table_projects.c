@@ -42,13 +42,8 @@ static const struct schema_field tls_fields[] = {
 static const struct schema tls_schema = SCHEMA(tls_fields);
 
 static const struct schema_field price_fields[] = {
-	{.name = "per_call_usd",
-		.type = SCHEMA_DECIMAL,
-		MEMBER(struct upstream_settings, per_call_nusd),
-		.digits = 9,
-		.max = INT64_C(1000000000000000),
-		.fallback = "0",
-		.meaning = "The price of one call."},
+	ROW_DECIMAL("per_call_usd", struct upstream_settings, per_call_nusd, 9, INT64_C(1000000000000000), "0",
+		"The price of one call."),
 };
 static const struct schema call_price_schema = SCHEMA(price_fields);
 
@@ -89,12 +84,9 @@ static const struct schema_field server_fields[] = {
 		.refusal = "the gateway starts no stdio server (expected the url of a bridge in front of it: see "
 			   "\"Servers over stdio\" in docs/mcp.md)",
 		.meaning = "Always refused: the gateway starts no stdio server. Give the `url` of a bridge."},
-	{.name = "prefix",
-		.type = SCHEMA_STRING,
-		MEMBER(struct mcp_server_settings, prefix),
-		.check = check_tool_prefix,
-		.expected = "at most 65 letters, digits, \".\", \"_\", \"-\", or \"\" for none",
-		.meaning = "What the names of its tools and prompts begin with. Unset: `NAME_`. `\"\"`: nothing."},
+	ROW_CHECKED("prefix", struct mcp_server_settings, prefix, check_tool_prefix,
+		"at most 65 letters, digits, \".\", \"_\", \"-\", or \"\" for none", NULL,
+		"What the names of its tools and prompts begin with. Unset: `NAME_`. `\"\"`: nothing."),
 	{.name = "tools",
 		.type = SCHEMA_STRINGS,
 		MEMBER(struct mcp_server_settings, tools),
@@ -112,19 +104,10 @@ static const struct schema_field server_fields[] = {
 	ROW_BOOL("shared_session", struct mcp_server_settings, shared_session, "false",
 		"Whether clients of 2026-07-28 with the same key and person share one session with this legacy server, "
 		"and so its state. It saves a handshake for each call."),
-	{.name = "caller_header",
-		.type = SCHEMA_STRING,
-		MEMBER(struct mcp_server_settings, caller_header),
-		.check = check_name,
-		.expected = EXPECTED_NAME,
-		.meaning =
-			"A header in which the gateway names the caller: a person's `user`, or `key:` and a key's id."},
-	{.name = "forward_headers",
-		.type = SCHEMA_STRINGS,
-		MEMBER(struct mcp_server_settings, forward_headers),
-		.check = check_name,
-		.expected = EXPECTED_NAME,
-		.meaning = "The names of at most 16 headers of the client that go on to the server."},
+	ROW_CHECKED("caller_header", struct mcp_server_settings, caller_header, check_name, EXPECTED_NAME, NULL,
+		"A header in which the gateway names the caller: a person's `user`, or `key:` and a key's id."),
+	ROW_CHECKED_LIST("forward_headers", struct mcp_server_settings, forward_headers, check_name, EXPECTED_NAME,
+		NULL, "The names of at most 16 headers of the client that go on to the server."),
 	ROWS_REACHING(.print = settings_print_server_identity,
 		.meaning =
 			"Gets short-lived tokens for `Authorization`, and renews them. The source cannot be `aws`. The "

@@ -28,21 +28,10 @@ static const struct schema_field when_fields[] = {
 		.offset = offsetof(struct rule_settings, input_tokens),
 		.object = &comparison_schema,
 		.meaning = "The estimated tokens of the prompt."},
-	{.name = "has_schema",
-		.type = SCHEMA_BOOL,
-		MEMBER(struct rule_settings, has_schema),
-		.absent = -1,
-		.meaning = "Whether the request asks for output that matches a schema."},
-	{.name = "has_tools",
-		.type = SCHEMA_BOOL,
-		MEMBER(struct rule_settings, has_tools),
-		.absent = -1,
-		.meaning = "Whether the request has tools."},
-	{.name = "has_images",
-		.type = SCHEMA_BOOL,
-		MEMBER(struct rule_settings, has_images),
-		.absent = -1,
-		.meaning = "Whether the request has images."},
+	ROW_OPTIONAL_BOOL("has_schema", struct rule_settings, has_schema,
+		"Whether the request asks for output that matches a schema."),
+	ROW_OPTIONAL_BOOL("has_tools", struct rule_settings, has_tools, "Whether the request has tools."),
+	ROW_OPTIONAL_BOOL("has_images", struct rule_settings, has_images, "Whether the request has images."),
 	{.name = "monthly_spend_pct",
 		.type = SCHEMA_OBJECT,
 		.offset = offsetof(struct rule_settings, monthly_spend_percent),
@@ -94,11 +83,7 @@ static const struct schema_field rule_fields[] = {
 };
 const struct schema rule_schema = SCHEMA(rule_fields);
 
-#define ROW_TRIAL_MODEL(n, says)                                                                                       \
-	{                                                                                                              \
-		.name = #n, .type = SCHEMA_STRING, MEMBER(struct trial_settings, n), .required = true,                 \
-		.check = check_model_id, .expected = EXPECTED_MODEL_ID, .meaning = (says)                              \
-	}
+#define ROW_TRIAL_MODEL(n, says) ROW_REQUIRED(#n, struct trial_settings, n, check_model_id, EXPECTED_MODEL_ID, says)
 
 static const struct schema_field trial_fields[] = {
 	ROW_TRIAL_MODEL(model, "The id of the model whose simple requests are sampled."),
@@ -113,19 +98,12 @@ static const struct schema_field trial_fields[] = {
 };
 static const struct schema trial_schema = SCHEMA(trial_fields);
 
-#define MORE(m) MEMBER(struct settings, routing.more.m)
-
 static const struct schema_field retry_fields[] = {
 	ROW_INT("max_attempts", struct settings, routing.max_attempts, 1, 20, "3",
 		"The maximum number of attempts for one request, including the first."),
-	{.name = "budget_percent",
-		.type = SCHEMA_INTEGER,
-		MEMBER(struct settings, routing.retry_budget_percent),
-		.max = 100,
-		.fallback = "20",
-		.meaning =
-			"The maximum retries, as a percentage of a model's requests on a worker thread in the last ten "
-			"seconds. Ten are always allowed."},
+	ROW_INT("budget_percent", struct settings, routing.retry_budget_percent, 0, 100, "20",
+		"The maximum retries, as a percentage of a model's requests on a worker thread in the last ten "
+		"seconds. Ten are always allowed."),
 	ROW_INT("pause_ms", struct settings, routing.retry_pause_ms, 0, 60000, "500",
 		"The pause before a model call is repeated at a deployment that has just failed it. It doubles with each "
 		"repeat, up to 16 times this value."),
@@ -135,13 +113,8 @@ static const struct schema retry_schema = SCHEMA(retry_fields);
 static const struct schema_field breaker_fields[] = {
 	ROW_INT("consecutive_failures", struct settings, routing.more.breaker.consecutive_failures, 1, 1000000, "5",
 		"This many failures in a row on one worker thread open the breaker."),
-	{.name = "error_rate",
-		.type = SCHEMA_DECIMAL,
-		MORE(breaker.error_rate_milli),
-		.digits = 3,
-		.max = 1000,
-		.fallback = "0.5",
-		.meaning = "This share of failures in a window opens the breaker."},
+	ROW_DECIMAL("error_rate", struct settings, routing.more.breaker.error_rate_milli, 3, 1000, "0.5",
+		"This share of failures in a window opens the breaker."),
 	ROW_INT("min_requests", struct settings, routing.more.breaker.min_requests, 1, 1000000, "20",
 		"The minimum number of requests in a window for `error_rate` to apply."),
 	ROW_MS("window_ms", struct settings, routing.more.breaker.window_ns, 1, "10000", "The length of that window."),
@@ -151,54 +124,26 @@ static const struct schema_field breaker_fields[] = {
 static const struct schema breaker_schema = SCHEMA(breaker_fields);
 
 static const struct schema_field hedge_fields[] = {
-	{.name = "enabled",
-		.type = SCHEMA_BOOL,
-		MORE(hedge),
-		.fallback = "false",
-		.meaning = "Whether slow chats are hedged. Both attempts are paid for."},
-	{.name = "after_percentile",
-		.type = SCHEMA_INTEGER,
-		MORE(hedge_after_percentile),
-		.min = 1,
-		.max = 99,
-		.fallback = "95",
-		.meaning = "The second attempt starts after this percentile of the deployment's time to begin a "
-			   "response."},
+	ROW_BOOL("enabled", struct settings, routing.more.hedge, "false",
+		"Whether slow chats are hedged. Both attempts are paid for."),
+	ROW_INT("after_percentile", struct settings, routing.more.hedge_after_percentile, 1, 99, "95",
+		"The second attempt starts after this percentile of the deployment's time to begin a "
+		"response."),
 };
 static const struct schema hedge_schema = SCHEMA(hedge_fields);
 
 enum { WAIT_MAX_MS = 3600 * 1000 };
 
 static const struct schema_field routing_fields[] = {
-	{.name = "default_model",
-		.type = SCHEMA_STRING,
-		MEMBER(struct settings, routing.default_model),
-		.check = check_model_id,
-		.expected = EXPECTED_MODEL_ID,
-		.fallback = "auto",
-		.meaning = "The model for a request that names none."},
-	{.name = "default_priority",
-		.type = SCHEMA_ENUM,
-		MORE(default_priority),
-		.names = priority_names,
-		.fallback = "cost",
-		.meaning = "What `auto` ranks models by."},
-	{.name = "quality_threshold",
-		.type = SCHEMA_DECIMAL,
-		MORE(quality_threshold_milli),
-		.digits = 3,
-		.max = 1000,
-		.fallback = "0.8",
-		.meaning =
-			"The `quality` that `auto` aims at for complex requests. Standard ones need 80% of it, simple "
-			"ones 60%."},
-	{.name = "max_latency_ms",
-		.type = SCHEMA_INTEGER,
-		MORE(max_latency_ms),
-		.min = 1,
-		.max = 86400000,
-		.fallback = "3000",
-		.meaning = "The longest time to first token that `auto` accepts, if it has a choice."},
+	ROW_CHECKED("default_model", struct settings, routing.default_model, check_model_id, EXPECTED_MODEL_ID, "auto",
+		"The model for a request that names none."),
+	ROW_ENUM("default_priority", struct settings, routing.more.default_priority, priority_names, "cost",
+		"What `auto` ranks models by."),
+	ROW_DECIMAL("quality_threshold", struct settings, routing.more.quality_threshold_milli, 3, 1000, "0.8",
+		"The `quality` that `auto` aims at for complex requests. Standard ones need 80% of it, simple "
+		"ones 60%."),
+	ROW_INT("max_latency_ms", struct settings, routing.more.max_latency_ms, 1, 86400000, "3000",
+		"The longest time to first token that `auto` accepts, if it has a choice."),
 	ROW_INT("max_wait_ms", struct settings, routing.more.max_wait_ms, 0, WAIT_MAX_MS, "0",
 		"How long a model call may [wait for room](routing.md#waiting-for-room) before it is refused."),
 	ROW_RESTRICTING_NAMES("allowed_providers", struct settings, routing.more.allowed_providers,
@@ -209,79 +154,43 @@ static const struct schema_field routing_fields[] = {
 		"Names or globs of the only models that may be called. Empty: all."),
 	ROW_RESTRICTING_NAMES("blocked_models", struct settings, routing.more.blocked_models,
 		"Names or globs of models that are never called."),
-	{.name = "baseline_model",
-		.type = SCHEMA_STRING,
-		MEMBER(struct settings, routing.baseline_model),
-		.check = check_model_id,
-		.expected = EXPECTED_MODEL_ID,
-		.fallback = "openai/gpt-4o",
-		.meaning = "The model that a receipt's savings are measured against."},
+	ROW_CHECKED("baseline_model", struct settings, routing.baseline_model, check_model_id, EXPECTED_MODEL_ID,
+		"openai/gpt-4o", "The model that a receipt's savings are measured against."),
 	ROW_BOOL("fallback_enabled", struct settings, routing.fallback_enabled, "true",
 		"Whether `fallback` and `fallback_chain` apply. A request's own chain always does."),
-	{.name = "score_always",
-		.type = SCHEMA_BOOL,
-		MEMBER(struct settings, routing.score_always),
-		.fallback = "false",
-		.meaning = "Whether requests for a named model are scored too."},
-	{.name = "stream_recovery",
-		.type = SCHEMA_ENUM,
-		MORE(stream_recovery_continue),
-		.names = recovery_names,
-		.fallback = "none",
-		.meaning = "With `continue`, a broken text stream continues at the next candidate that supports "
-			   "`prefill`."},
-	{.name = "shadow_percent",
-		.type = SCHEMA_INTEGER,
-		MORE(shadow_percent),
-		.max = 100,
-		.fallback = "0",
-		.meaning =
-			"The percentage of simple, non-streaming `auto` requests that are also sent to the best model "
-			"for comparison. The workspace pays."},
+	ROW_BOOL("score_always", struct settings, routing.score_always, "false",
+		"Whether requests for a named model are scored too."),
+	ROW_ENUM("stream_recovery", struct settings, routing.more.stream_recovery_continue, recovery_names, "none",
+		"With `continue`, a broken text stream continues at the next candidate that supports "
+		"`prefill`."),
+	ROW_INT("shadow_percent", struct settings, routing.more.shadow_percent, 0, 100, "0",
+		"The percentage of simple, non-streaming `auto` requests that are also sent to the best model "
+		"for comparison. The workspace pays."),
 	ROW_NAMES("fallback_chain", struct settings, routing.fallback_chain,
 		"The models that are tried, in order, after a model's own `fallback`."),
 	ROW_PART("retries", retry_schema, "Limits on retries after a failure."),
 	ROW_PART("breaker", breaker_schema, "The circuit breaker, which takes a failing deployment out of use."),
 	ROW_PART("hedge", hedge_schema, "Hedging, which starts a second attempt when the first is slow."),
-	{.name = "rules",
-		.type = SCHEMA_LIST,
-		MORE(rules),
-		.count_offset = offsetof(struct settings, routing.more.rule_count),
-		.item_size = sizeof(struct rule_settings),
-		.object = &rule_schema,
-		.meaning = "Rules that choose a model or a priority. The first that matches applies."},
-	{.name = "trials",
-		.type = SCHEMA_LIST,
-		MORE(trials),
-		.count_offset = offsetof(struct settings, routing.more.trial_count),
-		.item_size = sizeof(struct trial_settings),
-		.object = &trial_schema,
-		.meaning = "[Trials](routing.md#shadow-requests) that compare a model's responses with another's."},
+	ROW_ITEMS("rules", SCHEMA_LIST, struct settings, routing.more.rules, routing.more.rule_count, rule_schema,
+		"Rules that choose a model or a priority. The first that matches applies."),
+	ROW_ITEMS("trials", SCHEMA_LIST, struct settings, routing.more.trials, routing.more.trial_count, trial_schema,
+		"[Trials](routing.md#shadow-requests) that compare a model's responses with another's."),
 };
 const struct schema routing_schema = SCHEMA(routing_fields);
 
 #define PREFERRED(m) MEMBER(struct routing_preferences, m)
 
 static const struct schema_field preference_fields[] = {
-	{.name = "default_model",
-		.type = SCHEMA_STRING,
-		PREFERRED(default_model),
-		.check = check_model_id,
-		.expected = EXPECTED_MODEL_ID,
-		.meaning = "The model for a request that names none. Unset: inherited."},
+	ROW_CHECKED("default_model", struct routing_preferences, default_model, check_model_id, EXPECTED_MODEL_ID, NULL,
+		"The model for a request that names none. Unset: inherited."),
 	{.name = "default_priority",
 		.type = SCHEMA_ENUM,
 		PREFERRED(default_priority),
 		.names = priority_names,
 		.absent = -1,
 		.meaning = "What `auto` ranks models by. Unset: inherited."},
-	{.name = "quality_threshold",
-		.type = SCHEMA_DECIMAL,
-		PREFERRED(quality_threshold_milli),
-		.digits = 3,
-		.max = 1000,
-		.absent = -1,
-		.meaning = "The `quality` that `auto` aims at for complex requests. Unset: inherited."},
+	ROW_OPTIONAL_DECIMAL("quality_threshold", struct routing_preferences, quality_threshold_milli, 3, 1000,
+		"The `quality` that `auto` aims at for complex requests. Unset: inherited."),
 	{.name = "max_latency_ms",
 		.type = SCHEMA_INTEGER,
 		PREFERRED(max_latency_ms),
@@ -304,11 +213,8 @@ static const struct schema_field preference_fields[] = {
 		"Narrows the models that may be called to these names or globs. Empty: no change."),
 	ROW_RESTRICTING_NAMES("blocked_models", struct routing_preferences, blocked_models,
 		"More names or globs of models that are never called."),
-	{.name = "fallback_enabled",
-		.type = SCHEMA_BOOL,
-		PREFERRED(fallback_enabled),
-		.absent = -1,
-		.meaning = "Whether `fallback` and `fallback_chain` apply. Unset: inherited."},
+	ROW_OPTIONAL_BOOL("fallback_enabled", struct routing_preferences, fallback_enabled,
+		"Whether `fallback` and `fallback_chain` apply. Unset: inherited."),
 	ROW_NAMES("fallback_chain", struct routing_preferences, fallback_chain,
 		"The models that are tried after a model's own `fallback`. Empty: inherited."),
 };

@@ -15,11 +15,7 @@ static const char *const environment_names[] = {"prod", "dev", NULL};
 static const char *const scope_names[] = {
 	"chat", "responses", "embeddings", "moderations", "images", "audio", "models", "endpoints", "receipts", "files", "batches", "realtime", "rerank", NULL};
 
-#define ROW_LIMIT(n, m, says)                                                                                          \
-	{                                                                                                              \
-		.name = (n), .type = SCHEMA_INTEGER, MEMBER(struct limit_settings, m), .max = INT64_C(1000000000000),  \
-		.fallback = "0", .meaning = (says)                                                                     \
-	}
+#define ROW_LIMIT(n, m, says) ROW_INT(n, struct limit_settings, m, 0, INT64_C(1000000000000), "0", says)
 
 static const struct schema_field limit_fields[] = {
 	ROW_LIMIT("rpm", rpm, "Requests in a sliding minute. 0: no limit."),
@@ -39,13 +35,8 @@ const struct schema limit_schema = SCHEMA(limit_fields);
 		ROW_USD("monthly_usd", s, monthly_nusd, "The maximum spend in a calendar month. Unset: no limit.")
 
 static const struct schema_field model_budget_fields[] = {
-	{.name = "match",
-		.type = SCHEMA_STRING,
-		MEMBER(struct model_budget_settings, match),
-		.check = check_label,
-		.expected = EXPECTED_LABEL,
-		.required = true,
-		.meaning = "A name or a glob of models. All that it matches share the amounts."},
+	ROW_REQUIRED("match", struct model_budget_settings, match, check_label, EXPECTED_LABEL,
+		"A name or a glob of models. All that it matches share the amounts."),
 	ROWS_WINDOWS(struct model_budget_settings),
 };
 static const struct schema model_budget_schema = SCHEMA(model_budget_fields);
@@ -64,12 +55,9 @@ static const struct schema_field budget_fields[] = {
 		"The maximum cost of one request. Unset: no limit."),
 	ROW_UNBOUNDED_RESERVE(struct budget_settings),
 	ROWS_RESERVE_OUTPUT(struct budget_settings),
-	{.name = "time_zone",
-		.type = SCHEMA_STRING,
-		MEMBER(struct budget_settings, time_zone),
-		.check = check_time_zone,
-		.expected = "a zone that /usr/share/zoneinfo has, such as Europe/Berlin",
-		.meaning = "The [time zone](../budgets.md#time-zones) of its days, weeks and months. Unset: UTC."},
+	ROW_CHECKED("time_zone", struct budget_settings, time_zone, check_time_zone,
+		"a zone that /usr/share/zoneinfo has, such as Europe/Berlin", NULL,
+		"The [time zone](../budgets.md#time-zones) of its days, weeks and months. Unset: UTC."),
 	{.name = "models",
 		.restricts = true,
 		.type = SCHEMA_LIST,
@@ -144,11 +132,7 @@ static bool check_display_name(struct slice name)
 		.name = (n), .type = SCHEMA_STRING, MEMBER(s, m), .check = check_name, .expected = EXPECTED_NAME,      \
 		.restricts = true, .fallback = (d), .meaning = (says)                                                  \
 	}
-#define ROW_ID(n, s, m, says)                                                                                          \
-	{                                                                                                              \
-		.name = (n), .type = SCHEMA_STRING, MEMBER(s, m), .check = check_name, .expected = EXPECTED_NAME,      \
-		.required = true, .meaning = (says)                                                                    \
-	}
+#define ROW_ID(n, s, m, says) ROW_REQUIRED(n, s, m, check_name, EXPECTED_NAME, says)
 #define ROW_DISPLAY_NAME(s)                                                                                            \
 	{                                                                                                              \
 		.name = "display_name", .type = SCHEMA_STRING, MEMBER(s, display_name), .check = check_display_name,   \
@@ -169,16 +153,8 @@ static const struct schema_field alert_fields[] = {
 static const struct schema alert_schema = SCHEMA(alert_fields);
 
 #define KEPT_BYTES_MAX INT64_C(1000000000000000)
-#define ROW_KEPT_NUMBER(n, m, hi, d, says)                                                                             \
-	{                                                                                                              \
-		.name = (n), .type = SCHEMA_INTEGER, MEMBER(struct workspace_settings, m), .min = 1, .max = (hi),      \
-		.fallback = (d), .meaning = (says)                                                                     \
-	}
-#define ROW_KEPT(n, d, says)                                                                                           \
-	{                                                                                                              \
-		.name = #n, .type = SCHEMA_BOOL, MEMBER(struct workspace_settings, n), .fallback = (d),                \
-		.meaning = (says)                                                                                      \
-	}
+#define ROW_KEPT_NUMBER(n, m, hi, d, says) ROW_INT(n, struct workspace_settings, m, 1, hi, d, says)
+#define ROW_KEPT(n, d, says) ROW_BOOL(#n, struct workspace_settings, n, d, says)
 
 static const struct schema_field retention_fields[] = {
 	ROW_KEPT_NUMBER("receipts_days", receipts_days, 3650, "90", "How long receipts are stored."),
@@ -214,13 +190,8 @@ static const struct schema_field auto_reload_fields[] = {
 static const struct schema auto_reload_schema = SCHEMA(auto_reload_fields);
 
 static const struct schema_field tag_budget_fields[] = {
-	{.name = "tag",
-		.type = SCHEMA_STRING,
-		MEMBER(struct tag_budget_settings, tag),
-		.check = check_tag,
-		.expected = EXPECTED_TAG,
-		.required = true,
-		.meaning = "The tag, from the key or from `X-Gateway-Tags`."},
+	ROW_REQUIRED("tag", struct tag_budget_settings, tag, check_tag, EXPECTED_TAG,
+		"The tag, from the key or from `X-Gateway-Tags`."),
 	ROW_BUDGET_WITH(finish_budget_of_all_models, struct tag_budget_settings, "The budget of all requests with this tag."),
 };
 static const struct schema tag_budget_schema = SCHEMA(tag_budget_fields);
@@ -238,12 +209,9 @@ static bool check_user_header(struct slice name)
 }
 
 static const struct schema_field user_fields[] = {
-	{.name = "header",
-		.type = SCHEMA_STRING,
-		MEMBER(struct user_settings, header),
-		.check = check_user_header,
-		.expected = "the name of a header that holds no key",
-		.meaning = "The request header that names the end user."},
+	ROW_CHECKED("header", struct user_settings, header, check_user_header, "the name of a header that holds no key",
+		NULL,
+		"The request header that names the end user."),
 	ROW_BOOL("from_body", struct user_settings, from_body, "false",
 		"Whether OpenAI's `user` or `safety_identifier`, or Anthropic's `metadata.user_id`, names the end user of a "
 		"model call without that header."),
@@ -278,30 +246,15 @@ static const struct schema_field workspace_fields[] = {
 		.max = TAG_BUDGETS_MAX,
 		.expected = "a list of at most 8 maps { tag, budget }",
 		.meaning = "Budgets for requests that carry a tag."},
-	{.name = "platform_fee_percent",
-		.type = SCHEMA_DECIMAL,
-		MEMBER(struct workspace_settings, platform_fee_ppm),
-		.digits = 4,
-		.max = 1000000,
-		.fallback = "0",
-		.meaning = "A fee that is added to the provider's cost of each request."},
-	{.name = "alerts",
-		.type = SCHEMA_OBJECT,
-		.object = &alert_schema,
-		.meaning = "Alerts about budgets, expiring keys and unusual spend."},
+	ROW_DECIMAL("platform_fee_percent", struct workspace_settings, platform_fee_ppm, 4, 1000000, "0",
+		"A fee that is added to the provider's cost of each request."),
+	ROW_PART("alerts", alert_schema, "Alerts about budgets, expiring keys and unusual spend."),
 	ROW_NETWORKS(
 		"allow_ips", struct workspace_settings, allow_ips, "The addresses that may use its keys. Empty: all."),
 	ROW_NAME("residency", struct workspace_settings, residency, NULL,
 		"If set, only providers with this `region` serve the workspace."),
-	{.name = "retention",
-		.restricts = true,
-		.type = SCHEMA_OBJECT,
-		.object = &retention_schema,
-		.meaning = "What is stored, and for how long."},
-	{.name = "auto_reload",
-		.type = SCHEMA_OBJECT,
-		.object = &auto_reload_schema,
-		.meaning = "Automatic top-ups of the balance that pays for hosted models."},
+	ROW_RESTRICTING_PART("retention", retention_schema, "What is stored, and for how long."),
+	ROW_PART("auto_reload", auto_reload_schema, "Automatic top-ups of the balance that pays for hosted models."),
 	ROW_CACHE(struct workspace_settings, "Its cache settings, which override `cache`."),
 	ROW_PROMPT_CACHE(struct workspace_settings,
 		"With `auto`, its conversations use the provider's [prompt cache](cache.md#prompt-cache), except at a "
@@ -324,13 +277,8 @@ static const struct schema_field run_fields[] = {
 	ROW_USD("budget_usd", struct run_settings, budget_nusd, "The maximum spend of one run. Unset: no limit."),
 	ROW_INT("max_calls", struct run_settings, calls_max, 0, 1000000000, "0",
 		"The maximum number of calls that one run sends upstream. 0: no limit."),
-	{.name = "max_minutes",
-		.type = SCHEMA_DECIMAL,
-		MEMBER(struct run_settings, minutes_max_milli),
-		.digits = 3,
-		.max = 1000000000,
-		.fallback = "0",
-		.meaning = "For how long after its first call a run may begin further calls. 0: no limit."},
+	ROW_DECIMAL("max_minutes", struct run_settings, minutes_max_milli, 3, 1000000000, "0",
+		"For how long after its first call a run may begin further calls. 0: no limit."),
 	ROW_BOOL("required", struct run_settings, required, "false", "Whether a call that names no run is rejected."),
 };
 static const struct schema run_schema = SCHEMA(run_fields);
@@ -355,13 +303,8 @@ static const struct schema_field key_fields[] = {
 		.meaning = "The SHA-256 of the secret."},
 	ROW_PART("client_certificate", certificate_schema,
 		"A verified [client certificate](sign-in.md#client-certificates) that acts as this key."),
-	{.name = "name",
-		.type = SCHEMA_STRING,
-		MEMBER(struct key_settings, name),
-		.required = true,
-		.check = check_label,
-		.expected = EXPECTED_LABEL,
-		.meaning = "The key's name. A declared key's id is derived from its name and workspace."},
+	ROW_REQUIRED("name", struct key_settings, name, check_label, EXPECTED_LABEL,
+		"The key's name. A declared key's id is derived from its name and workspace."),
 	ROW_NAME("workspace", struct key_settings, workspace, "default", "The workspace that it belongs to."),
 	ROW_NAME("team", struct key_settings, team, NULL, "Its team, which must be in the same workspace."),
 	{.name = "environment",
@@ -417,11 +360,7 @@ static const struct schema_field key_fields[] = {
 		MEMBER(struct key_settings, tags),
 		.count_offset = offsetof(struct key_settings, tag_count),
 		.meaning = "Tags for all its requests, for spend reports, tag budgets and rules."},
-	{.name = "retention",
-		.restricts = true,
-		.type = SCHEMA_OBJECT,
-		.object = &key_retention_schema,
-		.meaning = "How much is stored."},
+	ROW_RESTRICTING_PART("retention", key_retention_schema, "How much is stored."),
 	ROW_CACHE(struct key_settings, "Its cache settings, which override those of its workspace and of an endpoint."),
 	ROW_PROMPT_CACHE(struct key_settings,
 		"With `auto`, its conversations use the provider's [prompt cache](cache.md#prompt-cache). Unset: the "
@@ -438,13 +377,7 @@ const struct schema key_admin_schema = {key_fields + KEY_SECRET_FIELDS, KEY_FIEL
 const char *const admin_role_names[] = {"viewer", "billing", "developer", "admin", "owner", NULL};
 
 static const struct schema_field token_fields[] = {
-	{.name = "name",
-		.type = SCHEMA_STRING,
-		MEMBER(struct admin_token_settings, name),
-		.required = true,
-		.check = check_label,
-		.expected = EXPECTED_LABEL,
-		.meaning = "The token's name."},
+	ROW_REQUIRED("name", struct admin_token_settings, name, check_label, EXPECTED_LABEL, "The token's name."),
 	{.name = "role",
 		.type = SCHEMA_ENUM,
 		MEMBER(struct admin_token_settings, role),
@@ -463,11 +396,7 @@ static const struct schema_field token_fields[] = {
 };
 const struct schema token_schema = SCHEMA(token_fields);
 
-#define ROW_PERSONAL(n, says)                                                                                          \
-	{                                                                                                              \
-		.name = #n, .type = SCHEMA_STRING, MEMBER(struct personal_key_settings, n), .required = true,          \
-		.check = check_label, .expected = EXPECTED_LABEL, .meaning = (says)                                    \
-	}
+#define ROW_PERSONAL(n, says) ROW_REQUIRED(#n, struct personal_key_settings, n, check_label, EXPECTED_LABEL, says)
 
 /* The claims come last, and are never shown. */
 static const struct schema_field personal_key_fields[] = {
@@ -503,33 +432,14 @@ static const struct schema_field connection_fields[] = {
 	ROW_CONNECTION_SECRET(access_key_id, "Bedrock only: the AWS access key id, instead of `api_key`."),
 	ROW_CONNECTION_SECRET(secret_access_key, "Bedrock only: the AWS secret key."),
 	ROW_CONNECTION_SECRET(session_token, "Bedrock only: the token of temporary AWS credentials."),
-	{.name = "name",
-		.type = SCHEMA_STRING,
-		MEMBER(struct connection_settings, name),
-		.required = true,
-		.check = check_label,
-		.expected = EXPECTED_LABEL,
-		.meaning = "The connection's name."},
+	ROW_REQUIRED("name", struct connection_settings, name, check_label, EXPECTED_LABEL, "The connection's name."),
 	ROW_NAME("workspace", struct connection_settings, workspace, "default", "The workspace whose calls use it."),
-	{.name = "provider",
-		.type = SCHEMA_STRING,
-		MEMBER(struct connection_settings, provider),
-		.required = true,
-		.check = check_name,
-		.expected = EXPECTED_NAME,
-		.meaning = "The provider's name."},
-	{.name = "region",
-		.type = SCHEMA_STRING,
-		MEMBER(struct connection_settings, region),
-		.check = check_name,
-		.expected = EXPECTED_NAME,
-		.meaning = "Bedrock only: the AWS region, which selects the host. Unset: the provider's."},
-	{.name = "api_version",
-		.type = SCHEMA_STRING,
-		MEMBER(struct connection_settings, api_version),
-		.check = check_name,
-		.expected = EXPECTED_NAME,
-		.meaning = "Azure only: the `api-version`. Unset: the provider's."},
+	ROW_REQUIRED("provider", struct connection_settings, provider, check_name, EXPECTED_NAME,
+		"The provider's name."),
+	ROW_CHECKED("region", struct connection_settings, region, check_name, EXPECTED_NAME, NULL,
+		"Bedrock only: the AWS region, which selects the host. Unset: the provider's."),
+	ROW_CHECKED("api_version", struct connection_settings, api_version, check_name, EXPECTED_NAME, NULL,
+		"Azure only: the `api-version`. Unset: the provider's."),
 	ROW_BOOL("disabled", struct connection_settings, disabled, "false", "Whether calls skip this connection."),
 };
 const struct schema connection_input_schema = SCHEMA(connection_fields);

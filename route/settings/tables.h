@@ -25,7 +25,10 @@ extern const char *const admin_role_names[], *const prompt_cache_names[];
 #define PRESENT(s, m) .present_at = offsetof(s, m) + 1
 #define FROM_VARIABLE(s, m) .variable_at = offsetof(s, m) + 1
 
-/* Rows that come often. The last argument is the meaning; tables outside docs/reference/configuration.md may omit it. */
+/*
+ * Rows that come often: the name `n`, the struct `s` and its member `m`, and the default `d` (NULL: none). The last
+ * argument is the meaning; tables outside docs/reference/configuration.md may omit it.
+ */
 #define ROW_TEXT(n, s, m, ...)                                                                                         \
 	{                                                                                                              \
 		.name = (n), .type = SCHEMA_STRING, MEMBER(s, m), .min = 1, .max = 4096, .meaning = "" __VA_ARGS__     \
@@ -48,6 +51,50 @@ extern const char *const admin_role_names[], *const prompt_cache_names[];
 	{                                                                                                              \
 		.name = (n), .type = SCHEMA_DECIMAL, MEMBER(s, m), .digits = 9, .max = 1000000000000000000,            \
 		.absent = -1, .meaning = "" __VA_ARGS__                                                                \
+	}
+#define ROW_DECIMAL(n, s, m, places, hi, d, ...)                                                                       \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_DECIMAL, MEMBER(s, m), .digits = (places), .max = (hi), .fallback = (d),   \
+		.meaning = "" __VA_ARGS__                                                                              \
+	}
+#define ROW_ENUM(n, s, m, choices, d, ...)                                                                             \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_ENUM, MEMBER(s, m), .names = (choices), .fallback = (d),                   \
+		.meaning = "" __VA_ARGS__                                                                              \
+	}
+#define ROW_REQUIRED_TEXT(n, s, m, bytes_max, ...)                                                                     \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_STRING, MEMBER(s, m), .min = 1, .max = (bytes_max), .required = true,      \
+		.meaning = "" __VA_ARGS__                                                                              \
+	}
+#define ROW_TEXT_UP_TO(n, s, m, bytes_max, d, ...)                                                                     \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_STRING, MEMBER(s, m), .min = 1, .max = (bytes_max), .fallback = (d),       \
+		.meaning = "" __VA_ARGS__                                                                              \
+	}
+#define ROW_CHECKED(n, s, m, checker, expects, d, ...)                                                                 \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_STRING, MEMBER(s, m), .check = (checker), .expected = (expects),           \
+		.fallback = (d), .meaning = "" __VA_ARGS__                                                             \
+	}
+#define ROW_REQUIRED(n, s, m, checker, expects, ...)                                                                   \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_STRING, MEMBER(s, m), .check = (checker), .expected = (expects),           \
+		.required = true, .meaning = "" __VA_ARGS__                                                            \
+	}
+#define ROW_CHECKED_LIST(n, s, m, checker, expects, d, ...)                                                            \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_STRINGS, MEMBER(s, m), .check = (checker), .expected = (expects),          \
+		.fallback = (d), .meaning = "" __VA_ARGS__                                                             \
+	}
+#define ROW_OPTIONAL_BOOL(n, s, m, ...) /* unset: -1 */                                                                \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_BOOL, MEMBER(s, m), .absent = -1, .meaning = "" __VA_ARGS__                \
+	}
+#define ROW_OPTIONAL_DECIMAL(n, s, m, places, hi, ...) /* unset: -1 */                                                 \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_DECIMAL, MEMBER(s, m), .digits = (places), .max = (hi), .absent = -1,      \
+		.meaning = "" __VA_ARGS__                                                                              \
 	}
 #define ROW_NETWORKS(n, s, m, ...)                                                                                     \
 	{                                                                                                              \
