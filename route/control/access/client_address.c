@@ -6,22 +6,14 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 
-static bool is_port(struct slice s)
-{
-	bool digits = s.size >= 1 && s.size <= 5;
-
-	for (size_t i = 0; digits && i < s.size; i++)
-		digits = s.data[i] >= '0' && s.data[i] <= '9';
-	return digits;
-}
-
 /* Some proxies add the port: "192.0.2.1:5000", "[2001:db8::1]:5000". An IPv6 address without brackets has none. */
 static struct slice without_port(struct slice s)
 {
 	const char *last = s.size ? memrchr(s.data, ':', s.size) : NULL;
 	size_t host_bytes = last ? (size_t)(last - s.data) : 0;
+	uint64_t port;
 
-	if (!last || !is_port(slice_after(s, host_bytes + 1)))
+	if (!last || !slice_decimal(slice_after(s, host_bytes + 1), 5, &port))
 		return s;
 	if (s.data[0] == '[' ? host_bytes && last[-1] == ']' : memchr(s.data, ':', s.size) == last)
 		s.size = host_bytes;

@@ -64,10 +64,8 @@ int connection_seal(struct connection_settings *c, struct config_memory *memory)
 /* What stands before the next line feed, or to the end; NULL when that is nothing. */
 static char *take_part(struct slice *rest, struct config_memory *memory)
 {
-	const char *end = rest->size ? memchr(rest->data, '\n', rest->size) : NULL;
-	struct slice part = slice_of(rest->data, end ? (size_t)(end - rest->data) : rest->size);
+	struct slice part = slice_cut(rest, '\n');
 
-	*rest = slice_after(*rest, part.size + 1);
 	return part.size ? config_copy(memory, part) : NULL;
 }
 

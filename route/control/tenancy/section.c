@@ -53,8 +53,7 @@ static struct config_node *merge(struct draft *d, const struct config_node *patc
 		tree = json_config_read(&d->document, d->tenancy->json, 0);
 	free(copy);
 	if (!tree) {
-		if (draft_is_sound(d))
-			draft_refuse_memory(d);
+		draft_refuse_tree(d);
 		return NULL;
 	}
 	json_config_merge(tree, patch);

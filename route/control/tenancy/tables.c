@@ -79,16 +79,8 @@ bool tenant_tables_set_override(struct tenant_tables *tables, const struct tenan
 
 static const struct schema_field override_fields[] = {
 	ROW_BOOL("disabled", struct tenant_override, disabled, "false"),
-	{.name = "revoked_ns",
-		.type = SCHEMA_INTEGER,
-		MEMBER(struct tenant_override, revoked_ns),
-		.max = INT64_MAX,
-		.fallback = "0"},
-	{.name = "updated_ns",
-		.type = SCHEMA_INTEGER,
-		MEMBER(struct tenant_override, updated_ns),
-		.max = INT64_MAX,
-		.fallback = "0"},
+	ROW_INT("revoked_ns", struct tenant_override, revoked_ns, 0, INT64_MAX, "0"),
+	ROW_INT("updated_ns", struct tenant_override, updated_ns, 0, INT64_MAX, "0"),
 	{.name = "secret_sha256",
 		.type = SCHEMA_PARSED,
 		MEMBER(struct tenant_override, secret_sha256),

@@ -86,24 +86,16 @@ static void begin_reload(struct tenancy *tenancy, struct reload_message *reload)
 
 void tenancy_work_off(struct tenancy *tenancy)
 {
-	while (!tenancy->busy && !list_empty(&tenancy->reloads)) {
-		struct list *first = tenancy->reloads.next;
-
-		list_remove(first);
-		begin_reload(tenancy, container_of(first, struct reload_message, link));
-	}
+	while (!tenancy->busy && !list_empty(&tenancy->reloads))
+		begin_reload(tenancy, container_of(list_take_first(&tenancy->reloads), struct reload_message, link));
 	while (!tenancy->busy && !list_empty(&tenancy->jobs)) {
 		struct tenancy_job *job = container_of(list_take_first(&tenancy->jobs), struct tenancy_job, link);
 
 		job->run(job);
 	}
 	tenancy_resume_waiting(tenancy);
-	while (!tenancy->busy && !list_empty(&tenancy->asks)) {
-		struct list *first = tenancy->asks.next;
-
-		list_remove(first);
-		tenancy_work(tenancy, container_of(first, struct tenancy_ask, link));
-	}
+	while (!tenancy->busy && !list_empty(&tenancy->asks))
+		tenancy_work(tenancy, container_of(list_take_first(&tenancy->asks), struct tenancy_ask, link));
 }
 
 static void on_ask_reply(struct letter *message)

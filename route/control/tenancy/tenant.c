@@ -1,6 +1,7 @@
 /* Keys, teams, workspaces and tokens as rows and as JSON: see tenant.h. */
 #include "route/control/tenancy/tenant.h"
 
+#include "core/base64.h"
 #include "core/buffer.h"
 #include "core/clock.h"
 #include "core/json_write.h"
@@ -308,10 +309,7 @@ void tenant_give(struct tenant **tenant)
 
 /* ---- rows ---- */
 
-#define ROW_TIME(n, m)                                                                                                 \
-	{                                                                                                              \
-		.name = (n), .type = SCHEMA_INTEGER, MEMBER(struct tenant_meta, m), .max = INT64_MAX, .fallback = "0"  \
-	}
+#define ROW_TIME(n, m) ROW_INT(n, struct tenant_meta, m, 0, INT64_MAX, "0")
 #define ROW_SHA256(n, m)                                                                                               \
 	{                                                                                                              \
 		.name = (n), .type = SCHEMA_PARSED, MEMBER(struct tenant_meta, m), .parse = parse_sha256_hex,          \
@@ -598,18 +596,12 @@ static const char *prefix_of(const struct tenant *tenant)
 /* RFC 4648, base64url: 32 bytes are 43 characters, and the last two bits of the last are 0. */
 size_t tenant_make_secret(const struct tenant *tenant, char secret[static TENANT_SECRET_BYTES_MAX])
 {
-	static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 	struct text text = text_over(secret, TENANT_SECRET_BYTES_MAX);
-	uint8_t bytes[33] = {0};
+	uint8_t bytes[32];
 
-	rand_system(bytes, 32);
+	rand_system(bytes, sizeof(bytes));
 	text_string(&text, prefix_of(tenant));
-	for (unsigned i = 0; i < 33; i += 3) {
-		unsigned group = (unsigned)bytes[i] << 16 | (unsigned)bytes[i + 1] << 8 | bytes[i + 2];
-
-		for (unsigned j = 0; j < (i == 30 ? 3u : 4u); j++)
-			text_char(&text, letters[group >> (18 - 6 * j) & 63]);
-	}
+	base64_encode_url(&text, slice_of(bytes, sizeof(bytes)));
 	explicit_bzero(bytes, sizeof(bytes));
 	assert(!text.full);
 	return text.size;

@@ -212,17 +212,13 @@ static bool is_budget_of_bound_team(const struct audit_page *page, struct slice 
 static bool is_within_bounds(const struct audit_page *page)
 {
 	static const char *const of_one_workspace[] = {
-		"auth", "budget", "connection", "content", "key", "personal_key", "project", "team", "workspace"};
+		"auth", "budget", "connection", "content", "key", "personal_key", "project", "team", "workspace", NULL};
 	const struct json_parser *json = page->tenancy->json;
 	struct slice action = member_text(json, 0, SLICE("action")), kind = slice_cut(&action, '.');
 	struct slice object = member_text(json, 0, SLICE("object"));
 
-	if (!page->bounds->of_teams) {
-		for (size_t i = 0; i < sizeof(of_one_workspace) / sizeof(of_one_workspace[0]); i++)
-			if (slice_equal(kind, slice_of_string(of_one_workspace[i])))
-				return covers(page, SLICE_NONE);
-		return false;
-	}
+	if (!page->bounds->of_teams)
+		return slice_is_among(kind, of_one_workspace) && covers(page, SLICE_NONE);
 	if (slice_equal(kind, SLICE("key")) || slice_equal(kind, SLICE("personal_key")))
 		return is_of_bound_team(page, SLICE("before")) && is_of_bound_team(page, SLICE("after"));
 	if (slice_equal(kind, SLICE("budget")))
