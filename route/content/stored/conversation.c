@@ -48,24 +48,19 @@ static enum stored_progress want_previous(struct conversation *conversation, str
 	return want(conversation, conversation->previous_id, refusal);
 }
 
-static enum stored_progress want_items(
-	struct conversation *conversation, struct slice referred, struct api_error *refusal)
-{
-	const struct stored_scope *scope = &conversation->stored.scope;
-	struct slice prefix = SLICE("resp_");
-	struct text id;
-
-	conversation->wanted = WANTS_ITEMS;
-	conversation->lookups++;
-	id = arena_text(scope->arena, prefix.size + referred.size);
-	text_add(&id, prefix);
-	text_add(&id, referred);
-	return want(conversation, text_or(&id, SLICE_NONE), refusal);
-}
-
 static struct slice join(struct arena *arena, struct slice before, struct slice middle, struct slice after)
 {
 	return arena_join_padded(arena, (const struct iovec[]){iovec_of(before), iovec_of(middle), iovec_of(after)}, 3);
+}
+
+static enum stored_progress want_items(
+	struct conversation *conversation, struct slice referred, struct api_error *refusal)
+{
+	struct slice id = join(conversation->stored.scope.arena, SLICE("resp_"), referred, SLICE(""));
+
+	conversation->wanted = WANTS_ITEMS;
+	conversation->lookups++;
+	return want(conversation, id, refusal);
 }
 
 static enum stored_progress want_object(struct conversation *conversation, struct slice id, struct api_error *refusal)

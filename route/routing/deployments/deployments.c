@@ -200,17 +200,13 @@ struct deployment *deployments_register(
 {
 	size_t credential_bytes = strlen(provider) + 1 + strlen(credential),
 	       bytes = credential_bytes + 1 + strlen(model);
-	char *memory = malloc(bytes);
-	struct text name = text_over(memory, bytes);
+	char *memory = malloc(bytes + 1);
+	struct text name = text_over(memory, bytes + 1);
 	struct deployment *d;
 
 	if (!memory)
 		return NULL;
-	text_string(&name, provider);
-	text_char(&name, '/');
-	text_string(&name, credential);
-	text_char(&name, '/');
-	text_string(&name, model);
+	text_format(&name, "%s/%s/%s", provider, credential, model);
 	d = deployment_named(deployments, text_slice(&name));
 	free(memory);
 	if (!d)
@@ -295,12 +291,9 @@ int deployments_set_disabled(struct deployments *deployments, struct slice name,
 
 void deployment_id(const char *name, char id[static DEPLOYMENT_ID_BYTES])
 {
-	static const char digits[] = "0123456789abcdef";
+	struct text digits = text_over(id, DEPLOYMENT_ID_BYTES);
 	XXH128_canonical_t hash;
 
 	XXH128_canonicalFromHash(&hash, XXH3_128bits(name, strlen(name)));
-	for (unsigned i = 0; i < DEPLOYMENT_ID_BYTES / 2; i++) {
-		id[2 * i] = digits[hash.digest[i] >> 4];
-		id[2 * i + 1] = digits[hash.digest[i] & 15];
-	}
+	text_hex(&digits, hash.digest, DEPLOYMENT_ID_BYTES / 2);
 }

@@ -8,21 +8,15 @@
 
 bool provider_object_id_is_plain(struct slice id)
 {
-	for (size_t i = 0; i < id.size; i++)
-		if (!isalnum((unsigned char)id.data[i]) && id.data[i] != '-' && id.data[i] != '_')
-			return false;
-	return id.size && id.size <= OBJECT_ID_BYTES_MAX;
+	return id.size && id.size <= OBJECT_ID_BYTES_MAX && slice_is_alnum_or(id, "-_");
 }
 
 bool batch_has_ended(const struct json_parser *json, json_ref batch)
 {
-	static const char *const ends[] = {"completed", "failed", "expired", "cancelled"};
-	struct slice status = chat_member_text(json, batch, SLICE("status"));
+	static const char *const ends[] = {"completed", "failed", "expired", "cancelled", NULL};
 
-	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++)
-		if (slice_equal(status, slice_of_string(ends[i])))
-			return true;
-	return slice_equal(chat_member_text(json, batch, SLICE("processing_status")), SLICE("ended"));
+	return slice_is_among(chat_member_text(json, batch, SLICE("status")), ends) ||
+	       slice_equal(chat_member_text(json, batch, SLICE("processing_status")), SLICE("ended"));
 }
 
 static uint64_t count_at(const struct json_parser *json, json_ref value)

@@ -39,10 +39,8 @@ bool intake_open(struct object_call *call)
 	struct intake *intake = arena_zalloc(&request->arena, sizeof(*intake));
 	bool is_form = call->kind != OBJECT_ANTHROPIC_BATCH;
 
-	if (!intake) {
-		call->base.error = api_error_no_memory();
-		return false;
-	}
+	if (!intake)
+		return api_error_refuse_memory(&call->base.error);
 	if (!request_check_media_type(request, is_form, &call->base.error))
 		return false;
 	if (head->has_length && head->content_length > request->settings->http.max_file_bytes)
@@ -75,8 +73,7 @@ static bool take(struct intake *intake, struct slice piece)
 		if (!form_add(intake, piece) || (intake->ended && !form_end(intake)))
 			return false;
 	} else if (!splitter_add(&intake->content, &request->arena, piece)) {
-		call->base.error = api_error_no_memory();
-		return false;
+		return api_error_refuse_memory(&call->base.error);
 	}
 	return body_hold(&call->base, intake->content.text.capacity + intake->content.waiting.capacity +
 					      intake->written.capacity + call->transfer.upload.filling.capacity +

@@ -33,8 +33,7 @@ static bool client_has(const struct request *request, const struct dashboard_fil
 {
 	struct slice tags = request_header(request, SLICE("if-none-match"));
 
-	return slice_equal(tags, SLICE("*")) ||
-	       (tags.size && memmem(tags.data, tags.size, file->etag.data, file->etag.size));
+	return slice_equal(tags, SLICE("*")) || slice_contains(tags, file->etag);
 }
 
 static void send_file(struct request *request, const struct dashboard_file *file)

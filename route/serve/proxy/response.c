@@ -60,10 +60,8 @@ bool proxy_response_begin(struct proxy_call *call)
 		return false;
 	}
 	call->base.response.headers = proxy_write_response_headers(call, &hop_headers);
-	if (call->base.response.headers.full) {
-		call->base.error = api_error_no_memory();
-		return false;
-	}
+	if (call->base.response.headers.full)
+		return api_error_refuse_memory(&call->base.error);
 	call->base.request->status = head->status;
 	if (head->status == 101)
 		return upgrade(call);

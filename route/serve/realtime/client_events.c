@@ -77,16 +77,11 @@ bool realtime_member_is_plain(const struct json_parser *json, json_ref member)
 
 static bool is_control(struct slice type)
 {
-	static const struct slice types[] = {SLICE_INIT("input_audio_buffer.append"),
-		SLICE_INIT("input_audio_buffer.commit"), SLICE_INIT("input_audio_buffer.clear"),
-		SLICE_INIT("output_audio_buffer.clear"), SLICE_INIT("response.cancel"),
-		SLICE_INIT("conversation.item.truncate"), SLICE_INIT("conversation.item.retrieve"),
-		SLICE_INIT("conversation.item.delete")};
+	static const char *const types[] = {"input_audio_buffer.append", "input_audio_buffer.commit",
+		"input_audio_buffer.clear", "output_audio_buffer.clear", "response.cancel",
+		"conversation.item.truncate", "conversation.item.retrieve", "conversation.item.delete", NULL};
 
-	for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
-		if (slice_equal(type, types[i]))
-			return true;
-	return false;
+	return slice_is_among(type, types);
 }
 
 static bool is_bare(const struct json_parser *json, struct slice type)

@@ -1,6 +1,7 @@
 /* Who calls: see authenticate.h. */
 #include "route/serve/request/authenticate.h"
 
+#include "core/arena_text.h"
 #include "core/clock.h"
 #include "core/kconfig.h"
 #include "route/oidc/jwt.h"
@@ -216,22 +217,12 @@ static bool refuse_token(struct request *request, struct api_error *refusal)
 /* The message has to last until the refusal is written, so it lies in the request's arena. */
 static bool refuse_left_out(struct request *request, struct slice code, const char *claim, struct api_error *refusal)
 {
-	const struct slice before = SLICE("This token is valid, but its issuer left out the claim '"),
-			   after = SLICE("', which a rule here needs. Entra ID does so for a member of many groups. "
-					 "Ask the gateway's operator to map app roles instead.");
-	size_t bytes = before.size + strlen(claim) + after.size;
-	char *memory = arena_alloc(&request->arena, bytes);
-	struct text message;
+	struct slice message = arena_format(&request->arena, SLICE_NONE,
+		"This token is valid, but its issuer left out the claim '%s', which a rule here needs. Entra ID does "
+		"so for a member of many groups. Ask the gateway's operator to map app roles instead.",
+		claim);
 
-	if (!memory) {
-		*refusal = api_error_no_memory();
-		return false;
-	}
-	message = text_over(memory, bytes);
-	text_add(&message, before);
-	text_string(&message, claim);
-	text_add(&message, after);
-	return refuse(refusal, 403, code, text_slice(&message));
+	return message.data ? refuse(refusal, 403, code, message) : api_error_refuse_memory(refusal);
 }
 
 static bool refuse_keyless(struct request *request, struct api_error *refusal)
@@ -314,10 +305,8 @@ static bool admit(struct request *request, const struct admin_token_settings *to
 	if (!token || !admin_bounds_ids(&token->bounds)->count)
 		return true;
 	request->admin.bounds = bounds = arena_alloc(&request->arena, sizeof(*bounds));
-	if (!bounds) {
-		*refusal = api_error_no_memory();
-		return false;
-	}
+	if (!bounds)
+		return api_error_refuse_memory(refusal);
 	bounds_resolve(bounds, &token->bounds, request->snapshot->keys);
 	return request_within_bounds(request) || refuse(refusal, 403, SLICE("out_of_bounds"), SLICE(BOUNDS_REFUSAL));
 }
@@ -341,10 +330,8 @@ static bool authenticate_person(struct request *request, struct api_error *refus
 		return refuse(
 			refusal, 403, SLICE("role_missing"), SLICE("Your role does not allow this. Ask an owner."));
 	token = arena_alloc(&request->arena, sizeof(*token));
-	if (!token) {
-		*refusal = api_error_no_memory();
-		return false;
-	}
+	if (!token)
+		return api_error_refuse_memory(refusal);
 	*token = (struct admin_token_settings){.name = (char *)(uintptr_t)person->name,
 		.role = person->role,
 		.bounds = person->role_rule->bounds,

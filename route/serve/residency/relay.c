@@ -1,4 +1,5 @@
 /* The end of a tunnel inside the region. It runs on a shard and counts as its request, so a drain waits for it. */
+#include "core/arena_text.h"
 #include "route/serve/residency/residency.h"
 
 #include "proto/http/server_relay.h"
@@ -137,17 +138,12 @@ static void on_connected(struct stream *stream, int result)
 		stream_send(stream, relay->sending, 2);
 }
 
-static struct iovec rest_of(const struct unpacker *u)
-{
-	return (struct iovec){(void *)(uintptr_t)u->at, (size_t)(u->end - u->at)};
-}
-
 static bool read_client(struct relay *relay, struct unpacker *u)
 {
 	struct slice address = stored_unpack_slice(u), certificate = stored_unpack_slice(u);
 
 	relay->sending[0] = (struct iovec){relay->preface, sizeof(relay->preface)};
-	relay->sending[1] = rest_of(u);
+	relay->sending[1] = iovec_of(unpack_rest(u));
 	return !u->bad && http_relay_preface(address, certificate, relay->preface);
 }
 
@@ -210,7 +206,7 @@ static int take_request(struct worker *worker, struct cluster_request *request)
 		return verb == TUNNEL_OPEN ? open_relay(worker, request, id, &u) : -ENOENT;
 	if (verb == TUNNEL_WRITE && !relay->write && u.at < u.end) {
 		relay->write = request;
-		relay->sending[0] = rest_of(&u);
+		relay->sending[0] = iovec_of(unpack_rest(&u));
 		stream_send(&relay->stream, relay->sending, 1);
 		return 0;
 	}
