@@ -136,8 +136,7 @@ static void check_offered(void *context, const struct json_parser *json, json_re
 	bool named = false;
 
 	for (size_t i = 0; i < sizeof(holders) / sizeof(holders[0]); i++) {
-		struct slice name =
-			holders[i] == JSON_NONE ? SLICE_NONE : chat_member_text(json, holders[i], SLICE("name"));
+		struct slice name = chat_member_text(json, holders[i], SLICE("name"));
 
 		if (name.data)
 			check_offered_name(guard, name);
@@ -150,16 +149,14 @@ static void check_offered(void *context, const struct json_parser *json, json_re
 void guard_check_offered_tools(struct guard *guard, const struct json_parser *request)
 {
 	static const struct slice lists[] = {SLICE_INIT("functions"), SLICE_INIT("mcp_servers")};
-	json_ref search = json_member(request, 0, SLICE("web_search_options"));
 
-	if (search != JSON_NONE && json_type(request, search) != JSON_NULL)
+	if (chat_given(request, json_member(request, 0, SLICE("web_search_options"))))
 		guard_check_tool(guard, SLICE("web_search"));
 	tools_walk(&(struct tool_walk){request, check_offered, guard, NULL});
 	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
 		json_ref list = json_member(request, 0, lists[i]);
 
-		for (json_ref tool = list == JSON_NONE ? list : json_first(request, list); tool != JSON_NONE;
-			tool = json_next(request, tool))
+		for (json_ref tool = chat_first(request, list); tool != JSON_NONE; tool = json_next(request, tool))
 			check_offered(guard, request, tool);
 	}
 }

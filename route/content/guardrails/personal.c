@@ -367,11 +367,8 @@ static bool asks_for_json(const struct json_parser *json)
 		SLICE_INIT("output_config"), SLICE_INIT("output_format")};
 
 	for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
-		json_ref outer = json_member(json, 0, members[i]), inner;
+		json_ref outer = json_member(json, 0, members[i]), inner = json_member(json, outer, SLICE("format"));
 
-		if (outer == JSON_NONE)
-			continue;
-		inner = json_member(json, outer, SLICE("format"));
 		if (slice_starts_with(
 			    chat_member_text(json, inner == JSON_NONE ? outer : inner, SLICE("type")), SLICE("json")))
 			return true;

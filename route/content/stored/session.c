@@ -160,10 +160,7 @@ static int write_row(struct session *session, struct slice content, struct slice
 
 static json_ref first_message(const struct json_parser *json)
 {
-	json_ref choices = json_member(json, 0, SLICE("choices"));
-	json_ref first = choices == JSON_NONE ? JSON_NONE : json_first(json, choices);
-
-	return first == JSON_NONE ? JSON_NONE : json_member(json, first, SLICE("message"));
+	return json_member(json, chat_first(json, json_member(json, 0, SLICE("choices"))), SLICE("message"));
 }
 
 int session_write_answer(struct session *session, const struct iovec *pieces, unsigned count)

@@ -5,6 +5,7 @@
 #include "route/serve/local/conversations.h"
 
 #include "core/clock.h"
+#include "core/json_write.h"
 #include "proto/json/arena.h"
 #include "route/content/stored/conversation_object.h"
 #include "route/serve/local/pages.h"
@@ -207,10 +208,8 @@ static void show_list(struct page *page, const struct item *first, const struct 
 	struct text list = room_for(page, first, end);
 
 	text_literal(&list, "{\"object\":\"list\",\"data\":[");
-	for (const struct item *item = first; item < end; item++) {
-		text_string(&list, item > first ? "," : "");
-		responses_show_item(json, item->value, json_raw(json, item->id), &list);
-	}
+	for (const struct item *item = first; item < end; item++)
+		responses_show_item(json, item->value, json_raw(json, item->id), json_put(&list, NULL));
 	text_char(&list, ']');
 	chat_write_json(&list, SLICE("first_id"), first < end ? json_raw(json, first->id) : SLICE("null"));
 	chat_write_json(&list, SLICE("last_id"), first < end ? json_raw(json, end[-1].id) : SLICE("null"));
@@ -258,10 +257,8 @@ static void remove_item(struct page *page, struct responses_stored *stored, cons
 	for (const struct item *item = items; item < items + count; item++) {
 		if (item == removed)
 			continue;
-		text_string(&values, ids.size ? "," : "");
-		text_string(&ids, ids.size ? "," : "");
-		text_add(&values, json_raw(json, item->value));
-		text_add(&ids, json_raw(json, item->id));
+		text_add(json_put(&values, NULL), json_raw(json, item->value));
+		text_add(json_put(&ids, NULL), json_raw(json, item->id));
 	}
 	fail(page, ids.full || values.full ? -ENOMEM : 0);
 	stored->ids = text_slice(&ids);

@@ -1,7 +1,7 @@
 /* The end of a tunnel inside the region. It runs on a shard and counts as its request, so a drain waits for it. */
-#include "core/arena_text.h"
 #include "route/serve/residency/residency.h"
 
+#include "core/arena_text.h"
 #include "proto/http/server_relay.h"
 #include "route/cluster/cluster.h"
 #include "route/cluster/rpc.h"

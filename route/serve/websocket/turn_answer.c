@@ -2,6 +2,7 @@
 #include "route/serve/websocket/turn.h"
 
 #include "core/clock.h"
+#include "core/json_write.h"
 #include "proto/json/arena.h"
 
 #include <assert.h>
@@ -96,7 +97,6 @@ static struct text print_headers(struct arena *arena, struct slice lines)
 {
 	enum { ESCAPED_BYTES = 6, FRAME_BYTES = 32 };
 	struct text json = arena_text(arena, ESCAPED_BYTES * lines.size + FRAME_BYTES);
-	const char *separator = "\"";
 
 	text_literal(&json, ",\"headers\":{");
 	while (lines.size) {
@@ -105,13 +105,12 @@ static struct text print_headers(struct arena *arena, struct slice lines)
 		lines = slice_after(lines, strlen("\n"));
 		if (slice_equal_nocase(name, SLICE("content-type")))
 			continue;
-		text_string(&json, separator);
+		text_char(json_put(&json, NULL), '"');
 		for (size_t i = 0; i < name.size; i++)
 			text_char(&json, name.data[i] >= 'A' && name.data[i] <= 'Z' ? (char)(name.data[i] | 0x20)
 										    : name.data[i]);
 		text_literal(&json, "\":");
 		text_json(&json, slice_trim(value));
-		separator = ",\"";
 	}
 	text_char(&json, '}');
 	return json;
@@ -186,12 +185,11 @@ static struct slice print_empty_response(struct turn *turn, struct slice id_json
 
 	text_literal(&json, "{\"id\":");
 	text_add(&json, id_json);
-	text_literal(&json, ",\"object\":\"response\",\"created_at\":");
-	text_u64(&json, shard_wall_ns(turn_socket_request(turn)->worker->shard) / NS_PER_S);
-	text_literal(&json, ",\"model\":");
-	text_add(&json, message->model_json);
-	text_literal(&json, ",\"previous_response_id\":");
-	text_add(&json, message->previous_json.size ? message->previous_json : SLICE("null"));
+	json_put_string(&json, "object", "response");
+	json_put_u64(&json, "created_at", shard_wall_ns(turn_socket_request(turn)->worker->shard) / NS_PER_S);
+	text_add(json_put(&json, "model"), message->model_json);
+	text_add(json_put(&json, "previous_response_id"),
+		message->previous_json.size ? message->previous_json : SLICE("null"));
 	text_literal(&json, ",\"error\":null,\"incomplete_details\":null,\"output\":[],\"parallel_tool_calls\":true,"
 			    "\"tool_choice\":\"auto\",\"tools\":[],\"store\":false,");
 	text_string(&json, completed

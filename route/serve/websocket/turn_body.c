@@ -1,6 +1,7 @@
 /* From a client's message to the body of its request. The request's own steps check all that a socket does not add. */
 #include "route/serve/websocket/turn.h"
 
+#include "core/json_write.h"
 #include "proto/llm/responses/responses.h"
 
 #include <errno.h>
@@ -110,16 +111,13 @@ static void add_new_input(struct turn *turn, const struct json_parser *json)
 	struct text *items = &turn->items;
 
 	if (json_is(json, input, JSON_STRING)) {
-		text_string(
-			items, items->size ? ",{\"role\":\"user\",\"content\":" : "{\"role\":\"user\",\"content\":");
+		text_literal(json_put(items, NULL), "{\"role\":\"user\",\"content\":");
 		text_add(items, json_raw(json, input));
 		text_char(items, '}');
 		return;
 	}
-	for (json_ref item = chat_first(json, input); item != JSON_NONE; item = json_next(json, item)) {
-		text_string(items, items->size ? "," : "");
-		text_add(items, json_raw(json, item));
-	}
+	for (json_ref item = chat_first(json, input); item != JSON_NONE; item = json_next(json, item))
+		text_add(json_put(items, NULL), json_raw(json, item));
 }
 
 static void write_whole_input(struct turn *turn, const struct json_parser *json)
