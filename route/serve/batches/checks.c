@@ -15,14 +15,6 @@
 
 /* ---- the body of a creation ---- */
 
-static struct slice walk_body(struct call *base, struct editor *editor)
-{
-	struct json_parser *json = call_parser(base);
-
-	return guard_parse(editor->guard, json, base->guard->content) ? edit_document(editor, json)
-								      : base->guard->content;
-}
-
 static void search_body(struct call *base)
 {
 	struct json_parser *json = call_parser(base);
@@ -71,7 +63,7 @@ enum call_step check_creation_body(struct call *base)
 		return call_refuse_memory(base);
 	if (err || !json_is(json, 0, JSON_OBJECT)) /* create_read() refuses it */
 		return CALL_NEXT;
-	return has_text(json) ? guard_start(base, walk_body, guard_body) : CALL_NEXT;
+	return has_text(json) ? guard_start(base, guard_walk_document, guard_body) : CALL_NEXT;
 }
 
 /* ---- its file ---- */

@@ -56,6 +56,15 @@ static inline struct json_parser *call_parser(const struct call *call)
 	return call->request->offloaded ? request_open_parser(call->request) : call->request->worker->json;
 }
 
+/* The guard_walk of content that is one JSON document. */
+static inline struct slice guard_walk_document(struct call *call, struct editor *editor)
+{
+	struct json_parser *json = call_parser(call);
+	struct slice content = call->guard->content;
+
+	return guard_parse(editor->guard, json, content) ? edit_document(editor, json) : content;
+}
+
 /* As call_offload(), with the thread's tools. The guard's refusal ends the call. */
 enum call_step guard_run(struct call *call, size_t bytes, guard_work *work, call_step_function *then);
 /* The same for work that searches few of its bytes, or none. */

@@ -175,8 +175,10 @@ static void leave_deployment(
 	visit_end(&session->provider.deployment_call, &end, request->worker);
 }
 
-void session_cancel_connect(struct realtime_session *session)
+void session_cancel_connect(struct call *call)
 {
+	struct realtime_session *session = session_of(call);
+
 	session->provider.candidate = session_candidate(session);
 	upstream_cancel(&session->provider.upstream);
 	leave_deployment(session, DEPLOYMENT_ABANDONED, NULL);

@@ -140,14 +140,6 @@ static void join_event(struct call *base)
 
 /* ---- the step ---- */
 
-static struct slice walk_content(struct call *call, struct editor *editor)
-{
-	struct json_parser *json = call_parser(call);
-
-	return guard_parse(editor->guard, json, call->guard->content) ? edit_document(editor, json)
-								      : call->guard->content;
-}
-
 static void check_event(struct call *base)
 {
 	struct part_call *call = part_call_of(base);
@@ -195,5 +187,5 @@ static enum call_step check(struct call *base)
 enum call_step part_guard_event(struct call *call)
 {
 	part_call_of(call)->part->forward = call->request->http->body;
-	return call_has_guardrails(call) ? guard_start(call, walk_content, check) : CALL_NEXT;
+	return call_has_guardrails(call) ? guard_start(call, guard_walk_document, check) : CALL_NEXT;
 }

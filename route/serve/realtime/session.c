@@ -262,11 +262,6 @@ static bool can_be_cut(const struct call *call)
 	return !session->end.cancels && session->client.state != SOCKET_CLOSED;
 }
 
-static void cancel(struct call *call)
-{
-	session_cancel_connect(session_of(call));
-}
-
 static void settle_use(struct call *call, struct limit_use *use)
 {
 	use->hosted = work(call) == WORK_UPSTREAM && session_of(call)->model->hosted;
@@ -285,7 +280,7 @@ static void begin_session(struct request *request)
 	static const struct call_kind kind = {.steps = steps,
 		.work = work,
 		.can_be_cut = can_be_cut,
-		.cancel = cancel,
+		.cancel = session_cancel_connect,
 		.accept_head = client_socket_accept_head,
 		.admit_again = session_admit_again,
 		.settle = settle_use,

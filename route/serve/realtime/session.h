@@ -198,7 +198,7 @@ struct slice realtime_upstream_name(const struct realtime_session *session, cons
 /* ---- connect.c ---- */
 
 call_step_function session_plan, session_connect, session_admit_again;
-void session_cancel_connect(struct realtime_session *session);
+void session_cancel_connect(struct call *call);
 
 /* ---- provider.c ---- */
 
