@@ -22,6 +22,7 @@ struct mcp_own_session {
 	struct mcp_feed *feed;
 	struct timer timer;
 	enum { OPENING, IN_USE, CLOSED } state;
+	bool has_met_conflict;
 };
 
 static void step_after(struct mcp_own_session *own, uint64_t wait_ns)
@@ -56,12 +57,17 @@ static bool on_feed_message(struct mcp_feed *feed, const struct mcp_message *mes
 	return true;
 }
 
+/*
+ * A session has one stream. At a 409 the server may not yet have seen the last call close it, so the call waits for the
+ * feed's next try. After a second one, another call has the stream, and hears the questions.
+ */
 static void on_feed_change(struct mcp_feed *feed, bool is_open)
 {
 	struct mcp_own_session *own = feed->owner;
 
-	(void)is_open;
-	if (own->state == OPENING)
+	if (!is_open && !own->has_met_conflict && feed->exchange && mcp_exchange_report(feed->exchange)->status == 409)
+		own->has_met_conflict = true;
+	else if (own->state == OPENING)
 		step_after(own, 0);
 }
 
