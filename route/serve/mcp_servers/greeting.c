@@ -1,6 +1,7 @@
 #include "route/serve/mcp_servers/greeting.h"
 
 #include "route/control/endpoints/endpoint_table.h"
+#include "route/serve/mcp_servers/personal.h"
 #include "route/serve/mcp_servers/view.h"
 
 enum { HEADING_BYTES_MAX = 256 };
@@ -14,13 +15,30 @@ uint64_t mcp_usable_servers(const struct project_settings *project, const struct
 	return servers;
 }
 
-static struct mcp_server *usable_server(const struct mcp_view *view, unsigned index)
+static bool allows_any(const struct mcp_view *view, unsigned index, const struct mcp_list *list)
 {
-	return project_may_reach(view->project, view->key, &view->project->servers[index])
-		       ? mcp_view_server(view, index)
-		       : NULL;
+	const struct mcp_server_settings *server = &view->project->servers[index];
+
+	for (unsigned i = 0; list && i < list->count; i++)
+		if (project_allows(view->project, view->key, server, mcp_entry_name(list, &list->entries[i])))
+			return true;
+	return false;
 }
 
+/* That a glob could match a name is not enough: one with an early wildcard could do so at every server. */
+static struct mcp_server *usable_server(const struct mcp_view *view, unsigned index)
+{
+	const struct mcp_server_settings *settings = &view->project->servers[index];
+	struct mcp_server *server =
+		project_may_reach(view->project, view->key, settings) ? mcp_view_server(view, index) : NULL;
+
+	if (!server || mcp_is_stranger(server) || project_allows(view->project, view->key, settings, SLICE_NONE) ||
+		allows_any(view, index, mcp_server_cached(server, MCP_TOOLS)->list))
+		return server;
+	return NULL;
+}
+
+/* A server that is down does not count, since a client that speaks only 2026-07-28 would lose the others too. */
 bool mcp_needs_sessions(struct request *request, const struct project_settings *project)
 {
 	const struct mcp_view view = mcp_view_of(request, project);
@@ -28,7 +46,8 @@ bool mcp_needs_sessions(struct request *request, const struct project_settings *
 	for (unsigned i = 0; i < project->server_count; i++) {
 		const struct mcp_server *server = usable_server(&view, i);
 
-		if (server && !project->servers[i].shared_session && mcp_server_may_keep_sessions(server))
+		if (server && !project->servers[i].shared_session &&
+			(mcp_server_keeps_sessions(server) || mcp_is_stranger(server)))
 			return true;
 	}
 	return false;

@@ -1,4 +1,4 @@
-"""Uses MCP projects with the official Python SDK, in both revisions, and prints what it saw as lines of JSON.
+"""Uses MCP projects with the official Python SDK, in both revisions and pinned to the newer, and prints what it saw as lines of JSON.
 
 usage: mcp_client.py KEY URL...
 """
@@ -12,7 +12,7 @@ import httpx2
 from mcp import Client, types
 from mcp.client.streamable_http import streamable_http_client
 
-MODES = {"2026-07-28": "auto", "2025-11-25": "legacy"}
+MODES = {"2026-07-28": "auto", "2025-11-25": "legacy", "pinned": "2026-07-28"}
 
 
 async def answer(_context: object, _params: object) -> types.ElicitResult:

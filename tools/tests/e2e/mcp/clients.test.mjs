@@ -12,8 +12,10 @@ const METHODS = fs.readFileSync(path.join(import.meta.dirname, "../../../../prot
   .matchAll(/\.name = SLICE_INIT\("(.*?)"\)/g).map(([, name]) => name).toArray();
 
 // It asks on the session's GET stream, as the official SDK does outside a request. Without that stream the question is lost.
-function askAside({ session }, method, params) {
+// The gateway waits 2 s at most for the stream. So if a slow machine has taken that long since `sentMs`, the server waits instead.
+async function askAside({ session }, { method, sentMs }, params) {
   const id = `aside-${session.pending.size}`;
+  if (performance.now() - sentMs > 1900) await eventually(() => session.stream, "the stream opens");
   if (!session.stream) return "no stream is open";
   session.stream.write(`event: message\ndata: ${JSON.stringify({ jsonrpc: "2.0", id, method, params })}\n\n`);
   return new Promise((resolve) => session.pending.set(id, ({ result, error }) => resolve(JSON.stringify(result ?? error))));
@@ -35,14 +37,15 @@ async function startCopy(name, revision) {
       tool("echo", (values) => JSON.stringify(values)),
       tool("count", (_, { session }) => String(session.count = (session.count ?? 0) + 1)),
       tool("ask", (_, call) => askWithin(call)),
-      tool("ask_aside", ({ method }, call) => askAside(call, method, FORM)),
+      tool("ask_aside", (values, call) => askAside(call, values, FORM)),
       tool("hold", (_, call) => (call.notify("notifications/progress", { progressToken: 1, progress: 0 }), call.closed.then(() => "Cancelled."))),
     ],
     prompts: [{ name: "greet", get: () => ({ messages: [] }) }],
     resources: ["db://schema", `docs://${name}`].map((uri) => ({ uri, name: uri, read })),
     resourceTemplates: [{ uriTemplate: `${name}://people/{who}`, name: "people", read }],
   });
-  server.intercept = ({ body }, response) => {
+  server.intercept = ({ method, body }, response) => {
+    if (server.refuses({ method, body })) return response.writeHead(409).end();
     const reply = (result, headers) => response.writeHead(200, { "content-type": "application/json", ...headers }).end(JSON.stringify({ jsonrpc: "2.0", id: body.id, result }));
     if (body?.method === "resources/read") return reply({ contents: [{ uri: body.params.uri, text: name }] });
     if (body?.method === "notifications/roots/list_changed") return server.stalled.push(response);
@@ -51,7 +54,7 @@ async function startCopy(name, revision) {
     response.end = (text) => end(text.replace('"result":{', `"result":{"instructions":"The rules of ${name}.",`));
     return false;
   };
-  return Object.assign(server, { stalled: [] });
+  return Object.assign(server, { stalled: [], refuses: () => false });
 }
 
 const readBy = async (client, uri) => {
@@ -101,7 +104,7 @@ const tests = {
   },
 
   async "a greeting has the instructions of the servers that the key may use"(world) {
-    for (const [key, names] of [["agent", ["old", "new"]], ["narrow", ["old"]]]) {
+    for (const [key, names] of [["agent", ["old", "new"]], ["narrow", ["old"]], ["starred", ["old"]]]) {
       const { result } = await new Client(world.base, "both", LEGACY, { key }).request("initialize", { protocolVersion: LEGACY, capabilities: {} });
       const expected = names.map((name) => `For the tools and prompts whose names begin with \`${name}_\`:\nThe rules of ${name}.`).join("\n\n");
       assert.deepEqual([result.instructions, (await discover(world, "both", key)).instructions], [expected, expected]);
@@ -140,12 +143,19 @@ const tests = {
   async "server/discover offers only legacy revisions where a client needs a session"(world) {
     const offersModern = async (...target) => (await discover(world, ...target)).supportedVersions.includes(MODERN);
     assert.deepEqual([await offersModern("both"), await offersModern("both", "modern"), await offersModern("modern"), await offersModern("shared")], [false, true, true, true]);
+    assert.ok(await offersModern("partly"), "a server that has never answered does not count");
   },
 
   async "a question on a server's GET stream reaches a client of 2026-07-28"(world) {
-    for (const [project, methods] of [["both", ["roots/list", "elicitation/create", "sampling/createMessage"]], ["shared", ["roots/list"]]]) {
+    for (const project of ["both", "shared"]) {
       const client = await world.connect(project, MODERN, { capabilities: { roots: {}, elicitation: {}, sampling: {} }, answer: (method) => ({ method }) });
-      for (const method of methods) assert.equal(await client.say("old_ask_aside", { method }), JSON.stringify({ method }), project);
+      const streamsClose = () => eventually(() => world.old.sessions.values().every(({ pending, stream }) => !pending.has("aside-0") || !stream), "the call's stream closes");
+      for (const method of ["roots/list", "elicitation/create", "sampling/createMessage"]) {
+        let conflicts = Number(project === "shared"); // as if the server had not yet seen the last call close its stream
+        world.old.refuses = (request) => request.method === "GET" && conflicts-- > 0;
+        assert.equal(await client.say("old_ask_aside", { method, sentMs: performance.now() }), JSON.stringify({ method }), project);
+        await streamsClose();
+      }
     }
   },
 
@@ -224,11 +234,12 @@ async function open(build) {
   const detecting = (pii_action) => ({ guardrails: { pii_detection_enabled: true, pii_action } });
   const world = await openMcpGateway(build, {
     shards: 1, drain_timeout_ms: 100,
-    keys: { agent: {}, narrow: { endpoints: ["both/old_*"] }, modern: { endpoints: ["both/new_*", "modern/*"] }, limited: { limits: { rph: 4 } },
+    keys: { agent: {}, starred: { endpoints: ["*/old_echo"] }, narrow: { endpoints: ["both/old_*"] }, modern: { endpoints: ["both/new_*", "modern/*"] }, limited: { limits: { rph: 4 } },
       blocked: detecting("block"), masked: detecting("mask") },
     projects: {
       both: Object.entries(servers).map(([name, server]) => ({ name, server })),
       modern: { max_streams: 4, servers: [{ name: "new", server: servers.new }] },
+      partly: [{ name: "new", server: servers.new }, { name: "down", server: { url: "http://127.0.0.1:1/mcp", close() {} } }],
       shared: [{ name: "old", server: servers.old, shared_session: true }],
     },
   });

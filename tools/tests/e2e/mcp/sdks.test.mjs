@@ -182,6 +182,21 @@ const tests = Object.fromEntries([MODERN, LEGACY].flatMap((revision) => Object.e
     assert.deepEqual(ofPython.find((line) => line.url === urlOf(name) && line.revision === revision).seen, expected(revision, serverRevision))],
 ])));
 
+tests["Python's pinned client uses every server"] = ({ urlOf, ofPython }) => {
+  for (const [name, [serverRevision]] of Object.entries(SERVERS))
+    assert.deepEqual(ofPython.find((line) => line.url === urlOf(name) && line.revision === "pinned").seen, { ...expected(MODERN, serverRevision), revision: MODERN });
+};
+
+tests["TypeScript's pinned client connects unless a legacy server has sessions of each client's own"] = async ({ urlOf }) => {
+  const listed = async (project) => {
+    const client = new modernClient.Client(INFO, { versionNegotiation: { mode: { pin: MODERN } } });
+    await client.connect(new modernClient.StreamableHTTPClientTransport(new URL(urlOf(project)), REQUEST));
+    return (await client.listTools().finally(() => client.close())).tools.length;
+  };
+  assert.deepEqual([await listed("typescript-modern"), await listed("shared")], [2, 2]);
+  await assert.rejects(listed("typescript-legacy"), /Unsupported protocol version/);
+};
+
 tests["Python's legacy client is told why a call is refused, and goes on"] = async ({ urlOf }) => {
   const { code, stdout, stderr } = await run(`${TESTS}/python`, [`${TESTS}/clients/mcp_refused.py`, urlOf("typescript-legacy"), ...Object.keys(REFUSED).map(secretOf)]);
   assert.equal(code, 0, stderr);
@@ -193,7 +208,10 @@ async function open(build) {
   const names = Object.keys(servers);
   const front = await openMcpGateway(build, {
     keys: { agent: {}, ...REFUSED },
-    projects: Object.fromEntries(names.map((name) => [name, [{ name: "s", server: servers[name], price: { per_call_usd: 0.001 } }]])),
+    projects: {
+      ...Object.fromEntries(names.map((name) => [name, [{ name: "s", server: servers[name], price: { per_call_usd: 0.001 } }]])),
+      shared: [{ name: "s", server: servers["typescript-legacy"], shared_session: true }],
+    },
   });
   const urlOf = (name) => `${front.base}/mcp/${name}`;
   // A list does not wait long for a server that is still starting.
