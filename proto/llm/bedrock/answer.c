@@ -215,14 +215,9 @@ int bedrock_read_answer(const struct json_parser *p, struct chat *chat, struct c
 
 static int read_start(struct chat_reader *reader, const struct json_parser *p, json_ref body, struct chat_sink *sink)
 {
-	struct chat_event event = {.kind = CHAT_EVENT_START, .error = JSON_NONE};
-
 	(void)p;
 	(void)body;
-	if (reader->started)
-		return 0; /* never two beginnings */
-	reader->started = true;
-	sink->event(sink, &event);
+	chat_send_start(reader, sink, SLICE_NONE);
 	return 0;
 }
 

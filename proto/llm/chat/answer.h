@@ -169,6 +169,9 @@ void chat_tell_finish(const struct chat_telling *t, enum chat_finish finish);
 void chat_tell_signature(struct chat_reader *reader, struct chat_sink *sink, struct slice piece);
 void chat_tell_arguments(struct chat_reader *reader, struct chat_sink *sink, struct slice piece);
 
+/* Sends the start event of a stream with one choice, unless it has been sent. */
+void chat_send_start(struct chat_reader *reader, struct chat_sink *sink, struct slice id);
+
 /* Whether at least `at_least` choices began, and each of them has a finish reason. */
 bool chat_all_ended(const struct chat_reader *reader, unsigned at_least);
 

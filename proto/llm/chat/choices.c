@@ -140,6 +140,14 @@ void chat_tell_arguments(struct chat_reader *reader, struct chat_sink *sink, str
 	sink->event(sink, &(struct chat_event){.kind = CHAT_EVENT_ARGUMENTS, .text = piece, .error = JSON_NONE});
 }
 
+void chat_send_start(struct chat_reader *reader, struct chat_sink *sink, struct slice id)
+{
+	if (reader->started)
+		return;
+	reader->started = true;
+	sink->event(sink, &(struct chat_event){.kind = CHAT_EVENT_START, .id = id, .error = JSON_NONE});
+}
+
 bool chat_all_ended(const struct chat_reader *reader, unsigned at_least)
 {
 	return reader->ended == reader->begun && (unsigned)__builtin_popcount(reader->begun) >= at_least;

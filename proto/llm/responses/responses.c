@@ -149,19 +149,14 @@ static const struct {
 	{"response.mcp_call_arguments.delta", CHAT_EVENT_ARGUMENTS},
 };
 
-static void tell(struct chat_sink *sink, const struct chat_event *event)
-{
-	sink->event(sink, event);
-}
-
 static void read_end(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
 {
 	json_ref response = json_member(p, 0, SLICE("response"));
 
 	read_usage(p, response, &reader->usage);
-	tell(sink, &(struct chat_event){
+	sink->event(sink, &(struct chat_event){
 			   .kind = CHAT_EVENT_FINISH, .finish = read_finish(p, response), .error = JSON_NONE});
-	tell(sink, &(struct chat_event){.kind = CHAT_EVENT_END, .error = JSON_NONE});
+	sink->event(sink, &(struct chat_event){.kind = CHAT_EVENT_END, .error = JSON_NONE});
 }
 
 /* An `error` event has its members at its root, or in an object of their own. */
@@ -170,19 +165,7 @@ static void read_error(const struct json_parser *p, struct chat_sink *sink)
 	json_ref response = json_member(p, 0, SLICE("response"));
 	json_ref error = json_member(p, response == JSON_NONE ? 0 : response, SLICE("error"));
 
-	tell(sink, &(struct chat_event){.kind = CHAT_EVENT_ERROR, .error = chat_given(p, error) ? error : 0});
-}
-
-static void read_start(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
-{
-	json_ref response = json_member(p, 0, SLICE("response"));
-
-	if (reader->started)
-		return;
-	reader->started = true;
-	tell(sink, &(struct chat_event){.kind = CHAT_EVENT_START,
-			   .id = chat_member_text(p, response, SLICE("id")),
-			   .error = JSON_NONE});
+	sink->event(sink, &(struct chat_event){.kind = CHAT_EVENT_ERROR, .error = chat_given(p, error) ? error : 0});
 }
 
 /* What a reasoning item holds for its provider to have back. */
@@ -198,7 +181,7 @@ static int read_sealed(struct chat_reader *reader, const struct json_parser *p, 
 		event.text = responses_signature(p, item, reader->arena);
 	}
 	if (event.text.size)
-		tell(sink, &event);
+		sink->event(sink, &event);
 	return event.text.data ? 0 : -ENOMEM;
 }
 
@@ -207,7 +190,7 @@ static void read_annotation(const struct json_parser *p, struct chat_sink *sink)
 	struct chat_citation citation;
 
 	if (chat_openai_read_annotation(p, json_member(p, 0, SLICE("annotation")), &citation))
-		tell(sink, &(struct chat_event){.kind = CHAT_EVENT_CITATION, .citation = &citation, .error = JSON_NONE});
+		sink->event(sink, &(struct chat_event){.kind = CHAT_EVENT_CITATION, .citation = &citation, .error = JSON_NONE});
 }
 
 /* Some servers send a call's arguments only when it is done. */
@@ -233,8 +216,7 @@ static void read_summary_part(const struct json_parser *p, struct chat_sink *sin
 	uint64_t index = 0;
 
 	if (openai_read_figure(p, 0, SLICE("summary_index"), &index) && index)
-		tell(sink,
-			&(struct chat_event){.kind = CHAT_EVENT_THINKING, .text = SLICE("\n\n"), .error = JSON_NONE});
+		chat_send_text(sink, CHAT_EVENT_THINKING, SLICE("\n\n"));
 }
 
 /* Of the items only calls are content as they open. */
@@ -250,7 +232,7 @@ static void read_item(struct chat_reader *reader, const struct json_parser *p, s
 		return;
 	reader->arguments_seen = false;
 	reader->tool_count++;
-	tell(sink, &event);
+	sink->event(sink, &event);
 }
 
 int responses_read_event(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
@@ -262,19 +244,16 @@ int responses_read_event(struct chat_reader *reader, const struct json_parser *p
 		return -EPROTO;
 	read_number(reader, p);
 	for (size_t i = 0; i < sizeof(deltas) / sizeof(deltas[0]); i++) {
-		struct chat_event event = {.kind = deltas[i].kind, .error = JSON_NONE};
-
 		if (!slice_equal(type, slice_of_string(deltas[i].type)))
 			continue;
-		event.text = chat_member_text(p, 0, SLICE("delta"));
-		if (event.kind == CHAT_EVENT_ARGUMENTS)
-			chat_tell_arguments(reader, sink, event.text);
-		else if (event.text.size)
-			tell(sink, &event);
+		if (deltas[i].kind == CHAT_EVENT_ARGUMENTS)
+			chat_tell_arguments(reader, sink, chat_member_text(p, 0, SLICE("delta")));
+		else
+			chat_send_text(sink, deltas[i].kind, chat_member_text(p, 0, SLICE("delta")));
 		return 0;
 	}
 	if (slice_equal(type, SLICE("response.created")))
-		read_start(reader, p, sink);
+		chat_send_start(reader, sink, chat_member_text(p, json_member(p, 0, SLICE("response")), SLICE("id")));
 	else if (slice_equal(type, SLICE("response.output_item.added")))
 		read_item(reader, p, sink);
 	else if (slice_equal(type, SLICE("response.output_item.done")))
