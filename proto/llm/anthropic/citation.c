@@ -1,4 +1,5 @@
 /* A citation as a text block of Messages has it. */
+#include "core/json_write.h"
 #include "proto/llm/anthropic/anthropic.h"
 #include "proto/llm/chat/signature.h"
 
@@ -22,10 +23,8 @@ static const struct {
 
 static void write_number(struct text *t, const char *key, uint64_t number)
 {
-	if (!key)
-		return;
-	chat_write_json(t, slice_of_string(key), SLICE(""));
-	text_u64(t, number);
+	if (key)
+		json_put_u64(t, key, number);
 }
 
 void anthropic_write_citation(struct text *t, const struct chat_citation *citation)
@@ -39,8 +38,7 @@ void anthropic_write_citation(struct text *t, const struct chat_citation *citati
 	if (forms[source].address)
 		chat_write_text(t, slice_of_string(forms[source].address),
 			citation->address.data ? citation->address : SLICE(""));
-	chat_write_json(t, slice_of_string(forms[source].title), SLICE(""));
-	text_json_or_null(t, citation->title);
+	json_put_text_or_null(t, forms[source].title, citation->title);
 	write_number(t, forms[source].number, citation->number);
 	write_number(t, forms[source].from, citation->from);
 	write_number(t, forms[source].to, citation->to);

@@ -1,13 +1,7 @@
 /* Writes a chat as a request in Anthropic's dialect (Messages). */
+#include "core/json_write.h"
 #include "proto/llm/anthropic/anthropic.h"
 #include "proto/llm/chat/turns.h"
-
-static void separate(struct text *t, bool *first)
-{
-	if (!*first)
-		text_char(t, ',');
-	*first = false;
-}
 
 static void close_block(struct text *t, const struct chat_part *part)
 {
@@ -150,13 +144,12 @@ static void write_choice(const struct chat *chat, struct text *t)
 
 static void write_tools(const struct chat *chat, struct text *t)
 {
-	bool first = true;
-
 	if (!chat->tools)
 		return;
 	text_literal(t, ",\"tools\":[");
 	for (const struct chat_tool *tool = chat->tools; tool; tool = tool->next) {
-		separate(t, &first);
+		if (tool != chat->tools)
+			text_char(t, ',');
 		text_literal(t, "{\"name\":");
 		text_json(t, tool->name);
 		chat_write_description(t, tool->description, tool->escaped);
@@ -211,13 +204,10 @@ static void write_output(const struct chat *chat, struct text *t)
 	if (!effort.data && !schema)
 		return;
 	text_literal(t, ",\"output_config\":{");
-	if (effort.data) {
-		text_literal(t, "\"effort\":");
-		text_json(t, effort);
-	}
+	if (effort.data)
+		json_put_text(t, "effort", effort);
 	if (schema) {
-		text_string(t,
-			effort.data ? ",\"format\":{\"type\":\"json_schema\"" : "\"format\":{\"type\":\"json_schema\"");
+		text_literal(json_put(t, "format"), "{\"type\":\"json_schema\"");
 		chat_write_json(t, SLICE("schema"), chat->schema);
 		text_char(t, '}');
 	}

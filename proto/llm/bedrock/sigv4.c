@@ -70,12 +70,6 @@ int sigv4_hash(const struct iovec *pieces, unsigned count, char hex[static SIGV4
 
 /* ---- the canonical request ----------------------------------------------------------------------------------- */
 
-static bool is_plain(unsigned char c)
-{
-	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '.' ||
-	       c == '_' || c == '~' || c == '/';
-}
-
 /* The path is encoded once more than it is sent: "%3A" is signed as "%253A". */
 static void hash_path(struct hash *h, struct slice path)
 {
@@ -85,7 +79,7 @@ static void hash_path(struct hash *h, struct slice path)
 		unsigned char c = (unsigned char)path.data[i];
 		const char code[] = {'%', "0123456789ABCDEF"[c >> 4], "0123456789ABCDEF"[c & 15]};
 
-		if (is_plain(c))
+		if (slice_is_alnum_or(slice_of(&c, 1), "-._~/"))
 			continue;
 		hash_add(h, slice_of(path.data + from, i - from));
 		hash_add(h, slice_of(code, sizeof(code)));

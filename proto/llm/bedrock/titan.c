@@ -6,12 +6,7 @@
 /* The models before version 2 take nothing but the text. */
 static bool has_one_size(struct slice model)
 {
-	static const struct slice older[] = {{"titan-embed-text-v1", 19}, {"titan-embed-g1", 14}};
-
-	for (size_t i = 0; i < sizeof(older) / sizeof(older[0]); i++)
-		if (memmem(model.data, model.size, older[i].data, older[i].size))
-			return true;
-	return false;
+	return slice_contains(model, SLICE("titan-embed-text-v1")) || slice_contains(model, SLICE("titan-embed-g1"));
 }
 
 static int write_request(const struct json_parser *p, const struct embeddings *request, struct slice model,

@@ -1,4 +1,5 @@
 /* Writes a chat as a request in Bedrock's dialect: tools and options; the conversation is messages.c's. */
+#include "core/json_write.h"
 #include "proto/llm/bedrock/bedrock.h"
 
 /* Members that only models of one vendor have go apart from the others; those of Anthropic's are known here. */
@@ -101,12 +102,9 @@ struct members {
 
 static void add_member(struct members *m, const char *name, struct slice json)
 {
-	text_string(m->t, m->open ? "," : m->object);
+	text_string(m->t, m->open ? "" : m->object);
 	m->open = true;
-	text_char(m->t, '"');
-	text_string(m->t, name);
-	text_literal(m->t, "\":");
-	text_add(m->t, json);
+	text_add(json_put(m->t, name), json);
 }
 
 static void close_members(struct members *m)
@@ -153,12 +151,10 @@ static void write_stops(struct chat *chat, struct members *m)
 static void write_inference(struct chat *chat, const struct chat_target *target, struct text *t)
 {
 	struct members m = {.t = t, .object = ",\"inferenceConfig\":{"};
-	char memory[24];
-	struct text number = text_over(memory, sizeof(memory));
 
 	if (chat->max_tokens) {
-		text_i64(&number, chat->max_tokens);
-		add_member(&m, "maxTokens", text_slice(&number));
+		add_member(&m, "maxTokens", SLICE(""));
+		text_i64(t, chat->max_tokens);
 	}
 	write_sampling(chat, target, &m);
 	write_stops(chat, &m);

@@ -155,37 +155,32 @@ void chat_drop_verbosity(struct chat *chat)
 		chat_drop(chat, chat->verbosity_param);
 }
 
-#define STATIC_SLICE(literal)                                                                                          \
-	{                                                                                                              \
-		"" literal, sizeof(literal) - 1                                                                        \
-	}
-
 static const struct {
 	struct slice capability, message;
 } needs[CHAT_NEEDS] = {
-	{STATIC_SLICE("tools"), STATIC_SLICE("This model takes no tools. Leave them out, or use another model.")},
-	{STATIC_SLICE("forced_tools"),
-		STATIC_SLICE(
+	{SLICE_INIT("tools"), SLICE_INIT("This model takes no tools. Leave them out, or use another model.")},
+	{SLICE_INIT("forced_tools"),
+		SLICE_INIT(
 			"This model cannot be forced to use a tool. Leave the choice to it, or use another model.")},
-	{STATIC_SLICE("vision"), STATIC_SLICE("This model takes no images. Leave them out, or use another model.")},
-	{STATIC_SLICE("audio_input"), STATIC_SLICE("This model takes no audio. Leave it out, or use another model.")},
-	{STATIC_SLICE("files"), STATIC_SLICE("This model takes no files. Leave them out, or use another model.")},
-	{STATIC_SLICE("json_object"),
-		STATIC_SLICE("This model has no JSON mode. Ask with a schema ('json_schema'), or use another model.")},
-	{STATIC_SLICE("json_schema"),
-		STATIC_SLICE("This model cannot follow a schema. Leave it out, or use another model.")},
-	{STATIC_SLICE("logprobs"), STATIC_SLICE("This model gives no log probabilities. Use another model for them.")},
-	{STATIC_SLICE("n"), STATIC_SLICE("This model returns only one choice. Set it to 1, or use another model.")},
-	{STATIC_SLICE("prefill"),
-		STATIC_SLICE("This model cannot continue a response: the last message has to be the user's.")},
+	{SLICE_INIT("vision"), SLICE_INIT("This model takes no images. Leave them out, or use another model.")},
+	{SLICE_INIT("audio_input"), SLICE_INIT("This model takes no audio. Leave it out, or use another model.")},
+	{SLICE_INIT("files"), SLICE_INIT("This model takes no files. Leave them out, or use another model.")},
+	{SLICE_INIT("json_object"),
+		SLICE_INIT("This model has no JSON mode. Ask with a schema ('json_schema'), or use another model.")},
+	{SLICE_INIT("json_schema"),
+		SLICE_INIT("This model cannot follow a schema. Leave it out, or use another model.")},
+	{SLICE_INIT("logprobs"), SLICE_INIT("This model gives no log probabilities. Use another model for them.")},
+	{SLICE_INIT("n"), SLICE_INIT("This model returns only one choice. Set it to 1, or use another model.")},
+	{SLICE_INIT("prefill"),
+		SLICE_INIT("This model cannot continue a response: the last message has to be the user's.")},
 	{{NULL, 0},
-		STATIC_SLICE("This model's provider does not know this kind of tool, such as another's web search. "
+		SLICE_INIT("This model's provider does not know this kind of tool, such as another's web search. "
 "Leave it out, send functions with a schema, or use another model.")},
-	{{NULL, 0}, STATIC_SLICE("This model's provider does not know a part of this message. Send text and images.")},
-	{{NULL, 0}, STATIC_SLICE("This model cannot respond with audio. Ask for text.")},
-	{{NULL, 0}, STATIC_SLICE("This model's provider lacks this option. Leave it out, or use another model.")},
-	{{NULL, 0}, STATIC_SLICE("This model cannot respond with images. Ask for text, or use another model.")},
-	{{NULL, 0}, STATIC_SLICE("This model cannot read a file by URL. Send the file itself, or use another model.")},
+	{{NULL, 0}, SLICE_INIT("This model's provider does not know a part of this message. Send text and images.")},
+	{{NULL, 0}, SLICE_INIT("This model cannot respond with audio. Ask for text.")},
+	{{NULL, 0}, SLICE_INIT("This model's provider lacks this option. Leave it out, or use another model.")},
+	{{NULL, 0}, SLICE_INIT("This model cannot respond with images. Ask for text, or use another model.")},
+	{{NULL, 0}, SLICE_INIT("This model cannot read a file by URL. Send the file itself, or use another model.")},
 };
 
 int chat_check(const struct chat *chat, uint32_t has, struct api_problem *problem)
@@ -212,10 +207,8 @@ static void print_name(struct slice name, struct text *list)
 {
 	for (size_t i = 0; i < name.size; i++) {
 		char c = name.data[i];
-		bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
-			     c == '-' || c == '.';
 
-		text_char(list, plain ? c : '?');
+		text_char(list, slice_is_alnum_or(slice_of(&c, 1), "_-.") ? c : '?');
 	}
 }
 
@@ -238,10 +231,10 @@ void chat_print_dropped(const struct chat *chat, struct text *list)
 
 static const struct slice finishes[] = {
 	[CHAT_FINISH_NONE] = {NULL, 0},
-	[CHAT_FINISH_STOP] = STATIC_SLICE("stop"),
-	[CHAT_FINISH_LENGTH] = STATIC_SLICE("length"),
-	[CHAT_FINISH_TOOLS] = STATIC_SLICE("tool_calls"),
-	[CHAT_FINISH_FILTER] = STATIC_SLICE("content_filter"),
+	[CHAT_FINISH_STOP] = SLICE_INIT("stop"),
+	[CHAT_FINISH_LENGTH] = SLICE_INIT("length"),
+	[CHAT_FINISH_TOOLS] = SLICE_INIT("tool_calls"),
+	[CHAT_FINISH_FILTER] = SLICE_INIT("content_filter"),
 };
 
 struct slice chat_finish_name(enum chat_finish finish)
@@ -350,10 +343,10 @@ unsigned chat_effort_budget(struct slice effort)
 }
 
 static const struct slice knob_names[CHAT_KNOBS] = {
-	[CHAT_SEED] = STATIC_SLICE("seed"),
-	[CHAT_TOP_K] = STATIC_SLICE("top_k"),
-	[CHAT_FREQUENCY_PENALTY] = STATIC_SLICE("frequency_penalty"),
-	[CHAT_PRESENCE_PENALTY] = STATIC_SLICE("presence_penalty"),
+	[CHAT_SEED] = SLICE_INIT("seed"),
+	[CHAT_TOP_K] = SLICE_INIT("top_k"),
+	[CHAT_FREQUENCY_PENALTY] = SLICE_INIT("frequency_penalty"),
+	[CHAT_PRESENCE_PENALTY] = SLICE_INIT("presence_penalty"),
 };
 
 enum chat_knob chat_knob_of(struct slice name)

@@ -108,16 +108,11 @@ static int read_dimensions(const struct json_parser *p, struct embeddings *reque
 static void note_rest(const struct json_parser *p, struct chat *dropped)
 {
 	static const char *const known[] = {
-		"model", "input", "encoding_format", "dimensions", "input_type", "x-routing-hints", "x-fallback-chain", EMBEDDINGS_GEMINI_OPTIONS};
-	size_t i;
+		"model", "input", "encoding_format", "dimensions", "input_type", "x-routing-hints", "x-fallback-chain", EMBEDDINGS_GEMINI_OPTIONS, NULL};
 
-	for (json_ref m = json_first(p, 0); m != JSON_NONE; m = json_next(p, m)) {
-		for (i = 0; i < sizeof(known) / sizeof(known[0]); i++)
-			if (slice_equal(json_key(p, m), slice_of_string(known[i])))
-				break;
-		if (i == sizeof(known) / sizeof(known[0]) && chat_given(p, m))
+	for (json_ref m = json_first(p, 0); m != JSON_NONE; m = json_next(p, m))
+		if (!slice_is_among(json_key(p, m), known) && chat_given(p, m))
 			chat_drop(dropped, json_key(p, m));
-	}
 }
 
 int embeddings_read_request(
@@ -259,12 +254,10 @@ bool embeddings_want_base64(const struct json_parser *p)
 
 uint32_t embeddings_count_numbers(const struct json_parser *p)
 {
-	json_ref data = json_member(p, 0, SLICE("data")), first = chat_first(p, data), numbers;
+	json_ref data = json_member(p, 0, SLICE("data"));
+	json_ref numbers = json_member(p, chat_first(p, data), SLICE("embedding"));
 
-	if (first == JSON_NONE || json_type(p, first) != JSON_OBJECT)
-		return 0;
-	numbers = json_member(p, first, SLICE("embedding"));
-	return numbers != JSON_NONE && json_type(p, numbers) == JSON_ARRAY ? json_count(p, data) : 0;
+	return json_is(p, numbers, JSON_ARRAY) ? json_count(p, data) : 0;
 }
 
 static json_ref vectors(const struct json_parser *p)

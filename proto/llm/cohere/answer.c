@@ -3,31 +3,12 @@
 
 bool cohere_finish(struct slice finish_reason, enum chat_finish *finish)
 {
-	static const struct {
-		struct slice reason;
-		enum chat_finish finish;
-	} table[] = {
-		{{"COMPLETE", 8}, CHAT_FINISH_STOP},
-		{{"STOP_SEQUENCE", 13}, CHAT_FINISH_STOP},
-		{{"MAX_TOKENS", 10}, CHAT_FINISH_LENGTH},
-		{{"TOOL_CALL", 9}, CHAT_FINISH_TOOLS},
-	};
-
-	*finish = finish_reason.data ? CHAT_FINISH_STOP : CHAT_FINISH_NONE;
-	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++)
-		if (slice_equal(finish_reason, table[i].reason))
-			*finish = table[i].finish;
+	*finish = finish_reason.data ? CHAT_FINISH_STOP : CHAT_FINISH_NONE; /* COMPLETE, STOP_SEQUENCE and any other */
+	if (slice_equal(finish_reason, SLICE("MAX_TOKENS")))
+		*finish = CHAT_FINISH_LENGTH;
+	if (slice_equal(finish_reason, SLICE("TOOL_CALL")))
+		*finish = CHAT_FINISH_TOOLS;
 	return !slice_equal(finish_reason, SLICE("ERROR")) && !slice_equal(finish_reason, SLICE("TIMEOUT"));
-}
-
-bool cohere_read_billed(const struct json_parser *p, json_ref billed, struct usage *usage)
-{
-	struct usage found = {.present = true};
-
-	if (!openai_read_figure(p, billed, SLICE("input_tokens"), &found.prompt_tokens) || !found.prompt_tokens)
-		return false;
-	*usage = found;
-	return true;
 }
 
 /* What is billed is less than what was read, since the provider's own preamble is free; where it is not said, all is.

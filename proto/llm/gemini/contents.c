@@ -3,6 +3,7 @@
  * of their own, since the provider counts them. A result names its call's function, which only the call tells, so calls
  * are kept by id.
  */
+#include "proto/llm/gemini/client.h"
 #include "proto/llm/gemini/gemini.h"
 #include "proto/llm/chat/media_type.h"
 #include "proto/llm/chat/turns.h"
@@ -23,7 +24,7 @@ struct writing {
 	struct calls calls;
 	bool wants_signatures; /* the model refuses calls of its own that carry none */
 	bool signs_all;        /* and, if it makes images, every image and the first text of its turns */
-	bool first_content, in_content, first_part, call_signed;
+	bool first_content, in_content, call_signed;
 	bool text_unsigned, in_model_turn;
 };
 
@@ -50,13 +51,6 @@ static const struct chat_part **slot_of(struct calls *calls, struct slice id)
 }
 
 /* ---- parts -------------------------------------------------------------------------------------------------- */
-
-static void open_part(struct writing *w)
-{
-	if (!w->first_part)
-		text_char(w->t, ',');
-	w->first_part = false;
-}
 
 /* What comes from elsewhere has no signature. For that the provider documents a word that it takes instead. */
 static void write_signature(struct writing *w, struct slice signature, bool wanted)
@@ -90,7 +84,7 @@ static struct slice type_of_link(const struct writing *w, const struct chat_part
 
 static void write_media(struct writing *w, const struct chat_part *part)
 {
-	open_part(w);
+	gemini_separate(w->t);
 	if (part->data.data) {
 		write_inline(w, part);
 		return;
@@ -105,7 +99,7 @@ static void write_text(struct writing *w, const struct chat_part *part)
 {
 	if (!part->text.size)
 		return;
-	open_part(w);
+	gemini_separate(w->t);
 	text_literal(w->t, "{\"text\":");
 	chat_write_string(w->t, part->text, part->escaped);
 	write_signature(w, SLICE_NONE, w->text_unsigned);
@@ -129,7 +123,7 @@ static void write_call_names(struct writing *w, const struct chat_part *call)
 static void write_call(struct writing *w, const struct chat_part *part)
 {
 	*slot_of(&w->calls, part->id) = part;
-	open_part(w);
+	gemini_separate(w->t);
 	text_literal(w->t, "{\"functionCall\":{");
 	write_call_names(w, part);
 	chat_write_json(w->t, SLICE("args"), part->arguments);
@@ -188,7 +182,7 @@ static int write_result(struct writing *w, const struct chat_part *part)
 
 	if (!call)
 		return -EINVAL;
-	open_part(w);
+	gemini_separate(w->t);
 	text_literal(w->t, "{\"functionResponse\":{");
 	write_call_names(w, call);
 	text_literal(w->t, ",\"response\":");
@@ -237,7 +231,6 @@ static void open_content(struct writing *w, const struct chat_turns *turns)
 		w->t, turns->role == CHAT_USER ? "{\"role\":\"user\",\"parts\":[" : "{\"role\":\"model\",\"parts\":[");
 	w->in_content = true;
 	w->first_content = false;
-	w->first_part = true;
 	w->call_signed = false;
 	w->in_model_turn = turns->role != CHAT_USER;
 	w->text_unsigned = w->signs_all && w->in_model_turn;
@@ -278,8 +271,8 @@ static void write_system(struct writing *w)
 {
 	struct chat_turn_part at = {0};
 	struct chat_turns turns;
+	bool first = true;
 
-	w->first_part = true;
 	w->text_unsigned = false;
 	chat_turns_open(&turns, w->chat, true, is_told);
 	if (!chat_next_turn(&turns))
@@ -287,10 +280,11 @@ static void write_system(struct writing *w)
 	for (const struct chat_part *part; (part = chat_next_part(&turns, &at));) {
 		if (part->kind != CHAT_TEXT)
 			continue;
-		text_string(w->t, w->first_part ? ",\"systemInstruction\":{\"parts\":[" : "");
+		text_string(w->t, first ? ",\"systemInstruction\":{\"parts\":[" : "");
+		first = false;
 		write_part(w, part);
 	}
-	text_string(w->t, w->first_part ? "" : "]}");
+	text_string(w->t, first ? "" : "]}");
 }
 
 int gemini_write_contents(

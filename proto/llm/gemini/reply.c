@@ -5,6 +5,7 @@
  * Google's libraries forget a whole turn if one chunk of it has no part. So every candidate has one, if only an empty
  * text.
  */
+#include "core/json_write.h"
 #include "proto/llm/gemini/client.h"
 
 #include "core/arena_text.h"
@@ -85,12 +86,6 @@ static void close_candidate(struct text *t, uint32_t choice, enum chat_finish fi
 	text_char(t, '}');
 }
 
-static void write_count(struct text *t, struct slice name, uint64_t tokens)
-{
-	gemini_write_key(t, name);
-	text_u64(t, tokens);
-}
-
 /* Google counts thoughts beside the answer. */
 static void write_usage(struct text *t, const struct usage *usage)
 {
@@ -98,13 +93,13 @@ static void write_usage(struct text *t, const struct usage *usage)
 		usage->reasoning_tokens < usage->completion_tokens ? usage->reasoning_tokens : usage->completion_tokens;
 
 	text_literal(t, ",\"usageMetadata\":{");
-	write_count(t, SLICE("promptTokenCount"), usage->prompt_tokens);
-	write_count(t, SLICE("candidatesTokenCount"), usage->completion_tokens - thoughts);
-	write_count(t, SLICE("totalTokenCount"), usage->prompt_tokens + usage->completion_tokens);
+	json_put_u64(t, "promptTokenCount", usage->prompt_tokens);
+	json_put_u64(t, "candidatesTokenCount", usage->completion_tokens - thoughts);
+	json_put_u64(t, "totalTokenCount", usage->prompt_tokens + usage->completion_tokens);
 	if (usage->cached_tokens)
-		write_count(t, SLICE("cachedContentTokenCount"), usage->cached_tokens);
+		json_put_u64(t, "cachedContentTokenCount", usage->cached_tokens);
 	if (thoughts)
-		write_count(t, SLICE("thoughtsTokenCount"), thoughts);
+		json_put_u64(t, "thoughtsTokenCount", thoughts);
 	text_char(t, '}');
 }
 

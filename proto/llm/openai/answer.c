@@ -21,11 +21,6 @@ static void read_timings(const struct json_parser *p, json_ref timings, struct u
 		*usage = u;
 }
 
-static void read_usage(const struct json_parser *p, json_ref value, struct usage *usage)
-{
-	openai_read_usage(p, value, false, usage);
-}
-
 static uint64_t text_bytes(const struct json_parser *p, json_ref value)
 {
 	struct slice raw;
@@ -46,12 +41,7 @@ static uint64_t text_bytes(const struct json_parser *p, json_ref value)
 
 static bool is_true_like(const struct json_parser *p, json_ref value)
 {
-	enum json_type type;
-
-	if (value == JSON_NONE)
-		return false;
-	type = json_type(p, value);
-	return type != JSON_NULL && type != JSON_FALSE;
+	return value != JSON_NONE && json_type(p, value) != JSON_NULL && json_type(p, value) != JSON_FALSE;
 }
 
 /* What the choices of an answer or a chunk hold. */
@@ -154,7 +144,7 @@ int openai_read_answer(const struct json_parser *p, struct api_answer *answer)
 	answer->finish_reason = found.finish_reason;
 	answer->calls = found.calls;
 	answer->hollow = !found.bytes && !found.has_text;
-	read_usage(p, usage, &answer->usage);
+	openai_read_usage(p, usage, false, &answer->usage);
 	read_timings(p, timings, &answer->usage);
 	read_tier(p, tier, &answer->usage);
 	return is_true_like(p, error) || found.error != JSON_NONE ? -EPROTO : 0;
@@ -237,9 +227,9 @@ int openai_read_chunk(const struct json_parser *p, struct api_chunk *chunk)
 	chunk->has_text = found.has_text;
 	chunk->calls = found.calls;
 	chunk->content = chunk->output_bytes > 0;
-	read_usage(p, chunk->usage_value, &chunk->usage);
+	openai_read_usage(p, chunk->usage_value, false, &chunk->usage);
 	if (groq != JSON_NONE && !chunk->usage.present)
-		read_usage(p, json_member(p, groq, SLICE("usage")), &chunk->usage);
+		openai_read_usage(p, json_member(p, groq, SLICE("usage")), false, &chunk->usage);
 	if (groq != JSON_NONE && is_true_like(p, json_member(p, groq, SLICE("error"))))
 		chunk->error = json_member(p, groq, SLICE("error"));
 	read_timings(p, timings, &chunk->usage);

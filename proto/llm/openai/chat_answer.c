@@ -1,4 +1,5 @@
 /* Whole answers in OpenAI's dialect (chat completions), read into the form of a chat and written from it. */
+#include "core/json_write.h"
 #include "proto/llm/openai/chat.h"
 
 int chat_openai_each_text(const struct json_parser *p, json_ref content, chat_openai_tell *tell, void *context)
@@ -204,14 +205,10 @@ static bool write_joined(struct text *t, const struct chat_parts *parts, enum ch
 
 void chat_openai_write_place(struct text *t, uint32_t after_calls, size_t from_byte)
 {
-	if (after_calls) {
-		text_literal(t, ",\"after_calls\":");
-		text_u64(t, after_calls);
-	}
-	if (from_byte) {
-		text_literal(t, ",\"from_byte\":");
-		text_u64(t, from_byte);
-	}
+	if (after_calls)
+		json_put_u64(t, "after_calls", after_calls);
+	if (from_byte)
+		json_put_u64(t, "from_byte", from_byte);
 }
 
 /* Signatures and what was redacted, for a client to send back: OpenAI has no place for them, other gateways call it so.

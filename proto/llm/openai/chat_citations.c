@@ -2,6 +2,7 @@
  * The sources of an answer in OpenAI's two APIs: `annotations`, and the list `citations` that Perplexity and xAI put
  * beside the choices. The text refers to that list by marks such as [1].
  */
+#include "core/json_write.h"
 #include "proto/llm/openai/chat.h"
 
 enum { MARKS_MAX = 128 }; /* a later source has no place in the text */
@@ -115,10 +116,8 @@ void chat_openai_write_page(struct text *t, const struct chat_citation *citation
 	text_literal(t, "\"url\":");
 	text_json(t, citation->address);
 	chat_write_text(t, SLICE("title"), citation->title.size ? citation->title : citation->address);
-	text_literal(t, ",\"start_index\":");
-	text_u64(t, citation->start_index);
-	text_literal(t, ",\"end_index\":");
-	text_u64(t, citation->end_index);
+	json_put_u64(t, "start_index", citation->start_index);
+	json_put_u64(t, "end_index", citation->end_index);
 }
 
 void chat_openai_write_annotation(struct text *t, const struct chat_citation *citation)

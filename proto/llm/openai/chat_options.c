@@ -2,6 +2,7 @@
  * Writes what a request in OpenAI's dialect (chat completions) says besides its messages, for OpenAI and for those that
  * speak as it does but for names and words: a flavour is a row of data.
  */
+#include "core/json_write.h"
 #include "proto/llm/openai/chat.h"
 
 static void write_tool(const struct chat_openai_flavour *flavour, const struct chat_tool *tool, struct text *t)
@@ -64,8 +65,7 @@ static void write_tools(const struct chat_openai_flavour *flavour, struct chat *
 		text_literal(t, ",\"strict_tools\":true");
 	write_choice(flavour, chat, t);
 	if (chat->parallel_tools >= 0 && flavour->parallel_tools)
-		text_string(
-			t, chat->parallel_tools ? ",\"parallel_tool_calls\":true" : ",\"parallel_tool_calls\":false");
+		json_put_bool(t, "parallel_tool_calls", chat->parallel_tools);
 	else if (chat->parallel_tools == 0)
 		chat_drop(chat, SLICE("parallel_tool_calls"));
 }
@@ -110,9 +110,7 @@ static void write_stops(const struct chat_openai_flavour *flavour, const struct 
 {
 	if (!chat->stop_count)
 		return;
-	text_literal(t, ",\"");
-	text_string(t, flavour->stop);
-	text_literal(t, "\":");
+	json_put(t, flavour->stop);
 	for (unsigned i = 0; i < chat->stop_count; i++) {
 		text_char(t, i ? ',' : '[');
 		text_json(t, chat->stops[i]);
@@ -139,10 +137,8 @@ static void write_options(
 		chat_drop_verbosity(chat);
 	if (chat->needs & CHAT_IMAGE_OUTPUT)
 		text_literal(t, ",\"modalities\":[\"image\",\"text\"]");
-	if (chat->n > 1) {
-		text_literal(t, ",\"n\":");
-		text_u64(t, chat->n);
-	}
+	if (chat->n > 1)
+		json_put_u64(t, "n", chat->n);
 }
 
 int chat_openai_write_as(const struct chat_openai_flavour *flavour, struct chat *chat, const struct chat_target *target,

@@ -8,19 +8,14 @@
 /* Longer than any recording that one request can hold: a day. */
 #define CREDIBLE_AUDIO_S 86400
 
-static int refuse(struct api_problem *problem, struct slice message, struct slice param)
-{
-	*problem = (struct api_problem){SLICE("invalid_value"), message, param};
-	return -EINVAL;
-}
-
 static int read_images(const struct json_parser *p, struct openai_media *media, struct api_problem *problem)
 {
 	json_ref n = json_member(p, 0, SLICE("n"));
 	int64_t count = 1;
 
 	if (chat_given(p, n) && (!json_integer(p, n, &count) || count < 1 || count > OPENAI_IMAGES_MAX))
-		return refuse(problem, SLICE("'n' has to be a number of images from 1 to 10."), SLICE("n"));
+		return chat_refuse(problem, SLICE("invalid_value"),
+			SLICE("'n' has to be a number of images from 1 to 10."), SLICE("n"));
 	media->images = (uint32_t)count;
 	return 0;
 }
@@ -50,20 +45,11 @@ static uint64_t count_characters(struct slice text)
 	return count;
 }
 
-static void read_format(const struct json_parser *p, struct openai_media *media)
-{
-	static const struct slice plain[] = {{"text", 4}, {"srt", 3}, {"vtt", 3}};
-	json_ref format = json_member(p, 0, SLICE("response_format"));
-
-	if (!chat_given(p, format) || json_type(p, format) != JSON_STRING)
-		return;
-	for (unsigned i = 0; i < sizeof(plain) / sizeof(plain[0]); i++)
-		media->plain |= slice_equal(json_string(p, format), plain[i]);
-}
-
 int openai_read_media_request(
 	const struct json_parser *p, enum api api, struct openai_media *media, struct api_problem *problem)
 {
+	static const char *const plain_formats[] = {"text", "srt", "vtt", NULL};
+
 	*media = (struct openai_media){0};
 	if (api == API_IMAGE_EDITS)
 		count_given_images(p, media);
@@ -72,7 +58,7 @@ int openai_read_media_request(
 	if (api == API_SPEECH)
 		media->characters = count_characters(json_string(p, json_member(p, 0, SLICE("input"))));
 	else
-		read_format(p, media);
+		media->plain = slice_is_among(chat_member_text(p, 0, SLICE("response_format")), plain_formats);
 	return 0;
 }
 

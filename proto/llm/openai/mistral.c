@@ -66,15 +66,6 @@ static const struct chat_openai_flavour mistral = {
 
 enum { SHORT_ID_BYTES = 9 };
 
-static bool is_short_id(struct slice id)
-{
-	for (size_t i = 0; i < id.size; i++)
-		if (!((id.data[i] >= '0' && id.data[i] <= '9') || (id.data[i] >= 'a' && id.data[i] <= 'z') ||
-			    (id.data[i] >= 'A' && id.data[i] <= 'Z')))
-			return false;
-	return id.size == SHORT_ID_BYTES;
-}
-
 /* The same for the same id, so that a call and its result stay together; 62^9 is more than 2^53. */
 static int shorten(struct chat *chat, struct slice *id)
 {
@@ -82,7 +73,7 @@ static int shorten(struct chat *chat, struct slice *id)
 	uint64_t hash = chat_hash(*id);
 	char *made;
 
-	if (is_short_id(*id))
+	if (id->size == SHORT_ID_BYTES && slice_is_alnum_or(*id, ""))
 		return 0;
 	made = arena_alloc(chat->arena, SHORT_ID_BYTES);
 	if (!made)
