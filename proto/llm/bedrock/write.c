@@ -12,7 +12,7 @@ static bool is_claude(const struct chat_target *target)
 
 static void write_tool(struct text *t, const struct chat_tool *tool)
 {
-	text_literal(t, "{\"toolSpec\":{\"name\":");
+	text_literal(json_put(t, NULL), "{\"toolSpec\":{\"name\":");
 	text_json(t, tool->name);
 	if (!chat_says_nothing(tool->description, tool->escaped))
 		chat_write_description(t, tool->description, tool->escaped);
@@ -67,7 +67,7 @@ static void write_tools(struct chat *chat, struct text *t)
 	enum { NAMES_MAX = 64 };
 	struct slice names[NAMES_MAX];
 	unsigned count = names_of_calls(chat, names, NAMES_MAX);
-	bool none = chat->choice == CHAT_CHOICE_NONE, first = true;
+	bool none = chat->choice == CHAT_CHOICE_NONE;
 
 	if (chat->parallel_tools == 0)
 		chat_drop(chat, SLICE("parallel_tool_calls"));
@@ -76,15 +76,10 @@ static void write_tools(struct chat *chat, struct text *t)
 	if (count == 0 && (none || !chat->tools))
 		return;
 	text_literal(t, ",\"toolConfig\":{\"tools\":[");
-	for (const struct chat_tool *tool = chat->tools; tool; tool = tool->next) {
-		text_string(t, first ? "" : ",");
-		first = false;
+	for (const struct chat_tool *tool = chat->tools; tool; tool = tool->next)
 		write_tool(t, tool);
-	}
-	for (unsigned i = 0; i < count && !chat->tools; i++) {
-		text_string(t, i ? "," : "");
+	for (unsigned i = 0; i < count && !chat->tools; i++)
 		write_tool(t, &(struct chat_tool){.name = names[i]});
-	}
 	text_char(t, ']');
 	if (chat->tools)
 		write_choice(chat, t);

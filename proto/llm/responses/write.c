@@ -2,14 +2,8 @@
  * Writes a chat as a request to the Responses API, for models that refuse it as a chat completion. Nothing is stored at
  * the provider: the model's reasoning comes back encrypted, and returns with the client's next request.
  */
+#include "core/json_write.h"
 #include "proto/llm/responses/responses.h"
-
-/* Writes the comma before an array's element, unless that is the first. */
-static void separate(struct text *t)
-{
-	if (!t->full && t->data[t->size - 1] != '[')
-		text_char(t, ',');
-}
 
 /* ---- input ---- */
 
@@ -42,7 +36,7 @@ static void write_source(struct text *t, const struct chat_part *part)
 
 static void write_part(struct text *t, const struct chat_part *part)
 {
-	separate(t);
+	json_put(t, NULL);
 	if (part->kind == CHAT_IMAGE) {
 		text_literal(t, "{\"type\":\"input_image\",\"detail\":\"auto\",\"image_url\":");
 		write_source(t, part);
@@ -86,8 +80,7 @@ static void write_result(struct chat *chat, struct text *t, const struct chat_pa
 		chat_drop(chat, SLICE("is_error"));
 	if (result->cache_control.data)
 		chat_drop(chat, SLICE("cache_control"));
-	separate(t);
-	text_literal(t, "{\"type\":\"function_call_output\"");
+	text_literal(json_put(t, NULL), "{\"type\":\"function_call_output\"");
 	chat_write_text(t, SLICE("call_id"), result->id);
 	text_literal(t, ",\"output\":");
 	write_content(t, &result->content);
@@ -101,8 +94,7 @@ static void write_message(struct chat *chat, struct text *t, const struct chat_m
 			write_result(chat, t, part);
 	if (!next_content(message->parts.first))
 		return;
-	separate(t);
-	text_string(t, message->role == CHAT_SYSTEM ? "{\"role\":\"system\"" : "{\"role\":\"user\"");
+	text_string(json_put(t, NULL), message->role == CHAT_SYSTEM ? "{\"role\":\"system\"" : "{\"role\":\"user\"");
 	text_literal(t, ",\"content\":");
 	write_content(t, &message->parts);
 	text_char(t, '}');
@@ -119,8 +111,7 @@ static void write_reasoning(struct chat *chat, struct text *t, const struct chat
 		chat_drop(chat, SLICE("thinking"));
 		return;
 	}
-	separate(t);
-	text_literal(t, "{\"type\":\"reasoning\"");
+	text_literal(json_put(t, NULL), "{\"type\":\"reasoning\"");
 	chat_write_text(t, SLICE("id"), id);
 	chat_write_text(t, SLICE("encrypted_content"), encrypted);
 	text_literal(t, ",\"summary\":[");
@@ -139,7 +130,7 @@ static bool is_output(const struct chat_part *part)
 
 static void write_output(struct text *t, const struct chat_part *part)
 {
-	separate(t);
+	json_put(t, NULL);
 	if (part->kind == CHAT_TOOL_CALL) {
 		text_literal(t, "{\"type\":\"function_call\"");
 		chat_write_text(t, SLICE("call_id"), part->id);
@@ -200,8 +191,7 @@ static void write_tool(struct chat *chat, struct text *t, const struct chat_tool
 {
 	if (tool->cache_control.data)
 		chat_drop(chat, SLICE("cache_control"));
-	separate(t);
-	text_literal(t, "{\"type\":\"function\"");
+	text_literal(json_put(t, NULL), "{\"type\":\"function\"");
 	chat_write_text(t, SLICE("name"), tool->name);
 	chat_write_description(t, tool->description, tool->escaped);
 	text_literal(t, ",\"parameters\":");
@@ -228,7 +218,7 @@ static void write_tools(struct chat *chat, struct text *t)
 		text_char(t, '}');
 	}
 	if (chat->parallel_tools >= 0)
-		chat_write_json(t, SLICE("parallel_tool_calls"), chat->parallel_tools ? SLICE("true") : SLICE("false"));
+		json_put_bool(t, "parallel_tool_calls", chat->parallel_tools);
 }
 
 static void write_format(const struct chat *chat, struct text *t)
