@@ -19,14 +19,8 @@ struct expansion {
 
 static bool is_name(struct slice name)
 {
-	size_t i;
-
-	if (name.size == 0 || name.size > NAME_MAX_BYTES || isdigit((unsigned char)name.data[0]))
-		return false;
-	for (i = 0; i < name.size; i++)
-		if (!isalnum((unsigned char)name.data[i]) && name.data[i] != '_')
-			return false;
-	return true;
+	return name.size && name.size <= NAME_MAX_BYTES && !isdigit((unsigned char)name.data[0]) &&
+	       slice_is_alnum_or(name, "_");
 }
 
 /* `inside` is what stands between the braces. */
@@ -97,11 +91,10 @@ void config_complain_of_unset(const struct config_node *scalar, struct config_re
 void config_expand(struct config_node *scalar, const struct config_source *source, struct config_memory *memory,
 	struct config_report *errors)
 {
-	static const struct slice mark = {"${", 2};
 	struct expansion expansion = {.source = source};
 	char buffer[CONFIG_TEXT_MAX];
 
-	if (!memmem(scalar->text.data, scalar->text.size, mark.data, mark.size))
+	if (!slice_contains(scalar->text, SLICE("${")))
 		return;
 	expansion.out = text_over(buffer, sizeof(buffer));
 	expand(&expansion, scalar->text);

@@ -1,6 +1,7 @@
 /* A configuration tree as JSON: see config_json.h. */
 #include "core/config_json.h"
 
+#include "core/json_write.h"
 #include "core/text.h"
 
 #include <ctype.h>
@@ -59,15 +60,8 @@ static void print(const struct config_node *node, struct text *json)
 		return;
 	}
 	text_char(json, map ? '{' : '[');
-	for (const struct config_entry *entry = node->first; entry; entry = entry->next) {
-		if (entry != node->first)
-			text_char(json, ',');
-		if (map) {
-			text_json(json, entry->key->text);
-			text_char(json, ':');
-		}
-		print(entry->value, json);
-	}
+	for (const struct config_entry *entry = node->first; entry; entry = entry->next)
+		print(entry->value, map ? json_put_key(json, entry->key->text) : json_put(json, NULL));
 	text_char(json, map ? '}' : ']');
 }
 

@@ -8,13 +8,9 @@
 #include "core/nearest.h"
 
 #include <ctype.h>
+#include <sys/param.h>
 
 _Static_assert(NEAREST_NAME_MAX == 64, "a bit for each letter");
-
-static unsigned least(unsigned a, unsigned b)
-{
-	return a < b ? a : b;
-}
 
 void edit_pattern_begin(struct edit_pattern *pattern, struct slice wanted)
 {
@@ -66,7 +62,7 @@ unsigned edit_distance(struct slice a, struct slice b)
 void nearest_begin(struct nearest *nearest, struct slice wanted)
 {
 	/* Near is a third of the letters wrong, and at least one: `rmp` is near `rpm`, `foo` is near nothing. */
-	unsigned wrong_max = least((unsigned)wanted.size, NEAREST_NAME_MAX) / 3;
+	unsigned wrong_max = MIN((unsigned)wanted.size, NEAREST_NAME_MAX) / 3;
 
 	*nearest = (struct nearest){.wanted = wanted, .distance = (wrong_max ? wrong_max : 1) + 1};
 }

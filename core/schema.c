@@ -80,19 +80,6 @@ static bool is_none_on_purpose(const struct schema_walk *walk, const struct conf
 	return walk->restricts && node->replaced && node->text.size == 0;
 }
 
-/* The next word of a default list; false at its end. */
-static bool next_word(struct slice *words, struct slice *word)
-{
-	const char *space;
-
-	if (words->size == 0)
-		return false;
-	space = memchr(words->data, ' ', words->size);
-	*word = slice_of(words->data, space ? (size_t)(space - words->data) : words->size);
-	*words = slice_after(*words, word->size + 1);
-	return true;
-}
-
 static void add_string(struct schema_walk *walk, struct strings *strings, struct slice text)
 {
 	char *copy = config_copy(walk->memory, text);
@@ -121,12 +108,12 @@ static void add_word(struct schema_walk *walk, const struct schema_field *field,
 
 static void default_words(struct schema_walk *walk, const struct schema_field *field, void *place)
 {
-	struct slice words = slice_of_string(field->fallback), word;
+	struct slice words = slice_of_string(field->fallback);
 
 	if (field->type == SCHEMA_STRINGS && words.size)
 		((struct strings *)place)->list = config_alloc(walk->memory, words.size, sizeof(char *));
-	while (next_word(&words, &word))
-		add_word(walk, field, place, word);
+	while (words.size)
+		add_word(walk, field, place, slice_cut(&words, ' '));
 }
 
 static void read_words(

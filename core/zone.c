@@ -100,17 +100,12 @@ static bool take(struct slice *text, char c)
 	return true;
 }
 
-static bool is_digit(char c)
-{
-	return c >= '0' && c <= '9';
-}
-
 static bool take_number(struct slice *text, int32_t max, int32_t *number)
 {
 	size_t digits = 0;
 
 	*number = 0;
-	while (digits < text->size && is_digit(text->data[digits]) && *number <= max)
+	while (digits < text->size && isdigit((unsigned char)text->data[digits]) && *number <= max)
 		*number = *number * 10 + (text->data[digits++] - '0');
 	*text = slice_after(*text, digits);
 	return digits > 0 && *number <= max;
@@ -232,15 +227,8 @@ int zone_read(struct slice file, struct zone *zone)
 /* A name leads nowhere but into the database. */
 static bool is_name(struct slice name)
 {
-	if (name.size == 0 || name.size > ZONE_NAME_BYTES_MAX || name.data[0] == '/' || name.data[0] == '.')
-		return false;
-	for (size_t i = 0; i < name.size; i++) {
-		char c = name.data[i];
-
-		if (!is_digit(c) && ((c | 32) < 'a' || (c | 32) > 'z') && !memchr("/_+-", c, 4))
-			return false;
-	}
-	return true;
+	return name.size && name.size <= ZONE_NAME_BYTES_MAX && name.data[0] != '/' && name.data[0] != '.' &&
+	       slice_is_alnum_or(name, "/_+-");
 }
 
 int zone_load(struct slice name, struct zone *zone)

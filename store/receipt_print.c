@@ -1,4 +1,5 @@
 /* A receipt as JSON, and the reference of that JSON, both from the table in receipt_fields.h. */
+#include "core/json_write.h"
 #include "store/receipt.h"
 
 #include <assert.h>
@@ -6,65 +7,60 @@
 #include "store/receipt_reference.h"
 #include "store/savings.h"
 
-#define NAME(text)                                                                                                     \
-	{                                                                                                              \
-		text, sizeof(text) - 1                                                                                 \
-	}
-
 static const struct slice api_names[] = {
-	[API_CHAT_COMPLETIONS] = NAME("chat.completions"),
-	[API_COMPLETIONS] = NAME("completions"),
-	[API_EMBEDDINGS] = NAME("embeddings"),
-	[API_MODERATIONS] = NAME("moderations"),
-	[API_RESPONSES] = NAME("responses"),
-	[API_MESSAGES] = NAME("messages"),
-	[API_IMAGES] = NAME("images.generations"),
-	[API_TRANSCRIPTIONS] = NAME("audio.transcriptions"),
-	[API_SPEECH] = NAME("audio.speech"),
-	[API_COUNT_TOKENS] = NAME("messages.count_tokens"),
-	[API_ENDPOINT] = NAME("endpoint"),
-	[API_MCP_TOOL] = NAME("mcp.tool"),
-	[API_HTTP] = NAME("http"),
-	[API_IMAGE_EDITS] = NAME("images.edits"),
-	[API_TRANSLATIONS] = NAME("audio.translations"),
-	[API_RERANK] = NAME("rerank"),
-	[API_COMPACT] = NAME("responses.compact"),
-	[API_INPUT_TOKENS] = NAME("responses.input_tokens"),
-	[API_REALTIME] = NAME("realtime"),
-	[API_FILES] = NAME("files"),
-	[API_BATCHES] = NAME("batches"),
-	[API_BATCH] = NAME("batch"),
-	[API_GEMINI] = NAME("gemini.generate_content"),
-	[API_GEMINI_COUNT] = NAME("gemini.count_tokens"),
+	[API_CHAT_COMPLETIONS] = SLICE_INIT("chat.completions"),
+	[API_COMPLETIONS] = SLICE_INIT("completions"),
+	[API_EMBEDDINGS] = SLICE_INIT("embeddings"),
+	[API_MODERATIONS] = SLICE_INIT("moderations"),
+	[API_RESPONSES] = SLICE_INIT("responses"),
+	[API_MESSAGES] = SLICE_INIT("messages"),
+	[API_IMAGES] = SLICE_INIT("images.generations"),
+	[API_TRANSCRIPTIONS] = SLICE_INIT("audio.transcriptions"),
+	[API_SPEECH] = SLICE_INIT("audio.speech"),
+	[API_COUNT_TOKENS] = SLICE_INIT("messages.count_tokens"),
+	[API_ENDPOINT] = SLICE_INIT("endpoint"),
+	[API_MCP_TOOL] = SLICE_INIT("mcp.tool"),
+	[API_HTTP] = SLICE_INIT("http"),
+	[API_IMAGE_EDITS] = SLICE_INIT("images.edits"),
+	[API_TRANSLATIONS] = SLICE_INIT("audio.translations"),
+	[API_RERANK] = SLICE_INIT("rerank"),
+	[API_COMPACT] = SLICE_INIT("responses.compact"),
+	[API_INPUT_TOKENS] = SLICE_INIT("responses.input_tokens"),
+	[API_REALTIME] = SLICE_INIT("realtime"),
+	[API_FILES] = SLICE_INIT("files"),
+	[API_BATCHES] = SLICE_INIT("batches"),
+	[API_BATCH] = SLICE_INIT("batch"),
+	[API_GEMINI] = SLICE_INIT("gemini.generate_content"),
+	[API_GEMINI_COUNT] = SLICE_INIT("gemini.count_tokens"),
 };
 
 static const struct slice verdict_names[] = {
-	[VERDICT_CHOSEN] = NAME("chosen"),
-	[VERDICT_FAILED] = NAME("failed"),
-	[VERDICT_DEARER] = NAME("dearer"),
-	[VERDICT_SLOWER] = NAME("slower"),
-	[VERDICT_BELOW_QUALITY] = NAME("below_quality"),
-	[VERDICT_BREAKER_OPEN] = NAME("breaker_open"),
-	[VERDICT_COOLING] = NAME("cooling"),
-	[VERDICT_LIMITED] = NAME("limited"),
-	[VERDICT_OVER_BUDGET] = NAME("over_budget"),
-	[VERDICT_PRICE_UNKNOWN] = NAME("price_unknown"),
-	[VERDICT_DISABLED] = NAME("disabled"),
-	[VERDICT_EXCLUDED] = NAME("excluded"),
-	[VERDICT_NOT_ALLOWED] = NAME("not_allowed"),
-	[VERDICT_NO_CAPABILITY] = NAME("no_capability"),
-	[VERDICT_TOO_SMALL_CONTEXT] = NAME("too_small_context"),
-	[VERDICT_NO_CREDENTIAL] = NAME("no_credential"),
-	[VERDICT_RESIDENCY] = NAME("residency"),
+	[VERDICT_CHOSEN] = SLICE_INIT("chosen"),
+	[VERDICT_FAILED] = SLICE_INIT("failed"),
+	[VERDICT_DEARER] = SLICE_INIT("dearer"),
+	[VERDICT_SLOWER] = SLICE_INIT("slower"),
+	[VERDICT_BELOW_QUALITY] = SLICE_INIT("below_quality"),
+	[VERDICT_BREAKER_OPEN] = SLICE_INIT("breaker_open"),
+	[VERDICT_COOLING] = SLICE_INIT("cooling"),
+	[VERDICT_LIMITED] = SLICE_INIT("limited"),
+	[VERDICT_OVER_BUDGET] = SLICE_INIT("over_budget"),
+	[VERDICT_PRICE_UNKNOWN] = SLICE_INIT("price_unknown"),
+	[VERDICT_DISABLED] = SLICE_INIT("disabled"),
+	[VERDICT_EXCLUDED] = SLICE_INIT("excluded"),
+	[VERDICT_NOT_ALLOWED] = SLICE_INIT("not_allowed"),
+	[VERDICT_NO_CAPABILITY] = SLICE_INIT("no_capability"),
+	[VERDICT_TOO_SMALL_CONTEXT] = SLICE_INIT("too_small_context"),
+	[VERDICT_NO_CREDENTIAL] = SLICE_INIT("no_credential"),
+	[VERDICT_RESIDENCY] = SLICE_INIT("residency"),
 };
 
 static const struct slice cost_source_names[COST_SOURCES] = {
-	[COST_SOURCE_CONFIGURED] = NAME("configured"),
-	[COST_SOURCE_CATALOG] = NAME("catalog"),
-	[COST_SOURCE_PROVIDER] = NAME("provider"),
+	[COST_SOURCE_CONFIGURED] = SLICE_INIT("configured"),
+	[COST_SOURCE_CATALOG] = SLICE_INIT("catalog"),
+	[COST_SOURCE_PROVIDER] = SLICE_INIT("provider"),
 };
 
-static const struct slice payer_names[] = {NAME("gateway"), NAME("caller")};
+static const struct slice payer_names[] = {SLICE_INIT("gateway"), SLICE_INIT("caller")};
 
 static_assert(sizeof(api_names) / sizeof(*api_names) == API_COUNT, "each api has a name");
 static_assert(sizeof(verdict_names) / sizeof(*verdict_names) == VERDICT_COUNT, "each verdict has a name");
@@ -327,13 +323,8 @@ static const struct receipt_format format_tags = {.type = "object of strings"};
 static void print_tags(struct printer *p, struct slice path, const struct receipt *r)
 {
 	text_char(print_key(p, path), '{');
-	for (unsigned i = 0; i < r->tag_count; i++) {
-		if (i)
-			text_char(p->json, ',');
-		text_json(p->json, r->tags[i].name);
-		text_char(p->json, ':');
-		text_json_or_null(p->json, r->tags[i].value);
-	}
+	for (unsigned i = 0; i < r->tag_count; i++)
+		text_json_or_null(json_put_key(p->json, r->tags[i].name), r->tags[i].value);
 	text_char(p->json, '}');
 }
 
@@ -388,11 +379,8 @@ static const struct receipt_format format_candidates = {
 static void print_candidates(struct printer *p, struct slice path, const struct receipt *r)
 {
 	text_char(print_key(p, path), '[');
-	for (unsigned i = 0; i < r->candidate_count; i++) {
-		if (i)
-			text_char(p->json, ',');
-		print_candidate(&r->candidates[i], p->json);
-	}
+	for (unsigned i = 0; i < r->candidate_count; i++)
+		print_candidate(&r->candidates[i], json_put(p->json, NULL));
 	text_char(p->json, ']');
 }
 
@@ -402,11 +390,8 @@ static const struct receipt_format format_attempts = {
 static void print_attempts(struct printer *p, struct slice path, const struct receipt *r)
 {
 	text_char(print_key(p, path), '[');
-	for (unsigned i = 0; i < r->attempt_count; i++) {
-		if (i)
-			text_char(p->json, ',');
-		print_attempt(&r->attempts[i], p->json);
-	}
+	for (unsigned i = 0; i < r->attempt_count; i++)
+		print_attempt(&r->attempts[i], json_put(p->json, NULL));
 	text_char(p->json, ']');
 }
 

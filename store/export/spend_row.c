@@ -82,13 +82,10 @@ void spend_print_figures(const struct counter *counter, bool csv, struct text *t
 
 static void print_part(const char *name, struct slice value, bool csv, struct text *text)
 {
-	if (csv) {
+	if (csv)
 		csv_text(text, value);
-	} else {
-		text_json(text, slice_of_string(name));
-		text_char(text, ':');
-		text_json_or_null(text, value);
-	}
+	else
+		json_put_text_or_null(text, name, value);
 	text_char(text, ',');
 }
 
