@@ -6,25 +6,20 @@
 
 enum { PARTS_MAX = 32, STRING_UTF8 = 12, STRING_PRINTABLE = 19, STRING_T61 = 20, STRING_IA5 = 22 };
 
-#define OBJECT(text)                                                                                                   \
-	{                                                                                                              \
-		text, sizeof(text) - 1                                                                                 \
-	}
-
 /* RFC 4514 section 3, and the two that certificates of services carry besides. */
 static const struct {
 	struct slice object, name;
 } attributes[] = {
-	{OBJECT("\x55\x04\x03"), OBJECT("CN")},
-	{OBJECT("\x55\x04\x07"), OBJECT("L")},
-	{OBJECT("\x55\x04\x08"), OBJECT("ST")},
-	{OBJECT("\x55\x04\x0a"), OBJECT("O")},
-	{OBJECT("\x55\x04\x0b"), OBJECT("OU")},
-	{OBJECT("\x55\x04\x06"), OBJECT("C")},
-	{OBJECT("\x55\x04\x05"), OBJECT("serialNumber")},
-	{OBJECT("\x09\x92\x26\x89\x93\xf2\x2c\x64\x01\x19"), OBJECT("DC")},
-	{OBJECT("\x09\x92\x26\x89\x93\xf2\x2c\x64\x01\x01"), OBJECT("UID")},
-	{OBJECT("\x2a\x86\x48\x86\xf7\x0d\x01\x09\x01"), OBJECT("emailAddress")},
+	{SLICE_INIT("\x55\x04\x03"), SLICE_INIT("CN")},
+	{SLICE_INIT("\x55\x04\x07"), SLICE_INIT("L")},
+	{SLICE_INIT("\x55\x04\x08"), SLICE_INIT("ST")},
+	{SLICE_INIT("\x55\x04\x0a"), SLICE_INIT("O")},
+	{SLICE_INIT("\x55\x04\x0b"), SLICE_INIT("OU")},
+	{SLICE_INIT("\x55\x04\x06"), SLICE_INIT("C")},
+	{SLICE_INIT("\x55\x04\x05"), SLICE_INIT("serialNumber")},
+	{SLICE_INIT("\x09\x92\x26\x89\x93\xf2\x2c\x64\x01\x19"), SLICE_INIT("DC")},
+	{SLICE_INIT("\x09\x92\x26\x89\x93\xf2\x2c\x64\x01\x01"), SLICE_INIT("UID")},
+	{SLICE_INIT("\x2a\x86\x48\x86\xf7\x0d\x01\x09\x01"), SLICE_INIT("emailAddress")},
 };
 
 /* "1.2.840": the first number holds two (X.690 section 8.19). What passes 63 bits is no identifier in use. */

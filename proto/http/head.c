@@ -50,24 +50,10 @@ static bool fields_abut(struct http_head *head, const char *at, const char *end)
 	return at && end - at == 2 && at[0] == '\r' && at[1] == '\n';
 }
 
-/* One token from the front of a comma-separated list; empty elements are skipped. */
-static struct slice take_token(struct slice *list)
-{
-	struct slice token;
-	const char *comma;
-
-	do {
-		comma = list->size ? memchr(list->data, ',', list->size) : NULL;
-		token = slice_trim(slice_of(list->data, comma ? (size_t)(comma - list->data) : list->size));
-		*list = slice_after(*list, comma ? (size_t)(comma - list->data) + 1 : list->size);
-	} while (!token.size && list->size);
-	return token;
-}
-
 static void note_connection(struct fields *fields, struct slice value)
 {
 	while (value.size) {
-		struct slice token = take_token(&value);
+		struct slice token = slice_trim(slice_cut(&value, ','));
 
 		if (slice_equal_nocase(token, SLICE("close")))
 			fields->close = true;

@@ -67,15 +67,8 @@ static int next_parameter(struct slice *rest, struct slice *name, struct slice *
 /* RFC 2046, 5.1.1: bchars, and no blank at the end. */
 static bool is_boundary(struct slice boundary)
 {
-	for (size_t i = 0; i < boundary.size; i++) {
-		char c = boundary.data[i];
-
-		if (!(c >= '0' && c <= '9') && !(c >= 'A' && c <= 'Z') && !(c >= 'a' && c <= 'z') &&
-			(!c || !strchr("'()+_,-./:=? ", c)))
-			return false;
-	}
 	return boundary.size && boundary.size <= MULTIPART_BOUNDARY_BYTES_MAX &&
-	       boundary.data[boundary.size - 1] != ' ';
+	       slice_is_alnum_or(boundary, "'()+_,-./:=? ") && boundary.data[boundary.size - 1] != ' ';
 }
 
 bool multipart_boundary(struct slice content_type, struct slice *boundary)
