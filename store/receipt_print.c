@@ -1,9 +1,9 @@
 /* A receipt as JSON, and the reference of that JSON, both from the table in receipt_fields.h. */
-#include "core/json_write.h"
 #include "store/receipt.h"
 
 #include <assert.h>
 
+#include "core/json_write.h"
 #include "store/receipt_reference.h"
 #include "store/savings.h"
 

@@ -107,8 +107,8 @@ static int read_dimensions(const struct json_parser *p, struct embeddings *reque
 
 static void note_rest(const struct json_parser *p, struct chat *dropped)
 {
-	static const char *const known[] = {
-		"model", "input", "encoding_format", "dimensions", "input_type", "x-routing-hints", "x-fallback-chain", EMBEDDINGS_GEMINI_OPTIONS, NULL};
+	static const char *const known[] = {"model", "input", "encoding_format", "dimensions", "input_type",
+		"x-routing-hints", "x-fallback-chain", EMBEDDINGS_GEMINI_OPTIONS, NULL};
 
 	for (json_ref m = json_first(p, 0); m != JSON_NONE; m = json_next(p, m))
 		if (!slice_is_among(json_key(p, m), known) && chat_given(p, m))

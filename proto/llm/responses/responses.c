@@ -190,7 +190,8 @@ static void read_annotation(const struct json_parser *p, struct chat_sink *sink)
 	struct chat_citation citation;
 
 	if (chat_openai_read_annotation(p, json_member(p, 0, SLICE("annotation")), &citation))
-		sink->event(sink, &(struct chat_event){.kind = CHAT_EVENT_CITATION, .citation = &citation, .error = JSON_NONE});
+		sink->event(sink,
+			&(struct chat_event){.kind = CHAT_EVENT_CITATION, .citation = &citation, .error = JSON_NONE});
 }
 
 /* Some servers send a call's arguments only when it is done. */
