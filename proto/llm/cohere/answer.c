@@ -3,12 +3,31 @@
 
 bool cohere_finish(struct slice finish_reason, enum chat_finish *finish)
 {
-	*finish = finish_reason.data ? CHAT_FINISH_STOP : CHAT_FINISH_NONE; /* COMPLETE, STOP_SEQUENCE and any other */
-	if (slice_equal(finish_reason, SLICE("MAX_TOKENS")))
-		*finish = CHAT_FINISH_LENGTH;
-	if (slice_equal(finish_reason, SLICE("TOOL_CALL")))
-		*finish = CHAT_FINISH_TOOLS;
+	static const struct {
+		struct slice reason;
+		enum chat_finish finish;
+	} table[] = {
+		{{"COMPLETE", 8}, CHAT_FINISH_STOP},
+		{{"STOP_SEQUENCE", 13}, CHAT_FINISH_STOP},
+		{{"MAX_TOKENS", 10}, CHAT_FINISH_LENGTH},
+		{{"TOOL_CALL", 9}, CHAT_FINISH_TOOLS},
+	};
+
+	*finish = finish_reason.data ? CHAT_FINISH_STOP : CHAT_FINISH_NONE;
+	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++)
+		if (slice_equal(finish_reason, table[i].reason))
+			*finish = table[i].finish;
 	return !slice_equal(finish_reason, SLICE("ERROR")) && !slice_equal(finish_reason, SLICE("TIMEOUT"));
+}
+
+bool cohere_read_billed(const struct json_parser *p, json_ref billed, struct usage *usage)
+{
+	struct usage found = {.present = true};
+
+	if (!openai_read_figure(p, billed, SLICE("input_tokens"), &found.prompt_tokens) || !found.prompt_tokens)
+		return false;
+	*usage = found;
+	return true;
 }
 
 /* What is billed is less than what was read, since the provider's own preamble is free; where it is not said, all is.
@@ -82,6 +101,31 @@ int cohere_read_answer(const struct json_parser *p, struct chat *chat, struct ch
 
 /* ---- streams ------------------------------------------------------------------------------------------------ */
 
+static int read_start(struct chat_reader *reader, const struct json_parser *p, json_ref delta, struct chat_sink *sink)
+{
+	(void)delta;
+	chat_send_start(reader, sink, chat_member_text(p, 0, SLICE("id")));
+	return 0;
+}
+
+static int read_content(
+	struct chat_reader *reader, const struct json_parser *p, json_ref message, struct chat_sink *sink)
+{
+	json_ref content = json_member(p, message, SLICE("content"));
+
+	(void)reader;
+	chat_send_text(sink, CHAT_EVENT_THINKING, chat_member_text(p, content, SLICE("thinking")));
+	chat_send_text(sink, CHAT_EVENT_TEXT, chat_member_text(p, content, SLICE("text")));
+	return 0;
+}
+
+static int read_plan(struct chat_reader *reader, const struct json_parser *p, json_ref message, struct chat_sink *sink)
+{
+	(void)reader;
+	chat_send_text(sink, CHAT_EVENT_THINKING, chat_member_text(p, message, SLICE("tool_plan")));
+	return 0;
+}
+
 static void read_arguments(
 	struct chat_reader *reader, const struct json_parser *p, json_ref call, struct chat_sink *sink)
 {
@@ -109,6 +153,26 @@ static int read_call(struct chat_reader *reader, const struct json_parser *p, js
 	return 0;
 }
 
+static int read_call_piece(
+	struct chat_reader *reader, const struct json_parser *p, json_ref message, struct chat_sink *sink)
+{
+	if (!reader->in_tool)
+		return -EPROTO;
+	read_arguments(reader, p, json_member(p, message, SLICE("tool_calls")), sink);
+	return 0;
+}
+
+static int read_call_end(
+	struct chat_reader *reader, const struct json_parser *p, json_ref message, struct chat_sink *sink)
+{
+	(void)p;
+	(void)message;
+	if (reader->in_tool && !reader->arguments_seen)
+		chat_send_text(sink, CHAT_EVENT_ARGUMENTS, SLICE("{}"));
+	reader->in_tool = false;
+	return 0;
+}
+
 static int read_end(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
 {
 	json_ref delta = json_member(p, 0, SLICE("delta")), usage = json_member(p, delta, SLICE("usage"));
@@ -128,43 +192,34 @@ static int read_end(struct chat_reader *reader, const struct json_parser *p, str
 	return 0;
 }
 
-static void end_call(struct chat_reader *reader, struct chat_sink *sink)
-{
-	if (reader->in_tool && !reader->arguments_seen)
-		chat_send_text(sink, CHAT_EVENT_ARGUMENTS, SLICE("{}"));
-	reader->in_tool = false;
-}
-
 int cohere_read_event(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
 {
+	static const struct {
+		struct slice type;
+		int (*read)(struct chat_reader *reader, const struct json_parser *p, json_ref message,
+			struct chat_sink *sink);
+	} types[] = {
+		{{"content-delta", 13}, read_content},
+		{{"content-start", 13}, read_content},
+		{{"message-start", 13}, read_start},
+		{{"tool-plan-delta", 15}, read_plan},
+		{{"tool-call-start", 15}, read_call},
+		{{"tool-call-delta", 15}, read_call_piece},
+		{{"tool-call-end", 13}, read_call_end},
+	};
 	struct slice type = chat_member_text(p, 0, SLICE("type"));
-	json_ref message = json_member(p, json_member(p, 0, SLICE("delta")), SLICE("message"));
+	json_ref delta = json_member(p, 0, SLICE("delta"));
+	struct chat_event event = {.kind = CHAT_EVENT_ERROR, .error = 0};
 
 	if (json_type(p, 0) != JSON_OBJECT)
 		return -EPROTO;
-	if (slice_equal(type, SLICE("content-delta")) || slice_equal(type, SLICE("content-start"))) {
-		json_ref content = json_member(p, message, SLICE("content"));
-
-		chat_send_text(sink, CHAT_EVENT_THINKING, chat_member_text(p, content, SLICE("thinking")));
-		chat_send_text(sink, CHAT_EVENT_TEXT, chat_member_text(p, content, SLICE("text")));
-	} else if (slice_equal(type, SLICE("message-start"))) {
-		chat_send_start(reader, sink, chat_member_text(p, 0, SLICE("id")));
-	} else if (slice_equal(type, SLICE("tool-plan-delta"))) {
-		chat_send_text(sink, CHAT_EVENT_THINKING, chat_member_text(p, message, SLICE("tool_plan")));
-	} else if (slice_equal(type, SLICE("tool-call-start"))) {
-		return read_call(reader, p, message, sink);
-	} else if (slice_equal(type, SLICE("tool-call-delta"))) {
-		if (!reader->in_tool)
-			return -EPROTO;
-		read_arguments(reader, p, json_member(p, message, SLICE("tool_calls")), sink);
-	} else if (slice_equal(type, SLICE("tool-call-end"))) {
-		end_call(reader, sink);
-	} else if (slice_equal(type, SLICE("message-end"))) {
+	if (slice_equal(type, SLICE("message-end")))
 		return read_end(reader, p, sink);
-	} else if (!type.data && chat_given(p, json_member(p, 0, SLICE("message")))) {
-		/* an error's body in the midst of a stream */
-		sink->event(sink, &(struct chat_event){.kind = CHAT_EVENT_ERROR, .error = 0});
-	}
+	for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
+		if (slice_equal(type, types[i].type))
+			return types[i].read(reader, p, json_member(p, delta, SLICE("message")), sink);
+	if (!type.data && chat_given(p, json_member(p, 0, SLICE("message"))))
+		sink->event(sink, &event); /* an error's body in the midst of a stream */
 	return 0;
 }
 

@@ -1,7 +1,6 @@
 /* Embeddings in Cohere's dialect (embed, version 2), also as Bedrock has it: the model is not in the body there. */
 #include "proto/llm/cohere/cohere.h"
 #include "proto/llm/chat/embeddings.h"
-#include "proto/llm/openai/openai.h"
 
 enum { TEXTS_MAX = 96 };
 
@@ -63,12 +62,8 @@ static json_ref numbers(const struct json_parser *p, json_ref vector)
 static bool read_usage(const struct json_parser *p, struct usage *usage)
 {
 	json_ref billed = json_member(p, json_member(p, 0, SLICE("meta")), SLICE("billed_units"));
-	struct usage found = {.present = true};
 
-	if (!openai_read_figure(p, billed, SLICE("input_tokens"), &found.prompt_tokens) || !found.prompt_tokens)
-		return false;
-	*usage = found;
-	return true;
+	return cohere_read_billed(p, billed, usage);
 }
 
 const struct embeddings_dialect embeddings_cohere = {
