@@ -131,9 +131,11 @@ static int64_t top_up(const struct escrow_account *account, const struct escrow_
 }
 
 /* What the borrower has left pays for a part of its calls, unless a recall may take that away. */
-static void deduct_cushion(struct escrow_ask *ask, int64_t pool)
+static void deduct_cushion(const struct escrow_account *account, struct escrow_ask *ask, int64_t pool)
 {
-	if (ask->flags & ESCROW_AHEAD || ask->recall || pool < ask->need || ask->cushion >= ask->need)
+	bool is_recalled = ask->recall || account->recall.number;
+
+	if (ask->flags & ESCROW_AHEAD || is_recalled || pool < ask->need || ask->cushion >= ask->need)
 		return;
 	ask->need -= ask->cushion;
 	ask->least = escrow_min(ask->least, ask->need);
@@ -146,7 +148,7 @@ static void mint(struct escrow_account *account, struct escrow_holder *borrower)
 	int64_t pool = pool_for(account, borrower), room = room_for(account, borrower), more, amount;
 	int64_t held = escrow_held(&account->own);
 
-	deduct_cushion(ask, pool);
+	deduct_cushion(account, ask, pool);
 	more = top_up(account, ask, pool - ask->need);
 	amount = escrow_min(pool, ask->need + escrow_max(more, 0));
 	if (ask->flags & ESCROW_AHEAD && (account->recall.number || more < ask->need)) {

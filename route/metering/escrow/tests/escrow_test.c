@@ -151,6 +151,27 @@ static void a_draining_node_gets_no_loan_that_no_call_waits_for(void **state)
 	assert_true(spends(&nodes[2], LIMIT, LIMIT));
 }
 
+/* Else the call stays short, and each further loan keeps the recall from ending. */
+static void a_loan_during_a_recall_counts_on_no_cushion(void **state)
+{
+	const struct escrow_message borrow = {.number = 1, .limit = LIMIT, .need = 500, .least = 500, .spare = 400};
+	uint64_t borrower = nodes[1].core->identity.id;
+	struct escrow_account *at_home;
+	struct call too_large;
+
+	(void)state;
+	assert_true(spends(&nodes[2], 100, LIMIT));
+	run_ms(100);
+	core_isolate(nodes[2].core, 3600 * NS_PER_S);
+	start(&too_large, &nodes[0], LIMIT, LIMIT);
+	run_ms(50);
+	at_home = escrow_account_open(nodes[0].escrow, &account, WORKSPACE);
+	assert_true(at_home->recall.number);
+	escrow_on_borrow(at_home, escrow_holder_of(at_home, borrower), &borrow);
+	assert_false(is_granted(&too_large));
+	assert_in_range(escrow_lent(&at_home->own, borrower), borrow.need, LIMIT);
+}
+
 /* A retired process names its amounts in shared memory. */
 static void an_amount_that_is_not_positive_is_refused(void **state)
 {
@@ -537,6 +558,7 @@ int main(void)
 		TEST(unaccounted_money_is_not_given_back),
 		TEST(a_hold_that_has_moved_to_the_next_window_is_not_written_off),
 		TEST(a_new_home_that_has_heard_of_no_hold_keeps_its_money_free),
+		TEST(a_loan_during_a_recall_counts_on_no_cushion),
 		TEST(calls_wait_while_a_new_home_catches_up),
 		TEST(a_draining_node_gets_no_loan_that_no_call_waits_for),
 		TEST(a_lower_limit_counts_spend_that_is_learnt_later),
