@@ -272,10 +272,20 @@ void cluster_calls_abort(struct cluster *cluster, uint64_t node)
 			cluster_connection_close(&outbound->connection);
 }
 
+/* A handshake reads the first key twice, so one that is under way may fail. Its calls move to a new connection. */
 void cluster_calls_reconnect(struct cluster *cluster)
 {
-	list_for_each (outbound, &cluster->outbound, struct outbound, link)
-		retire(outbound, UINT64_MAX);
+	uint64_t last_id = cluster->outbound_count;
+
+	list_for_each (outbound, &cluster->outbound, struct outbound, link) {
+		if (outbound->id > last_id)
+			return;
+		outbound->retiring = true;
+		if (!outbound->connected)
+			list_take_each (pending, &outbound->calls, struct pending, link)
+				route(pending, &outbound->address);
+		close_if_done(outbound);
+	}
 }
 
 /* ---- calls to this node ---- */
