@@ -136,6 +136,26 @@ static void each_request_is_served_once_through_rotation_and_pause(void **state)
 	}
 }
 
+static void a_call_outlives_a_change_of_the_first_key_during_its_handshake(void **state)
+{
+	struct cluster_call call;
+
+	(void)state;
+	world_open_joined(&world, 5);
+	for (unsigned i = 0; i < NODES; i++)
+		test_node_set_keys(&world.nodes[i], OLD_KEY "," NEW_KEY);
+	world_run(&world, 100);
+	sim_link(client->host, server->host)->delay_ns = 40 * NS_PER_MS;
+	sim_link(server->host, client->host)->delay_ns = 40 * NS_PER_MS;
+	start(&call, (struct cluster_call){0});
+	world_run(&world, 120); /* the client has sent its hello */
+	test_node_set_keys(client, NEW_KEY "," OLD_KEY);
+	world_run(&world, 1000);
+	assert_int_equal(call.result, ECHO_RESULT);
+	assert_int_equal(server->served_count, 1);
+	world_close(&world);
+}
+
 static void a_dropped_key_ends_its_connections(void **state)
 {
 	(void)state;
@@ -196,6 +216,7 @@ int main(void)
 		cmocka_unit_test(failures_have_their_own_results),
 		cmocka_unit_test(a_call_ends_when_its_member_is_found_dead),
 		cmocka_unit_test(each_request_is_served_once_through_rotation_and_pause),
+		cmocka_unit_test(a_call_outlives_a_change_of_the_first_key_during_its_handshake),
 		cmocka_unit_test(a_dropped_key_ends_its_connections),
 		cmocka_unit_test(a_retired_process_serves_follow_ups_and_still_calls),
 		cmocka_unit_test(a_drain_waits_for_replies),
