@@ -115,16 +115,18 @@ static unsigned added_options(const struct attempt *attempt)
 
 /*
  * Whether the deployment would refuse the member of every caller. It would not if it only objects to a mark's place in
- * this request, or quotes the caller. Neither can be so for stream_options, which are the same in all requests.
+ * this request, quotes the caller, or speaks of the caller's own account. stream_options are the same in all requests.
  */
 static bool refuses_for_all(const struct attempt *attempt, const struct provider_error *error, size_t member)
 {
 	static const char *const words[] = {"nrecognized", "nknown", "nsupported", "not supported", "Extra inputs",
 		"extraneous", "nexpected", "not allow"};
+	const struct slice body = attempt->payload->body;
 
 	if (added_members[member].option == OPTION_STREAM_OPTIONS)
 		return true;
-	if (slice_contains(attempt->payload->body, added_members[member].name))
+	if (attempt->payload->own_credential.data || slice_contains(body, added_members[member].name) ||
+		slice_contains(body, SLICE("\\u00"))) /* an escape can spell the name */
 		return false;
 	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
 		if (slice_contains(error->message, slice_of_string(words[i])))

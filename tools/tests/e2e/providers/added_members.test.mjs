@@ -63,6 +63,9 @@ const tests = {
 
   async "a refusal that one caller may have provoked changes nothing for the next"(world) {
     assert.deepEqual(await call(world, "quoted", { messages: turn("What is prompt_cache_key?") }), [200, true, false]);
+    const escaped = JSON.stringify({ model: "quoted", messages: turn("What is prompt_cache_key?") }).replace("prompt_", "prompt\\u005f");
+    await (await fetch(`${world.base}/v1/chat/completions`, { method: "POST", headers: { authorization: `Bearer ${KEY}`, "content-type": "application/json" }, body: escaped })).text();
+    assert.equal(world.seen.splice(0).length, 2);
     assert.deepEqual(await call(world, "quoted"), [200, true, false]);
     for (let i = 0; i < 2; i++) {
       assert.deepEqual(await call(world, "misplaced"), [200, true, false]);
