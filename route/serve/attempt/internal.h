@@ -91,6 +91,7 @@ bool long_answer_is_possible(const struct attempt *attempt);
 int long_answer_take_finish(struct attempt *attempt, const struct usage *usage); /* 1: it can go on; 0; -ENOMEM */
 int long_answer_join(struct long_answer *whole, struct chat_answer *latest); /* `latest` gets all parts; 0; -ENOMEM */
 void long_answer_book_request(struct attempt *attempt);
+uint32_t long_answer_most_tokens(const struct attempt *attempt, uint32_t model_most); /* of all requests; 0: unknown */
 
 static inline bool long_answer_is(const struct attempt *attempt, enum long_answer_state state)
 {

@@ -3,13 +3,34 @@
 
 #include "proto/llm/gemini/gemini.h"
 
+#include <stdlib.h>
+
 enum { REQUESTS_MAX = 32 }; /* a provider that never ends an answer must not be paid for ever */
+
+enum { FIRST_GENERATION = 4, REQUEST_TOKENS_MAX = 65536 }; /* Google's guide "Long decode" */
+
+/* 0: the name does not tell, as that of an alias or of a tuned model does not. */
+static unsigned generation_of(const struct attempt *attempt)
+{
+	const char *name = strstr(attempt->candidate->deployment->upstream_model, "gemini-");
+
+	return name ? (unsigned)strtoul(name + strlen("gemini-"), NULL, 10) : 0;
+}
+
+/* Money is reserved for the model's `max_output_tokens` in each request, so no lower one may be passed over. */
+uint32_t long_answer_most_tokens(const struct attempt *attempt, uint32_t model_most)
+{
+	bool is_per_request = model_most == REQUEST_TOKENS_MAX && generation_of(attempt) >= FIRST_GENERATION;
+
+	return is_per_request ? attempt->candidate->model->context_window : model_most;
+}
 
 /* Google's SDKs continue only the first of several answers. */
 bool long_answer_is_possible(const struct attempt *attempt)
 {
 	return attempt->translates && attempt->candidate->dialect->chat == &chat_gemini &&
-	       payload_answer_count(attempt->payload) <= 1;
+	       payload_answer_count(attempt->payload) <= 1 &&
+	       (!generation_of(attempt) || generation_of(attempt) >= FIRST_GENERATION);
 }
 
 /* Without a usage nothing says how much of the limit is left. */

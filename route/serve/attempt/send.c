@@ -67,6 +67,8 @@ static inline struct chat_target target_of(const struct attempt *attempt)
 		target.sampling = false;
 		target.one_limit_name |= target.max_completion_tokens;
 	}
+	if (candidate->dialect->chat == &chat_gemini)
+		target.traits.max_output_tokens = long_answer_most_tokens(attempt, target.traits.max_output_tokens);
 	if (attempt->options.output_cap_tokens) /* fitting lowers a limit to it, and a budget of thinking below that */
 		target.traits.max_output_tokens = lowest_limit(attempt, target.traits.max_output_tokens);
 	if (candidate->provider->kind->effort_since_version)

@@ -87,6 +87,8 @@ providers:
 
 - name: "gemini vertex"
   models:
+  # That of one streamed request. models.dev has the 32,768 of one that is not streamed.
+  - { names: "!*-image* !*-tts* !*-live* !*-audio* gemini-4*", max_output_tokens: 65536 }
   - { names: "gemini-3.8-flash* gemini-flash-latest", use: chat, efforts: [low, medium, high], max_output_tokens: 65536 }
   # The three refusals are reported.
   - { names: "gemini-[3-9]* gemini-flash-latest gemini-flash-lite-latest gemini-pro-latest", thinking: effort,
