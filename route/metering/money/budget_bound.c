@@ -218,7 +218,7 @@ enum member_use {
 	USE_PREDICTION,
 	USE_SPEED,
 	USE_RESUMPTION, /* its token stands for the sealed end of a turn, which is as large as a file may be */
-	USE_CONTINUATION,
+	USE_CONTINUATION, /* its token stands for all that was written, whatever limit this request names */
 	USE_TRUNCATION, /* unless it is "disabled" */
 	USE_UNBOUNDED,
 	USE_UNBOUNDED_LIST, /* unless it is empty */
@@ -255,22 +255,6 @@ static json_ref first_of_list(const struct json_parser *json, json_ref value)
 	return json_type(json, value) == JSON_ARRAY ? json_first(json, value) : JSON_NONE;
 }
 
-/*
- * Gemini bills what an answer's earlier requests wrote as prompt. That is less than the answer's limit, which holds for
- * all of them together. Without a limit, it is as large as a file may be.
- */
-static void read_continuation(const struct json_parser *json, struct prompt_bound *bound)
-{
-	json_ref limit = json_member(json, json_member(json, 0, SLICE("generationConfig")), SLICE("maxOutputTokens"));
-	int64_t tokens;
-
-	if (limit != JSON_NONE && json_integer(json, limit, &tokens) && tokens > 0)
-		bound->bytes += MIN((uint64_t)tokens, UINT32_MAX);
-	else
-		bound->files++;
-	bound->may_vary = true;
-}
-
 static void read_member(
 	const struct json_parser *json, const struct member *member, json_ref value, struct prompt_bound *bound)
 {
@@ -296,7 +280,8 @@ static void read_member(
 		bound->may_vary |= is_given(json, value, SLICE("token"));
 		break;
 	case USE_CONTINUATION:
-		read_continuation(json, bound);
+		bound->files++;
+		bound->may_vary = true;
 		break;
 	case USE_TRUNCATION:
 		bound->may_vary |= !slice_equal(json_raw(json, value), SLICE("\"disabled\""));

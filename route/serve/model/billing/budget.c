@@ -308,7 +308,7 @@ enum admission budget_admit(struct model_call *call, const struct candidate *can
 
 /* ---- a long answer ---- */
 
-/* The next request has all that was written in its prompt, and may write the rest of the answer's limit. */
+/* The next request has all that was written in its prompt. It names the whole limit again, so that is reserved. */
 void budget_price_further(struct model_call *call, struct attempt *attempt)
 {
 	struct candidate *candidate = &call->plan.candidates[attempt->candidate - call->plan.candidates];
@@ -320,9 +320,8 @@ void budget_price_further(struct model_call *call, struct attempt *attempt)
 		return;
 	attempt->long_answer->cost_nusd = call->base.charge.cost.total_nusd - call->bill.earlier.cost.total_nusd;
 	budget->prompt_tokens += requests->list[requests->count - 1].usage.completion_tokens;
-	budget->output_tokens = attempt->whole.limit_tokens
-					? attempt->whole.limit_tokens - attempt->long_answer->usage.completion_tokens
-					: output_model_tokens(candidate->model);
+	budget->output_tokens =
+		attempt->whole.limit_tokens ? attempt->whole.limit_tokens : output_model_tokens(candidate->model);
 	budget->asked_for = NULL;
 	candidate->most_nusd = add_nusd(attempt->long_answer->cost_nusd,
 		price_most_nusd(call, candidate->model, budget->prompt_tokens, budget->output_tokens));

@@ -26,7 +26,10 @@ export async function openLongAnswers(build, extra = "") {
   const world = await openWorld(build, {
     shards: 2, keepaliveMs: 60000, extra,
     extraProviders: `  - { name: google, kind: gemini, base_url: "${provider}/v1beta", unknown_fields: drop, credentials: [{ name: a, api_key: upstream-a }, { name: b, api_key: upstream-b }] }\n`,
-    extraModels: `  - { id: long, provider: google, upstream_model: ${UPSTREAM}, max_output_tokens: 100, fallback: [test/mock], ${PRICE} }
+    extraModels: `  - { id: long, provider: google, upstream_model: ${UPSTREAM}, max_output_tokens: 100, context_window: 50000, fallback: [test/mock], ${PRICE} }
+  - { id: new, provider: google, upstream_model: gemini-4-argon, ${PRICE} }
+  - { id: old, provider: google, upstream_model: gemini-3.5-flash, ${PRICE} }
+  - { id: capped, provider: google, upstream_model: gemini-4-argon, max_output_tokens: 9000, ${PRICE} }
   - { id: at-once, provider: google, upstream_model: mock-words-25, ${PRICE} }
   - { id: endless, provider: google, upstream_model: mock-words-1000-per-request-1, ${PRICE} }
   - { id: rescued-by-long, provider: nowhere, upstream_model: mock, fallback: [long], ${PRICE} }

@@ -1,9 +1,10 @@
 // Answers for which Gemini needs several requests.
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import fs from "node:fs";
 import http from "node:http";
 import { admin, receiptOf, receiptsTagged } from "../support/admin.mjs";
-import { KEY, chat, post } from "../support/harness.mjs";
+import { KEY, chat, post, startGateway } from "../support/harness.mjs";
 import { WORD_BYTES, costOf, openLongAnswers } from "../support/long_answers.mjs";
 import { APIS, ask } from "../support/scripted.mjs";
 
@@ -50,6 +51,24 @@ const tests = {
       assert.deepEqual([text.length, finish, requests.length], [17 * WORD_BYTES, "length", 2], `${api} ${stream}`);
       assertBilled(receipt, requests);
     }
+  },
+
+  async "a limit above that of one request reaches only a model that can continue"(world) {
+    for (const [model, tokens] of [["new", 200000], ["old", 65536], ["capped", 9000]]) {
+      Object.assign(world, { spoil: null }).requests.length = 0;
+      await (await post(world, "/v1/chat/completions", chat(model, { max_tokens: 200000 }))).text();
+      await generate(world, model, true, { contents: [{ role: "user", parts: [{ text: "Write." }] }], generationConfig: { maxOutputTokens: 200000 } });
+      assert.deepEqual(world.requests.map(({ body }) => body.generationConfig.maxOutputTokens), [tokens, tokens], model);
+    }
+  },
+
+  async "nothing more is asked for a key that was revoked"(world) {
+    const { json: { id, secret } } = await admin(world, "POST", "/admin/keys", { name: "revoked" });
+    world.requests.length = 0;
+    world.spoil = async (number) => void (number === 1 && await admin(world, "DELETE", `/admin/keys/${id}`));
+    const answer = await post(world, "/v1/chat/completions", chat("long"), { key: secret });
+    assert.deepEqual([(await answer.json()).choices[0].finish_reason, world.requests.length], ["length", 1]);
+    assertBilled(await receiptOf(world, answer), world.requests);
   },
 
   async "an answer without an end stops after 32 requests"(world) {
@@ -127,13 +146,13 @@ const tests = {
     }
   },
 
-  async "what a token stands for is reserved too"(world) {
-    const body = { contents: [{ role: "user", parts: [{ text: "Write." }] }], generationConfig: { maxOutputTokens: 100000 } };
-    const { json: { secret } } = await admin(world, "POST", "/admin/keys", { name: "token", budget: { daily_usd: 10 } });
-    const first = await post(world, "/v1beta/models/long:generateContent", body, { key: secret }), { continuationToken } = (await first.json()).candidates[0];
-    const status = async (maxOutputTokens) =>
-      (await post(world, "/v1beta/models/long:generateContent", { ...body, continuationToken, generationConfig: { maxOutputTokens } }, { key: secret })).status;
-    assert.deepEqual([await status(100000), await status(100)], [402, 200]);
+  async "what a token stands for is reserved too, whatever limit comes with it"(world) {
+    const body = { contents: [{ role: "user", parts: [{ text: "Write." }] }], generationConfig: { maxOutputTokens: 20 } };
+    const { continuationToken } = await generate(world, "long", false, body);
+    for (const [usd, status] of [[10, 402], [100, 200]]) {
+      const { json: { secret } } = await admin(world, "POST", "/admin/keys", { name: `token-${usd}`, budget: { daily_usd: usd } });
+      assert.equal((await post(world, "/v1beta/models/long:generateContent", { ...body, continuationToken }, { key: secret })).status, status);
+    }
   },
 
   async "a token goes to no other model"(world) {
@@ -143,6 +162,20 @@ const tests = {
       const { status, raw } = await generate(world, model, false, { ...body, continuationToken: token });
       assert.deepEqual([status, raw.includes("continuationToken")], [400, true], raw);
     }
+  },
+};
+
+const killed = {
+  async "SIGKILL during the third request leaves the cost of all three held"(world) {
+    const { json: { id, secret } } = await admin(world, "POST", "/admin/keys", { name: "killed", budget: { daily_usd: 10 } });
+    const more = { max_tokens: 30, "x-fallback-chain": [] }, { requests } = await asked(world, "chat", false, { more });
+    world.requests.length = 0;
+    world.spoil = async (number) => void (number === 3 && await world.gateway.kill());
+    await assert.rejects(post(world, "/v1/chat/completions", chat("long", more), { key: secret }));
+    await world.gateway.child.ended;
+    Object.assign(world.gateway, await startGateway(world.build, { dataDir: world.dataDir, config: fs.readFileSync(world.gateway.file) }));
+    const budget = (await admin(world, "GET", "/admin/budgets")).json.data.find((row) => row.id === id);
+    assert.ok(budget.unaccounted_usd >= costOf(requests), JSON.stringify(budget));
   },
 };
 
@@ -168,5 +201,6 @@ const cached = {
 
 export const suites = [
   { name: "long answers", open: openLongAnswers, tests },
+  { name: "long answers and a crash", open: openLongAnswers, tests: killed },
   { name: "long answers and the cache", open: (build) => openLongAnswers(build, "cache: { cache_enabled: true }\n"), tests: cached },
 ];
