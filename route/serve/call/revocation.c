@@ -125,16 +125,31 @@ static enum call_step admit_again(struct call *call, const struct snapshot *curr
 	return next;
 }
 
+static const struct snapshot *current_snapshot(const struct call *call)
+{
+	return call->shard->revocation.current ? call->shard->revocation.current : call->request->snapshot;
+}
+
+static const struct key_settings *key_in(struct request *request, const struct snapshot *current)
+{
+	if (request->identifying.personal_key_id && !personal_key_in(request, current))
+		return NULL;
+	return revocation_find_key(current, slice_of_string(request->key->id), request->key->secret_sha256);
+}
+
+bool revocation_has_ended(const struct call *call)
+{
+	const struct key_settings *key = key_in(call->request, current_snapshot(call));
+
+	return revocation_key_end(key, shard_wall_ns(call->shard->worker.shard)) != KEY_END_NONE;
+}
+
 void revocation_check(struct call *call)
 {
 	struct call_shard *shard = call->shard;
-	const struct snapshot *current =
-		shard->revocation.current ? shard->revocation.current : call->request->snapshot;
-	const struct key_settings *key = revocation_find_key(
-		current, slice_of_string(call->request->key->id), call->request->key->secret_sha256);
+	const struct snapshot *current = current_snapshot(call);
+	const struct key_settings *key = key_in(call->request, current);
 
-	if (call->request->identifying.personal_key_id && !personal_key_in(call->request, current))
-		key = NULL;
 	if (cut_if_ended(call, revocation_key_end(key, shard_wall_ns(shard->worker.shard))))
 		return;
 	check_at_expiry(shard, key->expires_at_ns);

@@ -18,6 +18,7 @@ enum key_end { KEY_END_NONE, KEY_END_REVOKED, KEY_END_DISABLED, KEY_END_EXPIRED 
 const struct key_settings *revocation_find_key(
 	const struct snapshot *current, struct slice id, const uint8_t *secret_sha256);
 enum key_end revocation_key_end(const struct key_settings *key, uint64_t wall_ns);
+bool revocation_has_ended(const struct call *call); /* whether its key has; it cuts nothing */
 
 /* Asks `judge` about each call that can be cut: a retired process sees no change of keys, and asks its successor. */
 typedef enum key_end key_judge(void *context, const struct key_settings *key);

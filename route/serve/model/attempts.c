@@ -11,7 +11,6 @@
 
 #include "core/clock.h"
 #include "route/serve/call/revocation.h"
-#include "route/serve/request/personal_key.h"
 #include "route/serve/model/cache/cache.h"
 #include "route/serve/model/conversations/background.h"
 #include "route/serve/model/queue/queue.h"
@@ -390,23 +389,10 @@ static enum call_step pause_or_give_up(struct model_call *call)
 	return repeat_pause(call) ? CALL_WAIT : room_or_refusal(call, give_up(call));
 }
 
-/* The end of a key does not cut a response that is not streamed. */
-static bool key_has_ended(const struct model_call *call)
-{
-	struct request *request = call->request;
-	const struct snapshot *changed = call->base.shard->revocation.current;
-	const struct snapshot *current = changed ? changed : request->snapshot;
-	const struct key_settings *key =
-		revocation_find_key(current, slice_of_string(request->key->id), request->key->secret_sha256);
-
-	return (request->identifying.personal_key_id && !personal_key_in(request, current)) ||
-	       revocation_key_end(key, shard_wall_ns(request->worker->shard)) != KEY_END_NONE;
-}
-
-/* Nothing more is bought for a client that has left, or whose key has ended. */
+/* Nothing more is bought for a client that has left, or whose key has ended while the call could not be cut. */
 static enum call_step go_on_answering(struct model_call *call, struct attempt *attempt)
 {
-	bool is_over = call->body.usage_wait || key_has_ended(call);
+	bool is_over = call->body.usage_wait || revocation_has_ended(&call->base);
 	enum admission admission = is_over ? ADMISSION_REFUSED : budget_admit_further(call, attempt->candidate);
 
 	if (admission == ADMISSION_PENDING)
