@@ -202,8 +202,7 @@ static bool check_content(struct mock_connection *c, const struct json_parser *p
 {
 	static const char *const known[] = {"role", "parts", NULL};
 	json_ref parts = member(p, content, "parts"), role = member(p, content, "role");
-	bool user = role == JSON_NONE || slice_equal(json_string(p, role), SLICE("user")) ||
-		    slice_equal(json_string(p, role), SLICE("tool")); /* as in the README of Google's SDK */
+	bool user = role == JSON_NONE || slice_equal(json_string(p, role), SLICE("user"));
 
 	if (!check_names(c, p, content, known))
 		return false;

@@ -124,6 +124,8 @@ const struct fit_rules fit_bedrock = {
 	.serves_claude = true,
 };
 
+static const char *const gemini_fields[] = {"safety_settings", NULL};
+
 const struct fit_rules fit_gemini = {
 	.name = {64, "_-.:", true},
 	.schema = FIT_SCHEMA_GEMINI,
@@ -131,4 +133,5 @@ const struct fit_rules fit_gemini = {
 	.signatures = FIT_SIGNATURES_GEMINI,
 	.reduces_all_tools = true,
 	.needs_user_first = true,
+	.own_fields = gemini_fields,
 };

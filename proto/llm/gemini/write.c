@@ -187,6 +187,7 @@ int gemini_write_request(
 	write_tools(chat, body);
 	write_choice(chat, body);
 	write_options(chat, target, body);
+	text_add(body, chat->own_members);
 	if (chat->user.data)
 		chat_drop(chat, SLICE("user"));
 	chat_drop_verbosity(chat);

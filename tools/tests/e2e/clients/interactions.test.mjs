@@ -220,6 +220,17 @@ const withScripts = {
     }
   },
 
+  async "Gemini gets the safety settings, and another provider's client is told that it did not"(world) {
+    const safety_settings = [{ type: "hate_speech", threshold: "block_low_and_above" }, { type: "jailbreak", threshold: "off", method: "severity" }];
+    const first = await script(world, DONE, {}), { headers } = await script(world, DONE, { safety_settings, previous_interaction_id: first.id });
+    assert.deepEqual([/safety/.test(headers.get("x-gateway-dropped")), world.asked.body.safety_settings], [false, [
+      { category: "HARM_CATEGORY_HATE_SPEECH", threshold: "BLOCK_LOW_AND_ABOVE" }, { category: "HARM_CATEGORY_JAILBREAK", threshold: "OFF", method: "SEVERITY" }]]);
+    const other = await script(world, whole(claude([text("So.")])), { model: "anthropic/m", safety_settings });
+    assert.deepEqual([other.headers.get("x-gateway-dropped"), world.asked.body.safety_settings], ["safety_settings", undefined]);
+    for (const wrong of ["off", [7], [{ category: "HARM_CATEGORY_HATE_SPEECH", threshold: "OFF" }]])
+      assert.equal((await script(world, DONE, { safety_settings: wrong })).error?.param, "safety_settings");
+  },
+
   async "a mask covers the request, and the client gets its values back"(world) {
     const key = await makeKey(world, "masks", { guardrails: { pii_detection_enabled: true, pii_action: "mask" } });
     const input = [said(`I am ${ADDRESS}.`), { type: "function_call", id: "c", name: "f", arguments: { who: ADDRESS } }, { type: "function_result", call_id: "c", result: { who: ADDRESS } }];

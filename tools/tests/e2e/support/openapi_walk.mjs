@@ -60,6 +60,10 @@ async function conversations(call) {
 async function gemini(call) {
   const content = { parts: [{ text: "Hello" }] }, request = { contents: [content], tools: [{ functionDeclarations: [{ name: "weather" }] }] };
   for (const method of ["generateContent", "streamGenerateContent?alt=sse", "countTokens"]) await call("POST", `/v1beta/models/tool:${method}`, request);
+  const interaction = { model: "tool", input: "Hello", tools: [{ type: "function", name: "weather" }] };
+  await call("POST", "/v1/interactions", { ...interaction, stream: true });
+  const { id } = await call("POST", "/v1/interactions", interaction);
+  for (const method of ["GET", "DELETE"]) await call(method, `/v1/interactions/${id}`);
   await call("POST", "/v1beta/models/none:generateContent", request, { status: 404 });
   await call("POST", "/v1beta/models/media:embedContent", { content });
   await call("POST", "/v1beta/models/media:batchEmbedContents", { requests: [{ content }] });
