@@ -3,6 +3,7 @@
 
 #include "proto/json/arena.h"
 #include "proto/mcp/members.h"
+#include "route/serve/mcp_servers/notification.h"
 
 #include <errno.h>
 
@@ -240,6 +241,21 @@ static enum call_step write_response(struct call *base)
 	return json.full ? call_refuse_memory(base) : CALL_NEXT;
 }
 
+static enum call_step refuse_untaken(struct mcp_call *call)
+{
+	return call_refuse(&call->base,
+		api_error_of(502, SLICE("upstream_error"), SLICE("The server did not take the answer."), SLICE_NONE));
+}
+
+static void on_response_sent(struct request *request, bool is_taken)
+{
+	struct mcp_call *call = request->handler;
+
+	call->resume = is_taken ? mcp_accept : refuse_untaken;
+	call_wake(&call->base, CALL_PLAN);
+}
+
+/* The server's call waits for this answer, so the client must learn if it is lost. */
 static enum call_step send_response(struct call *base)
 {
 	struct mcp_call *call = mcp_call_of(base);
@@ -250,9 +266,10 @@ static enum call_step send_response(struct call *base)
 	unpack_server_session(call, &u, &session);
 	err = mcp_send_to_session(call, &session, call->reply);
 	call->reply = SLICE_NONE;
-	if (err == -ENOENT)
-		return refuse_response(call);
-	return err ? mcp_refuse_unsent(call, err) : mcp_accept(call);
+	if (err)
+		return err == -ENOENT ? refuse_response(call) : mcp_refuse_unsent(call, err);
+	mcp_notification_await(call->request, on_response_sent);
+	return CALL_WAIT;
 }
 
 static enum call_step respond_to_server(struct mcp_call *call, struct unpacker *u)

@@ -1,6 +1,8 @@
 /* The kind of call: its routes, its table of steps, and its handlers for a request's events. */
 #include "route/serve/mcp/input.h"
 
+#include "route/serve/mcp_servers/notification.h"
+
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -74,6 +76,8 @@ static void cancel(struct call *base)
 	mcp_lists_cancel(&call->lists);
 	mcp_cancel_fanout(call);
 	mcp_stop_exchange(call);
+	if (mcp_is_response(call))
+		mcp_notification_leave(call->request);
 	if (call->own_session)
 		mcp_close_own_session(call);
 	if (call->is_retry && base->outcome == OUTCOME_ABANDONED) /* without memory, the call runs to its end */

@@ -23,13 +23,13 @@ struct mcp_feed {
 	struct list link;  /* the owner's */
 	struct slice uris; /* each ends with NUL */
 	bool is_open;
-	bool was_tried; /* it has opened or failed since its URIs were set */
+	bool was_tried;                /* it has opened or failed since its URIs were set */
+	struct mcp_exchange *exchange; /* the latest, or NULL */
 	/* Private. */
 	const struct mcp_feed_handler *handler;
 	const struct mcp_caller *caller;
 	struct arena arena;
 	struct mcp_request request;
-	struct mcp_exchange *exchange;
 	struct timer timer;
 	size_t subscribed_bytes; /* of `uris` */
 	uint64_t pause_ns, opened_ns;

@@ -21,6 +21,8 @@ struct notification {
 	struct holding held;
 	struct arena arena;
 	struct list link;
+	struct request *waiting; /* NULL: none does */
+	void (*done)(struct request *request, bool is_taken);
 };
 
 static struct held_owner find_owner(const struct holding *held)
@@ -40,9 +42,20 @@ static void end(struct mcp_transfer *transfer)
 	free(notification);
 }
 
+static void tell(struct mcp_transfer *transfer)
+{
+	struct notification *notification = container_of(transfer, struct notification, transfer);
+	struct request *waiting = notification->waiting;
+
+	notification->waiting = NULL;
+	if (waiting)
+		notification->done(waiting, transfer->status / 100 == 2);
+}
+
 static void on_message(struct mcp_transfer *transfer, const struct mcp_message *message)
 {
 	(void)message;
+	tell(transfer);
 	end(transfer);
 }
 
@@ -52,6 +65,7 @@ static void on_failed(struct mcp_transfer *transfer, enum mcp_failure failure, c
 	if (transfer->worker->log)
 		log_event(transfer->worker->log, LOG_DEBUG, "a message did not reach an MCP server",
 			LOG_TEXT("cause", slice_of_string(why)));
+	tell(transfer);
 	end(transfer);
 }
 
@@ -92,7 +106,7 @@ static struct slice keep(struct arena *arena, struct request *from, struct slice
 static int start(struct mcp_server *server, enum http_method method, const struct mcp_server_session *session,
 	struct request *from, struct slice message)
 {
-	static const struct mcp_transfer_handler handler = {NULL, on_message, on_message, on_failed, NULL};
+	static const struct mcp_transfer_handler handler = {tell, on_message, on_message, on_failed, NULL};
 	struct mcp_servers *own = server->own;
 	const struct held_owner workspace = workspace_held_owner(own->worker->services, server->project->workspace);
 	struct mcp_outgoing outgoing = {.method = method, .session = *session};
@@ -105,6 +119,7 @@ static int start(struct mcp_server *server, enum http_method method, const struc
 	if (!notification)
 		return -ENOMEM;
 	notification->own = own;
+	notification->waiting = NULL;
 	notification->workspace = workspace;
 	notification->key = hash_key(session->key_id);
 	notification->held = (struct holding){.find_owner = find_owner};
@@ -141,6 +156,22 @@ void mcp_notifications_cancel(struct mcp_servers *own)
 {
 	list_for_each_safe (notification, &own->notifications, struct notification, link)
 		end(&notification->transfer);
+}
+
+void mcp_notification_await(struct request *request, void (*done)(struct request *request, bool is_taken))
+{
+	struct notification *last =
+		container_of(mcp_servers_of(request)->notifications.prev, struct notification, link);
+
+	last->waiting = request;
+	last->done = done;
+}
+
+void mcp_notification_leave(const struct request *request)
+{
+	list_for_each (notification, &mcp_servers_of(request)->notifications, struct notification, link)
+		if (notification->waiting == request)
+			notification->waiting = NULL;
 }
 
 int mcp_server_post(struct request *request, const struct project_settings *project, unsigned server,

@@ -159,6 +159,17 @@ const tests = {
     }
   },
 
+  async "an answer that its server does not take gets an error"(world) {
+    const client = await world.connect("both", LEGACY, { capabilities: { elicitation: {} } }), statuses = [];
+    client.respond = async ({ id }) => {
+      for (const refuses of [({ body }) => body?.result, () => false]) {
+        world.old.refuses = refuses;
+        statuses.push((await client.send({ id, result: { action: "decline" } })).status);
+      }
+    };
+    assert.deepEqual([await client.say("old_ask"), statuses], ['{"action":"decline"}', [502, 202]]);
+  },
+
   async "a key has only its share of the streams"(world) {
     const open = async (key) => (await world.connect("modern", MODERN, { key })).listen();
     const streams = await Array.fromAsync(["agent", "agent", "agent", "modern"], open);

@@ -99,7 +99,7 @@ const METHODS = {
   "notifications/progress": notification("notifications/progress", { progressToken: 1, progress: 1, message: TEXT }),
   "notifications/initialized": notification("notifications/initialized", {}),
   "notifications/roots/list_changed": notification("notifications/roots/list_changed", { _meta: padding }),
-  "response": legacy({ id: "{id}", result: { action: "accept", content: padding } }, { prepare: awaitQuestion, goesOn: true }),
+  "response": legacy({ id: "{id}", result: { action: "accept", content: padding } }, { prepare: awaitQuestion }),
   "GET": legacy(undefined, { request: "GET /mcp/tools", endless: true }),
   "DELETE": legacy(undefined, { request: "DELETE /mcp/tools" }),
 };

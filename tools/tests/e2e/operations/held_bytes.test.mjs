@@ -233,16 +233,16 @@ const limited = {
     await expectOtherServed(world);
   },
 
-  async "answers to an MCP server that is behind get 202 only if they reach it"(world) {
+  async "answers to an MCP server that is behind wait for it, within their share"(world) {
     const client = await mcpClient(world), [name] = (await client.list()).filter((each) => each.endsWith("ask"));
     const { messages } = await client.open({ id: 9, method: "tools/call", params: { name, arguments: {} } }), { id } = (await messages.next()).value;
     const body = Buffer.from(JSON.stringify({ jsonrpc: "2.0", id, result: { action: "accept", content: { text: LARGE.slice(0, 8 * MIB) } } }));
     world.mcp.intercept = (record, response) => record.body?.result && world.provider.waiting.push(() => response.writeHead(202).end());
     try {
       await expectShare(world, async () => {
-        const before = world.provider.waiting.length, head = await headOf(send(world, "/mcp/tools", body, { headers: mcpHeaders(client) }));
-        if (!head.startsWith("HTTP/1.1 202")) return head;
-        await until(() => world.provider.waiting.length > before, "the answer reaches the server");
+        const before = world.provider.waiting.length, answer = send(world, "/mcp/tools", body, { headers: mcpHeaders(client) });
+        await until(() => answer.head || world.provider.waiting.length > before, "the answer reaches the server, or is refused");
+        return answer.head;
       });
     } finally {
       await client.send({ method: "notifications/cancelled", params: { requestId: 9 } });
