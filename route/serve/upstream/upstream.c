@@ -132,9 +132,13 @@ static struct slice write_head(struct upstream_call *call)
 	const struct upstream_options *options = &call->options;
 	struct upstream_request request = options->provider;
 	struct text *head = &call->request_head;
+	const struct iovec body = iovec_of(options->body);
 
 	if (!options->method.data)
 		return options->lines;
+	request.body = &body; /* for a signature */
+	request.body_count = 1;
+	request.wall_ns = shard_wall_ns(shard_of(call));
 	if (call->token.credential)
 		request.credential = call->token.credential;
 	if (!head->data) /* no larger than it has to be, since a WebSocket keeps it while it is idle */

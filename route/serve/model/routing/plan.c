@@ -260,6 +260,28 @@ static bool refuse_token(struct payload *payload)
 	return false;
 }
 
+/* Results of tools have parts of their own. */
+static bool has_url(const struct chat_parts *parts)
+{
+	for (const struct chat_part *part = parts->first; part; part = part->next)
+		if (part->url.size || has_url(&part->content))
+			return true;
+	return false;
+}
+
+static bool takes_sources(struct model_call *call, const struct candidate *candidate)
+{
+	if (!provider_kind_of(candidate->provider, candidate->deployment)->refuses_urls ||
+		!payload_is_chat(&call->payload) || !recall_chat(call))
+		return true;
+	for (const struct chat_message *message = call->payload.chat->messages; message; message = message->next)
+		if (has_url(&message->parts))
+			return !chat_refuse(&call->payload.problem, SLICE("unsupported_feature"),
+				SLICE("This model accepts images and files only as inline data, not by URL."),
+				SLICE("messages"));
+	return true;
+}
+
 /* The chat is read only where a candidate may lack something: a foreign dialect, or a model that lists what it can do.
  */
 static bool can_serve(struct model_call *call, const struct candidate *candidate)
@@ -305,7 +327,8 @@ static enum receipt_verdict judge(void *context, struct candidate *candidate)
 	struct slice reference = call->body.survey.reference;
 
 	choose_dialect(call, candidate);
-	if (!can_serve(call, candidate) || (call->objects && !objects_allow(call, candidate)))
+	if (!can_serve(call, candidate) || !takes_sources(call, candidate) ||
+		(call->objects && !objects_allow(call, candidate)))
 		return VERDICT_NO_CAPABILITY;
 	if (!reference.data || !request_shares_credential(call->request, candidate->provider, candidate->credential))
 		return judge_room(call, candidate);
