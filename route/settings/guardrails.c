@@ -252,12 +252,12 @@ bool guardrails_check_hooks(
 	const struct settings *settings, const struct guardrails *level, struct endpoint_complaint *complaint)
 {
 	for (unsigned i = 0; i < level->hook_count; i++) {
-		if (!level->hooks[i].guarded || webhook_url_is_allowed(&settings->webhooks_allow, level->hooks[i].url))
+		if (!level->hooks[i].guarded || webhook_url_is_allowed(&settings->private_allow, level->hooks[i].url))
 			continue;
 		complaint->member = level == &settings->guardrails ? "hooks" : "guardrails.hooks";
 		snprintf(complaint->message, sizeof(complaint->message),
-			"the address of hook %u is private (expected a public one, or one in webhooks.allow of the "
-			"configuration file)",
+			"the address of hook %u is private (expected a public one, or one in "
+			"private_networks.allow of the configuration file)",
 			i + 1);
 		return false;
 	}

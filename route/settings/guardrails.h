@@ -24,7 +24,7 @@ const struct patterns *guardrails_patterns(const struct guardrails *level, enum 
 /* Call when a level takes effect: other threads compile its patterns, and its calls wait for them. */
 void guardrails_compile_later(const struct guardrails *level);
 
-/* False: a hook set through the admin API has an address that webhooks.allow forbids. */
+/* False: a hook set through the admin API has an address that private_networks.allow forbids. */
 bool guardrails_check_hooks(
 	const struct settings *settings, const struct guardrails *level, struct endpoint_complaint *complaint);
 

@@ -127,7 +127,7 @@ struct settings {
 	uint32_t declared[SECTION_COUNT]; /* the fields of each that the file gives, as bits */
 	struct cache_settings cache;
 	struct telemetry_settings telemetry;
-	struct strings webhooks_allow; /* private_networks.allow, joined with the next */
+	struct strings private_allow; /* private_networks.allow, joined with the next */
 	struct strings older_allow;    /* webhooks.allow */
 	struct {
 		char *url;

@@ -1,4 +1,4 @@
-/* Where a URL that was set through the admin API may go: to public addresses, and to `webhooks.allow`. Pure. */
+/* Where a URL that was set through the admin API may go: to public addresses, and to `private_networks.allow`. Pure. */
 #ifndef ROUTE_SETTINGS_WEBHOOK_RULE_H
 #define ROUTE_SETTINGS_WEBHOOK_RULE_H
 

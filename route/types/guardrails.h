@@ -23,7 +23,7 @@ struct hook_settings {
 	enum hook_moment when;
 	uint64_t timeout_ns;
 	bool fails_open;
-	bool guarded; /* The hook was set through the admin API, so webhooks.allow applies. */
+	bool guarded; /* The hook was set through the admin API, so private_networks.allow applies. */
 	bool url_from_variable;
 	unsigned header_count;
 	struct named_value *headers;

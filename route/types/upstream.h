@@ -18,7 +18,7 @@ struct upstream_url {
 struct upstream_settings {
 	char *name;
 	char *full_name;    /* PROJECT/NAME */
-	bool guarded;       /* It came through the admin API: `webhooks.allow` applies, and it has no tls or proxy. */
+	bool guarded;       /* It came through the admin API: `private_networks` applies, and it has no tls or proxy. */
 	bool lacks_secrets; /* The values of its headers have not reached this node, so nothing may be sent to it. */
 	bool per_caller;    /* It is an MCP server that learns who calls, so nothing is sent to it without a caller. */
 	bool url_from_variable;

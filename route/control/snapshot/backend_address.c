@@ -40,7 +40,7 @@ static const struct http_proxy *proxy_of(const struct shard_snapshot *snapshot, 
 		slice_of_string(url->host), url->port);
 }
 
-/* A guarded backend shares addresses and connections only with those under the same `webhooks.allow`. */
+/* A guarded backend shares addresses and connections only with those under the same `private_networks.allow`. */
 static void add_guard(const struct strings *allow, struct text *name)
 {
 	uint64_t hash = 0;

@@ -1,6 +1,6 @@
 /*
- * Where a shard sends a request to a backend: the address of its host, checked against `webhooks.allow` where that
- * applies, the outbound proxy, and TLS. route/serve/upstream/ makes the request.
+ * Where a shard sends a request to a backend: the address of its host, checked against `private_networks.allow`
+ * where that applies, the outbound proxy, and TLS. route/serve/upstream/ makes the request.
  */
 #ifndef ROUTE_CONTROL_SNAPSHOT_BACKEND_ADDRESS_H
 #define ROUTE_CONTROL_SNAPSHOT_BACKEND_ADDRESS_H
@@ -14,7 +14,7 @@
 enum upstream_problem {
 	UPSTREAM_READY,
 	UPSTREAM_UNRESOLVED,
-	UPSTREAM_FORBIDDEN, /* by webhooks.allow */
+	UPSTREAM_FORBIDDEN, /* by private_networks.allow */
 	UPSTREAM_NO_TLS,
 	UPSTREAM_NO_TOKEN,
 	UPSTREAM_NO_SECRETS,

@@ -36,12 +36,12 @@ bool draft_check_upstreams(
 
 	for (unsigned i = 0; (upstream = project_upstream(project, i)); i++)
 		for (unsigned k = 0; k < upstream->url_count; k++)
-			if (!webhook_url_is_allowed(&draft_settings(d)->webhooks_allow, upstream->urls[k].text) &&
+			if (!webhook_url_is_allowed(&draft_settings(d)->private_allow, upstream->urls[k].text) &&
 				!had_url(before, upstream->urls[k].text))
 				return refuse_member(d, SLICE("invalid_value"), project, i,
 					project->kind == PROJECT_MCP ? "url" : "upstreams",
-					"the address is private (expected a public one, or one in webhooks.allow of the "
-					"configuration file)");
+					"the address is private (expected a public one, or one in "
+					"private_networks.allow of the configuration file)");
 	return true;
 }
 

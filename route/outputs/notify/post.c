@@ -157,7 +157,8 @@ static void on_guarded_resolved(struct resolve_query *query)
 	webhook_keep_allowed(post->allow, query);
 	if (!query->count) { /* the origin's earlier addresses may not be allowed any more */
 		post->forbidden = count > 0;
-		fail(post, count ? "its address is private and not in webhooks.allow" : "its name has no address");
+		fail(post,
+			count ? "its address is private and not in private_networks.allow" : "its name has no address");
 		return;
 	}
 	call_allowed_addresses(post);

@@ -191,7 +191,7 @@ static void on_posted(struct post *post)
 	struct webhook *hook = container_of(post, struct webhook, post);
 
 	if (post->forbidden)
-		say(hook, LOG_WARN, "a webhook was refused: its address is private and not in webhooks.allow");
+		say(hook, LOG_WARN, "a webhook was refused: its address is private and not in private_networks.allow");
 	if (post->forbidden || post->status / 100 == 2)
 		give_back(hook, post->forbidden ? WEBHOOK_FAILED : WEBHOOK_TAKEN);
 	else if (hook->kind == WEBHOOK_AUTO_RELOAD && post->status == 402)
@@ -268,7 +268,7 @@ bool webhook_send(struct webhook_shard *own, const struct workspace_settings *wo
 		.post = {.courier = courier,
 			.body = slice_of(hook->body, body.size),
 			.timeout_ns = TIMEOUT_S * NS_PER_S,
-			.allow = target.source == WEBHOOK_GUARDED ? &own->snapshot->settings->webhooks_allow : NULL,
+			.allow = target.source == WEBHOOK_GUARDED ? &own->snapshot->settings->private_allow : NULL,
 			.done = on_posted}};
 	list_init(&hook->link);
 	timer_init(&hook->timer, again);

@@ -34,7 +34,7 @@ enum { WEBHOOK_BODY_BYTES = 2048, WEBHOOK_HEAD_BYTES = 1536, WEBHOOK_SIGNATURE_B
 
 enum webhook_kind { WEBHOOK_ALERTS, WEBHOOK_AUTO_RELOAD, WEBHOOK_KINDS };
 
-/* Tells each webhook that release 0.1.0 stored: `webhooks.allow` does not bind it. A URL's path may be a secret. */
+/* Tells each webhook that release 0.1.0 stored: `private_networks` does not bind it. A URL's path may be a secret. */
 typedef void webhook_tell(void *context, const char *workspace, const char *field, struct slice host);
 struct tenant_index;
 void webhook_list_legacy(const struct tenant_index *tenants, webhook_tell *tell, void *context);

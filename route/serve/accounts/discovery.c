@@ -67,7 +67,7 @@ static const char *accept_url(struct flow *flow, const char *what, const char *u
 	if (split(flow->server->url).https && !parts.https)
 		token_exchange_fail(exchange, "%s lacks https, which the server has", what);
 	else if (flow_allowed(flow, &parts) && !webhook_url_is_allowed(flow->allow, url))
-		token_exchange_fail(exchange, "the address of %s is private and not in webhooks.allow", what);
+		token_exchange_fail(exchange, "the address of %s is private and not in private_networks.allow", what);
 	return url;
 }
 

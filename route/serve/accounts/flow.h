@@ -13,7 +13,7 @@ enum { FLOW_URLS_MAX = 3 };
 struct flow {
 	struct token_exchange exchange;
 	const struct mcp_server_settings *server;
-	const struct strings *allow; /* webhooks.allow */
+	const struct strings *allow; /* private_networks.allow */
 	struct account account;      /* what it starts from, and what it has found */
 	/* Sees each response first; NULL: none does. True: it has dealt with it. */
 	bool (*intercept)(struct flow *flow, const struct http_head *head, struct slice body);

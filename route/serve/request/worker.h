@@ -25,7 +25,7 @@ struct services {
 	struct cluster_hints *cluster_hints;
 	struct residency *residency;
 	struct sinks *sinks;
-	struct accounts *accounts; /* NULL without CONFIG_MCP_GATEWAY */
+	struct accounts *accounts;         /* NULL without CONFIG_MCP_GATEWAY */
 	struct weekly *weekly;             /* of recommendations */
 	struct reload_queue *reloads;      /* NULL: there is no file to read again */
 	struct peers *peers, *admin_peers; /* apart, so that an address's calls do not keep it from admin.address */

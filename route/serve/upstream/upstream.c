@@ -80,7 +80,7 @@ static void report_problem(struct timer *timer)
 {
 	static const char *const causes[] = {
 		[UPSTREAM_UNRESOLVED] = "its name has no address",
-		[UPSTREAM_FORBIDDEN] = "its address is private and not in webhooks.allow",
+		[UPSTREAM_FORBIDDEN] = "its address is private and not in private_networks.allow",
 		[UPSTREAM_NO_TLS] = "the gateway has no trusted CA certificates",
 		[UPSTREAM_NO_TOKEN] = "its identity has no valid token",
 		[UPSTREAM_NO_SECRETS] = "the values of its headers have not reached this node",

@@ -138,8 +138,8 @@ static void on_shard_started(void *context)
 static void warn_of_webhook(void *config, const char *workspace, const char *field, struct slice host)
 {
 	run_say(config, LOG_WARN,
-		"tollgate: warning: open: %s of workspace %s (%.*s) is older than webhooks.allow and may reach any "
-		"address (unset it and set it again)",
+		"tollgate: warning: open: %s of workspace %s (%.*s) is older than private_networks.allow and may "
+		"reach any address (unset it and set it again)",
 		field, workspace, (int)host.size, host.data);
 }
 

@@ -186,7 +186,7 @@ const served = {
   async "a URL that a reload forbids is not reached, and the project can still be changed"(world) {
     await world.reload({ webhooks: {} });
     const { upstreams: [{ error }] } = await ok(world, "POST", "projects/api/test");
-    assert.match(error, /webhooks\.allow/);
+    assert.match(error, /private_networks\.allow/);
     await ok(world, "PATCH", "projects/api", http({ upstreams: [world.a.url], methods: ["GET"] }));
     assert.deepEqual(world.a.seen, []);
   },

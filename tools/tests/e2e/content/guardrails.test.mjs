@@ -458,7 +458,7 @@ const checks = {
     await world.restart(world.config.replace(/^webhooks.*/m, `  - { name: own, secret: own-secret, guardrails: ${JSON.stringify({ hooks })} }`));
     const guardrails = { hooks }, changes = [["PATCH", "/admin/guardrails", guardrails], ["POST", "/admin/keys", { name: "k", guardrails }],
       ["PATCH", "/admin/workspaces/default", { guardrails }], ["PUT", "/admin/projects/r", { endpoints: [{ slug: "s", guardrails }] }]];
-    for (const change of changes) assert.match((await admin(world, ...change)).body.error.message, /webhooks\.allow/);
+    for (const change of changes) assert.match((await admin(world, ...change)).body.error.message, /private_networks\.allow/);
     assert.equal((await ask(world, "own-secret", "Hi")).status, 200);
     const named = await keyWith(world, { hooks: [{ url: hooks[0].url.replace("127.0.0.1", "localhost") }] });
     for (const key of [earlier, named]) assert.equal((await ask(world, key, "Hi")).error.code, "guardrail_unavailable");

@@ -165,13 +165,13 @@ const tests = {
         issuer.reset();
         jira.reset();
         edit();
-        assert.match(await refusalOf(world, key), /private and not in webhooks\.allow/);
+        assert.match(await refusalOf(world, key), /private and not in private_networks\.allow/);
       }
     }
     issuer.reset();
     issuer.metadata.token_endpoint = `${others[1].url}/token`;
     const link = await makeLink(world, key, JIRA);
-    assert.match(`${(await comeBack(world, await consent(link, "ada"), link.cookie)).body}`, /private and not in webhooks\.allow/);
+    assert.match(`${(await comeBack(world, await consent(link, "ada"), link.cookie)).body}`, /private and not in private_networks\.allow/);
     assert.deepEqual(others.flatMap(({ seen }) => seen), []);
     await world.reload({ webhooks: { allow: ["127.0.0.2"] } });
     useIssuer(others[0]);
@@ -182,7 +182,7 @@ const tests = {
   async "a server that was set through the admin API has no exception for its own host"(world, key) {
     const servers = [{ name: "jira", url: world.jira.url.replace("127.0.0.1", "localhost"), identity: OAUTH }];
     assert.equal((await admin(world, "POST", "/admin/projects", { id: "typed", kind: "mcp", servers })).status, 201);
-    assert.match(await refusalOf(world, key, "typed/jira"), /the server at localhost .* private and not in webhooks\.allow/);
+    assert.match(await refusalOf(world, key, "typed/jira"), /the server at localhost .* private and not in private_networks\.allow/);
     await admin(world, "DELETE", "/admin/projects/typed");
   },
 

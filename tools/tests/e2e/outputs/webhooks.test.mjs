@@ -57,7 +57,7 @@ export const suites = [operatorSuite("webhooks", {
     const answers = [await setAlerts(world, url("/")), await setAlerts(world, url("/", "[::ffff:127.0.0.1]")),
       await world.ask("POST", "/admin/workspaces", { id: "new", alerts: { webhook_url: url("/") } }),
       await world.ask("PATCH", "/admin/workspaces/default", { auto_reload: { webhook_url: url("/") } })];
-    for (const { status, text } of answers) assert.match(`${status} ${text}`, /^400 .*webhooks\.allow/);
+    for (const { status, text } of answers) assert.match(`${status} ${text}`, /^400 .*private_networks\.allow/);
   }),
 
   "a name is judged after resolution, also after a restart and beside a declared webhook": withReceiver(async (world, { calls, url, config }) => {

@@ -396,7 +396,7 @@ const upstreams = {
       await world.reload({ webhooks: { allow } });
       const { status, json } = await send(world, "GET", "/api/made/x");
       assert.deepEqual([status, world.a.seen.splice(0).length], allow.length ? [200, 1] : [502, 0]);
-      if (!allow.length) assert.match(json.error.message, /not in webhooks\.allow/);
+      if (!allow.length) assert.match(json.error.message, /not in private_networks\.allow/);
     }
   },
 };
