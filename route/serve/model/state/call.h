@@ -103,7 +103,7 @@ struct model_limits {
 /* The call's attempts: attempts.c. */
 struct call_attempts {
 	unsigned next_candidate, count;
-	unsigned excused_count;        /* 429s that the call has waited out, which max_attempts leaves out */
+	unsigned excused_count;        /* left out of max_attempts: 429s waited out, and learnt refusals */
 	struct attempt *latest;        /* the one that headers and the receipt name; NULL: no provider was called */
 	struct attempt *rival;         /* the earlier one, while `latest` is a hedge that runs beside it */
 	struct attempt *ended;         /* the one whose report woke CALL_AWAIT */
