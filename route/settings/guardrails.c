@@ -252,7 +252,8 @@ bool guardrails_check_hooks(
 	const struct settings *settings, const struct guardrails *level, struct endpoint_complaint *complaint)
 {
 	for (unsigned i = 0; i < level->hook_count; i++) {
-		if (!level->hooks[i].guarded || webhook_url_is_allowed(&settings->private_allow, level->hooks[i].url))
+		if (!level->hooks[i].guarded ||
+			webhook_url_is_allowed(&settings->private_networks.allow, level->hooks[i].url))
 			continue;
 		complaint->member = level == &settings->guardrails ? "hooks" : "guardrails.hooks";
 		snprintf(complaint->message, sizeof(complaint->message),

@@ -127,8 +127,10 @@ struct settings {
 	uint32_t declared[SECTION_COUNT]; /* the fields of each that the file gives, as bits */
 	struct cache_settings cache;
 	struct telemetry_settings telemetry;
-	struct strings private_allow; /* private_networks.allow, joined with the next */
-	struct strings older_allow;    /* webhooks.allow */
+	struct {
+		struct strings allow; /* joined with the next */
+		struct strings older; /* webhooks.allow */
+	} private_networks;
 	struct {
 		char *url;
 		struct strings bypass;

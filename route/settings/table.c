@@ -169,12 +169,13 @@ static const struct schema_field http_fields[] = {
 static const struct schema http_schema = SCHEMA(http_fields);
 
 static const struct schema_field private_network_fields[] = {
-	ROW_NETWORKS("allow", struct settings, private_allow, "Their addresses or ranges. Empty: none."),
+	ROW_NETWORKS("allow", struct settings, private_networks.allow, "Their addresses or ranges. Empty: none."),
 };
 static const struct schema private_network_schema = SCHEMA(private_network_fields);
 
 static const struct schema_field webhook_fields[] = {
-	ROW_NETWORKS("allow", struct settings, older_allow, "Another name of `private_networks.allow`. Both lists count."),
+	ROW_NETWORKS("allow", struct settings, private_networks.older,
+		"Another name of `private_networks.allow`. Both lists count."),
 };
 static const struct schema webhook_schema = SCHEMA(webhook_fields);
 
@@ -182,8 +183,8 @@ static const struct schema webhook_schema = SCHEMA(webhook_fields);
 static void join_allowed_networks(struct schema_walk *walk, const struct config_node *node, void *target)
 {
 	struct settings *settings = target;
-	struct strings *all = &settings->private_allow;
-	const struct strings *more = &settings->older_allow;
+	struct strings *all = &settings->private_networks.allow;
+	const struct strings *more = &settings->private_networks.older;
 	char **list = more->count ? config_alloc(walk->memory, all->count + more->count, sizeof(*list)) : NULL;
 
 	(void)node;

@@ -102,7 +102,7 @@ static void make_backend(
 {
 	backend->settings = settings;
 	backend->url = &settings->urls[index];
-	backend->allow = settings->guarded ? &maker->snapshot->settings->private_allow : NULL;
+	backend->allow = settings->guarded ? &maker->snapshot->settings->private_networks.allow : NULL;
 	backend->hosts = config_alloc(&maker->table->memory, maker->shard_count, sizeof(struct backend_host *));
 	set_headers(maker->table, backend);
 	if (CONFIG(TLS) && backend->url->tls)

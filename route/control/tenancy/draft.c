@@ -464,7 +464,7 @@ static bool guard_webhook(struct draft *d, const char *param, const char *url, c
 	if (draft_same_text(url, url_before))
 		return true;
 	*guarded = true;
-	if (webhook_url_is_allowed(&draft_settings(d)->private_allow, url))
+	if (webhook_url_is_allowed(&draft_settings(d)->private_networks.allow, url))
 		return true;
 	return draft_refuse(d, 400, SLICE("invalid_value"), param,
 		"%s: the address is private (expected a public one, or one in private_networks.allow of the "

@@ -36,7 +36,8 @@ bool draft_check_upstreams(
 
 	for (unsigned i = 0; (upstream = project_upstream(project, i)); i++)
 		for (unsigned k = 0; k < upstream->url_count; k++)
-			if (!webhook_url_is_allowed(&draft_settings(d)->private_allow, upstream->urls[k].text) &&
+			if (!webhook_url_is_allowed(
+				    &draft_settings(d)->private_networks.allow, upstream->urls[k].text) &&
 				!had_url(before, upstream->urls[k].text))
 				return refuse_member(d, SLICE("invalid_value"), project, i,
 					project->kind == PROJECT_MCP ? "url" : "upstreams",

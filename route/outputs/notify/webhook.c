@@ -268,7 +268,8 @@ bool webhook_send(struct webhook_shard *own, const struct workspace_settings *wo
 		.post = {.courier = courier,
 			.body = slice_of(hook->body, body.size),
 			.timeout_ns = TIMEOUT_S * NS_PER_S,
-			.allow = target.source == WEBHOOK_GUARDED ? &own->snapshot->settings->private_allow : NULL,
+			.allow = target.source == WEBHOOK_GUARDED ? &own->snapshot->settings->private_networks.allow
+								  : NULL,
 			.done = on_posted}};
 	list_init(&hook->link);
 	timer_init(&hook->timer, again);

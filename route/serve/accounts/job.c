@@ -413,7 +413,7 @@ static void work(struct job *job)
 	struct account_ask *ask = job->ask;
 
 	job->flow.server = ask->server;
-	job->flow.allow = &ask->snapshot->settings->private_allow;
+	job->flow.allow = &ask->snapshot->settings->private_networks.allow;
 	job->flow.exchange.credential = &ask->server->upstream.credential;
 	if (ask->verb == ACCOUNT_TOKEN)
 		flow_grant(&job->flow, NULL);

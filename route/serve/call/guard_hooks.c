@@ -87,7 +87,7 @@ static enum call_step send_hook_call(struct call *call)
 	hook_call->done = on_reply;
 	hook_call->post.courier = request->worker->services->courier;
 	hook_call->post.timeout_ns = turn->settings->timeout_ns;
-	hook_call->post.allow = turn->settings->guarded ? &request->settings->private_allow : NULL;
+	hook_call->post.allow = turn->settings->guarded ? &request->settings->private_networks.allow : NULL;
 	url_split(slice_of_string(turn->settings->url), &hook_call->post.url);
 	timer_init(&turn->deadline, on_deadline);
 	timer_arm(request_timers(request), &turn->deadline, request_now_ns(request) + turn->settings->timeout_ns);
