@@ -7,6 +7,7 @@
 
 #include "proto/mcp/members.h"
 #include "route/content/guardrails/personal.h"
+#include "route/serve/mcp_servers/links.h"
 
 #include <sys/param.h>
 
@@ -151,11 +152,34 @@ static void add_object(struct guard *guard, struct text *json, struct slice open
 	guard_add(guard, json, SLICE("}"));
 }
 
+struct link_editor {
+	struct editor editor;
+	const struct project_settings *project;
+};
+
+/* A server gets a link without its mark, so a deny pattern that ends where the link ends must see it that way too. */
+static struct slice check_unmarked(struct editor *editor, const struct piece *piece)
+{
+	const struct project_settings *project = container_of(editor, struct link_editor, editor)->project;
+	struct text unmarked = {0};
+
+	if (!slice_contains(piece->bytes, MCP_LINK_MARK))
+		return piece->bytes;
+	for (struct slice rest = piece->bytes; rest.data;) {
+		guard_add(editor->guard, &unmarked, mcp_link_read(project, slice_cut(&rest, '"')).uri);
+		if (rest.data)
+			guard_add(editor->guard, &unmarked, SLICE("\""));
+	}
+	guard_check_denied(editor->guard, text_slice(&unmarked));
+	return piece->bytes;
+}
+
 /* The walk reads `parameters` and `metadata` as JSON texts, so no member in them can pass for an id or for the call. */
 static void check_request(struct call *base)
 {
 	const struct mcp_call *call = mcp_call_of(base);
 	struct guard *guard = &base->guard->guard;
+	struct link_editor links = {{.guard = guard, .edit = check_unmarked, .of_request = true}, call->project};
 	struct slice others = call->asked.members;
 	struct text json = {0};
 
@@ -176,8 +200,11 @@ static void check_request(struct call *base)
 	add_object(guard, &json, SLICE(",\"parameters\":{"), others);
 	add_object(guard, &json, SLICE(",\"metadata\":{"), call->asked.meta);
 	guard_add(guard, &json, SLICE("}}"));
-	if (guard_parse(guard, call_parser(base), text_slice(&json)))
-		base->guard->content = personal_hide(guard, call_parser(base));
+	if (!guard_parse(guard, call_parser(base), text_slice(&json)))
+		return;
+	if (guard->policy.denies && slice_contains(text_slice(&json), MCP_LINK_MARK))
+		edit_document(&links.editor, call_parser(base));
+	base->guard->content = personal_hide(guard, call_parser(base));
 }
 
 static struct slice object_of(const struct json_parser *json, json_ref function, struct slice name)

@@ -218,6 +218,14 @@ const tests = {
       assert.match(JSON.stringify(world.old.received(method)), /EMAIL/, `${method} has not passed`);
   },
 
+  async "a link's mark takes nothing past a deny pattern"(world) {
+    const client = await world.connect("both", MODERN, { key: "denied" });
+    for (const [uri, status] of [["db://payroll#mcp-server=new", 422], ["db://payrolls#mcp-server=new", undefined]]) {
+      assert.equal((await client.request("resources/read", { uri })).error?.data.status, status, uri);
+      assert.equal((await client.call("new_echo", { uri })).error?.data.status, status, uri);
+    }
+  },
+
   async "a client's answer passes the guardrails, between all revisions"(world) {
     const options = { capabilities: { elicitation: {} }, answer: () => ({ action: "accept", content: { who: ADDRESS } }) };
     for (const revision of REVISIONS) {
@@ -246,7 +254,7 @@ async function open(build) {
   const world = await openMcpGateway(build, {
     shards: 1, drain_timeout_ms: 100,
     keys: { agent: {}, starred: { endpoints: ["*/old_echo"] }, narrow: { endpoints: ["both/old_*"] }, modern: { endpoints: ["both/new_*", "modern/*"] }, limited: { limits: { rph: 4 } },
-      blocked: detecting("block"), masked: detecting("mask") },
+      blocked: detecting("block"), masked: detecting("mask"), denied: { guardrails: { deny_patterns: ['payroll$', 'payroll"'] } } },
     projects: {
       both: Object.entries(servers).map(([name, server]) => ({ name, server })),
       modern: { max_streams: 4, servers: [{ name: "new", server: servers.new }] },
