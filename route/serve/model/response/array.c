@@ -34,6 +34,7 @@ bool array_send_events(struct model_call *call, struct slice events)
 	bool flows;
 
 	arena_init(&scratch, &request->worker->shard->arenas, REQUEST_ARENA_BYTES_MAX);
+	scratch.holding = request->arena.holding;
 	elements = elements_of(events, SLICE_NONE, false, &scratch);
 	call->stream.lost_events |= !elements.data;
 	flows = call->stream.lost_events || request_write(request, elements);
