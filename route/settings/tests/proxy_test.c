@@ -83,7 +83,6 @@ static void test_environment(void **state)
 		{"", {"HTTPS_PROXY", "http://p:1"}, "direct", "http://a https://localhost"},
 		{"", {"HTTPS_PROXY", "http://upper", "https_proxy", "lower:3128"}, "lower", "https://a"},
 		{"", {"HTTPS_PROXY", "HTTP://upper/", "https_proxy", ""}, "upper", "https://a"},
-		{"", {"HTTP_PROXY", "http://p", "ALL_PROXY", "http://p"}, "direct", "http://a https://a"},
 		{"", {"https_proxy", "p", "NO_PROXY", "a, <local>,,.b c"}, "direct", "https://a https://x.b https://c"},
 		{"", {"https_proxy", "p", "NO_PROXY", "a", "no_proxy", "b,"}, "p", "https://a"},
 		{"", {"https_proxy", "p", "no_proxy", "*"}, "direct", "https://a https://192.0.2.1"},
@@ -97,6 +96,20 @@ static void test_environment(void **state)
 
 		assert_string_equal(said, "");
 		assert_route(settings->proxy.rules, rows[i].route, rows[i].urls);
+		settings_free(settings);
+	}
+}
+
+static void test_other_variables_are_ignored_with_a_warning(void **state)
+{
+	static const char *const names[] = {"HTTP_PROXY", "ALL_PROXY"};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		struct settings *settings = load("", (const char *[]){names[i], "http://p", NULL});
+
+		assert_non_null(strstr(said, names[i]));
+		assert_route(settings->proxy.rules, "direct", "http://a https://a");
 		settings_free(settings);
 	}
 }
@@ -171,6 +184,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_bypass),
 		cmocka_unit_test(test_environment),
+		cmocka_unit_test(test_other_variables_are_ignored_with_a_warning),
 		cmocka_unit_test(test_a_providers_own_proxy),
 		cmocka_unit_test(test_urls),
 		cmocka_unit_test(test_an_unusable_url_is_an_error_only_in_the_file),
