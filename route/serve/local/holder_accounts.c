@@ -199,9 +199,9 @@ static bool find_account(struct change *change)
 
 	if (!holder_admit(request))
 		return false;
-	ask->server =
-		CONFIG(MCP_GATEWAY) ? account_find_server(request->snapshot, request->argument, &ask->project) : NULL;
-	if (!ask->server || !may_connect(request, ask->project, ask->server)) {
+	if (CONFIG(MCP_GATEWAY))
+		ask->server = account_find_server(request->snapshot, request->argument, &ask->project);
+	if (!CONFIG(MCP_GATEWAY) || !ask->server || !may_connect(request, ask->project, ask->server)) {
 		page_refuse(request, 404, SLICE("account_not_found"),
 			SLICE("You can connect no such server. GET /v1/me/accounts lists those that you can."),
 			SLICE_NONE);
