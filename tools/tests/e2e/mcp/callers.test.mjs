@@ -35,7 +35,10 @@ async function startSdkServer(callerOf) {
     for (const name of ["who", toolOf(caller), ...(own.extra === caller ? ["extra"] : [])])
       server.registerTool(name, {}, (extra) => ({ content: [{ type: "text", text: who(extra) }] }));
     server.registerResource("note", NOTE, {}, () => ({ contents: [{ uri: NOTE, text: caller }] }));
-    server.server.setRequestHandler(SubscribeRequestSchema, () => (session.subscribed = true) && {});
+    server.server.setRequestHandler(SubscribeRequestSchema, () => {
+      session.subscribed = true;
+      return {};
+    });
     return server.connect(transport).then(() => session);
   }
   const listener = http.createServer({ keepAliveTimeout: 600000 }, async (request, response) => {

@@ -122,7 +122,7 @@ const tests = {
       "arguments":{"text":"\\ud83d ada@example.org","id":123456789012345678901234567890e3}}}`);
     const { text, id } = guarded.received("tools/call")[0].body.params.arguments;
     assert.match(text, /^\ufffd [^@]+$/);
-    assert.equal(id, 123456789012345678901234567890e3);
+    assert.equal(id, Number("123456789012345678901234567890e3"));
     assert.match(result.content[0].text, /^\ufffd [^@]+$/);
   },
 
