@@ -12,6 +12,7 @@ const CITY = { type: "object", properties: { city: { type: "string" } }, require
 const tools = [{ type: "function", name: "weather", description: "The weather", parameters: CITY }];
 const PNG = "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mP8/5+hHgAHggJ/PchI7wAAAABJRU5ErkJggg==";
 const GEMINI = "gemini/gemini-3.1-pro-preview", ADDRESS = "ada@example.org";
+const GEMINI_4 = "  - { id: gemini-4, provider: gemini, upstream_model: gemini-4-argon, price: { input: 1, output: 2 } }\n";
 
 const text = (words) => ({ type: "text", text: words });
 const said = (words) => ({ type: "user_input", content: [text(words)] });
@@ -106,7 +107,7 @@ const withSimulator = {
     }
   }),
 
-  "a response that takes Gemini several requests is one interaction": (world) => bothWays([GEMINI], async (how) => {
+  "a response that takes Gemini several requests is one interaction": (world) => bothWays(["gemini-4"], async (how) => {
     const answer = await create(google(world), { ...how, input: "Say hello. [mock-per-request-10]" });
     assert.match(textOf(answer), WORDS);
     assert.deepEqual([answer.status, answer.usage.total_output_tokens, typeof (await sent(world)).continuationToken], ["completed", 26, "string"]);
@@ -265,6 +266,6 @@ const withScripts = {
 };
 
 export const suites = [
-  { name: "interactions", open: openGeminiWorld, tests: withSimulator },
+  { name: "interactions", open: (build) => openGeminiWorld(build, { extraModels: GEMINI_4 }), tests: withSimulator },
   { name: "interactions, scripted", open: openScripted, tests: withScripts },
 ];

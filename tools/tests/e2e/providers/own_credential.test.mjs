@@ -69,7 +69,8 @@ async function call(world, body, { path: target = CHAT, key, headers = { authori
   const response = await post(world, target, body, { key: null, headers: { "x-gateway-key": key ? `${key}-${KEY}` : KEY, ...headers } });
   const text = await response.text();
   fault = null;
-  const sent = got.slice(count), receipt = response.ok || sent.length ? await receiptOf(world, response) : null; // Not every refusal gets one.
+  const sent = got.slice(count).filter(({ url }) => url !== "/mcp"); // The gateway fetches that server's tools by itself.
+  const receipt = response.ok || sent.length ? await receiptOf(world, response) : null; // Not every refusal gets one.
   return { status: response.status, headers: response.headers, text, receipt, sent };
 }
 

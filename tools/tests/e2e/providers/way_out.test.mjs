@@ -16,7 +16,8 @@ import { MODERN } from "../support/mcp_server.mjs";
 import { connect } from "../support/sockets.mjs";
 
 // All credentials have the same identity, so they share one token. Another `scope` makes another identity.
-function settingsOf({ cloud, upstream, number }, { scope = "first", proxy } = {}) {
+// Only the kinds of MCP get a server, since the gateway fetches its tools by itself.
+function settingsOf({ cloud, upstream, number, usesMcp }, { scope = "first", proxy } = {}) {
   const identity = oauth2Of(cloud, { scope, audience: `test-${number}` }), way = { tls: { ca: cloud.ca }, proxy };
   const provider = (name, kind, path) => ({ name: `${name}-${number}`, kind, base_url: upstream.url + path, credentials: [{ identity }], ...way });
   const model = (id, name, upstream_model) => ({ id, provider: `${name}-${number}`, upstream_model, price: { input: 1, output: 1 } });
@@ -24,7 +25,7 @@ function settingsOf({ cloud, upstream, number }, { scope = "first", proxy } = {}
     providers: [provider("openai", "openai", "/openai/v1"), provider("anthropic", "anthropic", "/anthropic/v1"), provider("voice", "openai", "/v1")],
     models: [model("gpt", "openai", "up-gpt"), model("claude", "anthropic", "up-claude"), model("voice", "voice", "gpt-realtime")],
     projects: [{ id: "web", kind: "http", routes: [{ name: "all", upstreams: [upstream.url], identity, ...way }] },
-      { id: "tools", kind: "mcp", servers: [{ name: "s", url: `${upstream.url}/mcp`, identity, ...way }] }],
+      { id: "tools", kind: "mcp", servers: usesMcp ? [{ name: "s", url: `${upstream.url}/mcp`, identity, ...way }] : [] }],
   };
 }
 
@@ -50,11 +51,14 @@ function upload(gateway, purpose, file) {
 
 const uploadLines = (gateway) => upload(gateway, "batch", fileOf([line("a")]));
 
-async function callTool({ port }) {
-  const { status, result, error } = await new Client(`http://127.0.0.1:${port}`, "tools", MODERN, { key: "demo" }).call("s_echo");
-  if (!error) assert.equal(result.content[0].text, "echo");
+async function askMcp({ port }, method, name, check) {
+  const { status, result, error } = await new Client(`http://127.0.0.1:${port}`, "tools", MODERN, { key: "demo" }).request(method, { name, arguments: {} });
+  if (!error) check(result);
   return { status, code: error && `${error.code} ${error.message.split(":")[0]}`, message: error?.message };
 }
+
+const callTool = (gateway) => askMcp(gateway, "tools/call", "s_echo", ({ content }) => assert.equal(content[0].text, "echo"));
+const getPrompt = (gateway) => askMcp(gateway, "prompts/get", "s_greet", ({ description }) => assert.equal(description, "greeting"));
 
 async function openSession(gateway) {
   const socket = await connect(gateway, "/v1/realtime?model=voice");
@@ -71,8 +75,8 @@ const FAILED = [502, "upstream_error"], MCP_FAILED = [200, "-32603 upstream_erro
 const KINDS = {
   "a model call": { call: (gateway) => ask(gateway, "POST", "/v1/chat/completions", chat("gpt")), rejected: [502, "upstream_auth_error"] },
   "an HTTP call": { call: (gateway) => ask(gateway, "GET", "/api/web/thing"), unreachable: [502, "upstream_unreachable"], rejected: [401, "invalid_api_key"] },
-  "a tool call": { before: callTool, call: callTool, unreachable: MCP_FAILED, rejected: MCP_FAILED },
-  "a tool call that needs the server's list first": { call: callTool, unreachable: MCP_FAILED, rejected: MCP_FAILED },
+  "a tool call": { usesMcp: true, before: callTool, call: callTool, unreachable: MCP_FAILED, rejected: MCP_FAILED },
+  "a prompt that needs the server's list first": { usesMcp: true, before: callTool, call: getPrompt, unreachable: MCP_FAILED, rejected: MCP_FAILED },
   "a realtime handshake": { call: openSession },
   "retrieving a file": { before: uploadLines, call: (gateway, { id }) => ask(gateway, "GET", `/v1/files/${id}`) },
   "creating a batch": { before: uploadLines,
@@ -146,7 +150,7 @@ const SITUATIONS = {
 };
 
 async function meet(shared, situation, kind) {
-  const world = { ...shared, number: ++shared.testCount, upstream: await startGuardedUpstream(shared.cloud, shared.trusted) }, { gateway } = world;
+  const world = { ...shared, number: ++shared.testCount, usesMcp: kind.usesMcp, upstream: await startGuardedUpstream(shared.cloud, shared.trusted) }, { gateway } = world;
   world.cloud.gate = null;
   try {
     await gateway.reload(settingsOf(world));

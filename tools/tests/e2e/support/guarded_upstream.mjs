@@ -17,6 +17,7 @@ export const certificateIn = (folder) => ({ cert: fs.readFileSync(`${folder}/loc
 const portOf = ({ url }) => Number(new URL(url).port);
 const join = (socket, other) => pipeline(socket, other, socket, () => {});
 const withoutResumption = (certificate) => ({ ...certificate, secureOptions: constants.SSL_OP_NO_TICKET });
+const PROMPT = { name: "greet", get: () => ({ messages: [], description: "greeting" }) };
 const REJECTION = JSON.stringify({ error: { message: "Incorrect API key provided.", type: "invalid_request_error", code: "invalid_api_key" } });
 
 async function listen(server) {
@@ -26,7 +27,7 @@ async function listen(server) {
 
 async function startMocks() {
   const [provider, realtime, api, tools] =
-    await Promise.all([openBatchProvider(), startRealtimeProvider(), startUpstream(), startMcpServer({ tools: [tool("echo")] })]);
+    await Promise.all([openBatchProvider(), startRealtimeProvider(), startUpstream(), startMcpServer({ tools: [tool("echo")], prompts: [PROMPT] })]);
   return [
     { path: "/openai/v1/", server: provider, key: { authorization: "Bearer secret-openai" } },
     { path: "/anthropic/v1/", server: provider, key: { "x-api-key": "secret-anthropic" } },
