@@ -59,6 +59,9 @@ struct escrow_holder {
 	uint64_t answer_seq; /* the last LEND to this node waits until this seq is durable */
 	uint64_t chosen_ns;  /* when it was chosen as a peer to ask; 0: it has lent since */
 	bool recalled;       /* its RETURN is awaited */
+	struct {
+		uint64_t number, sent_ns; /* number 0: it has answered */
+	} asked;                          /* this node's last BORROW to it */
 };
 
 struct escrow_account {
@@ -206,6 +209,7 @@ typedef void escrow_handler(
 	struct escrow_account *account, struct escrow_holder *from, const struct escrow_message *message);
 escrow_handler escrow_on_borrow, escrow_on_lend, escrow_on_recall, escrow_on_return, escrow_on_alert;
 bool escrow_home_is_silent(const struct escrow_account *account);
+bool escrow_leave_awaits_loan(const struct escrow_account *account);
 uint64_t escrow_end_ms(const struct escrow_terms *terms); /* of the window, in its time zone */
 void escrow_take_loans(struct escrow_account *account);
 void escrow_answer_recall(struct escrow_account *account);

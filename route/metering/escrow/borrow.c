@@ -39,8 +39,24 @@ static struct escrow_message describe(const struct escrow_account *account)
 	return ask;
 }
 
-static void ask(struct escrow_account *account, const struct escrow_holder *lender, struct escrow_message message)
+/* A lender may still serve a BORROW that no call needs any more. Its loan would be stranded if this node had left. */
+bool escrow_leave_awaits_loan(const struct escrow_account *account)
 {
+	const struct escrow *escrow = account->escrow;
+
+	if (escrow->phase != ESCROW_LEAVING)
+		return false;
+	FOR_EACH_HOLDER (lender, account)
+		if (lender->asked.number && lender != &account->own &&
+			escrow->now_ns - lender->asked.sent_ns <= ESCROW_PATIENCE_NS)
+			return true;
+	return false;
+}
+
+static void ask(struct escrow_account *account, struct escrow_holder *lender, struct escrow_message message)
+{
+	lender->asked.number = message.number;
+	lender->asked.sent_ns = account->escrow->now_ns;
 	message.lent = escrow_lent(lender, account->own.node);
 	escrow_tell(account, lender->node, &message);
 }
@@ -109,7 +125,7 @@ static void ask_peers(struct escrow_account *account, struct escrow_message mess
 static void send_borrow(struct escrow_account *account)
 {
 	uint64_t node = account->workspace->term.holder;
-	const struct escrow_holder *home = node ? escrow_holder_of(account, node) : NULL;
+	struct escrow_holder *home = node ? escrow_holder_of(account, node) : NULL;
 	struct escrow_message message = describe(account);
 
 	assert(account->borrow.number && (account->borrow.ahead || !list_empty(&account->claims)));
@@ -237,6 +253,8 @@ void escrow_on_lend(struct escrow_account *account, struct escrow_holder *from, 
 	const struct escrow_entry loan = {.node = account->own.node, .lent = message->lent};
 
 	account->borrow.progress_ns = account->escrow->now_ns;
+	if (message->number == from->asked.number)
+		from->asked.number = 0;
 	if (!escrow_merge_entry(account, from, &loan) || message->flags & ESCROW_FROM_PEER)
 		return;
 	account->borrow.silent_ns = 0;

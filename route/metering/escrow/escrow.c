@@ -201,7 +201,7 @@ static bool may_close(const struct escrow_account *account)
 	int64_t taken = escrow_own_taken(account);
 
 	if (account->claim_count || account->announcement.digest || account->dirty ||
-		!gossip_durable(escrow->gossip, account->saved.seq))
+		!gossip_durable(escrow->gossip, account->saved.seq) || escrow_leave_awaits_loan(account))
 		return false;
 	if (escrow_is_over(escrow, escrow_end_day(&terms->id)))
 		return true;
@@ -456,6 +456,9 @@ bool escrow_settled(struct escrow *escrow)
 	if (has_backlog(escrow) || !list_empty(&escrow->holds.unwritten) || escrow->homes_due ||
 		escrow_homes_are_moving(escrow))
 		return false;
+	list_for_each (account, &escrow->all, struct escrow_account, link)
+		if (escrow_leave_awaits_loan(account))
+			return false;
 	if (!escrow->barrier)
 		escrow->barrier = escrow_barrier(escrow);
 	return is_heard(escrow);

@@ -13,6 +13,7 @@
 #define ESCROW_TICK_NS (100 * NS_PER_MS)
 #define ESCROW_RETRY_NS (25 * NS_PER_MS)
 #define ESCROW_IDLE_NS (60 * NS_PER_S)
+#define ESCROW_PATIENCE_NS (2 * NS_PER_S) /* a lender's timeout for a silent borrower or holder */
 
 enum { ESCROW_UNSEEN_GENERATIONS = 100 }; /* a lost home may have named successors that nobody here has heard of */
 

@@ -6,8 +6,6 @@
 
 #include <assert.h>
 
-#define PATIENCE_NS (2 * NS_PER_S) /* the timeout for a silent borrower or holder */
-
 static bool awaits_disk(const struct escrow_account *account, const struct escrow_holder *borrower)
 {
 	return !gossip_durable(account->escrow->gossip, borrower->answer_seq);
@@ -232,7 +230,7 @@ static void deny_all(struct escrow_account *account)
 
 static void recall(struct escrow_account *account)
 {
-	if (!account->recall.number || account->escrow->now_ns - account->recall.begun_ns > PATIENCE_NS)
+	if (!account->recall.number || account->escrow->now_ns - account->recall.begun_ns > ESCROW_PATIENCE_NS)
 		begin_recall(account);
 	if (send_recalls(account))
 		return;
@@ -253,7 +251,7 @@ static bool is_abandoned(const struct escrow_account *account, const struct escr
 	const struct escrow *escrow = account->escrow;
 	uint64_t silent_ns = escrow->now_ns - borrower->ask.heard_ns;
 
-	if (silent_ns > PATIENCE_NS)
+	if (silent_ns > ESCROW_PATIENCE_NS)
 		return true;
 	if (borrower == &account->own)
 		return false;
