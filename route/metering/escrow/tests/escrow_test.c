@@ -315,6 +315,22 @@ static void a_home_is_lost_before_its_successor_has_its_mints(void **state)
 	assert_true(spends(&nodes[2], LIMIT, LIMIT));
 }
 
+static void a_node_that_leaves_returns_a_loan_that_comes_late(void **state)
+{
+	(void)state;
+	nodes[0].escrow->broken = true; /* it keeps the BORROW, and mints nothing for now */
+	assert_false(spends(&nodes[1], 6000, LIMIT));
+	escrow_set_phase(nodes[1].escrow, ESCROW_LEAVING);
+	for (unsigned ms = 0; !escrow_settled(nodes[1].escrow); ms += 2) {
+		assert_true(ms < 1000);
+		nodes[0].escrow->broken = ms < 500;
+		run_ms(2);
+	}
+	nodes[0].escrow->broken = false;
+	lose(&nodes[1]);
+	assert_true(spends(&nodes[2], LIMIT, LIMIT));
+}
+
 static void the_risk_of_a_forfeit_includes_an_overdraft(void **state)
 {
 	(void)state;
@@ -571,6 +587,7 @@ int main(void)
 		TEST(a_recall_ends_though_no_record_has_a_loan),
 		TEST(a_loan_counts_though_its_record_was_lost_with_the_home),
 		TEST(a_home_is_lost_before_its_successor_has_its_mints),
+		TEST(a_node_that_leaves_returns_a_loan_that_comes_late),
 		TEST_OWN_CLUSTER(the_risk_of_a_forfeit_includes_an_overdraft),
 		TEST_OWN_CLUSTER(nodes_that_overdraw_write_nothing_between_calls),
 		TEST(an_old_balance_is_not_worn_out_by_idle_rights),
