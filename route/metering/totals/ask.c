@@ -29,6 +29,7 @@ static const struct {
 	{DIMENSION_ERROR_CODE, COUNTER_ERROR_CODE}, {DIMENSION_RUN, COUNTER_RUN}};
 
 enum { FILTERS = sizeof(filters) / sizeof(filters[0]) };
+enum { CLOCK_OFFSET_S_MAX = 300 }; /* between the time of a node's records and that of its calls */
 
 /* ---- on the store's reader ---- */
 
@@ -262,6 +263,25 @@ static uint64_t unsent_until_s(const struct totals_ask *ask, const struct totals
 								  : until_s;
 }
 
+/*
+ * Records arrive in any order, so a node's word that it has sent everything may have overtaken its sheets. While its
+ * log has a gap before that word, calls of any earlier time may be missing.
+ */
+static bool may_miss_sheets(const struct totals_ask *ask, const struct totals_node *node)
+{
+	const struct gossip *gossip = cluster_gossip(ask->totals->cluster);
+	char id[TOTALS_ID_BYTES];
+	const struct gossip_record *word = gossip_get(gossip, TOTALS_CLASS, totals_id(TOTALS_NODE, 0, id), node->id);
+
+	for (size_t i = 0; word && i < gossip_head_count(gossip); i++) {
+		struct gossip_head head = gossip_head_at(gossip, i);
+
+		if (head.origin == node->id && head.have < word->seq)
+			return is_in_range(ask, 0, (word->hlc >> 16) / 1000 + CLOCK_OFFSET_S_MAX);
+	}
+	return false;
+}
+
 /* False: out of memory. */
 static bool copy_node(struct totals_ask *ask, const struct totals_node *node)
 {
@@ -270,7 +290,8 @@ static bool copy_node(struct totals_ask *ask, const struct totals_node *node)
 	struct day_share share;
 
 	absent->id = node->id;
-	absent->lacks = !node->is.born_ms || is_in_range(ask, node->is.unsent_since_s, unsent_until_s(ask, node));
+	absent->lacks = !node->is.born_ms || is_in_range(ask, node->is.unsent_since_s, unsent_until_s(ask, node)) ||
+			may_miss_sheets(ask, node);
 	if (node->is.born_ms)
 		memcpy(absent->name, node->is.name, sizeof(absent->name));
 	else
