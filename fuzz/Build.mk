@@ -61,6 +61,6 @@ $B/fuzz/mcp_exchange_fuzz: $(call with_fixture,$(addprefix mcp_servers/,exchange
 	registry list channel) $(addprefix upstream/,cause token upstream))
 $B/fuzz/realtime_fuzz: $(call with_fixture,$(addprefix realtime/,client_events provider_events edit guard part model) \
 	call/guard_start call/guard_work)
-$B/fuzz/route_headers_fuzz: $(call with_fixture,proxy/headers call/limit_headers) \
+$B/fuzz/route_headers_fuzz: $(call with_fixture,proxy/headers call/limit_headers request/challenge) \
 	$B/route/control/access/client_address.o $B/route/outputs/telemetry/trace_context.o
 $B/fuzz/socket_turn_fuzz: $(call with_fixture,$(addprefix websocket/,turn turn_body turn_answer history))
