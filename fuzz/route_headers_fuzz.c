@@ -1,7 +1,7 @@
 /*
  * Fuzzes the headers that an HTTP route passes in each direction. What the gateway writes fits its buffer and parses
  * as one head. No credential, cookie or header of one hop passes, however it is spelt, and no line appears that neither
- * side wrote. A header that the gateway knows nothing of passes unchanged.
+ * side wrote. A header that the gateway knows nothing of passes unchanged, unless it repeats the key.
  *
  * An input: a byte of choices, a request's head, then the head of the upstream's response.
  */
@@ -37,7 +37,7 @@ const char fixture_yaml[] = "http: { trusted_proxies: [10.0.0.0/8] }\n"
 #define OWN_TO_CLIENT                                                                                                  \
 	"via,upgrade,connection,content-security-policy,x-content-type-options,vary,x-gateway-cost-usd,x-request-id,"  \
 	"x-ratelimit-,x-upstream-"
-#define REWRITTEN "max-forwards,sec-websocket-protocol,location,content-location"
+#define REWRITTEN "max-forwards,sec-websocket-protocol,location,content-location,link"
 
 NOT_REACHED(trace_init)
 
@@ -80,8 +80,8 @@ static unsigned count_named(const struct http_head *head, const char *name)
 	return count;
 }
 
-static void check_headers(
-	const struct http_head *given, const struct http_head *sent, const char *never, const char *own)
+static void check_headers(const struct http_head *given, const struct http_head *sent, const char *never,
+	const char *own, struct slice key)
 {
 	for (unsigned i = 0; i < sent->header_count; i++) {
 		const struct http_header *header = &sent->headers[i];
@@ -95,7 +95,7 @@ static void check_headers(
 		const struct http_header *header = &given->headers[i];
 
 		if (is_in(header->name, "accept,content-type,x-app-") && !connection_names(given, header->name))
-			assert(has_header(sent, header));
+			assert(has_header(sent, header) == !(key.size && slice_ends_with(header->value, key)));
 	}
 }
 
@@ -117,7 +117,7 @@ static void check_request(struct proxy_call *call, bool trusted)
 	const struct http_head sent = read_written(call->base.request, HTTP_PARSE_REQUESTS,
 		SLICE("POST / HTTP/1.1\r\nHost: upstream\r\n"), proxy_write_request_headers(call));
 
-	check_headers(given, &sent, NEVER_TO_UPSTREAM, OWN_TO_UPSTREAM);
+	check_headers(given, &sent, NEVER_TO_UPSTREAM, OWN_TO_UPSTREAM, key_presented(given));
 	assert(!http_find_token(&sent, SLICE("sec-websocket-protocol"), KEY_SUBPROTOCOL, slice_starts_with).data);
 	assert(count_named(&sent, "x-forwarded-for") == 1 && count_named(&sent, "x-forwarded-proto") == 1);
 	assert(count_named(&sent, "host") == 1 && count_named(&sent, "upgrade") == call->websocket);
@@ -139,7 +139,9 @@ static void check_response(struct proxy_call *call)
 		return;
 	lines = proxy_write_response_headers(call, &hop_headers);
 	sent = read_written(request, HTTP_PARSE_RESPONSES, SLICE("HTTP/1.1 200 OK\r\n"), text_or(&lines, SLICE_NONE));
-	check_headers(given, &sent, NEVER_TO_CLIENT, OWN_TO_CLIENT);
+	check_headers(given, &sent, NEVER_TO_CLIENT,
+		request_header(request, SLICE("x-gateway-key")).data ? "cache-control," OWN_TO_CLIENT : OWN_TO_CLIENT,
+		SLICE_NONE);
 	assert(!sent.has_length && !sent.chunked && count_named(&sent, "x-request-id,x-gateway-") == 2);
 	assert(count_named(&sent, "upgrade") == (given->status == 101));
 	for (unsigned i = 0; i < sent.header_count; i++) { /* a path stays within the project */
