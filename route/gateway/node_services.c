@@ -83,10 +83,6 @@ static int open_shared(struct node *node, char *why, size_t why_bytes)
 		snprintf(why, why_bytes, "out of memory");
 		return -ENOMEM;
 	}
-	if (CONFIG(MCP_GATEWAY) && accounts_open(services, node->gateway.log) < 0) {
-		snprintf(why, why_bytes, "the accounts at MCP servers cannot be read");
-		return -EIO;
-	}
 	return offload_open(&services->offload, (services->shard_count + 1) / 2, &node->spawner,
 		node->options.ring.without, why, why_bytes);
 }
@@ -159,6 +155,11 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 		(node->options.runs_weekly && weekly_open(&gateway->services.weekly, gateway->services.store,
 						      gateway->log, gateway->services.cluster != NULL) < 0)) {
 		snprintf(why, why_bytes, "the store cannot be read");
+		return -EIO;
+	}
+	/* The tenancy's thread sweeps the accounts from its first tick on. */
+	if (CONFIG(MCP_GATEWAY) && accounts_open(&gateway->services, gateway->log) < 0) {
+		snprintf(why, why_bytes, "the accounts at MCP servers cannot be read");
 		return -EIO;
 	}
 	rc = tenancy_open(&gateway->services.tenancy, &tenancy, why, why_bytes);
