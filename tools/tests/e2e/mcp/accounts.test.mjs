@@ -7,7 +7,7 @@ import net from "node:net";
 import { admin } from "../support/admin.mjs";
 import { issue } from "../support/certificates.mjs";
 import { clusterSuite } from "../support/cluster_world.mjs";
-import { MASTER_KEY, eventually, run } from "../support/harness.mjs";
+import { MASTER_KEY, eventually, run, until } from "../support/harness.mjs";
 import { openProjects, send } from "../support/http_project.mjs";
 import { startIssuer } from "../support/issuers.mjs";
 import { Client, mcpConfiguration, secretOf } from "../support/mcp_client.mjs";
@@ -18,7 +18,11 @@ const ACCOUNTS = "/v1/me/accounts", JIRA = "tools/jira", OAUTH = { source: "user
 const WELL_KNOWN = "/.well-known/oauth-protected-resource";
 
 const newKey = async (node, fields) => (await admin(node, "POST", "/admin/keys", { name: "own", ...fields })).json;
-const list = async (node, key, headers) => (await send(node, "GET", ACCOUNTS, { key, headers })).json.data;
+// A test that polls can reach the rate of a holder's page.
+async function list(node, key, headers) {
+  const ask = () => send(node, "GET", ACCOUNTS, { key, headers }).then((response) => response.status !== 429 && response);
+  return (await until(ask, "the accounts are listed")).json.data;
+}
 const isConnected = async (node, key, headers) => (await list(node, key, headers)).find(({ server }) => server === "jira").connected;
 
 const clientOf = ({ port }, key) => new Client(`http://127.0.0.1:${port}`, "tools", LEGACY, { headers: { authorization: `Bearer ${key}` } }).connect();
@@ -230,7 +234,7 @@ const tests = {
     issuer.intercept = null;
     await comesToSee("ada", world, key);
     for (const grant of issuer.tokens.values()) grant.ended = true;
-    await eventually(async () => (await whoami(world, key)) === null && !(await isConnected(world, key)), "the connection ends");
+    await until(async () => (await whoami(world, key)) === null && !(await isConnected(world, key)), "the connection ends");
   },
 
   async "a token is renewed before it expires"(world, key) {
