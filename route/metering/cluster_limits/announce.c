@@ -206,7 +206,7 @@ bool announce_hear(struct home_meter *meter, struct limit_meter *total, struct s
 	unpack_varint(&in);
 	unpack_varint(&in);
 	number = unpack_varint(&in);
-	if (in.bad || quota_term_of(meter->node, meter->workspace))
+	if (in.bad || !number || quota_term_of(meter->node, meter->workspace))
 		return home_meter_inherit(meter, total);
 	if (meter->heard && meter->heard->term != term && !announce_inherit(meter))
 		return false;
