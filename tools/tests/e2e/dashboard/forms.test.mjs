@@ -19,7 +19,9 @@ keys: [{ name: app, secret: ${KEY} }]
 `;
 
 const say = (world, model, content, key = KEY) => world.ask("/v1/chat/completions", { ...chat(model), max_tokens: 1, messages: [{ role: "user", content }] }, { key });
-const places = (world) => [...new Set(world.calls.map(({ path, body }) => `${path} ${body.model}`))].sort();
+// The gateway also asks for a wildcard's models, again and again while that fails.
+const chats = (world) => world.calls.filter(({ path }) => !path.endsWith("/models"));
+const places = (world) => [...new Set(chats(world).map(({ path, body }) => `${path} ${body.model}`))].sort();
 const rows = async (tab, table) => (await tab.table(table)).map((row) => Object.values(row).join(" "));
 const within = (tab, title, values) => tab.fill(values, tab.card(title));
 
@@ -147,10 +149,10 @@ const tests = {
     await tab.submit({ "Detect PII in requests": true, "Action on PII": ["mask"], "Denied patterns": "eagle\nfalcon" }, "Save");
     await world.answer();
     await tab.submit({ Text: text }, "Try");
-    assert.equal(world.calls.length, 0);
+    assert.equal(chats(world).length, 0);
     for (const each of [text, "Ask bob@example.org.", "Nothing"]) await say(world, "cheap", each);
-    assert.equal(await tab.top.locator(".answer").textContent(), world.calls[0].body.messages[0].content);
-    assert.match(world.calls[0].body.messages[0].content, /<EMAIL_1>.*<PHONE_1>/);
+    assert.equal(await tab.top.locator(".answer").textContent(), chats(world)[0].body.messages[0].content);
+    assert.match(chats(world)[0].body.messages[0].content, /<EMAIL_1>.*<PHONE_1>/);
     await tab.submit({ Text: "Project Falcon" }, "Try");
     await tab.sees(`Blocked: Denied pattern 2. The client would be told: ${(await say(world, "cheap", "Project Falcon")).error.message}`);
     const { secret } = await admin(world, "POST", "keys", { name: "strict", guardrails: { pii_action: "block" } });
@@ -257,7 +259,7 @@ const tests = {
       ...[{ scope: "token" }, { id: "none" }, { daily_usd: -1 }, { daily_usd: "1" }, { dayly_usd: 1 }].map((wrong) => ["/what-if", { budget: { ...budget, ...wrong } }, "budget"]),
     ])
       assert.equal((await world.admin("POST", target, body)).error?.param, param, JSON.stringify(body));
-    assert.equal(world.calls.length, 0);
+    assert.equal(chats(world).length, 0);
     await world.answer(() => [200, "<html>"]);
     assert.equal((await world.admin("POST", "/models/test", { provider: "north", upstream_model: "m" })).json.ok, false);
   },
