@@ -35,6 +35,6 @@ void oauth2_begin(struct token_exchange *exchange)
 	}
 	token_exchange_form(exchange, "scope", identity->scope);
 	token_exchange_form(exchange, "audience", identity->audience);
-	if (identity->resource && *identity->resource && !exchange->asked) /* see may_refuse_resource() */
+	if (identity->resource && *identity->resource && !exchange->asked) /* a second request goes without it */
 		token_exchange_form(exchange, "resource", identity->resource);
 }
