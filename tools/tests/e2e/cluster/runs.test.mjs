@@ -24,6 +24,11 @@ async function loop(call, nodes, name, more) {
   return served;
 }
 
+async function recordsOf(node) {
+  const { id, heads } = await node.status();
+  return heads.find(({ origin }) => origin === id)?.have ?? 0;
+}
+
 const inCluster = (test, options) => ({ build }) => withMoney(build, { nodes: 3, shards: 2, ...options }, test);
 
 const tests = {
@@ -62,6 +67,9 @@ const tests = {
   "a forfeit frees what a dead node held of a run, in that workspace alone": inCluster(async ({ nodes: [first, second, third] }, provider) => {
     const call = await agentOf(first, { budget_usd: 0.01 }), forfeit = (more) => first.admin("POST", "/admin/cluster/rehome", { lost: "n3", forfeit: true, ...more });
     await until(async () => (await call(third, "a")).status === 200, "the first call");
+    // A node names its claims to the others at the tick after its first call, and writes that call's totals no earlier.
+    const written = await recordsOf(third);
+    await until(async () => (await recordsOf(third)) > written, "its next record");
     provider.holdFrom = provider.calls;
     const open = call(third, "a", { max_tokens: 900 }).catch(() => null);
     await until(() => provider.held.length, "the held call");
