@@ -91,6 +91,7 @@ export async function startBalanced(build, options) {
   };
   return {
     file,
+    nodeCount: nodes.length,
     child: { output: () => output },
     metrics: () => metricsOf(nodes),
     budgets: () => budgetsOf(nodes),

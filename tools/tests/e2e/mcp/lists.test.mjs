@@ -138,7 +138,7 @@ const tests = {
 
   "an entry that is flawed is left out alone": async ({ front }) => {
     await lists(await front.connect("flawed", MODERN), ["flawed_good"]);
-    await eventually(() => front.logged("flawed/flawed").length === 7, "a warning for each");
+    await eventually(() => front.logged("flawed/flawed").length === 7 * (front.gateway.nodeCount ?? 1), "a warning for each, at every node");
   },
 
   "a server that is down, silent or malformed takes only its own tools away": async ({ front, servers }) => {
