@@ -208,6 +208,7 @@ static void call_tool(struct mcp_server *server, struct slice responses, struct 
 		else if (run.requests[next++].call)
 			respond(&run.requests[next - 1], slice_cut(&responses, '\f'), &cuts);
 	}
+	fixture_advance(NS_PER_MS); /* the end of a channel sends no request, and is done at the next turn */
 	assert(run.ending_count == 1 && !server->holds && !server->own->notification_count);
 	assert(!run.tool_may_have_run || mcp_exchange_report(exchange)->sent);
 }
