@@ -1,4 +1,5 @@
 /* `tollgate`: finds the command and runs it. */
+#include "tools/tollgate/cli/client.h"
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/commands/help.h"
 
@@ -39,7 +40,7 @@ int main(int argc, char **argv)
 	if (argument(&arguments, "help"))
 		help_print(command);
 	else
-		status = command->run(&arguments);
+		status = command->ask ? client_run(&arguments) : command->run(&arguments);
 	if (fflush(stdout) != 0 || ferror(stdout))
 		return command_error(&arguments, "cannot write to standard output");
 	return status;

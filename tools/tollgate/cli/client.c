@@ -126,6 +126,19 @@ void client_close(struct client *client)
 	client->parser = NULL;
 }
 
+int client_run(const struct arguments *arguments)
+{
+	const struct command *command = arguments->command;
+	struct client client;
+	bool good;
+
+	if ((command->check && command->check(arguments) != CLI_DONE) || !client_open(&client, arguments))
+		return CLI_USAGE;
+	good = command->ask(&client, arguments);
+	client_close(&client);
+	return good ? CLI_DONE : CLI_FAILED;
+}
+
 static bool parse_answer(struct client *client)
 {
 	struct json_error error;

@@ -31,6 +31,9 @@ struct http_trust client_trust(const struct arguments *arguments);
 bool client_open(struct client *client, const struct arguments *arguments);
 void client_close(struct client *client);
 
+/* Runs a command's check(), and then its ask() with an open client. Returns the exit status. */
+int client_run(const struct arguments *arguments);
+
 /* Notes a failure, and prints it unless the client is quiet. Returns false. */
 bool client_fail(struct client *client, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void client_print_error(const struct client *client);    /* the last failure */

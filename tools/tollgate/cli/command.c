@@ -28,7 +28,7 @@ static const struct command_option common_options[] = {{"help", .help = "print t
 const struct command_option *command_option(const struct command *command, unsigned index)
 {
 	const struct command_option *lists[] = {
-		command->options, command->asks_gateway ? gateway_options : NULL, common_options};
+		command->options, command->asks_gateway || command->ask ? gateway_options : NULL, common_options};
 
 	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
 		for (const struct command_option *option = lists[i]; option && option->name; option++)

@@ -28,6 +28,7 @@ struct command_verb {
 };
 
 struct arguments;
+struct client;
 
 struct command {
 	const char *name, *summary;
@@ -39,6 +40,9 @@ struct command {
 	const char *default_verb; /* NULL: a verb has to be given. Its operand, if it has one, may stand alone. */
 	bool asks_gateway;        /* also takes the options that client_open() reads */
 	int (*run)(const struct arguments *arguments);
+	/* In place of those two, for client_run(). `check` may be NULL, and returns CLI_DONE or CLI_USAGE. */
+	int (*check)(const struct arguments *arguments);
+	bool (*ask)(struct client *client, const struct arguments *arguments);
 };
 
 /* A command line that is valid for its command. The strings point into argv. */

@@ -226,10 +226,12 @@ static bool stop_node(struct client *client, const char *name, const char *path)
 	return client_ask(client, "POST", path, "{}");
 }
 
-static bool change(struct client *client, const struct arguments *arguments)
+static bool run_verb(struct client *client, const struct arguments *arguments)
 {
 	bool good;
 
+	if (verb_is(arguments, "status"))
+		return status(client);
 	if (verb_is(arguments, "rehome"))
 		good = rehome(client, arguments);
 	else if (verb_is(arguments, "add-voter"))
@@ -245,18 +247,11 @@ static bool change(struct client *client, const struct arguments *arguments)
 	return good;
 }
 
-static int manage_cluster(const struct arguments *arguments)
+static int check_usage(const struct arguments *arguments)
 {
-	struct client client;
-	bool good;
-
 	if (verb_is(arguments, "rehome") && !arguments->operand && !argument(arguments, "lost"))
 		return usage_error(arguments, "rehome needs WORKSPACE or --lost");
-	if (!client_open(&client, arguments))
-		return CLI_USAGE;
-	good = verb_is(arguments, "status") ? status(&client) : change(&client, arguments);
-	client_close(&client);
-	return good ? CLI_DONE : CLI_FAILED;
+	return CLI_DONE;
 }
 
 static const struct command_verb verbs[] = {
@@ -292,6 +287,6 @@ const struct command command_cluster = {
 	.verbs = verbs,
 	.default_verb = "status",
 	.options = options,
-	.asks_gateway = true,
-	.run = manage_cluster,
+	.check = check_usage,
+	.ask = run_verb,
 };

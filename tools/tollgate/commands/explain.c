@@ -112,41 +112,35 @@ static void print_replay(const struct json_parser *p)
 		     "changed.");
 }
 
-static int explain(struct client *client, const char *id)
+static bool explain(struct client *client, const struct arguments *arguments)
 {
 	char path[CLIENT_PATH_BYTES];
 
-	snprintf(path, sizeof(path), "/admin/receipts/%.200s/explain", id);
+	snprintf(path, sizeof(path), "/admin/receipts/%.200s/explain", argument(arguments, "receipt"));
 	if (!client_get(client, path))
-		return CLI_FAILED;
+		return false;
 	if (client->json) {
 		client_show(client, 0);
-		return CLI_DONE;
+		return true;
 	}
 	print_head(client);
 	if (calls_no_model(client->parser)) {
 		puts("Nothing was ranked: this is a tool or HTTP call.");
-		return CLI_DONE;
+		return true;
 	}
 	if (!print_candidates(client))
-		return CLI_FAILED;
+		return false;
 	print_replay(client->parser);
-	return CLI_DONE;
+	return true;
 }
 
-static int explain_receipt(const struct arguments *arguments)
+static int check_usage(const struct arguments *arguments)
 {
 	const char *id = argument(arguments, "receipt");
-	struct client client;
-	int status;
 
 	if (!client_is_id(id))
 		return usage_error(arguments, "--receipt cannot be \"%s\" (expected a request id: req_...)", id);
-	if (!client_open(&client, arguments))
-		return CLI_USAGE;
-	status = explain(&client, id);
-	client_close(&client);
-	return status;
+	return CLI_DONE;
 }
 
 static const struct command_option options[] = {
@@ -162,6 +156,6 @@ const struct command command_explain = {
 		       "ranked it, and whether the same figures rank them in the same order again.",
 	.operand = "[ID]",
 	.options = options,
-	.asks_gateway = true,
-	.run = explain_receipt,
+	.check = check_usage,
+	.ask = explain,
 };

@@ -13,21 +13,15 @@ static const struct column columns[] = {
 	{0},
 };
 
-static int list_models(const struct arguments *arguments)
+static bool list_models(struct client *client, const struct arguments *arguments)
 {
 	const char *key = argument(arguments, "key");
 	char id[KEY_NAMES_ID_BYTES];
 	const struct client_filter filters[] = {{"key", key ? id : NULL}, {0}};
-	struct client client;
-	bool good;
 
-	if (!client_open(&client, arguments))
-		return CLI_USAGE;
-	good = (!key || key_id_of(&client, key, id)) &&
+	return (!key || key_id_of(client, key, id)) &&
 	       listing_print(
-		       &client, &(struct listing){.path = "/admin/models", .filters = filters, .columns = columns});
-	client_close(&client);
-	return good ? CLI_DONE : CLI_FAILED;
+		       client, &(struct listing){.path = "/admin/models", .filters = filters, .columns = columns});
 }
 
 static const struct command_option options[] = {
@@ -41,6 +35,5 @@ const struct command command_models = {
 	.description = "Lists the models with their prices, in USD for a million tokens.",
 	.examples = "tollgate models --key app",
 	.options = options,
-	.asks_gateway = true,
-	.run = list_models,
+	.ask = list_models,
 };

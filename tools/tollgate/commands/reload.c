@@ -21,21 +21,17 @@ static void print_result(const struct client *client)
 	puts(slice_equal(count, SLICE("1")) ? " change." : " changes.");
 }
 
-static int reload(const struct arguments *arguments)
+static bool reload(struct client *client, const struct arguments *arguments)
 {
-	struct client client;
-	bool good;
-
-	if (!client_open(&client, arguments))
-		return CLI_USAGE;
-	client.timeout_s = TIMEOUT_S;
-	good = client_ask(&client, "POST", "/admin/reload", "{}");
-	if (good && client.json)
-		client_show(&client, 0);
-	else if (good)
-		print_result(&client);
-	client_close(&client);
-	return good ? CLI_DONE : CLI_FAILED;
+	(void)arguments;
+	client->timeout_s = TIMEOUT_S;
+	if (!client_ask(client, "POST", "/admin/reload", "{}"))
+		return false;
+	if (client->json)
+		client_show(client, 0);
+	else
+		print_result(client);
+	return true;
 }
 
 const struct command command_reload = {
@@ -43,6 +39,5 @@ const struct command command_reload = {
 	.summary = "make a running gateway read its configuration again",
 	.description = "Makes the gateway read its configuration again, as SIGHUP does, and prints what has changed. A "
 		       "file with errors changes nothing: they are printed, and the exit status is 1.",
-	.asks_gateway = true,
-	.run = reload,
+	.ask = reload,
 };

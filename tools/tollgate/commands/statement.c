@@ -19,7 +19,7 @@ static const char *last_month(const char *zone_name, char month[static CLIENT_TI
 	return month;
 }
 
-static int print_statement(const struct arguments *arguments)
+static bool print_statement(struct client *client, const struct arguments *arguments)
 {
 	const char *by = argument(arguments, "by"), *tag = argument(arguments, "tag");
 	const char *zone = argument(arguments, "time-zone");
@@ -30,15 +30,9 @@ static int print_statement(const struct arguments *arguments)
 			: by ? by
 			     : "team"},
 		{"tag", tag}, {"time_zone", zone}, {"format", argument(arguments, "json") ? "jsonl" : "csv"}, {0}};
-	struct client client;
-	bool good;
 
-	if (!client_open(&client, arguments))
-		return CLI_USAGE;
-	good = client_export(&client, "/admin/statement", filters);
-	good &= !client.answer.incomplete; /* a bill that lacks a node is wrong */
-	client_close(&client);
-	return good ? CLI_DONE : CLI_FAILED;
+	/* A bill that lacks a node is wrong. */
+	return client_export(client, "/admin/statement", filters) && !client->answer.incomplete;
 }
 
 static const struct command_option options[] = {
@@ -59,6 +53,5 @@ const struct command command_statement = {
 		"tollgate statement > teams.csv\ntollgate statement 2026-01 --tag cost_center --time-zone Europe/Berlin",
 	.operand = "[MONTH]",
 	.options = options,
-	.asks_gateway = true,
-	.run = print_statement,
+	.ask = print_statement,
 };

@@ -60,21 +60,14 @@ static bool run_verb(struct client *client, const struct arguments *arguments)
 	return true;
 }
 
-static int manage_teams(const struct arguments *arguments)
+static int check_usage(const struct arguments *arguments)
 {
-	struct client client;
-	bool good;
-
 	if (arguments->operand && !check_name(slice_of_string(arguments->operand)))
 		return usage_error(
 			arguments, "a team cannot be called \"%s\" (expected " EXPECTED_NAME ")", arguments->operand);
 	if (verb_is(arguments, "update") && !tenant_options_given(arguments))
 		return usage_error(arguments, "update needs something to change (see `tollgate help teams`)");
-	if (!client_open(&client, arguments))
-		return CLI_USAGE;
-	good = run_verb(&client, arguments);
-	client_close(&client);
-	return good ? CLI_DONE : CLI_FAILED;
+	return CLI_DONE;
 }
 
 const struct command command_teams = {
@@ -86,6 +79,6 @@ const struct command command_teams = {
 	.verbs = verbs,
 	.default_verb = "list",
 	.options = options,
-	.asks_gateway = true,
-	.run = manage_teams,
+	.check = check_usage,
+	.ask = run_verb,
 };

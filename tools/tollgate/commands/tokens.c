@@ -46,20 +46,13 @@ static bool run_verb(struct client *client, const struct arguments *arguments)
 	return true;
 }
 
-static int manage_tokens(const struct arguments *arguments)
+static int check_usage(const struct arguments *arguments)
 {
-	struct client client;
-	bool good;
-
 	if (arguments->operand && !check_name(slice_of_string(arguments->operand)))
 		return usage_error(arguments, "\"%s\" is no token's id (expected tok_...)", arguments->operand);
 	if (verb_is(arguments, "create") && (!argument(arguments, "name") || !argument(arguments, "role")))
 		return usage_error(arguments, "create needs --name and --role");
-	if (!client_open(&client, arguments))
-		return CLI_USAGE;
-	good = run_verb(&client, arguments);
-	client_close(&client);
-	return good ? CLI_DONE : CLI_FAILED;
+	return CLI_DONE;
 }
 
 const struct command command_tokens = {
@@ -72,6 +65,6 @@ const struct command command_tokens = {
 	.verbs = verbs,
 	.default_verb = "list",
 	.options = options,
-	.asks_gateway = true,
-	.run = manage_tokens,
+	.check = check_usage,
+	.ask = run_verb,
 };
