@@ -2,7 +2,6 @@
 
 #include "core/text.h"
 
-#include <search.h>
 #include <stdlib.h>
 
 enum { KEY_ID_SIZE = 29, TIMEOUT_S = 5, SHOWN_IDS_MAX = 8 };
@@ -12,20 +11,12 @@ static bool is_key_id(const char *word)
 	return strlen(word) == KEY_ID_SIZE && strncmp(word, "vk_", 3) == 0 && client_is_id(word);
 }
 
-static int compare(const void *a, const void *b)
-{
-	return strcmp(a, b);
-}
-
 static void remember(struct key_names *names, struct slice id, struct slice name)
 {
-	char *entry, **found;
+	char *copy = strndup(name.data, name.size);
 
-	if (asprintf(&entry, "%.*s%c%.*s", (int)id.size, id.data, '\0', (int)name.size, name.data) < 0)
-		return;
-	found = tsearch(entry, &names->known, compare);
-	if (!found || *found != entry)
-		free(entry);
+	if (copy)
+		trie_put(&names->known, id, copy, free);
 }
 
 /* One page holds all keys of most gateways. The others are asked for one by one. */
@@ -46,24 +37,24 @@ static bool load_first_page(struct key_names *names)
 
 struct slice key_name(struct key_names *names, struct slice id)
 {
-	char wanted[KEY_NAMES_ID_BYTES], path[CLIENT_PATH_BYTES], **found;
+	char wanted[KEY_NAMES_ID_BYTES], path[CLIENT_PATH_BYTES], *found;
 
 	snprintf(wanted, sizeof(wanted), "%.*s", (int)id.size, id.data);
 	if (!is_key_id(wanted))
 		return id;
 	if (!names->client.parser && !load_first_page(names))
 		return id;
-	if (!tfind(wanted, &names->known, compare)) {
+	if (!trie_find(&names->known, id)) {
 		snprintf(path, sizeof(path), "/admin/keys/%s", wanted);
 		remember(names, id, client_get(&names->client, path) ? client_text(&names->client, 0, "name") : id);
 	}
-	found = tfind(wanted, &names->known, compare);
-	return found ? slice_of_string(*found + KEY_ID_SIZE + 1) : id;
+	found = trie_get(&names->known, id);
+	return found ? slice_of_string(found) : id;
 }
 
 void key_names_fini(struct key_names *names)
 {
-	tdestroy(names->known, free);
+	trie_fini(&names->known);
 	client_close(&names->client);
 }
 

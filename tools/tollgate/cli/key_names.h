@@ -2,6 +2,7 @@
 #ifndef TOOLS_TOLLGATE_CLI_KEY_NAMES_H
 #define TOOLS_TOLLGATE_CLI_KEY_NAMES_H
 
+#include "core/trie.h"
 #include "tools/tollgate/cli/client.h"
 
 enum { KEY_NAMES_ID_BYTES = 201 };
@@ -9,7 +10,7 @@ enum { KEY_NAMES_ID_BYTES = 201 };
 struct key_names {
 	const struct arguments *arguments; /* the rest starts as zeros */
 	struct client client;              /* separate, so that the caller's view survives */
-	void *known;                       /* tsearch() tree of "id\0name" */
+	struct trie known;                 /* names, by id */
 };
 
 void key_names_fini(struct key_names *names);

@@ -9,13 +9,12 @@
 #include "tools/tollgate/cli/table.h"
 
 #include <limits.h>
-#include <search.h>
 #include <stdlib.h>
 #include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
 
-enum { ID_BYTES = 65, RECONNECT_S = 1, LINE_BYTES_MAX = 4 << 20 };
+enum { RECONNECT_S = 1, LINE_BYTES_MAX = 4 << 20 };
 enum { USUAL_COUNT = 50, PAGE_COUNT_MAX = 1000, LIMIT_MAX = 1000000000 };
 
 #define STREAM "/admin/receipts/stream"
@@ -53,7 +52,7 @@ struct receipts {
 struct follower {
 	struct receipts *receipts;
 	struct held *oldest;
-	void *listed; /* tsearch() tree of request ids */
+	struct trie listed; /* request ids */
 	char position[CLIENT_CURSOR_BYTES];
 	struct text line; /* of the stream, padded for the parser */
 	bool caught_up, failed;
@@ -158,32 +157,19 @@ static bool hold_list(struct follower *f)
 	return true;
 }
 
-static int compare_ids(const void *a, const void *b)
-{
-	return strcmp(a, b);
-}
-
 static bool add_once(struct follower *f, struct slice json)
 {
 	struct client *client = &f->receipts->client;
 	struct json_error error;
-	char id[ID_BYTES], *copy;
-	struct slice text;
+	struct slice id;
 
 	if (json_parse(client->parser, json, &error) < 0)
 		return client_fail(client, "a receipt cannot be read as JSON");
-	text = client_text(client, 0, "request_id");
-	snprintf(id, sizeof(id), "%.*s", (int)text.size, text.data);
-	if (tfind(id, &f->listed, compare_ids))
+	id = client_text(client, 0, "request_id");
+	if (trie_find(&f->listed, id))
 		return true;
 	add_receipt(f->receipts, 0);
-	if (f->caught_up)
-		return true;
-	copy = strdup(id);
-	if (copy && tsearch(copy, &f->listed, compare_ids))
-		return true;
-	free(copy);
-	return client_fail(client, "out of memory");
+	return f->caught_up || trie_put(&f->listed, id, NULL, NULL) || client_fail(client, "out of memory");
 }
 
 static bool catch_up(struct follower *f)
@@ -253,7 +239,7 @@ static bool follow(struct receipts *r)
 	if (read_stream(&f) && catch_up(&f))
 		while (read_stream(&f))
 			sleep(RECONNECT_S);
-	tdestroy(f.listed, free);
+	trie_fini(&f.listed);
 	free(f.line.data);
 	return false;
 }
