@@ -16,9 +16,7 @@ enum { PROBE_TIMEOUT_S = 1, LOCAL_TIMEOUT_S = 30 /* a gateway that reloads answe
 
 void client_print_error(const struct client *client)
 {
-	fputs("tollgate: ", stderr);
-	terminal_print(slice_of_string(client->error), stderr);
-	fputc('\n', stderr);
+	terminal_print_line("tollgate: ", slice_of_string(client->error), stderr);
 }
 
 bool client_fail(struct client *client, const char *format, ...)
@@ -163,9 +161,8 @@ static void warn_once(struct client *client, const char *message, struct slice n
 	if (client->quiet || client->warned)
 		return;
 	client->warned = true;
-	fprintf(stderr, "tollgate: warning: %s: ", message);
-	terminal_print(nodes, stderr);
-	fputc('\n', stderr);
+	fprintf(stderr, "tollgate: warning: %s", message);
+	terminal_print_line(": ", nodes, stderr);
 }
 
 static void warn_of_list(struct client *client, const char *member, const char *message)
@@ -305,10 +302,8 @@ json_ref client_first(const struct client *client, json_ref object, const char *
 
 void client_print_warnings(const struct client *client)
 {
-	for (json_ref at = client_first(client, 0, "warnings"); at != JSON_NONE; at = json_next(client->parser, at)) {
-		terminal_print(json_string(client->parser, at), stderr);
-		fputc('\n', stderr);
-	}
+	for (json_ref at = client_first(client, 0, "warnings"); at != JSON_NONE; at = json_next(client->parser, at))
+		terminal_print_line("", json_string(client->parser, at), stderr);
 }
 
 void client_show(const struct client *client, json_ref value)

@@ -16,9 +16,7 @@ static void print_member(const struct json_parser *p, json_ref member, struct sl
 		print_members(p, member, depth + 1, to);
 		return;
 	}
-	fputs(": ", to);
-	terminal_print(type == JSON_STRING ? json_string(p, member) : json_raw(p, member), to);
-	fputc('\n', to);
+	terminal_print_line(": ", type == JSON_STRING ? json_string(p, member) : json_raw(p, member), to);
 }
 
 /* Recursion ends with the document's depth, which the parser bounds. */

@@ -88,3 +88,10 @@ void terminal_print(struct slice text, FILE *to)
 {
 	terminal_print_cut(text, UINT_MAX, to);
 }
+
+void terminal_print_line(const char *trusted_start, struct slice text, FILE *to)
+{
+	fputs(trusted_start, to);
+	terminal_print(text, to);
+	fputc('\n', to);
+}

@@ -75,9 +75,7 @@ static int read_file(const struct arguments *arguments, struct http_answer *data
 
 static int refuse_data(const char *why)
 {
-	fputs("tollgate catalog: the data was refused: ", stderr);
-	terminal_print(slice_of_string(why), stderr);
-	fputc('\n', stderr);
+	terminal_print_line("tollgate catalog: the data was refused: ", slice_of_string(why), stderr);
 	return CLI_FAILED;
 }
 
@@ -135,11 +133,8 @@ static int read_data(struct update *update, const char *source)
 static void print_unused(const struct text *unused, FILE *to)
 {
 	fputs(unused->size ? "not used:\n" : "", to);
-	for (struct slice rest = text_slice(unused); rest.size;) {
-		fputs("  ", to);
-		terminal_print(slice_cut(&rest, '\n'), to);
-		fputc('\n', to);
-	}
+	for (struct slice rest = text_slice(unused); rest.size;)
+		terminal_print_line("  ", slice_cut(&rest, '\n'), to);
 	fputs(unused->full ? "  and more\n" : "", to);
 }
 

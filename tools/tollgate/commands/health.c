@@ -16,9 +16,8 @@ static int check_health(const struct arguments *arguments)
 	if (http_ask(client_url(arguments), &trust, &question, &answer, why) < 0)
 		return command_error(arguments, "%s", why);
 	body = slice_of(answer.body, strcspn(answer.body, "\r\n"));
-	printf("%s: ", answer.status == 200 ? "ready" : "not ready");
-	terminal_print(slice_of(body.data, body.size < SHOWN_BYTES_MAX ? body.size : SHOWN_BYTES_MAX), stdout);
-	putchar('\n');
+	terminal_print_line(answer.status == 200 ? "ready: " : "not ready: ",
+		slice_of(body.data, body.size < SHOWN_BYTES_MAX ? body.size : SHOWN_BYTES_MAX), stdout);
 	http_answer_fini(&answer);
 	return answer.status == 200 ? CLI_DONE : CLI_FAILED;
 }

@@ -107,9 +107,8 @@ static int list(struct client *client, const struct arguments *arguments)
 
 static void print_line(const struct client *client, const char *member)
 {
-	printf("%s: ", member);
-	terminal_print(client_text(client, 0, member), stdout);
-	putchar('\n');
+	fputs(member, stdout);
+	terminal_print_line(": ", client_text(client, 0, member), stdout);
 }
 
 /* A model that lists no capabilities counts as a chat model. */

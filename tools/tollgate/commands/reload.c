@@ -12,9 +12,7 @@ static void print_result(const struct client *client)
 	client_print_warnings(client);
 	for (json_ref at = client_first(client, 0, "changes"); at != JSON_NONE; at = json_next(client->parser, at)) {
 		terminal_print(client_text(client, at, "change"), stdout);
-		putchar(' ');
-		terminal_print(client_text(client, at, "path"), stdout);
-		putchar('\n');
+		terminal_print_line(" ", client_text(client, at, "path"), stdout);
 	}
 	fputs("Reloaded, with ", stdout);
 	terminal_print(count, stdout);

@@ -24,10 +24,9 @@ static void print_verdict(void *context, struct adapt_place place, enum adapt_ve
 	terminal_print(slice_of_string(place.file), stderr);
 	if (place.line)
 		fprintf(stderr, ":%u", place.line);
-	fprintf(stderr, ": %s%s%s: ", listing->colours ? colours[verdict] : "", adapt_verdict_names[verdict],
+	fprintf(stderr, ": %s%s%s", listing->colours ? colours[verdict] : "", adapt_verdict_names[verdict],
 		listing->colours ? TERMINAL_PLAIN : "");
-	terminal_print(slice_of_string(message), stderr);
-	fputc('\n', stderr);
+	terminal_print_line(": ", slice_of_string(message), stderr);
 }
 
 static int translate(const struct arguments *arguments, struct slice yaml)
