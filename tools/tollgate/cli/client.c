@@ -207,9 +207,9 @@ static bool write_target(struct client *client, const char *path, const struct c
 	snprintf(target, CLIENT_PATH_BYTES, "%s", path);
 	for (; filters && filters->name; filters++)
 		if (filters->value)
-			fits &= client_add_query(target, CLIENT_PATH_BYTES, filters->name, filters->value);
+			fits &= client_add_query(target, filters->name, filters->value);
 	if (*cursor)
-		fits &= client_add_query(target, CLIENT_PATH_BYTES, "cursor", cursor);
+		fits &= client_add_query(target, "cursor", cursor);
 	return fits ? true : client_fail(client, "the filters are too long");
 }
 
@@ -321,21 +321,21 @@ bool client_is_id(const char *text)
 	return *text && !text[strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-")];
 }
 
-bool client_add_query(char *path, size_t capacity, const char *name, const char *value)
+bool client_add_query(char path[static CLIENT_PATH_BYTES], const char *name, const char *value)
 {
 	size_t size = strlen(path);
-	int n = snprintf(path + size, capacity - size, "%c%s=", strchr(path, '?') ? '&' : '?', name);
+	int n = snprintf(path + size, CLIENT_PATH_BYTES - size, "%c%s=", strchr(path, '?') ? '&' : '?', name);
 
-	if (n < 0 || (size_t)n >= capacity - size)
+	if (n < 0 || (size_t)n >= CLIENT_PATH_BYTES - size)
 		return false;
 	size += (size_t)n;
 	for (; *value; value++) {
-		if (capacity - size < 4)
+		if (CLIENT_PATH_BYTES - size < 4)
 			return false;
 		if (slice_is_alnum_or(slice_of(value, 1), "-._~"))
-			n = snprintf(path + size, capacity - size, "%c", *value);
+			n = snprintf(path + size, CLIENT_PATH_BYTES - size, "%c", *value);
 		else
-			n = snprintf(path + size, capacity - size, "%%%02X", (unsigned char)*value);
+			n = snprintf(path + size, CLIENT_PATH_BYTES - size, "%%%02X", (unsigned char)*value);
 		size += (size_t)n;
 	}
 	return true;

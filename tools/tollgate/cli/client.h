@@ -90,6 +90,6 @@ int client_read_duration(const char *text, long *duration_s);
 bool client_is_id(const char *text);
 
 /* Appends a percent-encoded parameter (RFC 3986 section 2.1) to a query. Returns false if it does not fit. */
-bool client_add_query(char *path, size_t capacity, const char *name, const char *value);
+bool client_add_query(char path[static CLIENT_PATH_BYTES], const char *name, const char *value);
 
 #endif

@@ -182,14 +182,14 @@ static int show_catalog(const struct arguments *arguments)
 static int run(const struct arguments *arguments)
 {
 	if (verb_is(arguments, "update"))
-		return catalog_update(arguments);
+		return catalog_import(arguments);
 	if (verb_is(arguments, "reset"))
 		return catalog_reset(arguments);
 	for (unsigned i = 0; i < arguments->count; i++)
 		if (!arguments->given[i].option->verbs) /* the other verbs call no gateway */
 			return usage_error(
 				arguments, "%s does not take --%s", arguments->verb, arguments->given[i].option->name);
-	return verb_is(arguments, "convert") ? catalog_convert(arguments) : show_catalog(arguments);
+	return verb_is(arguments, "convert") ? catalog_import(arguments) : show_catalog(arguments);
 }
 
 static const struct command_verb verbs[] = {

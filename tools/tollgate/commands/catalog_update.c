@@ -219,7 +219,7 @@ static int print_update(struct update *update)
 	return CLI_DONE;
 }
 
-static int with_update(const struct arguments *arguments, int (*run)(struct update *update))
+int catalog_import(const struct arguments *arguments)
 {
 	struct update *update = calloc(1, sizeof(*update));
 	int status;
@@ -227,19 +227,9 @@ static int with_update(const struct arguments *arguments, int (*run)(struct upda
 	if (!update)
 		return command_error(arguments, "out of memory");
 	update->arguments = arguments;
-	status = run(update);
+	status = verb_is(arguments, "update") ? send_update(update) : print_update(update);
 	free(update);
 	return status;
-}
-
-int catalog_convert(const struct arguments *arguments)
-{
-	return with_update(arguments, print_update);
-}
-
-int catalog_update(const struct arguments *arguments)
-{
-	return with_update(arguments, send_update);
 }
 
 int catalog_reset(const struct arguments *arguments)

@@ -4,8 +4,7 @@
 
 #include "tools/tollgate/cli/command.h"
 
-int catalog_convert(const struct arguments *arguments);
-int catalog_update(const struct arguments *arguments);
+int catalog_import(const struct arguments *arguments); /* `update` and `convert` */
 int catalog_reset(const struct arguments *arguments);
 
 #endif

@@ -224,7 +224,7 @@ static bool read_stream(struct follower *f)
 	char path[CLIENT_PATH_BYTES] = STREAM;
 
 	if (*f->position)
-		client_add_query(path, sizeof(path), "cursor", f->position);
+		client_add_query(path, "cursor", f->position);
 	return client_stream(&f->receipts->client, path, f->receipts->filters, take_piece, f) && !f->failed;
 }
 

@@ -220,17 +220,13 @@ void draft_default(struct adapter *a, struct item *draft, const char *path, cons
 		item_set(a, draft, path, item_string(a, text, NULL));
 }
 
-static const char *if_set(struct adapter *a, const char *variable)
-{
-	return input_first_set(a, (const char *[]){variable, NULL});
-}
-
 /* Returns the path that the address needs: Azure's dated API takes the bare resource. */
 static const char *choose_azure_api(struct adapter *a, const struct service *service, struct item *draft)
 {
 	const char *version;
 
-	draft_default(a, draft, "providers.api_version", if_set(a, "AZURE_API_VERSION"));
+	draft_default(
+		a, draft, "providers.api_version", input_first_set(a, (const char *[]){"AZURE_API_VERSION", NULL}));
 	version = input_value(a, item_text(draft, "providers.api_version"));
 	if (version && globs_match("v1 latest preview", version))
 		item_remove(item_member(draft, "providers"), "api_version");

@@ -140,11 +140,6 @@ int account_open(struct account *account, struct client *client, const struct ar
 	return CLI_DONE;
 }
 
-void account_close(struct account *account)
-{
-	config_memory_fini(&account->memory);
-}
-
 struct slice account_upstream_model(const struct account *account, struct slice id, struct slice credential)
 {
 	struct slice rest = id;

@@ -22,9 +22,8 @@ struct account {
 	struct config_memory memory;
 };
 
-/* Returns a cli_status, after a line on stderr unless it is CLI_DONE. The account is to be closed in any case. */
+/* Returns a cli_status, after a line on stderr unless it is CLI_DONE. The caller finishes `memory` in any case. */
 int account_open(struct account *account, struct client *client, const struct arguments *arguments);
-void account_close(struct account *account);
 
 /* The provider's name for the model of a receipt. It may lie in `id`. */
 struct slice account_upstream_model(const struct account *account, struct slice id, struct slice credential);

@@ -76,7 +76,7 @@ static int reconcile(const struct arguments *arguments)
 		status = comparison_allocate(&comparison) ? compare(&client, &account, &comparison)
 							  : command_error(arguments, "out of memory");
 	comparison_fini(&comparison);
-	account_close(&account);
+	config_memory_fini(&account.memory);
 	client_close(&client);
 	return status;
 }

@@ -31,11 +31,6 @@ static bool refuse_sum(const struct reading *r)
 
 /* ---- the query ---- */
 
-static bool add_parameter(char target[static CLIENT_PATH_BYTES], const char *name, const char *value)
-{
-	return client_add_query(target, CLIENT_PATH_BYTES, name, value);
-}
-
 static bool add_midnight(
 	const struct reading *r, char target[static CLIENT_PATH_BYTES], const char *name, uint32_t index)
 {
@@ -45,7 +40,7 @@ static bool add_midnight(
 		snprintf(time, sizeof(time), "%lld", (long long)(r->comparison->first_day + index) * DAY_S);
 	else
 		snprintf(time, sizeof(time), "%sT00:00:00Z", comparison_day_text(r->comparison, index, day));
-	return add_parameter(target, name, time);
+	return client_add_query(target, name, time);
 }
 
 static bool write_target(const struct reading *r, char target[static CLIENT_PATH_BYTES])
@@ -56,13 +51,13 @@ static bool write_target(const struct reading *r, char target[static CLIENT_PATH
 	fits = add_midnight(r, target, r->form->start, 0) &&
 	       add_midnight(r, target, r->form->end, r->comparison->day_count);
 	if (r->kind == REPORT_USAGE)
-		fits &= add_parameter(target, "group_by[]", "model");
+		fits &= client_add_query(target, "group_by[]", "model");
 	if (r->picks_part)
-		fits &= add_parameter(target, "group_by[]", r->form->part_member);
+		fits &= client_add_query(target, "group_by[]", r->form->part_member);
 	else if (r->account->part)
-		fits &= add_parameter(target, r->form->part_filters[r->kind], r->account->part);
+		fits &= client_add_query(target, r->form->part_filters[r->kind], r->account->part);
 	if (*r->cursor)
-		fits &= add_parameter(target, "page", r->cursor);
+		fits &= client_add_query(target, "page", r->cursor);
 	return fits || report_fail(r->client, r->account, r->kind, "the query is too long");
 }
 
