@@ -1,6 +1,7 @@
 #include "tools/tollgate/backup/files.h"
 
 #include "core/text.h"
+#include "tools/tollgate/cli/private_file.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -95,18 +96,6 @@ int files_create(int folder, const char *path)
 	return close_with(parent, give_to_owner(parent, fd));
 }
 
-static int write_all(int fd, const byte *bytes, size_t size)
-{
-	for (size_t done = 0; done < size;) {
-		ssize_t written = write(fd, bytes + done, size - done);
-
-		if (written < 0)
-			return -errno;
-		done += (size_t)written;
-	}
-	return 0;
-}
-
 /* Hashes `in`, and copies it to `out` unless that is -1. */
 static int read_through(int in, int out, struct file_sum *sum)
 {
@@ -121,7 +110,7 @@ static int read_through(int in, int out, struct file_sum *sum)
 	while (rc == 0 && (size = read(in, piece, sizeof(piece))) > 0) {
 		wc_Sha256Update(&sha, piece, (word32)size);
 		sum->bytes += (uint64_t)size;
-		rc = out >= 0 ? write_all(out, piece, (size_t)size) : 0;
+		rc = out >= 0 ? file_write_all(out, slice_of(piece, (size_t)size)) : 0;
 	}
 	if (size < 0)
 		rc = -errno;

@@ -7,16 +7,16 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static int write_all(int fd, struct slice rest)
+int file_write_all(int fd, struct slice bytes)
 {
-	while (rest.size) {
-		ssize_t written = write(fd, rest.data, rest.size);
+	while (bytes.size) {
+		ssize_t written = write(fd, bytes.data, bytes.size);
 
 		if (written < 0)
 			return -errno;
-		rest = slice_after(rest, (size_t)written);
+		bytes = slice_after(bytes, (size_t)written);
 	}
-	return fsync(fd) < 0 ? -errno : 0;
+	return 0;
 }
 
 int private_file_create(const char *path, struct slice content)
@@ -25,7 +25,9 @@ int private_file_create(const char *path, struct slice content)
 
 	if (fd < 0)
 		return -errno;
-	rc = write_all(fd, content);
+	rc = file_write_all(fd, content);
+	if (rc == 0 && fsync(fd) < 0)
+		rc = -errno;
 	close(fd);
 	if (rc < 0)
 		unlink(path);

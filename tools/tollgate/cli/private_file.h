@@ -4,6 +4,8 @@
 
 #include "tools/tollgate/cli/command.h"
 
+int file_write_all(int fd, struct slice bytes); /* 0 or -errno */
+
 /* Makes a new file. Returns 0 or -errno; a failure leaves nothing behind. */
 int private_file_create(const char *path, struct slice content);
 int private_file_replace(const char *path, struct slice content); /* the same, whether or not there is one */

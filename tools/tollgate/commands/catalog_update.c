@@ -5,6 +5,7 @@
 #include "route/admin/api/reload.h"
 #include "route/providers/catalog/price_update.h"
 #include "route/settings/load.h"
+#include "route/settings/small_file.h"
 #include "route/settings/text.h"
 #include "tools/tollgate/genai_prices/genai_prices.h"
 #include "tools/tollgate/cli/client.h"
@@ -13,8 +14,6 @@
 
 #include <fnmatch.h>
 #include <stdlib.h>
-
-#define BYTE_ORDER_MARK SLICE("\xef\xbb\xbf")
 
 enum {
 	YAML_BYTES_MAX = RELOAD_BODY_BYTES * 7 / 8, /* with room for the escapes of a request's body */
@@ -88,8 +87,7 @@ static int convert(struct update *update, struct slice data)
 
 	if (!parser)
 		return command_error(update->arguments, "out of memory");
-	if (slice_starts_with(data, BYTE_ORDER_MARK)) /* some programs on Windows save a download with one */
-		data = slice_after(data, BYTE_ORDER_MARK.size);
+	data = small_file_without_mark(data); /* some programs on Windows save a download with one */
 	if (json_parse(parser, data, &error) < 0) {
 		snprintf(why, sizeof(why), "it is not JSON at byte %zu: %s", error.offset, error.message);
 		status = refuse_data(why);

@@ -2,6 +2,7 @@
 #include "tools/tollgate/config/configuration.h"
 
 #include "route/settings/load.h"
+#include "store/sealed.h"
 #include "tools/tollgate/litellm/adapt.h"
 #include "tools/tollgate/config/basis.h"
 #include "tools/tollgate/config/demo.h"
@@ -256,9 +257,7 @@ static struct settings *load_environment(struct reading *reading)
 		if (!settings)
 			name_edited_file(reading, &starter);
 	}
-	if (yaml.data)
-		explicit_bzero(yaml.data, yaml.size);
-	free(yaml.data);
+	sealed_free(yaml.data, yaml.size);
 	return settings;
 }
 
@@ -320,9 +319,7 @@ static struct settings *load_file(struct reading *reading)
 		settings = load_litellm(reading, slice_of(data, size));
 	else
 		settings = load_own(reading, slice_of(data, size));
-	if (data)
-		explicit_bzero(data, size);
-	free(data);
+	sealed_free(data, size);
 	return settings;
 }
 

@@ -8,6 +8,7 @@
 #include "route/providers/kinds/provider_kind.h"
 #include "route/settings/load.h"
 #include "route/settings/text.h"
+#include "store/sealed.h"
 #include "tools/tollgate/litellm/adapt.h"
 #include "tools/tollgate/litellm/services.h"
 #include "tools/tollgate/cli/private_file.h"
@@ -152,9 +153,7 @@ static int add_file(const char *path, struct text *yaml)
 		rc = -EFBIG;
 	if (rc == 0)
 		text_add(yaml, slice_of(data, size));
-	if (data)
-		explicit_bzero(data, size);
-	free(data);
+	sealed_free(data, size);
 	return rc;
 }
 

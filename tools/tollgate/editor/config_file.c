@@ -2,6 +2,7 @@
  * Reading and replacing the configuration file. A new text is synced beside it, becomes current, and then takes the
  * file's name. So a crash at any point leaves a file that the gateway has served.
  */
+#include "store/sealed.h"
 #include "tools/tollgate/editor/edit.h"
 
 #include "store/receipt_block.h"
@@ -34,9 +35,7 @@ int edit_read_file(struct edit *edit, const char *path, size_t bytes_max, struct
 	rc = settings_read_file(path, &data, &size);
 	if (rc == 0 && (text->data = config_copy(&edit->memory, slice_of(data, size))))
 		text->size = size;
-	if (data)
-		explicit_bzero(data, size);
-	free(data);
+	sealed_free(data, size);
 	return rc == 0 && !text->data ? -ENOMEM : rc;
 }
 

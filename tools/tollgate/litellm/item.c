@@ -43,7 +43,7 @@ bool item_has_entry(const struct item *list, const char *path, const char *text)
 {
 	EACH(entry, list)
 	{
-		if (strcmp(item_text(entry, path), text) == 0)
+		if (strcmp(path ? item_text(entry, path) : entry->text, text) == 0)
 			return true;
 	}
 	return false;

@@ -311,16 +311,6 @@ bool models_only_embeds(const struct item *model)
 	       globs_match("*embed* *Embed*", item_text(entry, "litellm_params.model"));
 }
 
-static bool list_has(const struct item *list, const char *text)
-{
-	EACH(item, list)
-	{
-		if (strcmp(item->text, text) == 0)
-			return true;
-	}
-	return false;
-}
-
 /* A wildcard's model can have an alias or a fallback only when it is declared by itself. */
 static struct item *declare(struct adapter *a, struct item *wildcard, const char *id)
 {
@@ -352,7 +342,7 @@ static struct item *find_model(struct adapter *a, const char *name, struct item 
 		if (*public_name && glob_match(public_name, slice_of_string(name)) &&
 			strlen(public_name) > strlen(item_text(pattern, "public_name")))
 			pattern = model;
-		if (strcmp(own, id) == 0 || list_has(item_member(model, "aliases"), id))
+		if (strcmp(own, id) == 0 || item_has_entry(item_member(model, "aliases"), NULL, id))
 			return model;
 		if (strchr(own, '*') && globs_match(own, id) && strlen(own) > strlen(item_text(wildcard, "id")))
 			wildcard = model;
@@ -379,7 +369,7 @@ static void add_aliases(struct adapter *a, struct item *map)
 		if (valid_id(a, alias->name) != alias->name ||
 			item_has_entry(item_member(a->out, "models"), "id", alias->name))
 			add_rule(a, input_literal(a, alias->name), model, alias);
-		else if (!list_has(item_member(model, "aliases"), alias->name))
+		else if (!item_has_entry(item_member(model, "aliases"), NULL, alias->name))
 			item_push(a, model, "aliases", item_string(a, alias->name, alias));
 	}
 }
@@ -394,7 +384,7 @@ static void add_fallback(struct adapter *a, struct item *model, struct item *nam
 
 	if (strchr(id, '*'))
 		adapt_note(name, ADAPT_LEFT_OUT, "a wildcard cannot be a fallback");
-	else if (target && target != model && !list_has(item_find(owner, path), id))
+	else if (target && target != model && !item_has_entry(item_find(owner, path), NULL, id))
 		item_push(a, owner, path, item_string(a, id, name));
 	adapt_note(name, ADAPT_UNDERSTOOD, adapt_format(a, "%s %.200s", path, id));
 }

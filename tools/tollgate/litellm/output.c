@@ -29,9 +29,8 @@ static void measure(const struct item *item, size_t *bytes, size_t *lines)
 
 static bool needs_quotes(const char *text, bool plain)
 {
-	for (const char *c = text; *c; c++)
-		if (!isalnum((unsigned char)*c) && !strchr("._-+/", *c))
-			return true;
+	if (!slice_is_alnum_or(slice_of_string(text), "._-+/"))
+		return true;
 	if (plain)
 		return !*text || strcmp(text, "-") == 0;
 	return !isalpha((unsigned char)*text) || !strcasecmp(text, "null") || !strcasecmp(text, "true") ||
