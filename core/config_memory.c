@@ -2,6 +2,7 @@
 #include "core/config_memory.h"
 
 #include "core/poison.h"
+#include "core/text.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -83,6 +84,13 @@ char *config_copy(struct config_memory *memory, struct slice text)
 	if (copy && text.size)
 		memcpy(copy, text.data, text.size);
 	return copy;
+}
+
+struct text config_text(struct config_memory *memory, size_t capacity)
+{
+	char *bytes = config_alloc(memory, capacity + 1, 1);
+
+	return (struct text){.data = bytes, .capacity = bytes ? capacity : 0, .full = !bytes};
 }
 
 bool config_hold(struct config_memory *memory, void *object, void (*release)(void *object))

@@ -9,6 +9,7 @@
 
 struct config_piece;
 struct config_held;
+struct text;
 
 struct config_memory {
 	struct config_piece *pieces;
@@ -27,6 +28,9 @@ void *config_alloc(struct config_memory *memory, size_t count, size_t size);
 
 /* A copy with a NUL behind it. */
 char *config_copy(struct config_memory *memory, struct slice text);
+
+/* An empty text, in which a NUL follows whatever is written. It starts out full if memory is out. */
+struct text config_text(struct config_memory *memory, size_t capacity);
 
 /* Has `release` called when the memory is given back. False: memory is out, and it was called at once. */
 bool config_hold(struct config_memory *memory, void *object, void (*release)(void *object));

@@ -85,17 +85,10 @@ static void add_line(
 	text_char(yaml, '\n');
 }
 
-static struct text text_in(struct config_memory *memory, size_t capacity)
-{
-	char *data = config_alloc(memory, capacity, 1);
-
-	return text_over(data, data ? capacity : 0);
-}
-
 bool key_file_split(struct slice whole, const char *path, struct config_memory *memory, struct key_file_split *split)
 {
 	const struct config_node *root = parse(whole, memory);
-	struct text yaml = text_in(memory, whole.size + PATH_MAX), keys = text_in(memory, KEY_FILE_BYTES);
+	struct text yaml = config_text(memory, whole.size + PATH_MAX), keys = config_text(memory, KEY_FILE_BYTES);
 	const char *slash = strrchr(path, '/');
 
 	if (!root || memory->failed || !slice_starts_with(whole, SLICE(STARTER_FIRST_LINE)))

@@ -12,16 +12,9 @@ bool parts_is_own(struct slice section, bool fixes_keys)
 	return slice_is_among(section, own) || (fixes_keys && slice_equal(section, SLICE("keys")));
 }
 
-static struct text make_text(struct config_memory *memory, size_t capacity)
-{
-	char *bytes = config_alloc(memory, capacity + 1, 1);
-
-	return text_over(bytes, bytes ? capacity : 0);
-}
-
 struct slice parts_join(struct slice own, struct slice shared, struct config_memory *memory)
 {
-	struct text text = make_text(memory, own.size + shared.size);
+	struct text text = config_text(memory, own.size + shared.size);
 
 	text_add(&text, own);
 	text_add(&text, shared);
@@ -67,8 +60,8 @@ static bool is_marker(struct slice line)
 static bool cut_lines(struct config_parts *parts, struct slice rest, const struct config_entry *next, bool fixes_keys,
 	struct config_memory *memory)
 {
-	struct text own = make_text(memory, rest.size + 1), shared = make_text(memory, rest.size + 1);
-	struct text in_place = make_text(memory, rest.size + 1), comments = make_text(memory, rest.size + 1);
+	struct text own = config_text(memory, rest.size + 1), shared = config_text(memory, rest.size + 1);
+	struct text in_place = config_text(memory, rest.size + 1), comments = config_text(memory, rest.size + 1);
 	struct text *part = &own;
 
 	for (unsigned number = 1; rest.size; number++) {

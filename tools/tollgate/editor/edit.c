@@ -18,9 +18,7 @@ const char *edit_print(struct edit *edit, const char *format, ...)
 
 struct text edit_text(struct edit *edit, size_t capacity)
 {
-	char *memory = config_alloc(&edit->memory, capacity + 1, 1);
-
-	return (struct text){.data = memory, .capacity = memory ? capacity : 0, .full = !memory};
+	return config_text(&edit->memory, capacity);
 }
 
 void edit_answer(struct edit *edit, const struct text *json)

@@ -52,13 +52,6 @@ static bool fail(struct yaml_patch *patch, const char *problem)
 	return false;
 }
 
-static struct text make_text(struct yaml_patch *patch, size_t capacity)
-{
-	char *memory = config_alloc(patch->memory, capacity + 1, 1);
-
-	return (struct text){.data = memory, .capacity = memory ? capacity : 0, .full = !memory};
-}
-
 static struct config_node *parse(struct yaml_patch *patch, struct slice text, bool verbatim)
 {
 	const struct config_source source = {
@@ -198,7 +191,7 @@ static size_t after_spaces(struct slice text, size_t at)
 
 static bool splice(struct yaml_patch *patch, size_t start, size_t end, const struct text *new)
 {
-	struct text text = make_text(patch, patch->text.size + new->size);
+	struct text text = config_text(patch->memory, patch->text.size + new->size);
 
 	if (patch->memory->failed)
 		return fail(patch, " cannot be edited, since the gateway is out of memory");
@@ -303,7 +296,7 @@ static size_t printed_bytes(const struct config_node *node)
 
 struct slice yaml_print(struct yaml_patch *patch, const struct config_node *value, bool has_variables)
 {
-	struct text text = make_text(patch, printed_bytes(value));
+	struct text text = config_text(patch->memory, printed_bytes(value));
 
 	print(patch, value, has_variables, &text);
 	return text.full ? SLICE_NONE : text_slice(&text);
@@ -349,8 +342,8 @@ static void print_block(const struct yaml_patch *patch, struct slice steps, cons
 /* Has room for a setting in either style. */
 static struct text text_for(struct yaml_patch *patch, const struct yaml_setting *setting, size_t indent)
 {
-	return make_text(patch, setting->value.size + ESCAPED_BYTES * setting->path.size +
-					(STEPS_MAX + 1) * (indent + STEPS_MAX * INDENT_BYTES + FRAME_BYTES));
+	return config_text(patch->memory, setting->value.size + ESCAPED_BYTES * setting->path.size +
+						  (STEPS_MAX + 1) * (indent + STEPS_MAX * INDENT_BYTES + FRAME_BYTES));
 }
 
 /* ---- making an edit ---- */
@@ -597,7 +590,7 @@ static struct slice item_step(struct slice path, struct slice list)
 /* Cuts out items that are in the order of the text. False: one is an alias, has an anchor, or is written oddly. */
 static bool cut_items(struct yaml_patch *patch, const struct config_node *list, const struct pick *picks, size_t count)
 {
-	struct text kept = make_text(patch, patch->text.size);
+	struct text kept = config_text(patch->memory, patch->text.size);
 	bool flow = span_of(patch, list).flow, done = !patch->memory->failed;
 	size_t at = 0;
 	struct scan scan;
@@ -696,7 +689,7 @@ bool yaml_take_back(struct yaml_patch *patch, const struct yaml_setting *setting
 	while (level > kept && trail.nodes[level]->count == 1)
 		level--;
 	if (old.size && (level < kept || (level == kept && trail.nodes[level]->count == 1))) {
-		new = make_text(patch, old.size);
+		new = config_text(patch->memory, old.size);
 		text_add(&new, old);
 		return replace(patch, after_name(patch, trail.entries[kept - 1]), &new);
 	}

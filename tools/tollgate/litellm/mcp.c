@@ -118,13 +118,10 @@ static void add_header(struct adapter *a, struct item *server, const char *name,
 
 static const char *in_base64(struct adapter *a, const char *text)
 {
-	size_t bytes = BASE64_BYTES(strlen(text));
-	struct text code = text_over(config_alloc(a->memory, bytes + 1, 1), bytes);
+	struct text code = config_text(a->memory, BASE64_BYTES(strlen(text)));
 
-	if (!code.data)
-		return "";
 	base64_encode(&code, slice_of_string(text));
-	return code.data;
+	return code.data ? code.data : "";
 }
 
 /* The functions below return why the server is left out, or NULL. */
