@@ -392,6 +392,14 @@ struct config_node *config_parse(
 	return reader.broken ? NULL : reader.root;
 }
 
+struct config_node *config_parse_verbatim(struct slice yaml, struct config_memory *memory)
+{
+	struct config_report ignored;
+
+	config_report_init(&ignored, memory);
+	return config_parse(&(struct config_source){.yaml = yaml, .verbatim = true}, memory, &ignored);
+}
+
 const struct config_node *config_member(const struct config_node *node, const char *name)
 {
 	return node && node->kind == CONFIG_MAP ? find(node, slice_of_string(name)) : NULL;

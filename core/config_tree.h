@@ -61,6 +61,9 @@ struct config_source {
 struct config_node *config_parse(
 	const struct config_source *source, struct config_memory *memory, struct config_report *errors);
 
+/* The same with variables as they are written, for a caller that tells no errors. */
+struct config_node *config_parse_verbatim(struct slice yaml, struct config_memory *memory);
+
 /* The value under that name; NULL when `node` is no map or has none. */
 const struct config_node *config_member(const struct config_node *node, const char *name);
 

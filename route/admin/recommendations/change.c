@@ -73,15 +73,6 @@ void change_print_path(const struct change *change, struct slice path, struct te
 
 /* ---- trees ---- */
 
-struct config_node *change_parse(struct slice json, struct config_memory *memory)
-{
-	const struct config_source source = {.yaml = json, .verbatim = true};
-	struct config_report errors;
-
-	config_report_init(&errors, memory);
-	return config_parse(&source, memory, &errors);
-}
-
 static struct config_entry *member_named(const struct config_node *map, struct slice name)
 {
 	struct config_entry *entry = map->kind == CONFIG_MAP ? map->first : NULL;
@@ -267,7 +258,7 @@ static int read_fields(struct fields *fields, const struct change *change, const
 		if (touches(change, slice_of_string(schema.fields[i].name), SLICE_NONE))
 			schema_print_members(&(struct schema){&schema.fields[i], 1}, target, &json);
 	text_char(&json, '}');
-	fields->root = json.full ? NULL : change_parse(text_slice(&json), &fields->memory);
+	fields->root = json.full ? NULL : config_parse_verbatim(text_slice(&json), &fields->memory);
 	return fields->root ? 0 : fields->memory.failed ? -ENOMEM : -E2BIG;
 }
 
@@ -281,7 +272,7 @@ static struct config_entry *follow(const struct config_node *root, struct slice 
 static bool setting_holds(struct fields *fields, const struct change_setting *setting)
 {
 	const struct config_entry *entry = follow(fields->root, setting->path);
-	const struct config_node *value = change_parse(setting->value, &fields->memory);
+	const struct config_node *value = config_parse_verbatim(setting->value, &fields->memory);
 
 	if (!entry || !value)
 		return false;
@@ -329,7 +320,7 @@ static int make_setting(struct fields *fields, const struct change_setting *sett
 {
 	struct config_entry *entry = follow(fields->root, setting->path);
 	struct config_entry *item = config_alloc(&fields->memory, 1, sizeof(*item));
-	struct config_node *value = change_parse(setting->value, &fields->memory);
+	struct config_node *value = config_parse_verbatim(setting->value, &fields->memory);
 	const char *before = entry ? config_print_json(entry->value, &fields->memory) : NULL;
 
 	if (!item || !value || !before)
@@ -373,7 +364,7 @@ static int undo_setting(struct fields *fields, const struct change_setting *sett
 		return 0;
 	if (!setting_holds(fields, setting))
 		return fields->memory.failed ? -ENOMEM : -ESTALE;
-	value = change_parse(setting->append ? setting->value : before, &fields->memory);
+	value = config_parse_verbatim(setting->append ? setting->value : before, &fields->memory);
 	if (!value)
 		return -ENOMEM;
 	if (setting->append)

@@ -50,8 +50,6 @@ int change_write_undo(
 
 /* ---- for trees of settings ---- */
 
-struct config_node *change_parse(struct slice json, struct config_memory *memory); /* NULL: out of memory */
-
 /* A step is a member's name, an item's index, or NAME=VALUE for the only item that has this member. NULL: none. */
 struct config_entry *change_step(const struct config_node *node, struct slice step);
 bool change_picks_item(struct slice path); /* in any of its steps */

@@ -254,9 +254,7 @@ struct revealed encrypted_reveal(
 	struct text text;
 
 	config_report_init(&ignored, memory);
-	root = slice_contains(yaml, SLICE(ENCRYPTED_PREFIX))
-		       ? config_parse(&(struct config_source){.yaml = yaml, .verbatim = true}, memory, &ignored)
-		       : NULL;
+	root = slice_contains(yaml, SLICE(ENCRYPTED_PREFIX)) ? config_parse_verbatim(yaml, memory) : NULL;
 	if (!root || root->kind != CONFIG_MAP)
 		return (struct revealed){.text = yaml};
 	for (struct config_entry **link = &root->first; *link;)

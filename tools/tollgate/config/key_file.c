@@ -49,14 +49,6 @@ int key_file_read(const char *path, enum starter_key which, char key[static STAR
 	return rc;
 }
 
-static const struct config_node *parse(struct slice yaml, struct config_memory *memory)
-{
-	struct config_report errors;
-
-	config_report_init(&errors, memory);
-	return config_parse(&(struct config_source){.yaml = yaml, .verbatim = true}, memory, &errors);
-}
-
 /* The starter writes each key last on its line, and `app` is its only virtual key. NULL: it is a variable already. */
 static const struct config_node *key_to_move(const struct config_node *root, enum starter_key which)
 {
@@ -87,7 +79,7 @@ static void add_line(
 
 bool key_file_split(struct slice whole, const char *path, struct config_memory *memory, struct key_file_split *split)
 {
-	const struct config_node *root = parse(whole, memory);
+	const struct config_node *root = config_parse_verbatim(whole, memory);
 	struct text yaml = config_text(memory, whole.size + PATH_MAX), keys = config_text(memory, KEY_FILE_BYTES);
 	const char *slash = strrchr(path, '/');
 
@@ -98,7 +90,7 @@ bool key_file_split(struct slice whole, const char *path, struct config_memory *
 	whole = slice_after(whole, strlen(STARTER_FIRST_LINE));
 	for (unsigned number = 2; whole.size; number++)
 		add_line(slice_cut(&whole, '\n'), number, root, &yaml, &keys);
-	root = yaml.full || keys.full ? NULL : parse(text_slice(&yaml), memory);
+	root = yaml.full || keys.full ? NULL : config_parse_verbatim(text_slice(&yaml), memory);
 	if (root)
 		*split = (struct key_file_split){text_slice(&yaml), text_slice(&keys), encrypted_first_in_clear(root)};
 	return root != NULL;

@@ -58,7 +58,7 @@ struct slice edit_diff(struct edit *edit, struct slice text)
 /* As JSON, for forms. Variables stay as they are written. */
 static const char *print_document(struct edit *edit, struct slice shown)
 {
-	const struct config_node *root = shown.data ? change_parse(shown, &edit->memory) : NULL;
+	const struct config_node *root = shown.data ? config_parse_verbatim(shown, &edit->memory) : NULL;
 	const char *json = root && root->kind == CONFIG_MAP ? config_print_json(root, &edit->memory) : NULL;
 
 	return json ? json : "null";

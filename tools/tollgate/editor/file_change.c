@@ -57,7 +57,7 @@ static unsigned index_of_key(struct job *job)
 static bool place_setting(struct job *job, const struct change_setting *setting, struct yaml_setting *placed)
 {
 	const struct change *change = job->change;
-	const struct config_node *value = change_parse(setting->value, &job->edit->memory);
+	const struct config_node *value = config_parse_verbatim(setting->value, &job->edit->memory);
 	const char *item = "";
 
 	if (change->target == TARGET_KEY)

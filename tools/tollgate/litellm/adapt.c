@@ -22,17 +22,14 @@ static bool may_be_litellm(struct slice yaml)
 
 bool adapt_recognizes(struct slice yaml)
 {
-	const struct config_source source = {.yaml = yaml, .verbatim = true};
 	const struct config_node *root;
 	struct config_memory memory;
-	struct config_report errors;
 	bool found = false;
 
 	if (!may_be_litellm(yaml))
 		return false;
 	config_memory_init(&memory, MEMORY_BYTES_MAX);
-	config_report_init(&errors, &memory);
-	root = config_parse(&source, &memory, &errors);
+	root = config_parse_verbatim(yaml, &memory);
 	if (root && root->kind == CONFIG_MAP && !memory.failed && !config_member(root, "admin"))
 		for (const struct config_entry *entry = root->first; entry; entry = entry->next)
 			found |= globs_match(TOP_LEVEL, entry->key->text.data);

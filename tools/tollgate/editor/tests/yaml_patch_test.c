@@ -44,7 +44,7 @@ static bool put(struct made *made, const char *path, const char *json)
 	struct text undo = text_over(made->undo, sizeof(made->undo) - 1);
 
 	*made = (struct made){.setting = {slice_of_string(path + (*path == '+')),
-				      yaml_print(&patch, change_parse(slice_of_string(json), &memory), false),
+				      yaml_print(&patch, config_parse_verbatim(slice_of_string(json), &memory), false),
 				      .append = *path == '+'}};
 	return yaml_put(&patch, &made->setting, &undo);
 }
@@ -157,8 +157,8 @@ static void edits_do_not_disturb_each_other(void **state)
 			assert_true(put(&made[k], paths[k], values[k]));
 		for (unsigned k = 0; k < 3; k++)
 			assert_true(take_back(&made[order[k] - '0']));
-		assert_true(
-			change_values_equal(yaml_read(&patch, true), change_parse(slice_of_string(before), &memory)));
+		assert_true(change_values_equal(
+			yaml_read(&patch, true), config_parse_verbatim(slice_of_string(before), &memory)));
 		if (strcmp(order, "210") == 0)
 			assert_string_equal(patch.text.data, before);
 	}
