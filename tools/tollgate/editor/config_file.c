@@ -2,10 +2,10 @@
  * Reading and replacing the configuration file. A new text is synced beside it, becomes current, and then takes the
  * file's name. So a crash at any point leaves a file that the gateway has served.
  */
-#include "store/sealed.h"
 #include "tools/tollgate/editor/edit.h"
 
 #include "store/receipt_block.h"
+#include "store/sealed.h"
 #include "tools/tollgate/litellm/adapt.h"
 #include "tools/tollgate/cli/private_file.h"
 

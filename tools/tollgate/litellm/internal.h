@@ -34,7 +34,7 @@ struct item *item_first(const struct item *parent);
 struct item *item_member(const struct item *map, const char *name);
 struct item *item_find(const struct item *map, const char *path);
 const char *item_text(const struct item *map, const char *path);                  /* "" when there is none */
-bool item_has_entry(const struct item *list, const char *path, const char *text); /* NULL path: its own text */
+bool item_has_entry(const struct item *list, const char *path, const char *text); /* at `path`, or NULL: as is */
 bool item_equal(const struct item *a, const struct item *b);
 
 struct item *item_new(struct adapter *a, enum config_kind kind, struct item *origin);
