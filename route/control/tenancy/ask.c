@@ -99,7 +99,7 @@ static void print_item(const struct tenancy *tenancy, const struct tenancy_ask *
 {
 	enum tenant_kind kind = ask->kind;
 	size_t from = text->size;
-	struct slice id = slice_of_string(tenant_shapes[kind].id_of(item));
+	struct slice id = slice_of_string(tenant_id_of(&tenant_shapes[kind], item));
 	const struct tenant *stored = tenancy_stored(tenancy, kind, id);
 
 	text_char(text, '{');
@@ -157,7 +157,7 @@ static bool matches(const struct tenancy *tenancy, const struct list_query *quer
 	const struct tenant_shape *shape = &tenant_shapes[query->kind];
 	const struct key_settings *key = item;
 
-	if (!same(query->workspace, shape->workspace_of ? shape->workspace_of(item) : NULL))
+	if (!same(query->workspace, tenant_workspace_of(shape, item)))
 		return false;
 	if (query->kind == TENANT_PROJECT)
 		return same(query->project_kind, project_kind_names[((const struct project_settings *)item)->kind]);
@@ -180,7 +180,7 @@ static void print_list(const struct tenancy *tenancy, const void *context, struc
 	}
 	text_literal(text, "],\"next_cursor\":");
 	if (end < query->count)
-		text_json(text, slice_of_string(shape->id_of(query->items[end - 1])));
+		text_json(text, slice_of_string(tenant_id_of(shape, query->items[end - 1])));
 	else
 		text_json_or_null(text, query->searched);
 	text_char(text, '}');
@@ -238,7 +238,7 @@ static bool read_query(struct tenancy_ask *ask, struct list_query *query)
 			good = tenancy_read_limit(value, &query->limit);
 		else if (slice_equal(name, SLICE("cursor")))
 			query->cursor = value;
-		else if (slice_equal(name, SLICE("workspace")) && tenant_shapes[ask->kind].workspace_of)
+		else if (slice_equal(name, SLICE("workspace")) && tenant_shapes[ask->kind].workspace_at)
 			query->workspace = value;
 		else if (slice_equal(name, SLICE("team")) && keys)
 			query->team = value;

@@ -36,9 +36,9 @@ enum reach bounds_reach(const struct bounds *bounds, enum tenant_kind kind, cons
 
 	if (!item || !bounds)
 		return item ? REACH_FULL : REACH_NONE;
-	if (!shape->workspace_of)
+	if (!shape->workspace_at)
 		return REACH_NONE;
-	workspace = slice_of_string(shape->workspace_of(item));
+	workspace = slice_of_string(tenant_workspace_of(shape, item));
 	if (bounds_cover(bounds, workspace, slice_of_string(team_of(kind, item))))
 		return kind == binding_kind(bounds) ? REACH_BINDING : REACH_FULL;
 	if ((kind == TENANT_WORKSPACE || kind == TENANT_PROJECT) && has_team_in(bounds, workspace))

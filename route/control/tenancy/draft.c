@@ -488,10 +488,10 @@ bool draft_check_unchanged(struct draft *d, const struct tenant *tenant, const v
 	const struct tenant_shape *shape = d->shape;
 	const char *param = NULL;
 
-	if (shape->param_id && !draft_same_text(shape->id_of(&tenant->item), shape->id_of(before)))
+	if (shape->param_id && !draft_same_text(tenant_id_of(shape, &tenant->item), tenant_id_of(shape, before)))
 		param = "id";
-	else if (tenant->kind != TENANT_WORKSPACE && shape->workspace_of &&
-		 !draft_same_text(shape->workspace_of(&tenant->item), shape->workspace_of(before)))
+	else if (tenant->kind != TENANT_WORKSPACE &&
+		 !draft_same_text(tenant_workspace_of(shape, &tenant->item), tenant_workspace_of(shape, before)))
 		param = "workspace";
 	else if (tenant->kind == TENANT_KEY &&
 		 !draft_same_text(tenant->item.key.environment, ((const struct key_settings *)before)->environment))
@@ -523,7 +523,7 @@ bool draft_is_used(struct draft *d, const char *id)
 			if (walk.kind == TENANT_KEY && ((const struct key_settings *)item)->revoked_at_ns)
 				continue;
 			draft_refuse(d, 409, SLICE("in_use"), NULL, "%s %s belongs to this %s: %s it first.",
-				members[i].name, tenant_shapes[walk.kind].id_of(item), d->shape->name,
+				members[i].name, tenant_id_of(&tenant_shapes[walk.kind], item), d->shape->name,
 				members[i].remedy);
 			return true;
 		}

@@ -131,7 +131,8 @@ static bool check_against_workspace(struct draft *d, const struct tenant *tenant
 {
 	struct schema_walk walk = {.memory = &d->memory, .errors = &d->report, .warnings = &d->report, .quiet = true};
 	struct comparison c = {d, config_alloc(&d->memory, 2, VALUE_BYTES),
-		tenancy_item(d->tenancy, TENANT_WORKSPACE, slice_of_string(d->shape->workspace_of(&tenant->item))),
+		tenancy_item(
+			d->tenancy, TENANT_WORKSPACE, slice_of_string(tenant_workspace_of(d->shape, &tenant->item))),
 		{0}};
 
 	schema_read(&walk, &workspace_schema, NULL, &(struct config_node){0}, &c.unset);

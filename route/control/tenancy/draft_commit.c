@@ -74,10 +74,10 @@ static bool add_audit(struct draft *d, const char *verb, const void *before, con
 	const void *after, const struct tenant *stored_after)
 {
 	const void *item = after ? after : before;
-	const char *workspace = d->shape->workspace_of ? d->shape->workspace_of(item) : NULL;
+	const char *workspace = tenant_workspace_of(d->shape, item);
 	struct text old = print_object(d, before, stored_before), new = print_object(d, after, stored_after);
 	bool good = (old.data || !before) && (new.data || !after) &&
-		    tenancy_audit_add(d->tenancy, verb, d->shape->name, slice_of_string(d->shape->id_of(item)),
+		    tenancy_audit_add(d->tenancy, verb, d->shape->name, slice_of_string(tenant_id_of(d->shape, item)),
 			    workspace, text_slice(&old), text_slice(&new));
 
 	free(old.data);

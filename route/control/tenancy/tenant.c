@@ -23,106 +23,44 @@ enum {
 	SECRET_SHOWN_BYTES = 4
 };
 
-static const char *key_id(const void *item)
-{
-	return ((const struct key_settings *)item)->id;
-}
-
-static const char *key_workspace(const void *item)
-{
-	return ((const struct key_settings *)item)->workspace;
-}
-
-static const char *team_id(const void *item)
-{
-	return ((const struct team_settings *)item)->id;
-}
-
-static const char *team_workspace(const void *item)
-{
-	return ((const struct team_settings *)item)->workspace;
-}
-
-static const char *workspace_id(const void *item)
-{
-	return ((const struct workspace_settings *)item)->id;
-}
-
-static const char *connection_id(const void *item)
-{
-	return ((const struct connection_settings *)item)->id;
-}
-
-static const char *connection_workspace(const void *item)
-{
-	return ((const struct connection_settings *)item)->workspace;
-}
-
-static const char *token_id(const void *item)
-{
-	return ((const struct admin_token_settings *)item)->id;
-}
-
-static const char *project_id(const void *item)
-{
-	return ((const struct project_settings *)item)->id;
-}
-
-static const char *project_workspace(const void *item)
-{
-	return ((const struct project_settings *)item)->workspace;
-}
-
-static const char *personal_key_id(const void *item)
-{
-	return ((const struct personal_key_settings *)item)->id;
-}
-
-static const char *personal_key_workspace(const void *item)
-{
-	return ((const struct personal_key_settings *)item)->workspace;
-}
+#define MADE_ID(type) .id_at = offsetof(type, id), .id_bytes = sizeof(((type *)NULL)->id)
 
 const struct tenant_shape tenant_shapes[TENANT_KINDS] = {
 	[TENANT_KEY] = {.name = "key",
 		.id_prefix = "vk_",
 		.table = RECORDS_KEYS,
 		.schema = &key_admin_schema,
-		.input = &key_admin_schema,
 		.item_bytes = sizeof(struct key_settings),
 		.list_at = offsetof(struct settings, keys),
 		.count_at = offsetof(struct settings, key_count),
-		.id_of = key_id,
-		.workspace_of = key_workspace},
+		MADE_ID(struct key_settings),
+		.workspace_at = offsetof(struct key_settings, workspace)},
 	[TENANT_TEAM] = {.name = "team",
 		.param_id = "id",
 		.table = RECORDS_TEAMS,
 		.schema = &team_schema,
-		.input = &team_schema,
 		.item_bytes = sizeof(struct team_settings),
 		.list_at = offsetof(struct settings, teams),
 		.count_at = offsetof(struct settings, team_count),
-		.id_of = team_id,
-		.workspace_of = team_workspace},
+		.id_at = offsetof(struct team_settings, id),
+		.workspace_at = offsetof(struct team_settings, workspace)},
 	[TENANT_WORKSPACE] = {.name = "workspace",
 		.param_id = "id",
 		.table = RECORDS_WORKSPACES,
 		.schema = &workspace_schema,
-		.input = &workspace_schema,
 		.item_bytes = sizeof(struct workspace_settings),
 		.list_at = offsetof(struct settings, workspaces),
 		.count_at = offsetof(struct settings, workspace_count),
-		.id_of = workspace_id,
-		.workspace_of = workspace_id},
+		.id_at = offsetof(struct workspace_settings, id),
+		.workspace_at = offsetof(struct workspace_settings, id)},
 	[TENANT_TOKEN] = {.name = "token",
 		.id_prefix = "tok_",
 		.table = RECORDS_TOKENS,
 		.schema = &token_schema,
-		.input = &token_schema,
 		.item_bytes = sizeof(struct admin_token_settings),
 		.list_at = offsetof(struct settings, admin_tokens),
 		.count_at = offsetof(struct settings, admin_token_count),
-		.id_of = token_id},
+		MADE_ID(struct admin_token_settings)},
 	[TENANT_CONNECTION] = {.name = "connection",
 		.id_prefix = "conn_",
 		.table = RECORDS_CONNECTIONS,
@@ -131,32 +69,30 @@ const struct tenant_shape tenant_shapes[TENANT_KINDS] = {
 		.item_bytes = sizeof(struct connection_settings),
 		.list_at = offsetof(struct settings, connections),
 		.count_at = offsetof(struct settings, connection_count),
-		.id_of = connection_id,
-		.workspace_of = connection_workspace},
+		MADE_ID(struct connection_settings),
+		.workspace_at = offsetof(struct connection_settings, workspace)},
 	[TENANT_PROJECT] = {.name = "project",
 		.param_id = "id",
 		.table = RECORDS_PROJECTS,
 		.schema = &project_schema,
-		.input = &project_schema,
 		.item_bytes = sizeof(struct project_settings),
 		.list_at = offsetof(struct settings, projects),
 		.count_at = offsetof(struct settings, project_count),
-		.id_of = project_id,
-		.workspace_of = project_workspace},
+		.id_at = offsetof(struct project_settings, id),
+		.workspace_at = offsetof(struct project_settings, workspace)},
 	[TENANT_PERSONAL_KEY] = {.name = "personal_key",
 		.id_prefix = "pk_",
 		.table = RECORDS_PERSONAL_KEYS,
 		.schema = &personal_key_schema,
-		.input = &personal_key_schema,
 		.item_bytes = sizeof(struct personal_key_settings),
-		.id_of = personal_key_id,
-		.workspace_of = personal_key_workspace},
+		MADE_ID(struct personal_key_settings),
+		.workspace_at = offsetof(struct personal_key_settings, workspace)},
 };
 
 static struct tenant *wrap(enum tenant_kind kind, const void *item)
 {
 	struct tenant *tenant = calloc(1, sizeof(*tenant));
-	const char *id = tenant_shapes[kind].id_of(item);
+	const char *id = tenant_id_of(&tenant_shapes[kind], item);
 
 	if (!tenant)
 		return NULL;
@@ -196,6 +132,7 @@ struct tenant *tenant_with_state(struct tenant *key, bool disabled, uint64_t rev
 static struct tenant *read_settings(
 	enum tenant_kind kind, const struct config_node *tree, struct json_config *document, bool stored)
 {
+	const struct tenant_shape *shape = &tenant_shapes[kind];
 	struct tenant *tenant = calloc(1, sizeof(*tenant));
 	struct config_report warnings;
 	struct schema_walk walk = {.errors = document->report, .warnings = &warnings, .typed = true, .stored = stored};
@@ -207,7 +144,7 @@ static struct tenant *read_settings(
 	tenant->kind = kind;
 	tenant->references = 1;
 	walk.memory = &tenant->memory;
-	schema_read(&walk, tenant_shapes[kind].input, tree, tree, &tenant->item);
+	schema_read(&walk, shape->input ? shape->input : shape->schema, tree, tree, &tenant->item);
 	if (kind == TENANT_PROJECT)
 		project_finish(&walk, tree, &tenant->item);
 	if (tenant->memory.failed)
@@ -242,25 +179,20 @@ void tenant_person_digest(const char *user, char digest[static PERSON_DIGEST_BYT
 	digest[hex.size] = '\0';
 }
 
-static void settle_personal_key(struct personal_key_settings *key, const char *id)
-{
-	assert(strlen(id) < sizeof(key->id));
-	memcpy(key->id, id, strlen(id) + 1);
-	tenant_person_digest(key->user, key->person);
-}
-
 void tenant_settle(struct tenant *tenant)
 {
+	const struct tenant_shape *shape = &tenant_shapes[tenant->kind];
 	struct key_settings *key = &tenant->item.key;
 	struct admin_token_settings *token = &tenant->item.token;
-	struct connection_settings *connection = &tenant->item.connection;
 	struct workspace_settings *workspace = &tenant->item.workspace;
 
 	for (unsigned i = 0; !tenant->meta.revoked_ns && tenant_guardrails(tenant, i); i++)
 		guardrails_compile_later(tenant_guardrails(tenant, i));
+	if (shape->id_bytes) {
+		assert(strlen(tenant->id) < shape->id_bytes);
+		memcpy((char *)&tenant->item + shape->id_at, tenant->id, strlen(tenant->id) + 1);
+	}
 	if (tenant->kind == TENANT_KEY) {
-		assert(strlen(tenant->id) < sizeof(key->id));
-		memcpy(key->id, tenant->id, strlen(tenant->id) + 1);
 		memcpy(key->secret_sha256, tenant->meta.secret_sha256, sizeof(key->secret_sha256));
 		memcpy(key->previous_sha256, tenant->meta.previous_sha256, sizeof(key->previous_sha256));
 		key->previous_until_ns = tenant->meta.previous_until_ns;
@@ -270,14 +202,9 @@ void tenant_settle(struct tenant *tenant)
 		workspace->auto_reload_webhook_source =
 			tenant->meta.auto_reload_guarded ? WEBHOOK_GUARDED : WEBHOOK_LEGACY;
 	} else if (tenant->kind == TENANT_TOKEN) {
-		assert(strlen(tenant->id) < sizeof(token->id));
-		memcpy(token->id, tenant->id, strlen(tenant->id) + 1);
 		memcpy(token->secret_sha256, tenant->meta.secret_sha256, sizeof(token->secret_sha256));
-	} else if (tenant->kind == TENANT_CONNECTION) {
-		assert(strlen(tenant->id) < sizeof(connection->id));
-		memcpy(connection->id, tenant->id, strlen(tenant->id) + 1);
 	} else if (tenant->kind == TENANT_PERSONAL_KEY) {
-		settle_personal_key(&tenant->item.personal_key, tenant->id);
+		tenant_person_digest(tenant->item.personal_key.user, tenant->item.personal_key.person);
 	}
 }
 
@@ -558,7 +485,7 @@ void tenant_print(
 	const struct tenant_shape *shape = &tenant_shapes[kind];
 
 	if (!shape->param_id)
-		json_put_string(json, "id", shape->id_of(item));
+		json_put_string(json, "id", tenant_id_of(shape, item));
 	json_put_string(json, "object", shape->name);
 	json_put_bool(json, "declared", !tenant);
 	print_time_or_null(&(uint64_t){tenant ? tenant->meta.created_ns : 0}, json_put(json, "created_at"));

@@ -64,15 +64,27 @@ struct tenant_shape {
 	const char *param_id;  /* the member that names it, when its maker does; NULL: the gateway makes ids */
 	const char *id_prefix; /* then, of these; else NULL */
 	enum record_table table;
-	const struct schema *schema, *input; /* as it is shown and stored; as it is read */
+	const struct schema *schema, *input; /* as it is shown and stored; as it is read, if that differs */
 	size_t item_bytes;
 	size_t list_at, count_at; /* in struct settings; 0: the file declares none */
-	const char *(*id_of)(const void *item);
-	const char *(*workspace_of)(const void *item); /* NULL: of none */
+	size_t id_at, id_bytes;   /* in the item: an array of this size where the gateway makes ids; else a pointer */
+	size_t workspace_at;      /* in the item, a pointer; 0: the kind belongs to none */
 };
 
 extern const struct tenant_shape tenant_shapes[TENANT_KINDS];
 extern const struct schema tenant_meta_schema;
+
+static inline const char *tenant_id_of(const struct tenant_shape *shape, const void *item)
+{
+	const void *id = (const char *)item + shape->id_at;
+
+	return shape->id_bytes ? id : *(char *const *)id;
+}
+
+static inline const char *tenant_workspace_of(const struct tenant_shape *shape, const void *item)
+{
+	return shape->workspace_at ? *(char *const *)(const void *)((const char *)item + shape->workspace_at) : NULL;
+}
 
 static inline const void *tenant_item_of(const struct settings *settings, enum tenant_kind kind, unsigned i)
 {

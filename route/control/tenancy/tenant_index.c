@@ -110,7 +110,7 @@ static bool link_tenant(struct tenant_index *index, struct tenant *tenant, bool 
 	const struct tenant_shape *shape = &tenant_shapes[tenant->kind];
 	const struct key_settings *key = &tenant->item.key;
 
-	if (shape->workspace_of && !link_group(index, tenant, GROUP_WORKSPACE, shape->workspace_of(&tenant->item), in))
+	if (!link_group(index, tenant, GROUP_WORKSPACE, tenant_workspace_of(shape, &tenant->item), in))
 		return false;
 	if (tenant->kind == TENANT_PERSONAL_KEY)
 		return link_personal_key(index, tenant, in);
@@ -190,7 +190,8 @@ static bool enter_kind(struct tenant_index *index, const struct settings *base, 
 	for (unsigned i = 0; i < tenant_count_of(base, kind); i++) {
 		const void *item = tenant_item_of(base, kind, i);
 
-		if (gives_way(kind, item) && trie_find(stored, slice_of_string(tenant_shapes[kind].id_of(item))))
+		if (gives_way(kind, item) &&
+			trie_find(stored, slice_of_string(tenant_id_of(&tenant_shapes[kind], item))))
 			continue;
 		if (!enter_declared(index, tables, kind, item))
 			return false;

@@ -17,7 +17,7 @@ struct slice tenant_sealed_id(const struct tenant *tenant, char memory[static TE
 
 static inline const char *tenant_sealed_owner(const struct tenant *tenant)
 {
-	return tenant_shapes[tenant->kind].workspace_of(&tenant->item);
+	return tenant_workspace_of(&tenant_shapes[tenant->kind], &tenant->item);
 }
 
 int tenant_unseal(struct tenant *tenant, struct slice sealed); /* 0, -ENOMEM */

@@ -63,7 +63,7 @@ static void make_id(struct draft *d, struct tenant *tenant)
 
 static bool take_id(struct draft *d, struct tenant *tenant)
 {
-	const char *id = d->shape->id_of(&tenant->item);
+	const char *id = tenant_id_of(d->shape, &tenant->item);
 
 	if (tenancy_item(d->tenancy, tenant->kind, slice_of_string(id)))
 		return draft_refuse(
@@ -186,7 +186,7 @@ static bool store_tree(
 		tenant_give(&after);
 		return false;
 	}
-	memcpy(after->id, d->shape->id_of(item), strlen(d->shape->id_of(item)) + 1);
+	memcpy(after->id, tenant_id_of(d->shape, item), strlen(tenant_id_of(d->shape, item)) + 1);
 	tenant_settle(after);
 	return draft_commit(d, verb, 200, before, item, after);
 }

@@ -52,7 +52,7 @@ static struct item_list *make_list(const struct tenancy_version *version, enum t
 	if (!list)
 		return NULL;
 	for (unsigned i = 0; i < tenant_count_of(base, kind); i++) {
-		tenant = trie_get(all, slice_of_string(shape->id_of(tenant_item_of(base, kind, i))));
+		tenant = trie_get(all, slice_of_string(tenant_id_of(shape, tenant_item_of(base, kind, i))));
 		if (tenant && tenant->declared)
 			memcpy(list->items + list->count++ * shape->item_bytes, &tenant->item, shape->item_bytes);
 	}

@@ -108,10 +108,10 @@ static int give_secret(struct applying *a, const struct tenant *before, struct t
 static int put_tenant(struct applying *a, struct tenant *before, struct tenant *after)
 {
 	const struct tenant_shape *shape = &tenant_shapes[after->kind];
-	bool moves = before && shape->workspace_of &&
-		     strcmp(shape->workspace_of(&before->item), shape->workspace_of(&after->item)) != 0;
+	bool moves = before && shape->workspace_at &&
+		     strcmp(tenant_workspace_of(shape, &before->item), tenant_workspace_of(shape, &after->item)) != 0;
 
-	if (strcmp(shape->id_of(&after->item), after->id) != 0 || (moves && !shape->param_id))
+	if (strcmp(tenant_id_of(shape, &after->item), after->id) != 0 || (moves && !shape->param_id))
 		return -EBADMSG;
 	if (tenant_sealed(before) && (moves || !tenant_has_secrets(after)))
 		add_secret(a, before, NULL);
