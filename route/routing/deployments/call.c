@@ -151,11 +151,12 @@ void deployments_hear_cooling(struct deployments *deployments, struct deployment
 void deployments_hear_renewal(struct deployments *deployments, const struct token_slot *slot, struct shard *from)
 {
 	pthread_mutex_lock(&deployments->making);
-	for (size_t i = 0; i < deployments->by_name.capacity; i++) {
-		struct deployment *d = deployments->by_name.slots[i];
+	for (const struct trie_entry *at = trie_first(&deployments->by_name); at;
+		at = trie_after(&deployments->by_name, at->name)) {
+		struct deployment *d = at->value;
 		const struct token_slot *expected = slot;
 
-		if (d && d->credential &&
+		if (d->credential &&
 			atomic_compare_exchange_strong(&d->credential->rejected_token, &expected, NULL))
 			broadcast(d, (struct deployment_update){.kind = UPDATE_RENEWED}, &deployments->health, from);
 	}

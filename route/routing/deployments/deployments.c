@@ -10,65 +10,21 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#define REGISTRY_OF(type) ((struct registry){.name_offset = offsetof(type, name), .item_bytes = sizeof(type)})
-
-enum { FIRST_CAPACITY = 16 };
-
-static struct slice name_of(const struct registry *registry, const void *item)
-{
-	return slice_of_string((const char *)item + registry->name_offset);
-}
-
-/* Where the item of this name is, or would go. */
-static void **slot_of(const struct registry *registry, struct slice name)
-{
-	size_t mask = registry->capacity - 1, at = XXH3_64bits(name.data, name.size) & mask;
-
-	while (registry->slots[at] && !slice_equal(name_of(registry, registry->slots[at]), name))
-		at = (at + 1) & mask;
-	return &registry->slots[at];
-}
-
-static bool grow(struct registry *registry)
-{
-	struct registry grown = *registry;
-
-	grown.capacity = registry->capacity ? 2 * registry->capacity : FIRST_CAPACITY;
-	grown.slots = calloc(grown.capacity, sizeof(*grown.slots));
-	if (!grown.slots)
-		return false;
-	for (size_t i = 0; i < registry->capacity; i++)
-		if (registry->slots[i])
-			*slot_of(&grown, name_of(registry, registry->slots[i])) = registry->slots[i];
-	free(registry->slots);
-	*registry = grown;
-	return true;
-}
+#define LAYOUT_OF(type) sizeof(type), offsetof(type, name)
 
 /* A new item is zero but for its name. NULL: memory is out. */
-static void *find_or_add(struct registry *registry, struct slice name)
+static void *find_or_add(
+	struct trie *registry, struct slice name, size_t item_bytes, size_t name_offset, void (*release)(void *item))
 {
-	void **slot;
+	char *item = trie_get(registry, name);
 
-	if (2 * registry->count >= registry->capacity && !grow(registry))
+	if (item)
+		return item;
+	item = calloc(1, item_bytes + name.size + 1);
+	if (!item)
 		return NULL;
-	slot = slot_of(registry, name);
-	if (!*slot) {
-		*slot = calloc(1, registry->item_bytes + name.size + 1);
-		if (!*slot)
-			return NULL;
-		memcpy((char *)*slot + registry->name_offset, name.data, name.size);
-		registry->count++;
-	}
-	return *slot;
-}
-
-static void free_registry(struct registry *registry, void (*free_item)(void *item))
-{
-	for (size_t i = 0; i < registry->capacity; i++)
-		if (registry->slots[i])
-			free_item(registry->slots[i]);
-	free(registry->slots);
+	memcpy(item + name_offset, name.data, name.size);
+	return trie_put(registry, name, item, release) ? item : NULL;
 }
 
 int deployments_open(struct deployments **deployments, unsigned shard_count)
@@ -77,10 +33,6 @@ int deployments_open(struct deployments **deployments, unsigned shard_count)
 	if (!*deployments)
 		return -ENOMEM;
 	(*deployments)->health = (struct health_group){.shard_count = shard_count, .shards = (*deployments)->shards};
-	(*deployments)->providers = REGISTRY_OF(struct provider_load);
-	(*deployments)->credentials = REGISTRY_OF(struct deployment_credential);
-	(*deployments)->by_name = REGISTRY_OF(struct deployment);
-	(*deployments)->named_healths = REGISTRY_OF(struct named_health);
 	pthread_mutex_init(&(*deployments)->making, NULL);
 	return 0;
 }
@@ -114,10 +66,10 @@ void deployments_close(struct deployments *deployments)
 {
 	if (!deployments)
 		return;
-	free_registry(&deployments->named_healths, free_named_health);
-	free_registry(&deployments->by_name, free_deployment);
-	free_registry(&deployments->credentials, free_credential);
-	free_registry(&deployments->providers, free);
+	trie_fini(&deployments->named_healths);
+	trie_fini(&deployments->by_name);
+	trie_fini(&deployments->credentials);
+	trie_fini(&deployments->providers);
 	pthread_mutex_destroy(&deployments->making);
 	free(deployments);
 }
@@ -129,7 +81,8 @@ struct health_group *deployments_health(struct deployments *deployments)
 
 static struct deployment_credential *credential_named(struct deployments *deployments, struct slice name)
 {
-	struct deployment_credential *c = find_or_add(&deployments->credentials, name);
+	struct deployment_credential *c =
+		find_or_add(&deployments->credentials, name, LAYOUT_OF(struct deployment_credential), free_credential);
 
 	if (!c || c->states)
 		return c;
@@ -141,7 +94,7 @@ static struct deployment_credential *credential_named(struct deployments *deploy
 
 static struct deployment *deployment_named(struct deployments *deployments, struct slice name)
 {
-	struct deployment *d = find_or_add(&deployments->by_name, name);
+	struct deployment *d = find_or_add(&deployments->by_name, name, LAYOUT_OF(struct deployment), free_deployment);
 
 	if (!d || d->states)
 		return d;
@@ -212,7 +165,8 @@ struct deployment *deployments_register(
 	if (!d)
 		return NULL;
 	if (!d->provider)
-		d->provider = find_or_add(&deployments->providers, slice_of_string(provider));
+		d->provider = find_or_add(
+			&deployments->providers, slice_of_string(provider), LAYOUT_OF(struct provider_load), free);
 	if (!d->credential)
 		d->credential = credential_named(deployments, slice_of(d->name, credential_bytes));
 	if (d->credential && !d->credential_states)
@@ -239,7 +193,7 @@ struct deployment *deployments_find(struct deployments *deployments, struct slic
 	struct deployment *d;
 
 	pthread_mutex_lock(&deployments->making);
-	d = deployments->by_name.count ? *slot_of(&deployments->by_name, name) : NULL;
+	d = trie_get(&deployments->by_name, name);
 	if (d && !d->credential) /* it was only disabled */
 		d = NULL;
 	pthread_mutex_unlock(&deployments->making);
@@ -250,11 +204,11 @@ struct deployment *deployments_find(struct deployments *deployments, struct slic
 
 struct named_health *named_health_of(struct deployments *deployments, struct slice name)
 {
-	struct registry *registry = &deployments->named_healths;
+	struct trie *registry = &deployments->named_healths;
 	struct named_health *named;
 
 	pthread_mutex_lock(&deployments->making);
-	named = find_or_add(registry, name);
+	named = find_or_add(registry, name, LAYOUT_OF(struct named_health), free_named_health);
 	if (named && !named->health.states)
 		health_init(&named->health, named->name, registry->count - 1, &deployments->health);
 	if (named && !named->latencies)
@@ -271,7 +225,7 @@ struct health *deployments_find_health(struct deployments *deployments, struct s
 	if (d)
 		return &d->health;
 	pthread_mutex_lock(&deployments->making);
-	named = deployments->named_healths.count ? *slot_of(&deployments->named_healths, name) : NULL;
+	named = trie_get(&deployments->named_healths, name);
 	pthread_mutex_unlock(&deployments->making);
 	return named ? &named->health : NULL;
 }

@@ -6,16 +6,10 @@
 
 #include <pthread.h>
 
-/* A hash table that owns its items and only grows. Each item ends in its name. */
-struct registry {
-	void **slots;
-	size_t count, capacity; /* a power of two, at least twice the count */
-	size_t name_offset, item_bytes;
-};
-
 struct deployments {
 	pthread_mutex_t making; /* held while the control or tenancy thread builds a view */
-	struct registry providers, credentials, by_name, named_healths;
+	/* These own their items and only grow. Each item ends in its name. */
+	struct trie providers, credentials, by_name, named_healths;
 	struct health_group health;
 	_Atomic(struct health_shard *) shards[SETTINGS_SHARDS_MAX]; /* the memory of health.shards */
 	struct sticky_table sticky;
