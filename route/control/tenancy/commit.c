@@ -261,8 +261,10 @@ bool tenancy_add_record(struct tenancy_change *change, enum record_table table, 
 	unsigned i = change->record_count;
 
 	assert(i < CHANGE_RECORDS && id.size <= RECORD_ID_BYTES_MAX);
-	if (value && (!value->data || value->full))
+	if (value && (!value->data || value->full)) {
+		free(value->data);
 		return false;
+	}
 	memcpy(change->record_ids[i], id.data, id.size);
 	change->memory[i] = value ? value->data : NULL;
 	change->records[i] = (struct record){.table = table,
@@ -272,16 +274,15 @@ bool tenancy_add_record(struct tenancy_change *change, enum record_table table, 
 	return true;
 }
 
-bool tenancy_add_sealed(struct tenancy_change *change, const char *owner, struct slice id, struct slice value)
+bool tenancy_add_copy(struct tenancy_change *change, struct record record)
 {
-	struct text text = text_over(value.data ? malloc(value.size + 1) : NULL, value.size);
+	struct text copy = text_over(record.value.data ? malloc(record.value.size + 1) : NULL, record.value.size);
 
-	if (text.data)
-		text_add(&text, value);
-	if ((value.data && !text.data) ||
-		!tenancy_add_record(change, RECORDS_CONNECTIONS, id, value.data ? &text : NULL))
+	if (copy.data)
+		text_add(&copy, record.value);
+	if (!tenancy_add_record(change, record.table, record.id, record.value.data ? &copy : NULL))
 		return false;
-	change->records[change->record_count - 1].owner = slice_of_string(owner);
+	change->records[change->record_count - 1].owner = record.owner;
 	return true;
 }
 

@@ -81,6 +81,8 @@ bool draft_commit(struct draft *draft, const char *verb, unsigned status, struct
 /* Stores that a key of the configuration file is disabled or revoked, as `after` says. False: refused. */
 bool draft_commit_override(
 	struct draft *draft, const char *verb, const struct key_settings *before, struct key_settings *after);
+/* Begins the change if it has all its records and its response can be printed. Otherwise drops it. */
+bool draft_begin(struct draft *draft, bool has_records, unsigned status, tenancy_print *print, const void *context);
 bool draft_print_answer(struct draft *draft, unsigned status); /* shows draft->item. False: refused. */
 
 /* A patch of a section, whole. True: it is on its way. */

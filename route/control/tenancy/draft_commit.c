@@ -47,10 +47,7 @@ static bool add_row(struct draft *d, enum record_table table, const struct tenan
 
 	if (row.data)
 		tenant_print_row(tenant, &row);
-	if (tenancy_add_record(&d->tenancy->change, table, slice_of_string(tenant->id), &row))
-		return true;
-	free(row.data);
-	return false;
+	return tenancy_add_record(&d->tenancy->change, table, slice_of_string(tenant->id), &row);
 }
 
 /* Returns NULL data if memory runs out or the object is too large. */
@@ -92,18 +89,19 @@ static bool add_secrets(struct tenancy_change *change, const struct tenant *befo
 	char id[TENANT_SEALED_ID_BYTES];
 
 	return draft_same_text(tenant_sealed(before), tenant_sealed(after)) ||
-	       tenancy_add_sealed(change, tenant_sealed_owner(either), tenant_sealed_id(either, id),
-		       slice_of_string(tenant_sealed(after)));
+	       tenancy_add_copy(change,
+		       (struct record){RECORDS_CONNECTIONS, tenant_sealed_id(either, id),
+			       slice_of_string(tenant_sealed(after)), slice_of_string(tenant_sealed_owner(either))});
 }
 
-/* Begins the change if it has all its records and its response can be printed. Otherwise drops it. */
-static bool begin(struct draft *d, bool has_records, unsigned status)
+bool draft_begin(struct draft *d, bool has_records, unsigned status, tenancy_print *print, const void *context)
 {
 	struct tenancy_change *change = &d->tenancy->change;
 
-	if (has_records && draft_print_answer(d, status))
+	if (has_records && tenancy_print_answer(d->tenancy, d->ask, status, print, context))
 		return tenancy_begin(d->tenancy) || draft_refuse_memory(d);
 	tenant_give(&change->after);
+	stored_section_give(&change->section_after);
 	tenancy_drop_records(change);
 	return has_records ? false : draft_refuse_memory(d);
 }
@@ -123,7 +121,7 @@ bool draft_commit(struct draft *d, const char *verb, unsigned status, struct ten
 		good = tenancy_add_record(change, d->shape->table, slice_of_string(before->id), NULL);
 	good = good && add_secrets(change, before, after) &&
 	       add_audit(d, verb, item_before, before, after ? &after->item : NULL, after);
-	return begin(d, good, status);
+	return draft_begin(d, good, status, print_changed, d);
 }
 
 bool draft_commit_override(
@@ -144,8 +142,6 @@ bool draft_commit_override(
 	if (row.data)
 		tenant_override_print(&change->override, &row);
 	good = tenancy_add_record(change, RECORDS_OVERRIDES, slice_of_string(change->override.id), &row);
-	if (!good)
-		free(row.data);
 	d->item = after;
-	return begin(d, good && add_audit(d, verb, before, NULL, after, NULL), 200);
+	return draft_begin(d, good && add_audit(d, verb, before, NULL, after, NULL), 200, print_changed, d);
 }

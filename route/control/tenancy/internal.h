@@ -131,9 +131,10 @@ void tenancy_answer(struct tenancy *tenancy, struct tenancy_ask *ask); /* sends 
 bool tenancy_begin(struct tenancy *tenancy);
 void tenancy_write(struct tenancy *tenancy);              /* its records, and what follows from them */
 void tenancy_drop_records(struct tenancy_change *change); /* wiped; and the change is none */
+/* Takes over the memory of `value`, also on failure. */
 bool tenancy_add_record(struct tenancy_change *change, enum record_table table, struct slice id, struct text *value);
-/* The same for what lies sealed; `owner` stays until the change is over. */
-bool tenancy_add_sealed(struct tenancy_change *change, const char *owner, struct slice id, struct slice value);
+/* The same with a copy of the value; its `owner` stays until the change is over. */
+bool tenancy_add_copy(struct tenancy_change *change, struct record record);
 static inline uint64_t tenancy_wall_ns(const struct tenancy *tenancy)
 {
 	return shard_wall_ns(&tenancy->shard);

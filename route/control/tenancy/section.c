@@ -75,36 +75,9 @@ static bool add_records(struct draft *d, const struct stored_section *before, co
 	const char *name = section_row(d->ask->section)->name;
 	struct slice old = stored_section_row_of(before), new = stored_section_row_of(after),
 		     id = slice_of_string(name);
-	struct text row = text_over(malloc(new.size), new.size);
 
-	if (row.data)
-		text_add(&row, new);
-	if (!tenancy_add_record(&d->tenancy->change, RECORDS_SECTIONS, id, &row)) {
-		free(row.data);
-		return false;
-	}
-	return tenancy_audit_add(d->tenancy, "update", name, id, NULL, old, new);
-}
-
-/* Takes ownership of `after`. */
-static bool commit(struct draft *d, struct stored_section *after, const struct settings *shown)
-{
-	struct tenancy_change *change = &d->tenancy->change;
-	struct stored_section *before = d->tenancy->tables.sections[d->ask->section];
-	bool stored;
-
-	*change = (struct tenancy_change){.ask = d->ask, .section = d->ask->section, .section_after = after};
-	stored = add_records(d, before, after);
-	if (!stored || !tenancy_print_answer(d->tenancy, d->ask, 200, print_shown, shown)) {
-		tenancy_drop_records(change);
-		stored_section_give(&after);
-		if (!stored)
-			draft_refuse_memory(d);
-		return false;
-	}
-	if (tenancy_begin(d->tenancy))
-		return true;
-	return draft_refuse_memory(d);
+	return tenancy_add_copy(&d->tenancy->change, (struct record){RECORDS_SECTIONS, id, .value = new}) &&
+	       tenancy_audit_add(d->tenancy, "update", name, id, NULL, old, new);
 }
 
 bool draft_change_section(struct draft *d)
@@ -127,5 +100,7 @@ bool draft_change_section(struct draft *d)
 		stored_section_give(&after);
 		return false;
 	}
-	return commit(d, after, &shown);
+	d->tenancy->change = (struct tenancy_change){.ask = d->ask, .section = d->ask->section, .section_after = after};
+	return draft_begin(
+		d, add_records(d, d->tenancy->tables.sections[d->ask->section], after), 200, print_shown, &shown);
 }

@@ -73,29 +73,14 @@ bool tenancy_audit_add(struct tenancy *tenancy, const char *verb, const char *ki
 	text_add(json_put(&json, "after"), after.data ? after : SLICE("null"));
 	text_char(&json, '}');
 	urls_shorten(&json, 0, WHOLE_URLS_NONE);
-	if (tenancy_add_record(&tenancy->change, RECORDS_AUDIT, slice_of(audit_id, sizeof(audit_id)), &json))
-		return true;
-	free(json.data);
-	return false;
-}
-
-/* What a note keeps beside itself. */
-static bool add_kept(struct tenancy_change *change, const struct record *record)
-{
-	struct text value = text_over(record->value.data ? malloc(record->value.size + 1) : NULL, record->value.size);
-
-	if (!record->id.data)
-		return true;
-	if (value.data)
-		text_add(&value, record->value);
-	return tenancy_add_record(change, record->table, record->id, record->value.data ? &value : NULL);
+	return tenancy_add_record(&tenancy->change, RECORDS_AUDIT, slice_of(audit_id, sizeof(audit_id)), &json);
 }
 
 bool tenancy_add_note(struct tenancy *tenancy, const struct tenancy_note *note)
 {
 	return tenancy_audit_add(
 		       tenancy, note->verb, note->kind, note->object, note->workspace, note->before, note->after) &&
-	       add_kept(&tenancy->change, &note->record);
+	       (!note->record.id.data || tenancy_add_copy(&tenancy->change, note->record));
 }
 
 void tenancy_audit_note(struct tenancy *tenancy, struct tenancy_ask *ask)
