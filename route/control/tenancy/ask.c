@@ -11,7 +11,7 @@
 enum { ANSWER_BYTES_FIRST = 16384, ANSWER_BYTES_MAX = 16 << 20, LIST_DEFAULT = 100, LIST_MAX = 1000 };
 enum { SEARCH_BYTES_MAX = 256, SEARCHED_A_PAGE = 20000 /* changes and new users wait meanwhile */ };
 
-void tenancy_refuse(
+bool tenancy_refuse(
 	struct tenancy_ask *ask, unsigned status, struct slice code, const char *param, const char *format, ...)
 {
 	va_list arguments;
@@ -26,6 +26,7 @@ void tenancy_refuse(
 	va_start(arguments, format);
 	vsnprintf(ask->message, sizeof(ask->message), format, arguments);
 	va_end(arguments);
+	return false;
 }
 
 void tenancy_refuse_memory(struct tenancy_ask *ask)
@@ -72,9 +73,8 @@ bool tenancy_print_answer(const struct tenancy *tenancy, struct tenancy_ask *ask
 		}
 		free(text.data);
 	}
-	tenancy_refuse(ask, 503, SLICE("out_of_memory"), NULL,
+	return tenancy_refuse(ask, 503, SLICE("out_of_memory"), NULL,
 		"The gateway is out of memory for this response. Ask for fewer with limit.");
-	return false;
 }
 
 const void *tenancy_find(const struct tenancy *tenancy, const struct tenancy_ask *ask)
@@ -254,8 +254,7 @@ static bool read_query(struct tenancy_ask *ask, struct list_query *query)
 	if (good)
 		return true;
 	snprintf(param, sizeof(param), "%.*s", (int)(name.size < 31 ? name.size : 31), name.data);
-	tenancy_refuse(ask, 400, SLICE("invalid_query"), param, "%s", expected);
-	return false;
+	return tenancy_refuse(ask, 400, SLICE("invalid_query"), param, "%s", expected);
 }
 
 static void list(struct tenancy *tenancy, struct tenancy_ask *ask)

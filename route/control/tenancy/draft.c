@@ -35,18 +35,6 @@ void draft_close(struct draft *d)
 	explicit_bzero(d, sizeof(*d));
 }
 
-bool draft_refuse(struct draft *d, unsigned status, struct slice code, const char *param, const char *format, ...)
-{
-	char message[TENANCY_MESSAGE_BYTES];
-	va_list arguments;
-
-	va_start(arguments, format);
-	vsnprintf(message, sizeof(message), format, arguments);
-	va_end(arguments);
-	tenancy_refuse(d->ask, status, code, param, "%s", message);
-	return false;
-}
-
 bool draft_refuse_memory(struct draft *d)
 {
 	tenancy_refuse_memory(d->ask);

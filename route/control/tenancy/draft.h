@@ -24,8 +24,7 @@ void draft_open(struct draft *draft, struct tenancy *tenancy, struct tenancy_ask
 void draft_close(struct draft *draft); /* wipes it */
 
 /* Refuses the question. Always false. */
-bool draft_refuse(struct draft *draft, unsigned status, struct slice code, const char *param, const char *format, ...)
-	__attribute__((format(printf, 5, 6)));
+#define draft_refuse(draft, ...) tenancy_refuse((draft)->ask, __VA_ARGS__)
 bool draft_refuse_memory(struct draft *draft);
 bool draft_refuse_tree(struct draft *draft); /* a tree could not be built: for a reported error, or else for memory */
 

@@ -33,9 +33,8 @@ static const struct endpoint_settings *find(const struct project_settings *proje
 
 static bool refuse_unknown(struct tenancy_ask *ask)
 {
-	tenancy_refuse(ask, 404, SLICE("endpoint_not_found"), NULL,
+	return tenancy_refuse(ask, 404, SLICE("endpoint_not_found"), NULL,
 		"There is no endpoint with this slug. GET /admin/projects/PROJECT/endpoints lists them.");
-	return false;
 }
 
 /* ---- shown ---- */

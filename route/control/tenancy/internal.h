@@ -152,7 +152,8 @@ void tenancy_disable_deployment(struct tenancy *tenancy, struct slice name, bool
 
 /* ask.c: answers, or begins a change. */
 void tenancy_work(struct tenancy *tenancy, struct tenancy_ask *ask);
-void tenancy_refuse(struct tenancy_ask *ask, unsigned status, struct slice code, const char *param, const char *format,
+/* Always returns false. */
+bool tenancy_refuse(struct tenancy_ask *ask, unsigned status, struct slice code, const char *param, const char *format,
 	...) __attribute__((format(printf, 5, 6)));
 void tenancy_refuse_memory(struct tenancy_ask *ask);
 void tenancy_refuse_not_everywhere(struct tenancy_ask *ask);

@@ -272,9 +272,8 @@ static bool read_query(struct tenancy_ask *ask, struct audit_page *page)
 		return true;
 	snprintf(
 		param, sizeof(param), "%.*s", (int)(name.size < 31 ? name.size : 31), name.data ? name.data : "cursor");
-	tenancy_refuse(ask, 400, SLICE("invalid_query"), param,
+	return tenancy_refuse(ask, 400, SLICE("invalid_query"), param,
 		"The audit log takes format (json or csv), action, object, workspace, limit (1 to 1000) and cursor.");
-	return false;
 }
 
 static int print_piece(struct audit_page *page)
