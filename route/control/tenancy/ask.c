@@ -90,11 +90,6 @@ void tenancy_shorten_urls(
 	urls_shorten(json, from, whole_urls_of(bounds_role_at(ask->actor.role, reach), ask->kind, declared));
 }
 
-struct shown {
-	const struct tenancy_ask *ask;
-	const void *item;
-};
-
 static void print_item(const struct tenancy *tenancy, const struct tenancy_ask *ask, const void *item, struct text *text)
 {
 	enum tenant_kind kind = ask->kind;
@@ -108,19 +103,15 @@ static void print_item(const struct tenancy *tenancy, const struct tenancy_ask *
 	tenancy_shorten_urls(ask, item, !stored, text, from);
 }
 
-static void print_shown(const struct tenancy *tenancy, const void *context, struct text *text)
+static void print_shown(const struct tenancy *tenancy, const void *ask, struct text *text)
 {
-	const struct shown *shown = context;
-
-	print_item(tenancy, shown->ask, shown->item, text);
+	print_item(tenancy, ask, tenancy_find(tenancy, ask), text);
 }
 
 static void show(struct tenancy *tenancy, struct tenancy_ask *ask)
 {
-	struct shown shown = {ask, tenancy_find(tenancy, ask)};
-
-	if (shown.item)
-		tenancy_print_answer(tenancy, ask, 200, print_shown, &shown);
+	if (tenancy_find(tenancy, ask))
+		tenancy_print_answer(tenancy, ask, 200, print_shown, ask);
 	else
 		tenancy_refuse_unknown(ask);
 }

@@ -66,33 +66,28 @@ static void print_list(const struct project_settings *project, struct text *text
 	text_literal(text, "],\"next_cursor\":null}");
 }
 
-struct shown {
-	const struct project_settings *project;
-	const struct tenancy_ask *ask;
-};
-
 static void print_shown(const struct tenancy *tenancy, const void *context, struct text *text)
 {
-	const struct shown *shown = context;
-	const struct tenancy_ask *ask = shown->ask;
+	const struct tenancy_ask *ask = context;
+	const struct project_settings *project = tenancy_find(tenancy, ask);
 
 	if (ask->part.size)
-		tenancy_print_endpoint(shown->project, ask->part, text);
+		tenancy_print_endpoint(project, ask->part, text);
 	else
-		print_list(shown->project, text);
-	tenancy_shorten_urls(ask, shown->project, !tenancy_stored(tenancy, TENANT_PROJECT, ask->id), text, 0);
+		print_list(project, text);
+	tenancy_shorten_urls(ask, project, !tenancy_stored(tenancy, TENANT_PROJECT, ask->id), text, 0);
 }
 
 void tenancy_show_endpoints(struct tenancy *tenancy, struct tenancy_ask *ask)
 {
-	struct shown shown = {tenancy_find(tenancy, ask), ask};
+	const struct project_settings *project = tenancy_find(tenancy, ask);
 
-	if (!shown.project)
+	if (!project)
 		tenancy_refuse_unknown(ask);
-	else if (ask->part.size && !find(shown.project, ask->part))
+	else if (ask->part.size && !find(project, ask->part))
 		refuse_unknown(ask);
 	else
-		tenancy_print_answer(tenancy, ask, 200, print_shown, &shown);
+		tenancy_print_answer(tenancy, ask, 200, print_shown, ask);
 }
 
 /* ---- changed ---- */

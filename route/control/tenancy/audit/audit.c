@@ -324,11 +324,6 @@ void tenancy_audit_list(struct tenancy *tenancy, struct tenancy_ask *ask)
 
 /* ---- its retention ---- */
 
-struct pruning {
-	struct tenancy *tenancy;
-	uint64_t now_ns;
-};
-
 /* Of what belongs to no workspace, or to one that is gone: the most. */
 static uint64_t kept_days(const struct tenancy *tenancy, struct slice workspace)
 {
@@ -343,8 +338,7 @@ static uint64_t kept_days(const struct tenancy *tenancy, struct slice workspace)
 
 static bool tell_old(void *context, struct slice id, struct slice row)
 {
-	struct pruning *pruning = context;
-	struct tenancy *tenancy = pruning->tenancy;
+	struct tenancy *tenancy = context;
 	struct ulid ulid;
 	uint64_t made_ns;
 	char *copy = NULL;
@@ -353,11 +347,11 @@ static bool tell_old(void *context, struct slice id, struct slice row)
 	if (!ulid_parse(id, &ulid))
 		return true;
 	made_ns = ulid_wall_ns(&ulid);
-	if (made_ns + AUDIT_DAYS_LEAST * NS_PER_DAY > pruning->now_ns)
+	if (made_ns + AUDIT_DAYS_LEAST * NS_PER_DAY > tenancy->sweep.now_ns)
 		return false; /* nor are those behind it */
 	over = parse_row(tenancy->json, &row, &copy) &&
 	       made_ns + kept_days(tenancy, member_text(tenancy->json, 0, SLICE("workspace"))) * NS_PER_DAY <=
-		       pruning->now_ns;
+		       tenancy->sweep.now_ns;
 	free(copy);
 	if (!over)
 		return true;
@@ -381,15 +375,13 @@ static void on_pruned(struct records_write *write)
 
 void tenancy_prune(struct tenancy *tenancy, void (*done)(struct tenancy *tenancy))
 {
-	struct pruning pruning = {tenancy, tenancy->sweep.now_ns};
-
 	if (!tenancy->pruned)
 		tenancy->pruned = calloc(PRUNED_A_WRITE, sizeof(*tenancy->pruned));
 	if (!tenancy->pruned_ids)
 		tenancy->pruned_ids = calloc(PRUNED_A_WRITE, sizeof(*tenancy->pruned_ids));
 	tenancy->pruned_count = 0;
 	if (!tenancy->pruned || !tenancy->pruned_ids ||
-		records_read(tenancy->store, RECORDS_AUDIT, slice_of(NULL, 0), false, tell_old, &pruning) < 0 ||
+		records_read(tenancy->store, RECORDS_AUDIT, slice_of(NULL, 0), false, tell_old, tenancy) < 0 ||
 		tenancy->pruned_count == 0) {
 		done(tenancy);
 		return;
