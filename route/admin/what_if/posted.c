@@ -29,10 +29,7 @@ static const char *const tag_maps[] = {"tags", "key_tag", NULL}; /* maps whose k
 
 static bool is_among(const struct config_entry *entry, const char *const *names)
 {
-	for (; entry->key && *names; names++)
-		if (strcmp(entry->key->text.data, *names) == 0)
-			return true;
-	return false;
+	return entry->key && slice_is_among(entry->key->text, names);
 }
 
 static void take_out(struct config_node *node, const char *const *names)

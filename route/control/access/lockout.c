@@ -131,10 +131,12 @@ static uint64_t worth(const struct failures *f, uint64_t now_ns)
 	return 1 + atomic_load_explicit(&f->since_ns, memory_order_relaxed);
 }
 
-static struct failures *take(struct lockout *lockout, uint64_t id, uint64_t now_ns)
+static struct failures *find_or_take(struct lockout *lockout, uint64_t id, uint64_t now_ns)
 {
-	struct failures *set = set_of(lockout, id), *least = set;
+	struct failures *found = find(lockout, id), *set = set_of(lockout, id), *least = set;
 
+	if (found)
+		return found;
 	for (unsigned i = 1; i < LOCKOUT_WAYS; i++)
 		if (worth(&set[i], now_ns) < worth(least, now_ns))
 			least = &set[i];
@@ -156,10 +158,8 @@ static void raise_to(_Atomic uint64_t *most, uint64_t value)
 void lockout_impose(struct lockout *lockout, struct slice name, uint64_t until_ns, uint64_t now_ns)
 {
 	uint64_t id = id_of(lockout, name.data, name.size);
-	struct failures *f = find(lockout, id);
+	struct failures *f = find_or_take(lockout, id, now_ns);
 
-	if (!f)
-		f = take(lockout, id, now_ns);
 	raise_to(&f->until_ns, until_ns);
 	raise_to(&lockout->last_ns, until_ns);
 }
@@ -171,9 +171,7 @@ bool lockout_fail(struct lockout *lockout, const struct lockout_settings *rules,
 
 	if (!rules->failures)
 		return false;
-	f = find(lockout, id);
-	if (!f)
-		f = take(lockout, id, now_ns);
+	f = find_or_take(lockout, id, now_ns);
 	until_ns = atomic_load(&f->until_ns);
 	if (until_ns > now_ns)
 		return false; /* what comes while it is locked out does not count for later */

@@ -1,6 +1,7 @@
 /* From an endpoint's call to a chat request: see endpoint_request.h. */
 #include "route/control/endpoints/endpoint_request.h"
 
+#include "core/arena_text.h"
 #include "core/buffer.h"
 #include "proto/llm/chat/chat.h"
 
@@ -81,20 +82,13 @@ int endpoint_read_call(const struct endpoint *endpoint, const struct json_parser
 
 static int refuse_missing(struct slice path, struct arena *arena, struct api_problem *problem)
 {
-	size_t capacity = path.size + 128;
-	struct text param = text_over(arena_alloc(arena, capacity), capacity);
-	struct text message = text_over(arena_alloc(arena, capacity), capacity);
+	struct slice param = arena_format(arena, SLICE_NONE, "input%s%.*s", path.size ? "." : "", SLICE_ARGUMENTS(path));
+	struct slice message = arena_format(arena, SLICE_NONE,
+		"This endpoint's template needs '%.*s', which is missing. Send it.", SLICE_ARGUMENTS(param));
 
 	if (!param.data || !message.data)
 		return -ENOMEM;
-	text_literal(&param, "input");
-	if (path.size)
-		text_char(&param, '.');
-	text_add(&param, path);
-	text_literal(&message, "This endpoint's template needs '");
-	text_add(&message, text_slice(&param));
-	text_literal(&message, "', which is missing. Send it.");
-	return refuse(problem, SLICE("missing_required_parameter"), text_slice(&message), text_slice(&param));
+	return refuse(problem, SLICE("missing_required_parameter"), message, param);
 }
 
 /* ---- the request ---- */

@@ -142,20 +142,9 @@ void endpoint_table_free(struct endpoint_table *table)
 
 const struct endpoint *endpoint_find(const struct endpoint_table *table, struct slice name)
 {
-	unsigned low = 0, high = table->count;
+	const struct endpoint wanted = {.name = name};
 
-	while (low < high) {
-		unsigned middle = low + (high - low) / 2;
-		int order = slice_compare(name, table->endpoints[middle].name);
-
-		if (order == 0)
-			return &table->endpoints[middle];
-		if (order < 0)
-			high = middle;
-		else
-			low = middle + 1;
-	}
-	return NULL;
+	return bsearch(&wanted, table->endpoints, table->count, sizeof(wanted), compare);
 }
 
 bool endpoint_is_of(const struct endpoint *endpoint, const struct key_settings *key)
@@ -198,23 +187,17 @@ const struct endpoint *endpoint_of_route(
 	return &table->routes[project - table->first_project][index];
 }
 
+static int compare_id(const void *id, const void *project)
+{
+	return slice_compare(*(const struct slice *)id, slice_of_string((*(struct project_settings *const *)project)->id));
+}
+
 const struct project_settings *project_find_any(const struct endpoint_table *table, struct slice id)
 {
-	unsigned low = 0, high = table->project_count;
+	const struct project_settings *const *found =
+		bsearch(&id, table->projects, table->project_count, sizeof(struct project_settings *), compare_id);
 
-	while (low < high) {
-		unsigned middle = low + (high - low) / 2;
-		const struct project_settings *project = table->projects[middle];
-		int order = slice_compare(id, slice_of_string(project->id));
-
-		if (order == 0)
-			return project;
-		if (order < 0)
-			high = middle;
-		else
-			low = middle + 1;
-	}
-	return NULL;
+	return found ? *found : NULL;
 }
 
 const struct project_settings *project_find(

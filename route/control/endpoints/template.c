@@ -33,13 +33,8 @@ void template_compile(struct template *template, struct slice text, struct confi
 /* JSON_NONE: it is not there. */
 static json_ref find(const struct json_parser *json, json_ref input, struct slice path)
 {
-	while (input != JSON_NONE && path.size) {
-		const char *dot = memchr(path.data, '.', path.size);
-		struct slice name = slice_of(path.data, dot ? (size_t)(dot - path.data) : path.size);
-
-		input = json_type(json, input) == JSON_OBJECT ? json_member(json, input, name) : JSON_NONE;
-		path = slice_after(path, name.size + (dot ? 1 : 0));
-	}
+	while (path.size)
+		input = json_member(json, input, slice_cut(&path, '.'));
 	return input;
 }
 

@@ -219,7 +219,6 @@ static struct shard_snapshot *local_open(
 		return NULL;
 	c->owner = owner;
 	c->shared = snapshot_borrow(snapshot);
-	list_init(&c->link);
 	list_append(&owner->all, &c->link);
 	c->origins = calloc(settings->provider_count ? settings->provider_count : 1, sizeof(*c->origins));
 	while (c->origins && c->origin_count < settings->provider_count) {
@@ -252,7 +251,6 @@ static struct shard_snapshot *local_open_over(
 		.origin_count = root->origin_count,
 		.owner = owner};
 	root->users++;
-	list_init(&c->link);
 	list_append(&owner->all, &c->link);
 	return c;
 }

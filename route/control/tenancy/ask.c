@@ -190,13 +190,10 @@ bool tenancy_read_limit(struct slice value, unsigned *limit)
 bool tenancy_next_parameter(struct slice *query, struct slice *name, struct slice *value)
 {
 	while (query->size) {
-		const char *end = memchr(query->data, '&', query->size);
-		struct slice one = slice_of(query->data, end ? (size_t)(end - query->data) : query->size);
-		const char *equals = one.size ? memchr(one.data, '=', one.size) : NULL;
-
-		*query = slice_after(*query, one.size + 1);
-		*name = slice_of(one.data, equals ? (size_t)(equals - one.data) : one.size);
-		*value = slice_after(one, name->size + 1);
+		*value = slice_cut(query, '&');
+		*name = slice_cut(value, '=');
+		if (!value->data) /* a name alone has an empty value */
+			*value = SLICE("");
 		if (name->size)
 			return true;
 	}

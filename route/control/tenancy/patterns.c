@@ -79,7 +79,6 @@ static bool step_aside(
 		.awaited = awaited,
 		.tenant = tenant ? tenant_borrow(tenant) : NULL,
 		.section = stored_section_borrow(section)};
-	list_init(&waiting->link);
 	list_append(&d->tenancy->waiting, &waiting->link);
 	look_later(d->tenancy);
 	d->waits = true;

@@ -48,8 +48,7 @@ static void on_job_reply(struct letter *message)
 
 void tenancy_job_reply(struct tenancy_job *job)
 {
-	job->message.open = on_job_reply;
-	shard_post(job->shard, &job->message, &job->tenancy->shard);
+	shard_send(job->shard, &job->message, on_job_reply, &job->tenancy->shard);
 }
 
 static void on_job(struct letter *message)
@@ -69,9 +68,8 @@ static void on_job(struct letter *message)
 void tenancy_job_start(struct tenancy *tenancy, struct tenancy_job *job)
 {
 	job->tenancy = tenancy;
-	job->message.open = on_job;
 	atomic_fetch_add(&tenancy->unsettled, 1);
-	shard_post(&tenancy->shard, &job->message, job->shard);
+	shard_send(&tenancy->shard, &job->message, on_job, job->shard);
 }
 
 /* ---- questions and reloads, one after the other ---- */
@@ -98,12 +96,7 @@ void tenancy_work_off(struct tenancy *tenancy)
 		tenancy_work(tenancy, container_of(list_take_first(&tenancy->asks), struct tenancy_ask, link));
 }
 
-static void on_ask_reply(struct letter *message)
-{
-	struct tenancy_ask *ask = container_of(message, struct tenancy_ask, letter);
-
-	ask->done(ask);
-}
+DEFINE_REPLY(on_ask_reply, struct tenancy_ask, letter)
 
 static void on_ask(struct letter *message)
 {
@@ -134,8 +127,7 @@ void tenancy_ask_start(struct tenancy *tenancy, struct tenancy_ask *ask)
 	ask->answer_bytes = 0;
 	ask->param[0] = '\0';
 	ask->replication = (struct tenancy_replication){.unconfirmed = NULL};
-	ask->letter.open = on_ask;
-	shard_post(&tenancy->shard, &ask->letter, ask->shard);
+	shard_send(&tenancy->shard, &ask->letter, on_ask, ask->shard);
 }
 
 static void on_reload(struct letter *message)
@@ -143,7 +135,6 @@ static void on_reload(struct letter *message)
 	struct reload_message *reload = container_of(message, struct reload_message, message);
 	struct tenancy *tenancy = reload->tenancy;
 
-	list_init(&reload->link);
 	list_append(&tenancy->reloads, &reload->link);
 	tenancy_work_off(tenancy);
 }
@@ -156,9 +147,8 @@ int tenancy_reload(struct tenancy *tenancy, struct settings_ref *base)
 		return -ENOMEM;
 	reload->tenancy = tenancy;
 	reload->base = base;
-	reload->message.open = on_reload;
 	atomic_fetch_add(&tenancy->unsettled, 1);
-	shard_post(&tenancy->shard, &reload->message, NULL);
+	shard_send(&tenancy->shard, &reload->message, on_reload, NULL);
 	return 0;
 }
 

@@ -8,6 +8,7 @@
 #include "core/buffer.h"
 #include "core/clock.h"
 #include "core/json_write.h"
+#include "proto/llm/chat/chat.h"
 #include "route/control/tenancy/shown_urls.h"
 #include "store/export/csv.h"
 
@@ -58,9 +59,8 @@ bool tenancy_audit_add(struct tenancy *tenancy, const char *verb, const char *ki
 	ulid_print(&ulid, audit_id);
 	text_literal(&json, "{\"id\":\"aud_");
 	text_add(&json, slice_of(audit_id, sizeof(audit_id)));
-	text_literal(&json, "\",\"timestamp\":\"");
-	text_rfc3339(&json, now_ns);
 	text_char(&json, '"');
+	json_put_time(&json, "timestamp", now_ns);
 	print_actor(&tenancy->change.ask->actor, &json);
 	text_literal(&json, ",\"action\":\"");
 	text_string(&json, kind);
@@ -110,14 +110,6 @@ struct audit_page {
 	struct text text;
 };
 
-static struct slice member_text(const struct json_parser *json, json_ref object, struct slice name)
-{
-	json_ref value = object == JSON_NONE ? JSON_NONE : json_member(json, object, name);
-
-	return value != JSON_NONE && json_type(json, value) == JSON_STRING ? json_string(json, value)
-									   : slice_of(NULL, 0);
-}
-
 static void add_cell(struct text *csv, struct slice value, bool last)
 {
 	csv_text(csv, value);
@@ -133,17 +125,17 @@ static void add_csv(struct audit_page *page)
 	json_ref actor = json_member(json, 0, SLICE("actor"));
 	struct text *csv = &page->text;
 
-	add_cell(csv, member_text(json, 0, SLICE("id")), false);
-	add_cell(csv, member_text(json, 0, SLICE("timestamp")), false);
-	add_cell(csv, member_text(json, actor, SLICE("kind")), false);
-	add_cell(csv, member_text(json, actor, SLICE("id")), false);
-	add_cell(csv, member_text(json, actor, SLICE("name")), false);
-	add_cell(csv, member_text(json, actor, SLICE("role")), false);
-	add_cell(csv, member_text(json, 0, SLICE("address")), false);
-	add_cell(csv, member_text(json, 0, SLICE("request_id")), false);
-	add_cell(csv, member_text(json, 0, SLICE("action")), false);
-	add_cell(csv, member_text(json, 0, SLICE("object")), false);
-	add_cell(csv, member_text(json, 0, SLICE("workspace")), false);
+	add_cell(csv, chat_member_text(json, 0, SLICE("id")), false);
+	add_cell(csv, chat_member_text(json, 0, SLICE("timestamp")), false);
+	add_cell(csv, chat_member_text(json, actor, SLICE("kind")), false);
+	add_cell(csv, chat_member_text(json, actor, SLICE("id")), false);
+	add_cell(csv, chat_member_text(json, actor, SLICE("name")), false);
+	add_cell(csv, chat_member_text(json, actor, SLICE("role")), false);
+	add_cell(csv, chat_member_text(json, 0, SLICE("address")), false);
+	add_cell(csv, chat_member_text(json, 0, SLICE("request_id")), false);
+	add_cell(csv, chat_member_text(json, 0, SLICE("action")), false);
+	add_cell(csv, chat_member_text(json, 0, SLICE("object")), false);
+	add_cell(csv, chat_member_text(json, 0, SLICE("workspace")), false);
 	add_cell(csv, json_raw(json, json_member(json, 0, SLICE("before"))), false);
 	add_cell(csv, json_raw(json, json_member(json, 0, SLICE("after"))), true);
 }
@@ -165,13 +157,13 @@ static bool parse_row(struct json_parser *json, struct slice *row, char **copy)
 
 static bool is_wanted(const struct audit_page *page, struct slice wanted, struct slice member)
 {
-	return !wanted.data || slice_equal(wanted, member_text(page->tenancy->json, 0, member));
+	return !wanted.data || slice_equal(wanted, chat_member_text(page->tenancy->json, 0, member));
 }
 
 /* Whether the bounds cover this team of the record's workspace. */
 static bool covers(const struct audit_page *page, struct slice team)
 {
-	return bounds_cover(page->bounds, member_text(page->tenancy->json, 0, SLICE("workspace")), team);
+	return bounds_cover(page->bounds, chat_member_text(page->tenancy->json, 0, SLICE("workspace")), team);
 }
 
 /* A key that has changed its team is in such a record with both teams. */
@@ -180,13 +172,13 @@ static bool is_of_bound_team(const struct audit_page *page, struct slice side)
 	const struct json_parser *json = page->tenancy->json;
 	json_ref key = json_member(json, 0, side);
 
-	return !json_is(json, key, JSON_OBJECT) || covers(page, member_text(json, key, SLICE("team")));
+	return !json_is(json, key, JSON_OBJECT) || covers(page, chat_member_text(json, key, SLICE("team")));
 }
 
 static bool is_budget_of_bound_team(const struct audit_page *page, struct slice object)
 {
 	const struct json_parser *json = page->tenancy->json;
-	struct slice scope = member_text(json, json_member(json, 0, SLICE("before")), SLICE("scope"));
+	struct slice scope = chat_member_text(json, json_member(json, 0, SLICE("before")), SLICE("scope"));
 
 	if (slice_equal(scope, SLICE("key")))
 		return bounds_item(page->bounds, page->tenancy->config->tenants, TENANT_KEY, object);
@@ -199,8 +191,8 @@ static bool is_within_bounds(const struct audit_page *page)
 	static const char *const of_one_workspace[] = {
 		"auth", "budget", "connection", "content", "key", "personal_key", "project", "team", "workspace", NULL};
 	const struct json_parser *json = page->tenancy->json;
-	struct slice action = member_text(json, 0, SLICE("action")), kind = slice_cut(&action, '.');
-	struct slice object = member_text(json, 0, SLICE("object"));
+	struct slice action = chat_member_text(json, 0, SLICE("action")), kind = slice_cut(&action, '.');
+	struct slice object = chat_member_text(json, 0, SLICE("object"));
 
 	if (!page->bounds->of_teams)
 		return slice_is_among(kind, of_one_workspace) && covers(page, SLICE_NONE);
@@ -350,7 +342,7 @@ static bool tell_old(void *context, struct slice id, struct slice row)
 	if (made_ns + AUDIT_DAYS_LEAST * NS_PER_DAY > tenancy->sweep.now_ns)
 		return false; /* nor are those behind it */
 	over = parse_row(tenancy->json, &row, &copy) &&
-	       made_ns + kept_days(tenancy, member_text(tenancy->json, 0, SLICE("workspace"))) * NS_PER_DAY <=
+	       made_ns + kept_days(tenancy, chat_member_text(tenancy->json, 0, SLICE("workspace"))) * NS_PER_DAY <=
 		       tenancy->sweep.now_ns;
 	free(copy);
 	if (!over)

@@ -13,6 +13,7 @@
 
 #include "core/clock.h"
 #include "core/json_write.h"
+#include "proto/llm/chat/chat.h"
 #include "route/control/tenancy/tables.h"
 
 #include <errno.h>
@@ -107,13 +108,6 @@ static json_ref member(const struct json_parser *json, json_ref object, struct s
 	return value == JSON_NONE || json_type(json, value) == JSON_NULL ? JSON_NONE : value;
 }
 
-static struct slice member_raw(const struct json_parser *json, json_ref object, struct slice name)
-{
-	json_ref value = member(json, object, name);
-
-	return value == JSON_NONE ? SLICE_NONE : json_raw(json, value);
-}
-
 static uint64_t member_number(const struct json_parser *json, json_ref object, struct slice name)
 {
 	json_ref value = member(json, object, name);
@@ -166,7 +160,7 @@ static json_ref same_item(const struct json_parser *json, const struct schema *s
 	struct slice name = slice_of_string(schema->fields[0].name);
 	json_ref at = list != JSON_NONE && json_type(json, list) == JSON_ARRAY ? json_first(json, list) : JSON_NONE;
 
-	while (at != JSON_NONE && !slice_equal(member_raw(json, at, name), member_raw(json, item, name)))
+	while (at != JSON_NONE && !slice_equal(chat_member_json(json, at, name), chat_member_json(json, item, name)))
 		at = json_next(json, at);
 	return at;
 }
@@ -319,11 +313,12 @@ static void edit_settings(struct edit *edit, json_ref before, json_ref after, js
 	const struct json_parser *json = edit->copy.json;
 
 	for (unsigned i = 0; i < schema->count; i++) {
-		struct slice name = slice_of_string(schema->fields[i].name), value = member_raw(json, after, name);
+		struct slice name = slice_of_string(schema->fields[i].name),
+			     value = chat_member_json(json, after, name);
 		struct object_field *field;
 		size_t start;
 
-		if (slice_equal(member_raw(json, before, name), value))
+		if (slice_equal(chat_member_json(json, before, name), value))
 			continue;
 		field = add_field(edit, 's', name);
 		start = edit->copy.out.size;
@@ -337,10 +332,10 @@ static void edit_settings(struct edit *edit, json_ref before, json_ref after, js
 
 static void edit_exact(struct edit *edit, json_ref before, json_ref after)
 {
-	struct slice value = member_raw(edit->copy.json, after, SLICE("exact"));
+	struct slice value = chat_member_json(edit->copy.json, after, SLICE("exact"));
 	struct object_field *field;
 
-	if (slice_equal(member_raw(edit->copy.json, before, SLICE("exact")), value))
+	if (slice_equal(chat_member_json(edit->copy.json, before, SLICE("exact")), value))
 		return;
 	field = add_field(edit, 'e', SLICE(""));
 	field->value = value;
@@ -356,8 +351,8 @@ static void edit_secrets(struct edit *edit, json_ref before, json_ref after)
 	struct text *out = &edit->copy.out;
 	size_t start;
 
-	until->value = member_raw(json, after, SLICE("previous_until_ns"));
-	if (slice_equal(member_raw(json, before, names[0]), member_raw(json, after, names[0])))
+	until->value = chat_member_json(json, after, SLICE("previous_until_ns"));
+	if (slice_equal(chat_member_json(json, before, names[0]), chat_member_json(json, after, names[0])))
 		return;
 	until->stamp++;
 	hashes = add_field(edit, 'k', SLICE(""));
@@ -368,7 +363,7 @@ static void edit_secrets(struct edit *edit, json_ref before, json_ref after)
 			continue;
 		text_char(out, ',');
 		json_put_key(out, names[i]);
-		text_add(out, member_raw(json, after, names[i]));
+		text_add(out, chat_member_json(json, after, names[i]));
 	}
 	hashes->value = slice_after(text_slice(out), start);
 }
@@ -382,7 +377,7 @@ static void edit_meta(struct edit *edit, json_ref before, json_ref after)
 	struct object_field *field;
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-		struct slice value = member_raw(json, after, names[i]);
+		struct slice value = chat_member_json(json, after, names[i]);
 
 		if (!value.data || slice_equal(value, SLICE("0")) || slice_equal(value, SLICE("false")))
 			continue;
