@@ -81,12 +81,8 @@ static void print_error(const struct api_error *error, struct slice request_id, 
 }
 
 const struct dialect dialect_anthropic = {
-	.name = "anthropic",
-	DIALECT_ANSWERS_MESSAGES,
-	.paths = {[API_CHAT_COMPLETIONS] = "/messages"},
+	MESSAGES_AT(""),
 	.authorize = authorize,
-	.edit_request = anthropic_edit_request,
-	.read_error = anthropic_read_error,
 	.read_request = read_request,
 	.print_error = print_error,
 	.error_event = {"event: error\ndata: ", 19},
@@ -96,12 +92,8 @@ const struct dialect dialect_anthropic = {
 
 /* How many tokens a request of Messages has: what the provider itself says, where it can. */
 const struct dialect dialect_anthropic_count = {
-	.name = "anthropic",
-	DIALECT_ANSWERS_COUNTS,
-	.paths = {[API_COUNT_TOKENS] = "/messages/count_tokens"},
+	COUNTS_AT(""),
 	.authorize = authorize,
-	.edit_request = anthropic_edit_request,
-	.read_error = anthropic_read_error,
 	.read_request = read_request,
 	.print_error = print_error,
 	.id_header = {"request-id: ", 12},

@@ -11,6 +11,14 @@
 #define DIALECT_ANSWERS_COUNTS                                                                                         \
 	.chat = &chat_anthropic, .read_answer = anthropic_read_counted, .errors = dialect_errors_anthropic
 
+/* All members but `authorize` for a provider that has Anthropic's own paths, behind `base`. */
+#define MESSAGES_AT(base)                                                                                              \
+	.name = "anthropic", .paths = {[API_CHAT_COMPLETIONS] = base "/messages"}, DIALECT_ANSWERS_MESSAGES,           \
+	.edit_request = anthropic_edit_request, .read_error = anthropic_read_error
+#define COUNTS_AT(base)                                                                                                \
+	.name = "anthropic", .paths = {[API_COUNT_TOKENS] = base "/messages/count_tokens"}, DIALECT_ANSWERS_COUNTS,    \
+	.edit_request = anthropic_edit_request, .read_error = anthropic_read_error
+
 /* Appends anthropic-version and anthropic-beta. A body that stays as it is keeps those that it was written for. */
 void anthropic_add_versions(const struct upstream_request *request, struct text *head);
 

@@ -44,14 +44,8 @@ const struct dialect dialect_azure = {
 
 const struct dialect dialect_azure_responses = {
 	.name = "azure",
-	.chat = &chat_responses,
+	DIALECT_SPEAKS_RESPONSES,
 	.paths = {[API_CHAT_COMPLETIONS] = "/responses", [API_COMPACT] = "/responses/compact"},
-	.edit_request = responses_edit_request,
-	.read_answer = responses_read_figures,
-	.edit_event = responses_edit_event,
-	.event_name = chat_event_name,
-	.read_error = openai_read_error,
-	.errors = dialect_errors_openai,
 	.write_path = write_azure_path,
 	.authorize = authorize_azure,
 };

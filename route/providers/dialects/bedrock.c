@@ -157,23 +157,10 @@ static void authorize_platform(const struct upstream_request *request, struct te
 
 const struct dialect dialect_mantle_responses = {
 	.name = "responses",
-	.chat = &chat_responses,
+	DIALECT_SPEAKS_RESPONSES,
 	.paths = {[API_CHAT_COMPLETIONS] = "/openai/v1/responses", [API_COMPACT] = "/openai/v1/responses/compact"},
 	.authorize = authorize_mantle,
-	.edit_request = responses_edit_request,
-	.read_answer = responses_read_figures,
-	.edit_event = responses_edit_event,
-	.event_name = chat_event_name,
-	.read_error = openai_read_error,
-	.errors = dialect_errors_openai,
 };
-
-#define MESSAGES_AT(base)                                                                                              \
-	.name = "anthropic", .paths = {[API_CHAT_COMPLETIONS] = base "/messages"}, DIALECT_ANSWERS_MESSAGES,           \
-	.edit_request = anthropic_edit_request, .read_error = anthropic_read_error
-#define COUNTS_AT(base)                                                                                                \
-	.name = "anthropic", .paths = {[API_COUNT_TOKENS] = base "/messages/count_tokens"}, DIALECT_ANSWERS_COUNTS,    \
-	.edit_request = anthropic_edit_request, .read_error = anthropic_read_error
 
 const struct dialect dialect_mantle_claude = {MESSAGES_AT("/anthropic/v1"), .authorize = authorize_mantle};
 const struct dialect dialect_mantle_claude_count = {COUNTS_AT("/anthropic/v1"), .authorize = authorize_mantle};

@@ -7,11 +7,6 @@
 
 #include <ctype.h>
 
-#define NOTHING                                                                                                        \
-	{                                                                                                              \
-		0                                                                                                      \
-	}
-
 enum { LOADING_S = 2 };
 
 /* OpenAI, Azure, Together, and the servers that speak as they do (llama.cpp loads models while it listens). */
@@ -21,25 +16,21 @@ const struct dialect_error dialect_errors_openai[] = {
 	{400, "invalid_api_key", NULL, 401, 0},
 	{400, NULL, "Incorrect API key provided", 401, 0}, /* xAI */
 	{503, NULL, "oading model", 503, LOADING_S},
-	NOTHING,
+	{0},
 };
 
 /* A spending limit is told as a rate limit. */
 const struct dialect_error dialect_errors_anthropic[] = {
 	{429, "enforced_spend_limit_reached", NULL, 402, 0},
 	{0, "overloaded_error", NULL, 529, 0},
-	NOTHING,
-};
-
-const struct dialect_error dialect_errors_mistral[] = {
-	NOTHING,
+	{0},
 };
 
 /* 498: the token is no good; 499: the provider's own cancellation; 501: not by this deployment. */
 const struct dialect_error dialect_errors_cohere[] = {
 	{498, NULL, NULL, 401, 0},
 	{499, NULL, NULL, 500, 0},
-	NOTHING,
+	{0},
 };
 
 static bool is_word(const char *word, const struct provider_error *error)

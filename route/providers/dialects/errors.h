@@ -4,8 +4,7 @@
 
 #include "route/providers/dialects/dialect.h"
 
-extern const struct dialect_error dialect_errors_openai[], dialect_errors_anthropic[], dialect_errors_mistral[],
-	dialect_errors_cohere[];
+extern const struct dialect_error dialect_errors_openai[], dialect_errors_anthropic[], dialect_errors_cohere[];
 
 /* What an error's words say beyond its status. Proxies and clouds pass them on, so they hold in every dialect. */
 enum error_cause {

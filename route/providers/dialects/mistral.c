@@ -32,7 +32,6 @@ const struct dialect dialect_mistral = {
 	.chat = &chat_mistral,
 	.paths = {DIALECT_CHAT_PATHS, [API_EMBEDDINGS] = "/embeddings"},
 	.fields = mistral_fields,
-	.errors = dialect_errors_mistral,
 	.authorize = dialect_authorize_bearer,
 	.edit_request = openai_edit_request,
 	.read_answer = openai_read_answer,

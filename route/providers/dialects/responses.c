@@ -35,15 +35,9 @@ static void print_stream_error(const struct api_error *error, struct slice reque
 
 const struct dialect dialect_responses = {
 	.name = "responses",
-	.chat = &chat_responses,
+	DIALECT_SPEAKS_RESPONSES,
 	.paths = {[API_CHAT_COMPLETIONS] = "/responses", [API_COMPACT] = "/responses/compact"},
 	.authorize = dialect_authorize_bearer,
-	.edit_request = responses_edit_request,
-	.read_answer = responses_read_figures,
-	.edit_event = responses_edit_event,
-	.event_name = chat_event_name,
-	.read_error = openai_read_error,
-	.errors = dialect_errors_openai,
 	.read_request = read_request,
 	.print_error = api_error_print,
 	.print_stream_error = print_stream_error,
