@@ -42,26 +42,11 @@ static int read_request(
 
 static struct slice error_type(unsigned status)
 {
-	switch (status) {
-	case 401:
-		return SLICE("authentication_error");
-	case 402:
-		return SLICE("billing_error");
-	case 403:
-		return SLICE("permission_error");
-	case 404:
-		return SLICE("not_found_error");
-	case 413:
-		return SLICE("request_too_large");
-	case 429:
-		return SLICE("rate_limit_error");
-	case 503:
-		return SLICE("overloaded_error");
-	case 504:
-		return SLICE("timeout_error");
-	default:
-		return status >= 500 ? SLICE("api_error") : SLICE("invalid_request_error");
-	}
+	static const struct status_word types[] = {{401, "authentication_error"}, {402, "billing_error"},
+		{403, "permission_error"}, {404, "not_found_error"}, {413, "request_too_large"},
+		{429, "rate_limit_error"}, {503, "overloaded_error"}, {504, "timeout_error"}, {0}};
+
+	return status_word(types, status, status >= 500 ? "api_error" : "invalid_request_error");
 }
 
 /* {"type":"error","error":{...},"request_id":...}: the fields of the contract in Anthropic's envelope and with its

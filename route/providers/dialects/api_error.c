@@ -4,29 +4,22 @@
  */
 #include "route/providers/dialects/api_error.h"
 
+struct slice status_word(const struct status_word *words, unsigned status, const char *otherwise)
+{
+	while (words->word && words->status != status)
+		words++;
+	return slice_of_string(words->word ? words->word : otherwise);
+}
+
 struct slice api_error_type(unsigned status)
 {
-	switch (status) {
-	case 401:
-		return SLICE("authentication_error");
-	case 402:
-		return SLICE("budget_exceeded");
-	case 403:
-		return SLICE("permission_error");
-	case 404:
-		return SLICE("not_found_error");
-	case 429:
-		return SLICE("rate_limit_exceeded");
-	case 501: /* a method or coding that is unknown, a version that is not spoken: the request's fault */
-	case 505:
-		return SLICE("invalid_request_error");
-	case 503:
-		return SLICE("overloaded");
-	case 504:
-		return SLICE("upstream_timeout");
-	default:
-		return status >= 500 ? SLICE("upstream_error") : SLICE("invalid_request_error");
-	}
+	static const struct status_word types[] = {{401, "authentication_error"}, {402, "budget_exceeded"},
+		{403, "permission_error"}, {404, "not_found_error"}, {429, "rate_limit_exceeded"},
+		/* a method or coding that is unknown, a version that is not spoken: the request's fault */
+		{501, "invalid_request_error"}, {505, "invalid_request_error"},
+		{503, "overloaded"}, {504, "upstream_timeout"}, {0}};
+
+	return status_word(types, status, status >= 500 ? "upstream_error" : "invalid_request_error");
 }
 
 struct slice api_error_excerpt(struct slice text, size_t bytes_max)

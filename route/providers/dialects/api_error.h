@@ -54,6 +54,13 @@ static inline struct api_error api_error_no_memory(void)
 	return api_error_overloaded(SLICE("out_of_memory"), SLICE(API_NO_MEMORY_MESSAGE));
 }
 
+/* What a dialect calls a status. A table of these ends with a row of zeros. */
+struct status_word {
+	unsigned status;
+	const char *word;
+};
+
+struct slice status_word(const struct status_word *words, unsigned status, const char *otherwise);
 /* The contract's `type` for a status, where the caller has none of its own. */
 struct slice api_error_type(unsigned status);
 

@@ -91,19 +91,14 @@ static int read_request(
 }
 
 /* The names of google.rpc.Code. */
-static const char *status_name(unsigned status)
+static struct slice status_name(unsigned status)
 {
-	static const struct {
-		unsigned status;
-		const char *name;
-	} names[] = {{401, "UNAUTHENTICATED"}, {402, "RESOURCE_EXHAUSTED"}, {403, "PERMISSION_DENIED"},
-		{404, "NOT_FOUND"}, {408, "DEADLINE_EXCEEDED"}, {409, "ABORTED"}, {429, "RESOURCE_EXHAUSTED"},
-		{501, "UNIMPLEMENTED"}, {502, "UNAVAILABLE"}, {503, "UNAVAILABLE"}, {504, "DEADLINE_EXCEEDED"}};
+	static const struct status_word names[] = {{401, "UNAUTHENTICATED"}, {402, "RESOURCE_EXHAUSTED"},
+		{403, "PERMISSION_DENIED"}, {404, "NOT_FOUND"}, {408, "DEADLINE_EXCEEDED"}, {409, "ABORTED"},
+		{429, "RESOURCE_EXHAUSTED"}, {501, "UNIMPLEMENTED"}, {502, "UNAVAILABLE"}, {503, "UNAVAILABLE"},
+		{504, "DEADLINE_EXCEEDED"}, {0}};
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-		if (names[i].status == status)
-			return names[i].name;
-	return status >= 500 ? "INTERNAL" : "INVALID_ARGUMENT";
+	return status_word(names, status, status >= 500 ? "INTERNAL" : "INVALID_ARGUMENT");
 }
 
 #define DETAIL(type) "{\"@type\":\"type.googleapis.com/google.rpc." type "\""
@@ -136,7 +131,7 @@ static void print_error(const struct api_error *error, struct slice request_id, 
 	text_u64(json, error->status);
 	text_literal(json, ",\"message\":");
 	text_json(json, error->whole ? error->message : api_error_excerpt(error->message, API_ERROR_MESSAGE_BYTES_MAX));
-	chat_write_text(json, SLICE("status"), slice_of_string(status_name(error->status)));
+	chat_write_text(json, SLICE("status"), status_name(error->status));
 	text_literal(json, ",\"details\":[");
 	print_error_info(error, request_id, json);
 	if (error->scope && (error->status == 402 || error->status == 429))
