@@ -5,16 +5,9 @@
 
 #include <assert.h>
 
-static const char *no_variable(void *context, const char *name)
-{
-	(void)context;
-	(void)name;
-	return NULL;
-}
-
 const struct config_node *catalog_parse(struct slice yaml, struct config_memory *memory, struct config_report *errors)
 {
-	const struct config_source source = {.yaml = yaml, .lookup = no_variable};
+	const struct config_source source = {.yaml = yaml};
 
 	return config_parse(&source, memory, errors);
 }

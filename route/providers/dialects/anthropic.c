@@ -23,13 +23,10 @@ static void authorize(const struct upstream_request *request, struct text *head)
 
 void anthropic_read_error(const struct json_parser *p, struct provider_error *error)
 {
-	json_ref details;
+	json_ref details = json_member(p, json_member(p, 0, SLICE("error")), SLICE("details"));
 
 	openai_read_error(p, error); /* the same members, and one more around them */
-	details = json_member(p, 0, SLICE("error"));
-	if (details != JSON_NONE && json_type(p, details) == JSON_OBJECT)
-		details = json_member(p, details, SLICE("details"));
-	if (!error->code.data && details != JSON_NONE)
+	if (!error->code.data)
 		error->code = chat_member_text(p, details, SLICE("error_code"));
 }
 
@@ -58,10 +55,7 @@ static void print_error(const struct api_error *error, struct slice request_id, 
 	own.type = error_type(error->status);
 	text_literal(json, "{\"type\":\"error\",");
 	api_error_print_member(&own, slice_of(NULL, 0), json);
-	if (request_id.size) {
-		text_literal(json, ",\"request_id\":");
-		text_json(json, request_id);
-	}
+	chat_write_text(json, SLICE("request_id"), request_id.size ? request_id : SLICE_NONE);
 	text_char(json, '}');
 }
 

@@ -4,6 +4,8 @@
  */
 #include "route/providers/dialects/api_error.h"
 
+#include "core/json_write.h"
+
 struct slice status_word(const struct status_word *words, unsigned status, const char *otherwise)
 {
 	while (words->word && words->status != status)
@@ -34,48 +36,31 @@ struct slice api_error_excerpt(struct slice text, size_t bytes_max)
 bool api_error_has_member(struct slice name)
 {
 	static const char *const names[] = {
-		"type", "message", "code", "param", "kind", "retry_after_seconds", "request_id", "upstream"};
+		"type", "message", "code", "param", "kind", "retry_after_seconds", "request_id", "upstream", NULL};
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-		if (slice_equal(name, slice_of_string(names[i])))
-			return true;
-	return false;
+	return slice_is_among(name, names);
 }
 
 void api_error_print_member(const struct api_error *error, struct slice request_id, struct text *json)
 {
-	text_literal(json, "\"error\":{\"type\":");
-	text_json(json, error->type.data ? error->type : api_error_type(error->status));
-	text_literal(json, ",\"message\":");
-	text_json(json, error->whole ? error->message : api_error_excerpt(error->message, API_ERROR_MESSAGE_BYTES_MAX));
-	text_literal(json, ",\"code\":");
-	text_json_or_null(json, error->code);
-	text_literal(json, ",\"param\":");
-	text_json_or_null(json, api_error_excerpt(error->param, API_ERROR_NAME_BYTES_MAX));
-	if (error->kind.data) {
-		text_literal(json, ",\"kind\":");
-		text_json(json, error->kind);
-	}
-	if (error->details.data) {
-		text_literal(json, ",\"details\":");
-		text_add(json, error->details);
-	}
-	if (error->retry_after_s) {
-		text_literal(json, ",\"retry_after_seconds\":");
-		text_u64(json, error->retry_after_s);
-	}
-	if (request_id.size) {
-		text_literal(json, ",\"request_id\":");
-		text_json(json, request_id);
-	}
-	if (error->members.data) {
-		text_char(json, ',');
-		text_add(json, error->members);
-	}
-	if (error->upstream.data) {
-		text_literal(json, ",\"upstream\":");
-		text_add(json, error->upstream);
-	}
+	text_literal(json, "\"error\":{");
+	json_put_text(json, "type", error->type.data ? error->type : api_error_type(error->status));
+	json_put_text(json, "message",
+		error->whole ? error->message : api_error_excerpt(error->message, API_ERROR_MESSAGE_BYTES_MAX));
+	json_put_text_or_null(json, "code", error->code);
+	json_put_text_or_null(json, "param", api_error_excerpt(error->param, API_ERROR_NAME_BYTES_MAX));
+	if (error->kind.data)
+		json_put_text(json, "kind", error->kind);
+	if (error->details.data)
+		text_add(json_put(json, "details"), error->details);
+	if (error->retry_after_s)
+		json_put_u64(json, "retry_after_seconds", error->retry_after_s);
+	if (request_id.size)
+		json_put_text(json, "request_id", request_id);
+	if (error->members.data)
+		text_add(json_put(json, NULL), error->members);
+	if (error->upstream.data)
+		text_add(json_put(json, "upstream"), error->upstream);
 	text_char(json, '}');
 }
 

@@ -8,7 +8,7 @@ static const char *const known_regions[] = {"af-south-1", "ap-east-1", "ap-east-
 	"cn-north-1", "cn-northwest-1", "eu-central-1", "eu-central-2", "eu-north-1", "eu-south-1", "eu-south-2",
 	"eu-west-1", "eu-west-2", "eu-west-3", "eusc-de-east-1", "il-central-1", "me-central-1", "me-south-1",
 	"me-west-1", "mx-central-1", "sa-east-1", "sa-west-1", "us-east-1", "us-east-2", "us-gov-east-1",
-	"us-gov-west-1", "us-west-1", "us-west-2"};
+	"us-gov-west-1", "us-west-1", "us-west-2", NULL};
 
 const char *aws_region_domain(const char *region)
 {
@@ -17,14 +17,6 @@ const char *aws_region_domain(const char *region)
 	if (slice_starts_with(name, SLICE("cn-")))
 		return "amazonaws.com.cn";
 	return slice_starts_with(name, SLICE("eusc-")) ? "amazonaws.eu" : "amazonaws.com";
-}
-
-static bool is_known(const char *region)
-{
-	for (size_t i = 0; i < sizeof(known_regions) / sizeof(known_regions[0]); i++)
-		if (strcmp(known_regions[i], region) == 0)
-			return true;
-	return false;
 }
 
 static bool is_configured(const struct provider_settings *provider, const char *region)
@@ -48,8 +40,9 @@ const char *aws_region_objection(const struct provider_settings *provider, const
 		return NULL;
 	if (provider->region) /* the operator has promised workspaces with a residency where its calls go */
 		return "the provider has a region for residency, and none of its credentials has this AWS region";
-	return is_known(region) ? NULL
-				: "the gateway does not know this AWS region, and no credential of the provider has it";
+	if (slice_is_among(slice_of_string(region), known_regions))
+		return NULL;
+	return "the gateway does not know this AWS region, and no credential of the provider has it";
 }
 
 bool aws_region_has_own_host(const struct provider_settings *provider, const char *region)

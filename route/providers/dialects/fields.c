@@ -1,6 +1,8 @@
 /* Edits of what passes between a client and a provider that speak the same dialect, but for some fields. */
 #include "route/providers/dialects/dialect.h"
 
+#include "core/arena_text.h"
+
 /* Between two names; the end is "..." when they do not fit. */
 static void note(struct text *dropped, struct slice name)
 {
@@ -47,19 +49,16 @@ static int make_list(const struct json_parser *p, json_ref value, struct arena *
 static int rename(const struct dialect_field *field, const struct json_parser *p, json_ref value, struct arena *arena,
 	struct json_edits *edits)
 {
-	struct text key;
+	struct slice key;
 
 	if (json_member(p, 0, field->to) != JSON_NONE) { /* said under both names: the provider's own stands */
 		json_remove(edits, p, 0, value);
 		return 0;
 	}
-	key = text_over(arena_alloc(arena, field->to.size + 2), field->to.size + 2);
+	key = arena_quote(arena, field->to);
 	if (!key.data)
 		return -ENOMEM;
-	text_char(&key, '"');
-	text_add(&key, field->to);
-	text_char(&key, '"');
-	json_rename(edits, p, value, text_slice(&key));
+	json_rename(edits, p, value, key);
 	return 0;
 }
 
