@@ -4,6 +4,7 @@
 #include "route/routing/auto/score_weights.h"
 
 #include <assert.h>
+#include <math.h>
 #include <stdlib.h>
 
 enum {
@@ -14,16 +15,6 @@ enum {
 	WORDS = ANALYSIS_FEATURE_COUNT /* a reason beside the features' */
 };
 
-static uint64_t square_root(uint64_t value)
-{
-	uint64_t root = 0;
-
-	for (uint64_t bit = 1ull << 31; bit; bit >>= 1)
-		if ((root | bit) * (root | bit) <= value)
-			root |= bit;
-	return root;
-}
-
 /* Divided by the root of their number, as in training: a long text's words weigh no more than a short one's. */
 static int64_t words_logit(const struct analysis *analysis)
 {
@@ -33,7 +24,7 @@ static int64_t words_logit(const struct analysis *analysis)
 		sum += score_word_weights[analysis->words[i]];
 	sum *= LOGIT_ONE / SCORE_WORD_ONE * 256;
 	sum /= score_words_part[analysis->form];
-	return sum / (int64_t)square_root(((uint64_t)analysis->word_count + 1) << 16);
+	return sum / (int64_t)sqrt((double)((analysis->word_count + 1) << 16)); /* exact below 2^52 */
 }
 
 static unsigned permille_of(int64_t logit)

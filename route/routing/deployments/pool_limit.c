@@ -2,6 +2,7 @@
 #include "route/routing/deployments/pool_limit.h"
 
 #include <assert.h>
+#include <math.h>
 
 enum {
 	MILLI = 1000,
@@ -11,16 +12,6 @@ enum {
 	FALL_SHARE = 8,
 	SMOOTHING = 5, /* a step goes a fifth of the way */
 };
-
-static uint64_t root_of(uint64_t value)
-{
-	uint64_t root = 0;
-
-	for (uint64_t bit = UINT64_C(1) << 31; bit; bit >>= 1)
-		if ((root | bit) * (root | bit) <= value)
-			root |= bit;
-	return root;
-}
 
 /* How long an answer took beside what is usual, in thousandths; and what is usual learns of it. */
 static uint64_t ratio_milli(uint64_t *usual_ns, uint64_t mean_ns)
@@ -63,7 +54,8 @@ uint32_t pool_limit_step(struct pool_limit *limit, const struct pool_seen *seen,
 
 	assert(most > 0);
 	now = limit->calls_milli && limit->calls_milli < most_milli ? limit->calls_milli : most_milli;
-	next = (now * (SMOOTHING - 1) + now * gradient / MILLI + root_of(now * MILLI)) / SMOOTHING;
+	/* The square is below 2^52, so the whole part of its root is exact. */
+	next = (now * (SMOOTHING - 1) + now * gradient / MILLI + (uint64_t)sqrt((double)(now * MILLI))) / SMOOTHING;
 	if (next > now && (uint64_t)in_flight * MILLI <= now / 2)
 		next = now;
 	limit->calls_milli = next < MILLI ? MILLI : next < most_milli ? next : most_milli;
