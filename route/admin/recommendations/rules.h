@@ -32,6 +32,8 @@ bool review_key_is_active(const struct review *review, const struct key_settings
 
 void review_print_milli(struct text *json, int64_t thousandths);
 
+/* The outcome of a rule whose before[0] is the earlier wait, and whose count() adds traffic_log_wait() to `sum`. */
+int64_t review_wait_saved_us(struct review *review, const struct recommendation *applied);
 /* Scales an amount accrued since `since_ns` to 30 days. Less than a day counts as a day. */
 int64_t review_monthly(const struct review *review, double amount, uint64_t since_ns);
 

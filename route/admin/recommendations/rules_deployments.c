@@ -240,7 +240,7 @@ static bool count_wait(const struct review *review, struct recommendation *appli
 	return true;
 }
 
-static int64_t wait_saved_us(struct review *review, const struct recommendation *applied)
+int64_t review_wait_saved_us(struct review *review, const struct recommendation *applied)
 {
 	(void)review;
 	if (!applied->requests)
@@ -249,5 +249,5 @@ static int64_t wait_saved_us(struct review *review, const struct recommendation 
 }
 
 const struct recommendation_rule rule_faster_deployment = {"faster_deployment", "performance", "latency_saved_ms",
-	review_print_milli, .find = find_faster, count_wait, wait_saved_us, .type = RECOMMENDATION_PERFORMANCE,
+	review_print_milli, .find = find_faster, count_wait, review_wait_saved_us, .type = RECOMMENDATION_PERFORMANCE,
 	.counts_all = true};

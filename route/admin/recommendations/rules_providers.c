@@ -125,16 +125,8 @@ static bool count_wait(const struct review *review, struct recommendation *appli
 	return true;
 }
 
-static int64_t wait_saved_us(struct review *review, const struct recommendation *applied)
-{
-	const struct hour_traffic since = {.requests = applied->requests, .log_wait = applied->sum};
-
-	(void)review;
-	return since.requests ? applied->before[BEFORE_WAIT_US] - wait_us(&since) : 0;
-}
-
 const struct recommendation_rule rule_slow_hours = {"slow_hours", "performance", "latency_saved_ms", review_print_milli,
-	.find = find_slow, count_wait, wait_saved_us, .type = RECOMMENDATION_PERFORMANCE};
+	.find = find_slow, count_wait, review_wait_saved_us, .type = RECOMMENDATION_PERFORMANCE};
 
 /* ---- self-hosted servers ---- */
 

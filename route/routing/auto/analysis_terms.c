@@ -95,7 +95,7 @@ static struct word word_of(struct slice text)
 	return word;
 }
 
-static unsigned add(struct analysis_terms *terms, struct slice text, enum analysis_feature feature)
+static void add(struct analysis_terms *terms, struct slice text, enum analysis_feature feature)
 {
 	struct word word = word_of(text);
 	uint64_t hash = word_hash(word);
@@ -107,20 +107,14 @@ static unsigned add(struct analysis_terms *terms, struct slice text, enum analys
 	terms->slots[slot].word = word;
 	terms->slots[slot].feature = (uint8_t)feature;
 	terms->slots[slot].taken = true;
-	return 1;
 }
 
 static unsigned add_list(struct analysis_terms *terms, struct slice words, enum analysis_feature feature)
 {
 	unsigned count = 0;
 
-	while (words.size) {
-		const char *space = memchr(words.data, ' ', words.size);
-		size_t size = space ? (size_t)(space - words.data) : words.size;
-
-		count += add(terms, slice_of(words.data, size), feature);
-		words = slice_after(words, size + 1);
-	}
+	for (; words.size; count++)
+		add(terms, slice_cut(&words, ' '), feature);
 	return count;
 }
 

@@ -163,13 +163,6 @@ void deployments_hear_renewal(struct deployments *deployments, const struct toke
 	pthread_mutex_unlock(&deployments->making);
 }
 
-static uint64_t doubled_ns(uint64_t first_ns, uint32_t times, uint64_t most_ns)
-{
-	while (--times > 0 && first_ns < most_ns)
-		first_ns *= 2;
-	return first_ns < most_ns ? first_ns : most_ns;
-}
-
 /* Why a credential is out of use: it was rejected (UPDATE_REJECTED), or may not use one model (UPDATE_FORBIDDEN). */
 struct exclusion {
 	uint64_t *until_ns, *probe_ns;

@@ -81,31 +81,21 @@ void deployment_sum(const struct deployment *trunk, uint64_t now_ns, struct depl
 	}
 }
 
-struct samples {
-	uint64_t breaker, disabled, in_flight, attempts, failures, openings;
-};
-
 static const struct metrics_row rows[] = {
-	{"tollgate_deployment_breaker", METRICS_GAUGE, "0 closed, 1 half open, 2 open, on the shard where it is worst.",
-		.offset = offsetof(struct samples, breaker)},
-	{"tollgate_deployment_disabled", METRICS_GAUGE, "1 when an operator took the deployment out of use.",
-		.offset = offsetof(struct samples, disabled)},
-	{"tollgate_deployment_in_flight", METRICS_GAUGE, "Calls under way.",
-		.offset = offsetof(struct samples, in_flight)},
-	{"tollgate_deployment_attempts_total", METRICS_COUNTER, "Calls made.",
-		.offset = offsetof(struct samples, attempts)},
-	{"tollgate_deployment_failures_total", METRICS_COUNTER, "Calls that failed by the provider's fault.",
-		.offset = offsetof(struct samples, failures)},
-	{"tollgate_deployment_breaker_openings_total", METRICS_COUNTER, "How often a shard's breaker opened.",
-		.offset = offsetof(struct samples, openings)},
+	{"tollgate_deployment_breaker", METRICS_GAUGE, .help = "0 closed, 1 half open, 2 open, on the shard where it is worst."},
+	{"tollgate_deployment_disabled", METRICS_GAUGE, .help = "1 when an operator took the deployment out of use."},
+	{"tollgate_deployment_in_flight", METRICS_GAUGE, .help = "Calls under way."},
+	{"tollgate_deployment_attempts_total", METRICS_COUNTER, .help = "Calls made."},
+	{"tollgate_deployment_failures_total", METRICS_COUNTER, .help = "Calls that failed by the provider's fault."},
+	{"tollgate_deployment_breaker_openings_total", METRICS_COUNTER, .help = "How often a shard's breaker opened."},
 };
 
-static uint64_t sample_at(const struct deployment_figures *f, size_t offset)
+static uint64_t sample_of(const struct deployment_figures *f, const struct metrics_row *row)
 {
-	const struct samples samples = {
-		gravity[f->breaker], f->disabled, f->in_flight, f->attempts, f->failures, f->openings};
+	const uint64_t samples[] = {gravity[f->breaker], f->disabled, f->in_flight, f->attempts, f->failures, f->openings};
 
-	return *(const uint64_t *)(const void *)((const char *)&samples + offset);
+	_Static_assert(sizeof(samples) / sizeof(samples[0]) == sizeof(rows) / sizeof(rows[0]), "one for each row");
+	return samples[row - rows];
 }
 
 void deployment_metrics_print(const struct deployment_view *view, struct text *text)
@@ -120,8 +110,7 @@ void deployment_metrics_print(const struct deployment_view *view, struct text *t
 			struct deployment_figures figures;
 
 			deployment_sum(use->of, now_ns, &figures);
-			metrics_print_labelled(
-				text, row->name, "deployment", use->of->name, sample_at(&figures, row->offset));
+			metrics_print_labelled(text, row->name, "deployment", use->of->name, sample_of(&figures, row));
 		}
 	}
 }

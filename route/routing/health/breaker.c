@@ -55,12 +55,8 @@ static bool rate_is_reached(const struct breaker *b, const struct breaker_rules 
 static uint64_t open_for_ns(const struct breaker *b, const struct breaker_rules *rules, struct rand *rand)
 {
 	uint64_t most_ns = rules->open_ns > BREAKER_OPEN_MAX_NS ? rules->open_ns : BREAKER_OPEN_MAX_NS;
-	uint64_t open_ns = rules->open_ns;
+	uint64_t open_ns = doubled_ns(rules->open_ns, b->doublings, most_ns);
 
-	for (uint32_t i = 1; i < b->doublings && open_ns < most_ns; i++)
-		open_ns *= 2;
-	if (open_ns > most_ns)
-		open_ns = most_ns;
 	return open_ns - open_ns / 10 + rand_below(rand, open_ns / 5 + 1);
 }
 
@@ -72,12 +68,7 @@ static enum breaker_change open_now(
 	b->doublings = forgiven < b->doublings ? b->doublings - (uint32_t)forgiven : 0;
 	if (b->doublings < BREAKER_DOUBLINGS_MAX)
 		b->doublings++;
-	b->state = BREAKER_OPEN;
-	b->probing = false;
-	b->by_rate = by_rate;
-	b->in_a_row = 0;
-	b->until_ns = now_ns + open_for_ns(b, rules, rand);
-	memset(b->buckets, 0, sizeof(b->buckets));
+	breaker_heard_open(b, now_ns + open_for_ns(b, rules, rand), b->doublings, by_rate);
 	return BREAKER_OPENED;
 }
 

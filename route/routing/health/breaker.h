@@ -39,6 +39,14 @@ struct breaker { /* zeroed: closed, nothing known */
 /* What an outcome did, for those who have to be told. */
 enum breaker_change { BREAKER_SAME, BREAKER_OPENED, BREAKER_PROBED, BREAKER_RECOVERED };
 
+/* The wait after so many failures in a row, at least one. */
+static inline uint64_t doubled_ns(uint64_t first_ns, uint32_t times, uint64_t most_ns)
+{
+	while (--times > 0 && first_ns < most_ns)
+		first_ns *= 2;
+	return first_ns < most_ns ? first_ns : most_ns;
+}
+
 /* Whether a call may go now: closed, or its probe. */
 bool breaker_allows(const struct breaker *breaker, uint64_t now_ns);
 
