@@ -82,7 +82,8 @@ int endpoint_read_call(const struct endpoint *endpoint, const struct json_parser
 
 static int refuse_missing(struct slice path, struct arena *arena, struct api_problem *problem)
 {
-	struct slice param = arena_format(arena, SLICE_NONE, "input%s%.*s", path.size ? "." : "", SLICE_ARGUMENTS(path));
+	struct slice param =
+		arena_format(arena, SLICE_NONE, "input%s%.*s", path.size ? "." : "", SLICE_ARGUMENTS(path));
 	struct slice message = arena_format(arena, SLICE_NONE,
 		"This endpoint's template needs '%.*s', which is missing. Send it.", SLICE_ARGUMENTS(param));
 

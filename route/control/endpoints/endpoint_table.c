@@ -187,9 +187,11 @@ const struct endpoint *endpoint_of_route(
 	return &table->routes[project - table->first_project][index];
 }
 
-static int compare_id(const void *id, const void *project)
+static int compare_id(const void *id, const void *item)
 {
-	return slice_compare(*(const struct slice *)id, slice_of_string((*(struct project_settings *const *)project)->id));
+	const struct project_settings *const *project = item;
+
+	return slice_compare(*(const struct slice *)id, slice_of_string((*project)->id));
 }
 
 const struct project_settings *project_find_any(const struct endpoint_table *table, struct slice id)

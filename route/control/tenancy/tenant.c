@@ -23,6 +23,7 @@ enum {
 	SECRET_SHOWN_BYTES = 4
 };
 
+_Static_assert(offsetof(struct workspace_settings, id) > 0, "a workspace_at of 0 would mean none");
 #define MADE_ID(type) .id_at = offsetof(type, id), .id_bytes = sizeof(((type *)NULL)->id)
 
 const struct tenant_shape tenant_shapes[TENANT_KINDS] = {

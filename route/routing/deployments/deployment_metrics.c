@@ -82,7 +82,8 @@ void deployment_sum(const struct deployment *trunk, uint64_t now_ns, struct depl
 }
 
 static const struct metrics_row rows[] = {
-	{"tollgate_deployment_breaker", METRICS_GAUGE, .help = "0 closed, 1 half open, 2 open, on the shard where it is worst."},
+	{"tollgate_deployment_breaker", METRICS_GAUGE,
+		.help = "0 closed, 1 half open, 2 open, on the shard where it is worst."},
 	{"tollgate_deployment_disabled", METRICS_GAUGE, .help = "1 when an operator took the deployment out of use."},
 	{"tollgate_deployment_in_flight", METRICS_GAUGE, .help = "Calls under way."},
 	{"tollgate_deployment_attempts_total", METRICS_COUNTER, .help = "Calls made."},
@@ -92,7 +93,8 @@ static const struct metrics_row rows[] = {
 
 static uint64_t sample_of(const struct deployment_figures *f, const struct metrics_row *row)
 {
-	const uint64_t samples[] = {gravity[f->breaker], f->disabled, f->in_flight, f->attempts, f->failures, f->openings};
+	const uint64_t samples[] = {
+		gravity[f->breaker], f->disabled, f->in_flight, f->attempts, f->failures, f->openings};
 
 	_Static_assert(sizeof(samples) / sizeof(samples[0]) == sizeof(rows) / sizeof(rows[0]), "one for each row");
 	return samples[row - rows];
