@@ -20,6 +20,8 @@ struct json_config {
 /* NULL when it was not read; what is wrong (also without NULL: a member given twice) is in the report. */
 struct config_node *json_config_read(struct json_config *config, const struct json_parser *json, json_ref value);
 
+/* The same for a whole row, which has BUFFER_PADDING_BYTES behind it. NULL also when it is no JSON. */
+struct config_node *json_config_parse(struct json_config *config, struct json_parser *json, struct slice row);
 /* A copy of a document with BUFFER_PADDING_BYTES behind it, as json_parse() wants; to be freed. NULL: memory is out. */
 char *json_config_pad(struct slice document);
 

@@ -45,12 +45,10 @@ static struct config_node *merge(struct draft *d, const struct config_node *patc
 {
 	struct slice row = stored_section_row_of(d->tenancy->tables.sections[d->ask->section]);
 	char *copy = json_config_pad(row);
-	struct config_node *tree = NULL;
+	struct config_node *tree =
+		copy ? json_config_parse(&d->document, d->tenancy->json, slice_of(copy, row.size)) : NULL;
 	struct config_entry *next;
-	struct json_error error;
 
-	if (copy && json_parse(d->tenancy->json, slice_of(copy, row.size), &error) == 0)
-		tree = json_config_read(&d->document, d->tenancy->json, 0);
 	free(copy);
 	if (!tree) {
 		draft_refuse_tree(d);

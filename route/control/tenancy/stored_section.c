@@ -78,10 +78,9 @@ struct stored_section *stored_section_read_row(enum section section, struct json
 {
 	struct json_config *document = calloc(1, sizeof(*document));
 	struct stored_section *stored = NULL;
-	struct config_node *tree = NULL;
+	struct config_node *tree;
 	struct config_memory scratch;
 	struct config_report report;
-	struct json_error error;
 
 	if (!document)
 		return NULL;
@@ -89,8 +88,7 @@ struct stored_section *stored_section_read_row(enum section section, struct json
 	config_report_init(&report, &scratch);
 	document->memory = &scratch;
 	document->report = &report;
-	if (json_parse(json, row, &error) == 0)
-		tree = json_config_read(document, json, 0);
+	tree = json_config_parse(document, json, row);
 	if (tree)
 		stored = read_section(section, tree, document, true);
 	if (report.count || scratch.failed)

@@ -104,7 +104,6 @@ bool tenant_override_read(struct tenant_override *override, struct slice id, str
 	struct config_memory memory;
 	struct config_report report;
 	struct schema_walk walk = {.memory = &memory, .errors = &report, .warnings = &report, .typed = true};
-	struct json_error error;
 	struct config_node *tree = NULL;
 	bool good;
 
@@ -115,8 +114,8 @@ bool tenant_override_read(struct tenant_override *override, struct slice id, str
 	config_report_init(&report, &memory);
 	document->memory = &memory;
 	document->report = &report;
-	if (id.size < sizeof(override->id) && json_parse(json, row, &error) == 0)
-		tree = json_config_read(document, json, 0);
+	if (id.size < sizeof(override->id))
+		tree = json_config_parse(document, json, row);
 	if (tree) {
 		memcpy(override->id, id.data, id.size);
 		schema_read(&walk, &tenant_override_schema, tree, tree, override);

@@ -388,14 +388,6 @@ static struct tenant *read_row(enum tenant_kind kind, const struct config_node *
 	return tenant;
 }
 
-/* A row has BUFFER_PADDING_BYTES behind it, as the parser wants. */
-static struct config_node *parse(struct json_parser *json, struct slice row, struct json_config *document)
-{
-	struct json_error error;
-
-	return json_parse(json, row, &error) == 0 ? json_config_read(document, json, 0) : NULL;
-}
-
 struct tenant *tenant_read_row(enum tenant_kind kind, struct slice id, struct json_parser *json, struct slice row)
 {
 	struct json_config *document = malloc(sizeof(*document)); /* its paths are written before they are read */
@@ -415,7 +407,7 @@ struct tenant *tenant_read_row(enum tenant_kind kind, struct slice id, struct js
 	document->paths[0] = "";
 	document->memory = &scratch;
 	document->report = &report;
-	tree = parse(json, row, document);
+	tree = json_config_parse(document, json, row);
 	if (tree)
 		tenant = read_row(kind, tree, document);
 	if (tenant) {
@@ -440,7 +432,7 @@ struct config_node *tenant_tree(
 	text_char(&row, '}');
 	memset(row.data + row.size, 0, BUFFER_PADDING_BYTES);
 	if (!row.full)
-		tree = parse(json, text_slice(&row), document);
+		tree = json_config_parse(document, json, text_slice(&row));
 	free(row.data);
 	return tree;
 }
