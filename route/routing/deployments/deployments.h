@@ -129,8 +129,7 @@ struct deployment_view {
 	unsigned option_count, deployment_count, shard_count;
 	struct deployment_option *options;           /* model by model, as declared; then those of failovers */
 	unsigned *first_option;                      /* by the model's index, and one behind the last */
-	struct deployment **deployments;             /* each once */
-	const struct deployment_option **first_uses; /* of each of these */
+	const struct deployment_option **first_uses; /* of each deployment */
 	struct trie parts;                           /* by workspace */
 	unsigned failover_count;
 	struct failover *failovers;   /* failover.h */

@@ -91,16 +91,14 @@ static bool add_model(struct deployments *deployments, struct deployment_view *v
 static void list_deployments(struct deployment_view *view)
 {
 	for (struct deployment_option *option = view->options; option < view->options + view->option_count; option++) {
-		if (option->of->last_use) {
+		if (option->of->last_use)
 			option->of->last_use->next_use = option;
-		} else {
-			view->first_uses[view->deployment_count] = option;
-			view->deployments[view->deployment_count++] = option->of;
-		}
+		else
+			view->first_uses[view->deployment_count++] = option;
 		option->of->last_use = option;
 	}
 	for (unsigned i = 0; i < view->deployment_count; i++)
-		view->deployments[i]->last_use = NULL;
+		view->first_uses[i]->of->last_use = NULL;
 }
 
 static bool fill_locked(struct deployments *deployments, struct deployment_view *view)
@@ -146,10 +144,9 @@ static size_t options_max(const struct settings *settings)
 static bool allocate_options(struct deployment_view *view, size_t most)
 {
 	view->options = calloc(most, sizeof(*view->options));
-	view->deployments = calloc(most, sizeof(struct deployment *));
 	view->first_uses = calloc(most, sizeof(struct deployment_option *));
 	view->first_option = calloc(view->settings->model_count + 1, sizeof(*view->first_option));
-	return view->options && view->deployments && view->first_uses && view->first_option;
+	return view->options && view->first_uses && view->first_option;
 }
 
 static bool allocate(struct deployment_view *view)
@@ -197,7 +194,6 @@ void deployment_view_free(struct deployment_view *view)
 	free(view->hedges);
 	free(view->budgets);
 	free(view->first_option);
-	free(view->deployments);
 	free(view->options);
 	free(view);
 }

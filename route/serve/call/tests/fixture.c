@@ -276,7 +276,7 @@ void fixture_settle(void)
 	if (fixture_kind.check_idle)
 		fixture_kind.check_idle();
 	for (unsigned i = 0; i < view->deployment_count; i++)
-		assert_int_equal(metric_get(&view->deployments[i]->health.states[OWN].in_flight), 0);
+		assert_int_equal(metric_get(&view->first_uses[i]->of->health.states[OWN].in_flight), 0);
 }
 
 int fixture_close(void **state)
