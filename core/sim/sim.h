@@ -248,9 +248,6 @@ bool sim_peer_open(const struct sim_peer *peer); /* connected or connecting, and
 void sim_peer_pause(struct sim_peer *peer); /* reads no more: the window fills, then the other side's sends stand */
 void sim_peer_resume(struct sim_peer *peer);
 
-/* Nothing passes in either direction until `delay_ns` from now; UINT64_MAX: for ever. */
-void sim_peer_stall(struct sim_peer *peer, uint64_t delay_ns);
-
 /* ---- Trace ---- */
 
 /* Every event leaves a record in a ring of the last SIM_TRACE_RECORDS and goes into a hash of the whole history. */

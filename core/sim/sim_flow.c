@@ -81,15 +81,13 @@ static void plan(struct sim_flow *flow)
 	struct sim_end *to = reader(flow);
 	uint64_t delay_ns;
 
-	if (sim_event_waits(&flow->event) || !to->established || to->dead || c->held_until_ns == UINT64_MAX)
+	if (sim_event_waits(&flow->event) || !to->established || to->dead)
 		return;
 	if (flow->arrived == flow->written && (!flow->fin_sent || flow->fin_arrived))
 		return;
 	delay_ns = sim_draw_between(sim, o->delay_min_ns, o->delay_max_ns);
 	if (sim_draw(sim, o->network.stall))
 		delay_ns += sim_draw_between(sim, o->network.stall_min_ns, o->network.stall_max_ns);
-	if (c->held_until_ns > sim->now_ns)
-		delay_ns += c->held_until_ns - sim->now_ns;
 	sim_after(sim, &flow->event, delay_ns + wait_ns(other(to), to));
 }
 
@@ -192,10 +190,8 @@ static void send_reset(struct sim_end *to)
 	uint64_t delay_ns = sim_draw_between(c->sim, o->delay_min_ns, o->delay_max_ns);
 
 	cut(c->sim, sim_end_in(to));
-	if (to->dead || sim_event_waits(&to->reset) || c->held_until_ns == UINT64_MAX)
+	if (to->dead || sim_event_waits(&to->reset))
 		return;
-	if (c->held_until_ns > c->sim->now_ns)
-		delay_ns += c->held_until_ns - c->sim->now_ns;
 	sim_after(c->sim, &to->reset, delay_ns + wait_ns(other(to), to));
 }
 
@@ -333,15 +329,4 @@ void sim_end_close(struct sim_end *end, bool reset)
 	else
 		sim_end_shut_write(end);
 	sim_event_cancel(c->sim, &end->reset);
-}
-
-void sim_end_hold(struct sim_end *end, uint64_t delay_ns)
-{
-	struct sim_connection *c = end->connection;
-
-	c->held_until_ns = delay_ns > UINT64_MAX - c->sim->now_ns ? UINT64_MAX : c->sim->now_ns + delay_ns;
-	for (unsigned i = 0; i < 2; i++) {
-		sim_event_cancel(c->sim, &c->flows[i].event);
-		plan(&c->flows[i]);
-	}
 }

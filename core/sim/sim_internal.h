@@ -161,7 +161,6 @@ struct sim_connection {
 	enum sim_handshake handshake;
 	int failure;
 	unsigned tries;
-	uint64_t begun_ns, held_until_ns;
 	struct sim_event step; /* of the handshake */
 	bool ended;
 };
@@ -211,7 +210,6 @@ void sim_end_shut_write(struct sim_end *end);
 /* As close(2): a reset instead of the end when something is unread. The end is its owner's no more. */
 void sim_end_close(struct sim_end *end, bool reset);
 
-void sim_end_hold(struct sim_end *end, uint64_t delay_ns); /* nothing passes in either direction until then */
 
 /* Between sim_flow.c and sim_connection.c. */
 void sim_flow_init(struct sim_flow *flow, struct sim_connection *connection);

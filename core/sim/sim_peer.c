@@ -228,9 +228,3 @@ void sim_peer_resume(struct sim_peer *peer)
 	peer->end->paused = false;
 	call(peer->end);
 }
-
-void sim_peer_stall(struct sim_peer *peer, uint64_t delay_ns)
-{
-	if (peer->end)
-		sim_end_hold(peer->end, delay_ns);
-}
