@@ -20,18 +20,12 @@ struct question {
 	struct sim_process *process;
 };
 
-static void on_delivered(struct letter *letter)
-{
-	struct resolve_query *query = container_of(letter, struct resolve_query, letter);
-
-	query->done(query);
-}
+DEFINE_REPLY(on_delivered, struct resolve_query, letter)
 
 static void deliver(struct resolve_query *query, int result)
 {
 	query->result = result;
-	query->letter.open = on_delivered;
-	shard_post(query->shard, &query->letter, NULL);
+	shard_send(query->shard, &query->letter, on_delivered, NULL);
 }
 
 static int fill_in(struct resolve_query *query, const struct sim_name *name)
@@ -43,14 +37,9 @@ static int fill_in(struct resolve_query *query, const struct sim_name *name)
 	if (name->result < 0)
 		return name->result;
 	rest = slice_of_string(name->addresses);
-	while (rest.size > 0 && query->count < RESOLVE_ADDRESSES_MAX) {
-		const char *space = memchr(rest.data, ' ', rest.size);
-		size_t size = space ? (size_t)(space - rest.data) : rest.size;
-
-		if (resolve_literal(slice_of(rest.data, size), query->port, &query->addresses[query->count]))
+	while (rest.size > 0 && query->count < RESOLVE_ADDRESSES_MAX)
+		if (resolve_literal(slice_cut(&rest, ' '), query->port, &query->addresses[query->count]))
 			query->count++;
-		rest = slice_after(rest, space ? size + 1 : size);
-	}
 	query->ttl_s = name->ttl_s;
 	return query->count > 0 ? 0 : -ENOENT;
 }

@@ -397,9 +397,8 @@ static unsigned run_local(struct ring *ring)
 {
 	unsigned count = 0;
 
-	for (struct list *link; (link = list_take_first(&ring->local)); count++) {
-		struct op *op = container_of(link, struct op, link);
-
+	list_take_each (op, &ring->local, struct op, link) {
+		count++;
 		op->parked = false;
 		end(ring, op, -ECANCELED, NULL);
 	}
@@ -411,8 +410,7 @@ static void move_sockets(struct ring *ring)
 	struct list ready;
 
 	list_init(&ready);
-	for (struct list *link; (link = list_take_first(&ring->ready));)
-		list_append(&ready, link);
+	list_append_all(&ready, &ring->ready);
 	for (struct list *link; (link = list_take_first(&ready));)
 		sim_socket_progress(container_of(link, struct sim_socket, ready_link));
 }

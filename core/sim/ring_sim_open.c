@@ -72,12 +72,9 @@ void ring_close(struct ring *ring)
 	if (!ring)
 		return;
 	assert(ring->in_flight == 0);
-	for (struct list *link = ring->process->sockets.next; link != &ring->process->sockets; link = link->next) {
-		struct sim_socket *socket = container_of(link, struct sim_socket, link);
-
+	list_for_each (socket, &ring->process->sockets, struct sim_socket, link)
 		if (socket->ring == ring)
 			socket->ring = NULL;
-	}
 	ring->sim->rings[ring->id] = NULL;
 	ring->process->ring_count--;
 	free_ring(ring);

@@ -92,12 +92,8 @@ struct sim *sim_open(uint64_t seed, const struct sim_options *options)
 
 static void free_hosts(struct sim *sim)
 {
-	for (struct list *link; (link = list_take_first(&sim->hosts));) {
-		struct sim_host *host = container_of(link, struct sim_host, link);
-
-		for (struct list *p; (p = list_take_first(&host->processes));) {
-			struct sim_process *process = container_of(p, struct sim_process, link);
-
+	list_take_each (host, &sim->hosts, struct sim_host, link) {
+		list_take_each (process, &host->processes, struct sim_process, link) {
 			if (!process->killed)
 				sim_process_kill(process);
 			ring_sim_free(process);
@@ -121,9 +117,7 @@ void sim_close(struct sim *sim)
 	if (!sim)
 		return;
 	assert(!sim->stepping);
-	for (struct list *link; (link = list_take_first(&sim->kept));) {
-		struct kept *kept = container_of(link, struct kept, link);
-
+	list_take_each (kept, &sim->kept, struct kept, link) {
 		if (kept->release)
 			kept->release(kept->memory);
 		free(kept);
@@ -305,12 +299,9 @@ bool sim_run(struct sim *sim, uint64_t until_ns, bool (*done)(void *user), void 
 
 static struct sim_name *find_name(const struct sim *sim, const char *name)
 {
-	for (struct list *link = sim->names.next; link != &sim->names; link = link->next) {
-		struct sim_name *entry = container_of(link, struct sim_name, link);
-
+	list_for_each (entry, &sim->names, struct sim_name, link)
 		if (strcmp(entry->name, name) == 0)
 			return entry;
-	}
 	return NULL;
 }
 

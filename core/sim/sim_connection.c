@@ -19,12 +19,9 @@ enum { PORT_FIRST = 32768, PORT_COUNT = 28232, SYN_TRIES = 6 };
 
 static struct sim_listener *find_listener(const struct sim_host *host, uint16_t port)
 {
-	for (struct list *link = host->listeners.next; link != &host->listeners; link = link->next) {
-		struct sim_listener *listener = container_of(link, struct sim_listener, link);
-
+	list_for_each (listener, &host->listeners, struct sim_listener, link)
 		if (listener->port == port)
 			return listener;
-	}
 	return NULL;
 }
 
@@ -34,12 +31,9 @@ static struct sim_listening *find_listening(const struct sim_host *host, uint16_
 	struct sim_listening *chosen = NULL;
 	unsigned count = 0;
 
-	for (struct list *link = host->listening.next; link != &host->listening; link = link->next) {
-		struct sim_listening *listening = container_of(link, struct sim_listening, link);
-
+	list_for_each (listening, &host->listening, struct sim_listening, link)
 		if (listening->port == port && rand_below(&host->sim->rand, ++count) == 0)
 			chosen = listening;
-	}
 	return chosen;
 }
 
@@ -47,12 +41,9 @@ bool sim_port_taken(const struct sim_host *host, uint16_t port, bool reuse_port)
 {
 	if (find_listener(host, port))
 		return true;
-	for (struct list *link = host->listening.next; link != &host->listening; link = link->next) {
-		const struct sim_listening *listening = container_of(link, struct sim_listening, link);
-
+	list_for_each (listening, &host->listening, const struct sim_listening, link)
 		if (listening->port == port && !(reuse_port && listening->reuse_port))
 			return true;
-	}
 	return false;
 }
 
@@ -260,12 +251,9 @@ struct sim_host *sim_host_find(struct sim_host *from, struct in_addr address)
 {
 	if (ntohl(address.s_addr) >> 24 == IN_LOOPBACKNET)
 		return from;
-	for (struct list *link = from->sim->hosts.next; link != &from->sim->hosts; link = link->next) {
-		struct sim_host *host = container_of(link, struct sim_host, link);
-
+	list_for_each (host, &from->sim->hosts, struct sim_host, link)
 		if (host->address.s_addr == address.s_addr)
 			return host;
-	}
 	return NULL;
 }
 

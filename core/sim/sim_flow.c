@@ -93,9 +93,7 @@ static void plan(struct sim_flow *flow)
 
 void sim_flows_plan_again(struct sim *sim, const struct sim_host *from, const struct sim_host *to)
 {
-	for (struct list *link = sim->connections.next; link != &sim->connections; link = link->next) {
-		struct sim_connection *c = container_of(link, struct sim_connection, link);
-
+	list_for_each (c, &sim->connections, struct sim_connection, link) {
 		for (unsigned i = 0; i < 2; i++) {
 			if (c->hosts[i] != from || c->hosts[!i] != to || !sim_event_waits(&c->flows[i].event))
 				continue;

@@ -15,12 +15,9 @@ struct sim_path {
 
 static struct sim_path *find(const struct sim *sim, const struct sim_host *from, const struct sim_host *to)
 {
-	for (struct list *link = sim->paths.next; link != &sim->paths; link = link->next) {
-		struct sim_path *path = container_of(link, struct sim_path, link);
-
+	list_for_each (path, &sim->paths, struct sim_path, link)
 		if (path->from == from && path->to == to)
 			return path;
-	}
 	return NULL;
 }
 
@@ -69,15 +66,10 @@ void sim_path_cut(struct sim_host *from, struct sim_host *to, uint64_t duration_
 
 void sim_paths_heal(struct sim *sim)
 {
-	for (struct list *link = sim->hosts.next; link != &sim->hosts; link = link->next) {
-		struct sim_link *links = container_of(link, struct sim_host, link)->links;
-
-		for (uint32_t i = 0; links && i < sim->host_count; i++)
-			links[i] = (struct sim_link){.delay_ns = links[i].delay_ns};
-	}
-	for (struct list *link; (link = list_take_first(&sim->paths));) {
-		struct sim_path *path = container_of(link, struct sim_path, link);
-
+	list_for_each (host, &sim->hosts, struct sim_host, link)
+		for (uint32_t i = 0; host->links && i < sim->host_count; i++)
+			host->links[i] = (struct sim_link){.delay_ns = host->links[i].delay_ns};
+	list_take_each (path, &sim->paths, struct sim_path, link) {
 		sim_flows_plan_again(sim, path->from, path->to);
 		free(path);
 	}
