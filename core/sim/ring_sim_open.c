@@ -109,13 +109,3 @@ uint32_t ring_buffers_held(const struct ring *ring)
 {
 	return ring->buffers_held;
 }
-
-void ring_sim_set_runner(struct ring *ring, struct sim_shard *runner)
-{
-	ring->runner = runner;
-}
-
-struct sim_shard *ring_sim_runner(const struct ring *ring)
-{
-	return ring->runner;
-}

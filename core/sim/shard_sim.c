@@ -99,17 +99,12 @@ void sim_shard_call(struct sim_shard *s)
 		call_in(s, pause_ns(s));
 }
 
-static void forget(struct sim_shard *s)
+void sim_shard_kill(struct sim_shard *s)
 {
 	assert(!s->turning);
 	sim_event_cancel(world(s), &s->event);
 	list_remove(&s->link);
 	free(s);
-}
-
-void sim_shard_kill(struct sim_shard *s)
-{
-	forget(s);
 }
 
 int shard_start(struct shard *shard)
@@ -127,7 +122,7 @@ int shard_start(struct shard *shard)
 	s->state = SIM_SHARD_NEW;
 	list_append(&process->shards, &s->link);
 	process->shard_count++;
-	ring_sim_set_runner(shard->ring, s);
+	shard->ring->runner = s;
 	shard->running = true;
 	sim_after(process->host->sim, &s->event, pause_ns(s));
 	return 0;
@@ -140,14 +135,14 @@ void shard_join(struct shard *shard)
 
 	if (!shard->running)
 		return;
-	s = ring_sim_runner(shard->ring);
+	s = shard->ring->runner;
 	assert(!s->turning);
 	while (s->state != SIM_SHARD_STOPPED) {
 		s->until_ns = 0;
 		work(s);
 	}
 	s->process->shard_count--;
-	ring_sim_set_runner(shard->ring, NULL);
-	forget(s);
+	shard->ring->runner = NULL;
+	sim_shard_kill(s);
 	shard->running = false;
 }

@@ -297,7 +297,7 @@ bool sim_run(struct sim *sim, uint64_t until_ns, bool (*done)(void *user), void 
 
 /* ---- Names ---- */
 
-static struct sim_name *find_name(const struct sim *sim, const char *name)
+struct sim_name *sim_name_find(const struct sim *sim, const char *name)
 {
 	list_for_each (entry, &sim->names, struct sim_name, link)
 		if (strcmp(entry->name, name) == 0)
@@ -305,14 +305,9 @@ static struct sim_name *find_name(const struct sim *sim, const char *name)
 	return NULL;
 }
 
-const struct sim_name *sim_name_find(const struct sim *sim, const char *name)
-{
-	return find_name(sim, name);
-}
-
 int sim_name_set(struct sim *sim, const char *name, int result, const char *addresses, uint32_t ttl_s)
 {
-	struct sim_name *entry = calloc(1, sizeof(*entry)), *old = find_name(sim, name);
+	struct sim_name *entry = calloc(1, sizeof(*entry)), *old = sim_name_find(sim, name);
 
 	if (!entry)
 		return -ENOMEM;

@@ -254,8 +254,6 @@ void sim_shard_kill(struct sim_shard *shard);
 /* The first half of ring_turn(), also when it is called alone: what was started goes to the kernel. */
 void ring_sim_submit(struct ring *ring);
 bool ring_sim_ready(const struct ring *ring);
-void ring_sim_set_runner(struct ring *ring, struct sim_shard *runner);
-struct sim_shard *ring_sim_runner(const struct ring *ring);
 
 /* Of a process: what the kernel closes, and the memory of the rings that it leaves behind. */
 void ring_sim_kill(struct sim_process *process);
@@ -272,6 +270,6 @@ struct sim_name {
 	int result;
 	uint32_t ttl_s;
 };
-const struct sim_name *sim_name_find(const struct sim *sim, const char *name);
+struct sim_name *sim_name_find(const struct sim *sim, const char *name);
 
 #endif

@@ -10,6 +10,7 @@
 
 enum { PIECE_BYTES = 64 << 10 };
 
+/* An actor hears of it from an event, because this may be inside a shard's turn. */
 static void call(struct sim_end *end)
 {
 	if (!end->closed && !sim_event_waits(&end->attention))
@@ -89,8 +90,10 @@ static void tell_drained(struct sim_end *end)
 		end->peer->drained(end->peer);
 }
 
-static void attend(struct sim_end *end)
+static void on_attention(struct sim_event *event)
 {
+	struct sim_end *end = container_of(event, struct sim_end, attention);
+
 	if (end->closed || !end->established)
 		return;
 	flush(end);
@@ -103,17 +106,6 @@ static void attend(struct sim_end *end)
 	read_all(end);
 	if (!end->closed)
 		tell_end(end);
-}
-
-static void on_attention(struct sim_event *event)
-{
-	attend(container_of(event, struct sim_end, attention));
-}
-
-/* An actor hears of it from an event, because this may be inside a shard's turn. */
-static void on_notify(struct sim_end *end)
-{
-	call(end);
 }
 
 static void on_connected(struct sim_end *end, int result)
@@ -133,7 +125,7 @@ void sim_peer_adopt(struct sim_peer *peer, struct sim_end *end)
 	assert(!peer->end);
 	peer->end = end;
 	end->peer = peer;
-	end->notify = on_notify;
+	end->notify = call;
 	end->connected = on_connected;
 	end->attention.run = on_attention;
 }
