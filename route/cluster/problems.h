@@ -35,7 +35,7 @@ struct cluster_case {
 void cluster_note_problem(
 	struct cluster *cluster, enum cluster_problem problem, struct cluster_case found, bool present);
 
-/* Returns the node's name, or else its id, which it writes to `memory`. */
+/* Returns the node's name, or else its id, which it writes to `memory`. Any thread may call this one. */
 const char *cluster_node_name(const struct cluster *cluster, uint64_t node, char memory[static GOSSIP_NAME_BYTES]);
 
 #endif

@@ -130,14 +130,7 @@ struct escrow_account {
 	struct escrow_announcement announcement;
 };
 
-#define FOR_EACH_HOLDER(holder, account)                                                                               \
-	for (struct escrow_holder *holder = escrow_holder_at(account, (account)->holders.next); holder;                \
-		holder = escrow_holder_at(account, holder->link.next))
-
-static inline struct escrow_holder *escrow_holder_at(const struct escrow_account *account, struct list *link)
-{
-	return link == &account->holders ? NULL : container_of(link, struct escrow_holder, link);
-}
+#define FOR_EACH_HOLDER(holder, account) list_for_each (holder, &(account)->holders, struct escrow_holder, link)
 
 static inline int64_t escrow_held(const struct escrow_holder *holder)
 {

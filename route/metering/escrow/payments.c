@@ -457,7 +457,6 @@ void escrow_pay(struct escrow_service *service, struct escrow_payment *payment, 
 	payment->service = service;
 	payment->post = post;
 	payment->until_ns = shard_now_ns(post->shard) + FORWARD_NS / 2;
-	payment->message.open = on_pay;
 	timer_init(&payment->timer, find_home);
-	shard_post(service->thread, &payment->message, post->shard);
+	shard_send(service->thread, &payment->message, on_pay, post->shard);
 }

@@ -169,10 +169,8 @@ void escrow_fetch_shares(struct escrow *escrow)
 
 void escrow_return_shares(struct escrow *escrow)
 {
-	const struct list *turns = &escrow->standing.turns;
-
-	for (const struct list *at = turns->next; at != turns; at = at->next)
-		visit(escrow, container_of(at, struct standing, turn), false);
+	list_for_each (standing, &escrow->standing.turns, const struct standing, turn)
+		visit(escrow, standing, false);
 }
 
 /* ---- the table ---- */

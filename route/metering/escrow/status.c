@@ -5,21 +5,13 @@
 #include "route/cluster/voters.h"
 #include "route/metering/escrow/service_internal.h"
 
-#include <endian.h>
-
 enum { WORKSPACES_SHOWN = 100 };
 
 void escrow_print_node(const struct cluster *cluster, uint64_t id, struct text *json)
 {
-	const struct cluster_member *member = cluster_member_by_id(cluster, id);
+	char name[GOSSIP_NAME_BYTES];
 
-	if (member || !id) {
-		text_json_or_null(json, member ? member->name : SLICE_NONE);
-		return;
-	}
-	text_char(json, '"');
-	text_hex(json, &(uint64_t){htobe64(id)}, sizeof(id));
-	text_char(json, '"');
+	text_json_or_null(json, slice_of_string(id ? cluster_node_name(cluster, id, name) : NULL));
 }
 
 static bool is_dead(const struct cluster *cluster, uint64_t node)
@@ -65,7 +57,7 @@ static void print_workspace(struct escrow_service *service, const struct escrow_
 {
 	struct escrow_home home = escrow_home(service->escrow, tenant->hash);
 
-	text_char(json, '{');
+	json_put_object(json, NULL);
 	json_put_string(json, "workspace", tenant->id);
 	escrow_print_node(service->options.cluster, home.owner, json_put(json, "home"));
 	escrow_print_node(
@@ -89,10 +81,8 @@ void escrow_print_status(void *context, struct text *json)
 	json_put_u64(json, "workspace_count", service->tenants.count);
 	json_put_array(json, "workspaces");
 	at = trie_first(&service->tenants);
-	for (unsigned i = 0; at && i < WORKSPACES_SHOWN; i++, at = trie_after(&service->tenants, at->name)) {
-		text_string(json, i ? "," : "");
+	for (unsigned i = 0; at && i < WORKSPACES_SHOWN; i++, at = trie_after(&service->tenants, at->name))
 		print_workspace(service, at->value, json);
-	}
 	pthread_mutex_unlock(&service->lock);
 	text_literal(json, "]}");
 }

@@ -170,8 +170,7 @@ static void on_decision_reply(struct letter *message);
 
 static void reply_decision(struct limit_request *request, struct limit_shard *owner)
 {
-	request->message.open = on_decision_reply;
-	shard_post(request->shard->shard, &request->message, owner->shard);
+	shard_send(request->shard->shard, &request->message, on_decision_reply, owner->shard);
 }
 
 /* ---- the decision in a cluster: as choose_price(), but a candidate may have to wait for rights ---- */
@@ -321,8 +320,7 @@ static void ask_owner(struct limit_request *request)
 	struct limit_shard *own = request->shard;
 
 	metric_add(&own->metrics.messages, 1);
-	request->message.open = ask_at_owner;
-	shard_post(owner_of(request)->shard, &request->message, own->shard);
+	shard_send(owner_of(request)->shard, &request->message, ask_at_owner, own->shard);
 }
 
 /* A lease is on its way, which was asked for before this request could be: it is there sooner than an answer would be.
@@ -454,8 +452,7 @@ static void settle_at_owner(struct letter *message)
 	struct limit_shard *owner = owner_of(request);
 
 	give_back(request, owner);
-	message->open = on_settlement_reply;
-	shard_post(request->shard->shard, message, owner->shard);
+	shard_send(request->shard->shard, message, on_settlement_reply, owner->shard);
 }
 
 static struct limit_return return_of(const struct limit_request *request, const struct limit_use *use)
@@ -506,8 +503,7 @@ int limit_request_settle(struct limit_request *request, const struct limit_use *
 	if (request->leased && limit_owe(request))
 		return 1;
 	metric_add(&own->metrics.messages, 1);
-	request->message.open = settle_at_owner;
-	shard_post(owner->shard, &request->message, own->shard);
+	shard_send(owner->shard, &request->message, settle_at_owner, own->shard);
 	return 0;
 }
 

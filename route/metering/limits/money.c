@@ -124,8 +124,7 @@ static void on_extension_reply(struct letter *message)
 
 static void reply_extension(struct limit_extension *extension)
 {
-	extension->message.open = on_extension_reply;
-	shard_post(extension->shard->shard, &extension->message, extension_owner(extension)->shard);
+	shard_send(extension->shard->shard, &extension->message, on_extension_reply, extension_owner(extension)->shard);
 }
 
 static void use_rights(struct limit_extension *extension)
@@ -216,8 +215,7 @@ static void shrink_at_owner(struct letter *message)
 	struct limit_extension *extension = container_of(message, struct limit_extension, message);
 
 	shrink(extension);
-	message->open = on_extension_back_reply;
-	shard_post(extension->shard->shard, message, extension_owner(extension)->shard);
+	shard_send(extension->shard->shard, message, on_extension_back_reply, extension_owner(extension)->shard);
 }
 
 /* 1: done here; 0: `open` does it on the owner shard. */
@@ -228,8 +226,7 @@ static int run_at_owner(struct limit_extension *extension, void (*open)(struct l
 	if (owner == own)
 		return 1;
 	metric_add(&own->metrics.messages, 1);
-	extension->message.open = open;
-	shard_post(owner->shard, &extension->message, own->shard);
+	shard_send(owner->shard, &extension->message, open, own->shard);
 	return 0;
 }
 
@@ -254,12 +251,7 @@ int limit_extension_give_back(struct limit_extension *extension)
 
 /* ---- what was paid in ---- */
 
-static void on_credit_reply(struct letter *message)
-{
-	struct limit_credit *credit = container_of(message, struct limit_credit, message);
-
-	credit->done(credit);
-}
+DEFINE_REPLY(on_credit_reply, struct limit_credit, message)
 
 static void credit_at_owner(struct letter *message)
 {
@@ -267,8 +259,7 @@ static void credit_at_owner(struct letter *message)
 	struct limit_shard *owner = limit_owner(credit->shard, credit->balance->owner);
 
 	balance_credit(credit->balance->meter, credit->state.number, credit->state.credit_nusd);
-	message->open = on_credit_reply;
-	shard_post(credit->shard->shard, message, owner->shard);
+	shard_send(credit->shard->shard, message, on_credit_reply, owner->shard);
 }
 
 int limit_credit_start(struct limit_credit *credit, const struct limit_table *table, struct slice workspace)
@@ -283,7 +274,6 @@ int limit_credit_start(struct limit_credit *credit, const struct limit_table *ta
 		balance_credit(credit->balance->meter, credit->state.number, credit->state.credit_nusd);
 		return 1;
 	}
-	credit->message.open = credit_at_owner;
-	shard_post(owner->shard, &credit->message, credit->shard->shard);
+	shard_send(owner->shard, &credit->message, credit_at_owner, credit->shard->shard);
 	return 0;
 }

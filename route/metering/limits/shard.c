@@ -18,8 +18,7 @@ static void lease_back_at_owner(struct letter *message)
 	for (unsigned i = 0; i < debtor->budget_count; i++)
 		budget_settle(&(struct budget_scope){.meter = debtor->budgets[i]}, 1, debtor->back.budget_moment,
 			debtor->back.reserved_nusd, 0);
-	message->open = on_lease_back_reply;
-	shard_post(debtor->shard->shard, message, owner->shard);
+	shard_send(debtor->shard->shard, message, on_lease_back_reply, owner->shard);
 }
 
 void limit_lease_give(struct limit_debtor *debtor)
@@ -32,9 +31,8 @@ void limit_lease_give(struct limit_debtor *debtor)
 		return;
 	assert(!debtor->returning); /* a lease is asked for only after the previous one was returned */
 	debtor->returning = true;
-	debtor->message.open = lease_back_at_owner;
 	metric_add(&own->metrics.messages, 1);
-	shard_post(owner->shard, &debtor->message, own->shard);
+	shard_send(owner->shard, &debtor->message, lease_back_at_owner, own->shard);
 }
 
 static void leases_expired(struct timer *timer)
@@ -74,8 +72,7 @@ static void owed_at_owner(struct letter *message)
 
 	for (unsigned i = 0; i < count; i++)
 		limit_settle_at(owner, debtor->owed_subject, debtor->owed_meter, debtor->address, &parts[i]);
-	message->open = on_owed_reply;
-	shard_post(debtor->shard->shard, message, owner->shard);
+	shard_send(debtor->shard->shard, message, on_owed_reply, owner->shard);
 }
 
 static void tell_owner(struct limit_debtor *debtor)
@@ -85,9 +82,8 @@ static void tell_owner(struct limit_debtor *debtor)
 	list_remove(&debtor->owing);
 	debtor->telling = true;
 	own->telling++;
-	debtor->owed_message.open = owed_at_owner;
 	metric_add(&own->metrics.messages, 1);
-	shard_post(limit_owner(own, debtor->owed_owner)->shard, &debtor->owed_message, own->shard);
+	shard_send(limit_owner(own, debtor->owed_owner)->shard, &debtor->owed_message, owed_at_owner, own->shard);
 }
 
 static void owed_for_long(struct timer *timer)

@@ -7,15 +7,11 @@
 #include "core/clock.h"
 
 #include <assert.h>
+#include <sys/param.h>
 
 enum { PUSD_PER_NUSD = 1000, FEE_WHOLE_PPM = 1000000, MINUTES_PER_DAY = 24 * 60 };
 
 static const unsigned __int128 pusd_max = (unsigned __int128)INT64_MAX * PUSD_PER_NUSD;
-
-static uint64_t least(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
 
 static unsigned __int128 cut(unsigned __int128 pusd)
 {
@@ -95,7 +91,7 @@ struct tokens {
 
 static uint64_t take(uint64_t *left, uint64_t wanted)
 {
-	uint64_t taken = least(wanted, *left);
+	uint64_t taken = MIN(wanted, *left);
 
 	*left -= taken;
 	return taken;
@@ -110,7 +106,7 @@ static unsigned __int128 take_at(uint64_t *left, uint64_t wanted, int64_t pusd_e
 static unsigned __int128 take_medium(
 	struct tokens *left, const struct usage_medium *used, const struct medium_price *price, bool has_cached_input)
 {
-	uint64_t cached = least(used->cached_tokens, used->prompt_tokens);
+	uint64_t cached = MIN(used->cached_tokens, used->prompt_tokens);
 	int64_t cached_pusd = rate_or(price->cached_input_pusd, has_cached_input ? 0 : price->input_pusd);
 
 	return take_at(&left->input, used->prompt_tokens - cached, price->input_pusd) +
@@ -244,11 +240,6 @@ struct price_settings price_of_batch(const struct price_settings *price, uint64_
 	return p;
 }
 
-static int64_t most(int64_t a, int64_t b)
-{
-	return a > b ? a : b;
-}
-
 struct dearest {
 	int64_t input_pusd, output_pusd;
 };
@@ -256,16 +247,16 @@ struct dearest {
 static void cover_text(struct dearest *dearest, struct rates rates, uint32_t extras)
 {
 	dearest->input_pusd =
-		most(most(dearest->input_pusd, rates.input_pusd), most(rates.cached_pusd, rates.cache_write_pusd));
-	dearest->output_pusd = most(dearest->output_pusd, most(rates.output_pusd, rates.reasoning_pusd));
+		MAX(MAX(dearest->input_pusd, rates.input_pusd), MAX(rates.cached_pusd, rates.cache_write_pusd));
+	dearest->output_pusd = MAX(dearest->output_pusd, MAX(rates.output_pusd, rates.reasoning_pusd));
 	if (extras & PRICE_EXTRA_CACHE_1H)
-		dearest->input_pusd = most(dearest->input_pusd, rates.cache_write_1h_pusd);
+		dearest->input_pusd = MAX(dearest->input_pusd, rates.cache_write_1h_pusd);
 }
 
 static void cover_medium(struct dearest *dearest, const struct medium_price *price)
 {
-	dearest->input_pusd = most(dearest->input_pusd, most(price->input_pusd, price->cached_input_pusd));
-	dearest->output_pusd = most(dearest->output_pusd, price->output_pusd);
+	dearest->input_pusd = MAX(dearest->input_pusd, MAX(price->input_pusd, price->cached_input_pusd));
+	dearest->output_pusd = MAX(dearest->output_pusd, price->output_pusd);
 }
 
 static void cover(struct dearest *dearest, const struct price_settings *price, const struct price_bound *bound)

@@ -216,17 +216,10 @@ static int answer(struct run_table *table, struct slice question, struct packer 
 static void serve(void *context, struct cluster_request *request)
 {
 	const struct run_service *service = context;
-	char *bytes = malloc(RUN_PACKED_BYTES_MAX);
-	struct packer reply;
-	int result;
+	struct packer reply = packer_over(malloc(RUN_PACKED_BYTES_MAX), RUN_PACKED_BYTES_MAX);
+	int result = reply.start ? answer(service->table, request->body, &reply) : -ENOMEM;
 
-	if (!bytes) {
-		cluster_reply(request, cluster_thread(service->cluster), -ENOMEM, NULL, 0);
-		return;
-	}
-	reply = packer_over(bytes, RUN_PACKED_BYTES_MAX);
-	result = answer(service->table, request->body, &reply);
-	cluster_reply(request, cluster_thread(service->cluster), result, bytes, packed_bytes(&reply));
+	cluster_reply(request, cluster_thread(service->cluster), result, reply.start, packed_bytes(&reply));
 }
 
 void run_service_register(struct run_service *service)

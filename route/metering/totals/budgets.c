@@ -37,12 +37,6 @@ static uint64_t now_ns(struct totals *totals)
 	return shard_now_ns(cluster_thread(totals->cluster));
 }
 
-void totals_forget_windows(struct totals_node *node)
-{
-	trie_fini(&node->windows);
-	node->windows = (struct trie){0};
-}
-
 void totals_follow_members(struct totals *totals)
 {
 	uint64_t today = shard_wall_ns(cluster_thread(totals->cluster)) / NS_PER_DAY;
@@ -53,7 +47,7 @@ void totals_follow_members(struct totals *totals)
 		if (!member || member->state != GOSSIP_ALIVE || member->draining)
 			node->absent_until_ns = now_ns(totals) + REPORT_NS;
 		if (now_ns(totals) >= node->absent_until_ns || node->end_day + WINDOW_DAYS_MAX < today)
-			totals_forget_windows(node);
+			trie_fini(&node->windows);
 	}
 }
 

@@ -93,6 +93,5 @@ bool totals_publish_stop(void *totals, enum cluster_stop why);
 
 /* budgets.c */
 void totals_follow_members(struct totals *totals);
-void totals_forget_windows(struct totals_node *node);
 
 #endif

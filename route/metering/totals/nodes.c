@@ -66,11 +66,11 @@ static void on_record(void *context, const struct gossip_record *record, const s
 	} else if (node && !id.bad && day <= UINT16_MAX) {
 		node->first_day = MIN(node->first_day, day);
 		node->end_day = MAX(node->end_day, day + 1);
-		totals_forget_windows(node);
+		trie_fini(&node->windows);
 		may_be_inherited = kind == TOTALS_INHERITED || day < totals_born_day(node);
 	}
 	for (size_t i = 0; may_be_inherited && node->is.restored_from && i < totals->node_count; i++)
-		totals_forget_windows(&totals->nodes[i]);
+		trie_fini(&totals->nodes[i].windows);
 }
 
 static struct sheet sheet_of(struct totals *totals, uint64_t node, enum totals_kind kind, uint32_t day)
@@ -157,7 +157,7 @@ struct totals *totals_open(struct cluster *cluster, struct store *store)
 void totals_close(struct totals *totals)
 {
 	for (size_t i = 0; i < totals->node_count; i++)
-		totals_forget_windows(&totals->nodes[i]);
+		trie_fini(&totals->nodes[i].windows);
 	trie_fini(&totals->budgets);
 	pthread_mutex_destroy(&totals->lock);
 	free(totals->publisher.days);
