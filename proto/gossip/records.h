@@ -67,6 +67,23 @@ bool gossip_gave_up_on(const struct gossip_member *member); /* the latest catch-
 /* Whether the latest catch-up, which may still be waiting for others, has brought all that this member had. */
 bool gossip_has_fetched(struct gossip *gossip, uint64_t member);
 
+/* Whether a member that stays has confirmed the seq, or none stays. One is enough, since it forwards the records. */
+static inline bool gossip_is_heard(const struct gossip *gossip, uint64_t seq)
+{
+	bool alone = true;
+
+	for (size_t i = 1; i < gossip_member_count(gossip); i++) {
+		const struct gossip_member *member = gossip_member_at(gossip, i);
+
+		if (member->state != GOSSIP_ALIVE || member->draining)
+			continue;
+		if (gossip_confirmed(gossip, member->is.id, seq))
+			return true;
+		alone = false;
+	}
+	return alone;
+}
+
 /*
  * A `changed` callback whose effect takes time holds back the acknowledgement of its record and of later ones. The
  * caller keeps the hold in memory until it is released, or until gossip_close().

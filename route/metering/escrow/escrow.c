@@ -432,23 +432,6 @@ void escrow_set_phase(struct escrow *escrow, enum escrow_phase phase)
 	escrow_finish_hold_waits(escrow);
 }
 
-/* Whether a member that stays has confirmed the barrier. One is enough, since it forwards the records. */
-static bool is_heard(const struct escrow *escrow)
-{
-	bool alone = true;
-
-	for (size_t i = 1; i < gossip_member_count(escrow->gossip); i++) {
-		const struct gossip_member *member = gossip_member_at(escrow->gossip, i);
-
-		if (member->state != GOSSIP_ALIVE || member->draining)
-			continue;
-		if (gossip_confirmed(escrow->gossip, member->is.id, escrow->barrier))
-			return true;
-		alone = false;
-	}
-	return alone;
-}
-
 bool escrow_settled(struct escrow *escrow)
 {
 	if (!escrow_may_write(escrow))
@@ -461,7 +444,7 @@ bool escrow_settled(struct escrow *escrow)
 			return false;
 	if (!escrow->barrier)
 		escrow->barrier = escrow_barrier(escrow);
-	return is_heard(escrow);
+	return gossip_is_heard(escrow->gossip, escrow->barrier);
 }
 
 void escrow_configure(struct escrow *escrow, const struct escrow_settings *settings)

@@ -267,24 +267,6 @@ void totals_publish_tick(struct totals *totals)
 		begin_round(totals, receipts);
 }
 
-/* One member that stays is enough, since it forwards the records. */
-static bool is_heard(struct totals *totals)
-{
-	const struct gossip *gossip = cluster_gossip(totals->cluster);
-	bool alone = true;
-
-	for (size_t i = 1; i < gossip_member_count(gossip); i++) {
-		const struct gossip_member *member = gossip_member_at(gossip, i);
-
-		if (member->state != GOSSIP_ALIVE || member->draining)
-			continue;
-		if (!totals->publisher.node_seq || gossip_confirmed(gossip, member->is.id, totals->publisher.node_seq))
-			return true;
-		alone = false;
-	}
-	return alone;
-}
-
 /* After a hand-over, the next process publishes the rest. */
 bool totals_publish_stop(void *context, enum cluster_stop why)
 {
@@ -301,5 +283,5 @@ bool totals_publish_stop(void *context, enum cluster_stop why)
 		return false;
 	}
 	publisher->speaks = false;
-	return why == CLUSTER_STOP_HANDOVER || is_heard(totals);
+	return why == CLUSTER_STOP_HANDOVER || gossip_is_heard(cluster_gossip(totals->cluster), publisher->node_seq);
 }
