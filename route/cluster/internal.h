@@ -114,6 +114,7 @@ struct cluster {
 	uint64_t published_ns;
 	struct cluster_views views;
 	struct cluster_seeds *seeds;
+	struct resolver *resolver;
 	struct cluster_voters *voters;
 	struct cluster_problem_state problems[CLUSTER_PROBLEMS];
 	struct cluster_alarm_times alarm_times[CLUSTER_ALARMS];
@@ -198,7 +199,6 @@ void cluster_server_abort(struct cluster *cluster);
 
 /* seeds.c */
 int cluster_seeds_open(struct cluster *cluster);
-void cluster_seeds_start(struct cluster *cluster, struct resolver *resolver);
 void cluster_seeds_configure(struct cluster *cluster, const struct strings *join);
 void cluster_seeds_tick(struct cluster *cluster);
 

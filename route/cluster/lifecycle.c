@@ -381,7 +381,7 @@ int cluster_start(struct cluster *cluster, struct resolver *resolver, char *why,
 		return rc;
 	}
 	cluster_views_refresh(cluster);
-	cluster_seeds_start(cluster, resolver);
+	cluster->resolver = resolver;
 	rc = open_sockets_patiently(cluster, why, why_bytes);
 	if (rc < 0)
 		return rc;

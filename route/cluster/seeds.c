@@ -31,7 +31,6 @@ struct entry {
 };
 
 struct cluster_seeds {
-	struct resolver *resolver;
 	struct entry entries[GOSSIP_SEEDS_MAX];
 	unsigned count;
 };
@@ -141,7 +140,7 @@ static void resolve(struct entry *entry)
 	if (resolve_known(&entry->query))
 		on_resolved(&entry->query);
 	else
-		resolve_start(entry->cluster->seeds->resolver, &entry->query);
+		resolve_start(entry->cluster->resolver, &entry->query);
 }
 
 /* ---- ids ---- */
@@ -253,9 +252,4 @@ int cluster_seeds_open(struct cluster *cluster)
 	cluster_serve(cluster, CLUSTER_SERVICE_IDENTITY, tell_id, cluster);
 	cluster->seeds = calloc(1, sizeof(*cluster->seeds));
 	return cluster->seeds ? 0 : -ENOMEM;
-}
-
-void cluster_seeds_start(struct cluster *cluster, struct resolver *resolver)
-{
-	cluster->seeds->resolver = resolver;
 }
