@@ -210,7 +210,6 @@ void sim_end_shut_write(struct sim_end *end);
 /* As close(2): a reset instead of the end when something is unread. The end is its owner's no more. */
 void sim_end_close(struct sim_end *end, bool reset);
 
-
 /* Between sim_flow.c and sim_connection.c. */
 void sim_flow_init(struct sim_flow *flow, struct sim_connection *connection);
 void sim_end_init(struct sim_end *end, struct sim_connection *connection, unsigned side);
