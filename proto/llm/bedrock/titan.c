@@ -26,11 +26,6 @@ static int write_request(const struct json_parser *p, const struct embeddings *r
 	return 0;
 }
 
-static json_ref vectors(const struct json_parser *p)
-{
-	return json_member(p, 0, SLICE("embedding"));
-}
-
 static bool read_usage(const struct json_parser *p, struct usage *usage)
 {
 	usage->present = openai_read_figure(p, 0, SLICE("inputTextTokenCount"), &usage->prompt_tokens) &&
@@ -40,7 +35,8 @@ static bool read_usage(const struct json_parser *p, struct usage *usage)
 
 const struct embeddings_dialect embeddings_titan = {
 	.write_request = write_request,
-	.vectors = vectors,
+	.vectors = {"embedding"},
+	.one_vector = true,
 	.read_usage = read_usage,
 	.tokens_header = {"x-amzn-bedrock-input-token-count", 32},
 	.inputs_max = 1,

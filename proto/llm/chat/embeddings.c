@@ -208,19 +208,26 @@ static int write_vector(const struct json_parser *p, json_ref numbers, uint32_t 
 	return good ? 0 : -EPROTO;
 }
 
+static json_ref follow(const struct json_parser *p, json_ref value, const char *const *path)
+{
+	for (unsigned i = 0; i < EMBEDDINGS_PATH_STEPS && path[i]; i++)
+		value = json_member(p, value, slice_of_string(path[i]));
+	return value;
+}
+
 int embeddings_write_vectors(const struct json_parser *p, const struct embeddings_dialect *dialect,
 	const struct embeddings *request, struct text *t)
 {
-	json_ref vectors = dialect->vectors(p);
+	json_ref vectors = follow(p, 0, dialect->vectors);
 	uint32_t count = 0;
 	int err = 0;
 
 	if (vectors == JSON_NONE || json_type(p, vectors) != JSON_ARRAY)
 		return -EPROTO;
-	if (!dialect->numbers)
+	if (dialect->one_vector)
 		return request->count == 1 ? write_vector(p, vectors, request->first, request->base64, t) : -EPROTO;
 	for (json_ref v = json_first(p, vectors); v != JSON_NONE && !err; v = json_next(p, v))
-		err = write_vector(p, dialect->numbers(p, v), request->first + count++, request->base64, t);
+		err = write_vector(p, follow(p, v, dialect->numbers), request->first + count++, request->base64, t);
 	return err || count != request->count ? -EPROTO : 0;
 }
 
@@ -260,14 +267,4 @@ uint32_t embeddings_count_numbers(const struct json_parser *p)
 	return json_is(p, numbers, JSON_ARRAY) ? json_count(p, data) : 0;
 }
 
-static json_ref vectors(const struct json_parser *p)
-{
-	return json_member(p, 0, SLICE("data"));
-}
-
-static json_ref numbers(const struct json_parser *p, json_ref vector)
-{
-	return json_member(p, vector, SLICE("embedding"));
-}
-
-const struct embeddings_dialect embeddings_numbers = {.vectors = vectors, .numbers = numbers};
+const struct embeddings_dialect embeddings_numbers = {.vectors = {"data"}, .numbers = {"embedding"}};

@@ -1,7 +1,7 @@
 /*
  * Embeddings for providers that speak of them otherwise than OpenAI: a request of OpenAI's is read, written in the
  * provider's words, and its answer brought back, as numbers or in base64 as the client wants them. A dialect is a row
- * of functions. Works on a JSON view; pure.
+ * of a table. Works on a JSON view; pure.
  */
 #ifndef PROTO_LLM_CHAT_EMBEDDINGS_H
 #define PROTO_LLM_CHAT_EMBEDDINGS_H
@@ -20,14 +20,15 @@ struct embeddings {
 	struct slice input_type; /* what they are for, in the words of providers that ask; NULL data: not said */
 };
 
+enum { EMBEDDINGS_PATH_STEPS = 2 }; /* a shorter path ends with NULL */
+
 struct embeddings_dialect {
 	/* Of the inputs of one call: see embeddings_input(). 0; -EINVAL with *problem. */
 	int (*write_request)(const struct json_parser *p, const struct embeddings *request, struct slice model,
 		struct text *body, struct api_problem *problem);
-	/* The array of an answer that holds its vectors, and the array of numbers in one of them; JSON_NONE: none.
-	 * Without the second, an answer has one vector, and the first finds its numbers. */
-	json_ref (*vectors)(const struct json_parser *p);
-	json_ref (*numbers)(const struct json_parser *p, json_ref vector);
+	/* The members that lead from an answer to its array of vectors, and from one of those to its numbers. */
+	const char *vectors[EMBEDDINGS_PATH_STEPS], *numbers[EMBEDDINGS_PATH_STEPS];
+	bool one_vector; /* an answer has no such array, and `vectors` leads to its numbers */
 	/* False: it does not say. */
 	bool (*read_usage)(const struct json_parser *p, struct usage *usage);
 	struct slice tokens_header; /* of an answer whose body does not say it; NULL data: none */

@@ -20,16 +20,6 @@ bool cohere_finish(struct slice finish_reason, enum chat_finish *finish)
 	return !slice_equal(finish_reason, SLICE("ERROR")) && !slice_equal(finish_reason, SLICE("TIMEOUT"));
 }
 
-bool cohere_read_billed(const struct json_parser *p, json_ref billed, struct usage *usage)
-{
-	struct usage found = {.present = true};
-
-	if (!openai_read_figure(p, billed, SLICE("input_tokens"), &found.prompt_tokens) || !found.prompt_tokens)
-		return false;
-	*usage = found;
-	return true;
-}
-
 /* What is billed is less than what was read, since the provider's own preamble is free; where it is not said, all is.
  */
 struct usage cohere_usage(const struct json_parser *p, json_ref usage)

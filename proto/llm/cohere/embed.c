@@ -48,28 +48,20 @@ static int write_bedrock_request(const struct json_parser *p, const struct embed
 	return 0;
 }
 
-static json_ref vectors(const struct json_parser *p)
-{
-	return json_member(p, json_member(p, 0, SLICE("embeddings")), SLICE("float"));
-}
-
-static json_ref numbers(const struct json_parser *p, json_ref vector)
-{
-	(void)p;
-	return vector;
-}
-
 static bool read_usage(const struct json_parser *p, struct usage *usage)
 {
 	json_ref billed = json_member(p, json_member(p, 0, SLICE("meta")), SLICE("billed_units"));
+	struct usage found = {.present = true};
 
-	return cohere_read_billed(p, billed, usage);
+	if (!openai_read_figure(p, billed, SLICE("input_tokens"), &found.prompt_tokens) || !found.prompt_tokens)
+		return false;
+	*usage = found;
+	return true;
 }
 
 const struct embeddings_dialect embeddings_cohere = {
 	.write_request = write_request,
-	.vectors = vectors,
-	.numbers = numbers,
+	.vectors = {"embeddings", "float"},
 	.read_usage = read_usage,
 	.inputs_max = TEXTS_MAX,
 	.takes_input_type = true,
@@ -85,8 +77,7 @@ static bool read_nothing(const struct json_parser *p, struct usage *usage)
 
 const struct embeddings_dialect embeddings_bedrock_cohere = {
 	.write_request = write_bedrock_request,
-	.vectors = vectors,
-	.numbers = numbers,
+	.vectors = {"embeddings", "float"},
 	.read_usage = read_nothing,
 	.tokens_header = {"x-amzn-bedrock-input-token-count", 32},
 	.inputs_max = TEXTS_MAX,

@@ -49,20 +49,10 @@ static int write_request(const struct json_parser *p, const struct embeddings *r
 	return 0;
 }
 
-static json_ref vectors(const struct json_parser *p)
-{
-	return json_member(p, 0, SLICE("embeddings"));
-}
-
-static json_ref numbers(const struct json_parser *p, json_ref vector)
-{
-	return json_member(p, vector, SLICE("values"));
-}
-
 const struct embeddings_dialect embeddings_gemini = {
 	.write_request = write_request,
-	.vectors = vectors,
-	.numbers = numbers,
+	.vectors = {"embeddings"},
+	.numbers = {"values"},
 	.read_usage = gemini_read_usage,
 	.inputs_max = 100,
 	.takes_gemini_options = true,

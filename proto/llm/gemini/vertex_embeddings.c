@@ -7,11 +7,6 @@
 /* Google states this limit for predict, and none for batchEmbedContents. */
 enum { CALL_TOKENS_MAX = 20000 };
 
-static json_ref options_of(const struct json_parser *p)
-{
-	return json_member(p, 0, SLICE(EMBEDDINGS_GEMINI_OPTIONS));
-}
-
 /* Ends the object of options, which is open, and the one around it. */
 static void close_request(const struct embeddings *request, struct text *body)
 {
@@ -41,20 +36,10 @@ static int write_contents(const struct json_parser *p, const struct embeddings *
 	return 0;
 }
 
-static json_ref embeddings(const struct json_parser *p)
-{
-	return json_member(p, 0, SLICE("embeddings"));
-}
-
-static json_ref values(const struct json_parser *p, json_ref embedding)
-{
-	return json_member(p, embedding, SLICE("values"));
-}
-
 const struct embeddings_dialect embeddings_vertex_content = {
 	.write_request = write_contents,
-	.vectors = embeddings,
-	.numbers = values,
+	.vectors = {"embeddings"},
+	.numbers = {"values"},
 	.read_usage = gemini_read_usage,
 	.inputs_max = 100,
 	.tokens_max = CALL_TOKENS_MAX,
@@ -64,7 +49,8 @@ const struct embeddings_dialect embeddings_vertex_content = {
 static int write_instances(const struct json_parser *p, const struct embeddings *request, struct slice model,
 	struct text *body, struct api_problem *problem)
 {
-	json_ref input = embeddings_input(p, request->first), options = options_of(p);
+	json_ref input = embeddings_input(p, request->first);
+	json_ref options = json_member(p, 0, SLICE(EMBEDDINGS_GEMINI_OPTIONS));
 	struct slice truncates = chat_member_json(p, options, SLICE("autoTruncate"));
 
 	(void)model, (void)problem;
@@ -87,31 +73,16 @@ static int write_instances(const struct json_parser *p, const struct embeddings 
 	return 0;
 }
 
-static json_ref predictions(const struct json_parser *p)
-{
-	return json_member(p, 0, SLICE("predictions"));
-}
-
-static json_ref predicted(const struct json_parser *p, json_ref prediction, struct slice name)
-{
-	return json_member(p, json_member(p, prediction, SLICE("embeddings")), name);
-}
-
-static json_ref numbers(const struct json_parser *p, json_ref prediction)
-{
-	return predicted(p, prediction, SLICE("values"));
-}
-
 /* Each prediction counts the tokens of its own text. */
 static bool read_statistics(const struct json_parser *p, struct usage *usage)
 {
 	uint64_t sum = 0;
 
-	for (json_ref v = chat_first(p, predictions(p)); v != JSON_NONE; v = json_next(p, v)) {
+	for (json_ref v = chat_first(p, json_member(p, 0, SLICE("predictions"))); v != JSON_NONE; v = json_next(p, v)) {
+		json_ref statistics = json_member(p, json_member(p, v, SLICE("embeddings")), SLICE("statistics"));
 		uint64_t tokens = 0;
 
-		if (!openai_read_figure(p, predicted(p, v, SLICE("statistics")), SLICE("token_count"), &tokens) ||
-			!tokens)
+		if (!openai_read_figure(p, statistics, SLICE("token_count"), &tokens) || !tokens)
 			return false;
 		sum += tokens;
 	}
@@ -121,8 +92,8 @@ static bool read_statistics(const struct json_parser *p, struct usage *usage)
 
 const struct embeddings_dialect embeddings_vertex_predict = {
 	.write_request = write_instances,
-	.vectors = predictions,
-	.numbers = numbers,
+	.vectors = {"predictions"},
+	.numbers = {"embeddings", "values"},
 	.read_usage = read_statistics,
 	.inputs_max = 250,
 	.tokens_max = CALL_TOKENS_MAX,
