@@ -22,17 +22,21 @@ static inline size_t skip_name(struct probe *probe, size_t at, size_t last, cons
 	return at;
 }
 
+static bool is_one_of(struct slice word, const char *const *list)
+{
+	while (*list && !slice_equal_nocase(word, slice_of_string(*list)))
+		list++;
+	return *list;
+}
+
 /* Recognizes the extensions of files such as logo@2x.png, and of systemd units. */
 static bool is_file_ending(struct slice label)
 {
 	static const char *const endings[] = {"png", "jpg", "jpeg", "gif", "svg", "webp", "js", "css", "json", "tgz",
-		"pdf", "txt", "csv", "docx", "wav", "ogg", "flac", "webm", "mpeg", "mpga", "service", "socket",
-		"timer"};
+		"pdf", "txt", "csv", "docx", "wav", "ogg", "flac", "webm", "mpeg", "mpga", "service", "socket", "timer",
+		NULL};
 
-	for (size_t i = 0; i < COUNT_OF(endings); i++)
-		if (slice_equal_nocase(label, slice_of_string(endings[i])))
-			return true;
-	return false;
+	return is_one_of(label, endings);
 }
 
 /* Returns the end of the last label that can be a top-level domain, or 0 if there is none. */
@@ -50,13 +54,6 @@ static size_t domain_end(struct probe *probe, size_t at)
 			end = peek_word(probe, at, "xn--") ? skip_name(probe, at, last, "-") : letters_end;
 	}
 	return end;
-}
-
-static bool is_one_of(struct slice word, const char *const *list)
-{
-	while (*list && !slice_equal_nocase(word, slice_of_string(*list)))
-		list++;
-	return *list;
 }
 
 /* Recognizes versions, as in widget@2.0.0-rc.next and mod@v1.2.3-beta.one. */

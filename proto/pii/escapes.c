@@ -1,6 +1,8 @@
 /* JSON escapes inside a text, as tool arguments and results have them. JSON inside such JSON has more backslashes. */
 #include "proto/pii/internal.h"
 
+#include "core/hex.h"
+
 enum { BACKSLASHES_MAX = 4 };
 
 struct escape {
@@ -12,13 +14,7 @@ struct escape {
 /* Returns the value of four hexadecimal digits, or -1. */
 static int read_hex(struct probe *probe, size_t at)
 {
-	int code = 0;
-
-	if (skip(probe, at, is_hex, 4) != at + 4)
-		return -1;
-	for (size_t i = at; i < at + 4; i++)
-		code = code << 4 | ((probe->bytes[i] & 15) + (is_digit(probe->bytes[i]) ? 0 : 9));
-	return code;
+	return skip(probe, at, is_hex, 4) == at + 4 ? hex_number((const char *)probe->bytes + at, 4) : -1;
 }
 
 /* An unpaired surrogate reads as U+FFFD. A surrogate can be paired only after an odd number of backslashes. */

@@ -4,6 +4,7 @@
 #include "core/arena_text.h"
 
 #include <assert.h>
+#include <zlib.h>
 
 enum {
 	PRELUDE_BYTES = 12,
@@ -25,20 +26,10 @@ static uint32_t read_u32(const char *at)
 	return (uint32_t)b[0] << 24 | (uint32_t)b[1] << 16 | (uint32_t)b[2] << 8 | b[3];
 }
 
-/* CRC-32 of IEEE 802.3, reflected; four bits at a time. */
+/* CRC-32 of IEEE 802.3, reflected. */
 static uint32_t checksum(struct slice bytes)
 {
-	static const uint32_t table[16] = {0x00000000, 0x1db71064, 0x3b6e20c8, 0x26d930ac, 0x76dc4190, 0x6b6b51f4,
-		0x4db26158, 0x5005713c, 0xedb88320, 0xf00f9344, 0xd6d6a3e8, 0xcb61b38c, 0x9b64c2b0, 0x86d3d2d4,
-		0xa00ae278, 0xbdbdf21c};
-	uint32_t crc = UINT32_MAX;
-
-	for (size_t i = 0; i < bytes.size; i++) {
-		crc ^= (unsigned char)bytes.data[i];
-		crc = crc >> 4 ^ table[crc & 15];
-		crc = crc >> 4 ^ table[crc & 15];
-	}
-	return ~crc;
+	return (uint32_t)crc32_z(0, (const Bytef *)bytes.data, bytes.size);
 }
 
 /* ---- headers ------------------------------------------------------------------------------------------------ */

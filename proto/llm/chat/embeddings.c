@@ -1,6 +1,9 @@
 /* Embeddings between OpenAI's dialect and others: see embeddings.h. */
 #include "proto/llm/chat/embeddings.h"
 
+#include "core/base64.h"
+
+#include <endian.h>
 #include <float.h>
 
 #define INVALID SLICE("invalid_value")
@@ -134,50 +137,26 @@ int embeddings_read_request(
 
 /* ---- answers ------------------------------------------------------------------------------------------------ */
 
-/* Bytes as base64 (RFC 4648, section 4), three at a time. */
-struct encoder {
-	struct text *t;
-	uint32_t bits;
-	unsigned count; /* of bytes in them */
-};
-
-static void encode_group(struct encoder *e)
-{
-	static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-	uint32_t bits = e->bits << 8 * (3 - e->count);
-
-	for (unsigned i = 0; i < 4; i++)
-		text_char(e->t, i <= e->count ? alphabet[bits >> (18 - 6 * i) & 63] : '=');
-	e->bits = e->count = 0;
-}
-
-/* A float of 32 bits, its lowest byte first. */
-static void encode_float(struct encoder *e, float value)
-{
-	uint32_t word;
-
-	memcpy(&word, &value, sizeof(word));
-	for (unsigned i = 0; i < sizeof(word); i++, word >>= 8) {
-		e->bits = e->bits << 8 | (word & 255);
-		if (++e->count == 3)
-			encode_group(e);
-	}
-}
-
-/* False: something in it is no number that a float can hold. */
+/* Floats of 32 bits, lowest byte first. False: something in it is no number that a float can hold. */
 static bool write_base64(const struct json_parser *p, json_ref numbers, struct text *t)
 {
-	struct encoder encoder = {.t = t};
+	enum { GROUP_FLOATS = 48 }; /* a multiple of three, so that only the last group is padded */
+	uint32_t group[GROUP_FLOATS];
+	unsigned count = 0;
 	double number;
 
 	text_char(t, '"');
-	for (json_ref v = json_first(p, numbers); v != JSON_NONE; v = json_next(p, v)) {
+	for (json_ref v = json_first(p, numbers), next; v != JSON_NONE; v = next) {
 		if (!json_number(p, v, &number) || number > (double)FLT_MAX || number < -(double)FLT_MAX)
 			return false;
-		encode_float(&encoder, (float)number);
+		memcpy(&group[count], &(float){(float)number}, sizeof(float));
+		group[count] = htole32(group[count]);
+		next = json_next(p, v);
+		if (++count == GROUP_FLOATS || next == JSON_NONE) {
+			base64_encode(t, slice_of(group, count * sizeof(group[0])));
+			count = 0;
+		}
 	}
-	if (encoder.count)
-		encode_group(&encoder);
 	text_char(t, '"');
 	return true;
 }

@@ -4,6 +4,8 @@
  */
 #include "proto/llm/fit/internal.h"
 
+#include "core/json_write.h"
+
 enum {
 	CLAUDE = FIT_SCHEMA_CLAUDE,
 	GEMINI = FIT_SCHEMA_GEMINI,
@@ -91,19 +93,6 @@ static bool describes_object(const struct json_parser *p, json_ref schema)
 
 	return type.data ? memmem(type.data, type.size, object.data, object.size) != NULL
 			 : has(p, schema, "properties");
-}
-
-static void separate(struct text *out)
-{
-	if (out->size && out->data[out->size - 1] != '{' && out->data[out->size - 1] != '[')
-		text_char(out, ',');
-}
-
-static void write_key(struct text *out, struct slice key)
-{
-	separate(out);
-	text_json(out, key);
-	text_char(out, ':');
 }
 
 static void note(struct reduction *r, struct slice keyword)
@@ -244,7 +233,7 @@ static void write_description(struct reduction *r, json_ref schema, struct place
 	struct slice own = chat_member_text(r->p, schema, SLICE("description"));
 	const char *before = own.size ? "\\n\\n{" : "{";
 
-	write_key(&r->out, SLICE("description"));
+	json_put_key(&r->out, SLICE("description"));
 	text_char(&r->out, '"');
 	text_json_unquoted(&r->out, own);
 	for (json_ref m = json_first(r->p, schema); m != JSON_NONE; m = json_next(r->p, m)) {
@@ -267,7 +256,7 @@ static void write_named(struct reduction *r, json_ref object)
 	if (object == JSON_NONE || json_type(r->p, object) != JSON_OBJECT)
 		return;
 	for (json_ref m = json_first(r->p, object); m != JSON_NONE; m = json_next(r->p, m)) {
-		write_key(&r->out, json_key(r->p, m));
+		json_put_key(&r->out, json_key(r->p, m));
 		write_schemas(r, m);
 	}
 }
@@ -277,11 +266,10 @@ static void write_definitions(struct reduction *r)
 {
 	if (r->definitions == JSON_NONE && !r->moved_count)
 		return;
-	write_key(&r->out, SLICE("$defs"));
-	text_char(&r->out, '{');
+	json_put_object(&r->out, "$defs");
 	write_named(r, r->definitions);
 	for (unsigned i = 0; i < r->moved_count; i++) {
-		separate(&r->out);
+		json_put(&r->out, NULL);
 		text_literal(&r->out, "\"" MOVED_NAME);
 		text_u64(&r->out, i);
 		text_literal(&r->out, "\":");
@@ -296,7 +284,7 @@ static void write_member(struct reduction *r, const struct keyword *keyword, jso
 
 	if (keyword->shape == REFERENCE) {
 		r->changed |= wraps_reference;
-		separate(out);
+		json_put(out, NULL);
 		text_string(out, wraps_reference ? "\"anyOf\":[{\"$ref\":" : "\"$ref\":");
 		write_pointer(r, member);
 		text_string(out, wraps_reference ? "}]" : "");
@@ -305,7 +293,7 @@ static void write_member(struct reduction *r, const struct keyword *keyword, jso
 	r->changed |= keyword->renamed != NULL;
 	if (keyword->renamed && keyword->shape == SCHEMAS)
 		note(r, keyword->name);
-	write_key(out, keyword->renamed ? slice_of_string(keyword->renamed) : keyword->name);
+	json_put_key(out, keyword->renamed ? slice_of_string(keyword->renamed) : keyword->name);
 	if (keyword->shape == SCHEMAS) {
 		write_schemas(r, member);
 	} else if (keyword->shape == NAMED_SCHEMAS) {
@@ -346,8 +334,7 @@ static void write_schema(struct reduction *r, json_ref schema)
 	if (r->fit->rules->schema == FIT_SCHEMA_CLAUDE && (adds_type || describes_object(r->p, schema)) &&
 		!is_closed(r->p, schema)) {
 		note(r, SLICE("additionalProperties"));
-		write_key(&r->out, SLICE("additionalProperties"));
-		text_literal(&r->out, "false");
+		json_put_bool(&r->out, "additionalProperties", false);
 	}
 	if (schema == r->root)
 		write_definitions(r);
@@ -364,7 +351,7 @@ static void write_schemas(struct reduction *r, json_ref value)
 	} else if (json_type(r->p, value) == JSON_ARRAY) {
 		text_char(&r->out, '[');
 		for (json_ref v = json_first(r->p, value); v != JSON_NONE; v = json_next(r->p, v)) {
-			separate(&r->out);
+			json_put(&r->out, NULL);
 			write_schemas(r, v);
 		}
 		text_char(&r->out, ']');
@@ -418,17 +405,15 @@ static struct slice complete(struct fit *fit, json_ref schema, bool untyped, boo
 	struct text out = arena_text(fit->arena, 2 * json_raw(p, schema).size + ADDED_BYTES_MAX);
 
 	text_string(&out, untyped ? "{\"type\":\"object\"" : "{");
-	if (adds_properties) {
-		write_key(&out, SLICE("properties"));
-		text_literal(&out, "{}");
-	}
+	if (adds_properties)
+		text_literal(json_put(&out, "properties"), "{}");
 	for (json_ref m = json_first(p, schema); m != JSON_NONE; m = json_next(p, m)) {
 		struct slice key = json_key(p, m);
 		bool mends = slice_equal(key, SLICE("properties")) && is_miswritten_map(p, m);
 
 		if (slice_equal(key, SLICE("required")) && json_is(p, m, JSON_NULL))
 			continue;
-		write_key(&out, key);
+		json_put_key(&out, key);
 		text_add(&out, mends ? SLICE("{}") : json_raw(p, m));
 	}
 	text_char(&out, '}');

@@ -136,20 +136,14 @@ static void write_call(struct writing *w, const struct chat_part *part)
 /* All texts as one. */
 static void write_joined(struct text *t, const struct chat_parts *parts)
 {
-	size_t end;
-
-	text_literal(t, "\"\"");
+	text_char(t, '"');
 	for (const struct chat_part *part = parts->first; part; part = part->next) {
-		if (part->kind != CHAT_TEXT || !part->text.size || t->full)
-			continue;
-		t->size--; /* the closing quote; the opening one of what follows goes as well */
-		end = t->size;
-		chat_write_string(t, part->text, part->escaped);
-		if (t->full)
-			return;
-		memmove(t->data + end, t->data + end + 1, t->size - end - 1);
-		t->size--;
+		if (part->kind == CHAT_TEXT && part->escaped.view)
+			text_add(t, part->text);
+		else if (part->kind == CHAT_TEXT)
+			text_json_unquoted(t, part->text);
 	}
+	text_char(t, '"');
 }
 
 /* A text is unescaped only if it can begin with a brace. */

@@ -294,16 +294,11 @@ void responses_open_compaction(struct text *t, const struct chat_frame *frame)
 	text_add(t, RESPONSES_SUMMARY_MARK);
 }
 
-static void write_string(struct text *t, struct slice text)
-{
-	text_json(t, text);
-}
-
 static const struct {
 	const char *type, *id_prefix, *key;
 	void (*write)(struct text *t, struct slice arguments); /* the value of `key` */
 } call_forms[] = {
-	[CHAT_FORM_FUNCTION] = {"function_call", "fc_", "arguments", write_string},
+	[CHAT_FORM_FUNCTION] = {"function_call", "fc_", "arguments", text_json},
 	[CHAT_FORM_CUSTOM] = {"custom_tool_call", "ctc_", "input", chat_write_custom_input},
 	[CHAT_FORM_SEARCH] = {"tool_search_call", "tsc_", "arguments", responses_write_search_arguments},
 };
