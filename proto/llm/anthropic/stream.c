@@ -15,17 +15,12 @@ static_assert(sizeof((struct chat_reader){0}.raw) == ANTHROPIC_FIGURES * sizeof(
 static void read_start(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
 {
 	json_ref message = json_member(p, 0, SLICE("message"));
-	struct chat_event event = {
-		.kind = CHAT_EVENT_START, .id = chat_member_text(p, message, SLICE("id")), .error = JSON_NONE};
 
 	reader->usage = anthropic_read_usage(p, json_member(p, message, SLICE("usage")), reader->raw);
 	reader->raw[ANTHROPIC_OUTPUT] = reader->raw[ANTHROPIC_THINKING] = 0;
 	reader->usage.completion_tokens = reader->usage.reasoning_tokens = 0;
 	reader->usage.cost = USAGE_COST_UNTOLD;
-	if (reader->started)
-		return; /* never two beginnings */
-	reader->started = true;
-	sink->event(sink, &event);
+	chat_send_start(reader, sink, chat_member_text(p, message, SLICE("id")));
 }
 
 static int read_block_start(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
@@ -81,14 +76,6 @@ static int read_block_delta(struct chat_reader *reader, const struct json_parser
 	return 0;
 }
 
-/* A call without arguments is one of an empty object. */
-static void read_block_stop(struct chat_reader *reader, struct chat_sink *sink)
-{
-	if (reader->in_tool && !reader->arguments_seen)
-		chat_send_text(sink, CHAT_EVENT_ARGUMENTS, SLICE("{}"));
-	reader->in_tool = false;
-}
-
 static void read_message_delta(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
 {
 	json_ref delta = json_member(p, 0, SLICE("delta"));
@@ -113,7 +100,7 @@ int anthropic_read_event(struct chat_reader *reader, const struct json_parser *p
 	if (slice_equal(type, SLICE("content_block_start")))
 		return read_block_start(reader, p, sink);
 	if (slice_equal(type, SLICE("content_block_stop"))) {
-		read_block_stop(reader, sink);
+		chat_end_call(reader, sink);
 	} else if (slice_equal(type, SLICE("message_start"))) {
 		read_start(reader, p, sink);
 	} else if (slice_equal(type, SLICE("message_delta"))) {

@@ -64,23 +64,12 @@ static struct usage read_usage(const struct json_parser *p, json_ref body)
 /* False for what is no end of an answer but a failure. */
 static bool read_finish(struct slice reason, enum chat_finish *finish)
 {
-	static const struct {
-		struct slice reason;
-		enum chat_finish finish;
-	} table[] = {
-		{{"end_turn", 8}, CHAT_FINISH_STOP},
-		{{"stop_sequence", 13}, CHAT_FINISH_STOP},
-		{{"max_tokens", 10}, CHAT_FINISH_LENGTH},
-		{{"model_context_window_exceeded", 29}, CHAT_FINISH_LENGTH},
-		{{"tool_use", 8}, CHAT_FINISH_TOOLS},
-		{{"content_filtered", 16}, CHAT_FINISH_FILTER},
-		{{"guardrail_intervened", 20}, CHAT_FINISH_FILTER},
-	};
-
-	*finish = CHAT_FINISH_STOP;
-	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++)
-		if (slice_equal(reason, table[i].reason))
-			*finish = table[i].finish;
+	if (slice_equal(reason, SLICE("max_tokens")) || slice_equal(reason, SLICE("model_context_window_exceeded")))
+		*finish = CHAT_FINISH_LENGTH;
+	else if (slice_equal(reason, SLICE("content_filtered")) || slice_equal(reason, SLICE("guardrail_intervened")))
+		*finish = CHAT_FINISH_FILTER;
+	else
+		*finish = slice_equal(reason, SLICE("tool_use")) ? CHAT_FINISH_TOOLS : CHAT_FINISH_STOP;
 	return !slice_starts_with(reason, SLICE("malformed_"));
 }
 
@@ -196,7 +185,7 @@ static int add_block(const struct json_parser *p, struct chat *chat, struct chat
 	return chat_add_text(chat, answer, CHAT_TEXT, chat_member_text(p, block, SLICE("text")));
 }
 
-int bedrock_read_answer(const struct json_parser *p, struct chat *chat, struct chat_answer *answer)
+static int read_answer(const struct json_parser *p, struct chat *chat, struct chat_answer *answer)
 {
 	json_ref message = json_member(p, json_member(p, 0, SLICE("output")), SLICE("message"));
 	json_ref content = json_member(p, message, SLICE("content"));
@@ -212,14 +201,6 @@ int bedrock_read_answer(const struct json_parser *p, struct chat *chat, struct c
 }
 
 /* ---- streams ------------------------------------------------------------------------------------------------ */
-
-static int read_start(struct chat_reader *reader, const struct json_parser *p, json_ref body, struct chat_sink *sink)
-{
-	(void)p;
-	(void)body;
-	chat_send_start(reader, sink, SLICE_NONE);
-	return 0;
-}
 
 /* Blocks of text do not begin. */
 static int read_block_start(
@@ -291,74 +272,47 @@ static int read_block_delta(
 	return text.size ? 0 : tell_citation(reader, p, json_member(p, delta, SLICE("citation")), sink);
 }
 
-/* A call without arguments is one of an empty object. */
-static int read_block_stop(
-	struct chat_reader *reader, const struct json_parser *p, json_ref body, struct chat_sink *sink)
-{
-	(void)p;
-	(void)body;
-	if (reader->in_tool && !reader->arguments_seen)
-		chat_send_text(sink, CHAT_EVENT_ARGUMENTS, SLICE("{}"));
-	reader->in_tool = reader->signature_seen = false;
-	reader->text_ended = true;
-	return 0;
-}
-
-static int read_message_stop(
-	struct chat_reader *reader, const struct json_parser *p, json_ref body, struct chat_sink *sink)
+static int read_message_stop(const struct json_parser *p, json_ref body, struct chat_sink *sink)
 {
 	struct chat_event event = {.kind = CHAT_EVENT_FINISH, .error = JSON_NONE};
 
-	(void)reader;
 	if (!read_finish(chat_member_text(p, body, SLICE("stopReason")), &event.finish))
 		return -EPROTO;
 	sink->event(sink, &event);
 	return 0;
 }
 
-/* The figures come behind the reason, and are the last event. */
-static int read_metadata(struct chat_reader *reader, const struct json_parser *p, json_ref body, struct chat_sink *sink)
+/* Of a document as event_stream_print() makes it. */
+static int read_event(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
 {
-	struct chat_event event = {.kind = CHAT_EVENT_END, .error = JSON_NONE};
-
-	reader->usage = read_usage(p, body);
-	sink->event(sink, &event);
-	return 0;
-}
-
-static int read_error(struct chat_reader *reader, const struct json_parser *p, json_ref body, struct chat_sink *sink)
-{
-	struct chat_event event = {.kind = CHAT_EVENT_ERROR, .error = body};
-
-	(void)reader;
-	(void)p;
-	sink->event(sink, &event);
-	return 0;
-}
-
-int bedrock_read_event(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
-{
-	static const struct {
-		struct slice name;
-		int (*read)(
-			struct chat_reader *reader, const struct json_parser *p, json_ref body, struct chat_sink *sink);
-	} events[] = {
-		{{"contentBlockDelta", 17}, read_block_delta},
-		{{"contentBlockStart", 17}, read_block_start},
-		{{"contentBlockStop", 16}, read_block_stop},
-		{{"messageStart", 12}, read_start},
-		{{"messageStop", 11}, read_message_stop},
-		{{"metadata", 8}, read_metadata},
-		{{"error", 5}, read_error},
-	};
-	json_ref first;
+	static const char *const known[] = {"contentBlockDelta", "contentBlockStart", "contentBlockStop",
+		"messageStart", "messageStop", "metadata", "error", NULL};
+	json_ref body = json_first(p, 0);
+	struct slice name = body == JSON_NONE ? SLICE_NONE : json_key(p, body);
 
 	if (json_type(p, 0) != JSON_OBJECT)
 		return -EPROTO;
-	first = json_first(p, 0);
-	for (size_t i = 0; first != JSON_NONE && i < sizeof(events) / sizeof(events[0]); i++)
-		if (slice_equal(json_key(p, first), events[i].name))
-			return json_type(p, first) == JSON_OBJECT ? events[i].read(reader, p, first, sink) : -EPROTO;
+	if (!json_is(p, body, JSON_OBJECT))
+		return slice_is_among(name, known) ? -EPROTO : 0;
+	if (slice_equal(name, SLICE("contentBlockDelta")))
+		return read_block_delta(reader, p, body, sink);
+	if (slice_equal(name, SLICE("contentBlockStart")))
+		return read_block_start(reader, p, body, sink);
+	if (slice_equal(name, SLICE("messageStop")))
+		return read_message_stop(p, body, sink);
+	if (slice_equal(name, SLICE("contentBlockStop"))) {
+		chat_end_call(reader, sink);
+		reader->signature_seen = false;
+		reader->text_ended = true;
+	} else if (slice_equal(name, SLICE("messageStart"))) {
+		chat_send_start(reader, sink, SLICE_NONE);
+	} else if (slice_equal(name, SLICE("metadata"))) {
+		/* The figures come behind the reason, and are the last event. */
+		reader->usage = read_usage(p, body);
+		sink->event(sink, &(struct chat_event){.kind = CHAT_EVENT_END, .error = JSON_NONE});
+	} else if (slice_equal(name, SLICE("error"))) {
+		sink->event(sink, &(struct chat_event){.kind = CHAT_EVENT_ERROR, .error = body});
+	}
 	return 0;
 }
 
@@ -366,6 +320,6 @@ const struct chat_dialect chat_bedrock = {
 	.name = "bedrock",
 	.has = CHAT_TOOLS | CHAT_FORCED_TOOLS | CHAT_VISION | CHAT_FILES | CHAT_JSON_SCHEMA | CHAT_PREFILL,
 	.write_request = bedrock_write_request,
-	.read_answer = bedrock_read_answer,
-	.read_event = bedrock_read_event,
+	.read_answer = read_answer,
+	.read_event = read_event,
 };

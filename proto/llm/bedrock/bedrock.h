@@ -1,4 +1,4 @@
-/* AWS Bedrock's dialect (Converse) over the form of a chat: the functions of its row, each in a file of its own. */
+/* AWS Bedrock's dialect (Converse) over the form of a chat: what its files share. */
 #ifndef PROTO_LLM_BEDROCK_BEDROCK_H
 #define PROTO_LLM_BEDROCK_BEDROCK_H
 
@@ -10,9 +10,5 @@ int bedrock_write_request(
 int bedrock_write_messages(struct chat *chat, struct text *t, struct api_problem *problem);
 /* `,{"cachePoint":...}`, where the part or tool before it asks for one. */
 void bedrock_write_cache_point(struct slice cache_control, struct text *t);
-
-int bedrock_read_answer(const struct json_parser *p, struct chat *chat, struct chat_answer *answer);
-/* Of a document as event_stream_print() makes it. */
-int bedrock_read_event(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink);
 
 #endif

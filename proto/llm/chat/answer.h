@@ -168,6 +168,8 @@ void chat_tell_finish(const struct chat_telling *t, enum chat_finish finish);
 /* For dialects of one choice and one open block; their readers clear signature_seen and arguments_seen for each. */
 void chat_tell_signature(struct chat_reader *reader, struct chat_sink *sink, struct slice piece);
 void chat_tell_arguments(struct chat_reader *reader, struct chat_sink *sink, struct slice piece);
+/* Ends the open call, if there is one. A call without arguments is one of an empty object. */
+void chat_end_call(struct chat_reader *reader, struct chat_sink *sink);
 
 /* Sends the start event of a stream with one choice, unless it has been sent. */
 void chat_send_start(struct chat_reader *reader, struct chat_sink *sink, struct slice id);

@@ -140,6 +140,13 @@ void chat_tell_arguments(struct chat_reader *reader, struct chat_sink *sink, str
 	sink->event(sink, &(struct chat_event){.kind = CHAT_EVENT_ARGUMENTS, .text = piece, .error = JSON_NONE});
 }
 
+void chat_end_call(struct chat_reader *reader, struct chat_sink *sink)
+{
+	if (reader->in_tool && !reader->arguments_seen)
+		chat_send_text(sink, CHAT_EVENT_ARGUMENTS, SLICE("{}"));
+	reader->in_tool = false;
+}
+
 void chat_send_start(struct chat_reader *reader, struct chat_sink *sink, struct slice id)
 {
 	if (reader->started)

@@ -1,28 +1,21 @@
 /* Answers in Cohere's dialect, whole and event by event, read into the form of a chat. */
 #include "proto/llm/cohere/cohere.h"
 
-bool cohere_finish(struct slice finish_reason, enum chat_finish *finish)
+/* False for what is no end of an answer but a failure: ERROR, TIMEOUT. */
+static bool cohere_finish(struct slice finish_reason, enum chat_finish *finish)
 {
-	static const struct {
-		struct slice reason;
-		enum chat_finish finish;
-	} table[] = {
-		{{"COMPLETE", 8}, CHAT_FINISH_STOP},
-		{{"STOP_SEQUENCE", 13}, CHAT_FINISH_STOP},
-		{{"MAX_TOKENS", 10}, CHAT_FINISH_LENGTH},
-		{{"TOOL_CALL", 9}, CHAT_FINISH_TOOLS},
-	};
-
-	*finish = finish_reason.data ? CHAT_FINISH_STOP : CHAT_FINISH_NONE;
-	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++)
-		if (slice_equal(finish_reason, table[i].reason))
-			*finish = table[i].finish;
+	if (slice_equal(finish_reason, SLICE("MAX_TOKENS")))
+		*finish = CHAT_FINISH_LENGTH;
+	else if (slice_equal(finish_reason, SLICE("TOOL_CALL")))
+		*finish = CHAT_FINISH_TOOLS;
+	else
+		*finish = finish_reason.data ? CHAT_FINISH_STOP : CHAT_FINISH_NONE;
 	return !slice_equal(finish_reason, SLICE("ERROR")) && !slice_equal(finish_reason, SLICE("TIMEOUT"));
 }
 
 /* What is billed is less than what was read, since the provider's own preamble is free; where it is not said, all is.
  */
-struct usage cohere_usage(const struct json_parser *p, json_ref usage)
+static struct usage cohere_usage(const struct json_parser *p, json_ref usage)
 {
 	static const struct slice kinds[] = {{"billed_units", 12}, {"tokens", 6}};
 
@@ -69,7 +62,7 @@ static int add_call(const struct json_parser *p, const struct adding *adding, js
 }
 
 /* The plan for its calls is the model's thinking, not its answer. */
-int cohere_read_answer(const struct json_parser *p, struct chat *chat, struct chat_answer *answer)
+static int cohere_read_answer(const struct json_parser *p, struct chat *chat, struct chat_answer *answer)
 {
 	json_ref message = json_member(p, 0, SLICE("message")), calls;
 	struct adding adding = {chat, answer};
@@ -91,29 +84,10 @@ int cohere_read_answer(const struct json_parser *p, struct chat *chat, struct ch
 
 /* ---- streams ------------------------------------------------------------------------------------------------ */
 
-static int read_start(struct chat_reader *reader, const struct json_parser *p, json_ref delta, struct chat_sink *sink)
+static void read_content(const struct json_parser *p, json_ref content, struct chat_sink *sink)
 {
-	(void)delta;
-	chat_send_start(reader, sink, chat_member_text(p, 0, SLICE("id")));
-	return 0;
-}
-
-static int read_content(
-	struct chat_reader *reader, const struct json_parser *p, json_ref message, struct chat_sink *sink)
-{
-	json_ref content = json_member(p, message, SLICE("content"));
-
-	(void)reader;
 	chat_send_text(sink, CHAT_EVENT_THINKING, chat_member_text(p, content, SLICE("thinking")));
 	chat_send_text(sink, CHAT_EVENT_TEXT, chat_member_text(p, content, SLICE("text")));
-	return 0;
-}
-
-static int read_plan(struct chat_reader *reader, const struct json_parser *p, json_ref message, struct chat_sink *sink)
-{
-	(void)reader;
-	chat_send_text(sink, CHAT_EVENT_THINKING, chat_member_text(p, message, SLICE("tool_plan")));
-	return 0;
 }
 
 static void read_arguments(
@@ -143,26 +117,6 @@ static int read_call(struct chat_reader *reader, const struct json_parser *p, js
 	return 0;
 }
 
-static int read_call_piece(
-	struct chat_reader *reader, const struct json_parser *p, json_ref message, struct chat_sink *sink)
-{
-	if (!reader->in_tool)
-		return -EPROTO;
-	read_arguments(reader, p, json_member(p, message, SLICE("tool_calls")), sink);
-	return 0;
-}
-
-static int read_call_end(
-	struct chat_reader *reader, const struct json_parser *p, json_ref message, struct chat_sink *sink)
-{
-	(void)p;
-	(void)message;
-	if (reader->in_tool && !reader->arguments_seen)
-		chat_send_text(sink, CHAT_EVENT_ARGUMENTS, SLICE("{}"));
-	reader->in_tool = false;
-	return 0;
-}
-
 static int read_end(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
 {
 	json_ref delta = json_member(p, 0, SLICE("delta")), usage = json_member(p, delta, SLICE("usage"));
@@ -182,34 +136,31 @@ static int read_end(struct chat_reader *reader, const struct json_parser *p, str
 	return 0;
 }
 
-int cohere_read_event(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
+static int cohere_read_event(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
 {
-	static const struct {
-		struct slice type;
-		int (*read)(struct chat_reader *reader, const struct json_parser *p, json_ref message,
-			struct chat_sink *sink);
-	} types[] = {
-		{{"content-delta", 13}, read_content},
-		{{"content-start", 13}, read_content},
-		{{"message-start", 13}, read_start},
-		{{"tool-plan-delta", 15}, read_plan},
-		{{"tool-call-start", 15}, read_call},
-		{{"tool-call-delta", 15}, read_call_piece},
-		{{"tool-call-end", 13}, read_call_end},
-	};
 	struct slice type = chat_member_text(p, 0, SLICE("type"));
-	json_ref delta = json_member(p, 0, SLICE("delta"));
-	struct chat_event event = {.kind = CHAT_EVENT_ERROR, .error = 0};
+	json_ref message = json_member(p, json_member(p, 0, SLICE("delta")), SLICE("message"));
 
 	if (json_type(p, 0) != JSON_OBJECT)
 		return -EPROTO;
-	if (slice_equal(type, SLICE("message-end")))
+	if (slice_equal(type, SLICE("content-delta")) || slice_equal(type, SLICE("content-start")))
+		read_content(p, json_member(p, message, SLICE("content")), sink);
+	else if (slice_equal(type, SLICE("message-start")))
+		chat_send_start(reader, sink, chat_member_text(p, 0, SLICE("id")));
+	else if (slice_equal(type, SLICE("message-end")))
 		return read_end(reader, p, sink);
-	for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
-		if (slice_equal(type, types[i].type))
-			return types[i].read(reader, p, json_member(p, delta, SLICE("message")), sink);
-	if (!type.data && chat_given(p, json_member(p, 0, SLICE("message"))))
-		sink->event(sink, &event); /* an error's body in the midst of a stream */
+	else if (slice_equal(type, SLICE("tool-plan-delta")))
+		chat_send_text(sink, CHAT_EVENT_THINKING, chat_member_text(p, message, SLICE("tool_plan")));
+	else if (slice_equal(type, SLICE("tool-call-start")))
+		return read_call(reader, p, message, sink);
+	else if (slice_equal(type, SLICE("tool-call-delta")) && !reader->in_tool)
+		return -EPROTO;
+	else if (slice_equal(type, SLICE("tool-call-delta")))
+		read_arguments(reader, p, json_member(p, message, SLICE("tool_calls")), sink);
+	else if (slice_equal(type, SLICE("tool-call-end")))
+		chat_end_call(reader, sink);
+	else if (!type.data && chat_given(p, json_member(p, 0, SLICE("message")))) /* an error's body, mid-stream */
+		sink->event(sink, &(struct chat_event){.kind = CHAT_EVENT_ERROR, .error = 0});
 	return 0;
 }
 

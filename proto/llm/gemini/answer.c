@@ -142,19 +142,6 @@ static int tell_candidate(const struct chat_telling *t, json_ref candidate)
 	return 0;
 }
 
-static int tell_candidates(
-	struct chat_reader *reader, const struct json_parser *p, struct chat_choices *choices, struct chat_sink *sink)
-{
-	int err = 0;
-
-	for (json_ref c = chat_next_choice(p, choices); c != JSON_NONE && !err; c = chat_next_choice(p, choices)) {
-		const struct chat_telling t = {p, sink, reader, choices->number};
-
-		err = tell_candidate(&t, c);
-	}
-	return err;
-}
-
 /* A stream has no end marker: the event with the last reason of as many choices as were asked for is its last one. */
 static void tell_end(const struct chat_reader *reader, struct chat_sink *sink)
 {
@@ -179,13 +166,14 @@ int gemini_read_event(struct chat_reader *reader, const struct json_parser *p, s
 		return 0;
 	}
 	gemini_read_usage(p, &reader->usage); /* cumulative: the last one counts */
-	if (choices.at != JSON_NONE) {
-		err = tell_candidates(reader, p, &choices, sink);
-	} else if (gemini_is_blocked(p)) { /* whatever was asked for: there is one answer, which is none */
+	if (choices.at == JSON_NONE && gemini_is_blocked(p)) {
+		/* Whatever was asked for: there is one answer, which is none. */
 		chat_tell_start(&first, SLICE("responseId"));
 		chat_tell_finish(&first, CHAT_FINISH_FILTER);
 		reader->asked = 1;
 	}
+	for (json_ref c = chat_next_choice(p, &choices); c != JSON_NONE && !err; c = chat_next_choice(p, &choices))
+		err = tell_candidate(&(struct chat_telling){p, sink, reader, choices.number}, c);
 	if (!err)
 		tell_end(reader, sink);
 	return err;
