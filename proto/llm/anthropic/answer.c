@@ -5,39 +5,30 @@
 static int read_block(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref block)
 {
 	struct slice type = chat_member_text(p, block, SLICE("type"));
-	struct slice text = chat_member_text(p, block, SLICE("text"));
-	enum chat_part_kind kind = CHAT_TEXT;
-	struct chat_part *part;
+	struct chat_part part = {.kind = CHAT_TEXT,
+		.text = chat_member_text(p, block, SLICE("text")),
+		.signature = chat_member_text(p, block, SLICE("signature"))};
 
 	if (slice_equal(type, SLICE("text"))) {
-		if (!text.size)
+		if (!part.text.size)
 			return 0;
 	} else if (slice_equal(type, SLICE("thinking"))) {
-		kind = CHAT_THINKING;
-		text = chat_member_text(p, block, SLICE("thinking"));
+		part.kind = CHAT_THINKING;
+		part.text = chat_member_text(p, block, SLICE("thinking"));
 	} else if (slice_equal(type, SLICE("redacted_thinking"))) {
-		kind = CHAT_REDACTED_THINKING;
-		text = chat_member_text(p, block, SLICE("data"));
+		part.kind = CHAT_REDACTED_THINKING;
+		part.text = chat_member_text(p, block, SLICE("data"));
 	} else if (slice_equal(type, SLICE("tool_use"))) {
-		kind = CHAT_TOOL_CALL;
+		part.kind = CHAT_TOOL_CALL;
+		part.id = chat_member_text(p, block, SLICE("id"));
+		part.name = chat_member_text(p, block, SLICE("name"));
+		part.arguments = chat_member_json(p, block, SLICE("input"));
 	} else {
 		return 0; /* what the gateway asks for has no other block */
 	}
-	part = chat_add_part(chat, &answer->parts, kind);
-	if (!part)
-		return chat->err;
-	part->text = text.data ? text : SLICE("");
-	part->signature = chat_member_text(p, block, SLICE("signature"));
-	answer->output_bytes += text.size;
-	if (kind != CHAT_TOOL_CALL)
-		return 0;
-	part->id = chat_member_text(p, block, SLICE("id"));
-	part->name = chat_member_text(p, block, SLICE("name"));
-	part->arguments = chat_member_json(p, block, SLICE("input"));
-	if (!part->arguments.data)
-		part->arguments = SLICE("{}");
-	answer->output_bytes += part->name.size + part->arguments.size;
-	return part->name.size ? 0 : -EPROTO;
+	if (!part.text.data)
+		part.text = SLICE("");
+	return chat_add_output(chat, answer, &part);
 }
 
 int anthropic_read_answer(const struct json_parser *p, struct chat *chat, struct chat_answer *answer)

@@ -1,7 +1,6 @@
 /* Answers in Bedrock's dialect, whole and event by event, read into the form of a chat; and the dialect's row. */
 #include "proto/llm/bedrock/bedrock.h"
 
-#include "core/arena_text.h"
 #include "proto/llm/openai/openai.h"
 
 static uint32_t read_written_for_an_hour(const struct json_parser *p, json_ref usage, uint64_t written)
@@ -75,19 +74,6 @@ static bool read_finish(struct slice reason, enum chat_finish *finish)
 
 /* ---- citations ---------------------------------------------------------------------------------------------- */
 
-/* The texts of a list as one. NULL data: memory is out. */
-static struct slice join_texts(const struct json_parser *p, json_ref list, struct arena *arena)
-{
-	struct text joined;
-
-	if (chat_first(p, list) == JSON_NONE)
-		return SLICE("");
-	joined = arena_text(arena, json_raw(p, list).size);
-	for (json_ref v = json_first(p, list); v != JSON_NONE; v = json_next(p, v))
-		text_add(&joined, chat_member_text(p, v, SLICE("text")));
-	return text_or(&joined, SLICE_NONE);
-}
-
 /* 1; 0: its kind of location is unknown; -ENOMEM. A document has no title: the provider knows only its number. */
 static int read_citation(const struct json_parser *p, json_ref value, struct arena *arena, struct chat_citation *c)
 {
@@ -108,7 +94,7 @@ static int read_citation(const struct json_parser *p, json_ref value, struct are
 			continue;
 		*c = (struct chat_citation){.source = locations[i].source,
 			.address = chat_member_text(p, value, SLICE("source")),
-			.quote = join_texts(p, json_member(p, value, SLICE("sourceContent")), arena)};
+			.quote = chat_join_texts(p, json_member(p, value, SLICE("sourceContent")), "", arena)};
 		if (c->source == CHAT_SOURCE_SEARCH_RESULT)
 			c->title = chat_member_text(p, value, SLICE("title"));
 		(void)openai_read_figure(p, at, locations[i].number, &c->number);
@@ -123,40 +109,31 @@ static int read_citation(const struct json_parser *p, json_ref value, struct are
 
 static int add_call(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref call)
 {
-	struct chat_part *part = chat_add_part(chat, &answer->parts, CHAT_TOOL_CALL);
 	json_ref input = json_member(p, call, SLICE("input"));
+	const struct chat_part part = {.kind = CHAT_TOOL_CALL,
+		.id = chat_member_text(p, call, SLICE("toolUseId")),
+		.name = chat_member_text(p, call, SLICE("name")),
+		.arguments = json_is(p, input, JSON_OBJECT) ? json_raw(p, input) : SLICE_NONE};
 
-	if (!part)
-		return chat->err;
-	part->id = chat_member_text(p, call, SLICE("toolUseId"));
-	part->name = chat_member_text(p, call, SLICE("name"));
-	part->arguments = input != JSON_NONE && json_type(p, input) == JSON_OBJECT ? json_raw(p, input) : SLICE("{}");
-	answer->output_bytes += part->name.size + part->arguments.size;
-	return part->name.size ? 0 : -EPROTO;
+	return chat_add_output(chat, answer, &part);
 }
 
 static int add_reasoning(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref reasoning)
 {
 	json_ref said = json_member(p, reasoning, SLICE("reasoningText"));
 	struct slice text = chat_member_text(p, said, SLICE("text"));
-	struct slice signature = chat_member_text(p, said, SLICE("signature"));
+	struct slice redacted = chat_member_text(p, reasoning, SLICE("redactedContent"));
+	const struct chat_part thought = {.kind = CHAT_THINKING,
+		.text = text.data ? text : SLICE(""),
+		.signature = chat_member_text(p, said, SLICE("signature"))};
+	int err = text.size || thought.signature.size ? chat_add_output(chat, answer, &thought) : 0;
 
-	if (text.size || signature.size) {
-		struct chat_part *part = chat_add_part(chat, &answer->parts, CHAT_THINKING);
-
-		if (!part)
-			return chat->err;
-		part->text = text.data ? text : SLICE("");
-		part->signature = signature;
-		answer->output_bytes += text.size;
-	}
-	return chat_add_text(
-		chat, answer, CHAT_REDACTED_THINKING, chat_member_text(p, reasoning, SLICE("redactedContent")));
+	return err ? err : chat_add_text(chat, answer, CHAT_REDACTED_THINKING, redacted);
 }
 
 static int add_cited(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref cited)
 {
-	struct slice text = join_texts(p, json_member(p, cited, SLICE("content")), chat->arena);
+	struct slice text = chat_join_texts(p, json_member(p, cited, SLICE("content")), "", chat->arena);
 	json_ref list = json_member(p, cited, SLICE("citations"));
 	int err = text.data ? chat_add_text(chat, answer, CHAT_TEXT, text) : -ENOMEM;
 

@@ -38,6 +38,9 @@ struct chat_answer *chat_add_choice(struct chat *chat, struct chat_answer *last)
 /* Appends a part of that kind and counts its bytes; an empty text is skipped. 0; -ENOMEM, -E2BIG. */
 int chat_add_text(struct chat *chat, struct chat_answer *answer, enum chat_part_kind kind, struct slice text);
 
+/* The same for a copy of a part, even an empty one. A call without arguments gets {}; -EPROTO: it has no name. */
+int chat_add_output(struct chat *chat, struct chat_answer *answer, const struct chat_part *output);
+
 /* An image counts as this many output bytes: those of the 1,290 tokens that Gemini bills for one. */
 enum { CHAT_IMAGE_OUTPUT_BYTES = 1290 * USAGE_BYTES_PER_TOKEN };
 

@@ -1,6 +1,7 @@
 /* The form of a chat: building it, what it needs, and what dialects share. */
 #include "proto/llm/chat/chat.h"
 
+#include "core/arena_text.h"
 #include "proto/json/error.h"
 
 #include <errno.h>
@@ -82,6 +83,20 @@ int chat_add_text(struct chat *chat, struct chat_answer *answer, enum chat_part_
 	part->text = text;
 	answer->output_bytes += text.size;
 	return 0;
+}
+
+int chat_add_output(struct chat *chat, struct chat_answer *answer, const struct chat_part *output)
+{
+	struct chat_part *part = chat_add_part(chat, &answer->parts, output->kind);
+	bool is_call = output->kind == CHAT_TOOL_CALL;
+
+	if (!part)
+		return chat->err;
+	*part = *output;
+	if (is_call && !part->arguments.size)
+		part->arguments = SLICE("{}");
+	answer->output_bytes += part->text.size + part->name.size + part->arguments.size;
+	return is_call && !part->name.size ? -EPROTO : 0;
 }
 
 int chat_add_image(struct chat *chat, struct chat_answer *answer, const struct chat_part *image)
@@ -304,6 +319,20 @@ struct slice chat_member_json(const struct json_parser *p, json_ref object, stru
 	json_ref value = json_member(p, object, key);
 
 	return chat_given(p, value) ? json_raw(p, value) : slice_of(NULL, 0);
+}
+
+struct slice chat_join_texts(const struct json_parser *p, json_ref list, const char *separator, struct arena *arena)
+{
+	struct text joined;
+
+	if (chat_first(p, list) == JSON_NONE)
+		return SLICE("");
+	joined = arena_text(arena, json_raw(p, list).size);
+	for (json_ref v = json_first(p, list); v != JSON_NONE; v = json_next(p, v)) {
+		text_string(&joined, joined.size ? separator : "");
+		text_add(&joined, chat_member_text(p, v, SLICE("text")));
+	}
+	return text_or(&joined, SLICE_NONE);
 }
 
 struct slice chat_budget_effort(int64_t tokens)

@@ -206,6 +206,8 @@ struct slice chat_member_json(const struct json_parser *p, json_ref object, stru
 bool chat_given(const struct json_parser *p, json_ref value);         /* neither absent nor null */
 json_ref chat_first(const struct json_parser *p, json_ref container); /* also of what is absent: JSON_NONE */
 bool chat_is_true(const struct json_parser *p, json_ref value);
+/* The `text` of each element of a list, as one. The separator has two bytes at most. NULL data: memory is out. */
+struct slice chat_join_texts(const struct json_parser *p, json_ref list, const char *separator, struct arena *arena);
 
 /* The knob that a client calls so; CHAT_KNOBS: none. */
 enum chat_knob chat_knob_of(struct slice name);

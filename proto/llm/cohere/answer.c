@@ -33,39 +33,22 @@ static struct usage cohere_usage(const struct json_parser *p, json_ref usage)
 
 /* ---- whole answers ------------------------------------------------------------------------------------------ */
 
-struct adding {
-	struct chat *chat;
-	struct chat_answer *answer;
-};
-
-static int add_text(void *context, enum chat_part_kind kind, struct slice text)
-{
-	const struct adding *adding = context;
-
-	return chat_add_text(adding->chat, adding->answer, kind, text);
-}
-
-static int add_call(const struct json_parser *p, const struct adding *adding, json_ref value)
+static int add_call(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref value)
 {
 	json_ref function = json_member(p, value, SLICE("function"));
-	struct chat_part *part = chat_add_part(adding->chat, &adding->answer->parts, CHAT_TOOL_CALL);
+	const struct chat_part call = {.kind = CHAT_TOOL_CALL,
+		.id = chat_member_text(p, value, SLICE("id")),
+		.name = chat_member_text(p, function, SLICE("name")),
+		.arguments = chat_openai_arguments(p, function)};
 
-	if (!part)
-		return adding->chat->err;
-	part->id = chat_member_text(p, value, SLICE("id"));
-	part->name = chat_member_text(p, function, SLICE("name"));
-	part->arguments = chat_openai_arguments(p, function);
-	if (!part->arguments.size)
-		part->arguments = SLICE("{}");
-	adding->answer->output_bytes += part->name.size + part->arguments.size;
-	return part->name.size ? 0 : -EPROTO;
+	return chat_add_output(chat, answer, &call);
 }
 
 /* The plan for its calls is the model's thinking, not its answer. */
 static int cohere_read_answer(const struct json_parser *p, struct chat *chat, struct chat_answer *answer)
 {
 	json_ref message = json_member(p, 0, SLICE("message")), calls;
-	struct adding adding = {chat, answer};
+	struct chat_adding adding = {chat, answer};
 	int err;
 
 	*answer = (struct chat_answer){
@@ -73,12 +56,13 @@ static int cohere_read_answer(const struct json_parser *p, struct chat *chat, st
 	if (message == JSON_NONE || json_type(p, message) != JSON_OBJECT ||
 		!cohere_finish(chat_member_text(p, 0, SLICE("finish_reason")), &answer->finish))
 		return -EPROTO;
-	err = add_text(&adding, CHAT_THINKING, chat_member_text(p, message, SLICE("tool_plan")));
+	err = chat_add_text(chat, answer, CHAT_THINKING, chat_member_text(p, message, SLICE("tool_plan")));
 	if (!err)
-		err = chat_openai_each_text(p, json_member(p, message, SLICE("content")), add_text, &adding);
+		err = chat_openai_each_text(
+			p, json_member(p, message, SLICE("content")), chat_openai_add_text, &adding);
 	calls = json_member(p, message, SLICE("tool_calls"));
 	for (json_ref c = chat_first(p, calls); c != JSON_NONE && !err; c = json_next(p, c))
-		err = add_call(p, &adding, c);
+		err = add_call(p, chat, answer, c);
 	return err;
 }
 

@@ -107,6 +107,14 @@ void chat_openai_write_page(struct text *t, const struct chat_citation *citation
 void chat_openai_write_annotation(struct text *t, const struct chat_citation *citation);
 void chat_openai_write_annotations(struct text *t, const struct chat_parts *parts); /* the member, if there are any */
 
+/* Visitors for the walks over texts and citations, which add what they get to an answer. This is their context. */
+struct chat_adding {
+	struct chat *chat;
+	struct chat_answer *answer;
+};
+chat_openai_tell chat_openai_add_text;
+chat_openai_cite chat_openai_add_citation;
+
 /* `,"images":[...]` of the parts; nothing when there are none. In a request, only generated ones count. */
 void chat_openai_write_images(struct text *t, const struct chat_parts *parts, bool only_generated);
 

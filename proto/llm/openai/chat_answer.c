@@ -41,56 +41,44 @@ struct slice chat_openai_arguments(const struct json_parser *p, json_ref functio
 static int read_call(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref value)
 {
 	json_ref function = json_member(p, value, SLICE("function"));
-	struct chat_part *part = chat_add_part(chat, &answer->parts, CHAT_TOOL_CALL);
+	const struct chat_part call = {.kind = CHAT_TOOL_CALL,
+		.id = chat_member_text(p, value, SLICE("id")),
+		.name = chat_member_text(p, function, SLICE("name")),
+		.arguments = chat_openai_arguments(p, function),
+		.signature = chat_openai_read_signature(p, value)};
 
-	if (!part)
-		return chat->err;
-	part->id = chat_member_text(p, value, SLICE("id"));
-	part->name = chat_member_text(p, function, SLICE("name"));
-	part->arguments = chat_openai_arguments(p, function);
-	part->signature = chat_openai_read_signature(p, value);
-	if (!part->name.size)
-		return -EPROTO;
-	if (!part->arguments.size)
-		part->arguments = SLICE("{}");
-	answer->output_bytes += part->name.size + part->arguments.size;
-	return 0;
+	return call.name.size ? chat_add_output(chat, answer, &call) : -EPROTO;
 }
 
-struct adding {
-	struct chat *chat;
-	struct chat_answer *answer;
-};
-
-static int add_piece(void *context, enum chat_part_kind kind, struct slice text)
+int chat_openai_add_text(void *context, enum chat_part_kind kind, struct slice text)
 {
-	struct adding *adding = context;
+	struct chat_adding *adding = context;
 
 	return chat_add_text(adding->chat, adding->answer, kind, text);
 }
 
-static int add_citation(void *context, const struct chat_citation *citation)
+int chat_openai_add_citation(void *context, const struct chat_citation *citation)
 {
-	struct adding *adding = context;
+	struct chat_adding *adding = context;
 
 	return chat_add_citation(adding->chat, adding->answer, citation);
 }
 
 /* Of the text that was read last. Who sends both lists has the same sources in them. */
-static int read_citations(const struct json_parser *p, struct adding *adding, json_ref message)
+static int read_citations(const struct json_parser *p, struct chat_adding *adding, json_ref message)
 {
 	json_ref annotations = json_member(p, message, SLICE("annotations"));
 	struct source_marks *marks;
 
 	if (chat_first(p, annotations) != JSON_NONE)
-		return chat_openai_each_annotation(p, annotations, add_citation, adding);
+		return chat_openai_each_annotation(p, annotations, chat_openai_add_citation, adding);
 	if (json_member(p, 0, SLICE("citations")) == JSON_NONE || !adding->answer->parts.last)
 		return 0;
 	marks = chat_openai_open_marks(adding->chat->arena);
 	if (!marks)
 		return -ENOMEM;
 	chat_openai_find_marks(marks, adding->answer->parts.last->text);
-	return chat_openai_each_source(p, marks, add_citation, adding);
+	return chat_openai_each_source(p, marks, chat_openai_add_citation, adding);
 }
 
 bool chat_openai_read_image(const struct json_parser *p, json_ref value, struct chat_part *image)
@@ -115,7 +103,7 @@ static int read_message(const struct json_parser *p, struct chat *chat, struct c
 {
 	struct slice thinking = chat_member_text(p, message, SLICE("reasoning_content"));
 	json_ref calls = json_member(p, message, SLICE("tool_calls"));
-	struct adding adding = {chat, answer};
+	struct chat_adding adding = {chat, answer};
 	int err;
 
 	if (!thinking.data)
@@ -124,7 +112,8 @@ static int read_message(const struct json_parser *p, struct chat *chat, struct c
 	if (!err)
 		err = chat_openai_read_details(p, chat, answer, json_member(p, message, SLICE("reasoning_details")));
 	if (!err)
-		err = chat_openai_each_text(p, json_member(p, message, SLICE("content")), add_piece, &adding);
+		err = chat_openai_each_text(
+			p, json_member(p, message, SLICE("content")), chat_openai_add_text, &adding);
 	if (!err)
 		err = read_citations(p, &adding, message);
 	if (!err)

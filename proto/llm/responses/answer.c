@@ -9,62 +9,34 @@
 
 /* ---- reading ------------------------------------------------------------------------------------------------ */
 
-static int add_part(struct chat *chat, struct chat_answer *answer, enum chat_part_kind kind, struct slice text,
-	struct chat_part **part)
-{
-	*part = chat_add_part(chat, &answer->parts, kind);
-	if (!*part)
-		return chat->err;
-	(*part)->text = text.data ? text : SLICE("");
-	answer->output_bytes += text.size;
-	return 0;
-}
-
-static int read_annotations(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref list)
-{
-	struct chat_citation citation;
-	int err = 0;
-
-	for (json_ref v = chat_first(p, list); v != JSON_NONE && !err; v = json_next(p, v))
-		if (chat_openai_read_annotation(p, v, &citation))
-			err = chat_add_citation(chat, answer, &citation);
-	return err;
-}
-
 static int read_message(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref item)
 {
 	json_ref content = json_member(p, item, SLICE("content"));
-	struct slice text, refusal;
-	struct chat_part *part;
+	struct chat_adding adding = {chat, answer};
 	int err = 0;
 
 	for (json_ref v = chat_first(p, content); v != JSON_NONE && !err; v = json_next(p, v)) {
-		text = chat_member_text(p, v, SLICE("text"));
-		refusal = chat_member_text(p, v, SLICE("refusal"));
+		struct slice text = chat_member_text(p, v, SLICE("text"));
+		json_ref annotations = json_member(p, v, SLICE("annotations"));
+
 		if (text.size)
-			err = add_part(chat, answer, CHAT_TEXT, text, &part);
-		else if (refusal.size)
-			err = add_part(chat, answer, CHAT_REFUSAL, refusal, &part);
+			err = chat_add_text(chat, answer, CHAT_TEXT, text);
+		else
+			err = chat_add_text(chat, answer, CHAT_REFUSAL, chat_member_text(p, v, SLICE("refusal")));
 		if (!err)
-			err = read_annotations(p, chat, answer, json_member(p, v, SLICE("annotations")));
+			err = chat_openai_each_annotation(p, annotations, chat_openai_add_citation, &adding);
 	}
 	return err;
 }
 
 static int read_call(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref item)
 {
-	struct chat_part *part;
-	int err = add_part(chat, answer, CHAT_TOOL_CALL, slice_of(NULL, 0), &part);
+	const struct chat_part call = {.kind = CHAT_TOOL_CALL,
+		.id = chat_member_text(p, item, SLICE("call_id")),
+		.name = chat_member_text(p, item, SLICE("name")),
+		.arguments = chat_openai_arguments(p, item)};
 
-	if (err)
-		return err;
-	part->id = chat_member_text(p, item, SLICE("call_id"));
-	part->name = chat_member_text(p, item, SLICE("name"));
-	part->arguments = chat_openai_arguments(p, item);
-	if (!part->arguments.size)
-		part->arguments = SLICE("{}");
-	answer->output_bytes += part->name.size + part->arguments.size;
-	return part->name.size ? 0 : -EPROTO;
+	return chat_add_output(chat, answer, &call);
 }
 
 struct slice responses_signature(const struct json_parser *p, json_ref item, struct arena *arena)
@@ -78,44 +50,24 @@ struct slice responses_signature(const struct json_parser *p, json_ref item, str
 	return sealed.size ? arena_join_padded(arena, pieces, sizeof(pieces) / sizeof(pieces[0])) : SLICE("");
 }
 
-/* The texts of a reasoning item as paragraphs. NULL data: memory is out. */
-static struct slice join_thoughts(const struct json_parser *p, json_ref item, struct arena *arena)
-{
-	json_ref list = json_member(p, item, SLICE("summary"));
-	struct text joined;
-
-	if (chat_first(p, list) == JSON_NONE)
-		list = json_member(p, item, SLICE("content"));
-	if (chat_first(p, list) == JSON_NONE)
-		return SLICE("");
-	joined = arena_text(arena, json_raw(p, list).size);
-	for (json_ref v = json_first(p, list); v != JSON_NONE; v = json_next(p, v)) {
-		if (joined.size)
-			text_literal(&joined, "\n\n");
-		text_add(&joined, chat_member_text(p, v, SLICE("text")));
-	}
-	return text_or(&joined, SLICE_NONE);
-}
-
 static int read_reasoning(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref item)
 {
-	struct slice sealed = chat_member_text(p, item, SLICE("encrypted_content")), text, signature;
-	struct chat_part *part;
-	int err;
+	struct slice sealed = chat_member_text(p, item, SLICE("encrypted_content"));
+	json_ref paragraphs = json_member(p, item, SLICE("summary"));
+	struct chat_part part = {.kind = CHAT_THINKING};
 
-	if (slice_starts_with(sealed, RESPONSES_REDACTED_MARK))
-		return add_part(
-			chat, answer, CHAT_REDACTED_THINKING, slice_after(sealed, RESPONSES_REDACTED_MARK.size), &part);
-	text = join_thoughts(p, item, chat->arena);
-	signature = responses_signature(p, item, chat->arena);
-	if (!text.data || !signature.data)
+	if (slice_starts_with(sealed, RESPONSES_REDACTED_MARK)) {
+		part.kind = CHAT_REDACTED_THINKING;
+		part.text = slice_after(sealed, RESPONSES_REDACTED_MARK.size);
+		return chat_add_output(chat, answer, &part);
+	}
+	if (chat_first(p, paragraphs) == JSON_NONE)
+		paragraphs = json_member(p, item, SLICE("content"));
+	part.text = chat_join_texts(p, paragraphs, "\n\n", chat->arena);
+	part.signature = responses_signature(p, item, chat->arena);
+	if (!part.text.data || !part.signature.data)
 		return -ENOMEM;
-	if (!text.size && !signature.size)
-		return 0;
-	err = add_part(chat, answer, CHAT_THINKING, text, &part);
-	if (part)
-		part->signature = signature;
-	return err;
+	return part.text.size || part.signature.size ? chat_add_output(chat, answer, &part) : 0;
 }
 
 bool responses_read_image(const struct json_parser *p, json_ref item, struct chat_part *image)

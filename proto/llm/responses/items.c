@@ -236,24 +236,14 @@ static int read_call_output(struct chat_reading *r, json_ref item)
 /* The summary's texts as one; the usual single one is not copied. */
 static int join_summary(struct chat_reading *r, json_ref summary, struct slice *text)
 {
-	struct text joined = {0};
-	size_t size = 0;
-	unsigned count = 0;
+	json_ref first = chat_first(r->p, summary);
 
-	*text = SLICE("");
-	for (json_ref v = chat_first(r->p, summary); v != JSON_NONE; v = json_next(r->p, v), count++) {
-		*text = chat_member_text(r->p, v, SLICE("text"));
-		size += text->size;
-	}
-	if (count < 2)
+	if (first != JSON_NONE && json_next(r->p, first) == JSON_NONE) {
+		*text = chat_member_text(r->p, first, SLICE("text"));
 		return 0;
-	joined = text_over(arena_alloc(r->chat->arena, size), size);
-	if (!joined.data)
-		return -ENOMEM;
-	for (json_ref v = json_first(r->p, summary); v != JSON_NONE; v = json_next(r->p, v))
-		text_add(&joined, chat_member_text(r->p, v, SLICE("text")));
-	*text = text_slice(&joined);
-	return 0;
+	}
+	*text = chat_join_texts(r->p, summary, "", r->chat->arena);
+	return text->data ? 0 : -ENOMEM;
 }
 
 /* Only seals that this gateway marked can go back to a provider. Some models want unsealed thoughts back as well. */
