@@ -187,18 +187,12 @@ static int read_block(struct chat_reading *r, struct chat_parts *parts, json_ref
 /* A string or blocks. Results hold blocks of their own, but no results, so this nests once. */
 static int read_content(struct chat_reading *r, struct chat_parts *parts, json_ref content, bool nested)
 {
-	struct chat_part *part;
 	int err = 0;
 
 	if (!chat_given(r->p, content))
 		return 0;
-	if (json_type(r->p, content) == JSON_STRING) {
-		part = chat_add_part(r->chat, parts, CHAT_TEXT);
-		if (!part)
-			return r->chat->err;
-		part->text = chat_keep_escaped(&part->escaped, r->p, content);
-		return 0;
-	}
+	if (json_type(r->p, content) == JSON_STRING)
+		return chat_read_string(r, parts, CHAT_TEXT, content);
 	if (json_type(r->p, content) != JSON_ARRAY)
 		return chat_read_refuse(r, CHAT_MISTYPED,
 			SLICE("A message's content has to be a string or an array of blocks."), SLICE("messages"));
@@ -381,12 +375,6 @@ static const struct chat_field fields[] = {
 	{.name = "x-fallback-chain"},
 };
 
-static int drop_field(struct chat_reading *r, json_ref value)
-{
-	chat_drop(r->chat, json_key(r->p, value));
-	return 0;
-}
-
 int anthropic_read_request(const struct json_parser *p, struct chat *chat, struct api_problem *problem)
 {
 	struct chat_reading r = {.p = p, .chat = chat, .problem = problem};
@@ -399,7 +387,7 @@ int anthropic_read_request(const struct json_parser *p, struct chat *chat, struc
 	if (!err && chat_given(p, tools))
 		err = chat_read_tools(&r, tools, read_listed_tool);
 	if (!err)
-		err = chat_read_fields(&r, fields, sizeof(fields) / sizeof(fields[0]), drop_field);
+		err = chat_read_fields(&r, 0, fields, sizeof(fields) / sizeof(fields[0]), NULL);
 	if (!err)
 		err = chat_settle_tools(chat);
 	return chat_read_end(&r, err, SLICE("messages"));

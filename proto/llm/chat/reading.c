@@ -22,16 +22,22 @@ int chat_read_field(struct chat_reading *r, const struct chat_field *field, json
 	return field->read ? field->read(r, value) : 0;
 }
 
-int chat_read_fields(struct chat_reading *r, const struct chat_field *fields, size_t count, chat_read_value *rest)
+int chat_read_fields(
+	struct chat_reading *r, json_ref object, const struct chat_field *fields, size_t count, chat_read_value *rest)
 {
 	const struct chat_field *field;
 	int err = 0;
 
-	for (json_ref m = json_first(r->p, 0); m != JSON_NONE && !err; m = json_next(r->p, m)) {
+	for (json_ref m = chat_first(r->p, object); m != JSON_NONE && !err; m = json_next(r->p, m)) {
 		if (json_type(r->p, m) == JSON_NULL)
 			continue;
 		field = chat_find_field(fields, count, json_key(r->p, m));
-		err = field ? chat_read_field(r, field, m) : rest(r, m);
+		if (field)
+			err = chat_read_field(r, field, m);
+		else if (rest)
+			err = rest(r, m);
+		else
+			chat_drop(r->chat, json_key(r->p, m));
 	}
 	return err;
 }
@@ -41,6 +47,26 @@ int chat_read_end(struct chat_reading *r, int err, struct slice param)
 	if (err != -E2BIG)
 		return err;
 	return chat_read_refuse(r, CHAT_INVALID, SLICE("The conversation has too many parts to be translated."), param);
+}
+
+int chat_read_string(struct chat_reading *r, struct chat_parts *parts, enum chat_part_kind kind, json_ref string)
+{
+	struct chat_part *part = chat_add_part(r->chat, parts, kind);
+
+	if (!part)
+		return r->chat->err;
+	part->text = chat_keep_escaped(&part->escaped, r->p, string);
+	return 0;
+}
+
+int chat_read_plain(struct chat_reading *r, struct chat_parts *parts, enum chat_part_kind kind, struct slice text)
+{
+	struct chat_part *part = chat_add_part(r->chat, parts, kind);
+
+	if (!part)
+		return r->chat->err;
+	part->text = text;
+	return 0;
 }
 
 /* ---- tools -------------------------------------------------------------------------------------------------- */

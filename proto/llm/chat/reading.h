@@ -31,10 +31,15 @@ struct chat_field {
 /* NULL: none of that name. */
 const struct chat_field *chat_find_field(const struct chat_field *fields, size_t count, struct slice name);
 int chat_read_field(struct chat_reading *r, const struct chat_field *field, json_ref value);
-/* All fields of the root but those that are null; what is in no row is `rest`'s. */
-int chat_read_fields(struct chat_reading *r, const struct chat_field *fields, size_t count, chat_read_value *rest);
+/* All fields of an object but those that are null. What is in no row is `rest`'s, or is dropped if that is NULL. */
+int chat_read_fields(
+	struct chat_reading *r, json_ref object, const struct chat_field *fields, size_t count, chat_read_value *rest);
 /* What a request comes to: that it has too many parts is told of `param`. */
 int chat_read_end(struct chat_reading *r, int err, struct slice param);
+
+/* These append a part with a text: a string of the view, which stays escaped, or a plain one. */
+int chat_read_string(struct chat_reading *r, struct chat_parts *parts, enum chat_part_kind kind, json_ref string);
+int chat_read_plain(struct chat_reading *r, struct chat_parts *parts, enum chat_part_kind kind, struct slice text);
 
 /* Each item of an array, which has to be one. */
 int chat_read_tools(struct chat_reading *r, json_ref value, chat_read_value *read);

@@ -5,25 +5,12 @@
 
 #define COUNT(table) (sizeof(table) / sizeof((table)[0]))
 
-static int drop_field(struct chat_reading *r, json_ref value)
-{
-	chat_drop(r->chat, json_key(r->p, value));
-	return 0;
-}
-
 /* Reads the members of the object that r->field names. What has no row is dropped. */
 static int read_group(struct chat_reading *r, json_ref object, const struct chat_field *fields, size_t count)
 {
-	int err = 0;
-
 	if (json_type(r->p, object) != JSON_OBJECT)
 		return chat_read_refuse(r, CHAT_MISTYPED, SLICE("This field has to be an object."), r->field);
-	for (json_ref m = json_first(r->p, object); m != JSON_NONE && !err; m = json_next(r->p, m)) {
-		const struct chat_field *field = chat_find_field(fields, count, json_key(r->p, m));
-
-		err = field ? chat_read_field(r, field, m) : drop_field(r, m);
-	}
-	return err;
+	return chat_read_fields(r, object, fields, count, NULL);
 }
 
 static bool is_listed(const struct json_parser *p, json_ref list, struct slice word)
@@ -147,7 +134,8 @@ static int read_level(struct chat_reading *r, json_ref value)
 			return 0;
 		}
 	}
-	return drop_field(r, value);
+	chat_drop(r->chat, json_key(r->p, value));
+	return 0;
 }
 
 static int read_thinking(struct chat_reading *r, json_ref value)
@@ -272,7 +260,7 @@ int gemini_read_request(const struct json_parser *p, struct chat *chat, struct a
 	int err = gemini_read_contents(p, chat, problem);
 
 	if (!err)
-		err = chat_read_fields(&r, fields, COUNT(fields), drop_field);
+		err = chat_read_fields(&r, 0, fields, COUNT(fields), NULL);
 	if (!err)
 		err = read_choice(&r);
 	return chat_read_end(&r, err, SLICE("contents"));

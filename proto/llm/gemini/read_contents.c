@@ -50,16 +50,6 @@ static int join_text(struct reading *c, struct chat_part *part, struct slice mor
 	return 0;
 }
 
-static int add_text(struct reading *c, struct chat_parts *parts, json_ref string)
-{
-	struct chat_part *part = chat_add_part(c->r.chat, parts, CHAT_TEXT);
-
-	if (!part)
-		return c->r.chat->err;
-	part->text = chat_keep_escaped(&part->escaped, c->r.p, string);
-	return 0;
-}
-
 static int read_text(struct reading *c, struct chat_message *message, json_ref part, json_ref text)
 {
 	struct chat_part *last = message->parts.last;
@@ -74,7 +64,7 @@ static int read_text(struct reading *c, struct chat_message *message, json_ref p
 	}
 	if (message->role == CHAT_ASSISTANT && last && last->kind == CHAT_TEXT)
 		return join_text(c, last, json_string(c->r.p, text));
-	return add_text(c, &message->parts, text);
+	return chat_read_string(&c->r, &message->parts, CHAT_TEXT, text);
 }
 
 bool gemini_is_public_address(struct slice uri)
@@ -211,16 +201,11 @@ static int read_response(struct reading *c, struct chat_part *result, json_ref r
 	const struct json_parser *p = c->r.p;
 	json_ref only = json_count(p, response) == 1 ? json_first(p, response) : JSON_NONE;
 	struct slice name = only == JSON_NONE ? SLICE_NONE : json_key(p, only);
-	struct chat_part *text;
 
 	result->is_error = slice_equal(name, SLICE("error")) && chat_given(p, only);
 	if (json_is(p, only, JSON_STRING) && (slice_equal(name, SLICE("output")) || slice_equal(name, SLICE("result"))))
-		return add_text(c, &result->content, only);
-	text = chat_add_part(c->r.chat, &result->content, CHAT_TEXT);
-	if (!text)
-		return c->r.chat->err;
-	text->text = json_raw(p, response);
-	return 0;
+		return chat_read_string(&c->r, &result->content, CHAT_TEXT, only);
+	return chat_read_plain(&c->r, &result->content, CHAT_TEXT, json_raw(p, response));
 }
 
 static json_ref media_of(const struct json_parser *p, json_ref part)

@@ -18,19 +18,10 @@ static int read_request(const struct json_parser *p, struct chat *chat, struct a
 	static const struct chat_field fields[] = {{"seed", chat_read_knob, 0}, {"stop_sequences", chat_read_stop, 0},
 		{"response_modalities", read_modalities, 0}};
 	struct chat_reading r = {.p = p, .chat = chat, .problem = problem};
-	json_ref v = chat_first(p, json_member(p, 0, SLICE(RESPONSES_INTERACTIONS_MEMBER)));
+	json_ref options = json_member(p, 0, SLICE(RESPONSES_INTERACTIONS_MEMBER));
 	int err = responses_read_request(p, chat, problem);
 
-	for (; v != JSON_NONE && !err; v = json_next(p, v)) {
-		const struct chat_field *field =
-			chat_find_field(fields, sizeof(fields) / sizeof(fields[0]), json_key(p, v));
-
-		if (field)
-			err = chat_read_field(&r, field, v);
-		else
-			chat_drop(chat, json_key(p, v));
-	}
-	return err;
+	return err ? err : chat_read_fields(&r, options, fields, sizeof(fields) / sizeof(fields[0]), NULL);
 }
 
 const struct chat_dialect chat_interactions = {

@@ -200,24 +200,18 @@ static int read_content(struct chat_reading *r, struct chat_parts *parts, json_r
 {
 	json_ref content = json_member(r->p, message, SLICE("content"));
 	struct slice mark = chat_member_json(r->p, message, SLICE("cache_control"));
-	struct chat_part *part;
 	int err = 0;
 
 	if (!chat_given(r->p, content))
 		return 0;
-	if (json_type(r->p, content) == JSON_STRING) {
-		part = chat_add_part(r->chat, parts, CHAT_TEXT);
-		if (!part)
-			return r->chat->err;
-		part->text = chat_keep_escaped(&part->escaped, r->p, content);
-		part->cache_control = mark;
-		return 0;
-	}
-	if (json_type(r->p, content) != JSON_ARRAY)
+	if (json_type(r->p, content) == JSON_STRING)
+		err = chat_read_string(r, parts, CHAT_TEXT, content);
+	else if (json_type(r->p, content) != JSON_ARRAY)
 		return chat_read_refuse(r, CHAT_MISTYPED,
 			SLICE("A message's content has to be a string or an array of parts."), SLICE("messages"));
-	for (json_ref v = json_first(r->p, content); v != JSON_NONE && !err; v = json_next(r->p, v))
-		err = read_part(r, parts, v);
+	else
+		for (json_ref v = json_first(r->p, content); v != JSON_NONE && !err; v = json_next(r->p, v))
+			err = read_part(r, parts, v);
 	if (mark.data && parts->last)
 		parts->last->cache_control = mark;
 	return err;
@@ -372,7 +366,6 @@ static int read_assistant(struct chat_reading *r, json_ref value)
 	struct chat_message *message = chat_add_message(r->chat, CHAT_ASSISTANT);
 	json_ref calls = json_member(r->p, value, SLICE("tool_calls"));
 	struct slice refusal = chat_member_text(r->p, value, SLICE("refusal"));
-	struct chat_part *part;
 	struct thoughts thoughts = {.next = chat_first(r->p, json_member(r->p, value, SLICE("thinking_blocks"))),
 		.whole = chat_member_text(r->p, value, SLICE("reasoning_content"))};
 	size_t calls_read = 0;
@@ -384,12 +377,8 @@ static int read_assistant(struct chat_reading *r, json_ref value)
 		err = read_content(r, &message->parts, value);
 	if (!err)
 		err = read_images(r, message, json_member(r->p, value, SLICE("images")));
-	if (!err && refusal.size) {
-		part = chat_add_part(r->chat, &message->parts, CHAT_REFUSAL);
-		if (!part)
-			return r->chat->err;
-		part->text = refusal;
-	}
+	if (!err && refusal.size)
+		err = chat_read_plain(r, &message->parts, CHAT_REFUSAL, refusal);
 	if (!err && chat_given(r->p, json_member(r->p, value, SLICE("function_call"))))
 		chat_need(r->chat, CHAT_OWN_TOOLS, SLICE("messages"));
 	if (!err && chat_given(r->p, json_member(r->p, value, SLICE("audio"))))

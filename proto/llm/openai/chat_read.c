@@ -254,7 +254,7 @@ int chat_openai_read_option(struct chat_reading *r, json_ref value)
 int chat_openai_read_request(const struct json_parser *p, struct chat *chat, struct api_problem *problem)
 {
 	struct chat_reading r = {.p = p, .chat = chat, .problem = problem};
-	int err = chat_read_fields(&r, fields, sizeof(fields) / sizeof(fields[0]), chat_openai_read_option);
+	int err = chat_read_fields(&r, 0, fields, sizeof(fields) / sizeof(fields[0]), chat_openai_read_option);
 
 	return chat_read_end(&r, err, SLICE("messages"));
 }

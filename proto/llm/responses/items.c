@@ -21,28 +21,12 @@ static struct chat_message *assistant_message(struct chat *chat)
 
 /* ---- parts -------------------------------------------------------------------------------------------------- */
 
-static int add_text(struct chat_reading *r, struct chat_parts *parts, struct slice text)
-{
-	struct chat_part *part = chat_add_part(r->chat, parts, CHAT_TEXT);
-
-	if (!part)
-		return r->chat->err;
-	part->text = text;
-	return 0;
-}
-
 static int add_string(struct chat_reading *r, struct chat_parts *parts, enum chat_part_kind kind, json_ref string)
 {
-	struct chat_part *part;
-
 	if (!json_is(r->p, string, JSON_STRING))
 		return refuse(
 			r, SLICE("A part of type input_text, output_text or refusal needs its text as a string."));
-	part = chat_add_part(r->chat, parts, kind);
-	if (!part)
-		return r->chat->err;
-	part->text = chat_keep_escaped(&part->escaped, r->p, string);
-	return 0;
+	return chat_read_string(r, parts, kind, string);
 }
 
 /* Files of the provider's own, by id, are told by its own dialect alone. */
@@ -347,7 +331,7 @@ static int read_search_output(struct chat_reading *r, json_ref item)
 		return drop_hosted_call(r, item);
 	list = list_found(r, found);
 	err = list.data ? add_result(r, item, &result) : -ENOMEM;
-	return err ? err : add_text(r, &result->content, list);
+	return err ? err : chat_read_plain(r, &result->content, CHAT_TEXT, list);
 }
 
 /* ---- compaction --------------------------------------------------------------------------------------------- */
@@ -356,7 +340,7 @@ static int add_user_text(struct chat_reading *r, struct slice text)
 {
 	struct chat_message *message = chat_add_message(r->chat, CHAT_USER);
 
-	return message ? add_text(r, &message->parts, text) : r->chat->err;
+	return message ? chat_read_plain(r, &message->parts, CHAT_TEXT, text) : r->chat->err;
 }
 
 int responses_add_summary_request(struct chat_reading *r)
@@ -398,7 +382,7 @@ static int read_compaction(struct chat_reading *r, json_ref item)
 		return 0;
 	}
 	err = add_user_text(r, RESPONSES_SUMMARY_LEAD);
-	return err ? err : add_text(r, &r->chat->last_message->parts, summary);
+	return err ? err : chat_read_plain(r, &r->chat->last_message->parts, CHAT_TEXT, summary);
 }
 
 /* ---- all items ---------------------------------------------------------------------------------------------- */

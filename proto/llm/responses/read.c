@@ -73,7 +73,6 @@ static int read_instructions(struct chat_reading *r)
 {
 	json_ref instructions = json_member(r->p, 0, SLICE("instructions"));
 	struct chat_message *message;
-	struct chat_part *part;
 
 	if (!chat_given(r->p, instructions))
 		return 0;
@@ -81,11 +80,7 @@ static int read_instructions(struct chat_reading *r)
 		return chat_read_refuse(
 			r, CHAT_MISTYPED, SLICE("'instructions' has to be a string."), SLICE("instructions"));
 	message = chat_add_message(r->chat, CHAT_SYSTEM);
-	part = message ? chat_add_part(r->chat, &message->parts, CHAT_TEXT) : NULL;
-	if (!part)
-		return r->chat->err;
-	part->text = chat_keep_escaped(&part->escaped, r->p, instructions);
-	return 0;
+	return message ? chat_read_string(r, &message->parts, CHAT_TEXT, instructions) : r->chat->err;
 }
 
 /* What an answer repeats of its request, and what it says where the request did not: OpenAI's defaults. */
@@ -157,7 +152,7 @@ int responses_read_request(const struct json_parser *p, struct chat *chat, struc
 	if (!err && chat_given(p, tools)) /* those that come with the input follow them */
 		err = responses_read_tools(&r, tools);
 	if (!err)
-		err = chat_read_fields(&r, fields, sizeof(fields) / sizeof(fields[0]), chat_openai_read_option);
+		err = chat_read_fields(&r, 0, fields, sizeof(fields) / sizeof(fields[0]), chat_openai_read_option);
 	if (!err)
 		err = responses_settle_tools(chat);
 	if (!err && chat->compacts)
