@@ -178,40 +178,19 @@ static void write_sampling(struct chat *chat, struct text *t)
 	chat_write_knobs(chat, NULL, t);
 }
 
-static void write_stops(struct chat *chat, struct text *t)
-{
-	bool first = true;
-
-	for (unsigned i = 0; i < chat->stop_count; i++) {
-		if (chat_is_blank(chat->stops[i])) {
-			chat_drop(chat, SLICE("stop"));
-			continue;
-		}
-		text_string(t, first ? ",\"stop_sequences\":[" : ",");
-		first = false;
-		text_json(t, chat->stops[i]);
-	}
-	if (!first)
-		text_char(t, ']');
-}
-
 static void write_output(const struct chat *chat, struct text *t)
 {
-	struct slice effort = chat->effort;
-	bool schema = chat->format == CHAT_FORMAT_JSON_SCHEMA;
+	struct chat_members m = {.t = t, .name = "output_config"};
 
 	chat_write_json(t, SLICE("thinking"), chat->thinking.json);
-	if (!effort.data && !schema)
-		return;
-	text_literal(t, ",\"output_config\":{");
-	if (effort.data)
-		json_put_text(t, "effort", effort);
-	if (schema) {
-		text_literal(json_put(t, "format"), "{\"type\":\"json_schema\"");
+	if (chat->effort.data)
+		text_json(chat_put_member(&m, "effort"), chat->effort);
+	if (chat->format == CHAT_FORMAT_JSON_SCHEMA) {
+		text_literal(chat_put_member(&m, "format"), "{\"type\":\"json_schema\"");
 		chat_write_json(t, SLICE("schema"), chat->schema);
 		text_char(t, '}');
 	}
-	text_char(t, '}');
+	chat_close_members(&m);
 }
 
 static bool all_files_are_pdf(const struct chat_parts *parts)
@@ -243,7 +222,9 @@ int anthropic_write_request(
 		return chat_refuse(problem, SLICE("invalid_value"),
 			SLICE("This model needs at least one user message that is not empty."), SLICE("messages"));
 	write_tools(chat, body);
-	write_stops(chat, body);
+	chat_drop_blank_stops(chat);
+	if (chat->stop_count)
+		chat_write_stops(chat, json_put(body, "stop_sequences"));
 	write_sampling(chat, body);
 	write_output(chat, body);
 	if (chat->user.size) {

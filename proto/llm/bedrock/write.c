@@ -88,95 +88,57 @@ static void write_tools(struct chat *chat, struct text *t)
 
 /* ---- options ------------------------------------------------------------------------------------------------ */
 
-/* Members of an object, of which the first opens it. */
-struct members {
-	struct text *t;
-	const char *object; /* `,"name":{` */
-	bool open;
-};
-
-static void add_member(struct members *m, const char *name, struct slice json)
-{
-	text_string(m->t, m->open ? "" : m->object);
-	m->open = true;
-	text_add(json_put(m->t, name), json);
-}
-
-static void close_members(struct members *m)
-{
-	if (m->open)
-		text_char(m->t, '}');
-}
-
 /* From 0 to 1 here; of two samplings at once Claude's newer versions take neither. */
-static void write_sampling(struct chat *chat, const struct chat_target *target, struct members *m)
+static void write_sampling(struct chat *chat, const struct chat_target *target, struct chat_members *m)
 {
 	bool both = chat->temperature.data && is_claude(target);
 
 	if (chat->temperature.data)
-		add_member(m, "temperature", chat->temperature_number <= 1 ? chat->temperature : SLICE("1"));
+		text_add(chat_put_member(m, "temperature"),
+			chat->temperature_number <= 1 ? chat->temperature : SLICE("1"));
 	if (chat->temperature.data && chat->temperature_number > 1)
 		chat_drop(chat, SLICE("temperature"));
 	if (chat->top_p.data && !both)
-		add_member(m, "topP", chat->top_p);
+		text_add(chat_put_member(m, "topP"), chat->top_p);
 	else if (chat->top_p.data)
 		chat_drop(chat, SLICE("top_p"));
 }
 
-static void write_stops(struct chat *chat, struct members *m)
-{
-	bool first = true;
-
-	for (unsigned i = 0; i < chat->stop_count; i++) {
-		if (chat_is_blank(chat->stops[i])) {
-			chat_drop(chat, SLICE("stop"));
-			continue;
-		}
-		if (first)
-			add_member(m, "stopSequences", SLICE("["));
-		else
-			text_char(m->t, ',');
-		first = false;
-		text_json(m->t, chat->stops[i]);
-	}
-	if (!first)
-		text_char(m->t, ']');
-}
-
 static void write_inference(struct chat *chat, const struct chat_target *target, struct text *t)
 {
-	struct members m = {.t = t, .object = ",\"inferenceConfig\":{"};
+	struct chat_members m = {.t = t, .name = "inferenceConfig"};
 
-	if (chat->max_tokens) {
-		add_member(&m, "maxTokens", SLICE(""));
-		text_i64(t, chat->max_tokens);
-	}
+	if (chat->max_tokens)
+		text_i64(chat_put_member(&m, "maxTokens"), chat->max_tokens);
 	write_sampling(chat, target, &m);
-	write_stops(chat, &m);
-	close_members(&m);
+	chat_drop_blank_stops(chat);
+	if (chat->stop_count)
+		chat_write_stops(chat, chat_put_member(&m, "stopSequences"));
+	chat_close_members(&m);
 }
 
 /* What Claude alone is told: in Anthropic's own words. */
 static void write_additional(struct chat *chat, const struct chat_target *target, struct text *t)
 {
-	struct members m = {.t = t, .object = ",\"additionalModelRequestFields\":{"};
+	struct chat_members m = {.t = t, .name = "additionalModelRequestFields"};
 
 	if (chat->knobs[CHAT_TOP_K].data && is_claude(target)) {
-		add_member(&m, "top_k", chat->knobs[CHAT_TOP_K]);
+		text_add(chat_put_member(&m, "top_k"), chat->knobs[CHAT_TOP_K]);
 		chat->knobs[CHAT_TOP_K] = slice_of(NULL, 0);
 	}
 	if (chat->thinking.json.data)
-		add_member(&m, "thinking", chat->thinking.json);
-	close_members(&m);
+		text_add(chat_put_member(&m, "thinking"), chat->thinking.json);
+	chat_close_members(&m);
 	chat_write_knobs(chat, NULL, t);
 }
 
 /* The schema goes as a text. */
-static void write_format(const struct chat *chat, struct members *m)
+static void write_format(const struct chat *chat, struct chat_members *m)
 {
 	if (chat->format != CHAT_FORMAT_JSON_SCHEMA)
 		return;
-	add_member(m, "textFormat", SLICE("{\"type\":\"json_schema\",\"structure\":{\"jsonSchema\":{\"schema\":"));
+	text_add(chat_put_member(m, "textFormat"),
+		SLICE("{\"type\":\"json_schema\",\"structure\":{\"jsonSchema\":{\"schema\":"));
 	text_json(m->t, chat->schema);
 	if (chat->schema_name.size)
 		chat_write_text(m->t, SLICE("name"), chat->schema_name);
@@ -185,7 +147,7 @@ static void write_format(const struct chat *chat, struct members *m)
 
 static void write_output(const struct chat *chat, struct text *t)
 {
-	struct members m = {.t = t, .object = ",\"outputConfig\":{"};
+	struct chat_members m = {.t = t, .name = "outputConfig"};
 	char memory[24];
 	struct text effort = text_over(memory, sizeof(memory));
 
@@ -193,9 +155,9 @@ static void write_output(const struct chat *chat, struct text *t)
 	if (chat->effort.data && !slice_equal(chat->effort, SLICE("none"))) {
 		text_json(&effort, slice_equal(chat->effort, SLICE("minimal")) ? SLICE("low") : chat->effort);
 		if (!effort.full)
-			add_member(&m, "effort", text_slice(&effort));
+			text_add(chat_put_member(&m, "effort"), text_slice(&effort));
 	}
-	close_members(&m);
+	chat_close_members(&m);
 }
 
 int bedrock_write_request(

@@ -2,6 +2,7 @@
 #include "proto/llm/chat/chat.h"
 
 #include "core/arena_text.h"
+#include "core/json_write.h"
 #include "proto/json/error.h"
 
 #include <errno.h>
@@ -471,6 +472,42 @@ void chat_write_text(struct text *t, struct slice key, struct slice text)
 		return;
 	write_key(t, key);
 	text_json(t, text);
+}
+
+struct text *chat_put_member(struct chat_members *members, const char *name)
+{
+	if (!members->open)
+		json_put_object(members->t, members->name);
+	members->open = true;
+	return json_put(members->t, name);
+}
+
+void chat_close_members(const struct chat_members *members)
+{
+	if (members->open)
+		text_char(members->t, '}');
+}
+
+void chat_write_stops(const struct chat *chat, struct text *t)
+{
+	for (unsigned i = 0; i < chat->stop_count; i++) {
+		text_char(t, i ? ',' : '[');
+		text_json(t, chat->stops[i]);
+	}
+	text_char(t, ']');
+}
+
+void chat_drop_blank_stops(struct chat *chat)
+{
+	unsigned kept = 0;
+
+	for (unsigned i = 0; i < chat->stop_count; i++) {
+		if (chat_is_blank(chat->stops[i]))
+			chat_drop(chat, SLICE("stop"));
+		else
+			chat->stops[kept++] = chat->stops[i];
+	}
+	chat->stop_count = kept;
 }
 
 static bool is_space(char c)

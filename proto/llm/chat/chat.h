@@ -249,6 +249,18 @@ bool chat_data_url(struct slice url, struct slice *media_type, struct slice *dat
 void chat_write_json(struct text *t, struct slice key, struct slice json);
 void chat_write_text(struct text *t, struct slice key, struct slice text);
 
+/* An object that is written only if it gets a member. chat_put_member() returns `t`, for the member's value. */
+struct chat_members {
+	struct text *t;
+	const char *name;
+	bool open;
+};
+struct text *chat_put_member(struct chat_members *members, const char *name);
+void chat_close_members(const struct chat_members *members);
+
+void chat_write_stops(const struct chat *chat, struct text *t); /* as an array; the chat has at least one */
+void chat_drop_blank_stops(struct chat *chat);
+
 /* A tool's schema, which has to say that it is of type object. */
 void chat_write_object_schema(const struct chat_tool *tool, struct text *t);
 

@@ -43,59 +43,30 @@ static void write_choice(struct chat *chat, struct text *t)
 	text_literal(t, "}}");
 }
 
-/* Members of generationConfig, of which the first opens it. */
-static void open_option(struct text *t, bool *open, struct slice name)
-{
-	text_string(t, *open ? ",\"" : ",\"generationConfig\":{\"");
-	*open = true;
-	text_add(t, name);
-	text_literal(t, "\":");
-}
-
-static void write_sampling(const struct chat *chat, struct text *t, bool *open)
+static void write_sampling(const struct chat *chat, struct chat_members *m)
 {
 	static const char *const knobs[CHAT_KNOBS] = {[CHAT_SEED] = "seed",
 		[CHAT_TOP_K] = "topK",
 		[CHAT_FREQUENCY_PENALTY] = "frequencyPenalty",
 		[CHAT_PRESENCE_PENALTY] = "presencePenalty"};
 
-	if (chat->temperature.data) {
-		open_option(t, open, SLICE("temperature"));
-		text_add(t, chat->temperature);
-	}
-	if (chat->top_p.data) {
-		open_option(t, open, SLICE("topP"));
-		text_add(t, chat->top_p);
-	}
+	if (chat->temperature.data)
+		text_add(chat_put_member(m, "temperature"), chat->temperature);
+	if (chat->top_p.data)
+		text_add(chat_put_member(m, "topP"), chat->top_p);
 	for (unsigned i = 0; i < CHAT_KNOBS; i++)
-		if (chat->knobs[i].data) {
-			open_option(t, open, slice_of_string(knobs[i]));
-			text_add(t, chat->knobs[i]);
-		}
+		if (chat->knobs[i].data)
+			text_add(chat_put_member(m, knobs[i]), chat->knobs[i]);
 }
 
-static void write_stops(const struct chat *chat, struct text *t, bool *open)
-{
-	if (!chat->stop_count)
-		return;
-	open_option(t, open, SLICE("stopSequences"));
-	for (unsigned i = 0; i < chat->stop_count; i++) {
-		text_char(t, i ? ',' : '[');
-		text_json(t, chat->stops[i]);
-	}
-	text_char(t, ']');
-}
-
-static void write_format(struct chat *chat, struct text *t, bool *open)
+static void write_format(struct chat *chat, struct chat_members *m)
 {
 	if (chat->format == CHAT_FORMAT_TEXT)
 		return;
-	open_option(t, open, SLICE("responseMimeType"));
-	text_literal(t, "\"application/json\"");
+	text_literal(chat_put_member(m, "responseMimeType"), "\"application/json\"");
 	if (chat->format != CHAT_FORMAT_JSON_SCHEMA)
 		return;
-	open_option(t, open, SLICE("responseJsonSchema"));
-	text_add(t, chat->schema);
+	text_add(chat_put_member(m, "responseJsonSchema"), chat->schema);
 }
 
 static const struct {
@@ -121,10 +92,11 @@ static unsigned budget_tokens(struct chat *chat, const struct model_traits *trai
 	return traits->min_budget_tokens;
 }
 
-static void write_thinking(struct chat *chat, const struct chat_target *target, struct text *t, bool *open)
+static void write_thinking(struct chat *chat, const struct chat_target *target, struct chat_members *m)
 {
 	bool none = slice_equal(chat->effort, SLICE("none"));
 	size_t i = 0;
+	struct text *t;
 
 	while (i < sizeof(efforts) / sizeof(efforts[0]) &&
 		!slice_equal(chat->effort, slice_of_string(efforts[i].effort)))
@@ -134,7 +106,7 @@ static void write_thinking(struct chat *chat, const struct chat_target *target, 
 			chat_drop(chat, SLICE("reasoning_effort"));
 		return;
 	}
-	open_option(t, open, SLICE("thinkingConfig"));
+	t = chat_put_member(m, "thinkingConfig");
 	if (target->traits.thinking == THINKING_BY_EFFORT) {
 		text_literal(t, "{\"thinkingLevel\":");
 		text_json(t, slice_of_string(efforts[i].level));
@@ -147,26 +119,20 @@ static void write_thinking(struct chat *chat, const struct chat_target *target, 
 
 static void write_options(struct chat *chat, const struct chat_target *target, struct text *t)
 {
-	bool open = false;
+	struct chat_members m = {.t = t, .name = "generationConfig"};
 
-	if (chat->max_tokens) {
-		open_option(t, &open, SLICE("maxOutputTokens"));
-		text_i64(t, chat->max_tokens);
-	}
-	if (chat->n > 1) {
-		open_option(t, &open, SLICE("candidateCount"));
-		text_u64(t, chat->n);
-	}
-	if (chat->needs & CHAT_IMAGE_OUTPUT) {
-		open_option(t, &open, SLICE("responseModalities"));
-		text_literal(t, "[\"TEXT\",\"IMAGE\"]");
-	}
-	write_sampling(chat, t, &open);
-	write_stops(chat, t, &open);
-	write_format(chat, t, &open);
-	write_thinking(chat, target, t, &open);
-	if (open)
-		text_char(t, '}');
+	if (chat->max_tokens)
+		text_i64(chat_put_member(&m, "maxOutputTokens"), chat->max_tokens);
+	if (chat->n > 1)
+		text_u64(chat_put_member(&m, "candidateCount"), chat->n);
+	if (chat->needs & CHAT_IMAGE_OUTPUT)
+		text_literal(chat_put_member(&m, "responseModalities"), "[\"TEXT\",\"IMAGE\"]");
+	write_sampling(chat, &m);
+	if (chat->stop_count)
+		chat_write_stops(chat, chat_put_member(&m, "stopSequences"));
+	write_format(chat, &m);
+	write_thinking(chat, target, &m);
+	chat_close_members(&m);
 }
 
 int gemini_write_request(

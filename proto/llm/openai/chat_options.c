@@ -106,24 +106,13 @@ static void write_limit(const struct chat_openai_flavour *flavour, const struct 
 	text_i64(t, chat->max_tokens);
 }
 
-static void write_stops(const struct chat_openai_flavour *flavour, const struct chat *chat, struct text *t)
-{
-	if (!chat->stop_count)
-		return;
-	json_put(t, flavour->stop);
-	for (unsigned i = 0; i < chat->stop_count; i++) {
-		text_char(t, i ? ',' : '[');
-		text_json(t, chat->stops[i]);
-	}
-	text_char(t, ']');
-}
-
 static void write_options(
 	const struct chat_openai_flavour *flavour, struct chat *chat, const struct chat_target *target, struct text *t)
 {
 	write_limit(flavour, chat, target, t);
 	write_sampling(flavour, chat, t);
-	write_stops(flavour, chat, t);
+	if (chat->stop_count)
+		chat_write_stops(chat, json_put(t, flavour->stop));
 	if (chat->effort.data)
 		flavour->write_effort(chat, t);
 	text_add(t, chat->own_members);
