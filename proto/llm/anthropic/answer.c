@@ -121,17 +121,10 @@ static int write_block(struct text *t, const struct chat_part *part, bool cut)
 	return 0;
 }
 
-static bool refuses(const struct chat_answer *answer)
-{
-	for (const struct chat_part *part = answer->parts.first; part; part = part->next)
-		if (part->kind == CHAT_REFUSAL)
-			return true;
-	return false;
-}
-
 int anthropic_write_answer(const struct chat_answer *answer, const struct chat_frame *frame, struct text *body)
 {
 	const struct chat_part *before = NULL;
+	bool refuses = chat_find_part(&answer->parts, CHAT_REFUSAL);
 	int err = 0;
 
 	text_literal(body, "{\"id\":");
@@ -150,13 +143,10 @@ int anthropic_write_answer(const struct chat_answer *answer, const struct chat_f
 			body, part, answer->finish == CHAT_FINISH_LENGTH || answer->finish == CHAT_FINISH_FILTER);
 	}
 	text_literal(body, "],\"stop_reason\":");
-	text_json(body, refuses(answer) ? SLICE("refusal") : anthropic_stop_reason(answer->finish));
+	text_json(body, refuses ? SLICE("refusal") : anthropic_stop_reason(answer->finish));
 	text_literal(body, ",\"stop_sequence\":null,");
 	anthropic_write_usage(&frame->usage, body);
-	if (frame->members.size) {
-		text_char(body, ',');
-		text_add(body, frame->members);
-	}
+	chat_write_frame_members(frame, body);
 	text_char(body, '}');
 	return err;
 }

@@ -65,6 +65,14 @@ struct chat_frame {
 	bool background;                      /* the response goes on without its client */
 };
 
+/* Adds the gateway's members to an object that has others. */
+static inline void chat_write_frame_members(const struct chat_frame *frame, struct text *t)
+{
+	if (frame->members.size)
+		text_char(t, ',');
+	text_add(t, frame->members);
+}
+
 /* Streams: a reader takes a provider's events apart, a writer puts the client's together. */
 enum chat_event_kind {
 	CHAT_EVENT_START, /* once for each choice, with the answer's id */

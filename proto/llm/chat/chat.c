@@ -57,6 +57,15 @@ struct chat_part *chat_add_part(struct chat *chat, struct chat_parts *parts, enu
 	return part;
 }
 
+const struct chat_part *chat_find_part(const struct chat_parts *parts, enum chat_part_kind kind)
+{
+	const struct chat_part *part = parts->first;
+
+	while (part && part->kind != kind)
+		part = part->next;
+	return part;
+}
+
 struct chat_message *chat_results_message(struct chat *chat)
 {
 	struct chat_message *last = chat->last_message;
@@ -521,6 +530,16 @@ bool chat_is_blank(struct slice s)
 		if (!is_space(s.data[i]))
 			return false;
 	return true;
+}
+
+/* What is not the first byte of a character of UTF-8 goes on with one. */
+size_t chat_count_characters(struct slice text)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < text.size; i++)
+		count += ((unsigned char)text.data[i] & 0xc0) != 0x80;
+	return count;
 }
 
 void chat_write_object_schema(const struct chat_tool *tool, struct text *t)

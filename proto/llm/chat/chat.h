@@ -142,6 +142,8 @@ struct chat_part *chat_add_part(struct chat *chat, struct chat_parts *parts, enu
 struct chat_message *chat_results_message(struct chat *chat);
 struct chat_tool *chat_add_tool(struct chat *chat);
 
+const struct chat_part *chat_find_part(const struct chat_parts *parts, enum chat_part_kind kind); /* NULL: none */
+
 void chat_need(struct chat *chat, enum chat_need need, struct slice param);
 void chat_drop(struct chat *chat, struct slice name);
 
@@ -209,6 +211,11 @@ bool chat_is_true(const struct json_parser *p, json_ref value);
 /* The `text` of each element of a list, as one. The separator has two bytes at most. NULL data: memory is out. */
 struct slice chat_join_texts(const struct json_parser *p, json_ref list, const char *separator, struct arena *arena);
 
+static inline bool chat_is_type(const struct json_parser *p, json_ref object, const char *type)
+{
+	return slice_equal(chat_member_text(p, object, SLICE("type")), slice_of_string(type));
+}
+
 /* The knob that a client calls so; CHAT_KNOBS: none. */
 enum chat_knob chat_knob_of(struct slice name);
 /* Those that the provider has, by its names; the others are dropped. `names` NULL: it has none. */
@@ -269,6 +276,7 @@ int chat_check_choices(const struct chat *chat, struct api_problem *problem);
 
 /* White space alone, or nothing. */
 bool chat_is_blank(struct slice s);
+size_t chat_count_characters(struct slice text);
 
 static inline int chat_refuse(struct api_problem *problem, struct slice code, struct slice message, struct slice param)
 {

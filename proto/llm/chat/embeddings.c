@@ -224,10 +224,7 @@ void embeddings_close_answer(const struct chat_frame *frame, struct text *body)
 	text_literal(body, ",\"total_tokens\":");
 	text_u64(body, frame->usage.prompt_tokens);
 	text_char(body, '}');
-	if (frame->members.size) {
-		text_char(body, ',');
-		text_add(body, frame->members);
-	}
+	chat_write_frame_members(frame, body);
 	text_char(body, '}');
 }
 

@@ -8,14 +8,6 @@ static void append(struct chat_parts *parts, struct chat_part *part)
 	parts->last = part;
 }
 
-static bool has_kind(const struct chat_message *message, enum chat_part_kind kind)
-{
-	for (const struct chat_part *part = message->parts.first; part; part = part->next)
-		if (part->kind == kind)
-			return true;
-	return false;
-}
-
 /* ---- parts ---- */
 
 static void set_text(struct chat_part *part, struct slice plain)
@@ -354,17 +346,17 @@ void fit_conversation(struct fit *fit)
 		fit_parts(fit, &m->parts);
 	}
 	for (struct chat_message *m = chat->messages; m && fit_wants_reasoning(fit); m = m->next)
-		if (has_kind(m, CHAT_TOOL_CALL) || has_kind(m, CHAT_THINKING))
+		if (chat_find_part(&m->parts, CHAT_TOOL_CALL) || chat_find_part(&m->parts, CHAT_THINKING))
 			join_thoughts(fit, m);
 	for (struct chat_message *m = chat->messages; m; m = m->next)
-		if (m->role == CHAT_ASSISTANT && has_kind(m, CHAT_TOOL_CALL))
+		if (m->role == CHAT_ASSISTANT && chat_find_part(&m->parts, CHAT_TOOL_CALL))
 			gather_results(fit, m);
 	remove_empty_messages(chat);
 	if (fit->rules->needs_one_system)
 		join_leading_system(fit, chat->messages);
 	fit_roles(fit, prefill);
 	for (struct chat_message *m = chat->messages; m; m = m->next)
-		if (has_kind(m, CHAT_TOOL_RESULT))
+		if (chat_find_part(&m->parts, CHAT_TOOL_RESULT))
 			fit_results(fit, m);
 	remove_empty_messages(chat);
 }
@@ -381,7 +373,7 @@ enum fit_ending fit_ending_of(const struct chat *chat)
 			thought = (calling && thought) || first == CHAT_THINKING || first == CHAT_REDACTED_THINKING;
 			calling = false;
 		}
-		calling |= has_kind(m, CHAT_TOOL_CALL);
+		calling |= chat_find_part(&m->parts, CHAT_TOOL_CALL) != NULL;
 		if (m->role != CHAT_SYSTEM || m->in_place)
 			before = m->role;
 	}

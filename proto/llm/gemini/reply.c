@@ -110,10 +110,8 @@ static void close_response(struct text *t, struct slice id, const struct chat_fr
 		write_usage(t, &frame->usage);
 	chat_write_json(t, SLICE("modelVersion"), frame->model_json);
 	chat_write_text(t, SLICE("responseId"), id);
-	if (is_last && frame->members.size) {
-		text_char(t, ',');
-		text_add(t, frame->members);
-	}
+	if (is_last)
+		chat_write_frame_members(frame, t);
 	text_char(t, '}');
 }
 

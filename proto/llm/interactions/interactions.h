@@ -34,11 +34,6 @@ struct slice interactions_of_response(const struct json_parser *p, json_ref resp
 /* `events` are whole ones. The result may be empty. It takes the view. */
 struct slice interactions_of_events(struct json_parser *p, struct slice events, struct arena *arena);
 
-static inline bool interactions_is(const struct json_parser *p, json_ref object, const char *type)
-{
-	return slice_equal(chat_member_text(p, object, SLICE("type")), slice_of_string(type));
-}
-
 /* `,"name":` and the object's member `from`, unless that is absent or null. */
 static inline void interactions_copy(
 	const struct json_parser *p, json_ref object, const char *from, const char *name, struct text *out)

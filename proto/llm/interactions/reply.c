@@ -19,7 +19,7 @@ static void write_texts(const struct json_parser *p, json_ref item, struct slice
 	for (json_ref part = chat_first(p, json_member(p, item, name)); part != JSON_NONE; part = json_next(p, part)) {
 		gemini_separate(t);
 		text_literal(t, "{\"type\":\"text\"");
-		interactions_copy(p, part, interactions_is(p, part, "refusal") ? "refusal" : "text", "text", t);
+		interactions_copy(p, part, chat_is_type(p, part, "refusal") ? "refusal" : "text", "text", t);
 		text_char(t, '}');
 	}
 	text_char(t, ']');
@@ -64,19 +64,18 @@ static void write_call(const struct json_parser *p, json_ref item, struct slice 
 /* A call that a limit has cut is none. */
 static bool is_whole_call(const struct json_parser *p, json_ref item)
 {
-	return interactions_is(p, item, "function_call") &&
-	       chat_is_object(chat_member_text(p, item, SLICE("arguments")));
+	return chat_is_type(p, item, "function_call") && chat_is_object(chat_member_text(p, item, SLICE("arguments")));
 }
 
 static void write_step(const struct json_parser *p, json_ref item, struct text *t)
 {
-	bool is_thought = interactions_is(p, item, "reasoning");
+	bool is_thought = chat_is_type(p, item, "reasoning");
 	struct chat_part image;
 
 	if (is_whole_call(p, item)) {
 		gemini_separate(t);
 		write_call(p, item, chat_member_text(p, item, SLICE("arguments")), t);
-	} else if (is_thought || interactions_is(p, item, "message")) {
+	} else if (is_thought || chat_is_type(p, item, "message")) {
 		gemini_separate(t);
 		text_string(t, is_thought ? "{\"type\":\"thought\"" : "{\"type\":\"model_output\"");
 		write_texts(p, item, is_thought ? SLICE("summary") : SLICE("content"), t);
@@ -121,7 +120,7 @@ static struct slice status_of(const struct json_parser *p, json_ref response)
 	for (; item != JSON_NONE; item = json_next(p, item)) {
 		if (is_whole_call(p, item))
 			status = SLICE("requires_action");
-		else if (interactions_is(p, item, "function_call"))
+		else if (chat_is_type(p, item, "function_call"))
 			return SLICE("incomplete");
 	}
 	return status;
@@ -182,7 +181,7 @@ static void open_step_event(const struct json_parser *p, const char *type, const
 /* The stream's first event, or its last. */
 static void write_state(const struct json_parser *p, struct text *t)
 {
-	bool begins = interactions_is(p, 0, "response.created");
+	bool begins = chat_is_type(p, 0, "response.created");
 
 	open_event(begins ? "interaction.created" : "interaction.completed", t);
 	text_literal(t, ",\"interaction\":");
@@ -202,11 +201,11 @@ static void write_start(const struct json_parser *p, struct text *t)
 	json_ref item = json_member(p, 0, SLICE("item"));
 
 	open_step_event(p, "step.start", ",\"step\":", t);
-	if (interactions_is(p, item, "function_call"))
+	if (chat_is_type(p, item, "function_call"))
 		write_call(p, item, SLICE("{}"), t);
 	else
-		text_string(t, interactions_is(p, item, "reasoning") ? "{\"type\":\"thought\"}"
-								     : "{\"type\":\"model_output\"}");
+		text_string(t,
+			chat_is_type(p, item, "reasoning") ? "{\"type\":\"thought\"}" : "{\"type\":\"model_output\"}");
 	text_literal(t, "}\n\n");
 }
 

@@ -40,7 +40,7 @@ static int write_tools(const struct interactions_request *r, json_ref tools)
 			SLICE("tool_choice"));
 	text_literal(r->out, ",\"tools\":[");
 	for (json_ref tool = json_first(p, tools); tool != JSON_NONE; tool = json_next(p, tool)) {
-		if (!interactions_is(p, tool, "function"))
+		if (!chat_is_type(p, tool, "function"))
 			return chat_refuse(r->problem, UNSUPPORTED,
 				SLICE("Each tool has to be of type function. Google's own tools, such as its search, are "
 				      "served through :generateContent."),
@@ -93,7 +93,7 @@ static int write_format(const struct interactions_request *r, json_ref format)
 
 	if (json_type(p, format) == JSON_ARRAY && json_count(p, format) == 1)
 		format = json_first(p, format);
-	if (!interactions_is(p, format, "text"))
+	if (!chat_is_type(p, format, "text"))
 		return chat_refuse(r->problem, UNSUPPORTED,
 			SLICE("Send one format, of type text. For images, send 'response_modalities'."),
 			SLICE("response_format"));

@@ -56,7 +56,7 @@ static int write_media(const struct interactions_request *r, json_ref content, c
 		text_json_unquoted(r->out, type);
 		text_literal(r->out, ";base64,");
 		text_json_unquoted(r->out, data);
-	} else if (uri.size && interactions_is(r->p, content, "image")) {
+	} else if (uri.size && chat_is_type(r->p, content, "image")) {
 		text_json_unquoted(r->out, uri);
 	} else {
 		return refuse(r, SLICE("Media need 'data' and 'mime_type'. Only an image may have a 'uri' instead."));
@@ -67,11 +67,11 @@ static int write_media(const struct interactions_request *r, json_ref content, c
 
 static int write_part(const struct interactions_request *r, json_ref content)
 {
-	if (interactions_is(r->p, content, "text"))
+	if (chat_is_type(r->p, content, "text"))
 		return write_text(r, content, "{\"type\":\"input_text\"");
-	if (interactions_is(r->p, content, "image"))
+	if (chat_is_type(r->p, content, "image"))
 		return write_media(r, content, "{\"type\":\"input_image\",\"image_url\":\"");
-	if (interactions_is(r->p, content, "document"))
+	if (chat_is_type(r->p, content, "document"))
 		return write_media(r, content, "{\"type\":\"input_file\",\"file_data\":\"");
 	return refuse(r, SLICE("A content has to be of type text, image or document, and a step of type user_input, "
 			       "model_output, thought, function_call or function_result."));
@@ -101,7 +101,7 @@ static int write_said(const struct interactions_request *r, json_ref content)
 {
 	int err;
 
-	if (interactions_is(r->p, content, "image")) {
+	if (chat_is_type(r->p, content, "image")) {
 		open_element(r, "{\"type\":\"image_generation_call\"");
 		interactions_copy(r->p, content, "data", "result", r->out);
 		text_char(r->out, '}');
@@ -121,7 +121,7 @@ static int write_model_output(const struct interactions_request *r, json_ref ste
 /* No provider wants the images of a thought back. */
 static int write_summary(const struct interactions_request *r, json_ref content)
 {
-	return interactions_is(r->p, content, "text") ? write_text(r, content, "{\"type\":\"summary_text\"") : 0;
+	return chat_is_type(r->p, content, "text") ? write_text(r, content, "{\"type\":\"summary_text\"") : 0;
 }
 
 static void write_signature(const struct interactions_request *r, struct slice signature)
@@ -171,7 +171,7 @@ static int write_result(const struct interactions_request *r, json_ref step)
 	open_element(r, "{\"type\":\"function_call_output\"");
 	interactions_copy(r->p, step, "call_id", "call_id", r->out);
 	text_literal(r->out, ",\"output\":");
-	if (!failed && (interactions_is(r->p, first, "text") || interactions_is(r->p, first, "image")))
+	if (!failed && (chat_is_type(r->p, first, "text") || chat_is_type(r->p, first, "image")))
 		return write_parts(r, result);
 	text_string(r->out, failed ? "\"Error: " : "\"");
 	text_json_unquoted(
@@ -190,7 +190,7 @@ static write_value *writer_of(const struct json_parser *p, json_ref step)
 		{"function_call", write_call}, {"function_result", write_result}};
 
 	for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++)
-		if (interactions_is(p, step, steps[i].type))
+		if (chat_is_type(p, step, steps[i].type))
 			return steps[i].write;
 	return NULL;
 }

@@ -268,10 +268,7 @@ int chat_openai_write_answer(const struct chat_answer *answer, const struct chat
 	}
 	text_literal(body, "],");
 	chat_openai_write_usage(&frame->usage, body);
-	if (frame->members.size) {
-		text_char(body, ',');
-		text_add(body, frame->members);
-	}
+	chat_write_frame_members(frame, body);
 	text_char(body, '}');
 	return 0;
 }

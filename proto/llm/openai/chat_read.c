@@ -14,11 +14,6 @@ static bool is_function(const struct json_parser *p, json_ref value)
 	return type.data ? slice_equal(type, SLICE("function")) : json_member(p, value, SLICE("function")) != JSON_NONE;
 }
 
-static bool is_custom(const struct json_parser *p, json_ref value)
-{
-	return slice_equal(chat_member_text(p, value, SLICE("type")), SLICE("custom"));
-}
-
 /* A stream holds one custom call at a time, so only a provider of this dialect can give several answers with them. */
 static int read_custom(struct chat_reading *r, json_ref custom)
 {
@@ -37,7 +32,7 @@ static int read_tool(struct chat_reading *r, json_ref value)
 {
 	int err;
 
-	if (is_custom(r->p, value))
+	if (chat_is_type(r->p, value, "custom"))
 		return read_custom(r, json_member(r->p, value, SLICE("custom")));
 	if (!is_function(r->p, value)) {
 		chat_need(r->chat, CHAT_OWN_TOOLS, SLICE("tools"));
@@ -58,6 +53,7 @@ int chat_openai_read_choice(struct chat_reading *r, json_ref value)
 {
 	struct slice word = json_type(r->p, value) == JSON_STRING ? json_string(r->p, value)
 								  : chat_member_text(r->p, value, SLICE("type"));
+	bool custom = chat_is_type(r->p, value, "custom");
 	struct chat *chat = r->chat;
 
 	if (slice_equal(word, SLICE("auto"))) {
@@ -66,8 +62,8 @@ int chat_openai_read_choice(struct chat_reading *r, json_ref value)
 		chat->choice = CHAT_CHOICE_NONE;
 	} else if (slice_equal(word, SLICE("required")) || slice_equal(json_raw(r->p, value), SLICE("\"any\""))) { /* Mistral's */
 		chat->choice = CHAT_CHOICE_REQUIRED;
-	} else if (is_function(r->p, value) || is_custom(r->p, value)) {
-		json_ref tool = json_member(r->p, value, is_custom(r->p, value) ? SLICE("custom") : SLICE("function"));
+	} else if (is_function(r->p, value) || custom) {
+		json_ref tool = json_member(r->p, value, custom ? SLICE("custom") : SLICE("function"));
 
 		chat->choice = CHAT_CHOICE_TOOL;
 		chat->choice_name = chat_member_text(r->p, tool, SLICE("name"));

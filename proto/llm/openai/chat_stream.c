@@ -428,10 +428,7 @@ static void write_end(const struct chat_writer *w, const struct chat_frame *fram
 	open_chunk(w, frame, out);
 	text_literal(out, "],");
 	chat_openai_write_usage(&frame->usage, out);
-	if (frame->members.size) {
-		text_char(out, ',');
-		text_add(out, frame->members);
-	}
+	chat_write_frame_members(frame, out);
 	text_literal(out, "}\n\n");
 }
 

@@ -189,21 +189,11 @@ void chat_openai_write_images(struct text *t, const struct chat_parts *parts, bo
 	text_string(t, first ? "" : "]");
 }
 
-static bool has_kind(const struct chat_parts *parts, enum chat_part_kind kind)
-{
-	for (const struct chat_part *part = parts->first; part; part = part->next)
-		if (part->kind == kind)
-			return true;
-	return false;
-}
-
 /* Fitting leaves a message at most one thought, and only for a model that wants it back. */
 static void write_reasoning(struct text *t, const struct chat_parts *parts)
 {
-	const struct chat_part *part = parts->first;
+	const struct chat_part *part = chat_find_part(parts, CHAT_THINKING);
 
-	while (part && part->kind != CHAT_THINKING)
-		part = part->next;
 	if (part)
 		chat_write_text(t, SLICE("reasoning_content"), part->text);
 }
@@ -213,7 +203,8 @@ static void write_assistant(const struct chat_openai_flavour *flavour, struct ch
 {
 	bool content = has_content(flavour, &message->parts);
 
-	if (!content && !has_kind(&message->parts, CHAT_TOOL_CALL) && !has_kind(&message->parts, CHAT_IMAGE))
+	if (!content && !chat_find_part(&message->parts, CHAT_TOOL_CALL) &&
+		!chat_find_part(&message->parts, CHAT_IMAGE))
 		return;
 	separate(t, first);
 	text_literal(t, "{\"role\":\"assistant\"");
@@ -250,24 +241,16 @@ static void write_results(const struct chat_openai_flavour *flavour, struct chat
 	}
 }
 
-static void write_user(const struct chat_openai_flavour *flavour, struct chat *chat, struct text *t, const struct chat_message *message, bool *first)
+static void write_user_or_system(
+	const struct chat_openai_flavour *flavour, struct text *t, const struct chat_message *message, bool *first)
 {
-	write_results(flavour, chat, t, message, first);
-	if (!has_content(flavour, &message->parts))
-		return;
-	separate(t, first);
-	text_literal(t, "{\"role\":\"user\",\"content\":");
-	write_content(flavour, t, &message->parts, false);
-	text_char(t, '}');
-}
+	bool is_system = message->role == CHAT_SYSTEM;
 
-static void write_system(const struct chat_openai_flavour *flavour, struct text *t, const struct chat_message *message, bool *first)
-{
 	if (!has_content(flavour, &message->parts))
 		return;
 	separate(t, first);
-	text_literal(t, "{\"role\":\"system\",\"content\":");
-	write_content(flavour, t, &message->parts, true);
+	text_add(t, is_system ? SLICE("{\"role\":\"system\",\"content\":") : SLICE("{\"role\":\"user\",\"content\":"));
+	write_content(flavour, t, &message->parts, is_system);
 	text_char(t, '}');
 }
 
@@ -277,17 +260,12 @@ bool chat_openai_write_messages(const struct chat_openai_flavour *flavour, struc
 
 	text_literal(t, ",\"messages\":[");
 	for (const struct chat_message *message = chat->messages; message; message = message->next) {
-		switch (message->role) {
-		case CHAT_SYSTEM:
-			write_system(flavour, t, message, &first);
-			break;
-		case CHAT_USER:
-			write_user(flavour, chat, t, message, &first);
-			break;
-		case CHAT_ASSISTANT:
+		if (message->role == CHAT_USER)
+			write_results(flavour, chat, t, message, &first);
+		if (message->role == CHAT_ASSISTANT)
 			write_assistant(flavour, chat, t, message, &first);
-			break;
-		}
+		else
+			write_user_or_system(flavour, t, message, &first);
 	}
 	text_char(t, ']');
 	return !first;

@@ -35,16 +35,6 @@ static void count_given_images(const struct json_parser *p, struct openai_media 
 	}
 }
 
-/* What is not the first byte of a character of UTF-8 goes on with one. */
-static uint64_t count_characters(struct slice text)
-{
-	uint64_t count = 0;
-
-	for (size_t i = 0; i < text.size; i++)
-		count += ((unsigned char)text.data[i] & 0xc0) != 0x80;
-	return count;
-}
-
 int openai_read_media_request(
 	const struct json_parser *p, enum api api, struct openai_media *media, struct api_problem *problem)
 {
@@ -56,7 +46,7 @@ int openai_read_media_request(
 	if (api == API_IMAGES || api == API_IMAGE_EDITS)
 		return read_images(p, media, problem);
 	if (api == API_SPEECH)
-		media->characters = count_characters(json_string(p, json_member(p, 0, SLICE("input"))));
+		media->characters = chat_count_characters(json_string(p, json_member(p, 0, SLICE("input"))));
 	else
 		media->plain = slice_is_among(chat_member_text(p, 0, SLICE("response_format")), plain_formats);
 	return 0;

@@ -187,10 +187,7 @@ void responses_close_object(struct text *t, const struct chat_frame *frame, cons
 		write_usage(t, object->usage);
 	else
 		text_literal(t, "null");
-	if (frame->members.size) {
-		text_char(t, ',');
-		text_add(t, frame->members);
-	}
+	chat_write_frame_members(frame, t);
 	text_char(t, '}');
 }
 

@@ -76,15 +76,6 @@ int responses_check_items(const struct json_parser *p, json_ref items, struct ap
 	return err;
 }
 
-static size_t count_characters(struct slice text)
-{
-	size_t count = 0;
-
-	for (size_t i = 0; i < text.size; i++)
-		count += ((unsigned char)text.data[i] & 0xc0) != 0x80;
-	return count;
-}
-
 int responses_check_metadata(const struct json_parser *p, json_ref metadata, struct api_problem *problem)
 {
 	bool valid;
@@ -94,8 +85,8 @@ int responses_check_metadata(const struct json_parser *p, json_ref metadata, str
 	valid = json_type(p, metadata) == JSON_OBJECT && json_count(p, metadata) <= METADATA_PAIRS_MAX;
 	for (json_ref v = json_first(p, metadata); valid && v != JSON_NONE; v = json_next(p, v))
 		valid = json_type(p, v) == JSON_STRING &&
-			count_characters(json_key(p, v)) <= METADATA_KEY_CHARACTERS_MAX &&
-			count_characters(json_string(p, v)) <= METADATA_VALUE_CHARACTERS_MAX;
+			chat_count_characters(json_key(p, v)) <= METADATA_KEY_CHARACTERS_MAX &&
+			chat_count_characters(json_string(p, v)) <= METADATA_VALUE_CHARACTERS_MAX;
 	if (valid)
 		return 0;
 	return chat_refuse(problem, SLICE("invalid_value"),

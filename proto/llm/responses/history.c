@@ -198,15 +198,10 @@ void responses_list_output(const struct json_parser *p, json_ref response, struc
 	}
 }
 
-static bool is_of_type(const struct json_parser *p, json_ref item, const char *type)
-{
-	return slice_equal(chat_member_text(p, item, SLICE("type")), slice_of_string(type));
-}
-
 static bool has_item(const struct json_parser *p, json_ref list, const char *type)
 {
 	for (json_ref v = chat_first(p, list); v != JSON_NONE; v = json_next(p, v))
-		if (is_of_type(p, v, type))
+		if (chat_is_type(p, v, type))
 			return true;
 	return false;
 }
@@ -223,7 +218,7 @@ bool responses_outlasts_summary(const struct json_parser *p, json_ref item)
 static void add_compacted_input(const struct json_parser *p, json_ref input, bool summarised, struct text *items)
 {
 	for (json_ref v = json_first(p, input); v != JSON_NONE; v = json_next(p, v)) {
-		if (summarised ? !responses_outlasts_summary(p, v) : is_of_type(p, v, "compaction_trigger"))
+		if (summarised ? !responses_outlasts_summary(p, v) : chat_is_type(p, v, "compaction_trigger"))
 			continue;
 		separate(items);
 		text_add(items, json_raw(p, v));
@@ -263,11 +258,6 @@ void responses_continue(const struct json_parser *p, const struct responses_conv
 }
 
 /* ---- items by their ids ---------------------------------------------------------------------------------------- */
-
-static bool is_reference(const struct json_parser *p, json_ref item)
-{
-	return is_of_type(p, item, "item_reference");
-}
 
 /* What responses_write_item_id() writes, "fc_ULID_PLACE": its middle; NULL data: an id of somebody else's making. */
 static struct slice response_of(struct slice id)
@@ -335,7 +325,7 @@ static const struct responses_kept_item *find_item(
 {
 	struct slice id = chat_member_json(p, item, SLICE("id"));
 
-	for (unsigned i = 0; i < count && is_reference(p, item); i++)
+	for (unsigned i = 0; i < count && chat_is_type(p, item, "item_reference"); i++)
 		if (slice_equal(items[i].id, id))
 			return &items[i];
 	return NULL;
