@@ -112,18 +112,11 @@ struct index_check {
 static void check_index_row(void *context, struct slice key, struct slice value)
 {
 	struct index_check *row_check = context;
-	struct kv_row row;
-	int rc = kv_get(row_check->check->kv, KV_INDEX, key, &row);
+	int rc = kv_holds(row_check->check->kv, KV_INDEX, key, value);
 
-	if (rc < 0) {
-		find(row_check->check, "block %" PRIu64 ": an index row of kind %c is missing", row_check->block,
-			key.data[0]);
-		return;
-	}
-	if (!slice_equal(row.value, value))
-		find(row_check->check, "block %" PRIu64 ": an index row of kind %c is wrong", row_check->block,
-			key.data[0]);
-	kv_row_fini(&row);
+	if (rc <= 0)
+		find(row_check->check, "block %" PRIu64 ": an index row of kind %c is %s", row_check->block,
+			key.data[0], rc < 0 ? "missing" : "wrong");
 }
 
 /* All of its receipts expired; the chain goes on from what the gap says. */
@@ -166,30 +159,20 @@ static int check_block(struct check *check, uint64_t block, struct slice value)
 	return rc;
 }
 
-static int check_blocks(struct check *check)
+static int check_block_row(void *context, struct slice key, struct slice value)
 {
-	struct kv_walk *walk = kv_walk_open(check->kv, KV_RECEIPTS);
-	int rc = walk ? 0 : -EIO;
+	struct check *check = context;
+	struct unpacker u = unpacker_over(key);
+	uint64_t block = unpack_be64(&u);
+	int rc = 0;
 
-	if (!walk)
-		return rc;
-	for (kv_walk_seek(walk, SLICE("")); rc == 0 && kv_walk_valid(walk); kv_walk_next(walk)) {
-		struct slice key = kv_walk_key(walk);
-		struct unpacker u = unpacker_over(key);
-		uint64_t block = unpack_be64(&u);
-
-		if (u.bad || u.at != u.end)
-			find(check, "a row among the receipts has a key of %zu bytes", key.size);
-		else
-			rc = check_block(check, block, kv_walk_value(walk));
-		if (check->progress)
-			check->progress(check->context,
-				block < check->counted ? (unsigned)(100 * block / check->counted) : 100,
-				check->receipts);
-	}
-	if (rc == 0)
-		rc = kv_walk_error(walk);
-	kv_walk_close(walk);
+	if (u.bad || u.at != u.end)
+		find(check, "a row among the receipts has a key of %zu bytes", key.size);
+	else
+		rc = check_block(check, block, value);
+	if (check->progress)
+		check->progress(check->context, block < check->counted ? (unsigned)(100 * block / check->counted) : 100,
+			check->receipts);
 	return rc;
 }
 
@@ -305,15 +288,9 @@ static void check_counter(struct check *check, struct slice key, struct slice va
 static void note_missing_row(void *context, struct slice key, struct slice value)
 {
 	struct check *check = context;
-	struct kv_row row;
 
-	(void)value;
-	if (may_have_expired(check, key))
-		return;
-	if (kv_get(check->kv, KV_COUNTERS, key, &row) < 0)
+	if (!may_have_expired(check, key) && kv_holds(check->kv, KV_COUNTERS, key, value) < 0)
 		check->missing_rows++;
-	else
-		kv_row_fini(&row);
 }
 
 /* Totals alone can be held against the receipts once a name was put to a rest. */
@@ -333,8 +310,7 @@ static int check_counters(struct check *check)
 		else if (by_name || key.data[0] == COUNTER_TOTAL)
 			check_counter(check, key, kv_walk_value(walk));
 	}
-	rc = kv_walk_error(walk);
-	kv_walk_close(walk);
+	rc = kv_walk_finish(walk, 0);
 	if (by_name)
 		counters_each(check->counters, note_missing_row, check);
 	if (check->missing_rows)
@@ -361,7 +337,7 @@ static int run(struct check *check, const char *data_dir)
 	if (rc == 0)
 		rc = retention_read_sum(check->kv, &check->gone);
 	if (rc == 0)
-		rc = check_blocks(check);
+		rc = kv_each(check->kv, KV_RECEIPTS, SLICE(""), check_block_row, check);
 	if (rc == 0)
 		rc = check_end(check);
 	if (rc == 0)

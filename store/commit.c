@@ -53,32 +53,16 @@ static struct slice journal_key(char key[static META_JOURNAL_KEY_BYTES], uint64_
 	return slice_of(key, META_JOURNAL_KEY_BYTES);
 }
 
-/* A row of KV_META that is a number; 0 when it is not there. */
-static int read_number(struct kv *kv, struct slice key, uint64_t *number)
-{
-	struct kv_row row;
-	int rc = kv_get(kv, KV_META, key, &row);
-
-	*number = 0;
-	if (rc < 0)
-		return rc == -ENOENT ? 0 : rc;
-	struct unpacker u = unpacker_over(row.value);
-
-	*number = unpack_u64(&u);
-	kv_row_fini(&row);
-	return u.bad ? -EBADMSG : 0;
-}
-
 int commit_journal_tail(struct kv *kv, uint64_t generation, uint64_t *tail)
 {
 	char key[META_JOURNAL_KEY_BYTES];
 
-	return read_number(kv, journal_key(key, generation), tail);
+	return kv_get_numbers(kv, KV_META, journal_key(key, generation), tail, 1, 1);
 }
 
 int commit_read_counted(struct kv *kv, uint64_t *block)
 {
-	return read_number(kv, SLICE("counted"), block);
+	return kv_get_numbers(kv, KV_META, SLICE("counted"), block, 1, 1);
 }
 
 int commit_read_chain(struct kv *kv, struct chain_end *end)
@@ -144,10 +128,7 @@ static int load_counters(struct commit *commit)
 		else
 			kv_walk_next(walk);
 	}
-	if (rc == 0)
-		rc = kv_walk_error(walk);
-	kv_walk_close(walk);
-	return rc;
+	return kv_walk_finish(walk, rc);
 }
 
 /* A day's row that is not in memory. */
@@ -332,13 +313,9 @@ static void put_counter(void *context, struct slice key, struct slice value)
 
 static void put_counters(struct commit *commit)
 {
-	char value[8];
-	struct packer p = PACKER(value);
-
 	counters_take_touched(commit->counters, put_counter, commit);
 	commit->counted = commit->end.block;
-	pack_u64(&p, commit->counted);
-	kv_batch_put(commit->kv, commit->batch, KV_META, SLICE("counted"), slice_of(value, sizeof(value)));
+	kv_batch_put_numbers(commit->kv, commit->batch, KV_META, SLICE("counted"), &commit->counted, 1);
 }
 
 static void put_meta(struct commit *commit, struct journal *const *journals, unsigned count)
@@ -352,10 +329,8 @@ static void put_meta(struct commit *commit, struct journal *const *journals, uns
 	for (unsigned i = 0; i < count; i++) {
 		if (commit->positions[i] == journal_tail(journals[i]))
 			continue;
-		p = PACKER(value);
-		pack_u64(&p, commit->positions[i]);
-		kv_batch_put(commit->kv, commit->batch, KV_META, journal_key(key, journal_generation(journals[i])),
-			slice_of(value, 8));
+		kv_batch_put_numbers(commit->kv, commit->batch, KV_META,
+			journal_key(key, journal_generation(journals[i])), &commit->positions[i], 1);
 	}
 }
 
@@ -521,7 +496,6 @@ int commit_forget_journals(struct commit *commit, struct journal *const *journal
 		if (!is_current(key, journals, count))
 			kv_batch_delete(commit->kv, commit->batch, KV_META, key);
 	}
-	rc = kv_walk_error(walk);
-	kv_walk_close(walk);
+	rc = kv_walk_finish(walk, 0);
 	return rc < 0 ? rc : kv_write(commit->kv, commit->batch, false);
 }

@@ -95,26 +95,12 @@ static int open_without_mark(struct kv **kv, const char *path, char *why, size_t
 }
 
 /* RocksDB verifies a block's checksum only when it reads the block. */
-static int read_family(struct kv *kv, enum kv_family family)
-{
-	struct kv_walk *walk = kv_walk_open(kv, family);
-	int rc;
-
-	if (!walk)
-		return -EIO;
-	for (kv_walk_seek(walk, SLICE("")); kv_walk_valid(walk);)
-		kv_walk_next(walk);
-	rc = kv_walk_error(walk);
-	kv_walk_close(walk);
-	return rc;
-}
-
 static int read_vital_rows(struct damage *damage, struct kv *kv, char *why, size_t why_bytes)
 {
 	static const enum kv_family families[] = {KV_META, KV_COUNTERS, KV_RECORDS};
 
 	for (size_t i = 0; i < sizeof(families) / sizeof(families[0]); i++) {
-		if (read_family(kv, families[i]) == 0)
+		if (kv_each(kv, families[i], SLICE(""), NULL, NULL) == 0)
 			continue;
 		snprintf(why, why_bytes, "%s", kv_damage(kv) ? kv_damage(kv) : "the database cannot be read");
 		/* Startup needs KV_META and KV_COUNTERS intact, but not the audit log or old ledger rows. */
@@ -157,25 +143,12 @@ static int hash_kek(const char *data_dir, char hash[static SEALED_HASH_BYTES])
 	return rc;
 }
 
-/* Returns 1 or 0, -ENOENT if the database has no hash, or -EIO. */
-static int is_known_hash(struct kv *kv, const char hash[static SEALED_HASH_BYTES])
-{
-	struct kv_row row;
-	int rc = kv_get(kv, KV_META, KEK_HASH_KEY, &row);
-
-	if (rc < 0)
-		return rc;
-	rc = slice_equal(row.value, slice_of(hash, SEALED_HASH_BYTES));
-	kv_row_fini(&row);
-	return rc;
-}
-
 int damage_check_kek(
 	struct damage *damage, struct kv *kv, const char *data_dir, bool has_secret, char *why, size_t why_bytes)
 {
 	char hash[SEALED_HASH_BYTES] = "", path[PATH_BYTES];
 	int found = hash_kek(data_dir, hash), rc;
-	bool differs = is_known_hash(kv, hash) == 0;
+	bool differs = kv_holds(kv, KV_META, KEK_HASH_KEY, slice_of(hash, sizeof(hash))) == 0;
 
 	if (found != -EBADMSG && !(differs && (found == 0 || (found == -ENOENT && !has_secret))))
 		return 0; /* sealed_open() reports a file that cannot be read */
@@ -190,20 +163,11 @@ int damage_remember_kek(struct kv *kv, const char *data_dir, char *why, size_t w
 {
 	char hash[SEALED_HASH_BYTES] = "";
 	bool has_file = hash_kek(data_dir, hash) == 0;
-	struct kv_batch *batch;
-	int rc = -ENOMEM;
+	int rc;
 
-	if (is_known_hash(kv, hash) == (has_file ? 1 : -ENOENT))
+	if (kv_holds(kv, KV_META, KEK_HASH_KEY, slice_of(hash, sizeof(hash))) == (has_file ? 1 : -ENOENT))
 		return 0;
-	batch = kv_batch_open();
-	if (batch) {
-		if (has_file)
-			kv_batch_put(kv, batch, KV_META, KEK_HASH_KEY, slice_of(hash, sizeof(hash)));
-		else
-			kv_batch_delete(kv, batch, KV_META, KEK_HASH_KEY);
-		rc = kv_write(kv, batch, true);
-		kv_batch_close(batch);
-	}
+	rc = kv_set_meta(kv, KEK_HASH_KEY, has_file ? slice_of(hash, sizeof(hash)) : SLICE_NONE, true);
 	if (rc < 0)
 		snprintf(why, why_bytes, "cannot write to the database: is the disk full?");
 	return rc;
@@ -260,12 +224,6 @@ int damage_check_reservations(struct damage *damage, struct kv *kv, const char *
 void damage_remember_reservations(struct kv *kv, unsigned number, const uint64_t *hash)
 {
 	char key[RESERVATIONS_KEY_BYTES];
-	struct kv_batch *batch = kv_batch_open();
 
-	if (!batch)
-		return;
-	kv_batch_put(kv, batch, KV_META, reservations_key(key, number),
-		hash ? slice_of((const char *)hash, sizeof(*hash)) : SLICE(""));
-	(void)kv_write(kv, batch, false);
-	kv_batch_close(batch);
+	(void)kv_set_meta(kv, reservations_key(key, number), hash ? slice_of(hash, sizeof(*hash)) : SLICE(""), false);
 }

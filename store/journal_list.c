@@ -27,25 +27,12 @@ static void path_of(char path[static PATH_BYTES], const char *data_dir)
 	snprintf(path, PATH_BYTES, "%s/journals.mark", data_dir);
 }
 
-/* The sync also makes the start's removal of the reservations' hash durable (damage.c). */
-static int put_row(struct kv *kv)
-{
-	struct kv_batch *batch = kv_batch_open();
-	int rc;
-
-	if (!batch)
-		return -ENOMEM;
-	kv_batch_put(kv, batch, KV_META, LISTED_KEY, SLICE(""));
-	rc = kv_write(kv, batch, true);
-	kv_batch_close(batch);
-	return rc;
-}
-
 int journal_list_write(struct kv *kv, const char *data_dir, const uint16_t *numbers, unsigned count)
 {
 	struct journal_list list = {.checksum = 0};
 	char path[PATH_BYTES];
-	int rc = put_row(kv);
+	/* The sync also makes the start's removal of the reservations' hash durable (damage.c). */
+	int rc = kv_set_meta(kv, LISTED_KEY, SLICE(""), true);
 
 	for (unsigned i = 0; i < count; i++)
 		if (numbers[i] < COMMIT_JOURNALS_MAX)

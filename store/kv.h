@@ -7,7 +7,11 @@
 #ifndef STORE_KV_H
 #define STORE_KV_H
 
+#include "core/pack.h"
 #include "core/slice.h"
+
+#include <assert.h>
+#include <errno.h>
 
 /* KV_SEALED_9 held all sealed rows in schema 9. It is only read and cleared, and never compacted. */
 enum kv_family { KV_META, KV_RECEIPTS, KV_INDEX, KV_COUNTERS, KV_RECORDS, KV_SEALED_9, KV_FAMILY_COUNT };
@@ -84,5 +88,97 @@ void kv_walk_previous(struct kv_walk *walk);
 struct slice kv_walk_key(const struct kv_walk *walk);
 struct slice kv_walk_value(const struct kv_walk *walk);
 int kv_walk_error(const struct kv_walk *walk); /* 0, or -EIO: it ended early */
+
+/* ---- common uses of the calls above, the same for both implementations ---- */
+
+/* Closes the walk. Returns `rc`, or the walk's own error if `rc` is 0. */
+static inline int kv_walk_finish(struct kv_walk *walk, int rc)
+{
+	if (rc == 0)
+		rc = kv_walk_error(walk);
+	kv_walk_close(walk);
+	return rc;
+}
+
+/*
+ * Visits the rows whose keys begin with `prefix`, until a visit returns other than 0. A visit gets what follows the
+ * prefix as its key. With a NULL `visit` the rows are only read. Returns 0, -EIO, or the last visit's result.
+ */
+static inline int kv_each(struct kv *kv, enum kv_family family, struct slice prefix,
+	int (*visit)(void *context, struct slice key, struct slice value), void *context)
+{
+	struct kv_walk *walk = kv_walk_open(kv, family);
+	int rc = 0;
+
+	if (!walk)
+		return -EIO;
+	for (kv_walk_seek(walk, prefix); rc == 0 && kv_walk_valid(walk) && slice_starts_with(kv_walk_key(walk), prefix);
+		kv_walk_next(walk))
+		rc = visit ? visit(context, slice_after(kv_walk_key(walk), prefix.size), kv_walk_value(walk)) : 0;
+	return kv_walk_finish(walk, rc);
+}
+
+/* Whether the row has that value: 1, 0, -ENOENT or -EIO. */
+static inline int kv_holds(struct kv *kv, enum kv_family family, struct slice key, struct slice value)
+{
+	struct kv_row row;
+	int rc = kv_get(kv, family, key, &row);
+
+	if (rc < 0)
+		return rc;
+	rc = slice_equal(row.value, value);
+	kv_row_fini(&row);
+	return rc;
+}
+
+/* Writes one row of KV_META, or deletes it if `value` has NULL data. 0, -EIO or -ENOMEM. */
+static inline int kv_set_meta(struct kv *kv, struct slice key, struct slice value, bool sync)
+{
+	struct kv_batch *batch = kv_batch_open();
+	int rc;
+
+	if (!batch)
+		return -ENOMEM;
+	if (value.data)
+		kv_batch_put(kv, batch, KV_META, key, value);
+	else
+		kv_batch_delete(kv, batch, KV_META, key);
+	rc = kv_write(kv, batch, sync);
+	kv_batch_close(batch);
+	return rc;
+}
+
+/*
+ * Reads a row of up to `count` u64. Those that it lacks are 0, and all are when the row is not there. 0, -EIO, or
+ * -EBADMSG: it has fewer than `least`, or ends within one.
+ */
+static inline int kv_get_numbers(
+	struct kv *kv, enum kv_family family, struct slice key, uint64_t *numbers, unsigned least, unsigned count)
+{
+	struct kv_row row;
+	struct unpacker u;
+	int rc = kv_get(kv, family, key, &row);
+
+	memset(numbers, 0, count * sizeof(*numbers));
+	if (rc < 0)
+		return rc == -ENOENT ? 0 : rc;
+	u = unpacker_over(row.value);
+	for (unsigned i = 0; i < count && (i < least || unpack_has_more(&u)); i++)
+		numbers[i] = unpack_u64(&u);
+	kv_row_fini(&row);
+	return u.bad ? -EBADMSG : 0;
+}
+
+static inline void kv_batch_put_numbers(struct kv *kv, struct kv_batch *batch, enum kv_family family, struct slice key,
+	const uint64_t *numbers, unsigned count)
+{
+	char value[4 * sizeof(*numbers)];
+	struct packer p = PACKER(value);
+
+	for (unsigned i = 0; i < count; i++)
+		pack_u64(&p, numbers[i]);
+	assert(!p.full);
+	kv_batch_put(kv, batch, family, key, packed(&p));
+}
 
 #endif

@@ -60,9 +60,10 @@ static struct account *account_of(struct ledger *ledger, struct slice name)
 	return &grown[ledger->count++];
 }
 
-static int check_row(struct ledger *ledger, struct slice key, struct slice value)
+static int check_row(void *context, struct slice key, struct slice value)
 {
-	const char *nul = key.size > 10 ? memchr(key.data + 1, 0, key.size - 1) : NULL;
+	struct ledger *ledger = context;
+	const char *nul = key.size > 9 ? memchr(key.data, 0, key.size) : NULL;
 	struct unpacker u = {nul ? nul + 1 : key.data, key.data + key.size, false};
 	uint64_t number = unpack_be64(&u);
 	struct ledger_row row;
@@ -73,7 +74,7 @@ static int check_row(struct ledger *ledger, struct slice key, struct slice value
 		find(ledger, "row %" PRIu64 " of the ledger cannot be read", ledger->rows);
 		return 0;
 	}
-	account = account_of(ledger, slice_of(key.data + 1, (size_t)(nul - key.data) - 1));
+	account = account_of(ledger, slice_of(key.data, (size_t)(nul - key.data)));
 	if (!account)
 		return -ENOMEM;
 	if (number != account->last + 1)
@@ -87,22 +88,6 @@ static int check_row(struct ledger *ledger, struct slice key, struct slice value
 			" nano-USD, the rows add up to %" PRId64,
 			(int)account->name_bytes, account->name, number, row.credit_nusd, account->credit_nusd);
 	return 0;
-}
-
-static int check_rows(struct ledger *ledger)
-{
-	struct kv_walk *walk = kv_walk_open(ledger->kv, KV_RECORDS);
-	int rc = walk ? 0 : -EIO;
-
-	if (!walk)
-		return rc;
-	for (kv_walk_seek(walk, SLICE("l")); rc == 0 && kv_walk_valid(walk) && kv_walk_key(walk).data[0] == 'l';
-		kv_walk_next(walk))
-		rc = check_row(ledger, kv_walk_key(walk), kv_walk_value(walk));
-	if (rc == 0)
-		rc = kv_walk_error(walk);
-	kv_walk_close(walk);
-	return rc;
 }
 
 static int add_block(struct ledger *ledger, struct slice value)
@@ -126,28 +111,14 @@ static int add_block(struct ledger *ledger, struct slice value)
 }
 
 /* The running totals outlive the receipts that they add up. */
-static int add_totals(struct ledger *ledger)
+static int add_total(void *ledger, struct slice workspace, struct slice value)
 {
-	static const char prefix[] = {COUNTER_HOSTED, 0};
-	struct kv_walk *walk = kv_walk_open(ledger->kv, KV_COUNTERS);
-	int rc = walk ? 0 : -EIO;
+	struct account *account = account_of(ledger, workspace);
+	struct counter counter;
+	int rc = account ? counters_read_row(value, &counter) : -ENOMEM;
 
-	if (!walk)
-		return rc;
-	for (kv_walk_seek(walk, slice_of(prefix, sizeof(prefix))); rc == 0 && kv_walk_valid(walk); kv_walk_next(walk)) {
-		struct counter counter;
-		struct account *account;
-
-		if (!slice_starts_with(kv_walk_key(walk), slice_of(prefix, sizeof(prefix))))
-			break;
-		account = account_of(ledger, slice_after(kv_walk_key(walk), sizeof(prefix)));
-		rc = account ? counters_read_row(kv_walk_value(walk), &counter) : -ENOMEM;
-		if (rc == 0)
-			account->used_nusd = add_nusd(account->used_nusd, counter.spend_nusd);
-	}
 	if (rc == 0)
-		rc = kv_walk_error(walk);
-	kv_walk_close(walk);
+		account->used_nusd = add_nusd(account->used_nusd, counter.spend_nusd);
 	return rc;
 }
 
@@ -164,10 +135,7 @@ static int add_receipts(struct ledger *ledger)
 	block_key(key, rc == 0 ? counted + 1 : 0);
 	for (kv_walk_seek(walk, slice_of(key, sizeof(key))); rc == 0 && kv_walk_valid(walk); kv_walk_next(walk))
 		rc = add_block(ledger, kv_walk_value(walk));
-	if (rc == 0)
-		rc = kv_walk_error(walk);
-	kv_walk_close(walk);
-	return rc;
+	return kv_walk_finish(walk, rc);
 }
 
 static void tell(struct ledger *ledger)
@@ -205,9 +173,9 @@ int ledger_check(const char *data_dir, void (*say)(void *context, const char *li
 	if (rc < 0)
 		goto out;
 	snprintf(why, sizeof(why), "the database cannot be read to its end");
-	rc = check_rows(&ledger);
+	rc = kv_each(ledger.kv, KV_RECORDS, SLICE("l"), check_row, &ledger);
 	if (rc == 0)
-		rc = add_totals(&ledger);
+		rc = kv_each(ledger.kv, KV_COUNTERS, slice_of((const char[]){COUNTER_HOSTED, 0}, 2), add_total, &ledger);
 	if (rc == 0)
 		rc = add_receipts(&ledger);
 	if (rc == 0)

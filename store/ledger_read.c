@@ -26,6 +26,7 @@ struct line {
 };
 
 struct lines {
+	struct slice workspace;
 	struct line *list;
 	size_t count, capacity;
 	int64_t credit_nusd, used_nusd;
@@ -46,8 +47,9 @@ static void copy(struct slice text, char *memory, size_t capacity, unsigned *byt
 		memcpy(memory, text.data, *bytes);
 }
 
-static int add_row(struct lines *lines, struct slice number, struct slice value)
+static int add_row(void *context, struct slice number, struct slice value)
 {
+	struct lines *lines = context;
 	struct unpacker u = unpacker_over(number);
 	uint64_t n = unpack_be64(&u);
 	struct ledger_row row;
@@ -68,70 +70,38 @@ static int add_row(struct lines *lines, struct slice number, struct slice value)
 	return 0;
 }
 
-static int read_rows(struct kv *kv, struct slice workspace, struct lines *lines)
+static int read_rows(struct kv *kv, struct lines *lines)
 {
 	char key[KEY_BYTES_MAX];
 	struct packer p = PACKER(key);
-	struct kv_walk *walk = kv_walk_open(kv, KV_RECORDS);
-	struct slice prefix;
-	int rc = 0;
 
-	if (!walk)
-		return -EIO;
 	pack_u8(&p, 'l');
-	pack_slice(&p, workspace);
+	pack_slice(&p, lines->workspace);
 	pack_u8(&p, 0);
-	prefix = packed(&p);
-	for (kv_walk_seek(walk, prefix); rc == 0 && kv_walk_valid(walk) && slice_starts_with(kv_walk_key(walk), prefix);
-		kv_walk_next(walk))
-		rc = add_row(lines, slice_after(kv_walk_key(walk), prefix.size), kv_walk_value(walk));
-	if (rc == 0)
-		rc = kv_walk_error(walk);
-	kv_walk_close(walk);
-	return rc;
+	return kv_each(kv, KV_RECORDS, packed(&p), add_row, lines);
 }
 
-static int add_usage(struct lines *lines, uint32_t day, struct slice value)
+/* The days on which the workspace used a hosted model. `key` is a day, and then any workspace. */
+static int add_usage(void *context, struct slice key, struct slice value)
 {
+	struct lines *lines = context;
 	struct counter counter;
 	struct line *line;
+	uint32_t day;
 
+	if (key.size < sizeof(day) || !slice_equal(slice_after(key, sizeof(day)), lines->workspace))
+		return 0;
+	memcpy(&day, key.data, sizeof(day));
 	if (counters_read_row(value, &counter) < 0)
 		return -EIO;
 	line = add_line(lines);
 	if (!line)
 		return -ENOMEM;
-	line->wall_ns = day * DAY_NS;
+	line->wall_ns = be32toh(day) * DAY_NS;
 	line->amount_nusd = -counter.spend_nusd;
 	line->requests = counter.receipts;
 	lines->used_nusd = add_nusd(lines->used_nusd, counter.spend_nusd);
 	return 0;
-}
-
-/* The days on which the workspace used a hosted model. */
-static int read_usage(struct kv *kv, struct slice workspace, struct lines *lines)
-{
-	const char from[2] = {(char)(COUNTER_HOSTED | COUNTER_OF_DAY), 0};
-	struct kv_walk *walk = kv_walk_open(kv, KV_COUNTERS);
-	int rc = 0;
-
-	if (!walk)
-		return -EIO;
-	for (kv_walk_seek(walk, slice_of(from, sizeof(from))); rc == 0 && kv_walk_valid(walk); kv_walk_next(walk)) {
-		struct slice key = kv_walk_key(walk);
-		uint32_t day;
-
-		if (!slice_starts_with(key, slice_of(from, sizeof(from))))
-			break;
-		if (key.size < 6 || !slice_equal(slice_after(key, 6), workspace))
-			continue;
-		memcpy(&day, key.data + 2, sizeof(day));
-		rc = add_usage(lines, be32toh(day), kv_walk_value(walk));
-	}
-	if (rc == 0)
-		rc = kv_walk_error(walk);
-	kv_walk_close(walk);
-	return rc;
 }
 
 /* The lines of usage are the last ones. */
@@ -305,11 +275,12 @@ static int print(struct kv *kv, struct store_query *query, const struct lines *l
 
 void ledger_answer(struct kv *kv, struct store_query *query)
 {
-	struct lines lines = {0};
-	int rc = read_rows(kv, query->workspace, &lines);
+	const char hosted_days[2] = {(char)(COUNTER_HOSTED | COUNTER_OF_DAY), 0};
+	struct lines lines = {.workspace = query->workspace};
+	int rc = read_rows(kv, &lines);
 
 	if (rc == 0)
-		rc = read_usage(kv, query->workspace, &lines);
+		rc = kv_each(kv, KV_COUNTERS, slice_of(hosted_days, sizeof(hosted_days)), add_usage, &lines);
 	if (rc == 0 && query->elsewhere)
 		rc = query->elsewhere->each_day(
 			query->elsewhere->context, query->workspace, add_usage_elsewhere, &lines);

@@ -118,10 +118,7 @@ static int answer_follow(struct kv *kv, struct store_query *query)
 	block_seek_back(walk, UINT64_MAX);
 	query->next_cursor = ((kv_walk_valid(walk) ? block_of_key(kv_walk_key(walk)) : 0) + 1) << PLACE_INDEX_BITS;
 	rc = query->cursor && query->cursor < query->next_cursor ? follow_blocks(query, walk) : 0;
-	if (rc == 0)
-		rc = kv_walk_error(walk);
-	kv_walk_close(walk);
-	return rc;
+	return kv_walk_finish(walk, rc);
 }
 
 static int answer(struct kv *kv, struct store_query *query)

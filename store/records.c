@@ -171,7 +171,6 @@ int records_read(const struct store *store, enum record_table table, struct slic
 	records_tell *tell, void *context)
 {
 	struct kv_walk *walk = kv_walk_open(store->kv, KV_RECORDS);
-	int rc;
 
 	if (!walk)
 		return -EIO;
@@ -187,7 +186,5 @@ int records_read(const struct store *store, enum record_table table, struct slic
 		else
 			kv_walk_next(walk);
 	}
-	rc = kv_walk_error(walk);
-	kv_walk_close(walk);
-	return rc;
+	return kv_walk_finish(walk, 0);
 }

@@ -236,10 +236,7 @@ int replica_load(
 			rc = load(context, slice_after(key, PREFIX.size), slice_of(text, size));
 		sealed_free(text, size);
 	}
-	if (rc == 0)
-		rc = kv_walk_error(walk);
-	kv_walk_close(walk);
-	return rc;
+	return kv_walk_finish(walk, rc);
 }
 
 static void seal(struct replica *replica, struct row *row, struct slice text)

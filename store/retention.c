@@ -92,40 +92,12 @@ static struct slice class_key(char key[static KEY_BYTES], uint32_t days)
 	return slice_of(key, KEY_BYTES);
 }
 
-enum { NUMBERS_MAX = 4, NUMBERS_LEAST = 2 };
-
-/* All 0 when the row is not there. */
-static int read_numbers(struct kv *kv, struct slice key, uint64_t *numbers, unsigned count)
-{
-	struct kv_row row;
-	int rc = kv_get(kv, KV_META, key, &row);
-
-	memset(numbers, 0, count * sizeof(*numbers));
-	if (rc < 0)
-		return rc == -ENOENT ? 0 : rc;
-	struct unpacker u = unpacker_over(row.value);
-
-	for (unsigned i = 0; i < count && (i < NUMBERS_LEAST || u.at < u.end); i++)
-		numbers[i] = unpack_u64(&u);
-	kv_row_fini(&row);
-	return u.bad ? -EBADMSG : 0;
-}
-
-static void put_numbers(struct retention *retention, struct slice key, const uint64_t *numbers, unsigned count)
-{
-	char value[8 * NUMBERS_MAX];
-	struct packer p = PACKER(value);
-
-	for (unsigned i = 0; i < count; i++)
-		pack_u64(&p, numbers[i]);
-	assert(!p.full);
-	kv_batch_put(retention->kv, retention->batch, KV_META, key, slice_of(value, (size_t)(p.at - value)));
-}
+enum { NUMBERS_LEAST = 2 };
 
 int retention_read_sum(struct kv *kv, struct retention_sum *sum)
 {
 	uint64_t numbers[3];
-	int rc = read_numbers(kv, SLICE("expired"), numbers, 3);
+	int rc = kv_get_numbers(kv, KV_META, SLICE("expired"), numbers, NUMBERS_LEAST, 3);
 
 	*sum = (struct retention_sum){numbers[0], (int64_t)numbers[1], numbers[2]};
 	return rc;
@@ -189,7 +161,7 @@ static int read_class(
 {
 	char key[KEY_BYTES];
 	uint64_t numbers[4];
-	int rc = read_numbers(retention->kv, class_key(key, days), numbers, 4);
+	int rc = kv_get_numbers(retention->kv, KV_META, class_key(key, days), numbers, NUMBERS_LEAST, 4);
 
 	*class = (struct class){.days = days, .members = members_of(rules, days)};
 	if (class->members != numbers[1])
@@ -403,7 +375,6 @@ static int walk_blocks(struct pass *pass)
 {
 	struct kv_walk *walk = kv_walk_open(pass->retention->kv, KV_RECEIPTS);
 	char key[8];
-	int rc;
 
 	if (!walk)
 		return -EIO;
@@ -414,9 +385,7 @@ static int walk_blocks(struct pass *pass)
 		kv_walk_next(walk))
 		if (!take_block(pass, walk))
 			break;
-	rc = kv_walk_error(walk);
-	kv_walk_close(walk);
-	return rc;
+	return kv_walk_finish(walk, 0);
 }
 
 static int write_pass(struct pass *pass)
@@ -427,8 +396,8 @@ static int write_pass(struct pass *pass)
 	const uint64_t expired[] = {sum->receipts, (uint64_t)sum->spend_nusd, sum->last_block};
 	char key[KEY_BYTES];
 
-	put_numbers(retention, class_key(key, pass->class.days), reached, 4);
-	put_numbers(retention, SLICE("expired"), expired, 3);
+	kv_batch_put_numbers(retention->kv, retention->batch, KV_META, class_key(key, pass->class.days), reached, 4);
+	kv_batch_put_numbers(retention->kv, retention->batch, KV_META, SLICE("expired"), expired, 3);
 	return kv_write(retention->kv, retention->batch, false);
 }
 

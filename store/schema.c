@@ -54,8 +54,7 @@ static int copy_connections(struct kv *kv, struct kv_batch *batch)
 	for (kv_walk_seek(walk, first); kv_walk_valid(walk) && slice_starts_with(kv_walk_key(walk), first);
 		kv_walk_next(walk))
 		kv_batch_put(kv, batch, KV_META, kv_walk_key(walk), kv_walk_value(walk));
-	rc = kv_walk_error(walk);
-	kv_walk_close(walk);
+	rc = kv_walk_finish(walk, 0);
 	return kv_damage(kv) ? 0 : rc;
 }
 

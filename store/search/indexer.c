@@ -171,14 +171,8 @@ int indexer_step(struct indexer *indexer, struct kv *kv, uint64_t receipts)
 static void compare_row(void *context, struct slice key, struct slice value)
 {
 	struct rows *rows = context;
-	struct kv_row stored;
 
-	if (kv_get(rows->kv, KV_INDEX, key, &stored) < 0) {
-		rows->count++;
-		return;
-	}
-	rows->count += !slice_equal(stored.value, value);
-	kv_row_fini(&stored);
+	rows->count += kv_holds(rows->kv, KV_INDEX, key, value) != 1;
 }
 
 static int check_segments(struct kv *kv, struct kv_walk *walk, struct segment_builder *builder, uint64_t *wrong_block)

@@ -18,31 +18,12 @@ static bool is_account(const char account[static ACCOUNT_BYTES])
 
 /* ---- sums ---- */
 
-/* A missing row reads as zeros. */
+/* A missing row reads as zeros, and so does what a cut one lacks. */
 static int read_numbers(struct vault *vault, struct slice key, uint64_t *numbers, unsigned count)
 {
-	struct kv_row row;
-	struct unpacker u;
-	int rc = kv_get(vault->kv, KV_COUNTERS, key, &row);
+	int rc = kv_get_numbers(vault->kv, KV_COUNTERS, key, numbers, 0, count);
 
-	memset(numbers, 0, count * sizeof(*numbers));
-	if (rc < 0)
-		return rc == -ENOENT ? 0 : rc;
-	u = unpacker_over(row.value);
-	for (unsigned i = 0; i < count; i++)
-		numbers[i] = unpack_u64(&u);
-	kv_row_fini(&row);
-	return 0;
-}
-
-static void put_numbers(struct vault *vault, struct slice key, const uint64_t *numbers, unsigned count)
-{
-	char value[8 * NUMBERS_MAX];
-	struct packer p = PACKER(value);
-
-	for (unsigned i = 0; i < count; i++)
-		pack_u64(&p, numbers[i]);
-	kv_batch_put(vault->kv, vault->batch, KV_COUNTERS, key, slice_of(value, (size_t)(p.at - value)));
+	return rc == -EBADMSG ? 0 : rc;
 }
 
 int totals_read(struct vault *vault)
@@ -91,7 +72,7 @@ static int count_in_account(struct vault *vault, const char name[static ACCOUNT_
 	numbers[USED_BYTES] += (uint64_t)bytes;
 	numbers[USED_ROWS] += (uint64_t)rows;
 	if (numbers[USED_BYTES])
-		put_numbers(vault, account, numbers, ACCOUNT_NUMBERS);
+		kv_batch_put_numbers(vault->kv, vault->batch, KV_COUNTERS, account, numbers, ACCOUNT_NUMBERS);
 	else
 		kv_batch_delete(vault->kv, vault->batch, KV_COUNTERS, account);
 	return rc;
@@ -126,7 +107,8 @@ static int count_and_write(struct vault *vault, const struct entry *added, const
 	totals.bytes += added->bytes - removed->bytes;
 	if (added->serial > totals.last_serial)
 		totals.last_serial = added->serial;
-	put_numbers(vault, TOTALS_KEY, (uint64_t[]){totals.rows, totals.bytes, totals.last_serial}, NUMBERS_MAX);
+	kv_batch_put_numbers(vault->kv, vault->batch, KV_COUNTERS, TOTALS_KEY,
+		(uint64_t[]){totals.rows, totals.bytes, totals.last_serial}, NUMBERS_MAX);
 	rc = count_in_accounts(vault, added, removed);
 	if (rc == 0)
 		rc = kv_write(vault->kv, vault->batch, sync);
