@@ -135,14 +135,9 @@ static int load_counters(struct commit *commit)
 static int fetch_counter(void *context, struct slice key, struct counter *counter)
 {
 	const struct commit *commit = context;
-	struct kv_row row;
-	int rc = kv_get(commit->kv, KV_COUNTERS, key, &row);
+	int rc = commit_read_counter(commit->kv, key, counter);
 
-	if (rc < 0)
-		return rc;
-	rc = counters_read_row(row.value, counter);
-	kv_row_fini(&row);
-	return rc < 0 ? -EIO : 0;
+	return rc == -EBADMSG ? -EIO : rc;
 }
 
 static int count_block(struct commit *commit, struct slice value)
@@ -169,10 +164,8 @@ static int count_rest(struct commit *commit)
 
 	for (uint64_t block = commit->counted + 1; rc == 0 && block <= commit->end.block; block++) {
 		struct kv_row row;
-		char key[8];
 
-		block_key(key, block);
-		rc = kv_get(commit->kv, KV_RECEIPTS, slice_of(key, sizeof(key)), &row);
+		rc = block_get(commit->kv, block, &row);
 		if (rc < 0)
 			break;
 		rc = count_block(commit, row.value);
@@ -186,13 +179,11 @@ static int load_committed(struct commit *commit)
 {
 	struct block_view view;
 	struct kv_row row;
-	char key[8];
 	int rc;
 
 	if (commit->end.block == 0)
 		return 0;
-	block_key(key, commit->end.block);
-	rc = kv_get(commit->kv, KV_RECEIPTS, slice_of(key, sizeof(key)), &row);
+	rc = block_get(commit->kv, commit->end.block, &row);
 	if (rc < 0) /* a damaged receipt stops no start: the clock has to do then */
 		return rc == -EIO && kv_damage(commit->kv) ? 0 : rc;
 	rc = block_view_open(&view, row.value);
@@ -442,11 +433,7 @@ struct counter commit_sum_of_days(
 
 		if (!known && fetch_counter(commit, key, &counter) < 0)
 			continue;
-		known = known ? known : &counter;
-		sum.receipts += known->receipts;
-		sum.prompt_tokens += known->prompt_tokens;
-		sum.completion_tokens += known->completion_tokens;
-		sum.spend_nusd = add_nusd(sum.spend_nusd, known->spend_nusd);
+		counter_add(&sum, known ? known : &counter);
 	}
 	pthread_mutex_unlock(&commit->counting);
 	return sum;

@@ -62,6 +62,19 @@ int commit_journal_tail(struct kv *kv, uint64_t generation, uint64_t *tail);
 /* Forgets the positions of all journals but these. 0 or -EIO. */
 int commit_forget_journals(struct commit *commit, struct journal *const *journals, unsigned count);
 
+/* A row of KV_COUNTERS. 0, -ENOENT, -EIO, -EBADMSG. */
+static inline int commit_read_counter(struct kv *kv, struct slice key, struct counter *counter)
+{
+	struct kv_row row;
+	int rc = kv_get(kv, KV_COUNTERS, key, &row);
+
+	if (rc < 0)
+		return rc;
+	rc = counters_read_row(row.value, counter);
+	kv_row_fini(&row);
+	return rc;
+}
+
 /* The rows of KV_META, for the check. */
 struct chain_end {
 	uint64_t block; /* the last one; the first is 1, 0: none */

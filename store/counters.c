@@ -94,8 +94,13 @@ static uint32_t *tags_of_owner(struct table *table, struct slice key)
 	return &table->tags_by_owner[XXH3_64bits(key.data, key.size - tag.size) % TAG_OWNER_SLOTS];
 }
 
-static void count_entry(struct table *table, struct slice key)
+static void enter(struct table *table, struct entry *entry)
 {
+	struct slice key = slice_of(entry->key, entry->key_bytes);
+
+	*slot_of(table, entry->hash, key) = entry;
+	entry->next = table->all;
+	table->all = entry;
 	table->count++;
 	table->error_code_count += dimension_of(key) == COUNTER_ERROR_CODE;
 	table->run_count += counter_has_days_alone(dimension_of(key));
@@ -133,10 +138,7 @@ static struct entry *make_entry(struct table *table, uint64_t hash, struct slice
 	entry->hash = hash;
 	entry->key_bytes = (uint16_t)key.size;
 	memcpy(entry->key, key.data, key.size);
-	*slot_of(table, hash, key) = entry;
-	entry->next = table->all;
-	table->all = entry;
-	count_entry(table, key);
+	enter(table, entry);
 	return entry;
 }
 
@@ -306,17 +308,11 @@ static void let_days_go(struct counters *counters)
 	table->count = table->tag_count = table->error_code_count = table->run_count = 0;
 	memset(table->tags_by_owner, 0, sizeof(table->tags_by_owner));
 	for (struct entry *next; entry; entry = next) {
-		struct slice key = slice_of(entry->key, entry->key_bytes);
-
 		next = entry->next;
-		if (may_leave(counters, entry)) {
+		if (may_leave(counters, entry))
 			free(entry);
-			continue;
-		}
-		*slot_of(table, entry->hash, key) = entry;
-		entry->next = table->all;
-		table->all = entry;
-		count_entry(table, key);
+		else
+			enter(table, entry);
 	}
 }
 

@@ -19,16 +19,14 @@ const char *ledger_kind_name(enum ledger_kind kind)
 bool ledger_row_read(struct slice value, struct ledger_row *row)
 {
 	struct unpacker u = unpacker_over(value);
-	uint8_t version = unpack_u8(&u), kind = unpack_u8(&u), size;
+	uint8_t version = unpack_u8(&u), kind = unpack_u8(&u);
 
 	row->kind = kind;
 	row->wall_ns = unpack_u64(&u);
 	row->amount_nusd = (int64_t)unpack_u64(&u);
 	row->credit_nusd = (int64_t)unpack_u64(&u);
-	size = unpack_u8(&u);
-	row->note = slice_of(unpack_bytes(&u, size), size);
-	size = unpack_u8(&u);
-	row->reference = slice_of(unpack_bytes(&u, size), size);
+	row->note = unpack_slice(&u, unpack_u8(&u));
+	row->reference = unpack_slice(&u, unpack_u8(&u));
 	return !u.bad && u.at == u.end && version == VERSION && kind < LEDGER_KINDS;
 }
 
@@ -173,13 +171,10 @@ static void put_row(struct kv *kv, struct kv_batch *batch, struct slice prefix, 
 
 static void put_reference(struct kv *kv, struct kv_batch *batch, const struct ledger_post *post)
 {
-	char key[KEY_BYTES_MAX], value[8];
-	struct packer v = PACKER(value);
+	char key[KEY_BYTES_MAX];
 
-	if (!post->reference.data)
-		return;
-	pack_u64(&v, post->number);
-	kv_batch_put(kv, batch, KV_RECORDS, reference_key(key, post), slice_of(value, sizeof(value)));
+	if (post->reference.data)
+		kv_batch_put_numbers(kv, batch, KV_RECORDS, reference_key(key, post), &post->number, 1);
 }
 
 static int add_row(struct store *store, struct ledger_post *post)

@@ -97,10 +97,9 @@ static int add_block(struct ledger *ledger, struct slice value)
 	if (block_view_open(&view, value) < 0)
 		return -EBADMSG;
 	for (uint32_t i = 0; i < view.count; i++) {
-		struct slice record = block_view_record(&view, i);
 		struct account *account;
 
-		if (record.size == 0 || receipt_decode(record, &ledger->receipt) < 0 || !ledger->receipt.hosted)
+		if (!block_read_receipt(&view, i, &ledger->receipt) || !ledger->receipt.hosted)
 			continue;
 		account = account_of(ledger, ledger->receipt.workspace);
 		if (!account)
@@ -127,13 +126,11 @@ static int add_receipts(struct ledger *ledger)
 {
 	struct kv_walk *walk = kv_walk_open(ledger->kv, KV_RECEIPTS);
 	uint64_t counted;
-	char key[8];
 	int rc = walk ? commit_read_counted(ledger->kv, &counted) : -EIO;
 
 	if (!walk)
 		return rc;
-	block_key(key, rc == 0 ? counted + 1 : 0);
-	for (kv_walk_seek(walk, slice_of(key, sizeof(key))); rc == 0 && kv_walk_valid(walk); kv_walk_next(walk))
+	for (block_seek(walk, rc == 0 ? counted + 1 : 0); rc == 0 && kv_walk_valid(walk); kv_walk_next(walk))
 		rc = add_block(ledger, kv_walk_value(walk));
 	return kv_walk_finish(walk, rc);
 }

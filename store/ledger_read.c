@@ -3,8 +3,10 @@
 #include <stdlib.h>
 
 #include "core/array.h"
+#include "core/clock.h"
 #include "core/json_write.h"
 #include "core/text.h"
+#include "store/commit.h"
 #include "store/ledger.h"
 #include "core/pack.h"
 
@@ -14,7 +16,6 @@ enum read_bounds {
 	ROW_JSON_BYTES = 256 + 6 * (LEDGER_NOTE_BYTES_MAX + LEDGER_REFERENCE_BYTES_MAX),
 	HEAD_JSON_BYTES = 1024,
 };
-#define DAY_NS (UINT64_C(86400) * 1000000000)
 
 struct line {
 	uint64_t wall_ns, number; /* number 0: usage of the day that begins then */
@@ -97,7 +98,7 @@ static int add_usage(void *context, struct slice key, struct slice value)
 	line = add_line(lines);
 	if (!line)
 		return -ENOMEM;
-	line->wall_ns = be32toh(day) * DAY_NS;
+	line->wall_ns = be32toh(day) * NS_PER_DAY;
 	line->amount_nusd = -counter.spend_nusd;
 	line->requests = counter.receipts;
 	lines->used_nusd = add_nusd(lines->used_nusd, counter.spend_nusd);
@@ -113,13 +114,13 @@ static int add_usage_elsewhere(void *visitor, const struct ledger_day *day)
 	if (!day->hosted_calls && !day->hosted_nusd)
 		return 0;
 	for (size_t i = lines->count; !line && i > 0 && !lines->list[i - 1].number; i--)
-		if (lines->list[i - 1].wall_ns == day->day * DAY_NS)
+		if (lines->list[i - 1].wall_ns == day->day * NS_PER_DAY)
 			line = &lines->list[i - 1];
 	if (!line)
 		line = add_line(lines);
 	if (!line)
 		return -ENOMEM;
-	line->wall_ns = day->day * DAY_NS;
+	line->wall_ns = day->day * NS_PER_DAY;
 	line->amount_nusd = add_nusd(line->amount_nusd, -day->hosted_nusd);
 	line->requests += (uint64_t)day->hosted_calls;
 	lines->used_nusd = add_nusd(lines->used_nusd, day->hosted_nusd);
@@ -169,14 +170,9 @@ static void print_page(struct text *json, const struct store_query *query, const
 	text_literal(json, "{\"data\":[");
 	for (size_t i = from; i < to; i++)
 		print_line(json_put(json, NULL), &lines->list[i]);
-	text_literal(json, "],\"next_cursor\":");
-	if (to < lines->count) {
-		text_char(json, '"');
-		text_u64(json, to);
-		text_char(json, '"');
-	} else {
-		text_literal(json, "null");
-	}
+	text_char(json, ']');
+	if (json_put_known(json, "next_cursor", to < lines->count))
+		text_format(json, "\"%zu\"", to);
 	text_literal(json, "}\n");
 }
 
@@ -191,16 +187,12 @@ static int read_free(struct kv *kv, const struct store_query *query, struct slic
 	for (uint32_t day = query->from_day; size && rc == 0 && day <= query->to_day; day++) {
 		size_t day_size = counters_day_key(day_key, COUNTER_FREE, day, slice_of(key + 2, size - 2));
 		struct counter counter;
-		struct kv_row row;
 
-		rc = kv_get(kv, KV_COUNTERS, slice_of(day_key, day_size), &row);
-		if (rc == 0) {
-			rc = counters_read_row(row.value, &counter);
-			kv_row_fini(&row);
-			*tokens += rc == 0 ? counter.prompt_tokens : 0;
-		} else if (rc == -ENOENT) {
+		rc = commit_read_counter(kv, slice_of(day_key, day_size), &counter);
+		if (rc == 0)
+			*tokens += counter.prompt_tokens;
+		else if (rc == -ENOENT)
 			rc = 0;
-		}
 	}
 	return rc;
 }

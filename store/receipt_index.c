@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "core/array.h"
 #include "core/pack.h"
 
 enum { INDEX_VERSION = 1 };
@@ -48,18 +49,11 @@ void index_builder_add(struct index_builder *builder, const struct ulid *request
 	builder->count++;
 }
 
-static int compare(const void *a, const void *b)
-{
-	uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-
-	return (x > y) - (x < y);
-}
-
 void index_builder_rows(struct index_builder *builder, uint64_t block, index_emit *emit, void *context)
 {
 	char key[INDEX_TIME_KEY_BYTES], value[1 + 2 * BLOCK_RECEIPTS_MAX];
 
-	qsort(builder->starts, builder->count, sizeof(*builder->starts), compare);
+	qsort(builder->starts, builder->count, sizeof(*builder->starts), array_compare_u64);
 	for (uint32_t i = 0; i < builder->count;) {
 		uint64_t second = builder->starts[i] >> 16;
 		struct packer p = PACKER(value);

@@ -277,13 +277,10 @@ static void drop_runs(struct retention *retention, const struct block_view *view
 	struct receipt *receipt = &retention->receipt;
 	char key[COUNTER_KEY_BYTES_MAX];
 
-	for (uint32_t i = 0; i < view->count; i++) {
-		struct slice record = block_view_record(view, i);
-
-		if (!retention->keep[i] && record.size && receipt_decode(record, receipt) == 0 && receipt->run.data)
+	for (uint32_t i = 0; i < view->count; i++)
+		if (!retention->keep[i] && block_read_receipt(view, i, receipt) && receipt->run.data)
 			kv_batch_delete(
 				retention->kv, retention->batch, KV_COUNTERS, slice_of(key, counters_run_key(key, receipt)));
-	}
 }
 
 /* A clock that was ahead has dated it. It must not hold up the blocks behind it, and is looked at again when it is due. */
@@ -338,10 +335,8 @@ static uint64_t block_of(struct slice key)
 static void note_gap_before(struct pass *pass, struct kv_walk *walk)
 {
 	struct block_view view;
-	char key[8];
 
-	block_key(key, pass->class.block);
-	kv_walk_seek_back(walk, slice_of(key, sizeof(key)));
+	block_seek_back(walk, pass->class.block);
 	if (!kv_walk_valid(walk) || block_of(kv_walk_key(walk)) != pass->class.block ||
 		block_view_open(&view, kv_walk_value(walk)) < 0 || !view.gap_first)
 		return;
@@ -374,14 +369,12 @@ static bool take_block(struct pass *pass, struct kv_walk *walk)
 static int walk_blocks(struct pass *pass)
 {
 	struct kv_walk *walk = kv_walk_open(pass->retention->kv, KV_RECEIPTS);
-	char key[8];
 
 	if (!walk)
 		return -EIO;
 	if (pass->class.block)
 		note_gap_before(pass, walk);
-	block_key(key, pass->class.block + 1);
-	for (kv_walk_seek(walk, slice_of(key, sizeof(key))); kv_walk_valid(walk) && pass->blocks < BLOCKS_A_STEP;
+	for (block_seek(walk, pass->class.block + 1); kv_walk_valid(walk) && pass->blocks < BLOCKS_A_STEP;
 		kv_walk_next(walk))
 		if (!take_block(pass, walk))
 			break;

@@ -23,8 +23,6 @@
 #include "store/store_internal.h"
 #include "store/succession.h"
 
-#define DAY_NS (86400 * NS_PER_S)
-
 static int open_database(struct store *store, const struct store_options *options, char *why, size_t why_bytes)
 {
 	bool has_secret = options->secret && options->secret[0];
@@ -86,7 +84,7 @@ static int open_reservations(struct store *store, char *why, size_t why_bytes)
 {
 	bool alone = store->journals.count == store->journals.own_count;
 	int rc = reservations_open(&store->reservations, store->data_dir,
-		alone ? (uint32_t)(clock_wall_ns() / DAY_NS) : 0, why, why_bytes);
+		alone ? (uint32_t)(clock_wall_ns() / NS_PER_DAY) : 0, why, why_bytes);
 
 	for (unsigned number = 1; rc == 0 && number <= reservations_file_count(store->reservations); number++)
 		damage_remember_reservations(store->kv, number, NULL);

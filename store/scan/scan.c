@@ -1,5 +1,6 @@
 #include "store/scan/scan.h"
 
+#include "store/commit.h"
 #include "store/search/blocks.h"
 #include "store/store_internal.h"
 
@@ -15,23 +16,18 @@ struct batch {
 	char bytes[BATCH_BYTES];
 };
 
-static void seek(struct kv_walk *walk, uint64_t block, bool backwards)
-{
-	(backwards ? block_seek_back : block_seek)(walk, block);
-}
-
 /* Finds the first block that was committed at `wall_ns` or later. */
 static int find_block(struct kv_walk *walk, uint64_t wall_ns, uint64_t *block)
 {
 	uint64_t low = 0, high;
 
-	seek(walk, UINT64_MAX, true);
+	block_seek_back(walk, UINT64_MAX);
 	high = kv_walk_valid(walk) ? block_of_key(kv_walk_key(walk)) + 1 : 0;
 	while (low < high) {
 		uint64_t middle = low + (high - low) / 2;
 		struct block_view view;
 
-		seek(walk, middle, false);
+		block_seek(walk, middle);
 		if (!kv_walk_valid(walk))
 			return -EIO;
 		if (block_view_open(&view, kv_walk_value(walk)) < 0)
@@ -65,7 +61,7 @@ static int copy_blocks(struct kv_walk *walk, struct scan *rest, bool backwards, 
 {
 	size_t size = 0;
 
-	seek(walk, backwards ? rest->end_block - 1 : rest->first_block, backwards);
+	(backwards ? block_seek_back : block_seek)(walk, backwards ? rest->end_block - 1 : rest->first_block);
 	while (kv_walk_valid(walk) && batch->count < BATCH_BLOCKS && size + BLOCK_BYTES_MAX <= BATCH_BYTES) {
 		struct slice value = kv_walk_value(walk);
 		uint64_t number = block_of_key(kv_walk_key(walk));
@@ -139,16 +135,11 @@ int scan_run(const struct scan *scan, bool backwards, scan_visit *visit, void *c
 static int add_row(const struct store *store, struct slice key, struct counter *sum)
 {
 	struct counter counter;
-	struct kv_row row;
-	int err = kv_get(store->kv, KV_COUNTERS, key, &row);
+	int err = commit_read_counter(store->kv, key, &counter);
 
-	if (err)
-		return err == -ENOENT ? 0 : err;
-	err = counters_read_row(row.value, &counter);
-	kv_row_fini(&row);
 	if (!err)
 		counter_add(sum, &counter);
-	return err;
+	return err == -ENOENT ? 0 : err;
 }
 
 int scan_total(const struct store *store, struct scan_counter name, struct counter *sum)

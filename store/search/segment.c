@@ -123,11 +123,8 @@ int column_decode(struct slice value, uint32_t rows, struct column *column)
 		return -EBADMSG;
 	column->name_count = (uint32_t)count;
 	column->names[0] = SLICE_NONE;
-	for (uint32_t i = 1; i <= count; i++) {
-		size_t size = unpack_varint(&u);
-
-		column->names[i] = slice_of(unpack_bytes(&u, size), size);
-	}
+	for (uint32_t i = 1; i <= count; i++)
+		column->names[i] = unpack_string(&u);
 	base = unpack_u64(&u);
 	width = unpack_u8(&u);
 	if (u.bad || width > sizeof(base) || !powerof2(width) || (size_t)(u.end - u.at) != width * rows)
@@ -154,12 +151,8 @@ bool segment_may_hold(struct slice bloom, unsigned column, struct slice name)
 static void pack_names(struct packer *p, const struct names *names)
 {
 	pack_varint(p, names->count);
-	for (uint32_t i = 1; i <= names->count; i++) {
-		struct slice name = names_at(names, i);
-
-		pack_varint(p, name.size);
-		pack_slice(p, name);
-	}
+	for (uint32_t i = 1; i <= names->count; i++)
+		pack_string(p, names_at(names, i));
 }
 
 static void pack_values(struct packer *p, const uint64_t *values, uint32_t rows)
