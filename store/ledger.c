@@ -202,20 +202,14 @@ static int add_row(struct store *store, struct ledger_post *post)
 	return rc;
 }
 
-static void on_posted(struct letter *letter)
-{
-	struct ledger_post *post = container_of(letter, struct ledger_post, letter);
-
-	post->done(post);
-}
+DEFINE_REPLY(on_posted, struct ledger_post, letter)
 
 static void on_post(struct letter *letter)
 {
 	struct ledger_post *post = container_of(letter, struct ledger_post, letter);
 
 	post->result = add_row(post->store, post);
-	letter->open = on_posted;
-	shard_post(post->shard, letter, &post->store->writer.shard);
+	shard_send(post->shard, letter, on_posted, &post->store->writer.shard);
 }
 
 void ledger_post_start(struct store *store, struct ledger_post *post)
@@ -223,6 +217,5 @@ void ledger_post_start(struct store *store, struct ledger_post *post)
 	assert(post->amount_nusd > 0);
 	post->store = store;
 	post->repeated = false;
-	post->letter.open = on_post;
-	shard_post(&store->writer.shard, &post->letter, post->shard);
+	shard_send(&store->writer.shard, &post->letter, on_post, post->shard);
 }

@@ -99,38 +99,23 @@ int records_read_sealed(const struct store *store, struct slice owner, struct sl
 	return sealed_get(store->sealed, &name, 1, value, size);
 }
 
-static struct records_write *write_of(struct letter *letter)
-{
-	return container_of(letter, struct records_write, letter);
-}
-
-static void on_written(struct letter *letter)
-{
-	write_of(letter)->done(write_of(letter));
-}
+DEFINE_REPLY(on_written, struct records_write, letter)
 
 static void on_write(struct letter *letter)
 {
-	struct records_write *write = write_of(letter);
+	struct records_write *write = container_of(letter, struct records_write, letter);
 
 	write->result = write_records(write->store, write->records, write->count);
-	letter->open = on_written;
-	shard_post(write->shard, letter, &write->store->writer.shard);
+	shard_send(write->shard, letter, on_written, &write->store->writer.shard);
 }
 
 void records_write_start(struct store *store, struct records_write *write)
 {
 	write->store = store;
-	write->letter.open = on_write;
-	shard_post(&store->writer.shard, &write->letter, write->shard);
+	shard_send(&store->writer.shard, &write->letter, on_write, write->shard);
 }
 
-static void on_worked(struct letter *letter)
-{
-	struct records_work *work = container_of(letter, struct records_work, letter);
-
-	work->done(work);
-}
+DEFINE_REPLY(on_worked, struct records_work, letter)
 
 static void on_work(struct letter *letter)
 {
@@ -139,15 +124,13 @@ static void on_work(struct letter *letter)
 
 	writer_catch_up(writer);
 	work->result = writer->retired || atomic_load(&writer->failing) ? -EIO : work->work(work);
-	letter->open = on_worked;
-	shard_post(work->shard, letter, &writer->shard);
+	shard_send(work->shard, letter, on_worked, &writer->shard);
 }
 
 void records_work_start(struct store *store, struct records_work *work)
 {
 	work->store = store;
-	work->letter.open = on_work;
-	shard_post(&store->writer.shard, &work->letter, work->shard);
+	shard_send(&store->writer.shard, &work->letter, on_work, work->shard);
 }
 
 int records_write_now(struct records_work *work, const struct record *records, unsigned count)

@@ -5,19 +5,11 @@
 
 #include "store/store_internal.h"
 
-static struct store_retention *retention_of(struct letter *letter)
-{
-	return container_of(letter, struct store_retention, letter);
-}
-
-static void on_back(struct letter *letter)
-{
-	retention_of(letter)->done(retention_of(letter));
-}
+DEFINE_REPLY(on_back, struct store_retention, letter)
 
 static void on_step(struct letter *letter)
 {
-	struct store_retention *asked = retention_of(letter);
+	struct store_retention *asked = container_of(letter, struct store_retention, letter);
 	struct store *store = asked->store;
 	struct shard *shard = &store->writer.shard;
 	uint64_t blanked = retention_blanked(store->retention);
@@ -32,13 +24,11 @@ static void on_step(struct letter *letter)
 	if (asked->blanked)
 		writer_index_anew(&store->writer);
 	atomic_store_explicit(&store->expired, retention_blanked(store->retention), memory_order_relaxed);
-	letter->open = on_back;
-	shard_post(asked->shard, letter, shard);
+	shard_send(asked->shard, letter, on_back, shard);
 }
 
 void store_retention_start(struct store *store, struct store_retention *retention)
 {
 	retention->store = store;
-	retention->letter.open = on_step;
-	shard_post(&store->writer.shard, &retention->letter, retention->shard);
+	shard_send(&store->writer.shard, &retention->letter, on_step, retention->shard);
 }

@@ -316,10 +316,7 @@ static struct store_query *query_of(struct letter *letter)
 	return container_of(letter, struct store_query, letter);
 }
 
-static void on_answered(struct letter *letter)
-{
-	query_of(letter)->done(query_of(letter));
-}
+DEFINE_REPLY(on_answered, struct store_query, letter)
 
 /* NULL: the query holds no search's memory. */
 static struct search_queue *queue_of(const struct store_query *query)
@@ -334,8 +331,7 @@ static struct search_queue *queue_of(const struct store_query *query)
 
 static void reply(struct store_query *query)
 {
-	query->letter.open = on_answered;
-	shard_post(query->shard, &query->letter, &query->store->reader);
+	shard_send(query->shard, &query->letter, on_answered, &query->store->reader);
 }
 
 static struct store_query *linked_query(struct list *link)
@@ -455,8 +451,7 @@ static void on_query_at_writer(struct letter *letter)
 		writer_run_counters(&store->writer);
 	else
 		writer_run(&store->writer);
-	letter->open = on_query_at_reader;
-	shard_post(&store->reader, letter, &store->writer.shard);
+	shard_send(&store->reader, letter, on_query_at_reader, &store->writer.shard);
 }
 
 void store_query_start(struct store *store, struct store_query *query)
@@ -464,8 +459,7 @@ void store_query_start(struct store *store, struct store_query *query)
 	query->store = store;
 	query->slice_count = 0;
 	query->json = NULL;
-	query->letter.open = on_query_at_writer;
-	shard_post(&store->writer.shard, &query->letter, query->shard);
+	shard_send(&store->writer.shard, &query->letter, on_query_at_writer, query->shard);
 }
 
 void store_query_fini(struct store_query *query)

@@ -3,12 +3,7 @@
 
 #include "store/store_internal.h"
 
-static void on_done(struct letter *letter)
-{
-	struct store_work *work = container_of(letter, struct store_work, letter);
-
-	work->done(work);
-}
+DEFINE_REPLY(on_done, struct store_work, letter)
 
 static void at_reader(struct letter *letter)
 {

@@ -54,8 +54,7 @@ void courier_drain(struct courier *courier)
 {
 	if (courier_drained(courier) || atomic_exchange(&courier->draining, true))
 		return;
-	courier->drain_message.open = on_drain;
-	shard_post(&courier->shard, &courier->drain_message, NULL);
+	shard_send(&courier->shard, &courier->drain_message, on_drain, NULL);
 }
 
 struct courier_change {

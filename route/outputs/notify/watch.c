@@ -154,8 +154,7 @@ static void send_report(struct watch *watch, struct report *report)
 		return;
 	}
 	atomic_fetch_add(&watch->unsettled, 1);
-	report->message.open = on_report;
-	shard_post(report->sender->shard, &report->message, watch->shard);
+	shard_send(report->sender->shard, &report->message, on_report, watch->shard);
 }
 
 static void on_written(struct records_write *write)

@@ -169,8 +169,7 @@ static void give_back(struct webhook *hook, enum webhook_outcome outcome)
 	list_remove(&hook->link);
 	snapshot_give(&hook->snapshot);
 	hook->outcome = outcome;
-	hook->message.open = on_returned;
-	shard_post(hook->own->shard, &hook->message, &courier->shard);
+	shard_send(hook->own->shard, &hook->message, on_returned, &courier->shard);
 }
 
 static void failed(struct webhook *hook)
@@ -299,10 +298,7 @@ static void on_give_up(struct letter *message)
 	struct webhook_shard *own = container_of(message, struct webhook_shard, give_up);
 	struct courier *courier = own->courier;
 
-	for (struct list *l = courier->webhooks.next, *next; l != &courier->webhooks; l = next) {
-		struct webhook *hook = container_of(l, struct webhook, link);
-
-		next = l->next;
+	list_for_each_safe (hook, &courier->webhooks, struct webhook, link) {
 		if (hook->own != own)
 			continue;
 		hook->given_up = true;
@@ -311,8 +307,7 @@ static void on_give_up(struct letter *message)
 		else
 			post_cancel(&hook->post);
 	}
-	message->open = on_given_up;
-	shard_post(own->shard, message, &courier->shard);
+	shard_send(own->shard, message, on_given_up, &courier->shard);
 }
 
 bool webhook_shard_close(struct webhook_shard *own)
@@ -321,8 +316,7 @@ bool webhook_shard_close(struct webhook_shard *own)
 
 	if (!own->closed && own->count) {
 		own->giving_up = true;
-		own->give_up.open = on_give_up;
-		shard_post(&courier->shard, &own->give_up, own->shard);
+		shard_send(&courier->shard, &own->give_up, on_give_up, own->shard);
 	}
 	own->closed = true;
 	return own->count == 0 && own->storing == 0 && !own->giving_up;
