@@ -38,12 +38,8 @@ int offload_open(struct offload *offload, unsigned count, struct spawner *spawne
 
 void offload_stop(struct offload *offload)
 {
-	for (unsigned i = 0; i < offload->count; i++) {
-		if (!offload->threads[i].running)
-			continue;
-		shard_stop(&offload->threads[i]);
-		shard_join(&offload->threads[i]);
-	}
+	for (unsigned i = 0; i < offload->count; i++)
+		shard_end(&offload->threads[i]);
 }
 
 void offload_close(struct offload *offload)

@@ -98,6 +98,15 @@ void shard_stop(struct shard *shard); /* from any thread: the loop ends after it
 void shard_join(struct shard *shard);
 void shard_close(struct shard *shard); /* after join: ring and memory */
 
+/* Stops and joins the shard's thread, if it runs. */
+static inline void shard_end(struct shard *shard)
+{
+	if (!shard->running)
+		return;
+	shard_stop(shard);
+	shard_join(shard);
+}
+
 static inline uint64_t shard_now_ns(const struct shard *shard)
 {
 	return shard->now_ns;

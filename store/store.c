@@ -211,10 +211,8 @@ static void note_orderly_stop(struct store *store)
  */
 static void close_threads(struct store *store)
 {
-	if (store->reader_made && store->reader.running) {
-		shard_stop(&store->reader);
-		shard_join(&store->reader);
-	}
+	if (store->reader_made)
+		shard_end(&store->reader);
 	if (store->writer_made && store->writer.shard.running && writer_stop(&store->writer) == 0 &&
 		!store->writer.retired)
 		note_orderly_stop(store);

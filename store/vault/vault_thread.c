@@ -190,10 +190,7 @@ int vault_thread_start(struct vault_thread *thread, struct spawner *spawner)
 
 void vault_thread_close(struct vault_thread *thread)
 {
-	if (thread->shard.running) {
-		shard_stop(&thread->shard);
-		shard_join(&thread->shard);
-	}
+	shard_end(&thread->shard);
 	if (thread->shard_open)
 		shard_close(&thread->shard);
 	if (thread->vault)

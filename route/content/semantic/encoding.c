@@ -29,14 +29,6 @@ int encoding_open(struct encoding_service *service, struct encoder *encoder, str
 	return err;
 }
 
-void encoding_stop(struct encoding_service *service)
-{
-	if (!service->thread.running)
-		return;
-	shard_stop(&service->thread);
-	shard_join(&service->thread);
-}
-
 void encoding_close(struct encoding_service *service)
 {
 	if (service->encoder)

@@ -66,7 +66,7 @@ int semantic_open(struct semantic **opened, const struct semantic_options *optio
 void semantic_stop(struct semantic *semantic)
 {
 	if (semantic)
-		encoding_stop(&semantic->encoding);
+		shard_end(&semantic->encoding.thread);
 }
 
 void semantic_close(struct semantic *semantic)

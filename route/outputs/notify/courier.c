@@ -152,10 +152,7 @@ int courier_open(struct courier **courier, const struct courier_options *options
 
 void courier_stop(struct courier *courier)
 {
-	if (!courier->shard.running)
-		return;
-	shard_stop(&courier->shard);
-	shard_join(&courier->shard);
+	shard_end(&courier->shard);
 }
 
 void courier_close(struct courier *courier)
