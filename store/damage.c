@@ -52,15 +52,9 @@ void damage_advise(const struct damage *damage, char *why, size_t why_bytes)
 
 /* ---- an unfinished restore ---- */
 
-static int is_unfinished_restore(void *context, const char *name)
-{
-	(void)context;
-	return strcmp(name, UNFINISHED_RESTORE) == 0;
-}
-
 bool damage_restore_unfinished(const char *data_dir)
 {
-	return disk_each_name(data_dir, is_unfinished_restore, NULL) == 1;
+	return disk_has_name(data_dir, UNFINISHED_RESTORE) == 1;
 }
 
 int damage_check_restore(const char *data_dir, char *why, size_t why_bytes)

@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 struct disk_lock;
 
@@ -26,6 +27,17 @@ void disk_unlock(struct disk_lock *lock);
  * may remove the file that it was given.
  */
 int disk_each_name(const char *directory, int (*each)(void *context, const char *name), void *context);
+
+static inline int disk_name_is(void *wanted, const char *name)
+{
+	return strcmp(name, wanted) == 0;
+}
+
+/* 1, 0 or -errno. */
+static inline int disk_has_name(const char *directory, const char *name)
+{
+	return disk_each_name(directory, disk_name_is, (void *)(uintptr_t)name);
+}
 
 /* Names made, replaced and removed in `directory` before are on the disk then; until then a power cut may undo each. */
 int disk_sync_names(const char *directory);

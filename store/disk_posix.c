@@ -225,7 +225,8 @@ int disk_remove(const char *path)
 	return unlink(path) < 0 ? -errno : 0;
 }
 
-static int map_file(char **map, const char *path, size_t bytes, int *hold)
+/* With a NULL `hold`, nothing is held. */
+int disk_map_held(char **map, const char *path, size_t bytes, int *hold)
 {
 	int fd = path ? open(path, O_RDWR | O_CLOEXEC) : -1;
 	void *mapped = MAP_FAILED;
@@ -249,12 +250,7 @@ static int map_file(char **map, const char *path, size_t bytes, int *hold)
 
 int disk_map(char **map, const char *path, size_t bytes)
 {
-	return map_file(map, path, bytes, NULL);
-}
-
-int disk_map_held(char **map, const char *path, size_t bytes, int *hold)
-{
-	return map_file(map, path, bytes, hold);
+	return disk_map_held(map, path, bytes, NULL);
 }
 
 void disk_release(int hold)

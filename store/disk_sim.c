@@ -59,11 +59,6 @@ void sim_handle_close(struct sim_handle *handle)
 	handle->free(handle);
 }
 
-static struct sim_handle *first_handle(struct list *handles)
-{
-	return list_empty(handles) ? NULL : container_of(handles->next, struct sim_handle, link);
-}
-
 /* ---- The machine ---- */
 
 struct sim_disk *sim_disk_open(struct rand *rand)
@@ -88,11 +83,9 @@ struct sim_disk *sim_disk_clone(struct sim_disk *disk)
 
 void sim_disk_close(struct sim_disk *disk)
 {
-	struct sim_handle *handle;
-
-	while ((handle = first_handle(&disk->handles)))
+	list_take_each (handle, &disk->handles, struct sim_handle, link)
 		sim_handle_close(handle);
-	while ((handle = first_handle(&disk->dead)))
+	list_take_each (handle, &disk->dead, struct sim_handle, link)
 		sim_handle_close(handle);
 	sim_names_free(&disk->names);
 	sim_names_free(&disk->left);
@@ -106,17 +99,10 @@ void sim_disk_use(struct sim_disk *disk)
 	current = disk;
 }
 
-struct sim_disk *sim_disk_current(void)
-{
-	return current;
-}
-
 void sim_disk_process_died(struct sim_disk *disk)
 {
-	struct sim_handle *handle;
-
 	disk->power_cuts += disk->stopped && disk->stop_power;
-	while ((handle = first_handle(&disk->handles))) {
+	list_take_each (handle, &disk->handles, struct sim_handle, link) {
 		end_handle(handle);
 		list_append(&disk->dead, &handle->link);
 	}
@@ -466,12 +452,9 @@ void disk_cool(char *map, size_t bytes)
 
 static struct map *find_map(struct list *handles, const char *pages)
 {
-	for (struct list *at = handles->next; at != handles; at = at->next) {
-		struct sim_handle *handle = container_of(at, struct sim_handle, link);
-
+	list_for_each (handle, handles, struct sim_handle, link)
 		if (handle->end == end_map && map_of(handle)->pages == pages)
 			return map_of(handle);
-	}
 	return NULL;
 }
 
@@ -501,5 +484,5 @@ uint64_t disk_boot_id(void)
 uint64_t disk_free_bytes(const char *directory)
 {
 	(void)directory;
-	return sim_disk_full(sim_disk_current()) ? 0 : UINT64_MAX;
+	return sim_disk_full(current) ? 0 : UINT64_MAX;
 }

@@ -25,7 +25,6 @@ void sim_disk_close(struct sim_disk *disk);             /* with all that is stil
 
 /* The disk that disk.h and kv.h mean from now on, until another is named; NULL: none. */
 void sim_disk_use(struct sim_disk *disk);
-struct sim_disk *sim_disk_current(void);
 
 /*
  * The process is no more: its locks are free, its maps go into the files as they are. Memory that it had from here is

@@ -193,12 +193,6 @@ static int check_contents(const struct kv *kv, const struct kv_progress *marked,
 	return rc;
 }
 
-static int is_current(void *context, const char *name)
-{
-	(void)context;
-	return strcmp(name, "CURRENT") == 0;
-}
-
 static int is_table(void *context, const char *name)
 {
 	(void)context;
@@ -208,7 +202,7 @@ static int is_table(void *context, const char *name)
 /* Without that file RocksDB would make a new database, and delete the tables. */
 static int check_current(const struct kv *kv, char *why, size_t why_bytes)
 {
-	if (disk_each_name(kv->path, is_current, NULL) != 0 || disk_each_name(kv->path, is_table, NULL) != 1)
+	if (disk_has_name(kv->path, "CURRENT") != 0 || disk_each_name(kv->path, is_table, NULL) != 1)
 		return 0;
 	snprintf(why, why_bytes, "%s/CURRENT is missing", kv->path);
 	return -EBADMSG;

@@ -19,7 +19,7 @@ struct sim_row {
 	char bytes[]; /* key, value */
 };
 
-/* Ordered by key. Written only while it has one user. */
+/* Ordered by key as in RocksDB: bytes unsigned, a prefix first. Written only while it has one user. */
 struct sim_view {
 	unsigned users;
 	size_t count, capacity;
@@ -47,15 +47,6 @@ static void *grow(void *array, size_t count, size_t *capacity, size_t item_bytes
 static struct slice key_of(const struct sim_row *row)
 {
 	return slice_of(row->bytes, row->key_bytes);
-}
-
-/* As RocksDB orders: bytes unsigned, a prefix first. */
-static int compare(struct slice a, struct slice b)
-{
-	size_t common = a.size < b.size ? a.size : b.size;
-	int order = common ? memcmp(a.data, b.data, common) : 0;
-
-	return order ? order : (a.size > b.size) - (a.size < b.size);
 }
 
 static struct sim_row *use_row(struct sim_row *row)
@@ -157,12 +148,12 @@ size_t sim_view_find(const struct sim_view *view, struct slice key, bool *found)
 	while (low < high) {
 		size_t middle = low + (high - low) / 2;
 
-		if (compare(key_of(view->rows[middle]), key) < 0)
+		if (slice_compare(key_of(view->rows[middle]), key) < 0)
 			low = middle + 1;
 		else
 			high = middle;
 	}
-	*found = low < view->count && compare(key_of(view->rows[low]), key) == 0;
+	*found = low < view->count && slice_compare(key_of(view->rows[low]), key) == 0;
 	return low;
 }
 

@@ -157,7 +157,7 @@ static bool is_confined(const char *damage)
 
 /* ---- opening ---- */
 
-static void close_database(struct vault *vault)
+void vault_suspend(struct vault *vault)
 {
 	history_forget_all(vault);
 	presence_forget(&vault->presence);
@@ -178,29 +178,23 @@ static int open_database(struct vault *vault, char why[static WHY_BYTES])
 	rc = disk_sync_names(vault->options.data_dir); /* RocksDB syncs what is in its folder, not the folder's name */
 	if (rc < 0) {
 		snprintf(why, WHY_BYTES, "data_dir cannot be synced: %s", strerror(-rc));
-		close_database(vault);
+		vault_suspend(vault);
 		return rc;
 	}
 	if (totals_read(vault) == 0 && !kv_damage(vault->kv))
 		return 0;
 	rc = kv_damage(vault->kv) ? -EBADMSG : -EIO;
 	snprintf(why, WHY_BYTES, "%s", rc == -EBADMSG ? kv_damage(vault->kv) : "its totals cannot be read");
-	close_database(vault);
+	vault_suspend(vault);
 	return rc;
 }
 
 /* A damaged database has this name until its rows are copied, so a start after a crash finds the work. */
 static const char rescuing_name[] = "kept-rescuing";
 
-static int is_rescuing(void *context, const char *name)
-{
-	(void)context;
-	return strcmp(name, rescuing_name) == 0;
-}
-
 static bool is_rescue_due(const struct vault *vault)
 {
-	return disk_each_name(vault->data_dir, is_rescuing, NULL) == 1;
+	return disk_has_name(vault->data_dir, rescuing_name) == 1;
 }
 
 /* Damage during a rescue hits only a partial copy, which is set aside under another name. */
@@ -241,7 +235,7 @@ static int rescue(struct vault *vault, uint64_t now_s, char why[static WHY_BYTES
 		rc = disk_sync_names(vault->data_dir);
 	if (rc < 0) {
 		snprintf(why, WHY_BYTES, "%s cannot be renamed: %s", rescuing_name, strerror(-rc));
-		close_database(vault);
+		vault_suspend(vault);
 	} else if (copied == 0 && is_confined(why) && disk_each_name(aside.path, remove_if_sound, &aside) == 0) {
 		warn(vault, "the damaged file was set aside; all readable content is kept", aside.path);
 	} else {
@@ -257,7 +251,7 @@ int vault_recover(struct vault *vault, uint64_t now_s)
 	int rc;
 
 	snprintf(why, sizeof(why), "%s", damaged ? kv_damage(vault->kv) : "");
-	close_database(vault);
+	vault_suspend(vault);
 	rc = damaged ? -EBADMSG : open_database(vault, why);
 	if (rc == 0)
 		why[0] = '\0';
@@ -298,14 +292,9 @@ struct vault *vault_open(const struct vault_options *options, uint64_t now_s)
 	return vault;
 }
 
-void vault_suspend(struct vault *vault)
-{
-	close_database(vault);
-}
-
 void vault_close(struct vault *vault)
 {
-	close_database(vault);
+	vault_suspend(vault);
 	kv_batch_close(vault->batch);
 	free(vault);
 }
