@@ -25,11 +25,6 @@ static void check_without_admin_address(struct settings_load *load)
 			"metrics_on: admin has no listener (expected admin.address)");
 }
 
-static bool ends_with(const char *text, const char *end)
-{
-	return strlen(text) >= strlen(end) && strcmp(text + strlen(text) - strlen(end), end) == 0;
-}
-
 static bool is_bare_host(struct slice url)
 {
 	struct url_parts parts;
@@ -54,24 +49,25 @@ static void check_base_path(
 	static const char *const operations[] = {"/chat/completions", "/completions", "/responses", "/messages",
 		"/embeddings", ":generateContent", NULL};
 	const char *const *operation = operations;
-	const char *path = provider->path_prefix, *usual = usual_path(provider->kind);
+	struct slice path = slice_of_string(provider->path_prefix);
+	const char *usual = usual_path(provider->kind);
 
-	while (*operation && !ends_with(path, *operation))
+	while (*operation && !slice_ends_with(path, slice_of_string(*operation)))
 		operation++;
 	if (*operation)
 		settings_warning(
 			load, node, "base_url", "base_url ends with %s, which the gateway adds itself", *operation);
-	else if (ends_with(path, "/v1/v1"))
+	else if (slice_ends_with(path, SLICE("/v1/v1")))
 		settings_warning(load, node, "base_url", "base_url has /v1 twice");
 	else if (provider->kind->version_path && is_bare_host(config_member(node, "base_url")->text))
 		settings_warning(load, node, "base_url", "base_url has no version path: %s is used",
 			provider->kind->version_path);
-	else if (provider->kind->version_path && ends_with(path, "/anthropic")) /* as the SDK's base URLs do */
+	else if (provider->kind->version_path && slice_ends_with(path, SLICE("/anthropic"))) /* as the SDK's URLs do */
 		settings_warning(load, node, "base_url",
 			"base_url has no version path: unlike Anthropic's SDK, the gateway adds none (expected "
 			"/anthropic%s)",
 			provider->kind->version_path);
-	else if (!*path && usual)
+	else if (!path.size && usual)
 		settings_warning(load, node, "base_url", "base_url has no version path: kind %s usually has %s",
 			provider->kind->name, usual);
 }

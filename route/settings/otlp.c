@@ -37,15 +37,6 @@ static bool has_issuers(const struct telemetry_settings *telemetry)
 	return true;
 }
 
-static struct slice trimmed(struct slice text)
-{
-	while (slice_starts_with(text, SLICE(" ")))
-		text = slice_after(text, 1);
-	while (slice_ends_with(text, SLICE(" ")))
-		text.size--;
-	return text;
-}
-
 /* The variable lists a signal's exporters, or says "none". Unset, it means OTLP. */
 static bool exports_by_otlp(const struct settings_load *load, const char *name)
 {
@@ -53,7 +44,7 @@ static bool exports_by_otlp(const struct settings_load *load, const char *name)
 	bool found = !rest.size;
 
 	while (rest.size)
-		found |= slice_equal_nocase(trimmed(slice_cut(&rest, ',')), SLICE("otlp"));
+		found |= slice_equal_nocase(slice_strip(slice_cut(&rest, ','), " "), SLICE("otlp"));
 	return found;
 }
 
@@ -89,7 +80,7 @@ static char *copy_decoded(struct settings_load *load, struct slice text)
 	char *copy = config_alloc(load->walk.memory, text.size + 1, 1);
 
 	if (copy)
-		text_percent_decode(trimmed(text), copy);
+		text_percent_decode(slice_strip(text, " "), copy);
 	return copy;
 }
 

@@ -95,12 +95,6 @@ void settings_warning(
 	va_end(arguments);
 }
 
-static const char *look_up(void *context, const char *name)
-{
-	(void)context;
-	return getenv(name);
-}
-
 static void fill(struct settings_load *load)
 {
 	static const struct config_node nothing = {.kind = CONFIG_MAP};
@@ -232,7 +226,7 @@ struct settings *settings_load(const char *path, settings_complain *complain_of,
 struct settings *settings_parse(
 	struct slice yaml, settings_complain *complain_of, settings_complain *warn, void *context)
 {
-	const struct config_source source = {.yaml = yaml, .lookup = look_up};
+	const struct config_source source = {.yaml = yaml, .lookup = config_getenv};
 
 	return settings_parse_source(&source, NULL, complain_of, warn, context);
 }

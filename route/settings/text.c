@@ -257,14 +257,9 @@ bool check_base_url(struct slice text)
 
 bool check_peer(struct slice text)
 {
-	struct slice host, port_text;
-	unsigned long port;
-	bool bracketed;
+	struct url_parts parts = {0};
 
-	if (!split_last(text, ':', &host, &port_text) || !parse_number(port_text, UINT16_MAX, &port) || port == 0)
-		return false;
-	bracketed = in_brackets(&host);
-	return is_host(host, bracketed);
+	return slice_contains(text, SLICE(":")) && !slice_ends_with(text, SLICE("]")) && split_authority(text, &parts);
 }
 
 /* `count` digits at the front, taken off; false: other bytes, or beyond min..max. */
@@ -457,14 +452,6 @@ bool parse_sha256_hex(struct slice text, void *field, struct config_memory *memo
 	return true;
 }
 
-static void print_minutes(uint16_t minutes, struct text *json)
-{
-	const char digits[5] = {(char)('0' + minutes / 600), (char)('0' + minutes / 60 % 10), ':',
-		(char)('0' + minutes % 60 / 10), (char)('0' + minutes % 10)};
-
-	text_add(json, slice_of(digits, sizeof(digits)));
-}
-
 void print_day_span(const void *field, struct text *json)
 {
 	const struct day_span *span = field;
@@ -473,10 +460,8 @@ void print_day_span(const void *field, struct text *json)
 		text_literal(json, "null");
 		return;
 	}
-	text_char(json, '"');
-	print_minutes(span->from_minute, json);
-	text_char(json, '-');
-	print_minutes(span->to_minute, json);
+	text_format(json, "\"%02d:%02d-%02d:%02d", span->from_minute / 60, span->from_minute % 60, span->to_minute / 60,
+		span->to_minute % 60);
 	if (span->zone_name) {
 		text_char(json, ' ');
 		text_string(json, span->zone_name);
