@@ -2,6 +2,7 @@
 
 #include "core/arena_text.h"
 #include "core/clock.h"
+#include "core/pack.h"
 
 #include <endian.h>
 #include <errno.h>
@@ -111,38 +112,19 @@ void content_keep(struct content_shard *shard, const struct stored_scope *scope,
 		metric_add(&shard->lost, 1);
 }
 
-static bool take_field(struct slice *rest, size_t length_bytes, struct slice *field)
-{
-	uint32_t bytes = 0;
-
-	if (rest->size < length_bytes)
-		return false;
-	memcpy(&bytes, rest->data, length_bytes);
-	*rest = slice_after(*rest, length_bytes);
-	*field = slice_of(rest->data, le32toh(bytes));
-	if (field->size > rest->size)
-		return false;
-	*rest = slice_after(*rest, field->size);
-	return true;
-}
-
 int content_read(struct slice row, struct content *content)
 {
-	uint32_t request_bytes;
-	unsigned flags;
+	struct unpacker u = unpacker_over(row);
+	uint8_t version = unpack_u8(&u), flags = unpack_u8(&u);
+	uint32_t request_bytes = unpack_u32(&u);
 
 	*content = (struct content){.streamed = false};
-	if (row.size < HEAD_BYTES || row.data[0] != VERSION)
-		return -EBADMSG;
-	flags = (unsigned char)row.data[1];
-	memcpy(&request_bytes, row.data + 2, sizeof(request_bytes));
-	request_bytes = le32toh(request_bytes);
-	row = slice_after(row, HEAD_BYTES);
-	if (flags & HAS_MESSAGE && !take_field(&row, sizeof(uint16_t), &content->provider_message))
-		return -EBADMSG;
-	if (flags & HAS_TOOL_CALLS && !take_field(&row, sizeof(uint32_t), &content->tool_calls))
-		return -EBADMSG;
-	if (flags & ~(unsigned)FLAGS_ALL || request_bytes > row.size)
+	if (flags & HAS_MESSAGE)
+		content->provider_message = unpack_slice(&u, unpack_fixed(&u, sizeof(uint16_t)));
+	if (flags & HAS_TOOL_CALLS)
+		content->tool_calls = unpack_slice(&u, unpack_u32(&u));
+	row = unpack_rest(&u);
+	if (u.bad || version != VERSION || flags & ~(unsigned)FLAGS_ALL || request_bytes > row.size)
 		return -EBADMSG;
 	if (flags & HAS_REQUEST)
 		content->request = slice_of(row.data, request_bytes);
