@@ -35,6 +35,19 @@ static void print_day(struct text *json, uint32_t day)
 	text_json(json, slice_of(memory, sizeof("2026-01-01") - 1));
 }
 
+void alert_begin(struct text *json, struct shard *shard, const char *type, struct slice node, const char *workspace)
+{
+	struct ulid ulid = ulid_make(&shard->rand, shard_wall_ns(shard));
+	char id[ULID_TEXT_BYTES];
+
+	ulid_print(&ulid, id);
+	text_format(json, "{\"id\":\"alert_%.*s\"", ULID_TEXT_BYTES, id);
+	json_put_string(json, "type", type);
+	json_put_time(json, "created_at", shard_wall_ns(shard));
+	json_put_text(json, "node", node);
+	json_put_string(json, "workspace", workspace);
+}
+
 void alert_begin_text(struct text *json, const char *what, const char *workspace, const char *kind, const char *id)
 {
 	text_format(json, ",\"text\":\"tollgate: %s (workspace %s", what, workspace);
@@ -65,16 +78,8 @@ static void print_text(const struct report *r, struct text *json)
 static void print_body(const struct webhook_shard *own, const struct report *r, struct text *json)
 {
 	int64_t limit_nusd = r->scope->limits_nusd[r->window];
-	struct ulid id = ulid_make(&own->shard->rand, shard_wall_ns(own->shard));
-	char id_text[ULID_TEXT_BYTES];
 
-	ulid_print(&id, id_text);
-	text_literal(json, "{\"id\":\"alert_");
-	text_add(json, slice_of(id_text, sizeof(id_text)));
-	text_string(json, r->full ? "\",\"type\":\"budget.exceeded\"" : "\",\"type\":\"budget.threshold\"");
-	json_put_time(json, "created_at", shard_wall_ns(own->shard));
-	json_put_text(json, "node", own->node);
-	json_put_string(json, "workspace", r->workspace->id);
+	alert_begin(json, own->shard, r->full ? "budget.exceeded" : "budget.threshold", own->node, r->workspace->id);
 	json_put_string(json, "scope", budget_scope_name(r->scope->place));
 	json_put_string(json, "scope_id", scope_id(r));
 	json_put_string(json, "window", budget_window_name(r->window));

@@ -16,6 +16,9 @@ void alert_budgets(struct webhook_shard *own, const struct limit_subject *subjec
 void alert_cluster(struct webhook_shard *own, const struct limit_shard *limits, const char *workspace,
 	const struct escrow_alert *alert);
 
+/* Opens an alert's JSON object, with the members that all alerts begin with. */
+void alert_begin(struct text *json, struct shard *shard, const char *type, struct slice node, const char *workspace);
+
 /*
  * Appends the member `text`, which chat services show, without its closing quote. They interpret markup, so the id
  * keeps only harmless characters. `kind` is "key" or the like; with a NULL id only the workspace is named.

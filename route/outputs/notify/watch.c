@@ -188,17 +188,8 @@ struct subject {
 static struct text begin_body(const struct watch *watch, const struct subject *subject, struct report *report)
 {
 	struct text json = text_over(report->body, sizeof(report->body));
-	struct ulid ulid = ulid_make(&watch->shard->rand, shard_wall_ns(watch->shard));
-	char id[ULID_TEXT_BYTES];
 
-	ulid_print(&ulid, id);
-	text_literal(&json, "{\"id\":\"alert_");
-	text_add(&json, slice_of(id, sizeof(id)));
-	text_char(&json, '"');
-	json_put_string(&json, "type", subject->type);
-	json_put_time(&json, "created_at", shard_wall_ns(watch->shard));
-	json_put_text(&json, "node", watch->options.node);
-	json_put_text(&json, "workspace", slice_of_string(subject->workspace->id));
+	alert_begin(&json, watch->shard, subject->type, watch->options.node, subject->workspace->id);
 	alert_begin_text(&json, subject->what, subject->workspace->id, "key",
 		subject->id == subject->workspace->id ? NULL : subject->id);
 	text_char(&json, '"');
