@@ -1,5 +1,7 @@
 #include "route/settings/networks.h"
 
+#include "core/resolve.h"
+
 #include <arpa/inet.h>
 #include <stdlib.h>
 
@@ -39,31 +41,24 @@ static struct address_bits bits_of(const struct sockaddr_storage *address)
 /* Parses "10.0.0.0/8", "2001:db8::/32", or a plain address. Returns false for anything else. */
 static bool parse_range(const char *range, struct address_bits *bits, unsigned *prefix_bits)
 {
-	char text[INET6_ADDRSTRLEN], *end;
+	struct sockaddr_storage address;
 	size_t size = strcspn(range, "/");
 	unsigned long prefix = 0;
-	uint8_t v6[16];
+	char *end;
 	bool plain = !range[size];
 
-	if (size >= sizeof(text))
+	if (range[0] == '[' || !resolve_literal(slice_of(range, size), 0, &address))
 		return false;
-	memcpy(text, range, size);
-	text[size] = '\0';
 	if (!plain) {
 		prefix = strtoul(range + size + 1, &end, 10);
 		if (range[size + 1] < '0' || range[size + 1] > '9' || *end)
 			return false;
 	}
-	*bits = (struct address_bits){.bit_count = 32};
-	if (inet_pton(AF_INET, text, bits->bytes) != 1) {
-		if (inet_pton(AF_INET6, text, v6) != 1)
+	*bits = bits_of(&address);
+	if (!plain && address.ss_family == AF_INET6 && bits->bit_count == 32) { /* ::ffff:10.0.0.0/104 */
+		if (prefix < 96)
 			return false;
-		*bits = bits_of_v6(v6);
-		if (!plain && bits->bit_count == 32) { /* ::ffff:10.0.0.0/104 */
-			if (prefix < 96)
-				return false;
-			prefix -= 96;
-		}
+		prefix -= 96;
 	}
 	*prefix_bits = plain ? bits->bit_count : (unsigned)prefix;
 	return plain || prefix <= bits->bit_count;

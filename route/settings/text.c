@@ -4,6 +4,7 @@
 #include "core/civil.h"
 #include "core/clock.h"
 #include "core/hex.h"
+#include "core/resolve.h"
 #include "core/text.h"
 #include "route/settings/features.h"
 
@@ -105,41 +106,21 @@ static bool split_last(struct slice text, char mark, struct slice *before, struc
 	return true;
 }
 
-/* An address of either family without port; `bits` is what its prefix may be at most. */
-static bool parse_literal(struct slice text, struct sockaddr_storage *address, unsigned long *bits)
+/* An address of either family, without brackets. */
+static bool parse_literal(struct slice text, uint16_t port, struct sockaddr_storage *address)
 {
-	char terminated[INET6_ADDRSTRLEN + 1];
-	struct sockaddr_in *v4 = (struct sockaddr_in *)address;
-	struct sockaddr_in6 *v6 = (struct sockaddr_in6 *)address;
-
-	if (text.size >= sizeof(terminated) || text.size == 0)
-		return false;
-	memcpy(terminated, text.data, text.size);
-	terminated[text.size] = 0;
-	memset(address, 0, sizeof(*address));
-	if (inet_pton(AF_INET, terminated, &v4->sin_addr) == 1) {
-		v4->sin_family = AF_INET;
-		*bits = 32;
-		return true;
-	}
-	memset(address, 0, sizeof(*address));
-	if (inet_pton(AF_INET6, terminated, &v6->sin6_addr) == 1) {
-		v6->sin6_family = AF_INET6;
-		*bits = 128;
-		return true;
-	}
-	return false;
+	return !slice_starts_with(text, SLICE("[")) && resolve_literal(text, port, address);
 }
 
 bool check_network(struct slice text)
 {
 	struct sockaddr_storage address;
 	struct slice plain, prefix;
-	unsigned long bits, bits_max;
+	unsigned long bits;
 
 	if (!split_last(text, '/', &plain, &prefix))
-		return parse_literal(text, &address, &bits_max);
-	return parse_literal(plain, &address, &bits_max) && parse_number(prefix, bits_max, &bits);
+		return parse_literal(text, 0, &address);
+	return parse_literal(plain, 0, &address) && parse_number(prefix, address.ss_family == AF_INET ? 32 : 128, &bits);
 }
 
 static bool in_brackets(struct slice *host)
@@ -154,19 +135,15 @@ bool parse_address(struct slice text, void *field, struct config_memory *memory)
 {
 	struct sockaddr_storage address;
 	struct slice host, port_text;
-	unsigned long port, bits;
+	unsigned long port;
 	bool bracketed;
 
 	(void)memory;
 	if (!split_last(text, ':', &host, &port_text) || !parse_number(port_text, UINT16_MAX, &port))
 		return false;
 	bracketed = in_brackets(&host);
-	if (!parse_literal(host, &address, &bits) || bracketed != (address.ss_family == AF_INET6))
+	if (!parse_literal(host, (uint16_t)port, &address) || bracketed != (address.ss_family == AF_INET6))
 		return false;
-	if (address.ss_family == AF_INET6)
-		((struct sockaddr_in6 *)&address)->sin6_port = htons((uint16_t)port);
-	else
-		((struct sockaddr_in *)&address)->sin_port = htons((uint16_t)port);
 	memcpy(field, &address, sizeof(address));
 	return true;
 }
@@ -175,10 +152,9 @@ bool parse_address(struct slice text, void *field, struct config_memory *memory)
 static bool is_host(struct slice host, bool bracketed)
 {
 	struct sockaddr_storage address;
-	unsigned long bits;
 
 	if (bracketed)
-		return parse_literal(host, &address, &bits) && bits == 128;
+		return parse_literal(host, 0, &address) && address.ss_family == AF_INET6;
 	return made_of(host, "._-", HOST_BYTES_MAX);
 }
 
