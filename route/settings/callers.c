@@ -143,11 +143,8 @@ static const struct schema issuer_schema = SCHEMA(issuer_fields);
 static const struct schema_field callers_fields[] = {
 	{.name = "issuers",
 		.type = SCHEMA_LIST,
-		MEMBER(struct settings, access.callers.issuers),
-		.count_offset = offsetof(struct settings, access.callers.issuer_count),
-		.item_size = sizeof(struct issuer_settings),
+		MEMBER_ITEMS(struct settings, access.callers.issuers, access.callers.issuer_count, issuer_schema),
 		.max = ISSUERS_MAX,
-		.object = &issuer_schema,
 		SCHEMA_NEEDS(TLS),
 		.meaning = "The OIDC issuers whose tokens are accepted, at most 16."},
 };

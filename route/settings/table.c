@@ -250,11 +250,8 @@ static const struct schema_field root_fields[] = {
 	ROW_PART("catalog", catalog_schema, "The [model catalog](providers.md#the-catalog)."),
 	{.name = "plans",
 		.type = SCHEMA_NAMED,
-		MEMBER(struct settings, plans),
-		.count_offset = offsetof(struct settings, plan_count),
-		.item_size = sizeof(struct plan_settings),
+		MEMBER_ITEMS(struct settings, plans, plan_count, limit_schema),
 		.item_offset = offsetof(struct plan_settings, limits),
-		.object = &limit_schema,
 		.restricts = true,
 		.meaning = "Limits that all keys of a workspace share. Four plans exist unless redefined (rpm, tpm, "
 			   "rpd): `free` (20, 40000, 1000), `starter` (100, 200000, 10000), `pro` (500, 1000000, "
@@ -288,10 +285,7 @@ static const struct schema_field root_fields[] = {
 	ROW_PART("cluster", cluster_schema, "Runs several gateways as one: see [Clusters](../cluster.md)."),
 	{.name = "projects",
 		.type = SCHEMA_LIST,
-		MEMBER(struct settings, projects),
-		.count_offset = offsetof(struct settings, project_count),
-		.item_size = sizeof(struct project_settings),
-		.object = &project_schema,
+		MEMBER_ITEMS(struct settings, projects, project_count, project_schema),
 		.finish = project_finish,
 		.meaning = "Groups of stored prompts, of MCP servers, or of routes to HTTP APIs."},
 };

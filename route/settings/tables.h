@@ -25,6 +25,10 @@ extern const char *const admin_role_names[], *const prompt_cache_names[];
 #define PRESENT(s, m) .present_at = offsetof(s, m) + 1
 #define FROM_VARIABLE(s, m) .variable_at = offsetof(s, m) + 1
 
+/* A member that points to items, which `table` describes and the member `c` counts. */
+#define MEMBER_ITEMS(s, m, c, table)                                                                                   \
+	MEMBER(s, m), .count_offset = offsetof(s, c), .item_size = sizeof(*((s *)NULL)->m), .object = &(table)
+
 /*
  * Rows that come often: the name `n`, the struct `s` and its member `m`, and the default `d` (NULL: none). The last
  * argument is the meaning; tables outside docs/reference/configuration.md may omit it.
@@ -146,8 +150,7 @@ bool reserve_output_is_set(const struct schema_walk *walk, const struct config_n
 	}
 #define ROW_ITEMS(n, t, s, m, c, table, ...)                                                                           \
 	{                                                                                                              \
-		.name = (n), .type = (t), MEMBER(s, m), .count_offset = offsetof(s, c),                                \
-		.item_size = sizeof(*((s *)NULL)->m), .object = &(table), .meaning = "" __VA_ARGS__                    \
+		.name = (n), .type = (t), MEMBER_ITEMS(s, m, c, table), .meaning = "" __VA_ARGS__                      \
 	}
 
 #endif
