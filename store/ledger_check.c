@@ -156,6 +156,7 @@ static void tell(struct ledger *ledger)
 
 int ledger_check(const char *data_dir, void (*say)(void *context, const char *line), void *context)
 {
+	static const char hosted[] = {COUNTER_HOSTED, 0};
 	struct ledger ledger = {.say = say, .context = context};
 	char path[4096], why[LINE_BYTES];
 	struct disk_lock *lock = NULL;
@@ -172,7 +173,7 @@ int ledger_check(const char *data_dir, void (*say)(void *context, const char *li
 	snprintf(why, sizeof(why), "the database cannot be read to its end");
 	rc = kv_each(ledger.kv, KV_RECORDS, SLICE("l"), check_row, &ledger);
 	if (rc == 0)
-		rc = kv_each(ledger.kv, KV_COUNTERS, slice_of((const char[]){COUNTER_HOSTED, 0}, 2), add_total, &ledger);
+		rc = kv_each(ledger.kv, KV_COUNTERS, slice_of(hosted, sizeof(hosted)), add_total, &ledger);
 	if (rc == 0)
 		rc = add_receipts(&ledger);
 	if (rc == 0)

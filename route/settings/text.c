@@ -120,7 +120,8 @@ bool check_network(struct slice text)
 
 	if (!split_last(text, '/', &plain, &prefix))
 		return parse_literal(text, 0, &address);
-	return parse_literal(plain, 0, &address) && parse_number(prefix, address.ss_family == AF_INET ? 32 : 128, &bits);
+	return parse_literal(plain, 0, &address) &&
+	       parse_number(prefix, address.ss_family == AF_INET ? 32 : 128, &bits);
 }
 
 static bool in_brackets(struct slice *host)
