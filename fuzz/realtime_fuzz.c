@@ -89,10 +89,11 @@ static void check_members(const struct json_parser *given, const struct json_par
 	}
 }
 
-void provider_socket_send(struct realtime_session *session, const struct iovec *pieces, unsigned count)
+void provider_socket_send(struct realtime_session *session, struct slice payload)
 {
+	const struct iovec piece = iovec_of(payload);
 	struct request *request = session_request(session);
-	struct json_parser *sent = fixture_parse(request, 1, fixture_join(request, pieces, count));
+	struct json_parser *sent = fixture_parse(request, 1, fixture_join(request, &piece, 1));
 	struct slice type;
 
 	assert(sent && json_find_repeats(sent) == 0);

@@ -143,10 +143,8 @@ void session_count_audio(struct realtime_session *session, struct audio_change c
 
 static void pass_bare(struct realtime_session *session, const struct client_event *event)
 {
-	const struct iovec piece = iovec_of(event->text);
-
 	session_count_audio(session, event->audio);
-	provider_socket_send(session, &piece, 1);
+	provider_socket_send(session, event->text);
 }
 
 static void start_part(struct realtime_session *session, const struct client_event *event)

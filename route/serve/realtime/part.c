@@ -108,15 +108,13 @@ void part_cancel(struct part *part)
 {
 	char memory[2048];
 	struct text event = text_over(memory, sizeof(memory));
-	struct iovec piece;
 
 	if (part->kind != PART_RESPONSE || !part->id.data || part->over)
 		return;
 	text_literal(&event, "{\"type\":\"response.cancel\",\"response_id\":");
 	text_json(&event, part->id);
 	text_char(&event, '}');
-	piece = iovec_of(text_slice(&event));
-	provider_socket_send(part->session, &piece, 1);
+	provider_socket_send(part->session, text_slice(&event));
 }
 
 /* ---- its inner request ---- */
@@ -140,7 +138,6 @@ static void release_provider(struct realtime_session *session, const struct part
 static void forward(struct part *part)
 {
 	struct realtime_session *session = part->session;
-	const struct iovec piece = iovec_of(part->forward);
 	size_t text_bytes = part->forward.size - MIN(part->forward.size, part->input_audio.added_bytes);
 
 	assert(part->state == PART_ADMITTED && !part->id.data);
@@ -154,7 +151,7 @@ static void forward(struct part *part)
 	session->state.unreported_text_bytes += text_bytes;
 	if (part->transcriber)
 		session->state.asked_transcriber = part->transcriber;
-	provider_socket_send(session, &piece, 1);
+	provider_socket_send(session, part->forward);
 }
 
 static void on_head(struct http_inner *inner, unsigned status, struct slice headers)

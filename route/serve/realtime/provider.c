@@ -56,16 +56,15 @@ void provider_socket_free(struct realtime_session *session)
 /* ---- sending ---- */
 
 /* The frames that wait move into the prepared room, if the next one needs it. True: that frame is in it already. */
-static bool take_room(struct realtime_session *session, const struct iovec *pieces, unsigned count)
+static bool take_room(struct realtime_session *session, struct slice payload)
 {
 	struct text *frames = &session->provider.upload.filling;
 	struct frame_room *room = &session->provider.room;
-	size_t bytes = iovec_bytes(pieces, count);
 	bool is_framed;
 
-	if (bytes < OFFLOAD_BYTES || frames->size + WEBSOCKET_HEAD_BYTES + bytes > room->frame.capacity)
+	if (payload.size < OFFLOAD_BYTES || frames->size + WEBSOCKET_HEAD_BYTES + payload.size > room->frame.capacity)
 		return false;
-	is_framed = !frames->size && count == 1 && pieces->iov_base == room->event.data && bytes == room->event.size;
+	is_framed = !frames->size && payload.data == room->event.data && payload.size == room->event.size;
 	if (!is_framed) {
 		room->frame.size = 0;
 		text_add(&room->frame, text_slice(frames));
@@ -76,42 +75,37 @@ static bool take_room(struct realtime_session *session, const struct iovec *piec
 	return is_framed;
 }
 
-static void send_frame(
-	struct realtime_session *session, enum websocket_opcode opcode, const struct iovec *pieces, unsigned count)
+static void send_frame(struct realtime_session *session, enum websocket_opcode opcode, struct slice payload)
 {
 	struct provider_socket *provider = &session->provider;
 	struct text *frames = &provider->upload.filling;
 	uint32_t mask = (uint32_t)rand_u64(&session_request(session)->worker->shard->rand);
-	size_t bytes = iovec_bytes(pieces, count), offset = 0;
 
 	if (!provider->open || provider->close_sent)
 		return;
-	if (take_room(session, pieces, count)) {
+	if (take_room(session, payload)) {
 		upstream_push(&provider->upstream);
 		return;
 	}
-	if (!large_text_reserve(pool_of(session), holding_of(session), frames, WEBSOCKET_HEAD_BYTES + bytes)) {
+	if (!large_text_reserve(pool_of(session), holding_of(session), frames, WEBSOCKET_HEAD_BYTES + payload.size)) {
 		drop_for_memory(session);
 		return;
 	}
-	websocket_add_head(frames, opcode, bytes, (const uint8_t *)&mask);
-	for (unsigned i = 0; i < count; offset += pieces[i++].iov_len)
-		websocket_add_masked(
-			frames, slice_of(pieces[i].iov_base, pieces[i].iov_len), (const uint8_t *)&mask, offset);
+	websocket_add_head(frames, opcode, payload.size, (const uint8_t *)&mask);
+	websocket_add_masked(frames, payload, (const uint8_t *)&mask, 0);
 	upstream_push(&provider->upstream);
 }
 
-void provider_socket_send(struct realtime_session *session, const struct iovec *pieces, unsigned count)
+void provider_socket_send(struct realtime_session *session, struct slice payload)
 {
-	send_frame(session, WEBSOCKET_TEXT, pieces, count);
+	send_frame(session, WEBSOCKET_TEXT, payload);
 }
 
 static void send_close(struct realtime_session *session, unsigned code)
 {
 	char memory[WEBSOCKET_CONTROL_BYTES];
-	const struct iovec payload = iovec_of(websocket_close_payload(code, SLICE_NONE, memory));
 
-	send_frame(session, WEBSOCKET_CLOSE, &payload, 1);
+	send_frame(session, WEBSOCKET_CLOSE, websocket_close_payload(code, SLICE_NONE, memory));
 	session->provider.close_sent = true;
 }
 
@@ -149,14 +143,12 @@ static void take_close(struct realtime_session *session, unsigned code)
 
 static void take_event(struct realtime_session *session, const struct websocket_event *event)
 {
-	const struct iovec payload = iovec_of(event->payload);
-
 	if (event->opcode == WEBSOCKET_TEXT)
 		session_take_provider_event(session, event->payload);
 	else if (event->opcode == WEBSOCKET_CLOSE)
 		take_close(session, event->code);
 	else if (event->opcode == WEBSOCKET_PING && !provider_socket_is_behind(session))
-		send_frame(session, WEBSOCKET_PONG, &payload, 1);
+		send_frame(session, WEBSOCKET_PONG, event->payload);
 }
 
 /* A session that ends needs the usage, which lies behind all that a slow client has not taken. */

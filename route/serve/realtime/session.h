@@ -206,7 +206,7 @@ void provider_socket_open(struct realtime_session *session);
 void provider_socket_received(struct realtime_session *session, struct slice bytes);
 void provider_socket_sent(struct realtime_session *session);
 void provider_socket_read_on(struct realtime_session *session);
-void provider_socket_send(struct realtime_session *session, const struct iovec *pieces, unsigned count);
+void provider_socket_send(struct realtime_session *session, struct slice payload);
 bool provider_socket_is_behind(const struct realtime_session *session);
 void provider_socket_free_room(struct realtime_session *session);
 void provider_socket_close(struct realtime_session *session); /* sends Close, and reads on */
