@@ -12,22 +12,17 @@ enum { AUDIO_BASE64_BYTES_PER_TOKEN = 500 }; /* at least: G.711 has 1,067 in the
 enum { UNPREPARED_BYTES = 2 << 20, ROOM_SPARE_BYTES = 256 << 10 };
 enum { PLAIN_BYTES_MAX = 64, PLAIN_DIGITS_MAX = 8 };
 
-static struct slice print_event_id(struct slice event_id, struct text *member)
-{
-	if (!event_id.data)
-		return SLICE_NONE;
-	text_literal(member, ",\"event_id\":");
-	text_json(member, event_id);
-	return text_or(member, SLICE_NONE);
-}
-
 void session_send_error_body(
 	struct realtime_session *session, unsigned status, struct slice body, struct slice event_id)
 {
 	char memory[2 * EVENT_ID_BYTES_MAX];
 	struct text member = text_over(memory, sizeof(memory));
 
-	client_socket_send_error_body(&session->client, status, body, print_event_id(event_id, &member), SLICE_NONE);
+	if (event_id.data) {
+		text_literal(&member, ",\"event_id\":");
+		text_json(&member, event_id);
+	}
+	client_socket_send_error_body(&session->client, status, body, text_or(&member, SLICE_NONE), SLICE_NONE);
 }
 
 /* ---- what an event holds ---- */

@@ -273,9 +273,7 @@ static void on_end(struct upstream_call *upstream)
 {
 	struct realtime_session *session = session_of_upstream(upstream);
 
-	provider_socket_drop(session);
-	session_fail(session, api_error_of(502, SLICE("upstream_error"),
-				      SLICE("The connection to the provider broke. Open a new session."), SLICE_NONE));
+	session_lose_provider(session, SLICE("The connection to the provider broke. Open a new session."));
 	session_advance(session);
 }
 

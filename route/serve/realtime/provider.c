@@ -101,17 +101,12 @@ void provider_socket_send(struct realtime_session *session, struct slice payload
 	send_frame(session, WEBSOCKET_TEXT, payload);
 }
 
-static void send_close(struct realtime_session *session, unsigned code)
+void provider_socket_close(struct realtime_session *session, unsigned code)
 {
 	char memory[WEBSOCKET_CONTROL_BYTES];
 
 	send_frame(session, WEBSOCKET_CLOSE, websocket_close_payload(code, SLICE_NONE, memory));
 	session->provider.close_sent = true;
-}
-
-void provider_socket_close(struct realtime_session *session)
-{
-	send_close(session, WEBSOCKET_NORMAL);
 }
 
 bool provider_socket_is_behind(const struct realtime_session *session)
@@ -137,7 +132,7 @@ static void take_close(struct realtime_session *session, unsigned code)
 {
 	if (session->provider.close_sent)
 		provider_socket_drop(session);
-	send_close(session, code);
+	provider_socket_close(session, code);
 	session_end(session, code, SLICE("The provider closed the session."), true);
 }
 
@@ -169,10 +164,7 @@ void provider_socket_read_on(struct realtime_session *session)
 	if (result == WEBSOCKET_BAD && event.code == WEBSOCKET_TRY_LATER) {
 		drop_for_memory(session);
 	} else if (result == WEBSOCKET_BAD) {
-		provider_socket_drop(session);
-		session_fail(
-			session, api_error_of(502, SLICE("upstream_error"),
-					 SLICE("The provider sent a bad frame, or too large a message."), SLICE_NONE));
+		session_lose_provider(session, SLICE("The provider sent a bad frame, or too large a message."));
 	}
 	if (provider->open && !websocket_keep(&provider->reader))
 		drop_for_memory(session);

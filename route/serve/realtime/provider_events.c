@@ -262,7 +262,7 @@ static bool concerns_credential(const struct realtime_session *session, const st
 		       slice_contains(json_raw(json, error), slice_of_string(credential->api_key)));
 }
 
-static void fail(struct realtime_session *session, struct slice message)
+void session_lose_provider(struct realtime_session *session, struct slice message)
 {
 	provider_socket_drop(session);
 	session_fail(session, api_error_of(502, SLICE("upstream_error"), message, SLICE_NONE));
@@ -275,11 +275,12 @@ static void take_event(struct realtime_session *session, const struct json_parse
 	struct slice type;
 
 	if (parsed < 0) { /* it may have held a usage */
-		fail(session, SLICE("The provider sent an event that the gateway cannot read."));
+		session_lose_provider(session, SLICE("The provider sent an event that the gateway cannot read."));
 		return;
 	}
 	if (concerns_credential(session, json)) {
-		fail(session, SLICE("The provider rejected the gateway's credential. Tell the gateway's operator."));
+		session_lose_provider(
+			session, SLICE("The provider rejected the gateway's credential. Tell the gateway's operator."));
 		return;
 	}
 	type = chat_member_text(json, 0, SLICE("type"));

@@ -134,7 +134,7 @@ static void close_in_order(struct realtime_session *session)
 	if (end->status)
 		session_send_error_body(session, end->status, end->error_body, SLICE_NONE);
 	client_socket_close(&session->client, end->code, end->reason);
-	provider_socket_close(session);
+	provider_socket_close(session, WEBSOCKET_NORMAL);
 	linger(session);
 	if (!session->provider.open && session->client.state == SOCKET_CLOSED)
 		finish(session);

@@ -209,7 +209,7 @@ void provider_socket_read_on(struct realtime_session *session);
 void provider_socket_send(struct realtime_session *session, struct slice payload);
 bool provider_socket_is_behind(const struct realtime_session *session);
 void provider_socket_free_room(struct realtime_session *session);
-void provider_socket_close(struct realtime_session *session); /* sends Close, and reads on */
+void provider_socket_close(struct realtime_session *session, unsigned code); /* sends Close, and reads on */
 void provider_socket_drop(struct realtime_session *session);
 void provider_socket_free(struct realtime_session *session);
 
@@ -222,6 +222,7 @@ bool realtime_member_is_plain(const struct json_parser *json, json_ref member);
 void session_send_error_body(
 	struct realtime_session *session, unsigned status, struct slice body, struct slice event_id);
 void session_take_provider_event(struct realtime_session *session, struct slice text);
+void session_lose_provider(struct realtime_session *session, struct slice message); /* drops it, and fails with 502 */
 
 /* ---- part.c ---- */
 
