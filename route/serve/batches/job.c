@@ -285,30 +285,16 @@ void jobs_when_held(struct job_shard *jobs, void (*then)(void *context), void *c
 		then(context);
 }
 
-static void each_job(struct job_shard *jobs, void (*function)(struct job *job))
-{
-	list_for_each_safe (job, &jobs->jobs, struct job, link)
-		function(job);
-}
-
-static void pause_job(struct job *job)
-{
-	timer_disarm(&shard_of(job)->timers, &job->timer);
-	if (job->poll)
-		poll_end(job->poll);
-}
-
-static void resume_job(struct job *job)
-{
-	plan_poll(job, 0);
-}
-
 void jobs_pause(struct job_shard *jobs)
 {
 	if (!jobs)
 		return;
 	jobs->paused = true;
-	each_job(jobs, pause_job);
+	list_for_each_safe (job, &jobs->jobs, struct job, link) {
+		timer_disarm(&shard_of(job)->timers, &job->timer);
+		if (job->poll)
+			poll_end(job->poll);
+	}
 }
 
 void jobs_resume(struct job_shard *jobs)
@@ -316,7 +302,8 @@ void jobs_resume(struct job_shard *jobs)
 	if (!jobs || jobs->stopped)
 		return;
 	jobs->paused = false;
-	each_job(jobs, resume_job);
+	list_for_each_safe (job, &jobs->jobs, struct job, link)
+		plan_poll(job, 0);
 }
 
 void jobs_stop(struct job_shard *jobs)
@@ -324,7 +311,8 @@ void jobs_stop(struct job_shard *jobs)
 	if (!jobs)
 		return;
 	jobs->paused = jobs->stopped = true;
-	each_job(jobs, end_job);
+	list_for_each_safe (job, &jobs->jobs, struct job, link)
+		end_job(job);
 }
 
 /* The new process of a hand-over that fails shares its meters with the old one, and has to take its holds out. */
@@ -342,16 +330,12 @@ void jobs_drain(struct job_shard *jobs)
 		cluster_stay(cluster);
 }
 
-static void leave_money(struct job *job)
-{
-	for (unsigned i = 0; i < job->record.model_count; i++)
-		limit_hold_leave(&job->holds[i]);
-}
-
 void jobs_close(struct job_shard *jobs)
 {
 	if (jobs && jobs->keeps_money)
-		each_job(jobs, leave_money);
+		list_for_each_safe (job, &jobs->jobs, struct job, link)
+			for (unsigned i = 0; i < job->record.model_count; i++)
+				limit_hold_leave(&job->holds[i]);
 	jobs_stop(jobs);
 	free(jobs);
 }
