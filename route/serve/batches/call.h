@@ -109,7 +109,7 @@ enum call_step object_take_found(struct object_call *call, enum provider_object_
 enum call_step object_serve_json(struct object_call *call, const struct text *json);
 enum call_step object_serve_object(struct object_call *call, struct slice object); /* padded */
 enum call_step object_serve_status(struct object_call *call);                      /* the object of call->status */
-object_step verb_find, verb_find_idle, verb_retrieve, verb_cancel, verb_delete, verb_download, verb_downloaded;
+object_step verb_found, verb_found_idle, verb_retrieve, verb_cancel, verb_delete, verb_download, verb_downloaded;
 void download_drained(struct request *request);
 
 /* ---- list.c ---- */

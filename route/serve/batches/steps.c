@@ -16,15 +16,16 @@ enum verb { UPLOAD, CREATE, CREATE_INLINE, LIST, RETRIEVE, CANCEL, DELETE, DOWNL
 /* clang-format off */
 static const struct verb_row {
 	object_step *begin, *finish;
+	bool looks_up; /* begin() follows object_look_up() */
 } verbs[] = {
-	[UPLOAD]        = {intake_pump,    upload_finish},
-	[CREATE]        = {create_read,    create_finish},
-	[CREATE_INLINE] = {intake_pump,    create_finish},
-	[LIST]          = {list_begin,     list_finish},
-	[RETRIEVE]      = {verb_find,      verb_retrieve},
-	[CANCEL]        = {verb_find,      verb_cancel},
-	[DELETE]        = {verb_find_idle, verb_delete},
-	[DOWNLOAD]      = {verb_download,  verb_downloaded},
+	[UPLOAD]        = {intake_pump,     upload_finish,   false},
+	[CREATE]        = {create_read,     create_finish,   false},
+	[CREATE_INLINE] = {intake_pump,     create_finish,   false},
+	[LIST]          = {list_begin,      list_finish,     false},
+	[RETRIEVE]      = {verb_found,      verb_retrieve,   true},
+	[CANCEL]        = {verb_found,      verb_cancel,     true},
+	[DELETE]        = {verb_found_idle, verb_delete,     true},
+	[DOWNLOAD]      = {verb_download,   verb_downloaded, true},
 };
 /* clang-format on */
 
@@ -94,8 +95,10 @@ static enum call_step guard(struct call *base)
 
 static enum call_step begin(struct call *base)
 {
-	object_call_of(base)->begun = true;
-	return verb_of(base)->begin(object_call_of(base));
+	struct object_call *call = object_call_of(base);
+
+	call->begun = true;
+	return verb_of(base)->looks_up ? object_look_up(call, verb_of(base)->begin) : verb_of(base)->begin(call);
 }
 
 static enum call_step finish(struct call *base)

@@ -53,14 +53,9 @@ enum call_step object_take_found(struct object_call *call, enum provider_object_
 	return CALL_NEXT;
 }
 
-static enum call_step take_found(struct object_call *call)
+enum call_step verb_found(struct object_call *call)
 {
 	return object_take_found(call, call->kind);
-}
-
-enum call_step verb_find(struct object_call *call)
-{
-	return object_look_up(call, take_found);
 }
 
 static enum call_step refuse_busy(struct object_call *call)
@@ -75,18 +70,13 @@ static enum call_step refuse_busy(struct object_call *call)
 }
 
 /* Results that are deleted before they are booked would be free. */
-static enum call_step take_idle(struct object_call *call)
+enum call_step verb_found_idle(struct object_call *call)
 {
-	enum call_step next = take_found(call);
+	enum call_step next = verb_found(call);
 
 	return next == CALL_NEXT && call->job_is_open
 		       ? object_tell_job(call, JOB_SEEN_ENDED, &call->found.job, refuse_busy)
 		       : next;
-}
-
-enum call_step verb_find_idle(struct object_call *call)
-{
-	return object_look_up(call, take_idle);
 }
 
 /* ---- asking its provider ---- */
@@ -246,9 +236,9 @@ static enum call_step take_content_end(struct object_call *call)
 	return begin_download(call) ? CALL_NEXT : object_fail_memory(call);
 }
 
-static enum call_step ask_for_content(struct object_call *call)
+enum call_step verb_download(struct object_call *call)
 {
-	enum call_step next = take_found(call);
+	enum call_step next = verb_found(call);
 
 	if (next == CALL_NEXT)
 		next = check_download(call);
@@ -257,11 +247,6 @@ static enum call_step ask_for_content(struct object_call *call)
 	call->transfer.data = on_content;
 	return ask_then(call, "GET", call->kind == OBJECT_ANTHROPIC_BATCH ? SLICE("/results") : SLICE("/content"),
 		take_content_end);
-}
-
-enum call_step verb_download(struct object_call *call)
-{
-	return object_look_up(call, ask_for_content);
 }
 
 enum call_step verb_downloaded(struct object_call *call)
