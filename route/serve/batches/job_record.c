@@ -200,17 +200,16 @@ bool job_price_decode(struct slice bytes, struct price_settings *rates)
 	return bytes.size && !u.bad;
 }
 
-bool job_add_advisor(struct text *advisors, struct slice name, struct slice price, struct arena *arena)
+bool job_add_string(struct text *list, struct slice string, struct arena *arena)
 {
-	size_t bytes = name.size + price.size + 2 * PACK_VARINT_BYTES_MAX;
+	size_t bytes = string.size + PACK_VARINT_BYTES_MAX;
 	struct packer p;
 
-	if (!arena_text_reserve(arena, advisors, bytes))
+	if (!arena_text_reserve(arena, list, bytes))
 		return false;
-	p = packer_over(advisors->data + advisors->size, bytes);
-	pack_string(&p, name);
-	pack_string(&p, price);
-	advisors->size += packed_bytes(&p);
+	p = packer_over(list->data + list->size, bytes);
+	pack_string(&p, string);
+	list->size += packed_bytes(&p);
 	return true;
 }
 

@@ -49,7 +49,7 @@ struct job_record {
 		int64_t reserved_nusd;
 		struct slice price; /* job_price_encode(); empty in a row of an earlier release, as all that follows */
 	} models[JOB_MODELS_MAX];
-	struct slice advisors; /* job_add_advisor() */
+	struct slice advisors; /* the name and the price of each, by job_add_string() */
 	uint32_t fee_ppm;
 	struct slice upstream_model; /* that a file's lines name */
 	struct job_tokens tokens;
@@ -64,8 +64,8 @@ bool job_record_decode(struct slice row, struct job_record *record); /* it point
 struct slice job_price_encode(const struct price_settings *price, uint64_t wall_ns, struct arena *arena);
 bool job_price_decode(struct slice bytes, struct price_settings *rates); /* false: there is none */
 
-/* Appends the price of an advisor's model to a list. False: out of memory. */
-bool job_add_advisor(struct text *advisors, struct slice name, struct slice price, struct arena *arena);
+/* Appends a string to a list, as pack_string() does. False: out of memory. */
+bool job_add_string(struct text *list, struct slice string, struct arena *arena);
 struct slice job_advisor_price(struct slice advisors, struct slice name); /* empty: it is not listed */
 
 static inline struct record job_row(const struct ulid *id, struct slice value)

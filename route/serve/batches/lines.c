@@ -173,7 +173,8 @@ static bool keep_advisor_price(struct intake *intake)
 	if (!price)
 		return true;
 	bytes = job_price_encode(price, request->received_wall_ns, &request->arena);
-	return bytes.data && job_add_advisor(&intake->advisors, name, bytes, &request->arena);
+	return bytes.data && job_add_string(&intake->advisors, name, &request->arena) &&
+	       job_add_string(&intake->advisors, bytes, &request->arena);
 }
 
 /* False: out of memory. */
@@ -193,20 +194,14 @@ static bool keep_side_model(struct intake *intake, struct slice name)
 {
 	struct text *names = &intake->side_models;
 	struct unpacker u = unpacker_over(text_slice(names));
-	struct packer p;
 
 	if (intake->side_model_count >= SIDE_MODELS_MAX)
 		name = SLICE("");
 	while (unpack_has_more(&u))
 		if (slice_equal(unpack_string(&u), name))
 			return true;
-	if (!arena_text_reserve(&intake->call->base.request->arena, names, PACK_VARINT_BYTES_MAX + name.size))
-		return false;
-	p = packer_over(names->data + names->size, PACK_VARINT_BYTES_MAX + name.size);
-	pack_string(&p, name);
-	names->size += packed_bytes(&p);
 	intake->side_model_count++;
-	return true;
+	return job_add_string(names, name, &intake->call->base.request->arena);
 }
 
 /* False: out of memory. */
