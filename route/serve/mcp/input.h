@@ -34,7 +34,6 @@ struct mcp_input {
 	struct text responses;
 	struct timer deadline;
 	/* With a new client. */
-	uint64_t digest;
 	struct mcp_delivery *retry; /* waits for the next response */
 };
 

@@ -53,17 +53,8 @@ bool mcp_digest_request(struct mcp_call *call)
 	return true;
 }
 
-static bool digest_request(struct mcp_call *call, uint64_t *digest)
-{
-	bool made = mcp_digest_request(call);
-
-	*digest = call->digest;
-	return made;
-}
-
-/* Writes `"requestState":"..."`. False: out of memory. */
-static bool write_state(
-	struct mcp_call *call, uint64_t digest, enum state_form form, struct slice content, struct text *members)
+/* Writes `"requestState":"..."`, after mcp_digest_request(). False: out of memory. */
+static bool write_state(struct mcp_call *call, enum state_form form, struct slice content, struct text *members)
 {
 	struct mcp_seal seal = mcp_seal_for(call, MCP_SEAL_REQUEST_STATE);
 	struct arena *arena = &call->request->arena;
@@ -71,7 +62,7 @@ static bool write_state(
 	struct packer p = packer_over(arena_alloc(arena, bytes), bytes);
 	struct slice sealed;
 
-	seal.digest = digest;
+	seal.digest = call->digest;
 	pack_u8(&p, (uint8_t)form);
 	pack_u64(&p, shard_wall_ns(call->request->worker->shard) + STATE_LIFE_NS);
 	pack_slice(&p, content);
@@ -109,9 +100,11 @@ enum call_step mcp_open_state(struct mcp_call *call)
 	enum state_form form;
 	int err = -ENOMEM;
 
-	if (digest_request(call, &seal.digest) && mcp_view(call))
+	if (mcp_digest_request(call) && mcp_view(call)) {
+		seal.digest = call->digest;
 		err = mcp_unseal(&seal, &request->arena,
 			mcp_string(call->message.json, call->message.body, SLICE("requestState")), &state);
+	}
 	if (err)
 		return err == -ENOMEM ? call_refuse_memory(&call->base) : refuse_state(call);
 	u = unpacker_over(state);
@@ -134,7 +127,6 @@ enum call_step mcp_pass_input_required(struct mcp_call *call, json_ref result)
 	struct text members = arena_text(arena, json_raw(json, result).size);
 	json_ref requests = json_member(json, result, SLICE("inputRequests"));
 	json_ref state = json_member(json, result, SLICE("requestState"));
-	uint64_t digest;
 
 	if (call->request->gone)
 		return call_fail(&call->base, mcp_server_error(call, call->upstream.server, MCP_FAILURE_MALFORMED,
@@ -145,7 +137,7 @@ enum call_step mcp_pass_input_required(struct mcp_call *call, json_ref result)
 	if (json_is(json, state, JSON_STRING)) {
 		struct slice content = json_raw(json, state); /* the response outlasts the view */
 
-		if (!digest_request(call, &digest) || !write_state(call, digest, STATE_OF_SERVER, content, &members))
+		if (!mcp_digest_request(call) || !write_state(call, STATE_OF_SERVER, content, &members))
 			members.full = true;
 	}
 	call->reply = members.full ? SLICE_NONE : mcp_result_write_as_is(arena, call->id, text_slice(&members));
@@ -182,7 +174,7 @@ static struct slice write_questions(struct mcp_call *call)
 	}
 	text_char(&members, '}');
 	pack_address(&address, &call->address);
-	if (members.full || !write_state(call, input->digest, STATE_OF_CALL, packed(&address), &members))
+	if (members.full || !write_state(call, STATE_OF_CALL, packed(&address), &members))
 		return SLICE_NONE;
 	return mcp_result_write_as_is(arena, call->id, text_slice(&members));
 }
@@ -215,7 +207,7 @@ bool mcp_ask_new_client(struct mcp_call *call, const struct mcp_message *request
 	question = mcp_add_question(call, request->method, request->id, request->body);
 	if (!question)
 		return false;
-	if (!call->is_detached && (!digest_request(call, &call->input->digest) || !mcp_detach(call))) {
+	if (!call->is_detached && (!mcp_digest_request(call) || !mcp_detach(call))) {
 		mcp_break(call,
 			api_error_of(429, SLICE("too_many_waiting_calls"),
 				SLICE("Too many calls of this key wait for its input. Answer some of them first."),
