@@ -125,7 +125,7 @@ static bool take_update(struct worker *worker, struct mcp_delivery *delivery, co
 
 	if (!mcp_hear_update(worker, &update))
 		return false;
-	mcp_delivery_reply(delivery, SLICE_NONE);
+	mcp_delivery_reply(delivery, 0, SLICE_NONE);
 	return true;
 }
 
@@ -159,6 +159,6 @@ bool mcp_deliver(struct worker *worker, struct mcp_delivery *delivery, const str
 		abandon(call);
 	else if (envelope->verb == MCP_VERB_ANSWER)
 		err = mcp_take_answer(call, envelope);
-	mcp_delivery_end(delivery, err);
+	mcp_delivery_reply(delivery, err, SLICE_NONE);
 	return true;
 }

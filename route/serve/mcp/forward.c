@@ -129,7 +129,8 @@ static enum call_step take_response(struct mcp_call *call)
 	const struct mcp_message *response = call->upstream.response;
 
 	if (response->kind == MCP_RESULT && mcp_requires_input(json, response->body))
-		return mcp_take_input_required(call, response);
+		return (mcp_client_is_legacy(call) ? mcp_ask_legacy_client : mcp_pass_input_required)(
+			call, response->body);
 	if (response->kind == MCP_ERROR) {
 		note_error(call, response->code);
 	} else {

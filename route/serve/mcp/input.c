@@ -74,16 +74,11 @@ void mcp_take_server_request(struct mcp_call *call, const struct mcp_message *re
 		mcp_break(call, api_error_no_memory());
 }
 
-enum call_step mcp_take_input_required(struct mcp_call *call, const struct mcp_message *result)
-{
-	return (mcp_client_is_legacy(call) ? mcp_ask_legacy_client : mcp_pass_input_required)(call, result->body);
-}
-
 void mcp_end_input(struct mcp_call *call)
 {
 	struct mcp_input *input = call->input;
 
 	timer_disarm(request_timers(call->request), &input->deadline);
 	if (input->retry)
-		mcp_delivery_reply(input->retry, call->base.outcome == OUTCOME_ABANDONED ? SLICE_NONE : call->reply);
+		mcp_delivery_reply(input->retry, 0, call->base.outcome == OUTCOME_ABANDONED ? SLICE_NONE : call->reply);
 }

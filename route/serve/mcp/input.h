@@ -48,9 +48,8 @@ void mcp_remove_question(struct mcp_input *input, struct mcp_question *question)
 
 bool mcp_client_can_answer(const struct mcp_call *call, enum mcp_method method, json_ref params);
 
-/* These take a message in the view. */
+/* Takes a message in the view. */
 void mcp_take_server_request(struct mcp_call *call, const struct mcp_message *request);
-enum call_step mcp_take_input_required(struct mcp_call *call, const struct mcp_message *result);
 
 void mcp_end_input(struct mcp_call *call); /* after the receipt */
 

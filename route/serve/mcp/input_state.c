@@ -191,7 +191,7 @@ static void send_questions(struct mcp_call *call)
 	if (!response.data) {
 		mcp_break(call, api_error_no_memory());
 	} else if (input->retry) {
-		mcp_delivery_reply(input->retry, response);
+		mcp_delivery_reply(input->retry, 0, response);
 		input->retry = NULL;
 	} else {
 		mcp_send_early(call, response);

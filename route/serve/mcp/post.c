@@ -53,20 +53,14 @@ static void send_back(struct mcp_delivery *delivery, struct shard *from)
 		on_returned, from);
 }
 
-void mcp_delivery_reply(struct mcp_delivery *delivery, struct slice reply)
+void mcp_delivery_reply(struct mcp_delivery *delivery, int result, struct slice reply)
 {
 	delivery->reply = reply.size ? malloc(reply.size) : NULL;
-	delivery->result = reply.size && !delivery->reply ? -ENOMEM : 0;
+	delivery->result = reply.size && !delivery->reply ? -ENOMEM : result;
 	if (delivery->reply) {
 		memcpy(delivery->reply, reply.data, reply.size);
 		delivery->reply_bytes = reply.size;
 	}
-	send_back(delivery, delivery->worker->shard);
-}
-
-void mcp_delivery_end(struct mcp_delivery *delivery, int result)
-{
-	delivery->result = result;
 	send_back(delivery, delivery->worker->shard);
 }
 

@@ -21,8 +21,7 @@ struct mcp_delivery;
  * envelope lasts until then.
  */
 bool mcp_deliver(struct worker *worker, struct mcp_delivery *delivery, const struct mcp_envelope *envelope);
-void mcp_delivery_reply(struct mcp_delivery *delivery, struct slice reply); /* copies the reply */
-void mcp_delivery_end(struct mcp_delivery *delivery, int result);           /* in its place, without a reply */
+void mcp_delivery_reply(struct mcp_delivery *delivery, int result, struct slice reply); /* copies the reply */
 
 mcp_spread *mcp_spread_of(const struct request *request); /* for subscriptions.h */
 

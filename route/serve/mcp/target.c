@@ -143,8 +143,9 @@ static enum call_step take_found(struct mcp_call *call, const struct mcp_found *
 
 static enum call_step take_target(struct mcp_call *call)
 {
+	const struct mcp_view view = mcp_view_of(call->request, call->project);
 	struct mcp_found found;
-	int err = mcp_lists_find(call->request, call->project, call->upstream.kind, call->asked.subject, &found);
+	int err = mcp_view_find(&view, call->upstream.kind, call->asked.subject, &found);
 
 	if (err == -ENOENT)
 		return refuse_unknown(call);

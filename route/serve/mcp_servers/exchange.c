@@ -40,9 +40,8 @@ static void note_progress(struct mcp_exchange *exchange)
 	exchange->report.status = transfer->status;
 	if (exchange->phase != ASKING)
 		return;
-	exchange->report.sent = mcp_transfer_was_sent(transfer);
+	exchange->report.sent = transfer->upstream.http.handed_over; /* any byte of it may have left */
 	exchange->report.sent_ns = transfer->upstream.http.sent_ns;
-	exchange->report.head_received_ns = transfer->upstream.http.head_received_ns;
 }
 
 static void end(struct mcp_exchange *exchange)

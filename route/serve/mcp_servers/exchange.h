@@ -75,7 +75,7 @@ struct mcp_exchange_report {
 	unsigned status;                   /* of its last HTTP response; 0: none */
 	struct mcp_server_session session; /* has the server's revision, even without an id */
 	struct slice id;                   /* the request's, as the server sees it: JSON */
-	uint64_t sent_ns, head_received_ns;
+	uint64_t sent_ns;
 };
 
 /*

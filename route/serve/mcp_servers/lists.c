@@ -88,14 +88,6 @@ void mcp_lists_wake(struct mcp_servers *own)
 		timer_arm(mcp_timers(own), &wait->timer, mcp_now_ns(own));
 }
 
-int mcp_lists_find(struct request *request, const struct project_settings *project, enum mcp_list_kind kind,
-	struct slice name, struct mcp_found *found)
-{
-	const struct mcp_view view = mcp_view_of(request, project);
-
-	return mcp_view_find(&view, kind, name, found);
-}
-
 /* ---- paging ---- */
 
 /* A cursor is "SERVER.ENTRY", so that a server which comes or goes does not move the entries of the others. */

@@ -22,7 +22,7 @@ struct mcp_lists_wait {
 };
 
 /*
- * True: the cache can answer mcp_lists_find() for `name`, or with NULL data mcp_lists_page(). False: `ready` is called
+ * True: the cache can answer mcp_view_find() for `name`, or with NULL data mcp_lists_page(). False: `ready` is called
  * once, when the servers have answered or had their time, and `name` must last until then. Cancelling is harmless for
  * a zeroed wait, or one that is over.
  */
@@ -46,14 +46,6 @@ struct mcp_found {
 	struct slice marks;  /* of a tool, as mcp_marks_read() wrote them; valid until the next call of this module */
 	const char *problem; /* with -EHOSTDOWN, and valid as long: why the last fetch failed; empty: none has */
 };
-
-/*
- * MCP_RESOURCES also finds a URI by a template, and MCP_TEMPLATES finds a template by its text. Returns 0; -ENOENT if
- * no server has the name, or the request's key may not use it; -EHOSTDOWN if `found->server` may have it but gave no
- * list.
- */
-int mcp_lists_find(struct request *request, const struct project_settings *project, enum mcp_list_kind kind,
-	struct slice name, struct mcp_found *found);
 
 /* Whether the server's only tool for this caller is `connect`, and the response to its call. NULL data: no memory. */
 bool mcp_offers_connect(struct request *request, const struct project_settings *project, unsigned server);

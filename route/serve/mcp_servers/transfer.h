@@ -74,10 +74,4 @@ void mcp_transfer_start(struct mcp_transfer *transfer, const struct mcp_outgoing
 void mcp_transfer_stop(struct mcp_transfer *transfer);
 void mcp_transfer_pause(struct mcp_transfer *transfer, bool paused);
 
-/* Whether any byte of the last request may have left. */
-static inline bool mcp_transfer_was_sent(const struct mcp_transfer *transfer)
-{
-	return transfer->upstream.http.handed_over;
-}
-
 #endif

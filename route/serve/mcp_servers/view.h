@@ -41,6 +41,11 @@ uint64_t mcp_view_seek(const struct mcp_view *view, enum mcp_list_kind kind, str
 /* The same for a stream, which does not ask a server every second just because its TTL is short. */
 void mcp_view_maintain(const struct mcp_view *view, enum mcp_list_kind kind);
 
+/*
+ * MCP_RESOURCES also finds a URI by a template, and MCP_TEMPLATES finds a template by its text. Returns 0; -ENOENT if
+ * no server has the name, or the view's key may not use it; -EHOSTDOWN if `found->server` may have it but gave no
+ * list.
+ */
 int mcp_view_find(const struct mcp_view *view, enum mcp_list_kind kind, struct slice name, struct mcp_found *found);
 
 /* Seeks and finds a tool or prompt with one look-up. False: the caller has to do both. */
