@@ -21,11 +21,6 @@ struct mcp_channel {
 	uint64_t idle_until_ns; /* then it closes, unless it has a reader */
 };
 
-static pthread_mutex_t *lock_of(const struct mcp_server *server)
-{
-	return &server->own->registry->lock;
-}
-
 /* ---- These need the lock. ---- */
 
 static struct mcp_channel *find(const struct mcp_server *server, struct slice session_id)
@@ -127,11 +122,11 @@ void mcp_channel_close(struct mcp_channel *channel)
 {
 	struct mcp_server *server = channel->server;
 
-	pthread_mutex_lock(lock_of(server));
+	mcp_lock(server);
 	list_remove(&channel->link);
 	list_for_each_safe (reader, &channel->readers, struct mcp_reader, link)
 		dismiss(reader);
-	pthread_mutex_unlock(lock_of(server));
+	mcp_unlock(server);
 	timer_disarm(mcp_timers(server->own), &channel->timer);
 	mcp_transfer_close(&channel->transfer);
 	arena_fini(&channel->arena);
@@ -150,14 +145,14 @@ static void look(struct timer *timer)
 
 	if (channel->buffers.used_bytes > KEPT_BYTES_MAX && sse_at_boundary(&channel->transfer.events))
 		renew_buffers(&channel->transfer);
-	pthread_mutex_lock(lock_of(server));
+	mcp_lock(server);
 	if (!list_empty(&channel->readers) && channel->idle_until_ns)
 		channel->idle_until_ns = now_ns + MCP_SESSION_IDLE_NS;
 	is_over = list_empty(&channel->readers) &&
 		  (now_ns >= channel->idle_until_ns || server->removed || server->own->finish_by_ns);
 	if (is_over)
 		channel->session.id = SLICE_NONE; /* so that nobody joins it any more */
-	pthread_mutex_unlock(lock_of(server));
+	mcp_unlock(server);
 	if (is_over)
 		mcp_channel_close(channel);
 	else
@@ -183,11 +178,11 @@ static void on_endpoint(struct mcp_transfer *transfer, struct slice path)
 		return;
 	}
 	channel->opener = NULL;
-	pthread_mutex_lock(lock_of(server));
+	mcp_lock(server);
 	channel->session.id = text_slice(&id);
 	list_append(&server->shared->channels, &channel->link);
 	make_room(channel);
-	pthread_mutex_unlock(lock_of(server));
+	mcp_unlock(server);
 	timer_arm(mcp_timers(server->own), &channel->timer, mcp_now_ns(server->own) + LOOK_NS);
 	mcp_handshake_connected(opener, text_slice(&id), transfer->status);
 }
@@ -197,11 +192,11 @@ static void on_message(struct mcp_transfer *transfer, const struct mcp_message *
 	struct mcp_channel *channel = container_of(transfer, struct mcp_channel, transfer);
 	struct mcp_reader *reader;
 
-	pthread_mutex_lock(lock_of(channel->server));
+	mcp_lock(channel->server);
 	reader = message->method == MCP_PING ? NULL : addressee(channel, message);
 	if (reader)
 		deliver(reader, json_document(message->json), transfer->message_bytes_max);
-	pthread_mutex_unlock(lock_of(channel->server));
+	mcp_unlock(channel->server);
 	if (!reader && !channel->opener && message->kind == MCP_REQUEST)
 		mcp_answer_alone(channel->server, &channel->session, message);
 }
@@ -262,7 +257,7 @@ bool mcp_channel_join(struct mcp_server *server, struct slice session_id, struct
 	struct mcp_channel *channel;
 
 	list_init(&reader->inbox);
-	pthread_mutex_lock(lock_of(server));
+	mcp_lock(server);
 	channel = find(server, session_id);
 	if (channel) {
 		reader->server = server;
@@ -271,15 +266,15 @@ bool mcp_channel_join(struct mcp_server *server, struct slice session_id, struct
 		list_append(&server->shared->channels, &channel->link);
 		channel->idle_until_ns = mcp_now_ns(server->own) + MCP_SESSION_IDLE_NS;
 	}
-	pthread_mutex_unlock(lock_of(server));
+	mcp_unlock(server);
 	return channel != NULL;
 }
 
 void mcp_channel_leave(struct mcp_reader *reader)
 {
-	pthread_mutex_lock(lock_of(reader->server));
+	mcp_lock(reader->server);
 	list_remove(&reader->link);
-	pthread_mutex_unlock(lock_of(reader->server));
+	mcp_unlock(reader->server);
 	list_take_each (letter, &reader->inbox, struct mcp_letter, link)
 		free(letter);
 	reader->server = NULL;
@@ -289,11 +284,11 @@ void mcp_channel_end(struct mcp_server *server, struct slice session_id)
 {
 	struct mcp_channel *channel;
 
-	pthread_mutex_lock(lock_of(server));
+	mcp_lock(server);
 	channel = find(server, session_id);
 	if (channel)
 		channel->idle_until_ns = 0;
-	pthread_mutex_unlock(lock_of(server));
+	mcp_unlock(server);
 }
 
 struct mcp_letter *mcp_channel_read(struct mcp_reader *reader, bool *has_ended)
@@ -302,13 +297,13 @@ struct mcp_letter *mcp_channel_read(struct mcp_reader *reader, bool *has_ended)
 
 	if (!reader->has_news)
 		return NULL;
-	pthread_mutex_lock(lock_of(reader->server));
+	mcp_lock(reader->server);
 	if (!list_empty(&reader->inbox)) {
 		letter = container_of(list_take_first(&reader->inbox), struct mcp_letter, link);
 		reader->inbox_bytes -= letter->size;
 	}
 	reader->has_news = letter != NULL;
 	*has_ended = !letter && reader->has_ended;
-	pthread_mutex_unlock(lock_of(reader->server));
+	mcp_unlock(reader->server);
 	return letter;
 }

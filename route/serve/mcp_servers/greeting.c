@@ -59,7 +59,7 @@ static void add_instructions(struct text *all, struct arena *arena, const struct
 	const struct mcp_server_settings *settings = server->settings;
 	struct slice text;
 
-	pthread_mutex_lock(&server->own->registry->lock);
+	mcp_lock(server);
 	text = slice_of_string(server->shared->instructions);
 	if (text.size && !arena_text_reserve(arena, all, HEADING_BYTES_MAX + text.size))
 		all->full = true;
@@ -68,7 +68,7 @@ static void add_instructions(struct text *all, struct arena *arena, const struct
 	if (text.size && *settings->prefix)
 		text_format(all, "For the tools and prompts whose names begin with `%s`:\n", settings->prefix);
 	text_add(all, text);
-	pthread_mutex_unlock(&server->own->registry->lock);
+	mcp_unlock(server);
 }
 
 struct slice mcp_with_instructions(

@@ -122,10 +122,10 @@ static void keep_instructions(struct mcp_server *server, const struct json_parse
 	struct slice text = api_error_excerpt(mcp_string(json, result, SLICE("instructions")), INSTRUCTIONS_BYTES_MAX);
 	char *copy = text.size ? strndup(text.data, text.size) : NULL, *old;
 
-	pthread_mutex_lock(&server->own->registry->lock);
+	mcp_lock(server);
 	old = server->shared->instructions;
 	server->shared->instructions = copy;
-	pthread_mutex_unlock(&server->own->registry->lock);
+	mcp_unlock(server);
 	free(old);
 }
 

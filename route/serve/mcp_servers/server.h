@@ -60,6 +60,16 @@ static inline struct timers *mcp_timers(const struct mcp_servers *own)
 	return &own->worker->shard->timers;
 }
 
+static inline void mcp_lock(const struct mcp_server *server)
+{
+	pthread_mutex_lock(&server->own->registry->lock);
+}
+
+static inline void mcp_unlock(const struct mcp_server *server)
+{
+	pthread_mutex_unlock(&server->own->registry->lock);
+}
+
 /* `project` is of `snapshot`. NULL: out of memory. */
 struct mcp_server *mcp_server_get(struct mcp_servers *own, struct shard_snapshot *snapshot,
 	const struct project_settings *project, unsigned index);

@@ -135,16 +135,6 @@ static struct mcp_session *take_surplus(struct mcp_shared *shared, const struct 
 
 /* ---- These take it. ---- */
 
-static void lock(const struct mcp_server *server)
-{
-	pthread_mutex_lock(&server->own->registry->lock);
-}
-
-static void unlock(const struct mcp_server *server)
-{
-	pthread_mutex_unlock(&server->own->registry->lock);
-}
-
 static void end(struct mcp_server *server, struct mcp_session *kept)
 {
 	if (kept) {
@@ -162,7 +152,7 @@ enum mcp_claim mcp_sessions_claim(
 	struct mcp_session *kept, *made = NULL;
 	enum mcp_claim claim = MCP_CLAIM_WAIT;
 
-	lock(server);
+	mcp_lock(server);
 	kept = find(server, &holder);
 	if (!kept) {
 		made = make(server, &holder, &(struct mcp_server_session){0});
@@ -175,7 +165,7 @@ enum mcp_claim mcp_sessions_claim(
 		claim = made ? MCP_CLAIM_FOUND : MCP_CLAIM_NO_MEMORY;
 		put(server, take(server->shared, kept));
 	}
-	unlock(server);
+	mcp_unlock(server);
 	if (claim == MCP_CLAIM_FOUND) {
 		replace_copy(server, &holder, made);
 		*session = session_of(server, made);
@@ -190,7 +180,7 @@ void mcp_sessions_settle(
 	struct mcp_session *opened = session && session->id.size ? make(server, &holder, session) : NULL;
 	struct mcp_session *claim, *surplus = NULL;
 
-	lock(server);
+	mcp_lock(server);
 	claim = find(server, &holder);
 	assert(claim && !claim->id_bytes);
 	free(take(server->shared, claim));
@@ -198,7 +188,7 @@ void mcp_sessions_settle(
 		surplus = take_surplus(server->shared, &holder);
 		put(server, opened);
 	}
-	unlock(server);
+	mcp_unlock(server);
 	if (opened)
 		replace_copy(server, &holder, make(server, &holder, session));
 	end(server, surplus);
@@ -210,13 +200,13 @@ static struct mcp_session *withdraw(struct mcp_server *server, const struct mcp_
 	const struct holder holder = holder_of(server, caller);
 	struct mcp_session *kept;
 
-	lock(server);
+	mcp_lock(server);
 	kept = find(server, &holder);
 	if (kept && kept->id_bytes && (!id.data || slice_equal(id, slice_of(kept->id, kept->id_bytes))))
 		take(server->shared, kept);
 	else
 		kept = NULL;
-	unlock(server);
+	mcp_unlock(server);
 	replace_copy(server, &holder, NULL);
 	return kept;
 }
@@ -231,11 +221,11 @@ void mcp_sessions_touch(struct mcp_server *server, const struct mcp_caller *call
 	const struct holder holder = holder_of(server, caller);
 	struct mcp_session *kept;
 
-	lock(server);
+	mcp_lock(server);
 	kept = find(server, &holder);
 	if (kept)
 		put(server, take(server->shared, kept));
-	unlock(server);
+	mcp_unlock(server);
 }
 
 const struct mcp_server_session *mcp_caller_session(const struct mcp_caller *caller, const struct mcp_server *server)
@@ -260,14 +250,14 @@ static struct mcp_session *take_idle(struct mcp_server *server, uint64_t idle_ns
 	struct list *sessions = &server->shared->sessions;
 	struct mcp_session *oldest = NULL;
 
-	lock(server);
+	mcp_lock(server);
 	if (!list_empty(sessions))
 		oldest = container_of(sessions->next, struct mcp_session, link);
 	if (oldest && oldest->id_bytes && oldest->used_ns + idle_ns <= mcp_now_ns(server->own))
 		take(server->shared, oldest);
 	else
 		oldest = NULL;
-	unlock(server);
+	mcp_unlock(server);
 	return oldest;
 }
 
