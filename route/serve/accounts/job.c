@@ -53,12 +53,7 @@ static struct account read_part(struct job *job, uint8_t part)
 
 /* ---- the end ---- */
 
-static void on_replied(struct letter *letter)
-{
-	struct account_ask *ask = container_of(letter, struct account_ask, letter);
-
-	ask->done(ask);
-}
+DEFINE_REPLY(on_replied, struct account_ask, letter)
 
 static void fail(struct job *job, int result, const char *why)
 {

@@ -197,9 +197,7 @@ static void ask(struct request *request)
 /* A response is kept whole, not as events, so it cannot be streamed again. */
 static void show(struct request *request)
 {
-	const struct slice query = request->http->head.query, stream = SLICE("stream=true");
-
-	if (query.size && memmem(query.data, query.size, stream.data, stream.size))
+	if (slice_contains(request->http->head.query, SLICE("stream=true")))
 		request_refuse_invalid(request, SLICE("unsupported_feature"),
 			SLICE("A stored response cannot be streamed again. Fetch it without 'stream'."),
 			SLICE("stream"));

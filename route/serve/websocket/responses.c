@@ -139,7 +139,7 @@ static const struct call_step_row steps[CALL_DONE] = {
 };
 /* clang-format on */
 
-static enum call_work work(const struct call *call)
+enum call_work responses_socket_work(const struct call *call)
 {
 	(void)call;
 	return WORK_NONE;
@@ -152,8 +152,10 @@ static bool can_be_cut(const struct call *call)
 
 static void begin_socket(struct request *request)
 {
-	static const struct call_kind kind = {
-		.steps = steps, .work = work, .can_be_cut = can_be_cut, .accept_head = client_socket_accept_head};
+	static const struct call_kind kind = {.steps = steps,
+		.work = responses_socket_work,
+		.can_be_cut = can_be_cut,
+		.accept_head = client_socket_accept_head};
 	static const struct client_socket_handler handler = {.message = on_message,
 		.drained = on_drained,
 		.winding_down = on_winding_down,

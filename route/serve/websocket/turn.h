@@ -89,6 +89,7 @@ static inline struct request *turn_socket_request(const struct turn *turn)
 /* ---- responses.c ---- */
 
 void responses_socket_advance(struct responses_socket *owner); /* starts what can start, and closes if that is due */
+enum call_work responses_socket_work(const struct call *call); /* none, for it and for an admission */
 
 /* ---- turn.c ---- */
 

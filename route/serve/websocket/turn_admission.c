@@ -40,12 +40,6 @@ static const struct call_step_row steps[CALL_DONE] = {
 };
 /* clang-format on */
 
-static enum call_work work(const struct call *call)
-{
-	(void)call;
-	return WORK_NONE;
-}
-
 /* The request of a turn that has passed is counted and logged in its place. */
 static void on_done(struct request *request)
 {
@@ -60,7 +54,7 @@ static void on_freed(struct request *request)
 
 void turn_admission_begin(struct request *request)
 {
-	static const struct call_kind kind = {.steps = steps, .work = work};
+	static const struct call_kind kind = {.steps = steps, .work = responses_socket_work};
 	static const struct request_events events = {.broken = call_client_left, .done = on_done, .freed = on_freed};
 	struct call *call = arena_alloc(&request->arena, sizeof(*call));
 
