@@ -4,6 +4,7 @@
 #include "core/json_write.h"
 #include "proto/mcp/headers.h"
 #include "route/serve/mcp_servers/links.h"
+#include "route/serve/mcp_servers/personal.h"
 #include "route/serve/upstream/upstream.h"
 
 #include <errno.h>
@@ -132,7 +133,7 @@ static enum call_step take_found(struct mcp_call *call, const struct mcp_found *
 	upstream->server = &call->project->servers[found->server];
 	upstream->own_name = found->name;
 	upstream->is_connect = upstream->server->upstream.per_caller && mcp_is_tool_call(call) &&
-			       mcp_offers_connect(call->request, call->project, found->server);
+			       mcp_has_connect_tool(mcp_server_of(call->request, call->project, found->server));
 	if (!found->marks.size && !call->server_state.data && call->asked.method != MCP_COMPLETE &&
 		!has_marked_links(call))
 		return take_request(&call->base);

@@ -56,11 +56,6 @@ void mcp_stranger_publish(struct mcp_server *server, enum mcp_list_kind kind)
 	mcp_shared_publish(server->own->registry, server->shared, kind, &result);
 }
 
-bool mcp_offers_connect(struct request *request, const struct project_settings *project, unsigned server)
-{
-	return mcp_has_connect_tool(mcp_server_of(request, project, server));
-}
-
 struct slice mcp_connect_reply(
 	struct request *request, const struct mcp_server_settings *server, struct slice id, enum mcp_revision revision)
 {

@@ -47,8 +47,7 @@ struct mcp_found {
 	const char *problem; /* with -EHOSTDOWN, and valid as long: why the last fetch failed; empty: none has */
 };
 
-/* Whether the server's only tool for this caller is `connect`, and the response to its call. NULL data: no memory. */
-bool mcp_offers_connect(struct request *request, const struct project_settings *project, unsigned server);
+/* The response to a call of `connect`, where that is the server's only tool for this caller. NULL data: no memory. */
 struct slice mcp_connect_reply(
 	struct request *request, const struct mcp_server_settings *server, struct slice id, enum mcp_revision revision);
 

@@ -157,11 +157,6 @@ enum call_step session_admit_again(struct call *call)
 
 /* ---- the provider's events ---- */
 
-static struct realtime_session *session_of_upstream(struct upstream_call *upstream)
-{
-	return container_of(upstream, struct realtime_session, provider.upstream);
-}
-
 /* A deployment counts a session as a call only until its handshake has ended. `failure` may be NULL. */
 static void leave_deployment(
 	struct realtime_session *session, enum deployment_outcome outcome, const struct failure *failure)
@@ -259,16 +254,6 @@ static void on_head(struct upstream_call *upstream)
 	provider_socket_open(session);
 }
 
-static void on_data(struct upstream_call *upstream, struct slice bytes)
-{
-	provider_socket_received(session_of_upstream(upstream), bytes);
-}
-
-static void on_room(struct upstream_call *upstream)
-{
-	provider_socket_sent(session_of_upstream(upstream));
-}
-
 static void on_end(struct upstream_call *upstream)
 {
 	struct realtime_session *session = session_of_upstream(upstream);
@@ -328,7 +313,8 @@ static struct slice write_headers(struct realtime_session *session)
 
 static void send_handshake(struct realtime_session *session, const struct candidate *candidate)
 {
-	static const struct upstream_handler handler = {on_head, on_data, on_room, on_end, on_failed};
+	static const struct upstream_handler handler = {
+		on_head, provider_socket_received, provider_socket_sent, on_end, on_failed};
 	struct request *request = session_request(session);
 	const struct upstream_options options = {.handler = &handler,
 		.snapshot = request->shard_snapshot,

@@ -114,8 +114,9 @@ bool provider_socket_is_behind(const struct realtime_session *session)
 	return session->provider.open && session->provider.upload.filling.size >= WINDOW_BYTES;
 }
 
-void provider_socket_sent(struct realtime_session *session)
+void provider_socket_sent(struct upstream_call *upstream)
 {
+	struct realtime_session *session = session_of_upstream(upstream);
 	struct http_upload *upload = &session->provider.upload;
 
 	if (!upload->filling.size)
@@ -172,8 +173,10 @@ void provider_socket_read_on(struct realtime_session *session)
 		upstream_pause(&provider->upstream, !reads(session));
 }
 
-void provider_socket_received(struct realtime_session *session, struct slice bytes)
+void provider_socket_received(struct upstream_call *upstream, struct slice bytes)
 {
+	struct realtime_session *session = session_of_upstream(upstream);
+
 	if (!websocket_feed(&session->provider.reader, bytes))
 		drop_for_memory(session);
 	session_advance(session);

@@ -159,6 +159,11 @@ static inline struct realtime_session *session_of(const struct call *call)
 	return container_of(client_socket_of(call), struct realtime_session, client);
 }
 
+static inline struct realtime_session *session_of_upstream(struct upstream_call *upstream)
+{
+	return container_of(upstream, struct realtime_session, provider.upstream);
+}
+
 static inline struct request *session_request(const struct realtime_session *session)
 {
 	return session->client.call.request;
@@ -203,8 +208,8 @@ void session_cancel_connect(struct call *call);
 /* ---- provider.c ---- */
 
 void provider_socket_open(struct realtime_session *session);
-void provider_socket_received(struct realtime_session *session, struct slice bytes);
-void provider_socket_sent(struct realtime_session *session);
+void provider_socket_received(struct upstream_call *upstream, struct slice bytes);
+void provider_socket_sent(struct upstream_call *upstream);
 void provider_socket_read_on(struct realtime_session *session);
 void provider_socket_send(struct realtime_session *session, struct slice payload);
 bool provider_socket_is_behind(const struct realtime_session *session);
