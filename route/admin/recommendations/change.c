@@ -73,15 +73,6 @@ void change_print_path(const struct change *change, struct slice path, struct te
 
 /* ---- trees ---- */
 
-static struct config_entry *member_named(const struct config_node *map, struct slice name)
-{
-	struct config_entry *entry = map->kind == CONFIG_MAP ? map->first : NULL;
-
-	while (entry && !slice_equal(entry->key->text, name))
-		entry = entry->next;
-	return entry;
-}
-
 struct config_entry *change_step(const struct config_node *node, struct slice step)
 {
 	struct slice value = step, name = slice_cut(&value, '=');
@@ -89,11 +80,11 @@ struct config_entry *change_step(const struct config_node *node, struct slice st
 	uint64_t index = UINT64_MAX, at = 0;
 
 	if (node->kind != CONFIG_LIST)
-		return member_named(node, step);
+		return json_config_find(node, step);
 	if (!value.data && !slice_decimal(step, 9, &index))
 		return NULL;
 	for (struct config_entry *item = node->first; item; item = item->next, at++) {
-		const struct config_entry *member = value.data ? member_named(item->value, name) : NULL;
+		const struct config_entry *member = value.data ? json_config_find(item->value, name) : NULL;
 
 		if (at != index && !(member && slice_equal(member->value->text, value)))
 			continue;
@@ -137,7 +128,7 @@ static bool scalars_equal(const struct config_node *a, const struct config_node 
 static bool has_members_of(const struct config_node *map, const struct config_node *other)
 {
 	for (const struct config_entry *entry = other->first; entry; entry = entry->next) {
-		const struct config_entry *own = member_named(map, entry->key->text);
+		const struct config_entry *own = json_config_find(map, entry->key->text);
 
 		if (own ? !change_values_equal(own->value, entry->value) : !is_empty(entry->value))
 			return false;
@@ -295,22 +286,13 @@ bool change_holds(const struct change *change, const struct snapshot *snapshot)
 
 /* ---- patches ---- */
 
-static void remove_entry(struct config_node *parent, struct config_entry *entry)
-{
-	struct config_entry *before = NULL;
-
-	for (struct config_entry *at = parent->first; at != entry; at = at->next)
-		before = at;
-	json_config_unlink(parent, before, entry);
-}
-
 /* A PATCH merges two levels, so the members of a field that the change does not touch are left out. */
 static int print_patch(struct fields *fields, const struct change *change, struct text *patch)
 {
 	for (const struct config_entry *field = fields->root->first; field; field = field->next)
 		for (struct config_entry *member = field->value->first; member; member = member->next)
 			if (member->key && !touches(change, field->key->text, member->key->text))
-				remove_entry(field->value, member);
+				json_config_unlink(field->value, member);
 	text_string(patch, fields->memory.failed ? "" : config_print_json(fields->root, &fields->memory) ?: "");
 	return fields->memory.failed ? -ENOMEM : patch->full ? -E2BIG : 0;
 }
@@ -368,7 +350,7 @@ static int undo_setting(struct fields *fields, const struct change_setting *sett
 	if (!value)
 		return -ENOMEM;
 	if (setting->append)
-		remove_entry(entry->value, change_find_item(entry->value, value));
+		json_config_unlink(entry->value, change_find_item(entry->value, value));
 	else
 		entry->value = value;
 	return 0;

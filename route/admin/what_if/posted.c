@@ -34,15 +34,9 @@ static bool is_among(const struct config_entry *entry, const char *const *names)
 
 static void take_out(struct config_node *node, const char *const *names)
 {
-	struct config_entry *before = NULL, *next;
-
-	for (struct config_entry *entry = node->first; entry; entry = next) {
-		next = entry->next;
+	for (struct config_entry *entry = node->first; entry; entry = entry->next)
 		if (is_among(entry, names))
-			json_config_unlink(node, before, entry);
-		else
-			before = entry;
-	}
+			json_config_unlink(node, entry);
 }
 
 /* Makes a new node, since a YAML alias may share the old one. */

@@ -102,15 +102,12 @@ static bool has_slug(const struct config_node *endpoint, struct slice slug)
 /* Taken out of the list; NULL: it is not there. */
 static struct config_entry *take(struct config_node *list, struct slice slug)
 {
-	struct config_entry *before = NULL, *entry = list->first;
+	struct config_entry *entry = list->first;
 
-	while (entry && !has_slug(entry->value, slug)) {
-		before = entry;
+	while (entry && !has_slug(entry->value, slug))
 		entry = entry->next;
-	}
-	if (!entry)
-		return NULL;
-	json_config_unlink(list, before, entry);
+	if (entry)
+		json_config_unlink(list, entry);
 	return entry;
 }
 

@@ -143,8 +143,12 @@ struct config_node *json_config_parse(struct json_config *config, struct json_pa
 	return json_parse(json, row, &error) == 0 ? json_config_read(config, json, 0) : NULL;
 }
 
-void json_config_unlink(struct config_node *parent, struct config_entry *before, struct config_entry *entry)
+void json_config_unlink(struct config_node *parent, struct config_entry *entry)
 {
+	struct config_entry *before = NULL;
+
+	for (struct config_entry *at = parent->first; at != entry; at = at->next)
+		before = at;
 	if (before)
 		before->next = entry->next;
 	else
@@ -154,17 +158,21 @@ void json_config_unlink(struct config_node *parent, struct config_entry *before,
 	parent->count--;
 }
 
+struct config_entry *json_config_find(const struct config_node *map, struct slice name)
+{
+	struct config_entry *entry = map->kind == CONFIG_MAP ? map->first : NULL;
+
+	while (entry && !slice_equal(entry->key->text, name))
+		entry = entry->next;
+	return entry;
+}
+
 struct config_entry *json_config_take(struct config_node *map, const char *name)
 {
-	struct config_entry *before = NULL, *entry = map->kind == CONFIG_MAP ? map->first : NULL;
+	struct config_entry *entry = json_config_find(map, slice_of_string(name));
 
-	while (entry && !slice_equal(entry->key->text, slice_of_string(name))) {
-		before = entry;
-		entry = entry->next;
-	}
-	if (!entry)
-		return NULL;
-	json_config_unlink(map, before, entry);
+	if (entry)
+		json_config_unlink(map, entry);
 	return entry;
 }
 
