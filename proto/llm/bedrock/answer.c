@@ -265,10 +265,11 @@ static int read_event(struct chat_reader *reader, const struct json_parser *p, s
 	static const char *const known[] = {"contentBlockDelta", "contentBlockStart", "contentBlockStop",
 		"messageStart", "messageStop", "metadata", "error", NULL};
 	json_ref body = json_first(p, 0);
-	struct slice name = body == JSON_NONE ? SLICE_NONE : json_key(p, body);
+	struct slice name;
 
 	if (json_type(p, 0) != JSON_OBJECT)
 		return -EPROTO;
+	name = body == JSON_NONE ? SLICE_NONE : json_key(p, body);
 	if (!json_is(p, body, JSON_OBJECT))
 		return slice_is_among(name, known) ? -EPROTO : 0;
 	if (slice_equal(name, SLICE("contentBlockDelta")))
