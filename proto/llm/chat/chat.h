@@ -265,8 +265,9 @@ struct chat_members {
 struct text *chat_put_member(struct chat_members *members, const char *name);
 void chat_close_members(const struct chat_members *members);
 
-void chat_write_stops(const struct chat *chat, struct text *t); /* as an array; the chat has at least one */
-void chat_drop_blank_stops(struct chat *chat);
+/* Writes the stops as an array. The chat has at least one. */
+void chat_write_stops(const struct chat *chat, struct text *t);
+void chat_drop_blank_stops(struct chat *chat); /* from the chat itself, which each attempt reads anew */
 
 /* A tool's schema, which has to say that it is of type object. */
 void chat_write_object_schema(const struct chat_tool *tool, struct text *t);
