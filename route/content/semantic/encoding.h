@@ -67,7 +67,7 @@ struct encoding_queue {
 /* `service` must be zeroed, and owns the encoder even if this fails. */
 int encoding_open(struct encoding_service *service, struct encoder *encoder, struct spawner *spawner,
 	unsigned ring_without, char *why, size_t why_bytes);
-/* Its thread ends after the index threads have stopped, and before they are closed. This comes last. */
+/* The caller first ends `thread` with shard_end(): after the index threads have stopped, and before they close. */
 void encoding_close(struct encoding_service *service);
 
 void encoding_queue_init(struct encoding_queue *queue, struct encoding_service *service, struct shard *shard);
