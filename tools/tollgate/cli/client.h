@@ -27,7 +27,7 @@ struct client {
 const char *client_url(const struct arguments *arguments);
 struct http_trust client_trust(const struct arguments *arguments);
 
-/* For commands with asks_gateway. Returns false, after a line on stderr, when no key is known. */
+/* For commands with asks_gateway or ask. Returns false, after a line on stderr, when no key is known. */
 bool client_open(struct client *client, const struct arguments *arguments);
 void client_close(struct client *client);
 

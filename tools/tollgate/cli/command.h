@@ -40,7 +40,7 @@ struct command {
 	const char *default_verb; /* NULL: a verb has to be given. Its operand, if it has one, may stand alone. */
 	bool asks_gateway;        /* also takes the options that client_open() reads */
 	int (*run)(const struct arguments *arguments);
-	/* In place of those two, for client_run(). `check` may be NULL, and returns CLI_DONE or CLI_USAGE. */
+	/* With `ask`, client_run() stands for `run`. `check` may be NULL, and returns CLI_DONE or CLI_USAGE. */
 	int (*check)(const struct arguments *arguments);
 	bool (*ask)(struct client *client, const struct arguments *arguments);
 };
