@@ -125,8 +125,9 @@ static bool find_link(struct request *request, struct slice state, struct accoun
 static void refuse(struct request *request, int result, const char *why)
 {
 	const struct slice message = arena_format(&request->arena, SLICE(""), "The account was not changed: %s.", why);
-	const struct api_error error =
-		api_error_of(result == -ENOENT ? 400 : 502, SLICE("consent_failed"), message, SLICE_NONE);
+	const struct api_error error = result == -ENOENT
+					       ? api_error_of(400, SLICE("consent_failed"), message, SLICE_NONE)
+					       : api_error_of(502, SLICE("consent_failed"), message, SLICE_NONE);
 	struct response response;
 
 	if (result != -ENOENT && result != -EPROTO) {
