@@ -121,15 +121,17 @@ static void write_inference(struct chat *chat, const struct chat_target *target,
 static void write_additional(struct chat *chat, const struct chat_target *target, struct text *t)
 {
 	struct chat_members m = {.t = t, .name = "additionalModelRequestFields"};
+	const struct slice top_k = chat->knobs[CHAT_TOP_K];
 
-	if (chat->knobs[CHAT_TOP_K].data && is_claude(target)) {
-		text_add(chat_put_member(&m, "top_k"), chat->knobs[CHAT_TOP_K]);
+	if (top_k.data && is_claude(target)) {
+		text_add(chat_put_member(&m, "top_k"), top_k);
 		chat->knobs[CHAT_TOP_K] = slice_of(NULL, 0);
 	}
 	if (chat->thinking.json.data)
 		text_add(chat_put_member(&m, "thinking"), chat->thinking.json);
 	chat_close_members(&m);
 	chat_write_knobs(chat, NULL, t);
+	chat->knobs[CHAT_TOP_K] = top_k; /* a request that outgrows its buffer is written again */
 }
 
 /* The schema goes as a text. */

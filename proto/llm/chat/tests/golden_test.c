@@ -131,6 +131,32 @@ static void requests(void **state)
 	each_case(*state, FOLDER "requests/", "json", CLIENT, check_request);
 }
 
+/* The gateway writes a request again when it outgrows its buffer. */
+static void check_repeat(struct fixture *f, const char *name, const struct chat_dialect *from,
+	const struct chat_dialect *to, struct slice in)
+{
+	const struct chat_target target = {
+		.model = SLICE("up"), .traits.vendor = VENDOR_ANTHROPIC, .max_tokens_default = 4096, .sampling = true};
+	struct api_problem problem = {0};
+	struct slice first;
+	struct chat chat;
+
+	parse(f, in);
+	start(f, &chat);
+	if (from->read_request(f->parser, &chat, &problem) || chat_check(&chat, to->has, &problem) ||
+		write_fitted(f->parser, to, &chat, &target, &f->out, &problem))
+		return;
+	first = text_slice(&f->out);
+	assert_int_equal(to->write_request(&chat, &target, &f->out, &problem), 0);
+	if (!slice_equal(first, slice_after(text_slice(&f->out), first.size)))
+		fail_msg("%s from %s to %s differs the second time", name, from->name, to->name);
+}
+
+static void requests_written_twice(void **state)
+{
+	each_case(*state, FOLDER "requests/", "json", CLIENT, check_repeat);
+}
+
 /* ---- answers ------------------------------------------------------------------------------------------------ */
 
 static struct chat_frame make_frame(const struct usage *usage)
@@ -521,6 +547,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(requests, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(requests_written_twice, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(answers, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(streams, set_up, tear_down),
 		cmocka_unit_test(each_provider_is_compared),
