@@ -4,137 +4,118 @@
 #include "route/providers/kinds/provider_kind.h"
 
 enum service { NOT_SERVED, FORWARDED, TRANSLATED };
+enum column { CHATS, COUNTS, OTHERS, COLUMN_COUNT };
 
-struct row {
-	const char *path;
+struct route {
+	const char *name;
+	enum column column;
 	enum api api;
 	const struct dialect *batch_dialect; /* of files and batches */
 };
 
-#define ROW(api, path, ...) {path, api, NULL},
-static const struct row rows[] = {
-	API_ROWS(ROW){"/v1/realtime", API_REALTIME, NULL},
-	{"/v1/files`, `/v1/batches", API_BATCHES, &dialect_openai},
-	{"/v1/files`, `/v1/messages/batches", API_BATCHES, &dialect_anthropic},
+static const struct route routes[] = {
+	{"Chat Completions", CHATS, API_CHAT_COMPLETIONS, NULL},
+	{"Responses", CHATS, API_RESPONSES, NULL},
+	{"Messages", CHATS, API_MESSAGES, NULL},
+	{"Gemini", CHATS, API_GEMINI, NULL},
+	{"Responses", COUNTS, API_INPUT_TOKENS, NULL},
+	{"Messages", COUNTS, API_COUNT_TOKENS, NULL},
+	{"Gemini", COUNTS, API_GEMINI_COUNT, NULL},
+	{"embeddings", OTHERS, API_EMBEDDINGS, NULL},
+	{"completions", OTHERS, API_COMPLETIONS, NULL},
+	{"moderations", OTHERS, API_MODERATIONS, NULL},
+	{"images", OTHERS, API_IMAGES, NULL},
+	{"image edits", OTHERS, API_IMAGE_EDITS, NULL},
+	{"speech", OTHERS, API_SPEECH, NULL},
+	{"transcriptions", OTHERS, API_TRANSCRIPTIONS, NULL},
+	{"audio translations", OTHERS, API_TRANSLATIONS, NULL},
+	{"rerank", OTHERS, API_RERANK, NULL},
+	{"realtime", OTHERS, API_REALTIME, NULL},
+	{"OpenAI's files and batches", OTHERS, API_BATCHES, &dialect_openai},
+	{"Anthropic's files and batches", OTHERS, API_BATCHES, &dialect_anthropic},
 };
 
+#define HAS(api) (1u << API_##api)
+
+/*
+ * The gateway forwards more routes to these kinds than their providers have. These are the other routes that each has
+ * at OpenAI's path, as its SDK, its documentation or its server's source showed in December 2026.
+ */
+static const struct offer {
+	const char *kind;
+	unsigned apis;
+} offers[] = {
+	{"openrouter", HAS(EMBEDDINGS) | HAS(SPEECH) | HAS(TRANSCRIPTIONS) | HAS(RERANK)},
+	{"deepseek", 0},
+	{"xai", HAS(IMAGES) | HAS(IMAGE_EDITS)},
+	{"perplexity", HAS(EMBEDDINGS)},
+	{"fireworks", HAS(EMBEDDINGS) | HAS(COMPLETIONS)},
+	{"cerebras", HAS(COMPLETIONS)},
+	{"moonshot", 0},
+	{"zai", HAS(EMBEDDINGS) | HAS(IMAGES) | HAS(SPEECH) | HAS(TRANSCRIPTIONS)},
+	{"dashscope", HAS(EMBEDDINGS)},
+	{"ollama", HAS(EMBEDDINGS) | HAS(COMPLETIONS) | HAS(SPEECH) | HAS(TRANSCRIPTIONS)},
+	{"vllm", HAS(EMBEDDINGS) | HAS(COMPLETIONS) | HAS(TRANSCRIPTIONS) | HAS(TRANSLATIONS) | HAS(RERANK)},
+	{"llamacpp", HAS(EMBEDDINGS) | HAS(COMPLETIONS) | HAS(TRANSCRIPTIONS) | HAS(RERANK)},
+	{NULL, 0},
+};
+
+static bool provider_has(const struct provider_kind *kind, const struct route *route)
+{
+	for (const struct offer *offer = offers; offer->kind; offer++)
+		if (route->column == OTHERS && strcmp(offer->kind, kind->name) == 0)
+			return offer->apis >> route->api & 1;
+	return true;
+}
+
 /* For a model that lists no capabilities, at the kind's latest version of its API. */
-static enum service service_of(const struct provider_kind *kind, const struct row *row)
+static enum service service_of(const struct provider_kind *kind, const struct route *route)
 {
 	const struct provider_settings provider = {.kind = kind, .api_version = "9999-12-31"};
-	const struct api_traits *traits = &api_traits[row->api];
+	const struct api_traits *traits = &api_traits[route->api];
 	const struct dialect *dialect;
 
-	if (row->batch_dialect)
-		return kind->batch_dialect == row->batch_dialect ? FORWARDED : NOT_SERVED;
-	dialect = dialect_of_call(&provider, &(struct model_settings){0}, &(struct deployment_settings){0}, row->api);
-	if (!dialect_path(dialect, row->api))
-		return traits->counts ? TRANSLATED : NOT_SERVED;
-	if (row->api == API_EMBEDDINGS)
+	if (route->batch_dialect)
+		return kind->batch_dialect == route->batch_dialect ? FORWARDED : NOT_SERVED;
+	dialect = dialect_of_call(&provider, &(struct model_settings){0}, &(struct deployment_settings){0}, route->api);
+	if (!dialect_path(dialect, route->api) || !provider_has(kind, route))
+		return NOT_SERVED;
+	if (route->api == API_EMBEDDINGS)
 		return dialect->embeddings || dialect->embeddings_of ? TRANSLATED : FORWARDED;
 	return traits->chat && dialect_translates(traits->client, dialect) ? TRANSLATED : FORWARDED;
 }
 
-static bool are_alike(const struct provider_kind *a, const struct provider_kind *b)
+/* Every kind serves every chat API, so that column names only those that pass untranslated. */
+static void print_cell(struct text *page, const struct provider_kind *kind, enum column column)
 {
-	for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++)
-		if (service_of(a, &rows[i]) != service_of(b, &rows[i]))
-			return false;
-	return a->for_claude == b->for_claude;
-}
+	bool any = false;
 
-/* Of kinds that are served alike, the table names only the last. */
-static const struct provider_kind *named_for(const struct provider_kind *kind)
-{
-	const struct provider_kind *named = kind;
+	for (const struct route *route = routes; route < routes + sizeof(routes) / sizeof(*routes); route++) {
+		const enum service service = route->column == column ? service_of(kind, route) : NOT_SERVED;
 
-	for (const struct provider_kind *later = kind + 1; later->name; later++)
-		if (are_alike(kind, later))
-			named = later;
-	return named;
-}
-
-static void print_name(struct text *page, size_t cell_at, const char *before, const char *name)
-{
-	text_string(page, page->size > cell_at ? ", " : "");
-	text_string(page, before);
-	text_char(page, '`');
-	text_string(page, name);
-	text_char(page, '`');
-}
-
-static bool is_refused_somewhere(const struct row *row)
-{
-	for (const struct provider_kind *kind = provider_kinds; kind->name; kind++)
-		if (!service_of(kind, row) || (kind->for_claude && !service_of(kind->for_claude, row)))
-			return true;
-	return false;
-}
-
-/* Names the models beside Claude, where that has an API of its own. */
-static const char *others_of(const struct provider_kind *kind)
-{
-	return !kind->for_claude ? "" : kind->responses_dialect ? "GPT at " : "Gemini at ";
-}
-
-static void print_kinds(struct text *page, const struct row *row, enum service service)
-{
-	const size_t cell_at = page->size;
-
-	if (service == TRANSLATED && !is_refused_somewhere(row)) {
-		text_literal(page, "all others");
-		return;
-	}
-	for (const struct provider_kind *kind = provider_kinds; kind->name; kind++) {
-		if (service_of(kind, row) == service && named_for(kind) == kind)
-			print_name(page, cell_at, others_of(kind), kind->name);
-		if (kind->for_claude && service_of(kind->for_claude, row) == service)
-			print_name(page, cell_at, "Claude at ", kind->name);
-	}
-}
-
-static void print_path(struct text *page, struct slice path)
-{
-	text_literal(page, "| `");
-	text_add(page, slice_cut(&path, '*'));
-	if (path.data) {
-		text_literal(page, "{model}");
-		text_add(page, slice_after(path, 1));
-	}
-	text_literal(page, "` | ");
-}
-
-static void print_kinds_named_by(struct text *page, const struct provider_kind *named)
-{
-	size_t list_at = 0;
-
-	for (const struct provider_kind *kind = provider_kinds; kind < named; kind++) {
-		if (named_for(kind) != named)
+		if (service == NOT_SERVED || (service == TRANSLATED && column == CHATS))
 			continue;
-		if (!list_at) {
-			print_name(page, page->size, "- ", named->name);
-			text_literal(page, " also stands for ");
-			list_at = page->size;
-		}
-		print_name(page, list_at, "", kind->name);
+		text_format(page, "%s %s%s", any ? "," : "", route->name, service == TRANSLATED ? " (translated)" : "");
+		any = true;
 	}
-	text_string(page, list_at ? ".\n" : "");
+	text_string(page, any ? " |" : " none |");
+}
+
+static void print_row(struct text *page, const struct provider_kind *kind, const char *models)
+{
+	text_format(page, "| `%s`%s |", kind->name, models);
+	for (enum column column = CHATS; column < COLUMN_COUNT; column++)
+		print_cell(page, kind, column);
+	text_char(page, '\n');
 }
 
 void routes_print(struct text *page)
 {
-	text_literal(page, "\n| Route | Forwarded to | Translated or estimated for |\n|---|---|---|\n");
-	for (const struct row *row = rows; row < rows + sizeof(rows) / sizeof(*rows); row++) {
-		if (row->api == API_ENDPOINT)
-			continue;
-		print_path(page, slice_of_string(row->path));
-		print_kinds(page, row, FORWARDED);
-		text_literal(page, " | ");
-		print_kinds(page, row, TRANSLATED);
-		text_literal(page, " |\n");
+	text_literal(page, "\n| Kind | Untranslated chats | Counts tokens for | Other routes |\n|---|---|---|---|\n");
+	for (const struct provider_kind *kind = provider_kinds; kind->name; kind++) {
+		if (kind->for_claude)
+			print_row(page, kind->for_claude, ", Claude");
+		print_row(page, kind, kind->for_claude ? ", other models" : "");
 	}
-	text_char(page, '\n');
-	for (const struct provider_kind *kind = provider_kinds; kind->name; kind++)
-		print_kinds_named_by(page, kind);
 	text_char(page, '\n');
 }
