@@ -311,12 +311,23 @@ static unsigned running_voters(const struct run *run)
 	return count;
 }
 
-/* Lost disks and departures can take the majority, or a node of `join` before there are voters. */
+static bool knows_voters(const struct run *run)
+{
+	FOR_RUNNING (machine, run->world)
+		if (majority_voters(majority_at(machine))->count)
+			return true;
+	return false;
+}
+
+/*
+ * Lost disks and departures can take the majority. The first voters need every node of `join`, so they wait for the
+ * operator once n1 has left. That holds even if n1 knew them: the others cannot tell that it had accepted.
+ */
 static bool is_beyond_help(const struct run *run)
 {
-	if (!run->latest.voters.count)
-		return run->world->machines[1].gone;
-	return running_voters(run) < majority_of(run->latest.voters.count);
+	if (run->world->machines[1].gone && !knows_voters(run))
+		return true;
+	return run->latest.voters.count && running_voters(run) < majority_of(run->latest.voters.count);
 }
 
 static bool is_settled(struct world *world)
