@@ -1,6 +1,6 @@
 /*
  * Sends and receives records. A DELTA holds all of the sender's live records of a log from `lo` to `hi`. It may carry
- * later ones too, but says nothing about the gaps between those. Urgent writes are repeated until they are ACKED.
+ * later ones too, but says nothing about the gaps between those. The latest urgent write repeats until ACKED.
  */
 #include <stdlib.h>
 
