@@ -40,7 +40,8 @@ class Agent:
 
 
 AT_ONCE, PACED, SLOW = Agent("mock-agent"), Agent("mock-agent-paced-4"), Agent("mock-agent-paced-1000")
-AGENT_MODELS = [AT_ONCE.model, PACED.model, SLOW.model]
+LONG = Agent("mock-agent-paced-15")
+AGENT_MODELS = [AT_ONCE.model, PACED.model, LONG.model, SLOW.model]
 
 
 def path(name: str) -> str:

@@ -2,8 +2,8 @@
 
 Processor time is the nanoseconds that all threads of the gateway, or of a peer's one worker, ran
 (/proc/PID/task/*/schedstat) while loadgen had its requests answered, divided by the requests, or by the events of
-streams. Passes interleave the targets, in alternating order, and a row is the median of the passes; a ratio is that of
-two medians. Instructions are counted after the passes, because counting costs time.
+streams. Passes interleave the targets, in alternating order, and a row is the median of the passes; a printed ratio is the
+median of those to the cheaper peer in the same pass. Instructions are counted after the passes, because counting costs time.
 """
 import statistics
 from dataclasses import replace
@@ -97,6 +97,13 @@ def ratios(by_target):
     return found
 
 
+def by_cheaper_peer(by_target):
+    """For each other target, its processor time by that of the peer that was cheaper, pass by pass."""
+    times = {target: [p["processor_us"] for p in passes] for target, passes in by_target.items()}
+    cheaper = [min(in_pass) for in_pass in zip(*(times[peer] for peer in peers.NAMES if peer in times))]
+    return {target: [a / b for a, b in zip(own, cheaper)] for target, own in times.items() if target not in peers.NAMES}
+
+
 def run_passes(field, wanted, targets, passes):
     samples = {name: {target: [] for target in targets if takes_part(target, wanted[name])} for name in wanted}
     for number in range(passes):
@@ -115,6 +122,7 @@ def measure(field, targets, wanted, passes, count_instructions):
               "peers": [peers.described(name, field.build) for name in [*peers.NAMES, "litellm"] if name in targets]}
     for name, by_target in run_passes(field, wanted, targets, passes).items():
         row = {"title": wanted[name].title, "unit": wanted[name].unit, "ratios": ratios(by_target)}
+        row["by_cheaper_peer"] = by_cheaper_peer(by_target)
         row["targets"] = {target: summary(done) for target, done in by_target.items()}
         for target in by_target if report["instructions_counted"] else []:
             row["targets"][target]["instructions"] = instructions(field, target, wanted[name])
@@ -130,9 +138,8 @@ def ratio_cell(row, target):
     """By the cheaper of nginx and HAProxy; for the gateway, with the least and the most of the passes."""
     if target not in row["targets"]:
         return ""
-    cheaper = min(row["ratios"], key=lambda peer: row["targets"][peer]["processor_us"])
-    cell = markdown.figure(row["targets"][target]["processor_us"] / row["targets"][cheaper]["processor_us"])
-    passes = row["ratios"][cheaper]["passes"]
+    passes = row["by_cheaper_peer"][target]
+    cell = markdown.figure(statistics.median(passes))
     return f"{cell} ({min(passes):.2f} to {max(passes):.2f})" if target == OURS else cell
 
 

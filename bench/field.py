@@ -39,7 +39,7 @@ http:
   head_timeout_ms: 600000
   max_tls_handshakes_per_second: 1000000
   max_tls_handshakes_per_second_per_ip: 1000000
-providers:
+{more_http}providers:
   - name: plain
     kind: openai
     base_url: http://127.0.0.1:{mock}/v1
@@ -149,6 +149,7 @@ class Field:
         self.ports = {DIRECT: {"request": self.mock_port, "event": self.mock_port, "secure": self.secure_mock_port}}
         self.certificate = f"{directory}/server"
         self.loads = 0
+        self.stream_hold_ms: int | None = None  # of the gateways that start later; None: their default
         os.makedirs(directory, exist_ok=True)
         for name in [*bodies.MODELS, *bodies.TOOL_NAMES]:
             with open(f"{directory}/{name}.json", "w", encoding="ascii") as file:
@@ -221,6 +222,7 @@ class Field:
                     master_key=MASTER_KEY,
                     data=f"{self.directory}/{name}-data",
                     access="true" if access_log else "false",
+                    more_http="" if self.stream_hold_ms is None else f"  stream_hold_ms: {self.stream_hold_ms}\n",
                     mock=self.mock_port,
                     secure_mock=self.secure_mock_port,
                     models="".join(MODEL.format(name=model, provider=at) for model, at in providers.items()),

@@ -61,8 +61,10 @@ def quick_scenarios(seconds: float) -> dict[str, Scenario]:
 def scenarios(seconds: float) -> dict[str, Scenario]:
     timed = ["--duration", str(seconds)]
     once = ["--requests", "1000", "--sse"]
+    rounds = ["--requests", str(64 * max(1, round(seconds / 3)))]
     return {
         **quick_scenarios(seconds),
+        **agent_scenarios("long", Scenario("Agent, an answer of 3 s", 64, rounds, agent=bodies.LONG)),
         "unary-256": Scenario("Small call, 256 connections", 256, timed, bodies.SMALL),
         "embeddings-64": Scenario("An embedding of 1,536 dimensions", 64, timed, bodies.EMBEDDINGS),
         "events-paced-1000": Scenario(

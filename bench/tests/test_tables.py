@@ -85,6 +85,11 @@ class Make(unittest.TestCase):
         self.assertEqual(unary["errors"], 0)
         self.assertEqual(table["steps"]["yardstick"]["by_yardstick"], 1.0)
 
+    def test_a_printed_ratio_is_to_the_cheaper_peer_of_each_pass(self):
+        passes = {"nginx": measured(20, 8, 40), "haproxy": measured(10, 10, 10), "tollgate": measured(18, 12, 20)}
+        row = {"targets": passes, "by_cheaper_peer": calls.by_cheaper_peer(passes)}
+        self.assertEqual(calls.ratio_cell(row, "tollgate"), "1.80 (1.50 to 2.00)")
+
     def test_errors_of_any_pass_stay(self):
         passes = measured(1, 2, 3)
         passes[1]["errors"] = 4
