@@ -74,10 +74,13 @@ savedefconfig: $B/packages
 
 # ---- set-up -----------------------------------------------------------------------------------------------------------
 
+x86_64 := $(filter x86_64-%,$(shell $(CC) -dumpmachine 2>/dev/null))
+ipsec_mb := $(if $(x86_64),$(DEPS)/intel-ipsec-mb-$(INTEL_IPSEC_MB_VERSION))
+ipsec_mb_library := $(if $(CONFIG_IPSEC_MB),$(ipsec_mb:%=%/lib/libgcm.a))
 liburing := $(DEPS)/liburing-$(LIBURING_VERSION)
 wolfssl := $(DEPS)/wolfssl-$(WOLFSSL_VERSION)
 # Our objects wait only for the libraries' headers, so wolfSSL is compiled beside them.
-fetched := $(liburing)/recipe $(wolfssl)/recipe
+fetched := $(liburing)/recipe $(wolfssl)/recipe $(ipsec_mb:%=%/recipe)
 libraries := $(fetched) $(wolfssl)/lib/libwolfssl.a
 wolfssl_options := tools/build/setup/wolfssl_options.h
 # Only setup-encoder builds ggml for the first time. Until it has, the program is linked without, and the static table serves.
@@ -134,7 +137,6 @@ includes := -I. -isystem $(liburing)/include -isystem $(wolfssl)/include -isyste
 common := -g1 -pthread -fPIE -fno-strict-aliasing -fno-omit-frame-pointer -fstack-protector-strong
 links := -pie -pthread -Wl,-z,relro,-z,now -Wl,--as-needed
 common += $(SYSROOT:%=--sysroot=%)
-x86_64 := $(filter x86_64-%,$(shell $(CC) -dumpmachine 2>/dev/null))
 # char is signed on x86-64, where most tests run, so it is made signed everywhere.
 common += $(if $(x86_64),,-fsigned-char)
 
@@ -167,7 +169,7 @@ cc_flags := -std=c++17 $(warnings) $(defines) $(common) $(cc_only) $(includes) -
 # The parser's generated sources are built as they come, without our warnings.
 llhttp_flags := -std=c17 -w $(defines) $(common) -I/usr/share/include/llhttp $(CFLAGS)
 # wolfSSL asks the library for the time (tls/wolfssl_time.c), so the two are one group.
-libs = -Wl,--start-group $(library) $(wolfssl)/lib/libwolfssl.a -Wl,--end-group $(liburing)/lib/liburing.a -lrocksdb -lsimdjson -lre2 -lyaml -lcares -lz -lzstd -lseccomp $(if $(CONFIG_HYPERSCAN),-lcld2 -lhs) $(if $(CONFIG_KAFKA),-lrdkafka) -lstdc++ -lm
+libs = -Wl,--start-group $(library) $(wolfssl)/lib/libwolfssl.a -Wl,--end-group $(ipsec_mb_library) $(liburing)/lib/liburing.a -lrocksdb -lsimdjson -lre2 -lyaml -lcares -lz -lzstd -lseccomp $(if $(CONFIG_HYPERSCAN),-lcld2 -lhs) $(if $(CONFIG_KAFKA),-lrdkafka) -lstdc++ -lm
 
 # Tests are some 150 programs, and gold links them faster.
 quick_linker := $(if $(CONFIG_LTO)$(CONFIG_SANITIZE_THREADS),,$(if $(wildcard /usr/bin/$(CROSS_COMPILE)ld.gold),-fuse-ld=gold))

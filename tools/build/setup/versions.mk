@@ -6,6 +6,8 @@
 NEXT_RELEASE := trixie
 LIBURING_VERSION := 2.9
 WOLFSSL_VERSION := 5.7.2
+# Likewise, on x86-64: version 1.3 uses VAES only together with AVX-512. tls/gcm.c knows the sizes of its structures.
+INTEL_IPSEC_MB_VERSION := 2.0
 # Only the backports of NEXT_RELEASE have ggml, and they drop old versions. So the newest of this major version is taken.
 GGML_VERSION := 1
 

@@ -74,7 +74,7 @@ def from_link(flag: str, linkage: str, deps: Path) -> Component:
 
 
 def from_source(name: str, licence: str, deps: Path) -> Component:
-    version = find(rf"^{name.upper()}_VERSION := (.*)", "tools/build/setup/versions.mk")
+    version = find(rf"^{name.upper().replace('-', '_')}_VERSION := (.*)", "tools/build/setup/versions.mk")
     folder = deps / f"{name}-{version}"
     if (folder / "revision").exists():  # release 0.1.0 recorded none
         version = (folder / "revision").read_text().strip()
@@ -173,9 +173,12 @@ def main() -> None:
     parser.add_argument("--dashboard", action="store_true", help="the program contains the dashboard")
     parser.add_argument("--embedder", action="store_true", help="the program has the semantic cache")
     parser.add_argument("--encoder", action="store_true", help="the program has the sentence encoder")
+    parser.add_argument("--ipsec-mb", action="store_true", help="the program has the AES-GCM of intel-ipsec-mb")
     arguments = parser.parse_args()
     try:
         parts = components(arguments.deps, arguments.linkage, arguments.libraries.split())
+        if arguments.ipsec_mb:
+            parts.append(from_source("intel-ipsec-mb", "BSD-3-Clause", arguments.deps))
         if arguments.embedder:
             parts += embedder()
         if arguments.encoder:

@@ -15,7 +15,8 @@ libs_shared = $(libs)
 # RocksDB's compressors come by themselves in a dynamic link.
 libs_static = $(filter-out -lrdkafka,$(libs)) -lsnappy -llz4 -lbz2
 components = tools/dist/package/components.py --deps $(DEPS) --linkage $1 --libraries='$(filter -l%,$(libs_$1))' \
-	$(if $(CONFIG_DASHBOARD),--dashboard) $(if $(CONFIG_SEMANTIC_CACHE),--embedder) $(if $(ggml_object),--encoder)
+	$(if $(CONFIG_DASHBOARD),--dashboard) $(if $(CONFIG_SEMANTIC_CACHE),--embedder) $(if $(ggml_object),--encoder) \
+	$(if $(ipsec_mb_library),--ipsec-mb)
 
 $B/tools/dist/package/sbom_%.o: tools/dist/package/components.py core/version.h $(catalog_data) tools/build/embedder/fetch $B/flags $B/packages $(fetched) \
 		tools/dashboard/package-lock.json $(auto_conf) $(ggml_object)

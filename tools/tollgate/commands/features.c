@@ -36,6 +36,7 @@ static const struct choice {
 	{"ARENA_BLOCKS_KEPT", SPELL_VALUE(CONFIG_ARENA_BLOCKS_KEPT)},
 	{"LARGE_BLOCKS_KEPT_BYTES", SPELL_VALUE(CONFIG_LARGE_BLOCKS_KEPT_BYTES)},
 	{"TLS", CONFIG(TLS) ? "y" : "n"},
+	{"IPSEC_MB", CONFIG(IPSEC_MB) ? "y" : "n"},
 	{"JOURNAL_BYTES", SPELL_VALUE(CONFIG_JOURNAL_BYTES)},
 	{"ANTHROPIC", "y"}, /* in every build; scripts may still look for it */
 	{"HYPERSCAN", CONFIG(HYPERSCAN) ? "y" : "n"},

@@ -13,12 +13,15 @@ const WOLFSSL = versionOf("WOLFSSL");
 const standIns = (folder) => ({
   "apt-cache": 'echo "Version: $OFFERED"',
   "apt-get": `case "$*" in *"source wolfssl") to=wolfssl-${WOLFSSL} ;; *"source liburing") to=liburing-${versionOf("LIBURING")} ;;
+    *"source intel-ipsec-mb") to=intel-ipsec-mb-${versionOf("INTEL_IPSEC_MB")} ;;
     *"source c-ares="*) to=c-ares-${WOLFSSL} ;; *) exit ;; esac
     case "$OFFERED" in *broken) exit 1 ;; esac
     mkdir $to && cd $to && mkdir -p debian/patches wolfssl wolfcrypt/src src && touch debian/copyright && cp ${folder}/configure .
     echo "$DEBIAN_PATCH" >debian/patches/series`,
   configure: `mkdir "\${1#--prefix=}"`,
   make: "",
+  nasm: "",
+  ar: "",
   patch: 'case "$OFFERED" in *unpatchable) exit 1 ;; esac; case "$*" in */"$CONFLICT") exit 1 ;; esac',
   "dpkg-parsechangelog": 'echo "$OFFERED"',
 });

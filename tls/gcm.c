@@ -1,0 +1,73 @@
+/*
+ * The library's public interface would link all its ciphers, so this file declares the few routines that it calls, as
+ * lib/include/gcm.h does. They leave the upper halves of the vector registers marked as used, which would slow the SSE
+ * code that follows.
+ */
+#include "tls/gcm.h"
+
+#include <cpuid.h>
+#include <immintrin.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <wolfssl/options.h>
+#include <wolfssl/wolfcrypt/aes.h>
+
+enum {
+	EXPANDED_BYTES = (15 + 32) * AES_BLOCK_SIZE, /* round keys and hash keys, by gcm_keys_vaes_avx2.inc */
+	CONTEXT_BYTES = 88,                          /* struct gcm_context_data */
+};
+_Static_assert(EXPANDED_BYTES <= WC_GCM_ENGINE_KEY_SIZE, "the expanded key fits an Aes");
+
+typedef void expand_function(const byte *key, byte *expanded);
+typedef void precompute_function(byte *expanded);
+typedef void crypt_function(const byte *expanded, void *context, byte *out, const byte *in, uint64_t bytes,
+	const byte *nonce, const byte *associated, uint64_t associated_bytes, byte *tag, uint64_t tag_bytes);
+
+expand_function aes_keyexp_128_enc_avx2, aes_keyexp_256_enc_avx2;
+precompute_function aes_gcm_precomp_128_vaes_avx2, aes_gcm_precomp_256_vaes_avx2;
+crypt_function aes_gcm_enc_128_vaes_avx2, aes_gcm_enc_256_vaes_avx2;
+crypt_function aes_gcm_dec_128_vaes_avx2, aes_gcm_dec_256_vaes_avx2;
+
+static const struct cipher {
+	expand_function *expand;
+	precompute_function *precompute;
+	crypt_function *encrypt, *decrypt;
+} ciphers[] = {
+	{aes_keyexp_128_enc_avx2, aes_gcm_precomp_128_vaes_avx2, aes_gcm_enc_128_vaes_avx2, aes_gcm_dec_128_vaes_avx2},
+	{aes_keyexp_256_enc_avx2, aes_gcm_precomp_256_vaes_avx2, aes_gcm_enc_256_vaes_avx2, aes_gcm_dec_256_vaes_avx2},
+};
+
+__attribute__((target("avx"))) static void expand_key(byte *expanded, const byte *key, word32 key_bytes)
+{
+	const struct cipher *cipher = &ciphers[key_bytes == AES_256_KEY_SIZE];
+
+	cipher->expand(key, expanded);
+	cipher->precompute(expanded);
+	_mm256_zeroupper();
+}
+
+__attribute__((target("avx"))) static void run_cipher(const byte *expanded, word32 key_bytes, int decrypts, byte *out,
+	const byte *in, word32 bytes, const byte *nonce, const byte *associated, word32 associated_bytes, byte *tag)
+{
+	const struct cipher *cipher = &ciphers[key_bytes == AES_256_KEY_SIZE];
+	crypt_function *run = decrypts ? cipher->decrypt : cipher->encrypt;
+	_Alignas(AES_BLOCK_SIZE) byte context[CONTEXT_BYTES];
+
+	run(expanded, context, out, in, bytes, nonce, associated, associated_bytes, tag, AES_BLOCK_SIZE);
+	_mm256_zeroupper();
+	explicit_bzero(context, sizeof(context));
+}
+
+bool tls_gcm_set_up(void)
+{
+	static const WC_GCM_ENGINE engine = {.expand = expand_key, .crypt = run_cipher};
+	unsigned eax, ebx, ecx, edx;
+
+	/* clang's builtin does not know VAES. */
+	if (!__builtin_cpu_supports("avx2") || !__get_cpuid_count(7, 0, &eax, &ebx, &ecx, &edx) || !(ecx & bit_VAES) ||
+		!(ecx & bit_VPCLMULQDQ))
+		return false;
+	wc_AesGcmSetEngine(&engine);
+	return true;
+}

@@ -1,0 +1,13 @@
+/*
+ * AES-GCM from Intel's IPsec library, which wolfSSL calls in place of its own (gcm-engine.patch). It works on two
+ * blocks at once with VAES and VPCLMULQDQ. Only a build for x86-64 with CONFIG_IPSEC_MB has it.
+ */
+#ifndef TLS_GCM_H
+#define TLS_GCM_H
+
+#include <stdbool.h>
+
+/* Keys that are set from now on use the library. False: the processor lacks an instruction, and nothing changes. */
+bool tls_gcm_set_up(void);
+
+#endif
