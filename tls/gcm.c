@@ -23,19 +23,31 @@ typedef void expand_function(const byte *key, byte *expanded);
 typedef void precompute_function(byte *expanded);
 typedef void crypt_function(const byte *expanded, void *context, byte *out, const byte *in, uint64_t bytes,
 	const byte *nonce, const byte *associated, uint64_t associated_bytes, byte *tag, uint64_t tag_bytes);
+typedef void init_function(
+	const byte *expanded, void *context, const byte *nonce, const byte *associated, uint64_t associated_bytes);
+typedef void update_function(const byte *expanded, void *context, byte *out, const byte *in, uint64_t bytes);
+typedef void finalize_function(const byte *expanded, void *context, byte *tag, uint64_t tag_bytes);
 
 expand_function aes_keyexp_128_enc_avx2, aes_keyexp_256_enc_avx2;
 precompute_function aes_gcm_precomp_128_vaes_avx2, aes_gcm_precomp_256_vaes_avx2;
 crypt_function aes_gcm_enc_128_vaes_avx2, aes_gcm_enc_256_vaes_avx2;
 crypt_function aes_gcm_dec_128_vaes_avx2, aes_gcm_dec_256_vaes_avx2;
+init_function aes_gcm_init_128_vaes_avx2, aes_gcm_init_256_vaes_avx2;
+update_function aes_gcm_enc_128_update_vaes_avx2, aes_gcm_enc_256_update_vaes_avx2;
+finalize_function aes_gcm_enc_128_finalize_vaes_avx2, aes_gcm_enc_256_finalize_vaes_avx2;
 
 static const struct cipher {
 	expand_function *expand;
 	precompute_function *precompute;
 	crypt_function *encrypt, *decrypt;
+	init_function *init;
+	update_function *update;
+	finalize_function *finalize;
 } ciphers[] = {
-	{aes_keyexp_128_enc_avx2, aes_gcm_precomp_128_vaes_avx2, aes_gcm_enc_128_vaes_avx2, aes_gcm_dec_128_vaes_avx2},
-	{aes_keyexp_256_enc_avx2, aes_gcm_precomp_256_vaes_avx2, aes_gcm_enc_256_vaes_avx2, aes_gcm_dec_256_vaes_avx2},
+	{aes_keyexp_128_enc_avx2, aes_gcm_precomp_128_vaes_avx2, aes_gcm_enc_128_vaes_avx2, aes_gcm_dec_128_vaes_avx2,
+		aes_gcm_init_128_vaes_avx2, aes_gcm_enc_128_update_vaes_avx2, aes_gcm_enc_128_finalize_vaes_avx2},
+	{aes_keyexp_256_enc_avx2, aes_gcm_precomp_256_vaes_avx2, aes_gcm_enc_256_vaes_avx2, aes_gcm_dec_256_vaes_avx2,
+		aes_gcm_init_256_vaes_avx2, aes_gcm_enc_256_update_vaes_avx2, aes_gcm_enc_256_finalize_vaes_avx2},
 };
 
 __attribute__((target("avx"))) static void expand_key(byte *expanded, const byte *key, word32 key_bytes)
@@ -59,9 +71,24 @@ __attribute__((target("avx"))) static void run_cipher(const byte *expanded, word
 	explicit_bzero(context, sizeof(context));
 }
 
+/* TLS 1.3 encrypts a record's content and then its type. Only the type lies in the record already. */
+__attribute__((target("avx"))) static void encrypt_inner(const byte *expanded, word32 key_bytes, byte *out,
+	const byte *in, word32 bytes, const byte *nonce, const byte *associated, word32 associated_bytes, byte *tag)
+{
+	const struct cipher *cipher = &ciphers[key_bytes == AES_256_KEY_SIZE];
+	_Alignas(AES_BLOCK_SIZE) byte context[CONTEXT_BYTES];
+
+	cipher->init(expanded, context, nonce, associated, associated_bytes);
+	cipher->update(expanded, context, out, in, bytes);
+	cipher->update(expanded, context, out + bytes, out + bytes, 1);
+	cipher->finalize(expanded, context, tag, AES_BLOCK_SIZE);
+	_mm256_zeroupper();
+	explicit_bzero(context, sizeof(context));
+}
+
 bool tls_gcm_set_up(void)
 {
-	static const WC_GCM_ENGINE engine = {.expand = expand_key, .crypt = run_cipher};
+	static const WC_GCM_ENGINE engine = {.expand = expand_key, .crypt = run_cipher, .encryptInner = encrypt_inner};
 	unsigned eax, ebx, ecx, edx;
 
 	/* clang's builtin does not know VAES. */

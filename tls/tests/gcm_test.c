@@ -155,6 +155,13 @@ static void both_agree_at_every_size(void **state)
 		assert_false(wc_AesGcmDecrypt(
 			&library, text, text, size, nonce, NONCE_BYTES, tag, TAG_BYTES, associated, extra));
 		assert_false(memcmp(text, plain, size));
+		if (!size)
+			continue;
+		memset(text, 0, size - 1);
+		memset(tag, 0, TAG_BYTES);
+		library.gcm.engine->encryptInner(
+			library.gcm.engineKey, key_bytes, text, plain, size - 1, nonce, associated, extra, tag);
+		assert_false(memcmp(text, expected, size) || memcmp(tag, expected_tag, TAG_BYTES));
 	}
 }
 

@@ -21,6 +21,7 @@ const standIns = (folder) => ({
   configure: `mkdir "\${1#--prefix=}"`,
   make: "",
   nasm: "",
+  strip: "",
   ar: "",
   patch: 'case "$OFFERED" in *unpatchable) exit 1 ;; esac; case "$*" in */"$CONFLICT") exit 1 ;; esac',
   "dpkg-parsechangelog": 'echo "$OFFERED"',
