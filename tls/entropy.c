@@ -52,9 +52,7 @@ static void start(void)
 	secret_heap_set_up();
 	wolfSSL_Init(); /* sets a callback of its own */
 	wc_SetSeed_Cb(give_seed);
-#if defined(CONFIG_IPSEC_MB) && defined(__x86_64__)
 	tls_gcm_set_up();
-#endif
 }
 
 void tls_entropy_set_up(void)

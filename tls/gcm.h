@@ -7,7 +7,14 @@
 
 #include <stdbool.h>
 
-/* Keys that are set from now on use the library. False: the processor lacks an instruction, and nothing changes. */
+/* Keys that are set from now on use the library. False: this build or processor cannot, and nothing changes. */
+#if defined(CONFIG_IPSEC_MB) && defined(__x86_64__)
 bool tls_gcm_set_up(void);
+#else
+static inline bool tls_gcm_set_up(void)
+{
+	return false;
+}
+#endif
 
 #endif

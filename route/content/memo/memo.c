@@ -4,10 +4,12 @@
 #include "core/clock.h"
 #include "core/rand.h"
 #include "route/content/memo/stream.h"
+#include "tls/gcm.h"
 
 #include <assert.h>
 #include <sys/mman.h>
 
+#include <wolfssl/wolfcrypt/aes.h>
 #include <wolfssl/wolfcrypt/hash.h>
 
 enum { BUCKETS = 4096, WAYS = 8, PART_BYTES = 111, SECRET_BYTES = 16, POLY1305_KEY_BYTES = 32 };
@@ -33,9 +35,20 @@ struct memo_tag {
 
 struct memo {
 	byte key[POLY1305_KEY_BYTES], secret[SECRET_BYTES];
+	bool has_gmac; /* for the tags of runs */
+	Aes gmac;
 	metric lookups[MEMO_RESULTS]; /* two threads add to these */
 	struct bucket buckets[BUCKETS];
 };
+
+/* Only with VAES is GMAC faster than Poly1305. Two threads may share its key, since a tag only reads that. */
+static bool open_gmac(struct memo *memo)
+{
+	byte key[WC_SHA256_DIGEST_SIZE];
+
+	return tls_gcm_set_up() && wc_Sha256Hash(memo->key, sizeof(memo->key), key) == 0 &&
+	       wc_AesInit(&memo->gmac, NULL, INVALID_DEVID) == 0 && wc_AesGcmSetKey(&memo->gmac, key, sizeof(key)) == 0;
+}
 
 /* calloc() would clear the table, and so touch it. */
 struct memo *memo_open(void)
@@ -46,6 +59,7 @@ struct memo *memo_open(void)
 		return NULL;
 	rand_system(memo->key, sizeof(memo->key));
 	rand_system(memo->secret, sizeof(memo->secret));
+	memo->has_gmac = open_gmac(memo);
 	return memo;
 }
 
@@ -109,6 +123,18 @@ static bool make_tag(const struct memo *memo, const struct slice *pieces, size_t
 	return !err && wc_Poly1305Final(&poly, tag) == 0;
 }
 
+/* One nonce serves for all runs, because no tag leaves the process. */
+static bool make_run_tag(struct memo *memo, struct slice run, byte *tag)
+{
+	static const byte nonce[GCM_NONCE_MID_SZ];
+
+	if (!memo->has_gmac)
+		return make_tag(memo, &run, 1, tag);
+	assert(run.size <= UINT32_MAX);
+	return wc_AesGcmEncrypt(&memo->gmac, NULL, NULL, 0, nonce, sizeof(nonce), tag, POLY1305_DIGEST_SIZE,
+		       (const byte *)run.data, (word32)run.size) == 0;
+}
+
 static bool extend_hash(struct memo_name *name, const byte *tag)
 {
 	struct {
@@ -161,29 +187,26 @@ struct memo_name memo_stream_name(const struct memo_stream *stream)
 	return name;
 }
 
-/* NULL: hashing failed. */
-static const byte *tag_of_run(const struct memo_name *name, size_t offset, struct slice bytes)
+/* A run outside the document of the name's tags has its tag in `spare`, which starts zeroed. NULL: hashing failed. */
+static const byte *tag_of_run(const struct memo_name *name, struct slice bytes, struct memo_tag *spare)
 {
-	struct memo_tag *slot = &name->tags->slots[offset / MEMO_RUN_BYTES];
+	const struct slice document = name->tags ? name->tags->document : SLICE_NONE;
+	const size_t offset = (uintptr_t)bytes.data - (uintptr_t)document.data;
+	const bool is_within = offset < document.size && bytes.size <= document.size - offset;
+	struct memo_tag *slot = is_within ? &name->tags->slots[offset / MEMO_RUN_BYTES] : spare;
 
 	if (slot->offset != offset || slot->size != bytes.size) {
 		slot->offset = (uint32_t)offset;
-		slot->size = make_tag(name->memo, &bytes, 1, slot->bytes) ? (uint32_t)bytes.size : 0;
+		slot->size = make_run_tag(name->memo, bytes, slot->bytes) ? (uint32_t)bytes.size : 0;
 	}
 	return slot->size ? slot->bytes : NULL;
 }
 
 void memo_name_add_run(struct memo_name *name, struct slice bytes)
 {
-	const struct slice document = name->tags ? name->tags->document : SLICE_NONE;
-	const size_t offset = (uintptr_t)bytes.data - (uintptr_t)document.data;
-	const byte *tag;
+	struct memo_tag spare = {0};
+	const byte *tag = name->memo ? tag_of_run(name, bytes, &spare) : NULL;
 
-	if (!name->memo || !bytes.size || offset >= document.size || bytes.size > document.size - offset) {
-		memo_name_add(name, bytes);
-		return;
-	}
-	tag = tag_of_run(name, offset, bytes);
 	if (!tag || !extend_hash(name, tag))
 		name->memo = NULL;
 }

@@ -11,6 +11,7 @@
  * most L bytes, Poly1305 collides under at most 8 * ceil(L / 16) of its 2^106 keys, however the strings were chosen.
  * Hits and evictions tell a client nothing about the key, because SHA-256 under the secret hides the tags. So against
  * a full memo of 2^15 entries, a string of 32 MiB gets a false hit with a probability below 2^-66.
+ * Where AES-GCM is faster (tls/gcm.h), a run's tag is its GMAC under a key of its own, whose bound is lower still.
  *
  * Each shard has one memo, which its offload thread uses too, and all share one for the counts of prompts. No thread
  * ever waits: a bucket that another one is using counts as a miss.
@@ -35,7 +36,7 @@ enum memo_result { MEMO_MISS, MEMO_HIT, MEMO_RESULTS };
 struct memo *memo_open(void); /* Call it at the start, since it asks the kernel for the keys. NULL: out of memory. */
 void memo_close(struct memo *memo); /* accepts NULL */
 
-/* The Poly1305 tags of a request's runs, so that no run is read twice to be named. Starts zeroed. */
+/* The tags of a request's runs, so that no run is read twice to be named. Starts zeroed. */
 struct memo_tags {
 	struct slice document; /* It must stay in memory and unchanged while the tags are used. */
 	struct memo_tag *slots;
@@ -63,7 +64,7 @@ static inline void memo_name_add(struct memo_name *name, struct slice bytes)
 	memo_name_add_joined(name, &bytes, 1);
 }
 
-/* Like memo_name_add(), with the name's tags. */
+/* Adds a run, which is not empty, with the name's tags. memo_name_add() of the same bytes may give another name. */
 void memo_name_add_run(struct memo_name *name, struct slice bytes);
 
 /* Copies the value to `memory` and returns it. NULL data: there is none. */

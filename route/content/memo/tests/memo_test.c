@@ -131,13 +131,33 @@ SPEC(joined_pieces_are_one_string_wherever_it_is_cut)
 	}
 }
 
+SPEC(each_byte_of_a_run_and_its_size_count_in_its_name)
+{
+	static char bytes[MEMO_RUN_BYTES + 300];
+	const struct memo_name start = name_at("w", 0, 0);
+	struct memo_name name = start;
+
+	memo_name_add_run(&name, slice_of(bytes, sizeof(bytes)));
+	put(name);
+	assert_true(has(name));
+	for (size_t at = 0; at < sizeof(bytes); at++) {
+		struct memo_name changed = start, shorter = start;
+
+		bytes[at] = 1;
+		memo_name_add_run(&changed, slice_of(bytes, sizeof(bytes)));
+		bytes[at] = 0;
+		memo_name_add_run(&shorter, slice_of(bytes, at));
+		assert_false(has(changed) || has(shorter));
+	}
+}
+
 static void expect_tags_change_no_name(struct memo_tags *tags, struct slice document)
 {
 	for (size_t at = 0; at + MEMO_RUN_BYTES <= document.size; at += MEMO_RUN_BYTES) {
 		struct memo_name plain = name_at("w", 0, 0), tagged = plain;
 
 		tagged.tags = tags;
-		memo_name_add(&plain, slice_of(document.data + at, MEMO_RUN_BYTES));
+		memo_name_add_run(&plain, slice_of(document.data + at, MEMO_RUN_BYTES));
 		memo_name_add_run(&tagged, slice_of(document.data + at, MEMO_RUN_BYTES));
 		assert_memory_equal(plain.hash, tagged.hash, sizeof(plain.hash));
 	}
@@ -207,6 +227,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {TEST(a_value_of_any_size_comes_back),
 		TEST(two_threads_may_miss_but_never_get_a_wrong_value), TEST(names_differ_by_every_byte_and_boundary),
 		TEST(joined_pieces_are_one_string_wherever_it_is_cut),
+		TEST(each_byte_of_a_run_and_its_size_count_in_its_name),
 		TEST(a_tag_follows_its_run_into_a_copy_unless_the_run_changed), TEST(an_entry_lasts_while_it_is_used),
 		TEST(a_flood_of_one_workspace_leaves_another_its_entries)};
 
