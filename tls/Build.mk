@@ -7,8 +7,10 @@ tls-$(CONFIG_TLS) += identity.o issuers.o output.o peer.o records.o secret_heap.
 tls-$(CONFIG_TLS) += psk.o ticket.o worker.o
 obj-y += $(tls-y)
 
-obj-y += $(if $(ipsec_mb_library),gcm.o)
-test-y += $(if $(ipsec_mb_library),gcm_test)
+ifneq ($(ipsec_mb_library),)
+obj-y += gcm.o
+test-y += gcm_test
+endif
 
 tls-test-$(CONFIG_TLS) := alt_name_test identity_test ration_test secret_test secure_test session_test
 tls-test-$(CONFIG_TLS) += wolfssl_patches_test
