@@ -15,7 +15,8 @@
 #include <wolfssl/wolfcrypt/aes.h>
 #include <wolfssl/wolfcrypt/error-crypt.h>
 
-enum { NONCE_BYTES = 12, TAG_BYTES = 16, PAGE_BYTES = 4096, AREA_BYTES = 5 * PAGE_BYTES, SEED = 20261229 };
+enum { NONCE_BYTES = 12, TAG_BYTES = 16, SEED = 20261229 };
+enum { PAGE_BYTES = 4096, AREA_BYTES = 5 * PAGE_BYTES, LARGE_BYTES = 3 << 20 };
 
 #define ZEROS "00000000000000000000000000000000"
 #define KEY "feffe9928665731c6d6a8f9467308308"
@@ -74,14 +75,19 @@ static void set_key(Aes *aes, const byte *key, word32 key_bytes, bool with_libra
 	assert_int_equal(aes->gcm.engine != NULL, with_library);
 }
 
-/* Ends where a page begins that cannot be touched, since no sanitizer sees what assembly does. */
+/* Lies between two pages that cannot be touched, since no sanitizer sees what assembly does. */
+static byte *area(size_t size)
+{
+	byte *pages = mmap(NULL, size + 2 * PAGE_BYTES, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+
+	assert_true(pages != MAP_FAILED);
+	assert_int_equal(mprotect(pages + PAGE_BYTES, size, PROT_READ | PROT_WRITE), 0);
+	return pages + PAGE_BYTES;
+}
+
 static byte *area_end(void)
 {
-	byte *area = mmap(NULL, AREA_BYTES + PAGE_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-
-	assert_true(area != MAP_FAILED);
-	assert_int_equal(mprotect(area + AREA_BYTES, PAGE_BYTES, PROT_NONE), 0);
-	return area + AREA_BYTES;
+	return area(AREA_BYTES) + AREA_BYTES;
 }
 
 static byte *random_bytes(byte *to, size_t size)
@@ -165,6 +171,61 @@ static void both_agree_at_every_size(void **state)
 	}
 }
 
+/* Encrypts `size` bytes of `plain` with both, into `text` with the library, and decrypts them again. */
+static void expect_agreement(byte *text, const byte *plain, word32 size, const byte *associated, word32 extra)
+{
+	static byte expected[LARGE_BYTES];
+	byte key[AES_256_KEY_SIZE], nonce[AES_BLOCK_SIZE], tag[TAG_BYTES], expected_tag[TAG_BYTES];
+	Aes own, library;
+
+	set_key(&own, random_bytes(key, sizeof(key)), sizeof(key), false);
+	set_key(&library, key, sizeof(key), true);
+	random_bytes(nonce, sizeof(nonce));
+	assert_false(wc_AesGcmEncrypt(
+		&own, expected, plain, size, nonce, NONCE_BYTES, expected_tag, TAG_BYTES, associated, extra));
+	assert_false(
+		wc_AesGcmEncrypt(&library, text, plain, size, nonce, NONCE_BYTES, tag, TAG_BYTES, associated, extra));
+	assert_false(memcmp(text, expected, size) || memcmp(tag, expected_tag, TAG_BYTES));
+	assert_false(wc_AesGcmDecrypt(
+		&library, text, expected, size, nonce, NONCE_BYTES, tag, TAG_BYTES, associated, extra));
+	assert_false(memcmp(text, plain, size));
+}
+
+/* The memo passes a whole run as associated data, and a byte that did not count would pass a guardrail unread. */
+static void both_agree_on_associated_data_of_every_size(void **state)
+{
+	byte *const start = random_bytes(area(AREA_BYTES), AREA_BYTES), *const text = area(AREA_BYTES);
+
+	(void)state;
+	for (word32 size = 0; size <= AREA_BYTES; size++) {
+		expect_agreement(text, start, 0, start + AREA_BYTES - size, size);
+		expect_agreement(text, start, size % 600, start, size);
+	}
+}
+
+/* A stored value may be far longer than a record. Beyond 1 MiB the counter's second byte carries too. */
+static void both_agree_on_megabytes(void **state)
+{
+	byte *const plain = random_bytes(area(LARGE_BYTES), LARGE_BYTES), *const text = area(LARGE_BYTES);
+
+	(void)state;
+	for (word32 size = (1 << 20) - 300; size < (1 << 20) + 300; size += 23)
+		expect_agreement(text, plain, size, plain, size);
+	expect_agreement(text, plain, LARGE_BYTES, plain, LARGE_BYTES);
+}
+
+/* Another version of the library may keep more hash keys. */
+static void an_expanded_key_fits_its_place(void **state)
+{
+	byte *const expanded = area_end() - WC_GCM_ENGINE_KEY_SIZE;
+	Aes aes;
+
+	(void)state;
+	set_key(&aes, from_hex(KEY).data, AES_128_KEY_SIZE, true);
+	aes.gcm.engine->expand(expanded, from_hex(KEY).data, AES_128_KEY_SIZE);
+	aes.gcm.engine->expand(expanded, from_hex(KEY KEY).data, AES_256_KEY_SIZE);
+}
+
 static void a_changed_bit_releases_no_plaintext(void **state)
 {
 	enum { TEXT_BYTES = 300 };
@@ -195,6 +256,9 @@ int main(void)
 		cmocka_unit_test(tls_chooses_the_library_where_it_runs),
 		cmocka_unit_test(both_give_the_published_vectors),
 		cmocka_unit_test(both_agree_at_every_size),
+		cmocka_unit_test(both_agree_on_associated_data_of_every_size),
+		cmocka_unit_test(both_agree_on_megabytes),
+		cmocka_unit_test(an_expanded_key_fits_its_place),
 		cmocka_unit_test(a_changed_bit_releases_no_plaintext),
 	};
 
