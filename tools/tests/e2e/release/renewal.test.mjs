@@ -1,4 +1,4 @@
-// tools/build/setup/dependencies renews wolfSSL and c-ares. The archive and the libraries' builds are stand-ins.
+// tools/build/setup/dependencies renews wolfSSL, intel-ipsec-mb and c-ares. The archive and the libraries' builds are stand-ins.
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
@@ -56,6 +56,16 @@ export const suites = [operatorSuite("renewal", {
       const { code, stderr } = await dependencies(folder, "renew", offered, { CONFLICT, DEBIAN_PATCH });
       assert.deepEqual([code, stderr.includes(`SKIP    ${CONFLICT}`)], [Number(!skipped), skipped], stderr);
     }
+  },
+
+  async "Intel's AES-GCM is compared and renewed where it is built"({ folder }) {
+    const revision = path.join(folder, `intel-ipsec-mb-${versionOf("INTEL_IPSEC_MB")}/revision`);
+    const isBuilt = process.arch === "x64";
+    assert.equal((await dependencies(folder, "renew", "7")).code, 0);
+    assert.doesNotMatch((await dependencies(folder, "compare", "7")).stderr, /intel-ipsec-mb/);
+    assert.equal(/NEWER +intel-ipsec-mb \S+-8 is in the archive/.test((await dependencies(folder, "compare", "8")).stderr), isBuilt);
+    assert.equal((await dependencies(folder, "renew", "8")).code, 0);
+    assert.equal(fs.existsSync(revision) && fs.readFileSync(revision, "utf8"), isBuilt && `${WOLFSSL}-8\n`);
   },
 
   async "the static program's c-ares is compared and renewed too"({ folder }) {
