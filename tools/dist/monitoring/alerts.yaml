@@ -1,4 +1,4 @@
-# Prometheus alert rules for tollgate. TollgateDown expects the scrape job to be named "tollgate".
+# Prometheus alert rules for tollgate. TollgateDown and TollgateAbsent expect the scrape job to be named "tollgate".
 groups:
   - name: tollgate
     rules:
@@ -8,6 +8,13 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped"
+      # In Kubernetes, a pod that cannot be scheduled is no target, so it has no `up` that could be 0.
+      - alert: TollgateAbsent
+        expr: count by (job) (max_over_time(up{job="tollgate"}[1d])) unless count by (job) (up{job="tollgate"})
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Prometheus finds no gateway to scrape any more"
       - alert: TollgateStoreNotWritable
         expr: tollgate_store_writable == 0
         for: 1m

@@ -234,3 +234,15 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="TollgateCredentialRenewalFailing",alertstate="firing"})
         eval_time: 30m
         exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  # One instance goes after 5 minutes, and the last after 20.
+  - interval: 1m
+    input_series:
+      - { series: 'up{instance="first",job="tollgate"}', values: 1x4 stale }
+      - { series: 'up{instance="last",job="tollgate"}', values: 1x19 stale }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="TollgateAbsent",alertstate="firing"})
+        eval_time: 24m
+        exp_samples: []
+      - expr: count by (job) (ALERTS{alertname="TollgateAbsent",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="tollgate"}', value: 1 }]

@@ -4,11 +4,10 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import net from "node:net";
 import path from "node:path";
-import { issue } from "../support/certificates.mjs";
-import { OTHER_KEY, chat, eventually, freePort, post, run } from "../support/harness.mjs";
+import { OTHER_KEY, chat, eventually, post, run } from "../support/harness.mjs";
+import { ALERTS, MONITORING, PANELS, fullPage } from "../support/monitoring.mjs";
 import { startOn, watchedSuite } from "../support/watched.mjs";
 
-const monitoring = path.join(import.meta.dirname, "../../../dist/monitoring");
 const promtool = (args, input) => execFileSync(path.join(import.meta.dirname, "../../promtool"), args, { input, encoding: "utf8" });
 const read = (file) => (fs.existsSync(file) ? fs.readFileSync(file, "utf8") : "");
 const ofModel = (family, model, more = "") => `tollgate_model_${family}{model="${model}",provider="p",operation="chat"${more}}`;
@@ -31,30 +30,16 @@ const metrics = watchedSuite("monitoring, metrics", {
       assert.ok(await world.metric(name) > 0, name);
   },
 
-  async "promtool accepts the page, the rules, their tests and the dashboard's queries, which name what is served"(world) {
-    issue(world.folder, "server");
-    const secure = `{ address: "127.0.0.1:${await freePort()}", tls: { cert: ${world.folder}/server.pem, key: ${world.folder}/server.key } }`;
-    const features = `receipt_sinks: { far: { url: "http://127.0.0.1:${await freePort()}/" } }
-cluster: { enabled: true, bind: "127.0.0.1:${await freePort()}", keys: ["${Buffer.alloc(32, 7).toString("base64")}"] }`;
-    const renewing = "providers:\n  - { name: filed, kind: openai_compatible, base_url: 'http://127.0.0.1:1/v1', credentials: [{ api_key_file: /nonexistent }] }\n";
-    await world.start(world.settings(features).replace("listen: [", `listen: [${secure}, `).replace("providers:\n", renewing));
-    await eventually(() => world.metric('tollgate_cluster_members{state="alive"}'), "the cluster's metrics");
-    await world.logged((await world.call("ok", { stream: true })).id);
-    const page = (await world.ask("GET", "/metrics")).text, rules = read(`${monitoring}/alerts.yaml`);
+  async "promtool accepts the page, the rules, their tests and the dashboard's queries"(world) {
+    const page = await fullPage(world);
     // The linter wants base units. This name is of release 0.1.0, and stays.
     promtool(["check", "metrics"], page.replaceAll(/^.*tollgate_tls_certificate_days_left.*\n/gm, ""));
-    promtool(["test", "rules", `${monitoring}/alerts_test.yaml`]);
-    for (const [, name] of rules.matchAll(/alert: (\w+)/g)) assert.ok(read(`${monitoring}/alerts_test.yaml`).includes(`"${name}"`), `${name} has no test`);
+    promtool(["test", "rules", `${MONITORING}/alerts_test.yaml`]);
+    for (const { name } of ALERTS) assert.ok(read(`${MONITORING}/alerts_test.yaml`).includes(`"${name}"`), `${name} has no test`);
 
-    const queries = JSON.parse(read(`${monitoring}/dashboard.json`)).panels.flatMap(({ targets }) => targets.map(({ expr }) => expr));
-    const recorded = queries.map((expr, i) => ({ record: `query${i}`, expr: expr.replaceAll("$__rate_interval", "5m") }));
+    const recorded = PANELS.map(({ expr }, i) => ({ record: `query${i}`, expr: expr.replaceAll("$__rate_interval", "5m") }));
     fs.writeFileSync(`${world.folder}/queries.json`, JSON.stringify({ groups: [{ name: "dashboard", rules: recorded }] }));
-    promtool(["check", "rules", `${monitoring}/alerts.yaml`, `${world.folder}/queries.json`]);
-    for (const query of [...queries, ...rules.match(/expr:[^]*?(?=\n +(for|labels):)/g)]) {
-      const samples = (query.match(/\b(tollgate|process)_\w+/g) ?? []).map((name) => page.match(new RegExp(`^${name}[ {].*`, "m")) ?? assert.fail(`no ${name}`));
-      const labels = [...query.matchAll(/by \((.*?)\)|(\w+)[=!]=?~?"/g)].flatMap(([, list, one]) => (list ?? one).split(", "));
-      for (const label of labels) assert.ok(["instance", "job"].includes(label) || samples.join().includes(`${label}="`), `no ${label} in ${query}`);
-    }
+    promtool(["check", "rules", `${MONITORING}/alerts.yaml`, `${world.folder}/queries.json`]);
   },
 });
 
