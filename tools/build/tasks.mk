@@ -131,6 +131,18 @@ test-real:
 	$(Q)$(remake) $B/tollgate $B/mockllm
 	$(Q)tools/tests/real/run $B '$(PART)'
 
+# The Helm chart against a real API server, with its pods under runc. PART: of a test's name.
+test-chart:
+	$(Q)tools/build/setup/packages install test-image
+	$(Q)tools/dist/helm/fetch $B
+	$(Q)$(remake) $B/tollgate $B/mockllm
+	$(Q)tools/dist/helm/tests/pack $B/tollgate $(version) $B/chart-image
+	$(Q)SUITE=tools/dist/helm/tests/main.py tools/dist/container/tests/run $B $(version) $(if $(PART),-k '$(PART)')
+
+manifests:
+	$(Q)tools/dist/helm/fetch $B helm
+	$(Q)tools/dist/helm/manifests.py write $B/kubernetes/helm/bin/helm
+
 soak:
 	$(Q)tools/build/setup/packages install faults
 	$(Q)tools/build/setup/dependencies $(DEPS)
@@ -297,4 +309,4 @@ lint:
 
 .PHONY: setup setup-libraries setup-node setup-python setup-promtool setup-embedder setup-encoder unit unit-tests test test-long minimal plain-twins faults soak sim sim-check sim-compilers \
 	run bench bench-quick bench-lookup bench-micro bench-instructions bench-profile bench-keep bench-compare train fuzz fuzz-builds \
-	fuzz-programs fuzz-smoke strace-check arm64 test-arm64 test-balancer test-engines test-epoll test-real test-sanitizers valgrind tidy docs screenshots lint
+	fuzz-programs fuzz-smoke strace-check arm64 test-arm64 test-balancer test-chart manifests test-engines test-epoll test-real test-sanitizers valgrind tidy docs screenshots lint

@@ -9,6 +9,7 @@ import hashlib
 import io
 import json
 import os
+import stat
 import sys
 import tarfile
 import time
@@ -49,10 +50,15 @@ def copy(layer: tarfile.TarFile, root: Path, instruction: str) -> None:
 
     def normalize(entry: tarfile.TarInfo) -> tarfile.TarInfo:
         entry.uid, entry.gid, entry.uname, entry.gname, entry.mtime = uid, gid, "", "", EPOCH_S
-        entry.mode = 0o755 if entry.mode & 0o100 else 0o644
+        if not entry.mode & stat.S_ISVTX:  # The umask decided the other modes.
+            entry.mode = 0o755 if entry.mode & 0o100 else 0o644
         return entry
 
-    layer.add(root / source, target.lstrip("/"), filter=normalize)  # in the order of the names
+    if target == "/":
+        for path in sorted((root / source).iterdir()):
+            layer.add(path, path.name, filter=normalize)
+    else:
+        layer.add(root / source, target.lstrip("/"), filter=normalize)  # in the order of the names
 
 
 def follow_dockerfile(root: Path) -> tuple[bytes, Json]:

@@ -2,7 +2,8 @@
 FROM scratch
 COPY etc /etc
 COPY usr /usr
-COPY --chown=65534:65534 data /data
+# Any user may write to /data, if `tar -p` kept its mode. The gateway makes its own folder in it, with mode 0700.
+COPY --chown=65534:0 volume /
 ENV PATH=/usr/bin TOLLGATE_LISTEN=0.0.0.0:8080
 USER 65534:65534
 WORKDIR /data

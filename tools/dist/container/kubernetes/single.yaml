@@ -1,77 +1,131 @@
-# One gateway. See docs/containers.md. Set `image` to your registry's copy, and create the secret first:
+# `make manifests` writes this file from the Helm chart. See docs/containers.md.
+# It names no user or group, as OpenShift wants. Where new volumes belong to root, apply fs-group/single.yaml.
+# Set `image` to your registry's copy, and create the secret first:
 #
 #   kubectl create secret generic tollgate --from-literal=OPENAI_API_KEY=... \
 #     --from-literal=TOLLGATE_MASTER_KEY=$(openssl rand -hex 32) \
 #     --from-literal=TOLLGATE_APP_KEY=$(openssl rand -hex 32) \
+#     --from-literal=TOLLGATE_RING_KEY=$(openssl rand -base64 32) \
 #     --from-literal=TOLLGATE_KEK=$(openssl rand -hex 32)
+---
 apiVersion: v1
 kind: ConfigMap
-metadata: { name: tollgate }
+metadata:
+  name: tollgate
+  labels:
+    app: tollgate
+    app.kubernetes.io/name: tollgate
+    app.kubernetes.io/instance: "tollgate"
 data:
   tollgate.yaml: |
-    listen: [{ address: "0.0.0.0:8080" }]
-    admin: { master_key: "${TOLLGATE_MASTER_KEY}", address: "0.0.0.0:9090" }
-    telemetry: { metrics_on: admin }
+    admin:
+      address: 0.0.0.0:9090
+      master_key: ${TOLLGATE_MASTER_KEY}
     data_dir: /data/tollgate-data
-    # Together these two must stay below terminationGracePeriodSeconds.
     drain_announce_ms: 5000
     drain_timeout_ms: 100000
-    keys: [{ name: app, secret: "${TOLLGATE_APP_KEY}" }]
+    keys:
+    - name: app
+      secret: ${TOLLGATE_APP_KEY}
+    listen:
+    - address: 0.0.0.0:8080
+    models:
+    - id: openai/*
+      provider: openai
     providers:
-      - name: openai
-        base_url: "${OPENAI_BASE_URL:-https://api.openai.com/v1}"
-        credentials: [{ api_key: "${OPENAI_API_KEY}" }]
-    models: [{ id: "openai/*", provider: openai }]
+    - base_url: ${OPENAI_BASE_URL:-https://api.openai.com/v1}
+      credentials:
+      - api_key: ${OPENAI_API_KEY}
+      name: openai
+    telemetry:
+      metrics_on: admin
 ---
 apiVersion: v1
 kind: Service
-metadata: { name: tollgate }
+metadata:
+  name: tollgate
+  labels:
+    app: tollgate
+    app.kubernetes.io/name: tollgate
+    app.kubernetes.io/instance: "tollgate"
 spec:
-  selector: { app: tollgate }
-  ports: [{ name: http, port: 8080 }]
+  type: ClusterIP
+  selector:
+    app: tollgate
+  ports: [{ name: http, port: 8080, targetPort: 8080 }]
 ---
 apiVersion: v1
 kind: Service
-metadata: { name: tollgate-nodes }
+metadata:
+  name: tollgate-nodes
+  labels:
+    app: tollgate
+    app.kubernetes.io/name: tollgate
+    app.kubernetes.io/instance: "tollgate"
+    app.kubernetes.io/component: nodes
 spec:
   clusterIP: None
-  selector: { app: tollgate }
-  ports: [{ name: admin, port: 9090 }]
+  publishNotReadyAddresses: true  # A cluster's new node is not ready until it has found the others.
+  selector:
+    app: tollgate
+  ports:
+    - { name: admin, port: 9090 }
 ---
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: { name: tollgate }
+metadata:
+  name: tollgate
+  labels:
+    app: tollgate
+    app.kubernetes.io/name: tollgate
+    app.kubernetes.io/instance: "tollgate"
 spec:
   serviceName: tollgate-nodes
-  replicas: 1  # More would each count their own budgets: use cluster.yaml for that.
+  replicas: 1  # More would each count their own budgets, unless they are a cluster.
+  podManagementPolicy: OrderedReady
   selector:
-    matchLabels: { app: tollgate }
+    matchLabels:
+      app: tollgate
   template:
     metadata:
-      labels: { app: tollgate }
+      labels:
+        app: tollgate
+        app.kubernetes.io/instance: tollgate
+        app.kubernetes.io/name: tollgate
+      annotations:
+        checksum/config: 2498d9cc904a6d51db936a19e6b55da3e236311450b6bda3fff6102c8592e207
+        checksum/secrets: f430e673d93ac3f880c8b552c72b8d1e23c514e35f65d778f856f6f67f1263b8
     spec:
+      # This must exceed drain_announce_ms and drain_timeout_ms together.
       terminationGracePeriodSeconds: 120
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
-        runAsNonRoot: true
-        fsGroup: 65534
         fsGroupChangePolicy: OnRootMismatch
-        # For io_uring: { type: Localhost, localhostProfile: tollgate-seccomp.json }
-        seccompProfile: { type: RuntimeDefault }
+        runAsNonRoot: true
+        seccompProfile:
+          type: RuntimeDefault
       containers:
         - name: tollgate
           image: localhost/tollgate:0.2.0
-          envFrom: [{ secretRef: { name: tollgate } }]
+          imagePullPolicy: IfNotPresent
+          envFrom:
+            - secretRef: { name: "tollgate" }
+          env:
+            - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
           ports:
             - { name: http, containerPort: 8080 }
             - { name: admin, containerPort: 9090 }
-          startupProbe: { httpGet: { path: /healthz, port: http }, periodSeconds: 2, failureThreshold: 150 }
-          livenessProbe: { httpGet: { path: /healthz, port: http }, periodSeconds: 10, timeoutSeconds: 5 }
-          readinessProbe: { httpGet: { path: /readyz, port: http }, periodSeconds: 2, failureThreshold: 2 }
+          startupProbe: { httpGet: { path: /healthz, port: http, scheme: HTTP }, periodSeconds: 2, failureThreshold: 150 }
+          livenessProbe: { httpGet: { path: /healthz, port: http, scheme: HTTP }, periodSeconds: 10, timeoutSeconds: 5 }
+          readinessProbe: { httpGet: { path: /readyz, port: http, scheme: HTTP }, periodSeconds: 2, failureThreshold: 2 }
           resources:
-            requests: { cpu: "1", memory: 1Gi }
-            limits: { cpu: "2", memory: 1Gi }
+            limits:
+              cpu: "2"
+              memory: 1Gi
+            requests:
+              cpu: "1"
+              memory: 1Gi
           securityContext:
             readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false
@@ -79,9 +133,11 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: config, mountPath: /etc/tollgate, readOnly: true }
-      volumes: [{ name: config, configMap: { name: tollgate } }]
+      volumes:
+        - { name: config, configMap: { name: tollgate } }
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
+# Checksum of the chart and this file: 5d973e2aed470d0d

@@ -7,12 +7,13 @@ import json
 import os
 import subprocess
 import sys
+import tempfile
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import yaml
-from world import DOMAIN, HOST, MOCK_PORT, Container, Json, World, ask, eventually, sh
+from world import DOMAIN, HOST, MOCK_PORT, Container, Json, World, ask, bind, eventually, sh, without_io_uring
 
 BUILD, VERSION, WORK = Path(sys.argv[1]), sys.argv[2], Path(sys.argv[3])
 SHIPPED = Path(__file__).parent.parent
@@ -26,11 +27,10 @@ SECRETS = {
     "OPENAI_API_KEY": "upstream-secret",
 }
 OUR_PROFILE = json.loads((BUILD / "tollgate-seccomp.json").read_text())
-# Docker 25 and containerd 2 took io_uring out of their defaults.
-DEFAULT_PROFILE = OUR_PROFILE | {"syscalls": [r for r in OUR_PROFILE["syscalls"] if "io_uring_setup" not in r["names"]]}
+DEFAULT_PROFILE = without_io_uring(OUR_PROFILE)
 
 
-def read_manifests(name: str) -> Json:
+def read_manifests(name: str | Path) -> Json:
     return {item["kind"]: item for item in yaml.safe_load_all((SHIPPED / "kubernetes" / name).read_text())}
 
 
@@ -47,10 +47,10 @@ class Files(unittest.TestCase):
             sh("skopeo", "copy", "--quiet", transport, f"dir:{WORK}/copy")  # checks the digests
 
     def test_the_manifests_are_valid_and_their_drain_fits_the_grace_period(self) -> None:
-        for path in (SHIPPED / "kubernetes").iterdir():
+        for path in (SHIPPED / "kubernetes").rglob("*.yaml"):
             for version in ("1.29", "1.37"):
                 sh(Path(sys.executable).with_name("kubernetes-validate"), "--strict", "-k", version, path)
-            manifests = read_manifests(path.name)
+            manifests = read_manifests(path)
             config = yaml.safe_load(manifests["ConfigMap"]["data"]["tollgate.yaml"])
             pod = manifests["StatefulSet"]["spec"]["template"]["spec"]
             drain_s = (config["drain_announce_ms"] + config["drain_timeout_ms"]) / 1000
@@ -72,9 +72,16 @@ class Running(unittest.TestCase):
         cls.addClassCleanup(cls.world.mock.wait)
         cls.addClassCleanup(cls.world.mock.terminate)
 
-    def start(self, name: str, seccomp: Json, env: Json, config: str = "", is_pod: bool = False) -> Container:
-        container = Container(self.world, name, seccomp, env, config, is_pod)
+    def start(self, name: str, seccomp: Json, env: Json, mounts: list[Json], user: Json, is_pod: bool) -> Container:
+        container = Container(self.world, name, seccomp, env, mounts, user, is_pod)
         self.addCleanup(container.remove)
+        return container
+
+    def start_plain(self, volume: str, seccomp: Json, user: Json) -> Container:
+        env = SECRETS | {"OPENAI_BASE_URL": f"http://127.0.0.1:{MOCK_PORT}/v1"}
+        mounts = [bind(self.world.engine_volume(volume), "/data", "rw")]
+        container = self.start("plain", seccomp, env, mounts, user, is_pod=False)
+        eventually(lambda: container.answers("/readyz"), "it is ready")
         return container
 
     def stop(self, container: Container) -> None:
@@ -85,8 +92,7 @@ class Running(unittest.TestCase):
         config = json.loads(sh("skopeo", "inspect", "--config", "--raw", f"oci-archive:{ARCHIVE}"))["config"]
         health_check = config["Healthcheck"]["Test"][1:]
         for io, profile in (("epoll", DEFAULT_PROFILE), ("io_uring", OUR_PROFILE)):
-            container = self.start("plain", profile, SECRETS | {"OPENAI_BASE_URL": f"http://127.0.0.1:{MOCK_PORT}/v1"})
-            eventually(lambda c=container: c.answers("/readyz"), "it is ready")
+            container = self.start_plain("plain", profile, {})
             self.assertEqual(chat(container), 200)
             self.assertEqual(ask(f"http://{HOST}:8080/admin/status", MASTER_KEY)[1]["io"], io)
             self.assertEqual(container.execute(health_check), 0)
@@ -96,10 +102,23 @@ class Running(unittest.TestCase):
         for path in ("etc/ssl/certs/ca-certificates.crt", "usr/share/doc/tollgate/licenses/ca-certificates.txt"):
             self.assertTrue((WORK / "unpacked/rootfs" / path).stat().st_size)
 
+    def test_any_user_can_use_the_volume_and_keeps_its_data_from_others(self) -> None:
+        for uid, gid in ((1000680000, 0), (1000, 1000)):
+            container = self.start_plain(f"of-{uid}", DEFAULT_PROFILE, {"uid": uid, "gid": gid})
+            self.assertEqual(chat(container), 200)
+            self.stop(container)
+            made = [path.stat() for path in self.world.engine_volume(f"of-{uid}").iterdir()]
+            self.assertEqual({(status.st_uid, status.st_mode & 0o777) for status in made}, {(uid, 0o700)})
+
     def start_pod(self, manifest: str, number: int) -> Container:
-        config = read_manifests(manifest)["ConfigMap"]["data"]["tollgate.yaml"]
+        manifests, name = read_manifests(f"fs-group/{manifest}"), f"tollgate-{number}"
+        group = manifests["StatefulSet"]["spec"]["template"]["spec"]["securityContext"]["fsGroup"]
+        config = Path(tempfile.mkdtemp(dir=WORK))
+        config.chmod(0o755)
+        (config / "tollgate.yaml").write_text(manifests["ConfigMap"]["data"]["tollgate.yaml"])
+        mounts = [bind(self.world.pod_volume(name, group), "/data", "rw"), bind(config, "/etc/tollgate", "ro")]
         env = SECRETS | {"NAMESPACE": "test", "OPENAI_BASE_URL": f"http://{HOST}:{MOCK_PORT}/v1"}
-        pod = self.start(f"tollgate-{number}", DEFAULT_PROFILE, env, config, is_pod=True)
+        pod = self.start(name, DEFAULT_PROFILE, env, mounts, {"additionalGids": [group]}, is_pod=True)
         eventually(lambda: pod.answers("/healthz"), "it is alive")
         return pod
 

@@ -1,8 +1,9 @@
 """Runs the image with runc, as an engine would, beside the provider simulator and a name server like Kubernetes'."""
 
 import json
-import shutil
+import os
 import socket
+import ssl
 import subprocess
 import threading
 import time
@@ -19,6 +20,11 @@ MOCK_PORT = 9000
 DOMAIN = "cluster.local"
 
 
+def without_io_uring(profile: Json) -> Json:
+    """Docker 25 and containerd 2 took io_uring out of their defaults."""
+    return profile | {"syscalls": [rule for rule in profile["syscalls"] if "io_uring_setup" not in rule["names"]]}
+
+
 def sh(*command: Any) -> str:
     return subprocess.check_output([str(word) for word in command], text=True)
 
@@ -31,12 +37,14 @@ def eventually(check: Callable[[], Any], what: str) -> Any:
     return result
 
 
-def ask(url: str, key: str = "", body: Json | None = None) -> tuple[int, Any]:
+def ask(
+    url: str, key: str = "", body: Json | None = None, tls: ssl.SSLContext | None = None, method: str | None = None
+) -> tuple[int, Any]:
     """Returns the status, which is 0 without a connection, and the JSON."""
     headers = {"Content-Type": "application/json"} | ({"Authorization": f"Bearer {key}"} if key else {})
-    request = urllib.request.Request(url, json.dumps(body).encode() if body else None, headers)
+    request = urllib.request.Request(url, json.dumps(body).encode() if body else None, headers, method=method)
     try:
-        with urllib.request.urlopen(request, timeout=30) as response:
+        with urllib.request.urlopen(request, timeout=30, context=tls) as response:
             return response.status, json.load(response)
     except urllib.error.HTTPError as error:
         return error.code, error.read().decode()
@@ -78,6 +86,22 @@ class World:
         self.mock = subprocess.Popen([build / "mockllm", "--listen", f"0.0.0.0:{MOCK_PORT}"], stdout=subprocess.DEVNULL)
         eventually(lambda: ask(f"http://127.0.0.1:{MOCK_PORT}/mock/stats")[0], "the simulator listens")
 
+    def engine_volume(self, name: str) -> Path:
+        """Docker gives a new volume the owner and the mode of the image's folder."""
+        volume = self.work / f"volume-{name}"
+        if not volume.exists():
+            sh("cp", "-a", self.work / "unpacked/rootfs/data", volume)
+        return volume
+
+    def pod_volume(self, name: str, fs_group: int | None) -> Path:
+        """A new disk belongs to root. Kubernetes opens it to the pod's `fsGroup`, if there is one."""
+        volume = self.work / f"volume-{name}"
+        volume.mkdir(0o755, exist_ok=True)
+        if fs_group is not None:
+            os.chown(volume, 0, fs_group)
+            volume.chmod(0o2775)
+        return volume
+
     def add_pod_network(self, name: str, number: int) -> str:
         sh("ip", "netns", "add", name)
         sh("ip", "link", "add", f"pod{number}", "up", "master", "pods", "type", "veth", "peer", "eth0", "netns", name)
@@ -94,25 +118,23 @@ def bind(source: Path, destination: str, mode: str) -> Json:
 class Container:
     """It has a read-only root and no capabilities. A pod has a network of its own, and a new address at each start."""
 
-    def __init__(self, world: World, name: str, seccomp: Json, env: Json, config: str = "", is_pod: bool = False) -> None:
+    def __init__(
+        self, world: World, name: str, seccomp: Json, env: Json, mounts: list[Json], user: Json, is_pod: bool = False
+    ) -> None:
+        """`user` overrides the image's uid, gid or additionalGids."""
         world.container_count += 1
         self.id = f"tollgate-test-{world.work.name}-{world.container_count}"
         self.address = world.add_pod_network(self.id, 1 + world.container_count) if is_pod else "127.0.0.1"
-        self.bundle, volume = world.work / self.id, world.work / f"volume-{name}"
-        (self.bundle / "etc").mkdir(parents=True)
-        if config:
-            (self.bundle / "etc/tollgate.yaml").write_text(config)
-        if not volume.exists():
-            volume.mkdir()
-            self.prepare_volume(volume, (world.work / "unpacked/rootfs/data").stat().st_uid, is_pod)
+        self.bundle = world.work / self.id
+        self.bundle.mkdir()
 
         spec = json.loads((world.work / "unpacked/config.json").read_text())
         spec |= {"hostname": name, "root": {"path": str(world.work / "unpacked/rootfs"), "readonly": True}}
         spec["process"] |= {"terminal": False, "capabilities": {}, "noNewPrivileges": True, "rlimits": []}
+        spec["process"]["user"] |= user
         spec["process"]["env"] += [f"{variable}={value}" for variable, value in env.items()]
         spec["mounts"] = [mount for mount in spec["mounts"] if mount["destination"] != "/data"] + [
-            bind(volume, "/data", "rw"),
-            bind(self.bundle / "etc", "/etc/tollgate", "ro"),
+            *mounts,
             bind(world.work / "resolv.conf", "/etc/resolv.conf", "ro"),
         ]
         namespaces = [namespace for namespace in spec["linux"]["namespaces"] if namespace["type"] != "network"]
@@ -123,14 +145,11 @@ class Container:
             command = ["runc", "run", "--bundle", str(self.bundle), self.id]
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
-    @staticmethod
-    def prepare_volume(volume: Path, image_uid: int, is_pod: bool) -> None:
-        """Docker copies the owner of the image's folder. Kubernetes leaves a volume to root, with `fsGroup` as its group."""
-        shutil.chown(volume, *((0, 65534) if is_pod else (image_uid, image_uid)))
-        volume.chmod(0o2775 if is_pod else 0o755)
-
     def log(self) -> str:
         return (self.bundle / "log").read_text()
+
+    def uid(self) -> int:
+        return Path(f"/proc/{json.loads(sh('runc', 'state', self.id))['pid']}").stat().st_uid
 
     def answers(self, path: str, port: int = 8080) -> bool:
         assert self.process.poll() is None, self.log()

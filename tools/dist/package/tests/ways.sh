@@ -119,7 +119,7 @@ way_scratch() {
 	local image=$work/way/tollgate-$version
 	start_clock
 	tar xf "$build/$tarball" -C "$work/way"
-	chown 65534:65534 "$image/data"
+	mv "$image/volume/data" "$image"
 	mount --mkdir -t proc proc "$image/proc"
 	mount --mkdir --bind "$root/dev" "$image/dev"
 	echo '127.0.0.1 gateway' >"$image/etc/hosts"

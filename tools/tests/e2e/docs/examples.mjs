@@ -6,6 +6,7 @@
 //   python    a script; its "# prints: " comments are its output
 //   yaml      goes through `tollgate check`, with the demo's sections for those that it lacks; it is tollgate.yaml afterwards
 //             "yaml litellm" becomes config.yaml
+//             "yaml helm" only in containers.md, where `make test-chart` finds and installs it
 //   json      must parse
 //   sql       only in reference/receipts.md, where `make test-engines` finds and runs it
 //   toml      only in coding-agents.md, where `make test-real` finds and uses it
@@ -131,7 +132,10 @@ function checkInstaller(program, words) {
 
 const checkAgentPage = (text) => assert.ok(read("docs/coding-agents.md").includes(text), "only the agents of coding-agents.md are tested");
 
+const checkChartPage = (text) => assert.ok(read("docs/containers.md").includes(text), "only the chart's values in containers.md are tested");
+
 const NOT_RUN = [
+  [/^helm$/, (_, [, , chart]) => fs.accessSync(path.join(ROOT, chart, "Chart.yaml"))],
   [/^(claude|codex|copilot|gemini|opencode)$/, (program, words) => checkAgentPage([program, ...words].join(" "))],
   [/^(apt|tar|npx|docker|tollgate-.*\/tollgate)$/, checkInstaller],
   [/^make$/, (_, words) => checkMake(words)],
@@ -223,6 +227,7 @@ const KINDS = {
   js: runModule,
   python: runPython,
   "yaml litellm": (demo, text) => fs.writeFileSync(demo.at("config.yaml"), text),
+  "yaml helm": (_, text) => checkChartPage(text),
   yaml: (demo, text) => (text.startsWith("source:") ? checkCatalog : checkConfiguration)(demo, text),
   json: (_, text) => JSON.parse(text),
   sql: (_, text) => assert.ok(read("docs/reference/receipts.md").includes(text), "only the SQL of reference/receipts.md is tested"),

@@ -1,0 +1,33 @@
+{{- define "tollgate.clusterSection" -}}
+{{- $name := include "tollgate.name" . -}}
+enabled: true
+join:
+{{- range until 3 }}
+  - {{ $name }}-{{ . }}.{{ $name }}-nodes.${NAMESPACE}.svc:7946
+{{- end }}
+keys: ["${TOLLGATE_RING_KEY}"]
+home: {{ $name }}-0
+max_nodes: {{ add1 .Values.cluster.replicas }}
+shared_config: {{ .Values.cluster.sharedConfig }}
+{{- end -}}
+
+{{/* The gateway's file: `config`, and what follows from the other values. */}}
+{{- define "tollgate.config" -}}
+{{- $listener := dict "address" "0.0.0.0:8080" -}}
+{{- $admin := dict "address" "0.0.0.0:9090" -}}
+{{- if .Values.tls.existingSecret -}}
+  {{- range list $listener $admin -}}
+    {{- $_ := set . "tls" (dict "cert" "/etc/tollgate-tls/tls.crt" "key" "/etc/tollgate-tls/tls.key") -}}
+  {{- end -}}
+{{- end -}}
+{{- $config := dict "listen" (list $listener) "admin" $admin "data_dir" "/data/tollgate-data" -}}
+{{- if .Values.cluster.enabled -}}
+  {{- $_ := set $config "cluster" (include "tollgate.clusterSection" . | fromYaml) -}}
+{{- end -}}
+{{- $text := mergeOverwrite $config (deepCopy .Values.config) | toYaml -}}
+{{- /* toYaml writes 0.00003 as 3e-05, and the gateway takes no exponent in an amount of money. */ -}}
+{{- range untilStep 5 13 1 -}}
+  {{- $text = regexReplaceAll (printf `(?m)([:-] )(\d)\.?(\d*)e-%02d$` .) $text (print "${1}0." (repeat (sub . 1 | int) "0") "${2}${3}") -}}
+{{- end -}}
+{{- $text -}}
+{{- end -}}

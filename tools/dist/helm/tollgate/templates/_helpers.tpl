@@ -1,0 +1,38 @@
+{{/* A StatefulSet whose name has over 52 characters can make no pods. */}}
+{{- define "tollgate.name" -}}
+{{- contains "tollgate" .Release.Name | ternary .Release.Name (print .Release.Name "-tollgate") | trunc 52 | trimSuffix "-" -}}
+{{- end -}}
+
+{{/* A StatefulSet's selector cannot change, and this is the one of the first manifests. */}}
+{{- define "tollgate.selector" -}}
+app: {{ include "tollgate.name" . }}
+{{- end -}}
+
+{{- define "tollgate.labels" -}}
+{{ include "tollgate.selector" . }}
+app.kubernetes.io/name: tollgate
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end -}}
+
+{{- define "tollgate.scheme" -}}
+{{ if .Values.tls.existingSecret }}https{{ else }}http{{ end }}
+{{- end -}}
+
+{{- define "tollgate.podSecurityContext" -}}
+{{- $context := deepCopy .Values.podSecurityContext -}}
+{{- if not (kindIs "string" .Values.fsGroup) -}}
+  {{- $_ := set $context "fsGroup" .Values.fsGroup -}}
+{{- else if and (eq .Values.fsGroup "auto") (not (.Capabilities.APIVersions.Has "security.openshift.io/v1")) -}}
+  {{- $_ := set $context "fsGroup" 65534 -}}
+{{- end -}}
+{{- toYaml $context -}}
+{{- end -}}
+
+{{/* Changes with the secrets, so that an upgrade replaces the pods. Helm reads existing ones only if it has a cluster. */}}
+{{- define "tollgate.secretsChecksum" -}}
+{{- $contents := list .Values.secrets -}}
+{{- range append .Values.existingSecrets .Values.tls.existingSecret | compact -}}
+  {{- $contents = append $contents (lookup "v1" "Secret" $.Release.Namespace .).data -}}
+{{- end -}}
+{{- toJson $contents | sha256sum -}}
+{{- end -}}

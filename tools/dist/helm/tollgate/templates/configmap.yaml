@@ -1,0 +1,8 @@
+{{- include "tollgate.check" . -}}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "tollgate.name" . }}
+  labels: {{- include "tollgate.labels" . | nindent 4 }}
+data:
+  tollgate.yaml: | {{- include "tollgate.config" . | nindent 4 }}

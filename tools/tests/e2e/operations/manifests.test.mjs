@@ -1,0 +1,21 @@
+// What can be said of the Helm chart without Helm. `make test-chart` installs it.
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
+
+const ROOT = path.join(import.meta.dirname, "../../../..");
+const read = (file) => fs.readFileSync(path.join(ROOT, file), "utf8");
+
+const tests = {
+  "the plain manifests were rendered from the present chart"() {
+    execFileSync(path.join(ROOT, "tools/dist/helm/manifests.py"), ["check"]);
+  },
+
+  "the chart has the program's version"() {
+    const version = read("core/version.h").match(/define TOLLGATE_VERSION "(.*)"/)[1];
+    assert.deepEqual(read("tools/dist/helm/tollgate/Chart.yaml").match(/^(version|appVersion): .*/gm), [`version: ${version}`, `appVersion: ${version}`]);
+  },
+};
+
+export const suites = [{ name: "manifests", open: () => ({ close() {} }), tests }];
