@@ -20,10 +20,10 @@ COMMON = "generateKeys=false,existingSecrets={tollgate}"
 SINGLE = "podManagementPolicy=OrderedReady"
 CLUSTER = "cluster.enabled=true"
 VALUES = {
-    "single.yaml": f"{SINGLE},fsGroup=none",
-    "cluster.yaml": f"{CLUSTER},fsGroup=none",
-    "fs-group/single.yaml": SINGLE,
-    "fs-group/cluster.yaml": CLUSTER,
+    "single.yaml": SINGLE,
+    "cluster.yaml": CLUSTER,
+    "openshift/single.yaml": f"{SINGLE},fsGroup=none",
+    "openshift/cluster.yaml": f"{CLUSTER},fsGroup=none",
 }
 
 HEADER = """\
@@ -37,8 +37,8 @@ HEADER = """\
 #     --from-literal=TOLLGATE_RING_KEY=$(openssl rand -base64 32) \\
 #     --from-literal=TOLLGATE_KEK=$(openssl rand -hex 32)
 """
-WITHOUT_GROUP = "It names no user or group, as OpenShift wants. Where new volumes belong to root, apply fs-group/{}."
-WITH_GROUP = "It gives the volume to the group 65534, which OpenShift refuses. There, apply ../{}."
+WITHOUT_GROUP = "It names no user or group, as OpenShift wants. Where new volumes belong to root, apply ../{}."
+WITH_GROUP = "It gives the volume to the group 65534, which OpenShift refuses. There, apply openshift/{}."
 
 
 def render(helm: str, name: str) -> str:

@@ -1,5 +1,5 @@
 # `make manifests` writes this file from the Helm chart. See docs/containers.md.
-# It names no user or group, as OpenShift wants. Where new volumes belong to root, apply fs-group/cluster.yaml.
+# It gives the volume to the group 65534, which OpenShift refuses. There, apply openshift/cluster.yaml.
 # Set `image` to your registry's copy, and create the secret first:
 #
 #   kubectl create secret generic tollgate --from-literal=OPENAI_API_KEY=... \
@@ -129,6 +129,7 @@ spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
+        fsGroup: 65534
         fsGroupChangePolicy: OnRootMismatch
         runAsNonRoot: true
         seccompProfile:
@@ -175,4 +176,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: 3282b269fd165854
+# Checksum of the chart and this file: cbfa44c68981b3b3

@@ -1,5 +1,5 @@
 # `make manifests` writes this file from the Helm chart. See docs/containers.md.
-# It names no user or group, as OpenShift wants. Where new volumes belong to root, apply fs-group/single.yaml.
+# It gives the volume to the group 65534, which OpenShift refuses. There, apply openshift/single.yaml.
 # Set `image` to your registry's copy, and create the secret first:
 #
 #   kubectl create secret generic tollgate --from-literal=OPENAI_API_KEY=... \
@@ -101,6 +101,7 @@ spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
+        fsGroup: 65534
         fsGroupChangePolicy: OnRootMismatch
         runAsNonRoot: true
         seccompProfile:
@@ -140,4 +141,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: 5d973e2aed470d0d
+# Checksum of the chart and this file: efdaf19f98bc7514

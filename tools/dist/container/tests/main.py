@@ -111,7 +111,7 @@ class Running(unittest.TestCase):
             self.assertEqual({(status.st_uid, status.st_mode & 0o777) for status in made}, {(uid, 0o700)})
 
     def start_pod(self, manifest: str, number: int) -> Container:
-        manifests, name = read_manifests(f"fs-group/{manifest}"), f"tollgate-{number}"
+        manifests, name = read_manifests(manifest), f"tollgate-{number}"
         group = manifests["StatefulSet"]["spec"]["template"]["spec"]["securityContext"]["fsGroup"]
         config = Path(tempfile.mkdtemp(dir=WORK))
         config.chmod(0o755)

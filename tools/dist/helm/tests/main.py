@@ -323,7 +323,7 @@ class Installed(unittest.TestCase):
             eventually(lambda: all(self.chat(pod, key) == 200 for pod in pods), "each node has the stored key")
             return pods
 
-        for path, options in ((f"fs-group/{name}", ["--dry-run=server"]), (name, [])):
+        for path, options in ((f"openshift/{name}", ["--dry-run=server"]), (name, [])):
             changed = self.run_tool("kubectl", "apply", *options, "-o", "name", "-f", manifests.FOLDER / path)
             self.assertCountEqual(changed.split(), made.split())
         before = assert_replaced(before)
@@ -339,9 +339,9 @@ class Installed(unittest.TestCase):
 
     def test_without_a_group_a_volume_of_root_gives_the_error_that_the_manual_names_and_mends(self) -> None:
         self.put_secret("tollgate", PROVIDER | OWN_KEYS)
-        self.run_tool("kubectl", "apply", "-f", manifests.FOLDER / "single.yaml")
+        self.run_tool("kubectl", "apply", "-f", manifests.FOLDER / "openshift/single.yaml")
         self.assertIn("cannot make data_dir", self.refusal())
-        self.run_tool("kubectl", "apply", "-f", manifests.FOLDER / "fs-group/single.yaml")
+        self.run_tool("kubectl", "apply", "-f", manifests.FOLDER / "single.yaml")
         self.run_tool("kubectl", "delete", "pod", "tollgate-0")
         self.assertEqual(self.chat(self.rolled_out("tollgate")[0], OWN_KEYS["TOLLGATE_APP_KEY"]), 200)
 

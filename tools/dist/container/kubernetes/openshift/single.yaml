@@ -1,5 +1,5 @@
 # `make manifests` writes this file from the Helm chart. See docs/containers.md.
-# It gives the volume to the group 65534, which OpenShift refuses. There, apply ../single.yaml.
+# It names no user or group, as OpenShift wants. Where new volumes belong to root, apply ../single.yaml.
 # Set `image` to your registry's copy, and create the secret first:
 #
 #   kubectl create secret generic tollgate --from-literal=OPENAI_API_KEY=... \
@@ -101,7 +101,6 @@ spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
-        fsGroup: 65534
         fsGroupChangePolicy: OnRootMismatch
         runAsNonRoot: true
         seccompProfile:
@@ -141,4 +140,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: 9c08184c5d91b029
+# Checksum of the chart and this file: 6b51588d4d09df31
