@@ -176,4 +176,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: cbfa44c68981b3b3
+# Checksum of the chart and this file: d1bcc0097763f65e

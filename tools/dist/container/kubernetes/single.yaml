@@ -141,4 +141,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: efdaf19f98bc7514
+# Checksum of the chart and this file: 3f1567b87727fa75

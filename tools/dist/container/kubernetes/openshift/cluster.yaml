@@ -175,4 +175,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: 3ccbdc16a533204b
+# Checksum of the chart and this file: 43c61ea829b0e3d0

@@ -140,4 +140,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: 6b51588d4d09df31
+# Checksum of the chart and this file: d3c7f82c034e0a57

@@ -52,7 +52,7 @@ spec:
       {{- end }}
       containers:
         - name: tollgate
-          image: {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+          image: {{ print .Values.image.repository ":" (.Values.image.tag | default .Chart.AppVersion) | toYaml }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           envFrom:
             {{- if .Values.generateKeys }}
