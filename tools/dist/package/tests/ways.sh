@@ -119,6 +119,7 @@ way_scratch() {
 	local image=$work/way/tollgate-$version
 	start_clock
 	tar xf "$build/$tarball" -C "$work/way"
+	rmdir "$image/data" # It must be there, for Dockerfiles that copy it.
 	mv "$image/volume/data" "$image"
 	mount --mkdir -t proc proc "$image/proc"
 	mount --mkdir --bind "$root/dev" "$image/dev"
