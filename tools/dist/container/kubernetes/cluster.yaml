@@ -34,7 +34,7 @@ data:
   tollgate.yaml: |
     admin:
       address: 0.0.0.0:9090
-      master_key: ${TOLLGATE_MASTER_KEY}
+      master_key: '${TOLLGATE_MASTER_KEY}'
     cluster:
       enabled: true
       home: tollgate-0
@@ -43,7 +43,7 @@ data:
       - tollgate-1.tollgate-nodes.${NAMESPACE}.svc:7946
       - tollgate-2.tollgate-nodes.${NAMESPACE}.svc:7946
       keys:
-      - ${TOLLGATE_RING_KEY}
+      - '${TOLLGATE_RING_KEY}'
       max_nodes: 4
       shared_config: false
     data_dir: /data/tollgate-data
@@ -51,16 +51,16 @@ data:
     drain_timeout_ms: 100000
     keys:
     - name: app
-      secret: ${TOLLGATE_APP_KEY}
+      secret: '${TOLLGATE_APP_KEY}'
     listen:
     - address: 0.0.0.0:8080
     models:
     - id: openai/*
       provider: openai
     providers:
-    - base_url: ${OPENAI_BASE_URL:-https://api.openai.com/v1}
+    - base_url: '${OPENAI_BASE_URL:-https://api.openai.com/v1}'
       credentials:
-      - api_key: ${OPENAI_API_KEY}
+      - api_key: '${OPENAI_API_KEY}'
       name: openai
     telemetry:
       metrics_on: admin
@@ -121,7 +121,7 @@ spec:
         app.kubernetes.io/instance: tollgate
         app.kubernetes.io/name: tollgate
       annotations:
-        checksum/config: 4468e35195cf54aa4e605eb54392f6cb105cb9274bccc95eb4daf0394507c38b
+        checksum/config: c362d432cc56bb019e1bcff62de4bda9f59fb2869166dfafddef55a2761fa175
         checksum/secrets: f430e673d93ac3f880c8b552c72b8d1e23c514e35f65d778f856f6f67f1263b8
     spec:
       # This must exceed drain_announce_ms and drain_timeout_ms together.
@@ -176,4 +176,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: d1bcc0097763f65e
+# Checksum of the chart and this file: eec4e49709a8f9e1

@@ -20,22 +20,22 @@ data:
   tollgate.yaml: |
     admin:
       address: 0.0.0.0:9090
-      master_key: ${TOLLGATE_MASTER_KEY}
+      master_key: '${TOLLGATE_MASTER_KEY}'
     data_dir: /data/tollgate-data
     drain_announce_ms: 5000
     drain_timeout_ms: 100000
     keys:
     - name: app
-      secret: ${TOLLGATE_APP_KEY}
+      secret: '${TOLLGATE_APP_KEY}'
     listen:
     - address: 0.0.0.0:8080
     models:
     - id: openai/*
       provider: openai
     providers:
-    - base_url: ${OPENAI_BASE_URL:-https://api.openai.com/v1}
+    - base_url: '${OPENAI_BASE_URL:-https://api.openai.com/v1}'
       credentials:
-      - api_key: ${OPENAI_API_KEY}
+      - api_key: '${OPENAI_API_KEY}'
       name: openai
     telemetry:
       metrics_on: admin
@@ -93,7 +93,7 @@ spec:
         app.kubernetes.io/instance: tollgate
         app.kubernetes.io/name: tollgate
       annotations:
-        checksum/config: 2498d9cc904a6d51db936a19e6b55da3e236311450b6bda3fff6102c8592e207
+        checksum/config: 0e1a9f0104dd4e1a3064a91a7b2320762be5a8b8a28407025ed3ad8890cf5e7d
         checksum/secrets: f430e673d93ac3f880c8b552c72b8d1e23c514e35f65d778f856f6f67f1263b8
     spec:
       # This must exceed drain_announce_ms and drain_timeout_ms together.
@@ -141,4 +141,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: 3f1567b87727fa75
+# Checksum of the chart and this file: 873634df24c44e98

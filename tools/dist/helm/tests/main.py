@@ -102,10 +102,12 @@ class Rendering(unittest.TestCase):
 
     def test_text_stays_text_and_a_small_price_gets_no_exponent(self) -> None:
         texts = ["tolerance: 1e-05\nstep - 3.5e-07\n", "a - 1e-05", "1e-05", "no", "012", "<a> & #b", "{{ .Values }}"]
+        texts += ["${A}'s", 'say "${A}"', "${A}\n${B}"]
         objects = self.render({"config": {"texts": texts, "price": 0.000035}, "image": {"tag": "1 # two"}})
         file = objects["ConfigMap", "tollgate"]["data"]["tollgate.yaml"]
         self.assertEqual(yaml.safe_load(file)["texts"], texts)
         self.assertIn("price: 0.000035\n", file)
+        self.assertIn("api_key: '${OPENAI_API_KEY}'\n", file)
         (container,) = objects["StatefulSet", "tollgate"]["spec"]["template"]["spec"]["containers"]
         self.assertEqual(container["image"], "localhost/tollgate:1 # two")
 

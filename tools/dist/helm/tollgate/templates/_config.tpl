@@ -24,16 +24,19 @@ shared_config: {{ .Values.cluster.sharedConfig }}
 {{- if .Values.cluster.enabled -}}
   {{- $_ := set $config "cluster" (include "tollgate.clusterSection" . | fromYaml) -}}
 {{- end -}}
-{{- include "tollgate.toYamlWithDecimals" (mergeOverwrite $config (deepCopy .Values.config)) -}}
+{{- include "tollgate.toYaml" (mergeOverwrite $config (deepCopy .Values.config)) -}}
 {{- end -}}
 
 {{/*
-toYaml writes 0.00003 as 3e-05, and the gateway takes no exponent in an amount of money. A prompt that has such a line must
-stay as it is, so it carries a mark meanwhile. In compact JSON, only a string has spaces.
+toYaml, with two corrections. It writes 0.00003 as 3e-05, and the gateway takes no exponent in an amount of money. And it drops
+the quotes of "${NAME}", so the gateway would read a variable that is `null` as no value.
+Text carries a mark meanwhile. The mark's @ forces quotes at the start of a string, and it hides an exponent in a prompt from
+the first correction. In compact JSON, only a string has spaces.
 */}}
-{{- define "tollgate.toYamlWithDecimals" -}}
-{{- $mark := "TOLLGATE_IS_TEXT" -}}
-{{- $text := regexReplaceAll `( [\d.]+e-)` (toJson .) (print "${1}" $mark) | fromJson | toYaml -}}
+{{- define "tollgate.toYaml" -}}
+{{- $mark := "@TOLLGATE_TEXT@" -}}
+{{- $json := toJson . | replace `"${` (print `"` $mark "${") -}}
+{{- $text := regexReplaceAll `( [\d.]+e-)` $json (print "${1}" $mark) | fromJson | toYaml -}}
 {{- range untilStep 5 13 1 -}}
   {{- $text = regexReplaceAll (printf `(?m)([:-] )(\d)\.?(\d*)e-%02d$` .) $text (print "${1}0." (repeat (sub . 1 | int) "0") "${2}${3}") -}}
 {{- end -}}
