@@ -1,6 +1,7 @@
 /* From an endpoint's call to a chat request: see endpoint_request.h. */
 #include "route/control/endpoints/endpoint_request.h"
 
+#include "proto/json/arena.h"
 #include "core/arena_text.h"
 #include "core/buffer.h"
 #include "proto/llm/chat/chat.h"
@@ -159,10 +160,7 @@ static void add_rest(const struct endpoint *endpoint, const struct json_parser *
 		if (slice_equal(key, SLICE("messages")) || slice_equal(key, SLICE("input")) ||
 			(endpoint->output_schema && slice_equal(key, SLICE("response_format"))))
 			continue;
-		text_char(text, ',');
-		text_add(text, json_key_raw(json, m));
-		text_char(text, ':');
-		text_add(text, json_raw(json, m));
+		json_copy_member(text, json, m);
 	}
 }
 

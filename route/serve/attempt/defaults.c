@@ -5,18 +5,9 @@
 
 #include <errno.h>
 
-static void add_key(struct text *out, const struct json_parser *json, json_ref member, size_t first_at)
-{
-	text_string(out, out->size > first_at ? "," : "");
-	text_add(out, json_key_raw(json, member));
-	text_char(out, ':');
-}
-
 /* Merges the defaults into `given`, whose values win unless they are null. The configuration bounds the depth. */
 static void add_merged(struct text *out, const struct json_parser *json, json_ref given, json_ref defaults)
 {
-	size_t first_at = out->size + 1;
-
 	if (defaults == JSON_NONE || json_type(json, given) != JSON_OBJECT ||
 		json_type(json, defaults) != JSON_OBJECT) {
 		text_add(out, json_raw(json,
@@ -25,14 +16,13 @@ static void add_merged(struct text *out, const struct json_parser *json, json_re
 	}
 	text_char(out, '{');
 	for (json_ref m = json_first(json, given); m != JSON_NONE; m = json_next(json, m)) {
-		add_key(out, json, m, first_at);
+		json_copy_key(out, json, m);
 		add_merged(out, json, m, json_member(json, defaults, json_key(json, m)));
 	}
 	for (json_ref m = json_first(json, defaults); m != JSON_NONE; m = json_next(json, m)) {
 		if (json_member(json, given, json_key(json, m)) != JSON_NONE)
 			continue;
-		add_key(out, json, m, first_at);
-		text_add(out, json_raw(json, m));
+		json_copy_member(out, json, m);
 	}
 	text_char(out, '}');
 }

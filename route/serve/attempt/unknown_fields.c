@@ -53,14 +53,9 @@ static struct slice copy_known(const struct attempt *attempt)
 	struct slice body;
 
 	text_char(&copy, '{');
-	for (json_ref member = json_first(json, 0); member != JSON_NONE; member = json_next(json, member)) {
-		if (!is_known(attempt, member))
-			continue;
-		text_string(&copy, copy.size > 1 ? "," : "");
-		text_add(&copy, json_key_raw(json, member));
-		text_char(&copy, ':');
-		text_add(&copy, json_raw(json, member));
-	}
+	for (json_ref member = json_first(json, 0); member != JSON_NONE; member = json_next(json, member))
+		if (is_known(attempt, member))
+			json_copy_member(&copy, json, member);
 	text_char(&copy, '}');
 	body = text_slice(&copy);
 	text_add(&copy, slice_of(padding, sizeof(padding)));

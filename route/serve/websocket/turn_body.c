@@ -1,6 +1,7 @@
 /* From a client's message to the body of its request. The request's own steps check all that a socket does not add. */
 #include "route/serve/websocket/turn.h"
 
+#include "proto/json/arena.h"
 #include "core/json_write.h"
 #include "proto/llm/responses/responses.h"
 
@@ -148,10 +149,7 @@ void turn_write_body(struct turn *turn, struct json_parser *json)
 	for (json_ref member = json_first(json, 0); member != JSON_NONE; member = json_next(json, member)) {
 		if (is_left_out(turn, json_key(json, member)))
 			continue;
-		text_char(body, ',');
-		text_add(body, json_key_raw(json, member));
-		text_char(body, ':');
-		text_add(body, json_raw(json, member));
+		json_copy_member(body, json, member);
 	}
 	if (turn->stored_id.size) {
 		text_literal(body, ",\"previous_response_id\":");

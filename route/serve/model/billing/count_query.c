@@ -103,14 +103,10 @@ static void copy_members(struct count_query *query, const struct count_route *ro
 	text_literal(body, "{\"model\":");
 	text_json(body, slice_of_string(query->call->plan.candidates[0].deployment->upstream_model));
 	for (json_ref member = json_first(json, 0); member != JSON_NONE; member = json_next(json, member)) {
-		if (!is_listed(route->members, json_key(json, member))) {
+		if (is_listed(route->members, json_key(json, member)))
+			json_copy_member(body, json, member);
+		else
 			query->left_out_bytes += json_raw(json, member).size;
-			continue;
-		}
-		text_char(body, ',');
-		text_add(body, json_key_raw(json, member));
-		text_char(body, ':');
-		text_add(body, json_raw(json, member));
 	}
 	text_char(body, '}');
 }

@@ -97,10 +97,7 @@ static struct slice write_request(struct model_call *call)
 		if (slice_equal(json_key(json, v), SLICE("input")) ||
 			slice_equal(json_key(json, v), SLICE("x-fallback-chain")))
 			continue;
-		text_char(&body, ',');
-		text_add(&body, json_key_raw(json, v));
-		text_char(&body, ':');
-		text_add(&body, json_raw(json, v));
+		json_copy_member(&body, json, v);
 	}
 	text_char(&body, '}');
 	return body.full ? SLICE_NONE : arena_copy_padded(&call->request->arena, text_slice(&body));

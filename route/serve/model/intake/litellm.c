@@ -25,14 +25,6 @@ static bool has_fields(const struct json_parser *json)
 	return false;
 }
 
-static void add_key(struct text *copy, const struct json_parser *json, json_ref member)
-{
-	if (!slice_ends_with(text_slice(copy), SLICE("{")))
-		text_char(copy, ',');
-	text_add(copy, json_key_raw(json, member));
-	text_char(copy, ':');
-}
-
 /* An empty `metadata` is left out too, since some providers have no such field. */
 static void add_without_tags(struct text *copy, const struct json_parser *json, json_ref metadata)
 {
@@ -40,14 +32,11 @@ static void add_without_tags(struct text *copy, const struct json_parser *json, 
 
 	if (json_count(json, metadata) == 1)
 		return;
-	add_key(copy, json, metadata);
+	json_copy_key(copy, json, metadata);
 	text_char(copy, '{');
-	for (json_ref member = json_first(json, metadata); member != JSON_NONE; member = json_next(json, member)) {
-		if (member == tags)
-			continue;
-		add_key(copy, json, member);
-		text_add(copy, json_raw(json, member));
-	}
+	for (json_ref member = json_first(json, metadata); member != JSON_NONE; member = json_next(json, member))
+		if (member != tags)
+			json_copy_member(copy, json, member);
 	text_char(copy, '}');
 }
 
@@ -63,12 +52,10 @@ static struct slice body_without_fields(const struct payload *payload)
 	for (json_ref member = json_first(json, 0); member != JSON_NONE; member = json_next(json, member)) {
 		struct slice name = json_key(json, member);
 
-		if (slice_equal(name, SLICE("metadata")) && tags_in(json, member) != JSON_NONE) {
+		if (slice_equal(name, SLICE("metadata")) && tags_in(json, member) != JSON_NONE)
 			add_without_tags(&copy, json, member);
-		} else if (!member_is_litellms(name)) {
-			add_key(&copy, json, member);
-			text_add(&copy, json_raw(json, member));
-		}
+		else if (!member_is_litellms(name))
+			json_copy_member(&copy, json, member);
 	}
 	text_char(&copy, '}');
 	body = text_slice(&copy);
