@@ -54,6 +54,15 @@ struct slice arena_join_padded(struct arena *arena, const struct iovec *pieces, 
 	return text_slice(&whole);
 }
 
+struct slice text_padded(struct text *text)
+{
+	static const char padding[BUFFER_PADDING_BYTES];
+	struct slice content = text_slice(text);
+
+	text_add(text, slice_of(padding, sizeof(padding)));
+	return text->full ? SLICE_NONE : content;
+}
+
 struct slice arena_copy_padded(struct arena *arena, struct slice bytes)
 {
 	const struct iovec piece = iovec_of(bytes);

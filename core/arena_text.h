@@ -36,6 +36,7 @@ bool arena_text_reserve(struct arena *arena, struct text *text, size_t more_byte
 
 struct slice arena_join_padded(struct arena *arena, const struct iovec *pieces, unsigned count);
 struct slice arena_copy_padded(struct arena *arena, struct slice bytes);
+struct slice text_padded(struct text *text); /* ends a text whose capacity includes the padding */
 
 /* As printf, so not for the path of a served request. Returns `fallback` if memory is out. */
 struct slice arena_format(struct arena *arena, struct slice fallback, const char *format, ...)

@@ -69,6 +69,11 @@ static inline bool slice_starts_with(struct slice s, struct slice prefix)
 	return s.size >= prefix.size && (prefix.size == 0 || memcmp(s.data, prefix.data, prefix.size) == 0);
 }
 
+static inline bool slice_starts_with_nocase(struct slice s, struct slice prefix)
+{
+	return s.size >= prefix.size && slice_equal_nocase(slice_of(s.data, prefix.size), prefix);
+}
+
 static inline bool slice_ends_with(struct slice s, struct slice suffix)
 {
 	return s.size >= suffix.size && slice_equal(slice_of(s.data + (s.size - suffix.size), suffix.size), suffix);

@@ -6,11 +6,6 @@
 
 enum { HELD_BYTES = 1024, TYPE_BYTES_MAX = 128 };
 
-static bool begins_with(struct slice type, struct slice prefix)
-{
-	return type.size >= prefix.size && slice_equal_nocase(slice_of(type.data, prefix.size), prefix);
-}
-
 void binary_begin(struct attempt *attempt)
 {
 	const struct http_head *head = &attempt->head;
@@ -19,7 +14,8 @@ void binary_begin(struct attempt *attempt)
 	attempt->answer.media_type =
 		type.size && type.size <= TYPE_BYTES_MAX ? type : SLICE("application/octet-stream");
 	attempt->stream.held = arena_text(&attempt->request->arena, HELD_BYTES);
-	if (begins_with(type, SLICE("application/json")) || begins_with(type, SLICE("text/html")))
+	if (slice_starts_with_nocase(type, SLICE("application/json")) ||
+		slice_starts_with_nocase(type, SLICE("text/html")))
 		attempt_fail(
 			attempt, FAILURE_BAD_ANSWER, SLICE("The provider responded with a document instead of audio."));
 	else if (!head->chunked && !head->has_length) /* a truncated body would go unnoticed */

@@ -27,15 +27,6 @@ static void add_merged(struct text *out, const struct json_parser *json, json_re
 	text_char(out, '}');
 }
 
-static struct slice padded(struct text *text)
-{
-	static const char padding[BUFFER_PADDING_BYTES];
-	struct slice content = text_slice(text);
-
-	text_add(text, slice_of(padding, sizeof(padding)));
-	return text->full ? SLICE_NONE : content;
-}
-
 /* There is one view, so both documents are parsed as one list. NULL data: too large. */
 static struct slice merge(const struct payload *payload, const struct iovec *body, unsigned count, const char *defaults)
 {
@@ -51,11 +42,11 @@ static struct slice merge(const struct payload *payload, const struct iovec *bod
 	text_char(&both, ',');
 	text_string(&both, defaults);
 	text_char(&both, ']');
-	list = padded(&both);
+	list = text_padded(&both);
 	if (!list.data || json_parse(json, list, &error) < 0)
 		return SLICE_NONE;
 	add_merged(&out, json, json_first(json, 0), json_next(json, json_first(json, 0)));
-	return padded(&out);
+	return text_padded(&out);
 }
 
 static const char *common_of(const struct model_defaults *defaults, enum api api)

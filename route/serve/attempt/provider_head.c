@@ -21,17 +21,14 @@ static struct slice find_request_id(const struct http_head *head)
 	return id;
 }
 
-static bool begins_with(struct slice name, struct slice prefix)
-{
-	return name.size >= prefix.size && slice_equal_nocase(slice_of(name.data, prefix.size), prefix);
-}
-
 /* The gateway writes the second group itself, except where the provider's refusal is relayed. */
 static bool tells_limits(struct slice name, bool relayed)
 {
-	if (begins_with(name, SLICE("anthropic-ratelimit-")) || begins_with(name, SLICE("x-codex-")))
+	if (slice_starts_with_nocase(name, SLICE("anthropic-ratelimit-")) ||
+		slice_starts_with_nocase(name, SLICE("x-codex-")))
 		return true;
-	return relayed && (begins_with(name, SLICE("x-ratelimit-")) || begins_with(name, SLICE("retry-after")) ||
+	return relayed && (slice_starts_with_nocase(name, SLICE("x-ratelimit-")) ||
+				  slice_starts_with_nocase(name, SLICE("retry-after")) ||
 				  slice_equal_nocase(name, SLICE("x-should-retry")));
 }
 

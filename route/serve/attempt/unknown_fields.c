@@ -47,19 +47,15 @@ static int refuse(struct attempt *attempt, struct slice name)
 /* Returns a padded copy of the body with only its known members. NULL data: out of memory. */
 static struct slice copy_known(const struct attempt *attempt)
 {
-	static const char padding[BUFFER_PADDING_BYTES];
 	const struct json_parser *json = attempt->payload->json;
-	struct text copy = arena_text(&attempt->request->arena, attempt->payload->body.size + sizeof(padding));
-	struct slice body;
+	struct text copy = arena_text(&attempt->request->arena, attempt->payload->body.size + BUFFER_PADDING_BYTES);
 
 	text_char(&copy, '{');
 	for (json_ref member = json_first(json, 0); member != JSON_NONE; member = json_next(json, member))
 		if (is_known(attempt, member))
 			json_copy_member(&copy, json, member);
 	text_char(&copy, '}');
-	body = text_slice(&copy);
-	text_add(&copy, slice_of(padding, sizeof(padding)));
-	return copy.full ? SLICE_NONE : body;
+	return text_padded(&copy);
 }
 
 static int name_dropped(struct attempt *attempt, struct slice names)

@@ -43,10 +43,8 @@ static void add_without_tags(struct text *copy, const struct json_parser *json, 
 /* The body is copied, since a list of edits holds too few removals. NULL data: out of memory. */
 static struct slice body_without_fields(const struct payload *payload)
 {
-	static const char padding[BUFFER_PADDING_BYTES];
 	const struct json_parser *json = payload->json;
-	struct text copy = arena_text(&payload->request->arena, payload->body.size + sizeof(padding));
-	struct slice body;
+	struct text copy = arena_text(&payload->request->arena, payload->body.size + BUFFER_PADDING_BYTES);
 
 	text_char(&copy, '{');
 	for (json_ref member = json_first(json, 0); member != JSON_NONE; member = json_next(json, member)) {
@@ -58,9 +56,7 @@ static struct slice body_without_fields(const struct payload *payload)
 			json_copy_member(&copy, json, member);
 	}
 	text_char(&copy, '}');
-	body = text_slice(&copy);
-	text_add(&copy, slice_of(padding, sizeof(padding)));
-	return copy.full ? SLICE_NONE : body;
+	return text_padded(&copy);
 }
 
 static bool take_tags(const struct payload *payload, struct slice holder, struct slice *tags)
