@@ -49,12 +49,8 @@ struct slice cache_entry_encode(const struct cache_entry *entry, struct arena *a
 		memcpy(&number, (const char *)entry + numbers[i], sizeof(number));
 		pack_varint(&p, number);
 	}
-	for (size_t i = 0; i < TEXTS; i++) {
-		struct slice text = text_at(entry, texts[i]);
-
-		pack_varint(&p, text.size);
-		pack_slice(&p, text);
-	}
+	for (size_t i = 0; i < TEXTS; i++)
+		pack_string(&p, text_at(entry, texts[i]));
 	pack_slice(&p, entry->answer);
 	return packed(&p);
 }

@@ -25,13 +25,7 @@ static bool may_quote_content(const struct call *call)
 /* A provider's code may be any text, and a receipt's is a name to filter and sum by. */
 static bool is_name(struct slice code)
 {
-	for (size_t i = 0; i < code.size; i++) {
-		char c = code.data[i], lower = (char)(c | 0x20);
-
-		if (!(lower >= 'a' && lower <= 'z') && !(c >= '0' && c <= '9') && c != '_' && c != '-' && c != '.')
-			return false;
-	}
-	return code.size > 0 && code.size <= CODE_BYTES_MAX;
+	return code.size > 0 && code.size <= CODE_BYTES_MAX && slice_is_alnum_or(code, "_-.");
 }
 
 static struct slice code_of(const struct api_error *error)

@@ -14,16 +14,6 @@
 
 /* ---- what an answer says ---- */
 
-static struct slice join_texts(struct model_call *call, json_ref parts)
-{
-	const struct json_parser *json = call->payload.json;
-	struct text joined = arena_text(&call->request->arena, json_raw(json, parts).size);
-
-	for (json_ref part = json_first(json, parts); part != JSON_NONE; part = json_next(json, part))
-		text_add(&joined, chat_member_text(json, part, SLICE("text")));
-	return text_or(&joined, SLICE_NONE);
-}
-
 /* Returns the content of a chat completion's first choice, of a message, or of a first candidate. */
 static json_ref content_of(const struct json_parser *json, enum api api)
 {
@@ -51,7 +41,7 @@ static struct slice text_of_answer(struct model_call *call)
 	if (content == JSON_NONE)
 		return SLICE_NONE;
 	if (json_type(json, content) == JSON_ARRAY)
-		return join_texts(call, content);
+		return chat_join_texts(json, content, "", &call->request->arena);
 	return json_string(json, content);
 }
 

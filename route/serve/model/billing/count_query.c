@@ -89,13 +89,6 @@ void count_query_refund(struct model_call *call)
 
 /* ---- the request ---- */
 
-static bool is_listed(const char *const *names, struct slice name)
-{
-	while (*names && !slice_equal(name, slice_of_string(*names)))
-		names++;
-	return *names != NULL;
-}
-
 static void copy_members(struct count_query *query, const struct count_route *route, struct text *body)
 {
 	const struct json_parser *json = query->call->payload.json;
@@ -103,7 +96,7 @@ static void copy_members(struct count_query *query, const struct count_route *ro
 	text_literal(body, "{\"model\":");
 	text_json(body, slice_of_string(query->call->plan.candidates[0].deployment->upstream_model));
 	for (json_ref member = json_first(json, 0); member != JSON_NONE; member = json_next(json, member)) {
-		if (is_listed(route->members, json_key(json, member)))
+		if (slice_is_among(json_key(json, member), route->members))
 			json_copy_member(body, json, member);
 		else
 			query->left_out_bytes += json_raw(json, member).size;

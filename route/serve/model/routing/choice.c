@@ -218,8 +218,7 @@ static bool read_number(struct model_call *call, struct slice name, double most,
 
 	if (value == JSON_NONE)
 		return true;
-	return (json_type(json, value) == JSON_INTEGER || json_type(json, value) == JSON_NUMBER) &&
-	       json_number(json, value, number) && *number >= 0 && *number <= most;
+	return json_number(json, value, number) && *number >= 0 && *number <= most;
 }
 
 static enum call_step refuse_hint(struct model_call *call, struct slice param, struct slice message)
