@@ -80,7 +80,7 @@ static void report_served(struct attempt *attempt)
 }
 
 /* Every callback of a running attempt ends here: flushes its output, and reports its end if it has ended. */
-static void report(struct attempt *attempt)
+void attempt_report(struct attempt *attempt)
 {
 	if (attempt->state == ATTEMPT_FAILED && long_answer_is(attempt, LONG_ANSWER_GOES_ON))
 		rescue_answer(attempt);
@@ -93,11 +93,6 @@ static void report(struct attempt *attempt)
 	} else if (attempt->state == ATTEMPT_UNFINISHED) {
 		report_unfinished(attempt);
 	}
-}
-
-void attempt_report(struct attempt *attempt)
-{
-	report(attempt);
 }
 
 void attempt_cancel(struct attempt *attempt, enum deployment_outcome outcome)
@@ -140,7 +135,7 @@ static void finish_job(void *user)
 
 	if (attempt_is_running(job->attempt)) {
 		job->then(job);
-		report(job->attempt);
+		attempt_report(job->attempt);
 	}
 	payload_close_parser(payload);
 	for (struct attempt *other = payload->attempts; other && !payload->request->offloaded; other = other->earlier)
@@ -246,7 +241,7 @@ static void look_for_token(struct timer *timer)
 	if (request_postpones(attempt->request, timer))
 		return;
 	send_request(attempt);
-	report(attempt);
+	attempt_report(attempt);
 }
 
 bool attempt_start(struct attempt *attempt)
@@ -343,7 +338,7 @@ static void take_head(struct attempt *attempt)
 	provider_head_read(attempt);
 	if (body_begin(attempt) && attempt->head.status / 100 == 2)
 		choose_reader(attempt);
-	report(attempt);
+	attempt_report(attempt);
 }
 
 void attempt_upload_grew(struct attempt *attempt)
@@ -382,7 +377,7 @@ static void on_data(struct http_call *http, struct slice data, struct buffer *bu
 	body_data(attempt, data, buffer);
 	if (!http->timeouts.idle_ns && attempt->committed)
 		http_call_set_idle(http, attempt->candidate->provider->idle_ns);
-	report(attempt);
+	attempt_report(attempt);
 }
 
 static void serve_large_answer(struct job *job)
@@ -447,7 +442,7 @@ void attempt_continue_answer(struct timer *timer)
 		send_further_request(whole->attempt);
 	else
 		cut_answer(whole->attempt);
-	report(whole->attempt);
+	attempt_report(whole->attempt);
 }
 
 static size_t estimated_bytes_in_turn(const struct attempt *attempt)
@@ -494,7 +489,7 @@ static void take_end(struct attempt *attempt)
 		body_ended(attempt);
 	if (attempt_is_running(attempt))
 		take_whole_answer(attempt);
-	report(attempt);
+	attempt_report(attempt);
 }
 
 static void on_end(struct http_call *http)
@@ -510,7 +505,7 @@ static void on_end(struct http_call *http)
 static void take_failure(struct attempt *attempt, enum http_failure failure, int error)
 {
 	attempt_fail_http(attempt, failure, error);
-	report(attempt);
+	attempt_report(attempt);
 }
 
 static void on_failed(struct http_call *http, enum http_failure failure, int error, struct slice detail)

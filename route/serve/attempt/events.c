@@ -60,11 +60,6 @@ void events_begin(struct attempt *attempt)
 	stream->usage_sent = stream->calls_verbatim = false;
 }
 
-static void fail(struct attempt *attempt, struct slice message)
-{
-	attempt_fail(attempt, FAILURE_BROKEN_STREAM, message);
-}
-
 /* ---- events that are taken apart ---- */
 
 static void edit_stop_reason(const struct json_parser *json, struct json_edits *edits)
@@ -236,7 +231,8 @@ static void fail_framing(struct attempt *attempt, enum sse_result result)
 	if (result == SSE_NO_MEMORY)
 		attempt_fail_memory(attempt);
 	else if (result == SSE_BROKEN)
-		fail(attempt, SLICE("The provider's stream has a message whose checksum is wrong."));
+		attempt_fail(attempt, FAILURE_BROKEN_STREAM,
+			SLICE("The provider's stream has a message whose checksum is wrong."));
 	else
 		events_fail_size(
 			attempt, SLICE("The provider sent an event that is too large: see http.max_body_bytes."));
@@ -308,5 +304,6 @@ void events_body_ended(struct attempt *attempt)
 	if (ended_between_events(attempt) && all_finished(attempt))
 		events_end(attempt);
 	else
-		fail(attempt, SLICE("The provider's stream ended before its end marker."));
+		attempt_fail(
+			attempt, FAILURE_BROKEN_STREAM, SLICE("The provider's stream ended before its end marker."));
 }

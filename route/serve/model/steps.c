@@ -23,12 +23,6 @@ static enum call_step queue(struct call *base)
 	return next;
 }
 
-/* A call that waited after an attempt has begun to run in the background already. */
-static enum call_step begin_background(struct call *base)
-{
-	return model_call_of(base)->background ? CALL_NEXT : step_background(base);
-}
-
 /* Those behind a call that has the turn would wait while it follows another, so it goes alone. */
 static enum call_step share(struct call *base)
 {
@@ -82,7 +76,7 @@ const struct call_step_row model_call_steps[CALL_DONE] = {
 	/* The limits, budgets and balance of the key and of all that it belongs to. */
 	[CALL_LIMIT_KEY] = {step_model_limit_key, step_key_decided, TO(REFUSE)},
 	/* A response in the background is stored as running, and its client gets its id. */
-	[CALL_BACKGROUND] = {begin_background, step_background_stored, TO(REFUSE)},
+	[CALL_BACKGROUND] = {step_background, step_background_stored, TO(REFUSE)},
 	/* A miss follows an equal call in flight, or leads later ones. */
 	[CALL_SHARE] = {share, step_shared, TO(PLAY) | TO(ATTEMPT)},
 	/* An equal call may have ended since the miss. */

@@ -40,8 +40,8 @@ int64_t side_extra_nusd(const struct model_call *call, uint64_t limit_tokens);
 enum call_step side_survey_models(struct model_call *call);
 /* Returns CALL_NEXT, or CALL_REFUSE if the key may not use one of those models. */
 enum call_step side_check_models(struct model_call *call);
-/* Whether `name` is the upstream name of `model` at the provider of `candidate`. */
-bool side_names(const struct candidate *candidate, struct slice name, const struct model_settings *model);
+/* Whether `name` is the upstream name of `model` at the provider of the deployment `at`. */
+bool side_names(const struct deployment_settings *at, struct slice name, const struct model_settings *model);
 
 /* side_cost.c. Sets call->body.side, after call->body.prompt. */
 void side_bound(struct model_call *call);

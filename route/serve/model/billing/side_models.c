@@ -5,18 +5,13 @@
 #include "route/serve/model/state/queries.h"
 #include "route/serve/request/max_wait.h"
 
-static bool is_named(const struct deployment_settings *at, struct slice name, const struct model_settings *model)
+bool side_names(const struct deployment_settings *at, struct slice name, const struct model_settings *model)
 {
 	for (unsigned i = 0; i < model->deployment_count; i++)
 		if (model->deployments[i].provider == at->provider &&
 			slice_equal(name, slice_of_string(model->deployments[i].upstream_model)))
 			return true;
 	return false;
-}
-
-bool side_names(const struct candidate *candidate, struct slice name, const struct model_settings *model)
-{
-	return is_named(candidate->deployment, name, model);
 }
 
 /* Lists name configured models, so they allow no other name, and no choice that is left to the provider. */
@@ -26,7 +21,7 @@ bool side_lists_allow(const struct request *request, const struct deployment_set
 
 	for (const struct model_settings *model = settings->models; model < settings->models + settings->model_count;
 		model++)
-		if (is_named(at, name, model) &&
+		if (side_names(at, name, model) &&
 			lists_allow_model(request->snapshot->model_index, &settings->routing.more, request->workspace,
 				request->key, model))
 			return true;

@@ -24,7 +24,7 @@ enum cache_found { CACHE_ABSENT, CACHE_UNUSABLE /* for this caller */, CACHE_USA
 enum call_step cache_fetch(struct model_call *call, const struct cache_key *key);
 enum call_step cache_fetch_own(
 	struct model_call *call, const struct cache_key *key); /* the entry outlasts cache_end() */
-enum call_step cache_fetch_items(struct model_call *call, struct cache_item *items, unsigned count);
+enum call_step cache_fetch_items(struct model_call *call, struct cache_item *items, unsigned count, bool shares);
 enum cache_found cache_found(struct model_call *call);                     /* judges the last fetch; sets `entry` */
 enum cache_found cache_judge(struct model_call *call, struct slice value); /* the same for `value` */
 bool cache_accepts(struct model_call *call, bool complete);                /* checks `entry`; sets model and provider */

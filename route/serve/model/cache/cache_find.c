@@ -292,7 +292,7 @@ void cache_wake(void *user)
 	call_wake(&call->base, call->base.step);
 }
 
-static enum call_step start_read(struct model_call *call, struct cache_item *items, unsigned count, bool shares)
+enum call_step cache_fetch_items(struct model_call *call, struct cache_item *items, unsigned count, bool shares)
 {
 	struct call_cache *cache = call->cache;
 	bool wanted = items && cache->reads && cache->policy.share_bytes;
@@ -312,18 +312,13 @@ static enum call_step start_read(struct model_call *call, struct cache_item *ite
 	return cache_read_start(read) ? CALL_NEXT : CALL_WAIT;
 }
 
-enum call_step cache_fetch_items(struct model_call *call, struct cache_item *items, unsigned count)
-{
-	return start_read(call, items, count, false);
-}
-
 static enum call_step fetch_one(struct model_call *call, const struct cache_key *key, bool shares)
 {
 	struct cache_item *item = arena_alloc(&call->request->arena, sizeof(*item));
 
 	if (item)
 		*item = (struct cache_item){.key = *key};
-	return start_read(call, item, 1, shares);
+	return cache_fetch_items(call, item, 1, shares);
 }
 
 enum call_step cache_fetch(struct model_call *call, const struct cache_key *key)

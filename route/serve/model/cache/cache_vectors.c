@@ -59,7 +59,7 @@ bool cache_vectors_open(struct model_call *call)
 
 enum call_step cache_vectors_fetch(struct model_call *call)
 {
-	return cache_fetch_items(call, call->cache->vectors->items, call->cache->vectors->count);
+	return cache_fetch_items(call, call->cache->vectors->items, call->cache->vectors->count, false);
 }
 
 /* ---- what is missing ---- */

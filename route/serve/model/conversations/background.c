@@ -272,11 +272,13 @@ static __attribute__((noinline)) enum call_step begin(struct model_call *call)
 	return call_offload(&call->base, call->payload.body.size, write_running_row, store_running_row);
 }
 
+/* A call that waited after an attempt has begun to run in the background already. */
 enum call_step step_background(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 
-	return call->payload.conversation && call->payload.conversation->background ? begin(call) : CALL_NEXT;
+	return call->payload.conversation && call->payload.conversation->background && !call->background ? begin(call)
+													 : CALL_NEXT;
 }
 
 static bool copy_slice(struct arena *arena, struct slice *bytes)
