@@ -167,6 +167,13 @@ void *guard_alloc(struct guard *guard, size_t bytes)
 	return memory;
 }
 
+struct slice guard_allocated(struct guard *guard, struct slice bytes)
+{
+	if (!bytes.data)
+		guard_refuse(guard, api_error_no_memory());
+	return bytes;
+}
+
 bool guard_reserve(struct guard *guard, struct text *text, size_t more_bytes)
 {
 	more_bytes += BUFFER_PADDING_BYTES;

@@ -76,9 +76,7 @@ static void note_tool(struct editor *editor, struct slice name)
 {
 	struct hook_texts *texts = (struct hook_texts *)editor;
 
-	texts->tool = arena_copy(editor->guard->arena, name);
-	if (!texts->tool.data)
-		guard_refuse(editor->guard, api_error_no_memory());
+	texts->tool = guard_allocated(editor->guard, arena_copy(editor->guard->arena, name));
 }
 
 void hook_texts_init(struct hook_texts *texts, struct guard *guard, enum hook_moment when)

@@ -23,11 +23,9 @@ static struct slice seal(struct guard *guard, struct slice signature, struct sli
 {
 	const struct iovec plain[] = {iovec_of(signature), iovec_of(slice_of("", 1)), iovec_of(thought)};
 	const struct seal own = seal_of(guard);
-	struct slice sealed = seal_text(&own, guard->arena, SEALED_THOUGHT_MARK, plain, sizeof(plain) / sizeof(*plain));
 
-	if (!sealed.data)
-		guard_refuse(guard, api_error_no_memory());
-	return sealed;
+	return guard_allocated(
+		guard, seal_text(&own, guard->arena, SEALED_THOUGHT_MARK, plain, sizeof(plain) / sizeof(*plain)));
 }
 
 /* NULL data: `code` was altered, or belongs to another workspace or master key. */

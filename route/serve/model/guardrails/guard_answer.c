@@ -119,11 +119,10 @@ static size_t summary_offset(struct slice events)
 static struct slice whole_as_json(struct model_call *call)
 {
 	struct guard *guard = &call->base.guard->guard;
-	struct slice body = arena_join_padded(guard->arena, call->base.response.body, call->base.response.body_count);
+	struct slice body = guard_allocated(
+		guard, arena_join_padded(guard->arena, call->base.response.body, call->base.response.body_count));
 	struct text json = {0};
 
-	if (!body.data)
-		guard_refuse(guard, api_error_no_memory());
 	if (!call->payload.media.plain)
 		return body;
 	guard_add(guard, &json, SLICE("{\"text\":"));

@@ -9,15 +9,6 @@
 
 #include <errno.h>
 
-static struct slice copy_or_refuse(struct guard *guard, struct slice bytes)
-{
-	struct slice copy = arena_copy(guard->arena, bytes);
-
-	if (!copy.data)
-		guard_refuse(guard, api_error_no_memory());
-	return copy;
-}
-
 /* ---- a form is checked as an object with one string for each field and each file name ---- */
 
 static void add_form_text(struct guard *guard, struct text *json, struct slice name, struct slice text)
@@ -44,7 +35,7 @@ static struct slice write_form_texts(struct guard *guard, struct form *form)
 
 static struct slice take_form_text(struct guard *guard, const struct json_parser *json, json_ref *value)
 {
-	struct slice text = copy_or_refuse(guard, json_string(json, *value));
+	struct slice text = guard_allocated(guard, arena_copy(guard->arena, json_string(json, *value)));
 
 	*value = json_next(json, *value);
 	return text;
@@ -103,7 +94,8 @@ static void detach_kept_turn(struct model_call *call)
 	struct conversation *conversation = call->payload.conversation;
 
 	if (conversation && conversation_needs_input(conversation) && conversation->input.size)
-		conversation->input = copy_or_refuse(&call->base.guard->guard, conversation->input);
+		conversation->input = guard_allocated(
+			&call->base.guard->guard, arena_copy(&call->request->arena, conversation->input));
 }
 
 static void check_language(struct model_call *call, struct slice sent)
