@@ -1,9 +1,9 @@
 /* From an endpoint's call to a chat request: see endpoint_request.h. */
 #include "route/control/endpoints/endpoint_request.h"
 
-#include "proto/json/arena.h"
 #include "core/arena_text.h"
 #include "core/buffer.h"
+#include "proto/json/arena.h"
 #include "proto/llm/chat/chat.h"
 
 #include <errno.h>

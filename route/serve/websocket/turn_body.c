@@ -1,8 +1,8 @@
 /* From a client's message to the body of its request. The request's own steps check all that a socket does not add. */
 #include "route/serve/websocket/turn.h"
 
-#include "proto/json/arena.h"
 #include "core/json_write.h"
+#include "proto/json/arena.h"
 #include "proto/llm/responses/responses.h"
 
 #include <errno.h>
