@@ -79,7 +79,9 @@ struct request {
 	} identifying;
 	/* Its answer. */
 	unsigned status;
-	struct slice cause; /* the code of its error, for the log; NULL data: none */
+	struct slice cause;              /* the code of its error, for the log; NULL data: none */
+	const char *source;              /* for X-Gateway-Source; NULL: the response has no such header */
+	struct history_request *history; /* route/serve/local/history.c; NULL: it has asked no table */
 	bool head_sent;
 	bool gone; /* nothing more can be sent to the client */
 };
