@@ -89,6 +89,7 @@ static void on_call_timer(struct timer *timer)
 	enum http_failure failure = HTTP_FAILURE_TOTAL_TIMEOUT;
 	uint64_t due_ns = next_deadline(call, &failure);
 	struct http_connection *c = call->connection;
+	int error = -ETIMEDOUT;
 
 	if (due_ns > shard_now_ns(call->origin->client->shard)) {
 		http_call_watch(call);
@@ -100,14 +101,16 @@ static void on_call_timer(struct timer *timer)
 		return;
 	}
 	if (failure == HTTP_FAILURE_CONNECT_TIMEOUT && c && c->state == CONNECTION_CONNECTING &&
-		http_connection_try_next(c)) {
+		http_connection_try_next(c, &error)) {
 		http_call_watch(call);
 		return;
 	}
 	if (failure == HTTP_FAILURE_SEND)
 		http_call_fail(call, failure, c->send_error, SLICE("sending failed and no answer came"));
+	else if (error == -EADDRNOTAVAIL)
+		http_call_fail(call, HTTP_FAILURE_CONNECT, error, SLICE("no local port is left"));
 	else
-		http_call_fail(call, failure, -ETIMEDOUT, slice_of_string(http_failure_name(failure)));
+		http_call_fail(call, failure, error, slice_of_string(http_failure_name(failure)));
 }
 
 static void attach(struct http_call *call, struct http_connection *c)

@@ -146,7 +146,7 @@ void http_origin_set_addresses(struct http_origin *origin, const struct sockaddr
 	if (count) {
 		memcpy(origin->addresses, addresses, count * sizeof(*addresses));
 		origin->address_count = count;
-		origin->address_first = 0;
+		origin->address_first = origin->proven = origin->doubtful = 0;
 	}
 	origin->unresolved = !origin->address_count;
 	/* A callback may start a call that waits again: only those that wait now are served. */

@@ -46,6 +46,8 @@ struct http_origin {
 	struct tls_worker *tls_worker;
 	struct tls_target tls;
 	unsigned address_count, address_first; /* first: to begin with */
+	unsigned address_turn;                 /* where a busy client began last */
+	unsigned proven, doubtful;             /* a bit an address: it has worked; it has failed, or is on trial */
 	bool unresolved;                       /* and the last answer was that there is none */
 	struct sockaddr_storage addresses[RESOLVE_ADDRESSES_MAX];
 	struct list idle; /* last used first */
@@ -67,6 +69,7 @@ struct http_connection {
 	unsigned address_tries; /* how many were begun */
 	unsigned address_index; /* of the one under way */
 	bool try_next_address;  /* CLOSING only to connect again */
+	bool lacks_port;        /* one of the addresses had no local port left */
 	struct http_tunnel *tunnel; /* while the proxy is being asked */
 	/*
 	 * The request under way. At least two elements, so that the ring reads them when it submits: see
@@ -106,7 +109,7 @@ int http_connection_connect(struct http_connection *connection);    /* its attac
 int http_connection_send(struct http_connection *connection);       /* the attached call's request */
 void http_connection_send_more(struct http_connection *connection); /* of its call's upload, if there is and it can */
 void http_connection_close(struct http_connection *connection, bool reset);
-bool http_connection_try_next(struct http_connection *connection); /* another address; false when none is left */
+bool http_connection_try_next(struct http_connection *c, int *error); /* false: no address is left; *error says why */
 struct buffer *http_connection_take_head_buffer(struct http_connection *connection); /* NULL: the head lies elsewhere */
 bool http_connection_held_back(const struct http_connection *connection);            /* its call wants no body now */
 

@@ -42,19 +42,53 @@ static int connect_to_index(struct http_connection *c)
 	return stream_connect(&c->stream, c->client->shard, (const struct sockaddr *)address, bytes, &http_connection_handler);
 }
 
+/* The other family may not be routed here at all, or may reach the peer from an address that it does not expect. */
+static bool has_usual_family(const struct http_origin *origin, unsigned index)
+{
+	return origin->addresses[index].ss_family == origin->addresses[origin->address_first].ss_family;
+}
+
+/*
+ * Each address has the local ports to itself, and the kernel is slow to find one once half of them are taken. So a busy
+ * client takes the addresses in turn. Only one connection tries an address that has not worked yet.
+ */
+static unsigned choose_address(struct http_origin *origin)
+{
+	enum { SPREAD_FROM_CONNECTIONS = 64 };
+	unsigned turn = origin->address_turn;
+
+	static_assert(RESOLVE_ADDRESSES_MAX <= 8 * sizeof(origin->doubtful), "a bit for each address");
+	if (origin->client->counts.connections <= SPREAD_FROM_CONNECTIONS)
+		return origin->address_first;
+	do
+		turn = (turn + 1) % origin->address_count;
+	while (turn != origin->address_first && (origin->doubtful >> turn & 1 || !has_usual_family(origin, turn)));
+	origin->doubtful |= 1u << turn & ~origin->proven;
+	return origin->address_turn = turn;
+}
+
 int http_connection_connect(struct http_connection *c)
 {
 	assert(c->call && c->origin->address_count);
 	c->address_count = c->origin->address_count;
-	c->address_index = c->origin->address_first;
+	c->address_index = choose_address(c->origin);
 	c->address_tries = 1;
-	c->try_next_address = false;
+	c->try_next_address = c->lacks_port = false;
 	turn_hook_init(&c->resume_hook, on_resume_turn);
 	return connect_to_index(c);
 }
 
-bool http_connection_try_next(struct http_connection *c)
+/* A lack of ports is told whatever the other addresses said, since that one may be in good health. */
+bool http_connection_try_next(struct http_connection *c, int *error)
 {
+	bool is_ipv6 = c->origin->addresses[c->address_index].ss_family == AF_INET6;
+
+	c->origin->doubtful |= 1u << c->address_index;
+	if (*error == -EADDRNOTAVAIL && is_ipv6 && !has_usual_family(c->origin, c->address_index))
+		*error = -ENETUNREACH; /* a host without IPv6 says the same */
+	c->lacks_port |= *error == -EADDRNOTAVAIL;
+	if (c->lacks_port)
+		*error = -EADDRNOTAVAIL;
 	if (c->address_tries >= c->address_count)
 		return false;
 	c->address_tries++;
@@ -244,11 +278,13 @@ static void on_connected(struct stream *stream, int result)
 	assert(c->state == CONNECTION_CONNECTING && call);
 	if (result < 0) {
 		/* Another address would hide why the peer is not trusted. */
-		if ((CONFIG(TLS) && stream_tls_cause(stream)) || !http_connection_try_next(c))
+		if ((CONFIG(TLS) && stream_tls_cause(stream)) || !http_connection_try_next(c, &result))
 			fail_connect(call, &c->stream, result);
 		return;
 	}
-	c->origin->address_first = c->address_index;
+	c->origin->address_first = c->address_index % c->origin->address_count; /* they may have changed */
+	c->origin->proven |= 1u << c->address_index;
+	c->origin->doubtful &= ~(1u << c->address_index);
 	call->phase_ns = shard_now_ns(c->client->shard);
 	result = http_connection_send(c);
 	if (result < 0)

@@ -42,7 +42,7 @@ static void on_failed(struct stream *stream, int error)
 {
 	struct http_connection *c = connection_of(stream);
 
-	if (!http_connection_try_next(c))
+	if (!http_connection_try_next(c, &error))
 		http_call_fail(c->call, HTTP_FAILURE_CONNECT, error, SLICE("the proxy failed"));
 }
 

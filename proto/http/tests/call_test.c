@@ -32,6 +32,28 @@ static void test_addresses_are_tried_in_order(void **state)
 	bench_close(&b);
 }
 
+/* The second address is down or silent. That must not count against the first, which only had no port. */
+static void test_a_lack_of_ports_outweighs_other_failures(void **state)
+{
+	(void)state;
+	for (unsigned silent = 0; silent < 2; silent++) {
+		struct reach r = {.call.timeouts.connect_ns = 100 * NS_PER_MS};
+		struct bench b;
+
+		bench_open(&b);
+		bench_set_addresses(&b, 2);
+		bench_start(&b, &r);
+		fake_connected(0, -EADDRNOTAVAIL);
+		fake_turn(&b.shard, 0);
+		if (!silent)
+			fake_connected(1, -ECONNREFUSED);
+		fake_turn(&b.shard, 102 * NS_PER_MS);
+		assert_int_equal(r.outcome, HTTP_FAILURE_CONNECT);
+		assert_int_equal(r.error, -EADDRNOTAVAIL);
+		bench_close(&b);
+	}
+}
+
 static void test_calls_wait_for_addresses(void **state)
 {
 	struct reach served = {0}, cancelled = {0};
@@ -406,6 +428,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_addresses_are_tried_in_order),
+		cmocka_unit_test(test_a_lack_of_ports_outweighs_other_failures),
 		cmocka_unit_test(test_calls_wait_for_addresses),
 		cmocka_unit_test(test_a_name_without_addresses),
 		cmocka_unit_test(test_timeouts),

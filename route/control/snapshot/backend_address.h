@@ -19,6 +19,7 @@ enum upstream_problem {
 	UPSTREAM_NO_TOKEN,
 	UPSTREAM_NO_SECRETS,
 	UPSTREAM_NO_MEMORY,
+	UPSTREAM_NO_SOCKET,
 };
 
 struct backend_address {

@@ -64,15 +64,13 @@ static void fail_tls(struct attempt *attempt, int error)
 	attempt->failure.name = name;
 }
 
-static bool is_out_of_sockets(int error)
-{
-	return error == -EMFILE || error == -ENFILE || error == -EADDRNOTAVAIL || error == -ENOBUFS || error == -ENOMEM;
-}
-
 void attempt_fail_http(struct attempt *attempt, enum http_failure failure, int error)
 {
-	if (failure == HTTP_FAILURE_CONNECT && is_out_of_sockets(error))
-		attempt_fail(attempt, FAILURE_NO_SOCKET, SLICE_NONE);
+	static const struct slice no_port =
+		SLICE_INIT("The gateway has no local port left for the provider's addresses. Try again in a moment.");
+
+	if (upstream_lacks_socket(failure, error))
+		attempt_fail(attempt, FAILURE_NO_SOCKET, error == -EADDRNOTAVAIL ? no_port : SLICE_NONE);
 	else if (attempt->http.failed_proxy)
 		fail_with_cause(attempt, "The provider could not be reached: ", failure, error);
 	else if (CONFIG(TLS) && failure == HTTP_FAILURE_TLS)

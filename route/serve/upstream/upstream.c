@@ -66,6 +66,7 @@ static void on_end(struct http_call *http)
 
 static void on_failed(struct http_call *http, enum http_failure failure, int error, struct slice detail)
 {
+	enum upstream_problem problem = upstream_lacks_socket(failure, error) ? UPSTREAM_NO_SOCKET : UPSTREAM_READY;
 	char memory[UPSTREAM_CAUSE_BYTES];
 	struct text cause = text_over(memory, sizeof(memory) - 1);
 
@@ -73,7 +74,7 @@ static void on_failed(struct http_call *http, enum http_failure failure, int err
 	upstream_describe_failure(&cause, http, failure, error);
 	memory[cause.size] = '\0';
 	call_of(http)->options.handler->on_failed(
-		call_of(http), &(struct upstream_failure){.http = failure, .cause = memory});
+		call_of(http), &(struct upstream_failure){.problem = problem, .http = failure, .cause = memory});
 }
 
 static void report_problem(struct timer *timer)

@@ -105,4 +105,7 @@ static inline bool upstream_is_running(const struct upstream_call *call)
 /* Appends why a call failed: what TLS or the outbound proxy found, or else the name of the failure. */
 void upstream_describe_failure(struct text *cause, const struct http_call *http, enum http_failure failure, int error);
 
+/* Whether the gateway is out of descriptors or local ports, which says nothing about the upstream's health. */
+bool upstream_lacks_socket(enum http_failure failure, int error);
+
 #endif
