@@ -1,7 +1,8 @@
 """Three times the gateway's capacity, from one flooding key and 20 modest ones, at rates that ignore the answers.
 
 The modest keys together ask for half of the capacity. The first seconds, in which the gateway finds out that it is
-overloaded, are not counted. A refusal is timed from when its call was due, so it includes sending the request.
+overloaded, are not counted. The flood has a fixed number of connections, so a gateway that stops reading them is
+sent less than the flood has to send.
 """
 
 import time
@@ -11,7 +12,7 @@ from dataclasses import replace
 import bodies
 import markdown
 from field import EVERYTHING, EVERYTHING_KEY, Field, Load, Result, declared_key
-from programs import rss_all_kib, say
+from programs import processor_all_ns, rss_all_kib, say
 from tails import capacity_per_s
 
 OVERLOAD, MODEST_SHARE = 3, 0.5  # of the capacity
@@ -29,8 +30,8 @@ TITLES = {
     "served": "Served, % of capacity",
     "modest": "Served of the modest key that fared worst, %",
     "modest_p99_ms": "Its time to the first token at p99, ms",
-    "refusal_p50_ms": "Time to a refusal at p50, ms",
-    "refusal_p99_ms": "Time to a refusal at p99, ms",
+    "refused": "Bodies received and refused, for each 100 that were served",
+    "served_us": "CPU time for each served call, µs",
     "middle_mb": f"Resident memory after {SECONDS // 2} s, MB",
     "end_mb": f"Resident memory after {SECONDS} s, MB",
     "broken": "Calls neither served whole nor refused",
@@ -58,21 +59,25 @@ def flood(field: Field, target: str, agent: bodies.Agent) -> dict[str, float]:
         load.go()
         time.sleep(1 / modest_rate / len(loads))  # so that the modest keys do not all call at once
     sizes_mb = []
-    for seconds in ONSET_S + SECONDS / 2, SECONDS / 2:
-        time.sleep(seconds)
+    time.sleep(ONSET_S)
+    before_ns = processor_all_ns(field.pids[target])
+    for _ in range(2):
+        time.sleep(SECONDS / 2)
         sizes_mb.append(rss_all_kib(field.pids[target]) * 1.024 / 1000)
     results = [load.result() for load in loads]
+    used_ns = processor_all_ns(field.pids[target]) - before_ns
+    all_served = sum(map(served, results))
     worst = min(results[:-1], key=lambda result: (served(result), -result["first_event"]["p99_us"]))
     # A gateway that falls behind takes longer than the load was meant to last.
     possible = capacity * max(result["seconds"] for result in results)
     return {
         "capacity": capacity,
         "offered": 100 * sum(result["requests"] for result in results) / possible,
-        "served": 100 * sum(map(served, results)) / possible,
+        "served": 100 * all_served / possible,
         "modest": 100 * served(worst) / max(worst["requests"], 1),
         "modest_p99_ms": worst["first_event"]["p99_us"] / 1000,
-        "refusal_p50_ms": results[-1]["refusal"]["p50_us"] / 1000,
-        "refusal_p99_ms": results[-1]["refusal"]["p99_us"] / 1000,
+        "refused": 100 * sum(result["refusal"]["count"] for result in results) / max(all_served, 1),
+        "served_us": used_ns / 1000 / max(all_served, 1),
         "middle_mb": sizes_mb[0],
         "end_mb": sizes_mb[1],
         "broken": sum(r["requests"] - served(r) - r["refusal"]["count"] + sum(r["errors"].values()) for r in results),

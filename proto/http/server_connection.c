@@ -100,6 +100,25 @@ void http_resume_body(struct http_request *request)
 	resume(c);
 }
 
+struct http_sender *http_sender_of(struct http_request *request)
+{
+	struct connection *c = exchange_of(request)->connection;
+
+	return c ? &c->sender : NULL;
+}
+
+void http_hold_body(struct http_request *request)
+{
+	exchange_of(request)->on_hold = true;
+	http_pause_body(request);
+}
+
+void http_release_body(struct http_request *request)
+{
+	exchange_of(request)->on_hold = false;
+	http_resume_body(request);
+}
+
 void http_restart_body_timeout(struct http_request *request)
 {
 	struct connection *c = exchange_of(request)->connection;
@@ -344,6 +363,7 @@ static struct connection *connection_new(struct http_server *server)
 	c->relay = NULL;
 	c->origin = NULL;
 	c->deadline_ns = 0;
+	c->sender = (struct http_sender){0};
 	c->dropped_bytes = 0;
 	c->phase = PHASE_IDLE;
 	c->counted_peer = false;

@@ -65,7 +65,7 @@ static inline struct http_exchange *take(struct http_server *server, struct conn
 	x->held_count = 0;
 	x->framing = FRAMING_NONE;
 	x->in_hand = x->introduced = x->answered = x->ended = x->broken = x->continued = x->held_back = false;
-	x->keep_alive = x->unhurried = x->upgraded = false;
+	x->keep_alive = x->unhurried = x->upgraded = x->on_hold = false;
 	output_init(&x->output);
 	x->request.body = slice_of(NULL, 0);
 	x->request.gone = x->request.watched = x->request.metered = x->request.passing = x->request.dropping = false;
@@ -259,7 +259,7 @@ static bool is_refused(const struct http_exchange *x)
 
 static void take_body(struct http_exchange *x, struct slice piece)
 {
-	if (is_refused(x) || x->request.dropping)
+	if (is_refused(x) || (x->request.dropping && !x->on_hold))
 		return; /* refused: nobody will read it */
 	if (x->buffer) {
 		x->request.body = piece;
@@ -319,7 +319,7 @@ static void on_head(struct connection *c, struct slice rest, struct buffer *buff
 		x->request.body_max_bytes = server->options.limits.max_body_bytes;
 	http_parser_limit_body(x->parser, x->request.body_max_bytes);
 	x->continued = !x->request.head.expect_continue || rest.size > 0;
-	connection_set_deadline(c, server->options.body_timeout_ns);
+	http_restart_body_timeout(&x->request);
 }
 
 static void on_whole(struct connection *c)
@@ -328,6 +328,10 @@ static void on_whole(struct connection *c)
 
 	if (c->paused) /* only a stream that receives notices that the client has left */
 		http_resume_body(&x->request);
+	if (c->sender.wary_until_ns > shard_now_ns(c->server->shard)) { /* a stream receives gently after a pause */
+		stream_pause(&c->stream);
+		stream_resume(&c->stream);
+	}
 	c->phase = PHASE_SERVING;
 	if (!x->answered || !stream_sending(&c->stream)) /* else it is that of a write */
 		c->deadline_ns = 0;

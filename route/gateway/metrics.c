@@ -53,6 +53,8 @@ static void print_plain(struct metrics_shards shards, struct text *text)
 		ROW("bad_requests_total", METRICS_COUNTER, "Messages that were not valid HTTP.", bad_requests),
 		ROW("connections_refused_total", METRICS_COUNTER, "Client connections refused at a bound.",
 			refused_connections),
+		ROW("overload_holds_total", METRICS_COUNTER, "Requests of a flood whose bodies were left unread.",
+			overload_holds),
 		ROW("received_bytes_total", METRICS_COUNTER, "Bytes received from clients.", bytes_in),
 		ROW("sent_bytes_total", METRICS_COUNTER, "Bytes sent to clients.", bytes_out),
 		ROW("upstream_connects_total", METRICS_COUNTER, "Connections opened to providers.", upstream_connects),

@@ -7,7 +7,7 @@
 
 /* What a shard's server, client, ring and TLS count; copied once a second, since only their thread may read them. */
 struct gateway_metrics {
-	metric accepted, bad_requests, refused_connections, bytes_in, bytes_out;
+	metric accepted, bad_requests, refused_connections, overload_holds, bytes_in, bytes_out;
 	metric upstream_connects, upstream_reused, upstream_retried;
 	metric ring_enters, ring_completions, ring_starved;
 	metric tls_full[TLS_SIDE_COUNT], tls_resumed[TLS_SIDE_COUNT], tls_failed[TLS_SIDE_COUNT][TLS_CAUSE_COUNT];

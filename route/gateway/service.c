@@ -266,6 +266,8 @@ static void enter(struct gateway_shard *gs, enum service_door door, struct http_
 		http->body_max_bytes = INT64_MAX;
 	}
 	begin(request);
+	if (http->metered && !request->identifying.waits) /* it is a call, and has a key */
+		floods_watch(&gs->floods, request);
 }
 
 static void on_head(void *context, struct http_request *http)

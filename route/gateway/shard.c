@@ -155,6 +155,7 @@ static void copy_counts(struct gateway_shard *gs)
 	metric_set(&gs->calls.worker.metrics.connections, server.connections);
 	metric_set(&m->bad_requests, server.bad_requests);
 	metric_set(&m->refused_connections, server.refused_connections);
+	metric_set(&m->overload_holds, gs->floods.holds);
 	metric_set(&m->bytes_in, server.bytes_in);
 	metric_set(&m->bytes_out, server.bytes_out);
 	metric_set(&m->upstream_connects, client.connects);
@@ -267,6 +268,7 @@ static int open_parts(struct gateway_shard *gs, const struct settings *settings,
 	int err = 0;
 
 	call_shard_init(&gs->calls);
+	floods_init(&gs->floods);
 	if (model_shard_init(&gs->models, &gs->calls) < 0 || (CONFIG(MCP_GATEWAY) && mcp_shard_open(&gs->calls) < 0))
 		return say_why(why, why_bytes, "out of memory for requests", -ENOMEM);
 	cache_memory_shrink(&gs->models.cache->storage.memory, gs->shard->memory_shift);

@@ -12,6 +12,7 @@
 #include "route/serve/call/revocation.h"
 #include "route/serve/model/shard.h"
 #include "route/routing/deployments/call.h"
+#include "route/gateway/floods.h"
 #include "route/gateway/gateway.h"
 #include "route/gateway/metrics.h"
 #include "route/metering/limits/limits.h"
@@ -38,6 +39,7 @@ struct gateway_shard {
 	struct tenancy_shard tenancy;
 	struct gateway_metrics metrics;
 	struct call_shard calls;
+	struct floods floods;
 	struct model_shard models;
 	struct limit_shard limits;
 	struct webhook_shard webhooks;

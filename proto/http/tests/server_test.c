@@ -289,6 +289,21 @@ static void test_dropped_body_leaves_the_connection_open(void **state)
 	assert_false(wire->shut);
 }
 
+static void test_held_body_waits_without_a_deadline_and_is_whole(void **state)
+{
+	struct wire *wire = dial();
+
+	(void)state;
+	say(wire, "POST /hold HTTP/1.1\r\nHost: h\r\nContent-Length: 4\r\n\r\nab");
+	pass(2 * options_of_test().body_timeout_ns / NS_PER_S);
+	assert_true(wire->stream->paused);
+	w.held->dropping = false;
+	http_release_body(w.held);
+	assert_false(wire->stream->paused);
+	say(wire, "cd");
+	assert_non_null(strstr(wire->sent, "\r\n\r\nabcd"));
+}
+
 static void test_watched_body_is_refused(void **state)
 {
 	struct wire *early = dial(), *late = dial();
@@ -499,6 +514,7 @@ int main(void)
 		TEST(test_break),
 		TEST(test_watched_body),
 		TEST(test_dropped_body_leaves_the_connection_open),
+		TEST(test_held_body_waits_without_a_deadline_and_is_whole),
 		TEST(test_watched_body_is_refused),
 		TEST(test_passing_body_waits),
 		TEST(test_a_quiet_shard_holds_nothing),

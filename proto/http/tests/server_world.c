@@ -135,7 +135,9 @@ static void on_head(void *context, struct http_request *request)
 	if (path_is(request, "/small"))
 		request->body_max_bytes = 4;
 	request->watched = path_is(request, "/watch");
-	request->dropping = path_is(request, "/drop");
+	request->dropping = path_is(request, "/drop") || path_is(request, "/hold");
+	if (path_is(request, "/hold"))
+		http_hold_body(w.held = request);
 }
 
 /* What there is so far, in brackets, then pieces. */

@@ -6,12 +6,12 @@
  * What the service does, by path: /refuse answers 403 at the head; /small takes 4 bytes of body; /later leaves the
  * request in `held`; /empty, /pieces and /big answer with nothing, borrowed pieces and 300 KiB; /watch takes its body
  * over once there are 4 bytes, answers 403 to an "x", and tells in `watched` what it saw; /drop keeps no
- * body; any other echoes its body.
+ * body; /hold does the same, but holds the body and leaves the request in `held`; any other echoes its body.
  */
 #ifndef PROTO_TESTS_SERVER_WORLD_H
 #define PROTO_TESTS_SERVER_WORLD_H
 
-#include "proto/http/server.h"
+#include "proto/http/server_hold.h"
 
 #include "core/clock.h"
 #include "tls/secure.h"

@@ -1,9 +1,10 @@
 /* The steps that take a call in: its head and its body. */
-#include "route/serve/call/shared.h"
+#include "route/serve/call/intake.h"
 
 #include "core/clock.h"
 #include "core/log.h"
 #include "route/serve/call/revocation.h"
+#include "route/serve/call/shared.h"
 #include "route/serve/request/held.h"
 
 #include <assert.h>
@@ -27,7 +28,7 @@ static __attribute__((noinline)) void add_postponed(const struct request *reques
 		arrival->queue_ns = MAX(arrival->queue_ns, arrival->now_ns - oldest->since_ns);
 }
 
-static bool has_capacity(struct call *call)
+bool call_finds_capacity(struct call *call)
 {
 	const struct request *request = call->request;
 	const struct http_head *head = &request->http->head;
@@ -49,8 +50,6 @@ static bool has_capacity(struct call *call)
 	admitted = overload_admits(overload, &arrival, request->settings->http.overload_delay_ns);
 	if (overload->shedding != was_shedding)
 		log_shedding(request->worker, overload->shedding);
-	if (!admitted)
-		metric_add(&call->shard->metrics.overload_refusals, 1);
 	return admitted;
 }
 
@@ -97,7 +96,7 @@ enum call_step step_authenticate(struct call *call)
 		return call_refuse_memory(call);
 	request->http->metered = true;
 	/* A refusal now would close the connection, and the client's next handshake costs more than its body does. */
-	request->http->dropping = !request->internal && !has_capacity(call);
+	request->http->dropping = !request->internal && !call_finds_capacity(call);
 	revocation_watch(call);
 	return CALL_NEXT;
 }
@@ -114,9 +113,10 @@ enum call_step step_received(struct call *call)
 		return call_refuse(call,
 			api_error_overloaded(SLICE("store_not_writable"),
 				SLICE("The gateway cannot store receipts at the moment. Try again in a moment.")));
-	if (call->request->http->dropping)
-		return call_refuse(call,
-			api_error_overloaded(SLICE("gateway_overloaded"),
-				SLICE("The gateway gets more requests than it can serve. Try again in a moment.")));
-	return CALL_NEXT;
+	if (!call->request->http->dropping)
+		return CALL_NEXT;
+	metric_add(&call->shard->metrics.overload_refusals, 1);
+	return call_refuse(
+		call, api_error_overloaded(SLICE("gateway_overloaded"),
+			      SLICE("The gateway gets more requests than it can serve. Try again in a moment.")));
 }

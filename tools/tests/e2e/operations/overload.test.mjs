@@ -1,6 +1,8 @@
-// Real refusals of an overloaded worker thread. The flood lasts until each kind of request has been refused, however long that takes.
+// Real refusals of an overloaded worker thread. The flood lasts until each kind of request has been refused and
+// some have been held, however long that takes.
 import assert from "node:assert/strict";
 import http from "node:http";
+import { setTimeout as sleep } from "node:timers/promises";
 import { MASTER_KEY, chat, eventually, openWorld, post } from "../support/harness.mjs";
 
 const CONNECTIONS_A_KIND = 16, REFUSALS_A_KIND = 5, PATIENCE_MS = 120000;
@@ -40,6 +42,11 @@ function send(world, agent, { path, body, headers }) {
   });
 }
 
+async function count(world, what) {
+  const metrics = await (await fetch(`${world.base}/metrics`, { headers: { authorization: `Bearer ${MASTER_KEY}` } })).text();
+  return Number(metrics.match(new RegExp(`^tollgate_overload_${what}_total\\S* (\\d+)`, "m"))[1]);
+}
+
 async function flood(world, name, refusals, goesOn) {
   const agent = new http.Agent({ keepAlive: true, maxSockets: 1 });
   try {
@@ -59,11 +66,15 @@ const tests = {
   async "each kind of request is refused or read whole, keeps its connection, and is served after the flood"(world) {
     const names = Object.keys(KINDS), refusals = Object.fromEntries(names.map((name) => [name, 0])), deadline = Date.now() + PATIENCE_MS;
     const lacksRefusals = () => names.some((name) => refusals[name] < REFUSALS_A_KIND);
-    await Promise.all(names.flatMap((name) =>
-      Array.from({ length: CONNECTIONS_A_KIND }, () => flood(world, name, refusals, () => lacksRefusals() && Date.now() < deadline))));
-    assert.ok(!lacksRefusals(), JSON.stringify(refusals));
-    const metrics = await (await fetch(`${world.base}/metrics`, { headers: { authorization: `Bearer ${MASTER_KEY}` } })).text();
-    assert.equal(Number(metrics.match(/^tollgate_overload_refusals_total\S* (\d+)/m)[1]), Object.values(refusals).reduce((a, b) => a + b));
+    let holds = 0;
+    const goesOn = () => (lacksRefusals() || !holds) && Date.now() < deadline;
+    const watchHolds = async () => {
+      for (; goesOn(); await sleep(100)) holds = await count(world, "holds");
+    };
+    await Promise.all([watchHolds(),
+      ...names.flatMap((name) => Array.from({ length: CONNECTIONS_A_KIND }, () => flood(world, name, refusals, goesOn)))]);
+    assert.ok(!lacksRefusals() && holds, JSON.stringify({ refusals, holds }));
+    assert.equal(await count(world, "refusals"), Object.values(refusals).reduce((a, b) => a + b));
     await eventually(async () => (await post(world, "/v1/chat/completions", chat("test/mock"))).ok, "a call is served");
   },
 };

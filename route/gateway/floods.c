@@ -1,0 +1,126 @@
+/* See floods.h. */
+#include "route/gateway/floods.h"
+
+#include "proto/http/server_hold.h"
+#include "route/serve/call/intake.h"
+#include "route/serve/call/shared.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include <sys/param.h>
+
+#define RETRY_AFTER_NS NS_PER_S
+#define HOLD_MAX_NS (5 * NS_PER_S)
+
+enum {
+	HELD_MAX = 2048,
+	HELD_ONE_IN = 4,                    /* of the connections that are allowed, so that held ones lock nobody out */
+	RELEASED_BYTES_A_TICK = 512 * 1024, /* the shard's delay shows their work only afterwards */
+};
+
+/* It lies in the request's arena, and has a hold on the request. */
+struct held_call {
+	struct list link;
+	struct request *request;
+};
+
+static bool awaits_body(const struct request *request)
+{
+	const struct call *call = request->handler;
+
+	return !request->gone && call->step == CALL_RECEIVE;
+}
+
+/* False: it has to wait longer. */
+static bool release(struct request *request, uint64_t *released_bytes)
+{
+	struct http_request *http = request->http;
+	struct http_sender *sender = http_sender_of(http);
+
+	http->dropping = !call_finds_capacity(request->handler);
+	if (http->dropping && request_now_ns(request) < request->received_ns + HOLD_MAX_NS)
+		return false;
+	if (sender)
+		sender->wary_until_ns = request_now_ns(request) + RETRY_AFTER_NS;
+	*released_bytes += http->head.content_length;
+	http_release_body(http);
+	return true;
+}
+
+static void release_oldest(struct timer *timer)
+{
+	struct floods *floods = container_of(timer, struct floods, timer);
+	uint64_t released_bytes = 0;
+
+	for (; floods->held_count; floods->held_count--) {
+		struct request *request = container_of(floods->held.next, struct held_call, link)->request;
+
+		if (released_bytes >= RELEASED_BYTES_A_TICK ||
+			(awaits_body(request) && !release(request, &released_bytes))) {
+			timer_arm(request_timers(request), timer, request_now_ns(request) + 1);
+			return;
+		}
+		list_take_first(&floods->held);
+		request_release(request);
+	}
+}
+
+static bool has_room(const struct floods *floods, const struct request *request)
+{
+	const struct settings *settings = request->settings;
+	const struct worker *worker = request->worker;
+
+	return floods->held_count < (uint32_t)HELD_MAX >> worker->shard->memory_shift &&
+	       floods->held_count * HELD_ONE_IN * worker->services->shard_count <
+		       MIN(settings->http.max_connections, settings->http.max_connections_per_ip);
+}
+
+static void hold(struct floods *floods, struct request *request)
+{
+	struct held_call *held = has_room(floods, request) ? arena_alloc(&request->arena, sizeof(*held)) : NULL;
+
+	if (!held)
+		return;
+	held->request = request;
+	request_hold(request);
+	list_append(&floods->held, &held->link);
+	if (floods->held_count++ == 0)
+		timer_arm(request_timers(request), &floods->timer, request_now_ns(request) + 1);
+	floods->holds++;
+	http_hold_body(request->http);
+}
+
+/* A body that passes on as it comes would start its call with its first piece. */
+static bool can_be_held(const struct request *request)
+{
+	const struct http_request *http = request->http;
+
+	return http->head.has_length && http->head.content_length > BODY_UNCOUNTED_BYTES && !http->watched &&
+	       !http->proxied && awaits_body(request);
+}
+
+void floods_watch(struct floods *floods, struct request *request)
+{
+	struct http_sender *sender = http_sender_of(request->http);
+	uint32_t caller = (uint32_t)XXH3_64bits(request->key->id, strlen(request->key->id));
+	bool is_early;
+
+	if (!sender)
+		return;
+	sender->shared |= sender->caller && sender->caller != caller;
+	sender->caller = caller;
+	if (!call_shard_of(request->worker)->overload.shedding || sender->shared || !can_be_held(request))
+		return;
+	is_early = request_now_ns(request) < sender->wary_until_ns;
+	if (is_early || request->http->dropping)
+		sender->wary_until_ns = request_now_ns(request) + RETRY_AFTER_NS;
+	if (is_early && request->http->dropping)
+		hold(floods, request);
+}
+
+void floods_init(struct floods *floods)
+{
+	list_init(&floods->held);
+	timer_init(&floods->timer, release_oldest);
+}
