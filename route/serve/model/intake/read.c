@@ -6,10 +6,12 @@
 #include "proto/llm/interactions/interactions.h"
 #include "route/serve/attempt/upload.h"
 #include "route/serve/model/state/wait.h"
+#include "route/serve/request/held.h"
 #include "route/content/stored/conversation.h"
 
-/* Freeing a body costs an estimate of its tokens, which a short stream is spared. */
-#define FORGET_AFTER_NS NS_PER_S
+/* A stream frees its body so long after its first token. One whose events all come at once ends before that. */
+#define FORGET_SOON_NS (10 * NS_PER_MS)
+#define FORGET_LATE_NS NS_PER_S
 
 static bool is_form(const struct request *request, const struct api_traits *traits)
 {
@@ -159,7 +161,7 @@ enum call_step step_read(struct call *base)
 	return call_offload(base, model_call_of(base)->payload.body.size, read_call, finish_reading);
 }
 
-/* ---- freeing the body of a long stream ---- */
+/* ---- freeing the body of a stream ---- */
 
 /* Whether any of the request is stored when the stream ends. */
 static bool is_kept(const struct model_call *call)
@@ -169,6 +171,19 @@ static bool is_kept(const struct model_call *call)
 
 	return call->session || (conversation && conversation_needs_input(conversation)) ||
 	       (workspace && workspace->store_prompts);
+}
+
+/*
+ * Without the body, a stream that breaks off needs the provider's count of its prompt, or an estimate made in advance.
+ * A short stream is spared that work, unless its shard has so many calls that their bodies add up.
+ */
+static bool is_worth_keeping(const struct attempt *attempt)
+{
+	const struct request *request = attempt->request;
+
+	return !attempt->usage.present && !attempt->notes.prompt_estimate &&
+	       request_now_ns(request) < attempt->committed_ns + FORGET_LATE_NS &&
+	       metric_get(&request->worker->metrics.in_flight) <= REQUESTS_WITH_ALLOWANCE;
 }
 
 static void forget_body(struct timer *timer)
@@ -181,8 +196,9 @@ static void forget_body(struct timer *timer)
 		return;
 	if (!attempt) /* Its stream comes from the cache or from another call. */
 		return;
-	if (attempt->state != ATTEMPT_STREAMING || !attempt->committed || attempt_needs_request(attempt))
-		body_forget_later(call);
+	if (attempt->state != ATTEMPT_STREAMING || !attempt->committed || attempt_needs_request(attempt) ||
+		is_worth_keeping(attempt))
+		timer_arm(request_timers(request), timer, request_now_ns(request) + FORGET_LATE_NS - FORGET_SOON_NS);
 	else if (attempt_forget_request(attempt))
 		http_forget_body(request->http);
 }
@@ -194,5 +210,5 @@ void body_forget_later(struct model_call *call)
 	if (request->internal || call->payload.form || is_kept(call))
 		return;
 	timer_init(&call->body.forget_timer, forget_body);
-	timer_arm(request_timers(request), &call->body.forget_timer, request_now_ns(request) + FORGET_AFTER_NS);
+	timer_arm(request_timers(request), &call->body.forget_timer, request_now_ns(request) + FORGET_SOON_NS);
 }

@@ -1,6 +1,7 @@
 /* The steps from CALL_SETTLE on. The outcome is decided, and no answer is complete before it is stored. */
 #include "route/serve/model/tests/steps_test.h"
 #include "route/serve/model/shard.h"
+#include "route/serve/request/held.h"
 
 SPEC(settle_tells_the_cost)
 {
@@ -58,11 +59,30 @@ SPEC(a_stream_that_breaks_pays_the_same_without_its_body)
 	assert_int_equal(tokens[1], tokens[0]);
 }
 
+SPEC(a_stream_in_a_crowd_frees_its_body_at_once_and_pays_the_same)
+{
+	uint64_t tokens[2];
+
+	for (uint64_t crowded = 0; crowded < 2; crowded++) {
+		chat("free", CHAT_WITH("solo", WITH_TOOLS));
+		provider_streams(0, OPENING WORDS("Hello"));
+		metric_add(&calls.worker.metrics.in_flight, crowded * REQUESTS_WITH_ALLOWANCE);
+		assert_int_equal(has_body_after(11), !crowded);
+		assert_int_equal(current_call()->first_attempt.notes.prompt_estimate > 0, crowded);
+		metric_add(&calls.worker.metrics.in_flight, -(crowded * REQUESTS_WITH_ALLOWANCE));
+		client_close();
+		fixture_kind.end_waits();
+		tokens[crowded] = storage.receipt.prompt_tokens;
+	}
+	assert_true(tokens[0] > 0);
+	assert_int_equal(tokens[1], tokens[0]);
+}
+
 SPEC(a_prompt_that_the_provider_counted_first_is_not_estimated)
 {
 	chat("free", CHAT_WITH("claude", WITH_TOOLS));
 	provider_streams(0, CLAUDE_OPENING CLAUDE_WORDS("Hello"));
-	assert_false(has_body_after(1001));
+	assert_false(has_body_after(11));
 	assert_int_equal(current_call()->first_attempt.notes.prompt_estimate, 10);
 	provider_fails(0, HTTP_FAILURE_TRUNCATED, 0);
 	assert_answer(200, "upstream_error");
@@ -309,6 +329,7 @@ int ending_tests(void)
 		TEST(settle_tells_the_cost),
 		TEST(only_the_middle_of_a_stream_may_wait),
 		TEST(a_stream_that_breaks_pays_the_same_without_its_body),
+		TEST(a_stream_in_a_crowd_frees_its_body_at_once_and_pays_the_same),
 		TEST(a_prompt_that_the_provider_counted_first_is_not_estimated),
 		TEST(a_stream_without_its_body_still_knows_the_tools),
 		TEST(a_translated_stream_without_its_chat_still_repeats_the_request),
