@@ -8,7 +8,6 @@ import time
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
-from pathlib import Path
 
 import bodies
 import markdown
@@ -21,6 +20,7 @@ CALLS = 32  # two conversations of 16 turns
 # A stream has two sockets. Where the limit on open files is too low for 10,000, there are as many as fit.
 STREAMS = min(1000, (resource.getrlimit(resource.RLIMIT_NOFILE)[1] - SPARE_FILES) // (2 * FACTOR))
 HELD_S = 4
+OPEN_STREAMS = f"A second of {STREAMS:,} and of {STREAMS * FACTOR:,} open streams"
 
 # Runs a case at a size. Returns the work, the processor time in nanoseconds, and the largest work in hand at once.
 Case = Callable[[Field, int], tuple[float, int, float]]
@@ -52,7 +52,7 @@ def conversation(field: Field, times: int) -> tuple[float, int, float]:
 def open_streams(field: Field, times: int) -> tuple[float, int, float]:
     """The time is that of a second in which each stream gets an event."""
     count = STREAMS * times
-    load = streams.open_streams(field, OURS, count)
+    load = streams.open_streams(field, OURS, bodies.SLOW, count)
     before_ns = processor_all_ns(field.pids[OURS])
     time.sleep(HELD_S)
     used_ns = processor_all_ns(field.pids[OURS]) - before_ns
@@ -66,22 +66,17 @@ CASES: dict[str, Case] = {
     "The same, translated": partial(large_requests, bodies.MESSAGES, KEY),
     "The same, everything on": partial(large_requests, bodies.CHAT, EVERYTHING_KEY),
     "A conversation of 30 and of 300 turns, everything on": conversation,
-    f"A second of {STREAMS:,} and of {STREAMS * FACTOR:,} open streams": open_streams,
+    OPEN_STREAMS: open_streams,
 }
-
-
-def peak_kib(pid: int) -> int:
-    lines = Path(f"/proc/{pid}/status").read_text(encoding="ascii").splitlines()
-    return next(int(line.split()[1]) for line in lines if line.startswith("VmHWM:"))
 
 
 def measure_case(field: Field, case: Case, times: int) -> dict[str, float]:
     field.start([OURS], keys=FEATURE_KEYS)
     pid = field.pids[OURS][0]
-    Path(f"/proc/{pid}/clear_refs").write_text("5", encoding="ascii")  # forgets the peak of the start
+    streams.forget_peak(pid)
     idle_kib = rss_all_kib([pid])
     work, used_ns, held = case(field, times)
-    return {"work": work, "held": held, "ms": used_ns / 1e6, "mb": (peak_kib(pid) - idle_kib) * 1.024 / 1000}
+    return {"work": work, "held": held, "ms": used_ns / 1e6, "mb": (streams.peak_kib(pid) - idle_kib) * 1.024 / 1000}
 
 
 def measure(build: str, programs: Programs, directory: str) -> Report:
@@ -109,3 +104,6 @@ def print_table(report: Report) -> None:
     rows = ([title, *cells(a, b, "ms", "work"), *cells(a, b, "mb", "held")] for title, (a, b) in report.items())
     growth = "Its growth / the work's"
     markdown.print_table(["Case", "CPU time, ms", growth, "Added memory, MB", growth], rows)
+    most = report[OPEN_STREAMS][-1]
+    each = [markdown.figure(most[name] * 1000 / most["work"]) for name in ("mb", "ms")]
+    print(f"\nEach of {most['work']:,} open streams, with an event a second: {each[0]} kB, and {each[1]} µs a second")

@@ -1,10 +1,13 @@
 """Resident memory when idle, and of an open agent stream with TLS on both sides.
 
 A stream's figure is what a second batch of streams adds to the first, so that pools which any load fills drop out.
+A new stream's is the peak while the first batch opens, above the idle size, so it includes those pools.
+The first token comes after 100 ms, and until then a retry needs the request.
 """
 
 import time
 from collections.abc import Sequence
+from pathlib import Path
 
 import bodies
 import markdown
@@ -13,39 +16,59 @@ from programs import Programs, allow_files, rss_all_kib, say
 
 BATCH = 500
 OPENED_A_SECOND = 500
-PATIENCE_S = 120
+PATIENCE_S = 20  # without a change in the number of open streams
 
 Report = dict[str, dict[str, float]]
 
 
+def forget_peak(pid: int) -> None:
+    Path(f"/proc/{pid}/clear_refs").write_text("5", encoding="ascii")
+
+
+def peak_kib(pid: int) -> int:
+    lines = Path(f"/proc/{pid}/status").read_text(encoding="ascii").splitlines()
+    return next(int(line.split()[1]) for line in lines if line.startswith("VmHWM:"))
+
+
 def wait_until_open(field: Field, count: int) -> None:
-    end = time.monotonic() + PATIENCE_S
+    last, end = -1, 0.0
     while (active := field.secure_mock_stats()["active"]) != count:
-        if time.monotonic() > end:
-            raise SystemExit(f"bench: {active} streams are open, and {count} were expected")
+        if active != last:
+            last, end = active, time.monotonic() + PATIENCE_S
+        elif time.monotonic() > end:
+            raise SystemExit(f"bench: {active} streams are open, and {count} were expected. Is the machine busy?")
         time.sleep(0.1)
 
 
-def open_streams(field: Field, target: str, count: int) -> Load:
-    """Returns once each has had its first token. They get an event a second until the load is stopped."""
+def open_streams(field: Field, target: str, agent: bodies.Agent, count: int) -> Load:
+    """Returns once each has had its first token. They go on until the load is stopped."""
     active = field.secure_mock_stats()["active"]
-    load = field.start_agents(target, bodies.SLOW, count, ["--requests", str(count), "--rate", str(OPENED_A_SECOND)])
+    load = field.start_agents(target, agent, count, ["--requests", str(count), "--rate", str(OPENED_A_SECOND)])
     wait_until_open(field, active + count)
     time.sleep(1.2)
     wait_until_open(field, active + count)
     return load
 
 
-def stream_kb(field: Field, target: str) -> float:
+def sizes(field: Field, target: str) -> dict[str, float]:
     say(f"memory of open streams: {target}")
-    loads, sizes_kib = [], []
+    pids = field.pids[target]
+    for pid in pids:
+        forget_peak(pid)
+    idle_kib = rss_all_kib(pids)
+    loads, sizes_kib, peaks_kib = [], [], []
     for _ in range(2):
-        loads.append(open_streams(field, target, BATCH))
-        sizes_kib.append(rss_all_kib(field.pids[target]))
+        loads.append(open_streams(field, target, bodies.BRISK, BATCH))
+        sizes_kib.append(rss_all_kib(pids))
+        peaks_kib.append(sum(map(peak_kib, pids)))
     for load in loads:
         load.stop()
     wait_until_open(field, 0)
-    return (sizes_kib[1] - sizes_kib[0]) * 1.024 / BATCH
+    return {
+        "idle_mb": idle_kib * 1.024 / 1000,
+        "stream_kb": (sizes_kib[1] - sizes_kib[0]) * 1.024 / BATCH,
+        "new_stream_kb": (peaks_kib[0] - idle_kib) * 1.024 / BATCH,
+    }
 
 
 def measure(build: str, programs: Programs, directory: str, targets: Sequence[str], before: str) -> Report:
@@ -53,8 +76,7 @@ def measure(build: str, programs: Programs, directory: str, targets: Sequence[st
     field = Field(build, programs, f"{directory}/streams")
     field.start(targets, before=before)
     time.sleep(1)
-    idle = {target: rss_all_kib(field.pids[target]) * 1.024 / 1000 for target in targets}
-    return {target: {"idle_mb": idle[target], "stream_kb": stream_kb(field, target)} for target in targets}
+    return {target: sizes(field, target) for target in targets}
 
 
 def failed(_report: Report) -> bool:
@@ -62,7 +84,11 @@ def failed(_report: Report) -> bool:
 
 
 def print_table(report: Report) -> None:
-    rows = {"An open agent stream, with TLS, kB": "stream_kb", "When idle, MB": "idle_mb"}
+    rows = {
+        "An open agent stream, with TLS, kB": "stream_kb",
+        f"Each of the first {BATCH} at their peak, with the pools that they fill, kB": "new_stream_kb",
+        "When idle, MB": "idle_mb",
+    }
     markdown.print_table(
         ["Resident memory", *report],
         ([title, *(markdown.figure(row[name]) for row in report.values())] for title, name in rows.items()),
