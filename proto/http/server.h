@@ -35,6 +35,7 @@ struct http_request {
 	bool metered;            /* likewise, for a service that only counts the bytes */
 	bool passing;            /* set in on_body: from its return on, it gets pieces and nothing is gathered */
 	bool dropping;           /* the service will refuse it: the rest of the body is received, and not kept */
+	bool on_hold;            /* it is kept all the same, since the service may still clear `dropping` */
 	/*
 	 * Set in on_head by a service that passes the body on as it comes. body_max_bytes may then be raised, and the
 	 * body goes on passing after the answer has begun.
@@ -158,6 +159,14 @@ void http_end(struct http_request *request);
 
 /* Breaks the answer off: closes without the end of the body, so that no client takes it for whole. */
 void http_break(struct http_request *request);
+
+/* What the service remembers of a connection between its requests. It begins zeroed. */
+struct http_sender {
+	uint64_t wary_until_ns; /* after a request that ends before this, the next is read a buffer at a time */
+	uint32_t caller;
+	bool shared; /* it has had several callers */
+};
+struct http_sender *http_sender_of(struct http_request *request); /* NULL: the request has no connection */
 
 bool http_answered(const struct http_request *request); /* begin or respond was called */
 

@@ -107,18 +107,6 @@ struct http_sender *http_sender_of(struct http_request *request)
 	return c ? &c->sender : NULL;
 }
 
-void http_hold_body(struct http_request *request)
-{
-	exchange_of(request)->on_hold = true;
-	http_pause_body(request);
-}
-
-void http_release_body(struct http_request *request)
-{
-	exchange_of(request)->on_hold = false;
-	http_resume_body(request);
-}
-
 void http_restart_body_timeout(struct http_request *request)
 {
 	struct connection *c = exchange_of(request)->connection;

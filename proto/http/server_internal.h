@@ -14,7 +14,6 @@
 
 #include "proto/http/parser.h"
 #include "proto/http/server.h"
-#include "proto/http/server_hold.h"
 #include "proto/http/server_output.h"
 #include "proto/http/server_peers.h"
 #include "proto/http/server_upgrade.h"
@@ -72,7 +71,6 @@ struct http_exchange {
 	bool keep_alive;
 	bool continued; /* 100 Continue was sent, or is not wanted any more */
 	bool held_back; /* http_write() said false: on_drained is due */
-	bool on_hold;   /* see http_hold_body() */
 	bool unhurried; /* `hook` waits in server->batch */
 	bool upgraded;  /* in PHASE_SERVING: what comes goes to the service, and is not held */
 	struct output output;

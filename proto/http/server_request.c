@@ -65,11 +65,11 @@ static inline struct http_exchange *take(struct http_server *server, struct conn
 	x->held_count = 0;
 	x->framing = FRAMING_NONE;
 	x->in_hand = x->introduced = x->answered = x->ended = x->broken = x->continued = x->held_back = false;
-	x->keep_alive = x->unhurried = x->upgraded = x->on_hold = false;
+	x->keep_alive = x->unhurried = x->upgraded = false;
 	output_init(&x->output);
 	x->request.body = slice_of(NULL, 0);
 	x->request.gone = x->request.watched = x->request.metered = x->request.passing = x->request.dropping = false;
-	x->request.proxied = false;
+	x->request.proxied = x->request.on_hold = false;
 	x->request.user = NULL;
 	x->request.holding = NULL;
 	x->request.body_max_bytes = server->options.limits.max_body_bytes;
@@ -259,7 +259,7 @@ static bool is_refused(const struct http_exchange *x)
 
 static void take_body(struct http_exchange *x, struct slice piece)
 {
-	if (is_refused(x) || (x->request.dropping && !x->on_hold))
+	if (is_refused(x) || (x->request.dropping && !x->request.on_hold))
 		return; /* refused: nobody will read it */
 	if (x->buffer) {
 		x->request.body = piece;
@@ -337,7 +337,7 @@ static void on_whole(struct connection *c)
 		c->deadline_ns = 0;
 	if (is_refused(x))
 		return;
-	if (x->body) {
+	if (x->body && !x->request.dropping) {
 		memset(x->body + x->body_bytes, 0, BUFFER_PADDING_BYTES);
 		x->request.body = slice_of(x->body, x->body_bytes);
 	} else if (!x->request.body.data) {

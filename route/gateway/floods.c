@@ -1,8 +1,6 @@
 /* See floods.h. */
 #include "route/gateway/floods.h"
 
-#include "proto/http/server_hold.h"
-#include "route/serve/call/intake.h"
 #include "route/serve/call/shared.h"
 
 #define XXH_INLINE_ALL
@@ -17,12 +15,6 @@ enum {
 	HELD_MAX = 2048,
 	HELD_ONE_IN = 4,                    /* of the connections that are allowed, so that held ones lock nobody out */
 	RELEASED_BYTES_A_TICK = 512 * 1024, /* the shard's delay shows their work only afterwards */
-};
-
-/* It lies in the request's arena, and has a hold on the request. */
-struct held_call {
-	struct list link;
-	struct request *request;
 };
 
 static bool awaits_body(const struct request *request)
@@ -44,7 +36,8 @@ static bool release(struct request *request, uint64_t *released_bytes)
 	if (sender)
 		sender->wary_until_ns = request_now_ns(request) + RETRY_AFTER_NS;
 	*released_bytes += http->head.content_length;
-	http_release_body(http);
+	http->on_hold = false;
+	http_resume_body(http);
 	return true;
 }
 
@@ -54,7 +47,7 @@ static void release_oldest(struct timer *timer)
 	uint64_t released_bytes = 0;
 
 	for (; floods->held_count; floods->held_count--) {
-		struct request *request = container_of(floods->held.next, struct held_call, link)->request;
+		struct request *request = container_of(floods->held.next, struct request, flood_link);
 
 		if (released_bytes >= RELEASED_BYTES_A_TICK ||
 			(awaits_body(request) && !release(request, &released_bytes))) {
@@ -78,17 +71,13 @@ static bool has_room(const struct floods *floods, const struct request *request)
 
 static void hold(struct floods *floods, struct request *request)
 {
-	struct held_call *held = has_room(floods, request) ? arena_alloc(&request->arena, sizeof(*held)) : NULL;
-
-	if (!held)
-		return;
-	held->request = request;
 	request_hold(request);
-	list_append(&floods->held, &held->link);
+	list_append(&floods->held, &request->flood_link);
 	if (floods->held_count++ == 0)
 		timer_arm(request_timers(request), &floods->timer, request_now_ns(request) + 1);
 	floods->holds++;
-	http_hold_body(request->http);
+	request->http->on_hold = true;
+	http_pause_body(request->http);
 }
 
 /* A body that passes on as it comes would start its call with its first piece. */
@@ -115,7 +104,7 @@ void floods_watch(struct floods *floods, struct request *request)
 	is_early = request_now_ns(request) < sender->wary_until_ns;
 	if (is_early || request->http->dropping)
 		sender->wary_until_ns = request_now_ns(request) + RETRY_AFTER_NS;
-	if (is_early && request->http->dropping)
+	if (is_early && request->http->dropping && has_room(floods, request))
 		hold(floods, request);
 }
 

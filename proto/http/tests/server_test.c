@@ -297,8 +297,8 @@ static void test_held_body_waits_without_a_deadline_and_is_whole(void **state)
 	say(wire, "POST /hold HTTP/1.1\r\nHost: h\r\nContent-Length: 4\r\n\r\nab");
 	pass(2 * options_of_test().body_timeout_ns / NS_PER_S);
 	assert_true(wire->stream->paused);
-	w.held->dropping = false;
-	http_release_body(w.held);
+	w.held->dropping = w.held->on_hold = false;
+	http_resume_body(w.held);
 	assert_false(wire->stream->paused);
 	say(wire, "cd");
 	assert_non_null(strstr(wire->sent, "\r\n\r\nabcd"));

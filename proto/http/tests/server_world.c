@@ -135,9 +135,10 @@ static void on_head(void *context, struct http_request *request)
 	if (path_is(request, "/small"))
 		request->body_max_bytes = 4;
 	request->watched = path_is(request, "/watch");
-	request->dropping = path_is(request, "/drop") || path_is(request, "/hold");
-	if (path_is(request, "/hold"))
-		http_hold_body(w.held = request);
+	request->on_hold = path_is(request, "/hold");
+	request->dropping = path_is(request, "/drop") || request->on_hold;
+	if (request->on_hold)
+		http_pause_body(w.held = request);
 }
 
 /* What there is so far, in brackets, then pieces. */

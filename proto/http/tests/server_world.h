@@ -11,7 +11,7 @@
 #ifndef PROTO_TESTS_SERVER_WORLD_H
 #define PROTO_TESTS_SERVER_WORLD_H
 
-#include "proto/http/server_hold.h"
+#include "proto/http/server.h"
 
 #include "core/clock.h"
 #include "tls/secure.h"

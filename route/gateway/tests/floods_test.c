@@ -1,9 +1,7 @@
 /* Which requests of a flood are held, and how they leave. The test plays the server and the shard's capacity. */
 #include "route/gateway/floods.h"
 
-#include "proto/http/server_hold.h"
-#include "route/serve/call/intake.h"
-#include "route/serve/call/shard.h"
+#include "route/serve/call/shared.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -45,12 +43,12 @@ struct http_sender *http_sender_of(struct http_request *request)
 	return &container_of(request, struct client, http)->sender;
 }
 
-void http_hold_body(struct http_request *request)
+void http_pause_body(struct http_request *request)
 {
 	container_of(request, struct client, http)->held = true;
 }
 
-void http_release_body(struct http_request *request)
+void http_resume_body(struct http_request *request)
 {
 	container_of(request, struct client, http)->held = false;
 }
@@ -58,7 +56,6 @@ void http_release_body(struct http_request *request)
 void request_release(struct request *request)
 {
 	request->holds--;
-	arena_fini(&request->arena);
 }
 
 static void pass_ms(unsigned ms)
@@ -77,7 +74,6 @@ static int set_up(void **state)
 	w.calls.worker = (struct worker){.shard = &w.shard, .services = &w.services};
 	w.calls.overload.shedding = true;
 	timers_init(&w.shard.timers, w.shard.now_ns);
-	arena_pool_init(&w.shard.arenas, 0);
 	floods_init(&w.floods);
 	return 0;
 }
@@ -89,7 +85,6 @@ static int tear_down(void **state)
 	for (unsigned i = 0; i < CLIENTS; i++)
 		assert_int_equal(w.clients[i].request.holds, 0);
 	assert_false(timer_armed(&w.floods.timer));
-	arena_pool_fini(&w.shard.arenas);
 	return 0;
 }
 
@@ -104,9 +99,9 @@ static bool send_head(struct client *c, const struct key_settings *key, uint64_t
 		.key = key,
 		.handler = &c->call,
 		.received_ns = w.shard.now_ns};
-	arena_init(&c->request.arena, &w.shard.arenas, ARENA_BLOCK_BYTES * 2);
 	c->http.dropping = !call_finds_capacity(&c->call);
 	floods_watch(&w.floods, &c->request);
+	assert_int_equal(c->http.on_hold, c->held);
 	return c->held;
 }
 

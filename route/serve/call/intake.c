@@ -1,10 +1,9 @@
 /* The steps that take a call in: its head and its body. */
-#include "route/serve/call/intake.h"
+#include "route/serve/call/shared.h"
 
 #include "core/clock.h"
 #include "core/log.h"
 #include "route/serve/call/revocation.h"
-#include "route/serve/call/shared.h"
 #include "route/serve/request/held.h"
 
 #include <assert.h>

@@ -202,4 +202,9 @@ struct receipt_error receipt_error_of(struct call *call); /* for a call whose st
 void call_done(struct call *call, struct log_field fields[static REQUEST_LOG_FIELDS_MAX], unsigned count);
 void call_request_done(struct request *request); /* the same for a kind that logs no fields of its own */
 
+/* ---- intake.c ---- */
+
+/* Asks overload.h about a call that has its key. Each question counts as a call that has arrived. */
+bool call_finds_capacity(struct call *call);
+
 #endif
