@@ -72,7 +72,9 @@ struct request {
 	struct {
 		const struct admin_token_settings *token; /* NULL: the master key */
 		const struct bounds *bounds;              /* NULL: the token has none */
-	} admin;                                          /* of an admin route */
+		const char *source;              /* for X-Gateway-Source; NULL: the response has no such header */
+		struct history_request *history; /* route/serve/local/history.c; NULL: it has asked no table */
+	} admin;                                 /* of an admin route; the last two also of a holder's query */
 	struct {
 		const char *personal_key_id; /* which stands in for the person's token; NULL: none */
 		bool waits, has_waited;      /* see request_identify() */
@@ -80,9 +82,7 @@ struct request {
 	} identifying;
 	/* Its answer. */
 	unsigned status;
-	struct slice cause;              /* the code of its error, for the log; NULL data: none */
-	const char *source;              /* for X-Gateway-Source; NULL: the response has no such header */
-	struct history_request *history; /* route/serve/local/history.c; NULL: it has asked no table */
+	struct slice cause; /* the code of its error, for the log; NULL data: none */
 	bool head_sent;
 	bool gone; /* nothing more can be sent to the client */
 };

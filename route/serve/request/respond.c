@@ -18,8 +18,8 @@ void response_init(struct response *response, struct request *request, unsigned 
 	header_add(&response->headers, SLICE("x-request-id: "), request_id(request));
 	if (request->dialect->id_header.data)
 		header_add(&response->headers, request->dialect->id_header, request_id(request));
-	if (request->source)
-		header_add(&response->headers, SLICE("X-Gateway-Source: "), slice_of_string(request->source));
+	if (request->admin.source)
+		header_add(&response->headers, SLICE("X-Gateway-Source: "), slice_of_string(request->admin.source));
 	if (request->dialect == &dialect_mcp_page)
 		text_literal(
 			&response->headers, "Access-Control-Allow-Origin: *\r\nAccess-Control-Expose-Headers: *\r\n");
