@@ -47,7 +47,7 @@ static void release_oldest(struct timer *timer)
 	uint64_t released_bytes = 0;
 
 	for (; floods->held_count; floods->held_count--) {
-		struct request *request = container_of(floods->held.next, struct request, flood_link);
+		struct request *request = container_of(floods->held.next, struct call, body.hold_link)->request;
 
 		if (released_bytes >= RELEASED_BYTES_A_TICK ||
 			(awaits_body(request) && !release(request, &released_bytes))) {
@@ -71,8 +71,10 @@ static bool has_room(const struct floods *floods, const struct request *request)
 
 static void hold(struct floods *floods, struct request *request)
 {
+	struct call *call = request->handler;
+
 	request_hold(request);
-	list_append(&floods->held, &request->flood_link);
+	list_append(&floods->held, &call->body.hold_link);
 	if (floods->held_count++ == 0)
 		timer_arm(request_timers(request), &floods->timer, request_now_ns(request) + 1);
 	floods->holds++;

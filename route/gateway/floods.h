@@ -12,7 +12,7 @@
 #include "route/serve/request/request.h"
 
 struct floods {
-	struct list held;   /* requests, oldest first, with a hold on each */
+	struct list held;   /* calls, oldest first, with a hold on each request */
 	struct timer timer; /* armed while any is held */
 	uint32_t held_count;
 	uint64_t holds; /* since the start */

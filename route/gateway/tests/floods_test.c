@@ -187,7 +187,8 @@ static void a_request_that_has_ended_takes_no_capacity(void **state)
 	assert_true(flood(&w.clients[0]) && flood(&w.clients[1]) && flood(&w.clients[2]));
 	w.clients[0].request.gone = true;
 	w.clients[0].request.http = NULL;
-	w.clients[1].call.step = CALL_DONE;
+	w.clients[1].call =
+		(struct call){.request = &w.clients[1].request, .step = CALL_DONE, .body = w.clients[1].call.body};
 	w.capacity = 1;
 	pass_ms(2);
 	assert_false(w.clients[2].held || w.clients[2].http.dropping);

@@ -42,7 +42,6 @@ struct request {
 	struct holding held;             /* held.h */
 	struct request_offload *offload; /* NULL: no large work or memory so far */
 	struct postponed *postponed;     /* NULL: it does not wait for its turn; see postpone.h */
-	struct list flood_link;          /* route/gateway/floods.h, while its body is on hold */
 	unsigned holds;
 	bool offloaded; /* another thread has it: see offload.h */
 	bool internal;  /* `http` is not the server's */
