@@ -51,6 +51,8 @@ static void release_oldest(struct timer *timer)
 
 		if (released_bytes >= RELEASED_BYTES_A_TICK ||
 			(awaits_body(request) && !release(request, &released_bytes))) {
+			/* The overload is not over, however few of the new calls are refused. */
+			call_shard_of(request->worker)->overload.contrary_periods = 0;
 			timer_arm(request_timers(request), timer, request_now_ns(request) + 1);
 			return;
 		}
@@ -95,7 +97,7 @@ void floods_watch(struct floods *floods, struct request *request)
 {
 	struct http_sender *sender = http_sender_of(request->http);
 	uint32_t caller = (uint32_t)XXH3_64bits(request->key->id, strlen(request->key->id));
-	bool is_early;
+	bool is_early = sender && request_now_ns(request) < sender->wary_until_ns;
 
 	if (!sender)
 		return;
@@ -103,7 +105,6 @@ void floods_watch(struct floods *floods, struct request *request)
 	sender->caller = caller;
 	if (!call_shard_of(request->worker)->overload.shedding || sender->shared || !can_be_held(request))
 		return;
-	is_early = request_now_ns(request) < sender->wary_until_ns;
 	if (is_early || request->http->dropping)
 		sender->wary_until_ns = request_now_ns(request) + RETRY_AFTER_NS;
 	if (is_early && request->http->dropping && has_room(floods, request))

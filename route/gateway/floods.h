@@ -18,9 +18,7 @@ struct floods {
 	uint64_t holds; /* since the start */
 };
 
-void floods_init(struct floods *floods); /* takes zeroed memory */
-
-/* For each call whose head has been accepted. */
-void floods_watch(struct floods *floods, struct request *request);
+void floods_init(struct floods *floods);                           /* takes zeroed memory */
+void floods_watch(struct floods *floods, struct request *request); /* for each call whose head has been accepted */
 
 #endif

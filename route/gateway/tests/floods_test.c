@@ -181,6 +181,15 @@ static void a_flood_has_one_body_of_a_connection_read_in_five_seconds(void **sta
 	assert_int_equal(bodies, 3 * CLIENTS); /* the first refusal, and those after 5 and 10 s */
 }
 
+static void the_overload_lasts_while_a_request_is_held(void **state)
+{
+	(void)state;
+	assert_true(flood(w.clients));
+	w.calls.overload.contrary_periods = 3;
+	pass_ms(2);
+	assert_int_equal(w.calls.overload.contrary_periods, 0);
+}
+
 static void a_request_that_has_ended_takes_no_capacity(void **state)
 {
 	(void)state;
@@ -214,6 +223,7 @@ int main(void)
 		TEST(a_connection_that_keys_share_is_never_held),
 		TEST(held_requests_are_served_in_order_as_capacity_comes),
 		TEST(a_flood_has_one_body_of_a_connection_read_in_five_seconds),
+		TEST(the_overload_lasts_while_a_request_is_held),
 		TEST(a_request_that_has_ended_takes_no_capacity),
 		TEST(held_connections_leave_an_address_room_for_others),
 	};
