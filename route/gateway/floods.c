@@ -63,25 +63,20 @@ static void release_oldest(struct timer *timer)
 
 static bool has_room(const struct floods *floods, const struct request *request)
 {
-	const struct settings *settings = request->settings;
-	const struct worker *worker = request->worker;
-
-	return floods->held_count < (uint32_t)HELD_MAX >> worker->shard->memory_shift &&
-	       floods->held_count * HELD_ONE_IN * worker->services->shard_count <
-		       MIN(settings->http.max_connections, settings->http.max_connections_per_ip);
+	return floods->held_count < (uint32_t)HELD_MAX >> request->worker->shard->memory_shift &&
+	       floods->held_count * HELD_ONE_IN * request->worker->services->shard_count <
+		       MIN(request->settings->http.max_connections, request->settings->http.max_connections_per_ip);
 }
 
-static void hold(struct floods *floods, struct request *request)
+static void hold(struct floods *floods, struct call *call)
 {
-	struct call *call = request->handler;
-
-	request_hold(request);
+	request_hold(call->request);
 	list_append(&floods->held, &call->body.hold_link);
 	if (floods->held_count++ == 0)
-		timer_arm(request_timers(request), &floods->timer, request_now_ns(request) + 1);
+		timer_arm(request_timers(call->request), &floods->timer, request_now_ns(call->request) + 1);
 	floods->holds++;
-	request->http->on_hold = true;
-	http_pause_body(request->http);
+	call->request->http->on_hold = true;
+	http_pause_body(call->request->http);
 }
 
 /* A body that passes on as it comes would start its call with its first piece. */
@@ -95,6 +90,7 @@ static bool can_be_held(const struct request *request)
 
 void floods_watch(struct floods *floods, struct request *request)
 {
+	const struct overload *overload = &call_shard_of(request->worker)->overload;
 	struct http_sender *sender = http_sender_of(request->http);
 	uint32_t caller = (uint32_t)XXH3_64bits(request->key->id, strlen(request->key->id));
 	bool is_early = sender && request_now_ns(request) < sender->wary_until_ns;
@@ -103,12 +99,12 @@ void floods_watch(struct floods *floods, struct request *request)
 		return;
 	sender->shared |= sender->caller && sender->caller != caller;
 	sender->caller = caller;
-	if (!call_shard_of(request->worker)->overload.shedding || sender->shared || !can_be_held(request))
+	if (!overload->shedding || overload->was_modest || sender->shared || !can_be_held(request))
 		return;
 	if (is_early || request->http->dropping)
 		sender->wary_until_ns = request_now_ns(request) + RETRY_AFTER_NS;
 	if (is_early && request->http->dropping && has_room(floods, request))
-		hold(floods, request);
+		hold(floods, request->handler);
 }
 
 void floods_init(struct floods *floods)

@@ -138,6 +138,13 @@ static void a_small_or_admitted_request_is_not_held(void **state)
 	assert_true(send_head(w.clients, &flooding, BODY_BYTES));
 }
 
+static void a_modest_key_is_never_held(void **state)
+{
+	(void)state;
+	w.calls.overload.was_modest = true;
+	assert_false(flood(w.clients));
+}
+
 static void a_connection_that_keys_share_is_never_held(void **state)
 {
 	(void)state;
@@ -220,6 +227,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(a_client_that_waits_for_retry_after_is_never_held),
 		TEST(a_small_or_admitted_request_is_not_held),
+		TEST(a_modest_key_is_never_held),
 		TEST(a_connection_that_keys_share_is_never_held),
 		TEST(held_requests_are_served_in_order_as_capacity_comes),
 		TEST(a_flood_has_one_body_of_a_connection_read_in_five_seconds),

@@ -39,6 +39,7 @@ bool call_finds_capacity(struct call *call)
 				     ? call->shard->offloaded
 				     : 0,
 		.key_id = request->key->id,
+		.held = request->http->on_hold,
 		.body_bytes = MIN(body_bytes, request->http->body_max_bytes)};
 	struct overload *overload = &call->shard->overload;
 	bool was_shedding = overload->shedding;

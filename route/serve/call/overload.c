@@ -23,6 +23,7 @@ enum {
 	MODEST_TIMES = 4,    /* of the late delay: refusing modest keys helps little while others flood */
 	LATE_ONE_IN = 4,     /* so many late calls make a period overloaded */
 	REFUSED_ONE_IN = 10, /* fewer refusals than this make it calm */
+	HELD_TIMES = 8,      /* so a key whose connections are held stays heavy */
 	DEMAND_BYTES = 16384 /* a body counts as one more call for each of these */
 };
 
@@ -43,7 +44,7 @@ static bool add_demand(struct key_demand *demand, const struct overload_arrival 
 	uint64_t hash = XXH3_64bits(arrival->key_id, strlen(arrival->key_id));
 	uint32_t *first = &demand->slots[0][hash % OVERLOAD_SLOTS];
 	uint32_t *second = &demand->slots[1][(hash >> 32) % OVERLOAD_SLOTS];
-	uint32_t amount = 1 + (uint32_t)(arrival->body_bytes / DEMAND_BYTES);
+	uint32_t amount = (1 + (uint32_t)(arrival->body_bytes / DEMAND_BYTES)) * (arrival->held ? HELD_TIMES : 1);
 
 	demand->key_count += *first == 0;
 	*first += amount;
@@ -81,7 +82,7 @@ bool overload_admits(struct overload *overload, const struct overload_arrival *a
 {
 	uint64_t delay_ns = MAX(arrival->queue_ns, arrival->offloaded * OFFLOADED_JOB_NS);
 	uint64_t prompt_ns = MAX(PROMPT_MIN_NS, late_ns / PROMPT_SHARE);
-	bool modest, admitted;
+	bool admitted;
 
 	if (arrival->now_ns >= overload->period_end_ns)
 		end_period(overload, arrival->now_ns);
@@ -93,8 +94,8 @@ bool overload_admits(struct overload *overload, const struct overload_arrival *a
 		overload->troubled += delay_ns > late_ns;
 		return true;
 	}
-	modest = add_demand(&overload->demand, arrival) || arrival->overtakes;
-	admitted = delay_ns <= (modest ? MODEST_TIMES * late_ns : prompt_ns);
+	overload->was_modest = add_demand(&overload->demand, arrival) || arrival->overtakes;
+	admitted = delay_ns <= (overload->was_modest ? MODEST_TIMES * late_ns : prompt_ns);
 	overload->troubled += !admitted;
 	return admitted;
 }

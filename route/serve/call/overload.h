@@ -29,8 +29,8 @@ struct overload {
 	uint64_t lulls_ns;         /* of this period: the long gaps between calls */
 	uint32_t calls, troubled;  /* of this period; a troubled call was late or, while shedding, refused */
 	uint32_t contrary_periods; /* in a row, that speak for the other state */
-	bool shedding;
-	struct key_demand demand; /* only while shedding */
+	bool shedding, was_modest; /* the second: of the key of the last call */
+	struct key_demand demand;  /* only while shedding */
 };
 
 struct overload_arrival {
@@ -40,6 +40,7 @@ struct overload_arrival {
 	bool overtakes;     /* work of others is postponed, and none of its own key's */
 	const char *key_id;
 	size_t body_bytes;
+	bool held; /* its connection is not read, and would else have sent many calls */
 };
 
 /* Counts the call. One whose delay is above `late_ns` is late. */

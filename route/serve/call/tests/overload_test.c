@@ -202,6 +202,22 @@ static void a_key_that_overtakes_postponed_work_is_modest(void **state)
 	assert_false(overload_admits(&shard.overload, &arrival, LATE_NS));
 }
 
+/* Twenty keys ask for a call each, and the held flood for only ten. */
+static void a_held_key_stays_heavy_and_the_others_modest(void **state)
+{
+	char id[16];
+	struct overload_arrival arrival = {.now_ns = NS_PER_S, .key_id = id};
+
+	(void)state;
+	shard.overload = (struct overload){.shedding = true, .period_end_ns = UINT64_MAX};
+	for (unsigned call = 0; call < 300; call++) {
+		arrival.held = call % 30 < 10;
+		snprintf(id, sizeof(id), "vk_%u", arrival.held ? 0 : call % 30);
+		overload_admits(&shard.overload, &arrival, LATE_NS);
+		assert_true(call < 60 || shard.overload.was_modest == !arrival.held);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -215,6 +231,7 @@ int main(void)
 		cmocka_unit_test_setup(bursts_that_leave_the_shard_idle_end_the_shedding, start),
 		cmocka_unit_test_setup(a_large_late_delay_ends_the_refusals_at_once, start),
 		cmocka_unit_test_setup(a_long_queue_of_offloaded_jobs_is_an_overload, start),
+		cmocka_unit_test_setup(a_held_key_stays_heavy_and_the_others_modest, start),
 		cmocka_unit_test_setup(a_key_that_overtakes_postponed_work_is_modest, start),
 	};
 
