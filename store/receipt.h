@@ -33,6 +33,7 @@ static inline int64_t receipt_total_nusd(const struct receipt *receipt)
 /* receipt_print() writes the JSON of docs/reference/receipts.md; other printers write less or more. */
 typedef void receipt_printer(const struct receipt *receipt, struct text *json);
 receipt_printer receipt_print;
+receipt_printer receipt_print_flat; /* for a table: `cost.total_usd` is the member `cost_total_usd` */
 
 /* Its member `error`: an object, or null. */
 void receipt_print_error(const struct receipt_error *error, struct text *json);

@@ -106,6 +106,7 @@ struct printer {
 	struct text *json;
 	struct slice open; /* the path of the innermost open object, such as "execution.tokens." */
 	bool has_fields;
+	bool flat; /* A path is one key, with underscores for its dots. */
 };
 
 static void close_objects_outside(struct printer *p, struct slice path)
@@ -130,9 +131,10 @@ static struct text *print_key(struct printer *p, struct slice path)
 	rest = slice_after(path, p->open.size);
 	while ((dot = memchr(rest.data, '.', rest.size))) {
 		text_add(p->json, slice_of(rest.data, (size_t)(dot - rest.data)));
-		text_literal(p->json, "\":{\"");
-		p->open = slice_of(path.data, (size_t)(dot + 1 - path.data));
-		rest = slice_after(path, p->open.size);
+		text_add(p->json, p->flat ? SLICE("_") : SLICE("\":{\""));
+		rest = slice_after(path, (size_t)(dot + 1 - path.data));
+		if (!p->flat)
+			p->open = slice_of(path.data, path.size - rest.size);
 	}
 	text_add(p->json, rest);
 	text_literal(p->json, "\":");
@@ -340,9 +342,9 @@ static void print_tags(struct printer *p, struct slice path, const struct receip
 /* Defines NAME_reference[] and print_NAME(). Two fields with one position do not compile. */
 #define DEFINE_OBJECT(name, type, FIELDS)                                                                              \
 	static const struct reference_row name##_reference[] = {FIELDS(DESCRIBE_FIELD, SKIP, DESCRIBE)};               \
-	static void print_##name(const type *r, struct text *json)                                                     \
+	static void print_##name(const type *r, struct text *json, bool flat)                                          \
 	{                                                                                                              \
-		struct printer p = {.json = json, .open = SLICE("")};                                                  \
+		struct printer p = {.json = json, .open = SLICE(""), .flat = flat};                                    \
 		text_char(json, '{');                                                                                  \
 		for (size_t position = 0; position < COUNT(name##_reference); position++) {                            \
 			switch (position) {                                                                            \
@@ -360,7 +362,7 @@ DEFINE_OBJECT(error_object, struct receipt_error, RECEIPT_ERROR_FIELDS)
 void receipt_print_error(const struct receipt_error *error, struct text *json)
 {
 	if (error->code.data)
-		print_error_object(error, json);
+		print_error_object(error, json, false);
 	else
 		text_literal(json, "null");
 }
@@ -380,7 +382,7 @@ static void print_candidates(struct printer *p, struct slice path, const struct 
 {
 	text_char(print_key(p, path), '[');
 	for (unsigned i = 0; i < r->candidate_count; i++)
-		print_candidate(&r->candidates[i], json_put(p->json, NULL));
+		print_candidate(&r->candidates[i], json_put(p->json, NULL), false);
 	text_char(p->json, ']');
 }
 
@@ -391,7 +393,7 @@ static void print_attempts(struct printer *p, struct slice path, const struct re
 {
 	text_char(print_key(p, path), '[');
 	for (unsigned i = 0; i < r->attempt_count; i++)
-		print_attempt(&r->attempts[i], json_put(p->json, NULL));
+		print_attempt(&r->attempts[i], json_put(p->json, NULL), false);
 	text_char(p->json, ']');
 }
 
@@ -402,7 +404,12 @@ const struct receipt_format receipt_fields = {
 
 void receipt_print(const struct receipt *receipt, struct text *json)
 {
-	print_receipt(receipt, json);
+	print_receipt(receipt, json, false);
+}
+
+void receipt_print_flat(const struct receipt *receipt, struct text *json)
+{
+	print_receipt(receipt, json, true);
 }
 
 /* `parent` is the array or the object that has the field, or NULL. */

@@ -495,9 +495,11 @@ static int answer_edges_page(struct store_query *query, struct rows *rows)
 	rows->count = rows->names_size = 0;
 	if (rc == 0)
 		rc = gather_edges(query, SLICE(""), SIZE_MAX, rows);
-	spend_export_fini(query->spend_export);
 	sort_page(query, rows);
-	return rc < 0 ? rc : print(query, rows, &total);
+	if (rc == 0)
+		rc = print(query, rows, &total);
+	spend_export_fini(query->spend_export);
+	return rc;
 }
 
 static int answer_page(struct kv *kv, struct store_query *query, struct rows *rows)

@@ -32,18 +32,23 @@ void user_names_note(struct user_names *names, struct kv *kv, struct kv_batch *b
 	*written = row_hash;
 }
 
+void user_name_print(struct slice name, bool csv, struct text *text)
+{
+	if (csv) {
+		text_char(text, ',');
+		csv_text(text, name);
+	} else if (name.data) {
+		json_put_text(text, "user_name", name);
+	}
+}
+
 void user_names_print(struct kv *kv, struct slice workspace, struct slice user, bool csv, struct text *text)
 {
 	char memory[COUNTER_KEY_BYTES_MAX];
 	struct kv_row row;
 	bool is_found = user.size && kv_get(kv, KV_META, key_of(memory, workspace, user), &row) == 0;
 
-	if (csv) {
-		text_char(text, ',');
-		csv_text(text, is_found ? row.value : SLICE_NONE);
-	} else if (is_found) {
-		json_put_text(text, "user_name", row.value);
-	}
+	user_name_print(is_found ? row.value : SLICE_NONE, csv, text);
 	if (is_found)
 		kv_row_fini(&row);
 }

@@ -23,5 +23,6 @@ void user_names_note(struct user_names *names, struct kv *kv, struct kv_batch *b
 /* Appends a comma, and a CSV cell or the member "user_name". Without a readable name, the cell is empty, and JSON gets
  * nothing. Any thread. */
 void user_names_print(struct kv *kv, struct slice workspace, struct slice user, bool csv, struct text *text);
+void user_name_print(struct slice name, bool csv, struct text *text); /* the same for a name that is at hand */
 
 #endif

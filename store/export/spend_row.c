@@ -3,6 +3,7 @@
 #include "core/clock.h"
 #include "core/json_write.h"
 #include "store/export/csv.h"
+#include "store/search/edges.h"
 #include "store/store_internal.h"
 #include "store/user_names.h"
 
@@ -101,6 +102,19 @@ static struct slice take_date(struct slice *name, struct text *time)
 	return slice_of(time->data, DATE_BYTES);
 }
 
+/* `name` is a workspace, a NUL and a user. */
+static void print_user_name(const struct store_query *query, struct slice name, struct text *text)
+{
+	struct slice known = edges_user_name(query->spend_export ? query->spend_export->edges : NULL, name);
+	struct slice workspace = name.data ? slice_cut(&name, '\0') : name;
+	bool csv = query->format == STORE_FORMAT_CSV;
+
+	if (known.data)
+		user_name_print(known, csv, text);
+	else
+		user_names_print(query->store->kv, workspace, name, csv, text);
+}
+
 void spend_print_row(
 	const struct store_query *query, struct slice name, const struct counter *counter, struct text *text)
 {
@@ -123,6 +137,6 @@ void spend_print_row(
 	if (csv && spend_has_key(query->dimension))
 		csv_add_name(text, query->namer, parts.data ? slice_cut(&parts, '\0') : parts);
 	if (query->dimension == COUNTER_USER)
-		user_names_print(query->store->kv, parts.data ? slice_cut(&parts, '\0') : parts, name, csv, text);
+		print_user_name(query, parts, text);
 	text_string(text, csv ? "" : "}");
 }

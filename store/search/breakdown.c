@@ -1,5 +1,5 @@
 /* Sums of receipts by one dimension or two. A receipt is in the group of each of its tags, and once in the total. */
-#include "store/search/groups.h"
+#include "store/search/breakdown.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -8,15 +8,10 @@
 #include "core/json_write.h"
 #include "store/export/csv.h"
 #include "store/export/spend_row.h"
+#include "store/search/groups.h"
 #include "store/user_names.h"
 
 enum { ROW_BYTES = 24 * DIMENSION_VALUE_BYTES };
-
-struct group {
-	struct counter sum;
-	struct slice name;  /* both names with a NUL between; set for printing */
-	uint32_t workspace; /* of its first receipt, among `workspaces`; only in sums by user */
-};
 
 struct breakdown {
 	struct groups groups;
@@ -90,12 +85,12 @@ static int note_workspaces(struct breakdown *breakdown, size_t rows)
 		uint32_t group = breakdown->groups.numbers[row];
 		int number;
 
-		if (!group || breakdown->sums[group - 1].workspace || column->values[row] > column->name_count)
+		if (!group || breakdown->sums[group - 1].label || column->values[row] > column->name_count)
 			continue;
 		number = names_add(&breakdown->workspaces, column->names[column->values[row]]);
 		if (number < 0)
 			return number;
-		breakdown->sums[group - 1].workspace = (uint32_t)number;
+		breakdown->sums[group - 1].label = (uint32_t)number;
 	}
 	return 0;
 }
@@ -183,49 +178,57 @@ static void print_json_group(const struct store_query *query, const struct group
 	spend_print_figures(&group->sum, false, json);
 }
 
-static void print_group(const struct search *search, const struct group *group, struct text *text)
+static void print_group(
+	const struct store_query *query, const struct group_sums *sums, const struct group *group, struct text *text)
 {
-	const struct breakdown *breakdown = search->state;
-	const struct store_query *query = search->query;
 	struct slice second = group->name, first = slice_cut(&second, '\0');
 	bool csv = query->format == STORE_FORMAT_CSV;
 
 	(csv ? print_csv_group : print_json_group)(query, group, text);
-	if (has_dimension(query, DIMENSION_USER))
-		user_names_print(search->kv, names_at(&breakdown->workspaces, group->workspace),
+	if (has_dimension(query, DIMENSION_USER) && sums->kv)
+		user_names_print(sums->kv, names_at(sums->labels, group->label),
 			query->by == DIMENSION_USER ? first : second, csv, text);
+	else if (has_dimension(query, DIMENSION_USER))
+		user_name_print(names_at(sums->labels, group->label), csv, text);
 	text_string(text, csv ? "\r\n" : "}");
 }
 
-static int print(struct search *search)
+int breakdown_print(const struct group_sums *sums, struct store_query *query)
 {
-	struct breakdown *breakdown = search->state;
-	struct store_query *query = search->query;
-	uint32_t count = breakdown->groups.names.count;
+	uint32_t count = sums->names->count;
 	bool csv = query->format == STORE_FORMAT_CSV;
 	char memory[ROW_BYTES];
 	struct text text = text_over(memory, sizeof(memory));
 	int rc;
 
 	for (uint32_t i = 0; i < count; i++)
-		breakdown->sums[i].name = names_at(&breakdown->groups.names, i + 1);
-	qsort(breakdown->sums, count, sizeof(*breakdown->sums), dearest_first);
+		sums->groups[i].name = names_at(sums->names, i + 1);
+	qsort(sums->groups, count, sizeof(*sums->groups), dearest_first);
 	(csv ? print_csv_head : groups_print_head)(query, &text);
 	for (rc = page_add(query, text_slice(&text)); rc == 0 && query->count < MIN(count, query->limit);
 		query->count++) {
 		text.size = 0;
-		print_group(search, &breakdown->sums[query->count], &text);
+		print_group(query, sums, &sums->groups[query->count], &text);
 		rc = page_add(query, text_slice(&text));
 	}
 	if (rc < 0 || csv)
 		return rc;
 	text.size = 0;
 	text_literal(&text, "],\"total\":{");
-	spend_print_figures(&breakdown->total, false, &text);
+	spend_print_figures(sums->total, false, &text);
 	text_char(&text, '}');
 	json_put_bool(&text, "has_more", count > query->limit);
 	text_char(&text, '}');
 	return page_add(query, text_slice(&text));
+}
+
+static int print(struct search *search)
+{
+	const struct breakdown *breakdown = search->state;
+	const struct group_sums sums = {
+		breakdown->sums, &breakdown->groups.names, &breakdown->total, &breakdown->workspaces, search->kv};
+
+	return breakdown_print(&sums, search->query);
 }
 
 const struct collector breakdown_collector = {sizeof(struct breakdown), begin, take, print, end};

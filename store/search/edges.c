@@ -1,6 +1,7 @@
 /* See edges.h. */
 #include "store/search/edges.h"
 
+#include <endian.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/param.h>
@@ -81,11 +82,6 @@ static int begin(struct search *search)
 	return rc;
 }
 
-struct slice edges_text_at(const struct column *const *columns, unsigned column, size_t row)
-{
-	return columns[column]->names[columns[column]->values[row]];
-}
-
 int edges_add(struct edges *edges, enum counter_dimension dimension, struct slice prefix, const struct slice *parts,
 	const struct counter *sum)
 {
@@ -113,7 +109,7 @@ int edges_add(struct edges *edges, enum counter_dimension dimension, struct slic
 	return 0;
 }
 
-struct counter edges_call_at(const struct column *const *columns, size_t row)
+static struct counter call_at(const struct column *const *columns, size_t row)
 {
 	struct counter call = {.receipts = 1,
 		.prompt_tokens = columns[COLUMN_PROMPT_TOKENS]->values[row],
@@ -125,36 +121,71 @@ struct counter edges_call_at(const struct column *const *columns, size_t row)
 	return call;
 }
 
-static int add_to(struct summing *summing, enum counter_dimension dimension, const struct slice *parts,
-	const struct counter *call)
+const struct total_name total_names[COUNTER_DIMENSIONS] = {
+	[COUNTER_DAY] = {DIMENSION_NONE, DIMENSION_NONE},
+	[COUNTER_TAG] = {DIMENSION_WORKSPACE, DIMENSION_TAG},
+	[COUNTER_WORKSPACE] = {DIMENSION_NONE, DIMENSION_WORKSPACE},
+	[COUNTER_TEAM] = {DIMENSION_WORKSPACE, DIMENSION_TEAM},
+	[COUNTER_USER] = {DIMENSION_WORKSPACE, DIMENSION_USER},
+	[COUNTER_KEY] = {DIMENSION_NONE, DIMENSION_KEY},
+	[COUNTER_RUN] = {DIMENSION_KEY, DIMENSION_RUN},
+	[COUNTER_PROVIDER] = {DIMENSION_NONE, DIMENSION_PROVIDER},
+	[COUNTER_MODEL] = {DIMENSION_NONE, DIMENSION_MODEL},
+	[COUNTER_ERROR_CODE] = {DIMENSION_NONE, DIMENSION_ERROR_CODE},
+	[COUNTER_ENDPOINT] = {DIMENSION_NONE, DIMENSION_ENDPOINT},
+	[COUNTER_PROJECT] = {DIMENSION_NONE, DIMENSION_PROJECT},
+};
+
+/* COUNTER_TOTAL has each call with a tag once. The rows of workspaces are for a statement's remainder. */
+int edges_add_calls(struct edges *edges, const struct store_query *query, const struct edge_calls *calls)
 {
-	return edges_add(summing->edges, dimension, SLICE(""), parts, call);
+	enum counter_dimension by = query->dimension;
+	uint32_t number = htobe32(calls->day);
+	struct slice day = slice_of(&number, by == COUNTER_DAY || query->spend_export->daily ? sizeof(number) : 0);
+	struct slice wanted = query->spend_export->tag, parts[4] = {calls->first, calls->second};
+	const struct slice workspace[2] = {calls->workspace};
+	int rc = calls->in_total && workspace->size ? edges_add(edges, COUNTER_WORKSPACE, day, workspace, &calls->sum)
+						    : 0;
+
+	if (rc == 0 && by == COUNTER_DAY)
+		return edges_add(edges, by, day, &SLICE_NONE, &calls->sum);
+	if (rc < 0 || by == COUNTER_WORKSPACE || !calls->second.size)
+		return rc;
+	if (by == COUNTER_TAG) {
+		parts[2] = calls->second;
+		parts[1] = slice_cut(&parts[2], '=');
+		parts[2] = parts[2].size ? parts[2] : SLICE("");
+		rc = calls->in_total ? edges_add(edges, COUNTER_TOTAL, day, workspace, &calls->sum) : 0;
+		if (rc < 0 || (wanted.data && !slice_equal(parts[1], wanted)))
+			return rc;
+	}
+	return edges_add(edges, by, day, parts + (total_names[by].first == DIMENSION_NONE), &calls->sum);
 }
 
-static int add_call(struct search *search, size_t row)
+/* `place` is that of a tag. */
+static struct slice text_at(const struct column *const *columns, enum dimension dimension, unsigned place, size_t row)
 {
-	struct summing *summing = search->state;
-	enum counter_dimension by = search->query->dimension;
-	struct slice workspace = edges_text_at(summing->columns, DIMENSION_WORKSPACE, row),
-		     tag = search->query->spend_export->tag;
-	const struct counter call = edges_call_at(summing->columns, row);
-	int rc = add_to(summing, COUNTER_WORKSPACE, (struct slice[]){workspace, {0}}, &call);
+	const struct column *column = dimension == DIMENSION_NONE ? NULL : columns[dimension + place];
 
-	if (rc == 0 && by == COUNTER_KEY)
-		rc = add_to(
-			summing, by, (struct slice[]){edges_text_at(summing->columns, DIMENSION_KEY, row), {0}}, &call);
-	if (rc == 0 && by == COUNTER_TEAM && edges_text_at(summing->columns, DIMENSION_TEAM, row).size)
-		rc = add_to(summing, by,
-			(struct slice[]){workspace, edges_text_at(summing->columns, DIMENSION_TEAM, row), {0}}, &call);
-	for (unsigned i = 0; rc == 0 && by == COUNTER_TAG && i < search->segment.tag_columns; i++) {
-		struct slice pair = edges_text_at(summing->columns, DIMENSION_TAG + i, row);
+	return column ? column->names[column->values[row]] : SLICE_NONE;
+}
 
-		if (pair.size > tag.size && slice_starts_with(pair, tag) && pair.data[tag.size] == '=')
-			rc = add_to(summing, by, (struct slice[]){workspace, tag, slice_after(pair, tag.size + 1), {0}},
-				&call);
+int edges_add_call(struct edges *edges, const struct search *search, const struct column *const *columns, size_t row)
+{
+	const struct total_name *name = &total_names[search->query->dimension];
+	unsigned count = name->second == DIMENSION_TAG ? search->segment.tag_columns : 1;
+	struct edge_calls call = {.workspace = text_at(columns, DIMENSION_WORKSPACE, 0, row),
+		.first = text_at(columns, name->first, 0, row),
+		.day = (uint32_t)(columns[COLUMN_WALL_NS]->values[row] / NS_PER_DAY),
+		.sum = call_at(columns, row)};
+	int rc = 0;
+
+	for (unsigned i = 0; rc == 0 && i < count; i++) {
+		call.second = text_at(columns, name->second, i, row);
+		call.in_total = i == 0;
+		rc = edges_add_calls(edges, search->query, &call);
 	}
-	/* Clients choose the values of tags, and a statement could not take more rows. */
-	return by == COUNTER_TAG && summing->edges->count > SPEND_ROWS_MAX ? -E2BIG : rc;
+	return rc;
 }
 
 void edges_fetch(struct search *search, const struct column **columns, unsigned first, unsigned end)
@@ -197,10 +228,11 @@ static int take(struct search *search)
 				continue;
 			day->missing -= day->missing > 0; /* a day that still runs has more by now */
 			if (wall_ns >= summing->since_ns && wall_ns < summing->until_ns)
-				rc = add_call(search, row);
+				rc = edges_add_call(summing->edges, search, summing->columns, row);
 		}
 	}
-	return rc;
+	/* Clients choose the values of tags, and a statement could not take more rows. */
+	return search->query->dimension == COUNTER_TAG && summing->edges->count > SPEND_ROWS_MAX ? -E2BIG : rc;
 }
 
 static int compare_rows(const void *a, const void *b)
@@ -249,6 +281,21 @@ size_t edges_find(const struct edges *edges, struct slice name)
 			high = middle;
 	}
 	return low;
+}
+
+struct slice edges_user_name(const struct edges *edges, struct slice user)
+{
+	char memory[NAME_BYTES];
+	struct text start = text_over(memory, sizeof(memory));
+	size_t at;
+
+	text_char(&start, EDGES_USER_NAME);
+	text_add(&start, user);
+	text_char(&start, '\0');
+	at = edges ? edges_find(edges, text_slice(&start)) : 0;
+	if (!edges || at == edges->count || !slice_starts_with(edges->rows[at].name, text_slice(&start)))
+		return SLICE_NONE;
+	return slice_after(edges->rows[at].name, start.size);
 }
 
 void edges_close(struct edges *edges)

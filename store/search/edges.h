@@ -31,12 +31,31 @@ extern const struct collector edges_collector;
 size_t edges_find(const struct edges *edges, struct slice name); /* the first row that is not before `name` */
 void edges_close(struct edges *edges);                           /* accepts NULL */
 
+/* Rows that were summed elsewhere bring their users' names, in rows of this dimension: workspace, user and name. */
+#define EDGES_USER_NAME COUNTER_DIMENSIONS
+struct slice edges_user_name(const struct edges *edges, struct slice user); /* accepts NULL; NULL data: none */
+
+/* The dimensions that make up a name of the running totals. A call without a value in the second is in no such row. */
+extern const struct total_name {
+	enum dimension first, second;
+} total_names[COUNTER_DIMENSIONS];
+
+/* Calls with the same values of the query's total_names. A call comes once for each tag, and is `in_total` with the
+ * first. */
+struct edge_calls {
+	struct slice workspace, first, second;
+	uint32_t day;
+	bool in_total;
+	struct counter sum;
+};
+
+int edges_add_calls(struct edges *edges, const struct store_query *query, const struct edge_calls *calls);
+
 /* For collectors of such rows. `columns` has COLUMN_BLOOM places, and edges_fetch() fills some, or sets search->error.
  */
 uint64_t edges_day_start_ns(const struct zone *zone, uint32_t day);
 void edges_fetch(struct search *search, const struct column **columns, unsigned first, unsigned end);
-struct slice edges_text_at(const struct column *const *columns, unsigned column, size_t row);
-struct counter edges_call_at(const struct column *const *columns, size_t row);
+int edges_add_call(struct edges *edges, const struct search *search, const struct column *const *columns, size_t row);
 /* A name is `prefix`, and then the parts with a NUL between; `parts` ends with one that has NULL data. */
 int edges_add(struct edges *edges, enum counter_dimension dimension, struct slice prefix, const struct slice *parts,
 	const struct counter *sum);

@@ -1,37 +1,24 @@
-/* Requests and errors over time. Buckets begin at multiples of the step, so those of several nodes can be added. */
-#include "store/search/search.h"
+#include "store/search/histogram.h"
 
 #include <assert.h>
 #include <errno.h>
 
 #include "core/clock.h"
 #include "core/json_write.h"
-
-struct bucket {
-	uint64_t requests, errors;
-};
-
-struct buckets {
-	uint64_t first, count; /* in steps since 1970 */
-	struct bucket at[STORE_BUCKETS_MAX];
-};
+#include "store/search/search.h"
 
 static int begin(struct search *search)
 {
-	struct buckets *buckets = search->state;
-
-	buckets->first = search->filter.since_ns / search->query->step_ns;
-	buckets->count = store_bucket_count(search->query);
-	assert(buckets->count <= STORE_BUCKETS_MAX);
+	assert(store_bucket_count(search->query) <= STORE_BUCKETS_MAX);
 	return 0;
 }
 
-static int add_to(struct search *search, uint64_t wall_ns, uint32_t requests, uint32_t errors)
+int histogram_add(
+	struct buckets *buckets, const struct store_query *query, uint64_t wall_ns, uint64_t requests, uint64_t errors)
 {
-	struct buckets *buckets = search->state;
-	uint64_t index = wall_ns / search->query->step_ns - buckets->first;
+	uint64_t index = wall_ns / query->step_ns - query->filter.since_ns / query->step_ns;
 
-	if (index >= buckets->count)
+	if (index >= store_bucket_count(query))
 		return -EBADMSG;
 	buckets->at[index].requests += requests;
 	buckets->at[index].errors += errors;
@@ -53,20 +40,18 @@ static int take(struct search *search)
 		errors += search->matches[i] & is_error[i];
 	}
 	if (segment.oldest_ns / search->query->step_ns == segment.newest_ns / search->query->step_ns)
-		return add_to(search, segment.oldest_ns, requests, errors);
+		return histogram_add(search->state, search->query, segment.oldest_ns, requests, errors);
 	times = search_column(search, COLUMN_WALL_NS);
 	if (!times)
 		return search->error;
 	for (size_t i = 0; rc == 0 && i < segment.rows; i++)
 		if (search->matches[i])
-			rc = add_to(search, times->values[i], 1, is_error[i]);
+			rc = histogram_add(search->state, search->query, times->values[i], 1, is_error[i]);
 	return rc;
 }
 
-static int print(struct search *search)
+int histogram_print(const struct buckets *buckets, struct store_query *query)
 {
-	const struct buckets *buckets = search->state;
-	struct store_query *query = search->query;
 	char memory[160];
 	struct text json = text_over(memory, sizeof(memory));
 	int rc;
@@ -75,10 +60,10 @@ static int print(struct search *search)
 	json_put_u64(&json, "step_seconds", query->step_ns / NS_PER_S);
 	json_put_array(&json, "data");
 	rc = page_add(query, text_slice(&json));
-	for (uint64_t i = 0; rc == 0 && i < buckets->count; i++) {
+	for (uint64_t i = 0; rc == 0 && i < store_bucket_count(query); i++) {
 		json.size = 0;
 		text_string(&json, i ? ",{\"time\":\"" : "{\"time\":\"");
-		text_rfc3339(&json, (buckets->first + i) * query->step_ns);
+		text_rfc3339(&json, (query->filter.since_ns / query->step_ns + i) * query->step_ns);
 		text_literal(&json, "\",\"requests\":");
 		text_u64(&json, buckets->at[i].requests);
 		json_put_u64(&json, "errors", buckets->at[i].errors);
@@ -86,6 +71,11 @@ static int print(struct search *search)
 		rc = page_add(query, text_slice(&json));
 	}
 	return rc < 0 ? rc : page_add(query, SLICE("]}"));
+}
+
+static int print(struct search *search)
+{
+	return histogram_print(search->state, search->query);
 }
 
 const struct collector histogram_collector = {sizeof(struct buckets), begin, take, print, NULL};

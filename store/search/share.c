@@ -133,71 +133,6 @@ static int begin(struct search *search)
 
 /* ---- the receipts ---- */
 
-/* The columns that make up a name of the running totals. A call without a value in the second is in no such row. */
-static const struct {
-	enum dimension first, second;
-} names[COUNTER_DIMENSIONS] = {
-	[COUNTER_WORKSPACE] = {DIMENSION_NONE, DIMENSION_WORKSPACE},
-	[COUNTER_TEAM] = {DIMENSION_WORKSPACE, DIMENSION_TEAM},
-	[COUNTER_USER] = {DIMENSION_WORKSPACE, DIMENSION_USER},
-	[COUNTER_KEY] = {DIMENSION_NONE, DIMENSION_KEY},
-	[COUNTER_RUN] = {DIMENSION_KEY, DIMENSION_RUN},
-	[COUNTER_PROVIDER] = {DIMENSION_NONE, DIMENSION_PROVIDER},
-	[COUNTER_MODEL] = {DIMENSION_NONE, DIMENSION_MODEL},
-	[COUNTER_ERROR_CODE] = {DIMENSION_NONE, DIMENSION_ERROR_CODE},
-	[COUNTER_ENDPOINT] = {DIMENSION_NONE, DIMENSION_ENDPOINT},
-	[COUNTER_PROJECT] = {DIMENSION_NONE, DIMENSION_PROJECT},
-};
-
-static int add_named(
-	struct search *search, enum counter_dimension by, uint32_t day, size_t row, const struct counter *call)
-{
-	const struct share *share = search->state;
-	struct slice parts[3] = {{0}}, second = edges_text_at(share->columns, names[by].second, row);
-	unsigned count = 0;
-
-	if (names[by].first != DIMENSION_NONE)
-		parts[count++] = edges_text_at(share->columns, names[by].first, row);
-	parts[count] = second;
-	return second.size ? add(search, by, day, parts, call) : 0;
-}
-
-/* COUNTER_TOTAL has each call with a tag once. */
-static int add_tags(struct search *search, uint32_t day, size_t row, const struct counter *call)
-{
-	const struct share *share = search->state;
-	struct slice workspace = edges_text_at(share->columns, DIMENSION_WORKSPACE, row);
-	struct slice wanted = search->query->spend_export->tag;
-	int rc = 0;
-
-	for (unsigned i = 0; rc == 0 && i < search->segment.tag_columns; i++) {
-		struct slice value = edges_text_at(share->columns, DIMENSION_TAG + i, row),
-			     name = slice_cut(&value, '=');
-
-		if (name.size && (!wanted.data || slice_equal(name, wanted)))
-			rc = add(search, COUNTER_TAG, day,
-				(struct slice[]){workspace, name, value.size ? value : SLICE(""), {0}}, call);
-	}
-	if (rc == 0 && edges_text_at(share->columns, DIMENSION_TAG, row).size)
-		rc = add(search, COUNTER_TOTAL, day, (struct slice[]){workspace, {0}}, call);
-	return rc;
-}
-
-/* The rows of workspaces are for a statement's remainder. */
-static int add_call(struct search *search, uint32_t day, size_t row)
-{
-	const struct share *share = search->state;
-	const struct counter call = edges_call_at(share->columns, row);
-	enum counter_dimension by = search->query->dimension;
-	int rc = add_named(search, COUNTER_WORKSPACE, day, row, &call);
-
-	if (rc < 0 || by == COUNTER_WORKSPACE)
-		return rc;
-	if (by == COUNTER_DAY)
-		return add(search, by, day, &SLICE_NONE, &call);
-	return by == COUNTER_TAG ? add_tags(search, day, row, &call) : add_named(search, by, day, row, &call);
-}
-
 static void fetch(struct search *search, unsigned first, unsigned count)
 {
 	edges_fetch(search, ((struct share *)search->state)->columns, first, first + count);
@@ -213,8 +148,8 @@ static int take(struct search *search)
 	fetch(search, DIMENSION_WORKSPACE, 1);
 	if (by == COUNTER_TAG)
 		fetch(search, DIMENSION_TAG, search->segment.tag_columns);
-	else
-		fetch(search, names[by].second, 1);
+	else if (by != COUNTER_DAY)
+		fetch(search, total_names[by].second, 1);
 	fetch(search, COLUMN_WALL_NS, 1);
 	fetch(search, COLUMN_PROMPT_TOKENS, COLUMN_BLOOM - COLUMN_PROMPT_TOKENS);
 	rc = search->error;
@@ -225,9 +160,9 @@ static int take(struct search *search)
 			continue;
 		share->missing -= share->missing > 0;
 		if (wall_ns >= share->since_ns && wall_ns < share->until_ns)
-			rc = add_call(search, (uint32_t)(wall_ns / NS_PER_DAY), row);
+			rc = edges_add_call(share->sums, search, share->columns, row);
 	}
-	return rc;
+	return share->sums->count > SPEND_ROWS_MAX ? -E2BIG : rc;
 }
 
 static int finish(struct search *search)
