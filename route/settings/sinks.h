@@ -1,14 +1,17 @@
-/* The settings of receipt sinks. Each has either a URL, or brokers. */
+/* The settings of receipt sinks. Each has one target: a URL, a ClickHouse server, or brokers. */
 #ifndef ROUTE_SETTINGS_SINKS_H
 #define ROUTE_SETTINGS_SINKS_H
 
 #include "route/settings/load.h"
 
-enum { SINKS_MAX = 8, SINK_NAME_BYTES = 65, SINK_TEXT_BYTES_MAX = 4096 };
+enum { SINKS_MAX = 8, SINK_NAME_BYTES = 65, SINK_TEXT_BYTES_MAX = 4096, SINK_TABLE_BYTES_MAX = 128 };
+enum { SINK_BEHIND_S = 10 }; /* a table answers no queries while a live node is further behind */
 
 struct sink_settings {
 	char *name;
 	char *url, *authorization, *ca;
+	char *clickhouse, *table, *region;
+	bool queries;
 	struct strings brokers;
 	char *topic;
 	unsigned option_count;
@@ -20,5 +23,6 @@ struct sink_settings {
 extern const struct schema sink_schema;
 
 void settings_check_sinks(struct settings_load *load);
+const struct sink_settings *settings_query_sink(const struct settings *settings); /* NULL: none answers queries */
 
 #endif

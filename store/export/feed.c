@@ -7,8 +7,10 @@
 #include <assert.h>
 #include <errno.h>
 
-static void print_line(const struct receipt *receipt, struct feed_position at, struct hash hash, struct text *lines)
+void feed_print_line(
+	void *context, const struct receipt *receipt, struct feed_position at, struct hash hash, struct text *lines)
 {
+	(void)context;
 	receipt_print(receipt, lines);
 	lines->size -= strlen("}");
 	json_put_object(lines, "chain");
@@ -17,7 +19,6 @@ static void print_line(const struct receipt *receipt, struct feed_position at, s
 	text_literal(lines, ",\"sha256\":\"");
 	text_hex(lines, hash.bytes, sizeof(hash.bytes));
 	text_literal(lines, "\"}}\n");
-	assert(!lines->full);
 }
 
 /* Leaves batch->end at the first receipt that has no room, or at the next block. */
@@ -26,24 +27,27 @@ static int add_block(struct feed_batch *batch, const struct block_view *view)
 	struct feed_position *at = &batch->end;
 	struct receipt receipt;
 
-	batch->expired |= view->gap_first != 0;
+	if (view->gap_first)
+		batch->expired_ns = view->committed_ns;
 	for (; at->index < view->count; at->index++) {
 		struct slice record = block_view_record(view, at->index);
 		size_t before = batch->lines.size;
 
-		batch->expired |= !record.size;
-		if (!record.size)
+		if (!record.size) {
+			batch->expired_ns = view->committed_ns;
 			continue;
+		}
 		if (receipt_decode(record, &receipt) < 0)
 			return -EIO;
 		if (before <= batch->bytes_max)
-			print_line(&receipt, *at, block_view_hash(view, at->index), &batch->lines);
+			batch->print(batch->context, &receipt, *at, block_view_hash(view, at->index), &batch->lines);
+		assert(!batch->lines.full);
 		if (batch->count && batch->lines.size > batch->bytes_max) {
 			batch->lines.size = before;
 			batch->more = true;
 			return 0;
 		}
-		if (batch->count++ == 0)
+		if (batch->lines.size > before && batch->count++ == 0)
 			batch->oldest_ns = view->committed_ns;
 	}
 	*at = (struct feed_position){.block = at->block + 1};
@@ -68,7 +72,9 @@ int feed_read(const struct store *store, struct feed_position from, struct feed_
 
 	if (!walk)
 		return -EAGAIN;
-	*batch = (struct feed_batch){.lines = text_over(batch->lines.data, batch->lines.capacity),
+	*batch = (struct feed_batch){.print = batch->print,
+		.context = batch->context,
+		.lines = text_over(batch->lines.data, batch->lines.capacity),
 		.bytes_max = batch->bytes_max,
 		.end = from};
 	block_key(key, from.block);

@@ -3,25 +3,33 @@
 #define STORE_EXPORT_FEED_H
 
 #include "core/text.h"
+#include "store/receipt_block.h"
 #include "store/store.h"
 
-/* One byte may take six in JSON, and the field names add more. */
-enum { FEED_LINE_BYTES_MAX = 8 * RECEIPT_BYTES_MAX };
+/* One byte may take six in JSON and two in a row's record, and the field names add more. */
+enum { FEED_LINE_BYTES_MAX = 10 * RECEIPT_BYTES_MAX };
 
 struct feed_position { /* the next receipt to read; zeroed for the oldest */
 	uint64_t block;
 	uint32_t index;
 };
 
+/* Appends a receipt's line, or nothing to leave it out. It may be called again for the same receipt. */
+typedef void feed_printer(
+	void *context, const struct receipt *receipt, struct feed_position at, struct hash hash, struct text *lines);
+feed_printer feed_print_line; /* the receipt's JSON, with the member `chain` */
+
 struct feed_batch {
+	feed_printer *print;
+	void *context;
 	struct text lines; /* must have room for bytes_max + FEED_LINE_BYTES_MAX */
 	size_t bytes_max;  /* only a batch of a single line may be longer */
 	/* Results. */
 	struct feed_position end;
 	uint32_t count;
-	uint64_t oldest_ns; /* when the first receipt was committed; 0 if there is none */
-	bool more;          /* More receipts follow `end`. */
-	bool expired;       /* receipts were skipped because their retention has ended */
+	uint64_t oldest_ns;  /* when the first receipt was committed; 0 if there is none */
+	uint64_t expired_ns; /* no receipt is newer that was skipped because its retention has ended; 0: none was */
+	bool more;           /* More receipts follow `end`. */
 };
 
 /* Any thread but a shard's may call this. Returns 0, -EAGAIN if the database is not open, or -EIO. */

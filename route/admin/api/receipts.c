@@ -5,6 +5,7 @@
 #include "core/json_write.h"
 #include "route/admin/api/receipt_query.h"
 #include "route/routing/auto/decision.h"
+#include "route/serve/local/history.h"
 
 #include <inttypes.h>
 #include <sys/param.h>
@@ -13,7 +14,7 @@ enum { RECEIPTS_DEFAULT = 100, BUCKETS_WANTED = 200 };
 
 static void admin_receipt(struct request *request)
 {
-	page_ask_receipt(request, (struct store_query){.print = receipt_print}, page_answer_found);
+	page_ask_receipt(request, (struct store_query){.print = NULL}, page_answer_found);
 }
 
 static void admin_receipt_explain(struct request *request)
@@ -32,7 +33,7 @@ static void answer_list(struct request *request, const struct store_query *query
 		text_format(&json, ",\"next_cursor\":\"%" PRIu64 "\"}", query->next_cursor);
 	else
 		text_literal(&json, ",\"next_cursor\":null}");
-	request_answer_json(request, &json);
+	history_answer_object(request, text_or(&json, SLICE_NONE));
 }
 
 static void admin_receipts(struct request *request)

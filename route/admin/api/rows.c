@@ -1,6 +1,7 @@
 #include "route/admin/api/rows.h"
 
 #include "core/clock.h"
+#include "route/serve/local/history.h"
 #include "route/serve/model/shard.h"
 #include "route/serve/request/authenticate.h"
 #include "route/serve/request/capture.h"
@@ -45,7 +46,7 @@ static void ask_piece(struct sending *sending)
 	sending->waits_for_client = false;
 	sending->query.limit = sending->rows_left < PIECE_ROWS ? (uint32_t)sending->rows_left : PIECE_ROWS;
 	request_hold(sending->request);
-	store_query_start(sending->request->worker->services->store, &sending->query);
+	history_query_start(sending->request, &sending->query);
 }
 
 static void on_timer(struct timer *timer)

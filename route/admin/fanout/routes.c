@@ -5,6 +5,7 @@
 #include "route/admin/fanout/internal.h"
 
 #include "route/outputs/telemetry/telemetry.h"
+#include "route/serve/local/history.h"
 #include "route/serve/local/holder.h"
 #include "store/export/spend_row.h"
 #include "store/spend.h"
@@ -52,12 +53,23 @@ static void plan_receipt(struct fanout *fanout)
 	fanout->eager = true;
 }
 
+/* 0: the list has no cursor of ClickHouse's. */
+static uint64_t table_cursor_end_ns(const struct fanout *fanout)
+{
+	uint64_t cursor;
+
+	return fanout->cursor.data && parameter_u64(fanout->cursor, &cursor) ? history_cursor_end_ns(cursor) : 0;
+}
+
 /* A cursor from before the node joined a cluster applies to this node alone. */
 static void plan_receipts(struct fanout *fanout)
 {
 	struct list_cursor *cursor = &fanout->last;
+	uint64_t end_ns = table_cursor_end_ns(fanout);
 
-	fanout->resuming = fanout->cursor.data && !slice_equal(fanout->cursor, SLICE("0"));
+	if (end_ns && (!fanout->until_ns || end_ns < fanout->until_ns))
+		add_until(fanout, end_ns);
+	fanout->resuming = !end_ns && fanout->cursor.data && !slice_equal(fanout->cursor, SLICE("0"));
 	if (fanout->resuming && !list_cursor_read(fanout->cursor, cursor))
 		return;
 	if (fanout->resuming && (!fanout->until_ns || (cursor->time_us + 1) * NS_PER_US < fanout->until_ns))
@@ -201,6 +213,7 @@ static const struct route_plan {
 	fanout_step *plan;
 	enum absent_question absent;
 	unsigned default_days;
+	bool nodes_only; /* ClickHouse cannot answer it, although it is about calls */
 } plans[] = {
 	{HTTP_GET, SLICE_INIT("/v1/receipts/**"), .plan = plan_receipt, .absent = ABSENT_RECEIPT},
 	{HTTP_GET, SLICE_INIT("/v1/me/spend"), .plan = plan_own_spend, .absent = ABSENT_CALLS,
@@ -208,8 +221,10 @@ static const struct route_plan {
 	{HTTP_GET, SLICE_INIT("/v1/me/calls"), .plan = plan_own_calls, .absent = ABSENT_CALLS,
 		.default_days = HOLDER_DAYS_DEFAULT},
 	{HTTP_GET, SLICE_INIT("/admin/receipts/**"), .plan = plan_receipt, .absent = ABSENT_RECEIPT},
-	{HTTP_GET, SLICE_INIT("/admin/receipts/*/explain"), .plan = plan_receipt, .absent = ABSENT_RECEIPT},
-	{HTTP_GET, SLICE_INIT("/admin/receipts/*/content"), .plan = plan_receipt, .absent = ABSENT_RECEIPT},
+	{HTTP_GET, SLICE_INIT("/admin/receipts/*/explain"), .plan = plan_receipt, .absent = ABSENT_RECEIPT,
+		.nodes_only = true},
+	{HTTP_GET, SLICE_INIT("/admin/receipts/*/content"), .plan = plan_receipt, .absent = ABSENT_RECEIPT,
+		.nodes_only = true},
 	{HTTP_GET, SLICE_INIT("/admin/receipts"), .plan = plan_receipts, .absent = ABSENT_CALLS},
 	{HTTP_GET, SLICE_INIT("/admin/receipts/stream"), .plan = plan_stream},
 	{HTTP_GET, SLICE_INIT("/admin/receipts/histogram"), .plan = plan_histogram, .absent = ABSENT_CALLS,
@@ -279,13 +294,20 @@ static void read_query(struct fanout *fanout, bool is_stream)
 		fanout->cursor = last_id;
 }
 
-static bool read_holder(struct fanout *fanout)
+static void read_holder(struct fanout *fanout)
 {
 	struct request *request = fanout->request;
 
 	fanout->query = arena_text(&request->arena, request->http->head.query.size + 1);
 	text_add(&fanout->query, request->http->head.query);
-	return holder_admit(request);
+}
+
+/* The table knows neither one node's share, nor the place of a cursor that the nodes made. */
+static bool suits_table(const struct fanout *fanout, const struct route_plan *row)
+{
+	bool has_place = row->plan == plan_receipts && fanout->cursor.data && !slice_equal(fanout->cursor, SLICE("0"));
+
+	return !fanout->node.data && (!has_place || table_cursor_end_ns(fanout));
 }
 
 static void ask_one(struct fanout *fanout)
@@ -323,6 +345,7 @@ bool fanout_takes(struct request *request)
 {
 	const struct route_plan *row = plan_of(request->route);
 	fanout_step *plan = row ? row->plan : NULL;
+	bool of_holder = plan == plan_own_spend || plan == plan_own_calls;
 	struct fanout *fanout;
 
 	if (!plan)
@@ -332,9 +355,14 @@ bool fanout_takes(struct request *request)
 		request_refuse_memory(request);
 		return true;
 	}
-	if (plan != plan_own_spend && plan != plan_own_calls)
+	if (of_holder)
+		read_holder(fanout);
+	else
 		read_query(fanout, plan == plan_stream || plan == plan_live);
-	else if (!read_holder(fanout))
+	if (row->absent != ABSENT_SETTLED && !row->nodes_only &&
+		history_comes_first(request, suits_table(fanout, row), fanout_takes))
+		return false;
+	if (of_holder && !request->admin.history && !holder_admit(request)) /* else the handler has admitted them */
 		return true;
 	if (plan == plan_live)
 		fanout->live = request->worker->services->telemetry->live;

@@ -183,7 +183,8 @@ bool post_start(struct post *post)
 		.body = &post->body_iov,
 		.body_count = 1,
 		.timeouts = {.connect_ns = post->timeout_ns, .total_ns = post->timeout_ns},
-		.limits = {ANSWER_HEAD_BYTES_MAX, HTTP_HEADERS_MAX, ANSWER_BYTES_MAX + 3 * post->body.size},
+		.limits = {ANSWER_HEAD_BYTES_MAX, HTTP_HEADERS_MAX,
+			ANSWER_BYTES_MAX + 3 * post->body.size + post->more_answer_bytes},
 		.head = &post->answer_head};
 	if (post->allow)
 		resolve(post, post->url.host, post->url.port, on_guarded_resolved);

@@ -23,6 +23,7 @@ struct post {
 	bool direct;                     /* never through the outbound proxy, as for a service of this host */
 	const struct proxy_rules *proxy; /* NULL: the gateway's */
 	bool keeps_answer;
+	size_t more_answer_bytes; /* beyond the usual limit */
 	void (*done)(struct post *post);
 	/* Results. */
 	unsigned status;        /* 0: there was no complete response */

@@ -1,7 +1,6 @@
 #include "route/outputs/sinks/sender.h"
 
 #include "core/clock.h"
-#include "store/export/feed.h"
 #include "core/pack.h"
 #include "store/records.h"
 
@@ -108,12 +107,12 @@ static void advance(struct sender *sender)
 
 	if (sender->retry_ns)
 		say(sender, LOG_INFO, "a receipt sink works again", NULL);
-	if (batch->expired && !sender->told_expiry)
+	if (batch->expired_ns && !sender->told_expiry)
 		say(sender, LOG_WARN, "receipts have expired before they reached a sink", NULL);
-	sender->told_expiry = batch->more && (sender->told_expiry || batch->expired);
+	sender->told_expiry = batch->more && (sender->told_expiry || batch->expired_ns);
 	sender->retry_ns = 0;
+	sender->unsaved |= batch->end.block != sender->position.block || batch->end.index != sender->position.index;
 	sender->position = batch->end;
-	sender->unsaved |= batch->count || batch->expired;
 	if (!batch->more)
 		metric_set(&sender->metrics->oldest_ns, 0);
 	metric_add(&sender->metrics->receipts, batch->count);
@@ -130,6 +129,14 @@ static void halve_batches(struct sender *sender)
 	wake_in(sender, 0);
 }
 
+static void start_over(struct sender *sender)
+{
+	sender->position = (struct feed_position){0};
+	sender->unsaved = true;
+	sender->save_after_ns = 0;
+	wake_in(sender, 0);
+}
+
 static void on_sent(void *owner, const char *failure)
 {
 	struct sender *sender = owner;
@@ -139,6 +146,8 @@ static void on_sent(void *owner, const char *failure)
 		halve_batches(sender);
 	else if (failure)
 		retry(sender, failure);
+	else if (sender->transport->is_new)
+		start_over(sender);
 	else
 		advance(sender);
 	save_position(sender);
@@ -157,30 +166,32 @@ static void send_next(struct timer *timer)
 		wake_in(sender, sender->interval_ns);
 	} else if (rc < 0) {
 		retry(sender, "the store cannot be read");
-	} else if (sender->batch.count == 0) {
+	} else if (!sender->batch.count && !sender->transport->takes_empty) {
 		on_sent(sender, NULL);
 	} else {
 		metric_set(&sender->metrics->oldest_ns, sender->batch.oldest_ns);
 		sender->sending = true;
-		sender->transport->send(sender->transport, text_slice(&sender->batch.lines));
+		sender->transport->send(sender->transport, &sender->batch);
 	}
 }
 
 /* ---- lifecycle ---- */
 
 struct sender *sender_make(
-	const struct sink_settings *settings, struct store *store, struct courier *courier, char *why, size_t why_bytes)
+	const struct sink_settings *settings, const struct sink_home *home, char *why, size_t why_bytes)
 {
-	transport_make *make = settings->url ? transport_http_make : transport_kafka_make;
+	transport_make *make = settings->clickhouse ? transport_clickhouse_make
+			       : settings->url      ? transport_http_make
+						    : transport_kafka_make;
 	size_t capacity = settings->batch_bytes + FEED_LINE_BYTES_MAX;
 	struct sender *sender = malloc(sizeof(*sender) + capacity);
 
 	snprintf(why, why_bytes, "out of memory");
 	if (!sender)
 		return NULL;
-	*sender = (struct sender){.store = store,
-		.courier = courier,
-		.transport = make(settings, courier, why, why_bytes),
+	*sender = (struct sender){.store = home->store,
+		.courier = home->courier,
+		.transport = make(settings, home, why, why_bytes),
 		.interval_ns = settings->interval_ns};
 	if (!sender->transport) {
 		free(sender);
@@ -189,7 +200,10 @@ struct sender *sender_make(
 	sender->transport->done = on_sent;
 	sender->transport->owner = sender;
 	sender->batch =
-		(struct feed_batch){.lines = text_over(sender->lines, capacity), .bytes_max = settings->batch_bytes};
+		(struct feed_batch){.print = sender->transport->print ? sender->transport->print : feed_print_line,
+			.context = sender->transport,
+			.lines = text_over(sender->lines, capacity),
+			.bytes_max = settings->batch_bytes};
 	snprintf(sender->name, sizeof(sender->name), "%s", settings->name);
 	sender->record = (struct record){.table = RECORDS_SINKS,
 		.id = slice_of_string(sender->name),
@@ -202,6 +216,11 @@ void sender_free(struct sender *sender)
 {
 	sender->transport->free(sender->transport);
 	free(sender);
+}
+
+struct receiver *sender_receiver(const struct sender *sender)
+{
+	return sender->transport->receiver;
 }
 
 void sender_start(struct sender *sender, struct sender_metrics *metrics)

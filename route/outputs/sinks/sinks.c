@@ -2,6 +2,8 @@
 
 #include "core/clock.h"
 #include "core/metrics_print.h"
+#include "route/outputs/sinks/history.h"
+#include "route/outputs/sinks/residencies.h"
 #include "route/outputs/sinks/sender.h"
 
 #include <errno.h>
@@ -17,11 +19,12 @@ struct sink_set {
 	struct sinks *sinks;
 	unsigned count;
 	struct sender *list[SINKS_MAX];
+	struct receiver *history; /* of the sink that answers queries; NULL: none does */
 };
 
 struct sinks {
-	struct store *store;
-	struct courier *courier;
+	struct sink_home home;
+	struct residencies residencies;
 	struct courier_options options;
 	struct sink_set *current, *next; /* `next` starts from the positions at which `current` stopped */
 	atomic_bool had_sinks;           /* in any configuration so far */
@@ -39,7 +42,7 @@ struct sink_set *sink_set_make(struct sinks *sinks, const struct settings *setti
 	if (!set)
 		return NULL;
 	set->sinks = sinks;
-	set->change = courier_change_make(sinks->courier, settings->proxy.rules);
+	set->change = courier_change_make(sinks->home.courier, settings->proxy.rules);
 	if (!set->change) {
 		free(set);
 		return NULL;
@@ -47,12 +50,14 @@ struct sink_set *sink_set_make(struct sinks *sinks, const struct settings *setti
 	for (; set->count < settings->telemetry.sink_count; set->count++) {
 		const struct sink_settings *sink = &settings->telemetry.sinks[set->count];
 
-		set->list[set->count] = sender_make(sink, sinks->store, sinks->courier, cause, sizeof(cause));
+		set->list[set->count] = sender_make(sink, &sinks->home, cause, sizeof(cause));
 		if (!set->list[set->count]) {
 			snprintf(why, why_bytes, "receipt_sinks.%s: %s", sink->name, cause);
 			sink_set_free(set);
 			return NULL;
 		}
+		if (sink->queries)
+			set->history = sender_receiver(set->list[set->count]);
 	}
 	return set;
 }
@@ -78,7 +83,7 @@ static bool stop_all(const struct sink_set *set, bool patiently)
 static void try_change(struct timer *timer)
 {
 	struct sinks *sinks = container_of(timer, struct sinks, change);
-	struct shard *shard = &sinks->courier->shard;
+	struct shard *shard = &sinks->home.courier->shard;
 
 	if (!stop_all(sinks->current, shard_now_ns(shard) < sinks->change_until_ns)) {
 		timer_arm(&shard->timers, timer, shard_now_ns(shard) + LOOK_NS);
@@ -99,7 +104,7 @@ static void on_set(struct letter *message)
 
 	sink_set_free(sinks->next);
 	sinks->next = set;
-	sinks->change_until_ns = shard_now_ns(&sinks->courier->shard) + PATIENCE_NS;
+	sinks->change_until_ns = shard_now_ns(&sinks->home.courier->shard) + PATIENCE_NS;
 	try_change(&sinks->change);
 }
 
@@ -112,12 +117,12 @@ void sinks_configure(struct sink_set *set)
 	atomic_store(&set->sinks->had_sinks, true);
 	courier_change_send(set->change);
 	set->change = NULL;
-	shard_send(&set->sinks->courier->shard, &set->message, on_set, NULL);
+	shard_send(&set->sinks->home.courier->shard, &set->message, on_set, NULL);
 }
 
 static bool flush_all(const struct sinks *sinks)
 {
-	bool committed = store_counts(sinks->store).journal_used_bytes == 0, flushed = true;
+	bool committed = store_counts(sinks->home.store).journal_used_bytes == 0, flushed = true;
 
 	for (unsigned i = 0; sinks->current && i < sinks->current->count; i++)
 		flushed &= sender_flush(sinks->current->list[i]) && committed;
@@ -127,8 +132,9 @@ static bool flush_all(const struct sinks *sinks)
 static bool finish(void *context)
 {
 	struct sinks *sinks = context;
-	uint64_t now_ns = shard_now_ns(&sinks->courier->shard);
+	uint64_t now_ns = shard_now_ns(&sinks->home.courier->shard);
 
+	history_cancel(&sinks->home);
 	if (sinks->next || !sinks->options.senders_drained(sinks->options.context))
 		return false;
 	if (!sinks->flush_until_ns)
@@ -148,11 +154,14 @@ int sinks_open(
 	snprintf(why, why_bytes, "out of memory");
 	if (!made)
 		return -ENOMEM;
-	*made = (struct sinks){.store = store, .options = *options};
+	*made = (struct sinks){.home = {.store = store, .residencies = &made->residencies, .node = SLICE("")},
+		.residencies.lock = PTHREAD_MUTEX_INITIALIZER,
+		.options = *options};
+	list_init(&made->home.queries);
 	timer_init(&made->change, try_change);
 	own.senders_drained = finish;
 	own.context = made;
-	rc = courier_open(&made->courier, &own, why, why_bytes);
+	rc = courier_open(&made->home.courier, &own, why, why_bytes);
 	if (rc < 0)
 		sinks_close(made);
 	else
@@ -163,28 +172,55 @@ int sinks_open(
 void sinks_drain(struct sinks *sinks)
 {
 	if (sinks)
-		courier_drain(sinks->courier);
+		courier_drain(sinks->home.courier);
 }
 
 bool sinks_drained(const struct sinks *sinks)
 {
-	return !sinks || courier_drained(sinks->courier);
+	return !sinks || courier_drained(sinks->home.courier);
 }
 
 void sinks_stop(struct sinks *sinks)
 {
 	if (sinks)
-		courier_stop(sinks->courier);
+		courier_stop(sinks->home.courier);
 }
 
 void sinks_close(struct sinks *sinks)
 {
 	if (!sinks)
 		return;
-	courier_close(sinks->courier);
+	courier_close(sinks->home.courier);
 	sink_set_free(sinks->current);
 	sink_set_free(sinks->next);
+	residencies_fini(&sinks->residencies);
 	free(sinks);
+}
+
+/* ---- tables ---- */
+
+void sinks_name_node(struct sinks *sinks, struct slice node)
+{
+	sinks->home.node = node;
+}
+
+void sinks_learn_workspaces(struct sinks *sinks, const struct tenant_index *tenants, struct slice id)
+{
+	residencies_learn(&sinks->residencies, tenants, id);
+}
+
+static void on_ask(struct letter *message)
+{
+	struct history_ask *ask = container_of(message, struct history_ask, message);
+	struct sinks *sinks = ask->sinks;
+
+	history_answer(ask, &sinks->home, sinks->current ? sinks->current->history : NULL);
+}
+
+void sinks_ask(struct sinks *sinks, struct history_ask *ask)
+{
+	ask->sinks = sinks;
+	shard_send(&sinks->home.courier->shard, &ask->message, on_ask, ask->query->shard);
 }
 
 /* ---- metrics ---- */

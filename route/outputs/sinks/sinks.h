@@ -1,6 +1,7 @@
 /*
- * Receipt sinks: every receipt goes at least once to each configured Kafka topic or HTTP receiver. Sinks have their own
- * courier, since reading the store and closing a producer block, and calls wait for hooks on the other courier.
+ * Receipt sinks: every receipt goes at least once to each configured Kafka topic, table or HTTP receiver. Sinks have
+ * their own courier, since reading the store and closing a producer block, and calls wait for hooks on the other
+ * courier.
  *
  *   sinks_open() -> sinks_configure(), any number of times -> sinks_drain(), sinks_drained() -> sinks_stop()
  *   -> the store closes -> sinks_close()
@@ -12,12 +13,21 @@
 #include "route/outputs/notify/courier.h"
 #include "route/settings/settings.h"
 
+struct history_ask;
+struct tenant_index;
 struct sinks;
 struct sink_set; /* the sinks of one configuration */
 
 /* options->senders_drained() returns true once no more receipts will be made. */
 int sinks_open(
 	struct sinks **sinks, struct store *store, const struct courier_options *options, char *why, size_t why_bytes);
+
+/* Call both before the first sinks_configure(), and the second before any call sees a changed workspace. */
+void sinks_name_node(struct sinks *sinks, struct slice node); /* borrows the name */
+void sinks_learn_workspaces(
+	struct sinks *sinks, const struct tenant_index *tenants, struct slice id); /* NULL data: all */
+
+void sinks_ask(struct sinks *sinks, struct history_ask *ask); /* history.h; on the query's shard */
 
 /* Nothing is sent before sinks_configure(), which takes ownership of the set. */
 struct sink_set *sink_set_make(struct sinks *sinks, const struct settings *settings, char *why, size_t why_bytes);

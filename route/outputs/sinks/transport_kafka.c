@@ -97,9 +97,10 @@ static rd_kafka_resp_err_t produce(const struct kafka_transport *kafka, struct s
 		RD_KAFKA_V_END);
 }
 
-static void send_lines(struct transport *transport, struct slice lines)
+static void send_lines(struct transport *transport, const struct feed_batch *batch)
 {
 	struct kafka_transport *kafka = kafka_of(transport);
+	struct slice lines = text_slice(&batch->lines);
 	char why[256];
 
 	if (!kafka->producer && !open_producer(kafka, why, sizeof(why))) {
@@ -175,7 +176,7 @@ static bool configure(rd_kafka_conf_t *conf, const struct sink_settings *setting
 }
 
 struct transport *transport_kafka_make(
-	const struct sink_settings *settings, struct courier *courier, char *why, size_t why_bytes)
+	const struct sink_settings *settings, const struct sink_home *home, char *why, size_t why_bytes)
 {
 	struct kafka_transport *kafka = calloc(1, sizeof(*kafka));
 
@@ -183,7 +184,7 @@ struct transport *transport_kafka_make(
 	if (!kafka)
 		return NULL;
 	kafka->transport = (struct transport){.send = send_lines, .cancel = cancel, .free = free_transport};
-	kafka->shard = &courier->shard;
+	kafka->shard = &home->courier->shard;
 	kafka->conf = rd_kafka_conf_new();
 	rd_kafka_conf_set_opaque(kafka->conf, kafka);
 	snprintf(kafka->topic, sizeof(kafka->topic), "%s", settings->topic);

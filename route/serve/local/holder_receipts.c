@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "core/json_write.h"
 #include "route/oidc/person.h"
+#include "route/serve/local/history.h"
 #include "route/serve/local/pages.h"
 
 enum { DAYS_MAX = 93, GROUPS_MAX = 24 * (DAYS_MAX + 1) };
@@ -115,7 +116,7 @@ static void answer_calls(struct request *request, const struct store_query *quer
 	text_literal(&json, "{\"data\":");
 	text_add(&json, slice_of(query->json, query->json_size));
 	text_char(&json, '}');
-	request_answer_json(request, &json);
+	history_answer_object(request, text_or(&json, SLICE_NONE));
 }
 
 /* A cluster's asker merges lines. */

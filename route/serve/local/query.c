@@ -5,6 +5,7 @@
 #include "route/control/tenancy/bounds.h"
 #include "route/control/tenancy/tenant_names.h"
 #include "route/oidc/person.h"
+#include "route/serve/local/history.h"
 
 #include <errno.h>
 
@@ -135,12 +136,17 @@ void page_ask_store(struct request *request, const struct store_query *query, pa
 	page->query.filter.bounds = request->admin.bounds;
 	page->query.namer = page_namer(request);
 	request_hold(request);
-	store_query_start(request->worker->services->store, &page->query);
+	history_query_start(request, &page->query);
 }
 
 void page_answer_found(struct request *request, const struct store_query *query)
 {
-	request_answer(request, 200, MEDIA_JSON, arena_copy(&request->arena, slice_of(query->json, query->json_size)));
+	struct slice json = slice_of(query->json, query->json_size);
+
+	if (query->kind != STORE_QUERY_BY_ID)
+		history_answer_object(request, json);
+	else
+		request_answer(request, 200, MEDIA_JSON, arena_copy(&request->arena, json));
 }
 
 void page_ask_receipt(struct request *request, struct store_query query, page_found *found)

@@ -1,6 +1,6 @@
 // The receipt sinks against the real Kafka and ClickHouse, which `fetch` brings. The SQL and the URL are those of the manual.
 //
-// usage: node main.mjs BUILD
+// usage: node main.mjs BUILD [PART OF A NAME]
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
@@ -8,6 +8,7 @@ import { issue } from "../e2e/support/certificates.mjs";
 import { freePort, run, start, until } from "../e2e/support/harness.mjs";
 import { confirmed, failing, idsOf, makeCalls, readTopic, withSink } from "../e2e/support/sinks.mjs";
 import { watchedSuite } from "../e2e/support/watched.mjs";
+import { tests as history } from "./history.mjs";
 
 const build = path.resolve(process.argv[2]);
 const manual = fs.readFileSync(path.join(import.meta.dirname, "../../../docs/reference/receipts.md"), "utf8");
@@ -106,7 +107,11 @@ const { tests } = watchedSuite("engines", {
   },
 });
 
-for (const [name, test] of Object.entries(tests)) {
-  await test({ build });
+for (const [name, test] of Object.entries({ ...tests, ...history })) {
+  if (!name.includes(process.argv[3] ?? "")) continue;
+  await test({ build }).catch((error) => {
+    console.log(`  FAIL    ${name}`);
+    throw error;
+  });
   console.log(`  PASS    ${name}`);
 }

@@ -21,6 +21,8 @@ Common:
       node?: string -- In a cluster, asks this member alone.
     Gathered:
       unanswered?: { $is: [string], description: "In a cluster: the present or former members whose part is missing." }
+    SourceHeaders:
+      X-Gateway-Source: =clickhouse | =nodes -- Who answered. It is sent only where a receipt sink has `queries`.
     Replicated:
       unconfirmed?: { $is: [string], description: "After a change in a cluster: the members that may not have it yet." }
       unmatched_models?: { $is: [string], description: "After a change of a key, a team or a workspace: the entries of its lists and bounds that match no model." }

@@ -1,11 +1,12 @@
 Receipts:
   about: The record of each call.
   operations:
-    GET /v1/receipts/{id}: { id: getOwnReceipt, summary: Show a receipt of this key's workspace, answer: Receipt }
-    GET /admin/receipts/{id}: { id: getReceipt, summary: Show a receipt, query: OfNode, answer: Receipt }
+    GET /v1/receipts/{id}: { id: getOwnReceipt, summary: Show a receipt of this key's workspace, answer: Receipt, sets: SourceHeaders }
+    GET /admin/receipts/{id}: { id: getReceipt, summary: Show a receipt, query: OfNode, answer: Receipt, sets: SourceHeaders }
     GET /admin/receipts:
       id: listReceipts
       summary: List or export receipts, newest first
+      sets: SourceHeaders
       query: [ListQuery, OfNode]
       answer: { data: [Receipt], $with: [Page, Gathered] }
       lines: Receipt
@@ -19,11 +20,13 @@ Receipts:
     GET /admin/receipts/histogram:
       id: getHistogram
       summary: Count requests and errors over time
+      sets: SourceHeaders
       query: [HistogramQuery, OfNode]
       answer: { step_seconds: integer, data: [{ time: time, requests: integer, errors: integer }], $with: Gathered }
     GET /admin/receipts/latency:
       id: getLatency
       summary: Show errors and percentiles of latency by two dimensions
+      sets: SourceHeaders
       query: [LatencyQuery, OfNode]
       answer:
         by: string
@@ -137,11 +140,13 @@ Own usage:
     GET /v1/me/spend:
       id: getOwnSpend
       summary: Sum the caller's spend
+      sets: SourceHeaders
       query: [OwnRange, { by?: =model | =day | =hour, time_zone?: string }]
       answer: { by: string, then: null, data: [{ name: string | null, then: null, $with: Sums }], total: Sums, has_more: boolean, $with: Gathered }
     GET /v1/me/calls:
       id: listOwnCalls
       summary: List the caller's newest 100 calls in a range
+      sets: SourceHeaders
       query: OwnRange
       answer:
         data:
@@ -168,6 +173,7 @@ Money:
     GET /admin/spend:
       id: getSpend
       summary: Sum spend by one dimension
+      sets: SourceHeaders
       query: [SpendQuery, Paging, { format?: =json | =jsonl | =csv }]
       answer: { by: SpendDimension, data: [SpendRow], total: Sums, $with: [Page, Gathered] }
       lines: SpendRow
@@ -175,12 +181,14 @@ Money:
     GET /admin/usage:
       id: exportUsage
       summary: Export spend day by day
+      sets: SourceHeaders
       query: [SpendQuery, { limit?: integer, format?: =csv | =jsonl }]
       lines: SpendRow
       media: [text/csv]
     GET /admin/statement:
       id: exportStatement
       summary: Export a month's spend, in rows that add up to all of it
+      sets: SourceHeaders
       query:
         month: string -- Such as 2026-01.
         time_zone?: string -- Of the month, such as Europe/Berlin. By default it is UTC.
@@ -193,6 +201,7 @@ Money:
     GET /admin/spend/breakdown:
       id: getBreakdown
       summary: Sum kept receipts by two dimensions
+      sets: SourceHeaders
       query: [BreakdownQuery, OfNode]
       answer:
         by: string

@@ -1,0 +1,124 @@
+/* One query: first whether the table may answer it, and then the answer. Both together get the sink's timeout. */
+#include "route/outputs/sinks/history_sql.h"
+
+#include "core/clock.h"
+#include "core/log.h"
+#include "route/outputs/sinks/transport.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+/* Further queries go to the nodes at once. Holders of keys leave room for admins. */
+enum { QUERIES_MAX = 32, QUERIES_WITH_HOLDER_MAX = 16, ROWS_BYTES_MAX = 64 << 20 };
+
+struct asking {
+	struct list link;
+	struct history_ask *ask;
+	struct sink_home *home;
+	struct receipt_filter filter;
+	bool checked;
+	uint64_t deadline_ns;
+	struct sql sql;
+};
+
+static void reply(struct history_ask *ask, struct shard *from)
+{
+	shard_send(ask->query->shard, &ask->message, ask->done, from);
+}
+
+/* The log tells when queries begin to fail, and when they work again. */
+static void finish(struct asking *asking, const char *failure)
+{
+	struct courier *courier = asking->home->courier;
+	struct receiver *table = asking->sql.table;
+
+	if (courier->log && failure && !table->fails_queries)
+		log_say(courier->log, LOG_WARN, "ClickHouse fails a query, so the nodes answer",
+			&LOG_TEXT("cause", slice_of_string(failure)), 1);
+	if (courier->log && asking->ask->answered && table->fails_queries)
+		log_say(courier->log, LOG_INFO, "ClickHouse answers queries again", NULL, 0);
+	table->fails_queries = failure || (table->fails_queries && !asking->ask->answered);
+	asking->home->query_count--;
+	list_remove(&asking->link);
+	reply(asking->ask, &courier->shard);
+	sql_fini(&asking->sql);
+	receiver_give(table);
+	free(asking);
+}
+
+static void on_ended(struct timer *timer);
+
+static void post_next(struct asking *asking)
+{
+	uint64_t now_ns = shard_now_ns(&asking->home->courier->shard);
+	struct sql *sql = &asking->sql;
+
+	sql_begin(sql);
+	sql->post.more_answer_bytes = ROWS_BYTES_MAX;
+	sql->post.timeout_ns = MAX(asking->deadline_ns, now_ns + 1) - now_ns;
+	text_format(&sql->parameters, "&max_execution_time=%u", (unsigned)howmany(sql->post.timeout_ns, NS_PER_S));
+	if (asking->checked)
+		history_write_query(sql, asking->ask->query, &asking->filter);
+	else
+		history_write_check(sql, asking->ask, &asking->filter, asking->home->node);
+	sql_post(sql, text_slice(&sql->text), on_ended);
+}
+
+static void on_ended(struct timer *timer)
+{
+	struct asking *asking = container_of(timer, struct asking, sql.ended);
+	struct slice rows = text_slice(&asking->sql.post.answer);
+	char memory[RECEIVER_FAILURE_BYTES];
+	const char *failure = receiver_failure(&asking->sql.post, memory);
+
+	if (!failure && asking->checked) {
+		int rc = history_read_rows(asking->ask->query, rows);
+
+		asking->ask->answered = rc == 0;
+		finish(asking, rc == 0 || rc == -ENOENT ? NULL : strerror(-rc));
+	} else if (!failure && slice_equal(rows, SLICE("\1"))) {
+		asking->checked = true;
+		post_next(asking);
+	} else {
+		finish(asking, failure);
+	}
+}
+
+/* While this node is behind, as during an outage, no query waits for a timeout. An export that has begun goes on. */
+static bool may_ask(const struct history_ask *ask, const struct sink_home *home, const struct receiver *table)
+{
+	bool of_holder = ask->workspace.data;
+
+	return ask->resumes || (table->sent_until_ns + SINK_BEHIND_S * NS_PER_S > clock_wall_ns() &&
+				       home->query_count < (of_holder ? QUERIES_WITH_HOLDER_MAX : QUERIES_MAX));
+}
+
+void history_answer(struct history_ask *ask, struct sink_home *home, struct receiver *table)
+{
+	struct asking *asking = table && may_ask(ask, home, table) ? calloc(1, sizeof(*asking)) : NULL;
+
+	ask->answered = false;
+	if (!asking || !history_filter(ask->query, &asking->filter)) {
+		free(asking);
+		reply(ask, &home->courier->shard);
+		return;
+	}
+	asking->ask = ask;
+	asking->home = home;
+	asking->sql.table = table;
+	asking->checked = ask->resumes;
+	asking->deadline_ns = shard_now_ns(&home->courier->shard) + table->model.timeout_ns;
+	table->references++;
+	home->query_count++;
+	list_append(&home->queries, &asking->link);
+	post_next(asking);
+}
+
+void history_cancel(struct sink_home *home)
+{
+	list_for_each (asking, &home->queries, struct asking, link) {
+		if (!asking->ask->resumes)
+			post_cancel(&asking->sql.post);
+	}
+}

@@ -1,0 +1,323 @@
+#include "route/outputs/sinks/history_sql.h"
+
+#include "core/clock.h"
+#include "route/cluster/members.h"
+#include "store/search/edges.h"
+#include "store/spend.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#define LAST_DAY 47000u /* in 2098: ClickHouse's dates end not long after */
+
+/* ---- statements ---- */
+
+/* Without wait_end_of_query, an error may follow a status of 200. */
+void sql_begin(struct sql *sql)
+{
+	sql_fini(sql);
+	sql->post = sql->table->model;
+	sql->text = text_over(sql->text_memory, sizeof(sql->text_memory));
+	sql->parameters = text_over(sql->parameter_memory, sizeof(sql->parameter_memory));
+	sql->count = 0;
+	text_literal(&sql->parameters, "wait_end_of_query=1");
+}
+
+/* A value travels in hex, so that no byte means anything to the URL or to ClickHouse's reader of parameters. */
+void sql_add(struct sql *sql, const char *pattern, struct slice value)
+{
+	for (const char *at = pattern; *at; at++) {
+		if (*at == '$') {
+			text_format(&sql->text, "unhex({p%u:String})", sql->count);
+			text_format(&sql->parameters, "&param_p%u=", sql->count++);
+			text_hex(&sql->parameters, value.data, value.size);
+		} else {
+			text_add(&sql->text, *at == '@' ? slice_of_string(sql->table->table) : slice_of(at, 1));
+		}
+	}
+}
+
+void sql_add_time(struct sql *sql, const char *before, uint64_t wall_ns)
+{
+	uint64_t wall_us = howmany(MIN(wall_ns, LAST_DAY * NS_PER_DAY), NS_PER_US);
+
+	text_format(&sql->text, "%sfromUnixTimestamp64Micro(toInt64(%" PRIu64 "), 'UTC')", before, wall_us);
+}
+
+static void on_posted(struct post *post)
+{
+	struct shard *shard = &post->courier->shard;
+
+	timer_arm(&shard->timers, &container_of(post, struct sql, post)->ended, shard_now_ns(shard));
+}
+
+void sql_post(struct sql *sql, struct slice body, void (*ended)(struct timer *timer))
+{
+	struct text head = text_over(sql->head, sizeof(sql->head));
+
+	head.full = sql->text.full || sql->parameters.full;
+	timer_init(&sql->ended, ended);
+	sql->post.body = body;
+	sql->post.done = on_posted;
+	sql->post.keeps_answer = true;
+	receiver_post(sql->table, &sql->post, text_slice(&sql->parameters), head);
+}
+
+void sql_fini(struct sql *sql)
+{
+	free(sql->post.answer.data);
+	explicit_bzero(sql->head, RECEIVER_HEAD_BYTES + sql->parameters.size);
+}
+
+/* ---- which receipts ---- */
+
+#define TAGS_OF(map) "arrayMap((k, v) -> concat(k, '=', v), mapKeys(" map "), mapValues(" map "))"
+
+/* The values of store/search/filter.c. A $ stands for the time zone. */
+static const char *const values[DIMENSION_NONE + 1] = {
+	[DIMENSION_KEY] = "key_id",
+	[DIMENSION_WORKSPACE] = "workspace",
+	[DIMENSION_TEAM] = "team",
+	[DIMENSION_USER] = "user",
+	[DIMENSION_PROJECT] = "splitByChar('/', endpoint)[1]",
+	[DIMENSION_ENDPOINT] = "endpoint",
+	[DIMENSION_MODEL] = "execution_model",
+	[DIMENSION_PROVIDER] = "execution_provider",
+	[DIMENSION_API] = "api",
+	[DIMENSION_CACHE] = "cache_status",
+	[DIMENSION_FALLBACK] = "if(fallback_used, 'true', 'false')",
+	[DIMENSION_STATUS] = "toString(status)",
+	[DIMENSION_STATUS_CLASS] = "concat(toString(intDiv(status, 100)), 'xx')",
+	[DIMENSION_ERROR_CODE] = "error_code",
+	[DIMENSION_RUN] = "run",
+	[DIMENSION_GUARDRAIL] = "guardrail",
+	[DIMENSION_DAY] = "toString(toDate(timestamp, $))",
+	[DIMENSION_HOUR] = "formatDateTime(timestamp, '%FT%H', $)",
+	[DIMENSION_MINUTE] = "formatDateTime(timestamp, '%FT%R', $)",
+	[DIMENSION_NONE] = "''",
+};
+
+bool history_filter(const struct store_query *query, struct receipt_filter *filter)
+{
+	uint64_t end_ns = query->kind == STORE_QUERY_LIST ? history_cursor_end_ns(query->cursor) : 0;
+	struct zone zone = {.change_count = 0}; /* UTC */
+
+	*filter = query->filter;
+	if (query->time_zone.data && zone_load(query->time_zone, &zone) < 0)
+		return false;
+	if (query->workspace.data)
+		filter->equals[DIMENSION_WORKSPACE] = query->workspace;
+	if (end_ns)
+		filter->until_ns = MIN(filter->until_ns - 1, end_ns - 1) + 1;
+	if (query->kind == STORE_QUERY_SPEND) {
+		filter->since_ns = edges_day_start_ns(&zone, MIN(query->from_day, LAST_DAY));
+		filter->until_ns = edges_day_start_ns(&zone, MIN(query->to_day, LAST_DAY) + 1);
+	}
+	return true;
+}
+
+static void add_bounds(struct sql *sql, const struct bounds *bounds, bool with_teams)
+{
+	if (!bounds)
+		return;
+	text_literal(&sql->text, " AND (false");
+	for (unsigned i = 0; i < bounds->count; i++) {
+		sql_add(sql, " OR workspace = $", bounds->workspaces[i]);
+		if (with_teams && bounds->of_teams)
+			sql_add(sql, " AND team = $", bounds->ids[i]);
+	}
+	text_char(&sql->text, ')');
+}
+
+static void add_equals(struct sql *sql, enum dimension dimension, struct slice wanted)
+{
+	text_literal(&sql->text, " AND ");
+	if (dimension == DIMENSION_TAG) {
+		sql_add(sql, wanted.size ? "has(" TAGS_OF("tags") ", $)" : "empty(tags)", wanted);
+	} else if (dimension == DIMENSION_GUARDRAIL) {
+		sql_add(sql, "(guardrail = $ OR has(splitByChar(',', guardrail), $))", wanted);
+	} else {
+		text_string(&sql->text, values[dimension]);
+		sql_add(sql, " = $", wanted);
+	}
+}
+
+static void add_where(struct sql *sql, const struct receipt_filter *filter)
+{
+	struct text *text = &sql->text;
+
+	sql_add_time(sql, " WHERE timestamp >= ", filter->since_ns);
+	sql_add_time(sql, " AND timestamp < ", filter->until_ns ? filter->until_ns : UINT64_MAX);
+	add_bounds(sql, filter->bounds, true);
+	for (enum dimension dimension = 0; dimension < FILTER_DIMENSIONS; dimension++)
+		if (filter->equals[dimension].data)
+			add_equals(sql, dimension, filter->equals[dimension]);
+	if (filter->min_latency_ms)
+		text_format(text, " AND execution_latency_ms >= %" PRIu64, filter->min_latency_ms);
+	if (filter->min_cost_nusd)
+		text_format(text, " AND cost_total_usd * 1000000000 >= %" PRIu64, filter->min_cost_nusd);
+}
+
+/* ---- whether the table may answer ---- */
+
+/* A node that is down must have written to this table at all: it may have had another, in its own region. */
+static void add_node(struct sql *sql, struct slice name, bool is_live)
+{
+	sql_add(sql, " AND countIf(node = $", name);
+	if (is_live)
+		text_format(&sql->text, " AND sent_until > now64(6) - %d", SINK_BEHIND_S);
+	text_literal(&sql->text, ") > 0");
+}
+
+/* Only the running totals know more of expired receipts than the table does. */
+static void add_lacks_nothing(struct sql *sql, const struct history_ask *ask, const struct receipt_filter *filter)
+{
+	struct slice workspace = ask->workspace.data ? ask->workspace : filter->equals[DIMENSION_WORKSPACE];
+
+	sql_add_time(sql, " AND countIf(lacks_until > ", filter->since_ns);
+	text_format(&sql->text, " AND if(workspace = '', %d, true", ask->query->kind == STORE_QUERY_SPEND);
+	if (workspace.data)
+		add_equals(sql, DIMENSION_WORKSPACE, workspace);
+	add_bounds(sql, filter->bounds, false);
+	text_literal(&sql->text, ")) = 0");
+}
+
+void history_write_check(
+	struct sql *sql, const struct history_ask *ask, const struct receipt_filter *filter, struct slice node)
+{
+	const struct cluster_member *members[CONFIG_CLUSTER_MAX_NODES];
+	unsigned count = CONFIG(CLUSTER) && ask->cluster ? cluster_members(ask->cluster, members) : 0;
+	enum store_query_kind kind = ask->query->kind;
+
+	text_literal(&sql->text, "SELECT ifNull(true");
+	add_node(sql, node, true);
+	for (unsigned i = 1; i < count; i++)
+		if (members[i]->state != CLUSTER_LEFT)
+			add_node(sql, members[i]->name, cluster_member_is_up(members[i]));
+	if (kind != STORE_QUERY_BY_ID)
+		add_lacks_nothing(sql, ask, filter);
+	if (kind == STORE_QUERY_SPEND || (kind != STORE_QUERY_BY_ID && kind != STORE_QUERY_LIST && filter->since_ns)) {
+		sql_add_time(sql, " AND (SELECT count() > 0 AND toStartOfDay(min(timestamp)) <= ", filter->since_ns);
+		sql_add(sql, " FROM @)", SLICE_NONE);
+	}
+	sql_add(sql, ", false) FROM @_progress FORMAT RowBinary", SLICE_NONE);
+}
+
+/* ---- receipts ---- */
+
+static void write_by_id(struct sql *sql, const struct store_query *query, const struct receipt_filter *filter)
+{
+	char id[sizeof("req_") - 1 + ULID_TEXT_BYTES] = "req_";
+
+	ulid_print(&query->request_id, id + strlen("req_"));
+	sql_add(sql, "SELECT unhex(record) FROM @", SLICE_NONE);
+	add_where(sql, filter);
+	sql_add(sql, " AND request_id = $ LIMIT 1", slice_of(id, sizeof(id)));
+}
+
+/* Finding the page's keys first spares reading the records of all other rows. One more row gives the next cursor. */
+static void write_list(struct sql *sql, const struct store_query *query, const struct receipt_filter *filter)
+{
+	static const char newest_first[] = "ORDER BY timestamp DESC, request_id DESC LIMIT 1 BY timestamp, request_id";
+
+	sql_add(sql,
+		"SELECT unhex(record) FROM @ WHERE (timestamp, request_id) IN (SELECT timestamp, request_id FROM @",
+		SLICE_NONE);
+	add_where(sql, filter);
+	text_format(&sql->text, " %s LIMIT %" PRIu64 ", %u) %s", newest_first, history_cursor_ties(query->cursor),
+		query->limit + 1, newest_first);
+}
+
+/* ---- groups ---- */
+
+/* A time is rounded down to the start of its bucket in store/search/timings.h. */
+#define BUCKETS_OF(ms, when)                                                                                           \
+	"sumMapIf([" ms " - " ms " % greatest(intDiv(roundToExp2(" ms "), 32), 1)], [toUInt64(1)], " when ")"
+#define ERRORS "countIf(status >= 400)"
+
+static void add_figures(struct text *sql, enum store_query_kind kind, bool by_user)
+{
+	if (kind == STORE_QUERY_HISTOGRAM) {
+		text_literal(sql, ERRORS);
+	} else if (kind == STORE_QUERY_LATENCY) {
+		text_literal(sql, ERRORS ", " BUCKETS_OF("execution_latency_ms", "status < 400") ", ");
+		text_literal(sql,
+			BUCKETS_OF("ifNull(execution_ttft_ms, 0)", "status < 400 AND execution_ttft_ms IS NOT NULL"));
+	} else {
+		text_literal(
+			sql, "sum(execution_tokens_prompt), sum(execution_tokens_completion), sum(cost_total_usd), ");
+		for (enum savings_part part = 0; part < SAVINGS_PARTS; part++)
+			text_format(
+				sql, "sum(%s%s), ", part == SAVINGS_CACHE ? "" : "cost_", savings_parts[part].field);
+		text_string(sql, by_user ? "argMaxIf(user_name, timestamp, user_name != '')" : "''");
+	}
+}
+
+/* The name HISTORY_DAY counts days since 1970, or a histogram's steps. */
+static void add_names(struct sql *sql, const struct store_query *query, const enum dimension *by)
+{
+	bool of_days =
+		query->kind == STORE_QUERY_SPEND && (query->dimension == COUNTER_DAY || query->spend_export->daily);
+
+	for (unsigned i = 0; i < HISTORY_DAY; i++) {
+		if (by[i] == DIMENSION_TAG)
+			text_format(&sql->text, "tag%u", i);
+		else
+			sql_add(sql, values[by[i]], query->time_zone.data ? query->time_zone : SLICE("UTC"));
+		text_format(&sql->text, " AS name%u, ", i);
+	}
+	if (of_days || query->kind == STORE_QUERY_HISTOGRAM)
+		text_format(&sql->text, "toString(intDiv(toUnixTimestamp(timestamp), %" PRIu64 "))",
+			(uint64_t)((of_days ? NS_PER_DAY : query->step_ns) / NS_PER_S));
+	else
+		text_literal(&sql->text, "''");
+	text_literal(&sql->text, " AS name3, ");
+}
+
+/* A receipt is in a row for each of its tags, or in one with an empty name. The total counts the first of those. */
+static void add_tag_rows(struct sql *sql, const struct store_query *query, unsigned name)
+{
+	struct slice only = query->kind == STORE_QUERY_SPEND ? query->spend_export->tag : SLICE_NONE;
+	const char *tags = only.data ? TAGS_OF("mapFilter((k, v) -> k = $, tags)") : TAGS_OF("tags");
+
+	text_literal(&sql->text, " LEFT ARRAY JOIN ");
+	sql_add(sql, tags, only);
+	text_format(&sql->text, " AS tag%u, arrayEnumerate(", name);
+	sql_add(sql, tags, only);
+	text_format(&sql->text, ") AS place%u", name);
+}
+
+/* FINAL counts a receipt once, also before ClickHouse has merged its copies. */
+static void write_groups(struct sql *sql, const struct store_query *query, const struct receipt_filter *filter)
+{
+	const struct total_name *total = &total_names[query->dimension];
+	enum dimension by[HISTORY_DAY] = {query->by, query->then, DIMENSION_NONE};
+
+	if (query->kind == STORE_QUERY_SPEND)
+		memcpy(by, (enum dimension[]){total->first, total->second, DIMENSION_WORKSPACE}, sizeof(by));
+	else if (query->kind == STORE_QUERY_HISTOGRAM)
+		by[HISTORY_FIRST] = by[HISTORY_SECOND] = DIMENSION_NONE;
+	text_literal(&sql->text, "SELECT ");
+	add_names(sql, query, by);
+	text_format(&sql->text, "%s AND %s AS in_total, count(), ", by[0] == DIMENSION_TAG ? "place0 <= 1" : "true",
+		by[1] == DIMENSION_TAG ? "place1 <= 1" : "true");
+	add_figures(&sql->text, query->kind, by[0] == DIMENSION_USER || by[1] == DIMENSION_USER);
+	sql_add(sql, " FROM @ FINAL", SLICE_NONE);
+	for (unsigned i = 0; i < HISTORY_DAY; i++)
+		if (by[i] == DIMENSION_TAG)
+			add_tag_rows(sql, query, i);
+	add_where(sql, filter);
+	text_literal(&sql->text, " GROUP BY name0, name1, name2, name3, in_total");
+	text_format(&sql->parameters, "&do_not_merge_across_partitions_select_final=1&max_rows_to_group_by=%d",
+		SPEND_ROWS_MAX);
+}
+
+void history_write_query(struct sql *sql, const struct store_query *query, const struct receipt_filter *filter)
+{
+	if (query->kind == STORE_QUERY_BY_ID)
+		write_by_id(sql, query, filter);
+	else
+		(query->kind == STORE_QUERY_LIST ? write_list : write_groups)(sql, query, filter);
+	text_literal(&sql->text, " FORMAT RowBinary");
+}

@@ -1,0 +1,81 @@
+#include "route/outputs/sinks/receiver.h"
+
+#include "core/kconfig.h"
+#include "tls/client.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+static bool load_issuers(struct receiver *receiver, const char *ca, char *why, size_t why_bytes)
+{
+	const struct tls_client_options options = {.ca = ca};
+
+	snprintf(receiver->trust, sizeof(receiver->trust), "sink %s", ca ? ca : "");
+	receiver->model.trust = slice_of_string(receiver->trust);
+	snprintf(why, why_bytes, "its url needs CONFIG_TLS, which is not in this build");
+	return CONFIG(TLS) && tls_client_make(&receiver->model.issuers, &options, why, why_bytes) == 0;
+}
+
+struct receiver *receiver_make(
+	const struct sink_settings *settings, struct courier *courier, char *why, size_t why_bytes)
+{
+	struct receiver *receiver = calloc(1, sizeof(*receiver));
+
+	snprintf(why, why_bytes, "out of memory");
+	if (!receiver)
+		return NULL;
+	receiver->references = 1;
+	receiver->model = (struct post){.courier = courier, .timeout_ns = settings->timeout_ns};
+	snprintf(receiver->url, sizeof(receiver->url), "%s", settings->url ? settings->url : settings->clickhouse);
+	snprintf(receiver->authorization, sizeof(receiver->authorization), "%s",
+		settings->authorization ? settings->authorization : "");
+	snprintf(receiver->table, sizeof(receiver->table), "%s", settings->table);
+	url_split(slice_of_string(receiver->url), &receiver->model.url);
+	if (!receiver->model.url.https || load_issuers(receiver, settings->ca, why, why_bytes))
+		return receiver;
+	receiver_give(receiver);
+	return NULL;
+}
+
+void receiver_give(struct receiver *receiver)
+{
+	if (!receiver || --receiver->references)
+		return;
+	if (CONFIG(TLS))
+		tls_client_give(&receiver->model.issuers);
+	explicit_bzero(receiver, sizeof(*receiver));
+	free(receiver);
+}
+
+void receiver_post(const struct receiver *receiver, struct post *post, struct slice parameters, struct text head)
+{
+	struct slice path = post->url.path;
+
+	text_string(&head, slice_starts_with(path, SLICE("/")) ? "POST " : "POST /");
+	text_add(&head, path);
+	if (parameters.size)
+		text_char(&head, slice_contains(path, SLICE("?")) ? '&' : '?');
+	text_add(&head, parameters);
+	text_literal(&head, " HTTP/1.1\r\nContent-Type: application/x-ndjson\r\n");
+	if (receiver->authorization[0])
+		text_format(&head, "Authorization: %s\r\n", receiver->authorization);
+	post->failure = "the request is too long";
+	if (!post_end_head(post, &head) || !post_start(post))
+		post->done(post);
+}
+
+const char *receiver_failure(const struct post *post, char memory[static RECEIVER_FAILURE_BYTES])
+{
+	struct slice body = text_slice(&post->answer);
+	uint64_t code;
+
+	if (!post->status || post->status / 100 == 2)
+		return post->status ? NULL : post->failure;
+	if (slice_starts_with(body, SLICE("Code: ")) &&
+		(body = slice_after(body, strlen("Code: ")), slice_decimal(slice_cut(&body, '.'), 5, &code)))
+		snprintf(memory, RECEIVER_FAILURE_BYTES, "status %u, ClickHouse's code %u", post->status,
+			(unsigned)code);
+	else
+		snprintf(memory, RECEIVER_FAILURE_BYTES, "status %u", post->status);
+	return memory;
+}
