@@ -9,6 +9,7 @@
 #include "route/metering/limits/reset.h"
 #include "route/metering/runs/table.h"
 #include "route/outputs/notify/watch.h"
+#include "route/outputs/sinks/sinks.h"
 #include "route/serve/accounts/accounts.h"
 #include "route/serve/batches/batches.h"
 #include "route/admin/recommendations/weekly.h"
@@ -43,6 +44,9 @@ static struct settings_ref *make_snapshot(void *context, const struct tenancy_ve
 
 	if (made && gateway->limits->bounds_runs)
 		map_runs(gateway, snapshot_of(made)->settings);
+	if (made && gateway->services.sinks && (!version->previous || version->kind == TENANT_WORKSPACE))
+		sinks_learn_workspaces(
+			gateway->services.sinks, snapshot_of(made)->keys, version->previous ? version->id : SLICE_NONE);
 	return made;
 }
 
