@@ -34,6 +34,11 @@ LINKED = {
     "-lzstd": ("zstd", "(BSD-3-Clause OR GPL-2.0-only) AND MIT", "libzstd-dev"),
     "-lbz2": ("bzip2", "bzip2-1.0.6", "libbz2-dev"),
 }
+# A cross-build for arm64 has these in their place.
+LINKED_ON_ARM64 = LINKED | {
+    "-lhs": ("vectorscan", LINKED["-lhs"][1], "libvectorscan-dev"),
+    "-lstdc++": ("gcc-runtime", LINKED["-lstdc++"][1], "libstdc++6-arm64-cross"),
+}
 COMPILED_IN = [("llhttp", "MIT", "node-llhttp"), ("xxhash", "BSD-2-Clause", "libxxhash-dev")]
 # wolfSSL's licence is that of 5.7.2. Read its LICENSING again for a new version.
 FROM_SOURCE = [("liburing", "MIT"), ("wolfssl", "GPL-2.0-or-later")]
@@ -58,19 +63,28 @@ def debian_purl(source: str, version: str) -> str:
     return f"pkg:deb/debian/{source}@{quote(version, safe=':')}?arch=source"
 
 
-def from_package(name: str, licence: str, package: str, linkage: str) -> Component:
+def locate(package: str, sysroot: Path | None) -> tuple[Path, list[str]]:
+    """Returns the root that has the package, and its version, its source package and the source's version."""
+    if sysroot:
+        for name, *versions in map(str.split, (sysroot / "versions").read_text().splitlines()):
+            if name == package:
+                return sysroot, versions
     query = ["dpkg-query", "-W", "-f", "${Version} ${source:Package} ${source:Version} ", package]
-    version, source, source_version, *_ = subprocess.check_output(query, text=True).split()
-    text = Path("/usr/share/doc", package, "copyright")
+    return Path("/"), subprocess.check_output(query, text=True).split()[:3]
+
+
+def from_package(name: str, licence: str, package: str, linkage: str, sysroot: Path | None) -> Component:
+    root, (version, source, source_version) = locate(package, sysroot)
+    text = root / "usr/share/doc" / package / "copyright"
     return Component(name, version, licence, linkage, text, debian_purl(source, source_version))
 
 
-def from_link(flag: str, linkage: str, deps: Path) -> Component:
-    name, licence, package = LINKED[flag]
+def from_link(flag: str, linkage: str, deps: Path, sysroot: Path | None) -> Component:
+    name, licence, package = (LINKED_ON_ARM64 if sysroot else LINKED)[flag]
     if linkage == "static" and name == "c-ares":  # built from a newer source package than the installed one
         version = (deps / name / "revision").read_text().strip()
         return Component(name, version, licence, linkage, deps / name / "copyright", debian_purl(name, version))
-    return from_package(name, licence, package, linkage)
+    return from_package(name, licence, package, linkage, sysroot)
 
 
 def from_source(name: str, licence: str, deps: Path) -> Component:
@@ -115,13 +129,13 @@ def dashboard() -> Iterator[Component]:
             yield Component(file_name, version, package["license"], "static", folder / path / "LICENSE", purl)
 
 
-def components(deps: Path, linkage: str, libraries: list[str]) -> list[Component]:
+def components(deps: Path, linkage: str, libraries: list[str], sysroot: Path | None) -> list[Component]:
     if unknown := [flag for flag in libraries if flag not in LINKED]:
         sys.exit(f"components: {' '.join(unknown)} is linked, but has no row in LINKED of {__file__}")
     return [
         *(from_source(*row, deps) for row in FROM_SOURCE),
-        *(from_package(*row, "static") for row in COMPILED_IN),
-        *(from_link(flag, linkage, deps) for flag in libraries),
+        *(from_package(*row, "static", sysroot) for row in COMPILED_IN),
+        *(from_link(flag, linkage, deps, sysroot) for flag in libraries),
         *data(),
     ]
 
@@ -170,13 +184,14 @@ def main() -> None:
     parser.add_argument("--linkage", choices=["shared", "static"], required=True)
     parser.add_argument("--libraries", required=True, help="the -l flags of the link")
     parser.add_argument("--licenses", type=Path, metavar="FOLDER", help="collect the texts there instead")
+    parser.add_argument("--sysroot", type=Path, help="the libraries of a cross-build for arm64")
     parser.add_argument("--dashboard", action="store_true", help="the program contains the dashboard")
     parser.add_argument("--embedder", action="store_true", help="the program has the semantic cache")
     parser.add_argument("--encoder", action="store_true", help="the program has the sentence encoder")
     parser.add_argument("--ipsec-mb", action="store_true", help="the program has the AES-GCM of intel-ipsec-mb")
     arguments = parser.parse_args()
     try:
-        parts = components(arguments.deps, arguments.linkage, arguments.libraries.split())
+        parts = components(arguments.deps, arguments.linkage, arguments.libraries.split(), arguments.sysroot)
         if arguments.ipsec_mb:
             parts.append(from_source("intel-ipsec-mb", "BSD-3-Clause", arguments.deps))
         if arguments.embedder:

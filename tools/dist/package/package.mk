@@ -7,7 +7,7 @@ version := $(shell sed -n 's/.*define TOLLGATE_VERSION "\(.*\)"/\1/p' core/versi
 stage := $B/package
 embedders := $(if $(CONFIG_SEMANTIC_CACHE),$B/embedder.table) $(if $(ggml_object),$B/encoder.model)
 packed := $(stage) $B/training $B/optimised $B/tollgate-static $B/tollgate_*.deb $B/tollgate-*.tar.gz $B/tollgate-*.tgz $B/tollgate-*-image.tar $B/tollgate-seccomp.json \
-	tools/dist/npm/dist
+	$B/release $B/release.unfinished tools/dist/npm/dist
 
 # ---- the static program, and what each program consists of ------------------------------------------------------------
 
@@ -16,7 +16,7 @@ libs_shared = $(libs)
 libs_static = $(filter-out -lrdkafka,$(libs)) -lsnappy -llz4 -lbz2
 components = tools/dist/package/components.py --deps $(DEPS) --linkage $1 --libraries='$(filter -l%,$(libs_$1))' \
 	$(if $(CONFIG_DASHBOARD),--dashboard) $(if $(CONFIG_SEMANTIC_CACHE),--embedder) $(if $(ggml_object),--encoder) \
-	$(if $(ipsec_mb_library),--ipsec-mb)
+	$(if $(ipsec_mb_library),--ipsec-mb) $(SYSROOT:%=--sysroot %)
 
 $B/tools/dist/package/sbom_%.o: tools/dist/package/components.py core/version.h $(catalog_data) tools/build/embedder/fetch $B/flags $B/packages $(fetched) \
 		tools/dashboard/package-lock.json $(auto_conf) $(ggml_object)
@@ -34,17 +34,20 @@ $B/tools/dist/package/sbom_static.o: $(static_libraries)
 
 static_objs := $(filter-out %/sbom_shared.o %/transport_kafka.o,$(tollgate_objs)) $(static_only:%=$B/tools/dist/package/%)
 
+# A cross-compiler would take its own copy of glibc, which gets no security fixes.
+sysroot_libraries := $(if $(SYSROOT),-B$(SYSROOT)/usr/lib/$(CROSS_COMPILE:%-=%)/)
+
 # The linker warns of getaddrinfo() and its kin: see static_hosts.c. No service is looked up by name.
 $B/tollgate-static: $(static_libraries) $(libraries) $(static_objs) $(library)
 	$(call say,LINK,$@)
 	$(Q)$(CC) $(common) $(links:-pie=-static-pie) $(LDFLAGS) -fuse-ld=bfd -s $(static_objs) \
-		$(addprefix -L,$(dir $(static_libraries))) $(libs_static) -o $@
+		$(addprefix -L,$(dir $(static_libraries))) $(sysroot_libraries) $(libs_static) -o $@
 
 # ---- the programs of the packages, optimised by a profile and at link time ----------------------------------------------
 
 # The profile comes from the simulated calls of bench/instructions, so it needs no network and is the same each time. Those
-# calls need clusters and guardrails, and the flags are gcc's. Any other build is packed as it is.
-programs_from := $B$(if $(findstring clang,$(CC)),,$(if $(filter yy,$(CONFIG_CLUSTER)$(CONFIG_HYPERSCAN)),/optimised))
+# calls need clusters and guardrails, and must run on this machine. The flags are gcc's. Any other build is packed as it is.
+programs_from := $B$(if $(CROSS_COMPILE)$(findstring clang,$(CC)),,$(if $(filter yy,$(CONFIG_CLUSTER)$(CONFIG_HYPERSCAN)),/optimised))
 # The training build has shown the warnings. This one would add some about code that the training never ran.
 use_profile := -flto=auto -fprofile-use -fprofile-partial-training -w
 counts := $B/training/counts
@@ -75,6 +78,9 @@ install: $B/tollgate
 
 # ---- packing ----------------------------------------------------------------------------------------------------------
 
+# usage: $(call need_line,TEXT,FILE)
+need_line = grep -qF '$1' $2 || { echo '$2 must have $1' >&2; false; }
+
 deb:
 	$(Q)tools/build/setup/packages install deb
 	$(Q)$(remake) setup-encoder
@@ -85,11 +91,25 @@ tarball:
 	$(Q)$(remake) setup-encoder
 	$(Q)$(remake) pack-tarball
 
+tarball-arm64:
+	$(Q)for purpose in tarball arm64 test-arm64; do tools/build/setup/packages install $$purpose || exit; done
+	$(Q)tools/build/setup/sysroot $B/arm64/sysroot
+	$(Q)$(cross_make) setup-encoder
+	$(Q)$(cross_make) EMULATOR=qemu-aarch64 pack-tarball
+
 # The image and its man pages carry the commit's time, so that a build can be repeated.
-image: export SOURCE_DATE_EPOCH ?= $(or $(if $(wildcard .git),$(shell git log -1 --format=%ct)),0)
+image release: export SOURCE_DATE_EPOCH ?= $(or $(if $(wildcard .git),$(shell git log -1 --format=%ct)),0)
 image: tarball
 	$(Q)tools/dist/container/image.py $(stage)/tollgate-$(version) $(version) $B/tollgate-$(version)-image.tar
 	$(Q)tools/dist/container/seccomp.py $B/tollgate-seccomp.json
+
+# Helm's own name for the file is that of the npm package.
+chart:
+	$(Q)$(call need_line,version: $(version),tools/dist/helm/tollgate/Chart.yaml)
+	$(Q)$(call need_line,appVersion: $(version),tools/dist/helm/tollgate/Chart.yaml)
+	$(Q)tools/dist/helm/fetch $B helm
+	$(Q)$B/kubernetes/helm/bin/helm package tools/dist/helm/tollgate --destination $(stage) >/dev/null
+	$(call say,PACKED,$B/tollgate-$(version)-chart.tgz) mv $(stage)/tollgate-$(version).tgz $B/tollgate-$(version)-chart.tgz
 
 npm:
 	$(Q)tools/build/setup/packages install npm
@@ -107,10 +127,10 @@ pack-deb: $(programs_from)/tollgate $(embedders)
 pack-tarball: root := $(stage)/tollgate-$(version)
 pack-tarball: $(programs_from)/tollgate-static $(embedders)
 	$(Q)rm -rf $(root) && $(call install_files,static,$<,$(root)/usr,/usr/local)
-	$(Q)tools/dist/package/tarball $(root) $B/tollgate-$(version)-linux-x86_64.tar.gz
+	$(Q)tools/dist/package/tarball $(root) $B/tollgate-$(version)-linux-$(if $(x86_64),x86_64,arm64).tar.gz
 
 pack-npm: $(programs_from)/tollgate-static $(embedders)
-	$(Q)grep -qF '"version": "$(version)"' tools/dist/npm/package.json || { echo 'tools/dist/npm/package.json must have version $(version)' >&2; false; }
+	$(Q)$(call need_line,"version": "$(version)",tools/dist/npm/package.json)
 	$(Q)rm -rf tools/dist/npm/dist && $(call install_files,static,$<,tools/dist/npm/dist,/usr/local)
 
 test-image:
@@ -126,4 +146,20 @@ test-packages:
 	$(Q)$(remake) $B/mockllm
 	$(Q)tools/dist/package/tests/run $B $(version) $(WAYS)
 
-.PHONY: always install deb tarball image test-image npm npm-files pack-deb pack-tarball pack-npm test-packages
+# ---- releasing --------------------------------------------------------------------------------------------------------
+
+# ARM64=n leaves out the tarball for arm64.
+ARM64 ?= y
+with_arm64 := $(filter y,$(ARM64))
+
+# All tools are installed first: a later installation would renew the SBOM, and so link the programs again between two packages.
+release:
+	$(Q)rm -rf $B/release $B/release.unfinished
+	$(Q)for purpose in deb tarball npm test-packages test-image $(if $(with_arm64),arm64 test-arm64); do \
+		tools/build/setup/packages install $$purpose || exit; done
+	$(Q)tools/dist/helm/fetch $B
+	$(Q)$(MAKE) chart && $(MAKE) deb && $(MAKE) image && $(MAKE) npm $(if $(with_arm64),&& $(MAKE) tarball-arm64)
+	$(Q)$(remake) $B/mockllm
+	$(Q)tools/dist/package/release $B $(version) $(if $(with_arm64),arm64)
+
+.PHONY: always install release deb tarball tarball-arm64 chart image test-image npm npm-files pack-deb pack-tarball pack-npm test-packages

@@ -17,7 +17,8 @@ from world import DOMAIN, HOST, MOCK_PORT, Container, Json, World, ask, bind, ev
 
 BUILD, VERSION, WORK = Path(sys.argv[1]), sys.argv[2], Path(sys.argv[3])
 SHIPPED = Path(__file__).parent.parent
-ARCHIVE, NAME = BUILD / f"tollgate-{VERSION}-image.tar", f"localhost/tollgate:{VERSION}"
+PACKAGES = Path(os.environ["PACKAGES"] or BUILD)
+ARCHIVE, NAME = PACKAGES / f"tollgate-{VERSION}-image.tar", f"localhost/tollgate:{VERSION}"
 MASTER_KEY, APP_KEY = "master-key-for-tests-0123456789", "demo-key-for-tests-0123456789"
 SECRETS = {
     "TOLLGATE_MASTER_KEY": MASTER_KEY,
@@ -26,7 +27,7 @@ SECRETS = {
     "TOLLGATE_RING_KEY": "YSBjbHVzdGVyIGtleSBmb3IgdGhlIHRlc3RzIG9ubHk=",
     "OPENAI_API_KEY": "upstream-secret",
 }
-OUR_PROFILE = json.loads((BUILD / "tollgate-seccomp.json").read_text())
+OUR_PROFILE = json.loads((PACKAGES / "tollgate-seccomp.json").read_text())
 DEFAULT_PROFILE = without_io_uring(OUR_PROFILE)
 
 

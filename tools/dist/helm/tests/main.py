@@ -5,6 +5,7 @@ usage: main.py BUILD VERSION WORK [TEST...]
 
 import base64
 import json
+import os
 import ssl
 import sys
 import unittest
@@ -18,10 +19,12 @@ from world import HOST, MOCK_PORT, Container, Json, World, ask, eventually, with
 
 BUILD, VERSION, WORK = Path(sys.argv[1]), sys.argv[2], Path(sys.argv[3])
 HERE = Path(__file__).resolve().parent
-DIST, CHART = HERE.parent.parent, HERE.parent / "tollgate"
+DIST = HERE.parent.parent
 sys.path.append(str(HERE.parent))
 import manifests
 
+PACKAGES = Path(os.environ["PACKAGES"] or BUILD / "chart-image")
+CHART = PACKAGES / f"tollgate-{VERSION}-chart.tgz" if os.environ["PACKAGES"] else HERE.parent / "tollgate"
 PROVIDER = {"OPENAI_API_KEY": "upstream-secret", "OPENAI_BASE_URL": f"http://{HOST}:{MOCK_PORT}/v1"}
 OWN_KEYS = {
     "TOLLGATE_MASTER_KEY": "master-key-for-tests-0123456789",
@@ -40,12 +43,12 @@ node: Node
 
 def setUpModule() -> None:
     global world, plane, node
-    world = World(BUILD, BUILD / f"chart-image/tollgate-{VERSION}-image.tar", VERSION, WORK)
+    world = World(BUILD, PACKAGES / f"tollgate-{VERSION}-image.tar", VERSION, WORK)
     unittest.addModuleCleanup(world.mock.wait)
     unittest.addModuleCleanup(world.mock.terminate)
     plane = ControlPlane(BUILD / "kubernetes", WORK)
     unittest.addModuleCleanup(plane.stop)
-    seccomp = without_io_uring(json.loads((BUILD / "chart-image/tollgate-seccomp.json").read_text()))
+    seccomp = without_io_uring(json.loads((PACKAGES / "tollgate-seccomp.json").read_text()))
     node = Node(world, plane, f"localhost/tollgate:{VERSION}", seccomp)
     unittest.addModuleCleanup(node.stop)
 

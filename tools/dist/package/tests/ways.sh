@@ -5,7 +5,7 @@ set -Eeuo pipefail
 trap 'echo "line $LINENO failed: $BASH_COMMAND" >&2' ERR
 umask 022
 
-: "${build:?}" "${version:?}" "${work:?}" "${bare:?}"
+: "${build:?}" "${packages:?}" "${version:?}" "${work:?}" "${bare:?}"
 way=$1
 here=$(dirname -- "$0")
 root=$work/way/root
@@ -40,7 +40,7 @@ make_root() {
 
 as_root() { "${network[@]}" chroot "$root" env -i "${environment[@]}" sh -ec "$1"; }
 as_user() { "${network[@]}" chroot --userspec=user:user "$root" env -i -C $home HOME=$home "${environment[@]}" sh -ec "$1"; }
-bring() { install -m 644 "$build/$1" "$root/tmp"; }
+bring() { install -m 644 "$packages/$1" "$root/tmp"; }
 apt_install() { as_root "apt-get -q update; apt-get -q install -y --no-install-recommends $*"; }
 
 # From here on there is only a loopback of our own: port 8080 is free, and nothing can be fetched.
@@ -78,12 +78,13 @@ first_answer() { # COMMAND...: one that starts the gateway without a configurati
 	stop_clock
 }
 
-check_files() { # PREFIX: its files are there, and everything that the SBOM says it carries has its licence text
+check_files() { # PREFIX [EMULATOR]: its files are there, its links resolve, and each part that the SBOM names has its licence
 	local share=$root$1/share name names
 	ls "$share"/{man/man1/tollgate{,-run}.1*,bash-completion/*/tollgate,zsh/*/_tollgate,fish/*/tollgate.fish}
 	cmp "$share/tollgate/embedder.table" "$build/embedder.table"
 	cmp "$share/tollgate/encoder.model" "$build/encoder.model"
-	names=$(as_user "$1/bin/tollgate features --sbom" |
+	"$here/../manual.py" check "$share"
+	names=$(as_user "${2:-} $1/bin/tollgate features --sbom" |
 		jq -r '.components[] | select(.properties[0].value != "shared") | .name')
 	contains wolfssl "$names"
 	for name in $names; do
@@ -94,7 +95,7 @@ check_files() { # PREFIX: its files are there, and everything that the SBOM says
 # ---- the ways ----
 
 way_deb() {
-	lintian --allow-root --fail-on error,warning "$build/$deb"
+	lintian --allow-root --fail-on error,warning "$packages/$deb"
 	bring "$deb"
 	start_clock
 	apt_install "/tmp/$deb"
@@ -114,11 +115,20 @@ way_tarball() {
 	check_files "$home/tollgate-$version/usr"
 }
 
+way_arm64() {
+	local archive=tollgate-$version-linux-arm64.tar.gz
+	bring "$archive"
+	apt_install qemu-user
+	start_clock
+	first_answer as_user "tar xf /tmp/$archive; qemu-aarch64 tollgate-$version/tollgate run"
+	check_files "$home/tollgate-$version/usr" qemu-aarch64
+}
+
 # What a container runtime makes of the tarball's Dockerfile: these files, /proc, /dev and /etc/hosts, and nothing of Debian.
 way_scratch() {
 	local image=$work/way/tollgate-$version
 	start_clock
-	tar xf "$build/$tarball" -C "$work/way"
+	tar xf "$packages/$tarball" -C "$work/way"
 	rmdir "$image/data" # It must be there, for Dockerfiles that copy it.
 	mv "$image/volume/data" "$image"
 	mount --mkdir -t proc proc "$image/proc"

@@ -122,11 +122,11 @@ function checkSimulation(folder, words) {
   for (const option of words.filter((word) => word.startsWith("--"))) assert.ok(text.includes(option), `sim has no option ${option}`);
 }
 
-// `make test-packages` runs these, except docker. Here they must name a built file: the bare name would find a stranger's package in a registry.
+// `make release` runs these, except docker. Here they must name a release's file: the bare name would find a stranger's package in a registry.
 function checkInstaller(program, words) {
   const version = read("core/version.h").match(/define TOLLGATE_VERSION "(.*)"/)[1];
-  const files = ["./build/tollgate_*.deb", `build/tollgate-${version}-linux-x86_64.tar.gz`, `file:build/tollgate-${version}.tgz`, `tollgate-${version}/tollgate`,
-    `build/tollgate-${version}-image.tar`, `localhost/tollgate:${version}`];
+  const files = [`./tollgate_${version}_amd64.deb`, `tollgate-${version}-linux-x86_64.tar.gz`, `file:tollgate-${version}.tgz`, `tollgate-${version}/tollgate`,
+    `tollgate-${version}-image.tar`, `localhost/tollgate:${version}`, `tollgate-${version}-chart.tgz`, "SHA256SUMS"];
   assert.ok([program, ...words].some((word) => files.includes(word)), `${program} must name one of ${files.join(", ")}`);
 }
 
@@ -135,9 +135,8 @@ const checkAgentPage = (text) => assert.ok(read("docs/coding-agents.md").include
 const checkChartPage = (text) => assert.ok(read("docs/containers.md").includes(text), "only the chart's values in containers.md are tested");
 
 const NOT_RUN = [
-  [/^helm$/, (_, [, , chart]) => fs.accessSync(path.join(ROOT, chart, "Chart.yaml"))],
   [/^(claude|codex|copilot|gemini|opencode)$/, (program, words) => checkAgentPage([program, ...words].join(" "))],
-  [/^(apt|tar|npx|docker|tollgate-.*\/tollgate)$/, checkInstaller],
+  [/^(apt|tar|npx|docker|helm|sha256sum|tollgate-.*\/tollgate)$/, checkInstaller],
   [/^make$/, (_, words) => checkMake(words)],
   [/^build\/sim$/, (_, words) => checkSimulation("fuzz/sim", words)],
   [/^build\/cluster-sim$/, (_, words) => checkSimulation("fuzz/cluster", words)],
