@@ -137,6 +137,21 @@ int http_origin_set_tls(
 	return CONFIG(TLS) ? tls_target_set(&origin->tls, client, server_name) : -EINVAL;
 }
 
+/* A name is resolved every few seconds, in any order. An address that is down must not cost a call each time. */
+static void keep_what_is_known(struct http_origin *origin, const struct sockaddr_storage *addresses, unsigned count)
+{
+	unsigned proven = 0, doubtful = 0;
+
+	for (unsigned i = 0; i < count; i++)
+		for (unsigned old = 0; old < origin->address_count; old++)
+			if (memcmp(&addresses[i], &origin->addresses[old], sizeof(*addresses)) == 0) {
+				proven |= (origin->proven >> old & 1) << i;
+				doubtful |= (origin->doubtful >> old & 1) << i;
+			}
+	origin->proven = proven;
+	origin->doubtful = doubtful;
+}
+
 void http_origin_set_addresses(struct http_origin *origin, const struct sockaddr_storage *addresses, unsigned count)
 {
 	struct list waiting, *link;
@@ -144,9 +159,10 @@ void http_origin_set_addresses(struct http_origin *origin, const struct sockaddr
 	if (count > RESOLVE_ADDRESSES_MAX)
 		count = RESOLVE_ADDRESSES_MAX;
 	if (count) {
+		keep_what_is_known(origin, addresses, count);
 		memcpy(origin->addresses, addresses, count * sizeof(*addresses));
 		origin->address_count = count;
-		origin->address_first = origin->proven = origin->doubtful = 0;
+		origin->address_first = 0;
 	}
 	origin->unresolved = !origin->address_count;
 	/* A callback may start a call that waits again: only those that wait now are served. */

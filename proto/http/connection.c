@@ -84,7 +84,7 @@ bool http_connection_try_next(struct http_connection *c, int *error)
 	bool is_ipv6 = c->origin->addresses[c->address_index].ss_family == AF_INET6;
 
 	c->origin->doubtful |= 1u << c->address_index;
-	if (*error == -EADDRNOTAVAIL && is_ipv6 && !has_usual_family(c->origin, c->address_index))
+	if (*error == -EADDRNOTAVAIL && is_ipv6 && !(c->origin->proven >> c->address_index & 1))
 		*error = -ENETUNREACH; /* a host without IPv6 says the same */
 	c->lacks_port |= *error == -EADDRNOTAVAIL;
 	if (c->lacks_port)
@@ -277,8 +277,10 @@ static void on_connected(struct stream *stream, int result)
 
 	assert(c->state == CONNECTION_CONNECTING && call);
 	if (result < 0) {
-		/* Another address would hide why the peer is not trusted. */
-		if ((CONFIG(TLS) && stream_tls_cause(stream)) || !http_connection_try_next(c, &result))
+		/* Another address would hide why the peer is not trusted, unless this one only had its turn. */
+		bool had_turn = c->address_tries == 1 && c->address_index != c->origin->address_first;
+
+		if ((CONFIG(TLS) && stream_tls_cause(stream) && !had_turn) || !http_connection_try_next(c, &result))
 			fail_connect(call, &c->stream, result);
 		return;
 	}

@@ -1,4 +1,5 @@
 /* A call over a fake stream and a virtual clock: addresses, every timer, holding back and breaking off. */
+#include "proto/http/client_internal.h"
 #include "proto/http/tests/client_bench.h"
 
 /* ---- connecting --------------------------------------------------------------------------------------------- */
@@ -52,6 +53,51 @@ static void test_a_lack_of_ports_outweighs_other_failures(void **state)
 		assert_int_equal(r.error, -EADDRNOTAVAIL);
 		bench_close(&b);
 	}
+}
+
+/* A host without IPv6 gives the error of a lack of ports. That must not hide that the peer is down. */
+static void test_a_host_without_ipv6_lacks_no_port(void **state)
+{
+	struct sockaddr_storage addresses[] = {{.ss_family = AF_INET6}, {.ss_family = AF_INET}};
+	struct reach r = {0};
+	struct bench b;
+
+	(void)state;
+	bench_open(&b);
+	http_origin_set_addresses(b.origin, addresses, COUNT(addresses));
+	bench_start(&b, &r);
+	fake_connected(0, -EADDRNOTAVAIL);
+	fake_turn(&b.shard, 0);
+	fake_connected(1, -ECONNREFUSED);
+	assert_int_equal(r.error, -ECONNREFUSED);
+	bench_close(&b);
+}
+
+static void test_a_busy_client_tries_a_dead_address_once_however_often_it_resolves(void **state)
+{
+	enum { OTHER_CONNECTIONS = 100, CALLS = 6, DEAD_PORT = 1001 };
+	struct bench b;
+
+	(void)state;
+	bench_open(&b);
+	b.client->counts.connections += OTHER_CONNECTIONS;
+	for (unsigned i = 0; i < CALLS; i++) {
+		struct reach r = {0};
+
+		bench_set_addresses(&b, 2);
+		bench_start(&b, &r);
+		if (fake_stream_port(fake_stream_count() - 1) == DEAD_PORT) {
+			fake_connected(fake_stream_count() - 1, -ECONNREFUSED);
+			fake_turn(&b.shard, 0);
+		}
+		fake_connected(fake_stream_count() - 1, 0);
+		fake_sent(fake_stream_count() - 1, 0);
+		bench_receive(fake_stream_count() - 1, "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n", 0);
+		assert_int_equal(r.outcome, ENDED);
+	}
+	b.client->counts.connections -= OTHER_CONNECTIONS;
+	assert_int_equal(fake_stream_count(), CALLS + 1);
+	bench_close(&b);
 }
 
 static void test_calls_wait_for_addresses(void **state)
@@ -429,6 +475,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_addresses_are_tried_in_order),
 		cmocka_unit_test(test_a_lack_of_ports_outweighs_other_failures),
+		cmocka_unit_test(test_a_host_without_ipv6_lacks_no_port),
+		cmocka_unit_test(test_a_busy_client_tries_a_dead_address_once_however_often_it_resolves),
 		cmocka_unit_test(test_calls_wait_for_addresses),
 		cmocka_unit_test(test_a_name_without_addresses),
 		cmocka_unit_test(test_timeouts),

@@ -162,7 +162,9 @@ static struct fake *find(const struct stream *stream)
 int stream_connect(struct stream *stream, struct shard *shard, const struct sockaddr *address, socklen_t address_bytes,
 	const struct stream_handler *handler)
 {
-	assert(fake_count < FAKE_STREAMS_MAX && address_bytes == sizeof(struct sockaddr_in));
+	assert(fake_count < FAKE_STREAMS_MAX);
+	assert(address_bytes ==
+		(address->sa_family == AF_INET6 ? sizeof(struct sockaddr_in6) : sizeof(struct sockaddr_in)));
 	stream->handler = handler;
 	stream->shard = shard;
 	fakes[fake_count++] = (struct fake){
