@@ -113,9 +113,10 @@ void mcp_exchange_fail(struct mcp_exchange *exchange, enum mcp_failure failure, 
 {
 	struct mcp_server *server = exchange->server;
 
-	/* Its tools leave the list as soon as a caller finds it gone. */
-	if (failure == MCP_FAILURE_UNREACHABLE && exchange->ask.caller->key_id &&
-		!mcp_server_cached(server, MCP_TOOLS)->failed)
+	/* Its tools leave the list as soon as a caller finds it gone. The gateway's lack of ports is no sign of that.
+	 */
+	if (failure == MCP_FAILURE_UNREACHABLE && exchange->transfer.upstream.problem != UPSTREAM_NO_SOCKET &&
+		exchange->ask.caller->key_id && !mcp_server_cached(server, MCP_TOOLS)->failed)
 		mcp_shared_expire_all(server->own->registry, server->shared);
 	/* A lost session may also get silence or nonsense. The one for lists has no state that would be missed. */
 	if (failure != MCP_FAILURE_UNREACHABLE && asks(exchange, MCP_TOOLS_LIST) && exchange->phase >= ASKING &&

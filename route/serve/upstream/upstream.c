@@ -66,15 +66,16 @@ static void on_end(struct http_call *http)
 
 static void on_failed(struct http_call *http, enum http_failure failure, int error, struct slice detail)
 {
-	enum upstream_problem problem = upstream_lacks_socket(failure, error) ? UPSTREAM_NO_SOCKET : UPSTREAM_READY;
+	struct upstream_call *call = call_of(http);
 	char memory[UPSTREAM_CAUSE_BYTES];
 	struct text cause = text_over(memory, sizeof(memory) - 1);
 
 	(void)detail;
 	upstream_describe_failure(&cause, http, failure, error);
 	memory[cause.size] = '\0';
-	call_of(http)->options.handler->on_failed(
-		call_of(http), &(struct upstream_failure){.problem = problem, .http = failure, .cause = memory});
+	call->problem = upstream_lacks_socket(failure, error) ? UPSTREAM_NO_SOCKET : UPSTREAM_READY;
+	call->options.handler->on_failed(
+		call, &(struct upstream_failure){.problem = call->problem, .http = failure, .cause = memory});
 }
 
 static void report_problem(struct timer *timer)
