@@ -181,10 +181,10 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 		return rc;
 	courier.name = "sinks";
 	courier.senders_drained = shards_drained;
-	rc = sinks_open(&gateway->services.sinks, gateway->services.store, &courier, why, why_bytes);
+	rc = sinks_open(
+		&gateway->services.sinks, gateway->services.store, gateway->services.node, &courier, why, why_bytes);
 	if (rc < 0)
 		return rc;
-	sinks_name_node(gateway->services.sinks, gateway->services.node);
 	sinks_learn_workspaces(
 		gateway->services.sinks, snapshot_of(tenancy_config(gateway->services.tenancy))->keys, SLICE_NONE);
 	rc = open_telemetry(node, why, why_bytes);

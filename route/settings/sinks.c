@@ -72,7 +72,7 @@ static const struct schema_field sink_fields[] = {
 	ROW_MS("interval_ms", struct sink_settings, interval_ns, 10, "1000",
 		"The pause after a batch that was not full."),
 	ROW_MS("timeout_ms", struct sink_settings, timeout_ns, 100, "30000",
-		"A batch that is not confirmed in this time is sent again, and a query goes to the nodes. For ClickHouse the default is twice this."),
+		"A batch that is not confirmed in this time is sent again, and a query goes to the nodes."),
 };
 const struct schema sink_schema = SCHEMA(sink_fields);
 
@@ -114,12 +114,10 @@ static void check_option(struct settings_load *load, const struct config_node *n
 			"SCRAM)");
 }
 
-static void check_sink(struct settings_load *load, struct sink_settings *sink, const struct config_entry *entry)
+static void check_sink(struct settings_load *load, const struct sink_settings *sink, const struct config_entry *entry)
 {
 	bool kafka = sink->brokers.count > 0;
 
-	if (sink->clickhouse && config_is_null(config_member(entry->value, "timeout_ms")))
-		sink->timeout_ns *= 2; /* A statement reads every row of its month. */
 	if (!check_name(slice_of_string(sink->name)))
 		settings_error(load, entry->key, NULL, "this sink's name is invalid (expected " EXPECTED_NAME ")");
 	else if (!kafka && !sink->url && !sink->clickhouse)

@@ -7,10 +7,8 @@
 #include <assert.h>
 #include <errno.h>
 
-void feed_print_line(
-	void *context, const struct receipt *receipt, struct feed_position at, struct hash hash, struct text *lines)
+static void print_line(const struct receipt *receipt, struct feed_position at, struct hash hash, struct text *lines)
 {
-	(void)context;
 	receipt_print(receipt, lines);
 	lines->size -= strlen("}");
 	json_put_object(lines, "chain");
@@ -39,16 +37,19 @@ static int add_block(struct feed_batch *batch, const struct block_view *view)
 		}
 		if (receipt_decode(record, &receipt) < 0)
 			return -EIO;
-		if (before <= batch->bytes_max)
-			batch->print(batch->context, &receipt, *at, block_view_hash(view, at->index), &batch->lines);
+		if (!batch->oldest_ns)
+			batch->oldest_ns = view->committed_ns;
+		if (before <= batch->bytes_max && batch->print)
+			batch->more = !batch->print(batch->context, &receipt, &batch->lines);
+		else if (before <= batch->bytes_max)
+			print_line(&receipt, *at, block_view_hash(view, at->index), &batch->lines);
 		assert(!batch->lines.full);
-		if (batch->count && batch->lines.size > batch->bytes_max) {
+		if (batch->more || (batch->count && batch->lines.size > batch->bytes_max)) {
 			batch->lines.size = before;
 			batch->more = true;
 			return 0;
 		}
-		if (batch->lines.size > before && batch->count++ == 0)
-			batch->oldest_ns = view->committed_ns;
+		batch->count += batch->lines.size > before;
 	}
 	*at = (struct feed_position){.block = at->block + 1};
 	return 0;
@@ -76,6 +77,7 @@ int feed_read(const struct store *store, struct feed_position from, struct feed_
 		.context = batch->context,
 		.lines = text_over(batch->lines.data, batch->lines.capacity),
 		.bytes_max = batch->bytes_max,
+		.start = from,
 		.end = from};
 	block_key(key, from.block);
 	kv_walk_seek(walk, slice_of(key, sizeof(key)));

@@ -1,5 +1,5 @@
 /* Sums of receipts by one dimension or two. A receipt is in the group of each of its tags, and once in the total. */
-#include "store/search/breakdown.h"
+#include "store/search/groups.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -8,7 +8,6 @@
 #include "core/json_write.h"
 #include "store/export/csv.h"
 #include "store/export/spend_row.h"
-#include "store/search/groups.h"
 #include "store/user_names.h"
 
 enum { ROW_BYTES = 24 * DIMENSION_VALUE_BYTES };

@@ -40,8 +40,7 @@ extern const struct total_name {
 	enum dimension first, second;
 } total_names[COUNTER_DIMENSIONS];
 
-/* Calls with the same values of the query's total_names. A call comes once for each tag, and is `in_total` with the
- * first. */
+/* Calls that share the query's total_names. A call comes once for each tag, and is `in_total` with the first. */
 struct edge_calls {
 	struct slice workspace, first, second;
 	uint32_t day;

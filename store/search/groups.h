@@ -41,4 +41,21 @@ int groups_pass(struct groups *groups, const struct search *search, unsigned pas
 void groups_print_head(const struct store_query *query, struct text *json);
 void groups_print_names(const struct store_query *query, struct slice name, struct text *json);
 
+struct group {
+	struct counter sum;
+	struct slice name; /* breakdown_print() sets it */
+	uint32_t label;    /* among `labels`; only in sums by user */
+};
+
+/* A breakdown, wherever its sums were made. */
+struct group_sums {
+	struct group *groups;      /* by their name's number minus one */
+	const struct names *names; /* as in `struct groups` */
+	const struct counter *total;
+	const struct names *labels; /* with `kv`, the workspaces in which it has the users' names; else those names */
+	struct kv *kv;
+};
+
+int breakdown_print(const struct group_sums *sums, struct store_query *query); /* sorts the groups; 0, -ENOMEM */
+
 #endif

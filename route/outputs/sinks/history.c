@@ -22,12 +22,7 @@ struct asking {
 	struct sql sql;
 };
 
-static void reply(struct history_ask *ask, struct shard *from)
-{
-	shard_send(ask->query->shard, &ask->message, ask->done, from);
-}
-
-/* The log tells when queries begin to fail, and when they work again. */
+/* The log tells when queries begin to fail. */
 static void finish(struct asking *asking, const char *failure)
 {
 	struct courier *courier = asking->home->courier;
@@ -36,12 +31,10 @@ static void finish(struct asking *asking, const char *failure)
 	if (courier->log && failure && !table->fails_queries)
 		log_say(courier->log, LOG_WARN, "ClickHouse fails a query, so the nodes answer",
 			&LOG_TEXT("cause", slice_of_string(failure)), 1);
-	if (courier->log && asking->ask->answered && table->fails_queries)
-		log_say(courier->log, LOG_INFO, "ClickHouse answers queries again", NULL, 0);
 	table->fails_queries = failure || (table->fails_queries && !asking->ask->answered);
 	asking->home->query_count--;
 	list_remove(&asking->link);
-	reply(asking->ask, &courier->shard);
+	shard_send(asking->ask->query->shard, &asking->ask->message, asking->ask->done, &courier->shard);
 	sql_fini(&asking->sql);
 	receiver_give(table);
 	free(asking);
@@ -69,8 +62,7 @@ static void on_ended(struct timer *timer)
 {
 	struct asking *asking = container_of(timer, struct asking, sql.ended);
 	struct slice rows = text_slice(&asking->sql.post.answer);
-	char memory[RECEIVER_FAILURE_BYTES];
-	const char *failure = receiver_failure(&asking->sql.post, memory);
+	const char *failure = receiver_failure(asking->sql.table, &asking->sql.post);
 
 	if (!failure && asking->checked) {
 		int rc = history_read_rows(asking->ask->query, rows);
@@ -98,10 +90,9 @@ void history_answer(struct history_ask *ask, struct sink_home *home, struct rece
 {
 	struct asking *asking = table && may_ask(ask, home, table) ? calloc(1, sizeof(*asking)) : NULL;
 
-	ask->answered = false;
 	if (!asking || !history_filter(ask->query, &asking->filter)) {
 		free(asking);
-		reply(ask, &home->courier->shard);
+		shard_send(ask->query->shard, &ask->message, ask->done, &home->courier->shard);
 		return;
 	}
 	asking->ask = ask;
@@ -117,8 +108,6 @@ void history_answer(struct history_ask *ask, struct sink_home *home, struct rece
 
 void history_cancel(struct sink_home *home)
 {
-	list_for_each (asking, &home->queries, struct asking, link) {
-		if (!asking->ask->resumes)
-			post_cancel(&asking->sql.post);
-	}
+	list_for_each (asking, &home->queries, struct asking, link)
+		post_cancel(&asking->sql.post);
 }

@@ -26,7 +26,7 @@ struct history_ask {
 
 /* On the sinks' thread. `table` is NULL if no sink answers queries. */
 void history_answer(struct history_ask *ask, struct sink_home *home, struct receiver *table);
-void history_cancel(struct sink_home *home); /* so that a stop need not wait; an export that has begun goes on */
+void history_cancel(struct sink_home *home); /* so that a stop need not wait */
 
 /*
  * A list's cursor has this bit, a tick of time, and how many receipts of that tick were listed. The nodes can go on

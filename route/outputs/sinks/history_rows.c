@@ -2,9 +2,9 @@
 #include "route/outputs/sinks/history_sql.h"
 
 #include "core/pack.h"
-#include "store/search/breakdown.h"
-#include "store/search/histogram.h"
 #include "store/search/edges.h"
+#include "store/search/groups.h"
+#include "store/search/histogram.h"
 #include "store/search/timings.h"
 #include "store/spend.h"
 
@@ -62,25 +62,15 @@ struct reading {
 	struct edges *edges;
 };
 
-/* The table's decimals are nano-USD in 128 bits. Like add_nusd(), this stays at the end of the range. */
-static int64_t read_nusd(struct unpacker *rows)
-{
-	int64_t low = (int64_t)unpack_u64(rows), high = (int64_t)unpack_u64(rows);
-
-	if (high == (low < 0 ? -1 : 0))
-		return low;
-	return high < 0 ? INT64_MIN : INT64_MAX;
-}
-
 static struct counter read_counter(struct unpacker *rows, const struct row *row)
 {
 	struct counter sum = {.receipts = row->requests};
 
 	sum.prompt_tokens = unpack_u64(rows);
 	sum.completion_tokens = unpack_u64(rows);
-	sum.spend_nusd = read_nusd(rows);
+	sum.spend_nusd = (int64_t)unpack_u64(rows);
 	for (enum savings_part part = 0; part < SAVINGS_PARTS; part++)
-		sum.savings.nusd[part] = read_nusd(rows);
+		sum.savings.nusd[part] = (int64_t)unpack_u64(rows);
 	return sum;
 }
 
@@ -148,10 +138,8 @@ static int take_latency(struct reading *reading, const struct row *row)
 
 static int take_bucket(struct reading *reading, const struct row *row)
 {
-	const struct store_query *query = reading->query;
-
-	return histogram_add(
-		&reading->buckets, query, row->step * query->step_ns, row->requests, unpack_u64(&reading->rows));
+	return histogram_add(&reading->buckets, reading->query, row->step * reading->query->step_ns, row->requests,
+		unpack_u64(&reading->rows));
 }
 
 static int take_spend(struct reading *reading, const struct row *row)

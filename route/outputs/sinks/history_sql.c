@@ -13,7 +13,7 @@
 
 /* ---- statements ---- */
 
-/* Without wait_end_of_query, an error may follow a status of 200. */
+/* Otherwise an error may follow a status of 200, and the user's profile may cut a result short at a limit. */
 void sql_begin(struct sql *sql)
 {
 	sql_fini(sql);
@@ -21,7 +21,8 @@ void sql_begin(struct sql *sql)
 	sql->text = text_over(sql->text_memory, sizeof(sql->text_memory));
 	sql->parameters = text_over(sql->parameter_memory, sizeof(sql->parameter_memory));
 	sql->count = 0;
-	text_literal(&sql->parameters, "wait_end_of_query=1");
+	text_literal(&sql->parameters, "wait_end_of_query=1&timeout_overflow_mode=throw&read_overflow_mode=throw"
+				       "&group_by_overflow_mode=throw&result_overflow_mode=throw");
 }
 
 /* A value travels in hex, so that no byte means anything to the URL or to ClickHouse's reader of parameters. */
@@ -100,7 +101,6 @@ static const char *const values[DIMENSION_NONE + 1] = {
 
 bool history_filter(const struct store_query *query, struct receipt_filter *filter)
 {
-	uint64_t end_ns = query->kind == STORE_QUERY_LIST ? history_cursor_end_ns(query->cursor) : 0;
 	struct zone zone = {.change_count = 0}; /* UTC */
 
 	*filter = query->filter;
@@ -108,8 +108,6 @@ bool history_filter(const struct store_query *query, struct receipt_filter *filt
 		return false;
 	if (query->workspace.data)
 		filter->equals[DIMENSION_WORKSPACE] = query->workspace;
-	if (end_ns)
-		filter->until_ns = MIN(filter->until_ns - 1, end_ns - 1) + 1;
 	if (query->kind == STORE_QUERY_SPEND) {
 		filter->since_ns = edges_day_start_ns(&zone, MIN(query->from_day, LAST_DAY));
 		filter->until_ns = edges_day_start_ns(&zone, MIN(query->to_day, LAST_DAY) + 1);
@@ -213,7 +211,7 @@ static void write_by_id(struct sql *sql, const struct store_query *query, const 
 	ulid_print(&query->request_id, id + strlen("req_"));
 	sql_add(sql, "SELECT unhex(record) FROM @", SLICE_NONE);
 	add_where(sql, filter);
-	sql_add(sql, " AND request_id = $ LIMIT 1", slice_of(id, sizeof(id)));
+	sql_add(sql, " AND request_id = $ LIMIT 1 FORMAT RowBinary", slice_of(id, sizeof(id)));
 }
 
 /* Finding the page's keys first spares reading the records of all other rows. One more row gives the next cursor. */
@@ -225,8 +223,8 @@ static void write_list(struct sql *sql, const struct store_query *query, const s
 		"SELECT unhex(record) FROM @ WHERE (timestamp, request_id) IN (SELECT timestamp, request_id FROM @",
 		SLICE_NONE);
 	add_where(sql, filter);
-	text_format(&sql->text, " %s LIMIT %" PRIu64 ", %u) %s", newest_first, history_cursor_ties(query->cursor),
-		query->limit + 1, newest_first);
+	text_format(&sql->text, " %s LIMIT %" PRIu64 ", %u) %s FORMAT RowBinary", newest_first,
+		history_cursor_ties(query->cursor), query->limit + 1, newest_first);
 }
 
 /* ---- groups ---- */
@@ -245,11 +243,11 @@ static void add_figures(struct text *sql, enum store_query_kind kind, bool by_us
 		text_literal(sql,
 			BUCKETS_OF("ifNull(execution_ttft_ms, 0)", "status < 400 AND execution_ttft_ms IS NOT NULL"));
 	} else {
-		text_literal(
-			sql, "sum(execution_tokens_prompt), sum(execution_tokens_completion), sum(cost_total_usd), ");
+		text_literal(sql,
+			"sum(execution_tokens_prompt), sum(execution_tokens_completion), toInt64(sum(cost_total_usd) * 1000000000), ");
 		for (enum savings_part part = 0; part < SAVINGS_PARTS; part++)
-			text_format(
-				sql, "sum(%s%s), ", part == SAVINGS_CACHE ? "" : "cost_", savings_parts[part].field);
+			text_format(sql, "toInt64(sum(%s%s) * 1000000000), ", part == SAVINGS_CACHE ? "" : "cost_",
+				savings_parts[part].field);
 		text_string(sql, by_user ? "argMaxIf(user_name, timestamp, user_name != '')" : "''");
 	}
 }
@@ -308,7 +306,7 @@ static void write_groups(struct sql *sql, const struct store_query *query, const
 		if (by[i] == DIMENSION_TAG)
 			add_tag_rows(sql, query, i);
 	add_where(sql, filter);
-	text_literal(&sql->text, " GROUP BY name0, name1, name2, name3, in_total");
+	text_literal(&sql->text, " GROUP BY name0, name1, name2, name3, in_total FORMAT RowBinary");
 	text_format(&sql->parameters, "&do_not_merge_across_partitions_select_final=1&max_rows_to_group_by=%d",
 		SPEND_ROWS_MAX);
 }
@@ -319,5 +317,4 @@ void history_write_query(struct sql *sql, const struct store_query *query, const
 		write_by_id(sql, query, filter);
 	else
 		(query->kind == STORE_QUERY_LIST ? write_list : write_groups)(sql, query, filter);
-	text_literal(&sql->text, " FORMAT RowBinary");
 }

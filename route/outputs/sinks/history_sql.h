@@ -23,7 +23,7 @@ void sql_add_time(struct sql *sql, const char *before, uint64_t wall_ns); /* rou
 void sql_post(struct sql *sql, struct slice body, void (*ended)(struct timer *timer));
 void sql_fini(struct sql *sql);
 
-/* Narrows a copy of the query's filter to its days or its cursor. False: the host does not know its time zone. */
+/* Narrows a copy of the query's filter to its workspace and days. False: the host does not know its time zone. */
 bool history_filter(const struct store_query *query, struct receipt_filter *filter);
 
 /* The first yields one byte: whether the table has all that the query needs. */
@@ -38,8 +38,7 @@ void history_write_query(struct sql *sql, const struct store_query *query, const
  *   groups     HISTORY_NAMES texts, u8 whether the total counts the row, u64 requests, and then
  *                of a histogram: u64 errors
  *                of latencies:   u64 errors, and for each timing an array of times and one of their counts
- *                of money:       u64 prompt and completion tokens, i128 spend and each part of the savings, a user's
- * name
+ *                of money:       u64 prompt and completion tokens, i64 nano-USD of spend and each saving, a user's name
  */
 enum { HISTORY_FIRST, HISTORY_SECOND, HISTORY_WORKSPACE, HISTORY_DAY, HISTORY_NAMES };
 int history_read_rows(struct store_query *query, struct slice rows);

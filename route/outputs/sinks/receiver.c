@@ -6,19 +6,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static bool load_issuers(struct receiver *receiver, const char *ca, char *why, size_t why_bytes)
-{
-	const struct tls_client_options options = {.ca = ca};
-
-	snprintf(receiver->trust, sizeof(receiver->trust), "sink %s", ca ? ca : "");
-	receiver->model.trust = slice_of_string(receiver->trust);
-	snprintf(why, why_bytes, "its url needs CONFIG_TLS, which is not in this build");
-	return CONFIG(TLS) && tls_client_make(&receiver->model.issuers, &options, why, why_bytes) == 0;
-}
-
 struct receiver *receiver_make(
 	const struct sink_settings *settings, struct courier *courier, char *why, size_t why_bytes)
 {
+	const struct tls_client_options options = {.ca = settings->ca};
 	struct receiver *receiver = calloc(1, sizeof(*receiver));
 
 	snprintf(why, why_bytes, "out of memory");
@@ -31,7 +22,11 @@ struct receiver *receiver_make(
 		settings->authorization ? settings->authorization : "");
 	snprintf(receiver->table, sizeof(receiver->table), "%s", settings->table);
 	url_split(slice_of_string(receiver->url), &receiver->model.url);
-	if (!receiver->model.url.https || load_issuers(receiver, settings->ca, why, why_bytes))
+	snprintf(receiver->trust, sizeof(receiver->trust), "sink %s", settings->ca ? settings->ca : "");
+	receiver->model.trust = slice_of_string(receiver->trust);
+	snprintf(why, why_bytes, "its url needs CONFIG_TLS, which is not in this build");
+	if (!receiver->model.url.https ||
+		(CONFIG(TLS) && tls_client_make(&receiver->model.issuers, &options, why, why_bytes) == 0))
 		return receiver;
 	receiver_give(receiver);
 	return NULL;
@@ -64,18 +59,16 @@ void receiver_post(const struct receiver *receiver, struct post *post, struct sl
 		post->done(post);
 }
 
-const char *receiver_failure(const struct post *post, char memory[static RECEIVER_FAILURE_BYTES])
+const char *receiver_failure(struct receiver *receiver, const struct post *post)
 {
-	struct slice body = text_slice(&post->answer);
+	struct slice rest = text_slice(&post->answer), word = slice_cut(&rest, ' ');
 	uint64_t code;
+	bool has_code = slice_equal(word, SLICE("Code:")) && slice_decimal(slice_cut(&rest, '.'), 5, &code);
 
 	if (!post->status || post->status / 100 == 2)
 		return post->status ? NULL : post->failure;
-	if (slice_starts_with(body, SLICE("Code: ")) &&
-		(body = slice_after(body, strlen("Code: ")), slice_decimal(slice_cut(&body, '.'), 5, &code)))
-		snprintf(memory, RECEIVER_FAILURE_BYTES, "status %u, ClickHouse's code %u", post->status,
-			(unsigned)code);
-	else
-		snprintf(memory, RECEIVER_FAILURE_BYTES, "status %u", post->status);
-	return memory;
+	snprintf(receiver->failure, sizeof(receiver->failure),
+		has_code ? "status %u, ClickHouse's code %u" : "status %u", post->status,
+		has_code ? (unsigned)code : 0);
+	return receiver->failure;
 }

@@ -12,6 +12,7 @@ struct receiver {
 	struct post model;   /* every post starts as a copy */
 	char url[SINK_TEXT_BYTES_MAX + 1], authorization[SINK_TEXT_BYTES_MAX + 1];
 	char trust[SINK_TEXT_BYTES_MAX + sizeof("sink ")];
+	char failure[64]; /* the latest result of receiver_failure() */
 	/* Of ClickHouse. */
 	char table[SINK_TABLE_BYTES_MAX + 1];
 	uint64_t sent_until_ns; /* the table has this node's receipts up to this wall time */
@@ -29,9 +30,8 @@ void receiver_give(struct receiver *receiver); /* accepts NULL */
  */
 void receiver_post(const struct receiver *receiver, struct post *post, struct slice parameters, struct text head);
 
-/* Says why a post has failed; NULL: it has not. Of the body, which may repeat secrets, it takes only ClickHouse's code.
+/* Says why a post has failed, or returns NULL. Of the body, which may repeat secrets, it takes only ClickHouse's code.
  */
-enum { RECEIVER_FAILURE_BYTES = 64 };
-const char *receiver_failure(const struct post *post, char memory[static RECEIVER_FAILURE_BYTES]);
+const char *receiver_failure(struct receiver *receiver, const struct post *post);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "core/clock.h"
 #include "core/pack.h"
+#include "route/outputs/sinks/receiver.h"
 #include "store/records.h"
 
 #include <errno.h>
@@ -129,14 +130,6 @@ static void halve_batches(struct sender *sender)
 	wake_in(sender, 0);
 }
 
-static void start_over(struct sender *sender)
-{
-	sender->position = (struct feed_position){0};
-	sender->unsaved = true;
-	sender->save_after_ns = 0;
-	wake_in(sender, 0);
-}
-
 static void on_sent(void *owner, const char *failure)
 {
 	struct sender *sender = owner;
@@ -146,8 +139,6 @@ static void on_sent(void *owner, const char *failure)
 		halve_batches(sender);
 	else if (failure)
 		retry(sender, failure);
-	else if (sender->transport->is_new)
-		start_over(sender);
 	else
 		advance(sender);
 	save_position(sender);
@@ -166,7 +157,7 @@ static void send_next(struct timer *timer)
 		wake_in(sender, sender->interval_ns);
 	} else if (rc < 0) {
 		retry(sender, "the store cannot be read");
-	} else if (!sender->batch.count && !sender->transport->takes_empty) {
+	} else if (!sender->batch.count && !sender->transport->print) {
 		on_sent(sender, NULL);
 	} else {
 		metric_set(&sender->metrics->oldest_ns, sender->batch.oldest_ns);
@@ -177,8 +168,7 @@ static void send_next(struct timer *timer)
 
 /* ---- lifecycle ---- */
 
-struct sender *sender_make(
-	const struct sink_settings *settings, const struct sink_home *home, char *why, size_t why_bytes)
+struct sender *sender_make(const struct sink_settings *settings, struct sink_home *home, char *why, size_t why_bytes)
 {
 	transport_make *make = settings->clickhouse ? transport_clickhouse_make
 			       : settings->url      ? transport_http_make
@@ -199,21 +189,25 @@ struct sender *sender_make(
 	}
 	sender->transport->done = on_sent;
 	sender->transport->owner = sender;
-	sender->batch =
-		(struct feed_batch){.print = sender->transport->print ? sender->transport->print : feed_print_line,
-			.context = sender->transport,
-			.lines = text_over(sender->lines, capacity),
-			.bytes_max = settings->batch_bytes};
+	sender->batch = (struct feed_batch){.print = sender->transport->print,
+		.context = sender->transport,
+		.lines = text_over(sender->lines, capacity),
+		.bytes_max = settings->batch_bytes};
 	snprintf(sender->name, sizeof(sender->name), "%s", settings->name);
 	sender->record = (struct record){.table = RECORDS_SINKS,
 		.id = slice_of_string(sender->name),
 		.value = slice_of(sender->row, sizeof(sender->row))};
 	timer_init(&sender->timer, send_next);
-	return sender;
+	if (settings->brokers.count ||
+		(sender->transport->receiver = receiver_make(settings, home->courier, why, why_bytes)))
+		return sender;
+	sender_free(sender);
+	return NULL;
 }
 
 void sender_free(struct sender *sender)
 {
+	receiver_give(sender->transport->receiver);
 	sender->transport->free(sender->transport);
 	free(sender);
 }

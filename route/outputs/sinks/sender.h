@@ -16,8 +16,7 @@ struct sender_metrics {
 	metric oldest_ns; /* when the oldest unconfirmed receipt was committed; 0: there is none */
 };
 
-struct sender *sender_make(
-	const struct sink_settings *settings, const struct sink_home *home, char *why, size_t why_bytes);
+struct sender *sender_make(const struct sink_settings *settings, struct sink_home *home, char *why, size_t why_bytes);
 void sender_free(struct sender *sender);                       /* after it has stopped, or if it never started */
 struct receiver *sender_receiver(const struct sender *sender); /* NULL for Kafka */
 

@@ -1,9 +1,10 @@
 #include "route/outputs/sinks/sinks.h"
 
+#include "core/array.h"
 #include "core/clock.h"
 #include "core/metrics_print.h"
+#include "route/control/tenancy/tenant_index.h"
 #include "route/outputs/sinks/history.h"
-#include "route/outputs/sinks/residencies.h"
 #include "route/outputs/sinks/sender.h"
 
 #include <errno.h>
@@ -24,7 +25,6 @@ struct sink_set {
 
 struct sinks {
 	struct sink_home home;
-	struct residencies residencies;
 	struct courier_options options;
 	struct sink_set *current, *next; /* `next` starts from the positions at which `current` stopped */
 	atomic_bool had_sinks;           /* in any configuration so far */
@@ -144,8 +144,8 @@ static bool finish(void *context)
 	return stop_all(sinks->current, false);
 }
 
-int sinks_open(
-	struct sinks **sinks, struct store *store, const struct courier_options *options, char *why, size_t why_bytes)
+int sinks_open(struct sinks **sinks, struct store *store, struct slice node, const struct courier_options *options,
+	char *why, size_t why_bytes)
 {
 	struct sinks *made = malloc(sizeof(*made));
 	struct courier_options own = *options;
@@ -154,9 +154,8 @@ int sinks_open(
 	snprintf(why, why_bytes, "out of memory");
 	if (!made)
 		return -ENOMEM;
-	*made = (struct sinks){.home = {.store = store, .residencies = &made->residencies, .node = SLICE("")},
-		.residencies.lock = PTHREAD_MUTEX_INITIALIZER,
-		.options = *options};
+	*made = (struct sinks){
+		.home = {.store = store, .node = node, .lock = PTHREAD_MUTEX_INITIALIZER}, .options = *options};
 	list_init(&made->home.queries);
 	timer_init(&made->change, try_change);
 	own.senders_drained = finish;
@@ -193,20 +192,36 @@ void sinks_close(struct sinks *sinks)
 	courier_close(sinks->home.courier);
 	sink_set_free(sinks->current);
 	sink_set_free(sinks->next);
-	residencies_fini(&sinks->residencies);
+	names_clear(&sinks->home.workspaces);
+	free(sinks->home.residencies);
 	free(sinks);
 }
 
 /* ---- tables ---- */
 
-void sinks_name_node(struct sinks *sinks, struct slice node)
+/* Without memory, a new workspace stays unknown. */
+static void learn(struct sink_home *home, const struct workspace_settings *workspace)
 {
-	sinks->home.node = node;
+	int number = -ENOMEM;
+
+	pthread_mutex_lock(&home->lock);
+	if (ARRAY_RESERVE(home->residencies, home->residency_capacity, (size_t)home->workspaces.count + 2))
+		number = names_add(&home->workspaces, slice_of_string(workspace->id));
+	if (number > 0)
+		snprintf(home->residencies[number], SINK_NAME_BYTES, "%s",
+			workspace->residency ? workspace->residency : "");
+	pthread_mutex_unlock(&home->lock);
 }
 
 void sinks_learn_workspaces(struct sinks *sinks, const struct tenant_index *tenants, struct slice id)
 {
-	residencies_learn(&sinks->residencies, tenants, id);
+	struct tenant_walk walk = tenant_workspaces(tenants);
+	const struct workspace_settings *workspace;
+
+	if (id.data && (workspace = tenant_index_item(tenants, TENANT_WORKSPACE, id)))
+		learn(&sinks->home, workspace);
+	while (!id.data && (workspace = tenant_walk_next(&walk)))
+		learn(&sinks->home, workspace);
 }
 
 static void on_ask(struct letter *message)

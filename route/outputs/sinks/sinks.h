@@ -1,7 +1,6 @@
 /*
- * Receipt sinks: every receipt goes at least once to each configured Kafka topic, table or HTTP receiver. Sinks have
- * their own courier, since reading the store and closing a producer block, and calls wait for hooks on the other
- * courier.
+ * Receipt sinks: every receipt goes at least once to each Kafka topic, table or HTTP receiver. Sinks have their own
+ * courier, since reading the store and closing a producer block, and calls wait for hooks on the other courier.
  *
  *   sinks_open() -> sinks_configure(), any number of times -> sinks_drain(), sinks_drained() -> sinks_stop()
  *   -> the store closes -> sinks_close()
@@ -19,13 +18,11 @@ struct sinks;
 struct sink_set; /* the sinks of one configuration */
 
 /* options->senders_drained() returns true once no more receipts will be made. */
-int sinks_open(
-	struct sinks **sinks, struct store *store, const struct courier_options *options, char *why, size_t why_bytes);
+int sinks_open(struct sinks **sinks, struct store *store, struct slice node, const struct courier_options *options,
+	char *why, size_t why_bytes);
 
-/* Call both before the first sinks_configure(), and the second before any call sees a changed workspace. */
-void sinks_name_node(struct sinks *sinks, struct slice node); /* borrows the name */
-void sinks_learn_workspaces(
-	struct sinks *sinks, const struct tenant_index *tenants, struct slice id); /* NULL data: all */
+/* Call it before the first sinks_configure(), and before any call sees a changed workspace. An id without data: all. */
+void sinks_learn_workspaces(struct sinks *sinks, const struct tenant_index *tenants, struct slice id);
 
 void sinks_ask(struct sinks *sinks, struct history_ask *ask); /* history.h; on the query's shard */
 

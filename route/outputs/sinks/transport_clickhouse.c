@@ -4,16 +4,17 @@
  *
  *   node, ''         sent_until: it has that node's receipts up to this time, on ClickHouse's own clock
  *                    lacks_until: but for some before this time, which had expired
+ *                    block: where its next batch begins
  *   node, workspace  lacks_until: receipts before this time were withheld for their residency
  */
 #include "route/outputs/sinks/transport.h"
 
 #include "core/clock.h"
 #include "core/json_write.h"
+#include "core/pack.h"
+#include "route/cluster/region.h"
 #include "route/outputs/sinks/history_sql.h"
-#include "route/outputs/sinks/residencies.h"
 #include "store/receipt_reference.h"
-#include "store/search/names.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -22,21 +23,22 @@
 
 #define PROGRESS_NS (2 * NS_PER_S)
 
-/* The requests of one batch, in their order. The first four are made at the start, and again after a failure. */
-enum stage { CREATE, ADD_COLUMNS, CREATE_PROGRESS, FIND_PROGRESS, INSERT, REPORT, DONE };
+/* Of one batch: the report must name its workspaces in one URL, and reading it holds up the sinks' thread. */
+enum { WITHHELD_WORKSPACES_MAX = 256, WITHHELD_RECEIPTS_MAX = 16384 };
+
+/* The requests of one batch, in their order. The first three are made at the start, and again after a failure. */
+enum stage { CREATE, ADD_COLUMNS, CREATE_PROGRESS, FIND_PROGRESS, INSERT, REPORT };
 
 struct clickhouse {
 	struct transport transport;
-	const struct sink_home *home;
+	struct sink_home *home;
 	char region[SINK_NAME_BYTES];
-	const struct feed_batch *batch;
+	struct feed_batch *batch;
 	enum stage stage;
-	bool prepared, cancelled;
+	bool cancelled;
 	uint64_t read_ns, report_at_ns; /* wall time, and monotonic time */
-	/* What was withheld and is not reported yet. */
-	struct names withheld;
-	uint64_t withheld_ns;
-	bool lost_withheld; /* for lack of memory */
+	struct names withheld;          /* the workspaces of the receipts that the batch leaves out */
+	uint64_t withheld_count, withheld_ns;
 	struct sql sql;
 };
 
@@ -62,27 +64,39 @@ static void print_record(const struct receipt *receipt, struct text *json)
 	text_char(json, '"');
 }
 
-static void print_row(
-	void *context, const struct receipt *receipt, struct feed_position at, struct hash hash, struct text *lines)
+/* A workspace that was deleted before this node started may have had any residency. */
+static bool may_hold(const struct clickhouse *house, struct slice workspace)
+{
+	struct sink_home *home = house->home;
+	bool may;
+	int number;
+
+	pthread_mutex_lock(&home->lock);
+	number = names_have(&home->workspaces, workspace) ? names_add(&home->workspaces, workspace) : 0;
+	may = number > 0 && (!home->residencies[number][0] ||
+				    region_is_within(slice_of_string(house->region), home->residencies[number]));
+	pthread_mutex_unlock(&home->lock);
+	return may;
+}
+
+static bool print_row(void *context, const struct receipt *receipt, struct text *lines)
 {
 	struct clickhouse *house = clickhouse_of(context);
 	char memory[DIMENSION_VALUE_BYTES];
 
-	if (!residencies_allow(house->home->residencies, receipt->workspace, house->region)) {
-		house->lost_withheld |= names_add(&house->withheld, receipt->workspace) < 0;
+	if (receipt->workspace.size && !may_hold(house, receipt->workspace)) {
 		house->withheld_ns = MAX(house->withheld_ns, receipt->wall_ns);
-		return;
+		return house->withheld_count++ < WITHHELD_RECEIPTS_MAX &&
+		       house->withheld.count < WITHHELD_WORKSPACES_MAX &&
+		       names_add(&house->withheld, receipt->workspace) > 0;
 	}
 	receipt_print_flat(receipt, lines);
 	lines->size -= strlen("}");
 	json_put_text_or_null(lines, "error_code", receipt->error.code);
 	json_put_text(lines, "guardrail", dimension_value(receipt, DIMENSION_GUARDRAIL, memory));
 	print_record(receipt, lines);
-	json_put_u64(lines, "chain_block", at.block);
-	json_put_u64(lines, "chain_index", at.index);
-	text_literal(lines, ",\"chain_sha256\":\"");
-	text_hex(lines, hash.bytes, sizeof(hash.bytes));
-	text_literal(lines, "\"}\n");
+	text_literal(lines, "}\n");
+	return true;
 }
 
 #define TEXT "String CODEC(ZSTD)"
@@ -109,19 +123,18 @@ static const char *column_type(const struct reference_row *field)
 /* ---- statements ---- */
 
 /* Rows with the same sorting key are one receipt. Sorting by time keeps parts apart, which makes FINAL cheap. */
-static const char *const statements[DONE] = {
+static const char *const statements[] = {
 	[CREATE] = "CREATE TABLE IF NOT EXISTS @ (request_id " TEXT ", timestamp " TIME " CODEC(Delta, LZ4), "
 		   "INDEX request_id request_id TYPE minmax GRANULARITY 1) "
 		   "ENGINE = ReplacingMergeTree PARTITION BY toYYYYMM(timestamp) ORDER BY (timestamp, request_id)",
-	[ADD_COLUMNS] = "ALTER TABLE @" ADD "error_code " NAME "," ADD "guardrail " NAME "," ADD "record " TEXT "," ADD
-			"chain_block " COUNT "," ADD "chain_index " COUNT "," ADD "chain_sha256 " TEXT,
+	[ADD_COLUMNS] = "ALTER TABLE @" ADD "error_code " NAME "," ADD "guardrail " NAME "," ADD "record " TEXT,
 	[CREATE_PROGRESS] =
-		"CREATE TABLE IF NOT EXISTS @_progress (node String, workspace String, "
+		"CREATE TABLE IF NOT EXISTS @_progress (node String, workspace String, block SimpleAggregateFunction(max, UInt64), "
 		"sent_until SimpleAggregateFunction(max, " TIME "), lacks_until SimpleAggregateFunction(max, " TIME
 		")) ENGINE = AggregatingMergeTree ORDER BY (node, workspace)",
-	[FIND_PROGRESS] = "SELECT count() > 0 FROM @_progress WHERE node = $ FORMAT RowBinary",
+	[FIND_PROGRESS] = "SELECT max(block) FROM @_progress WHERE node = $ FORMAT RowBinary",
 	[INSERT] = "",
-	[REPORT] = "INSERT INTO @_progress (node, workspace, sent_until, lacks_until) SELECT $, arrayJoin([''",
+	[REPORT] = "INSERT INTO @_progress (node, workspace, block, sent_until, lacks_until) SELECT $, arrayJoin([''",
 };
 
 static void add_fields(struct text *sql)
@@ -150,7 +163,8 @@ static void end_report(struct clickhouse *house, struct sql *sql)
 
 	for (uint32_t number = 1; number <= house->withheld.count; number++)
 		sql_add(sql, ", $", names_at(&house->withheld, number));
-	text_format(&sql->text, "]) AS name, now64(6) - toIntervalMicrosecond(%" PRIu64 ")", behind_us);
+	text_format(&sql->text, "]) AS name, %" PRIu64 ", now64(6) - toIntervalMicrosecond(%" PRIu64 ")",
+		house->batch->end.block, behind_us);
 	sql_add_time(sql, ", if(name = '', ", house->batch->expired_ns);
 	sql_add_time(sql, ", ", house->withheld_ns + NS_PER_US);
 	text_char(&sql->text, ')');
@@ -158,28 +172,14 @@ static void end_report(struct clickhouse *house, struct sql *sql)
 
 /* ---- the stages ---- */
 
-static bool is_needed(const struct clickhouse *house, enum stage stage)
-{
-	if (stage == INSERT)
-		return house->batch->count;
-	if (stage == REPORT)
-		return house->batch->expired_ns || house->withheld.count ||
-		       shard_now_ns(&house->home->courier->shard) >= house->report_at_ns;
-	return stage == DONE || !house->prepared;
-}
-
 static void on_ended(struct timer *timer);
 
-static void start_from(struct clickhouse *house, enum stage stage)
+static void start(struct clickhouse *house, enum stage stage)
 {
 	struct sql *sql = &house->sql;
 
-	for (house->stage = stage; !is_needed(house, house->stage);)
-		house->stage++;
-	if (house->stage == DONE) {
-		house->transport.done(house->transport.owner, NULL);
-		return;
-	}
+	house->stage = stage;
+	sql->table = house->transport.receiver;
 	sql_begin(sql);
 	sql_add(sql, statements[house->stage], house->home->node);
 	if (house->stage == ADD_COLUMNS)
@@ -194,41 +194,54 @@ static void start_from(struct clickhouse *house, enum stage stage)
 	sql_post(sql, text_slice(house->stage == INSERT ? &house->batch->lines : &sql->text), on_ended);
 }
 
+/* The next batch is read anew, also after a failure. */
+static void end_batch(struct clickhouse *house, const char *failure)
+{
+	house->stage = failure ? CREATE : FIND_PROGRESS;
+	names_clear(&house->withheld);
+	house->withheld_count = 0;
+	house->transport.done(house->transport.owner, failure);
+}
+
 static void on_ended(struct timer *timer)
 {
 	struct clickhouse *house = container_of(timer, struct clickhouse, sql.ended);
-	struct transport *transport = &house->transport;
-	char memory[RECEIVER_FAILURE_BYTES];
-	const char *failure = house->cancelled ? "cancelled" : receiver_failure(&house->sql.post, memory);
+	struct feed_batch *batch = house->batch;
+	struct post *post = &house->sql.post;
+	struct unpacker answer = unpacker_over(text_slice(&post->answer));
+	uint64_t block = unpack_u64(&answer);
+	const char *failure = house->cancelled ? "cancelled" : receiver_failure(house->sql.table, post);
 
-	if (!failure && house->stage == FIND_PROGRESS && house->sql.post.answer.size != 1)
-		failure = "the response is not ClickHouse's";
-	transport->too_large = house->sql.post.status == 413;
-	house->prepared = !failure && house->stage >= FIND_PROGRESS;
-	transport->is_new = !failure && house->stage == FIND_PROGRESS && !house->sql.post.answer.data[0];
-	if (!failure && house->stage == REPORT) {
-		transport->receiver->sent_until_ns = sent_until_ns(house);
+	house->transport.too_large = post->status == 413;
+	if (failure || (house->stage == FIND_PROGRESS && post->answer.size != sizeof(block))) {
+		end_batch(house, failure ? failure : "the response is not ClickHouse's");
+	} else if (house->stage == FIND_PROGRESS && block < batch->start.block) {
+		/* The table is new, or is restored from a backup. The sender goes back to where it ends. */
+		batch->end = (struct feed_position){.block = block};
+		batch->count = 0;
+		batch->more = true;
+		house->sql.table->sent_until_ns = 0;
+		end_batch(house, NULL);
+	} else if (house->stage == REPORT) {
+		house->sql.table->sent_until_ns = sent_until_ns(house);
 		house->report_at_ns = shard_now_ns(&house->home->courier->shard) + PROGRESS_NS;
-		names_clear(&house->withheld);
+		end_batch(house, NULL);
+	} else {
+		start(house, house->stage == FIND_PROGRESS && !batch->count ? REPORT : house->stage + 1);
 	}
-	if (failure || transport->is_new)
-		transport->done(transport->owner, failure);
-	else
-		start_from(house, house->stage + 1);
 }
 
-static void send_batch(struct transport *transport, const struct feed_batch *batch)
+static void send_batch(struct transport *transport, struct feed_batch *batch)
 {
 	struct clickhouse *house = clickhouse_of(transport);
-	bool lost = house->lost_withheld;
+	bool has_news = batch->oldest_ns || batch->end.block != batch->start.block || batch->expired_ns;
 
 	house->batch = batch;
 	house->read_ns = clock_wall_ns();
-	house->lost_withheld = transport->too_large = transport->is_new = false;
-	if (lost)
-		transport->done(transport->owner, "out of memory");
+	if (has_news || house->stage == CREATE || shard_now_ns(&house->home->courier->shard) >= house->report_at_ns)
+		start(house, house->stage);
 	else
-		start_from(house, CREATE);
+		end_batch(house, NULL);
 }
 
 static void cancel(struct transport *transport)
@@ -241,31 +254,22 @@ static void free_transport(struct transport *transport)
 {
 	struct clickhouse *house = clickhouse_of(transport);
 
-	receiver_give(transport->receiver);
 	names_clear(&house->withheld);
 	sql_fini(&house->sql);
 	free(house);
 }
 
 struct transport *transport_clickhouse_make(
-	const struct sink_settings *settings, const struct sink_home *home, char *why, size_t why_bytes)
+	const struct sink_settings *settings, struct sink_home *home, char *why, size_t why_bytes)
 {
 	struct clickhouse *house = calloc(1, sizeof(*house));
 
 	snprintf(why, why_bytes, "out of memory");
 	if (!house)
 		return NULL;
-	house->transport = (struct transport){.send = send_batch,
-		.cancel = cancel,
-		.free = free_transport,
-		.print = print_row,
-		.receiver = receiver_make(settings, home->courier, why, why_bytes),
-		.takes_empty = true};
+	house->transport =
+		(struct transport){.send = send_batch, .cancel = cancel, .free = free_transport, .print = print_row};
 	house->home = home;
 	snprintf(house->region, sizeof(house->region), "%s", settings->region ? settings->region : "");
-	house->sql.table = house->transport.receiver;
-	if (house->transport.receiver)
-		return &house->transport;
-	free(house);
-	return NULL;
+	return &house->transport;
 }

@@ -20,13 +20,12 @@ static struct http_transport *http_of(struct transport *transport)
 static void on_posted(struct post *post)
 {
 	struct transport *transport = &container_of(post, struct http_transport, post)->transport;
-	char memory[RECEIVER_FAILURE_BYTES];
 
 	transport->too_large = post->status == 413;
-	transport->done(transport->owner, receiver_failure(post, memory));
+	transport->done(transport->owner, receiver_failure(transport->receiver, post));
 }
 
-static void send_lines(struct transport *transport, const struct feed_batch *batch)
+static void send_lines(struct transport *transport, struct feed_batch *batch)
 {
 	struct http_transport *http = http_of(transport);
 
@@ -43,27 +42,19 @@ static void cancel(struct transport *transport)
 
 static void free_transport(struct transport *transport)
 {
-	struct http_transport *http = http_of(transport);
-
-	receiver_give(transport->receiver);
-	explicit_bzero(http->head, sizeof(http->head));
-	free(http);
+	explicit_bzero(http_of(transport)->head, RECEIVER_HEAD_BYTES);
+	free(http_of(transport));
 }
 
 struct transport *transport_http_make(
-	const struct sink_settings *settings, const struct sink_home *home, char *why, size_t why_bytes)
+	const struct sink_settings *settings, struct sink_home *home, char *why, size_t why_bytes)
 {
 	struct http_transport *http = calloc(1, sizeof(*http));
 
+	(void)settings, (void)home;
 	snprintf(why, why_bytes, "out of memory");
 	if (!http)
 		return NULL;
-	http->transport = (struct transport){.send = send_lines,
-		.cancel = cancel,
-		.free = free_transport,
-		.receiver = receiver_make(settings, home->courier, why, why_bytes)};
-	if (http->transport.receiver)
-		return &http->transport;
-	free(http);
-	return NULL;
+	http->transport = (struct transport){.send = send_lines, .cancel = cancel, .free = free_transport};
+	return &http->transport;
 }

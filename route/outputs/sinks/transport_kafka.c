@@ -97,7 +97,7 @@ static rd_kafka_resp_err_t produce(const struct kafka_transport *kafka, struct s
 		RD_KAFKA_V_END);
 }
 
-static void send_lines(struct transport *transport, const struct feed_batch *batch)
+static void send_lines(struct transport *transport, struct feed_batch *batch)
 {
 	struct kafka_transport *kafka = kafka_of(transport);
 	struct slice lines = text_slice(&batch->lines);
@@ -176,7 +176,7 @@ static bool configure(rd_kafka_conf_t *conf, const struct sink_settings *setting
 }
 
 struct transport *transport_kafka_make(
-	const struct sink_settings *settings, const struct sink_home *home, char *why, size_t why_bytes)
+	const struct sink_settings *settings, struct sink_home *home, char *why, size_t why_bytes)
 {
 	struct kafka_transport *kafka = calloc(1, sizeof(*kafka));
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 struct transport *transport_kafka_make(
-	const struct sink_settings *settings, const struct sink_home *home, char *why, size_t why_bytes)
+	const struct sink_settings *settings, struct sink_home *home, char *why, size_t why_bytes)
 {
 	(void)settings, (void)home;
 	snprintf(why, why_bytes, "Kafka is not in the static program: use the Debian package or a build from source");

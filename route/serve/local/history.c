@@ -6,7 +6,6 @@
 #include "store/spend.h"
 
 #include <errno.h>
-#include <sys/param.h>
 
 static const char table_source[] = "clickhouse", nodes_source[] = "nodes";
 
@@ -17,49 +16,24 @@ struct history_request {
 	struct spend_export export; /* for a page of spend, which has none of its own */
 };
 
-/* False: the nodes answer, and the response says so if a table could have. */
-static bool choose_table(struct request *request, bool suits_table)
+bool history_comes_first(struct request *request, bool suits_table, bool (*ask_cluster)(struct request *request))
 {
 	if (request->internal || request->admin.source == nodes_source || !settings_query_sink(request->settings))
 		return false;
-	if (suits_table && !request->admin.history)
-		request->admin.history = arena_zalloc(&request->arena, sizeof(*request->admin.history));
+	if (suits_table && !request->admin.history &&
+		(request->admin.history = arena_alloc(&request->arena, sizeof(*request->admin.history))))
+		*request->admin.history = (struct history_request){.request = request, .ask_cluster = ask_cluster};
 	if (!suits_table || !request->admin.history)
 		request->admin.source = nodes_source;
 	return request->admin.source != nodes_source;
 }
 
-bool history_comes_first(struct request *request, bool suits_table, bool (*ask_cluster)(struct request *request))
-{
-	if (!choose_table(request, suits_table))
-		return false;
-	request->admin.history->ask_cluster = ask_cluster;
-	return true;
-}
-
-/* A list goes on at the time of the table's cursor. */
+/* The store's list goes on at the time of the table's cursor, to which the filter is already narrowed. */
 static void ask_store(struct request *request, struct store_query *query)
 {
-	uint64_t end_ns = query->kind == STORE_QUERY_LIST ? history_cursor_end_ns(query->cursor) : 0;
-
-	if (end_ns) {
-		query->filter.until_ns = MIN(query->filter.until_ns - 1, end_ns - 1) + 1;
+	if (query->kind == STORE_QUERY_LIST && history_cursor_end_ns(query->cursor))
 		query->cursor = 0;
-	}
 	store_query_start(request->worker->services->store, query);
-}
-
-static void ask_nodes(struct history_request *history, struct store_query *query)
-{
-	struct request *request = history->request;
-
-	request->admin.source = nodes_source;
-	if (query->spend_export == &history->export)
-		query->spend_export = NULL;
-	if (history->ask_cluster && history->ask_cluster(request))
-		request_release(request);
-	else
-		ask_store(request, query);
 }
 
 static void on_answer(struct letter *message)
@@ -79,7 +53,13 @@ static void on_answer(struct letter *message)
 		query->result = -EIO;
 		query->done(query);
 	} else {
-		ask_nodes(history, query);
+		request->admin.source = nodes_source;
+		if (query->spend_export == &history->export)
+			query->spend_export = NULL;
+		if (history->ask_cluster && history->ask_cluster(request))
+			request_release(request);
+		else
+			ask_store(request, query);
 	}
 }
 
@@ -95,24 +75,24 @@ static bool is_for_table(const struct store_query *query)
 
 void history_query_start(struct request *request, struct store_query *query)
 {
-	bool has_place = query->kind == STORE_QUERY_LIST && query->cursor && !history_cursor_end_ns(query->cursor);
-	struct services *services = request->worker->services;
+	uint64_t cursor = query->kind == STORE_QUERY_LIST ? query->cursor : 0, end_ns = history_cursor_end_ns(cursor);
 	struct history_request *history;
 
-	if (!is_for_table(query) || !choose_table(request, !has_place)) {
+	if (end_ns && (!query->filter.until_ns || end_ns < query->filter.until_ns))
+		query->filter.until_ns = end_ns;
+	if (!is_for_table(query) || !history_comes_first(request, !cursor || end_ns, NULL)) {
 		ask_store(request, query);
 		return;
 	}
 	history = request->admin.history;
-	history->request = request;
 	history->ask = (struct history_ask){.done = on_answer,
 		.query = query,
-		.cluster = services->cluster,
+		.cluster = request->worker->services->cluster,
 		.workspace = request->key ? slice_of_string(request->key->workspace) : SLICE_NONE,
 		.resumes = request->head_sent};
 	if (query->kind == STORE_QUERY_SPEND && !query->spend_export)
 		query->spend_export = &history->export;
-	sinks_ask(services->sinks, &history->ask);
+	sinks_ask(request->worker->services->sinks, &history->ask);
 }
 
 void history_answer_object(struct request *request, struct slice json)

@@ -62,6 +62,10 @@ ${mixedConfiguration(mock.base).replace("name: north,", "$& region: eu,").replac
     await world.gateway.reload(config(sinks));
     await until(() => !Object.keys(sinks).length || house.statements.slice(before).some((sql) => sql.startsWith("CREATE")), "the new sink starts");
   };
+  world.restart = async () => {
+    await world.gateway.stop();
+    world.gateway = await startGateway(build, { dataDir, config: config(house.sinks()), env: clock.env });
+  };
   try {
     moveTo(clock, TIMES[0]);
     world.gateway = await startGateway(build, { dataDir, config: config(house.sinks()), env: clock.env });
@@ -159,7 +163,7 @@ async function expectSameAnswers(world) {
 // ---- when the nodes answer ----
 
 const SUM = `/admin/spend?by=key&from=${DAYS[0]}`;
-const isQuery = (statement) => /^SELECT (?!count)/.test(statement);
+const isQuery = (statement) => /^SELECT (?!max\(block)/.test(statement);
 
 async function expectFrom(node, source, targets, key) {
   const answers = [];
@@ -237,6 +241,35 @@ async function expectResidency(world) {
   await world.use(house.sinks({ table: "nowhere" })); // the same name, and yet it starts at the oldest receipt
   await answersFrom(world, "clickhouse", "/admin/receipts?workspace=default");
   assert.deepEqual(await house.sql("SELECT workspace FROM nowhere"), [{ workspace: "default" }]);
+}
+
+async function expectDeletedWithheld(world) {
+  const { house } = world;
+  await world.use({});
+  await admin(world, "POST", "/workspaces", { id: "gone", residency: "eu" });
+  const key = await admin(world, "POST", "/keys", { name: "gone", workspace: "gone" }), [id] = [await call(world, key.secret), await call(world, "free")];
+  await admin(world, "DELETE", `/keys/${key.id}`);
+  assert.ok((await admin(world, "DELETE", "/workspaces/gone?force=true")).http < 300);
+  await world.restart();
+  await house.holds(1);
+  await answersFrom(world, "clickhouse", "/admin/receipts?workspace=default");
+  assert.deepEqual(await house.sql(`SELECT DISTINCT workspace FROM ${TABLE}`), [{ workspace: "default" }]);
+  assert.ok((await expectFrom(world, "nodes", ["/admin/receipts"]))[0].includes(id));
+}
+
+// No request of the gateway fails meanwhile, as when another node is the first to create dropped tables anew.
+async function expectRefilled(world) {
+  const { house } = world, tables = [TABLE, `${TABLE}_progress`], reported = async () => (await house.sql(`SELECT max(block) AS block FROM ${tables[1]}`))[0].block;
+  const callAndReport = async () => {
+    const before = await reported();
+    await call(world, "free");
+    await until(async () => await reported() > before, "the receipt is reported");
+  };
+  await callAndReport();
+  for (const table of tables) await house.sql(`CREATE TABLE ${table}_backup CLONE AS ${table}`);
+  await callAndReport();
+  for (const table of tables) await house.sql(`EXCHANGE TABLES ${table} AND ${table}_backup`);
+  await house.holds(2);
 }
 
 // The running totals still have what expired before the table got it, although the table has older receipts.
@@ -322,6 +355,8 @@ export const tests = {
   [`history: the table and the nodes give the same answers, with each receipt sent twice (SEED=${SEED})`]: alone(expectSameAnswers),
   "history: the nodes answer after an error or a timeout, and for what the table lacks": alone(expectFallbacks),
   "history: a workspace with residency stays in its region, and the nodes answer for it": alone(expectResidency),
+  "history: a workspace that was deleted before a restart is withheld": alone(expectDeletedWithheld),
+  "history: a table that is restored from a backup is refilled": alone(expectRefilled),
   "history: the nodes answer a sum of receipts that expired before they were sent": alone(expectExpiryNoticed),
   "history: the walk with a team's token and a workspace's": withHouse(walkWithTable),
 
