@@ -4,6 +4,7 @@ and the URL's other parameters are settings and bound values for that statement 
 usage: clickhouse.py FOLDER PORT
 """
 
+import re
 import sys
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from urllib.parse import parse_qsl, urlsplit
@@ -28,6 +29,8 @@ class Handler(BaseHTTPRequestHandler):
         settings.pop("wait_end_of_query", None)  # No response here begins before its query has ended.
         statement = settings.pop("query", "") + "\n" + self.rfile.read(int(self.headers["Content-Length"])).decode()
         try:
+            if any(f"param_{name}" not in settings for name in re.findall(r"\{(p\d+):String\}", statement)):
+                raise RuntimeError("Code: 456. Substitution is not set")  # The session still has an earlier one.
             assign({name: quote(value) for name, value in settings.items()})
             status, answer = 200, SESSION.query(statement, "JSONEachRow").bytes()
         except RuntimeError as error:
