@@ -154,6 +154,7 @@ with_arm64 := $(filter y,$(ARM64))
 
 # All tools are installed first: a later installation would renew the SBOM, and so link the programs again between two packages.
 release:
+	$(Q)$(call need_line,tollgate:$(version),tools/dist/container/compose.yaml)
 	$(Q)rm -rf $B/release $B/release.unfinished
 	$(Q)for purpose in deb tarball npm test-packages test-image $(if $(with_arm64),arm64 test-arm64); do \
 		tools/build/setup/packages install $$purpose || exit; done
