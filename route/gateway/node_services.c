@@ -185,8 +185,7 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 		&gateway->services.sinks, gateway->services.store, gateway->services.node, &courier, why, why_bytes);
 	if (rc < 0)
 		return rc;
-	sinks_learn_workspaces(
-		gateway->services.sinks, snapshot_of(tenancy_config(gateway->services.tenancy))->keys, SLICE_NONE);
+	sinks_learn_workspaces(gateway->services.sinks, snapshot_of(tenancy_config(gateway->services.tenancy))->keys);
 	rc = open_telemetry(node, why, why_bytes);
 	if (rc == 0)
 		rc = open_renewals(node, why, why_bytes);

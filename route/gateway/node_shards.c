@@ -44,10 +44,12 @@ static struct settings_ref *make_snapshot(void *context, const struct tenancy_ve
 
 	if (made && gateway->limits->bounds_runs)
 		map_runs(gateway, snapshot_of(made)->settings);
-	if (made && gateway->services.sinks && (!version->previous || version->kind == TENANT_WORKSPACE))
-		sinks_learn_workspaces(
-			gateway->services.sinks, snapshot_of(made)->keys, version->previous ? version->id : SLICE_NONE);
 	return made;
+}
+
+static void tell_sinks(void *context, struct settings_ref *current)
+{
+	sinks_learn_workspaces(((struct gateway *)context)->services.sinks, snapshot_of(current)->keys);
 }
 
 static struct gateway_shard *started_shard(struct gateway *gateway, unsigned index)
@@ -100,6 +102,7 @@ const struct tenancy_hooks node_tenancy_hooks = {.make_snapshot = make_snapshot,
 	.shard = shard_at,
 	.configure = configure_shard,
 	.spare_bytes = sizeof(struct shard_snapshot),
+	.workspaces_changed = tell_sinks,
 	.watch = run_watch,
 	.tick = run_tick};
 

@@ -125,8 +125,10 @@ static void spread(struct tenancy *tenancy)
 		change->base = old_base;
 	}
 	/* Learning visits every workspace, so skip it if both indexes share the workspace trie. */
-	if (tenancy->config->tenants->by_id[TENANT_WORKSPACE].root != old->tenants->by_id[TENANT_WORKSPACE].root)
+	if (tenancy->config->tenants->by_id[TENANT_WORKSPACE].root != old->tenants->by_id[TENANT_WORKSPACE].root) {
 		tenancy_retention_learn(tenancy, false);
+		tenancy->hooks->workspaces_changed(tenancy->context, tenancy->config);
+	}
 	tenancy->spreading = tenancy->shard_count;
 	for (unsigned i = 0; i < tenancy->shard_count; i++) {
 		struct tenancy_spread *one = &tenancy->spreads[i];

@@ -43,6 +43,7 @@ struct tenancy_hooks {
 	/* Makes `config` current on a shard and takes `spare` over. Returns 0 or -ENOMEM. */
 	int (*configure)(void *context, unsigned index, struct settings_ref *config, void *spare);
 	size_t spare_bytes; /* zeroed memory for configure(), allocated while a change can still be refused */
+	void (*workspaces_changed)(void *context, struct settings_ref *current); /* before a shard sees them */
 	/* Runs every ten seconds, with the tenancy's own shard. */
 	void (*watch)(void *context, struct shard *shard, struct settings_ref *current);
 	void (*tick)(void *context, struct shard *shard, struct settings_ref *current); /* four times a second */

@@ -213,14 +213,12 @@ static void learn(struct sink_home *home, const struct workspace_settings *works
 	pthread_mutex_unlock(&home->lock);
 }
 
-void sinks_learn_workspaces(struct sinks *sinks, const struct tenant_index *tenants, struct slice id)
+void sinks_learn_workspaces(struct sinks *sinks, const struct tenant_index *tenants)
 {
 	struct tenant_walk walk = tenant_workspaces(tenants);
 	const struct workspace_settings *workspace;
 
-	if (id.data && (workspace = tenant_index_item(tenants, TENANT_WORKSPACE, id)))
-		learn(&sinks->home, workspace);
-	while (!id.data && (workspace = tenant_walk_next(&walk)))
+	while ((workspace = tenant_walk_next(&walk)))
 		learn(&sinks->home, workspace);
 }
 

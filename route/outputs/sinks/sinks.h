@@ -21,8 +21,8 @@ struct sink_set; /* the sinks of one configuration */
 int sinks_open(struct sinks **sinks, struct store *store, struct slice node, const struct courier_options *options,
 	char *why, size_t why_bytes);
 
-/* Call it before the first sinks_configure(), and before any call sees a changed workspace. An id without data: all. */
-void sinks_learn_workspaces(struct sinks *sinks, const struct tenant_index *tenants, struct slice id);
+/* Call it before the first sinks_configure(), and before any call sees a changed workspace. */
+void sinks_learn_workspaces(struct sinks *sinks, const struct tenant_index *tenants);
 
 void sinks_ask(struct sinks *sinks, struct history_ask *ask); /* history.h; on the query's shard */
 
