@@ -55,7 +55,7 @@ static void read_vector(struct model_call *call, struct embedding *embedding)
 	if (json_parse_pieces(json, &call->request->arena, response->body, response->body_count) < 0 ||
 		embeddings_count_numbers(json) != 1)
 		return;
-	array = embeddings_numbers.numbers(json, json_first(json, embeddings_numbers.vectors(json)));
+	array = json_member(json, json_first(json, json_member(json, 0, SLICE("data"))), SLICE("embedding"));
 	for (json_ref at = json_first(json, array); at != JSON_NONE; at = json_next(json, at)) {
 		double number;
 
