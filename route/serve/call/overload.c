@@ -21,6 +21,7 @@ enum {
 	PERIODS_TO_CHANGE = 4,
 	PROMPT_SHARE = 125,  /* of the late delay, so that a large one also ends the refusals that have begun */
 	MODEST_TIMES = 4,    /* of the late delay: refusing modest keys helps little while others flood */
+	CROWDED_SHARE = 8,   /* of the late delay: the bound on bodies may keep the queues shorter than that */
 	LATE_ONE_IN = 4,     /* so many late calls make a period overloaded */
 	REFUSED_ONE_IN = 10, /* fewer refusals than this make it calm */
 	HELD_TIMES = 8,      /* so a key whose connections are held stays heavy */
@@ -91,7 +92,7 @@ bool overload_admits(struct overload *overload, const struct overload_arrival *a
 	overload->last_call_ns = arrival->now_ns;
 	overload->calls++;
 	if (!overload->shedding) {
-		overload->troubled += delay_ns > late_ns;
+		overload->troubled += delay_ns > (arrival->crowded ? late_ns / CROWDED_SHARE : late_ns);
 		return true;
 	}
 	overload->was_modest = add_demand(&overload->demand, arrival) || arrival->overtakes;

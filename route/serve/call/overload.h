@@ -40,7 +40,8 @@ struct overload_arrival {
 	bool overtakes;     /* work of others is postponed, and none of its own key's */
 	const char *key_id;
 	size_t body_bytes;
-	bool held; /* its connection is not read, and would else have sent many calls */
+	bool held;    /* its connection is not read, and would else have sent many calls */
+	bool crowded; /* the shard's unparsed bodies fill half of what one workspace may have */
 };
 
 /* Counts the call. One whose delay is above `late_ns` is late. */

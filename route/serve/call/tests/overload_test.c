@@ -189,6 +189,24 @@ static void a_long_queue_of_offloaded_jobs_is_an_overload(void **state)
 	assert_true(overload_admits(&shard.overload, &arrival, LATE_NS));
 }
 
+/* Otherwise the queue stays at the bound on bodies, which refuses all keys of a workspace alike. */
+static void a_shorter_queue_is_an_overload_if_its_bodies_crowd_the_shard(void **state)
+{
+	struct overload_arrival arrival = {.now_ns = NS_PER_S, .offloaded = 100, .key_id = "vk_0"};
+
+	(void)state;
+	for (; arrival.now_ns < 3 * NS_PER_S; arrival.now_ns += NS_PER_MS)
+		assert_true(overload_admits(&shard.overload, &arrival, LATE_NS));
+	arrival.crowded = true;
+	arrival.offloaded = 10; /* slow uploads crowd it too */
+	for (; arrival.now_ns < 5 * NS_PER_S; arrival.now_ns += NS_PER_MS)
+		assert_true(overload_admits(&shard.overload, &arrival, LATE_NS));
+	arrival.offloaded = 100;
+	while (overload_admits(&shard.overload, &arrival, LATE_NS) && arrival.now_ns < 9 * NS_PER_S)
+		arrival.now_ns += NS_PER_MS;
+	assert_in_range(arrival.now_ns, 6 * NS_PER_S, 6 * NS_PER_S + 10 * NS_PER_MS);
+}
+
 static void a_key_that_overtakes_postponed_work_is_modest(void **state)
 {
 	struct overload_arrival arrival = {.now_ns = NS_PER_S, .queue_ns = 2 * LATE_NS, .key_id = "vk_0"};
@@ -231,6 +249,7 @@ int main(void)
 		cmocka_unit_test_setup(bursts_that_leave_the_shard_idle_end_the_shedding, start),
 		cmocka_unit_test_setup(a_large_late_delay_ends_the_refusals_at_once, start),
 		cmocka_unit_test_setup(a_long_queue_of_offloaded_jobs_is_an_overload, start),
+		cmocka_unit_test_setup(a_shorter_queue_is_an_overload_if_its_bodies_crowd_the_shard, start),
 		cmocka_unit_test_setup(a_held_key_stays_heavy_and_the_others_modest, start),
 		cmocka_unit_test_setup(a_key_that_overtakes_postponed_work_is_modest, start),
 	};
