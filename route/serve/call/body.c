@@ -30,13 +30,10 @@ static uint64_t bound_of(const struct call *call, uint64_t set_bytes, uint64_t d
 	return set_bytes ? set_bytes : default_bytes >> call->shard->worker.shard->memory_shift;
 }
 
-bool body_shard_is_crowded(const struct call *call)
+bool body_share_is_crowded(const struct call *call)
 {
-	const struct settings *settings = call->request->settings;
-	uint64_t bytes = 2 * call->shard->bodies.bytes;
-
-	return bytes > bound_of(call, settings->http.max_receiving_bytes_per_workspace, RECEIVING_SHARE_BYTES) ||
-	       bytes > bound_of(call, settings->http.max_receiving_bytes_per_ip, RECEIVING_SHARE_BYTES);
+	return 2 * tally_get(&call->shard->bodies.by_workspace, workspace_name(call)) >
+	       bound_of(call, call->request->settings->http.max_receiving_bytes_per_workspace, RECEIVING_SHARE_BYTES);
 }
 
 static enum call_step refuse_share(struct call *call, struct slice code, struct slice message)

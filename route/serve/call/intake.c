@@ -40,7 +40,7 @@ bool call_finds_capacity(struct call *call)
 				     : 0,
 		.key_id = request->key->id,
 		.held = request->http->on_hold,
-		.crowded = body_bytes > BODY_UNCOUNTED_BYTES && body_shard_is_crowded(call),
+		.crowded = body_bytes > BODY_UNCOUNTED_BYTES && body_share_is_crowded(call),
 		.body_bytes = MIN(body_bytes, request->http->body_max_bytes)};
 	struct overload *overload = &call->shard->overload;
 	bool was_shedding = overload->shedding;

@@ -41,7 +41,7 @@ struct overload_arrival {
 	const char *key_id;
 	size_t body_bytes;
 	bool held;    /* its connection is not read, and would else have sent many calls */
-	bool crowded; /* the shard's unparsed bodies fill half of what one workspace may have */
+	bool crowded; /* its workspace's unparsed bodies fill half of what that may have */
 };
 
 /* Counts the call. One whose delay is above `late_ns` is late. */

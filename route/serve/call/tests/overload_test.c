@@ -190,7 +190,7 @@ static void a_long_queue_of_offloaded_jobs_is_an_overload(void **state)
 }
 
 /* Otherwise the queue stays at the bound on bodies, which refuses all keys of a workspace alike. */
-static void a_shorter_queue_is_an_overload_if_its_bodies_crowd_the_shard(void **state)
+static void a_shorter_queue_is_an_overload_if_a_workspace_is_crowded(void **state)
 {
 	struct overload_arrival arrival = {.now_ns = NS_PER_S, .offloaded = 100, .key_id = "vk_0"};
 
@@ -249,7 +249,7 @@ int main(void)
 		cmocka_unit_test_setup(bursts_that_leave_the_shard_idle_end_the_shedding, start),
 		cmocka_unit_test_setup(a_large_late_delay_ends_the_refusals_at_once, start),
 		cmocka_unit_test_setup(a_long_queue_of_offloaded_jobs_is_an_overload, start),
-		cmocka_unit_test_setup(a_shorter_queue_is_an_overload_if_its_bodies_crowd_the_shard, start),
+		cmocka_unit_test_setup(a_shorter_queue_is_an_overload_if_a_workspace_is_crowded, start),
 		cmocka_unit_test_setup(a_held_key_stays_heavy_and_the_others_modest, start),
 		cmocka_unit_test_setup(a_key_that_overtakes_postponed_work_is_modest, start),
 	};
