@@ -4,7 +4,12 @@
  */
 #include "route/serve/call/shared.h"
 
+#include "core/clock.h"
+#include "core/seeded_hash.h"
 #include "route/control/access/lockout.h"
+
+/* A refusal closes its connection, so a flood comes in waves. This outlasts the handshakes between two of them. */
+#define CROWDED_NS (5 * NS_PER_S)
 
 enum { RECEIVING_BYTES = 256 << 20, RECEIVING_SHARE_BYTES = RECEIVING_BYTES / 2 };
 
@@ -32,8 +37,10 @@ static uint64_t bound_of(const struct call *call, uint64_t set_bytes, uint64_t d
 
 bool body_share_is_crowded(const struct call *call)
 {
-	return 2 * tally_get(&call->shard->bodies.by_workspace, workspace_name(call)) >
-	       bound_of(call, call->request->settings->http.max_receiving_bytes_per_workspace, RECEIVING_SHARE_BYTES);
+	const struct body_shard *all = &call->shard->bodies;
+
+	return request_now_ns(call->request) < all->crowded_until_ns &&
+	       all->crowded_workspace == seeded_hash(0, workspace_name(call));
 }
 
 static enum call_step refuse_share(struct call *call, struct slice code, struct slice message)
@@ -50,9 +57,12 @@ static enum call_step check_room(struct call *call, uint64_t more_bytes)
 	struct body_shard *all = &call->shard->bodies;
 
 	if (!fits(call, tally_get(&all->by_workspace, workspace_name(call)), more_bytes,
-		    bound_of(call, settings->http.max_receiving_bytes_per_workspace, RECEIVING_SHARE_BYTES)))
+		    bound_of(call, settings->http.max_receiving_bytes_per_workspace, RECEIVING_SHARE_BYTES))) {
+		all->crowded_workspace = seeded_hash(0, workspace_name(call));
+		all->crowded_until_ns = request_now_ns(call->request) + CROWDED_NS;
 		return refuse_share(call, SLICE("receiving_per_workspace"),
 			SLICE("This workspace is sending too many large bodies at once. Try again in a moment."));
+	}
 	if (!fits(call, tally_get(&all->by_address, address_name(call)), more_bytes,
 		    bound_of(call, settings->http.max_receiving_bytes_per_ip, RECEIVING_SHARE_BYTES)))
 		return refuse_share(call, SLICE("receiving_per_ip"),

@@ -66,7 +66,9 @@ static void end_period(struct overload *o, uint64_t now_ns)
 	bool rested = now_ns - o->last_call_ns >= PERIOD_NS;
 
 	o->contrary_periods = contrary ? o->contrary_periods + 1 : 0;
-	o->calls = o->troubled = 0;
+	if (o->crowded * LATE_ONE_IN > o->calls) /* a second later, its bodies would have filled their share again */
+		o->contrary_periods = PERIODS_TO_CHANGE;
+	o->calls = o->troubled = o->crowded = 0;
 	o->lulls_ns = 0;
 	o->period_end_ns = now_ns + PERIOD_NS;
 	if (rested || o->contrary_periods == PERIODS_TO_CHANGE) {
@@ -92,7 +94,8 @@ bool overload_admits(struct overload *overload, const struct overload_arrival *a
 	overload->last_call_ns = arrival->now_ns;
 	overload->calls++;
 	if (!overload->shedding) {
-		overload->troubled += delay_ns > (arrival->crowded ? late_ns / CROWDED_SHARE : late_ns);
+		overload->troubled += delay_ns > late_ns;
+		overload->crowded += arrival->crowded && delay_ns > late_ns / CROWDED_SHARE;
 		return true;
 	}
 	overload->was_modest = add_demand(&overload->demand, arrival) || arrival->overtakes;

@@ -28,6 +28,7 @@ struct overload {
 	uint64_t last_call_ns, period_end_ns;
 	uint64_t lulls_ns;         /* of this period: the long gaps between calls */
 	uint32_t calls, troubled;  /* of this period; a troubled call was late or, while shedding, refused */
+	uint32_t crowded;          /* of this period: calls of a crowded workspace that found a queue */
 	uint32_t contrary_periods; /* in a row, that speak for the other state */
 	bool shedding, was_modest; /* the second: of the key of the last call */
 	struct key_demand demand;  /* only while shedding */
@@ -41,7 +42,7 @@ struct overload_arrival {
 	const char *key_id;
 	size_t body_bytes;
 	bool held;    /* its connection is not read, and would else have sent many calls */
-	bool crowded; /* its workspace's unparsed bodies fill half of what that may have */
+	bool crowded; /* its workspace's unparsed bodies have lately filled their share */
 };
 
 /* Counts the call. One whose delay is above `late_ns` is late. */

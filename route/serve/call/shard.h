@@ -25,6 +25,7 @@ struct refusal_slot {
 struct body_shard {
 	uint64_t bytes;
 	struct tally by_workspace, by_address;
+	uint64_t crowded_workspace, crowded_until_ns; /* a hash of the last one that had filled its share */
 };
 
 /* Bytes of the conversations that WebSockets hold: route/serve/websocket/history.c. */

@@ -65,7 +65,7 @@ bool body_count(struct call *call, size_t bytes);
 /* Counts what a call holds later, until the call is freed. False: there is no room. */
 bool body_hold(struct call *call, size_t bytes);
 void body_uncount(struct call *call);                /* once the body is parsed */
-bool body_share_is_crowded(const struct call *call); /* its workspace's bodies fill half of that one's share */
+bool body_share_is_crowded(const struct call *call); /* its workspace has lately filled its share */
 
 call_step_function call_count_socket; /* for a WebSocket's handshake; CALL_NEXT or CALL_REFUSE */
 void call_uncount_socket(struct call *call);

@@ -204,7 +204,7 @@ static void a_shorter_queue_is_an_overload_if_a_workspace_is_crowded(void **stat
 	arrival.offloaded = 100;
 	while (overload_admits(&shard.overload, &arrival, LATE_NS) && arrival.now_ns < 9 * NS_PER_S)
 		arrival.now_ns += NS_PER_MS;
-	assert_in_range(arrival.now_ns, 6 * NS_PER_S, 6 * NS_PER_S + 10 * NS_PER_MS);
+	assert_in_range(arrival.now_ns, 5250 * NS_PER_MS, 5260 * NS_PER_MS);
 }
 
 static void a_key_that_overtakes_postponed_work_is_modest(void **state)
