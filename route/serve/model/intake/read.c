@@ -209,6 +209,7 @@ void body_forget_later(struct model_call *call)
 
 	if (request->internal || call->payload.form || is_kept(call))
 		return;
+	assert(!timer_armed(&call->body.forget_timer)); /* a stream is committed once */
 	timer_init(&call->body.forget_timer, forget_body);
 	timer_arm(request_timers(request), &call->body.forget_timer, request_now_ns(request) + FORGET_SOON_NS);
 }
