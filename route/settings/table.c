@@ -133,7 +133,7 @@ static const struct schema_field http_fields[] = {
 		"How long a client may stop reading before it is disconnected."),
 	ROW_MS("overload_delay_ms", struct settings, http.overload_delay_ns, 1, "250",
 		"A worker thread starts to refuse requests when a quarter of them have queued for longer than this, for a "
-		"whole second. A large value turns that off."),
+		"whole second, or [sooner](operations.md#overload) for a flood of large ones. A large value turns that off."),
 	ROW_INT("max_connections", struct settings, http.max_connections, 1, 10000000, "100000",
 		"The maximum number of client connections, divided evenly among the worker threads."),
 	ROW_INT("max_connections_per_ip", struct settings, http.max_connections_per_ip, 1, 10000000, "10000",
@@ -281,7 +281,7 @@ static const struct schema_field root_fields[] = {
 		.meaning = "Another name of `private_networks`."},
 	ROW_PART("telemetry", telemetry_schema, "Metrics and traces."),
 	ROW_ITEMS("receipt_sinks", SCHEMA_NAMED, struct settings, telemetry.sinks, telemetry.sink_count, sink_schema,
-		"Where [every receipt is sent](receipts.md#sinks): at most 8 Kafka topics or HTTP receivers."),
+		"Where [every receipt is sent](receipts.md#sinks): at most 8 ClickHouse tables, Kafka topics or HTTP receivers."),
 	ROW_PART("cluster", cluster_schema, "Runs several gateways as one: see [Clusters](../cluster.md)."),
 	{.name = "projects",
 		.type = SCHEMA_LIST,

@@ -39,7 +39,7 @@ bool body_share_is_crowded(const struct call *call)
 {
 	const struct body_shard *all = &call->shard->bodies;
 
-	return request_now_ns(call->request) < all->crowded_until_ns &&
+	return (request_now_ns(call->request) < all->crowded_until_ns || call->shard->overload.only_crowded) &&
 	       all->crowded_workspace == seeded_hash(0, workspace_name(call));
 }
 

@@ -22,6 +22,7 @@ enum {
 	PROMPT_SHARE = 125,  /* of the late delay, so that a large one also ends the refusals that have begun */
 	MODEST_TIMES = 4,    /* of the late delay: refusing modest keys helps little while others flood */
 	CROWDED_SHARE = 8,   /* of the late delay: the bound on bodies may keep the queues shorter than that */
+	CROWDED_MIN = 32,    /* calls in a period: fewer are no flood */
 	LATE_ONE_IN = 4,     /* so many late calls make a period overloaded */
 	REFUSED_ONE_IN = 10, /* fewer refusals than this make it calm */
 	HELD_TIMES = 8,      /* so a key whose connections are held stays heavy */
@@ -63,16 +64,18 @@ static bool was_calm(const struct overload *o)
 static void end_period(struct overload *o, uint64_t now_ns)
 {
 	bool contrary = o->shedding ? was_calm(o) : o->troubled * LATE_ONE_IN > o->calls;
+	bool floods = o->crowded >= CROWDED_MIN && o->crowded * LATE_ONE_IN > o->calls;
 	bool rested = now_ns - o->last_call_ns >= PERIOD_NS;
 
 	o->contrary_periods = contrary ? o->contrary_periods + 1 : 0;
-	if (o->crowded * LATE_ONE_IN > o->calls) /* a second later, its bodies would have filled their share again */
+	if (floods) /* a second later, its bodies would have filled their share again */
 		o->contrary_periods = PERIODS_TO_CHANGE;
 	o->calls = o->troubled = o->crowded = 0;
 	o->lulls_ns = 0;
 	o->period_end_ns = now_ns + PERIOD_NS;
 	if (rested || o->contrary_periods == PERIODS_TO_CHANGE) {
 		o->shedding = !rested && !o->shedding;
+		o->only_crowded = o->shedding && floods;
 		o->contrary_periods = 0;
 		if (o->shedding)
 			memset(&o->demand, 0, sizeof(o->demand));
@@ -99,6 +102,10 @@ bool overload_admits(struct overload *overload, const struct overload_arrival *a
 		return true;
 	}
 	overload->was_modest = add_demand(&overload->demand, arrival) || arrival->overtakes;
+	if (overload->only_crowded && !arrival->crowded) {
+		overload->only_crowded = delay_ns <= late_ns;
+		prompt_ns = late_ns;
+	}
 	admitted = delay_ns <= (overload->was_modest ? MODEST_TIMES * late_ns : prompt_ns);
 	overload->troubled += !admitted;
 	return admitted;

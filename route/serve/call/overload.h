@@ -6,6 +6,8 @@
  * next to no delay, and a later one only from a key that asks for less than half the average, or that overtakes
  * others. So the queue stays short, the shard stays busy, and the heaviest keys bear the refusals. It stops when it
  * refuses few, or when it mostly waits for calls.
+ *
+ * A workspace whose bodies fill their share keeps the queues too short for that. Its calls alone are shed sooner.
  */
 #ifndef ROUTE_SERVE_CALL_OVERLOAD_H
 #define ROUTE_SERVE_CALL_OVERLOAD_H
@@ -31,6 +33,7 @@ struct overload {
 	uint32_t crowded;          /* of this period: calls of a crowded workspace that found a queue */
 	uint32_t contrary_periods; /* in a row, that speak for the other state */
 	bool shedding, was_modest; /* the second: of the key of the last call */
+	bool only_crowded;         /* it sheds for a crowded workspace, and no other call has been late */
 	struct key_demand demand;  /* only while shedding */
 };
 

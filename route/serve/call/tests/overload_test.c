@@ -205,6 +205,21 @@ static void a_shorter_queue_is_an_overload_if_a_workspace_is_crowded(void **stat
 	while (overload_admits(&shard.overload, &arrival, LATE_NS) && arrival.now_ns < 9 * NS_PER_S)
 		arrival.now_ns += NS_PER_MS;
 	assert_in_range(arrival.now_ns, 5250 * NS_PER_MS, 5260 * NS_PER_MS);
+	arrival.crowded = false; /* another workspace, until it is late itself */
+	assert_true(overload_admits(&shard.overload, &arrival, LATE_NS));
+	arrival.offloaded = 300;
+	assert_false(overload_admits(&shard.overload, &arrival, LATE_NS));
+	arrival.offloaded = 100;
+	assert_false(overload_admits(&shard.overload, &arrival, LATE_NS));
+}
+
+static void a_few_calls_of_a_crowded_workspace_are_no_flood(void **state)
+{
+	struct overload_arrival arrival = {.now_ns = NS_PER_S, .offloaded = 100, .key_id = "vk_0", .crowded = true};
+
+	(void)state;
+	for (; arrival.now_ns < 5 * NS_PER_S; arrival.now_ns += 10 * NS_PER_MS)
+		assert_true(overload_admits(&shard.overload, &arrival, LATE_NS));
 }
 
 static void a_key_that_overtakes_postponed_work_is_modest(void **state)
@@ -250,6 +265,7 @@ int main(void)
 		cmocka_unit_test_setup(a_large_late_delay_ends_the_refusals_at_once, start),
 		cmocka_unit_test_setup(a_long_queue_of_offloaded_jobs_is_an_overload, start),
 		cmocka_unit_test_setup(a_shorter_queue_is_an_overload_if_a_workspace_is_crowded, start),
+		cmocka_unit_test_setup(a_few_calls_of_a_crowded_workspace_are_no_flood, start),
 		cmocka_unit_test_setup(a_held_key_stays_heavy_and_the_others_modest, start),
 		cmocka_unit_test_setup(a_key_that_overtakes_postponed_work_is_modest, start),
 	};
