@@ -141,7 +141,7 @@ void page_ask_store(struct request *request, const struct store_query *query, pa
 
 void page_answer_found(struct request *request, const struct store_query *query)
 {
-	struct slice json = slice_of(query->json, query->json_size);
+	struct slice json = query->json ? slice_of(query->json, query->json_size) : SLICE(""); /* no lines */
 
 	if (query->kind != STORE_QUERY_BY_ID)
 		history_answer_object(request, json);
