@@ -23,6 +23,7 @@ const tests = {
     await tab.click("Close");
     issuer.reset();
     await tab.page.getByRole("button", { name: "Connect", exact: true }).click();
+    tab.expectFailure("404.*/favicon.ico"); // The callback is plain text, so the browser may ask for an icon before it moves on.
     await tab.page.getByRole("link", { name: "Allow" }).click();
     await tab.page.getByRole("button", { name: "Disconnect" }).waitFor();
     assert.equal(await status(), "Connected");
