@@ -58,7 +58,8 @@ static enum call_step check_room(struct call *call, uint64_t more_bytes)
 
 	if (!fits(call, tally_get(&all->by_workspace, workspace_name(call)), more_bytes,
 		    bound_of(call, settings->http.max_receiving_bytes_per_workspace, RECEIVING_SHARE_BYTES))) {
-		all->crowded_workspace = seeded_hash(0, workspace_name(call));
+		if (!call->shard->overload.only_crowded) /* else it names the one that is being shed */
+			all->crowded_workspace = seeded_hash(0, workspace_name(call));
 		all->crowded_until_ns = request_now_ns(call->request) + CROWDED_NS;
 		return refuse_share(call, SLICE("receiving_per_workspace"),
 			SLICE("This workspace is sending too many large bodies at once. Try again in a moment."));
