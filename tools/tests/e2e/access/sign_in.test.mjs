@@ -56,7 +56,7 @@ const use = {
     const billed = async () => (await admin(world, "GET", "/admin/receipts")).json.data.filter(({ user, status }) => user === "on a socket" && status === 200).length;
     await eventually(async () => (await billed()) === 2, "both turns have receipts");
     await world.reload({ identity: { issuers: [{ ...world.first, audience: "another" }] } });
-    assert.equal(await takeTurn(socket), "invalid_token");
+    assert.match(await takeTurn(socket), /^(invalid_token|key_missing)$/); // the second if the check after a reload comes first
     socket.close();
     await world.reload();
   },
