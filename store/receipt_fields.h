@@ -223,12 +223,12 @@ struct receipt {
 	FIELD(4, text, r->user, 14, "user", text_or_absent, "The end user: a token's person, or from a header or the body.") \
 	STORED(5, facts, r->facts) \
 	FIELD(6, cost_source, r->cost_source, 66, "cost.source", cost_source, \
-		"Where the price came from; null if none applied, or the receipt predates this field.") \
+		"Where the price came from; null if none applied or none was recorded.") \
 	FIELD(6, u32, r->output_cap_tokens, 46, "execution.output_cap", integer_or_null, \
 		"The limit on output tokens that the gateway set; null if it set none.") \
 	STORED(7, flag, r->fallback_served) \
 	STORED(7, error, r->error) \
-	SHOWN(&r->error, 15, "error", error, "Why it failed; null on success, or if the receipt predates this field.") \
+	SHOWN(&r->error, 15, "error", error, "Why it failed; null on success, or if no reason was recorded.") \
 	SHOWN(receipt_savings_nusd(r), 67, "cost.savings_usd", usd, \
 		"What the gateway saved: `cache.savings_usd` and the two savings below, less the two costs.") \
 	FIELD(8, i64, r->cache_cost_nusd, 68, "cost.cache_cost_usd", usd, \

@@ -442,7 +442,7 @@ int gateway_shard_open(struct gateway_shard **gateway_shard, struct gateway *gat
 
 	assert(shard->index < SETTINGS_SHARDS_MAX);
 	if (!gs)
-		return say_why(why, why_bytes, "cannot open a shard", -ENOMEM);
+		return say_why(why, why_bytes, "cannot set up a worker thread", -ENOMEM);
 	gs->gateway = gateway;
 	gs->shard = shard;
 	gs->calls.worker = (struct worker){.services = &gateway->services,

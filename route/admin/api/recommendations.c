@@ -135,7 +135,7 @@ static struct api_error judge(struct decision *decision, const struct recommenda
 		return (struct api_error){0};
 	if (found->status == RECOMMENDATION_APPLIED && found->patch[0] && !found->change.settings[0])
 		return api_error_of(409, SLICE("cannot_undo"),
-			SLICE("An earlier release applied this recommendation, and did not keep "
+			SLICE("This recommendation was applied without a record of "
 			      "the old value. Put it back by hand, and undo with manual=true."),
 			SLICE_NONE);
 	decision->changes = decision->undoing ? found->change.undo[0]

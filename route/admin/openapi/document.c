@@ -293,7 +293,7 @@ static void print_document(struct notation *notation, route_rooms rooms, struct 
 	print_paths(notation, list);
 	text_literal(notation->json,
 		"},\"components\":{\"securitySchemes\":{"
-		"\"key\":{\"type\":\"http\",\"scheme\":\"bearer\",\"description\":\"A gateway key\"},"
+		"\"key\":{\"type\":\"http\",\"scheme\":\"bearer\",\"description\":\"A virtual key\"},"
 		"\"keyHeader\":{\"type\":\"apiKey\",\"in\":\"header\",\"name\":\"x-api-key\"},"
 		"\"admin\":{\"type\":\"http\",\"scheme\":\"bearer\",\"description\":\"The master key or an admin "
 		"token\"}"

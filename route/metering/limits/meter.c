@@ -40,7 +40,7 @@ const char *limit_kind_unit(enum limit_kind kind)
 
 const char *limit_place_name(enum limit_place place)
 {
-	static const char *const names[LIMIT_PLACES] = {"this API key", "this API key's team", "this workspace",
+	static const char *const names[LIMIT_PLACES] = {"this virtual key", "this virtual key's team", "this workspace",
 		"this workspace's plan", "this endpoint", "the tag", "your address", "the provider's credential",
 		"this user"};
 

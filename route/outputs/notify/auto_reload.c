@@ -151,7 +151,7 @@ static void posted(struct ledger_post *post)
 		return;
 	}
 	balance_credit(reload->balance, post->state.number, post->state.credit_nusd);
-	say(reload, LOG_INFO, "a balance was reloaded");
+	say(reload, LOG_INFO, "a balance was topped up");
 	close_top_up(reload, NONE_OPEN);
 }
 
@@ -173,7 +173,7 @@ static void asked(struct webhook_shard *own, void *context, enum webhook_outcome
 		ledger_post_start(own->store, &reload->post);
 		return;
 	}
-	say(reload, LOG_WARN, "a balance is low, and its reload was not approved");
+	say(reload, LOG_WARN, "a balance is low, and its top-up was not approved");
 	if (outcome != WEBHOOK_DECLINED) {
 		end(reload, after_pause_ns(reload));
 	} else if (CONFIG(CLUSTER) && reload->escrow) {
@@ -257,7 +257,7 @@ static void opened(struct records_work *work)
 	reload->own->storing--;
 	name(reload);
 	if (work->result < 0 && work->result != -ENOENT) {
-		say(reload, LOG_ERROR, "a balance is not reloaded, because the store cannot keep the top-up's id");
+		say(reload, LOG_ERROR, "a balance is not topped up, because the store cannot keep the top-up's id");
 		end(reload, after_pause_ns(reload));
 	} else if (reload->escrow) {
 		open_in_cluster(reload, work->result == 0);

@@ -283,12 +283,12 @@ static void look_at_key(struct watch *watch, const struct key_settings *key)
 	struct subject expiry = {.kind = 'k',
 		.id = key->id,
 		.type = "key.expiring",
-		.what = "an API key expires soon",
+		.what = "a virtual key expires soon",
 		.until_ns = key->expires_at_ns};
 	struct subject secret = {.kind = 's',
 		.id = key->id,
 		.type = "key.secret_expiring",
-		.what = "the secret of an API key before its rotation ends soon",
+		.what = "the secret of a virtual key before its rotation ends soon",
 		.until_ns = key->previous_until_ns};
 
 	if (key->disabled || key->revoked_at_ns)

@@ -94,12 +94,12 @@ static enum call_step check_side_models(struct object_call *call)
 		return CALL_NEXT;
 	if (!checks->recorded && !slice_equal(call->record.key_id, slice_of_string(request->key->id)))
 		return object_refuse_file(
-			call, SLICE("This API key may use only some models, and it is not known which "
+			call, SLICE("This virtual key may use only some models, and it is not known which "
 				    "ones the tools of this file reach. Upload it again."));
 	while (unpack_has_more(&names))
 		if (!side_lists_allow(request, call->transfer.option->deployment, unpack_string(&names)))
 			return refuse_model(call,
-				SLICE("A fallback or a tool in this file reaches a model that this API key may not use."));
+				SLICE("A fallback or tool in this file reaches a model that this key may not use."));
 	return CALL_NEXT;
 }
 
@@ -113,8 +113,8 @@ static enum call_step check_guardrails(struct object_call *call)
 	if (line_has_checked_result(&policy, call->record.api))
 		return call_fail(&call->base, line_result_unchecked);
 	if (!demands_cover(call->record.checks.demands, demands))
-		return object_refuse_file(call, SLICE("This API key has stricter guardrails than the file has passed. "
-						      "Upload it again with this key."));
+		return object_refuse_file(call, SLICE("This virtual key has stricter guardrails than the file has "
+						      "passed. Upload it again with this key."));
 	return CALL_NEXT;
 }
 
@@ -142,7 +142,7 @@ enum call_step check_input_file(struct object_call *call, const struct model_set
 	enum call_step next;
 
 	if (!may_use_model(call, model))
-		return refuse_model(call, SLICE("This API key may not use the model of this file."));
+		return refuse_model(call, SLICE("This virtual key may not use the model of this file."));
 	next = check_side_models(call);
 	if (next == CALL_NEXT)
 		next = check_guardrails(call);
@@ -164,7 +164,7 @@ enum call_step check_download(struct object_call *call)
 		return CALL_NEXT;
 	return call_fail(
 		&call->base, api_error_of(403, SLICE("guardrail_unsupported"),
-				     SLICE("This API key's guardrails check responses, which they cannot do for "
+				     SLICE("This virtual key's guardrails check responses, which they cannot do for "
 					   "the results of a batch. Use another key."),
 				     SLICE_NONE));
 }

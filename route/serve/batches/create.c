@@ -55,7 +55,7 @@ static enum call_step check_key(struct object_call *call)
 	call->record.checks = (struct file_checks){0}; /* the job has no use for them */
 	if (subject->has_budget && draft->dearest_nusd < 0)
 		return object_refuse_file(
-			call, SLICE("This API key has a budget, and the file was uploaded without one. Upload "
+			call, SLICE("This virtual key has a budget, and the file was uploaded without one. Upload "
 				    "it again with this key."));
 	if (file_price(call, model, subject->has_budget) != CALL_NEXT)
 		return CALL_FAIL;

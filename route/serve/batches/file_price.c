@@ -59,8 +59,8 @@ enum call_step file_price(struct object_call *call, const struct model_settings 
 		return object_fail_memory(call);
 	if (has_budget && !rates.known)
 		return object_refuse(call, SLICE("price_unknown"),
-			SLICE("This API key has a budget, and the model of this file has no price any more. Tell the "
-			      "gateway's operator."),
+			SLICE("This virtual key has a budget, and the model of this file has no price any more. "
+			      "Tell the gateway's operator."),
 			SLICE("input_file_id"));
 	if (!has_tokens || !rates.known ||
 		(record->fee_ppm == draft.fee_ppm && slice_equal(record->models[0].price, draft.models[0].price)))

@@ -107,10 +107,10 @@ static enum call_step choose_provider(struct object_call *call)
 	if (name.size)
 		return object_refuse(call, SLICE("unknown_provider"),
 			SLICE("X-Gateway-Provider has to name a provider that stores files of this API, and that serves "
-			      "a model which this API key may use."),
+			      "a model which this virtual key may use."),
 			SLICE("X-Gateway-Provider"));
 	return object_refuse(call, SLICE("unsupported_feature"),
-		SLICE("No provider that this API key may use stores files of this API."), SLICE_NONE);
+		SLICE("No provider that this virtual key may use stores files of this API."), SLICE_NONE);
 }
 
 enum call_step intake_connect(struct intake *intake)

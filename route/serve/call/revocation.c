@@ -60,14 +60,14 @@ enum key_end revocation_key_end(const struct key_settings *key, uint64_t wall_ns
 static bool cut_if_ended(struct call *call, enum key_end end)
 {
 	if (end == KEY_END_REVOKED)
-		call->error = api_error_of(
-			401, SLICE("revoked_api_key"), SLICE("This API key was revoked during the call."), SLICE_NONE);
+		call->error = api_error_of(401, SLICE("revoked_api_key"),
+			SLICE("This virtual key was revoked during the call."), SLICE_NONE);
 	else if (end == KEY_END_DISABLED)
 		call->error = api_error_of(401, SLICE("disabled_api_key"),
-			SLICE("This API key was disabled during the call."), SLICE_NONE);
+			SLICE("This virtual key was disabled during the call."), SLICE_NONE);
 	else if (end == KEY_END_EXPIRED)
 		call->error = api_error_of(
-			401, SLICE("expired_api_key"), SLICE("This API key expired during the call."), SLICE_NONE);
+			401, SLICE("expired_api_key"), SLICE("This virtual key expired during the call."), SLICE_NONE);
 	else
 		return false;
 	call_interrupt(call, CALL_CUT);

@@ -105,7 +105,7 @@ static enum call_step refuse_exceeded(struct call *call)
 	text_char(&message, '\'');
 	bound = print_bound(call, &message);
 	text_string(&message, later ? " Try again when its other calls have ended" : " Begin a new run");
-	text_literal(&message, ", or raise this API key's runs.");
+	text_literal(&message, ", or raise this virtual key's runs.");
 	text_string(&message, bound);
 	text_char(&message, '.');
 	return call_refuse(call, (struct api_error){.status = 402,

@@ -46,7 +46,7 @@ static enum call_step refuse_nameless(struct call *call)
 {
 	return call_refuse(
 		call, api_error_of(400, SLICE("run_required"),
-			      SLICE("Each call with this API key has to name its run, in the header " OWN_HEADER "."),
+			      SLICE("Each call with this virtual key must name its run, in the header " OWN_HEADER "."),
 			      SLICE(OWN_HEADER)));
 }
 

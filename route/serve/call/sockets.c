@@ -21,7 +21,7 @@ enum call_step call_count_socket(struct call *call)
 	if (!has_room(call->request, &all->by_key, key->id, KEY_SHARES) ||
 		!has_room(call->request, &all->by_workspace, key->workspace, WORKSPACE_SHARES)) {
 		struct api_error error = api_error_of(429, SLICE("too_many_websockets"),
-			SLICE("This API key or its workspace has too many WebSockets open. Close one."), SLICE_NONE);
+			SLICE("This virtual key or its workspace has too many WebSockets. Close one."), SLICE_NONE);
 
 		error.retry_after_s = 1;
 		return call_refuse(call, error);

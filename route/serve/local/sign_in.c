@@ -87,7 +87,7 @@ static void page_resource(struct request *request)
 		request_answer_printed(request, MEDIA_JSON, print_resource);
 	else
 		page_refuse(request, 404, SLICE("issuer_not_found"),
-			SLICE("No issuer's tokens are accepted at this path. Send an API key."), SLICE_NONE);
+			SLICE("No issuer's tokens are accepted at this path. Send a virtual key."), SLICE_NONE);
 }
 
 const struct route page_sign_in_routes[] = {

@@ -343,7 +343,7 @@ static void tick(struct mcp_stream *stream)
 	stream->review_ns = mcp_now_ns(own) + REVIEW_NS;
 	view = current_view(stream);
 	if (!view.key || !request_key_stands(stream->request, own->current->shared, view.key, &refusal))
-		end_with_error(stream, 401, SLICE("This API key or token is no longer valid for this project."));
+		end_with_error(stream, 401, SLICE("This virtual key or token is no longer valid for this project."));
 	else if (!view.project)
 		complete(stream);
 	else if (!stream->is_congested)

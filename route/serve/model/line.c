@@ -16,7 +16,7 @@
 
 const struct api_error line_result_unchecked = {.status = 400,
 	.code = SLICE_INIT("unsupported_feature"),
-	.message = SLICE_INIT("The guardrails of this API key check responses, which they cannot do for a batch.")};
+	.message = SLICE_INIT("The guardrails of this virtual key check responses, which they cannot do for a batch.")};
 
 static enum call_step refuse(struct call *base, struct slice message, struct slice param)
 {

@@ -22,7 +22,7 @@ static enum call_step refuse_target(struct proxy_call *call, const char *objecti
 static enum call_step refuse_unknown(struct proxy_call *call)
 {
 	return refuse(call, 404, SLICE("endpoint_not_found"),
-		SLICE("There is no route or endpoint at this path for this API key."));
+		SLICE("There is no route or endpoint at this path for this virtual key."));
 }
 
 /* `methods` are those of the routes that have the path. */

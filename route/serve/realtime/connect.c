@@ -54,7 +54,7 @@ static struct api_error error_of_verdict(enum receipt_verdict verdict)
 {
 	if (verdict == VERDICT_NOT_ALLOWED)
 		return api_error_of(403, SLICE("model_not_allowed"),
-			SLICE("The routing settings allow this API key no provider of this model."), SLICE("model"));
+			SLICE("Routing allows this virtual key no provider of this model."), SLICE("model"));
 	return api_error_of(403, SLICE("residency"),
 		SLICE("No provider in this workspace's region serves this model. Use another model."), SLICE_NONE);
 }

@@ -88,7 +88,7 @@ static bool check_prompt(struct call *call, json_ref object)
 	return !chat_given(json, json_member(json, object, SLICE("prompt"))) ||
 	       !request_key_subject(call->request)->has_budget ||
 	       refuse(call, 400, "unbounded_input",
-		       "This API key has a budget, and the size of a stored prompt is not known. Send 'instructions'.",
+		       "This virtual key has a budget, and a stored prompt's size is not known. Send 'instructions'.",
 		       "prompt");
 }
 
@@ -105,8 +105,8 @@ static bool check_tools(struct call *call, json_ref object)
 
 		if (type.data && !slice_equal(type, SLICE("function")))
 			return refuse(call, 400, "unbounded_input",
-				"This API key has a budget, and nothing bounds the input from a tool that the provider "
-				"runs. Offer only tools of the type 'function'.",
+				"This virtual key has a budget, and nothing bounds the input from a tool that the "
+				"provider runs. Offer only tools of the type 'function'.",
 				"tools");
 	}
 	return true;

@@ -21,11 +21,11 @@ const struct model_settings *realtime_find_model(struct call *call, struct slice
 	if (model &&
 		lists_allow_model(index, &request->settings->routing.more, request->workspace, request->key, model))
 		return model;
-	call->error = model ? api_error_of(403, SLICE("model_not_allowed"),
-				      SLICE("This API key may not use this model. GET /v1/models lists those it may."),
-				      SLICE("model"))
-			    : api_error_of(404, SLICE("model_not_found"),
-				      SLICE("No model has this name. GET /v1/models lists them."), SLICE("model"));
+	call->error =
+		model ? api_error_of(403, SLICE("model_not_allowed"),
+				SLICE("This virtual key may not use this model. See GET /v1/models."), SLICE("model"))
+		      : api_error_of(404, SLICE("model_not_found"),
+				SLICE("No model has this name. GET /v1/models lists them."), SLICE("model"));
 	return NULL;
 }
 
@@ -45,8 +45,8 @@ enum call_step realtime_check_policy(struct call *call)
 	if (!demands_include_responses(&policy))
 		return call->guard ? guard_result(call) : CALL_NEXT;
 	return call_refuse(call, api_error_of(403, SLICE("guardrail_unsupported"),
-					 SLICE("This API key's guardrails check responses, which a realtime session "
-					       "cannot do. Use another key."),
+					 SLICE("This virtual key's guardrails check responses, which a realtime "
+					       "session cannot do. Use another key."),
 					 SLICE_NONE));
 }
 
@@ -96,8 +96,8 @@ enum call_step realtime_set_price(struct call *call, const struct model_settings
 		return CALL_NEXT;
 	if (!model || !model->price.known)
 		return call_refuse(call, api_error_of(400, SLICE("price_unknown"),
-						 SLICE("This API key has a budget, and this model has no price. Use "
-						       "another model, or tell the gateway's operator."),
+						 SLICE("This virtual key has a budget, and this model has no price. "
+						       "Use another model, or tell the gateway's operator."),
 						 SLICE("model")));
 	price->nusd = most_nusd(call, model, most);
 	if (key->subject->per_request_nusd >= 0 && price->nusd > key->subject->per_request_nusd)

@@ -156,14 +156,14 @@ static bool check_address(const struct request *request, const struct key_settin
 	if (address_allowed(&key->allow_ips, request->client) &&
 		(!workspace || address_allowed(&workspace->allow_ips, request->client)))
 		return true;
-	return refuse(refusal, 403, SLICE("ip_not_allowed"), SLICE("This API key may not be used from this address."));
+	return refuse(refusal, 403, SLICE("ip_not_allowed"), SLICE("This virtual key does not allow this address."));
 }
 
 static bool check_scope(const struct request *request, const struct key_settings *key, struct api_error *refusal)
 {
 	if (key->scopes & request->route->permission)
 		return true;
-	return refuse(refusal, 403, SLICE("scope_missing"), SLICE("This API key's scopes do not cover this API."));
+	return refuse(refusal, 403, SLICE("scope_missing"), SLICE("This virtual key's scopes do not cover this API."));
 }
 
 /* Whether a key that exists is good now, from this address, for this workspace. */
@@ -173,18 +173,18 @@ static bool check_key(const struct request *request, const struct key_settings *
 
 	if (key->revoked_at_ns)
 		return refuse(refusal, 401, SLICE("revoked_api_key"),
-			SLICE("This API key was revoked. Ask its owner for a new one."));
+			SLICE("This virtual key was revoked. Ask its owner for a new one."));
 	if (key->disabled)
 		return refuse(refusal, 401, SLICE("disabled_api_key"),
-			SLICE("This API key is disabled. Ask its owner to enable it."));
+			SLICE("This virtual key is disabled. Ask its owner to enable it."));
 	if (key->expires_at_ns && key->expires_at_ns <= request->received_wall_ns)
 		return refuse(refusal, 401, SLICE("expired_api_key"),
-			SLICE("This API key has expired. Ask its owner for a new one."));
+			SLICE("This virtual key has expired. Ask its owner for a new one."));
 	if (!check_address(request, key, request->workspace, refusal))
 		return false;
 	if (workspace.data && !slice_equal(workspace, slice_of_string(key->workspace)))
 		return refuse(refusal, 403, SLICE("workspace_mismatch"),
-			SLICE("X-Workspace-ID does not match the API key's workspace. Leave it out or correct it."));
+			SLICE("X-Workspace-ID does not match the virtual key's workspace. Omit or correct it."));
 	return true;
 }
 
@@ -242,11 +242,11 @@ static bool refuse_keyless(struct request *request, struct api_error *refusal)
 		return refuse_left_out(request, SLICE("key_missing"), request->person->key_needs, refusal);
 	if (request->person)
 		return refuse(refusal, 403, SLICE("key_missing"),
-			SLICE("This token is valid, but it is mapped to no API key here. Ask the gateway's operator."));
+			SLICE("This token is valid, but it maps to no virtual key here. Ask the gateway's operator."));
 	/* One text for all, so that this listener tells nobody whether a guess is the master key. */
 	return refuse_unknown(request, secret,
-		SLICE("This API key is not known here. Check it for typos. This path needs a client key, not the master "
-		      "key or an admin token: 'tollgate keys create' makes one."),
+		SLICE("This API key is not known here. Check it for typos. This path needs a virtual key, not the "
+		      "master key or an admin token: 'tollgate keys create' makes one."),
 		refusal);
 }
 
@@ -415,7 +415,7 @@ bool request_key_stands(const struct request *request, const struct snapshot *cu
 	if (request->identifying.personal_key_id ? !personal_key_stands(request, current)
 						 : !is_still_mapped(request, &current->settings->access.callers))
 		return refuse(refusal, 403, SLICE("key_missing"),
-			SLICE("This token or certificate is no longer mapped to the call's API key. Ask the gateway's operator."));
+			SLICE("This token or certificate no longer maps to the call's virtual key. Ask the operator."));
 	return check_address(request, key, limit_subject_of(current->limits, key)->workspace, refusal) &&
 	       check_scope(request, key, refusal);
 }

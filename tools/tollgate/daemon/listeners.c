@@ -168,7 +168,7 @@ int listeners_complete(struct gateway_sockets *sockets, const struct settings *s
 	for (int i = SOCKET_ADMIN_RELAY; rc == 0 && i < total; i++) {
 		rc = spread(sockets, i, shard_count);
 		if (rc < 0)
-			snprintf(why, why_bytes, "cannot share a socket among the shards: %s", strerror(-rc));
+			snprintf(why, why_bytes, "cannot share a socket among the worker threads: %s", strerror(-rc));
 	}
 	return rc;
 }

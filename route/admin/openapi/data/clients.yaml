@@ -285,7 +285,7 @@ Models:
   schemas:
     CallHeaders:
       Idempotency-Key?: string -- For 24 hours the same key and body get the first answer.
-      X-Gateway-Key?: string -- The gateway key, where the usual headers hold the client's own credential for the provider.
+      X-Gateway-Key?: string -- The virtual key, where the usual headers hold the client's own credential for the provider.
       X-Gateway-Tags?: string -- Tags for spend and budgets, as in job=nightly,team=search.
       X-Gateway-Run?: string -- Names the run of an agent that this call belongs to.
       X-Workspace-ID?: string -- Must name the key's workspace.

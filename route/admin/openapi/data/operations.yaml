@@ -212,7 +212,7 @@ Configuration:
     FirstProvider: { service: string, api_key?: string | null, base_url?: string | null }
 
 Cluster:
-  about: Members, replication, and the homes of budgets.
+  about: Members, replication, and the owner nodes of workspaces.
   operations:
     GET /admin/cluster:
       id: getCluster
@@ -241,7 +241,7 @@ Cluster:
       answer: { voters: [Voter], takeover: =on | =off | =no_majority, $with: Replicated }
     POST /admin/cluster/rehome:
       id: rehome
-      summary: Move homes, or take them from a lost node
+      summary: Move workspaces from their owner node, or from a lost one
       body: { workspace?: string, to?: string, lost?: string, forfeit?: boolean, dry_run?: boolean }
       answer: { workspace: string | null, home: string | null, generation: integer, lost: string | null, at_risk_usd: number, $with: Replicated }
 

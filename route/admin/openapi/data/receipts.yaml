@@ -329,7 +329,7 @@ Advice:
         object: =what_if
         coverage: Coverage
         replayed: ReplayGroup
-        repriced: ReplayGroup -- Older receipts, which keep their decision.
+        repriced: ReplayGroup -- Receipts without replay data, which keep their decision.
         assumed: integer -- Replayed calls that lacked a fact.
         without_history: integer -- Calls that moved to a deployment of unknown latency.
         ignored: { $is: [{ field: string, reason: string }], description: Fields whose effect the replay does not show in full. }

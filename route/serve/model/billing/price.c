@@ -230,7 +230,7 @@ static enum call_step refuse_all(struct model_call *call, const struct pricing *
 	if (pricing->fast)
 		return call_refuse(
 			&call->base, api_error_of(400, SLICE("price_unknown"),
-					     SLICE("This API key has a budget, and fast mode has no price. Leave "
+					     SLICE("This virtual key has a budget, and fast mode has no price. Leave "
 						   "out 'speed', or use a key without a budget."),
 					     SLICE("speed")));
 	if (pricing->side) {
@@ -241,13 +241,13 @@ static enum call_step refuse_all(struct model_call *call, const struct pricing *
 	if (pricing->unbounded)
 		return call_refuse(&call->base,
 			api_error_of(400, SLICE("unbounded_input"),
-				SLICE("This API key has a budget, and the size of this field's input is not known. "
+				SLICE("This virtual key has a budget, and the size of this field's input is not known. "
 				      "Send the content itself, set 'unbounded_reserve_usd' in each of its budgets, or "
 				      "use a key without a budget."),
 				unbounded_field(&call->body.prompt)));
 	return call_refuse(
 		&call->base, api_error_of(400, SLICE("price_unknown"),
-				     SLICE("This API key has a budget, and this model has no price. Use another "
+				     SLICE("This virtual key has a budget, and this model has no price. Use another "
 					   "model, or tell the gateway's operator."),
 				     SLICE("model")));
 }

@@ -27,7 +27,7 @@ enum {
 #define REFUSAL(code_, text)                                                                                           \
 	{                                                                                                              \
 		.status = 400, .code = SLICE_INIT(code_),                                                              \
-		.message = SLICE_INIT("This API key has a budget, and " text ", or use a key without a budget.")       \
+		.message = SLICE_INIT("This virtual key has a budget, and " text ", or use a key without a budget.")   \
 	}
 
 const struct api_error side_provider_tool = UNBOUNDED(

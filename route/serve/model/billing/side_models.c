@@ -111,7 +111,7 @@ enum call_step side_check_models(struct model_call *call)
 		if (!all_candidates_may_use(call, models->list[i].name))
 			return call_refuse(&call->base,
 				api_error_of(403, SLICE("model_not_allowed"),
-					SLICE("A fallback, a tool or 'svg' reaches a model that this API key may "
+					SLICE("A fallback, a tool or 'svg' reaches a model that this virtual key may "
 					      "not use. "
 					      "Name one that GET /v1/models lists, by its provider's name."),
 					models->list[i].field));

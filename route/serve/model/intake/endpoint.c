@@ -35,7 +35,7 @@ enum call_step endpoint_find_for_call(struct model_call *call)
 		return CALL_NEXT;
 	return call_refuse(&call->base,
 		api_error_of(403, SLICE("endpoint_not_allowed"),
-			SLICE("This API key may not call this endpoint. Ask its owner for one that may."), SLICE_NONE));
+			SLICE("This virtual key may not call this endpoint. Ask its owner for access."), SLICE_NONE));
 }
 
 /* ---- from input to request ---- */

@@ -155,7 +155,7 @@ static const struct model_settings *add_named(
 	}
 	if (!call_may_use(call, model)) {
 		call->base.error = api_error_of(403, SLICE("model_not_allowed"),
-			SLICE("This API key may not use this model. GET /v1/models lists those it may."), param);
+			SLICE("This virtual key may not use this model. GET /v1/models lists those it may."), param);
 		return NULL;
 	}
 	plan_model(&call->plan, wanted, model);

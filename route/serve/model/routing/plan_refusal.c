@@ -29,7 +29,7 @@ static const struct api_error lasting[VERDICT_COUNT] = {
 		.param = SLICE_INIT("x-routing-hints.min_quality_score")},
 	[VERDICT_NOT_ALLOWED] = {.status = 403,
 		.code = SLICE_INIT("model_not_allowed"),
-		.message = SLICE_INIT("This API key may use no model here. Ask its owner for one that may."),
+		.message = SLICE_INIT("This virtual key may use no model here. Ask its owner for one that may."),
 		.param = SLICE_INIT("model")},
 	[VERDICT_RESIDENCY] = {.status = 403,
 		.code = SLICE_INIT("residency"),
@@ -120,15 +120,15 @@ static enum call_step refuse_lacking(struct model_call *call)
 
 static const struct api_error provider_not_allowed = {.status = 403,
 	.code = SLICE_INIT("model_not_allowed"),
-	.message =
-		SLICE_INIT("The routing preferences of this API key or its workspace allow no provider of this model."),
+	.message = SLICE_INIT(
+		"The routing preferences of this virtual key or its workspace allow no provider of this model."),
 	.param = SLICE_INIT("model")};
 
 /* Under a budget, a connection of its own would not help either. A file is bounded by the context window. */
 static const struct api_error unbounded_reference = {.status = 400,
 	.code = SLICE_INIT("unbounded_input"),
-	.message = SLICE_INIT("This API key has a budget, and the size of what the provider stores is not known. Send "
-			      "the content itself, or set 'unbounded_reserve_usd' in each of its budgets.")};
+	.message = SLICE_INIT("This virtual key has a budget, and the size of what the provider stores is not known. "
+			      "Send the content itself, or set 'unbounded_reserve_usd' in each of its budgets.")};
 
 static bool is_unbounded(const struct model_call *call, struct slice reference)
 {

@@ -42,7 +42,7 @@ const TYPES = {
   },
   from_caller: {
     label: "Each client's own",
-    hint: "A client sends its own credential, and its gateway key in X-Gateway-Key. It pays the provider itself.",
+    hint: "A client sends its own credential, and its virtual key in X-Gateway-Key. It pays the provider itself.",
     fields: [],
   },
   access_key_id: {

@@ -95,7 +95,7 @@ const KEY_SETTINGS: Field[] = [
   { path: "tags", label: "Tags", kind: "tags", placeholder: "project=shop, owner=ada" },
   ...BOUNDS,
   ...grouped("Access", [
-    { path: "endpoints", label: "Endpoints", kind: "list", placeholder: "*" },
+    { path: "endpoints", label: "Endpoints", kind: "list", placeholder: "*", hint: "Also MCP tools, HTTP routes" },
     { path: "allow_ips", label: "Allowed IPs", kind: "list", placeholder: "Any" },
     { path: "scopes", label: "Scopes", kind: "set", choices: SCOPES },
   ]),

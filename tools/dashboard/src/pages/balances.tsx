@@ -49,7 +49,7 @@ interface Workspace extends Stored {
 
 const RELOAD_FIELDS: Field[] = [
   { path: "auto_reload.threshold_usd", label: "When the balance is below (USD)", kind: "usd" },
-  { path: "auto_reload.amount_usd", label: "Reload amount (USD)", kind: "usd" },
+  { path: "auto_reload.amount_usd", label: "Top-up amount (USD)", kind: "usd" },
   {
     path: "auto_reload.webhook_url",
     label: "Webhook URL",
@@ -69,7 +69,7 @@ function AutoReload({ path }: { path: string }) {
       object && <Edit kind="workspace" object={object} fields={RELOAD_FIELDS} />
     );
   return (
-    <Card title="Automatic reload" actions={editable && edit}>
+    <Card title="Automatic top-up" actions={editable && edit}>
       <Loaded from={workspace}>
         {({ auto_reload: reload }) =>
           reload?.amount_usd ? (

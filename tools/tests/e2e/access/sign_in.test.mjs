@@ -222,7 +222,7 @@ const use = {
 
   async "a key that looks like a token is a key, and the master key is told to get one"(world) {
     assert.equal(outcome(await ask(world, "ey.looks.like-a-token")), "200");
-    assert.match((await ask(world, MASTER_KEY)).json.error.message, /needs a client key/);
+    assert.match((await ask(world, MASTER_KEY)).json.error.message, /needs a virtual key/);
   },
 };
 

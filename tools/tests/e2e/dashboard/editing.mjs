@@ -294,12 +294,12 @@ export const editing = {
     const { budget, retention, routing } = await admin(world, "GET", "workspaces/default");
     assert.deepEqual([budget.monthly_usd, retention.store_prompts, routing.fallback_enabled], [nusd("75"), true, false]);
     await tab.go("Balances");
-    await tab.click("Edit", tab.card("Automatic reload"));
-    await tab.submit({ "When the balance is below (USD)": "5", "Reload amount (USD)": "50", "Webhook URL": "https://billing.invalid/charge" }, "Save");
+    await tab.click("Edit", tab.card("Automatic top-up"));
+    await tab.submit({ "When the balance is below (USD)": "5", "Top-up amount (USD)": "50", "Webhook URL": "https://billing.invalid/charge" }, "Save");
     assert.equal(nusd(await tab.fact("Amount")), nusd("50"));
     await tab.inspect("balances-reload");
-    await tab.click("Edit", tab.card("Automatic reload"));
-    await tab.submit({ "When the balance is below (USD)": "", "Reload amount (USD)": "", "Webhook URL": "" }, "Save");
+    await tab.click("Edit", tab.card("Automatic top-up"));
+    await tab.submit({ "When the balance is below (USD)": "", "Top-up amount (USD)": "", "Webhook URL": "" }, "Save");
     await tab.sees("Off.");
   }),
 };

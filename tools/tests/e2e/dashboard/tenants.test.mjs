@@ -151,7 +151,7 @@ const tests = {
     assert.equal(await statusOf(world, own.secret, {}, chat("north/small")), 200);
     await refresh();
     assert.equal(await banner(tab), "");
-    for (const [patch, status, said] of [[{ models: ["south/*"] }, 403, /model not allowed/], [{ models: null, budget: null, limits: { tpm: 1 } }, 429, /rate limit exceeded.*this API key/],
+    for (const [patch, status, said] of [[{ models: ["south/*"] }, 403, /model not allowed/], [{ models: null, budget: null, limits: { tpm: 1 } }, 429, /rate limit exceeded.*this virtual key/],
       [{ disabled: true }, 401, /is disabled/]]) {
       await admin(world, "PATCH", `keys/${own.id}`, patch);
       assert.equal(await statusOf(world, own.secret), status);

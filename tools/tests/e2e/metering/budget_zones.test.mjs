@@ -363,7 +363,7 @@ const bounds = {
     assert.deepEqual(await key.statuses("own/big", "big", "best", "own/small", "own/unpriced"), [200, 200, 402, 200, 200]);
     const { error } = await key.ask("own/big");
     assert.deepEqual([error.code, error.kind], ["budget_exceeded", "monthly"]);
-    assert.match(error.message, /budget of this API key for the models best has no room/);
+    assert.match(error.message, /budget of this virtual key for the models best has no room/);
     const answer = await world.admin("POST", "/budgets/reset", { scope: "key", id: key.id, window: "monthly", match: "best" });
     assert.equal(answer.status, 200, answer.text);
     assert.deepEqual(await key.statuses("best", "best", "best"), [200, 200, 402]);

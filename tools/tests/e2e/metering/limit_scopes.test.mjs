@@ -125,7 +125,7 @@ const addresses = {
     for (let i = 0; i < 4; i++) {
       const refused = await call(world, "test/mock", { from: "10.0.0.3", key: "single-key" });
       assert.equal(refused.status, 429);
-      assert.match(refused.error.message, /limit of this API key/);
+      assert.match(refused.error.message, /limit of this virtual key/);
     }
     const answer = await call(world, "test/mock", { from: "10.0.0.3" });
     assert.deepEqual([answer.status, answer.number("x-ratelimit-remaining")], [200, 1]);

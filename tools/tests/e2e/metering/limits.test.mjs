@@ -89,7 +89,7 @@ const tests = {
     }
     const refused = await call(world, "few-key");
     expectRefused(refused, "rpm", 55, 62);
-    assert.match(refused.error.message, /limit of this API key is reached: 5 requests a minute/);
+    assert.match(refused.error.message, /limit of this virtual key is reached: 5 requests a minute/);
     assert.equal(refused.number("x-ratelimit-remaining"), 0);
     assert.equal(refused.header("x-gateway-decision"), null);
   },
@@ -135,7 +135,7 @@ const tests = {
     const tooMuch = await call(world, "tokens-key", { max_tokens: 500 });
     expectRefused(tooMuch, "tpm", 60, 60);
     assert.equal(tooMuch.header("x-should-retry"), "false");
-    assert.match(tooMuch.error.message, /needs about \d+ tokens, more than all that this API key may use: 200 tokens a minute/);
+    assert.match(tooMuch.error.message, /needs about \d+ tokens, more than all that this virtual key may use: 200 tokens a minute/);
     expectRefused(await call(world, "tokens-key", { max_tokens: 160 }), "tpm", 55, 62);
   },
 
@@ -196,7 +196,7 @@ const tests = {
     assert.equal((await call(world, "mate-key")).status, 200);
     const refused = await call(world, "other-mate-key");
     expectRefused(refused, "rpm", 55, 62);
-    assert.match(refused.error.message, /this API key's team/);
+    assert.match(refused.error.message, /this virtual key's team/);
   },
 
   async "a plan's limit holds for its workspace; a day ends at midnight, UTC"(world) {

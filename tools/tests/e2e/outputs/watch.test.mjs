@@ -64,7 +64,7 @@ workspaces:
       assert.deepEqual(told.map(({ type, workspace, key_name, expires_at }) => [type, workspace, key_name, Date.parse(expires_at)]),
         [["key.expiring", "watched", "soon", Date.parse(world.soon)], ["key.expiring", "watched", "week", Date.parse(world.week)]]);
       for (const { url, signature, key_id, id, text } of told) {
-        assert.equal(text, `tollgate: an API key expires soon (workspace watched, key ${key_id})`);
+        assert.equal(text, `tollgate: a virtual key expires soon (workspace watched, key ${key_id})`);
         assert.equal(url, "/declared");
         assert.match(signature, /^sha256=[0-9a-f]{64}$/);
         assert.match(key_id, /^vk_/);

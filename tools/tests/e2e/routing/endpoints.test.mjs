@@ -342,7 +342,7 @@ const budgets = {
   async "a key's own budget is 402 here as everywhere, and without a price nothing is called"(world) {
     let answer;
     do answer = await inProject(world, "free", { max_tokens: 500 }, "pg_live_poor"); while (answer.status === 200);
-    expectOver(answer, "monthly", /budget of this API key/, 402);
+    expectOver(answer, "monthly", /budget of this virtual key/, 402);
     answer = await inProject(world, "unpriced");
     assert.deepEqual([answer.status, answer.error.code], [400, "price_unknown"]);
   },
