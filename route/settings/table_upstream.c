@@ -107,7 +107,7 @@ static const struct schema_field provider_tls_fields[] = {
 		.min = 1,
 		.max = 255,
 		SCHEMA_NEEDS(TLS),
-		.meaning = "The name that the certificate must have. Unset: the host of `base_url`."},
+		.meaning = "The name that the certificate must have. Unset: the URL's host."},
 	{.name = "insecure",
 		.type = SCHEMA_BOOL,
 		MEMBER(struct provider_settings, tls_insecure),

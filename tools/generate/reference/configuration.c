@@ -1,6 +1,7 @@
 /* The introduction and the sections of docs/reference/configuration.md. The fields come from the schema tables. */
 #include "tools/generate/reference/configuration.h"
 
+#include "route/settings/proxy.h"
 #include "route/settings/tables.h"
 #include "tools/generate/reference/schema_page.h"
 
@@ -36,7 +37,25 @@ static const char introduction[] =
 	"- **Reload.** SIGHUP reads the file and the certificates again and drops no connection. A file with\n"
 	"  errors changes nothing. The tables name the fields that need a restart.\n"
 	"- **Build options.** `make menuconfig` chooses what is compiled in. A build without TLS rejects the\n"
-	"  `tls` fields.\n";
+	"  `tls` fields.\n"
+	"\n"
+	"## Types\n"
+	"\n"
+	"Each section below describes a map, unless it says otherwise. A bare range such as 1..20 is a whole\n"
+	"number. These types have short names:\n";
+
+static const struct schema_term terms[] = {
+	{"a text", "texts", "a string of 1..4096 bytes"},
+	{"a short text", "short texts", "a string of 1..256 bytes"},
+	{"a name", "names", EXPECTED_NAME},
+	{"a model id", "model ids", EXPECTED_MODEL_ID},
+	{"an amount", "amounts", "a number 0..1000000000 with at most 9 decimals"},
+	{"a token price", "token prices", "a number 0..1000000 with at most 6 decimals"},
+	{"a unit price", "unit prices", "a number 0..1000 with at most 9 decimals"},
+	{"a socket address", "socket addresses", EXPECTED_ADDRESS},
+	{"a network", "networks", EXPECTED_NETWORK},
+	{"a proxy URL", "proxy URLs", EXPECTED_PROXY_URL " or none"},
+};
 
 static const struct schema_section sections[] = {
 	{"Top level", "Only `admin.master_key` is required.", &settings_schema},
@@ -51,6 +70,11 @@ static const struct schema_section sections[] = {
 
 bool configuration_print(struct text *out, struct text *problems)
 {
+	const struct schema_outline outline = {.sections = sections,
+		.section_count = sizeof(sections) / sizeof(sections[0]),
+		.terms = terms,
+		.term_count = sizeof(terms) / sizeof(terms[0])};
+
 	text_string(out, introduction);
-	return schema_page_print(sections, sizeof(sections) / sizeof(sections[0]), out, problems);
+	return schema_page_print(&outline, out, problems);
 }

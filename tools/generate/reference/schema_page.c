@@ -5,49 +5,142 @@
 
 #include <assert.h>
 #include <ctype.h>
+#include <inttypes.h>
 #include <stdio.h>
 
-enum { TABLES_MAX = 128, TITLE_BYTES = 128 };
+enum { TABLES_MAX = 128, TITLE_BYTES = 128, TYPE_BYTES = 400, SHARED_ROWS_MIN = 3 };
 
 struct table {
 	const struct schema *schema;
 	const struct schema_field *field; /* the first that leads here; NULL: the table is a section */
+	const struct table *model;        /* it prints the rows that both have; NULL: none */
 	const char *introduction;
+	unsigned depth, first_child, child_count;
 	char title[TITLE_BYTES];
 };
 
 struct page {
+	const struct schema_outline *outline;
 	struct table tables[TABLES_MAX];
 	unsigned count;
+	uint64_t terms_used; /* bit i for terms[i] */
 	struct text *out, *problems;
 };
+
+static const char *or_empty(const char *text)
+{
+	return text ? text : "";
+}
+
+/* Whether the two fields have the same row on the page, wherever they are stored. */
+static bool same_row(const struct schema_field *a, const struct schema_field *b)
+{
+	char a_type[TYPE_BYTES], b_type[TYPE_BYTES];
+
+	return strcmp(a->name, b->name) == 0 && a->type == b->type && a->object == b->object && a->names == b->names &&
+	       a->required == b->required && strcmp(or_empty(a->fallback), or_empty(b->fallback)) == 0 &&
+	       strcmp(or_empty(a->meaning), or_empty(b->meaning)) == 0 &&
+	       strcmp(schema_expected(a, a_type, TYPE_BYTES), schema_expected(b, b_type, TYPE_BYTES)) == 0;
+}
+
+static bool same_rows(const struct schema *a, const struct schema *b)
+{
+	unsigned same = 0;
+
+	while (same < a->count && same < b->count && same_row(&a->fields[same], &b->fields[same]))
+		same++;
+	return same == a->count && same == b->count;
+}
+
+static const struct table *find_table(const struct page *page, const struct schema *schema)
+{
+	for (unsigned i = 0; i < page->count; i++)
+		if (same_rows(page->tables[i].schema, schema))
+			return &page->tables[i];
+	return NULL;
+}
 
 static struct table *add_table(struct page *page, const struct schema *schema, const char *introduction)
 {
 	assert(page->count < TABLES_MAX);
-	page->tables[page->count] = (struct table){.schema = schema, .introduction = introduction};
+	page->tables[page->count] = (struct table){.schema = schema, .introduction = or_empty(introduction)};
 	return &page->tables[page->count++];
 }
 
-/* The table that a field leads to, which is added when it is first asked for. */
-static const struct table *table_of(struct page *page, const struct table *parent, const struct schema_field *field)
+static void add_child(struct page *page, struct table *parent, const struct schema_field *field)
 {
-	struct table *table;
-	struct text title;
+	struct table *table = add_table(page, field->object, field->meaning);
+	struct text title = text_over(table->title, TITLE_BYTES - 1);
 
-	for (unsigned i = 0; i < page->count; i++)
-		if (page->tables[i].schema == field->object)
-			return &page->tables[i];
-	table = add_table(page, field->object, field->meaning);
 	table->field = field;
-	title = text_over(table->title, TITLE_BYTES - 1);
-	if (parent->field) {
+	table->depth = parent->depth + 1;
+	parent->child_count++;
+	if (parent != page->tables) {
 		text_string(&title, parent->title);
 		text_char(&title, '.');
 	}
 	text_string(&title, field->name);
 	assert(!title.full);
-	return table;
+}
+
+static void add_descendants(struct page *page, struct table *table)
+{
+	table->first_child = page->count;
+	for (unsigned i = 0; i < table->schema->count; i++) {
+		const struct schema_field *field = &table->schema->fields[i];
+
+		if (!or_empty(field->meaning)[0])
+			text_format(
+				page->problems, "%s: the row of \"%s\" has no meaning\n", table->title, field->name);
+		if (field->object && !find_table(page, field->object))
+			add_child(page, table, field);
+	}
+	for (unsigned i = 0; i < table->child_count; i++)
+		add_descendants(page, &page->tables[table->first_child + i]);
+}
+
+/* A field that first leads to a table is described above that table, and needs no row. */
+static bool has_section(const struct page *page, const struct schema_field *field)
+{
+	return field->object && find_table(page, field->object)->field == field;
+}
+
+/* Whether `table` prints a row that is the same as the field's. */
+static bool prints_row(const struct page *page, const struct table *table, const struct schema_field *field)
+{
+	const struct schema_field *own = table ? schema_find(table->schema, slice_of_string(field->name)) : NULL;
+
+	return own && same_row(own, field) && !has_section(page, own) && !prints_row(page, table->model, own);
+}
+
+static bool is_shared(const struct page *page, const struct table *model, const struct schema_field *field)
+{
+	return !has_section(page, field) && prints_row(page, model, field);
+}
+
+static unsigned count_shared(const struct page *page, const struct table *table, const struct table *model)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < table->schema->count; i++)
+		count += is_shared(page, model, &table->schema->fields[i]);
+	return count;
+}
+
+/* Only a table nearer to the root, or an earlier one as near, can be the model, so the general table stays whole. */
+static void choose_model(const struct page *page, struct table *table)
+{
+	unsigned most = SHARED_ROWS_MIN - 1;
+
+	for (const struct table *other = page->tables; other < page->tables + page->count; other++) {
+		const bool precedes = other->depth < table->depth || (other->depth == table->depth && other < table);
+		const unsigned shared = precedes ? count_shared(page, table, other) : 0;
+
+		if (shared > most) {
+			most = shared;
+			table->model = other;
+		}
+	}
 }
 
 static void print_escaped(struct text *out, const char *text)
@@ -59,15 +152,13 @@ static void print_escaped(struct text *out, const char *text)
 	}
 }
 
-/* The anchor is made from the title as GitHub does it. */
-static void print_link(struct text *out, const char *words, const char *title)
+/* Ends a link whose words are printed. The anchor is made from the title as GitHub does it. */
+static void print_target(struct text *out, const struct table *table)
 {
-	text_char(out, '[');
-	text_string(out, words);
 	text_literal(out, "](#");
-	for (; *title; title++)
-		if (*title != '.')
-			text_char(out, *title == ' ' ? '-' : (char)tolower((unsigned char)*title));
+	for (const char *c = table->title; *c; c++)
+		if (*c != '.')
+			text_char(out, *c == ' ' ? '-' : (char)tolower((unsigned char)*c));
 	text_char(out, ')');
 }
 
@@ -86,21 +177,47 @@ static void print_names(struct text *out, const struct schema_field *field)
 	}
 }
 
-/* Types and ranges have the words of the error messages, where those say enough. */
-static void print_type(struct page *page, const struct table *table, const struct schema_field *field)
+static const struct schema_term *use_term(struct page *page, const char *expected)
 {
-	char memory[400];
+	for (unsigned i = 0; i < page->outline->term_count; i++) {
+		if (strcmp(page->outline->terms[i].expected, expected) == 0) {
+			page->terms_used |= UINT64_C(1) << i;
+			return &page->outline->terms[i];
+		}
+	}
+	return NULL;
+}
+
+static void print_type_of_map(struct text *out, const struct schema_field *field)
+{
+	char memory[TYPE_BYTES];
+
+	text_string(
+		out, field->type == SCHEMA_NAMED ? "a map of named maps" : schema_expected(field, memory, TYPE_BYTES));
+}
+
+/* Types and ranges have the words of the error messages, where those say enough and no term stands for them. */
+static void print_type(struct page *page, const struct schema_field *field)
+{
+	char memory[TYPE_BYTES];
 	const char *expected = schema_expected(field, memory, sizeof(memory));
+	const struct schema_term *term = use_term(page, expected);
 
 	if (field->object) {
-		print_link(page->out, field->type == SCHEMA_NAMED ? "a map of names to maps" : expected,
-			table_of(page, table, field)->title);
+		text_char(page->out, '[');
+		print_type_of_map(page->out, field);
+		print_target(page->out, find_table(page, field->object));
 	} else if (field->names) {
 		print_names(page->out, field);
 	} else if (field->type == SCHEMA_ROW) {
-		text_literal(page->out, "a name"); /* its meaning links to the page that describes the rows */
+		text_literal(page->out, "a choice"); /* its meaning links to the page that describes the rows */
 	} else if (field->type == SCHEMA_PAIRS) {
-		text_literal(page->out, "a map of names to texts");
+		text_literal(page->out, "a map of strings");
+	} else if (term) {
+		text_string(page->out, is_word_list(field) ? "a list of " : "");
+		text_string(page->out, is_word_list(field) ? term->plural : term->name);
+	} else if (field->type == SCHEMA_INTEGER && !field->expected) {
+		text_format(page->out, "%" PRId64 "..%" PRId64, field->min, field->max);
 	} else {
 		if (is_word_list(field) && (field->expected || field->max))
 			text_literal(page->out, "a list, each ");
@@ -108,63 +225,142 @@ static void print_type(struct page *page, const struct table *table, const struc
 	}
 }
 
+static bool defaults_to_all(const struct schema_field *field)
+{
+	struct slice words = slice_of_string(field->fallback);
+
+	if (!is_word_list(field) || !field->names)
+		return false;
+	for (unsigned i = 0; field->names[i]; i++)
+		if (!slice_equal(slice_cut(&words, ' '), slice_of_string(field->names[i])))
+			return false;
+	return true;
+}
+
 static void print_default(struct text *out, const struct schema_field *field)
 {
 	if (!field->fallback) {
 		text_string(out, field->required ? "required" : "unset");
-		return;
+	} else if (defaults_to_all(field)) {
+		text_literal(out, "all");
+	} else {
+		text_char(out, '`');
+		for (const char *c = field->fallback; *c; c++)
+			text_add(out, *c == ' ' && is_word_list(field) ? SLICE("`, `") : slice_of(c, 1));
+		text_char(out, '`');
 	}
-	text_char(out, '`');
-	for (const char *c = field->fallback; *c; c++)
-		text_add(out, *c == ' ' && is_word_list(field) ? SLICE("`, `") : slice_of(c, 1));
-	text_char(out, '`');
 }
 
-static void print_field(struct page *page, const struct table *table, const struct schema_field *field)
+static void print_rows(struct page *page, const struct table *table)
 {
-	if (!field->meaning || !field->meaning[0]) {
-		text_string(page->problems, table->title);
-		text_literal(page->problems, ": the row of \"");
-		text_string(page->problems, field->name);
-		text_literal(page->problems, "\" has no meaning\n");
-		return;
+	const char *head = "\n| Field | Type | Default | Meaning |\n|---|---|---|---|\n";
+
+	for (unsigned i = 0; i < table->schema->count; i++) {
+		const struct schema_field *field = &table->schema->fields[i];
+
+		if (has_section(page, field) || is_shared(page, table->model, field))
+			continue;
+		text_format(page->out, "%s| `%s` | ", head, field->name);
+		print_type(page, field);
+		text_literal(page->out, " | ");
+		print_default(page->out, field);
+		text_literal(page->out, " | ");
+		print_escaped(page->out, or_empty(field->meaning));
+		text_literal(page->out, " |\n");
+		head = "";
 	}
-	text_literal(page->out, "| `");
-	text_string(page->out, field->name);
-	text_literal(page->out, "` | ");
-	print_type(page, table, field);
-	text_literal(page->out, " | ");
-	print_default(page->out, field);
-	text_literal(page->out, " | ");
-	print_escaped(page->out, field->meaning);
-	text_literal(page->out, " |\n");
+}
+
+/* What stands before item `i` in a list such as "a, b and c". */
+static const char *separator(unsigned i, unsigned count)
+{
+	return i == 0 ? "" : i + 1 < count ? ", " : " and ";
+}
+
+static void print_shared(struct page *page, const struct table *table)
+{
+	const unsigned count = count_shared(page, table, table->model);
+
+	text_literal(page->out, "\nThe fields ");
+	for (unsigned i = 0, printed = 0; i < table->schema->count; i++)
+		if (is_shared(page, table->model, &table->schema->fields[i]))
+			text_format(page->out, "%s`%s`", separator(printed++, count), table->schema->fields[i].name);
+	text_format(page->out, " are as in [%s", table->model->title);
+	print_target(page->out, table->model);
+	text_literal(page->out, ".\n");
+}
+
+static void print_children(struct page *page, const struct table *table)
+{
+	text_string(page->out, table->child_count == 1 ? "\nThe field " : "\nThe fields ");
+	for (unsigned i = 0; i < table->child_count; i++) {
+		const struct table *child = &page->tables[table->first_child + i];
+
+		text_format(page->out, "%s[`%s`", separator(i, table->child_count), child->field->name);
+		print_target(page->out, child);
+	}
+	text_string(page->out, table->child_count == 1 ? " has its own section.\n" : " have their own sections.\n");
 }
 
 static void print_table(struct page *page, const struct table *table)
 {
-	unsigned first_child = page->count;
+	const struct schema_field *field = table->field;
 
-	text_string(page->out, strchr(table->title, '.') ? "\n### " : "\n## ");
-	text_string(page->out, table->title);
-	text_literal(page->out, "\n\n");
+	text_format(page->out, "\n%s %s\n\n", strchr(table->title, '.') ? "###" : "##", table->title);
 	text_string(page->out, table->introduction);
-	text_literal(page->out, "\n\n| Field | Type and range | Default | Meaning |\n|---|---|---|---|\n");
-	for (unsigned i = 0; i < table->schema->count; i++)
-		print_field(page, table, &table->schema->fields[i]);
-	for (unsigned i = first_child, end = page->count; i < end; i++)
-		print_table(page, &page->tables[i]);
+	if (field && field->type != SCHEMA_OBJECT) {
+		text_literal(page->out, " This field is ");
+		print_type_of_map(page->out, field);
+		text_char(page->out, '.');
+	}
+	if (field && field->required)
+		text_literal(page->out, " This field is required.");
+	text_char(page->out, '\n');
+	print_rows(page, table);
+	if (table->model)
+		print_shared(page, table);
+	if (table->child_count)
+		print_children(page, table);
+	for (unsigned i = 0; i < table->child_count; i++)
+		print_table(page, &page->tables[table->first_child + i]);
 }
 
-bool schema_page_print(const struct schema_section *sections, unsigned count, struct text *out, struct text *problems)
+static void print_terms(const struct schema_outline *outline, struct text *out)
 {
-	struct page page = {.out = out, .problems = problems};
+	if (outline->term_count)
+		text_literal(out, "\n| Type | Values |\n|---|---|\n");
+	for (unsigned i = 0; i < outline->term_count; i++)
+		text_format(out, "| %s | %s |\n", outline->terms[i].name, outline->terms[i].expected);
+}
 
-	for (unsigned i = 0; i < count; i++) {
-		struct table *table = add_table(&page, sections[i].schema, sections[i].introduction);
+static void plan(struct page *page)
+{
+	const struct schema_outline *outline = page->outline;
 
-		snprintf(table->title, sizeof(table->title), "%s", sections[i].title);
+	for (unsigned i = 0; i < outline->section_count; i++) {
+		struct table *table = add_table(page, outline->sections[i].schema, outline->sections[i].introduction);
+
+		snprintf(table->title, sizeof(table->title), "%s", outline->sections[i].title);
 	}
-	for (unsigned i = 0; i < count; i++)
+	for (unsigned i = 0; i < outline->section_count; i++)
+		add_descendants(page, &page->tables[i]);
+	for (unsigned depth = 0; depth < page->count; depth++)
+		for (unsigned i = 0; i < page->count; i++)
+			if (page->tables[i].depth == depth)
+				choose_model(page, &page->tables[i]);
+}
+
+bool schema_page_print(const struct schema_outline *outline, struct text *out, struct text *problems)
+{
+	struct page page = {.outline = outline, .out = out, .problems = problems};
+
+	assert(outline->term_count <= 64); /* the bits of terms_used */
+	plan(&page);
+	print_terms(outline, out);
+	for (unsigned i = 0; i < outline->section_count; i++)
 		print_table(&page, &page.tables[i]);
+	for (unsigned i = 0; i < outline->term_count; i++)
+		if (!(page.terms_used >> i & 1))
+			text_format(problems, "no field has the type \"%s\"\n", outline->terms[i].expected);
 	return problems->size == 0 && !problems->full;
 }

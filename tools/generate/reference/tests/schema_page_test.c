@@ -1,4 +1,4 @@
-/* Schema tables as Markdown: types, defaults, shared tables, and rows without a meaning. */
+/* Schema tables as Markdown: types, defaults, terms, shared tables and rows, and rows without a meaning. */
 #include "tools/generate/reference/schema_page.h"
 
 #include <setjmp.h>
@@ -6,24 +6,37 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#define HEAD "| Field | Type and range | Default | Meaning |\n|---|---|---|---|\n"
+#define HEAD "| Field | Type | Default | Meaning |\n|---|---|---|---|\n"
+
+#define NUMBER(n, hi) .name = (n), .type = SCHEMA_INTEGER, .max = (hi), .meaning = "N."
+
+static void expect_of(const struct schema_outline *outline, bool complete, const char *wanted)
+{
+	char page[2048] = "", told[256] = "";
+	struct text out = text_over(page, sizeof(page) - 1), problems = text_over(told, sizeof(told) - 1);
+
+	assert_int_equal(schema_page_print(outline, &out, &problems), complete);
+	assert_string_equal(complete ? page : told, wanted);
+}
 
 static void expect(const struct schema *schema, bool complete, const char *wanted)
 {
 	const struct schema_section section = {"Top", "All.", schema};
-	char page[2048] = "", told[256] = "";
-	struct text out = text_over(page, sizeof(page) - 1), problems = text_over(told, sizeof(told) - 1);
 
-	assert_int_equal(schema_page_print(&section, 1, &out, &problems), complete);
-	assert_string_equal(complete ? page : told, wanted);
+	expect_of(&(struct schema_outline){.sections = &section, .section_count = 1}, complete, wanted);
 }
 
 static void a_shared_table_is_printed_once(void **state)
 {
-	static const char *const colours[] = {"red", "green", NULL};
+	static const char *const colours[] = {"red", "green", "blue", NULL};
 	static const struct schema_field part_fields[] = {
 		{.name = "size", .type = SCHEMA_INTEGER, .min = 1, .max = 9, .required = true, .meaning = "A|B."},
 		{.name = "inks", .type = SCHEMA_FLAGS, .names = colours, .fallback = "red green", .meaning = "Inks."},
+		{.name = "dyes",
+			.type = SCHEMA_FLAGS,
+			.names = colours + 1,
+			.fallback = "green blue",
+			.meaning = "Dyes."},
 	};
 	static const struct schema part = SCHEMA(part_fields);
 	static const struct schema_field fields[] = {
@@ -34,10 +47,54 @@ static void a_shared_table_is_printed_once(void **state)
 
 	(void)state;
 	expect(&schema, true,
-		"\n## Top\n\nAll.\n\n" HEAD "| `one` | [a map](#one) | unset | One. |\n"
-		"| `many` | [a list of maps](#one) | unset | Many. |\n"
-		"\n## one\n\nOne.\n\n" HEAD "| `size` | a whole number 1..9 | required | A\\|B. |\n"
-		"| `inks` | a list of `red`, `green` | `red`, `green` | Inks. |\n");
+		"\n## Top\n\nAll.\n\n" HEAD "| `many` | [a list of maps](#one) | unset | Many. |\n"
+		"\nThe field [`one`](#one) has its own section.\n"
+		"\n## one\n\nOne.\n\n" HEAD "| `size` | 1..9 | required | A\\|B. |\n"
+		"| `inks` | a list of `red`, `green`, `blue` | `red`, `green` | Inks. |\n"
+		"| `dyes` | a list of `green`, `blue` | all | Dyes. |\n");
+}
+
+static void only_rows_that_are_the_same_are_shared(void **state)
+{
+	static const struct schema_field first_fields[] = {
+		{NUMBER("a", 9)}, {NUMBER("b", 9)}, {NUMBER("c", 9)}, {NUMBER("d", 9)}, {NUMBER("e", 9)}};
+	static const struct schema_field second_fields[] = {{NUMBER("a", 9)}, {NUMBER("b", 9)}, {NUMBER("c", 9)},
+		{NUMBER("d", 8)}, {NUMBER("e", 9), .fallback = "1"}};
+	static const struct schema first = SCHEMA(first_fields), second = SCHEMA(second_fields);
+	static const struct schema_field fields[] = {
+		{.name = "x", .type = SCHEMA_LIST, .object = &first, .meaning = "X."},
+		{.name = "y", .type = SCHEMA_OBJECT, .object = &second, .required = true, .meaning = "Y."},
+	};
+	static const struct schema schema = SCHEMA(fields);
+
+	(void)state;
+	expect(&schema, true,
+		"\n## Top\n\nAll.\n\nThe fields [`x`](#x) and [`y`](#y) have their own sections.\n"
+		"\n## x\n\nX. This field is a list of maps.\n\n" HEAD "| `a` | 0..9 | unset | N. |\n"
+		"| `b` | 0..9 | unset | N. |\n| `c` | 0..9 | unset | N. |\n"
+		"| `d` | 0..9 | unset | N. |\n| `e` | 0..9 | unset | N. |\n"
+		"\n## y\n\nY. This field is required.\n\n" HEAD "| `d` | 0..8 | unset | N. |\n"
+		"| `e` | 0..9 | `1` | N. |\n\nThe fields `a`, `b` and `c` are as in [x](#x).\n");
+}
+
+static void a_term_stands_for_its_type_and_must_be_used(void **state)
+{
+	static const struct schema_field fields[] = {
+		{.name = "one", .type = SCHEMA_STRING, .min = 1, .max = 8, .meaning = "One."},
+		{.name = "many", .type = SCHEMA_STRINGS, .min = 1, .max = 8, .meaning = "Many."},
+	};
+	static const struct schema schema = SCHEMA(fields);
+	const struct schema_section section = {"Top", "All.", &schema};
+	const struct schema_term terms[] = {{"a word", "words", "a string of 1..8 bytes"}, {"a day", "days", "a date"}};
+	struct schema_outline outline = {.sections = &section, .section_count = 1, .terms = terms, .term_count = 1};
+
+	(void)state;
+	expect_of(&outline, true,
+		"\n| Type | Values |\n|---|---|\n| a word | a string of 1..8 bytes |\n"
+		"\n## Top\n\nAll.\n\n" HEAD "| `one` | a word | unset | One. |\n"
+		"| `many` | a list of words | unset | Many. |\n");
+	outline.term_count = 2;
+	expect_of(&outline, false, "no field has the type \"a date\"\n");
 }
 
 static void a_row_without_a_meaning_fails(void **state)
@@ -54,8 +111,10 @@ static void a_row_without_a_meaning_fails(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_shared_table_is_printed_once), cmocka_unit_test(a_row_without_a_meaning_fails)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(a_shared_table_is_printed_once),
+		cmocka_unit_test(only_rows_that_are_the_same_are_shared),
+		cmocka_unit_test(a_term_stands_for_its_type_and_must_be_used),
+		cmocka_unit_test(a_row_without_a_meaning_fails)};
 
 	return cmocka_run_group_tests_name("schema_page", tests, NULL, NULL);
 }
