@@ -61,8 +61,8 @@ static void print_plain(struct metrics_shards shards, struct text *text)
 		ROW("upstream_reused_total", METRICS_COUNTER, "Calls on a pooled connection.", upstream_reused),
 		ROW("upstream_resent_total", METRICS_COUNTER,
 			"Calls sent again because a pooled connection was closed.", upstream_retried),
-		ROW("ring_enters_total", METRICS_COUNTER, "Calls of io_uring_enter or epoll_wait by the shards' rings.", ring_enters),
-		ROW("ring_completions_total", METRICS_COUNTER, "Completions of the shards' rings.", ring_completions),
+		ROW("ring_enters_total", METRICS_COUNTER, "Calls of io_uring_enter or epoll_wait by worker threads.", ring_enters),
+		ROW("ring_completions_total", METRICS_COUNTER, "Completed socket operations.", ring_completions),
 		ROW("ring_starved_total", METRICS_COUNTER,
 			"Turns in which receives waited because all buffers were in use.", ring_starved),
 #undef ROW

@@ -382,12 +382,12 @@ static void print_metrics(void *context, struct text *text)
 {
 	static const struct metrics_row rows[] = {
 		{"tollgate_cluster_limit_asks_total", METRICS_COUNTER,
-			"Calls that waited for the home of their limits to decide.",
+			"Calls that waited for the owner node of their limits to decide.",
 			.offset = offsetof(struct quota, asks)},
-		{"tollgate_cluster_limit_leases_total", METRICS_COUNTER, "Leases of limits that homes gave this node.",
+		{"tollgate_cluster_limit_leases_total", METRICS_COUNTER, "Rate limit leases that this node received.",
 			.offset = offsetof(struct quota, leases)},
 		{"tollgate_cluster_limit_cut_off_total", METRICS_COUNTER,
-			"Calls decided by cluster.limits_cut_off, because the home did not answer.",
+			"Calls decided by cluster.limits_cut_off, because the owner node did not answer.",
 			.offset = offsetof(struct quota, cut_off)},
 	};
 	const void *base = context;

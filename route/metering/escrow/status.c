@@ -91,20 +91,20 @@ void escrow_print_status(void *context, struct text *json)
 
 /* Nano-USD print as USD in the way that nanoseconds print as seconds. */
 static const struct metrics_row rows[] = {
-	{"tollgate_cluster_rights_held_usd", METRICS_GAUGE_NS, "Unspent rights at this node.", AT(held_nusd)},
-	{"tollgate_cluster_rights_lent_usd", METRICS_GAUGE_NS, "Loans to other nodes in the current windows.",
+	{"tollgate_cluster_rights_held_usd", METRICS_GAUGE_NS, "Unspent budget leases at this node.", AT(held_nusd)},
+	{"tollgate_cluster_rights_lent_usd", METRICS_GAUGE_NS, "Budget leases to other nodes in the current windows.",
 		AT(lent_nusd)},
-	{"tollgate_cluster_rights_lost_usd", METRICS_GAUGE_NS, "Rights that this node's crashes left unaccounted.",
-		AT(lost_nusd)},
+	{"tollgate_cluster_rights_lost_usd", METRICS_GAUGE_NS,
+		"Budget leases that this node's crashes left unaccounted.", AT(lost_nusd)},
 	{"tollgate_cluster_accounts", METRICS_GAUGE, "Budgets, balances and allowances in use at this node.",
 		AT(accounts)},
-	{"tollgate_cluster_borrows_total", METRICS_COUNTER, "Times that this node asked for rights.", AT(borrows)},
-	{"tollgate_cluster_recalls_total", METRICS_COUNTER, "Times that this home called rights back.", AT(recalls)},
-	{"tollgate_cluster_rights_unreachable_total", METRICS_COUNTER, "Requests for rights that were out of reach.",
+	{"tollgate_cluster_borrows_total", METRICS_COUNTER, "This node's requests for budget leases.", AT(borrows)},
+	{"tollgate_cluster_recalls_total", METRICS_COUNTER, "This node's recalls of budget leases.", AT(recalls)},
+	{"tollgate_cluster_rights_unreachable_total", METRICS_COUNTER, "Times that no budget lease was in reach.",
 		AT(refused_elsewhere)},
-	{"tollgate_cluster_rights_malformed_total", METRICS_COUNTER, "Messages about rights that could not be read.",
+	{"tollgate_cluster_rights_malformed_total", METRICS_COUNTER, "Budget messages that could not be parsed.",
 		AT(malformed)},
-	{"tollgate_cluster_borrow_seconds", METRICS_HISTOGRAM, "From asking for rights to the answer.", AT(borrow_ns)},
+	{"tollgate_cluster_borrow_seconds", METRICS_HISTOGRAM, "Time to borrow a budget lease.", AT(borrow_ns)},
 };
 
 void escrow_print_metrics(void *context, struct text *text)

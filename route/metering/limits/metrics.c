@@ -25,7 +25,7 @@ static const struct metrics_row rows[] = {
 		.offset = offsetof(struct limit_metrics, unreachable)},
 	{"tollgate_budget_overruns_total", METRICS_COUNTER, "Calls that cost more than was reserved for them.",
 		.offset = offsetof(struct limit_metrics, budget_overruns)},
-	{"tollgate_limit_letters_total", METRICS_COUNTER, "Messages to other shards about limits.",
+	{"tollgate_limit_letters_total", METRICS_COUNTER, "Messages between worker threads about limits.",
 		.offset = offsetof(struct limit_metrics, messages)},
 	{"tollgate_limit_leased_total", METRICS_COUNTER, "Calls admitted from a lease, without a message.",
 		.offset = offsetof(struct limit_metrics, leased)},

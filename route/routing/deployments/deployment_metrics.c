@@ -83,12 +83,12 @@ void deployment_sum(const struct deployment *trunk, uint64_t now_ns, struct depl
 
 static const struct metrics_row rows[] = {
 	{"tollgate_deployment_breaker", METRICS_GAUGE,
-		.help = "0 closed, 1 half open, 2 open, on the shard where it is worst."},
+		.help = "0 closed, 1 half open, 2 open, on the worst worker thread."},
 	{"tollgate_deployment_disabled", METRICS_GAUGE, .help = "1 when an operator took the deployment out of use."},
 	{"tollgate_deployment_in_flight", METRICS_GAUGE, .help = "Calls under way."},
 	{"tollgate_deployment_attempts_total", METRICS_COUNTER, .help = "Calls made."},
 	{"tollgate_deployment_failures_total", METRICS_COUNTER, .help = "Calls that failed by the provider's fault."},
-	{"tollgate_deployment_breaker_openings_total", METRICS_COUNTER, .help = "How often a shard's breaker opened."},
+	{"tollgate_deployment_breaker_openings_total", METRICS_COUNTER, .help = "Breaker openings of all worker threads."},
 };
 
 static uint64_t sample_of(const struct deployment_figures *f, const struct metrics_row *row)

@@ -10,7 +10,7 @@
 	}
 
 static const struct metrics_row rows[] = {
-	ROW("open", METRICS_GAUGE, "1 when the upstream's breaker is not closed on some shard.", shown_breaker),
+	ROW("open", METRICS_GAUGE, "1 when the upstream's breaker is not closed on some worker thread.", shown_breaker),
 	ROW("waiting", METRICS_GAUGE, "Requests that wait for the headers of a response.", in_flight),
 	ROW("attempts_total", METRICS_COUNTER, "Requests made.", attempts),
 	ROW("failures_total", METRICS_COUNTER, "Requests that failed by the upstream's fault.", failures),
