@@ -192,6 +192,12 @@ print("TOLLGATE_PORT=%d MOCKLLM_PORT=%d" % tuple(each.getsockname()[1] for each 
 	contains '"role":"assistant"' "$(cat "$output")"
 }
 
+way_test() {
+	clone
+	as_user 'make -C tollgate test'
+	stop_clock
+}
+
 way_install() {
 	clone
 	as_user "cd tollgate; make setup; make -j$(nproc) install PREFIX=$home/.local; cd; rm -rf tollgate /srv/tollgate.git/*"
