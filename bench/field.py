@@ -150,6 +150,7 @@ class Field:
         self.certificate = f"{directory}/server"
         self.loads = 0
         self.stream_hold_ms: int | None = None  # of the gateways that start later; None: their default
+        self.nginx_buffers = peers.LARGE_BUFFERS
         os.makedirs(directory, exist_ok=True)
         for name in [*bodies.MODELS, *bodies.TOOL_NAMES]:
             with open(f"{directory}/{name}.json", "w", encoding="ascii") as file:
@@ -184,7 +185,7 @@ class Field:
         unary, stream, secure = free_port(), free_port(), free_port()
         tls = {"secure": secure, "secure_mock": self.secure_mock_port, "certificate": self.certificate}
         plain = {"mock": self.mock_port, "unary": unary, "stream": stream, "connections": self.connections}
-        command = peers.command(name, self.directory, self.build, **plain, **tls)
+        command = peers.command(name, self.directory, self.build, **plain, **tls, **self.nginx_buffers)
         peer = self.programs.start(name, command, self.target_cpus, self.directory)
         wait_ready(name, peer, unary, "/mock/stats", self.directory)
         self.pids[name] = children(peer.pid) or [peer.pid]  # nginx: its worker

@@ -1,7 +1,7 @@
 """The peers: nginx and HAProxy as plain reverse proxies with one worker, keep-alive and no access log, and LiteLLM.
 
 A proxy has a listener for whole answers, one that hands events on as they arrive, and one that does so with TLS on
-both sides. All use the cipher that the gateway prefers. nginx keeps a body in memory, so that none goes to its disk.
+both sides. All use the cipher that the gateway prefers. nginx gets the buffers that favour it in what is measured.
 """
 
 import os
@@ -16,7 +16,7 @@ NGINX = """
 events {{ worker_connections {connections}; }}
 http {{
     access_log off; keepalive_requests 1000000000; keepalive_timeout 75s;
-    client_header_timeout 600s; client_max_body_size 64m; client_body_buffer_size 8m;
+    client_header_timeout 600s; client_max_body_size 64m; {body_buffer}
     client_body_temp_path {dir}/body; proxy_temp_path {dir}/proxy; fastcgi_temp_path {dir}/fastcgi;
     uwsgi_temp_path {dir}/uwsgi; scgi_temp_path {dir}/scgi;
     upstream simulator {{ server 127.0.0.1:{mock}; keepalive 1024; keepalive_requests 1000000000; }}
@@ -37,9 +37,16 @@ NGINX_TLS = """
         ssl_protocols TLSv1.3; ssl_conf_command Ciphersuites TLS_AES_128_GCM_SHA256;
         proxy_ssl_protocols TLSv1.3; proxy_ssl_conf_command Ciphersuites TLS_AES_128_GCM_SHA256;
         location /healthz {{ return 200 "ok"; }}
-        location / {{ proxy_pass https://secure; proxy_buffering off; proxy_buffer_size 16k; proxy_buffers 4 16k; }}
+        location / {{ proxy_pass https://secure; proxy_buffering off; {tls_buffers} }}
     }}
 """
+
+# Large buffers save nginx processor time. Its defaults save it memory, because it then writes a request's body to disk.
+LARGE_BUFFERS = {
+    "body_buffer": "client_body_buffer_size 8m;",
+    "tls_buffers": "proxy_buffer_size 16k; proxy_buffers 4 16k;",
+}
+DEFAULT_BUFFERS = dict.fromkeys(LARGE_BUFFERS, "")
 
 HAPROXY = """
 global
@@ -112,6 +119,7 @@ def described(name: str, build: str) -> str:
 def command(name: str, directory: str, build: str = "build", **values: object) -> list[str]:
     """Writes the peer's configuration, with TLS if `values` has a certificate, and says how it is started."""
     path, (plain, secure) = f"{directory}/{name}.conf", CONFIGURATIONS[name]
+    values = {**LARGE_BUFFERS, **values}
     tls = secure.format(**values) if "certificate" in values else ""
     if tls and name == "haproxy":
         shutil.copy(f"{values['certificate']}.key", f"{values['certificate']}.pem.key")

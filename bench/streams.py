@@ -11,6 +11,7 @@ from pathlib import Path
 
 import bodies
 import markdown
+import peers
 from field import Field, Load
 from programs import Programs, allow_files, rss_all_kib, say
 
@@ -74,6 +75,7 @@ def sizes(field: Field, target: str) -> dict[str, float]:
 def measure(build: str, programs: Programs, directory: str, targets: Sequence[str], before: str) -> Report:
     allow_files(4 * BATCH)
     field = Field(build, programs, f"{directory}/streams")
+    field.nginx_buffers = peers.DEFAULT_BUFFERS
     field.start(targets, before=before)
     time.sleep(1)
     return {target: sizes(field, target) for target in targets}
