@@ -1,4 +1,4 @@
-// The stores of three nodes of release 0.1.1 open whole, and their cluster then survives the death of its home.
+// The stores of three nodes of a release open whole, and their cluster then survives the death of its home.
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
@@ -8,17 +8,16 @@ import { chat, until } from "../support/harness.mjs";
 import { clusterBooks, withRecordedCluster } from "./clusters.mjs";
 import { ASKED_AT, here } from "./stores.mjs";
 
-const { key, revoked, books } = JSON.parse(fs.readFileSync(path.join(here, "0.1.1/cluster.json")));
 const statusOf = async (node, secret) => (await call(node.base, CHAT, chat("own/hosted", { max_tokens: 5 }), { key: secret })).status;
 const homeAt = async (node) => (await node.status()).rights.workspaces.find(({ workspace }) => workspace === "acme").home;
 
-export const suites = [{
-  name: "release, a cluster",
+export const suites = ["0.1.1", "0.2.0"].map((release) => ({
+  name: `release, a cluster of ${release}`,
   open: (build) => ({ build, close() {} }),
   tests: {
     "its records open whole, and a majority replaces its home": ({ build }) =>
-      withRecordedCluster(build, ASKED_AT, path.join(here, "0.1.1/cluster.tar.gz"), async (cluster) => {
-        const { nodes } = cluster;
+      withRecordedCluster(build, ASKED_AT, path.join(here, release, "cluster.tar.gz"), async (cluster) => {
+        const { nodes } = cluster, { key, revoked, books } = JSON.parse(fs.readFileSync(path.join(here, release, "cluster.json")));
         for (const node of nodes) {
           await until(async () => isDeepStrictEqual(await clusterBooks(node), books), `${node.name} has the recorded books`);
           assert.equal(await homeAt(node), "n1");
@@ -34,4 +33,4 @@ export const suites = [{
         for (const node of others) await node.stop().then(() => expectSound(build, node.store));
       }),
   },
-}];
+}));

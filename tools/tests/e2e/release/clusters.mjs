@@ -17,7 +17,7 @@ export async function withRecordedCluster(build, time, archive, body) {
     for (let i = 0; i < 3; i++) await cluster.add();
     if (archive) await tar("-xzf", archive, "-C", cluster.folder);
     cluster.seeds = cluster.nodes.map(({ address }) => address);
-    await Promise.all(cluster.nodes.map((node) => node.start()));
+    for (const node of cluster.nodes) await node.start(); // the home first, or the others might replace it
     await cluster.joined();
     return body(cluster);
   }).finally(clock.close);

@@ -1,18 +1,25 @@
-// Records what release/release.test.mjs holds today's build to: stores that a release wrote, its answers about them, and the surface of 0.1.0.
+// Records what the tests of this folder hold today's build to: a release's stores, backups and cluster, its answers about them, and its surface.
 // Run it only to record more. The secrets in the recordings open nothing but these stores.
 //
-// usage: node tools/tests/e2e/release/record.mjs RELEASE CHECKOUT [cluster]
-// CHECKOUT holds that release after `make`: 0.1.0 is commit 4465722 (schema 9), and 0.1.1 is f2725b7e (schema 10).
+// usage: tools/tests/node tools/tests/e2e/release/record.mjs RELEASE CHECKOUT stores|backups|cluster|surface
+// CHECKOUT holds that release after `make`: 0.1.0 is commit 4465722 (schema 9), 0.1.1 is f2725b7e (schema 10), and 0.2.0 is 5ba87eb5 (schema 11).
+// Release 0.1.0 had no backups and no clusters. The backups are of the store every-row, so record them after it.
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
+import { SignJWT } from "jose";
 import { chat, eventually, run } from "../support/harness.mjs";
+import { makeKey } from "../support/issuers.mjs";
+import { META, MODERN } from "../support/mcp_server.mjs";
 import { clusterBooks, withRecordedCluster } from "./clusters.mjs";
+import { PEERS_URL, addPeers, saveProvider } from "./peers.mjs";
+import { BACKUP_STATES, dropFreshAudit, openRecording, readLines, restore } from "./recordings.mjs";
 import { ASKED_AT, WRITTEN_AT, ask, here, openStore, tar } from "./stores.mjs";
 import { SURFACE, openSurface } from "./surface.mjs";
 
-assert.ok(process.argv[3], "usage: record.mjs RELEASE CHECKOUT [cluster]");
+assert.ok(process.argv[4], "usage: record.mjs RELEASE CHECKOUT stores|backups|cluster|surface");
 const release = process.argv[2], checkout = path.resolve(process.argv[3]), build = path.join(checkout, "build"), output = path.join(here, release);
 
 const call = (key, model = "test/mock", more = {}) => ({ target: "/v1/chat/completions", key, body: chat(model, { max_tokens: 5, ...more }) });
@@ -37,6 +44,7 @@ async function writeExpired(world) {
   const expired = { target: `/v1/receipts/${(await send(world, call(secret))).headers["x-request-id"]}`, key: secret };
   await world.gateway.stop();
   await world.start(WRITTEN_AT);
+  if (release === "0.2.0") await admin(world, "POST", `retention/sweep?confirm_date=${WRITTEN_AT.slice(0, 10)}`, {}); // it doubts a clock that jumps
   await eventually(async () => (await ask(world, expired)).status === 404, "the receipt expires");
   await eventually(() => /key.*expir/.test(world.gateway.child.output()), "the key's expiry is announced");
   return [refused(expired)];
@@ -67,13 +75,16 @@ async function writeSettings(world) {
     { target: "/admin/workspaces/acme/deposits", body: { amount_usd: 10, reference: "inv-1", note: "first" } }];
 }
 
+const FORM = { "content-type": "multipart/form-data; boundary=form" };
+const form = (...parts) => `${parts.map(([name, value]) => `--form\r\nContent-Disposition: form-data; name=${name}\r\n\r\n${value}\r\n`).join("")}--form--\r\n`;
+
 async function writeReceipts(world, key) {
-  const model = "test/mock", part = (name, value) => `--form\r\nContent-Disposition: form-data; name=${name}\r\n\r\n${value}\r\n`;
+  const model = "test/mock";
   for (const [api, body, headers] of [
     ["completions", { model, prompt: "Hello" }], ["embeddings", { model, input: "Hello" }], ["moderations", { model, input: "Hello" }],
     ["messages", chat(model, { max_tokens: 5 })], ["messages/count_tokens", chat(model)], ["images/generations", { model, prompt: "A gate" }],
     ["audio/speech", { model, input: "Hello", voice: "alloy" }],
-    ["audio/transcriptions", `${part('"model"', model)}${part('"file"; filename="a.wav"', "sound")}--form--\r\n`, { "content-type": "multipart/form-data; boundary=form" }],
+    ["audio/transcriptions", form(['"model"', model], ['"file"; filename="a.wav"', "sound"]), FORM],
   ]) await send(world, { target: `/v1/${api}`, key: "demo-key", body, headers });
   for (const name of ["auto", "test/best", "test/rescued"]) await send(world, call("demo-key", name));
   for (let i = 0; i < 2; i++) await send(world, call(key, "own/hosted")); // free, then partly paid
@@ -110,15 +121,130 @@ async function writeCrash(world) {
   return [refused(dear("test/failing"))];
 }
 
-async function writeEverything(world) {
+async function writeEverything(world, writeMore = () => []) {
   const expired = await writeExpired(world), key = await makeWorkspace(world);
-  return [...expired, ...await writeSettings(world), ...await writeReceipts(world, key), ...await writeKept(world, key), ...await writeCrash(world)];
+  return [...expired, ...await writeSettings(world), ...await writeReceipts(world, key), ...await writeKept(world, key), ...await writeMore(world),
+    ...await writeCrash(world)];
 }
 
 // Release 0.1.1 also keeps facts for replays, and a search index.
-async function writeWithFacts(world) {
+async function writeWithFacts(world, writeMore) {
   const replay = { target: "/admin/what-if", body: { config: null }, only: ["body.replayed", "body.differences"] };
-  return [replay, { target: "/admin/receipts?model=test/best" }, { target: "/admin/receipts?tag=job%3Dnightly" }, ...await writeEverything(world)];
+  return [replay, { target: "/admin/receipts?model=test/best" }, { target: "/admin/receipts?tag=job%3Dnightly" }, ...await writeEverything(world, writeMore)];
+}
+
+// The release's editor adds the peers to the file, which leaves an encrypted secret in it, and a history.
+async function writeConfiguration(world) {
+  const add = (list, value) => ({ op: "add", path: [list], value }), set = (name, value) => ({ op: "set", path: [name], value });
+  await admin(world, "PATCH", "config", { version: (await admin(world, "GET", "config")).version, changes: [
+    add("providers", { name: "openai", kind: "openai", base_url: "${BATCH_URL}/openai/v1", credentials: [{ name: "a", api_key: "secret-a" }] }),
+    add("models", { id: "batched", provider: "openai", upstream_model: "up-gpt", quality: 0, price: { input: 2, output: 8 } }),
+    add("models", { id: "listed", provider: "openai", upstream_model: "gpt-4o-mini", quality: 0 }),
+    add("providers", { name: "fixed", kind: "openai_compatible", base_url: `${PEERS_URL}/v1` }), // the URL is part of the cache's key
+    add("models", { id: "cached", provider: "fixed", quality: 0, price: { input: 2, output: 8 } }),
+    set("webhooks", { allow: ["127.0.0.1"] }),
+    set("receipt_sinks", { archive: { url: `${PEERS_URL}/sink`, interval_ms: 10 } }),
+    set("identity", { issuers: [{ issuer: PEERS_URL, audience: "tollgate", keys: [{ claim: "groups", value: "staff", key: "demo" }] }] }),
+  ] });
+  world.config = fs.readFileSync(world.gateway.file, "utf8");
+  assert.match(world.config, /encrypted:/);
+  fs.writeFileSync(path.join(output, "tollgate.yaml"), world.config);
+}
+
+async function writeIssuer(world) {
+  const { alg, kid, privateKey, jwk } = await makeKey();
+  world.peers.documents = { "/keys": { keys: [jwk] }, "/.well-known/openid-configuration": { issuer: PEERS_URL, jwks_uri: `${PEERS_URL}/keys` } };
+  const claims = { iss: PEERS_URL, aud: "tollgate", sub: "ada", groups: ["staff"], exp: Date.parse(ASKED_AT) / 1000 + 3600 };
+  return new SignJWT(claims).setProtectedHeader({ alg, kid }).sign(privateKey);
+}
+
+async function writeBudgets(world) {
+  const budget = { daily_usd: 5, monthly_usd: 50, time_zone: "Europe/Berlin", models: [{ match: "test/*", monthly_usd: 10 }] };
+  const { id, secret } = await admin(world, "POST", "keys", { name: "agent", budget, runs: { max_calls: 1 } });
+  const inRun = { ...call(secret, "test/mock", { user: "bob" }), headers: { "x-gateway-run": "job-7" } };
+  await send(world, inRun);
+  await admin(world, "POST", "budgets/reset", { scope: "key", id, window: "daily" });
+  await admin(world, "PATCH", `keys/${id}`, { budget: { time_zone: "Asia/Tokyo" } });
+  await send(world, call(secret));
+  return [{ ...inRun, only: [] }];
+}
+
+// One batch is booked, and one still holds its reservation.
+async function writeBatches(world) {
+  const key = (await admin(world, "POST", "keys", { name: "batches", budget: { monthly_usd: 5 } })).secret;
+  const line = JSON.stringify({ custom_id: "one", method: "POST", url: "/v1/chat/completions", body: chat("batched", { max_tokens: 100 }) });
+  const upload = { target: "/v1/files", key, headers: FORM, body: form(['"purpose"', "batch"], ['"file"; filename="in.jsonl"', `${line}\n`]) };
+  const file = (await send(world, upload)).body.id, deleted = (await send(world, upload)).body.id;
+  const create = { target: "/v1/batches", key, body: { input_file_id: file, endpoint: "/v1/chat/completions", completion_window: "24h" } };
+  await send(world, { method: "DELETE", target: `/v1/files/${deleted}`, key });
+  const booked = (await send(world, create)).body.id;
+  await ask(world, { step: "the open batch ends", id: booked, key });
+  const open = (await send(world, create)).body.id;
+  saveProvider(world.peers.provider, path.join(output, "provider.json"));
+  return [...["files", `files/${file}/content`, "batches", `batches/${booked}`].map((rest) => ({ target: `/v1/${rest}`, key })),
+    refused({ target: `/v1/files/${deleted}`, key }), { step: "the open batch ends", id: open, key }, { ...create, only: ["body.status"] }];
+}
+
+// The peers refuse a call that lacks its project's encrypted header.
+async function writeProjects(world) {
+  const paid = (secret) => ({ headers: { "X-Api-Key": secret }, price: { per_call_usd: 0.001 } });
+  await admin(world, "PUT", "projects/search", { kind: "http", routes: [{ name: "query", upstreams: [`${PEERS_URL}/api`], ...paid("http-secret") }] });
+  await admin(world, "PUT", "projects/tools", { kind: "mcp", servers: [{ name: "wiki", url: `${PEERS_URL}/mcp`, ...paid("mcp-secret") }] });
+  const _meta = { [`${META}protocolVersion`]: MODERN, [`${META}clientCapabilities`]: {} };
+  const calls = [{ target: "/api/search/find", key: "demo-key" }, { target: "/mcp/tools", key: "demo-key", only: ["body.result.content"],
+    headers: { "accept": "application/json, text/event-stream", "mcp-protocol-version": MODERN, "mcp-method": "tools/call", "mcp-name": "wiki_find" },
+    body: { jsonrpc: "2.0", id: 1, method: "tools/call", params: { name: "wiki_find", arguments: {}, _meta } } }];
+  for (const request of calls) await send(world, request);
+  return calls;
+}
+
+// Only one key has guardrails: under the gateway's, a later release wants a batch's file uploaded again, as the changelog says.
+async function writeContent(world) {
+  await admin(world, "PATCH", "guardrails", { pii_action: "block" });
+  const guarded = (await admin(world, "POST", "keys", { name: "guarded", guardrails: { pii_detection_enabled: true } })).secret;
+  const key = (await admin(world, "POST", "keys", { name: "cached", cache: { cache_enabled: true, ttl_seconds: 86400 } })).secret;
+  const cached = { ...call(key, "cached"), only: ["headers.x-gateway-cache", "body.choices"] };
+  for (let i = 0; i < 2; i++) await send(world, cached);
+  const { id } = (await send(world, { target: "/v1/conversations", key: "demo-key", body: { metadata: { topic: "tolls" } } })).body;
+  const turn = { target: "/v1/responses", key: "demo-key", body: { model: "test/mock", input: "Go on.", conversation: id } };
+  await send(world, turn);
+  const personal = call(guarded, "test/mock", { messages: [{ role: "user", content: "Write to ann@example.org." }] });
+  await send(world, personal, 422);
+  return [cached, refused(personal), ...["", "/items"].map((rest) => ({ target: `/v1/conversations/${id}${rest}`, key: "demo-key" })),
+    { ...turn, only: ["upstream.messages"] }];
+}
+
+// A price update, a dismissed recommendation, and a sink that is behind.
+async function writeOperations(world) {
+  const prices = { source: "a test, 2099-01-01", providers: [{ name: "openai", models: [{ names: "gpt-4o-mini", price: { input: 7, output: 9 } }] }] };
+  await admin(world, "PUT", "catalog", { text: JSON.stringify(prices) });
+  const idle = (await admin(world, "GET", "recommendations")).data.find(({ kind }) => kind === "idle_key");
+  await admin(world, "POST", `recommendations/${idle.id}/dismiss`, {});
+  await ask(world, { step: "what the sink still gets" });
+  await world.gateway.stop();
+  world.peers.sinkIsUp = false;
+  await world.start("2026-12-15T12:02:00Z");
+  return [{ target: "/admin/recommendations?status=dismissed", only: ["body.data.length", "body.data.0.id"] },
+    { target: "/v1/models/listed", key: "demo-key", only: ["body.price.input"] }];
+}
+
+// Release 0.2.0 also keeps what the functions above write. The questions that change nothing come first.
+async function writeWithPeers(world) {
+  await addPeers(world);
+  const token = await writeIssuer(world);
+  await world.start("2026-11-25T12:00:00Z");
+  await writeConfiguration(world);
+  await admin(world, "POST", "keys", { name: "idle" });
+  await world.gateway.stop();
+  const [replay, ...questions] = await writeWithFacts(world, async () => {
+    await send(world, call(token));
+    return [served(call(token)), ...await writeBudgets(world), ...await writeBatches(world), ...await writeProjects(world),
+      ...await writeContent(world), ...await writeOperations(world)];
+  });
+  const range = "since=2026-12-15T00:00:00Z&until=2026-12-16T00:00:00Z";
+  return [...["budgets", "spend?by=user", "spend?by=run", `spend/breakdown?by=key&then=model&${range}`, `receipts/latency?${range}`, "receipts?run=job-7",
+    "statement?month=2026-12&by=team&time_zone=Europe/Berlin&format=jsonl", "guardrails", "config/history", "audit?action=budget.reset"].map((rest) => ({ target: `/admin/${rest}` })),
+  replay, { step: "what the sink still gets" }, ...questions];
 }
 
 // Release 0.1.0 upgrades an older store, but leaves its receipts in their old versions.
@@ -147,7 +273,7 @@ async function lookUps(world) {
 
 async function pack(archive, folder, stores) {
   for (const store of stores)
-    for (const file of fs.readdirSync(path.join(folder, store)).filter((one) => /^(journal|reservations)/.test(one))) // mostly zeros
+    for (const file of fs.readdirSync(path.join(folder, store), { recursive: true }).filter((one) => /(journal-\d+|reservations|runs)$/.test(one))) // mostly zeros
       assert.equal((await run("fallocate", ["--dig-holes", path.join(folder, store, file)])).code, 0);
   await tar("--sparse", "--numeric-owner", "--owner=0", "--group=0", "-czf", archive, "-C", folder, ...stores);
 }
@@ -158,10 +284,12 @@ async function writeCluster(cluster, archive) {
   await admin(nodes[0], "DELETE", `keys/${revoked.id}`);
   for (let round = 0; round < 2; round++) {
     for (const node of nodes) for (const model of ["test/mock", "own/hosted"]) await send(node, call(key, model));
+    if (release !== "0.1.1" && round === 0) await admin(nodes[2], "POST", "budgets/reset", { scope: "workspace", id: "acme", window: "monthly" });
     await nodes[1].stop();
     await nodes[1].start();
     await cluster.joined();
   }
+  if (release !== "0.1.1") await cluster.voting();
   await nodes[2].kill();
   for (const node of [nodes[1], nodes[0]]) await node.stop();
   await pack(archive, cluster.folder, nodes.map(({ name }) => `${name}/data`));
@@ -187,32 +315,55 @@ async function recordStore(name, write, from) {
   await pack(archive, writing.folder, ["data"]);
   await writing.close();
 
-  const world = await openStore(build, archive), lines = [];
+  const world = await openRecording(build, release, name), lines = [];
   await world.start(ASKED_AT);
   for (const question of [...await lookUps(world), ...questions]) {
     const answer = await ask(world, question);
     assert.ok(!Object.values(answer).includes(undefined), `${JSON.stringify(question)}: a part of the answer is missing`);
+    assert.notEqual(answer.status, 400, JSON.stringify(answer));
     lines.push(`${JSON.stringify({ question, answer })}\n`);
   }
   fs.writeFileSync(path.join(output, `${name}.jsonl`), lines.join(""));
   await world.close();
 }
 
+async function recordBackups() {
+  const source = await openRecording(build, release, "every-row"), lines = [];
+  source.setClock("2026-12-15T12:04:00Z");
+  await source.command("backup", path.join(source.folder, "stopped"));
+  if (source.peers) source.peers.sinkIsUp = false;
+  await source.start("2026-12-15T12:05:00Z");
+  await source.command("backup", path.join(source.folder, "running"));
+  await pack(path.join(output, "backups.tar.gz"), source.folder, BACKUP_STATES);
+  await source.close();
+
+  for (const backup of BACKUP_STATES) {
+    const world = await openRecording(build, release, "backups");
+    await restore(world, backup);
+    await world.start(ASKED_AT);
+    for (const [index, { question, answer: before }] of readLines(release, "every-row.jsonl").entries()) {
+      const answer = await ask(world, question);
+      for (const one of [answer, before]) dropFreshAudit(question, one);
+      if (!isDeepStrictEqual(answer, before)) lines.push(`${JSON.stringify({ backup, line: index + 1, answer })}\n`);
+    }
+    await world.close();
+  }
+  fs.writeFileSync(path.join(output, "backups.jsonl"), lines.join(""));
+}
+
 async function recordSurface() {
   const world = await openSurface(build), surface = {};
-  for (const [name, observe] of Object.entries(SURFACE)) surface[name] = await observe(world);
+  for (const [name, observe] of Object.entries(SURFACE)) if (release !== "0.1.0" || name !== "operations") surface[name] = await observe(world);
   fs.writeFileSync(path.join(output, "surface.json"), `${JSON.stringify(surface, null, 2)}\n`);
   await world.close();
 }
 
-fs.mkdirSync(output, { recursive: true });
-if (process.argv[4] === "cluster") {
-  await recordCluster();
-} else if (release === "0.1.0") {
-  await recordStore("every-row", writeEverything);
+async function recordStores() {
+  await recordStore("every-row", { "0.1.0": writeEverything, "0.1.1": writeWithFacts, "0.2.0": writeWithPeers }[release]);
+  if (release !== "0.1.0") return;
   await recordStore("receipts-v1", upgrade, path.join(checkout, "store/tests/schemas/schema-1.tar.gz"));
   await recordStore("receipts-v2", upgrade, path.join(checkout, "store/tests/schemas/schema-6.tar.gz"));
-  await recordSurface();
-} else {
-  await recordStore("every-row", writeWithFacts);
 }
+
+fs.mkdirSync(output, { recursive: true });
+await { stores: recordStores, backups: recordBackups, cluster: recordCluster, surface: recordSurface }[process.argv[4]]();

@@ -1,12 +1,10 @@
-// The promise of the releases: their stores open whole, and the routes, headers, metrics and flags of 0.1.0 stay.
+// The promise of the releases: their stores and backups open whole, and their routes, headers, metrics and flags stay.
 // release/record.mjs recorded each folder of release/ from that release's binary. A later build may add to it, but not take away.
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import path from "node:path";
-import { ASKED_AT, ask, here, openStore } from "./stores.mjs";
+import { BACKUP_STATES, dropFreshAudit, openRecording, readLines, recorded, restore } from "./recordings.mjs";
+import { ASKED_AT, ask } from "./stores.mjs";
 import { SURFACE, openSurface } from "./surface.mjs";
-
-const recorded = (name) => path.join(here, name);
 
 // Objects may have gained members; everything else is equal.
 function assertKept(now, then, where) {
@@ -35,47 +33,70 @@ async function assertCursorsKept(world, target, now, then) {
   if (then.next_cursor !== IN_A_JOURNAL) assert.deepEqual(await list(`&cursor=${then.next_cursor}`), rest, target);
 }
 
-const storeSuite = (name) => ({
-  name: `release, store ${name}`,
-  open: (build) => openStore(build, recorded(`${name}.tar.gz`)),
+async function assertAnswers(world, lines) {
+  await world.start(ASKED_AT);
+  for (const [index, { question, answer }] of lines.entries()) {
+    const now = await ask(world, question), target = question.target ?? question.step;
+    for (const one of [now, answer]) dropFreshAudit(question, one);
+    // Release 0.1.0 listed receipts in the order of their commits, so a cursor may name another one now.
+    if (/^\/admin\/receipts(\?|$)/.test(target)) {
+      answer.body.data.sort((a, b) => b.timestamp.localeCompare(a.timestamp));
+      if (answer.body.next_cursor) await assertCursorsKept(world, target, now.body, answer.body);
+      for (const { body } of [now, answer]) body.next_cursor &&= typeof body.next_cursor;
+    }
+    // A key that had all nine scopes of its release has the later ones too.
+    if (target.startsWith("/admin/keys"))
+      for (const key of answer.body.data ?? [answer.body]) if (key.scopes?.length === 9) key.scopes.push("files", "batches", "realtime", "rerank");
+    assertKept(now, answer, `line ${index + 1}: ${target}: answer`);
+  }
+}
+
+async function assertSoundAfterStop(world) {
+  assert.equal((await world.gateway.stop()).code, 0, world.gateway.child.output());
+  await assertSound(world);
+}
+
+const storeSuite = (release, name) => ({
+  name: `release, store ${release}/${name}`,
+  open: (build) => openRecording(build, release, name),
   tests: {
     "it is sound as the release left it": assertSound,
-
-    async "it gives the answers that the release gave"(world) {
-      await world.start(ASKED_AT);
-      for (const [index, line] of fs.readFileSync(recorded(`${name}.jsonl`), "utf8").trim().split("\n").entries()) {
-        const { question, answer } = JSON.parse(line);
-        const now = await ask(world, question);
-        // The questions before it try ended keys and read stored content, which 0.1.0 did not audit and 0.1.1 dates anew.
-        if (question.target === "/admin/audit" && now.body?.data)
-          for (const { body } of [now, answer]) body.data = body.data.filter(({ action }) => !/^(auth|content)\./.test(action));
-        // Release 0.1.0 listed receipts in the order of their commits, so a cursor may name another one now.
-        if (/^\/admin\/receipts(\?|$)/.test(question.target)) {
-          answer.body.data.sort((a, b) => b.timestamp.localeCompare(a.timestamp));
-          if (answer.body.next_cursor) await assertCursorsKept(world, question.target, now.body, answer.body);
-          for (const { body } of [now, answer]) body.next_cursor &&= typeof body.next_cursor;
-        }
-        // A key that had all nine scopes of its release has the later ones too.
-        if (question.target.startsWith("/admin/keys"))
-          for (const key of answer.body.data ?? [answer.body]) if (key.scopes?.length === 9) key.scopes.push("files", "batches", "realtime", "rerank");
-        assertKept(now, answer, `${name}.jsonl:${index + 1}: ${question.target}: answer`);
-      }
-    },
-
-    async "it is sound after new calls"(world) {
-      assert.equal((await world.gateway.stop()).code, 0, world.gateway.child.output());
-      await assertSound(world);
-    },
+    "it gives the answers that the release gave": (world) => assertAnswers(world, readLines(release, `${name}.jsonl`)),
+    "it is sound after new calls": assertSoundAfterStop,
   },
 });
 
-const surfaceTest = ([name, then]) => [`its ${name} are all there`, async (world) => {
-  const now = await SURFACE[name](world);
-  assert.deepEqual(then.filter((one) => !now.includes(one)), []);
-}];
+// backups.jsonl has only the answers that differ from the store's, since a backup leaves some files out.
+function linesAfterRestore(release, state) {
+  const lines = readLines(release, "every-row.jsonl");
+  for (const { backup, line, answer } of readLines(release, "backups.jsonl")) if (backup === state) lines[line - 1].answer = answer;
+  return lines;
+}
 
-export const suites = [
-  ...["0.1.0/every-row", "0.1.0/receipts-v1", "0.1.0/receipts-v2", "0.1.1/every-row"].map(storeSuite),
-  { name: "release, surface", open: openSurface,
-    tests: Object.fromEntries(Object.entries(JSON.parse(fs.readFileSync(recorded("0.1.0/surface.json"), "utf8"))).map(surfaceTest)) },
-];
+const backupSuite = (release, state) => ({
+  name: `release, backup of a ${state} ${release}`,
+  open: (build) => openRecording(build, release, "backups"),
+  tests: {
+    "it is restored, and sound": (world) => restore(world, state).then(() => assertSound(world)),
+    "it gives the answers that the release gave after a restore": (world) => assertAnswers(world, linesAfterRestore(release, state)),
+    "it is sound after new calls": assertSoundAfterStop,
+  },
+});
+
+const surfaceTests = (release) => Object.entries(JSON.parse(fs.readFileSync(recorded(release, "surface.json"), "utf8"))).map(([name, then]) =>
+  [`its ${name} are all there`, async (world) => {
+    const now = await SURFACE[name](world);
+    assert.deepEqual(then.filter((one) => !now.includes(one)), []);
+  }]);
+
+const RELEASES = {
+  "0.1.0": { stores: ["every-row", "receipts-v1", "receipts-v2"], surface: true },
+  "0.1.1": { stores: ["every-row"] },
+  "0.2.0": { stores: ["every-row"], backups: BACKUP_STATES, surface: true },
+};
+
+export const suites = Object.entries(RELEASES).flatMap(([release, { stores, backups = [], surface }]) => [
+  ...stores.map((name) => storeSuite(release, name)),
+  ...backups.map((state) => backupSuite(release, state)),
+  ...surface ? [{ name: `release, surface ${release}`, open: openSurface, tests: Object.fromEntries(surfaceTests(release)) }] : [],
+]);

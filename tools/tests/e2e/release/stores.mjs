@@ -26,19 +26,25 @@ export async function openStore(build, archive) {
   const env = { ...clock.env, PORT: port, MASTER_KEY, DATA_DIR: data, MOCK_URL: mock.base };
   if (archive) await tar("-xzf", archive, "-C", folder);
   const world = {
-    folder, data, mock, base: `http://127.0.0.1:${port}`,
+    folder, data, mock, config, env, base: `http://127.0.0.1:${port}`,
+    setClock: (time) => clock.set(Math.round((Date.parse(time) - Date.now()) / 1000)),
     async start(time) {
-      clock.set(Math.round((Date.parse(time) - Date.now()) / 1000));
-      world.gateway = await startGateway(build, { dataDir: folder, config, env });
+      world.setClock(time);
+      world.gateway = await startGateway(build, { dataDir: folder, config: world.config, env });
+    },
+    async command(...words) {
+      const { code, stdout, stderr } = await run(`${build}/tollgate`, [...words, "-d", data], clock.env);
+      assert.equal(code, 0, stdout + stderr);
+      return stdout;
     },
     async check(flag) {
-      const { code, stdout, stderr } = await run(`${build}/tollgate`, ["check", flag, "-d", data]);
-      assert.equal(code, 0, stdout + stderr);
+      const stdout = await world.command("check", flag);
       assert.match(stdout, /: sound$/m);
       return stdout;
     },
     async close() {
       await world.gateway?.stop();
+      await world.peers?.close();
       await mock.stop();
       clock.close();
       fs.rmSync(folder, { recursive: true, force: true });
@@ -47,13 +53,19 @@ export async function openStore(build, archive) {
   return world;
 }
 
+function parse(text, type) {
+  if (/ndjson/.test(type)) return text.trim().split("\n").map((line) => JSON.parse(line));
+  return /json/.test(type) ? JSON.parse(text) : text;
+}
+
 // A question is a request, and in `only` the dotted paths of the parts of its answer that do not change from run to run.
-// The path `upstream` is what the provider was sent.
-export async function ask(world, { target, body, method = body ? "POST" : "GET", key = MASTER_KEY, headers, only = ["body"] }) {
+// The path `upstream` is what the provider was sent. A question with a `step` is one of peers.mjs instead.
+export async function ask(world, question) {
+  if (question.step) return world.steps[question.step](question);
+  const { target, body, method = body ? "POST" : "GET", key = MASTER_KEY, headers, only = ["body"] } = question;
   const response = await fetch(`${world.base}${target}`, { method, body: typeof body === "string" ? body : JSON.stringify(body),
     headers: { authorization: `Bearer ${key}`, "content-type": "application/json", ...headers } });
-  const text = await response.text();
-  const whole = { headers: Object.fromEntries(response.headers), body: /json/.test(response.headers.get("content-type")) ? JSON.parse(text) : text };
+  const whole = { headers: Object.fromEntries(response.headers), body: parse(await response.text(), response.headers.get("content-type")) };
   if (only.some((part) => part.startsWith("upstream"))) whole.upstream = JSON.parse(await world.mock.last());
   const pick = (part) => part.split(".").reduce((value, name) => value?.[name], whole);
   return { status: response.status, ...Object.fromEntries(only.map((part) => [part, pick(part)])) };

@@ -24,6 +24,7 @@ export async function openSurface(build) {
   issue(dataDir, "localhost");
   const config = configuration({ port, mockPort: mock.port, dataDir: `${dataDir}/data`,
     extra: "  - { name: limited, secret: limited-key, limits: { rpm: 3, tpm: 1000000 } }\n" })
+    .replace(", pause_ms: 0", "") // no release that was recorded has it
     .replace("listen:\n", `listen:\n  - { address: "127.0.0.1:${await freePort()}", tls: { cert: ${cert}, key: ${key} } }\n`);
   const gateway = await startGateway(build, { dataDir, config });
   return {
@@ -93,4 +94,13 @@ async function commands(world) {
   return [...found];
 }
 
-export const SURFACE = { routes, headers, metrics, commands };
+// "METHOD path" and "METHOD path ?parameter", as the build describes itself. operations/openapi holds that description to the routes.
+async function operations(world) {
+  const { paths } = await (await fetch(`${world.base}/openapi.json`)).json();
+  return Object.entries(paths).flatMap(([target, methods]) => Object.entries(methods).flatMap(([method, { parameters = [] }]) => {
+    const operation = `${method.toUpperCase()} ${target}`;
+    return [operation, ...parameters.filter((one) => one.in === "query").map(({ name }) => `${operation} ?${name}`)];
+  }));
+}
+
+export const SURFACE = { routes, headers, metrics, commands, operations };

@@ -1,0 +1,76 @@
+// The servers that the stores of release 0.2.0 name besides the provider simulator: a provider of batches, an MCP server, an HTTP API,
+// a provider whose responses are cached, an issuer and a receipt sink.
+import { once } from "node:events";
+import fs from "node:fs";
+import http from "node:http";
+import { openBatchProvider } from "../support/batch_provider.mjs";
+import { chat, until } from "../support/harness.mjs";
+import { startMcpServer, tool } from "../support/mcp_server.mjs";
+import { chatAnswer } from "../support/own_provider.mjs";
+import { ask } from "./stores.mjs";
+
+// The stores hold this URL, so its port is fixed. freePort() never gives it, and a second run on the machine waits for its turn.
+const PORT = 10455;
+export const PEERS_URL = `http://127.0.0.1:${PORT}`;
+
+const listen = (server) => once(server.listen(PORT, "127.0.0.1"), "listening").catch((error) => {
+  if (error.code !== "EADDRINUSE") throw error;
+});
+
+export function saveProvider({ files, batches }, file) {
+  const texts = [...files].map(([id, one]) => [id, { ...one, content: one.content.toString() }]);
+  fs.writeFileSync(file, `${JSON.stringify({ files: texts, batches: [...batches] })}\n`);
+}
+
+function loadProvider(provider, file) {
+  const { files, batches } = JSON.parse(fs.readFileSync(file));
+  for (const [id, one] of files) provider.files.set(id, { ...one, content: Buffer.from(one.content) });
+  for (const [id, one] of batches) provider.batches.set(id, one);
+}
+
+// Questions that need more than one request.
+const stepsOf = (world, peers) => ({
+  // The sink gets receipts in order, so all stored ones come before that of a new call.
+  async "what the sink still gets"() {
+    const only = ["headers.x-request-id"], answer = await ask(world, { target: "/v1/chat/completions", key: "demo-key", body: chat("test/mock"), only });
+    await until(() => peers.sunk.includes(answer[only[0]]), "the sink has a new receipt");
+    return { receipts: [...new Set(peers.sunk)].filter((id) => id !== answer[only[0]]).sort() };
+  },
+
+  async "the open batch ends"({ id, key }) {
+    const budget = async () => (await ask(world, { target: "/v1/me", key })).body.budgets[0];
+    peers.provider.end(id);
+    await ask(world, { target: `/v1/batches/${id}`, key });
+    await until(async () => (await budget()).reserved_usd === 0, "the batch is booked");
+    return { spent_usd: (await budget()).spent_usd };
+  },
+});
+
+// `saved` is a file of saveProvider(). The issuer is down unless `documents` has its paths, so that only stored keys can verify a token.
+export async function addPeers(world, saved) {
+  const provider = await openBatchProvider(), mcp = await startMcpServer({ tools: [tool("find")] });
+  const peers = { provider, documents: {}, sunk: [], sinkIsUp: true };
+  if (saved) loadProvider(provider, saved);
+  const server = http.createServer(async (request, response) => {
+    const { url, headers } = request, reply = (status, body = {}) => response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body));
+    if (url === "/mcp") return headers["x-api-key"] === "mcp-secret" ? mcp.serve(request, response) : reply(401);
+    if (url === "/v1/chat/completions") return reply(200, chatAnswer("Hello."));
+    if (url.startsWith("/api")) return reply(headers["x-api-key"] === "http-secret" ? 200 : 401);
+    if (url !== "/sink" || !peers.sinkIsUp) return reply(peers.documents[url] ? 200 : 503, peers.documents[url]);
+    let lines = "";
+    request.on("data", (piece) => (lines += piece)).on("end", () => {
+      peers.sunk.push(...lines.trim().split("\n").map((line) => JSON.parse(line).request_id));
+      reply(200);
+    });
+  });
+  await until(() => listen(server), `port ${PORT} is free`);
+  world.env.BATCH_URL = provider.url;
+  world.steps = stepsOf(world, peers);
+  world.peers = Object.assign(peers, {
+    async close() {
+      provider.close();
+      await mcp.close();
+      await new Promise((closed) => server.close(closed).closeAllConnections());
+    },
+  });
+}

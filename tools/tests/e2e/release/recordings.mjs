@@ -1,0 +1,31 @@
+// The files of a release's folder, opened as record.mjs and release/release.test.mjs both need them.
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { addPeers } from "./peers.mjs";
+import { here, openStore } from "./stores.mjs";
+
+export const recorded = (...names) => path.join(here, ...names);
+export const readLines = (...names) => fs.readFileSync(recorded(...names), "utf8").trim().split("\n").map((line) => JSON.parse(line));
+
+// Earlier questions try ended keys and read stored content, which 0.1.0 did not audit and later releases date anew at each run.
+export function dropFreshAudit({ target }, { body }) {
+  if (target === "/admin/audit" && body?.data) body.data = body.data.filter(({ action }) => !/^(auth|content)\./.test(action));
+}
+
+// A release that has a configuration of its own also has the servers that it names.
+export async function openRecording(build, release, name) {
+  const world = await openStore(build, recorded(release, `${name}.tar.gz`));
+  if (fs.existsSync(recorded(release, "tollgate.yaml"))) {
+    world.config = fs.readFileSync(recorded(release, "tollgate.yaml"), "utf8");
+    await addPeers(world, recorded(release, "provider.json"));
+  }
+  return world;
+}
+
+// The release made a backup of its store every-row in each of these states of the gateway.
+export const BACKUP_STATES = ["stopped", "running"];
+
+export async function restore(world, state) {
+  assert.match(await world.command("restore", path.join(world.folder, state)), /restored/);
+}
