@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { addPeers } from "./peers.mjs";
-import { here, openStore } from "./stores.mjs";
+import { ASKED_AT, here, openStore } from "./stores.mjs";
 
 export const recorded = (...names) => path.join(here, ...names);
 export const readLines = (...names) => fs.readFileSync(recorded(...names), "utf8").trim().split("\n").map((line) => JSON.parse(line));
@@ -16,6 +16,7 @@ export function dropFreshAudit({ target }, { body }) {
 // A release that has a configuration of its own also has the servers that it names.
 export async function openRecording(build, release, name) {
   const world = await openStore(build, recorded(release, `${name}.tar.gz`));
+  world.setClock(ASKED_AT);
   if (fs.existsSync(recorded(release, "tollgate.yaml"))) {
     world.config = fs.readFileSync(recorded(release, "tollgate.yaml"), "utf8");
     await addPeers(world, recorded(release, "provider.json"));

@@ -90,13 +90,13 @@ const surfaceTests = (release) => Object.entries(JSON.parse(fs.readFileSync(reco
   }]);
 
 const RELEASES = {
-  "0.1.0": { stores: ["every-row", "receipts-v1", "receipts-v2"], surface: true },
-  "0.1.1": { stores: ["every-row"] },
-  "0.2.0": { stores: ["every-row"], backups: BACKUP_STATES, surface: true },
+  "0.1.0": { stores: ["every-row", "receipts-v1", "receipts-v2"], backups: [] },
+  "0.1.1": { stores: ["every-row"], backups: BACKUP_STATES },
+  "0.2.0": { stores: ["every-row"], backups: BACKUP_STATES },
 };
 
-export const suites = Object.entries(RELEASES).flatMap(([release, { stores, backups = [], surface }]) => [
+export const suites = Object.entries(RELEASES).flatMap(([release, { stores, backups }]) => [
   ...stores.map((name) => storeSuite(release, name)),
   ...backups.map((state) => backupSuite(release, state)),
-  ...surface ? [{ name: `release, surface ${release}`, open: openSurface, tests: Object.fromEntries(surfaceTests(release)) }] : [],
+  { name: `release, surface ${release}`, open: openSurface, tests: Object.fromEntries(surfaceTests(release)) },
 ]);
