@@ -150,7 +150,7 @@ class Field:
         self.certificate = f"{directory}/server"
         self.loads = 0
         self.stream_hold_ms: int | None = None  # of the gateways that start later; None: their default
-        self.nginx_buffers = peers.LARGE_BUFFERS
+        self.nginx_buffers: dict[str, str] = {}  # in place of peers.LARGE_BUFFERS
         os.makedirs(directory, exist_ok=True)
         for name in [*bodies.MODELS, *bodies.TOOL_NAMES]:
             with open(f"{directory}/{name}.json", "w", encoding="ascii") as file:
