@@ -193,6 +193,8 @@ print("TOLLGATE_PORT=%d MOCKLLM_PORT=%d" % tuple(each.getsockname()[1] for each 
 }
 
 way_test() {
+	mount --rbind /dev "$root/dev" # for pseudo-terminals and shared memory
+	mount --rbind /sys "$root/sys"
 	clone
 	as_user 'make -C tollgate test'
 	stop_clock
