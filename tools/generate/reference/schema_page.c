@@ -8,12 +8,12 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-enum { TABLES_MAX = 128, TITLE_BYTES = 128, TYPE_BYTES = 400, SHARED_ROWS_MIN = 3 };
+enum { TABLES_MAX = 128, TITLE_BYTES = 128, TYPE_BYTES = 400, SHARED_ROWS_MIN = 4 };
 
 struct table {
 	const struct schema *schema;
 	const struct schema_field *field; /* the first that leads here; NULL: the table is a section */
-	const struct table *model;        /* it prints the rows that both have; NULL: none */
+	const struct table *base;         /* it prints the rows that both have; NULL: none */
 	const char *introduction;
 	unsigned depth, first_child, child_count;
 	char title[TITLE_BYTES];
@@ -110,25 +110,25 @@ static bool prints_row(const struct page *page, const struct table *table, const
 {
 	const struct schema_field *own = table ? schema_find(table->schema, slice_of_string(field->name)) : NULL;
 
-	return own && same_row(own, field) && !has_section(page, own) && !prints_row(page, table->model, own);
+	return own && same_row(own, field) && !has_section(page, own) && !prints_row(page, table->base, own);
 }
 
-static bool is_shared(const struct page *page, const struct table *model, const struct schema_field *field)
+static bool is_shared(const struct page *page, const struct table *base, const struct schema_field *field)
 {
-	return !has_section(page, field) && prints_row(page, model, field);
+	return !has_section(page, field) && prints_row(page, base, field);
 }
 
-static unsigned count_shared(const struct page *page, const struct table *table, const struct table *model)
+static unsigned count_shared(const struct page *page, const struct table *table, const struct table *base)
 {
 	unsigned count = 0;
 
 	for (unsigned i = 0; i < table->schema->count; i++)
-		count += is_shared(page, model, &table->schema->fields[i]);
+		count += is_shared(page, base, &table->schema->fields[i]);
 	return count;
 }
 
-/* Only a table nearer to the root, or an earlier one as near, can be the model, so the general table stays whole. */
-static void choose_model(const struct page *page, struct table *table)
+/* Only a table nearer to the root, or an earlier one as near, can be the base, so the general table stays whole. */
+static void choose_base(const struct page *page, struct table *table)
 {
 	unsigned most = SHARED_ROWS_MIN - 1;
 
@@ -138,7 +138,7 @@ static void choose_model(const struct page *page, struct table *table)
 
 		if (shared > most) {
 			most = shared;
-			table->model = other;
+			table->base = other;
 		}
 	}
 }
@@ -258,7 +258,7 @@ static void print_rows(struct page *page, const struct table *table)
 	for (unsigned i = 0; i < table->schema->count; i++) {
 		const struct schema_field *field = &table->schema->fields[i];
 
-		if (has_section(page, field) || is_shared(page, table->model, field))
+		if (has_section(page, field) || is_shared(page, table->base, field))
 			continue;
 		text_format(page->out, "%s| `%s` | ", head, field->name);
 		print_type(page, field);
@@ -279,14 +279,14 @@ static const char *separator(unsigned i, unsigned count)
 
 static void print_shared(struct page *page, const struct table *table)
 {
-	const unsigned count = count_shared(page, table, table->model);
+	const unsigned count = count_shared(page, table, table->base);
 
 	text_literal(page->out, "\nThe fields ");
 	for (unsigned i = 0, printed = 0; i < table->schema->count; i++)
-		if (is_shared(page, table->model, &table->schema->fields[i]))
+		if (is_shared(page, table->base, &table->schema->fields[i]))
 			text_format(page->out, "%s`%s`", separator(printed++, count), table->schema->fields[i].name);
-	text_format(page->out, " are as in [%s", table->model->title);
-	print_target(page->out, table->model);
+	text_format(page->out, " are as in [%s", table->base->title);
+	print_target(page->out, table->base);
 	text_literal(page->out, ".\n");
 }
 
@@ -317,7 +317,7 @@ static void print_table(struct page *page, const struct table *table)
 		text_literal(page->out, " This field is required.");
 	text_char(page->out, '\n');
 	print_rows(page, table);
-	if (table->model)
+	if (table->base)
 		print_shared(page, table);
 	if (table->child_count)
 		print_children(page, table);
@@ -347,7 +347,7 @@ static void plan(struct page *page)
 	for (unsigned depth = 0; depth < page->count; depth++)
 		for (unsigned i = 0; i < page->count; i++)
 			if (page->tables[i].depth == depth)
-				choose_model(page, &page->tables[i]);
+				choose_base(page, &page->tables[i]);
 }
 
 bool schema_page_print(const struct schema_outline *outline, struct text *out, struct text *problems)

@@ -56,10 +56,10 @@ static void a_shared_table_is_printed_once(void **state)
 
 static void only_rows_that_are_the_same_are_shared(void **state)
 {
-	static const struct schema_field first_fields[] = {
-		{NUMBER("a", 9)}, {NUMBER("b", 9)}, {NUMBER("c", 9)}, {NUMBER("d", 9)}, {NUMBER("e", 9)}};
+	static const struct schema_field first_fields[] = {{NUMBER("a", 9)}, {NUMBER("b", 9)}, {NUMBER("c", 9)},
+		{NUMBER("d", 9)}, {NUMBER("e", 9)}, {NUMBER("f", 9)}};
 	static const struct schema_field second_fields[] = {{NUMBER("a", 9)}, {NUMBER("b", 9)}, {NUMBER("c", 9)},
-		{NUMBER("d", 8)}, {NUMBER("e", 9), .fallback = "1"}};
+		{NUMBER("d", 8)}, {NUMBER("e", 9), .fallback = "1"}, {NUMBER("f", 9)}};
 	static const struct schema first = SCHEMA(first_fields), second = SCHEMA(second_fields);
 	static const struct schema_field fields[] = {
 		{.name = "x", .type = SCHEMA_LIST, .object = &first, .meaning = "X."},
@@ -72,9 +72,9 @@ static void only_rows_that_are_the_same_are_shared(void **state)
 		"\n## Top\n\nAll.\n\nThe fields [`x`](#x) and [`y`](#y) have their own sections.\n"
 		"\n## x\n\nX. This field is a list of maps.\n\n" HEAD "| `a` | 0..9 | unset | N. |\n"
 		"| `b` | 0..9 | unset | N. |\n| `c` | 0..9 | unset | N. |\n"
-		"| `d` | 0..9 | unset | N. |\n| `e` | 0..9 | unset | N. |\n"
+		"| `d` | 0..9 | unset | N. |\n| `e` | 0..9 | unset | N. |\n| `f` | 0..9 | unset | N. |\n"
 		"\n## y\n\nY. This field is required.\n\n" HEAD "| `d` | 0..8 | unset | N. |\n"
-		"| `e` | 0..9 | `1` | N. |\n\nThe fields `a`, `b` and `c` are as in [x](#x).\n");
+		"| `e` | 0..9 | `1` | N. |\n\nThe fields `a`, `b`, `c` and `f` are as in [x](#x).\n");
 }
 
 static void a_term_stands_for_its_type_and_must_be_used(void **state)
