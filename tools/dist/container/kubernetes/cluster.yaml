@@ -176,4 +176,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: eec4e49709a8f9e1
+# Checksum of the chart and this file: 27ecf556b2473d5e

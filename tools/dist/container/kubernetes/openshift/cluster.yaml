@@ -175,4 +175,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: 2932222502f96872
+# Checksum of the chart and this file: 2fa13b99af46edad

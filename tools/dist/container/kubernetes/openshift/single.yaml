@@ -140,4 +140,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: 4e27f127b3ce5c0f
+# Checksum of the chart and this file: b8558887f45d2f34
