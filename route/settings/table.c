@@ -202,7 +202,7 @@ static const struct schema_field proxy_fields[] = {
 		MEMBER(struct settings, proxy.url),
 		.secret = true,
 		.check = check_proxy_url,
-		.expected = "none, or " EXPECTED_PROXY_URL,
+		.expected = EXPECTED_PROXY_URL "; or none",
 		.meaning = "The proxy for `http` and `https` URLs. Unset: `HTTPS_PROXY` and `NO_PROXY` apply to `https` "
 			   "URLs."},
 	ROW_CHECKED_LIST("bypass", struct settings, proxy.bypass, check_proxy_bypass, EXPECTED_PROXY_BYPASS, NULL,

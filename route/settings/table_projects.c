@@ -62,7 +62,7 @@ static const struct schema call_price_schema = SCHEMA(price_fields);
 	{.name = "tls", .type = SCHEMA_OBJECT, .object = &tls_schema, .file_only = true, \
 		.meaning = "How the certificate of an `https` URL is verified."}, \
 	{.name = "proxy", .type = SCHEMA_STRING, MEMBER(struct upstream_settings, proxy_url), .secret = true, \
-		.file_only = true, .check = check_proxy_url, .expected = "none, or " EXPECTED_PROXY_URL, \
+		.file_only = true, .check = check_proxy_url, .expected = EXPECTED_PROXY_URL "; or none", \
 		.meaning = "The proxy of its requests, even on loopback. Unset: the top-level `proxy` decides."}, \
 	ROW_MS("connect_timeout_ms", struct upstream_settings, connect_ns, 1, "2000", "How long connecting may take.")
 /* clang-format on */

@@ -206,7 +206,7 @@ static const struct schema_field provider_fields[] = {
 		MEMBER(struct provider_settings, proxy_url),
 		.secret = true,
 		.check = check_proxy_url,
-		.expected = "none, or " EXPECTED_PROXY_URL,
+		.expected = EXPECTED_PROXY_URL "; or none",
 		.meaning = "The proxy of all requests to this provider, even on loopback. Unset: the top-level `proxy` "
 			   "decides."},
 	{.name = "gpu",

@@ -54,7 +54,7 @@ static const struct schema_term terms[] = {
 	{"a unit price", "unit prices", "a number 0..1000 with at most 9 decimals"},
 	{"a socket address", "socket addresses", EXPECTED_ADDRESS},
 	{"a network", "networks", EXPECTED_NETWORK},
-	{"a proxy URL", "proxy URLs", "none, or " EXPECTED_PROXY_URL},
+	{"a proxy URL", "proxy URLs", EXPECTED_PROXY_URL "; or none"},
 };
 
 static const struct schema_section sections[] = {
