@@ -13,8 +13,9 @@ import { ask } from "./stores.mjs";
 const PORT = 10455;
 export const PEERS_URL = `http://127.0.0.1:${PORT}`;
 
-const listen = (server) => once(server.listen(PORT, "127.0.0.1"), "listening").catch((error) => {
+const tryListen = (server) => once(server.listen(PORT, "127.0.0.1"), "listening").then(() => true, (error) => {
   if (error.code !== "EADDRINUSE") throw error;
+  return false;
 });
 
 export function saveProvider({ files, batches }, file) {
@@ -63,7 +64,7 @@ export async function addPeers(world, saved) {
       reply(200);
     });
   });
-  await until(() => listen(server), `port ${PORT} is free`);
+  await until(() => tryListen(server), `port ${PORT} is free`);
   world.env.BATCH_URL = provider.url;
   world.steps = stepsOf(world, peers);
   world.peers = Object.assign(peers, {
