@@ -1,9 +1,10 @@
 // Records what the tests of this folder hold today's build to: a release's stores, backups and cluster, its answers about them, and its surface.
 // Run it only to record more. The secrets in the recordings open nothing but these stores.
 //
-// usage: tools/tests/node tools/tests/e2e/release/record.mjs RELEASE CHECKOUT stores|backups|cluster|surface
+// usage: tools/tests/node tools/tests/e2e/release/record.mjs RELEASE CHECKOUT stores|backups|cluster|surface|settings
 // CHECKOUT holds that release after `make`: 0.1.0 is commit 4465722 (schema 9), 0.1.1 is f2725b7e (schema 10), and 0.2.0 is 5ba87eb5 (schema 11).
-// Release 0.1.0 had no backups and no clusters. The backups are of the store every-row, so record them after it.
+// Release 0.1.0 had no backups and no clusters, and its settings are not recorded.
+// The backups are of the store every-row, so record them after it.
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
@@ -16,10 +17,11 @@ import { META, MODERN } from "../support/mcp_server.mjs";
 import { clusterBooks, withRecordedCluster } from "./clusters.mjs";
 import { PEERS_URL, addPeers, saveProvider } from "./peers.mjs";
 import { BACKUP_STATES, dropFreshAudit, openRecording, readLines, restore } from "./recordings.mjs";
+import { findSettings } from "./settings.mjs";
 import { ASKED_AT, WRITTEN_AT, ask, here, openStore, tar } from "./stores.mjs";
 import { SURFACE, openSurface } from "./surface.mjs";
 
-assert.ok(process.argv[4], "usage: record.mjs RELEASE CHECKOUT stores|backups|cluster|surface");
+assert.ok(process.argv[4], "usage: record.mjs RELEASE CHECKOUT stores|backups|cluster|surface|settings");
 const release = process.argv[2], checkout = path.resolve(process.argv[3]), build = path.join(checkout, "build"), output = path.join(here, release);
 
 const call = (key, model = "test/mock", more = {}) => ({ target: "/v1/chat/completions", key, body: chat(model, { max_tokens: 5, ...more }) });
@@ -358,6 +360,15 @@ async function recordSurface() {
   await world.close();
 }
 
+// The release's manual gives the names, and its program tells where each one belongs.
+async function recordSettings() {
+  const manual = fs.readFileSync(path.join(checkout, release === "0.1.1" ? "docs" : "docs/reference", "configuration.md"), "utf8");
+  const world = await openSurface(build), names = [...new Set(manual.match(/(?<=`)[a-z]\w*(?=`)/g))].sort();
+  const lines = (await findSettings(world, names)).map((one) => `${JSON.stringify(one)}\n`);
+  fs.writeFileSync(path.join(output, "settings.jsonl"), lines.join(""));
+  await world.close();
+}
+
 async function recordStores() {
   await recordStore("every-row", { "0.1.0": writeEverything, "0.1.1": writeWithFacts, "0.2.0": writeWithPeers }[release]);
   if (release !== "0.1.0") return;
@@ -366,4 +377,4 @@ async function recordStores() {
 }
 
 fs.mkdirSync(output, { recursive: true });
-await { stores: recordStores, backups: recordBackups, cluster: recordCluster, surface: recordSurface }[process.argv[4]]();
+await { stores: recordStores, backups: recordBackups, cluster: recordCluster, surface: recordSurface, settings: recordSettings }[process.argv[4]]();

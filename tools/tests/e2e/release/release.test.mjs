@@ -1,8 +1,9 @@
-// The promise of the releases: their stores and backups open whole, and their routes, headers, metrics and flags stay.
+// The promise of the releases: their stores and backups open whole, and their routes, headers, metrics, flags and settings stay.
 // release/record.mjs recorded each folder of release/ from that release's binary. A later build may add to it, but not take away.
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { BACKUP_STATES, dropFreshAudit, openRecording, readLines, recorded, restore } from "./recordings.mjs";
+import { assertSettingsKept } from "./settings.mjs";
 import { ASKED_AT, ask } from "./stores.mjs";
 import { SURFACE, openSurface } from "./surface.mjs";
 
@@ -89,14 +90,18 @@ const surfaceTests = (release) => Object.entries(JSON.parse(fs.readFileSync(reco
     assert.deepEqual(then.filter((one) => !now.includes(one)), []);
   }]);
 
+const settingsTest = (release) =>
+  ["its settings are all there", (world) => assertSettingsKept(world, readLines(release, "settings.jsonl"))];
+
 const RELEASES = {
   "0.1.0": { stores: ["every-row", "receipts-v1", "receipts-v2"], backups: [] },
-  "0.1.1": { stores: ["every-row"], backups: BACKUP_STATES },
-  "0.2.0": { stores: ["every-row"], backups: BACKUP_STATES },
+  "0.1.1": { stores: ["every-row"], backups: BACKUP_STATES, settings: true },
+  "0.2.0": { stores: ["every-row"], backups: BACKUP_STATES, settings: true },
 };
 
-export const suites = Object.entries(RELEASES).flatMap(([release, { stores, backups }]) => [
+export const suites = Object.entries(RELEASES).flatMap(([release, { stores, backups, settings }]) => [
   ...stores.map((name) => storeSuite(release, name)),
   ...backups.map((state) => backupSuite(release, state)),
-  { name: `release, surface ${release}`, open: openSurface, tests: Object.fromEntries(surfaceTests(release)) },
+  { name: `release, surface ${release}`, open: openSurface,
+    tests: Object.fromEntries([...surfaceTests(release), ...settings ? [settingsTest(release)] : []]) },
 ]);

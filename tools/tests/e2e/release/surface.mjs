@@ -28,7 +28,7 @@ export async function openSurface(build) {
     .replace("listen:\n", `listen:\n  - { address: "127.0.0.1:${await freePort()}", tls: { cert: ${cert}, key: ${key} } }\n`);
   const gateway = await startGateway(build, { dataDir, config });
   return {
-    build, base: `http://127.0.0.1:${port}`,
+    build, folder: dataDir, base: `http://127.0.0.1:${port}`,
     async close() {
       await gateway.stop();
       await mock.stop();
