@@ -47,7 +47,8 @@ static size_t history_bytes(const struct conversation_drawn *conversation)
 /* Each keeps the size of the conversation, and may multiply its tokens. */
 static void edit(struct scenario *s, struct conversation_drawn *conversation)
 {
-	enum { MAKE_DENSE, DROP_SUMMARIES, MAKE_TOOL_DENSE } what = pick(s, MAKE_DENSE, MAKE_TOOL_DENSE);
+	enum { MAKE_DENSE, DROP_SUMMARIES, MAKE_TOOL_DENSE };
+	const uint64_t what = pick(s, MAKE_DENSE, MAKE_TOOL_DENSE);
 
 	conversation->has_dense_tool |= what == MAKE_TOOL_DENSE;
 	for (struct turn_drawn *turn = conversation->turns; turn < conversation->turns + conversation->turn_count;
