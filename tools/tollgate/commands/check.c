@@ -79,7 +79,7 @@ static void print_io(enum io_choice choice)
 
 static void print_filled_rates(const char *path, const struct settings *settings)
 {
-	for (const struct model_settings *m = settings->models; m < settings->models + settings->model_count; m++)
+	for (const struct model_settings *m = settings->models; m && m < settings->models + settings->model_count; m++)
 		if (m->filled_rates)
 			printf("%s: note: the catalog completes the price of model %s: %s\n", path, m->id, m->filled_rates);
 }

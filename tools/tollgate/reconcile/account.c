@@ -144,8 +144,8 @@ struct slice account_upstream_model(const struct account *account, struct slice 
 {
 	struct slice rest = id;
 
-	for (const struct served_model *model = account->models; model < account->models + account->model_count;
-		model++)
+	for (const struct served_model *model = account->models;
+		model && model < account->models + account->model_count; model++)
 		if (slice_equal(model->id, id) &&
 			(!model->credential.data || slice_equal(model->credential, credential)))
 			return model->upstream;

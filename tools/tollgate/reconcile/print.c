@@ -34,7 +34,7 @@ static bool has_figures(const struct day *day)
 
 static bool has_other_tokens(const struct comparison *c, const struct day *day)
 {
-	for (const struct model_row *row = day->rows; row < day->rows + day->row_count; row++)
+	for (const struct model_row *row = day->rows; row && row < day->rows + day->row_count; row++)
 		if (comparison_row_differs(c, row))
 			return true;
 	return false;
@@ -59,7 +59,7 @@ static void find_excess(const struct comparison *c, bool has_more[static SIDES])
 	for (const struct day *day = c->days; day < c->days + c->day_count; day++) {
 		if (comparison_day_differs(c, day))
 			note_excess(day->nusd[SIDE_PROVIDER], day->nusd[SIDE_RECEIPTS], has_more);
-		for (const struct model_row *row = day->rows; row < day->rows + day->row_count; row++) {
+		for (const struct model_row *row = day->rows; row && row < day->rows + day->row_count; row++) {
 			const int64_t *reported = row->tokens[SIDE_PROVIDER], *booked = row->tokens[SIDE_RECEIPTS];
 
 			if (comparison_row_differs(c, row))
@@ -192,7 +192,7 @@ static void print_what_differs(const struct comparison *c, uint32_t index)
 	comparison_day_text(c, index, name);
 	if (begun)
 		printf("%s differs in USD", name);
-	for (const struct model_row *row = day->rows; row < day->rows + day->row_count; row++) {
+	for (const struct model_row *row = day->rows; row && row < day->rows + day->row_count; row++) {
 		if (!comparison_row_differs(c, row))
 			continue;
 		printf("%s%s", begun ? "" : name, begun ? ", " : " differs in ");
@@ -264,7 +264,7 @@ static void put_rows(const struct comparison *c, struct text *json)
 
 	json_put_array(json, "rows");
 	for (uint32_t i = 0; i < c->day_count; i++)
-		for (const struct model_row *row = c->days[i].rows; row < c->days[i].rows + c->days[i].row_count;
+		for (const struct model_row *row = c->days[i].rows; row && row < c->days[i].rows + c->days[i].row_count;
 			row++) {
 			json_put_object(json, NULL);
 			json_put_string(json, "day", comparison_day_text(c, i, day));

@@ -61,7 +61,7 @@ static struct cost cost_of_items(
 	struct usage rest = attempt->usage;
 	struct cost sum = {.incomplete = items->incomplete}, whole;
 
-	for (const struct usage_item *item = items->list; item < items->list + items->count; item++) {
+	for (const struct usage_item *item = items->list; item && item < items->list + items->count; item++) {
 		if (item->kind == USAGE_ITEM_ANSWER)
 			take_away(&rest, &item->usage);
 		if (!item->waived)
