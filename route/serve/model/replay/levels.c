@@ -106,7 +106,7 @@ static int64_t left_nusd(const struct budget_scope *scope, enum budget_window wi
 
 static struct tightest find_tightest(const struct limit_request *key)
 {
-	const struct budget_refusal *refusal = key->answer.over_budget ? &key->answer.budget : NULL;
+	const struct budget_refusal *refusal = key->asked && key->answer.over_budget ? &key->answer.budget : NULL;
 	struct tightest tightest = {.left_nusd = INT64_MAX};
 
 	for (unsigned i = 0; i < key->subject->budget_count; i++) {
