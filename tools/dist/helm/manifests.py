@@ -43,7 +43,9 @@ WITH_GROUP = "It gives the volume to the group 65534, which OpenShift refuses. T
 
 def render(helm: str, name: str) -> str:
     command = [helm, "template", "tollgate", str(CHART), "--set", f"{COMMON},{VALUES[name]}"]
-    result = subprocess.run(command, env={"KUBECONFIG": os.devnull}, capture_output=True, text=True, check=False)
+    # Without a home, Helm would take a build's `.config` in the current folder for its own.
+    environment = {"KUBECONFIG": os.devnull, "HOME": "/nonexistent"}
+    result = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
     if result.returncode:
         sys.exit(result.stderr)
     volume = (WITHOUT_GROUP if "fsGroup=none" in VALUES[name] else WITH_GROUP).format(Path(name).name)

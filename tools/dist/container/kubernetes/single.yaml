@@ -141,4 +141,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: 929ffe3cf414dc20
+# Checksum of the chart and this file: ca422a248bd52674

@@ -175,4 +175,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: 2fa13b99af46edad
+# Checksum of the chart and this file: b1a62f87685b7ef7
