@@ -239,6 +239,7 @@ static void skip_too_dear(struct replay *replay, struct model_call *call)
 		if (!lines_are_noted(&lines))
 			return;
 		lines_shift(&lines);
+		key->answer.over_budget = false; /* another limit may refuse before the key's are asked */
 		too_dear = probe(call, 1) == CALL_REFUSE && key->answer.over_budget;
 		lines_shift_back(&lines);
 		if (!too_dear)
