@@ -52,7 +52,7 @@ began_s = $(shell date +%s)
 tested := $(addprefix $B/,tollgate mockllm sim reference backfill pairs embedder.table)
 
 test:
-	@echo 'make test takes up to 10 minutes on two idle cores, build included. make test-long has the longer suites.'
+	@echo 'make test takes about 13 minutes on two idle cores the first time, and then 6. make test-long has the longer suites.'
 	$(Q)tools/build/setup/packages install test
 	$(Q)$(remake) setup-libraries setup-node setup-encoder
 	$(Q)$(remake) $(tested) unit-tests plain-twins

@@ -196,7 +196,10 @@ way_test() {
 	mount --rbind /dev "$root/dev" # for pseudo-terminals and shared memory
 	mount --rbind /sys "$root/sys"
 	clone
-	as_user 'make -C tollgate test'
+	# The kernel denies user namespaces in a chroot, unless its root is mounted on /.
+	cd "$root"
+	mount --no-canonicalize --move . /
+	root=. as_user 'make -C tollgate test'
 	stop_clock
 }
 
