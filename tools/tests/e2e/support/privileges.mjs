@@ -8,9 +8,10 @@ export function lacksRoot() {
   return true;
 }
 
-// A chroot and Docker's default profile deny them.
+// A chroot and Docker's default profile deny them. CI sets E2E_NEEDS_NAMESPACES, so that it cannot lose these tests unnoticed.
 export async function lacksNamespaces() {
   const { code, stderr } = await run("unshare", ["--map-root-user", "--mount", "--net", "true"]);
+  if (code !== 0 && process.env.E2E_NEEDS_NAMESPACES) throw new Error(stderr);
   if (code !== 0) console.log(`  SKIP    the next test, because it needs namespaces: ${stderr.trim()}`);
   return code !== 0;
 }
