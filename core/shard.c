@@ -8,6 +8,8 @@
 
 #include "core/clock.h"
 
+_Thread_local const struct shard *shard_current;
+
 static void read_wall(struct shard *shard)
 {
 	shard->wall_offset_ns = clock_wall_ns() - shard->now_ns;
@@ -70,10 +72,23 @@ uint64_t shard_sleep(struct shard *shard)
 	return timers_next_ns(&shard->timers);
 }
 
+void shard_begin(struct shard *shard)
+{
+	const struct shard *outer = shard_current;
+
+	shard_current = shard;
+	if (shard->on_start)
+		shard->on_start(shard);
+	shard_current = outer;
+}
+
 void shard_turn(struct shard *shard, uint64_t until_ns)
 {
-	int rc = ring_turn(shard->ring, until_ns, &shard->now_ns);
+	const struct shard *outer = shard_current; /* the simulation runs a shard's last turns within the one that joins it */
+	int rc;
 
+	shard_current = shard;
+	rc = ring_turn(shard->ring, until_ns, &shard->now_ns);
 	mailbox_awake(&shard->mailbox);
 	if (rc < 0) {
 		fprintf(stderr, "tollgate: %s: waiting for I/O: %s\n", shard->name, strerror(-rc));
@@ -84,6 +99,7 @@ void shard_turn(struct shard *shard, uint64_t until_ns)
 	timers_run(&shard->timers, shard->now_ns);
 	mailbox_open_all(&shard->mailbox);
 	run_turn_end(shard);
+	shard_current = outer;
 }
 
 void shard_stop(struct shard *shard)

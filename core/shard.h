@@ -17,6 +17,7 @@
 #include "core/ring/ring.h"
 #include "core/timer.h"
 
+#include <assert.h>
 #include <pthread.h>
 
 struct shard;
@@ -67,6 +68,7 @@ struct shard {
 	void *user;                            /* what the floors above keep for this shard */
 	pthread_t thread;
 	bool running;
+	bool paused; /* its thread is blocked, and the thread that paused it owns its data: see shard_pause.h */
 	struct letter stop_letter;
 	struct deferred_start deferred;
 };
@@ -93,6 +95,19 @@ int shard_start(struct shard *shard); /* makes the thread, which turns it until 
  */
 uint64_t shard_sleep(struct shard *shard);
 void shard_turn(struct shard *shard, uint64_t until_ns);
+void shard_begin(struct shard *shard); /* runs `on_start`, in the shard's thread and before its first turn */
+
+/* The shard whose turn or `on_start` this thread is running, or NULL. The simulation's one thread runs all of them. */
+extern _Thread_local const struct shard *shard_current;
+
+/* Before a shard starts and after it has ended, its data belongs to the thread that opened it, which is in no turn. */
+static inline bool shard_is_ours(const struct shard *shard)
+{
+	return shard_current == shard || shard->paused || (!shard_current && !shard->running);
+}
+
+/* Stops the program unless this thread may use the shard's data. It opens a function that only that thread may call. */
+#define assert_on_shard(shard) assert(shard_is_ours(shard))
 
 void shard_stop(struct shard *shard); /* from any thread: the loop ends after its turn */
 void shard_join(struct shard *shard);

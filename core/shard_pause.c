@@ -50,10 +50,13 @@ void shard_pause(struct shard *shard, struct shard_pause *pause)
 	sem_init(&pause->resumed, 0, 0);
 	shard_post_surely(shard, &pause->message);
 	wait_for(&pause->reached);
+	pause->shard = shard;
+	shard->paused = true;
 }
 
 void shard_resume(struct shard_pause *pause)
 {
+	pause->shard->paused = false;
 	sem_post(&pause->resumed);
 	wait_for(&pause->reached);
 	sem_destroy(&pause->reached);

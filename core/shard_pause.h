@@ -11,6 +11,7 @@ void shard_call(struct shard *shard, void (*function)(void *context), void *cont
 
 struct shard_pause {
 	struct letter message;
+	struct shard *shard;
 	sem_t reached, resumed;
 };
 

@@ -29,8 +29,7 @@ static void *shard_main(void *argument)
 		abort();
 	}
 	pin(shard);
-	if (shard->on_start)
-		shard->on_start(shard);
+	shard_begin(shard);
 	while (!shard->stopping)
 		shard_turn(shard, shard_sleep(shard));
 	return NULL;

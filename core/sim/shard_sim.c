@@ -56,8 +56,7 @@ static void work(struct sim_shard *s)
 	s->turning = true;
 	if (s->state == SIM_SHARD_NEW) {
 		ring_enable(shard->ring);
-		if (shard->on_start)
-			shard->on_start(shard);
+		shard_begin(shard);
 	} else {
 		shard_turn(shard, s->until_ns);
 	}
