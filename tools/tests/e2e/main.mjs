@@ -7,6 +7,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { run } from "./support/harness.mjs";
+import { Skipped } from "./support/skip.mjs";
 
 const fileOf = (name) => `${name}.test.mjs`;
 // These files keep the processors busy, so each runs alone: a test beside them could miss a provider's timeout.
@@ -53,7 +54,8 @@ const WIDTH = Math.min(os.availableParallelism() + 1, 8);
 
 const [build, part = "", here = import.meta.dirname] = process.argv.slice(2);
 const TEST_TIMEOUT_MS = Number(process.env.E2E_TIMEOUT_MS ?? 120000);
-let passed = 0, failed = 0;
+const wanted = process.env.TEST ?? "";
+let passed = 0, failed = 0, skipped = 0;
 
 function withTimeout(promise, name) {
   let timer;
@@ -63,37 +65,45 @@ function withTimeout(promise, name) {
   return Promise.race([promise, late]).finally(() => clearTimeout(timer));
 }
 
-function report(name, error) {
+function report(name, error, beganMs) {
+  const took = `(${((performance.now() - beganMs) / 1000).toFixed(1)} s)`;
   if (!error) {
     passed++;
-    console.log(`  PASS    ${name}`);
-    return;
+    console.log(`  PASS    ${name} ${took}`);
+  } else if (error instanceof Skipped) {
+    skipped++;
+    console.log(`  SKIP    ${name}: ${error.message}`);
+  } else {
+    failed++;
+    console.log(`  FAIL    ${name} ${took}\n${String(error.stack ?? error).replace(/^/gm, "          ")}`);
   }
-  failed++;
-  console.log(`  FAIL    ${name}\n${String(error.stack ?? error).replace(/^/gm, "          ")}`);
 }
 
 async function runSuite(suite) {
-  let world;
+  const tests = Object.entries(suite.tests).filter(([name]) => `${suite.name}: ${name}`.includes(wanted));
+  let world, beganMs = performance.now();
+  if (!tests.length) return;
   try {
     world = await suite.open(build);
   } catch (error) {
-    report(`${suite.name}: start`, error);
+    report(`${suite.name}: start`, error, beganMs);
     return;
   }
-  for (const [name, test] of Object.entries(suite.tests)) {
+  for (const [name, test] of tests) {
     let problem = null;
+    beganMs = performance.now();
     try {
       await withTimeout(test(world), name);
     } catch (error) {
       problem = error;
     }
-    report(`${suite.name}: ${name}`, problem);
+    report(`${suite.name}: ${name}`, problem, beganMs);
   }
+  beganMs = performance.now();
   try {
     await withTimeout(world.close(), "end");
   } catch (error) {
-    report(`${suite.name}: end`, error);
+    report(`${suite.name}: end`, error, beganMs);
   }
 }
 
@@ -107,7 +117,7 @@ async function runHere(files) {
 async function runInChild(file) {
   const beganMs = performance.now();
   const { code, signal, stdout, stderr } = await run(process.execPath, [import.meta.filename, build, file]);
-  const [summary, good, bad] = stdout.match(/^(\d+) passed, (\d+) failed\n/m) ?? ["", "0", "0"];
+  const [summary, good, bad] = stdout.match(/^(\d+) passed, (\d+) failed.*\n/m) ?? ["", "0", "0"];
   process.stdout.write(`${stdout.replace(summary, "")}${stderr}  TIME    ${file}: ${Math.round((performance.now() - beganMs) / 1000)} s\n`);
   passed += Number(good);
   failed += Number(bad);
@@ -131,4 +141,5 @@ if (part) {
   await runInChildren(chosen.filter((file) => !ALONE.includes(file)), WIDTH);
   await runInChildren(chosen.filter((file) => ALONE.includes(file)), 1);
 }
-process.stdout.write(`${passed} passed, ${failed} failed\n`, () => process.exit(failed || !passed ? 1 : 0));
+const summary = `${passed} passed, ${failed} failed${skipped ? `, ${skipped} skipped` : ""}\n`;
+process.stdout.write(summary, () => process.exit(failed || !(passed + skipped) ? 1 : 0));
