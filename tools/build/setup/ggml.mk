@@ -1,6 +1,8 @@
 # Compiles ggml's CPU backend into one object, ggml.o. It runs in DEPS/ggml-MAJOR. All builds share the result, so it takes
 # neither their CC nor their CFLAGS.
 
+include $(dir $(lastword $(MAKEFILE_LIST)))hardening.mk
+
 # What route/content/semantic/bert.c calls. All else is dropped or made local: the linker could otherwise give the whole
 # program this object's copy of a C++ template, which needs AVX2.
 exported := $(addprefix ggml_,init free reset set_no_alloc new_tensor_2d view_3d permute cont cont_2d get_rows \
@@ -20,8 +22,8 @@ optimised := ggml $(addprefix ggml-cpu/,ops llamafile/sgemm binary-ops ggml-cpu 
 plain := ggml-quants ggml-threading $(addprefix ggml-cpu/,quants traits unary-ops tiled/tiled tiled/tiled-kernel)
 objects := $(patsubst %,src/%.o,$(optimised) $(plain)) src/backend.o
 
-flags := -w -fPIC -pthread -ffunction-sections -fdata-sections $(machine) -Iinclude -Isrc -Isrc/ggml-cpu -D_GNU_SOURCE -DNDEBUG \
-	-DGGML_USE_LLAMAFILE
+flags := -w -fPIC $(STACK_PROTECTOR) $(FORTIFY) -pthread -ffunction-sections -fdata-sections $(machine) -Iinclude -Isrc -Isrc/ggml-cpu \
+	-D_GNU_SOURCE -DNDEBUG -DGGML_USE_LLAMAFILE
 $(optimised:%=src/%.o): flags += -O3
 
 # The trial link fails if a newer ggml needs a source that is not listed. The gateway is then built without the encoder.

@@ -1,6 +1,8 @@
 # Compiles the parts of wolfSSL that wolfssl_options.h turns on. It runs in DEPS/wolfssl-VERSION and shares the jobs of the
 # main make. All builds share the result, so it takes neither their CC nor their CFLAGS.
 
+include $(dir $(lastword $(MAKEFILE_LIST)))hardening.mk
+
 protocol := ssl internal tls13 tls keys wolfio
 algorithms := asn sp_int ecc aes rsa dh curve25519 ed25519 ge_operations chacha poly1305 md5 sha sha256 sha512 sha3 \
 	chacha20_poly1305 hash hmac kdf pwdbased random signature wc_encrypt coding cpuid error logging memory wc_port wolfmath
@@ -19,7 +21,7 @@ endif
 system := $(patsubst %,-DHAVE_%,ATEXIT ERRNO_H GETADDRINFO GMTIME_R LIMITS_H NETDB_H PTHREAD STRINGS_H SYS_IOCTL_H SYS_TIME_H \
 	SYS_UN_H UINTPTR_T VISIBILITY) -DSIZEOF_LONG=8 -DSIZEOF_LONG_LONG=8 -DSIZEOF_TIME_T=8
 # With TIME_OVERRIDES, wolfSSL calls GetFormattedTime() without declaring it. tls/wolfssl_time.c defines it.
-flags := -O2 -fPIC -pthread $(machine) -fwrapv -fvisibility=hidden -Wno-implicit-function-declaration \
+flags := -O2 -fPIC $(STACK_PROTECTOR) $(FORTIFY) -pthread $(machine) -fwrapv -fvisibility=hidden -Wno-implicit-function-declaration \
 	-Iinclude -I. -include wolfssl/options.h -DBUILDING_WOLFSSL -DNDEBUG $(system)
 
 lib/libwolfssl.a: $(protocol:%=src/%.o) $(algorithms:%=wolfcrypt/src/%.o)
