@@ -28,14 +28,14 @@ Q :=
 say :=
 else
 Q := @
-say = @printf '  %-8s%s\n' $1 $(patsubst $B/%,%,$2);
+say = @printf '  %-8s%s\n' $1 $(progress)$(patsubst $B/%,%,$2);
 endif
 
-include tools/build/setup/versions.mk
+include tools/build/setup/versions.mk tools/build/setup/hardening.mk
 
 # Goals that compile nothing in this make: they need neither configuration nor libraries when it starts.
 light := clean distclean help setup menuconfig savedefconfig olddefconfig defconfig tidy check-packages %_defconfig \
-	test test-long faults sim sim-check sim-compilers run bench bench-quick bench-lookup bench-micro bench-profile bench-keep bench-compare strace-check valgrind fuzz train \
+	test test-long test-all test-failed check threads sanitized setup-test-long faults sim sim-check sim-compilers run bench bench-quick bench-lookup bench-micro bench-profile bench-keep bench-compare strace-check valgrind fuzz train \
 	fuzz-builds fuzz-smoke bench-instructions docs screenshots lint setup-libraries setup-node setup-python setup-promtool setup-embedder setup-encoder soak \
 	arm64 test-arm64 release deb tarball tarball-arm64 image chart npm npm-files test-image test-packages test-balancer test-engines test-epoll test-sanitizers
 goals := $(or $(MAKECMDGOALS),all)
@@ -79,9 +79,9 @@ ipsec_mb := $(if $(x86_64),$(DEPS)/intel-ipsec-mb-$(INTEL_IPSEC_MB_VERSION))
 ipsec_mb_library := $(if $(CONFIG_IPSEC_MB),$(ipsec_mb:%=%/lib/libgcm.a))
 liburing := $(DEPS)/liburing-$(LIBURING_VERSION)
 wolfssl := $(DEPS)/wolfssl-$(WOLFSSL_VERSION)
-# Our objects wait only for the libraries' headers, so wolfSSL is compiled beside them.
+# Our objects wait only for the libraries' headers, so wolfSSL and intel-ipsec-mb are built beside them.
 fetched := $(liburing)/recipe $(wolfssl)/recipe $(ipsec_mb:%=%/recipe)
-libraries := $(fetched) $(wolfssl)/lib/libwolfssl.a
+libraries := $(fetched) $(ipsec_mb_library) $(wolfssl)/lib/libwolfssl.a
 wolfssl_options := tools/build/setup/wolfssl_options.h
 # Only setup-encoder builds ggml for the first time. Until it has, the program is linked without, and the static table serves.
 ggml := $(DEPS)/ggml-$(GGML_VERSION)
@@ -95,7 +95,8 @@ $B/packages: tools/build/setup/packages tools/build/setup/versions.mk $(wildcard
 check-packages:
 	$(Q)tools/build/setup/packages check build
 
-$(fetched) &: tools/build/setup/dependencies tools/build/setup/versions.mk tools/build/setup/wolfssl.mk $(wildcard tools/build/setup/wolfssl/*.patch) $(wolfssl_options) | $B/packages
+$(fetched) &: $(addprefix tools/build/setup/,dependencies versions.mk hardening.mk wolfssl.mk ipsec_mb.mk) \
+		$(wildcard tools/build/setup/wolfssl/*.patch) $(wolfssl_options) | $B/packages
 	$(Q)tools/build/setup/dependencies $(DEPS)
 	$(Q)touch $(fetched)
 
@@ -106,11 +107,15 @@ $(wolfssl)/lib/libwolfssl.a: $(wolfssl)/recipe
 	$(call say,BUILD,$@) flock $(wolfssl) $(MAKE) $(if $Q,-s) -C $(wolfssl) -f $(CURDIR)/tools/build/setup/wolfssl.mk
 	$(Q)touch -c $@
 
+$(ipsec_mb)/lib/libgcm.a: $(ipsec_mb)/recipe
+	$(call say,BUILD,$@) flock $(ipsec_mb) $(MAKE) $(if $Q,-s) -C $(ipsec_mb) -f $(CURDIR)/tools/build/setup/ipsec_mb.mk
+	$(Q)touch -c $@
+
 $B/embedder.table: tools/build/embedder/fetch
 	$(Q)tools/build/embedder/fetch $B
 	$(Q)touch $@
 
-$(ggml)/ggml.o: tools/build/setup/ggml.mk
+$(ggml)/ggml.o: tools/build/setup/ggml.mk tools/build/setup/hardening.mk
 	+$(Q)$(build_ggml) && touch $@ || echo 'ggml could not be renewed' >&2
 
 # A plain make tries once, and `make setup` tries again. The mark is included, so that make starts anew and sees ggml.o.
@@ -134,14 +139,14 @@ warnings_c := $(warnings) -Wmissing-prototypes -Wstrict-prototypes
 defines := -D_GNU_SOURCE -DLLHTTP_STRICT_MODE=1
 includes := -I. -isystem $(liburing)/include -isystem $(wolfssl)/include -isystem /usr/share/include/llhttp
 # Lines are enough for a backtrace or a profile, and compile faster. CFLAGS=-g adds variables for a debugger.
-common := -g1 -pthread -fPIE -fno-strict-aliasing -fno-omit-frame-pointer -fstack-protector-strong
+common := -g1 -pthread -fPIE -fno-strict-aliasing -fno-omit-frame-pointer $(STACK_PROTECTOR)
 links := -pie -pthread -Wl,-z,relro,-z,now -Wl,--as-needed
 common += $(SYSROOT:%=--sysroot=%)
 # char is signed on x86-64, where most tests run, so it is made signed everywhere.
 common += $(if $(x86_64),,-fsigned-char)
 
 ifeq ($(CONFIG_SANITIZE),y)
-common += -g -O1 -fsanitize=address,undefined -fno-sanitize-recover=undefined
+common += -O1 -fsanitize=address,undefined -fno-sanitize-recover=undefined
 links += -fsanitize=address,undefined
 # clang keeps the runtime of these checks for programs that are linked as C++.
 common += $(if $(findstring clang,$(CC)),-fno-sanitize=vptr)
@@ -149,7 +154,7 @@ cc_only := $(if $(findstring clang,$(CC)),-fno-sanitize=function)
 else ifeq ($(CONFIG_SANITIZE_THREADS),y)
 common += -O1 -fsanitize=thread
 else
-common += -O3 -D_FORTIFY_SOURCE=2
+common += -O3 $(FORTIFY)
 endif
 # FUZZER=y: instrumented for libFuzzer, which clang brings along, or for AFL++ with its compiler (fuzz/Build.mk).
 FUZZER ?=
@@ -171,7 +176,7 @@ llhttp_flags := -std=c17 -w $(defines) $(common) -I/usr/share/include/llhttp $(C
 # wolfSSL asks the library for the time (tls/wolfssl_time.c), so the two are one group.
 libs = -Wl,--start-group $(library) $(wolfssl)/lib/libwolfssl.a -Wl,--end-group $(ipsec_mb_library) $(liburing)/lib/liburing.a -lrocksdb -lsimdjson -lre2 -lyaml -lcares -lz -lzstd -lseccomp $(if $(CONFIG_HYPERSCAN),-lcld2 -lhs) $(if $(CONFIG_KAFKA),-lrdkafka) -lstdc++ -lm
 
-# Tests are some 150 programs, and gold links them faster.
+# Tests and tools are some hundred programs, and gold links them faster.
 quick_linker := $(if $(CONFIG_LTO)$(CONFIG_SANITIZE_THREADS),,$(if $(wildcard /usr/bin/$(CROSS_COMPILE)ld.gold),-fuse-ld=gold))
 
 # Rewritten only when the flags change, so that they are a prerequisite like any other.
@@ -220,15 +225,52 @@ $(foreach p,$(programs) fuzz sim instructions,$p_objs += $$(addprefix $B/$1/,$$(
 $$(foreach t,$$(test-y),$$(eval $B/$1/tests/$$t: $$(addprefix $B/$1/,$$($$t-y))))
 $$(foreach t,$$(test-y),$$(eval extra_objs += $$(addprefix $B/$1/,$$($$t-y))))
 endef
-extra_objs :=
+extra_objs := $B/core/tests/select.o
 $(foreach d,$(rooms),$(eval $(call take,$d)))
 
 llhttp := $(addprefix $B/llhttp/,api.o http.o llhttp.o $(if $(x86_64),simd.o))
 library := $B/libtollgate.a
 fuzzed_library := $B/libfuzzed.a
+fuzzed_objs := $(filter-out $B/route/%,$(objs)) $(filter $(fuzzed_rooms:%=$B/route/%/%),$(objs))
 built := $(foreach p,$(programs),$(if $(strip $($p_objs)),$B/$p)) $(if $(wildcard fuzz/sim/Build.mk),$B/sim)
 all_objs := $(sort $(objs) $(extra_objs) $(sim_objs) $(instructions_objs) $(fuzz_objs) \
 	$(foreach p,$(programs),$($p_objs)) $(addsuffix .o,$(tests)))
+
+# ---- unity files ------------------------------------------------------------------------------------------------------
+
+# The library and the two programs of `make run` are compiled from unity files: see tools/build/unity/group.py. UNITY=n compiles
+# each source by itself, as a build with link-time optimisation does.
+UNITY ?= $(if $(CONFIG_LTO)$(PROFILE_COUNTS),n,y)
+# These have flags of their own, or are replaced or named in the link of another program.
+ungrouped := $(addprefix $B/,route/content/semantic/bert.o route/content/semantic/product.o route/admin/openapi/data.o \
+	tools/tollgate/commands/features.o tools/tollgate/commands/version.o core/version.o) $(filter $(objs),$(extra_objs) $(sim_objs))
+# These call what the simulation has no twin of, so it must not get them along with their neighbours.
+ungrouped += $(addprefix $B/,core/ring/% store/succession.o route/gateway/handover.o)
+# A fuzz target links just the sources that it calls, so a build for those has them apart anyway.
+ungrouped += $(if $(CONFIG_SANITIZE),$(fuzzed_objs))
+# A unit test may twin only some functions of a source, and get that source too along with a neighbour. The twins come first.
+twins_first := $(if $(filter y,$(UNITY)),-z muldefs)
+unity_sources := $(wildcard $(patsubst $B/%.o,%.c,$(filter-out $(ungrouped),$(objs) $(filter $B/tools/%,$(tollgate_objs) $(mockllm_objs)))))
+
+ifneq ($(and $(building),$(filter y,$(UNITY)),$(wildcard $(auto_conf))),)
+ifneq ($(strip $(file <$B/unity.sources)),$(strip $(unity_sources)))
+$(file >$B/unity.sources,$(unity_sources))
+endif
+include $B/unity.mk
+endif
+
+$B/unity.mk: tools/build/unity/group.py $B/unity.sources $(wildcard $(all_objs:$B/%.o=%.c) fuzz/*/plants/*.patch)
+	$(Q)$< $B >$@
+
+# The objects that hold the code of the objects $1.
+grouped = $(sort $(foreach o,$1,$(or $(unity.$o),$o)))
+unity_objs := $(filter-out $(all_objs),$(call grouped,$(all_objs)))
+
+# PROGRESS=y numbers the objects of those two programs, in the order in which make comes to them.
+ifeq ($(PROGRESS),y)
+numbered := $(call grouped,$(tollgate_objs)) $(call grouped,$(objs)) $(call grouped,$(mockllm_objs))
+$(foreach o,$(numbered),$(eval counted += $o)$(eval $o: private progress := '[$(words $(counted))/$(words $(numbered))] '))
+endif
 
 # ---- rules ------------------------------------------------------------------------------------------------------------
 
@@ -244,6 +286,10 @@ profile_name = $(PROFILE_COUNTS:%=-dumpbase %/$(subst /,-,$*))
 $B/%.o: %.c $B/flags $(wolfssl)/revision | $(auto_conf) $(fetched)
 	$(call say,CC,$@) mkdir -p $(@D)
 	$(Q)$(CC) $(c_flags) $(own_flags) $(profile_name) -MMD -MP -MF $(@:.o=.d) -c $< -o $@
+	$(option_deps)
+
+$(unity_objs): %.o: %.c $B/flags $(wolfssl)/revision | $(auto_conf) $(fetched)
+	$(call say,CC,$@) tools/build/unity/compile $< $(CC) $(c_flags)
 	$(option_deps)
 
 $B/tools/tollgate/commands/features.o: own_flags = $(patsubst %,-DWOLFSSL_REVISION='"%"',$(file <$(wolfssl)/revision))
@@ -269,18 +315,18 @@ $B/llhttp/simd.o: /usr/share/llhttp/llhttp.c $B/flags | $(auto_conf)
 	$(Q)sed -E 's/llhttp__internal_(_c_|init|execute)/llhttp_simd_\1/g' $< > $(@:.o=.c)
 	$(Q)$(CC) $(llhttp_flags) -msse4.2 $(PROFILE_COUNTS:%=-dumpbase %/llhttp-simd) -x c -c - < $(@:.o=.c) -o $@
 
-$(library): $(objs)
-$(fuzzed_library): $(filter-out $B/route/%,$(objs)) $(filter $(fuzzed_rooms:%=$B/route/%/%),$(objs))
+$(library): $(call grouped,$(objs))
+$(fuzzed_library): $(fuzzed_objs)
 $(library) $(fuzzed_library): $(llhttp) $(ggml_object) $B/flags
 	$(call say,AR,$@) rm -f $@
 	$(Q)$(AR) rcs $@ $(filter %.o,$^)
 
 define program
-$B/$1: $(libraries) $$($1_objs) $(library)
+$B/$1: $(libraries) $2 $(library)
 	$$(call say,LINK,$$@) mkdir -p $$(@D)
-	$$(Q)$$(CC) $$(common) $$(links) $$(LDFLAGS) $$($1_objs) $$(libs) -o $$@
+	$$(Q)$$(CC) $$(common) $$(links) $(if $(filter tollgate,$1),,$$(quick_linker)) $$(LDFLAGS) $2 $$(libs) -o $$@
 endef
-$(foreach p,$(programs),$(eval $(call program,$p)))
+$(foreach p,$(programs),$(eval $(call program,$p,$(if $(filter tollgate mockllm,$p),$(call grouped,$($p_objs)),$($p_objs)))))
 
 # The simulation names its twins of ring, threads, clock, resolver, disk and database before the library, and is linked without
 # what those would need: had it taken the real thing after all, its link would fail.
@@ -316,18 +362,18 @@ plants: $(foreach p,$(plants),$B/plants/$p/sim)
 unoptimised := -O0 -U_FORTIFY_SOURCE
 $(addsuffix .o,$(tests)): c_flags += $(unoptimised)
 
-$(tests): %: %.o $(library) $(libraries)
+$(tests): %: %.o $B/core/tests/select.o $(library) $(libraries)
 	$(call say,LINK,$@)
-	$(Q)$(CC) $(common) $(links) $(quick_linker) $(LDFLAGS) $(filter %.o,$^) $(libs) -lcmocka -o $@
+	$(Q)$(CC) $(common) $(links) $(quick_linker) $(twins_first) $(LDFLAGS) $(filter %.o,$^) $(libs) -lcmocka -o $@
 
 # Each fuzz target is a program; without a fuzzer it gets files named as arguments.
 fuzz_programs := $(patsubst %.o,%,$(filter %_fuzz.o,$(fuzz_objs)))
 $(fuzz_programs): library := $(fuzzed_library)
 $(fuzz_programs): %: %.o $(fuzzed_library) $(libraries) $(if $(FUZZER),,$B/fuzz/replay_main.o)
 	$(call say,LINK,$@)
-	$(Q)$(CC) $(common) $(links) $(LDFLAGS) $(filter %.o,$^) $(if $(FUZZER),-fsanitize=fuzzer) $(libs) -o $@
+	$(Q)$(CC) $(common) $(links) $(quick_linker) $(LDFLAGS) $(filter %.o,$^) $(if $(FUZZER),-fsanitize=fuzzer) $(libs) -o $@
 
--include $(all_objs:.o=.d)
+-include $(all_objs:.o=.d) $(unity_objs:.o=.d)
 
 include tools/build/tasks.mk
 include tools/dist/package/package.mk
@@ -342,7 +388,7 @@ compile_commands.json: $(auto_conf)
 	done; printf '\n]\n'; } >$@
 
 clean:
-	$(Q)rm -rf $(addprefix $B/,$(rooms) fuzz-gcc fuzz-clang profile llhttp include flags packages unit-tests $(programs) sim cluster-sim clang instructions plants minimal)
+	$(Q)rm -rf $(addprefix $B/,$(rooms) fuzz-gcc fuzz-clang threads profile llhttp include flags packages unit-tests unity.* $(programs) sim cluster-sim clang instructions plants minimal)
 	$(Q)rm -rf $(library) $(fuzzed_library) $(packed)
 
 distclean: clean
