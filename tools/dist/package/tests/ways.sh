@@ -187,9 +187,9 @@ way_run() {
 held = [socket.create_server(("127.0.0.1", 0)) for _ in range(2)]
 print("TOLLGATE_PORT=%d MOCKLLM_PORT=%d" % tuple(each.getsockname()[1] for each in held))')
 	clone
-	start_until '^== serving' as_user "$ports make -C tollgate run"
+	start_until 'Ctrl-C ends the demo' as_user "$ports make -C tollgate run"
 	stop_clock
-	contains '"role":"assistant"' "$(cat "$output")"
+	contains 'A first request was served for 0.0' "$(cat "$output")"
 }
 
 way_test() {

@@ -77,7 +77,7 @@ export async function withMakeRun(build, use) {
   const launch = async (at, _, env) => {
     fs.mkdirSync(at("programs"));
     for (const name of ["tollgate", "mockllm"]) fs.symlinkSync(`${build}/${name}`, at(`programs/${name}`));
-    const { child } = await start(path.join(ROOT, "tools/dist/demo/run"), [at("programs")], { ready: /== serving/, env: { ...env, MOCKLLM_PORT: mockPort } });
+    const { child } = await start(path.join(ROOT, "tools/dist/demo/run"), [at("programs")], { ready: /Ctrl-C ends the demo/, env: { ...env, MOCKLLM_PORT: mockPort } });
     return { child, stop: () => (child.kill("SIGTERM"), child.ended) };
   };
   await withDemo({ build, mock: { base: `http://127.0.0.1:${mockPort}` } }, async (demo) => {
