@@ -5,6 +5,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import counts
 import generated
 import lint
 import rules
@@ -97,6 +98,67 @@ class Readmes(InTree):
         for name in ["route/README.md", "route/serve/call/a.c", "core/a.c", "core/ring/README.md"]:
             self.write(name, "")
         self.assertEqual(tree.folders_without_readme(self.root), ["core", "route/serve"])
+
+    def test_large_folders_need_one(self) -> None:
+        for name in ["core/README.md", "core/a/README.md", *(f"core/a/b/{number}.c" for number in range(29))]:
+            self.write(name, "")
+        self.assertEqual(tree.folders_without_readme(self.root), [])
+        self.write("core/a/b/last.h", "")
+        self.assertEqual(tree.folders_without_readme(self.root), ["core/a/b"])
+
+
+class Counts(InTree):
+    def setUp(self) -> None:
+        super().setUp()
+        self.write("route/cluster/a.c", "assert_on_shard(a);\n" * counts.THREAD_ASSERTIONS_MIN)
+        self.write(counts.UNLINTED, "")
+        self.write(counts.TESTING_PAGE, "word " * counts.TESTING_WORDS_MAX)
+        self.assertEqual(list(counts.problems(self.root)), [])
+
+    def expect(self, problem: str) -> None:
+        (found,) = counts.problems(self.root)
+        self.assertIn(problem, found)
+
+    def test_each_thing_is_known_to_few_files(self) -> None:
+        examples = ["a->request->handler", "GOSSIP_CLASS_A = 3", "a.weekly_nusd", '"cerebras"', "= token_slot_read(a)"]
+        for spread, example in zip(counts.SPREADS, examples, strict=True):
+            files = [self.write(f"core/{number}.c", example) for number in range(spread.files_max)]
+            self.write("core/tests/a.c", example)
+            self.write("core/comment.c", f"/* {example} */")
+            self.assertEqual(list(counts.problems(self.root)), [])
+            files.append(self.write("core/more.c", example))
+            self.expect(spread.advice)
+            for file in files:
+                file.unlink()
+
+    def test_a_tag_has_one_meaning(self) -> None:
+        self.write("core/a.h", "struct same {\n};")
+        self.write("core/sim/a.h", "struct same {\n};")
+        self.write("store/a.h", "struct same;")
+        self.assertEqual(list(counts.problems(self.root)), [])
+        self.write("tls/a.h", "enum same {\n};")
+        self.expect("core/a.h and tls/a.h define the tag same")
+
+    def test_assertions_of_the_thread(self) -> None:
+        self.write("route/cluster/a.c", "assert_on_shard(a);\n" * (counts.THREAD_ASSERTIONS_MIN - 1))
+        self.expect("assertions of the running thread")
+
+    def test_assertions_keep_up_with_the_code_for_money(self) -> None:
+        lines = counts.THREAD_ASSERTIONS_MIN * 1000 // counts.ASSERTIONS_PER_1000_MIN - counts.THREAD_ASSERTIONS_MIN
+        self.write("route/metering/a.c", "\n" * lines)
+        self.assertEqual(list(counts.problems(self.root)), [])
+        self.write("store/vault/a.c", "\n")
+        self.expect("assertions in 1,000 lines")
+
+    def test_end_to_end_tests_share_their_helpers(self) -> None:
+        self.write("tools/tests/e2e/a.mjs", "const admin = () => 1;\n" * counts.HELPER_DEFINITIONS_MAX)
+        self.assertEqual(list(counts.problems(self.root)), [])
+        self.write("tools/tests/e2e/b.mjs", "async function until(a) {}")
+        self.expect("support/admin.mjs")
+
+    def test_the_page_on_testing_stays_short(self) -> None:
+        self.write(counts.TESTING_PAGE, "word " * (counts.TESTING_WORDS_MAX + 1))
+        self.expect("3001 words")
 
 
 class Generated(InTree):

@@ -1,0 +1,100 @@
+"""Counts over the whole tree that must not slip back. Each problem says how to mend it."""
+
+import re
+from collections import defaultdict
+from collections.abc import Iterator
+from pathlib import Path
+from typing import NamedTuple
+
+import tree
+from rules import COMMENT_OR_LITERAL
+
+
+class Spread(NamedTuple):
+    """A thing that only a few files of the product may know."""
+
+    pattern: str
+    files_max: int
+    advice: str
+
+
+SPREADS = [
+    Spread(r"request\)?->handler\b", 3, "use the typed functions of route/serve/request/request.h"),
+    Spread(r"\b\w*CLASS\w* = \d", 1, "gossip classes get their numbers in one enum"),
+    Spread(r"\bweekly_nusd\b", 3, "keep a budget's amounts in an array by window"),
+    Spread(r'"cerebras"', 3, "what differs between kinds of provider belongs to the kind's row"),
+    Spread(r"(?<!\*)\btoken_slot_read\(", 1, "ask route/serve/upstream for a credential's token"),
+]
+THREAD_ASSERTIONS_MIN = 60
+ASSERTIONS_PER_1000_MIN = 6
+MONEY_AND_CLUSTER = ("route/metering/", "route/cluster/", "route/control/tenancy/replication/", "proto/gossip/", "store/vault/")
+HELPER_DEFINITIONS_MAX = 8
+TESTING_PAGE = "docs/internals/testing.md"
+TESTING_WORDS_MAX = 3000
+UNLINTED = "tools/build/tidy/unlinted.txt"
+PRODUCT = re.compile(r"(?!.*/tests/)(core|proto|tls|route|store|tools/tollgate|tools/generate/reference)/.*\.(c|h|cc)$")
+# The simulation's twins repeat names on purpose.
+TWIN = re.compile(r"^core/sim/|_sim[._]|/sim_")
+
+Sources = dict[str, str]
+
+
+def without_comments(text: str) -> str:
+    return COMMENT_OR_LITERAL.sub(lambda match: "\n" * match[0].count("\n") if match[0][0] == "/" else match[0], text)
+
+
+def spreads(sources: Sources) -> Iterator[str]:
+    for pattern, files_max, advice in SPREADS:
+        names = [name for name, code in sources.items() if re.search(pattern, code)]
+        if len(names) > files_max:
+            yield f"{len(names)} files match {pattern}, and at most {files_max} may; {advice}: {' '.join(names)}"
+
+
+def tags(sources: Sources) -> Iterator[str]:
+    headers = defaultdict(list)
+    for name, code in sources.items():
+        if name.endswith(".h") and not TWIN.search(name):
+            for tag in set(re.findall(r"^(?:struct|union|enum) (\w+) \{", code, re.MULTILINE)):
+                headers[tag].append(name)
+    for tag, names in sorted(headers.items()):
+        if len(names) > 1:
+            yield f"{' and '.join(names)} define the tag {tag}; give one its module's prefix"
+
+
+def assertions(sources: Sources) -> Iterator[str]:
+    bodies = {name: code for name, code in sources.items() if not name.endswith(".h")}
+    if (count := sum(code.count("assert_on_") for code in bodies.values())) < THREAD_ASSERTIONS_MIN:
+        yield f"the product has {count} assertions of the running thread, and needs {THREAD_ASSERTIONS_MIN}"
+    code = "".join(code for name, code in bodies.items() if name.startswith(MONEY_AND_CLUSTER))
+    count, lines = len(re.findall(r"\b(?:static_)?assert(?:_on_\w+)?\(", code)), code.count("\n")
+    if count * 1000 < ASSERTIONS_PER_1000_MIN * lines:
+        yield (
+            f"{', '.join(MONEY_AND_CLUSTER)} have {count * 1000 / lines:.2f} assertions in 1,000 lines, and need"
+            f" {ASSERTIONS_PER_1000_MIN}; assert what the new code must keep true"
+        )
+
+
+def test_helpers(root: Path, names: list[str]) -> Iterator[str]:
+    unlinted = set((root / UNLINTED).read_text(encoding="utf-8").split())
+    definition = r"^(?:export )?(?:async function|function|const) (?:receiptOf|admin|until|metric)(?= = |\()"
+    found = [
+        name
+        for name in names
+        if name.startswith("tools/tests/e2e/") and name.endswith(".mjs") and name not in unlinted
+        for _ in re.finditer(definition, (root / name).read_text(encoding="utf-8"), re.MULTILINE)
+    ]
+    if len(found) > HELPER_DEFINITIONS_MAX:
+        yield (
+            f"receiptOf, admin, until and metric have {len(found)} definitions, and may have {HELPER_DEFINITIONS_MAX};"
+            f" use those of support/admin.mjs and support/harness.mjs: {' '.join(found)}"
+        )
+
+
+def problems(root: Path) -> Iterator[str]:
+    names = tree.files(root)
+    sources = {name: without_comments((root / name).read_text(encoding="utf-8")) for name in names if PRODUCT.match(name)}
+    for rule in (spreads, tags, assertions):
+        yield from rule(sources)
+    yield from test_helpers(root, names)
+    if (words := len((root / TESTING_PAGE).read_text(encoding="utf-8").split())) > TESTING_WORDS_MAX:
+        yield f"{TESTING_PAGE} has {words} words, and may have {TESTING_WORDS_MAX}; move a suite's rules to its folder"
