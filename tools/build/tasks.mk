@@ -3,6 +3,9 @@
 unit-tests: $(tests)
 	@echo '$(tests)' >$B/unit-tests
 
+list-unit-tests:
+	@echo '$(tests:$B/%=%)'
+
 unit: $(tests)
 	$(Q)tools/tests/unit $(tests)
 
@@ -47,28 +50,36 @@ setup-encoder:
 	+$(Q)$(encoder_is_off) || { $(fetch_encoder) && $(build_ggml); } || \
 		echo 'going on without the sentence encoder, so the semantic cache finds fewer rewordings; make setup tries again' >&2
 
-# Make expands this when a recipe begins, so `make test test-long` times each goal by itself.
-began_s = $(shell date +%s)
-tested := $(addprefix $B/,tollgate mockllm sim reference backfill pairs embedder.table)
+# What the tests of test-long need beside Debian's packages.
+setup-test-long: setup-python setup-promtool
+
+# One queue builds and runs the tests: tools/tests/suites/table.py has its jobs.
+suites = DEPS=$(DEPS) tools/tests/suites/main.py $B
+# A library that is fetched now is the newest.
+compare_libraries = [ ! -d $(wolfssl) ] || timeout 30 tools/build/setup/dependencies $(DEPS) compare
 
 test:
-	@echo 'make test takes about 13 minutes on two idle cores the first time, and then 6. make test-long has the longer suites.'
 	$(Q)tools/build/setup/packages install test
-	$(Q)$(remake) setup-libraries setup-node setup-encoder
-	$(Q)$(remake) $(tested) unit-tests plain-twins
-	-$(Q)timeout 30 tools/build/setup/dependencies $(DEPS) compare
-	$(Q)tools/tests/all $B short $(began_s)
+	-$(Q)$(compare_libraries)
+	$(Q)$(suites) --sets short
 
 test-long:
-	@echo 'make test-long takes up to an hour on two cores, after make test.'
 	$(Q)tools/build/setup/packages install test-long
-	$(Q)$(remake) setup-libraries setup-node setup-encoder
-	$(Q)$(remake) setup-python setup-promtool $B/embedder.table all $B/instructions minimal
-	+$(Q)$(call fuzz_build,$B/fuzz-gcc,$(fuzz_gcc) unit-tests $B/fuzz-gcc/sim)
-	$(Q)ln -sf ../embedder.table ../encoder.model $B/fuzz-gcc
-	$(Q)$(MAKE) fuzz-builds
-	-$(Q)$(remake) -k plants
-	$(Q)tools/tests/all $B long $(began_s)
+	$(Q)$(suites) --sets long
+
+test-all:
+	$(Q)tools/build/setup/packages install test-long
+	$(Q)tools/build/setup/packages install lint
+	-$(Q)$(compare_libraries)
+	$(Q)$(suites) --sets short long lint
+
+test-failed:
+	$(Q)$(suites) --failed
+
+# NAME: of a unit program, an end-to-end file or another job. TEST: part of the names of the tests to run in it.
+check:
+	$(Q)tools/build/setup/packages install test
+	$(Q)$(suites) --name '$(NAME)' --test '$(TEST)'
 
 # Every end-to-end test, on a host that denies io_uring.
 test-epoll:
@@ -99,7 +110,7 @@ test-arm64: arm64
 	$(Q)tools/tests/arm64 $B/arm64
 
 # Other processors have only the plain twins of core/simd.h. This finds their warnings without a cross-build.
-plain-twins: $(library)
+plain-twins: | $(auto_conf) $(fetched)
 	$(Q)for file in $$(grep -rl SIMD_OR --include='*.c' core proto tls route store); do \
 		$(CC) $(c_flags) -DSIMD_OFF -fno-lto -S "$$file" -o /dev/null || exit 1; done
 
@@ -107,6 +118,13 @@ plain-twins: $(library)
 minimal: $(libraries)
 	$(Q)$(MAKE) B=$B/minimal minimal_defconfig
 	$(Q)$(MAKE) B=$B/minimal DEPS=$(DEPS) CFLAGS='$(unoptimised)' CXXFLAGS=-O1 $B/minimal/tollgate
+
+# The program under TSan, unoptimised for the same reason. No unity file is used here, so that one build of the tests shows
+# that each source compiles by itself.
+threads:
+	$(Q)$(MAKE) B=$B/threads threads_defconfig
+	$(Q)ln -sf ../embedder.table ../encoder.model $B/threads
+	$(Q)$(MAKE) B=$B/threads DEPS=$(DEPS) UNITY=n CFLAGS='$(unoptimised)' $B/threads/tollgate $B/threads/mockllm
 
 # All faults, at full scale; `make test-long` runs only the quick ones. PART: of a case's name.
 faults:
@@ -166,10 +184,7 @@ sim-compilers:
 	$(Q)$B/clang/cluster-sim --seeds 1-50 | diff -s $B/clang/histories -
 
 sim-check:
-	$(Q)$(remake) all
-	-$(Q)$(remake) -k plants
-	$(Q)fuzz/sim/check $B
-	$(Q)fuzz/cluster/check $B
+	$(Q)$(suites) --sets sim
 
 # The fetches of the embedder and of the dashboard's tools hold a job while they wait. The encoder would delay the first
 # start, so it is set up while the demo serves, and the next make links it. When the demo ends, setpriv signals timeout,
@@ -179,8 +194,7 @@ setup_encoder_later = MAKEFLAGS= setpriv --pdeathsig TERM timeout 1h nice $(MAKE
 run: jobs = $$(($(shell nproc) + 1))
 run:
 	$(Q)tools/build/setup/packages install run
-	$(Q)tools/build/setup/dependencies $(DEPS)
-	$(Q)$(remake) setup-embedder $B/tollgate $B/mockllm
+	$(Q)$(remake) PROGRESS=y setup-embedder $B/tollgate $B/mockllm
 	$(Q)if $(lacks_encoder); then export ENCODER_LOG=$B/encoder.log; $(setup_encoder_later) >$$ENCODER_LOG 2>&1 & fi; \
 		exec tools/dist/demo/run $B
 
@@ -242,16 +256,19 @@ bench-keep bench-compare: bench-%:
 
 fuzz-programs: $(fuzz_programs)
 
-# Builds of their own, with sanitizers: for the corpora with gcc, for libFuzzer with clang where there is one. test-long also
-# makes the unit tests and the simulation in the first.
-fuzz_build = { [ -f $1/.config ] || $(MAKE) B=$1 debug_defconfig; } && $(MAKE) B=$1 DEPS=$(DEPS) $2 \
-	$(if $(filter -j% --jobserver%,$(MAKEFLAGS)),,-j$(shell nproc)) fuzz-programs
+# Builds of their own, with ASan and UBSan: for the corpora with gcc, for libFuzzer with clang where there is one. test-long
+# also makes the unit tests and the simulation in the first, as the GOALS of `sanitized`.
+sanitized_build = { [ -f $1/.config ] || $(MAKE) B=$1 debug_defconfig; } && ln -sf ../embedder.table ../encoder.model $1 && \
+	$(MAKE) B=$1 DEPS=$(DEPS) $2 $(if $(filter -j% --jobserver%,$(MAKEFLAGS)),,-j$(shell nproc))
 fuzz_gcc := CC=gcc CXX=g++
-fuzz_clang := CC=clang CXX=clang++ FUZZER=y
+fuzz_clang := CC=clang CXX=clang++ FUZZER=y fuzz-programs
+
+sanitized:
+	+$(Q)$(call sanitized_build,$B/fuzz-gcc,$(fuzz_gcc) $(GOALS))
 
 fuzz-builds:
-	+$(Q)$(call fuzz_build,$B/fuzz-gcc,$(fuzz_gcc))
-	+$(Q)! tools/build/setup/packages check fuzz >/dev/null 2>&1 || { $(call fuzz_build,$B/fuzz-clang,$(fuzz_clang)); }
+	+$(Q)$(call sanitized_build,$B/fuzz-gcc,$(fuzz_gcc) fuzz-programs)
+	+$(Q)! tools/build/setup/packages check fuzz >/dev/null 2>&1 || { $(call sanitized_build,$B/fuzz-clang,$(fuzz_clang)); }
 
 fuzz-smoke: fuzz-builds
 	$(Q)fuzz/smoke $B
@@ -259,7 +276,7 @@ fuzz-smoke: fuzz-builds
 fuzz:
 	$(Q)tools/build/setup/packages install fuzz
 	$(Q)tools/build/setup/dependencies $(DEPS)
-	+$(Q)$(call fuzz_build,$B/fuzz-clang,$(fuzz_clang))
+	+$(Q)$(call sanitized_build,$B/fuzz-clang,$(fuzz_clang))
 	$(Q)JOBS=$(JOBS) fuzz/run $B '$(TARGET)' '$(SECONDS)'
 
 strace-check:
@@ -307,6 +324,7 @@ lint:
 		$(linters)/bin/pip install -q --no-compile ruff==$(RUFF_VERSION) mypy==$(MYPY_VERSION); }
 	$(Q)PATH="$(abspath $(linters))/bin:$$PATH" MYPY_CACHE_DIR=$(linters)/cache tools/build/tidy/lint.py
 
-.PHONY: setup setup-libraries setup-node setup-python setup-promtool setup-embedder setup-encoder unit unit-tests test test-long minimal plain-twins faults soak sim sim-check sim-compilers \
+.PHONY: setup setup-libraries setup-node setup-python setup-promtool setup-embedder setup-encoder setup-test-long \
+	unit unit-tests list-unit-tests test test-long test-all test-failed check minimal threads sanitized plain-twins faults soak sim sim-check sim-compilers \
 	run bench bench-quick bench-lookup bench-micro bench-instructions bench-profile bench-keep bench-compare train fuzz fuzz-builds \
 	fuzz-programs fuzz-smoke strace-check arm64 test-arm64 test-balancer test-chart manifests test-engines test-epoll test-real test-sanitizers valgrind tidy docs screenshots lint

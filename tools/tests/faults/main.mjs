@@ -108,5 +108,5 @@ await parallel(chosen.map((one) => async () => {
   console.log(`  ${word.padEnd(8)}${one.name} (${((Date.now() - began) / 1000).toFixed(1)} s)${skipped ? `: ${skipped}` : ""}`);
   for (const problem of problems) console.log(String(problem).replace(/^/gm, "          "));
 }), WIDTH);
-console.log(`${counts.PASS} passed, ${counts.FAIL} failed`);
+console.log(`${counts.PASS} passed, ${counts.FAIL} failed, ${counts.SKIP} skipped`);
 process.exit(counts.FAIL ? 1 : 0);

@@ -1,0 +1,61 @@
+"""Chooses the jobs of a run and their order, and remembers each run's times and failures for the next."""
+
+from dataclasses import replace
+from pathlib import Path, PurePath
+
+from job import Job
+from runner import Results
+
+# The slow jobs' seconds in one run of make test-all, for a build that has measured none. `--keep-times` writes it.
+KEPT_TIMES = Path(__file__).with_name("times.txt")
+KEPT_FROM_S = 10
+
+
+def named(tests: list[Job], name: str) -> list[Job]:
+    """Takes a job's whole name, else its last part, else any part. A test's path stands for its name."""
+    name = name.removeprefix("tools/tests/e2e/").removesuffix(".test.mjs").removesuffix(".c")
+    return (
+        [job for job in tests if job.name == name]
+        or [job for job in tests if PurePath(job.name).name in (name, f"{name}_test")]
+        or [job for job in tests if name in job.name]
+    )
+
+
+def with_builds(tests: list[Job], builds: list[Job]) -> list[Job]:
+    """Puts the builds that the tests need before them, each with its goals. A build needs only those before it."""
+    jobs = list(tests)
+    for build in reversed(builds):
+        if wanted := [job.needs[build.name] for job in jobs if build.name in job.needs]:
+            goals = dict.fromkeys(goal for each in wanted for goal in each)
+            jobs.insert(0, replace(build, command=[*build.command, *goals]))
+    return jobs
+
+
+def read_times(path: Path) -> dict[str, float]:
+    lines = path.read_text(encoding="utf-8").splitlines() if path.exists() else []
+    return {name: float(seconds) for seconds, name in (line.split(" ", 1) for line in lines)}
+
+
+def write_times(path: Path, times: dict[str, float]) -> None:
+    path.write_text("".join(f"{seconds:.0f} {name}\n" for name, seconds in sorted(times.items())), encoding="utf-8")
+
+
+class History:
+    def __init__(self, build: Path) -> None:
+        self.times_file, self.failed_file = build / "test-times", build / "test-failures"
+        self.times = read_times(KEPT_TIMES) | read_times(self.times_file)
+        self.failed = set(self.failed_file.read_text(encoding="utf-8").splitlines() if self.failed_file.exists() else [])
+
+    def ordered(self, tests: list[Job]) -> list[Job]:
+        """Cheap checks come first. Then come the longest jobs, so that all lanes end together."""
+        return sorted(tests, key=lambda job: (not job.is_cheap, -self.times.get(job.name, 0)))
+
+    def record(self, tests: list[Job], results: Results) -> None:
+        names = {job.name for job in tests}
+        self.times |= {name: seconds for name, seconds in results.seconds.items() if name in names}
+        self.failed = (self.failed - names) | (names & results.failures.keys())
+        write_times(self.times_file, self.times)
+        self.failed_file.write_text("".join(f"{name}\n" for name in sorted(self.failed)), encoding="utf-8")
+
+    def keep_times(self, tests: list[Job]) -> None:
+        write_times(KEPT_TIMES, {job.name: self.times[job.name] for job in tests if self.times.get(job.name, 0) >= KEPT_FROM_S})
