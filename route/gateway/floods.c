@@ -17,20 +17,19 @@ enum {
 	RELEASED_BYTES_A_TICK = 512 * 1024, /* the shard's delay shows their work only afterwards */
 };
 
-static bool awaits_body(const struct request *request)
+static bool awaits_body(const struct call *call)
 {
-	const struct call *call = request->handler;
-
-	return !request->gone && call->step == CALL_RECEIVE;
+	return !call->request->gone && call->step == CALL_RECEIVE;
 }
 
 /* False: it has to wait longer. */
-static bool release(struct request *request, uint64_t *released_bytes)
+static bool release(struct call *call, uint64_t *released_bytes)
 {
+	const struct request *request = call->request;
 	struct http_request *http = request->http;
 	struct http_sender *sender = http_sender_of(http);
 
-	http->dropping = !call_finds_capacity(request->handler);
+	http->dropping = !call_finds_capacity(call);
 	if (http->dropping && request_now_ns(request) < request->received_ns + HOLD_MAX_NS)
 		return false;
 	if (sender)
@@ -47,10 +46,10 @@ static void release_oldest(struct timer *timer)
 	uint64_t released_bytes = 0;
 
 	for (; floods->held_count; floods->held_count--) {
-		struct request *request = container_of(floods->held.next, struct call, body.hold_link)->request;
+		struct call *call = container_of(floods->held.next, struct call, body.hold_link);
+		struct request *request = call->request;
 
-		if (released_bytes >= RELEASED_BYTES_A_TICK ||
-			(awaits_body(request) && !release(request, &released_bytes))) {
+		if (released_bytes >= RELEASED_BYTES_A_TICK || (awaits_body(call) && !release(call, &released_bytes))) {
 			/* The overload is not over, however few of the new calls are refused. */
 			call_shard_of(request->worker)->overload.contrary_periods = 0;
 			timer_arm(request_timers(request), timer, request_now_ns(request) + 1);
@@ -85,7 +84,7 @@ static bool can_be_held(const struct request *request)
 	const struct http_request *http = request->http;
 
 	return http->head.has_length && http->head.content_length > BODY_UNCOUNTED_BYTES && !http->watched &&
-	       !http->proxied && awaits_body(request);
+	       !http->proxied && awaits_body(request_handler(request, HANDLER_CALL));
 }
 
 void floods_watch(struct floods *floods, struct request *request)
@@ -104,7 +103,7 @@ void floods_watch(struct floods *floods, struct request *request)
 	if (is_early || request->http->dropping)
 		sender->wary_until_ns = request_now_ns(request) + RETRY_AFTER_NS;
 	if (is_early && request->http->dropping && has_room(floods, request))
-		hold(floods, request->handler);
+		hold(floods, request_handler(request, HANDLER_CALL));
 }
 
 void floods_init(struct floods *floods)

@@ -70,7 +70,7 @@ static void on_piece(struct tenancy_ask *ask)
 
 static void on_drained(struct request *request)
 {
-	struct reading *reading = request->handler;
+	struct reading *reading = request_handler(request, HANDLER_AUDIT_READING);
 
 	if (reading->waits_for_client)
 		ask_piece(reading);
@@ -91,7 +91,7 @@ void admin_audit(struct request *request)
 		.shard = request->worker->shard, .done = on_piece, .verb = TENANCY_AUDIT, .query = query};
 	request_actor(request, &reading->ask.actor);
 	reading->request = request;
-	request->handler = reading;
+	request_set_handler(request, HANDLER_AUDIT_READING, reading);
 	request->events = &events;
 	ask_piece(reading);
 }

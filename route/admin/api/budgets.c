@@ -194,7 +194,9 @@ enum { PARTS = sizeof(parts) / sizeof(parts[0]) };
 
 static void print_page(const struct request *request, struct text *json)
 {
-	struct page page = {.request = request, .json = json, .cursor = *(const struct cursor *)request->handler};
+	struct page page = {.request = request,
+		.json = json,
+		.cursor = *(const struct cursor *)request_handler(request, HANDLER_BUDGETS_CURSOR)};
 
 	text_literal(json, "{\"data\":[");
 	while (page.cursor.part < PARTS && !is_full(&page))
@@ -219,12 +221,13 @@ static bool read_cursor(struct slice value, struct cursor *cursor)
 static void admin_budgets(struct request *request)
 {
 	struct slice rest = request->http->head.query, name, value;
-	struct cursor *cursor = request->handler = arena_zalloc(&request->arena, sizeof(*cursor));
+	struct cursor *cursor = arena_zalloc(&request->arena, sizeof(*cursor));
 
 	if (!cursor) {
 		request_refuse_memory(request);
 		return;
 	}
+	request_set_handler(request, HANDLER_BUDGETS_CURSOR, cursor);
 	while (request_next_parameter(request, &rest, &name, &value)) {
 		if (slice_equal(name, SLICE("cursor")) && (!value.size || read_cursor(value, cursor)))
 			continue;

@@ -52,7 +52,7 @@ static void print_cache(const struct request *request, struct text *json)
 		text_literal(json, "}\n");
 		return;
 	}
-	print_size(request->handler, json);
+	print_size(request_handler(request, HANDLER_CACHE_COUNT), json);
 	for (unsigned status = 0; status < CACHE_STATUSES; status++) {
 		text_string(json, members[status]);
 		text_u64(json, metrics_sum(shards, offsetof(struct cache_shard, calls) + status * sizeof(metric)));
@@ -94,7 +94,7 @@ static void admin_cache(struct request *request)
 			.shard = request->worker->shard,
 			.work = read_usage,
 			.done = on_counted}};
-	request->handler = count;
+	request_set_handler(request, HANDLER_CACHE_COUNT, count);
 	request_hold(request);
 	store_sealed_start(request->worker->services->store, &count->sealed);
 }

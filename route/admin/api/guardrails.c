@@ -52,7 +52,7 @@ static struct slice check(struct guard *guard, struct json_parser *json, struct 
 
 static void print_outcome(const struct request *request, struct text *json)
 {
-	const struct outcome *outcome = request->handler;
+	const struct outcome *outcome = request_handler(request, HANDLER_GUARDRAILS_OUTCOME);
 	const struct guard *guard = &outcome->guard;
 
 	text_char(json, '{');
@@ -86,12 +86,12 @@ static void answer(struct request *request, const struct key_settings *key, stru
 	open_guard(request, key, &outcome.guard);
 	outcome.sent = check(&outcome.guard, request->worker->json, text);
 	guard_tools_close(outcome.guard.tools);
-	request->handler = &outcome;
+	request_set_handler(request, HANDLER_GUARDRAILS_OUTCOME, &outcome);
 	if (guard_refuses(&outcome.guard) && outcome.guard.refusal.status != 422)
 		request_refuse(request, &outcome.guard.refusal);
 	else
 		request_answer_printed(request, MEDIA_JSON, print_outcome);
-	request->handler = NULL;
+	request_set_handler(request, HANDLER_NONE, NULL);
 }
 
 static void admin_guardrails_test(struct request *request)

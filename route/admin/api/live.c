@@ -51,7 +51,7 @@ static void on_timer(struct timer *timer)
 
 static void on_drained(struct request *request)
 {
-	struct watcher *watcher = request->handler;
+	struct watcher *watcher = request_handler(request, HANDLER_LIVE_WATCHER);
 
 	watcher->waits_for_client = false;
 	if (timer_armed(&watcher->timer))
@@ -60,7 +60,7 @@ static void on_drained(struct request *request)
 
 static void on_freed(struct request *request)
 {
-	struct watcher *watcher = request->handler;
+	struct watcher *watcher = request_handler(request, HANDLER_LIVE_WATCHER);
 
 	timer_disarm(request_timers(request), &watcher->timer);
 	atomic_fetch_sub(&watcher->feed->watchers, 1);
@@ -91,7 +91,7 @@ static void admin_live(struct request *request)
 	parameter_u64(last_id_of(request), &watcher->last_id); /* invalid ids are ignored */
 	atomic_fetch_add(&watcher->feed->watchers, 1);
 	timer_init(&watcher->timer, on_timer);
-	request->handler = watcher;
+	request_set_handler(request, HANDLER_LIVE_WATCHER, watcher);
 	request->events = &events;
 	on_timer(&watcher->timer);
 }

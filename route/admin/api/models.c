@@ -90,7 +90,7 @@ static void print_model(const struct model_settings *model, uint64_t wall_ns, st
 
 static void print_models(const struct request *request, struct text *json)
 {
-	const struct question *question = request->handler;
+	const struct question *question = request_handler(request, HANDLER_MODELS_QUESTION);
 
 	text_literal(json, "{\"data\":[");
 	for (unsigned i = 0; i < request->settings->model_count; i++) {
@@ -106,9 +106,9 @@ static void print_models(const struct request *request, struct text *json)
 
 static void answer(struct request *request, struct question question, request_printer *print)
 {
-	request->handler = &question;
+	request_set_handler(request, HANDLER_MODELS_QUESTION, &question);
 	request_answer_printed(request, MEDIA_JSON, print);
-	request->handler = NULL;
+	request_set_handler(request, HANDLER_NONE, NULL);
 }
 
 static void admin_models(struct request *request)
@@ -145,7 +145,7 @@ static bool may_use(const struct request *request, const struct key_settings *ke
 
 static void print_keys(const struct request *request, struct text *json)
 {
-	const struct question *question = request->handler;
+	const struct question *question = request_handler(request, HANDLER_MODELS_QUESTION);
 	struct tenant_walk walk = {.index = request->snapshot->keys, .kind = TENANT_KEY, .after = question->cursor};
 	const struct key_settings *key = NULL;
 

@@ -15,7 +15,7 @@ static bool is_within_bounds(const struct request *request, struct slice id)
 
 static void print_names(const struct request *request, struct text *json)
 {
-	struct slice ids = *(const struct slice *)request->handler;
+	struct slice ids = *(const struct slice *)request_handler(request, HANDLER_NAMES_IDS);
 	bool sees_tokens = role_may(request_role(request), ACTION_VIEW_TOKENS);
 
 	text_literal(json, "{\"data\":[");
@@ -43,12 +43,13 @@ static bool are_few(struct slice ids)
 static void admin_names(struct request *request)
 {
 	struct slice rest = request->http->head.query, name, value;
-	struct slice *ids = request->handler = arena_zalloc(&request->arena, sizeof(*ids));
+	struct slice *ids = arena_zalloc(&request->arena, sizeof(*ids));
 
 	if (!ids) {
 		request_refuse_memory(request);
 		return;
 	}
+	request_set_handler(request, HANDLER_NAMES_IDS, ids);
 	while (request_next_parameter(request, &rest, &name, &value)) {
 		*ids = value;
 		if (slice_equal(name, SLICE("ids")) && are_few(*ids))

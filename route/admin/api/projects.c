@@ -70,7 +70,7 @@ static void on_lists(struct mcp_lists_wait *wait)
 {
 	struct request *request = wait->request;
 
-	request->handler = NULL;
+	request_set_handler(request, HANDLER_MCP_LISTS_WAIT, NULL);
 	if (!request->gone)
 		answer_servers(request, wait->project);
 	request_release(request);
@@ -78,12 +78,12 @@ static void on_lists(struct mcp_lists_wait *wait)
 
 static void stop_waiting(struct request *request, unsigned status)
 {
-	struct mcp_lists_wait *wait = request->handler;
+	struct mcp_lists_wait *wait = request_handler(request, HANDLER_MCP_LISTS_WAIT);
 
 	page_broken(request, status);
 	if (!wait)
 		return;
-	request->handler = NULL;
+	request_set_handler(request, HANDLER_MCP_LISTS_WAIT, NULL);
 	mcp_lists_cancel(wait);
 	request_release(request);
 }
@@ -99,7 +99,7 @@ static void test_servers(struct request *request, const struct project_settings 
 		return;
 	}
 	*wait = (struct mcp_lists_wait){.ready = on_lists, .request = request, .project = project};
-	request->handler = wait;
+	request_set_handler(request, HANDLER_MCP_LISTS_WAIT, wait);
 	request->events = &events;
 	request_hold(request);
 	if (mcp_lists_renew(wait, request, project))
@@ -211,7 +211,7 @@ static void send_probe(struct route_test *test, struct probe *probe, const struc
 /* Nobody would read the result, and a drain would wait for it. */
 static void stop_probes(struct request *request, unsigned status)
 {
-	struct route_test *test = request->handler;
+	struct route_test *test = request_handler(request, HANDLER_ROUTE_TEST);
 
 	page_broken(request, status);
 	for (struct probe *probe = test->probes; probe < test->probes + test->count; probe++) {
@@ -230,7 +230,7 @@ static void start_probes(struct route_test *test)
 	const struct backend_group *group =
 		&backend_groups(request->snapshot->backends, test->project)[test->route - test->project->routes];
 
-	request->handler = test;
+	request_set_handler(request, HANDLER_ROUTE_TEST, test);
 	request->events = &events;
 	request_hold(request);
 	test->started_ns = request_now_ns(request);

@@ -380,7 +380,7 @@ static void decide(struct report *report)
 
 static void end_turn(struct request *request)
 {
-	const struct decision *decision = request->handler;
+	const struct decision *decision = request_handler(request, HANDLER_RECOMMENDATION_DECISION);
 
 	if (request->status == 200 && decision->verb != VERB_CHECK)
 		weekly_count_decision(request->worker->services->weekly,
@@ -401,7 +401,7 @@ static void take_turn(struct timer *retry)
 		timer_arm(request_timers(request), retry, request_now_ns(request) + RETRY_NS);
 	} else {
 		request->events = &events;
-		request->handler = decision;
+		request_set_handler(request, HANDLER_RECOMMENDATION_DECISION, decision);
 		report_start(&decision->report);
 		request_release(request);
 	}

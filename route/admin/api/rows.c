@@ -173,7 +173,7 @@ static void on_piece(struct store_query *query)
 
 static void on_drained(struct request *request)
 {
-	struct sending *sending = request->handler;
+	struct sending *sending = request_handler(request, HANDLER_ROWS_SENDING);
 
 	if (sending->waits_for_client)
 		ask_piece(sending);
@@ -181,7 +181,7 @@ static void on_drained(struct request *request)
 
 static void on_freed(struct request *request)
 {
-	struct sending *sending = request->handler;
+	struct sending *sending = request_handler(request, HANDLER_ROWS_SENDING);
 
 	timer_disarm(request_timers(request), &sending->timer);
 	if (sending->query.spend_export)
@@ -204,7 +204,7 @@ void admin_send_rows(struct request *request, const struct store_query *query, u
 	sending->query.filter.bounds = request->admin.bounds;
 	sending->query.namer = page_namer(request);
 	timer_init(&sending->timer, on_timer);
-	request->handler = sending;
+	request_set_handler(request, HANDLER_ROWS_SENDING, sending);
 	request->events = &events;
 	ask_piece(sending);
 }

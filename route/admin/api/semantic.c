@@ -55,7 +55,7 @@ static void print_match(const struct semantic_match *match, const struct cache_e
 
 static void print_matches(const struct request *request, struct text *json)
 {
-	const struct preview *preview = request->handler;
+	const struct preview *preview = request_handler(request, HANDLER_SEMANTIC_PREVIEW);
 	struct cache_entry entry;
 
 	text_literal(json, "{\"object\":\"list\",\"data\":[");
@@ -90,7 +90,7 @@ static void answer_matches(struct request *request)
 static void on_read(void *user)
 {
 	struct request *request = user;
-	struct preview *preview = request->handler;
+	struct preview *preview = request_handler(request, HANDLER_SEMANTIC_PREVIEW);
 
 	cache_read_take(&preview->read);
 	cache_read_end(&preview->read);
@@ -122,7 +122,7 @@ static void on_searched(struct offload_job *job)
 
 static void search(struct request *request)
 {
-	struct preview *preview = request->handler;
+	struct preview *preview = request_handler(request, HANDLER_SEMANTIC_PREVIEW);
 	struct semantic_job *job = &preview->job;
 
 	if (request->gone)
@@ -197,7 +197,7 @@ static void admin_matches(struct request *request)
 		return;
 	}
 	preview->request = request;
-	request->handler = preview;
+	request_set_handler(request, HANDLER_SEMANTIC_PREVIEW, preview);
 	semantic_restore_once(request);
 	if (!embedding_start(request, &preview->policy.settings, &preview->job.question, search))
 		search(request);

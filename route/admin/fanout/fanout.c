@@ -387,7 +387,7 @@ static void on_timer(struct timer *timer)
 
 static void on_drained(struct request *request)
 {
-	struct fanout *fanout = request->handler;
+	struct fanout *fanout = request_handler(request, HANDLER_FANOUT);
 
 	fanout->waits_for_client = false;
 	fanout_advance(fanout);
@@ -396,12 +396,12 @@ static void on_drained(struct request *request)
 static void on_done(struct request *request)
 {
 	page_done(request);
-	fanout_advance(request->handler); /* closes the sources */
+	fanout_advance(request_handler(request, HANDLER_FANOUT)); /* closes the sources */
 }
 
 static void on_freed(struct request *request)
 {
-	struct fanout *fanout = request->handler;
+	struct fanout *fanout = request_handler(request, HANDLER_FANOUT);
 
 	for (unsigned i = 0; i < fanout->count; i++)
 		free(fanout->sources[i].queue.memory);
@@ -419,7 +419,7 @@ void fanout_start(struct fanout *fanout)
 		request_refuse_memory(request);
 		return;
 	}
-	request->handler = fanout;
+	request_set_handler(request, HANDLER_FANOUT, fanout);
 	request->events = &events;
 	if (fanout->live)
 		atomic_fetch_add(&fanout->live->watchers, 1);

@@ -97,8 +97,8 @@ static bool send_head(struct client *c, const struct key_settings *key, uint64_t
 		.http = &c->http,
 		.settings = &w.settings,
 		.key = key,
-		.handler = &c->call,
 		.received_ns = w.shard.now_ns};
+	request_set_handler(&c->request, HANDLER_CALL, &c->call);
 	c->http.dropping = !call_finds_capacity(&c->call);
 	floods_watch(&w.floods, &c->request);
 	assert_int_equal(c->http.on_hold, c->held);

@@ -327,7 +327,7 @@ static struct poll *make_poll(struct job *job)
 		return NULL;
 	}
 	request_set_key(request, key);
-	call_init(&poll->call, &kind, request);
+	call_init(&poll->call, HANDLER_CALL, &kind, request);
 	poll->call.tags_header = tags;
 	poll->job = job;
 	poll->transfer.request = request;

@@ -188,7 +188,7 @@ static void fill_receipt(struct call *base)
 
 static void on_body_piece(struct request *request, struct slice piece)
 {
-	struct object_call *call = request->handler;
+	struct object_call *call = request_handler(request, HANDLER_OBJECT_CALL);
 
 	if (!call->intake || !call_is_open(&call->base))
 		return;
@@ -200,7 +200,7 @@ static void on_body_piece(struct request *request, struct slice piece)
 
 static void on_body_end(struct request *request)
 {
-	struct object_call *call = request->handler;
+	struct object_call *call = request_handler(request, HANDLER_OBJECT_CALL);
 
 	if (!call->intake)
 		call_wake(&call->base, CALL_RECEIVE);
@@ -210,7 +210,7 @@ static void on_body_end(struct request *request)
 
 static void on_freed(struct request *request)
 {
-	struct object_call *call = request->handler;
+	struct object_call *call = request_handler(request, HANDLER_OBJECT_CALL);
 
 	assert(!call->pending && !call->transfer.running);
 	if (call->intake)
@@ -250,7 +250,7 @@ static void on_head(struct request *request)
 		request_refuse_memory(request);
 		return;
 	}
-	call_init(&call->base, &kind, request);
+	call_init(&call->base, HANDLER_OBJECT_CALL, &kind, request);
 	call->kind = kind_of(request);
 	call->transfer.request = request;
 	request->events = &events;

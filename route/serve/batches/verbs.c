@@ -222,7 +222,7 @@ static void on_content(struct transfer *transfer, struct slice piece)
 
 void download_drained(struct request *request)
 {
-	struct object_call *call = request->handler;
+	struct object_call *call = request_handler(request, HANDLER_OBJECT_CALL);
 
 	upstream_pause(&call->transfer.upstream, false);
 }

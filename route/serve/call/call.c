@@ -56,7 +56,7 @@ bool call_wake(struct call *call, enum call_step step)
 
 static void on_stored(struct stored_content *stored)
 {
-	struct call *call = ((struct request *)stored->scope.user)->handler;
+	struct call *call = request_handler(stored->scope.user, HANDLER_CALL);
 
 	call_wake(call, call->stored_step);
 }
@@ -82,7 +82,7 @@ void call_interrupt(struct call *call, enum call_step way_out)
 
 void call_client_left(struct request *request, unsigned status)
 {
-	struct call *call = request->handler;
+	struct call *call = request_handler(request, HANDLER_CALL);
 
 	if (call->step <= CALL_SETTLE)
 		request->status = status;
@@ -113,8 +113,9 @@ enum call_step step_go_on(struct call *call)
 	return CALL_NEXT;
 }
 
-void call_init(struct call *call, const struct call_kind *kind, struct request *request)
+void call_init(struct call *call, enum handler_type type, const struct call_kind *kind, struct request *request)
 {
+	assert(type >= HANDLER_CALL);
 	memset(call, 0, offsetof(struct call, receipt.candidates));
 	memset(&call->limits, 0, offsetof(struct call_limits, key));
 	limit_request_clear(&call->limits.key);
@@ -122,7 +123,7 @@ void call_init(struct call *call, const struct call_kind *kind, struct request *
 	call->kind = kind;
 	call->request = request;
 	call->shard = call_shard_of(request->worker);
-	request->handler = call;
+	request_set_handler(request, type, call);
 }
 
 void call_fini(struct call *call)
@@ -132,7 +133,7 @@ void call_fini(struct call *call)
 	body_uncount(call);
 	if (call->counts_as_socket)
 		call_uncount_socket(call);
-	call->request->handler = NULL;
+	request_set_handler(call->request, HANDLER_NONE, NULL);
 }
 
 void call_shard_init(struct call_shard *shard)

@@ -144,8 +144,8 @@ struct call {
 
 /* ---- the driver: call.c ---- */
 
-/* The kind owns the memory. The call becomes request->handler. */
-void call_init(struct call *call, const struct call_kind *kind, struct request *request);
+/* The kind owns the memory. The call becomes the request's handler, and `type` names the struct around it. */
+void call_init(struct call *call, enum handler_type type, const struct call_kind *kind, struct request *request);
 void call_fini(struct call *call);
 
 void call_start(struct call *call, enum call_step first);

@@ -136,5 +136,5 @@ void call_request_done(struct request *request)
 {
 	struct log_field fields[REQUEST_LOG_FIELDS_MAX];
 
-	call_done(request->handler, fields, 0);
+	call_done(request_handler(request, HANDLER_CALL), fields, 0);
 }

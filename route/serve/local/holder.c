@@ -177,7 +177,7 @@ static void print_budgets(const struct request *request, const struct limit_subj
 
 static void print_me(const struct request *request, struct text *json)
 {
-	const struct binding *binding = request->handler;
+	const struct binding *binding = request_handler(request, HANDLER_HOLDER_BINDING);
 	const struct key_settings *key = request->key;
 	const struct person *person = request->person;
 	struct limit_subject subject = *request->subject;
@@ -238,12 +238,13 @@ static void bind_user(struct letter *message)
 
 static void page_me(struct request *request)
 {
-	struct binding *binding = request->handler = arena_alloc(&request->arena, sizeof(*binding));
+	struct binding *binding = arena_alloc(&request->arena, sizeof(*binding));
 
 	if (!binding) {
 		request_refuse_memory(request);
 		return;
 	}
+	request_set_handler(request, HANDLER_HOLDER_BINDING, binding);
 	*binding = (struct binding){.message.open = bind_user, .request = request};
 	if (!holder_admit(request))
 		return;

@@ -249,7 +249,7 @@ static enum call_step refuse_untaken(struct mcp_call *call)
 
 static void on_response_sent(struct request *request, bool is_taken)
 {
-	struct mcp_call *call = request->handler;
+	struct mcp_call *call = request_handler(request, HANDLER_MCP_CALL);
 
 	call->resume = is_taken ? mcp_accept : refuse_untaken;
 	call_wake(&call->base, CALL_PLAN);

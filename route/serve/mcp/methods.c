@@ -23,7 +23,7 @@ enum call_step mcp_await_lists(struct mcp_call *call, enum mcp_list_kind kind, s
 
 static void on_posted(struct request *request, int result, struct slice reply)
 {
-	struct mcp_call *call = request->handler;
+	struct mcp_call *call = request_handler(request, HANDLER_MCP_CALL);
 
 	if (call->base.step != CALL_PLAN)
 		return;

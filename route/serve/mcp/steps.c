@@ -132,18 +132,20 @@ static const struct call_kind kind = {.steps = steps,
 static void on_body_piece(struct request *request, struct slice piece)
 {
 	(void)piece;
-	if (call_is_open(request->handler))
-		body_count(request->handler, request->http->body.size);
+	struct call *call = request_handler(request, HANDLER_CALL);
+
+	if (call_is_open(call))
+		body_count(call, request->http->body.size);
 }
 
 static void on_body_end(struct request *request)
 {
-	call_wake(request->handler, CALL_RECEIVE);
+	call_wake(request_handler(request, HANDLER_CALL), CALL_RECEIVE);
 }
 
 static void on_drained(struct request *request)
 {
-	struct mcp_call *call = request->handler;
+	struct mcp_call *call = request_handler(request, HANDLER_MCP_CALL);
 
 	if (call->upstream.is_running)
 		mcp_exchange_pause(call->upstream.exchange, false);
@@ -172,7 +174,7 @@ static unsigned list_log_fields(struct mcp_call *call, struct log_field *fields)
 /* What has no receipt is counted like a page. */
 static void on_done(struct request *request)
 {
-	struct mcp_call *call = request->handler;
+	struct mcp_call *call = request_handler(request, HANDLER_MCP_CALL);
 	struct log_field fields[REQUEST_LOG_FIELDS_MAX];
 	unsigned count = request_is_logged(request) ? list_log_fields(call, fields) : 0;
 
@@ -188,7 +190,7 @@ static void on_done(struct request *request)
 
 static void on_freed(struct request *request)
 {
-	struct mcp_call *call = request->handler;
+	struct mcp_call *call = request_handler(request, HANDLER_MCP_CALL);
 
 	assert(!call->upstream.is_running && list_empty(&call->link) && !timer_armed(&call->client.keepalive));
 	call_fini(&call->base);
@@ -205,7 +207,7 @@ static void on_head(struct request *request)
 		request_refuse_memory(request);
 		return;
 	}
-	call_init(&call->base, &kind, request);
+	call_init(&call->base, HANDLER_MCP_CALL, &kind, request);
 	memset(&call->request, 0, sizeof(*call) - offsetof(struct mcp_call, request));
 	call->request = request;
 	call->shard = call->base.shard->mcp;

@@ -284,12 +284,12 @@ static void complete(struct mcp_stream *stream)
 
 static void on_drained(struct request *request)
 {
-	set_congested(request->handler, false);
+	set_congested(request_handler(request, HANDLER_MCP_STREAM), false);
 }
 
 static void on_broken(struct request *request, unsigned status)
 {
-	release(request->handler);
+	release(request_handler(request, HANDLER_MCP_STREAM));
 	page_broken(request, status);
 }
 
@@ -403,7 +403,7 @@ static void start(struct mcp_stream *stream)
 		return;
 	}
 	request->events = &events;
-	request->handler = stream;
+	request_set_handler(request, HANDLER_MCP_STREAM, stream);
 	list_append(&own->streams, &stream->link);
 	if (!timer_armed(&own->stream_timer))
 		timer_arm(mcp_timers(own), &own->stream_timer, mcp_now_ns(own) + TICK_NS);

@@ -70,7 +70,7 @@ static void answer_or_look_again(struct subscribing *own, bool is_served)
 static void on_asked(struct request *request, int result, struct slice reply)
 {
 	(void)reply;
-	answer_or_look_again(request->handler, result != 0);
+	answer_or_look_again(request_handler(request, HANDLER_MCP_SUBSCRIBING), result != 0);
 }
 
 static void look(struct timer *timer)
@@ -84,9 +84,11 @@ static void look(struct timer *timer)
 
 static void on_told(struct request *request, int result, struct slice reply)
 {
+	struct subscribing *own = request_handler(request, HANDLER_MCP_SUBSCRIBING);
+
 	(void)result;
 	(void)reply;
-	look(&((struct subscribing *)request->handler)->timer);
+	look(&own->timer);
 }
 
 static void note(struct subscribing *own)
@@ -174,7 +176,7 @@ static void on_lists(struct mcp_lists_wait *wait)
 
 static void on_broken(struct request *request, unsigned status)
 {
-	struct subscribing *own = request->handler;
+	struct subscribing *own = request_handler(request, HANDLER_MCP_SUBSCRIBING);
 
 	mcp_lists_cancel(&own->wait);
 	mcp_exchange_cancel(own->exchange);
@@ -208,7 +210,7 @@ void mcp_subscribe(struct request *request, const struct project_settings *proje
 		.wait.ready = on_lists};
 	timer_init(&own->timer, look);
 	request->events = &events;
-	request->handler = own;
+	request_set_handler(request, HANDLER_MCP_SUBSCRIBING, own);
 	if (mcp_lists_prepare(&own->wait, request, project, MCP_RESOURCES, own->uri))
 		on_lists(&own->wait);
 }

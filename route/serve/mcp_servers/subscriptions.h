@@ -1,6 +1,6 @@
 /*
  * What servers tell clients outside any call. Those that take a request answer it, errors included, and
- * take over request->events and request->handler. The request is authenticated, and is no call. `id`, `caller` and
+ * take over the request's events and handler. The request is authenticated, and is no call. `id`, `caller` and
  * what they point to lie in the request's arena.
  */
 #ifndef ROUTE_SERVE_MCP_SERVERS_SUBSCRIPTIONS_H

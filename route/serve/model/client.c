@@ -61,7 +61,7 @@ static void end_upload(struct model_call *call)
 
 static void on_body_piece(struct request *request, struct slice piece)
 {
-	struct model_call *call = request->handler;
+	struct model_call *call = request_handler(request, HANDLER_MODEL_CALL);
 
 	if (!call_is_open(&call->base))
 		return;
@@ -73,7 +73,7 @@ static void on_body_piece(struct request *request, struct slice piece)
 
 static void on_body_end(struct request *request)
 {
-	struct model_call *call = request->handler;
+	struct model_call *call = request_handler(request, HANDLER_MODEL_CALL);
 
 	if (!request->http->passing)
 		call_wake(&call->base, CALL_RECEIVE);
@@ -83,7 +83,7 @@ static void on_body_end(struct request *request)
 
 static void on_drained(struct request *request)
 {
-	struct model_call *call = request->handler;
+	struct model_call *call = request_handler(request, HANDLER_MODEL_CALL);
 
 	if (call->attempts.latest)
 		attempt_resume(call->attempts.latest, PAUSE_CLIENT);
@@ -94,7 +94,7 @@ static void on_drained(struct request *request)
 /* The call may still wait for the store. */
 static void on_done(struct request *request)
 {
-	struct model_call *call = request->handler;
+	struct model_call *call = request_handler(request, HANDLER_MODEL_CALL);
 
 	call->payload.body = SLICE_NONE; /* the HTTP server may own it */
 	call_count_and_log(call);

@@ -58,7 +58,7 @@ static void print_plan(const struct model_call *call, struct text *json)
 
 static void print_explanation(const struct request *request, struct text *json)
 {
-	const struct model_call *call = request->handler;
+	const struct model_call *call = request_handler(request, HANDLER_MODEL_CALL);
 	const struct call_choice *choice = &call->choice;
 
 	text_char(json, '{');

@@ -92,7 +92,7 @@ static const struct model_settings *better_model(const struct model_call *call)
 
 static void compare(struct model_call *call)
 {
-	const struct model_call *original = call->shadow->original->handler;
+	const struct model_call *original = request_handler(call->shadow->original, HANDLER_MODEL_CALL);
 	struct input_agreement agreement = {.model = input_name(original->base.receipt.winner)};
 
 	if (call->base.outcome != OUTCOME_SERVED)

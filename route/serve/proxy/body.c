@@ -112,7 +112,7 @@ static void pass_frames(struct proxy_call *call, struct slice bytes)
 
 void proxy_body_piece(struct request *request, struct slice piece)
 {
-	struct proxy_call *call = request->handler;
+	struct proxy_call *call = request_handler(request, HANDLER_PROXY_CALL);
 
 	if (call->websocket) { /* its handshake has no body */
 		pass_frames(call, piece);
@@ -138,7 +138,7 @@ void proxy_body_piece(struct request *request, struct slice piece)
 /* The server has what came with the head, or while the caller was being identified. */
 void proxy_body_end(struct request *request)
 {
-	struct proxy_call *call = request->handler;
+	struct proxy_call *call = request_handler(request, HANDLER_PROXY_CALL);
 	struct proxy_body *body = &call->body;
 	struct slice rest = request->http->body;
 

@@ -95,7 +95,7 @@ void proxy_response_data(struct proxy_call *call, struct slice data)
 
 void proxy_response_drained(struct request *request)
 {
-	struct proxy_call *call = request->handler;
+	struct proxy_call *call = request_handler(request, HANDLER_PROXY_CALL);
 
 	upstream_pause(&call->attempt.upstream, false);
 }

@@ -91,7 +91,7 @@ static void on_broken(struct request *request, unsigned status)
 
 static void on_done(struct request *request)
 {
-	struct call *base = request->handler;
+	struct call *base = request_handler(request, HANDLER_CALL);
 	struct log_field fields[REQUEST_LOG_FIELDS_MAX];
 	unsigned count = 0;
 
@@ -102,7 +102,7 @@ static void on_done(struct request *request)
 
 static void on_freed(struct request *request)
 {
-	struct proxy_call *call = request->handler;
+	struct proxy_call *call = request_handler(request, HANDLER_PROXY_CALL);
 
 	assert(!upstream_is_running(&call->attempt.upstream) && !call->attempt.counted);
 	call_fini(&call->base);
@@ -128,7 +128,7 @@ static void on_head(struct request *request)
 		request_refuse_memory(request);
 		return;
 	}
-	call_init(&call->base, &kind, request);
+	call_init(&call->base, HANDLER_PROXY_CALL, &kind, request);
 	memset((char *)call + sizeof(call->base), 0, sizeof(*call) - sizeof(call->base));
 	request->events = &events;
 	call_start(&call->base, CALL_AUTHENTICATE);

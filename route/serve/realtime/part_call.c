@@ -153,7 +153,7 @@ static void fill_receipt(struct call *base)
 
 static void on_done(struct request *request)
 {
-	struct part_call *call = request->handler;
+	struct part_call *call = request_handler(request, HANDLER_PART_CALL);
 
 	if (call->part->kind != PART_EVENT || call->base.outcome != OUTCOME_SERVED)
 		call_request_done(request);
@@ -164,8 +164,10 @@ static void on_done(struct request *request)
 
 static void on_freed(struct request *request)
 {
-	assert(!part_call_of(request->handler)->part);
-	call_fini(request->handler);
+	struct part_call *call = request_handler(request, HANDLER_PART_CALL);
+
+	assert(!call->part);
+	call_fini(&call->base);
 }
 
 void part_call_begin(struct request *request, struct part *part)
@@ -183,7 +185,7 @@ void part_call_begin(struct request *request, struct part *part)
 		request_refuse_memory(request);
 		return;
 	}
-	call_init(&call->base, &kind, request);
+	call_init(&call->base, HANDLER_PART_CALL, &kind, request);
 	call->part = part;
 	call->expected_tokens = part->usage.prompt_tokens + part->usage.completion_tokens + 1;
 	part->call = &call->base;

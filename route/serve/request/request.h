@@ -15,6 +15,7 @@
 #include "route/providers/dialects/dialect.h"
 #include "route/content/stored/stored_content.h"
 #include "route/oidc/person.h"
+#include "route/serve/request/handler_type.h"
 #include "route/serve/request/worker.h"
 #include "route/control/snapshot/shard_snapshot.h"
 
@@ -54,7 +55,8 @@ struct request {
 	struct slice deployment;             /* the model in a path of Azure's, escaped; NULL data: none */
 	const struct dialect *dialect;       /* the client's */
 	const struct request_events *events; /* NULL: it is a page */
-	void *handler;                       /* the handler's own */
+	void *handler;                       /* only for request_handler() and request_set_handler() */
+	enum handler_type handler_type;
 	bool on_admin_listener;
 	struct trace *trace; /* NULL: none has begun */
 	/* Who calls. */
@@ -100,6 +102,20 @@ static inline void request_hold(struct request *request)
 }
 
 void request_release(struct request *request); /* may free it */
+
+/* Attaches the state of the code that serves the request. That code owns the memory. */
+static inline void request_set_handler(struct request *request, enum handler_type type, void *handler)
+{
+	request->handler = handler;
+	request->handler_type = type;
+}
+
+/* Returns that state, and stops the program unless it has this type. Every kind of call is also a HANDLER_CALL. */
+static inline void *request_handler(const struct request *request, enum handler_type type)
+{
+	assert(type == HANDLER_CALL ? request->handler_type >= HANDLER_CALL : request->handler_type == type);
+	return request->handler;
+}
 
 /* Whose time its work takes: its workspace's, and within that its key's or its person's. */
 struct fair_owner request_time_owner(const struct request *request);

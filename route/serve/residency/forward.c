@@ -379,7 +379,7 @@ static bool queue_head(struct forward *forward)
 
 static void on_body_piece(struct request *request, struct slice piece)
 {
-	struct forward *forward = request->handler;
+	struct forward *forward = request_handler(request, HANDLER_FORWARD);
 
 	if (!request->http->passing) /* more may have come while its key was looked up */
 		piece = request->http->body;
@@ -392,7 +392,7 @@ static void on_body_piece(struct request *request, struct slice piece)
 
 static void on_body_end(struct request *request)
 {
-	struct forward *forward = request->handler;
+	struct forward *forward = request_handler(request, HANDLER_FORWARD);
 
 	if (request->http->body.size)
 		pass_body(forward, request->http->body);
@@ -402,7 +402,7 @@ static void on_body_end(struct request *request)
 
 static void on_drained(struct request *request)
 {
-	struct forward *forward = request->handler;
+	struct forward *forward = request_handler(request, HANDLER_FORWARD);
 
 	forward->blocked = false;
 	read_more(forward);
@@ -412,12 +412,12 @@ static void on_broken(struct request *request, unsigned status)
 {
 	if (!request->head_sent)
 		request->status = status;
-	end(request->handler);
+	end(request_handler(request, HANDLER_FORWARD));
 }
 
 static void on_done(struct request *request)
 {
-	const struct forward *forward = request->handler;
+	const struct forward *forward = request_handler(request, HANDLER_FORWARD);
 	const struct cluster_member *member = cluster_member_by_id(request->worker->services->cluster, forward->node);
 	const struct log_field field =
 		LOG_TEXT("forwarded_to", forward->region || !member ? slice_of_string(forward->region) : member->name);
@@ -428,7 +428,7 @@ static void on_done(struct request *request)
 
 static void on_freed(struct request *request)
 {
-	struct forward *forward = request->handler;
+	struct forward *forward = request_handler(request, HANDLER_FORWARD);
 
 	if (forward->parser)
 		http_parser_close(forward->parser);
@@ -457,7 +457,7 @@ static bool begin(struct request *request, const char *region, uint64_t node)
 	}
 	request->route = &route;
 	request->events = &events;
-	request->handler = forward;
+	request_set_handler(request, HANDLER_FORWARD, forward);
 	request->http->watched = true;
 	forward->request = request;
 	forward->region = region;

@@ -221,7 +221,7 @@ static void read_on(struct client_socket *client, bool fed)
 
 static void on_bytes(struct request *request, struct slice bytes)
 {
-	struct client_socket *client = request->handler;
+	struct client_socket *client = request_handler(request, HANDLER_CLIENT_SOCKET);
 
 	if (client->state == SOCKET_OPEN)
 		read_on(client, websocket_feed(&client->reader, bytes));
@@ -307,7 +307,7 @@ static void on_tick(struct timer *timer)
 
 static void on_drained(struct request *request)
 {
-	struct client_socket *client = request->handler;
+	struct client_socket *client = request_handler(request, HANDLER_CLIENT_SOCKET);
 
 	client->blocked = client->stalled = false;
 	ask_turn_end(client);
@@ -316,7 +316,7 @@ static void on_drained(struct request *request)
 
 static void on_broken(struct request *request, unsigned status)
 {
-	struct client_socket *client = request->handler;
+	struct client_socket *client = request_handler(request, HANDLER_CLIENT_SOCKET);
 
 	if (client->state == SOCKET_HANDSHAKE)
 		call_client_left(request, status);
@@ -326,12 +326,14 @@ static void on_broken(struct request *request, unsigned status)
 
 static void on_done(struct request *request)
 {
-	((struct client_socket *)request->handler)->handler->done(request);
+	const struct client_socket *client = request_handler(request, HANDLER_CLIENT_SOCKET);
+
+	client->handler->done(request);
 }
 
 static void on_freed(struct request *request)
 {
-	struct client_socket *client = request->handler;
+	struct client_socket *client = request_handler(request, HANDLER_CLIENT_SOCKET);
 
 	assert(client->state == SOCKET_HANDSHAKE || client->state == SOCKET_CLOSED);
 	call_fini(&client->call);
@@ -342,16 +344,17 @@ static const struct request_events events = {
 
 void client_socket_wind_down(struct request *request)
 {
-	struct client_socket *client = request->handler;
+	struct client_socket *client =
+		request->events == &events ? request_handler(request, HANDLER_CLIENT_SOCKET) : NULL;
 
-	if (request->events == &events && client->state == SOCKET_OPEN)
+	if (client && client->state == SOCKET_OPEN)
 		client->handler->winding_down(client);
 }
 
 void client_socket_pass_admission(struct request *request)
 {
 	struct http_inner *inner = http_inner_of(request->http);
-	const struct client_socket *client = ((const struct request *)inner->outer->user)->handler;
+	const struct client_socket *client = request_handler(inner->outer->user, HANDLER_CLIENT_SOCKET);
 	const struct limit_answer *answer = client->handler->admission ? client->handler->admission(inner) : NULL;
 	struct limit_answer *copy = answer ? arena_alloc(&request->arena, sizeof(*copy)) : NULL;
 
@@ -363,7 +366,7 @@ void client_socket_pass_admission(struct request *request)
 void client_socket_begin(struct client_socket *client, const struct call_kind *kind,
 	const struct client_socket_handler *handler, struct request *request)
 {
-	call_init(&client->call, kind, request);
+	call_init(&client->call, HANDLER_CLIENT_SOCKET, kind, request);
 	client->handler = handler;
 	request->events = &events;
 	call_start(&client->call, CALL_AUTHENTICATE);
@@ -371,7 +374,7 @@ void client_socket_begin(struct client_socket *client, const struct call_kind *k
 
 void client_socket_received(struct request *request)
 {
-	call_wake(request->handler, CALL_RECEIVE);
+	call_wake(request_handler(request, HANDLER_CALL), CALL_RECEIVE);
 }
 
 /* ---- the handshake ---- */

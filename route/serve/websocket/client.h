@@ -31,7 +31,7 @@ enum client_socket_state { SOCKET_HANDSHAKE, SOCKET_OPEN, SOCKET_CLOSING, SOCKET
 
 /* It passes these states in order, and may skip any after the first. It lies in its request's arena. */
 struct client_socket {
-	struct call call; /* first, so request->handler points to both */
+	struct call call; /* first, so the request's handler is both */
 	const struct client_socket_handler *handler;
 	enum client_socket_state state;
 	struct http_head inner_head;

@@ -95,7 +95,7 @@ static void on_closed(struct client_socket *client)
 
 static void on_done(struct request *request)
 {
-	if (client_socket_of(request->handler)->state == SOCKET_HANDSHAKE)
+	if (client_socket_of(request_handler(request, HANDLER_CLIENT_SOCKET))->state == SOCKET_HANDSHAKE)
 		call_request_done(request);
 	else
 		page_done(request);

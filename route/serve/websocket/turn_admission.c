@@ -43,13 +43,15 @@ static const struct call_step_row steps[CALL_DONE] = {
 /* The request of a turn that has passed is counted and logged in its place. */
 static void on_done(struct request *request)
 {
-	if (((const struct call *)request->handler)->outcome != OUTCOME_SERVED)
+	const struct call *call = request_handler(request, HANDLER_CALL);
+
+	if (call->outcome != OUTCOME_SERVED)
 		call_request_done(request);
 }
 
 static void on_freed(struct request *request)
 {
-	call_fini(request->handler);
+	call_fini(request_handler(request, HANDLER_CALL));
 }
 
 void turn_admission_begin(struct request *request)
@@ -62,7 +64,7 @@ void turn_admission_begin(struct request *request)
 		request_refuse_memory(request);
 		return;
 	}
-	call_init(call, &kind, request);
+	call_init(call, HANDLER_CALL, &kind, request);
 	request->events = &events;
 	call_start(call, CALL_AUTHENTICATE);
 }

@@ -8,7 +8,7 @@ const struct fixture_kind fixture_kind = {.routes = (const struct route *const[]
 
 static struct tool_call *tool(void)
 {
-	return client.request->handler;
+	return request_handler(client.request, HANDLER_CALL);
 }
 
 /* Returns once the limits have decided. */

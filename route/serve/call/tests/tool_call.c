@@ -61,25 +61,27 @@ static void fill_receipt(struct call *call)
 static void on_body_piece(struct request *request, struct slice piece)
 {
 	(void)piece;
-	if (call_is_open(request->handler))
-		body_count(request->handler, request->http->body.size);
+	struct call *call = request_handler(request, HANDLER_CALL);
+
+	if (call_is_open(call))
+		body_count(call, request->http->body.size);
 }
 
 static void on_body_end(struct request *request)
 {
-	call_wake(request->handler, CALL_RECEIVE);
+	call_wake(request_handler(request, HANDLER_CALL), CALL_RECEIVE);
 }
 
 static void on_done(struct request *request)
 {
 	struct log_field fields[REQUEST_LOG_FIELDS_MAX];
 
-	call_done(request->handler, fields, 0);
+	call_done(request_handler(request, HANDLER_CALL), fields, 0);
 }
 
 static void on_freed(struct request *request)
 {
-	call_fini(request->handler);
+	call_fini(request_handler(request, HANDLER_CALL));
 }
 
 static void on_head(struct request *request)
@@ -94,7 +96,7 @@ static void on_head(struct request *request)
 		request_refuse_memory(request);
 		return;
 	}
-	call_init(&tool->base, &kind, request);
+	call_init(&tool->base, HANDLER_CALL, &kind, request);
 	request->events = &events;
 	call_start(&tool->base, CALL_AUTHENTICATE);
 }

@@ -15,7 +15,7 @@ static inline uint64_t cache_server_of(const struct provider_settings *provider)
 
 static inline struct model_call *call_of_scope(void *user)
 {
-	return ((struct request *)user)->handler;
+	return request_handler(user, HANDLER_MODEL_CALL);
 }
 
 /* cache_find.c. A fetch returns CALL_NEXT, or CALL_WAIT and wakes the step that asked. */

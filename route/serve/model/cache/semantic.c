@@ -46,7 +46,7 @@ void call_semantic_send(struct model_call *call, enum semantic_verb verb, void (
 
 static void wake(struct request *request)
 {
-	call_wake(request->handler, CALL_SEMANTIC);
+	call_wake(request_handler(request, HANDLER_CALL), CALL_SEMANTIC);
 }
 
 static void on_reply(struct offload_job *job)

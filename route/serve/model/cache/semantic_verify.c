@@ -64,7 +64,7 @@ static void on_compared(struct offload_job *job)
 /* A response that failed or was cut proves nothing. One that calls a tool instead has no text, and so disagrees. */
 static void on_answered(struct model_call *shadow)
 {
-	struct model_call *call = shadow->shadow->original->handler;
+	struct model_call *call = request_handler(shadow->shadow->original, HANDLER_MODEL_CALL);
 	const struct attempt *attempt = shadow->attempts.latest;
 	struct cache_entry fresh = {.api = shadow->payload.api};
 

@@ -16,7 +16,7 @@ struct model_call *model_call_make(struct request *request, enum api api)
 	request->dialect = dialect_of_api(api);
 	if (!call)
 		return NULL;
-	call_init(&call->base, shard->kind, request);
+	call_init(&call->base, HANDLER_MODEL_CALL, shard->kind, request);
 	memset((char *)call + from, 0, to - from);
 	inputs_begin(&call->inputs);
 	call->inputs.arena = &request->arena;
@@ -30,7 +30,7 @@ struct model_call *model_call_make(struct request *request, enum api api)
 
 void model_call_free(struct request *request)
 {
-	struct model_call *call = request->handler;
+	struct model_call *call = request_handler(request, HANDLER_MODEL_CALL);
 
 	assert(!timer_armed(&call->stream.keepalive_timer) && !timer_armed(&call->attempts.hedge_timer));
 	assert(!timer_armed(&call->body.forget_timer));

@@ -140,7 +140,7 @@ enum { FIT_OPTIONS_MAX = 2 * PLAN_CANDIDATES_MAX };
 
 /* Its state is base.step. model_call_free() gives it back to its shard when its request is freed. */
 struct model_call {
-	struct call base;        /* first, so request->handler points to both */
+	struct call base;        /* first, so the request's handler is both */
 	struct request *request; /* the same as base.request */
 	struct model_shard *shard;
 	struct model_body body;
@@ -178,7 +178,7 @@ static inline bool call_is_paid_by_caller(const struct model_call *call)
 	return call->payload.own_credential.data;
 }
 
-/* The call becomes request->handler. NULL: out of memory. */
+/* The call becomes the request's handler. NULL: out of memory. */
 struct model_call *model_call_make(struct request *request, enum api api);
 void model_call_free(struct request *request);
 

@@ -27,7 +27,7 @@ static enum call_step resume(struct call *call)
 
 struct model_call *current_call(void)
 {
-	return client.request->handler;
+	return request_handler(client.request, HANDLER_MODEL_CALL);
 }
 
 void send_head(void)
