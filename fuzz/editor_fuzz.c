@@ -10,7 +10,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct config_memory memory;
 	struct config_report errors;
 	struct shifts shifts;
-	const struct secrets secrets = {salt, &memory, &errors, &shifts};
+	const struct editor_secrets secrets = {salt, &memory, &errors, &shifts};
 	struct slice file = size ? slice_of(data, size) : SLICE(""), shown;
 
 	config_memory_init(&memory, 64 << 20);

@@ -88,32 +88,32 @@ struct machine {
 struct world {
 	struct sim *sim;
 	struct machine gateway, home;
-	struct peers peers;
+	struct bench_peers peers;
 };
 
 struct scenario {
 	const char *name;
 	/* Returns how many calls, events or ticks it caused. */
-	unsigned (*run)(struct peers *peers, const struct client_request *request, unsigned size);
+	unsigned (*run)(struct bench_peers *peers, const struct client_request *request, unsigned size);
 	struct client_request request;
 	bool clustered;
 	const char *more_settings; /* NULL: none */
 };
 
-static unsigned run_calls(struct peers *peers, const struct client_request *request, unsigned size)
+static unsigned run_calls(struct bench_peers *peers, const struct client_request *request, unsigned size)
 {
 	for (unsigned i = 0; i < size; i++)
 		peers_call(peers, request, 0);
 	return size * CLIENT_COUNT;
 }
 
-static unsigned run_events(struct peers *peers, const struct client_request *request, unsigned size)
+static unsigned run_events(struct bench_peers *peers, const struct client_request *request, unsigned size)
 {
 	peers_call(peers, request, size);
 	return size * CLIENT_COUNT;
 }
 
-static unsigned run_turns(struct peers *peers, const struct client_request *request, unsigned size)
+static unsigned run_turns(struct bench_peers *peers, const struct client_request *request, unsigned size)
 {
 	unsigned turns = size == SIZE_LARGE ? TURNS_LARGE : TURNS_SMALL;
 
@@ -123,7 +123,7 @@ static unsigned run_turns(struct peers *peers, const struct client_request *requ
 }
 
 /* A shard ticks once a second. The two sizes differ by a minute, so slower timers add their share. */
-static unsigned run_ticks(struct peers *peers, const struct client_request *request, unsigned size)
+static unsigned run_ticks(struct bench_peers *peers, const struct client_request *request, unsigned size)
 {
 	(void)request;
 	sim_run_until(peers->sim, sim_now_ns(peers->sim) + size * NS_PER_S);
@@ -282,7 +282,7 @@ static void world_close(struct world *world)
 	free(world);
 }
 
-static void count(struct peers *peers, const struct scenario *scenario, unsigned size)
+static void count(struct bench_peers *peers, const struct scenario *scenario, unsigned size)
 {
 	char label[64];
 

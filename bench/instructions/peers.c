@@ -167,7 +167,7 @@ static void on_request_bytes(struct sim_peer *socket, const char *bytes, size_t 
 
 static struct sim_peer *on_accept(struct sim_listener *listener, const struct sockaddr_storage *from)
 {
-	struct peers *peers = listener->user;
+	struct bench_peers *peers = listener->user;
 	struct peer *peer;
 
 	(void)from;
@@ -179,7 +179,7 @@ static struct sim_peer *on_accept(struct sim_listener *listener, const struct so
 	return &peer->socket;
 }
 
-void peers_connect(struct peers *peers, struct sim *sim, const struct sim_host *gateway)
+void peers_connect(struct bench_peers *peers, struct sim *sim, const struct sim_host *gateway)
 {
 	struct sim_host *clients = sim_host_add(sim, "clients", "10.0.0.3");
 	struct sockaddr_storage address;
@@ -220,7 +220,7 @@ static void send_numbered(struct peer *client, const char *head, const char *bod
 	send_json(client, head, slice_of_string(mark ? numbered : body));
 }
 
-void peers_call(struct peers *peers, const struct client_request *request, unsigned event_count)
+void peers_call(struct bench_peers *peers, const struct client_request *request, unsigned event_count)
 {
 	char head[HEAD_BYTES];
 
@@ -245,7 +245,7 @@ static void check_agent_answer(const struct peer *client, const char *end)
 			answer);
 }
 
-void peers_take_turn(struct peers *peers, const struct client_request *request)
+void peers_take_turn(struct bench_peers *peers, const struct client_request *request)
 {
 	char head[HEAD_BYTES];
 
@@ -264,7 +264,7 @@ void peers_take_turn(struct peers *peers, const struct client_request *request)
 		check_agent_answer(&peers->clients[i], request->answer_end);
 }
 
-void peers_free(struct peers *peers)
+void peers_free(struct bench_peers *peers)
 {
 	agent_script_close(peers->script);
 }

@@ -16,14 +16,14 @@ struct client_request {
 
 struct peer {
 	struct sim_peer socket;
-	struct peers *peers;
+	struct bench_peers *peers;
 	struct sim_event next_event; /* the next event of the provider's stream */
 	unsigned events_left;
 	size_t inbox_bytes;
 	char inbox[INBOX_BYTES]; /* NUL-terminated */
 };
 
-struct peers {
+struct bench_peers {
 	struct sim *sim;
 	struct sim_listener listener;
 	struct peer clients[CLIENT_COUNT], upstreams[CLIENT_COUNT + 1 /* for the keys of token.h */];
@@ -34,14 +34,14 @@ struct peers {
 };
 
 /* `peers` must be zeroed. The provider listens at 10.0.0.2:80, and the clients connect to port 80 of `gateway`. */
-void peers_connect(struct peers *peers, struct sim *sim, const struct sim_host *gateway);
+void peers_connect(struct bench_peers *peers, struct sim *sim, const struct sim_host *gateway);
 
 /* All clients make one call at once. The response is a stream of `event_count` text events, or unary when that is 0. */
-void peers_call(struct peers *peers, const struct client_request *request, unsigned event_count);
+void peers_call(struct bench_peers *peers, const struct client_request *request, unsigned event_count);
 
 /* AGENT_COUNT clients each send the next turn of their own conversation. */
-void peers_take_turn(struct peers *peers, const struct client_request *request);
+void peers_take_turn(struct bench_peers *peers, const struct client_request *request);
 
-void peers_free(struct peers *peers);
+void peers_free(struct bench_peers *peers);
 
 #endif

@@ -134,7 +134,7 @@ bool pii_is_known(const struct probe *probe, enum pii_kind kind, size_t begin, s
 	return rules->is_known && rules->is_known(rules->context, kind, slice_of(probe->bytes + begin, end - begin));
 }
 
-static bool words_agree(struct probe *probe, enum pii_kind kind, size_t begin, size_t end, enum score score)
+static bool words_agree(struct probe *probe, enum pii_kind kind, size_t begin, size_t end, enum pii_score score)
 {
 	int weight =
 		kind == PII_KIND_API_KEY ? 0 : weigh_before(probe, kind, begin); /* a key's decider reads its name */
@@ -144,7 +144,7 @@ static bool words_agree(struct probe *probe, enum pii_kind kind, size_t begin, s
 	return weight == 0 && raising[kind] && is_raised_after(probe, kind, end);
 }
 
-bool pii_accept(struct probe *probe, enum pii_kind kind, size_t begin, size_t end, enum score score)
+bool pii_accept(struct probe *probe, enum pii_kind kind, size_t begin, size_t end, enum pii_score score)
 {
 	probe->match = (struct pii_match){.begin = (uint32_t)begin,
 		.end = (uint32_t)end,

@@ -105,10 +105,10 @@ static inline bool is_wanted(const struct probe *probe, enum pii_kind kind)
 }
 
 /* The score of a value's form alone. Nearby words add or subtract one, and SCORE_LIKELY is accepted. */
-enum score { SCORE_POSSIBLE, SCORE_LIKELY, SCORE_CERTAIN };
+enum pii_score { SCORE_POSSIBLE, SCORE_LIKELY, SCORE_CERTAIN };
 
 /* cues.c. If pii_accept() returns true, the value is in probe->match. */
-bool pii_accept(struct probe *probe, enum pii_kind kind, size_t begin, size_t end, enum score score);
+bool pii_accept(struct probe *probe, enum pii_kind kind, size_t begin, size_t end, enum pii_score score);
 bool pii_is_known(const struct probe *probe, enum pii_kind kind, size_t begin, size_t end);
 bool pii_is_phone_heading(const struct probe *probe, size_t begin, size_t end);
 bool pii_has_any(struct slice text, const char *const *parts); /* ignores case; the list ends with NULL */

@@ -151,7 +151,7 @@ static bool is_jwt(struct probe *probe, size_t begin)
 	return peek(probe, end) == '.' && is_in_token(peek(probe, skip(probe, end, is_point, KEY_BYTES_MIN)));
 }
 
-static bool accept_head(struct probe *probe, size_t begin, size_t end, enum score score, enum pii_tail tail)
+static bool accept_head(struct probe *probe, size_t begin, size_t end, enum pii_score score, enum pii_tail tail)
 {
 	bool accepted = pii_accept(probe, PII_KIND_API_KEY, begin, without_last_points(probe, begin, end), score);
 
@@ -248,7 +248,7 @@ static bool is_named_secret(struct probe *probe, size_t begin)
 /* Checks the name first, or a stream would hold back all base64. A known value is looked up whole. */
 static bool decide_unprefixed(struct probe *probe, size_t begin)
 {
-	enum score score = is_named_secret(probe, begin) ? SCORE_LIKELY : SCORE_POSSIBLE;
+	enum pii_score score = is_named_secret(probe, begin) ? SCORE_LIKELY : SCORE_POSSIBLE;
 	enum pii_tail tail = PII_TAIL_SECRET;
 
 	if (score == SCORE_POSSIBLE && !probe->rules->is_known)

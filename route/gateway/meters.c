@@ -23,7 +23,7 @@ struct batch {
 	struct limit_entry *entries[BATCH_ENTRIES];
 };
 
-struct totals {
+struct saved_totals {
 	struct quota_node *node;
 	char *data;
 	size_t bytes;
@@ -98,14 +98,14 @@ static int save_meters(struct gateway *gateway)
 
 static void read_totals(void *context)
 {
-	struct totals *totals = context;
+	struct saved_totals *totals = context;
 
 	totals->data = quota_node_save(totals->node, &totals->bytes);
 }
 
 static int save_totals(struct services *services)
 {
-	struct totals totals = {.node = quota_node_of(services->quota)};
+	struct saved_totals totals = {.node = quota_node_of(services->quota)};
 	int rc = -ENOMEM;
 
 	shard_call(cluster_thread(services->cluster), read_totals, &totals);

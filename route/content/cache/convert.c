@@ -156,7 +156,7 @@ static void collect_citation(struct chat *chat, struct chat_answer *answer, stru
 
 static void collect(struct chat_sink *sink, const struct chat_event *event)
 {
-	struct collector *collector = container_of(sink, struct collector, sink);
+	struct cache_collector *collector = container_of(sink, struct cache_collector, sink);
 	struct collected_choice *choice = &collector->choices[event->choice];
 
 	if (event->kind == CHAT_EVENT_START || event->kind == CHAT_EVENT_END || event->kind == CHAT_EVENT_ERROR)
@@ -175,9 +175,9 @@ static void collect(struct chat_sink *sink, const struct chat_event *event)
 		collect_piece(&collector->chat, choice, event);
 }
 
-struct collector *collector_make(struct arena *arena)
+struct cache_collector *collector_make(struct arena *arena)
 {
-	struct collector *collector = arena_zalloc(arena, sizeof(*collector));
+	struct cache_collector *collector = arena_zalloc(arena, sizeof(*collector));
 
 	if (!collector)
 		return NULL;
@@ -186,7 +186,7 @@ struct collector *collector_make(struct arena *arena)
 	return collector;
 }
 
-struct chat_answer *collector_answer(struct collector *collector)
+struct chat_answer *collector_answer(struct cache_collector *collector)
 {
 	struct chat_answer *first = NULL;
 

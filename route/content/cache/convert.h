@@ -8,7 +8,7 @@
 void convert_to_events(const struct chat_answer *answer, struct chat_sink *sink);
 
 /* A sink that builds a whole response from copies of its events. */
-struct collector {
+struct cache_collector {
 	struct chat_sink sink;
 	struct chat chat; /* owns the parts; `err` reports a failure */
 	struct collected_choice {
@@ -18,7 +18,7 @@ struct collector {
 	} choices[CHAT_CHOICES_MAX];
 };
 
-struct collector *collector_make(struct arena *arena);             /* NULL: out of memory */
-struct chat_answer *collector_answer(struct collector *collector); /* NULL: no response, or a failure */
+struct cache_collector *collector_make(struct arena *arena);             /* NULL: out of memory */
+struct chat_answer *collector_answer(struct cache_collector *collector); /* NULL: no response, or a failure */
 
 #endif

@@ -27,7 +27,7 @@ struct playback {
 	struct chat_sink sink;
 	struct chat_reader reader;
 	struct chat_writer writer;
-	struct collector *collector;
+	struct cache_collector *collector;
 	struct compact_reader compact;
 	bool has_shape;           /* An event with the `shape` of the latest one needs no parsing. */
 	struct chat_delta delta;  /* what that event said, if it was converted */

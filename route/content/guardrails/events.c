@@ -323,7 +323,7 @@ static void take_shape(const struct event *event)
 /* False: the event has to be parsed. `data` is the end of `event`. */
 static bool repeat_delta(struct event_filter *filter, struct slice event, struct slice data)
 {
-	struct editor *editor = filter->editor;
+	struct guard_editor *editor = filter->editor;
 	struct json_filling filling = {0};
 	char memory[JSON_SHAPE_BYTES_MAX];
 	struct slice edited, written;

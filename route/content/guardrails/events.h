@@ -11,9 +11,10 @@
 #define SUMMARY_COMMENT ": x-llm-gateway " /* no delta follows it */
 
 struct event_filter { /* Set the first two members and zero the rest. */
-	struct editor *editor;
-	bool (*concerns)(const struct editor *editor, struct slice event); /* false: skip it unread. May be NULL. */
-	struct text unfinished;                                            /* the start of an incomplete event */
+	struct guard_editor *editor;
+	bool (*concerns)(
+		const struct guard_editor *editor, struct slice event); /* false: skip it unread. May be NULL. */
+	struct text unfinished;                                         /* the start of an incomplete event */
 	struct text edited, out;
 	struct channel *channels;
 	unsigned channel_count;

@@ -86,7 +86,7 @@ static struct memo_name name_run(struct findings *findings, const struct walk_ru
 }
 
 /* The walk reads the root's `type` as it does that of any object. */
-void findings_begin(struct findings *findings, const struct editor *editor, const struct pii_rules *rules,
+void findings_begin(struct findings *findings, const struct guard_editor *editor, const struct pii_rules *rules,
 	const struct json_parser *request)
 {
 	memset(findings, 0, offsetof(struct findings, bytes));

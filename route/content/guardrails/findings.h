@@ -34,7 +34,7 @@ struct findings {
 };
 
 /* Call this before the survey. The editor's `takes` must be set. `rules` must outlive the walks. */
-void findings_begin(struct findings *findings, const struct editor *editor, const struct pii_rules *rules,
+void findings_begin(struct findings *findings, const struct guard_editor *editor, const struct pii_rules *rules,
 	const struct json_parser *request);
 
 /* Call this before the second walk, once its rules are set. */

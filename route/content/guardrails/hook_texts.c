@@ -58,7 +58,7 @@ static struct hook_text *append(struct hook_texts *texts, const struct piece *pi
 	return text;
 }
 
-static struct slice gather(struct editor *editor, const struct piece *piece)
+static struct slice gather(struct guard_editor *editor, const struct piece *piece)
 {
 	struct hook_texts *texts = (struct hook_texts *)editor;
 	struct hook_text *text = piece->state ? *piece->state : NULL;
@@ -72,7 +72,7 @@ static struct slice gather(struct editor *editor, const struct piece *piece)
 	return piece->bytes;
 }
 
-static void note_tool(struct editor *editor, struct slice name)
+static void note_tool(struct guard_editor *editor, struct slice name)
 {
 	struct hook_texts *texts = (struct hook_texts *)editor;
 
@@ -120,7 +120,7 @@ void hook_texts_print(const struct hook_texts *texts, struct text *json)
 /* ---- the reply ---- */
 
 /* A channel's first delta gets all of the new text. */
-static struct slice replace(struct editor *editor, const struct piece *piece)
+static struct slice replace(struct guard_editor *editor, const struct piece *piece)
 {
 	struct hook_texts *texts = (struct hook_texts *)editor;
 	bool continues = piece->state && *piece->state;

@@ -8,7 +8,7 @@
 #include "route/content/guardrails/walk.h"
 
 struct hook_texts {
-	struct editor editor;
+	struct guard_editor editor;
 	enum hook_moment when;
 	struct hook_text *first, *latest, *next_to_replace;
 	struct slice tool; /* the name of the latest tool */

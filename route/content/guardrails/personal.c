@@ -150,7 +150,7 @@ static struct slice edit_piece(struct edit *edit, const struct piece *piece)
 	return write_release(edit, &release, state->stream.window.size);
 }
 
-static struct slice edit_text(struct editor *editor, const struct piece *piece)
+static struct slice edit_text(struct guard_editor *editor, const struct piece *piece)
 {
 	struct json_position position = {.depth = piece->traits & TEXT_IN_JSON ? 1 : 0};
 	struct edit edit = {(struct pii_editor *)editor, editor->guard, &position, piece->traits};
@@ -299,7 +299,7 @@ static struct slice note_value(
 	return SLICE_NONE;
 }
 
-static struct slice survey_text(struct editor *editor, const struct piece *piece)
+static struct slice survey_text(struct guard_editor *editor, const struct piece *piece)
 {
 	if (editor->guard->policy.denies && !findings_are_replayed(((struct pii_editor *)editor)->findings))
 		guard_check_denied(editor->guard, piece->bytes);
@@ -314,7 +314,7 @@ static void visit_run(struct walk *walk, const struct walk_run *run)
 }
 
 /* Visit the turns last: they grow, and placeholder numbers must stay stable so that providers' caches stay valid. */
-static void survey_request(struct editor *editor, const struct json_parser *json)
+static void survey_request(struct guard_editor *editor, const struct json_parser *json)
 {
 	struct walk walk = {.editor = editor, .json = json};
 	json_ref turns = json_member(json, 0, SLICE("messages"));
@@ -406,7 +406,7 @@ static bool open_thought(struct walk *walk, const struct place *place)
 	return mark_run_if(walk, thought_open(&((struct request_survey *)walk->editor)->opener, walk, place));
 }
 
-static struct slice leave_text(struct editor *editor, const struct piece *piece)
+static struct slice leave_text(struct guard_editor *editor, const struct piece *piece)
 {
 	(void)editor;
 	return piece->bytes;
@@ -417,7 +417,7 @@ static bool has_sealed_thoughts(const struct json_parser *request)
 	return search_word(json_document(request), SEALED_THOUGHT_MARK);
 }
 
-static struct slice write_hidden(struct editor *hider, const struct json_parser *request)
+static struct slice write_hidden(struct guard_editor *hider, const struct json_parser *request)
 {
 	struct guard *guard = hider->guard;
 	struct text out = {0}, changes = {0};
@@ -497,7 +497,7 @@ static struct slice screen_value(
 	return redaction(editor, match);
 }
 
-static struct slice screen_text(struct editor *editor, const struct piece *piece)
+static struct slice screen_text(struct guard_editor *editor, const struct piece *piece)
 {
 	const struct guard_policy *policy = &editor->guard->policy;
 	struct slice edited = policy->searches_answers ? edit_text(editor, piece) : piece->bytes;
@@ -505,7 +505,7 @@ static struct slice screen_text(struct editor *editor, const struct piece *piece
 	return policy->action == GUARD_FLAG ? piece->bytes : edited;
 }
 
-static void screen_tool(struct editor *editor, struct slice name)
+static void screen_tool(struct guard_editor *editor, struct slice name)
 {
 	editor->guard->answer_calls_tools = true;
 	guard_check_tool(editor->guard, name);
@@ -526,7 +526,7 @@ void personal_screen_init(struct pii_editor *editor, struct guard *guard)
 	bool watches_tools = policy->limits_tools || policy->hook_moments >> HOOK_TOOL_CALL & 1;
 
 	*editor = (struct pii_editor){.rules = policy->rules, .substitute = screen_value, .of_answer = true};
-	editor->editor = (struct editor){.guard = guard,
+	editor->editor = (struct guard_editor){.guard = guard,
 		.edit = screen_text,
 		.tool_called = watches_tools ? screen_tool : NULL,
 		.takes = guard_seals_thoughts(guard) ? seal_thought : NULL,
@@ -585,7 +585,7 @@ static bool has_doubtful_escape(struct slice json)
 }
 
 /* A placeholder begins with <, & or an escape. JSON texts must be tracked from their first byte. */
-bool personal_concerns_restorer(const struct editor *restorer, struct slice json)
+bool personal_concerns_restorer(const struct guard_editor *restorer, struct slice json)
 {
 	static const struct slice json_texts[] = {SLICE_INIT("arguments"), SLICE_INIT("partial_json")};
 

@@ -5,7 +5,7 @@
 #include "route/content/guardrails/thoughts.h"
 
 struct pii_editor {
-	struct editor editor;
+	struct guard_editor editor;
 	struct pii_rules rules;
 	/* Returns the replacement for a value. NULL data: keep the value. */
 	struct slice (*substitute)(
@@ -30,7 +30,7 @@ void personal_restore_init(struct pii_editor *editor, struct guard *guard);
 struct slice personal_screen_error(struct guard *guard, struct slice text, unsigned traits);
 
 /* False: the restorer would neither change these bytes nor learn from them, so they need not be parsed. */
-bool personal_concerns_restorer(const struct editor *restorer, struct slice json);
+bool personal_concerns_restorer(const struct guard_editor *restorer, struct slice json);
 
 static inline bool guard_restores(const struct guard *guard)
 {

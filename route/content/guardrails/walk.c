@@ -14,7 +14,7 @@ enum member_trait {
 	MEMBER_MOSTLY_CODE = 1 << 10, /* an id or encoded bytes in the protocols, but a usual name in documents too */
 	MEMBER_ENCRYPTED = 1 << 11,   /* encrypted, unless responses_is_plain() says otherwise */
 	MEMBER_WORD = 1 << 12,        /* if a string: a protocol keyword */
-	MEMBER_OF_THOUGHT = 1 << 13,  /* see `takes` in struct editor */
+	MEMBER_OF_THOUGHT = 1 << 13,  /* see `takes` in struct guard_editor */
 	MEMBER_PARTS = 1 << 14,       /* its objects belong to the protocol */
 	MEMBER_RESULT = 1 << 15,      /* with MEMBER_PARTS: in a tool's result, they may be the user's */
 	MEMBER_UNKNOWN = 1 << 16,
@@ -361,7 +361,7 @@ static void visit(struct walk *walk, const struct place *place, enum json_type t
 /* Most numbers are parameters, and are skipped before their names are looked up. */
 static bool is_passed_over(const struct walk *walk, const struct place *place)
 {
-	const struct editor *editor = walk->editor;
+	const struct guard_editor *editor = walk->editor;
 
 	if (!editor->of_request)
 		return true;
@@ -431,7 +431,7 @@ static void visit_within(
 static void visit(struct walk *walk, const struct place *place, enum json_type type, unsigned traits)
 {
 	const struct json_parser *json = walk->json;
-	const struct editor *editor = walk->editor;
+	const struct guard_editor *editor = walk->editor;
 
 	if ((traits & MEMBER_LOGPROBS) && editor->drops_logprobs && json_count(json, place->value))
 		walk_replace(walk, place->value, type == JSON_ARRAY ? SLICE("[]") : SLICE("null"));

@@ -26,11 +26,11 @@ struct place;
 struct walk;
 struct walk_run;
 
-struct editor {
+struct guard_editor {
 	struct guard *guard;
 	struct slice (*edit)(
-		struct editor *editor, const struct piece *piece);     /* returns piece->bytes or a replacement */
-	void (*tool_called)(struct editor *editor, struct slice name); /* may be NULL */
+		struct guard_editor *editor, const struct piece *piece);     /* returns piece->bytes or a replacement */
+	void (*tool_called)(struct guard_editor *editor, struct slice name); /* may be NULL */
 	/* Called for members that may belong to a thought. Returns true if it handled the member. May be NULL. */
 	bool (*takes)(struct walk *walk, const struct place *place);
 	/* Gets the values of the root's members in runs, and calls walk_visit_run() for those it wants. May be NULL. */
@@ -48,7 +48,7 @@ struct place {
 };
 
 struct walk {
-	struct editor *editor;
+	struct guard_editor *editor;
 	const struct json_parser *json;
 	struct text *out; /* empty at first */
 	size_t copied_bytes;
@@ -74,7 +74,7 @@ struct slice walk_finish(struct walk *walk); /* the same for a caller that has v
 void walk_replace(struct walk *walk, json_ref value, struct slice with);
 void walk_replace_json(struct walk *walk, struct slice old, struct slice json);
 
-static inline struct slice edit_document(struct editor *editor, const struct json_parser *json)
+static inline struct slice edit_document(struct guard_editor *editor, const struct json_parser *json)
 {
 	return walk_all(&(struct walk){.editor = editor, .json = json, .out = &(struct text){0}});
 }

@@ -8,7 +8,7 @@
 #include "route/content/semantic/lexicon.h"
 
 /* What an ending may be. The sentence decides which of these it is. */
-enum form {
+enum stem_form {
 	FORM_BASE = 1, /* stands for all words with its stem: an infinitive, or any English word */
 	FORM_PARTICIPLE = 2,
 	FORM_PAST = 4,

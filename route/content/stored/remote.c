@@ -15,7 +15,7 @@ enum { TRAILER_BYTES = 16 };
 
 /* ---- requests to other nodes ---- */
 
-struct search {
+struct remote_search {
 	struct peers_call peers;
 	struct stored_content *stored;
 	char head[STORED_FIELDS_BYTES];
@@ -27,7 +27,7 @@ static bool is_final(const struct stored_content *stored, struct slice row)
 	return stored->name.purpose != SEALED_IDEMPOTENCY || !idempotency_is_tentative(row);
 }
 
-static int take_row(struct search *search, struct cluster_call *reply)
+static int take_row(struct remote_search *search, struct cluster_call *reply)
 {
 	struct stored_content *stored = search->stored;
 	size_t bytes = reply->reply_bytes - TRAILER_BYTES;
@@ -51,7 +51,7 @@ static int take_row(struct search *search, struct cluster_call *reply)
 
 static bool on_reply(struct peers_call *peers, struct cluster_call *reply)
 {
-	struct search *search = container_of(peers, struct search, peers);
+	struct remote_search *search = container_of(peers, struct remote_search, peers);
 	struct stored_content *stored = search->stored;
 	int result = reply->result;
 
@@ -63,7 +63,7 @@ static bool on_reply(struct peers_call *peers, struct cluster_call *reply)
 }
 
 /* If a turn could not be stored on its parent's owner, -ESTALE makes the caller store the whole conversation here. */
-static void conclude(const struct search *search)
+static void conclude(const struct remote_search *search)
 {
 	struct stored_content *stored = search->stored;
 
@@ -75,16 +75,16 @@ static void conclude(const struct search *search)
 
 static void on_done(struct peers_call *peers)
 {
-	struct search *search = container_of(peers, struct search, peers);
+	struct remote_search *search = container_of(peers, struct remote_search, peers);
 
 	conclude(search);
 	stored_finish(search->stored);
 }
 
 /* NULL: out of memory. The head has NULL data if the name is too long for any row. */
-static struct search *make_search(struct stored_content *stored, enum peers_reach reach, uint64_t node)
+static struct remote_search *make_search(struct stored_content *stored, enum peers_reach reach, uint64_t node)
 {
-	struct search *search = arena_alloc(stored->scope.arena, sizeof(*search));
+	struct remote_search *search = arena_alloc(stored->scope.arena, sizeof(*search));
 	struct store_sealed operation = stored->sealed;
 	struct packer p;
 
@@ -107,7 +107,7 @@ static struct search *make_search(struct stored_content *stored, enum peers_reac
 
 bool stored_remote_start(struct stored_content *stored, enum peers_reach reach)
 {
-	struct search *search = make_search(stored, reach, stored->owner);
+	struct remote_search *search = make_search(stored, reach, stored->owner);
 	int started;
 
 	stored->result = -ENOMEM;
@@ -169,7 +169,7 @@ static uint64_t draw_neighbour(const struct stored_scope *scope)
 void stored_remote_copy(struct stored_content *stored)
 {
 	uint64_t node = draw_neighbour(&stored->scope);
-	struct search *search = node ? make_search(stored, PEERS_ONE, node) : NULL;
+	struct remote_search *search = node ? make_search(stored, PEERS_ONE, node) : NULL;
 
 	if (search && search->peers.head.data)
 		peers_call_start(&search->peers);

@@ -515,7 +515,7 @@ static void on_failed(struct http_call *http, enum http_failure failure, int err
 	(void)detail;
 	attempt->connection.in_use = false;
 	if (attempt->connection.pauses & PAUSE_OFFLOAD)
-		attempt->postponed = (struct postponed){.failed = true, .failure = failure, .error = error};
+		attempt->postponed = (struct attempt_postponed){.failed = true, .failure = failure, .error = error};
 	else if (attempt_is_running(attempt))
 		take_failure(attempt, failure, error);
 	request_release(attempt->request);
@@ -523,11 +523,11 @@ static void on_failed(struct http_call *http, enum http_failure failure, int err
 
 static void catch_up(struct attempt *attempt)
 {
-	const struct postponed postponed = attempt->postponed;
+	const struct attempt_postponed postponed = attempt->postponed;
 
 	if (!attempt_is_running(attempt))
 		return;
-	attempt->postponed = (struct postponed){0};
+	attempt->postponed = (struct attempt_postponed){0};
 	if (postponed.failed) {
 		take_failure(attempt, postponed.failure, postponed.error);
 		return;

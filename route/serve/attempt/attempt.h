@@ -113,14 +113,14 @@ struct attempt_stream {
 };
 
 /* What the next attempt needs to continue this one's stream: see continuation.c. */
-struct recovery {
+struct attempt_recovery {
 	bool possible;
 	struct text said;      /* the text of this attempt and of those that it continues */
 	unsigned unsent_bytes; /* trailing white space of `said` that this provider was not sent */
 };
 
 /* What the attempt's connection reported while the request was offloaded for another attempt. */
-struct postponed {
+struct attempt_postponed {
 	bool head, failed;
 	enum http_failure failure;
 	int error;
@@ -148,7 +148,7 @@ struct attempt {
 	bool translates;  /* the gateway writes the answer, and does not just edit it */
 	uint8_t left_out; /* enum refusable_option: what its deployment is known to refuse */
 	bool unwritten;   /* it failed because its request could not be written */
-	struct postponed postponed;
+	struct attempt_postponed postponed;
 	bool committed;
 	struct slice model_json;     /* the model's id, quoted */
 	struct slice dropped;        /* names of fields that the provider did not get */
@@ -165,7 +165,7 @@ struct attempt {
 	struct collected collected;
 	struct vectors *vectors;         /* of embeddings */
 	struct long_answer *long_answer; /* NULL: it has taken one request so far */
-	struct recovery recovery;
+	struct attempt_recovery recovery;
 	/* The results. */
 	struct provider_head from_head;
 	struct usage usage;

@@ -95,7 +95,7 @@ int continuation_edit_chat(struct attempt *attempt, struct chat *chat)
 }
 
 /* Skips white space that the client already has. The provider did not see it in the prefill, and may repeat it. */
-static void skip_unsent(struct recovery *recovery, struct slice *text)
+static void skip_unsent(struct attempt_recovery *recovery, struct slice *text)
 {
 	while (recovery->unsent_bytes && text->size && is_space(text->data[0])) {
 		*text = slice_after(*text, 1);
@@ -107,7 +107,7 @@ static void skip_unsent(struct recovery *recovery, struct slice *text)
 
 bool continuation_take_event(struct attempt *attempt, struct chat_event *event)
 {
-	struct recovery *recovery = &attempt->recovery;
+	struct attempt_recovery *recovery = &attempt->recovery;
 
 	if (event->kind == CHAT_EVENT_START)
 		return !attempt->options.continues;

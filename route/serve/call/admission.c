@@ -73,7 +73,7 @@ static bool limits_requests(const struct limit_subject *subject)
 /* ---- asking ---- */
 
 /* Nothing is given back, so the settlement needs no message. */
-static void settle(struct admission *admission)
+static void settle(struct call_admission *admission)
 {
 	bool done =
 		!admission->rare.request.admitted || limits_settle_one(admission->rare.call, &admission->rare.request,
@@ -89,7 +89,7 @@ static bool room_comes_in_time(const struct call *call, const struct limit_answe
 
 static enum call_step decide(struct call *call)
 {
-	struct admission *admission = admission_of(call);
+	struct call_admission *admission = admission_of(call);
 	const struct limit_request *limit = &admission->rare.request;
 
 	if (limit->ask.may_wait && !limit->answer.admitted && room_comes_in_time(call, &limit->answer))
@@ -104,7 +104,7 @@ static enum call_step decide(struct call *call)
 
 static void on_replied(struct limit_request *limit)
 {
-	struct admission *admission = container_of(limit, struct admission, rare.request);
+	struct call_admission *admission = container_of(limit, struct call_admission, rare.request);
 	struct call *call = admission->rare.call;
 
 	if (CONFIG(CLUSTER) && admission->claim)
@@ -121,7 +121,7 @@ enum call_step call_admit(struct call *call, call_step_function *then)
 {
 	struct request *request = call->request;
 	bool may_wait = call->kind->steps[CALL_QUEUE].run && request_max_wait_ms(request);
-	struct admission *admission;
+	struct call_admission *admission;
 	int result;
 
 	assert(call->step < CALL_PRICE);
@@ -130,7 +130,7 @@ enum call_step call_admit(struct call *call, call_step_function *then)
 	admission = arena_alloc(&request->arena, sizeof(*admission));
 	if (!admission)
 		return call_refuse_memory(call);
-	*admission = (struct admission){.rare.call = call, .step = call->step, .then = then};
+	*admission = (struct call_admission){.rare.call = call, .step = call->step, .then = then};
 	keep_request_limits(request_key_subject(request), &admission->subject);
 	call->limits.admission = &admission->rare.request;
 	limit_request_init(call->limits.admission, request->worker->limits, &admission->subject, 0);

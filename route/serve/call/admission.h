@@ -4,7 +4,7 @@
 
 #include "route/serve/call/call.h"
 
-struct admission {
+struct call_admission {
 	struct rare_limit rare;
 	struct quota_claim *claim;
 	struct limit_subject subject;
@@ -12,9 +12,9 @@ struct admission {
 	call_step_function *then;
 };
 
-static inline struct admission *admission_of(const struct call *call)
+static inline struct call_admission *admission_of(const struct call *call)
 {
-	return container_of(call->limits.admission, struct admission, rare.request);
+	return container_of(call->limits.admission, struct call_admission, rare.request);
 }
 
 #endif

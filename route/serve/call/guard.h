@@ -11,7 +11,7 @@
 typedef void guard_work(struct call *call);
 
 /* Shows the texts of `content` to the editor, and returns `content` or an edited copy. */
-typedef struct slice guard_walk(struct call *call, struct editor *editor);
+typedef struct slice guard_walk(struct call *call, struct guard_editor *editor);
 
 struct call_guard {
 	struct guard guard;
@@ -57,7 +57,7 @@ static inline struct json_parser *call_parser(const struct call *call)
 }
 
 /* The guard_walk of content that is one JSON document. */
-static inline struct slice guard_walk_document(struct call *call, struct editor *editor)
+static inline struct slice guard_walk_document(struct call *call, struct guard_editor *editor)
 {
 	struct json_parser *json = call_parser(call);
 	struct slice content = call->guard->content;

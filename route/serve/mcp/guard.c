@@ -68,7 +68,7 @@ static void visit(struct walk *walk, json_ref value, bool is_in_block)
 	}
 }
 
-static struct slice edit_response(struct editor *editor, const struct json_parser *json)
+static struct slice edit_response(struct guard_editor *editor, const struct json_parser *json)
 {
 	struct walk walk = {.editor = editor, .json = json, .out = &(struct text){0}};
 	json_ref body = json_member(json, 0, SLICE("result"));
@@ -77,7 +77,7 @@ static struct slice edit_response(struct editor *editor, const struct json_parse
 	return walk_finish(&walk);
 }
 
-static struct slice walk_content(struct call *call, struct editor *editor)
+static struct slice walk_content(struct call *call, struct guard_editor *editor)
 {
 	struct json_parser *json = call_parser(call);
 
@@ -153,12 +153,12 @@ static void add_object(struct guard *guard, struct text *json, struct slice open
 }
 
 struct link_editor {
-	struct editor editor;
+	struct guard_editor editor;
 	const struct project_settings *project;
 };
 
 /* A server gets a link without its mark, so a deny pattern that ends where the link ends must see it that way too. */
-static struct slice check_unmarked(struct editor *editor, const struct piece *piece)
+static struct slice check_unmarked(struct guard_editor *editor, const struct piece *piece)
 {
 	const struct project_settings *project = container_of(editor, struct link_editor, editor)->project;
 	struct text unmarked = {0};

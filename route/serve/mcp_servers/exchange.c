@@ -26,7 +26,7 @@ void mcp_exchange_wake_after(struct mcp_exchange *exchange, uint64_t wait_ns)
 	timer_arm(mcp_timers(own), &exchange->wake, mcp_now_ns(own) + wait_ns);
 }
 
-uint64_t mcp_exchange_patience_ns(const struct mcp_exchange *exchange, enum phase phase)
+uint64_t mcp_exchange_patience_ns(const struct mcp_exchange *exchange, enum exchange_phase phase)
 {
 	return MIN(phase == DISCOVERING ? PROBE_NS : CHECK_NS, exchange->server->settings->upstream.timeout_ns / 2);
 }
@@ -175,7 +175,7 @@ static struct slice draw_id(const struct mcp_exchange *exchange, char memory[ID_
 	return text_slice(&id);
 }
 
-static void post(struct mcp_exchange *exchange, enum phase phase, const struct mcp_request *request)
+static void post(struct mcp_exchange *exchange, enum exchange_phase phase, const struct mcp_request *request)
 {
 	struct mcp_outgoing outgoing = {.method = HTTP_POST,
 		.session = exchange->report.session,
@@ -202,7 +202,7 @@ static void post(struct mcp_exchange *exchange, enum phase phase, const struct m
 	mcp_transfer_start(&exchange->transfer, &outgoing);
 }
 
-static void get(struct mcp_exchange *exchange, enum phase phase)
+static void get(struct mcp_exchange *exchange, enum exchange_phase phase)
 {
 	const struct mcp_outgoing outgoing = {.method = HTTP_GET,
 		.session = exchange->report.session,
@@ -214,7 +214,7 @@ static void get(struct mcp_exchange *exchange, enum phase phase)
 	mcp_transfer_start(&exchange->transfer, &outgoing);
 }
 
-void mcp_exchange_post_own(struct mcp_exchange *exchange, enum phase phase, enum mcp_method method)
+void mcp_exchange_post_own(struct mcp_exchange *exchange, enum exchange_phase phase, enum mcp_method method)
 {
 	exchange->own_request =
 		(struct mcp_request){.method = method, .capabilities = exchange->ask.caller->capabilities};

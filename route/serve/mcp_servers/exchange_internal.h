@@ -8,7 +8,18 @@
 
 enum { ID_BYTES = 16 };
 
-enum phase { PREPARING, DISCOVERING, CONNECTING, INITIALIZING, CONFIRMING, CHECKING, TRYING, ASKING, RESUMING, ENDED };
+enum exchange_phase {
+	PREPARING,
+	DISCOVERING,
+	CONNECTING,
+	INITIALIZING,
+	CONFIRMING,
+	CHECKING,
+	TRYING,
+	ASKING,
+	RESUMING,
+	ENDED
+};
 
 /* A refusal of the caller's request or of `initialize`, while the exchange finds out what it means. */
 struct refusal {
@@ -29,7 +40,7 @@ struct mcp_exchange {
 	void *owner;
 	struct mcp_exchange_report report;
 	struct mcp_request own_request; /* of the handshake, or the check */
-	enum phase phase;
+	enum exchange_phase phase;
 	struct timer deadline, wake;
 	struct refusal refusal;
 	struct mcp_channel *channel; /* while it is CONNECTING */
@@ -65,12 +76,12 @@ static inline bool denies_access(unsigned status)
 
 /* exchange.c. The first two send the caller's request, or one of the gateway's, in `report.session`. */
 void mcp_exchange_ask(struct mcp_exchange *exchange);
-void mcp_exchange_post_own(struct mcp_exchange *exchange, enum phase phase, enum mcp_method method);
+void mcp_exchange_post_own(struct mcp_exchange *exchange, enum exchange_phase phase, enum mcp_method method);
 void mcp_exchange_wake_after(struct mcp_exchange *exchange, uint64_t wait_ns);
 void mcp_exchange_fail(struct mcp_exchange *exchange, enum mcp_failure failure, const char *why);
 void mcp_exchange_fail_by_status(struct mcp_exchange *exchange);
 uint64_t mcp_exchange_patience_ns(
-	const struct mcp_exchange *exchange, enum phase phase); /* before the next way is tried */
+	const struct mcp_exchange *exchange, enum exchange_phase phase); /* before the next way is tried */
 
 /* Answers a legacy server's request without a client: `ping` with a result, any other with an error. */
 void mcp_answer_alone(

@@ -3,7 +3,7 @@
 
 #include "proto/http/server_gone.h"
 
-struct postponed {
+struct request_postponed {
 	struct paced_work work;
 	struct request *request;
 	void (*handle)(struct request *request);
@@ -12,7 +12,7 @@ struct postponed {
 /* The server releases a request only at the end of a turn, so it outlives this function. */
 static void take_turn(struct paced_work *work)
 {
-	const struct postponed *postponed = container_of(work, struct postponed, work);
+	const struct request_postponed *postponed = container_of(work, struct request_postponed, work);
 	struct request *request = postponed->request;
 	struct http_request *http = request->http;
 
@@ -24,11 +24,11 @@ static void take_turn(struct paced_work *work)
 
 bool request_postpone(struct request *request, void (*handle)(struct request *request))
 {
-	struct postponed *postponed = arena_alloc(&request->arena, sizeof(*postponed));
+	struct request_postponed *postponed = arena_alloc(&request->arena, sizeof(*postponed));
 
 	if (!postponed)
 		return false;
-	*postponed = (struct postponed){.request = request, .handle = handle};
+	*postponed = (struct request_postponed){.request = request, .handle = handle};
 	request->postponed = postponed;
 	pace_postpone(&request->worker->pace, request_time_owner(request), &postponed->work, take_turn);
 	return true;

@@ -40,9 +40,9 @@ struct request {
 	const struct snapshot *snapshot;
 	const struct settings *settings;
 	struct arena arena;
-	struct holding held;             /* held.h */
-	struct request_offload *offload; /* NULL: no large work or memory so far */
-	struct postponed *postponed;     /* NULL: it does not wait for its turn; see postpone.h */
+	struct holding held;                 /* held.h */
+	struct request_offload *offload;     /* NULL: no large work or memory so far */
+	struct request_postponed *postponed; /* NULL: it does not wait for its turn; see postpone.h */
 	unsigned holds;
 	bool offloaded; /* another thread has it: see offload.h */
 	bool internal;  /* `http` is not the server's */

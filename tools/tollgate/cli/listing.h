@@ -9,7 +9,7 @@
 struct listing {
 	const char *path;
 	const struct client_filter *filters;
-	const struct column *columns; /* a list of texts is shown with commas between them */
+	const struct table_column *columns; /* a list of texts is shown with commas between them */
 	/* Writes the cell of a column without a path. */
 	void (*cell)(void *context, const struct client *client, json_ref row, unsigned column, struct text *cell);
 	void *context;

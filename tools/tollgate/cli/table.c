@@ -8,7 +8,7 @@
 
 enum { GAP = 2, NAME_WIDTH_MIN = 18 };
 
-void table_init(struct table *table, const struct column *columns, struct terminal terminal)
+void table_init(struct table *table, const struct table_column *columns, struct terminal terminal)
 {
 	*table = (struct table){.columns = columns, .terminal = terminal};
 	for (; columns->head; columns++) {

@@ -17,7 +17,7 @@ enum column_kind {
 	COLUMN_STATUS, /* an HTTP status: coloured and aligned right */
 };
 
-struct column {
+struct table_column {
 	const char *head; /* NULL ends the columns */
 	const char *path; /* where the table's user finds the value */
 	enum column_kind kind;
@@ -26,7 +26,7 @@ struct column {
 };
 
 struct table {
-	const struct column *columns;
+	const struct table_column *columns;
 	struct terminal terminal;
 	size_t selected; /* the row to highlight, from 1; 0: none */
 
@@ -38,7 +38,7 @@ struct table {
 	bool failed;
 };
 
-void table_init(struct table *table, const struct column *columns, struct terminal terminal);
+void table_init(struct table *table, const struct table_column *columns, struct terminal terminal);
 void table_fini(struct table *table);
 
 /* Copies the next cell. Every row has one for each column. */

@@ -6,7 +6,7 @@
 
 enum { BODY_BYTES = 2048, CELL_BYTES = 128 };
 
-static const struct column member_columns[] = {
+static const struct table_column member_columns[] = {
 	{"NODE", "node", COLUMN_NAME, 16, 0},
 	{"REGION", "region", COLUMN_NAME, 12, 0},
 	{"STATE", "state", COLUMN_STATE, 8, 0},
@@ -18,14 +18,14 @@ static const struct column member_columns[] = {
 	{0},
 };
 
-static const struct column voter_columns[] = {
+static const struct table_column voter_columns[] = {
 	{"VOTER", "node", COLUMN_NAME, 16, 0},
 	{"ID", "id", COLUMN_WHOLE, 16, 0},
 	{"REACHABLE", "reachable", COLUMN_WHOLE, 9, 0},
 	{0},
 };
 
-static const struct column rights_columns[] = {
+static const struct table_column rights_columns[] = {
 	{"WORKSPACE", "workspace", COLUMN_NAME, 16, 0},
 	{"HOME", "home", COLUMN_NAME, 12, 0},
 	{"DEPUTY", "deputy", COLUMN_NAME, 12, 2},
@@ -59,7 +59,7 @@ static void add_row(const struct client *client, struct table *table, json_ref r
 		client_has_text(client, row, "state", "alive") && client_has_text(client, row, "draining", "true");
 	char memory[CELL_BYTES];
 
-	for (const struct column *column = table->columns; column->head; column++) {
+	for (const struct table_column *column = table->columns; column->head; column++) {
 		if (strcmp(column->path, "keys") == 0)
 			table_add(table, join_words(client, client_first(client, row, "keys"), memory));
 		else if (column->kind == COLUMN_STATE && stopped)
@@ -85,7 +85,7 @@ static bool keys_differ(const struct client *client)
 	return false;
 }
 
-static bool print_table(const struct client *client, const struct column *columns, const char *path)
+static bool print_table(const struct client *client, const struct table_column *columns, const char *path)
 {
 	struct table table;
 

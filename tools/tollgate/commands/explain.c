@@ -3,7 +3,7 @@
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/cli/table.h"
 
-static const struct column columns[] = {
+static const struct table_column columns[] = {
 	{"#", "place", COLUMN_NUMBER, 2, 0},
 	{"MODEL", "model", COLUMN_NAME, 28, 0},
 	{"VERDICT", "verdict", COLUMN_STATE, 17, 0},
@@ -93,7 +93,7 @@ static bool print_candidates(const struct client *client)
 	table_init(&table, columns, terminal_of(stdout));
 	if (list != JSON_NONE && json_type(p, list) == JSON_ARRAY)
 		for (json_ref one = json_first(p, list); one != JSON_NONE; one = json_next(p, one))
-			for (const struct column *column = columns; column->head; column++)
+			for (const struct table_column *column = columns; column->head; column++)
 				table_add(&table, client_text(client, one, column->path));
 	return table_finish(&table, stdout);
 }

@@ -57,7 +57,7 @@ static const struct command_option options[] = {
 	{0},
 };
 
-static const struct column columns[] = {
+static const struct table_column columns[] = {
 	{"ID", "id", COLUMN_WHOLE, 29, 4},
 	{"STATUS", "status", COLUMN_STATE, 8, 0},
 	{"WORKSPACE", "workspace", COLUMN_NAME, 12, 3},

@@ -3,7 +3,7 @@
 #include "tools/tollgate/cli/key_names.h"
 #include "tools/tollgate/cli/listing.h"
 
-static const struct column columns[] = {
+static const struct table_column columns[] = {
 	{"MODEL", "id", COLUMN_NAME, 44, 0},
 	{"INPUT", "price.input", COLUMN_NUMBER, 9, 1},
 	{"OUTPUT", "price.output", COLUMN_NUMBER, 9, 1},

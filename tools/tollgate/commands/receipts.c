@@ -19,7 +19,7 @@ enum { USUAL_COUNT = 50, PAGE_COUNT_MAX = 1000, LIMIT_MAX = 1000000000 };
 
 #define STREAM "/admin/receipts/stream"
 
-static const struct column columns[] = {
+static const struct table_column columns[] = {
 	{"TIME", "timestamp", COLUMN_WHOLE, 27, 1},
 	{"REQUEST", "request_id", COLUMN_WHOLE, 30, 5},
 	{"STATUS", "status", COLUMN_STATUS, 6, 0},
@@ -85,7 +85,7 @@ static void add_receipt(struct receipts *r, json_ref receipt)
 		client_show(&r->client, receipt);
 		return;
 	}
-	for (const struct column *column = columns; column->head; column++) {
+	for (const struct table_column *column = columns; column->head; column++) {
 		struct slice cell = client_text(&r->client, receipt, column->path);
 
 		if (strcmp(column->path, "execution.model") == 0 && calls_no_model(&r->client, receipt))

@@ -13,7 +13,7 @@
 
 enum { USD_DIGITS = 9, LINE_CELLS = 24, CELL_BYTES = 128, CALLS_MAX = 100000 };
 
-static const struct column run_columns[] = {
+static const struct table_column run_columns[] = {
 	{"RUN", "run", COLUMN_NAME, 40, 0},
 	{"KEY", "key", COLUMN_NAME, 29, 1},
 	{"CALLS", "requests", COLUMN_NUMBER, 8, 2},
@@ -23,7 +23,7 @@ static const struct column run_columns[] = {
 	{0},
 };
 
-static const struct column call_columns[] = {
+static const struct table_column call_columns[] = {
 	{"SECONDS", NULL, COLUMN_NUMBER, 10, 0},
 	{"TIME LINE", NULL, COLUMN_WHOLE, LINE_CELLS, 2},
 	{"REQUEST", NULL, COLUMN_WHOLE, 30, 5},
@@ -61,7 +61,7 @@ static void add_run(struct runs *r, json_ref row)
 		client_show(&r->client, row);
 		return;
 	}
-	for (const struct column *column = run_columns; column->head; column++) {
+	for (const struct table_column *column = run_columns; column->head; column++) {
 		struct slice cell = client_text(&r->client, row, column->path);
 		bool named = r->table.terminal.width && strcmp(column->path, "key") == 0;
 

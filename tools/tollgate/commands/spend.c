@@ -42,15 +42,15 @@ static struct slice row_name(struct spend *s, json_ref row, char memory[static N
 static void add_row(struct spend *s, struct slice name, json_ref figures)
 {
 	table_add(&s->table, name);
-	for (const struct column *column = s->table.columns + 1; column->head; column++)
+	for (const struct table_column *column = s->table.columns + 1; column->head; column++)
 		table_add(&s->table, client_text(&s->client, figures, column->path));
 }
 
-static bool has_savings(struct spend *s, const struct column *columns)
+static bool has_savings(struct spend *s, const struct table_column *columns)
 {
 	json_ref total = client_find(&s->client, 0, "total");
 
-	for (const struct column *column = columns + 1; column->head; column++) {
+	for (const struct table_column *column = columns + 1; column->head; column++) {
 		struct slice amount = client_text(&s->client, total, column->path);
 
 		if (amount.size && !slice_equal(amount, SLICE("0")))
@@ -60,7 +60,7 @@ static bool has_savings(struct spend *s, const struct column *columns)
 }
 
 /* A terminal also gets the total savings. A pipe does not, since scripts take the last line for the total spend. */
-static bool show_total_savings(struct spend *s, const struct column *columns)
+static bool show_total_savings(struct spend *s, const struct table_column *columns)
 {
 	if (s->savings || s->client.json || !s->table.terminal.width || !has_savings(s, columns))
 		return true;
@@ -107,7 +107,7 @@ static int show_spend(const struct arguments *arguments)
 		.node = argument(arguments, "node"),
 		.savings = argument(arguments, "savings") != NULL,
 		.names.arguments = arguments};
-	const struct column columns[] = {
+	const struct table_column columns[] = {
 		{s.by, NULL, COLUMN_NAME, 40, 0},
 		{"requests", "requests", COLUMN_NUMBER, 11, 1},
 		{"prompt tokens", "prompt_tokens", COLUMN_NUMBER, 15, 2},
@@ -115,7 +115,7 @@ static int show_spend(const struct arguments *arguments)
 		{"USD", "spend_usd", COLUMN_NUMBER, 19, 0},
 		{0},
 	};
-	const struct column savings_columns[] = {
+	const struct table_column savings_columns[] = {
 		{s.by, NULL, COLUMN_NAME, 40, 0},
 		{"routing", "routing_savings_usd", COLUMN_NUMBER, 15, 1},
 		{"routing cost", "routing_cost_usd", COLUMN_NUMBER, 15, 2},

@@ -32,7 +32,7 @@ static const struct command_option options[] = {
 	{0},
 };
 
-static const struct column columns[] = {
+static const struct table_column columns[] = {
 	{"TEAM", "id", COLUMN_NAME, 20, 0},
 	{"WORKSPACE", "workspace", COLUMN_NAME, 16, 1},
 	{"DAILY", "budget.daily_usd", COLUMN_NUMBER, 10, 2},

@@ -22,7 +22,7 @@ static const struct command_option options[] = {
 	{0},
 };
 
-static const struct column columns[] = {
+static const struct table_column columns[] = {
 	{"ID", "id", COLUMN_WHOLE, 30, 0},
 	{"NAME", "name", COLUMN_NAME, 20, 0},
 	{"ROLE", "role", COLUMN_NAME, 9, 0},

@@ -23,7 +23,7 @@ static const struct {
 	{"latency p99, ms", "latency_ms.p99"},
 };
 
-static const struct column model_columns[] = {
+static const struct table_column model_columns[] = {
 	{"model", "model", COLUMN_NAME, 40, 0},
 	{"past calls", "past.requests", COLUMN_NUMBER, 11, 1},
 	{"what-if calls", "what_if.requests", COLUMN_NUMBER, 14, 1},
@@ -32,7 +32,7 @@ static const struct column model_columns[] = {
 	{0},
 };
 
-static const struct column difference_columns[] = {
+static const struct table_column difference_columns[] = {
 	{"receipt", "request_id", COLUMN_WHOLE, 30, 0},
 	{"past", "past.status", COLUMN_STATUS, 4, 0},
 	{"model", "past.model", COLUMN_NAME, 24, 0},
@@ -54,7 +54,7 @@ static void say(const struct client *client, json_ref object, const char *path, 
 
 static bool print_group(const struct client *client, const char *name, const char *what)
 {
-	static const struct column columns[] = {
+	static const struct table_column columns[] = {
 		{"", NULL, COLUMN_WHOLE, 20, 0},
 		{"past", "past", COLUMN_NUMBER, 16, 0},
 		{"what if", "what_if", COLUMN_NUMBER, 16, 0},
@@ -71,13 +71,13 @@ static bool print_group(const struct client *client, const char *name, const cha
 	table_init(&table, columns, terminal_of(stdout));
 	for (size_t i = 0; i < sizeof(figures) / sizeof(figures[0]); i++) {
 		table_add(&table, slice_of_string(figures[i].name));
-		for (const struct column *side = columns + 1; side->head; side++)
+		for (const struct table_column *side = columns + 1; side->head; side++)
 			table_add(&table, client_text(client, client_find(client, group, side->path), figures[i].path));
 	}
 	return table_finish(&table, stdout);
 }
 
-static bool print_list(const struct client *client, const char *name, const struct column *columns)
+static bool print_list(const struct client *client, const char *name, const struct table_column *columns)
 {
 	json_ref first = client_first(client, 0, name);
 	struct table table;
@@ -87,7 +87,7 @@ static bool print_list(const struct client *client, const char *name, const stru
 	putchar('\n');
 	table_init(&table, columns, terminal_of(stdout));
 	for (json_ref row = first; row != JSON_NONE; row = json_next(client->parser, row))
-		for (const struct column *column = columns; column->head; column++)
+		for (const struct table_column *column = columns; column->head; column++)
 			table_add(&table, client_text(client, row, column->path));
 	return table_finish(&table, stdout);
 }

@@ -20,14 +20,14 @@ enum {
 	CHANGES_BYTES = 64 << 10,
 };
 
-static struct secrets secrets_of(struct edit *edit)
+static struct editor_secrets secrets_of(struct edit *edit)
 {
-	return (struct secrets){edit->salt, &edit->memory, &edit->errors, &edit->shifts};
+	return (struct editor_secrets){edit->salt, &edit->memory, &edit->errors, &edit->shifts};
 }
 
 static struct slice hidden(struct edit *edit, struct slice text)
 {
-	const struct secrets secrets = secrets_of(edit);
+	const struct editor_secrets secrets = secrets_of(edit);
 
 	return text.data ? secrets_hide(&secrets, text) : SLICE_NONE;
 }
@@ -35,7 +35,7 @@ static struct slice hidden(struct edit *edit, struct slice text)
 /* On failure returns NULL data, and fills edit->errors. */
 static struct slice posted_text(struct edit *edit)
 {
-	const struct secrets secrets = secrets_of(edit);
+	const struct editor_secrets secrets = secrets_of(edit);
 	struct slice text =
 		secrets_restore(&secrets, edit_field(edit, "text"), edit->file.text.data ? edit->file.text : SLICE(""));
 

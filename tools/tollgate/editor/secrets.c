@@ -28,7 +28,7 @@ struct secret {
 };
 
 struct survey {
-	const struct secrets *secrets;
+	const struct editor_secrets *secrets;
 	struct slice yaml;
 	uint64_t *places; /* of secret scalars: line << 32 | column */
 	size_t place_count;
@@ -328,7 +328,7 @@ static bool find_quietly(struct survey *survey)
 	return find_secrets(survey, &ignored);
 }
 
-struct slice secrets_hide(const struct secrets *secrets, struct slice yaml)
+struct slice secrets_hide(const struct editor_secrets *secrets, struct slice yaml)
 {
 	struct survey survey = {.secrets = secrets, .yaml = yaml};
 
@@ -336,7 +336,7 @@ struct slice secrets_hide(const struct secrets *secrets, struct slice yaml)
 }
 
 /* A placeholder that is left in the text, even a damaged one, would become a provider's key, or the master key. */
-static void complain_of_placeholders(struct slice rest, const struct secrets *secrets)
+static void complain_of_placeholders(struct slice rest, const struct editor_secrets *secrets)
 {
 	for (unsigned number = 1; rest.size; number++) {
 		struct slice line = slice_cut(&rest, '\n');
@@ -387,7 +387,7 @@ static void verify(const struct survey *edited, const struct survey *original, s
 	}
 }
 
-struct slice secrets_restore(const struct secrets *secrets, struct slice edited, struct slice original)
+struct slice secrets_restore(const struct editor_secrets *secrets, struct slice edited, struct slice original)
 {
 	struct survey survey = {.secrets = secrets, .yaml = edited}, known = {.secrets = secrets, .yaml = original};
 	struct slice whole;

@@ -13,7 +13,7 @@
 
 enum { SECRETS_SALT_BYTES = 32 };
 
-struct secrets {
+struct editor_secrets {
 	const uint8_t *salt; /* random, so that a placeholder cannot be used to test a guess */
 	struct config_memory *memory;
 	struct config_report *errors;
@@ -21,9 +21,9 @@ struct secrets {
 };
 
 /* Returns NULL data if the text is not YAML, since its secrets cannot be found then. */
-struct slice secrets_hide(const struct secrets *secrets, struct slice yaml);
+struct slice secrets_hide(const struct editor_secrets *secrets, struct slice yaml);
 
 /* Puts the secrets of `original` into `edited`, where they stay hidden and unchanged. NULL data: see the errors. */
-struct slice secrets_restore(const struct secrets *secrets, struct slice edited, struct slice original);
+struct slice secrets_restore(const struct editor_secrets *secrets, struct slice edited, struct slice original);
 
 #endif

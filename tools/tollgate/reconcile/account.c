@@ -43,14 +43,15 @@ static int refuse_provider(struct client *client, const char *name, const char *
 	return CLI_USAGE;
 }
 
-static struct slice copy_member(struct account *account, const struct client *client, json_ref object, const char *name)
+static struct slice copy_member(
+	struct reconcile_account *account, const struct client *client, json_ref object, const char *name)
 {
 	if (client_find(client, object, name) == JSON_NONE)
 		return SLICE_NONE;
 	return slice_of_string(config_copy(&account->memory, client_text(client, object, name)));
 }
 
-static void copy_models(struct account *account, const struct client *client, json_ref list)
+static void copy_models(struct reconcile_account *account, const struct client *client, json_ref list)
 {
 	if (!json_is(client->parser, list, JSON_ARRAY))
 		return;
@@ -65,7 +66,7 @@ static void copy_models(struct account *account, const struct client *client, js
 		};
 }
 
-static int read_provider(struct account *account, struct client *client, const struct arguments *arguments)
+static int read_provider(struct reconcile_account *account, struct client *client, const struct arguments *arguments)
 {
 	char cursor[CLIENT_CURSOR_BYTES] = "";
 	json_ref provider;
@@ -83,7 +84,7 @@ static int read_provider(struct account *account, struct client *client, const s
 	return account->memory.failed ? command_error(arguments, "out of memory") : CLI_DONE;
 }
 
-static int read_part(struct account *account, const struct arguments *arguments)
+static int read_part(struct reconcile_account *account, const struct arguments *arguments)
 {
 	const char *own = account->form->part_option;
 
@@ -98,7 +99,7 @@ static int read_part(struct account *account, const struct arguments *arguments)
 	return CLI_DONE;
 }
 
-static int read_key(struct account *account, const struct arguments *arguments)
+static int read_key(struct reconcile_account *account, const struct arguments *arguments)
 {
 	const char *variable = account->form->key_variable, *value = getenv(variable);
 
@@ -119,11 +120,11 @@ static bool is_same_server(const char *url, const char *other_url)
 	       one.port == other.port && slice_equal_nocase(one.host, other.host);
 }
 
-int account_open(struct account *account, struct client *client, const struct arguments *arguments)
+int account_open(struct reconcile_account *account, struct client *client, const struct arguments *arguments)
 {
 	int status;
 
-	*account = (struct account){.provider = argument(arguments, "provider")};
+	*account = (struct reconcile_account){.provider = argument(arguments, "provider")};
 	config_memory_init(&account->memory, HTTP_GET_BYTES_MAX);
 	status = read_provider(account, client, arguments);
 	if (status == CLI_DONE)
@@ -140,7 +141,7 @@ int account_open(struct account *account, struct client *client, const struct ar
 	return CLI_DONE;
 }
 
-struct slice account_upstream_model(const struct account *account, struct slice id, struct slice credential)
+struct slice account_upstream_model(const struct reconcile_account *account, struct slice id, struct slice credential)
 {
 	struct slice rest = id;
 

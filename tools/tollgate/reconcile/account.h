@@ -6,7 +6,7 @@
 #include "tools/tollgate/cli/client.h"
 #include "tools/tollgate/reconcile/report_forms.h"
 
-struct account {
+struct reconcile_account {
 	const char *provider; /* its name at the gateway */
 	const char *part;     /* the provider's project or workspace; NULL: the whole organisation */
 	const struct report_form *form;
@@ -23,9 +23,9 @@ struct account {
 };
 
 /* Returns a cli_status, after a line on stderr unless it is CLI_DONE. The caller finishes `memory` in any case. */
-int account_open(struct account *account, struct client *client, const struct arguments *arguments);
+int account_open(struct reconcile_account *account, struct client *client, const struct arguments *arguments);
 
 /* The provider's name for the model of a receipt. It may lie in `id`. */
-struct slice account_upstream_model(const struct account *account, struct slice id, struct slice credential);
+struct slice account_upstream_model(const struct reconcile_account *account, struct slice id, struct slice credential);
 
 #endif

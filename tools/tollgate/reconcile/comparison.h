@@ -5,7 +5,7 @@
 #include "core/slice.h"
 
 enum side { SIDE_PROVIDER, SIDE_RECEIPTS, SIDES };
-enum token_kind { TOKENS_PROMPT, TOKENS_CACHED /* a part of the prompt */, TOKENS_COMPLETION, TOKEN_KINDS };
+enum reconcile_token_kind { TOKENS_PROMPT, TOKENS_CACHED /* a part of the prompt */, TOKENS_COMPLETION, TOKEN_KINDS };
 enum { DAY_S = 86400, DAY_TEXT_BYTES = sizeof("2026-01-31"), MODEL_BYTES = 256 };
 
 struct model_row {

@@ -69,7 +69,7 @@ static void find_excess(const struct comparison *c, bool has_more[static SIDES])
 	}
 }
 
-static void note_causes(const struct account *account, const struct comparison *c, struct text *notes)
+static void note_causes(const struct reconcile_account *account, const struct comparison *c, struct text *notes)
 {
 	bool has_more[SIDES] = {false};
 
@@ -105,7 +105,7 @@ static void note_doubt(const struct doubt *doubt, const char *what, struct text 
 			usd_text(doubt->nusd, usd));
 }
 
-static void write_notes(const struct account *account, const struct comparison *c, struct text *notes)
+static void write_notes(const struct reconcile_account *account, const struct comparison *c, struct text *notes)
 {
 	if (c->lacks_nodes)
 		text_literal(
@@ -170,7 +170,7 @@ static void add_usd_rows(const struct comparison *c, struct table *table)
 	add_usd_row("total", c->nusd, !comparison_is_within_tolerance(c), table);
 }
 
-static bool print_table(const struct comparison *c, const struct column *columns,
+static bool print_table(const struct comparison *c, const struct table_column *columns,
 	void (*add_rows)(const struct comparison *c, struct table *table))
 {
 	struct table table;
@@ -202,9 +202,9 @@ static void print_what_differs(const struct comparison *c, uint32_t index)
 	fputs(begun ? ".\n" : "", stdout);
 }
 
-bool print_comparison(const struct account *account, const struct comparison *c)
+bool print_comparison(const struct reconcile_account *account, const struct comparison *c)
 {
-	static const struct column token_columns[] = {
+	static const struct table_column token_columns[] = {
 		{"day", NULL, COLUMN_WHOLE, 10, 0},
 		{"model", NULL, COLUMN_NAME, 28, 0},
 		{"prompt: provider", NULL, COLUMN_NUMBER, 17, 0},
@@ -216,7 +216,7 @@ bool print_comparison(const struct account *account, const struct comparison *c)
 		{"result", NULL, COLUMN_NAME, 7, 2},
 		{0},
 	};
-	static const struct column usd_columns[] = {
+	static const struct table_column usd_columns[] = {
 		{"day", NULL, COLUMN_WHOLE, 10, 0},
 		{"provider USD", NULL, COLUMN_NUMBER, 19, 0},
 		{"receipts USD", NULL, COLUMN_NUMBER, 19, 0},
@@ -297,7 +297,7 @@ static void put_days(const struct comparison *c, struct text *json)
 	text_char(json, ']');
 }
 
-static void put_notes(const struct account *account, const struct comparison *c, struct text *json)
+static void put_notes(const struct reconcile_account *account, const struct comparison *c, struct text *json)
 {
 	char memory[NOTES_BYTES];
 	struct text notes = text_over(memory, sizeof(memory));
@@ -309,7 +309,7 @@ static void put_notes(const struct account *account, const struct comparison *c,
 	text_char(json, ']');
 }
 
-void print_comparison_json(const struct account *account, const struct comparison *c)
+void print_comparison_json(const struct reconcile_account *account, const struct comparison *c)
 {
 	char memory[PIECE_BYTES], day[DAY_TEXT_BYTES], tolerance[NUMBER_BYTES];
 	struct text json = text_over(memory, sizeof(memory));

@@ -4,7 +4,8 @@
 
 #include "tools/tollgate/reconcile/account.h"
 
-bool print_comparison(const struct account *account, const struct comparison *c); /* false after a line on stderr */
-void print_comparison_json(const struct account *account, const struct comparison *c);
+bool print_comparison(
+	const struct reconcile_account *account, const struct comparison *c); /* false after a line on stderr */
+void print_comparison_json(const struct reconcile_account *account, const struct comparison *c);
 
 #endif

@@ -9,7 +9,7 @@
 
 struct summing {
 	struct client *client;
-	const struct account *account;
+	const struct reconcile_account *account;
 	struct comparison *comparison;
 	uint64_t receipt_count; /* of the provider, whoever paid */
 	char *line;
@@ -199,7 +199,7 @@ static bool count_requests(const struct summing *s, uint64_t *count)
 	return true;
 }
 
-bool receipt_sums_read(struct client *client, const struct account *account, struct comparison *comparison)
+bool receipt_sums_read(struct client *client, const struct reconcile_account *account, struct comparison *comparison)
 {
 	struct summing s = {.client = client, .account = account, .comparison = comparison};
 	uint64_t request_count = 0;

@@ -8,6 +8,6 @@
 #include "tools/tollgate/reconcile/account.h"
 
 /* Returns false after a line on stderr. */
-bool receipt_sums_read(struct client *client, const struct account *account, struct comparison *comparison);
+bool receipt_sums_read(struct client *client, const struct reconcile_account *account, struct comparison *comparison);
 
 #endif

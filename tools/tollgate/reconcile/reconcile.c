@@ -50,7 +50,7 @@ static int read_options(const struct arguments *arguments, struct comparison *c)
 	return CLI_DONE;
 }
 
-static int compare(struct client *client, const struct account *account, struct comparison *c)
+static int compare(struct client *client, const struct reconcile_account *account, struct comparison *c)
 {
 	if (!report_read(client, account, c) || !receipt_sums_read(client, account, c))
 		return CLI_FAILED;
@@ -65,7 +65,7 @@ static int compare(struct client *client, const struct account *account, struct 
 static int reconcile(const struct arguments *arguments)
 {
 	struct comparison comparison = {0};
-	struct account account;
+	struct reconcile_account account;
 	struct client client;
 	int status = read_options(arguments, &comparison);
 

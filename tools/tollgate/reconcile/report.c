@@ -11,7 +11,7 @@ enum { SPARE_PAGES = 100, CURSOR_BYTES = 2048 };
 
 struct reading {
 	struct client *client;
-	const struct account *account;
+	const struct reconcile_account *account;
 	const struct report_form *form;
 	struct comparison *comparison;
 	enum report_kind kind;
@@ -194,7 +194,7 @@ static bool read_pages(struct reading *r)
 		"there is no end after %u pages (expected one for each day at most)", pages_max);
 }
 
-bool report_read(struct client *client, const struct account *account, struct comparison *comparison)
+bool report_read(struct client *client, const struct reconcile_account *account, struct comparison *comparison)
 {
 	const struct report_form *form = account->form;
 	bool is_unnamed = account->part && form->unnamed_part && strcmp(account->part, form->unnamed_part) == 0;

@@ -5,6 +5,6 @@
 #include "tools/tollgate/reconcile/account.h"
 
 /* The client lends its parser and prints failures. Returns false after a line on stderr. */
-bool report_read(struct client *client, const struct account *account, struct comparison *comparison);
+bool report_read(struct client *client, const struct reconcile_account *account, struct comparison *comparison);
 
 #endif

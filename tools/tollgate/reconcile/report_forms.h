@@ -23,7 +23,7 @@ struct report_form {
 
 	struct token_member {
 		const char *path; /* NULL ends the list */
-		enum token_kind kind;
+		enum reconcile_token_kind kind;
 		bool required;
 	} tokens[7];
 	const char *amount, *currency;

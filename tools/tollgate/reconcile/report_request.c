@@ -9,7 +9,8 @@
 
 enum { TRIES_MAX = 6, TIMEOUT_S = 120, HEADERS_BYTES = 512, PROBLEM_BYTES = 512 };
 
-bool report_fail(struct client *client, const struct account *account, enum report_kind kind, const char *format, ...)
+bool report_fail(
+	struct client *client, const struct reconcile_account *account, enum report_kind kind, const char *format, ...)
 {
 	char problem[PROBLEM_BYTES];
 	va_list values;
@@ -21,7 +22,8 @@ bool report_fail(struct client *client, const struct account *account, enum repo
 }
 
 /* The gateway's key and its TLS options do not apply here. */
-static bool ask(struct client *client, const struct account *account, enum report_kind kind, const char *target)
+static bool ask(
+	struct client *client, const struct reconcile_account *account, enum report_kind kind, const char *target)
 {
 	char headers[HEADERS_BYTES], why[HTTP_GET_WHY_BYTES];
 	const struct http_question question = {
@@ -37,7 +39,8 @@ static bool ask(struct client *client, const struct account *account, enum repor
 }
 
 /* Only the message of a 400 is shown, since it names the parameter. Others may quote a part of the key. */
-static bool fail_with_status(struct client *client, const struct account *account, enum report_kind kind, bool parsed)
+static bool fail_with_status(
+	struct client *client, const struct reconcile_account *account, enum report_kind kind, bool parsed)
 {
 	unsigned status = client->answer.status;
 	struct slice message = parsed ? client_text(client, 0, "error.message") : SLICE("-");
@@ -59,7 +62,8 @@ static bool fail_with_status(struct client *client, const struct account *accoun
 	return report_fail(client, account, kind, "status 400 (expected 200): %s", shown);
 }
 
-bool report_request(struct client *client, const struct account *account, enum report_kind kind, const char *target)
+bool report_request(
+	struct client *client, const struct reconcile_account *account, enum report_kind kind, const char *target)
 {
 	const struct http_answer *answer = &client->answer;
 	struct json_error error;

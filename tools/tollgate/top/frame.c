@@ -8,7 +8,7 @@
 
 enum { MEMORY_BYTES_MAX = 256 << 20 };
 
-static const struct column traffic_columns[] = {
+static const struct table_column traffic_columns[] = {
 	[TRAFFIC_NAME] = {"NAME", "name", COLUMN_NAME, 32, 0},
 	[TRAFFIC_REQUESTS] = {"CALLS", "requests", COLUMN_NUMBER, 6, 0},
 	[TRAFFIC_RATE] = {"CALLS/S", "requests_per_s", COLUMN_NUMBER, 9, 3},
@@ -24,7 +24,7 @@ static const struct column traffic_columns[] = {
 
 enum { DEPLOYMENT_BREAKER = 2, DEPLOYMENT_ATTEMPTS = 4, CALL_AGE = 5 };
 
-static const struct column deployment_columns[] = {
+static const struct table_column deployment_columns[] = {
 	{"DEPLOYMENT", "deployment", COLUMN_NAME, 48, 0},
 	{"STATE", "state", COLUMN_STATE, 13, 0},
 	[DEPLOYMENT_BREAKER] = {"BREAKER", "breaker", COLUMN_STATE, 9, 3},
@@ -34,7 +34,7 @@ static const struct column deployment_columns[] = {
 	{0},
 };
 
-static const struct column call_columns[] = {
+static const struct table_column call_columns[] = {
 	{"KEY", "key_name", COLUMN_NAME, 16, 0},
 	{"MODEL", "model", COLUMN_NAME, 32, 0},
 	{"PROVIDER", "provider", COLUMN_NAME, 12, 2},
@@ -93,7 +93,7 @@ static bool read_status(struct frame *frame, const struct frame *previous, struc
 
 static bool read_list(struct frame *frame, struct client *client, enum view_index view)
 {
-	const struct column *columns = views[view].columns;
+	const struct table_column *columns = views[view].columns;
 	struct rows *rows = &frame->rows[view];
 	char cursor[CLIENT_CURSOR_BYTES] = "";
 
@@ -133,7 +133,7 @@ void frame_fini(struct frame *frame)
 }
 
 struct order {
-	const struct column *columns;
+	const struct table_column *columns;
 	unsigned sort;
 };
 
@@ -155,7 +155,7 @@ static int compare_rows(const void *left, const void *right, void *context)
 	return result ? result : compare_cells(a->cells[0], b->cells[0], COLUMN_NAME);
 }
 
-static bool matches(const struct row *row, const struct column *columns, const char *filter)
+static bool matches(const struct row *row, const struct table_column *columns, const char *filter)
 {
 	for (unsigned i = 0; columns[i].head; i++)
 		if (columns[i].kind != COLUMN_NUMBER && strcasestr(row->cells[i] ? row->cells[i] : "", filter))

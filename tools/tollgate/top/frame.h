@@ -24,9 +24,9 @@ enum traffic_column {
 
 struct view {
 	const char *name;
-	const char *path;             /* the list in the admin API; NULL: built from receipts */
-	const struct column *columns; /* a column's path is its name for --sort and --json */
-	unsigned sort;                /* the default column */
+	const char *path;                   /* the list in the admin API; NULL: built from receipts */
+	const struct table_column *columns; /* a column's path is its name for --sort and --json */
+	unsigned sort;                      /* the default column */
 };
 
 extern const struct view views[VIEW_COUNT];

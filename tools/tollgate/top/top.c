@@ -77,7 +77,7 @@ static void print_member(const char *before, const char *name, const char *value
 	printf("%s\"%s\":%.*s", before, name, (int)json.size, json.data);
 }
 
-static void print_object(const struct row *row, const struct column *columns)
+static void print_object(const struct row *row, const struct table_column *columns)
 {
 	for (unsigned i = 0; columns[i].head; i++)
 		print_member(i ? "," : "{", columns[i].path, row->cells[i], columns[i].kind);

@@ -253,7 +253,8 @@ static struct slice draw_deltas(struct rand *rand, const char *const forms[stati
 	return json_of(events.data);
 }
 
-static struct slice restored(struct slice events, bool (*concerns)(const struct editor *editor, struct slice event))
+static struct slice restored(
+	struct slice events, bool (*concerns)(const struct guard_editor *editor, struct slice event))
 {
 	struct pii_editor editor;
 	struct event_filter filter = {.editor = &editor.editor, .concerns = concerns};

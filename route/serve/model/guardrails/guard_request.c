@@ -229,7 +229,7 @@ static enum call_step take_session_map(struct model_call *call)
 						SLICE("The session could not be read. Try again in a moment.")));
 }
 
-static struct slice walk_content(struct call *base, struct editor *editor)
+static struct slice walk_content(struct call *base, struct guard_editor *editor)
 {
 	struct model_call *call = model_call_of(base);
 	struct slice content = call->base.guard->content;

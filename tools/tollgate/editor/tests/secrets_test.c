@@ -38,7 +38,7 @@ static const uint8_t salt[SECRETS_SALT_BYTES] = {1};
 static struct config_memory memory;
 static struct config_report errors;
 static struct shifts shifts;
-static const struct secrets secrets = {salt, &memory, &errors, &shifts};
+static const struct editor_secrets secrets = {salt, &memory, &errors, &shifts};
 
 static int reset(void **state)
 {
