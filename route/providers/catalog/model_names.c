@@ -125,30 +125,33 @@ bool model_patterns_match(const char *patterns, const char *name)
 	return false;
 }
 
-const char *catalog_provider_of(const struct provider_settings *provider)
+/* NULL: the host is not a well-known one. */
+static const char *catalog_provider_at(const char *host, const struct provider_kind *own)
 {
+	/* Providers of the catalog that are no kind. */
 	static const struct {
 		const char *hosts, *name;
 		const char *kind; /* NULL: any */
 	} services[] = {
-		{"api.cerebras.ai", .name = "cerebras"},
 		{"api.cloudflare.com", .name = "cloudflare"},
-		{"api.deepseek.com", .name = "deepseek"},
 		{"dashscope.aliyuncs.com", "dashscope-cn", .kind = "dashscope"},
-		{"api.fireworks.ai", .name = "fireworks"},
-		{"api.moonshot.ai", .name = "moonshot"},
-		{"openrouter.ai *.openrouter.ai", .name = "openrouter"},
-		{"api.perplexity.ai", .name = "perplexity"},
-		{"api.x.ai", .name = "xai"},
-		{"*", "bedrock", .kind = "bedrock_mantle"},
-		{"*", "anthropic", .kind = "anthropic_aws"},
 	};
 
-	for (size_t i = 0; provider->host && i < sizeof(services) / sizeof(services[0]); i++)
-		if (model_patterns_match(services[i].hosts, provider->host) &&
-			(!services[i].kind || strcmp(services[i].kind, provider->kind->name) == 0))
+	for (const struct provider_kind *kind = provider_kinds; kind->name; kind++)
+		if (kind->catalog_hosts && model_patterns_match(kind->catalog_hosts, host))
+			return kind->name;
+	for (size_t i = 0; i < sizeof(services) / sizeof(services[0]); i++)
+		if (model_patterns_match(services[i].hosts, host) &&
+			(!services[i].kind || strcmp(services[i].kind, own->name) == 0))
 			return services[i].name;
-	return provider->kind->name;
+	return own->catalog_name;
+}
+
+const char *catalog_provider_of(const struct provider_settings *provider)
+{
+	const char *name = provider->host ? catalog_provider_at(provider->host, provider->kind) : NULL;
+
+	return name ? name : provider->kind->name;
 }
 
 bool catalog_provider_is_regional(const struct provider_settings *provider)

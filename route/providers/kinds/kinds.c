@@ -145,6 +145,13 @@ static const struct provider_kind mantle_claude = {
 #define COMPATIBLE .rules = &fit_compatible, USUAL
 #define ENGINE COMPATIBLE, .dialect = &dialect_openai, .credentials_optional = true
 
+/*
+ * The gateway forwards more routes to some kinds than their providers have. These name the routes besides chats that a
+ * provider has at OpenAI's path, as its SDK, its documentation or its server's source showed in December 2026.
+ */
+#define HAS(api) (1u << API_##api)
+#define OFFERS(apis) .offered_apis = (CHAT | (apis))
+
 const struct provider_kind provider_kinds[] = {
 	{
 		.name = "openai",
@@ -156,6 +163,7 @@ const struct provider_kind provider_kinds[] = {
 		.batch_dialect = &dialect_openai,
 		.output_cap_name = CAP_MAX_COMPLETION_TOKENS,
 		USUAL,
+		.genai_prices = {1, .id = "openai"},
 	},
 	{
 		.name = "anthropic",
@@ -166,6 +174,7 @@ const struct provider_kind provider_kinds[] = {
 		.count_dialect = &dialect_anthropic_count,
 		.batch_dialect = &dialect_anthropic,
 		.list_path = "/models",
+		.genai_prices = {2, .id = "anthropic"},
 	},
 	{
 		.name = "gemini",
@@ -175,6 +184,8 @@ const struct provider_kind provider_kinds[] = {
 		.version_path = "/v1beta",
 		.dialect = &dialect_gemini,
 		USUAL,
+		/* The data mixes in what only Vertex serves. */
+		.genai_prices = {3, "google", .models = "!claude* !*-maas !*grok-* !*stral-* !muse-* *"},
 	},
 	{
 		.name = "mistral",
@@ -182,6 +193,7 @@ const struct provider_kind provider_kinds[] = {
 		.url = "https://api.mistral.ai/v1",
 		.dialect = &dialect_mistral,
 		USUAL,
+		.genai_prices = {4, .id = "mistral"},
 	},
 	{
 		.name = "cohere",
@@ -192,6 +204,7 @@ const struct provider_kind provider_kinds[] = {
 		.rerank_dialect = &dialect_cohere_rerank,
 		USUAL,
 		.write_list_prefix = write_cohere_list_prefix,
+		.genai_prices = {5, .id = "cohere"},
 	},
 	{
 		.name = "groq",
@@ -199,6 +212,7 @@ const struct provider_kind provider_kinds[] = {
 		.url = "https://api.groq.com/openai/v1",
 		.dialect = &groq,
 		USUAL,
+		.genai_prices = {6, "groq", .min_audio_s = 10},
 	},
 	{
 		.name = "together",
@@ -206,6 +220,7 @@ const struct provider_kind provider_kinds[] = {
 		.url = "https://api.together.ai/v1",
 		.dialect = &together,
 		USUAL,
+		.genai_prices = {7, .id = "together"},
 	},
 	{
 		.name = "bedrock",
@@ -217,6 +232,7 @@ const struct provider_kind provider_kinds[] = {
 		/* Another host lists its models, so a test asks for one token. */
 		.test_body = "{\"messages\":[{\"role\":\"user\",\"content\":[{\"text\":\"Hi\"}]}],"
 			     "\"inferenceConfig\":{\"maxTokens\":1}}",
+		.genai_prices = {8, .id = "aws"},
 	},
 	{
 		.name = "bedrock_mantle",
@@ -228,6 +244,7 @@ const struct provider_kind provider_kinds[] = {
 		.responses_dialect = &dialect_mantle_responses,
 		.image_tokens = IMAGE_TOKENS_OPENAI,
 		.test_body = "{\"model\":{model},\"input\":\"Hi\",\"max_output_tokens\":16,\"store\":false}",
+		.catalog_name = "bedrock",
 	},
 	/* It has batches, but their bodies are streamed, and a signature needs the whole body first. */
 	{
@@ -239,6 +256,7 @@ const struct provider_kind provider_kinds[] = {
 		.dialect = &dialect_aws_claude,
 		.count_dialect = &dialect_aws_claude_count,
 		.test_body = "{\"model\":{model}," ONE_TOKEN_OF_CLAUDE,
+		.catalog_name = "anthropic",
 	},
 	{
 		.name = "azure",
@@ -254,6 +272,7 @@ const struct provider_kind provider_kinds[] = {
 		.unversioned_suffix = "/v1",
 		USUAL,
 		.write_list_prefix = write_azure_list_prefix,
+		.genai_prices = {9, .id = "azure"},
 	},
 	{
 		.name = "vertex",
@@ -270,21 +289,37 @@ const struct provider_kind provider_kinds[] = {
 		/* Its list of models does not say which of them a project may call. */
 		.test_body = "{\"contents\":[{\"role\":\"user\",\"parts\":[{\"text\":\"Hi\"}]}],"
 			     "\"generationConfig\":{\"maxOutputTokens\":1}}",
+		.genai_prices = {19, "google", .models = "claude* gemini*"},
 	},
 	{"openrouter", "https://openrouter.ai/api/v1", COMPATIBLE, .dialect = &dialect_openai,
-		.rerank_dialect = &dialect_rerank},
-	{"deepseek", "https://api.deepseek.com/v1", COMPATIBLE, .dialect = &dialect_openai},
-	{"xai", "https://api.x.ai/v1", COMPATIBLE, .dialect = &dialect_openai},
-	{"perplexity", "https://api.perplexity.ai", COMPATIBLE, .dialect = &perplexity},
-	{"fireworks", "https://api.fireworks.ai/inference/v1", COMPATIBLE, .dialect = &dialect_openai},
-	{"cerebras", "https://api.cerebras.ai/v1", COMPATIBLE, .dialect = &dialect_openai},
-	{"moonshot", "https://api.moonshot.ai/v1", COMPATIBLE, .dialect = &dialect_openai},
-	{"zai", "https://api.z.ai/api/paas/v4", COMPATIBLE, .dialect = &zai, .yields_names = true},
+		.rerank_dialect = &dialect_rerank, .catalog_hosts = "openrouter.ai *.openrouter.ai",
+		.genai_prices = {15, .id = "openrouter"},
+		OFFERS(HAS(EMBEDDINGS) | HAS(SPEECH) | HAS(TRANSCRIPTIONS) | HAS(RERANK))},
+	{"deepseek", "https://api.deepseek.com/v1", COMPATIBLE, .dialect = &dialect_openai,
+		.catalog_hosts = "api.deepseek.com", .genai_prices = {12, .id = "deepseek"}, OFFERS(0)},
+	{"xai", "https://api.x.ai/v1", COMPATIBLE, .dialect = &dialect_openai, .catalog_hosts = "api.x.ai",
+		.genai_prices = {17, .id = "x-ai"}, OFFERS(HAS(IMAGES) | HAS(IMAGE_EDITS))},
+	{"perplexity", "https://api.perplexity.ai", COMPATIBLE, .dialect = &perplexity,
+		.catalog_hosts = "api.perplexity.ai", .genai_prices = {16, .id = "perplexity"},
+		OFFERS(HAS(EMBEDDINGS))},
+	{"fireworks", "https://api.fireworks.ai/inference/v1", COMPATIBLE, .dialect = &dialect_openai,
+		.catalog_hosts = "api.fireworks.ai", .genai_prices = {13, .id = "fireworks"},
+		OFFERS(HAS(EMBEDDINGS) | HAS(COMPLETIONS))},
+	{"cerebras", "https://api.cerebras.ai/v1", COMPATIBLE, .dialect = &dialect_openai,
+		.catalog_hosts = "api.cerebras.ai", .genai_prices = {10, .id = "cerebras"}, OFFERS(HAS(COMPLETIONS))},
+	{"moonshot", "https://api.moonshot.ai/v1", COMPATIBLE, .dialect = &dialect_openai,
+		.catalog_hosts = "api.moonshot.ai", .genai_prices = {14, .id = "moonshotai"}, OFFERS(0)},
+	{"zai", "https://api.z.ai/api/paas/v4", COMPATIBLE, .dialect = &zai, .yields_names = true,
+		.genai_prices = {18, .id = "zai"},
+		OFFERS(HAS(EMBEDDINGS) | HAS(IMAGES) | HAS(SPEECH) | HAS(TRANSCRIPTIONS))},
 	{"dashscope", "https://dashscope-intl.aliyuncs.com/compatible-mode/v1", COMPATIBLE, .dialect = &dialect_openai,
-		.yields_names = true},
-	{"ollama", "http://127.0.0.1:11434/v1", ENGINE},
-	{"vllm", "http://127.0.0.1:8000/v1", ENGINE, .rerank_dialect = &dialect_rerank},
-	{"llamacpp", "http://127.0.0.1:8080/v1", ENGINE, .rerank_dialect = &dialect_rerank},
+		.yields_names = true, OFFERS(HAS(EMBEDDINGS))},
+	{"ollama", "http://127.0.0.1:11434/v1", ENGINE,
+		OFFERS(HAS(EMBEDDINGS) | HAS(COMPLETIONS) | HAS(SPEECH) | HAS(TRANSCRIPTIONS))},
+	{"vllm", "http://127.0.0.1:8000/v1", ENGINE, .rerank_dialect = &dialect_rerank,
+		OFFERS(HAS(EMBEDDINGS) | HAS(COMPLETIONS) | HAS(TRANSCRIPTIONS) | HAS(TRANSLATIONS) | HAS(RERANK))},
+	{"llamacpp", "http://127.0.0.1:8080/v1", ENGINE, .rerank_dialect = &dialect_rerank,
+		OFFERS(HAS(EMBEDDINGS) | HAS(COMPLETIONS) | HAS(TRANSCRIPTIONS) | HAS(RERANK))},
 	{"openai_compatible", ENGINE, .rerank_dialect = &dialect_rerank},
 	{.name = NULL},
 };

@@ -28,6 +28,14 @@ enum output_cap_name {
 	CAP_BY_MODEL, /* max_completion_tokens for models that reason, max_tokens for the others */
 };
 
+/* Where `tollgate catalog` finds a provider's prices in the data of genai-prices. */
+struct genai_source {
+	unsigned section;     /* its place in the written catalog, from 1 and without gaps; 0: the data has none */
+	const char *id;       /* the provider's name in the data */
+	const char *models;   /* patterns of the ids that are taken, also from its fallback providers; NULL: all */
+	unsigned min_audio_s; /* genai-prices has this in its code, not in its data */
+};
+
 struct provider_kind {
 	const char *name; /* first, as SCHEMA_ROW requires */
 	const char *url;  /* the default base_url; NULL: none. "{region}": one of AWS; at the end, with its domain */
@@ -68,6 +76,11 @@ struct provider_kind {
 	const char *list_path;
 	void (*write_list_prefix)(const struct provider_settings *provider, struct text *path); /* NULL: base_url's */
 	const char *test_body; /* "{model}" stands for the name, as JSON */
+
+	const char *catalog_name;  /* the kind whose rows of the catalog it uses; NULL: its own */
+	const char *catalog_hosts; /* patterns of hosts at which a provider of any kind uses this kind's rows */
+	struct genai_source genai_prices;
+	uint32_t offered_apis; /* for the manual: a bit for each API that the provider has; 0: all that are forwarded */
 };
 
 /* A row without a name ends the table. */

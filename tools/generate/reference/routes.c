@@ -35,37 +35,9 @@ static const struct route routes[] = {
 	{"Anthropic's files and batches", OTHERS, API_BATCHES, &dialect_anthropic},
 };
 
-#define HAS(api) (1u << API_##api)
-
-/*
- * The gateway forwards more routes to these kinds than their providers have. These are the other routes that each has
- * at OpenAI's path, as its SDK, its documentation or its server's source showed in December 2026.
- */
-static const struct offer {
-	const char *kind;
-	unsigned apis;
-} offers[] = {
-	{"openrouter", HAS(EMBEDDINGS) | HAS(SPEECH) | HAS(TRANSCRIPTIONS) | HAS(RERANK)},
-	{"deepseek", 0},
-	{"xai", HAS(IMAGES) | HAS(IMAGE_EDITS)},
-	{"perplexity", HAS(EMBEDDINGS)},
-	{"fireworks", HAS(EMBEDDINGS) | HAS(COMPLETIONS)},
-	{"cerebras", HAS(COMPLETIONS)},
-	{"moonshot", 0},
-	{"zai", HAS(EMBEDDINGS) | HAS(IMAGES) | HAS(SPEECH) | HAS(TRANSCRIPTIONS)},
-	{"dashscope", HAS(EMBEDDINGS)},
-	{"ollama", HAS(EMBEDDINGS) | HAS(COMPLETIONS) | HAS(SPEECH) | HAS(TRANSCRIPTIONS)},
-	{"vllm", HAS(EMBEDDINGS) | HAS(COMPLETIONS) | HAS(TRANSCRIPTIONS) | HAS(TRANSLATIONS) | HAS(RERANK)},
-	{"llamacpp", HAS(EMBEDDINGS) | HAS(COMPLETIONS) | HAS(TRANSCRIPTIONS) | HAS(RERANK)},
-	{NULL, 0},
-};
-
 static bool provider_has(const struct provider_kind *kind, const struct route *route)
 {
-	for (const struct offer *offer = offers; offer->kind; offer++)
-		if (route->column == OTHERS && strcmp(offer->kind, kind->name) == 0)
-			return offer->apis >> route->api & 1;
-	return true;
+	return route->column != OTHERS || !kind->offered_apis || kind->offered_apis >> route->api & 1;
 }
 
 /* For a model that lists no capabilities, at the kind's latest version of its API. */

@@ -38,10 +38,13 @@ static const char *rows_of(struct adapter *a, const struct item *draft)
 {
 	const char *url = input_value(a, item_text(draft, "providers.base_url"));
 	const char *slashes = url ? strstr(url, "//") : NULL, *host = slashes ? slashes + 2 : "";
-	const struct provider_kind kind = {.name = item_text(draft, "providers.kind")};
+	const char *name = item_text(draft, "providers.kind");
+	const struct provider_kind *kind = provider_kind_find(name);
 
+	if (!kind)
+		return name;
 	host = adapt_format(a, "%.*s", (int)strcspn(host, ":/"), host);
-	return catalog_provider_of(&(struct provider_settings){.kind = &kind, .host = (char *)(uintptr_t)host});
+	return catalog_provider_of(&(struct provider_settings){.kind = kind, .host = (char *)(uintptr_t)host});
 }
 
 /* LiteLLM's discount is a fraction, under its own name of the service. */
