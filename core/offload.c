@@ -90,6 +90,7 @@ static void on_returned(struct letter *message)
 {
 	struct offload_job *job = container_of(message, struct offload_job, message);
 
+	assert_on_shard(job->shard);
 	take_turn(job, job->shard_pace, finish_in_turn);
 }
 
@@ -105,6 +106,7 @@ static void on_arrived(struct letter *message)
 {
 	struct offload_job *job = container_of(message, struct offload_job, message);
 
+	assert_on_shard(job->thread_pace->shard);
 	take_turn(job, job->thread_pace, run_in_turn);
 }
 

@@ -32,6 +32,7 @@ static void on_turn(struct letter *letter)
 {
 	struct pace *pace = container_of(letter, struct pace, letter);
 
+	assert_on_shard(pace->shard);
 	if (!pace->rests)
 		run_postponed(pace);
 	pace->rests = pace->posted = false;

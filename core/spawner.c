@@ -28,6 +28,7 @@ static void try_start(struct timer *retry)
 	struct shard *shard = container_of(retry, struct shard, deferred.retry), *own = shard->deferred.spawner;
 	int rc = shard->running ? 0 : shard_start(shard);
 
+	assert_on_shard(own);
 	if (rc == 0)
 		return;
 	warn(container_of(own, struct spawner, shard), shard, rc);

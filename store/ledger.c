@@ -208,6 +208,7 @@ static void on_post(struct letter *letter)
 {
 	struct ledger_post *post = container_of(letter, struct ledger_post, letter);
 
+	assert_on_shard(&post->store->writer.shard);
 	post->result = add_row(post->store, post);
 	shard_send(post->shard, letter, on_posted, &post->store->writer.shard);
 }

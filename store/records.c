@@ -105,6 +105,7 @@ static void on_write(struct letter *letter)
 {
 	struct records_write *write = container_of(letter, struct records_write, letter);
 
+	assert_on_shard(&write->store->writer.shard);
 	write->result = write_records(write->store, write->records, write->count);
 	shard_send(write->shard, letter, on_written, &write->store->writer.shard);
 }
@@ -122,6 +123,7 @@ static void on_work(struct letter *letter)
 	struct records_work *work = container_of(letter, struct records_work, letter);
 	struct writer *writer = &work->store->writer;
 
+	assert_on_shard(&writer->shard);
 	writer_catch_up(writer);
 	work->result = writer->retired || atomic_load(&writer->failing) ? -EIO : work->work(work);
 	shard_send(work->shard, letter, on_worked, &writer->shard);

@@ -295,6 +295,7 @@ static void on_committed(struct letter *message)
 {
 	struct replica *replica = container_of(message, struct replica, message);
 
+	assert_on_shard(replica->shard);
 	message->open = NULL;
 	if (replica->result == 0)
 		free_rows(replica, &replica->writing);
@@ -305,6 +306,7 @@ static void on_commit(struct letter *message)
 {
 	struct replica *replica = container_of(message, struct replica, message);
 
+	assert_on_shard(&replica->store->writer.shard);
 	if (replica->result == 0 && !list_empty(&replica->writing))
 		replica->result = write_rows(replica->store, &replica->writing);
 	shard_send(replica->shard, message, on_committed, &replica->store->writer.shard);

@@ -14,6 +14,7 @@ static void on_step(struct letter *letter)
 	struct shard *shard = &store->writer.shard;
 	uint64_t blanked = retention_blanked(store->retention);
 
+	assert_on_shard(shard);
 	if (!writer_writable(&store->writer) || commit_pending(store->commit))
 		asked->result = -EAGAIN;
 	else

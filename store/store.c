@@ -378,6 +378,7 @@ static void answer_slice(struct letter *letter)
 	struct store *store = query->store;
 	bool whole = true;
 
+	assert_on_shard(&store->reader);
 	if (query->kind == STORE_QUERY_SPEND)
 		whole = spend_answer(store->kv, query);
 	else if (query->kind == STORE_QUERY_BALANCE || query->kind == STORE_QUERY_TRANSACTIONS)
@@ -424,6 +425,7 @@ static void on_query_at_reader(struct letter *letter)
 	struct store_query *query = query_of(letter);
 	struct search_queue *queue = queue_of(query);
 
+	assert_on_shard(&query->store->reader);
 	letter->open = answer_slice;
 	if (query->of_client && hold_back(query))
 		return;
@@ -445,6 +447,7 @@ static void on_query_at_writer(struct letter *letter)
 {
 	struct store *store = query_of(letter)->store;
 
+	assert_on_shard(&store->writer.shard);
 	if (query_of(letter)->kind >= STORE_QUERY_SPEND) /* they read the counters' rows */
 		writer_run_counters(&store->writer);
 	else

@@ -9,6 +9,7 @@ static void at_reader(struct letter *letter)
 {
 	struct store_work *work = container_of(letter, struct store_work, letter);
 
+	assert_on_shard(&work->store->reader);
 	work->run(work, work->store->kv);
 	shard_send(work->shard, letter, on_done, &work->store->reader);
 }
@@ -17,6 +18,7 @@ static void at_writer(struct letter *letter)
 {
 	struct store *store = container_of(letter, struct store_work, letter)->store;
 
+	assert_on_shard(&store->writer.shard);
 	writer_run_counters(&store->writer);
 	shard_send(&store->reader, letter, at_reader, &store->writer.shard);
 }

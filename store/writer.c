@@ -61,6 +61,7 @@ static void on_ticket_back(struct letter *letter)
 {
 	struct store_ticket *ticket = container_of(letter, struct store_ticket, letter);
 
+	assert_on_shard(ticket->shard);
 	ticket->done(ticket, ticket->result);
 }
 
@@ -329,6 +330,7 @@ static void on_nudge(struct letter *letter)
 	struct port *port = container_of(letter, struct port, nudge);
 	struct writer *writer = port->writer;
 
+	assert_on_shard(&writer->shard);
 	/* In this order: a shard that appends after the flag fell may nudge again. */
 	atomic_store(&port->nudged, false);
 	if (atomic_exchange(&writer->asleep, false)) {
@@ -345,6 +347,7 @@ static void on_ticket(struct letter *letter)
 	struct port *port = ticket->port;
 	struct writer *writer = port->writer;
 
+	assert_on_shard(&writer->shard);
 	ticket->next = NULL;
 	if (port->last)
 		port->last->next = ticket;

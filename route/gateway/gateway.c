@@ -23,6 +23,7 @@ static void wish_opened(struct letter *message)
 {
 	struct wish *wish = container_of(message, struct wish, message);
 
+	assert_on_shard(wish->gateway_shard->shard);
 	wish->grant(wish->gateway_shard);
 	free(wish);
 }

@@ -34,6 +34,7 @@ static void on_visit(void *context)
 {
 	const struct visit *visit = context;
 
+	assert_on_shard(visit->gs->shard);
 	visit->function(visit->gs, visit->context);
 }
 

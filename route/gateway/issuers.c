@@ -231,6 +231,7 @@ static void on_check(struct letter *letter)
 	struct signature_check *check = container_of(letter, struct signature_check, letter);
 	struct issuers *issuers = source_of(check)->owner;
 
+	assert_on_shard(&issuers->courier->shard);
 	if (!check->suspect) {
 		judge(check);
 		return;
@@ -384,6 +385,7 @@ static void on_wake(struct letter *letter)
 {
 	struct source *source = container_of(letter, struct source, wake);
 
+	assert_on_shard(thread_of(source));
 	atomic_store(&source->waking, false);
 	source->asked_again = true;
 	source->discovered_ns = 0;
@@ -465,6 +467,7 @@ static void on_redeem(struct letter *letter)
 	struct source *source = container_of(redemption->issuer, struct source, issuer);
 	struct redemption_post *call;
 
+	assert_on_shard(thread_of(source));
 	if (!source->issuer.discovery.token[0]) {
 		end_redemption(redemption, "discovery has given no usable \"token_endpoint\"");
 	} else if (source->redemptions == REDEMPTIONS_MAX) {
@@ -610,6 +613,7 @@ bool issuers_stop(struct issuers *issuers)
 	struct timers *timers = &issuers->courier->shard.timers;
 	bool idle = true;
 
+	assert_on_shard(&issuers->courier->shard);
 	issuers->stopped = true;
 	timer_disarm(timers, &issuers->suspects_turn);
 	for (struct source *source = atomic_load(&issuers->newest); source; source = source->older) {

@@ -47,6 +47,7 @@ static void read_at_owner(void *context)
 	const struct batch *batch = context;
 	const struct limit_time time = {shard_now_ns(batch->owner), shard_wall_ns(batch->owner)};
 
+	assert_on_shard(batch->owner);
 	for (unsigned i = 0; i < batch->count; i++)
 		limit_history_add(batch->history, batch->entries[i]->hash, &batch->entries[i]->meter, &time);
 }

@@ -216,6 +216,7 @@ static void on_ask(struct letter *message)
 {
 	struct renewal *renewal = container_of(message, struct renewal, slot.ask);
 
+	assert_on_shard(thread_of(renewal));
 	renewal->opened_ask = true;
 	begin(renewal);
 }
@@ -355,6 +356,7 @@ bool renewals_stop(struct renewals *renewals)
 {
 	bool idle = true;
 
+	assert_on_shard(&renewals->courier->shard);
 	renewals->stopped = true;
 	pthread_mutex_lock(&renewals->lock);
 	list_for_each (renewal, &renewals->all, struct renewal, link) {

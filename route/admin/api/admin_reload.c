@@ -215,6 +215,7 @@ static void on_finished(struct letter *message)
 	struct reload_job *job = container_of(message, struct reload_job, message);
 	struct request *request = job->request;
 
+	assert_on_shard(job->audit.shard);
 	explicit_bzero((void *)(uintptr_t)job->order.body.data, job->order.body.size); /* it may hold keys */
 	if (job->result == RELOAD_DONE) {
 		start_audit(job);

@@ -191,6 +191,7 @@ static void on_reply(struct letter *message)
 {
 	struct census *census = container_of(message, struct census, message);
 
+	assert_on_shard(census->home);
 	if (!census->request->gone)
 		answer(census);
 	request_release(census->request);
@@ -223,6 +224,7 @@ static void on_visit(struct letter *message)
 	struct worker *worker = atomic_load(&census->services->workers[census->shard_index]);
 	struct call_shard *shard = call_shard_of(worker);
 
+	assert_on_shard(worker->shard);
 	list_for_each (call, &shard->revocation.calls, struct call, link)
 		if (is_shown(census, call->request) && !insert(census, call))
 			break;

@@ -38,6 +38,7 @@ static void on_reply(struct letter *message)
 {
 	struct report *report = container_of(message, struct report, message);
 
+	assert_on_shard(report->request->worker->shard);
 	timer_disarm(request_timers(report->request), &report->timer);
 	report->services->report_count--;
 	if (!report->request->gone)
@@ -56,6 +57,7 @@ static void join(struct letter *message)
 {
 	struct report *report = container_of(message, struct report, message);
 
+	assert_on_shard(report->services->tenancy_thread);
 	pthread_join(report->thread, NULL);
 	reply(report);
 }
@@ -73,6 +75,7 @@ static void spawn(struct letter *message)
 {
 	struct report *report = container_of(message, struct report, message);
 
+	assert_on_shard(report->services->tenancy_thread);
 	tenancy_share_tables(report->services->tenancy, &report->stored);
 	if (pthread_create(&report->thread, NULL, run, report) == 0)
 		return;

@@ -295,6 +295,7 @@ static void serve_on_shard(struct letter *letter)
 	struct part *part;
 
 	assert(worker);
+	assert_on_shard(worker->shard);
 	part = find_part(pull->user, worker, pull->from, &message);
 	if (!part) {
 		cluster_reply(pull, worker->shard, -ENOENT, NULL, 0);

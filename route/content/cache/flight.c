@@ -38,6 +38,7 @@ static void on_follow(struct letter *message)
 {
 	struct flight *follower = container_of(message, struct flight, message), *leader = follower->leader;
 
+	assert_on_shard(shard_of(leader));
 	leader->scope->hold(leader->scope->user);
 	reply(follower);
 	if (leader->follower_count++ == 0 && !leader->left)
@@ -58,6 +59,7 @@ static void on_unfollow(struct letter *message)
 {
 	struct flight *follower = container_of(message, struct flight, leaving), *leader = follower->leader;
 
+	assert_on_shard(shard_of(leader));
 	list_remove(&follower->link);
 	shard_send(shard_of(follower), message, on_left, shard_of(leader));
 	if (--leader->follower_count == 0 && !leader->left)
@@ -89,6 +91,7 @@ static void on_join(struct letter *message)
 {
 	struct flight *flight = container_of(message, struct flight, message);
 
+	assert_on_shard(flight->owner);
 	flight->leader = find_or_enter(flight);
 	if (flight->leader)
 		shard_send(shard_of(flight->leader), message, on_follow, flight->owner);
@@ -100,6 +103,7 @@ static void on_forget(struct letter *message)
 {
 	struct flight *leader = container_of(message, struct flight, leaving);
 
+	assert_on_shard(leader->owner);
 	list_remove(&leader->link);
 	shard_send(shard_of(leader), message, on_left, leader->owner);
 }
@@ -170,5 +174,6 @@ static void on_left(struct letter *message)
 {
 	const struct stored_scope *scope = container_of(message, struct flight, leaving)->scope;
 
+	assert_on_shard(scope->shard);
 	scope->release(scope->user);
 }

@@ -197,6 +197,7 @@ static void end_copy(struct letter *message)
 	const struct copy *copy = container_of(message, struct copy, message);
 	const struct cache_access *access = &copy->batch->access;
 
+	assert_on_shard(access->scope.shard);
 	metric_add(&access->storage->failures, !copy->stored);
 	access->scope.release(access->scope.user);
 }
@@ -221,6 +222,7 @@ static void send_copy(struct letter *message)
 	struct copy *copy = container_of(message, struct copy, message);
 	size_t bytes = request_bytes(copy->batch, copy->rpc.node);
 
+	assert_on_shard(copy->rpc.shard);
 	copy->memory = malloc(bytes);
 	if (!copy->memory) {
 		return_copy(copy);

@@ -61,6 +61,7 @@ static void encode(struct offload_job *job)
 	struct encoding_service *service = queue->service;
 	struct encoding_task *task = &queue->task;
 
+	assert_on_shard(&service->thread);
 	if (!atomic_load(&service->problem))
 		atomic_store(&service->problem, encoder_load(service->encoder));
 	task->succeeded = !atomic_load(&service->problem) &&
@@ -134,6 +135,7 @@ static void on_encoded(struct offload_job *job)
 	struct encoding_waiter *waiter = queue->waiter;
 	struct encoding_line *line = queue->line;
 
+	assert_on_shard(queue->shard);
 	queue->line = NULL;
 	queue->waiter = NULL;
 	if (line->count) {

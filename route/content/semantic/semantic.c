@@ -242,6 +242,7 @@ static void on_reply(struct letter *letter)
 {
 	struct semantic_job *job = container_of(letter, struct semantic_job, offload.message);
 
+	assert_on_shard(job->offload.shard);
 	job->done(&job->offload);
 }
 
@@ -268,10 +269,12 @@ static void run(struct offload_job *offload)
 	struct semantic_job *job = container_of(offload, struct semantic_job, offload);
 	struct semantic *semantic = job->semantic;
 	struct semantic_thread *thread = &semantic->threads[thread_of(job)];
-	struct semantic_workspace *workspace = find_or_make_workspace(thread, job->workspace);
+	struct semantic_workspace *workspace;
 	struct terms terms;
 	struct semantic_search search = search_of(job, &terms);
 
+	assert_on_shard(thread->queue.shard);
+	workspace = find_or_make_workspace(thread, job->workspace);
 	job->found = 0;
 	job->unencoded = false;
 	if (!job->question.embedder_id)
@@ -323,6 +326,7 @@ static void purge_thread(struct offload_job *job)
 	struct semantic_purge *purge = container_of(job, struct semantic_purge, offload);
 	struct semantic_thread *thread = &purge->semantic->threads[purge->thread];
 
+	assert_on_shard(thread->queue.shard);
 	for (struct semantic_workspace *at = thread->workspaces; at; at = at->next) {
 		if (purge->workspace.data && !slice_equal(purge->workspace, slice_of_string(at->id)))
 			continue;

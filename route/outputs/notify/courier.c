@@ -29,6 +29,7 @@ static void look_at_drain(struct timer *timer)
 {
 	struct courier *courier = container_of(timer, struct courier, drain_timer);
 
+	assert_on_shard(&courier->shard);
 	if (courier->options.senders_drained(courier->options.context) && !courier->client_closed) {
 		assert(list_empty(&courier->webhooks)); /* a shard waits for its own */
 		courier->client_closed = true;
@@ -67,6 +68,7 @@ static void on_change(struct letter *message)
 {
 	struct courier_change *change = container_of(message, struct courier_change, message);
 
+	assert_on_shard(&change->courier->shard);
 	proxy_rules_free(change->courier->proxy);
 	change->courier->proxy = change->proxy;
 	free(change);

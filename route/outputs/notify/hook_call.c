@@ -10,6 +10,7 @@ static void on_replied(struct letter *message)
 	struct hook_call *hook_call = container_of(message, struct hook_call, message);
 	char *answer = hook_call->post.answer.data;
 
+	assert_on_shard(hook_call->shard);
 	hook_call->done(hook_call);
 	free(answer);
 }
@@ -26,6 +27,7 @@ static void on_asked(struct letter *message)
 	struct hook_call *hook_call = container_of(message, struct hook_call, message);
 	struct post *post = &hook_call->post;
 
+	assert_on_shard(&post->courier->shard);
 	post->done = reply;
 	post->keeps_answer = true;
 	post->failure = "its head cannot be written";

@@ -171,6 +171,7 @@ bool post_start(struct post *post)
 	const struct http_proxy *proxy = choose_proxy(post);
 	struct http_origin *origin = post->url.host.size <= RESOLVE_NAME_MAX ? find_origin(post, proxy) : NULL;
 
+	assert_on_shard(&post->courier->shard);
 	post->status = post->retry_after_s = 0;
 	post->cancelled = false;
 	post->failure = origin ? NULL : "no connection can be made";

@@ -130,6 +130,7 @@ static void on_report(struct letter *message)
 	struct log_field fields[] = {LOG_TEXT("workspace", slice_of_string(report->workspace->id)),
 		LOG_TEXT("alert", slice_of(report->body, report->body_bytes))};
 
+	assert_on_shard(sender->shard);
 	if (sender->log)
 		log_say(sender->log, LOG_WARN, report->what, fields, sizeof(fields) / sizeof(fields[0]));
 	if (report->workspace->alert_webhook_url)

@@ -154,6 +154,7 @@ static void on_returned(struct letter *message)
 {
 	struct webhook *hook = container_of(message, struct webhook, message);
 
+	assert_on_shard(hook->own->shard);
 	hook->own->count--;
 	if (hook->done)
 		hook->done(hook->own, hook->context, hook->outcome);
@@ -234,11 +235,11 @@ void webhook_trust(struct post *post, const struct snapshot *snapshot)
 	post->trust = SLICE("system");
 }
 
-/* In the courier's thread. */
 static void on_sent(struct letter *message)
 {
 	struct webhook *hook = container_of(message, struct webhook, message);
 
+	assert_on_shard(&hook->post.courier->shard);
 	list_append(&hook->post.courier->webhooks, &hook->link);
 	webhook_trust(&hook->post, hook->snapshot);
 	attempt(hook);
@@ -292,12 +293,13 @@ static void on_given_up(struct letter *message)
 	container_of(message, struct webhook_shard, give_up)->giving_up = false;
 }
 
-/* In the courier's thread: those of one shard. One whose name is being looked up comes back when that is over. */
+/* Gives up the webhooks of one shard. One whose name is being looked up comes back when that is over. */
 static void on_give_up(struct letter *message)
 {
 	struct webhook_shard *own = container_of(message, struct webhook_shard, give_up);
 	struct courier *courier = own->courier;
 
+	assert_on_shard(&courier->shard);
 	list_for_each_safe (hook, &courier->webhooks, struct webhook, link) {
 		if (hook->own != own)
 			continue;

@@ -34,6 +34,7 @@ static void finish(struct asking *asking, const char *failure)
 	table->fails_queries = failure || (table->fails_queries && !asking->ask->answered);
 	asking->home->query_count--;
 	list_remove(&asking->link);
+	assert(list_empty(&asking->home->queries) == (asking->home->query_count == 0));
 	shard_send(asking->ask->query->shard, &asking->ask->message, asking->ask->done, &courier->shard);
 	sql_fini(&asking->sql);
 	receiver_give(table);
@@ -90,6 +91,7 @@ void history_answer(struct history_ask *ask, struct sink_home *home, struct rece
 {
 	struct asking *asking = table && may_ask(ask, home, table) ? calloc(1, sizeof(*asking)) : NULL;
 
+	assert(!ask->answered);
 	if (!asking || !history_filter(ask->query, &asking->filter)) {
 		free(asking);
 		shard_send(ask->query->shard, &ask->message, ask->done, &home->courier->shard);
@@ -108,6 +110,7 @@ void history_answer(struct history_ask *ask, struct sink_home *home, struct rece
 
 void history_cancel(struct sink_home *home)
 {
+	assert_on_shard(&home->courier->shard);
 	list_for_each (asking, &home->queries, struct asking, link)
 		post_cancel(&asking->sql.post);
 }

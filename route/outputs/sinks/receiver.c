@@ -34,6 +34,7 @@ struct receiver *receiver_make(
 
 void receiver_give(struct receiver *receiver)
 {
+	assert(!receiver || receiver->references > 0);
 	if (!receiver || --receiver->references)
 		return;
 	if (CONFIG(TLS))

@@ -62,6 +62,7 @@ static void on_saved(struct records_write *write)
 {
 	struct sender *sender = container_of(write, struct sender, write);
 
+	assert(sender->saving);
 	sender->saving = false;
 	sender->unsaved |= write->result < 0 && !sender->stopping;
 }
@@ -134,6 +135,7 @@ static void on_sent(void *owner, const char *failure)
 {
 	struct sender *sender = owner;
 
+	assert_on_shard(&sender->courier->shard);
 	sender->sending = false;
 	if (failure && sender->transport->too_large && sender->batch.count > 1)
 		halve_batches(sender);
@@ -149,6 +151,7 @@ static void send_next(struct timer *timer)
 	struct sender *sender = container_of(timer, struct sender, timer);
 	int rc;
 
+	assert(!sender->sending && !sender->stopping); /* the transport has the only batch until it is done */
 	if (!sender->loaded)
 		sender->loaded = records_read(sender->store, RECORDS_SINKS, sender->record.id, false, take_position,
 					 sender) == 0;
@@ -219,6 +222,8 @@ struct receiver *sender_receiver(const struct sender *sender)
 
 void sender_start(struct sender *sender, struct sender_metrics *metrics)
 {
+	assert_on_shard(&sender->courier->shard);
+	assert(!sender->metrics && !sender->stopping); /* a sender runs once */
 	sender->metrics = metrics;
 	metric_set(&metrics->receipts, 0);
 	metric_set(&metrics->failures, 0);
@@ -227,6 +232,7 @@ void sender_start(struct sender *sender, struct sender_metrics *metrics)
 
 bool sender_flush(struct sender *sender)
 {
+	assert_on_shard(&sender->courier->shard);
 	if (sender->retry_ns || sender->stopping)
 		return true;
 	timer_disarm(&sender->courier->shard.timers, &sender->timer);
@@ -237,6 +243,7 @@ bool sender_flush(struct sender *sender)
 
 bool sender_stop(struct sender *sender, bool patiently)
 {
+	assert_on_shard(&sender->courier->shard);
 	sender->stopping = true;
 	timer_disarm(&sender->courier->shard.timers, &sender->timer);
 	if (sender->sending && (!patiently || sender->retry_ns))

@@ -85,6 +85,7 @@ static void try_change(struct timer *timer)
 	struct sinks *sinks = container_of(timer, struct sinks, change);
 	struct shard *shard = &sinks->home.courier->shard;
 
+	assert(sinks->next && sinks->next != sinks->current);
 	if (!stop_all(sinks->current, shard_now_ns(shard) < sinks->change_until_ns)) {
 		timer_arm(&shard->timers, timer, shard_now_ns(shard) + LOOK_NS);
 		return;
@@ -102,6 +103,7 @@ static void on_set(struct letter *message)
 	struct sink_set *set = container_of(message, struct sink_set, message);
 	struct sinks *sinks = set->sinks;
 
+	assert_on_shard(&sinks->home.courier->shard);
 	sink_set_free(sinks->next);
 	sinks->next = set;
 	sinks->change_until_ns = shard_now_ns(&sinks->home.courier->shard) + PATIENCE_NS;
@@ -227,6 +229,7 @@ static void on_ask(struct letter *message)
 	struct history_ask *ask = container_of(message, struct history_ask, message);
 	struct sinks *sinks = ask->sinks;
 
+	assert_on_shard(&sinks->home.courier->shard);
 	history_answer(ask, &sinks->home, sinks->current ? sinks->current->history : NULL);
 }
 

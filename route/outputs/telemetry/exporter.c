@@ -337,6 +337,7 @@ static void on_target(struct letter *message)
 	struct export_target *target = container_of(message, struct export_target, message);
 	struct exporter *exporter = target->exporter;
 
+	assert_on_shard(exporter->shard);
 	export_target_free(exporter->next_target);
 	exporter->next_target = target;
 	on_timer(&exporter->timer);

@@ -39,6 +39,7 @@ static void on_update(struct letter *message)
 	struct health_update *update = container_of(message, struct health_update, message);
 	struct health_state *state = &update->health->states[update->to->index];
 
+	assert_on_shard(update->to);
 	update->apply(update);
 	show(state);
 	free(update);

@@ -7,11 +7,11 @@
 
 #define REPORT_EVERY_NS (UINT64_C(50) * 1000000)
 
-/* In the owner's thread. */
 static void report_opened(struct letter *message)
 {
 	struct health_report *report = container_of(message, struct health_report, message);
 
+	assert_on_shard(report->owner->shard);
 	health_take_report(report);
 	atomic_store_explicit(&report->away, false, memory_order_release);
 }

@@ -199,6 +199,7 @@ static void on_message(struct letter *letter)
 	struct job_shard *jobs = call_shard_of(message->to)->jobs;
 	const struct job *job;
 
+	assert_on_shard(message->to->shard);
 	if (message->event != JOB_AWAITS_CLUSTER) {
 		message->taken =
 			jobs && (!jobs->stopped || message->event != JOB_CREATING) && take_event(jobs, message);

@@ -20,17 +20,19 @@ static void on_bound(struct letter *message)
 	const struct call_user *user = container_of(message, struct call_user, message);
 	struct call *call = user->call;
 
+	assert_on_shard(call->request->worker->shard);
 	call_wake(call, user->step);
 	request_release(call->request);
 }
 
-/* On the tenancy's thread. The request is held, and with it the snapshot that has its workspace. */
+/* The request is held, and with it the snapshot that has its workspace. */
 static void bind_user(struct letter *message)
 {
 	struct call_user *user = container_of(message, struct call_user, message);
 	const struct request *request = user->call->request;
 	const struct worker *worker = request->worker;
 
+	assert_on_shard(worker->services->tenancy_thread);
 	user->result = limit_user_bind(
 		worker->limits->book, worker->services->store, request->workspace, user->name, &user->entry);
 	shard_send(worker->shard, message, on_bound, worker->services->tenancy_thread);

@@ -42,6 +42,8 @@ static void on_answer(struct letter *message)
 	struct store_query *query = history->ask.query;
 	struct request *request = history->request;
 
+	assert_on_shard(request->worker->shard);
+	assert(request->admin.history == history && request->admin.source != nodes_source);
 	if (history->ask.answered) {
 		request->admin.source = table_source;
 		if (query->kind == STORE_QUERY_SPEND)
@@ -78,6 +80,7 @@ void history_query_start(struct request *request, struct store_query *query)
 	uint64_t cursor = query->kind == STORE_QUERY_LIST ? query->cursor : 0, end_ns = history_cursor_end_ns(cursor);
 	struct history_request *history;
 
+	assert(query->shard == request->worker->shard); /* the response is written where the query returns */
 	if (end_ns && (!query->filter.until_ns || end_ns < query->filter.until_ns))
 		query->filter.until_ns = end_ns;
 	if (!is_for_table(query) || !history_comes_first(request, !cursor || end_ns, NULL)) {

@@ -214,6 +214,7 @@ static void on_bound(struct letter *message)
 	const struct binding *binding = container_of(message, struct binding, message);
 	struct request *request = binding->request;
 
+	assert_on_shard(request->worker->shard);
 	if (binding->result == -EDQUOT)
 		page_refuse(request, 403, SLICE("too_many_users"),
 			SLICE("This workspace accepts no more users. Raise its users.max."), SLICE_NONE);
@@ -224,13 +225,14 @@ static void on_bound(struct letter *message)
 	request_release(request);
 }
 
-/* On the tenancy's thread. The request is held, and with it the snapshot that has its workspace. */
+/* The request is held, and with it the snapshot that has its workspace. */
 static void bind_user(struct letter *message)
 {
 	struct binding *binding = container_of(message, struct binding, message);
 	const struct request *request = binding->request;
 	const struct worker *worker = request->worker;
 
+	assert_on_shard(worker->services->tenancy_thread);
 	binding->result = limit_user_bind(worker->limits->book, worker->services->store, request->workspace,
 		request->person->user, &binding->user);
 	shard_send(worker->shard, message, on_bound, worker->services->tenancy_thread);

@@ -85,6 +85,8 @@ static void on_changed(struct tenancy_ask *done)
 	struct request *request = change->request;
 	struct slice new_key = change->new_key;
 
+	assert_on_shard(request->worker->shard);
+	assert(!new_key.data || done->verb != TENANCY_CREATE); /* a new key waits only for a removal */
 	change->new_key = SLICE_NONE;
 	if (!request->gone && !new_key.data && done->answer)
 		request_answer(request, done->status, MEDIA_JSON,

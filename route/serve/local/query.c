@@ -111,6 +111,7 @@ static void replied(struct store_query *query)
 {
 	struct page_query *page = container_of(query, struct page_query, query);
 
+	assert_on_shard(page->request->worker->shard);
 	if (!page->request->gone)
 		(query->result < 0 ? page_refuse_query : page->found)(page->request, query);
 	store_query_fini(query);

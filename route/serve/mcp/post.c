@@ -87,6 +87,7 @@ static void on_visit(struct letter *message)
 {
 	struct mcp_delivery *delivery = container_of(message, struct mcp_delivery, message);
 
+	assert_on_shard(delivery->worker->shard);
 	if (!mcp_deliver(delivery->worker, delivery, &delivery->envelope))
 		visit_next_shard(delivery, delivery->worker->shard);
 }
@@ -183,6 +184,7 @@ static void on_returned(struct letter *message)
 	struct mcp_delivery *delivery = &post->delivery;
 	const struct cluster *cluster = delivery->services->cluster;
 
+	assert_on_shard(post->request->worker->shard);
 	take_reply(post, delivery->result, delivery->reply, delivery->reply_bytes);
 	if (CONFIG(CLUSTER) && cluster && post->result == -ENOENT && !delivery->envelope.to.node)
 		send_to_other_nodes(post, cluster);

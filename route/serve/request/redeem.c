@@ -94,6 +94,7 @@ static void on_redeemed(struct letter *letter)
 	struct redemption *redemption = &exchange->redemption;
 	struct request *request = exchange->request;
 
+	assert_on_shard(request->worker->shard);
 	if (request->gone || !respond(request, redemption->status, text_slice(&redemption->response)))
 		lockout_fail(request->worker->services->lockout, &rules, exchange->address, request_now_ns(request));
 	free(redemption->response.data);

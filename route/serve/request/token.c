@@ -194,6 +194,7 @@ static void on_checked(struct letter *letter)
 	struct request *request = verification->request;
 	struct token_cache *cache = request->worker->tenancy->tokens;
 
+	assert_on_shard(request->worker->shard);
 	cache->checks--;
 	--*checks_of_address(cache, verification);
 	request->token_fault = verification->check.fault;

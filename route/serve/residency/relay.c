@@ -224,8 +224,10 @@ static void on_request(struct letter *message)
 {
 	struct cluster_request *request = container_of(message, struct cluster_request, message);
 	struct worker *worker = request->user;
-	int err = take_request(worker, request);
+	int err;
 
+	assert_on_shard(worker->shard);
+	err = take_request(worker, request);
 	if (err)
 		cluster_reply(request, worker->shard, err, NULL, 0);
 }

@@ -217,6 +217,7 @@ static void judge_keys(void *context)
 {
 	const struct keys *keys = context;
 
+	assert_on_shard(keys->shard->shard);
 	for (struct key_row *row = keys->list->rows; row < keys->list->rows + keys->count; row++) {
 		struct slice id = slice_of(row->id, strnlen(row->id, sizeof(row->id)));
 

@@ -17,6 +17,7 @@ static void on_reply(struct letter *letter)
 {
 	struct call_wait *wait = container_of(letter, struct call_wait, reply);
 
+	assert_on_shard(wait->home);
 	wait->replied(wait);
 }
 
@@ -80,6 +81,7 @@ static void on_freed(struct letter *letter)
 {
 	struct node_queue *node = container_of(letter, struct node_queue, freed);
 
+	assert_on_shard(node->owner->shard);
 	atomic_store(&node->freed_posted, false);
 	look(node);
 }
@@ -89,6 +91,7 @@ static struct node_queue *open_queue(struct worker *owner)
 {
 	struct node_queue **node = &models_of(owner)->own_queue;
 
+	assert_on_shard(owner->shard);
 	if (*node || !(*node = calloc(1, sizeof(**node))))
 		return *node;
 	queue_init(&(*node)->queue, give_turn);
@@ -117,6 +120,7 @@ static void on_begins(struct letter *letter)
 	struct call_wait *wait = container_of(letter, struct call_wait, begins);
 	struct node_queue *node = models_of(wait->owner)->own_queue;
 
+	assert_on_shard(wait->owner->shard);
 	queue_begin(&node->queue, &wait->ticket, wait->begun_places, shard_now_ns(node->owner->shard));
 	after_change(node);
 }
@@ -126,6 +130,7 @@ static void on_leaves(struct letter *letter)
 	struct call_wait *wait = container_of(letter, struct call_wait, leaves);
 	struct node_queue *node = models_of(wait->owner)->own_queue;
 
+	assert_on_shard(wait->owner->shard);
 	if (node) {
 		queue_leave(&node->queue, &wait->ticket, wait->used_tokens, shard_now_ns(node->owner->shard));
 		after_change(node);
