@@ -8,10 +8,20 @@
 
 enum { ANSWER_HEAD_BYTES_MAX = 16384, ANSWER_BYTES_MAX = 1 << 20 /* beyond an edited copy of the body */ };
 
+void post_begin_head_with(struct text *head, const char *method, struct slice target, struct slice parameters)
+{
+	text_string(head, method);
+	text_string(head, slice_starts_with(target, SLICE("/")) ? " " : " /");
+	text_add(head, target);
+	if (parameters.size)
+		text_char(head, slice_contains(target, SLICE("?")) ? '&' : '?');
+	text_add(head, parameters);
+	text_literal(head, " HTTP/1.1\r\n");
+}
+
 void post_begin_head(struct text *head, const char *method, struct slice target)
 {
-	text_format(head, "%s %s%.*s HTTP/1.1\r\n", method, slice_starts_with(target, SLICE("/")) ? "" : "/",
-		SLICE_ARGUMENTS(target));
+	post_begin_head_with(head, method, target, SLICE(""));
 }
 
 bool post_end_head(struct post *post, struct text *head)

@@ -47,6 +47,9 @@ struct post {
 void post_begin_head(struct text *head, const char *method, struct slice target);
 bool post_end_head(struct post *post, struct text *head);
 
+/* As post_begin_head(), and it adds `parameters`, which are already escaped, to the query of `target`. */
+void post_begin_head_with(struct text *head, const char *method, struct slice target, struct slice parameters);
+
 /* False: post->failure says why, and done() does not follow. Otherwise done() may run before this returns. */
 bool post_start(struct post *post);
 

@@ -45,14 +45,8 @@ void receiver_give(struct receiver *receiver)
 
 void receiver_post(const struct receiver *receiver, struct post *post, struct slice parameters, struct text head)
 {
-	struct slice path = post->url.path;
-
-	text_string(&head, slice_starts_with(path, SLICE("/")) ? "POST " : "POST /");
-	text_add(&head, path);
-	if (parameters.size)
-		text_char(&head, slice_contains(path, SLICE("?")) ? '&' : '?');
-	text_add(&head, parameters);
-	text_literal(&head, " HTTP/1.1\r\nContent-Type: application/x-ndjson\r\n");
+	post_begin_head_with(&head, "POST", post->url.path, parameters);
+	text_literal(&head, "Content-Type: application/x-ndjson\r\n");
 	if (receiver->authorization[0])
 		text_format(&head, "Authorization: %s\r\n", receiver->authorization);
 	post->failure = "the request is too long";

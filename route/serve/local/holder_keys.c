@@ -5,7 +5,7 @@
 #include "core/json_write.h"
 #include "route/control/tenancy/tenancy.h"
 #include "route/oidc/jwt.h"
-#include "route/oidc/kept_claims.h"
+#include "route/oidc/key_claims.h"
 #include "route/serve/local/pages.h"
 #include "route/serve/request/authenticate.h"
 
@@ -162,13 +162,13 @@ static bool print_owner(struct request *request, struct slice token, struct text
 	const struct person *person = request->person;
 	uint64_t expires_at_ns =
 		(request->received_wall_ns / NS_PER_S) * NS_PER_S + person->key_rule->personal_keys_days * NS_PER_DAY;
-	struct text claims = arena_text(&request->arena, token.size + KEPT_CLAIMS_FRAME_BYTES);
+	struct text claims = arena_text(&request->arena, token.size + KEY_CLAIMS_FRAME_BYTES);
 	char *memory = arena_alloc(&request->arena, jwt_memory_bytes(token));
 	struct jwt jwt;
 
 	if (!memory || jwt_read(token, request->worker->json, memory, &jwt) != TOKEN_GOOD)
 		return false;
-	kept_claims_print(person->issuer, request->worker->json, expires_at_ns, &claims);
+	key_claims_print(person->issuer, request->worker->json, expires_at_ns, &claims);
 	json_put_string(settings, "user", person->user);
 	json_put_string(settings, "key_id", request->key->id);
 	json_put_string(settings, "workspace", request->key->workspace);

@@ -3,6 +3,7 @@
 
 #include "route/control/snapshot/backends.h"
 #include "route/serve/request/respond.h"
+#include "route/serve/upstream/token.h"
 
 #include <stdlib.h>
 
@@ -130,12 +131,10 @@ static void on_account(struct account_ask *ask)
 static void ask_account(struct renewal *renewal)
 {
 	const struct mcp_server *server = renewal->server;
-	uint64_t generation;
-	const struct credential_settings *rejected =
-		server->shared->token->slot.asked
-			? token_slot_read(&server->personal->credential, &renewal->arena, &generation)
-			: NULL;
+	struct upstream_token rejected = {0};
 
+	if (server->shared->token->slot.asked)
+		upstream_token_read(&rejected, &server->personal->credential, &renewal->arena);
 	renewal->ask = (struct account_ask){.shard = server->own->worker->shard,
 		.done = on_account,
 		.verb = ACCOUNT_TOKEN,
@@ -143,7 +142,7 @@ static void ask_account(struct renewal *renewal)
 		.snapshot = renewal->snapshot->shared,
 		.project = server->project,
 		.server = server->settings,
-		.rejected = rejected ? rejected->api_key : NULL};
+		.rejected = rejected.credential ? rejected.credential->api_key : NULL};
 	account_ask_start(server->own->worker->services->accounts, &renewal->ask);
 }
 

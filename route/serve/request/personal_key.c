@@ -2,7 +2,7 @@
 #include "route/serve/request/personal_key.h"
 
 #include "proto/json/arena.h"
-#include "route/oidc/kept_claims.h"
+#include "route/oidc/key_claims.h"
 
 #include <errno.h>
 
@@ -16,7 +16,7 @@ static int read_person(const struct request *request, const struct snapshot *sna
 	if (rc == -ENOMEM)
 		return rc;
 	if (rc == 0 && json_type(json, 0) == JSON_OBJECT &&
-		kept_claims_read(
+		key_claims_read(
 			&snapshot->settings->access.callers, json, key->user, request->received_wall_ns, person))
 		return 0;
 	return -EPERM;

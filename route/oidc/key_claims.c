@@ -1,5 +1,5 @@
-/* See kept_claims.h. */
-#include "route/oidc/kept_claims.h"
+/* See key_claims.h. */
+#include "route/oidc/key_claims.h"
 
 #include "core/clock.h"
 #include "core/json_write.h"
@@ -27,7 +27,7 @@ static bool is_kept(const struct issuer_settings *issuer, struct slice name)
 	return false;
 }
 
-void kept_claims_print(const struct issuer_settings *issuer, const struct json_parser *claims, uint64_t expires_at_ns,
+void key_claims_print(const struct issuer_settings *issuer, const struct json_parser *claims, uint64_t expires_at_ns,
 	struct text *json)
 {
 	text_char(json, '{');
@@ -38,7 +38,7 @@ void kept_claims_print(const struct issuer_settings *issuer, const struct json_p
 	text_char(json, '}');
 }
 
-bool kept_claims_read(const struct caller_settings *callers, const struct json_parser *claims, const char *user,
+bool key_claims_read(const struct caller_settings *callers, const struct json_parser *claims, const char *user,
 	uint64_t wall_ns, struct person *person)
 {
 	if (person_read(callers, claims, wall_ns, person) != TOKEN_GOOD || strcmp(person->user, user) != 0 ||

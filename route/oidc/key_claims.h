@@ -1,0 +1,18 @@
+/* The claims of its maker's token that a personal key stores, so that person_read() judges them at each call. Pure. */
+#ifndef ROUTE_OIDC_KEY_CLAIMS_H
+#define ROUTE_OIDC_KEY_CLAIMS_H
+
+#include "core/text.h"
+#include "route/oidc/person.h"
+
+enum { KEY_CLAIMS_FRAME_BYTES = 32 }; /* what they may need beyond the size of all claims */
+
+/* Prints a JSON object: who the person is, what the issuer's rules of keys read, and an `exp` of its own. */
+void key_claims_print(const struct issuer_settings *issuer, const struct json_parser *claims, uint64_t expires_at_ns,
+	struct text *json);
+
+/* As person_read(), but false unless the claims still stand for `user`, under a rule that allows personal keys. */
+bool key_claims_read(const struct caller_settings *callers, const struct json_parser *claims, const char *user,
+	uint64_t wall_ns, struct person *person);
+
+#endif
