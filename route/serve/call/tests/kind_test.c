@@ -4,6 +4,8 @@
 #include "route/serve/call/tests/fixture.h"
 #include "route/serve/call/tests/tool_call.h"
 
+#include "core/tests/child.h"
+
 const struct fixture_kind fixture_kind = {.routes = (const struct route *const[]){tool_routes, NULL}};
 
 static struct tool_call *tool(void)
@@ -159,6 +161,29 @@ SPEC(an_overloaded_shard_refuses_a_late_call_before_its_limits)
 	assert_int_equal(metric_get(&calls.metrics.overload_refusals), 1);
 }
 
+static void read_as_model_call(void)
+{
+	request_handler(client.request, HANDLER_MODEL_CALL);
+}
+
+/* As if a page had taken the request over, and had left the call's events in place. */
+static void leave_with_the_handler_of_a_page(void)
+{
+	request_set_handler(client.request, HANDLER_FORWARD, tool());
+	request_client_left(client.request);
+}
+
+SPEC(a_handler_that_is_read_as_another_type_aborts)
+{
+	post("free", "");
+	assert_child_aborts(read_as_model_call, "request_handler", "request->handler_type == type");
+	assert_child_aborts(
+		leave_with_the_handler_of_a_page, "request_handler", "request->handler_type >= HANDLER_CALL");
+	assert_ptr_equal(tool()->base.request, client.request);
+	finish_tool();
+	check_end(200, TOOL_RESULT, TOOL_COST_NUSD);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -172,6 +197,7 @@ int main(void)
 		TEST(the_response_waits_for_its_receipt),
 		TEST(an_idempotency_key_runs_the_tool_once),
 		TEST(an_overloaded_shard_refuses_a_late_call_before_its_limits),
+		TEST(a_handler_that_is_read_as_another_type_aborts),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
