@@ -1,6 +1,8 @@
 /* Spellings of a model's name, and patterns. */
 #include "route/providers/catalog/model_names.h"
 
+#include "route/providers/kinds/provider_kind.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -58,12 +60,44 @@ static void the_first_pattern_that_matches_decides(void **state)
 	assert_true(model_patterns_match("*llama*", "@cf/meta/llama-3"));
 }
 
+static void a_well_known_host_names_the_provider(void **state)
+{
+	static const struct {
+		const char *kind, *host, *name;
+	} rows[] = {
+		{"openai", "api.cerebras.ai", "cerebras"},
+		{"openai", "api.cloudflare.com", "cloudflare"},
+		{"anthropic", "api.deepseek.com", "deepseek"},
+		{"openai", "api.fireworks.ai", "fireworks"},
+		{"openai", "api.moonshot.ai", "moonshot"},
+		{"openai", "openrouter.ai", "openrouter"},
+		{"openai", "eu.openrouter.ai", "openrouter"},
+		{"openai", "api.perplexity.ai", "perplexity"},
+		{"bedrock_mantle", "api.x.ai", "xai"},
+		{"dashscope", "dashscope.aliyuncs.com", "dashscope-cn"},
+		{"openai", "dashscope.aliyuncs.com", "openai"},
+		{"bedrock_mantle", "proxy.example", "bedrock"},
+		{"anthropic_aws", "proxy.example", "anthropic"},
+		{"xai", "proxy.example", "xai"},
+		{"xai", NULL, "xai"},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(rows); i++) {
+		const struct provider_settings provider = {
+			.kind = provider_kind_find(rows[i].kind), .host = (char *)(uintptr_t)rows[i].host};
+
+		assert_string_equal(catalog_provider_of(&provider), rows[i].name);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_last_spelling_is_the_plain_name),
 		cmocka_unit_test(long_names_and_patterns_match_nothing),
 		cmocka_unit_test(the_first_pattern_that_matches_decides),
+		cmocka_unit_test(a_well_known_host_names_the_provider),
 	};
 
 	return cmocka_run_group_tests_name("model_names", tests, NULL, NULL);

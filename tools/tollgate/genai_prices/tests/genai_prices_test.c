@@ -1,6 +1,7 @@
 /* The converter of genai-prices' data. route/metering/money/tests/price_catalog_test.c compares its real output with
  * the package. */
 #include "route/providers/catalog/model_catalog.h"
+#include "route/providers/kinds/provider_kind.h"
 #include "tools/tollgate/genai_prices/genai_prices.h"
 
 #include <setjmp.h>
@@ -166,10 +167,30 @@ static void any_change_of_one_byte_is_refused_or_gives_yaml(void **state)
 	}
 }
 
+/* A section whose number is taken, or follows a gap, would not be written. */
+static void each_kind_with_a_source_gets_its_section(void **state)
+{
+	(void)state;
+	for (const struct provider_kind *kind = provider_kinds; kind->name; kind++) {
+		char data[256], head[64];
+
+		assert_int_equal(kind->genai_prices.section > 0, kind->genai_prices.id != NULL);
+		if (!kind->genai_prices.id)
+			continue;
+		snprintf(data, sizeof(data),
+			"[{'id':'%s','models':[{'id':'gemini','match':{'equals':'gemini'},'prices':{}}]}]",
+			kind->genai_prices.id);
+		snprintf(head, sizeof(head), "- name: \"%s\"\n", kind->name);
+		assert_true(convert(data));
+		assert_has(yaml, head);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(data_becomes_rows),
+		cmocka_unit_test(each_kind_with_a_source_gets_its_section),
 		cmocka_unit_test(what_the_catalog_cannot_express_is_told),
 		cmocka_unit_test(mistakes_are_named_with_their_place),
 		cmocka_unit_test(any_change_of_one_byte_is_refused_or_gives_yaml),
