@@ -55,8 +55,10 @@ struct request {
 	struct slice deployment;             /* the model in a path of Azure's, escaped; NULL data: none */
 	const struct dialect *dialect;       /* the client's */
 	const struct request_events *events; /* NULL: it is a page */
-	void *handler;                       /* only for request_handler() and request_set_handler() */
-	enum handler_type handler_type;
+	struct {
+		void *state;
+		enum handler_type type;
+	} handler; /* only for request_handler() and request_set_handler() */
 	bool on_admin_listener;
 	struct trace *trace; /* NULL: none has begun */
 	/* Who calls. */
@@ -104,17 +106,17 @@ static inline void request_hold(struct request *request)
 void request_release(struct request *request); /* may free it */
 
 /* Attaches the state of the code that serves the request. That code owns the memory. */
-static inline void request_set_handler(struct request *request, enum handler_type type, void *handler)
+static inline void request_set_handler(struct request *request, enum handler_type type, void *state)
 {
-	request->handler = handler;
-	request->handler_type = type;
+	request->handler.state = state;
+	request->handler.type = type;
 }
 
 /* Returns that state, and stops the program unless it has this type. Every kind of call is also a HANDLER_CALL. */
 static inline void *request_handler(const struct request *request, enum handler_type type)
 {
-	assert(type == HANDLER_CALL ? request->handler_type >= HANDLER_CALL : request->handler_type == type);
-	return request->handler;
+	assert(type == HANDLER_CALL ? request->handler.type >= HANDLER_CALL : request->handler.type == type);
+	return request->handler.state;
 }
 
 /* Whose time its work takes: its workspace's, and within that its key's or its person's. */

@@ -176,9 +176,9 @@ static void leave_with_the_handler_of_a_page(void)
 SPEC(a_handler_that_is_read_as_another_type_aborts)
 {
 	post("free", "");
-	assert_child_aborts(read_as_model_call, "request_handler", "request->handler_type == type");
+	assert_child_aborts(read_as_model_call, "request_handler", "request->handler.type == type");
 	assert_child_aborts(
-		leave_with_the_handler_of_a_page, "request_handler", "request->handler_type >= HANDLER_CALL");
+		leave_with_the_handler_of_a_page, "request_handler", "request->handler.type >= HANDLER_CALL");
 	assert_ptr_equal(tool()->base.request, client.request);
 	finish_tool();
 	check_end(200, TOOL_RESULT, TOOL_COST_NUSD);
