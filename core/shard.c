@@ -8,8 +8,6 @@
 
 #include "core/clock.h"
 
-_Thread_local const struct shard *shard_current;
-
 static void read_wall(struct shard *shard)
 {
 	shard->wall_offset_ns = clock_wall_ns() - shard->now_ns;
