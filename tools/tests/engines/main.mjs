@@ -4,11 +4,11 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
+import { THOROUGH, suiteOf } from "../e2e/outputs/clickhouse.test.mjs";
 import { issue } from "../e2e/support/certificates.mjs";
 import { freePort, run, start, until } from "../e2e/support/harness.mjs";
 import { confirmed, failing, idsOf, makeCalls, readTopic, withSink } from "../e2e/support/sinks.mjs";
 import { watchedSuite } from "../e2e/support/watched.mjs";
-import { tests as history } from "./history.mjs";
 
 const build = path.resolve(process.argv[2]);
 const manual = fs.readFileSync(path.join(import.meta.dirname, "../../../docs/reference/receipts.md"), "utf8");
@@ -107,11 +107,18 @@ const { tests } = watchedSuite("engines", {
   },
 });
 
-for (const [name, test] of Object.entries({ ...tests, ...history })) {
-  if (!name.includes(process.argv[3] ?? "")) continue;
-  await test({ build }).catch((error) => {
-    console.log(`  FAIL    ${name}`);
-    throw error;
-  });
-  console.log(`  PASS    ${name}`);
+async function runTests(prefix, all, world) {
+  for (const [title, test] of Object.entries(all)) {
+    const name = prefix + title;
+    if (!name.includes(process.argv[3] ?? "")) continue;
+    await test(world).catch((error) => {
+      console.log(`  FAIL    ${name}`);
+      throw error;
+    });
+    console.log(`  PASS    ${name}`);
+  }
 }
+
+await runTests("", tests, { build });
+const history = suiteOf(THOROUGH), world = await history.open(build);
+await runTests(`${history.name}: `, history.tests, world).finally(world.close);

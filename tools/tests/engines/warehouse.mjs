@@ -1,4 +1,4 @@
-// The real ClickHouse of `fetch`, behind a front that a test can make fail.
+// The real ClickHouse of `fetch_clickhouse`, behind a front that a test can make fail.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import fs from "node:fs";
@@ -35,6 +35,11 @@ export async function openWarehouse(build) {
     },
     holds: (count, final = "FINAL") => until(async () =>
       (await house.sql(`SELECT count() AS rows FROM ${TABLE} ${final}`).catch(() => []))[0]?.rows === count, `${count} rows in ClickHouse`),
+    async reset() {
+      front.closeAllConnections();
+      for (const { name } of await house.sql("SHOW TABLES")) await house.sql(`DROP TABLE ${name} SYNC`);
+      Object.assign(house, { statements: [], errors: [], intercept: null });
+    },
     async close() {
       front.close().closeAllConnections();
       child.kill("SIGKILL");

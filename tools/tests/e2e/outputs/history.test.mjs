@@ -1,4 +1,4 @@
-// A ClickHouse sink without ClickHouse. ../../engines/history.mjs has the real one.
+// A ClickHouse sink without ClickHouse. clickhouse.test.mjs has the real one.
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { KEY, freePort, run } from "../support/harness.mjs";

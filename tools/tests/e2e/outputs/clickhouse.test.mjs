@@ -2,17 +2,23 @@
 import assert from "node:assert/strict";
 import channels from "node:diagnostics_channel";
 import fs from "node:fs";
-import { suites as walks } from "../e2e/access/bounds_walk.test.mjs";
-import { withCluster } from "../e2e/support/cluster_world.mjs";
-import { KEY, MASTER_KEY, chat, freePort, post, startGateway, startMock, temporaryFolder, until } from "../e2e/support/harness.mjs";
-import { startIssuer } from "../e2e/support/issuers.mjs";
-import { admin, mixedConfiguration, sendMixedTraffic } from "../e2e/support/mixed_traffic.mjs";
-import { ownClock } from "../faults/host.mjs";
-import { TABLE, answersFrom, get, openWarehouse } from "./warehouse.mjs";
+import path from "node:path";
+import { suites as walks } from "../access/bounds_walk.test.mjs";
+import { withCluster } from "../support/cluster_world.mjs";
+import { KEY, MASTER_KEY, chat, freePort, post, run, startGateway, startMock, temporaryFolder, until } from "../support/harness.mjs";
+import { startIssuer } from "../support/issuers.mjs";
+import { admin, mixedConfiguration, sendMixedTraffic } from "../support/mixed_traffic.mjs";
+import { ownClock } from "../../faults/host.mjs";
+import { TABLE, answersFrom, get, openWarehouse } from "../../engines/warehouse.mjs";
 
 const SEED = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
 let state = SEED;
 const pick = (list) => list[((state = (Math.imul(state, 1664525) + 1013904223) >>> 0) >>> 12) % list.length];
+
+// How many calls the comparison makes at each of TIMES, how many queries it draws, and in how many filters of one query it tries a hostile text.
+// `make test-engines` runs the thorough one.
+const QUICK = { calls: 40, queries: 50, filtersAQuery: Infinity };
+export const THOROUGH = { calls: 200, queries: 400, filtersAQuery: 1 };
 
 const HOSTILE = ["'", "\\", "\\'", "' OR '1'='1", "'); DROP TABLE tollgate_receipts; --", "{p0:String}", "$", "%", "%27", "\\N", "a\tb\nc", "\0", "&param_p0=41", "é\"`", ""];
 const FILTERS = { key: (r) => r.key_id, workspace: (r) => r.workspace, team: (r) => r.team, user: (r) => r.user, run: (r) => r.run,
@@ -28,7 +34,7 @@ const ZONES = [undefined, "UTC", "Asia/Kolkata", "America/Los_Angeles", "Europe/
 const TIMES = ["2026-02-27T12:00:00Z", "2026-02-28T20:00:00Z", "2026-03-01T03:00:00Z", "2026-03-29T01:30:00Z", "2026-03-31T22:30:00Z"];
 const DAYS = TIMES.map((time) => time.slice(0, 10));
 
-const urlOf = (path, query) => `${path}?${Object.entries(query).filter(([, value]) => value !== undefined).map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join("&")}`;
+const urlOf = (route, query) => `${route}?${Object.entries(query).filter(([, value]) => value !== undefined).map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join("&")}`;
 const moveTo = (clock, time) => clock.set(Math.round((Date.parse(time) - Date.now()) / 1000));
 const linesOf = ({ text }) => text.split("\n").slice(0, -1);
 
@@ -81,10 +87,10 @@ ${mixedConfiguration(mock.base).replace("name: north,", "$& region: eu,").replac
 
 // ---- drawn receipts and drawn queries ----
 
-async function drawReceipts(world) {
+async function drawReceipts(world, calls) {
   for (const time of TIMES) {
     await world.passTo(time);
-    await sendMixedTraffic(world, { seed: SEED + Date.parse(time) / 1000, calls: 200, clients: 8 });
+    await sendMixedTraffic(world, { seed: SEED + Date.parse(time) / 1000, calls, clients: 8 });
     for (let i = 0; i < 30; i++) {
       const sub = pick(["ada", "bo", "cy"]), now = Date.parse(time) / 1000, content = pick(["Hi", "I am ada@example.com", "ada@example.com, 4111 1111 1111 1111"]);
       const person = await world.issuer.token({ sub, name: `${sub}, "the" O'Great`, groups: ["all"], iat: now - 60, nbf: now - 60, exp: now + 3600 });
@@ -129,8 +135,8 @@ async function readAll(world, target, key, source) {
   return { times: rows.map((row) => row.match(/2026-\S{21}Z/)?.[0]), rows: rows.toSorted() };
 }
 
-async function expectSameAnswers(world) {
-  const { house } = world, receipts = await drawReceipts(world);
+async function expectSameAnswers(world, { calls, queries, filtersAQuery }) {
+  const { house } = world, receipts = await drawReceipts(world, calls);
   for (const has of [(r) => r.user_name, (r) => r.run, (r) => r.guardrails.redactions.email, (r) => r.tags.odd, (r) => r.fallback.used, (r) => r.endpoint, (r) => r.execution.ttft_ms])
     assert.ok(receipts.some(has), `no receipt with ${has}`);
   assert.deepEqual([...new Set(receipts.map(({ timestamp }) => timestamp.slice(0, 10)))].sort(), DAYS);
@@ -144,9 +150,11 @@ async function expectSameAnswers(world) {
 
   const tokenOf = async (bounds) => (await admin(world, "POST", "/tokens", { name: "lead", role: "admin", ...bounds })).secret;
   const keys = [MASTER_KEY, MASTER_KEY, await tokenOf({ teams: ["shared"] }), await tokenOf({ workspaces: ["guests"] })];
-  const asks = Array.from({ length: 400 }, () => [drawQuery(receipts), pick(keys)]);
+  const asks = Array.from({ length: queries }, () => [drawQuery(receipts), pick(keys)]);
+  for (const key of new Set(keys)) for (const target of ["/admin/receipts?format=csv", "/admin/statement?month=2026-03&by=key"]) asks.push([target, key]);
   for (const text of HOSTILE) {
-    for (const name of Object.keys(FILTERS)) asks.push([urlOf(pick(["/admin/receipts", "/admin/spend/breakdown"]), { [name]: text }), pick(keys)]);
+    for (const filters = Object.keys(FILTERS).map((name) => [name, text]); filters.length;)
+      asks.push([urlOf(pick(["/admin/receipts", "/admin/spend/breakdown"]), Object.fromEntries(filters.splice(0, filtersAQuery))), pick(keys)]);
     if (text) asks.push([urlOf("/admin/statement", { month: "2026-03", by: "tag", tag: text }), MASTER_KEY]);
   }
   for (const key of ["free", "member", "cached"])
@@ -223,7 +231,7 @@ async function expectFallbacks(world) {
 
 async function expectResidency(world) {
   const { house } = world, secrets = {};
-  const make = async (path, body) => assert.equal((await admin(world, "POST", path, body)).http, 201);
+  const make = async (target, body) => assert.equal((await admin(world, "POST", target, body)).http, 201);
   await world.use(house.sinks({ region: "eu-west" }));
   for (const region of ["eu", "us"]) {
     await make("/workspaces", { id: region, residency: region });
@@ -338,35 +346,33 @@ async function walkWithTable(build, house) {
   }
 }
 
-const withHouse = (test) => async ({ build }) => {
-  const house = await openWarehouse(build);
+const withHouse = (test) => async ({ build, house }) => {
+  await house.reset();
   try {
     await test(build, house);
   } catch (error) {
     console.log(house.errors.slice(0, 3).join("\n"));
     throw error;
-  } finally {
-    await house.close();
   }
 };
 const alone = (test) => withHouse((build, house) => withGateway(build, house, test));
 
-export const tests = {
-  [`history: the table and the nodes give the same answers, with each receipt sent twice (SEED=${SEED})`]: alone(expectSameAnswers),
-  "history: the nodes answer after an error or a timeout, and for what the table lacks": alone(expectFallbacks),
-  "history: a workspace with residency stays in its region, and the nodes answer for it": alone(expectResidency),
-  "history: a workspace that was deleted before a restart is withheld": alone(expectDeletedWithheld),
-  "history: a table that is restored from a backup is refilled": alone(expectRefilled),
-  "history: the nodes answer a sum of receipts that expired before they were sent": alone(expectExpiryNoticed),
-  "history: the walk with a team's token and a workspace's": withHouse(walkWithTable),
+const testsOf = (size) => ({
+  [`the table and the nodes give the same answers, with each receipt sent twice (SEED=${SEED})`]: alone((world) => expectSameAnswers(world, size)),
+  "the nodes answer after an error or a timeout, and for what the table lacks": alone(expectFallbacks),
+  "a workspace with residency stays in its region, and the nodes answer for it": alone(expectResidency),
+  "a workspace that was deleted before a restart is withheld": alone(expectDeletedWithheld),
+  "a table that is restored from a backup is refilled": alone(expectRefilled),
+  "the nodes answer a sum of receipts that expired before they were sent": alone(expectExpiryNoticed),
+  "the walk with a team's token and a workspace's": withHouse(walkWithTable),
 
-  "history: the nodes answer while one is behind, and the table when all disks but one are lost": withHouse((build, house) => {
-    const clock = ownClock(), nodes = ["/n1", "/n2", "/n3"].map((path) => ({ extra: `receipt_sinks: ${JSON.stringify(house.sinks({}, path))}` }));
+  "the nodes answer while one is behind, and the table when all disks but one are lost": withHouse((build, house) => {
+    const clock = ownClock(), nodes = ["/n1", "/n2", "/n3"].map((prefix) => ({ extra: `receipt_sinks: ${JSON.stringify(house.sinks({}, prefix))}` }));
     moveTo(clock, "2026-03-01T12:00:00Z");
     return withCluster(build, { nodes, env: clock.env }, (cluster) => expectSurvival(cluster, house)).finally(clock.close);
   }),
 
-  "history: a table gets the columns that it lacks, and has every field of a receipt": alone(async (world) => {
+  "a table gets the columns that it lacks, and has every field of a receipt": alone(async (world) => {
     const { house } = world, id = await call(world, "free", { "x-gateway-tags": "a=b" });
     await house.holds(1);
     await house.sql(`ALTER TABLE ${TABLE} DROP COLUMN cost_total_usd`);
@@ -381,4 +387,15 @@ export const tests = {
     expectColumns(receipt, "");
     assert.equal(`${row.timestamp.replace(" ", "T")}Z`, timestamp);
   }),
-};
+});
+
+// The tests share one ClickHouse, whose start takes longer than most of them.
+async function openClickHouse(build) {
+  const { code, stderr } = await run(path.join(import.meta.dirname, "../../engines/fetch_clickhouse"), [build]);
+  assert.equal(code, 0, stderr);
+  const house = await openWarehouse(build);
+  return { build, house, close: house.close };
+}
+
+export const suiteOf = (size) => ({ name: "history", open: openClickHouse, tests: testsOf(size) });
+export const suites = [suiteOf(QUICK)];
