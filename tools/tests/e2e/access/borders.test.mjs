@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import fs from "node:fs";
 import net from "node:net";
+import { gzipSync, zstdCompressSync } from "node:zlib";
 import { KEY, chat, eventually, post } from "../support/harness.mjs";
 import { chatAnswer, expectRefusal, openWithProvider } from "../support/own_provider.mjs";
 
@@ -69,6 +70,28 @@ const bounds = {
     expectOneRefused(world, ["a", "b"].map((id) => begin(world, `${id}-key`, "192.0.2.1", 0.6 * MB, true)), /^HTTP\/1.1 429.*receiving_per_ip/s),
   "and for the shard": (world) =>
     expectOneRefused(world, ["a", "b", "c"].map((id, n) => begin(world, `${id}-key`, `192.0.2.${n}`, 0.6 * MB)), /^HTTP\/1.1 503.*receiving_exhausted/s),
+
+  "a compressed body counts in each of these bounds with its plain size": async (world) => {
+    const clients = [1, 2].map(() => begin(world, "c-key", "192.0.2.1", 0.6 * MB)), plain = JSON.stringify(chat("gpt")).padEnd(0.95 * MB);
+    const refused = await Promise.race(clients.map((client) => client.answer.then(() => client))), stalled = clients.find((one) => one !== refused);
+    const outcomes = async (key, from) => {
+      const seen = [];
+      for (const [coding, compress] of Object.entries({ gzip: gzipSync, zstd: zstdCompressSync })) {
+        const answer = await post(world, CHAT, null, { key, body: compress(plain), headers: { "content-encoding": coding, "x-forwarded-for": from } });
+        seen.push([answer.status, (await answer.json()).error?.code]);
+      }
+      return seen;
+    };
+    try {
+      for (const [key, from, ...refusal] of [["c-key", "192.0.2.2", 429, "receiving_per_workspace"], ["b-key", "192.0.2.1", 429, "receiving_per_ip"],
+        ["b-key", "192.0.2.2", 503, "receiving_exhausted"]]) assert.deepEqual(await outcomes(key, from), [refusal, refusal]);
+      stalled.finish();
+      assert.match(await stalled.answer, /^HTTP\/1.1 200/);
+      assert.deepEqual(await outcomes("b-key", "192.0.2.1"), [[200, undefined], [200, undefined]]);
+    } finally {
+      for (const client of clients) client.socket.destroy();
+    }
+  },
 
   "clients that leave give their bytes back, and one body alone is always taken": async (world) => {
     for (const whole of [false, true]) {

@@ -89,6 +89,22 @@ const tests = {
     socket.close();
   },
 
+  async "a file that is not the caller's is found at every place among the caller's own"(world) {
+    const foreign = await uploadNote(client(world, world.ada)), own = [await uploadNote(client(world, world.bob)), await uploadNote(client(world, world.bob))];
+    const ask = (ids) => post(world, world.bob, ["/v1/chat/completions", JSON.stringify({ model: "stored", messages: ids.flatMap((id) => naming(id).messages) })]);
+    async function expectRefusedAtEveryPlace(id, words) {
+      const before = world.batches.chats.length;
+      for (let place = 0; place <= own.length; place++) {
+        const { status, body } = await ask(own.toSpliced(place, 0, id));
+        assert.deepEqual([place, status, body.includes(words), world.batches.chats.length], [place, 403, true, before], `${body}`);
+      }
+      assert.equal((await ask(own)).status, 200);
+    }
+    await expectRefusedAtEveryPlace(foreign, "another workspace or person");
+    await world.reload(SECOND_WORKSPACE);
+    await expectRefusedAtEveryPlace("file-made-at-the-provider", "other workspaces use too");
+  },
+
   async "the cache does not give one person what another has asked of a file"(world) {
     const ask = (key, id) => post(world, key, ["/v1/chat/completions", JSON.stringify({ model: "stored", temperature: 0, ...naming(id) })]);
     await world.reload({ cache: { cache_enabled: true } });

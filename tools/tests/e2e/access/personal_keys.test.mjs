@@ -93,6 +93,13 @@ const tests = {
     for (const expected of ["201", "201", "409 too_many"]) assert.equal(outcome(await create(world, token, "new")), expected);
     assert.deepEqual((await must(ask(world, token, "GET", KEYS))).data.map(({ name }) => name), ["new", "new"]);
   }),
+
+  "it does not outlive its expiry by the clock skew that its issuer's tokens get": ({ build }) => withClock(build, async (world, passDays) => {
+    const { secret, expires_at } = await must(create(world, await signIn(world, "ada")));
+    assert.equal(outcome(await use(world, secret)), "200");
+    await passDays((Date.parse(expires_at) + 2000 - Date.now()) / DAY_MS);
+    assert.equal(outcome(await use(world, secret)), "401 expired_api_key");
+  }),
 };
 
 export const suites = [{ name: "personal keys", open: openAlone, tests }, { name: "personal keys in a cluster", open: openTogether, tests: {

@@ -290,6 +290,16 @@ const shared = {
   },
 };
 
+// Resolves with the sections that the node's file then has, as options of a node.
+async function addEncryptedSecret(node) {
+  await changed(node, addProvider("second", SECRET));
+  const text = fs.readFileSync(node.gateway.file, "utf8");
+  const sections = { providers: text.match(/^providers:\n(.*?)\ndata_dir/ms)[1], models: text.match(/^models:\n(.*?)\nkeys/ms)[1] };
+  assert.match(sections.providers, /encrypted:/);
+  Object.assign(node.options, sections);
+  return sections;
+}
+
 const apart = {
   "config_differs names a node whose files mean something else, also in another release": ({ build }) => {
     const otherWords = { models: "  - { price: { output: 2.0, input: 1.00 }, id: first, deployments: [{ provider: mock, upstream_model: mock }] }" };
@@ -320,11 +330,7 @@ const apart = {
   "a joining node fetches the encrypted secrets of its file": ({ build }) =>
     withCluster(build, { config: file, nodes: 1 }, async (cluster) => {
       const [n1] = cluster.nodes;
-      await changed(n1, addProvider("second", SECRET));
-      const sections = fs.readFileSync(n1.gateway.file, "utf8");
-      const copied = { providers: sections.match(/^providers:\n(.*?)\ndata_dir/ms)[1], models: sections.match(/^models:\n(.*?)\nkeys/ms)[1] };
-      assert.match(copied.providers, /encrypted:/);
-      Object.assign(n1.options, copied);
+      const copied = await addEncryptedSecret(n1);
       const [n2, n3] = [await cluster.add(copied), await cluster.add(copied)];
       await n1.stop();
       await n2.start();
@@ -342,6 +348,19 @@ const apart = {
         await expectKeySent(node, "of-second", SECRET);
         await expectNowhere(node, SECRET_END);
       }
+    }),
+
+  "a node whose secrets no member has is not ready, and raises secrets_missing until one comes": ({ build }) =>
+    withCluster(build, { config: file, nodes: 2 }, async (cluster) => {
+      const [n1, n2] = cluster.nodes, n3 = await cluster.add(await addEncryptedSecret(n2));
+      await n2.stop();
+      await n3.start();
+      for (const node of [n1, n3]) assert.equal((await until(() => problem(node, "secrets_missing"), `${node.name} has the problem`)).node, "n3");
+      assert.deepEqual([await n1.ready(), await n3.ready()], [true, false]);
+      await n2.start();
+      await until(() => n3.ready(), "n3 is ready");
+      await expectKeySent(n3, "of-second", SECRET);
+      for (const node of [n1, n3]) await until(async () => !(await problem(node, "secrets_missing")), `the problem ends at ${node.name}`);
     }),
 };
 

@@ -37,8 +37,8 @@ async function restart(world, config, env) {
   world.gateway = await startGateway(world.build, { dataDir: world.dataDir, config, env });
 }
 
-async function tokenOf(world, role) {
-  return (await admin(world, "POST", "/admin/tokens", { name: role, role })).body.secret;
+async function tokenOf(world, role, bounds) {
+  return (await admin(world, "POST", "/admin/tokens", { name: role, role, ...bounds })).body.secret;
 }
 
 const tests = {
@@ -119,6 +119,21 @@ const tests = {
     await world.gateway.reload(`${world.config}guardrails: ${JSON.stringify(hooks("file-gateway"))}\n`);
     for (const [role, marks] of [["admin", []], ["owner", ["file-gateway"]]])
       assert.deepEqual(marksIn([(await admin(world, "PATCH", "/admin/guardrails", { languages: [] }, await tokenOf(world, role))).text]), marks);
+  },
+
+  async "no bound role sees the whole URL of the gateway's hook"(world) {
+    await world.gateway.reload(world.config);
+    for (const change of [["PATCH", "/admin/guardrails", hooks("gateway")], ["POST", "/admin/teams", { id: "led" }]]) {
+      const { status, text: said } = await admin(world, ...change);
+      assert.ok(status < 300, said);
+    }
+    const shownTo = async (role, bounds) => (await admin(world, "GET", "/admin/guardrails", undefined, await tokenOf(world, role, bounds))).text;
+    assert.deepEqual(marksIn([await shownTo("admin")]), ["gateway"]);
+    for (const role of ROLES.filter((each) => each !== "owner")) // an owner cannot be bound
+      for (const bounds of [{ teams: ["led"] }, { workspaces: ["default"] }]) {
+        const shown = await shownTo(role, bounds);
+        assert.deepEqual([marksIn([shown]), shown.includes('"https://hooks.example:8443/…"')], [[], true], `${role} of ${JSON.stringify(bounds)}: ${shown}`);
+      }
   },
 };
 

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import http from "node:http";
 import path from "node:path";
+import { read } from "../docs/pages.mjs";
 import { admin } from "../support/admin.mjs";
 import { USAGE } from "../support/batch_provider.mjs";
 import { costOf as sumOf, line, openBatchWorld } from "../support/batch_world.mjs";
@@ -51,6 +52,11 @@ function checkCatalog(world, name, names, price = "input: 2, cached_input: 1, ou
 const ratesOf = async (world, id) =>
   Object.fromEntries((await admin(world, "GET", "/admin/models")).json.data.find((model) => model.id === id).rates.map(({ name, usd }) => [name, usd]));
 
+// The rates of that type in a table of the manual, which `make tidy` holds to the gateway's own.
+const ratesIn = (heading, type) =>
+  read("docs/reference/configuration.md").split(`\n### ${heading}\n`)[1].split("\n#")[0].match(new RegExp(`(?<=^\\| \`)\\w+(?=\` \\| ${type} )`, "gm"));
+const allAt = (usd, names) => Object.fromEntries(names.map((name) => [name, usd]));
+
 const tests = {
   async "a discount lowers the catalog's rates, also of a model that the response names, and not an own price"(world) {
     assert.equal(await costOf(world, "list", { cached: 5e4 }), 0.1975); // gpt-4o: 2.50, 1.25 and 10
@@ -58,6 +64,28 @@ const tests = {
     assert.equal(await costOf(world, "cheap", { answered: "gpt-4o-mini" }), 0.01365); // 0.15 and 0.60
     assert.equal(await costOf(world, "list", { answered: "gpt-4o-mini" }), 0.0156);
     assert.equal(await costOf(world, "own"), 0.102);
+  },
+
+  async "a discount lowers every rate, and a surcharge raises only those for tokens"(world) {
+    const units = ratesIn("models.price", "a unit price"), rates = [...ratesIn("models.price", "a token price"), ...units];
+    const above = ratesIn("models.price.above", "a token price"), file = path.join(world.dataDir, "every-rate.yaml");
+    const price = { ...allAt(8, rates), above: { tokens: 1000, ...allAt(8, above) } }, names = [...rates, ...above.map((name) => `above.${name}`)];
+    fs.writeFileSync(file, JSON.stringify({ source: "ours", providers: [{ name: "openai", models: [{ names: "every-rate", price, regional_surcharge_percent: 10 }] }] }));
+    const config = fs.readFileSync(world.gateway.file, "utf8");
+    const models = ["list", "cheap", "zone"].map((name) => `  - { id: at-${name}, provider: ${name}, upstream_model: every-rate }\n`).join("");
+    await world.gateway.reload(`${config.replace("\nmodels:\n", `$&${models}`)}catalog: { file: ${file} }\n`);
+    try {
+      assert.deepEqual(await ratesOf(world, "at-list"), allAt(8, names));
+      assert.deepEqual(await ratesOf(world, "at-cheap"), allAt(7, names));
+      assert.deepEqual(await ratesOf(world, "at-zone"), { ...allAt(7.04, names), ...allAt(6.4, units) });
+    } finally {
+      await world.gateway.reload(config);
+    }
+  },
+
+  async "a discount lowers the catalog's prices of minutes and characters"(world) {
+    assert.deepEqual(await ratesOf(world, "whisper-1"), { per_minute: 0.00525 }); // 0.006
+    assert.deepEqual(await ratesOf(world, "tts-1"), { per_million_chars: 13.125 }); // 15
   },
 
   async "the provider that served decides, in a model's deployments and in an endpoint's failover"(world) {
@@ -159,6 +187,7 @@ async function open(build) {
       ...["zone", "eu-twice", "azure-zone", "azure-global"].map((id) => model(id, id, "gpt-5.4")),
       ...["vertex-eu", "vertex-global"].map((id) => model(id, id, "gemini-3.5-flash")),
       ...Object.entries({ ...AGENT_MODELS, "gpt-realtime-2": "list" }).map(([id, name]) => model(id, name, id)),
+      ...["whisper-1", "tts-1"].map((id) => model(id, "cheap", id)),
       model("eu-host", "eu", "gpt-5.4"), model("eu-old", "eu", "gpt-4o"), model("vertex-old", "vertex-eu", "gemini-2.5-pro"),
       model("own", "cheap", "gpt-4o-2024-11-20", ", price: { input: 1, output: 2 }"),
       model("own-input", "cheap", "gpt-4o-2024-11-20", ", price: { input: 1 }"),

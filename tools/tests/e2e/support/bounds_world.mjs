@@ -91,7 +91,7 @@ export async function withClock(build, body) {
   const world = { port: await freePort(), store: `${folder}/data`, mock: await startMock(build), issuer: await startIssuer() };
   async function passDays(days) {
     await world.gateway?.stop();
-    clock.set(days * 86400);
+    clock.set(Math.round(days * 86400));
     world.gateway = await startGateway(build, { dataDir: folder, config: configOf(world, world.issuer), env: clock.env });
     return new Date(Date.now() + days * 86400000).toISOString().slice(0, 10);
   }

@@ -53,6 +53,15 @@ const tests = {
     }
   },
 
+  async "it ends there too if the provider holds only each request to the limit"(world) {
+    for (const [api, stream] of FORMS) for (const [limit, count] of [[11, 2], [20, 2], [21, 3]]) {
+      let first; // ten tokens, and CONTINUATION
+      const spoil = (_, response, text) => response.writeHead(200, { "content-type": stream ? "text/event-stream" : "application/json" }).end(first ??= text);
+      const { finish, requests, receipt } = await asked(world, api, stream, { more: limited(api, limit), spoil });
+      assert.deepEqual([finish, requests.length, receipt.execution.tokens.completion], ["length", count, 10 * count], `${api} ${stream} ${limit}`);
+    }
+  },
+
   async "a limit above that of one request reaches only a model that can continue"(world) {
     for (const [model, tokens] of [["new", 200000], ["old", 65536], ["capped", 9000]]) {
       Object.assign(world, { spoil: null }).requests.length = 0;
