@@ -1,26 +1,40 @@
 // Three nodes on the recorded stores of a cluster. record.mjs and release/cluster.test.mjs share this.
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import path from "node:path";
 import { ownClock } from "../../faults/host.mjs";
 import { withCluster } from "../support/cluster_world.mjs";
 import { MASTER_KEY } from "../support/harness.mjs";
-import { here, tar } from "./stores.mjs";
+import { CLUSTER_PORT, addPeers } from "./peers.mjs";
+import { recorded } from "./recordings.mjs";
+import { tar } from "./stores.mjs";
 
-// All three are in `join`. Without an archive, their stores are empty.
-export async function withRecordedCluster(build, time, archive, body) {
-  const clock = ownClock(), file = fs.readFileSync(path.join(here, "tollgate.yaml"), "utf8");
+// From release 0.3.0 on, the nodes share a configuration, which names the servers of peers.mjs.
+export const sharesConfiguration = (release) => !["0.1.1", "0.2.0"].includes(release);
+
+// All three are in `join`. Their stores are the release's, or empty if `isNew`. `cluster.caller` is the second node, as ask() takes it.
+export async function withRecordedCluster(build, release, { time, isNew = false }, body) {
+  const clock = ownClock(), file = fs.readFileSync(recorded("tollgate.yaml"), "utf8"), shares = sharesConfiguration(release);
   assert.ok(clock.env, clock.why);
   clock.set(Math.round((Date.parse(time) - Date.now()) / 1000));
-  const config = (node) => file.replace(/\$\{(\w+)\}/g, (_, name) => ({ PORT: node.port, MASTER_KEY, DATA_DIR: node.store, MOCK_URL: node.mock.base })[name]);
-  return await withCluster(build, { nodes: 0, env: clock.env, config }, async (cluster) => {
-    for (let i = 0; i < 3; i++) await cluster.add();
-    if (archive) await tar("-xzf", archive, "-C", cluster.folder);
-    cluster.seeds = cluster.nodes.map(({ address }) => address);
-    for (const node of cluster.nodes) await node.start(); // the home first, or the others might replace it
-    await cluster.joined();
-    return body(cluster);
-  }).finally(clock.close);
+  // MOCK_URL stays a variable, since a stored configuration outlives the simulator's port.
+  const config = (node) => file.replace(/\$\{(PORT|MASTER_KEY|DATA_DIR)\}/g, (_, name) => ({ PORT: node.port, MASTER_KEY, DATA_DIR: node.store })[name]);
+  const caller = { env: { ...clock.env } };
+  try {
+    if (shares) await addPeers(caller, isNew ? null : recorded(release, "cluster-provider.json"), CLUSTER_PORT);
+    return await withCluster(build, { nodes: 0, env: caller.env, config, cluster: shares ? { shared_config: true } : {} }, async (cluster) => {
+      for (let i = 0; i < 3; i++) await cluster.add();
+      caller.env.MOCK_URL = cluster.mock.base;
+      cluster.caller = Object.assign(caller, { base: cluster.nodes[1].base, mock: cluster.mock });
+      if (!isNew) await tar("-xzf", recorded(release, "cluster.tar.gz"), "-C", cluster.folder);
+      cluster.seeds = cluster.nodes.map(({ address }) => address);
+      for (const node of cluster.nodes) await node.start(); // the home first, or the others might replace it
+      await cluster.joined();
+      return body(cluster);
+    });
+  } finally {
+    await caller.peers?.close();
+    clock.close();
+  }
 }
 
 // What every node has to say of the cluster's objects, money and receipts.

@@ -1,19 +1,20 @@
-// The servers that the stores of release 0.2.0 name besides the provider simulator: a provider of batches, an MCP server, an HTTP API,
-// a provider whose responses are cached, an issuer and a receipt sink.
+// The servers that the stores name besides the provider simulator, from release 0.2.0 on: a provider of batches, an MCP server, an HTTP API,
+// a provider whose responses are cached, an issuer, a receipt sink and a billing system.
 import { once } from "node:events";
 import fs from "node:fs";
 import http from "node:http";
+import { json } from "node:stream/consumers";
 import { openBatchProvider } from "../support/batch_provider.mjs";
 import { chat, until } from "../support/harness.mjs";
 import { startMcpServer, tool } from "../support/mcp_server.mjs";
 import { chatAnswer } from "../support/own_provider.mjs";
 import { ask } from "./stores.mjs";
 
-// The stores hold this URL, so its port is fixed. freePort() never gives it, and a second run on the machine waits for its turn.
-const PORT = 10455;
-export const PEERS_URL = `http://127.0.0.1:${PORT}`;
+// The stores hold the peers' URL, so its port is fixed. freePort() never gives these, and a second run on the machine waits for its turn.
+export const STORE_PORT = 10455, CLUSTER_PORT = 10456;
+export const ACCOUNT_TOKEN = "account-token";
 
-const tryListen = (server) => once(server.listen(PORT, "127.0.0.1"), "listening").then(() => true, (error) => {
+const tryListen = (server, port) => once(server.listen(port, "127.0.0.1"), "listening").then(() => true, (error) => {
   if (error.code !== "EADDRINUSE") throw error;
   return false;
 });
@@ -45,16 +46,28 @@ const stepsOf = (world, peers) => ({
     await until(async () => (await budget()).reserved_usd === 0, "the batch is booked");
     return { spent_usd: (await budget()).spent_usd };
   },
+
+  // The gateway asks for a top-up after a call.
+  async "the top-ups are credited"({ key, usd }) {
+    await until(async () => {
+      await ask(world, { target: "/v1/chat/completions", key, body: chat("own/hosted", { max_tokens: 5 }) });
+      return (await ask(world, { target: "/v1/balance", key })).body.credited_usd === usd;
+    }, `${usd} USD are credited`);
+    return { charges: [...peers.charges] };
+  },
 });
 
 // `saved` is a file of saveProvider(). The issuer is down unless `documents` has its paths, so that only stored keys can verify a token.
-export async function addPeers(world, saved) {
+// The billing system notes the ids in `charges`, and gives no verdict beyond `chargesMax` of them.
+export async function addPeers(world, saved, port = STORE_PORT) {
   const provider = await openBatchProvider(), mcp = await startMcpServer({ tools: [tool("find")] });
-  const peers = { provider, documents: {}, sunk: [], sinkIsUp: true };
+  const peers = { url: `http://127.0.0.1:${port}`, provider, documents: {}, sunk: [], sinkIsUp: true, charges: new Set(), chargesMax: Infinity };
   if (saved) loadProvider(provider, saved);
   const server = http.createServer(async (request, response) => {
     const { url, headers } = request, reply = (status, body = {}) => response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body));
     if (url === "/mcp") return headers["x-api-key"] === "mcp-secret" ? mcp.serve(request, response) : reply(401);
+    if (url === "/accounts") return headers.authorization === `Bearer ${ACCOUNT_TOKEN}` ? mcp.serve(request, response) : reply(401);
+    if (url === "/billing") return reply(peers.charges.add((await json(request)).id).size <= peers.chargesMax ? 200 : 503);
     if (url === "/v1/chat/completions") return reply(200, chatAnswer("Hello."));
     if (url.startsWith("/api")) return reply(headers["x-api-key"] === "http-secret" ? 200 : 401);
     if (url !== "/sink" || !peers.sinkIsUp) return reply(peers.documents[url] ? 200 : 503, peers.documents[url]);
@@ -64,7 +77,7 @@ export async function addPeers(world, saved) {
       reply(200);
     });
   });
-  await until(() => tryListen(server), `port ${PORT} is free`);
+  await until(() => tryListen(server, port), `port ${port} is free`);
   world.env.BATCH_URL = provider.url;
   world.steps = stepsOf(world, peers);
   world.peers = Object.assign(peers, {

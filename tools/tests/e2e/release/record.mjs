@@ -2,7 +2,8 @@
 // Run it only to record more. The secrets in the recordings open nothing but these stores.
 //
 // usage: tools/tests/node tools/tests/e2e/release/record.mjs RELEASE CHECKOUT stores|backups|cluster|surface|settings
-// CHECKOUT holds that release after `make`: 0.1.0 is commit 4465722 (schema 9), 0.1.1 is f2725b7e (schema 10), and 0.2.0 is 5ba87eb5 (schema 11).
+// CHECKOUT holds that release after `make`: 0.1.0 is commit 4465722 (schema 9), 0.1.1 is f2725b7e (schema 10), 0.2.0 is 5ba87eb5 (schema 11),
+// and 0.3.0 is 94c635e4 (schema 12).
 // Release 0.1.0 had no backups and no clusters, and its settings are not recorded.
 // The backups are of the store every-row, so record them after it.
 import assert from "node:assert/strict";
@@ -11,11 +12,11 @@ import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { SignJWT } from "jose";
-import { chat, eventually, run } from "../support/harness.mjs";
+import { MASTER_KEY, chat, eventually, run } from "../support/harness.mjs";
 import { makeKey } from "../support/issuers.mjs";
 import { META, MODERN } from "../support/mcp_server.mjs";
-import { clusterBooks, withRecordedCluster } from "./clusters.mjs";
-import { PEERS_URL, addPeers, saveProvider } from "./peers.mjs";
+import { clusterBooks, sharesConfiguration, withRecordedCluster } from "./clusters.mjs";
+import { ACCOUNT_TOKEN, addPeers, saveProvider } from "./peers.mjs";
 import { BACKUP_STATES, dropFreshAudit, openRecording, readLines, restore } from "./recordings.mjs";
 import { findSettings } from "./settings.mjs";
 import { ASKED_AT, WRITTEN_AT, ask, here, openStore, tar } from "./stores.mjs";
@@ -23,6 +24,7 @@ import { SURFACE, openSurface } from "./surface.mjs";
 
 assert.ok(process.argv[4], "usage: record.mjs RELEASE CHECKOUT stores|backups|cluster|surface|settings");
 const release = process.argv[2], checkout = path.resolve(process.argv[3]), build = path.join(checkout, "build"), output = path.join(here, release);
+const isAtLeast = (version) => release.localeCompare(version, "en", { numeric: true }) >= 0;
 
 const call = (key, model = "test/mock", more = {}) => ({ target: "/v1/chat/completions", key, body: chat(model, { max_tokens: 5, ...more }) });
 const refused = (question) => ({ ...question, only: ["body.error.code"] });
@@ -46,7 +48,7 @@ async function writeExpired(world) {
   const expired = { target: `/v1/receipts/${(await send(world, call(secret))).headers["x-request-id"]}`, key: secret };
   await world.gateway.stop();
   await world.start(WRITTEN_AT);
-  if (release === "0.2.0") await admin(world, "POST", `retention/sweep?confirm_date=${WRITTEN_AT.slice(0, 10)}`, {}); // it doubts a clock that jumps
+  if (isAtLeast("0.2.0")) await admin(world, "POST", `retention/sweep?confirm_date=${WRITTEN_AT.slice(0, 10)}`, {}); // it doubts a clock that jumps
   await eventually(async () => (await ask(world, expired)).status === 404, "the receipt expires");
   await eventually(() => /key.*expir/.test(world.gateway.child.output()), "the key's expiry is announced");
   return [refused(expired)];
@@ -111,14 +113,21 @@ async function writeKept(world, key) {
     { target: "/admin/projects/texts/endpoints/talk" }, { ...talk, headers: { "x-session-id": session }, only: ["upstream.messages"] }];
 }
 
-// Kills the gateway while a call holds two thirds of a budget and receipts wait in a journal.
-async function writeCrash(world) {
-  const dear = (model) => call("budget-key", model, { max_tokens: 1000 });
-  const stalled = assert.rejects(ask(world, dear("test/stalling")));
+const dear = (model) => call("budget-key", model, { max_tokens: 1000 });
+
+// The call holds two thirds of a budget. `cut` resolves once a crash has ended it.
+async function beginStalled(world) {
+  const cut = assert.rejects(ask(world, dear("test/stalling")));
   await eventually(async () => (await world.mock.last()).includes("mock-stall-head"), "the call reaches the provider");
+  return { cut };
+}
+
+// Kills the gateway while a call is stalled and receipts wait in a journal.
+async function writeCrash(world) {
+  const { cut } = await beginStalled(world);
   for (let i = 0; i < 3; i++) await send(world, call("demo-key"));
   await world.gateway.kill();
-  await stalled;
+  await cut;
   assert.match(await world.check("--receipts"), /wait in journals/, "the journals were committed before the kill: record again");
   return [refused(dear("test/failing"))];
 }
@@ -135,28 +144,40 @@ async function writeWithFacts(world, writeMore) {
   return [replay, { target: "/admin/receipts?model=test/best" }, { target: "/admin/receipts?tag=job%3Dnightly" }, ...await writeEverything(world, writeMore)];
 }
 
-// The release's editor adds the peers to the file, which leaves an encrypted secret in it, and a history.
-async function writeConfiguration(world) {
-  const add = (list, value) => ({ op: "add", path: [list], value }), set = (name, value) => ({ op: "set", path: [name], value });
+const add = (list, value) => ({ op: "add", path: [list], value }), set = (name, value) => ({ op: "set", path: [name], value });
+
+async function addPeersToConfiguration(world, ownSections = []) {
+  const { url } = world.peers, rule = { claim: "groups", value: "staff", key: "demo" }, price = { input: 2, output: 8 };
+  const people = isAtLeast("0.3.0") ? { name_claim: "name", keys: [{ ...rule, personal_keys: 2 }] } : { keys: [rule] };
   await admin(world, "PATCH", "config", { version: (await admin(world, "GET", "config")).version, changes: [
     add("providers", { name: "openai", kind: "openai", base_url: "${BATCH_URL}/openai/v1", credentials: [{ name: "a", api_key: "secret-a" }] }),
-    add("models", { id: "batched", provider: "openai", upstream_model: "up-gpt", quality: 0, price: { input: 2, output: 8 } }),
+    add("models", { id: "batched", provider: "openai", upstream_model: "up-gpt", quality: 0, price }),
     add("models", { id: "listed", provider: "openai", upstream_model: "gpt-4o-mini", quality: 0 }),
-    add("providers", { name: "fixed", kind: "openai_compatible", base_url: `${PEERS_URL}/v1` }), // the URL is part of the cache's key
-    add("models", { id: "cached", provider: "fixed", quality: 0, price: { input: 2, output: 8 } }),
+    add("providers", { name: "fixed", kind: "openai_compatible", base_url: `${url}/v1` }), // the URL is part of the cache's key
+    add("models", { id: "cached", provider: "fixed", quality: 0, price }),
+    ...isAtLeast("0.3.0") ? [
+      add("providers", { name: "theirs", kind: "openai_compatible", base_url: "${MOCK_URL}/v1", credentials: [{ name: "own", from_caller: true }] }),
+      add("models", { id: "self-paid", provider: "theirs", upstream_model: "mock", quality: 0, price }),
+      add("models", { id: "own/unmetered", provider: "mock", upstream_model: "mock-no-usage", hosted: true, quality: 0, price }),
+    ] : [],
     set("webhooks", { allow: ["127.0.0.1"] }),
-    set("receipt_sinks", { archive: { url: `${PEERS_URL}/sink`, interval_ms: 10 } }),
-    set("identity", { issuers: [{ issuer: PEERS_URL, audience: "tollgate", keys: [{ claim: "groups", value: "staff", key: "demo" }] }] }),
+    ...ownSections,
+    set("identity", { issuers: [{ issuer: url, audience: "tollgate", ...people }] }),
   ] });
+}
+
+// The release's editor adds the peers to the file, which leaves an encrypted secret in it, and a history.
+async function writeConfiguration(world) {
+  await addPeersToConfiguration(world, [set("receipt_sinks", { archive: { url: `${world.peers.url}/sink`, interval_ms: 10 } })]);
   world.config = fs.readFileSync(world.gateway.file, "utf8");
   assert.match(world.config, /encrypted:/);
   fs.writeFileSync(path.join(output, "tollgate.yaml"), world.config);
 }
 
-async function writeIssuer(world) {
+async function writeIssuer({ peers }) {
   const { alg, kid, privateKey, jwk } = await makeKey();
-  world.peers.documents = { "/keys": { keys: [jwk] }, "/.well-known/openid-configuration": { issuer: PEERS_URL, jwks_uri: `${PEERS_URL}/keys` } };
-  const claims = { iss: PEERS_URL, aud: "tollgate", sub: "ada", groups: ["staff"], exp: Date.parse(ASKED_AT) / 1000 + 3600 };
+  peers.documents = { "/keys": { keys: [jwk] }, "/.well-known/openid-configuration": { issuer: peers.url, jwks_uri: `${peers.url}/keys` } };
+  const claims = { iss: peers.url, aud: "tollgate", sub: "ada", name: "Ada Byron", groups: ["staff"], exp: Date.parse(ASKED_AT) / 1000 + 3600 };
   return new SignJWT(claims).setProtectedHeader({ alg, kid }).sign(privateKey);
 }
 
@@ -164,7 +185,7 @@ async function writeBudgets(world) {
   const budget = { daily_usd: 5, monthly_usd: 50, time_zone: "Europe/Berlin", models: [{ match: "test/*", monthly_usd: 10 }] };
   const { id, secret } = await admin(world, "POST", "keys", { name: "agent", budget, runs: { max_calls: 1 } });
   const inRun = { ...call(secret, "test/mock", { user: "bob" }), headers: { "x-gateway-run": "job-7" } };
-  await send(world, inRun);
+  await eventually(async () => (await ask(world, inRun)).status === 200, "the run begins"); // the other nodes of a cluster may not be ready for it
   await admin(world, "POST", "budgets/reset", { scope: "key", id, window: "daily" });
   await admin(world, "PATCH", `keys/${id}`, { budget: { time_zone: "Asia/Tokyo" } });
   await send(world, call(secret));
@@ -172,7 +193,7 @@ async function writeBudgets(world) {
 }
 
 // One batch is booked, and one still holds its reservation.
-async function writeBatches(world) {
+async function writeBatches(world, saved = "provider.json") {
   const key = (await admin(world, "POST", "keys", { name: "batches", budget: { monthly_usd: 5 } })).secret;
   const line = JSON.stringify({ custom_id: "one", method: "POST", url: "/v1/chat/completions", body: chat("batched", { max_tokens: 100 }) });
   const upload = { target: "/v1/files", key, headers: FORM, body: form(['"purpose"', "batch"], ['"file"; filename="in.jsonl"', `${line}\n`]) };
@@ -182,20 +203,22 @@ async function writeBatches(world) {
   const booked = (await send(world, create)).body.id;
   await ask(world, { step: "the open batch ends", id: booked, key });
   const open = (await send(world, create)).body.id;
-  saveProvider(world.peers.provider, path.join(output, "provider.json"));
+  saveProvider(world.peers.provider, path.join(output, saved));
   return [...["files", `files/${file}/content`, "batches", `batches/${booked}`].map((rest) => ({ target: `/v1/${rest}`, key })),
     refused({ target: `/v1/files/${deleted}`, key }), { step: "the open batch ends", id: open, key }, { ...create, only: ["body.status"] }];
 }
 
+const MCP_META = { [`${META}protocolVersion`]: MODERN, [`${META}clientCapabilities`]: {} };
+const toolCall = (project, key) => ({ target: `/mcp/${project}`, key, only: ["body.result.content"],
+  headers: { "accept": "application/json, text/event-stream", "mcp-protocol-version": MODERN, "mcp-method": "tools/call", "mcp-name": "wiki_find" },
+  body: { jsonrpc: "2.0", id: 1, method: "tools/call", params: { name: "wiki_find", arguments: {}, _meta: MCP_META } } });
+
 // The peers refuse a call that lacks its project's encrypted header.
 async function writeProjects(world) {
   const paid = (secret) => ({ headers: { "X-Api-Key": secret }, price: { per_call_usd: 0.001 } });
-  await admin(world, "PUT", "projects/search", { kind: "http", routes: [{ name: "query", upstreams: [`${PEERS_URL}/api`], ...paid("http-secret") }] });
-  await admin(world, "PUT", "projects/tools", { kind: "mcp", servers: [{ name: "wiki", url: `${PEERS_URL}/mcp`, ...paid("mcp-secret") }] });
-  const _meta = { [`${META}protocolVersion`]: MODERN, [`${META}clientCapabilities`]: {} };
-  const calls = [{ target: "/api/search/find", key: "demo-key" }, { target: "/mcp/tools", key: "demo-key", only: ["body.result.content"],
-    headers: { "accept": "application/json, text/event-stream", "mcp-protocol-version": MODERN, "mcp-method": "tools/call", "mcp-name": "wiki_find" },
-    body: { jsonrpc: "2.0", id: 1, method: "tools/call", params: { name: "wiki_find", arguments: {}, _meta } } }];
+  await admin(world, "PUT", "projects/search", { kind: "http", routes: [{ name: "query", upstreams: [`${world.peers.url}/api`], ...paid("http-secret") }] });
+  await admin(world, "PUT", "projects/tools", { kind: "mcp", servers: [{ name: "wiki", url: `${world.peers.url}/mcp`, ...paid("mcp-secret") }] });
+  const calls = [{ target: "/api/search/find", key: "demo-key" }, toolCall("tools", "demo-key")];
   for (const request of calls) await send(world, request);
   return calls;
 }
@@ -231,7 +254,7 @@ async function writeOperations(world) {
 }
 
 // Release 0.2.0 also keeps what the functions above write. The questions that change nothing come first.
-async function writeWithPeers(world) {
+async function writeWithPeers(world, writeMore = () => []) {
   await addPeers(world);
   const token = await writeIssuer(world);
   await world.start("2026-11-25T12:00:00Z");
@@ -241,13 +264,90 @@ async function writeWithPeers(world) {
   const [replay, ...questions] = await writeWithFacts(world, async () => {
     await send(world, call(token));
     return [served(call(token)), ...await writeBudgets(world), ...await writeBatches(world), ...await writeProjects(world),
-      ...await writeContent(world), ...await writeOperations(world)];
+      ...await writeContent(world), ...await writeMore(token), ...await writeOperations(world)];
   });
   const range = "since=2026-12-15T00:00:00Z&until=2026-12-16T00:00:00Z";
   return [...["budgets", "spend?by=user", "spend?by=run", `spend/breakdown?by=key&then=model&${range}`, `receipts/latency?${range}`, "receipts?run=job-7",
     "statement?month=2026-12&by=team&time_zone=Europe/Berlin&format=jsonl", "guardrails", "config/history", "audit?action=budget.reset"].map((rest) => ({ target: `/admin/${rest}` })),
   replay, { step: "what the sink still gets" }, ...questions];
 }
+
+// One personal key of two is revoked.
+async function writePersonalKeys(world, token) {
+  const make = async (name) => (await send(world, { target: "/v1/me/keys", key: token, body: { name } })).body;
+  const [kept, lost] = [await make("laptop"), await make("lost")];
+  await admin(world, "DELETE", `personal-keys/${lost.id}`);
+  await send(world, call(kept.secret));
+  return [{ target: "/admin/personal-keys" }, served(call(kept.secret)), refused(call(lost.secret))];
+}
+
+// The peers are the MCP server's issuer only while the person connects, so that only the stored token can open the server.
+async function writeAccount(world, token) {
+  const { url, documents } = world.peers, server = `${url}/accounts`;
+  Object.assign(documents, {
+    "/.well-known/oauth-protected-resource/accounts": { resource: server, authorization_servers: [url] },
+    "/.well-known/oauth-authorization-server":
+      { issuer: url, authorization_endpoint: `${url}/authorize`, token_endpoint: `${url}/token`, registration_endpoint: `${url}/register` },
+    "/register": { client_id: "gateway" },
+    "/token": { access_token: ACCOUNT_TOKEN, refresh_token: "refresh-token", token_type: "Bearer", expires_in: 86400 },
+  });
+  await admin(world, "PUT", "projects/personal", { kind: "mcp", servers: [{ name: "wiki", url: server, identity: { source: "user_oauth" } }] });
+  const link = await send(world, { method: "POST", target: "/v1/me/accounts/personal/wiki", key: token });
+  const back = new URLSearchParams({ code: "code", state: new URL(link.body.authorize_url).searchParams.get("state") });
+  await send(world, { target: `/oauth/callback?${back}`, headers: { cookie: link.headers["set-cookie"].split(";")[0] } });
+  assert.ok((await send(world, toolCall("personal", token))).body.result.content);
+  return [{ target: "/v1/me/accounts", key: token }, toolCall("personal", token)];
+}
+
+// Two calls end without a usage. The first one's money is released in the balance and in the day, and stays held in the month.
+async function writeUnaccounted(world) {
+  await admin(world, "POST", "workspaces", { id: "prepaid" });
+  await admin(world, "POST", "workspaces/prepaid/deposits", { amount_usd: 1 });
+  const { id, secret } = await admin(world, "POST", "keys", { name: "unmetered", workspace: "prepaid", budget: { daily_usd: 1, monthly_usd: 2 } });
+  const rows = async () => (await admin(world, "GET", "budgets")).data.filter((row) => row.id === id);
+  const held = (check) => eventually(async () => check(...(await rows()).map(({ unaccounted_usd }) => unaccounted_usd)), "the money is held");
+  await send(world, call(secret, "own/unmetered", { max_tokens: 1000 }));
+  await held((day) => day > 0);
+  for (const what of [{ scope: "key", id, window: "daily" }, { scope: "balance", id: "prepaid" }]) await admin(world, "POST", "budgets/release", what);
+  await send(world, call(secret, "own/unmetered", { max_tokens: 500 }));
+  await held((day, month) => day > 0 && month > day);
+  return [{ target: "/v1/me", key: secret, only: ["body.budgets"] }, { target: "/admin/workspaces/prepaid/balance" }, { target: "/admin/audit?action=budget.release" }];
+}
+
+// One top-up is credited, and the next has no verdict.
+async function writeTopUps(world) {
+  const { peers } = world, step = "the top-ups are credited";
+  await admin(world, "POST", "workspaces", { id: "topped", auto_reload: { threshold_usd: 3, amount_usd: 2, webhook_url: `${peers.url}/billing` } });
+  const key = (await admin(world, "POST", "keys", { name: "topped", workspace: "topped" })).secret;
+  peers.chargesMax = 1;
+  await eventually(async () => (await ask(world, { step, key, usd: 2 })).charges.length === 2, "a second top-up is asked for");
+  return [{ step, key, usd: 4 }];
+}
+
+async function writeBounds(world) {
+  await admin(world, "PATCH", "workspaces/acme", { display_name: "Acme & Co." });
+  await admin(world, "PATCH", "teams/search", { display_name: "Search" });
+  const { secret: key } = await admin(world, "POST", "tokens", { name: "lead", role: "admin", teams: ["search"] });
+  return [{ target: "/admin/me", key, only: ["body.bounds"] }, ...["teams", "spend?by=team"].map((rest) => ({ target: `/admin/${rest}`, key }))];
+}
+
+// The receipts of a call that waited, one that a rule blocked, one that its caller paid and one with a provider's message; and a stored interaction.
+async function writeNewFields(world) {
+  const { secret: key } = await admin(world, "POST", "keys", { name: "patient", workspace: "acme", queue_weight: 3, routing: { max_wait_ms: 5000 },
+    limits: { rpm: 60, smooth: true, tpm: 100000, tpm_counts_cached: false }, budget: { monthly_usd: 5, unbounded_reserve_usd: 0.5 } });
+  const guarded = await admin(world, "POST", "keys", { name: "denying", guardrails: { deny_patterns: ["forbidden"] } });
+  await send(world, call(key, "test/failing"), 400);
+  await send(world, call(guarded.secret, "test/mock", { messages: [{ role: "user", content: "It is forbidden." }] }), 422);
+  await send(world, { ...call("the-callers-own", "self-paid"), headers: { "x-gateway-key": key } });
+  const { id } = (await send(world, { target: "/v1beta/interactions", key: "demo-key", body: { model: "test/mock", input: "Remember this." } })).body;
+  return [{ target: `/v1beta/interactions/${id}`, key: "demo-key" }];
+}
+
+// What release 0.3.0 also keeps, in a gateway's store and in a cluster's records alike.
+const writeForPeople = async (world, token) => [...await writeBounds(world), ...await writeUnaccounted(world), ...await writePersonalKeys(world, token),
+  ...await writeAccount(world, token), ...await writeTopUps(world)];
+
+const writeWithPeople = (world) => writeWithPeers(world, async (token) => [...await writeNewFields(world), ...await writeForPeople(world, token)]);
 
 // Release 0.1.0 upgrades an older store, but leaves its receipts in their old versions.
 async function upgrade(world) {
@@ -273,6 +373,12 @@ async function lookUps(world) {
   ].map((rest) => ({ target: `/admin/${rest}` }));
 }
 
+function lineOf(question, answer) {
+  assert.ok(!Object.values(answer).includes(undefined), `${JSON.stringify(question)}: a part of the answer is missing`);
+  assert.notEqual(answer.status, 400, JSON.stringify(answer));
+  return `${JSON.stringify({ question, answer })}\n`;
+}
+
 async function pack(archive, folder, stores) {
   for (const store of stores)
     for (const file of fs.readdirSync(path.join(folder, store), { recursive: true }).filter((one) => /(journal-\d+|reservations|runs)$/.test(one))) // mostly zeros
@@ -280,36 +386,71 @@ async function pack(archive, folder, stores) {
   await tar("--sparse", "--numeric-owner", "--owner=0", "--group=0", "-czf", archive, "-C", folder, ...stores);
 }
 
+// A fourth node spends and leaves, so that only its daily totals have that spend.
+async function writeLeaver(cluster, key) {
+  const node = await (await cluster.add()).start();
+  await cluster.joined();
+  await send(node, { ...call(key), headers: { "x-gateway-tags": "job=farewell" } });
+  const { code, stderr } = await run(`${build}/tollgate`, ["cluster", "leave", node.name, "--url", node.base], { TOLLGATE_MASTER_KEY: MASTER_KEY });
+  assert.equal(code, 0, stderr);
+  await node.stop();
+  return [...["key", "tag", "user", "day"].map((by) => ({ target: `/admin/spend?by=${by}` })), { target: "/admin/receipts", only: ["headers.x-gateway-unanswered"] }];
+}
+
+// A change of the shared configuration adds the peers, so that the cluster gets every kind of record.
+async function writeShared(cluster, key) {
+  const { caller } = cluster, token = await writeIssuer(caller);
+  await addPeersToConfiguration(caller);
+  await eventually(async () => (await ask(caller, call(token))).status === 200, "the issuer's keys are fetched");
+  return [{ target: "/admin/config", only: ["body.version", "body.document.models"] }, { target: "/admin/budgets" }, ...await writeForPeople(caller, token),
+    ...await writeBudgets(caller), ...await writeBatches(caller, "cluster-provider.json"), ...await writeLeaver(cluster, key)];
+}
+
 // Each node spends from a budget and a balance. One is restarted, which leaves more kinds of rows, and one ends in a crash.
-async function writeCluster(cluster, archive) {
-  const { nodes } = cluster, key = await makeWorkspace(nodes[1]), revoked = await admin(nodes[2], "POST", "keys", { name: "gone" });
+async function writeCluster(cluster) {
+  const nodes = [...cluster.nodes], key = await makeWorkspace(nodes[1]), revoked = await admin(nodes[2], "POST", "keys", { name: "gone" });
   await admin(nodes[0], "DELETE", `keys/${revoked.id}`);
   for (let round = 0; round < 2; round++) {
     for (const node of nodes) for (const model of ["test/mock", "own/hosted"]) await send(node, call(key, model));
-    if (release !== "0.1.1" && round === 0) await admin(nodes[2], "POST", "budgets/reset", { scope: "workspace", id: "acme", window: "monthly" });
+    if (isAtLeast("0.2.0") && round === 0) await admin(nodes[2], "POST", "budgets/reset", { scope: "workspace", id: "acme", window: "monthly" });
     await nodes[1].stop();
     await nodes[1].start();
     await cluster.joined();
   }
-  if (release !== "0.1.1") await cluster.voting();
+  if (isAtLeast("0.2.0")) await cluster.voting();
+  const questions = sharesConfiguration(release) ? await writeShared(cluster, key) : [];
+  const { cut } = isAtLeast("0.3.0") ? await beginStalled(nodes[2]) : {};
   await nodes[2].kill();
+  await cut;
   for (const node of [nodes[1], nodes[0]]) await node.stop();
-  await pack(archive, cluster.folder, nodes.map(({ name }) => `${name}/data`));
-  return { key, revoked: revoked.secret };
+  await pack(path.join(output, "cluster.tar.gz"), cluster.folder, nodes.map(({ name }) => `${name}/data`));
+  return { key, revoked: revoked.secret, questions };
 }
 
-async function agreedBooks({ nodes }) {
+// A view changes nothing, and every node has to show it. The other questions are calls, which one node gets once.
+const isView = ({ target, body }) => !body && /^\/(admin|v1\/me)\b/.test(target);
+
+// A node shows only its own.
+const withoutReservations = (answer) => JSON.parse(JSON.stringify(answer, (name, value) => (name === "reserved_usd" ? undefined : value)));
+
+async function agreedAnswers({ nodes, caller }, questions) {
   await sleep(10000); // the crashed node first has to report what it writes off
-  const [books, ...others] = await Promise.all(nodes.map(clusterBooks));
-  for (const other of others) assert.deepEqual(other, books);
-  return books;
+  const agreed = async (asked) => {
+    const [first, ...others] = await Promise.all(nodes.map(asked));
+    for (const other of others) assert.deepEqual(other, first);
+    return first;
+  };
+  const books = await agreed(clusterBooks), views = [], calls = [];
+  for (const question of questions.filter(isView)) views.push(lineOf(question, await agreed((node) => ask(node, question).then(withoutReservations))));
+  for (const question of questions.filter((one) => !isView(one))) calls.push(lineOf(question, await ask(caller, question)));
+  return { books, lines: { views, calls } };
 }
 
 async function recordCluster() {
-  const archive = path.join(output, "cluster.tar.gz");
-  const secrets = await withRecordedCluster(build, WRITTEN_AT, null, (cluster) => writeCluster(cluster, archive));
-  const books = await withRecordedCluster(build, ASKED_AT, archive, agreedBooks);
+  const { questions, ...secrets } = await withRecordedCluster(build, release, { time: WRITTEN_AT, isNew: true }, writeCluster);
+  const { books, lines } = await withRecordedCluster(build, release, { time: ASKED_AT }, (cluster) => agreedAnswers(cluster, questions));
   fs.writeFileSync(path.join(output, "cluster.json"), `${JSON.stringify({ ...secrets, books }, null, 2)}\n`);
+  if (questions.length) for (const [name, list] of Object.entries(lines)) fs.writeFileSync(path.join(output, `cluster-${name}.jsonl`), list.join(""));
 }
 
 async function recordStore(name, write, from) {
@@ -319,12 +460,7 @@ async function recordStore(name, write, from) {
 
   const world = await openRecording(build, release, name), lines = [];
   await world.start(ASKED_AT);
-  for (const question of [...await lookUps(world), ...questions]) {
-    const answer = await ask(world, question);
-    assert.ok(!Object.values(answer).includes(undefined), `${JSON.stringify(question)}: a part of the answer is missing`);
-    assert.notEqual(answer.status, 400, JSON.stringify(answer));
-    lines.push(`${JSON.stringify({ question, answer })}\n`);
-  }
+  for (const question of [...await lookUps(world), ...questions]) lines.push(lineOf(question, await ask(world, question)));
   fs.writeFileSync(path.join(output, `${name}.jsonl`), lines.join(""));
   await world.close();
 }
@@ -370,7 +506,7 @@ async function recordSettings() {
 }
 
 async function recordStores() {
-  await recordStore("every-row", { "0.1.0": writeEverything, "0.1.1": writeWithFacts, "0.2.0": writeWithPeers }[release]);
+  await recordStore("every-row", { "0.1.0": writeEverything, "0.1.1": writeWithFacts, "0.2.0": writeWithPeers, "0.3.0": writeWithPeople }[release]);
   if (release !== "0.1.0") return;
   await recordStore("receipts-v1", upgrade, path.join(checkout, "store/tests/schemas/schema-1.tar.gz"));
   await recordStore("receipts-v2", upgrade, path.join(checkout, "store/tests/schemas/schema-6.tar.gz"));

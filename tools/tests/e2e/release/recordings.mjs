@@ -1,4 +1,4 @@
-// The files of a release's folder, opened as record.mjs and release/release.test.mjs both need them.
+// The files of a release's folder, opened as record.mjs and the tests of this folder need them.
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
@@ -7,6 +7,16 @@ import { ASKED_AT, here, openStore } from "./stores.mjs";
 
 export const recorded = (...names) => path.join(here, ...names);
 export const readLines = (...names) => fs.readFileSync(recorded(...names), "utf8").trim().split("\n").map((line) => JSON.parse(line));
+
+// Objects may have gained members; everything else is equal.
+export function assertKept(now, then, where) {
+  if (!(now instanceof Object && then instanceof Object)) {
+    assert.equal(now, then, `${where} is ${JSON.stringify(now)}, and was ${JSON.stringify(then)}`);
+    return;
+  }
+  assertKept(now.length, then.length, `${where}.length`);
+  for (const [name, value] of Object.entries(then)) assertKept(now[name], value, `${where}.${name}`);
+}
 
 // Earlier questions try ended keys and read stored content, which 0.1.0 did not audit and later releases date anew at each run.
 export function dropFreshAudit({ target }, { body }) {

@@ -2,20 +2,10 @@
 // release/record.mjs recorded each folder of release/ from that release's binary. A later build may add to it, but not take away.
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import { BACKUP_STATES, dropFreshAudit, openRecording, readLines, recorded, restore } from "./recordings.mjs";
+import { BACKUP_STATES, assertKept, dropFreshAudit, openRecording, readLines, recorded, restore } from "./recordings.mjs";
 import { assertSettingsKept } from "./settings.mjs";
 import { ASKED_AT, ask } from "./stores.mjs";
 import { SURFACE, openSurface } from "./surface.mjs";
-
-// Objects may have gained members; everything else is equal.
-function assertKept(now, then, where) {
-  if (!(now instanceof Object && then instanceof Object)) {
-    assert.equal(now, then, `${where} is ${JSON.stringify(now)}, and was ${JSON.stringify(then)}`);
-    return;
-  }
-  assertKept(now.length, then.length, `${where}.length`);
-  for (const [name, value] of Object.entries(then)) assertKept(now[name], value, `${where}.${name}`);
-}
 
 async function assertSound(world) {
   await world.check("--receipts");
@@ -97,6 +87,7 @@ const RELEASES = {
   "0.1.0": { stores: ["every-row", "receipts-v1", "receipts-v2"], backups: [] },
   "0.1.1": { stores: ["every-row"], backups: BACKUP_STATES, settings: true },
   "0.2.0": { stores: ["every-row"], backups: BACKUP_STATES, settings: true },
+  "0.3.0": { stores: ["every-row"], backups: BACKUP_STATES, settings: true },
 };
 
 export const suites = Object.entries(RELEASES).flatMap(([release, { stores, backups, settings }]) => [

@@ -24,7 +24,7 @@ export async function openSurface(build) {
   issue(dataDir, "localhost");
   const config = configuration({ port, mockPort: mock.port, dataDir: `${dataDir}/data`,
     extra: "  - { name: limited, secret: limited-key, limits: { rpm: 3, tpm: 1000000 } }\n" })
-    .replace(", pause_ms: 0", "") // no release that was recorded has it
+    .replace(", pause_ms: 0", "") // the releases before 0.3.0 lack it
     .replace("listen:\n", `listen:\n  - { address: "127.0.0.1:${await freePort()}", tls: { cert: ${cert}, key: ${key} } }\n`);
   const gateway = await startGateway(build, { dataDir, config });
   return {
