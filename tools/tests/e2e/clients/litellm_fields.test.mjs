@@ -3,11 +3,13 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import http from "node:http";
+import { admin, receiptOf } from "../support/admin.mjs";
 import { KEY, MASTER_KEY, chat, post } from "../support/harness.mjs";
 import { chatAnswer } from "../support/own_provider.mjs";
 import { userSuite } from "../support/user.mjs";
 
 const CHAT = "/v1/chat/completions", LONG = "word ".repeat(60000); // read on another thread
+const WORKSPACE = "/admin/workspaces/default";
 const USAGE = { input_tokens: 1, output_tokens: 1 };
 const ANSWERS = {
   messages: { id: "msg_1", type: "message", role: "assistant", content: [{ type: "text", text: "Hi" }], stop_reason: "end_turn", usage: USAGE },
@@ -35,14 +37,9 @@ const litellmFile = (settings) => `model_list:
 general_settings: { master_key: ${MASTER_KEY} }
 litellm_settings: { ${settings} }`;
 
-async function admin(user, path, method = "GET", body = undefined) {
-  const headers = { authorization: `Bearer ${MASTER_KEY}`, "content-type": "application/json" };
-  return (await fetch(`${user.base}/admin/${path}`, { method, headers, body: JSON.stringify(body) })).json();
-}
-
 async function outcome(user, answer) {
   const text = await answer.text();
-  return { ...await admin(user, `receipts/${answer.headers.get("x-request-id")}`), status: answer.status, text };
+  return { ...await receiptOf(user, answer), status: answer.status, text };
 }
 
 const caller = (user, key) => async (body, headers = {}, path = CHAT) => outcome(user, await post(user, path, body, { key, headers }));
@@ -70,7 +67,7 @@ const tests = {
     const tags = ["url:http://h/?a=b", "both", "x=1:2", "list:a,b", "nul\0:\n", ":nameless", "", 7, "y".repeat(9000), "last"];
     const { status, tags: counted } = await call(chat("m", { metadata: { tags }, litellm_metadata: { tags: ["more"] } }), { "x-litellm-tags": "a, b: c ,both,,", "x-gateway-tags": "own=1" });
     assert.deepEqual([status, counted], [200, { own: "1", a: "true", b: "c", both: "true", url: "http://h/?a=b", x: "1:2", list: "a_b", nul_: "_", last: "true", more: "true" }]);
-    assert.equal((await admin(user, "receipts?tag=both=true")).data.length, 1);
+    assert.equal((await admin(user, "GET", "/admin/receipts?tag=both=true")).json.data.length, 1);
     assert.equal(Object.keys((await call(chat("m", { metadata: { tags: Array.from({ length: 5000 }, (_, i) => `t${i}`) } }))).tags).length, 16);
     assert.equal((await call(chat("m", { max_tokens: 1, metadata: { tags: ["job:night"] } }))).status, 402);
     assert.equal((await call(chat("m", { max_tokens: 1 }), { "x-litellm-tags": "job:night" })).status, 402);
@@ -132,7 +129,7 @@ const tests = {
 
   async "without a limit or a budget no name is refused, and a later budget knows what each has spent"(user) {
     const call = await serveOwn(user, "users: { from_body: true }"), ask = (name) => call(chat("m", { user: name, max_tokens: 1 }));
-    const set = async (users) => assert.equal((await admin(user, "workspaces/default", "PATCH", { users })).error, undefined);
+    const set = async (users) => assert.equal((await admin(user, "PATCH", WORKSPACE, { users })).json.error, undefined);
     await set({ max: 2 });
     for (const name of ["a", "b", "c", "d"]) assert.deepEqual(await ask(name).then((receipt) => [receipt.status, receipt.user]), [200, name]);
     await set({ budget: { monthly_usd: 0.0015 } });
@@ -155,7 +152,7 @@ const tests = {
     request.end(last);
     const [response] = await answered;
     await response.toArray();
-    assert.deepEqual([response.statusCode, (await admin(user, `receipts/${response.headers["x-request-id"]}`)).user], [200, "late"]);
+    assert.deepEqual([response.statusCode, (await receiptOf(user, response.headers["x-request-id"])).user], [200, "late"]);
   },
 
   async "a LiteLLM file gives each user max_end_user_budget, in its timezone"(user) {
@@ -163,14 +160,14 @@ const tests = {
     const statuses = [];
     for (const name of ["a", "a", "b"]) statuses.push((await caller(user, MASTER_KEY)(chat("m", { user: name, max_tokens: 1 }))).status);
     assert.deepEqual(statuses, [200, 402, 200]);
-    const { budget, users } = await admin(user, "workspaces/default");
+    const { budget, users } = (await admin(user, "GET", WORKSPACE)).json;
     assert.deepEqual([budget.time_zone, users.budget.time_zone], ["Asia/Tokyo", "Asia/Tokyo"]);
   },
 
   async "a LiteLLM file without workspace settings names users, and leaves the workspace to the admin API"(user) {
     const gateway = await serveLitellm(user, ""), call = caller(user, MASTER_KEY);
     assert.equal((await call(chat("m", { user: "a" }))).user, "a");
-    assert.equal((await admin(user, "workspaces/default", "PATCH", { budget: { monthly_usd: 0.0001 } })).budget?.monthly_usd, 0.0001);
+    assert.equal((await admin(user, "PATCH", WORKSPACE, { budget: { monthly_usd: 0.0001 } })).json.budget?.monthly_usd, 0.0001);
     await gateway.stop();
     await serveLitellm(user, "");
     const { status, user: name } = await call(chat("m", { user: "b", max_tokens: 1 }));
@@ -178,7 +175,7 @@ const tests = {
   },
 
   async "its translation keeps a stored budget too, until the file says more of the workspace"(user) {
-    const gateway = await serveLitellm(user, ""), patch = (monthly_usd) => admin(user, "workspaces/default", "PATCH", { budget: { monthly_usd } });
+    const gateway = await serveLitellm(user, ""), patch = async (monthly_usd) => (await admin(user, "PATCH", WORKSPACE, { budget: { monthly_usd } })).json;
     const status = async () => (await caller(user, MASTER_KEY)(chat("m", { max_tokens: 1 }))).status;
     await patch(0.0001);
     await gateway.stop();

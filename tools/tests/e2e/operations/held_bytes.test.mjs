@@ -7,10 +7,12 @@ import http from "node:http";
 import net from "node:net";
 import path from "node:path";
 import { gzipSync } from "node:zlib";
-import { MASTER_KEY, freePort, start, temporaryFolder, until } from "../support/harness.mjs";
+import { metric } from "../support/admin.mjs";
+import { freePort, start, temporaryFolder, until } from "../support/harness.mjs";
 import { Client, mcpConfiguration, secretOf } from "../support/mcp_client.mjs";
 import { LEGACY, startMcpServer, tool } from "../support/mcp_server.mjs";
 import { chatAnswer } from "../support/own_provider.mjs";
+import { skip } from "../support/skip.mjs";
 import { connect } from "../support/sockets.mjs";
 
 const CHAT = "/v1/chat/completions", RESPONSES = "/v1/responses", MIB = 1 << 20;
@@ -66,12 +68,7 @@ const opener = (wrapper) => async (build) => {
   return { port, base: `http://127.0.0.1:${port}`, provider, mcp, child, clients: [], close };
 };
 
-async function metric(world, series) {
-  const text = await (await fetch(`${world.base}/metrics`, { headers: { authorization: `Bearer ${MASTER_KEY}` } })).text();
-  return Number(text.split("\n").find((line) => line.startsWith(`${series} `))?.slice(series.length) ?? 0);
-}
-
-const heldBytes = (world, workspace = "default") => metric(world, `tollgate_held_bytes{workspace="${workspace}"}`);
+const heldBytes = (world, workspace = "default") => metric(world, `tollgate_held_bytes{workspace="${workspace}"}`, { absent: 0 });
 const mappedBytes = ({ child }) => 1024 * fs.readFileSync(`/proc/${child.pid}/status`, "utf8").match(/VmData:\s+(\d+)/)[1];
 
 // `head` has the status line and what came with it. The client reads no more than that.
@@ -295,10 +292,10 @@ const unlimited = {
   },
 };
 
-// A sanitizer maps far more than the limit for itself.
 const sanitized = /CONFIG_SANITIZE(_THREADS)? 1/.test(fs.readFileSync(path.join(process.argv[2], "include/generated/autoconf.h"), "utf8"));
+const openLimited = sanitized ? () => skip("a sanitizer maps far more than the limit for itself") : opener(["prlimit", `--data=${1024 * MIB}`]);
 
 export const suites = [
-  ...(sanitized ? [] : [{ name: "held bytes under 1 GiB", open: opener(["prlimit", `--data=${1024 * MIB}`]), tests: givingBack(limited) }]),
+  { name: "held bytes under 1 GiB", open: openLimited, tests: givingBack(limited) },
   { name: "held bytes without a limit", open: opener([]), tests: givingBack(unlimited) },
 ];

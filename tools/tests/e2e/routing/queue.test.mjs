@@ -1,5 +1,6 @@
 // Calls wait for room in place of a refusal, and waiting keys share it by their weights.
 import assert from "node:assert/strict";
+import { metric, receiptOf } from "../support/admin.mjs";
 import { generationsSuite } from "../support/generations.mjs";
 import { chat, eventually, run, MASTER_KEY } from "../support/harness.mjs";
 import { openScripted } from "../support/scripted_world.mjs";
@@ -39,17 +40,12 @@ keys:
 
 const get = async (world, target) => (await world.admin("GET", target)).json;
 const queued = async (world) => (await get(world, "/calls")).data.filter(({ phase }) => phase === "queued");
-const waiting = (world, count) => eventually(async () => (await metric(world, "queue_requests")) === count, `${count} calls wait`, 60000);
-const receiptOf = (world, { headers }) => eventually(async () => (await get(world, `/receipts/${headers["x-request-id"]}`)).execution, "the receipt");
+const waiting = (world, count) => eventually(async () => (await metric(world, "tollgate_queue_requests")) === count, `${count} calls wait`, 60000);
+const executionOf = async (world, { headers }) => (await receiptOf(world, headers["x-request-id"])).execution;
 const told = ({ status, error }) => [status, error?.code];
 const names = (world) => world.calls.map(({ body }) => body.user);
 const statuses = async (answers) => (await Promise.all(answers)).map(({ status }) => status);
 const ask = (world, key, model, more, options) => world.ask("/v1/chat/completions", chat(model, { max_tokens: 100, user: key, ...more }), { key, ...options });
-
-async function metric(world, name) {
-  const { text } = await world.ask("/metrics", undefined, { method: "GET", key: MASTER_KEY });
-  return Number(text.split("\n").find((line) => line.startsWith(`tollgate_${name} `))?.split(" ").at(-1));
-}
 
 // Takes a place with a call that the provider answers at release(). Later calls get script().
 async function occupy(world, key, model, more, script = null) {
@@ -63,7 +59,7 @@ async function occupy(world, key, model, more, script = null) {
 
 // Sends each call once the one before it waits.
 async function line(world, calls) {
-  const answers = [], before = await metric(world, "queue_requests");
+  const answers = [], before = await metric(world, "tollgate_queue_requests");
   for (const call of calls) {
     answers.push(ask(world, ...call));
     await waiting(world, before + answers.length);
@@ -124,7 +120,7 @@ const places = {
     const answers = await line(world, [["small-1", "open"], ["small-1", "open"], ["small-1", "open"], ["small-2", "open"]]);
     await statuses([release(), ...answers]);
     assert.deepEqual(names(world), ["held", "small-1", "small-2", "small-1", "small-1"]);
-    assert.equal(await metric(world, 'limit_refusals_total{kind="concurrency"}'), 0);
+    assert.equal(await metric(world, 'tollgate_limit_refusals_total{kind="concurrency"}'), 0);
   },
 
   async "both a key's limit and a provider"(world) {
@@ -139,17 +135,17 @@ const rules = {
   async "a fallback with room is taken first, and a call that may not wait is refused as before"(world) {
     const release = await occupy(world, "a", "narrow");
     const answers = await line(world, [["a", "narrow"]]);
-    assert.equal((await receiptOf(world, await ask(world, "a", "backed"))).model, "open");
+    assert.equal((await executionOf(world, await ask(world, "a", "backed"))).model, "open");
     assert.deepEqual(told(await ask(world, "hasty", "narrow")), [503, "no_deployment"]);
     await statuses([release(), ...answers]);
   },
 
   async "at the end of its time a call gets that refusal, with its status also as a stream"(world) {
     const release = await occupy(world, "a", "narrow");
-    const before = await metric(world, "queue_wait_seconds_count"), answer = await ask(world, "short", "narrow", { stream: true });
+    const before = await metric(world, "tollgate_queue_wait_seconds_count"), answer = await ask(world, "short", "narrow", { stream: true });
     assert.deepEqual(told(answer), [503, "no_deployment"]);
-    assert.ok((await receiptOf(world, answer)).queued_ms >= 199);
-    assert.equal(await metric(world, "queue_wait_seconds_count"), before + 1);
+    assert.ok((await executionOf(world, answer)).queued_ms >= 199);
+    assert.equal(await metric(world, "tollgate_queue_wait_seconds_count"), before + 1);
     await release();
   },
 
@@ -158,9 +154,9 @@ const rules = {
     assert.equal((await ask(world, "once", "open")).status, 200);
     for (const [key, model, code] of [["once", "open", "rate_limit_exceeded"], ["short", "closed", "upstream_rate_limited"], ["short", "closed", "upstream_rate_limited"]]) {
       const answer = await ask(world, key, model);
-      assert.deepEqual([...told(answer), (await receiptOf(world, answer)).queued_ms], [429, code, 0]);
+      assert.deepEqual([...told(answer), (await executionOf(world, answer)).queued_ms], [429, code, 0]);
     }
-    assert.equal(await metric(world, 'limit_refusals_total{kind="rpm"}'), 1);
+    assert.equal(await metric(world, 'tollgate_limit_refusals_total{kind="rpm"}'), 1);
   },
 
   async "keys get tokens by their weights, whatever the size of their calls"(world) {
@@ -189,7 +185,7 @@ const rules = {
     await eventually(async () => (await queued(world))[0]?.age_ms > 1500, "total_ms has passed");
     assert.deepEqual((await queued(world)).map((call) => [call.key_name, call.model]), [["single", "brief"]]);
     await release();
-    const execution = await receiptOf(world, await answer);
+    const execution = await executionOf(world, await answer);
     assert.equal((await answer).status, 200);
     assert.ok(execution.queued_ms > 0 && execution.queued_ms + execution.routing_overhead_ms <= execution.latency_ms + 2, JSON.stringify(execution));
   },
@@ -220,12 +216,12 @@ const rules = {
 
   async "a call that followed an equal one waits by itself once that one waits"(world) {
     const leave = new AbortController(), equal = { temperature: 0 };
-    const followed = () => eventually(async () => (await metric(world, "cache_followers")) === 1, "a follower", 60000);
+    const followed = () => eventually(async () => (await metric(world, "tollgate_cache_followers")) === 1, "a follower", 60000);
     await world.answer(async () => (world.calls.length === 1 && await followed(), [429, {}, { "retry-after": "50" }]));
     const answers = [1, 2].map(() => ask(world, "cached", "shared", equal, { signal: leave.signal }).catch(() => {}));
     try {
       await waiting(world, 2);
-      assert.equal(await metric(world, "cache_followers"), 0);
+      assert.equal(await metric(world, "tollgate_cache_followers"), 0);
     } finally {
       leave.abort();
       await Promise.all(answers);
@@ -299,7 +295,7 @@ const rules = {
 
 const bytes = {
   async "a waiting call's bytes are held for its workspace, and are not still being received"(world) {
-    const large = { messages: [{ role: "user", content: "x".repeat(400000) }] }, held = () => metric(world, 'held_bytes{workspace="small"}');
+    const large = { messages: [{ role: "user", content: "x".repeat(400000) }] }, held = () => metric(world, 'tollgate_held_bytes{workspace="small"}');
     const release = await occupy(world, "a", "narrow");
     const answers = await line(world, [["small-1", "narrow", large]]);
     assert.equal((await ask(world, "small-2", "open", large)).status, 200);
@@ -323,7 +319,7 @@ const admission = {
     const ends = [ask(world, key, "open", costly, { signal: leave.signal }).then(told), socket.next()];
     try {
       assert.equal(await Promise.race([...ends, waiting(world, 2).then(() => "both wait")]), "both wait");
-      assert.equal(await metric(world, 'limit_refusals_total{kind="rpm"}'), 0);
+      assert.equal(await metric(world, 'tollgate_limit_refusals_total{kind="rpm"}'), 0);
     } finally {
       leave.abort();
       socket.terminate();
@@ -338,7 +334,7 @@ const admission = {
     const { headers } = await ask(world, key, "open", costly);
     const receipt = await eventually(async () => ((found) => found.status && found)(await get(world, `/receipts/${headers["x-request-id"]}`)), "the receipt");
     assert.deepEqual([receipt.status, receipt.routing.requested_model], [429, null]);
-    assert.equal(await metric(world, 'limit_refusals_total{kind="rpd"}'), 1);
+    assert.equal(await metric(world, 'tollgate_limit_refusals_total{kind="rpd"}'), 1);
   },
 
   // The earlier call waits a second at its rpm, and keeps its seat there while it waits at a credential.

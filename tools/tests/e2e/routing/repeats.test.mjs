@@ -1,5 +1,6 @@
 // Where no other candidate is left, a call's attempts go to the deployment that failed it.
 import assert from "node:assert/strict";
+import { receiptOf } from "../support/admin.mjs";
 import { KEY, chat, eventually, post } from "../support/harness.mjs";
 import { EVENTS, chunk, openScripted } from "../support/scripted_world.mjs";
 
@@ -24,7 +25,6 @@ const hangUp = (call, response) => (response.socket.destroy(), response);
 const breakOff = (call, response) => (response.writeHead(200, call.body.stream ? EVENTS : { "content-length": 99 }).write(call.body.stream ? chunk({ role: "assistant" }) : "{"),
   response.socket.end(), response);
 const told = (world, { status, headers }) => [status, headers["x-should-retry"], world.calls.length];
-const receiptOf = async (world, id) => (await world.admin("GET", `/receipts/${id}`)).json;
 
 // A call that needs no second attempt earns retry budget for one that does.
 async function earn(world, model) {
@@ -42,7 +42,7 @@ const tests = {
       assert.match(served.text, /Hello/);
       await world.answer(fault);
       const failed = await ask(world, "x", { stream });
-      assert.deepEqual([failed.status, failed.headers["x-should-retry"], (await receiptOf(world, failed.error.request_id)).fallback.attempts.length], [status, "false", 3]);
+      assert.deepEqual([failed.status, failed.headers["x-should-retry"], (await receiptOf(world, failed.error.request_id, { wait: false })).fallback.attempts.length], [status, "false", 3]);
     }
   },
 
@@ -74,7 +74,7 @@ const tests = {
     await world.answer(breakOff);
     const answer = await ask(world, "x", {}, { key: "poor" });
     assert.deepEqual(told(world, answer), [502, "false", 2]);
-    assert.equal((await receiptOf(world, answer.error.request_id)).routing.candidates.at(-1).verdict, "over_budget");
+    assert.equal((await receiptOf(world, answer.error.request_id, { wait: false })).routing.candidates.at(-1).verdict, "over_budget");
   },
 
   async "and the credential's limits"(world) {

@@ -11,12 +11,12 @@ export function admin(node, method, path, body) {
     { host: hostname, agent: false, key: MASTER_KEY, body: JSON.stringify(body), headers: { "content-type": "application/json" } });
 }
 
-// A name without labels finds the first series of that name.
-export async function metric(node, series) {
+// A name without labels finds the first series of that name. A series has to exist, unless `absent` gives its value.
+export async function metric(node, series, { absent } = {}) {
   const lines = `${(await admin(node, "GET", "/metrics")).body}`.split("\n");
   const line = lines.find((each) => each.startsWith(`${series} `) || each.startsWith(`${series}{`));
-  assert.ok(line, `there is no metric ${series}`);
-  return Number(line.split(" ").at(-1));
+  assert.ok(line || absent !== undefined, `there is no metric ${series}`);
+  return line ? Number(line.split(" ").at(-1)) : absent;
 }
 
 // `call` is a request's id, or the response that fetch() gave. Without `wait` the receipt has to be there already.

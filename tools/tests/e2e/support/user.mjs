@@ -9,7 +9,7 @@ import { eventually, freePort, temporaryFolder } from "./harness.mjs";
 
 const PATIENCE_MS = 60000;
 
-async function until(text, pattern) {
+async function untilMatches(text, pattern) {
   await eventually(() => pattern.test(text()), "", PATIENCE_MS).catch(() => assert.fail(`${pattern} is not in:\n${text()}`));
   return text();
 }
@@ -23,7 +23,7 @@ function userIn(folder, port, env, children) {
 
     spawn([program, ...args], more = {}) {
       const child = spawn(program, args, { cwd: folder, env: { ...env, ...more } });
-      const job = { child, stdout: "", stderr: "", until: (pattern) => until(() => job.stderr + job.stdout, pattern) };
+      const job = { child, stdout: "", stderr: "", until: (pattern) => untilMatches(() => job.stderr + job.stdout, pattern) };
       for (const name of ["stdout", "stderr"]) child[name].setEncoding("utf8").on("data", (data) => (job[name] += data));
       job.ended = once(child, "close").then(([code]) => Object.assign(job, { code }));
       children.push(job);
@@ -49,7 +49,7 @@ function userIn(folder, port, env, children) {
       const order = (fields) => job.child.stdin.write(`${JSON.stringify(fields)}\n`);
       const terminal = {
         screen: "", bytes: "", type: (keys) => order({ keys }), resize: (...to) => order({ size: to }),
-        shows: (pattern) => until(() => terminal.screen + job.stderr, pattern), ended: job.ended.then(() => terminal),
+        shows: (pattern) => untilMatches(() => terminal.screen + job.stderr, pattern), ended: job.ended.then(() => terminal),
       };
       readline.createInterface(job.child.stdout).on("line", (line) => {
         const { bytes = "", ...state } = line.endsWith("}") ? JSON.parse(line) : {};
