@@ -10,7 +10,8 @@ import { fileURLToPath } from "node:url";
 import tls from "node:tls";
 import { issue } from "../support/certificates.mjs";
 import { KEY, MASTER_KEY, chat, configuration, eventually, freePort, post, raw, run, start, startGateway, temporaryFolder } from "../support/harness.mjs";
-import { lacksRoot } from "../support/privileges.mjs";
+import { needRoot } from "../support/privileges.mjs";
+import { skip } from "../support/skip.mjs";
 
 const here = path.dirname(fileURLToPath(import.meta.url));
 const configured = fs.readFileSync(path.join(process.argv[2], "include/generated/autoconf.h"), "utf8");
@@ -342,8 +343,8 @@ const tests = {
   },
 
   async "no key is in what a core dump would hold"(world) {
-    if (lacksRoot()) return;
-    if (sanitized) return; // there each allocation is the C library's
+    needRoot("inspect the gateway's memory");
+    if (sanitized) skip("under ASan each allocation is the C library's");
     const secrets = keysOf(world.at("localhost.key"), world.at("rsa.test.key"));
     const logged = (line) => line.toString().startsWith("CLIENT_HANDSHAKE") || secrets.push(Buffer.from(line.toString().trim().split(" ")[2], "hex"));
     const socket = await connect(world, {}, logged);

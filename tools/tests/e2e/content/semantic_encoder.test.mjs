@@ -4,6 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { KEY, OTHER_KEY, eventually, freePort, post, run, startGateway } from "../support/harness.mjs";
 import { chatAnswer, openWithProvider } from "../support/own_provider.mjs";
+import { skip } from "../support/skip.mjs";
 
 const ASKED = "How do I reset my password?", REWORDED = "how can I reset a password";
 const PATIENT = "embedding_timeout_ms: 60000";
@@ -206,7 +207,6 @@ const tests = {
   },
 };
 
-const skippedWithoutModel = ([name, test]) =>
-  [name, (world) => (world.absent ? console.log(`  SKIP    ${name}: ${world.absent}`) : test(world))];
+const skippedWithoutModel = ([name, test]) => [name, (world) => (world.absent ? skip(world.absent) : test(world))];
 
 export const suites = [{ name: "semantic encoder", open, tests: Object.fromEntries(Object.entries(tests).map(skippedWithoutModel)) }];

@@ -6,6 +6,7 @@ import OpenAI from "openai";
 import { assertOutput } from "../docs/examples.mjs";
 import { blocks, read } from "../docs/pages.mjs";
 import { KEY, MASTER_KEY, chat, post, startMock } from "../support/harness.mjs";
+import { skip } from "../support/skip.mjs";
 import { userSuite } from "../support/user.mjs";
 
 const SKIP_INSTALLED = fs.existsSync("/etc/tollgate") ? ["--no-config"] : [];
@@ -168,7 +169,7 @@ const tests = {
     assert.equal((await add("before")).error, undefined);
     await user.shell("tollgate init --data-dir store");
     assert.match(JSON.stringify((await add("lost")).error), /tollgate upgrade.*config_read_only/);
-    if (SKIP_INSTALLED.length) return; // the successor would ignore the file too
+    if (SKIP_INSTALLED.length) skip("/etc/tollgate exists, so the gateway runs with --no-config, and its successor would ignore the file too");
     const written = user.read("tollgate.yaml");
     user.write("tollgate.yaml", written.replace('"store"', '"other"'));
     assert.match((await user.tollgate("upgrade -d store")).stderr, /this file decides listen and data_dir/);
@@ -187,7 +188,7 @@ const tests = {
     // The user's folder is /etc in a mount namespace of the command's own.
     const inside = (command) => user.spawn(["unshare", "--map-root-user", "--mount", "sh", "-c", `mount -n --bind . /etc && ${command}`]).ended;
     const probe = await inside("true");
-    if (probe.code !== 0) return console.log(`  SKIP    the order of the files: ${probe.stderr.trim()}`);
+    if (probe.code !== 0) skip(`it needs a mount namespace: ${probe.stderr.trim()}`);
     assert.match((await inside("tollgate check")).stderr, /there is no tollgate.yaml/);
     fs.mkdirSync(user.at("tollgate"));
     for (const [file, option] of [["/etc/tollgate/tollgate.yaml", ""], ["tollgate.yaml", ""], ["other.yaml", "-c other.yaml"]]) {

@@ -10,6 +10,7 @@ import { issue } from "../support/certificates.mjs";
 import { source } from "../docs/pages.mjs";
 import { CHAT, DONE, call, expectReceiptsOnce, expectSound, generationsSuite, isRunning } from "../support/generations.mjs";
 import { MASTER_KEY, chat, freePort, run, until } from "../support/harness.mjs";
+import { needRoot } from "../support/privileges.mjs";
 
 const ended = (pid) => until(() => !isRunning(pid), `the end of process ${pid}`);
 const journals = (world) => fs.readdirSync(world.data).filter((name) => /^journal-\d+$/.test(name));
@@ -285,7 +286,7 @@ const failures = {
     assert.equal(fs.statSync(path.dirname(control)).mode & 0o77, 0);
     await once(net.connect(control).on("error", () => {}).resume().end("nonsense"), "close");
     assert.equal((await world.call("/readyz")).status, 200);
-    if (process.getuid() !== 0) return; // only root can be another user
+    needRoot("become another user");
     for (const opened of [world.folder, world.data, path.dirname(control), control]) fs.chmodSync(opened, 0o777);
     const { stdout } = await run(process.execPath, ["-e", "process.setuid(65534); net.connect(process.argv[1]).pipe(process.stdout)", control]);
     assert.match(stdout, /only root and the gateway's own user/);

@@ -5,7 +5,7 @@ import net from "node:net";
 import path from "node:path";
 import { CHAT, DONE, expectReceiptsOnce, generationsSuite, isRunning } from "../support/generations.mjs";
 import { KEY, chat, run, until } from "../support/harness.mjs";
-import { lacksNamespaces } from "../support/privileges.mjs";
+import { needNamespaces } from "../support/privileges.mjs";
 
 const denying = (...options) => [path.join(import.meta.dirname, "../../without_io_uring"), ...options];
 const warnings = (text) => text.match(/using epoll instead of.*/g) ?? [];
@@ -105,7 +105,7 @@ const tests = {
   },
 
   async "shards and the default bounds on bodies follow the cgroup, and a bound that is set stays"(world) {
-    if (await lacksNamespaces()) return;
+    await needNamespaces();
     const wrapper = inCgroup(world, { "cpu.max": "50000 100000\n", "memory.max": `${256 << 20}\n` });
     assert.match((await world.start({ wrapper, shards: 0 })).said, / 1 shard sized for 256 MiB, /);
     assert.match(await firstRefusal(world), /^HTTP\/1.1 429.*receiving_per_workspace/s);

@@ -5,6 +5,7 @@ import path from "node:path";
 import { backUp, withRestored } from "../support/backups.mjs";
 import { CHAT, generationsSuite } from "../support/generations.mjs";
 import { chat, run, until } from "../support/harness.mjs";
+import { skip } from "../support/skip.mjs";
 
 const ON_DEMAND = ["courier", "offload", "sinks", "store-keeper", "store-reader"];
 
@@ -102,7 +103,7 @@ const tests = {
   },
 };
 
-// A sanitizer needs address space of its own.
 const sanitized = /CONFIG_SANITIZE(_THREADS)? 1/.test(fs.readFileSync(path.join(process.argv[2], "include/generated/autoconf.h"), "utf8"));
+const unlessSanitized = ([name, test]) => [name, sanitized ? () => skip("a sanitizer needs address space of its own") : test];
 
-export const suites = [generationsSuite("on demand", { ...tests, ...(!sanitized && withoutThreads) })];
+export const suites = [generationsSuite("on demand", { ...tests, ...Object.fromEntries(Object.entries(withoutThreads).map(unlessSanitized)) })];

@@ -5,6 +5,7 @@ import fs from "node:fs";
 import http from "node:http";
 import path from "node:path";
 import { MASTER_KEY, chat, configuration, eventually, freePort, post, startGateway, startMock, temporaryFolder } from "../support/harness.mjs";
+import { skip } from "../support/skip.mjs";
 
 const HOUR_MS = 3600 * 1000, DAY_MS = 24 * HOUR_MS;
 const at = (ms) => new Date(Math.floor((Date.now() + ms) / 1000) * 1000).toISOString().replace(".000Z", "Z");
@@ -127,7 +128,7 @@ workspaces:
 const library = ["x86_64-linux-gnu", "aarch64-linux-gnu"].map((name) => `/usr/lib/${name}/faketime/libfaketimeMT.so.1`).find((file) => fs.existsSync(file));
 
 const anomalies = {
-  name: library ? "an hour's spend" : "an hour's spend (skipped: libfaketime is not installed)",
+  name: "an hour's spend",
   async open(build) {
     const server = await listen(), dataDir = temporaryFolder(), mock = await startMock(build), port = await freePort();
     const config = configuration({
@@ -147,8 +148,9 @@ workspaces: [{ id: watched, alerts: { webhook_url: "${server.hook}/hook" } }]
       },
     });
   },
-  tests: library ? {
+  tests: {
     async "beyond three times the usual is told"(world) {
+      if (!library) skip("libfaketime is not installed");
       const spend = async () => assert.equal((await post(world, "/v1/chat/completions", chat("test/gold", { max_tokens: 5 }), { key: "spender-key" })).status, 200);
       world.gateway = await world.start({ LD_PRELOAD: library, ASAN_OPTIONS: `${process.env.ASAN_OPTIONS ?? ""}:verify_asan_link_order=0:allocator_release_to_os_interval_ms=-1`,
         FAKETIME: "-1d", FAKETIME_DONT_FAKE_MONOTONIC: "1", FAKETIME_DISABLE_SHM: "1" });
@@ -165,7 +167,7 @@ workspaces: [{ id: watched, alerts: { webhook_url: "${server.hook}/hook" } }]
       assert.match(told.hour_begins, /T\d\d:00:00/);
       assert.ok(Date.now() - Date.parse(told.hour_begins) < 2 * HOUR_MS);
     },
-  } : {},
+  },
 };
 
 export const suites = [suite, anomalies];

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { MASTER_KEY, freePort, run, startGateway, temporaryFolder } from "../support/harness.mjs";
-import { lacksNamespaces } from "../support/privileges.mjs";
+import { needNamespaces } from "../support/privileges.mjs";
 
 const KEYS = "access_key_id: AKIDEXAMPLE, secret_access_key: secret";
 
@@ -14,7 +14,7 @@ function open(build) {
 
 const tests = {
   async "each credential and connection reaches the host of its region"({ build, folder }) {
-    if (await lacksNamespaces()) return;
+    await needNamespaces();
     const hosts = path.join(folder, "hosts");
     fs.writeFileSync(hosts, "");
     const { code, stdout, stderr } = await run("unshare", ["--map-root-user", "--mount", "--net", "sh", "-c",

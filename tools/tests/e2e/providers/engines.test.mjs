@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import net from "node:net";
 import { KEY, MASTER_KEY, chat, eventually, freePort, post, startGateway, startMock, temporaryFolder } from "../support/harness.mjs";
-import { lacksRoot } from "../support/privileges.mjs";
+import { needRoot } from "../support/privileges.mjs";
 
 const BREAKER_FAILURES = 3;
 const PRICE = "price: { input: 1, output: 1 }";
@@ -154,7 +154,7 @@ const tests = {
   }, { late: true }),
 
   "asking again over TLS takes no more memory each time": withEngines(async (world) => {
-    if (lacksRoot()) return;
+    needRoot("inspect the gateway's memory");
     // TLS works in the mappings that no core dump holds. They are measured at each ClientHello.
     const secretKib = () => [...fs.readFileSync(`/proc/${world.gateway.child.pid}/smaps`, "utf8").matchAll(/^Size: +(\d+) kB[^]*?^VmFlags:(.*)/gm)]
       .reduce((sum, [, kib, flags]) => sum + (flags.includes(" dd") ? Number(kib) : 0), 0);

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import path from "node:path";
 import { run } from "../support/harness.mjs";
+import { skip } from "../support/skip.mjs";
 
 const TESTS = path.join(import.meta.dirname, "../..");
 const isolated = (...command) =>
@@ -15,7 +16,7 @@ async function open(build) {
 }
 
 const inNamespace = (part) => async ({ build, obstacle }) => {
-  if (obstacle !== null) return console.log(`  SKIP    there is no network namespace: ${obstacle}`);
+  if (obstacle !== null) skip(`there is no network namespace: ${obstacle}`);
   const { code, stdout, stderr } = await isolated(process.execPath, path.join(import.meta.dirname, "identity_sdks.mjs"), build, part);
   assert.equal(code, 0, stdout + stderr);
 };

@@ -10,7 +10,7 @@ import path from "node:path";
 import tls from "node:tls";
 import { issue } from "../support/certificates.mjs";
 import { KEY, MASTER_KEY, run, startGateway, startMock } from "../support/harness.mjs";
-import { lacksNamespaces } from "../support/privileges.mjs";
+import { needNamespaces } from "../support/privileges.mjs";
 
 // An address that the gateway does not take for loopback, although the namespace puts it there.
 export const ADDRESS = "192.0.2.7";
@@ -18,7 +18,7 @@ export const PASSWORD = "hush p@ss:/", LOGIN = `me:${encodeURIComponent(PASSWORD
 const HOSTS = `127.0.0.1 proxy.example\n${ADDRESS} known.example gpu.internal\n`;
 
 export async function runInNamespaces(file, { build, folder }, name) {
-  if (await lacksNamespaces()) return;
+  await needNamespaces();
   fs.writeFileSync(path.join(folder, "hosts"), HOSTS);
   fs.writeFileSync(path.join(folder, "resolv.conf"), "nameserver 127.0.0.1\n");
   const { code, stdout, stderr } = await run("unshare", ["--map-root-user", "--mount", "--net", "sh", "-c",

@@ -4,11 +4,11 @@ import fs from "node:fs";
 import path from "node:path";
 import { run } from "../support/harness.mjs";
 import { operatorSuite } from "../support/operator.mjs";
-import { lacksNamespaces } from "../support/privileges.mjs";
+import { needNamespaces } from "../support/privileges.mjs";
 
 export const suites = [operatorSuite("resolver", {
   async "the name server of a changed resolv.conf gets new queries, and those that the old one left unanswered"({ build, folder }) {
-    if (await lacksNamespaces()) return;
+    await needNamespaces();
     const file = path.join(folder, "resolv.conf");
     fs.writeFileSync(file, "");
     const { code, stdout, stderr } = await run("unshare", ["--map-root-user", "--mount", "--net", "sh", "-c",

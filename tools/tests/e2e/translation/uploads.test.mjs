@@ -5,7 +5,7 @@ import fs from "node:fs";
 import http from "node:http";
 import OpenAI, { toFile } from "openai";
 import { KEY, MASTER_KEY, eventually, freePort, openWorld } from "../support/harness.mjs";
-import { lacksRoot } from "../support/privileges.mjs";
+import { needRoot } from "../support/privileges.mjs";
 
 const BOUNDARY = "an-end-of-parts";
 const field = (name, value) => `--${BOUNDARY}\r\nContent-Disposition: form-data; name="${name}"\r\n\r\n${value}\r\n`;
@@ -219,7 +219,7 @@ const tests = {
   },
 
   async "sixteen recordings of 25 MB at once take no memory for what they are"(world) {
-    if (lacksRoot()) return;
+    needRoot("inspect the gateway's memory");
     forget(world);
     const memory = () => Number(fs.readFileSync(`/proc/${world.gateway.child.pid}/status`, "latin1").match(/VmHWM:\s+(\d+) kB/)[1]) / 1024;
     fs.writeFileSync(`/proc/${world.gateway.child.pid}/clear_refs`, "5"); // the mark begins anew
