@@ -37,7 +37,7 @@ export async function openWarehouse(build) {
       (await house.sql(`SELECT count() AS rows FROM ${TABLE} ${final}`).catch(() => []))[0]?.rows === count, `${count} rows in ClickHouse`),
     async reset() {
       front.closeAllConnections();
-      for (const { name } of await house.sql("SHOW TABLES")) await house.sql(`DROP TABLE ${name} SYNC`);
+      for (const { name } of await house.sql("SHOW TABLES")) await house.sql(`DROP TABLE ${name}`);
       Object.assign(house, { statements: [], errors: [], intercept: null });
     },
     async close() {

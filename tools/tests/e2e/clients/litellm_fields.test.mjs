@@ -39,7 +39,7 @@ litellm_settings: { ${settings} }`;
 
 async function outcome(user, answer) {
   const text = await answer.text();
-  return { ...await receiptOf(user, answer), status: answer.status, text };
+  return { ...(await admin(user, "GET", `/admin/receipts/${answer.headers.get("x-request-id")}`)).json, status: answer.status, text };
 }
 
 const caller = (user, key) => async (body, headers = {}, path = CHAT) => outcome(user, await post(user, path, body, { key, headers }));
