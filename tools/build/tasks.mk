@@ -52,6 +52,7 @@ setup-encoder:
 
 # What the tests of test-long need beside Debian's packages.
 setup-test-long: setup-python setup-promtool
+	$(Q)tools/tests/engines/fetch_clickhouse $B
 
 # One queue builds and runs the tests: tools/tests/suites/table.py has its jobs.
 suites = DEPS=$(DEPS) tools/tests/suites/main.py $B

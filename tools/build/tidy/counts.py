@@ -19,7 +19,7 @@ class Spread(NamedTuple):
 
 
 SPREADS = [
-    Spread(r"request\)?->handler\b", 3, "use the typed functions of route/serve/request/request.h"),
+    Spread(r"request\)?(->|\.)handler\b", 1, "use request_handler() and request_set_handler()"),
     Spread(r"\b\w*CLASS\w* = \d", 1, "gossip classes get their numbers in one enum"),
     Spread(r"\bweekly_nusd\b", 3, "keep a budget's amounts in an array by window"),
     Spread(r'"cerebras"', 3, "what differs between kinds of provider belongs to the kind's row"),

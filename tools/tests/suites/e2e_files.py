@@ -5,10 +5,11 @@ ALONE = """
     access/tls_scan dashboard/dashboard metering/race neighbours/neighbours operations/overload outputs/log
     store/durability
 """
-# These need programs that only make test-long installs: Python's SDKs, promtool, kcat, strace, tinyproxy or further shells.
+# These need programs that only make test-long installs: Python's SDKs, ClickHouse, promtool, kcat, strace,
+# tinyproxy or further shells.
 NEED_TOOLS = """
     clients/batches_python clients/gemini_python clients/more_routes clients/python clients/sdk_routes
-    clients/sdk_types docs/docs mcp/sdks metering/reconcile_long operations/command_line outputs/monitoring
+    clients/sdk_types docs/docs mcp/sdks metering/reconcile_long operations/command_line outputs/clickhouse outputs/monitoring
     outputs/otlp outputs/sinks providers/identity_sdks providers/proxy providers/wildcards sockets/python
     store/damage translation/threads
 """
