@@ -1,5 +1,6 @@
 #include "fuzz/cluster/audit.h"
 
+#include "route/cluster/record_classes.h"
 #include "route/metering/limits/terms.h"
 
 #define P2 "P2 no lost money"
@@ -180,7 +181,7 @@ struct books audit_books(struct audit *audit, const struct machine *machine, uns
 {
 	uint8_t bytes[ESCROW_ID_BYTES];
 	struct slice id = escrow_id_write(&audit_node(audit, machine)->terms[window].id, bytes);
-	const struct gossip_record *record = gossip_first(machine_gossip(machine), ESCROW_CLASS_RIGHTS, id);
+	const struct gossip_record *record = gossip_first(machine_gossip(machine), RECORD_CLASS_RIGHTS, id);
 	struct books books = {0};
 	struct loans loans = {0};
 

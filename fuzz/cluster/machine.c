@@ -263,16 +263,20 @@ void machine_act_newer(struct machine *machine)
 {
 	struct cluster *cluster = node_gateway(machine->node)->services.cluster;
 	struct gossip_record record = {.urgent = true, .lifetime_ms = 1000, .id = SLICE("new"), .value = SLICE("new")};
+	uint64_t instance;
 
 	if (!cluster_speaks(cluster))
 		return;
+	instance = gossip_member_at(cluster->gossip, 0)->is.instance;
 	sim_process_enter(machine->process);
 	for (int kind = GOSSIP_DURABLE; kind <= GOSSIP_SOFT; kind++) {
 		record.class = (uint8_t)(UINT8_MAX - kind);
-		gossip_register(cluster->gossip, &(struct gossip_class){.class = record.class, .kind = kind});
+		if (machine->newer_instance != instance)
+			gossip_register(cluster->gossip, &(struct gossip_class){.class = record.class, .kind = kind});
 		if (gossip_write(cluster->gossip, &record, NULL) < 0)
 			broken(machine->world->sim, "a record is written", "not by %s", machine->name);
 	}
+	machine->newer_instance = instance;
 	for (size_t i = 1; i < gossip_member_count(cluster->gossip); i++)
 		gossip_send(cluster->gossip, gossip_member_at(cluster->gossip, i)->is.id, UINT8_MAX, record.value);
 	sim_process_leave();

@@ -2,6 +2,7 @@
 #include <sys/param.h>
 
 #include "fuzz/cluster/audit.h"
+#include "route/cluster/record_classes.h"
 #include "route/metering/escrow/service.h"
 #include "route/metering/limits/cluster.h"
 
@@ -229,7 +230,7 @@ static uint64_t rows_version(const struct machine *machine)
 {
 	uint64_t sum = 0;
 
-	gossip_walk(machine_gossip(machine), ESCROW_CLASS_RIGHTS, 0, SIZE_MAX, add_seq, &sum);
+	gossip_walk(machine_gossip(machine), RECORD_CLASS_RIGHTS, 0, SIZE_MAX, add_seq, &sum);
 	return sum;
 }
 

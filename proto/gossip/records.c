@@ -10,6 +10,7 @@ enum { HORIZON_STEP_S = 1800, SWEPT_BUCKETS_PER_TICK = 8192, KEY_BYTES_MAX = 19 
 
 void gossip_register(struct gossip *gossip, const struct gossip_class *class)
 {
+	assert(class->class && !gossip->classes[class->class].class);
 	gossip->classes[class->class] = *class;
 }
 

@@ -47,7 +47,8 @@ struct gossip_class {
 	void (*expired)(void *context, const struct gossip_record *record);
 };
 
-void gossip_register(struct gossip *gossip, const struct gossip_class *class); /* copies `class` */
+/* Copies `class`, whose number must be free and not 0. */
+void gossip_register(struct gossip *gossip, const struct gossip_class *class);
 
 /* Writes this node's record of a registered class. Returns 0, -EMSGSIZE or -ENOMEM. `seq` may be NULL. */
 int gossip_write(struct gossip *gossip, const struct gossip_record *record, uint64_t *seq);

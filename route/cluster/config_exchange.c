@@ -3,6 +3,7 @@
 
 #include "core/text.h"
 #include "route/cluster/internal.h"
+#include "route/cluster/record_classes.h"
 #include "store/sealed.h"
 
 #include <errno.h>
@@ -15,7 +16,7 @@
 #define FETCH_TIMEOUT_NS (10 * NS_PER_S)
 #define FETCH_RETRY_NS NS_PER_S
 
-enum { CLASS_CONFIG = 13, RECORD_BYTES = 128 + CONFIG_REASON_BYTES, WANTED_MAX = 1024 };
+enum { RECORD_BYTES = 128 + CONFIG_REASON_BYTES, WANTED_MAX = 1024 };
 enum { SHARES = 1, COMPARES = 2, OVERRULED = 4, LACKS_SECRETS = 8, IGNORES_EDIT = 16 };
 
 /* A node's record. */
@@ -52,9 +53,9 @@ struct config_exchange {
 static void publish(struct config_exchange *exchange, struct gossip *gossip)
 {
 	const struct gossip_identity *self = &gossip_member_at(gossip, 0)->is;
-	const struct gossip_record *before = gossip_get(gossip, CLASS_CONFIG, RECORD_ID, self->id);
+	const struct gossip_record *before = gossip_get(gossip, RECORD_CLASS_CONFIG, RECORD_ID, self->id);
 	const struct state *own = &exchange->own;
-	struct gossip_record record = {.class = CLASS_CONFIG, .urgent = true, .id = RECORD_ID};
+	struct gossip_record record = {.class = RECORD_CLASS_CONFIG, .urgent = true, .id = RECORD_ID};
 	char bytes[RECORD_BYTES];
 	struct packer writer = PACKER(bytes);
 
@@ -94,7 +95,8 @@ static uint32_t read_state(const struct gossip_record *record, struct state *sta
 /* False: the member is down, or its present process has written no record, as one of an older release never does. */
 static bool state_of(const struct gossip *gossip, const struct gossip_member *member, struct state *state)
 {
-	return read_state(gossip_get(gossip, CLASS_CONFIG, RECORD_ID, member->is.id), state) == member->is.boot &&
+	return read_state(gossip_get(gossip, RECORD_CLASS_CONFIG, RECORD_ID, member->is.id), state) ==
+		       member->is.boot &&
 	       gossip_is_live(member);
 }
 
@@ -402,9 +404,10 @@ struct config_exchange *config_exchange_open(struct cluster *cluster)
 	exchange->cluster = cluster;
 	pthread_mutex_init(&exchange->mutex, NULL);
 	note_readiness(exchange);
-	gossip_register(cluster->gossip,
-		&(struct gossip_class){
-			.class = CLASS_CONFIG, .kind = GOSSIP_DURABLE, .context = exchange, .changed = on_record});
+	gossip_register(cluster->gossip, &(struct gossip_class){.class = RECORD_CLASS_CONFIG,
+						 .kind = GOSSIP_DURABLE,
+						 .context = exchange,
+						 .changed = on_record});
 	cluster_serve(cluster, CLUSTER_SERVICE_CONFIG, serve, exchange);
 	cluster_add_user(cluster, &(struct cluster_user){.context = exchange, .tick = on_tick});
 	return exchange;

@@ -1,20 +1,21 @@
 /* Tells a clean stop from a crash: a node that stops writes its boot number into a record. */
 #include "core/pack.h"
 #include "route/cluster/internal.h"
+#include "route/cluster/record_classes.h"
 
-enum { CLASS_STOP = 9, KEPT_S = 2 * 86400 /* longer than a member is remembered */ };
+enum { KEPT_S = 2 * 86400 /* longer than a member is remembered */ };
 
 #define RECORD_ID SLICE("stop")
 
 void cluster_stops_open(struct cluster *cluster)
 {
-	gossip_register(cluster->gossip, &(struct gossip_class){.class = CLASS_STOP, .kind = GOSSIP_DURABLE});
+	gossip_register(cluster->gossip, &(struct gossip_class){.class = RECORD_CLASS_STOP, .kind = GOSSIP_DURABLE});
 }
 
 bool cluster_has_stopped(const struct cluster *cluster, uint64_t node)
 {
 	const struct gossip_member *member = gossip_member(cluster->gossip, node);
-	const struct gossip_record *record = gossip_get(cluster->gossip, CLASS_STOP, RECORD_ID, node);
+	const struct gossip_record *record = gossip_get(cluster->gossip, RECORD_CLASS_STOP, RECORD_ID, node);
 	struct unpacker reader = unpacker_over(record ? record->value : SLICE(""));
 
 	return member && unpack_u32(&reader) == member->is.boot && !reader.bad;
@@ -24,7 +25,7 @@ bool cluster_has_stopped(const struct cluster *cluster, uint64_t node)
 void cluster_announce_stop(struct cluster *cluster)
 {
 	struct gossip *gossip = cluster_gossip(cluster);
-	struct gossip_record record = {.class = CLASS_STOP, .urgent = true, .id = RECORD_ID};
+	struct gossip_record record = {.class = RECORD_CLASS_STOP, .urgent = true, .id = RECORD_ID};
 	uint8_t bytes[sizeof(uint32_t)];
 	struct packer writer = PACKER(bytes);
 

@@ -1,5 +1,6 @@
 /* See majority.h. This file keeps the latest state that any record shows, and this node's own record. */
 #include "route/cluster/majority/internal.h"
+#include "route/cluster/record_classes.h"
 
 #include <stdlib.h>
 
@@ -8,7 +9,7 @@
 
 const struct gossip_record *majority_first_record(const struct majority *majority)
 {
-	return gossip_first(majority->gossip, MAJORITY_CLASS, RECORD_ID);
+	return gossip_first(majority->gossip, RECORD_CLASS_MAJORITY, RECORD_ID);
 }
 
 /* ---- the state ---- */
@@ -76,8 +77,9 @@ static void note_seeds(struct majority *majority)
 /* A write that fails is repeated at the next step. Until then nobody counts it, not even this node. */
 static void write_own(struct majority *majority)
 {
-	const struct gossip_record *before = gossip_get(majority->gossip, MAJORITY_CLASS, RECORD_ID, majority->self);
-	struct gossip_record record = {.class = MAJORITY_CLASS, .urgent = true, .id = RECORD_ID};
+	const struct gossip_record *before =
+		gossip_get(majority->gossip, RECORD_CLASS_MAJORITY, RECORD_ID, majority->self);
+	struct gossip_record record = {.class = RECORD_CLASS_MAJORITY, .urgent = true, .id = RECORD_ID};
 	char bytes[MAJORITY_RECORD_BYTES_MAX];
 	struct packer writer = PACKER(bytes);
 
@@ -152,8 +154,8 @@ struct majority *majority_open(struct gossip *gossip, const struct majority_host
 	majority->host = *host;
 	majority->self = gossip_member_at(gossip, 0)->is.id;
 	majority_adopt(majority, &(struct majority_state){0});
-	gossip_register(
-		gossip, &(struct gossip_class){.class = MAJORITY_CLASS, .context = majority, .changed = on_record});
+	gossip_register(gossip,
+		&(struct gossip_class){.class = RECORD_CLASS_MAJORITY, .context = majority, .changed = on_record});
 	return majority;
 }
 
@@ -214,7 +216,7 @@ uint64_t majority_successor(const struct majority *majority, uint64_t node, uint
 
 bool majority_is_down(const struct majority *majority, uint64_t node)
 {
-	const struct gossip_record *found = gossip_get(majority->gossip, MAJORITY_CLASS, RECORD_ID, node);
+	const struct gossip_record *found = gossip_get(majority->gossip, RECORD_CLASS_MAJORITY, RECORD_ID, node);
 	uint64_t epoch = majority_epoch(majority, node);
 	struct majority_record record;
 
@@ -230,7 +232,8 @@ uint64_t majority_decisions(const struct majority *majority)
 
 bool majority_stored(const struct majority *majority)
 {
-	const struct gossip_record *own = gossip_get(majority->gossip, MAJORITY_CLASS, RECORD_ID, majority->self);
+	const struct gossip_record *own =
+		gossip_get(majority->gossip, RECORD_CLASS_MAJORITY, RECORD_ID, majority->self);
 	struct majority_record record;
 
 	return own && gossip_durable(majority->gossip, own->seq) && majority_record_read(own->value, &record) &&

@@ -27,7 +27,6 @@
 
 enum {
 	MAJORITY_SCHEMA = 3, /* the first gossip schema that knows this protocol */
-	MAJORITY_CLASS = 8,
 	MAJORITY_FIRST_MESSAGE = 0x40,
 	MAJORITY_LAST_MESSAGE = 0x41,
 	MAJORITY_VOTERS_MIN = 3, /* with fewer there is no lease and no takeover */

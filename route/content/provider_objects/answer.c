@@ -4,12 +4,13 @@
 #include "core/array.h"
 #include "core/pack.h"
 #include "route/cluster/cluster.h"
+#include "route/cluster/record_classes.h"
 #include "route/routing/replay_inputs/replay_inputs.h"
 
 #include <errno.h>
 #include <stdlib.h>
 
-enum { CLASS_HAS_OBJECTS = 30, SIGHTING_BYTES_MAX = 2 + sizeof(struct ulid) + 8 };
+enum { SIGHTING_BYTES_MAX = 2 + sizeof(struct ulid) + 8 };
 
 static int append(struct text *answer, struct slice bytes)
 {
@@ -124,7 +125,7 @@ static void on_tick(void *context)
 {
 	const struct object_service *service = context;
 	const struct gossip_record record = {
-		.class = CLASS_HAS_OBJECTS, .urgent = true, .id = SLICE("objects"), .value = SLICE("1")};
+		.class = RECORD_CLASS_HAS_OBJECTS, .urgent = true, .id = SLICE("objects"), .value = SLICE("1")};
 	struct gossip *gossip = atomic_load(service->has_objects) ? cluster_gossip(service->cluster) : NULL;
 
 	if (gossip && !gossip_first(gossip, record.class, record.id))
@@ -142,7 +143,8 @@ void object_service_register(struct object_service *service, struct stored_servi
 	stored->other = serve;
 	stored->other_context = service;
 	cluster_add_user(service->cluster, &(struct cluster_user){.context = service, .tick = on_tick});
-	gossip_register(cluster_gossip(service->cluster),
-		&(struct gossip_class){
-			.class = CLASS_HAS_OBJECTS, .kind = GOSSIP_DURABLE, .context = service, .changed = on_record});
+	gossip_register(cluster_gossip(service->cluster), &(struct gossip_class){.class = RECORD_CLASS_HAS_OBJECTS,
+								  .kind = GOSSIP_DURABLE,
+								  .context = service,
+								  .changed = on_record});
 }

@@ -1,4 +1,5 @@
 /* An account and its records: see account.h. */
+#include "route/cluster/record_classes.h"
 #include "route/metering/escrow/internal.h"
 
 #include <assert.h>
@@ -204,7 +205,7 @@ static void free_account(void *value)
 static bool load(struct escrow_account *account, struct slice name)
 {
 	const struct escrow *escrow = account->escrow;
-	const struct gossip_record *record = gossip_first(escrow->gossip, ESCROW_CLASS_RIGHTS, name);
+	const struct gossip_record *record = gossip_first(escrow->gossip, RECORD_CLASS_RIGHTS, name);
 	struct escrow_meter meter;
 
 	for (; record; record = gossip_next(record))
@@ -276,7 +277,7 @@ void escrow_account_wake(struct escrow_account *account)
 
 static void count_own(struct escrow *escrow, const struct escrow_id *id, struct slice name, int sign)
 {
-	const struct gossip_record *record = gossip_get(escrow->gossip, ESCROW_CLASS_RIGHTS, name, escrow->self);
+	const struct gossip_record *record = gossip_get(escrow->gossip, RECORD_CLASS_RIGHTS, name, escrow->self);
 
 	if (record)
 		escrow_count(escrow, id, escrow->self, record->value, sign);
@@ -287,7 +288,7 @@ static bool write_row(struct escrow_account *account, struct slice value)
 	struct escrow *escrow = account->escrow;
 	const struct escrow_id *id = &account->terms.id;
 	uint8_t bytes[ESCROW_ID_BYTES];
-	const struct gossip_record record = {.class = ESCROW_CLASS_RIGHTS,
+	const struct gossip_record record = {.class = RECORD_CLASS_RIGHTS,
 		.urgent = account->urgent,
 		.expires_s = id->kind == ESCROW_BALANCE ? 0 : (escrow_end_day(id) + KEPT_DAYS) * DAY_S,
 		.id = escrow_id_write(id, bytes),

@@ -1,4 +1,5 @@
 /* The escrow's loop and its messages. Events only mark accounts as due; step() does the work, in a fixed order. */
+#include "route/cluster/record_classes.h"
 #include "route/metering/escrow/internal.h"
 
 #include <assert.h>
@@ -295,7 +296,7 @@ static struct escrow_account *open_if_block_is_left(struct escrow *escrow, const
 	struct escrow_account *account = NULL;
 
 	if (terms->meter.share &&
-		gossip_get(escrow->gossip, ESCROW_CLASS_RIGHTS, escrow_id_write(&terms->id, id), escrow->self))
+		gossip_get(escrow->gossip, RECORD_CLASS_RIGHTS, escrow_id_write(&terms->id, id), escrow->self))
 		account = escrow_account_open(escrow, &terms->id, terms->workspace);
 	return account && !account->terms.meter.share && escrow_block(&account->own) > account->own.row.spent ? account
 													      : NULL;
@@ -367,7 +368,7 @@ static void work(struct escrow *escrow)
 	struct list *first;
 
 	if (!escrow->reviewed) {
-		escrow->review_cursor = gossip_walk(escrow->gossip, ESCROW_CLASS_RIGHTS, escrow->review_cursor,
+		escrow->review_cursor = gossip_walk(escrow->gossip, RECORD_CLASS_RIGHTS, escrow->review_cursor,
 			SLICE_ITEMS, escrow_rights_review, escrow);
 		escrow->reviewed = escrow->review_cursor == 0;
 	}
@@ -484,16 +485,16 @@ struct escrow *escrow_open(struct gossip *gossip, const struct escrow_host *host
 	list_init(&escrow->standing.keys.ages);
 	list_init(&escrow->standing.users.ages);
 	escrow->standing.users.of_users = true;
-	class.class = ESCROW_CLASS_RIGHTS;
+	class.class = RECORD_CLASS_RIGHTS;
 	class.changed = escrow_rights_changed;
 	gossip_register(gossip, &class);
-	class.class = ESCROW_CLASS_HOLD;
+	class.class = RECORD_CLASS_HOLD;
 	class.changed = escrow_hold_changed;
 	gossip_register(gossip, &class);
-	class.class = ESCROW_CLASS_HOME;
+	class.class = RECORD_CLASS_HOME;
 	class.changed = escrow_home_changed;
 	gossip_register(gossip, &class);
-	gossip_register(gossip, &(struct gossip_class){.class = ESCROW_CLASS_SPEND,
+	gossip_register(gossip, &(struct gossip_class){.class = RECORD_CLASS_SPEND,
 					.kind = GOSSIP_SOFT,
 					.context = escrow,
 					.changed = escrow_spend_changed});

@@ -18,8 +18,6 @@ struct escrow;
 struct majority;
 
 /* These numbers are part of the wire format. */
-enum { ESCROW_CLASS_USAGE = 3, ESCROW_CLASS_RIGHTS = 4, ESCROW_CLASS_HOME = 6, ESCROW_CLASS_PAYMENT = 7 };
-enum { ESCROW_CLASS_SPEND = 20, ESCROW_CLASS_TOP_UP = 31, ESCROW_CLASS_HOLD = 33 };
 enum escrow_message_type {
 	ESCROW_BORROW = 0x20,
 	ESCROW_LEND = 0x21,

@@ -4,6 +4,7 @@
  *   id: u64 budget                value: u64 workspace, amount; for each window its first day and what is booked
  *   id: u64 node, u64 workspace   value: a seq. A forfeit has voided that node's holds up to it. Workspace 0: all.
  */
+#include "route/cluster/record_classes.h"
 #include "route/metering/escrow/internal.h"
 
 #include <stdlib.h>
@@ -35,7 +36,7 @@ static struct slice write_id(const uint64_t *parts, unsigned count, uint8_t byte
 
 static bool write_record(struct escrow *escrow, struct slice id, struct slice value)
 {
-	const struct gossip_record record = {.class = ESCROW_CLASS_HOLD,
+	const struct gossip_record record = {.class = RECORD_CLASS_HOLD,
 		.urgent = true,
 		.expires_s = (uint32_t)(gossip_time_ms(escrow->gossip) / 1000) + KEPT_S,
 		.id = id,
@@ -86,7 +87,7 @@ bool escrow_forfeit_holds(struct escrow *escrow, uint64_t node, uint64_t workspa
 static bool is_forfeited(const struct escrow *escrow, const struct gossip_record *record, uint64_t workspace)
 {
 	const struct gossip_record *mark =
-		gossip_first(escrow->gossip, ESCROW_CLASS_HOLD, FORFEIT_ID(record->origin, workspace));
+		gossip_first(escrow->gossip, RECORD_CLASS_HOLD, FORFEIT_ID(record->origin, workspace));
 
 	for (; mark; mark = gossip_next(mark)) {
 		struct unpacker value = unpacker_over(mark->value);
@@ -100,7 +101,7 @@ static bool is_forfeited(const struct escrow *escrow, const struct gossip_record
 static bool precedes_forfeit(const struct escrow *escrow, const struct gossip_record *record, uint64_t workspace)
 {
 	const struct gossip_record *mark =
-		gossip_first(escrow->gossip, ESCROW_CLASS_HOLD, FORFEIT_ID(record->origin, workspace));
+		gossip_first(escrow->gossip, RECORD_CLASS_HOLD, FORFEIT_ID(record->origin, workspace));
 
 	for (; mark; mark = gossip_next(mark))
 		if (record->hlc < mark->hlc)
@@ -125,7 +126,7 @@ void escrow_complete_forfeits(struct escrow_account *account)
 			escrow_is_live(escrow, holder->node))
 			continue;
 		record = gossip_get(
-			escrow->gossip, ESCROW_CLASS_RIGHTS, escrow_id_write(&account->terms.id, id), holder->node);
+			escrow->gossip, RECORD_CLASS_RIGHTS, escrow_id_write(&account->terms.id, id), holder->node);
 		if (record && (precedes_forfeit(escrow, record, 0) ||
 				      precedes_forfeit(escrow, record, account->terms.workspace)))
 			account->dirty |= escrow_merge_entry(account, &account->own,
@@ -139,7 +140,7 @@ void escrow_read_holds(struct escrow_account *account)
 {
 	struct escrow *escrow = account->escrow;
 	const struct escrow_id *id = &account->terms.id;
-	const struct gossip_record *record = gossip_first(escrow->gossip, ESCROW_CLASS_HOLD, HOLD_ID(id->name));
+	const struct gossip_record *record = gossip_first(escrow->gossip, RECORD_CLASS_HOLD, HOLD_ID(id->name));
 	struct escrow_hold hold;
 
 	FOR_EACH_HOLDER (holder, account)
@@ -171,7 +172,7 @@ static void wake_next_window(struct escrow *escrow, const struct escrow_hold *ho
 	if (id.first_day > escrow_today(escrow) + 1)
 		return;
 	id.first_day = escrow_end_day(&id);
-	if (gossip_get(escrow->gossip, ESCROW_CLASS_RIGHTS, escrow_id_write(&id, bytes), escrow->self))
+	if (gossip_get(escrow->gossip, RECORD_CLASS_RIGHTS, escrow_id_write(&id, bytes), escrow->self))
 		account = escrow_account_open(escrow, &id, hold->workspace);
 	if (account)
 		escrow_account_wake(account);

@@ -1,4 +1,5 @@
 /* See homes.h. */
+#include "route/cluster/record_classes.h"
 #include "route/metering/escrow/internal.h"
 
 #include <endian.h>
@@ -83,7 +84,7 @@ static bool write_record(struct escrow *escrow, uint64_t id, uint64_t consent, c
 {
 	uint8_t bytes[ESCROW_HOME_BYTES_MAX];
 	struct packer writer = PACKER(bytes);
-	struct gossip_record record = {.class = ESCROW_CLASS_HOME, .urgent = true, .id = NAME_OF(id)};
+	struct gossip_record record = {.class = RECORD_CLASS_HOME, .urgent = true, .id = NAME_OF(id)};
 
 	escrow_home_write(&writer, consent, term);
 	record.value = packed(&writer);
@@ -112,7 +113,7 @@ static uint64_t consent_in(const struct gossip_record *record)
 
 static const struct gossip_record *record_of(const struct escrow *escrow, uint64_t id, uint64_t node)
 {
-	return gossip_get(escrow->gossip, ESCROW_CLASS_HOME, NAME_OF(id), node);
+	return gossip_get(escrow->gossip, RECORD_CLASS_HOME, NAME_OF(id), node);
 }
 
 bool escrow_awaits_mints_of(const struct escrow *escrow, const struct escrow_workspace *workspace, uint64_t node)
@@ -199,7 +200,7 @@ static bool proposes(const struct escrow *escrow)
 /* The first home that some node has consented to; 0: none has. */
 static uint64_t any_consent(const struct escrow *escrow, const struct escrow_workspace *workspace)
 {
-	const struct gossip_record *record = gossip_first(escrow->gossip, ESCROW_CLASS_HOME, NAME_OF(workspace->id));
+	const struct gossip_record *record = gossip_first(escrow->gossip, RECORD_CLASS_HOME, NAME_OF(workspace->id));
 
 	for (; record; record = gossip_next(record))
 		if (consent_in(record))

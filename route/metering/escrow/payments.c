@@ -10,6 +10,7 @@
  *   value: number at its origin, u8 kind, wall time, amount, workspace, note, reference
  */
 #include "route/cluster/confirmation.h"
+#include "route/cluster/record_classes.h"
 #include "route/cluster/voters.h"
 #include "route/metering/escrow/service_internal.h"
 
@@ -121,7 +122,7 @@ static const struct gossip_record *find_record(
 	uint64_t identity = identity_of(&(struct ledger_row){.reference = reference});
 	uint8_t id[ID_BYTES];
 
-	return gossip_first(escrow_gossip(service), ESCROW_CLASS_PAYMENT, write_id(tenant, identity, id));
+	return gossip_first(escrow_gossip(service), RECORD_CLASS_PAYMENT, write_id(tenant, identity, id));
 }
 
 /* ---- from the ledger to records ---- */
@@ -137,7 +138,7 @@ static int publish_row(void *context, uint64_t number, const struct ledger_row *
 	struct gossip *gossip = escrow_gossip(((struct scan *)context)->service);
 	uint8_t id[ID_BYTES], value_bytes[ESCROW_PAYMENT_BYTES_MAX];
 	struct packer value = PACKER(value_bytes);
-	struct gossip_record record = {.class = ESCROW_CLASS_PAYMENT, .urgent = true};
+	struct gossip_record record = {.class = RECORD_CLASS_PAYMENT, .urgent = true};
 	uint64_t identity = identity_of(row);
 
 	while (has_row(tenant, identity))
@@ -313,7 +314,7 @@ static bool own_record(struct payment *payment)
 	const struct gossip_record *found;
 	uint8_t id[ID_BYTES], value_bytes[ESCROW_PAYMENT_BYTES_MAX];
 	struct packer value = PACKER(value_bytes);
-	struct gossip_record record = {.class = ESCROW_CLASS_PAYMENT, .urgent = true};
+	struct gossip_record record = {.class = RECORD_CLASS_PAYMENT, .urgent = true};
 
 	if (!payment->post.reference.size)
 		return true;
@@ -396,7 +397,7 @@ void escrow_payments_open(struct escrow_service *service)
 {
 	gossip_register(escrow_gossip(service),
 		&(struct gossip_class){
-			.class = ESCROW_CLASS_PAYMENT, .kind = GOSSIP_DURABLE, .context = service, .changed = changed});
+			.class = RECORD_CLASS_PAYMENT, .kind = GOSSIP_DURABLE, .context = service, .changed = changed});
 	cluster_serve(service->options.cluster, CLUSTER_SERVICE_ESCROW, serve, service);
 }
 

@@ -1,4 +1,5 @@
 /* An operator moves homes, declares a node lost, or forfeits its rights: see homes.h. */
+#include "route/cluster/record_classes.h"
 #include "route/metering/escrow/internal.h"
 
 enum {
@@ -138,7 +139,7 @@ bool escrow_rehome(struct escrow *escrow, struct escrow_rehome *rehome)
 	if (!escrow_may_write(escrow))
 		return false;
 	if (rehome->forfeit && !rehome->walked && !escrow_is_live(escrow, rehome->lost)) {
-		rehome->cursor = gossip_walk(escrow->gossip, ESCROW_CLASS_RIGHTS, rehome->cursor, SLICE_RECORDS,
+		rehome->cursor = gossip_walk(escrow->gossip, RECORD_CLASS_RIGHTS, rehome->cursor, SLICE_RECORDS,
 			forfeit, &(struct visit){escrow, rehome});
 		rehome->walked = rehome->cursor == 0 &&
 				 (rehome->dry_run || escrow_forfeit_holds(escrow, rehome->lost, rehome->workspace));

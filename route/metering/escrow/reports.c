@@ -5,6 +5,7 @@
  *
  *   SPEND   id: the account's name (8), first day (2) and kind (1); value: what the node has spent
  */
+#include "route/cluster/record_classes.h"
 #include "route/metering/escrow/internal.h"
 
 enum {
@@ -45,7 +46,7 @@ int64_t escrow_reported_spend(const struct escrow *escrow, const struct gossip_r
 	struct escrow_id id;
 
 	if (escrow_id_read(rights->id, &id))
-		report = gossip_get(escrow->gossip, ESCROW_CLASS_SPEND, write_id(&id, bytes), rights->origin);
+		report = gossip_get(escrow->gossip, RECORD_CLASS_SPEND, write_id(&id, bytes), rights->origin);
 	reader = unpacker_over(report ? report->value : SLICE(""));
 	return escrow_take_amount(&reader);
 }
@@ -57,7 +58,7 @@ void escrow_spend_changed(void *context, const struct gossip_record *record, con
 	const struct escrow_id id = read_id(record->id);
 	uint8_t bytes[ESCROW_ID_BYTES];
 	const struct gossip_record *rights =
-		gossip_get(escrow->gossip, ESCROW_CLASS_RIGHTS, escrow_id_write(&id, bytes), record->origin);
+		gossip_get(escrow->gossip, RECORD_CLASS_RIGHTS, escrow_id_write(&id, bytes), record->origin);
 
 	(void)before;
 	if (rights)
@@ -70,7 +71,7 @@ static bool write_report(struct escrow_account *account)
 	uint8_t id[REPORT_ID_BYTES], bytes[PACK_VARINT_BYTES_MAX];
 	struct packer value = PACKER(bytes);
 	struct gossip_record record = {
-		.class = ESCROW_CLASS_SPEND, .lifetime_ms = LIFETIME_MS, .id = write_id(&account->terms.id, id)};
+		.class = RECORD_CLASS_SPEND, .lifetime_ms = LIFETIME_MS, .id = write_id(&account->terms.id, id)};
 
 	if (escrow->reports.round != account->report.round) {
 		escrow->reports.round = account->report.round;

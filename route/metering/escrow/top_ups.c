@@ -12,6 +12,7 @@
  *   id: u64 workspace               value: amount, reference, generation, fence. An empty record has the amount 0.
  *   id: u64 workspace, reference    value: nothing. This is the mark.
  */
+#include "route/cluster/record_classes.h"
 #include "route/cluster/voters.h"
 #include "route/metering/escrow/service_internal.h"
 
@@ -40,13 +41,13 @@ static const struct gossip_record *first_record(
 {
 	uint8_t id[BYTES_MAX];
 
-	return gossip_first(escrow_gossip(service), ESCROW_CLASS_TOP_UP, write_id(tenant, reference, id));
+	return gossip_first(escrow_gossip(service), RECORD_CLASS_TOP_UP, write_id(tenant, reference, id));
 }
 
 static bool write_record(const struct escrow_top_up *top_up, struct slice reference, struct slice value)
 {
 	uint8_t id[BYTES_MAX];
-	const struct gossip_record record = {.class = ESCROW_CLASS_TOP_UP,
+	const struct gossip_record record = {.class = RECORD_CLASS_TOP_UP,
 		.urgent = true,
 		.id = write_id(top_up->tenant, reference, id),
 		.value = value};
@@ -261,5 +262,5 @@ void escrow_top_ups_open(struct escrow_service *service)
 {
 	list_init(&service->top_ups);
 	gossip_register(
-		escrow_gossip(service), &(struct gossip_class){.class = ESCROW_CLASS_TOP_UP, .kind = GOSSIP_DURABLE});
+		escrow_gossip(service), &(struct gossip_class){.class = RECORD_CLASS_TOP_UP, .kind = GOSSIP_DURABLE});
 }

@@ -4,6 +4,7 @@
  *   id:    u32 day, the workspace's id
  *   value: spend, hosted spend and hosted calls; then the same of a restored store's old receipts, which do not count
  */
+#include "route/cluster/record_classes.h"
 #include "route/metering/escrow/service_internal.h"
 
 #include <stdlib.h>
@@ -150,7 +151,7 @@ static void publish_day(struct escrow_service *service, struct escrow_tenant *te
 	struct gossip *gossip = escrow_gossip(service);
 	uint8_t id_bytes[GOSSIP_ID_BYTES_MAX], value_bytes[6 * PACK_VARINT_BYTES_MAX];
 	struct packer id = PACKER(id_bytes), value = PACKER(value_bytes);
-	struct gossip_record record = {.class = ESCROW_CLASS_USAGE,
+	struct gossip_record record = {.class = RECORD_CLASS_USAGE,
 		.origin = cluster_self(cluster)->id,
 		.expires_s = day->hosted_calls ? 0 : (day->day + WATCHED_DAYS) * DAY_S};
 	const struct gossip_record *own;
@@ -203,5 +204,5 @@ void escrow_usage_open(struct escrow_service *service)
 {
 	gossip_register(escrow_gossip(service),
 		&(struct gossip_class){
-			.class = ESCROW_CLASS_USAGE, .kind = GOSSIP_DURABLE, .context = service, .changed = changed});
+			.class = RECORD_CLASS_USAGE, .kind = GOSSIP_DURABLE, .context = service, .changed = changed});
 }

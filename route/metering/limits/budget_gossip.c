@@ -9,9 +9,10 @@
  * A release asks for no parts: it frees what the operator saw.
  */
 #include "route/cluster/confirmation.h"
+#include "route/cluster/record_classes.h"
 #include "route/metering/limits/terms.h"
 
-enum { CLASS_BUDGET = 11, KEPT_DAYS = 3, DAY_S = 86400, SHARED_A_TICK = 64 };
+enum { KEPT_DAYS = 3, DAY_S = 86400, SHARED_A_TICK = 64 };
 
 struct shared_reset {
 	uint32_t first_day;
@@ -36,7 +37,7 @@ static struct shared_reset merged_reset(const struct gossip *gossip, struct slic
 	enum budget_window window = budget_part_window(part);
 	struct shared_reset all = {0};
 
-	for (const struct gossip_record *at = gossip_first(gossip, CLASS_BUDGET, id); at; at = gossip_next(at)) {
+	for (const struct gossip_record *at = gossip_first(gossip, RECORD_CLASS_BUDGET, id); at; at = gossip_next(at)) {
 		struct shared_reset one = read_reset(at);
 
 		if (one.first_day < all.first_day || budget_is_future(window, budget_period(window, one.first_day)))
@@ -64,7 +65,7 @@ static uint32_t end_day_of(const struct budget_reset *reset)
 /* Returns the write's seq; 0: out of memory. */
 static uint64_t write_record(struct limit_book *book, struct slice id, struct slice value, uint32_t end_day)
 {
-	const struct gossip_record record = {.class = CLASS_BUDGET,
+	const struct gossip_record record = {.class = RECORD_CLASS_BUDGET,
 		.urgent = true,
 		.expires_s = end_day ? (end_day + KEPT_DAYS) * DAY_S : 0,
 		.id = id,
@@ -106,7 +107,8 @@ static void follow_reset(struct limit_book *book, struct slice id, uint64_t name
 {
 	const struct gossip *gossip = cluster_gossip(book->cluster);
 	struct shared_reset all = merged_reset(gossip, id, part);
-	struct shared_reset own = read_reset(gossip_get(gossip, CLASS_BUDGET, id, cluster_self(book->cluster)->id));
+	struct shared_reset own =
+		read_reset(gossip_get(gossip, RECORD_CLASS_BUDGET, id, cluster_self(book->cluster)->id));
 	struct budget_reset reset = {name, part, all.first_day, MAX(all.total_nusd, all.own_nusd), NULL};
 
 	if (all.round && (own.first_day != all.first_day || own.round < all.round) && cluster_speaks(book->cluster) &&
@@ -140,7 +142,7 @@ static void share_spans(struct limit_book *book, const struct budget_state *stat
 	char id_bytes[BUDGET_RECORD_ID_BYTES], bytes[BUDGET_STATE_BYTES];
 	struct slice id = budget_record_id(id_bytes, state->name, BUDGET_PART_CALENDAR);
 	const struct gossip_record *own =
-		gossip_get(cluster_gossip(book->cluster), CLASS_BUDGET, id, cluster_self(book->cluster)->id);
+		gossip_get(cluster_gossip(book->cluster), RECORD_CLASS_BUDGET, id, cluster_self(book->cluster)->id);
 	struct packer value = PACKER(bytes);
 	uint32_t end_day = 0;
 
@@ -238,6 +240,6 @@ void budget_gossip_open(struct limit_book *book)
 {
 	gossip_register(cluster_gossip(book->cluster),
 		&(struct gossip_class){
-			.class = CLASS_BUDGET, .kind = GOSSIP_DURABLE, .context = book, .changed = on_record});
+			.class = RECORD_CLASS_BUDGET, .kind = GOSSIP_DURABLE, .context = book, .changed = on_record});
 	cluster_add_user(book->cluster, &(struct cluster_user){.context = book, .tick = on_tick, .stop = on_stop});
 }

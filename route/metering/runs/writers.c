@@ -2,8 +2,9 @@
 #include "route/metering/runs/writers.h"
 
 #include "route/cluster/cluster.h"
+#include "route/cluster/record_classes.h"
 
-enum { CLASS_RUN_WRITER = 32, FORFEIT_ID_BYTES = 16, TAGS_MAX = 16, VALUE_BYTES_MAX = 4 + 4 * TAGS_MAX };
+enum { FORFEIT_ID_BYTES = 16, TAGS_MAX = 16, VALUE_BYTES_MAX = 4 + 4 * TAGS_MAX };
 
 #define TAGS_ID SLICE("tags")
 
@@ -13,9 +14,9 @@ static void publish_tags(void *context)
 	const struct run_service *service = context;
 	struct gossip *gossip = cluster_gossip(service->cluster);
 	const struct gossip_identity *self = &gossip_member_at(gossip, 0)->is;
-	const struct gossip_record *before = gossip_get(gossip, CLASS_RUN_WRITER, TAGS_ID, self->id);
+	const struct gossip_record *before = gossip_get(gossip, RECORD_CLASS_RUN_WRITER, TAGS_ID, self->id);
 	struct unpacker earlier = unpacker_over(before ? before->value : SLICE(""));
-	struct gossip_record record = {.class = CLASS_RUN_WRITER, .urgent = true, .id = TAGS_ID};
+	struct gossip_record record = {.class = RECORD_CLASS_RUN_WRITER, .urgent = true, .id = TAGS_ID};
 	uint8_t bytes[VALUE_BYTES_MAX];
 	struct packer value = PACKER(bytes);
 
@@ -34,7 +35,7 @@ static void publish_tags(void *context)
 void run_writers_register(struct run_service *service)
 {
 	gossip_register(cluster_gossip(service->cluster),
-		&(struct gossip_class){.class = CLASS_RUN_WRITER, .kind = GOSSIP_DURABLE});
+		&(struct gossip_class){.class = RECORD_CLASS_RUN_WRITER, .kind = GOSSIP_DURABLE});
 	cluster_add_user(service->cluster, &(struct cluster_user){.context = service, .tick = publish_tags});
 }
 
@@ -57,8 +58,8 @@ static bool is_up(const struct gossip *gossip, uint64_t node)
 bool run_writers_forfeit(struct cluster *cluster, uint64_t node, uint64_t workspace)
 {
 	struct gossip *gossip = cluster_gossip(cluster);
-	const struct gossip_record *tags = gossip_get(gossip, CLASS_RUN_WRITER, TAGS_ID, node);
-	struct gossip_record record = {.class = CLASS_RUN_WRITER, .urgent = true};
+	const struct gossip_record *tags = gossip_get(gossip, RECORD_CLASS_RUN_WRITER, TAGS_ID, node);
+	struct gossip_record record = {.class = RECORD_CLASS_RUN_WRITER, .urgent = true};
 	uint8_t id[FORFEIT_ID_BYTES], bytes[VALUE_BYTES_MAX];
 	struct packer value = PACKER(bytes);
 
@@ -73,7 +74,8 @@ bool run_writers_forfeit(struct cluster *cluster, uint64_t node, uint64_t worksp
 static bool is_forfeited(const struct gossip *gossip, const struct gossip_record *tags, uint64_t workspace)
 {
 	uint8_t id[FORFEIT_ID_BYTES];
-	const struct gossip_record *at = gossip_first(gossip, CLASS_RUN_WRITER, write_id(tags->origin, workspace, id));
+	const struct gossip_record *at =
+		gossip_first(gossip, RECORD_CLASS_RUN_WRITER, write_id(tags->origin, workspace, id));
 
 	while (at && !slice_equal(at->value, tags->value))
 		at = gossip_next(at);
@@ -84,7 +86,7 @@ void run_writers_end_claims(const struct run_exchange *exchange, uint32_t now_s)
 {
 	const struct gossip *gossip = cluster_gossip(exchange->cluster);
 
-	for (const struct gossip_record *at = gossip_first(gossip, CLASS_RUN_WRITER, TAGS_ID); at;
+	for (const struct gossip_record *at = gossip_first(gossip, RECORD_CLASS_RUN_WRITER, TAGS_ID); at;
 		at = gossip_next(at)) {
 		bool forfeited = is_forfeited(gossip, at, 0) || is_forfeited(gossip, at, exchange->workspace);
 		struct unpacker tags = unpacker_over(at->value);

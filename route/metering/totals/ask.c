@@ -3,6 +3,7 @@
  * store's reader adds those up, since that can take long.
  */
 #include "core/array.h"
+#include "route/cluster/record_classes.h"
 #include "route/metering/totals/internal.h"
 #include "store/search/edges.h"
 #include "store/spend.h"
@@ -271,7 +272,8 @@ static bool may_miss_sheets(const struct totals_ask *ask, const struct totals_no
 {
 	const struct gossip *gossip = cluster_gossip(ask->totals->cluster);
 	char id[TOTALS_ID_BYTES];
-	const struct gossip_record *word = gossip_get(gossip, TOTALS_CLASS, totals_id(TOTALS_NODE, 0, id), node->id);
+	const struct gossip_record *word =
+		gossip_get(gossip, RECORD_CLASS_TOTALS, totals_id(TOTALS_NODE, 0, id), node->id);
 
 	for (size_t i = 0; word && i < gossip_head_count(gossip); i++) {
 		struct gossip_head head = gossip_head_at(gossip, i);

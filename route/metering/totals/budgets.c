@@ -2,6 +2,7 @@
  * A node reports its earlier spend to a new budget when it learns of it. An absent node cannot, so its sheets do: they
  * count in each account to which it has never reported.
  */
+#include "route/cluster/record_classes.h"
 #include "route/metering/escrow/formats.h"
 #include "route/metering/totals/internal.h"
 #include "store/search/edges.h"
@@ -99,7 +100,7 @@ static bool has_charged(struct totals *totals, uint64_t node, struct escrow_id a
 {
 	uint8_t id[ESCROW_ID_BYTES];
 	const struct gossip_record *record =
-		gossip_get(cluster_gossip(totals->cluster), ESCROW_CLASS_RIGHTS, escrow_id_write(&account, id), node);
+		gossip_get(cluster_gossip(totals->cluster), RECORD_CLASS_RIGHTS, escrow_id_write(&account, id), node);
 	struct unpacker entries;
 	struct escrow_row row;
 

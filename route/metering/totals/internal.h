@@ -21,7 +21,6 @@
 #include <sys/param.h>
 
 /* These numbers are part of the wire format. */
-enum { TOTALS_CLASS = 14 };
 enum totals_kind { TOTALS_NODE, TOTALS_BASE, TOTALS_CHANGES, TOTALS_INHERITED };
 
 enum { TOTALS_ID_BYTES = 5, DAY_S = 86400 };

@@ -1,5 +1,6 @@
 /* The nodes that have published totals, and what their records say. */
 #include "core/array.h"
+#include "route/cluster/record_classes.h"
 #include "route/metering/totals/internal.h"
 
 #include <stdlib.h>
@@ -77,7 +78,7 @@ static struct sheet sheet_of(struct totals *totals, uint64_t node, enum totals_k
 {
 	char id[TOTALS_ID_BYTES];
 	const struct gossip_record *record =
-		gossip_get(cluster_gossip(totals->cluster), TOTALS_CLASS, totals_id(kind, day, id), node);
+		gossip_get(cluster_gossip(totals->cluster), RECORD_CLASS_TOTALS, totals_id(kind, day, id), node);
 
 	return record ? sheet_read(record->value) : (struct sheet){0};
 }
@@ -146,7 +147,7 @@ struct totals *totals_open(struct cluster *cluster, struct store *store)
 	pthread_mutex_init(&totals->lock, NULL);
 	gossip_register(cluster_gossip(cluster),
 		&(struct gossip_class){
-			.class = TOTALS_CLASS, .kind = GOSSIP_DURABLE, .context = totals, .changed = on_record});
+			.class = RECORD_CLASS_TOTALS, .kind = GOSSIP_DURABLE, .context = totals, .changed = on_record});
 	cluster_add_user(cluster, &(struct cluster_user){.context = totals,
 					  .start = totals_publish_start,
 					  .tick = on_tick,

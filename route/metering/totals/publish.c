@@ -6,6 +6,7 @@
  * missing, and takes that back after a round without new calls.
  */
 #include "core/array.h"
+#include "route/cluster/record_classes.h"
 #include "route/metering/totals/internal.h"
 
 #include <errno.h>
@@ -34,7 +35,7 @@ static void write_node(struct totals *totals, uint32_t since_day)
 	struct node_record *own = &totals->nodes[0].is, node = *own;
 	struct gossip *gossip = cluster_gossip(totals->cluster);
 	char id[TOTALS_ID_BYTES], value[NODE_BYTES_MAX];
-	struct gossip_record record = {.class = TOTALS_CLASS, .id = totals_id(TOTALS_NODE, 0, id)};
+	struct gossip_record record = {.class = RECORD_CLASS_TOTALS, .id = totals_id(TOTALS_NODE, 0, id)};
 	struct packer writer = PACKER(value);
 
 	snprintf(node.name, sizeof(node.name), "%s", cluster_self(totals->cluster)->name.data);
@@ -56,7 +57,7 @@ static int write_sheet(struct totals *totals, enum totals_kind kind, uint32_t da
 	size_t bytes = sheet_bytes(sheet, SHEET_FULL);
 	struct packer writer = packer_over(malloc(bytes), bytes);
 	char id[TOTALS_ID_BYTES];
-	struct gossip_record record = {.class = TOTALS_CLASS, .id = totals_id(kind, day, id)};
+	struct gossip_record record = {.class = RECORD_CLASS_TOTALS, .id = totals_id(kind, day, id)};
 	int rc;
 
 	if (!writer.start)

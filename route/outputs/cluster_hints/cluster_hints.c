@@ -6,6 +6,7 @@
 #include "core/metrics_print.h"
 #include "core/pack.h"
 #include "route/cluster/cluster.h"
+#include "route/cluster/record_classes.h"
 #include "route/routing/deployments/peers.h"
 #include "route/control/access/lockout.h"
 
@@ -14,8 +15,11 @@
 
 enum hint_kind { HEALTH, COOLDOWN, LOCK, HINT_KINDS };
 
+_Static_assert(
+	RECORD_CLASS_HEALTH + COOLDOWN == RECORD_CLASS_COOLDOWN && RECORD_CLASS_HEALTH + LOCK == RECORD_CLASS_LOCKOUT,
+	"the classes are in the order of the kinds");
+
 enum {
-	FIRST_CLASS = 16,
 	VALUE_BYTES = 9,
 	LIFETIME_MS = 10000, /* for an open breaker, beyond its next probe; the others take effect when they arrive */
 	HOLDS_MS_MAX = GOSSIP_SOFT_LIFETIME_MS_MAX - LIFETIME_MS,
@@ -48,7 +52,7 @@ static bool write_record(const struct hint *hint)
 	struct gossip *gossip = cluster_gossip(hint->cluster_hints->cluster);
 	uint8_t memory[VALUE_BYTES];
 	struct packer value = PACKER(memory);
-	struct gossip_record record = {.class = (uint8_t)(FIRST_CLASS + hint->kind),
+	struct gossip_record record = {.class = (uint8_t)(RECORD_CLASS_HEALTH + hint->kind),
 		.urgent = true,
 		.lifetime_ms = LIFETIME_MS + (hint->kind == HEALTH ? hint->for_ms : 0),
 		.id = slice_of(hint->name, hint->name_bytes)};
@@ -150,7 +154,7 @@ static void count_open(struct cluster_hints *cluster_hints, struct slice name, u
 		return;
 	for (size_t i = 1; i < gossip_member_count(gossip); i++) {
 		const struct gossip_member *member = gossip_member_at(gossip, i);
-		const struct gossip_record *record = gossip_get(gossip, FIRST_CLASS + HEALTH, name, member->is.id);
+		const struct gossip_record *record = gossip_get(gossip, RECORD_CLASS_HEALTH, name, member->is.id);
 
 		if (member->wan || !gossip_is_live(member))
 			continue;
@@ -172,7 +176,7 @@ static void hear_cooldown(struct cluster_hints *cluster_hints, const struct goss
 static void on_changed(void *context, const struct gossip_record *record, const struct gossip_record *before)
 {
 	struct cluster_hints *cluster_hints = context;
-	enum hint_kind kind = record->class - FIRST_CLASS;
+	enum hint_kind kind = record->class - RECORD_CLASS_HEALTH;
 	uint64_t until_ns = until_ns_of(cluster_hints, record);
 
 	if (before && slice_equal(before->value, record->value))
@@ -224,7 +228,7 @@ struct cluster_hints *cluster_hints_open(
 		return NULL;
 	*cluster_hints = (struct cluster_hints){.cluster = cluster, .deployments = deployments, .lockout = lockout};
 	for (enum hint_kind kind = 0; kind < HINT_KINDS; kind++) {
-		const struct gossip_class class = {.class = (uint8_t)(FIRST_CLASS + kind),
+		const struct gossip_class class = {.class = (uint8_t)(RECORD_CLASS_HEALTH + kind),
 			.kind = GOSSIP_SOFT,
 			.regional = kind == HEALTH,
 			.context = cluster_hints,

@@ -8,6 +8,7 @@
 #include "route/serve/accounts/account.h"
 
 #include "core/clock.h"
+#include "route/cluster/record_classes.h"
 #include "route/cluster/rpc.h"
 #include "route/cluster/voters.h"
 #include "route/control/tenancy/replication/replicator.h"
@@ -16,7 +17,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-enum { CLASS_ACCOUNT = 34, PUBLISHED_A_TICK = 256 };
+enum { PUBLISHED_A_TICK = 256 };
 
 #define REPLY_WAIT_NS (2 * NS_PER_S)
 
@@ -33,24 +34,26 @@ static void on_record(void *context, const struct gossip_record *record, const s
 	account_merge(accounts, record->id, record->value); /* without memory, the next round brings it */
 	if (!cluster_speaks(cluster))
 		return;
-	own = gossip_get(cluster_gossip(cluster), CLASS_ACCOUNT, record->id, cluster_self(cluster)->id);
+	own = gossip_get(cluster_gossip(cluster), RECORD_CLASS_ACCOUNT, record->id, cluster_self(cluster)->id);
 	if (own && own->value.size && slice_compare(own->value, record->value) < 0) {
 		const struct account_id id = *(const struct account_id *)own->id.data;
 
 		gossip_write(cluster_gossip(cluster),
-			&(struct gossip_record){.class = CLASS_ACCOUNT, .id = account_name(&id), .value = SLICE("")},
+			&(struct gossip_record){
+				.class = RECORD_CLASS_ACCOUNT, .id = account_name(&id), .value = SLICE("")},
 			NULL);
 	}
 }
 
 static bool publish(struct gossip *gossip, const struct account_row *row)
 {
-	const struct gossip_record record = {.class = CLASS_ACCOUNT,
+	const struct gossip_record record = {.class = RECORD_CLASS_ACCOUNT,
 		.urgent = true,
 		.id = account_name(&row->id),
 		.value = slice_of(row->bytes, row->size)};
 
-	for (const struct gossip_record *at = gossip_first(gossip, CLASS_ACCOUNT, record.id); at; at = gossip_next(at))
+	for (const struct gossip_record *at = gossip_first(gossip, RECORD_CLASS_ACCOUNT, record.id); at;
+		at = gossip_next(at))
 		if (slice_equal(at->value, record.value))
 			return true;
 	return gossip_write(gossip, &record, NULL) == 0;
@@ -167,9 +170,10 @@ void account_peers_open(struct accounts *accounts)
 {
 	struct cluster *cluster = accounts->services->cluster;
 
-	gossip_register(cluster_gossip(cluster),
-		&(struct gossip_class){
-			.class = CLASS_ACCOUNT, .kind = GOSSIP_DURABLE, .context = accounts, .changed = on_record});
+	gossip_register(cluster_gossip(cluster), &(struct gossip_class){.class = RECORD_CLASS_ACCOUNT,
+							 .kind = GOSSIP_DURABLE,
+							 .context = accounts,
+							 .changed = on_record});
 	cluster_add_user(cluster, &(struct cluster_user){.context = accounts, .tick = on_tick, .stop = on_stop});
 	cluster_serve(cluster, CLUSTER_SERVICE_ACCOUNTS, serve, accounts);
 }

@@ -8,6 +8,7 @@
 #include "core/clock.h"
 #include "core/json_write.h"
 #include "core/log.h"
+#include "route/cluster/record_classes.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -16,7 +17,7 @@ enum { YOUNGER_A_BATCH = 64, WALK_STEPS = 4096 };
 
 static uint8_t class_of(struct slice name)
 {
-	return name.data[0] == OBJECT_KEY ? CLASS_KEY : CLASS_OBJECT;
+	return name.data[0] == OBJECT_KEY ? RECORD_CLASS_KEY : RECORD_CLASS_OBJECT;
 }
 
 /* A malformed record is skipped, so that it cannot hide the others. */
@@ -139,8 +140,8 @@ static void find_lost_names(struct replicator *replicator)
 	size_t from = replicator->walk_cursor, next;
 
 	replicator->lost_names = false;
-	gossip_walk(gossip, CLASS_OBJECT, from, WALK_STEPS, note_record, replicator);
-	next = gossip_walk(gossip, CLASS_KEY, from, WALK_STEPS, note_record, replicator);
+	gossip_walk(gossip, RECORD_CLASS_OBJECT, from, WALK_STEPS, note_record, replicator);
+	next = gossip_walk(gossip, RECORD_CLASS_KEY, from, WALK_STEPS, note_record, replicator);
 	if (replicator->lost_names)
 		return;
 	replicator->walk_cursor = next;
@@ -367,7 +368,7 @@ struct replicator *replicator_open(struct tenancy *tenancy, struct cluster *clus
 	replicator_open_join(replicator);
 	list_init(&replicator->confirming);
 	turn_hook_init(&replicator->work, on_turn_end);
-	for (class.class = CLASS_KEY; class.class <= CLASS_OBJECT; class.class ++)
+	for (class.class = RECORD_CLASS_KEY; class.class <= RECORD_CLASS_OBJECT; class.class ++)
 		gossip_register(cluster_gossip(cluster), &class);
 	cluster_add_user(cluster, &user);
 	cluster_serve(cluster, CLUSTER_SERVICE_OBJECTS, replicator_serve, replicator);

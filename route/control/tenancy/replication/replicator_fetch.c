@@ -5,6 +5,7 @@
 #include "route/control/tenancy/replication/replicator_internal.h"
 
 #include "core/clock.h"
+#include "route/cluster/record_classes.h"
 #include "store/sealed.h"
 
 #include <errno.h>
@@ -193,7 +194,7 @@ void replicator_lookup_start(struct tenancy *tenancy, struct replicator_lookup *
 static const struct gossip_member *choose_member(struct replicator *replicator, struct slice name, bool first)
 {
 	const struct gossip *gossip = cluster_gossip(replicator->cluster);
-	const struct gossip_record *latest = first ? gossip_latest(gossip, CLASS_OBJECT, name) : NULL;
+	const struct gossip_record *latest = first ? gossip_latest(gossip, RECORD_CLASS_OBJECT, name) : NULL;
 	const struct gossip_member *member = latest ? gossip_member(gossip, latest->origin) : NULL;
 	size_t count = gossip_member_count(gossip),
 	       start = rand_u64(&cluster_thread(replicator->cluster)->rand) % count;

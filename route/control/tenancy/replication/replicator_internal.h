@@ -7,8 +7,6 @@
 #include "route/control/tenancy/replication/batch.h"
 #include "route/control/tenancy/replication/replicator.h"
 
-enum { CLASS_KEY = 1, CLASS_OBJECT = 2 };
-
 /* Objects whose records have arrived but are not applied yet. Their senders get no acknowledgement until they are. */
 struct arrivals {
 	struct trie names;

@@ -3,6 +3,7 @@
 
 #include "route/cluster/config_exchange.h"
 #include "route/cluster/lifecycle.h"
+#include "route/cluster/record_classes.h"
 
 #include <sys/param.h>
 
@@ -94,13 +95,14 @@ static void set_mark(struct replicator *replicator, struct slice mark)
 {
 	struct gossip *gossip = cluster_gossip(replicator->cluster);
 
-	if (!gossip_get(gossip, CLASS_OBJECT, mark, cluster_self(replicator->cluster)->id))
-		gossip_write(gossip, &(struct gossip_record){.class = CLASS_OBJECT, .urgent = true, .id = mark}, NULL);
+	if (!gossip_get(gossip, RECORD_CLASS_OBJECT, mark, cluster_self(replicator->cluster)->id))
+		gossip_write(gossip, &(struct gossip_record){.class = RECORD_CLASS_OBJECT, .urgent = true, .id = mark},
+			NULL);
 }
 
 static bool has_published(const struct gossip *gossip, uint64_t node)
 {
-	const struct gossip_record *mark = gossip_get(gossip, CLASS_OBJECT, mark_published, node);
+	const struct gossip_record *mark = gossip_get(gossip, RECORD_CLASS_OBJECT, mark_published, node);
 
 	for (size_t i = 0; mark && i < gossip_head_count(gossip); i++) {
 		struct gossip_head head = gossip_head_at(gossip, i);

@@ -1,4 +1,5 @@
 /* One account on bare nodes: moments that fuzz/cluster seldom meets, and clusters that are too large for it. */
+#include "route/cluster/record_classes.h"
 #include "route/metering/escrow/tests/nodes.h"
 
 static void a_deposit_counts_while_older_calls_wait(void **state)
@@ -62,7 +63,7 @@ static void move_home(struct node *from, const struct node *to)
 
 static bool knows_hold(const struct node *node)
 {
-	return gossip_first(node->core->gossip, ESCROW_CLASS_HOLD, slice_of(&account.name, sizeof(account.name)));
+	return gossip_first(node->core->gossip, RECORD_CLASS_HOLD, slice_of(&account.name, sizeof(account.name)));
 }
 
 static void a_new_home_that_has_heard_of_no_hold_keeps_its_money_free(void **state)

@@ -1,4 +1,5 @@
 /* An account with voters: ceilings, successors, and what a former home may have lent. */
+#include "route/cluster/record_classes.h"
 #include "route/metering/escrow/tests/nodes.h"
 
 static void open_voters(unsigned count)
@@ -143,7 +144,7 @@ static void a_home_that_loads_its_term_catches_up_with_the_voters(void **state)
 	gossip_catch_up(escrow->gossip); /* a new process has compared no heads */
 	escrow_workspace_find(escrow, WORKSPACE)->term = (struct escrow_term){0};
 	escrow_home_changed(
-		escrow, gossip_get(escrow->gossip, ESCROW_CLASS_HOME, SLICE("\7\0\0\0\0\0\0\0"), escrow->self), NULL);
+		escrow, gossip_get(escrow->gossip, RECORD_CLASS_HOME, SLICE("\7\0\0\0\0\0\0\0"), escrow->self), NULL);
 	assert_true(escrow_home(escrow, WORKSPACE).is_behind);
 	run_ms(1000);
 	assert_false(escrow_home(escrow, WORKSPACE).is_behind);
