@@ -101,7 +101,7 @@ static void check_logs(const struct gossip *gossip)
 static void take_step(struct side *node, uint8_t step, struct slice bytes)
 {
 	struct gossip *sender = node->other->gossip;
-	struct peer *to = gossip_peer(sender, 1);
+	struct gossip_peer *to = gossip_peer(sender, 1);
 	char *copy = copy_of(bytes);
 
 	if (step < STEP_DATAGRAM && to && bytes.size <= gossip_message_bytes_max(sender))

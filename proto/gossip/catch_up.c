@@ -16,13 +16,13 @@ static void forget_heads(struct gossip *gossip)
 		gossip->logs[i]->catch_up.seq = 0;
 }
 
-static bool may_answer(const struct peer *peer)
+static bool may_answer(const struct gossip_peer *peer)
 {
 	return peer && peer->member.state != GOSSIP_LEFT && peer->catch_up.unanswered < SILENT_TICKS;
 }
 
 /* A member that restarted may have lost the records that it had not synced. */
-static bool still_has(const struct peer *source)
+static bool still_has(const struct gossip_peer *source)
 {
 	return may_answer(source) && source->catch_up.instance == source->session.instance;
 }
@@ -32,7 +32,7 @@ static bool is_behind(const struct log *log)
 	return log->head.have < log->catch_up.seq;
 }
 
-static bool has_more(const struct gossip *gossip, const struct peer *peer)
+static bool has_more(const struct gossip *gossip, const struct gossip_peer *peer)
 {
 	for (size_t i = 0; i < gossip->log_count; i++)
 		if (is_behind(gossip->logs[i]) && gossip->logs[i]->catch_up.source == peer->member.is.id)
@@ -65,7 +65,7 @@ void gossip_catch_up(struct gossip *gossip)
 	gossip_catch_up_tick(gossip);
 }
 
-void gossip_catch_up_note_head(const struct peer *peer, struct log *log, uint64_t have)
+void gossip_catch_up_note_head(const struct gossip_peer *peer, struct log *log, uint64_t have)
 {
 	if (peer->catch_up.compared || have <= log->catch_up.seq)
 		return;
@@ -73,7 +73,7 @@ void gossip_catch_up_note_head(const struct peer *peer, struct log *log, uint64_
 	log->catch_up.source = peer->member.is.id;
 }
 
-void gossip_catch_up_note_part(struct peer *peer, unsigned part, bool last)
+void gossip_catch_up_note_part(struct gossip_peer *peer, unsigned part, bool last)
 {
 	peer->catch_up.unanswered = 0;
 	if (!peer->catch_up.parts)
@@ -105,7 +105,7 @@ bool gossip_catching_up(const struct gossip *gossip)
 
 bool gossip_gave_up_on(const struct gossip_member *member)
 {
-	return container_of(member, struct peer, member)->catch_up.unanswered >= SILENT_TICKS;
+	return container_of(member, struct gossip_peer, member)->catch_up.unanswered >= SILENT_TICKS;
 }
 
 /*
@@ -114,7 +114,7 @@ bool gossip_gave_up_on(const struct gossip_member *member)
  */
 static bool may_lack_replacement(struct gossip *gossip, const struct log *log)
 {
-	const struct peer *origin = log->own ? NULL : gossip_peer(gossip, log->head.origin);
+	const struct gossip_peer *origin = log->own ? NULL : gossip_peer(gossip, log->head.origin);
 
 	return origin && origin->catch_up.compared && log->head.have < log->head.known &&
 	       log->whole < log->catch_up.seq;
@@ -122,7 +122,7 @@ static bool may_lack_replacement(struct gossip *gossip, const struct log *log)
 
 bool gossip_has_fetched(struct gossip *gossip, uint64_t member)
 {
-	const struct peer *peer = gossip_peer(gossip, member);
+	const struct gossip_peer *peer = gossip_peer(gossip, member);
 
 	for (size_t i = 0; i < gossip->log_count; i++)
 		if (is_behind(gossip->logs[i]) || may_lack_replacement(gossip, gossip->logs[i]))

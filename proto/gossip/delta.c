@@ -41,7 +41,7 @@ static struct slice make_delta(struct cursor *cursor, unsigned flags, uint8_t *b
 	char *start;
 
 	for (; cursor->at < cursor->end; cursor->at++) {
-		const struct row *row = log->entries[cursor->at].row;
+		const struct gossip_row *row = log->entries[cursor->at].row;
 
 		if (!row)
 			continue;
@@ -64,7 +64,7 @@ static struct slice make_delta(struct cursor *cursor, unsigned flags, uint8_t *b
 	return slice_of(start, packed_bytes(&header) + size);
 }
 
-static void send_datagram(struct gossip *gossip, struct peer *to, struct cursor cursor, unsigned flags)
+static void send_datagram(struct gossip *gossip, struct gossip_peer *to, struct cursor cursor, unsigned flags)
 {
 	uint8_t bytes[GOSSIP_DATAGRAM_BYTES_MAX];
 
@@ -72,7 +72,7 @@ static void send_datagram(struct gossip *gossip, struct peer *to, struct cursor 
 }
 
 /* Returns false, and sends nothing, if the records need more than TRAIN_DATAGRAMS_MAX datagrams. */
-static bool send_train(struct gossip *gossip, struct peer *to, struct cursor cursor, unsigned flags)
+static bool send_train(struct gossip *gossip, struct gossip_peer *to, struct cursor cursor, unsigned flags)
 {
 	uint8_t bytes[TRAIN_DATAGRAMS_MAX][GOSSIP_DATAGRAM_BYTES_MAX];
 	struct slice deltas[TRAIN_DATAGRAMS_MAX];
@@ -90,13 +90,13 @@ static bool send_train(struct gossip *gossip, struct peer *to, struct cursor cur
 }
 
 /* The receiver asks for each further frame, so a slow one is never flooded. */
-static void send_frame(struct gossip *gossip, struct peer *to, struct cursor cursor, unsigned flags)
+static void send_frame(struct gossip *gossip, struct gossip_peer *to, struct cursor cursor, unsigned flags)
 {
 	size_t capacity = DELTA_HEADER_BYTES_MAX;
 	uint8_t *bytes;
 
 	for (size_t at = cursor.at; at < cursor.end && capacity < FRAME_BYTES; at++) {
-		const struct row *row = cursor.log->entries[at].row;
+		const struct gossip_row *row = cursor.log->entries[at].row;
 
 		if (row)
 			capacity += RECORD_OVERHEAD_BYTES_MAX + row->record.id.size + row->record.value.size;
@@ -107,7 +107,8 @@ static void send_frame(struct gossip *gossip, struct peer *to, struct cursor cur
 	free(bytes);
 }
 
-static void send_log(struct gossip *gossip, struct peer *to, const struct log *log, uint64_t from_seq, unsigned flags)
+static void send_log(
+	struct gossip *gossip, struct gossip_peer *to, const struct log *log, uint64_t from_seq, unsigned flags)
 {
 	struct cursor cursor = cursor_from(log, from_seq);
 
@@ -124,14 +125,14 @@ static void send_log(struct gossip *gossip, struct peer *to, const struct log *l
 
 void gossip_frame_lost(struct gossip *gossip, uint64_t member)
 {
-	struct peer *peer = gossip_peer(gossip, member);
+	struct gossip_peer *peer = gossip_peer(gossip, member);
 
 	if (peer)
 		peer->frame.until_ns = 0;
 }
 
 /* A starting node of a version before 0.2.0 waits for up to 3 s to hear that its bulk log is empty. */
-static void send_empty_bulk_log(struct gossip *gossip, struct peer *to)
+static void send_empty_bulk_log(struct gossip *gossip, struct gossip_peer *to)
 {
 	uint8_t bytes[DELTA_HEADER_BYTES_MAX];
 	struct packer writer = PACKER(bytes);
@@ -161,7 +162,7 @@ void gossip_on_want(struct gossip *gossip, const struct arrival *from, struct un
 
 static void send_ack(struct gossip *gossip, const struct log *log)
 {
-	struct peer *origin = gossip_peer(gossip, log->head.origin);
+	struct gossip_peer *origin = gossip_peer(gossip, log->head.origin);
 	uint8_t bytes[PACK_VARINT_BYTES_MAX];
 	struct packer writer = PACKER(bytes);
 
@@ -314,7 +315,8 @@ bool gossip_confirmed(const struct gossip *gossip, uint64_t member, uint64_t seq
 
 	if (!found)
 		return false;
-	return found->self ? gossip_durable(gossip, seq) : container_of(found, struct peer, member)->confirmed >= seq;
+	return found->self ? gossip_durable(gossip, seq)
+			   : container_of(found, struct gossip_peer, member)->confirmed >= seq;
 }
 
 void gossip_push_urgent(struct gossip *gossip)
@@ -344,9 +346,9 @@ static void repeat_urgent(struct gossip *gossip)
 				DELTA_ACKNOWLEDGE | DELTA_RUMOUR);
 }
 
-static void spread_rumour(struct gossip *gossip, const struct group *group, struct log *log)
+static void spread_rumour(struct gossip *gossip, const struct gossip_group *group, struct log *log)
 {
-	struct peer *listeners[FAN_OUT_MAX];
+	struct gossip_peer *listeners[FAN_OUT_MAX];
 	unsigned wanted = MIN(group->timers->fan_out, log->rumour.left);
 	size_t count = gossip_draw(gossip, false, true, listeners, wanted);
 
@@ -358,7 +360,7 @@ static void spread_rumour(struct gossip *gossip, const struct group *group, stru
 }
 
 /* Origins push their own logs. With bridges, only bridges carry logs between regions. */
-static bool pushes(struct gossip *gossip, const struct group *group, const struct log *log)
+static bool pushes(struct gossip *gossip, const struct gossip_group *group, const struct log *log)
 {
 	const struct gossip_member *origin;
 
@@ -370,7 +372,7 @@ static bool pushes(struct gossip *gossip, const struct group *group, const struc
 	return origin && origin->wan != group->wan;
 }
 
-static void push(struct gossip *gossip, const struct group *group, const struct log *log)
+static void push(struct gossip *gossip, const struct gossip_group *group, const struct log *log)
 {
 	FOR_OTHERS (peer, gossip) {
 		if (peer->member.wan != group->wan || !is_live(peer))
@@ -380,7 +382,7 @@ static void push(struct gossip *gossip, const struct group *group, const struct 
 	}
 }
 
-void gossip_push_tick(struct gossip *gossip, const struct group *group)
+void gossip_push_tick(struct gossip *gossip, const struct gossip_group *group)
 {
 	if (!group->wan)
 		repeat_urgent(gossip);

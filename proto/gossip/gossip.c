@@ -9,7 +9,7 @@ const char *const gossip_state_names[] = {"alive", "suspect", "dead", "left"};
 const char *const gossip_reject_names[] = {"malformed", "key", "seal", "replay", "clock", "rate", "stranger"};
 const char *const gossip_alarm_names[] = {"clone", "clock", "future", "diverged", "full"};
 
-static const struct timers timers[GROUPS] = {
+static const struct gossip_timers timers[GROUPS] = {
 	[LAN] = {.probe_ns = NS_PER_S,
 		.timeout_ns = 500 * NS_PER_MS,
 		.suspicion_ns = 4 * NS_PER_S,
@@ -94,13 +94,14 @@ struct gossip *gossip_open(const struct gossip_options *options)
 	rand_seed(&gossip->rand, options->self.instance);
 	gossip_read_clock(gossip);
 	gossip->peers->member = (struct gossip_member){.is = options->self, .self = true, .since_ns = gossip->now_ns};
-	gossip->peers->session = (struct session){.boot = options->self.boot, .instance = options->self.instance};
+	gossip->peers->session =
+		(struct gossip_session){.boot = options->self.boot, .instance = options->self.instance};
 	gossip->peer_count = gossip->live_count = 1;
 	gossip->holds.next = gossip->holds.previous = &gossip->holds;
 	list_init(&gossip->soft_unsent);
 	list_init(&gossip->soft_sent);
 	for (int i = 0; i < GROUPS; i++)
-		gossip->groups[i] = (struct group){.wan = i == WAN, .timers = &timers[i]};
+		gossip->groups[i] = (struct gossip_group){.wan = i == WAN, .timers = &timers[i]};
 	gossip_find_median(gossip);
 	gossip->own.log = gossip_log(gossip, options->self.id);
 	if (gossip->own.log && gossip_table_open(gossip))
@@ -123,7 +124,7 @@ void gossip_start(struct gossip *gossip)
 
 static void free_soft(struct list *rows)
 {
-	list_take_each (row, rows, struct row, soft.link)
+	list_take_each (row, rows, struct gossip_row, soft.link)
 		free(row);
 }
 
@@ -146,7 +147,7 @@ void gossip_close(struct gossip *gossip)
 	secret_give(gossip, sizeof(*gossip));
 }
 
-static void tick(struct gossip *gossip, struct group *group)
+static void tick(struct gossip *gossip, struct gossip_group *group)
 {
 	group->tick_ns = gossip->now_ns + group->timers->tick_ns;
 	if (!group->wan) {
@@ -168,7 +169,7 @@ uint64_t gossip_run(struct gossip *gossip)
 	gossip_read_clock(gossip);
 	gossip_publish(gossip);
 	gossip_push_urgent(gossip);
-	for (struct group *group = gossip->groups; group < gossip->groups + GROUPS; group++) {
+	for (struct gossip_group *group = gossip->groups; group < gossip->groups + GROUPS; group++) {
 		if (gossip->now_ns >= group->probe.due_ns)
 			gossip_probe(gossip, group);
 		if (gossip->now_ns >= group->tick_ns)
@@ -183,7 +184,7 @@ uint64_t gossip_run(struct gossip *gossip)
 	gossip_send_acks(gossip);
 	gossip_begin_sync(gossip);
 	next_ns = gossip_flush(gossip);
-	for (const struct group *group = gossip->groups; group < gossip->groups + GROUPS; group++)
+	for (const struct gossip_group *group = gossip->groups; group < gossip->groups + GROUPS; group++)
 		next_ns = MIN(next_ns, MIN(group->tick_ns, group->probe.due_ns));
 	return next_ns;
 }

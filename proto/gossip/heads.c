@@ -32,7 +32,7 @@ static bool is_far(const struct gossip *gossip, const struct log *log)
 	return origin && origin->wan;
 }
 
-static void send_heads(struct gossip *gossip, struct peer *to, uint8_t flags)
+static void send_heads(struct gossip *gossip, struct gossip_peer *to, uint8_t flags)
 {
 	uint8_t bytes[GOSSIP_DATAGRAM_BYTES_MAX];
 	struct packer writer = PACKER(bytes);
@@ -62,12 +62,12 @@ static void send_heads(struct gossip *gossip, struct peer *to, uint8_t flags)
 	gossip_post(gossip, to, MESSAGE_HEADS, packed(&writer));
 }
 
-void gossip_ask_heads(struct gossip *gossip, struct peer *peer)
+void gossip_ask_heads(struct gossip *gossip, struct gossip_peer *peer)
 {
 	send_heads(gossip, peer, HEADS_ANSWER);
 }
 
-void gossip_ask(struct gossip *gossip, struct peer *peer, const struct log *log, uint64_t from_seq)
+void gossip_ask(struct gossip *gossip, struct gossip_peer *peer, const struct log *log, uint64_t from_seq)
 {
 	uint8_t bytes[9 + PACK_VARINT_BYTES_MAX];
 	struct packer writer = PACKER(bytes);
@@ -80,13 +80,13 @@ void gossip_ask(struct gossip *gossip, struct peer *peer, const struct log *log,
 /* Sends the next HEADS sooner: if one member lacked a record, others may too. */
 static void hurry(struct gossip *gossip)
 {
-	for (struct group *group = gossip->groups; group < gossip->groups + GROUPS; group++) {
+	for (struct gossip_group *group = gossip->groups; group < gossip->groups + GROUPS; group++) {
 		group->heads_hurried = HURRIED_HEADS;
 		group->heads_ns = MIN(group->heads_ns, group->heads_sent_ns + group->timers->probe_ns);
 	}
 }
 
-void gossip_heads_soon(struct gossip *gossip, const struct peer *with)
+void gossip_heads_soon(struct gossip *gossip, const struct gossip_peer *with)
 {
 	gossip->groups[with->member.wan].heads_with = with->member.is.id;
 	hurry(gossip);
@@ -100,7 +100,7 @@ static bool is_wanted(const struct log *log)
 static void ask_if_due(struct gossip *gossip, struct log *log)
 {
 	uint64_t tick_ns = gossip->groups[LAN].timers->tick_ns;
-	struct peer *source;
+	struct gossip_peer *source;
 
 	if (!is_wanted(log) || gossip->now_ns < log->want.due_ns ||
 		!gossip_allow(gossip, &log->want.rate_ns, tick_ns, 1))
@@ -114,7 +114,7 @@ static void ask_if_due(struct gossip *gossip, struct log *log)
 	hurry(gossip);
 }
 
-void gossip_want(struct gossip *gossip, struct peer *source, struct log *log, uint64_t seq, uint64_t patience_ns)
+void gossip_want(struct gossip *gossip, struct gossip_peer *source, struct log *log, uint64_t seq, uint64_t patience_ns)
 {
 	uint64_t due_ns = gossip->now_ns + patience_ns;
 
@@ -132,7 +132,7 @@ void gossip_want(struct gossip *gossip, struct peer *source, struct log *log, ui
 }
 
 /* Hashes differ at equal heads if an origin lost records that only some peers received, or because of a bug. */
-static void repair(struct gossip *gossip, struct peer *peer, struct log *log)
+static void repair(struct gossip *gossip, struct gossip_peer *peer, struct log *log)
 {
 	if (!gossip_allow(gossip, &log->repair_ns, NS_PER_S << MIN(log->repairs, REPAIR_DOUBLINGS_MAX), 1))
 		return;
@@ -144,9 +144,9 @@ static void repair(struct gossip *gossip, struct peer *peer, struct log *log)
 }
 
 /* Returns how long to wait before requesting records, since they may be about to be pushed anyway. */
-static uint64_t patience_ns(const struct gossip *gossip, const struct peer *peer, const struct log *log)
+static uint64_t patience_ns(const struct gossip *gossip, const struct gossip_peer *peer, const struct log *log)
 {
-	const struct timers *timers = gossip->groups[is_far(gossip, log)].timers;
+	const struct gossip_timers *timers = gossip->groups[is_far(gossip, log)].timers;
 
 	if (!gossip->caught_up && !is_wanted(log))
 		return 0;
@@ -155,7 +155,7 @@ static uint64_t patience_ns(const struct gossip *gossip, const struct peer *peer
 	return 2 * timers->tick_ns;
 }
 
-static void compare_head(struct gossip *gossip, struct peer *peer, struct unpacker *body, bool same_horizon)
+static void compare_head(struct gossip *gossip, struct gossip_peer *peer, struct unpacker *body, bool same_horizon)
 {
 	struct log *log = gossip_take_log(gossip, body);
 	uint64_t have = gossip_take_seq(body, 0);
@@ -216,12 +216,12 @@ void gossip_on_heads(struct gossip *gossip, const struct arrival *from, struct u
 		send_heads(gossip, from->peer, 0);
 }
 
-static bool owes_records(const struct peer *peer)
+static bool owes_records(const struct gossip_peer *peer)
 {
 	return is_live(peer) && !peer->returned;
 }
 
-static void ask_for_own(struct gossip *gossip, const struct group *group)
+static void ask_for_own(struct gossip *gossip, const struct gossip_group *group)
 {
 	FOR_OTHERS (peer, gossip)
 		if (peer->member.wan == group->wan && owes_records(peer))
@@ -229,13 +229,13 @@ static void ask_for_own(struct gossip *gossip, const struct group *group)
 }
 
 /* Members take turns. Random partners can miss the only holder of a record for many rounds. */
-static struct peer *next_partner(struct gossip *gossip, struct group *group)
+static struct gossip_peer *next_partner(struct gossip *gossip, struct gossip_group *group)
 {
 	size_t last = group->heads_turn ? group->heads_turn : rand_below(&gossip->rand, gossip->peer_count);
 
 	for (size_t step = 1; step <= gossip->peer_count; step++) {
 		size_t index = (last + step) % gossip->peer_count;
-		struct peer *peer = &gossip->peers[index];
+		struct gossip_peer *peer = &gossip->peers[index];
 
 		if (index && is_live(peer) && peer->member.wan == group->wan) {
 			group->heads_turn = index;
@@ -245,9 +245,9 @@ static struct peer *next_partner(struct gossip *gossip, struct group *group)
 	return NULL;
 }
 
-void gossip_heads_tick(struct gossip *gossip, struct group *group)
+void gossip_heads_tick(struct gossip *gossip, struct gossip_group *group)
 {
-	struct peer *with;
+	struct gossip_peer *with;
 
 	if (!gossip->recovered)
 		ask_for_own(gossip, group);

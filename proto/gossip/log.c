@@ -91,7 +91,7 @@ uint64_t gossip_log_top(const struct log *log)
 static bool make_room(struct log *log)
 {
 	size_t kept = 0;
-	struct entry *entries = log->entries;
+	struct gossip_entry *entries = log->entries;
 
 	if (log->holes > log->count / 4) {
 		for (size_t at = 0; at < log->count; at++)
@@ -104,7 +104,7 @@ static bool make_room(struct log *log)
 	return ARRAY_RESERVE(log->entries, log->capacity, log->count + 1);
 }
 
-bool gossip_log_add(struct log *log, struct row *row)
+bool gossip_log_add(struct log *log, struct gossip_row *row)
 {
 	size_t at;
 
@@ -112,12 +112,12 @@ bool gossip_log_add(struct log *log, struct row *row)
 		return false;
 	at = gossip_log_seek(log, row->record.seq + 1);
 	memmove(log->entries + at + 1, log->entries + at, (log->count++ - at) * sizeof(*log->entries));
-	log->entries[at] = (struct entry){row->record.seq, row};
+	log->entries[at] = (struct gossip_entry){row->record.seq, row};
 	row->log = log;
 	return true;
 }
 
-void gossip_log_remove(struct row *row)
+void gossip_log_remove(struct gossip_row *row)
 {
 	struct log *log = row->log;
 	size_t at = gossip_log_seek(log, row->record.seq);

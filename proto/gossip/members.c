@@ -17,7 +17,7 @@ const struct gossip_member *gossip_member(const struct gossip *gossip, uint64_t 
 	return NULL;
 }
 
-struct peer *gossip_peer(struct gossip *gossip, uint64_t id)
+struct gossip_peer *gossip_peer(struct gossip *gossip, uint64_t id)
 {
 	FOR_OTHERS (peer, gossip)
 		if (peer->member.is.id == id)
@@ -55,7 +55,7 @@ bool gossip_cloned(const struct gossip *gossip)
 	return gossip->cloned;
 }
 
-size_t gossip_draw(struct gossip *gossip, bool wan, bool live, struct peer **drawn, size_t count)
+size_t gossip_draw(struct gossip *gossip, bool wan, bool live, struct gossip_peer **drawn, size_t count)
 {
 	size_t seen = 0;
 
@@ -98,7 +98,7 @@ uint32_t gossip_members_hash(const struct gossip *gossip)
 	return (uint32_t)(hash >> 32);
 }
 
-void gossip_put_member(const struct gossip *gossip, struct packer *writer, const struct peer *peer)
+void gossip_put_member(const struct gossip *gossip, struct packer *writer, const struct gossip_peer *peer)
 {
 	const struct gossip_member *member = &peer->member;
 
@@ -155,7 +155,7 @@ static uint64_t take_member(struct unpacker *reader, struct gossip_member *membe
 	return gone_s;
 }
 
-static void save_member(struct gossip *gossip, const struct peer *peer, bool keep)
+static void save_member(struct gossip *gossip, const struct gossip_peer *peer, bool keep)
 {
 	uint8_t key_bytes[9], value_bytes[MEMBER_BYTES_MAX];
 	struct packer key = PACKER(key_bytes), value = PACKER(value_bytes);
@@ -166,7 +166,7 @@ static void save_member(struct gossip *gossip, const struct peer *peer, bool kee
 	gossip->host.save(gossip->host.context, packed(&key), keep ? packed(&value) : SLICE_NONE);
 }
 
-static void tell_member(struct gossip *gossip, struct peer *to, const struct peer *about)
+static void tell_member(struct gossip *gossip, struct gossip_peer *to, const struct gossip_peer *about)
 {
 	uint8_t bytes[MEMBER_BYTES_MAX];
 	struct packer writer = PACKER(bytes);
@@ -175,7 +175,7 @@ static void tell_member(struct gossip *gossip, struct peer *to, const struct pee
 	gossip_post(gossip, to, MESSAGE_MEMBER, packed(&writer));
 }
 
-void gossip_tell_state(struct gossip *gossip, struct peer *to, const struct peer *about)
+void gossip_tell_state(struct gossip *gossip, struct gossip_peer *to, const struct gossip_peer *about)
 {
 	bool suspect = about->member.state == GOSSIP_SUSPECT;
 	uint8_t bytes[24];
@@ -192,7 +192,7 @@ void gossip_tell_state(struct gossip *gossip, struct peer *to, const struct peer
 	gossip_post(gossip, to, suspect ? MESSAGE_SUSPECT : MESSAGE_DEAD, packed(&writer));
 }
 
-void gossip_tell_members(struct gossip *gossip, struct peer *to)
+void gossip_tell_members(struct gossip *gossip, struct gossip_peer *to)
 {
 	if (!gossip_allow(gossip, &to->table_rate_ns, NS_PER_S, 1))
 		return;
@@ -201,7 +201,7 @@ void gossip_tell_members(struct gossip *gossip, struct peer *to)
 }
 
 /* The members' hash covers only the live ones, yet a dead one may have what a newcomer is asked for. */
-void gossip_tell_dead_if_new(struct gossip *gossip, struct peer *to)
+void gossip_tell_dead_if_new(struct gossip *gossip, struct gossip_peer *to)
 {
 	if (gossip->now_ns >= to->new_until_ns)
 		return;
@@ -210,31 +210,31 @@ void gossip_tell_dead_if_new(struct gossip *gossip, struct peer *to)
 			tell_member(gossip, to, peer);
 }
 
-static void start_rumour(const struct gossip *gossip, struct peer *about)
+static void start_rumour(const struct gossip *gossip, struct gossip_peer *about)
 {
 	about->rumours[LAN] = about->rumours[WAN] = gossip_transmissions(gossip);
 }
 
 static void choose_bridges(struct gossip *gossip)
 {
-	struct peer *end = gossip->peers + gossip->peer_count;
+	struct gossip_peer *end = gossip->peers + gossip->peer_count;
 
 	gossip->live_count = 1;
 	FOR_OTHERS (peer, gossip)
 		gossip->live_count += is_live(peer);
 	gossip->bridged = gossip->live_count > GOSSIP_FLAT_MEMBERS_MAX;
-	for (struct peer *peer = gossip->peers; peer < end; peer++) {
+	for (struct gossip_peer *peer = gossip->peers; peer < end; peer++) {
 		const struct gossip_identity *is = &peer->member.is;
 
 		peer->rank = gossip->bridged && is_live(peer) ? 0 : BRIDGES;
-		for (const struct peer *other = gossip->peers; other < end && peer->rank < BRIDGES; other++)
+		for (const struct gossip_peer *other = gossip->peers; other < end && peer->rank < BRIDGES; other++)
 			peer->rank += other->member.is.id < is->id && is_live(other) &&
 				      strcmp(other->member.is.region, is->region) == 0;
 		peer->member.bridge = peer->rank < BRIDGES;
 	}
 }
 
-void gossip_set_state(struct gossip *gossip, struct peer *peer, enum gossip_state state)
+void gossip_set_state(struct gossip *gossip, struct gossip_peer *peer, enum gossip_state state)
 {
 	if (peer->member.state != state)
 		peer->member.since_ns = gossip->now_ns;
@@ -250,7 +250,7 @@ void gossip_set_state(struct gossip *gossip, struct peer *peer, enum gossip_stat
 		gossip->host.member_changed(gossip->host.context, &peer->member);
 }
 
-void gossip_suspect(struct gossip *gossip, struct peer *peer, uint64_t accuser)
+void gossip_suspect(struct gossip *gossip, struct gossip_peer *peer, uint64_t accuser)
 {
 	if (peer->member.state == GOSSIP_ALIVE) {
 		peer->accusers[0] = accuser;
@@ -293,7 +293,7 @@ void gossip_leave(struct gossip *gossip)
 	gossip_announce(gossip);
 }
 
-static void refute(struct gossip *gossip, struct peer *teller, uint64_t boot, uint64_t incarnation)
+static void refute(struct gossip *gossip, struct gossip_peer *teller, uint64_t boot, uint64_t incarnation)
 {
 	const struct gossip_member *self = &gossip->peers->member;
 
@@ -320,7 +320,7 @@ void gossip_on_clone(struct gossip *gossip, const struct arrival *from, struct u
 
 static void hear_of_self(struct gossip *gossip, const struct arrival *from, const struct gossip_member *news)
 {
-	struct peer *self = gossip->peers;
+	struct gossip_peer *self = gossip->peers;
 	uint8_t bytes[8];
 	struct packer writer = PACKER(bytes);
 
@@ -336,9 +336,10 @@ static void hear_of_self(struct gossip *gossip, const struct arrival *from, cons
 }
 
 /* In a full table, a live member takes the place of the one that has been gone longest. */
-static struct peer *add_peer(struct gossip *gossip, const struct gossip_member *news, const struct peer *in_use)
+static struct gossip_peer *add_peer(
+	struct gossip *gossip, const struct gossip_member *news, const struct gossip_peer *in_use)
 {
-	struct peer *place = NULL;
+	struct gossip_peer *place = NULL;
 
 	if (gossip_is_live(news) && gossip->live_count >= gossip->max_members)
 		return NULL;
@@ -353,11 +354,11 @@ static struct peer *add_peer(struct gossip *gossip, const struct gossip_member *
 			return NULL;
 		save_member(gossip, place, false);
 	}
-	*place = (struct peer){.member = {.state = GOSSIP_LEFT, .since_ns = gossip->now_ns}};
+	*place = (struct gossip_peer){.member = {.state = GOSSIP_LEFT, .since_ns = gossip->now_ns}};
 	return place;
 }
 
-static void update_peer(struct gossip *gossip, struct peer *peer, const struct gossip_member *news)
+static void update_peer(struct gossip *gossip, struct gossip_peer *peer, const struct gossip_member *news)
 {
 	struct gossip_member *member = &peer->member;
 	bool restarted = member->is.instance != news->is.instance;
@@ -365,7 +366,7 @@ static void update_peer(struct gossip *gossip, struct peer *peer, const struct g
 
 	gossip->counters.flaps += returns && !restarted;
 	if (gossip_compare_process(news->is.boot, news->is.instance, peer->session.boot, peer->session.instance) > 0)
-		peer->session = (struct session){.boot = news->is.boot, .instance = news->is.instance};
+		peer->session = (struct gossip_session){.boot = news->is.boot, .instance = news->is.instance};
 	member->is = news->is;
 	member->incarnation = news->incarnation;
 	member->draining = news->draining;
@@ -378,7 +379,7 @@ static void update_peer(struct gossip *gossip, struct peer *peer, const struct g
 	}
 }
 
-static void hear_of_peer(struct gossip *gossip, struct peer *peer, const struct gossip_member *news)
+static void hear_of_peer(struct gossip *gossip, struct gossip_peer *peer, const struct gossip_member *news)
 {
 	const struct gossip_member *known = &peer->member;
 	int order = gossip_compare_process(news->is.boot, news->is.instance, known->is.boot, known->is.instance);
@@ -400,7 +401,7 @@ void gossip_on_member(struct gossip *gossip, const struct arrival *from, struct 
 {
 	struct gossip_member news;
 	uint64_t gone_s = take_member(body, &news);
-	struct peer *peer = gossip_peer(gossip, news.is.id);
+	struct gossip_peer *peer = gossip_peer(gossip, news.is.id);
 
 	if (body->bad)
 		return;
@@ -426,7 +427,7 @@ int gossip_load_member(struct gossip *gossip, struct slice value)
 {
 	struct unpacker reader = unpacker_over(value);
 	struct gossip_member saved;
-	struct peer *peer;
+	struct gossip_peer *peer;
 
 	take_member(&reader, &saved);
 	if (reader.bad)
@@ -439,13 +440,13 @@ int gossip_load_member(struct gossip *gossip, struct slice value)
 }
 
 /* Returns the live peer that the accusation applies to, or NULL. */
-static struct peer *take_accusation(
-	struct gossip *gossip, struct peer *teller, struct unpacker *body, uint64_t *accuser)
+static struct gossip_peer *take_accusation(
+	struct gossip *gossip, struct gossip_peer *teller, struct unpacker *body, uint64_t *accuser)
 {
 	uint64_t id = unpack_u64(body);
 	uint64_t boot = unpack_u32(body);
 	uint64_t incarnation = unpack_u32(body);
-	struct peer *peer = gossip_peer(gossip, id);
+	struct gossip_peer *peer = gossip_peer(gossip, id);
 
 	*accuser = unpack_u64(body);
 	if (body->bad)
@@ -460,7 +461,7 @@ static struct peer *take_accusation(
 void gossip_on_suspect(struct gossip *gossip, const struct arrival *from, struct unpacker *body)
 {
 	uint64_t accuser;
-	struct peer *peer = take_accusation(gossip, from->peer, body, &accuser);
+	struct gossip_peer *peer = take_accusation(gossip, from->peer, body, &accuser);
 
 	if (peer)
 		gossip_suspect(gossip, peer, accuser);
@@ -469,7 +470,7 @@ void gossip_on_suspect(struct gossip *gossip, const struct arrival *from, struct
 void gossip_on_dead(struct gossip *gossip, const struct arrival *from, struct unpacker *body)
 {
 	uint64_t accuser;
-	struct peer *peer = take_accusation(gossip, from->peer, body, &accuser);
+	struct gossip_peer *peer = take_accusation(gossip, from->peer, body, &accuser);
 
 	if (!peer)
 		return;
@@ -478,13 +479,13 @@ void gossip_on_dead(struct gossip *gossip, const struct arrival *from, struct un
 	gossip_last_ping(gossip, peer);
 }
 
-static void spread_rumours(struct gossip *gossip, const struct group *group)
+static void spread_rumours(struct gossip *gossip, const struct gossip_group *group)
 {
-	struct peer *listeners[FAN_OUT_MAX];
+	struct gossip_peer *listeners[FAN_OUT_MAX];
 	size_t count = 0, told = 0, first = rand_below(&gossip->rand, gossip->peer_count);
 
 	for (size_t i = 0; i < gossip->peer_count && told < RUMOURS_PER_TICK; i++) {
-		struct peer *about = &gossip->peers[(first + i) % gossip->peer_count];
+		struct gossip_peer *about = &gossip->peers[(first + i) % gossip->peer_count];
 		unsigned *left = &about->rumours[group->wan];
 
 		if (!*left)
@@ -498,7 +499,7 @@ static void spread_rumours(struct gossip *gossip, const struct group *group)
 	}
 }
 
-void gossip_members_tick(struct gossip *gossip, const struct group *group)
+void gossip_members_tick(struct gossip *gossip, const struct gossip_group *group)
 {
 	spread_rumours(gossip, group);
 	FOR_OTHERS (peer, gossip) {

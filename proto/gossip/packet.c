@@ -42,7 +42,7 @@ static void put_message(struct packer *writer, uint8_t type, struct slice body)
 static size_t send_packet(
 	struct gossip *gossip, const struct gossip_address *to, uint64_t id, bool introduce, struct slice messages)
 {
-	struct peer *self = gossip->peers;
+	struct gossip_peer *self = gossip->peers;
 	uint8_t packet[GOSSIP_DATAGRAM_BYTES_MAX], plain[GOSSIP_DATAGRAM_BYTES_MAX], own[MEMBER_BYTES_MAX];
 	struct packer header = PACKER(packet), text = PACKER(plain), member = PACKER(own);
 	size_t size;
@@ -74,7 +74,7 @@ static size_t send_packet(
 	return size;
 }
 
-static void send_outbox(struct gossip *gossip, struct peer *to)
+static void send_outbox(struct gossip *gossip, struct gossip_peer *to)
 {
 	bool introduce = !to->session.knows_us || to->member.state != GOSSIP_ALIVE;
 	size_t size = send_packet(
@@ -90,7 +90,7 @@ size_t gossip_message_bytes_max(const struct gossip *gossip)
 	return gossip->datagram_bytes - OVERHEAD_BYTES - MESSAGE_HEADER_BYTES;
 }
 
-void gossip_post(struct gossip *gossip, struct peer *to, uint8_t type, struct slice body)
+void gossip_post(struct gossip *gossip, struct gossip_peer *to, uint8_t type, struct slice body)
 {
 	struct packer writer = PACKER(to->outbox);
 
@@ -113,7 +113,7 @@ void gossip_post_to_address(
 }
 
 /* Drops the frame if out of memory; any frame may be lost. */
-void gossip_post_frame(struct gossip *gossip, struct peer *to, uint8_t type, struct slice body)
+void gossip_post_frame(struct gossip *gossip, struct gossip_peer *to, uint8_t type, struct slice body)
 {
 	size_t capacity = FRAME_HEADER_BYTES_MAX + body.size;
 	struct packer frame = packer_over(malloc(capacity), capacity);
@@ -133,7 +133,7 @@ void gossip_post_frame(struct gossip *gossip, struct peer *to, uint8_t type, str
 
 int gossip_send(struct gossip *gossip, uint64_t to, uint8_t type, struct slice body)
 {
-	struct peer *peer = gossip_peer(gossip, to);
+	struct gossip_peer *peer = gossip_peer(gossip, to);
 
 	assert(type >= GOSSIP_HOST_MESSAGE_MIN);
 	if (!peer)
@@ -159,14 +159,14 @@ uint64_t gossip_flush(struct gossip *gossip)
 	return next_ns;
 }
 
-static bool is_replay(const struct session *session, uint64_t seq)
+static bool is_replay(const struct gossip_session *session, uint64_t seq)
 {
 	if (seq > session->newest_seq)
 		return false;
 	return session->newest_seq - seq >= REPLAY_WINDOW || (session->seen[seq % REPLAY_WINDOW / 64] >> seq % 64 & 1);
 }
 
-static void mark_seen(struct session *session, uint64_t seq)
+static void mark_seen(struct gossip_session *session, uint64_t seq)
 {
 	for (uint64_t fresh = seq; fresh > session->newest_seq && seq - fresh < REPLAY_WINDOW; fresh--)
 		session->seen[fresh % REPLAY_WINDOW / 64] &= ~(1ull << fresh % 64);
@@ -194,7 +194,7 @@ static enum gossip_reject read_header(const struct gossip *gossip, struct packet
 	return GOSSIP_REJECT_KEY;
 }
 
-static enum gossip_reject open_packet(struct gossip *gossip, struct session *session, struct packet *packet)
+static enum gossip_reject open_packet(struct gossip *gossip, struct gossip_session *session, struct packet *packet)
 {
 	struct unpacker text =
 		unpacker_over(slice_of(packet->text, packet->sealed.size - SEAL_HEADER_BYTES - SEAL_TAG_BYTES));
@@ -215,7 +215,7 @@ static enum gossip_reject open_packet(struct gossip *gossip, struct session *ses
 }
 
 /* Sends a replaced process the MEMBER of its successor. If it still runs, it learns that it has a clone. */
-static void name_successor(struct gossip *gossip, struct peer *peer, const struct gossip_address *to)
+static void name_successor(struct gossip *gossip, struct gossip_peer *peer, const struct gossip_address *to)
 {
 	uint8_t bytes[MEMBER_BYTES_MAX];
 	struct packer writer = PACKER(bytes);
@@ -229,8 +229,8 @@ static void name_successor(struct gossip *gossip, struct peer *peer, const struc
 /* Decrypts a packet from a process that has no session here, and starts a session. */
 static enum gossip_reject open_first_packet(struct gossip *gossip, struct packet *packet)
 {
-	struct session session = {.boot = packet->boot, .instance = packet->instance};
-	struct peer *peer = packet->from.peer;
+	struct gossip_session session = {.boot = packet->boot, .instance = packet->instance};
+	struct gossip_peer *peer = packet->from.peer;
 	enum gossip_reject reject = open_packet(gossip, &session, packet);
 
 	explicit_bzero(session.keys, sizeof(session.keys));
@@ -246,13 +246,13 @@ static enum gossip_reject open_first_packet(struct gossip *gossip, struct packet
 		name_successor(gossip, peer, packet->from.address);
 		return GOSSIP_REJECT_REPLAY;
 	}
-	peer->session = (struct session){.boot = packet->boot, .instance = packet->instance};
+	peer->session = (struct gossip_session){.boot = packet->boot, .instance = packet->instance};
 	return ACCEPTED;
 }
 
 static enum gossip_reject authenticate(struct gossip *gossip, struct packet *packet)
 {
-	struct peer *peer = packet->from.peer;
+	struct gossip_peer *peer = packet->from.peer;
 
 	if (!peer || peer->session.boot != packet->boot || peer->session.instance != packet->instance)
 		return open_first_packet(gossip, packet);
@@ -264,7 +264,7 @@ static enum gossip_reject authenticate(struct gossip *gossip, struct packet *pac
 /* Decryption is not rate-limited for known sources: a forger could use up the limit and shut out the member. */
 static bool source_is_known(const struct gossip *gossip, const struct arrival *from)
 {
-	const struct peer *peer = from->peer;
+	const struct gossip_peer *peer = from->peer;
 
 	if (peer && (gossip_same_ip(from->address, &peer->source) ||
 			    gossip_same_ip(from->address, &peer->member.is.address)))
@@ -291,7 +291,7 @@ static enum gossip_reject authenticate_stranger(struct gossip *gossip, struct pa
 	return reject;
 }
 
-static void note_sender(struct gossip *gossip, struct peer *peer, const struct packet *packet)
+static void note_sender(struct gossip *gossip, struct gossip_peer *peer, const struct packet *packet)
 {
 	bool first = !peer->session.newest_seq;
 
@@ -309,7 +309,7 @@ static void note_sender(struct gossip *gossip, struct peer *peer, const struct p
 static enum gossip_reject receive(struct gossip *gossip, struct packet *packet)
 {
 	enum gossip_reject reject = read_header(gossip, packet);
-	struct peer *peer;
+	struct gossip_peer *peer;
 
 	if (reject != ACCEPTED)
 		return reject;

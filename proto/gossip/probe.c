@@ -5,7 +5,7 @@
 
 enum { INDIRECT_PROBES = 3, HEALTH_WORST = 7, SUSPICION_MAX_FACTOR = 6 };
 
-static void post_number(struct gossip *gossip, struct peer *to, uint8_t type, uint32_t number)
+static void post_number(struct gossip *gossip, struct gossip_peer *to, uint8_t type, uint32_t number)
 {
 	uint8_t bytes[4];
 	struct packer writer = PACKER(bytes);
@@ -18,13 +18,13 @@ static void post_number(struct gossip *gossip, struct peer *to, uint8_t type, ui
 }
 
 /* Sends a ping that is not part of a probe, so its loss has no effect. */
-void gossip_ping(struct gossip *gossip, struct peer *peer)
+void gossip_ping(struct gossip *gossip, struct gossip_peer *peer)
 {
 	if (gossip_allow(gossip, &peer->ping_rate_ns, NS_PER_S, 1))
 		post_number(gossip, peer, MESSAGE_PING, 0);
 }
 
-void gossip_last_ping(struct gossip *gossip, struct peer *suspect)
+void gossip_last_ping(struct gossip *gossip, struct gossip_peer *suspect)
 {
 	if (suspect->verdict_ns)
 		return;
@@ -40,9 +40,9 @@ void gossip_on_ping(struct gossip *gossip, const struct arrival *from, struct un
 		post_number(gossip, from->peer, MESSAGE_ACK, number);
 }
 
-static void probe_answered(struct gossip *gossip, struct group *group, const struct arrival *from)
+static void probe_answered(struct gossip *gossip, struct gossip_group *group, const struct arrival *from)
 {
-	struct probe *probe = &group->probe;
+	struct gossip_probe *probe = &group->probe;
 	struct gossip_member *member = &from->peer->member;
 	uint64_t rtt_ns = gossip->now_ns - probe->sent_ns;
 
@@ -57,7 +57,7 @@ static void probe_answered(struct gossip *gossip, struct group *group, const str
 
 static void answer_asker(struct gossip *gossip, struct relay *relay, uint8_t type)
 {
-	struct peer *asker = gossip_peer(gossip, relay->asker);
+	struct gossip_peer *asker = gossip_peer(gossip, relay->asker);
 
 	if (asker)
 		post_number(gossip, asker, type, relay->askers_number);
@@ -71,7 +71,7 @@ void gossip_on_ack(struct gossip *gossip, const struct arrival *from, struct unp
 
 	if (!number)
 		return;
-	for (struct group *group = gossip->groups; group < gossip->groups + GROUPS; group++)
+	for (struct gossip_group *group = gossip->groups; group < gossip->groups + GROUPS; group++)
 		if (group->probe.target && group->probe.number == number)
 			probe_answered(gossip, group, from);
 	if (relay->number == number)
@@ -81,7 +81,7 @@ void gossip_on_ack(struct gossip *gossip, const struct arrival *from, struct unp
 void gossip_on_pingreq(struct gossip *gossip, const struct arrival *from, struct unpacker *body)
 {
 	struct relay relay = {.asker = from->peer->member.is.id, .askers_number = unpack_u32(body)};
-	struct peer *target = gossip_peer(gossip, unpack_u64(body));
+	struct gossip_peer *target = gossip_peer(gossip, unpack_u64(body));
 
 	if (!target)
 		return;
@@ -96,15 +96,15 @@ void gossip_on_nack(struct gossip *gossip, const struct arrival *from, struct un
 	uint64_t number = unpack_u32(body);
 
 	(void)from;
-	for (struct group *group = gossip->groups; group < gossip->groups + GROUPS; group++)
+	for (struct gossip_group *group = gossip->groups; group < gossip->groups + GROUPS; group++)
 		if (group->probe.number == number && group->probe.nacks_missing)
 			group->probe.nacks_missing--;
 }
 
 /* A round visits each live member of the group once, in random order. */
-static struct peer *next_target(struct gossip *gossip, const struct group *group)
+static struct gossip_peer *next_target(struct gossip *gossip, const struct gossip_group *group)
 {
-	struct peer *target = NULL;
+	struct gossip_peer *target = NULL;
 	size_t seen = 0;
 
 	FOR_OTHERS (peer, gossip)
@@ -119,12 +119,12 @@ static struct peer *next_target(struct gossip *gossip, const struct group *group
 	return gossip_draw(gossip, group->wan, true, &target, 1) ? target : NULL;
 }
 
-static void begin_probe(struct gossip *gossip, struct group *group)
+static void begin_probe(struct gossip *gossip, struct gossip_group *group)
 {
-	struct peer *target = is_live(gossip->peers) ? next_target(gossip, group) : NULL;
-	struct probe *probe = &group->probe;
+	struct gossip_peer *target = is_live(gossip->peers) ? next_target(gossip, group) : NULL;
+	struct gossip_probe *probe = &group->probe;
 
-	*probe = (struct probe){.sent_ns = gossip->now_ns, .due_ns = gossip->now_ns + NS_PER_S};
+	*probe = (struct gossip_probe){.sent_ns = gossip->now_ns, .due_ns = gossip->now_ns + NS_PER_S};
 	if (!target)
 		return;
 	target->probed = true;
@@ -135,10 +135,10 @@ static void begin_probe(struct gossip *gossip, struct group *group)
 	post_number(gossip, target, MESSAGE_PING, probe->number);
 }
 
-static void probe_indirectly(struct gossip *gossip, struct group *group, struct peer *target)
+static void probe_indirectly(struct gossip *gossip, struct gossip_group *group, struct gossip_peer *target)
 {
-	struct probe *probe = &group->probe;
-	struct peer *helpers[INDIRECT_PROBES + 1];
+	struct gossip_probe *probe = &group->probe;
+	struct gossip_peer *helpers[INDIRECT_PROBES + 1];
 	size_t count = gossip_draw(gossip, group->wan, true, helpers, INDIRECT_PROBES + 1);
 	uint8_t bytes[12];
 	struct packer writer = PACKER(bytes);
@@ -159,9 +159,9 @@ static void probe_indirectly(struct gossip *gossip, struct group *group, struct 
 	probe->due_ns = gossip->now_ns + (group->timers->probe_ns - group->timers->timeout_ns) * (gossip->health + 1);
 }
 
-void gossip_probe(struct gossip *gossip, struct group *group)
+void gossip_probe(struct gossip *gossip, struct gossip_group *group)
 {
-	struct peer *target = gossip_peer(gossip, group->probe.target);
+	struct gossip_peer *target = gossip_peer(gossip, group->probe.target);
 
 	if (target && target->member.is.instance == group->probe.instance) {
 		if (!group->probe.indirect) {
@@ -175,9 +175,9 @@ void gossip_probe(struct gossip *gossip, struct group *group)
 	begin_probe(gossip, group);
 }
 
-static uint64_t suspicion_ns(const struct gossip *gossip, const struct peer *suspect)
+static uint64_t suspicion_ns(const struct gossip *gossip, const struct gossip_peer *suspect)
 {
-	const struct timers *timers = timers_of(gossip, suspect);
+	const struct gossip_timers *timers = timers_of(gossip, suspect);
 	double least_ns = (double)timers->suspicion_ns * fmax(1, log10((double)gossip->live_count));
 	size_t expected = MIN(timers->confirmations, gossip->live_count - 2);
 	double confirmed = expected ? fmin(1, log(suspect->accuser_count) / log((double)expected + 1)) : 1;
@@ -185,7 +185,7 @@ static uint64_t suspicion_ns(const struct gossip *gossip, const struct peer *sus
 	return (uint64_t)(least_ns * (SUSPICION_MAX_FACTOR - (SUSPICION_MAX_FACTOR - 1) * confirmed));
 }
 
-static void judge(struct gossip *gossip, struct peer *suspect)
+static void judge(struct gossip *gossip, struct gossip_peer *suspect)
 {
 	if (suspect->verdict_ns && gossip->now_ns >= suspect->verdict_ns)
 		gossip_set_state(gossip, suspect, GOSSIP_DEAD);
@@ -196,9 +196,9 @@ static void judge(struct gossip *gossip, struct peer *suspect)
 }
 
 /* Pings dead members. Otherwise the two sides of a healed partition would never reconnect. */
-static void probe_dead(struct gossip *gossip, struct group *group)
+static void probe_dead(struct gossip *gossip, struct gossip_group *group)
 {
-	struct peer *dead[FAN_OUT_MAX];
+	struct gossip_peer *dead[FAN_OUT_MAX];
 
 	if (!gossip_allow(gossip, &group->dead_probe_ns, group->timers->probe_ns, 1))
 		return;
@@ -216,7 +216,7 @@ void gossip_set_seeds(struct gossip *gossip, const struct gossip_address *seeds,
 
 bool gossip_seed_is_live(const struct gossip *gossip, const struct gossip_address *seed)
 {
-	for (const struct peer *peer = gossip->peers; peer < gossip->peers + gossip->peer_count; peer++)
+	for (const struct gossip_peer *peer = gossip->peers; peer < gossip->peers + gossip->peer_count; peer++)
 		if (is_live(peer) && memcmp(&peer->member.is.address, seed, sizeof(*seed)) == 0)
 			return true;
 	return false;

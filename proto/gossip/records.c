@@ -14,7 +14,7 @@ void gossip_register(struct gossip *gossip, const struct gossip_class *class)
 	gossip->classes[class->class] = *class;
 }
 
-void gossip_tell_changed(struct gossip *gossip, const struct row *row, const struct row *before)
+void gossip_tell_changed(struct gossip *gossip, const struct gossip_row *row, const struct gossip_row *before)
 {
 	const struct gossip_class *class = &gossip->classes[row->record.class];
 
@@ -22,7 +22,7 @@ void gossip_tell_changed(struct gossip *gossip, const struct row *row, const str
 		class->changed(class->context, &row->record, before ? &before->record : NULL);
 }
 
-void gossip_tell_expired(struct gossip *gossip, const struct row *row)
+void gossip_tell_expired(struct gossip *gossip, const struct gossip_row *row)
 {
 	const struct gossip_class *class = &gossip->classes[row->record.class];
 
@@ -42,7 +42,7 @@ void gossip_save_head(struct gossip *gossip, const struct log *log, uint64_t seq
 }
 
 /* Keys sort by seq, so that loading appends to the logs. */
-static void save_row(struct gossip *gossip, const struct row *row, struct slice value)
+static void save_row(struct gossip *gossip, const struct gossip_row *row, struct slice value)
 {
 	uint8_t bytes[KEY_BYTES_MAX];
 	struct packer key = PACKER(bytes);
@@ -57,12 +57,12 @@ static void save_row(struct gossip *gossip, const struct row *row, struct slice 
 }
 
 /* Replaces `before` with the record in the table and in storage. Both rows are then in the log. */
-static struct row *insert(
-	struct gossip *gossip, struct log *log, const struct gossip_record *record, struct row *before)
+static struct gossip_row *insert(
+	struct gossip *gossip, struct log *log, const struct gossip_record *record, struct gossip_row *before)
 {
 	size_t capacity = RECORD_OVERHEAD_BYTES_MAX + record->id.size + record->value.size;
 	struct packer value = packer_over(malloc(capacity), capacity);
-	struct row *row = value.start ? gossip_row_new(gossip, record) : NULL;
+	struct gossip_row *row = value.start ? gossip_row_new(gossip, record) : NULL;
 
 	if (!row || !gossip_log_add(log, row)) {
 		free(row);
@@ -83,10 +83,10 @@ static struct row *insert(
 	return row;
 }
 
-static struct row *replace(
-	struct gossip *gossip, struct log *log, const struct gossip_record *record, struct row *before)
+static struct gossip_row *replace(
+	struct gossip *gossip, struct log *log, const struct gossip_record *record, struct gossip_row *before)
 {
-	struct row *row = insert(gossip, log, record, before);
+	struct gossip_row *row = insert(gossip, log, record, before);
 
 	if (!row)
 		return NULL;
@@ -108,9 +108,9 @@ void gossip_use_seq(struct gossip *gossip, uint64_t seq)
 	gossip->syncs.wanted = gossip->syncs.begun + 1;
 }
 
-static struct row *write_own(struct gossip *gossip, struct gossip_record record)
+static struct gossip_row *write_own(struct gossip *gossip, struct gossip_record record)
 {
-	struct row *before, *row;
+	struct gossip_row *before, *row;
 
 	record.origin = own_id(gossip);
 	record.seq = gossip->own.written + 1;
@@ -137,7 +137,7 @@ static uint64_t hlc_for(struct gossip *gossip, const struct gossip_record *recor
 int gossip_write(struct gossip *gossip, const struct gossip_record *record, uint64_t *seq)
 {
 	struct gossip_record stamped = *record;
-	const struct row *row;
+	const struct gossip_row *row;
 
 	assert(gossip->started);
 	if (record->id.size > GOSSIP_ID_BYTES_MAX || record->value.size > GOSSIP_VALUE_BYTES_MAX)
@@ -179,7 +179,7 @@ static bool has_expired(const struct gossip *gossip, const struct gossip_record 
 	return record->expires_s && record->expires_s <= gossip->sweep.horizon_s;
 }
 
-static bool is_published(const struct row *row)
+static bool is_published(const struct gossip_row *row)
 {
 	return row->log && (!row->log->own || row->record.seq <= row->log->head.have);
 }
@@ -199,7 +199,7 @@ void gossip_publish(struct gossip *gossip)
 		return;
 	for (size_t at = gossip_log_seek(log, log->head.have + 1); at < log->count && log->entries[at].seq <= visible;
 		at++) {
-		struct row *row = log->entries[at].row;
+		struct gossip_row *row = log->entries[at].row;
 
 		log->head.hash ^= row->hash;
 		if (row->replaced)
@@ -212,7 +212,7 @@ void gossip_publish(struct gossip *gossip)
 	log->head.have = visible;
 }
 
-static void expire(struct gossip *gossip, struct row *row)
+static void expire(struct gossip *gossip, struct gossip_row *row)
 {
 	save_row(gossip, row, SLICE_NONE);
 	gossip_table_remove(gossip, row);
@@ -235,7 +235,7 @@ void gossip_sweep(struct gossip *gossip)
 		start_sweep(gossip);
 	}
 	for (size_t steps = 0; gossip->sweep.running && steps < SWEPT_BUCKETS_PER_TICK; steps++) {
-		struct row *row = gossip->table.buckets[gossip->sweep.bucket];
+		struct gossip_row *row = gossip->table.buckets[gossip->sweep.bucket];
 
 		while (row && !(is_published(row) && has_expired(gossip, &row->record)))
 			row = row->next;
@@ -256,10 +256,10 @@ void gossip_follow_horizon(struct gossip *gossip, uint32_t horizon_s)
 }
 
 /* Handles our own record from a peer. If we had lost it, writes the later of the two under a seq that replaces both. */
-static enum applied recover(struct gossip *gossip, const struct gossip_record *found, const struct row *ours)
+static enum applied recover(struct gossip *gossip, const struct gossip_record *found, const struct gossip_row *ours)
 {
 	struct gossip_record record = *found;
-	const struct row *row;
+	const struct gossip_row *row;
 
 	if (ours) {
 		bool above = ours->record.seq > found->seq;
@@ -281,7 +281,7 @@ static enum applied recover(struct gossip *gossip, const struct gossip_record *f
 enum applied gossip_apply(struct gossip *gossip, struct log *log, const struct gossip_record *record)
 {
 	const struct gossip_class *class = &gossip->classes[record->class];
-	struct row *before = gossip_row_find(gossip, record), *row;
+	struct gossip_row *before = gossip_row_find(gossip, record), *row;
 
 	/* A class never changes its kind. */
 	if (class->kind != GOSSIP_DURABLE || (before && before->log != log))
@@ -307,7 +307,7 @@ enum applied gossip_apply(struct gossip *gossip, struct log *log, const struct g
 static int load_record(struct gossip *gossip, struct log *log, struct unpacker *value)
 {
 	struct gossip_record record = {.origin = log->head.origin};
-	struct row *before;
+	struct gossip_row *before;
 
 	gossip_take_record(value, &record);
 	if (value->bad)

@@ -52,7 +52,7 @@ int gossip_set_keys(struct gossip *gossip, const struct gossip_key *keys, size_t
 }
 
 /* The key depends on the instance, because a cloned or restored disk repeats id and boot, and would reuse nonces. */
-bool gossip_derive(struct gossip *gossip, struct session *session, uint64_t id, size_t ring_index)
+bool gossip_derive(struct gossip *gossip, struct gossip_session *session, uint64_t id, size_t ring_index)
 {
 	uint32_t fingerprint = gossip->peers->member.fingerprints[ring_index];
 	uint8_t bytes[40];

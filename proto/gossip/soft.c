@@ -6,16 +6,16 @@
 
 enum { SOFT_OVERHEAD_BYTES_MAX = 7, URGENT_REPEATS = 2, SENT_PER_TICK = 1024, CHECKED_PER_TICK = 4096 };
 
-static struct row *row_of(struct list *link)
+static struct gossip_row *row_of(struct list *link)
 {
-	return container_of(link, struct row, soft.link);
+	return container_of(link, struct gossip_row, soft.link);
 }
 
 /* The caller frees `before` if a row is returned. */
-static struct row *replace(
-	struct gossip *gossip, const struct gossip_record *record, struct row *before, struct list *list)
+static struct gossip_row *replace(
+	struct gossip *gossip, const struct gossip_record *record, struct gossip_row *before, struct list *list)
 {
-	struct row *row = gossip_row_new(gossip, record);
+	struct gossip_row *row = gossip_row_new(gossip, record);
 
 	if (!row)
 		return NULL;
@@ -30,7 +30,7 @@ static struct row *replace(
 	return row;
 }
 
-static void send_row(struct gossip *gossip, const struct row *row)
+static void send_row(struct gossip *gossip, const struct gossip_row *row)
 {
 	uint8_t bytes[GOSSIP_DATAGRAM_BYTES_MAX];
 	struct packer writer = PACKER(bytes);
@@ -47,7 +47,7 @@ static void send_row(struct gossip *gossip, const struct row *row)
 int gossip_write_soft(struct gossip *gossip, const struct gossip_record *record)
 {
 	struct gossip_record own = *record;
-	struct row *before, *row;
+	struct gossip_row *before, *row;
 
 	if (SOFT_OVERHEAD_BYTES_MAX + own.id.size + own.value.size > gossip_message_bytes_max(gossip))
 		return -EMSGSIZE;
@@ -68,7 +68,7 @@ int gossip_write_soft(struct gossip *gossip, const struct gossip_record *record)
 void gossip_on_soft(struct gossip *gossip, const struct arrival *from, struct unpacker *body)
 {
 	struct gossip_record record = {.origin = from->peer->member.is.id, .seq = from->seq};
-	struct row *before, *row;
+	struct gossip_row *before, *row;
 
 	record.class = unpack_u8(body);
 	record.lifetime_ms = (uint32_t)unpack_varint(body);
@@ -88,13 +88,13 @@ void gossip_on_soft(struct gossip *gossip, const struct arrival *from, struct un
 	free(before);
 }
 
-static void send_next(struct gossip *gossip, struct row *row)
+static void send_next(struct gossip *gossip, struct gossip_row *row)
 {
 	send_row(gossip, row);
 	list_append(--row->soft.sends_left ? &gossip->soft_unsent : &gossip->soft_sent, &row->soft.link);
 }
 
-static void check_lifetime(struct gossip *gossip, struct row *row)
+static void check_lifetime(struct gossip *gossip, struct gossip_row *row)
 {
 	if (gossip->now_ns < row->soft.until_ns) {
 		list_append(&gossip->soft_sent, &row->soft.link);
@@ -106,7 +106,8 @@ static void check_lifetime(struct gossip *gossip, struct row *row)
 }
 
 /* Takes rows off the front, each at most once: `visit` may append them again. */
-static void rotate(struct gossip *gossip, struct list *list, size_t most, void (*visit)(struct gossip *, struct row *))
+static void rotate(
+	struct gossip *gossip, struct list *list, size_t most, void (*visit)(struct gossip *, struct gossip_row *))
 {
 	const struct list *last = list->prev;
 

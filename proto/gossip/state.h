@@ -23,7 +23,7 @@ enum {
 	RECORD_OVERHEAD_BYTES_MAX = 32,
 };
 
-enum message_type {
+enum gossip_message_type {
 	MESSAGE_PING = 0x01,
 	MESSAGE_ACK,
 	MESSAGE_PINGREQ,
@@ -45,13 +45,13 @@ enum { SAVED_HEAD = 'h', SAVED_MEMBER = 'm', SAVED_RECORD = 'r' };
 /* A member's `wan` is the index of its group. */
 enum { LAN, WAN, GROUPS };
 
-struct timers {
+struct gossip_timers {
 	uint64_t probe_ns, timeout_ns, suspicion_ns, tick_ns, heads_ns;
 	unsigned confirmations, fan_out;
 };
 
 /* The keys and the replay window for the packets of one process. */
-struct session {
+struct gossip_session {
 	uint32_t boot;
 	uint64_t instance;
 	struct gossip_key keys[GOSSIP_KEYS_MAX];
@@ -61,9 +61,9 @@ struct session {
 	bool knows_us;
 };
 
-struct peer {
+struct gossip_peer {
 	struct gossip_member member;
-	struct session session;
+	struct gossip_session session;
 	struct gossip_address source; /* where its last packet came from; NAT can change that */
 	uint64_t accusers[CONFIRMATIONS_MAX + 1];
 	unsigned accuser_count;
@@ -90,7 +90,7 @@ struct peer {
 	uint8_t outbox[GOSSIP_DATAGRAM_BYTES_MAX];
 };
 
-struct probe {
+struct gossip_probe {
 	uint64_t target; /* 0 once the target has responded */
 	uint64_t instance;
 	uint32_t number;
@@ -105,25 +105,25 @@ struct relay {
 	uint32_t number, askers_number;
 };
 
-struct group {
+struct gossip_group {
 	bool wan;
-	const struct timers *timers;
-	struct probe probe;
+	const struct gossip_timers *timers;
+	struct gossip_probe probe;
 	uint64_t tick_ns, heads_ns, dead_probe_ns; /* when each is due */
 	uint64_t heads_sent_ns, heads_with;
 	size_t heads_turn;      /* index of the last regular partner; 0 before the first */
 	unsigned heads_hurried; /* how many more HEADS use the short interval */
 };
 
-struct row {
+struct gossip_row {
 	struct gossip_record record;
-	struct row *next; /* in its bucket */
+	struct gossip_row *next; /* in its bucket */
 	uint64_t name_hash;
 	struct log *log; /* NULL if soft */
 	union {
 		struct {
 			uint64_t hash;
-			struct row *replaced; /* own rows: what peers still get until this one is published */
+			struct gossip_row *replaced; /* own rows: what peers still get until this one is published */
 		};
 		struct {
 			struct list link;
@@ -134,16 +134,16 @@ struct row {
 	char bytes[];
 };
 
-struct entry {
+struct gossip_entry {
 	uint64_t seq;
-	struct row *row; /* NULL once replaced */
+	struct gossip_row *row; /* NULL once replaced */
 };
 
 /* One origin's live records, by seq. */
 struct log {
 	struct gossip_head head;
 	bool own;
-	struct entry *entries;
+	struct gossip_entry *entries;
 	size_t count, holes, capacity;
 	struct {
 		uint64_t lo, hi;
@@ -192,7 +192,7 @@ struct gossip {
 	size_t seed_count;
 	uint64_t seeds_ns;
 
-	struct group groups[GROUPS];
+	struct gossip_group groups[GROUPS];
 	struct relay relays[RELAYS_MAX];
 	uint32_t probe_number;
 	unsigned health;  /* 0 is best */
@@ -201,7 +201,7 @@ struct gossip {
 
 	struct gossip_class classes[UINT8_MAX + 1];
 	struct {
-		struct row **buckets;
+		struct gossip_row **buckets;
 		size_t count, capacity;
 		uint64_t seed;
 	} table;
@@ -225,12 +225,12 @@ struct gossip {
 	} sweep;
 
 	size_t peer_count, live_count;
-	struct peer peers[GOSSIP_MEMBERS_MAX]; /* the first is this node */
+	struct gossip_peer peers[GOSSIP_MEMBERS_MAX]; /* the first is this node */
 };
 
 /* Where a message came from. A frame has only `peer`. */
 struct arrival {
-	struct peer *peer; /* NULL for a stranger */
+	struct gossip_peer *peer; /* NULL for a stranger */
 	uint64_t sender, seq;
 	const struct gossip_address *address;
 	int64_t clock_ms;
@@ -243,19 +243,19 @@ message_handler gossip_on_ping, gossip_on_ack, gossip_on_pingreq, gossip_on_nack
 	gossip_on_want;
 
 #define FOR_OTHERS(peer, gossip)                                                                                       \
-	for (struct peer *peer = (gossip)->peers + 1; peer < (gossip)->peers + (gossip)->peer_count; peer++)
+	for (struct gossip_peer *peer = (gossip)->peers + 1; peer < (gossip)->peers + (gossip)->peer_count; peer++)
 
 static inline uint64_t own_id(const struct gossip *gossip)
 {
 	return gossip->peers->member.is.id;
 }
 
-static inline bool is_live(const struct peer *peer)
+static inline bool is_live(const struct gossip_peer *peer)
 {
 	return gossip_is_live(&peer->member);
 }
 
-static inline const struct timers *timers_of(const struct gossip *gossip, const struct peer *peer)
+static inline const struct gossip_timers *timers_of(const struct gossip *gossip, const struct gossip_peer *peer)
 {
 	return gossip->groups[peer->member.wan].timers;
 }
@@ -268,15 +268,15 @@ void gossip_dispatch(struct gossip *gossip, const struct arrival *from, struct s
 
 /* seal.c */
 enum { SEAL_HEADER_BYTES = 32, SEAL_TAG_BYTES = 16 };
-bool gossip_derive(struct gossip *gossip, struct session *session, uint64_t id, size_t ring_index);
+bool gossip_derive(struct gossip *gossip, struct gossip_session *session, uint64_t id, size_t ring_index);
 /* `packet` already holds its header. The ciphertext and the tag are written after it. */
 bool gossip_seal(const struct gossip_key *key, uint64_t seq, struct slice text, uint8_t *packet);
 bool gossip_unseal(const struct gossip_key *key, uint64_t seq, struct slice packet, uint8_t *text);
 
 /* packet.c */
 enum { PREAMBLE_BYTES = 14 }; /* encrypted, before the messages: the receiver and the sender's clock */
-void gossip_post(struct gossip *gossip, struct peer *to, uint8_t type, struct slice body);
-void gossip_post_frame(struct gossip *gossip, struct peer *to, uint8_t type, struct slice body);
+void gossip_post(struct gossip *gossip, struct gossip_peer *to, uint8_t type, struct slice body);
+void gossip_post_frame(struct gossip *gossip, struct gossip_peer *to, uint8_t type, struct slice body);
 /* Sends our own MEMBER and one message at once. `id` is 0 for whoever listens there. */
 void gossip_post_to_address(
 	struct gossip *gossip, const struct gossip_address *to, uint64_t id, uint8_t type, struct slice body);
@@ -284,26 +284,26 @@ uint64_t gossip_flush(struct gossip *gossip); /* returns when the remaining mess
 
 /* members.c */
 enum { MEMBER_BYTES_MAX = 80 + 3 * GOSSIP_NAME_BYTES };
-struct peer *gossip_peer(struct gossip *gossip, uint64_t id); /* never this node */
+struct gossip_peer *gossip_peer(struct gossip *gossip, uint64_t id); /* never this node */
 /* Draws up to `count` different members of a group: live ones, or dead ones. */
-size_t gossip_draw(struct gossip *gossip, bool wan, bool live, struct peer **drawn, size_t count);
+size_t gossip_draw(struct gossip *gossip, bool wan, bool live, struct gossip_peer **drawn, size_t count);
 int gossip_compare_process(uint32_t boot, uint64_t instance, uint32_t other_boot, uint64_t other_instance);
 unsigned gossip_transmissions(const struct gossip *gossip);
-void gossip_put_member(const struct gossip *gossip, struct packer *writer, const struct peer *peer);
-void gossip_tell_state(struct gossip *gossip, struct peer *to, const struct peer *about);
-void gossip_tell_members(struct gossip *gossip, struct peer *to);
-void gossip_tell_dead_if_new(struct gossip *gossip, struct peer *to);
+void gossip_put_member(const struct gossip *gossip, struct packer *writer, const struct gossip_peer *peer);
+void gossip_tell_state(struct gossip *gossip, struct gossip_peer *to, const struct gossip_peer *about);
+void gossip_tell_members(struct gossip *gossip, struct gossip_peer *to);
+void gossip_tell_dead_if_new(struct gossip *gossip, struct gossip_peer *to);
 uint32_t gossip_members_hash(const struct gossip *gossip);
-void gossip_set_state(struct gossip *gossip, struct peer *peer, enum gossip_state state);
-void gossip_suspect(struct gossip *gossip, struct peer *peer, uint64_t accuser);
+void gossip_set_state(struct gossip *gossip, struct gossip_peer *peer, enum gossip_state state);
+void gossip_suspect(struct gossip *gossip, struct gossip_peer *peer, uint64_t accuser);
 void gossip_announce(struct gossip *gossip);
 int gossip_load_member(struct gossip *gossip, struct slice value);
-void gossip_members_tick(struct gossip *gossip, const struct group *group);
+void gossip_members_tick(struct gossip *gossip, const struct gossip_group *group);
 
 /* probe.c */
-void gossip_ping(struct gossip *gossip, struct peer *peer);
-void gossip_last_ping(struct gossip *gossip, struct peer *suspect);
-void gossip_probe(struct gossip *gossip, struct group *group);
+void gossip_ping(struct gossip *gossip, struct gossip_peer *peer);
+void gossip_last_ping(struct gossip *gossip, struct gossip_peer *suspect);
+void gossip_probe(struct gossip *gossip, struct gossip_group *group);
 void gossip_probe_tick(struct gossip *gossip);
 bool gossip_seed_is_live(const struct gossip *gossip, const struct gossip_address *seed);
 
@@ -317,10 +317,10 @@ void gossip_follow_hlc(struct gossip *gossip, uint64_t hlc);
 
 /* table.c */
 bool gossip_table_open(struct gossip *gossip);
-struct row *gossip_row_new(const struct gossip *gossip, const struct gossip_record *record);
-struct row *gossip_row_find(const struct gossip *gossip, const struct gossip_record *name);
-void gossip_table_add(struct gossip *gossip, struct row *row);
-void gossip_table_remove(struct gossip *gossip, struct row *row);
+struct gossip_row *gossip_row_new(const struct gossip *gossip, const struct gossip_record *record);
+struct gossip_row *gossip_row_find(const struct gossip *gossip, const struct gossip_record *name);
+void gossip_table_add(struct gossip *gossip, struct gossip_row *row);
+void gossip_table_remove(struct gossip *gossip, struct gossip_row *row);
 
 /* log.c */
 /* A log's name is its origin and one of these. Versions before 0.2.0 also name a bulk log, which never had a record. */
@@ -332,8 +332,8 @@ void gossip_put_log(struct packer *writer, const struct log *log);
 uint64_t gossip_take_seq(struct unpacker *reader, uint64_t base); /* a varint above `base`, below 2^63 */
 size_t gossip_log_seek(const struct log *log, uint64_t seq);      /* the first entry at or above */
 uint64_t gossip_log_top(const struct log *log);                   /* the highest seq that peers may get */
-bool gossip_log_add(struct log *log, struct row *row);
-void gossip_log_remove(struct row *row);
+bool gossip_log_add(struct log *log, struct gossip_row *row);
+void gossip_log_remove(struct gossip_row *row);
 /* A record is encoded relative to its predecessor (zeroed for the first). Decoding overwrites the predecessor. */
 void gossip_put_record(struct packer *writer, const struct gossip_record *record, const struct gossip_record *previous);
 void gossip_take_record(struct unpacker *reader, struct gossip_record *record);
@@ -342,8 +342,8 @@ uint64_t gossip_record_hash(const struct gossip_record *record);
 /* records.c */
 enum applied { APPLIED_NEW, APPLIED_KNOWN, APPLIED_REFUSED };
 enum applied gossip_apply(struct gossip *gossip, struct log *log, const struct gossip_record *record);
-void gossip_tell_changed(struct gossip *gossip, const struct row *row, const struct row *before);
-void gossip_tell_expired(struct gossip *gossip, const struct row *row);
+void gossip_tell_changed(struct gossip *gossip, const struct gossip_row *row, const struct gossip_row *before);
+void gossip_tell_expired(struct gossip *gossip, const struct gossip_row *row);
 void gossip_save_head(struct gossip *gossip, const struct log *log, uint64_t seq);
 void gossip_use_seq(struct gossip *gossip, uint64_t seq);
 void gossip_records_start(struct gossip *gossip);
@@ -354,21 +354,22 @@ void gossip_follow_horizon(struct gossip *gossip, uint32_t horizon_s);
 
 /* delta.c */
 void gossip_push_urgent(struct gossip *gossip);
-void gossip_push_tick(struct gossip *gossip, const struct group *group);
+void gossip_push_tick(struct gossip *gossip, const struct gossip_group *group);
 void gossip_send_acks(struct gossip *gossip);
 
 /* heads.c */
-void gossip_ask(struct gossip *gossip, struct peer *peer, const struct log *log, uint64_t from_seq);
+void gossip_ask(struct gossip *gossip, struct gossip_peer *peer, const struct log *log, uint64_t from_seq);
 /* Notes that a peer holds a log up to `seq`. Requests the records if they have not arrived after `patience_ns`. */
-void gossip_want(struct gossip *gossip, struct peer *source, struct log *log, uint64_t seq, uint64_t patience_ns);
-void gossip_ask_heads(struct gossip *gossip, struct peer *peer);
-void gossip_heads_soon(struct gossip *gossip, const struct peer *with);
-void gossip_heads_tick(struct gossip *gossip, struct group *group);
+void gossip_want(
+	struct gossip *gossip, struct gossip_peer *source, struct log *log, uint64_t seq, uint64_t patience_ns);
+void gossip_ask_heads(struct gossip *gossip, struct gossip_peer *peer);
+void gossip_heads_soon(struct gossip *gossip, const struct gossip_peer *with);
+void gossip_heads_tick(struct gossip *gossip, struct gossip_group *group);
 void gossip_check_start(struct gossip *gossip);
 
 /* catch_up.c */
-void gossip_catch_up_note_head(const struct peer *peer, struct log *log, uint64_t have);
-void gossip_catch_up_note_part(struct peer *peer, unsigned part, bool last);
+void gossip_catch_up_note_head(const struct gossip_peer *peer, struct log *log, uint64_t have);
+void gossip_catch_up_note_part(struct gossip_peer *peer, unsigned part, bool last);
 void gossip_catch_up_tick(struct gossip *gossip);
 void gossip_catch_up_check(struct gossip *gossip);
 

@@ -10,7 +10,7 @@ bool gossip_table_open(struct gossip *gossip)
 {
 	gossip->table.seed = rand_u64(&gossip->rand);
 	gossip->table.count = gossip->table.capacity = FIRST_BUCKETS;
-	gossip->table.buckets = calloc(FIRST_BUCKETS, sizeof(struct row *));
+	gossip->table.buckets = calloc(FIRST_BUCKETS, sizeof(struct gossip_row *));
 	return gossip->table.buckets;
 }
 
@@ -19,16 +19,16 @@ static uint64_t hash_name(const struct gossip *gossip, uint8_t class, struct sli
 	return seeded_hash(gossip->table.seed ^ (uint64_t) class << 8, id);
 }
 
-static struct row **bucket_of(const struct gossip *gossip, uint64_t hash)
+static struct gossip_row **bucket_of(const struct gossip *gossip, uint64_t hash)
 {
 	size_t index = hash & (gossip->table.capacity - 1);
 
 	return &gossip->table.buckets[index < gossip->table.count ? index : index - gossip->table.capacity / 2];
 }
 
-static void link_row(struct gossip *gossip, struct row *row)
+static void link_row(struct gossip *gossip, struct gossip_row *row)
 {
-	struct row **bucket = bucket_of(gossip, row->name_hash);
+	struct gossip_row **bucket = bucket_of(gossip, row->name_hash);
 
 	row->next = *bucket;
 	*bucket = row;
@@ -37,11 +37,11 @@ static void link_row(struct gossip *gossip, struct row *row)
 /* If out of memory, the table does not grow and its chains get longer. */
 static void split_bucket(struct gossip *gossip)
 {
-	struct row **buckets = gossip->table.buckets, *row;
+	struct gossip_row **buckets = gossip->table.buckets, *row;
 	size_t added = gossip->table.count;
 
 	if (added == gossip->table.capacity) {
-		buckets = reallocarray(gossip->table.buckets, 2 * added, sizeof(struct row *));
+		buckets = reallocarray(gossip->table.buckets, 2 * added, sizeof(struct gossip_row *));
 		if (!buckets)
 			return;
 		gossip->table.buckets = buckets;
@@ -50,22 +50,22 @@ static void split_bucket(struct gossip *gossip)
 	row = buckets[added - gossip->table.capacity / 2];
 	buckets[added - gossip->table.capacity / 2] = buckets[added] = NULL;
 	gossip->table.count++;
-	for (struct row *next; row; row = next) {
+	for (struct gossip_row *next; row; row = next) {
 		next = row->next;
 		link_row(gossip, row);
 	}
 }
 
-void gossip_table_add(struct gossip *gossip, struct row *row)
+void gossip_table_add(struct gossip *gossip, struct gossip_row *row)
 {
 	link_row(gossip, row);
 	if (++gossip->counters.records > gossip->table.count)
 		split_bucket(gossip);
 }
 
-void gossip_table_remove(struct gossip *gossip, struct row *row)
+void gossip_table_remove(struct gossip *gossip, struct gossip_row *row)
 {
-	struct row **link = bucket_of(gossip, row->name_hash);
+	struct gossip_row **link = bucket_of(gossip, row->name_hash);
 
 	while (*link != row)
 		link = &(*link)->next;
@@ -73,10 +73,10 @@ void gossip_table_remove(struct gossip *gossip, struct row *row)
 	gossip->counters.records--;
 }
 
-struct row *gossip_row_new(const struct gossip *gossip, const struct gossip_record *record)
+struct gossip_row *gossip_row_new(const struct gossip *gossip, const struct gossip_record *record)
 {
 	size_t size = record->id.size + record->value.size;
-	struct row *row = malloc(sizeof(*row) + size);
+	struct gossip_row *row = malloc(sizeof(*row) + size);
 	struct packer bytes;
 
 	if (!row)
@@ -92,14 +92,14 @@ struct row *gossip_row_new(const struct gossip *gossip, const struct gossip_reco
 	return row;
 }
 
-static bool is_named(const struct row *row, uint8_t class, struct slice id)
+static bool is_named(const struct gossip_row *row, uint8_t class, struct slice id)
 {
 	return row->record.class == class && slice_equal(row->record.id, id);
 }
 
-struct row *gossip_row_find(const struct gossip *gossip, const struct gossip_record *name)
+struct gossip_row *gossip_row_find(const struct gossip *gossip, const struct gossip_record *name)
 {
-	struct row *row = *bucket_of(gossip, hash_name(gossip, name->class, name->id));
+	struct gossip_row *row = *bucket_of(gossip, hash_name(gossip, name->class, name->id));
 
 	while (row && !(row->record.origin == name->origin && is_named(row, name->class, name->id)))
 		row = row->next;
@@ -108,13 +108,13 @@ struct row *gossip_row_find(const struct gossip *gossip, const struct gossip_rec
 
 const struct gossip_record *gossip_get(const struct gossip *gossip, uint8_t class, struct slice id, uint64_t origin)
 {
-	const struct row *row =
+	const struct gossip_row *row =
 		gossip_row_find(gossip, &(struct gossip_record){.class = class, .id = id, .origin = origin});
 
 	return row ? &row->record : NULL;
 }
 
-static const struct gossip_record *first_named(const struct row *row, uint8_t class, struct slice id)
+static const struct gossip_record *first_named(const struct gossip_row *row, uint8_t class, struct slice id)
 {
 	while (row && !is_named(row, class, id))
 		row = row->next;
@@ -128,7 +128,7 @@ const struct gossip_record *gossip_first(const struct gossip *gossip, uint8_t cl
 
 const struct gossip_record *gossip_next(const struct gossip_record *record)
 {
-	return first_named(container_of(record, struct row, record)->next, record->class, record->id);
+	return first_named(container_of(record, struct gossip_row, record)->next, record->class, record->id);
 }
 
 static bool is_later(const struct gossip_record *record, const struct gossip_record *other)
@@ -150,7 +150,7 @@ size_t gossip_walk(const struct gossip *gossip, uint8_t class, size_t cursor, si
 	void (*visit)(void *context, const struct gossip_record *record), void *context)
 {
 	for (; steps && cursor < gossip->table.count; steps--, cursor++)
-		for (const struct row *row = gossip->table.buckets[cursor]; row; row = row->next)
+		for (const struct gossip_row *row = gossip->table.buckets[cursor]; row; row = row->next)
 			if (row->record.class == class)
 				visit(context, &row->record);
 	return cursor < gossip->table.count ? cursor : 0;

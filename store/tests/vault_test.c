@@ -371,7 +371,7 @@ static void expect_cached_rows_known(void)
 	for (unsigned id = 0; id < CACHED_IDS; id++) {
 		struct vault_row row = cached_row(&id);
 		char key[SEALED_KEY_BYTES];
-		struct entry entry;
+		struct vault_entry entry;
 		bool there;
 
 		sealed_key(&row.name, key);

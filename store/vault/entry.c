@@ -38,13 +38,14 @@ int totals_read(struct vault *vault)
 /* *numbers are valid until another account of its kind is asked for. */
 static int find_account(struct vault *vault, const char name[static ACCOUNT_BYTES], uint64_t **numbers)
 {
-	struct account *copy = &vault->accounts[(uint8_t)name[0] % VAULT_ACCOUNTS][(uint8_t)name[1] % ACCOUNT_SLOTS];
+	struct vault_account_copy *copy =
+		&vault->accounts[(uint8_t)name[0] % VAULT_ACCOUNTS][(uint8_t)name[1] % ACCOUNT_SLOTS];
 	int rc;
 
 	*numbers = copy->numbers;
 	if (memcmp(copy->name, name, ACCOUNT_BYTES) == 0)
 		return 0;
-	*copy = (struct account){0};
+	*copy = (struct vault_account_copy){0};
 	rc = read_numbers(vault, slice_of(name, ACCOUNT_BYTES), copy->numbers, ACCOUNT_NUMBERS);
 	if (rc == 0)
 		memcpy(copy->name, name, ACCOUNT_BYTES);
@@ -79,7 +80,7 @@ static int count_in_account(struct vault *vault, const char name[static ACCOUNT_
 }
 
 /* A batch does not see its own rows, so an account that both entries have is changed once. */
-static int count_in_accounts(struct vault *vault, const struct entry *added, const struct entry *removed)
+static int count_in_accounts(struct vault *vault, const struct vault_entry *added, const struct vault_entry *removed)
 {
 	int rc = 0;
 
@@ -95,9 +96,10 @@ static int count_in_accounts(struct vault *vault, const struct entry *added, con
 }
 
 /* Either entry may be NULL. */
-static int count_and_write(struct vault *vault, const struct entry *added, const struct entry *removed, bool sync)
+static int count_and_write(
+	struct vault *vault, const struct vault_entry *added, const struct vault_entry *removed, bool sync)
 {
-	static const struct entry none;
+	static const struct vault_entry none;
 	struct vault_totals totals = vault->totals;
 	int rc;
 
@@ -150,7 +152,7 @@ static struct slice expiry_key(char key[static INDEX_KEY_BYTES_MAX], uint64_t ex
 	return slice_of(key, (size_t)(p.at - key));
 }
 
-static void set_index(struct vault *vault, struct slice key, const struct entry *entry, bool listed)
+static void set_index(struct vault *vault, struct slice key, const struct vault_entry *entry, bool listed)
 {
 	if (listed)
 		kv_batch_put(vault->kv, vault->batch, KV_INDEX, key, entry_key(entry));
@@ -159,7 +161,7 @@ static void set_index(struct vault *vault, struct slice key, const struct entry 
 }
 
 /* A retired row without children expires at once, so that the sweep finishes a removal that a crash interrupted. */
-static void set_indexes(struct vault *vault, const struct entry *entry, bool listed)
+static void set_indexes(struct vault *vault, const struct vault_entry *entry, bool listed)
 {
 	char key[INDEX_KEY_BYTES_MAX];
 
@@ -177,7 +179,7 @@ static void set_indexes(struct vault *vault, const struct entry *entry, bool lis
 
 /* ---- entries ---- */
 
-static void put_entry(struct vault *vault, const struct entry *entry)
+static void put_entry(struct vault *vault, const struct vault_entry *entry)
 {
 	char value[ENTRY_BYTES_MAX];
 	struct packer p = PACKER(value);
@@ -198,7 +200,7 @@ static void put_entry(struct vault *vault, const struct entry *entry)
 	kv_batch_put(vault->kv, vault->batch, KV_RECORDS, entry_key(entry), slice_of(value, (size_t)(p.at - value)));
 }
 
-int entry_decode(struct slice key, struct slice value, struct entry *entry)
+int entry_decode(struct slice key, struct slice value, struct vault_entry *entry)
 {
 	struct unpacker u = unpacker_over(value);
 
@@ -225,7 +227,7 @@ int entry_decode(struct slice key, struct slice value, struct entry *entry)
 	return 0;
 }
 
-int entry_read(struct vault *vault, struct slice key, struct entry *entry)
+int entry_read(struct vault *vault, struct slice key, struct vault_entry *entry)
 {
 	struct kv_row row;
 	int rc = vault->kv ? kv_get(vault->kv, KV_RECORDS, key, &row) : -EIO;
@@ -237,7 +239,7 @@ int entry_read(struct vault *vault, struct slice key, struct entry *entry)
 	return rc;
 }
 
-static void displace(struct entry *entry)
+static void displace(struct vault_entry *entry)
 {
 	struct packer p = packer_over(entry->key + SEALED_KEY_BYTES, sizeof(entry->key) - SEALED_KEY_BYTES);
 
@@ -245,10 +247,10 @@ static void displace(struct entry *entry)
 	entry->displaced = entry->retired = true;
 }
 
-int entry_read_parent(struct vault *vault, const struct entry *child, struct entry *parent)
+int entry_read_parent(struct vault *vault, const struct vault_entry *child, struct vault_entry *parent)
 {
 	enum { ID_AT = SEALED_KEY_BYTES - SEALED_HASH_BYTES };
-	struct entry wanted = {.serial = child->parent_serial};
+	struct vault_entry wanted = {.serial = child->parent_serial};
 	int rc;
 
 	if (!wanted.serial)
@@ -262,7 +264,7 @@ int entry_read_parent(struct vault *vault, const struct entry *child, struct ent
 	return entry_read(vault, entry_key(&wanted), parent);
 }
 
-static void put_change(struct vault *vault, const struct entry *before, const struct entry *after)
+static void put_change(struct vault *vault, const struct vault_entry *before, const struct vault_entry *after)
 {
 	if (after->retired) {
 		set_indexes(vault, before, false);
@@ -271,17 +273,17 @@ static void put_change(struct vault *vault, const struct entry *before, const st
 	put_entry(vault, after);
 }
 
-static void count_children(struct vault *vault, const struct entry *parent, int more)
+static void count_children(struct vault *vault, const struct vault_entry *parent, int more)
 {
-	struct entry after = *parent;
+	struct vault_entry after = *parent;
 
 	after.children += (uint32_t)more;
 	put_change(vault, parent, &after);
 }
 
-static int unlink_entry(struct vault *vault, const struct entry *entry)
+static int unlink_entry(struct vault *vault, const struct vault_entry *entry)
 {
-	struct entry parent;
+	struct vault_entry parent;
 	int rc = entry_read_parent(vault, entry, &parent);
 
 	set_indexes(vault, entry, false);
@@ -291,9 +293,9 @@ static int unlink_entry(struct vault *vault, const struct entry *entry)
 }
 
 /* Some servers repeat the ids of their responses. A row that has children moves to another key, and stays for them. */
-int entry_displace(struct vault *vault, const struct entry *entry)
+int entry_displace(struct vault *vault, const struct vault_entry *entry)
 {
-	struct entry moved = *entry;
+	struct vault_entry moved = *entry;
 	struct kv_row row;
 	int rc = kv_get(vault->kv, KV_META, entry_key(entry), &row);
 
@@ -309,8 +311,8 @@ int entry_displace(struct vault *vault, const struct entry *entry)
 	return kv_write(vault->kv, vault->batch, false);
 }
 
-int entry_insert(struct vault *vault, const struct entry *entry, struct slice sealed, const struct entry *parent,
-	const struct entry *replaced, bool sync)
+int entry_insert(struct vault *vault, const struct vault_entry *entry, struct slice sealed,
+	const struct vault_entry *parent, const struct vault_entry *replaced, bool sync)
 {
 	int rc;
 
@@ -326,14 +328,14 @@ int entry_insert(struct vault *vault, const struct entry *entry, struct slice se
 	return count_and_write(vault, entry, replaced, sync);
 }
 
-int entry_update(struct vault *vault, const struct entry *before, const struct entry *after, bool sync)
+int entry_update(struct vault *vault, const struct vault_entry *before, const struct vault_entry *after, bool sync)
 {
 	kv_batch_clear(vault->batch);
 	put_change(vault, before, after);
 	return kv_write(vault->kv, vault->batch, sync);
 }
 
-int entry_delete(struct vault *vault, const struct entry *entry, bool sync)
+int entry_delete(struct vault *vault, const struct vault_entry *entry, bool sync)
 {
 	int rc;
 
@@ -346,7 +348,7 @@ int entry_delete(struct vault *vault, const struct entry *entry, bool sync)
 
 /* ---- finding rows to remove ---- */
 
-static int first_of_account(struct vault *vault, struct slice from, struct entry *entry)
+static int first_of_account(struct vault *vault, struct slice from, struct vault_entry *entry)
 {
 	struct kv_walk *walk = kv_walk_open(vault->kv, KV_INDEX);
 	int rc;
@@ -364,7 +366,7 @@ static int first_of_account(struct vault *vault, struct slice from, struct entry
 
 /* The floor lets the next search skip the deleted rows before it, which RocksDB would step over one by one. */
 int entry_oldest_beyond(
-	struct vault *vault, const char account[static ACCOUNT_BYTES], uint64_t bytes_max, struct entry *oldest)
+	struct vault *vault, const char account[static ACCOUNT_BYTES], uint64_t bytes_max, struct vault_entry *oldest)
 {
 	uint64_t *numbers;
 	char key[INDEX_KEY_BYTES_MAX];
@@ -386,8 +388,8 @@ static bool is_due(struct slice key, uint64_t now_s)
 	return unpack_u8(&u) == 'x' && unpack_be64(&u) <= now_s;
 }
 
-int entry_each_expired(
-	struct vault *vault, uint64_t now_s, unsigned rows_max, int (*each)(struct vault *vault, struct entry entry))
+int entry_each_expired(struct vault *vault, uint64_t now_s, unsigned rows_max,
+	int (*each)(struct vault *vault, struct vault_entry entry))
 {
 	struct kv_walk *walk = vault->kv ? kv_walk_open(vault->kv, KV_INDEX) : NULL;
 	unsigned count = 0;
@@ -398,7 +400,7 @@ int entry_each_expired(
 	kv_walk_seek(walk, SLICE("x"));
 	for (; rc != -EIO && count < rows_max && kv_walk_valid(walk) && is_due(kv_walk_key(walk), now_s);
 		kv_walk_next(walk)) {
-		struct entry entry;
+		struct vault_entry entry;
 
 		rc = entry_read(vault, kv_walk_value(walk), &entry);
 		if (rc == 0)

@@ -45,7 +45,7 @@ static void remember(struct vault *vault, struct history history)
 }
 
 /* Reads the parent even if it has expired. */
-static int copy_piece(struct vault *vault, const struct entry *child, const struct entry *parent, char *to)
+static int copy_piece(struct vault *vault, const struct vault_entry *child, const struct vault_entry *parent, char *to)
 {
 	size_t size;
 	char *value;
@@ -64,11 +64,11 @@ static int copy_piece(struct vault *vault, const struct entry *child, const stru
 }
 
 /* Fills `bytes` from the end, back to the first ancestor whose history is cached. */
-static int fill(struct vault *vault, struct entry entry, char *bytes)
+static int fill(struct vault *vault, struct vault_entry entry, char *bytes)
 {
 	while (entry.inherited_bytes) {
 		const struct history *known = slot_of(vault, entry.serial);
-		struct entry parent;
+		struct vault_entry parent;
 		int rc;
 
 		if (known->serial == entry.serial && known->size == entry.inherited_bytes) {
@@ -98,7 +98,7 @@ static size_t capacity_for(size_t size)
 }
 
 /* A history takes over its parent's memory where that has room, so that a turn copies only what is new. */
-static char *memory_for(const struct entry *entry, const struct history *parent)
+static char *memory_for(const struct vault_entry *entry, const struct history *parent)
 {
 	size_t capacity = capacity_for(entry->inherited_bytes);
 
@@ -106,7 +106,7 @@ static char *memory_for(const struct entry *entry, const struct history *parent)
 												: malloc(capacity);
 }
 
-int history_of(struct vault *vault, const struct entry *entry, struct slice *inherited)
+int history_of(struct vault *vault, const struct vault_entry *entry, struct slice *inherited)
 {
 	struct history *parent = slot_of(vault, entry->parent_serial);
 	struct history history = {entry->serial, memory_for(entry, parent), entry->inherited_bytes};

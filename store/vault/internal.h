@@ -19,7 +19,7 @@
 
 enum { ACCOUNT_BYTES = SEALED_HASH_BYTES, ACCOUNT_SLOTS = 64, HISTORY_SLOTS = 4096, VAULT_PATH_BYTES = 4096 };
 
-struct entry {
+struct vault_entry {
 	char key[SEALED_KEY_BYTES + 8];
 	bool displaced; /* Another row took its name, so its serial is appended to its key. */
 	uint64_t serial, expires_s;
@@ -33,7 +33,7 @@ struct entry {
 	bool retired; /* The row remains only for its children. */
 };
 
-static inline struct slice entry_key(const struct entry *entry)
+static inline struct slice entry_key(const struct vault_entry *entry)
 {
 	return slice_of(entry->key, entry->displaced ? sizeof(entry->key) : SEALED_KEY_BYTES);
 }
@@ -45,7 +45,7 @@ struct vault_totals {
 enum { USED_BYTES, FLOOR_SERIAL, USED_ROWS, ACCOUNT_NUMBERS };
 
 /* A copy of an account's row, which saves several reads at each write. */
-struct account {
+struct vault_account_copy {
 	char name[ACCOUNT_BYTES]; /* zeros: the slot is empty */
 	uint64_t numbers[ACCOUNT_NUMBERS];
 };
@@ -71,7 +71,7 @@ struct vault {
 	struct history histories[HISTORY_SLOTS];
 	size_t history_bytes;
 	unsigned history_hand;
-	struct account accounts[VAULT_ACCOUNTS][ACCOUNT_SLOTS];
+	struct vault_account_copy accounts[VAULT_ACCOUNTS][ACCOUNT_SLOTS];
 	struct presence presence;
 };
 
@@ -85,21 +85,22 @@ static inline bool compaction_fits(uint64_t kept_bytes, uint64_t free_bytes, uin
 int totals_read(struct vault *vault);
 int totals_sync(struct vault *vault); /* also syncs all earlier writes */
 int account_read(struct vault *vault, const char account[static ACCOUNT_BYTES], struct vault_usage *usage);
-int entry_decode(struct slice key, struct slice value, struct entry *entry);
-int entry_read(struct vault *vault, struct slice key, struct entry *entry);
-int entry_read_parent(struct vault *vault, const struct entry *child, struct entry *parent); /* -ENOENT if none */
-int entry_insert(struct vault *vault, const struct entry *entry, struct slice sealed, const struct entry *parent,
-	const struct entry *replaced, bool sync);
-int entry_update(struct vault *vault, const struct entry *before, const struct entry *after, bool sync);
-int entry_displace(struct vault *vault, const struct entry *entry);
-int entry_delete(struct vault *vault, const struct entry *entry, bool sync);
+int entry_decode(struct slice key, struct slice value, struct vault_entry *entry);
+int entry_read(struct vault *vault, struct slice key, struct vault_entry *entry);
+int entry_read_parent(
+	struct vault *vault, const struct vault_entry *child, struct vault_entry *parent); /* -ENOENT if none */
+int entry_insert(struct vault *vault, const struct vault_entry *entry, struct slice sealed,
+	const struct vault_entry *parent, const struct vault_entry *replaced, bool sync);
+int entry_update(struct vault *vault, const struct vault_entry *before, const struct vault_entry *after, bool sync);
+int entry_displace(struct vault *vault, const struct vault_entry *entry);
+int entry_delete(struct vault *vault, const struct vault_entry *entry, bool sync);
 int entry_oldest_beyond(struct vault *vault, const char account[static ACCOUNT_BYTES], uint64_t bytes_max,
-	struct entry *oldest); /* -ENOENT if the account is within bytes_max */
-int entry_each_expired(
-	struct vault *vault, uint64_t now_s, unsigned rows_max, int (*each)(struct vault *vault, struct entry entry));
+	struct vault_entry *oldest); /* -ENOENT if the account is within bytes_max */
+int entry_each_expired(struct vault *vault, uint64_t now_s, unsigned rows_max,
+	int (*each)(struct vault *vault, struct vault_entry entry));
 
 /* history.c: *inherited is valid until the next call of any of these. */
-int history_of(struct vault *vault, const struct entry *entry, struct slice *inherited);
+int history_of(struct vault *vault, const struct vault_entry *entry, struct slice *inherited);
 void history_forget(struct vault *vault, uint64_t serial);
 void history_forget_all(struct vault *vault);
 

@@ -60,9 +60,9 @@ static int walk_around_damage(struct copy *copy, enum kv_family family, row_func
 	return rc == -EBADMSG ? 0 : rc;
 }
 
-static int insert_if_new(struct vault *vault, const struct entry *entry, struct slice sealed)
+static int insert_if_new(struct vault *vault, const struct vault_entry *entry, struct slice sealed)
 {
-	struct entry there;
+	struct vault_entry there;
 	int rc = entry_read(vault, entry_key(entry), &there);
 
 	if (rc != -ENOENT)
@@ -74,7 +74,7 @@ static int insert_if_new(struct vault *vault, const struct entry *entry, struct 
 
 static int rescue_row(struct copy *copy, struct slice key, struct slice value)
 {
-	struct entry entry;
+	struct vault_entry entry;
 	struct kv_row row;
 	int rc;
 
@@ -88,7 +88,7 @@ static int rescue_row(struct copy *copy, struct slice key, struct slice value)
 /* Resets the count of children: some may be lost, and an interrupted rescue may have counted others. */
 static int forget_children(struct copy *copy, struct slice key, struct slice value)
 {
-	struct entry entry, childless;
+	struct vault_entry entry, childless;
 	int rc = entry_decode(key, value, &entry);
 
 	if (rc < 0 || !entry.children)
@@ -100,7 +100,7 @@ static int forget_children(struct copy *copy, struct slice key, struct slice val
 
 static int count_as_child(struct copy *copy, struct slice key, struct slice value)
 {
-	struct entry child, parent, counted;
+	struct vault_entry child, parent, counted;
 	int rc = entry_decode(key, value, &child);
 
 	if (rc == 0)
@@ -304,7 +304,7 @@ void vault_close(struct vault *vault)
 /* Rows of schema 9 do not name their accounts, so they count against no quota until they expire. */
 static int adopt_row(struct copy *copy, struct slice key, struct slice value)
 {
-	struct entry entry = {.serial = copy->vault->totals.last_serial + 1,
+	struct vault_entry entry = {.serial = copy->vault->totals.last_serial + 1,
 		.expires_s = sealed_expiry_s(value),
 		.bytes = value.size + VAULT_ROW_OVERHEAD_BYTES - SEALED_OVERHEAD_BYTES};
 
@@ -321,7 +321,7 @@ static int adopt_row(struct copy *copy, struct slice key, struct slice value)
 
 static int delete_if_adopted(struct copy *copy, struct slice key, struct slice value)
 {
-	struct entry entry;
+	struct vault_entry entry;
 	int rc = entry_read(copy->vault, key, &entry);
 
 	(void)value;

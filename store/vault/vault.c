@@ -7,7 +7,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-static int read_named(struct vault *vault, const char key[static SEALED_KEY_BYTES], struct entry *entry)
+static int read_named(struct vault *vault, const char key[static SEALED_KEY_BYTES], struct vault_entry *entry)
 {
 	if (vault->unmade || presence_lacks_key(&vault->presence, key))
 		return -ENOENT;
@@ -16,16 +16,16 @@ static int read_named(struct vault *vault, const char key[static SEALED_KEY_BYTE
 
 /* ---- removing ---- */
 
-static int retire(struct vault *vault, const struct entry *entry, bool sync)
+static int retire(struct vault *vault, const struct vault_entry *entry, bool sync)
 {
-	struct entry retired = *entry;
+	struct vault_entry retired = *entry;
 
 	retired.retired = true;
 	return entry_update(vault, entry, &retired, sync);
 }
 
 /* Also removes the retired ancestors that remained only for this row. */
-static int drop(struct vault *vault, struct entry entry, bool sync)
+static int drop(struct vault *vault, struct vault_entry entry, bool sync)
 {
 	int rc;
 
@@ -42,7 +42,7 @@ static int drop(struct vault *vault, struct entry entry, bool sync)
 	return rc == -ENOENT ? 0 : rc;
 }
 
-static int find(struct vault *vault, const struct sealed_name *name, struct entry *entry)
+static int find(struct vault *vault, const struct sealed_name *name, struct vault_entry *entry)
 {
 	char key[SEALED_KEY_BYTES];
 	int rc;
@@ -56,13 +56,13 @@ static int find(struct vault *vault, const struct sealed_name *name, struct entr
 
 int vault_remove(struct vault *vault, const struct sealed_name *name)
 {
-	struct entry entry;
+	struct vault_entry entry;
 	int rc = find(vault, name, &entry);
 
 	return rc < 0 ? rc : drop(vault, entry, vault->options.sync);
 }
 
-static int sweep_row(struct vault *vault, struct vault_sweep *sweep, const struct entry *entry, uint64_t now_s)
+static int sweep_row(struct vault *vault, struct vault_sweep *sweep, const struct vault_entry *entry, uint64_t now_s)
 {
 	struct vault_found found = {0};
 	int rc = sealed_read(vault->options.keys, vault->kv, entry_key(entry), now_s, &found.bytes, &found.size);
@@ -86,7 +86,7 @@ static int sweep_rows(struct vault *vault, struct vault_sweep *sweep, struct kv_
 	kv_walk_seek(walk, slice_of(sweep->next, sizeof(sweep->next)));
 	for (; kv_walk_valid(walk) && slice_starts_with(kv_walk_key(walk), slice_of(any, PURPOSE_BYTES));
 		kv_walk_next(walk)) {
-		struct entry entry;
+		struct vault_entry entry;
 		int rc;
 
 		if (entry_decode(kv_walk_key(walk), kv_walk_value(walk), &entry) < 0 || entry.retired)
@@ -112,7 +112,7 @@ int vault_sweep(struct vault *vault, struct vault_sweep *sweep, uint64_t now_s)
 	return rc == 0 && vault->options.sync ? totals_sync(vault) : rc;
 }
 
-static int expire(struct vault *vault, struct entry entry)
+static int expire(struct vault *vault, struct vault_entry entry)
 {
 	vault->expired++;
 	return drop(vault, entry, false);
@@ -161,9 +161,9 @@ static void name_account(enum vault_account kind, struct slice name, char accoun
 	account[0] = (char)(1 + kind); /* a key and a workspace may have the same name */
 }
 
-static struct entry entry_for(const struct vault *vault, const struct vault_row *row, uint64_t now_s)
+static struct vault_entry entry_for(const struct vault *vault, const struct vault_row *row, uint64_t now_s)
 {
-	struct entry entry = {.serial = vault->totals.last_serial + 1,
+	struct vault_entry entry = {.serial = vault->totals.last_serial + 1,
 		.expires_s = row->ttl_s ? now_s + row->ttl_s : 0,
 		.bytes = row->value.size + VAULT_ROW_OVERHEAD_BYTES};
 
@@ -175,7 +175,8 @@ static struct entry entry_for(const struct vault *vault, const struct vault_row 
 	return entry;
 }
 
-static int link_to_parent(struct vault *vault, const struct vault_link *link, struct entry *entry, struct entry *parent)
+static int link_to_parent(
+	struct vault *vault, const struct vault_link *link, struct vault_entry *entry, struct vault_entry *parent)
 {
 	int rc;
 
@@ -194,7 +195,7 @@ static int link_to_parent(struct vault *vault, const struct vault_link *link, st
 }
 
 /* A row that replaces another may have no parent, so that neither's ancestors change. Serial 0: nothing to replace. */
-static int find_replaced(struct vault *vault, const struct entry *entry, struct entry *replaced)
+static int find_replaced(struct vault *vault, const struct vault_entry *entry, struct vault_entry *replaced)
 {
 	int rc = read_named(vault, entry->key, replaced);
 
@@ -208,9 +209,10 @@ static int find_replaced(struct vault *vault, const struct entry *entry, struct 
 	return rc == -ENOENT ? 0 : rc;
 }
 
-static int check_link(struct vault *vault, const struct vault_link *link, struct entry *entry, struct entry *parent)
+static int check_link(
+	struct vault *vault, const struct vault_link *link, struct vault_entry *entry, struct vault_entry *parent)
 {
-	struct entry present;
+	struct vault_entry present;
 	int rc;
 
 	if (link->parent_id.size)
@@ -219,7 +221,7 @@ static int check_link(struct vault *vault, const struct vault_link *link, struct
 	return rc == -ENOENT || (rc == 0 && present.serial != link->parent_serial) ? -ESTALE : rc;
 }
 
-static int check_bounds(struct vault *vault, const struct vault_row *row, const struct entry *entry)
+static int check_bounds(struct vault *vault, const struct vault_row *row, const struct vault_entry *entry)
 {
 	for (unsigned i = 0; i < VAULT_ACCOUNTS; i++)
 		if (row->quotas[i].bytes_max && entry->chain_bytes > row->quotas[i].bytes_max)
@@ -227,8 +229,8 @@ static int check_bounds(struct vault *vault, const struct vault_row *row, const 
 	return vault_has_room(vault, entry->bytes) ? 0 : -ENOSPC;
 }
 
-static int write_row(struct vault *vault, const struct entry *entry, const struct vault_row *row,
-	const struct entry *parent, const struct entry *replaced)
+static int write_row(struct vault *vault, const struct vault_entry *entry, const struct vault_row *row,
+	const struct vault_entry *parent, const struct vault_entry *replaced)
 {
 	char *sealed;
 	int rc = sealed_seal(vault->options.keys, entry->key, row->value, entry->expires_s, &sealed);
@@ -243,9 +245,9 @@ static int write_row(struct vault *vault, const struct entry *entry, const struc
 	return rc;
 }
 
-static int evict(struct vault *vault, const struct entry *newest, enum vault_account account, uint64_t bytes_max)
+static int evict(struct vault *vault, const struct vault_entry *newest, enum vault_account account, uint64_t bytes_max)
 {
-	struct entry oldest;
+	struct vault_entry oldest;
 	int rc;
 
 	while ((rc = entry_oldest_beyond(vault, newest->accounts[account], bytes_max, &oldest)) == 0 &&
@@ -261,7 +263,7 @@ static int evict(struct vault *vault, const struct entry *newest, enum vault_acc
 /* The key's quota is enforced first, so that a key over its own quota evicts nobody else's rows. */
 static int put(struct vault *vault, const struct vault_row *row, uint64_t now_s)
 {
-	struct entry entry = entry_for(vault, row, now_s), parent, replaced;
+	struct vault_entry entry = entry_for(vault, row, now_s), parent, replaced;
 	int rc = row->link.parent_serial ? check_link(vault, &row->link, &entry, &parent) : 0;
 
 	if (rc == 0)
@@ -294,7 +296,7 @@ void vault_found_fini(struct vault_found *found)
 	*found = (struct vault_found){0};
 }
 
-static int prepend_inherited(struct vault *vault, const struct entry *entry, struct vault_found *found)
+static int prepend_inherited(struct vault *vault, const struct vault_entry *entry, struct vault_found *found)
 {
 	struct slice inherited;
 	int rc = history_of(vault, entry, &inherited);
@@ -312,7 +314,7 @@ static int prepend_inherited(struct vault *vault, const struct entry *entry, str
 int vault_get(struct vault *vault, const struct sealed_name *name, uint64_t now_s, bool with_inherited,
 	struct vault_found *found)
 {
-	struct entry entry;
+	struct vault_entry entry;
 	int rc = find(vault, name, &entry);
 
 	*found = (struct vault_found){0};

@@ -314,7 +314,7 @@ static void the_oldest_live_member_sets_the_schema(void **state)
 static void messages_and_fields_of_a_newer_version_are_skipped(void **state)
 {
 	struct core *cores = joined(state, 2, 1);
-	struct peer *to = gossip_peer(cores->gossip, cores[1].identity.id);
+	struct gossip_peer *to = gossip_peer(cores->gossip, cores[1].identity.id);
 
 	gossip_post(cores->gossip, to, GOSSIP_HOST_MESSAGE_MIN - 1, SLICE("a new message"));
 	gossip_post(cores->gossip, to, MESSAGE_PING, SLICE("1234 and a new field"));

@@ -13,7 +13,7 @@
 enum { FAILURES_MAX = 40 }; /* the most attempts of a call, and the pauses between them */
 
 struct trial {
-	struct replay *replay;
+	struct what_if_replay *replay;
 	struct model_call *call;
 	const struct receipt *receipt;
 	struct replay_result *result;
@@ -294,8 +294,8 @@ static void launch(struct trial *trial, const struct candidate *candidate)
 	make_attempt(trial->call, candidate);
 }
 
-enum call_step replay_attempts(
-	struct replay *replay, struct model_call *call, const struct receipt *receipt, struct replay_result *result)
+enum call_step replay_attempts(struct what_if_replay *replay, struct model_call *call, const struct receipt *receipt,
+	struct replay_result *result)
 {
 	struct trial trial = {.replay = replay, .call = call, .receipt = receipt, .result = result};
 	const struct input_failure *failure = NULL;

@@ -17,18 +17,20 @@ struct drift {
 
 struct line_type {
 	/* Each function works at the call's time. */
-	int64_t (*level)(const struct line *line, const struct model_call *call);
-	void (*raise)(const struct line *line, const struct model_call *call, int64_t amount); /* after level() */
-	int64_t (*amount)(const struct line *line, const struct outcome *outcome);
-	uint32_t (*period)(const struct line *line, const struct model_call *call); /* NULL if it has no period */
-	int (*open)(
-		const struct line *line, const struct model_call *call, const struct meters *meters); /* may be NULL */
+	int64_t (*level)(const struct what_if_line *line, const struct model_call *call);
+	void (*raise)(
+		const struct what_if_line *line, const struct model_call *call, int64_t amount); /* after level() */
+	int64_t (*amount)(const struct what_if_line *line, const struct outcome *outcome);
+	uint32_t (*period)(
+		const struct what_if_line *line, const struct model_call *call); /* NULL if it has no period */
+	int (*open)(const struct what_if_line *line, const struct model_call *call,
+		const struct meters *meters); /* may be NULL */
 	bool slides;
 };
 
 /* ---- rates ---- */
 
-static int64_t rate_amount(const struct line *line, const struct outcome *outcome)
+static int64_t rate_amount(const struct what_if_line *line, const struct outcome *outcome)
 {
 	if (limit_kinds[line->measure].counts != LIMIT_TOKENS)
 		return outcome->admitted;
@@ -36,14 +38,15 @@ static int64_t rate_amount(const struct line *line, const struct outcome *outcom
 	       (line->rate->limits.tpm_counts_cached ? 0 : MIN(outcome->cached_tokens, outcome->tokens));
 }
 
-static int64_t read_sliding(const struct line *line, struct limit_sliding *sliding, uint64_t now_ns)
+static int64_t read_sliding(const struct what_if_line *line, struct limit_sliding *sliding, uint64_t now_ns)
 {
 	limit_window_advance(&sliding->window, now_ns);
 	limit_pace_debit(&sliding->pace, now_ns, 0);
 	return line->rate->limits.smooth ? sliding->pace.busy_until_ns - now_ns : sliding->window.used;
 }
 
-static void debit_sliding(const struct line *line, struct limit_sliding *sliding, uint64_t now_ns, uint64_t amount)
+static void debit_sliding(
+	const struct what_if_line *line, struct limit_sliding *sliding, uint64_t now_ns, uint64_t amount)
 {
 	uint64_t limit = limit_setting(&line->rate->limits, line->measure);
 
@@ -52,13 +55,13 @@ static void debit_sliding(const struct line *line, struct limit_sliding *sliding
 	limit_pace_debit(&sliding->pace, now_ns, limit_pace_cost_ns(sliding->window.length_ns, limit, amount));
 }
 
-static int64_t sliding_level(const struct line *line, const struct model_call *call)
+static int64_t sliding_level(const struct what_if_line *line, const struct model_call *call)
 {
 	return read_sliding(line, line->meter, request_now_ns(call->request));
 }
 
 /* Only for a shift: no time passes until it is undone, so a window's slots stay as they are. */
-static void sliding_raise(const struct line *line, const struct model_call *call, int64_t amount)
+static void sliding_raise(const struct what_if_line *line, const struct model_call *call, int64_t amount)
 {
 	struct limit_sliding *sliding = line->meter;
 
@@ -70,7 +73,7 @@ static void sliding_raise(const struct line *line, const struct model_call *call
 	sliding->window.first = line->first_slot;
 }
 
-static int sliding_open(const struct line *line, const struct model_call *call, const struct meters *meters)
+static int sliding_open(const struct what_if_line *line, const struct model_call *call, const struct meters *meters)
 {
 	(void)call;
 	(void)meters;
@@ -79,7 +82,7 @@ static int sliding_open(const struct line *line, const struct model_call *call, 
 	return 0;
 }
 
-static uint64_t *count_of(const struct line *line, const struct model_call *call)
+static uint64_t *count_of(const struct what_if_line *line, const struct model_call *call)
 {
 	struct limit_day *day = line->meter;
 
@@ -89,17 +92,17 @@ static uint64_t *count_of(const struct line *line, const struct model_call *call
 	return &day->used;
 }
 
-static int64_t count_level(const struct line *line, const struct model_call *call)
+static int64_t count_level(const struct what_if_line *line, const struct model_call *call)
 {
 	return *count_of(line, call);
 }
 
-static void count_raise(const struct line *line, const struct model_call *call, int64_t amount)
+static void count_raise(const struct what_if_line *line, const struct model_call *call, int64_t amount)
 {
 	*count_of(line, call) += amount;
 }
 
-static uint32_t day_period(const struct line *line, const struct model_call *call)
+static uint32_t day_period(const struct what_if_line *line, const struct model_call *call)
 {
 	(void)line;
 	return call_day(&call->base);
@@ -113,17 +116,17 @@ static const struct line_type rate_types[] = {
 
 /* ---- budgets ---- */
 
-static uint32_t window_period(const struct line *line, const struct model_call *call)
+static uint32_t window_period(const struct what_if_line *line, const struct model_call *call)
 {
 	return budget_period(line->measure, call_day(&call->base));
 }
 
-static struct budget_account *account_of(const struct line *line, const struct model_call *call)
+static struct budget_account *account_of(const struct what_if_line *line, const struct model_call *call)
 {
 	return &line->budget->meter->accounts->of[line->measure][window_period(line, call) & 1];
 }
 
-static int64_t budget_level(const struct line *line, const struct model_call *call)
+static int64_t budget_level(const struct what_if_line *line, const struct model_call *call)
 {
 	const struct budget_account *account = account_of(line, call);
 
@@ -133,12 +136,12 @@ static int64_t budget_level(const struct line *line, const struct model_call *ca
 	return add_nusd(account->used_nusd, account->reserved_nusd);
 }
 
-static void budget_raise(const struct line *line, const struct model_call *call, int64_t nusd)
+static void budget_raise(const struct what_if_line *line, const struct model_call *call, int64_t nusd)
 {
 	account_of(line, call)->used_nusd += nusd;
 }
 
-static int64_t budget_amount(const struct line *line, const struct outcome *outcome)
+static int64_t budget_amount(const struct what_if_line *line, const struct outcome *outcome)
 {
 	(void)line;
 	return outcome->cost_nusd;
@@ -171,7 +174,7 @@ static struct scan_counter counter_of(
 }
 
 /* Resets the meter to the replay's first day, since it was bound with today's periods. */
-static int budget_open(const struct line *line, const struct model_call *call, const struct meters *meters)
+static int budget_open(const struct what_if_line *line, const struct model_call *call, const struct meters *meters)
 {
 	struct budget_meter *meter = line->budget->meter;
 	char memory[ROW_NAME_BYTES];
@@ -188,13 +191,13 @@ static const struct line_type budget_type = {
 	budget_level, budget_raise, budget_amount, window_period, .open = budget_open};
 
 /* Rules read a copy of the month's spend. The monthly line precedes this one, and its level() refreshes the copy. */
-static int64_t month_level(const struct line *line, const struct model_call *call)
+static int64_t month_level(const struct what_if_line *line, const struct model_call *call)
 {
 	(void)call;
 	return line->budget->meter->accounts->month_used_nusd;
 }
 
-static void month_raise(const struct line *line, const struct model_call *call, int64_t nusd)
+static void month_raise(const struct what_if_line *line, const struct model_call *call, int64_t nusd)
 {
 	(void)call;
 	line->budget->meter->accounts->month_used_nusd += nusd;
@@ -204,7 +207,7 @@ static const struct line_type month_type = {month_level, month_raise, budget_amo
 
 /* ---- balances and allowances ---- */
 
-static int64_t balance_level(const struct line *line, const struct model_call *call)
+static int64_t balance_level(const struct what_if_line *line, const struct model_call *call)
 {
 	struct balance_meter *balance = line->meter;
 	uint64_t credit_nusd;
@@ -214,20 +217,20 @@ static int64_t balance_level(const struct line *line, const struct model_call *c
 	return add_nusd(balance->used_nusd, balance->reserved_nusd);
 }
 
-static void balance_raise(const struct line *line, const struct model_call *call, int64_t nusd)
+static void balance_raise(const struct what_if_line *line, const struct model_call *call, int64_t nusd)
 {
 	(void)call;
 	((struct balance_meter *)line->meter)->used_nusd += nusd;
 }
 
-static int64_t balance_amount(const struct line *line, const struct outcome *outcome)
+static int64_t balance_amount(const struct what_if_line *line, const struct outcome *outcome)
 {
 	(void)line;
 	return outcome->hosted ? outcome->cost_nusd : 0;
 }
 
 /* The balance has today's credit until a call's inputs show the credit at that time. */
-static int balance_open(const struct line *line, const struct model_call *call, const struct meters *meters)
+static int balance_open(const struct what_if_line *line, const struct model_call *call, const struct meters *meters)
 {
 	const struct scan_counter name = {COUNTER_HOSTED, slice_of_string(call->request->key->workspace), SLICE("")};
 	struct balance_meter *balance = line->meter;
@@ -245,24 +248,24 @@ static int balance_open(const struct line *line, const struct model_call *call, 
 
 static const struct line_type balance_type = {balance_level, balance_raise, balance_amount, .open = balance_open};
 
-static int64_t allowance_level(const struct line *line, const struct model_call *call)
+static int64_t allowance_level(const struct what_if_line *line, const struct model_call *call)
 {
 	const struct allowance endless = {.tokens_a_month = INT64_MAX, .meter = line->meter};
 
 	return INT64_MAX - allowance_left(&endless, call_day(&call->base));
 }
 
-static void allowance_raise(const struct line *line, const struct model_call *call, int64_t tokens)
+static void allowance_raise(const struct what_if_line *line, const struct model_call *call, int64_t tokens)
 {
 	allowance_settle(line->allowance, call_day(&call->base), 0, tokens);
 }
 
-static int64_t allowance_amount(const struct line *line, const struct outcome *outcome)
+static int64_t allowance_amount(const struct what_if_line *line, const struct outcome *outcome)
 {
 	return slice_equal(outcome->model, outcome_name(line->allowance->model)) ? outcome->free_tokens : 0;
 }
 
-static int allowance_open(const struct line *line, const struct model_call *call, const struct meters *meters)
+static int allowance_open(const struct what_if_line *line, const struct model_call *call, const struct meters *meters)
 {
 	const struct scan_counter name = {
 		COUNTER_FREE, slice_of_string(call->request->key->workspace), outcome_name(line->allowance->model)};
@@ -280,7 +283,7 @@ static const struct line_type allowance_type = {
 
 /* ---- the lines of a call ---- */
 
-static void add_line(struct meters *meters, struct lines *lines, struct line line)
+static void add_line(struct meters *meters, struct lines *lines, struct what_if_line line)
 {
 	size_t size = sizeof(struct drift) + (line.type->slides ? 2 * sizeof(struct limit_sliding) : 0);
 
@@ -304,7 +307,8 @@ static void add_rates(struct meters *meters, struct lines *lines, const struct l
 	for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++)
 		if (limit_setting(&scope->limits, kind))
 			add_line(meters, lines,
-				(struct line){&rate_types[limit_kinds[kind].span], level_rate_line(scope, kind, 0),
+				(struct what_if_line){&rate_types[limit_kinds[kind].span],
+					level_rate_line(scope, kind, 0),
 					(char *)scope->meter + limit_kinds[kind].meter_at, .rate = scope,
 					.measure = kind});
 }
@@ -314,22 +318,23 @@ static void add_budgets(struct meters *meters, struct lines *lines, const struct
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
 		if (scope->limits_nusd[window] >= 0)
 			add_line(meters, lines,
-				(struct line){&budget_type, level_budget_line(LEVEL_BUDGET + window, scope),
+				(struct what_if_line){&budget_type, level_budget_line(LEVEL_BUDGET + window, scope),
 					scope->meter->accounts->of[window], .budget = scope, .measure = window});
 	if (scope->limits_nusd[BUDGET_MONTHLY] >= 0)
 		add_line(meters, lines,
-			(struct line){&month_type, level_budget_line(LEVEL_MONTH_SPENT, scope), scope->meter,
+			(struct what_if_line){&month_type, level_budget_line(LEVEL_MONTH_SPENT, scope), scope->meter,
 				.budget = scope, .measure = BUDGET_MONTHLY});
 }
 
 static void add_balance(struct meters *meters, struct lines *lines, const struct limit_balance *balance)
 {
-	add_line(meters, lines, (struct line){&balance_type, level_line(LEVEL_BALANCE, 0, 0), .meter = balance->meter});
+	add_line(meters, lines,
+		(struct what_if_line){&balance_type, level_line(LEVEL_BALANCE, 0, 0), .meter = balance->meter});
 	for (unsigned i = 0; i < balance->allowance_count; i++) {
 		const struct allowance *allowance = &balance->allowances[i];
 
 		add_line(meters, lines,
-			(struct line){&allowance_type, level_allowance_line(allowance), allowance->meter,
+			(struct what_if_line){&allowance_type, level_allowance_line(allowance), allowance->meter,
 				.allowance = allowance, .measure = BUDGET_MONTHLY});
 	}
 }
@@ -360,7 +365,7 @@ struct lines lines_of(
 	return lines;
 }
 
-static int64_t drift_of(const struct line *line, uint64_t now_ns)
+static int64_t drift_of(const struct what_if_line *line, uint64_t now_ns)
 {
 	if (!line->type->slides)
 		return line->drift->sum;
@@ -368,7 +373,7 @@ static int64_t drift_of(const struct line *line, uint64_t now_ns)
 	       read_sliding(line, &line->drift->sliding[1], now_ns);
 }
 
-static int64_t shift_of(const struct line *line, const struct model_call *call)
+static int64_t shift_of(const struct what_if_line *line, const struct model_call *call)
 {
 	struct input_level noted = {.line = line->name};
 	int64_t level = line->type->level(line, call);
@@ -394,7 +399,7 @@ bool lines_are_noted(const struct lines *lines)
 void lines_shift(const struct lines *lines)
 {
 	for (unsigned i = 0; i < lines->count; i++) {
-		struct line *line = &lines->list[i];
+		struct what_if_line *line = &lines->list[i];
 
 		line->shift = shift_of(line, lines->call);
 		if (line->type->slides)
@@ -413,7 +418,7 @@ void lines_shift_back(const struct lines *lines)
 void lines_book(const struct lines *lines, const struct outcome *outcome)
 {
 	for (unsigned i = 0; i < lines->count; i++) {
-		const struct line *line = &lines->list[i];
+		const struct what_if_line *line = &lines->list[i];
 		int64_t amount = line->type->amount(line, outcome);
 
 		line->type->level(line, lines->call);
@@ -427,7 +432,7 @@ void lines_book(const struct lines *lines, const struct outcome *outcome)
 void lines_drift(const struct lines *lines, const struct outcome *outcome, int sign)
 {
 	for (unsigned i = 0; i < lines->count; i++) {
-		const struct line *line = &lines->list[i];
+		const struct what_if_line *line = &lines->list[i];
 		int64_t amount = line->type->amount(line, outcome);
 
 		if (line->type->slides)

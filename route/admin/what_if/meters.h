@@ -19,7 +19,7 @@ struct meters {
 };
 
 /* At most one of `rate`, `budget` and `allowance` is set. A balance has none. */
-struct line {
+struct what_if_line {
 	const struct line_type *type;
 	uint64_t name;
 	void *meter;
@@ -35,7 +35,7 @@ struct line {
 /* The limits and budgets that apply to one call. They live in that call's arena. */
 struct lines {
 	const struct model_call *call;
-	struct line *list;
+	struct what_if_line *list;
 	unsigned count;
 };
 

@@ -52,7 +52,7 @@ static void end(void *item)
 	release(rerun);
 }
 
-static void end_later(struct replay *replay, struct ending *ending)
+static void end_later(struct what_if_replay *replay, struct ending *ending)
 {
 	struct request *request = &ending->rerun->request;
 
@@ -62,7 +62,7 @@ static void end_later(struct replay *replay, struct ending *ending)
 		replay->meters.err = -ENOMEM;
 }
 
-static void advance(struct replay *replay, uint64_t wall_ns)
+static void advance(struct what_if_replay *replay, uint64_t wall_ns)
 {
 	struct timeline *endings = &replay->endings;
 	struct shard *shard = &replay->world->shard;
@@ -81,7 +81,7 @@ static enum api api_of(const struct receipt *receipt)
 	return receipt->api == API_ENDPOINT || !api_calls_models(receipt->api) ? API_CHAT_COMPLETIONS : receipt->api;
 }
 
-static struct rerun *begin(struct replay *replay, const struct receipt *receipt)
+static struct rerun *begin(struct what_if_replay *replay, const struct receipt *receipt)
 {
 	struct world *world = replay->world;
 	struct rerun *rerun = calloc(1, sizeof(*rerun));
@@ -127,7 +127,7 @@ static struct slice budgeted_tags(struct request *request, const struct receipt 
 }
 
 /* Returns the status of a rejection, 0 or -ENOMEM. A key counts as valid if the configuration knows it. */
-static int find_caller(struct replay *replay, struct rerun *rerun, const struct receipt *receipt)
+static int find_caller(struct what_if_replay *replay, struct rerun *rerun, const struct receipt *receipt)
 {
 	struct request *request = &rerun->request;
 	const struct key_settings *key = key_find_by_id(request->snapshot->keys, receipt->key_id);
@@ -182,7 +182,7 @@ static bool find_place(const struct model_call *call, const struct outcome *outc
 }
 
 static struct lines credential_lines(
-	struct replay *replay, const struct model_call *call, const struct outcome *outcome)
+	struct what_if_replay *replay, const struct model_call *call, const struct outcome *outcome)
 {
 	struct candidate place;
 
@@ -227,7 +227,7 @@ static enum call_step probe(struct model_call *call, unsigned price_count)
 }
 
 /* If the past call skipped candidates, each is checked against the budgets as they were at its turn. */
-static void skip_too_dear(struct replay *replay, struct model_call *call)
+static void skip_too_dear(struct what_if_replay *replay, struct model_call *call)
 {
 	struct limit_request *key = &call->base.limits.key;
 	struct plan *plan = &call->plan;
@@ -250,7 +250,7 @@ static void skip_too_dear(struct replay *replay, struct model_call *call)
 	}
 }
 
-static enum call_step plan_and_reserve(struct replay *replay, struct model_call *call)
+static enum call_step plan_and_reserve(struct what_if_replay *replay, struct model_call *call)
 {
 	bool hit = inputs_have(&call->inputs, INPUT_CACHED) && plan_survey(&call->base) == CALL_NEXT &&
 		   serve_from_cache(call);
@@ -267,8 +267,8 @@ static enum call_step plan_and_reserve(struct replay *replay, struct model_call 
 	return step_limit_key(&call->base);
 }
 
-static void run_steps(
-	struct replay *replay, struct model_call *call, const struct receipt *receipt, struct replay_result *result)
+static void run_steps(struct what_if_replay *replay, struct model_call *call, const struct receipt *receipt,
+	struct replay_result *result)
 {
 	const struct charge *total = &call->base.charge;
 	struct outcome *outcome = &result->what_if;
@@ -295,7 +295,8 @@ static void run_steps(
 	outcome->free_tokens = total->free_tokens;
 }
 
-static int run(struct replay *replay, struct rerun *rerun, const struct receipt *receipt, struct replay_result *result)
+static int run(
+	struct what_if_replay *replay, struct rerun *rerun, const struct receipt *receipt, struct replay_result *result)
 {
 	struct model_call *call = rerun->call;
 	struct input_request request = {0};
@@ -337,7 +338,7 @@ static void price_anew(struct model_call *call, const struct receipt *receipt, s
 		allowance_rest_nusd(call->base.charge.cost.total_nusd, outcome->tokens, outcome->free_tokens);
 }
 
-static void book(struct replay *replay, const struct rerun *rerun, const struct outcome *outcome)
+static void book(struct what_if_replay *replay, const struct rerun *rerun, const struct outcome *outcome)
 {
 	const struct lines credential = credential_lines(replay, rerun->call, outcome);
 
@@ -347,7 +348,7 @@ static void book(struct replay *replay, const struct rerun *rerun, const struct 
 
 /* ---- a receipt ---- */
 
-static void drift(struct replay *replay, const struct ending *ending)
+static void drift(struct what_if_replay *replay, const struct ending *ending)
 {
 	const struct lines credential = credential_lines(replay, ending->rerun->call, &ending->outcome);
 
@@ -355,7 +356,7 @@ static void drift(struct replay *replay, const struct ending *ending)
 	lines_drift(&credential, &ending->outcome, ending->sign);
 }
 
-static void schedule_endings(struct replay *replay, struct rerun *rerun, const struct replay_result *result)
+static void schedule_endings(struct what_if_replay *replay, struct rerun *rerun, const struct replay_result *result)
 {
 	const struct model_call *call = rerun->call;
 
@@ -373,7 +374,7 @@ static void schedule_endings(struct replay *replay, struct rerun *rerun, const s
 }
 
 static int decide(
-	struct replay *replay, struct rerun *rerun, const struct receipt *receipt, struct replay_result *result)
+	struct what_if_replay *replay, struct rerun *rerun, const struct receipt *receipt, struct replay_result *result)
 {
 	struct model_call *call = rerun->call;
 	int refusal = find_caller(replay, rerun, receipt);
@@ -398,7 +399,7 @@ static int decide(
 	return replay->meters.err;
 }
 
-int replay_receipt(struct replay *replay, const struct receipt *receipt, struct replay_result *result)
+int replay_receipt(struct what_if_replay *replay, const struct receipt *receipt, struct replay_result *result)
 {
 	struct rerun *rerun = begin(replay, receipt);
 	int err;
@@ -411,7 +412,7 @@ int replay_receipt(struct replay *replay, const struct receipt *receipt, struct 
 	return err;
 }
 
-int replay_book(struct replay *replay, const struct receipt *receipt)
+int replay_book(struct what_if_replay *replay, const struct receipt *receipt)
 {
 	const struct outcome past = outcome_of(receipt);
 	struct rerun *rerun = begin(replay, receipt);
@@ -425,7 +426,7 @@ int replay_book(struct replay *replay, const struct receipt *receipt)
 	return refusal < 0 ? refusal : replay->meters.err;
 }
 
-void replay_fini(struct replay *replay)
+void replay_fini(struct what_if_replay *replay)
 {
 	timeline_fini(&replay->endings, end);
 	trie_fini(&replay->meters.drifts);

@@ -11,7 +11,7 @@
 #include "route/admin/what_if/timeline.h"
 #include "route/admin/what_if/world.h"
 
-struct replay {
+struct what_if_replay {
 	struct world *world;
 	struct speeds speeds;
 	struct meters meters;
@@ -25,14 +25,14 @@ struct replay_result {
 };
 
 /* Pass receipts in time order. Returns 0 or an error of store/scan/scan.h. */
-int replay_receipt(struct replay *replay, const struct receipt *receipt, struct replay_result *result);
-int replay_book(struct replay *replay, const struct receipt *receipt); /* counts it in its limits, unchanged */
-void replay_fini(struct replay *replay);
+int replay_receipt(struct what_if_replay *replay, const struct receipt *receipt, struct replay_result *result);
+int replay_book(struct what_if_replay *replay, const struct receipt *receipt); /* counts it in its limits, unchanged */
+void replay_fini(struct what_if_replay *replay);
 
 /* attempts.c, for replay.c. */
 void replay_guess_output(const struct model_call *call, const struct limit_subject *subject, uint64_t deployment);
-enum call_step replay_attempts(
-	struct replay *replay, struct model_call *call, const struct receipt *receipt, struct replay_result *result);
+enum call_step replay_attempts(struct what_if_replay *replay, struct model_call *call, const struct receipt *receipt,
+	struct replay_result *result);
 void replay_charge(struct model_call *call, const struct candidate *candidate, const struct input_charge *charge);
 struct input_charge replay_charge_of(const struct receipt *receipt);
 

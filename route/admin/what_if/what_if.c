@@ -22,7 +22,7 @@ struct run {
 	const struct what_if *question;
 	uint64_t from_ns; /* receipts from here until since_ns only fill the limits */
 	struct scan scan;
-	struct replay replay;
+	struct what_if_replay replay;
 	struct comparison *comparison;
 	struct timeline held;
 	size_t held_bytes;

@@ -36,7 +36,7 @@ enum account_field {
  * renewal keeps `since_ns`, so it never undoes a disconnection. One that has ended has no fields, and stays, so that
  * no node brings it back.
  */
-struct account {
+struct account_value {
 	uint64_t since_ns, renewals;
 	uint64_t renew_at_ns, expires_ns; /* wall, as is `since_ns` */
 	const char *fields[FIELDS];       /* NULL: empty */
@@ -44,7 +44,7 @@ struct account {
 
 struct account_row {
 	struct account_id id;
-	struct account account; /* points into `bytes` */
+	struct account_value account; /* points into `bytes` */
 	struct list unsaved, unpublished;
 	bool was_known; /* this node has known its server and its key */
 	size_t size;
@@ -71,7 +71,7 @@ static inline struct slice account_name(const struct account_id *id)
 	return slice_of(id, sizeof(*id));
 }
 
-static inline bool account_has(const struct account *account, enum account_field field, const char *value)
+static inline bool account_has(const struct account_value *account, enum account_field field, const char *value)
 {
 	return account->fields[field] && value && strcmp(account->fields[field], value) == 0;
 }
@@ -79,17 +79,17 @@ static inline bool account_has(const struct account *account, enum account_field
 /* ---- table.c: any thread ---- */
 
 /* Copies a row into `memory`, and returns its packed form. Without a row, that is empty and *account is zeroed. */
-struct slice account_copy(
-	struct accounts *accounts, const struct account_id *id, struct config_memory *memory, struct account *account);
+struct slice account_copy(struct accounts *accounts, const struct account_id *id, struct config_memory *memory,
+	struct account_value *account);
 uint64_t account_connected_since(
-	const struct account *account, const struct mcp_server_settings *server, uint64_t wall_ns);
+	const struct account_value *account, const struct mcp_server_settings *server, uint64_t wall_ns);
 
 /* NULL: the row's server has gone, takes no accounts any more, or is now another workspace's. */
 const struct mcp_server_settings *account_server(
-	const struct snapshot *snapshot, const struct account *account, const struct project_settings **project);
+	const struct snapshot *snapshot, const struct account_value *account, const struct project_settings **project);
 
 /* Both keep the row that is there if it is newer. False: out of memory. */
-bool account_write(struct accounts *accounts, const struct account_id *id, const struct account *account);
+bool account_write(struct accounts *accounts, const struct account_id *id, const struct account_value *account);
 bool account_merge(struct accounts *accounts, struct slice name, struct slice value); /* from another node */
 
 bool account_is_saved(struct accounts *accounts, const struct account_id *id);

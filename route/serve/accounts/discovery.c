@@ -231,7 +231,7 @@ static const char *endpoint(struct flow *flow, json_ref document, const char *na
 static void find_client(struct flow *flow, json_ref document)
 {
 	const char *url = endpoint(flow, document, "registration_endpoint", SLICE("/register"));
-	const struct account *earlier = &flow->registration;
+	const struct account_value *earlier = &flow->registration;
 	const char **fields = flow->account.fields;
 
 	fields[FIELD_AUTH_METHOD] = choose_auth_method(flow, document);

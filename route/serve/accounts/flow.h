@@ -13,12 +13,12 @@ enum { FLOW_URLS_MAX = 3 };
 struct flow {
 	struct token_exchange exchange;
 	const struct mcp_server_settings *server;
-	const struct strings *allow; /* private_networks.allow */
-	struct account account;      /* what it starts from, and what it has found */
+	const struct strings *allow;  /* private_networks.allow */
+	struct account_value account; /* what it starts from, and what it has found */
 	/* Sees each response first; NULL: none does. True: it has dealt with it. */
 	bool (*intercept)(struct flow *flow, const struct http_head *head, struct slice body);
 	/* Of discovery. */
-	struct account registration; /* an earlier one that may be used again */
+	struct account_value registration; /* an earlier one that may be used again */
 	bool has_registered;
 	const char *scope, *authorize_url;
 	const char *urls[FLOW_URLS_MAX + 1], **next_url, *peer; /* where the document that is wanted may be */

@@ -22,7 +22,7 @@ static bool note_response(struct flow *flow, const struct http_head *head, struc
 
 static void read_tokens(struct token_exchange *exchange, struct slice body)
 {
-	struct account *account = &flow_of(exchange)->account;
+	struct account_value *account = &flow_of(exchange)->account;
 	uint64_t life_ns;
 
 	token_exchange_read_bearer(exchange, body);

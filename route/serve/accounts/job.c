@@ -41,10 +41,10 @@ static struct shard *thread_of(const struct job *job)
 	return &job->accounts->services->courier->shard;
 }
 
-static struct account read_part(struct job *job, uint8_t part)
+static struct account_value read_part(struct job *job, uint8_t part)
 {
 	struct account_id id = job->ask->id;
-	struct account account;
+	struct account_value account;
 
 	id.part = part;
 	account_copy(job->accounts, &id, &job->flow.exchange.memory, &account);
@@ -70,7 +70,7 @@ static void give_text(struct job *job, const char *text)
 		fail(job, -ENOMEM, "out of memory");
 }
 
-static bool is_usable(const struct job *job, const struct account *account)
+static bool is_usable(const struct job *job, const struct account_value *account)
 {
 	return shard_wall_ns(thread_of(job)) < account->expires_ns &&
 	       !account_has(account, FIELD_ACCESS_TOKEN, job->ask->rejected);
@@ -79,7 +79,7 @@ static bool is_usable(const struct job *job, const struct account *account)
 /* A token that has not expired serves although its renewal has failed. */
 static void give_token(struct job *job)
 {
-	const struct account account = read_part(job, PART_ACCOUNT);
+	const struct account_value account = read_part(job, PART_ACCOUNT);
 	uint64_t wall_ns = shard_wall_ns(thread_of(job));
 
 	if (job->flow.exchange.memory.failed) {
@@ -158,7 +158,7 @@ static void finish(struct job *job)
 
 /* ---- what a flow has found ---- */
 
-static void write_row(struct job *job, struct account_id id, const struct account *account)
+static void write_row(struct job *job, struct account_id id, const struct account_value *account)
 {
 	job->written = id;
 	job->has_written = true;
@@ -167,9 +167,9 @@ static void write_row(struct job *job, struct account_id id, const struct accoun
 }
 
 /* The new row wins over the one that is there, also if that came from a node whose clock is ahead. */
-static void replace_row(struct job *job, struct account_id id, struct account account)
+static void replace_row(struct job *job, struct account_id id, struct account_value account)
 {
-	struct account old;
+	struct account_value old;
 
 	account_copy(job->accounts, &id, &job->flow.exchange.memory, &old);
 	account.since_ns = MAX(shard_wall_ns(thread_of(job)), old.since_ns + 1);
@@ -192,14 +192,14 @@ static void take_renewal(struct job *job, bool is_done)
 	flow->account.renewals++;
 	if (has_ended)
 		flow->account =
-			(struct account){.since_ns = flow->account.since_ns, .renewals = flow->account.renewals};
+			(struct account_value){.since_ns = flow->account.since_ns, .renewals = flow->account.renewals};
 	if (is_done || has_ended || flow->has_rotated)
 		write_row(job, job->ask->id, &flow->account);
 }
 
 static void take_link(struct job *job, bool is_done)
 {
-	struct account *link = &job->flow.account, registration = *link;
+	struct account_value *link = &job->flow.account, registration = *link;
 
 	if (!is_done)
 		return;
@@ -213,7 +213,7 @@ static void take_link(struct job *job, bool is_done)
 
 static void take_account(struct job *job, bool is_done)
 {
-	struct account *account = &job->flow.account;
+	struct account_value *account = &job->flow.account;
 	struct account_id id = job->ask->id;
 
 	id.part = PART_ACCOUNT;
@@ -323,7 +323,7 @@ static void go_on(struct job *job)
 
 static bool needs_renewal(struct job *job)
 {
-	const struct account *account = &job->flow.account;
+	const struct account_value *account = &job->flow.account;
 	uint64_t wall_ns = shard_wall_ns(thread_of(job));
 
 	return account_connected_since(account, job->ask->server, wall_ns) && account->fields[FIELD_REFRESH_TOKEN] &&
@@ -333,7 +333,7 @@ static bool needs_renewal(struct job *job)
 /* The link names the server. It is of no use if that has since gone, or got another URL. */
 static bool is_open_link(struct job *job)
 {
-	const struct account *link = &job->flow.account;
+	const struct account_value *link = &job->flow.account;
 	struct account_ask *ask = job->ask;
 	bool is_open = account_has(link, FIELD_STATE, ask->state) && shard_wall_ns(thread_of(job)) < link->expires_ns;
 
@@ -365,7 +365,7 @@ static void begin_link(struct job *job)
 	struct flow *flow = &job->flow;
 
 	for (uint8_t part = PART_LINK; part < PART_LINK + LINKS_MAX; part++) {
-		const struct account link = read_part(job, part);
+		const struct account_value link = read_part(job, part);
 
 		if (link.expires_ns)
 			reuse_ns = 60 * NS_PER_S;
@@ -376,15 +376,15 @@ static void begin_link(struct job *job)
 	}
 	account_copy(job->accounts, &registration, &flow->exchange.memory, &flow->registration);
 	if (flow->registration.since_ns + reuse_ns < shard_wall_ns(thread_of(job)))
-		flow->registration = (struct account){0};
+		flow->registration = (struct account_value){0};
 	account_print_state(&ask->id, slice_of_string(ask->cookie), ask->state);
-	flow->account = (struct account){.fields = {[FIELD_SERVER] = ask->server->upstream.full_name,
-						 [FIELD_SERVER_URL] = ask->server->url,
-						 [FIELD_WORKSPACE] = ask->project->workspace,
-						 [FIELD_KEY_ID] = ask->key_id,
-						 [FIELD_REDIRECT_URI] = ask->redirect_uri,
-						 [FIELD_STATE] = ask->state,
-						 [FIELD_VERIFIER] = ask->verifier}};
+	flow->account = (struct account_value){.fields = {[FIELD_SERVER] = ask->server->upstream.full_name,
+						       [FIELD_SERVER_URL] = ask->server->url,
+						       [FIELD_WORKSPACE] = ask->project->workspace,
+						       [FIELD_KEY_ID] = ask->key_id,
+						       [FIELD_REDIRECT_URI] = ask->redirect_uri,
+						       [FIELD_STATE] = ask->state,
+						       [FIELD_VERIFIER] = ask->verifier}};
 	flow_discover(flow);
 }
 
@@ -392,9 +392,9 @@ static void begin_link(struct job *job)
 static void begin_redeeming(struct job *job)
 {
 	const struct account_ask *ask = job->ask;
-	const struct account *link = &job->flow.account;
+	const struct account_value *link = &job->flow.account;
 
-	replace_row(job, ask->id, (struct account){0});
+	replace_row(job, ask->id, (struct account_value){0});
 	if (ask->issuer ? !account_has(link, FIELD_ISSUER, ask->issuer) : link->fields[FIELD_SENDS_ISS] != NULL)
 		fail(job, -ENOENT, "the response does not name the issuer that was asked");
 	else if (!ask->code)
@@ -417,7 +417,7 @@ static void work(struct job *job)
 	else if (ask->verb == ACCOUNT_REDEEM)
 		begin_redeeming(job);
 	else if (job->flow.account.since_ns || job->accounts->services->cluster)
-		replace_row(job, ask->id, (struct account){0});
+		replace_row(job, ask->id, (struct account_value){0});
 	if (ask->verb == ACCOUNT_DISCONNECT || ask->result)
 		finish(job);
 	else

@@ -96,7 +96,7 @@ static void serve(void *context, struct cluster_request *request)
 	const struct account_id *id = (const struct account_id *)request->body.data;
 	struct slice value = SLICE("");
 	struct config_memory memory;
-	struct account account;
+	struct account_value account;
 	char *reply;
 	int rc = 0;
 
@@ -143,7 +143,7 @@ void account_round_start(struct account_round *round, const struct account_id *i
 	const struct cluster_member *members[CONFIG_CLUSTER_MAX_NODES];
 	unsigned member_count = cluster_members(services->cluster, members);
 	struct peer_call *calls = config_alloc(memory, member_count, sizeof(*calls));
-	struct account account;
+	struct account_value account;
 	struct slice value = account_copy(round->accounts, id, memory, &account);
 
 	round->id = *id;

@@ -53,7 +53,7 @@ const struct mcp_server_settings *account_find_server(
 }
 
 const struct mcp_server_settings *account_server(
-	const struct snapshot *snapshot, const struct account *account, const struct project_settings **project)
+	const struct snapshot *snapshot, const struct account_value *account, const struct project_settings **project)
 {
 	const struct mcp_server_settings *server =
 		account_find_server(snapshot, slice_of_string(account->fields[FIELD_SERVER]), project);
@@ -63,10 +63,10 @@ const struct mcp_server_settings *account_server(
 
 /* ---- rows ---- */
 
-static struct account unpack(struct slice value)
+static struct account_value unpack(struct slice value)
 {
 	struct unpacker reader = unpacker_over(value);
-	struct account account = {0};
+	struct account_value account = {0};
 
 	account.since_ns = unpack_be64(&reader);
 	account.renewals = unpack_be64(&reader);
@@ -106,7 +106,7 @@ static struct account_row *make_row(const void *id, size_t size)
 }
 
 /* Versions are ordered as their bytes are, so that all nodes break a tie in the same way. */
-static struct account_row *pack(const struct account_id *id, const struct account *account)
+static struct account_row *pack(const struct account_id *id, const struct account_value *account)
 {
 	size_t size = 4 * sizeof(uint64_t);
 	struct account_row *row;
@@ -183,7 +183,7 @@ bool account_merge(struct accounts *accounts, struct slice name, struct slice va
 	return merge(accounts, name, value, FROM_PEER);
 }
 
-bool account_write(struct accounts *accounts, const struct account_id *id, const struct account *account)
+bool account_write(struct accounts *accounts, const struct account_id *id, const struct account_value *account)
 {
 	return lock_and_put(accounts, pack(id, account), FROM_HERE);
 }
@@ -195,8 +195,8 @@ static struct account_row *lock_row(struct accounts *accounts, const struct acco
 	return trie_get(&accounts->rows, account_name(id));
 }
 
-struct slice account_copy(
-	struct accounts *accounts, const struct account_id *id, struct config_memory *memory, struct account *account)
+struct slice account_copy(struct accounts *accounts, const struct account_id *id, struct config_memory *memory,
+	struct account_value *account)
 {
 	const struct account_row *row = lock_row(accounts, id);
 	const char *copy = row ? config_copy(memory, slice_of(row->bytes, row->size)) : NULL;
@@ -208,7 +208,7 @@ struct slice account_copy(
 }
 
 uint64_t account_connected_since(
-	const struct account *account, const struct mcp_server_settings *server, uint64_t wall_ns)
+	const struct account_value *account, const struct mcp_server_settings *server, uint64_t wall_ns)
 {
 	bool is_alive = account->fields[FIELD_REFRESH_TOKEN] || wall_ns < account->expires_ns;
 
@@ -288,7 +288,7 @@ int account_save(struct accounts *accounts, struct records_work *work, const str
 		{.owner = SEALED_OWNER, .id = account_name(id)}};
 	struct config_memory memory;
 	struct account_row *row;
-	struct account account;
+	struct account_value account;
 	int rc;
 
 	if (account_is_saved(accounts, id))
@@ -356,7 +356,7 @@ static bool forget_orphans(struct accounts *accounts, const struct snapshot *sna
 		const struct account_id id = row->id;
 
 		if (row->account.fields[FIELD_SERVER] && is_orphan(accounts, row, snapshot))
-			good &= put(accounts, pack(&id, &(struct account){.since_ns = row->account.since_ns + 1}),
+			good &= put(accounts, pack(&id, &(struct account_value){.since_ns = row->account.since_ns + 1}),
 				FROM_HERE);
 		at = trie_after(&accounts->rows, account_name(&id));
 	}
