@@ -7,6 +7,7 @@
 
 #include "core/config_values.h"
 #include "core/zone.h"
+#include "route/types/budget_window.h"
 #include "route/types/guardrails.h"
 #include "route/types/cache.h"
 #include "route/types/upstream.h"
@@ -92,7 +93,7 @@ struct endpoint_settings {
 	struct strings failover;                                         /* provider/credential */
 	uint64_t rpm, rph;                                               /* 0: none */
 	uint64_t request_tokens_max;                                     /* 0: none */
-	int64_t daily_nusd, weekly_nusd, monthly_nusd, per_request_nusd; /* -1: none */
+	int64_t nusd[BUDGET_WINDOWS], per_request_nusd;                  /* -1: none */
 	int64_t unbounded_reserve_nusd;                                  /* as in struct budget_settings */
 	uint32_t reserve_output_tokens;
 	bool reserve_output_set; /* as in struct budget_settings */

@@ -133,11 +133,11 @@ static const struct schema_field limit_fields[] = {
 static const struct schema route_limit_schema = SCHEMA(limit_fields);
 
 static const struct schema_field budget_fields[] = {
-	ROW_USD("daily_usd", struct http_route_settings, budget.daily_nusd,
+	ROW_USD("daily_usd", struct http_route_settings, budget.nusd[BUDGET_DAILY],
 		"The maximum spend in a day (UTC). Unset: no limit."),
-	ROW_USD("weekly_usd", struct http_route_settings, budget.weekly_nusd,
+	ROW_USD("weekly_usd", struct http_route_settings, budget.nusd[BUDGET_WEEKLY],
 		"The maximum spend in a week from Monday (UTC). Unset: no limit."),
-	ROW_USD("monthly_usd", struct http_route_settings, budget.monthly_nusd,
+	ROW_USD("monthly_usd", struct http_route_settings, budget.nusd[BUDGET_MONTHLY],
 		"The maximum spend in a calendar month (UTC). Unset: no limit."),
 };
 static const struct schema route_budget_schema = SCHEMA(budget_fields);

@@ -30,9 +30,10 @@ static const struct schema_field limit_fields[] = {
 const struct schema limit_schema = SCHEMA(limit_fields);
 
 #define ROWS_WINDOWS(s)                                                                                                \
-	ROW_USD("daily_usd", s, daily_nusd, "The maximum spend in a day. Unset: no limit."),                           \
-		ROW_USD("weekly_usd", s, weekly_nusd, "The maximum spend in a week from Monday. Unset: no limit."),    \
-		ROW_USD("monthly_usd", s, monthly_nusd, "The maximum spend in a calendar month. Unset: no limit.")
+	ROW_USD("daily_usd", s, nusd[BUDGET_DAILY], "The maximum spend in a day. Unset: no limit."),                   \
+		ROW_USD("weekly_usd", s, nusd[BUDGET_WEEKLY],                                                          \
+			"The maximum spend in a week from Monday. Unset: no limit."),                                  \
+		ROW_USD("monthly_usd", s, nusd[BUDGET_MONTHLY], "The maximum spend in a calendar month. Unset: no limit.")
 
 static const struct schema_field model_budget_fields[] = {
 	ROW_REQUIRED("match", struct model_budget_settings, match, check_label, EXPECTED_LABEL,
@@ -76,7 +77,7 @@ static void check_model_budgets(
 
 		if (!bound->match)
 			continue;
-		if (bound->daily_nusd < 0 && bound->weekly_nusd < 0 && bound->monthly_nusd < 0)
+		if (!budget_has_amount(bound->nusd))
 			config_complain(walk->errors, list->line, list->column,
 				"entry %u of models has no amount (expected daily_usd, weekly_usd or monthly_usd)", i + 1);
 		for (unsigned k = 0; k < i; k++)

@@ -3,6 +3,7 @@
 #define ROUTE_TYPES_TENANT_H
 
 #include "core/config_values.h"
+#include "route/types/budget_window.h"
 #include "route/types/cache.h"
 #include "route/types/guardrails.h"
 #include "route/types/preferences.h"
@@ -18,13 +19,13 @@ struct limit_settings {
 
 struct model_budget_settings { /* -1: none */
 	char *match;
-	int64_t daily_nusd, weekly_nusd, monthly_nusd;
+	int64_t nusd[BUDGET_WINDOWS];
 };
 
 enum { MODEL_BUDGETS_MAX = 16 };
 
 struct budget_settings { /* -1: none */
-	int64_t daily_nusd, weekly_nusd, monthly_nusd, per_request_nusd;
+	int64_t nusd[BUDGET_WINDOWS], per_request_nusd;
 	int64_t unbounded_reserve_nusd; /* 0 is none too */
 	uint32_t reserve_output_tokens;
 	bool reserve_output_set; /* reserve_output_tokens was set explicitly. */

@@ -50,9 +50,9 @@ static bool read_budget(struct job *job, const struct json_parser *json, json_re
 	*(char *)mempcpy(budget->id, id.data, id.size) = '\0';
 	for (json_ref member = json_first(json, value); member != JSON_NONE; member = json_next(json, member))
 		members++;
-	return read_amount(json, value, "daily_usd", &budget->daily_nusd, &known) &&
-	       read_amount(json, value, "weekly_usd", &budget->weekly_nusd, &known) &&
-	       read_amount(json, value, "monthly_usd", &budget->monthly_nusd, &known) && members == known;
+	return read_amount(json, value, "daily_usd", &budget->nusd[BUDGET_DAILY], &known) &&
+	       read_amount(json, value, "weekly_usd", &budget->nusd[BUDGET_WEEKLY], &known) &&
+	       read_amount(json, value, "monthly_usd", &budget->nusd[BUDGET_MONTHLY], &known) && members == known;
 }
 
 static bool read_member(struct job *job, const struct json_parser *json, json_ref value)

@@ -120,8 +120,8 @@ static void find(struct review *review)
 			if (kinds[i] == TENANT_KEY && !(trie_find(&review->traffic.keys, at->name) &&
 							      review_key_is_active(review, &holder.tenant->item.key)))
 				continue;
-			judge(review, &holder, BUDGET_WEEKLY, holder.budget->weekly_nusd);
-			judge(review, &holder, BUDGET_MONTHLY, holder.budget->monthly_nusd);
+			judge(review, &holder, BUDGET_WEEKLY, holder.budget->nusd[BUDGET_WEEKLY]);
+			judge(review, &holder, BUDGET_MONTHLY, holder.budget->nusd[BUDGET_MONTHLY]);
 		}
 	}
 }

@@ -23,8 +23,8 @@ void what_if_print_budget_gaps(const struct tenant_index *tenants, bool has_rese
 /* Amounts that replace those of one key's, team's or workspace's budget, whether it is declared or stored. */
 struct other_budget {
 	enum tenant_kind kind;
-	char id[TENANT_ID_BYTES_MAX + 1];              /* empty: no budget changes */
-	int64_t daily_nusd, weekly_nusd, monthly_nusd; /* -1: none */
+	char id[TENANT_ID_BYTES_MAX + 1]; /* empty: no budget changes */
+	int64_t nusd[BUDGET_WINDOWS];     /* -1: none */
 };
 
 struct what_if {

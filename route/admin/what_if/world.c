@@ -40,9 +40,7 @@ static void replace_amounts(struct tenant *tenant, const struct other_budget *ot
 					 : tenant->kind == TENANT_TEAM ? &tenant->item.team.budget
 								       : &tenant->item.workspace.budget;
 
-	budget->daily_nusd = other->daily_nusd;
-	budget->weekly_nusd = other->weekly_nusd;
-	budget->monthly_nusd = other->monthly_nusd;
+	memcpy(budget->nusd, other->nusd, sizeof(budget->nusd));
 }
 
 /* An index makes its own copies of the declared tenants. */

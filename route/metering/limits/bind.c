@@ -120,9 +120,8 @@ static struct budget_settings tightest_of(const struct workspace_settings *works
 
 		if (strcmp(workspace->tag_budgets[i].tag, workspace->tag_budgets[number].tag) != 0)
 			continue;
-		tighten(&budget.daily_nusd, other->daily_nusd);
-		tighten(&budget.weekly_nusd, other->weekly_nusd);
-		tighten(&budget.monthly_nusd, other->monthly_nusd);
+		for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
+			tighten(&budget.nusd[window], other->nusd[window]);
 		tighten(&budget.per_request_nusd, other->per_request_nusd);
 		budget.time_zone = budget.time_zone ? budget.time_zone : other->time_zone;
 	}
@@ -177,9 +176,7 @@ static bool bind_named(struct limit_binding *b, const char *name, const struct l
 static bool bind_endpoint(struct limit_binding *b, const char *project, const struct endpoint_settings *endpoint)
 {
 	const struct limit_settings limits = {.rpm = endpoint->rpm, .rph = endpoint->rph};
-	const struct budget_settings budget = {.daily_nusd = endpoint->daily_nusd,
-		.weekly_nusd = endpoint->weekly_nusd,
-		.monthly_nusd = endpoint->monthly_nusd,
+	const struct budget_settings budget = {.nusd = BUDGET_AMOUNTS(endpoint->nusd),
 		.per_request_nusd = endpoint->per_request_nusd,
 		.unbounded_reserve_nusd = endpoint->unbounded_reserve_nusd,
 		.reserve_output_tokens = endpoint->reserve_output_tokens,

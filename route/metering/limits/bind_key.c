@@ -300,7 +300,7 @@ bool limit_bind_budget(
 		       : limit_entry_find(b->book, places[place], b->key->workspace, id);
 	if (!entry || (!counts && !entry->budget))
 		return !counts;
-	*scope = (struct budget_scope){.limits_nusd = {budget->daily_nusd, budget->weekly_nusd, budget->monthly_nusd},
+	*scope = (struct budget_scope){.limits_nusd = BUDGET_AMOUNTS(budget->nusd),
 		.place = place,
 		.name = place == BUDGET_TAG ? limit_entry_id(entry) : NULL,
 		.settings = budget->model_count && b->store ? budget : NULL}; /* a replay has no bounds by model */

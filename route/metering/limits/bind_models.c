@@ -9,9 +9,8 @@
 
 static struct budget_scope scope_of(const struct budget_scope *parent, const struct model_budget_settings *bound)
 {
-	struct budget_scope scope = {.meter = parent->meter->bounds,
-		.limits_nusd = {bound->daily_nusd, bound->weekly_nusd, bound->monthly_nusd},
-		.place = parent->place};
+	struct budget_scope scope = {
+		.meter = parent->meter->bounds, .limits_nusd = BUDGET_AMOUNTS(bound->nusd), .place = parent->place};
 
 	while (scope.meter && strcmp(scope.meter->match, bound->match) != 0)
 		scope.meter = scope.meter->bounds;

@@ -276,8 +276,7 @@ static bool notify_balance(const struct limit_binding *b, const struct limit_bal
 static bool notify_users(const struct limit_binding *b)
 {
 	const struct budget_settings *budget = &b->workspace->users.budget;
-	struct budget_scope scope = {
-		.limits_nusd = {budget->daily_nusd, budget->weekly_nusd, budget->monthly_nusd}, .place = BUDGET_USER};
+	struct budget_scope scope = {.limits_nusd = BUDGET_AMOUNTS(budget->nusd), .place = BUDGET_USER};
 	char memory[NAME_BYTES_MAX];
 	struct slice prefix = limit_name(memory, LIMIT_USER, slice_of_string(b->workspace->id), "");
 	const struct trie_entry *at = trie_after(&b->book->entries, prefix);

@@ -62,7 +62,7 @@ void limit_user_join(struct limit_subject *subject, struct limit_entry *user, co
 		.tokens_least = limit_settings_tokens(&settings->limits),
 		.budget_count = 1,
 		.budgets = {{.meter = user->budget,
-			.limits_nusd = {budget->daily_nusd, budget->weekly_nusd, budget->monthly_nusd},
+			.limits_nusd = BUDGET_AMOUNTS(budget->nusd),
 			.place = BUDGET_USER,
 			.name = limit_entry_id(user)}},
 		.has_budget = has_budget,

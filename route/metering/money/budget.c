@@ -34,7 +34,7 @@ const char *budget_place_name(enum budget_place place)
 
 bool budget_limits(const struct budget_settings *budget)
 {
-	return budget->daily_nusd >= 0 || budget->weekly_nusd >= 0 || budget->monthly_nusd >= 0;
+	return budget_has_amount(budget->nusd);
 }
 
 /* The month's number since 1970. */

@@ -27,7 +27,6 @@ enum budget_place {
 	BUDGET_BALANCE,
 	BUDGET_PLACES
 };
-enum budget_window { BUDGET_DAILY, BUDGET_WEEKLY, BUDGET_MONTHLY, BUDGET_WINDOWS };
 
 /* More than any call costs; sums of many stay within 64 bits. */
 #define BUDGET_REQUEST_MAX_NUSD (INT64_C(10000) * 1000000000)

@@ -163,8 +163,7 @@ static void print_budgets(const struct request *request, const struct limit_subj
 		}
 	}
 	if (named) {
-		const struct budget_scope user = {.place = BUDGET_USER,
-			.limits_nusd = {named->daily_nusd, named->weekly_nusd, named->monthly_nusd}};
+		const struct budget_scope user = {.place = BUDGET_USER, .limits_nusd = BUDGET_AMOUNTS(named->nusd)};
 
 		print_windows(request, &user, json);
 		if ((uint64_t)named->per_request_nusd < (uint64_t)per_request_nusd) /* -1, no bound, is the greatest */

@@ -59,7 +59,7 @@ static void test_defaults(void **state)
 	workspace = &settings->workspaces[0];
 	assert_string_equal(workspace->id, "default");
 	assert_string_equal(workspace->plan, "enterprise");
-	assert_int_equal(workspace->budget.daily_nusd, -1);
+	assert_int_equal(workspace->budget.nusd[BUDGET_DAILY], -1);
 	assert_int_equal(workspace->budget.reserve_output_tokens, 1024);
 	assert_int_equal(workspace->receipts_days, 90);
 	assert_int_equal(workspace->audit_days, 365);
@@ -320,7 +320,7 @@ static void test_values(void **state)
 	assert_int_equal(settings->models[0].price.above_output_pusd, 10000000);
 	assert_int_equal(settings->workspace_count, 2);
 	assert_int_equal(settings->workspaces[0].platform_fee_ppm, 55000);
-	assert_int_equal(settings->workspaces[0].budget.monthly_nusd, 1);
+	assert_int_equal(settings->workspaces[0].budget.nusd[BUDGET_MONTHLY], 1);
 	assert_int_equal(settings->plan_count, 5);
 	assert_int_equal(settings->plans[0].limits.rpm, 1);
 	assert_int_equal(settings->plans[0].limits.tpm, 0);
