@@ -42,6 +42,7 @@ uint64_t cluster_restored_from(const struct cluster *cluster)
 
 struct gossip *cluster_gossip(struct cluster *cluster)
 {
+	assert_on_shard(&cluster->shard);
 	shard_at_turn_end(&cluster->shard, &cluster->run_hook);
 	return cluster->gossip;
 }
@@ -76,6 +77,7 @@ void cluster_tick(struct cluster *cluster)
 {
 	uint64_t now_ns = cluster_now_ns(cluster);
 
+	assert_on_shard(&cluster->shard);
 	if (!cluster_listens(cluster))
 		return;
 	timer_arm(&cluster->shard.timers, &cluster->tick_timer, now_ns + CLUSTER_TICK_MS * NS_PER_MS);
@@ -108,6 +110,7 @@ static void on_committed(void *context, int result)
 	struct cluster_storage *storage = &cluster->storage;
 	bool awaited = storage->syncing;
 
+	assert_on_shard(&cluster->shard);
 	if (result < 0 && !storage->failing)
 		cluster_say(cluster, LOG_ERROR, "cluster records cannot be stored",
 			LOG_TEXT("error", slice_of_string(strerror(-result))));
@@ -143,6 +146,7 @@ void cluster_commit(struct cluster *cluster)
 {
 	struct cluster_storage *storage = &cluster->storage;
 
+	assert_on_shard(&cluster->shard);
 	if (storage->committing || !commit_is_due(cluster))
 		return;
 	storage->committing = true;
@@ -203,6 +207,7 @@ static void receive_frame(void *context, struct cluster_request *request)
 {
 	struct cluster *cluster = context;
 
+	assert_on_shard(&cluster->shard);
 	if (!cluster_backlogged(cluster))
 		gossip_receive_frame(cluster_gossip(cluster), request->body);
 	cluster_reply(request, &cluster->shard, 0, NULL, 0);

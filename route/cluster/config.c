@@ -94,6 +94,7 @@ static void use_config(struct letter *message)
 	struct cluster_config *config = container_of(message, struct cluster_config, message);
 	struct cluster *cluster = config->cluster;
 
+	assert_on_shard(&cluster->shard);
 	if (memcmp(&cluster->psk, &config->psk, sizeof(config->psk)) != 0)
 		use_keys(cluster, config);
 	cluster_seeds_configure(cluster, &config->settings.join);

@@ -162,6 +162,7 @@ static void on_record(void *context, const struct gossip_record *record, const s
 	struct state state;
 
 	(void)before;
+	assert_on_shard(cluster_thread(exchange->cluster));
 	pthread_mutex_lock(&exchange->mutex);
 	if (read_state(record, &state))
 		exchange->view.generation_max = MAX(exchange->view.generation_max, state.served.generation);
@@ -238,6 +239,7 @@ static void serve(void *context, struct cluster_request *request)
 	struct packer reply;
 	size_t capacity;
 
+	assert_on_shard(cluster_thread(exchange->cluster));
 	pthread_mutex_lock(&exchange->mutex);
 	capacity = exchange->version.size + exchange->secrets.size + 1;
 	reply = packer_over(malloc(capacity), capacity);
@@ -254,6 +256,7 @@ static void on_reply(struct cluster_call *call)
 {
 	struct config_exchange *exchange = container_of(call, struct config_exchange, call);
 
+	assert_on_shard(cluster_thread(exchange->cluster));
 	exchange->fetching = false;
 	exchange->turn++;
 	exchange->retry_ns = cluster_now_ns(exchange->cluster) + FETCH_RETRY_NS;

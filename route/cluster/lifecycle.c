@@ -177,6 +177,7 @@ static void advance(struct timer *timer)
 	enum cluster_phase phase = cluster->life.phase, next;
 	uint64_t now_ns = cluster_now_ns(cluster);
 
+	assert_on_shard(&cluster->shard);
 	if (phase == PHASE_CLOSED)
 		return;
 	next = phases[phase].next(cluster);

@@ -5,7 +5,7 @@
 
 _Static_assert((int)CLUSTER_SUSPECT == GOSSIP_SUSPECT && (int)CLUSTER_LEFT == GOSSIP_LEFT, "the states are gossip's");
 
-/* ---- the cluster's thread ---- */
+/* ---- writing ---- */
 
 /* Returns the member's slot, else a free one, else GOSSIP_MEMBERS_MAX. */
 static unsigned find_slot(const struct cluster_views *views, uint64_t id)
@@ -57,6 +57,7 @@ void cluster_view_update(struct cluster *cluster, const struct gossip_member *me
 	unsigned slot = find_slot(views, member->is.id);
 	struct cluster_view *view;
 
+	assert_on_shard(&cluster->shard);
 	if (slot == GOSSIP_MEMBERS_MAX)
 		return;
 	view = views->slots[slot];
@@ -78,6 +79,7 @@ void cluster_views_refresh(struct cluster *cluster)
 {
 	struct cluster_views *views = &cluster->views;
 
+	assert_on_shard(&cluster->shard);
 	for (unsigned i = 0; i < views->used_slots; i++) {
 		const struct cluster_view *view = views->slots[i];
 
@@ -107,7 +109,7 @@ uint64_t cluster_lag(const struct gossip *gossip, uint64_t origin)
 	return lag;
 }
 
-/* ---- any thread ---- */
+/* ---- reading, on any thread ---- */
 
 /* Advances *slot. Returns NULL after the last member. */
 static const struct cluster_member *next_member(const struct cluster *cluster, unsigned *slot)

@@ -325,6 +325,7 @@ static struct pending *begin(struct cluster *cluster, struct cluster_call *call)
 {
 	struct pending *pending = calloc(1, sizeof(*pending));
 
+	assert_on_shard(&cluster->shard);
 	assert(call->service < CLUSTER_SERVICES);
 	call->cluster = cluster;
 	call->reply = NULL;

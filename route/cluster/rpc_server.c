@@ -54,6 +54,7 @@ int cluster_dispatch(struct cluster *cluster, const struct cluster_dispatch *dis
 		dispatch->service < CLUSTER_SERVICES ? server->services[dispatch->service].handler : NULL;
 	struct served *served = handler ? malloc(sizeof(*served)) : NULL;
 
+	assert_on_shard(&cluster->shard);
 	if (!served) {
 		free(body);
 		return handler ? -ENOMEM : -ENOSYS;
@@ -72,6 +73,7 @@ static void on_reply(struct letter *message)
 	struct served *served = container_of(message, struct served, reply_message);
 	const struct cluster_dispatch *dispatch = &served->dispatch;
 
+	assert_on_shard(&served->cluster->shard);
 	served->cluster->server.unanswered--;
 	dispatch->replied(dispatch->context, dispatch->number, served->result, served->reply, served->reply_bytes);
 	free(served->body);

@@ -171,6 +171,7 @@ static void on_change_asked(struct letter *message)
 	struct cluster *cluster = change->cluster;
 	struct majority *majority = cluster_majority(cluster);
 
+	assert_on_shard(&cluster->shard);
 	change->id = find_node(cluster, change);
 	change->found = change->id;
 	change->refusal = MAJORITY_UNREACHED;

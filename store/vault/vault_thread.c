@@ -94,6 +94,7 @@ DEFINE_REPLY(on_reply, struct store_sealed, letter)
 
 void vault_thread_perform(struct vault_thread *thread, struct store_sealed *asked)
 {
+	assert_on_shard(&thread->shard);
 	asked->result = perform(thread, asked);
 	if (asked->result == -EIO && recover(thread))
 		asked->result = perform(thread, asked);
@@ -107,6 +108,7 @@ static void on_message(struct letter *message)
 	struct store_sealed *asked = container_of(message, struct store_sealed, letter);
 	struct vault_thread *thread = &asked->store->keeper;
 
+	assert_on_shard(&thread->shard);
 	if (thread->forward)
 		asked->result = thread->forward(thread->forward_context, asked);
 	else

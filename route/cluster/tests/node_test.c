@@ -13,7 +13,9 @@ static void write_record(struct test_node *node, size_t bytes)
 	static char value[1 << 20];
 	struct gossip_record record = {.class = TEST_CLASS, .urgent = true, .id = SLICE("id"), .value = {value, bytes}};
 
+	shard_current = cluster_thread(node->cluster);
 	assert_int_equal(gossip_write(cluster_gossip(node->cluster), &record, NULL), 0);
+	shard_current = NULL;
 }
 
 static void a_record_leaves_only_once_it_is_stored(void **state)
@@ -64,7 +66,9 @@ static void a_store_without_its_id_file_is_a_new_node(void **state)
 	assert_int_equal(test_node_start(second), 0);
 	assert_int_not_equal(second->id, id);
 	assert_int_equal(cluster_restored_from(second->cluster), id);
+	shard_current = cluster_thread(second->cluster);
 	assert_non_null(gossip_get(cluster_gossip(second->cluster), TEST_CLASS, SLICE("id"), id));
+	shard_current = NULL;
 	world_run(&world, 60000);
 	assert_int_equal(cluster_member_by_id(first->cluster, id)->state, CLUSTER_DEAD);
 	assert_int_equal(cluster_member_by_name(first->cluster, SLICE("10.0.0.2"))->id, second->id);

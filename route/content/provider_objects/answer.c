@@ -80,7 +80,7 @@ int object_answer(const struct store *store, struct slice question, struct text 
 	return err;
 }
 
-/* ---- on the cluster's thread ---- */
+/* ---- serving other nodes ---- */
 
 struct served {
 	struct records_work work;
@@ -99,6 +99,7 @@ static void on_worked(struct records_work *work)
 {
 	struct served *served = container_of(work, struct served, work);
 
+	assert_on_shard(work->shard);
 	cluster_reply(served->request, work->shard, work->result, served->answer.data, served->answer.size);
 	free(served);
 }
@@ -110,6 +111,7 @@ static void serve(void *context, struct cluster_request *request)
 	bool announces = (uint8_t)request->body.data[0] == OBJECT_ANNOUNCE;
 	struct served *served = announces ? NULL : malloc(sizeof(*served));
 
+	assert_on_shard(thread);
 	if (announces)
 		atomic_store(service->has_objects, true);
 	if (!served) {

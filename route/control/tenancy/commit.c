@@ -92,6 +92,7 @@ static void on_spread_reply(struct letter *message)
 	struct tenancy_spread *spread = container_of(message, struct tenancy_spread, message);
 	struct tenancy *tenancy = spread->tenancy;
 
+	assert_on_shard(&tenancy->shard);
 	if (spread->result < 0)
 		tenancy->change.result = spread->result;
 	if (--tenancy->spreading == 0)
@@ -103,6 +104,7 @@ static void on_spread(struct letter *message)
 	struct tenancy_spread *spread = container_of(message, struct tenancy_spread, message);
 	struct tenancy *tenancy = spread->tenancy;
 
+	assert_on_shard(spread->shard);
 	spread->result =
 		tenancy->hooks->configure(tenancy->context, spread->shard->index, tenancy->config, spread->spare);
 	spread->spare = NULL;
@@ -170,6 +172,7 @@ static void on_written(struct records_write *write)
 	struct tenancy *tenancy = container_of(write, struct tenancy, write);
 	const struct tenancy_change *change = &tenancy->change;
 
+	assert_on_shard(&tenancy->shard);
 	if (write->result < 0) {
 		abandon(tenancy);
 		return;
@@ -243,6 +246,7 @@ bool tenancy_begin(struct tenancy *tenancy)
 	struct tenancy_change *change = &tenancy->change;
 	bool has_note = change->ask && change->ask->compose;
 
+	assert_on_shard(&tenancy->shard);
 	assert(!tenancy->busy);
 	tenancy->busy = true;
 	change->tables_before = tenant_tables_share(&tenancy->tables);

@@ -30,6 +30,7 @@ struct reload_message {
 
 void tenancy_answer(struct tenancy *tenancy, struct tenancy_ask *ask)
 {
+	assert_on_shard(&tenancy->shard);
 	if (CONFIG(CLUSTER) && tenancy->replicator && ask->replication.name[0])
 		replicator_confirm(tenancy->replicator, ask);
 	else
@@ -42,6 +43,7 @@ static void on_job_reply(struct letter *message)
 {
 	struct tenancy_job *job = container_of(message, struct tenancy_job, message);
 
+	assert_on_shard(job->shard);
 	atomic_fetch_sub(&job->tenancy->unsettled, 1);
 	job->done(job);
 }
@@ -56,6 +58,7 @@ static void on_job(struct letter *message)
 	struct tenancy_job *job = container_of(message, struct tenancy_job, message);
 	struct tenancy *tenancy = job->tenancy;
 
+	assert_on_shard(&tenancy->shard);
 	if (atomic_load(&tenancy->shards_started) < tenancy->shard_count) {
 		job->result = -EAGAIN;
 		tenancy_job_reply(job);
@@ -84,6 +87,7 @@ static void begin_reload(struct tenancy *tenancy, struct reload_message *reload)
 
 void tenancy_work_off(struct tenancy *tenancy)
 {
+	assert_on_shard(&tenancy->shard);
 	while (!tenancy->busy && !list_empty(&tenancy->reloads))
 		begin_reload(tenancy, container_of(list_take_first(&tenancy->reloads), struct reload_message, link));
 	while (!tenancy->busy && !list_empty(&tenancy->jobs)) {
@@ -103,6 +107,7 @@ static void on_ask(struct letter *message)
 	struct tenancy_ask *ask = container_of(message, struct tenancy_ask, letter);
 	struct tenancy *tenancy = ask->tenancy;
 
+	assert_on_shard(&tenancy->shard);
 	message->open = on_ask_reply;
 	list_init(&ask->link);
 	if (atomic_load(&tenancy->shards_started) < tenancy->shard_count) {
@@ -135,6 +140,7 @@ static void on_reload(struct letter *message)
 	struct reload_message *reload = container_of(message, struct reload_message, message);
 	struct tenancy *tenancy = reload->tenancy;
 
+	assert_on_shard(&tenancy->shard);
 	list_append(&tenancy->reloads, &reload->link);
 	tenancy_work_off(tenancy);
 }

@@ -89,6 +89,7 @@ static void on_message(void *context, const struct gossip_member *from, uint8_t 
 {
 	struct quota *quota = context;
 
+	assert_on_shard(cluster_thread(quota->cluster));
 	wake(quota);
 	quota_node_receive(quota->node, from->is.id, type, body);
 }
@@ -126,6 +127,7 @@ static void on_lease_back(struct letter *message)
 {
 	struct quota_lease *lease = container_of(message, struct quota_lease, message);
 
+	assert_on_shard(shard_of(lease)->shard);
 	quota_lease_returned(lease, shard_now_ns(shard_of(lease)->shard));
 }
 
@@ -139,6 +141,7 @@ static void on_lease(struct letter *message)
 	struct quota_lease *lease = container_of(message, struct quota_lease, message);
 	struct quota *quota = shard_of(lease)->quota;
 
+	assert_on_shard(cluster_thread(quota->cluster));
 	wake(quota);
 	quota->waiting_calls += !lease->order.loan && !lease->order.ask.lease_requests;
 	if (quota_lease_serve(lease, quota->node))
@@ -149,6 +152,7 @@ static void host_decided(void *context, struct quota_order *order)
 {
 	struct quota *quota = context;
 
+	assert_on_shard(cluster_thread(quota->cluster));
 	quota->waiting_calls -= !order->ask.lease_requests;
 	if (!order->ask.lease_requests)
 		metric_add(order->answer.cut_off ? &quota->cut_off : &quota->asks, 1);

@@ -185,6 +185,7 @@ static struct payment *end_post(struct ledger_post *post)
 {
 	struct payment *payment = container_of(post, struct payment, post);
 
+	assert_on_shard(payment->service->thread);
 	assert(payment->service->posting > 0);
 	payment->service->posting--;
 	payment->tenant->published = false;
@@ -213,6 +214,7 @@ static void on_copied(struct ledger_post *post)
 
 void escrow_payments_look(struct escrow_service *service, struct escrow_tenant *tenant)
 {
+	assert_on_shard(service->thread);
 	if (!service->speaks || tenant->copying)
 		return;
 	publish(service, tenant);
@@ -241,6 +243,7 @@ static void changed(void *context, const struct gossip_record *record, const str
 	struct ledger_row row;
 	struct list *after;
 
+	assert_on_shard(service->thread);
 	if (!copy)
 		return;
 	row = row_of(&copy->post);
@@ -383,6 +386,7 @@ static void serve(void *context, struct cluster_request *request)
 	bool takes = service->speaks && !service->stopping && !escrow_is_cut_off(service->escrow);
 	struct payment *payment = takes ? read_payment(service, request->body) : NULL;
 
+	assert_on_shard(service->thread);
 	if (!payment) {
 		cluster_reply(request, service->thread, -EHOSTUNREACH, NULL, 0);
 		return;
@@ -423,6 +427,7 @@ static void forward(struct letter *message)
 	struct packer writer = PACKER(payment->value);
 	struct ledger_row row = row_of(payment->post);
 
+	assert_on_shard(payment->post->shard);
 	write_value(&writer, payment->post->workspace, 0, &row);
 	payment->call = (struct cluster_call){.shard = payment->post->shard,
 		.done = on_forwarded,
@@ -440,6 +445,7 @@ static void find_home(struct timer *timer)
 	struct escrow_service *service = payment->service;
 	uint64_t now_ns = shard_now_ns(service->thread);
 
+	assert_on_shard(service->thread);
 	payment->home = escrow_home(service->escrow, escrow_workspace_hash(payment->post->workspace)).holder;
 	if (!payment->home && now_ns < payment->until_ns) {
 		timer_arm(&service->thread->timers, timer, now_ns + CLUSTER_TICK_MS * NS_PER_MS);

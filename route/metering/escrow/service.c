@@ -202,6 +202,7 @@ static void on_move(struct letter *message)
 	struct escrow_move *move = container_of(message, struct escrow_move, message);
 	struct escrow_service *service = move->service;
 
+	assert_on_shard(service->thread);
 	if (move->rehome.workspace)
 		move->home = escrow_home(service->escrow, move->rehome.workspace);
 	move->result = -ETIMEDOUT;
@@ -314,6 +315,7 @@ static void on_tick(void *context)
 {
 	struct escrow_service *service = context;
 
+	assert_on_shard(service->thread);
 	if (!service->speaks)
 		return;
 	configure(service);
@@ -352,6 +354,7 @@ static bool on_stop(void *context, enum cluster_stop why)
 	struct escrow_service *service = context;
 	bool exits = service->speaks && why != CLUSTER_STOP_HANDOVER, first = !service->stopping;
 
+	assert_on_shard(service->thread);
 	service->stopping = true;
 	if (exits && first) {
 		look_at_tenants(service, SIZE_MAX);

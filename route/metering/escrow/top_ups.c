@@ -217,6 +217,7 @@ static void on_open(struct letter *message)
 	struct escrow_top_up *top_up = container_of(message, struct escrow_top_up, message);
 	struct escrow_service *service = top_up->service;
 
+	assert_on_shard(service->thread);
 	top_up->tenant = escrow_tenant_of(service, top_up->workspace);
 	top_up->wait = escrow_wait_begin(service);
 	if (service->speaks && majority_in_force(cluster_majority(service->options.cluster)))
@@ -243,6 +244,7 @@ static void on_decline(struct letter *message)
 	struct opened opened;
 	bool is_elsewhere = false;
 
+	assert_on_shard(service->thread);
 	if (service->speaks && write_opened(top_up, &(struct opened){.reference = SLICE(""),
 							    .fence = highest_fence(service, top_up->tenant)}))
 		for (const struct gossip_record *at = first_record(service, top_up->tenant, SLICE("")); at;

@@ -81,6 +81,7 @@ static void count(struct escrow_service *service, const struct gossip_record *re
 	struct day_record now = read_record(record);
 	struct ledger_day change = {0}, *sum;
 
+	assert_on_shard(service->thread);
 	if (!tenant)
 		return;
 	add_change(&change, &before->inherited, &now.inherited);

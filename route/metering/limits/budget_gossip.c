@@ -208,6 +208,7 @@ void budget_gossip_reset(struct limit_reset *reset)
 	struct limit_book *book = reset->book;
 	struct shared_reset all = merged_reset(cluster_gossip(book->cluster), reset->record.id, reset->forgiven.part);
 
+	assert_on_shard(cluster_thread(book->cluster));
 	if (!cluster_speaks(book->cluster)) { /* the next process shares what the store has */
 		answer_reset(reset);
 		return;
@@ -224,6 +225,7 @@ static void on_tick(void *context)
 	struct limit_book *book = context;
 	struct budget_state state;
 
+	assert_on_shard(cluster_thread(book->cluster));
 	for (unsigned i = 0; i < SHARED_A_TICK && take_unshared(&book->states, &state); i++)
 		share(book, &state);
 	answer_resets(book, false);

@@ -92,6 +92,7 @@ void limit_rights_borrow(struct letter *message)
 	struct escrow_claim claims[LIMIT_CLAIMS_MAX];
 	unsigned count = limit_rights_claims(rights, claims);
 
+	assert_on_shard(cluster_thread(rights->owner->book->cluster));
 	for (unsigned i = 0; i < count; i++)
 		name_workspace(&claims[i].terms, rights->subject->workspace);
 	if (!start(rights->owner->book, rights, claims, count))
@@ -129,6 +130,7 @@ static void on_notice(struct letter *message)
 {
 	struct notice *notice = container_of(message, struct notice, message);
 
+	assert_on_shard(cluster_thread(notice->book->cluster));
 	escrow_notify(escrow_of(notice->book->escrow), &notice->notice);
 	free(notice);
 }
@@ -333,6 +335,7 @@ static void alert_at_owner(struct letter *message)
 {
 	struct alert *alert = container_of(message, struct alert, message);
 
+	assert_on_shard(alert->owner->shard);
 	alert->owner->hooks->cluster_alert(alert->owner, alert->workspace, &alert->alert);
 	free(alert);
 }

@@ -18,6 +18,7 @@ static void on_notice(struct letter *message)
 {
 	struct notice *notice = container_of(message, struct notice, message);
 
+	assert_on_shard(cluster_thread(notice->book->cluster));
 	escrow_set_hold(escrow_of(notice->book->escrow), &notice->hold);
 	free(notice);
 }
@@ -64,6 +65,7 @@ static void on_answer(struct letter *message)
 {
 	struct waiting *waiting = container_of(message, struct waiting, message);
 
+	assert_on_shard(waiting->owner->shard);
 	waiting->outer->done(waiting->outer, waiting->wait.is_safe);
 	free(waiting);
 }
@@ -79,6 +81,7 @@ static void on_wait(struct letter *message)
 {
 	struct waiting *waiting = container_of(message, struct waiting, message);
 
+	assert_on_shard(cluster_thread(waiting->owner->book->cluster));
 	escrow_await_holds(escrow_of(waiting->owner->book->escrow), &waiting->wait);
 }
 

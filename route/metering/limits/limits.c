@@ -228,6 +228,7 @@ static bool decide(struct limit_request *request, struct limit_shard *owner)
 {
 	unsigned chosen = 0;
 
+	assert_on_shard(owner->shard);
 	limit_holds_follow(owner, request->ask.moment);
 	if (CONFIG(CLUSTER) && owner->clustered && request->ask.price_count) {
 		limit_rights_init(&request->rights, owner, request->subject, request->ask.moment, on_rights);
@@ -264,6 +265,7 @@ static void on_decision_reply(struct letter *message)
 	struct limit_request *request = container_of(message, struct limit_request, message);
 	struct limit_debtor *debtor = request->ask.lease ? request->debtor : NULL;
 
+	assert_on_shard(request->shard->shard);
 	if (debtor)
 		limit_lease_keep(request);
 	note(request);
@@ -428,6 +430,7 @@ void limit_settle_at(struct limit_shard *owner, const struct limit_subject *subj
 	struct limit_time time = limit_time_of(owner);
 	struct limit_scope own;
 
+	assert_on_shard(owner->shard);
 	if (address && !limit_addresses_has(addresses, meter, address))
 		return; /* it was quiet for so long that its place is another's, and its count forgotten */
 	limit_give_back(scopes_of(subject, meter, &own), subject->scope_count, &time, back);

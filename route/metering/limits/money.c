@@ -177,6 +177,7 @@ static bool extend(struct limit_extension *extension)
 {
 	struct limit_shard *owner = extension_owner(extension);
 
+	assert_on_shard(owner->shard);
 	limit_holds_follow(owner, extension->moment);
 	if (extension->flexible) {
 		take_portion(extension);
@@ -207,6 +208,7 @@ static void on_extension_back_reply(struct letter *message)
 {
 	struct limit_extension *extension = container_of(message, struct limit_extension, message);
 
+	assert_on_shard(extension->shard->shard);
 	extension->returned(extension);
 }
 
@@ -214,6 +216,7 @@ static void shrink_at_owner(struct letter *message)
 {
 	struct limit_extension *extension = container_of(message, struct limit_extension, message);
 
+	assert_on_shard(extension_owner(extension)->shard);
 	shrink(extension);
 	shard_send(extension->shard->shard, message, on_extension_back_reply, extension_owner(extension)->shard);
 }
@@ -258,6 +261,7 @@ static void credit_at_owner(struct letter *message)
 	struct limit_credit *credit = container_of(message, struct limit_credit, message);
 	struct limit_shard *owner = limit_owner(credit->shard, credit->balance->owner);
 
+	assert_on_shard(owner->shard);
 	balance_credit(credit->balance->meter, credit->state.number, credit->state.credit_nusd);
 	shard_send(credit->shard->shard, message, on_credit_reply, owner->shard);
 }

@@ -57,6 +57,7 @@ static void apply(struct letter *message)
 {
 	struct limit_reset *reset = container_of(message, struct limit_reset, message);
 
+	assert_on_shard(reset->thread);
 	reset->applied = budget_states_take_reset(reset->book, &reset->forgiven);
 	if (CONFIG(CLUSTER) && reset->book->cluster)
 		budget_gossip_reset(reset);

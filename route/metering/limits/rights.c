@@ -257,6 +257,7 @@ void limit_rights_answered(struct letter *message)
 {
 	struct limit_rights *rights = container_of(message, struct limit_rights, message);
 
+	assert_on_shard(rights->owner->shard);
 	if (resume(rights))
 		rights->done(rights);
 }

@@ -14,6 +14,7 @@ static void lease_back_at_owner(struct letter *message)
 	struct limit_shard *owner = limit_owner(debtor->shard, debtor->owner);
 	struct limit_time time = limit_time_of(owner);
 
+	assert_on_shard(owner->shard);
 	limit_give_back(debtor->scopes, debtor->scope_count, &time, &debtor->back);
 	for (unsigned i = 0; i < debtor->budget_count; i++)
 		budget_settle(&(struct budget_scope){.meter = debtor->budgets[i]}, 1, debtor->back.budget_moment,
@@ -26,6 +27,7 @@ void limit_lease_give(struct limit_debtor *debtor)
 	struct limit_shard *own = debtor->shard;
 	struct limit_shard *owner = limit_owner(own, debtor->owner);
 
+	assert_on_shard(own->shard);
 	list_remove(&debtor->link);
 	if (!limit_lease_end(&debtor->lease, &debtor->back))
 		return;
@@ -57,6 +59,7 @@ static void on_owed_reply(struct letter *message)
 {
 	struct limit_debtor *debtor = container_of(message, struct limit_debtor, owed_message);
 
+	assert_on_shard(debtor->shard->shard);
 	debtor->telling = false;
 	debtor->shard->telling--;
 	debtor->owed = (struct limit_owed){0};

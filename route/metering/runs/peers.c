@@ -178,6 +178,7 @@ static void begin(struct letter *message)
 	unsigned count = cluster_members(exchange->cluster, members);
 	struct round *round = calloc(1, sizeof(*round) + count * sizeof(round->questions[0]));
 
+	assert_on_shard(cluster_thread(exchange->cluster));
 	if (!round) {
 		end(exchange, false);
 		return;
@@ -219,6 +220,7 @@ static void serve(void *context, struct cluster_request *request)
 	struct packer reply = packer_over(malloc(RUN_PACKED_BYTES_MAX), RUN_PACKED_BYTES_MAX);
 	int result = reply.start ? answer(service->table, request->body, &reply) : -ENOMEM;
 
+	assert_on_shard(cluster_thread(service->cluster));
 	cluster_reply(request, cluster_thread(service->cluster), result, reply.start, packed_bytes(&reply));
 }
 

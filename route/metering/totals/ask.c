@@ -354,6 +354,7 @@ static void on_shard(struct letter *message)
 {
 	struct totals_ask *ask = container_of(message, struct totals_ask, message);
 
+	assert_on_shard(ask->shard);
 	ask->work = (struct store_work){.shard = ask->shard, .run = add_up, .done = on_added};
 	store_work_start(ask->totals->store, &ask->work);
 }
@@ -362,6 +363,7 @@ static void on_asked(struct letter *message)
 {
 	struct totals_ask *ask = container_of(message, struct totals_ask, message);
 
+	assert_on_shard(cluster_thread(ask->totals->cluster));
 	ask->result = copy_nodes(ask);
 	shard_send(ask->shard, message, ask->result == 0 && ask->share_count ? on_shard : on_copied,
 		cluster_thread(ask->totals->cluster));

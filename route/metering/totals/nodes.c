@@ -61,6 +61,7 @@ static void on_record(void *context, const struct gossip_record *record, const s
 	uint32_t day = unpack_u32(&id);
 	bool may_be_inherited = false;
 
+	assert_on_shard(cluster_thread(totals->cluster));
 	if (node && kind == TOTALS_NODE) {
 		read_node(record->value, &node->is);
 		may_be_inherited = !before;

@@ -211,6 +211,7 @@ static void on_worked(struct store_work *work)
 	struct totals *totals = container_of(work, struct totals, publisher.work);
 	struct publisher *publisher = &totals->publisher;
 
+	assert_on_shard(cluster_thread(totals->cluster));
 	publisher->speaks &= cluster_speaks(totals->cluster);
 	if (publisher->speaks && publisher->result == 0 && work->run == scan_day) {
 		publisher->result = write_day(totals, publisher->days[publisher->day_count - 1].day);

@@ -69,6 +69,7 @@ static void on_hint(struct letter *message)
 	struct cluster_hints *cluster_hints = hint->cluster_hints;
 	bool allowed = cluster_speaks(cluster_hints->cluster) && cluster_hints->written[hint->kind]++ < HINTS_PER_TICK;
 
+	assert_on_shard(cluster_thread(cluster_hints->cluster));
 	if (!allowed || !write_record(hint))
 		metric_add(&cluster_hints->dropped, 1);
 	free(hint);
@@ -179,6 +180,7 @@ static void on_changed(void *context, const struct gossip_record *record, const 
 	enum hint_kind kind = record->class - RECORD_CLASS_HEALTH;
 	uint64_t until_ns = until_ns_of(cluster_hints, record);
 
+	assert_on_shard(cluster_thread(cluster_hints->cluster));
 	if (before && slice_equal(before->value, record->value))
 		return;
 	if (kind == HEALTH)

@@ -21,7 +21,7 @@ enum { PUBLISHED_A_TICK = 256 };
 
 #define REPLY_WAIT_NS (2 * NS_PER_S)
 
-/* ---- records: on the cluster's thread ---- */
+/* ---- records ---- */
 
 /* A node empties its own record once another's is newer, since the old one holds tokens. */
 static void on_record(void *context, const struct gossip_record *record, const struct gossip_record *before)
@@ -31,6 +31,7 @@ static void on_record(void *context, const struct gossip_record *record, const s
 	const struct gossip_record *own;
 
 	(void)before;
+	assert_on_shard(cluster_thread(cluster));
 	account_merge(accounts, record->id, record->value); /* without memory, the next round brings it */
 	if (!cluster_speaks(cluster))
 		return;
@@ -100,6 +101,7 @@ static void serve(void *context, struct cluster_request *request)
 	char *reply;
 	int rc = 0;
 
+	assert_on_shard(cluster_thread(accounts->services->cluster));
 	config_memory_init(&memory, SIZE_MAX);
 	if (request->body.size < sizeof(*id))
 		rc = -EBADMSG;
@@ -127,6 +129,7 @@ static void on_reply(struct cluster_call *rpc)
 {
 	struct account_round *round = container_of(rpc, struct peer_call, rpc)->round;
 
+	assert_on_shard(&round->accounts->services->courier->shard);
 	if (rpc->result != -ENOSYS)
 		round->is_clear &= rpc->result == 0 && account_merge(round->accounts, account_name(&round->id),
 							       slice_of(rpc->reply, rpc->reply_bytes));

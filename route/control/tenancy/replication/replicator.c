@@ -75,12 +75,14 @@ int replicator_publish(struct replicator *replicator, const char *name, struct s
 {
 	int rc = publish_revoked_secret(replicator, name, object); /* first, so that `seq` confirms it too */
 
+	assert_on_shard(cluster_thread(replicator->cluster));
 	return rc < 0 ? rc : write_record(replicator, name, object, seq);
 }
 
 void replicator_start_job(
 	struct replicator *replicator, struct batch *batch, tenancy_job_run *run, tenancy_job_run *done)
 {
+	assert_on_shard(cluster_thread(replicator->cluster));
 	batch->job = (struct tenancy_job){.shard = cluster_thread(replicator->cluster), .run = run, .done = done};
 	replicator->jobs++;
 	tenancy_job_start(replicator->tenancy, &batch->job);
@@ -88,6 +90,7 @@ void replicator_start_job(
 
 void replicator_end_job(struct replicator *replicator, struct batch *batch)
 {
+	assert_on_shard(cluster_thread(replicator->cluster));
 	batch_free(batch);
 	replicator->jobs--;
 	replicator_work(replicator);
@@ -129,6 +132,7 @@ static void on_changed(void *context, const struct gossip_record *record, const 
 	struct replicator *replicator = context;
 
 	(void)before;
+	assert_on_shard(cluster_thread(replicator->cluster));
 	note_record(replicator, record);
 	if (replicator->running)
 		shard_at_turn_end(cluster_thread(replicator->cluster), &replicator->work);

@@ -29,6 +29,7 @@ static void on_change(struct letter *message)
 	struct tenancy_replication *replication = &ask->replication;
 	struct replicator *replicator = ask->tenancy->replicator;
 
+	assert_on_shard(cluster_thread(replicator->cluster));
 	if (replicator_publish(replicator, replication->name, object_bytes(&replication->object), &replication->seq) <
 		0)
 		replication->seq = 0;
@@ -46,6 +47,7 @@ void replicator_confirm(struct replicator *replicator, struct tenancy_ask *ask)
 	struct tenancy *tenancy = replicator->tenancy;
 	struct stored_object stored;
 
+	assert_on_shard(&tenancy->shard);
 	if (stored_object_read(tenancy, &tenancy->tables, ask->replication.name, &stored) < 0)
 		object_free(&stored.object); /* nobody confirms it, and a scan publishes it later */
 	ask->replication.object = stored.object;

@@ -49,6 +49,7 @@ void replicator_serve(void *context, struct cluster_request *request)
 	struct replicator *replicator = context;
 	struct batch *batch = replicator->running ? calloc(1, sizeof(*batch)) : NULL;
 
+	assert_on_shard(cluster_thread(replicator->cluster));
 	if (!batch) {
 		cluster_reply(request, cluster_thread(replicator->cluster), -EAGAIN, NULL, 0);
 		return;
@@ -125,6 +126,7 @@ static void on_reply(struct cluster_call *call)
 	struct fetch *fetch = container_of(call, struct fetch_call, call)->fetch;
 	struct replicator *replicator = fetch->replicator;
 
+	assert_on_shard(cluster_thread(replicator->cluster));
 	if (call->result == 0 && !call->reply_bytes)
 		fetch->silent--;
 	else if (call->result == 0 && !fetch->found)
@@ -171,6 +173,7 @@ static void on_lookup(struct letter *message)
 	const struct gossip *gossip = cluster_gossip(replicator->cluster);
 	struct fetch *fetch = replicator->running ? make_fetch(replicator, gossip_member_count(gossip)) : NULL;
 
+	assert_on_shard(cluster_thread(replicator->cluster));
 	if (!fetch) {
 		reply_to_lookup(lookup, LOOKUP_UNSURE);
 		return;
