@@ -2,6 +2,7 @@
  * Sends and receives records. A DELTA holds all of the sender's live records of a log from `lo` to `hi`. It may carry
  * later ones too, but says nothing about the gaps between those. The latest urgent write repeats until ACKED.
  */
+#include <assert.h>
 #include <stdlib.h>
 
 #include "proto/gossip/state.h"
@@ -270,6 +271,7 @@ void gossip_hold(struct gossip *gossip, struct gossip_hold *hold)
 
 void gossip_release(struct gossip *gossip, struct gossip_hold *hold)
 {
+	assert(hold->previous->next == hold && hold->next->previous == hold); /* a hold is released once */
 	hold->previous->next = hold->next;
 	hold->next->previous = hold->previous;
 	gossip->acks_waiting = true;

@@ -1,4 +1,5 @@
 /* Logs, which order an origin's live records by seq, and the coding of records. */
+#include <assert.h>
 #include <stdlib.h>
 
 #include "proto/gossip/state.h"
@@ -97,6 +98,7 @@ static bool make_room(struct log *log)
 		for (size_t at = 0; at < log->count; at++)
 			if (entries[at].row)
 				entries[kept++] = entries[at];
+		assert(kept == log->count - log->holes);
 		log->count = kept;
 		log->holes = 0;
 		return true;
@@ -110,6 +112,7 @@ bool gossip_log_add(struct log *log, struct gossip_row *row)
 
 	if (log->count == log->capacity && !make_room(log))
 		return false;
+	assert(!row->log && log->count < log->capacity);
 	at = gossip_log_seek(log, row->record.seq + 1);
 	memmove(log->entries + at + 1, log->entries + at, (log->count++ - at) * sizeof(*log->entries));
 	log->entries[at] = (struct gossip_entry){row->record.seq, row};
@@ -122,6 +125,7 @@ void gossip_log_remove(struct gossip_row *row)
 	struct log *log = row->log;
 	size_t at = gossip_log_seek(log, row->record.seq);
 
+	assert(log->holes < log->count); /* at least this row is no hole */
 	/* An origin that was restored from a backup may have used a seq twice. */
 	while (log->entries[at].row != row)
 		at++;

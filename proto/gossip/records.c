@@ -115,6 +115,7 @@ static struct gossip_row *write_own(struct gossip *gossip, struct gossip_record 
 	record.origin = own_id(gossip);
 	record.seq = gossip->own.written + 1;
 	before = gossip_row_find(gossip, &record);
+	assert(!before || before->record.seq < record.seq); /* or the peers would keep the old one */
 	gossip_use_seq(gossip, record.seq);
 	row = insert(gossip, gossip->own.log, &record, before);
 	if (!row)
@@ -157,6 +158,7 @@ void gossip_begin_sync(struct gossip *gossip)
 {
 	if (gossip->syncs.begun > gossip->syncs.done || gossip->syncs.wanted <= gossip->syncs.begun)
 		return;
+	assert(gossip->own.synced <= gossip->own.written);
 	gossip->syncs.begun++;
 	gossip->own.syncing = gossip->own.written;
 	gossip->host.sync(gossip->host.context);

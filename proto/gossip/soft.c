@@ -1,4 +1,5 @@
 /* Soft records: hints with a lifetime. Their origin sends them to each member, and nobody stores or forwards them. */
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -90,6 +91,7 @@ void gossip_on_soft(struct gossip *gossip, const struct arrival *from, struct un
 
 static void send_next(struct gossip *gossip, struct gossip_row *row)
 {
+	assert(row->soft.sends_left > 0);
 	send_row(gossip, row);
 	list_append(--row->soft.sends_left ? &gossip->soft_unsent : &gossip->soft_sent, &row->soft.link);
 }

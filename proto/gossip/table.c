@@ -1,4 +1,5 @@
 /* Finds records by class and id. The table grows by one bucket at a time (linear hashing), so it never stalls. */
+#include <assert.h>
 #include <stdlib.h>
 
 #include "core/seeded_hash.h"
@@ -70,6 +71,7 @@ void gossip_table_remove(struct gossip *gossip, struct gossip_row *row)
 	while (*link != row)
 		link = &(*link)->next;
 	*link = row->next;
+	assert(gossip->counters.records > 0);
 	gossip->counters.records--;
 }
 

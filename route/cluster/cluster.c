@@ -111,6 +111,7 @@ static void on_committed(void *context, int result)
 	bool awaited = storage->syncing;
 
 	assert_on_shard(&cluster->shard);
+	assert(storage->committing);
 	if (result < 0 && !storage->failing)
 		cluster_say(cluster, LOG_ERROR, "cluster records cannot be stored",
 			LOG_TEXT("error", slice_of_string(strerror(-result))));

@@ -6,6 +6,7 @@
 #include "route/cluster/record_classes.h"
 #include "store/sealed.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -257,6 +258,7 @@ static void on_reply(struct cluster_call *call)
 	struct config_exchange *exchange = container_of(call, struct config_exchange, call);
 
 	assert_on_shard(cluster_thread(exchange->cluster));
+	assert(exchange->fetching && !exchange->delivery); /* no delivery replaces one that was not taken */
 	exchange->fetching = false;
 	exchange->turn++;
 	exchange->retry_ns = cluster_now_ns(exchange->cluster) + FETCH_RETRY_NS;

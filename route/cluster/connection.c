@@ -3,6 +3,7 @@
 #include "core/pack.h"
 #include "route/cluster/rpc.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 enum { QUEUED_MAX_BYTES = 3 * CLUSTER_BODY_MAX_BYTES };
@@ -80,6 +81,7 @@ static void drop_first(struct cluster_connection *connection)
 {
 	struct queued *queued = container_of(connection->queue.next, struct queued, link);
 
+	assert(connection->queued_bytes >= sizeof(*queued) + queued->body.iov_len);
 	list_remove(&queued->link);
 	connection->queued_bytes -= sizeof(*queued) + queued->body.iov_len;
 	free(queued->body.iov_base);
@@ -105,6 +107,7 @@ static bool fill(struct cluster_connection *connection, char *to, size_t bytes, 
 {
 	size_t missing = bytes - connection->filled_bytes, taken = data->size < missing ? data->size : missing;
 
+	assert(connection->filled_bytes <= bytes); /* the head and the body share this count */
 	memcpy(to + connection->filled_bytes, data->data, taken);
 	*data = slice_after(*data, taken);
 	connection->filled_bytes = taken == missing ? 0 : connection->filled_bytes + taken;
@@ -167,6 +170,7 @@ static void on_closed(struct stream *stream)
 
 	while (!list_empty(&connection->queue))
 		drop_first(connection);
+	assert(connection->queued_bytes == 0);
 	free(connection->frame.body);
 	connection->handler->closed(connection);
 }

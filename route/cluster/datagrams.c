@@ -1,6 +1,7 @@
 /* The UDP socket. */
 #include "route/cluster/internal.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 enum { IPV4_AT = 12 }; /* in ::ffff:a.b.c.d */
@@ -53,6 +54,7 @@ static void on_received(struct op *op, int result, uint32_t flags, struct buffer
 	struct gossip_address from;
 
 	(void)flags, (void)buffer;
+	assert(cluster->datagram_ops > 0);
 	cluster->datagram_ops--;
 	if (result < 0 || !cluster_listens(cluster))
 		return;
@@ -95,6 +97,7 @@ static void on_sent(struct op *op, int result, uint32_t flags, struct buffer *bu
 	struct send *send = container_of(op, struct send, datagram.op);
 
 	(void)flags, (void)buffer;
+	assert(send->cluster->datagram_ops > 0);
 	send->cluster->datagram_ops--;
 	metric_add(&send->cluster->metrics.send_failures, result < 0);
 	free(send);

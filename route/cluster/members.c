@@ -1,6 +1,7 @@
 /* See members.h. A view is never freed while the node runs; one is made only for a new id, name or region. */
 #include "route/cluster/internal.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 _Static_assert((int)CLUSTER_SUSPECT == GOSSIP_SUSPECT && (int)CLUSTER_LEFT == GOSSIP_LEFT, "the states are gossip's");
@@ -60,6 +61,7 @@ void cluster_view_update(struct cluster *cluster, const struct gossip_member *me
 	assert_on_shard(&cluster->shard);
 	if (slot == GOSSIP_MEMBERS_MAX)
 		return;
+	assert(!member->self || slot == 0); /* where cluster_self() looks */
 	view = views->slots[slot];
 	if (!view || strcmp(view->name, member->is.name) != 0 || strcmp(view->region, member->is.region) != 0)
 		view = make_view(views, member);

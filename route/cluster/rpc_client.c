@@ -96,6 +96,7 @@ static void send_request(struct pending *pending)
 		.body = cluster_join_padded(call->head, call->body),
 		.body_bytes = call->head.size + call->body.size};
 
+	assert(outbound->connected && !pending->number); /* a connection carries a request once */
 	if (!frame.body) {
 		fail(pending, -ENOMEM);
 		return;
@@ -296,6 +297,7 @@ static void on_own_reply(void *context, uint64_t number, int result, char *reply
 	struct cluster_call *call = pending->call;
 
 	(void)number;
+	assert(!pending->outbound);
 	if (call) {
 		call->reply = cluster_join_padded(slice_of(reply, reply_bytes), SLICE_NONE);
 		call->reply_bytes = call->reply ? reply_bytes : 0;

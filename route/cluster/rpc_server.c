@@ -74,6 +74,7 @@ static void on_reply(struct letter *message)
 	const struct cluster_dispatch *dispatch = &served->dispatch;
 
 	assert_on_shard(&served->cluster->shard);
+	assert(served->cluster->server.unanswered > 0); /* a handler replies once */
 	served->cluster->server.unanswered--;
 	dispatch->replied(dispatch->context, dispatch->number, served->result, served->reply, served->reply_bytes);
 	free(served->body);
@@ -108,6 +109,7 @@ static void send_reply(void *context, uint64_t number, int result, char *reply, 
 {
 	struct inbound *inbound = context;
 
+	assert(inbound->unanswered > 0);
 	inbound->unanswered--;
 	if (inbound->closed) {
 		free(reply);

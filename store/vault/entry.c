@@ -3,6 +3,7 @@
 
 #include "core/pack.h"
 
+#include <assert.h>
 #include <errno.h>
 
 enum { ENTRY_VERSION = 1, ENTRY_BYTES_MAX = 128, INDEX_KEY_BYTES_MAX = 1 + ACCOUNT_BYTES + 8, NUMBERS_MAX = 3 };
@@ -266,6 +267,9 @@ int entry_read_parent(struct vault *vault, const struct vault_entry *child, stru
 
 static void put_change(struct vault *vault, const struct vault_entry *before, const struct vault_entry *after)
 {
+	/* The indexes are rewritten only for a retired row. */
+	assert(after->serial == before->serial);
+	assert(after->retired || (!before->retired && after->expires_s == before->expires_s));
 	if (after->retired) {
 		set_indexes(vault, before, false);
 		set_indexes(vault, after, true);
@@ -299,6 +303,7 @@ int entry_displace(struct vault *vault, const struct vault_entry *entry)
 	struct kv_row row;
 	int rc = kv_get(vault->kv, KV_META, entry_key(entry), &row);
 
+	assert(entry->children && !entry->displaced);
 	if (rc < 0)
 		return rc;
 	displace(&moved);
@@ -316,6 +321,8 @@ int entry_insert(struct vault *vault, const struct vault_entry *entry, struct sl
 {
 	int rc;
 
+	assert(!replaced || !replaced->children); /* they would lose their parent */
+	assert(!replaced || !parent); /* a batch does not see its own rows, so it can change only one parent's count */
 	kv_batch_clear(vault->batch);
 	rc = replaced ? unlink_entry(vault, replaced) : 0;
 	if (rc < 0)
@@ -339,6 +346,7 @@ int entry_delete(struct vault *vault, const struct vault_entry *entry, bool sync
 {
 	int rc;
 
+	assert(!entry->children); /* a row stays until its last child is gone */
 	kv_batch_clear(vault->batch);
 	kv_batch_delete(vault->kv, vault->batch, KV_META, entry_key(entry));
 	kv_batch_delete(vault->kv, vault->batch, KV_RECORDS, entry_key(entry));

@@ -4,6 +4,7 @@
  */
 #include "store/vault/internal.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -18,6 +19,7 @@ static void empty(struct vault *vault, struct history *slot)
 {
 	if (!slot->serial)
 		return;
+	assert(vault->history_bytes >= slot->size);
 	vault->history_bytes -= slot->size;
 	sealed_free(slot->bytes, slot->size);
 	*slot = (struct history){0};
@@ -33,10 +35,12 @@ void history_forget_all(struct vault *vault)
 {
 	for (unsigned i = 0; i < HISTORY_SLOTS; i++)
 		empty(vault, &vault->histories[i]);
+	assert(vault->history_bytes == 0);
 }
 
 static void remember(struct vault *vault, struct history history)
 {
+	assert(history.serial); /* its slot would count as empty, and its bytes never be freed */
 	empty(vault, slot_of(vault, history.serial));
 	while (vault->history_bytes > HISTORY_BYTES_MAX)
 		empty(vault, slot_of(vault, vault->history_hand++));
@@ -113,6 +117,7 @@ int history_of(struct vault *vault, const struct vault_entry *entry, struct slic
 	int rc = history.bytes ? fill(vault, *entry, history.bytes) : -ENOMEM;
 
 	if (history.bytes == parent->bytes) {
+		assert(vault->history_bytes >= parent->size);
 		vault->history_bytes -= parent->size;
 		*parent = (struct history){0};
 	}

@@ -4,6 +4,7 @@
 #include "core/heap.h"
 #include "store/disk.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -171,8 +172,10 @@ void vault_suspend(struct vault *vault)
 /* Returns -EBADMSG if the database is damaged. */
 static int open_database(struct vault *vault, char why[static WHY_BYTES])
 {
-	int rc = kv_open(&vault->kv, vault->path, false, why, WHY_BYTES);
+	int rc;
 
+	assert(!vault->kv && !vault->history_bytes); /* another database may use the same serials */
+	rc = kv_open(&vault->kv, vault->path, false, why, WHY_BYTES);
 	if (rc < 0)
 		return rc;
 	rc = disk_sync_names(vault->options.data_dir); /* RocksDB syncs what is in its folder, not the folder's name */

@@ -93,6 +93,7 @@ static void on_spread_reply(struct letter *message)
 	struct tenancy *tenancy = spread->tenancy;
 
 	assert_on_shard(&tenancy->shard);
+	assert(tenancy->busy && tenancy->spreading > 0);
 	if (spread->result < 0)
 		tenancy->change.result = spread->result;
 	if (--tenancy->spreading == 0)
@@ -118,6 +119,7 @@ static void spread(struct tenancy *tenancy)
 	struct tenancy_change *change = &tenancy->change;
 	struct settings_ref *old = tenancy->config;
 
+	assert(tenancy->spreading == 0); /* no shard still reads the configuration that this replaces */
 	tenancy->config = change->config;
 	change->config = old; /* released when the change is finished */
 	if (change->base) {

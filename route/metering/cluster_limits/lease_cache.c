@@ -31,6 +31,7 @@ void quota_lease_cache_fini(struct quota_lease_cache *cache)
 
 static void post(struct quota_lease *lease)
 {
+	assert(!lease->away); /* it has one message */
 	lease->away = true;
 	lease->cache->hooks->post(lease);
 }
@@ -84,6 +85,7 @@ static void end(struct quota_lease *lease)
 {
 	struct quota_cache_entry *entry = lease->entry;
 
+	assert(entry->current == lease || entry->next == lease);
 	if (entry->current == lease)
 		entry->current = entry->next;
 	entry->next = NULL;
@@ -268,6 +270,7 @@ void quota_lease_returned(struct quota_lease *lease, uint64_t now_ns)
 	struct quota_lease_cache *cache = lease->cache;
 	struct quota_ticket *waiter = lease->waiter;
 
+	assert(lease->away);
 	if (!lease->decided)
 		receive_decision(lease, now_ns);
 	lease->away = false;

@@ -300,6 +300,7 @@ static void reply(struct payment *payment)
 	const struct ledger_post *post = &payment->post;
 	struct packer writer = packer_over(malloc(REPLY_BYTES_MAX), REPLY_BYTES_MAX);
 
+	assert(payment->request && !payment->holds); /* a copy has nobody to reply to */
 	if (writer.start) {
 		pack_fixed(&writer, post->repeated, 1);
 		pack_varint(&writer, post->number);

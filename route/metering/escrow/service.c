@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #define XXH_INLINE_ALL
+#include <assert.h>
 #include <xxhash.h>
 
 enum { TENANTS_A_TICK = 256, WORKSPACE_ID_BYTES_MAX = 128 };
@@ -272,6 +273,8 @@ static void fall_silent(struct escrow_service *service)
 	advance_moves(service);
 	escrow_payments_answer(service);
 	escrow_top_ups_answer(service);
+	/* Nothing runs from now on, so whatever still waited would get no reply. */
+	assert(list_empty(&service->moves) && list_empty(&service->payments) && list_empty(&service->top_ups));
 }
 
 static void run(struct turn_hook *hook)

@@ -5,6 +5,7 @@
 #include "route/metering/limits/terms.h"
 #include "store/store.h"
 
+#include <assert.h>
 #include <sys/param.h>
 
 /* The most work in one turn. A look finds one total in memory; a recount reads up to 39 days. */
@@ -131,6 +132,7 @@ void limit_recount(struct limit_book *book, const struct settings *settings, con
 			container_of(list_take_first(&book->recounts.entries), struct limit_entry, recount.link);
 		int64_t total_nusd = total_nusd_of(store, entry);
 
+		assert(entry->recount.until_ns); /* or limit_recount_add() would list it twice */
 		if (total_nusd != entry->recount.total_nusd) {
 			bool was_idle = budget_meter_reserved(entry->budget) == 0;
 

@@ -2,6 +2,8 @@
 #include "route/cluster/cluster.h"
 #include "route/metering/limits/terms.h"
 
+#include <assert.h>
+
 /* A retired process cannot borrow. It asks its successor, and looks at the shares again and again. */
 #define RETRY_NS (20 * NS_PER_MS)
 #define SUCCESSOR_NS (10 * NS_PER_S)
@@ -195,6 +197,7 @@ static int take_money(struct limit_rights *rights)
 
 static int pay_the_rest(struct limit_rights *rights)
 {
+	assert(rights->tokens <= rights->wanted_tokens); /* or the rest would cost less than nothing */
 	rights->drawing = false;
 	if (rights->tokens < rights->wanted_tokens) /* the wait for money gets a deadline of its own */
 		rights->begun_ns = 0;

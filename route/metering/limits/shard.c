@@ -60,6 +60,7 @@ static void on_owed_reply(struct letter *message)
 	struct limit_debtor *debtor = container_of(message, struct limit_debtor, owed_message);
 
 	assert_on_shard(debtor->shard->shard);
+	assert(debtor->telling && debtor->shard->telling > 0);
 	debtor->telling = false;
 	debtor->shard->telling--;
 	debtor->owed = (struct limit_owed){0};
@@ -82,6 +83,7 @@ static void tell_owner(struct limit_debtor *debtor)
 {
 	struct limit_shard *own = debtor->shard;
 
+	assert(!debtor->telling && debtor->owed.count > 0); /* its one message is free */
 	list_remove(&debtor->owing);
 	debtor->telling = true;
 	own->telling++;

@@ -8,6 +8,7 @@
 #include "route/metering/runs/writers.h"
 #include "route/settings/settings.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/param.h>
@@ -80,6 +81,7 @@ static void on_reply(struct cluster_call *call)
 	free(call->reply);
 	if (has_no_table && !told && question->counts && round->exchange)
 		round->exchange->too_early = true;
+	assert(round->open > 0);
 	round->open--;
 	round->missing -= told && question->counts;
 	advance(round);

@@ -8,6 +8,7 @@
 #include "store/search/edges.h"
 #include "store/spend.h"
 
+#include <assert.h>
 #include <endian.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -291,6 +292,7 @@ static bool copy_node(struct totals_ask *ask, const struct totals_node *node)
 	uint64_t end_day = MIN(node->end_day, (ask->until_ns - 1) / NS_PER_DAY + 1);
 	struct day_share share;
 
+	assert(ask->node_count < ask->totals->node_count); /* it has a place for each node, and omits this one */
 	absent->id = node->id;
 	absent->lacks = !node->is.born_ms || is_in_range(ask, node->is.unsent_since_s, unsent_until_s(ask, node)) ||
 			may_miss_sheets(ask, node);

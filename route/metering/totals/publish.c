@@ -9,6 +9,7 @@
 #include "route/cluster/record_classes.h"
 #include "route/metering/totals/internal.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -212,6 +213,7 @@ static void on_worked(struct store_work *work)
 	struct publisher *publisher = &totals->publisher;
 
 	assert_on_shard(cluster_thread(totals->cluster));
+	assert(publisher->working);
 	publisher->speaks &= cluster_speaks(totals->cluster);
 	if (publisher->speaks && publisher->result == 0 && work->run == scan_day) {
 		publisher->result = write_day(totals, publisher->days[publisher->day_count - 1].day);
@@ -230,6 +232,7 @@ static void begin_round(struct totals *totals, uint64_t receipts)
 {
 	struct publisher *publisher = &totals->publisher;
 
+	assert(!publisher->working); /* the store's reader has the publisher during a round */
 	publisher->due_ns = shard_now_ns(cluster_thread(totals->cluster)) + ROUND_NS;
 	publisher->seen_receipts = receipts;
 	publisher->kept_bytes = publisher->sent_bytes = 0;

@@ -14,6 +14,7 @@
 #include "route/control/tenancy/replication/replicator.h"
 #include "route/outputs/notify/courier.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -136,6 +137,7 @@ static void on_reply(struct cluster_call *rpc)
 	if (rpc->reply)
 		explicit_bzero(rpc->reply, rpc->reply_bytes);
 	free(rpc->reply);
+	assert(round->waiting > 0);
 	if (--round->waiting == 0)
 		round->done(round);
 }

@@ -10,6 +10,7 @@
 #include "core/log.h"
 #include "route/cluster/record_classes.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -91,6 +92,7 @@ void replicator_start_job(
 void replicator_end_job(struct replicator *replicator, struct batch *batch)
 {
 	assert_on_shard(cluster_thread(replicator->cluster));
+	assert(replicator->jobs > 0);
 	batch_free(batch);
 	replicator->jobs--;
 	replicator_work(replicator);
@@ -177,6 +179,7 @@ static void take_outcome(struct replicator *replicator, const struct batch_item 
 
 static void end_batch(struct replicator *replicator, struct batch *batch)
 {
+	assert(replicator->busy);
 	if (batch->job.result < 0)
 		replicator->retry_at_ns = replicator_now_ns(replicator) + NS_PER_S;
 	replicator->busy = false;
@@ -227,6 +230,7 @@ static void apply_arrivals(struct replicator *replicator, struct batch *batch)
 
 static void acknowledge_applied(struct replicator *replicator)
 {
+	assert(!replicator->busy); /* a batch in flight has taken names that are not applied yet */
 	if (replicator->lost_names || replicator->secrets_new.count || replicator->first_fetches)
 		return;
 	for (unsigned i = 0; i < 2 && !replicator->arrivals[replicator->older].names.count; i++) {

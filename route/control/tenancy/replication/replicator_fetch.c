@@ -8,6 +8,7 @@
 #include "route/cluster/record_classes.h"
 #include "store/sealed.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -73,11 +74,13 @@ static void release(struct fetch *fetch)
 {
 	struct replicator *replicator = fetch->replicator;
 
+	assert(fetch->holds > 0);
 	if (--fetch->holds)
 		return;
 	if (fetch->lookup)
 		reply_to_lookup(fetch->lookup, fetch->silent ? LOOKUP_UNSURE : LOOKUP_DENIED);
 	if (object_may_have_secret(fetch->wanted)) {
+		assert(replicator->secret_fetches > 0 && replicator->first_fetches >= fetch->first);
 		replicator->secret_fetches--;
 		replicator->first_fetches -= fetch->first;
 		if (!fetch->done)
