@@ -5,7 +5,7 @@
  * An input: a byte that chooses the kind, then the JSON, then perhaps a NUL and a project's sealed text.
  */
 #include "fuzz/document.h"
-#include "route/control/tenancy/project_secrets.h"
+#include "route/control/tenancy/sealed/project_secrets.h"
 #include "route/control/tenancy/tenant.h"
 
 enum { ROW_BYTES_MAX = 1 << 20, DOCUMENT_MEMORY_BYTES = 16 << 20 };

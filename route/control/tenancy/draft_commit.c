@@ -2,7 +2,7 @@
 #include "route/control/tenancy/draft.h"
 
 #include "core/json_write.h"
-#include "route/control/tenancy/tenant_secrets.h"
+#include "route/control/tenancy/sealed/tenant_secrets.h"
 
 #include <stdlib.h>
 

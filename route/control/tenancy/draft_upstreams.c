@@ -1,7 +1,7 @@
 /* What the admin API checks of a project's servers and routes beyond the tables, and how it keeps their secrets. */
 #include "route/control/tenancy/draft.h"
 
-#include "route/control/tenancy/project_secrets.h"
+#include "route/control/tenancy/sealed/project_secrets.h"
 #include "route/settings/text.h"
 #include "route/settings/webhook_rule.h"
 

@@ -1,6 +1,6 @@
 /* See tables.h. */
 #include "route/control/tenancy/tables.h"
-#include "route/control/tenancy/tenant_secrets.h"
+#include "route/control/tenancy/sealed/tenant_secrets.h"
 
 #include "core/schema.h"
 #include "route/settings/tables.h"

@@ -3,7 +3,7 @@
 #define ROUTE_CONTROL_TENANCY_REPLICATION_BATCH_H
 
 #include "route/control/tenancy/replication/stored_object.h"
-#include "route/control/tenancy/tenant_secrets.h"
+#include "route/control/tenancy/sealed/tenant_secrets.h"
 
 enum { BATCH_ITEMS_MAX = 256, BATCH_BYTES = 4 << 20, RECORDS_AN_ITEM = 4 };
 

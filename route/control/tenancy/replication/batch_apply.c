@@ -6,7 +6,7 @@
 #include "route/control/tenancy/replication/batch.h"
 
 #include "core/schema.h"
-#include "route/control/tenancy/project_secrets.h"
+#include "route/control/tenancy/sealed/project_secrets.h"
 
 #include <errno.h>
 

@@ -3,7 +3,7 @@
 
 #include "core/clock.h"
 #include "core/pack.h"
-#include "route/control/tenancy/tenant_secrets.h"
+#include "route/control/tenancy/sealed/tenant_secrets.h"
 
 #include <errno.h>
 #include <stdlib.h>

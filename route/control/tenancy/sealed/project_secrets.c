@@ -3,7 +3,7 @@
  * name, a line `u` for each URL, and a line `h` for each header, with a space between its name and its value.
  * The secret of a server's OAuth client counts as a header, under a name that no header can have.
  */
-#include "route/control/tenancy/project_secrets.h"
+#include "route/control/tenancy/sealed/project_secrets.h"
 
 #include "core/schema.h"
 #include "core/text.h"

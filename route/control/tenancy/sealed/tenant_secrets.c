@@ -1,8 +1,8 @@
 /* See tenant_secrets.h. */
-#include "route/control/tenancy/tenant_secrets.h"
+#include "route/control/tenancy/sealed/tenant_secrets.h"
 
 #include "route/control/tenancy/connection.h"
-#include "route/control/tenancy/project_secrets.h"
+#include "route/control/tenancy/sealed/project_secrets.h"
 
 bool tenant_has_secrets(const struct tenant *tenant)
 {

@@ -1,6 +1,6 @@
 /* Connections and projects have secrets, which are in no row. Each lies sealed, as one text, under its workspace. */
-#ifndef ROUTE_CONTROL_TENANCY_TENANT_SECRETS_H
-#define ROUTE_CONTROL_TENANCY_TENANT_SECRETS_H
+#ifndef ROUTE_CONTROL_TENANCY_SEALED_TENANT_SECRETS_H
+#define ROUTE_CONTROL_TENANCY_SEALED_TENANT_SECRETS_H
 
 #include "route/control/tenancy/tenant.h"
 

@@ -3,8 +3,8 @@
  * it, as one text. That text binds each value to the name and the URLs of its server or route, so no edit, crash or
  * merge of two nodes' changes sends a value anywhere else. Pure.
  */
-#ifndef ROUTE_CONTROL_TENANCY_PROJECT_SECRETS_H
-#define ROUTE_CONTROL_TENANCY_PROJECT_SECRETS_H
+#ifndef ROUTE_CONTROL_TENANCY_SEALED_PROJECT_SECRETS_H
+#define ROUTE_CONTROL_TENANCY_SEALED_PROJECT_SECRETS_H
 
 #include "core/config_memory.h"
 #include "route/settings/settings.h"
