@@ -2,11 +2,11 @@
 #include "route/cluster/voters.h"
 #include "route/metering/escrow/service_internal.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #define XXH_INLINE_ALL
-#include <assert.h>
 #include <xxhash.h>
 
 enum { TENANTS_A_TICK = 256, WORKSPACE_ID_BYTES_MAX = 128 };
