@@ -84,6 +84,8 @@ static int start_cluster(struct test_node *node)
 	cluster_serve(node->cluster, CLUSTER_SERVICE_FORWARD, on_request, node);
 	gossip_register(cluster_gossip(node->cluster),
 		&(struct gossip_class){.class = TEST_CLASS, .context = node, .changed = on_record});
+	if (node->open_users)
+		node->open_users(node);
 	return cluster_start(node->cluster, node->resolver, node->why, sizeof(node->why));
 }
 
@@ -126,6 +128,8 @@ void test_node_stop(struct test_node *node)
 	cluster_stop(node->cluster);
 	resolver_close(node->resolver);
 	store_close(node->store);
+	if (node->close_users)
+		node->close_users(node);
 	cluster_close(node->cluster);
 	sim_process_leave();
 	assert_int_equal(sim_process_sockets(node->process), 0);

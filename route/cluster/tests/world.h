@@ -30,6 +30,8 @@ struct test_node {
 	struct resolver *resolver;
 	struct cluster *cluster;
 	const char *secret, *previous_secret;
+	void (*open_users)(struct test_node *node);  /* before cluster_start(); may be NULL */
+	void (*close_users)(struct test_node *node); /* after cluster_stop(); may be NULL */
 	uint64_t id;
 	bool busy; /* its shards have not drained */
 	bool holds;
