@@ -270,10 +270,12 @@ static void write_foreign(struct machine *machine, const struct secret *key, con
 	uint64_t seq;
 
 	sim_process_enter(machine->process);
+	shard_current = cluster_thread(node_gateway(machine->node)->services.cluster);
 	if (!object_name_of_row(name, RECORDS_KEYS, slice_of_string(strrchr(key->path, '/') + 1)) ||
 		object_merge_fields(&object, 0, false, &written, 1) < 0 ||
 		replicator_publish(replicator, name, object_bytes(&object), &seq) < 0)
 		broken(machine->world->sim, "a record is written", "not that of %s", key->path);
+	shard_current = NULL;
 	sim_process_leave();
 	object_free(&object);
 	world_run(machine->world, 2 * NS_PER_S);
