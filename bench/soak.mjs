@@ -18,7 +18,7 @@ const build = path.resolve(process.argv[2]), minutes = Number(process.argv[3] ??
 let state = seed, serial = 0, lastResponse;
 const below = (count) => (state = (state * 48271) % 2147483647) % count;
 
-const world = await openWorld(build, { shards: 2, extra: `workspaces:
+const world = await openWorld(build, { shards: 2, keepaliveMs: 300, overloadDelayMs: 250, extra: `workspaces:
   - id: default
     budget: { daily_usd: 1000000 }
     retention: { kept_bytes: ${KEPT_QUOTA_MB * MB}, store_prompts: true, store_responses: true }\n` });

@@ -133,7 +133,7 @@ export async function openWorld(build, { dataDir = null, options = {}, args = []
     build, folder, args, env, answered: [], agent: new http.Agent({ keepAlive: true, maxSockets: Infinity }),
     data: path.join(dataDir ?? folder, "data"), port: await freePort(), mock: await startMock(build),
   };
-  world.config = configuration({ port: world.port, mockPort: world.mock.port, dataDir: world.data, ...options,
+  world.config = configuration({ port: world.port, mockPort: world.mock.port, dataDir: world.data, keepaliveMs: 300, overloadDelayMs: 250, ...options,
     extraProviders: PROVIDER + (options.extraProviders ?? ""),
     extraModels: PATIENT.map((name) => `  - { id: patient/${name}, provider: patient, upstream_model: ${name}, price: { input: 1, output: 2 } }\n`)
       .join("") + (options.extraModels ?? "") });

@@ -1,7 +1,7 @@
 // The official OpenAI SDK against the gateway. Everything here also runs with all newer kernel features masked.
 import assert from "node:assert/strict";
 import OpenAI from "openai";
-import { KEY, MASTER_KEY, OTHER_KEY, chat, eventually, openWorld, post, sse } from "../support/harness.mjs";
+import { KEY, MASTER_KEY, OTHER_KEY, chat, eventually, openWorld, post, sse, withKeepalives } from "../support/harness.mjs";
 
 const client = (world, options = {}) => new OpenAI({ apiKey: KEY, baseURL: `${world.base}/v1`, maxRetries: 0, ...options });
 const messages = [{ role: "user", content: "Say hello." }];
@@ -164,7 +164,8 @@ const tests = {
   },
 
   async "a slow start is covered by comments, which the SDK ignores"(world) {
-    const { text } = await sse(await post(world, "/v1/chat/completions", chat("test/mock-events-3-paced-600", { stream: true })));
+    const { text } = await withKeepalives(world, async () =>
+      sse(await post(world, "/v1/chat/completions", chat("test/mock-events-3-paced-600", { stream: true }))));
     assert.match(text, /^: (?!x-llm-gateway)/m);
     assert.ok(text.endsWith("data: [DONE]\n\n"));
   },

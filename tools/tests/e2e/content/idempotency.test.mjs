@@ -83,9 +83,9 @@ const tests = {
 
   async "it holds over the gateway's death, which frees what was under way"(world) {
     const text = await (await ask(world, "k-1")).text();
-    const dying = ask(world, "k-2", chat("mock-stall-head")).catch(() => null);
-    const before = await requests(world);
-    await eventually(async () => (await ask(world, "k-2", chat("mock-stall-head"))).status === 409, "it is claimed");
+    const before = await requests(world), dying = ask(world, "k-2", chat("silent")).catch(() => null);
+    await eventually(async () => (await requests(world)) > before, "the provider has it");
+    assert.equal((await ask(world, "k-2", chat("silent"))).status, 409);
     await world.gateway.kill();
     await dying;
     Object.assign(world.gateway, await startGateway(world.build, { dataDir: world.dataDir, config: fs.readFileSync(world.gateway.file, "utf8") }));
@@ -106,4 +106,6 @@ const tests = {
   },
 };
 
-export const suites = [{ name: "idempotency", open: (build) => openWorld(build, { extra: `  - { name: third, secret: ${THIRD_KEY} }\n` }), tests }];
+const extraModels = "  - { id: silent, provider: mock, upstream_model: mock-stall-head, price: { input: 1, output: 1 } }\n";
+
+export const suites = [{ name: "idempotency", open: (build) => openWorld(build, { extraModels, extra: `  - { name: third, secret: ${THIRD_KEY} }\n` }), tests }];

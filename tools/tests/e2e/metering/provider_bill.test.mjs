@@ -137,12 +137,9 @@ const cut = {
       open.push({ ...call, response });
       return response;
     });
-    const ids = [];
-    while (ids.length < 30) {
-      const { status, json } = await world.ask("/v1/responses", { model: "thinker", input: "Think.", background: true, max_output_tokens: 8000 }, account.options);
-      if (status === 402) break;
-      ids.push(json.id);
-    }
+    const request = { model: "thinker", input: "Think.", background: true, max_output_tokens: 8000 };
+    const answers = await Promise.all(Array.from({ length: 30 }, () => world.ask("/v1/responses", request, account.options)));
+    const ids = answers.filter(({ status }) => status !== 402).map(({ json }) => json.id);
     await eventually(() => open.length === ids.length, "all responses to run");
     for (const id of ids) assert.equal((await world.ask(`/v1/responses/${id}/cancel`, {}, account.options)).json.status, "cancelled");
     // The gateway looks at a background response once a second.
@@ -153,7 +150,7 @@ const cut = {
       response.end(body.stream ? named("response.incomplete", { response: last }) : undefined);
     }
     account.calls = ids.length;
-    await judge(world, account);
+    assert.ok((await judge(world, account)).exact);
   },
 
   async "a call that a timeout ends, or whose connection breaks, keeps its bound held"(world) {

@@ -9,7 +9,7 @@ const CONNECTIONS_A_KIND = 16, REFUSALS_A_KIND = 5, PATIENCE_MS = 120000;
 const FLOOD_KEY = "flood-key-for-tests-0123456789";
 const OPTIONS = {
   keepaliveMs: PATIENCE_MS,
-  http: ", overload_delay_ms: 1",
+  overloadDelayMs: 1,
   extraProviders: `  - { name: ears, kind: openai, base_url: "http://127.0.0.1:MOCK/v1", credentials: [{ name: primary, api_key: upstream-secret }] }\n`,
   extraModels: "  - { id: heard, provider: ears, upstream_model: mock, price: { per_minute: 0 } }\n",
   extra: `  - { name: flood, secret: ${FLOOD_KEY}, budget: { daily_usd: 0.000001 } }

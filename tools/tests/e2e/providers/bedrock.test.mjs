@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import Anthropic from "@anthropic-ai/sdk";
 import OpenAI from "openai";
-import { KEY, forgive, openWorld, post, sse } from "../support/harness.mjs";
+import { KEY, LONG_TIMEOUTS, forgive, openWorld, post, sse } from "../support/harness.mjs";
 
 const openai = (world) => new OpenAI({ apiKey: KEY, baseURL: `${world.base}/v1`, maxRetries: 0 });
 const anthropic = (world) => new Anthropic({ apiKey: KEY, authToken: null, baseURL: world.base, maxRetries: 0 });
@@ -228,7 +228,7 @@ const provider = (name, secret, more = "") => `  - name: ${name}
     kind: bedrock
     base_url: http://127.0.0.1:MOCK
     credentials: [{ name: primary, access_key_id: AKIDEXAMPLE, secret_access_key: ${secret}, region: eu-west-1${more} }]
-    timeouts: { connect_ms: 500, head_ms: 1500, first_token_ms: 1500, idle_ms: 1500, total_ms: 10000 }
+    ${LONG_TIMEOUTS}
 `;
 const options = {
   extraProviders: provider("bedrock", "mock-secret/key+1") + provider("session", "mock-secret/key+1", ", session_token: tok/en+=") + provider("forged", "not-the-secret") +

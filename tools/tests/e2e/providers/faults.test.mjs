@@ -1,6 +1,6 @@
 // Every fault of a provider, unary and streaming: the client gets the contract's error, and the next good call is served.
 import assert from "node:assert/strict";
-import { KEY, chat, openWorld, post, raw, sse } from "../support/harness.mjs";
+import { KEY, chat, openWorld, post, raw, sse, withKeepalives } from "../support/harness.mjs";
 
 // model, expected status, expected error type; for streams `event` is what a stream that has begun ends with.
 const UNARY = [
@@ -73,7 +73,7 @@ const tests = {
     }
   },
 
-  async "streams that break after their head has left end with an error event and no [DONE]"(world) {
+  "streams that break after their head has left end with an error event and no [DONE]": (world) => withKeepalives(world, async () => {
     for (const model of BROKEN_STREAMS) {
       const answer = await post(world, "/v1/chat/completions", chat(`test/${model}`, { stream: true }));
       assert.equal(answer.status, 200, model);
@@ -83,9 +83,9 @@ const tests = {
       assert.ok(JSON.parse(last.slice(6)).error.message, model);
       await served(world);
     }
-  },
+  }),
 
-  async "a connection whose answer did not say close serves the next request, also after a stream that broke"(world) {
+  "a connection whose answer did not say close serves the next request, also after a stream that broke": (world) => withKeepalives(world, async () => {
     for (const model of BROKEN_STREAMS) {
       const body = JSON.stringify(chat(`test/${model}`, { stream: true }));
       const request = `POST /v1/chat/completions HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer ${KEY}\r\n` +
@@ -95,7 +95,7 @@ const tests = {
       assert.doesNotMatch(stream.split("\r\n\r\n")[0], /^connection: close/im, model);
       assert.match(next ?? "", /^HTTP\/1\.1 200 /, `${model}: what follows the stream`);
     }
-  },
+  }),
 
   async "a slow drip is served whole"(world) {
     const answer = await post(world, "/v1/chat/completions", chat("test/mock-drip"));

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import Anthropic from "@anthropic-ai/sdk";
 import OpenAI from "openai";
-import { KEY, MASTER_KEY, eventually, forgive, openWorld, post, sse } from "../support/harness.mjs";
+import { KEY, LONG_TIMEOUTS, MASTER_KEY, eventually, forgive, openWorld, post, sse } from "../support/harness.mjs";
 
 const openai = (world) => new OpenAI({ apiKey: KEY, baseURL: `${world.base}/v1`, maxRetries: 0 });
 const anthropic = (world) => new Anthropic({ apiKey: KEY, authToken: null, baseURL: world.base, maxRetries: 0 });
@@ -357,7 +357,7 @@ const provider = (name, key) => `  - name: ${name}
     kind: gemini
     base_url: http://127.0.0.1:MOCK/v1beta
     credentials: [{ name: primary, api_key: ${key} }]
-    timeouts: { connect_ms: 500, head_ms: 1500, first_token_ms: 1500, idle_ms: 1500, total_ms: 10000 }
+    ${LONG_TIMEOUTS}
 `;
 const options = {
   extraProviders: provider("gemini", "upstream-secret") + provider("locked", "invalid"),

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import Anthropic from "@anthropic-ai/sdk";
 import OpenAI from "openai";
-import { KEY, MASTER_KEY, eventually, forgive, openWorld, post, sse } from "../support/harness.mjs";
+import { KEY, LONG_TIMEOUTS, MASTER_KEY, eventually, forgive, openWorld, post, sse } from "../support/harness.mjs";
 
 // `path`: where its chats go, as the simulator names it; `own`: what it gives only in its own way.
 export const KINDS = {
@@ -322,7 +322,7 @@ export const kindOptions = {
     kind: ${KINDS[name].kind ?? name}
     base_url: http://127.0.0.1:MOCK${KINDS[name].base}
     credentials: [{ name: primary, api_key: upstream-secret }]
-    timeouts: { connect_ms: 500, head_ms: 1500, first_token_ms: 1500, idle_ms: 1500, total_ms: 10000 }
+    ${LONG_TIMEOUTS}
 `).join(""),
   extraModels: names.flatMap((name) => BEHAVIOURS.map((behaviour) =>
     `  - { id: ${name}/${behaviour}, provider: ${name}, upstream_model: ${behaviour}, price: { input: 1, output: 2 } }\n`)).join(""),

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
-import { MASTER_KEY, chat, configuration, freePort, post, run, startGateway, startMock, temporaryFolder } from "../support/harness.mjs";
+import { MASTER_KEY, chat, configuration, eventually, freePort, post, run, startGateway, startMock, temporaryFolder } from "../support/harness.mjs";
 
 const ROUNDS = 10, CLIENTS = 16, ROUND_REQUESTS = 400;
 
@@ -100,8 +100,8 @@ function suite(durability, shards) {
 
       async "a drain finishes what is in flight"(world) {
         const gateway = await world.start();
-        const answering = post(world, "/v1/chat/completions", chat("test/mock-slow-150"));
-        await new Promise((next) => setTimeout(next, 50));
+        const before = (await world.mock.stats()).requests, answering = post(world, "/v1/chat/completions", chat("test/mock-slow-150"));
+        await eventually(async () => (await world.mock.stats()).requests > before, "the provider has the request");
         const stopping = gateway.stop();
         assert.equal((await answering).status, 200);
         assert.equal((await stopping).code, 0);

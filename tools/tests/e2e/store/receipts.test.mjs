@@ -1,6 +1,6 @@
 // Receipts as they are asked for, and what of a call they, the access log and the metrics have to agree on.
 import assert from "node:assert/strict";
-import { KEY, MASTER_KEY, chat, eventually, openWorld, post, raw, run, sse } from "../support/harness.mjs";
+import { KEY, MASTER_KEY, chat, eventually, openWorld, post, raw, run, sse, withKeepalives } from "../support/harness.mjs";
 import { chatAnswer, openWithProvider } from "../support/own_provider.mjs";
 
 const admin = { headers: { authorization: `Bearer ${MASTER_KEY}` } };
@@ -74,7 +74,7 @@ const filters = {
       assert.equal((await command(world, ...args)).code, 2, args.join(" "));
   },
 
-  async "a stream that broke after its head left keeps its error's status everywhere"(world) {
+  "a stream that broke after its head left keeps its error's status everywhere": (world) => withKeepalives(world, async () => {
     for (const [model, status] of [["test/mock-cut", 502], ["test/mock-no-finish", 502], ["test/mock-error-event", 502],
       ["test/mock-stall-body", 504], ["test/mock-stall-head", 504]]) {
       const before = await counted(world, "5xx");
@@ -92,7 +92,7 @@ const filters = {
       assert.equal((await logged(world, id)).status, status, model);
       assert.equal(await counted(world, "5xx"), before + 1, model);
     }
-  },
+  }),
 };
 
 let providerCalls = 0;

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import fs from "node:fs";
+import { enableCompileCache } from "node:module";
 import net from "node:net";
 import os from "node:os";
 import path from "node:path";
@@ -11,6 +12,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 export const KEY = "demo-key-for-tests-0123456789";
 export const OTHER_KEY = "other-key-for-tests-0123456789";
 export const MASTER_KEY = "master-key-for-tests-0123456789";
+
+// Each file has a process of its own, and many of them import the providers' large SDKs.
+enableCompileCache();
 
 const running = new Set();
 
@@ -108,14 +112,27 @@ const FAULTS = ["mock", "mock-status-400", "mock-status-401", "mock-status-403",
 // What a provider says of a credential holds for all that uses it: these have one each.
 const OF_CREDENTIALS = ["mock-status-401", "mock-status-403", "mock-status-429", "mock-retry-after-7"];
 
+// A busy machine may keep any process waiting for seconds, so no timer of a gateway ends a call unless the test asks for that.
+const LONG_MS = 60000;
+export const LONG_TIMEOUTS = `timeouts: { connect_ms: ${LONG_MS} }`;
+
+// A model that stalls has a provider of its own, where only the timeouts that it runs into are short.
+const STALLS = { "mock-stall-head": "head_ms: 500, first_token_ms: 500", "mock-stall-body": "idle_ms: 500" };
+
 // Most tests look at one failure at a time, over and over: no breaker opens, and each call may be tried again at once.
 export const PATIENT = "retries: { budget_percent: 100, pause_ms: 0 }, breaker: { consecutive_failures: 1000000, min_requests: 1000000 }";
 
-export function configuration({ port, mockPort, dataDir, durability = "process", shards = 1, admin = "", http = "", keepaliveMs = 300, drainMs = 3000,
-  extraProviders = "", extraModels = "", extra = "" }) {
+export function configuration({ port, mockPort, dataDir, durability = "process", shards = 1, admin = "", http = "", keepaliveMs = LONG_MS,
+  overloadDelayMs = LONG_MS, drainMs = 3000, extraProviders = "", extraModels = "", extra = "" }) {
   const served = (name) => (OF_CREDENTIALS.includes(name)
     ? `deployments: [{ provider: mock-credentials, credential: of-${name}, upstream_model: ${name} }]`
-    : `provider: mock, upstream_model: ${name}`);
+    : `provider: ${name in STALLS ? name : "mock"}, upstream_model: ${name}`);
+  const stalling = Object.entries(STALLS).map(([name, timeouts]) => `  - name: ${name}
+    kind: openai_compatible
+    base_url: http://127.0.0.1:${mockPort}/v1
+    credentials: [{ name: primary, api_key: upstream-secret }]
+    timeouts: { connect_ms: ${LONG_MS}, ${timeouts} }
+`);
   const models = FAULTS.map((name) =>
     `  - { id: test/${name}, ${served(name)}, aliases: [${name}], price: { input: 0.15, cached_input: 0.075, output: 0.60 } }`);
   return `listen:
@@ -126,20 +143,20 @@ ${admin}data_dir: ${dataDir}
 durability: ${durability}
 shards: ${shards}
 log: { level: info, format: json, access: true }
-${/^lockout:/m.test(extra) ? "" : "lockout: { failures: 0 }\n"}http: { keepalive_ms: ${keepaliveMs}${http} }
+${/^lockout:/m.test(extra) ? "" : "lockout: { failures: 0 }\n"}http: { keepalive_ms: ${keepaliveMs}, overload_delay_ms: ${overloadDelayMs}${http} }
 drain_timeout_ms: ${drainMs}
 ${/^routing:/m.test(extra) ? "" : `routing: { ${PATIENT} }\n`}providers:
   - name: mock
     kind: openai_compatible
     base_url: http://127.0.0.1:${mockPort}/v1
     credentials: [{ name: primary, api_key: upstream-secret }]
-    timeouts: { connect_ms: 500, head_ms: 1500, first_token_ms: 1500, idle_ms: 1500, total_ms: 10000 }
+    ${LONG_TIMEOUTS}
   - name: mock-credentials
     kind: openai_compatible
     base_url: http://127.0.0.1:${mockPort}/v1
     credentials: [${OF_CREDENTIALS.map((name) => `{ name: of-${name}, api_key: upstream-secret }`).join(", ")}]
-    timeouts: { connect_ms: 500, head_ms: 1500, first_token_ms: 1500, idle_ms: 1500, total_ms: 10000 }
-  - name: nowhere
+    ${LONG_TIMEOUTS}
+${stalling.join("")}  - name: nowhere
     kind: openai_compatible
     base_url: http://127.0.0.1:1/v1
     credentials: [{ name: primary, api_key: upstream-secret }]
@@ -215,6 +232,17 @@ export async function openWorld(build, options = {}) {
   };
 }
 
+// Runs `body` while a silent stream gets a comment every 50 ms. With the first one the response's head leaves.
+export async function withKeepalives(world, body) {
+  const config = fs.readFileSync(world.gateway.file, "utf8");
+  await world.gateway.reload(config.replace(/keepalive_ms: \d+/, "keepalive_ms: 50"));
+  try {
+    return await body();
+  } finally {
+    await world.gateway.reload(config);
+  }
+}
+
 export function post(world, target, body, { key = KEY, headers = {}, ...rest } = {}) {
   return fetch(`${world.base}${target}`, {
     method: "POST",
@@ -262,25 +290,25 @@ export function raw(port, pieces, until = null) {
   });
 }
 
-// Asks again until `check` is true: for what another process has to notice first.
+const PAUSE_MIN_MS = 10, PAUSE_MAX_MS = 200;
+
+// Asks again until `check` is true: for what another process has to notice first. A request costs this process a millisecond or two,
+// so each pause is a tenth of the time that has passed.
 export async function eventually(check, what, timeoutMs = 10000) {
-  const deadline = Date.now() + timeoutMs;
+  const beganMs = Date.now();
   for (;;) {
-    const value = await check();
+    const waitedMs = Date.now() - beganMs, value = await check();
     if (value) return value;
-    if (Date.now() > deadline) throw new Error(`did not happen in ${timeoutMs} ms: ${what}`);
-    await new Promise((next) => setTimeout(next, 10));
+    if (waitedMs > timeoutMs) throw new Error(`did not happen in ${timeoutMs} ms: ${what}`);
+    await sleep(Math.min(Math.max(waitedMs / 10, PAUSE_MIN_MS), PAUSE_MAX_MS));
   }
 }
 
 // Three quarters of a test's timeout, so that a test which fails can still say what it has waited for.
 const UNTIL_TIMEOUT_MS = 0.75 * Number(process.env.E2E_TIMEOUT_MS ?? 120000);
 
-// As eventually(), for what may take long: a cluster's agreement, an upgrade or a batch. After a second it asks less often.
-export function until(check, what) {
-  const slowFromMs = Date.now() + 1000;
-  return eventually(async () => (await check()) || (Date.now() > slowFromMs && sleep(50)), what, UNTIL_TIMEOUT_MS);
-}
+// As eventually(), for what may take long: a cluster's agreement, an upgrade or a batch.
+export const until = (check, what) => eventually(check, what, UNTIL_TIMEOUT_MS);
 
 export async function sse(response) {
   const text = await response.text();

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import Anthropic from "@anthropic-ai/sdk";
 import OpenAI from "openai";
-import { KEY, MASTER_KEY, eventually, forgive, openWorld, post, sse } from "../support/harness.mjs";
+import { KEY, LONG_TIMEOUTS, MASTER_KEY, eventually, forgive, openWorld, post, sse } from "../support/harness.mjs";
 
 const openai = (world) => new OpenAI({ apiKey: KEY, baseURL: `${world.base}/v1`, maxRetries: 0 });
 const anthropic = (world) => new Anthropic({ apiKey: KEY, authToken: null, baseURL: world.base, maxRetries: 0 });
@@ -315,7 +315,7 @@ const options = {
     kind: anthropic
     base_url: http://127.0.0.1:MOCK/v1
     credentials: [{ name: primary, api_key: upstream-secret }]
-    timeouts: { connect_ms: 500, head_ms: 1500, first_token_ms: 1500, idle_ms: 1500, total_ms: 10000 }
+    ${LONG_TIMEOUTS}
 `,
   extraModels: BEHAVIOURS.map((name) => model(`claude/${name}`, "claude", name) + model(`gpt/${name}`, "mock", name)).join("") +
     model("claude/plain", "claude", "mock", ", capabilities: [chat, streaming]") +

@@ -26,7 +26,7 @@
 import assert from "node:assert/strict";
 import http from "node:http";
 import { gzipSync } from "node:zlib";
-import { MASTER_KEY, eventually, forgive, freePort, openWorld, post } from "../support/harness.mjs";
+import { LONG_TIMEOUTS, MASTER_KEY, eventually, forgive, freePort, openWorld, post, withKeepalives } from "../support/harness.mjs";
 
 const KINDS = { openai: "/v1", openai_compatible: "/v1", anthropic: "/v1", gemini: "/v1beta", mistral: "/v1", cohere: "/v2", groq: "/v1", together: "/v1", azure: "", bedrock: "" };
 const messages = [{ role: "user", content: "Hi" }];
@@ -350,7 +350,7 @@ const tests = {
 
   async "pitfall 25: what keeps a stream alive is a comment between events, without an id"(world) {
     say(world, [chunk({ content: "Hi" }), 700, chunk({ content: "!" }), chunk({}, "stop"), DONE]);
-    const told = await (await chat(world, "openai_compatible", { stream: true })).text();
+    const told = await withKeepalives(world, async () => (await chat(world, "openai_compatible", { stream: true })).text());
     const parts = told.split("\n\n").filter(Boolean);
     assert.ok(parts.some((part) => /^: keep-alive$/.test(part)));
     for (const part of parts) assert.match(part, /^(:|data: )[^\n]*$/);
@@ -552,7 +552,6 @@ const tests = {
 };
 
 const names = Object.keys(KINDS);
-const PATIENT_MS = "timeouts: { connect_ms: 500, head_ms: 20000, first_token_ms: 20000, idle_ms: 20000, total_ms: 30000 }";
 const PRICE = "price: { input: 1, cached_input: 0.1, cache_write: 1.25, output: 2 }";
 
 async function open(build) {
@@ -561,7 +560,7 @@ async function open(build) {
     kind: ${kind}
     base_url: http://127.0.0.1:${port}${base}
     credentials: [{ name: primary, api_key: upstream-secret }]
-    ${PATIENT_MS}
+    ${LONG_TIMEOUTS}
 `;
   const world = await openWorld(build, {
     extraProviders: names.map((name) => provider(`script-${name}`, name, KINDS[name])).join(""),

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import Anthropic from "@anthropic-ai/sdk";
 import OpenAI from "openai";
 import fs from "node:fs";
-import { KEY, MASTER_KEY, eventually, forgive, openWorld, post, run, sse, startGateway } from "../support/harness.mjs";
+import { KEY, LONG_TIMEOUTS, MASTER_KEY, eventually, forgive, openWorld, post, run, sse, startGateway } from "../support/harness.mjs";
 
 const openai = (world, key = KEY) => new OpenAI({ apiKey: key, baseURL: `${world.base}/v1`, maxRetries: 0 });
 const lastTo = async (world, path) => (await fetch(`${world.mock.base}/mock/last?path=${path}`)).json();
@@ -476,12 +476,12 @@ const options = {
     kind: anthropic
     base_url: http://127.0.0.1:MOCK/v1
     credentials: [{ name: primary, api_key: upstream-secret }]
-    timeouts: { connect_ms: 500, head_ms: 1500, first_token_ms: 1500, idle_ms: 1500, total_ms: 10000 }
+    ${LONG_TIMEOUTS}
   - name: openai
     kind: openai
     base_url: http://127.0.0.1:MOCK/v1
     credentials: [{ name: primary, api_key: upstream-secret }]
-    timeouts: { connect_ms: 500, head_ms: 1500, first_token_ms: 1500, idle_ms: 1500, total_ms: 10000 }
+    ${LONG_TIMEOUTS}
 ` + Object.entries(AZURE).map(([name, where]) => `  - name: ${name}
     kind: azure
     base_url: http://127.0.0.1:MOCK${where}
