@@ -58,12 +58,17 @@ const tests = {
 
   async "of many at once one is made"(world) {
     const before = await requests(world);
-    const answers = await Promise.all(Array.from({ length: 20 }, () => ask(world, "m-1", chat("mock-slow-150"))));
+    let answered = 0;
+    const answers = await Promise.all(await world.mock.whileStopped(async () => {
+      const calls = Array.from({ length: 20 }, () => ask(world, "m-1").finally(() => answered++));
+      await eventually(() => answered >= calls.length - 1, "all but one are answered");
+      return calls;
+    }));
     assert.deepEqual([...new Set(answers.map((answer) => answer.status))].sort(), [200, 409]);
     assert.equal(answers.filter((answer) => answer.status === 200).length, 1);
     const refused = answers.find((answer) => answer.status === 409);
     assert.equal(refused.headers.get("retry-after"), "1");
-    assert.equal((await settled(world, "m-1", chat("mock-slow-150"))).status, 200);
+    assert.equal((await settled(world, "m-1")).status, 200);
     assert.equal(await requests(world), before + 1);
   },
 
@@ -74,7 +79,7 @@ const tests = {
     const before = await requests(world);
     assert.equal((await settled(world, "e-1", chat("mock"))).status, 200);
     const controller = new AbortController();
-    const gone = ask(world, "e-2", chat("mock-slow-150", { stream: true }), { signal: controller.signal }).catch(() => null);
+    const gone = ask(world, "e-2", chat("silent", { stream: true }), { signal: controller.signal }).catch(() => null);
     await eventually(async () => (await requests(world)) >= before + 2, "the provider has it");
     controller.abort();
     await gone;

@@ -1,17 +1,17 @@
 // What a budget leaves room for: a candidate that is too dear is left aside for one that fits, before the first call and after a failure.
 import assert from "node:assert/strict";
-import { KEY, MASTER_KEY, chat, openWorld, post } from "../support/harness.mjs";
+import { KEY, MASTER_KEY, chat, openWorld, post, postAndRead } from "../support/harness.mjs";
 
 const admin = { authorization: `Bearer ${MASTER_KEY}`, "content-type": "application/json" };
 
 const call = async (world, key, model, more = {}) => {
-  const answer = await post(world, "/v1/chat/completions", chat(model, { max_tokens: 5, ...more }), { key });
-  const text = await answer.text();
-  const id = answer.headers.get("x-request-id");
+  const answer = await postAndRead(world, "/v1/chat/completions", chat(model, { max_tokens: 5, ...more }), { key });
+  const { text } = answer;
+  const id = answer.header("x-request-id");
   const receipt = async () => (await fetch(`${world.base}/admin/receipts/${id}`, { headers: admin })).json();
   return {
     status: answer.status, text, error: answer.status === 200 ? null : JSON.parse(text).error, receipt,
-    model: answer.headers.get("x-gateway-decision"), cost: Number(answer.headers.get("x-gateway-cost-usd")),
+    model: answer.header("x-gateway-decision"), cost: Number(answer.header("x-gateway-cost-usd")),
   };
 };
 

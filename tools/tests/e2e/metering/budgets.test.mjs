@@ -5,7 +5,7 @@ import fs from "node:fs";
 import http from "node:http";
 import path from "node:path";
 import {
-  KEY, MASTER_KEY, chat, configuration, eventually, freePort, openWorld, post, run, startGateway, startMock, temporaryFolder,
+  KEY, MASTER_KEY, chat, configuration, eventually, freePort, openWorld, post, postAndRead, run, startGateway, startMock, temporaryFolder,
 } from "../support/harness.mjs";
 
 const keys = `  - { name: rich, secret: rich-key, budget: { daily_usd: 1000, weekly_usd: 5000, monthly_usd: 20000 } }
@@ -32,12 +32,12 @@ const admin = { headers: { authorization: `Bearer ${MASTER_KEY}` } };
 
 const call = async (world, key, more = {}, path = "/v1/chat/completions") => {
   const body = path === "/v1/chat/completions" ? chat("test/mock", { max_tokens: 5, ...more }) : more;
-  const answer = await post(world, path, body, { key });
-  const text = await answer.text();
+  const answer = await postAndRead(world, path, body, { key });
+  const { text } = answer;
   return {
     status: answer.status, text, error: answer.status === 200 ? null : JSON.parse(text).error,
-    header: (name) => answer.headers.get(name), cost: Number(answer.headers.get("x-gateway-cost-usd")),
-    id: answer.headers.get("x-request-id"),
+    header: answer.header, cost: Number(answer.header("x-gateway-cost-usd")),
+    id: answer.header("x-request-id"),
   };
 };
 

@@ -1,6 +1,6 @@
 // Limits of what is not a key: a provider's credential, a client's address, a workspace besides its plan.
 import assert from "node:assert/strict";
-import { KEY, MASTER_KEY, chat, openWorld, post } from "../support/harness.mjs";
+import { KEY, MASTER_KEY, chat, openWorld, post, postAndRead } from "../support/harness.mjs";
 
 const provider = (name, credentials, more = "") => `  - name: ${name}
     kind: openai_compatible
@@ -11,12 +11,12 @@ const model = (id, more) => `  - { id: test/${id}, upstream_model: mock, price: 
 
 const call = async (world, model, { key = KEY, from = null, ...more } = {}) => {
   const headers = from ? { "x-forwarded-for": from } : {};
-  const answer = await post(world, "/v1/chat/completions", chat(model, { max_tokens: 5, ...more }), { key, headers });
-  const text = await answer.text();
+  const answer = await postAndRead(world, "/v1/chat/completions", chat(model, { max_tokens: 5, ...more }), { key, headers });
+  const { text } = answer;
   return {
     status: answer.status, text, error: answer.status === 200 ? null : JSON.parse(text).error,
-    header: (name) => answer.headers.get(name),
-    number: (name) => Number(answer.headers.get(name)),
+    header: answer.header,
+    number: (name) => Number(answer.header(name)),
   };
 };
 

@@ -4,7 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import OpenAI from "openai";
 import {
-  KEY, MASTER_KEY, chat, configuration, eventually, freePort, openWorld, post, startGateway, startMock, temporaryFolder,
+  KEY, MASTER_KEY, chat, configuration, eventually, freePort, openWorld, post, postAndRead, startGateway, startMock, temporaryFolder,
 } from "../support/harness.mjs";
 
 const keys = `  - { name: few, secret: few-key, limits: { rpm: 5, rph: 100 } }
@@ -32,12 +32,12 @@ workspaces:
 `;
 
 const call = async (world, key, more = {}, options = {}) => {
-  const answer = await post(world, "/v1/chat/completions", chat("test/mock", { max_tokens: 5, ...more }), { key, ...options });
-  const text = await answer.text();
+  const answer = await postAndRead(world, "/v1/chat/completions", chat("test/mock", { max_tokens: 5, ...more }), { key, ...options });
+  const { text } = answer;
   return {
     status: answer.status, text, error: answer.status === 200 ? null : JSON.parse(text).error,
-    header: (name) => answer.headers.get(name),
-    number: (name) => Number(answer.headers.get(name)),
+    header: answer.header,
+    number: (name) => Number(answer.header(name)),
   };
 };
 

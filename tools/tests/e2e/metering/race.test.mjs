@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
-import { MASTER_KEY, chat, configuration, eventually, freePort, post, run, startGateway, startMock, temporaryFolder } from "../support/harness.mjs";
+import { MASTER_KEY, chat, configuration, eventually, freePort, postAndRead, run, startGateway, startMock, temporaryFolder } from "../support/harness.mjs";
 
 const RACERS = 64, SHARDS = 4, WINDOW_MS = 60000, PLENTY = 1000000;
 const SEED = Number(process.env.RACE_SEED ?? Date.now() % 1000000);
@@ -39,12 +39,12 @@ const crashKeys = `  - { name: survivor, secret: survivor-key, limits: { rpm: ${
 
 async function call(world, key, model, more) {
   const sent = performance.now();
-  const answer = await post(world, "/v1/chat/completions", chat(model, more), { key: `${key}-key` });
-  const text = await answer.text();
+  const answer = await postAndRead(world, "/v1/chat/completions", chat(model, more), { key: `${key}-key` });
+  const { text } = answer;
   const usage = answer.status === 200 ? JSON.parse(more.stream ? text.match(/^data: (\{.*"usage":\{.*)$/m)[1] : text).usage : null;
   return {
-    status: answer.status, text, tokens: usage?.total_tokens, sent, ended: performance.now(), id: answer.headers.get("x-request-id"),
-    reason: answer.status === 429 ? answer.headers.get("x-gateway-limit-kind") : answer.status === 402 ? "budget" : null,
+    status: answer.status, text, tokens: usage?.total_tokens, sent, ended: performance.now(), id: answer.header("x-request-id"),
+    reason: answer.status === 429 ? answer.header("x-gateway-limit-kind") : answer.status === 402 ? "budget" : null,
   };
 }
 

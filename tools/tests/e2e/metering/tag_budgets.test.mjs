@@ -4,18 +4,18 @@ import fs from "node:fs";
 import http from "node:http";
 import path from "node:path";
 import {
-  KEY, MASTER_KEY, chat, configuration, eventually, freePort, openWorld, post, run, startGateway, startMock, temporaryFolder,
+  KEY, MASTER_KEY, chat, configuration, eventually, freePort, openWorld, postAndRead, run, startGateway, startMock, temporaryFolder,
 } from "../support/harness.mjs";
 
 const admin = { authorization: `Bearer ${MASTER_KEY}`, "content-type": "application/json" };
 
 const call = async (world, key, tags, more = {}) => {
   const headers = tags ? { "x-gateway-tags": tags } : {};
-  const answer = await post(world, "/v1/chat/completions", chat("test/dear", { max_tokens: 5, ...more }), { key, headers });
-  const text = await answer.text();
+  const answer = await postAndRead(world, "/v1/chat/completions", chat("test/dear", { max_tokens: 5, ...more }), { key, headers });
+  const { text } = answer;
   return {
     status: answer.status, text, error: answer.status === 200 ? null : JSON.parse(text).error,
-    cost: Math.round(Number(answer.headers.get("x-gateway-cost-usd")) * 1e9),
+    cost: Math.round(Number(answer.header("x-gateway-cost-usd")) * 1e9),
   };
 };
 

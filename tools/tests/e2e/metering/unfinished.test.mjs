@@ -42,7 +42,7 @@ keys:
   - ${budgeted("stream", 0.01)}
   - ${budgeted("tight", 0.003)}
 `;
-const opener = (http) => async (build) => openScripted(build, configuration(await freePort(), http), { routing: "" });
+const opener = (http) => async (build) => openScripted(build, configuration(await freePort(), http), { routing: "retries: { pause_ms: 0 }" });
 
 const CHAT = "/v1/chat/completions", TEXT = "word ".repeat(1000), messages = [{ role: "user", content: TEXT }];
 const TEXT_APIS = {

@@ -1,7 +1,7 @@
 // What clients see of providers that fail: each fault in each place of the chain, for each client, unary and streaming.
 import assert from "node:assert/strict";
 import http from "node:http";
-import { KEY, MASTER_KEY, PATIENT, chat, forgive, openWorld, post } from "../support/harness.mjs";
+import { KEY, LONG_TIMEOUTS, MASTER_KEY, PATIENT, STALLS, chat, forgive, openWorld, post } from "../support/harness.mjs";
 
 // What a chain of providers that all fail like this ends with. `error` is the last attempt's in the receipt; `refused`: the request is to
 // blame, so that no other provider is asked; `late`: of a stream some content is out by then; `unary`, `stream`: only there it is a fault.
@@ -64,17 +64,16 @@ const CELLS = FAULTS.flatMap((row) => ["unary", "stream"].filter((how) => (row.o
 
 // Each cell has a credential of its own at each provider, since what a provider says of one holds for all that uses it.
 function openMatrix(build) {
-  const provider = (kind, index) => `  - name: place-${index}
+  const providers = (kind, index) => Object.entries({ mock: LONG_TIMEOUTS, ...STALLS }).map(([upstream, timeouts]) => `  - name: place-${index}-${upstream}
     kind: ${kind}
     base_url: http://127.0.0.1:MOCK/v1
     credentials: [${CELLS.map(({ name }) => `{ name: ${name}, api_key: upstream-secret }`).join(", ")}]
-    timeouts: { connect_ms: 1500, head_ms: 1500, first_token_ms: 1500, idle_ms: 1500, total_ms: 20000 }
-`;
+    ${timeouts}
+`);
   const model = (id, index, name, upstream) =>
-    `  - { id: ${id}, deployments: [{ provider: place-${index}, credential: ${name}, upstream_model: ${upstream} }], ${PRICE} }\n`;
+    `  - { id: ${id}, deployments: [{ provider: place-${index}-${upstream in STALLS ? upstream : "mock"}, credential: ${name}, upstream_model: ${upstream} }], ${PRICE} }\n`;
   return openWorld(build, {
-    keepaliveMs: 15000,
-    extraProviders: KINDS.map(provider).join(""),
+    extraProviders: KINDS.flatMap(providers).join(""),
     extraModels: CELLS.flatMap(({ fault, name }) => KINDS.flatMap((_, index) =>
       [model(`good/${name}-${index}`, index, name, "mock"), model(`bad/${name}-${index}`, index, name, `mock-${fault}`)])).join(""),
     extra: `routing: { ${PATIENT} }\n`,

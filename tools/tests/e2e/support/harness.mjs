@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import fs from "node:fs";
+import { Agent, request as httpRequest } from "node:http";
 import { enableCompileCache } from "node:module";
 import net from "node:net";
 import os from "node:os";
@@ -94,6 +95,15 @@ export async function startMock(build, port = 0, args = []) {
   return {
     child, base, port: Number(match[1]),
     stats: async () => (await fetch(`${base}/mock/stats`)).json(),
+    // No call is answered until `body` is done.
+    async whileStopped(body) {
+      child.kill("SIGSTOP");
+      try {
+        return await body();
+      } finally {
+        child.kill("SIGCONT");
+      }
+    },
     last: async () => (await fetch(`${base}/mock/last`)).text(),
     stop: async () => {
       child.kill("SIGTERM");
@@ -117,7 +127,10 @@ const LONG_MS = 60000;
 export const LONG_TIMEOUTS = `timeouts: { connect_ms: ${LONG_MS} }`;
 
 // A model that stalls has a provider of its own, where only the timeouts that it runs into are short.
-const STALLS = { "mock-stall-head": "head_ms: 500, first_token_ms: 500", "mock-stall-body": "idle_ms: 500" };
+export const STALLS = {
+  "mock-stall-head": `timeouts: { connect_ms: ${LONG_MS}, head_ms: 500, first_token_ms: 500 }`,
+  "mock-stall-body": `timeouts: { connect_ms: ${LONG_MS}, idle_ms: 500 }`,
+};
 
 // Most tests look at one failure at a time, over and over: no breaker opens, and each call may be tried again at once.
 export const PATIENT = "retries: { budget_percent: 100, pause_ms: 0 }, breaker: { consecutive_failures: 1000000, min_requests: 1000000 }";
@@ -131,7 +144,7 @@ export function configuration({ port, mockPort, dataDir, durability = "process",
     kind: openai_compatible
     base_url: http://127.0.0.1:${mockPort}/v1
     credentials: [{ name: primary, api_key: upstream-secret }]
-    timeouts: { connect_ms: ${LONG_MS}, ${timeouts} }
+    ${timeouts}
 `);
   const models = FAULTS.map((name) =>
     `  - { id: test/${name}, ${served(name)}, aliases: [${name}], price: { input: 0.15, cached_input: 0.075, output: 0.60 } }`);
@@ -249,6 +262,21 @@ export function post(world, target, body, { key = KEY, headers = {}, ...rest } =
     headers: { "content-type": "application/json", ...(key ? { authorization: `Bearer ${key}` } : {}), ...headers },
     body: typeof body === "string" ? body : JSON.stringify(body),
     ...rest,
+  });
+}
+
+const agent = new Agent({ keepAlive: true });
+
+// As post(), for tests that make calls by the hundred: it reads the whole response, which takes less processor time than fetch() does.
+export function postAndRead(world, target, body, { key = KEY, headers = {} } = {}) {
+  return new Promise((resolve, reject) => {
+    const request = httpRequest(`${world.base}${target}`,
+      { method: "POST", agent, headers: { "content-type": "application/json", authorization: `Bearer ${key}`, ...headers } });
+    request.on("error", reject).on("response", (response) => {
+      let text = "";
+      response.setEncoding("utf8").on("data", (data) => (text += data)).on("error", reject)
+        .on("end", () => resolve({ status: response.statusCode, text, header: (name) => response.headers[name] ?? null }));
+    }).end(JSON.stringify(body));
   });
 }
 
