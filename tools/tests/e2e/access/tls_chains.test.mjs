@@ -1,7 +1,7 @@
 // Which certificate chains the gateway accepts, from providers and from clients, and which issuers it loads.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { X509Certificate } from "node:crypto";
+import { X509Certificate, generateKeyPairSync } from "node:crypto";
 import fs from "node:fs";
 import https from "node:https";
 import path from "node:path";
@@ -14,12 +14,16 @@ const LEAF = "basicConstraints=CA:FALSE\nsubjectAltName=DNS:localhost\n";
 
 // NAME.pem, signed by `by` or by itself. With `as` it has the subject and the key of that certificate.
 function certify(folder, name, { by, as = name, subject = as, extensions = CA, serial = 1, days = 90 } = {}) {
-  const openssl = (...args) => execFileSync("openssl", args, { cwd: folder, stdio: "pipe" });
-  if (as === name) openssl("ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", `${name}.key`);
-  openssl("req", "-new", "-key", `${as}.key`, "-subj", `/CN=${subject}`, "-out", `${name}.csr`);
-  fs.writeFileSync(path.join(folder, `${name}.ext`), extensions);
-  openssl("x509", "-req", "-in", `${name}.csr`, ...(by ? ["-CA", `${by}.pem`, "-CAkey", `${by}.key`] : ["-signkey", `${as}.key`]),
-    "-set_serial", String(serial), "-days", String(days), "-extfile", `${name}.ext`, "-out", `${name}.pem`);
+  const write = (ending, text) => fs.writeFileSync(path.join(folder, `${name}.${ending}`), text, { mode: 0o600 });
+  if (as === name) {
+    const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "prime256v1" });
+    write("key", privateKey.export({ type: "sec1", format: "pem" }));
+    write("pub", publicKey.export({ type: "spki", format: "pem" }));
+  }
+  write("ext", extensions);
+  const signer = by ? ["-force_pubkey", `${as}.pub`, "-CA", `${by}.pem`, "-CAkey", `${by}.key`] : ["-key", `${as}.key`];
+  execFileSync("openssl", ["x509", "-new", "-subj", `/CN=${subject}`, ...signer, "-set_serial", String(serial), "-days", String(days),
+    "-extfile", `${name}.ext`, "-out", `${name}.pem`], { cwd: folder, stdio: "pipe" });
 }
 
 function makeCertificates(folder) {

@@ -21,6 +21,7 @@ const tests = {
       provider.part = 0.01;
       await served(other, APP, 100);
       await home.kill();
+      await other.reload({ lease_wait_ms: 50 });
       const cap = capOf(await served(other, APP, 500000, THINKING));
       assert.ok(cap > 500 && cap < 8 * TOKENS_A_USD * 0.003, `${cap}`);
     }),

@@ -276,7 +276,7 @@ export function postAndRead(world, target, body, { key = KEY, headers = {} } = {
       let text = "";
       response.setEncoding("utf8").on("data", (data) => (text += data)).on("error", reject)
         .on("end", () => resolve({ status: response.statusCode, text, header: (name) => response.headers[name] ?? null }));
-    }).end(JSON.stringify(body));
+    }).end(typeof body === "string" ? body : JSON.stringify(body));
   });
 }
 

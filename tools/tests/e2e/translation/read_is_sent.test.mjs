@@ -1,6 +1,6 @@
 // What the gateway reads of a request is what its provider reads, so no way of writing one gets past a budget.
 import assert from "node:assert/strict";
-import { KEY, post } from "../support/harness.mjs";
+import { KEY, post, postAndRead } from "../support/harness.mjs";
 import { chatAnswer, expectRefusal, openWithProvider } from "../support/own_provider.mjs";
 
 const SEEDS = 100, CALLS = 24, BUDGET_MICRO_USD = 20000, WINDOW = 3000;
@@ -201,8 +201,8 @@ const tests = {
       const pick = picker(FIRST_SEED + i);
       spentMicroUsd = world.seen.length = 0;
       await Promise.all(Array.from({ length: CALLS }, async () => {
-        const answer = await post(world, ...oddRequest(pick), { key: `racer-${i}` });
-        assert.ok(answer.status in counts, `seed ${FIRST_SEED + i}: ${await answer.text()}`);
+        const answer = await postAndRead(world, ...oddRequest(pick), { key: `racer-${i}` });
+        assert.ok(answer.status in counts, `seed ${FIRST_SEED + i}: ${answer.text}`);
         counts[answer.status]++;
       }));
       assert.ok(spentMicroUsd <= BUDGET_MICRO_USD, `seed ${FIRST_SEED + i} spent ${spentMicroUsd}:\n${world.seen.join("\n").replace(/x{9,}/g, "…")}`);
