@@ -86,7 +86,7 @@ static void turn(struct side *side)
 static void check_logs(const struct gossip *gossip)
 {
 	for (size_t i = 0; i < gossip->log_count; i++) {
-		const struct log *log = gossip->logs[i];
+		const struct gossip_log *log = gossip->logs[i];
 		uint64_t hash = 0;
 
 		for (size_t at = 0; at < log->count && log->entries[at].seq <= gossip_log_top(log); at++) {

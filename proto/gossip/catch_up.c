@@ -27,7 +27,7 @@ static bool still_has(const struct gossip_peer *source)
 	return may_answer(source) && source->catch_up.instance == source->session.instance;
 }
 
-static bool is_behind(const struct log *log)
+static bool is_behind(const struct gossip_log *log)
 {
 	return log->head.have < log->catch_up.seq;
 }
@@ -65,7 +65,7 @@ void gossip_catch_up(struct gossip *gossip)
 	gossip_catch_up_tick(gossip);
 }
 
-void gossip_catch_up_note_head(const struct gossip_peer *peer, struct log *log, uint64_t have)
+void gossip_catch_up_note_head(const struct gossip_peer *peer, struct gossip_log *log, uint64_t have)
 {
 	if (peer->catch_up.compared || have <= log->catch_up.seq)
 		return;
@@ -112,7 +112,7 @@ bool gossip_gave_up_on(const struct gossip_member *member)
  * A head passes the seq of a replaced record without it, so a log whose origin still writes has to be whole. Once is
  * enough: under load, there is seldom a moment at which all logs are.
  */
-static bool may_lack_replacement(struct gossip *gossip, const struct log *log)
+static bool may_lack_replacement(struct gossip *gossip, const struct gossip_log *log)
 {
 	const struct gossip_peer *origin = log->own ? NULL : gossip_peer(gossip, log->head.origin);
 

@@ -19,12 +19,12 @@ enum {
 
 /* Iterates over the log entries to send to a peer. */
 struct cursor {
-	const struct log *log;
+	const struct gossip_log *log;
 	uint64_t lo;
 	size_t at, end;
 };
 
-static struct cursor cursor_from(const struct log *log, uint64_t seq)
+static struct cursor cursor_from(const struct gossip_log *log, uint64_t seq)
 {
 	return (struct cursor){log, seq, gossip_log_seek(log, seq), gossip_log_seek(log, gossip_log_top(log) + 1)};
 }
@@ -32,7 +32,7 @@ static struct cursor cursor_from(const struct log *log, uint64_t seq)
 /* Builds one DELTA from as many records as fit, and moves the cursor past them. */
 static struct slice make_delta(struct cursor *cursor, unsigned flags, uint8_t *bytes, size_t capacity)
 {
-	const struct log *log = cursor->log;
+	const struct gossip_log *log = cursor->log;
 	const struct gossip_record none = {0}, *previous = &none;
 	uint8_t header_bytes[DELTA_HEADER_BYTES_MAX];
 	struct packer header = PACKER(header_bytes);
@@ -109,7 +109,7 @@ static void send_frame(struct gossip *gossip, struct gossip_peer *to, struct cur
 }
 
 static void send_log(
-	struct gossip *gossip, struct gossip_peer *to, const struct log *log, uint64_t from_seq, unsigned flags)
+	struct gossip *gossip, struct gossip_peer *to, const struct gossip_log *log, uint64_t from_seq, unsigned flags)
 {
 	struct cursor cursor = cursor_from(log, from_seq);
 
@@ -150,7 +150,7 @@ static void send_empty_bulk_log(struct gossip *gossip, struct gossip_peer *to)
 void gossip_on_want(struct gossip *gossip, const struct arrival *from, struct unpacker *body)
 {
 	bool bulk = gossip_names_bulk_log(*body);
-	const struct log *log = gossip_take_log(gossip, body);
+	const struct gossip_log *log = gossip_take_log(gossip, body);
 	uint64_t from_seq = gossip_take_seq(body, 0);
 
 	if (body->bad)
@@ -161,7 +161,7 @@ void gossip_on_want(struct gossip *gossip, const struct arrival *from, struct un
 		send_empty_bulk_log(gossip, from->peer);
 }
 
-static void send_ack(struct gossip *gossip, const struct log *log)
+static void send_ack(struct gossip *gossip, const struct gossip_log *log)
 {
 	struct gossip_peer *origin = gossip_peer(gossip, log->head.origin);
 	uint8_t bytes[PACK_VARINT_BYTES_MAX];
@@ -174,7 +174,7 @@ static void send_ack(struct gossip *gossip, const struct log *log)
 
 /* Returns whether all records were accepted. Leaves the last one in `record`. */
 static bool apply_records(
-	struct gossip *gossip, struct log *log, struct unpacker *body, bool rumour, struct gossip_record *record)
+	struct gossip *gossip, struct gossip_log *log, struct unpacker *body, bool rumour, struct gossip_record *record)
 {
 	while (unpack_has_more(body)) {
 		enum applied applied;
@@ -192,7 +192,7 @@ static bool apply_records(
 	return true;
 }
 
-static bool take_adjoining_range(struct log *log)
+static bool take_adjoining_range(struct gossip_log *log)
 {
 	for (size_t i = 0; i < TRAIN_DATAGRAMS_MAX; i++) {
 		if (log->ranges[i].lo <= log->head.have + 1 && log->ranges[i].hi > log->head.have) {
@@ -203,7 +203,7 @@ static bool take_adjoining_range(struct log *log)
 	return false;
 }
 
-static void advance(struct gossip *gossip, struct log *log, uint64_t lo, uint64_t hi)
+static void advance(struct gossip *gossip, struct gossip_log *log, uint64_t lo, uint64_t hi)
 {
 	size_t oldest = 0;
 
@@ -223,7 +223,7 @@ static void advance(struct gossip *gossip, struct log *log, uint64_t lo, uint64_
 
 void gossip_on_delta(struct gossip *gossip, const struct arrival *from, struct unpacker *body)
 {
-	struct log *log = gossip_take_log(gossip, body);
+	struct gossip_log *log = gossip_take_log(gossip, body);
 	uint64_t flags = unpack_u8(body);
 	uint64_t lo = gossip_take_seq(body, 0);
 	uint64_t hi = gossip_take_seq(body, 0);
@@ -285,7 +285,7 @@ void gossip_send_acks(struct gossip *gossip)
 		return;
 	gossip->acks_waiting = false;
 	for (size_t i = 0; i < gossip->log_count; i++) {
-		struct log *log = gossip->logs[i];
+		struct gossip_log *log = gossip->logs[i];
 
 		if (log->ack.seq > log->ack.sent && gossip->syncs.done >= log->ack.sync &&
 			oldest_hold > log->ack.hold) {
@@ -323,7 +323,7 @@ bool gossip_confirmed(const struct gossip *gossip, uint64_t member, uint64_t seq
 
 void gossip_push_urgent(struct gossip *gossip)
 {
-	struct log *log = gossip->own.log;
+	struct gossip_log *log = gossip->own.log;
 
 	if (MIN(gossip->urgent.written, log->head.have) <= gossip->urgent.pushed)
 		return;
@@ -338,7 +338,7 @@ void gossip_push_urgent(struct gossip *gossip)
 
 static void repeat_urgent(struct gossip *gossip)
 {
-	const struct log *log = gossip->own.log;
+	const struct gossip_log *log = gossip->own.log;
 
 	if (++gossip->urgent.ticks > EAGER_TICKS && gossip->urgent.ticks % EAGER_TICKS)
 		return;
@@ -348,7 +348,7 @@ static void repeat_urgent(struct gossip *gossip)
 				DELTA_ACKNOWLEDGE | DELTA_RUMOUR);
 }
 
-static void spread_rumour(struct gossip *gossip, const struct gossip_group *group, struct log *log)
+static void spread_rumour(struct gossip *gossip, const struct gossip_group *group, struct gossip_log *log)
 {
 	struct gossip_peer *listeners[FAN_OUT_MAX];
 	unsigned wanted = MIN(group->timers->fan_out, log->rumour.left);
@@ -362,7 +362,7 @@ static void spread_rumour(struct gossip *gossip, const struct gossip_group *grou
 }
 
 /* Origins push their own logs. With bridges, only bridges carry logs between regions. */
-static bool pushes(struct gossip *gossip, const struct gossip_group *group, const struct log *log)
+static bool pushes(struct gossip *gossip, const struct gossip_group *group, const struct gossip_log *log)
 {
 	const struct gossip_member *origin;
 
@@ -374,7 +374,7 @@ static bool pushes(struct gossip *gossip, const struct gossip_group *group, cons
 	return origin && origin->wan != group->wan;
 }
 
-static void push(struct gossip *gossip, const struct gossip_group *group, const struct log *log)
+static void push(struct gossip *gossip, const struct gossip_group *group, const struct gossip_log *log)
 {
 	FOR_OTHERS (peer, gossip) {
 		if (peer->member.wan != group->wan || !is_live(peer))
@@ -389,7 +389,7 @@ void gossip_push_tick(struct gossip *gossip, const struct gossip_group *group)
 	if (!group->wan)
 		repeat_urgent(gossip);
 	for (size_t i = 0; i < gossip->log_count; i++) {
-		struct log *log = gossip->logs[i];
+		struct gossip_log *log = gossip->logs[i];
 
 		if (log->rumour.left && !group->wan)
 			spread_rumour(gossip, group, log);

@@ -133,7 +133,7 @@ void gossip_close(struct gossip *gossip)
 	if (!gossip)
 		return;
 	for (size_t i = 0; i < gossip->log_count; i++) {
-		struct log *log = gossip->logs[i];
+		struct gossip_log *log = gossip->logs[i];
 
 		for (size_t at = 0; at < log->count; at++)
 			free(log->entries[at].row);

@@ -15,7 +15,7 @@ enum {
 
 #define START_PATIENCE_NS (3 * NS_PER_S)
 
-static uint32_t folded_hash(const struct log *log)
+static uint32_t folded_hash(const struct gossip_log *log)
 {
 	return (uint32_t)(log->head.hash ^ log->head.hash >> 32);
 }
@@ -25,7 +25,7 @@ static uint32_t horizon_s(const struct gossip *gossip)
 	return gossip->sweep.running ? 0 : gossip->sweep.horizon_s;
 }
 
-static bool is_far(const struct gossip *gossip, const struct log *log)
+static bool is_far(const struct gossip *gossip, const struct gossip_log *log)
 {
 	const struct gossip_member *origin = gossip_member(gossip, log->head.origin);
 
@@ -44,7 +44,7 @@ static void send_heads(struct gossip *gossip, struct gossip_peer *to, uint8_t fl
 	pack_fixed(&writer, horizon_s(gossip), 4);
 	header_bytes = packed_bytes(&writer);
 	for (size_t i = 0; i < gossip->log_count; i++) {
-		const struct log *log = gossip->logs[i];
+		const struct gossip_log *log = gossip->logs[i];
 
 		if (!log->count && !(log->head.have && gossip_member(gossip, log->head.origin)))
 			continue;
@@ -67,7 +67,7 @@ void gossip_ask_heads(struct gossip *gossip, struct gossip_peer *peer)
 	send_heads(gossip, peer, HEADS_ANSWER);
 }
 
-void gossip_ask(struct gossip *gossip, struct gossip_peer *peer, const struct log *log, uint64_t from_seq)
+void gossip_ask(struct gossip *gossip, struct gossip_peer *peer, const struct gossip_log *log, uint64_t from_seq)
 {
 	uint8_t bytes[9 + PACK_VARINT_BYTES_MAX];
 	struct packer writer = PACKER(bytes);
@@ -92,12 +92,12 @@ void gossip_heads_soon(struct gossip *gossip, const struct gossip_peer *with)
 	hurry(gossip);
 }
 
-static bool is_wanted(const struct log *log)
+static bool is_wanted(const struct gossip_log *log)
 {
 	return log->want.seq > log->head.have && log->want.tries < WANT_TRIES;
 }
 
-static void ask_if_due(struct gossip *gossip, struct log *log)
+static void ask_if_due(struct gossip *gossip, struct gossip_log *log)
 {
 	uint64_t tick_ns = gossip->groups[LAN].timers->tick_ns;
 	struct gossip_peer *source;
@@ -114,7 +114,8 @@ static void ask_if_due(struct gossip *gossip, struct log *log)
 	hurry(gossip);
 }
 
-void gossip_want(struct gossip *gossip, struct gossip_peer *source, struct log *log, uint64_t seq, uint64_t patience_ns)
+void gossip_want(
+	struct gossip *gossip, struct gossip_peer *source, struct gossip_log *log, uint64_t seq, uint64_t patience_ns)
 {
 	uint64_t due_ns = gossip->now_ns + patience_ns;
 
@@ -132,7 +133,7 @@ void gossip_want(struct gossip *gossip, struct gossip_peer *source, struct log *
 }
 
 /* Hashes differ at equal heads if an origin lost records that only some peers received, or because of a bug. */
-static void repair(struct gossip *gossip, struct gossip_peer *peer, struct log *log)
+static void repair(struct gossip *gossip, struct gossip_peer *peer, struct gossip_log *log)
 {
 	if (!gossip_allow(gossip, &log->repair_ns, NS_PER_S << MIN(log->repairs, REPAIR_DOUBLINGS_MAX), 1))
 		return;
@@ -144,7 +145,7 @@ static void repair(struct gossip *gossip, struct gossip_peer *peer, struct log *
 }
 
 /* Returns how long to wait before requesting records, since they may be about to be pushed anyway. */
-static uint64_t patience_ns(const struct gossip *gossip, const struct gossip_peer *peer, const struct log *log)
+static uint64_t patience_ns(const struct gossip *gossip, const struct gossip_peer *peer, const struct gossip_log *log)
 {
 	const struct gossip_timers *timers = gossip->groups[is_far(gossip, log)].timers;
 
@@ -157,7 +158,7 @@ static uint64_t patience_ns(const struct gossip *gossip, const struct gossip_pee
 
 static void compare_head(struct gossip *gossip, struct gossip_peer *peer, struct unpacker *body, bool same_horizon)
 {
-	struct log *log = gossip_take_log(gossip, body);
+	struct gossip_log *log = gossip_take_log(gossip, body);
 	uint64_t have = gossip_take_seq(body, 0);
 	uint64_t top = gossip_take_seq(body, have);
 	uint64_t hash = unpack_u32(body);

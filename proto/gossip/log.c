@@ -9,26 +9,27 @@
 enum { LOGS_MAX = 16384 };
 enum { RECORD_URGENT = 1, RECORD_NEW_EXPIRY = 4, RECORD_HLC = 8 };
 
-struct log *gossip_log(struct gossip *gossip, uint64_t origin)
+struct gossip_log *gossip_log(struct gossip *gossip, uint64_t origin)
 {
-	struct log **logs = gossip->logs, *log;
+	struct gossip_log **logs = gossip->logs, *log;
 
 	for (size_t i = 0; i < gossip->log_count; i++)
 		if (logs[i]->head.origin == origin)
 			return logs[i];
-	logs = gossip->log_count < LOGS_MAX ? reallocarray(logs, gossip->log_count + 1, sizeof(struct log *)) : NULL;
+	logs = gossip->log_count < LOGS_MAX ? reallocarray(logs, gossip->log_count + 1, sizeof(struct gossip_log *))
+					    : NULL;
 	if (!logs)
 		return NULL;
 	gossip->logs = logs;
 	log = malloc(sizeof(*log));
 	if (!log)
 		return NULL;
-	*log = (struct log){.head = {.origin = origin}, .own = origin == own_id(gossip)};
+	*log = (struct gossip_log){.head = {.origin = origin}, .own = origin == own_id(gossip)};
 	logs[gossip->log_count++] = log;
 	return log;
 }
 
-struct log *gossip_take_log(struct gossip *gossip, struct unpacker *reader)
+struct gossip_log *gossip_take_log(struct gossip *gossip, struct unpacker *reader)
 {
 	uint64_t origin = unpack_u64(reader);
 	uint64_t kind = unpack_u8(reader);
@@ -42,7 +43,7 @@ bool gossip_names_bulk_log(struct unpacker reader)
 	return unpack_u8(&reader) == LOG_BULK;
 }
 
-void gossip_put_log(struct packer *writer, const struct log *log)
+void gossip_put_log(struct packer *writer, const struct gossip_log *log)
 {
 	pack_u64(writer, log->head.origin);
 	pack_fixed(writer, LOG_DURABLE, 1);
@@ -69,7 +70,7 @@ struct gossip_head gossip_head_at(const struct gossip *gossip, size_t index)
 	return head;
 }
 
-size_t gossip_log_seek(const struct log *log, uint64_t seq)
+size_t gossip_log_seek(const struct gossip_log *log, uint64_t seq)
 {
 	size_t low = 0, high = log->count;
 
@@ -84,12 +85,12 @@ size_t gossip_log_seek(const struct log *log, uint64_t seq)
 	return low;
 }
 
-uint64_t gossip_log_top(const struct log *log)
+uint64_t gossip_log_top(const struct gossip_log *log)
 {
 	return log->own || !log->count ? log->head.have : MAX(log->head.have, log->entries[log->count - 1].seq);
 }
 
-static bool make_room(struct log *log)
+static bool make_room(struct gossip_log *log)
 {
 	size_t kept = 0;
 	struct gossip_entry *entries = log->entries;
@@ -106,7 +107,7 @@ static bool make_room(struct log *log)
 	return ARRAY_RESERVE(log->entries, log->capacity, log->count + 1);
 }
 
-bool gossip_log_add(struct log *log, struct gossip_row *row)
+bool gossip_log_add(struct gossip_log *log, struct gossip_row *row)
 {
 	size_t at;
 
@@ -122,7 +123,7 @@ bool gossip_log_add(struct log *log, struct gossip_row *row)
 
 void gossip_log_remove(struct gossip_row *row)
 {
-	struct log *log = row->log;
+	struct gossip_log *log = row->log;
 	size_t at = gossip_log_seek(log, row->record.seq);
 
 	assert(log->holes < log->count); /* at least this row is no hole */

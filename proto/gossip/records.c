@@ -30,7 +30,7 @@ void gossip_tell_expired(struct gossip *gossip, const struct gossip_row *row)
 		class->expired(class->context, &row->record);
 }
 
-void gossip_save_head(struct gossip *gossip, const struct log *log, uint64_t seq)
+void gossip_save_head(struct gossip *gossip, const struct gossip_log *log, uint64_t seq)
 {
 	uint8_t key_bytes[10], value_bytes[PACK_VARINT_BYTES_MAX];
 	struct packer key = PACKER(key_bytes), value = PACKER(value_bytes);
@@ -58,7 +58,7 @@ static void save_row(struct gossip *gossip, const struct gossip_row *row, struct
 
 /* Replaces `before` with the record in the table and in storage. Both rows are then in the log. */
 static struct gossip_row *insert(
-	struct gossip *gossip, struct log *log, const struct gossip_record *record, struct gossip_row *before)
+	struct gossip *gossip, struct gossip_log *log, const struct gossip_record *record, struct gossip_row *before)
 {
 	size_t capacity = RECORD_OVERHEAD_BYTES_MAX + record->id.size + record->value.size;
 	struct packer value = packer_over(malloc(capacity), capacity);
@@ -84,7 +84,7 @@ static struct gossip_row *insert(
 }
 
 static struct gossip_row *replace(
-	struct gossip *gossip, struct log *log, const struct gossip_record *record, struct gossip_row *before)
+	struct gossip *gossip, struct gossip_log *log, const struct gossip_record *record, struct gossip_row *before)
 {
 	struct gossip_row *row = insert(gossip, log, record, before);
 
@@ -194,7 +194,7 @@ static void start_sweep(struct gossip *gossip)
 
 void gossip_publish(struct gossip *gossip)
 {
-	struct log *log = gossip->own.log;
+	struct gossip_log *log = gossip->own.log;
 	uint64_t visible = gossip->own.synced;
 
 	if (visible <= log->head.have)
@@ -280,7 +280,7 @@ static enum applied recover(struct gossip *gossip, const struct gossip_record *f
 	return APPLIED_NEW;
 }
 
-enum applied gossip_apply(struct gossip *gossip, struct log *log, const struct gossip_record *record)
+enum applied gossip_apply(struct gossip *gossip, struct gossip_log *log, const struct gossip_record *record)
 {
 	const struct gossip_class *class = &gossip->classes[record->class];
 	struct gossip_row *before = gossip_row_find(gossip, record), *row;
@@ -306,7 +306,7 @@ enum applied gossip_apply(struct gossip *gossip, struct log *log, const struct g
 	return APPLIED_NEW;
 }
 
-static int load_record(struct gossip *gossip, struct log *log, struct unpacker *value)
+static int load_record(struct gossip *gossip, struct gossip_log *log, struct unpacker *value)
 {
 	struct gossip_record record = {.origin = log->head.origin};
 	struct gossip_row *before;
@@ -325,7 +325,7 @@ int gossip_load(struct gossip *gossip, struct slice key, struct slice value)
 {
 	struct unpacker name = unpacker_over(key), content = unpacker_over(value);
 	uint64_t what = unpack_u8(&name);
-	struct log *log;
+	struct gossip_log *log;
 
 	assert(!gossip->started);
 	if (what == SAVED_MEMBER)
@@ -344,7 +344,7 @@ int gossip_load(struct gossip *gossip, struct slice key, struct slice value)
 void gossip_records_start(struct gossip *gossip)
 {
 	struct own_log *own = &gossip->own;
-	struct log *log = own->log;
+	struct gossip_log *log = own->log;
 	uint64_t last = log->count ? log->entries[log->count - 1].seq : 0;
 
 	own->lost_from = last + 1;

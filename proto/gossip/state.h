@@ -77,7 +77,7 @@ struct gossip_peer {
 	uint64_t confirmed; /* the highest seq of our durable log that it acknowledged */
 	bool returned;      /* The peer has returned the records that we had lost. */
 	struct {
-		const struct log *log;
+		const struct gossip_log *log;
 		uint64_t from_seq, until_ns;
 	} frame; /* the last frame sent to the peer */
 	struct {
@@ -119,7 +119,7 @@ struct gossip_row {
 	struct gossip_record record;
 	struct gossip_row *next; /* in its bucket */
 	uint64_t name_hash;
-	struct log *log; /* NULL if soft */
+	struct gossip_log *log; /* NULL if soft */
 	union {
 		struct {
 			uint64_t hash;
@@ -140,7 +140,7 @@ struct gossip_entry {
 };
 
 /* One origin's live records, by seq. */
-struct log {
+struct gossip_log {
 	struct gossip_head head;
 	bool own;
 	struct gossip_entry *entries;
@@ -172,7 +172,7 @@ struct log {
 
 /* Seqs of this node's log. Peers see only those up to `synced`, so no restart uses one of them again. */
 struct own_log {
-	struct log *log;
+	struct gossip_log *log;
 	uint64_t written, syncing, synced;
 	uint64_t lost_from; /* where the saved records ended at the start */
 };
@@ -205,7 +205,7 @@ struct gossip {
 		size_t count, capacity;
 		uint64_t seed;
 	} table;
-	struct log **logs;
+	struct gossip_log **logs;
 	size_t log_count;
 	struct own_log own;
 	struct {
@@ -325,14 +325,14 @@ void gossip_table_remove(struct gossip *gossip, struct gossip_row *row);
 /* log.c */
 /* A log's name is its origin and one of these. Versions before 0.2.0 also name a bulk log, which never had a record. */
 enum { LOG_DURABLE, LOG_BULK };
-struct log *gossip_log(struct gossip *gossip, uint64_t origin); /* creates it; may be NULL */
+struct gossip_log *gossip_log(struct gossip *gossip, uint64_t origin); /* creates it; may be NULL */
 bool gossip_names_bulk_log(struct unpacker reader);
-struct log *gossip_take_log(struct gossip *gossip, struct unpacker *reader);
-void gossip_put_log(struct packer *writer, const struct log *log);
-uint64_t gossip_take_seq(struct unpacker *reader, uint64_t base); /* a varint above `base`, below 2^63 */
-size_t gossip_log_seek(const struct log *log, uint64_t seq);      /* the first entry at or above */
-uint64_t gossip_log_top(const struct log *log);                   /* the highest seq that peers may get */
-bool gossip_log_add(struct log *log, struct gossip_row *row);
+struct gossip_log *gossip_take_log(struct gossip *gossip, struct unpacker *reader);
+void gossip_put_log(struct packer *writer, const struct gossip_log *log);
+uint64_t gossip_take_seq(struct unpacker *reader, uint64_t base);   /* a varint above `base`, below 2^63 */
+size_t gossip_log_seek(const struct gossip_log *log, uint64_t seq); /* the first entry at or above */
+uint64_t gossip_log_top(const struct gossip_log *log);              /* the highest seq that peers may get */
+bool gossip_log_add(struct gossip_log *log, struct gossip_row *row);
 void gossip_log_remove(struct gossip_row *row);
 /* A record is encoded relative to its predecessor (zeroed for the first). Decoding overwrites the predecessor. */
 void gossip_put_record(struct packer *writer, const struct gossip_record *record, const struct gossip_record *previous);
@@ -341,10 +341,10 @@ uint64_t gossip_record_hash(const struct gossip_record *record);
 
 /* records.c */
 enum applied { APPLIED_NEW, APPLIED_KNOWN, APPLIED_REFUSED };
-enum applied gossip_apply(struct gossip *gossip, struct log *log, const struct gossip_record *record);
+enum applied gossip_apply(struct gossip *gossip, struct gossip_log *log, const struct gossip_record *record);
 void gossip_tell_changed(struct gossip *gossip, const struct gossip_row *row, const struct gossip_row *before);
 void gossip_tell_expired(struct gossip *gossip, const struct gossip_row *row);
-void gossip_save_head(struct gossip *gossip, const struct log *log, uint64_t seq);
+void gossip_save_head(struct gossip *gossip, const struct gossip_log *log, uint64_t seq);
 void gossip_use_seq(struct gossip *gossip, uint64_t seq);
 void gossip_records_start(struct gossip *gossip);
 void gossip_publish(struct gossip *gossip);
@@ -358,17 +358,17 @@ void gossip_push_tick(struct gossip *gossip, const struct gossip_group *group);
 void gossip_send_acks(struct gossip *gossip);
 
 /* heads.c */
-void gossip_ask(struct gossip *gossip, struct gossip_peer *peer, const struct log *log, uint64_t from_seq);
+void gossip_ask(struct gossip *gossip, struct gossip_peer *peer, const struct gossip_log *log, uint64_t from_seq);
 /* Notes that a peer holds a log up to `seq`. Requests the records if they have not arrived after `patience_ns`. */
 void gossip_want(
-	struct gossip *gossip, struct gossip_peer *source, struct log *log, uint64_t seq, uint64_t patience_ns);
+	struct gossip *gossip, struct gossip_peer *source, struct gossip_log *log, uint64_t seq, uint64_t patience_ns);
 void gossip_ask_heads(struct gossip *gossip, struct gossip_peer *peer);
 void gossip_heads_soon(struct gossip *gossip, const struct gossip_peer *with);
 void gossip_heads_tick(struct gossip *gossip, struct gossip_group *group);
 void gossip_check_start(struct gossip *gossip);
 
 /* catch_up.c */
-void gossip_catch_up_note_head(const struct gossip_peer *peer, struct log *log, uint64_t have);
+void gossip_catch_up_note_head(const struct gossip_peer *peer, struct gossip_log *log, uint64_t have);
 void gossip_catch_up_note_part(struct gossip_peer *peer, unsigned part, bool last);
 void gossip_catch_up_tick(struct gossip *gossip);
 void gossip_catch_up_check(struct gossip *gossip);

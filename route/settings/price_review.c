@@ -129,14 +129,14 @@ static const char *find_deployed(const struct settings *settings, const char *pr
 	return NULL;
 }
 
-struct search {
+struct price_search {
 	const char *pattern;
 	char found[MODEL_NAME_BYTES_MAX + 1];
 };
 
 static void try_name(void *context, struct slice name)
 {
-	struct search *search = context;
+	struct price_search *search = context;
 
 	if (*search->found)
 		return;
@@ -149,7 +149,7 @@ static void try_name(void *context, struct slice name)
 static void look_up(const struct review *review, const char *pattern, struct catalog_model *facts)
 {
 	struct schema_walk walk = review->load->walk;
-	struct search search = {.pattern = pattern};
+	struct price_search search = {.pattern = pattern};
 
 	walk.memory = review->load->scratch;
 	catalog_each_name(review->rest, review->provider, try_name, &search);

@@ -189,7 +189,7 @@ struct personal_key_settings {
 	char *name, *user;
 	char *key_id, *workspace, *team;  /* of the rule's key, when this one was made */
 	uint64_t expires_at_ns;           /* wall */
-	char *claims;                     /* JSON: see route/oidc/kept_claims.h */
+	char *claims;                     /* JSON: see route/oidc/key_claims.h */
 	char id[3 + 26 + 1];              /* pk_ + ULID */
 	char person[PERSON_DIGEST_BYTES]; /* of `user`, which is too long to name a group of the index */
 };
