@@ -63,7 +63,8 @@ def main() -> int:
     arguments = parse_arguments()
     os.chdir(ROOT)
     # Each make chooses its own number of jobs. The variables of the caller's command line are in the environment too.
-    os.environ.pop("MAKEFLAGS", None)
+    for name in ("MAKEFLAGS", "MAKELEVEL"):
+        os.environ.pop(name, None)
     os.environ["TEST_FILTER"] = arguments.test
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda number, _: sys.exit(128 + number))
