@@ -14,6 +14,7 @@ import { FAULTS } from "./resilience.test.mjs";
 const MAX_ATTEMPTS = 3, SDK_RETRIES = 2, ALWAYS = 99;
 // An SDK waits ten minutes for a provider that stalls, so there alone both it and the gateway are less patient.
 const STALL_MS = 4000;
+const BEGUN_AT_ONCE = 12;
 
 // Each resolves with the answer's text if the answer came to its end.
 const SDKS = {
@@ -93,10 +94,14 @@ async function compare(world, { name, sdk, stream, stalls, error }) {
 
 const tests = {
   async "no SDK is worse off for the gateway, and retries do not multiply"(world) {
-    // The stalls begin once the others are under way, since the work of starting those would count as a stall too.
-    const start = (stalls) => CASES.filter((one) => one.stalls === stalls).map((one) => compare(world, one)), others = start(false);
-    await until(() => world.relay.counts.size === 2 * others.length, "the first requests");
-    const results = await Promise.all([...others, ...start(true)]);
+    // A queue in this process would count as a stall too, so the cases begin a few at a time, and the stalls last.
+    const waiting = CASES.toSorted((a, b) => a.stalls - b.stalls), begun = [];
+    while (waiting.length) {
+      const some = waiting.splice(0, BEGUN_AT_ONCE);
+      begun.push(...some.map((one) => compare(world, one)));
+      await until(() => world.relay.counts.size === 2 * begun.length, "the first requests");
+    }
+    const results = await Promise.all(begun);
     const count = (way) => results.filter((result) => result[way]).length;
     console.log(`          of ${results.length} calls, ${count("direct")} are answered directly and ${count("through")} through the gateway`);
     assert.deepEqual(results.filter(({ problem }) => problem).map((result) => JSON.stringify(result)), []);
