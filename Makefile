@@ -225,7 +225,7 @@ $(foreach p,$(programs) fuzz sim instructions,$p_objs += $$(addprefix $B/$1/,$$(
 $$(foreach t,$$(test-y),$$(eval $B/$1/tests/$$t: $$(addprefix $B/$1/,$$($$t-y))))
 $$(foreach t,$$(test-y),$$(eval extra_objs += $$(addprefix $B/$1/,$$($$t-y))))
 endef
-extra_objs := $B/core/tests/select.o
+extra_objs :=
 $(foreach d,$(rooms),$(eval $(call take,$d)))
 
 llhttp := $(addprefix $B/llhttp/,api.o http.o llhttp.o $(if $(x86_64),simd.o))
@@ -362,7 +362,7 @@ plants: $(foreach p,$(plants),$B/plants/$p/sim)
 unoptimised := -O0 -U_FORTIFY_SOURCE
 $(addsuffix .o,$(tests)): c_flags += $(unoptimised)
 
-$(tests): %: %.o $B/core/tests/select.o $(library) $(libraries)
+$(tests): %: %.o $(in_every_test) $(library) $(libraries)
 	$(call say,LINK,$@)
 	$(Q)$(CC) $(common) $(links) $(quick_linker) $(twins_first) $(LDFLAGS) $(filter %.o,$^) $(libs) -lcmocka -o $@
 

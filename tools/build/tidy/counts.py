@@ -20,7 +20,7 @@ class Spread(NamedTuple):
 
 SPREADS = [
     Spread(r"request\)?(->|\.)handler\b", 1, "use request_handler() and request_set_handler()"),
-    Spread(r"\b\w*CLASS\w* = \d", 1, "gossip classes get their numbers in one enum"),
+    Spread(r"\b((ESCROW_|GOSSIP_|CLUSTER_|RECORD_)?CLASS_[A-Z_]+|[A-Z_]+_CLASS) = \d", 1, "gossip classes get their numbers in one enum"),
     Spread(r"\bweekly_nusd\b", 3, "keep a budget's amounts in an array by window"),
     Spread(r'"cerebras"', 3, "what differs between kinds of provider belongs to the kind's row"),
     Spread(r"(?<!\*)\btoken_slot_read\(", 1, "ask route/serve/upstream for a credential's token"),

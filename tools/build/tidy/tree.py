@@ -6,7 +6,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
 FOLDERS = [".ci", "bench", "core", "docs", "fuzz", "proto", "route", "store", "tls", "tools"]
-SKIPPED = {"node_modules", ".venv", "corpus", "__pycache__"}
+SKIPPED = {"node_modules", ".bin", ".venv", "corpus", "__pycache__"}
 LARGE_FOLDER_FILES = 30
 C_SUFFIXES = (".c", ".h", ".cc")
 

@@ -10,6 +10,7 @@ class Lane(Enum):
     BUILD = auto()  # A make. One runs at a time, on all cores and under nice.
     COMPUTE = auto()  # It has no deadline that a busy machine would miss. One runs on each core, under nice.
     TIMED = auto()  # It has deadlines, and mostly waits. Several run on each core.
+    BROWSER = auto()  # As TIMED, but it drives Chromium, which takes a core. One runs at a time.
     ALONE = auto()  # It has deadlines and keeps the processors busy, so nothing runs beside it.
 
 
@@ -22,7 +23,7 @@ class Job:
     needs: dict[str, list[str]] = field(default_factory=dict)
     # `short` is make test, and `long` is make test-long. A job in no set only prepares others, and is not counted as a test.
     sets: frozenset[str] = frozenset()
-    # A cheap check starts before the other jobs of its lane.
+    # A cheap check starts before the other jobs of its lane, and not under nice.
     is_cheap: bool = False
     # The command ends with `N passed, N failed`. Otherwise it is one test, and the status 77 says that it was skipped.
     counts_tests: bool = False

@@ -12,7 +12,7 @@ from typing import IO
 from job import Counts, Job, Lane
 
 CORES = len(os.sched_getaffinity(0))
-WIDTHS = {Lane.BUILD: 1, Lane.COMPUTE: CORES, Lane.TIMED: min(2 * CORES, 16), Lane.ALONE: 1}
+WIDTHS = {Lane.BUILD: 1, Lane.COMPUTE: CORES, Lane.TIMED: min(2 * CORES, 16), Lane.BROWSER: 1, Lane.ALONE: 1}
 NICE = {Lane.BUILD: 10, Lane.COMPUTE: 12}
 SKIPPED = 77
 SUMMARY = re.compile(r"^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?\n", re.MULTILINE)
@@ -42,7 +42,7 @@ def start(job: Job) -> Started:
     """A build prints as it goes. The output of any other job is shown in one piece when it ends."""
     output = tempfile.TemporaryFile()  # noqa: SIM115 (Queue.finish() closes it)
     sink = None if job.lane == Lane.BUILD else output
-    command = ["nice", "-n", str(NICE.get(job.lane, 0)), *job.command]
+    command = ["nice", "-n", str(0 if job.is_cheap else NICE.get(job.lane, 0)), *job.command]
     # A session of its own would undo nice, since Linux shares the processors between sessions first.
     process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=sink, stderr=sink, process_group=0)
     return Started(job, process, output, time.monotonic())

@@ -76,7 +76,7 @@ class Table:
         yield python_tests("unity files", SHORT, "tools/build/unity")
         yield python_tests("each rule of tidy can fail", LONG, "tools/build/tidy")
         yield python_tests("how instructions are counted", LONG, "bench/instructions")
-        counter = {SIMULATIONS: self.at("instructions")}
+        counter = {PROGRAMS: self.at("instructions")}
         yield check("instructions of a call, an event and a tick", LONG, ["bench/instructions/run", build], counter)
 
     def unit_tests(self) -> Iterator[Job]:
@@ -116,7 +116,7 @@ class Table:
         for name in names:
             command = ["tools/tests/run", self.build, f"{name}.test.mjs"]
             needs = self.programs() | ({TOOLS: ["setup-test-long"]} if name in long else {})
-            lane = Lane.ALONE if name in alone else Lane.TIMED
+            lane = Lane.ALONE if name in alone else Lane.BROWSER if name.startswith("dashboard/") else Lane.TIMED
             yield Job(name, command, lane, needs, E2E | (LONG if name in long else SHORT), counts_tests=True)
 
     def other_suites(self) -> Iterator[Job]:
