@@ -10,6 +10,8 @@
  */
 #include "core/heap.h"
 
+#include "core/kconfig.h"
+
 #include <malloc.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -46,6 +48,14 @@ void heap_set_up(unsigned threads, bool mappings_limited)
 		prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
 }
 
+/* Gives these whole pages back, so that they read as zeros. An emulator may only pretend to, which the mark shows. */
+static bool drop_pages(char *pages, size_t bytes)
+{
+	pages[0] = 1;
+	madvise(pages, bytes, MADV_DONTNEED);
+	return pages[0] == 0;
+}
+
 void *heap_table(size_t bytes)
 {
 	size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE), before, whole;
@@ -53,11 +63,13 @@ void *heap_table(size_t bytes)
 
 	if (posix_memalign(&table, CACHE_LINE_BYTES, bytes) != 0)
 		return NULL;
-	memset(table, 0, bytes);
 	before = -(uintptr_t)table % page_bytes;
 	whole = bytes > before ? (bytes - before) / page_bytes * page_bytes : 0;
-	madvise((char *)table + before, whole, MADV_DONTNEED); /* They read as zeros, also if this fails. */
-	return table;
+	/* Valgrind does not know that dropped pages are zeros. */
+	if (CONFIG(VALGRIND) || !whole || !drop_pages((char *)table + before, whole))
+		return memset(table, 0, bytes);
+	memset((char *)table + before + whole, 0, bytes - before - whole);
+	return memset(table, 0, before);
 }
 
 void heap_settle(void)
