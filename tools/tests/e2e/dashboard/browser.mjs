@@ -15,8 +15,10 @@ const LOOKS = process.env.ALL_LOOKS ? [[WIDE, "light"], [WIDE, "dark"], [PHONE, 
 const FLAGS = ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync", "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"];
 
 export async function launch() {
-  const executablePath = process.env.PATH.split(":").map((folder) => path.join(folder, "chromium")).find((file) => fs.existsSync(file));
-  assert.ok(executablePath, "chromium is not in PATH");
+  // The shell has the same engine, and takes less time because it draws no toolbar for each window.
+  const inPath = (program) => process.env.PATH.split(":").map((folder) => path.join(folder, program));
+  const executablePath = ["chromium-headless-shell", "chromium"].flatMap(inPath).find((file) => fs.existsSync(file));
+  assert.ok(executablePath, "neither chromium-headless-shell nor chromium is in PATH");
   // Imported here, since main.mjs also loads this file when it runs other tests.
   const { chromium } = await import("playwright-core");
   return chromium.launch({ executablePath, args: FLAGS });
