@@ -3,6 +3,8 @@
 # no_such_check(). Its arguments are BUILD and the name of the check to run, or --list, which prints the names.
 build=${1:?build folder, or --list}
 wanted=${2-}
+# A history frees many small blocks at once, and malloc() is faster if it may keep them all at hand.
+export GLIBC_TUNABLES=glibc.malloc.tcache_count=2000
 output=$(mktemp)
 trap 'rm -f "$output" "$output.again"' EXIT
 trap 'exit 1' INT TERM

@@ -50,10 +50,6 @@ setup-encoder:
 	+$(Q)$(encoder_is_off) || { $(fetch_encoder) && $(build_ggml); } || \
 		echo 'going on without the sentence encoder, so the semantic cache finds fewer rewordings; make setup tries again' >&2
 
-# What the tests of test-long need beside Debian's packages.
-setup-test-long: setup-python setup-promtool
-	$(Q)tools/tests/engines/fetch_clickhouse $B
-
 # One queue builds and runs the tests: tools/tests/suites/table.py has its jobs.
 suites = DEPS=$(DEPS) tools/tests/suites/main.py $B
 # A library that is fetched now is the newest.
@@ -79,7 +75,7 @@ test-failed:
 
 # NAME: of a unit program, an end-to-end file or another job. TEST: part of the names of the tests to run in it.
 check:
-	$(Q)tools/build/setup/packages install test
+	$(Q)tools/build/setup/packages install $(if $(filter lint,$(NAME)),lint,test)
 	$(Q)$(suites) --name '$(NAME)' --test '$(TEST)'
 
 # Every end-to-end test, on a host that denies io_uring.
@@ -325,7 +321,7 @@ lint:
 		$(linters)/bin/pip install -q --no-compile ruff==$(RUFF_VERSION) mypy==$(MYPY_VERSION); }
 	$(Q)PATH="$(abspath $(linters))/bin:$$PATH" MYPY_CACHE_DIR=$(linters)/cache tools/build/tidy/lint.py
 
-.PHONY: setup setup-libraries setup-node setup-python setup-promtool setup-embedder setup-encoder setup-test-long \
+.PHONY: setup setup-libraries setup-node setup-python setup-promtool setup-embedder setup-encoder \
 	unit unit-tests list-unit-tests test test-long test-all test-failed check minimal threads sanitized plain-twins faults soak sim sim-check sim-compilers \
 	run bench bench-quick bench-lookup bench-micro bench-instructions bench-profile bench-keep bench-compare train fuzz fuzz-builds \
 	fuzz-programs fuzz-smoke strace-check arm64 test-arm64 test-balancer test-chart manifests test-engines test-epoll test-real test-sanitizers valgrind tidy docs screenshots lint

@@ -70,7 +70,8 @@ def main() -> int:
         signal.signal(number, lambda number, _: sys.exit(128 + number))
 
     table = Table(arguments.build)
-    tests = table.tests()
+    # Listing the other tests takes a make, which may change the build.
+    tests = list(table.end_to_end()) if arguments.sets == ["e2e"] else table.tests()
     history = plan.History(Path(arguments.build))
     if arguments.keep_times:
         history.keep_times(tests)

@@ -28,7 +28,8 @@ SANITIZED = "build with ASan and UBSan"
 MINIMAL = "build with every option off"
 PLANTS = "build the planted faults"
 NODE = "install the JavaScript clients"
-TOOLS = "install the other tools"
+CLICKHOUSE = "install ClickHouse"
+TOOLS = "install the Python clients and promtool"
 
 
 def lines_of(*command: str) -> list[str]:
@@ -47,7 +48,8 @@ class Table:
     def builds(self) -> Iterator[Job]:
         make = [*self.make, f"-j{CORES + 1}"]
         yield Job(NODE, [*self.make, "setup-node"], Lane.TIMED)
-        yield Job(TOOLS, self.make, Lane.TIMED)
+        yield Job(TOOLS, [*self.make, "setup-python", "setup-promtool"], Lane.TIMED)
+        yield Job(CLICKHOUSE, ["tools/tests/engines/fetch_clickhouse", self.build], Lane.TIMED)
         # Only a make that starts after setup-encoder links the encoder.
         yield Job(LIBRARY, [*make, *self.at("libtollgate.a", "embedder.table"), "setup-encoder"], Lane.BUILD)
         # The goal `sanitized` takes the goals of its own make in a variable.
@@ -82,7 +84,9 @@ class Table:
     def unit_tests(self) -> Iterator[Job]:
         for name in lines_of(*self.make, "list-unit-tests")[-1].split():
             plain, sanitized = f"{self.build}/{name}", f"{self.sanitized}/{name}"
-            yield Job(name, ["tools/tests/unit", plain], Lane.TIMED, {UNIT_TESTS: [plain]}, SHORT, counts_tests=True)
+            # Two programs share a core, so each gets twice the time that it has under make unit.
+            command = ["env", "UNIT_TIMEOUT_S=360", "tools/tests/unit", plain]
+            yield Job(name, command, Lane.TIMED, {UNIT_TESTS: [plain]}, SHORT, counts_tests=True)
             command = ["env", "UNIT_TIMEOUT_S=600", "tools/tests/unit", sanitized]
             yield Job(f"{name} under ASan", command, Lane.TIMED, {SANITIZED: [sanitized]}, LONG, counts_tests=True)
 
@@ -109,13 +113,15 @@ class Table:
 
     def end_to_end(self) -> Iterator[Job]:
         names = sorted(str(path.relative_to(E2E_FOLDER)).removesuffix(".test.mjs") for path in E2E_FOLDER.rglob("*.test.mjs"))
-        alone = e2e_files.ALONE.split()
-        long = alone + e2e_files.NEED_TOOLS.split() + e2e_files.SLOW.split()
+        alone, need_tools = e2e_files.ALONE.split(), e2e_files.NEED_TOOLS.split()
+        long = alone + need_tools + e2e_files.SLOW.split()
         if missing := sorted(set(long) - set(names)):
             raise SystemExit(f"tools/tests/suites/e2e_files.py names files that do not exist: {' '.join(missing)}")
         for name in names:
             command = ["tools/tests/run", self.build, f"{name}.test.mjs"]
-            needs = self.programs() | ({TOOLS: ["setup-test-long"]} if name in long else {})
+            needs = self.programs()
+            if name in need_tools:
+                needs[CLICKHOUSE if name == "outputs/clickhouse" else TOOLS] = []
             lane = Lane.ALONE if name in alone else Lane.BROWSER if name.startswith("dashboard/") else Lane.TIMED
             yield Job(name, command, lane, needs, E2E | (LONG if name in long else SHORT), counts_tests=True)
 
@@ -125,7 +131,8 @@ class Table:
         def suite(name: str, lane: Lane, command: list[str], needs: dict[str, list[str]]) -> Job:
             return Job(name, command, lane, needs, LONG, counts_tests=True)
 
-        yield suite("fuzz targets", Lane.COMPUTE, ["fuzz/smoke", build, "5000"], {FUZZ_TARGETS: ["fuzz-builds"]})
+        fuzzers = {FUZZ_TARGETS: ["fuzz-builds"]}
+        yield Job("fuzz targets", ["fuzz/smoke", build, "5000"], Lane.COMPUTE, fuzzers, LONG, is_cheap=True, counts_tests=True)
         yield suite("what the bench computes", Lane.TIMED, ["bench/tests/run", build], {SIMULATIONS: ["all"]})
         command = [node, "tools/tests/e2e/main.mjs", str(Path(build).resolve()), "minimal", str(Path("tools/tests/minimal").resolve())]
         yield suite("the build with every option off", Lane.TIMED, command, programs | {MINIMAL: ["minimal"]})

@@ -140,6 +140,7 @@ const cut = {
     const request = { model: "thinker", input: "Think.", background: true, max_output_tokens: 8000 };
     const answers = await Promise.all(Array.from({ length: 30 }, () => world.ask("/v1/responses", request, account.options)));
     const ids = answers.filter(({ status }) => status !== 402).map(({ json }) => json.id);
+    assert.ok(ids.length > 0 && ids.length < 30, `the budget admitted ${ids.length} of 30`);
     await eventually(() => open.length === ids.length, "all responses to run");
     for (const id of ids) assert.equal((await world.ask(`/v1/responses/${id}/cancel`, {}, account.options)).json.status, "cancelled");
     // The gateway looks at a background response once a second.
