@@ -1,4 +1,4 @@
-/* Linked into every unit program: with TEST_FILTER in the environment, it runs only the tests with that in their name. */
+/* Every unit program links this. With TEST_FILTER in the environment, it runs only the tests whose name has that. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -5,6 +5,7 @@ import argparse
 import os
 import subprocess
 import sys
+import tempfile
 from collections.abc import Iterator
 from pathlib import Path, PurePath
 
@@ -21,14 +22,11 @@ LINTERS = [
     ({"js", "ts"}, f"{NODE_TOOLS}/eslint --config tools/tests/eslint.config.mjs"),
     ({"ts", "css"}, f"{NODE_TOOLS}/prettier --check --log-level warn"),
     ({"c", "header"}, "clang-format-14 --dry-run --Werror"),
-    (
-        {"c"},
-        (
-            f"cppcheck -j{os.cpu_count()} --quiet --error-exitcode=1 --enable=warning,performance,portability"
-            " --inline-suppr --library=posix --library=gnu --template=gcc -I. -D_GNU_SOURCE -DCONFIG_TLS"
-        ),
-    ),
 ]
+CPPCHECK = (
+    f"cppcheck -j{os.cpu_count()} --quiet --error-exitcode=1 --enable=warning,performance,portability"
+    " --inline-suppr --library=posix --library=gnu --template=gcc -I. -D_GNU_SOURCE -DCONFIG_TLS"
+)
 TYPE_CHECKER = "mypy --strict --no-error-summary --scripts-are-modules --follow-imports=silent"
 
 
@@ -39,17 +37,26 @@ def language(file: Path) -> str | None:
     return next((kind for name, kind in INTERPRETERS.items() if first.startswith(b"#!") and name in first), None)
 
 
+def cppcheck(root: Path, names: list[str], unlinted: list[str]) -> Iterator[list[str]]:
+    """It spends most of its time on headers, so it gets unity files. They last until the next command is asked for."""
+    headers = [f"--suppress=*:{name}" for name in unlinted if name.endswith(".h")]  # it also reports on those
+    with tempfile.TemporaryDirectory() as folder:
+        Path(folder, "unity.sources").write_text(" ".join(name for name in names if name.endswith(".c")))
+        group = [str(tree.ROOT / "tools/build/unity/group.py"), folder, "--for-linter"]
+        files = subprocess.check_output(group, cwd=root, text=True).split()
+        yield CPPCHECK.split() + headers + files + [name for name in names if not name.endswith(".c")]
+
+
 def commands(root: Path, unlinted: list[str]) -> Iterator[list[str]]:
     new = {name: language(root / name) for name in tree.files(root) if name not in unlinted}
     if "ts" in new.values():
         yield ["tools/build/setup/node_modules", "dashboard"]  # for the types of its libraries
         yield f"{NODE_TOOLS}/tsc --project tools/dashboard".split()
     for languages, linter in LINTERS:
-        command = linter.split()
-        if command[0] == "cppcheck":  # it also reports on the headers that a file includes
-            command += [f"--suppress=*:{name}" for name in unlinted if name.endswith(".h")]
         if names := [name for name, kind in new.items() if kind in languages]:
-            yield command + names
+            yield linter.split() + names
+    if names := [name for name, kind in new.items() if kind == "c"]:
+        yield from cppcheck(root, names, unlinted)
     typed = [PurePath(name) for name, kind in new.items() if kind == "python" and "/tests/" not in name]
     for folder in sorted({path.parent for path in typed}):  # scripts in different folders share names
         yield TYPE_CHECKER.split() + [str(path) for path in typed if path.parent == folder]

@@ -8,7 +8,6 @@ place: a test's twin of one of its functions, a copy that includes it, or a plan
 
 import argparse
 import re
-import sys
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 from pathlib import Path
@@ -32,7 +31,7 @@ class Source:
         # A header is read once, so the sources of a group must agree on the macros that they define for it.
         self.header_settings = re.findall(r"\n#define .*", code[: max(code.rfind("\n#include"), 0)])
         undefined = set(re.findall(r"\n#undef (\w+)", code))
-        self.affects_others = "#pragma GCC diagnostic" in code or not undefined.issubset(self.macros)
+        self.affects_others = "#pragma GCC diagnostic" in code or '.c"' in text or not undefined.issubset(self.macros)
         self.public = set(PUBLIC_FUNCTION.findall(code))
         enums = " ".join(re.findall(r"\nenum (?:\w+ )?(\{[^}]*)", code))
         self.data = {*PRIVATE_DATA.findall(code), *re.findall(r"[{,]\s*(\w+)", enums)}
@@ -43,7 +42,7 @@ class Source:
     def may_follow(self, other: "Source") -> bool:
         """Any use of the other's data's names could be a local variable, which -Wshadow refuses."""
         names_differ = self.private.isdisjoint(other.private) and self.words.isdisjoint(other.data)
-        return names_differ and self.header_settings == other.header_settings
+        return names_differ and self.public.isdisjoint(other.public) and self.header_settings == other.header_settings
 
 
 def c_files(folder: Path) -> Iterator[Path]:
@@ -87,23 +86,35 @@ def unity_text(members: list[Source]) -> str:
     return "".join(f'#include "{each.name}"\n' + "".join(f"#undef {name}\n" for name in each.macros) for each in members)
 
 
+def write_unity_files(build: Path, sources: list[Source]) -> dict[str, Path]:
+    """Returns the unity file of each source that has got one."""
+    folders = defaultdict(list)
+    for source in sources:
+        if not source.affects_others:
+            folders[Path(source.name).parent].append(source)
+    files = {}
+    for folder, candidates in folders.items():
+        for number, members in enumerate(group(candidates), 1):
+            unity = build / folder / f"unity-{number}.c"
+            write_if_changed(unity, unity_text(members))
+            files |= {each.name: unity for each in members}
+    return files
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", type=Path, help="its file unity.sources lists the sources that may be grouped")
-    build = parser.parse_args().build
+    parser.add_argument("--for-linter", action="store_true", help="nothing is linked, so print only the files to read")
+    arguments = parser.parse_args()
+    build = arguments.build
     sources = [Source(name) for name in (build / "unity.sources").read_text(encoding="utf-8").split()]
+    if arguments.for_linter:
+        files = write_unity_files(build, sources)
+        print(*dict.fromkeys(files.get(source.name, source.name) for source in sources), sep="\n")
+        return
     alone = replaced(sources)
-    folders = defaultdict(list)
-    for source in sources:
-        if source.name not in alone and not source.affects_others:
-            folders[Path(source.name).parent].append(source)
-    lines = []
-    for folder, candidates in folders.items():
-        for number, members in enumerate(group(candidates), 1):
-            unity = build / folder / f"unity-{number}"
-            write_if_changed(unity.with_suffix(".c"), unity_text(members))
-            lines += [f"unity.{build / each.name.removesuffix('.c')}.o := {unity}.o\n" for each in members]
-    sys.stdout.writelines(lines)
+    for name, unity in write_unity_files(build, [source for source in sources if source.name not in alone]).items():
+        print(f"unity.{(build / name).with_suffix('.o')} := {unity.with_suffix('.o')}")
 
 
 if __name__ == "__main__":

@@ -195,6 +195,14 @@ class Lint(InTree):
             {"shellcheck": ["bench/script"], "ruff": ["bench/new", "bench/tests/new"], "mypy": ["bench/new"]},
         )
 
+    def test_cppcheck_gets_each_source_once(self) -> None:
+        for name, private in [("a.c", "x"), ("b.c", "y"), ("c.c", "x"), ("d.cc", "z")]:
+            self.write(f"core/{name}", f"\nstatic int {private}(void);\n")
+        for command in lint.cppcheck(self.root, ["core/a.c", "core/b.c", "core/c.c", "core/d.cc"], []):
+            unity, *others = command[len(lint.CPPCHECK.split()) :]
+            self.assertEqual(Path(unity).read_text(), '#include "core/a.c"\n#include "core/b.c"\n')
+        self.assertEqual(others, ["core/c.c", "core/d.cc"])
+
     def test_list_follows_moves(self) -> None:
         for name in ["moved", "same", "deleted", "new"]:
             self.write(name, name)
