@@ -9,8 +9,8 @@ class Lane(Enum):
 
     BUILD = auto()  # A make. One runs at a time, on all cores and under nice.
     COMPUTE = auto()  # It has no deadline that a busy machine would miss. One runs on each core, under nice.
-    TIMED = auto()  # It has deadlines, and mostly waits. Several run on each core.
-    BROWSER = auto()  # As TIMED, but it drives Chromium, which takes a core. One runs at a time.
+    TIMED = auto()  # It has deadlines, and mostly waits. One more runs than there are cores.
+    BROWSER = auto()  # It drives Chromium, which takes a core. One runs at a time, in a place of TIMED.
     ALONE = auto()  # It has deadlines and keeps the processors busy, so nothing runs beside it.
 
 

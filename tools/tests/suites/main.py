@@ -66,6 +66,9 @@ def main() -> int:
     for name in ("MAKEFLAGS", "MAKELEVEL"):
         os.environ.pop(name, None)
     os.environ["TEST_FILTER"] = arguments.test
+    # These only end a test that hangs. On a machine that the queue keeps full, a test takes up to three times as long.
+    os.environ.setdefault("E2E_TIMEOUT_MS", "360000")
+    os.environ.setdefault("UNIT_TIMEOUT_S", "540")
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda number, _: sys.exit(128 + number))
 

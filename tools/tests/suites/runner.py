@@ -12,7 +12,8 @@ from typing import IO
 from job import Counts, Job, Lane
 
 CORES = len(os.sched_getaffinity(0))
-WIDTHS = {Lane.BUILD: 1, Lane.COMPUTE: CORES, Lane.TIMED: min(2 * CORES, 16), Lane.BROWSER: 1, Lane.ALONE: 1}
+WIDTHS = {Lane.BUILD: 1, Lane.COMPUTE: CORES, Lane.TIMED: min(CORES + 1, 8), Lane.BROWSER: 1, Lane.ALONE: 1}
+HAVE_DEADLINES = (Lane.TIMED, Lane.BROWSER)
 NICE = {Lane.BUILD: 10, Lane.COMPUTE: 12}
 SKIPPED = 77
 SUMMARY = re.compile(r"^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?\n", re.MULTILINE)
@@ -79,6 +80,9 @@ class Queue:
             return False
         if job.lane == Lane.ALONE:
             return not lanes and all(other.lane == Lane.ALONE for other in self.waiting)
+        with_deadlines = [lane for lane in lanes if lane in HAVE_DEADLINES]
+        if job.lane in HAVE_DEADLINES and len(with_deadlines) >= WIDTHS[Lane.TIMED]:
+            return False
         return lanes.count(job.lane) < WIDTHS[job.lane]
 
     def give_up_on(self, failed: str) -> None:

@@ -21,12 +21,12 @@ SHORT_SIMULATION = """
 LIBRARY = "build the library"
 PROGRAMS = "build the programs"
 SIMULATIONS = "build the simulations"
-FUZZ_TARGETS = "build the fuzz targets"
 UNIT_TESTS = "build the unit tests"
 THREADS = "build with TSan"
-SANITIZED = "build with ASan and UBSan"
-MINIMAL = "build with every option off"
 PLANTS = "build the planted faults"
+MINIMAL = "build with every option off"
+FUZZ_TARGETS = "build the fuzz targets"
+SANITIZED = "build with ASan and UBSan"
 NODE = "install the JavaScript clients"
 CLICKHOUSE = "install ClickHouse"
 TOOLS = "install the Python clients and promtool"
@@ -54,7 +54,7 @@ class Table:
         yield Job(LIBRARY, [*make, *self.at("libtollgate.a", "embedder.table"), "setup-encoder"], Lane.BUILD)
         # The goal `sanitized` takes the goals of its own make in a variable.
         sanitized = ["sh", "-c", f'exec {shlex.join(make)} sanitized GOALS="$*"', "sh"]
-        for name in (PROGRAMS, SIMULATIONS, FUZZ_TARGETS, UNIT_TESTS, THREADS, SANITIZED, MINIMAL, PLANTS):
+        for name in (PROGRAMS, SIMULATIONS, UNIT_TESTS, THREADS, PLANTS, MINIMAL, FUZZ_TARGETS, SANITIZED):
             yield Job(name, sanitized if name == SANITIZED else make, Lane.BUILD, {LIBRARY: []})
 
     def checks(self) -> Iterator[Job]:
@@ -84,9 +84,7 @@ class Table:
     def unit_tests(self) -> Iterator[Job]:
         for name in lines_of(*self.make, "list-unit-tests")[-1].split():
             plain, sanitized = f"{self.build}/{name}", f"{self.sanitized}/{name}"
-            # Two programs share a core, so each gets twice the time that it has under make unit.
-            command = ["env", "UNIT_TIMEOUT_S=360", "tools/tests/unit", plain]
-            yield Job(name, command, Lane.TIMED, {UNIT_TESTS: [plain]}, SHORT, counts_tests=True)
+            yield Job(name, ["tools/tests/unit", plain], Lane.TIMED, {UNIT_TESTS: [plain]}, SHORT, counts_tests=True)
             command = ["env", "UNIT_TIMEOUT_S=600", "tools/tests/unit", sanitized]
             yield Job(f"{name} under ASan", command, Lane.TIMED, {SANITIZED: [sanitized]}, LONG, counts_tests=True)
 

@@ -25,6 +25,7 @@ export const DEMO = read("tools/dist/demo/demo.yaml");
 export const DEMO_MASTER_KEY = DEMO.match(/TOLLGATE_MASTER_KEY:-(.*)\}/)[1];
 export const DEMO_KEY = DEMO.match(/DEMO_KEY:-(.*)\}/)[1];
 const DEMO_URL = "http://127.0.0.1:8080";
+const COMMAND_TIMEOUT_MS = Number(process.env.E2E_TIMEOUT_MS ?? 120000) / 2;
 const DEMO_DATA = "build/demo-data";
 
 // Stands at build/tollgate. Client commands get the test's port. `run` only checks: its file may name a real provider.
@@ -87,7 +88,7 @@ export async function withMakeRun(build, use) {
 }
 
 function execute(demo, program, ...args) {
-  const result = spawnSync(program, args, { cwd: demo.folder, env: demo.env, encoding: "utf8", timeout: 60000, stdio: ["ignore", "pipe", "pipe"] });
+  const result = spawnSync(program, args, { cwd: demo.folder, env: demo.env, encoding: "utf8", timeout: COMMAND_TIMEOUT_MS, stdio: ["ignore", "pipe", "pipe"] });
   assert.equal(result.status, 0, `exit status ${result.error ?? result.status}: ${args.at(-1)}\n${result.stdout}${result.stderr}`);
   return result.stdout + result.stderr;
 }
