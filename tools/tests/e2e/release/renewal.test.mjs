@@ -16,13 +16,10 @@ const standIns = (folder) => ({
     *"source intel-ipsec-mb") to=intel-ipsec-mb-${versionOf("INTEL_IPSEC_MB")} ;;
     *"source c-ares="*) to=c-ares-${WOLFSSL} ;; *) exit ;; esac
     case "$OFFERED" in *broken) exit 1 ;; esac
-    mkdir $to && cd $to && mkdir -p debian/patches wolfssl wolfcrypt/src src && touch debian/copyright && cp ${folder}/configure .
+    mkdir $to && cd $to && mkdir -p debian/patches wolfssl wolfcrypt/src src lib/include lib/x86_64 lib/avx2_t2 && touch debian/copyright && cp ${folder}/configure .
     echo "$DEBIAN_PATCH" >debian/patches/series`,
   configure: `mkdir "\${1#--prefix=}"`,
   make: "",
-  nasm: "",
-  strip: "",
-  ar: "",
   patch: 'case "$OFFERED" in *unpatchable) exit 1 ;; esac; case "$*" in */"$CONFLICT") exit 1 ;; esac',
   "dpkg-parsechangelog": 'echo "$OFFERED"',
 });
