@@ -92,7 +92,7 @@ def write_unity_files(build: Path, sources: list[Source]) -> dict[str, Path]:
     for source in sources:
         if not source.affects_others:
             folders[Path(source.name).parent].append(source)
-    files = {}
+    files: dict[str, Path] = {}
     for folder, candidates in folders.items():
         for number, members in enumerate(group(candidates), 1):
             unity = build / folder / f"unity-{number}.c"
