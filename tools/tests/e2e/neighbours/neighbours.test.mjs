@@ -3,6 +3,7 @@
 //
 // NEIGHBOURS=PATTERN runs only the cases whose names match, once each, and prints their figures.
 import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
 import { admin } from "../support/admin.mjs";
 import { casesOf } from "./behaviours.mjs";
 import { MESSAGES } from "./messages.mjs";
@@ -21,6 +22,9 @@ const STALL_MS = 50, SANITIZED_STALL_MS = 250;
 const BYTES_PER_HELD_BYTE = 3, SPARE_BYTES = 48 * MiB;
 // A fault exceeds a bound each time, and chance does not.
 const TRIES = CHOSEN ? 1 : 3;
+// On a shared host the same work takes up to three times its usual processor time, for many seconds on end. So a stall of less than twice
+// the bound gets more tries, with a pause before each. One try must still keep the bound.
+const TRIES_OF_A_NEAR_MISS = CHOSEN ? 1 : 15, PAUSE_MS = 3000;
 
 const inMiB = (bytes) => `${Math.round(bytes / MiB)} MiB`;
 const figuresOf = ({ stallMs, memory }) => `a stall of ${Math.round(stallMs)} ms${
@@ -35,7 +39,9 @@ function isWithinBounds({ isSanitized }, { stallMs, memory }) {
 // Resolves with the case's fault, or null. After a fault the gateway is started anew, so that no other try inherits it.
 async function judge(world, name, run) {
   const tries = [];
-  while (tries.length < TRIES) {
+  let clearMisses = 0;
+  while (clearMisses < TRIES && tries.length < TRIES_OF_A_NEAR_MISS) {
+    if (tries.length >= TRIES) await sleep(PAUSE_MS);
     const seen = await run(world).catch((error) => ({ error }));
     if (CHOSEN && !seen.error) console.log(`          ${name}: ${figuresOf(seen)}`);
     if (!seen.error && !seen.failure && isWithinBounds(world, seen)) return null;
@@ -43,6 +49,7 @@ async function judge(world, name, run) {
     if (seen.error) return `${name}: ${seen.error.message}`;
     if (seen.failure) return `${name}: the neighbour's chat got ${seen.failure}`;
     tries.push(figuresOf(seen));
+    if (!isWithinBounds(world, { ...seen, stallMs: seen.stallMs / 2 })) clearMisses++;
   }
   return `${name}: ${tries.join("; then ")}`;
 }
