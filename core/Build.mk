@@ -6,5 +6,5 @@ in_every_test := $B/core/tests/select.o
 extra_objs += $(in_every_test)
 test-y += arena_test arena_text_test config_json_test config_tree_test large_test log_test mailbox_test metrics_test
 test-y += nearest_test poison_test pool_test rand_test redact_test resolve_test schema_test slice_test freelist_test tcp_options_test text_test
-test-y += fair_test held_bytes_test pace_test shard_test
+test-y += fair_test heap_test held_bytes_test pace_test shard_test
 test-y += array_test base64_test cgroup_test json_write_test list_test spawner_test timer_test trie_test ulid_test zone_test

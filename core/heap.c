@@ -52,8 +52,7 @@ void heap_set_up(unsigned threads, bool mappings_limited)
 static bool drop_pages(char *pages, size_t bytes)
 {
 	pages[0] = 1;
-	madvise(pages, bytes, MADV_DONTNEED);
-	return pages[0] == 0;
+	return madvise(pages, bytes, MADV_DONTNEED) == 0 && pages[0] == 0;
 }
 
 void *heap_table(size_t bytes)
