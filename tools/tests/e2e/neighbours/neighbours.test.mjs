@@ -44,12 +44,15 @@ async function judge(world, name, run) {
     if (tries.length >= TRIES) await sleep(PAUSE_MS);
     const seen = await run(world).catch((error) => ({ error }));
     if (CHOSEN && !seen.error) console.log(`          ${name}: ${figuresOf(seen)}`);
-    if (!seen.error && !seen.failure && isWithinBounds(world, seen)) return null;
+    if (!seen.error && !seen.failure && isWithinBounds(world, seen)) {
+      if (tries.length >= TRIES) console.log(`          ${name} kept its bound only after ${tries.join("; then ")}`);
+      return null;
+    }
     await world.restart();
     if (seen.error) return `${name}: ${seen.error.message}`;
     if (seen.failure) return `${name}: the neighbour's chat got ${seen.failure}`;
     tries.push(figuresOf(seen));
-    if (!isWithinBounds(world, { ...seen, stallMs: seen.stallMs / 2 })) clearMisses++;
+    if (world.isSanitized || !isWithinBounds(world, { ...seen, stallMs: seen.stallMs / 2 })) clearMisses++;
   }
   return `${name}: ${tries.join("; then ")}`;
 }
