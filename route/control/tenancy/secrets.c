@@ -126,13 +126,21 @@ int tenancy_load_secrets(struct tenancy *tenancy)
 	return loading.good && tenancy_remember_declared(tenancy, tenancy->base->settings) ? 0 : -ENOMEM;
 }
 
+/* A reload may have given a secret to another key while its row was being written. That row is written again. */
+static bool is_outdated(const struct tenancy *tenancy, const struct record *written)
+{
+	return written->table == RECORDS_SECRETS &&
+	       !slice_equal(written->value, slice_of_string(trie_get(&tenancy->secrets.known, written->id)));
+}
+
 static void on_written(struct records_write *write)
 {
 	struct tenancy *tenancy = container_of(write->shard, struct tenancy, shard);
 	bool good = write->result == 0;
 
 	for (unsigned i = 0; good && i < write->count; i++)
-		good = trie_remove(&tenancy->secrets.unwritten, tenancy->secrets.write->names[i]);
+		if (!is_outdated(tenancy, &write->records[i]))
+			good = trie_remove(&tenancy->secrets.unwritten, tenancy->secrets.write->names[i]);
 	free(tenancy->secrets.write);
 	tenancy->secrets.write = NULL;
 	if (good)

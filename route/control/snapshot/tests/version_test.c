@@ -254,6 +254,37 @@ static void an_override_of_0_1_0_takes_its_secret(void **state)
 		world.tenancy.secrets.unwritten.count, 2); /* the secret and the override, not the master key */
 }
 
+static struct records_write *started_write;
+
+/* Takes the place of the store's. */
+void records_write_start(struct store *store, struct records_write *write)
+{
+	(void)store;
+	started_write = write;
+}
+
+static void a_secret_that_changes_its_key_during_its_write_is_written_again(void **state)
+{
+	struct settings renamed = *world.tenancy.base->settings;
+	struct key_settings key = renamed.keys[0];
+	struct records_write *first;
+
+	(void)state;
+	assert_true(tenancy_remember_declared(&world.tenancy, &renamed));
+	tenancy_store_secrets(&world.tenancy);
+	first = started_write;
+	started_write = NULL;
+	key.id[0] = 'x';
+	renamed.keys = &key;
+	renamed.key_count = 1;
+	assert_true(tenancy_remember_declared(&world.tenancy, &renamed));
+	first->done(first);
+	assert_non_null(started_write);
+	assert_true(slice_equal(started_write->records[0].value, slice_of_string(key.id)));
+	started_write->done(started_write);
+	assert_int_equal(world.tenancy.secrets.unwritten.count, 0);
+}
+
 static void networks_are_compiled(void **state)
 {
 	(void)state;
@@ -267,6 +298,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_change_shares_the_rest, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_connection_changes_one_part_of_the_deployments, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(an_override_of_0_1_0_takes_its_secret, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(
+			a_secret_that_changes_its_key_during_its_write_is_written_again, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(networks_are_compiled, set_up, tear_down),
 	};
 
