@@ -34,8 +34,7 @@ static int64_t rate_amount(const struct what_if_line *line, const struct outcome
 {
 	if (limit_kinds[line->measure].counts != LIMIT_TOKENS)
 		return outcome->admitted;
-	return outcome->tokens -
-	       (line->rate->limits.tpm_counts_cached ? 0 : MIN(outcome->cached_tokens, outcome->tokens));
+	return limit_counted_tokens(line->rate->limits.tpm_counts_cached, outcome->tokens, outcome->cached_tokens);
 }
 
 static int64_t read_sliding(const struct what_if_line *line, struct limit_sliding *sliding, uint64_t now_ns)

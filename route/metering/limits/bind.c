@@ -239,7 +239,7 @@ static bool bind_credential(struct limit_book *book, const struct provider_setti
 
 	if (!limit_settings_any(&credential->limits))
 		return true;
-	entry = limit_entry_of(book, NULL, LIMIT_CREDENTIAL, provider->name, credential->name);
+	entry = limit_entry_under(book, NULL, LIMIT_CREDENTIAL, provider->name, credential->name, &credential->limits);
 	if (!entry)
 		return false;
 	subject->scopes[subject->scope_count++] =

@@ -96,6 +96,9 @@ struct limit_entry *limit_entry_find(
 /* Found or made, with what `store` counted before the start (NULL: nothing); NULL: memory is out. */
 struct limit_entry *limit_entry_of(struct limit_book *book, const struct store *store, enum limit_place place,
 	const char *workspace, const char *id);
+/* The same for a scope with limits, which say what of that counts. */
+struct limit_entry *limit_entry_under(struct limit_book *book, const struct store *store, enum limit_place place,
+	const char *workspace, const char *id, const struct limit_settings *limits);
 /* Any thread: merges into a meter what the store counted of this hour and day before the start. */
 void limit_meter_restore(struct limit_meter *meter, const struct store *store, enum limit_place place,
 	const char *workspace, const char *id, const struct limit_time *time);

@@ -21,7 +21,7 @@ bool limit_bind_scope(
 
 	if (!limit_settings_any(limits))
 		return true;
-	entry = limit_entry_of(b->book, b->store, place, b->key->workspace, id);
+	entry = limit_entry_under(b->book, b->store, place, b->key->workspace, id, limits);
 	if (!entry)
 		return false;
 	subject->scopes[subject->scope_count++] = (struct limit_scope){&entry->meter, *limits, place};

@@ -237,8 +237,8 @@ bool limit_hash_name(enum limit_place place, struct slice name, uint64_t *hash)
 	return true;
 }
 
-struct limit_entry *limit_entry_of(struct limit_book *book, const struct store *store, enum limit_place place,
-	const char *workspace, const char *id)
+struct limit_entry *limit_entry_under(struct limit_book *book, const struct store *store, enum limit_place place,
+	const char *workspace, const char *id, const struct limit_settings *limits)
 {
 	char memory[NAME_BYTES_MAX];
 	struct limit_entry *entry = limit_entry_find(book, place, workspace, id);
@@ -253,10 +253,18 @@ struct limit_entry *limit_entry_of(struct limit_book *book, const struct store *
 	if (!entry)
 		return NULL;
 	time = (struct limit_time){clock_monotonic_ns(), clock_wall_ns()};
+	if (limits)
+		limit_history_note_limits(&book->history, hash, limits);
 	limit_history_restore(&book->history, hash, &entry->meter, &time);
 	if (store)
 		limit_meter_restore(&entry->meter, store, place, workspace, id, &time);
 	return entry;
+}
+
+struct limit_entry *limit_entry_of(struct limit_book *book, const struct store *store, enum limit_place place,
+	const char *workspace, const char *id)
+{
+	return limit_entry_under(book, store, place, workspace, id, NULL);
 }
 
 unsigned limit_owner_of_workspace(const struct limit_book *book, const char *workspace)

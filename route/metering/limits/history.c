@@ -28,7 +28,8 @@ bool limit_history_reserve(struct limit_history *history, size_t rows)
 static void append(struct limit_history *history, uint64_t id, enum limit_kind kind, uint64_t at, uint64_t amount)
 {
 	assert(history->count < history->capacity);
-	history->rows[history->count++] = (struct limit_history_row){id, kind, at, amount};
+	history->rows[history->count++] =
+		(struct limit_history_row){.meter = id, .kind = (uint16_t)kind, .at = at, .amount = amount};
 }
 
 static int compare_rows(const void *left, const void *right)
@@ -82,13 +83,14 @@ void limit_history_add(
 	}
 }
 
-static void apply(const struct limit_history_row *row, struct limit_meter *meter, uint64_t now_ns)
+static void apply(const struct limit_history_row *row, bool counts_cached, struct limit_meter *meter, uint64_t now_ns)
 {
 	struct limit_sliding *sliding =
 		row->kind < LIMIT_KINDS ? limit_meter_sliding(meter, (enum limit_kind)row->kind) : NULL;
 
 	if (sliding && row->amount)
-		limit_window_debit(&sliding->window, MIN(row->at, now_ns), row->amount);
+		limit_window_debit(&sliding->window, MIN(row->at, now_ns),
+			limit_counted_tokens(counts_cached, row->amount, row->cached));
 	else if (sliding)
 		sliding->pace.busy_until_ns = row->at;
 	else if (row->kind == LIMIT_RPD && row->at == meter->rpd.day)
@@ -100,12 +102,21 @@ static size_t read_meter(
 	const struct limit_history *history, size_t at, struct limit_meter *meter, const struct limit_time *time)
 {
 	uint64_t id = history->rows[at].meter;
+	bool counts_cached = !history->rows[at].skips_cached;
 
 	limit_meter_init(meter);
 	limit_meter_advance(meter, time);
 	for (; at < history->count && history->rows[at].meter == id; at++)
-		apply(&history->rows[at], meter, time->now_ns);
+		apply(&history->rows[at], counts_cached, meter, time->now_ns);
 	return at;
+}
+
+void limit_history_note_limits(struct limit_history *history, uint64_t id, const struct limit_settings *limits)
+{
+	size_t at = find(history, history->count, id);
+
+	if (at < history->count)
+		history->rows[at].skips_cached = limits->tpm && !limits->tpm_counts_cached;
 }
 
 void limit_history_restore(
@@ -148,11 +159,11 @@ struct reading {
 	struct limit_time time;
 	unsigned receipts;
 	bool failed;
-	uint64_t second, tokens;       /* of the current receipt; the second is monotonic */
-	uint32_t open_rows[OPEN_ROWS]; /* by hash: a row that the calls of one meter and second may share */
+	uint64_t second, tokens, cached_tokens; /* of the current receipt; the second is monotonic */
+	uint32_t open_rows[OPEN_ROWS];          /* by hash: a row that the calls of one meter and second may share */
 };
 
-static void add_amount(struct reading *reading, uint64_t id, enum limit_kind kind, uint64_t amount)
+static void add_amount(struct reading *reading, uint64_t id, enum limit_kind kind, uint64_t amount, uint64_t cached)
 {
 	struct limit_history *history = reading->history;
 	uint32_t *open = &reading->open_rows[(id + reading->second * LIMIT_KINDS + kind) % OPEN_ROWS];
@@ -160,9 +171,11 @@ static void add_amount(struct reading *reading, uint64_t id, enum limit_kind kin
 
 	if (history->count && row->meter == id && row->kind == kind && row->at == reading->second * NS_PER_S) {
 		row->amount += amount;
+		row->cached = (uint32_t)MIN(row->cached + cached, UINT32_MAX);
 	} else if (amount) {
 		*open = (uint32_t)history->count;
 		append(history, id, kind, reading->second * NS_PER_S, amount);
+		history->rows[*open].cached = (uint32_t)MIN(cached, UINT32_MAX);
 	}
 }
 
@@ -181,8 +194,8 @@ static void add_call(struct reading *reading, enum limit_place place, struct sli
 		reading->failed = true;
 		return;
 	}
-	add_amount(reading, id, LIMIT_RPM, 1);
-	add_amount(reading, id, LIMIT_TPM, reading->tokens);
+	add_amount(reading, id, LIMIT_RPM, 1, 0);
+	add_amount(reading, id, LIMIT_TPM, reading->tokens, reading->cached_tokens);
 }
 
 /* A receipt does not say when its call was admitted, so the call counts from its first content on. */
@@ -199,6 +212,7 @@ static int add_receipt(void *context, uint64_t block, struct slice record, const
 	if (counts && age_ns < LIMIT_MINUTE_NS && !clock_was_wrong) {
 		reading->second = (reading->time.now_ns - MIN(age_ns, reading->time.now_ns)) / NS_PER_S;
 		reading->tokens = receipt->prompt_tokens + receipt->completion_tokens;
+		reading->cached_tokens = receipt->cached_tokens;
 		add_call(reading, LIMIT_KEY, receipt->workspace, receipt->key_id);
 		add_call(reading, LIMIT_TEAM, receipt->workspace, receipt->team);
 		add_call(reading, LIMIT_WORKSPACE, receipt->workspace, SLICE(""));

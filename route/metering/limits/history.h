@@ -7,6 +7,8 @@
 
 #include "route/metering/limits/meter.h"
 
+#include <stdatomic.h>
+
 struct store;
 
 enum { LIMIT_HISTORY_METER_ROWS = LIMIT_KINDS * (LIMIT_SLOTS + 1) }; /* the most that one meter gives */
@@ -14,7 +16,9 @@ enum { LIMIT_HISTORY_METER_ROWS = LIMIT_KINDS * (LIMIT_SLOTS + 1) }; /* the most
 /* Rows pass between the processes of a host as raw bytes. */
 struct limit_history_row {
 	uint64_t meter; /* the hash of its name */
-	uint64_t kind;
+	uint16_t kind;
+	atomic_bool skips_cached; /* in a meter's first row: see limit_history_note_limits() */
+	uint32_t cached; /* the part of `amount` that providers read from their caches; 0 in a row of a meter */
 	uint64_t at;     /* monotonic nanoseconds; of LIMIT_RPD, the day */
 	uint64_t amount; /* 0: the pace is busy until `at` */
 };
@@ -38,6 +42,10 @@ bool limit_history_complete(
 /* Fills and sorts an empty history. After an error (store/scan/scan.h), it holds what was read until then. */
 int limit_history_read_receipts(
 	struct limit_history *history, const struct store *store, const struct limit_time *time);
+
+/* Receipts do not say whether a meter's limit counts cache reads, so whoever binds it does. Until then it counts all.
+ */
+void limit_history_note_limits(struct limit_history *history, uint64_t id, const struct limit_settings *limits);
 
 /* Merges the history's rows for that id into `meter`. */
 void limit_history_restore(

@@ -46,6 +46,14 @@ struct limit_scope {
 	enum limit_place place;
 };
 
+/* Which of a call's tokens a `tpm` counts. `cached_tokens` are a part of `tokens`. */
+static inline uint64_t limit_counted_tokens(bool counts_cached, uint64_t tokens, uint64_t cached_tokens)
+{
+	if (counts_cached)
+		return tokens;
+	return cached_tokens < tokens ? tokens - cached_tokens : 0;
+}
+
 struct limit_time {
 	uint64_t now_ns, wall_ns;
 };

@@ -35,7 +35,8 @@ int limit_user_bind(struct limit_book *book, const struct store *store, const st
 		return -ENOMEM;
 	if (is_new && all->user_count >= workspace->users.count_max)
 		return -EDQUOT;
-	if (!limit_bind_budget(&binding, BUDGET_USER, name, &workspace->users.budget))
+	if (!limit_entry_under(book, store, LIMIT_USER, workspace->id, name, &workspace->users.limits) ||
+		!limit_bind_budget(&binding, BUDGET_USER, name, &workspace->users.budget))
 		return -ENOMEM;
 	all->user_count += is_new;
 	*user = limit_entry_find(book, LIMIT_USER, workspace->id, name);

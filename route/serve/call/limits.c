@@ -163,12 +163,13 @@ enum call_step limits_count_refusal(struct call *call)
 bool limits_settle_one(
 	struct call *call, struct limit_request *limit, struct quota_claim *claim, const struct limit_use *use)
 {
-	struct limit_use uncached;
+	struct limit_use counted;
 
-	if (use->cached_tokens && limit_subject_skips_cached(limit->subject)) {
-		uncached = *use;
-		uncached.tokens -= MIN(use->cached_tokens, use->tokens);
-		use = &uncached;
+	if (use->cached_tokens) {
+		counted = *use;
+		counted.tokens = limit_counted_tokens(
+			!limit_subject_skips_cached(limit->subject), use->tokens, use->cached_tokens);
+		use = &counted;
 	}
 	if (CONFIG(CLUSTER) && claim)
 		quota_claim_settle(claim, use);
