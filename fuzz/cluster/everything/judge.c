@@ -226,33 +226,17 @@ void judge_status(const struct order *order, const struct ask *ask, bool names_i
 
 /* ---- payments ---- */
 
-/* The margin that a crash writes off is at least one request of that node, and the balance falls by it. */
-static int64_t balance_margins_nusd(struct history *history)
-{
-	const struct world *world = history->world;
-	int64_t nusd = 0;
-
-	for (const struct machine *one = world->machines; one < world->machines + world->machine_count; one++) {
-		int64_t largest_nusd = 0;
-
-		FOR_EACH_ORDER (order, history)
-			if (is_paid_by(order, PAYER_BALANCE) && order->arrived_ns && order->site->machine == one)
-				largest_nusd = MAX(largest_nusd, price_nusd(PROMPT_BYTES_MAX, order->max_tokens));
-		nusd += one->crashes * (CRASH_NUSD + largest_nusd);
-	}
-	return nusd;
-}
-
-/* A second id for one fall of the balance charges the customer twice, even if both are credited. */
+/* A second id for one fall of the balance charges the customer twice, even if both are credited. Held money is no fall.
+ */
 void judge_top_up(struct history *history)
 {
-	int64_t least_nusd = history->charged_nusd - balance_margins_nusd(history);
+	int64_t least_nusd = history->charged_nusd;
 
 	FOR_EACH_ORDER (order, history) {
 		if (order->done_ns && order->done_ns + PAYMENT_SPREAD_NS < now_ns(history))
 			least_nusd += order->deposit_nusd;
 		if (is_paid_by(order, PAYER_BALANCE) && (!order->overreaches || order->arrived_ns))
-			least_nusd -= MAX(most_booked_nusd(order), most_held_nusd(order));
+			least_nusd -= most_booked_nusd(order);
 	}
 	if (least_nusd >= THRESHOLD_NUSD)
 		broken(history->world->sim, P18, "a new top-up is charged while at least %" PRId64 " nano-USD are left",

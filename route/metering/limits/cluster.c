@@ -397,6 +397,11 @@ int64_t limit_balance_elsewhere_nusd(const struct limit_book *book, struct balan
 	return limit_accounts_shares(&book->accounts, balance)->elsewhere;
 }
 
+int64_t limit_balance_booked_elsewhere_nusd(const struct limit_book *book, struct balance_meter *balance)
+{
+	return limit_accounts_shares(&book->accounts, balance)->used_elsewhere;
+}
+
 int64_t limit_allowance_elsewhere(const struct limit_book *book, const struct allowance *allowance, uint32_t day)
 {
 	struct escrow_terms terms;

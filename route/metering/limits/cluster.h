@@ -14,6 +14,8 @@ bool limit_shard_awaits_owner(const struct limit_shard *shard);          /* a ne
 
 /* Any thread: what a balance or an allowance has paid beyond this node's receipts, unaccounted rights included. */
 int64_t limit_balance_elsewhere_nusd(const struct limit_book *book, struct balance_meter *balance);
+int64_t limit_balance_booked_elsewhere_nusd(
+	const struct limit_book *book, struct balance_meter *balance); /* without them */
 int64_t limit_allowance_elsewhere(const struct limit_book *book, const struct allowance *allowance, uint32_t day);
 
 #endif

@@ -186,6 +186,7 @@ void alert_cluster(struct webhook_shard *own, const struct limit_shard *limits, 
 		auto_reload_look(own, subject->workspace, subject->balance->meter,
 			&(struct auto_reload_cluster){limit_book_escrow(limits->book),
 				limit_balance_elsewhere_nusd(limits->book, subject->balance->meter),
+				limit_balance_booked_elsewhere_nusd(limits->book, subject->balance->meter),
 				alert->has_open_top_up});
 	}
 }

@@ -13,6 +13,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum { ROW_VERSION = 1, ROW_BYTES = 32 };
 #define REFUSED_PAUSE_NS (60 * NS_PER_S) /* after a webhook that did not say yes */
@@ -23,7 +24,7 @@ enum { NONE_OPEN = 1 };
 struct reload {
 	struct webhook_shard *own;
 	struct balance_meter *balance;
-	int64_t left_nusd;
+	int64_t left_nusd, unaccounted_nusd; /* the second is not part of the first */
 	bool is_low;
 	struct ulid id;
 	struct records_work work;
@@ -216,6 +217,7 @@ static bool ask(struct reload *reload)
 	text_json(&json, reload->post.workspace);
 	json_put_usd(&json, "amount_usd", reload->post.amount_nusd);
 	json_put_usd(&json, "balance_usd", reload->left_nusd);
+	json_put_usd(&json, "unaccounted_usd", reload->unaccounted_nusd);
 	json_put_usd(&json, "threshold_usd", workspace->auto_reload_threshold_nusd);
 	text_char(&json, '}');
 	return !json.full &&
@@ -273,10 +275,13 @@ void auto_reload_look(struct webhook_shard *own, const struct workspace_settings
 {
 	uint64_t ledger_number = balance->number;
 	int64_t left_nusd = balance->credit_nusd - add_nusd(balance_gone_nusd(balance), cluster->spent_elsewhere_nusd);
+	int64_t unbooked_nusd = balance->credit_nusd - balance->released_nusd -
+				add_nusd(balance->used_nusd, cluster->booked_elsewhere_nusd);
 	struct reload *reload;
 
 	if (balance->reloading || !workspace->auto_reload_webhook_url ||
-		(balance->reload_after_ns == NONE_OPEN && !is_low(workspace, left_nusd) && !cluster->has_open_top_up) ||
+		(balance->reload_after_ns == NONE_OPEN && !is_low(workspace, unbooked_nusd) &&
+			!cluster->has_open_top_up) ||
 		shard_now_ns(own->shard) < balance->reload_after_ns || own->closed ||
 		strlen(workspace->id) > RECORD_ID_BYTES_MAX)
 		return;
@@ -286,7 +291,8 @@ void auto_reload_look(struct webhook_shard *own, const struct workspace_settings
 	*reload = (struct reload){.own = own,
 		.balance = balance,
 		.left_nusd = left_nusd,
-		.is_low = is_low(workspace, left_nusd),
+		.unaccounted_nusd = MAX(unbooked_nusd - left_nusd, 0),
+		.is_low = is_low(workspace, unbooked_nusd),
 		.id = ulid_make(&own->shard->rand, shard_wall_ns(own->shard)),
 		.escrow = cluster->escrow,
 		.top_up.ledger_number = ledger_number,

@@ -1,6 +1,6 @@
 /*
  * Auto-reload: a workspace's balance that falls below its threshold asks the workspace's webhook to charge, and is
- * credited when that says yes.
+ * credited when that says yes. Only booked spend counts for that: nobody is charged for money that may never be billed.
  *
  *   the top-up's row -> the webhook -> the ledger's row, whose reference is the id -> the top-up's row goes
  *
@@ -21,7 +21,7 @@ struct escrow_service;
 
 struct auto_reload_cluster { /* zeroed: there is none */
 	struct escrow_service *escrow;
-	int64_t spent_elsewhere_nusd;
+	int64_t spent_elsewhere_nusd, booked_elsewhere_nusd; /* the first includes unaccounted money */
 	bool has_open_top_up;
 };
 
