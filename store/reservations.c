@@ -237,6 +237,63 @@ void reservations_close(struct reservations *r)
 	free(r);
 }
 
+/* ---- streams ---- */
+
+/* In both, a death between the two steps leaves a rate without its end, so that all is held. */
+bool reservation_add_stream(struct reservation *slot, struct reservation_stream stream)
+{
+	_Atomic uint32_t *rates = &slot->lost[0].streams_nusd_per_ms;
+	uint32_t before = *rates, after;
+
+	do {
+		if (__builtin_add_overflow(before, stream.nusd_per_ms, &after))
+			return false;
+	} while (!atomic_compare_exchange_weak(rates, &before, after));
+	slot->streams_end_nusd += stream.nusd_per_ms * stream.end_ms;
+	return true;
+}
+
+void reservation_remove_stream(struct reservation *slot, struct reservation_stream stream)
+{
+	slot->streams_end_nusd -= stream.nusd_per_ms * stream.end_ms;
+	slot->lost[0].streams_nusd_per_ms -= stream.nusd_per_ms;
+}
+
+/*
+ * What was not reached counts as idle, so that a cluster frees it too. The sums do not tell of which day a stream is,
+ * so all stays held where two days have calls under way.
+ */
+static void end_slot_streams(struct reservation *slot, uint64_t now_ms, bool is_time_known)
+{
+	enum { NUSD_PER_UUSD = 1000 };
+	uint64_t end_nusd = atomic_exchange(&slot->streams_end_nusd, 0);
+	int64_t nusd = (int64_t)(end_nusd - atomic_exchange(&slot->lost[0].streams_nusd_per_ms, 0) * now_ms);
+	unsigned day = slot->under_way[1].nusd > 0;
+
+	nusd = MIN(nusd, slot->under_way[day].nusd);
+	if (!is_time_known || nusd <= 0 || slot->under_way[!day].nusd > 0)
+		return;
+	slot->under_way[day].nusd -= nusd;
+	slot->under_way[day].idle_uusd =
+		(uint32_t)MIN(slot->under_way[day].idle_uusd + nusd / NUSD_PER_UUSD, UINT32_MAX);
+}
+
+/* After a power cut the monotonic clock has begun anew, and no provider was told that its connection had ended. */
+void reservations_end_streams(struct reservations *r, uint64_t now_ms)
+{
+	uint32_t boot = (uint32_t)disk_boot_id();
+
+	for (; r; r = r->next)
+		for (uint32_t at = 0; at < INDEX_SLOTS; at++) {
+			struct reservation *slot = r->index[at] ? &r->slots[r->index[at] - 1] : NULL;
+
+			if (slot && (slot->lost[0].streams_nusd_per_ms || slot->streams_end_nusd))
+				end_slot_streams(slot, now_ms, boot && slot->boot == boot);
+		}
+}
+
+/* ---- giving slots out ---- */
+
 static bool has_room(struct reservations *r)
 {
 	while (r->next_free < RESERVATIONS_MAX && r->slots[r->next_free].name)

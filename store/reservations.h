@@ -8,8 +8,12 @@
  *
  * When all slots are taken, another such file follows: reservations.2, reservations.3 and so on.
  *
- * In each process a slot has one writer, the shard that owns the scope's accounts; slots are given out by the control
- * thread.
+ * A stream can spend its reservation only at its provider's pace, and stops when its process dies. At the time T it has
+ * not reached at least `nusd_per_ms` * (`end_ms` - T) of it. A slot has two sums from which that follows for all its
+ * streams, and a start in the same boot takes it off what was under way.
+ *
+ * In each process a slot has one writer, the shard that owns the scope's accounts, but any shard adds to those two
+ * sums. Slots are given out by the control thread.
  */
 #ifndef STORE_RESERVATIONS_H
 #define STORE_RESERVATIONS_H
@@ -36,17 +40,34 @@ struct reservation {
 		_Atomic int64_t nusd;
 	} under_way[2]; /* by the day's parity */
 	struct {
-		_Atomic uint32_t period; /* number of the window */
+		_Atomic uint32_t period;              /* number of the window */
+		_Atomic uint32_t
+			streams_nusd_per_ms; /* in the first alone, where the form had room: the sum of the rates */
 		_Atomic int64_t nusd;
 	} lost[RESERVATION_WINDOWS]; /* unaccounted: day, week, month */
 	struct {
 		uint32_t period, limit_hash;
 	} told_full[RESERVATION_WINDOWS]; /* the budget of which `budget.exceeded` was sent last */
+	_Atomic uint64_t streams_end_nusd; /* the sum of each rate times its `end_ms`, modulo 2^64 */
 };
+
+struct reservation_stream {
+	uint32_t nusd_per_ms;
+	uint64_t end_ms; /* monotonic: when it can have spent its whole reservation */
+};
+
+/* The stream's reservation is under way from before the first until after the second. False: the slot cannot take it.
+ */
+bool reservation_add_stream(struct reservation *slot, struct reservation_stream stream);
+void reservation_remove_stream(struct reservation *slot, struct reservation_stream stream);
 
 /* What an earlier run left, or nothing. What was not used for 62 days is forgotten. 0, -errno and why. */
 int reservations_open(
 	struct reservations **reservations, const char *data_dir, uint32_t day, char *why, size_t why_bytes);
+
+/* Call after opening, if no other process has the files: the streams that they tell of have ended by `now_ms`. */
+void reservations_end_streams(struct reservations *reservations, uint64_t now_ms);
+
 void reservations_close(struct reservations *reservations); /* NULL: nothing */
 
 /* Whether opening replaced a damaged file, or cleared a slot that cannot be right. Slots have no checksum. */

@@ -86,6 +86,8 @@ static int open_reservations(struct store *store, char *why, size_t why_bytes)
 	int rc = reservations_open(&store->reservations, store->data_dir,
 		alone ? (uint32_t)(clock_wall_ns() / NS_PER_DAY) : 0, why, why_bytes);
 
+	if (rc == 0 && alone)
+		reservations_end_streams(store->reservations, clock_monotonic_ns() / NS_PER_MS + 1);
 	for (unsigned number = 1; rc == 0 && number <= reservations_file_count(store->reservations); number++)
 		damage_remember_reservations(store->kv, number, NULL);
 	if (rc == 0 && reservations_damaged(store->reservations))

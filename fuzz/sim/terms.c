@@ -2,6 +2,7 @@
 #include "fuzz/sim/scenario.h"
 
 #include "core/kconfig.h"
+#include "fuzz/sim/agents.h"
 #include "fuzz/sim/bytes.h"
 #include "fuzz/sim/certificates.h"
 #include "fuzz/sim/tongue.h"
@@ -16,7 +17,7 @@
 #include "fuzz/sim/waiting.h"
 
 enum { SELDOM = 6000, MISCHIEF_SOME = 3000, HALF = 32768 }; /* of 65,536 */
-enum { CLIENTS_USUAL_MAX = 12 };
+enum { CLIENTS_USUAL_MAX = 12, AT_ONCE_TOKENS_PER_S = 1000000 };
 
 /* So wide that they refuse nobody: what is counted has to come home from every shard all the same. */
 #define LIMITS_OF_ADDRESSES ", limits_per_ip: { rpm: 1000000, tpm: 1000000000, concurrency: 1000 }"
@@ -66,6 +67,7 @@ static void print_provider(const struct scenario *s, unsigned index, const char 
 {
 	const struct terms *t = &s->terms;
 	const struct tongue *tongue = tongue_named(t->provider_tongues[index]);
+	unsigned tokens_per_s = t->spending.agents.on ? t->spending.agents.tokens_per_s[index] : AT_ONCE_TOKENS_PER_S;
 
 	bytes_print(yaml, "  - name: p%u\n    kind: %s\n    base_url: %s://%s\n    credentials: [{ name: first, ",
 		index, tongue->kind, t->provider_tls ? "https" : "http", where);
@@ -79,6 +81,8 @@ static void print_provider(const struct scenario *s, unsigned index, const char 
 	if (t->head_ms)
 		bytes_print(yaml, ", head_ms: %u", t->head_ms);
 	bytes_add(yaml, SLICE(" }\n"));
+	if (tokens_per_s != AGENT_USUAL_TOKENS_PER_S)
+		bytes_print(yaml, "    output_tokens_per_second: %u\n", tokens_per_s);
 	if (t->waiting.provider_calls_max)
 		bytes_print(yaml, "    max_concurrency: %u\n", t->waiting.provider_calls_max);
 	if (CONFIG(TLS) && t->provider_tls)
@@ -103,10 +107,11 @@ static void print_models(const struct scenario *s, struct bytes *yaml)
 	const struct race_terms *race = &s->terms.race;
 
 	bytes_add(yaml,
-		SLICE("models:\n"
-		      "  - { id: sim/one, provider: p0, upstream_model: one-at-0, fallback: [sim/two], price: { input: "
-		      "0.15, cached_input: 0.075, output: 0.60 }, catalog_provider: openai,"
-		      " catalog_model: gpt-4o-mini, " SIM_CAPABILITIES " }\n"
+		SLICE("models:\n  - { id: sim/one, provider: p0, upstream_model: one-at-0, fallback: [sim/two],"));
+	if (!s->terms.spending.agents.on) /* the catalog has the same rates */
+		bytes_add(yaml, SLICE(" price: { input: 0.15, cached_input: 0.075, output: 0.60 },"));
+	bytes_add(yaml,
+		SLICE(" catalog_provider: openai, catalog_model: gpt-4o-mini, " SIM_CAPABILITIES " }\n"
 		      "  - { id: sim/two, provider: p1, upstream_model: two-at-1,"
 		      " price: { input: 3, cached_input: 3, output: 15 }"));
 	spending_print_model(s, yaml);
@@ -434,7 +439,9 @@ void terms_draw(struct scenario *s)
 	draw_terms(s);
 	draw_faults(s);
 	draw_early_failures(s);
-	if (s->seed >= WAITING_FROM)
+	if (s->seed >= AGENTS_FROM)
+		agents_draw(s);
+	else if (s->seed >= WAITING_FROM)
 		waiting_draw(s);
 	else if (s->seed >= CONVERSATIONS_FROM)
 		conversations_draw(s);

@@ -36,6 +36,6 @@ extern const struct schema catalog_fact_schema; /* of struct catalog_model */
 
 /* Tables that the configuration shares. */
 extern const struct schema price_schema, price_variant_schema;
-extern const char *const vendor_names[], *const price_tier_names[];
+extern const char *const vendor_names[];
 
 #endif

@@ -1,5 +1,6 @@
 /* What follows from other fields. Runs after wrong fields as well, so each string may be missing. */
 #include "core/ulid.h"
+#include "route/providers/catalog/model_names.h"
 #include "route/settings/sections.h"
 #include "route/settings/models.h"
 #include "route/settings/tables.h"
@@ -142,6 +143,11 @@ static void derive_provider(struct settings_load *load, struct provider_settings
 	provider->path_prefix = path_prefix(load, provider, parts.path);
 	provider->port = parts.port;
 	provider->tls = parts.https;
+	if (!provider->output_tokens_per_s) { /* the host may tell more than the kind does */
+		const struct provider_kind *kind = provider_kind_find(catalog_provider_of(provider));
+
+		provider->output_tokens_per_s = kind ? kind->output_tokens_per_s : 0;
+	}
 	if (!provider->api_version && provider->kind->default_version && !provider_is_unversioned(provider))
 		provider->api_version = copy_string(load, provider->kind->default_version);
 }

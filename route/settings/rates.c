@@ -194,7 +194,7 @@ static void fill(struct price_settings *price, const struct config_node *node, c
 	}
 }
 
-/* Returns `own`, changed as the catalog changes its `standard` price for a service tier. */
+/* Returns `own`, changed as the catalog changes its `standard` price for a tier, a speed or a place. */
 static struct price_settings at_tier(
 	const struct price_settings *own, const struct price_settings *standard, const struct price_settings *tier)
 {
@@ -222,33 +222,49 @@ static const struct price_settings *standard_for(const struct price_settings *pr
 	for (unsigned i = price->variant_count; i-- > 0;) {
 		const struct price_variant *variant = &price->variants[i];
 
-		if (!variant->tier && variant->since_s <= of->since_s &&
+		if (!way_pack(price_variant_way(variant)) && variant->since_s <= of->since_s &&
 			variant->hours.from_minute == variant->hours.until_minute)
 			return &variant->price;
 	}
 	return price;
 }
 
-/* The written rates hold on every day. What was filled in follows the catalog's changes, and so do its tiers. */
+/* Names a variant's way, unless it is a combination, or an earlier variant has it too. */
+static void name_way(const struct price_settings *price, const struct price_variant *variant, struct text *added)
+{
+	const struct way way = price_variant_way(variant);
+
+	for (const struct price_variant *earlier = price->variants; earlier < variant; earlier++)
+		if (way_pack(price_variant_way(earlier)) == way_pack(way))
+			return;
+	if (!!way.tier + !!way.speed + !!way.place > 1)
+		return;
+	text_string(added, added->size ? ", " : "");
+	if (way.tier)
+		text_format(added, "the %s tier", variant->tier.text);
+	else
+		text_format(added, way.speed ? "the speed %s" : "the place %s",
+			way.speed ? variant->speed.text : variant->place.text);
+}
+
+/* The written rates hold on every day. What was filled in follows the catalog's changes, and so do its other ways. */
 static void take_variants(struct price_settings *price, const struct price_settings *written,
 	const struct config_node *node, const struct price_settings *catalog, bool is_free, struct text *added)
 {
 	struct text nowhere = {.full = true};
-	unsigned named = 0;
 
 	for (unsigned i = 0; i < price->variant_count; i++) {
 		struct price_variant *variant = &price->variants[i];
+		bool is_standard = !way_pack(price_variant_way(variant));
 		const struct price_settings *listed = &catalog->variants[i].price,
-					    *standard = variant->tier ? standard_for(catalog, variant) : listed;
+					    *standard = is_standard ? listed : standard_for(catalog, variant);
 
 		variant->price = *written;
 		fill(&variant->price, node, standard, is_free, &nowhere);
-		if (!variant->tier)
+		if (is_standard)
 			continue;
 		variant->price = at_tier(&variant->price, standard, listed);
-		if (!(named & 1u << variant->tier))
-			text_format(added, "%sthe %s tier", added->size ? ", " : "", price_tier_names[variant->tier]);
-		named |= 1u << variant->tier;
+		name_way(price, variant, added);
 	}
 }
 

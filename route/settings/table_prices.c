@@ -27,6 +27,8 @@ static const struct schema_field above_fields[] = {
 		"USD per million tokens written to the cache. Unset or 0: as in the base price."),
 	ROW_TOKEN("cache_write_1h", above_cache_write_1h_pusd,
 		"The same for one-hour cache writes. Unset or 0: as in the base price."),
+	ROW_TOKEN("cache_write_12h", above_cache_write_12h_pusd,
+		"The same for twelve-hour cache writes. Unset or 0: as in the base price."),
 };
 static const struct schema above_schema = SCHEMA(above_fields);
 
@@ -47,6 +49,8 @@ static const struct schema_field price_fields[] = {
 		"reasoning", reasoning_pusd, has_reasoning, "USD per million reasoning tokens. Unset: `output`."),
 	ROW_TOKEN("cache_write_1h", cache_write_1h_pusd,
 		"USD per million tokens written to the cache for an hour. Unset or 0: `cache_write`."),
+	ROW_TOKEN("cache_write_12h", cache_write_12h_pusd,
+		"USD per million tokens written to OpenAI's cache for twelve hours. Unset or 0: `cache_write`."),
 	ROW_TOKEN("audio_input", audio.input_pusd, "USD per million prompt tokens of audio. Unset or 0: `input`."),
 	ROW_TOKEN("cached_audio_input", audio.cached_input_pusd,
 		"The same when read from the cache. Unset or 0: `cached_input` if given, otherwise `audio_input`."),
@@ -104,11 +108,42 @@ static bool parse_hours(struct slice text, void *field, struct config_memory *me
 	return true;
 }
 
-const char *const price_tier_names[] = {"standard", "priority", "flex", "batch", NULL}; /* enum usage_tier */
+static bool parse_name(struct slice text, struct variant_name *name, uint16_t number, struct config_memory *memory)
+{
+	enum { NAME_BYTES_MAX = 64 };
+
+	if (!text.size || text.size > NAME_BYTES_MAX)
+		return false;
+	*name = (struct variant_name){config_copy(memory, text), number};
+	return true;
+}
+
+static bool parse_tier(struct slice text, void *field, struct config_memory *memory)
+{
+	return parse_name(text, field, way_tier_of(text), memory);
+}
+
+static bool parse_speed(struct slice text, void *field, struct config_memory *memory)
+{
+	return parse_name(text, field, way_speed_of(text), memory);
+}
+
+static bool parse_place(struct slice text, void *field, struct config_memory *memory)
+{
+	return parse_name(text, field, way_place_of(text), memory);
+}
+
+#define ROW_WAY(n, m, parser, example, says)                                                                           \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_PARSED, MEMBER(struct price_variant, m), .parse = (parser),                \
+		.expected = "a name such as " example, .meaning = (says)                                               \
+	}
 
 static const struct schema_field variant_fields[] = {
-	ROW_ENUM("service_tier", struct price_variant, tier, price_tier_names, "standard",
-		"The service tier that the provider reports in its response."),
+	ROW_WAY("service_tier", tier, parse_tier, "priority",
+		"The service tier that the provider reports in its response. Unset or `standard`: any."),
+	ROW_WAY("speed", speed, parse_speed, "fast", "Anthropic's `speed`. Unset or `standard`: any."),
+	ROW_WAY("inference_geo", place, parse_place, "us", "Anthropic's `inference_geo`. Unset or `global`: any."),
 	{.name = "since",
 		.type = SCHEMA_PARSED,
 		MEMBER(struct price_variant, since_s),

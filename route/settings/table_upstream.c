@@ -192,6 +192,10 @@ static const struct schema_field provider_fields[] = {
 	ROW_BOOL("regional_pricing", struct provider_settings, regional_pricing, "false",
 		"Whether the catalog's [regional surcharge](providers.md#discounts-and-surcharges) applies although the "
 		"host does not tell, as in Azure's Data Zones."),
+	ROW_INT("output_tokens_per_second", struct provider_settings, output_tokens_per_s, 1, 1000000, NULL,
+		"The fastest that a model writes there. It bounds what a [stream that is "
+		"cut](budgets.md#unfinished-requests) can have cost. Unset: 1,000; at Groq 2,000; at Cerebras and "
+		"OpenRouter 5,000."),
 	ROW_PART("timeouts", timeout_schema, "Timeouts of requests to this provider."),
 	{.name = "max_concurrency",
 		.type = SCHEMA_INTEGER,
@@ -283,8 +287,8 @@ static const struct schema_field model_fields[] = {
 			"keys with a budget cannot call it."},
 	ROW_ITEMS("price_variants", SCHEMA_LIST, struct model_settings, price.variants, price.variant_count,
 		price_variant_schema,
-		"Prices that depend on the service tier, the date or the time of day. The last one that applies "
-		"replaces `price`."),
+		"Prices that depend on the service tier, the speed, the place, the date or the time of day. Of those "
+		"that apply, the last that names most of the first three replaces `price`."),
 	ROW_INT("context_window", struct model_settings, context_window, 1, INT32_MAX, NULL,
 		"The size of the model's context window, in tokens. Unset: the catalog's value, if any."),
 	ROW_INT("max_output_tokens", struct model_settings, max_output_tokens, 1, INT32_MAX, NULL,

@@ -5,6 +5,7 @@
 #include "core/config_values.h"
 #include "core/slice.h"
 #include "proto/llm/chat/model_traits.h"
+#include "proto/llm/chat/way.h"
 #include "route/types/prompt_cache.h"
 
 #include <stdbool.h>
@@ -18,8 +19,9 @@ struct price_settings { /* `_pusd`: pico-USD per token (1 USD per million tokens
 	uint32_t min_audio_s;  /* shorter audio is charged as this long */
 	uint64_t above_tokens; /* 0: no tier */
 	int64_t above_input_pusd, above_cached_input_pusd, above_output_pusd;
-	/* In these three, 0 means that there is no separate rate. */
+	/* In these five, 0 means that there is no separate rate. */
 	int64_t above_cache_write_pusd, cache_write_1h_pusd, above_cache_write_1h_pusd;
+	int64_t cache_write_12h_pusd, above_cache_write_12h_pusd;
 	struct medium_price {
 		int64_t input_pusd, cached_input_pusd, output_pusd;
 	} audio, image;
@@ -28,17 +30,25 @@ struct price_settings { /* `_pusd`: pico-USD per token (1 USD per million tokens
 	bool incomplete;   /* every call has a charge that is not listed here */
 	bool from_catalog; /* The catalog omits a medium's rate only where it equals the text rate. */
 	unsigned variant_count;
-	struct price_variant *variants; /* the last one that applies replaces this price */
+	struct price_variant *variants; /* of those that apply, the one that names most replaces this price */
 };
 
 struct price_variant {
-	uint8_t tier;        /* enum usage_tier */
+	struct variant_name {
+		const char *text; /* as written; NULL: not at all */
+		uint16_t number;  /* as in struct way */
+	} tier, speed, place;
 	uint64_t since_s;    /* Unix time */
 	struct daily_hours { /* UTC, possibly across midnight; equal: all day */
 		uint16_t from_minute, until_minute;
 	} hours;
 	struct price_settings price;
 };
+
+static inline struct way price_variant_way(const struct price_variant *variant)
+{
+	return (struct way){variant->tier.number, variant->speed.number, variant->place.number};
+}
 
 /* The catalog's prices at one provider, in catalog order, for model names that are known only at call time. */
 struct price_list {

@@ -63,6 +63,7 @@ struct provider_settings {
 	unsigned header_count;
 	struct named_value *headers;
 	uint32_t max_concurrency;
+	uint32_t output_tokens_per_s; /* 0: see provider_output_tokens_per_s() */
 	char *tls_ca, *tls_server_name;
 	bool tls_insecure;
 	char *proxy_url;

@@ -138,12 +138,52 @@ static void test_a_file_of_another_form_is_replaced(void **state)
 	assert_string_equal(why, "cannot make or read /nowhere/at/all/reservations: No such file or directory");
 }
 
+/* Two streams of 1,000,000 each began at 5,000 ms, and spend 100 and 200 in a millisecond. A third has ended. */
+static void test_a_crash_holds_what_streams_had_time_for(void **state)
+{
+	static const struct {
+		uint64_t now_ms;
+		bool is_other_boot;
+		int64_t of_other_day_nusd, held_nusd;
+	} rows[] = {
+		{5000, false, 0, 0},
+		{6000, false, 0, 300000},
+		{60000, false, 0, 2000000},
+		{6000, true, 0, 2000000},
+		{6000, false, 1, 2000000},
+	};
+	const struct reservation_stream ended = {UINT32_MAX - 300, 9000};
+	struct reservations *r = open_on(TODAY);
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		struct reservation *slot = reservations_slot(r, i + 1, TODAY);
+
+		slot->under_way[0].nusd = 2000000;
+		slot->under_way[1].nusd = rows[i].of_other_day_nusd;
+		slot->boot += rows[i].is_other_boot;
+		assert_true(reservation_add_stream(slot, (struct reservation_stream){100, 15000}));
+		assert_true(reservation_add_stream(slot, ended));
+		assert_true(reservation_add_stream(slot, (struct reservation_stream){200, 10000}));
+		assert_false(reservation_add_stream(slot, (struct reservation_stream){1, 10000}));
+		reservation_remove_stream(slot, ended);
+		for (int start = 0; start < 2; start++) {
+			reservations_end_streams(r, rows[i].now_ms);
+			assert_int_equal(slot->under_way[0].nusd, rows[i].held_nusd);
+			assert_int_equal(slot->under_way[0].idle_uusd, (2000000 - rows[i].held_nusd) / 1000);
+		}
+	}
+	reservations_close(r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_a_name_has_one_slot, make_directory, remove_directory),
 		cmocka_unit_test_setup_teardown(test_a_run_finds_what_another_left, make_directory, remove_directory),
 		cmocka_unit_test_setup_teardown(test_a_full_file_is_followed_by_another, make_directory, remove_directory),
+		cmocka_unit_test_setup_teardown(
+			test_a_crash_holds_what_streams_had_time_for, make_directory, remove_directory),
 		cmocka_unit_test_setup_teardown(test_money_outlasts_a_long_run, make_directory, remove_directory),
 		cmocka_unit_test_setup_teardown(
 			test_a_file_of_another_form_is_replaced, make_directory, remove_directory),

@@ -27,7 +27,7 @@ void anthropic_edit_event(const struct json_parser *p, struct slice model_json, 
 
 /*
  * What usage in an answer or an event says replaces what was known; null and nonsense say nothing. An output that no
- * model can have written clears the counts, which are the figures before ANTHROPIC_TIER.
+ * model can have written clears the counts, which are the figures before ANTHROPIC_WAY.
  */
 enum anthropic_figure {
 	ANTHROPIC_INPUT,
@@ -37,7 +37,7 @@ enum anthropic_figure {
 	ANTHROPIC_THINKING,
 	ANTHROPIC_CACHE_WRITE_1H,
 	ANTHROPIC_WEB_SEARCHES,
-	ANTHROPIC_TIER, /* enum usage_tier */
+	ANTHROPIC_WAY, /* way_pack() */
 	ANTHROPIC_UNPRICED,
 	ANTHROPIC_FIGURES
 };

@@ -11,20 +11,17 @@ enum { ITEMS_MAX = 256, REFUSALS_MAX = 32 };
 
 /* ---- the sums ---- */
 
-/* Fast mode and inference in one region cost more than the model's price. */
-static void read_terms(struct slice key, struct slice word, uint64_t raw[static ANTHROPIC_FIGURES])
+static void read_way(struct slice key, struct slice word, uint64_t raw[static ANTHROPIC_FIGURES])
 {
-	struct usage terms = {0};
+	struct way way = way_unpack(raw[ANTHROPIC_WAY]);
 
-	if (slice_equal(key, SLICE("service_tier"))) {
-		openai_set_tier(&terms, word);
-		raw[ANTHROPIC_TIER] = terms.tier;
-	} else if (slice_equal(key, SLICE("speed"))) {
-		terms.unpriced = !slice_equal(word, SLICE("standard"));
-	} else if (slice_equal(key, SLICE("inference_geo"))) {
-		terms.unpriced = !slice_equal(word, SLICE("global")) && !slice_equal(word, SLICE("not_available"));
-	}
-	raw[ANTHROPIC_UNPRICED] |= terms.unpriced;
+	if (slice_equal(key, SLICE("service_tier")))
+		way.tier = way_tier_of(word);
+	else if (slice_equal(key, SLICE("speed")))
+		way.speed = way_speed_of(word);
+	else if (slice_equal(key, SLICE("inference_geo")))
+		way.place = way_place_of(word);
+	raw[ANTHROPIC_WAY] = way_pack(way);
 }
 
 /* OpenAI counts what was cached among the prompt's tokens, Anthropic beside them. */
@@ -36,7 +33,7 @@ static struct usage usage_of(const uint64_t raw[static ANTHROPIC_FIGURES])
 		.cached_tokens = raw[ANTHROPIC_CACHE_READ],
 		.cache_write_tokens = raw[ANTHROPIC_CACHE_WRITE],
 		.web_searches = (uint32_t)raw[ANTHROPIC_WEB_SEARCHES],
-		.tier = (uint8_t)raw[ANTHROPIC_TIER],
+		.way = way_unpack(raw[ANTHROPIC_WAY]),
 		.unpriced = raw[ANTHROPIC_UNPRICED] != 0,
 		.reasoning_tokens = raw[ANTHROPIC_THINKING] < raw[ANTHROPIC_OUTPUT] ? raw[ANTHROPIC_THINKING]
 										    : raw[ANTHROPIC_OUTPUT]};
@@ -86,14 +83,14 @@ struct usage anthropic_read_usage(const struct json_parser *p, json_ref object, 
 	struct usage usage;
 
 	if (is_absurd(p, object)) {
-		memset(raw, 0, ANTHROPIC_TIER * sizeof(raw[0])); /* the counts of a stream's earlier reports */
+		memset(raw, 0, ANTHROPIC_WAY * sizeof(raw[0])); /* the counts of a stream's earlier reports */
 		return (struct usage){0};
 	}
 	for (json_ref m = chat_first(p, object); m != JSON_NONE; m = json_next(p, m)) {
 		struct slice key = json_key(p, m), word = json_string(p, m);
 
 		if (word.size)
-			read_terms(key, word, raw);
+			read_way(key, word, raw);
 		else if (slice_equal(key, SLICE("cache_creation")))
 			raw[ANTHROPIC_UNPRICED] |= openai_counts_others(p, m, priced_cache_writes);
 		else if (slice_equal(key, SLICE("iterations")))

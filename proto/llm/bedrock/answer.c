@@ -56,7 +56,7 @@ static struct usage read_usage(const struct json_parser *p, json_ref body)
 	json_ref performance = json_member(p, body, SLICE("performanceConfig"));
 
 	usage.unpriced |= slice_equal(chat_member_text(p, performance, SLICE("latency")), SLICE("optimized"));
-	openai_set_tier(&usage, chat_member_text(p, json_member(p, body, SLICE("serviceTier")), SLICE("type")));
+	usage.way.tier = way_tier_of(chat_member_text(p, json_member(p, body, SLICE("serviceTier")), SLICE("type")));
 	return usage;
 }
 

@@ -2,13 +2,12 @@
 #ifndef PROTO_LLM_CHAT_USAGE_H
 #define PROTO_LLM_CHAT_USAGE_H
 
+#include "proto/llm/chat/way.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
 enum { USAGE_BYTES_PER_TOKEN = 4 }; /* of English and code, for estimates */
-
-/* The service tier that the provider says it used. One that is not listed here makes a usage `unpriced`. */
-enum usage_tier { USAGE_TIER_STANDARD, USAGE_TIER_PRIORITY, USAGE_TIER_FLEX, USAGE_TIER_BATCH, USAGE_TIERS };
 
 /* Whether the provider says what the call cost. */
 enum usage_cost { USAGE_COST_UNTOLD, USAGE_COST_REPORTED, USAGE_COST_ABSURD };
@@ -28,13 +27,15 @@ struct usage {
 	uint64_t images, characters, audio_ms;
 	int64_t reported_nusd; /* with USAGE_COST_REPORTED; it holds even where no tokens are `present` */
 	struct usage_medium audio, image;
-	uint32_t cache_write_1h_tokens; /* the part of cache_write_tokens that is kept for an hour */
+	uint32_t cache_write_1h_tokens,
+		cache_write_12h_tokens; /* the parts of cache_write_tokens that are kept so long */
 	uint32_t web_searches;
 	uint16_t searches; /* of rerank */
-	uint8_t tier;      /* enum usage_tier */
+	struct way way;    /* in which the provider says it served */
 	uint8_t cost;      /* enum usage_cost */
 	bool itemized;     /* the response or event also lists items: see usage_items.h */
-	bool unpriced;     /* the provider charges for something that is not counted here, such as fast mode */
+	bool unpriced;     /* the provider charges for something that is not counted here, such as a file search */
+	bool adds_up;      /* its total has output, and leaves no room for reasoning that it does not count */
 	bool present;      /* the provider reported its tokens, and every figure is credible */
 	bool estimated;    /* some figure is the gateway's own */
 };
@@ -57,6 +58,7 @@ static inline void usage_add_tokens(struct usage *sum, const struct usage *more)
 	usage_add_medium(&sum->audio, &more->audio);
 	usage_add_medium(&sum->image, &more->image);
 	sum->cache_write_1h_tokens += more->cache_write_1h_tokens;
+	sum->cache_write_12h_tokens += more->cache_write_12h_tokens;
 	sum->web_searches += more->web_searches;
 	sum->estimated |= more->estimated;
 }

@@ -81,6 +81,7 @@ struct gemini_passing {
 
 /* Writes the provider's request from one in normal form. All that the provider can take stays as it is. */
 void gemini_write_passing(const struct json_parser *p, const struct gemini_passing *passing, struct text *out);
+bool gemini_forbids_thoughts(const struct json_parser *p); /* such a request has a thinkingBudget of 0 */
 int gemini_read_figures(const struct json_parser *p, struct api_answer *answer);
 void gemini_edit_event(const struct json_parser *p, struct slice model_json, struct json_edits *edits);
 

@@ -34,9 +34,9 @@ static void read_details(const struct json_parser *p, json_ref metadata, struct 
 		else if (slice_equal(key, SLICE("candidatesTokensDetails")))
 			read_modalities(p, m, &audio.completion_tokens, &image.completion_tokens);
 		else if (slice_equal(key, SLICE("serviceTier")))
-			openai_set_tier(usage, json_string(p, m));
+			usage->way.tier = way_tier_of(json_string(p, m));
 		else if (slice_equal(key, SLICE("trafficType")) && slice_starts_with(json_string(p, m), on_demand))
-			openai_set_tier(usage, slice_after(json_string(p, m), on_demand.size));
+			usage->way.tier = way_tier_of(slice_after(json_string(p, m), on_demand.size));
 	}
 	openai_set_media(usage, audio, image);
 }
@@ -54,7 +54,7 @@ static bool is_grounded(const struct json_parser *p)
 bool gemini_read_usage(const struct json_parser *p, struct usage *usage)
 {
 	json_ref metadata = json_member(p, 0, SLICE("usageMetadata"));
-	uint64_t prompt = 0, tools = 0, cached = 0, answer = 0, thoughts = 0;
+	uint64_t prompt = 0, tools = 0, cached = 0, answer = 0, thoughts = 0, total = 0;
 
 	if (metadata == JSON_NONE || json_type(p, metadata) != JSON_OBJECT)
 		return false;
@@ -70,6 +70,8 @@ bool gemini_read_usage(const struct json_parser *p, struct usage *usage)
 		.cached_tokens = cached < prompt ? cached : prompt,
 		.reasoning_tokens = thoughts,
 		.unpriced = is_grounded(p)};
+	usage->adds_up = answer && openai_read_figure(p, metadata, SLICE("totalTokenCount"), &total) &&
+			 total == usage->prompt_tokens + usage->completion_tokens;
 	read_details(p, metadata, usage);
 	return true;
 }

@@ -255,6 +255,15 @@ static void write_options(struct copy *c)
 	text_char(c->out, '}');
 }
 
+bool gemini_forbids_thoughts(const struct json_parser *p)
+{
+	json_ref thinking = json_member(p, json_member(p, 0, SLICE("generationConfig")), SLICE("thinkingConfig"));
+	json_ref budget = json_member(p, thinking, SLICE("thinkingBudget"));
+	int64_t tokens;
+
+	return budget != JSON_NONE && json_integer(p, budget, &tokens) && tokens == 0;
+}
+
 /* ---- the request ---- */
 
 static void copy_in_request(struct copy *c, json_ref member, struct slice name)

@@ -110,7 +110,7 @@ static struct choices read_choices(const struct json_parser *p, json_ref list)
 static void read_tier(const struct json_parser *p, json_ref tier, struct usage *usage)
 {
 	if (tier != JSON_NONE && usage->present)
-		openai_set_tier(usage, json_string(p, tier));
+		usage->way.tier = way_tier_of(json_string(p, tier));
 }
 
 int openai_read_answer(const struct json_parser *p, struct api_answer *answer)

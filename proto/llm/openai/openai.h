@@ -34,9 +34,8 @@ void openai_read_usage(const struct json_parser *p, json_ref value, bool respons
 /* Sets the cost that the usage object `value` reports, if any. Routers add it to every dialect that they speak. */
 void openai_read_cost(const struct json_parser *p, json_ref value, struct usage *usage);
 
-/* For every dialect. Media that exceed the usage's own figures, and a tier that is not known, make it unpriced. */
+/* For every dialect. Media that exceed the usage's own figures make it unpriced. */
 void openai_set_media(struct usage *usage, struct usage_medium audio, struct usage_medium image);
-void openai_set_tier(struct usage *usage, struct slice name);
 
 /* 0; -EPROTO when the document is no answer: no object, or an error in a successful status, whose usage is read. */
 int openai_read_answer(const struct json_parser *p, struct api_answer *answer);

@@ -1,6 +1,8 @@
 /* What a call used, as OpenAI and those that speak like it report it. */
 #include "proto/llm/openai/openai.h"
 
+#include <sys/param.h>
+
 /* Figures beyond this are no count of tokens that one call can have used. */
 #define CREDIBLE_TOKENS_MAX 100000000
 
@@ -25,7 +27,7 @@ bool openai_read_figure(const struct json_parser *p, json_ref object, struct sli
 
 /* Parts of the prompt's tokens, or of the answer's. */
 struct details {
-	uint64_t cached, cache_write, reasoning, audio, image, cached_audio, cached_image;
+	uint64_t cached, cache_write, cache_write_12h, reasoning, audio, image, cached_audio, cached_image;
 	bool unpriced;
 };
 
@@ -45,8 +47,13 @@ bool openai_counts_others(const struct json_parser *p, json_ref object, const st
 	return false;
 }
 
-/* A price has no rate for cache writes that are kept longer, such as ttl_12h_tokens. */
-static const struct slice priced_cache_writes[] = {SLICE_INIT("ttl_30m_tokens"), {0}};
+static bool read_cache_writes(const struct json_parser *p, json_ref object, struct details *details)
+{
+	static const struct slice priced[] = {SLICE_INIT("ttl_30m_tokens"), SLICE_INIT("ttl_12h_tokens"), {0}};
+
+	details->unpriced = openai_counts_others(p, object, priced);
+	return openai_read_figure(p, object, SLICE("ttl_12h_tokens"), &details->cache_write_12h);
+}
 
 static bool read_details(const struct json_parser *p, json_ref object, struct details *details)
 {
@@ -69,7 +76,7 @@ static bool read_details(const struct json_parser *p, json_ref object, struct de
 			credible = openai_read_figure(p, m, SLICE("audio_tokens"), &details->cached_audio) &&
 				   openai_read_figure(p, m, SLICE("image_tokens"), &details->cached_image);
 		else if (slice_equal(key, SLICE("cache_write_tokens_details")))
-			details->unpriced = openai_counts_others(p, m, priced_cache_writes);
+			credible = read_cache_writes(p, m, details);
 	}
 	return credible;
 }
@@ -142,6 +149,7 @@ static void take_tokens(const struct json_parser *p, json_ref object, struct rep
 		.cache_write_tokens = in->cache_write < uncached ? in->cache_write : uncached,
 		.reasoning_tokens = out->reasoning,
 		.unpriced = report->sources > 0 || in->unpriced};
+	usage->cache_write_12h_tokens = (uint32_t)MIN(in->cache_write_12h, usage->cache_write_tokens);
 	if (in->audio | in->image | out->audio | out->image)
 		openai_set_media(usage,
 			(struct usage_medium){(uint32_t)in->audio, (uint32_t)in->cached_audio, (uint32_t)out->audio},
@@ -170,32 +178,4 @@ void openai_set_media(struct usage *usage, struct usage_medium audio, struct usa
 	}
 	usage->audio = audio;
 	usage->image = image;
-}
-
-void openai_set_tier(struct usage *usage, struct slice name)
-{
-	static const struct {
-		struct slice name;
-		enum usage_tier tier;
-	} tiers[] = {
-		{SLICE_INIT("default"), USAGE_TIER_STANDARD},
-		{SLICE_INIT("standard"), USAGE_TIER_STANDARD},
-		{SLICE_INIT("on_demand"), USAGE_TIER_STANDARD},
-		{SLICE_INIT("auto"), USAGE_TIER_STANDARD},
-		{SLICE_INIT("unspecified"), USAGE_TIER_STANDARD},
-		{SLICE_INIT("priority"), USAGE_TIER_PRIORITY},
-		{SLICE_INIT("fast"), USAGE_TIER_PRIORITY},
-		{SLICE_INIT("flex"), USAGE_TIER_FLEX},
-		{SLICE_INIT("batch"), USAGE_TIER_BATCH},
-	};
-
-	if (!name.size)
-		return;
-	for (size_t i = 0; i < sizeof(tiers) / sizeof(tiers[0]); i++) {
-		if (slice_equal_nocase(name, tiers[i].name)) {
-			usage->tier = (uint8_t)tiers[i].tier;
-			return;
-		}
-	}
-	usage->unpriced = true;
 }

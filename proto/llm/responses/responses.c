@@ -60,7 +60,7 @@ static bool is_call(struct slice type)
 static void read_usage(const struct json_parser *p, json_ref response, struct usage *usage)
 {
 	openai_read_usage(p, json_member(p, response, SLICE("usage")), true, usage);
-	openai_set_tier(usage, chat_member_text(p, response, SLICE("service_tier")));
+	usage->way.tier = way_tier_of(chat_member_text(p, response, SLICE("service_tier")));
 	for (json_ref v = chat_first(p, json_member(p, response, SLICE("output"))); v != JSON_NONE;
 		v = json_next(p, v)) {
 		struct slice type = chat_member_text(p, v, SLICE("type"));

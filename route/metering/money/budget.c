@@ -347,6 +347,30 @@ void budget_spare(const struct budget_scope *scopes, unsigned count, uint32_t mo
 	}
 }
 
+static struct reservation *slot_of_scope(const struct budget_scope *scope)
+{
+	return scope->balance ? scope->kept : scope->meter->kept;
+}
+
+void budget_begin_stream(struct budget_stream *stream, const struct budget_scope *scopes, unsigned count,
+	const struct stream_growth *growth)
+{
+	assert(!stream->places && count <= 32);
+	if (growth->nusd <= 0 || growth->nusd_per_ms <= 0 || growth->nusd_per_ms > UINT32_MAX)
+		return;
+	stream->noted = (struct reservation_stream){
+		(uint32_t)growth->nusd_per_ms, growth->from_ms + (uint64_t)(growth->nusd / growth->nusd_per_ms)};
+	for (unsigned i = 0; i < count; i++)
+		if (slot_of_scope(&scopes[i]) && reservation_add_stream(slot_of_scope(&scopes[i]), stream->noted))
+			stream->places |= 1u << i;
+}
+
+void budget_end_stream(struct budget_stream *stream, const struct budget_scope *scopes)
+{
+	for (; stream->places; stream->places &= stream->places - 1)
+		reservation_remove_stream(slot_of_scope(&scopes[__builtin_ctz(stream->places)]), stream->noted);
+}
+
 static void lose(struct reservation *kept, enum budget_window window, uint32_t period, int64_t nusd)
 {
 	if (kept->lost[window].period < period || budget_is_future(window, kept->lost[window].period)) {

@@ -228,6 +228,22 @@ void budget_settle(
 /* A death does not lose so much of what is reserved. A negative amount takes that back. Any thread. */
 void budget_spare(const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd);
 
+/* The part of a reservation that a stream can spend only as time passes. */
+struct stream_growth {
+	int64_t nusd, nusd_per_ms;
+	uint64_t from_ms; /* monotonic */
+};
+
+struct budget_stream { /* zeroed: nothing is noted */
+	struct reservation_stream noted;
+	uint32_t places; /* a bit for each scope whose slot has it */
+};
+
+/* Between these two, a death loses only the part of the growth that there was time for. Any thread. */
+void budget_begin_stream(struct budget_stream *stream, const struct budget_scope *scopes, unsigned count,
+	const struct stream_growth *growth);
+void budget_end_stream(struct budget_stream *stream, const struct budget_scope *scopes);
+
 /* Holds so much as unaccounted until its windows end. It comes before budget_settle(), so the money is never free. */
 void budget_lose(const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd);
 

@@ -216,7 +216,10 @@ enum member_use {
 	USE_CONTENTS,
 	USE_TOOLS,
 	USE_PREDICTION,
+	USE_TIER,
 	USE_SPEED,
+	USE_PLACE,
+	USE_CACHE_OPTIONS,
 	USE_RESUMPTION, /* its token stands for the sealed end of a turn, which is as large as a file may be */
 	USE_CONTINUATION, /* its token stands for all that was written, whatever limit this request names */
 	USE_TRUNCATION, /* unless it is "disabled" */
@@ -234,7 +237,11 @@ static const struct member {
 	{SLICE_INIT("tools"), USE_TOOLS},
 	{SLICE_INIT("functions"), USE_TOOLS},
 	{SLICE_INIT("prediction"), USE_PREDICTION},
+	{SLICE_INIT("service_tier"), USE_TIER},
+	{SLICE_INIT("serviceTier"), USE_TIER},
 	{SLICE_INIT("speed"), USE_SPEED},
+	{SLICE_INIT("inference_geo"), USE_PLACE},
+	{SLICE_INIT("prompt_cache_options"), USE_CACHE_OPTIONS},
 	{SLICE_INIT("resumption"), USE_RESUMPTION},
 	{SLICE_INIT("truncation"), USE_TRUNCATION},
 	{SLICE_INIT("transforms"), USE_TRUNCATION},
@@ -255,6 +262,13 @@ static json_ref first_of_list(const struct json_parser *json, json_ref value)
 	return json_type(json, value) == JSON_ARRAY ? json_first(json, value) : JSON_NONE;
 }
 
+static uint8_t cache_time_of(struct slice ttl)
+{
+	if (!ttl.size || slice_equal(ttl, SLICE("30m")))
+		return CACHE_TIME_USUAL;
+	return slice_equal(ttl, SLICE("12h")) ? CACHE_TIME_12H : CACHE_TIME_UNKNOWN;
+}
+
 static void read_member(
 	const struct json_parser *json, const struct member *member, json_ref value, struct prompt_bound *bound)
 {
@@ -272,8 +286,17 @@ static void read_member(
 	case USE_PREDICTION:
 		bound->prediction_bytes = json_count(json, value) ? json_raw(json, value).size : 0;
 		break;
+	case USE_TIER:
+		bound->way.tier = way_tier_of(json_string(json, value));
+		break;
 	case USE_SPEED:
-		bound->fast = json_type(json, value) == JSON_STRING && slice_equal(json_string(json, value), SLICE("fast"));
+		bound->way.speed = way_speed_of(json_string(json, value));
+		break;
+	case USE_PLACE:
+		bound->way.place = way_place_of(json_string(json, value));
+		break;
+	case USE_CACHE_OPTIONS:
+		bound->cache_time = cache_time_of(chat_member_text(json, value, SLICE("ttl")));
 		break;
 	case USE_RESUMPTION:
 		bound->files += is_given(json, value, SLICE("token"));

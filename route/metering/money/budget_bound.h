@@ -7,6 +7,7 @@
 #define ROUTE_METERING_MONEY_BUDGET_BOUND_H
 
 #include "proto/json/json.h"
+#include "route/metering/money/price.h"
 #include "route/providers/kinds/provider_kind.h"
 
 struct prompt_bound {
@@ -19,7 +20,8 @@ struct prompt_bound {
 	bool has_tools, has_advisor, has_recording;
 	bool has_provider_tool; /* it has no bound, but never reaches a provider of another dialect */
 	bool has_unsure_image;  /* nothing says that it is not sound, video or a document */
-	bool fast;              /* Anthropic's fast mode, which no price covers */
+	struct way way;         /* that the request asks for */
+	uint8_t cache_time;     /* enum cache_time */
 	bool may_vary;          /* the same bytes may count differently: a part is fetched, or the provider truncates */
 	struct slice named_file; /* static: the field that names a file; NULL data: there is none */
 	struct slice unbounded; /* static: the field whose size nothing tells; NULL data: there is none */

@@ -13,15 +13,22 @@ static int64_t large_portion(struct portion_room room, const struct portion_ask 
 	return ask->spared && ask->held - others > room.left ? room.left - quarter : quarter;
 }
 
+/* The first calls share a quarter. Each further one takes half of what the others have left of a 16th besides. */
+static int64_t shared_portion(struct portion_room room, int64_t others)
+{
+	int64_t quarter = add_nusd(room.left, room.reserved) / LARGE_PARTS;
+
+	return MIN(MAX(quarter - others, room.left / SMALL_PARTS - MAX(others - quarter, 0) / 2), room.left);
+}
+
 int64_t portion_of(struct portion_room room, const struct portion_ask *ask)
 {
 	int64_t others = MAX(room.reserved - ask->held, 0), most = room.left / TINY_PARTS;
 
 	if (ask->portion == PORTION_MATCHED) /* this displaces at most one call of the same size */
 		most = MAX(most, MIN(ask->held + ask->spared - others, room.left / LARGE_PARTS));
-	if (ask->portion == PORTION_SMALL ||
-		ask->portion == PORTION_MATCHED) /* each takes half of what the others have left of a 16th */
-		most = MAX(most, room.left / SMALL_PARTS - others / 2);
+	if (ask->portion == PORTION_SMALL || ask->portion == PORTION_MATCHED)
+		most = MAX(most, shared_portion(room, others));
 	else if (ask->portion == PORTION_LARGE)
 		most = ask->wanted <= room.left ? ask->wanted : large_portion(room, ask, others);
 	else if (ask->portion == PORTION_UNSPENT)

@@ -10,7 +10,7 @@
 
 enum portion {
 	PORTION_TINY,    /* a 1024th: so little that nobody has to weigh it against other calls */
-	PORTION_SMALL,   /* a 32nd, less half of what other calls hold; a tiny one at least */
+	PORTION_SMALL,   /* what other calls leave of a quarter, and else up to a 32nd; a tiny one at least */
 	PORTION_MATCHED, /* a small one, or up to a quarter: as much as the asker holds beyond all other calls */
 	PORTION_LARGE,   /* all that is wanted if it fits, and else a quarter or, near the end, three */
 	PORTION_UNSPENT, /* all that would be left if no call were under way */

@@ -31,7 +31,7 @@ static int64_t rate_or(int64_t own_pusd, int64_t otherwise_pusd)
 /* The rates of text for a prompt of some length. */
 struct rates {
 	int64_t input_pusd, cached_pusd, cache_write_pusd, output_pusd, reasoning_pusd;
-	int64_t cache_write_1h_pusd; /* 0: cache_write_pusd */
+	int64_t cache_write_1h_pusd, cache_write_12h_pusd; /* 0: cache_write_pusd */
 };
 
 static struct rates rates_for(const struct price_settings *price, uint64_t prompt_tokens)
@@ -50,9 +50,11 @@ static struct rates rates_for(const struct price_settings *price, uint64_t promp
 	}
 	rates.cache_write_pusd = price->has_cache_write ? price->cache_write_pusd : rates.input_pusd;
 	rates.cache_write_1h_pusd = price->cache_write_1h_pusd;
+	rates.cache_write_12h_pusd = price->cache_write_12h_pusd;
 	if (above) {
 		rates.cache_write_pusd = rate_or(price->above_cache_write_pusd, rates.cache_write_pusd);
 		rates.cache_write_1h_pusd = rate_or(price->above_cache_write_1h_pusd, rates.cache_write_1h_pusd);
+		rates.cache_write_12h_pusd = rate_or(price->above_cache_write_12h_pusd, rates.cache_write_12h_pusd);
 	}
 	rates.reasoning_pusd = price->has_reasoning ? price->reasoning_pusd : rates.output_pusd;
 	return rates;
@@ -117,8 +119,8 @@ static unsigned __int128 take_medium(
 static bool is_text_only(const struct usage *usage)
 {
 	return !(usage->images | usage->characters | usage->audio_ms | usage->web_searches | usage->searches |
-		 usage->cache_write_1h_tokens | usage->audio.prompt_tokens | usage->audio.completion_tokens |
-		 usage->image.prompt_tokens | usage->image.completion_tokens);
+		 usage->cache_write_1h_tokens | usage->cache_write_12h_tokens | usage->audio.prompt_tokens |
+		 usage->audio.completion_tokens | usage->image.prompt_tokens | usage->image.completion_tokens);
 }
 
 static bool lacks_rate(const struct price_settings *price, const struct usage *usage)
@@ -129,6 +131,8 @@ static bool lacks_rate(const struct price_settings *price, const struct usage *u
 	if (lacks_audio && !price->from_catalog && !usage->audio_ms && !usage->characters)
 		return true;
 	if (usage->cache_write_1h_tokens && !price->cache_write_1h_pusd && price->input_pusd)
+		return true;
+	if (usage->cache_write_12h_tokens && !price->cache_write_12h_pusd && price->input_pusd)
 		return true;
 	return usage->web_searches && !price->has_web_search;
 }
@@ -145,6 +149,7 @@ static unsigned __int128 provider_pusd(const struct price_settings *price, const
 	if (!is_text_only(usage)) {
 		pusd += pieces_pusd(price, usage);
 		pusd += take_at(&left.cache_write, usage->cache_write_1h_tokens, rates.cache_write_1h_pusd);
+		pusd += take_at(&left.cache_write, usage->cache_write_12h_tokens, rates.cache_write_12h_pusd);
 		pusd += take_medium(&left, &usage->audio, &price->audio, price->has_cached_input);
 		pusd += take_medium(&left, &usage->image, &price->image, price->has_cached_input);
 		*incomplete |= lacks_rate(price, usage);
@@ -196,48 +201,94 @@ static bool applies_at(const struct price_variant *variant, uint64_t wall_s)
 	return variant->hours.from_minute < variant->hours.until_minute ? begun && !ended : begun || !ended;
 }
 
-/* NULL: none applies. */
-static const struct price_settings *find_variant(
-	const struct price_settings *price, enum usage_tier tier, uint64_t wall_ns)
+static unsigned named_count(struct way way)
 {
-	for (unsigned i = price->variant_count; i-- > 0;)
-		if (price->variants[i].tier == tier && applies_at(&price->variants[i], wall_ns / NS_PER_S))
-			return &price->variants[i].price;
-	return NULL;
+	return !!way.tier + !!way.speed + !!way.place;
+}
+
+static bool names_part_of(struct way named, struct way way)
+{
+	return (!named.tier || named.tier == way.tier) && (!named.speed || named.speed == way.speed) &&
+	       (!named.place || named.place == way.place);
+}
+
+/* The rates for a way at some time, and the part of the way that they are for. */
+struct found_rates {
+	const struct price_settings *price;
+	struct way way;
+};
+
+static struct found_rates find_rates(const struct price_settings *price, struct way way, uint64_t wall_ns)
+{
+	struct found_rates found = {.price = price};
+
+	for (unsigned i = 0; i < price->variant_count; i++) {
+		const struct price_variant *variant = &price->variants[i];
+		const struct way named = price_variant_way(variant);
+
+		if (names_part_of(named, way) && named_count(named) >= named_count(found.way) &&
+			applies_at(variant, wall_ns / NS_PER_S))
+			found = (struct found_rates){&variant->price, named};
+	}
+	return found;
 }
 
 const struct price_settings *price_at(const struct price_settings *price, uint64_t wall_ns)
 {
-	const struct price_settings *variant = find_variant(price, USAGE_TIER_STANDARD, wall_ns);
-
-	return variant ? variant : price;
+	return find_rates(price, (struct way){0}, wall_ns).price;
 }
 
 struct cost price_charge(
 	const struct price_settings *price, const struct usage *usage, uint64_t wall_ns, uint32_t fee_ppm)
 {
-	bool standard = usage->tier == USAGE_TIER_STANDARD;
-	const struct price_settings *of_tier = standard ? NULL : find_variant(price, usage->tier, wall_ns);
-	struct cost cost = price_cost(of_tier ? of_tier : price_at(price, wall_ns), usage, fee_ppm);
+	const struct found_rates found = find_rates(price, usage->way, wall_ns);
+	struct cost cost = price_cost(found.price, usage, fee_ppm);
 
-	cost.incomplete |= !standard && !of_tier;
+	cost.incomplete |= way_pack(found.way) != way_pack(usage->way);
 	return cost;
 }
 
-struct price_settings price_of_batch(const struct price_settings *price, uint64_t wall_ns)
+struct price_settings price_of_batch(const struct price_settings *price, struct way way, uint64_t wall_ns)
 {
-	const struct price_settings *variant = find_variant(price, USAGE_TIER_BATCH, wall_ns);
-	struct price_settings p = variant ? *variant : *price_at(price, wall_ns);
+	const struct found_rates found = find_rates(price, (struct way){WAY_TIER_BATCH, way.speed, way.place}, wall_ns);
+	struct price_settings p = *found.price;
 	int64_t *const rates[] = {&p.input_pusd, &p.cached_input_pusd, &p.output_pusd, &p.cache_write_pusd,
 		&p.reasoning_pusd, &p.above_input_pusd, &p.above_cached_input_pusd, &p.above_output_pusd,
-		&p.above_cache_write_pusd, &p.cache_write_1h_pusd, &p.above_cache_write_1h_pusd, &p.audio.input_pusd,
+		&p.above_cache_write_pusd, &p.cache_write_1h_pusd, &p.above_cache_write_1h_pusd,
+		&p.cache_write_12h_pusd, &p.above_cache_write_12h_pusd, &p.audio.input_pusd,
 		&p.audio.cached_input_pusd, &p.audio.output_pusd, &p.image.input_pusd, &p.image.cached_input_pusd,
 		&p.image.output_pusd, &p.image_nusd, &p.per_minute_nusd, &p.per_million_chars_nusd};
 
-	for (size_t i = 0; !variant && i < sizeof(rates) / sizeof(rates[0]); i++)
+	for (size_t i = 0; !found.way.tier && i < sizeof(rates) / sizeof(rates[0]); i++)
 		*rates[i] -= *rates[i] / 2;
+	p.incomplete |= found.way.speed != way.speed || found.way.place != way.place;
 	p.variant_count = 0;
 	return p;
+}
+
+enum price_gap price_gap_of_way(const struct price_settings *price, struct way way, uint64_t wall_ns)
+{
+	struct way priced;
+
+	if (!price->from_catalog)
+		return PRICE_GAP_NONE;
+	way.tier = way_tier_may_cost_more(way.tier) ? way.tier : 0;
+	priced = find_rates(price, way, wall_ns).way;
+	if (priced.tier != way.tier)
+		return PRICE_GAP_TIER;
+	if (priced.speed != way.speed)
+		return PRICE_GAP_SPEED;
+	return priced.place != way.place ? PRICE_GAP_PLACE : PRICE_GAP_NONE;
+}
+
+/* A model that does not bill its cache writes bills none for keeping them. */
+enum price_gap price_gap_of_cache_time(const struct price_settings *price, enum cache_time time)
+{
+	if (time == CACHE_TIME_USUAL || !price->from_catalog || !price->has_cache_write)
+		return PRICE_GAP_NONE;
+	if (time == CACHE_TIME_UNKNOWN)
+		return PRICE_GAP_CACHE;
+	return price->cache_write_12h_pusd ? PRICE_GAP_NONE : PRICE_GAP_CACHE_12H;
 }
 
 struct dearest {
@@ -251,6 +302,8 @@ static void cover_text(struct dearest *dearest, struct rates rates, uint32_t ext
 	dearest->output_pusd = MAX(dearest->output_pusd, MAX(rates.output_pusd, rates.reasoning_pusd));
 	if (extras & PRICE_EXTRA_CACHE_1H)
 		dearest->input_pusd = MAX(dearest->input_pusd, rates.cache_write_1h_pusd);
+	if (extras & PRICE_EXTRA_CACHE_12H)
+		dearest->input_pusd = MAX(dearest->input_pusd, rates.cache_write_12h_pusd);
 }
 
 static void cover_medium(struct dearest *dearest, const struct medium_price *price)
@@ -269,15 +322,29 @@ static void cover(struct dearest *dearest, const struct price_settings *price, c
 		cover_medium(dearest, &price->audio);
 }
 
+/* A provider that lacks capacity for a tier or a speed serves the call at the standard one. */
+static void cover_ways(struct dearest *dearest, const struct price_settings *price, const struct price_bound *bound)
+{
+	const struct way way = bound->way;
+	const uint16_t tiers[] = {0, way.tier, bound->extras & PRICE_EXTRA_PRIORITY ? WAY_TIER_PRIORITY : 0};
+
+	for (size_t i = 0; i < sizeof(tiers) / sizeof(tiers[0]); i++) {
+		for (unsigned parts = 0; (i == 0 || tiers[i]) && parts < 4; parts++) {
+			const struct way part = {tiers[i], parts & 1 ? way.speed : 0, parts & 2 ? way.place : 0};
+
+			cover(dearest, find_rates(price, part, bound->wall_ns).price, bound);
+		}
+	}
+}
+
 int64_t price_bound_nusd(const struct price_settings *price, const struct price_bound *bound, uint32_t fee_ppm)
 {
-	const struct price_settings *priority =
-		bound->extras & PRICE_EXTRA_PRIORITY ? find_variant(price, USAGE_TIER_PRIORITY, bound->wall_ns) : NULL;
 	struct dearest dearest = {0};
 
-	cover(&dearest, price_at(price, bound->wall_ns), bound);
-	if (priority)
-		cover(&dearest, priority, bound);
+	if (way_pack(bound->way) || bound->extras & PRICE_EXTRA_PRIORITY)
+		cover_ways(&dearest, price, bound);
+	else
+		cover(&dearest, price_at(price, bound->wall_ns), bound);
 	return total_nusd(cut(term(bound->prompt_tokens, dearest.input_pusd) +
 				  term(bound->completion_tokens, dearest.output_pusd)),
 		fee_ppm);

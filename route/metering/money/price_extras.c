@@ -9,6 +9,7 @@ static const struct sign {
 	enum price_extra extra;
 } signs[] = {
 	{SLICE_INIT("ttl"), SLICE_INIT("1h"), PRICE_EXTRA_CACHE_1H},
+	{SLICE_INIT("ttl"), SLICE_INIT("12h"), PRICE_EXTRA_CACHE_12H},
 	{SLICE_INIT("audio"), {0}, PRICE_EXTRA_AUDIO},
 	{SLICE_INIT("input_audio"), {0}, PRICE_EXTRA_AUDIO},
 	{SLICE_INIT("file_data"), SLICE_INIT("data:audio/"), PRICE_EXTRA_AUDIO},
@@ -21,19 +22,6 @@ static const struct sign {
 	{SLICE_INIT("media_type"), SLICE_INIT("video/"), PRICE_EXTRA_AUDIO},
 	{SLICE_INIT("speechConfig"), {0}, PRICE_EXTRA_AUDIO},
 };
-
-/* Priority is the dearest tier that a price can have, so it stands for those that are not known. */
-static bool may_be_dearer(struct slice tier)
-{
-	static const struct slice usual[] = {SLICE_INIT("auto"), SLICE_INIT("default"), SLICE_INIT("standard"),
-		SLICE_INIT("standard_only"), SLICE_INIT("on_demand"), SLICE_INIT("unspecified"), SLICE_INIT("flex"),
-		SLICE_INIT("batch")};
-
-	for (size_t i = 0; i < sizeof(usual) / sizeof(usual[0]); i++)
-		if (slice_equal_nocase(tier, usual[i]))
-			return false;
-	return tier.size > 0;
-}
 
 /* Google also takes a lone value for a list, and a number for a name. */
 static bool may_ask_for_sound(const struct json_parser *json, json_ref modalities)
@@ -48,14 +36,20 @@ static bool may_ask_for_sound(const struct json_parser *json, json_ref modalitie
 	return false;
 }
 
+/* A provider may serve any tier that it lacks, or is full in, as priority. */
+static bool may_be_priority(const struct json_parser *json, json_ref tier)
+{
+	uint16_t number = way_tier_of(json_string(json, tier));
+
+	return json_type(json, tier) == JSON_INTEGER || (number && number != WAY_TIER_FLEX && number != WAY_TIER_BATCH);
+}
+
 static uint32_t read_signs(const struct json_parser *json, struct slice key, json_ref value)
 {
 	uint32_t extras = 0;
 
 	if (slice_equal(key, SLICE("service_tier")) || slice_equal(key, SLICE("serviceTier")))
-		return json_type(json, value) == JSON_INTEGER || may_be_dearer(json_string(json, value))
-			       ? PRICE_EXTRA_PRIORITY
-			       : 0;
+		return may_be_priority(json, value) ? PRICE_EXTRA_PRIORITY : 0;
 	if (slice_equal(key, SLICE("responseModalities")))
 		return may_ask_for_sound(json, value) ? PRICE_EXTRA_AUDIO : 0;
 	for (const struct sign *sign = signs; sign < signs + sizeof(signs) / sizeof(signs[0]); sign++) {

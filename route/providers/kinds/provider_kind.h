@@ -30,10 +30,13 @@ enum output_cap_name {
 
 /* Where `tollgate catalog` finds a provider's prices in the data of genai-prices. */
 struct genai_source {
-	unsigned section;     /* its place in the written catalog, from 1 and without gaps; 0: the data has none */
-	const char *id;       /* the provider's name in the data */
-	const char *models;   /* patterns of the ids that are taken, also from its fallback providers; NULL: all */
-	unsigned min_audio_s; /* genai-prices has this in its code, not in its data */
+	unsigned section;   /* its place in the written catalog, from 1 and without gaps; 0: the data has none */
+	const char *id;     /* the provider's name in the data */
+	const char *models; /* patterns of the ids that are taken, also from its fallback providers; NULL: all */
+	/* What genai-prices has in its code or its comments, and not in its data. 0: the provider has no such rule. */
+	unsigned min_audio_s;
+	unsigned us_percent;        /* of each rate for tokens, with `inference_geo: us` */
+	unsigned write_12h_percent; /* of `input`, for a model that bills its cache writes */
 };
 
 struct provider_kind {
@@ -58,11 +61,13 @@ struct provider_kind {
 	const struct dialect *rerank_dialect;      /* NULL: it has no rerank */
 	const struct fit_rules *rules;             /* for chats in `dialect` */
 	enum output_cap_name output_cap_name;
-	uint32_t image_tokens;       /* the most that one image can count, for reserving money */
-	bool image_may_be_recording; /* the provider reads any medium that an image part holds or names */
-	bool needs_media_types;      /* as in struct chat_target */
-	bool refuses_urls;           /* images and files must be inline */
-	bool call_ids_by_model;      /* only Gemini 3 and later take the ids of tool calls */
+	uint32_t image_tokens;        /* the most that one image can count, for reserving money */
+	uint32_t output_tokens_per_s; /* the fastest that its models write; 0: the usual bound */
+	bool shows_reasoning;         /* its streams hold all that a model thinks, as it thinks it */
+	bool image_may_be_recording;  /* the provider reads any medium that an image part holds or names */
+	bool needs_media_types;       /* as in struct chat_target */
+	bool refuses_urls;            /* images and files must be inline */
+	bool call_ids_by_model;       /* only Gemini 3 and later take the ids of tool calls */
 	struct slice (*body_version)(struct slice asked); /* NULL: the API's version is not in the body */
 
 	/* API versions are dates, so they compare as texts. NULL: the kind has no such rule. */
@@ -93,6 +98,16 @@ static inline const struct provider_kind *provider_kind_of(
 	const struct provider_kind *kind = provider->kind;
 
 	return kind->for_claude && deployment->traits.vendor == VENDOR_ANTHROPIC ? kind->for_claude : kind;
+}
+
+/* The fastest that a model writes at the provider. Few write a fifth of the usual bound. */
+static inline uint32_t provider_output_tokens_per_s(const struct provider_settings *provider)
+{
+	enum { USUAL_TOKENS_PER_S = 1000 };
+
+	if (provider->output_tokens_per_s)
+		return provider->output_tokens_per_s;
+	return provider->kind->output_tokens_per_s ? provider->kind->output_tokens_per_s : USUAL_TOKENS_PER_S;
 }
 
 /* NULL: there is none of that name. */

@@ -88,6 +88,7 @@ struct deployment {
 	struct deployment_state *states;            /* by the shard's index */
 	struct credential_state *credential_states; /* likewise: the credential's, for this family */
 	atomic_bool disabled;                       /* by an operator; of a trunk */
+	_Atomic uint64_t unasked_way;               /* way_pack(): in which it has served calls unasked; of a trunk */
 	enum api_family family;
 	struct deployment *trunk;
 	const struct health_group *group;

@@ -22,6 +22,7 @@ struct candidate {
 	bool last_resort;  /* it would be skipped, but nothing else is left */
 	bool probe_due;    /* its breaker is not closed */
 	int64_t most_nusd; /* what a call of it costs at most; as its call finds, where that is reserved */
+	uint64_t covered_bytes; /* of the text in its request, by most_nusd; 0: any */
 	const struct limit_subject *subject; /* what it is held against, where its call has bounds by model */
 };
 

@@ -80,13 +80,15 @@ enum {
 	BOUND_TOOLS = 1,
 	BOUND_RECORDING = 2,
 	BOUND_UNSURE_IMAGE = 4,
-	BOUND_FAST = 8,
+	BOUND_FAST = 8, /* noted by releases that had no `asked_way` */
 	BOUND_NONE = 16,
 	BOUND_NO_SIDE = 32 /* what its provider may do besides has no bound */
 };
 struct input_bound {
 	uint64_t messages, flags, price_extras, other_bytes, images, files, prediction_bytes, side_nusd;
 	uint64_t counted_reader, counted_tokens;
+	uint64_t asked_way, reserved_way; /* way_pack() */
+	uint64_t cache_time;
 };
 
 /* Hashes of 20 bits under a secret of the process, which tell repeats but nothing of a prompt: serve/model/sample.h. */
@@ -149,7 +151,8 @@ struct input_failure {
 /* Not noted for a served call whose receipt already holds all of this. */
 struct input_charge {
 	uint64_t deployment, prompt_tokens, completion_tokens, took_ns, cached_tokens, cache_write_tokens;
-	uint64_t reasoning_tokens, cache_write_1h_tokens, tier, web_searches, images, characters, audio_ms;
+	uint64_t reasoning_tokens, cache_write_1h_tokens, way /* way_pack() */, web_searches, images, characters,
+		audio_ms;
 	struct input_medium {
 		uint64_t prompt_tokens, cached_tokens, completion_tokens;
 	} audio, image;
@@ -157,7 +160,7 @@ struct input_charge {
 	uint64_t model;
 	uint64_t told_nusd;                  /* plus 1: the reported cost, or that of the model that answered */
 	uint64_t items_nusd, by_tokens_nusd; /* plus 1: the cost of its items; what its tokens alone came to */
-	uint64_t searches;
+	uint64_t searches, cache_write_12h_tokens;
 };
 
 struct input_agreement { /* of a shadow's answer with the one that the client got */

@@ -228,6 +228,8 @@ static bool send_request(struct attempt *attempt)
 	if (credential && credential->slot && !token_take(attempt, look_for_token))
 		return go_without_token(attempt);
 	attempt->left_out = deployment_refused_options(attempt);
+	if (attempt->left_out & OPTION_HIGH_CAP && attempt->options.sure_cap_tokens)
+		attempt->options.output_cap_tokens = attempt->options.sure_cap_tokens;
 	if (attempt->payload->body.size >= OFFLOAD_BYTES &&
 		offload(new_job(attempt), write_large_request, send_large_request))
 		return true;
@@ -257,6 +259,14 @@ bool attempt_start(struct attempt *attempt)
 		return true;
 	deployment_leave(attempt, DEPLOYMENT_ABANDONED);
 	return false;
+}
+
+void attempt_withdraw(struct attempt *attempt)
+{
+	assert(attempt->unwritten && attempt->payload->attempts == attempt);
+	attempt->payload->attempts = attempt->earlier;
+	if (attempt->request->trace)
+		trace_remove_attempt(attempt);
 }
 
 /* For a batch of embeddings or for a long answer. No client reads these failures of a long answer. */

@@ -14,6 +14,7 @@
 #include "proto/http/sse.h"
 #include "proto/json/arena.h"
 #include "proto/json/shape.h"
+#include "route/serve/attempt/cover.h"
 #include "route/serve/attempt/long_answer.h"
 #include "route/serve/attempt/shard.h"
 #include "route/serve/attempt/payload.h"
@@ -40,11 +41,13 @@ struct attempt_sink {
 struct attempt_options {
 	const struct attempt_sink *sink;
 	void *user;
-	bool may_repeat;                  /* another attempt at this candidate would not take the next one's place */
-	bool repeats;                     /* the deployment has failed this call, and its breaker has counted that */
-	bool last;                        /* no other candidate would be tried after it */
-	bool first;                       /* this is the request's first attempt */
-	uint64_t output_cap_tokens;       /* sent as the answer's limit; 0: the payload has its own, or needs none */
+	bool may_repeat;            /* another attempt at this candidate would not take the next one's place */
+	bool repeats;               /* the deployment has failed this call, and its breaker has counted that */
+	bool last;                  /* no other candidate would be tried after it */
+	bool first;                 /* this is the request's first attempt */
+	uint64_t output_cap_tokens; /* sent as the answer's limit; 0: the payload has its own, or needs none */
+	uint64_t sure_cap_tokens;   /* takes its place once the deployment has refused that; 0: none does */
+	struct attempt_cover cover;
 	bool recoverable;                 /* another attempt is to continue its stream, should it break */
 	uint64_t conversation;            /* is to use the provider's prompt cache; 0: the request stays as it is */
 	const struct attempt *continues;  /* the attempt whose stream broke; NULL: none */
@@ -194,6 +197,9 @@ bool attempt_start(struct attempt *attempt);
 
 /* Writes the provider's body into attempt->body without sending. Either thread. 0, -ENOMEM; -EINVAL: see `problem`. */
 int attempt_write_body(struct attempt *attempt);
+
+/* For the latest attempt, if it has failed as `unwritten`: it leaves no trace, and its memory may be used again. */
+void attempt_withdraw(struct attempt *attempt);
 
 /* Cancels a running attempt; the sink is not called again. The caller holds the request. */
 void attempt_cancel(struct attempt *attempt, enum deployment_outcome outcome);

@@ -142,7 +142,7 @@ void long_answer_book_request(struct attempt *attempt)
 	items->list[items->count++] = (struct usage_item){.kind = USAGE_ITEM_EARLIER, .usage = attempt->usage};
 	usage_add_tokens(&attempt->long_answer->usage, &attempt->usage);
 	attempt->notes.prompt_estimate = attempt->usage.prompt_tokens + attempt->usage.completion_tokens;
-	attempt->usage = (struct usage){.tier = attempt->usage.tier};
+	attempt->usage = (struct usage){.way = attempt->usage.way};
 	attempt->output_bytes = 0;
 	attempt->http.sent_ns = attempt->http.head_received_ns = 0;
 	attempt->http.handed_over = false;

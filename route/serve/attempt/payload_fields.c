@@ -34,7 +34,7 @@ static const char *const guarded_in_root[] = {"model", "stream", "stream_options
 	"audio", "prediction", "thinking", "reasoning", "reasoning_effort", "cache_control", "size", "quality",
 	"response_format", "store", "background", "previous_response_id", "conversation", "container", "thread",
 	"resumption", "fallbacks", "models", "compaction", "context_management", "multi_agent", "svg", "images", "mask",
-	"query", "documents", "x-routing-hints", "x-fallback-chain", NULL};
+	"query", "documents", "inference_geo", "prompt_cache_options", "x-routing-hints", "x-fallback-chain", NULL};
 static const char *const guarded_below[] = {"type", "id", "source", "file", "file_id", "file_ids", "file_url",
 	"vector_store_ids", "container", "max_uses", "cache_control", "ttl", "budget_tokens", "include_usage", "model",
 	"max_tokens", "speed", NULL};

@@ -6,6 +6,7 @@
 #include "route/providers/dialects/errors.h"
 #include "route/routing/deployments/retry_after.h"
 #include "route/routing/deployments/secrets.h"
+#include "route/serve/attempt/defaults.h"
 #include "route/serve/attempt/token.h"
 
 enum { QUOTED_BYTES_MAX = 4096, MEMBERS_BYTES_MAX = 65536, MESSAGE_BYTES = 1024 };
@@ -152,6 +153,31 @@ static bool leave_out_added(struct attempt *attempt, const struct provider_error
 	return false;
 }
 
+/* Servers name an output limit in many ways, but all speak of tokens or quote the number. */
+static bool speaks_of_cap(const struct attempt *attempt, const struct provider_error *error)
+{
+	char memory[24];
+	struct text number = text_over(memory, sizeof(memory));
+
+	text_u64(&number, attempt->options.output_cap_tokens);
+	return slice_contains(error->message, SLICE("oken")) || slice_contains(error->raw, SLICE("oken")) ||
+	       slice_contains(error->message, text_slice(&number));
+}
+
+/* Where prompt and cap together are too long, a long prompt may be the cause, and others' calls keep their caps. */
+static bool lower_cap(struct attempt *attempt, const struct provider_error *error, enum error_cause cause)
+{
+	uint64_t sure_tokens = attempt->options.sure_cap_tokens;
+
+	if (!sure_tokens || attempt->left_out & OPTION_HIGH_CAP || defaults_output_cap_tokens(attempt) <= sure_tokens ||
+		(cause != CAUSE_TOO_LONG && !speaks_of_cap(attempt, error)))
+		return false;
+	if (attempt->payload->own_credential.data ||
+		(cause == CAUSE_TOO_LONG && attempt->payload->body.size > sure_tokens))
+		deployment_leave_out(attempt, OPTION_DOUBTFUL, false);
+	return deployment_leave_out(attempt, OPTION_HIGH_CAP, false);
+}
+
 /* ---- refusals ---- */
 
 /* Whether the refusal taught the gateway something to leave out of the next attempt. */
@@ -171,8 +197,9 @@ static bool learn(struct attempt *attempt, const struct provider_error *error, e
 		return deployment_leave_out(attempt, OPTION_EFFORT, true);
 	if (dialect_refuses_effort(error))
 		return deployment_leave_out(attempt, OPTION_EFFORT, false);
-	/* This check is last: the refusals above may quote the caller, and their fix would be taken for this one's. */
-	return cause != CAUSE_TOO_LONG && leave_out_added(attempt, error);
+	/* These checks are last: the refusals above may quote the caller, and their fix would be taken for these ones'.
+	 */
+	return (cause != CAUSE_TOO_LONG && leave_out_added(attempt, error)) || lower_cap(attempt, error, cause);
 }
 
 static void take_refusal(struct attempt *attempt, const struct error_reading *reading)

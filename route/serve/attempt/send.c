@@ -106,6 +106,26 @@ static void keep_changes(struct attempt *attempt, const struct fit *fit)
 	attempt->translates |= fit->changes != NULL;
 }
 
+/* Whether the model is known to take the effort "none" as no reasoning at all. Gemini 3 takes it as a little. */
+static bool can_stop_reasoning(const struct attempt *attempt)
+{
+	const struct model_traits *traits = &attempt->candidate->deployment->traits;
+	const struct chat_dialect *chat = attempt->candidate->dialect->chat;
+
+	if (traits->always_thinks)
+		return false;
+	if (chat == &chat_gemini)
+		return traits->thinking == THINKING_BY_BUDGET;
+	return (chat == &chat_openai || chat == &chat_responses) && traits->efforts & EFFORT_NONE;
+}
+
+/* `fitted` has the options that are sent; NULL: the request has none that fitting reads. */
+static void note_reasoning(struct attempt *attempt, const struct chat *fitted)
+{
+	attempt->notes.reasoning_off =
+		fitted && slice_equal(fitted->effort, SLICE("none")) && can_stop_reasoning(attempt);
+}
+
 /* The output cap, lowered to the model's maximum, since the provider might refuse more. */
 static uint64_t output_cap_tokens(const struct attempt *attempt)
 {
@@ -196,7 +216,11 @@ static int translate_chat(struct attempt *attempt)
 	keep_changes(attempt, &fit);
 	attempt->notes.uses_prompt_cache = fit.uses_prompt_cache;
 	attempt->whole.limit_tokens = (uint64_t)chat->max_tokens;
-	return write_anew(attempt, chat, &target);
+	note_reasoning(attempt, chat);
+	err = write_anew(attempt, chat, &target);
+	if (!err && attempt->options.cover.client_text_bytes)
+		cover_measure_translation(attempt, chat);
+	return err;
 }
 
 /* ---- edited ---- */
@@ -241,6 +265,7 @@ static int fit_edits(struct attempt *attempt, struct chat_target *target, struct
 	target->reasoning = true; /* only the model's traits can rule it out here, not its capabilities */
 	err = fit_passthrough(&fit, payload->api, &payload->asked, edits);
 	attempt->notes.uses_prompt_cache = fit.uses_prompt_cache;
+	note_reasoning(attempt, fit.chat);
 	if (err || !fit.chat || !fit.chat->dropped_count)
 		return err;
 	if (fit.changes && !payload_chat(payload)) /* a written response repeats parts of the chat */
@@ -366,6 +391,7 @@ static __attribute__((noinline)) int copy_for_gemini(struct attempt *attempt)
 
 	chat_init(&notes, &attempt->request->arena);
 	attempt->translates = false;
+	attempt->notes.reasoning_off = gemini_forbids_thoughts(attempt->payload->json) && can_stop_reasoning(attempt);
 	return write_anew(attempt, &notes, &target);
 }
 
@@ -512,9 +538,13 @@ static int write_head(struct attempt *attempt)
 
 int attempt_write_body(struct attempt *attempt)
 {
-	if (attempt->candidate->provider->unknown_fields == UNKNOWN_FIELDS_PASS)
-		return write_with_defaults(attempt);
-	return unknown_fields_write_body(attempt, write_with_defaults);
+	int err = attempt->candidate->provider->unknown_fields == UNKNOWN_FIELDS_PASS
+			  ? write_with_defaults(attempt)
+			  : unknown_fields_write_body(attempt, write_with_defaults);
+
+	if (!err && attempt->options.cover.client_text_bytes && !attempt->notes.text_bytes)
+		cover_measure_edits(attempt);
+	return err;
 }
 
 /* As Google's SDKs do, it repeats the first request with the token. The limit in it is that of the whole answer. */
@@ -537,6 +567,8 @@ int send_write_request(struct attempt *attempt)
 	if (!attempt->model_json.data)
 		return -ENOMEM;
 	err = attempt_write_body(attempt);
+	if (!err && attempt_has_outgrown(attempt))
+		return -EDQUOT;
 	return err ? err : write_head(attempt);
 }
 
@@ -545,6 +577,10 @@ void send_fail(struct attempt *attempt, int err)
 {
 	const struct api_problem *problem = &attempt->payload->problem;
 
+	if (err == -EDQUOT) { /* no client hears of this failure */
+		attempt_fail(attempt, FAILURE_REFUSED_REQUEST, SLICE_NONE);
+		return;
+	}
 	if (err != -EINVAL) {
 		attempt_fail_memory(attempt);
 		return;

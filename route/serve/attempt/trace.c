@@ -32,6 +32,14 @@ void trace_add_attempt(const struct attempt *attempt)
 	request->trace->attempts = traced;
 }
 
+void trace_remove_attempt(const struct attempt *attempt)
+{
+	const struct traced_attempt *latest = attempt->request->trace->attempts;
+
+	if (latest && latest->attempt == attempt)
+		attempt->request->trace->attempts = latest->earlier;
+}
+
 /* NULL: the attempt has no span. */
 static struct traced_attempt *find_traced(const struct attempt *attempt)
 {

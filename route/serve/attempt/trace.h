@@ -8,6 +8,7 @@
 
 /* Call on the shard when an attempt of a traced request starts. If out of memory, the attempt gets no span. */
 void trace_add_attempt(const struct attempt *attempt);
+void trace_remove_attempt(const struct attempt *attempt); /* the latest; the request must have a trace */
 
 /* Makes the attempt's span, not the client's, the parent that the provider sees. The request must have a trace. */
 void trace_set_headers(const struct attempt *attempt, struct upstream_request *upstream);

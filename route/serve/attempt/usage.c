@@ -108,7 +108,7 @@ void attempt_count_usage(struct attempt *attempt)
 		attempt_estimate_prompt(attempt);
 		*usage = (struct usage){.prompt_tokens = attempt->notes.prompt_estimate,
 			.web_searches = usage->web_searches,
-			.tier = usage->tier,
+			.way = usage->way,
 			.unpriced = usage->unpriced,
 			.estimated = true};
 	}
@@ -134,12 +134,14 @@ static void count_partial_usage(struct attempt *attempt)
 		usage->cached_tokens = reported.cached_tokens;
 		usage->cache_write_tokens = reported.cache_write_tokens;
 		usage->cache_write_1h_tokens = reported.cache_write_1h_tokens;
+		usage->cache_write_12h_tokens = reported.cache_write_12h_tokens;
 		usage->audio = reported.audio;
 		usage->image = reported.image;
 		attempt->notes.prompt_counted = true;
 	}
 	usage->completion_tokens = MAX(usage->completion_tokens, reported.completion_tokens);
 	usage->reasoning_tokens = reported.reasoning_tokens;
+	usage->adds_up = reported.adds_up;
 	usage->cost = USAGE_COST_UNTOLD; /* the provider continued after the cost that it last reported */
 	usage->present = true;           /* final: it is not estimated again */
 }
@@ -165,7 +167,7 @@ void attempt_count_unfinished_usage(struct attempt *attempt)
 	else if (attempt->long_answer && !attempt->usage.present && !attempt->output_bytes &&
 		 !attempt_may_be_billed(attempt))
 		attempt->usage = (struct usage){
-			.present = true, .tier = attempt->usage.tier, .estimated = attempt_was_hung_up_on(attempt)};
+			.present = true, .way = attempt->usage.way, .estimated = attempt_was_hung_up_on(attempt)};
 	else if (has_interim_usage(attempt) || (attempt->state == ATTEMPT_FAILED && attempt->failure.too_large))
 		count_partial_usage(attempt);
 }
@@ -192,11 +194,12 @@ bool attempt_shows_output(const struct attempt *attempt)
 	if (!attempt->payload->stream || !attempt->committed ||
 		(attempt->state == ATTEMPT_FAILED && attempt->failure.too_large))
 		return false;
-	if (attempt->candidate->deployment->traits.thinking == THINKING_NEVER)
+	if (attempt->candidate->deployment->traits.thinking == THINKING_NEVER || attempt->notes.reasoning_off ||
+		attempt->candidate->provider->kind->shows_reasoning)
 		return true;
 	if (last != CHAT_EVENT_TEXT && last != CHAT_EVENT_TOOL && last != CHAT_EVENT_ARGUMENTS)
 		return false;
-	return attempt->usage.reasoning_tokens || shows_thoughts(attempt);
+	return attempt->usage.reasoning_tokens || attempt->usage.adds_up || shows_thoughts(attempt);
 }
 
 /* An error in the provider's own words, as a status or inside a 2xx response. */

@@ -13,9 +13,11 @@ struct usage_notes {
 	/* The price of the model that the response names, or else of the attempt's model. NULL: no name was read. */
 	const struct price_settings *answered_price;
 	uint64_t prompt_estimate; /* tokens; 0: not made yet */
+	uint64_t text_bytes;      /* of its request (cover.h); 0: not measured */
 	uint32_t signature_bytes; /* of a stream's thoughts */
 	uint8_t last_content;   /* enum chat_event_kind; CHAT_EVENT_START: none yet, or the stream is not taken apart */
 	bool thought;           /* a stream has told of thoughts */
+	bool reasoning_off;     /* the request that was sent forbids them */
 	bool prompt_counted;    /* the prompt of an estimated usage is the provider's own count */
 	bool uses_prompt_cache; /* the gateway added cache marks or a cache key */
 	bool error_body;        /* its whole response has a 2xx status, and an error instead of a result */
@@ -29,7 +31,8 @@ void attempt_count_unfinished_usage(struct attempt *attempt); /* of one that fai
 
 /*
  * Whether a stream's bytes and counts bound what the provider has written so far. They do not before its first content,
- * nor while reasoning that the provider hides or summarises may be running or is uncounted.
+ * nor while reasoning that the provider hides or summarises may be running or is uncounted. That depends on the call,
+ * and not only on its model.
  */
 bool attempt_shows_output(const struct attempt *attempt);
 

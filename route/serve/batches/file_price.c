@@ -67,7 +67,8 @@ enum call_step file_price(struct object_call *call, const struct model_settings 
 		return CALL_NEXT;
 	if (has_budget && draft.tokens.has_side_calls)
 		return object_refuse_file(call,
-			SLICE("This file asks for compactions, and its price has changed since its upload. Upload it again."));
+			SLICE("This file asks for compactions or names a place, and its price has changed since its "
+			      "upload. Upload it again."));
 	price_tokens(record, &rates);
 	return CALL_NEXT;
 }

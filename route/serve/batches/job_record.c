@@ -163,20 +163,23 @@ static const struct {
 	PART(above_cache_write_pusd), PART(cache_write_1h_pusd), PART(above_cache_write_1h_pusd),
 	PART(audio.input_pusd), PART(audio.cached_input_pusd), PART(audio.output_pusd), PART(image.input_pusd),
 	PART(image.cached_input_pusd), PART(image.output_pusd), PART(web_search_nusd), PART(has_web_search),
-	PART(incomplete), PART(from_catalog)};
+	PART(incomplete), PART(from_catalog), PART(cache_write_12h_pusd), PART(above_cache_write_12h_pusd)};
 
 enum { PRICE_PARTS = sizeof(price_parts) / sizeof(price_parts[0]), PRICE_BYTES = PRICE_PARTS * PACK_VARINT_BYTES_MAX };
 
-static_assert(sizeof(struct price_settings) == 224, "a new rate needs a place in price_parts");
+static_assert(sizeof(struct price_settings) == 240, "a new rate needs a place in price_parts");
 static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "a short part is the low end of a number");
 
 struct slice job_price_encode(const struct price_settings *price, uint64_t wall_ns, struct arena *arena)
 {
-	const struct price_settings rates = price_of_batch(price, wall_ns);
+	const struct price_settings rates = price_of_batch(price, (struct way){0}, wall_ns);
+	/* Without the last two rates, the bytes equal those that an earlier release stored for the same price. */
+	const unsigned count =
+		rates.cache_write_12h_pusd || rates.above_cache_write_12h_pusd ? PRICE_PARTS : PRICE_PARTS - 2;
 	char memory[PRICE_BYTES];
 	struct packer p = PACKER(memory);
 
-	for (unsigned i = 0; i < PRICE_PARTS; i++) {
+	for (unsigned i = 0; i < count; i++) {
 		uint64_t value = 0;
 
 		memcpy(&value, (const char *)&rates + price_parts[i].at, price_parts[i].bytes);

@@ -92,7 +92,7 @@ static bool find_rates(const struct poll *poll, struct slice stored, const struc
 	if (job_price_decode(stored, rates) && rates->known)
 		return true;
 	if (configured)
-		*rates = price_of_batch(configured, ulid_wall_ns(&poll->job->record.id));
+		*rates = price_of_batch(configured, (struct way){0}, ulid_wall_ns(&poll->job->record.id));
 	return configured != NULL;
 }
 
@@ -134,6 +134,17 @@ static void add_items(const struct poll *poll, const struct price_settings *own,
 	}
 }
 
+/* A job stores the standard rates alone, so those of another speed or place come from the configuration. */
+static void take_rates_of_way(
+	const struct poll *poll, const struct model_settings *model, struct way way, struct price_settings *rates)
+{
+	if (model && model->price.known)
+		*rates = price_of_batch(provider_price(model, poll->transfer.option->provider->name), way,
+			ulid_wall_ns(&poll->job->record.id));
+	else
+		rates->incomplete = true;
+}
+
 /* False: the response does not say what it used, or no price is left for it. */
 static bool read_cost(const struct poll *poll, const struct result *result, unsigned model, struct arena *arena,
 	struct receipt *receipt, struct cost *cost)
@@ -157,6 +168,8 @@ static bool read_cost(const struct poll *poll, const struct result *result, unsi
 		    settings ? provider_price(settings, poll->transfer.option->provider->name) : NULL, &rates) ||
 		!(answer.usage.present || answer.usage.itemized || api == API_MODERATIONS))
 		return false;
+	if (answer.usage.way.speed || answer.usage.way.place)
+		take_rates_of_way(poll, settings, answer.usage.way, &rates);
 	*cost = cost_at(poll, &rates, &answer.usage);
 	if (answer.usage.itemized)
 		add_items(poll, &rates, arena, cost);

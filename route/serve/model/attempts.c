@@ -19,6 +19,8 @@
 #include "route/serve/model/routing/prompt_cache.h"
 #include "route/serve/model/replay/recall.h"
 #include "route/serve/model/billing/prompt_count.h"
+#include "route/serve/model/billing/sent_prompt.h"
+#include "route/serve/model/billing/unaccounted.h"
 #include "route/serve/model/billing/unfinished.h"
 
 #include <assert.h>
@@ -151,6 +153,8 @@ static void on_ended(struct attempt *attempt)
 	assert(call->base.step == CALL_AWAIT);
 	if (call->cache && call->payload.stream && attempt->state == ATTEMPT_SERVED)
 		cache_record(call, attempt->answer.last);
+	if (attempt->state != ATTEMPT_SERVED) /* the next attempt may change the reservation */
+		unaccounted_end_stream(call);
 	hand_on_place(call, attempt);
 	call->attempts.ended = attempt;
 	call_wake(&call->base, CALL_AWAIT);
@@ -205,6 +209,8 @@ static bool take_retry_budget(struct model_call *call)
 {
 	const struct failure *failure = call->attempts.failure;
 
+	if (call->attempts.withdrawn)
+		return true;
 	if (call->attempts.count == 0) {
 		retry_budget_request(retry_budget_of(call), request_now_ns(call->request));
 		return true;
@@ -233,6 +239,8 @@ static struct attempt_options options_of(struct model_call *call, const struct c
 		.last = call->attempts.next_candidate >= call->plan.candidate_count || call_attempts_left(call) <= 1,
 		.first = call->attempts.count == 0,
 		.output_cap_tokens = call->budget.output_cap_tokens,
+		.sure_cap_tokens = call->budget.sure_cap_tokens,
+		.cover = sent_prompt_cover(call, candidate),
 		.recoverable = call->payload.stream && call->request->settings->routing.more.stream_recovery_continue &&
 			       call_may_pay_twice(call),
 		.conversation = call->prompt_cache.later_bytes ? prompt_cache_for_attempt(call, candidate->model) : 0,
@@ -262,7 +270,22 @@ static enum receipt_verdict take_place(struct model_call *call, struct attempt *
 	return verdict;
 }
 
-/* Returns an attempt that is running or has already failed, or NULL if the deployment does not admit it. */
+/* Its body was larger than its reservation, and was not sent. The candidate is tried again, at its new price. */
+static void withdraw(struct model_call *call, struct attempt *attempt)
+{
+	struct call_attempts *attempts = &call->attempts;
+
+	assert(!attempts->rival); /* a call that reserves money makes no hedge */
+	sent_prompt_reprice(call, attempt);
+	attempt_withdraw(attempt);
+	attempts->next_candidate = (unsigned)(attempt->candidate - call->plan.candidates);
+	attempts->latest = attempt->earlier;
+	attempts->unused = attempt;
+	attempts->count--;
+	attempts->withdrawn = true;
+}
+
+/* Returns an attempt that is running or has already failed, or NULL if the deployment or its reservation stops it. */
 static struct attempt *launch(struct model_call *call, const struct candidate *candidate)
 {
 	const struct attempt_options options = options_of(call, candidate);
@@ -279,15 +302,21 @@ static struct attempt *launch(struct model_call *call, const struct candidate *c
 	if (call->wait)
 		wait_begin_call(call, candidate);
 	call->attempts.unused = NULL;
+	call->attempts.withdrawn = false;
 	call->attempts.count++;
 	if (repeat_is_due(call))
 		repeat_note_launch(call, candidate);
 	if (attempt_start(attempt)) {
+		unaccounted_begin_stream(call, attempt);
 		count_overhead(call, options.first ? call->payload.complete_ns : attempt->started_ns);
-	} else {
-		hand_on_place(call, attempt);
-		receipt_add_attempt(call, attempt);
+		return attempt;
 	}
+	hand_on_place(call, attempt);
+	if (attempt_has_outgrown(attempt)) {
+		withdraw(call, attempt);
+		return NULL;
+	}
+	receipt_add_attempt(call, attempt);
 	return attempt;
 }
 
@@ -376,6 +405,9 @@ static enum call_step give_up(struct model_call *call)
 {
 	if (call->attempts.failure)
 		return call_fail(&call->base, last_error(&call->attempts));
+	if (call->attempts.withdrawn && call->plan.verdicts_given & 1u << VERDICT_OVER_BUDGET)
+		return call->request->head_sent ? call_fail(&call->base, sent_prompt_refusal(call))
+						: call_refuse(&call->base, sent_prompt_refusal(call));
 	if (call->request->head_sent) /* a keep-alive went out while owner shards were asked */
 		return call_fail(&call->base, failure_error(&(struct failure){.kind = FAILURE_RATE_LIMITED}));
 	return call_note_refusal(call, plan_refuse_for_now(call));
@@ -554,6 +586,11 @@ enum call_step step_attempt_ended(struct call *base)
 		return CALL_ATTEMPT;
 	}
 	assert(attempt->state == ATTEMPT_FAILED);
+	if (attempt_has_outgrown(attempt)) {
+		withdraw(call, attempt);
+		limits_settle_credential(call, &(struct limit_use){.undone = true});
+		return CALL_ATTEMPT;
+	}
 	note_failure(call, attempt);
 	if (call->stream.first_content_ns)
 		return after_content(call, attempt);

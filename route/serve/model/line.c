@@ -8,6 +8,7 @@
 #include "route/serve/model/intake/intake.h"
 #include "route/serve/model/routing/routing.h"
 #include "route/serve/model/billing/output.h"
+#include "route/serve/model/billing/sent_prompt.h"
 #include "route/serve/model/billing/side_calls.h"
 
 #include <assert.h>
@@ -116,12 +117,14 @@ static int64_t bound_nusd(struct model_call *call, const struct candidate *candi
 	struct model_settings model = *candidate->model;
 	uint64_t tokens = call->budget.least_tokens;
 
-	model.price = price_of_batch(
-		deployment_price(candidate->model, candidate->deployment), call->request->received_wall_ns);
+	model.price = price_of_batch(deployment_price(candidate->model, candidate->deployment), call->budget.way,
+		call->request->received_wall_ns);
 	if (call->budget.open_ended) {
 		if (model.max_output_tokens || model.defaults.max_tokens)
 			tokens = output_paid_tokens(call, &model, BUDGET_REQUEST_MAX_NUSD);
 		output_limit(call, candidate, tokens);
+		if (call->budget.sure_cap_tokens) /* a line that is refused cannot be sent again */
+			call->budget.output_cap_tokens = call->budget.sure_cap_tokens;
 		return price_most_nusd(call, &model, call->budget.prompt_tokens, tokens * call->budget.answer_count) +
 		       (call->body.side.growing ? side_extra_nusd(call, tokens) : 0);
 	}
@@ -139,7 +142,8 @@ static void count_tokens(const struct model_call *call, const struct model_setti
 	line->most = (struct price_bound){.prompt_tokens = budget->prompt_tokens,
 		.completion_tokens = output_tokens + budget->predicted_tokens * budget->answer_count,
 		.extras = budget->price_extras};
-	line->has_side_calls = call->body.side.nusd > 0;
+	line->has_side_calls =
+		call->body.side.nusd > 0 || call->body.prompt.way.place; /* tokens alone do not price it */
 }
 
 static enum call_step write_body(struct call *base)
@@ -159,6 +163,32 @@ static enum call_step write_body(struct call *base)
 	return CALL_NEXT;
 }
 
+static void bound_line(struct model_call *call)
+{
+	const struct candidate *candidate = &call->plan.candidates[0];
+	struct line *line = call->objects->line;
+
+	line->most_nusd = call->base.limits.key.subject->has_budget ? bound_nusd(call, candidate) : -1;
+	if (line->most_nusd >= 0)
+		count_tokens(call, candidate->model, line);
+}
+
+/* The batch reserves for all its lines afterwards, so one that has grown needs only a new price. */
+static enum call_step reprice_line(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	const struct candidate *candidate = &call->plan.candidates[0];
+	int64_t per_request_nusd = base->limits.key.subject->per_request_nusd;
+
+	if (!attempt_has_outgrown(&call->first_attempt))
+		return CALL_NEXT;
+	sent_prompt_reprice(call, &call->first_attempt);
+	if (per_request_nusd >= 0 && candidate->most_nusd > per_request_nusd)
+		return limit_refuse_per_request(base, candidate->most_nusd);
+	bound_line(call);
+	return CALL_NEXT;
+}
+
 static enum call_step write_line(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
@@ -168,12 +198,11 @@ static enum call_step write_line(struct call *base)
 	line->option = candidate->option;
 	line->side_models = call->body.survey.side_models;
 	line->names_unowned = call->body.survey.reference.data != NULL;
-	line->most_nusd = base->limits.key.subject->has_budget ? bound_nusd(call, candidate) : -1;
-	if (line->most_nusd >= 0)
-		count_tokens(call, candidate->model, line);
+	bound_line(call);
 	attempt_init(&call->first_attempt, &call->shard->attempts, &call->payload, candidate,
-		&(struct attempt_options){.output_cap_tokens = call->budget.output_cap_tokens});
-	return call_offload(base, call->payload.body.size, write_body, NULL);
+		&(struct attempt_options){.output_cap_tokens = call->budget.output_cap_tokens,
+			.cover = sent_prompt_cover(call, candidate)});
+	return call_offload(base, call->payload.body.size, write_body, reprice_line);
 }
 
 static void tell(struct letter *letter)

@@ -175,9 +175,9 @@ static bool tokens_tell_charge(const struct model_call *call, const struct attem
 	return call->base.outcome == OUTCOME_SERVED && !inputs_have(&call->inputs, INPUT_EARLIER_CHARGE) &&
 	       cost_is_plain(attempt) &&
 	       !(attempt->candidate->provider->gpu_price_per_hour_nusd | usage->cache_write_tokens | usage->images |
-		       usage->characters | usage->audio_ms | usage->web_searches | usage->searches | usage->tier |
-		       usage->audio.prompt_tokens | usage->audio.completion_tokens | usage->image.prompt_tokens |
-		       usage->image.completion_tokens);
+		       usage->characters | usage->audio_ms | usage->web_searches | usage->searches |
+		       way_pack(usage->way) | usage->audio.prompt_tokens | usage->audio.completion_tokens |
+		       usage->image.prompt_tokens | usage->image.completion_tokens);
 }
 
 static struct slice finish_inputs(struct model_call *call)

@@ -62,7 +62,8 @@ struct usage realtime_response_most(const struct model_settings *model, uint64_t
 static int64_t most_nusd(const struct call *call, const struct model_settings *model, const struct usage *most)
 {
 	uint64_t wall_ns = call->request->received_wall_ns;
-	const struct price_bound tokens = {most->prompt_tokens, most->completion_tokens, wall_ns, PRICE_EXTRA_AUDIO};
+	const struct price_bound tokens = {
+		most->prompt_tokens, most->completion_tokens, wall_ns, .extras = PRICE_EXTRA_AUDIO};
 	const struct usage time = {.audio_ms = most->audio_ms};
 
 	return add_nusd(price_bound_nusd(&model->price, &tokens, call_fee_ppm(call)),

@@ -43,7 +43,7 @@ struct token_cache {
 	unsigned checks;
 	uint16_t checks_of_address[ADDRESS_BUCKETS];
 	struct json_parser *json;
-	struct way {
+	struct cache_way {
 		uint64_t hash, used_ns; /* 0: empty */
 		struct entry *entry;
 	} ways[SETS * WAYS];
@@ -68,35 +68,35 @@ static uint64_t hash_of(const struct token_cache *cache, struct slice token)
 	return XXH3_64bits_withSeed(token.data + token.size - bytes, bytes, cache->seed) | 1;
 }
 
-static struct way *set_of(struct token_cache *cache, uint64_t hash)
+static struct cache_way *set_of(struct token_cache *cache, uint64_t hash)
 {
 	return &cache->ways[(hash >> 32) % SETS * WAYS];
 }
 
 /* Only somebody who knows the end of the signature gets as far as the comparison, so its time tells nothing. */
-static struct way *find(struct token_cache *cache, struct slice token)
+static struct cache_way *find(struct token_cache *cache, struct slice token)
 {
 	uint64_t hash = hash_of(cache, token);
 
-	for (struct way *way = set_of(cache, hash), *end = way + WAYS; way < end; way++)
+	for (struct cache_way *way = set_of(cache, hash), *end = way + WAYS; way < end; way++)
 		if (way->hash == hash && slice_equal(token, slice_of(way->entry->token, way->entry->token_bytes)))
 			return way;
 	return NULL;
 }
 
-static void evict(struct token_cache *cache, struct way *way)
+static void evict(struct token_cache *cache, struct cache_way *way)
 {
 	if (way->entry)
 		cache->bytes -= sizeof(*way->entry) + way->entry->token_bytes;
 	secret_heap_give(way->entry);
-	*way = (struct way){0};
+	*way = (struct cache_way){0};
 }
 
-static struct way *least_used(struct way *set)
+static struct cache_way *least_used(struct cache_way *set)
 {
-	struct way *least = set;
+	struct cache_way *least = set;
 
-	for (struct way *way = set + 1; way < set + WAYS; way++)
+	for (struct cache_way *way = set + 1; way < set + WAYS; way++)
 		if (way->used_ns < least->used_ns)
 			least = way;
 	return least;
@@ -108,7 +108,7 @@ static bool remember(struct token_cache *cache, const struct verification *verif
 	struct slice token = verified->token;
 	size_t bytes = sizeof(struct entry) + token.size;
 	uint64_t hash = hash_of(cache, token);
-	struct way *way = find(cache, token);
+	struct cache_way *way = find(cache, token);
 	struct entry *entry = secret_heap_take(bytes);
 
 	if (!entry)
@@ -124,7 +124,7 @@ static bool remember(struct token_cache *cache, const struct verification *verif
 	while (cache->bytes && cache->bytes + bytes > cache->bytes_max)
 		evict(cache, &cache->ways[cache->hand++ % (SETS * WAYS)]);
 	cache->bytes += bytes;
-	*way = (struct way){hash, request_now_ns(request), entry};
+	*way = (struct cache_way){hash, request_now_ns(request), entry};
 	return true;
 }
 
@@ -132,7 +132,7 @@ bool token_recall(struct request *request, struct slice token)
 {
 	struct token_cache *cache = request->worker->tenancy->tokens;
 	const struct snapshot *snapshot = request->snapshot;
-	struct way *way = cache ? find(cache, token) : NULL;
+	struct cache_way *way = cache ? find(cache, token) : NULL;
 	struct entry *entry = way ? way->entry : NULL;
 
 	if (!entry || entry->settings_id != request->settings->access.callers.id ||

@@ -7,9 +7,9 @@
 enum { PROBES_MAX = 64 };
 
 /* False also where the set is too full, so that no model is warned of at every call. */
-static bool add_new(struct services *services, const char *id)
+static bool add_new(struct services *services, const char *id, bool of_way)
 {
-	const uint64_t hash = XXH3_64bits(id, strlen(id));
+	const uint64_t hash = XXH3_64bits_withSeed(id, strlen(id), of_way);
 	const uint32_t mark = (uint32_t)(hash >> 32) | 1; /* 0 is an empty slot */
 
 	for (unsigned i = 0; i < PROBES_MAX; i++) {
@@ -28,10 +28,22 @@ void unpriced_warn(const struct worker *worker, const struct model_settings *mod
 {
 	const struct log_field field = LOG_TEXT("model", slice_of_string(model->id));
 
-	if (worker->log && add_new(worker->services, model->id))
+	if (worker->log && add_new(worker->services, model->id, false))
 		log_say(worker->log, LOG_WARN,
 			"a model has no price, so its calls count as 0 USD and budgets refuse them: run `tollgate "
 			"catalog update`, "
 			"or give it a `price` in the configuration",
 			&field, 1);
+}
+
+void unpriced_warn_of_way(const struct worker *worker, const struct model_settings *model, const char *setting)
+{
+	const struct log_field fields[] = {
+		LOG_TEXT("model", slice_of_string(model->id)), LOG_TEXT("setting", slice_of_string(setting))};
+
+	if (worker->log && add_new(worker->services, model->id, true))
+		log_say(worker->log, LOG_WARN,
+			"a provider served a call in a way that has no price, so budgets hold more for such calls as "
+			"unaccounted: run `tollgate catalog update`, or give the model a `price` with this setting",
+			fields, sizeof(fields) / sizeof(fields[0]));
 }

@@ -7,4 +7,7 @@
 /* From any shard. */
 void unpriced_warn(const struct worker *worker, const struct model_settings *model);
 
+/* The same for a call that was served in a way without a price. `setting` would give it one. */
+void unpriced_warn_of_way(const struct worker *worker, const struct model_settings *model, const char *setting);
+
 #endif

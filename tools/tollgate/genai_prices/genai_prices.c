@@ -176,7 +176,7 @@ static void write_section(
 	if (provider == JSON_NONE)
 		return;
 	reader->quiet = false;
-	reader->min_audio_s = known->genai_prices.min_audio_s;
+	reader->rules = known->genai_prices;
 	text_format(section.yaml, "- name: \"%s\"\n  models:\n", known->name);
 	write_models(&section, provider, true);
 	write_fallbacks(&section, list, provider);

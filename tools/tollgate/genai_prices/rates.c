@@ -21,6 +21,7 @@ static const struct unit units[] = {
 	{"cache_write_5m_mtok", MILLION, "cache_write", .tiered = true},
 	{"cache_write_mtok", MILLION, "cache_write", .tiered = true},
 	{"cache_write_1h_mtok", MILLION, "cache_write_1h", .tiered = true},
+	{"cache_write_12h_mtok", MILLION, "cache_write_12h", .tiered = true},
 	{"output_mtok", MILLION, "output", .tiered = true},
 	{"output_reasoning_mtok", MILLION, .name = "reasoning"},
 	{"input_audio_mtok", MILLION, .name = "audio_input"},
@@ -112,6 +113,7 @@ bool genai_check_rates(struct genai_reader *reader, json_ref rates)
 
 struct price {
 	json_ref base[UNIT_COUNT], above[UNIT_COUNT]; /* numbers, or JSON_NONE */
+	unsigned percent[UNIT_COUNT];                 /* of those numbers */
 	int64_t above_tokens;                         /* INT64_MAX: there is no tier */
 	bool incomplete;
 };
@@ -173,7 +175,8 @@ static void take_rate(struct genai_reader *reader, json_ref rate, struct price *
 }
 
 /* Writes each rate with a comma before it. */
-static void write_rates(const struct genai_reader *reader, const json_ref *rates, struct text *yaml)
+static void write_rates(
+	const struct genai_reader *reader, const json_ref *rates, const unsigned *percent, struct text *yaml)
 {
 	const char *written = "";
 
@@ -184,39 +187,56 @@ static void write_rates(const struct genai_reader *reader, const json_ref *rates
 			!json_number(reader->json, rates[u], &usd))
 			continue;
 		written = units[u].name;
+		usd = usd * percent[u] / 100;
 		text_format(yaml, ", %s: ", written);
 		text_usd(yaml, units[u].divisor ? (int64_t)(usd * 1e9 / units[u].divisor + 0.5)
 						: (int64_t)(usd * 1e6 + 0.5) * 1000);
 	}
 }
 
-void genai_write_price(struct genai_reader *reader, const json_ref *layers, unsigned layer_count, struct text *yaml)
+static void add_writes_of_12h(const struct genai_reader *reader, struct price *price)
+{
+	const size_t input = unit_of(SLICE("input_mtok")) - units, usual = unit_of(SLICE("cache_write_mtok")) - units,
+		     longer = unit_of(SLICE("cache_write_12h_mtok")) - units;
+
+	if (!reader->rules.write_12h_percent || price->base[usual] == JSON_NONE || price->base[longer] != JSON_NONE)
+		return;
+	price->base[longer] = price->base[input];
+	price->above[longer] = price->above[input];
+	price->percent[longer] = price->percent[input] * reader->rules.write_12h_percent / 100;
+}
+
+void genai_write_price(struct genai_reader *reader, const json_ref *layers, unsigned layer_count,
+	unsigned tokens_percent, struct text *yaml)
 {
 	const struct json_parser *json = reader->json;
 	struct price price = {.above_tokens = INT64_MAX};
 	char memory[1024];
 	struct text fields = text_over(memory, sizeof(memory));
 
-	for (unsigned u = 0; u < UNIT_COUNT; u++)
+	for (unsigned u = 0; u < UNIT_COUNT; u++) {
 		price.base[u] = price.above[u] = JSON_NONE;
+		price.percent[u] = units[u].divisor ? 100 : tokens_percent;
+	}
 	for (unsigned i = 0; i < layer_count; i++)
 		for (json_ref rate = json_first(json, layers[i]); rate != JSON_NONE; rate = json_next(json, rate))
 			if (json_type(json, rate) != JSON_NULL)
 				take_rate(reader, rate, &price);
 	split_tiers(reader, &price);
+	add_writes_of_12h(reader, &price);
 	if (price.base[0] == JSON_NONE)
 		text_literal(&fields, ", input: 0");
-	write_rates(reader, price.base, &fields);
-	if (reader->min_audio_s && memmem(fields.data, fields.size, "per_minute", strlen("per_minute"))) {
+	write_rates(reader, price.base, price.percent, &fields);
+	if (reader->rules.min_audio_s && memmem(fields.data, fields.size, "per_minute", strlen("per_minute"))) {
 		text_literal(&fields, ", min_audio_s: ");
-		text_u64(&fields, reader->min_audio_s);
+		text_u64(&fields, reader->rules.min_audio_s);
 	}
 	if (price.incomplete)
 		text_literal(&fields, ", incomplete: true");
 	if (price.above_tokens != INT64_MAX) {
 		text_literal(&fields, ", above: { tokens: ");
 		text_i64(&fields, price.above_tokens);
-		write_rates(reader, price.above, &fields);
+		write_rates(reader, price.above, price.percent, &fields);
 		text_literal(&fields, " }");
 	}
 	text_format(yaml, "price: {%.*s }", SLICE_ARGUMENTS(slice_after(text_slice(&fields), 1)));

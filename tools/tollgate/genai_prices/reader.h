@@ -2,14 +2,15 @@
 #ifndef TOOLS_TOLLGATE_GENAI_PRICES_READER_H
 #define TOOLS_TOLLGATE_GENAI_PRICES_READER_H
 
+#include "route/providers/kinds/provider_kind.h"
 #include "tools/tollgate/genai_prices/genai_prices.h"
 
 struct genai_reader {
 	const struct json_parser *json;
 	struct genai_conversion *conversion;
-	char place[256];      /* the provider and the model that are being read */
-	bool quiet;           /* the model is only being checked, or was read before */
-	unsigned min_audio_s; /* the provider's minimum */
+	char place[256];           /* the provider and the model that are being read */
+	bool quiet;                /* the model is only being checked, or was read before */
+	struct genai_source rules; /* of the provider that is being written */
 };
 
 /* reader.c. Only the first error is kept, so a walk may go on after one. Both return false. */
@@ -26,9 +27,10 @@ bool genai_is_literal(struct slice name); /* is valid in a row's names, and matc
 /* rates.c. Each layer is a checked object of rates, and the first that has a rate decides it. */
 void genai_check_units(struct genai_reader *reader, json_ref units);
 bool genai_check_rates(struct genai_reader *reader, json_ref rates);
-void genai_write_price(struct genai_reader *reader, const json_ref *layers, unsigned layer_count, struct text *yaml);
+void genai_write_price(struct genai_reader *reader, const json_ref *layers, unsigned layer_count,
+	unsigned tokens_percent /* of their rates for tokens */, struct text *yaml);
 
 /* schedule.c. Appends `price` and `price_variants`. False: the model cannot be used. */
-bool genai_write_prices(struct genai_reader *reader, json_ref model, bool with_service_tiers, struct text *yaml);
+bool genai_write_prices(struct genai_reader *reader, json_ref model, bool with_ways, struct text *yaml);
 
 #endif

@@ -1,43 +1,46 @@
 /*
- * Which rates of a model apply by day, hour and service tier. The data has lists of conditions. This file evaluates
+ * Which rates of a model apply by day, hour and way to be served. The data has lists of conditions. This file evaluates
  * them at each moment where one begins or ends, and writes each result as a whole price. See reader.h.
  */
 #include "tools/tollgate/genai_prices/reader.h"
 
+#include "proto/llm/chat/way.h"
+
+#include <ctype.h>
 #include <stdio.h>
 #include <time.h>
 
 enum { ENTRIES_MAX = 64, DAY_BYTES = sizeof("2026-01-31"), MINUTES_PER_DAY = 24 * 60, NO_MINUTE = -1 };
 
-/* The catalog's service tiers, and the `when` condition of each in the data's variants. */
-static const struct {
-	const char *name, *key, *value;
-} tiers[] = {
-	{.name = "standard"},
-	{"priority", "service_tier", "priority"},
-	{"flex", "service_tier", "flex"},
-	{"batch", "processing", "batch"},
-};
+enum { WAYS_MAX = 16, STANDARD = 0 };
 
-enum { STANDARD, PRIORITY, TIER_COUNT = sizeof(tiers) / sizeof(tiers[0]) };
+/* The members of a variant that name a way, in the catalog and in the `when` of the data. */
+enum { WAY_MEMBERS = 3 };
+static const char *const way_members[WAY_MEMBERS] = {"service_tier", "speed", "inference_geo"};
+
+struct named_way {
+	struct slice names[WAY_MEMBERS]; /* empty: the standard */
+};
 
 struct entry {
 	json_ref rates;
-	unsigned tier;
+	unsigned way;                  /* its place in schedule->ways */
 	char since[DAY_BYTES];         /* "": always */
 	int from_minute, until_minute; /* UTC; NO_MINUTE: all day */
 };
 
 struct schedule {
 	struct genai_reader *reader;
-	unsigned count, variant_count;
+	unsigned count, way_count, variant_count;
 	struct entry entries[ENTRIES_MAX]; /* the first is a standard one */
+	struct named_way ways[WAYS_MAX];   /* likewise */
 };
 
 struct moment {
-	unsigned tier;
+	unsigned way;
 	const char *day;
 	int minute; /* NO_MINUTE: outside every span of hours */
+	bool in_us; /* by the provider's rule, which the data lacks */
 };
 
 /* Whether the whole of a short string matches the strptime() format `form`. */
@@ -103,11 +106,11 @@ static bool read_constraint(struct genai_reader *reader, json_ref constraint, st
 }
 
 /* `holder` has `prices`, and may have a constraint. */
-static bool add_entry(struct schedule *schedule, json_ref holder, unsigned tier)
+static bool add_entry(struct schedule *schedule, json_ref holder, unsigned way)
 {
 	struct genai_reader *reader = schedule->reader;
 	json_ref constraint = genai_member(reader, holder, "constraint");
-	struct entry entry = {genai_member(reader, holder, "prices"), tier, "", NO_MINUTE, NO_MINUTE};
+	struct entry entry = {genai_member(reader, holder, "prices"), way, "", NO_MINUTE, NO_MINUTE};
 
 	if (!genai_check_rates(reader, entry.rates) ||
 		(constraint != JSON_NONE && !read_constraint(reader, constraint, &entry)))
@@ -131,36 +134,66 @@ static bool read_standard(struct schedule *schedule, json_ref model)
 	return schedule->count > 0 || genai_refuse(schedule->reader, prices, "prices", "at least one price");
 }
 
-static bool has_tier(const struct schedule *schedule, unsigned tier)
+static struct way numbers_of(const struct named_way *way)
 {
-	for (unsigned i = 0; i < schedule->count; i++)
-		if (schedule->entries[i].tier == tier)
-			return true;
-	return false;
+	return (struct way){way_tier_of(way->names[0]), way_speed_of(way->names[1]), way_place_of(way->names[2])};
 }
 
-static bool says_only(const struct genai_reader *reader, json_ref when, const char *key, const char *word)
+/* It is written without quotes. */
+static bool is_plain_name(struct slice name)
 {
-	json_ref value = genai_member(reader, when, key);
+	for (size_t i = 0; i < name.size; i++)
+		if (!isalnum((unsigned char)name.data[i]) && name.data[i] != '_' && name.data[i] != '-')
+			return false;
+	return name.size > 0 && name.size <= 64 && isalpha((unsigned char)name.data[0]);
+}
 
-	return json_count(reader->json, when) == 1 && value != JSON_NONE &&
-	       json_type(reader->json, value) == JSON_STRING &&
-	       slice_equal(json_string(reader->json, value), slice_of_string(word));
+/* False: the condition is about something else, such as a route. The data has batches as a kind of `processing`. */
+static bool read_way(const struct json_parser *json, json_ref when, struct named_way *way)
+{
+	*way = (struct named_way){0};
+	for (json_ref member = json_first(json, when); member != JSON_NONE; member = json_next(json, member)) {
+		struct slice key = json_key(json, member), name = json_string(json, member);
+		unsigned i = 0;
+
+		if (slice_equal(key, SLICE("processing")) && slice_equal(name, SLICE("batch")))
+			key = slice_of_string(way_members[0]);
+		while (i < WAY_MEMBERS && !slice_equal(key, slice_of_string(way_members[i])))
+			i++;
+		if (i == WAY_MEMBERS || !is_plain_name(name))
+			return false;
+		way->names[i] = name;
+	}
+	if (numbers_of(way).tier == WAY_TIER_PRIORITY) /* OpenAI has two names for it */
+		way->names[0] = SLICE("priority");
+	return way_pack(numbers_of(way)) != 0;
+}
+
+/* Returns its place, or WAYS_MAX if there is no room. */
+static unsigned add_way(struct schedule *schedule, const struct named_way *way)
+{
+	unsigned at = 0;
+
+	while (at < schedule->way_count && way_pack(numbers_of(&schedule->ways[at])) != way_pack(numbers_of(way)))
+		at++;
+	if (at == schedule->way_count && at < WAYS_MAX)
+		schedule->ways[schedule->way_count++] = *way;
+	return at;
 }
 
 static bool read_variant(struct schedule *schedule, json_ref variant)
 {
 	struct genai_reader *reader = schedule->reader;
 	json_ref when = genai_member(reader, variant, "when"), rates = genai_member(reader, variant, "prices");
+	struct named_way way;
 	struct slice condition;
+	unsigned at;
 
 	if (!genai_expect(reader, when, JSON_OBJECT, "when") || !genai_check_rates(reader, rates))
 		return false;
-	for (unsigned tier = STANDARD + 1; tier < TIER_COUNT; tier++)
-		if (says_only(reader, when, tiers[tier].key, tiers[tier].value))
-			return add_entry(schedule, variant, tier);
-	if (says_only(reader, when, "service_tier", "fast") && has_tier(schedule, PRIORITY))
-		return true; /* OpenAI's other name of that tier */
+	at = read_way(reader->json, when, &way) ? add_way(schedule, &way) : WAYS_MAX;
+	if (at < WAYS_MAX)
+		return add_entry(schedule, variant, at);
 	condition = json_raw(reader->json, when);
 	if (json_count(reader->json, rates) > 0)
 		genai_cannot_use(reader, "the rates for %.*s are left out", (int)condition.size, condition.data);
@@ -179,18 +212,18 @@ static bool read_variants(struct schedule *schedule, json_ref variants)
 	return true;
 }
 
-static bool holds(const struct entry *entry, unsigned tier, struct moment moment)
+static bool holds(const struct entry *entry, unsigned way, struct moment moment)
 {
 	bool begun = moment.minute >= entry->from_minute, ended = moment.minute >= entry->until_minute;
 
-	if (entry->tier != tier || strcmp(entry->since, moment.day) > 0)
+	if (entry->way != way || strcmp(entry->since, moment.day) > 0)
 		return false;
 	if (entry->from_minute == NO_MINUTE || moment.minute == NO_MINUTE)
 		return entry->from_minute == NO_MINUTE;
 	return entry->from_minute <= entry->until_minute ? begun && !ended : begun || !ended;
 }
 
-/* Lists the tier's variants that apply, then the last standard price that applies (or else the first). */
+/* Lists the way's variants that apply, then the last standard price that applies (or else the first). */
 static unsigned layers_at(const struct schedule *schedule, struct moment moment, json_ref layers[static ENTRIES_MAX])
 {
 	json_ref standard = schedule->entries[0].rates;
@@ -199,7 +232,7 @@ static unsigned layers_at(const struct schedule *schedule, struct moment moment,
 	for (const struct entry *entry = schedule->entries; entry < schedule->entries + schedule->count; entry++) {
 		if (holds(entry, STANDARD, moment))
 			standard = entry->rates;
-		else if (holds(entry, moment.tier, moment))
+		else if (holds(entry, moment.way, moment))
 			layers[count++] = entry->rates;
 	}
 	layers[count++] = standard;
@@ -210,14 +243,19 @@ static void write_price_at(const struct schedule *schedule, struct moment moment
 {
 	json_ref layers[ENTRIES_MAX];
 
-	genai_write_price(schedule->reader, layers, layers_at(schedule, moment, layers), yaml);
+	genai_write_price(schedule->reader, layers, layers_at(schedule, moment, layers),
+		moment.in_us ? schedule->reader->rules.us_percent : 100, yaml);
 }
 
 static void write_variant(struct schedule *schedule, struct moment moment, int until_minute, struct text *yaml)
 {
 	text_string(yaml, schedule->variant_count++ ? ", { " : ", price_variants: [{ ");
-	if (moment.tier != STANDARD)
-		text_format(yaml, "service_tier: %s, ", tiers[moment.tier].name);
+	for (unsigned i = 0; i < WAY_MEMBERS; i++)
+		if (schedule->ways[moment.way].names[i].size)
+			text_format(yaml, "%s: %.*s, ", way_members[i],
+				SLICE_ARGUMENTS(schedule->ways[moment.way].names[i]));
+	if (moment.in_us)
+		text_literal(yaml, "inference_geo: us, ");
 	if (moment.day != schedule->reader->conversion->day)
 		text_format(yaml, "since: %s, ", moment.day);
 	if (moment.minute != NO_MINUTE)
@@ -256,7 +294,7 @@ static bool is_in_span(const struct schedule *schedule, struct moment moment)
 {
 	for (const struct entry *entry = schedule->entries; entry < schedule->entries + schedule->count; entry++)
 		if (entry->from_minute != NO_MINUTE &&
-			(holds(entry, STANDARD, moment) || holds(entry, moment.tier, moment)))
+			(holds(entry, STANDARD, moment) || holds(entry, moment.way, moment)))
 			return true;
 	return false;
 }
@@ -266,7 +304,7 @@ static void write_day(struct schedule *schedule, struct moment moment, struct te
 {
 	const int first = next_minute(schedule, NO_MINUTE);
 
-	if (moment.tier != STANDARD || moment.day != schedule->reader->conversion->day)
+	if (moment.way != STANDARD || moment.in_us || moment.day != schedule->reader->conversion->day)
 		write_variant(schedule, moment, NO_MINUTE, yaml);
 	for (moment.minute = first; moment.minute != NO_MINUTE; moment.minute = next_minute(schedule, moment.minute)) {
 		int until = next_minute(schedule, moment.minute);
@@ -276,18 +314,32 @@ static void write_day(struct schedule *schedule, struct moment moment, struct te
 	}
 }
 
-bool genai_write_prices(struct genai_reader *reader, json_ref model, bool with_service_tiers, struct text *yaml)
+static void write_ways(struct schedule *schedule, bool in_us, struct text *yaml)
 {
-	json_ref variants = with_service_tiers ? genai_member(reader, model, "price_variants") : JSON_NONE;
-	const char *today = reader->conversion->day;
-	struct schedule schedule = {.reader = reader};
+	for (unsigned way = STANDARD; way < schedule->way_count; way++)
+		for (const char *day = schedule->reader->conversion->day; day; day = next_day(schedule, day))
+			write_day(schedule, (struct moment){way, day, NO_MINUTE, in_us}, yaml);
+}
+
+static bool names_a_place(const struct schedule *schedule)
+{
+	for (unsigned way = STANDARD; way < schedule->way_count; way++)
+		if (schedule->ways[way].names[2].size)
+			return true;
+	return false;
+}
+
+bool genai_write_prices(struct genai_reader *reader, json_ref model, bool with_ways, struct text *yaml)
+{
+	json_ref variants = with_ways ? genai_member(reader, model, "price_variants") : JSON_NONE;
+	struct schedule schedule = {.reader = reader, .way_count = 1};
 
 	if (!read_standard(&schedule, model) || (variants != JSON_NONE && !read_variants(&schedule, variants)))
 		return false;
-	write_price_at(&schedule, (struct moment){STANDARD, today, NO_MINUTE}, yaml);
-	for (unsigned tier = STANDARD; tier < TIER_COUNT; tier++)
-		for (const char *day = today; day && has_tier(&schedule, tier); day = next_day(&schedule, day))
-			write_day(&schedule, (struct moment){tier, day, NO_MINUTE}, yaml);
+	write_price_at(&schedule, (struct moment){STANDARD, reader->conversion->day, NO_MINUTE, false}, yaml);
+	write_ways(&schedule, false, yaml);
+	if (with_ways && reader->rules.us_percent && !names_a_place(&schedule))
+		write_ways(&schedule, true, yaml);
 	text_string(yaml, schedule.variant_count ? "]" : "");
 	return true;
 }

@@ -47,10 +47,11 @@ static void print_usage(struct reading *reading, const struct usage *u, unsigned
 	size_t size = strlen(reading->text);
 
 	snprintf(reading->text + size, sizeof(reading->text) - size,
-		"%u %.*s %lu %lu %lu %lu %lu %u %u %u %u %u %u %d;", kind, (int)model.size,
+		"%u %.*s %lu %lu %lu %lu %lu %u %u %u %u %u %u %lu %d;", kind, (int)model.size,
 		model.size ? model.data : "", u->prompt_tokens, u->completion_tokens, u->cached_tokens,
 		u->cache_write_tokens, u->reasoning_tokens, u->audio.prompt_tokens, u->audio.completion_tokens,
-		u->image.prompt_tokens, u->cache_write_1h_tokens, u->web_searches, u->tier, u->unpriced);
+		u->image.prompt_tokens, u->cache_write_1h_tokens, u->cache_write_12h_tokens, u->web_searches,
+		way_pack(u->way), u->unpriced);
 }
 
 static struct reading read_document(struct json_parser *json, const char *document, enum api api)

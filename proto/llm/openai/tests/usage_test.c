@@ -5,6 +5,8 @@
 
 enum { COMPLETION_TOKENS = 50 };
 
+enum { FAST = 11263, US = 29785 }; /* receipts store these */
+
 static const struct {
 	const struct chat_dialect *dialect;
 	const char *answer;
@@ -17,11 +19,11 @@ static const struct {
 	{&chat_openai,
 		"{\"choices\":[{\"message\":{}}], \"usage\":{\"prompt_tokens\":100, \"completion_tokens\":50}, "
 		"\"service_tier\":\"fast\"}",
-		{.tier = USAGE_TIER_PRIORITY}},
+		{.way.tier = WAY_TIER_PRIORITY}},
 	{&chat_openai,
 		"{\"choices\":[{\"message\":{}}], \"usage\":{\"prompt_tokens\":100, \"completion_tokens\":50}, "
 		"\"service_tier\":\"scale\"}",
-		{.unpriced = true}},
+		{.way.tier = WAY_TIER_PREPAID}},
 	{&chat_openai,
 		"{\"choices\":[{\"message\":{}}], \"usage\":{\"prompt_tokens\":100, \"completion_tokens\":10, "
 		"\"total_tokens\":150, \"completion_tokens_details\":{\"reasoning_tokens\":40}}}",
@@ -47,7 +49,7 @@ static const struct {
 		"{\"output\":[{\"type\":\"web_search_call\"}, {\"type\":\"web_search_call\", "
 		"\"action\":{\"type\":\"open_page\"}}], \"usage\":{\"input_tokens\":100, \"output_tokens\":50}, "
 		"\"service_tier\":\"flex\"}",
-		{.web_searches = 1, .tier = USAGE_TIER_FLEX}},
+		{.web_searches = 1, .way.tier = WAY_TIER_FLEX}},
 	{&chat_responses,
 		"{\"output\":[{\"type\":\"file_search_call\"}], \"usage\":{\"input_tokens\":100, "
 		"\"output_tokens\":50}}",
@@ -57,13 +59,13 @@ static const struct {
 		"\"cache_creation_input_tokens\":9, \"cache_creation\":{\"ephemeral_1h_input_tokens\":4}, "
 		"\"server_tool_use\":{\"web_search_requests\":2}, \"service_tier\":\"batch\", "
 		"\"inference_geo\":\"global\"}}",
-		{.cache_write_1h_tokens = 4, .web_searches = 2, .tier = USAGE_TIER_BATCH}},
+		{.cache_write_1h_tokens = 4, .web_searches = 2, .way.tier = WAY_TIER_BATCH}},
 	{&chat_anthropic,
-		"{\"content\":[], \"usage\":{\"input_tokens\":100, \"output_tokens\":50, \"speed\":\"fast\"}}",
-		{.unpriced = true}},
+		"{\"content\":[], \"usage\":{\"input_tokens\":100, \"output_tokens\":50, \"speed\":\"Fast\"}}",
+		{.way.speed = FAST}},
 	{&chat_anthropic,
 		"{\"content\":[], \"usage\":{\"input_tokens\":100, \"output_tokens\":50, \"inference_geo\":\"us\"}}",
-		{.unpriced = true}},
+		{.way.place = US}},
 	{&chat_gemini,
 		"{\"candidates\":[{}], \"usageMetadata\":{\"promptTokenCount\":100, \"candidatesTokenCount\":50, "
 		"\"cachedContentTokenCount\":5, \"promptTokensDetails\":[{\"modality\":\"TEXT\", \"tokenCount\":93}, "
@@ -79,6 +81,10 @@ static const struct {
 		"{\"output\":[], \"usage\":{\"input_tokens\":100, \"output_tokens\":50, \"input_tokens_details\":{"
 		"\"cache_write_tokens\":9, \"cache_write_tokens_details\":{\"ttl_12h_tokens\":9, "
 		"\"ttl_30m_tokens\":0}}}}",
+		{.cache_write_12h_tokens = 9}},
+	{&chat_responses,
+		"{\"output\":[], \"usage\":{\"input_tokens\":100, \"output_tokens\":50, \"input_tokens_details\":{"
+		"\"cache_write_tokens\":9, \"cache_write_tokens_details\":{\"ttl_48h_tokens\":9}}}}",
 		{.unpriced = true}},
 	{&chat_anthropic,
 		"{\"content\":[], \"usage\":{\"input_tokens\":100, \"output_tokens\":50, "
@@ -92,7 +98,7 @@ static const struct {
 		"{\"output\":{\"message\":{\"content\":[]}}, \"usage\":{\"inputTokens\":100, \"outputTokens\":50, "
 		"\"cacheWriteInputTokens\":9, \"cacheDetails\":[{\"ttl\":\"1h\", \"inputTokens\":4}, {\"ttl\":\"5m\", "
 		"\"inputTokens\":5}]}, \"serviceTier\":{\"type\":\"flex\"}}",
-		{.cache_write_1h_tokens = 4, .tier = USAGE_TIER_FLEX}},
+		{.cache_write_1h_tokens = 4, .way.tier = WAY_TIER_FLEX}},
 	{&chat_bedrock,
 		"{\"output\":{\"message\":{\"content\":[]}}, \"usage\":{\"inputTokens\":100, \"outputTokens\":50}, "
 		"\"performanceConfig\":{\"latency\":\"optimized\"}}",
@@ -106,8 +112,8 @@ static void expect_usage(size_t row, const struct usage *found)
 	if (!found->present || found->completion_tokens != COMPLETION_TOKENS ||
 		found->reasoning_tokens != wanted->reasoning_tokens ||
 		found->cache_write_1h_tokens != wanted->cache_write_1h_tokens ||
-		found->web_searches != wanted->web_searches || found->tier != wanted->tier ||
-		found->unpriced != wanted->unpriced)
+		found->web_searches != wanted->web_searches || way_pack(found->way) != way_pack(wanted->way) ||
+		found->cache_write_12h_tokens != wanted->cache_write_12h_tokens || found->unpriced != wanted->unpriced)
 		fail_msg("%s", rows[row].answer);
 	assert_memory_equal(&found->audio, &wanted->audio, sizeof(found->audio));
 	assert_memory_equal(&found->image, &wanted->image, sizeof(found->image));

@@ -19,19 +19,22 @@ static void test_sizes(void **state)
 	} table[] = {
 		{{102400, 0}, {PORTION_TINY, 5000, 0, 0}, 100},
 		{{102400, 0}, {PORTION_TINY, 7, 0, 0}, 7},
-		{{102400, 900}, {PORTION_SMALL, 5000, 900, 0}, 3200},
-		{{102400, 2900}, {PORTION_SMALL, 5000, 900, 0}, 2200},
+		{{102400, 1600}, {PORTION_SMALL, 5000, 1600, 0}, 5000},
+		{{102400, 1600}, {PORTION_SMALL, 50000, 1600, 0}, 26000},
+		{{102400, 9600}, {PORTION_SMALL, 50000, 1600, 0}, 20000},
+		{{96000, 32000}, {PORTION_SMALL, 50000, 0, 0}, 3000},
+		{{92160, 35840}, {PORTION_SMALL, 50000, 0, 0}, 960},
 		{{102400, 90000}, {PORTION_SMALL, 5000, 900, 0}, 100},
-		{{102400, 900}, {PORTION_MATCHED, 5000, 900, 0}, 3200},
-		{{10000, 900}, {PORTION_MATCHED, 5000, 900, 0}, 900},
-		{{2000, 900}, {PORTION_MATCHED, 5000, 900, 0}, 500},
-		{{10240, 2700}, {PORTION_MATCHED, 5000, 900, 0}, 10},
+		{{100, 900}, {PORTION_SMALL, 5000, 900, 0}, 100},
+		{{10000, 30000}, {PORTION_MATCHED, 5000, 16000, 0}, 2000},
+		{{4000, 36000}, {PORTION_MATCHED, 5000, 20000, 0}, 1000},
+		{{10240, 27000}, {PORTION_MATCHED, 5000, 900, 0}, 10},
 		{{5000, 0}, {PORTION_LARGE, 5000, 0, 0}, 5000},
 		{{4000, 0}, {PORTION_LARGE, 5000, 0, 0}, 1000},
 		/* A counted prompt that holds more than is left, alone and beside another call. */
 		{{4000, 4500}, {PORTION_LARGE, 5000, 4500, 1}, 3000},
 		{{4000, 9000}, {PORTION_LARGE, 5000, 4500, 1}, 1000},
-		{{4000, 100}, {PORTION_MATCHED, 5000, 100, 500}, 600},
+		{{4000, 2100}, {PORTION_MATCHED, 5000, 100, 2500}, 600},
 		{{10, 30}, {PORTION_LEFT, 5000, 0, 0}, 10},
 		{{10, 30}, {PORTION_UNSPENT, 5000, 0, 0}, 40},
 		{{0, 0}, {PORTION_LARGE, 5000, 0, 0}, 0},
@@ -80,11 +83,9 @@ static void test_small_portions_leave_room(void **state)
 	enum { LEAST = 25600000 };
 
 	(void)state;
-	for (int64_t calls = 1; calls <= 33; calls++)
-		assert_int_equal(calls_at_once(calls * LEAST, LEAST), calls);
-	for (int64_t calls = 34; calls <= 1024; calls++)
-		assert_in_range(calls_at_once(calls * LEAST, LEAST), calls * 15 / 16, calls);
-	for (int64_t calls = 1100; calls < 10000000; calls *= 2)
+	for (int64_t calls = 1; calls <= 1024; calls++) /* the first takes a quarter, and the others a 16th */
+		assert_in_range(calls_at_once(calls * LEAST, LEAST), calls * 11 / 16, calls);
+	for (int64_t calls = 1500; calls < 10000000; calls *= 2)
 		assert_in_range(calls_at_once(calls * LEAST, LEAST), 1024, calls);
 }
 

@@ -43,7 +43,9 @@ static void read_medium(char **line, struct usage_medium *medium)
 
 static struct usage read_usage(char **line)
 {
-	struct usage usage = {.tier = (uint8_t)next_count(line)};
+	const struct way ways[] = {{0}, {.tier = WAY_TIER_PRIORITY}, {.tier = WAY_TIER_FLEX}, {.tier = WAY_TIER_BATCH},
+		{.tier = way_tier_of(SLICE("ultrafast"))}, {.speed = way_speed_of(SLICE("fast"))}};
+	struct usage usage = {.way = ways[next_count(line)]};
 
 	usage.prompt_tokens = next_count(line);
 	usage.cached_tokens = next_count(line);
@@ -61,11 +63,11 @@ static struct usage read_usage(char **line)
 
 static void assert_bounded(const struct price_settings *price, struct usage usage, uint64_t wall_ns)
 {
-	struct price_bound bound = {usage.prompt_tokens, usage.completion_tokens, wall_ns, 0};
+	struct price_bound bound = {usage.prompt_tokens, usage.completion_tokens, wall_ns, .way = usage.way};
 
 	if (price_has_extras(price))
 		bound.extras = (usage.cache_write_1h_tokens ? PRICE_EXTRA_CACHE_1H : 0) |
-			       (usage.tier == USAGE_TIER_PRIORITY ? PRICE_EXTRA_PRIORITY : 0) |
+			       (usage.way.tier == WAY_TIER_PRIORITY ? PRICE_EXTRA_PRIORITY : 0) |
 			       (usage.audio.prompt_tokens || usage.audio.completion_tokens ? PRICE_EXTRA_AUDIO : 0);
 	usage.audio_ms = usage.characters = usage.web_searches = 0; /* the bound is that of tokens */
 	assert_true(price_charge(price, &usage, wall_ns, 20000).total_nusd <= price_bound_nusd(price, &bound, 20000));
@@ -121,7 +123,7 @@ static void what_has_no_rate_is_incomplete(void **state)
 		{.prompt_tokens = 9, .cache_write_tokens = 9, .cache_write_1h_tokens = 9},
 		{.prompt_tokens = 9, .audio.prompt_tokens = 9},
 		{.prompt_tokens = 9, .web_searches = 1},
-		{.prompt_tokens = 9, .tier = USAGE_TIER_PRIORITY},
+		{.prompt_tokens = 9, .way.tier = WAY_TIER_PRIORITY},
 	};
 	struct settings *plain = load_model("openai", "m", "price: { input: 1 }"),
 			*full = load_model("openai", "m", every_rate);

@@ -147,7 +147,7 @@ static void test_worst(void **state)
 
 	(void)state;
 	for (unsigned p = 0; p < sizeof(prices) / sizeof(prices[0]); p++) {
-		int64_t worst = price_bound_nusd(&prices[p], &(struct price_bound){150, 40, 0, 0}, 20000);
+		int64_t worst = price_bound_nusd(&prices[p], &(struct price_bound){150, 40, .extras = 0}, 20000);
 
 		for (uint64_t prompt = 0; prompt <= 150; prompt += 15) {
 			for (unsigned parts = 0; parts < 8; parts++) {
@@ -161,8 +161,8 @@ static void test_worst(void **state)
 			}
 		}
 	}
-	assert_int_equal(price_bound_nusd(&prices[0], &(struct price_bound){150, 89, 0, 0}, 0), 75900);
-	assert_true(price_bound_nusd(&prices[0], &(struct price_bound){UINT64_MAX, UINT64_MAX, 0, 0}, 1000000) ==
+	assert_int_equal(price_bound_nusd(&prices[0], &(struct price_bound){150, 89, .extras = 0}, 0), 75900);
+	assert_true(price_bound_nusd(&prices[0], &(struct price_bound){UINT64_MAX, UINT64_MAX, .extras = 0}, 1000000) ==
 		    INT64_MAX);
 }
 

@@ -86,7 +86,7 @@ void bill_charge(struct model_call *call, struct attempt *attempt)
 	bill_add(call, attempt, bill_cost(call, attempt));
 	call->bill.charged = attempt;
 	call->bill.unaccounted_nusd = call->bill.earlier_unaccounted_nusd;
-	if (attempt->usage.estimated)
+	if (attempt->usage.estimated || way_pack(attempt->usage.way) || attempt->usage.cache_write_12h_tokens)
 		unaccounted_hold(call, attempt, true);
 }
 
@@ -109,7 +109,8 @@ void bill_note_charge(struct model_call *call, enum input_kind kind, const struc
 		.cache_write_tokens = usage->cache_write_tokens,
 		.reasoning_tokens = usage->reasoning_tokens,
 		.cache_write_1h_tokens = usage->cache_write_1h_tokens,
-		.tier = usage->tier,
+		.cache_write_12h_tokens = usage->cache_write_12h_tokens,
+		.way = way_pack(usage->way),
 		.web_searches = usage->web_searches,
 		.images = usage->images,
 		.characters = usage->characters,

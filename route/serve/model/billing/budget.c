@@ -20,7 +20,8 @@ static void add_to_reservation(struct model_call *call)
 	reserved->unhosted_nusd = reserved->nusd - balance_nusd;
 	if (extension->allowance) {
 		reserved->allowance_tokens += extension->allowance_tokens;
-		budget->drawn_nusd += extension->price_nusd;
+		budget->drawn_nusd += budget->growth.tokens ? 0 : extension->price_nusd;
+		budget->growth.tokens = 0;
 	}
 }
 
@@ -159,13 +160,19 @@ static void ask_for_tokens(struct model_call *call, const struct candidate *cand
 /* ---- another candidate ---- */
 
 /* A reservation is held until the call ends, so a cheaper candidate needs nothing more. */
-static bool needs_more(const struct model_call *call, const struct candidate *candidate, struct limit_extension *more)
+static bool needs_more(struct model_call *call, const struct candidate *candidate)
 {
+	struct limit_extension *more = &call->limits.extension;
 	const struct limit_ask *reserved = &call->base.limits.key.ask;
 	int64_t needed_nusd = least_nusd(call, candidate);
 
-	if (allowance_of(call, candidate))
-		return false; /* the same model: both its free and its paid part are reserved */
+	if (call->budget.growth.of != candidate || !allowance_of(call, candidate))
+		call->budget.growth.tokens = 0;
+	if (allowance_of(
+		    call, candidate)) { /* the same model: its free and its paid part are reserved, but for growth */
+		ask_for_tokens(call, candidate, call->budget.growth.tokens, call->budget.growth.nusd);
+		return call->budget.growth.tokens > 0;
+	}
 	more->allowance = NULL;
 	more->flexible = false;
 	more->nusd = MAX(needed_nusd - reserved->nusd, 0);
@@ -205,7 +212,7 @@ static enum admission reserve_least(struct model_call *call, const struct candid
 
 	if (may_pay && needs_move(call, candidate))
 		may_pay = bounds_move(call, candidate);
-	if (may_pay && !needs_more(call, candidate, &call->limits.extension))
+	if (may_pay && !needs_more(call, candidate))
 		return ADMITTED;
 	if (may_pay && budget->asked_for != candidate)
 		admission = extend(call);

@@ -34,6 +34,7 @@ static void take_away(struct usage *rest, const struct usage *part)
 	rest->cached_tokens -= MIN(rest->cached_tokens, part->cached_tokens);
 	rest->cache_write_tokens -= MIN(rest->cache_write_tokens, part->cache_write_tokens);
 	rest->cache_write_1h_tokens -= MIN(rest->cache_write_1h_tokens, part->cache_write_1h_tokens);
+	rest->cache_write_12h_tokens -= MIN(rest->cache_write_12h_tokens, part->cache_write_12h_tokens);
 }
 
 /* An item whose model has no price is charged at the price of the attempt's own model. */
@@ -46,7 +47,9 @@ static struct cost cost_of_item(const struct model_call *call, const struct atte
 	struct usage usage = item->usage;
 	struct cost cost;
 
-	usage.tier = attempt->usage.tier;
+	usage.way = attempt->usage.way;
+	if (item->kind == USAGE_ITEM_ADVICE) /* the request's speed is its own model's */
+		usage.way.speed = item->usage.way.speed;
 	cost = charge(call, price ? price : own, &usage);
 	cost.incomplete |= !price;
 	return cost;
@@ -94,7 +97,7 @@ struct cost cost_at_price(
 }
 
 /* Items name their models themselves: the response's name may be that of a fallback. */
-static const struct price_settings *own_price(const struct attempt *attempt)
+const struct price_settings *cost_own_price(const struct attempt *attempt)
 {
 	const struct price_settings *price =
 					    deployment_price(attempt->candidate->model, attempt->candidate->deployment),
@@ -119,7 +122,7 @@ struct cost cost_of_usage(const struct model_call *call, const struct attempt *a
 
 	if (told == USAGE_COST_REPORTED)
 		return cost_as_reported(call, attempt->usage.reported_nusd);
-	cost = cost_at_price(call, attempt, own_price(attempt));
+	cost = cost_at_price(call, attempt, cost_own_price(attempt));
 	cost.incomplete |= told == USAGE_COST_ABSURD;
 	return cost;
 }
@@ -129,14 +132,15 @@ int64_t cost_saved_at_price_nusd(
 {
 	struct usage uncached = attempt->usage;
 
-	uncached.cached_tokens = uncached.cache_write_tokens = uncached.cache_write_1h_tokens = 0;
+	uncached.cached_tokens = uncached.cache_write_tokens = 0;
+	uncached.cache_write_1h_tokens = uncached.cache_write_12h_tokens = 0;
 	uncached.audio.cached_tokens = uncached.image.cached_tokens = 0;
 	return charge(call, price, &uncached).total_nusd - charge(call, price, &attempt->usage).total_nusd;
 }
 
 int64_t cost_saved_by_prompt_cache_nusd(const struct model_call *call, const struct attempt *attempt)
 {
-	return cost_saved_at_price_nusd(call, attempt, own_price(attempt));
+	return cost_saved_at_price_nusd(call, attempt, cost_own_price(attempt));
 }
 
 /* ---- for a replay ---- */
@@ -144,7 +148,7 @@ int64_t cost_saved_by_prompt_cache_nusd(const struct model_call *call, const str
 bool cost_is_plain(const struct attempt *attempt)
 {
 	return attempt->usage.cost != USAGE_COST_REPORTED && !attempt->notes.items &&
-	       own_price(attempt) == deployment_price(attempt->candidate->model, attempt->candidate->deployment);
+	       cost_own_price(attempt) == deployment_price(attempt->candidate->model, attempt->candidate->deployment);
 }
 
 void cost_note(const struct model_call *call, const struct attempt *attempt, struct input_charge *input)
@@ -155,7 +159,7 @@ void cost_note(const struct model_call *call, const struct attempt *attempt, str
 
 	if (cost_is_plain(attempt))
 		return;
-	nusd = (uint64_t)cost_at_price(call, attempt, own_price(attempt)).provider_nusd;
+	nusd = (uint64_t)cost_at_price(call, attempt, cost_own_price(attempt)).provider_nusd;
 	input->model = input_name(slice_of_string(model->id));
 	if (attempt->usage.cost == USAGE_COST_REPORTED)
 		input->told_nusd = (uint64_t)attempt->usage.reported_nusd + 1;

@@ -9,6 +9,8 @@
 
 struct cost cost_of_usage(const struct model_call *call, const struct attempt *attempt);
 
+const struct price_settings *cost_own_price(const struct attempt *attempt); /* of the model that answered */
+
 /* As cost_of_usage(), with `price` for the attempt's own model. Other models that it ran keep their prices. */
 struct cost cost_at_price(
 	const struct model_call *call, const struct attempt *attempt, const struct price_settings *price);

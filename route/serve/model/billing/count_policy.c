@@ -53,10 +53,13 @@ static bool is_paid_by_token(const struct model_call *call, const struct candida
 	       !hourly_applies(candidate->provider, candidate->model);
 }
 
-/* A start has to be remembered before it is needed, so this begins while much is left. */
+/*
+ * A start has to be remembered before it is needed, so this begins while much is left. A stream that is cut before its
+ * usage holds its prompt's bound, and twenty of those must not take a tenth of what is left.
+ */
 static bool is_money_tight(const struct model_call *call)
 {
-	enum { AMPLE_PROMPTS = 32 };
+	enum { AMPLE_PROMPTS = 256 };
 	const struct candidate *first = &call->plan.candidates[0];
 	uint64_t tokens;
 

@@ -20,6 +20,7 @@ struct count_query {
 	call_step_function *then;
 	struct slice body;       /* NULL data: it could not be written */
 	uint64_t left_out_bytes; /* members that the route does not take, which count a token a byte */
+	uint64_t text_bytes;     /* of the body that is counted (attempt/cover.h) */
 	struct upstream_call upstream;
 	struct text response;
 	char memory[RESPONSE_BYTES_MAX + BUFFER_PADDING_BYTES];
@@ -132,9 +133,10 @@ static enum call_step write_body(struct call *base)
 	bool was_temporary;
 
 	attempt_init(attempt, &call->shard->attempts, &call->payload, &call->plan.candidates[0],
-		&(struct attempt_options){0});
+		&(struct attempt_options){.cover.client_text_bytes = call->body.prompt.bytes});
 	if (attempt_write_body(attempt) < 0)
 		return CALL_NEXT;
+	query->text_bytes = attempt->notes.text_bytes;
 	was_temporary = arena_use_temporary(arena, call->payload.stream); /* a stream frees it with its request */
 	body = arena_text(arena, iovec_bytes(attempt->body, attempt->http.body_count) + FRAME_BYTES);
 	if (json_parse_pieces(call->payload.json, arena, attempt->body, attempt->http.body_count) == 0) {
@@ -187,7 +189,7 @@ static void on_end(struct upstream_call *upstream)
 	if (upstream->head.status == 200 && json_parse(json, text_slice(&query->response), &error) == 0)
 		total = json_member(json, 0, route_of(candidate)->total);
 	if (total != JSON_NONE && json_integer(json, total, &tokens) && tokens > 0 && tokens <= UINT32_MAX)
-		prompt_count_take(call, candidate, (uint64_t)tokens + query->left_out_bytes);
+		prompt_count_take(call, candidate, (uint64_t)tokens + query->left_out_bytes, query->text_bytes);
 	else
 		metric_add(&call->shard->metrics.count_queries_failed, 1);
 	finish(query);

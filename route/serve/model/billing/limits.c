@@ -1,5 +1,6 @@
 /* What a model call adds to the shared limits: its tokens, its candidates' prices, and its credential's settlement. */
 #include "route/serve/model/billing/billing.h"
+#include "route/serve/model/billing/unaccounted.h"
 
 #include <sys/param.h>
 
@@ -80,6 +81,7 @@ void model_settle(struct call *base, struct limit_use *use)
 	struct model_call *call = model_call_of(base);
 	struct call_limits *limits = &base->limits;
 
+	unaccounted_end_stream(call);
 	use->hosted = call->attempts.latest && call->attempts.latest->candidate->model->hosted;
 	use->unaccounted_nusd = call->bill.unaccounted_nusd;
 	limits->overrun_expected = limits->key.admitted && use->nusd > limits->key.ask.nusd &&

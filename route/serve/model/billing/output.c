@@ -161,7 +161,7 @@ int64_t output_ample_nusd(const struct model_call *call, const struct candidate 
 
 /* ---- the cap ---- */
 
-/* Some servers refuse a limit that the model does not have, or that does not fit its context beside the prompt. */
+/* Some servers refuse a limit that does not fit the model's context beside the prompt. */
 static uint64_t acceptable_cap_tokens(
 	const struct model_call *call, const struct model_settings *model, uint64_t tokens)
 {
@@ -169,15 +169,24 @@ static uint64_t acceptable_cap_tokens(
 
 	if (call->payload.counts.output_bounded)
 		return tokens;
-	if (!model->max_output_tokens)
-		tokens = MIN(tokens, UNKNOWN_CAP_TOKENS);
 	tokens = lower(tokens, window - prompt_tokens / 2);
 	return lower(MAX(tokens, call->budget.least_tokens), call->budget.endpoint_cap_tokens);
+}
+
+/* Some also refuse a limit that the model does not have, and nothing may tell which it has. */
+static uint64_t sure_cap_tokens(const struct model_call *call, const struct model_settings *model)
+{
+	uint64_t tokens = MAX(UNKNOWN_CAP_TOKENS, call->budget.least_tokens);
+
+	if (call->payload.counts.output_bounded || model->max_output_tokens)
+		return 0;
+	return tokens < call->budget.output_cap_tokens ? tokens : 0;
 }
 
 void output_leave_open(struct model_call *call)
 {
 	call->budget.output_cap_tokens = call->budget.endpoint_cap_tokens;
+	call->budget.sure_cap_tokens = 0;
 }
 
 void output_limit(struct model_call *call, const struct candidate *candidate, uint64_t tokens)
@@ -187,8 +196,10 @@ void output_limit(struct model_call *call, const struct candidate *candidate, ui
 
 	output_leave_open(call);
 	budget->output_tokens = tokens * budget->answer_count;
-	if (tokens < end_tokens && (end_tokens != UINT64_MAX || tokens < UNKNOWN_OUTPUT_TOKENS))
-		budget->output_cap_tokens = acceptable_cap_tokens(call, candidate->model, tokens);
+	if (tokens >= end_tokens || (end_tokens == UINT64_MAX && tokens >= UNKNOWN_OUTPUT_TOKENS))
+		return;
+	budget->output_cap_tokens = acceptable_cap_tokens(call, candidate->model, tokens);
+	budget->sure_cap_tokens = sure_cap_tokens(call, candidate->model);
 }
 
 uint64_t output_cap_told(const struct attempt *attempt)

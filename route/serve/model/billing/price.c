@@ -7,6 +7,8 @@
 
 #include "route/serve/model/billing/output.h"
 #include "route/serve/model/billing/prompt_count.h"
+#include "route/serve/model/billing/sent_prompt.h"
+#include "route/serve/model/billing/ways.h"
 #include "route/serve/model/replay/recall.h"
 #include "route/serve/model/billing/side_calls.h"
 #include "route/metering/money/budget_bound.h"
@@ -58,6 +60,7 @@ static void bound_payload(struct model_call *call, struct prompt_bound *prompt)
 		if (prompt->files || prompt->images)
 			prompt->asked_window = asked_window(call);
 		call->budget.price_extras = find_extras(call);
+		ways_choose(call);
 		side_bound(call);
 	}
 	prompt->prompts = payload->counts.prompts;
@@ -91,6 +94,15 @@ static uint64_t unlimited_tokens(const struct model_call *call, const struct mod
 	return call->budget.predicted_tokens;
 }
 
+int64_t price_tokens_nusd(const struct model_call *call, const struct model_settings *model, uint64_t prompt_tokens,
+	uint64_t output_tokens)
+{
+	const struct price_bound bound = {prompt_tokens, output_tokens, call->request->received_wall_ns,
+		call->budget.price_extras, call->budget.way};
+
+	return price_bound_nusd(&model->price, &bound, call_fee_ppm(&call->base));
+}
+
 int64_t price_most_nusd(const struct model_call *call, const struct model_settings *model, uint64_t prompt_tokens,
 	uint64_t output_tokens)
 {
@@ -102,10 +114,7 @@ int64_t price_most_nusd(const struct model_call *call, const struct model_settin
 		output_tokens = model_most;
 	if (__builtin_add_overflow(output_tokens, unlimited, &output_tokens)) /* stored inputs may hold any number */
 		output_tokens = UINT64_MAX;
-	nusd = price_bound_nusd(&model->price,
-		&(struct price_bound){
-			prompt_tokens, output_tokens, call->request->received_wall_ns, call->budget.price_extras},
-		call_fee_ppm(&call->base));
+	nusd = price_tokens_nusd(call, model, prompt_tokens, output_tokens);
 	if (payload_is_media(&call->payload))
 		nusd = add_nusd(nusd, pieces_nusd(call, model));
 	nusd = add_nusd(nusd, call->body.side.nusd);
@@ -166,7 +175,8 @@ static __attribute__((noinline)) void reserve_estimate(const struct model_call *
 
 /* Why candidates were skipped. */
 struct pricing {
-	bool unbounded, side, fast;
+	bool unbounded, side;
+	enum price_gap gap;
 	int64_t least_nusd; /* the lowest price above the per-request budget; INT64_MAX: none */
 };
 
@@ -178,17 +188,19 @@ static enum receipt_verdict price_candidate(
 	const struct model_settings *model = candidate->model;
 	bool hourly = hourly_applies(candidate->provider, model), has_bound;
 	uint64_t prompt_tokens, uncounted_tokens;
+	enum price_gap gap;
 
 	candidate->most_nusd = 0;
+	candidate->covered_bytes = 0;
 	if (!price_applies(call, candidate))
 		return VERDICT_CHOSEN;
 	if (!model->price.known && !hourly) {
 		unpriced_warn(call->request->worker, model);
 		return VERDICT_PRICE_UNKNOWN;
 	}
-	if (call->body.prompt.fast && call->payload.api == API_MESSAGES &&
-		!dialect_translates(call->request->dialect, candidate->dialect)) {
-		pricing->fast = true;
+	gap = hourly ? PRICE_GAP_NONE : ways_gap_of_request(call, candidate);
+	if (gap) {
+		pricing->gap = gap;
 		return VERDICT_PRICE_UNKNOWN;
 	}
 	if (call->body.side.refusal && side_reaches(call, candidate) &&
@@ -209,6 +221,8 @@ static enum receipt_verdict price_candidate(
 			pricing->least_nusd = candidate->most_nusd;
 		return VERDICT_OVER_BUDGET;
 	}
+	if (!hourly && candidate->most_nusd)
+		candidate->covered_bytes = sent_prompt_covered_bytes(call, candidate);
 	call->budget.prompt_tokens = MAX(call->budget.prompt_tokens, prompt_tokens);
 	call->budget.uncounted_tokens = MAX(call->budget.uncounted_tokens, uncounted_tokens);
 	if (call->request->settings->cluster.budget_mode == CLUSTER_BUDGET_BOUNDED)
@@ -227,12 +241,8 @@ static enum call_step refuse_all(struct model_call *call, const struct pricing *
 {
 	if (pricing->least_nusd != INT64_MAX)
 		return limit_refuse_per_request(&call->base, pricing->least_nusd);
-	if (pricing->fast)
-		return call_refuse(
-			&call->base, api_error_of(400, SLICE("price_unknown"),
-					     SLICE("This virtual key has a budget, and fast mode has no price. Leave "
-						   "out 'speed', or use a key without a budget."),
-					     SLICE("speed")));
+	if (pricing->gap)
+		return call_refuse(&call->base, ways_refusal(pricing->gap));
 	if (pricing->side) {
 		call->base.error = *call->body.side.refusal;
 		call->base.error.param = call->body.side.field;

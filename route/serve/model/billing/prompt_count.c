@@ -7,17 +7,20 @@
 
 #include "core/seeded_hash.h"
 #include "route/content/memo/stream.h"
+#include "route/serve/model/billing/sent_prompt.h"
 
 #include <sys/param.h>
 
 enum {
-	STARTS_MAX = 64,    /* a start ends at one of so many last messages */
-	MARGIN_PARTS = 32,  /* providers call their counts estimates */
-	FRAME_TOKENS = 1024 /* for what a provider adds to one request and not to another, such as a beta's prompt */
+	STARTS_MAX = 64,     /* a start ends at one of so many last messages */
+	MARGIN_PARTS = 32,   /* providers call their counts estimates */
+	FRAME_TOKENS = 1024, /* for what a provider adds to one request and not to another, such as a beta's prompt */
+	UNREAD_BYTES = 512,  /* allowed for members such as `metadata` */
 };
 
 struct remembered {
 	uint64_t reader, tokens;
+	uint64_t text_bytes; /* that the provider got. It may get more of the same start once messages follow it. */
 };
 
 uint64_t prompt_count_reader(const struct candidate *candidate)
@@ -41,6 +44,7 @@ struct naming {
 	const struct json_parser *json;
 	struct memo_stream stream;
 	uint64_t mark_bytes; /* of cache marks, which the name leaves out */
+	uint64_t bytes;      /* of what the name stands for, as JSON without white space */
 };
 
 /* A client turns a text into a list of one block to give it a mark, and back again. Returns that text, or `value`. */
@@ -55,6 +59,7 @@ static json_ref plain_form(struct naming *naming, json_ref value)
 		json_count(json, block) != 2u + marked ||
 		!slice_equal(chat_member_text(json, block, SLICE("type")), SLICE("text")))
 		return value;
+	naming->bytes += strlen("[{\"type\":\"text\",\"text\":}]");
 	naming->mark_bytes += marked ? json_raw(json, block).size - json_raw(json, text).size : 0;
 	return text;
 }
@@ -62,6 +67,7 @@ static json_ref plain_form(struct naming *naming, json_ref value)
 static void add(struct naming *naming, struct slice bytes)
 {
 	memo_stream_add(&naming->stream, bytes);
+	naming->bytes += bytes.size;
 }
 
 static void add_list(struct naming *naming, json_ref list);
@@ -85,6 +91,7 @@ static void add_item(struct naming *naming, json_ref item, bool is_message)
 			continue;
 		}
 		add(naming, json_key_raw(json, member));
+		naming->bytes += strlen(":,");
 		if (is_message && slice_equal(name, SLICE("content")))
 			add_list(naming, plain_form(naming, member));
 		else
@@ -147,7 +154,7 @@ static void begin_name(struct naming *naming, const struct model_call *call)
 	memo_name_add(&name, slice_of_string(request->key->id));
 	memo_name_add(&name, slice_of_string(request->dialect->name));
 	naming->json = call->payload.json;
-	naming->mark_bytes = 0;
+	naming->mark_bytes = naming->bytes = 0;
 	memo_stream_begin(&naming->stream, &name);
 }
 
@@ -155,7 +162,7 @@ static void begin_name(struct naming *naming, const struct model_call *call)
 
 struct start {
 	const struct candidate *candidate; /* whose provider counted it; NULL: none was found */
-	uint64_t tokens;
+	uint64_t tokens, text_bytes;
 	json_ref rest; /* the first message after it */
 };
 
@@ -172,7 +179,7 @@ static void look_up(const struct plan *plan, const struct memo_name *name, json_
 	memcpy(&found, value.data, sizeof(found));
 	for (unsigned i = 0; i < count; i++) {
 		if (prompt_count_reader(&plan->candidates[i]) == found.reader) {
-			*start = (struct start){&plan->candidates[i], found.tokens, rest};
+			*start = (struct start){&plan->candidates[i], found.tokens, found.text_bytes, rest};
 			return;
 		}
 	}
@@ -187,9 +194,11 @@ static void take_start(struct model_call *call, const struct start *start, json_
 {
 	const struct candidate *candidate = start->candidate;
 	struct prompt_bound rest;
-	uint64_t rest_tokens;
+	uint64_t rest_tokens, text_bytes;
 
 	prompt_bound_read_rest(call->payload.json, messages, start->rest, &rest);
+	text_bytes =
+		start->text_bytes + rest.bytes + mark_bytes + UNREAD_BYTES + sent_prompt_frame_bytes(rest.messages);
 	call->body.count->is_whole = start->rest == JSON_NONE;
 	call->limits.known_tokens =
 		call->limits.prompt_tokens - MIN(prompt_bound_estimate(&rest), call->limits.prompt_tokens);
@@ -199,7 +208,7 @@ static void take_start(struct model_call *call, const struct start *start, json_
 		prompt_bound_tokens(&rest, provider_kind_of(candidate->provider, candidate->deployment),
 			candidate->model->context_window, &rest_tokens))
 		call->budget.counted = (struct counted_bound){
-			prompt_count_reader(candidate), with_margin(start->tokens) + rest_tokens};
+			prompt_count_reader(candidate), with_margin(start->tokens) + rest_tokens, text_bytes};
 }
 
 bool prompt_count_find(struct model_call *call)
@@ -225,6 +234,7 @@ bool prompt_count_find(struct model_call *call)
 			break;
 		add_item(&naming, next, true);
 	}
+	count->unnamed_bytes = json_document(json).size - MIN(naming.bytes, json_document(json).size);
 	if (start.candidate)
 		take_start(call, &start, messages, naming.mark_bytes);
 	return true;
@@ -232,9 +242,12 @@ bool prompt_count_find(struct model_call *call)
 
 /* ---- remembering ---- */
 
-static void remember(const struct model_call *call, const struct candidate *candidate, uint64_t tokens)
+/* What the name leaves out may have been sent too, and must not make room for text in a later request. */
+static void remember(
+	const struct model_call *call, const struct candidate *candidate, uint64_t tokens, uint64_t text_bytes)
 {
-	const struct remembered value = {prompt_count_reader(candidate), tokens};
+	const struct remembered value = {
+		prompt_count_reader(candidate), tokens, text_bytes - MIN(call->body.count->unnamed_bytes, text_bytes)};
 
 	memo_put(&call->body.count->name, slice_of(&value, sizeof(value)));
 }
@@ -248,11 +261,12 @@ void prompt_count_learn(struct model_call *call, const struct attempt *served)
 		count_query_refund(call);
 	if (usage->present && !usage->estimated && usage->prompt_tokens && usage->prompt_tokens <= UINT32_MAX &&
 		!call->payload.without_signatures && call->payload.api != API_COMPACT && !served->long_answer)
-		remember(call, served->candidate, usage->prompt_tokens);
+		remember(call, served->candidate, usage->prompt_tokens, served->notes.text_bytes);
 }
 
-void prompt_count_take(struct model_call *call, const struct candidate *candidate, uint64_t tokens)
+void prompt_count_take(struct model_call *call, const struct candidate *candidate, uint64_t tokens, uint64_t text_bytes)
 {
-	remember(call, candidate, tokens);
-	call->budget.counted = (struct counted_bound){prompt_count_reader(candidate), with_margin(tokens)};
+	remember(call, candidate, tokens, text_bytes);
+	call->budget.counted = (struct counted_bound){
+		prompt_count_reader(candidate), with_margin(tokens), text_bytes + sent_prompt_frame_bytes(0)};
 }

@@ -11,6 +11,7 @@
 
 struct prompt_count {
 	struct memo_name name;     /* of the whole prompt */
+	uint64_t unnamed_bytes;    /* of the request: white space, cache marks and members that no model reads */
 	bool is_whole;             /* the count that was found is of the whole prompt */
 	struct count_query *query; /* NULL: the provider was not asked */
 };
@@ -45,7 +46,8 @@ bool prompt_count_find(struct model_call *call);
 
 /* These need call->body.count. Both remember a count of the whole prompt; the second also bounds this call by it. */
 void prompt_count_learn(struct model_call *call, const struct attempt *served);
-void prompt_count_take(struct model_call *call, const struct candidate *candidate, uint64_t tokens);
+void prompt_count_take(
+	struct model_call *call, const struct candidate *candidate, uint64_t tokens, uint64_t text_bytes);
 
 /* ---- count_query.c ---- */
 

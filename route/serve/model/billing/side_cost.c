@@ -86,8 +86,8 @@ static int64_t times_nusd(int64_t nusd, uint64_t count)
 
 static int64_t pass_nusd(const struct cost_sum *sum, const struct speaker *speaker, uint64_t output_tokens)
 {
-	struct price_bound bound = {
-		sum->prompt_tokens, output_tokens, sum->call->request->received_wall_ns, sum->sides->extras};
+	struct price_bound bound = {sum->prompt_tokens, output_tokens, sum->call->request->received_wall_ns,
+		sum->sides->extras, sum->call->budget.way};
 
 	if (speaker->context_window_tokens)
 		bound.prompt_tokens = MIN(bound.prompt_tokens, speaker->context_window_tokens);

@@ -1,22 +1,25 @@
 #include "route/serve/model/billing/unaccounted.h"
 
 #include "route/serve/model/billing/billing.h"
+#include "route/serve/model/billing/side_calls.h"
+#include "route/serve/model/billing/ways.h"
 #include "route/metering/money/hourly.h"
 
 #include <assert.h>
 #include <sys/param.h>
 
 enum {
-	/* What a provider writes after the last bytes that it sent, until it notices that the connection is closed. */
-	STOPPING_TOKENS = 256,
-	/* It may hold a tool call back until that is whole, so each millisecond of silence counts for so many more. */
-	SILENT_TOKENS_PER_MS = 1,
+	STOPPING_MS = 256, /* until a provider notices that its connection is closed */
+	MS_PER_S = 1000,
+	UNPRICED_TIMES = 10, /* the standard price; the dearest way in the catalog costs six times that */
 };
 
 bool attempt_is_known_to_reason(const struct attempt *attempt)
 {
 	const struct model_traits *traits = &attempt->candidate->deployment->traits;
 
+	if (attempt->notes.reasoning_off)
+		return false;
 	if (traits->reasons_beyond_limit)
 		return true;
 	if (traits->thinking == THINKING_UNKNOWN)
@@ -24,87 +27,123 @@ bool attempt_is_known_to_reason(const struct attempt *attempt)
 	return traits->thinking != THINKING_NEVER;
 }
 
+/* ---- what an attempt can have cost ---- */
+
 /* A token has at least one byte. */
 static uint64_t written_tokens(const struct attempt *attempt)
 {
 	return attempt->usage.reasoning_tokens + MAX(attempt->output_bytes, attempt->usage.completion_tokens);
 }
 
-/* The most output tokens that the attempt can have been billed; UINT64_MAX: all that it was allowed. */
-static uint64_t most_output_tokens(const struct model_call *call, const struct attempt *attempt, bool whole)
+/* A provider finishes a request that does not stream, and may finish a response that was to run in the background. */
+static bool stops_when_cut(const struct model_call *call)
 {
-	uint64_t silent_ms = (request_now_ns(call->request) - call->stream.last_content_ns) / NS_PER_MS;
-
-	if (!payload_wants_text(&call->payload) || call->body.side.nusd)
-		return UINT64_MAX;
-	/* Some servers never report a usage. Their whole responses would lock a budget, were they taken to reason. */
-	if (whole)
-		return !attempt_is_known_to_reason(attempt) || attempt_shows_output(attempt) ? written_tokens(attempt)
-											     : UINT64_MAX;
-	if (!attempt_shows_output(attempt))
-		return UINT64_MAX;
-	return written_tokens(attempt) +
-	       (STOPPING_TOKENS + silent_ms * SILENT_TOKENS_PER_MS) * call->budget.answer_count;
+	return call->payload.stream && payload_wants_text(&call->payload) && !call->background;
 }
 
-static int64_t tokens_nusd(
-	const struct model_call *call, const struct attempt *attempt, uint64_t prompt_tokens, uint64_t output_tokens)
+/* What the provider can write for one answer in so much time. */
+static uint64_t tokens_within(const struct attempt *attempt, uint64_t ms)
 {
-	const struct price_bound bound = {
-		prompt_tokens, output_tokens, call->request->received_wall_ns, call->budget.price_extras};
+	return howmany(ms * provider_output_tokens_per_s(attempt->candidate->provider), MS_PER_S);
+}
 
-	return price_bound_nusd(&attempt->candidate->model->price, &bound, call_fee_ppm(&call->base));
+/*
+ * The most tokens of one answer beyond those that were seen; UINT64_MAX: all that it was allowed. A stream that shows
+ * its output may still hold a tool call back until that is whole, so its silence counts.
+ */
+static uint64_t unseen_tokens(const struct model_call *call, const struct attempt *attempt, bool whole)
+{
+	bool shows_all = attempt_shows_output(attempt) && !call->body.side.nusd;
+	uint64_t since_ns = shows_all ? call->stream.last_content_ns : attempt->started_ns;
+
+	if (!payload_wants_text(&call->payload))
+		return UINT64_MAX;
+	/* Some servers never report a usage. Their whole responses would lock a budget, were they taken to reason. */
+	if (whole && !call->body.side.nusd && (shows_all || !attempt_is_known_to_reason(attempt)))
+		return 0;
+	if (!stops_when_cut(call) || (attempt->state == ATTEMPT_FAILED && attempt->failure.too_large))
+		return UINT64_MAX;
+	return tokens_within(attempt, (request_now_ns(call->request) - since_ns) / NS_PER_MS + STOPPING_MS);
+}
+
+/* No side call can have written more in the time than the model itself. */
+static int64_t most_by_output_nusd(
+	const struct model_call *call, const struct attempt *attempt, uint64_t prompt_tokens, uint64_t unseen)
+{
+	const struct call_budget *budget = &call->budget;
+	uint64_t tokens = written_tokens(attempt) + (unseen + budget->predicted_tokens) * budget->answer_count;
+	int64_t nusd = add_nusd(
+		price_tokens_nusd(call, attempt->candidate->model, prompt_tokens, tokens), call->body.side.nusd);
+
+	return call->body.side.growing ? add_nusd(nusd, side_extra_nusd(call, tokens)) : nusd;
 }
 
 /* A prompt that the provider has counted is charged exactly, so only the output is in doubt. */
 static int64_t beyond_charge_nusd(const struct model_call *call, const struct attempt *attempt, bool whole)
 {
 	const struct call_budget *budget = &call->budget;
+	const struct model_settings *model = attempt->candidate->model;
 	const struct usage *usage = &attempt->usage;
 	uint64_t prompt_tokens = attempt->notes.prompt_counted ? usage->prompt_tokens : budget->prompt_tokens;
-	uint64_t output_tokens = most_output_tokens(call, attempt, whole);
-	int64_t most_nusd = price_most_nusd(call, attempt->candidate->model, prompt_tokens, budget->output_tokens);
+	uint64_t unseen = unseen_tokens(call, attempt, whole);
+	int64_t most_nusd = call->body.side.growing /* its side calls may have cost all that was reserved for them */
+				    ? BUDGET_REQUEST_MAX_NUSD
+				    : price_most_nusd(call, model, prompt_tokens, budget->output_tokens);
 
-	if (call->body.side.growing) /* its side calls may have cost all that was reserved for them */
-		return BUDGET_REQUEST_MAX_NUSD;
-	if (output_tokens != UINT64_MAX) {
-		int64_t seen_nusd = tokens_nusd(
-			call, attempt, prompt_tokens, output_tokens + budget->predicted_tokens * budget->answer_count);
+	if (unseen != UINT64_MAX) {
+		int64_t by_output_nusd = most_by_output_nusd(call, attempt, prompt_tokens, unseen);
 
-		most_nusd = MIN(most_nusd, seen_nusd);
+		most_nusd = MIN(most_nusd, by_output_nusd);
 	}
 	if (attempt->notes.prompt_counted)
-		return most_nusd - tokens_nusd(call, attempt, prompt_tokens, usage->completion_tokens);
+		return most_nusd - price_tokens_nusd(call, model, prompt_tokens, usage->completion_tokens);
 	if (attempt->long_answer) /* its charge includes its earlier requests */
 		most_nusd = add_nusd(most_nusd, attempt->long_answer->cost_nusd);
 	return most_nusd - (call->base.charge.cost.total_nusd - call->bill.earlier.cost.total_nusd);
 }
 
+/* ---- holding ---- */
+
+/* Holds so much for the attempt that is in call->base.charge, but never more than was reserved. */
+static void hold_at_least(struct model_call *call, int64_t nusd)
+{
+	struct call_bill *bill = &call->bill;
+	int64_t room_nusd =
+		call->base.limits.key.ask.nusd - call->base.charge.cost.total_nusd - bill->earlier_unaccounted_nusd;
+
+	bill->unaccounted_nusd = MAX(bill->unaccounted_nusd, bill->earlier_unaccounted_nusd + MIN(nusd, room_nusd));
+	assert(bill->unaccounted_nusd >= bill->earlier_unaccounted_nusd && bill->earlier_unaccounted_nusd >= 0);
+}
+
 /*
  * Time on a GPU is charged exactly. Some providers never report the usage of sound or embeddings, so a whole response
- * of those holds nothing. What is held never exceeds what was reserved.
+ * of those holds nothing.
  */
 static void hold(struct model_call *call, const struct attempt *attempt, bool whole)
 {
 	const struct candidate *candidate = attempt->candidate;
-	struct call_bill *bill = &call->bill;
-	int64_t room_nusd =
-		call->base.limits.key.ask.nusd - call->base.charge.cost.total_nusd - bill->earlier_unaccounted_nusd;
-	int64_t nusd = 0;
 
 	if (hourly_applies(candidate->provider, candidate->model))
 		return;
 	call->base.charge.cost.incomplete = true;
+	call->bill.unaccounted_nusd = call->bill.earlier_unaccounted_nusd;
 	if (candidate->most_nusd && (!whole || payload_wants_text(&call->payload)))
-		nusd = beyond_charge_nusd(call, attempt, whole);
-	bill->unaccounted_nusd = bill->earlier_unaccounted_nusd + MAX(MIN(nusd, room_nusd), 0);
-	assert(bill->unaccounted_nusd >= 0);
+		hold_at_least(call, beyond_charge_nusd(call, attempt, whole));
+}
+
+static void hold_unpriced(struct model_call *call)
+{
+	int64_t nusd = call->base.charge.cost.total_nusd - call->bill.earlier.cost.total_nusd;
+
+	hold_at_least(call, MIN(nusd, BUDGET_REQUEST_MAX_NUSD) * (UNPRICED_TIMES - 1));
 }
 
 void unaccounted_hold(struct model_call *call, const struct attempt *attempt, bool whole)
 {
 	if (attempt->usage.estimated && attempt->usage.cost != USAGE_COST_REPORTED)
 		hold(call, attempt, whole);
+	if (attempt->candidate->most_nusd && call->base.limits.key.ask.price_count && ways_note_served(call, attempt))
+		hold_unpriced(call);
 }
 
 void unaccounted_hold_uncharged(struct model_call *call, const struct attempt *attempt)
@@ -112,4 +151,37 @@ void unaccounted_hold_uncharged(struct model_call *call, const struct attempt *a
 	call->base.charge = call->bill.earlier;
 	hold(call, attempt, false);
 	bill_keep_charge(call);
+}
+
+/* ---- a crash ---- */
+
+/* Free tokens and side calls that grow have reservations that do not fall evenly with the output. */
+void unaccounted_begin_stream(struct model_call *call, const struct attempt *attempt)
+{
+	const struct limit_request *key = &call->base.limits.key;
+	const struct candidate *candidate = attempt->candidate;
+	const struct call_budget *budget = &call->budget;
+	bool hosted;
+	int64_t reserved_nusd, whole_nusd, at_once_nusd, in_a_second_nusd;
+
+	if (!key->admitted || !key->ask.price_count || !candidate->most_nusd || !stops_when_cut(call) ||
+		key->ask.allowance || call->body.side.growing || hourly_applies(candidate->provider, candidate->model))
+		return;
+	hosted = price_is_hosted(call, candidate);
+	reserved_nusd = (hosted ? limit_ask_balance_nusd(&key->ask) : key->ask.nusd) -
+			call->bill.earlier.cost.total_nusd - call->bill.earlier_unaccounted_nusd;
+	whole_nusd = price_most_nusd(call, candidate->model, budget->prompt_tokens, budget->output_tokens);
+	at_once_nusd = most_by_output_nusd(call, attempt, budget->prompt_tokens, tokens_within(attempt, STOPPING_MS));
+	in_a_second_nusd = most_by_output_nusd(
+		call, attempt, budget->prompt_tokens, tokens_within(attempt, STOPPING_MS + MS_PER_S));
+	budget_begin_stream(&call->bill.stream, key->subject->budgets, key->subject->budget_count + hosted,
+		&(struct stream_growth){.nusd = MIN(whole_nusd, reserved_nusd) - at_once_nusd,
+			.nusd_per_ms = howmany(in_a_second_nusd - at_once_nusd, MS_PER_S),
+			.from_ms = attempt->started_ns / NS_PER_MS});
+}
+
+void unaccounted_end_stream(struct model_call *call)
+{
+	if (call->bill.stream.places)
+		budget_end_stream(&call->bill.stream, call->base.limits.key.subject->budgets);
 }

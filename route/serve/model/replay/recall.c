@@ -184,7 +184,7 @@ void recall_note_bound(struct model_call *call)
 	const uint64_t media_tokens = payload_is_media(&call->payload) ? recall_media_most(call).prompt_tokens : 0;
 	const struct input_bound input = {.messages = bound->messages,
 		.flags = flag_if(bound->has_tools, BOUND_TOOLS) | flag_if(bound->has_recording, BOUND_RECORDING) |
-			 flag_if(bound->has_unsure_image, BOUND_UNSURE_IMAGE) | flag_if(bound->fast, BOUND_FAST) |
+			 flag_if(bound->has_unsure_image, BOUND_UNSURE_IMAGE) |
 			 flag_if(bound->unbounded.data, BOUND_NONE) | flag_if(call->body.side.refusal, BOUND_NO_SIDE),
 		.price_extras = call->budget.price_extras,
 		.other_bytes = payload_document(&call->payload).size - bound->bytes + media_tokens,
@@ -193,7 +193,10 @@ void recall_note_bound(struct model_call *call)
 		.prediction_bytes = bound->prediction_bytes,
 		.side_nusd = (uint64_t)call->body.side.nusd,
 		.counted_reader = call->budget.counted.reader,
-		.counted_tokens = call->budget.counted.tokens};
+		.counted_tokens = call->budget.counted.tokens,
+		.asked_way = way_pack(bound->way),
+		.reserved_way = way_pack(call->budget.way),
+		.cache_time = bound->cache_time};
 
 	INPUTS_NOTE(&call->inputs, INPUT_BOUND, &input);
 }
@@ -204,7 +207,8 @@ void recall_bound(struct model_call *call, const struct api_error *side_refusal)
 
 	call->inputs.assumed |= !INPUTS_FIRST(&call->inputs, INPUT_BOUND, &input);
 	call->budget.price_extras = (uint32_t)input.price_extras;
-	call->budget.counted = (struct counted_bound){input.counted_reader, input.counted_tokens};
+	call->budget.counted = (struct counted_bound){.reader = input.counted_reader, .tokens = input.counted_tokens};
+	call->budget.way = way_unpack(input.reserved_way);
 	call->body.side = (struct side_bound){.nusd = (int64_t)MIN(input.side_nusd, INT64_MAX),
 		.refusal = input.flags & BOUND_NO_SIDE ? side_refusal : NULL};
 	call->body.prompt = (struct prompt_bound){.bytes = call->payload.body.size - input.other_bytes,
@@ -215,7 +219,9 @@ void recall_bound(struct model_call *call, const struct api_error *side_refusal)
 		.has_tools = input.flags & BOUND_TOOLS,
 		.has_recording = input.flags & BOUND_RECORDING,
 		.has_unsure_image = input.flags & BOUND_UNSURE_IMAGE,
-		.fast = input.flags & BOUND_FAST,
+		.way = input.flags & BOUND_FAST ? (struct way){.speed = way_speed_of(SLICE("fast"))}
+						: way_unpack(input.asked_way),
+		.cache_time = (uint8_t)MIN(input.cache_time, CACHE_TIME_UNKNOWN),
 		.unbounded = input.flags & BOUND_NONE ? SLICE("messages") : SLICE_NONE};
 }
 
@@ -259,7 +265,8 @@ struct usage recall_usage(const struct input_charge *charge)
 		.cache_write_tokens = charge->cache_write_tokens,
 		.reasoning_tokens = charge->reasoning_tokens,
 		.cache_write_1h_tokens = (uint32_t)charge->cache_write_1h_tokens,
-		.tier = (uint8_t)(charge->tier % USAGE_TIERS),
+		.cache_write_12h_tokens = (uint32_t)charge->cache_write_12h_tokens,
+		.way = way_unpack(charge->way),
 		.web_searches = (uint32_t)charge->web_searches,
 		.images = charge->images,
 		.characters = charge->characters,

@@ -66,6 +66,7 @@ struct call_prompt_cache {
 /* A bound on the prompt that rests on a provider's count: prompt_count.h. */
 struct counted_bound {
 	uint64_t reader, tokens; /* 0: there is none */
+	uint64_t bytes;          /* of the text that may be sent for them: sent_prompt.h */
 };
 
 /* What money is reserved for. Without a budget or a balance, only the cap is set: price.c, output.c, budget.c. */
@@ -76,16 +77,23 @@ struct call_budget {
 	uint64_t predicted_tokens;    /* per answer; rejected predictions are billed as output */
 	uint64_t least_tokens;        /* per answer; the call is admitted for this many */
 	uint64_t output_cap_tokens;   /* to be sent as the limit of an answer; 0: none */
+	uint64_t sure_cap_tokens;     /* a lower one, if the provider may refuse that; else 0 */
 	uint64_t endpoint_cap_tokens; /* the cap that the endpoint set */
 	int64_t drawn_nusd;           /* the price of reserved output beyond the least, where tokens may be free */
 	uint32_t answer_count;
 	uint32_t price_extras;               /* enum price_extra */
+	struct way way;                      /* that is reserved for: ways.h */
 	bool open_ended;                     /* the answer may be longer than the least */
 	bool bounded;                        /* a bound by model covers some candidate: bounds.c */
 	bool unbounded;                      /* the cost has no bound, so call->body.side.nusd has a reserve for it */
 	bool extending;                      /* the owner shard's reply is awaited */
 	const struct candidate *asked_for;   /* the last one to ask for more money; none asks twice */
 	const struct candidate *widened_for; /* the last one to ask for more than the least output */
+	struct {
+		const struct candidate *of; /* NULL: no body was larger than its reservation */
+		uint64_t tokens;            /* 0 once a free allowance has been asked for them */
+		int64_t nusd;
+	} growth; /* the latest: sent_prompt.h */
 };
 
 /* The tokens that limits reserve, and the limits that only a model call has: limits.c, credential.c, budget.c. */
@@ -113,6 +121,7 @@ struct call_attempts {
 	struct timer hedge_timer;
 	struct call_repeat *repeat; /* NULL: no failure so far could be repeated. repeat.c */
 	bool retry_refused;         /* by the retry budget */
+	bool withdrawn;             /* the next one takes the place of one that sent nothing */
 };
 
 /* A response that is streamed to the client as it arrives: client_stream.c. */
@@ -132,6 +141,7 @@ struct call_bill {
 	/* What the provider may have billed beyond the charge (unaccounted.h): for all attempts, and for `earlier`. */
 	int64_t unaccounted_nusd, earlier_unaccounted_nusd;
 	int64_t moved_unaccounted_nusd; /* more, which other budgets or another payer hold already: bounds.c */
+	struct budget_stream stream;    /* what a crash need not hold: unaccounted.h */
 	struct slice summary;           /* as written into a non-streamed response */
 	const struct attempt *charged;  /* the attempt charged on top of `earlier`; NULL: none */
 };

@@ -69,6 +69,18 @@ static void data_becomes_rows(void **state)
 		       "{'constraint':{'start_time':'23:30:00+01:00','end_time':'06:00:00Z'},'prices':{'input_mtok':2}}"
 		       "]"),
 			"price: { input: 1 }, price_variants: [{ hours: 22:30-06:00, price: { input: 2 } }] }"},
+		{MODEL("'prices':{'input_mtok':1,'cache_write_mtok':1.25},'price_variants':["
+		       "{'when':{'service_tier':'fast'},'prices':{'input_mtok':2}},"
+		       "{'when':{'service_tier':'priority'},'prices':{'input_mtok':2}},"
+		       "{'when':{'inference_geo':'eu','service_tier':'warp'},'prices':{'input_mtok':3}}]"),
+			"price: { input: 1, cache_write: 1.25, cache_write_12h: 2 }, price_variants: ["
+			"{ service_tier: priority, price: { input: 2, cache_write: 1.25, cache_write_12h: 4 } }, "
+			"{ service_tier: warp, inference_geo: eu, price: { input: 3, cache_write: 1.25, cache_write_12h: 6 } }]"},
+		{"[{'id':'anthropic','models':[{'id':'m','match':{'equals':'m'},'prices':{'input_mtok':1,"
+		 "'web_searches_kcount':10},'price_variants':[{'when':{'speed':'fast'},'prices':{'input_mtok':2}}]}]}]",
+			"price_variants: [{ speed: fast, price: { input: 2, web_search: 0.01 } }, "
+			"{ inference_geo: us, price: { input: 1.1, web_search: 0.01 } }, "
+			"{ speed: fast, inference_geo: us, price: { input: 2.2, web_search: 0.01 } }]"},
 		{MATCH("{'or':[{'starts_with':'m'},{'ends_with':'b'},{'contains':'c'}]}"), "\"m-1 m* *b *c*\""},
 		{MATCH("{'or':[{'regex':'^a\\\\.[-@]\\\\d{2}$'},{'regex':'b.'}]}"), "\"a.[-@][0-9][0-9] *b?*\""},
 		{"[{'id':'azure','models':[],'fallback_model_providers':['absent','x']},{'id':'x','models':[{'id':'m','"
@@ -93,8 +105,8 @@ static void what_the_catalog_cannot_express_is_told(void **state)
 			"input: 1, incomplete: true"},
 		{MODEL("'prices':{'input_mtok':{'base':1,'tiers':[{'start':20,'price':3},{'start':10,'price':2}]}}"),
 			"above 20 tokens is left out", "incomplete: true, above: { tokens: 10, input: 2 }"},
-		{MODEL("'prices':{},'price_variants':[{'when':{'speed':'fast'},'prices':{'input_mtok':9}}]"),
-			"{\"speed\":\"fast\"} are left out: openai/m\n", "price: { input: 0 } }"},
+		{MODEL("'prices':{},'price_variants':[{'when':{'speed':'a, b'},'prices':{'input_mtok':9}}]"),
+			"{\"speed\":\"a, b\"} are left out: openai/m\n", "price: { input: 0 } }"},
 		{MODEL("'prices':{},'price_variants':[{'when':{\r\n  'a': 1},'prices':{'input_mtok':9}}]"),
 			"the rates for { \"a\": 1} are", "price: { input: 0 } }"},
 		{BESIDE_GOOD("'prices':[{'constraint':{'weekday':1},'prices':{}}]"), "weekday is unknown",

@@ -1,0 +1,25 @@
+/*
+ * Keeps the body that is sent within what was reserved. A reservation measures the client's request, but translation
+ * and fitting may add to it. So each candidate has the size of text that its reservation covers, and an attempt does
+ * not send more. The call then reserves a token for each further byte, and makes the attempt again.
+ */
+#ifndef ROUTE_SERVE_MODEL_BILLING_SENT_PROMPT_H
+#define ROUTE_SERVE_MODEL_BILLING_SENT_PROMPT_H
+
+#include "route/serve/model/state/call.h"
+
+/* The bytes that the gateway may add around so many messages, and as members of its own. No model reads them. */
+uint64_t sent_prompt_frame_bytes(uint64_t messages);
+
+/* For candidate->covered_bytes, once the prompt is bounded. */
+uint64_t sent_prompt_covered_bytes(const struct model_call *call, const struct candidate *candidate);
+
+/* For struct attempt_options. */
+struct attempt_cover sent_prompt_cover(const struct model_call *call, const struct candidate *candidate);
+
+/* Raises the price of the attempt's candidate to that of its body. budget_admit() then reserves the difference. */
+void sent_prompt_reprice(struct model_call *call, const struct attempt *attempt);
+
+struct api_error sent_prompt_refusal(const struct model_call *call); /* when no candidate's difference fits */
+
+#endif

@@ -1,0 +1,21 @@
+/*
+ * The ways to be served (proto/llm/chat/way.h) under a budget. A call reserves for the way that it asks for, and for
+ * the one in which its deployment has served calls unasked. A way that has no price and may cost more is refused.
+ */
+#ifndef ROUTE_SERVE_MODEL_BILLING_WAYS_H
+#define ROUTE_SERVE_MODEL_BILLING_WAYS_H
+
+#include "route/serve/model/state/call.h"
+
+/* Sets call->budget.way, from call->body.prompt and the plan. */
+void ways_choose(struct model_call *call);
+
+/* What the request asks of this candidate that its price does not cover. */
+enum price_gap ways_gap_of_request(const struct model_call *call, const struct candidate *candidate);
+struct api_error ways_refusal(enum price_gap gap);
+
+/* Call for a charged attempt that had a reservation. True: it was served in a way that may cost more than its charge.
+ */
+bool ways_note_served(const struct model_call *call, const struct attempt *attempt);
+
+#endif
