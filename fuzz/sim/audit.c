@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "fuzz/sim/bill.h"
+#include "fuzz/sim/fairness.h"
 #include "fuzz/sim/invariants.h"
 #include "fuzz/sim/invoice.h"
 #include "fuzz/sim/race.h"
@@ -131,6 +132,8 @@ void audit_receipt(struct scenario *s, struct call *call, const struct receipt *
 	call->free_nusd = free_nusd(s, receipt);
 	call->booked_nusd = bill_cost_nusd(receipt) + call->free_nusd;
 	call->hosted = receipt->hosted;
+	call->booked_incomplete = receipt->cost_incomplete;
+	call->tried_count = receipt->attempt_count + 1;
 	call->booked_day = day_of(receipt->wall_ns);
 	if (!receipt->cost_incomplete &&
 		call->booked_nusd + sent_again_nusd(s, call, MAX(bill_nusd - call->booked_nusd, 0)) != bill_nusd)
@@ -163,7 +166,21 @@ void audit_read_accounts(struct gate *gate)
 	}
 }
 
-static uint32_t day_at(const struct scenario *s, uint64_t at_ns)
+int64_t audit_reserved_nusd(const struct gate *gate)
+{
+	const struct trie *entries = &node_gateway(gate->node)->limits->entries;
+	int64_t nusd = 0;
+
+	for (const struct trie_entry *at = trie_first(entries); at; at = trie_after(entries, at->name)) {
+		const struct limit_entry *entry = at->value;
+
+		if (entry->budget && entry->budget_place == BUDGET_KEY)
+			nusd += budget_meter_reserved(entry->budget);
+	}
+	return nusd;
+}
+
+uint32_t audit_day_at(const struct scenario *s, uint64_t at_ns)
 {
 	return day_of(sim_wall_ns(s->gates[0]->host) - (sim_now_ns(s->sim) - at_ns));
 }
@@ -174,7 +191,8 @@ static bool is_booked_on(const struct scenario *s, const struct call *call, uint
 {
 	if (call->receipt_count)
 		return call->booked_day == day;
-	return day_at(s, call->sent_ns) == day && day_at(s, book_attempt(&s->book, call->id, 1)->asked_ns) == day;
+	return audit_day_at(s, call->sent_ns) == day &&
+	       audit_day_at(s, book_attempt(&s->book, call->id, 1)->asked_ns) == day;
 }
 
 static bool counts_in(const struct scenario *s, const struct account *account, const struct attempt *attempt)
@@ -258,6 +276,8 @@ void audit_accounts(struct scenario *s)
 				 .of_one_key = true,
 				 .limit_nusd = is_race(s) ? t->budget_nusd : t->spending.key_budget_nusd,
 				 .unaccounted_nusd = is_run(s) ? -1 : found->key_nusd});
+	if (t->spending.agents.on)
+		fairness_check_held(s, found->key_nusd);
 	if (t->race.hosted)
 		check_account(s,
 			&(struct account){

@@ -20,6 +20,9 @@ void audit_receipt(struct scenario *s, struct call *call, const struct receipt *
 /* Reads the unaccounted money of a gateway whose threads have ended. */
 void audit_read_accounts(struct gate *gate);
 
+int64_t audit_reserved_nusd(const struct gate *gate);            /* now, in its keys' budgets */
+uint32_t audit_day_at(const struct scenario *s, uint64_t at_ns); /* since 1970, by the gateway's clock */
+
 /* After all receipts. */
 void audit_accounts(struct scenario *s);
 

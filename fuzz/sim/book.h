@@ -114,6 +114,11 @@ struct attempt {
 	bool reused, dropped; /* its connection had served before; its provider reset that, or closed it without a byte */
 	uint64_t closed_ns;   /* when that connection ended, if the answer had not; else 0 */
 	int64_t paid_in_nusd; /* at most, when it arrived */
+	/* Of agents.h. */
+	unsigned tokens_per_s; /* 0: it reasons in no time */
+	unsigned wanted_tokens, limit_tokens; /* without a limit; the request's, or 0 */
+	size_t body_bytes, sent_bytes;        /* of the request; of the answer so far */
+	bool is_ultrafast;
 	/* Of the other kinds. */
 	unsigned status;
 	char credential;             /* which of its provider's two */
@@ -143,6 +148,8 @@ struct call {
 	bool include_usage, chain;
 	uint32_t question, source; /* the marker of its text; the call whose answer it got. Its id, but for repeats.h */
 	bool of_other;             /* workspace */
+	bool may_grow;             /* agents.h: its provider may get much more than the client sent */
+	unsigned limit_tokens;     /* agents.h: the client's own; 0: none */
 	bool of_colleague;         /* conversations.h */
 	unsigned share;            /* waiting.h: the index of its key */
 	enum abuse abuse;
@@ -178,7 +185,8 @@ struct call {
 	unsigned used_tokens;
 	/* As the stores have it. */
 	unsigned receipt_count;
-	bool hosted;
+	bool hosted, booked_incomplete;
+	unsigned tried_count;           /* attempts, also those that reached no provider */
 	uint32_t booked_day;            /* since 1970 */
 	int64_t booked_nusd, free_nusd; /* the first includes what its free tokens are worth */
 };

@@ -1,6 +1,7 @@
 /* See counts.h. */
 #include "fuzz/sim/counts.h"
 
+#include "fuzz/sim/agents.h"
 #include "fuzz/sim/look.h"
 
 static struct call *find_call(struct scenario *s, struct slice body)
@@ -25,7 +26,9 @@ static const char *serve(struct scenario *s, const struct incoming *request, str
 	if (look_member(request->body, "stream").data || look_member(request->body, "max_tokens").data)
 		return "a count with members that only a call has";
 	tokens = &call->counted_tokens[request->provider];
-	if (!*tokens)
+	if (s->terms.spending.agents.on)
+		*tokens = agents_count(s, request->body);
+	else if (!*tokens)
 		*tokens = (unsigned)(call->text_bytes / (s->terms.spending.on ? pick(s, 1, 5) : 1));
 	bytes_print(&reply->body, "{\"%s\":%u}",
 		slice_ends_with(request->target, SLICE(":countTokens")) ? "totalTokens" : "input_tokens", *tokens);

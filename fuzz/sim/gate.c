@@ -133,7 +133,7 @@ static void start(struct gate *gate)
 
 	if (gate->life_count == LIVES_MAX)
 		return;
-	gate->lives[gate->life_count++] = (struct life){.end = LIFE_GOES_ON};
+	gate->lives[gate->life_count++] = (struct life){.end = LIFE_GOES_ON, .started_ns = sim_now_ns(world(gate))};
 	gate->started_count = 0;
 	gate->process = sim_process_start(gate->host);
 	sim_process_set_user(gate->process, gate);

@@ -5,6 +5,7 @@
 
 #include "fuzz/sim/bytes.h"
 #include "fuzz/sim/client.h"
+#include "fuzz/sim/fairness.h"
 #include "fuzz/sim/hostile.h"
 #include "fuzz/sim/kinds/kinds.h"
 #include "fuzz/sim/provider.h"
@@ -486,6 +487,8 @@ void invariants_call_whole(struct scenario *s, const struct call *call)
 
 	if (s->terms.hostile)
 		hostile_check_call(s, call);
+	if (s->terms.spending.agents.on)
+		fairness_check_status(s, call);
 	check_time(s, call);
 	if (call->attempt_count > 1 && call->outcome == OUTCOME_WHOLE)
 		look_at_upstreams_of(s, call);

@@ -3,7 +3,8 @@
  *
  * An error status is free, and so is an error in place of the answer or its first text. Any other request that has
  * arrived whole is billed, whatever becomes of its connection. One that does not stream is finished. A stream is billed
- * its prompt, all of its unseen reasoning, and the text that was made until the provider stopped.
+ * its prompt, and the reasoning and the text that were made until the provider stopped. Outside agents.h a provider
+ * makes all of its reasoning at once.
  */
 #ifndef FUZZ_SIM_INVOICE_H
 #define FUZZ_SIM_INVOICE_H
@@ -32,6 +33,12 @@ static inline struct figures invoice_stream_figures(const struct attempt *attemp
 
 	figures.completion = MIN(figures.completion + INVOICE_STOPPING_TOKENS, attempt->figures.completion);
 	return figures;
+}
+
+/* The catalog has no price for this tier of sim/one. The operator's own prices hold for all tiers. */
+static inline int64_t invoice_times(const struct attempt *attempt)
+{
+	return attempt->is_ultrafast && attempt->model == MODEL_ONE ? 3 : 1;
 }
 
 struct figures invoice_figures(const struct scenario *s, const struct attempt *attempt);

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "fuzz/sim/agents.h"
 #include "fuzz/sim/hostile.h"
 #include "fuzz/sim/invoice.h"
 #include "fuzz/sim/race.h"
@@ -53,6 +54,8 @@ static void draw_figures(struct scenario *s, const struct call *call, struct att
 		race_draw_figures(s, call, f);
 	else if (call_is_hostile(s, call))
 		hostile_draw_figures(s, call, f);
+	else if (s->terms.spending.agents.on)
+		agents_draw_output(s, call, attempt);
 	else if (s->terms.spending.on)
 		spending_draw_output(s, call, attempt);
 	else
@@ -399,6 +402,8 @@ void plan_draw(struct plan *plan, struct scenario *s, const struct call *call, s
 	if (is_paced(s, call)) { /* about a piece of text in 10 ms */
 		plan->pause_max_ns = 20 * NS_PER_MS;
 		plan->piece_max_bytes = 400;
+		if (attempt->tokens_per_s && plan->text_to)
+			plan->thinking_ns = (uint64_t)attempt->unseen_tokens * NS_PER_S / attempt->tokens_per_s;
 	}
 	if (call_is_background(call) && chance(s, 32768)) { /* for seconds, so that polls and crashes meet it */
 		plan->pause_max_ns = 400 * NS_PER_MS;

@@ -34,6 +34,7 @@ struct plan {
 	size_t end_at;         /* so many of them are sent */
 	enum plan_end end;     /* then: KEEP waits for the next request */
 	uint64_t delay_ns;     /* before the first byte */
+	uint64_t thinking_ns;  /* before the first piece of text */
 	uint64_t pause_max_ns; /* between pieces; 0: all at once */
 	size_t piece_max_bytes;
 	enum day day;     /* these two are plan_draw_day()'s */

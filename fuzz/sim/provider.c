@@ -5,8 +5,10 @@
 #include <stdlib.h>
 
 #include "core/kconfig.h"
+#include "fuzz/sim/agents.h"
 #include "fuzz/sim/conversations.h"
 #include "fuzz/sim/counts.h"
+#include "fuzz/sim/fairness.h"
 #include "fuzz/sim/kinds/frames.h"
 #include "fuzz/sim/kinds/kinds.h"
 #include "fuzz/sim/line.h"
@@ -300,6 +302,7 @@ static struct call *read_request(struct upstream *u, unsigned *model)
 	struct slice body = bytes_slice(&u->body);
 	bool repeats = u->provider->scenario->terms.repeats;
 	bool converses = u->provider->scenario->terms.spending.converses;
+	bool of_agents = u->provider->scenario->terms.spending.agents.on;
 	const char *problem;
 	struct asked asked;
 	struct call *call;
@@ -318,6 +321,8 @@ static struct call *read_request(struct upstream *u, unsigned *model)
 		return wrong(u, problem), NULL;
 	if (converses)
 		asked.text = conversations_last_text(body);
+	if (of_agents)
+		asked.text = agents_last_text(body);
 	if (!book_find_marker(repeats ? wire_header(&u->wire, "tracestate") : asked.text, &id) ||
 		!(call = book_call(book_of(u), id)) || !call_is_served(call))
 		return wrong(u, "a request that no client made"), NULL;
@@ -331,6 +336,8 @@ static struct call *read_request(struct upstream *u, unsigned *model)
 		return wrong(u, "a request that streams where the client's does not, or the other way"), NULL;
 	call->output_max = limit_of(body);
 	call->prompt_tokens = converses ? conversations_count(body, *model) : call->counted_tokens[u->provider->index];
+	if (of_agents)
+		call->prompt_tokens = agents_count(u->provider->scenario, body);
 	race_bound_unlimited(u->provider->scenario, call);
 	return call;
 }
@@ -405,6 +412,7 @@ static void take_request(struct upstream *u)
 	const struct kind *kind = counts_serving(target_of(u));
 	struct call *call;
 	struct attempt *attempt;
+	struct slice body;
 	unsigned model;
 
 	if (u->asked) {
@@ -423,6 +431,7 @@ static void take_request(struct upstream *u)
 		return;
 	}
 	call = read_request(u, &model);
+	body = bytes_slice(&u->body);
 	u->body.size = 0;
 	if (!call)
 		return;
@@ -432,12 +441,17 @@ static void take_request(struct upstream *u)
 	attempt->model = model;
 	attempt->reused = u->used;
 	attempt->asked_ns = sim_now_ns(s->sim);
+	attempt->body_bytes = body.size;
+	attempt->limit_tokens = call->output_max;
+	attempt->is_ultrafast = s->terms.spending.agents.on && look_member(body, "service_tier").data;
 	attempt->paid_in_nusd = race_deposited_nusd(s);
 	u->asked = true;
 	u->sent = 0;
 	plan_draw(&u->plan, s, call, attempt);
 	if (is_race(s))
 		race_note_arrival(s, call, attempt);
+	if (s->terms.spending.agents.on)
+		fairness_check_arrival(s, call, attempt);
 	sim_note(s->sim, u->provider->host, "asked", call->id, attempt->number);
 	sim_after(s->sim, &u->event, u->plan.delay_ns);
 }
@@ -567,21 +581,29 @@ static void send_piece(struct upstream *u)
 
 	if (size > left)
 		size = left;
+	if (u->plan.thinking_ns && u->sent + size > u->plan.text_from)
+		size = u->plan.text_from - u->sent;
 	if (size && line_send(&u->line, u->plan.bytes.data + u->sent, size) < 0)
 		return; /* closed() follows */
 	if (attempt && size && !u->sent)
 		attempt->begun_ns = sim_now_ns(s->sim);
 	u->sent += size;
-	if (attempt)
+	if (attempt) {
+		attempt->sent_bytes = u->sent;
 		attempt->deltas_sent = plan_deltas_within(&u->plan, attempt, u->sent);
+	}
 	if (attempt && u->sent >= u->plan.whole_at && !attempt->sent_whole) {
 		attempt->sent_whole = true;
 		attempt->whole_ns = sim_now_ns(s->sim);
 	}
-	if (u->sent == u->plan.end_at)
+	if (u->sent == u->plan.end_at) {
 		end_answer(u);
-	else
+	} else if (u->plan.thinking_ns && u->sent == u->plan.text_from) {
+		sim_after(s->sim, &u->event, u->plan.thinking_ns);
+		u->plan.thinking_ns = 0;
+	} else {
 		sim_after(s->sim, &u->event, pick(s, 0, u->plan.pause_max_ns));
+	}
 }
 
 static void on_event(struct sim_event *event)

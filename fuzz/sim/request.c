@@ -1,6 +1,7 @@
 /* See request.h. */
 #include "fuzz/sim/request.h"
 
+#include "fuzz/sim/agents.h"
 #include "fuzz/sim/conversations.h"
 #include "fuzz/sim/hostile.h"
 #include "fuzz/sim/race.h"
@@ -23,6 +24,8 @@ enum sim_call_kind request_draw_kind(struct scenario *s)
 	if (chance(s, 6000))
 		return (enum sim_call_kind)pick(s, CALL_REFUSED, CALL_PAGES_END - 1);
 	kind = served[pick(s, 0, sizeof(served) / sizeof(*served) - 1)];
+	if (s->terms.spending.agents.only_streams)
+		return CALL_CHAT_STREAM;
 	if (s->terms.mixed)
 		return kind == CALL_COMPLETION_STREAM || kind == CALL_CHAT_STREAM ? CALL_CHAT_STREAM : CALL_CHAT;
 	return kind;
@@ -30,7 +33,7 @@ enum sim_call_kind request_draw_kind(struct scenario *s)
 
 static enum tongue_name draw_tongue(struct scenario *s, const struct call *call)
 {
-	if (!s->terms.mixed || !call_is_chat(call) || s->terms.spending.converses)
+	if (!s->terms.mixed || !call_is_chat(call) || s->terms.spending.converses || s->terms.spending.agents.on)
 		return TONGUE_OPENAI;
 	return tongue_of_clients(pick(s, 0, UINT32_MAX));
 }
@@ -269,6 +272,8 @@ void request_write(struct scenario *s, struct call *call, const char *about, boo
 		repeats_write_body(s, call, &body);
 	else if (s->terms.spending.converses && call_is_chat(call))
 		write_turn(s, call, &body);
+	else if (s->terms.spending.agents.on && call_is_chat(call))
+		agents_write_body(s, call, &body);
 	else
 		write_body(s, call, &body);
 	call->body_bytes = body.size;

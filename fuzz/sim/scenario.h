@@ -43,6 +43,21 @@ struct race_terms {
 /* What the configuration says of sim/two. */
 enum model_facts { FACTS_NONE, FACTS_OUTPUT, FACTS_OLD_WINDOW, FACTS_OF_CATALOG, FACTS_KINDS };
 
+/* Of agents.h. */
+struct agent_terms {
+	bool on, only_streams;
+	bool knows_output_limit; /* the configuration has that of sim/two */
+	unsigned bytes_per_token;
+	unsigned tokens_per_s[PROVIDERS];
+};
+
+struct agent_opening {
+	bool is_open, has_references;
+	uint32_t call;
+	unsigned model;
+	size_t system_bytes, space_bytes; /* the second are behind the text of a last message of the assistant's */
+};
+
 /* Of spending.h. */
 struct spending_terms {
 	bool on;
@@ -51,6 +66,7 @@ struct spending_terms {
 	int64_t key_budget_nusd; /* a month */
 	uint64_t midnight_ns;    /* after the start */
 	enum model_facts facts;
+	struct agent_terms agents;
 };
 
 /* Of waiting.h. */
@@ -157,6 +173,7 @@ struct scenario {
 		uint32_t sessions_opened, sessions_ended; /* by the legacy server, which ends them in order */
 	} mcp;
 	struct conversation_drawn conversations[CONVERSATIONS_MAX];
+	struct agent_opening agent_opening;
 	struct unaccounted unaccounted;
 	uint64_t ended_ns;
 	/* The first invariant that was broken, by name. */

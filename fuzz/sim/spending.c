@@ -3,6 +3,7 @@
 
 #include <sys/param.h>
 
+#include "fuzz/sim/agents.h"
 #include "fuzz/sim/bytes.h"
 #include "fuzz/sim/tongue.h"
 
@@ -65,6 +66,8 @@ void spending_print_model(const struct scenario *s, struct bytes *yaml)
 {
 	enum model_facts facts = s->terms.spending.facts;
 
+	if (s->terms.spending.agents.knows_output_limit)
+		bytes_print(yaml, ", max_output_tokens: %d", AGENT_OUTPUT_TOKENS);
 	if (facts != FACTS_NONE)
 		bytes_print(yaml, ", max_output_tokens: %d", OUTPUT_TOKENS_MAX);
 	if (facts == FACTS_OLD_WINDOW)
@@ -92,8 +95,7 @@ void spending_write_limit(struct scenario *s, const struct call *call, struct by
 		(unsigned)pick(s, 16, chance(s, HALF) ? 300 : OUTPUT_TOKENS_MAX));
 }
 
-/* Returns its tokens. */
-static unsigned draw_text(struct scenario *s, const struct call *call, struct attempt *attempt, unsigned most_tokens)
+unsigned spending_draw_text(struct scenario *s, const struct call *call, struct attempt *attempt, unsigned most_tokens)
 {
 	unsigned delta_tokens = (unsigned)pick(s, 1, MIN(DELTA_TOKENS_MAX, most_tokens));
 	unsigned deltas = (unsigned)pick(s, 1, chance(s, HALF / 2) ? DELTAS_MAX : 12);
@@ -108,7 +110,7 @@ void spending_draw_output(struct scenario *s, const struct call *call, struct at
 {
 	const struct tongue *tongue = tongue_named(s->terms.provider_tongues[attempt->provider]);
 	unsigned limit_tokens = call->output_max ? MIN(call->output_max, OUTPUT_TOKENS_MAX) : OUTPUT_TOKENS_MAX;
-	unsigned text_tokens = draw_text(s, call, attempt, limit_tokens);
+	unsigned text_tokens = spending_draw_text(s, call, attempt, limit_tokens);
 	unsigned room_tokens = (tongue->reasons_beside_limit ? OUTPUT_TOKENS_MAX : limit_tokens) - text_tokens;
 	struct figures *f = &attempt->figures;
 

@@ -19,6 +19,9 @@ void spending_print_model(const struct scenario *s, struct bytes *yaml); /* furt
 bool spending_draw_deposit(struct scenario *s); /* whether the next call is one */
 void spending_write_limit(struct scenario *s, const struct call *call, struct bytes *json);
 
+/* Draws the pieces of an attempt's text, and returns their tokens. */
+unsigned spending_draw_text(struct scenario *s, const struct call *call, struct attempt *attempt, unsigned most_tokens);
+
 /* Draws an attempt's tokens, and the pieces of text that hold them. */
 void spending_draw_output(struct scenario *s, const struct call *call, struct attempt *attempt);
 

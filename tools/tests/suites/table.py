@@ -14,7 +14,7 @@ E2E_FOLDER = Path("tools/tests/e2e")
 # Ordinary histories, races, the cache, a hostile workspace, all kinds of call, spending and waiting.
 SHORT_SIMULATION = """
     1-100 1000000001-1000000020 2000000001-2000000020 3000000001-3000000008 4000000001-4000000012
-    5000000001-5000000016 6000000001-6000000008 7000000001-7000000012
+    5000000001-5000000016 6000000001-6000000008 7000000001-7000000012 8000000001-8000000024
 """
 
 # The builds, in the order in which they run. Each makes only the goals that the chosen tests need.

@@ -1,0 +1,189 @@
+/* See fairness.h. */
+#include "fuzz/sim/fairness.h"
+
+#include <sys/param.h>
+
+#include "fuzz/sim/agents.h"
+#include "fuzz/sim/audit.h"
+#include "fuzz/sim/invoice.h"
+
+enum {
+	FRAME_TOKENS = 2400,        /* the manual's allowances for messages, tools and a count, beside a 32nd */
+	LEAST_TOKENS = 1024,        /* of output, for which a call without a limit is admitted */
+	UNKNOWN_TOKENS = 262144,    /* of output, that a model without a known limit may write */
+	SMALL_MODEL_TOKENS = 16384, /* sim/one's limit */
+	STOPPING_MS = 300,          /* until a provider notices a disconnect */
+};
+
+/* sim/one falls back to sim/two, which is dearer. */
+static int64_t most_nusd_of(
+	const struct scenario *s, const struct call *call, size_t prompt_bytes, int64_t output_tokens)
+{
+	const struct figures figures = {
+		.prompt = (int64_t)(prompt_bytes + prompt_bytes / 32) + FRAME_TOKENS, .completion = output_tokens};
+
+	return scenario_cost_nusd(s, call->model == MODEL_BOTH ? MODEL_BOTH : MODEL_TWO, &figures);
+}
+
+/* ---- A lone call ---- */
+
+/* A balance has deposits of its own, and other histories test it. */
+static bool is_lone(const struct scenario *s, const struct call *call)
+{
+	return s->terms.client_count == 1 && !terms_have_faults(&s->terms) && call_is_chat(call) &&
+	       !(s->terms.race.hosted && call->model == MODEL_BOTH);
+}
+
+/* By the providers' bill of the other calls, as if all were of one day. */
+static int64_t quarter_left_nusd(const struct scenario *s, const struct call *call)
+{
+	int64_t left_nusd = MIN(s->terms.budget_nusd, s->terms.spending.key_budget_nusd);
+
+	for (size_t i = 0; i < s->book.attempt_count; i++)
+		if (s->book.attempts[i].call != call->id)
+			left_nusd -= invoice_attempt_nusd(s, &s->book.attempts[i]);
+	return left_nusd / 4;
+}
+
+static void check_served_whole(struct scenario *s, const struct call *call, const struct attempt *attempt)
+{
+	int64_t nusd = most_nusd_of(s, call, MAX(call->body_bytes, attempt->body_bytes), attempt->wanted_tokens);
+
+	if (is_lone(s, call) && attempt->figures.completion < attempt->wanted_tokens &&
+		nusd <= quarter_left_nusd(s, call))
+		scenario_break(s, "a lone call that a quarter of the budget covers is served whole",
+			"call %u may write %u of %u tokens, which cost at most %lld nano-USD of a quarter of %lld",
+			call->id, call->output_max, attempt->wanted_tokens, (long long)nusd,
+			(long long)quarter_left_nusd(s, call));
+}
+
+void fairness_check_status(struct scenario *s, const struct call *call)
+{
+	if (call->status == 402 && is_lone(s, call) && !call->may_grow &&
+		most_nusd_of(s, call, call->body_bytes, call->limit_tokens ? call->limit_tokens : LEAST_TOKENS) <=
+			quarter_left_nusd(s, call))
+		scenario_break(s, "a lone call that a quarter of the budget covers is served whole",
+			"call %u got 402, with a quarter of %lld nano-USD left", call->id,
+			(long long)quarter_left_nusd(s, call));
+}
+
+/* ---- What was sent ---- */
+
+static int64_t worst_case_nusd(const struct scenario *s, const struct attempt *attempt)
+{
+	unsigned most_tokens = attempt->model == MODEL_ONE ? SMALL_MODEL_TOKENS : AGENT_OUTPUT_TOKENS;
+	const struct figures figures = {.prompt = attempt->figures.prompt,
+		.completion = attempt->limit_tokens ? MIN(attempt->limit_tokens, most_tokens) : most_tokens};
+
+	return scenario_cost_nusd(s, attempt->model, &figures) * invoice_times(attempt);
+}
+
+/* Without faults the gateway ends no attempt early, so it has the reservations of all that providers are answering. */
+static void check_reserved(struct scenario *s, const struct call *call)
+{
+	int64_t nusd = 0, reserved_nusd = audit_reserved_nusd(s->gates[0]);
+
+	for (size_t i = 0; i < s->book.attempt_count; i++)
+		if (s->book.attempts[i].open && !s->book.attempts[i].sent_whole)
+			nusd += worst_case_nusd(s, &s->book.attempts[i]);
+	if (nusd > reserved_nusd)
+		scenario_break(s, "a sent body lies within its reservation",
+			"with call %u, the providers may bill %lld nano-USD for what they have, and %lld are reserved",
+			call->id, (long long)nusd, (long long)reserved_nusd);
+}
+
+void fairness_check_arrival(struct scenario *s, const struct call *call, const struct attempt *attempt)
+{
+	check_served_whole(s, call, attempt);
+	if (!terms_have_faults(&s->terms))
+		check_reserved(s, call);
+}
+
+/* ---- Held money ---- */
+
+static const struct life *life_of(const struct scenario *s, const struct call *call)
+{
+	return call->life ? &s->gates[0]->lives[call->life - 1] : NULL;
+}
+
+static bool was_killed_in_flight(const struct scenario *s, const struct call *call)
+{
+	return !call->receipt_count && life_of(s, call) && life_of(s, call)->end == LIFE_KILLED &&
+	       call->outcome != OUTCOME_WHOLE;
+}
+
+/* Only a crash in the middle of a stream leaves a known time, and not while calls of two days are under way. */
+static bool is_time_of_crash_known(const struct scenario *s, const struct call *call)
+{
+	const struct attempt *last = book_attempt(&s->book, call->id, call->attempt_count);
+	uint64_t ended_ns = life_of(s, call)->ended_ns;
+
+	if (!last || last->refused || last->sent_whole || last->asked_ns > ended_ns ||
+		(last->closed_ns && last->closed_ns < ended_ns) || scenario_is_held_up(s) || s->terms.resets)
+		return false;
+	for (const struct call *other = s->book.calls; other < s->book.calls + s->book.call_count; other++)
+		if (other->life == call->life && was_killed_in_flight(s, other) &&
+			audit_day_at(s, other->sent_ns) != audit_day_at(s, ended_ns))
+			return false;
+	return true;
+}
+
+/* Until when the gateway may have taken a provider to be working on a stream. UINT64_MAX: to its end. */
+static uint64_t stream_end_ns(const struct scenario *s, const struct call *call)
+{
+	uint64_t end_ns = call->ended_ns;
+
+	if (was_killed_in_flight(s, call))
+		return is_time_of_crash_known(s, call) ? life_of(s, call)[1].started_ns : UINT64_MAX;
+	for (uint32_t n = 1; n <= call->attempt_count; n++) {
+		const struct attempt *attempt = book_attempt(&s->book, call->id, n);
+
+		end_ns = MAX(end_ns, MAX(attempt->closed_ns, attempt->whole_ns));
+	}
+	/* A request that the network holds back is seen by nobody but the gateway, until its timeout. */
+	return scenario_is_held_up(s) ? end_ns + scenario_held_up_ns(s) + 40 * NS_PER_S : end_ns;
+}
+
+/* What was seen counts a token for each byte, besides what there was time for. */
+static int64_t could_have_made_nusd(const struct scenario *s, const struct call *call)
+{
+	const struct agent_terms *agents = &s->terms.spending.agents;
+	int64_t tries = MAX(call->tried_count, call->attempt_count + 1), tokens = 0;
+	uint64_t end_ns = call_is_stream(call) ? stream_end_ns(s, call) : UINT64_MAX;
+	size_t prompt_bytes = call->may_grow ? BODY_MAX_BYTES * 2 : call->body_bytes;
+
+	if (end_ns == UINT64_MAX)
+		return tries * most_nusd_of(s, call, prompt_bytes, UNKNOWN_TOKENS);
+	for (uint32_t n = 1; n <= call->attempt_count; n++) {
+		const struct attempt *attempt = book_attempt(&s->book, call->id, n);
+
+		tokens += attempt->figures.completion + attempt->sent_bytes;
+	}
+	tokens += ((int64_t)((end_ns - call->sent_ns) / NS_PER_MS) + tries * STOPPING_MS) *
+		  MAX(agents->tokens_per_s[0], agents->tokens_per_s[1]) / 1000;
+	return (tries - 1) * most_nusd_of(s, call, prompt_bytes, 0) + most_nusd_of(s, call, prompt_bytes, tokens);
+}
+
+/* A power cut brings back reservations that had ended, and a lost receipt hides which calls were cut. */
+static bool are_cut_calls_known(const struct scenario *s)
+{
+	for (unsigned i = 0; i < s->gates[0]->life_count; i++)
+		if (s->gates[0]->lives[i].end == LIFE_POWER_CUT)
+			return false;
+	return !s->was_full && s->terms.durability != DURABILITY_RELAXED;
+}
+
+void fairness_check_held(struct scenario *s, int64_t held_nusd)
+{
+	int64_t nusd = 0;
+
+	if (!are_cut_calls_known(s))
+		return;
+	for (const struct call *call = s->book.calls; call < s->book.calls + s->book.call_count; call++)
+		if (call_is_served(call) && (call->booked_incomplete || was_killed_in_flight(s, call)))
+			nusd += could_have_made_nusd(s, call);
+	if (held_nusd > nusd)
+		scenario_break(s, "held money is at most what the providers could have made",
+			"the key's month holds %lld nano-USD, and its cut calls can have cost %lld",
+			(long long)held_nusd, (long long)nusd);
+}

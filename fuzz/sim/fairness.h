@@ -1,0 +1,23 @@
+/*
+ * The other side of audit.h, for the histories of agents.h. A budget that is never overspent could refuse all calls, so
+ * these ask that the gateway keeps back no more than it must:
+ *
+ *   held money   is at most what the providers could have made of the calls that were cut, in the time that they had.
+ *   a lone call  that a quarter of the remaining budget covers is served, and whole.
+ *
+ * And the bodies that providers have are within the reservations, whatever the gateway has added to them.
+ */
+#ifndef FUZZ_SIM_FAIRNESS_H
+#define FUZZ_SIM_FAIRNESS_H
+
+#include "fuzz/sim/scenario.h"
+
+/* Once a provider has drawn its answer. */
+void fairness_check_arrival(struct scenario *s, const struct call *call, const struct attempt *attempt);
+
+void fairness_check_status(struct scenario *s, const struct call *call); /* of a whole response */
+
+/* After all receipts: what the key's month holds as unaccounted. */
+void fairness_check_held(struct scenario *s, int64_t held_nusd);
+
+#endif
