@@ -114,8 +114,8 @@ const kinds = {
   "a stream that outgrows its money ends properly and says so, at every kind: Responses": shortStreams("responses"),
   "a stream that outgrows its money ends properly and says so, at every kind: Messages": shortStreams("messages"),
 
-  async "a unary answer gets a 32nd of what is left, which header, receipt and explain name"(world) {
-    const answer = await ask(world, "chat", await keyWith(world, { daily_usd: 2 }), { model: "openai/gpt-5" });
+  async "a unary answer gets a quarter of what is left, which header, receipt and explain name"(world) {
+    const answer = await ask(world, "chat", await keyWith(world, { daily_usd: 0.25 }), { model: "openai/gpt-5" });
     assert.ok(answer.short && answer.cap > 2400 && answer.cap <= 2500, `${answer.cap}`);
     assert.deepEqual([answer.header, answer.tokens, (await world.last("/v1/chat/completions")).max_completion_tokens], Array(3).fill(answer.cap));
     const { stdout } = await run(`${world.build}/tollgate`, ["explain", "--receipt", answer.id, "--url", world.base, "--admin-key", MASTER_KEY]);
@@ -150,10 +150,10 @@ const kinds = {
     }
   },
 
-  async "an agent without a limit gets as much for its answer as for its prompt"(world) {
+  async "an agent without a limit gets a quarter for its answer, besides its prompt"(world) {
     const key = await keyWith(world, { daily_usd: 2 }, { limits: { tpm: 100000 } });
     const answer = await ask(world, "responses", key, { model: "openai/gpt-5", stream: true, input: "word ".repeat(10000) });
-    assert.ok(!answer.short && answer.header > 10000 && answer.header < 12000, `${answer.header}`);
+    assert.ok(!answer.short && answer.header > 19900 && answer.header <= 20000, `${answer.header}`);
   },
 
   async "every name and spelling of a limit is lowered"(world) {
@@ -185,7 +185,7 @@ const kinds = {
   },
 
   async "a fallback gets the cap of its own price"(world) {
-    const answer = await ask(world, "chat", await keyWith(world, { daily_usd: 2 }), { model: "own/cheap" });
+    const answer = await ask(world, "chat", await keyWith(world, { daily_usd: 0.25 }), { model: "own/cheap" });
     assert.ok(answer.header > 2400 && answer.header <= 2500 && answer.tokens === answer.header, `${answer.header}`);
   },
 
@@ -264,11 +264,11 @@ async function think(world, key, more) {
 
 const greedy = {
   async "calls without a limit leave room for others"(world) {
-    // 5 USD pay for 191 reservations of 1,024 tokens, and calls take at most a 16th beyond those.
+    // 5 USD pay for 191 reservations of 1,024 tokens, and calls take at most a quarter and a 16th beyond those.
     const key = await keyWith(world, { daily_usd: 5 });
     let ended = 0;
     world.holding = true;
-    const calls = Array.from({ length: 179 }, () => think(world, key).finally(() => ended++));
+    const calls = Array.from({ length: 131 }, () => think(world, key).finally(() => ended++));
     await eventually(() => world.held.length + ended === calls.length, "all calls are decided");
     world.release();
     assert.deepEqual(new Set((await Promise.all(calls)).map(({ status }) => status)), new Set([200]));

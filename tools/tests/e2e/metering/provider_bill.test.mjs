@@ -1,23 +1,25 @@
 // Budgets against a provider that keeps its own bill. It reasons unseen, finishes what it has received, and ignores a limit
 // where the real one does.
 import assert from "node:assert/strict";
-import { once } from "node:events";
-import net from "node:net";
 import { admin, receiptsTagged } from "../support/admin.mjs";
+import { booksOf, chatAnswer, chatEnd, chatUsage, claudeEnd, claudeText, claudeThought, hangUp, judge, limitOf, named, openAccount } from "../support/billed.mjs";
 import { eventually, startGateway } from "../support/harness.mjs";
 import { EVENTS, chunk, event, openScripted } from "../support/scripted_world.mjs";
 
 const PRICE = "price: { input: 1, cached_input: 0.1, output: 10 }";
-const provider = (name, kind, more = "") => `{ name: ${name}, kind: ${kind}, base_url: ORIGIN/v1, credentials: [{ api_key: ${name} }]${more} }`;
+const AT_ONCE = ", output_tokens_per_second: 1000000"; // of a provider that reasons in no time
+const provider = (name, kind, more = "") =>
+  `{ name: ${name}, kind: ${kind}, base_url: ORIGIN/v1, credentials: [{ api_key: ${name} }]${more} }`;
 const CONFIGURATION = `drain_timeout_ms: 100
 providers:
   - ${provider("openai", "openai")}
-  - ${provider("hasty", "openai", ", timeouts: { head_ms: 100, first_token_ms: 100 }")}
+  - ${provider("instant", "openai", AT_ONCE)}
+  - ${provider("hasty", "openai", `${AT_ONCE}, timeouts: { head_ms: 100, first_token_ms: 100 }`)}
   - ${provider("xai", "xai")}
   - ${provider("anthropic", "anthropic")}
   - ${provider("gemini", "gemini")}
 models:
-  - { id: thinker, provider: openai, upstream_model: gpt-5, ${PRICE} }
+  - { id: thinker, provider: instant, upstream_model: gpt-5, ${PRICE} }
   - { id: writer, provider: openai, upstream_model: gpt-4o, ${PRICE} }
   - { id: hosted, provider: openai, upstream_model: gpt-4.1, hosted: true, ${PRICE} }
   - { id: hasty, provider: hasty, upstream_model: gpt-5, ${PRICE} }
@@ -31,66 +33,12 @@ models:
 `;
 const CHAT = "/v1/chat/completions", messages = [{ role: "user", content: "Think." }];
 const usd = (promptTokens, outputTokens) => (promptTokens + 10 * outputTokens) / 1e6;
-const near = (a, b) => Math.abs(a - b) < 1e-9;
-
-// A key with a budget of its own, and what its provider has billed.
-async function openAccount(world, budgetUsd) {
-  const budget = budgetUsd ? { monthly_usd: budgetUsd } : undefined;
-  const { id, secret } = (await admin(world, "POST", "/admin/keys", { name: "test", budget })).json;
-  const tag = `account=${id}`;
-  return { id, budgetUsd, tag, billUsd: 0, calls: 0, options: { key: secret, headers: { "x-gateway-tags": tag } } };
-}
-
-async function booksOf(world, account) {
-  const receipts = await receiptsTagged(world, `${account.tag}&limit=1000`, account.calls);
-  const row = await eventually(async () => {
-    const found = (await admin(world, "GET", "/admin/budgets")).json.data.find(({ id }) => id === account.id) ?? {};
-    return !found.reserved_usd && found;
-  }, "the reservations to be settled");
-  return { receipts, receiptsUsd: receipts.reduce((sum, { cost }) => sum + cost.total_usd, 0), heldUsd: row.unaccounted_usd ?? 0 };
-}
-
-// The bill is within the budget, and within the receipts and what is held. It equals them unless one is incomplete.
-async function judge(world, account) {
-  const books = await booksOf(world, account), { billUsd, budgetUsd } = account;
-  const told = `billed ${billUsd.toFixed(4)} of ${budgetUsd} USD; receipts ${books.receiptsUsd.toFixed(4)}, unaccounted ${books.heldUsd}`;
-  books.exact = !books.receipts.some(({ cost }) => cost.incomplete);
-  assert.ok(billUsd > 0 && billUsd <= (budgetUsd ?? Infinity), told);
-  assert.ok(billUsd <= books.receiptsUsd + books.heldUsd + 1e-9, told);
-  if (books.exact) assert.ok(near(billUsd, books.receiptsUsd) && books.heldUsd === 0, told);
-  return books;
-}
-
-const limitOf = (body) => body.max_completion_tokens ?? body.max_tokens ?? body.max_output_tokens ?? Infinity;
-const chatUsage = (prompt, output, reasoning) =>
-  ({ prompt_tokens: prompt, completion_tokens: output, total_tokens: prompt + output, completion_tokens_details: { reasoning_tokens: reasoning } });
-const chatEnd = (usage) => `${chunk({}, "stop")}${event({ choices: [], usage })}data: [DONE]\n\n`;
-const chatAnswer = (usage) => ({ id: "c", choices: [{ index: 0, message: { role: "assistant", content: "Hi" }, finish_reason: "stop" }], usage });
 
 // Bills a request that wants `tokens` of output, nearly all unseen, and returns its usage.
 function think(account, body, tokens) {
   const output = Math.min(tokens, limitOf(body));
   account.billUsd += usd(10, output);
   return chatUsage(10, output, output - 1);
-}
-
-// Sends a call whose provider writes `opening`, and hangs up at that or, without one, once the provider has the request.
-// Resolves with the provider's request and open response; or with null, if the gateway refused the call.
-async function hangUp(world, account, target, body, opening) {
-  const json = JSON.stringify(body), arrived = Promise.withResolvers();
-  await world.answer((call, response) => {
-    if (opening) response.writeHead(200, EVENTS).write(opening);
-    arrived.resolve({ ...call, response });
-    return response;
-  });
-  const socket = net.connect(world.port, "127.0.0.1"), first = once(socket, "data");
-  socket.write(`POST ${target} HTTP/1.1\r\nHost: gateway\r\nAuthorization: Bearer ${account.options.key}\r\nX-Gateway-Tags: ${account.tag}\r\n` +
-    `Content-Type: application/json\r\nContent-Length: ${json.length}\r\n\r\n${json}`);
-  const head = await (opening ? first : Promise.race([first, arrived.promise.then(() => "HTTP/1.1 200")]));
-  await once(socket.end(), "close");
-  if (!`${head}`.startsWith("HTTP/1.1 200")) return null;
-  account.calls++;
-  return arrived.promise;
 }
 
 // Calls one after the other, until the budget refuses.
@@ -103,17 +51,8 @@ async function askUntilRefused(world, account, most, body) {
   }
 }
 
-const named = (type, members) => `event: ${type}\n${event({ type, ...members })}`;
 const claudeStart = named("message_start", { message: { id: "msg_1", type: "message", role: "assistant", content: [],
   usage: { input_tokens: 10, cache_read_input_tokens: 50000, output_tokens: 1 } } });
-const claudeThought = (signatureBytes) => named("content_block_start", { index: 0, content_block: { type: "thinking", thinking: "" } }) +
-  named("content_block_delta", { index: 0, delta: { type: "thinking_delta", thinking: "A summary." } }) +
-  (signatureBytes ? named("content_block_delta", { index: 0, delta: { type: "signature_delta", signature: "A".repeat(signatureBytes) } }) +
-    named("content_block_stop", { index: 0 }) : "");
-const claudeText = (index) => named("content_block_start", { index, content_block: { type: "text", text: "" } }) +
-  named("content_block_delta", { index, delta: { type: "text_delta", text: "Hello" } });
-const claudeEnd = (index, tokens) => named("content_block_stop", { index }) +
-  named("message_delta", { delta: { stop_reason: "end_turn" }, usage: { output_tokens: tokens } }) + named("message_stop");
 const TURN = { model: "claude", stream: true, max_tokens: 64000, messages: [{ role: "user", content: "word ".repeat(40000) }] };
 const CACHED_PROMPT_USD = usd(10 + 5000, 0);
 
@@ -138,10 +77,15 @@ const cut = {
       return response;
     });
     const request = { model: "thinker", input: "Think.", background: true, max_output_tokens: 8000 };
-    const answers = await Promise.all(Array.from({ length: 30 }, () => world.ask("/v1/responses", request, account.options)));
-    const ids = answers.filter(({ status }) => status !== 402).map(({ json }) => json.id);
+    // Calls that come at once may all be admitted for the least output, before any reserves more. So each waits for the last one's verdict.
+    const asked = [];
+    let refused = 0;
+    while (asked.length < 30) {
+      asked.push(world.ask("/v1/responses", request, account.options).then((answer) => (refused += answer.status === 402, answer)));
+      await eventually(() => open.length + refused === asked.length, "the call to run or to be refused");
+    }
+    const ids = (await Promise.all(asked)).filter(({ status }) => status !== 402).map(({ json }) => json.id);
     assert.ok(ids.length > 0 && ids.length < 30, `the budget admitted ${ids.length} of 30`);
-    await eventually(() => open.length === ids.length, "all responses to run");
     for (const id of ids) assert.equal((await world.ask(`/v1/responses/${id}/cancel`, {}, account.options)).json.status, "cancelled");
     // The gateway looks at a background response once a second.
     await new Promise((looked) => setTimeout(looked, 1500));

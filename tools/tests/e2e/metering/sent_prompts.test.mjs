@@ -1,0 +1,98 @@
+// What is sent is what was reserved, also where translation makes more of a request than the client sent.
+import assert from "node:assert/strict";
+import { judge, openAccount } from "../support/billed.mjs";
+import { eventually } from "../support/harness.mjs";
+import { openScripted } from "../support/scripted_world.mjs";
+
+const PRICE = "price: { input: 4, cache_write: 4, output: 20 }";
+const CONFIGURATION = `providers: [{ name: anthropic, kind: anthropic, base_url: ORIGIN/v1, credentials: [{ api_key: a }] }]
+models:
+  - { id: claude, provider: anthropic, upstream_model: claude-sonnet-4-5, ${PRICE} }
+  - { id: resold, provider: anthropic, upstream_model: claude-sonnet-4-5, hosted: true, free_tokens_per_month: 300000, ${PRICE} }
+`;
+const CHAT = "/v1/chat/completions", MESSAGES = "/v1/messages";
+const user = (content) => ({ role: "user", content });
+
+// The provider counts a token for four bytes of what a model reads. An image is a thousand.
+const tokensOf = ({ system, tools, messages }) =>
+  Math.ceil(JSON.stringify([system, tools, messages], (key, value) => (key === "source" ? "i".repeat(4000) : value)).length / 4);
+
+// Sends so many calls at once, and answers none until each has been admitted or refused. Returns their statuses.
+async function race(world, account, count, target, body, { counts = true } = {}) {
+  const open = [];
+  let ended = 0;
+  await world.answer((call, response) => {
+    if (call.path.endsWith("count_tokens")) return counts ? [200, { input_tokens: tokensOf(call.body) }] : [404, {}];
+    open.push({ ...call, response });
+    return response;
+  });
+  const calls = Array.from({ length: count }, () => world.ask(target, { model: "claude", max_tokens: 10, ...body }, account.options).finally(() => ended++));
+  await eventually(() => open.length + ended === count, "all calls to be decided");
+  for (const { body: sent, response } of open) {
+    const usage = { input_tokens: tokensOf(sent), output_tokens: 1 };
+    account.billUsd += (4 * usage.input_tokens + 20) / 1e6;
+    response.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify({ id: "msg_1", type: "message", role: "assistant",
+      content: [{ type: "text", text: "Hi" }], stop_reason: "end_turn", usage }));
+  }
+  account.calls += open.length;
+  return Promise.all(calls);
+}
+
+// Each of 30 references names a part that holds the long description, and Claude gets a copy of each.
+function toolWithReferences() {
+  let nested = { type: "string", description: "d".repeat(6000) };
+  const references = {};
+  for (let depth = 30; depth > 0; depth--) {
+    references[`r${depth}`] = { $ref: `#${"/properties/a".repeat(depth)}` };
+    nested = { type: "object", properties: { a: nested } };
+  }
+  return { type: "function", function: { name: "f", strict: true, parameters: { ...nested, properties: { ...nested.properties, ...references } } } };
+}
+
+const GROWING = { messages: [user("Hi")], tools: [toolWithReferences()] };
+const served = (answers) => answers.filter(({ status }) => status === 200).length;
+
+const tests = {
+  async "white space that was trimmed when the start was counted"(world) {
+    const start = [user("Hi"), { role: "assistant", content: `Sure${" ".repeat(600000)}` }];
+    // Members that no model reads, and that a count's name leaves out, make no room for it either.
+    for (const [target, more] of [[MESSAGES], [CHAT], [MESSAGES, { metadata: { padding: "p".repeat(600000) } }]]) {
+      const account = await openAccount(world, 1);
+      assert.equal(served(await race(world, account, 1, target, { messages: start, ...more })), more ? 0 : 1);
+      await race(world, account, 20, target, { messages: [...start, user("Go on.")] });
+      if (account.billUsd) await judge(world, account);
+    }
+  },
+
+  async "a schema whose references are copied"(world) {
+    const image = { type: "image_url", image_url: { url: "data:image/png;base64,AAAA" }, padding: "p".repeat(400000) };
+    for (const messages of [GROWING.messages, [user([image])]]) {
+      const account = await openAccount(world, 3), ask = (count) => race(world, account, count, CHAT, { ...GROWING, messages }, { counts: false });
+      const answers = [...await ask(1), ...await ask(20)];
+      assert.equal(answers[0].status, 200, answers[0].text);
+      const { receipts } = await judge(world, account);
+      for (const { status, error } of answers) assert.ok(status === 200 || (status === 402 && error.code === "budget_exceeded"), `${status}`);
+      assert.ok(receipts.every(({ fallback }) => !fallback?.attempts?.length), "a body that was not sent is no attempt");
+    }
+  },
+
+  async "such a request is served where its budget has room, and is told why where it has none"(world) {
+    assert.equal(served(await race(world, await openAccount(world, 50), 20, CHAT, GROWING)), 20);
+    for (const budget of [{ monthly_usd: 0.5 }, { per_request_usd: 0.5 }]) {
+      const [{ status, error }] = await race(world, await openAccount(world, 0, { budget }), 1, CHAT, GROWING, { counts: false });
+      assert.equal(status, 402);
+      assert.match(error.message, /In the form that its provider needs, this request has \d{6} bytes of text/);
+    }
+  },
+
+  async "free tokens and a balance pay for no more than they have"(world) {
+    const account = await openAccount(world);
+    const ask = (count) => race(world, account, count, CHAT, { ...GROWING, model: "resold" }, { counts: false });
+    assert.equal(served(await ask(1)), 1, "free tokens alone pay for one");
+    const answers = await ask(20);
+    assert.ok(account.billUsd <= 300000 * 4e-6, `${served(answers)} calls were billed ${account.billUsd} USD`);
+    for (const { status, error } of answers) assert.ok(status === 200 || error.code === "insufficient_balance", error?.message);
+  },
+};
+
+export const suites = [{ name: "the body that is sent", open: (build) => openScripted(build, CONFIGURATION), tests }];
