@@ -247,25 +247,41 @@ static void name_way(const struct price_settings *price, const struct price_vari
 			way.speed ? variant->speed.text : variant->place.text);
 }
 
+/* Whether a written variant applies to the way. One by the date or the hour applies to all, and has no ratios. */
+static bool is_written(const struct price_settings *written, struct way way)
+{
+	for (unsigned i = 0; i < written->variant_count; i++)
+		if (!way_pack(way) || way_is_part_of(price_variant_way(&written->variants[i]), way))
+			return true;
+	return false;
+}
+
 /* The written rates hold on every day. What was filled in follows the catalog's changes, and so do its other ways. */
 static void take_variants(struct price_settings *price, const struct price_settings *written,
 	const struct config_node *node, const struct price_settings *catalog, bool is_free, struct text *added)
 {
 	struct text nowhere = {.full = true};
 
-	for (unsigned i = 0; i < price->variant_count; i++) {
-		struct price_variant *variant = &price->variants[i];
-		bool is_standard = !way_pack(price_variant_way(variant));
-		const struct price_settings *listed = &catalog->variants[i].price,
-					    *standard = is_standard ? listed : standard_for(catalog, variant);
+	for (unsigned i = 0; i < catalog->variant_count; i++) {
+		const struct price_variant *listed = &catalog->variants[i];
+		const struct way way = price_variant_way(listed);
+		const struct price_settings *standard = way_pack(way) ? standard_for(catalog, listed) : &listed->price;
+		struct price_variant *variant = &price->variants[price->variant_count];
 
-		variant->price = *written;
-		fill(&variant->price, node, standard, is_free, &nowhere);
-		if (is_standard)
+		if (is_written(written, way))
 			continue;
-		variant->price = at_tier(&variant->price, standard, listed);
+		price->variant_count++;
+		*variant = *listed;
+		variant->price = *written;
+		variant->price.variant_count = 0;
+		fill(&variant->price, node, standard, is_free, &nowhere);
+		if (!way_pack(way))
+			continue;
+		variant->price = at_tier(&variant->price, standard, &listed->price);
 		name_way(price, variant, added);
 	}
+	for (unsigned i = 0; i < written->variant_count; i++) /* the last of equals decides */
+		price->variants[price->variant_count++] = written->variants[i];
 }
 
 struct price_settings rates_complete(const struct price_settings *written, const struct config_node *node,
@@ -280,9 +296,11 @@ struct price_settings rates_complete(const struct price_settings *written, const
 	if (!catalog.known || is_by_the_piece(rates))
 		return price;
 	fill(&price, rates, &catalog, is_free, added);
-	if (written->variant_count)
+	if (!catalog.variant_count)
 		return price;
-	copy_variants(&price, &catalog, memory);
-	take_variants(&price, written, rates, &catalog, is_free, added);
+	price.variants = config_alloc(memory, catalog.variant_count + written->variant_count, sizeof(*price.variants));
+	price.variant_count = 0;
+	if (price.variants)
+		take_variants(&price, written, rates, &catalog, is_free, added);
 	return price;
 }

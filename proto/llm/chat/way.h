@@ -33,6 +33,13 @@ static inline struct way way_unpack(uint64_t packed)
 	return (struct way){(uint16_t)packed, (uint16_t)(packed >> 16), (uint16_t)(packed >> 32)};
 }
 
+/* Whether `way` has all that `named` names. */
+static inline bool way_is_part_of(struct way named, struct way way)
+{
+	return (!named.tier || named.tier == way.tier) && (!named.speed || named.speed == way.speed) &&
+	       (!named.place || named.place == way.place);
+}
+
 /* `way`, with the members of `other` where it has the standard. */
 static inline struct way way_or(struct way way, struct way other)
 {

@@ -206,12 +206,6 @@ static unsigned named_count(struct way way)
 	return !!way.tier + !!way.speed + !!way.place;
 }
 
-static bool names_part_of(struct way named, struct way way)
-{
-	return (!named.tier || named.tier == way.tier) && (!named.speed || named.speed == way.speed) &&
-	       (!named.place || named.place == way.place);
-}
-
 /* The rates for a way at some time, and the part of the way that they are for. */
 struct found_rates {
 	const struct price_settings *price;
@@ -226,7 +220,7 @@ static struct found_rates find_rates(const struct price_settings *price, struct 
 		const struct price_variant *variant = &price->variants[i];
 		const struct way named = price_variant_way(variant);
 
-		if (names_part_of(named, way) && named_count(named) >= named_count(found.way) &&
+		if (way_is_part_of(named, way) && named_count(named) >= named_count(found.way) &&
 			applies_at(variant, wall_ns / NS_PER_S))
 			found = (struct found_rates){&variant->price, named};
 	}
