@@ -3,6 +3,7 @@
 #include "core/glob.h"
 #include "core/schema_value.h"
 #include "core/text.h"
+#include "proto/llm/chat/way.h"
 #include "route/settings/load.h"
 
 enum shape { NUMBER, WORD, TEXTS };
@@ -98,6 +99,9 @@ static void add_field(struct settings_load *load, const struct config_entry *ent
 	} else {
 		add_name(&documents[NATIVE], entry->key->text);
 		text_string(&documents[NATIVE], value);
+		if (strcmp(name, "inference_geo") == 0)
+			defaults->place = way_place_of(entry->value->text);
+		defaults->keeps_cache_long |= strstr(value, "\"1h\"") || strstr(value, "\"12h\"");
 	}
 }
 

@@ -87,6 +87,8 @@ struct model_defaults {
 	char *chat, *responses, *messages, *gemini; /* the common fields, as a client of that API would write them */
 	char *native;                               /* the other fields, for the provider's request body */
 	uint32_t max_tokens;
+	uint16_t place;        /* way_place_of() its `inference_geo` */
+	bool keeps_cache_long; /* it asks for a time in the cache that has a rate of its own */
 };
 
 struct model_settings {

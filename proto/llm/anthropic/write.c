@@ -13,12 +13,12 @@ static void write_source(struct text *t, const struct chat_part *part)
 {
 	if (part->url.data) {
 		text_literal(t, "{\"type\":\"url\",\"url\":");
-		text_json(t, part->url);
+		text_json(t, chat_source_to_write(part));
 	} else {
 		text_literal(t, "{\"type\":\"base64\",\"media_type\":");
 		text_json(t, part->media_type);
 		text_literal(t, ",\"data\":");
-		text_json(t, part->data);
+		text_json(t, chat_source_to_write(part));
 	}
 	text_char(t, '}');
 }

@@ -81,7 +81,7 @@ static int write_media(struct writing *w, const struct chat_part *part)
 	if (part->kind == CHAT_FILE)
 		write_document_options(w, part);
 	text_literal(w->t, ",\"source\":{\"bytes\":");
-	text_json(w->t, part->data);
+	text_json(w->t, chat_source_to_write(part));
 	text_literal(w->t, "}}}");
 	return 0;
 }

@@ -67,6 +67,7 @@ struct chat_part {
 	bool generated;                /* an image that a model made; `name` is the client's field */
 	bool citable;                  /* a document that the answer is to cite; plain text if CHAT_TEXT */
 	bool bare;                     /* an image or audio sent as a string, as Mistral's clients may */
+	bool source_written;           /* see chat_source_to_write() */
 	struct slice text;             /* text, refusal, thinking, redacted thinking's data */
 	struct chat_escaped escaped;   /* of a request's text or refusal */
 	struct slice url;              /* image, file: where it is; NULL data: it is `data` */
@@ -81,5 +82,15 @@ struct chat_part {
 	struct chat_parts content;  /* of a tool's result: text and images */
 	struct chat_citation *citations, *last_citation; /* of an answer's text */
 };
+
+/*
+ * The `url` or else the `data` of an image, a file or a recording, for a request's writer. It marks the part, since
+ * budgets take all bytes of a body for text but those of the marked parts.
+ */
+static inline struct slice chat_source_to_write(const struct chat_part *part)
+{
+	((struct chat_part *)(uintptr_t)part)->source_written = true; /* parts lie in an arena */
+	return part->url.data ? part->url : part->data;
+}
 
 #endif

@@ -46,7 +46,9 @@ static uint16_t way_number_of(const struct way_name *known, struct slice name)
 
 uint16_t way_tier_of(struct slice name)
 {
-	return way_number_of(way_tiers, name);
+	const struct slice prefix = SLICE("SERVICE_TIER_"); /* of Google's enum */
+
+	return way_number_of(way_tiers, slice_starts_with(name, prefix) ? slice_after(name, prefix.size) : name);
 }
 
 uint16_t way_speed_of(struct slice name)

@@ -66,7 +66,7 @@ static void write_inline(struct writing *w, const struct chat_part *part)
 	text_literal(w->t, "{\"inlineData\":{\"mimeType\":");
 	text_json(w->t, part->media_type);
 	text_literal(w->t, ",\"data\":");
-	text_json(w->t, part->data);
+	text_json(w->t, chat_source_to_write(part));
 	text_char(w->t, '}');
 	write_signature(w, part->signature, w->signs_all && w->in_model_turn);
 	text_char(w->t, '}');
@@ -90,7 +90,7 @@ static void write_media(struct writing *w, const struct chat_part *part)
 		return;
 	}
 	text_literal(w->t, "{\"fileData\":{\"fileUri\":");
-	text_json(w->t, part->url);
+	text_json(w->t, chat_source_to_write(part));
 	chat_write_text(w->t, SLICE("mimeType"), type_of_link(w, part));
 	text_literal(w->t, "}}");
 }

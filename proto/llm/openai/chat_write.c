@@ -32,7 +32,7 @@ void chat_openai_write_data_url(struct text *t, const struct chat_part *part)
 	if (needs_escapes(part->data))
 		text_literal(t, "?");
 	else
-		text_add(t, part->data);
+		text_add(t, chat_source_to_write(part));
 	text_char(t, '"');
 }
 
@@ -42,7 +42,7 @@ static void write_part(struct text *t, const struct chat_part *part)
 	case CHAT_IMAGE:
 		text_literal(t, "{\"type\":\"image_url\",\"image_url\":{\"url\":");
 		if (part->url.data)
-			text_json(t, part->url);
+			text_json(t, chat_source_to_write(part));
 		else
 			chat_openai_write_data_url(t, part);
 		text_char(t, '}');

@@ -8,7 +8,7 @@
 static void write_url(struct text *t, const struct chat_part *part)
 {
 	if (part->url.data)
-		text_json(t, part->url);
+		text_json(t, chat_source_to_write(part));
 	else
 		chat_openai_write_data_url(t, part);
 }
@@ -20,7 +20,7 @@ static void write_audio(struct text *t, const struct chat_part *part)
 
 	text_literal(t, "{\"type\":\"input_audio\",\"input_audio\":");
 	text_string(t, with_format ? "{\"data\":" : "");
-	text_json(t, part->data);
+	text_json(t, chat_source_to_write(part));
 	if (with_format)
 		text_string(t, wav ? ",\"format\":\"wav\"}" : ",\"format\":\"mp3\"}");
 }

@@ -161,6 +161,19 @@ static int read_configuration(struct chat_reading *r, json_ref item)
 	return 0;
 }
 
+bool responses_may_change_effort(const struct json_parser *p)
+{
+	for (json_ref item = chat_first(p, json_member(p, 0, SLICE("input"))); item != JSON_NONE;
+		item = json_next(p, item)) {
+		struct slice type = chat_member_text(p, item, SLICE("type"));
+
+		if (slice_equal(type, SLICE("configuration_update")) || slice_equal(type, SLICE("item_reference")))
+			return true;
+	}
+	return chat_given(p, json_member(p, 0, SLICE("previous_response_id"))) ||
+	       chat_given(p, json_member(p, 0, SLICE("conversation")));
+}
+
 /* NULL: chat->err is set. */
 static struct chat_part *add_call(struct chat_reading *r, json_ref item, struct slice name)
 {

@@ -100,6 +100,8 @@ void responses_edit_event(const struct json_parser *p, struct slice model_json, 
 
 /* The items of a request's input; read_request() has read all else. */
 int responses_read_input(struct chat_reading *r, json_ref value);
+/* Whether an item, here or in a history at the provider, may take the place of the request's `reasoning.effort`. */
+bool responses_may_change_effort(const struct json_parser *p);
 
 /* A list of tools, wherever it stands; and what is due when all lists are read. */
 int responses_read_tools(struct chat_reading *r, json_ref value);

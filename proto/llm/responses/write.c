@@ -24,13 +24,13 @@ static const struct chat_part *next_content(const struct chat_part *part)
 static void write_source(struct text *t, const struct chat_part *part)
 {
 	if (part->url.data) {
-		text_json(t, part->url);
+		text_json(t, chat_source_to_write(part));
 		return;
 	}
 	text_literal(t, "\"data:");
 	text_json_unquoted(t, part->media_type);
 	text_literal(t, ";base64,");
-	text_json_unquoted(t, part->data);
+	text_json_unquoted(t, chat_source_to_write(part));
 	text_char(t, '"');
 }
 

@@ -17,7 +17,7 @@ enum { LIMIT_HISTORY_METER_ROWS = LIMIT_KINDS * (LIMIT_SLOTS + 1) }; /* the most
 struct limit_history_row {
 	uint64_t meter; /* the hash of its name */
 	uint16_t kind;
-	atomic_bool skips_cached; /* in a meter's first row: see limit_history_note_limits() */
+	_Atomic uint16_t skips_cached; /* in a meter's first row: see limit_history_note_limits() */
 	uint32_t cached; /* the part of `amount` that providers read from their caches; 0 in a row of a meter */
 	uint64_t at;     /* monotonic nanoseconds; of LIMIT_RPD, the day */
 	uint64_t amount; /* 0: the pace is busy until `at` */

@@ -173,6 +173,7 @@ struct limit_extension {
 	int64_t nusd, balance_nusd; /* of its budgets; of the balance */
 	uint32_t moment;
 	bool granted;
+	struct budget_refusal refusal;     /* why not, unless it is flexible */
 	const struct allowance *allowance; /* of so many tokens what is left is free; NULL: nothing is */
 	uint64_t allowance_tokens;         /* of which so many were granted */
 	int64_t price_nusd;                /* `nusd` with its free part */

@@ -79,20 +79,20 @@ static void reserve(struct limit_extension *extension)
 	const struct limit_subject *subject = extension->subject;
 	const struct budget_scope *balance = &subject->budgets[subject->budget_count];
 	unsigned balances = extension->balance_nusd > 0 && subject->has_balance;
-	struct budget_refusal refusal;
+	struct budget_refusal *refusal = &extension->refusal;
 
 	if (extension->allowance && balances)
 		extension->balance_nusd = extension->nusd;
 	extension->granted =
-		budget_fits(subject->budgets, subject->budget_count, extension->moment, extension->nusd, &refusal) &&
-		budget_fits(balance, balances, extension->moment, extension->balance_nusd, &refusal);
+		budget_fits(subject->budgets, subject->budget_count, extension->moment, extension->nusd, refusal) &&
+		budget_fits(balance, balances, extension->moment, extension->balance_nusd, refusal);
 	if (!extension->granted)
 		return;
 	extension->granted =
-		budget_claim(subject->budgets, subject->budget_count, extension->moment, extension->nusd, &refusal);
+		budget_claim(subject->budgets, subject->budget_count, extension->moment, extension->nusd, refusal);
 	if (!extension->granted)
 		return;
-	extension->granted = budget_claim(balance, balances, extension->moment, extension->balance_nusd, &refusal);
+	extension->granted = budget_claim(balance, balances, extension->moment, extension->balance_nusd, refusal);
 	if (!extension->granted)
 		budget_settle(subject->budgets, subject->budget_count, extension->moment, extension->nusd, 0);
 	else if (extension->allowance)
@@ -148,7 +148,7 @@ static int take_rights(struct limit_extension *extension)
 	rights->allowance = extension->allowance;
 	rights->tokens = extension->allowance ? extension->allowance_tokens : 0;
 	rights->lease = 0;
-	rights->refusal = NULL;
+	rights->refusal = &extension->refusal;
 	return limit_rights_take(rights);
 }
 

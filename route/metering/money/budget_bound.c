@@ -216,9 +216,6 @@ enum member_use {
 	USE_CONTENTS,
 	USE_TOOLS,
 	USE_PREDICTION,
-	USE_TIER,
-	USE_SPEED,
-	USE_PLACE,
 	USE_CACHE_OPTIONS,
 	USE_RESUMPTION, /* its token stands for the sealed end of a turn, which is as large as a file may be */
 	USE_CONTINUATION, /* its token stands for all that was written, whatever limit this request names */
@@ -237,10 +234,6 @@ static const struct member {
 	{SLICE_INIT("tools"), USE_TOOLS},
 	{SLICE_INIT("functions"), USE_TOOLS},
 	{SLICE_INIT("prediction"), USE_PREDICTION},
-	{SLICE_INIT("service_tier"), USE_TIER},
-	{SLICE_INIT("serviceTier"), USE_TIER},
-	{SLICE_INIT("speed"), USE_SPEED},
-	{SLICE_INIT("inference_geo"), USE_PLACE},
 	{SLICE_INIT("prompt_cache_options"), USE_CACHE_OPTIONS},
 	{SLICE_INIT("resumption"), USE_RESUMPTION},
 	{SLICE_INIT("truncation"), USE_TRUNCATION},
@@ -285,15 +278,6 @@ static void read_member(
 		break;
 	case USE_PREDICTION:
 		bound->prediction_bytes = json_count(json, value) ? json_raw(json, value).size : 0;
-		break;
-	case USE_TIER:
-		bound->way.tier = way_tier_of(json_string(json, value));
-		break;
-	case USE_SPEED:
-		bound->way.speed = way_speed_of(json_string(json, value));
-		break;
-	case USE_PLACE:
-		bound->way.place = way_place_of(json_string(json, value));
 		break;
 	case USE_CACHE_OPTIONS:
 		bound->cache_time = cache_time_of(chat_member_text(json, value, SLICE("ttl")));

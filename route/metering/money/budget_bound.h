@@ -20,7 +20,7 @@ struct prompt_bound {
 	bool has_tools, has_advisor, has_recording;
 	bool has_provider_tool; /* it has no bound, but never reaches a provider of another dialect */
 	bool has_unsure_image;  /* nothing says that it is not sound, video or a document */
-	struct way way;         /* that the request asks for */
+	struct way way;         /* that the request asks for; the standard, until the caller knows better */
 	uint8_t cache_time;     /* enum cache_time */
 	bool may_vary;          /* the same bytes may count differently: a part is fetched, or the provider truncates */
 	struct slice named_file; /* static: the field that names a file; NULL data: there is none */

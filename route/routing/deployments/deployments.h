@@ -77,6 +77,7 @@ struct deployment_state {
 	uint64_t forbidden_until_ns, forbidden_probe_ns; /* its credential may not use this model; see probe_ns */
 	uint32_t forbidden;
 	uint8_t refused_options; /* that the model there has refused: enum refusable_option */
+	uint32_t refused_cap_tokens; /* the last output cap of the gateway's that it has refused; 0: none */
 	metric shown_ewma_ns[BALANCE_KINDS], shown_cooling_until_ns, shown_forbidden_until_ns;
 	struct recent_workspaces served, failed; /* where there are several workspaces: closure.c */
 };
@@ -89,6 +90,7 @@ struct deployment {
 	struct credential_state *credential_states; /* likewise: the credential's, for this family */
 	atomic_bool disabled;                       /* by an operator; of a trunk */
 	_Atomic uint64_t unasked_way;               /* way_pack(): in which it has served calls unasked; of a trunk */
+	_Atomic uint64_t cut_ns; /* when it last cut a call whose prompt it had not counted; 0: never. Of a trunk */
 	enum api_family family;
 	struct deployment *trunk;
 	const struct health_group *group;

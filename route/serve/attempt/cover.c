@@ -10,11 +10,11 @@ static uint64_t media_bytes_of(const struct chat_parts *parts)
 	uint64_t bytes = 0;
 
 	for (const struct chat_part *part = parts->first; part; part = part->next)
-		bytes += part->data.size + part->url.size + media_bytes_of(&part->content);
+		bytes += (part->source_written ? part->data.size + part->url.size : 0) + media_bytes_of(&part->content);
 	return bytes;
 }
 
-/* Translation may drop what stands beside an image, so the client's sizes say nothing about such a body. */
+/* Translation may drop an image or what stands beside it, so the client's sizes say nothing about such a body. */
 void cover_measure_translation(struct attempt *attempt, const struct chat *chat)
 {
 	uint64_t bytes = iovec_bytes(attempt->body, attempt->http.body_count), media_bytes = 0;

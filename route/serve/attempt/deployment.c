@@ -16,6 +16,24 @@ enum receipt_verdict attempt_admit(struct attempt *attempt)
 		payload_tokens_by_size(attempt->payload));
 }
 
+/* NULL: the attempt before went to another candidate, or there is none. */
+static const struct attempt *earlier_try(const struct attempt *attempt)
+{
+	return attempt->earlier && attempt->earlier->candidate == attempt->candidate ? attempt->earlier : NULL;
+}
+
+/* The request succeeded without what the gateway had added, so that caused the refusal. */
+static void remember_refusals(const struct attempt *attempt)
+{
+	struct deployment_state *state = state_of(attempt);
+	const struct attempt *earlier = earlier_try(attempt);
+
+	state->refused_options |= attempt->left_out & OPTIONS_ADDED;
+	if (attempt->left_out & OPTION_HIGH_CAP && earlier &&
+		earlier->options.output_cap_tokens > attempt->options.output_cap_tokens)
+		state->refused_cap_tokens = (uint32_t)earlier->options.output_cap_tokens;
+}
+
 void deployment_read_head(struct attempt *attempt)
 {
 	const struct shard *shard = attempt->request->worker->shard;
@@ -27,17 +45,19 @@ void deployment_read_head(struct attempt *attempt)
 	if (attempt->deployment_call.probes_credential &&
 		attempt->head.status / 100 == 2) /* a stream may end much later */
 		deployment_call_accepted(&attempt->deployment_call, attempt->request->worker->health);
-	/* The request succeeded without what the gateway had added, so that caused the refusal. */
 	if (attempt->left_out && !(attempt->left_out & OPTION_DOUBTFUL) && attempt->head.status == 200)
-		state_of(attempt)->refused_options |= attempt->left_out & OPTIONS_ADDED;
+		remember_refusals(attempt);
 }
 
+/* Caps follow what budgets have left. One a little below the refused one would only be refused too. */
 uint8_t deployment_refused_options(const struct attempt *attempt)
 {
-	const struct attempt *earlier = attempt->earlier;
+	const struct deployment_state *state = state_of(attempt);
+	const struct attempt *earlier = earlier_try(attempt);
+	bool is_too_high =
+		state->refused_cap_tokens && attempt->options.output_cap_tokens > state->refused_cap_tokens / 2;
 
-	return state_of(attempt)->refused_options |
-	       (earlier && earlier->candidate == attempt->candidate ? earlier->left_out : 0);
+	return state->refused_options | (is_too_high ? OPTION_HIGH_CAP : 0) | (earlier ? earlier->left_out : 0);
 }
 
 bool deployment_leave_out(struct attempt *attempt, enum refusable_option option, bool lasting)

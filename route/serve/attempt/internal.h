@@ -54,8 +54,8 @@ enum refusable_option {
 	OPTION_STREAM_OPTIONS = 4,
 	OPTION_PROMPT_CACHE = 8,
 	OPTION_SEALED_REASONING = 16,
-	OPTION_HIGH_CAP = 32, /* an output cap above options.sure_cap_tokens */
-	OPTIONS_ADDED = OPTION_STREAM_OPTIONS | OPTION_PROMPT_CACHE | OPTION_SEALED_REASONING | OPTION_HIGH_CAP,
+	OPTIONS_ADDED = OPTION_STREAM_OPTIONS | OPTION_PROMPT_CACHE | OPTION_SEALED_REASONING,
+	OPTION_HIGH_CAP = 32,  /* an output cap above options.sure_cap_tokens. Its size is remembered likewise. */
 	OPTION_DOUBTFUL = 128, /* the caller may have provoked the refusal, so the deployment remembers nothing */
 };
 uint8_t deployment_refused_options(const struct attempt *attempt);

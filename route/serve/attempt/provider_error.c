@@ -153,27 +153,33 @@ static bool leave_out_added(struct attempt *attempt, const struct provider_error
 	return false;
 }
 
-/* Servers name an output limit in many ways, but all speak of tokens or quote the number. */
+static bool says(const struct provider_error *error, struct slice words)
+{
+	return slice_contains(error->message, words) || slice_contains(error->raw, words);
+}
+
+/* Servers name an output limit in many ways, but all speak of tokens or quote the number. A 500 may mean other tokens.
+ */
 static bool speaks_of_cap(const struct attempt *attempt, const struct provider_error *error)
 {
 	char memory[24];
 	struct text number = text_over(memory, sizeof(memory));
 
 	text_u64(&number, attempt->options.output_cap_tokens);
-	return slice_contains(error->message, SLICE("oken")) || slice_contains(error->raw, SLICE("oken")) ||
+	return says(error, attempt->head.status >= 500 ? SLICE("_tokens") : SLICE("oken")) ||
 	       slice_contains(error->message, text_slice(&number));
 }
 
-/* Where prompt and cap together are too long, a long prompt may be the cause, and others' calls keep their caps. */
+/* Where prompt and cap together are too much, a long prompt may be the cause, and others' calls keep their caps. */
 static bool lower_cap(struct attempt *attempt, const struct provider_error *error, enum error_cause cause)
 {
 	uint64_t sure_tokens = attempt->options.sure_cap_tokens;
+	bool with_prompt = cause == CAUSE_TOO_LONG || cause == CAUSE_OVER_QUOTA;
 
 	if (!sure_tokens || attempt->left_out & OPTION_HIGH_CAP || defaults_output_cap_tokens(attempt) <= sure_tokens ||
-		(cause != CAUSE_TOO_LONG && !speaks_of_cap(attempt, error)))
+		(!with_prompt && !speaks_of_cap(attempt, error)))
 		return false;
-	if (attempt->payload->own_credential.data ||
-		(cause == CAUSE_TOO_LONG && attempt->payload->body.size > sure_tokens))
+	if (attempt->payload->own_credential.data || (with_prompt && attempt->payload->body.size > sure_tokens))
 		deployment_leave_out(attempt, OPTION_DOUBTFUL, false);
 	return deployment_leave_out(attempt, OPTION_HIGH_CAP, false);
 }
@@ -202,6 +208,12 @@ static bool learn(struct attempt *attempt, const struct provider_error *error, e
 	return (cause != CAUSE_TOO_LONG && leave_out_added(attempt, error)) || lower_cap(attempt, error, cause);
 }
 
+static void try_again(struct failure *failure)
+{
+	failure->kind = FAILURE_STATUS;
+	failure->try_same_again = true;
+}
+
 static void take_refusal(struct attempt *attempt, const struct error_reading *reading)
 {
 	const struct provider_error *error = &reading->error;
@@ -217,10 +229,8 @@ static void take_refusal(struct attempt *attempt, const struct error_reading *re
 		failure->code = provider_quote(attempt, dialect_error_code(error));
 	failure->param = provider_quote(attempt, error->param);
 	failure->members = quote_members(attempt, reading->members);
-	if (!attempt->committed && learn(attempt, error, reading->cause)) {
-		failure->kind = FAILURE_STATUS;
-		failure->try_same_again = true;
-	}
+	if (!attempt->committed && learn(attempt, error, reading->cause))
+		try_again(failure);
 }
 
 static void name_model(struct attempt *attempt)
@@ -359,6 +369,8 @@ void provider_error_take(struct attempt *attempt, const struct error_reading *re
 		failure->retry_after_s = error->retry_after_s ? error->retry_after_s : reading->usual_wait_s;
 	if (failure->kind == FAILURE_REFUSED_REQUEST)
 		take_refusal(attempt, reading);
+	else if ((failure->kind == FAILURE_OVER_QUOTA || means == 500) && lower_cap(attempt, error, reading->cause))
+		try_again(failure);
 	else if (failure->kind == FAILURE_MODEL_GONE)
 		name_model(attempt);
 	else if (failure->kind == FAILURE_CREDENTIAL && means == 401 && attempt->token)

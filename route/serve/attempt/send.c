@@ -7,6 +7,7 @@
 #include "proto/llm/chat/signature.h"
 #include "proto/llm/fit/fit.h"
 #include "proto/llm/gemini/client.h"
+#include "proto/llm/responses/responses.h"
 #include "route/serve/attempt/defaults.h"
 #include "route/serve/attempt/token.h"
 #include "route/serve/attempt/trace.h"
@@ -266,6 +267,8 @@ static int fit_edits(struct attempt *attempt, struct chat_target *target, struct
 	err = fit_passthrough(&fit, payload->api, &payload->asked, edits);
 	attempt->notes.uses_prompt_cache = fit.uses_prompt_cache;
 	note_reasoning(attempt, fit.chat);
+	if (attempt->notes.reasoning_off && payload->api == API_RESPONSES)
+		attempt->notes.reasoning_off = !responses_may_change_effort(payload->json);
 	if (err || !fit.chat || !fit.chat->dropped_count)
 		return err;
 	if (fit.changes && !payload_chat(payload)) /* a written response repeats parts of the chat */

@@ -244,6 +244,21 @@ enum call_step limit_refuse(struct call *call, const struct limit_request *limit
 	return step;
 }
 
+enum call_step limit_refuse_extension(struct call *call, const struct limit_extension *more)
+{
+	const struct limit_request *key = &call->limits.key;
+	bool of_balance = more->refusal.place == BUDGET_BALANCE;
+	int64_t own_nusd = of_balance ? limit_ask_balance_nusd(&key->ask) : key->ask.nusd;
+	const struct limit_price price = {
+		.nusd = own_nusd + (of_balance ? more->balance_nusd : more->nusd), .hosted = more->balance_nusd > 0};
+	struct limit_request whole = {.subject = key->subject,
+		.ask = {.prices = &price, .price_count = 1, .nusd = price.nusd, .moment = call_moment(call)},
+		.answer = {.over_budget = true, .budget = more->refusal}};
+
+	whole.answer.budget.reserved_nusd -= MIN(own_nusd, whole.answer.budget.reserved_nusd);
+	return limit_refuse(call, &whole);
+}
+
 enum call_step limit_refuse_per_request(struct call *call, int64_t least_nusd)
 {
 	const struct limit_subject *subject = call->limits.key.subject;

@@ -61,25 +61,25 @@ static bool ask_run(struct call *call, const struct run_ask *ask, void (*decided
 
 /* ---- refusals ---- */
 
-static void print_money(const struct call *call, struct text *message)
+static void print_money(const struct call *call, int64_t most_nusd, struct text *message)
 {
 	const struct run_claim *claim = &call->run->claim;
 	const struct run_totals *totals = &claim->totals;
 
 	limit_add_usd(message, " has no room for this call in its budget of ", claim->bounds->budget_nusd);
-	limit_add_usd(message, ". The call may cost up to ", call->limits.key.ask.nusd);
+	limit_add_usd(message, ". The call may cost up to ", most_nusd);
 	limit_add_usd(message, ", ", totals->used.nusd);
 	limit_add_usd(message, " are spent and ", totals->taken.nusd - totals->used.nusd);
 	text_literal(message, " are reserved for calls in flight.");
 }
 
 /* Returns the name of the bound's setting. */
-static const char *print_bound(const struct call *call, struct text *message)
+static const char *print_bound(const struct call *call, int64_t most_nusd, struct text *message)
 {
 	const struct run_claim *claim = &call->run->claim;
 
 	if (claim->verdict == RUN_OUT_OF_MONEY) {
-		print_money(call, message);
+		print_money(call, most_nusd, message);
 		return "budget_usd";
 	}
 	if (claim->verdict == RUN_OUT_OF_CALLS) {
@@ -94,7 +94,7 @@ static const char *print_bound(const struct call *call, struct text *message)
 	return "max_minutes";
 }
 
-static enum call_step refuse_exceeded(struct call *call)
+static enum call_step refuse_exceeded(struct call *call, int64_t most_nusd)
 {
 	struct text message = arena_text(&call->request->arena, MESSAGE_BYTES);
 	bool later = call->run->claim.may_fit_later;
@@ -103,7 +103,7 @@ static enum call_step refuse_exceeded(struct call *call)
 	text_literal(&message, "The run '");
 	text_add(&message, call->receipt.run);
 	text_char(&message, '\'');
-	bound = print_bound(call, &message);
+	bound = print_bound(call, most_nusd, &message);
 	text_string(&message, later ? " Try again when its other calls have ended" : " Begin a new run");
 	text_literal(&message, ", or raise this virtual key's runs.");
 	text_string(&message, bound);
@@ -125,6 +125,12 @@ static enum call_step refuse_unreachable(struct call *call)
 		SLICE("This node cannot reach enough of the others to know what this call's run has used. Try again."));
 	call->error.scope = "run";
 	return CALL_REFUSE;
+}
+
+enum call_step call_run_refuse(struct call *call, int64_t most_nusd)
+{
+	return call->run->claim.verdict == RUN_UNREACHABLE ? refuse_unreachable(call)
+							   : refuse_exceeded(call, most_nusd);
 }
 
 /* ---- admission ---- */
@@ -156,7 +162,7 @@ static enum call_step step_run_decided(struct call *call)
 	const struct run_claim *claim = &call->run->claim;
 
 	if (claim->verdict != RUN_GRANTED)
-		return claim->verdict == RUN_UNREACHABLE ? refuse_unreachable(call) : refuse_exceeded(call);
+		return call_run_refuse(call, call->limits.key.ask.nusd);
 	if (claim->ask.price_count)
 		narrow_prices(call);
 	return limits_ask_key(call);

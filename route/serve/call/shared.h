@@ -154,6 +154,7 @@ call_step_function step_limit_run; /* the beginning of CALL_LIMIT_KEY; it goes o
  */
 bool call_run_extend(struct call *call, const struct limit_extension *more, void (*decided)(struct call *call));
 int64_t call_run_spare_nusd(const struct call *call);
+enum call_step call_run_refuse(struct call *call, int64_t most_nusd); /* the run has not granted what was asked */
 void call_run_trim(struct call *call);
 void call_run_set_aside(struct call *call, int64_t nusd); /* trims, and keeps so much unaccounted money */
 
@@ -189,6 +190,8 @@ enum call_step limits_count_refusal(struct call *call);
 /* ---- limit_refusal.c, limit_headers.c, receipt_error.c ---- */
 
 enum call_step limit_refuse(struct call *call, const struct limit_request *limit);
+/* As if the call had asked for its reservation and the extension at once. */
+enum call_step limit_refuse_extension(struct call *call, const struct limit_extension *more);
 enum call_step limit_refuse_per_request(struct call *call, int64_t least_nusd);
 void limit_add_usd(struct text *message, const char *before, int64_t nusd); /* with its unit */
 void limit_add_headers(const struct call *call, struct text *headers);

@@ -403,11 +403,12 @@ static struct api_error last_error(const struct call_attempts *attempts)
 
 static enum call_step give_up(struct model_call *call)
 {
+	const struct api_error *refusal = call->budget.growth.refusal;
+
 	if (call->attempts.failure)
 		return call_fail(&call->base, last_error(&call->attempts));
-	if (call->attempts.withdrawn && call->plan.verdicts_given & 1u << VERDICT_OVER_BUDGET)
-		return call->request->head_sent ? call_fail(&call->base, sent_prompt_refusal(call))
-						: call_refuse(&call->base, sent_prompt_refusal(call));
+	if (call->attempts.withdrawn && refusal)
+		return call->request->head_sent ? call_fail(&call->base, *refusal) : call_refuse(&call->base, *refusal);
 	if (call->request->head_sent) /* a keep-alive went out while owner shards were asked */
 		return call_fail(&call->base, failure_error(&(struct failure){.kind = FAILURE_RATE_LIMITED}));
 	return call_note_refusal(call, plan_refuse_for_now(call));

@@ -5,6 +5,7 @@
 #include "route/serve/model/billing/billing.h"
 
 #include "route/serve/model/billing/output.h"
+#include "route/serve/model/billing/sent_prompt.h"
 
 #include <sys/param.h>
 
@@ -86,9 +87,8 @@ static enum admission ask_within_run(struct model_call *call)
 	const struct limit_extension *extension = &call->limits.extension;
 	int64_t spare_nusd = call_run_spare_nusd(&call->base);
 
-	if (extension->nusd > spare_nusd && !(extension->flexible && narrow(call, spare_nusd)))
-		return take_decision(call, false);
-	return ask_budgets(call);
+	call->budget.run_refused = extension->nusd > spare_nusd && !(extension->flexible && narrow(call, spare_nusd));
+	return call->budget.run_refused ? take_decision(call, false) : ask_budgets(call);
 }
 
 static void run_decided(struct call *base)
@@ -99,6 +99,7 @@ static void run_decided(struct call *base)
 /* The caller has set the amounts. */
 static enum admission extend(struct model_call *call)
 {
+	call->limits.extension.refusal = (struct budget_refusal){0};
 	if (!call_run_has_budget(&call->base))
 		return ask_budgets(call);
 	if (call_run_extend(&call->base, &call->limits.extension, run_decided))
@@ -204,6 +205,20 @@ static bool needs_move(const struct model_call *call, const struct candidate *ca
 	       price_is_hosted(call, candidate) != price_is_hosted(call, call->attempts.latest->candidate);
 }
 
+/* The client hears what it would have heard, had the call been admitted at this price. */
+static void refuse_growth(struct model_call *call, const struct candidate *candidate)
+{
+	struct call *base = &call->base;
+
+	if (allowed_nusd(call, candidate) < 0)
+		limit_refuse_per_request(base, least_nusd(call, candidate));
+	else if (call->budget.run_refused)
+		call_run_refuse(base, least_nusd(call, candidate));
+	else
+		limit_refuse_extension(base, &call->limits.extension);
+	sent_prompt_keep_refusal(call);
+}
+
 static enum admission reserve_least(struct model_call *call, const struct candidate *candidate)
 {
 	struct call_budget *budget = &call->budget;
@@ -217,9 +232,12 @@ static enum admission reserve_least(struct model_call *call, const struct candid
 	if (may_pay && budget->asked_for != candidate)
 		admission = extend(call);
 	budget->asked_for = candidate;
-	if (admission == ADMISSION_REFUSED)
-		call_skip(call, candidate, VERDICT_OVER_BUDGET);
-	return admission;
+	if (admission != ADMISSION_REFUSED)
+		return admission;
+	if (budget->growth.of == candidate && call->attempts.withdrawn && !call->attempts.failure)
+		refuse_growth(call, candidate);
+	call_skip(call, candidate, VERDICT_OVER_BUDGET);
+	return ADMISSION_REFUSED;
 }
 
 /* ---- more than the least output ---- */
@@ -259,7 +277,7 @@ static bool ask_for_output(
 		output_extra_nusd(call, model, wanted) - spare_nusd(call, candidate));
 	more->flexible = true;
 	more->portion = portion_for(&call->payload);
-	more->held_nusd = key->ask.nusd;
+	more->held_nusd = key->ask.nusd - call->bill.earlier_unaccounted_nusd; /* its attempts share one portion */
 	more->spared_nusd = spared_nusd(call, candidate);
 	more->counted_nusd = 0;
 	if (more->portion != PORTION_LARGE)

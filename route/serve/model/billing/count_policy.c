@@ -7,7 +7,13 @@
 
 #include <sys/param.h>
 
-enum { COUNTED_BYTES_MIN = 8192 }; /* a shorter text gains too little */
+enum {
+	COUNTED_BYTES_MIN = 8192, /* a shorter text gains too little */
+	AMPLE_PROMPTS = 256,      /* that fit what is left */
+};
+#define QUERY_WAIT_NS (10 * NS_PER_S)
+#define PRECAUTION_WAIT_NS (2 * NS_PER_S)
+#define TROUBLE_NS (60 * NS_PER_S) /* for which a deployment that has cut a call is expected to cut more */
 
 bool prompt_tokens_by_size(const struct model_call *call, const struct candidate *candidate, uint64_t *tokens)
 {
@@ -59,7 +65,6 @@ static bool is_paid_by_token(const struct model_call *call, const struct candida
  */
 static bool is_money_tight(const struct model_call *call)
 {
-	enum { AMPLE_PROMPTS = 256 };
 	const struct candidate *first = &call->plan.candidates[0];
 	uint64_t tokens;
 
@@ -69,8 +74,23 @@ static bool is_money_tight(const struct model_call *call)
 	       price_most_nusd(call, first->model, tokens, 0) > left_nusd(call, first) / AMPLE_PROMPTS;
 }
 
-/* A query delays the call. So it has to free a good part of what is left, or let a call pass that would not fit. */
-bool prompt_count_is_worth_a_query(const struct model_call *call)
+void prompt_count_note_cut(const struct model_call *call, const struct candidate *candidate)
+{
+	atomic_store_explicit(&candidate->option->of->cut_ns, request_now_ns(call->request), memory_order_relaxed);
+}
+
+static bool is_in_trouble(const struct model_call *call, const struct candidate *candidate)
+{
+	uint64_t cut_ns = atomic_load_explicit(&candidate->option->of->cut_ns, memory_order_relaxed);
+
+	return cut_ns && request_now_ns(call->request) < cut_ns + TROUBLE_NS;
+}
+
+/*
+ * A query delays the call. So it has to free a good part of what is left, or let a call pass that would not fit. A
+ * deployment that cuts calls gets a short one sooner, since each try would hold the prompt's whole bound.
+ */
+uint64_t prompt_count_query_wait_ns(const struct model_call *call)
 {
 	enum { GAIN_PARTS = 8 };
 	const struct candidate *first = &call->plan.candidates[0];
@@ -78,19 +98,20 @@ bool prompt_count_is_worth_a_query(const struct model_call *call)
 	uint64_t tokens, usual_tokens = prompt_bound_estimate(&call->body.prompt);
 	uint64_t least_output = call->budget.output_tokens;
 	uint64_t whole_output = output_whole_tokens(call, model) * call->budget.answer_count;
-	int64_t left;
+	int64_t left, gain_nusd;
 
 	if (!is_paid_by_token(call, first) || !prompt_count_holds(call) || !count_query_is_possible(first) ||
 		(call->body.count->is_whole && call->budget.counted.reader == prompt_count_reader(first)))
-		return false;
+		return 0;
 	left = left_nusd(call, first);
 	if (price_most_nusd(call, model, usual_tokens / 2, least_output) > left)
-		return false;
+		return 0;
 	if (!prompt_tokens_most(call, first, &tokens) || price_most_nusd(call, model, tokens, least_output) > left)
-		return true;
-	return price_most_nusd(call, model, tokens, whole_output) > left &&
-	       price_most_nusd(call, model, tokens, 0) - price_most_nusd(call, model, usual_tokens, 0) >
-		       left / GAIN_PARTS;
+		return QUERY_WAIT_NS;
+	gain_nusd = price_most_nusd(call, model, tokens, 0) - price_most_nusd(call, model, usual_tokens, 0);
+	if (gain_nusd > left / GAIN_PARTS && price_most_nusd(call, model, tokens, whole_output) > left)
+		return QUERY_WAIT_NS;
+	return gain_nusd > left / AMPLE_PROMPTS && is_in_trouble(call, first) ? PRECAUTION_WAIT_NS : 0;
 }
 
 static bool any_limit_skips_cached(const struct model_call *call)

@@ -10,7 +10,6 @@
 
 #include <sys/param.h>
 
-#define QUERY_TIMEOUT_NS (10 * NS_PER_S)
 #define RATION_NS NS_PER_S /* for each query of a call that is not served */
 
 enum { RATION_BURST = 32, RESPONSE_BYTES_MAX = 4096, FRAME_BYTES = 1024, BODY_COPIES = 3 };
@@ -18,6 +17,7 @@ enum { RATION_BURST = 32, RESPONSE_BYTES_MAX = 4096, FRAME_BYTES = 1024, BODY_CO
 struct count_query {
 	struct model_call *call;
 	call_step_function *then;
+	uint64_t wait_ns;
 	struct slice body;       /* NULL data: it could not be written */
 	uint64_t left_out_bytes; /* members that the route does not take, which count a token a byte */
 	uint64_t text_bytes;     /* of the body that is counted (attempt/cover.h) */
@@ -238,29 +238,29 @@ static enum call_step send_query(struct call *base)
 	struct count_query *query = call->body.count->query;
 	struct request *request = call->request;
 	const struct upstream_request provider = request_of(call, query->body.size);
+	uint64_t wait_ns = MIN(query->wait_ns, provider.provider->total_ns / 4);
 
 	if (!query->body.data)
 		return go_on(base);
 	metric_add(&call->shard->metrics.count_queries, 1);
 	request_hold(request);
-	upstream_start(
-		&query->upstream, &(struct upstream_options){.handler = &handler,
-					  .snapshot = request->shard_snapshot,
-					  .arena = &request->arena,
-					  .provider = provider,
-					  .provider_index = call->plan.candidates[0].deployment->provider,
-					  .method = SLICE("POST"),
-					  .path = path_of(&request->arena, &provider),
-					  .lines = SLICE(""),
-					  .body = query->body,
-					  .timeouts = {.connect_ns = provider.provider->connect_ns,
-						  .total_ns = MIN(QUERY_TIMEOUT_NS, provider.provider->total_ns / 4)},
-					  .wait_max_ns = MIN(QUERY_TIMEOUT_NS, provider.provider->total_ns / 4),
-					  .body_bytes_max = RESPONSE_BYTES_MAX});
+	upstream_start(&query->upstream,
+		&(struct upstream_options){.handler = &handler,
+			.snapshot = request->shard_snapshot,
+			.arena = &request->arena,
+			.provider = provider,
+			.provider_index = call->plan.candidates[0].deployment->provider,
+			.method = SLICE("POST"),
+			.path = path_of(&request->arena, &provider),
+			.lines = SLICE(""),
+			.body = query->body,
+			.timeouts = {.connect_ns = provider.provider->connect_ns, .total_ns = wait_ns},
+			.wait_max_ns = wait_ns,
+			.body_bytes_max = RESPONSE_BYTES_MAX});
 	return CALL_WAIT;
 }
 
-enum call_step count_query_start(struct model_call *call, call_step_function *then)
+enum call_step count_query_start(struct model_call *call, uint64_t wait_ns, call_step_function *then)
 {
 	struct count_query *query;
 
@@ -273,6 +273,7 @@ enum call_step count_query_start(struct model_call *call, call_step_function *th
 		return call_refuse_memory(&call->base);
 	query->call = call;
 	query->then = then;
+	query->wait_ns = wait_ns;
 	query->response = text_over(query->memory, RESPONSE_BYTES_MAX);
 	call->body.count->query = query;
 	return call_offload(&call->base, call->payload.body.size, write_body, send_query);

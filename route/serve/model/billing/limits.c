@@ -1,6 +1,7 @@
 /* What a model call adds to the shared limits: its tokens, its candidates' prices, and its credential's settlement. */
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/billing/unaccounted.h"
+#include "route/serve/model/billing/ways.h"
 
 #include <sys/param.h>
 
@@ -82,6 +83,8 @@ void model_settle(struct call *base, struct limit_use *use)
 	struct call_limits *limits = &base->limits;
 
 	unaccounted_end_stream(call);
+	if (call->bill.unpriced.model)
+		ways_warn(call);
 	use->hosted = call->attempts.latest && call->attempts.latest->candidate->model->hosted;
 	use->unaccounted_nusd = call->bill.unaccounted_nusd;
 	limits->overrun_expected = limits->key.admitted && use->nusd > limits->key.ask.nusd &&

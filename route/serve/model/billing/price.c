@@ -28,6 +28,14 @@ static bool may_hold_sound(const struct model_call *call)
 	return call->body.prompt.has_recording;
 }
 
+static uint32_t default_extras(const struct model_call *call)
+{
+	for (unsigned i = 0; i < call->plan.candidate_count; i++)
+		if (call->plan.candidates[i].model->defaults.keeps_cache_long)
+			return PRICE_EXTRA_CACHE_1H | PRICE_EXTRA_CACHE_12H;
+	return 0;
+}
+
 /* Only a request that could be charged a higher rate is searched for one. */
 static uint32_t find_extras(const struct model_call *call)
 {
@@ -59,7 +67,7 @@ static void bound_payload(struct model_call *call, struct prompt_bound *prompt)
 		prompt->bytes -= payload->media.given_bytes; /* images are counted by the piece */
 		if (prompt->files || prompt->images)
 			prompt->asked_window = asked_window(call);
-		call->budget.price_extras = find_extras(call);
+		call->budget.price_extras = find_extras(call) | default_extras(call);
 		ways_choose(call);
 		side_bound(call);
 	}
@@ -214,6 +222,7 @@ static enum receipt_verdict price_candidate(
 		pricing->unbounded = true;
 		return VERDICT_OVER_BUDGET;
 	}
+	prompt_tokens += sent_prompt_grown_tokens(call, candidate);
 	candidate->most_nusd = hourly ? most_by_the_hour_nusd(call, candidate)
 				      : price_most_nusd(call, model, prompt_tokens, call->budget.output_tokens);
 	if (subject->per_request_nusd >= 0 && candidate->most_nusd > subject->per_request_nusd) {
@@ -311,6 +320,7 @@ static enum call_step price_candidates(struct call *base)
 			call_skip(call, &plan->candidates[i], verdict);
 	}
 	plan->candidate_count = kept;
+	call->budget.refused_all = !kept;
 	return kept ? list_prices(call) : call_note_refusal(call, refuse_all(call, &pricing));
 }
 
@@ -368,11 +378,13 @@ static enum call_step find_count(struct call *base)
 static enum call_step after_finding(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
+	uint64_t wait_ns;
 
 	recall_note_known_tokens(call);
 	if (!counts_money(call))
 		return CALL_NEXT;
-	return prompt_count_is_worth_a_query(call) ? count_query_start(call, price_candidates) : price_candidates(base);
+	wait_ns = prompt_count_query_wait_ns(call);
+	return wait_ns ? count_query_start(call, wait_ns, price_candidates) : price_candidates(base);
 }
 
 static enum call_step measure_payload(struct call *base)

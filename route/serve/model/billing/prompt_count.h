@@ -28,7 +28,10 @@ bool prompt_tokens_lower(
 bool prompt_tokens_most(const struct model_call *call, const struct candidate *candidate, uint64_t *tokens);
 
 bool prompt_count_is_wanted(const struct model_call *call, bool has_price); /* whether to look for a start */
-bool prompt_count_is_worth_a_query(const struct model_call *call);          /* after that */
+uint64_t prompt_count_query_wait_ns(const struct model_call *call); /* after that; 0: a query is not worth its time */
+
+/* The candidate has cut an attempt before it told its count of the prompt. */
+void prompt_count_note_cut(const struct model_call *call, const struct candidate *candidate);
 
 /* ---- prompt_count.c ---- */
 
@@ -57,7 +60,7 @@ bool count_query_is_possible(const struct candidate *candidate);
  * For CALL_PRICE to return: asks the first candidate's provider, and then goes on with then(). A query that fails
  * leaves the bound as it was.
  */
-enum call_step count_query_start(struct model_call *call, call_step_function *then);
+enum call_step count_query_start(struct model_call *call, uint64_t wait_ns, call_step_function *then);
 void count_query_cancel(struct model_call *call); /* these two need call->body.count->query */
 void count_query_refund(struct model_call *call); /* a call that was served has passed its key's limits */
 

@@ -48,16 +48,49 @@ static struct text_bound bound_for(
 	return has_bound && by_size.tokens <= by_count.tokens ? by_size : by_count;
 }
 
+/* The text that a body for this deployment was found to need. */
+struct grown_size {
+	struct grown_size *next; /* an earlier one */
+	const struct deployment_settings *deployment;
+	uint64_t text_bytes;
+};
+
+static uint64_t grown_bytes(const struct model_call *call, const struct candidate *candidate)
+{
+	for (const struct grown_size *grown = call->body.grown; grown; grown = grown->next)
+		if (grown->deployment == candidate->deployment)
+			return grown->text_bytes;
+	return 0;
+}
+
+/* A call that waits is priced anew at its turn. If it had to grow again then, it would lose every turn. */
+static void keep_grown_size(struct model_call *call, const struct candidate *candidate)
+{
+	struct grown_size *grown = arena_alloc(&call->request->arena, sizeof(*grown));
+
+	if (!grown) /* the size is then measured again */
+		return;
+	*grown = (struct grown_size){call->body.grown, candidate->deployment, candidate->covered_bytes};
+	call->body.grown = grown;
+}
+
+uint64_t sent_prompt_grown_tokens(const struct model_call *call, const struct candidate *candidate)
+{
+	uint64_t bytes = grown_bytes(call, candidate);
+
+	return bytes ? bound_for(call, candidate, bytes).tokens - bound_for(call, candidate, 0).tokens : 0;
+}
+
 uint64_t sent_prompt_covered_bytes(const struct model_call *call, const struct candidate *candidate)
 {
-	return payload_is_chat(&call->payload) ? bound_for(call, candidate, 0).bytes : 0;
+	return payload_is_chat(&call->payload) ? bound_for(call, candidate, grown_bytes(call, candidate)).bytes : 0;
 }
 
 struct attempt_cover sent_prompt_cover(const struct model_call *call, const struct candidate *candidate)
 {
-	return (struct attempt_cover){
-		.text_bytes = call->base.limits.key.ask.price_count ? candidate->covered_bytes : 0,
-		.client_text_bytes = call->body.prompt.bytes};
+	if (!call->base.limits.key.ask.price_count || !candidate->covered_bytes)
+		return (struct attempt_cover){0};
+	return (struct attempt_cover){candidate->covered_bytes, call->body.prompt.bytes};
 }
 
 void sent_prompt_reprice(struct model_call *call, const struct attempt *attempt)
@@ -77,23 +110,22 @@ void sent_prompt_reprice(struct model_call *call, const struct attempt *attempt)
 	budget->growth.tokens = after.tokens - before.tokens;
 	budget->growth.nusd = nusd;
 	budget->growth.of = candidate;
+	budget->growth.refusal = NULL;
 	budget->asked_for = budget->widened_for = NULL;
+	keep_grown_size(call, candidate);
 }
 
-struct api_error sent_prompt_refusal(const struct model_call *call)
+void sent_prompt_keep_refusal(struct model_call *call)
 {
-	const struct candidate *candidate = call->budget.growth.of;
-	bool is_balance = !price_subject(call, candidate)->has_budget;
-	char memory[32];
-	struct text usd = text_over(memory, sizeof(memory));
+	struct arena *arena = &call->request->arena;
+	struct api_error *refusal = arena_alloc(arena, sizeof(*refusal));
 
-	text_usd(&usd, candidate->most_nusd);
-	return api_error_of(402, is_balance ? SLICE("insufficient_balance") : SLICE("budget_exceeded"),
-		arena_format(&call->request->arena,
-			SLICE("As its provider would get it, this request costs more than is left."),
-			"In the form that its provider needs, this request has %llu bytes of text and could cost %.*s USD, "
-			"which is more than is left of %s. Send a shorter prompt, or schemas with fewer references.",
-			(unsigned long long)candidate->covered_bytes, SLICE_ARGUMENTS(text_slice(&usd)),
-			is_balance ? "this workspace's balance" : "a budget"),
-		SLICE_NONE);
+	if (refusal) {
+		*refusal = call->base.error;
+		refusal->message = arena_format(arena, refusal->message,
+			"%.*s In the form that its provider needs, this request has %llu bytes of text.",
+			SLICE_ARGUMENTS(refusal->message), (unsigned long long)call->budget.growth.of->covered_bytes);
+	}
+	call->budget.growth.refusal = refusal;
+	call->base.error = (struct api_error){0}; /* another candidate may still serve the call */
 }

@@ -11,7 +11,8 @@
 /* The bytes that the gateway may add around so many messages, and as members of its own. No model reads them. */
 uint64_t sent_prompt_frame_bytes(uint64_t messages);
 
-/* For candidate->covered_bytes, once the prompt is bounded. */
+/* Once the prompt is bounded: the tokens by which it grew before the call waited, and candidate->covered_bytes. */
+uint64_t sent_prompt_grown_tokens(const struct model_call *call, const struct candidate *candidate);
 uint64_t sent_prompt_covered_bytes(const struct model_call *call, const struct candidate *candidate);
 
 /* For struct attempt_options. */
@@ -20,6 +21,7 @@ struct attempt_cover sent_prompt_cover(const struct model_call *call, const stru
 /* Raises the price of the attempt's candidate to that of its body. budget_admit() then reserves the difference. */
 void sent_prompt_reprice(struct model_call *call, const struct attempt *attempt);
 
-struct api_error sent_prompt_refusal(const struct model_call *call); /* when no candidate's difference fits */
+/* The difference was refused with call->base.error. Moves that to call->budget.growth.refusal, and adds the size. */
+void sent_prompt_keep_refusal(struct model_call *call);
 
 #endif

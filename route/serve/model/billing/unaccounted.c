@@ -1,6 +1,7 @@
 #include "route/serve/model/billing/unaccounted.h"
 
 #include "route/serve/model/billing/billing.h"
+#include "route/serve/model/billing/prompt_count.h"
 #include "route/serve/model/billing/side_calls.h"
 #include "route/serve/model/billing/ways.h"
 #include "route/metering/money/hourly.h"
@@ -39,6 +40,16 @@ static uint64_t written_tokens(const struct attempt *attempt)
 static bool stops_when_cut(const struct model_call *call)
 {
 	return call->payload.stream && payload_wants_text(&call->payload) && !call->background;
+}
+
+/* For all answers. A deployment that refuses a high cap was sent less than is reserved. */
+static uint64_t allowed_tokens(const struct model_call *call, const struct attempt *attempt)
+{
+	const struct attempt_options *options = &attempt->options;
+
+	if (options->sure_cap_tokens && options->output_cap_tokens == options->sure_cap_tokens && !attempt->long_answer)
+		return options->sure_cap_tokens * call->budget.answer_count;
+	return call->budget.output_tokens;
 }
 
 /* What the provider can write for one answer in so much time. */
@@ -88,7 +99,7 @@ static int64_t beyond_charge_nusd(const struct model_call *call, const struct at
 	uint64_t unseen = unseen_tokens(call, attempt, whole);
 	int64_t most_nusd = call->body.side.growing /* its side calls may have cost all that was reserved for them */
 				    ? BUDGET_REQUEST_MAX_NUSD
-				    : price_most_nusd(call, model, prompt_tokens, budget->output_tokens);
+				    : price_most_nusd(call, model, prompt_tokens, allowed_tokens(call, attempt));
 
 	if (unseen != UINT64_MAX) {
 		int64_t by_output_nusd = most_by_output_nusd(call, attempt, prompt_tokens, unseen);
@@ -129,6 +140,8 @@ static void hold(struct model_call *call, const struct attempt *attempt, bool wh
 	call->bill.unaccounted_nusd = call->bill.earlier_unaccounted_nusd;
 	if (candidate->most_nusd && (!whole || payload_wants_text(&call->payload)))
 		hold_at_least(call, beyond_charge_nusd(call, attempt, whole));
+	if (attempt->state == ATTEMPT_FAILED && !attempt->notes.prompt_counted && call->body.count)
+		prompt_count_note_cut(call, candidate);
 }
 
 static void hold_unpriced(struct model_call *call)
@@ -164,6 +177,7 @@ void unaccounted_begin_stream(struct model_call *call, const struct attempt *att
 	bool hosted;
 	int64_t reserved_nusd, whole_nusd, at_once_nusd, in_a_second_nusd;
 
+	unaccounted_end_stream(call);
 	if (!key->admitted || !key->ask.price_count || !candidate->most_nusd || !stops_when_cut(call) ||
 		key->ask.allowance || call->body.side.growing || hourly_applies(candidate->provider, candidate->model))
 		return;

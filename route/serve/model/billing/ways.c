@@ -17,24 +17,52 @@ static const struct {
 	struct slice member, message;
 	const char *setting;
 } way_gaps[] = {
-	[PRICE_GAP_TIER] = GAP_ROW("service_tier", "service tier", "price_variants[].service_tier"),
-	[PRICE_GAP_SPEED] = GAP_ROW("speed", "speed", "price_variants[].speed"),
-	[PRICE_GAP_PLACE] = GAP_ROW("inference_geo", "place", "price_variants[].inference_geo"),
+	[PRICE_GAP_TIER] = GAP_ROW("service_tier", "service tier", "price and price_variants[].service_tier"),
+	[PRICE_GAP_SPEED] = GAP_ROW("speed", "speed", "price and price_variants[].speed"),
+	[PRICE_GAP_PLACE] = GAP_ROW("inference_geo", "place", "price and price_variants[].inference_geo"),
 	[PRICE_GAP_CACHE_12H] = GAP_ROW("prompt_cache_options.ttl", "time in the cache", "price.cache_write_12h"),
 	[PRICE_GAP_CACHE] = GAP_ROW("prompt_cache_options.ttl", "time in the cache", "price.cache_write"),
 };
 
-void ways_choose(struct model_call *call)
-{
-	struct way way = call->body.prompt.way;
+/* ---- the request ---- */
 
-	for (unsigned i = 0; i < call->plan.candidate_count; i++)
-		way = way_or(way, way_unpack(atomic_load_explicit(
-					  &call->plan.candidates[i].option->of->unasked_way, memory_order_relaxed)));
-	call->budget.way = way;
+/* A value that is no string stands for a name that has no price. */
+static struct slice name_in(const struct json_parser *json, struct slice member)
+{
+	json_ref value = json_member(json, 0, member);
+
+	if (!chat_given(json, value))
+		return SLICE_NONE;
+	return json_type(json, value) == JSON_STRING ? json_string(json, value) : json_raw(json, value);
 }
 
-/* ---- the request ---- */
+/* A member of another API asks for nothing, and must not hide the one that the provider reads. */
+static struct way asked_way(const struct payload *payload)
+{
+	const struct json_parser *json = payload->json;
+	struct way way = {.tier = way_tier_of(name_in(
+				  json, payload->api == API_GEMINI ? SLICE("serviceTier") : SLICE("service_tier")))};
+
+	if (payload->api == API_MESSAGES) {
+		way.speed = way_speed_of(name_in(json, SLICE("speed")));
+		way.place = way_place_of(name_in(json, SLICE("inference_geo")));
+	}
+	return way;
+}
+
+void ways_choose(struct model_call *call)
+{
+	struct way way = call->body.prompt.way = asked_way(&call->payload);
+
+	for (unsigned i = 0; i < call->plan.candidate_count; i++) {
+		const struct candidate *candidate = &call->plan.candidates[i];
+
+		way = way_or(way, (struct way){.place = candidate->model->defaults.place});
+		way = way_or(way,
+			way_unpack(atomic_load_explicit(&candidate->option->of->unasked_way, memory_order_relaxed)));
+	}
+	call->budget.way = way;
+}
 
 /* Translation, and some providers' rules, leave a member out. It then asks for nothing. */
 static bool member_reaches(const struct model_call *call, const struct candidate *candidate, struct slice name)
@@ -57,7 +85,7 @@ enum price_gap ways_gap_of_request(const struct model_call *call, const struct c
 		return PRICE_GAP_NONE;
 	if (!member_reaches(call, candidate, SLICE("service_tier")))
 		way.tier = 0;
-	if (call->payload.api != API_MESSAGES || !member_reaches(call, candidate, SLICE("speed")))
+	if (!member_reaches(call, candidate, SLICE("speed")))
 		way.speed = way.place = 0;
 	gap = price_gap_of_way(price, way, call->request->received_wall_ns);
 	if (gap || !member_reaches(call, candidate, SLICE("prompt_cache_options")))
@@ -97,7 +125,7 @@ static struct way billed_way(const struct attempt *attempt)
 	return way;
 }
 
-bool ways_note_served(const struct model_call *call, const struct attempt *attempt)
+bool ways_note_served(struct model_call *call, const struct attempt *attempt)
 {
 	const struct usage *usage = &attempt->usage;
 	const struct price_settings *price;
@@ -112,7 +140,15 @@ bool ways_note_served(const struct model_call *call, const struct attempt *attem
 	gap = price_gap_of_way(price, billed_way(attempt), call->request->received_wall_ns);
 	if (!gap && usage->cache_write_12h_tokens)
 		gap = price_gap_of_cache_time(price_at(price, call->request->received_wall_ns), CACHE_TIME_12H);
-	if (gap)
-		unpriced_warn_of_way(call->request->worker, attempt->candidate->model, way_gaps[gap].setting);
+	if (gap) {
+		call->bill.unpriced.model = attempt->candidate->model;
+		call->bill.unpriced.gap = gap;
+	}
 	return gap != PRICE_GAP_NONE;
+}
+
+void ways_warn(const struct model_call *call)
+{
+	unpriced_warn_of_way(
+		call->request->worker, call->bill.unpriced.model, way_gaps[call->bill.unpriced.gap].setting);
 }

@@ -14,8 +14,8 @@ void ways_choose(struct model_call *call);
 enum price_gap ways_gap_of_request(const struct model_call *call, const struct candidate *candidate);
 struct api_error ways_refusal(enum price_gap gap);
 
-/* Call for a charged attempt that had a reservation. True: it was served in a way that may cost more than its charge.
- */
-bool ways_note_served(const struct model_call *call, const struct attempt *attempt);
+/* Either thread, for a charged attempt with a reservation. True: its way may cost more than its charge. */
+bool ways_note_served(struct model_call *call, const struct attempt *attempt);
+void ways_warn(const struct model_call *call); /* on the shard, if that has set call->bill.unpriced */
 
 #endif

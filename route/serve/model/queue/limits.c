@@ -77,6 +77,8 @@ enum call_step limits_wait_or_refuse(struct model_call *call)
 {
 	const struct limit_request *limit = refusing_limit(call);
 
+	if (call->budget.refused_all) /* a deployment that the plan left out for lack of room may be allowed */
+		return room_or_refusal(call, CALL_REFUSE);
 	if (!limit)
 		return CALL_REFUSE;
 	if (!call->wait || !call->wait->over) {

@@ -15,7 +15,7 @@ void wait_drain(struct model_shard *shard);
 
 /* limits.c */
 call_step_function step_model_limit_key;
-enum call_step limits_wait_or_refuse(struct model_call *call); /* for a call that CALL_REFUSE would give a 429 */
+enum call_step limits_wait_or_refuse(struct model_call *call); /* for a call that a limit or its prices refuse */
 void limits_give_back(struct model_call *call);                /* CALL_QUEUE is woken as each reservation is back */
 enum call_step limits_free_room(struct model_call *call, call_step_function *settle); /* returns its result */
 

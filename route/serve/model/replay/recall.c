@@ -219,10 +219,11 @@ void recall_bound(struct model_call *call, const struct api_error *side_refusal)
 		.has_tools = input.flags & BOUND_TOOLS,
 		.has_recording = input.flags & BOUND_RECORDING,
 		.has_unsure_image = input.flags & BOUND_UNSURE_IMAGE,
-		.way = input.flags & BOUND_FAST ? (struct way){.speed = way_speed_of(SLICE("fast"))}
-						: way_unpack(input.asked_way),
+		.way = way_unpack(input.asked_way),
 		.cache_time = (uint8_t)MIN(input.cache_time, CACHE_TIME_UNKNOWN),
 		.unbounded = input.flags & BOUND_NONE ? SLICE("messages") : SLICE_NONE};
+	if (input.flags & BOUND_FAST)
+		call->body.prompt.way.speed = way_speed_of(SLICE("fast"));
 }
 
 void recall_note_prefix(struct model_call *call)

@@ -118,7 +118,7 @@ static bool was_freed_meanwhile(const struct model_call *call, const struct depl
 	for (unsigned i = 0; i < ticket->place_count; i++)
 		if (ticket->places[i].need == NEED_TURN)
 			return false;
-	return option->calls_max && !call->plan.candidate_count;
+	return option->calls_max && (!call->plan.candidate_count || call->plan.verdicts_given & 1u << VERDICT_LIMITED);
 }
 
 void room_note_plan(struct model_call *call)

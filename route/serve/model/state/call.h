@@ -37,6 +37,7 @@ struct model_body {
 	struct prompt_bound prompt; /* price.c */
 	struct side_bound side;
 	struct prompt_count *count; /* NULL: no count of the prompt was looked for. prompt_count.h */
+	struct grown_size *grown;   /* a list, which outlives a wait. sent_prompt.c */
 };
 
 /* The gateway's routing decision for the call: choice.c, auto.c. */
@@ -86,14 +87,17 @@ struct call_budget {
 	bool open_ended;                     /* the answer may be longer than the least */
 	bool bounded;                        /* a bound by model covers some candidate: bounds.c */
 	bool unbounded;                      /* the cost has no bound, so call->body.side.nusd has a reserve for it */
+	bool refused_all;                    /* no planned candidate has a price that is allowed */
 	bool extending;                      /* the owner shard's reply is awaited */
+	bool run_refused;                    /* the last extension, so no budget was asked */
 	const struct candidate *asked_for;   /* the last one to ask for more money; none asks twice */
 	const struct candidate *widened_for; /* the last one to ask for more than the least output */
 	struct {
 		const struct candidate *of; /* NULL: no body was larger than its reservation */
 		uint64_t tokens;            /* 0 once a free allowance has been asked for them */
 		int64_t nusd;
-	} growth; /* the latest: sent_prompt.h */
+		const struct api_error *refusal; /* NULL: the money for it was not refused */
+	} growth;                                /* the latest: sent_prompt.h */
 };
 
 /* The tokens that limits reserve, and the limits that only a model call has: limits.c, credential.c, budget.c. */
@@ -143,7 +147,11 @@ struct call_bill {
 	int64_t moved_unaccounted_nusd; /* more, which other budgets or another payer hold already: bounds.c */
 	struct budget_stream stream;    /* what a crash need not hold: unaccounted.h */
 	struct slice summary;           /* as written into a non-streamed response */
-	const struct attempt *charged;  /* the attempt charged on top of `earlier`; NULL: none */
+	struct {
+		const struct model_settings *model; /* NULL: every way that served the call has a price */
+		enum price_gap gap;
+	} unpriced;                    /* ways.h */
+	const struct attempt *charged; /* the attempt charged on top of `earlier`; NULL: none */
 };
 
 enum { FIT_OPTIONS_MAX = 2 * PLAN_CANDIDATES_MAX };
