@@ -16,6 +16,7 @@ enum {
 	THINKING_MS_MAX = 1500, /* shorter than any timeout */
 	FAST_TOKENS_PER_S = 4000,
 	SCHEMA_DEPTH = 12,
+	AGENT_WAIT_MS = 70000,
 };
 #define AGENT_CENT_NUSD INT64_C(10000000)
 
@@ -37,6 +38,9 @@ void agents_draw(struct scenario *s)
 	t->requests_each = AGENT_CALLS / t->client_count;
 	t->budget_nusd = (int64_t)pick(s, 50, chance(s, AGENT_HALF) ? 500 : 5000) * AGENT_CENT_NUSD;
 	t->spending.key_budget_nusd = t->budget_nusd * (int64_t)pick(s, 5, 25) / 10;
+	if (t->client_count > 1 && chance(s, AGENT_HALF / 2))
+		t->waiting = (struct waiting_terms){
+			.max_wait_ms = AGENT_WAIT_MS, .provider_calls_max = (unsigned)pick(s, 1, 2)};
 	agents->only_streams = !is_calm && chance(s, AGENT_HALF + AGENT_HALF / 2);
 	agents->knows_output_limit = chance(s, AGENT_HALF);
 	agents->bytes_per_token = (unsigned)pick(s, 1, 4);

@@ -64,6 +64,9 @@ async function cutEight(world, account, end) {
   world.gateway = await startGateway(world.build, world);
 }
 
+// A connection that ends sooner may have been idle.
+const hangUpLater = (response) => (setTimeout(() => response.destroy(), 600), response);
+
 const heldOf = async (world, account) =>
   (await admin(world, "GET", "/admin/budgets")).json.data.find(({ id }) => id === account.id).unaccounted_usd;
 
@@ -80,10 +83,9 @@ const tests = {
     const { prompt_tokens: input_tokens, completion_tokens: output_tokens } = chatUsage(PROMPT_TOKENS, 20, 0);
     const opening = named("response.created", { response: { ...object, status: "in_progress" } }) +
       named("response.output_text.delta", { item_id: "msg_1", output_index: 0, content_index: 0, delta: "Hi" });
-    const endings = [named("response.completed", { response: { ...object, status: "completed", usage: { input_tokens, output_tokens } } }),
-      ...Array(20).fill(named("error", { code: "server_error", message: "Overloaded" }))];
-    for (const ending of endings) {
-      await world.answer((_, response) => think(account, response).end(opening + ending));
+    const served = named("response.completed", { response: { ...object, status: "completed", usage: { input_tokens, output_tokens } } });
+    for (const ending of [...Array(20).fill(named("error", { code: "server_error", message: "Overloaded" })), served]) {
+      await world.answer((call, response) => (isCount(call) ? counted : think(account, response).end(opening + ending)));
       await ask(world, account, { model: "gpt", stream: true, store: false, input: [{ role: "user", content: PROMPT }] }, "/v1/responses");
     }
     const { heldUsd } = await judge(world, account);
@@ -92,11 +94,20 @@ const tests = {
 
   async "a provider that hangs up without a response can have read the prompt, and written little"(world) {
     const account = await openAccount(world, DAY_USD), beganMs = performance.now();
-    // A connection that ends sooner may have been idle.
-    await world.answer((call, response) => (isCount(call) ? counted : (setTimeout(() => response.destroy(), 600), response)));
-    await Promise.all(Array.from({ length: 5 }, () => ask(world, account, turn("opus"))));
-    const { heldUsd } = await booksOf(world, account), count = world.calls.length;
-    assert.ok(heldUsd > 0 && heldUsd <= count * PROMPT_BOUND_USD + inTimeUsd(beganMs, { atOnce: 5, count }), `${count} attempts hold ${heldUsd} USD`);
+    await world.answer((call, response) => (isCount(call) ? counted : hangUpLater(response)));
+    for (let i = 0; i < 5; i++) await ask(world, account, turn("opus", { system: "Another conversation." }));
+    const { heldUsd } = await booksOf(world, account), count = world.calls.filter((call) => !isCount(call)).length;
+    // Only the first call's prompt is not counted.
+    const promptsUsd = 3 * PROMPT_BOUND_USD + (count - 3) * PROMPT_BOUND_USD / 3.5;
+    assert.ok(heldUsd > 0 && heldUsd <= promptsUsd + inTimeUsd(beganMs, { count }), `${count} attempts hold ${heldUsd} USD`);
+  },
+
+  async "the attempts of a call that does not stream share one quarter of the budget"(world) {
+    const account = await openAccount(world, 5);
+    await world.answer((_, response) => hangUpLater(response));
+    await ask(world, account, { model: "gpt", messages: [{ role: "user", content: "Hi" }] }, "/v1/chat/completions");
+    const { heldUsd } = await booksOf(world, account);
+    assert.ok(world.calls.length > 1 && heldUsd > 1.2 && heldUsd < 1.6, `${world.calls.length} attempts hold ${heldUsd} USD`);
   },
 
   async "a timeout holds its stream's time"(world) {

@@ -5,13 +5,23 @@ import { eventually } from "../support/harness.mjs";
 import { openScripted } from "../support/scripted_world.mjs";
 
 const PRICE = "price: { input: 4, cache_write: 4, output: 20 }";
-const CONFIGURATION = `providers: [{ name: anthropic, kind: anthropic, base_url: ORIGIN/v1, credentials: [{ api_key: a }] }]
+const provider = (name, kind, more = "") => `  - { name: ${name}, kind: ${kind}, base_url: ORIGIN/v1, credentials: [{ api_key: a }]${more} }\n`;
+const CONFIGURATION = `providers:
+${["anthropic", "openai", "gemini", "mistral"].map((kind) => provider(kind, kind)).join("")}${provider("narrow", "anthropic", ", max_concurrency: 2")}\
+  - { name: bedrock, kind: bedrock, base_url: ORIGIN, credentials: [{ api_key: a, region: us-east-1 }] }
 models:
+  - { id: narrow, provider: narrow, upstream_model: claude-sonnet-4-5, ${PRICE} }
+  - { id: gpt, provider: openai, upstream_model: gpt-4.1, ${PRICE} }
+  - { id: codex, provider: openai, upstream_model: gpt-5.1-codex, ${PRICE} }
+  - { id: gemini, provider: gemini, upstream_model: gemini-2.5-flash, ${PRICE} }
+  - { id: mistral, provider: mistral, upstream_model: mistral-small-latest, ${PRICE} }
+  - { id: nova, provider: bedrock, upstream_model: "amazon.nova-pro-v1:0", ${PRICE} }
   - { id: claude, provider: anthropic, upstream_model: claude-sonnet-4-5, ${PRICE} }
   - { id: resold, provider: anthropic, upstream_model: claude-sonnet-4-5, hosted: true, free_tokens_per_month: 300000, ${PRICE} }
 `;
 const CHAT = "/v1/chat/completions", MESSAGES = "/v1/messages";
 const user = (content) => ({ role: "user", content });
+const messageOf = (usage) => ({ id: "msg_1", type: "message", role: "assistant", content: [{ type: "text", text: "Hi" }], stop_reason: "end_turn", usage });
 
 // The provider counts a token for four bytes of what a model reads. An image is a thousand.
 const tokensOf = ({ system, tools, messages }) =>
@@ -31,8 +41,7 @@ async function race(world, account, count, target, body, { counts = true } = {})
   for (const { body: sent, response } of open) {
     const usage = { input_tokens: tokensOf(sent), output_tokens: 1 };
     account.billUsd += (4 * usage.input_tokens + 20) / 1e6;
-    response.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify({ id: "msg_1", type: "message", role: "assistant",
-      content: [{ type: "text", text: "Hi" }], stop_reason: "end_turn", usage }));
+    response.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify(messageOf(usage)));
   }
   account.calls += open.length;
   return Promise.all(calls);
@@ -66,7 +75,8 @@ const tests = {
 
   async "a schema whose references are copied"(world) {
     const image = { type: "image_url", image_url: { url: "data:image/png;base64,AAAA" }, padding: "p".repeat(400000) };
-    for (const messages of [GROWING.messages, [user([image])]]) {
+    const dropped = { role: "system", content: [{ type: "image_url", image_url: { url: `data:image/png;base64,${"A".repeat(400000)}` } }] };
+    for (const messages of [GROWING.messages, [user([image])], [dropped, user("Hi")]]) {
       const account = await openAccount(world, 3), ask = (count) => race(world, account, count, CHAT, { ...GROWING, messages }, { counts: false });
       const answers = [...await ask(1), ...await ask(20)];
       assert.equal(answers[0].status, 200, answers[0].text);
@@ -78,10 +88,39 @@ const tests = {
 
   async "such a request is served where its budget has room, and is told why where it has none"(world) {
     assert.equal(served(await race(world, await openAccount(world, 50), 20, CHAT, GROWING)), 20);
-    for (const budget of [{ monthly_usd: 0.5 }, { per_request_usd: 0.5 }]) {
-      const [{ status, error }] = await race(world, await openAccount(world, 0, { budget }), 1, CHAT, GROWING, { counts: false });
-      assert.equal(status, 402);
-      assert.match(error.message, /In the form that its provider needs, this request has \d{6} bytes of text/);
+    const bounds = [[{ budget: { monthly_usd: 0.5 } }, "budget_exceeded", "monthly"], [{ budget: { per_request_usd: 0.5 } }, "budget_exceeded", "per_request"],
+      [{ runs: { budget_usd: 0.5 } }, "run_exceeded", "budget_usd"]];
+    for (const [bound, code, kind] of bounds) {
+      const account = await openAccount(world, 0, bound);
+      account.options.headers["x-gateway-run"] = "a";
+      const [{ status, error, headers }] = await race(world, account, 1, CHAT, GROWING, { counts: false });
+      assert.deepEqual([status, error.code, error.kind, headers["x-should-retry"]], [402, code, kind, "false"]);
+      assert.match(error.message, /may cost up to 2\.\d.* In the form that its provider needs, this request has \d{6} bytes of text/);
+    }
+  },
+
+  async "it may try again if only other calls are in its way"(world) {
+    const answers = await race(world, await openAccount(world, 3), 2, CHAT, GROWING, { counts: false });
+    assert.deepEqual(answers.map(({ status, headers }) => `${status} ${headers["x-should-retry"]}`).sort(), ["200 undefined", "402 true"]);
+  },
+
+  async "it keeps its turn where calls wait for their provider"(world) {
+    await world.answer(() => new Promise((resolve) => setTimeout(resolve, 20, [200, messageOf({ input_tokens: 1, output_tokens: 1 })])));
+    const { options } = await openAccount(world, 500);
+    const answers = await Promise.all(Array.from({ length: 8 }, () => world.ask(CHAT, { model: "narrow", max_tokens: 10, ...GROWING }, options)));
+    assert.equal(served(answers), 8);
+  },
+
+  async "an image is no text, whoever gets it and wherever it stands"(world) {
+    const image = { type: "image", source: { type: "base64", media_type: "image/png", data: "A".repeat(1000000) } };
+    const asResult = [user("Look."), { role: "assistant", content: [{ type: "tool_use", id: "toolu_1", name: "f", input: {} }] },
+      user([{ type: "tool_result", tool_use_id: "toolu_1", content: [image] }])];
+    const asChat = [user([{ type: "image_url", image_url: { url: `data:image/png;base64,${image.source.data}` } }])];
+    const calls = ["gpt", "codex", "gemini", "mistral", "nova"].flatMap((model) => [[MESSAGES, model, [user([image])]], [MESSAGES, model, asResult]]);
+    for (const [target, model, messages] of [...calls, [CHAT, "claude", asChat]]) {
+      await world.answer(() => [400, {}]);
+      const { text } = await world.ask(target, { model, max_tokens: 20, messages }, (await openAccount(world, 1)).options);
+      assert.ok(JSON.stringify(world.calls).includes(image.source.data), `${model}: ${text}`);
     }
   },
 
@@ -95,4 +134,4 @@ const tests = {
   },
 };
 
-export const suites = [{ name: "the body that is sent", open: (build) => openScripted(build, CONFIGURATION), tests }];
+export const suites = [{ name: "the body that is sent", open: (build) => openScripted(build, CONFIGURATION, { routing: "max_wait_ms: 20000" }), tests }];

@@ -5,7 +5,7 @@ import { eventually } from "../support/harness.mjs";
 import { openScripted } from "../support/scripted_world.mjs";
 
 const provider = (kind) => `{ name: ${kind}, kind: ${kind}, base_url: ORIGIN/v1, credentials: [{ api_key: ${kind} }] }`;
-const CONFIGURATION = `providers: [${provider("openai")}, ${provider("anthropic")}]
+const CONFIGURATION = `providers: [${provider("openai")}, ${provider("anthropic")}, ${provider("gemini")}]
 models:
   - { id: gpt-6.2-sol, provider: openai }
   - { id: gpt-4.1, provider: openai }
@@ -14,6 +14,13 @@ models:
   - { id: claude-sonnet-4-5, provider: anthropic }
   - { id: with-fallback, provider: anthropic, upstream_model: claude-haiku-4-5, fallback: [gpt-4.1] }
   - { id: own-price, provider: openai, upstream_model: gpt-4.1, price: { input: 1, output: 1 } }
+  - { id: gemini-2.5-flash, provider: gemini }
+  - { id: long-cache, provider: openai, upstream_model: gpt-6.2-sol, defaults: { prompt_cache_options: { ttl: 12h } } }
+  - id: one-variant
+    provider: anthropic
+    upstream_model: claude-opus-5-5
+    price: { input: 2, output: 10 }
+    price_variants: [{ service_tier: batch, price: { input: 1, output: 1 } }]
   - id: own-variants
     provider: anthropic
     upstream_model: ours
@@ -61,6 +68,25 @@ const tests = {
   "fast mode in the US": spendsExactly(MESSAGES, { model: "claude-opus-5-5", speed: "fast", inference_geo: "us" },
     ofClaude({ speed: "fast", inference_geo: "us" }), usd(4, 20, 2.2)),
 
+  "fast mode, beside a variant of one's own": spendsExactly(MESSAGES, { model: "one-variant", speed: "fast" }, ofClaude({ speed: "fast" }), usd(2, 10, 2)),
+
+  async "twelve hours in the cache, as a model's default, are reserved"(world) {
+    const body = { max_tokens: 1, messages: [{ role: "user", content: "#".repeat(7000) }] }, statuses = [];
+    for (const model of ["gpt-6.2-sol", "long-cache"]) // the prompt may cost 0.0175 USD, and 0.028 for twelve hours
+      statuses.push((await call(world, await openAccount(world, 0.025), CHAT, { model, ...body }, ofOpenai("default"))).status);
+    assert.deepEqual(statuses, [200, 402]);
+  },
+
+  async "Gemini's clients name tiers in Google's ways"(world) {
+    const ways = [[{ serviceTier: "SERVICE_TIER_UNSPECIFIED" }, 200], [{ serviceTier: "flex" }, 200], [{ service_tier: "warp" }, 400], [{ serviceTier: 3 }, 400]];
+    for (const [way, status] of ways) {
+      await world.answer(() => [200, { candidates: [{ content: { role: "model", parts: [{ text: "Hi" }] }, finishReason: "STOP" }] }]);
+      const answer = await world.ask("/v1beta/models/gemini-2.5-flash:generateContent", { contents: [{ parts: [{ text: "Hi" }] }], ...way },
+        (await openAccount(world, 1)).options);
+      assert.equal(answer.status, status, answer.text);
+    }
+  },
+
   async "the US as the default of the provider's account is booked, and then reserved"(world) {
     const body = { model: "claude-opus-5", messages: [{ role: "user", content: "Hi" }] }, answer = ofClaude({ inference_geo: "us" });
     await spendsExactly(MESSAGES, { model: body.model }, answer, usd(5, 25, 1.1))(world);
@@ -71,6 +97,7 @@ const tests = {
   async "a way that has no price and may cost more is refused under a budget, with the setting that it lacks"(world) {
     const ways = [
       [CHAT, { model: "gpt-4.1", service_tier: "ultrafast" }, "service_tier", "price_variants[].service_tier"],
+      [CHAT, { model: "gpt-4.1", service_tier: "ultrafast", serviceTier: "default" }, "service_tier", "price_variants[].service_tier"],
       ["/v1/responses", { model: "gpt-4.1", input: "Hi", messages: undefined, service_tier: "warp" }, "service_tier", "price_variants[].service_tier"],
       [MESSAGES, { model: "claude-sonnet-4-5", speed: "fast" }, "speed", "price_variants[].speed"],
       [MESSAGES, { model: "claude-opus-5-5", inference_geo: "mars" }, "inference_geo", "price_variants[].inference_geo"],

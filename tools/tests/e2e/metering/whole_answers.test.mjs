@@ -7,14 +7,21 @@ import { EVENTS, chunk, event, openScripted } from "../support/scripted_world.mj
 const PRICE = "price: { input: 1, output: 10 }";
 const provider = (kind) => `{ name: ${kind}, kind: ${kind}, base_url: ORIGIN/v1, credentials: [{ api_key: ${kind} }] }`;
 const unlisted = (id, more = "") => `  - { id: ${id}, provider: openai_compatible, upstream_model: ${id}, ${PRICE}${more} }\n`;
+const errorOf = (status, message, code) => [status, { error: { message, type: "invalid_request_error", code } }];
 const REFUSALS = {
-  "of-openai": "max_tokens is too large: 25000. This model supports at most 8192 completion tokens.",
-  "of-vllm": "This model's maximum context length is 8192 tokens. However, you requested 25010 tokens. Please reduce the length of the messages.",
-  "of-bedrock": "The maximum tokens you requested exceeds the model limit of 8192.",
+  "of-openai": errorOf(400, "max_tokens is too large: 25000. This model supports at most 8192 completion tokens."),
+  "of-vllm": errorOf(400, "This model's maximum context length is 8192 tokens. However, you requested 25010 tokens. Please reduce the length of the messages."),
+  "of-bedrock": errorOf(400, "The maximum tokens you requested exceeds the model limit of 8192."),
+  "of-groq": errorOf(413, "Request too large for model `m` on tokens per minute (TPM): Limit 6000, Requested 25010, please reduce your message size and try again.",
+    "rate_limit_exceeded"),
+  "of-a-tier": errorOf(429, "Request too large for m on tokens per min (TPM): Limit 10000, Requested 25010. The input or output tokens must be reduced in order to run successfully.",
+    "rate_limit_exceeded"),
+  "of-openrouter": errorOf(402, "This request requires more credits, or fewer max_tokens. You requested up to 25000 tokens, but can only afford 9000."),
+  "of-a-proxy": [500, { error: { message: "ValueError: max_new_tokens is above 8192" } }],
 };
 const CONFIGURATION = `providers: [${["openai_compatible", "openai", "gemini", "mistral", "deepseek"].map(provider).join(", ")}]
 models:
-${["new", "provoked", ...Object.keys(REFUSALS)].map((id) => unlisted(id)).join("")}${unlisted("windowed", ", context_window: 128000")}\
+${["new", "provoked", "shared", ...Object.keys(REFUSALS)].map((id) => unlisted(id)).join("")}${unlisted("windowed", ", context_window: 128000")}\
   - { id: gpt-4.1, provider: openai }
   - { id: gpt-5.1, provider: openai, ${PRICE} }
   - { id: gpt-5, provider: openai, ${PRICE} }
@@ -30,7 +37,7 @@ async function write(world, account, body, refuse = () => null) {
   let tokens;
   await world.answer((call) => {
     const refusal = refuse(call.body), usage = chatUsage(10, (tokens = Math.min(WANTED_TOKENS, limitOf(call.body))), 0);
-    if (refusal) return [400, { error: { message: refusal, type: "invalid_request_error" } }];
+    if (refusal) return refusal;
     return call.body.stream ? [200, chunk({ content: "Hi" }) + chatEnd(usage), EVENTS] : [200, chatAnswer(usage)];
   });
   const answer = await world.ask(CHAT, { messages, ...body }, account.options);
@@ -49,19 +56,25 @@ const caps = {
   },
 
   async "a cap that the provider refuses is lowered to 4,096, and that is remembered"(world) {
-    for (const [model, message] of Object.entries(REFUSALS)) {
-      const account = await openAccount(world, 1), refuse = (body) => limitOf(body) > 8192 && message;
+    for (const [model, refusal] of Object.entries(REFUSALS)) {
+      const account = await openAccount(world, 1), refuse = (body) => limitOf(body) > 8192 && refusal;
       const first = await write(world, account, { model }, refuse), second = await write(world, account, { model, stream: true }, refuse);
       assert.deepEqual([first.status, first.limits.slice(1), first.headers["x-gateway-output-cap"]], [200, [4096], "4096"], model);
       assert.deepEqual([second.status, second.limits], [200, [4096]], model);
     }
   },
 
+  async "a richer key's refused cap lowers no cap that is far below it"(world) {
+    const refuse = (body) => limitOf(body) > 131072 && REFUSALS["of-openai"];
+    assert.equal((await write(world, await openAccount(world, 10), { model: "shared" }, refuse)).tokens, 4096);
+    assert.equal((await write(world, await openAccount(world, 1), { model: "shared" }, refuse)).tokens, WANTED_TOKENS);
+  },
+
   async "a caller's own mistake or long prompt lowers nobody else's cap"(world) {
     const account = await openAccount(world, 1), long = [{ role: "user", content: "word ".repeat(4000) }];
-    const mistaken = await write(world, account, { model: "provoked" }, () => "Unknown role.");
+    const mistaken = await write(world, account, { model: "provoked" }, () => errorOf(400, "Unknown role."));
     assert.deepEqual([mistaken.status, mistaken.limits.length], [400, 1]);
-    assert.equal((await write(world, account, { model: "provoked" }, () => "Unknown special token.")).status, 400);
+    assert.equal((await write(world, account, { model: "provoked" }, () => errorOf(400, "Unknown special token."))).status, 400);
     assert.equal((await write(world, account, { model: "provoked", messages: long }, (body) => limitOf(body) > 8192 && REFUSALS["of-vllm"])).status, 200);
     assert.equal((await write(world, account, { model: "provoked" })).tokens, WANTED_TOKENS);
   },
@@ -87,6 +100,8 @@ const SHOWN = [
   [...chat("deepseek-reasoner"), chunk({ reasoning_content: "Hm" })],
 ];
 const HIDDEN = [
+  ["/v1/responses", { model: "gpt-5.1", stream: true, reasoning: { effort: "none" }, input: [...messages, { type: "configuration_update", reasoning: { effort: "high" } }] },
+    delta, named("response.completed", { response: { id: "resp_1", status: "completed", output: [], usage: { input_tokens: 10, output_tokens: 200 } } })],
   [...chat("gpt-5.1", { reasoning_effort: "high" }), text, textEnd],
   [...chat("gpt-5", OFF), text, textEnd], // which cannot stop reasoning
   [...chat("gemini-2.5-pro", OFF), gemini(), geminiEnd], // likewise
