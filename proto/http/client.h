@@ -78,6 +78,7 @@ struct http_call {
 	 * `upload` for the other direction, and on_room follows each send.
 	 */
 	bool upgrade;
+	bool closes; /* its head has "Connection: close", so no request may follow it (RFC 9112, 9.6) */
 	bool once;                  /* it may have an effect, so it is never sent again */
 	bool billed;                /* it costs money, so it is sent again only if its connection ends at once */
 	struct slice tunnel_to;     /* the address that a proxy is to connect to; empty: the origin's host */

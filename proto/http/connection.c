@@ -360,7 +360,7 @@ static bool take_end(struct http_connection *c, bool surplus)
 		http_parser_begin(c->parser, call->head, call->head_request);
 		return true;
 	}
-	http_call_complete(c, !surplus && reusable_after(call->head, call->head_request));
+	http_call_complete(c, !surplus && !call->closes && reusable_after(call->head, call->head_request));
 	return false;
 }
 

@@ -236,6 +236,7 @@ static void send_to(struct proxy_call *call, const struct backend *backend)
 		.wait_max_ns = settings->credential.identity.given ? TOKEN_WAIT_NS : settings->connect_ns,
 		.body_bytes_max = INT64_MAX,
 		.upgrade = call->websocket,
+		.closes = proxy_has_unexpected_body(call),
 		.once = !is_repeatable(call),
 		.on_401 = UPSTREAM_RENEW};
 

@@ -196,7 +196,7 @@ static void add_forwarded(const struct request *request, struct text *text)
 }
 
 /* RFC 9110, 9.3.1: a server may leave such a body unread, and would then take it for a request that passed no route. */
-static bool has_unexpected_body(const struct proxy_call *call)
+bool proxy_has_unexpected_body(const struct proxy_call *call)
 {
 	enum http_method method = proxy_request_head(call)->method;
 
@@ -210,7 +210,7 @@ static void add_framing(const struct proxy_call *call, struct text *text)
 
 	if (call->websocket)
 		text_literal(text, WEBSOCKET_UPGRADE_LINES);
-	if (has_unexpected_body(call))
+	if (proxy_has_unexpected_body(call))
 		text_literal(text, "Connection: close\r\n");
 	if (head->has_length)
 		header_add_number(text, SLICE("Content-Length: "), head->content_length);

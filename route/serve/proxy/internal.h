@@ -93,6 +93,8 @@ void proxy_cancel_attempt(struct proxy_call *call);
 /* Finds the headers that Connection names. False: it names too many. */
 bool proxy_find_hop_headers(const struct http_head *head, struct header_set *set);
 
+bool proxy_has_unexpected_body(const struct proxy_call *call); /* its request then closes its connection */
+
 /* Both have NULL data or are full when out of memory. */
 struct slice proxy_write_request_headers(struct proxy_call *call);
 struct text proxy_write_response_headers(const struct proxy_call *call, const struct header_set *hop_headers);

@@ -246,6 +246,7 @@ static void begin_waiting(struct upstream_call *call)
 		.upload = options->upload,
 		.head_request = slice_equal(options->method, SLICE("HEAD")),
 		.upgrade = options->upgrade,
+		.closes = options->closes,
 		.once = options->once,
 		.timeouts = options->timeouts,
 		.limits = {options->head_bytes_max ? options->head_bytes_max : UPSTREAM_RESPONSE_HEAD_BYTES_MAX,

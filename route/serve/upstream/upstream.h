@@ -63,12 +63,12 @@ struct upstream_options {
 	unsigned piece_count;
 	struct http_upload *upload;
 	struct http_timeouts timeouts;
-	uint64_t wait_max_ns;    /* for an address and a token; with a caller's token, TOKEN_WAIT_NS */
-	uint64_t body_bytes_max; /* of the response */
-	uint32_t head_bytes_max; /* likewise; 0: UPSTREAM_RESPONSE_HEAD_BYTES_MAX */
-	bool has_whole_path;     /* `path` replaces that of the backend's URL */
-	bool upgrade, once;      /* as in struct http_call */
-	bool paused;             /* as after upstream_pause() */
+	uint64_t wait_max_ns;       /* for an address and a token; with a caller's token, TOKEN_WAIT_NS */
+	uint64_t body_bytes_max;    /* of the response */
+	uint32_t head_bytes_max;    /* likewise; 0: UPSTREAM_RESPONSE_HEAD_BYTES_MAX */
+	bool has_whole_path;        /* `path` replaces that of the backend's URL */
+	bool upgrade, closes, once; /* as in struct http_call */
+	bool paused;                /* as after upstream_pause() */
 	enum upstream_on_401 on_401;
 };
 

@@ -156,6 +156,25 @@ const bodies = {
     agent.destroy();
   },
 
+  async "a connection that was asked to close gets no further request, whatever its upstream says"(world) {
+    const counts = [], server = net.createServer((socket) => {
+      const index = counts.push(0) - 1;
+      socket.on("error", () => {}).on("data", (bytes) => {
+        if (!/^(GET|POST) /.test(`${bytes}`)) return;
+        counts[index]++;
+        socket.write("HTTP/1.1 204 No Content\r\n\r\n");
+      });
+    });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    world.closers.push({ close: () => server.close() });
+    await world.reload({ projects: [project("p", [route("any", [`http://127.0.0.1:${server.address().port}`])])] });
+    const agent = new http.Agent({ keepAlive: true, maxSockets: 1 }); // One connection stays with one worker thread and its pool.
+    for (const method of ["GET", "POST", "POST"])
+      assert.equal((await send(world, method, "/api/p/any", { agent, body: "{}", headers: { "content-length": 2 } })).status, 204);
+    agent.destroy();
+    assert.deepEqual(counts, [1, 2]);
+  },
+
   async "an upstream that ignores the body of a GET does not take it for a request"(world) {
     const heads = [], server = net.createServer((socket) => socket.on("error", () => {}).on("data", (bytes) => {
       for (const head of `${bytes}`.split("\r\n\r\n").slice(0, -1)) {
