@@ -195,8 +195,23 @@ static void begin(struct request *request)
 		begin_page(request);
 }
 
+/* A request is authenticated at its head, and its body may come much later. */
+static bool admin_has_ended(const struct request *request)
+{
+	const struct snapshot *current = service_snapshot(request->worker)->shared;
+
+	return request->route->access == ACCESS_ADMIN && current != request->snapshot &&
+	       request->http->body.size && !request_admin_stands(request, current);
+}
+
 static void handle(struct request *request)
 {
+	if (admin_has_ended(request)) {
+		struct api_error refusal = api_error_of(401, SLICE("invalid_api_key"), SLICE(TENANCY_ACTOR_ENDED), SLICE_NONE);
+
+		request_refuse(request, &refusal);
+		return;
+	}
 	if (CONFIG(CLUSTER) && !request->route->begin && request->worker->services->cluster && fanout_takes(request))
 		return;
 	request->route->handle(request);

@@ -375,10 +375,17 @@ static bool work(struct draft *d)
 
 void tenancy_change(struct tenancy *tenancy, struct tenancy_ask *ask)
 {
-	struct draft *d = malloc(sizeof(*d));
+	struct draft *d;
 	bool begun = false;
 
+	/* The token's deletion may have been ahead of this change in the queue, or have passed it while it waited. */
+	if (ask->actor.is_token && !tenant_index_item(tenancy->config->tenants, TENANT_TOKEN, ask->actor.id)) {
+		tenancy_refuse(ask, 401, SLICE("invalid_api_key"), NULL, TENANCY_ACTOR_ENDED);
+		tenancy_answer(tenancy, ask);
+		return;
+	}
 	ask->code = slice_of(NULL, 0);
+	d = malloc(sizeof(*d));
 	if (d) {
 		draft_open(d, tenancy, ask);
 		begun = work(d) || d->waits;

@@ -460,6 +460,7 @@ void request_actor(const struct request *request, struct tenancy_actor *actor)
 	actor->bounds = request->admin.bounds;
 	actor->without_role = request->route->access != ACCESS_ADMIN;
 	actor->is_person = request->person && (token || request->key);
+	actor->is_token = token && !request->person && !request->internal;
 	actor->id = slice_of_string(actor->is_person ? request->person->user : token ? token->id : NULL);
 	actor->name = slice_of_string(token ? token->name : actor->is_person ? request->person->name : NULL);
 	actor->request_id = request_id(request);
