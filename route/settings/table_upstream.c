@@ -39,6 +39,9 @@ static const struct schema_field credential_fields[] = {
 		.meaning = "Gets short-lived tokens in place of a key, and renews them."},
 	ROW_BOOL("from_caller", struct credential_settings, from_caller, "false",
 		"Whether each client sends its own credential for this provider, and pays the provider itself."),
+	ROW_NAMES("caller_prefixes", struct credential_settings, caller_prefixes,
+		"With `from_caller`: it takes a client's credential that begins with one of these, in place of those that "
+		"[fit its provider](providers.md#a-clients-own-credential)."),
 	ROW_SECRET("access_key_id", access_key_id, "Bedrock only: the AWS access key id, instead of `api_key`."),
 	ROW_SECRET("secret_access_key", secret_access_key,
 		"Bedrock only: the AWS secret key, required with `access_key_id`."),

@@ -15,8 +15,10 @@ struct credential_settings {
 	char *api_version; /* for an Azure connection; NULL: the provider's */
 	char *organization;
 	bool disabled;
-	bool from_caller;      /* it has no secret: each call brings its own */
-	struct strings models; /* globs; empty: all */
+	bool from_caller; /* it has no secret: each call brings its own */
+	struct strings
+		caller_prefixes; /* of the callers' credentials that it takes; empty: as its provider's kind says */
+	struct strings models;   /* globs; empty: all */
 	unsigned weight;
 	struct limit_settings limits; /* only rpm and tpm */
 	const char *workspace;        /* the owner, which tries this credential first; NULL: shared by all */

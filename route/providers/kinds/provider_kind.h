@@ -39,6 +39,9 @@ struct genai_source {
 	unsigned write_12h_percent; /* of `input`, for a model that bills its cache writes */
 };
 
+#define PREFIX_OF_ANYONE "sk-"       /* of OpenAI's older keys, and of many other companies' */
+#define PREFIX_OF_CHATGPT "chatgpt:" /* stands for a subscription's token, which has none of its own */
+
 struct provider_kind {
 	const char *name; /* first, as SCHEMA_ROW requires */
 	const char *url;  /* the default base_url; NULL: none. "{region}": one of AWS; at the end, with its domain */
@@ -48,6 +51,7 @@ struct provider_kind {
 	void (*write_url)(const struct provider_settings *provider, struct text *url);
 	void (*extend_path)(const struct provider_settings *provider, struct text *path);
 	uint32_t credential_fields; /* enum credential_field */
+	const char *key_prefixes;   /* with which its keys and tokens begin, apart by spaces; NULL: none is known */
 	bool credentials_optional;  /* It may be a server of one's own. */
 	bool yields_names;          /* It leaves plain model names to such a server: see model_index.c. */
 

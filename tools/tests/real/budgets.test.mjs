@@ -86,9 +86,9 @@ const cases = [
   ["Claude Code compacts late under 5 USD", compactsLate],
   ["Claude Code reads a PDF and searches the web under 5 USD", readsAndSearches],
   ...AGENTS.map((agent) => [`${agent.heading} waits for a limit by the minute`, (build) => waitsForLimit(build, agent)]),
-  ["Claude Code pays with its own key", (build) => paysItself(build, { heading: "Claude Code with its own credential" }, { ANTHROPIC_API_KEY: "made-up" })],
+  ["Claude Code pays with its own key", (build) => paysItself(build, { heading: "Claude Code with its own credential" }, { ANTHROPIC_API_KEY: "sk-ant-made-up" })],
   ["Codex pays with its own key", (build) =>
-    paysItself(build, { heading: "Codex with its own credential", settingsFile: ".codex/config.toml" }, { OPENAI_API_KEY: "made-up" })],
+    paysItself(build, { heading: "Codex with its own credential", settingsFile: ".codex/config.toml" }, { OPENAI_API_KEY: "sk-made-up" })],
 ];
 
 export const suites = cases.map(([name, test]) =>

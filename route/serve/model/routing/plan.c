@@ -100,9 +100,12 @@ static enum call_step rank_providers(struct model_call *call)
 
 /* ---- the caller's own credential ---- */
 
-/* A caller knows where a credential goes only if they chose the model, and no rule or endpoint did. */
+/*
+ * A caller knows where a credential goes only if they chose the model, and no rule or endpoint did. With an option come
+ * the `lines` for it, which have NULL data when out of memory.
+ */
 static const struct deployment_option *find_own_option(
-	const struct model_call *call, const struct model_settings *model)
+	const struct model_call *call, const struct model_settings *model, struct slice *lines)
 {
 	const struct deployment_view *view = call->request->snapshot->deployments;
 	struct deployment_options options;
@@ -111,28 +114,34 @@ static const struct deployment_option *find_own_option(
 		!slice_equal(call->choice.model, call->model_name))
 		return NULL;
 	options = deployment_common_options(view, deployment_view_slot(view, model));
-	for (const struct deployment_option *option = options.first; option < options.end; option++)
-		if (credential_is_from_caller(option->credential))
+	for (const struct deployment_option *option = options.first; option < options.end; option++) {
+		if (!credential_is_from_caller(option->credential))
+			continue;
+		*lines = own_credential_read(call->request, option);
+		if (lines->size || !lines->data)
 			return option;
+	}
 	return NULL;
 }
 
 bool plan_takes_own_credential(struct model_call *call, const struct model_settings *model)
 {
-	struct slice lines = find_own_option(call, model) ? own_credential_read(call->request) : SLICE("");
+	struct slice lines;
 
-	return lines.size || !lines.data;
+	return find_own_option(call, model, &lines) != NULL;
 }
 
 /* Plans the one candidate that gets the caller's own credential, if there is any. False: out of memory. */
 static bool plan_own(struct model_call *call, struct plan_request *wanted)
 {
 	const struct model_settings *model = model_index_find(call->request->snapshot->model_index, call->choice.model);
-	const struct deployment_option *option = find_own_option(call, model);
-	struct slice lines = option && call_may_use(call, model) ? own_credential_read(call->request) : SLICE("");
+	struct slice lines;
+	const struct deployment_option *option = find_own_option(call, model, &lines);
 
-	if (!lines.size)
-		return lines.data;
+	if (!option || !call_may_use(call, model))
+		return true;
+	if (!lines.data)
+		return false;
 	call->payload.own_credential = lines;
 	call->choice.named = model;
 	wanted->has_own_credential = true;

@@ -62,7 +62,7 @@ const tests = {
     const { id } = await world.admin("POST", "/connections", { name: "own", workspace: "default", provider: "openai", api_key: "stranger-key" });
     await world.call("smart");
     await world.admin("DELETE", `/connections/${id}`);
-    await world.gateway.reload(world.config.replace("credentials: [{ api_key: org-proj_gateway }", "$&, { name: own, from_caller: true, models: [smart] }"));
+    await world.gateway.reload(world.config.replace("credentials: [{ api_key: org-proj_gateway }", "$&, { name: own, from_caller: true, caller_prefixes: [stranger], models: [smart] }"));
     assert.equal((await post(world, "/v1/chat/completions", chat("smart"), { key: "stranger-key", headers: { "x-gateway-key": KEY } })).status, 200);
     assert.deepEqual((await agrees(world, "openai", "2031-04-01")).rows, [agreed("2031-04-01", "gpt-4o", tokens(1200, 200, 70))]);
   },

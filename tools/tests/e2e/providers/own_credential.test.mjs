@@ -9,7 +9,7 @@ import { openWithProvider } from "../support/own_provider.mjs";
 import { connect } from "../support/sockets.mjs";
 
 const OWN = "sk-mine-Zq7canary9Xw2-0123456789", CHAT = "/v1/chat/completions", PRICE = "price: { input: 1, output: 10 }";
-const FROM_CALLER = "{ name: own, from_caller: true }", COMPANY = "{ name: company, api_key: company-secret }";
+const FROM_CALLER = "{ name: own, from_caller: true, caller_prefixes: [sk-mine-] }", COMPANY = "{ name: company, api_key: company-secret }";
 const provider = (name, kind, ...credentials) => `  - { name: ${name}, kind: ${kind}, base_url: "PROVIDER_URL/${name}", credentials: [${credentials}] }`;
 const KEYS = {
   broke: "budget: { daily_usd: 0.000000001, per_request_usd: 0.000000001 }", funded: "budget: { daily_usd: 100 }", limited: "limits: { rpm: 1 }",
