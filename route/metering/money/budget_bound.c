@@ -216,6 +216,9 @@ enum member_use {
 	USE_CONTENTS,
 	USE_TOOLS,
 	USE_PREDICTION,
+	USE_TIER,
+	USE_SPEED,
+	USE_PLACE,
 	USE_CACHE_OPTIONS,
 	USE_RESUMPTION, /* its token stands for the sealed end of a turn, which is as large as a file may be */
 	USE_CONTINUATION, /* its token stands for all that was written, whatever limit this request names */
@@ -228,26 +231,31 @@ enum member_use {
 static const struct member {
 	struct slice name;
 	enum member_use use;
+	uint32_t foreign_apis; /* a bit for each API that lacks it. There it must not hide what the provider reads. */
 } members[] = {
-	{SLICE_INIT("messages"), USE_ITEMS},
-	{SLICE_INIT("input"), USE_ITEMS},
-	{SLICE_INIT("tools"), USE_TOOLS},
-	{SLICE_INIT("functions"), USE_TOOLS},
-	{SLICE_INIT("prediction"), USE_PREDICTION},
-	{SLICE_INIT("prompt_cache_options"), USE_CACHE_OPTIONS},
-	{SLICE_INIT("resumption"), USE_RESUMPTION},
-	{SLICE_INIT("truncation"), USE_TRUNCATION},
-	{SLICE_INIT("transforms"), USE_TRUNCATION},
-	{SLICE_INIT("conversation"), USE_UNBOUNDED},
-	{SLICE_INIT("previous_response_id"), USE_UNBOUNDED},
-	{SLICE_INIT("container"), USE_UNBOUNDED},
-	{SLICE_INIT("web_search_options"), USE_UNBOUNDED},
-	{SLICE_INIT("mcp_servers"), USE_UNBOUNDED_LIST},
-	{SLICE_INIT("prompt"), USE_UNBOUNDED_ID},
-	{SLICE_INIT("contents"), USE_CONTENTS},
-	{SLICE_INIT("systemInstruction"), USE_CONTENTS},
-	{SLICE_INIT("cachedContent"), USE_UNBOUNDED},
-	{SLICE_INIT("continuationToken"), USE_CONTINUATION},
+	{SLICE_INIT("messages"), USE_ITEMS, 0},
+	{SLICE_INIT("input"), USE_ITEMS, 0},
+	{SLICE_INIT("tools"), USE_TOOLS, 0},
+	{SLICE_INIT("functions"), USE_TOOLS, 0},
+	{SLICE_INIT("prediction"), USE_PREDICTION, 0},
+	{SLICE_INIT("service_tier"), USE_TIER, 1u << API_GEMINI},
+	{SLICE_INIT("serviceTier"), USE_TIER, ~(1u << API_GEMINI)},
+	{SLICE_INIT("speed"), USE_SPEED, ~(1u << API_MESSAGES)},
+	{SLICE_INIT("inference_geo"), USE_PLACE, ~(1u << API_MESSAGES)},
+	{SLICE_INIT("prompt_cache_options"), USE_CACHE_OPTIONS, 0},
+	{SLICE_INIT("resumption"), USE_RESUMPTION, 0},
+	{SLICE_INIT("truncation"), USE_TRUNCATION, 0},
+	{SLICE_INIT("transforms"), USE_TRUNCATION, 0},
+	{SLICE_INIT("conversation"), USE_UNBOUNDED, 0},
+	{SLICE_INIT("previous_response_id"), USE_UNBOUNDED, 0},
+	{SLICE_INIT("container"), USE_UNBOUNDED, 0},
+	{SLICE_INIT("web_search_options"), USE_UNBOUNDED, 0},
+	{SLICE_INIT("mcp_servers"), USE_UNBOUNDED_LIST, 0},
+	{SLICE_INIT("prompt"), USE_UNBOUNDED_ID, 0},
+	{SLICE_INIT("contents"), USE_CONTENTS, 0},
+	{SLICE_INIT("systemInstruction"), USE_CONTENTS, 0},
+	{SLICE_INIT("cachedContent"), USE_UNBOUNDED, 0},
+	{SLICE_INIT("continuationToken"), USE_CONTINUATION, 0},
 };
 
 static json_ref first_of_list(const struct json_parser *json, json_ref value)
@@ -260,6 +268,21 @@ static uint8_t cache_time_of(struct slice ttl)
 	if (!ttl.size || slice_equal(ttl, SLICE("30m")))
 		return CACHE_TIME_USUAL;
 	return slice_equal(ttl, SLICE("12h")) ? CACHE_TIME_12H : CACHE_TIME_UNKNOWN;
+}
+
+/* A value that is no string stands for a name that has no price. */
+static struct slice way_name_in(const struct json_parser *json, json_ref value)
+{
+	return json_type(json, value) == JSON_STRING ? json_string(json, value) : json_raw(json, value);
+}
+
+/* NULL: it says nothing about the bound. */
+static const struct member *find_member(struct slice name)
+{
+	for (const struct member *m = members; m < members + sizeof(members) / sizeof(members[0]); m++)
+		if (name.size == m->name.size && name.data[0] == m->name.data[0] && slice_equal(name, m->name))
+			return m;
+	return NULL;
 }
 
 static void read_member(
@@ -278,6 +301,15 @@ static void read_member(
 		break;
 	case USE_PREDICTION:
 		bound->prediction_bytes = json_count(json, value) ? json_raw(json, value).size : 0;
+		break;
+	case USE_TIER:
+		bound->way.tier = way_tier_of(way_name_in(json, value));
+		break;
+	case USE_SPEED:
+		bound->way.speed = way_speed_of(way_name_in(json, value));
+		break;
+	case USE_PLACE:
+		bound->way.place = way_place_of(way_name_in(json, value));
 		break;
 	case USE_CACHE_OPTIONS:
 		bound->cache_time = cache_time_of(chat_member_text(json, value, SLICE("ttl")));
@@ -307,15 +339,14 @@ static void read_member(
 	}
 }
 
-void prompt_bound_read(const struct json_parser *json, size_t body_bytes, struct prompt_bound *bound)
+void prompt_bound_read(const struct json_parser *json, enum api api, size_t body_bytes, struct prompt_bound *bound)
 {
 	*bound = (struct prompt_bound){.bytes = body_bytes, .messages = 1, .prompts = 1};
 	for (json_ref value = json_first(json, 0); value != JSON_NONE; value = json_next(json, value)) {
-		struct slice name = json_key(json, value);
+		const struct member *member = find_member(json_key(json, value));
 
-		for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++)
-			if (slice_equal(name, members[i].name) && json_type(json, value) != JSON_NULL)
-				read_member(json, &members[i], value, bound);
+		if (member && !(member->foreign_apis & 1u << api) && json_type(json, value) != JSON_NULL)
+			read_member(json, member, value, bound);
 	}
 	if (bound->has_tools)
 		tools_walk(&(struct tool_walk){json, read_tool, bound, read_namespace});

@@ -20,7 +20,7 @@ struct prompt_bound {
 	bool has_tools, has_advisor, has_recording;
 	bool has_provider_tool; /* it has no bound, but never reaches a provider of another dialect */
 	bool has_unsure_image;  /* nothing says that it is not sound, video or a document */
-	struct way way;         /* that the request asks for; the standard, until the caller knows better */
+	struct way way;         /* that the request asks for */
 	uint8_t cache_time;     /* enum cache_time */
 	bool may_vary;          /* the same bytes may count differently: a part is fetched, or the provider truncates */
 	struct slice named_file; /* static: the field that names a file; NULL data: there is none */
@@ -28,7 +28,7 @@ struct prompt_bound {
 };
 
 /* Of the document that the view holds; `body_bytes` is its size. */
-void prompt_bound_read(const struct json_parser *json, size_t body_bytes, struct prompt_bound *bound);
+void prompt_bound_read(const struct json_parser *json, enum api api, size_t body_bytes, struct prompt_bound *bound);
 
 /* Of the messages from `first` on, which may be JSON_NONE. `messages` is the member that lists them. */
 void prompt_bound_read_rest(const struct json_parser *json, json_ref messages, json_ref first, struct prompt_bound *bound);

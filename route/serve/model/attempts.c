@@ -307,7 +307,8 @@ static struct attempt *launch(struct model_call *call, const struct candidate *c
 	if (repeat_is_due(call))
 		repeat_note_launch(call, candidate);
 	if (attempt_start(attempt)) {
-		unaccounted_begin_stream(call, attempt);
+		if (call->payload.stream)
+			unaccounted_begin_stream(call, attempt);
 		count_overhead(call, options.first ? call->payload.complete_ns : attempt->started_ns);
 		return attempt;
 	}

@@ -23,7 +23,7 @@ static struct prompt_bound read_bound(const char *document)
 	assert_true(json && size < DOCUMENT_BYTES);
 	memcpy(memory, document, size);
 	assert_int_equal(json_parse(json, slice_of(memory, size), &error), 0);
-	prompt_bound_read(json, size, &bound);
+	prompt_bound_read(json, API_CHAT_COMPLETIONS, size, &bound);
 	json_parser_close(json);
 	return bound;
 }

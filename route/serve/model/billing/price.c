@@ -63,7 +63,7 @@ static void bound_payload(struct model_call *call, struct prompt_bound *prompt)
 	if (call->inputs.replayed) {
 		recall_bound(call, &side_provider_tool);
 	} else {
-		prompt_bound_read(payload->json, payload_document(payload).size, prompt);
+		prompt_bound_read(payload->json, payload->api, payload_document(payload).size, prompt);
 		prompt->bytes -= payload->media.given_bytes; /* images are counted by the piece */
 		if (prompt->files || prompt->images)
 			prompt->asked_window = asked_window(call);
@@ -206,7 +206,7 @@ static enum receipt_verdict price_candidate(
 		unpriced_warn(call->request->worker, model);
 		return VERDICT_PRICE_UNKNOWN;
 	}
-	gap = hourly ? PRICE_GAP_NONE : ways_gap_of_request(call, candidate);
+	gap = hourly || !ways_are_named(call) ? PRICE_GAP_NONE : ways_gap_of_request(call, candidate);
 	if (gap) {
 		pricing->gap = gap;
 		return VERDICT_PRICE_UNKNOWN;

@@ -26,33 +26,9 @@ static const struct {
 
 /* ---- the request ---- */
 
-/* A value that is no string stands for a name that has no price. */
-static struct slice name_in(const struct json_parser *json, struct slice member)
-{
-	json_ref value = json_member(json, 0, member);
-
-	if (!chat_given(json, value))
-		return SLICE_NONE;
-	return json_type(json, value) == JSON_STRING ? json_string(json, value) : json_raw(json, value);
-}
-
-/* A member of another API asks for nothing, and must not hide the one that the provider reads. */
-static struct way asked_way(const struct payload *payload)
-{
-	const struct json_parser *json = payload->json;
-	struct way way = {.tier = way_tier_of(name_in(
-				  json, payload->api == API_GEMINI ? SLICE("serviceTier") : SLICE("service_tier")))};
-
-	if (payload->api == API_MESSAGES) {
-		way.speed = way_speed_of(name_in(json, SLICE("speed")));
-		way.place = way_place_of(name_in(json, SLICE("inference_geo")));
-	}
-	return way;
-}
-
 void ways_choose(struct model_call *call)
 {
-	struct way way = call->body.prompt.way = asked_way(&call->payload);
+	struct way way = call->body.prompt.way;
 
 	for (unsigned i = 0; i < call->plan.candidate_count; i++) {
 		const struct candidate *candidate = &call->plan.candidates[i];
@@ -81,8 +57,6 @@ enum price_gap ways_gap_of_request(const struct model_call *call, const struct c
 	struct way way = prompt->way;
 	enum price_gap gap;
 
-	if (!way_pack(way) && !prompt->cache_time)
-		return PRICE_GAP_NONE;
 	if (!member_reaches(call, candidate, SLICE("service_tier")))
 		way.tier = 0;
 	if (!member_reaches(call, candidate, SLICE("speed")))

@@ -14,6 +14,12 @@ void ways_choose(struct model_call *call);
 enum price_gap ways_gap_of_request(const struct model_call *call, const struct candidate *candidate);
 struct api_error ways_refusal(enum price_gap gap);
 
+/* Whether the request names a way or a time in the cache. Only then can it have a gap. */
+static inline bool ways_are_named(const struct model_call *call)
+{
+	return way_pack(call->body.prompt.way) || call->body.prompt.cache_time;
+}
+
 /* Either thread, for a charged attempt with a reservation. True: its way may cost more than its charge. */
 bool ways_note_served(struct model_call *call, const struct attempt *attempt);
 void ways_warn(const struct model_call *call); /* on the shard, if that has set call->bill.unpriced */
