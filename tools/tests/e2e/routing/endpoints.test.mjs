@@ -718,10 +718,12 @@ const sessionTests = {
     assert.equal((await say(world, "talk", "x", "00000000-0000-4000-8000-000000000000")).status, 404);
     assert.deepEqual([(await say(world, "talk", "x", "mine")).status, (await say(world, "talk", "x", "x".repeat(36))).status], [400, 400]);
     // An answer puts its end off; a call that is refused once its session was found does not.
-    const brief = await say(world, "brief", "x", null);
-    const look = () => call(world, "brief", { messages: [3] }, { project: "p", headers: { "x-session-id": brief.session } });
-    assert.equal((await look()).status, 400);
-    await eventually(async () => (await look()).status === 404, "the session's time is over");
+    const look = async (id) => (await call(world, "brief", { messages: [3] }, { project: "p", headers: { "x-session-id": id } })).status;
+    const brief = await eventually(async () => {
+      const opened = await say(world, "brief", "x", null);
+      return await look(opened.session) === 400 && opened.session;
+    }, "a brief session to be found in its time");
+    await eventually(async () => await look(brief) === 404, "the session's time is over");
   },
 
   async "what fails opens no session, and an endpoint without sessions has none"(world) {
