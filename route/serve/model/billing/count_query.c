@@ -268,8 +268,10 @@ enum call_step count_query_start(struct model_call *call, uint64_t wait_ns, call
 		call->base.error = (struct api_error){0}; /* the call itself needs no room */
 		return then(&call->base);
 	}
+	if (!call->attempts.unused) /* the call has made an attempt, and waited since */
+		call->attempts.unused = arena_alloc(&call->request->arena, sizeof(struct attempt));
 	query = arena_zalloc(&call->request->arena, sizeof(*query));
-	if (!query)
+	if (!query || !call->attempts.unused)
 		return call_refuse_memory(&call->base);
 	query->call = call;
 	query->then = then;

@@ -111,6 +111,13 @@ const tests = {
     assert.equal(served(answers), 8);
   },
 
+  async "a call that has waited out a 429 may ask for a count again"(world) {
+    const replies = [[404, {}], [429, {}, { "retry-after": "1" }], [404, {}], [400, {}]];
+    await world.answer(() => replies.shift());
+    await world.ask(MESSAGES, { model: "claude", stream: true, max_tokens: 64000, messages: [user("word ".repeat(12000))] }, (await openAccount(world, 1)).options);
+    assert.deepEqual(world.calls.map(({ path }) => path.endsWith("count_tokens")), [true, false, true, false]);
+  },
+
   async "an image is no text, whoever gets it and wherever it stands"(world) {
     const image = { type: "image", source: { type: "base64", media_type: "image/png", data: "A".repeat(1000000) } };
     const asResult = [user("Look."), { role: "assistant", content: [{ type: "tool_use", id: "toolu_1", name: "f", input: {} }] },
