@@ -50,11 +50,12 @@ void agents_draw(struct scenario *s)
 
 /* ---- The clients ---- */
 
-static void write_repeated(struct bytes *json, char letter, size_t count)
+static void write_repeated(struct bytes *json, struct slice word, size_t count)
 {
-	char block[1024];
+	char block[1000];
 
-	memset(block, letter, sizeof(block));
+	for (size_t i = 0; i < sizeof(block); i++)
+		block[i] = word.data[i % word.size];
 	for (; count; count -= MIN(count, sizeof(block)))
 		bytes_add(json, slice_of(block, MIN(count, sizeof(block))));
 }
@@ -73,7 +74,7 @@ static void write_tool_with_references(struct bytes *json)
 	for (unsigned depth = 1; depth < SCHEMA_DEPTH; depth++)
 		bytes_add(json, SLICE("\"a\":{\"type\":\"object\",\"properties\":{"));
 	bytes_add(json, SLICE("\"a\":{\"type\":\"string\",\"description\":\""));
-	write_repeated(json, 'd', 4000);
+	write_repeated(json, SLICE("more "), 4000);
 	bytes_add(json, SLICE("\"}"));
 	for (unsigned depth = 1; depth < SCHEMA_DEPTH; depth++)
 		bytes_add(json, SLICE("}}"));
@@ -136,12 +137,12 @@ void agents_write_body(struct scenario *s, struct call *call, struct bytes *json
 	if (opening->has_references)
 		write_tool_with_references(json);
 	bytes_add(json, SLICE(",\"messages\":[{\"role\":\"system\",\"content\":\""));
-	write_repeated(json, 'a', opening->system_bytes);
+	write_repeated(json, SLICE("word "), opening->system_bytes);
 	bytes_add(json, SLICE("\"}"));
 	write_question(opening->call, json);
 	if (opening->space_bytes || !opens) {
 		bytes_add(json, SLICE(",{\"role\":\"assistant\",\"content\":\"Yes"));
-		write_repeated(json, ' ', opening->space_bytes);
+		write_repeated(json, SLICE(" "), opening->space_bytes);
 		bytes_add(json, SLICE("\"}"));
 	}
 	if (!opens)

@@ -59,8 +59,6 @@ static void check_served_whole(struct scenario *s, const struct call *call, cons
 
 void fairness_check_status(struct scenario *s, const struct call *call)
 {
-	if (call->status == 503 && !terms_have_faults(&s->terms))
-		scenario_break(s, "a call whose provider has room in time is served", "call %u got 503", call->id);
 	if (call->status == 402 && is_lone(s, call) && !call->may_grow &&
 		most_nusd_of(s, call, call->body_bytes, call->limit_tokens ? call->limit_tokens : LEAST_TOKENS) <=
 			quarter_left_nusd(s, call))

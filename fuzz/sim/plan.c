@@ -402,8 +402,9 @@ void plan_draw(struct plan *plan, struct scenario *s, const struct call *call, s
 	if (is_paced(s, call)) { /* about a piece of text in 10 ms */
 		plan->pause_max_ns = 20 * NS_PER_MS;
 		plan->piece_max_bytes = 400;
-		if (attempt->tokens_per_s && plan->text_to)
-			plan->thinking_ns = (uint64_t)attempt->unseen_tokens * NS_PER_S / attempt->tokens_per_s;
+		if (attempt->tokens_per_s && !attempt->refused) /* an answer without text is billed its reasoning too */
+			*(plan->text_to ? &plan->thinking_ns : &plan->delay_ns) +=
+				(uint64_t)attempt->unseen_tokens * NS_PER_S / attempt->tokens_per_s;
 	}
 	if (call_is_background(call) && chance(s, 32768)) { /* for seconds, so that polls and crashes meet it */
 		plan->pause_max_ns = 400 * NS_PER_MS;
