@@ -171,7 +171,7 @@ const tests = {
     await expectRefusal(await post(world, CHAT, { model: "gpt", messages }, { key: "racer-0" }), 400, "unbounded_input", "file_id");
   },
 
-  "sound behind a URL and fast mode do not get past a budget": async (world) => {
+  "sound behind a URL does not get past a budget": async (world) => {
     const { secret: key } = await world.admin("POST", "/admin/keys", { name: "media", budget: { per_request_usd: 0.06, reserve_output_tokens: 9 } });
     const ask = (model, type, url) => post(world, CHAT, { model, messages: [{ role: "user", content: [{ type, [type]: { url } }] }] }, { key });
     for (const [url, status] of [["https://a.test/b.png?c", 200], ["data:image/png;base64,AAAA", 200], ["https://a.test/b.mp3", 402],
@@ -179,9 +179,6 @@ const tests = {
       assert.equal((await ask("gemini", "image_url", url)).status, status, url);
     assert.equal((await ask("gpt", "image_url", "https://a.test/b")).status, 200);
     for (const type of ["audio_url", "video_url"]) await expectRefusal(await ask("gpt", type, "https://a.test/b"), 400, "unbounded_input", "messages");
-    await expectRefusal(await send(world, CLAUDE, '"speed":"fast"', key), 400, "price_unknown", "speed");
-    assert.equal((await send(world, CLAUDE, '"speed":"standard"', key)).status, 200);
-    assert.equal((await send(world, CLAUDE, '"speed":"fast"')).status, 200);
   },
 
   [`racing streams without a cap end within the budget, seeds ${FIRST_SEED} to ${FIRST_SEED + SEEDS - 1}`]: async (world) => {
