@@ -216,13 +216,14 @@ static struct price_settings at_tier(
 	return price;
 }
 
-/* The standard price on the first day of a variant. */
-static const struct price_settings *standard_for(const struct price_settings *price, const struct price_variant *of)
+/* The price of a way on the first day of a variant. */
+static const struct price_settings *price_beside(
+	const struct price_settings *price, struct way way, const struct price_variant *of)
 {
 	for (unsigned i = price->variant_count; i-- > 0;) {
 		const struct price_variant *variant = &price->variants[i];
 
-		if (!way_pack(price_variant_way(variant)) && variant->since_s <= of->since_s &&
+		if (way_pack(price_variant_way(variant)) == way_pack(way) && variant->since_s <= of->since_s &&
 			variant->hours.from_minute == variant->hours.until_minute)
 			return &variant->price;
 	}
@@ -247,13 +248,40 @@ static void name_way(const struct price_settings *price, const struct price_vari
 			way.speed ? variant->speed.text : variant->place.text);
 }
 
-/* Whether a written variant applies to the way. One by the date or the hour applies to all, and has no ratios. */
-static bool is_written(const struct price_settings *written, struct way way)
+/* The written variant that takes the place of the catalog's for a way, or NULL. One by date or hour alone takes all. */
+static const struct price_variant *written_for(const struct price_settings *written, struct way way)
 {
-	for (unsigned i = 0; i < written->variant_count; i++)
-		if (!way_pack(way) || way_is_part_of(price_variant_way(&written->variants[i]), way))
-			return true;
-	return false;
+	const struct price_variant *found = NULL;
+
+	for (unsigned i = 0; i < written->variant_count; i++) {
+		const struct price_variant *own = &written->variants[i];
+		const struct way named = price_variant_way(own);
+		bool is_always = !own->since_s && own->hours.from_minute == own->hours.until_minute;
+
+		if (!way_pack(named) || !way_pack(way) || (is_always && way_pack(named) == way_pack(way)))
+			return own;
+		if (is_always && way_is_part_of(named, way))
+			found = own;
+	}
+	return found;
+}
+
+/* Adds the catalog's combination of which `own` names only a part: that price, with the catalog's ratio for the rest.
+ */
+static void add_combination(struct price_settings *price, const struct price_variant *own,
+	const struct price_settings *catalog, const struct price_variant *listed)
+{
+	const struct way named = price_variant_way(own), way = price_variant_way(listed);
+	int64_t part_pusd = price_beside(catalog, named, listed)->input_pusd;
+	struct price_variant *variant = &price->variants[price->variant_count];
+	struct price_factors factors = {.pieces = WHOLE_FACTOR};
+
+	if (!way_pack(named) || !way_is_part_of(named, way) || way_pack(named) == way_pack(way) || part_pusd <= 0)
+		return;
+	factors.tokens = (int64_t)((__int128)listed->price.input_pusd * WHOLE_FACTOR / part_pusd);
+	*variant = *listed;
+	variant->price = rates_scale(&own->price, factors, NULL); /* a variant's price has no variants to copy */
+	price->variant_count++;
 }
 
 /* The written rates hold on every day. What was filled in follows the catalog's changes, and so do its other ways. */
@@ -265,11 +293,15 @@ static void take_variants(struct price_settings *price, const struct price_setti
 	for (unsigned i = 0; i < catalog->variant_count; i++) {
 		const struct price_variant *listed = &catalog->variants[i];
 		const struct way way = price_variant_way(listed);
-		const struct price_settings *standard = way_pack(way) ? standard_for(catalog, listed) : &listed->price;
+		const struct price_settings *standard =
+			way_pack(way) ? price_beside(catalog, (struct way){0}, listed) : &listed->price;
+		const struct price_variant *own = written_for(written, way);
 		struct price_variant *variant = &price->variants[price->variant_count];
 
-		if (is_written(written, way))
+		if (own) {
+			add_combination(price, own, catalog, listed);
 			continue;
+		}
 		price->variant_count++;
 		*variant = *listed;
 		variant->price = *written;

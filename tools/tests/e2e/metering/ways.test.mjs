@@ -16,11 +16,13 @@ models:
   - { id: own-price, provider: openai, upstream_model: gpt-4.1, price: { input: 1, output: 1 } }
   - { id: gemini-2.5-flash, provider: gemini }
   - { id: long-cache, provider: openai, upstream_model: gpt-6.2-sol, defaults: { prompt_cache_options: { ttl: 12h } } }
-  - id: one-variant
+  - id: some-variants
     provider: anthropic
     upstream_model: claude-opus-5-5
     price: { input: 2, output: 10 }
-    price_variants: [{ service_tier: batch, price: { input: 1, output: 1 } }]
+    price_variants:
+      - { inference_geo: us, price: { input: 3, output: 15 } }
+      - { speed: fast, since: 2099-01-01, price: { input: 9, output: 9 } }
   - id: own-variants
     provider: anthropic
     upstream_model: ours
@@ -68,7 +70,9 @@ const tests = {
   "fast mode in the US": spendsExactly(MESSAGES, { model: "claude-opus-5-5", speed: "fast", inference_geo: "us" },
     ofClaude({ speed: "fast", inference_geo: "us" }), usd(4, 20, 2.2)),
 
-  "fast mode, beside a variant of one's own": spendsExactly(MESSAGES, { model: "one-variant", speed: "fast" }, ofClaude({ speed: "fast" }), usd(2, 10, 2)),
+  "fast mode in a place with a price of one's own":
+    spendsExactly(MESSAGES, { model: "some-variants", speed: "fast", inference_geo: "us" }, ofClaude({ speed: "fast", inference_geo: "us" }), usd(3, 15, 2)),
+  "fast mode, beside variants of one's own": spendsExactly(MESSAGES, { model: "some-variants", speed: "fast" }, ofClaude({ speed: "fast" }), usd(2, 10, 2)),
 
   async "twelve hours in the cache, as a model's default, are reserved"(world) {
     const body = { max_tokens: 1, messages: [{ role: "user", content: "#".repeat(7000) }] }, statuses = [];
