@@ -94,7 +94,8 @@ static size_t prefix_bytes(const struct provider_kind *kind, struct slice secret
 /* Whether the secret looks more like another company's than like the kind's. */
 static bool is_of_another_kind(const struct provider_kind *kind, struct slice secret)
 {
-	size_t bytes = MAX(prefix_bytes(kind, secret), strlen(PREFIX_OF_ANYONE));
+	size_t common_bytes = slice_starts_with(secret, SLICE(PREFIX_OF_ANYONE)) ? strlen(PREFIX_OF_ANYONE) : 0;
+	size_t bytes = MAX(prefix_bytes(kind, secret), common_bytes);
 
 	for (const struct provider_kind *other = provider_kinds; other->name; other++)
 		if (prefix_bytes(other, secret) > bytes)

@@ -35,7 +35,7 @@ async function receivers(world, target, secret, { more, names = [...KINDS, "prox
 const tests = {
   async "a known prefix decides, in whatever API the client speaks"(world) {
     const owners = { "sk-ant-api03-a": ["anthropic", "proxy"], "sk-ant-oat01-a": ["anthropic", "proxy"], "sk-proj-a": ["openai"], AIzaSyA: ["gemini"],
-      gsk_a: ["groq"], "sk-or-v1-a": ["openrouter"], "xai-a": ["xai"] };
+      "AQ.a": ["gemini"], gsk_a: ["groq"], "sk-or-v1-a": ["openrouter"], "xai-a": ["xai"] };
     for (const target of [CHAT, MESSAGES]) for (const [secret, names] of Object.entries(owners))
       assert.deepEqual(await receivers(world, target, secret), names, `${secret} at ${target}`);
     assert.deepEqual(await receivers(world, CHAT, tokenOf('{"iss":"https://auth.openai.com"}'), { more: { "chatgpt-account-id": "a" }, names: KINDS }), ["openai"]);
