@@ -137,7 +137,7 @@ void agents_write_body(struct scenario *s, struct call *call, struct bytes *json
 	if (opening->has_references)
 		write_tool_with_references(json);
 	bytes_add(json, SLICE(",\"messages\":[{\"role\":\"system\",\"content\":\""));
-	write_repeated(json, SLICE("word "), opening->system_bytes);
+	write_repeated(json, opening->call % 4 ? SLICE("word ") : SLICE("w"), opening->system_bytes);
 	bytes_add(json, SLICE("\"}"));
 	write_question(opening->call, json);
 	if (opening->space_bytes || !opens) {

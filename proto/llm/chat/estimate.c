@@ -289,10 +289,15 @@ static bool is_frame(struct slice key)
 	return false;
 }
 
+static bool names_media(struct slice string)
+{
+	return slice_starts_with(string, SLICE("data:")) || slice_starts_with(string, SLICE("http")) ||
+	       slice_starts_with(string, SIGNATURE_MARK);
+}
+
 static bool is_media(struct slice string)
 {
-	if (slice_starts_with(string, SLICE("data:")) || slice_starts_with(string, SLICE("http")) ||
-		slice_starts_with(string, SIGNATURE_MARK))
+	if (names_media(string))
 		return memchr(string.data, ' ', string.size) == NULL;
 	if (string.size < MEDIA_BYTES_LEAST)
 		return false;
@@ -434,8 +439,8 @@ static void take_value(struct walk *w, struct slice value, bool frame)
 {
 	if (!w->counts || frame)
 		return;
-	if (is_media(value))
-		w->tokens += MEDIA_TOKENS;
+	if (is_media(value)) /* bare letters may be text after all, which has no more tokens than bytes */
+		w->tokens += names_media(value) ? MEDIA_TOKENS : MIN(value.size, MEDIA_TOKENS);
 	else
 		count_string(w, value);
 }
