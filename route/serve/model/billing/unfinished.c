@@ -21,9 +21,20 @@ static void cap_estimate(struct model_call *call, const struct attempt *attempt)
 		*cost = hourly_cap(*cost, MAX(call->base.limits.key.ask.nusd, call->bill.earlier.cost.total_nusd));
 }
 
+/* A bound that rests on the provider's count knows better than an estimate, which may be far above it. */
+static void cap_estimated_prompt(const struct model_call *call, struct attempt *attempt)
+{
+	if (attempt->usage.present || attempt->notes.items || !call->budget.counted.tokens ||
+		!attempt->candidate->covered_bytes)
+		return;
+	attempt_count_usage(attempt); /* makes the estimate, from which the charge counts again */
+	attempt->notes.prompt_estimate = MIN(attempt->notes.prompt_estimate, call->budget.prompt_tokens);
+}
+
 void unfinished_charge(struct model_call *call, struct attempt *attempt)
 {
 	attempt_count_unfinished_usage(attempt);
+	cap_estimated_prompt(call, attempt);
 	bill_charge(call, attempt);
 	cap_estimate(call, attempt);
 	unaccounted_hold(call, attempt, false);
