@@ -31,15 +31,15 @@ static uint64_t tokens_paid_by(const struct limit_extension *extension, int64_t 
 			  (uint64_t)(extension->price_nusd + 1));
 }
 
-static uint64_t free_portion(const struct limit_extension *extension)
+static uint64_t free_portion(const struct limit_extension *extension, bool is_leased)
 {
 	const struct portion_ask ask = {.portion = extension->portion, .wanted = (int64_t)extension->priced_tokens};
 	uint64_t left = extension->allowance ? allowance_left(extension->allowance, extension->moment) : 0;
 
-	return (uint64_t)portion_of((struct portion_room){(int64_t)MIN(left, INT64_MAX), 0}, &ask);
+	return (uint64_t)(is_leased ? portion_of_leased : portion_of)((struct portion_room){(int64_t)MIN(left, INT64_MAX), 0}, &ask);
 }
 
-static void take_portion(struct limit_extension *extension)
+static void take_portion(struct limit_extension *extension, bool is_leased)
 {
 	const struct limit_subject *subject = extension->subject;
 	struct portion_ask ask = {
@@ -48,10 +48,10 @@ static void take_portion(struct limit_extension *extension)
 	int64_t nusd;
 
 	extension->priced_tokens = extension->allowance_tokens;
-	free_tokens = free_portion(extension);
+	free_tokens = free_portion(extension, is_leased);
 	ask.wanted = allowance_rest_nusd(extension->price_nusd, extension->priced_tokens, free_tokens) +
 		     extension->counted_nusd;
-	nusd = portion_of_budgets(
+	nusd = (is_leased ? portion_of_leased_budgets : portion_of_budgets)(
 		subject->budgets, limit_budget_count(subject, extension->balance_nusd > 0), extension->moment, &ask);
 	if (nusd < ask.wanted && free_tokens < extension->priced_tokens)
 		keep_tokens(extension, free_tokens + tokens_paid_by(extension, nusd - extension->counted_nusd));
@@ -61,7 +61,7 @@ static void take_portion(struct limit_extension *extension)
 static void take_portion_of_spare(struct limit_extension *extension)
 {
 	const struct portion_ask ask = {.portion = extension->portion, .wanted = INT64_MAX};
-	int64_t nusd = portion_of((struct portion_room){MAX(extension->rights.spare, 0), 0}, &ask);
+	int64_t nusd = portion_of_leased((struct portion_room){MAX(extension->rights.spare, 0), 0}, &ask);
 
 	keep_tokens(extension, extension->rights.tokens + tokens_paid_by(extension, nusd));
 	extension->flexible = false;
@@ -180,7 +180,7 @@ static bool extend(struct limit_extension *extension)
 	assert_on_shard(owner->shard);
 	limit_holds_follow(owner, extension->moment);
 	if (extension->flexible) {
-		take_portion(extension);
+		take_portion(extension, CONFIG(CLUSTER) && owner->clustered);
 		extension->granted = false;
 		if (!extension->priced_tokens)
 			return true;

@@ -36,4 +36,12 @@ int64_t portion_of(struct portion_room room, const struct portion_ask *ask);
 int64_t portion_of_budgets(
 	const struct budget_scope *scopes, unsigned count, uint32_t moment, const struct portion_ask *ask);
 
+/*
+ * The same in a cluster, where a node borrows what it reserves, calls wait for that, and its death blocks it. There a
+ * small portion is a quarter only for a call that is alone in its accounts at its node.
+ */
+int64_t portion_of_leased(struct portion_room room, const struct portion_ask *ask);
+int64_t portion_of_leased_budgets(
+	const struct budget_scope *scopes, unsigned count, uint32_t moment, const struct portion_ask *ask);
+
 #endif
