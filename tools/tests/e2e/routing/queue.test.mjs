@@ -316,8 +316,11 @@ const admission = {
     await world.answer();
     assert.equal((await ask(world, key, "open", costly)).status, 200);
     socket.say({ type: "response.create", model: "open", input: COSTLY, store: false });
-    const ends = [ask(world, key, "open", costly, { signal: leave.signal }).then(told), socket.next()];
+    const ends = [socket.next()];
     try {
+      // The workspace may not be receiving both bodies at once.
+      assert.equal(await Promise.race([...ends, waiting(world, 1).then(() => "it waits")]), "it waits");
+      ends.push(ask(world, key, "open", costly, { signal: leave.signal }).then(told));
       assert.equal(await Promise.race([...ends, waiting(world, 2).then(() => "both wait")]), "both wait");
       assert.equal(await metric(world, 'tollgate_limit_refusals_total{kind="rpm"}'), 0);
     } finally {
