@@ -3,10 +3,19 @@
 #include "proto/http/gzip.h"
 
 #include <errno.h>
+#include <sys/param.h>
 #include <zstd.h>
 #include <zstd_errors.h>
 
 enum { PIECE_BYTES = 16384, ZSTD_WINDOW_BITS_MAX = 23 };
+
+/* A block of a few bytes can bring new tables, which take as long to build as many kilobytes take to copy. */
+enum { STEPS_FREE = 1024, PLAIN_BYTES_PER_STEP = 256 };
+
+struct measure {
+	size_t plain_bytes, max_bytes;
+	size_t steps; /* each has read one block at most */
+};
 
 enum content_coding content_coding_of(struct slice header_value)
 {
@@ -17,19 +26,26 @@ enum content_coding content_coding_of(struct slice header_value)
 	return slice_equal_nocase(header_value, SLICE("zstd")) ? CODING_ZSTD : CODING_UNKNOWN;
 }
 
-static int measure_gzip(struct gzip *gzip, struct slice input, size_t max_bytes, size_t *plain_bytes)
+static int count_step(struct measure *measure, size_t plain_bytes)
+{
+	measure->plain_bytes += plain_bytes;
+	if (measure->plain_bytes > measure->max_bytes)
+		return -EFBIG;
+	return ++measure->steps > STEPS_FREE + measure->plain_bytes / PLAIN_BYTES_PER_STEP ? -EDQUOT : 0;
+}
+
+static int measure_gzip(struct gzip *gzip, struct slice input, struct measure *measure)
 {
 	char memory[PIECE_BYTES];
 	struct text piece;
-	int err;
+	int err, excess;
 
 	do {
 		piece = text_over(memory, sizeof(memory));
-		err = gzip_inflate(gzip, &input, &piece);
-		*plain_bytes += piece.size;
-		if (*plain_bytes > max_bytes)
-			return -EFBIG;
-	} while (!err && piece.size == sizeof(memory));
+		err = gzip_inflate_block(gzip, &input, &piece);
+		if ((excess = count_step(measure, piece.size)))
+			return excess;
+	} while (!err && (input.size || piece.size == sizeof(memory)));
 	if (err == -ENOMEM)
 		return err;
 	return !err && gzip_is_complete(gzip) ? 0 : -EILSEQ;
@@ -42,23 +58,26 @@ static int error_of_zstd(size_t result)
 	return ZSTD_getErrorCode(result) == ZSTD_error_frameParameter_windowTooLarge ? -ERANGE : -EILSEQ;
 }
 
-static int measure_zstd(ZSTD_DCtx *zstd, struct slice input, size_t max_bytes, size_t *plain_bytes)
+/* The library asks for one block at a time, and gets no more. */
+static int measure_zstd(ZSTD_DCtx *zstd, struct slice input, struct measure *measure)
 {
 	char memory[PIECE_BYTES] = {0};
-	ZSTD_inBuffer in = {input.data, input.size, 0};
+	ZSTD_inBuffer in = {input.data, 0, 0};
 	ZSTD_outBuffer out;
-	size_t wanted; /* 0: a frame has ended */
+	size_t wanted = 0; /* 0: a frame has ended */
+	int excess;
 
 	ZSTD_DCtx_setParameter(zstd, ZSTD_d_windowLogMax, ZSTD_WINDOW_BITS_MAX);
 	do {
+		if (in.pos == in.size)
+			in.size += MIN(MAX(wanted, 1), input.size - in.size);
 		out = (ZSTD_outBuffer){memory, sizeof(memory), 0};
 		wanted = ZSTD_decompressStream(zstd, &out, &in);
 		if (ZSTD_isError(wanted))
 			return error_of_zstd(wanted);
-		*plain_bytes += out.pos;
-		if (*plain_bytes > max_bytes)
-			return -EFBIG;
-	} while (in.pos < in.size || (wanted && out.pos == out.size));
+		if ((excess = count_step(measure, out.pos)))
+			return excess;
+	} while (in.pos < input.size || (wanted && out.pos == out.size));
 	return wanted ? -EILSEQ : 0;
 }
 
@@ -78,23 +97,31 @@ static bool has_only_frames(struct slice input)
 	return true;
 }
 
-int content_measure(
-	enum content_coding coding, struct slice input, struct arena *arena, size_t max_bytes, size_t *plain_bytes)
+static int measure_coded(enum content_coding coding, struct slice input, struct arena *arena, struct measure *measure)
 {
 	ZSTD_DCtx *zstd;
 	int err;
 
-	*plain_bytes = 0;
 	if (coding == CODING_GZIP) {
 		struct gzip *gzip = gzip_open(arena);
 
-		return gzip ? measure_gzip(gzip, input, max_bytes, plain_bytes) : -ENOMEM;
+		return gzip ? measure_gzip(gzip, input, measure) : -ENOMEM;
 	}
 	if (!has_only_frames(input))
 		return -EILSEQ;
 	zstd = ZSTD_createDCtx();
-	err = zstd ? measure_zstd(zstd, input, max_bytes, plain_bytes) : -ENOMEM;
+	err = zstd ? measure_zstd(zstd, input, measure) : -ENOMEM;
 	ZSTD_freeDCtx(zstd);
+	return err;
+}
+
+int content_measure(
+	enum content_coding coding, struct slice input, struct arena *arena, size_t max_bytes, size_t *plain_bytes)
+{
+	struct measure measure = {.max_bytes = max_bytes};
+	int err = measure_coded(coding, input, arena, &measure);
+
+	*plain_bytes = measure.plain_bytes;
 	return err;
 }
 

@@ -15,7 +15,8 @@ enum content_coding content_coding_of(struct slice header_value);
 
 /*
  * For gzip and zstd. Returns 0; -EFBIG as soon as max_bytes are passed; -ERANGE if zstd asks for a window above the
- * 8 MiB of RFC 9659; -EILSEQ if the input is damaged or cut; or -ENOMEM.
+ * 8 MiB of RFC 9659; -EDQUOT as soon as the blocks are out of proportion to their plain size; -EILSEQ if the input is
+ * damaged or cut; or -ENOMEM.
  */
 int content_measure(
 	enum content_coding coding, struct slice input, struct arena *arena, size_t max_bytes, size_t *plain_bytes);

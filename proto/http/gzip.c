@@ -39,7 +39,7 @@ void gzip_reset(struct gzip *gzip)
 	inflateReset(&gzip->zlib);
 }
 
-int gzip_inflate(struct gzip *gzip, struct slice *input, struct text *output)
+static int run(struct gzip *gzip, int flush, struct slice *input, struct text *output)
 {
 	z_stream *zlib = &gzip->zlib;
 	int result;
@@ -49,13 +49,23 @@ int gzip_inflate(struct gzip *gzip, struct slice *input, struct text *output)
 	zlib->avail_in = (unsigned)input->size;
 	zlib->next_out = (Bytef *)output->data + output->size;
 	zlib->avail_out = (unsigned)(output->capacity - output->size);
-	while ((result = inflate(zlib, Z_NO_FLUSH)) == Z_STREAM_END)
+	while ((result = inflate(zlib, flush)) == Z_STREAM_END)
 		inflateReset(zlib); /* another member may follow */
 	*input = slice_of(zlib->next_in, zlib->avail_in);
 	output->size = output->capacity - zlib->avail_out;
 	if (result == Z_OK || result == Z_BUF_ERROR)
 		return 0;
 	return result == Z_MEM_ERROR ? -ENOMEM : -EPROTO;
+}
+
+int gzip_inflate(struct gzip *gzip, struct slice *input, struct text *output)
+{
+	return run(gzip, Z_NO_FLUSH, input, output);
+}
+
+int gzip_inflate_block(struct gzip *gzip, struct slice *input, struct text *output)
+{
+	return run(gzip, Z_BLOCK, input, output);
 }
 
 bool gzip_is_complete(const struct gzip *gzip)

@@ -16,6 +16,7 @@ void gzip_reset(struct gzip *gzip); /* prepares for a new stream */
  * follow, even without input. Returns 0, -ENOMEM, or -EPROTO with the output up to the corrupt data.
  */
 int gzip_inflate(struct gzip *gzip, struct slice *input, struct text *output);
+int gzip_inflate_block(struct gzip *gzip, struct slice *input, struct text *output); /* also stops at a block's end */
 
 /* Whether the input may end here: after a correct checksum, or before any byte. */
 bool gzip_is_complete(const struct gzip *gzip);
