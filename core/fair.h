@@ -16,6 +16,7 @@ enum { FAIR_GROUPS = 64, FAIR_MEMBERS = 16 };
 
 struct fair_owner {
 	uint64_t group, member; /* hashes of their names */
+	uint64_t team;          /* for offload.h: the members that share a lane */
 };
 
 struct fair_account {

@@ -9,6 +9,29 @@
 
 enum { RING_ENTRIES = 64, RING_BUFFERS = 2, RING_BUFFER_BYTES = 4096 };
 
+/* Only a group's first lane is used so often that it pays to keep large blocks. */
+static int open_thread(struct offload *offload, struct shard_options *options, char *why, size_t why_bytes)
+{
+	unsigned index = options->index = offload->open_count;
+	struct shard *thread = &offload->threads[index];
+	struct offload_lane *lane = index < offload->count ? NULL : &offload->lanes[index - offload->count];
+	int err = shard_open(thread, options, why, why_bytes);
+
+	if (err)
+		return err;
+	offload->open_count++;
+	if (lane) {
+		lane->thread = thread;
+		lane->number = (index - offload->count) % OFFLOAD_LANES;
+		pace_init(&lane->pace, thread);
+	}
+	if (!lane || lane->number) {
+		large_pool_fini(&thread->arenas.large);
+		thread->arenas.large = (struct large_pool){0};
+	}
+	return 0;
+}
+
 int offload_open(struct offload *offload, unsigned count, struct spawner *spawner, unsigned ring_without, char *why,
 	size_t why_bytes)
 {
@@ -18,17 +41,17 @@ int offload_open(struct offload *offload, unsigned count, struct spawner *spawne
 			.buffer_count = RING_BUFFERS,
 			.buffer_bytes = RING_BUFFER_BYTES,
 			.without = ring_without}};
+	unsigned thread_count = count * (1 + OFFLOAD_LANES);
 	int err;
 
-	offload->threads = calloc(count, sizeof(*offload->threads));
-	offload->paces = calloc(count, sizeof(*offload->paces));
-	err = offload->threads && offload->paces ? 0 : -ENOMEM;
-	for (; !err && options.index < count; options.index++) {
-		err = shard_open(&offload->threads[options.index], &options, why, why_bytes);
+	offload->count = count;
+	offload->threads = calloc(thread_count, sizeof(*offload->threads));
+	offload->lanes = calloc((size_t)count * OFFLOAD_LANES, sizeof(*offload->lanes));
+	err = offload->threads && offload->lanes ? 0 : -ENOMEM;
+	while (!err && offload->open_count < thread_count) {
+		err = open_thread(offload, &options, why, why_bytes);
 		if (err)
 			return err;
-		offload->count++;
-		pace_init(&offload->paces[options.index], &offload->threads[options.index]);
 		err = spawner_defer(spawner, &offload->threads[options.index]);
 	}
 	if (err)
@@ -38,16 +61,16 @@ int offload_open(struct offload *offload, unsigned count, struct spawner *spawne
 
 void offload_stop(struct offload *offload)
 {
-	for (unsigned i = 0; i < offload->count; i++)
+	for (unsigned i = 0; i < offload->open_count; i++)
 		shard_end(&offload->threads[i]);
 }
 
 void offload_close(struct offload *offload)
 {
-	for (unsigned i = 0; i < offload->count; i++)
+	for (unsigned i = 0; i < offload->open_count; i++)
 		shard_close(&offload->threads[i]);
 	free(offload->threads);
-	free(offload->paces);
+	free(offload->lanes);
 }
 
 DEFINE_REPLY(finish, struct offload_job, message)
@@ -55,9 +78,12 @@ DEFINE_REPLY(finish, struct offload_job, message)
 static void run(struct letter *message)
 {
 	struct offload_job *job = container_of(message, struct offload_job, message);
+	struct offload_lane *lane = job->lane;
 	bool replies = job->done != NULL;
 
 	job->run(job);
+	if (lane)
+		lane->job_count--;
 	if (!replies)
 		return;
 	shard_send(job->shard, message, finish, NULL); /* a wake-up through the ring would wait for the next jobs */
@@ -66,7 +92,63 @@ static void run(struct letter *message)
 void offload_start(const struct offload *offload, struct shard *shard, struct offload_job *job)
 {
 	job->shard = shard;
+	job->lane = NULL;
 	shard_send(offload_thread(offload, shard), &job->message, run, shard);
+}
+
+void offload_start_in(struct offload_lane *lane, struct shard *shard, struct offload_job *job)
+{
+	job->shard = shard;
+	job->lane = lane;
+	lane->job_count++;
+	shard_send(lane->thread, &job->message, run, shard);
+}
+
+/* ---- choosing a lane: the shards of a group do so without a lock, and a choice that is out of date is only slower
+ * ---- */
+
+static bool take_if_free(struct offload_lane *lane, struct fair_owner owner, uint64_t now_ns)
+{
+	unsigned none = 0;
+
+	if (!atomic_compare_exchange_strong(&lane->job_count, &none, 1))
+		return false;
+	lane->workspace = owner.group;
+	lane->team = owner.team;
+	lane->since_ns = now_ns;
+	return true;
+}
+
+static struct offload_lane *join(struct offload_lane *lane)
+{
+	lane->job_count++;
+	return lane;
+}
+
+/* A job that began long ago is likely to go on for long. `best` may be NULL. */
+static struct offload_lane *younger(struct offload_lane *best, struct offload_lane *lane)
+{
+	return !best || lane->since_ns > best->since_ns ? lane : best;
+}
+
+static struct offload_lane *choose_lane(struct offload_lane *lanes, struct fair_owner owner, uint64_t now_ns)
+{
+	struct offload_lane *own = NULL, *any = NULL;
+	unsigned own_count = 0;
+
+	for (struct offload_lane *lane = lanes; lane < lanes + OFFLOAD_LANES; lane++) {
+		any = younger(any, lane);
+		if (!lane->job_count || lane->workspace != owner.group)
+			continue;
+		if (lane->team == owner.team)
+			return join(lane);
+		own = younger(own, lane);
+		own_count++;
+	}
+	for (unsigned i = 0; i < OFFLOAD_LANES && own_count < OFFLOAD_LANES - 1; i++)
+		if (take_if_free(&lanes[i], owner, now_ns))
+			return &lanes[i];
+	return join(own ? own : any);
 }
 
 /* ---- a caller's job ---- */
@@ -98,7 +180,9 @@ static void run_in_turn(struct paced_work *work)
 {
 	struct offload_job *job = container_of(work, struct offload_job, work);
 
+	job->lane->since_ns = clock_monotonic_ns();
 	job->run(job);
+	job->lane->job_count--;
 	shard_send(job->shard, &job->message, on_returned, NULL);
 }
 
@@ -106,8 +190,8 @@ static void on_arrived(struct letter *message)
 {
 	struct offload_job *job = container_of(message, struct offload_job, message);
 
-	assert_on_shard(job->thread_pace->shard);
-	take_turn(job, job->thread_pace, run_in_turn);
+	assert_on_shard(job->lane->thread);
+	take_turn(job, &job->lane->pace, run_in_turn);
 }
 
 void offload_start_for(
@@ -116,7 +200,7 @@ void offload_start_for(
 	job->shard = pace->shard;
 	job->owner = owner;
 	job->shard_pace = pace;
-	job->thread_pace = &offload->paces[pace->shard->index % offload->count];
+	job->lane = choose_lane(offload_lanes(offload, pace->shard), owner, shard_now_ns(pace->shard));
 	job->work.run = NULL;
-	shard_send(offload_thread(offload, pace->shard), &job->message, on_arrived, pace->shard);
+	shard_send(job->lane->thread, &job->message, on_arrived, pace->shard);
 }

@@ -1,7 +1,12 @@
 /*
  * Threads for work that would block a shard too long. They are shards without sockets, so the simulation runs them like
- * any other. Each shard always uses the same thread. Callers share it as pace.h says, and a job that is no caller's
- * runs in the order in which it was started.
+ * any other, and each starts with its first job. Each shard always uses the same group of them.
+ *
+ * A job cannot be interrupted, since much of it is a library's. So callers' jobs run in lanes, and the kernel shares
+ * the processors between those. A team uses one lane at a time and a workspace never all, so no job, however long, is
+ * in the way of another team's while a lane is free. Within a lane, callers take turns as pace.h says.
+ *
+ * Each group has one more thread for the jobs that are no caller's, which run in the order in which they were started.
  */
 #ifndef CORE_OFFLOAD_H
 #define CORE_OFFLOAD_H
@@ -10,10 +15,22 @@
 
 struct spawner;
 
+enum { OFFLOAD_LANES = 4 }; /* of a group */
+
+struct offload_lane {
+	struct shard *thread;
+	unsigned number;                  /* within its group */
+	_Atomic unsigned job_count;       /* 0: it is free, and the next three mean nothing */
+	_Atomic uint64_t workspace, team; /* who took it when it was last free */
+	_Atomic uint64_t since_ns;        /* when its present job began */
+	struct pace pace;
+};
+
 struct offload {
-	struct shard *threads;
-	unsigned count;
-	struct pace *paces; /* of each thread */
+	struct shard *threads;      /* first the one of each group that is no lane */
+	unsigned count;             /* of groups */
+	struct offload_lane *lanes; /* OFFLOAD_LANES for each group */
+	unsigned open_count;        /* of threads */
 };
 
 /* A job is embedded in its owner's struct, which must live until done() is called. */
@@ -22,9 +39,10 @@ struct offload_job {
 	struct shard *shard;
 	void (*run)(struct offload_job *job);  /* runs on the offload thread */
 	void (*done)(struct offload_job *job); /* runs on the shard; if NULL, run() frees the job */
+	struct offload_lane *lane;             /* where it runs; NULL: in none */
 	/* These belong to offload_start_for(). */
 	struct fair_owner owner;
-	struct pace *thread_pace, *shard_pace;
+	struct pace *shard_pace;
 	struct paced_work work;
 };
 
@@ -39,7 +57,13 @@ static inline struct shard *offload_thread(const struct offload *offload, const 
 	return &offload->threads[shard->index % offload->count];
 }
 
+static inline struct offload_lane *offload_lanes(const struct offload *offload, const struct shard *shard)
+{
+	return &offload->lanes[(size_t)(shard->index % offload->count) * OFFLOAD_LANES];
+}
+
 void offload_start(const struct offload *offload, struct shard *shard, struct offload_job *job);
+void offload_start_in(struct offload_lane *lane, struct shard *shard, struct offload_job *job); /* to free its memory */
 
 /* For a caller's job, which has a done(). Both it and run() wait for the owner's turn. `pace` is the shard's. */
 void offload_start_for(

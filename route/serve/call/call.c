@@ -148,6 +148,7 @@ void call_shard_init(struct call_shard *shard)
 void call_shard_fini(struct call_shard *shard)
 {
 	guard_tools_close(shard->guard_tools);
-	guard_tools_close(shard->offload_guard_tools);
+	for (unsigned i = 0; i < OFFLOAD_LANES; i++)
+		guard_tools_close(shard->offload_guard_tools[i]);
 	freelist_fini(&shard->worker.spare_requests);
 }

@@ -18,7 +18,8 @@ enum call_step guard_result(struct call *call)
 static void work_offloaded(struct call *call)
 {
 	struct guard *guard = &call->guard->guard;
-	struct guard_tools *of_shard = guard->tools, **tools = &call->shard->offload_guard_tools;
+	struct guard_tools *of_shard = guard->tools;
+	struct guard_tools **tools = &call->shard->offload_guard_tools[request_lane(call->request)];
 
 	if (!*tools)
 		*tools = guard_tools_open(call_parser(call));

@@ -56,8 +56,8 @@ struct call_shard {
 	struct socket_shard sockets;
 	struct overload overload;
 	struct guard_tools *guard_tools;
-	struct guard_tools *offload_guard_tools; /* only the offload thread uses these */
-	uint32_t offloaded;                      /* calls whose work is on the offload thread, or waits for it */
+	struct guard_tools *offload_guard_tools[OFFLOAD_LANES]; /* only that lane uses them */
+	uint32_t offloaded;         /* calls whose work is on the offload thread, or waits for it */
 	struct model_shard *models; /* each kind has its own state, into which the shared steps do not look */
 	struct mcp_servers *mcp_servers;
 	struct mcp_shard *mcp;

@@ -17,7 +17,8 @@ struct request_offload {
 	struct offload_job job;
 	struct turn_hook start;
 	struct request *request;
-	struct arena arena; /* of the offload thread's pool; it changes places with the request's during work */
+	struct arena arena; /* of the latest lane's pool; it changes places with the request's during work */
+	struct offload_lane *lane;
 	struct json_parser *parser;
 	struct adopted *adopted;
 	request_work *work, *done;
@@ -34,9 +35,10 @@ struct arena_freeing {
 	struct arena arena;
 };
 
+/* Memory is freed where the request was last worked on, since that lane keeps its blocks for the next. */
 static void post(const struct request *request, struct offload_job *job)
 {
-	offload_start(&request->worker->services->offload, request->worker->shard, job);
+	offload_start_in(request->offload->lane, request->worker->shard, job);
 }
 
 /* ---- work ---- */
@@ -56,6 +58,8 @@ static void run(struct offload_job *job)
 {
 	struct request_offload *offload = container_of(job, struct request_offload, job);
 
+	offload->lane = job->lane;
+	offload->arena.pool = &job->lane->thread->arenas;
 	swap_arenas(offload);
 	offload->work(offload->user);
 	swap_arenas(offload);
@@ -106,6 +110,12 @@ void request_offload(struct request *request, request_work *work, request_work *
 	shard_at_turn_end(request->worker->shard, &offload->start);
 }
 
+unsigned request_lane(const struct request *request)
+{
+	assert(request->offloaded);
+	return request->offload->lane->number;
+}
+
 bool request_postpones(const struct request *request, struct timer *timer)
 {
 	if (request->offloaded)
@@ -127,7 +137,8 @@ static struct request_offload *offload_of(struct request *request)
 		return NULL;
 	*offload = (struct request_offload){.job = {.run = run, .done = finish}, .request = request};
 	turn_hook_init(&offload->start, start);
-	arena_init(&offload->arena, &offload_thread(&worker->services->offload, worker->shard)->arenas, 0);
+	offload->lane = offload_lanes(&worker->services->offload, worker->shard);
+	arena_init(&offload->arena, &offload->lane->thread->arenas, 0);
 	offload->arena.holding = request->arena.holding;
 	request->offload = offload;
 	return offload;

@@ -22,6 +22,9 @@ void request_close_parser(struct request *request);
  */
 void request_offload(struct request *request, request_work *work, request_work *done, void *user);
 
+/* For work() to call: the number of its lane, by which it finds what a shard keeps for each of them. */
+unsigned request_lane(const struct request *request);
+
 /* Call first in a timer's function. True: the request is offloaded, and the timer will expire again. */
 bool request_postpones(const struct request *request, struct timer *timer);
 

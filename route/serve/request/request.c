@@ -143,6 +143,7 @@ struct fair_owner request_time_owner(const struct request *request)
 		return owner;
 	owner.group = seeded_hash(1, slice_of_string(key->workspace));
 	owner.member = seeded_hash(owner.group, slice_of_string(key->id));
+	owner.team = key->team ? seeded_hash(~owner.group, slice_of_string(key->team)) : owner.member;
 	if (request->person)
 		owner.member = seeded_hash(owner.member, slice_of_string(request->person->user));
 	return owner;

@@ -72,7 +72,7 @@ struct received {
 	char body[];
 };
 
-static struct pace offload_pace;
+static struct offload_lane offload_lanes_of_owner[OFFLOAD_LANES];
 
 uint64_t clock_monotonic_ns(void)
 {
@@ -204,9 +204,12 @@ int fixture_open(void **state)
 	world.now_ns = 1000 * NS_PER_S;
 	world.services.shard_count = SHARDS;
 	world.services.lockout = lockout_open();
-	memset(&offload_pace, 0, sizeof(offload_pace));
-	pace_init(&offload_pace, &world.shards[OWNER]);
-	world.services.offload = (struct offload){&world.shards[OWNER], 1, &offload_pace};
+	memset(offload_lanes_of_owner, 0, sizeof(offload_lanes_of_owner));
+	for (unsigned i = 0; i < OFFLOAD_LANES; i++) {
+		offload_lanes_of_owner[i].thread = &world.shards[OWNER];
+		pace_init(&offload_lanes_of_owner[i].pace, &world.shards[OWNER]);
+	}
+	world.services.offload = (struct offload){&world.shards[OWNER], 1, offload_lanes_of_owner, 1};
 	world.book = limit_book_open(SHARDS);
 	assert_int_equal(deployments_open(&world.deployments, SHARDS), 0);
 	open_snapshot(*state);
