@@ -14,6 +14,12 @@ enum {
 	LEAD_BYTES = 12,
 	WORD_BYTES_MAX = 68,
 	PART_BYTES = 64, /* A further random part of a key counts as so many decided bytes. */
+	/* A decided byte costs about as much as so many reports or globs, or as so many bytes do for one pattern. */
+	REPORTS_PER_DECIDED_BYTE = 8,
+	SCANNED_PER_DECIDED_BYTE = 64,
+	/* A set may report so many matches in a text, which then costs as much as the worst one without patterns. */
+	REPORTS_PER_BYTE = 8,
+	REPORTS_FREE = PATTERNS_MAX,
 };
 
 const char *const pii_kind_names[] = {
@@ -76,7 +82,8 @@ struct search {
 	size_t next;        /* every offset before this one is decided */
 	enum pii_tail tail; /* the tail of a key that may continue at `next` */
 	uint8_t set;        /* index of the custom pattern set being matched */
-	bool failed;        /* out of memory */
+	size_t reports;     /* of that set */
+	int err;            /* -ENOMEM, or -E2BIG for too many reports */
 };
 
 static void add_match(struct search *search, struct pii_match match)
@@ -86,7 +93,7 @@ static void add_match(struct search *search, struct pii_match match)
 	if (ARRAY_RESERVE(scanner->matches, scanner->match_capacity, scanner->match_count + 1))
 		scanner->matches[scanner->match_count++] = match;
 	else
-		search->failed = true;
+		search->err = -ENOMEM;
 }
 
 static bool decide_by_form(struct probe *probe, size_t at)
@@ -224,28 +231,55 @@ static void find_built_in(struct search *search)
 	}
 	assert(proposals);
 	if (patterns_scan(proposals, &search->scanner->scratch, bytes, on_proposal, search) < 0)
-		search->failed = true;
+		search->err = -ENOMEM;
 	search->next = bytes.size;
 }
 
 /* ---- custom patterns ---- */
 
-/* Hyperscan reports every end of a match, so most calls only extend the previous match. */
+/* False: the scanner is exhausted. */
+static bool count_scan(struct pii_scanner *scanner, const struct patterns *set, struct slice text)
+{
+	scanner->decided_bytes += text.size * set->count / SCANNED_PER_DECIDED_BYTE;
+	return !pii_scanner_is_exhausted(scanner);
+}
+
+/* False: the search has to stop. */
+static bool count_report(struct search *search)
+{
+	search->scanner->decided_bytes += ++search->reports % REPORTS_PER_DECIDED_BYTE == 0;
+	if (search->reports > REPORTS_FREE + search->text.bytes.size * REPORTS_PER_BYTE)
+		search->err = -E2BIG;
+	return !search->err && !pii_scanner_is_exhausted(search->scanner);
+}
+
+static struct pii_match *last_of_set(const struct search *search)
+{
+	const struct pii_scanner *scanner = search->scanner;
+	struct pii_match *last = scanner->match_count ? &scanner->matches[scanner->match_count - 1] : NULL;
+
+	return last && last->kind == PII_KIND_CUSTOM && last->set == search->set ? last : NULL;
+}
+
+/* Hyperscan reports every end of a match, so most calls only extend the previous match, or replace some within them. */
 static int on_custom(unsigned index, unsigned long long begin, unsigned long long end, unsigned flags, void *context)
 {
 	struct search *search = context;
-	struct pii_scanner *scanner = search->scanner;
 	const struct pii_match match = {.begin = (uint32_t)(begin > search->text.from ? begin : search->text.from),
 		.end = (uint32_t)end,
 		.kind = PII_KIND_CUSTOM,
 		.set = search->set,
 		.pattern = (uint8_t)index};
-	struct pii_match *last = scanner->match_count ? &scanner->matches[scanner->match_count - 1] : NULL;
+	struct pii_match *last;
 
 	(void)flags;
+	if (!count_report(search))
+		return 1;
 	if (match.end <= match.begin)
 		return 0;
-	if (!last || last->kind != PII_KIND_CUSTOM || match.begin < last->begin || match.begin >= last->end)
+	while ((last = last_of_set(search)) && match.begin < last->begin && match.end >= last->end)
+		search->scanner->match_count--;
+	if (!last || match.begin < last->begin || match.begin >= last->end)
 		add_match(search, match);
 	else if (match.end > last->end)
 		last->end = match.end;
@@ -315,8 +349,11 @@ static void find_custom(struct search *search)
 	for (search->set = 0; search->set < rules->custom_count; search->set++) {
 		const struct patterns *set = rules->custom[search->set];
 
+		search->reports = 0;
+		if (search->err || !count_scan(search->scanner, set, search->text.bytes))
+			return;
 		if (patterns_scan(set, &search->scanner->scratch, search->text.bytes, on_custom, search) < 0)
-			search->failed = true;
+			search->err = -ENOMEM;
 		width_bytes = set->width_bytes > width_bytes ? set->width_bytes : width_bytes;
 	}
 	merge_matches(search->scanner);
@@ -326,11 +363,15 @@ static void find_custom(struct search *search)
 
 /* ---- allowed values ---- */
 
-static bool is_allowed(const struct pii_rules *rules, struct slice value)
+static bool is_allowed(const struct search *search, struct slice value)
 {
-	for (unsigned list = 0; list < rules->allowed_count; list++)
+	const struct pii_rules *rules = search->probe.rules;
+
+	for (unsigned list = 0; list < rules->allowed_count; list++) {
+		search->scanner->decided_bytes += rules->allowed[list]->count / REPORTS_PER_DECIDED_BYTE;
 		if (glob_match_any(rules->allowed[list], value))
 			return true;
+	}
 	return false;
 }
 
@@ -339,11 +380,11 @@ static void drop_allowed(struct search *search)
 	struct pii_scanner *scanner = search->scanner;
 	size_t kept = 0;
 
-	for (size_t i = 0; i < scanner->match_count; i++) {
+	for (size_t i = 0; i < scanner->match_count && !pii_scanner_is_exhausted(scanner); i++) {
 		const struct pii_match match = scanner->matches[i];
 		struct slice value = slice_of(search->text.bytes.data + match.begin, match.end - match.begin);
 
-		if (match.kind == PII_KIND_PLACEHOLDER || !is_allowed(search->probe.rules, value))
+		if (match.kind == PII_KIND_PLACEHOLDER || !is_allowed(search, value))
 			scanner->matches[kept++] = match;
 	}
 	scanner->match_count = kept;
@@ -403,12 +444,14 @@ int pii_find(struct pii_scanner *scanner, const struct pii_rules *rules, struct 
 	if (text.tail)
 		continue_key(&search);
 	find_built_in(&search);
-	if (pii_scanner_is_exhausted(scanner))
-		return -EDQUOT;
 	if (rules->custom_count)
 		find_custom(&search);
-	if (rules->allowed_count)
+	if (rules->allowed_count && !search.err)
 		drop_allowed(&search);
+	if (pii_scanner_is_exhausted(scanner))
+		return -EDQUOT;
+	if (search.err)
+		return search.err;
 	*found = (struct pii_found){.matches = scanner->matches,
 		.count = scanner->match_count,
 		.decided = search.next,
@@ -419,7 +462,7 @@ int pii_find(struct pii_scanner *scanner, const struct pii_rules *rules, struct 
 		pii_table_advance(&found->table, &search.probe, search.text.from, search.next);
 	if (escaped)
 		point_into_escaped(scanner, text.bytes, found);
-	return search.failed ? -ENOMEM : 0;
+	return 0;
 }
 
 static int stop(unsigned index, unsigned long long begin, unsigned long long end, unsigned flags, void *context)
@@ -433,8 +476,11 @@ int pii_contains(struct pii_scanner *scanner, const struct patterns *patterns, s
 {
 	struct pii_text plain = {.bytes = text};
 	unsigned index = 0;
-	int result = patterns_scan(patterns, &scanner->scratch, text, stop, &index);
+	int result;
 
+	if (!count_scan(scanner, patterns, text))
+		return -EDQUOT;
+	result = patterns_scan(patterns, &scanner->scratch, text, stop, &index);
 	if (!result && has_escapes(text))
 		result = unescape(scanner, &plain)
 				 ? patterns_scan(patterns, &scanner->scratch, plain.bytes, stop, &index)

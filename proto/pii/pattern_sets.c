@@ -277,3 +277,15 @@ bool patterns_are_costly(const struct patterns *patterns, struct pattern_problem
 
 	return pattern_list_is_costly(set->expressions, set->count, problem);
 }
+
+/* The largest that were measured took 5 kB, and 90 bytes for each unit of weight. */
+size_t patterns_memory_bytes(const struct patterns *patterns)
+{
+	enum { SET_BYTES = 8192, WEIGHT_BYTES = 128 };
+	const struct set *set = set_of(patterns);
+	size_t bytes = SET_BYTES;
+
+	for (unsigned i = 0; i < set->count; i++)
+		bytes += strlen(set->expressions[i]) + (size_t)pattern_weight(set->expressions[i]) * WEIGHT_BYTES;
+	return bytes;
+}

@@ -59,6 +59,7 @@ bool patterns_build(struct patterns *patterns, const char *const *expressions, u
 		return false;
 	}
 	patterns->serial = ++last_serial;
+	patterns->count = count;
 	patterns->width_bytes = use == PATTERNS_SPANS ? widest(expressions, count) : 0;
 	return true;
 }

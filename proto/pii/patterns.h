@@ -31,6 +31,7 @@ struct patterns {
 	_Atomic enum patterns_state state; /* changes once; read the other members only after PENDING */
 	struct hs_database *database;
 	uint64_t serial;                /* unique among the sets of this process */
+	unsigned count;                 /* of its expressions */
 	uint32_t width_bytes;           /* the longest span, at most PATTERN_WIDTH_BYTES_MAX */
 	struct pattern_problem problem; /* valid if `state` is FAILED */
 };
@@ -56,6 +57,9 @@ void patterns_hurry(const struct patterns *patterns);
 
 /* Whether the set exceeds the limits of pattern_text.h. If so, `problem` has advice. */
 bool patterns_are_costly(const struct patterns *patterns, struct pattern_problem *problem);
+
+/* About the most memory that the set takes once it is compiled. It can be asked in any state. */
+size_t patterns_memory_bytes(const struct patterns *patterns);
 
 /* One thread's scratch memory. It starts zeroed, and grows on its first use with a set. */
 struct pattern_scratch {

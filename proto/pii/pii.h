@@ -93,7 +93,8 @@ struct pii_scanner {
 	size_t match_count, match_capacity;
 	char *plain; /* a text without its escapes */
 	size_t plain_capacity;
-	size_t decided_bytes, decided_bytes_max; /* bytes given to the deciders in all searches; a max of 0: no limit */
+	size_t decided_bytes,
+		decided_bytes_max; /* the work of all searches, in bytes given to the deciders; a max of 0: no limit */
 };
 
 static inline bool pii_scanner_is_exhausted(const struct pii_scanner *scanner)
@@ -106,13 +107,13 @@ void pii_scanner_fini(struct pii_scanner *scanner);
 /* Compiles the proposals, once per process. Call it before any search for a built-in kind. False on failure. */
 bool pii_prepare(void);
 
-/* Returns 0, -ENOMEM, or -EDQUOT if the scanner is exhausted. */
+/* Returns 0; -ENOMEM; -EDQUOT if the scanner is exhausted; -E2BIG if custom patterns match out of all proportion. */
 int pii_find(struct pii_scanner *scanner, const struct pii_rules *rules, struct pii_text text, struct pii_found *found);
 
 /* Cuts from a key, such as ID:SECRET, the next part that is worth hiding by itself. NULL data: there is none. */
 struct slice pii_next_key_part(struct slice *rest);
 
-/* Returns the number, from 1, of a pattern that occurs in the text, as written or unescaped; 0; or -ENOMEM. */
+/* Returns the number, from 1, of a pattern that occurs in the text, as written or unescaped; 0; -ENOMEM; -EDQUOT. */
 int pii_contains(struct pii_scanner *scanner, const struct patterns *patterns, struct slice text);
 
 /* `plain` must have room for the text. Returns the unescaped size. */

@@ -5,11 +5,15 @@
 #include "core/rand.h"
 #include "proto/llm/chat/chat.h"
 #include "route/content/guardrails/personal.h"
+#include "route/serve/request/offload.h"
 
-enum { TEXT_BYTES_MAX = 8192 }; /* it is searched on the shard */
+enum { TEXT_BYTES_MAX = 8192 };
 
 struct outcome {
+	struct request *request;
+	struct json_parser *json; /* the request's own */
 	struct guard guard;
+	struct slice text;
 	struct slice sent; /* a JSON string; NULL data: nothing would be sent */
 };
 
@@ -79,19 +83,43 @@ static void print_outcome(const struct request *request, struct text *json)
 	text_literal(json, "}\n");
 }
 
-static void answer(struct request *request, const struct key_settings *key, struct slice text)
+static void check_offloaded(void *user)
 {
-	struct outcome outcome;
+	struct outcome *outcome = user;
 
-	open_guard(request, key, &outcome.guard);
-	outcome.sent = check(&outcome.guard, request->worker->json, text);
-	guard_tools_close(outcome.guard.tools);
-	request_set_handler(request, HANDLER_GUARDRAILS_OUTCOME, &outcome);
-	if (guard_refuses(&outcome.guard) && outcome.guard.refusal.status != 422)
-		request_refuse(request, &outcome.guard.refusal);
+	outcome->sent = check(&outcome->guard, outcome->json, outcome->text);
+}
+
+static void answer(void *user)
+{
+	struct outcome *outcome = user;
+	struct request *request = outcome->request;
+
+	guard_tools_close(outcome->guard.tools);
+	if (request->gone)
+		return;
+	request_set_handler(request, HANDLER_GUARDRAILS_OUTCOME, outcome);
+	if (guard_refuses(&outcome->guard) && outcome->guard.refusal.status != 422)
+		request_refuse(request, &outcome->guard.refusal);
 	else
 		request_answer_printed(request, MEDIA_JSON, print_outcome);
 	request_set_handler(request, HANDLER_NONE, NULL);
+}
+
+/* The patterns may be the asker's own, so even a short text can take long. */
+static void start_check(struct request *request, const struct key_settings *key, struct slice text)
+{
+	struct outcome *outcome = arena_alloc(&request->arena, sizeof(*outcome));
+
+	if (outcome)
+		*outcome = (struct outcome){
+			request, request_open_parser(request), .text = arena_copy(&request->arena, text)};
+	if (!outcome || !outcome->json || !outcome->text.data) {
+		request_refuse_memory(request);
+		return;
+	}
+	open_guard(request, key, &outcome->guard);
+	request_offload(request, check_offloaded, answer, outcome);
 }
 
 static void admin_guardrails_test(struct request *request)
@@ -116,7 +144,7 @@ static void admin_guardrails_test(struct request *request)
 		request_refuse_invalid(request, SLICE("invalid_value"),
 			SLICE("'text' must be a string of 1 to 8,192 bytes."), SLICE("text"));
 	else
-		answer(request, key, text);
+		start_check(request, key, text);
 }
 
 const struct route admin_guardrails_routes[] = {

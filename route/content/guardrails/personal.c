@@ -6,6 +6,7 @@
 #include "route/content/guardrails/findings.h"
 
 #include <ctype.h>
+#include <errno.h>
 
 enum { NAME_BYTES_MAX = 96 }; /* for a placeholder; a kind's name has at most 64 bytes */
 
@@ -120,6 +121,17 @@ static struct slice write_release(struct edit *edit, const struct pii_release *r
 	return text_slice(&edit->guard->edited);
 }
 
+static void refuse_search(struct guard *guard, int err)
+{
+	if (err == -E2BIG)
+		guard_block(guard, "size",
+			"The custom patterns of a guardrail match this text too often to be checked. Ask your admin to "
+			"narrow pii_custom.",
+			SLICE_NONE, "");
+	else
+		guard_refuse(guard, api_error_no_memory());
+}
+
 static struct slice edit_whole(struct edit *edit, struct slice text)
 {
 	struct pii_editor *editor = edit->editor;
@@ -129,7 +141,7 @@ static struct slice edit_whole(struct edit *edit, struct slice text)
 					     (struct pii_text){.bytes = text}, &release.found);
 
 	if (err < 0)
-		guard_refuse(edit->guard, api_error_no_memory());
+		refuse_search(edit->guard, err);
 	return release.found.count ? write_release(edit, &release, text.size) : text;
 }
 
@@ -138,11 +150,13 @@ static struct slice edit_piece(struct edit *edit, const struct piece *piece)
 	struct guard *guard = edit->guard;
 	struct text_state *state = *piece->state ? *piece->state : guard_alloc(guard, sizeof(*state));
 	struct pii_release release;
+	int err = state ? pii_stream_add(&state->stream, guard->arena, &guard->tools->scanner, &edit->editor->rules,
+				  piece->bytes, piece->last, &release)
+			: -ENOMEM;
 
 	*piece->state = state;
-	if (!state || pii_stream_add(&state->stream, guard->arena, &guard->tools->scanner, &edit->editor->rules,
-			      piece->bytes, piece->last, &release) < 0) {
-		guard_refuse(guard, api_error_no_memory());
+	if (err < 0) {
+		refuse_search(guard, err);
 		return piece->bytes;
 	}
 	edit->editor->held_bytes += piece->bytes.size - (release.found.decided - release.from);
