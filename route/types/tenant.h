@@ -142,8 +142,9 @@ struct key_settings {
 	struct budget_settings budget;
 	struct run_settings runs;
 	uint32_t queue_weight;
-	uint64_t expires_at_ns; /* wall; 0: never */
-	uint64_t kept_bytes;    /* 0: only the workspace's bound applies */
+	int32_t ungranted_weight; /* what bound admins have added to it, or taken away */
+	uint64_t expires_at_ns;   /* wall; 0: never */
+	uint64_t kept_bytes;      /* 0: only the workspace's bound applies */
 	unsigned tag_count;
 	struct named_value *tags;
 	enum prompt_cache prompt_cache;
@@ -156,6 +157,14 @@ struct key_settings {
 	uint8_t previous_sha256[32];
 	uint64_t previous_until_ns; /* wall, when the secret before the last rotation expires; 0: there is none */
 };
+
+/* What an operator has given the key of its queue_weight. Only that weighs against other teams and workspaces. */
+static inline uint32_t key_granted_weight(const struct key_settings *key)
+{
+	int64_t weight = (int64_t)key->queue_weight - key->ungranted_weight;
+
+	return weight > 0 ? (uint32_t)weight : 0;
+}
 
 enum admin_role { ROLE_VIEWER, ROLE_BILLING, ROLE_DEVELOPER, ROLE_ADMIN, ROLE_OWNER, ROLE_COUNT };
 

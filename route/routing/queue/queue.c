@@ -1,12 +1,17 @@
 /* See queue.h. */
 #include "route/routing/queue/queue.h"
 
+#include "core/clock.h"
+
 #include <assert.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
 /* Service is tokens over weight, in 65,536ths. */
 enum { SERVICE_SHIFT = 16 };
+
+/* A minute's window has emptied after so long, unless others go on filling it. */
+#define WINDOW_NS (62 * NS_PER_S)
 
 /* The first member of keys (line 0), lines (key 0) and flows, which share one hash table. */
 struct queue_node {
@@ -19,27 +24,30 @@ struct queue_key {
 	unsigned call_count;
 };
 
-/* One key in one line. */
+/* One workspace, team or key in one line; or all of them. */
 struct queue_flow {
 	struct queue_node node;
 	struct queue_line *line;
-	struct list link;  /* in the line's `ready` or `resting` */
-	struct list seats; /* the oldest call first */
-	uint64_t served;   /* the service of calls that have left */
-	uint64_t expected; /* that of calls that have begun, by their estimates */
-	unsigned begun_count;
+	struct queue_flow *parent;  /* NULL: it is the line's `all` */
+	struct list link;           /* in its parent's `ready` or `resting` */
+	struct list ready, resting; /* its members, by whether a first call of theirs needs this line */
+	struct list seats;          /* of a key; the oldest call first */
+	uint64_t level;             /* the virtual time: no ready member has less service */
+	uint64_t served;            /* the service of calls that have left */
+	uint64_t expected;          /* that of calls that have begun, by their estimates */
+	uint32_t granted_weight;    /* of its keys that have seats */
+	unsigned seat_count, begun_count;
 };
 
 struct queue_line {
 	struct queue_node node;
 	struct list link;
-	struct list ready; /* flows whose first call needs this line */
-	struct list resting;
-	uint64_t level;          /* the virtual time: no ready flow has less service */
-	struct queue_seat *next; /* whose turn is next; NULL: it has to be chosen */
+	struct queue_flow all;
+	struct queue_seat *next;   /* whose turn is next; NULL: it has to be chosen */
+	struct queue_seat *keeper; /* it was the last to find no room at its turn; NULL: it has left */
+	uint64_t kept_since_ns;
 	bool turn_given;
 	uint32_t freed_count;
-	unsigned seat_count;
 };
 
 /* ---- the table ---- */
@@ -72,67 +80,117 @@ static void free_node(struct queue *queue, struct queue_node *node)
 
 /* ---- flows ---- */
 
-static uint64_t service_of(const struct queue_ticket *ticket, uint64_t tokens)
-{
-	return (MIN(tokens, UINT32_MAX) << SERVICE_SHIFT) / ticket->weight;
-}
-
 static struct queue_seat *first_seat(const struct queue_flow *flow)
 {
 	return list_empty(&flow->seats) ? NULL : container_of(flow->seats.next, struct queue_seat, link);
 }
 
-/* After a change of its first seat or its service. */
+static void init_flow(struct queue_flow *flow, struct queue_line *line, struct queue_flow *parent)
+{
+	flow->line = line;
+	flow->parent = parent;
+	list_init(&flow->ready);
+	list_init(&flow->resting);
+	list_init(&flow->seats);
+	if (parent)
+		list_append(&parent->resting, &flow->link);
+}
+
+/* After a change of a key's first seat or its service. */
 static void refile(struct queue_flow *flow)
 {
 	const struct queue_seat *first = first_seat(flow);
+	bool is_ready = first && first->needed;
 
-	list_remove(&flow->link);
-	list_append(first && first->needed ? &flow->line->ready : &flow->line->resting, &flow->link);
 	flow->line->next = NULL;
+	for (; flow->parent; flow = flow->parent) {
+		list_remove(&flow->link);
+		list_append(is_ready ? &flow->parent->ready : &flow->parent->resting, &flow->link);
+		is_ready = !list_empty(&flow->parent->ready);
+	}
 }
 
-static bool goes_before(const struct queue_flow *a, const struct queue_flow *b)
+static uint64_t service_of(uint64_t tokens, uint32_t weight)
 {
-	if (a->served + a->expected != b->served + b->expected)
-		return a->served + a->expected < b->served + b->expected;
-	return first_seat(a)->ticket->arrived_ns < first_seat(b)->ticket->arrived_ns;
+	return (MIN(tokens, UINT32_MAX) << SERVICE_SHIFT) / weight;
+}
+
+static void note_weights(struct queue_seat *seat)
+{
+	uint32_t *weight = seat->weights;
+
+	*weight = seat->ticket->weight;
+	for (const struct queue_flow *flow = seat->flow->parent; flow->parent; flow = flow->parent)
+		*++weight = MAX(flow->granted_weight, 1);
+}
+
+/* `begins` is 1 for a call that begins, -1 for one that had begun, and else 0. */
+static void charge(const struct queue_seat *seat, uint64_t tokens, int begins)
+{
+	const uint32_t *weight = seat->weights;
+
+	for (struct queue_flow *flow = seat->flow; flow->parent; flow = flow->parent, weight++) {
+		if (begins >= 0)
+			flow->served = MAX(flow->served, flow->parent->level);
+		flow->served += service_of(tokens, *weight);
+		flow->expected += (uint64_t)begins * service_of(seat->ticket->estimated_tokens, *weight);
+		flow->begun_count += (unsigned)begins;
+	}
+	refile(seat->flow);
 }
 
 /* ---- lines ---- */
 
 /* An idle flow is kept while it is ahead, or a key with one call at a time would never pay for it. */
-static void forget_idle_flows(struct queue *queue, struct queue_line *line)
+/* NOLINTNEXTLINE(misc-no-recursion): QUEUE_LEVELS deep */
+static void forget_idle_flows(struct queue *queue, struct queue_flow *parent, bool resets)
 {
-	list_for_each_safe (flow, &line->resting, struct queue_flow, link) {
-		if (!line->seat_count)
+	if (resets)
+		parent->level = 0;
+	list_for_each_safe (flow, &parent->resting, struct queue_flow, link) {
+		bool goes = !flow->seat_count && !flow->begun_count && (resets || flow->served <= parent->level);
+
+		if (resets || goes) {
 			flow->served = 0;
-		if (first_seat(flow) || flow->begun_count || flow->served > line->level)
-			continue;
-		list_remove(&flow->link);
-		free_node(queue, &flow->node);
+			forget_idle_flows(queue, flow, true);
+		}
+		if (goes) {
+			list_remove(&flow->link);
+			free_node(queue, &flow->node);
+		}
 	}
 }
 
-/* The level leaves estimates out, so that one that is too high costs no other key anything. */
+/* The level leaves estimates out, so that one that is too high costs nobody else anything. */
+/* NOLINTNEXTLINE(misc-no-recursion): QUEUE_LEVELS deep */
+static struct queue_seat *choose_seat(struct queue *queue, struct queue_flow *parent)
+{
+	struct queue_seat *best = first_seat(parent);
+	uint64_t least = UINT64_MAX, best_service = 0;
+
+	list_for_each (flow, &parent->ready, struct queue_flow, link) {
+		struct queue_seat *seat = choose_seat(queue, flow);
+		uint64_t service;
+
+		flow->served = MAX(flow->served, parent->level);
+		least = MIN(least, flow->served);
+		service = flow->served + flow->expected;
+		if (!best || service < best_service ||
+			(service == best_service && seat->ticket->arrived_ns < best->ticket->arrived_ns)) {
+			best = seat;
+			best_service = service;
+		}
+	}
+	if (least != UINT64_MAX)
+		parent->level = least;
+	forget_idle_flows(queue, parent, false);
+	return best;
+}
+
 static struct queue_seat *next_seat(struct queue *queue, struct queue_line *line)
 {
-	const struct queue_flow *best = NULL;
-	uint64_t least = UINT64_MAX;
-
-	if (line->next)
-		return line->next;
-	list_for_each (flow, &line->ready, struct queue_flow, link) {
-		flow->served = MAX(flow->served, line->level);
-		least = MIN(least, flow->served);
-		if (!best || goes_before(flow, best))
-			best = flow;
-	}
-	if (best) {
-		line->level = least;
-		line->next = first_seat(best);
-	}
-	forget_idle_flows(queue, line);
+	if (!line->next)
+		line->next = choose_seat(queue, &line->all);
 	return line->next;
 }
 
@@ -156,42 +214,68 @@ static void offer_turn(struct queue *queue, struct queue_line *line, uint64_t no
 /* After any change; it may free the line. A line is on the board before it gives a turn, so no freed room is missed. */
 static void update(struct queue *queue, struct queue_line *line, uint64_t now_ns)
 {
-	if (line->seat_count) {
-		board_write(&queue->board, line->node.line, list_empty(&line->ready) ? LINE_HELD : LINE_CONTENDED);
+	if (line->all.seat_count) {
+		board_write(&queue->board, line->node.line, list_empty(&line->all.ready) ? LINE_HELD : LINE_CONTENDED);
 		offer_turn(queue, line, now_ns);
 		return;
 	}
 	board_write(&queue->board, line->node.line, LINE_EMPTY);
-	line->level = 0;
-	forget_idle_flows(queue, line);
-	if (!list_empty(&line->resting))
+	forget_idle_flows(queue, &line->all, true);
+	if (!list_empty(&line->all.resting))
 		return;
 	list_remove(&line->link);
 	free_node(queue, &line->node);
 }
 
 /* NULL: out of memory. */
-static struct queue_flow *flow_of(struct queue *queue, uint64_t line_id, uint64_t key, uint64_t now_ns)
+static struct queue_flow *member_of(struct queue *queue, struct queue_flow *parent, uint64_t id)
+{
+	struct queue_flow *flow = parent ? find_or_add(queue, parent->line->node.line, id, sizeof(*flow)) : NULL;
+
+	if (flow && !flow->line)
+		init_flow(flow, parent->line, parent);
+	return flow;
+}
+
+/* A key that moves to another team gets another flow. NULL: out of memory. */
+static struct queue_flow *flow_of(
+	struct queue *queue, uint64_t line_id, const struct queue_ticket *ticket, uint64_t now_ns)
 {
 	struct queue_line *line = find_or_add(queue, line_id, 0, sizeof(*line));
-	struct queue_flow *flow = line ? find_or_add(queue, line_id, key, sizeof(*flow)) : NULL;
+	struct queue_flow *flow;
 
-	if (line && !line->link.next) {
-		list_init(&line->ready);
-		list_init(&line->resting);
+	if (!line)
+		return NULL;
+	if (!line->link.next) {
+		init_flow(&line->all, line, NULL);
 		list_append(&queue->lines, &line->link);
 	}
-	if (line && !flow)
+	flow = member_of(queue, &line->all, ticket->workspace);
+	if (ticket->team)
+		flow = member_of(queue, flow, ticket->team);
+	flow = member_of(queue, flow, ticket->key ^ ticket->team << 1);
+	if (!flow)
 		update(queue, line, now_ns);
-	if (flow && !flow->line) {
-		flow->line = line;
-		list_init(&flow->seats);
-		list_append(&line->resting, &flow->link);
-	}
 	return flow;
 }
 
 /* ---- seats ---- */
+
+/* `change` is 1 or -1. A key's weight counts from its first seat to its last. */
+static void count_seat(const struct queue_seat *seat, int change)
+{
+	struct queue_flow *key = seat->flow;
+	uint32_t weight_change = 0;
+
+	if (!key->seat_count)
+		weight_change = seat->ticket->granted_weight;
+	else if (key->seat_count == 1 && change < 0)
+		weight_change = -key->granted_weight;
+	for (struct queue_flow *flow = key; flow; flow = flow->parent) {
+		flow->seat_count += (unsigned)change;
+		flow->granted_weight += weight_change;
+	}
+}
 
 /* Room whose time nobody knows may have been freed before the line was on the board, so the call tries again at once.
  */
@@ -199,7 +283,7 @@ static bool take_seat(struct queue *queue, struct queue_ticket *ticket, uint64_t
 {
 	const struct queue_place *place = &ticket->places[ticket->seat_count];
 	struct queue_seat *seat = &ticket->seats[ticket->seat_count];
-	struct queue_flow *flow = flow_of(queue, place->line, ticket->key, now_ns);
+	struct queue_flow *flow = flow_of(queue, place->line, ticket, now_ns);
 	struct list *before;
 
 	if (!flow)
@@ -218,30 +302,62 @@ static bool take_seat(struct queue *queue, struct queue_ticket *ticket, uint64_t
 		container_of(before, struct queue_seat, link)->ticket->arrived_ns > ticket->arrived_ns)
 		before = before->prev;
 	list_prepend(before, &seat->link);
-	flow->line->seat_count++;
+	count_seat(seat, 1);
 	ticket->seat_count++;
 	if (first_seat(flow) == seat)
 		refile(flow);
 	return true;
 }
 
-static void renew_seat(struct queue_seat *seat, const struct queue_place *place)
+static uint64_t kept_tokens(const struct queue_seat *seat)
 {
+	return MIN(seat->tokens, UINT32_MAX) * (seat->kept_ns / NS_PER_MS) / (WINDOW_NS / NS_PER_MS);
+}
+
+/* A call that a whole window has not made room for pays at once, so that those behind it get their turns. */
+static void note_kept_room(struct queue_seat *seat, uint64_t tokens, uint64_t now_ns)
+{
+	struct queue_line *line = seat->flow->line;
+
+	seat->tokens = tokens;
+	if (line->keeper == seat)
+		seat->kept_ns += now_ns - line->kept_since_ns;
+	line->keeper = seat;
+	line->kept_since_ns = now_ns;
+	if (seat->kept_ns < WINDOW_NS)
+		return;
+	note_weights(seat);
+	charge(seat, kept_tokens(seat), 0);
+	seat->kept_ns = 0;
+}
+
+static void renew_seat(struct queue_seat *seat, const struct queue_place *place, uint64_t now_ns)
+{
+	struct queue_line *line = seat->flow->line;
+
 	seat->needed = place->need != NEED_NONE;
 	if (place->need == NEED_ROOM) {
 		seat->room_ns = place->room_ns;
 		seat->retry_ns = place->retry_ns;
 	}
+	if (place->need == NEED_ROOM && place->tokens && seat->ticket->turn == line)
+		note_kept_room(seat, place->tokens, now_ns);
+	else if (!seat->needed && line->keeper == seat)
+		line->keeper = NULL;
 	if (first_seat(seat->flow) == seat)
 		refile(seat->flow);
 }
 
 static void leave_seat(struct queue_seat *seat)
 {
+	struct queue_line *line = seat->flow->line;
 	bool was_first = first_seat(seat->flow) == seat;
 
+	note_weights(seat);
 	list_remove(&seat->link);
-	seat->flow->line->seat_count--;
+	count_seat(seat, -1);
+	if (line->keeper == seat || seat->ticket->turn == line)
+		line->keeper = NULL;
 	if (was_first)
 		refile(seat->flow);
 }
@@ -269,9 +385,9 @@ static bool count_call(struct queue *queue, struct queue_ticket *ticket)
 
 static void stop_waiting(struct queue *queue, struct queue_ticket *ticket)
 {
-	return_turn(ticket);
 	for (unsigned i = 0; i < ticket->seat_count; i++)
 		leave_seat(&ticket->seats[i]);
+	return_turn(ticket);
 	if (!--ticket->counted->call_count)
 		free_node(queue, &ticket->counted->node);
 	ticket->counted = NULL;
@@ -297,9 +413,9 @@ static bool seat_call(struct queue *queue, struct queue_ticket *ticket, uint64_t
 {
 	if (!ticket->counted && !count_call(queue, ticket))
 		return false;
-	return_turn(ticket);
 	for (unsigned i = 0; i < ticket->seat_count; i++)
-		renew_seat(&ticket->seats[i], &ticket->places[i]);
+		renew_seat(&ticket->seats[i], &ticket->places[i], now_ns);
+	return_turn(ticket);
 	while (ticket->seat_count < ticket->place_count)
 		if (!take_seat(queue, ticket, now_ns))
 			return false;
@@ -317,7 +433,7 @@ bool queue_wait(struct queue *queue, struct queue_ticket *ticket, uint64_t now_n
 {
 	bool seated;
 
-	assert(ticket->key && ticket->weight && ticket->place_count <= QUEUE_PLACES_MAX);
+	assert(ticket->workspace && ticket->key && ticket->weight && ticket->place_count <= QUEUE_PLACES_MAX);
 	if (ticket->begun)
 		queue_leave(queue, ticket, 0, now_ns);
 	seated = seat_call(queue, ticket, now_ns);
@@ -339,14 +455,10 @@ void queue_begin(struct queue *queue, struct queue_ticket *ticket, uint32_t plac
 	for (unsigned i = 0; i < ticket->seat_count; i++) {
 		struct queue_flow *flow = ticket->seats[i].flow;
 
-		if (places >> i & 1) {
-			flow->served = MAX(flow->served, flow->line->level);
-			flow->expected += service_of(ticket, ticket->estimated_tokens);
-			flow->begun_count++;
-			refile(flow);
-		} else {
+		if (places >> i & 1)
+			charge(&ticket->seats[i], 0, 1);
+		else
 			ticket->seats[i].flow = NULL;
-		}
 		update(queue, flow->line, now_ns);
 	}
 }
@@ -356,17 +468,15 @@ void queue_leave(struct queue *queue, struct queue_ticket *ticket, uint64_t toke
 	if (ticket->counted)
 		stop_waiting(queue, ticket);
 	for (unsigned i = 0; i < ticket->seat_count; i++) {
-		struct queue_flow *flow = ticket->seats[i].flow;
+		const struct queue_seat *seat = &ticket->seats[i];
 
-		if (!flow)
+		if (!seat->flow)
 			continue;
-		if (ticket->begun) {
-			flow->expected -= service_of(ticket, ticket->estimated_tokens);
-			flow->served += service_of(ticket, tokens);
-			flow->begun_count--;
-			refile(flow);
-		}
-		update(queue, flow->line, now_ns);
+		if (ticket->begun)
+			charge(seat, MAX(tokens, kept_tokens(seat)), -1);
+		else if (seat->kept_ns)
+			charge(seat, kept_tokens(seat), 0);
+		update(queue, seat->flow->line, now_ns);
 	}
 	ticket->seat_count = 0;
 	ticket->begun = false;
@@ -376,6 +486,6 @@ void queue_look(struct queue *queue, uint64_t now_ns)
 {
 	queue->wake_ns = UINT64_MAX;
 	list_for_each (line, &queue->lines, struct queue_line, link)
-		if (line->seat_count)
+		if (line->all.seat_count)
 			offer_turn(queue, line, now_ns);
 }

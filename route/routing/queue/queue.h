@@ -5,9 +5,13 @@
  * has. It gives one call the turn, and that call tries, and then begins, waits again or leaves. When it has begun, the
  * next one gets the turn. When it found no room, the line rests until room is freed or the call's time to retry comes.
  *
- * Keys share a line by start-time fair queueing: the turn goes to the key with the fewest tokens over weight. A call is
- * charged an estimate when it begins, and its real tokens when it leaves. A key that comes to a line starts level with
- * the least served of those that wait, so it has neither credit nor debt.
+ * Workspaces share a line by start-time fair queueing, teams share their workspace's part, and keys their team's: on
+ * each level the turn goes to whoever has the fewest tokens over weight. A team or a workspace weighs what the operator
+ * has granted its waiting keys together, and at least 1. So keys and weights that it gives itself count only within it.
+ *
+ * A call is charged an estimate when it begins, and its real tokens when it leaves, or the room that it has kept empty
+ * if that is more. Whoever comes to a line starts level with the least served of those that wait, so they have neither
+ * credit nor debt.
  *
  * A key's calls keep the order of their arrival. A call keeps its seat in a line while it waits in another, and holds
  * back its own key's later calls there. All lines have the same order, so a key's oldest call is never held back.
@@ -19,6 +23,7 @@
 #include "route/routing/queue/board.h"
 
 enum { QUEUE_PLACES_MAX = 32, QUEUE_KEY_CALLS_MAX = 1000, QUEUE_BUCKET_BITS = 13 };
+enum { QUEUE_LEVELS = 3 }; /* workspace, team and key */
 
 enum queue_need {
 	NEED_NONE, /* the call only keeps its seat */
@@ -32,22 +37,26 @@ struct queue_place {
 	enum queue_need need;
 	uint64_t room_ns;  /* there is no room before; 0: nobody knows */
 	uint64_t retry_ns; /* when to try again, although no room was freed */
+	uint64_t tokens;   /* the room that it needs of a minute's tokens; 0: the line does not count tokens */
 };
 
 struct queue_seat {
 	struct list link; /* in its flow, while it waits */
 	struct queue_ticket *ticket;
-	struct queue_flow *flow; /* NULL: given up */
+	struct queue_flow *flow; /* its key's; NULL: given up */
 	bool needed;
-	uint32_t freed_count; /* its line's, when it last tried */
+	uint32_t freed_count;           /* its line's, when it last tried */
+	uint32_t weights[QUEUE_LEVELS]; /* by which it is charged, from its key's upwards */
 	uint64_t room_ns, retry_ns;
+	uint64_t tokens, kept_ns; /* the room that it needs, and how long the line has rested for it */
 };
 
 /* One call. It starts zeroed. */
 struct queue_ticket {
 	/* The caller sets these before it first waits. */
-	uint64_t key; /* not 0 */
+	uint64_t workspace, team, key; /* all different; only `team` may be 0 */
 	uint32_t weight;
+	uint32_t granted_weight; /* the part of it that counts outside its team */
 	uint64_t arrived_ns, deadline_ns, estimated_tokens;
 	/* Only queue_wait() reads these. Until the call begins, places are only added, each with a line of its own. */
 	unsigned place_count;

@@ -1,6 +1,7 @@
 /* The order of turns. The test plays the calls, and knows how much room each line has. */
 #include "route/routing/queue/queue.h"
 
+#include "core/clock.h"
 #include "core/rand.h"
 
 #include <setjmp.h>
@@ -13,11 +14,12 @@
 #define TEST(test) cmocka_unit_test_setup_teardown(test, open_queue, close_queue)
 
 enum { TICKETS_MAX = 1100, PROVIDER = 100, LIMIT = 200, DEADLINE_NS = 1000, SEED = 48 };
+enum { WORKSPACE = 1 << 20, TEAM = 1 << 24 };
 
 static struct queue *queue;
 static struct queue_ticket *tickets, *turns[TICKETS_MAX];
 static unsigned ticket_count, turn_count;
-static uint64_t arrivals;
+static uint64_t arrivals, now_ns;
 
 static void give_turn(struct queue_ticket *ticket, unsigned place)
 {
@@ -31,6 +33,7 @@ static int open_queue(void **state)
 	queue = calloc(1, sizeof(*queue));
 	tickets = calloc(TICKETS_MAX, sizeof(*tickets));
 	ticket_count = turn_count = 0;
+	now_ns = 0;
 	queue_init(queue, give_turn);
 	return 0;
 }
@@ -62,13 +65,15 @@ static bool wait_at(struct queue_ticket *ticket, struct queue_place place)
 	}
 	ticket->places[at] = place;
 	ticket->place_count += at == ticket->place_count;
-	return queue_wait(queue, ticket, 0, &room_ns);
+	return queue_wait(queue, ticket, now_ns, &room_ns);
 }
 
 static struct queue_ticket *make(struct queue_ticket *ticket, uint64_t key, uint32_t weight)
 {
-	*ticket = (struct queue_ticket){.key = key,
+	*ticket = (struct queue_ticket){.workspace = WORKSPACE,
+		.key = key,
 		.weight = weight,
+		.granted_weight = weight,
 		.arrived_ns = ++arrivals,
 		.deadline_ns = DEADLINE_NS,
 		.estimated_tokens = 300};
@@ -156,7 +161,7 @@ SPEC(a_call_behind_room_that_comes_too_late_is_refused)
 			    *hasty = make(&tickets[ticket_count++], 1, 1);
 
 	hasty->deadline_ns = 499;
-	assert_true(wait_at(patient, (struct queue_place){LIMIT, NEED_ROOM, 500, 500}));
+	assert_true(wait_at(patient, (struct queue_place){LIMIT, NEED_ROOM, 500, 500, 0}));
 	assert_false(wait_at(hasty, (struct queue_place){.line = LIMIT, .need = NEED_TURN}));
 	assert_int_equal(queue->waiting_count, 1);
 }
@@ -211,6 +216,101 @@ SPEC(keys_get_tokens_by_their_weights)
 	assert_in_range(tokens[2], tokens[0] * 4 * 98 / 100, tokens[0] * 4 * 102 / 100);
 }
 
+struct caller {
+	uint64_t workspace, team;
+	uint32_t weight, granted_weight;
+	bool renews_key; /* each of its calls comes with a new key */
+};
+
+static void arrive_as(struct queue_ticket *ticket, const struct caller *caller, uint64_t number)
+{
+	make(ticket, caller->renews_key ? number + (arrivals << 32) : number, caller->weight);
+	ticket->workspace = WORKSPACE * caller->workspace;
+	ticket->team = TEAM * caller->team;
+	ticket->granted_weight = caller->granted_weight;
+	assert_true(wait_at(ticket, (struct queue_place){.line = PROVIDER, .need = NEED_TURN}));
+}
+
+/* Each caller keeps two calls waiting. `percents` is what each is to get of the turns. */
+static void assert_shares(const struct caller *callers, const unsigned *percents, unsigned count)
+{
+	enum { TURNS = 10000 };
+	unsigned turns_of[8] = {0};
+
+	for (ticket_count = 0; ticket_count < 2 * count; ticket_count++)
+		arrive_as(&tickets[ticket_count], &callers[ticket_count / 2], 1 + ticket_count / 2);
+	for (unsigned i = 0; i < TURNS; i++) {
+		struct queue_ticket *ticket = take_turn();
+		unsigned caller = (unsigned)(ticket - tickets) / 2;
+
+		queue_begin(queue, ticket, 1, 0);
+		queue_leave(queue, ticket, 100, 0);
+		turns_of[caller]++;
+		arrive_as(ticket, &callers[caller], 1 + caller);
+	}
+	for (unsigned i = 0; i < count; i++)
+		assert_in_range(turns_of[i], (percents[i] - 1) * TURNS / 100, (percents[i] + 1) * TURNS / 100);
+}
+
+SPEC(a_teams_own_keys_and_weights_count_only_within_it)
+{
+	const struct caller callers[] = {{1, 1, 1000, 0, false}, {1, 1, 1000, 0, false}, {1, 1, 500, 0, false},
+		{1, 2, 1, 0, false}, {2, 0, 1, 1, false}};
+
+	assert_shares(callers, (const unsigned[]){10, 10, 5, 25, 50}, 5);
+}
+
+SPEC(a_run_of_new_keys_gains_a_team_nothing)
+{
+	const struct caller callers[] = {{1, 1, 1, 0, true}, {1, 2, 1, 1, false}};
+
+	assert_shares(callers, (const unsigned[]){50, 50}, 2);
+}
+
+SPEC(granted_weights_count_across_teams_and_workspaces)
+{
+	const struct caller callers[] = {
+		{1, 1, 4, 4, false}, {1, 1, 1, 1, false}, {1, 2, 2, 2, false}, {2, 0, 3, 3, false}};
+
+	assert_shares(callers, (const unsigned[]){40, 10, 20, 30}, 4);
+}
+
+static void find_no_tokens(struct queue_ticket *ticket, uint64_t then_ns)
+{
+	assert_ptr_equal(take_turn(), ticket);
+	assert_true(wait_at(
+		ticket, (struct queue_place){.line = LIMIT, .need = NEED_ROOM, .retry_ns = then_ns, .tokens = 60000}));
+	queue_look(queue, now_ns = then_ns);
+}
+
+SPEC(a_call_that_a_whole_window_has_no_room_for_gives_way)
+{
+	struct queue_ticket *first = arrive(1, LIMIT), *second = arrive(2, LIMIT);
+
+	find_no_tokens(first, 40 * NS_PER_S);
+	find_no_tokens(first, 80 * NS_PER_S);
+	find_no_tokens(first, 81 * NS_PER_S);
+	assert_ptr_equal(take_turn(), second);
+}
+
+SPEC(a_key_pays_for_the_room_that_it_has_kept_empty)
+{
+	struct queue_ticket *first = arrive(1, LIMIT), *ticket;
+	unsigned ahead = 0;
+
+	arrive(1, LIMIT);
+	for (unsigned i = 0; i < 40; i++)
+		arrive(2, LIMIT);
+	find_no_tokens(first, 31 * NS_PER_S);
+	find_no_tokens(first, 32 * NS_PER_S);
+	for (ticket = take_turn(); ticket == first || ticket->key == 2; ticket = take_turn()) {
+		ahead += ticket != first;
+		queue_begin(queue, ticket, 1, now_ns);
+		queue_leave(queue, ticket, ticket == first ? 15 : 1000, now_ns);
+	}
+	assert_in_range(ahead, 29, 31);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -221,6 +321,11 @@ int main(void)
 		TEST(a_key_has_a_bound_over_all_lines),
 		TEST(earlier_use_earns_neither_debt_nor_credit),
 		TEST(keys_get_tokens_by_their_weights),
+		TEST(a_teams_own_keys_and_weights_count_only_within_it),
+		TEST(a_run_of_new_keys_gains_a_team_nothing),
+		TEST(granted_weights_count_across_teams_and_workspaces),
+		TEST(a_call_that_a_whole_window_has_no_room_for_gives_way),
+		TEST(a_key_pays_for_the_room_that_it_has_kept_empty),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

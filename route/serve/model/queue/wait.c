@@ -81,6 +81,12 @@ static void on_replied(struct call_wait *wait)
 	call_wake(base, CALL_QUEUE);
 }
 
+/* Names of different kinds may be equal. 0: there is no name. */
+static uint64_t id_in_queue(const struct services *services, enum tenant_kind kind, const char *name)
+{
+	return name ? seeded_hash(services->sketch_seed + kind, slice_of_string(name)) | 1 : 0;
+}
+
 /* False: the owner shard has not started yet. */
 static bool join(struct model_call *call)
 {
@@ -98,7 +104,11 @@ static bool join(struct model_call *call)
 	wait->joined = true;
 	list_init(&wait->link);
 	timer_init(&wait->deadline, on_deadline);
-	ticket->key = seeded_hash(services->sketch_seed, slice_of_string(request->key->id)) | 1;
+	ticket->workspace = id_in_queue(services, TENANT_WORKSPACE, request->key->workspace);
+	ticket->team = id_in_queue(services, TENANT_TEAM, request->key->team);
+	ticket->team ^= ticket->team ? ticket->workspace << 1 : 0; /* an id may be taken again in another workspace */
+	ticket->key = id_in_queue(services, TENANT_KEY, request->key->id);
+	ticket->granted_weight = key_granted_weight(request->key);
 	ticket->weight = MAX(request->key->queue_weight, 1);
 	ticket->arrived_ns = request->received_ns;
 	ticket->estimated_tokens = payload_tokens_by_size(&call->payload) +

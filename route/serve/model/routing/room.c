@@ -162,22 +162,6 @@ bool room_is_still_lacking(struct model_call *call, unsigned index)
 	return true;
 }
 
-/* ---- limits ---- */
-
-void room_note_limit(struct model_call *call, const struct limit_request *limit)
-{
-	const struct limit_answer *answer = &limit->answer;
-	const struct limit_subject *subject = limit->subject;
-
-	for (const struct limit_scope *scope = subject->scopes; scope < subject->scopes + subject->scope_count; scope++)
-		if (scope->place == answer->place && answer->fits_ns != LIMIT_NEVER_NS)
-			note(call,
-				(struct queue_place){.line = line_of_limit(scope, answer->kind),
-					.need = limit->asked ? NEED_ROOM : NEED_TURN,
-					.room_ns = answer->kind == LIMIT_CONCURRENCY ? 0 : answer->fits_ns},
-				NULL);
-}
-
 /* ---- room that others wait for ---- */
 
 /* A call that may wait also keeps behind seats that are only held, since one may be of its own key. */
@@ -193,17 +177,103 @@ static bool others_wait(const struct model_call *call, uint64_t line)
 	return state == LINE_CONTENDED || may_wait(call);
 }
 
+/* ---- limits ---- */
+
+/* A key has its weight against that of one other caller. Only its own limit and its user's are all its own. */
+static bool exceeds_share(const struct model_call *call, const struct limit_scope *scope, uint64_t tokens)
+{
+	uint64_t weight = MAX(key_granted_weight(call->request->key), 1);
+
+	return scope->place != LIMIT_KEY && scope->place != LIMIT_USER &&
+	       tokens > scope->limits.tpm * weight / (weight + 1);
+}
+
+/* Until the call is priced, nobody knows its size, and it counts as small. */
+static uint64_t tokens_at(const struct model_call *call, const struct limit_subject *subject)
+{
+	struct limit_request limit;
+
+	if (call->base.step <= CALL_PRICE)
+		return 0;
+	limit_request_init(&limit, call->request->worker->limits, subject, 0);
+	return model_tokens(&call->base, &limit);
+}
+
+static bool large_calls_wait(
+	const struct model_call *call, const struct limit_subject *subject, const struct limit_scope *scope)
+{
+	return others_wait(call, line_of_large_calls(scope)) && exceeds_share(call, scope, tokens_at(call, subject));
+}
+
+/* The call also holds a seat in the limit's own line, which it has passed, so that its key's calls keep their order. */
+static void note_large_call(struct model_call *call, const struct limit_scope *scope, struct queue_place place)
+{
+	uint64_t passed = line_of_limit(scope, LIMIT_TPM);
+
+	place.line = line_of_large_calls(scope);
+	note(call, place, NULL);
+	note(call, (struct queue_place){.line = passed, .need = NEED_NONE}, NULL);
+	if (call->wait && index_of(call->wait, passed) < call->wait->ticket.place_count)
+		call->wait->places[index_of(call->wait, passed)].had_turn = true;
+}
+
+/* For a call that others wait ahead of, and that has not tried. */
+static void note_turn(struct model_call *call, const struct limit_scope *scope, enum limit_kind kind)
+{
+	const struct queue_place place = {.line = line_of_limit(scope, kind), .need = NEED_TURN};
+
+	if (kind == LIMIT_TPM && !others_wait(call, place.line) && others_wait(call, line_of_large_calls(scope)))
+		note_large_call(call, scope, place);
+	else
+		note(call, place, NULL);
+}
+
+static void note_full_limit(struct model_call *call, const struct limit_scope *scope, const struct limit_request *limit)
+{
+	const struct limit_answer *answer = &limit->answer;
+	const struct queue_place place = {.line = line_of_limit(scope, answer->kind),
+		.need = NEED_ROOM,
+		.room_ns = answer->kind == LIMIT_CONCURRENCY ? 0 : answer->fits_ns,
+		.tokens = answer->kind == LIMIT_TPM ? limit->ask.tokens : 0};
+
+	if (exceeds_share(call, scope, place.tokens))
+		note_large_call(call, scope, place);
+	else
+		note(call, place, NULL);
+}
+
+void room_note_limit(struct model_call *call, const struct limit_request *limit)
+{
+	const struct limit_answer *answer = &limit->answer;
+	const struct limit_subject *subject = limit->subject;
+
+	for (unsigned i = 0; i < subject->scope_count; i++) {
+		if (subject->scopes[i].place != answer->place || answer->fits_ns == LIMIT_NEVER_NS)
+			continue;
+		if (limit->asked)
+			note_full_limit(call, &subject->scopes[i], limit);
+		else
+			note_turn(call, &subject->scopes[i], answer->kind);
+	}
+}
+
 /* Returns the scope of a limit at which others wait, or NULL. */
 static const struct limit_scope *awaited_limit(
 	const struct model_call *call, const struct limit_subject *subject, enum limit_kind *kind)
 {
-	for (unsigned i = 0; subject && i < subject->scope_count; i++)
+	for (unsigned i = 0; subject && i < subject->scope_count; i++) {
+		const struct limit_scope *scope = &subject->scopes[i];
+
 		for (*kind = 0; *kind < LIMIT_KINDS; ++*kind)
-			if (limit_setting(&subject->scopes[i].limits, *kind) &&
-				others_wait(call, line_of_limit(&subject->scopes[i], *kind)))
-				return &subject->scopes[i];
+			if (limit_setting(&scope->limits, *kind) &&
+				(others_wait(call, line_of_limit(scope, *kind)) ||
+					(*kind == LIMIT_TPM && large_calls_wait(call, subject, scope))))
+				return scope;
+	}
 	return NULL;
 }
+
+/* ---- a candidate whose room others wait for ---- */
 
 /* 0: none. */
 static uint64_t awaited_line(const struct model_call *call, const struct candidate *candidate)
@@ -220,11 +290,15 @@ static uint64_t awaited_line(const struct model_call *call, const struct candida
 }
 
 /* A call that cannot wait gets the refusal of a full provider, or else that of a rate limit. */
-static void keep_behind(struct model_call *call, const struct deployment_option *option, uint64_t line)
+static void keep_behind(struct model_call *call, const struct candidate *candidate, uint64_t line)
 {
-	bool of_limit = line != line_of_deployment(call, option) && line != line_of_provider(option);
+	const struct deployment_option *option = candidate->option;
+	const struct limit_subject *credential = credential_subject(call, candidate);
 
-	note(call, (struct queue_place){.line = line, .need = NEED_TURN}, of_limit ? NULL : option);
+	if (line == line_of_deployment(call, option) || line == line_of_provider(option))
+		note(call, (struct queue_place){.line = line, .need = NEED_TURN}, option);
+	else
+		note_turn(call, credential->scopes, (enum limit_kind)(line - line_of_limit(credential->scopes, 0)));
 	if (line != line_of_provider(option) && !call->plan.again_ns)
 		call->plan.again_ns = request_now_ns(call->request) + NS_PER_S;
 }
@@ -234,7 +308,7 @@ bool room_attempt_is_taken(struct model_call *call, const struct candidate *cand
 	uint64_t line = awaited_line(call, candidate);
 
 	if (line)
-		keep_behind(call, candidate->option, line);
+		keep_behind(call, candidate, line);
 	return line;
 }
 
@@ -250,7 +324,7 @@ bool room_plan_is_taken(struct model_call *call, const struct candidate *candida
 
 	if (!line || look_at(call, option, &place) != ROOM_FREE)
 		return false;
-	keep_behind(call, option, line);
+	keep_behind(call, candidate, line);
 	INPUTS_NOTE(&call->inputs, INPUT_HEALTH, &health);
 	return true;
 }
@@ -271,7 +345,7 @@ bool room_limit_is_taken(struct model_call *call, struct limit_request *limit)
 static bool has_line(const struct limit_subject *subject, uint64_t line)
 {
 	for (unsigned i = 0; subject && i < subject->scope_count; i++)
-		if (line - line_of_limit(&subject->scopes[i], 0) < LIMIT_KINDS)
+		if (line - line_of_limit(&subject->scopes[i], 0) <= LIMIT_KINDS)
 			return true;
 	return false;
 }

@@ -70,4 +70,10 @@ static inline uint64_t line_of_limit(const struct limit_scope *scope, enum limit
 	return (uintptr_t)scope->meter + kind;
 }
 
+/* A `tpm` has a second line, for the calls that are larger than their share of it. They hold back no other calls. */
+static inline uint64_t line_of_large_calls(const struct limit_scope *scope)
+{
+	return line_of_limit(scope, LIMIT_KINDS);
+}
+
 #endif
