@@ -19,6 +19,7 @@ void rand_seed(struct rand *rand, uint64_t seed)
 {
 	for (unsigned i = 0; i < 4; i++)
 		rand->state[i] = splitmix64(&seed);
+	rand->pool = NULL;
 }
 
 static uint64_t rotate_left(uint64_t x, unsigned bits)
@@ -26,7 +27,7 @@ static uint64_t rotate_left(uint64_t x, unsigned bits)
 	return x << bits | x >> (64 - bits);
 }
 
-uint64_t rand_u64(struct rand *rand)
+static uint64_t next_seeded(struct rand *rand)
 {
 	uint64_t *s = rand->state, result = rotate_left(s[1] * 5, 7) * 9, t = s[1] << 17;
 
@@ -37,6 +38,17 @@ uint64_t rand_u64(struct rand *rand)
 	s[2] ^= t;
 	s[3] = rotate_left(s[3], 45);
 	return result;
+}
+
+uint64_t rand_u64(struct rand *rand)
+{
+	struct rand_pool *pool = rand->pool;
+
+	if (!pool)
+		return next_seeded(rand);
+	if (!pool->left)
+		pool->refill(pool);
+	return pool->words[--pool->left];
 }
 
 /*

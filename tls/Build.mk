@@ -1,6 +1,6 @@
 obj-y += stream.o
 test-y += stream_test
-obj-y += ration.o secret.o wolfssl_time.o
+obj-y += rand_pool.o ration.o secret.o wolfssl_time.o
 
 tls-$(CONFIG_TLS) := alt_name.o cause.o certificate.o chain.o client.o der.o entropy.o fitness.o hello.o
 tls-$(CONFIG_TLS) += identity.o issuers.o output.o peer.o records.o secret_heap.o secure.o server.o session.o

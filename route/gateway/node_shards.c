@@ -13,6 +13,7 @@
 #include "route/serve/accounts/accounts.h"
 #include "route/serve/batches/batches.h"
 #include "route/admin/recommendations/weekly.h"
+#include "tls/rand_pool.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -154,7 +155,7 @@ int node_start_shard(struct node *node, unsigned index, int cpu, char *why, size
 	if (rc < 0)
 		return rc;
 	own->open = true;
-	rc = shard_start(&own->shard);
+	rc = rand_pool_attach(&own->shard.rand) ? shard_start(&own->shard) : -ENOMEM;
 	if (rc < 0)
 		snprintf(why, why_bytes, "thread: %s", strerror(-rc));
 	return rc;
