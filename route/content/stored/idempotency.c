@@ -9,7 +9,7 @@
 #include <wolfssl/options.h>
 #include <wolfssl/wolfcrypt/sha256.h>
 
-enum { KEY_BYTES_MAX = 255, STARTED_AT = 1, HASH_AT = 9, TTL_S = 24 * 3600, STREAM_BYTES_MAX = 4 * 1024 * 1024 };
+enum { STARTED_AT = 1, HASH_AT = 9, TTL_S = 24 * 3600, STREAM_BYTES_MAX = 4 * 1024 * 1024 };
 enum { ROUNDS_MAX = 12 }; /* the pause starts at 1 ms and doubles each round */
 enum state { TENTATIVE = 't', CLAIMED = 'c', ANSWERED = 'a', STREAMED = 's' };
 
@@ -175,7 +175,7 @@ enum stored_progress idempotency_claim(
 {
 	uint64_t oldest_ns = store_oldest_start_ns(idempotency->stored.scope.store);
 
-	if (key.size == 0 || key.size > KEY_BYTES_MAX)
+	if (key.size == 0 || key.size > IDEMPOTENCY_KEY_BYTES_MAX)
 		return refuse(
 			refusal, 400, SLICE("invalid_value"), SLICE("An Idempotency-Key has 1 to 255 characters."));
 	if (!stored_name(&idempotency->stored, SEALED_IDEMPOTENCY, key))

@@ -20,7 +20,7 @@
 #include "route/content/stored/stored_content.h"
 #include "route/content/stored/recording.h"
 
-enum { IDEMPOTENCY_HEAD_BYTES = 1 + 8 + 32 };
+enum { IDEMPOTENCY_HEAD_BYTES = 1 + 8 + 32, IDEMPOTENCY_KEY_BYTES_MAX = 255 };
 
 struct idempotency { /* Set kept.scope and zero the rest. */
 	struct stored_content stored;

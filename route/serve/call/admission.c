@@ -117,6 +117,12 @@ static void on_replied(struct limit_request *limit)
 	request_release(call->request);
 }
 
+static bool needs_admission(const struct call *call)
+{
+	return !call->request->admission && !call->limits.admission &&
+	       limits_requests(request_key_subject(call->request));
+}
+
 enum call_step call_admit(struct call *call, call_step_function *then)
 {
 	struct request *request = call->request;
@@ -125,7 +131,7 @@ enum call_step call_admit(struct call *call, call_step_function *then)
 	int result;
 
 	assert(call->step < CALL_PRICE);
-	if (request->admission || call->limits.admission || !limits_requests(request_key_subject(request)))
+	if (!needs_admission(call))
 		return then(call);
 	admission = arena_alloc(&request->arena, sizeof(*admission));
 	if (!admission)
@@ -148,18 +154,20 @@ enum call_step call_admit(struct call *call, call_step_function *then)
 
 /* ---- costly work ---- */
 
-/* A repeated request gets its stored response whatever the limits say, and it is known only after CALL_CLAIM. */
-static bool may_be_repeated(const struct call *call)
-{
-	return call->step <= CALL_CLAIM && call->kind->steps[CALL_CLAIM].run &&
-	       request_header(call->request, SLICE("idempotency-key")).data;
-}
-
 /* What the gateway asks by itself, such as a line of a batch, belongs to a call that has been admitted. */
 bool call_is_admitted_early(const struct call *call)
 {
-	return call->step < CALL_PRICE && call->kind->steps[call->step].jumps & TO(REFUSE) &&
-	       !call->request->internal && !may_be_repeated(call);
+	return call->step < CALL_PRICE && call->kind->steps[call->step].jumps & TO(REFUSE) && !call->request->internal;
+}
+
+/* A repeated request gets its stored response whatever the limits say. */
+enum call_step call_admit_early(struct call *call, call_step_function *then)
+{
+	if (!call_is_admitted_early(call) || !needs_admission(call))
+		return then(call);
+	if (call->step > CALL_CLAIM || !call->kind->steps[CALL_CLAIM].run)
+		return call_admit(call, then);
+	return call->limits.may_be_repeated ? then(call) : call_admit_unless_repeated(call, then);
 }
 
 static enum call_step do_admitted(struct call *call)
@@ -173,5 +181,5 @@ enum call_step call_do_costly(struct call *call, call_step_function *work, call_
 {
 	call->body.work = work;
 	call->body.then = then;
-	return call_is_admitted_early(call) ? call_admit(call, do_admitted) : do_admitted(call);
+	return call_admit_early(call, do_admitted);
 }

@@ -1,12 +1,70 @@
 /* The steps that claim an Idempotency-Key, and that keep the response for a repeated request. */
 #include "route/serve/call/shared.h"
 
+#include "core/kconfig.h"
 #include "route/content/stored/idempotency.h"
+
+#include <errno.h>
 
 static struct slice idempotency_key(const struct call *call)
 {
 	return request_header(call->request, SLICE("idempotency-key"));
 }
+
+/* ---- a look at the key, before any costly work on the body ---- */
+
+struct key_look {
+	struct stored_content stored;
+	struct call *call;
+	enum call_step step;
+};
+
+static enum call_step admit_if_new(struct call *call)
+{
+	call_step_function *then = call->limits.after_look;
+
+	return call->limits.may_be_repeated ? then(call) : call_admit(call, then);
+}
+
+static void on_looked(struct stored_content *stored)
+{
+	const struct key_look *look = container_of(stored, struct key_look, stored);
+	struct call *call = look->call;
+
+	call->limits.admitting = false;
+	call->limits.may_be_repeated = stored->result == 0;
+	if (call->step == look->step) /* else the call has ended */
+		call_resume(call, admit_if_new);
+}
+
+static void on_looked_here(struct stored_content *stored)
+{
+	if (!CONFIG(CLUSTER) || stored->result != -ENOENT || !stored->scope.cluster ||
+		!stored_get_nearby(stored, on_looked))
+		on_looked(stored);
+}
+
+enum call_step call_admit_unless_repeated(struct call *call, call_step_function *then)
+{
+	struct slice key = idempotency_key(call);
+	struct key_look *look;
+
+	if (!key.size || key.size > IDEMPOTENCY_KEY_BYTES_MAX)
+		return call_admit(call, then);
+	look = arena_alloc(&call->request->arena, sizeof(*look));
+	if (!look)
+		return call_refuse_memory(call);
+	*look = (struct key_look){
+		.stored.scope = request_stored_scope(call->request), .call = call, .step = call->step};
+	if (!stored_name(&look->stored, SEALED_IDEMPOTENCY, key))
+		return call_refuse_memory(call);
+	call->limits.after_look = then;
+	call->limits.admitting = true;
+	stored_get(&look->stored, on_looked_here);
+	return CALL_WAIT;
+}
+
+/* ---- the steps ---- */
 
 static enum call_step hash_request(struct call *call)
 {

@@ -81,6 +81,10 @@ request_work call_run_work, call_finish_work; /* for call_kind.offload; both tak
  */
 enum call_step call_admit(struct call *call, call_step_function *then);
 bool call_is_admitted_early(const struct call *call); /* whether its costly work has to wait for call_admit() */
+enum call_step call_admit_early(struct call *call, call_step_function *then); /* call_admit(), if that is so */
+
+/* idempotency.c: call_admit() for a call before CALL_CLAIM, unless something is stored under its Idempotency-Key. */
+enum call_step call_admit_unless_repeated(struct call *call, call_step_function *then);
 
 /* `subject` without the limits that call_admit() has counted the call in. NULL: out of memory. */
 const struct limit_subject *call_without_admitted(struct call *call, const struct limit_subject *subject);
