@@ -3,6 +3,7 @@
 
 #include "core/clock.h"
 #include "core/kconfig.h"
+#include "core/share.h"
 #include "route/outputs/notify/post.h"
 #include "route/control/snapshot/tls.h"
 #include "route/settings/text.h"
@@ -14,7 +15,7 @@
 #include <wolfssl/wolfcrypt/hmac.h>
 
 enum {
-	PENDING_MAX = 256, /* of a shard; more at once are refused */
+	PENDING_ALERTS_MAX = 1024, /* of a shard; a top-up needs no place, since a workspace has one at a time */
 	TIMEOUT_S = 20,
 	PAUSES = 5,
 };
@@ -33,6 +34,7 @@ struct webhook {
 	struct post post;
 	unsigned failures;
 	bool given_up;
+	char workspace[TENANT_ID_BYTES_MAX + 1];
 	char body[WEBHOOK_BODY_BYTES], head[WEBHOOK_HEAD_BYTES], url[];
 };
 
@@ -150,12 +152,41 @@ static void say(const struct webhook *hook, enum log_level level, const char *wh
 		log_say(log, level, what, fields, sizeof(fields) / sizeof(fields[0]) - !hook->post.failure);
 }
 
+static bool has_room(struct webhook_shard *own, const char *workspace)
+{
+	uint64_t count = tally_get(&own->alerts, slice_of_string(workspace));
+
+	return count < share_of(PENDING_ALERTS_MAX, own->alert_count, count);
+}
+
+/* False: out of memory. */
+static bool count_pending(const struct webhook *hook)
+{
+	struct webhook_shard *own = hook->own;
+
+	if (hook->kind == WEBHOOK_ALERTS && !tally_add(&own->alerts, slice_of_string(hook->workspace), 1))
+		return false;
+	own->alert_count += hook->kind == WEBHOOK_ALERTS;
+	own->count++;
+	return true;
+}
+
+static void uncount_pending(const struct webhook *hook)
+{
+	struct webhook_shard *own = hook->own;
+
+	if (hook->kind == WEBHOOK_ALERTS)
+		tally_subtract(&own->alerts, slice_of_string(hook->workspace), 1);
+	own->alert_count -= hook->kind == WEBHOOK_ALERTS;
+	own->count--;
+}
+
 static void on_returned(struct letter *message)
 {
 	struct webhook *hook = container_of(message, struct webhook, message);
 
 	assert_on_shard(hook->own->shard);
-	hook->own->count--;
+	uncount_pending(hook);
 	if (hook->done)
 		hook->done(hook->own, hook->context, hook->outcome);
 	free(hook);
@@ -253,9 +284,15 @@ bool webhook_send(struct webhook_shard *own, const struct workspace_settings *wo
 	struct url_parts url;
 	struct webhook *hook;
 
-	if (!courier || own->closed || own->count == PENDING_MAX || body.size > WEBHOOK_BODY_BYTES ||
+	if (!courier || own->closed || body.size > WEBHOOK_BODY_BYTES ||
 		!url_split(slice_of_string(target.url), &url) || url.host.size > RESOLVE_NAME_MAX)
 		return false;
+	if (kind == WEBHOOK_ALERTS && !has_room(own, workspace->id)) {
+		if (own->log)
+			log_event(own->log, LOG_WARN, "an alert was not sent: too many wait for this workspace's webhook",
+				LOG_TEXT("workspace", slice_of_string(workspace->id)));
+		return false;
+	}
 	hook = calloc(1, sizeof(*hook) + strlen(target.url) + 1);
 	if (!hook)
 		return false;
@@ -276,12 +313,13 @@ bool webhook_send(struct webhook_shard *own, const struct workspace_settings *wo
 	memcpy(hook->url, target.url, strlen(target.url) + 1);
 	url_split(slice_of_string(hook->url), &hook->post.url);
 	memcpy(hook->body, body.data, body.size);
-	if (!webhook_write_head(&hook->post, hook->snapshot, workspace->id, NULL, text_over(hook->head, sizeof(hook->head)))) {
+	memcpy(hook->workspace, workspace->id, strnlen(workspace->id, TENANT_ID_BYTES_MAX));
+	if (!webhook_write_head(&hook->post, hook->snapshot, workspace->id, NULL, text_over(hook->head, sizeof(hook->head))) ||
+		!count_pending(hook)) {
 		snapshot_give(&hook->snapshot);
 		free(hook);
 		return false;
 	}
-	own->count++;
 	shard_post(&courier->shard, &hook->message, own->shard);
 	return true;
 }

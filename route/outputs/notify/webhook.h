@@ -8,6 +8,7 @@
 
 #include "core/log.h"
 #include "core/shard.h"
+#include "core/tally.h"
 #include "route/control/snapshot/snapshot.h"
 
 struct courier;
@@ -28,6 +29,8 @@ struct webhook_shard {
 	unsigned storing; /* messages to the store that follow from one */
 	bool retired;     /* the ledger is another process's */
 	bool closed;
+	unsigned alert_count; /* a part of `count` */
+	struct tally alerts;  /* the same by workspace */
 };
 
 enum { WEBHOOK_BODY_BYTES = 2048, WEBHOOK_HEAD_BYTES = 1536, WEBHOOK_SIGNATURE_BYTES = 64 };
