@@ -57,3 +57,15 @@ void tally_subtract(struct tally *tally, struct slice name, uint64_t amount)
 		free(entry);
 	}
 }
+
+void tally_clear(struct tally *tally)
+{
+	for (struct tally_entry **bucket = tally->buckets; bucket < tally->buckets + TALLY_BUCKETS; bucket++) {
+		while (*bucket) {
+			struct tally_entry *entry = *bucket;
+
+			*bucket = entry->next;
+			free(entry);
+		}
+	}
+}

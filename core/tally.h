@@ -18,5 +18,6 @@ struct tally {
 uint64_t tally_get(struct tally *tally, struct slice name);
 bool tally_add(struct tally *tally, struct slice name, uint64_t amount); /* false if out of memory */
 void tally_subtract(struct tally *tally, struct slice name, uint64_t amount);
+void tally_clear(struct tally *tally);
 
 #endif

@@ -2,6 +2,7 @@
 #ifndef ROUTE_METERING_LIMITS_BIND_H
 #define ROUTE_METERING_LIMITS_BIND_H
 
+#include "core/tally.h"
 #include "route/metering/limits/accounts.h"
 #include "route/metering/limits/book.h"
 #include "route/metering/limits/budget_states.h"
@@ -20,7 +21,7 @@ struct limit_entry {
 	struct limit_entry *next_balance;
 	struct budget_meter *budget;       /* NULL: it never had one; once it did, all that it spends is counted */
 	struct allowance_meter *allowance; /* of a workspace and a hosted model; NULL: none */
-	uint32_t user_count;               /* of a workspace, in its user without a name */
+	uint32_t user_count, person_count; /* of a workspace, in its user without a name; people are users too */
 	enum budget_place budget_place;
 	budget_calendar_slot calendar; /* of its budget and that one's bounds; of all users in the one without a name */
 	struct {
@@ -68,6 +69,10 @@ struct limit_book {
 	struct limit_history history;         /* filled before anything is bound */
 	struct limit_addresses **addresses;   /* by the owner shard; NULL: addresses were never limited */
 	struct limit_debtor *address_debtors; /* LIMIT_ADDRESS_DEBTORS of each shard */
+	struct {
+		uint64_t taken, max; /* in all workspaces; a max of 0: no bound */
+		struct tally counts;
+	} places; /* of users: user.c */
 	_Atomic(struct limit_entry *) users[LIMIT_USER_SLOTS]; /* by hash; of two that collide, the later */
 };
 

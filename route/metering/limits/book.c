@@ -46,6 +46,7 @@ void limit_book_close(struct limit_book *book)
 		totals_close(book->totals);
 	free_addresses(book);
 	trie_fini(&book->entries);
+	tally_clear(&book->places.counts);
 	limit_history_fini(&book->history);
 	budget_states_fini(&book->states);
 	limit_accounts_fini(&book->accounts);

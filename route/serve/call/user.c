@@ -33,8 +33,8 @@ static void bind_user(struct letter *message)
 	const struct worker *worker = request->worker;
 
 	assert_on_shard(worker->services->tenancy_thread);
-	user->result = limit_user_bind(
-		worker->limits->book, worker->services->store, request->workspace, user->name, &user->entry);
+	user->result = limit_user_bind(worker->limits->book, worker->services->store, request->workspace,
+		request->person ? NULL : request->key, user->name, &user->entry);
 	shard_send(worker->shard, message, on_bound, worker->services->tenancy_thread);
 }
 
@@ -96,24 +96,30 @@ int call_bind_user(struct call *call, struct slice name)
 	user = make_user(call, name);
 	if (!user)
 		return -ENOMEM;
-	return user->entry ? 0
-			   : limit_user_bind(
-				     request->worker->limits->book, NULL, request->workspace, user->name, &user->entry);
+	if (user->entry)
+		return 0;
+	return limit_user_bind(request->worker->limits->book, NULL, request->workspace, NULL, user->name, &user->entry);
 }
 
+static enum call_step ask_for_meters(struct call *call)
+{
+	const struct worker *worker = call->request->worker;
+
+	request_hold(call->request);
+	shard_post(worker->services->tenancy_thread, &call->user->message, worker->shard);
+	return CALL_WAIT;
+}
+
+/* A name takes its place for good, so a request that its key's limits refuse gets none. */
 enum call_step call_find_user(struct call *call, struct slice name)
 {
-	struct request *request = call->request;
-	const struct worker *worker = request->worker;
 	struct call_user *user = make_user(call, name);
 
 	if (!user)
 		return call_refuse_memory(call);
 	if (user->entry)
 		return step_user_found(call);
-	request_hold(request);
-	shard_post(worker->services->tenancy_thread, &user->message, worker->shard);
-	return CALL_WAIT;
+	return call->request->person ? ask_for_meters(call) : call_admit_early(call, ask_for_meters);
 }
 
 static enum call_step find_in_head(struct call *call, bool required)
@@ -148,9 +154,7 @@ enum call_step step_user_of_head(struct call *call)
 enum call_step step_user_found(struct call *call)
 {
 	if (call->user->result == -EDQUOT)
-		return call_refuse(
-			call, api_error_of(403, SLICE("too_many_users"),
-				      SLICE("This workspace accepts no more users. Raise its users.max."), SLICE_NONE));
+		return call_refuse(call, api_error_of(403, SLICE("too_many_users"), SLICE(TOO_MANY_USERS), SLICE_NONE));
 	if (call->user->result < 0)
 		return call_refuse_memory(call);
 	call->receipt.user = slice_of_string(call->user->name);

@@ -215,8 +215,7 @@ static void on_bound(struct letter *message)
 
 	assert_on_shard(request->worker->shard);
 	if (binding->result == -EDQUOT)
-		page_refuse(request, 403, SLICE("too_many_users"),
-			SLICE("This workspace accepts no more users. Raise its users.max."), SLICE_NONE);
+		page_refuse(request, 403, SLICE("too_many_users"), SLICE(TOO_MANY_USERS), SLICE_NONE);
 	else if (binding->result < 0)
 		request_refuse_memory(request);
 	else if (!request->gone)
@@ -232,7 +231,7 @@ static void bind_user(struct letter *message)
 	const struct worker *worker = request->worker;
 
 	assert_on_shard(worker->services->tenancy_thread);
-	binding->result = limit_user_bind(worker->limits->book, worker->services->store, request->workspace,
+	binding->result = limit_user_bind(worker->limits->book, worker->services->store, request->workspace, NULL,
 		request->person->user, &binding->user);
 	shard_send(worker->shard, message, on_bound, worker->services->tenancy_thread);
 }
