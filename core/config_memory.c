@@ -41,6 +41,16 @@ void config_memory_fini(struct config_memory *memory)
 	*memory = (struct config_memory){0};
 }
 
+size_t config_memory_bytes(const struct config_memory *memory)
+{
+	enum { HEAP_BYTES = 24 }; /* the allocator's own, with its rounding */
+	size_t bytes = 0;
+
+	for (const struct config_piece *piece = memory->pieces; piece; piece = piece->next)
+		bytes += HEAP_BYTES + sizeof(*piece) + piece->size;
+	return bytes;
+}
+
 /* A piece's size is what is used of it. */
 static bool add_piece(struct config_memory *memory, size_t least_bytes)
 {

@@ -23,6 +23,8 @@ struct config_memory {
 void config_memory_init(struct config_memory *memory, size_t max_bytes);
 void config_memory_fini(struct config_memory *memory);
 
+size_t config_memory_bytes(const struct config_memory *memory); /* what it takes of the heap, about */
+
 /* Zeroed, aligned to 16. NULL (and `failed` is set) at the bound or when memory is out. */
 void *config_alloc(struct config_memory *memory, size_t count, size_t size);
 

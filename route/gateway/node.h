@@ -29,6 +29,7 @@ struct node_options {
 	struct ring_options ring;
 	uint32_t arena_blocks_kept;
 	unsigned memory_shift; /* of each shard: see struct shard_options */
+	uint64_t memory_bytes; /* that the process may use, of which tenants get shares; 0: any amount */
 	struct reload_queue *reloads; /* the caller serves it; NULL: there is no file to read again */
 	bool exchanges_config;        /* the caller serves node_config_exchange(), which a simulation does not */
 	bool runs_weekly;             /* looks for recommendations, on a real thread that a simulation cannot have */

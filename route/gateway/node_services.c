@@ -17,12 +17,14 @@
 #include "route/metering/limits/accounts.h"
 #include "route/metering/limits/cluster.h"
 #include "route/metering/limits/reset.h"
+#include "route/metering/limits/user.h"
 #include "route/metering/runs/table.h"
 #include "route/outputs/notify/courier.h"
 #include "route/outputs/notify/watch.h"
 #include "route/content/memo/memo.h"
 #include "route/content/semantic/semantic.h"
 #include "route/outputs/sinks/sinks.h"
+#include "tls/rand_pool.h"
 #include "route/outputs/telemetry/exporter.h"
 #include "route/control/access/lockout.h"
 #include "route/serve/accounts/accounts.h"
@@ -127,6 +129,13 @@ static int open_issuers(struct node *node, char *why, size_t why_bytes)
 	return -ENOMEM;
 }
 
+enum { MCP_LISTS_MEMORY_PARTS = 8 };
+
+static uint64_t memory_bytes_of(const struct node *node)
+{
+	return node->options.memory_bytes ? node->options.memory_bytes : UINT64_MAX;
+}
+
 static int open_threads(struct node *node, char *why, size_t why_bytes)
 {
 	struct gateway *gateway = &node->gateway;
@@ -141,6 +150,7 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 		.deployments = gateway->deployments,
 		.base = &node->config->ref,
 		.hooks = &node_tenancy_hooks,
+		.memory_bytes = memory_bytes_of(node),
 		.context = gateway,
 		.ring_without = node->options.ring.without};
 	struct courier_options courier = {.name = "courier",
@@ -162,6 +172,8 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 		snprintf(why, why_bytes, "the accounts at MCP servers cannot be read");
 		return -EIO;
 	}
+	limit_users_fit_memory(gateway->limits, node->options.memory_bytes);
+	held_bytes_set_bound(gateway->services.mcp_lists, memory_bytes_of(node) / MCP_LISTS_MEMORY_PARTS);
 	rc = tenancy_open(&gateway->services.tenancy, &tenancy, why, why_bytes);
 	if (rc < 0)
 		return rc;
@@ -279,9 +291,11 @@ int node_open_services(struct node *node, char *why, size_t why_bytes)
 	node->gateway.services.prompt_counts = memo_open();
 	node->gateway.services.cache_versions = heap_table(sizeof(struct cache_versions));
 	node->gateway.services.held = heap_table(sizeof(struct held_bytes));
+	node->gateway.services.mcp_lists = heap_table(sizeof(struct held_bytes));
 	if (!node->gateway.limits || !share_accounts(node) || !node->gateway.services.lockout ||
 		!node->gateway.services.runs || !node->gateway.services.prompt_counts ||
-		!node->gateway.services.cache_versions || !node->gateway.services.held) {
+		!node->gateway.services.cache_versions || !node->gateway.services.held ||
+		!node->gateway.services.mcp_lists) {
 		snprintf(why, why_bytes, "out of memory");
 		return -ENOMEM;
 	}
@@ -339,6 +353,7 @@ void node_close(struct node *node)
 
 		if (own->gateway_shard)
 			gateway_shard_close(own->gateway_shard);
+		rand_pool_detach(&own->shard.rand);
 		if (own->open)
 			shard_close(&own->shard);
 	}
@@ -368,6 +383,7 @@ void node_close(struct node *node)
 		limit_book_close(node->gateway.limits);
 	free(node->gateway.services.cache_versions);
 	free(node->gateway.services.held);
+	free(node->gateway.services.mcp_lists);
 	if (CONFIG(CLUSTER)) {
 		cluster_close(node->gateway.services.cluster);
 		config_exchange_close(node->exchange);

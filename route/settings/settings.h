@@ -90,6 +90,7 @@ struct settings {
 		bool has_address;
 		struct listener_settings listener;
 		struct strings allow_ips;
+		uint64_t stored_bytes; /* 0: it follows the memory limit */
 	} admin;
 	char *data_dir;
 	uint64_t disk_reserve_bytes;

@@ -92,6 +92,9 @@ static const struct schema_field admin_fields[] = {
 		.meaning = "If set, `address` uses TLS. Turning that on or off needs a restart."},
 	ROW_NETWORKS(
 		"allow_ips", struct settings, admin.allow_ips, "The addresses that may use the admin API. Empty: all."),
+	ROW_INT("stored_bytes", struct settings, admin.stored_bytes, 0, INT64_C(1) << 40, "0",
+		"The memory for keys, teams and projects, of which bound admins get [shares](operations.md#shares). 0: an "
+		"eighth of the memory limit, up to 1 GiB."),
 };
 static const struct schema admin_schema = SCHEMA(admin_fields);
 

@@ -90,6 +90,21 @@ void tenancy_shorten_urls(
 	urls_shorten(json, from, whole_urls_of(bounds_role_at(ask->actor.role, reach), ask->kind, declared));
 }
 
+void tenancy_print_tenant(const struct tenancy *tenancy, enum tenant_kind kind, const void *item,
+	const struct tenant *stored, struct text *json)
+{
+	struct tenant *whole = NULL;
+
+	if (stored && stored->abridged && !json->full) {
+		whole = tenant_read_whole(stored, tenancy->store, tenancy->json);
+		json->full = !whole;
+	}
+	if (whole)
+		whole->item.key.disabled = ((const struct key_settings *)item)->disabled;
+	tenant_print(kind, whole ? &whole->item : item, stored, tenancy_wall_ns(tenancy), json);
+	tenant_give(&whole);
+}
+
 static void print_item(const struct tenancy *tenancy, const struct tenancy_ask *ask, const void *item, struct text *text)
 {
 	enum tenant_kind kind = ask->kind;
@@ -98,7 +113,7 @@ static void print_item(const struct tenancy *tenancy, const struct tenancy_ask *
 	const struct tenant *stored = tenancy_stored(tenancy, kind, id);
 
 	text_char(text, '{');
-	tenant_print(kind, item, stored, tenancy_wall_ns(tenancy), text);
+	tenancy_print_tenant(tenancy, kind, item, stored, text);
 	text_char(text, '}');
 	tenancy_shorten_urls(ask, item, !stored, text, from);
 }

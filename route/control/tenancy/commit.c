@@ -24,7 +24,7 @@ static bool apply(struct tenancy_change *change, struct tenant_tables *tables)
 	if (change->after)
 		return tenant_tables_put(tables, change->after);
 	if (change->before)
-		return trie_remove(&tables->of[change->kind], slice_of_string(change->before->id));
+		return tenant_tables_remove(tables, change->before);
 	if (change->overridden)
 		return tenant_tables_set_override(tables, &change->override);
 	if (change->section_after) {

@@ -60,6 +60,10 @@ bool draft_check_bounds(struct draft *draft, const struct tenant *tenant, const 
 /* Checks the bounds of a new token, and notes which teams or workspaces they mean. False: refused. */
 bool draft_bind_token(struct draft *draft, struct tenant *token, const struct config_node *tree);
 
+/* draft_shares.c: whether the actor may store `after` in place of `before`, which may be NULL. False: refused. */
+bool draft_check_shares(struct draft *draft, const struct tenant *after, const struct tenant *before);
+bool draft_may_wait(struct draft *draft); /* for its patterns */
+
 /* draft_upstreams.c. The second gives `after` the values of headers that it keeps, and seals all. False: refused. */
 bool draft_check_upstreams(
 	struct draft *draft, const struct project_settings *project, const struct project_settings *before);

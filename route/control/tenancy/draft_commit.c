@@ -27,7 +27,7 @@ static void print_changed(const struct tenancy *tenancy, const void *context, st
 		return;
 	}
 	text_char(text, '{');
-	tenant_print(d->ask->kind, d->item, d->stored, tenancy_wall_ns(tenancy), text);
+	tenancy_print_tenant(tenancy, d->ask->kind, d->item, d->stored, text);
 	tenancy_shorten_urls(d->ask, d->item, !d->stored, text, 0);
 	if (d->secret_bytes)
 		json_put_text(text, "secret", slice_of(d->secret, d->secret_bytes));

@@ -3,7 +3,9 @@
 #define ROUTE_CONTROL_TENANCY_INTERNAL_H
 
 #include "core/shard.h"
+#include "core/tally.h"
 #include "proto/json/json.h"
+#include "route/control/tenancy/abridged.h"
 #include "route/control/tenancy/keys.h"
 #include "route/control/tenancy/tenancy.h"
 #include "route/control/tenancy/retention/retention.h"
@@ -80,6 +82,12 @@ struct tenancy {
 	struct list reloads; /* of struct reload_message; they go first */
 	struct list waiting; /* asks whose patterns are being compiled: patterns.c */
 	struct timer waiting_timer;
+	uint64_t memory_bytes; /* as in the options */
+	void *reserve;         /* untouched memory, which a removal may use; NULL: there is none */
+	struct {
+		uint64_t day;
+		struct tally bytes; /* by actor */
+	} audited;                  /* draft_shares.c */
 	bool busy;
 	struct tenancy_change change; /* while busy */
 	struct records_write write;
@@ -116,6 +124,9 @@ int tenancy_load_secrets(struct tenancy *tenancy);
 bool tenancy_remember_declared(struct tenancy *tenancy, const struct settings *base);
 /* ask.c: the settings of the tenant that a question names; NULL if there is none within the actor's bounds. */
 const void *tenancy_find(const struct tenancy *tenancy, const struct tenancy_ask *ask);
+/* As tenant_print(), with all fields of an abridged key. `json` is full if those cannot be read. */
+void tenancy_print_tenant(const struct tenancy *tenancy, enum tenant_kind kind, const void *item,
+	const struct tenant *stored, struct text *json);
 /* Shortens, from byte `from` on, the URLs of that tenant which the actor may not see. */
 void tenancy_shorten_urls(
 	const struct tenancy_ask *ask, const void *item, bool declared, struct text *json, size_t from);
@@ -173,6 +184,11 @@ void tenancy_print_endpoint(const struct project_settings *project, struct slice
 /* update.c: create, update, remove, rotate. */
 void tenancy_change(struct tenancy *tenancy, struct tenancy_ask *ask);
 void tenancy_resume_waiting(struct tenancy *tenancy); /* patterns.c: those whose patterns are compiled */
+unsigned tenancy_waiting_count(const struct tenancy *tenancy, struct slice actor_id);
+
+/* draft_shares.c. False: memory is out; and the question is refused. */
+bool tenancy_count_audit(struct tenancy *tenancy, const struct tenancy_actor *actor, size_t bytes);
+bool tenancy_may_audit(struct tenancy *tenancy, struct tenancy_ask *ask);
 
 /* audit.c */
 bool tenancy_audit_add(struct tenancy *tenancy, const char *verb, const char *kind, struct slice id,

@@ -28,6 +28,14 @@ static bool is_new(const struct patterns *patterns)
 	return patterns && patterns->state == PATTERNS_PENDING && !patterns_are_in_use(patterns);
 }
 
+static bool has_new(const struct guardrails *level)
+{
+	for (unsigned list = 0; list < PATTERN_LISTS; list++)
+		if (is_new(guardrails_patterns(level, list)))
+			return true;
+	return false;
+}
+
 /* `path` is the prefix of the level's fields. False: the change is refused. */
 static bool check_level(struct draft *d, const struct guardrails *level, const char *path)
 {
@@ -93,7 +101,7 @@ bool draft_check_patterns(struct draft *d, struct tenant *tenant)
 	const struct guardrails *level;
 
 	for (unsigned i = 0; (level = tenant_guardrails(tenant, i)); i++)
-		if (!check_level(d, level, path))
+		if (!check_level(d, level, path) || (has_new(level) && !draft_may_wait(d)))
 			return false;
 	for (unsigned i = 0; (level = tenant_guardrails(tenant, i)); i++)
 		start_level(level, &awaited);
@@ -109,6 +117,15 @@ bool draft_check_section_patterns(struct draft *d, struct stored_section *sectio
 		return false;
 	start_level(level, &awaited);
 	return !awaited || step_aside(d, awaited, NULL, section);
+}
+
+unsigned tenancy_waiting_count(const struct tenancy *tenancy, struct slice actor_id)
+{
+	unsigned count = 0;
+
+	list_for_each (waiting, &tenancy->waiting, struct waiting_ask, link)
+		count += slice_equal(waiting->ask->actor.id, actor_id);
+	return count;
 }
 
 void tenancy_resume_waiting(struct tenancy *tenancy)

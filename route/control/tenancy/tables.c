@@ -3,6 +3,8 @@
 #include "route/control/tenancy/sealed/tenant_secrets.h"
 
 #include "core/schema.h"
+#include "route/control/tenancy/abridged.h"
+#include "route/control/tenancy/kept.h"
 #include "route/settings/tables.h"
 
 #include <errno.h>
@@ -12,7 +14,22 @@
 
 bool tenant_tables_put(struct tenant_tables *tables, struct tenant *tenant)
 {
-	return trie_put(&tables->of[tenant->kind], slice_of_string(tenant->id), tenant_borrow(tenant), tenant_release);
+	struct trie *table = &tables->of[tenant->kind];
+	struct slice id = slice_of_string(tenant->id);
+	struct tenant *kept = tenant_abridge(tenant);
+
+	if (kept && kept_replace(&tables->kept, trie_get(table, id), kept))
+		return trie_put(table, id, kept, tenant_release);
+	tenant_give(&kept);
+	return false;
+}
+
+bool tenant_tables_remove(struct tenant_tables *tables, const struct tenant *tenant)
+{
+	struct trie *table = &tables->of[tenant->kind];
+	struct slice id = slice_of_string(tenant->id);
+
+	return kept_replace(&tables->kept, trie_get(table, id), NULL) && trie_remove(table, id);
 }
 
 /* ---- overrides ---- */
@@ -252,7 +269,8 @@ int tenant_tables_load(
 struct tenant_tables tenant_tables_share(const struct tenant_tables *tables)
 {
 	struct tenant_tables version = {.overrides = trie_share(&tables->overrides),
-		.overrides_by_secret = trie_share(&tables->overrides_by_secret)};
+		.overrides_by_secret = trie_share(&tables->overrides_by_secret),
+		.kept = trie_share(&tables->kept)};
 
 	for (unsigned i = 0; i < SECTION_COUNT; i++)
 		version.sections[i] = stored_section_borrow(tables->sections[i]);
@@ -267,6 +285,7 @@ void tenant_tables_fini(struct tenant_tables *tables)
 		trie_fini(&tables->of[kind]);
 	trie_fini(&tables->overrides);
 	trie_fini(&tables->overrides_by_secret);
+	trie_fini(&tables->kept);
 	for (unsigned i = 0; i < SECTION_COUNT; i++)
 		stored_section_give(&tables->sections[i]);
 }

@@ -17,6 +17,7 @@ struct tenant_override {
 struct tenant_tables {                /* zeroed: empty */
 	struct trie of[TENANT_KINDS]; /* by id */
 	struct trie overrides, overrides_by_secret;
+	struct trie kept;                               /* the sums of kept.h */
 	struct stored_section *sections[SECTION_COUNT]; /* NULL: never changed */
 };
 
@@ -26,7 +27,8 @@ struct tenant_tables tenant_tables_share(const struct tenant_tables *tables); /*
 void tenant_tables_fini(struct tenant_tables *tables);
 
 /* False: out of memory. */
-bool tenant_tables_put(struct tenant_tables *tables, struct tenant *tenant); /* borrows the tenant */
+bool tenant_tables_put(struct tenant_tables *tables, struct tenant *tenant); /* borrows the tenant, or abridges it */
+bool tenant_tables_remove(struct tenant_tables *tables, const struct tenant *tenant);
 bool tenant_tables_set_override(struct tenant_tables *tables, const struct tenant_override *override);
 
 const struct tenant_override *tenant_tables_override(

@@ -57,6 +57,7 @@ struct tenancy_options {
 	struct settings_ref *base; /* of the configuration file; borrowed */
 	const struct tenancy_hooks *hooks;
 	void *context;
+	uint64_t memory_bytes; /* that the process may use */
 	uint32_t ring_without;
 };
 

@@ -198,6 +198,7 @@ void tenant_settle(struct tenant *tenant)
 		memcpy(key->previous_sha256, tenant->meta.previous_sha256, sizeof(key->previous_sha256));
 		key->previous_until_ns = tenant->meta.previous_until_ns;
 		key->revoked_at_ns = tenant->meta.revoked_ns;
+		key->ungranted_weight = tenant->meta.ungranted_weight;
 	} else if (tenant->kind == TENANT_WORKSPACE) {
 		workspace->alert_webhook_source = tenant->meta.alert_guarded ? WEBHOOK_GUARDED : WEBHOOK_LEGACY;
 		workspace->auto_reload_webhook_source =
@@ -254,6 +255,7 @@ static const struct schema_field meta_fields[] = {
 	ROW_TEXT("secret_prefix", struct tenant_meta, secret_prefix),
 	ROW_BOOL("alert_guarded", struct tenant_meta, alert_guarded, "false"),
 	ROW_BOOL("auto_reload_guarded", struct tenant_meta, auto_reload_guarded, "false"),
+	ROW_INT("ungranted_weight", struct tenant_meta, ungranted_weight, INT32_MIN, INT32_MAX, "0"), /* last */
 };
 const struct schema tenant_meta_schema = SCHEMA(meta_fields);
 
@@ -345,8 +347,11 @@ static void read_bound_row(struct schema_walk *walk, const struct config_node *r
 
 void tenant_print_row(const struct tenant *tenant, struct text *json)
 {
+	const struct schema meta = {meta_fields, tenant_meta_schema.count - !tenant->meta.ungranted_weight};
+
+	assert(!tenant->abridged);
 	text_literal(json, "{\"meta\":{");
-	schema_print_members(&tenant_meta_schema, &tenant->meta, json);
+	schema_print_members(&meta, &tenant->meta, json);
 	text_literal(json, "},\"settings\":{");
 	if (tenant->kind == TENANT_KEY)
 		print_key_row(&tenant->item.key, json);

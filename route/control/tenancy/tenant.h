@@ -37,12 +37,15 @@ struct tenant_meta {
 	uint8_t secret_sha256[32], previous_sha256[32];
 	char *secret_prefix;                     /* what people may see of it */
 	bool alert_guarded, auto_reload_guarded; /* a workspace's webhooks: enum webhook_source */
+	int32_t ungranted_weight;                /* a key's */
 };
 
 struct tenant {
 	enum tenant_kind kind;
 	_Atomic uint32_t references;
 	bool declared;           /* its texts are the configuration's, and it has no meta */
+	bool abridged;           /* see abridged.h */
+	size_t kept_bytes;       /* as it counts in the sums of kept.h; 0: it is in no table */
 	struct tenant *original; /* a reference, when this is that key in another state; else NULL */
 	struct config_memory memory;
 	char id[TENANT_ID_BYTES_MAX + 1];

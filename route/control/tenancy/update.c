@@ -39,6 +39,19 @@ static void touch(struct draft *d, struct tenant *tenant, const struct tenant_me
 	tenant->meta.updated_ns = now_ns;
 }
 
+/* What an operator has granted of a key's weight stays so, whatever a bound admin sets. `before` may be NULL. */
+static void note_weight(const struct draft *d, struct tenant *after, const struct tenant *before)
+{
+	uint32_t weight = after->item.key.queue_weight;
+
+	if (after->kind != TENANT_KEY || (before && before->item.key.queue_weight == weight))
+		return;
+	if (d->ask->actor.bounds)
+		after->meta.ungranted_weight = (int32_t)(weight - (before ? key_granted_weight(&before->item.key) : 0));
+	else
+		after->meta.ungranted_weight = 0;
+}
+
 /* ---- create ---- */
 
 static bool make_secret(struct draft *d, struct tenant *tenant)
@@ -92,6 +105,7 @@ static bool prepare_new(struct draft *d, struct tenant *tenant)
 		return draft_refuse(d, 409, SLICE("too_many"), NULL,
 			"There are already %u %ss, which is the limit.", most, d->shape->name);
 	touch(d, tenant, NULL);
+	note_weight(d, tenant, NULL);
 	if (!draft_guard_webhooks(d, tenant, NULL))
 		return false;
 	if (tenant->kind == TENANT_PROJECT && !draft_seal_project(d, tenant, NULL))
@@ -116,7 +130,7 @@ static bool create(struct draft *d)
 	if (!tenant)
 		return false;
 	if ((tenant->kind == TENANT_TOKEN && !draft_bind_token(d, tenant, tree)) || !prepare_new(d, tenant) ||
-		!draft_check_patterns(d, tenant)) {
+		!draft_check_shares(d, tenant, NULL) || !draft_check_patterns(d, tenant)) {
 		tenant_give(&tenant);
 		return false;
 	}
@@ -153,7 +167,8 @@ static bool update_declared(struct draft *d, const void *item, const struct conf
 	if (d->ask->kind != TENANT_KEY || !disabled || patch->count != 1)
 		return refuse_declared(d);
 	after = *(const struct key_settings *)item;
-	return read_disabled(d, disabled, &after.disabled) && draft_commit_override(d, "update", item, &after);
+	return read_disabled(d, disabled, &after.disabled) && tenancy_may_audit(d->tenancy, d->ask) &&
+	       draft_commit_override(d, "update", item, &after);
 }
 
 /* Its secrets are not among what is shown, and so not among what is merged. False: refused. */
@@ -182,7 +197,10 @@ static bool store_tree(
 		return false;
 	}
 	touch(d, after, before ? &before->meta : NULL);
-	if (!keep_secrets(d, before, after) || !draft_guard_webhooks(d, after, stored_item) || !draft_check_patterns(d, after)) {
+	note_weight(d, after, before);
+	if (!keep_secrets(d, before, after) || !draft_guard_webhooks(d, after, stored_item) ||
+		(d->ask->verb != TENANCY_REMOVE && !draft_check_shares(d, after, before)) ||
+		!draft_check_patterns(d, after)) {
 		tenant_give(&after);
 		return false;
 	}
@@ -327,7 +345,7 @@ static bool rotate(struct draft *d, const void *item, struct tenant *before)
 		return refuse_declared(d);
 	if (refuse_if_revoked(d, item))
 		return false;
-	if (!read_overlap(d, &overlap_ns))
+	if (!read_overlap(d, &overlap_ns) || !tenancy_may_audit(d->tenancy, d->ask))
 		return false;
 	after = tenant_copy(before, d->tenancy->json);
 	if (!after)

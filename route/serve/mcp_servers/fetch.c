@@ -4,6 +4,7 @@
 #include "route/serve/mcp_servers/exchange_internal.h"
 #include "route/serve/mcp_servers/personal.h"
 #include "route/serve/mcp_servers/view.h"
+#include "route/serve/request/held.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -187,6 +188,19 @@ static int take_entries(struct mcp_fetch *fetch, const struct json_parser *json,
 	return 0;
 }
 
+/* Whoever adds a server through the admin API may also write its lists. False: their workspace has no room. */
+static bool count_entries(const struct mcp_fetch *fetch)
+{
+	const struct mcp_server *server = fetch->server;
+	const struct services *services = server->own->worker->services;
+	struct held_owner owner = workspace_held_owner(services, server->project->workspace);
+
+	owner.table = services->mcp_lists;
+	return !owner.table ||
+	       tenant_index_declares(server->snapshot->shared->keys, TENANT_PROJECT, server->project->id) ||
+	       mcp_list_count(fetch->result.list, owner);
+}
+
 /* The list is good for as long as its shortest-lived page. */
 static void take_ttl(struct mcp_fetch *fetch, const struct json_parser *json, json_ref result)
 {
@@ -266,7 +280,9 @@ static void on_response(void *owner, const struct mcp_message *response)
 		return;
 	}
 	rc = take_entries(fetch, json, entries);
-	if (rc == 0 && json_is(json, cursor, JSON_STRING))
+	if (!count_entries(fetch))
+		finish(fetch, "its workspace's lists have used up their share of memory");
+	else if (rc == 0 && json_is(json, cursor, JSON_STRING))
 		turn_page(fetch, json_raw(json, cursor));
 	else
 		finish(fetch, rc == -ENOMEM ? "out of memory" : NULL);

@@ -33,6 +33,7 @@ void mcp_list_give(struct mcp_list *list)
 {
 	if (!list || --list->references > 0)
 		return;
+	holding_give_all(&list->held);
 	free(list->entries);
 	free(list->by_name);
 	free(list->bytes);
@@ -154,6 +155,20 @@ int mcp_list_add(struct mcp_list *list, enum mcp_list_kind kind, const struct mc
 		(uint32_t)marks.size, (uint32_t)whole.size, seeded_hash(digest, prefix)};
 	list->size += name.size + marks.size + whole.size;
 	return 0;
+}
+
+static struct held_owner owner_of_list(const struct holding *held)
+{
+	return container_of((struct holding *)(uintptr_t)held, struct mcp_list, held)->owner;
+}
+
+bool mcp_list_count(struct mcp_list *list, struct held_owner owner)
+{
+	size_t bytes = list->byte_capacity + list->entry_capacity * sizeof(*list->entries);
+
+	list->owner = owner;
+	list->held.find_owner = owner_of_list;
+	return holding_take(&list->held, bytes - list->held.bytes, HELD_BEGUN);
 }
 
 static int compare_names(const void *left, const void *right, void *context)

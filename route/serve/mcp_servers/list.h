@@ -2,6 +2,7 @@
 #ifndef ROUTE_SERVE_MCP_SERVERS_LIST_H
 #define ROUTE_SERVE_MCP_SERVERS_LIST_H
 
+#include "core/held_bytes.h"
 #include "proto/mcp/mcp.h"
 #include "route/serve/mcp_servers/lists.h"
 
@@ -30,6 +31,8 @@ struct mcp_list {
 	uint32_t *by_name; /* equal names in the server's order */
 	char *bytes;
 	size_t size, entry_capacity, byte_capacity;
+	struct held_owner owner;
+	struct holding held;
 };
 
 struct mcp_list *mcp_list_make(void);      /* with one reference; NULL: out of memory */
@@ -41,7 +44,8 @@ void mcp_list_give(struct mcp_list *list); /* accepts NULL */
  */
 int mcp_list_add(struct mcp_list *list, enum mcp_list_kind kind, const struct mcp_server_settings *server,
 	const struct json_parser *json, json_ref entry, const char **why);
-bool mcp_list_seal(struct mcp_list *list); /* false: out of memory */
+bool mcp_list_count(struct mcp_list *list, struct held_owner owner); /* its memory so far; false: no room */
+bool mcp_list_seal(struct mcp_list *list);                           /* false: out of memory */
 
 /*
  * These return the first entry with the server's own `name`, or the first URI template (RFC 6570) that can expand to

@@ -53,14 +53,18 @@ void host_plan(struct host_plan *plan, unsigned shards)
 	host_plan_for(plan, shards, cpus, count, cgroup_read_own());
 }
 
+uint64_t host_memory_bytes(const struct host_plan *plan)
+{
+	return MIN(plan->memory_bytes, (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE));
+}
+
 /*
  * The rest is for caches, the store, and what threads keep or have still to free. A limit on mappings counts much more
  * of that, above all the indexes of parsers.
  */
 uint64_t host_held_bytes(const struct host_plan *plan)
 {
-	uint64_t installed_bytes = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
 	uint64_t mappable_bytes = cgroup_mappable_bytes();
 
-	return MIN(MIN(plan->memory_bytes, installed_bytes) / 4 * 3, mappable_bytes / 2);
+	return MIN(host_memory_bytes(plan) / 4 * 3, mappable_bytes / 2);
 }

@@ -159,6 +159,7 @@ static int open_node(struct run *run, struct settings *settings, char *why, size
 			.buffer_bytes = CONFIG_RECEIVE_BUFFER_BYTES},
 		.arena_blocks_kept = CONFIG_ARENA_BLOCKS_KEPT,
 		.memory_shift = run->plan.memory_shift,
+		.memory_bytes = host_memory_bytes(&run->plan),
 		.reloads = &run->reloads,
 		.exchanges_config = true,
 		.runs_weekly = true,

@@ -73,6 +73,7 @@ bool tenancy_audit_add(struct tenancy *tenancy, const char *verb, const char *ki
 	text_add(json_put(&json, "after"), after.data ? after : SLICE("null"));
 	text_char(&json, '}');
 	urls_shorten(&json, 0, WHOLE_URLS_NONE);
+	json.full |= !tenancy_count_audit(tenancy, &tenancy->change.ask->actor, json.size);
 	return tenancy_add_record(&tenancy->change, RECORDS_AUDIT, slice_of(audit_id, sizeof(audit_id)), &json);
 }
 

@@ -131,13 +131,18 @@ static int put_tenant(struct applying *a, struct tenant *before, struct tenant *
 static struct tenant *read_disabled_key(struct applying *a, const struct tenant *before)
 {
 	struct text row = text_over(a->tenancy->objects->row, OBJECT_BYTES_MAX);
-	struct key_settings key = before->item.key;
+	struct tenant *whole = tenant_read_whole(before, a->tenancy->store, a->tenancy->json);
+	struct key_settings key;
 
+	if (!whole)
+		return NULL;
+	key = whole->item.key;
 	key.disabled = true;
 	text_add(&row, slice_of(a->row.bytes.data, a->row.meta_bytes));
 	text_char(&row, '{');
 	schema_print_members(tenant_shapes[TENANT_KEY].schema, &key, &row);
 	text_literal(&row, "}}");
+	tenant_give(&whole);
 	a->row.bytes = text_slice(&row);
 	a->stored.state = OBJECT_UNREADABLE;
 	return tenant_read_row(TENANT_KEY, a->id, a->tenancy->json, a->row.bytes);

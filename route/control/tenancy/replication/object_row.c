@@ -3,6 +3,7 @@
  *
  *   s NAME  a top-level setting           the time of its change in ms; 0 as created
  *   m NAME  a member of a tenant's meta   1, so a revocation stays and the earliest wins; updated_ns: itself
+ *   m ungranted_weight                    as a setting
  *   k       the hashes of its secrets     the number of rotations, then the time
  *   m previous_until_ns                   the number of rotations, so the shorter of two overlaps wins
  *   e       `exact` of a key or a token   as a setting
@@ -368,6 +369,20 @@ static void edit_secrets(struct edit *edit, json_ref before, json_ref after)
 	hashes->value = slice_after(text_slice(out), start);
 }
 
+/* A row leaves out a weight of 0. */
+static void edit_ungranted_weight(struct edit *edit, json_ref before, json_ref after)
+{
+	const struct slice name = SLICE("ungranted_weight"), value = chat_member_json(edit->copy.json, after, name);
+	struct object_field *field;
+
+	if (slice_equal(chat_member_json(edit->copy.json, before, name), value))
+		return;
+	field = add_field(edit, 'm', name);
+	field->value = value.data ? value : SLICE("0");
+	if (edit->change->now_ns != edit->change->created_ns)
+		stamp_now(edit, field);
+}
+
 static void edit_meta(struct edit *edit, json_ref before, json_ref after)
 {
 	const struct slice names[] = {SLICE("updated_ns"), SLICE("created_ns"), SLICE("revoked_ns"),
@@ -387,6 +402,7 @@ static void edit_meta(struct edit *edit, json_ref before, json_ref after)
 	}
 	if (change->name[0] == OBJECT_KEY || change->name[0] == OBJECT_TOKEN || change->name[0] == OBJECT_PERSONAL_KEY)
 		edit_secrets(edit, before, after);
+	edit_ungranted_weight(edit, before, after);
 	if (change->new_credential) {
 		field = add_field(edit, 'c', SLICE(""));
 		field->stamp = MAX(field->stamp + 1, change->now_ns);

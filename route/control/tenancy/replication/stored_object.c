@@ -89,10 +89,12 @@ static int describe_row(struct tenancy *tenancy, const struct tenant_tables *tab
 		row->now_ns = override->updated_ns;
 	} else {
 		const struct tenant *tenant = trie_get(&tables->of[object_shape_of(row->name)->tenant], id);
+		struct tenant *whole = tenant ? tenant_read_whole(tenant, tenancy->store, tenancy->json) : NULL;
 
-		if (!tenant)
-			return 0;
-		tenant_print_row(tenant, &text);
+		if (!whole)
+			return tenant ? -EIO : 0;
+		tenant_print_row(whole, &text);
+		tenant_give(&whole);
 		row->now_ns = tenant->meta.updated_ns;
 		row->created_ns = tenant->meta.created_ns;
 		row->new_credential = tenant_has_secrets(tenant);

@@ -1,0 +1,164 @@
+/* See kept.h. */
+#include "route/control/tenancy/kept.h"
+
+#include "proto/pii/patterns.h"
+#include "route/settings/guardrails.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+enum {
+	METERS_BYTES = 4096,     /* what the book of limits has for one name */
+	UPSTREAM_BYTES = 16384,  /* what the shards have for an MCP server or a route */
+	OTHER_KIND_BYTES = 8192, /* so much that no share is worth all places of a kind */
+	SPARE_BYTES = 1024,
+	SUM_NAME_BYTES = 2 * TENANT_ID_BYTES_MAX + 2
+};
+
+/* ---- one tenant ---- */
+
+/* NULL: its kind has none. */
+static const struct budget_settings *budget_of(const struct tenant *tenant)
+{
+	if (tenant->kind == TENANT_KEY)
+		return &tenant->item.key.budget;
+	return tenant->kind == TENANT_TEAM ? &tenant->item.team.budget : NULL;
+}
+
+/* The names of its parts that get meters of their own. NULL: it has no more. */
+static const char *metered_name(const struct tenant *tenant, unsigned index)
+{
+	const struct budget_settings *budget = budget_of(tenant);
+	const struct project_settings *project = &tenant->item.project;
+
+	if (budget)
+		return index < budget->model_count ? budget->models[index].match : NULL;
+	if (tenant->kind != TENANT_PROJECT)
+		return NULL;
+	if (index < project->endpoint_count)
+		return project->endpoints[index].slug;
+	return index < project->route_count ? project->routes[index].upstream.full_name : NULL;
+}
+
+static bool has_metered_name(const struct tenant *tenant, const char *name)
+{
+	const char *other;
+
+	for (unsigned i = 0; tenant && (other = metered_name(tenant, i)); i++)
+		if (strcmp(other, name) == 0)
+			return true;
+	return false;
+}
+
+static size_t patterns_bytes(const struct tenant *tenant)
+{
+	const struct guardrails *level;
+	size_t bytes = 0;
+
+	for (unsigned i = 0; (level = tenant_guardrails(tenant, i)); i++)
+		for (unsigned list = 0; list < PATTERN_LISTS; list++)
+			if (guardrails_patterns(level, list))
+				bytes += patterns_memory_bytes(guardrails_patterns(level, list));
+	return bytes;
+}
+
+size_t kept_bytes_of(const struct tenant *tenant)
+{
+	const struct project_settings *project = &tenant->item.project;
+	size_t bytes = sizeof(*tenant) + config_memory_bytes(&tenant->memory) + patterns_bytes(tenant) +
+		       (tenant->kind == TENANT_KEY ? METERS_BYTES : OTHER_KIND_BYTES);
+
+	for (unsigned i = 0; metered_name(tenant, i); i++)
+		bytes += METERS_BYTES;
+	if (tenant->kind == TENANT_PROJECT)
+		bytes += (size_t)(project->server_count + project->route_count) * UPSTREAM_BYTES;
+	return bytes;
+}
+
+/* The book of limits forgets no name. */
+size_t kept_residue_bytes(const struct tenant *before, const struct tenant *after)
+{
+	size_t bytes = !after && before->kind == TENANT_TEAM ? METERS_BYTES : 0;
+	const char *name;
+
+	for (unsigned i = 0; (name = metered_name(before, i)); i++)
+		bytes += has_metered_name(after, name) ? 0 : METERS_BYTES;
+	return bytes;
+}
+
+const char *kept_team_of(const struct tenant *tenant)
+{
+	if (tenant->kind == TENANT_KEY)
+		return tenant->item.key.team;
+	return tenant->kind == TENANT_PERSONAL_KEY ? tenant->item.personal_key.team : NULL;
+}
+
+/* ---- the sums ---- */
+
+static struct slice name_of_sum(char memory[static SUM_NAME_BYTES], const struct tenant *tenant, enum kept_level level)
+{
+	struct text name = text_over(memory, SUM_NAME_BYTES);
+
+	text_char(&name, (char)('0' + level));
+	if (level >= KEPT_WORKSPACE)
+		text_add(&name, slice_of_string(tenant_workspace_of(&tenant_shapes[tenant->kind], &tenant->item)));
+	text_char(&name, ' ');
+	if (level == KEPT_TEAM)
+		text_add(&name, slice_of_string(kept_team_of(tenant)));
+	return text_slice(&name);
+}
+
+void kept_read(const struct trie *sums, const struct tenant *tenant, uint64_t bytes[static KEPT_LEVELS])
+{
+	char memory[SUM_NAME_BYTES];
+
+	for (enum kept_level level = 0; level < KEPT_LEVELS; level++) {
+		const uint64_t *sum = trie_get(sums, name_of_sum(memory, tenant, level));
+
+		bytes[level] = sum ? *sum : 0;
+	}
+}
+
+/* Versions of the tables share their values, so a sum is replaced and never changed. */
+static bool set_sum(struct trie *sums, struct slice name, uint64_t bytes)
+{
+	uint64_t *sum = bytes ? malloc(sizeof(*sum)) : NULL;
+
+	if (!sum)
+		return !bytes && trie_remove(sums, name);
+	*sum = bytes;
+	return trie_put(sums, name, sum, free);
+}
+
+static bool change_sums(struct trie *sums, const struct tenant *tenant, size_t less_bytes, size_t more_bytes)
+{
+	uint64_t bytes[KEPT_LEVELS];
+	char memory[SUM_NAME_BYTES];
+
+	kept_read(sums, tenant, bytes);
+	for (enum kept_level level = 0; level < KEPT_LEVELS; level++) {
+		assert(bytes[level] >= less_bytes);
+		if (!set_sum(sums, name_of_sum(memory, tenant, level), bytes[level] - less_bytes + more_bytes))
+			return false;
+	}
+	return true;
+}
+
+/* What is counted has room for a longer name, so that small changes work even beyond a share. They do not add up. */
+static size_t bytes_to_count(const struct tenant *tenant, const struct tenant *before)
+{
+	size_t bytes = kept_bytes_of(tenant);
+
+	return before && bytes <= before->kept_bytes ? MIN(bytes + SPARE_BYTES, before->kept_bytes)
+						     : bytes + SPARE_BYTES;
+}
+
+bool kept_replace(struct trie *sums, const struct tenant *before, struct tenant *after)
+{
+	if (before && !change_sums(sums, before, before->kept_bytes, kept_residue_bytes(before, after)))
+		return false;
+	if (after && !after->kept_bytes)
+		after->kept_bytes = bytes_to_count(after, before);
+	return !after || change_sums(sums, after, 0, after->kept_bytes);
+}

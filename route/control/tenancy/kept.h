@@ -1,0 +1,27 @@
+/*
+ * The memory that stored tenants take, summed by workspace and by team. The tables keep the sums, whoever made a tenant
+ * and however large it is. Only draft_shares.c refuses anything by them.
+ */
+#ifndef ROUTE_CONTROL_TENANCY_KEPT_H
+#define ROUTE_CONTROL_TENANCY_KEPT_H
+
+#include "core/trie.h"
+#include "route/control/tenancy/tenant.h"
+
+enum kept_level { KEPT_ALL, KEPT_WORKSPACE, KEPT_TEAM, KEPT_LEVELS };
+
+/* With what the index, the limits and its compiled patterns take for it. */
+size_t kept_bytes_of(const struct tenant *tenant);
+
+/* What stays until the process ends, when `after` replaces `before`. `after` is NULL for a deletion. */
+size_t kept_residue_bytes(const struct tenant *before, const struct tenant *after);
+
+/* Either may be NULL. False: out of memory. */
+bool kept_replace(struct trie *sums, const struct tenant *before, struct tenant *after);
+
+/* The sums that the tenant counts in. Tenants without a team count as one team. */
+void kept_read(const struct trie *sums, const struct tenant *tenant, uint64_t bytes[static KEPT_LEVELS]);
+
+const char *kept_team_of(const struct tenant *tenant); /* NULL: none */
+
+#endif
