@@ -1,0 +1,294 @@
+// Goes down the list of what is shared in docs/SECURITY.md. The weakest role takes all that it can of one resource, and then the other
+// teams and the owner must still be served. The cases judge by counts, bytes and threads' processor time.
+//
+// SHARES=1 prints the figures.
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import fs from "node:fs";
+import { gzipSync, zstdCompressSync } from "node:zlib";
+import { admin, metric } from "../support/admin.mjs";
+import { CHAT, ask, must, outcome } from "../support/bounds_world.mjs";
+import { chat, until } from "../support/harness.mjs";
+import { startMcpServer, tool } from "../support/mcp_server.mjs";
+import { Skipped } from "../support/skip.mjs";
+import { MEMORY_BYTES, expectOthersServed, leadOf, postBytes, prompt, residentBytes, stallMs, usedMs, withCommons } from "./commons.mjs";
+import { KiB, MiB } from "./templates.mjs";
+
+const STALL_MS = 50, SANITIZED_TIMES = 5;
+const TRIES = 3; // a fault exceeds a bound each time, and chance does not
+
+const times = (count, make) => Promise.all(Array.from({ length: count }, (_, at) => make(at)));
+const show = (figure) => process.env.SHARES && console.log(`          ${figure}`);
+const boundMs = ({ isSanitized }) => STALL_MS * (isSanitized ? SANITIZED_TIMES : 1);
+const chatOf = (content, model = "m") => JSON.stringify(chat(model, { max_tokens: 9, messages: [{ role: "user", content }] }));
+const small = (world, key, model, more, headers) => ask(world, key, "POST", CHAT, chat(model, { max_tokens: 9, ...more }), headers);
+const patterns = (count) => ({ pii_detection_enabled: true, pii_action: "mask", pii_custom: Array.from({ length: count }, (_, n) => ({ name: `p${n}`, pattern: "[a-c]+" })) });
+const greedyKey = async (world, fields) => (await must((await leadOf(world, "greedy")).makeKey(fields))).secret;
+
+// Calls `take` until it is refused, and resolves with what it got and the refusal.
+async function takeAll(most, take) {
+  const taken = [];
+  while (taken.length < most) {
+    const response = await take(taken.length);
+    if (response.status >= 300) return { taken, refusal: outcome(response) };
+    taken.push(response.json);
+  }
+  return assert.fail(`${most} were taken, and none was refused`);
+}
+
+async function expectWithin(world, what, measure) {
+  const figures = [];
+  while (figures.length < TRIES && !(figures.at(-1) <= boundMs(world))) figures.push(Math.round(await measure()));
+  show(`${what}: ${figures.join(", ")} ms`);
+  assert.ok(figures.at(-1) <= boundMs(world), `${what}: ${figures.join(", ")} ms`);
+}
+
+// ---- threads ----
+
+// The two other teams' agents send prompts for as long as the greedy team's requests take, of which there are two at once.
+const behind = (expected, fields, bodyOf, headers) => async (world) => {
+  const keys = await times(2, () => greedyKey(world, fields)), body = bodyOf();
+  await expectWithin(world, "an agent's longest stall", async () => {
+    let isOver = false, longestMs = 0;
+    const greedy = Promise.all(keys.map((key) => postBytes(world, key, body, headers))).finally(() => (isOver = true));
+    while (!isOver)
+      for (const team of ["honest", "far"]) longestMs = Math.max(longestMs, await stallMs(world, () => must(prompt(world, team))));
+    assert.ok((await greedy).map(outcome).includes(expected), `${(await greedy).map(outcome)}`);
+    return longestMs;
+  });
+};
+
+// JSON may end in white space. Each piece of it is a frame or a member of its own, with its own tables.
+function inPieces(compress, pieceBytes, count) {
+  const blanks = Buffer.from(Array.from({ length: pieceBytes }, (_, n) => " \t\r\n"[Math.imul(n * n + n, 2654435761) >>> 30]).join(""));
+  return Buffer.concat([compress(chatOf("Hi.")), ...Array(count).fill(compress(blanks))]);
+}
+
+const ZSTD = { "content-encoding": "zstd" }, GZIP = { "content-encoding": "gzip" };
+const offloadThreads = {
+  "tiny blocks of zstd": behind("400 invalid_encoding", {}, () => inPieces(zstdCompressSync, 1, 2e6), ZSTD),
+  "tiny blocks of gzip": behind("400 invalid_encoding", {}, () => inPieces(gzipSync, 1, 1e6), GZIP),
+  "the smallest blocks that are accepted": behind("200", {}, () => inPieces(gzipSync, KiB, 30000), GZIP),
+  "the most values, translated": behind("502 upstream_error", {}, () => chatOf(Array(60000).fill({ type: "text", text: "é\n".repeat(100) }), "claude")),
+  "a text that is full of numbers": behind("200", { guardrails: { pii_detection_enabled: true, pii_action: "mask" } }, () => chatOf("1 2-".repeat(MiB / 2))),
+  "patterns that all match every byte": behind("422 guardrail_blocked", { guardrails: patterns(128) }, () => chatOf("abc".repeat(MiB / 3))),
+  "as many such patterns as are accepted": behind("200", { guardrails: patterns(8) }, () => chatOf("abc".repeat(MiB / 3))),
+
+  async "a key beyond its rpm with new Idempotency-Keys"(world) {
+    const key = await greedyKey(world, { limits: { rpm: 1 } }), bomb = zstdCompressSync(chatOf(" ".repeat(30 * MiB)));
+    const repeat = () => postBytes(world, key, zstdCompressSync(chatOf("Hi.")), { ...ZSTD, "idempotency-key": "first" });
+    await must(repeat());
+    await expectWithin(world, "twenty refusals", () => usedMs(world, "offload/", async () => {
+      for (let n = 0; n < 20; n++)
+        assert.equal(outcome(await postBytes(world, key, bomb, { ...ZSTD, "idempotency-key": randomUUID() })), "429 rate_limit_exceeded");
+    }));
+    assert.equal((await repeat()).headers["idempotent-replayed"], "true");
+  },
+};
+
+const workerThreads = {
+  async "patterns that all match every byte, from a key beyond its rpm"(world) {
+    const key = await greedyKey(world, { guardrails: patterns(128), limits: { rpm: 1 } });
+    await must(postBytes(world, key, chatOf("No.")));
+    await expectWithin(world, "four chats of 30 kB", () => usedMs(world, "shard/", async () => {
+      for (let n = 0; n < 4; n++) assert.equal(outcome(await postBytes(world, key, chatOf("abc".repeat(10000)))), "429 rate_limit_exceeded");
+    }));
+  },
+
+  async "the same patterns in the admin API's test"(world) {
+    const lead = await leadOf(world, "greedy"), { id } = await must(lead.makeKey({ guardrails: patterns(128) }));
+    await expectWithin(world, "four tests of 8 kB", () => usedMs(world, "shard/", () =>
+      times(4, () => must(lead("POST", "/guardrails/test", { key: id, text: "abc".repeat(2700) })))));
+  },
+};
+
+// ---- what admins store ----
+
+const ADDRESSES = ["127.0.0.1", ...Array.from({ length: 4400 }, (_, n) => `10.0.${n >> 7}.${n & 127}`)];
+
+const storedMemory = {
+  async "large keys"(world) {
+    const lead = await leadOf(world, "greedy"), before = residentBytes(world);
+    const { taken, refusal } = await takeAll(400, () => lead.makeKey({ allow_ips: ADDRESSES }));
+    show(`${taken.length} keys took ${Math.round((residentBytes(world) - before) / MiB)} MiB`);
+    assert.equal(refusal, "409 too_many");
+    assert.ok(world.isSanitized || residentBytes(world) - before < MEMORY_BYTES / 8);
+    await world.restart();
+    assert.equal(outcome(await lead.makeKey({ allow_ips: ADDRESSES })), "409 too_many");
+    await must((await leadOf(world, "honest")).makeKey({ allow_ips: ADDRESSES }));
+    await must(postBytes(world, "far", chatOf("x".repeat(8 * MiB))));
+  },
+
+  async "keys that are made and revoked leave memory, and are still shown whole"(world) {
+    const lead = await leadOf(world, "greedy"), fields = { allow_ips: ADDRESSES, models: ["m"], guardrails: patterns(1), tags: { a: "b" }, queue_weight: 7 };
+    await world.restart({ admin: { stored_bytes: 4 * MiB } });
+    const revoked = [];
+    for (let n = 0; n < 12; n++) revoked.push(await must(lead("DELETE", `/keys/${(await must(lead.makeKey(fields))).id}`)));
+    assert.deepEqual(revoked[0].allow_ips, ADDRESSES);
+    for (const reopen of [() => {}, world.restart]) {
+      await reopen();
+      assert.deepEqual((await must(lead("GET", "/keys?status=revoked"))).data, revoked);
+      for (const method of ["GET", "DELETE"]) assert.deepEqual(await must(lead(method, `/keys/${revoked[0].id}`)), revoked[0]);
+    }
+  },
+
+  async "what is stored beyond a share works, and only more is refused"(world) {
+    const lead = await leadOf(world, "greedy"), keys = await times(12, () => must(lead.makeKey({ allow_ips: ADDRESSES })));
+    await world.restart({ admin: { stored_bytes: MiB } });
+    for (const { secret } of keys) await must(small(world, secret, "m"));
+    assert.equal(outcome(await lead.makeKey()), "409 too_many");
+    assert.equal(outcome(await lead("PATCH", `/keys/${keys[0].id}`, { guardrails: patterns(1) })), "409 too_many");
+    await must(lead("PATCH", `/keys/${keys[0].id}`, { name: "a longer name", disabled: true }));
+    await must(lead("POST", `/keys/${keys[1].id}/rotate`));
+    await must(lead("DELETE", `/keys/${keys[2].id}`));
+    await must(admin(world, "POST", "/admin/keys", { name: "the owner's", workspace: "ours", team: "greedy" }));
+  },
+
+  async "ever new names of a budget's models"(world) {
+    const lead = await leadOf(world, "greedy"), { id } = await must(lead.makeKey());
+    await world.restart({ admin: { stored_bytes: MiB } });
+    const bounds = (round) => ({ budget: { models: Array.from({ length: 16 }, (_, n) => ({ match: `m-${round}-${n}`, daily_usd: 1 })) } });
+    assert.equal((await takeAll(30, (round) => lead("PATCH", `/keys/${id}`, bounds(round)))).refusal, "409 too_many");
+  },
+};
+
+const auditLog = {
+  async "changes of a large key"(world) {
+    const lead = await leadOf(world, "greedy"), tags = { filler: "x".repeat(60000) }, { id } = await must(lead.makeKey({ tags }));
+    assert.equal((await takeAll(400, (n) => lead("PATCH", `/keys/${id}`, { name: `name ${n}` }))).refusal, "429 too_many_changes");
+    await must(lead("DELETE", `/keys/${id}`));
+  },
+};
+
+const mcpLists = {
+  async "servers with the longest lists"(world) {
+    if (world.isSanitized) throw new Skipped("sanitizers map too much for a limit on memory");
+    const long = await startMcpServer({ tools: Array.from({ length: 70 }, (_, n) => tool(`t${n}`, undefined, { description: "x".repeat(100000) })) });
+    const add = async (id, workspace, count) => must((await leadOf(world, null, { workspaces: [workspace] }))("POST", "/projects",
+      { id, workspace, kind: "mcp", servers: Array.from({ length: count }, (_, n) => ({ name: `s${n}`, url: long.url })) }));
+    const list = (id, key) => ask(world, key, "POST", `/mcp/${id}`, { jsonrpc: "2.0", id: 1, method: "tools/list" }, { accept: "application/json, text/event-stream" });
+    try {
+      await add("long", "ours", 20);
+      await list("long", "greedy");
+      await until(() => world.gateway.child.output().includes("have used up their share of memory"), "a list is refused");
+      await add("modest", "theirs", 1);
+      assert.match(`${(await list("modest", "far")).body}`, /t0"/);
+    } finally {
+      long.close();
+    }
+  },
+};
+
+// ---- a provider's quota ----
+
+const PATIENT = { routing: { max_wait_ms: 600000 } };
+const waiting = (world, count) => until(async () => (await metric(world, "tollgate_queue_requests")) === count, `${count} calls wait`);
+
+// Resolves once the provider has the call, with a function that lets it end.
+async function occupy(world, model, more) {
+  const response = small(world, "far", model, { user: "held", ...more });
+  await until(() => world.outside.users.includes("held"), "the provider has the call");
+  return () => (world.outside.release(), must(response));
+}
+
+const quota = {
+  async "a waiting call that is larger than its share holds nobody back"(world) {
+    const key = await greedyKey(world, PATIENT), patient = (await must((await leadOf(world, "far")).makeKey(PATIENT))).secret;
+    const release = await occupy(world, "metered", { max_tokens: 1000 }), large = small(world, key, "metered", { max_tokens: 99000 });
+    await waiting(world, 1);
+    for (const other of ["honest", "far", patient])
+      for (const max_tokens of [9, 45000]) assert.equal(outcome(await small(world, other, "metered", { max_tokens })), "200");
+    const next = small(world, key, "metered");
+    await waiting(world, 2); // its own key's calls keep their order
+    await release();
+    await Promise.all([must(large), must(next)]);
+  },
+
+  async "a waiting call that fits its share gets its turn before others"(world) {
+    const key = await greedyKey(world, PATIENT), release = await occupy(world, "metered", { max_tokens: 70000 });
+    const large = small(world, key, "metered", { max_tokens: 40000 });
+    await waiting(world, 1);
+    assert.equal(outcome(await small(world, "far", "metered", { max_tokens: 20000 })), "429 upstream_rate_limited");
+    await release();
+    await must(large);
+  },
+
+  async "more keys and higher weights gain a team nothing, and the operator's weight counts"(world) {
+    const lead = await leadOf(world, "greedy"), made = (team, workspace, queue_weight) => must(admin(world, "POST", "/admin/keys", { name: team, team, workspace, queue_weight, ...PATIENT }));
+    const greedy = await times(6, () => must(lead.makeKey({ queue_weight: 1000, ...PATIENT }))), given = await made("greedy", "ours", 1);
+    await must(lead("PATCH", `/keys/${given.id}`, { queue_weight: 1000 }));
+    const callers = [...[...greedy, given].map((key) => ["greedy", key, 4]), ["honest", await made("honest", "ours", 1), 20], ["far", await made("far", "theirs", 2), 30]];
+    await world.restart();
+    const release = await occupy(world, "narrow");
+    const calls = callers.flatMap(([user, { secret }, count]) => Array.from({ length: count }, () => must(small(world, secret, "narrow", { user }))));
+    await waiting(world, calls.length);
+    await Promise.all([release(), ...calls]);
+    const first = world.outside.users.slice(1, 41);
+    for (const [team, due] of [["greedy", 10], ["honest", 10], ["far", 20]])
+      assert.ok(Math.abs(first.filter((user) => user === team).length - due) <= 2, first.join(" "));
+  },
+};
+
+// ---- users and alerts ----
+
+const asUser = (world, key, user) => small(world, key, "m", {}, { "x-user": user });
+const withUsers = (users, test, more = () => {}) =>
+  Object.assign(test, { changesOf: (world) => ({ ours: { users: { header: "x-user", ...users }, ...more(world) } }) });
+
+const places = {
+  "requests that their key's limit refuses take none": withUsers({ max: 40, budget: { daily_usd: 5 } }, async (world) => {
+    const key = await greedyKey(world, { limits: { rpm: 1 } });
+    await times(60, (n) => small(world, key, "m", {}, { "x-user": `refused-${n}`, ...(n % 2 && { "idempotency-key": `${n}` }) }));
+    assert.equal((await takeAll(60, (n) => asUser(world, "honest", `honest-${n}`))).taken.length, 39);
+  }),
+
+  "a team's keys take all that they get": withUsers({ max: 100, budget: { daily_usd: 5 } }, async (world) => {
+    const counts = [];
+    for (let round = 0; round < 8; round++) {
+      const key = await greedyKey(world), { taken, refusal } = await takeAll(200, () => asUser(world, key, randomUUID()));
+      assert.equal(refusal, "403 too_many_users");
+      counts.push(taken.length);
+    }
+    assert.ok(counts[0] === 100 && counts[1] > 0 && counts.at(-1) === 0, `${counts}`);
+    await must(asUser(world, "honest", "somebody new"));
+  }),
+};
+
+const alerts = {
+  "a webhook that never answers": withUsers({ budget: { daily_usd: 0.001 } }, async (world) => {
+    for (let round = 0; round < 11; round++)
+      await times(100, (n) => must(asUser(world, "greedy", `user-${round}-${n}`)));
+    await small(world, "far", "hosted");
+    await until(() => world.outside.posts.some(({ amount_usd }) => amount_usd === 50), "the other workspace's top-up");
+    assert.match(world.gateway.child.output(), /too many wait for this workspace's webhook/);
+  }, ({ outside }) => ({ alerts: { threshold_percent: 1, webhook_url: `${outside.url}/hung` } })),
+};
+
+// ---- the list ----
+
+const CASES = {
+  "Offload threads": offloadThreads,
+  "Worker threads": workerThreads,
+  "Memory for stored keys and projects": storedMemory,
+  "The audit log": auditLog,
+  "Lists of MCP servers": mcpLists,
+  "A provider's quota": quota,
+  "Places for users": places,
+  "Pending alerts": alerts,
+};
+
+const tests = {
+  "each row of the list that names this test has cases"() {
+    const page = fs.readFileSync(new URL("../../../../docs/SECURITY.md", import.meta.url), "utf8");
+    const rows = page.split("\n").filter((line) => line.startsWith("|") && line.includes("`neighbours/shares`"));
+    assert.deepEqual(rows.map((row) => row.split("|")[1].trim()).sort(), Object.keys(CASES).sort());
+  },
+
+  ...Object.fromEntries(Object.entries(CASES).flatMap(([resource, cases]) => Object.entries(cases).map(([name, take]) =>
+    [`${resource}: ${name}`, ({ build }) => withCommons(build, take.changesOf ?? (() => {}), async (world) => {
+      await take(world);
+      await expectOthersServed(world);
+    })]))),
+};
+
+export const suites = [{ name: "shares", open: (build) => ({ build, close() {} }), tests }];
