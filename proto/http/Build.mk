@@ -1,7 +1,7 @@
 obj-y += content_coding.o gzip.o http.o call.o chunked.o client.o connection.o failure.o head.o llhttp.o parser.o path.o proxy.o tunnel.o
 obj-y += server.o server_answer.o server_connection.o server_gone.o server_output.o server_peers.o
 obj-y += server_relay.o server_request.o server_upgrade.o multipart.o sse.o websocket.o websocket_handshake.o
-test-y += sse_test multipart_test client_test call_test parser_test client_ring_test
+test-y += sse_test multipart_test client_test call_test parser_test client_ring_test content_coding_test
 test-y += server_test server_end_test server_peers_test server_socket_test media_type_test path_test
 client_test-y := tests/client_bench.o tests/fake_stream.o
 call_test-y := tests/client_bench.o tests/fake_stream.o

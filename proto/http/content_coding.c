@@ -14,7 +14,8 @@ enum { STEPS_FREE = 1024, PLAIN_BYTES_PER_STEP = 256 };
 
 struct measure {
 	size_t plain_bytes, max_bytes;
-	size_t steps; /* each has read one block at most */
+	size_t steps;      /* each has read one block at most */
+	struct text *kept; /* of zstd: gets the plain bytes; NULL: nothing does */
 };
 
 enum content_coding content_coding_of(struct slice header_value)
@@ -77,6 +78,8 @@ static int measure_zstd(ZSTD_DCtx *zstd, struct slice input, struct measure *mea
 			return error_of_zstd(wanted);
 		if ((excess = count_step(measure, out.pos)))
 			return excess;
+		if (measure->kept)
+			text_add(measure->kept, slice_of(memory, out.pos));
 	} while (in.pos < input.size || (wanted && out.pos == out.size));
 	return wanted ? -EILSEQ : 0;
 }
@@ -132,8 +135,6 @@ bool content_decode(enum content_coding coding, struct slice input, struct arena
 
 		return gzip && gzip_inflate(gzip, &input, plain) == 0;
 	}
-	if (ZSTD_decompress(plain->data, plain->capacity, input.data, input.size) != plain->capacity)
-		return false;
-	plain->size = plain->capacity;
-	return true;
+	/* ZSTD_decompress() would refuse some bodies that were measured, such as one with an empty compressed block. */
+	return measure_coded(coding, input, arena, &(struct measure){.max_bytes = plain->capacity, .kept = plain}) == 0;
 }
