@@ -28,6 +28,7 @@ fuzz-y += receipt_fuzz.o journal_fuzz.o rows_fuzz.o tenant_fuzz.o object_fuzz.o 
 fuzz-y += caller_fuzz.o endpoint_fuzz.o semantic_fuzz.o token_exchange_fuzz.o
 fuzz-y += batch_upload_fuzz.o batch_result_fuzz.o config_patch_fuzz.o mcp_exchange_fuzz.o route_headers_fuzz.o
 fuzz-y += socket_turn_fuzz.o websocket_handshake_fuzz.o
+fuzz-y += account_discovery_fuzz.o content_coding_fuzz.o history_rows_fuzz.o
 fuzz-$(CONFIG_HYPERSCAN) += realtime_fuzz.o
 fuzz-tls-$(CONFIG_TLS) := tls_hello_fuzz.o tls_identity_fuzz.o tls_session_fuzz.o token_fuzz.o
 fuzz-y += $(fuzz-tls-y)
@@ -37,6 +38,8 @@ fuzz-y += replay_main.o json_reference.o fixture.o
 fuzzed_rooms := types providers settings cluster metering routing control/tenancy control/endpoints content/semantic \
 	content/memo content/guardrails content/cache provider_auth oidc control/snapshot
 
+$B/fuzz/account_discovery_fuzz: $B/route/serve/accounts/discovery.o $B/route/serve/accounts/grant.o
+$B/fuzz/history_rows_fuzz: $B/route/outputs/sinks/history_rows.o
 $B/fuzz/caller_fuzz: $B/route/control/access/client_address.o
 $B/fuzz/cluster_frames_fuzz: $B/route/cluster/connection.o
 $B/fuzz/cache_remote_fuzz: $B/route/content/stored/wire.o
