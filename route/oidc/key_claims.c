@@ -5,6 +5,8 @@
 #include "core/json_write.h"
 #include "proto/json/json.h"
 
+#define LEFT_OUT "_claim_names"
+
 /* Whether a claim's name or path leads into the member `name`. */
 static bool leads_into(const char *claim, struct slice name)
 {
@@ -13,10 +15,15 @@ static bool leads_into(const char *claim, struct slice name)
 	return claim && slice_starts_with(path, name) && (path.size == name.size || path.data[name.size] == '.');
 }
 
+static bool is_rewritten(struct slice name)
+{
+	return slice_equal(name, SLICE("exp")) || slice_equal(name, SLICE(LEFT_OUT));
+}
+
 static bool is_kept(const struct issuer_settings *issuer, struct slice name)
 {
 	const char *const always[] = {
-		"iss", "aud", "client_id", "sub", "_claim_names", "hasgroups", issuer->user_claim, issuer->name_claim};
+		"iss", "aud", "client_id", "sub", "hasgroups", issuer->user_claim, issuer->name_claim};
 
 	for (size_t i = 0; i < sizeof(always) / sizeof(always[0]); i++)
 		if (leads_into(always[i], name))
@@ -27,14 +34,30 @@ static bool is_kept(const struct issuer_settings *issuer, struct slice name)
 	return false;
 }
 
+/* Adds the claims that are not kept to those that the issuer left out, so that no rule takes them for absent. */
+static void print_left_out(const struct issuer_settings *issuer, const struct json_parser *claims, struct text *json)
+{
+	json_ref names = json_member(claims, 0, SLICE(LEFT_OUT));
+
+	json_put_object(json, LEFT_OUT);
+	for (json_ref at = json_is(claims, names, JSON_OBJECT) ? json_first(claims, names) : JSON_NONE; at != JSON_NONE;
+		at = json_next(claims, at))
+		text_add(json_put_key(json, json_key(claims, at)), json_raw(claims, at));
+	for (json_ref at = json_first(claims, 0); at != JSON_NONE; at = json_next(claims, at))
+		if (!is_kept(issuer, json_key(claims, at)) && !is_rewritten(json_key(claims, at)))
+			text_char(json_put_key(json, json_key(claims, at)), '0');
+	text_char(json, '}');
+}
+
 void key_claims_print(const struct issuer_settings *issuer, const struct json_parser *claims, uint64_t expires_at_ns,
 	struct text *json)
 {
 	text_char(json, '{');
 	json_put_u64(json, "exp", expires_at_ns / NS_PER_S);
 	for (json_ref at = json_first(claims, 0); at != JSON_NONE; at = json_next(claims, at))
-		if (is_kept(issuer, json_key(claims, at)) && !slice_equal(json_key(claims, at), SLICE("exp")))
+		if (is_kept(issuer, json_key(claims, at)) && !is_rewritten(json_key(claims, at)))
 			text_add(json_put_key(json, json_key(claims, at)), json_raw(claims, at));
+	print_left_out(issuer, claims, json);
 	text_char(json, '}');
 }
 

@@ -5,9 +5,12 @@
 #include "core/text.h"
 #include "route/oidc/person.h"
 
-enum { KEY_CLAIMS_FRAME_BYTES = 32 }; /* what they may need beyond the size of all claims */
+enum { KEY_CLAIMS_FRAME_BYTES = 64 }; /* what they may need beyond the size of all claims */
 
-/* Prints a JSON object: who the person is, what the issuer's rules of keys read, and an `exp` of its own. */
+/*
+ * Prints a JSON object: who the person is, what the issuer's rules of keys read, and an `exp` of its own. Its
+ * `_claim_names` names the token's other claims, except in the keys that release 0.3.0 stored.
+ */
 void key_claims_print(const struct issuer_settings *issuer, const struct json_parser *claims, uint64_t expires_at_ns,
 	struct text *json);
 

@@ -48,13 +48,20 @@ const struct personal_key_settings *personal_key_in(const struct request *reques
 		snapshot->keys, TENANT_PERSONAL_KEY, slice_of_string(request->identifying.personal_key_id));
 }
 
-struct api_error personal_key_refusal(const struct request *request)
+struct api_error personal_key_refusal(struct request *request)
 {
-	if (personal_key_in(request, request->snapshot)->expires_at_ns <= request->received_wall_ns)
+	const struct personal_key_settings *key = personal_key_in(request, request->snapshot);
+	struct slice message = SLICE("No rule allows this personal key any more. Ask the gateway's operator.");
+	struct person person = {.key_needs = NULL};
+
+	if (key->expires_at_ns <= request->received_wall_ns)
 		return api_error_of(401, SLICE("expired_api_key"),
 			SLICE("This personal key has expired. Sign in, and make a new one."), SLICE_NONE);
-	return api_error_of(403, SLICE("key_missing"),
-		SLICE("No rule allows this personal key any more. Ask the gateway's operator."), SLICE_NONE);
+	if (read_person(request, request->snapshot, key, &request->arena, &person) == -EPERM && person.key_needs)
+		message = arena_format(&request->arena, message,
+			"This personal key lacks the claim '%s', which a rule here now needs. Sign in, and make a new key.",
+			person.key_needs);
+	return api_error_of(403, SLICE("key_missing"), message, SLICE_NONE);
 }
 
 bool personal_key_stands(const struct request *request, const struct snapshot *current)

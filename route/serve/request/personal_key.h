@@ -9,7 +9,7 @@
 void personal_key_identify(struct request *request, struct slice secret);
 
 /* Why the request's personal key gave it no caller. */
-struct api_error personal_key_refusal(const struct request *request);
+struct api_error personal_key_refusal(struct request *request);
 
 /* The request's personal key in a snapshot; NULL: it was revoked. */
 const struct personal_key_settings *personal_key_in(const struct request *request, const struct snapshot *snapshot);

@@ -83,6 +83,28 @@ const tests = {
     assert.equal(await under({}), "red");
   },
 
+  async "a new rule on a claim that it did not keep stops it, and one on a claim that its token lacked does not"(world) {
+    const [rule] = issuersOf(world).issuers[0].keys, shutOut = (claim) => ({ claim, value: "hal@example.org", key: "people-of-sibling-team" });
+    const under = (...rules) => world.reload({ identity: issuersOf(world, { keys: rules }) });
+    await under(shutOut("nickname"), rule);
+    const claims = { email: "hal@example.org", profile: { mail: "hal@example.org" }, _claim_names: { clubs: "elsewhere" } };
+    const token = await signIn(world, "hal", claims), { secret } = await must(create(world, token));
+    for (const rules of [[shutOut("nickname"), rule], [shutOut("phone"), rule], [rule, shutOut("email")]]) {
+      await under(...rules);
+      assert.equal(outcome(await use(world, secret)), "200", JSON.stringify(rules));
+    }
+    for (const claim of ["email", "profile.mail", "clubs"]) {
+      await under(shutOut(claim), rule);
+      const answer = await use(world, secret);
+      assert.equal(outcome(answer), "403 key_missing", claim);
+      assert.match(answer.json.error.message, new RegExp(`'${claim}'.*make a new key`));
+    }
+    await under({ ...shutOut("email"), value: "somebody@example.org" }, rule);
+    const renewed = await must(create(world, token));
+    assert.deepEqual([outcome(await use(world, secret)), outcome(await use(world, renewed.secret))], ["403 key_missing", "200"]);
+    await world.reload({ identity: issuersOf(world) });
+  },
+
   "it expires, and then gives up its place": ({ build }) => withClock(build, async (world, passDays) => {
     const token = await signIn(world, "ada", { exp: Math.floor((Date.now() + 99 * DAY_MS) / 1000) }), { secret } = await must(create(world, token));
     await must(create(world, token));
