@@ -176,4 +176,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: 8f9a23b4028880a0
+# Checksum of the chart and this file: 3dde7bf64f3ac116

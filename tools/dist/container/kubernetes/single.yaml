@@ -141,4 +141,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: ca422a248bd52674
+# Checksum of the chart and this file: db1a8920f6c3c3fd

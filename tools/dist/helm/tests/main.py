@@ -9,6 +9,8 @@ import os
 import ssl
 import sys
 import unittest
+import urllib.error
+import urllib.request
 from pathlib import Path
 from typing import Any
 
@@ -51,6 +53,11 @@ def setUpModule() -> None:
     seccomp = without_io_uring(json.loads((PACKAGES / "tollgate-seccomp.json").read_text()))
     node = Node(world, plane, f"localhost/tollgate:{VERSION}", seccomp)
     unittest.addModuleCleanup(node.stop)
+
+
+def values_of_manual(index: int) -> Json:
+    manual = (DIST / "../../docs/containers.md").read_text()
+    return yaml.safe_load(manual.split("```yaml helm")[1 + index].split("```")[0])
 
 
 class Rendering(unittest.TestCase):
@@ -150,6 +157,24 @@ class Rendering(unittest.TestCase):
             json.loads(objects["ConfigMap", "tollgate-dashboard"]["data"]["tollgate.json"]), json.loads(dashboard)
         )
 
+    def test_only_a_first_installation_generates_a_token_for_metrics_and_ones_own_wins(self) -> None:
+        name, own = "TOLLGATE_METRICS_TOKEN", {"credentials": {"name": "own", "key": "TOKEN"}}
+        generated = {"credentials": {"name": "tollgate-keys", "key": name}}
+        for values, endpoint, options, expected in (
+            ({}, {}, [], (True, f"${{{name}}}", generated)),
+            ({}, {}, ["--is-upgrade"], (False, None, None)),
+            ({"generateKeys": False}, {}, [], (False, None, None)),
+            ({"config": {"telemetry": {"metrics_token": "${TOKEN}"}}}, {}, [], (True, "${TOKEN}", None)),
+            ({}, {"authorization": own}, [], (True, f"${{{name}}}", own)),
+            ({}, {"bearerTokenSecret": own["credentials"]}, [], (True, f"${{{name}}}", None)),
+        ):
+            objects = self.render(values | {"serviceMonitor": {"enabled": True, "endpoint": endpoint}}, *options)
+            keys = objects.get(("Secret", "tollgate-keys"), {}).get("data", {})
+            telemetry = yaml.safe_load(objects["ConfigMap", "tollgate"]["data"]["tollgate.yaml"])["telemetry"]
+            sent = objects["ServiceMonitor", "tollgate"]["spec"]["endpoints"][0].get("authorization")
+            self.assertEqual((name in keys, telemetry.get("metrics_token"), sent), expected)
+            self.assertEqual(telemetry["metrics_on"], "admin")
+
 
 class Installed(unittest.TestCase):
     """Each test has a namespace that enforces the restricted level of pod security."""
@@ -217,6 +242,41 @@ class Installed(unittest.TestCase):
             "secret"
         ]
 
+    def scrape(self, pod: Container, token: str = "") -> int:
+        url = f"{'https' if self.tls else 'http'}://{pod.address}:9090/metrics"
+        request = urllib.request.Request(url, headers={"Authorization": f"Bearer {token}"} if token else {})
+        try:
+            with urllib.request.urlopen(request, timeout=30, context=self.tls) as response:
+                return response.status
+        except urllib.error.HTTPError as error:
+            return error.code
+
+    def monitors_token(self) -> str:
+        """Returns what Prometheus would send."""
+        monitor = plane.get(f"/apis/monitoring.coreos.com/v1/namespaces/{self.namespace}/servicemonitors/gw-tollgate")
+        source = monitor["spec"]["endpoints"][0]["authorization"]["credentials"]
+        return base64.b64decode(plane.get(f"{self.api}/secrets/{source['name']}")["data"][source["key"]]).decode()
+
+    def test_metrics_need_the_generated_token_over_an_upgrade_until_ones_own_replaces_it(self) -> None:
+        self.put_secret("gateway", PROVIDER | {"METRICS_TOKEN": METRICS_TOKEN})
+        self.add_operator_kinds()
+        values = {"secrets": PROVIDER, "serviceMonitor": {"enabled": True}}
+        self.deploy(values)
+        (pod,), token = self.rolled_out(), self.monitors_token()
+        self.assertEqual([self.scrape(pod), self.scrape(pod, token)], [401, 200])
+        self.deploy(values)
+        self.assertEqual([self.rolled_out(), self.monitors_token()], [[pod], token])
+        self.deploy(values_of_manual(1))
+        (pod,) = self.rolled_out()
+        self.assertEqual([self.scrape(pod, token), self.scrape(pod, self.monitors_token())], [401, 200])
+
+    def test_metrics_stay_open_where_an_earlier_chart_generated_the_keys(self) -> None:
+        self.put_secret("gw-tollgate-keys", OWN_KEYS)
+        for options in (["--take-ownership"], []):  # an installation that finds the Secret, and an upgrade
+            self.deploy({"secrets": PROVIDER}, *options)
+            self.assertEqual(self.scrape(self.rolled_out()[0]), 200)
+            self.assertEqual(plane.get(f"{self.api}/secrets/gw-tollgate-keys")["data"].keys(), OWN_KEYS.keys())
+
     def test_the_namespace_refuses_a_pod_that_may_be_root(self) -> None:
         self.deploy({"secrets": PROVIDER, "podSecurityContext": {"runAsNonRoot": False}})
         events = f"{self.api}/events"
@@ -275,22 +335,18 @@ class Installed(unittest.TestCase):
             name, names = f"{kind.lower()}s.monitoring.coreos.com", {"kind": kind, "plural": f"{kind.lower()}s"}
             version = {"name": "v1", "served": True, "storage": True, "schema": schema}
             spec = {"group": "monitoring.coreos.com", "scope": "Namespaced", "names": names, "versions": [version]}
-            plane.send(
-                "POST",
-                "/apis/apiextensions.k8s.io/v1/customresourcedefinitions",
-                {"metadata": {"name": name}, "spec": spec},
-            )
+            definition = {"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "spec": spec}
+            self.run_tool("kubectl", "apply", "-f", "-", text=json.dumps(definition | {"metadata": {"name": name}}))
             self.run_tool("kubectl", "wait", "--for=condition=established", f"crd/{name}")
 
     def test_the_cluster_of_the_manual_serves_under_any_user_over_an_upgrade_and_a_rollback(self) -> None:
-        manual = (DIST / "../../docs/containers.md").read_text()
-        self.put_secret("gateway", PROVIDER | {"METRICS_TOKEN": METRICS_TOKEN})
+        self.put_secret("gateway", PROVIDER)
         cert, private_key = make_certificate(WORK, "gateway", "DNS:tollgate")
         self.put_secret("certificate", {"tls.crt": cert.read_text(), "tls.key": private_key.read_text()})
         self.tls = ssl.create_default_context(cafile=cert)
         self.tls.check_hostname = False  # The test calls each pod by its address.
         self.add_operator_kinds()
-        values = yaml.safe_load(manual.split("```yaml helm")[1].split("```")[0]) | {
+        values = values_of_manual(0) | {
             "podSecurityContext": {"runAsUser": OPENSHIFT_UID},
             "fsGroup": OPENSHIFT_UID,
             "podLabels": {"team": "platform"},
@@ -303,6 +359,7 @@ class Installed(unittest.TestCase):
         pods, master_key = self.pods(), self.generated("TOLLGATE_MASTER_KEY")
         self.assertEqual([pod.uid() for pod in pods], [OPENSHIFT_UID] * 3)
         self.assertNotIn("warning: open:", pods[0].log())
+        self.assertEqual([self.scrape(pod, self.monitors_token()) for pod in pods], [200] * 3)
         key = self.make_key(pods[1], master_key)
         version = self.call(pods[2], 9090, "/admin/config", master_key)[1]["version"]
         change = {"version": version, "changes": [{"op": "add", "path": ["models"], "value": ADDED_MODEL}]}

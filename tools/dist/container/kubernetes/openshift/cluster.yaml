@@ -175,4 +175,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: b1a62f87685b7ef7
+# Checksum of the chart and this file: 4976cbf34134aa8e

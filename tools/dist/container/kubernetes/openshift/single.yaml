@@ -140,4 +140,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: deff119a61072b4f
+# Checksum of the chart and this file: a098aadb0929f764

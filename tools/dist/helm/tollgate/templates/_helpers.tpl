@@ -28,6 +28,24 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- toYaml $context -}}
 {{- end -}}
 
+{{/*
+Not empty if the generated Secret has TOLLGATE_METRICS_TOKEN. Only a first installation makes one, since a token that came with an
+upgrade would shut out whatever reads /metrics.
+*/}}
+{{- define "tollgate.hasMetricsToken" -}}
+{{- if .Values.generateKeys -}}
+  {{- $kept := (lookup "v1" "Secret" .Release.Namespace (print (include "tollgate.name" .) "-keys")).data | default dict -}}
+  {{- if or (hasKey $kept "TOLLGATE_METRICS_TOKEN") (and (not $kept) .Release.IsInstall) }}true{{ end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Not empty if /metrics requires that token, and not the user's own. */}}
+{{- define "tollgate.usesMetricsToken" -}}
+{{- if not (hasKey (.Values.config.telemetry | default dict) "metrics_token") -}}
+  {{- include "tollgate.hasMetricsToken" . -}}
+{{- end -}}
+{{- end -}}
+
 {{/* Changes with the secrets, so that an upgrade replaces the pods. Helm reads existing ones only if it has a cluster. */}}
 {{- define "tollgate.secretsChecksum" -}}
 {{- $contents := list .Values.secrets -}}

@@ -5,6 +5,11 @@
 {{- $relabelings := list (dict "action" "replace" "targetLabel" "job" "replacement" "tollgate") }}
 {{- $relabelings = concat $relabelings (.Values.serviceMonitor.endpoint.relabelings | default list) }}
 {{- $endpoint := dict "port" "admin" "scheme" (include "tollgate.scheme" .) "relabelings" $relabelings }}
+{{- /* Prometheus takes only one way to authenticate. */}}
+{{- $own := pick .Values.serviceMonitor.endpoint "authorization" "basicAuth" "bearerTokenFile" "bearerTokenSecret" "oauth2" }}
+{{- if and (include "tollgate.usesMetricsToken" .) (not $own) }}
+{{- $_ := set $endpoint "authorization" (dict "credentials" (dict "name" (print $name "-keys") "key" "TOLLGATE_METRICS_TOKEN")) }}
+{{- end }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor

@@ -17,6 +17,9 @@ data:
   TOLLGATE_APP_KEY: {{ randAlphaNum 48 | b64enc }}
   TOLLGATE_KEK: {{ randAlphaNum 48 | b64enc }}
   TOLLGATE_MASTER_KEY: {{ randAlphaNum 48 | b64enc }}
+  {{- if include "tollgate.hasMetricsToken" . }}
+  TOLLGATE_METRICS_TOKEN: {{ randAlphaNum 48 | b64enc }}
+  {{- end }}
   TOLLGATE_RING_KEY: {{ randBytes 32 | b64enc }}
   {{- end }}
 {{- end }}
