@@ -47,6 +47,15 @@ typedef bool schema_parse(struct slice text, void *field, struct config_memory *
 struct schema_walk;
 typedef void schema_finish(struct schema_walk *walk, const struct config_node *node, void *target);
 
+/*
+ * For a stored text that input may no longer have, because a rule became stricter or the machine changed. `keep` reads
+ * it so that it does no harm, lifts no restriction, and is printed as it was. It refuses what no release took.
+ */
+struct schema_outdated {
+	schema_parse *keep;
+	const char *effect; /* for the warning, which never quotes the value */
+};
+
 #define SCHEMA_HIDDEN_VARIABLE "${…}" /* is printed in place of its value */
 #define SCHEMA_HIDDEN_SECRET "…"      /* is printed in place of each value of secret PAIRS */
 
@@ -77,6 +86,7 @@ struct schema_field {
 	const char *expected;            /* what `check` or `parse` wants, for messages */
 	schema_check *check;
 	schema_parse *parse;
+	const struct schema_outdated *outdated; /* STRING, PARSED: whoever makes their rule stricter sets this */
 	const void *(*compile)(const struct strings *strings, struct config_memory *memory); /* STRINGS */
 	schema_print *print;                                                                 /* PARSED, OBJECT: as JSON */
 	const struct schema *object;
@@ -103,6 +113,9 @@ struct schema_walk {
 	bool quiet;     /* what is missing was told above */
 	bool typed;     /* the document tells texts from numbers, as JSON does: a text has to be one */
 	bool stored;    /* the document was printed from structs, so it gives their defaults too */
+	/* Whether this outdated value is a stored one, and so may stay. NULL: all is new input. */
+	bool (*may_keep)(void *context, const struct schema_field *field, const struct config_node *node);
+	void *context;
 };
 
 /*

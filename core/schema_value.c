@@ -247,7 +247,8 @@ void schema_refuse(
 	char shown[SHOWN_BYTES + 16], expected[400];
 	const char *near = nearest_name(field, node);
 
-	show(node, field->secret || (field->variable_at && node->replaced), shown, sizeof(shown));
+	/* What is wrong with a stored row goes to the log, and a URL in it may hold a secret. */
+	show(node, field->secret || walk->stored || (field->variable_at && node->replaced), shown, sizeof(shown));
 	config_complain(walk->errors, node->line, node->column, "%s: %s is invalid (%s%s%sexpected %s%s)", name, shown,
 		near ? "did you mean \"" : "", near ? near : "", near ? "\"? " : "",
 		schema_expected(field, expected, sizeof(expected)),
@@ -303,6 +304,13 @@ static bool is_typed_wrongly(
 		       field->type == SCHEMA_ROW);
 }
 
+static bool keep_outdated(
+	struct schema_walk *walk, const struct schema_field *field, const struct config_node *node, void *place)
+{
+	return field->outdated && walk->may_keep && node->kind == CONFIG_SCALAR && !node->plain &&
+	       field->outdated->keep(node->text, place, walk->memory) && walk->may_keep(walk->context, field, node);
+}
+
 static bool read_value(
 	struct schema_walk *walk, const struct schema_field *field, const struct config_node *node, void *place)
 {
@@ -326,6 +334,7 @@ static bool read_value(
 		if (good)
 			schema_store(field, place, value);
 	}
+	good = good || keep_outdated(walk, field, node, place);
 	if (!good)
 		schema_refuse(walk, field, node, field->name);
 	return good;

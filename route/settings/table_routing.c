@@ -42,6 +42,8 @@ static const struct schema_field when_fields[] = {
 		.type = SCHEMA_PARSED,
 		MEMBER(struct rule_settings, time_of_day),
 		.parse = parse_day_span,
+		.outdated = &(const struct schema_outdated){keep_day_span,
+			"This machine lacks the time zone, so the span counts in UTC."},
 		.print = print_day_span,
 		PRESENT(struct rule_settings, has_time_of_day),
 		.expected = EXPECTED_DAY_SPAN,

@@ -1,4 +1,5 @@
 /* Tables: plans, workspaces, teams, keys: who may spend how much. */
+#include "core/json_write.h"
 #include "core/zone.h"
 #include "route/settings/admin_bounds.h"
 #include "route/settings/callers.h"
@@ -56,9 +57,14 @@ static const struct schema_field budget_fields[] = {
 		"The maximum cost of one request. Unset: no limit."),
 	ROW_UNBOUNDED_RESERVE(struct budget_settings),
 	ROWS_RESERVE_OUTPUT(struct budget_settings),
-	ROW_CHECKED("time_zone", struct budget_settings, time_zone, check_time_zone,
-		"a zone that /usr/share/zoneinfo has, such as Europe/Berlin", NULL,
-		"The [time zone](../budgets.md#time-zones) of its days, weeks and months. Unset: UTC."),
+	{.name = "time_zone",
+		.type = SCHEMA_STRING,
+		MEMBER(struct budget_settings, time_zone),
+		.check = check_time_zone,
+		.outdated = &(const struct schema_outdated){keep_zone_name,
+			"This machine lacks the time zone, so the budget counts in UTC."},
+		.expected = "a zone that /usr/share/zoneinfo has, such as Europe/Berlin",
+		.meaning = "The [time zone](../budgets.md#time-zones) of its days, weeks and months. Unset: UTC."},
 	{.name = "models",
 		.restricts = true,
 		.type = SCHEMA_LIST,
@@ -206,15 +212,89 @@ static bool check_user_header(struct slice name)
 	return check_name(name);
 }
 
+/*
+ * A stored header that holds a key gets one of these in front, so that no request can have it. To drop it would lift
+ * `required` too. The second says that finish_users() has set `required`, which is then not printed.
+ */
+#define UNUSED "(unused) "
+#define UNUSED_CLOSED "(unused, but users have bounds) "
+
+static char *mark_header(const char *mark, struct slice name, struct config_memory *memory)
+{
+	char *marked = config_alloc(memory, strlen(mark) + name.size + 1, 1);
+
+	if (marked)
+		*(char *)mempcpy(stpcpy(marked, mark), name.data, name.size) = '\0';
+	return marked;
+}
+
+static bool has_mark(const char *header, const char *mark)
+{
+	return header && strncmp(header, mark, strlen(mark)) == 0;
+}
+
+static struct slice unmarked(const char *header)
+{
+	const char *space = header ? strrchr(header, ' ') : NULL;
+
+	return slice_of_string(space ? space + 1 : header);
+}
+
+static bool keep_user_header(struct slice name, void *field, struct config_memory *memory)
+{
+	if (!check_name(name))
+		return false;
+	*(char **)field = mark_header(UNUSED, name, memory);
+	return true;
+}
+
+static void print_user_header(const void *field, struct text *json)
+{
+	text_json_or_null(json, unmarked(*(char *const *)field));
+}
+
+static void print_user_required(const void *field, struct text *json)
+{
+	const struct user_settings *users = (const void *)((const char *)field - offsetof(struct user_settings, required));
+
+	text_string(json, users->required && !has_mark(users->header, UNUSED_CLOSED) ? "true" : "false");
+}
+
+/* Without the header, the requests of its users would escape their budgets and limits. */
+static void finish_users(struct schema_walk *walk, const struct config_node *node, void *target)
+{
+	struct user_settings *users = target;
+	const struct limit_settings *limits = &users->limits;
+	bool bounded = budget_has_amount(users->budget.nusd) || users->budget.per_request_nusd >= 0 || limits->rpm ||
+		       limits->rph || limits->rpd || limits->tpm || limits->concurrency;
+
+	(void)node;
+	if (!bounded || users->required || !has_mark(users->header, UNUSED))
+		return;
+	users->header = mark_header(UNUSED_CLOSED, unmarked(users->header), walk->memory);
+	users->required = true;
+}
+
 static const struct schema_field user_fields[] = {
-	ROW_CHECKED("header", struct user_settings, header, check_user_header, "the name of a header that holds no key",
-		NULL,
-		"The request header that names the end user."),
+	{.name = "header",
+		.type = SCHEMA_STRING,
+		MEMBER(struct user_settings, header),
+		.check = check_user_header,
+		.outdated = &(const struct schema_outdated){keep_user_header,
+			"The header holds a key, so it names no user. If users are required or have a budget or limits, a "
+			"request that names none is rejected."},
+		.print = print_user_header,
+		.expected = "the name of a header that holds no key",
+		.meaning = "The request header that names the end user."},
 	ROW_BOOL("from_body", struct user_settings, from_body, "false",
 		"Whether OpenAI's `user` or `safety_identifier`, or Anthropic's `metadata.user_id`, names the end user of a "
 		"model call without that header."),
-	ROW_BOOL("required", struct user_settings, required, "false",
-		"Whether a request that names no user is rejected."),
+	{.name = "required",
+		.type = SCHEMA_BOOL,
+		MEMBER(struct user_settings, required),
+		.print = print_user_required,
+		.fallback = "false",
+		.meaning = "Whether a request that names no user is rejected."},
 	ROW_INT("max", struct user_settings, count_max, 1, 1000000, "100000",
 		"The maximum number of users since the gateway started. Requests from further users are rejected."),
 	ROW_BUDGET_WITH(finish_budget_of_all_models, struct user_settings, "The budget of each user."),
@@ -233,6 +313,7 @@ static const struct schema_field workspace_fields[] = {
 		.type = SCHEMA_OBJECT,
 		.offset = offsetof(struct workspace_settings, users),
 		.object = &user_schema,
+		.finish = finish_users,
 		.meaning = "Spend, budgets and limits of [end users](../budgets.md#end-users)."},
 	{.name = "tag_budgets",
 		.restricts = true,

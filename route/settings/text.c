@@ -10,6 +10,7 @@
 
 #include <arpa/inet.h>
 #include <ctype.h>
+#include <errno.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <wolfssl/options.h>
@@ -389,6 +390,27 @@ bool parse_day_span(struct slice text, void *field, struct config_memory *memory
 		span.from_minute == 1440 || !take_zone_name(text, memory, &span))
 		return false;
 	memcpy(field, &span, sizeof(span));
+	return true;
+}
+
+bool keep_zone_name(struct slice text, void *field, struct config_memory *memory)
+{
+	struct zone zone;
+
+	if (zone_load(text, &zone) == -EINVAL)
+		return false;
+	*(char **)field = config_copy(memory, text);
+	return true;
+}
+
+bool keep_day_span(struct slice text, void *field, struct config_memory *memory)
+{
+	struct slice hours = slice_cut(&text, ' ');
+	char *name;
+
+	if (!keep_zone_name(text, &name, memory) || !parse_day_span(hours, field, memory))
+		return false;
+	((struct day_span *)field)->zone_name = name;
 	return true;
 }
 

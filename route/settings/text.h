@@ -23,6 +23,10 @@ bool parse_day_span(struct slice text, void *field, struct config_memory *memory
 bool parse_secret(struct slice text, void *field, struct config_memory *memory);     /* uint8_t[32]: its SHA-256 */
 bool parse_sha256_hex(struct slice text, void *field, struct config_memory *memory); /* uint8_t[32] */
 
+/* For schema_outdated.keep: they take a time zone that this machine lacks. */
+bool keep_zone_name(struct slice text, void *field, struct config_memory *memory); /* char * */
+bool keep_day_span(struct slice text, void *field, struct config_memory *memory);  /* in UTC, under the zone's name */
+
 /* An RFC 3339 time, or the start of a UTC day: 2026-01-31, 20260131. A time too late for 64 bits gives UINT64_MAX. */
 bool read_time(struct slice text, uint64_t *wall_ns);
 

@@ -177,11 +177,13 @@ static bool has_required(struct draft *d, const struct config_node *tree)
 
 struct tenant *draft_read_tenant(struct draft *d, const struct config_node *tree)
 {
+	const struct tenant *before =
+		d->ask->verb == TENANCY_CREATE ? NULL : tenancy_stored(d->tenancy, d->ask->kind, d->ask->id);
 	struct tenant *tenant;
 
 	if (!has_required(d, tree))
 		return NULL;
-	tenant = tenant_read(d->ask->kind, tree, &d->document);
+	tenant = tenant_read_change(d->ask->kind, tree, &d->document, before);
 	if (!tenant)
 		draft_refuse_memory(d);
 	else if (!draft_is_sound(d))

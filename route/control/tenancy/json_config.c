@@ -2,6 +2,7 @@
 #include "route/control/tenancy/json_config.h"
 
 #include "core/buffer.h"
+#include "core/log.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -233,4 +234,81 @@ char *json_config_pad(struct slice document)
 	if (copy)
 		memset(copy + document.size, 0, BUFFER_PADDING_BYTES);
 	return copy;
+}
+
+/* ---- stored rows ---- */
+
+static const char *path_at(const struct json_config *config, unsigned line)
+{
+	const char *path = line && line <= config->count ? config->paths[line] : "";
+
+	/* A tenant's row has under `settings` what the admin API has at the top. */
+	return slice_starts_with(slice_of_string(path), SLICE("settings.")) ? path + strlen("settings.") : path;
+}
+
+static bool has_outdated(const struct outdated_value *values, const char *path, struct slice text)
+{
+	while (values && !(strcmp(values->path, path) == 0 && slice_equal(slice_of_string(values->text), text)))
+		values = values->next;
+	return values;
+}
+
+bool json_config_may_keep(void *reading, const struct schema_field *field, const struct config_node *node)
+{
+	struct outdated_reading *r = reading;
+	const char *path = path_at(r->document, node->line);
+	struct outdated_value *value;
+
+	if (!r->is_row && !has_outdated(r->before, path, node->text))
+		return false;
+	if (has_outdated(r->found, path, node->text)) /* The items of a list share their paths. */
+		return true;
+	value = config_alloc(r->memory, 1, sizeof(*value));
+	if (!value)
+		return false;
+	*value = (struct outdated_value){.next = r->found,
+		.path = config_copy(r->memory, slice_of_string(path)),
+		.text = config_copy(r->memory, node->text),
+		.effect = field->outdated->effect};
+	if (!value->path || !value->text)
+		return false;
+	r->found = value;
+	return true;
+}
+
+void outdated_warn(struct log_writer *log, const char *kind, struct slice id, const struct outdated_value *values)
+{
+	for (; log && values; values = values->next)
+		log_event(log, LOG_WARN, "a stored value is no longer valid: change it through the admin API",
+			LOG_TEXT("kind", slice_of_string(kind)), LOG_TEXT("id", id),
+			LOG_TEXT("field", slice_of_string(values->path)),
+			LOG_TEXT("effect", slice_of_string(values->effect)));
+}
+
+struct explaining {
+	const struct json_config *config;
+	struct text *why; /* NULL after the first complaint */
+};
+
+static void explain_first(void *context, unsigned line, unsigned column, const char *message)
+{
+	struct explaining *e = context;
+	const char *path = path_at(e->config, line);
+
+	(void)column;
+	if (!e->why)
+		return;
+	if (slice_starts_with(slice_of_string(message), SLICE("unknown field")))
+		text_format(e->why, "the field %.100s is unknown: was it written by a newer tollgate?", path);
+	else
+		text_format(e->why, "at %.100s, %.200s", *path ? path : "its top", message);
+	e->why = NULL;
+}
+
+void json_config_explain(const struct json_config *config, struct text *why)
+{
+	if (why && config->report->count)
+		config_report_tell(config->report, explain_first, &(struct explaining){config, why});
+	else if (why)
+		text_string(why, config->memory->failed ? "out of memory" : "the row is damaged");
 }

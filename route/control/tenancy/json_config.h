@@ -6,6 +6,8 @@
 #define ROUTE_CONTROL_TENANCY_JSON_CONFIG_H
 
 #include "core/config_tree.h"
+#include "core/schema.h"
+#include "core/text.h"
 #include "proto/json/json.h"
 
 enum { JSON_CONFIG_VALUES_MAX = 16384, JSON_CONFIG_DEPTH_MAX = 32 };
@@ -41,5 +43,31 @@ void json_config_put(struct config_node *map, struct config_entry *entry);
 
 /* An empty map as a new member of `map`. NULL when memory is out. */
 struct config_node *json_config_add_map(struct json_config *config, struct config_node *map, const char *name);
+
+/* ---- stored rows, which are not input ---- */
+
+struct log_writer;
+
+/* A stored value that input may no longer have: see struct schema_outdated. */
+struct outdated_value {
+	const struct outdated_value *next;
+	const char *path, *text, *effect;
+};
+
+/* The context of json_config_may_keep(). */
+struct outdated_reading {
+	const struct json_config *document;
+	struct config_memory *memory;        /* of `found` */
+	bool is_row;                         /* all of the document was stored */
+	const struct outdated_value *before; /* otherwise only these were */
+	const struct outdated_value *found;
+};
+
+bool json_config_may_keep(void *reading, const struct schema_field *field, const struct config_node *node);
+/* `log` may be NULL. */
+void outdated_warn(struct log_writer *log, const char *kind, struct slice id, const struct outdated_value *values);
+
+/* Appends why a row was not read: the first field that is wrong, and the cause. `why` may be NULL. */
+void json_config_explain(const struct json_config *config, struct text *why);
 
 #endif

@@ -90,7 +90,7 @@ bool draft_change_section(struct draft *d)
 	tree = merge(d, patch);
 	if (!tree)
 		return false;
-	after = stored_section_read(d->ask->section, tree, &d->document);
+	after = stored_section_read(d->ask->section, tree, &d->document, d->tenancy->tables.sections[d->ask->section]);
 	if (!after)
 		return draft_refuse_memory(d);
 	stored_section_apply(after, &shown);

@@ -14,23 +14,27 @@ struct stored_section {
 	enum section section;
 	uint32_t given; /* one bit per row of the schema */
 	const char *json;
+	const struct outdated_value *outdated;
 	struct settings values; /* only the `given` rows are filled in */
 };
 
-static void read_values(
-	struct stored_section *stored, const struct config_node *tree, struct json_config *document, bool is_row)
+static void read_values(struct stored_section *stored, const struct config_node *tree, struct outdated_reading reading)
 {
+	const struct json_config *document = reading.document;
 	struct config_report warnings;
 	struct schema_walk walk = {.memory = &stored->memory,
 		.errors = document->report,
 		.warnings = &warnings,
 		.typed = true,
-		.stored = is_row};
+		.stored = reading.is_row,
+		.may_keep = json_config_may_keep,
+		.context = &reading};
 	struct schema_field fields[SECTION_FIELDS_MAX];
 	const struct schema_field *row = section_row(stored->section);
 	void *target = (char *)&stored->values + row->offset;
 	struct schema schema = {.fields = fields};
 
+	reading.memory = &stored->memory;
 	config_report_init(&warnings, document->memory);
 	for (unsigned i = 0; i < row->object->count; i++) {
 		const struct schema_field *field = &row->object->fields[i];
@@ -44,10 +48,11 @@ static void read_values(
 	schema_read(&walk, &schema, tree, tree, target);
 	if (row->finish)
 		row->finish(&walk, tree, target);
+	stored->outdated = reading.found;
 }
 
 static struct stored_section *read_section(
-	enum section section, const struct config_node *tree, struct json_config *document, bool is_row)
+	enum section section, const struct config_node *tree, struct outdated_reading reading)
 {
 	struct stored_section *stored = calloc(1, sizeof(*stored));
 
@@ -56,17 +61,18 @@ static struct stored_section *read_section(
 	stored->references = 1;
 	stored->section = section;
 	config_memory_init(&stored->memory, MEMORY_BYTES_MAX);
-	read_values(stored, tree, document, is_row);
+	read_values(stored, tree, reading);
 	stored->json = config_print_json(tree, &stored->memory);
 	if (stored->memory.failed)
 		stored_section_give(&stored);
 	return stored;
 }
 
-struct stored_section *stored_section_read(
-	enum section section, const struct config_node *tree, struct json_config *document)
+struct stored_section *stored_section_read(enum section section, const struct config_node *tree,
+	struct json_config *document, const struct stored_section *before)
 {
-	return read_section(section, tree, document, false);
+	return read_section(section, tree,
+		(struct outdated_reading){.document = document, .before = before ? before->outdated : NULL});
 }
 
 struct slice stored_section_row_of(const struct stored_section *stored)
@@ -74,7 +80,8 @@ struct slice stored_section_row_of(const struct stored_section *stored)
 	return stored ? slice_of_string(stored->json) : SLICE("{}");
 }
 
-struct stored_section *stored_section_read_row(enum section section, struct json_parser *json, struct slice row)
+static struct stored_section *read_row(
+	enum section section, struct json_parser *json, struct slice row, struct text *why)
 {
 	struct json_config *document = calloc(1, sizeof(*document));
 	struct stored_section *stored = NULL;
@@ -90,14 +97,34 @@ struct stored_section *stored_section_read_row(enum section section, struct json
 	document->report = &report;
 	tree = json_config_parse(document, json, row);
 	if (tree)
-		stored = read_section(section, tree, document, true);
+		stored = read_section(section, tree, (struct outdated_reading){.document = document, .is_row = true});
 	if (report.count || scratch.failed)
 		stored_section_give(&stored);
 	if (stored)
 		guardrails_compile_later(&stored->values.guardrails);
+	else
+		json_config_explain(document, why);
 	config_memory_fini(&scratch);
 	free(document);
 	return stored;
+}
+
+struct stored_section *stored_section_read_row(enum section section, struct json_parser *json, struct slice row)
+{
+	return read_row(section, json, row, NULL);
+}
+
+void stored_section_explain_row(enum section section, struct json_parser *json, struct slice row, struct text *why)
+{
+	struct stored_section *stored = read_row(section, json, row, why);
+
+	stored_section_give(&stored);
+}
+
+void stored_section_warn(const struct stored_section *stored, struct log_writer *log)
+{
+	if (stored)
+		outdated_warn(log, "section", slice_of_string(section_row(stored->section)->name), stored->outdated);
 }
 
 void stored_section_apply(const struct stored_section *stored, struct settings *settings)

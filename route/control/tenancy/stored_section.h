@@ -11,18 +11,24 @@
 
 struct stored_section;
 
-/* Null members count as absent. Errors go to the document's report. NULL: out of memory. */
-struct stored_section *stored_section_read(
-	enum section section, const struct config_node *tree, struct json_config *document);
+/*
+ * Null members count as absent. The outdated values of `before`, which may be NULL, may stay. Errors go to the
+ * document's report. NULL: out of memory.
+ */
+struct stored_section *stored_section_read(enum section section, const struct config_node *tree,
+	struct json_config *document, const struct stored_section *before);
 
 /* Convert to and from the store's row. Reading needs BUFFER_PADDING_BYTES after `row`, and returns NULL on failure. */
 struct slice stored_section_row_of(const struct stored_section *stored); /* "{}" for NULL */
 struct stored_section *stored_section_read_row(enum section section, struct json_parser *json, struct slice row);
+void stored_section_explain_row(enum section section, struct json_parser *json, struct slice row, struct text *why);
 
 /* Copies the stored fields into `settings`, except those that the file sets. `stored` still owns the strings. */
 void stored_section_apply(const struct stored_section *stored, struct settings *settings);
 
 const struct guardrails *stored_section_guardrails(const struct stored_section *stored); /* empty in other sections */
+
+void stored_section_warn(const struct stored_section *stored, struct log_writer *log); /* of outdated values */
 
 struct stored_section *stored_section_borrow(struct stored_section *stored);
 void stored_section_give(struct stored_section **stored); /* any thread */

@@ -115,7 +115,8 @@ void tenant_override_print(const struct tenant_override *override, struct text *
 	text_char(json, '}');
 }
 
-bool tenant_override_read(struct tenant_override *override, struct slice id, struct json_parser *json, struct slice row)
+static bool read_override(
+	struct tenant_override *override, struct slice id, struct json_parser *json, struct slice row, struct text *why)
 {
 	struct json_config *document = calloc(1, sizeof(*document));
 	struct config_memory memory;
@@ -138,9 +139,16 @@ bool tenant_override_read(struct tenant_override *override, struct slice id, str
 		schema_read(&walk, &tenant_override_schema, tree, tree, override);
 	}
 	good = tree && !report.count && !memory.failed;
+	if (!good)
+		json_config_explain(document, why);
 	config_memory_fini(&memory);
 	free(document);
 	return good;
+}
+
+bool tenant_override_read(struct tenant_override *override, struct slice id, struct json_parser *json, struct slice row)
+{
+	return read_override(override, id, json, row, NULL);
 }
 
 /* ---- from the store ---- */
@@ -152,6 +160,7 @@ struct loading {
 	const char *name; /* of what is read */
 	char *why;
 	size_t why_bytes;
+	struct text cause; /* why a row cannot be read */
 	int result;
 };
 
@@ -161,9 +170,9 @@ static bool fail_at(struct loading *loading, struct slice id, int result)
 	if (result == -ENOMEM)
 		snprintf(loading->why, loading->why_bytes, "out of memory");
 	else
-		snprintf(loading->why, loading->why_bytes,
-			"the stored %s \"%.*s\" cannot be read: was it written by a newer tollgate%s?", loading->name,
-			(int)id.size, id.data, CONFIG(HYPERSCAN) ? "" : ", or do its guardrails need CONFIG_HYPERSCAN");
+		snprintf(loading->why, loading->why_bytes, "the stored %s \"%.*s\" cannot be read%s%.*s", loading->name,
+			(int)id.size, id.data, loading->cause.size ? ": " : "", (int)loading->cause.size,
+			loading->cause.data);
 	return false;
 }
 
@@ -177,6 +186,8 @@ static bool load_tenant(void *context, struct slice id, struct slice row)
 	if (!copy)
 		return fail_at(loading, id, -ENOMEM);
 	tenant = tenant_read_row(loading->kind, id, loading->json, slice_of(copy, row.size));
+	if (!tenant)
+		tenant_explain_row(loading->kind, loading->json, slice_of(copy, row.size), &loading->cause);
 	explicit_bzero(copy, row.size);
 	free(copy);
 	if (!tenant)
@@ -191,7 +202,7 @@ static bool load_override(void *context, struct slice id, struct slice row)
 	struct loading *loading = context;
 	struct tenant_override override;
 	char *copy = json_config_pad(row);
-	bool good = copy && tenant_override_read(&override, id, loading->json, slice_of(copy, row.size));
+	bool good = copy && read_override(&override, id, loading->json, slice_of(copy, row.size), &loading->cause);
 
 	free(copy);
 	if (!good)
@@ -208,6 +219,10 @@ static bool load_section(void *context, struct slice id, struct slice row)
 
 	if (copy && section >= 0)
 		tables->sections[section] = stored_section_read_row(section, loading->json, slice_of(copy, row.size));
+	if (section < 0)
+		text_literal(&loading->cause, "its name is unknown: was it written by a newer tollgate?");
+	else if (copy && !tables->sections[section])
+		stored_section_explain_row(section, loading->json, slice_of(copy, row.size), &loading->cause);
 	free(copy);
 	return (section >= 0 && tables->sections[section]) || fail_at(loading, id, -EBADMSG);
 }
@@ -245,8 +260,10 @@ int tenant_tables_load(
 	struct tenant_tables *tables, const struct store *store, struct json_parser *json, char *why, size_t why_bytes)
 {
 	struct loading loading = {.tables = tables, .json = json, .why = why, .why_bytes = why_bytes};
+	char cause[CONFIG_COMPLAINT_BYTES];
 	int rc = 0;
 
+	loading.cause = text_over(cause, sizeof(cause));
 	for (unsigned kind = 0; kind < TENANT_KINDS && rc == 0 && loading.result == 0; kind++) {
 		loading.kind = kind;
 		loading.name = tenant_shapes[kind].name;
@@ -264,6 +281,18 @@ int tenant_tables_load(
 		return rc < 0 ? rc : loading.result;
 	rc = load_secrets(&loading, store, TENANT_CONNECTION, "the key of connection");
 	return rc < 0 ? rc : load_secrets(&loading, store, TENANT_PROJECT, "the headers of project");
+}
+
+void tenant_tables_warn(const struct tenant_tables *tables, struct log_writer *log)
+{
+	for (unsigned kind = 0; kind < TENANT_KINDS; kind++) {
+		const struct trie *list = &tables->of[kind];
+
+		for (const struct trie_entry *at = trie_first(list); at; at = trie_after(list, at->name))
+			tenant_warn(at->value, log);
+	}
+	for (unsigned i = 0; i < SECTION_COUNT; i++)
+		stored_section_warn(tables->sections[i], log);
 }
 
 struct tenant_tables tenant_tables_share(const struct tenant_tables *tables)

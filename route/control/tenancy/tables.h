@@ -23,7 +23,8 @@ struct tenant_tables {                /* zeroed: empty */
 
 int tenant_tables_load(
 	struct tenant_tables *tables, const struct store *store, struct json_parser *json, char *why, size_t why_bytes);
-struct tenant_tables tenant_tables_share(const struct tenant_tables *tables); /* a copy, in constant time */
+void tenant_tables_warn(const struct tenant_tables *tables, struct log_writer *log); /* of outdated values */
+struct tenant_tables tenant_tables_share(const struct tenant_tables *tables);        /* a copy, in constant time */
 void tenant_tables_fini(struct tenant_tables *tables);
 
 /* False: out of memory. */

@@ -280,6 +280,7 @@ int tenancy_open(struct tenancy **tenancy, const struct tenancy_options *options
 	rc = log && !made->log ? -ENOMEM : open_parts(made, why, why_bytes);
 	if (rc < 0)
 		return rc;
+	tenant_tables_warn(&made->tables, made->log);
 	rc = tenancy_load_secrets(made);
 	if (rc == 0)
 		rc = tenancy_retention_load(made);

@@ -131,12 +131,18 @@ struct tenant *tenant_with_state(struct tenant *key, bool disabled, uint64_t rev
 }
 
 static struct tenant *read_settings(
-	enum tenant_kind kind, const struct config_node *tree, struct json_config *document, bool stored)
+	enum tenant_kind kind, const struct config_node *tree, struct outdated_reading reading)
 {
+	const struct json_config *document = reading.document;
 	const struct tenant_shape *shape = &tenant_shapes[kind];
 	struct tenant *tenant = calloc(1, sizeof(*tenant));
 	struct config_report warnings;
-	struct schema_walk walk = {.errors = document->report, .warnings = &warnings, .typed = true, .stored = stored};
+	struct schema_walk walk = {.errors = document->report,
+		.warnings = &warnings,
+		.typed = true,
+		.stored = reading.is_row,
+		.may_keep = json_config_may_keep,
+		.context = &reading};
 
 	if (!tenant)
 		return NULL;
@@ -144,10 +150,11 @@ static struct tenant *read_settings(
 	config_memory_init(&tenant->memory, MEMORY_BYTES_MAX);
 	tenant->kind = kind;
 	tenant->references = 1;
-	walk.memory = &tenant->memory;
+	walk.memory = reading.memory = &tenant->memory;
 	schema_read(&walk, shape->input ? shape->input : shape->schema, tree, tree, &tenant->item);
 	if (kind == TENANT_PROJECT)
 		project_finish(&walk, tree, &tenant->item);
+	tenant->outdated = reading.found;
 	if (tenant->memory.failed)
 		tenant_give(&tenant);
 	return tenant;
@@ -155,7 +162,14 @@ static struct tenant *read_settings(
 
 struct tenant *tenant_read(enum tenant_kind kind, const struct config_node *tree, struct json_config *document)
 {
-	return read_settings(kind, tree, document, false);
+	return tenant_read_change(kind, tree, document, NULL);
+}
+
+struct tenant *tenant_read_change(
+	enum tenant_kind kind, const struct config_node *tree, struct json_config *document, const struct tenant *before)
+{
+	return read_settings(
+		kind, tree, (struct outdated_reading){.document = document, .before = before ? before->outdated : NULL});
 }
 
 const struct guardrails *tenant_guardrails(const struct tenant *tenant, unsigned index)
@@ -377,7 +391,8 @@ bool tenant_fits(const struct tenant *tenant)
 static struct tenant *read_row(enum tenant_kind kind, const struct config_node *tree, struct json_config *document)
 {
 	const struct config_node *settings = config_member(tree, "settings"), *meta = config_member(tree, "meta");
-	struct tenant *tenant = settings && meta ? read_settings(kind, settings, document, true) : NULL;
+	const struct outdated_reading reading = {.document = document, .is_row = true};
+	struct tenant *tenant = settings && meta ? read_settings(kind, settings, reading) : NULL;
 	struct schema_walk walk = {.errors = document->report, .warnings = document->report, .typed = true};
 
 	if (!tenant)
@@ -393,7 +408,8 @@ static struct tenant *read_row(enum tenant_kind kind, const struct config_node *
 	return tenant;
 }
 
-struct tenant *tenant_read_row(enum tenant_kind kind, struct slice id, struct json_parser *json, struct slice row)
+static struct tenant *parse_row(
+	enum tenant_kind kind, struct slice id, struct json_parser *json, struct slice row, struct text *why)
 {
 	struct json_config *document = malloc(sizeof(*document)); /* its paths are written before they are read */
 	struct config_memory scratch;
@@ -418,10 +434,29 @@ struct tenant *tenant_read_row(enum tenant_kind kind, struct slice id, struct js
 	if (tenant) {
 		memcpy(tenant->id, id.data, id.size);
 		tenant_settle(tenant);
+	} else {
+		json_config_explain(document, why);
 	}
 	config_memory_fini(&scratch);
 	free(document);
 	return tenant;
+}
+
+struct tenant *tenant_read_row(enum tenant_kind kind, struct slice id, struct json_parser *json, struct slice row)
+{
+	return parse_row(kind, id, json, row, NULL);
+}
+
+void tenant_explain_row(enum tenant_kind kind, struct json_parser *json, struct slice row, struct text *why)
+{
+	tenant_release(parse_row(kind, SLICE(""), json, row, why));
+}
+
+/* A revoked key can neither be used nor changed. */
+void tenant_warn(const struct tenant *tenant, struct log_writer *log)
+{
+	if (!tenant->meta.revoked_ns)
+		outdated_warn(log, tenant_shapes[tenant->kind].name, slice_of_string(tenant->id), tenant->outdated);
 }
 
 struct config_node *tenant_tree(

@@ -47,6 +47,7 @@ struct tenant {
 	bool abridged;           /* see abridged.h */
 	size_t kept_bytes;       /* as it counts in the sums of kept.h; 0: it is in no table */
 	struct tenant *original; /* a reference, when this is that key in another state; else NULL */
+	const struct outdated_value *outdated; /* in `memory` */
 	struct config_memory memory;
 	char id[TENANT_ID_BYTES_MAX + 1];
 	struct tenant_meta meta;
@@ -113,6 +114,9 @@ struct tenant *tenant_with_state(struct tenant *key, bool disabled, uint64_t rev
  * caller fills in id and meta, then settles.
  */
 struct tenant *tenant_read(enum tenant_kind kind, const struct config_node *tree, struct json_config *document);
+/* The same for a change of `before`, which may be NULL. Its outdated values may stay. */
+struct tenant *tenant_read_change(
+	enum tenant_kind kind, const struct config_node *tree, struct json_config *document, const struct tenant *before);
 void tenant_settle(struct tenant *tenant); /* fills in what its settings repeat of id and meta; has its patterns compiled */
 const struct guardrails *tenant_guardrails(const struct tenant *tenant, unsigned index); /* NULL: it has no more */
 struct tenant *tenant_borrow(struct tenant *tenant);
@@ -123,6 +127,8 @@ void tenant_release(void *tenant); /* the same for a trie */
 bool tenant_fits(const struct tenant *tenant); /* into a row */
 void tenant_print_row(const struct tenant *tenant, struct text *json);
 struct tenant *tenant_read_row(enum tenant_kind kind, struct slice id, struct json_parser *json, struct slice row);
+void tenant_explain_row(enum tenant_kind kind, struct json_parser *json, struct slice row, struct text *why);
+void tenant_warn(const struct tenant *tenant, struct log_writer *log); /* of its outdated values */
 
 /* Its settings as a tree, to be changed and read again. NULL: memory is out. */
 struct config_node *tenant_tree(

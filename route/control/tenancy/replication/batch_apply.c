@@ -160,6 +160,8 @@ static int apply_tenant(struct applying *a)
 	if (!after && before && kind == TENANT_KEY)
 		after = read_disabled_key(a, before);
 	rc = after ? put_tenant(a, before, after) : -EBADMSG;
+	if (rc == 0)
+		tenant_warn(after, a->tenancy->log);
 	tenant_give(&after);
 	return rc;
 }
@@ -176,6 +178,7 @@ static int apply_section(const struct applying *a)
 	change->section_after = stored_section_read_row(change->section, a->tenancy->json, a->row.bytes);
 	if (!change->section_after)
 		return -EBADMSG;
+	stored_section_warn(change->section_after, a->tenancy->log);
 	return step(a->tenancy) < 0 ? -ENOMEM : add_row(a);
 }
 
