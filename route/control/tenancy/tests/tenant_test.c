@@ -161,6 +161,121 @@ static void others_do_not(void **state)
 			fail_msg("row %zu was read", i);
 }
 
+#define LOST_ZONE "\"time_zone\":\"Europe/Atlantis\""
+
+/* Whoever makes a rule stricter adds a row here. */
+static const struct {
+	enum tenant_kind kind;
+	const char *settings, *path, *printed;
+} outdated[] = {
+	{TENANT_WORKSPACE, "\"id\":\"w\",\"users\":{\"header\":\"X-Gateway-Key\"}", "users.header",
+		"\"header\":\"X-Gateway-Key\",\"from_body\":false,\"required\":false"},
+	{TENANT_WORKSPACE, "\"id\":\"w\",\"users\":{\"header\":\"x-litellm-api-key\",\"required\":true}", "users.header",
+		"\"header\":\"x-litellm-api-key\",\"from_body\":false,\"required\":true"},
+	{TENANT_WORKSPACE, "\"id\":\"w\",\"users\":{\"header\":\"x-goog-api-key\",\"budget\":{\"daily_usd\":1}}",
+		"users.header", "\"header\":\"x-goog-api-key\",\"from_body\":false,\"required\":false"},
+	{TENANT_KEY, "\"name\":\"n\",\"budget\":{" LOST_ZONE "}", "budget.time_zone", LOST_ZONE},
+	{TENANT_TEAM, "\"id\":\"w\",\"budget\":{" LOST_ZONE "}", "budget.time_zone", LOST_ZONE},
+	{TENANT_WORKSPACE, "\"id\":\"w\",\"users\":{\"budget\":{" LOST_ZONE "}}", "users.budget.time_zone", LOST_ZONE},
+	{TENANT_WORKSPACE, "\"id\":\"w\",\"tag_budgets\":[{\"tag\":\"a=b\",\"budget\":{" LOST_ZONE "}}]",
+		"tag_budgets.budget.time_zone", LOST_ZONE},
+	{TENANT_PROJECT,
+		"\"id\":\"w\",\"endpoints\":[{\"slug\":\"s\",\"rules\":[{\"when\":{\"time_of_day\":"
+		"\"22:00-06:00 Europe/Atlantis\"},\"use\":{\"model\":\"m\"}}]}]",
+		"endpoints.rules.when.time_of_day", "\"22:00-06:00 Europe/Atlantis\""},
+};
+
+static struct tenant *read_outdated(struct fixture *f, size_t i)
+{
+	char row[ROW_BYTES];
+
+	snprintf(row, sizeof(row), "{" META ",\"settings\":{%s}}", outdated[i].settings);
+	return tenant_read_row(outdated[i].kind, SLICE("w"), f->json, pad(f, row));
+}
+
+/* Reads a tenant's own settings as input, and returns the number of complaints. */
+static unsigned complaints_of(struct fixture *f, const struct tenant *tenant, const struct tenant *before)
+{
+	struct json_config *document = calloc(1, sizeof(*document));
+	struct config_memory memory;
+	struct config_report report;
+	struct config_node *tree;
+
+	assert_non_null(document);
+	config_memory_init(&memory, 1 << 20);
+	config_report_init(&report, &memory);
+	document->memory = &memory;
+	document->report = &report;
+	tree = tenant_tree(tenant->kind, &tenant->item, f->json, document);
+	assert_non_null(tree);
+	tenant_release(tenant_read_change(tenant->kind, tree, document, before));
+	config_memory_fini(&memory);
+	free(document);
+	return report.count;
+}
+
+static void outdated_values_stay_but_are_no_input(void **state)
+{
+	struct fixture *f = *state;
+	char row[ROW_BYTES];
+
+	for (size_t i = 0; i < sizeof(outdated) / sizeof(outdated[0]); i++) {
+		struct tenant *tenant = read_outdated(f, i), *copy;
+		struct text printed = text_over(row, sizeof(row));
+
+		if (!tenant)
+			fail_msg("row %zu was not read", i);
+		copy = tenant_copy(tenant, f->json);
+		assert_non_null(copy);
+		assert_non_null(copy->outdated);
+		assert_string_equal(copy->outdated->path, outdated[i].path);
+		tenant_print_row(copy, &printed);
+		assert_true(slice_contains(text_slice(&printed), slice_of_string(outdated[i].printed)));
+		assert_int_equal(complaints_of(f, copy, tenant), 0);
+		assert_int_equal(complaints_of(f, copy, NULL), 1);
+		tenant_give(&copy);
+		tenant_give(&tenant);
+	}
+}
+
+/* No header's name has a space. */
+static void a_header_with_a_key_is_unused_and_lifts_nothing(void **state)
+{
+	for (size_t i = 0; i < 3; i++) {
+		struct tenant *tenant = read_outdated(*state, i);
+
+		assert_non_null(tenant);
+		assert_non_null(strchr(tenant->item.workspace.users.header, ' '));
+		assert_int_equal(tenant->item.workspace.users.required, i > 0);
+		tenant_give(&tenant);
+	}
+}
+
+static void an_unreadable_row_tells_its_field_and_cause(void **state)
+{
+	static const char *const cases[][2] = {
+		{"\"users\":{\"later\":1}}}", "the field users.later is unknown: was it written by a newer tollgate?"},
+		{"\"alerts\":{\"webhook_url\":\"ftp://host/secret\"}}}",
+			"at alerts.webhook_url, webhook_url: the value is invalid (expected an http:// or https:// URL)"},
+		{"\"users\":{\"header\":\"a b\"}}}", "at users.header, header: the value is invalid"},
+		{"\"budget\":{\"time_zone\":\"../UTC\"}}}", "at budget.time_zone, time_zone: the value is invalid"},
+		{"", "the row is damaged"},
+	};
+	struct fixture *f = *state;
+	char row[ROW_BYTES];
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		char cause[CONFIG_COMPLAINT_BYTES] = {0};
+		struct text why = text_over(cause, sizeof(cause) - 1);
+
+		snprintf(row, sizeof(row), "{" META ",\"settings\":{\"id\":\"w\",%s", cases[i][0]);
+		assert_null(tenant_read_row(TENANT_WORKSPACE, SLICE("w"), f->json, pad(f, row)));
+		tenant_explain_row(TENANT_WORKSPACE, f->json, pad(f, row), &why);
+		if (!slice_starts_with(text_slice(&why), slice_of_string(cases[i][1])))
+			fail_msg("case %zu: %s", i, cause);
+	}
+}
+
 /* As long as what a body of the admin API may hold. */
 static void long_lists_come_back(void **state)
 {
@@ -309,6 +424,9 @@ int main(void)
 		cmocka_unit_test_setup_teardown(every_set_of_scopes_comes_back, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_bound_token_has_expired_without_its_bounds, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(others_do_not, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(outdated_values_stay_but_are_no_input, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_header_with_a_key_is_unused_and_lifts_nothing, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(an_unreadable_row_tells_its_field_and_cause, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(long_lists_come_back, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(merge_changes_two_levels, set_up, tear_down),
 	};
