@@ -247,18 +247,20 @@ bool budget_states_take_spans(
 	return good;
 }
 
-/* A zone is read once, and outlives the configurations that name it. */
+/* A zone is read once, and outlives the configurations that name it. One that this machine lacks counts as UTC. */
 static bool find_zone(struct budget_states *states, const char *name, const struct zone **found)
 {
 	struct zone *zone;
+	int rc;
 
 	*found = name[0] ? trie_get(&states->zones, slice_of_string(name)) : NULL;
 	if (*found || !name[0])
 		return true;
 	zone = malloc(sizeof(*zone));
-	if (!zone || zone_load(slice_of_string(name), zone) < 0) {
+	rc = zone ? zone_load(slice_of_string(name), zone) : -ENOMEM;
+	if (rc < 0) {
 		free(zone);
-		return false;
+		return rc == -ENOENT || rc == -EBADMSG;
 	}
 	*found = zone;
 	return trie_put(&states->zones, slice_of_string(name), zone, free);
