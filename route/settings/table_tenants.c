@@ -1,5 +1,4 @@
 /* Tables: plans, workspaces, teams, keys: who may spend how much. */
-#include "core/json_write.h"
 #include "core/zone.h"
 #include "route/settings/admin_bounds.h"
 #include "route/settings/callers.h"
@@ -212,91 +211,51 @@ static bool check_user_header(struct slice name)
 	return check_name(name);
 }
 
-/*
- * A stored header that holds a key gets one of these in front, so that no request can have it. To drop it would lift
- * `required` too. The second says that finish_users() has set `required`, which is then not printed.
- */
-#define UNUSED "(unused) "
-#define UNUSED_CLOSED "(unused, but users have bounds) "
-
-static char *mark_header(const char *mark, struct slice name, struct config_memory *memory)
-{
-	char *marked = config_alloc(memory, strlen(mark) + name.size + 1, 1);
-
-	if (marked)
-		*(char *)mempcpy(stpcpy(marked, mark), name.data, name.size) = '\0';
-	return marked;
-}
-
-static bool has_mark(const char *header, const char *mark)
-{
-	return header && strncmp(header, mark, strlen(mark)) == 0;
-}
-
-static struct slice unmarked(const char *header)
-{
-	const char *space = header ? strrchr(header, ' ') : NULL;
-
-	return slice_of_string(space ? space + 1 : header);
-}
-
 static bool keep_user_header(struct slice name, void *field, struct config_memory *memory)
 {
 	if (!check_name(name))
 		return false;
-	*(char **)field = mark_header(UNUSED, name, memory);
+	*(char **)field = config_copy(memory, name);
 	return true;
 }
 
-static void print_user_header(const void *field, struct text *json)
-{
-	text_json_or_null(json, unmarked(*(char *const *)field));
-}
-
-static void print_user_required(const void *field, struct text *json)
-{
-	const struct user_settings *users = (const void *)((const char *)field - offsetof(struct user_settings, required));
-
-	text_string(json, users->required && !has_mark(users->header, UNUSED_CLOSED) ? "true" : "false");
-}
-
-/* Without the header, the requests of its users would escape their budgets and limits. */
+/*
+ * A stored header that holds a key gives way to a name that no request can have. Requests that then name no user must
+ * not escape the users' budget and limits.
+ */
 static void finish_users(struct schema_walk *walk, const struct config_node *node, void *target)
 {
 	struct user_settings *users = target;
 	const struct limit_settings *limits = &users->limits;
-	bool bounded = budget_has_amount(users->budget.nusd) || users->budget.per_request_nusd >= 0 || limits->rpm ||
-		       limits->rph || limits->rpd || limits->tpm || limits->concurrency;
 
-	(void)node;
-	if (!bounded || users->required || !has_mark(users->header, UNUSED))
+	(void)walk, (void)node;
+	users->header = users->written.header;
+	users->required = users->written.required;
+	if (!users->header || check_user_header(slice_of_string(users->header)))
 		return;
-	users->header = mark_header(UNUSED_CLOSED, unmarked(users->header), walk->memory);
-	users->required = true;
+	users->header = "in users.header, which must not hold a key,";
+	users->required |= budget_has_amount(users->budget.nusd) || users->budget.per_request_nusd >= 0 ||
+			   limits->rpm || limits->rph || limits->rpd || limits->tpm || limits->concurrency;
 }
 
 static const struct schema_field user_fields[] = {
 	{.name = "header",
 		.type = SCHEMA_STRING,
-		MEMBER(struct user_settings, header),
+		MEMBER(struct user_settings, written.header),
 		.check = check_user_header,
 		.outdated = &(const struct schema_outdated){keep_user_header,
 			"The header holds a key, so it names no user. If users are required or have a budget or limits, a "
 			"request that names none is rejected."},
-		.print = print_user_header,
 		.expected = "the name of a header that holds no key",
 		.meaning = "The request header that names the end user."},
 	ROW_BOOL("from_body", struct user_settings, from_body, "false",
 		"Whether OpenAI's `user` or `safety_identifier`, or Anthropic's `metadata.user_id`, names the end user of a "
 		"model call without that header."),
-	{.name = "required",
-		.type = SCHEMA_BOOL,
-		MEMBER(struct user_settings, required),
-		.print = print_user_required,
-		.fallback = "false",
-		.meaning = "Whether a request that names no user is rejected."},
+	ROW_BOOL("required", struct user_settings, written.required, "false",
+		"Whether a request that names no user is rejected."),
 	ROW_INT("max", struct user_settings, count_max, 1, 1000000, "100000",
-		"The maximum number of users since the gateway started. Requests from further users are rejected."),
+		"The [places](operations.md#shares) for users since the gateway started. Requests from further users are "
+		"rejected."),
 	ROW_BUDGET_WITH(finish_budget_of_all_models, struct user_settings, "The budget of each user."),
 	ROW_LIMITS(struct user_settings, "The limits of each user."),
 };
@@ -421,7 +380,8 @@ static const struct schema_field key_fields[] = {
 		.object = &run_schema,
 		.meaning = "The bounds of each of its [runs](../budgets.md#runs)."},
 	ROW_INT("queue_weight", struct key_settings, queue_weight, 1, 1000, "1",
-		"Its share of the tokens among the keys that [wait for room](routing.md#waiting-for-room)."),
+		"Its share of the tokens among the keys that [wait for room](routing.md#waiting-for-room). What a bound admin "
+		"sets counts only within the team."),
 	ROW_NETWORKS("allow_ips", struct key_settings, allow_ips, "The addresses that may use it. Empty: all."),
 	{.name = "expires_at",
 		.type = SCHEMA_PARSED,

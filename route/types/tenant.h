@@ -54,9 +54,13 @@ enum { TAG_BUDGETS_MAX = 8 };
 
 /* The end users behind a workspace's keys. The budget and the limits apply to each user separately. */
 struct user_settings {
-	char *header; /* NULL: no header names them */
+	const char *header; /* NULL: no header names them */
 	bool from_body;
 	bool required;
+	struct {
+		char *header;
+		bool required;
+	} written; /* as the two are shown and stored; they differ only for a stored header that holds a key */
 	uint32_t count_max;
 	struct budget_settings budget;
 	struct limit_settings limits;

@@ -35,8 +35,7 @@ static struct api_error error_of(struct call *call, int err)
 			SLICE_NONE);
 	if (err == -EDQUOT)
 		return api_error_of(400, SLICE("invalid_encoding"),
-			SLICE("The body's compressed blocks are too many for its size (expected 256 bytes or more in each). "
-			      "Compress it in one piece."),
+			SLICE("The body's compressed blocks are too many for its size. Compress it in one piece."),
 			SLICE_NONE);
 	return api_error_of(400, SLICE("invalid_encoding"),
 		err == -ERANGE ? SLICE("The body's zstd window may have 8 MiB at most. Compress at a lower level.")

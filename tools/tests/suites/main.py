@@ -53,6 +53,7 @@ def print_summary(results: Results, seconds: float) -> None:
     for job, lines in results.failures.items():
         for line in lines:
             say("FAIL", line if line.startswith(job) else f"{job}: {line}")
+        print(results.reasons.get(job, ""), end="")
     if not_run := sum(not lines for lines in results.failures.values()):
         print(f"{not_run} jobs did not run, because a build has failed")
     print(results.counts)

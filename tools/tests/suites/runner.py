@@ -17,6 +17,7 @@ HAVE_DEADLINES = (Lane.TIMED, Lane.BROWSER)
 NICE = {Lane.BUILD: 10, Lane.COMPUTE: 12}
 SKIPPED = 77
 SUMMARY = re.compile(r"^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?\n", re.MULTILINE)
+REASON = re.compile(r"^  FAIL .*\n((?:    .*\n){0,12})", re.MULTILINE)
 
 
 def say(word: str, text: str) -> None:
@@ -36,6 +37,7 @@ class Results:
     counts: Counts = field(default_factory=Counts)
     seconds: dict[str, float] = field(default_factory=dict)  # of each job that passed
     failures: dict[str, list[str]] = field(default_factory=dict)  # a line for each failed test, by its job
+    reasons: dict[str, str] = field(default_factory=dict)  # the first lines that a job printed after its first failure
     processor_s: float = 0
 
 
@@ -103,6 +105,7 @@ class Queue:
         self.results.processor_s += processor_s
         if counts.failed:
             self.results.failures[job.name] = re.findall(r"^  FAIL +(.*)", text, re.MULTILINE) or [job.name]
+            self.results.reasons[job.name] = "".join(REASON.findall(text)[:1])
             self.give_up_on(job.name)
         else:
             self.results.seconds[job.name] = seconds

@@ -38,13 +38,14 @@ async function startOutside() {
 // The overload rule is off, because it goes by the clock. Sanitizers map too much for any limit on memory.
 function settingsOf({ port, folder, outside: { url }, issuer, isSanitized }, { ours, admin: more }) {
   const provider = (name, place, fields) => ({ name, kind: "openai_compatible", base_url: `${url}/${place}/v1`, ...fields });
-  const providers = [provider("m", "open"), provider("claude", "open", { kind: "anthropic", credentials: [{ api_key: "k" }] }), provider("hosted", "open"),
+  const providers = [provider("m", "open"), provider("claude", "open", { kind: "anthropic", credentials: [{ api_key: "k" }] }), provider("hosted", "open"), provider("dear", "open"),
     provider("metered", "read", { credentials: [{ api_key: "k", limits: { tpm: 100000 } }] }), provider("narrow", "read", { max_concurrency: 1 })];
   return {
     listen: [{ address: `127.0.0.1:${port}` }], data_dir: `${folder}/data`, shards: 1, log: { access: false }, drain_timeout_ms: 0,
     admin: { master_key: MASTER_KEY, ...(isSanitized && { stored_bytes: MEMORY_BYTES / 8 }), ...more },
     http: { overload_delay_ms: 3_600_000 }, private_networks: { allow: ["127.0.0.1/32"] }, providers,
-    models: providers.map(({ name }) => ({ id: name, provider: name, upstream_model: "up", price: { input: 1, output: 1 }, hosted: name === "hosted" })),
+    models: providers.map(({ name }) => ({ id: name, provider: name, upstream_model: "up", price: { input: 1, output: name === "dear" ? 2000 : 1 },
+      hosted: name === "hosted" })),
     workspaces: [{ id: "ours", ...ours }, { id: "theirs", alerts: { threshold_percent: 1, webhook_url: `${url}/hook` },
       auto_reload: { threshold_usd: 5, amount_usd: 50, webhook_url: `${url}/hook` } }],
     teams: Object.entries(WORKSPACES).map(([id, workspace]) => ({ id, workspace })),

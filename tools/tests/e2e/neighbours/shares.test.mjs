@@ -255,9 +255,9 @@ const places = {
 };
 
 const alerts = {
-  "a webhook that never answers": withUsers({ budget: { daily_usd: 0.001 } }, async (world) => {
+  "a webhook that never answers": withUsers({ budget: { daily_usd: 0.5 } }, async (world) => {
     for (let round = 0; round < 11; round++)
-      await times(100, (n) => must(asUser(world, "greedy", `user-${round}-${n}`)));
+      await times(100, (n) => must(small(world, "greedy", "dear", {}, { "x-user": `user-${round}-${n}` })));
     await small(world, "far", "hosted");
     await until(() => world.outside.posts.some(({ amount_usd }) => amount_usd === 50), "the other workspace's top-up");
     assert.match(world.gateway.child.output(), /too many wait for this workspace's webhook/);
