@@ -3,6 +3,7 @@
 
 #include "core/clock.h"
 #include "core/kconfig.h"
+#include "core/share.h"
 #include "route/cluster/lifecycle.h"
 #include "route/serve/batches/batches.h"
 
@@ -139,13 +140,17 @@ static struct job *find_job(struct job_shard *jobs, const struct ulid *id)
 	return NULL;
 }
 
-static unsigned count_jobs(const struct job_shard *jobs, struct slice workspace)
+static bool is_crowded(const struct job_shard *jobs, const struct job_record *record)
 {
-	unsigned count = 0;
+	unsigned of_workspace = 0, of_team = 0;
 
-	list_for_each (job, &jobs->jobs, struct job, link)
-		count += slice_equal(job->record.workspace, workspace);
-	return count;
+	list_for_each (job, &jobs->jobs, struct job, link) {
+		if (!slice_equal(job->record.workspace, record->workspace))
+			continue;
+		of_workspace++;
+		of_team += slice_equal(job->record.team, record->team);
+	}
+	return of_team >= share_of(WORKSPACE_JOBS_MAX, of_workspace, of_team);
 }
 
 static struct job *create_job(struct job_shard *jobs, struct job_message *message)
@@ -155,7 +160,7 @@ static struct job *create_job(struct job_shard *jobs, struct job_message *messag
 
 	if (!job_record_decode(message->row, &record))
 		return NULL;
-	message->crowded = count_jobs(jobs, record.workspace) >= WORKSPACE_JOBS_MAX;
+	message->crowded = is_crowded(jobs, &record);
 	job = message->crowded ? NULL : add_job(jobs, message->row, record.model_count);
 	if (job)
 		job->creating = true;

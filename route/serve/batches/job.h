@@ -15,7 +15,7 @@
 #include <sys/param.h>
 
 /* Each job asks its provider again and again, maybe on a credential that others share. */
-enum { WORKSPACE_JOBS_MAX = 1000 };
+enum { WORKSPACE_JOBS_MAX = 1500 /* so one team gets 1,000 */ };
 
 struct job_shard {
 	struct call_shard *calls;

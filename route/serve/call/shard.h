@@ -34,11 +34,6 @@ struct history_shard {
 	struct tally by_workspace;
 };
 
-/* Open WebSockets: sockets.c. */
-struct socket_shard {
-	struct tally by_key, by_workspace;
-};
-
 struct revocation {
 	struct list calls;              /* those that have a key and a client */
 	const struct snapshot *current; /* NULL: the keys have never changed */
@@ -53,7 +48,7 @@ struct call_shard {
 	struct revocation revocation;
 	struct body_shard bodies;
 	struct history_shard histories;
-	struct socket_shard sockets;
+	struct tally sockets; /* open WebSockets, by core/share_tally.h */
 	struct overload overload;
 	struct guard_tools *guard_tools;
 	struct guard_tools *offload_guard_tools[OFFLOAD_LANES]; /* only that lane uses them */

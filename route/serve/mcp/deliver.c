@@ -1,6 +1,7 @@
 /* A shard's list of forwarded calls, through which posts find them, and the calls that go on without a client. */
 #include "route/serve/mcp/input.h"
 
+#include "core/share_tally.h"
 #include "route/cluster/members.h"
 #include "route/serve/mcp_servers/notification.h"
 
@@ -40,13 +41,31 @@ void mcp_list_call(struct mcp_call *call)
 
 /* ---- without a client ---- */
 
+static struct share_owner detached_owner(const struct mcp_call *call)
+{
+	const struct key_settings *key = call->request->key;
+
+	return share_owner_of(key->workspace, key->team, key->id);
+}
+
+/* Such a call holds a descriptor, as a connection does. A team's keys together get at least what one of them gets. */
+static bool may_detach(const struct mcp_call *call, const struct share_owner *owner)
+{
+	const struct request *request = call->request;
+	uint64_t room = request->settings->http.max_connections / request->worker->services->shard_count;
+	uint64_t counts[SHARE_LEVELS];
+
+	share_tally_read(&call->shard->detached, owner, counts);
+	return counts[SHARE_KEY] < DETACHED_MAX &&
+	       (counts[SHARE_TEAM] < DETACHED_MAX || counts[SHARE_TEAM] < team_share_of(room, counts));
+}
+
 bool mcp_detach(struct mcp_call *call)
 {
-	struct slice key_id = slice_of_string(call->request->key->id);
-	struct tally *detached = &call->shard->detached;
+	const struct share_owner owner = detached_owner(call);
 
 	assert(!call->is_detached);
-	if (call->shard->aborting || tally_get(detached, key_id) >= DETACHED_MAX || !tally_add(detached, key_id, 1))
+	if (call->shard->aborting || !may_detach(call, &owner) || !share_tally_take(&call->shard->detached, &owner))
 		return false;
 	call->is_detached = true;
 	request_hold(call->request);
@@ -63,9 +82,12 @@ static void release_request(struct turn_hook *hook)
 void mcp_unlist_call(struct mcp_call *call)
 {
 	list_remove(&call->link);
+	struct share_owner owner;
+
 	if (!call->is_detached)
 		return;
-	tally_subtract(&call->shard->detached, slice_of_string(call->request->key->id), 1);
+	owner = detached_owner(call);
+	share_tally_give(&call->shard->detached, &owner);
 	turn_hook_init(&call->release, release_request);
 	shard_at_turn_end(call->request->worker->shard, &call->release);
 }

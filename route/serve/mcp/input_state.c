@@ -210,7 +210,7 @@ bool mcp_ask_new_client(struct mcp_call *call, const struct mcp_message *request
 	if (!call->is_detached && (!mcp_digest_request(call) || !mcp_detach(call))) {
 		mcp_break(call,
 			api_error_of(429, SLICE("too_many_waiting_calls"),
-				SLICE("Too many calls of this key wait for its input. Answer some of them first."),
+				SLICE("Too many calls of this key or its team wait for input. Answer some of them first."),
 				SLICE_NONE));
 		return true;
 	}

@@ -10,7 +10,7 @@ enum { MCP_CALL_BUCKETS = 512, MCP_SESSION_NOTES = 8192 };
 /* The shard's thread owns this. */
 struct mcp_shard {
 	struct list calls[MCP_CALL_BUCKETS]; /* those that go to a server, by address: see post.h */
-	struct tally detached;               /* by key: the calls that go on without a client */
+	struct tally detached;               /* the calls without a client, by core/share_tally.h */
 	uint64_t notes[MCP_SESSION_NOTES];   /* what has changed in a session since its id was sealed: session.c */
 	struct mcp_seal_keys keys;
 	bool aborting;

@@ -1,6 +1,8 @@
 #include "route/serve/mcp_servers/notification.h"
 
 #include "core/clock.h"
+#include "core/share_tally.h"
+#include "route/control/tenancy/tenant_index.h"
 #include "route/serve/mcp_servers/transfer.h"
 #include "route/serve/request/held.h"
 #include "route/serve/request/offload.h"
@@ -9,7 +11,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-enum { NOTIFICATIONS_MAX = 1024, RESPONSE_BYTES_MAX = 64 * 1024 };
+enum { NOTIFICATIONS_MAX = 1536, RESPONSE_BYTES_MAX = 64 * 1024 };
 #define NOTIFICATION_NS (10 * NS_PER_S)
 
 /* It is freed at the first response, at a failure, or when the shard stops. */
@@ -17,7 +19,7 @@ struct notification {
 	struct mcp_transfer transfer;
 	struct mcp_servers *own;
 	struct held_owner workspace;
-	uint64_t key; /* a hash of its id */
+	struct share_owner sender;
 	struct holding held;
 	struct arena arena;
 	struct list link;
@@ -69,22 +71,29 @@ static void on_failed(struct mcp_transfer *transfer, enum mcp_failure failure, c
 	end(transfer);
 }
 
-static uint64_t hash_key(const char *key_id)
+/* `key_id` is NULL for the gateway's own messages. The workspace is the project's, and is compared apart. */
+static struct share_owner sender_of(const struct snapshot *snapshot, const char *key_id)
 {
-	return seeded_hash(0, slice_of_string(key_id ? key_id : ""));
+	const struct key_settings *key =
+		key_id ? tenant_index_item(snapshot->keys, TENANT_KEY, slice_of_string(key_id)) : NULL;
+
+	return share_owner_of(NULL, key ? key->team : NULL, key_id);
 }
 
 /*
- * A workspace gets no more places than are left, and a key no more than are left to its workspace. So one whose servers
- * never respond leaves room for the others.
+ * A workspace gets no more places than are left, a team no more than are left to its workspace, and a key likewise in
+ * its team. So one whose servers never respond leaves room for the others.
  */
-static bool has_room(const struct mcp_servers *own, uint64_t workspace, uint64_t key)
+static bool has_room(const struct mcp_servers *own, uint64_t workspace, struct share_owner sender)
 {
 	unsigned taken = own->notification_count;
 
-	list_for_each (notification, &own->notifications, struct notification, link)
+	list_for_each (notification, &own->notifications, struct notification, link) {
+		bool of_team = notification->sender.team == sender.team;
+
 		if (notification->workspace.id == workspace)
-			taken += 1 + (notification->key == key);
+			taken += 1 + of_team + (of_team && notification->sender.key == sender.key);
+	}
 	return taken < NOTIFICATIONS_MAX;
 }
 
@@ -92,7 +101,7 @@ bool mcp_may_notify(const struct request *request)
 {
 	return has_room(mcp_servers_of(request),
 		workspace_held_owner(request->worker->services, request->key->workspace).id,
-		hash_key(request->key->id));
+		sender_of(request->snapshot, request->key->id));
 }
 
 static struct slice keep(struct arena *arena, struct request *from, struct slice message)
@@ -109,11 +118,12 @@ static int start(struct mcp_server *server, enum http_method method, const struc
 	static const struct mcp_transfer_handler handler = {tell, on_message, on_message, on_failed, NULL};
 	struct mcp_servers *own = server->own;
 	const struct held_owner workspace = workspace_held_owner(own->worker->services, server->project->workspace);
+	const struct share_owner sender = sender_of(server->snapshot->shared, session->key_id);
 	struct mcp_outgoing outgoing = {.method = method, .session = *session};
 	struct notification *notification;
 	int err;
 
-	if (!has_room(own, workspace.id, hash_key(session->key_id)))
+	if (!has_room(own, workspace.id, sender))
 		return -EDQUOT;
 	notification = message.data ? malloc(sizeof(*notification)) : NULL;
 	if (!notification)
@@ -121,7 +131,7 @@ static int start(struct mcp_server *server, enum http_method method, const struc
 	notification->own = own;
 	notification->waiting = NULL;
 	notification->workspace = workspace;
-	notification->key = hash_key(session->key_id);
+	notification->sender = sender;
 	notification->held = (struct holding){.find_owner = find_owner};
 	list_append(&own->notifications, &notification->link);
 	own->notification_count++;

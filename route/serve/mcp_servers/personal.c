@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-enum { INSTANCES_MAX = 16384, IDLE_SHARE = 4, LINE_BYTES = 256 };
+enum { INSTANCES_MAX = 36864 /* of a shard; one team gets 16,384 */, IDLE_SHARE = 4, LINE_BYTES = 256 };
 #define BUSY_NS (5 * NS_PER_S) /* an open stream uses its instances every second */
 #define WATCHED_NS (60 * NS_PER_S)
 
@@ -89,10 +89,13 @@ static bool take_subject_token(struct mcp_server *server, const struct request *
 
 /* ---- the life of an instance ---- */
 
-/* A key gets no more places than are left, or that part of them, so it never takes the last ones from the others. */
-static bool exceeds_share(struct mcp_servers *own, const char *key_id, unsigned part)
+/* A key gets no more places than are left to its team, or that part of them, so it never takes the last ones. */
+static bool exceeds_share(struct mcp_servers *own, const struct share_owner *sharer, unsigned part)
 {
-	return tally_get(&own->personal_counts, slice_of_string(key_id)) * part >= INSTANCES_MAX - own->personal_count;
+	uint64_t counts[SHARE_LEVELS];
+
+	share_tally_read(&own->personal_counts, sharer, counts);
+	return counts[SHARE_KEY] * part + counts[SHARE_TEAM] >= team_share_of(INSTANCES_MAX, counts);
 }
 
 static void leave(struct mcp_server *server)
@@ -132,18 +135,19 @@ static struct mcp_server *add(
 	struct mcp_server *common, const struct request *request, struct mcp_owner *owner, uint64_t hash)
 {
 	struct mcp_servers *own = common->own;
-	struct slice key_id = slice_of_string(request->key->id);
+	const struct key_settings *key = request->key;
+	const struct share_owner sharer = share_owner_of(key->workspace, key->team, key->id);
 	bool has_source = identity_is_callers(&common->settings->upstream.credential.identity);
-	struct mcp_personal *personal = exceeds_share(own, key_id.data, 1) ? NULL : calloc(1, sizeof(*personal));
+	struct mcp_personal *personal = exceeds_share(own, &sharer, 1) ? NULL : calloc(1, sizeof(*personal));
 	struct mcp_server *server;
 
-	if (!personal || !tally_add(&own->personal_counts, key_id, 1)) {
+	if (!personal || !share_tally_take(&own->personal_counts, &sharer)) {
 		free(personal);
 		return NULL;
 	}
 	if (uses_accounts(common)) {
 		personal->account =
-			account_id_of(key_id.data, request->person ? request->person->user : NULL, common->settings);
+			account_id_of(key->id, request->person ? request->person->user : NULL, common->settings);
 		personal->accounts_generation = accounts_generation(own->worker->services->accounts);
 		personal->connection = connection_of(common, &personal->account);
 	}
@@ -153,13 +157,13 @@ static struct mcp_server *add(
 		mcp_shared_borrow(own->registry, common->shared->name, hash + personal->connection, owner),
 		&own->personal_buckets[hash % MCP_PERSONAL_BUCKETS]);
 	if (!server) {
-		tally_subtract(&own->personal_counts, key_id, 1);
+		share_tally_give(&own->personal_counts, &sharer);
 		free(personal);
 		return NULL;
 	}
-	own->personal_count++;
 	server->personal = personal;
-	memcpy(personal->key_id, key_id.data, key_id.size);
+	memcpy(personal->key_id, key->id, strlen(key->id));
+	personal->sharer = sharer;
 	if (owner->is_stranger) /* the gateway answers for it, and needs no session */
 		server->shared->revision = MCP_2026_07_28;
 	personal->credential.slot = owner->has_token ? &server->shared->token->slot : NULL;
@@ -213,7 +217,7 @@ void mcp_personal_sweep(struct mcp_server *server)
 
 	follow_account(server, true);
 	if (idle_ns >= MCP_SESSION_IDLE_NS ||
-		(idle_ns >= BUSY_NS && exceeds_share(server->own, personal->key_id, IDLE_SHARE)))
+		(idle_ns >= BUSY_NS && exceeds_share(server->own, &personal->sharer, IDLE_SHARE)))
 		leave(server);
 	else if (idle_ns >= WATCHED_NS)
 		mcp_watch_stop(server);
@@ -225,8 +229,7 @@ void mcp_personal_free(struct mcp_server *server)
 
 	if (!personal)
 		return;
-	tally_subtract(&server->own->personal_counts, slice_of_string(personal->key_id), 1);
-	server->own->personal_count--;
+	share_tally_give(&server->own->personal_counts, &personal->sharer);
 	forget_subject_token(personal);
 	free((void *)(uintptr_t)personal->upstream.lines.data);
 	free(personal);

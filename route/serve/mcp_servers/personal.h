@@ -5,6 +5,7 @@
 #ifndef ROUTE_SERVE_MCP_SERVERS_PERSONAL_H
 #define ROUTE_SERVE_MCP_SERVERS_PERSONAL_H
 
+#include "core/share_tally.h"
 #include "route/serve/accounts/accounts.h"
 #include "route/serve/mcp_servers/server.h"
 
@@ -14,6 +15,7 @@ struct mcp_personal {
 	struct upstream_caller upstream; /* its lines are those of the caller's latest request, from malloc() */
 	struct credential_settings credential;
 	char key_id[sizeof(((struct key_settings *)NULL)->id)];
+	struct share_owner sharer;
 	uint64_t used_ns;
 	bool has_left; /* it is not found any more, and goes when nothing holds it */
 	/* Of `token_exchange`: that token of the person which lasts longest, from malloc(). */

@@ -22,8 +22,7 @@ struct mcp_servers {
 	bool draining;
 	uint64_t finish_by_ns;                                     /* 0: requests may still run */
 	struct mcp_server *personal_buckets[MCP_PERSONAL_BUCKETS]; /* by fingerprint */
-	struct tally personal_counts;                              /* by key */
-	unsigned personal_count;
+	struct tally personal_counts;                              /* by core/share_tally.h */
 };
 
 /* It is made at its first use. Only a sweep frees it, so a pointer is good for one event, or while it is held. */

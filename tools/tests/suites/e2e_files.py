@@ -14,8 +14,8 @@ NEED_TOOLS = """
 """
 # These are slow, and some need Chromium or Python's SDKs too.
 SLOW = """
-    access/bounds access/endless access/holder access/leaving access/names access/personal_keys access/projects
-    access/tls_chains access/tls_scan access/tokens clients/batches clients/gemini clients/gemini_readme
+    access/bounds access/endless access/holder access/leaving access/many_keys access/names access/personal_keys
+    access/projects access/tls_chains access/tls_scan access/tokens clients/batches clients/gemini clients/gemini_readme
     clients/libraries clients/long_answers_python cluster/batches cluster/budgets cluster/config cluster/deaths
     cluster/growth cluster/objects cluster/output_caps cluster/payments cluster/projects cluster/queries
     cluster/runs cluster/standing cluster/totals cluster/voters content/prompt_cache content/semantic_encoder

@@ -1,6 +1,7 @@
 #include "route/serve/model/conversations/background.h"
 
 #include "core/clock.h"
+#include "core/share_tally.h"
 #include "route/content/stored/background.h"
 #include "route/content/stored/conversation.h"
 #include "route/content/stored/idempotency.h"
@@ -12,7 +13,7 @@
 #define REFUSAL_WAIT_NS (3 * NS_PER_S) /* for a provider that has neither refused nor begun */
 
 /* No connection bounds these calls. The counts are per shard. */
-enum { CALLS_MAX = 1024, WORKSPACE_CALLS_MAX = 256 };
+enum { CALLS_MAX = 1024, TEAM_CALLS_MAX = 256 };
 /* The row is read every second, so it repeats a request's instructions and tools only if they are small. */
 enum { ECHO_BYTES_MAX = 64 * 1024, OBJECT_FRAME_BYTES = 1024, WATCH_BYTES_MAX = 4 * 1024 * 1024 };
 
@@ -188,13 +189,19 @@ bool background_outlives_client(struct model_call *call)
 
 static bool has_room(const struct model_call *call)
 {
-	const struct list *all = &call->shard->backgrounds;
-	unsigned count = 0, own_count = 0;
+	const struct key_settings *own = call->request->key;
+	uint64_t counts[SHARE_LEVELS] = {0};
 
-	for (struct list *link = all->next; link != all; link = link->next, count++)
-		own_count += strcmp(container_of(link, struct background, link)->call->request->key->workspace,
-				     call->request->key->workspace) == 0;
-	return count < CALLS_MAX && own_count < WORKSPACE_CALLS_MAX;
+	list_for_each (background, &call->shard->backgrounds, struct background, link) {
+		const struct key_settings *key = background->call->request->key;
+
+		counts[SHARE_ALL]++;
+		if (strcmp(key->workspace, own->workspace) != 0)
+			continue;
+		counts[SHARE_WORKSPACE]++;
+		counts[SHARE_TEAM] += slice_equal(slice_of_string(key->team), slice_of_string(own->team));
+	}
+	return counts[SHARE_TEAM] < TEAM_CALLS_MAX && counts[SHARE_TEAM] < team_share_of(CALLS_MAX, counts);
 }
 
 static enum call_step refuse_crowded(struct call *base)

@@ -319,7 +319,7 @@ const historyTests = {
 };
 
 const shareTests = {
-  async "a key's sockets take a quarter of the connections, and a workspace's half"(world) {
+  async "a key's sockets take a quarter of the connections, and a team's half"(world) {
     await admin(world, "POST", "/admin/workspaces", { id: "other" });
     const [a, b, c, other] = [await newKey(world), await newKey(world), await newKey(world), await newKey(world, { workspace: "other" })];
     const PATHS = [RESPONSES, REALTIME, ECHO], sockets = [];
