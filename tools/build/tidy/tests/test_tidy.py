@@ -9,6 +9,7 @@ import counts
 import generated
 import lint
 import rules
+import shares
 import tree
 
 
@@ -159,6 +160,40 @@ class Counts(InTree):
     def test_the_page_on_testing_stays_short(self) -> None:
         self.write(counts.TESTING_PAGE, "word " * (counts.TESTING_WORDS_MAX + 1))
         self.expect("3001 words")
+
+
+class Shares(InTree):
+    def expect(self, code: str, problem: str | None, row: str = "| Jobs | Half | `a/jobs` | `JOBS_MAX`, `jobs.max` |", unshared: str = "") -> None:
+        self.write("tools/tests/e2e/a/jobs.test.mjs", "")
+        self.write("route/jobs.c", "enum { JOBS_MAX = 1000 };")
+        self.write("route/new.c", code)
+        self.write(shares.PAGE, f"# Security\n\n{shares.HEADING}\n\n| A | B | C | D |\n|---|---|---|---|\n{row}\n\n## Next\n\n| `NEW_MAX` |\n")
+        self.write(shares.UNSHARED, f"# Of one request\n\n{unshared}\n")
+        found = list(shares.problems(self.root))
+        self.assertEqual(len(found), 1 if problem else 0, (code, found))
+        if problem:
+            self.assertIn(problem, found[0])
+
+    def test_a_new_limit_needs_a_row(self) -> None:
+        for code in ["enum { A = 1, NEW_MAX = 64 };", "enum {\n\tNEW_SLOTS = 1 << 4,\n};", "#define NEW_SETS 256", "enum { BUCKETS = 2 * N };"]:
+            self.expect(code, "route/new.c: if teams share")
+        for code in ["enum { NEW_MAX = 63 };", "enum { NEW_BYTES_MAX = 4096 };", "/* NEW_MAX = 64 */", "bool a = NEW_MAX == 64;"]:
+            self.expect(code, None)
+        self.expect("enum { NEW_MAX = 64 };", None, row="| Jobs | Half | None | `JOBS_MAX`, `NEW_MAX` |")
+        self.expect("enum { NEW_MAX = 64 };", None, unshared="route/new.c NEW_MAX")
+
+    def test_a_name_covers_one_constant(self) -> None:
+        self.expect("enum { JOBS_MAX = 64 };", "write FILE:JOBS_MAX")
+        self.expect("enum { JOBS_MAX = 64 };", "route/new.c: if teams share", row="| Jobs | Half | None | `jobs.c:JOBS_MAX` |")
+
+    def test_what_is_named_exists(self) -> None:
+        self.expect("", "no source defines GONE_MAX", row="| Jobs | Half | None | `JOBS_MAX`, `GONE_MAX` |")
+        self.expect("", "no source defines route/new.c:GONE_MAX", unshared="route/new.c GONE_MAX")
+        self.expect("", "the test a/gone", row="| Jobs | Half | `a/jobs`, `a/gone` | `JOBS_MAX` |")
+        self.expect("", "the test core/tests/a_test", row="| Jobs | Half | `core/tests/a_test` | `JOBS_MAX` |")
+        self.write("core/tests/a_test.c", "")
+        self.expect("", None, row="| Jobs | Half | `core/tests/a_test` | `JOBS_MAX` |")
+        self.expect("", "needs a share", row="| Jobs | | `a/jobs` | `JOBS_MAX` |", unshared="route/jobs.c JOBS_MAX")
 
 
 class Generated(InTree):
