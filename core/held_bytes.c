@@ -9,7 +9,7 @@
 enum { AMOUNT_BITS = 40 };
 
 /* Shares, in percent of what the others leave free. */
-enum { ADDRESS_PERCENT = 20, ARRIVING_PERCENT = 60, BEGUN_PERCENT = 67 };
+enum { ADDRESS_PERCENT = 20, ARRIVING_PERCENT = 60, BEGUN_PERCENT = 67, ALL_TEAMS_PERCENT = 85 };
 
 #define AMOUNT_MASK ((UINT64_C(1) << AMOUNT_BITS) - 1)
 
@@ -67,13 +67,13 @@ static _Atomic uint64_t *choose_slot(_Atomic uint64_t *bucket, uint64_t tag, uin
 	return best;
 }
 
-static _Atomic uint64_t *enter_slot(const struct held_owner *owner, uint64_t bytes)
+static _Atomic uint64_t *enter_slot(struct held_bytes *table, uint64_t id, uint64_t bytes)
 {
-	uint64_t tag = tag_of(owner->id), word = 0;
+	uint64_t tag = tag_of(id), word = 0;
 	_Atomic uint64_t *slot;
 
 	do
-		slot = choose_slot(owner->table->slots[owner->id % HELD_BUCKETS], tag, &word);
+		slot = choose_slot(table->slots[id % HELD_BUCKETS], tag, &word);
 	while (!atomic_compare_exchange_weak(slot, &word, (word & AMOUNT_MASK ? word : tag) + bytes));
 	return slot;
 }
@@ -95,7 +95,11 @@ static void set_count(struct holding *holding, size_t bytes)
 	if (holding->counted_bytes)
 		atomic_fetch_add(holding->slot, change);
 	else
-		holding->slot = enter_slot(&holding->owner, bytes);
+		holding->slot = enter_slot(table, holding->owner.id, bytes);
+	if (holding->owner.workspace_id && holding->counted_bytes)
+		atomic_fetch_add(holding->workspace_slot, change);
+	else if (holding->owner.workspace_id)
+		holding->workspace_slot = enter_slot(table, holding->owner.workspace_id, bytes);
 	atomic_fetch_add(&table->total_bytes, change);
 	if (bytes > holding->counted_bytes && overdraft_bytes(table, holding->slot))
 		atomic_store(&table->overdrawn, holding->slot);
@@ -131,14 +135,13 @@ void holding_recount(struct holding *holding)
 		set_count(holding, count_for(holding, holding->bytes));
 }
 
-static const _Atomic uint64_t *slot_of(const struct holding *holding)
+/* `counted` is the slot that the holding has for that id, if it has counted anything. */
+static const _Atomic uint64_t *slot_of(const struct holding *holding, uint64_t id, const _Atomic uint64_t *counted)
 {
-	const struct held_owner *owner = &holding->owner;
 	uint64_t word = 0;
 
-	if (holding->counted_bytes)
-		return holding->slot;
-	return choose_slot(owner->table->slots[owner->id % HELD_BUCKETS], tag_of(owner->id), &word);
+	return holding->counted_bytes ? counted
+				      : choose_slot(holding->owner.table->slots[id % HELD_BUCKETS], tag_of(id), &word);
 }
 
 /* What the others leave of the total, for an owner that has `own_bytes` in that slot. */
@@ -153,9 +156,19 @@ static uint64_t left_bytes(const struct held_bytes *table, const _Atomic uint64_
 	return room_bytes - MIN(total_bytes, room_bytes);
 }
 
+/* `count_bytes` is 0 for a team's only holding, which may have any size. */
+static bool workspace_has_room(const struct holding *holding, size_t count_bytes)
+{
+	const _Atomic uint64_t *slot = slot_of(holding, holding->owner.workspace_id, holding->workspace_slot);
+	uint64_t own_bytes = atomic_load(slot) & AMOUNT_MASK;
+
+	return own_bytes - holding->counted_bytes + count_bytes <=
+	       percent_of(left_bytes(holding->owner.table, slot, own_bytes), ALL_TEAMS_PERCENT);
+}
+
 static bool has_room(const struct holding *holding, size_t count_bytes, enum held_purpose purpose)
 {
-	const _Atomic uint64_t *slot = slot_of(holding);
+	const _Atomic uint64_t *slot = slot_of(holding, holding->owner.id, holding->slot);
 	uint64_t own_bytes = atomic_load(slot) & AMOUNT_MASK;
 	uint64_t wanted_bytes = own_bytes - holding->counted_bytes + count_bytes;
 	uint64_t free_bytes = left_bytes(holding->owner.table, slot, own_bytes);
@@ -164,6 +177,9 @@ static bool has_room(const struct holding *holding, size_t count_bytes, enum hel
 		return true;
 	if (holding->owner.is_address)
 		return wanted_bytes <= percent_of(free_bytes, ADDRESS_PERCENT);
+	if (holding->owner.workspace_id &&
+		!workspace_has_room(holding, own_bytes == holding->counted_bytes ? 0 : count_bytes))
+		return false;
 	if (own_bytes == holding->counted_bytes)
 		return free_bytes > 0;
 	return wanted_bytes <= percent_of(free_bytes, purpose == HELD_BEGUN ? BEGUN_PERCENT : ARRIVING_PERCENT);

@@ -1,8 +1,8 @@
 /*
- * The memory that a process holds for its callers, and each owner's share of it. An owner is a workspace, or the
+ * The memory that a process holds for its callers, and each owner's share of it. An owner is a team, a workspace, or the
  * address of a caller who has shown no key yet. A share is a part of what the others leave free, so one owner alone may
  * take most of the total, and any number of them leave room for the next. What one owner holds beyond the largest share
- * does not narrow the shares of the others.
+ * does not narrow the shares of the others. A workspace's teams together get a larger part than each of them.
  *
  * All threads count in one table, without locks. A holding is what one request or message has, and belongs to one
  * thread at a time. It touches the table only once it outgrows its allowance.
@@ -31,6 +31,7 @@ struct held_owner {
 	struct held_bytes *table; /* NULL: nobody */
 	uint64_t id;              /* a seeded hash */
 	bool is_address;
+	uint64_t workspace_id; /* of a team: its bytes count under this id too; else 0 */
 };
 
 /* A share has a reserve that only work which has begun may use, so new arrivals are refused first. */
@@ -46,7 +47,7 @@ struct holding {
 	/* Asked whenever the count grows. The bytes move to another owner, and stay where they are for nobody. */
 	struct held_owner (*find_owner)(const struct holding *holding);
 	struct held_owner owner;
-	_Atomic uint64_t *slot;
+	_Atomic uint64_t *slot, *workspace_slot;
 	enum held_refusal refusal; /* the latest */
 };
 

@@ -31,7 +31,7 @@ static struct held_owner find_owner(const struct holding *held)
 /* All owners fall into one bucket. */
 static struct held_owner owner_of(unsigned number)
 {
-	return (struct held_owner){&table, (uint64_t)number << 48, false};
+	return (struct held_owner){&table, (uint64_t)number << 48, false, 0};
 }
 
 static struct caller caller_of(unsigned number)

@@ -11,7 +11,7 @@ static inline struct http_problem held_problem(enum held_refusal refusal)
 		return (struct http_problem){429, SLICE("held_per_ip"),
 			SLICE("This address has used up its share of the gateway's memory. Try again in a moment.")};
 	return (struct http_problem){429, SLICE("held_per_workspace"),
-		SLICE("This workspace has used up its share of the gateway's memory. Try again when some of its calls "
+		SLICE("This team or workspace has used up its share of the gateway's memory. Try again when some of its calls "
 		      "have ended.")};
 }
 

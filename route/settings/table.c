@@ -123,7 +123,7 @@ static const struct schema_field http_fields[] = {
 		"The maximum total size of the request bodies that each worker thread is receiving. A single body is "
 		"always accepted. The default is 256 MiB, or less under a memory limit."),
 	ROW_INT("max_receiving_bytes_per_workspace", struct settings, http.max_receiving_bytes_per_workspace, 1024,
-		1ll << 40, NULL, "The part of `max_receiving_bytes` that one workspace may hold. The default is half of that field's default."),
+		1ll << 40, NULL, "The part of `max_receiving_bytes` that one workspace may hold, with a quarter more for its teams that hold little. The default is half of that field's default."),
 	ROW_INT("max_receiving_bytes_per_ip", struct settings, http.max_receiving_bytes_per_ip, 1024, 1ll << 40,
 		NULL, "The part of `max_receiving_bytes` that one client address may hold. The default is half of that field's default."),
 	ROW_MS("head_timeout_ms", struct settings, http.head_timeout_ns, 1, "10000",

@@ -1,5 +1,5 @@
 /*
- * What a call's body may take of its shard. Its bytes count for the shard, the workspace and the client's address from
+ * What a call's body may take of its shard. Its bytes count for the shard, the workspace, the team and the address from
  * their arrival until they are parsed, and steps work on a large body on another thread.
  */
 #include "route/serve/call/shared.h"
@@ -7,15 +7,23 @@
 #include "core/clock.h"
 #include "core/seeded_hash.h"
 #include "route/control/access/lockout.h"
+#include "route/serve/request/held.h"
 
 /* A refusal closes its connection, so a flood comes in waves. This outlasts the handshakes between two of them. */
 #define CROWDED_NS (5 * NS_PER_S)
 
 enum { RECEIVING_BYTES = 256 << 20, RECEIVING_SHARE_BYTES = RECEIVING_BYTES / 2 };
+/* A workspace that has filled its bound has a part more, for the teams that hold at most a smaller part of it. */
+enum { RESERVE_PARTS = 4, MODEST_TEAM_PARTS = 8 };
 
 static struct slice workspace_name(const struct call *call)
 {
 	return slice_of_string(call->request->key->workspace);
+}
+
+static struct slice team_name(const struct call *call)
+{
+	return slice_of(&call->body.team_id, sizeof(call->body.team_id));
 }
 
 static struct slice address_name(const struct call *call)
@@ -51,13 +59,24 @@ static enum call_step refuse_share(struct call *call, struct slice code, struct 
 	return call_refuse(call, error);
 }
 
+static bool fits_workspace(const struct call *call, uint64_t more_bytes)
+{
+	struct tally *tally = &call->shard->bodies.by_workspace;
+	uint64_t held_bytes = tally_get(tally, workspace_name(call));
+	uint64_t max_bytes =
+		bound_of(call, call->request->settings->http.max_receiving_bytes_per_workspace, RECEIVING_SHARE_BYTES);
+
+	return fits(call, held_bytes, more_bytes, max_bytes) ||
+	       (held_bytes + more_bytes <= max_bytes + max_bytes / RESERVE_PARTS &&
+		       tally_get(tally, team_name(call)) + more_bytes <= max_bytes / MODEST_TEAM_PARTS);
+}
+
 static enum call_step check_room(struct call *call, uint64_t more_bytes)
 {
 	const struct settings *settings = call->request->settings;
 	struct body_shard *all = &call->shard->bodies;
 
-	if (!fits(call, tally_get(&all->by_workspace, workspace_name(call)), more_bytes,
-		    bound_of(call, settings->http.max_receiving_bytes_per_workspace, RECEIVING_SHARE_BYTES))) {
+	if (!fits_workspace(call, more_bytes)) {
 		if (!call->shard->overload.only_crowded) /* else it names the one that is being shed */
 			all->crowded_workspace = seeded_hash(0, workspace_name(call));
 		all->crowded_until_ns = request_now_ns(call->request) + CROWDED_NS;
@@ -75,23 +94,47 @@ static enum call_step check_room(struct call *call, uint64_t more_bytes)
 	return CALL_NEXT;
 }
 
+enum { BODY_COUNTS = 3 };
+
+struct body_count {
+	struct tally *tally;
+	struct slice name;
+};
+
+static struct body_count count_of(const struct call *call, unsigned index)
+{
+	struct body_shard *all = &call->shard->bodies;
+	const struct body_count counts[BODY_COUNTS] = {{&all->by_workspace, workspace_name(call)},
+		{&all->by_workspace, team_name(call)}, {&all->by_address, address_name(call)}};
+
+	return counts[index];
+}
+
+static void subtract_counts(const struct call *call, unsigned count, uint64_t bytes)
+{
+	for (unsigned i = 0; i < count; i++)
+		tally_subtract(count_of(call, i).tally, count_of(call, i).name, bytes);
+}
+
 static enum call_step count_bytes(struct call *call, size_t bytes)
 {
+	const struct services *services = call->request->worker->services;
 	struct body_shard *all = &call->shard->bodies;
 	uint64_t more_bytes = bytes - call->body.counted_bytes;
 
 	if (bytes <= BODY_UNCOUNTED_BYTES || !more_bytes)
 		return CALL_NEXT;
-	if (!call->body.counted_bytes)
-		call->body.address_id =
-			lockout_id_of_address(call->request->worker->services->lockout, call->request->client);
+	if (!call->body.counted_bytes) {
+		call->body.address_id = lockout_id_of_address(services->lockout, call->request->client);
+		call->body.team_id = team_held_owner(services, call->request->key).id;
+	}
 	if (check_room(call, more_bytes) == CALL_REFUSE)
 		return CALL_REFUSE;
-	if (!tally_add(&all->by_workspace, workspace_name(call), more_bytes))
-		return call_refuse_memory(call);
-	if (!tally_add(&all->by_address, address_name(call), more_bytes)) {
-		tally_subtract(&all->by_workspace, workspace_name(call), more_bytes);
-		return call_refuse_memory(call);
+	for (unsigned i = 0; i < BODY_COUNTS; i++) {
+		if (!tally_add(count_of(call, i).tally, count_of(call, i).name, more_bytes)) {
+			subtract_counts(call, i, more_bytes);
+			return call_refuse_memory(call);
+		}
 	}
 	all->bytes += more_bytes;
 	call->body.counted_bytes = bytes;
@@ -119,8 +162,7 @@ void body_uncount(struct call *call)
 
 	if (!bytes)
 		return;
-	tally_subtract(&all->by_workspace, workspace_name(call), bytes);
-	tally_subtract(&all->by_address, address_name(call), bytes);
+	subtract_counts(call, BODY_COUNTS, bytes);
 	all->bytes -= bytes;
 	call->body.counted_bytes = 0;
 }

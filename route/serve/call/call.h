@@ -55,7 +55,7 @@ struct call_kind {
 };
 
 struct call_body {
-	uint64_t counted_bytes, address_id; /* see body_count() */
+	uint64_t counted_bytes, address_id, team_id; /* see body_count() */
 	struct list hold_link;              /* while the body is on hold: route/gateway/floods.h */
 	call_step_function *work, *then;    /* these four belong to call_offload() */
 	enum call_step step, result;

@@ -21,10 +21,10 @@ struct held_owner request_find_owner(const struct holding *held)
 	if (request->admin.token || request->master_key)
 		return (struct held_owner){.table = NULL};
 	if (key)
-		return workspace_held_owner(services, key->workspace);
+		return team_held_owner(services, key);
 	if (request->gone || !request->client || !services->lockout)
 		return (struct held_owner){.table = NULL};
-	return (struct held_owner){services->held, lockout_id_of_address(services->lockout, request->client), true};
+	return (struct held_owner){services->held, lockout_id_of_address(services->lockout, request->client), true, 0};
 }
 
 bool request_hold_in_crowd(struct request *request)

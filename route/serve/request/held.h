@@ -1,5 +1,5 @@
 /*
- * Every byte that is held for a caller counts against its workspace (core/held_bytes.h). A request's body, its arena,
+ * Every byte that is held for a caller counts against its team and workspace (core/held_bytes.h). A request's body, its arena,
  * its own parser and its unsent response count by themselves, until the request is freed. Other memory has to name
  * request->held where it is taken, or has a holding of its own if it outlives the request. While a request is
  * offloaded, its holding belongs to the offload thread.
@@ -20,7 +20,17 @@ struct held_owner request_find_owner(const struct holding *held); /* for request
 static inline struct held_owner workspace_held_owner(const struct services *services, const char *workspace)
 {
 	return (struct held_owner){
-		services->held, seeded_hash(services->sketch_seed, slice_of_string(workspace)), false};
+		.table = services->held, .id = seeded_hash(services->sketch_seed, slice_of_string(workspace))};
+}
+
+/* A workspace's keys without a team count as one team. */
+static inline struct held_owner team_held_owner(const struct services *services, const struct key_settings *key)
+{
+	struct held_owner owner = workspace_held_owner(services, key->workspace);
+
+	owner.workspace_id = owner.id;
+	owner.id = seeded_hash(owner.workspace_id, slice_of_string(key->team ? key->team : "-"));
+	return owner;
 }
 
 bool request_hold_in_crowd(struct request *request); /* for the next function */

@@ -24,7 +24,7 @@ async function startOutside() {
   const outside = { posts: [], users: [], release: () => {} };
   const server = http.createServer({ keepAliveTimeout: 0 }, async (request, response) => {
     const [, place] = request.url.split("/");
-    if (place === "hung") return;
+    if (place === "hung") return void request.resume();
     const body = await (place === "open" ? once(request.resume(), "end") : readJson(request)).catch(() => ({}));
     if (place === "hook") outside.posts.push(body);
     if (body.user) outside.users.push(body.user);
@@ -38,7 +38,7 @@ async function startOutside() {
 // The overload rule is off, because it goes by the clock. Sanitizers map too much for any limit on memory.
 function settingsOf({ port, folder, outside: { url }, issuer, isSanitized }, { ours, admin: more }) {
   const provider = (name, place, fields) => ({ name, kind: "openai_compatible", base_url: `${url}/${place}/v1`, ...fields });
-  const providers = [provider("m", "open"), provider("claude", "open", { kind: "anthropic", credentials: [{ api_key: "k" }] }), provider("hosted", "open"), provider("dear", "open"),
+  const providers = [provider("m", "open"), provider("claude", "open", { kind: "anthropic", credentials: [{ api_key: "k" }] }), provider("hosted", "open"), provider("dear", "open"), provider("hung", "hung"),
     provider("metered", "read", { credentials: [{ api_key: "k", limits: { tpm: 100000 } }] }), provider("narrow", "read", { max_concurrency: 1 })];
   return {
     listen: [{ address: `127.0.0.1:${port}` }], data_dir: `${folder}/data`, shards: 1, log: { access: false }, drain_timeout_ms: 0,

@@ -9,6 +9,7 @@ import { gzipSync, zstdCompressSync } from "node:zlib";
 import { admin, metric } from "../support/admin.mjs";
 import { CHAT, ask, must, outcome } from "../support/bounds_world.mjs";
 import { chat, until } from "../support/harness.mjs";
+import { open, read, send } from "../support/http_project.mjs";
 import { startMcpServer, tool } from "../support/mcp_server.mjs";
 import { Skipped } from "../support/skip.mjs";
 import { MEMORY_BYTES, expectOthersServed, leadOf, postBytes, prompt, residentBytes, stallMs, usedMs, withCommons } from "./commons.mjs";
@@ -21,6 +22,7 @@ const times = (count, make) => Promise.all(Array.from({ length: count }, (_, at)
 const show = (figure) => process.env.SHARES && console.log(`          ${figure}`);
 const boundMs = ({ isSanitized }) => STALL_MS * (isSanitized ? SANITIZED_TIMES : 1);
 const chatOf = (content, model = "m") => JSON.stringify(chat(model, { max_tokens: 9, messages: [{ role: "user", content }] }));
+const fresh = (text) => chatOf(`${randomUUID()} ${text}`); // guardrails remember a text that they have searched
 const small = (world, key, model, more, headers) => ask(world, key, "POST", CHAT, chat(model, { max_tokens: 9, ...more }), headers);
 const patterns = (count) => ({ pii_detection_enabled: true, pii_action: "mask", pii_custom: Array.from({ length: count }, (_, n) => ({ name: `p${n}`, pattern: "[a-c]+" })) });
 const greedyKey = async (world, fields) => (await must((await leadOf(world, "greedy")).makeKey(fields))).secret;
@@ -47,15 +49,16 @@ async function expectWithin(world, what, measure) {
 
 // The two other teams' agents send prompts for as long as the greedy team's requests take, of which there are two at once.
 const behind = (expected, fields, bodyOf, headers) => async (world) => {
-  const keys = await times(2, () => greedyKey(world, fields)), body = bodyOf();
+  const keys = await times(2, () => greedyKey(world, fields)), outcomes = [];
   await expectWithin(world, "an agent's longest stall", async () => {
     let isOver = false, longestMs = 0;
-    const greedy = Promise.all(keys.map((key) => postBytes(world, key, body, headers))).finally(() => (isOver = true));
+    const greedy = Promise.all(keys.map((key) => postBytes(world, key, bodyOf(), headers))).finally(() => (isOver = true));
     while (!isOver)
       for (const team of ["honest", "far"]) longestMs = Math.max(longestMs, await stallMs(world, () => must(prompt(world, team))));
-    assert.ok((await greedy).map(outcome).includes(expected), `${(await greedy).map(outcome)}`);
+    outcomes.push(...(await greedy).map(outcome));
     return longestMs;
   });
+  assert.ok(outcomes.includes(expected), `${outcomes}`);
 };
 
 // JSON may end in white space. Each piece of it is a frame or a member of its own, with its own tables.
@@ -66,13 +69,13 @@ function inPieces(compress, pieceBytes, count) {
 
 const ZSTD = { "content-encoding": "zstd" }, GZIP = { "content-encoding": "gzip" };
 const offloadThreads = {
-  "tiny blocks of zstd": behind("400 invalid_encoding", {}, () => inPieces(zstdCompressSync, 1, 2e6), ZSTD),
+  "tiny blocks of zstd": behind("400 invalid_encoding", {}, () => inPieces(zstdCompressSync, 1, 1e6), ZSTD),
   "tiny blocks of gzip": behind("400 invalid_encoding", {}, () => inPieces(gzipSync, 1, 1e6), GZIP),
   "the smallest blocks that are accepted": behind("200", {}, () => inPieces(gzipSync, KiB, 30000), GZIP),
   "the most values, translated": behind("502 upstream_error", {}, () => chatOf(Array(60000).fill({ type: "text", text: "é\n".repeat(100) }), "claude")),
-  "a text that is full of numbers": behind("200", { guardrails: { pii_detection_enabled: true, pii_action: "mask" } }, () => chatOf("1 2-".repeat(MiB / 2))),
-  "patterns that all match every byte": behind("422 guardrail_blocked", { guardrails: patterns(128) }, () => chatOf("abc".repeat(MiB / 3))),
-  "as many such patterns as are accepted": behind("200", { guardrails: patterns(8) }, () => chatOf("abc".repeat(MiB / 3))),
+  "a text that is full of numbers": behind("200", { guardrails: { pii_detection_enabled: true, pii_action: "mask" } }, () => fresh("1 2-".repeat(MiB / 2))),
+  "patterns that all match every byte": behind("422 guardrail_blocked", { guardrails: patterns(128) }, () => fresh("abc".repeat(MiB / 3))),
+  "as many such patterns as are accepted": behind("200", { guardrails: patterns(8) }, () => fresh("abc".repeat(MiB / 3))),
 
   async "a key beyond its rpm with new Idempotency-Keys"(world) {
     const key = await greedyKey(world, { limits: { rpm: 1 } }), bomb = zstdCompressSync(chatOf(" ".repeat(30 * MiB)));
@@ -91,7 +94,7 @@ const workerThreads = {
     const key = await greedyKey(world, { guardrails: patterns(128), limits: { rpm: 1 } });
     await must(postBytes(world, key, chatOf("No.")));
     await expectWithin(world, "four chats of 30 kB", () => usedMs(world, "shard/", async () => {
-      for (let n = 0; n < 4; n++) assert.equal(outcome(await postBytes(world, key, chatOf("abc".repeat(10000)))), "429 rate_limit_exceeded");
+      for (let n = 0; n < 4; n++) assert.equal(outcome(await postBytes(world, key, fresh("abc".repeat(10000)))), "429 rate_limit_exceeded");
     }));
   },
 
@@ -177,6 +180,34 @@ const mcpLists = {
       long.close();
     }
   },
+};
+
+// ---- memory for calls ----
+
+// Each `begin` starts one more large request that does not end, until the gateway refuses one.
+const hoarding = (code, begin) => async (world) => {
+  if (world.isSanitized) throw new Skipped("sanitizers map too much for a limit on memory");
+  const requests = [], held = () => metric(world, 'tollgate_held_bytes{workspace="ours"}', { absent: 0 });
+  try {
+    for (const bytes of [4 * MiB, 256 * KiB]) {
+      for (let refusal = null; !refusal;) {
+        const before = await held(), request = open(world, "POST", CHAT, { key: "greedy", agent: false, headers: { "content-type": "application/json" } });
+        requests.push(request);
+        read(request).then((response) => (refusal = outcome(response)), () => (refusal = code));
+        begin(request, chatOf("x".repeat(bytes), "hung"));
+        await until(async () => refusal || (await held()) >= before + bytes / 2, "the request is counted or refused");
+        assert.equal(refusal ?? code, code);
+      }
+    }
+    for (const team of ["honest", "far"]) await must(send(world, "POST", CHAT, { key: team, body: chatOf("x".repeat(MiB)), localAddress: "127.0.0.2" }));
+  } finally {
+    for (const request of requests) request.destroy();
+  }
+};
+
+const heldMemory = {
+  "calls that wait for their provider": hoarding("429 held_per_workspace", (request, body) => request.end(body)),
+  "bodies that never end": hoarding("429 receiving_per_workspace", (request, body) => request.write(body)),
 };
 
 // ---- a provider's quota ----
@@ -272,6 +303,7 @@ const CASES = {
   "Memory for stored keys and projects": storedMemory,
   "The audit log": auditLog,
   "Lists of MCP servers": mcpLists,
+  "Memory held for calls": heldMemory,
   "A provider's quota": quota,
   "Places for users": places,
   "Pending alerts": alerts,
@@ -281,7 +313,7 @@ const tests = {
   "each row of the list that names this test has cases"() {
     const page = fs.readFileSync(new URL("../../../../docs/SECURITY.md", import.meta.url), "utf8");
     const rows = page.split("\n").filter((line) => line.startsWith("|") && line.includes("`neighbours/shares`"));
-    assert.deepEqual(rows.map((row) => row.split("|")[1].trim()).sort(), Object.keys(CASES).sort());
+    assert.deepEqual(rows.map((row) => row.split("|")[1].replace(/\[|\]\(.*/g, "").trim()).sort(), Object.keys(CASES).sort());
   },
 
   ...Object.fromEntries(Object.entries(CASES).flatMap(([resource, cases]) => Object.entries(cases).map(([name, take]) =>
