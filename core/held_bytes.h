@@ -1,8 +1,8 @@
 /*
- * The memory that a process holds for its callers, and each owner's share of it. An owner is a team, a workspace, or the
- * address of a caller who has shown no key yet. A share is a part of what the others leave free, so one owner alone may
- * take most of the total, and any number of them leave room for the next. What one owner holds beyond the largest share
- * does not narrow the shares of the others. A workspace's teams together get a larger part than each of them.
+ * The memory that a process holds for its callers, and each owner's share of it. An owner is a team, a workspace, or
+ * the address of a caller who has shown no key yet. A share is a part of what the others leave free, so one owner alone
+ * may take most of the total, and any number of them leave room for the next. What one owner holds beyond the largest
+ * share does not narrow the shares of the others. A workspace's teams together get a larger part than each of them.
  *
  * All threads count in one table, without locks. A holding is what one request or message has, and belongs to one
  * thread at a time. It touches the table only once it outgrows its allowance.

@@ -56,8 +56,8 @@ struct call_kind {
 
 struct call_body {
 	uint64_t counted_bytes, address_id, team_id; /* see body_count() */
-	struct list hold_link;              /* while the body is on hold: route/gateway/floods.h */
-	call_step_function *work, *then;    /* these four belong to call_offload() */
+	struct list hold_link;                       /* while the body is on hold: route/gateway/floods.h */
+	call_step_function *work, *then;             /* these four belong to call_offload() */
 	enum call_step step, result;
 	uint8_t coding; /* enum content_coding; it and the rest belong to body_decompress() */
 	size_t plain_bytes;

@@ -1,7 +1,7 @@
 /*
- * Every byte that is held for a caller counts against its team and workspace (core/held_bytes.h). A request's body, its arena,
- * its own parser and its unsent response count by themselves, until the request is freed. Other memory has to name
- * request->held where it is taken, or has a holding of its own if it outlives the request. While a request is
+ * Every byte that is held for a caller counts against its team and workspace (core/held_bytes.h). A request's body, its
+ * arena, its own parser and its unsent response count by themselves, until the request is freed. Other memory has to
+ * name request->held where it is taken, or has a holding of its own if it outlives the request. While a request is
  * offloaded, its holding belongs to the offload thread.
  *
  * A refusal looks like a lack of memory to the code that asked. request_explain_error() makes it a 429.
