@@ -4,6 +4,7 @@ obj-y += rand_system.o redact.o resolve.o resolve_known.o schema.o schema_print.
 obj-y += fair.o pace.o share_tally.o spawner.o tally.o tcp_options.o text.o timer.o trie.o ulid.o version.o zone.o
 in_every_test := $B/core/tests/select.o
 extra_objs += $(in_every_test)
+test-y += offload_test
 test-y += arena_test arena_text_test config_json_test config_tree_test large_test log_test mailbox_test metrics_test
 test-y += nearest_test poison_test pool_test rand_test redact_test resolve_test schema_test slice_test freelist_test tcp_options_test text_test
 test-y += fair_test heap_test held_bytes_test pace_test shard_test

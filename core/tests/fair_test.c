@@ -103,8 +103,8 @@ static void a_newcomer_overtakes_a_flood_and_has_saved_nothing_up(void **state)
 	for (unsigned i = 0; i < 500; i++)
 		assert_ptr_equal(serve(false), &jobs[i]);
 	assert_ptr_equal(fair_oldest(&fair, jobs[0].owner), &jobs[500].waiter);
-	assert_null(fair_oldest(&fair, (struct fair_owner){1, 2}));
-	assert_null(fair_oldest(&fair, (struct fair_owner){2, 1}));
+	assert_null(fair_oldest(&fair, (struct fair_owner){1, 2, 0}));
+	assert_null(fair_oldest(&fair, (struct fair_owner){2, 1, 0}));
 	newcomer = add(2, 1, 1000);
 	assert_ptr_equal(serve(true), newcomer);
 	for (unsigned i = 0; i < 100; i++)

@@ -81,6 +81,33 @@ static void test_each_workspace_leaves_room_for_the_next(void **state)
 	assert_int_equal(fill(second, 2, HELD_ARRIVING), 59);
 }
 
+/* Returns how many MiB the team gets of the workspace 9, in holdings of 1 MiB. */
+static unsigned fill_team(struct caller callers[static TOTAL_MIB], unsigned team)
+{
+	unsigned count = 0;
+
+	do {
+		callers[count] = caller_of(team);
+		callers[count].owner.workspace_id = owner_of(9).id;
+	} while (holding_take(&callers[count].held, MIB, HELD_ARRIVING) && ++count < TOTAL_MIB);
+	return count;
+}
+
+static void test_each_team_leaves_room_for_the_next_and_all_for_another_workspace(void **state)
+{
+	struct caller teams[4][TOTAL_MIB], other[2] = {0};
+
+	(void)state;
+	assert_int_equal(fill_team(teams[0], 1), 60);
+	assert_int_equal(fill_team(teams[1], 2), 24);
+	assert_int_equal(fill_team(teams[2], 3), 1);
+	assert_int_equal(fill_team(teams[3], 4), 1);
+	assert_int_equal(bytes_of(9), 86 * MIB);
+	assert_int_equal(fill(other, 5, HELD_ARRIVING), 8);
+	holding_give_all(&teams[0][0].held);
+	assert_int_equal(bytes_of(9), 85 * MIB);
+}
+
 static void test_one_large_request_fits_an_empty_workspace(void **state)
 {
 	struct caller large = caller_of(1), more = caller_of(1), other = caller_of(2), third = caller_of(3);
@@ -267,6 +294,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(test_each_workspace_leaves_room_for_the_next, set_up),
+		cmocka_unit_test_setup(test_each_team_leaves_room_for_the_next_and_all_for_another_workspace, set_up),
 		cmocka_unit_test_setup(test_one_large_request_fits_an_empty_workspace, set_up),
 		cmocka_unit_test_setup(test_an_overdraft_narrows_no_other_share, set_up),
 		cmocka_unit_test_setup(test_an_address_has_a_small_share_until_its_key_is_known, set_up),

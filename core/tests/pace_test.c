@@ -46,7 +46,7 @@ static void arrive(unsigned number, uint64_t group)
 	if (pace_has_time(&world.pace))
 		run(&world.works[number]);
 	else
-		pace_postpone(&world.pace, (struct fair_owner){group, 1}, &world.works[number], run);
+		pace_postpone(&world.pace, (struct fair_owner){group, 1, 0}, &world.works[number], run);
 }
 
 /* Returns how long the turn took. */
@@ -105,7 +105,7 @@ static void run_pieces(struct paced_work *work)
 	for (; world.pieces_left && pace_has_time(&world.pace); world.pieces_left--)
 		run(work);
 	if (world.pieces_left)
-		pace_postpone(&world.pace, (struct fair_owner){1, 1}, work, run_pieces);
+		pace_postpone(&world.pace, (struct fair_owner){1, 1, 0}, work, run_pieces);
 }
 
 static void work_in_pieces_goes_on_in_each_turn(void **state)

@@ -11,7 +11,7 @@ static void test_known_answers(void **state)
 {
 	/* The reference implementation's first outputs for this state (also rust-random's test vector). */
 	static const uint64_t expected[] = {11520, 0, 1509978240, 1215971899390074240};
-	struct rand rand = {{1, 2, 3, 4}};
+	struct rand rand = {.state = {1, 2, 3, 4}};
 
 	(void)state;
 	for (unsigned i = 0; i < 4; i++)

@@ -42,7 +42,7 @@ static void start_and_do_job(void)
 		exit(EXIT_FAILURE);
 	pace_init(&world.pace, &world.worker);
 	world.job = (struct offload_job){.run = run, .done = done};
-	offload_start_for(&world.offload, &world.pace, (struct fair_owner){1, 1}, &world.job);
+	offload_start_for(&world.offload, &world.pace, (struct fair_owner){1, 1, 0}, &world.job);
 	while (!world.done_on)
 		shard_turn(&world.worker, shard_sleep(&world.worker));
 }

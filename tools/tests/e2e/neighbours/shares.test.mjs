@@ -184,19 +184,18 @@ const mcpLists = {
 
 // ---- memory for calls ----
 
-// Each `begin` starts one more large request that does not end, until the gateway refuses one.
-const hoarding = (code, begin) => async (world) => {
+// `begin` sends a large request that does not end. Smaller ones then take what room those have left.
+const hoarding = (expected, begin) => async (world) => {
   if (world.isSanitized) throw new Skipped("sanitizers map too much for a limit on memory");
-  const requests = [], held = () => metric(world, 'tollgate_held_bytes{workspace="ours"}', { absent: 0 });
+  const requests = [];
   try {
     for (const bytes of [4 * MiB, 256 * KiB]) {
-      for (let refusal = null; !refusal;) {
-        const before = await held(), request = open(world, "POST", CHAT, { key: "greedy", agent: false, headers: { "content-type": "application/json" } });
-        requests.push(request);
-        read(request).then((response) => (refusal = outcome(response)), () => (refusal = code));
-        begin(request, chatOf("x".repeat(bytes), "hung"));
-        await until(async () => refusal || (await held()) >= before + bytes / 2, "the request is counted or refused");
-        assert.equal(refusal ?? code, code);
+      const refusals = [], body = chatOf("x".repeat(bytes), "hung");
+      while (!refusals.includes(expected)) {
+        const request = open(world, "POST", CHAT, { key: "greedy", agent: false });
+        assert.ok(requests.push(request) < 600, `${refusals}`);
+        await Promise.race([read(request).then((response) => refusals.push(outcome(response)), () => {}), new Promise((sent) => begin(request, body, sent))]);
+        await admin(world, "GET", "/healthz");
       }
     }
     for (const team of ["honest", "far"]) await must(send(world, "POST", CHAT, { key: team, body: chatOf("x".repeat(MiB)), localAddress: "127.0.0.2" }));
@@ -206,8 +205,8 @@ const hoarding = (code, begin) => async (world) => {
 };
 
 const heldMemory = {
-  "calls that wait for their provider": hoarding("429 held_per_workspace", (request, body) => request.end(body)),
-  "bodies that never end": hoarding("429 receiving_per_workspace", (request, body) => request.write(body)),
+  "calls that wait for their provider": hoarding("429 held_per_workspace", (request, body, sent) => request.end(body, sent)),
+  "bodies that never end": hoarding("429 receiving_per_workspace", (request, body, sent) => request.write(body, sent)),
 };
 
 // ---- a provider's quota ----
