@@ -4,15 +4,16 @@
 
 #include <stdlib.h>
 
-enum { KEY_CHANNELS_MAX = 256, KEPT_BYTES_MAX = 16 * 1024 };
+enum { KEY_CHANNELS_MAX = 256, TEAM_CHANNELS_MAX = 4096, KEPT_BYTES_MAX = 16 * 1024 };
 #define LOOK_NS (200 * NS_PER_MS)
 
 struct mcp_channel {
 	struct mcp_transfer transfer;
 	struct mcp_server *server;   /* held */
 	struct mcp_exchange *opener; /* NULL: the server has named its endpoint */
-	struct arena arena, buffers; /* the second is for events, and counts in the workspace */
+	struct arena arena, buffers; /* the second is for events, and counts for the team */
 	struct holding held;
+	struct held_owner team;
 	struct timer timer;
 	char key_id[sizeof(((struct key_settings *)NULL)->id)];
 	/* Under the lock. */
@@ -31,14 +32,17 @@ static struct mcp_channel *find(const struct mcp_server *server, struct slice se
 	return NULL;
 }
 
-/* A client need not end its sessions, so a key with many loses its least recently used ones. */
+/* A client need not end its sessions, so a key or a team with many loses its least recently used ones. */
 static void make_room(const struct mcp_channel *newest)
 {
-	unsigned count = 0;
+	unsigned of_key = 0, of_team = 0;
 
-	list_for_each_reverse (channel, &newest->server->shared->channels, struct mcp_channel, link)
-		if (strcmp(channel->key_id, newest->key_id) == 0 && ++count > KEY_CHANNELS_MAX)
+	list_for_each_reverse (channel, &newest->server->shared->channels, struct mcp_channel, link) {
+		if (strcmp(channel->key_id, newest->key_id) == 0 && ++of_key > KEY_CHANNELS_MAX)
 			channel->idle_until_ns = 0;
+		if (channel->idle_until_ns && channel->team.id == newest->team.id && ++of_team > TEAM_CHANNELS_MAX)
+			channel->idle_until_ns = 0;
+	}
 }
 
 static void dismiss(struct mcp_reader *reader)
@@ -101,10 +105,7 @@ static void deliver(struct mcp_reader *reader, struct slice message, uint64_t in
 
 static struct held_owner find_owner(const struct holding *held)
 {
-	const struct mcp_server *server =
-		container_of((struct holding *)(uintptr_t)held, struct mcp_channel, held)->server;
-
-	return workspace_held_owner(server->own->worker->services, server->project->workspace);
+	return container_of((struct holding *)(uintptr_t)held, struct mcp_channel, held)->team;
 }
 
 /* An idle session must not keep the memory of its largest message. */
@@ -230,6 +231,7 @@ struct mcp_channel *mcp_channel_open(struct mcp_exchange *opener)
 		return NULL;
 	channel->server = server;
 	channel->opener = opener;
+	channel->team = mcp_session_owner(server, opener->ask.caller);
 	channel->session = (struct mcp_server_session){.server = server->tag, .revision = MCP_2024_11_05};
 	channel->idle_until_ns = mcp_now_ns(server->own) + MCP_SESSION_IDLE_NS;
 	if (key_id)

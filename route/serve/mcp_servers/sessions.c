@@ -1,8 +1,11 @@
 #include "route/serve/mcp_servers/sessions.h"
 
 #include "core/seeded_hash.h"
+#include "core/tally.h"
+#include "route/control/tenancy/keys.h"
 #include "route/serve/mcp_servers/notification.h"
 #include "route/serve/mcp_servers/server.h"
+#include "route/serve/request/held.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -22,6 +25,7 @@ _Static_assert(sizeof(((struct key_settings *)NULL)->id) <= sizeof(((struct hold
 struct mcp_session {
 	struct list link;
 	struct holder holder;
+	uint64_t team;    /* of an open session in the table */
 	uint64_t used_ns; /* of a shard's copy: when it was made */
 	enum mcp_revision revision;
 	size_t id_bytes; /* 0: it is being opened */
@@ -37,6 +41,16 @@ static struct holder holder_of(const struct mcp_server *server, const struct mcp
 		memcpy(holder.key_id, caller->key_id, strnlen(caller->key_id, sizeof(holder.key_id)));
 	memcpy(holder.name, caller->name, sizeof(holder.name));
 	return holder;
+}
+
+struct held_owner mcp_session_owner(const struct mcp_server *server, const struct mcp_caller *caller)
+{
+	const struct services *services = server->own->worker->services;
+	const struct key_settings *key =
+		caller->key_id ? key_find_by_id(server->own->current->shared->keys, slice_of_string(caller->key_id))
+			       : NULL;
+
+	return key ? team_held_owner(services, key) : workspace_held_owner(services, server->project->workspace);
 }
 
 static struct mcp_server_session session_of(const struct mcp_server *server, const struct mcp_session *kept)
@@ -88,7 +102,7 @@ bool mcp_sessions_recall(struct mcp_server *server, const struct mcp_caller *cal
 	return true;
 }
 
-/* ---- These four need the lock. ---- */
+/* ---- These five need the lock. ---- */
 
 static struct mcp_session *find(const struct mcp_server *server, const struct holder *holder)
 {
@@ -113,6 +127,27 @@ static void put(const struct mcp_server *server, struct mcp_session *kept)
 	server->shared->session_count++;
 }
 
+/* The oldest open session of the team that has most. Without memory to count them, it is the oldest of all. */
+static struct mcp_session *oldest_of_largest_team(struct mcp_shared *shared, struct mcp_session *oldest)
+{
+	struct tally *by_team = calloc(1, sizeof(*by_team));
+	uint64_t most = 0;
+
+	if (!by_team)
+		return oldest;
+	list_for_each_reverse (kept, &shared->sessions, struct mcp_session, link) {
+		struct slice team = slice_of(&kept->team, sizeof(kept->team));
+
+		if (kept->id_bytes && tally_add(by_team, team, 1) && tally_get(by_team, team) >= most) {
+			most = tally_get(by_team, team);
+			oldest = kept;
+		}
+	}
+	tally_clear(by_team);
+	free(by_team);
+	return oldest;
+}
+
 /* A key with many sessions loses its own oldest, so that it cannot push out those of others. NULL: there is room. */
 static struct mcp_session *take_surplus(struct mcp_shared *shared, const struct holder *holder)
 {
@@ -130,7 +165,8 @@ static struct mcp_session *take_surplus(struct mcp_shared *shared, const struct 
 	}
 	if (own_count >= KEY_SESSIONS_MAX)
 		return take(shared, oldest_own);
-	return oldest && shared->session_count >= SESSIONS_MAX ? take(shared, oldest) : NULL;
+	return oldest && shared->session_count >= SESSIONS_MAX ? take(shared, oldest_of_largest_team(shared, oldest))
+							       : NULL;
 }
 
 /* ---- These take it. ---- */
@@ -180,6 +216,8 @@ void mcp_sessions_settle(
 	struct mcp_session *opened = session && session->id.size ? make(server, &holder, session) : NULL;
 	struct mcp_session *claim, *surplus = NULL;
 
+	if (opened)
+		opened->team = mcp_session_owner(server, caller).id;
 	mcp_lock(server);
 	claim = find(server, &holder);
 	assert(claim && !claim->id_bytes);

@@ -43,6 +43,9 @@ void mcp_sessions_end_idle(struct mcp_server *server, uint64_t idle_ns);
 /* The session with that server among those that the caller brings; NULL: none. */
 const struct mcp_server_session *mcp_caller_session(const struct mcp_caller *caller, const struct mcp_server *server);
 
+/* The team of the caller's key, as the owner of memory. The gateway's own sessions belong to the workspace. */
+struct held_owner mcp_session_owner(const struct mcp_server *server, const struct mcp_caller *caller);
+
 void mcp_sessions_free(struct list *sessions);
 
 #endif

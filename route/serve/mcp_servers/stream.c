@@ -372,7 +372,8 @@ void mcp_streams_wake(struct mcp_servers *own)
 static int attach(struct mcp_stream *stream)
 {
 	struct mcp_servers *own = mcp_servers_of(stream->request);
-	const struct mcp_subscriber_key client = {own->registry, stream->project, &stream->caller, mcp_now_ns(own)};
+	const struct mcp_subscriber_key client = {
+		own->registry, stream->project, &stream->caller, mcp_now_ns(own), stream->request->key->team};
 	int rc = -EBUSY;
 
 	if (!stream->id.data || stream->uris.size)

@@ -27,7 +27,8 @@ struct subscribing {
 static struct mcp_subscriber_key client_of(
 	const struct request *request, const struct project_settings *project, const struct mcp_caller *caller)
 {
-	return (struct mcp_subscriber_key){mcp_servers_of(request)->registry, project, caller, request_now_ns(request)};
+	return (struct mcp_subscriber_key){
+		mcp_servers_of(request)->registry, project, caller, request_now_ns(request), request->key->team};
 }
 
 static bool is_uri(struct slice uri)
@@ -248,7 +249,8 @@ bool mcp_hear_update(struct worker *worker, const struct mcp_update *update)
 	struct slice uri = update->body, project_id = slice_cut(&uri, '\0');
 	struct mcp_caller caller = {.key_id = key ? key->id : NULL};
 	const struct mcp_subscriber_key client = {own->registry,
-		key ? project_find(current->endpoints, project_id, key) : NULL, &caller, mcp_now_ns(own)};
+		key ? project_find(current->endpoints, project_id, key) : NULL, &caller, mcp_now_ns(own),
+		key ? key->team : NULL};
 
 	if (!client.project || update->name.size != sizeof(caller.name))
 		return false;

@@ -13,13 +13,24 @@
 /* The subscribers of one project. */
 struct mcp_audience {
 	struct list link;
-	struct list idle; /* those without a stream, the oldest first */
+	struct list idle;      /* those without a stream, the oldest first */
+	struct list streaming; /* those with one, likewise */
 	unsigned count, idle_count, stream_count;
-	struct tally streams_by_key;
+	struct tally streams_by_key, streams_by_team, idle_by_team;
 	char project[];
 };
 
 /* ---- These need the lock. ---- */
+
+static uint64_t team_of(const struct mcp_subscriber_key *client)
+{
+	return seeded_hash(1, slice_of_string(client->team));
+}
+
+static struct slice team_name(const uint64_t *team)
+{
+	return slice_of(team, sizeof(*team));
+}
 
 static struct list *bucket_of(const struct mcp_subscriber_key *client)
 {
@@ -43,7 +54,10 @@ static struct mcp_subscriber *find(const struct mcp_subscriber_key *client)
 
 static void leave_idle(struct mcp_subscriber *subscriber)
 {
-	subscriber->audience->idle_count -= !list_empty(&subscriber->idle_link);
+	if (list_empty(&subscriber->idle_link))
+		return;
+	subscriber->audience->idle_count--;
+	tally_subtract(&subscriber->audience->idle_by_team, team_name(&subscriber->team), 1);
 	list_remove(&subscriber->idle_link);
 }
 
@@ -68,13 +82,25 @@ static void settle(struct mcp_subscriber *subscriber, uint64_t now_ns)
 	leave_idle(subscriber);
 	if (subscriber->holds)
 		return;
-	if (!subscriber->uri_bytes) {
+	if (!subscriber->uri_bytes ||
+		!tally_add(&subscriber->audience->idle_by_team, team_name(&subscriber->team), 1)) {
 		drop(subscriber);
 		return;
 	}
 	subscriber->idle_since_ns = now_ns;
 	subscriber->audience->idle_count++;
 	list_append(&subscriber->audience->idle, &subscriber->idle_link);
+}
+
+/* The oldest idle subscriber of the client's team, or of one that has at least as many. There must be an idle one. */
+static struct mcp_subscriber *idle_surplus(struct mcp_audience *audience, const struct mcp_subscriber_key *client)
+{
+	const uint64_t team = team_of(client), own = tally_get(&audience->idle_by_team, team_name(&team));
+
+	list_for_each (idle, &audience->idle, struct mcp_subscriber, idle_link)
+		if (tally_get(&audience->idle_by_team, team_name(&idle->team)) >= own)
+			return idle;
+	return NULL;
 }
 
 /* Each new subscriber pays for one that is too old in each project, and for one too many in its own. */
@@ -85,10 +111,11 @@ static void prune(const struct mcp_subscriber_key *client)
 			audience->idle_count ? container_of(audience->idle.next, struct mcp_subscriber, idle_link)
 					     : NULL;
 
-		if (oldest && (oldest->idle_since_ns + IDLE_NS <= client->now_ns ||
-				      (audience->idle_count >= client->project->max_streams &&
-					      strcmp(audience->project, client->project->id) == 0)))
+		if (oldest && oldest->idle_since_ns + IDLE_NS <= client->now_ns)
 			drop(oldest);
+		else if (oldest && audience->idle_count >= client->project->max_streams &&
+			 strcmp(audience->project, client->project->id) == 0)
+			drop(idle_surplus(audience, client));
 	}
 }
 
@@ -106,6 +133,7 @@ static struct mcp_audience *audience_of(const struct mcp_subscriber_key *client)
 		return NULL;
 	memcpy(audience->project, client->project->id, id_bytes);
 	list_init(&audience->idle);
+	list_init(&audience->streaming);
 	list_append(audiences, &audience->link);
 	return audience;
 }
@@ -127,31 +155,10 @@ static struct mcp_subscriber *find_or_add(const struct mcp_subscriber_key *clien
 	memcpy(subscriber->key_id, client->caller->key_id,
 		strnlen(client->caller->key_id, sizeof(subscriber->key_id) - 1));
 	memcpy(subscriber->name, client->caller->name, MCP_CLIENT_NAME_BYTES);
+	subscriber->team = team_of(client);
 	list_init(&subscriber->idle_link);
 	list_append(bucket_of(client), &subscriber->bucket_link);
 	return subscriber;
-}
-
-/* A key gets no more streams than are left, so it leaves room for the others. */
-static int attach(const struct mcp_subscriber_key *client, bool replaces, struct mcp_subscriber *subscriber)
-{
-	struct mcp_audience *audience = subscriber->audience;
-	struct slice key_id = slice_of_string(subscriber->key_id);
-
-	if (subscriber->stream && !replaces)
-		return -EBUSY;
-	if (!subscriber->stream) {
-		if (tally_get(&audience->streams_by_key, key_id) + audience->stream_count >=
-			client->project->max_streams)
-			return -EMFILE;
-		if (!tally_add(&audience->streams_by_key, key_id, 1))
-			return -ENOMEM;
-		audience->stream_count++;
-		client->registry->stream_count++;
-	}
-	subscriber->stream = ++subscriber->stream_count;
-	subscriber->holds++;
-	return 0;
 }
 
 static void end_stream(struct mcp_registry *registry, struct mcp_subscriber *subscriber)
@@ -159,8 +166,74 @@ static void end_stream(struct mcp_registry *registry, struct mcp_subscriber *sub
 	assert(subscriber->audience->stream_count > 0 && registry->stream_count > 0);
 	subscriber->stream = 0;
 	tally_subtract(&subscriber->audience->streams_by_key, slice_of_string(subscriber->key_id), 1);
+	tally_subtract(&subscriber->audience->streams_by_team, team_name(&subscriber->team), 1);
+	list_remove(&subscriber->stream_link);
 	subscriber->audience->stream_count--;
 	registry->stream_count--;
+}
+
+/* The newest stream of the team that has most, if that has at least two more than the subscriber's. NULL: none. */
+static struct mcp_subscriber *stream_of_larger_team(const struct mcp_subscriber *subscriber)
+{
+	struct mcp_audience *audience = subscriber->audience;
+	const uint64_t own = tally_get(&audience->streams_by_team, team_name(&subscriber->team));
+	struct mcp_subscriber *found = NULL;
+	uint64_t most = own + 1;
+
+	list_for_each_reverse (other, &audience->streaming, struct mcp_subscriber, stream_link) {
+		uint64_t count = tally_get(&audience->streams_by_team, team_name(&other->team));
+
+		if (count > most) {
+			most = count;
+			found = other;
+		}
+		if (own + most >= audience->stream_count) /* no team can have more */
+			break;
+	}
+	return found;
+}
+
+/*
+ * A key gets no more streams than are left, so it leaves room for the others. Many keys can still take all, so a
+ * smaller team may go further, and in a full project it takes a place from the largest.
+ */
+static int take_place(const struct mcp_subscriber_key *client, struct mcp_subscriber *subscriber)
+{
+	struct mcp_audience *audience = subscriber->audience;
+	struct slice key_id = slice_of_string(subscriber->key_id);
+	bool has_room =
+		tally_get(&audience->streams_by_key, key_id) + audience->stream_count < client->project->max_streams;
+	struct mcp_subscriber *other = has_room ? NULL : stream_of_larger_team(subscriber);
+
+	if (!has_room && !other)
+		return -EMFILE;
+	if (!tally_add(&audience->streams_by_key, key_id, 1))
+		return -ENOMEM;
+	if (!tally_add(&audience->streams_by_team, team_name(&subscriber->team), 1)) {
+		tally_subtract(&audience->streams_by_key, key_id, 1);
+		return -ENOMEM;
+	}
+	if (other && audience->stream_count >= client->project->max_streams)
+		end_stream(client->registry, other);
+	list_append(&audience->streaming, &subscriber->stream_link);
+	audience->stream_count++;
+	client->registry->stream_count++;
+	return 0;
+}
+
+static int attach(const struct mcp_subscriber_key *client, bool replaces, struct mcp_subscriber *subscriber)
+{
+	int rc = 0;
+
+	if (subscriber->stream && !replaces)
+		return -EBUSY;
+	if (!subscriber->stream)
+		rc = take_place(client, subscriber);
+	if (rc < 0)
+		return rc;
+	subscriber->stream = ++subscriber->stream_count;
+	subscriber->holds++;
+	return 0;
 }
 
 static int change(struct mcp_subscriber *subscriber, struct slice uri, bool subscribe)

@@ -14,10 +14,11 @@ struct mcp_subscriber {
 	_Atomic uint64_t version; /* of its URIs */
 	_Atomic uint64_t applied; /* the version that its stream serves */
 	/* Private. */
-	struct list idle_link, bucket_link;
+	struct list idle_link, stream_link, bucket_link;
 	struct mcp_audience *audience;
 	char key_id[sizeof(((struct key_settings *)NULL)->id)];
 	uint8_t name[MCP_CLIENT_NAME_BYTES];
+	uint64_t team; /* a hash */
 	unsigned holds;
 	uint64_t stream_count, idle_since_ns;
 	struct ulid opened_by; /* the request of its current stream */
@@ -31,11 +32,12 @@ struct mcp_subscriber_key {
 	const struct project_settings *project;
 	const struct mcp_caller *caller;
 	uint64_t now_ns;
+	const char *team; /* of its key; NULL: none */
 };
 
 /*
  * Gives the client a stream, which replaces its present one if `replaces`. 0; -EBUSY if it has one; -EMFILE at the
- * key's share of max_streams; -ENOMEM. The subscriber lasts until it is detached.
+ * key's share of max_streams; -ENOMEM. It may end a stream of a larger team. The subscriber lasts until it is detached.
  */
 int mcp_subscriber_attach(const struct mcp_subscriber_key *client, const struct ulid *request_id, bool replaces,
 	struct mcp_subscriber **subscriber, uint64_t *stream);
