@@ -256,6 +256,7 @@ int store_open(struct store **store, const struct store_options *options, char *
 	queue_init(&made->lists);
 	queue_init(&made->sums);
 	queue_init(&made->clients);
+	queue_init(&made->of_bound_admins);
 	list_init(&made->held_back);
 	made->started_wall_ns = options->started_wall_ns;
 	made->damage.accept_loss = options->accept_loss;
@@ -318,7 +319,7 @@ static struct store_query *query_of(struct letter *letter)
 
 DEFINE_REPLY(on_answered, struct store_query, letter)
 
-/* NULL: the query holds no search's memory. */
+/* NULL: the query begins at once. */
 static struct search_queue *queue_of(const struct store_query *query)
 {
 	if (query->of_client)
@@ -326,6 +327,8 @@ static struct search_queue *queue_of(const struct store_query *query)
 	if (query->kind == STORE_QUERY_HISTOGRAM || query->kind == STORE_QUERY_BREAKDOWN ||
 		query->kind == STORE_QUERY_LATENCY || (query->kind == STORE_QUERY_SPEND && query->time_zone.data))
 		return &query->store->sums;
+	if (query->filter.bounds && (query->kind == STORE_QUERY_SPEND || query->kind == STORE_QUERY_FOLLOW))
+		return &query->store->of_bound_admins;
 	return query->kind == STORE_QUERY_LIST ? &query->store->lists : NULL;
 }
 
@@ -358,6 +361,31 @@ static void let_next_of_key_in(const struct store_query *ended)
 	}
 }
 
+/* A bound admin counts for the first of their teams or workspaces. All other admins count as one. */
+static bool are_of_one_party(const struct bounds *a, const struct bounds *b)
+{
+	if (!a || !b || !a->count || !b->count)
+		return !a == !b && (!a || a->count == b->count);
+	return a->of_teams == b->of_teams && slice_equal(a->workspaces[0], b->workspaces[0]) &&
+	       slice_equal(a->ids[0], b->ids[0]);
+}
+
+/* The party's further queries go behind those of others, so parties take turns. One that is alone has all places. */
+static void send_party_back(struct search_queue *queue, const struct store_query *ended)
+{
+	struct list own;
+
+	list_init(&own);
+	list_for_each_safe (query, &queue->waiting, struct store_query, link) {
+		if (!are_of_one_party(query->filter.bounds, ended->filter.bounds))
+			continue;
+		list_remove(&query->link);
+		list_append(&own, &query->link);
+	}
+	list_take_each (query, &own, struct store_query, link)
+		list_append(&queue->waiting, &query->link);
+}
+
 static void start_next(struct search_queue *queue, struct store_query *ended)
 {
 	struct list *next;
@@ -365,6 +393,8 @@ static void start_next(struct search_queue *queue, struct store_query *ended)
 	list_remove(&ended->link);
 	if (ended->of_client)
 		let_next_of_key_in(ended);
+	else
+		send_party_back(queue, ended);
 	next = list_take_first(&queue->waiting);
 	if (!next) {
 		queue->running_count--;
@@ -439,7 +469,7 @@ static void on_query_at_reader(struct letter *letter)
 		queue->running_count++;
 		list_append(&queue->running, &query->link);
 	}
-	if (query->of_client) /* even a short one lets the queries behind it get in line first */
+	if (query->of_client || query->filter.bounds) /* even a short one lets those behind it get in line first */
 		shard_post(&query->store->reader, letter, &query->store->reader);
 	else
 		answer_slice(letter);

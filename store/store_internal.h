@@ -19,6 +19,7 @@ struct store {
 	struct writer writer;
 	struct shard reader;
 	struct search_queue lists, sums, clients; /* apart, so that a page does not wait for long sums */
+	struct search_queue of_bound_admins;      /* their queries of spend, and their followers */
 	struct list held_back;                    /* holders' queries whose key has another in `clients` */
 	struct disk_lock *lock;
 	struct kv *kv;

@@ -711,6 +711,51 @@ static void a_busy_holder_delays_others_little(void **state)
 	remove_tree(world.dir);
 }
 
+/* The paused reader gets the lists of the red team's admins, and then one of an admin with `last_bounds`. */
+static unsigned served_before_admin(struct world *world, const struct bounds *last_bounds)
+{
+	static const struct bounds red = {true, 1, {SLICE_INIT("red")}, {SLICE_INIT("w")}};
+	static const struct bounds red_too = {true, 1, {SLICE_INIT("red")}, {SLICE_INIT("w")}};
+	static struct holders admins;
+	struct shard *shard = &world->shards[0];
+
+	memset(&admins, 0, sizeof(admins));
+	shard->user = &admins;
+	shard_pause(&world->store->reader, &world->store->paused.reader);
+	for (size_t i = 0; i <= BUSY_QUERIES; i++) {
+		struct store_query *query = &admins.queries[i];
+
+		*query = (struct store_query){
+			.shard = shard, .done = count_holder, .kind = STORE_QUERY_LIST, .limit = 1};
+		query->filter.bounds = i == BUSY_QUERIES ? last_bounds : i % 2 ? &red : &red_too;
+		store_query_start(world->store, query);
+	}
+	shard_turn(shard, 0);
+	shard_call(&world->store->writer.shard, do_nothing, NULL);
+	shard_resume(&world->store->paused.reader);
+	while (admins.answered <= BUSY_QUERIES)
+		shard_turn(shard, shard_sleep(shard));
+	shard->user = NULL;
+	assert_int_equal(admins.refused, 0);
+	return admins.served_before_last;
+}
+
+static void a_busy_team_delays_other_admins_little(void **state)
+{
+	static const struct bounds blue = {true, 1, {SLICE_INIT("blue")}, {SLICE_INIT("w")}};
+	struct world world = make_world();
+
+	(void)state;
+	open_shards(&world, 1);
+	open_store(&world, DURABILITY_PROCESS, 1);
+	append_all(&world, 0, 30);
+	assert_in_range(served_before_admin(&world, &blue), 0, 4);
+	assert_in_range(served_before_admin(&world, NULL), 0, 4);
+	store_close(world.store);
+	close_shards(&world);
+	remove_tree(world.dir);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -718,6 +763,7 @@ int main(void)
 		cmocka_unit_test(lists_by_filter_and_cursor),
 		cmocka_unit_test(searches_beyond_the_bound_wait_and_are_answered),
 		cmocka_unit_test(a_busy_holder_delays_others_little),
+		cmocka_unit_test(a_busy_team_delays_other_admins_little),
 		cmocka_unit_test(survives_being_killed),
 		cmocka_unit_test(reports_what_waits_in_journals),
 		cmocka_unit_test(completes_tickets_when_synced),
