@@ -131,13 +131,17 @@ static int load_counters(struct commit *commit)
 	return kv_walk_finish(walk, rc);
 }
 
-/* A day's row that is not in memory. */
-static int fetch_counter(void *context, struct slice key, struct counter *counter)
+static int fetch_counter(void *context, struct slice key, struct packer *value)
 {
 	const struct commit *commit = context;
-	int rc = commit_read_counter(commit->kv, key, counter);
+	struct kv_row row;
+	int rc = kv_get(commit->kv, KV_COUNTERS, key, &row);
 
-	return rc == -EBADMSG ? -EIO : rc;
+	if (rc < 0)
+		return rc;
+	pack_slice(value, row.value);
+	kv_row_fini(&row);
+	return 0;
 }
 
 static int count_block(struct commit *commit, struct slice value)
@@ -431,7 +435,7 @@ struct counter commit_sum_of_days(
 		const struct counter *known = counters_find(commit->counters, key);
 		struct counter counter;
 
-		if (!known && fetch_counter(commit, key, &counter) < 0)
+		if (!known && commit_read_counter(commit->kv, key, &counter) < 0)
 			continue;
 		counter_add(&sum, known ? known : &counter);
 	}

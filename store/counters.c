@@ -6,6 +6,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "core/clock.h"
 #include "core/heap.h"
 #include "core/pack.h"
 
@@ -20,7 +21,7 @@ enum counters_bounds {
 	TAGS_RESERVE = 16384,
 	TAG_OWNER_SLOTS = 65536,
 	ERROR_CODES_MAX = 4096, /* among the totals, and again among the days in memory */
-	RUNS_KEPT = 16384,      /* in memory, besides those whose rows are not written yet */
+	PASSING_KEPT = 16384,   /* in each table, besides those whose rows are not written yet */
 	SLOTS_FIRST = 4096,
 	DAYS_KEPT = 2, /* the newest one's and the one's before: calls end in another order than they begin in */
 	VALUE_BYTES = 41 + (SAVINGS_PARTS - 1) * PACK_VARINT_BYTES_MAX,
@@ -37,10 +38,17 @@ struct entry {
 	char key[];
 };
 
+/* A row's value. */
+struct row {
+	struct counter counter;
+	struct recent recent;
+	bool has_recent;
+};
+
 struct table {
 	struct entry **slots; /* open addressing, linear */
 	size_t slot_count;    /* a power of two, at least twice the count */
-	uint32_t count, count_max, tag_count, error_code_count, run_count;
+	uint32_t count, count_max, tag_count, error_code_count, passing_count;
 	uint32_t tags_by_owner[TAG_OWNER_SLOTS]; /* by hash: the rare two that collide share a bound */
 	struct entry *all;                       /* so that a table with few entries is not searched for them */
 	struct entry *rest[COUNTER_DIMENSIONS];
@@ -51,6 +59,7 @@ struct counters {
 	struct table totals, days;
 	uint32_t newest_day;
 	bool has_old_days; /* the newest day is another than when old ones were let go */
+	bool has_copied_recents; /* until then, a start needs the totals of users in memory */
 	struct entry *touched;
 	counters_fetch *fetch; /* NULL: all that there is lies in memory */
 	void *fetch_context;
@@ -64,6 +73,17 @@ static bool is_of_day(struct slice key)
 static unsigned dimension_of(struct slice key)
 {
 	return (unsigned char)key.data[0] & ~(unsigned)COUNTER_OF_DAY;
+}
+
+static bool is_rest(struct slice key)
+{
+	return key.data[1] != 0;
+}
+
+/* Clients can make such names without end, and each needs a row of its own. So these rows only pass through memory. */
+static bool is_passing(struct slice key)
+{
+	return !is_rest(key) && (dimension_of(key) == COUNTER_USER || counter_has_days_alone(dimension_of(key)));
 }
 
 static struct table *table_of(struct counters *counters, struct slice key)
@@ -103,7 +123,7 @@ static void enter(struct table *table, struct entry *entry)
 	table->all = entry;
 	table->count++;
 	table->error_code_count += dimension_of(key) == COUNTER_ERROR_CODE;
-	table->run_count += counter_has_days_alone(dimension_of(key));
+	table->passing_count += is_passing(key);
 	if (dimension_of(key) != COUNTER_TAG)
 		return;
 	table->tag_count++;
@@ -160,27 +180,65 @@ static bool is_full(const struct counters *counters, struct table *table, struct
 	return table->count >= table->count_max || (dimension_of(key) == COUNTER_TAG && !has_room_for_tag(table, key));
 }
 
-/* What the database has of a day's key that is not in memory. False: that cannot be read, so nothing may be put over
- * it. */
-static bool fetch_row(const struct counters *counters, struct slice key, struct counter *counter)
+/* Returns the row's version. */
+static uint8_t read_counter(struct unpacker *u, struct counter *counter)
 {
-	int rc = counters->fetch ? counters->fetch(counters->fetch_context, key, counter) : -ENOENT;
+	uint8_t version = unpack_u8(u);
 
-	if (rc == -ENOENT)
-		*counter = (struct counter){0};
-	return rc == 0 || rc == -ENOENT;
+	counter->receipts = unpack_u64(u);
+	counter->spend_nusd = (int64_t)unpack_u64(u);
+	counter->prompt_tokens = unpack_u64(u);
+	counter->completion_tokens = unpack_u64(u);
+	counter->savings.nusd[SAVINGS_CACHE] = version & WITH_CACHE_SAVINGS ? (int64_t)unpack_u64(u) : 0;
+	for (unsigned part = SAVINGS_CACHE + 1; part < SAVINGS_PARTS; part++)
+		counter->savings.nusd[part] = version & WITH_OTHER_SAVINGS ? unpack_signed(u) : 0;
+	return version & ~(WITH_CACHE_SAVINGS | WITH_OTHER_SAVINGS);
+}
+
+static bool read_row(struct slice value, struct row *row)
+{
+	struct unpacker u = unpacker_over(value);
+	uint8_t version = read_counter(&u, &row->counter);
+
+	row->has_recent = version == RECENT_VERSION;
+	if (row->has_recent)
+		recent_unpack(&row->recent, &u);
+	return (version == PLAIN_VERSION || row->has_recent) && !u.bad && u.at == u.end;
+}
+
+/* False: memory is out, and the entry has the sums alone. */
+static bool fill_entry(struct entry *entry, const struct row *row)
+{
+	entry->counter = row->counter;
+	if (!row->has_recent)
+		return true;
+	if (!entry->recent)
+		entry->recent = malloc(sizeof(row->recent));
+	if (entry->recent)
+		*entry->recent = row->recent;
+	return entry->recent != NULL;
+}
+
+/* Leaves `row` alone if the database has none. False: the row cannot be read, so nothing may be put over it. */
+static bool fetch_row(const struct counters *counters, struct slice key, struct row *row)
+{
+	char memory[VALUE_BYTES + RECENT_BYTES_MAX];
+	struct packer value = PACKER(memory);
+	int rc = counters->fetch ? counters->fetch(counters->fetch_context, key, &value) : -ENOENT;
+
+	return rc == -ENOENT || (rc == 0 && !value.full && read_row(packed(&value), row));
 }
 
 static struct entry *new_entry(struct counters *counters, uint64_t hash, struct slice key)
 {
-	struct counter before = {0};
+	struct row before = {0};
 	struct entry *entry;
 
-	if (is_of_day(key) && !fetch_row(counters, key, &before))
+	if ((is_of_day(key) || is_passing(key)) && !fetch_row(counters, key, &before))
 		return NULL;
 	entry = make_entry(table_of(counters, key), hash, key);
 	if (entry)
-		entry->counter = before;
+		(void)fill_entry(entry, &before); /* calls go on, as in add_recent() */
 	return entry;
 }
 
@@ -270,8 +328,6 @@ static uint32_t day_of(const struct entry *entry)
 {
 	uint32_t day;
 
-	if (entry->key_bytes < 2 + DAY_BYTES)
-		return UINT32_MAX; /* a rest, of all days */
 	memcpy(&day, entry->key + 2, sizeof(day));
 	return be32toh(day);
 }
@@ -285,50 +341,44 @@ void counters_note_day(struct counters *counters, uint32_t day)
 	counters->has_old_days = true;
 }
 
+/* A touched entry stays: until its row is written, a budget that read the database would miss some spend. */
 static bool may_leave(const struct counters *counters, const struct entry *entry)
 {
-	if (day_of(entry) == UINT32_MAX)
+	struct slice key = slice_of(entry->key, entry->key_bytes);
+
+	if (entry->touched || is_rest(key))
 		return false;
-	return day_of(entry) < counters->newest_day - (DAYS_KEPT - 1) ||
-	       counter_has_days_alone(dimension_of(slice_of(entry->key, entry->key_bytes)));
+	return is_passing(key) || (is_of_day(key) && day_of(entry) < counters->newest_day - (DAYS_KEPT - 1));
 }
 
-/* Runs, and days that are over, leave memory once they are written; a later call of theirs fetches its row again. */
-static void let_days_go(struct counters *counters)
+/* Passing rows, and days that are over, leave memory once they are written; a later call fetches its row again. */
+static void let_go(struct counters *counters, struct table *table)
 {
-	struct table *table = &counters->days;
 	struct entry *entry = table->all;
 
-	if (!counters->fetch || (!counters->has_old_days && table->run_count <= RUNS_KEPT) || counters->touched)
-		return;
-	counters->has_old_days = false;
 	memset(table->slots, 0, table->slot_count * sizeof(struct entry *));
 	memset(table->last, 0, sizeof(table->last));
 	table->all = NULL;
-	table->count = table->tag_count = table->error_code_count = table->run_count = 0;
+	table->count = table->tag_count = table->error_code_count = table->passing_count = 0;
 	memset(table->tags_by_owner, 0, sizeof(table->tags_by_owner));
 	for (struct entry *next; entry; entry = next) {
 		next = entry->next;
-		if (may_leave(counters, entry))
-			free(entry);
-		else
+		if (!may_leave(counters, entry)) {
 			enter(table, entry);
+			continue;
+		}
+		free(entry->recent);
+		free(entry);
 	}
 }
 
-/* Returns the row's version. */
-static uint8_t read_counter(struct unpacker *u, struct counter *counter)
+static void let_written_rows_go(struct counters *counters)
 {
-	uint8_t version = unpack_u8(u);
-
-	counter->receipts = unpack_u64(u);
-	counter->spend_nusd = (int64_t)unpack_u64(u);
-	counter->prompt_tokens = unpack_u64(u);
-	counter->completion_tokens = unpack_u64(u);
-	counter->savings.nusd[SAVINGS_CACHE] = version & WITH_CACHE_SAVINGS ? (int64_t)unpack_u64(u) : 0;
-	for (unsigned part = SAVINGS_CACHE + 1; part < SAVINGS_PARTS; part++)
-		counter->savings.nusd[part] = version & WITH_OTHER_SAVINGS ? unpack_signed(u) : 0;
-	return version & ~(WITH_CACHE_SAVINGS | WITH_OTHER_SAVINGS);
+	if (counters->has_old_days || counters->days.passing_count > PASSING_KEPT)
+		let_go(counters, &counters->days);
+	counters->has_old_days = false;
+	if (counters->has_copied_recents && counters->totals.passing_count > PASSING_KEPT)
+		let_go(counters, &counters->totals);
 }
 
 int counters_read_row(struct slice value, struct counter *counter)
@@ -348,41 +398,30 @@ static bool is_key(struct slice key)
 	       (!is_of_day(key) || key.data[1] != 0 || key.size >= 2 + DAY_BYTES);
 }
 
+/* Whether a limit of a day or of an hour may still count some of its calls. */
+static bool has_current_calls(const struct row *row)
+{
+	return row->has_recent && row->recent.day >= (clock_wall_ns() - RECENT_MINUTES * 60 * NS_PER_S) / NS_PER_DAY;
+}
+
 int counters_load(struct counters *counters, struct slice key, struct slice value)
 {
-	struct unpacker u = unpacker_over(value);
-	struct counter counter;
-	struct recent recent;
 	struct table *table;
 	struct entry *entry;
-	uint8_t version = read_counter(&u, &counter);
+	struct row row;
 	uint64_t hash;
 
-	if (!is_key(key) || (version != PLAIN_VERSION && version != RECENT_VERSION))
+	if (!is_key(key) || !read_row(value, &row))
 		return -EBADMSG;
-	if (version == RECENT_VERSION)
-		recent_unpack(&recent, &u);
-	if (u.bad || u.at != u.end)
-		return -EBADMSG;
-	/* A day's row stays in the database until it is needed, but for a rest. */
-	if (is_of_day(key) && key.data[1] == 0 && counters->fetch)
+	/* These rows stay in the database until they are needed. */
+	if (counters->fetch && (is_of_day(key) ? !is_rest(key) : is_passing(key) && !has_current_calls(&row)))
 		return 0;
 	table = table_of(counters, key);
 	hash = XXH3_64bits(key.data, key.size);
 	entry = *slot_of(table, hash, key);
 	if (!entry) /* whatever the bounds: one that shrank must not lose rows */
 		entry = make_entry(table, hash, key);
-	if (!entry)
-		return -ENOMEM;
-	entry->counter = counter;
-	if (version == RECENT_VERSION && !entry->recent) {
-		entry->recent = malloc(sizeof(recent));
-		if (!entry->recent)
-			return -ENOMEM;
-	}
-	if (version == RECENT_VERSION)
-		*entry->recent = recent;
-	return 0;
+	return entry && fill_entry(entry, &row) ? 0 : -ENOMEM;
 }
 
 static bool has_recent(unsigned dimension)
@@ -463,6 +502,8 @@ static void emit_entry(const struct entry *entry, counters_emit *emit, void *con
 
 void counters_take_touched(struct counters *counters, counters_emit *emit, void *context)
 {
+	if (counters->fetch)
+		let_written_rows_go(counters);
 	while (counters->touched) {
 		struct entry *entry = counters->touched;
 
@@ -470,7 +511,6 @@ void counters_take_touched(struct counters *counters, counters_emit *emit, void 
 		entry->touched = false;
 		emit_entry(entry, emit, context);
 	}
-	let_days_go(counters);
 }
 
 void counters_each(const struct counters *counters, counters_emit *emit, void *context)
@@ -499,10 +539,11 @@ bool counters_has_rest(const struct counters *counters)
 	return false;
 }
 
-int counters_copy_recents(const struct counters *counters, struct recents *recents)
+int counters_copy_recents(struct counters *counters, struct recents *recents)
 {
 	int rc = 0;
 
+	counters->has_copied_recents = true;
 	for (const struct entry *entry = counters->totals.all; rc == 0 && entry; entry = entry->next)
 		if (entry->recent && entry->key[1] == 0)
 			rc = recents_add(recents, slice_of(entry->key, entry->key_bytes), entry->recent);

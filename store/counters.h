@@ -15,8 +15,8 @@
  *
  * Tags come from clients, and some error codes from providers. They must not make memory grow: when a bound is reached, new ones add to their dimension's
  * rest. The tables grow for all other names, which operators make and budgets depend on.
- * Days that are over leave memory once their rows are written; a call that ends late fetches its row again. Runs
- * and accounts leave it in the same way whenever there are many, so their number has no bound.
+ * Days that are over leave memory once their rows are written; a call that ends late fetches its row again. Runs,
+ * accounts and users leave it in the same way whenever there are many, so their number has no bound.
  */
 #ifndef STORE_COUNTERS_H
 #define STORE_COUNTERS_H
@@ -38,7 +38,7 @@ enum counter_dimension {
 	COUNTER_HOSTED, /* what a workspace paid from its balance */
 	COUNTER_FREE, /* of a workspace and a hosted model: tokens (as those of prompts) that were free; it has no spend
 		       */
-	COUNTER_USER, /* a workspace admits a bounded number of them */
+	COUNTER_USER, /* of a workspace */
 	COUNTER_TAG_OVERLAP, /* of a workspace: each call once for every tag but its first */
 	COUNTER_ERROR_CODE,  /* of calls that failed */
 	COUNTER_RUN,         /* of a key; it has rows of days alone */
@@ -68,9 +68,8 @@ struct counters;
 int counters_open(struct counters **counters);
 void counters_close(struct counters *counters);
 
-/* Where a day's row is found that is not in memory: 0 and *counter, -ENOENT, -EIO. Before anything is loaded or added.
- */
-typedef int counters_fetch(void *context, struct slice key, struct counter *counter);
+/* Packs the value of a row that is not in memory: 0, -ENOENT, -EIO. Set it before anything is loaded or added. */
+typedef int counters_fetch(void *context, struct slice key, struct packer *value);
 void counters_fetch_by(struct counters *counters, counters_fetch *fetch, void *context);
 
 /* Beyond so many totals, or so many rows of days, new names of every dimension add to its rest. */
@@ -83,7 +82,7 @@ int counters_read_row(struct slice value, struct counter *counter); /* what it s
 void counters_add(struct counters *counters, const struct receipt *receipt);
 struct counter counters_total(const struct counters *counters);
 
-/* Rows of what was touched since the last call. */
+/* Rows of what was touched since the last call, whose rows must be written by now. */
 typedef void counters_emit(void *context, struct slice key, struct slice value);
 void counters_take_touched(struct counters *counters, counters_emit *emit, void *context);
 
@@ -92,8 +91,8 @@ void counters_each(const struct counters *counters, counters_emit *emit, void *c
 const struct counter *counters_find(const struct counters *counters, struct slice key);
 bool counters_has_rest(const struct counters *counters);
 
-/* The calls of each key, team, workspace and endpoint in its current day and hour. */
-int counters_copy_recents(const struct counters *counters, struct recents *recents); /* 0, -ENOMEM */
+/* The calls of each key, team, workspace, endpoint and user in its current day and hour. Once, at the start. */
+int counters_copy_recents(struct counters *counters, struct recents *recents); /* 0, -ENOMEM */
 
 /* The key of a name of one or two parts; at most COUNTER_KEY_BYTES_MAX, 0: longer. */
 enum { COUNTER_KEY_BYTES_MAX = 3 * 160 };

@@ -1,6 +1,9 @@
-/* One workspace's tags leave room for another's, and names that operators make have no bound. */
+/* One workspace's tags leave room for another's, users leave memory, and names that operators make have no bound. */
 #include "store/counters.h"
 
+#include "core/clock.h"
+
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -144,9 +147,130 @@ static void usual_error_codes_of_many_days_leave_no_rest(void **state)
 	assert_false(counters_has_rest(*state));
 }
 
+enum { USER_COUNT = 60000, USERS_A_WRITE = 1000, USERS_IN_MEMORY_MAX = 16384 + 2 * USERS_A_WRITE };
+
+/* A database of the users' rows: by whether they are of the day, and by the number that ends their key. */
+static struct user_row {
+	char key[24], value[128];
+	size_t key_bytes, value_bytes;
+} user_rows[2][USER_COUNT];
+
+static struct user_row *user_row_of(struct slice key)
+{
+	uint32_t number;
+
+	if (((uint8_t)key.data[0] & ~COUNTER_OF_DAY) != COUNTER_USER)
+		return NULL;
+	memcpy(&number, key.data + key.size - sizeof(number), sizeof(number));
+	assert_in_range(number, 0, USER_COUNT - 1);
+	return &user_rows[(uint8_t)key.data[0] != COUNTER_USER][number];
+}
+
+static void put_user(void *context, struct slice key, struct slice value)
+{
+	struct user_row *row = user_row_of(key);
+
+	(void)context;
+	if (!row)
+		return;
+	assert_true(key.size <= sizeof(row->key) && value.size <= sizeof(row->value));
+	memcpy(row->key, key.data, row->key_bytes = key.size);
+	memcpy(row->value, value.data, row->value_bytes = value.size);
+}
+
+static int fetch_user(void *context, struct slice key, struct packer *value)
+{
+	const struct user_row *row = user_row_of(key);
+
+	(void)context;
+	if (!row || !row->value_bytes)
+		return -ENOENT;
+	pack_bytes(value, row->value, row->value_bytes);
+	return 0;
+}
+
+static void count_user(void *count, struct slice key, struct slice value)
+{
+	(void)value;
+	*(unsigned *)count += user_row_of(key) != NULL;
+}
+
+static unsigned user_rows_in_memory(const struct counters *counters)
+{
+	unsigned count = 0;
+
+	counters_each(counters, count_user, &count);
+	return count;
+}
+
+/* Each user calls once. Only every third one reaches a provider. */
+static void call_as_users(struct counters *counters, uint64_t wall_ns)
+{
+	static struct receipt receipt;
+
+	for (uint32_t i = 0; i < USER_COUNT; i++) {
+		receipt = (struct receipt){.wall_ns = wall_ns,
+			.user = slice_of(&i, sizeof(i)),
+			.provider = i % 3 ? SLICE_NONE : SLICE("p"),
+			.provider_cost_nusd = i};
+		counters_add(counters, &receipt);
+		if ((i + 1) % USERS_A_WRITE)
+			continue;
+		counters_take_touched(counters, put_user, NULL);
+		/* The rows that were just taken may not be written yet, and budgets read on. */
+		for (unsigned of_day = 0; of_day < 2; of_day++)
+			assert_non_null(counters_find(
+				counters, slice_of(user_rows[of_day][i].key, user_rows[of_day][i].key_bytes)));
+	}
+}
+
+static struct counters *open_over_user_rows(void)
+{
+	struct counters *counters;
+
+	assert_int_equal(counters_open(&counters), 0);
+	counters_fetch_by(counters, fetch_user, NULL);
+	for (const struct user_row *row = user_rows[0]; row < user_rows[0] + USER_COUNT && row->key_bytes; row++)
+		load(counters, slice_of(row->key, row->key_bytes), slice_of(row->value, row->value_bytes));
+	return counters;
+}
+
+static void users_leave_memory_and_keep_their_sums(void **state)
+{
+	const uint64_t tomorrow_ns = clock_wall_ns() + NS_PER_DAY; /* so that midnight changes nothing */
+	struct recents *none = recents_open(), *recents = recents_open();
+	struct counters *counters = open_over_user_rows();
+
+	(void)state;
+	assert_int_equal(counters_copy_recents(counters, none), 0);
+	call_as_users(counters, tomorrow_ns);
+	call_as_users(counters, tomorrow_ns);
+	assert_in_range(user_rows_in_memory(counters), 1, 2 * USERS_IN_MEMORY_MAX);
+	counters_close(counters);
+	counters = open_over_user_rows();
+	counters_take_touched(counters, put_user, NULL); /* as when a start replays a journal */
+	assert_int_equal(user_rows_in_memory(counters), USER_COUNT / 3);
+	assert_int_equal(counters_copy_recents(counters, recents), 0);
+	recents_sort(recents);
+	for (unsigned i = 0; i < 2 * USER_COUNT; i++) {
+		const struct user_row *row = &user_rows[i % 2][i / 2];
+		const struct recent *recent = recents_find(recents, slice_of(row->key, row->key_bytes));
+		struct counter counter;
+
+		assert_int_equal(counters_read_row(slice_of(row->value, row->value_bytes), &counter), 0);
+		assert_int_equal(counter.receipts, 2);
+		assert_int_equal(counter.spend_nusd, i / 2 * 2);
+		assert_int_equal(recent ? recent->day_calls : 0, i % 6 ? 0 : 2);
+	}
+	counters_close(counters);
+	recents_close(none);
+	recents_close(recents);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(users_leave_memory_and_keep_their_sums),
 		cmocka_unit_test_setup_teardown(a_flood_ends_at_its_workspaces_bound, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(many_floods_leave_a_reserve, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(the_bound_holds_over_a_restart, set_up, tear_down),
