@@ -19,11 +19,12 @@
 #define MAGIC "TGRUNS1"
 
 enum { PATH_BYTES = 4096, HEADER_BYTES = 4096, KEY_SHIFT = 48, NAME_BYTES_MAX = 512 };
+enum { TEAM_BITS = 12, RANDOM_BITS = 32 - TEAM_BITS };
 enum { WRITER_NONE, WRITER_BUSY }; /* a free row; one that is being filled in */
 
 /* Sums may wrap around, since only their differences are read. */
 struct run_row {
-	_Atomic uint64_t writer; /* the tag of the node that adds to it, then 32 random bits */
+	_Atomic uint64_t writer; /* the tag of the node that adds to it, then the team, then random bits */
 	_Atomic uint64_t name;
 	_Atomic uint64_t claimed_nusd, released_nusd, used_nusd;
 	_Atomic uint32_t claimed_calls, released_calls, used_calls;
@@ -148,6 +149,13 @@ bool run_id_of(struct slice key_id, struct slice person, struct slice name, stru
 	return true;
 }
 
+uint32_t run_team_of(const char *workspace, const char *team)
+{
+	struct slice name = slice_of_string(team ? team : "");
+
+	return XXH3_64bits_withSeed(name.data, name.size, XXH3_64bits(workspace, strlen(workspace))) % (1 << TEAM_BITS);
+}
+
 static struct run_row *bucket_of(const struct run_table *table, const struct run_id *id)
 {
 	uint64_t bucket = XXH3_64bits_withSeed(&id->place, sizeof(id->place), table->seed) % RUN_BUCKETS;
@@ -185,13 +193,20 @@ static void touch(struct run_row *row, uint32_t now_s)
 		row->touched_s = now_s;
 }
 
-static unsigned rows_of_key(struct run_row *bucket, uint64_t name)
+/* The highest goes first. A row of release 0.3.0 has random bits for its team, so a key's rows count for it anyway. */
+static uint64_t rank_of(struct run_row *bucket, const struct run_row *ranked)
 {
-	unsigned count = 0;
+	uint64_t key = ranked->name >> KEY_SHIFT, of_team = 0, of_key = 0;
+	uint32_t team = (uint32_t)ranked->writer >> RANDOM_BITS;
 
 	FOR_EACH_ROW(row, bucket)
-	count += row->name >> KEY_SHIFT == name >> KEY_SHIFT;
-	return count;
+	{
+		bool same_key = row->name >> KEY_SHIFT == key;
+
+		of_key += same_key;
+		of_team += same_key || (uint32_t)row->writer >> RANDOM_BITS == team;
+	}
+	return of_team << 48 | of_key << 32 | ~ranked->touched_s;
 }
 
 /* Returns the row that a new one replaces, and the writer that it has. NULL: all rows are the run's own. */
@@ -208,7 +223,7 @@ static struct run_row *choose_victim(struct run_row *bucket, const struct run_id
 	}
 	FOR_EACH_ROW(row, bucket)
 	{
-		uint64_t own = row->writer, rank = (uint64_t)rows_of_key(bucket, row->name) << 32 | ~row->touched_s;
+		uint64_t own = row->writer, rank = rank_of(bucket, row);
 
 		if (own == WRITER_BUSY || row->name == id->name || rank <= highest)
 			continue;
@@ -317,7 +332,9 @@ bool run_table_hold(
 			return true;
 		}
 	}
-	copy = (struct copy){.writer = (uint64_t)table->tag << 32 | random, .started_s = now_s};
+	copy = (struct copy){
+		.writer = (uint64_t)table->tag << 32 | id->team << RANDOM_BITS | random % (1 << RANDOM_BITS),
+		.started_s = now_s};
 	*hold = (struct run_hold){add_row(table, id, now_s, &copy), copy.writer};
 	return hold->row != NULL;
 }

@@ -8,8 +8,9 @@
  *
  *   taken = claimed - released          taken - used is held by open calls
  *
- * A run is forgotten RUN_IDLE_S after its last call. It goes earlier if its bucket is full, its key has the most rows
- * there, and it has been idle longest among them. So a key that names runs without end displaces only its own.
+ * A run is forgotten RUN_IDLE_S after its last call. It goes earlier if its bucket is full, its team has the most rows
+ * there, its key has the most of those, and it has been idle longest among them. So a key that names runs without end
+ * displaces only its own, and a team with many keys only the team's.
  */
 #ifndef ROUTE_METERING_RUNS_TABLE_H
 #define ROUTE_METERING_RUNS_TABLE_H
@@ -29,6 +30,7 @@ struct run_table;
 struct run_id {
 	uint64_t name; /* its top 16 bits depend on the key alone */
 	uint64_t place;
+	uint32_t team; /* from run_team_of(). Other nodes learn it from the rows. */
 };
 
 struct run_amount {
@@ -62,6 +64,9 @@ bool run_table_is_mapped(const struct run_table *table); /* the functions that t
 
 /* `person` is empty unless the caller sent a token. False: out of memory. */
 bool run_id_of(struct slice key_id, struct slice person, struct slice name, struct run_id *id);
+
+/* A workspace's keys without a team count as one team. Two teams in 4,096 count as one too. */
+uint32_t run_team_of(const char *workspace, const char *team);
 
 /* Also keeps the run from being forgotten. */
 struct run_totals run_table_read(struct run_table *table, const struct run_id *id, uint32_t now_s);

@@ -43,6 +43,7 @@ bool call_open_run(struct call *call)
 			.done = on_done}};
 	if (!run_id_of(slice_of_string(request->key->id), person, call->receipt.run, &run->claim.exchange.id))
 		return false;
+	run->claim.exchange.id.team = run_team_of(request->key->workspace, request->key->team);
 	if (CONFIG(CLUSTER) && services->cluster)
 		run->claim.exchange.workspace = escrow_workspace_hash(slice_of_string(request->key->workspace));
 	call->run = run;

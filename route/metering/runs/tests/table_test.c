@@ -43,7 +43,7 @@ static void close_node(struct node *node)
 
 static struct run_id id_of(const char *key, unsigned number)
 {
-	struct run_id id;
+	struct run_id id = {0};
 
 	assert_true(run_id_of(slice_of_string(key), SLICE_NONE, slice_of(&number, sizeof(number)), &id));
 	return id;
@@ -180,6 +180,44 @@ static void test_copies_merge_in_any_order(void **state)
 	close_node(&other);
 }
 
+static struct run_id team_id_of(const char *team, const char *key, unsigned number)
+{
+	struct run_id id = id_of(key, number);
+
+	id.team = run_team_of("default", team);
+	return id;
+}
+
+/* The other node gets the rows as a message brings them, with an id that names no team. */
+static void spend_at_both(struct node *one, struct node *other, struct run_id id, uint32_t now_s)
+{
+	char memory[RUN_PACKED_BYTES_MAX];
+
+	spend(one->table, id, now_s, 5);
+	id.team = 0;
+	assert_true(run_table_merge(other->table, &id, now_s, rows_of(one->table, id, memory)));
+}
+
+static void test_many_keys_displace_their_own_teams_runs(void **state)
+{
+	struct node one = open_node(), other = open_node();
+	char key[16];
+
+	(void)state;
+	for (unsigned i = 0; i < RUN_BUCKET_ROWS / 4; i++)
+		spend_at_both(&one, &other, team_id_of("blue", "quiet", i), NOW_S);
+	for (unsigned i = 1; i < 10 * RUN_BUCKET_ROWS; i++) {
+		snprintf(key, sizeof(key), "key%u", i);
+		spend_at_both(&one, &other, team_id_of("red", key, 0), NOW_S + i);
+	}
+	for (unsigned i = 0; i < RUN_BUCKET_ROWS / 4; i++) {
+		expect(one.table, id_of("quiet", i), NOW_S, 5, 5);
+		expect(other.table, id_of("quiet", i), NOW_S, 5, 5);
+	}
+	close_node(&one);
+	close_node(&other);
+}
+
 static void test_a_run_cannot_have_more_rows_than_a_bucket(void **state)
 {
 	const struct run_id id = id_of("a", 1);
@@ -226,6 +264,7 @@ int main(void)
 		cmocka_unit_test(test_an_idle_run_is_forgotten),
 		cmocka_unit_test(test_a_flood_displaces_its_own_idle_runs),
 		cmocka_unit_test(test_copies_merge_in_any_order),
+		cmocka_unit_test(test_many_keys_displace_their_own_teams_runs),
 		cmocka_unit_test(test_a_run_cannot_have_more_rows_than_a_bucket),
 		cmocka_unit_test(test_threads_lose_nothing),
 	};
