@@ -201,7 +201,7 @@ static bool admin_has_ended(const struct request *request)
 	const struct snapshot *current = service_snapshot(request->worker)->shared;
 
 	return request->route->access == ACCESS_ADMIN && current != request->snapshot &&
-	       request->http->body.size && !request_admin_stands(request, current);
+	       !request_admin_stands(request, current);
 }
 
 static void handle(struct request *request)

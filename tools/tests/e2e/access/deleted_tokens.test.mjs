@@ -9,12 +9,13 @@ const CONFIGURATION = `providers: [{ name: p, kind: openai, base_url: ORIGIN/v1,
 models: [{ id: m, provider: p, price: { input: 1, output: 1 } }]
 `;
 const CHANGES = [["/admin/keys", { name: "late" }], ["/admin/tokens", { name: "late", role: "owner" }],
-  ["/admin/workspaces/default/deposits", { amount_usd: 5, reference: "late" }]];
+  ["/admin/workspaces/default/deposits", { amount_usd: 5, reference: "late" }], ["/admin/reload"]];
 
-// Sends the head, and once the gateway has taken that, runs `meanwhile` and sends the body. Resolves with the status.
+// Sends the head, and once the gateway has taken that, runs `meanwhile` and sends the body. Without one it sends no chunk. Resolves with the status.
 async function sendSlowly(world, secret, [path, body], meanwhile) {
   const json = JSON.stringify(body), request = http.request({ port: world.port, method: "POST", path, agent: false,
-    headers: { authorization: `Bearer ${secret}`, expect: "100-continue", "content-type": "application/json", "content-length": json.length } });
+    headers: { authorization: `Bearer ${secret}`, expect: "100-continue", "content-type": "application/json",
+      ...(json ? { "content-length": json.length } : { "transfer-encoding": "chunked" }) } });
   await once(request, "continue");
   await meanwhile();
   const [response] = await once(request.end(json), "response");
