@@ -37,6 +37,8 @@ struct queue_flow {
 	uint64_t expected;          /* that of calls that have begun, by their estimates */
 	uint32_t granted_weight;    /* of its keys that have seats */
 	unsigned seat_count, begun_count;
+	uint64_t reserved_tokens;      /* of calls that have begun */
+	uint64_t used_tokens[2], half; /* of calls that left in that half of a window, and in the one before */
 };
 
 struct queue_line {
@@ -124,6 +126,42 @@ static void note_weights(struct queue_seat *seat)
 		*++weight = MAX(flow->granted_weight, 1);
 }
 
+static void advance_use(struct queue_flow *flow, uint64_t now_ns)
+{
+	uint64_t half = now_ns / (WINDOW_NS / 2);
+
+	if (half == flow->half)
+		return;
+	flow->used_tokens[1] = half == flow->half + 1 ? flow->used_tokens[0] : 0;
+	flow->used_tokens[0] = 0;
+	flow->half = half;
+}
+
+/* A key without a team stands for itself. */
+static struct queue_flow *team_of(const struct queue_seat *seat)
+{
+	return seat->ticket->team ? seat->flow->parent : seat->flow;
+}
+
+static void tell_taken(struct queue_ticket *ticket, uint64_t now_ns)
+{
+	for (unsigned i = 0; i < ticket->seat_count; i++) {
+		struct queue_flow *team = team_of(&ticket->seats[i]);
+
+		advance_use(team, now_ns);
+		ticket->places[i].taken_tokens = team->reserved_tokens + team->used_tokens[0] + team->used_tokens[1];
+	}
+}
+
+static void note_use(const struct queue_seat *seat, uint64_t tokens, uint64_t now_ns)
+{
+	struct queue_flow *team = team_of(seat);
+
+	advance_use(team, now_ns);
+	team->reserved_tokens -= seat->ticket->reserved_tokens;
+	team->used_tokens[0] += MIN(tokens, UINT32_MAX);
+}
+
 /* `begins` is 1 for a call that begins, -1 for one that had begun, and else 0. */
 static void charge(const struct queue_seat *seat, uint64_t tokens, int begins)
 {
@@ -208,6 +246,7 @@ static void offer_turn(struct queue *queue, struct queue_line *line, uint64_t no
 	seat->freed_count = line->freed_count;
 	seat->ticket->turn = line;
 	line->turn_given = true;
+	tell_taken(seat->ticket, now_ns);
 	queue->give_turn(seat->ticket, (unsigned)(seat - seat->ticket->seats));
 }
 
@@ -455,10 +494,12 @@ void queue_begin(struct queue *queue, struct queue_ticket *ticket, uint32_t plac
 	for (unsigned i = 0; i < ticket->seat_count; i++) {
 		struct queue_flow *flow = ticket->seats[i].flow;
 
-		if (places >> i & 1)
+		if (places >> i & 1) {
+			team_of(&ticket->seats[i])->reserved_tokens += ticket->reserved_tokens;
 			charge(&ticket->seats[i], 0, 1);
-		else
+		} else {
 			ticket->seats[i].flow = NULL;
+		}
 		update(queue, flow->line, now_ns);
 	}
 }
@@ -472,10 +513,12 @@ void queue_leave(struct queue *queue, struct queue_ticket *ticket, uint64_t toke
 
 		if (!seat->flow)
 			continue;
-		if (ticket->begun)
+		if (ticket->begun) {
+			note_use(seat, tokens, now_ns);
 			charge(seat, MAX(tokens, kept_tokens(seat)), -1);
-		else if (seat->kept_ns)
+		} else if (seat->kept_ns) {
 			charge(seat, kept_tokens(seat), 0);
+		}
 		update(queue, seat->flow->line, now_ns);
 	}
 	ticket->seat_count = 0;

@@ -38,6 +38,8 @@ struct queue_place {
 	uint64_t room_ns;  /* there is no room before; 0: nobody knows */
 	uint64_t retry_ns; /* when to try again, although no room was freed */
 	uint64_t tokens;   /* the room that it needs of a minute's tokens; 0: the line does not count tokens */
+	/* Set by the queue at each turn: what its team, or else its key, has lately taken here after waiting. */
+	uint64_t taken_tokens;
 };
 
 struct queue_seat {
@@ -58,6 +60,7 @@ struct queue_ticket {
 	uint32_t weight;
 	uint32_t granted_weight; /* the part of it that counts outside its team */
 	uint64_t arrived_ns, deadline_ns, estimated_tokens;
+	uint64_t reserved_tokens; /* and this before it begins */
 	/* Only queue_wait() reads these. Until the call begins, places are only added, each with a line of its own. */
 	unsigned place_count;
 	struct queue_place places[QUEUE_PLACES_MAX];

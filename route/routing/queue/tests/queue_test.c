@@ -161,7 +161,7 @@ SPEC(a_call_behind_room_that_comes_too_late_is_refused)
 			    *hasty = make(&tickets[ticket_count++], 1, 1);
 
 	hasty->deadline_ns = 499;
-	assert_true(wait_at(patient, (struct queue_place){LIMIT, NEED_ROOM, 500, 500, 0}));
+	assert_true(wait_at(patient, (struct queue_place){LIMIT, NEED_ROOM, 500, 500, 0, 0}));
 	assert_false(wait_at(hasty, (struct queue_place){.line = LIMIT, .need = NEED_TURN}));
 	assert_int_equal(queue->waiting_count, 1);
 }

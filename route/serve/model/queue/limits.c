@@ -105,7 +105,8 @@ enum call_step limits_free_room(struct model_call *call, call_step_function *set
 		for (unsigned i = 0; subjects[s] && i < subjects[s]->scope_count; i++) {
 			owner_tell_freed(call, line_of_limit(&subjects[s]->scopes[i], LIMIT_CONCURRENCY));
 			owner_tell_freed(call, line_of_limit(&subjects[s]->scopes[i], LIMIT_TPM));
-			owner_tell_freed(call, line_of_large_calls(&subjects[s]->scopes[i]));
+			for (unsigned size = 0; subjects[s]->scopes[i].limits.tpm && size < SIZE_LINES; size++)
+				owner_tell_freed(call, line_of_limit(&subjects[s]->scopes[i], LIMIT_KINDS) + size);
 		}
 	return next;
 }

@@ -241,6 +241,7 @@ void wait_begin_call(struct model_call *call, const struct candidate *candidate)
 	wait->has_turn = false;
 	unlist(call);
 	wait->begun_places = room_taken_places(call, candidate);
+	wait->ticket.reserved_tokens = room_reserved_tokens(call);
 	owner_tell_begun(wait);
 	for (unsigned i = 0; i < wait->ticket.place_count; i++)
 		wait->places[i].had_turn = false; /* a further attempt is a new claim on room */

@@ -188,6 +188,16 @@ static bool exceeds_share(const struct model_call *call, const struct limit_scop
 	       tokens > scope->limits.tpm * weight / (weight + 1);
 }
 
+/* What the queue has said at the call's turn. Within a team's own limit, it would count all keys against each. */
+static uint64_t taken_tokens(const struct model_call *call, const struct limit_scope *scope)
+{
+	const struct call_wait *wait = call->wait;
+	unsigned i = wait ? index_of(wait, line_of_limit(scope, LIMIT_TPM)) : 0;
+
+	return wait && i < wait->ticket.place_count && scope->place != LIMIT_TEAM ? wait->ticket.places[i].taken_tokens
+										  : 0;
+}
+
 /* Until the call is priced, nobody knows its size, and it counts as small. */
 static uint64_t tokens_at(const struct model_call *call, const struct limit_subject *subject)
 {
@@ -199,18 +209,20 @@ static uint64_t tokens_at(const struct model_call *call, const struct limit_subj
 	return model_tokens(&call->base, &limit);
 }
 
-static bool large_calls_wait(
+/* The line in which calls wait that are beyond their share like this one. 0: none does, or this one is not. */
+static uint64_t awaited_size_line(
 	const struct model_call *call, const struct limit_subject *subject, const struct limit_scope *scope)
 {
-	return others_wait(call, line_of_large_calls(scope)) && exceeds_share(call, scope, tokens_at(call, subject));
+	uint64_t tokens = tokens_at(call, subject), line = line_of_size(scope, tokens);
+
+	return exceeds_share(call, scope, tokens) && others_wait(call, line) ? line : 0;
 }
 
 /* The call also holds a seat in the limit's own line, which it has passed, so that its key's calls keep their order. */
-static void note_large_call(struct model_call *call, const struct limit_scope *scope, struct queue_place place)
+static void note_beyond_share(struct model_call *call, const struct limit_scope *scope, struct queue_place place)
 {
 	uint64_t passed = line_of_limit(scope, LIMIT_TPM);
 
-	place.line = line_of_large_calls(scope);
 	note(call, place, NULL);
 	note(call, (struct queue_place){.line = passed, .need = NEED_NONE}, NULL);
 	if (call->wait && index_of(call->wait, passed) < call->wait->ticket.place_count)
@@ -218,28 +230,33 @@ static void note_large_call(struct model_call *call, const struct limit_scope *s
 }
 
 /* For a call that others wait ahead of, and that has not tried. */
-static void note_turn(struct model_call *call, const struct limit_scope *scope, enum limit_kind kind)
+static void note_turn(struct model_call *call, const struct limit_subject *subject, const struct limit_scope *scope,
+	enum limit_kind kind)
 {
-	const struct queue_place place = {.line = line_of_limit(scope, kind), .need = NEED_TURN};
+	uint64_t line = line_of_limit(scope, kind);
+	uint64_t size_line =
+		kind == LIMIT_TPM && !others_wait(call, line) ? awaited_size_line(call, subject, scope) : 0;
 
-	if (kind == LIMIT_TPM && !others_wait(call, place.line) && others_wait(call, line_of_large_calls(scope)))
-		note_large_call(call, scope, place);
+	if (size_line)
+		note_beyond_share(call, scope, (struct queue_place){.line = size_line, .need = NEED_TURN});
 	else
-		note(call, place, NULL);
+		note(call, (struct queue_place){.line = line, .need = NEED_TURN}, NULL);
 }
 
 static void note_full_limit(struct model_call *call, const struct limit_scope *scope, const struct limit_request *limit)
 {
 	const struct limit_answer *answer = &limit->answer;
-	const struct queue_place place = {.line = line_of_limit(scope, answer->kind),
+	struct queue_place place = {.line = line_of_limit(scope, answer->kind),
 		.need = NEED_ROOM,
 		.room_ns = answer->kind == LIMIT_CONCURRENCY ? 0 : answer->fits_ns,
 		.tokens = answer->kind == LIMIT_TPM ? limit->ask.tokens : 0};
 
-	if (exceeds_share(call, scope, place.tokens))
-		note_large_call(call, scope, place);
-	else
+	if (!place.tokens || !exceeds_share(call, scope, taken_tokens(call, scope) + place.tokens)) {
 		note(call, place, NULL);
+		return;
+	}
+	place.line = line_of_size(scope, place.tokens);
+	note_beyond_share(call, scope, place);
 }
 
 void room_note_limit(struct model_call *call, const struct limit_request *limit)
@@ -253,7 +270,7 @@ void room_note_limit(struct model_call *call, const struct limit_request *limit)
 		if (limit->asked)
 			note_full_limit(call, &subject->scopes[i], limit);
 		else
-			note_turn(call, &subject->scopes[i], answer->kind);
+			note_turn(call, subject, &subject->scopes[i], answer->kind);
 	}
 }
 
@@ -267,7 +284,7 @@ static const struct limit_scope *awaited_limit(
 		for (*kind = 0; *kind < LIMIT_KINDS; ++*kind)
 			if (limit_setting(&scope->limits, *kind) &&
 				(others_wait(call, line_of_limit(scope, *kind)) ||
-					(*kind == LIMIT_TPM && large_calls_wait(call, subject, scope))))
+					(*kind == LIMIT_TPM && awaited_size_line(call, subject, scope))))
 				return scope;
 	}
 	return NULL;
@@ -298,7 +315,8 @@ static void keep_behind(struct model_call *call, const struct candidate *candida
 	if (line == line_of_deployment(call, option) || line == line_of_provider(option))
 		note(call, (struct queue_place){.line = line, .need = NEED_TURN}, option);
 	else
-		note_turn(call, credential->scopes, (enum limit_kind)(line - line_of_limit(credential->scopes, 0)));
+		note_turn(call, credential, credential->scopes,
+			(enum limit_kind)(line - line_of_limit(credential->scopes, 0)));
 	if (line != line_of_provider(option) && !call->plan.again_ns)
 		call->plan.again_ns = request_now_ns(call->request) + NS_PER_S;
 }
@@ -345,7 +363,7 @@ bool room_limit_is_taken(struct model_call *call, struct limit_request *limit)
 static bool has_line(const struct limit_subject *subject, uint64_t line)
 {
 	for (unsigned i = 0; subject && i < subject->scope_count; i++)
-		if (line - line_of_limit(&subject->scopes[i], 0) <= LIMIT_KINDS)
+		if (line - line_of_limit(&subject->scopes[i], 0) < LIMIT_KINDS + SIZE_LINES)
 			return true;
 	return false;
 }
@@ -369,4 +387,17 @@ uint32_t room_taken_places(const struct model_call *call, const struct candidate
 	for (unsigned i = 0; i < ticket->place_count; i++)
 		places |= (uint32_t)takes_room(call, candidate, ticket->places[i].line) << i;
 	return places;
+}
+
+uint64_t room_reserved_tokens(const struct model_call *call)
+{
+	const struct call_limits *limits = &call->base.limits;
+	const struct limit_request *all[] = {
+		&limits->key, limits->uncached ? &limits->uncached->rare.request : NULL, call->limits.credential};
+	uint64_t tokens = 0;
+
+	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
+		if (all[i] && all[i]->admitted)
+			tokens = MAX(tokens, all[i]->ask.tokens);
+	return tokens;
 }

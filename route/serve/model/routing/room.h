@@ -23,6 +23,7 @@ bool room_is_still_lacking(struct model_call *call, unsigned place);
 
 /* The places of the call's ticket at which it takes room, as bits. `candidate` is NULL for a cached response. */
 uint32_t room_taken_places(const struct model_call *call, const struct candidate *candidate);
+uint64_t room_reserved_tokens(const struct model_call *call); /* the most in any of its limits */
 
 /* For a step to return in place of `refusal`, which goes with call->error: CALL_QUEUE if the call lacks room. */
 enum call_step room_or_refusal(struct model_call *call, enum call_step refusal);

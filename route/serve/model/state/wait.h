@@ -7,6 +7,8 @@
 #include "route/serve/model/state/call.h"
 #include "route/serve/request/max_wait.h"
 
+#include <sys/param.h>
+
 /* The queue of a node, which its first shard owns: queue/owner.c. */
 struct node_queue {
 	struct queue queue;
@@ -70,10 +72,15 @@ static inline uint64_t line_of_limit(const struct limit_scope *scope, enum limit
 	return (uintptr_t)scope->meter + kind;
 }
 
-/* A `tpm` has a second line, for the calls that are larger than their share of it. They hold back no other calls. */
-static inline uint64_t line_of_large_calls(const struct limit_scope *scope)
+/*
+ * A call that is beyond its share of a `tpm` waits in a further line, with those of about its size. So it holds back no
+ * call that has much more hope of fitting.
+ */
+enum { SIZE_LINES = 8 };
+
+static inline uint64_t line_of_size(const struct limit_scope *scope, uint64_t tokens)
 {
-	return line_of_limit(scope, LIMIT_KINDS);
+	return line_of_limit(scope, LIMIT_KINDS) + MIN(tokens * SIZE_LINES / scope->limits.tpm, SIZE_LINES - 1);
 }
 
 #endif
