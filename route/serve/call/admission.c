@@ -87,12 +87,32 @@ static bool room_comes_in_time(const struct call *call, const struct limit_answe
 	return answer->fits_ns < request_now_ns(call->request) + request_max_wait_ms(call->request) * NS_PER_MS;
 }
 
+static void on_given_back(struct limit_request *limit)
+{
+	request_release(container_of(limit, struct call_admission, rare.request)->rare.call->request);
+}
+
+/* The owner shard reads this before the call's next question, which then counts as if there had been no trial. */
+static enum call_step end_trial(struct call *call, struct call_admission *admission)
+{
+	struct limit_request *limit = &admission->rare.request;
+
+	call->limits.admission = NULL;
+	limit->settled = on_given_back;
+	if (limit->admitted)
+		limits_settle_one(call, limit, admission->claim, &(struct limit_use){.undone = true});
+	return admission->then(call);
+}
+
 static enum call_step decide(struct call *call)
 {
 	struct call_admission *admission = admission_of(call);
 	const struct limit_request *limit = &admission->rare.request;
+	bool waits = limit->ask.may_wait && !limit->answer.admitted && room_comes_in_time(call, &limit->answer);
 
-	if (limit->ask.may_wait && !limit->answer.admitted && room_comes_in_time(call, &limit->answer))
+	if (admission->is_trial && (waits || limit->answer.admitted))
+		return end_trial(call, admission);
+	if (waits)
 		return admission->then(call); /* it waits at CALL_LIMIT_KEY, and counts at its turn */
 	call->request->admission = &limit->answer;
 	if (limit->answer.admitted)
@@ -109,7 +129,7 @@ static void on_replied(struct limit_request *limit)
 
 	if (CONFIG(CLUSTER) && admission->claim)
 		quota_claim_conclude(admission->claim);
-	if (!limit->ask.may_wait || call->step != admission->step)
+	if (!(limit->ask.may_wait || admission->is_trial) || call->step != admission->step)
 		settle(admission);
 	call->limits.admitting = false;
 	if (call->step == admission->step) /* else the call has ended */
@@ -136,7 +156,8 @@ enum call_step call_admit(struct call *call, call_step_function *then)
 	admission = arena_alloc(&request->arena, sizeof(*admission));
 	if (!admission)
 		return call_refuse_memory(call);
-	*admission = (struct call_admission){.rare.call = call, .step = call->step, .then = then};
+	*admission = (struct call_admission){
+		.rare.call = call, .step = call->step, .then = then, .is_trial = then == call->limits.after_trial};
 	keep_request_limits(request_key_subject(request), &admission->subject);
 	call->limits.admission = &admission->rare.request;
 	limit_request_init(call->limits.admission, request->worker->limits, &admission->subject, 0);
@@ -147,7 +168,7 @@ enum call_step call_admit(struct call *call, call_step_function *then)
 	call->limits.admitting = result == 0;
 	if (call->limits.admitting)
 		return CALL_WAIT;
-	if (!may_wait)
+	if (!may_wait && !admission->is_trial)
 		settle(admission);
 	return decide(call);
 }
@@ -161,13 +182,19 @@ bool call_is_admitted_early(const struct call *call)
 }
 
 /* A repeated request gets its stored response whatever the limits say. */
-enum call_step call_admit_early(struct call *call, call_step_function *then)
+static enum call_step admit_early(struct call *call, call_step_function *then)
 {
 	if (!call_is_admitted_early(call) || !needs_admission(call))
 		return then(call);
 	if (call->step > CALL_CLAIM || !call->kind->steps[CALL_CLAIM].run)
 		return call_admit(call, then);
 	return call->limits.may_be_repeated ? then(call) : call_admit_unless_repeated(call, then);
+}
+
+enum call_step call_try_admission(struct call *call, call_step_function *then)
+{
+	call->limits.after_trial = then;
+	return admit_early(call, then);
 }
 
 static enum call_step do_admitted(struct call *call)
@@ -181,5 +208,5 @@ enum call_step call_do_costly(struct call *call, call_step_function *work, call_
 {
 	call->body.work = work;
 	call->body.then = then;
-	return call_admit_early(call, do_admitted);
+	return admit_early(call, do_admitted);
 }

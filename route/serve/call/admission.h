@@ -10,6 +10,7 @@ struct call_admission {
 	struct limit_subject subject;
 	enum call_step step;
 	call_step_function *then;
+	bool is_trial; /* the call gives its count back at once */
 };
 
 static inline struct call_admission *admission_of(const struct call *call)

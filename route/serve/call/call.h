@@ -85,6 +85,7 @@ struct call_limits {
 	bool only_counted;               /* the call is refused already, and passes its limits to count as a request */
 	bool overrun_expected;           /* a cost above the reservation is no reason for a warning */
 	const char *advice;              /* how a client gets past a budget; NULL: "Send less" */
+	call_step_function *after_trial; /* of call_try_admission() */
 	call_step_function *after_look;  /* of call_admit_unless_repeated() */
 	struct quota_claim *key_claim;   /* NULL: the cluster was not asked */
 	struct limit_request *address;   /* of a rare_limit; NULL: addresses are not limited, or were not asked yet */

@@ -81,7 +81,8 @@ request_work call_run_work, call_finish_work; /* for call_kind.offload; both tak
  */
 enum call_step call_admit(struct call *call, call_step_function *then);
 bool call_is_admitted_early(const struct call *call); /* whether its costly work has to wait for call_admit() */
-enum call_step call_admit_early(struct call *call, call_step_function *then); /* call_admit(), if that is so */
+/* Refuses a call that call_admit() would refuse, if that is so, but counts none that passes. */
+enum call_step call_try_admission(struct call *call, call_step_function *then);
 
 /* idempotency.c: call_admit() for a call before CALL_CLAIM, unless something is stored under its Idempotency-Key. */
 enum call_step call_admit_unless_repeated(struct call *call, call_step_function *then);

@@ -110,7 +110,7 @@ static enum call_step ask_for_meters(struct call *call)
 	return CALL_WAIT;
 }
 
-/* A name takes its place for good, so a request that its key's limits refuse gets none. */
+/* A name takes its place for good, so a request that its key's limits of requests refuse gets none. */
 enum call_step call_find_user(struct call *call, struct slice name)
 {
 	struct call_user *user = make_user(call, name);
@@ -119,7 +119,7 @@ enum call_step call_find_user(struct call *call, struct slice name)
 		return call_refuse_memory(call);
 	if (user->entry)
 		return step_user_found(call);
-	return call->request->person ? ask_for_meters(call) : call_admit_early(call, ask_for_meters);
+	return call->request->person ? ask_for_meters(call) : call_try_admission(call, ask_for_meters);
 }
 
 static enum call_step find_in_head(struct call *call, bool required)
