@@ -51,11 +51,18 @@ size_t config_memory_bytes(const struct config_memory *memory)
 	return bytes;
 }
 
+enum { PACKED_BYTES = 16384 };
+
+/* A piece for each short text takes several times its size, so memory that has grown large packs too. */
+static bool packs(const struct config_memory *memory)
+{
+	return REUSE_MEMORY && (memory->packed || memory->used_bytes > PACKED_BYTES);
+}
+
 /* A piece's size is what is used of it. */
 static bool add_piece(struct config_memory *memory, size_t least_bytes)
 {
-	enum { PACKED_BYTES = 16384 };
-	size_t bytes = REUSE_MEMORY && memory->packed && least_bytes < PACKED_BYTES ? PACKED_BYTES : least_bytes;
+	size_t bytes = packs(memory) && least_bytes < PACKED_BYTES ? PACKED_BYTES : least_bytes;
 	struct config_piece *piece = calloc(1, sizeof(*piece) + bytes);
 
 	if (!piece)
@@ -75,7 +82,7 @@ void *config_alloc(struct config_memory *memory, size_t count, size_t size)
 		memory->failed = true;
 		return NULL;
 	}
-	taken_bytes = REUSE_MEMORY && memory->packed ? (bytes + 15) & ~(size_t)15 : bytes;
+	taken_bytes = packs(memory) ? (bytes + 15) & ~(size_t)15 : bytes;
 	if (taken_bytes < memory->spare_bytes) {
 		memory->spare_bytes -= (uint32_t)taken_bytes;
 		memory->pieces->size += taken_bytes;

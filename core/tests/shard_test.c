@@ -59,7 +59,7 @@ static void each_handler_runs_on_its_own_thread(void **state)
 {
 	(void)state;
 	start_and_do_job();
-	assert_ptr_equal(world.ran_on, &world.offload.threads[0]);
+	assert_ptr_equal(world.ran_on, world.offload.lanes[0].thread);
 	assert_ptr_equal(world.done_on, &world.worker);
 	stop();
 }

@@ -43,8 +43,8 @@ static bool check_memory(struct draft *d, const struct tenant *after, const stru
 	if (more_bytes <= less_bytes || bytes[level] + more_bytes - less_bytes <= share_bytes)
 		return true;
 	return draft_refuse(d, 409, SLICE("too_many"), NULL,
-		"What this %s has stored takes %llu KiB of memory, and its share is %llu KiB. Revoke or delete what it "
-		"does not need, or ask the gateway's operator to raise admin.stored_bytes.",
+		"What this %s has stored takes %llu KiB of memory, and its share is %llu KiB. A revoked key still takes a few. "
+		"Revoke large keys, delete what is not needed, or ask the gateway's operator to raise admin.stored_bytes.",
 		level == KEPT_TEAM ? "team" : "workspace", (unsigned long long)bytes[level] >> 10,
 		(unsigned long long)share_bytes >> 10);
 }

@@ -83,7 +83,6 @@ struct tenancy {
 	struct list waiting; /* asks whose patterns are being compiled: patterns.c */
 	struct timer waiting_timer;
 	uint64_t memory_bytes; /* as in the options */
-	void *reserve;         /* untouched memory, which a removal may use; NULL: there is none */
 	struct {
 		uint64_t day;
 		struct tally bytes; /* by actor */

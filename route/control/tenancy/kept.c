@@ -63,11 +63,24 @@ static size_t patterns_bytes(const struct tenant *tenant)
 	return bytes;
 }
 
+/* A key may get limits at any time, until it is revoked. */
+static size_t entry_bytes(const struct tenant *tenant)
+{
+	const struct key_settings *key = &tenant->item.key;
+	const struct limit_settings *limits = &key->limits;
+
+	if (tenant->kind != TENANT_KEY)
+		return OTHER_KIND_BYTES;
+	if (!tenant->meta.revoked_ns || budget_has_amount(key->budget.nusd))
+		return METERS_BYTES;
+	return limits->rpm || limits->rph || limits->rpd || limits->tpm || limits->concurrency ? METERS_BYTES : 0;
+}
+
 size_t kept_bytes_of(const struct tenant *tenant)
 {
 	const struct project_settings *project = &tenant->item.project;
-	size_t bytes = sizeof(*tenant) + config_memory_bytes(&tenant->memory) + patterns_bytes(tenant) +
-		       (tenant->kind == TENANT_KEY ? METERS_BYTES : OTHER_KIND_BYTES);
+	size_t bytes =
+		sizeof(*tenant) + config_memory_bytes(&tenant->memory) + patterns_bytes(tenant) + entry_bytes(tenant);
 
 	for (unsigned i = 0; metered_name(tenant, i); i++)
 		bytes += METERS_BYTES;

@@ -2,7 +2,6 @@
 #include "route/control/tenancy/internal.h"
 
 #include "core/clock.h"
-#include "core/heap.h"
 #include "core/log.h"
 #include "route/control/tenancy/replication/replicator.h"
 #include "route/control/tenancy/replication/stored_object.h"
@@ -86,24 +85,6 @@ static void begin_reload(struct tenancy *tenancy, struct reload_message *reload)
 	free(reload);
 }
 
-/* Only a limit on mappings makes an allocation fail. Any other ends the process. */
-static void keep_reserve(struct tenancy *tenancy)
-{
-	enum { RESERVE_BYTES = 8 << 20 };
-
-	if (!tenancy->reserve && !tenancy->busy && heap_mappings_are_limited())
-		tenancy->reserve = malloc(RESERVE_BYTES);
-}
-
-static void work_on(struct tenancy *tenancy, struct tenancy_ask *ask)
-{
-	if (ask->verb == TENANCY_REMOVE) {
-		free(tenancy->reserve);
-		tenancy->reserve = NULL;
-	}
-	tenancy_work(tenancy, ask);
-}
-
 void tenancy_work_off(struct tenancy *tenancy)
 {
 	assert_on_shard(&tenancy->shard);
@@ -116,8 +97,7 @@ void tenancy_work_off(struct tenancy *tenancy)
 	}
 	tenancy_resume_waiting(tenancy);
 	while (!tenancy->busy && !list_empty(&tenancy->asks))
-		work_on(tenancy, container_of(list_take_first(&tenancy->asks), struct tenancy_ask, link));
-	keep_reserve(tenancy);
+		tenancy_work(tenancy, container_of(list_take_first(&tenancy->asks), struct tenancy_ask, link));
 }
 
 DEFINE_REPLY(on_ask_reply, struct tenancy_ask, letter)
@@ -265,7 +245,6 @@ int tenancy_open(struct tenancy **tenancy, const struct tenancy_options *options
 	made->context = options->context;
 	made->deployments = options->deployments;
 	made->memory_bytes = options->memory_bytes;
-	keep_reserve(made);
 	list_init(&made->asks);
 	list_init(&made->jobs);
 	list_init(&made->reloads);
@@ -326,7 +305,6 @@ void tenancy_close(struct tenancy *tenancy)
 	if (CONFIG(CLUSTER))
 		replicator_close(tenancy->replicator);
 	free(tenancy->objects);
-	free(tenancy->reserve);
 	tally_clear(&tenancy->audited.bytes);
 	free(tenancy->secrets.write);
 	trie_fini(&tenancy->secrets.known);

@@ -155,7 +155,7 @@ static const struct provider_kind mantle_claude = {
 const struct provider_kind provider_kinds[] = {
 	{
 		.name = "openai",
-		.key_prefixes = "sk- sk-proj- sk-svcacct- " PREFIX_OF_CHATGPT,
+		.key_prefixes = "sk- sk-proj- sk-svcacct- sk-admin- " PREFIX_OF_CHATGPT,
 		.rules = &fit_openai,
 		.url = "https://api.openai.com/v1",
 		.dialect = &dialect_openai,

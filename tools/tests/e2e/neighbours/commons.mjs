@@ -19,16 +19,16 @@ export const MEMORY_BYTES = 1024 * MiB;
 const WORKSPACES = { greedy: "ours", honest: "ours", far: "theirs" };
 const PROMPT = zstdCompressSync(JSON.stringify(chat("m", { max_tokens: 9, messages: [{ role: "user", content: "Read this file. ".repeat(19000) }] })));
 
-// It is the provider and every webhook. A call to /held waits for release(), and /hung is never answered.
+// It is the provider and every webhook. A call whose `user` begins with "held" waits for release(), and /hung is never answered.
 async function startOutside() {
-  const outside = { posts: [], users: [], release: () => {} };
+  const outside = { posts: [], users: [], held: [], release: () => outside.held.splice(0).forEach((release) => release()) };
   const server = http.createServer({ keepAliveTimeout: 0 }, async (request, response) => {
     const [, place] = request.url.split("/");
     if (place === "hung") return void request.resume();
     const body = await (place === "open" ? once(request.resume(), "end") : readJson(request)).catch(() => ({}));
     if (place === "hook") outside.posts.push(body);
     if (body.user) outside.users.push(body.user);
-    if (body.user === "held") await new Promise((release) => (outside.release = release));
+    if (body.user?.startsWith("held")) await new Promise((release) => outside.held.push(release));
     response.setHeader("content-type", "application/json").end(JSON.stringify(chatAnswer("Hello.", { prompt_tokens: 10, completion_tokens: 5 })));
   });
   await once(server.listen(0, "127.0.0.1"), "listening");

@@ -227,11 +227,26 @@ const quota = {
     const release = await occupy(world, "metered", { max_tokens: 1000 }), large = small(world, key, "metered", { max_tokens: 99000 });
     await waiting(world, 1);
     for (const other of ["honest", "far", patient])
-      for (const max_tokens of [9, 45000]) assert.equal(outcome(await small(world, other, "metered", { max_tokens })), "200");
+      for (const max_tokens of [9, 45000, 60000]) assert.equal(outcome(await small(world, other, "metered", { max_tokens })), "200");
     const next = small(world, key, "metered");
     await waiting(world, 2); // its own key's calls keep their order
     await release();
     await Promise.all([must(large), must(next)]);
+  },
+
+  async "nor does one whose team has taken its share already"(world) {
+    const key = await greedyKey(world, PATIENT), release = await occupy(world, "metered", { max_tokens: 70000 });
+    const calls = [1, 2, 3].map((n) => small(world, key, "metered", { max_tokens: 34000, user: `held ${n}` }));
+    await waiting(world, 3);
+    await release();
+    await waiting(world, 1);
+    await until(async () => (await small(world, "far", "metered")).status === 200, "the third call has had its turn, and lets others pass");
+    for (let n = 0; n < 20; n++) await must(small(world, "far", "metered", { max_tokens: 20000 }));
+    assert.equal(world.outside.held.length, 2);
+    world.outside.release();
+    await until(() => world.outside.held.length, "the third call arrives");
+    world.outside.release();
+    await Promise.all(calls.map(must));
   },
 
   async "a waiting call that fits its share gets its turn before others"(world) {
@@ -270,6 +285,12 @@ const places = {
     const key = await greedyKey(world, { limits: { rpm: 1 } });
     await times(60, (n) => small(world, key, "m", {}, { "x-user": `refused-${n}`, ...(n % 2 && { "idempotency-key": `${n}` }) }));
     assert.equal((await takeAll(60, (n) => asUser(world, "honest", `honest-${n}`))).taken.length, 39);
+  }),
+
+  "a request that counts in no limit does not for a new user either": withUsers({ budget: { daily_usd: 5 } }, async (world) => {
+    const key = await greedyKey(world, { limits: { rpm: 1 } });
+    for (const user of ["a", "b", "c"]) await must(ask(world, key, "POST", "/v1/messages/count_tokens", chat("m"), { "x-user": user }));
+    await must(asUser(world, key, "d"));
   }),
 
   "a team's keys take all that they get": withUsers({ max: 100, budget: { daily_usd: 5 } }, async (world) => {
