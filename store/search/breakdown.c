@@ -12,6 +12,10 @@
 
 enum { ROW_BYTES = 24 * DIMENSION_VALUE_BYTES };
 
+struct group_workspace {
+	uint32_t group, workspace; /* the numbers of their names */
+};
+
 struct breakdown {
 	struct groups groups;
 	struct group *sums; /* indexed by the name's number minus one */
@@ -20,6 +24,7 @@ struct breakdown {
 	/* A user's name is that in a workspace of the matching receipts, so that no other workspace's name shows. */
 	const struct column *workspace;
 	struct names workspaces;
+	struct names others; /* a group's further workspaces, each as a struct group_workspace */
 	/* The parts of the savings that are not zero throughout the current segment. Most are. */
 	struct part_column {
 		enum savings_part part;
@@ -47,6 +52,7 @@ static void end(struct search *search)
 
 	names_clear(&breakdown->groups.names);
 	names_clear(&breakdown->workspaces);
+	names_clear(&breakdown->others);
 	free(breakdown->sums);
 }
 
@@ -82,14 +88,25 @@ static int note_workspaces(struct breakdown *breakdown, size_t rows)
 
 	for (size_t row = 0; row < rows; row++) {
 		uint32_t group = breakdown->groups.numbers[row];
+		struct slice name;
+		uint32_t *label;
 		int number;
 
-		if (!group || breakdown->sums[group - 1].label || column->values[row] > column->name_count)
+		if (!group || column->values[row] > column->name_count)
 			continue;
-		number = names_add(&breakdown->workspaces, column->names[column->values[row]]);
+		name = column->names[column->values[row]];
+		label = &breakdown->sums[group - 1].label;
+		if (slice_equal(name, names_at(&breakdown->workspaces, *label)))
+			continue;
+		number = names_add(&breakdown->workspaces, name);
+		if (number > 0 && *label)
+			number = names_add(
+				&breakdown->others, slice_of(&(struct group_workspace){group, (uint32_t)number},
+							    sizeof(struct group_workspace)));
+		else if (number > 0)
+			*label = (uint32_t)number;
 		if (number < 0)
 			return number;
-		breakdown->sums[group - 1].label = (uint32_t)number;
 	}
 	return 0;
 }
@@ -221,12 +238,39 @@ int breakdown_print(const struct group_sums *sums, struct store_query *query)
 	return page_add(query, text_slice(&text));
 }
 
+static bool knows_name(const struct search *search, uint32_t group, uint32_t workspace)
+{
+	const struct breakdown *breakdown = search->state;
+	struct slice second = names_at(&breakdown->groups.names, group), first = slice_cut(&second, '\0');
+	char memory[ROW_BYTES];
+	struct text member = text_over(memory, sizeof(memory));
+
+	user_names_print(search->kv, names_at(&breakdown->workspaces, workspace),
+		search->query->by == DIMENSION_USER ? first : second, false, &member);
+	return member.size;
+}
+
+/* One user may call in several workspaces, and have a name in only some of them. */
+static void choose_workspaces(const struct search *search)
+{
+	const struct breakdown *breakdown = search->state;
+
+	for (uint32_t number = 1; number <= breakdown->others.count; number++) {
+		struct group_workspace other;
+
+		memcpy(&other, names_at(&breakdown->others, number).data, sizeof(other));
+		if (!knows_name(search, other.group, breakdown->sums[other.group - 1].label))
+			breakdown->sums[other.group - 1].label = other.workspace;
+	}
+}
+
 static int print(struct search *search)
 {
 	const struct breakdown *breakdown = search->state;
 	const struct group_sums sums = {
 		breakdown->sums, &breakdown->groups.names, &breakdown->total, &breakdown->workspaces, search->kv};
 
+	choose_workspaces(search);
 	return breakdown_print(&sums, search->query);
 }
 

@@ -121,6 +121,17 @@ const names = {
     for (const shown of ["default/alan@example.com ", "metered/alan "]) assert.ok(stdout.includes(shown), stdout);
   },
 
+  async "a breakdown finds a person's name, whichever workspace had their first and last call"(world) {
+    await withIssuer(world, { name_claim: "email" });
+    const { json: key } = await admin(world, "POST", "/admin/keys", { name: "unnamed", workspace: "metered" });
+    const callByHeader = async () => stored(world, await ask(world, key.secret, { headers: { "x-user": "grace" } }));
+    await callByHeader();
+    await stored(world, await ask(world, await world.issuer.token({ sub: "grace", email: "grace@example.com" })));
+    await callByHeader();
+    const rows = (await get(world, "/admin/spend/breakdown?by=user&user=grace")).json.data;
+    assert.deepEqual(rows.map((row) => [row.requests, row.user_name]), [[3, "grace@example.com"]]);
+  },
+
   async "a cluster has one row for a person whose name one node lacks"({ build, issuer }) {
     const config = (node) => Object.entries({ listen: [{ address: `127.0.0.1:${node.port}` }], admin: { master_key: MASTER_KEY }, data_dir: node.store, shards: 1, ...models(node.mock),
       identity: { issuers: [{ issuer: issuer.url, audience: "tollgate", name_claim: "email", keys: [{ key: "staff" }] }] }, keys: [{ name: "staff" }],
