@@ -193,8 +193,9 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 		return rc;
 	courier.name = "sinks";
 	courier.senders_drained = shards_drained;
-	rc = sinks_open(
-		&gateway->services.sinks, gateway->services.store, gateway->services.node, &courier, why, why_bytes);
+	rc = sinks_open(&gateway->services.sinks, gateway->services.store, gateway->services.node,
+		CONFIG(CLUSTER) && gateway->services.cluster ? cluster_self(gateway->services.cluster)->id : 0,
+		&courier, why, why_bytes);
 	if (rc < 0)
 		return rc;
 	sinks_learn_workspaces(gateway->services.sinks, snapshot_of(tenancy_config(gateway->services.tenancy))->keys);

@@ -1,4 +1,4 @@
-/* One query: first whether the table may answer it, and then the answer. Both together get the sink's timeout. */
+/* One query: whether the table may answer it, what it lacks of absent nodes, and the answer. One timeout covers all. */
 #include "route/outputs/sinks/history_sql.h"
 
 #include "core/clock.h"
@@ -12,12 +12,14 @@
 /* Further queries go to the nodes at once. Holders of keys leave room for admins. */
 enum { QUERIES_MAX = 32, QUERIES_WITH_HOLDER_MAX = 16, ROWS_BYTES_MAX = 64 << 20 };
 
+enum stage { CHECK, COUNT, ANSWER };
+
 struct asking {
 	struct list link;
 	struct history_ask *ask;
 	struct sink_home *home;
 	struct receipt_filter filter;
-	bool checked;
+	enum stage stage;
 	uint64_t deadline_ns;
 	struct sql sql;
 };
@@ -52,11 +54,33 @@ static void post_next(struct asking *asking)
 	sql->post.more_answer_bytes = ROWS_BYTES_MAX;
 	sql->post.timeout_ns = MAX(asking->deadline_ns, now_ns + 1) - now_ns;
 	text_format(&sql->parameters, "&max_execution_time=%u", (unsigned)howmany(sql->post.timeout_ns, NS_PER_S));
-	if (asking->checked)
-		history_write_query(sql, asking->ask->query, &asking->filter);
-	else
+	if (asking->stage == CHECK)
 		history_write_check(sql, asking->ask, &asking->filter, asking->home->node);
+	else if (asking->stage == COUNT)
+		history_write_counts(sql, asking->ask);
+	else
+		history_write_query(sql, asking->ask->query, &asking->filter);
 	sql_post(sql, text_slice(&sql->text), on_ended);
+}
+
+/*
+ * Notes which nodes the table lacks. False: the nodes answer, with the daily totals. They do not if the table has
+ * receipts of nodes that the totals never knew, as of an earlier cluster, because nothing would name those.
+ */
+static bool take_counts(struct history_ask *ask, struct slice flags)
+{
+	bool has_strangers, totals_are_better = ask->absent.totals_have_all;
+
+	if (flags.size != 1 + ask->absent.count)
+		return false;
+	has_strangers = flags.data[0];
+	for (unsigned i = 0; i < ask->absent.count; i++) {
+		bool has_fewer = flags.data[1 + i];
+
+		ask->absent.nodes[i].is_missing = has_fewer || ask->absent.nodes[i].is_unsure;
+		totals_are_better |= has_fewer && history_suits_totals(ask->query);
+	}
+	return has_strangers || !totals_are_better;
 }
 
 static void on_ended(struct timer *timer)
@@ -65,13 +89,14 @@ static void on_ended(struct timer *timer)
 	struct slice rows = text_slice(&asking->sql.post.answer);
 	const char *failure = receiver_failure(asking->sql.table, &asking->sql.post);
 
-	if (!failure && asking->checked) {
+	if (!failure && asking->stage == ANSWER) {
 		int rc = history_read_rows(asking->ask->query, rows);
 
 		asking->ask->answered = rc == 0;
 		finish(asking, rc == 0 || rc == -ENOENT ? NULL : strerror(-rc));
-	} else if (!failure && slice_equal(rows, SLICE("\1"))) {
-		asking->checked = true;
+	} else if (!failure &&
+		   (asking->stage == CHECK ? slice_equal(rows, SLICE("\1")) : take_counts(asking->ask, rows))) {
+		asking->stage = asking->stage == CHECK && asking->ask->absent.count ? COUNT : ANSWER;
 		post_next(asking);
 	} else {
 		finish(asking, failure);
@@ -100,7 +125,7 @@ void history_answer(struct history_ask *ask, struct sink_home *home, struct rece
 	asking->ask = ask;
 	asking->home = home;
 	asking->sql.table = table;
-	asking->checked = ask->resumes;
+	asking->stage = ask->resumes ? ANSWER : CHECK;
 	asking->deadline_ns = shard_now_ns(&home->courier->shard) + table->model.timeout_ns;
 	table->references++;
 	home->query_count++;

@@ -5,11 +5,39 @@
 #ifndef ROUTE_OUTPUTS_SINKS_HISTORY_H
 #define ROUTE_OUTPUTS_SINKS_HISTORY_H
 
+#include "core/text.h"
 #include "store/store.h"
 
 struct cluster;
 struct receiver;
 struct sink_home;
+
+enum { HISTORY_ABSENT_MAX = 100 }; /* so that clients accept the header that names them */
+
+/* A node that is down or gone, and what the daily totals say about it. */
+struct history_node {
+	uint64_t id;
+	struct slice name;
+	uint64_t receipts;
+	char first_date[sizeof("2026-01-31") - 1]; /* of those receipts */
+	bool is_unsure;                            /* it may have had more */
+	bool is_missing;                           /* Out: the table may lack some of its receipts. */
+};
+
+/* Those that have a share in a sum. Their receipts are counted in these UTC days, both included, and these bounds. */
+struct history_absent {
+	struct history_node *nodes;
+	unsigned count;
+	uint32_t from_day, to_day;
+	const struct bounds *bounds;
+	struct text header;   /* room for their names, which the asker writes */
+	bool totals_have_all; /* the daily totals can answer the query for all of them */
+};
+
+static inline bool history_suits_totals(const struct store_query *query)
+{
+	return query->kind == STORE_QUERY_SPEND && !query->time_zone.data;
+}
 
 /* Its owner keeps it, and the query, until done() runs on the query's shard. */
 struct history_ask {
@@ -19,9 +47,10 @@ struct history_ask {
 	struct store_query *query;
 	const struct cluster *cluster; /* NULL: the node is alone */
 	struct slice workspace;        /* the only one of the caller's key; NULL data: the query tells */
-	bool resumes;                  /* an earlier piece of this response came from the table */
-	bool answered;                 /* Out. If false, the query is unchanged. */
-	struct sinks *sinks;           /* private to sinks.c */
+	struct history_absent absent;
+	bool resumes;        /* an earlier piece of this response came from the table */
+	bool answered;       /* Out. If false, the query is unchanged. */
+	struct sinks *sinks; /* private to sinks.c */
 };
 
 /* On the sinks' thread. `table` is NULL if no sink answers queries. */

@@ -13,7 +13,10 @@
 
 /* ---- statements ---- */
 
-/* Otherwise an error may follow a status of 200, and the user's profile may cut a result short at a limit. */
+/*
+ * Without these settings, an error may follow a status of 200, and the user's profile may cut a result short at a limit
+ * or confirm rows that are not stored yet. And a sum may reach a replica that is behind the one that passed its check.
+ */
 void sql_begin(struct sql *sql)
 {
 	sql_fini(sql);
@@ -22,7 +25,8 @@ void sql_begin(struct sql *sql)
 	sql->parameters = text_over(sql->parameter_memory, sizeof(sql->parameter_memory));
 	sql->count = 0;
 	text_literal(&sql->parameters, "wait_end_of_query=1&timeout_overflow_mode=throw&read_overflow_mode=throw"
-				       "&group_by_overflow_mode=throw&result_overflow_mode=throw");
+				       "&group_by_overflow_mode=throw&result_overflow_mode=throw"
+				       "&wait_for_async_insert=1&select_sequential_consistency=1");
 }
 
 /* A value travels in hex, so that no byte means anything to the URL or to ClickHouse's reader of parameters. */
@@ -44,6 +48,11 @@ void sql_add_time(struct sql *sql, const char *before, uint64_t wall_ns)
 	uint64_t wall_us = howmany(MIN(wall_ns, LAST_DAY * NS_PER_DAY), NS_PER_US);
 
 	text_format(&sql->text, "%sfromUnixTimestamp64Micro(toInt64(%" PRIu64 "), 'UTC')", before, wall_us);
+}
+
+void sql_add_node_key(struct sql *sql, uint64_t id)
+{
+	text_format(&sql->text, "'id:%016" PRIx64 "'", id);
 }
 
 static void on_posted(struct post *post)
@@ -168,6 +177,17 @@ static void add_node(struct sql *sql, struct slice name, bool is_live)
 	text_literal(&sql->text, ") > 0");
 }
 
+/* A member that is up is judged by its name only while it has no row of its own, as with release 0.3.0. */
+static void add_member(struct sql *sql, const struct cluster_member *member, bool is_live)
+{
+	add_node(sql, member->name, is_live);
+	if (!is_live)
+		return;
+	text_literal(&sql->text, " AND ifNull(maxOrNullIf(sent_until, node = ");
+	sql_add_node_key(sql, member->id);
+	text_format(&sql->text, ") > now64(6) - %d, true)", SINK_BEHIND_S);
+}
+
 /* Only the running totals know more of expired receipts than the table does. */
 static void add_lacks_nothing(struct sql *sql, const struct history_ask *ask, const struct receipt_filter *filter)
 {
@@ -190,9 +210,9 @@ void history_write_check(
 
 	text_literal(&sql->text, "SELECT ifNull(true");
 	add_node(sql, node, true);
-	for (unsigned i = 1; i < count; i++)
+	for (unsigned i = 0; i < count; i++)
 		if (members[i]->state != CLUSTER_LEFT)
-			add_node(sql, members[i]->name, cluster_member_is_up(members[i]));
+			add_member(sql, members[i], cluster_member_is_up(members[i]));
 	if (kind != STORE_QUERY_BY_ID)
 		add_lacks_nothing(sql, ask, filter);
 	if (kind == STORE_QUERY_SPEND || (kind != STORE_QUERY_BY_ID && kind != STORE_QUERY_LIST && filter->since_ns)) {
@@ -200,6 +220,42 @@ void history_write_check(
 		sql_add(sql, " FROM @)", SLICE_NONE);
 	}
 	sql_add(sql, ", false) FROM @_progress FORMAT RowBinary", SLICE_NONE);
+}
+
+/* A row has no id if release 0.3.0 sent it, or a gateway that was in no cluster yet. */
+static void add_sender(struct sql *sql, const char *before, uint64_t id, struct slice name)
+{
+	text_format(&sql->text, "%s(node_id = %" PRIu64, before, id);
+	sql_add(sql, " OR node_id = 0 AND node = $)", name);
+}
+
+/* Before its first day in the totals, a node's receipts belong to the one that was restored from its backup. */
+void history_write_counts(struct sql *sql, const struct history_ask *ask)
+{
+	const struct cluster_member *members[CONFIG_CLUSTER_MAX_NODES];
+	unsigned count = CONFIG(CLUSTER) ? cluster_members(ask->cluster, members) : 0;
+	const struct history_absent *absent = &ask->absent;
+	const struct history_node *end = absent->nodes + absent->count;
+
+	text_literal(&sql->text, "SELECT countIf(NOT (false");
+	for (unsigned i = 0; i < count; i++)
+		add_sender(sql, " OR ", members[i]->id, members[i]->name);
+	for (const struct history_node *node = absent->nodes; node < end; node++)
+		add_sender(sql, " OR ", node->id, node->name);
+	text_literal(&sql->text, ")) > 0");
+	for (const struct history_node *node = absent->nodes; node < end; node++) {
+		add_sender(sql, ", countIf(", node->id, node->name);
+		if (node->receipts)
+			sql_add(sql, " AND toDate(timestamp) >= toDate($)",
+				slice_of(node->first_date, sizeof(node->first_date)));
+		text_format(&sql->text, ") < %" PRIu64, node->receipts);
+	}
+	sql_add(sql, " FROM @ FINAL", SLICE_NONE);
+	add_where(sql, &(struct receipt_filter){.since_ns = absent->from_day * NS_PER_DAY,
+			       .until_ns = (absent->to_day + 1) * NS_PER_DAY,
+			       .bounds = absent->bounds});
+	text_literal(&sql->text, " FORMAT RowBinary");
+	text_literal(&sql->parameters, "&do_not_merge_across_partitions_select_final=1");
 }
 
 /* ---- receipts ---- */

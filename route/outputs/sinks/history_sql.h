@@ -20,6 +20,7 @@ struct sql {
 void sql_begin(struct sql *sql);
 void sql_add(struct sql *sql, const char *pattern, struct slice value); /* $ binds `value`, and @ is the table's name */
 void sql_add_time(struct sql *sql, const char *before, uint64_t wall_ns); /* rounded up to the table's microseconds */
+void sql_add_node_key(struct sql *sql, uint64_t id); /* under which the progress table has a node of a cluster */
 void sql_post(struct sql *sql, struct slice body, void (*ended)(struct timer *timer));
 void sql_fini(struct sql *sql);
 
@@ -29,6 +30,9 @@ bool history_filter(const struct store_query *query, struct receipt_filter *filt
 /* The first yields one byte: whether the table has all that the query needs. */
 void history_write_check(
 	struct sql *sql, const struct history_ask *ask, const struct receipt_filter *filter, struct slice node);
+/* This yields a byte for whether it has receipts of unknown nodes, and one for each absent node: whether it has fewer.
+ */
+void history_write_counts(struct sql *sql, const struct history_ask *ask);
 void history_write_query(struct sql *sql, const struct store_query *query, const struct receipt_filter *filter);
 
 /*

@@ -146,8 +146,8 @@ static bool finish(void *context)
 	return stop_all(sinks->current, false);
 }
 
-int sinks_open(struct sinks **sinks, struct store *store, struct slice node, const struct courier_options *options,
-	char *why, size_t why_bytes)
+int sinks_open(struct sinks **sinks, struct store *store, struct slice node, uint64_t node_id,
+	const struct courier_options *options, char *why, size_t why_bytes)
 {
 	struct sinks *made = malloc(sizeof(*made));
 	struct courier_options own = *options;
@@ -157,7 +157,8 @@ int sinks_open(struct sinks **sinks, struct store *store, struct slice node, con
 	if (!made)
 		return -ENOMEM;
 	*made = (struct sinks){
-		.home = {.store = store, .node = node, .lock = PTHREAD_MUTEX_INITIALIZER}, .options = *options};
+		.home = {.store = store, .node = node, .node_id = node_id, .lock = PTHREAD_MUTEX_INITIALIZER},
+		.options = *options};
 	list_init(&made->home.queries);
 	timer_init(&made->change, try_change);
 	own.senders_drained = finish;

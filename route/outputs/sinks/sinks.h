@@ -17,9 +17,9 @@ struct tenant_index;
 struct sinks;
 struct sink_set; /* the sinks of one configuration */
 
-/* options->senders_drained() returns true once no more receipts will be made. */
-int sinks_open(struct sinks **sinks, struct store *store, struct slice node, const struct courier_options *options,
-	char *why, size_t why_bytes);
+/* options->senders_drained() returns true once no more receipts will be made. `node_id` is 0 without a cluster. */
+int sinks_open(struct sinks **sinks, struct store *store, struct slice node, uint64_t node_id,
+	const struct courier_options *options, char *why, size_t why_bytes);
 
 /* Call it before the first sinks_configure(), and before any call sees a changed workspace. */
 void sinks_learn_workspaces(struct sinks *sinks, const struct tenant_index *tenants);

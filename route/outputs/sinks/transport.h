@@ -14,6 +14,7 @@ struct sink_home {
 	struct store *store;
 	struct courier *courier;
 	struct slice node;
+	uint64_t node_id;    /* 0: the node is in no cluster */
 	struct list queries; /* in flight at ClickHouse */
 	unsigned query_count;
 	/* The sinks' thread has no snapshot, so it is told every workspace. A deleted one stays until a restart. */

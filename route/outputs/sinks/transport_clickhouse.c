@@ -6,6 +6,9 @@
  *                    lacks_until: but for some before this time, which had expired
  *                    block: where its next batch begins
  *   node, workspace  lacks_until: receipts before this time were withheld for their residency
+ *
+ * A node of a cluster writes each row under its id, since its replacement may get its name. It also writes each under
+ * its name, which is all that release 0.3.0 reads.
  */
 #include "route/outputs/sinks/transport.h"
 
@@ -35,7 +38,7 @@ struct clickhouse {
 	char region[SINK_NAME_BYTES];
 	struct feed_batch *batch;
 	enum stage stage;
-	bool cancelled;
+	bool cancelled, has_reported;
 	uint64_t read_ns, report_at_ns; /* wall time, and monotonic time */
 	struct names withheld;          /* the workspaces of the receipts that the batch leaves out */
 	uint64_t withheld_count, withheld_ns;
@@ -94,6 +97,7 @@ static bool print_row(void *context, const struct receipt *receipt, struct text 
 	lines->size -= strlen("}");
 	json_put_text_or_null(lines, "error_code", receipt->error.code);
 	json_put_text(lines, "guardrail", dimension_value(receipt, DIMENSION_GUARDRAIL, memory));
+	text_u64(json_put(lines, "node_id"), house->home->node_id);
 	print_record(receipt, lines);
 	text_literal(lines, "}\n");
 	return true;
@@ -127,14 +131,15 @@ static const char *const statements[] = {
 	[CREATE] = "CREATE TABLE IF NOT EXISTS @ (request_id " TEXT ", timestamp " TIME " CODEC(Delta, LZ4), "
 		   "INDEX request_id request_id TYPE minmax GRANULARITY 1) "
 		   "ENGINE = ReplacingMergeTree PARTITION BY toYYYYMM(timestamp) ORDER BY (timestamp, request_id)",
-	[ADD_COLUMNS] = "ALTER TABLE @" ADD "error_code " NAME "," ADD "guardrail " NAME "," ADD "record " TEXT,
+	[ADD_COLUMNS] = "ALTER TABLE @" ADD "error_code " NAME "," ADD "guardrail " NAME "," ADD "record " TEXT "," ADD
+			"node_id " COUNT,
 	[CREATE_PROGRESS] =
 		"CREATE TABLE IF NOT EXISTS @_progress (node String, workspace String, block SimpleAggregateFunction(max, UInt64), "
 		"sent_until SimpleAggregateFunction(max, " TIME "), lacks_until SimpleAggregateFunction(max, " TIME
 		")) ENGINE = AggregatingMergeTree ORDER BY (node, workspace)",
-	[FIND_PROGRESS] = "SELECT max(block) FROM @_progress WHERE node = $ FORMAT RowBinary",
+	[FIND_PROGRESS] = "SELECT max(block) FROM @_progress WHERE node = ",
 	[INSERT] = "",
-	[REPORT] = "INSERT INTO @_progress (node, workspace, block, sent_until, lacks_until) SELECT $, arrayJoin([''",
+	[REPORT] = "INSERT INTO @_progress (node, workspace, block, sent_until, lacks_until) SELECT arrayJoin([$",
 };
 
 static void add_fields(struct text *sql)
@@ -151,6 +156,26 @@ static void add_fields(struct text *sql)
 	}
 }
 
+/*
+ * Until a node has reported under its id, it goes on from its name's row. Afterwards a table without its row is a
+ * backup, in which the name's row may be an earlier node's.
+ */
+static void end_find(struct clickhouse *house, struct sql *sql)
+{
+	const struct sink_home *home = house->home;
+
+	if (!home->node_id) {
+		sql_add(sql, "$", home->node);
+	} else if (house->has_reported) {
+		sql_add_node_key(sql, home->node_id);
+	} else {
+		sql_add(sql, "(SELECT if(countIf(node = (", SLICE_NONE);
+		sql_add_node_key(sql, home->node_id);
+		sql_add(sql, " AS own)) > 0, own, $) FROM @_progress)", home->node);
+	}
+	text_literal(&sql->text, " FORMAT RowBinary");
+}
+
 /* Every receipt before this wall time is in the batch, or in an earlier one. */
 static uint64_t sent_until_ns(const struct clickhouse *house)
 {
@@ -161,6 +186,11 @@ static void end_report(struct clickhouse *house, struct sql *sql)
 {
 	uint64_t wall_ns = clock_wall_ns(), behind_us = (wall_ns - MIN(wall_ns, sent_until_ns(house))) / NS_PER_US;
 
+	if (house->home->node_id) {
+		text_literal(&sql->text, ", ");
+		sql_add_node_key(sql, house->home->node_id);
+	}
+	text_literal(&sql->text, "]), arrayJoin([''");
 	for (uint32_t number = 1; number <= house->withheld.count; number++)
 		sql_add(sql, ", $", names_at(&house->withheld, number));
 	text_format(&sql->text, "]) AS name, %" PRIu64 ", now64(6) - toIntervalMicrosecond(%" PRIu64 ")",
@@ -184,6 +214,8 @@ static void start(struct clickhouse *house, enum stage stage)
 	sql_add(sql, statements[house->stage], house->home->node);
 	if (house->stage == ADD_COLUMNS)
 		add_fields(&sql->text);
+	else if (house->stage == FIND_PROGRESS)
+		end_find(house, sql);
 	else if (house->stage == REPORT)
 		end_report(house, sql);
 	else if (house->stage == INSERT) /* A batch has no doubles, so ClickHouse need not look for any. */
@@ -224,6 +256,7 @@ static void on_ended(struct timer *timer)
 		end_batch(house, NULL);
 	} else if (house->stage == REPORT) {
 		house->sql.table->sent_until_ns = sent_until_ns(house);
+		house->has_reported = true;
 		house->report_at_ns = shard_now_ns(&house->home->courier->shard) + PROGRESS_NS;
 		end_batch(house, NULL);
 	} else {

@@ -1,31 +1,34 @@
 #include "route/serve/local/history.h"
 
+#include "core/json_write.h"
 #include "route/outputs/sinks/sinks.h"
+#include "route/serve/local/history_absent.h"
 #include "route/serve/request/respond.h"
 #include "route/settings/sinks.h"
 #include "store/spend.h"
 
 #include <errno.h>
 
-static const char table_source[] = "clickhouse", nodes_source[] = "nodes";
+static const struct answer_source nodes_source = {.name = SLICE_INIT("nodes")};
 
 struct history_request {
 	struct history_ask ask;
 	struct request *request;
 	bool (*ask_cluster)(struct request *request);
 	struct spend_export export; /* for a page of spend, which has none of its own */
+	struct answer_source table_source;
 };
 
 bool history_comes_first(struct request *request, bool suits_table, bool (*ask_cluster)(struct request *request))
 {
-	if (request->internal || request->admin.source == nodes_source || !settings_query_sink(request->settings))
+	if (request->internal || request->admin.source == &nodes_source || !settings_query_sink(request->settings))
 		return false;
 	if (suits_table && !request->admin.history &&
 		(request->admin.history = arena_alloc(&request->arena, sizeof(*request->admin.history))))
 		*request->admin.history = (struct history_request){.request = request, .ask_cluster = ask_cluster};
 	if (!suits_table || !request->admin.history)
-		request->admin.source = nodes_source;
-	return request->admin.source != nodes_source;
+		request->admin.source = &nodes_source;
+	return request->admin.source != &nodes_source;
 }
 
 /* The store's list goes on at the time of the table's cursor, to which the filter is already narrowed. */
@@ -36,6 +39,40 @@ static void ask_store(struct request *request, struct store_query *query)
 	store_query_start(request->worker->services->store, query);
 }
 
+/* A replacement often has the name of the node that it replaced, and a name is listed once. */
+static void list_missing(
+	const struct history_absent *absent, struct text *text, void (*add)(struct text *, struct slice))
+{
+	size_t start = text->size;
+
+	for (const struct history_node *node = absent->nodes; node < absent->nodes + absent->count; node++) {
+		const struct history_node *first = absent->nodes;
+
+		while (first < node && !(first->is_missing && slice_equal(first->name, node->name)))
+			first++;
+		if (!node->is_missing || first < node)
+			continue;
+		text_string(text, text->size > start ? "," : "");
+		add(text, node->name);
+	}
+}
+
+static void add_header_name(struct text *header, struct slice name)
+{
+	for (size_t i = 0; i < name.size; i++)
+		text_add(header, name.data[i] > ' ' && name.data[i] <= '~' ? slice_of(&name.data[i], 1) : SLICE("?"));
+}
+
+/* Room for the names in any form. One byte may take six in JSON. */
+static size_t names_bytes(const struct history_absent *absent)
+{
+	size_t bytes = sizeof(",\"unanswered\":[]");
+
+	for (unsigned i = 0; i < absent->count; i++)
+		bytes += 6 * absent->nodes[i].name.size + sizeof("\"\",");
+	return bytes;
+}
+
 static void on_answer(struct letter *message)
 {
 	struct history_request *history = container_of(message, struct history_request, ask.message);
@@ -43,9 +80,12 @@ static void on_answer(struct letter *message)
 	struct request *request = history->request;
 
 	assert_on_shard(request->worker->shard);
-	assert(request->admin.history == history && request->admin.source != nodes_source);
+	assert(request->admin.history == history && request->admin.source != &nodes_source);
 	if (history->ask.answered) {
-		request->admin.source = table_source;
+		list_missing(&history->ask.absent, &history->ask.absent.header, add_header_name);
+		history->table_source =
+			(struct answer_source){SLICE("clickhouse"), text_slice(&history->ask.absent.header)};
+		request->admin.source = &history->table_source;
 		if (query->kind == STORE_QUERY_SPEND)
 			ask_store(request, query); /* which prints the table's sums */
 		else
@@ -55,7 +95,7 @@ static void on_answer(struct letter *message)
 		query->result = -EIO;
 		query->done(query);
 	} else {
-		request->admin.source = nodes_source;
+		request->admin.source = &nodes_source;
 		if (query->spend_export == &history->export)
 			query->spend_export = NULL;
 		if (history->ask_cluster && history->ask_cluster(request))
@@ -95,18 +135,26 @@ void history_query_start(struct request *request, struct store_query *query)
 		.resumes = request->head_sent};
 	if (query->kind == STORE_QUERY_SPEND && !query->spend_export)
 		query->spend_export = &history->export;
-	sinks_ask(request->worker->services->sinks, &history->ask);
+	if (CONFIG(CLUSTER) && history->ask.cluster && query->kind != STORE_QUERY_BY_ID &&
+		query->kind != STORE_QUERY_LIST)
+		history_ask_with_absent(request, &history->ask);
+	else
+		sinks_ask(request->worker->services->sinks, &history->ask);
 }
 
 void history_answer_object(struct request *request, struct slice json)
 {
-	const char *end = request->admin.source == table_source && request->worker->services->cluster && json.data
-				  ? memrchr(json.data, '}', json.size)
-				  : NULL;
-	struct text copy = arena_text(&request->arena, json.size + sizeof(",\"unanswered\":[]"));
+	const struct history_request *history = request->admin.history;
+	bool names_nodes = history && request->admin.source == &history->table_source && history->ask.cluster;
+	const char *end = names_nodes && json.data ? memrchr(json.data, '}', json.size) : NULL;
+	struct text copy = arena_text(&request->arena, json.size + (end ? names_bytes(&history->ask.absent) : 0));
 
 	copy.full |= !json.data;
 	text_add(&copy, end ? slice_of(json.data, (size_t)(end - json.data)) : json);
-	text_string(&copy, end ? ",\"unanswered\":[]}" : "");
+	if (end) {
+		text_literal(&copy, ",\"unanswered\":[");
+		list_missing(&history->ask.absent, &copy, text_json);
+		text_literal(&copy, "]}");
+	}
 	request_answer_json(request, &copy);
 }

@@ -17,7 +17,7 @@ void history_query_start(struct request *request, struct store_query *query);
  */
 bool history_comes_first(struct request *request, bool suits_table, bool (*ask_cluster)(struct request *request));
 
-/* Sends a copy of a JSON object. In a cluster, the table's answer says that no node's part is missing. */
+/* Sends a copy of a JSON object. In a cluster, the table's answer names the nodes whose part may be missing. */
 void history_answer_object(struct request *request, struct slice json);
 
 #endif

@@ -33,6 +33,11 @@ struct request_events {
 	void (*freed)(struct request *request);
 };
 
+/* For the headers X-Gateway-Source and x-gateway-unanswered. Without `unanswered`, the response lacks the second. */
+struct answer_source {
+	struct slice name, unanswered;
+};
+
 struct request {
 	struct worker *worker;
 	struct http_request *http;             /* NULL once the server is done with it */
@@ -75,9 +80,9 @@ struct request {
 	struct {
 		const struct admin_token_settings *token; /* NULL: the master key */
 		const struct bounds *bounds;              /* NULL: the token has none */
-		const char *source;              /* for X-Gateway-Source; NULL: the response has no such header */
-		struct history_request *history; /* route/serve/local/history.c; NULL: it has asked no table */
-	} admin;                                 /* of an admin route; the last two also of a holder's query */
+		const struct answer_source *source;       /* NULL: the response does not say who answered */
+		struct history_request *history;          /* route/serve/local/history.c; NULL: it has asked no table */
+	} admin;                                          /* of an admin route; the last two also of a holder's query */
 	struct {
 		const char *personal_key_id; /* which stands in for the person's token; NULL: none */
 		bool waits, has_waited;      /* see request_identify() */

@@ -10,6 +10,17 @@
 
 enum { HEADERS_BYTES = 2560, PAGE_FIRST_BYTES = 16384, PAGE_BYTES_MAX = 16 * 1024 * 1024 };
 
+static void add_source(struct request *request, struct text *headers)
+{
+	const struct answer_source *source = request->admin.source;
+
+	header_add(headers, SLICE("X-Gateway-Source: "), source->name);
+	if (!source->unanswered.size)
+		return;
+	headers->full |= !arena_text_reserve(&request->arena, headers, source->unanswered.size + HEADERS_BYTES);
+	header_add(headers, SLICE("x-gateway-unanswered: "), source->unanswered);
+}
+
 void response_init(struct response *response, struct request *request, unsigned status, struct slice media_type)
 {
 	*response = (struct response){.headers = arena_text(&request->arena, HEADERS_BYTES)};
@@ -19,7 +30,7 @@ void response_init(struct response *response, struct request *request, unsigned 
 	if (request->dialect->id_header.data)
 		header_add(&response->headers, request->dialect->id_header, request_id(request));
 	if (request->admin.source)
-		header_add(&response->headers, SLICE("X-Gateway-Source: "), slice_of_string(request->admin.source));
+		add_source(request, &response->headers);
 	if (request->dialect == &dialect_mcp_page)
 		text_literal(
 			&response->headers, "Access-Control-Allow-Origin: *\r\nAccess-Control-Expose-Headers: *\r\n");
