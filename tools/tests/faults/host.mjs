@@ -129,6 +129,7 @@ export async function fullDisk(world) {
     alive: (await send(world, "GET", "/healthz")).status, readyWhenFull: await ready(world),
   };
   await eventually(() => world.gateway.child.output().includes("the store cannot commit"), "the log tells of the full disk");
+  await eventually(() => world.gateway.child.output().includes("the disk of data_dir is filling up"), "the log warns of the disk");
   free(world.disk);
   await eventually(async () => (await ready(world)) === 200, "ready again once there is space", 15000);
   const after = [];

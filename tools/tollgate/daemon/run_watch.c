@@ -35,6 +35,21 @@ void run_reopen_log(const struct run_config *config, struct node *node)
 			strerror(-rc));
 }
 
+/* This comes days before the disk is full, as the alert TollgateDiskFilling does. Two thresholds keep it from flapping.
+ */
+static void watch_filling(struct run_watch *watch, const struct process_metrics *process)
+{
+	uint64_t free_bytes = metric_get(&process->disk_free_bytes);
+	bool filling = free_bytes < metric_get(&process->disk_bytes) / 100 * (watch->disk_filling ? 15 : 10);
+
+	if (filling && !watch->disk_filling)
+		run_say(watch->config, LOG_WARN,
+			"tollgate: the disk of data_dir is filling up: %" PRIu64 " bytes are free. "
+			"Enlarge it or lower retention.receipts_days, since calls get 503 when it is full",
+			free_bytes);
+	watch->disk_filling = filling;
+}
+
 static void watch_disk(struct run_watch *watch, const struct process_metrics *process)
 {
 	uint64_t free_bytes = metric_get(&process->disk_free_bytes);
@@ -96,6 +111,7 @@ void run_watch_tick(struct run_watch *watch)
 	watch->next_ns = now_ns + NS_PER_S;
 	process_sample(&watch->sampler, process);
 	live_sample(&watch->live, &node_gateway(watch->node)->services, node_deployments(watch->node));
+	watch_filling(watch, process);
 	watch_disk(watch, process);
 	watch_store(watch, process);
 	watch_damage(watch);

@@ -12,8 +12,8 @@ struct run_watch {
 	struct process_sampler sampler;
 	struct live_sampler live;
 	uint64_t next_ns, failed_commits;
-	const char *damage;                            /* the store's damage, as last logged */
-	bool disk_low, store_failing, descriptors_out; /* as last logged */
+	const char *damage;                                          /* the store's damage, as last logged */
+	bool disk_filling, disk_low, store_failing, descriptors_out; /* as last logged */
 };
 
 /* Call before the store opens. Logs the data directory, and whether it is new. */
