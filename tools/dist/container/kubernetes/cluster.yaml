@@ -44,7 +44,7 @@ data:
       - tollgate-2.tollgate-nodes.${NAMESPACE}.svc:7946
       keys:
       - '${TOLLGATE_RING_KEY}'
-      max_nodes: 4
+      max_nodes: 8
       shared_config: false
     data_dir: /data/tollgate-data
     drain_announce_ms: 5000
@@ -121,7 +121,7 @@ spec:
         app.kubernetes.io/instance: tollgate
         app.kubernetes.io/name: tollgate
       annotations:
-        checksum/config: c362d432cc56bb019e1bcff62de4bda9f59fb2869166dfafddef55a2761fa175
+        checksum/config: 9e8fcf942c9bf6b20c8a2241ba63e1fd4c210037bb78af98beb5d66921956aff
         checksum/secrets: f430e673d93ac3f880c8b552c72b8d1e23c514e35f65d778f856f6f67f1263b8
     spec:
       # This must exceed drain_announce_ms and drain_timeout_ms together.
@@ -152,8 +152,9 @@ spec:
           ports:
             - { name: http, containerPort: 8080 }
             - { name: admin, containerPort: 9090 }
-          startupProbe: { httpGet: { path: /healthz, port: http, scheme: HTTP }, periodSeconds: 2, failureThreshold: 150 }
-          livenessProbe: { httpGet: { path: /healthz, port: http, scheme: HTTP }, periodSeconds: 10, timeoutSeconds: 5 }
+          # The admin port has connections of its own, so a pod that is full of clients is not restarted.
+          startupProbe: { httpGet: { path: /healthz, port: admin, scheme: HTTP }, periodSeconds: 2, failureThreshold: 150 }
+          livenessProbe: { httpGet: { path: /healthz, port: admin, scheme: HTTP }, periodSeconds: 10, timeoutSeconds: 5 }
           readinessProbe: { httpGet: { path: /readyz, port: http, scheme: HTTP }, periodSeconds: 2, failureThreshold: 2 }
           resources:
             limits:
@@ -176,4 +177,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: 3dde7bf64f3ac116
+# Checksum of the chart and this file: cafb416e9286d836

@@ -6,8 +6,11 @@ usage: main.py BUILD VERSION WORK [TEST...]
 import base64
 import json
 import os
+import socket
 import ssl
 import sys
+import threading
+import time
 import unittest
 import urllib.error
 import urllib.request
@@ -120,6 +123,20 @@ class Rendering(unittest.TestCase):
         self.assertIn("api_key: '${OPENAI_API_KEY}'\n", file)
         (container,) = objects["StatefulSet", "tollgate"]["spec"]["template"]["spec"]["containers"]
         self.assertEqual(container["image"], "localhost/tollgate:1 # two")
+
+    def test_only_a_first_installation_gets_the_larger_volume_and_each_is_told_what_fits(self) -> None:
+        for values, options, size in (
+            ({}, [], "50Gi"),
+            ({}, ["--is-upgrade"], "10Gi"),
+            ({"generateKeys": False}, [], "10Gi"),
+            ({"persistence": {"size": "1Ti"}}, [], "1Ti"),
+        ):
+            (claim,) = self.render(values, *options)["StatefulSet", "tollgate"]["spec"]["volumeClaimTemplates"]
+            self.assertEqual(claim["spec"]["resources"]["requests"]["storage"], size)
+        for size, calls in (("", "18.4"), ("10Gi", "3.7"), ("1.5T", "514.4")):
+            settings = f"existingSecrets={{own}},persistence.size={size}"
+            result = plane.run("helm", "install", "tollgate", CHART, "--dry-run=client", "--set", settings)
+            self.assertIn(f"up to {calls} calls a second", result.stdout, result.stderr)
 
     def test_the_network_policy_opens_no_port_to_everybody(self) -> None:
         prometheus, nodes = (
@@ -277,6 +294,20 @@ class Installed(unittest.TestCase):
             self.assertEqual(self.scrape(self.rolled_out()[0]), 200)
             self.assertEqual(plane.get(f"{self.api}/secrets/gw-tollgate-keys")["data"].keys(), OWN_KEYS.keys())
 
+    def test_a_pod_that_is_full_of_clients_passes_its_liveness_probe(self) -> None:
+        self.deploy({"secrets": PROVIDER, "config": {"shards": 1, "http": {"max_connections": 8}}})
+        (pod,) = self.rolled_out()
+        (container,) = plane.get(f"{self.api}/pods")["items"][0]["spec"]["containers"]
+        probe = container["livenessProbe"]["httpGet"]
+        (port,) = (port["containerPort"] for port in container["ports"] if port["name"] == probe["port"])
+
+        def is_full() -> bool:
+            self.addCleanup(socket.create_connection((pod.address, 8080)).close)
+            return "connections_exhausted" in self.call(pod, 8080, "/healthz", "")[1]
+
+        eventually(is_full, "the clients' port is full")
+        self.assertTrue(pod.answers(probe["path"], port))
+
     def test_the_namespace_refuses_a_pod_that_may_be_root(self) -> None:
         self.deploy({"secrets": PROVIDER, "podSecurityContext": {"runAsNonRoot": False}})
         events = f"{self.api}/events"
@@ -327,6 +358,85 @@ class Installed(unittest.TestCase):
         self.run_tool("kubectl", "delete", "pod", "gw-tollgate-0")
         pods = self.rolled_out()
         eventually(lambda: [self.chat(pod, key) for pod in pods] == [200] * 3, "each node serves under the budget")
+
+    def chat_with_retries(self, key: str, turn: int) -> int:
+        """Calls as an SDK does through the Service: at a ready pod, and twice more after a failure that may pass."""
+        for attempt in range(3):
+            ready = [
+                node.containers[pod["metadata"]["uid"]]
+                for pod in plane.get(f"{self.api}/pods")["items"]
+                if "deletionTimestamp" not in pod["metadata"]
+                and any(c["type"] == "Ready" and c["status"] == "True" for c in pod["status"].get("conditions", []))
+            ]
+            status = self.chat(ready[(turn + attempt) % len(ready)], key)
+            if 0 < status < 500:
+                break
+            time.sleep(0.5 * 2**attempt)
+        return status
+
+    def test_a_cluster_grows_to_five_shrinks_and_loses_a_volume_under_load(self) -> None:
+        def scale(replicas: int, config: Json) -> Json:
+            return {"secrets": PROVIDER, "cluster": {"enabled": True, "replicas": replicas}, "config": config}
+
+        def read(path: str) -> Any:
+            return self.call(self.pods()[0], 9090, path, master_key)[1]
+
+        def count_alive() -> int:
+            return sum(member["state"] == "alive" for member in read("/admin/cluster")["members"])
+
+        def count_billed() -> int:
+            return ask(f"http://127.0.0.1:{MOCK_PORT}/mock/stats")[1]["requests"]
+
+        def load() -> None:
+            while not ended.wait(0.1):
+                statuses.append(None)  # It stays if the call raises an error.
+                statuses[-1] = self.chat_with_retries(key, len(statuses))
+
+        def serve_a_while() -> None:
+            count = len(statuses)
+            eventually(lambda: len(statuses) > count + 20, "the calls go on")
+
+        # These are the volume and the max_nodes of release 0.3.0's chart.
+        self.deploy(scale(3, {"cluster": {"max_nodes": 4}}) | {"persistence": {"size": "10Gi"}})
+        master_key, billed_before = self.generated("TOLLGATE_MASTER_KEY"), count_billed()
+        key = self.make_key(self.rolled_out()[0], master_key)
+        eventually(lambda: [self.chat(pod, key) for pod in self.pods()] == [200] * 3, "each node has the key")
+        statuses: list[int | None] = []
+        ended, client = threading.Event(), threading.Thread(target=load)
+        client.start()
+        self.addCleanup(client.join)
+        self.addCleanup(ended.set)
+
+        at_once = ["helm", "-n", self.namespace, "upgrade", "gw", CHART, "-f", "-"]
+        self.assertIn("admit 4 nodes", plane.run(*at_once, text=json.dumps(scale(5, {}))).stderr)
+        for replicas in (3, 5, 3):
+            self.deploy(scale(replicas, {}))
+            self.assertEqual(len(self.rolled_out()), replicas)
+            eventually(lambda: count_alive() == len(self.pods()), "the pods are the members")
+            serve_a_while()
+        claim = plane.get(f"{self.api}/persistentvolumeclaims/data-gw-tollgate-4")
+        self.assertEqual(claim["spec"]["resources"]["requests"]["storage"], "10Gi")
+
+        lost = self.pods()[2]
+        self.run_tool("kubectl", "delete", "pvc", "data-gw-tollgate-2", "--wait=false")
+        plane.send("PATCH", f"{self.api}/persistentvolumeclaims/data-gw-tollgate-2", {"metadata": {"finalizers": None}})
+        lost.remove()
+        self.run_tool("kubectl", "delete", "pod", "gw-tollgate-2")
+        eventually(lambda: len(self.pods()) == 3, "the pod is replaced")
+        self.rolled_out()
+        serve_a_while()
+        ended.set()
+        client.join()
+        self.assertEqual(set(statuses), {200})
+
+        # A node publishes its totals every 3 s. It gets a third of at most ten calls a second, so 30 calls are 9 s.
+        def count_booked() -> int:
+            return sum(row["requests"] for row in read("/admin/spend?by=provider")["data"] if row["provider"])
+
+        billed = count_billed() - billed_before
+        eventually(lambda: billed - 30 <= count_booked() <= billed, "the sums lack only the lost node's last seconds")
+        self.assertLessEqual(set(read("/admin/spend")["unanswered"]), {"gw-tollgate-2"})
+        print(f"{len(statuses)} calls, {billed} billed, {count_booked()} booked", end=" ", flush=True)
 
     def add_operator_kinds(self) -> None:
         """These take any fields: the Prometheus Operator's own definitions are not at hand."""

@@ -34,7 +34,7 @@ env: []  # as in a container
 
 cluster:
   enabled: false  # Off: one gateway.
-  replicas: 3  # The first three are the voters.
+  replicas: 3  # The first three are the voters. To grow beyond 8, first raise config.cluster.max_nodes.
   # A change in the dashboard reaches every node. From the first one on, providers, models and the other shared sections
   # of `config` are no longer applied.
   sharedConfig: false
@@ -66,7 +66,9 @@ grafanaDashboard:
 
 # Kubernetes does not let these three change after the installation.
 persistence:
-  size: 10Gi
+  # With the default retention of 90 days, each call a second at a pod needs about 3 GB.
+  # Empty: 50Gi for a first installation with generateKeys. Any other keeps the size that it has, or gets 10Gi.
+  size: ""
   storageClass: ""  # Empty: the default class.
 podManagementPolicy: Parallel  # OrderedReady cannot start a cluster, and does not replace a pod that never became ready.
 

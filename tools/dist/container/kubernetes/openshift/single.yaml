@@ -116,8 +116,9 @@ spec:
           ports:
             - { name: http, containerPort: 8080 }
             - { name: admin, containerPort: 9090 }
-          startupProbe: { httpGet: { path: /healthz, port: http, scheme: HTTP }, periodSeconds: 2, failureThreshold: 150 }
-          livenessProbe: { httpGet: { path: /healthz, port: http, scheme: HTTP }, periodSeconds: 10, timeoutSeconds: 5 }
+          # The admin port has connections of its own, so a pod that is full of clients is not restarted.
+          startupProbe: { httpGet: { path: /healthz, port: admin, scheme: HTTP }, periodSeconds: 2, failureThreshold: 150 }
+          livenessProbe: { httpGet: { path: /healthz, port: admin, scheme: HTTP }, periodSeconds: 10, timeoutSeconds: 5 }
           readinessProbe: { httpGet: { path: /readyz, port: http, scheme: HTTP }, periodSeconds: 2, failureThreshold: 2 }
           resources:
             limits:
@@ -140,4 +141,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: a098aadb0929f764
+# Checksum of the chart and this file: 8fa9411adde95dc8

@@ -10,6 +10,9 @@
   {{- fail "podLabels.app cannot be set, because the chart selects its pods by that label" -}}
 {{- end -}}
 {{- include "tollgate.checkOwnSettings" . -}}
+{{- if .Values.cluster.enabled -}}
+  {{- include "tollgate.checkGrowth" . -}}
+{{- end -}}
 {{- if not .Values.existingSecrets -}}
   {{- include "tollgate.checkVariables" . -}}
 {{- end -}}
@@ -30,6 +33,16 @@
   {{- if hasKey $section (last $names) -}}
     {{- fail (printf "config.%s is written by the chart: see the chart's %s" $path $values) -}}
   {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* A pod that the running ones do not admit never becomes ready, and Kubernetes replaces none of them until it does. */}}
+{{- define "tollgate.checkGrowth" -}}
+{{- $file := (lookup "v1" "ConfigMap" .Release.Namespace (include "tollgate.name" .)).data | default dict -}}
+{{- $admitted := dig "cluster" "max_nodes" 0 (get $file "tollgate.yaml" | fromYaml) | int -}}
+{{- $replicas := int .Values.cluster.replicas -}}
+{{- if and $admitted (gt $replicas $admitted) -}}
+  {{- fail (printf "the running pods admit %d nodes: first upgrade with --wait, the present cluster.replicas and config.cluster.max_nodes=%d" $admitted (add1 $replicas)) -}}
 {{- end -}}
 {{- end -}}
 

@@ -7,7 +7,8 @@ join:
 {{- end }}
 keys: ["${TOLLGATE_RING_KEY}"]
 home: {{ $name }}-0
-max_nodes: {{ add1 .Values.cluster.replicas }}
+{{- /* The running pods admit the new ones, so this leaves room to grow. */}}
+max_nodes: {{ add1 .Values.cluster.replicas | max 8 }}
 shared_config: {{ .Values.cluster.sharedConfig }}
 {{- end -}}
 

@@ -46,6 +46,32 @@ upgrade would shut out whatever reads /metrics.
 {{- end -}}
 {{- end -}}
 
+{{/*
+A StatefulSet's volumes cannot change, so only what is surely a first installation gets the larger default. Its Secret outlives the
+release, as the volumes do, and keeps their size.
+*/}}
+{{- define "tollgate.volumeSize" -}}
+{{- $name := include "tollgate.name" . -}}
+{{- $size := .Values.persistence.size -}}
+{{- if not $size -}}
+  {{- range dig "spec" "volumeClaimTemplates" list (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) -}}
+    {{- $size = .spec.resources.requests.storage -}}
+  {{- end -}}
+{{- end -}}
+{{- if and (not $size) .Values.generateKeys -}}
+  {{- $kept := lookup "v1" "Secret" .Release.Namespace (print $name "-keys") -}}
+  {{- $size = dig "metadata" "annotations" "tollgate/volume-size" (and (not $kept) .Release.IsInstall | ternary "50Gi" "") $kept -}}
+{{- end -}}
+{{- $size | default "10Gi" -}}
+{{- end -}}
+
+{{/* How many calls a second fill 80 % of a volume within the default retention of 90 days, at 300 bytes a receipt. */}}
+{{- define "tollgate.callsPerSecond" -}}
+{{- $size := include "tollgate.volumeSize" . -}}
+{{- $unitBytes := get (dict "M" 1e6 "G" 1e9 "T" 1e12 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776) (regexFind "[A-Za-z]+$" $size) | default 1 -}}
+{{- round (divf (mulf (regexFind "^[0-9.]+" $size) $unitBytes 0.8) 300 86400 90) 1 -}}
+{{- end -}}
+
 {{/* Changes with the secrets, so that an upgrade replaces the pods. Helm reads existing ones only if it has a cluster. */}}
 {{- define "tollgate.secretsChecksum" -}}
 {{- $contents := list .Values.secrets -}}

@@ -8,7 +8,7 @@ kind: Secret
 metadata:
   name: {{ $name }}-keys
   labels: {{- include "tollgate.labels" . | nindent 4 }}
-  annotations: { helm.sh/resource-policy: keep }
+  annotations: { helm.sh/resource-policy: keep, tollgate/volume-size: {{ include "tollgate.volumeSize" . }} }
 immutable: true
 data:
   {{- with (lookup "v1" "Secret" .Release.Namespace (print $name "-keys")).data }}

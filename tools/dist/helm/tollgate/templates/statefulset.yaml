@@ -72,8 +72,9 @@ spec:
           ports:
             - { name: http, containerPort: 8080 }
             - { name: admin, containerPort: 9090 }
-          startupProbe: { httpGet: { path: /healthz, port: http, scheme: {{ $scheme }} }, periodSeconds: 2, failureThreshold: 150 }
-          livenessProbe: { httpGet: { path: /healthz, port: http, scheme: {{ $scheme }} }, periodSeconds: 10, timeoutSeconds: 5 }
+          # The admin port has connections of its own, so a pod that is full of clients is not restarted.
+          startupProbe: { httpGet: { path: /healthz, port: admin, scheme: {{ $scheme }} }, periodSeconds: 2, failureThreshold: 150 }
+          livenessProbe: { httpGet: { path: /healthz, port: admin, scheme: {{ $scheme }} }, periodSeconds: 10, timeoutSeconds: 5 }
           readinessProbe: { httpGet: { path: /readyz, port: http, scheme: {{ $scheme }} }, periodSeconds: 2, failureThreshold: 2 }
           resources: {{- toYaml .Values.resources | nindent 12 }}
           securityContext:
@@ -104,4 +105,4 @@ spec:
         {{- with .Values.persistence.storageClass }}
         storageClassName: {{ quote . }}
         {{- end }}
-        resources: { requests: { storage: {{ .Values.persistence.size }} } }
+        resources: { requests: { storage: {{ include "tollgate.volumeSize" . }} } }
