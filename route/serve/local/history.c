@@ -45,8 +45,8 @@ static void list_missing(
 {
 	size_t start = text->size;
 
-	for (const struct history_node *node = absent->nodes; node < absent->nodes + absent->count; node++) {
-		const struct history_node *first = absent->nodes;
+	for (unsigned i = 0; i < absent->count; i++) {
+		const struct history_node *node = &absent->nodes[i], *first = absent->nodes;
 
 		while (first < node && !(first->is_missing && slice_equal(first->name, node->name)))
 			first++;
