@@ -9,6 +9,7 @@ ALONE = """
 NEED_TOOLS = """
     clients/batches_python clients/gemini_python clients/more_routes clients/python clients/sdk_routes
     clients/sdk_types docs/docs mcp/sdks metering/reconcile_long operations/command_line outputs/clickhouse
+    outputs/clickhouse_absent
     outputs/monitoring outputs/otlp outputs/sinks providers/identity_sdks providers/proxy providers/wildcards
     sockets/python store/damage translation/threads
 """
