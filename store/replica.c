@@ -16,6 +16,7 @@
 #include <wolfssl/wolfcrypt/aes.h>
 
 #define PREFIX SLICE("gossip/")
+#define PLAIN_IDENTITY_KEY SLICE("identity") /* id and restored_from, as u64 */
 
 enum { KEY_BYTES = 32, NONCE_BYTES = 12, TAG_BYTES = 16, IDENTITY_BYTES = KEY_BYTES + 3 * 8 };
 
@@ -31,6 +32,7 @@ struct replica {
 	struct store *store;
 	struct shard *shard;
 	struct replica_identity identity;
+	uint8_t key[KEY_BYTES];
 	Aes aes;
 	uint8_t nonce[NONCE_BYTES];  /* counts up from a random start */
 	struct list queued, writing; /* The store's writer owns `writing` during a commit. */
@@ -66,52 +68,103 @@ static void free_rows(struct replica *replica, struct list *rows)
 
 /* ---- identity ---- */
 
-static int read_identity(struct replica *replica, uint8_t key[static KEY_BYTES])
+static int read_plain_identity(struct kv *kv, struct replica_identity *identity)
+{
+	struct kv_row row;
+	struct unpacker u;
+	int rc = kv_get(kv, KV_META, PLAIN_IDENTITY_KEY, &row);
+
+	if (rc < 0)
+		return rc == -ENOENT ? 0 : rc;
+	u = unpacker_over(row.value);
+	identity->id = unpack_u64(&u);
+	identity->restored_from = unpack_u64(&u);
+	identity->origin = identity->restored_from ? REPLICA_RESTORED_ALONE : REPLICA_SETTLED;
+	kv_row_fini(&row);
+	return 0;
+}
+
+static int read_identity(struct replica *replica)
 {
 	char *value;
 	size_t size;
 	int rc = sealed_get(replica->store->sealed, &identity_name, 1, &value, &size);
 
 	if (rc == -ENOENT) {
-		rand_system(key, KEY_BYTES);
-		return 0;
+		rand_system(replica->key, KEY_BYTES);
+		return read_plain_identity(replica->store->kv, &replica->identity);
 	}
 	if (rc < 0)
 		return rc;
 	if (size >= IDENTITY_BYTES) {
 		struct unpacker u = {value + KEY_BYTES, value + size, false};
 
-		memcpy(key, value, KEY_BYTES);
+		memcpy(replica->key, value, KEY_BYTES);
 		replica->identity.id = unpack_u64(&u);
 		replica->identity.restored_from = unpack_u64(&u);
-		replica->identity.boot = (uint32_t)unpack_u64(&u);
+		replica->identity.boot = unpack_u32(&u);
+		replica->identity.origin = (enum replica_origin)unpack_u32(&u);
 	}
 	sealed_free(value, size);
 	return size >= IDENTITY_BYTES ? 0 : -EBADMSG;
 }
 
+/* *id is 0 if there is no file. */
+static int read_id_file(const char *data_dir, char path[static PATH_MAX], uint64_t *id)
+{
+	uint64_t file_bytes;
+	int rc;
+
+	*id = 0;
+	if (snprintf(path, PATH_MAX, "%s/" REPLICA_ID_FILE, data_dir) >= PATH_MAX)
+		return -ENAMETOOLONG;
+	rc = disk_read_head(path, id, sizeof(*id), &file_bytes);
+	return rc == -ENOENT ? 0 : rc;
+}
+
+/* Returns 1 if the store has become a new node, else 0 or -errno. */
 static int choose_id(struct replica_identity *identity, const char *data_dir)
 {
 	char path[PATH_MAX];
-	uint64_t filed = 0, file_bytes;
-	int rc;
+	uint64_t filed;
+	int rc = read_id_file(data_dir, path, &filed);
 
-	if (snprintf(path, sizeof(path), "%s/" REPLICA_ID_FILE, data_dir) >= (int)sizeof(path))
-		return -ENAMETOOLONG;
-	rc = disk_read_head(path, &filed, sizeof(filed), &file_bytes);
-	if (rc < 0 && rc != -ENOENT)
+	if (rc < 0 || (identity->id && identity->id == filed))
 		return rc;
-	if (identity->id && identity->id == filed)
-		return 0;
-	identity->restored_from = identity->id;
+	if (!identity->boot || identity->origin == REPLICA_SETTLED) /* else no member has counted under the last id */
+		identity->restored_from = identity->id || filed != REPLICA_NAMELESS ? identity->id : REPLICA_NAMELESS;
+	if (!identity->boot && identity->restored_from)
+		identity->origin = REPLICA_RESTORED;
 	do
 		rand_system(&identity->id, sizeof(identity->id));
-	while (!identity->id);
+	while (!identity->id || identity->id == REPLICA_NAMELESS);
 	rc = disk_make(path, sizeof(identity->id), &identity->id, sizeof(identity->id));
-	return rc < 0 ? rc : disk_sync_names(data_dir);
+	if (rc == 0)
+		rc = disk_sync_names(data_dir);
+	return rc < 0 ? rc : 1;
 }
 
-static int queue_identity(struct replica *replica, const uint8_t key[static KEY_BYTES])
+void replica_name_store(struct store *store)
+{
+	struct replica_identity identity = {0};
+	char key[SEALED_KEY_BYTES], value[2 * 8];
+	struct packer p = PACKER(value);
+	struct kv_row member;
+	int rc;
+
+	sealed_key(&identity_name, key);
+	rc = kv_get(store->kv, KV_META, slice_of(key, sizeof(key)), &member);
+	if (rc == 0)
+		kv_row_fini(&member);
+	if (rc != -ENOENT || read_plain_identity(store->kv, &identity) < 0 ||
+		choose_id(&identity, store->data_dir) != 1)
+		return;
+	pack_u64(&p, identity.id);
+	pack_u64(&p, identity.restored_from);
+	(void)kv_set_meta(store->kv, PLAIN_IDENTITY_KEY, packed(&p), true);
+}
+
+static int queue_identity(struct replica *replica)
 {
 	struct row *row = queue_row(replica, SEALED_KEY_BYTES, IDENTITY_BYTES + SEALED_OVERHEAD_BYTES);
 	char plain[IDENTITY_BYTES], *sealed;
@@ -120,10 +173,11 @@ static int queue_identity(struct replica *replica, const uint8_t key[static KEY_
 
 	if (!row)
 		return -ENOMEM;
-	pack_bytes(&p, key, KEY_BYTES);
+	pack_bytes(&p, replica->key, KEY_BYTES);
 	pack_u64(&p, replica->identity.id);
 	pack_u64(&p, replica->identity.restored_from);
-	pack_u64(&p, replica->identity.boot);
+	pack_u32(&p, replica->identity.boot);
+	pack_u32(&p, replica->identity.origin);
 	sealed_key(&identity_name, row->bytes);
 	rc = sealed_seal(replica->store->sealed, row->bytes, slice_of(plain, sizeof(plain)), 0, &sealed);
 	explicit_bzero(plain, sizeof(plain));
@@ -134,11 +188,11 @@ static int queue_identity(struct replica *replica, const uint8_t key[static KEY_
 	return 0;
 }
 
-static int identify(struct replica *replica, uint8_t key[static KEY_BYTES], char *why, size_t why_bytes)
+static int identify(struct replica *replica, char *why, size_t why_bytes)
 {
 	struct replica_identity *identity = &replica->identity;
 	uint32_t now_s = (uint32_t)(clock_wall_ns() / NS_PER_S);
-	int rc = read_identity(replica, key);
+	int rc = read_identity(replica);
 
 	if (rc < 0) {
 		snprintf(why, why_bytes, "the cluster's records cannot be opened: %s",
@@ -154,15 +208,14 @@ static int identify(struct replica *replica, uint8_t key[static KEY_BYTES], char
 	}
 	/* Using the clock keeps `boot` rising even after a disk was rolled back to a snapshot. */
 	identity->boot = now_s > identity->boot ? now_s : identity->boot + 1;
-	if (wc_AesGcmSetKey(&replica->aes, key, KEY_BYTES) != 0)
+	if (wc_AesGcmSetKey(&replica->aes, replica->key, KEY_BYTES) != 0)
 		return -ENOMEM;
-	return queue_identity(replica, key);
+	return queue_identity(replica);
 }
 
 int replica_open(struct replica **replica, struct store *store, struct shard *shard, char *why, size_t why_bytes)
 {
 	struct replica *made = calloc(1, sizeof(*made));
-	uint8_t key[KEY_BYTES];
 	int rc;
 
 	snprintf(why, why_bytes, "out of memory");
@@ -173,8 +226,7 @@ int replica_open(struct replica **replica, struct store *store, struct shard *sh
 	list_init(&made->queued);
 	list_init(&made->writing);
 	rand_system(made->nonce, sizeof(made->nonce));
-	rc = wc_AesInit(&made->aes, NULL, INVALID_DEVID) == 0 ? identify(made, key, why, why_bytes) : -ENOMEM;
-	explicit_bzero(key, sizeof(key));
+	rc = wc_AesInit(&made->aes, NULL, INVALID_DEVID) == 0 ? identify(made, why, why_bytes) : -ENOMEM;
 	if (rc < 0)
 		replica_close(made);
 	else
@@ -196,6 +248,17 @@ void replica_close(struct replica *replica)
 const struct replica_identity *replica_identity(const struct replica *replica)
 {
 	return &replica->identity;
+}
+
+void replica_settle_origin(struct replica *replica, uint64_t restored_from)
+{
+	int rc;
+
+	replica->identity.restored_from = restored_from;
+	replica->identity.origin = REPLICA_SETTLED;
+	rc = queue_identity(replica);
+	if (rc < 0)
+		replica->error = rc;
 }
 
 /* ---- rows ---- */

@@ -4,6 +4,9 @@
  * start is enough to move it to a new TOLLGATE_KEK. The node's id is in that row and in the file REPLICA_ID_FILE, which
  * no backup holds. Unless both agree, the store becomes a new node: its rows may show rights that the old node has
  * spent since.
+ *
+ * A store that has never been a member has its id in a plain row instead, since it must start without that key. So each
+ * backup names the store that it was made of, and a restored store knows whose receipts it has inherited.
  */
 #ifndef STORE_REPLICA_H
 #define STORE_REPLICA_H
@@ -16,16 +19,33 @@
 struct replica;
 struct store;
 
+/* In a new data directory, REPLICA_ID_FILE with this id says that the store is restored, also if it has no id yet. */
+#define REPLICA_NAMELESS UINT64_MAX
+
+/* These numbers are stored. */
+enum replica_origin {
+	REPLICA_SETTLED,
+	/* The backup was made outside a cluster, so only the members' records can tell which of them has its receipts.
+	 */
+	REPLICA_RESTORED,
+	REPLICA_RESTORED_ALONE, /* likewise, but the store has run alone since, and may be founding the cluster */
+};
+
 struct replica_identity {
-	uint64_t id, restored_from;
+	uint64_t id, restored_from; /* the latter may be REPLICA_NAMELESS until the origin is settled */
+	enum replica_origin origin;
 	uint32_t boot; /* above all earlier ones; durable with the first commit */
 };
+
+/* Gives a store that starts outside a cluster its id, before its threads run. After a failure, the next start does. */
+void replica_name_store(struct store *store);
 
 /* The caller owns the replica until `shard` starts, then that shard does. Nothing is written to the database yet. */
 int replica_open(struct replica **replica, struct store *store, struct shard *shard, char *why, size_t why_bytes);
 void replica_close(struct replica *replica); /* Call after store_close(). Accepts NULL. */
 
 const struct replica_identity *replica_identity(const struct replica *replica);
+void replica_settle_origin(struct replica *replica, uint64_t restored_from); /* durable with the next commit */
 
 /* Gives each row to `load`, in the order of the keys. Returns its first error, -EBADMSG, -EIO, -ENOMEM or 0. */
 int replica_load(

@@ -16,6 +16,7 @@
 #include "store/reader.h"
 #include "store/ledger.h"
 #include "store/recovery.h"
+#include "store/replica.h"
 #include "store/retention.h"
 #include "store/reservations.h"
 #include "store/schema.h"
@@ -265,6 +266,8 @@ int store_open(struct store **store, const struct store_options *options, char *
 		rc = open_journals(made, options, why, why_bytes);
 	if (rc == 0)
 		rc = open_reservations(made, why, why_bytes);
+	if (rc == 0 && options->is_alone)
+		replica_name_store(made);
 	if (rc == 0)
 		rc = copy_recents(made, why, why_bytes);
 	if (rc == 0)

@@ -32,6 +32,7 @@ struct store_options {
 	uint64_t started_wall_ns;             /* of this process */
 	const char *secret, *previous_secret; /* of sealed content: see sealed.h; NULL: none */
 	uint64_t disk_reserve_bytes;          /* below so much free space the vault takes nothing */
+	bool is_alone;                        /* it starts outside a cluster: see replica.h */
 	bool accept_loss; /* start with what damage has left: see damage.h */
 	struct log *log;                      /* NULL: no log */
 	struct spawner *spawner;              /* NULL: all threads start at once */

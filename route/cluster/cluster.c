@@ -33,11 +33,6 @@ struct log_writer *cluster_log(struct cluster *cluster)
 	return cluster->log;
 }
 
-uint64_t cluster_restored_from(const struct cluster *cluster)
-{
-	return replica_identity(cluster->storage.replica)->restored_from;
-}
-
 /* ---- running ---- */
 
 struct gossip *cluster_gossip(struct cluster *cluster)

@@ -53,10 +53,10 @@ void cluster_add_user(struct cluster *cluster, const struct cluster_user *user);
 /* Any thread. */
 struct shard *cluster_thread(struct cluster *cluster);
 bool cluster_speaks(const struct cluster *cluster); /* between the users' `start` and the end of their `stop` */
-/* The id of the node whose backup this store was restored from; 0: never restored. A restored store is a new node. */
-uint64_t cluster_restored_from(const struct cluster *cluster);
 
 /* The rest is for the cluster's thread. */
+
+uint64_t cluster_restored_from(const struct cluster *cluster); /* 0: no node; see origin.h */
 
 /* Also schedules gossip_run() for the end of this turn, so do not keep the pointer across turns. */
 struct gossip *cluster_gossip(struct cluster *cluster);

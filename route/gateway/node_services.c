@@ -258,6 +258,7 @@ int node_open_services(struct node *node, char *why, size_t why_bytes)
 		.ring_without = node->options.ring.without,
 		.node = node->options.name,
 		.started_wall_ns = node->gateway.services.started_wall_ns,
+		.is_alone = !CONFIG(CLUSTER) || !settings->cluster.enabled,
 		.accept_loss = node->options.accept_loss,
 		.secret = node->options.secret,
 		.previous_secret = node->options.previous_secret};

@@ -12,8 +12,8 @@ enum { GONE_NAMES_MAX = 100 }; /* so that clients accept the header */
 struct asking {
 	struct totals_ask ask;
 	struct fanout *fanout;
-	struct store_query query;
-	struct spend_export export;
+	struct store_query query, first_query; /* an answer changes the one, and a second ask begins with the other */
+	struct spend_export export, first_export;
 	uint64_t answered[];
 };
 
@@ -98,7 +98,8 @@ static bool take_answer(struct fanout *fanout, const struct totals_ask *ask)
 	struct slice sums = slice_of(ask->query->json, ask->query->json_size);
 	struct source *source = &fanout->sources[fanout->count];
 
-	fanout->gone = arena_alloc(&fanout->request->arena, GONE_NAMES_MAX * sizeof(*fanout->gone));
+	if (!ask->of_surplus)
+		fanout->gone = arena_alloc(&fanout->request->arena, GONE_NAMES_MAX * sizeof(*fanout->gone));
 	if (ask->result < 0 || !fanout->gone)
 		return false;
 	note_nodes(fanout, ask);
@@ -107,9 +108,25 @@ static bool take_answer(struct fanout *fanout, const struct totals_ask *ask)
 			return false;
 	if (!sums.size)
 		return true;
-	*source = (struct source){.fanout = fanout, .member = fanout->sources[0].member, .status = 200};
+	*source = (struct source){
+		.fanout = fanout, .member = fanout->sources[0].member, .status = 200, .subtracts = ask->of_surplus};
 	fanout->count++;
 	return byte_queue_add(&source->queue, sums);
+}
+
+static void ask_for_surplus(struct asking *asking)
+{
+	const struct totals_ask first = asking->ask;
+
+	asking->query = asking->first_query;
+	asking->export = asking->first_export;
+	asking->ask = (struct totals_ask){.shard = first.shard,
+		.done = first.done,
+		.query = first.query,
+		.answered = first.answered,
+		.answered_count = first.answered_count,
+		.of_surplus = true};
+	totals_ask_start(limit_shard_totals(asking->fanout->request->worker->limits), &asking->ask);
 }
 
 static void on_answer(struct totals_ask *ask)
@@ -122,6 +139,10 @@ static void on_answer(struct totals_ask *ask)
 	}
 	store_query_fini(ask->query);
 	totals_ask_fini(ask);
+	if (ask->has_surplus && !ask->of_surplus && !fanout->finished && !fanout->request->gone) {
+		ask_for_surplus(container_of(ask, struct asking, ask));
+		return;
+	}
 	fanout->absent = ABSENT_SETTLED;
 	fanout_advance(fanout);
 	request_release(fanout->request);
@@ -146,6 +167,8 @@ bool fanout_knows_absent(struct fanout *fanout)
 	}
 	asking->fanout = fanout;
 	asking->query.filter.bounds = request->admin.bounds;
+	asking->first_query = asking->query;
+	asking->first_export = asking->export;
 	asking->ask = (struct totals_ask){.shard = request->worker->shard,
 		.done = on_answer,
 		.query = &asking->query,

@@ -22,11 +22,12 @@ struct source {
 	uint64_t asked_ns;
 	unsigned status; /* 0: none yet */
 	struct slice media_type;
-	bool open;    /* the member has more */
-	bool failed;  /* The member counts as unanswered. */
-	bool excused; /* It has failed, but the response lacks nothing of it. */
-	bool named;   /* The stream's head listed the member as unanswered. */
-	bool starved; /* the merge needs more, however much is queued */
+	bool open;      /* the member has more */
+	bool failed;    /* The member counts as unanswered. */
+	bool excused;   /* It has failed, but the response lacks nothing of it. */
+	bool named;     /* The stream's head listed the member as unanswered. */
+	bool starved;   /* the merge needs more, however much is queued */
+	bool subtracts; /* Two other sources both have its sums. */
 	struct byte_queue queue;
 	/* The state of the merge. */
 	size_t line_bytes; /* the size of the queue's first line, once it was read */
@@ -77,7 +78,7 @@ struct fanout {
 	struct slice *gone;    /* the former members whose share is missing */
 	unsigned gone_count;
 	unsigned count;
-	struct source sources[]; /* this node first, and the totals of absent nodes last */
+	struct source sources[]; /* this node first; last the totals of absent nodes, and what counts twice */
 };
 
 /* routes.c: finds only the routes that fan out. */

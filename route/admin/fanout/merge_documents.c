@@ -139,12 +139,18 @@ static bool read_sums(struct merging *merging, const struct source *source, json
 
 	if (total != JSON_NONE && !sum_row_read(&row, json, total, false, &merging->texts))
 		return false;
+	if (source->subtracts)
+		sum_row_negate(&row);
 	sum_row_add(&row, &merging->total);
 	merging->total = row;
 	merging->has_more |= json_is(json, json_member(json, 0, SLICE("has_more")), JSON_TRUE);
-	for (json_ref at = data == JSON_NONE ? data : json_first(json, data); at != JSON_NONE; at = json_next(json, at))
+	for (json_ref at = data == JSON_NONE ? data : json_first(json, data); at != JSON_NONE;
+		at = json_next(json, at)) {
 		if (!sum_row_read(&merging->rows[merging->count++], json, at, csv, &merging->texts))
 			return false;
+		if (source->subtracts)
+			sum_row_negate(&merging->rows[merging->count - 1]);
+	}
 	return true;
 }
 

@@ -329,7 +329,7 @@ static struct fanout *make_fanout(struct request *request)
 	const struct cluster_member *members[CONFIG_CLUSTER_MAX_NODES];
 	unsigned count = cluster_members(request->worker->services->cluster, members);
 	struct fanout *fanout =
-		arena_zalloc(&request->arena, sizeof(*fanout) + (count + 1) * sizeof(fanout->sources[0]));
+		arena_zalloc(&request->arena, sizeof(*fanout) + (count + 2) * sizeof(fanout->sources[0]));
 
 	if (!fanout)
 		return NULL;

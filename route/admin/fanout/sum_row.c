@@ -140,6 +140,12 @@ void sum_row_add(struct sum_row *sum, const struct sum_row *row)
 			sum->figures[i] = row->figures[i] < 0 ? INT64_MIN : INT64_MAX;
 }
 
+void sum_row_negate(struct sum_row *row)
+{
+	for (unsigned i = 0; i < FIGURES; i++)
+		row->figures[i] = (int64_t) - (uint64_t)row->figures[i];
+}
+
 void sum_row_print(const struct sum_row *row, bool csv, struct text *text)
 {
 	const char *comma = "";

@@ -39,6 +39,7 @@ bool sum_row_read(struct sum_row *row, const struct json_parser *json, json_ref 
 int sum_row_compare(const struct sum_row *a, const struct sum_row *b); /* by name */
 struct slice sum_row_name(const struct sum_row *row, unsigned place);  /* from 1 */
 void sum_row_add(struct sum_row *sum, const struct sum_row *row);
+void sum_row_negate(struct sum_row *row);
 void sum_row_print_user_name(const struct sum_row *row, struct text *csv);  /* a comma and its cell */
 void sum_row_print(const struct sum_row *row, bool csv, struct text *text); /* without braces or line end */
 

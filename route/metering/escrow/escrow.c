@@ -29,7 +29,7 @@ static void read_clock(struct escrow *escrow)
 
 bool escrow_may_write(const struct escrow *escrow)
 {
-	return escrow->phase != ESCROW_SILENT && gossip_recovered(escrow->gossip);
+	return escrow->phase != ESCROW_SILENT && gossip_recovered(escrow->gossip) && !escrow->settings.awaits_origin;
 }
 
 void escrow_wake(struct escrow *escrow)

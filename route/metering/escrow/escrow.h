@@ -73,7 +73,8 @@ struct escrow_settings {
 	char home[GOSSIP_NAME_BYTES];     /* the home of new workspaces; empty: a seed */
 	uint64_t seeds[GOSSIP_SEEDS_MAX]; /* node ids; 0: that seed has not answered yet */
 	unsigned seed_count;
-	bool served_alone; /* the store has receipts, and this process is its first in a cluster */
+	bool awaits_origin; /* `restored_from` is not final, so the store's spend cannot be counted yet */
+	bool served_alone;  /* the store has receipts, and this process is its first in a cluster */
 };
 
 /* Call before gossip_load(), since it registers the escrow's record classes. NULL: out of memory. */

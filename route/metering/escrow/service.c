@@ -1,4 +1,5 @@
 /* See service.h. */
+#include "route/cluster/origin.h"
 #include "route/cluster/voters.h"
 #include "route/metering/escrow/service_internal.h"
 
@@ -108,7 +109,7 @@ static void look_at_tenants(struct escrow_service *service, size_t count)
 {
 	struct escrow_tenant *tenant;
 
-	if (!gossip_recovered(escrow_gossip(service)))
+	if (!gossip_recovered(escrow_gossip(service)) || cluster_origin(service->options.cluster) != REPLICA_SETTLED)
 		return;
 	for (size_t i = 0; i < count && (tenant = next_tenant(service, i)); i++) {
 		struct escrow_home home = escrow_home(service->escrow, tenant->hash);
@@ -307,6 +308,7 @@ static void configure(struct escrow_service *service)
 		.max_nodes = current->max_nodes,
 		.wait_ns = current->lease_wait_ms * NS_PER_MS,
 		.restored_from = cluster_restored_from(cluster),
+		.awaits_origin = cluster_origin(cluster) != REPLICA_SETTLED,
 		.served_alone = service->served_alone};
 
 	snprintf(settings.home, sizeof(settings.home), "%s", current->home ? current->home : "");

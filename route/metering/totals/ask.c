@@ -312,6 +312,32 @@ static bool copy_node(struct totals_ask *ask, const struct totals_node *node)
 	return true;
 }
 
+/* A node that answers from its store includes what its heir counts too. False: out of memory. */
+static bool copy_surplus(struct totals_ask *ask, const struct totals_node *node)
+{
+	struct day_share counted;
+	const struct totals_node *heir = totals_counted_elsewhere(ask->totals, node, 0, &counted);
+	uint64_t end_day = heir ? MIN(heir->end_day, (ask->until_ns - 1) / NS_PER_DAY + 1) : 0;
+
+	if (!heir || ask->query->kind != STORE_QUERY_SPEND)
+		return true;
+	ask->has_surplus = true;
+	if (!ask->of_surplus)
+		return true;
+	memcpy(ask->nodes[ask->node_count++].name, heir->is.name, sizeof(heir->is.name));
+	for (uint64_t day = MAX(heir->first_day, ask->since_ns / NS_PER_DAY); day < end_day; day++) {
+		struct day_share surplus = {.day = (uint32_t)day};
+
+		totals_inherited(ask->totals, heir, surplus.day, &counted);
+		surplus.base = counted.counted_base;
+		surplus.changes = counted.counted_changes;
+		if (surplus.changes.receipts && is_in_range(ask, day * DAY_S, surplus.changes.end_s) &&
+			!copy_share(ask, surplus))
+			return false;
+	}
+	return true;
+}
+
 static int set_range(struct totals_ask *ask)
 {
 	const struct store_query *query = ask->query;
@@ -338,10 +364,13 @@ static int copy_nodes(struct totals_ask *ask)
 	ask->nodes = rc == 0 ? calloc(totals->node_count, sizeof(*ask->nodes)) : NULL;
 	if (!ask->nodes)
 		return rc < 0 ? rc : -ENOMEM;
-	for (size_t i = 1; i < totals->node_count; i++)
-		if (!array_has_u64(ask->answered, ask->answered_count, totals->nodes[i].id) &&
-			!copy_node(ask, &totals->nodes[i]))
+	for (size_t i = 0; i < totals->node_count; i++) {
+		const struct totals_node *node = &totals->nodes[i];
+		bool has_answered = array_has_u64(ask->answered, ask->answered_count, node->id);
+
+		if (has_answered ? !copy_surplus(ask, node) : i > 0 && !ask->of_surplus && !copy_node(ask, node))
 			return -ENOMEM;
+	}
 	return 0;
 }
 

@@ -84,6 +84,15 @@ void totals_pack_node(const struct node_record *node, struct packer *writer);
 /* Sheets point into records, so they are valid until the next call that changes gossip. */
 void totals_sheets(struct totals *totals, uint64_t node, uint32_t day, struct sheet *base, struct sheet *changes);
 bool totals_share(struct totals *totals, const struct totals_node *node, uint32_t day, struct day_share *share);
+/* These set only the share's `counted` sheets: to what a restored store began with, and to the part of the node's own
+ * sheets that another node counts. The second returns the node that has inherited that part, or NULL. */
+void totals_inherited(struct totals *totals, const struct totals_node *heir, uint32_t day, struct day_share *share);
+const struct totals_node *totals_counted_elsewhere(
+	struct totals *totals, const struct totals_node *node, uint32_t day, struct day_share *share);
+void totals_forget_sums(struct totals *totals);
+
+/* origin.c: call it once this node's sheets are written. True: cluster_restored_from() has just become final. */
+bool totals_settle_origin(struct totals *totals);
 
 /* publish.c */
 void totals_publish_start(void *totals);

@@ -51,6 +51,12 @@ static struct totals_node *node_of(struct totals *totals, uint64_t id)
 	return &totals->nodes[totals->node_count++];
 }
 
+void totals_forget_sums(struct totals *totals)
+{
+	for (size_t i = 0; i < totals->node_count; i++)
+		trie_fini(&totals->nodes[i].windows);
+}
+
 /* What a restored store has inherited comes off the share of another node, whose sums then change too. */
 static void on_record(void *context, const struct gossip_record *record, const struct gossip_record *before)
 {
@@ -61,18 +67,22 @@ static void on_record(void *context, const struct gossip_record *record, const s
 	uint32_t day = unpack_u32(&id);
 	bool may_be_inherited = false;
 
+	(void)before;
 	assert_on_shard(cluster_thread(totals->cluster));
 	if (node && kind == TOTALS_NODE) {
+		uint64_t restored_from = node->is.restored_from;
+
 		read_node(record->value, &node->is);
-		may_be_inherited = !before;
+		if (node->is.restored_from != restored_from)
+			totals_forget_sums(totals);
 	} else if (node && !id.bad && day <= UINT16_MAX) {
 		node->first_day = MIN(node->first_day, day);
 		node->end_day = MAX(node->end_day, day + 1);
 		trie_fini(&node->windows);
 		may_be_inherited = kind == TOTALS_INHERITED || day < totals_born_day(node);
 	}
-	for (size_t i = 0; may_be_inherited && node->is.restored_from && i < totals->node_count; i++)
-		trie_fini(&totals->nodes[i].windows);
+	if (may_be_inherited && node->is.restored_from)
+		totals_forget_sums(totals);
 }
 
 static struct sheet sheet_of(struct totals *totals, uint64_t node, enum totals_kind kind, uint32_t day)
@@ -110,18 +120,33 @@ static const struct totals_node *find_heir(const struct totals *totals, const st
 	return !heir && has_later_twin && node->is.restored_from ? node : heir;
 }
 
-/* False: the node has no share of that day. Before its first day, all that an heir has is inherited. */
-bool totals_share(struct totals *totals, const struct totals_node *node, uint32_t day, struct day_share *share)
+/* Before its first day, all that an heir has is inherited. */
+void totals_inherited(struct totals *totals, const struct totals_node *heir, uint32_t day, struct day_share *share)
 {
-	const struct totals_node *heir;
+	*share = (struct day_share){.day = day};
+	if (day < totals_born_day(heir))
+		totals_sheets(totals, heir->id, day, &share->counted_base, &share->counted_changes);
+	else
+		share->counted_changes = sheet_of(totals, heir->id, TOTALS_INHERITED, day);
+}
+
+const struct totals_node *totals_counted_elsewhere(
+	struct totals *totals, const struct totals_node *node, uint32_t day, struct day_share *share)
+{
+	const struct totals_node *heir = find_heir(totals, node);
 
 	*share = (struct day_share){.day = day};
+	if (heir)
+		totals_inherited(totals, heir, day, share);
+	return heir;
+}
+
+/* False: the node has no share of that day. */
+bool totals_share(struct totals *totals, const struct totals_node *node, uint32_t day, struct day_share *share)
+{
+	const struct totals_node *heir = totals_counted_elsewhere(totals, node, day, share);
+
 	totals_sheets(totals, node->id, day, &share->base, &share->changes);
-	heir = share->base.receipts ? find_heir(totals, node) : NULL;
-	if (heir && day < totals_born_day(heir))
-		totals_sheets(totals, heir->id, day, &share->counted_base, &share->counted_changes);
-	else if (heir)
-		share->counted_changes = sheet_of(totals, heir->id, TOTALS_INHERITED, day);
 	if (heir && !share->counted_changes.receipts && day < totals_born_day(heir) && heir->is.unsent_until_s &&
 		heir->is.unsent_since_s / DAY_S <= day)
 		share->late_heir = heir->id;
@@ -158,8 +183,7 @@ struct totals *totals_open(struct cluster *cluster, struct store *store)
 
 void totals_close(struct totals *totals)
 {
-	for (size_t i = 0; i < totals->node_count; i++)
-		trie_fini(&totals->nodes[i].windows);
+	totals_forget_sums(totals);
 	trie_fini(&totals->budgets);
 	pthread_mutex_destroy(&totals->lock);
 	free(totals->publisher.days);

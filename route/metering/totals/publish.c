@@ -6,6 +6,7 @@
  * missing, and takes that back after a round without new calls.
  */
 #include "core/array.h"
+#include "route/cluster/origin.h"
 #include "route/cluster/record_classes.h"
 #include "route/metering/totals/internal.h"
 
@@ -67,6 +68,8 @@ static int write_sheet(struct totals *totals, enum totals_kind kind, uint32_t da
 	record.value = packed(&writer);
 	rc = gossip_write(cluster_gossip(totals->cluster), &record, NULL);
 	totals->publisher.sent_bytes += record.value.size;
+	totals->nodes[0].first_day = MIN(totals->nodes[0].first_day, day);
+	totals->nodes[0].end_day = MAX(totals->nodes[0].end_day, day + 1);
 	free(writer.start);
 	return rc;
 }
@@ -236,7 +239,9 @@ static void begin_round(struct totals *totals, uint64_t receipts)
 	publisher->due_ns = shard_now_ns(cluster_thread(totals->cluster)) + ROUND_NS;
 	publisher->seen_receipts = receipts;
 	publisher->kept_bytes = publisher->sent_bytes = 0;
-	publisher->inherits = !totals->nodes[0].is.born_ms && cluster_restored_from(totals->cluster);
+	publisher->inherits =
+		!totals->nodes[0].is.born_ms &&
+		(cluster_restored_from(totals->cluster) || cluster_origin(totals->cluster) != REPLICA_SETTLED);
 	publisher->working = publisher->looked = true;
 	publisher->published = false;
 	start_work(totals, list_days);
@@ -265,6 +270,10 @@ void totals_publish_tick(struct totals *totals)
 
 	if (publisher->working || !may_write(totals))
 		return;
+	if (publisher->looked && totals_settle_origin(totals)) {
+		totals_forget_sums(totals);
+		write_node(totals, first_unsent_day(totals, first_open_day(totals)));
+	}
 	if (publisher->looked && receipts != publisher->seen_receipts && !own->unsent_until_s)
 		write_node(totals, first_open_day(totals));
 	if (!publisher->looked || ((own->unsent_until_s || publisher->day_count) &&

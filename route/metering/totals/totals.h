@@ -33,6 +33,11 @@ struct totals_ask {
 	struct store_query *query;
 	const uint64_t *answered;
 	unsigned answered_count;
+	/*
+	 * A store may answer beside a restored backup of itself. Then `has_surplus` comes back, and an ask `of_surplus`
+	 * gets the rows that count twice. Its `nodes` are the restored ones, by name alone.
+	 */
+	bool of_surplus, has_surplus;
 	/* Out: 0, -ENOMEM or -ESRCH; and all other nodes that have published totals, for totals_ask_fini(). */
 	int result;
 	struct absent_node *nodes;

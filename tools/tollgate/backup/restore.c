@@ -4,6 +4,7 @@
  */
 #include "store/damage.h"
 #include "store/disk.h"
+#include "store/replica.h"
 #include "tools/tollgate/backup/files.h"
 #include "tools/tollgate/backup/verify.h"
 #include "tools/tollgate/cli/commands.h"
@@ -150,10 +151,22 @@ static int move_all_up(struct restore *restore)
 	return fsync(restore->target) < 0 ? -errno : 0;
 }
 
+static int mark_as_restored(const struct restore *restore)
+{
+	const uint64_t id = REPLICA_NAMELESS;
+	char path[PATH_MAX];
+
+	if (snprintf(path, sizeof(path), "%s/%s/" REPLICA_ID_FILE, restore->data_dir, draft_name) >= (int)sizeof(path))
+		return -ENAMETOOLONG;
+	return disk_make(path, sizeof(id), &id, sizeof(id));
+}
+
 static int publish(struct restore *restore)
 {
-	int rc = move_all_up(restore);
+	int rc = mark_as_restored(restore);
 
+	if (rc == 0)
+		rc = move_all_up(restore);
 	if (rc < 0)
 		return command_error(restore->arguments, "%s is incomplete: %s", restore->data_dir, strerror(-rc));
 	files_remove_tree(restore->target, finished_name); /* leftovers are harmless */

@@ -1,0 +1,27 @@
+/* See origin.h. */
+#include "route/cluster/origin.h"
+
+#include "route/cluster/internal.h"
+
+uint64_t cluster_restored_from(const struct cluster *cluster)
+{
+	uint64_t node = replica_identity(cluster->storage.replica)->restored_from;
+
+	return node == REPLICA_NAMELESS ? 0 : node;
+}
+
+enum replica_origin cluster_origin(const struct cluster *cluster)
+{
+	return replica_identity(cluster->storage.replica)->origin;
+}
+
+void cluster_settle_origin(struct cluster *cluster, uint64_t restored_from)
+{
+	assert_on_shard(&cluster->shard);
+	replica_settle_origin(cluster->storage.replica, restored_from);
+	if (!restored_from)
+		cluster_say(cluster, LOG_WARN, "a restored store joins, and its receipts count as new spend",
+			LOG_TEXT(
+				"detail", SLICE("No node of this cluster is known to have them. If one has, they count "
+						"twice.")));
+}

@@ -1,0 +1,16 @@
+/*
+ * Whose receipts this node's store has inherited. A restored store is a new node, and every sum leaves out what
+ * cluster_restored_from() counts already. A member's backup names that node. For a backup that was made outside a
+ * cluster, route/metering/totals/origin.c finds it in the members' records, and money waits until then.
+ */
+#ifndef ROUTE_CLUSTER_ORIGIN_H
+#define ROUTE_CLUSTER_ORIGIN_H
+
+#include "route/cluster/cluster.h"
+#include "store/replica.h"
+
+/* For the cluster's thread. */
+enum replica_origin cluster_origin(const struct cluster *cluster);
+void cluster_settle_origin(struct cluster *cluster, uint64_t restored_from); /* 0: no node counts its receipts */
+
+#endif

@@ -1,0 +1,109 @@
+// An operator's accidents with backups and volumes, judged by the provider's own bill.
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { served, tokensOf, withMoney } from "../support/cluster_money.mjs";
+import { headsOf } from "../support/cluster_world.mjs";
+import { call } from "../support/generations.mjs";
+import { MASTER_KEY, run, until } from "../support/harness.mjs";
+
+const APP = "app-key", CALL_TOKENS = 30000; // 0.30 USD
+const EXTRA = `  - { name: app, secret: ${APP}, budget: { monthly_usd: 6 } }\n`;
+const QUIET_MS = 4000; // A node writes a record in every round of 3 s until it has nothing left to publish.
+
+async function command(node, ...words) {
+  const { code, stderr } = await run(`${node.build}/tollgate`, words);
+  assert.equal(code, 0, stderr);
+}
+
+async function spend(node, calls) {
+  for (let n = 0; n < calls; n++) await served(node, APP, CALL_TOKENS, { model: "till/hosted" });
+}
+
+async function published(cluster) {
+  let last, sinceMs;
+  await until(async () => {
+    const heads = new Set(await Promise.all(cluster.running().map(async (node) => headsOf(await node.status())))), now = heads.size === 1 && [...heads][0];
+    if (!now || now !== last) [last, sinceMs] = [now, performance.now()];
+    return performance.now() - sinceMs > QUIET_MS;
+  }, "no node writes records");
+}
+
+async function statementOf(node) {
+  const month = new Date().toISOString().slice(0, 7);
+  const { text, headers } = await call(node.base, `/admin/statement?month=${month}&format=jsonl`, undefined, { key: MASTER_KEY });
+  const usd = text.split("\n").filter(Boolean).reduce((sum, line) => sum + JSON.parse(line).spend_usd, 0);
+  return { statement: tokensOf(usd), unanswered: headers["x-gateway-unanswered"] };
+}
+
+// Each node's sums, in tokens, once nothing changes any more.
+async function expectBill(cluster, provider) {
+  const bill = provider.billedTokens;
+  await published(cluster);
+  for (const node of cluster.running()) {
+    const get = async (target) => (await node.admin("GET", `/admin/${target}`)).body;
+    const { credited_usd, balance_usd } = await get("workspaces/default/balance");
+    assert.deepEqual({ ...await statementOf(node), spend: (await get("spend?by=key")).total.completion_tokens,
+      budget: tokensOf((await get("budgets")).data[0].spent_usd), balance: tokensOf(credited_usd - balance_usd), credited_usd },
+    { statement: bill, unanswered: undefined, spend: bill, budget: bill, balance: bill, credited_usd: 10 });
+  }
+}
+
+const deposit = async (node) => assert.ok((await node.admin("POST", "/admin/workspaces/default/deposits", { amount_usd: 10 })).status < 300);
+const seenDead = (node, id) => until(async () => (await node.status()).members.find((member) => member.id === id).state === "dead", "the death is known");
+
+// `between` runs after the backup, while the first node is still alone and stopped.
+const growsAndIsRestored = (between) => ({ build }) =>
+  withMoney(build, { nodes: 0, extra: EXTRA }, async (cluster, provider) => {
+    const [n1, n2, n3] = [await cluster.add({ cluster: { enabled: false } }), await cluster.add(), await cluster.add()], backup = `${cluster.folder}/backup`;
+    const restore = async () => {
+      fs.rmSync(n1.store, { recursive: true });
+      await command(n1, "restore", backup, "-d", n1.store);
+    };
+    cluster.seeds = cluster.nodes.map(({ address }) => address);
+    await deposit(await n1.start());
+    await spend(n1, 8);
+    await command(n1, "backup", backup, "-d", n1.store);
+    await n1.stop();
+    await between?.(n1, restore);
+    n1.options.cluster.enabled = true;
+    for (const node of cluster.nodes) await node.start();
+    await cluster.voting();
+    for (const node of cluster.nodes) await spend(node, 1);
+    const { id } = await n1.status();
+    await n1.stop();
+    await restore();
+    await n1.start();
+    await cluster.joined();
+    await seenDead(n2, id);
+    await expectBill(cluster, provider);
+    assert.equal((await n1.status()).restored_from, id);
+    await spend(n1, 1);
+    await spend(n3, 1);
+    await expectBill(cluster, provider);
+  });
+
+const tests = {
+  "a backup from before the cluster counts once": growsAndIsRestored(),
+
+  "so does one that names no node of the cluster": growsAndIsRestored(async (node, restore) => {
+    await restore();
+    await (await node.start()).stop();
+  }),
+
+  "a backup counts once beside the member that it was made of": ({ build }) =>
+    withMoney(build, { nodes: 3, voters: true, extra: EXTRA }, async (cluster, provider) => {
+      const [n1, n2] = cluster.nodes, n4 = await cluster.add(), backup = `${cluster.folder}/backup`;
+      await deposit(n1);
+      await spend(n2, 8);
+      await published(cluster);
+      await command(n2, "backup", backup, "-d", n2.store);
+      await command(n4, "restore", backup, "-d", n4.store);
+      await n4.start();
+      await cluster.joined();
+      await expectBill(cluster, provider);
+      for (const node of [n2, n4]) await spend(node, 1);
+      await expectBill(cluster, provider);
+    }),
+};
+
+export const suites = [{ name: "cluster, accidents", open: (build) => ({ build, close() {} }), tests }];
