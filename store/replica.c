@@ -38,6 +38,7 @@ struct replica {
 	struct list queued, writing; /* The store's writer owns `writing` during a commit. */
 	size_t unsynced_bytes;
 	int error, result;
+	atomic_bool gave_up_id;
 	struct letter message;
 	void (*done)(void *context, int result);
 	void *context;
@@ -259,6 +260,25 @@ void replica_settle_origin(struct replica *replica, uint64_t restored_from)
 	rc = queue_identity(replica);
 	if (rc < 0)
 		replica->error = rc;
+}
+
+int replica_give_up_id(struct replica *replica)
+{
+	char path[PATH_MAX];
+	uint64_t filed;
+	int rc = read_id_file(replica->store->data_dir, path, &filed);
+
+	if (rc == 0 && filed)
+		rc = disk_remove(path);
+	if (rc == 0)
+		rc = disk_sync_names(replica->store->data_dir);
+	replica->gave_up_id = rc == 0;
+	return rc;
+}
+
+bool replica_gave_up_id(const struct replica *replica)
+{
+	return replica->gave_up_id;
 }
 
 /* ---- rows ---- */

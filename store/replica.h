@@ -47,6 +47,10 @@ void replica_close(struct replica *replica); /* Call after store_close(). Accept
 const struct replica_identity *replica_identity(const struct replica *replica);
 void replica_settle_origin(struct replica *replica, uint64_t restored_from); /* durable with the next commit */
 
+/* Removes REPLICA_ID_FILE, so that the next start makes a new node. Waits for the disk. 0 or -errno. */
+int replica_give_up_id(struct replica *replica);
+bool replica_gave_up_id(const struct replica *replica); /* any thread */
+
 /* Gives each row to `load`, in the order of the keys. Returns its first error, -EBADMSG, -EIO, -ENOMEM or 0. */
 int replica_load(
 	struct replica *replica, int (*load)(void *context, struct slice key, struct slice value), void *context);

@@ -25,3 +25,19 @@ void cluster_settle_origin(struct cluster *cluster, uint64_t restored_from)
 				"detail", SLICE("No node of this cluster is known to have them. If one has, they count "
 						"twice.")));
 }
+
+void cluster_note_rollback(struct cluster *cluster)
+{
+	const char *remedy = replica_give_up_id(cluster->storage.replica) == 0
+				     ? "This node stops, and its next start takes a new id."
+				     : "Stop this node, and delete " REPLICA_ID_FILE " from its data directory.";
+
+	cluster_say(cluster, LOG_ERROR,
+		"the data directory was rolled back: it lacks receipts that this node had reported",
+		LOG_TEXT("detail", slice_of_string(remedy)));
+}
+
+bool cluster_must_restart(const struct cluster *cluster)
+{
+	return replica_gave_up_id(cluster->storage.replica);
+}

@@ -12,5 +12,8 @@
 /* For the cluster's thread. */
 enum replica_origin cluster_origin(const struct cluster *cluster);
 void cluster_settle_origin(struct cluster *cluster, uint64_t restored_from); /* 0: no node counts its receipts */
+void cluster_note_rollback(struct cluster *cluster); /* the next start is like one after a restore */
+
+bool cluster_must_restart(const struct cluster *cluster); /* any thread; only a new process can have a new id */
 
 #endif

@@ -54,10 +54,11 @@ struct listed_day {
 struct publisher {
 	struct store_work work;
 	bool speaks, working, stopping;
-	bool looked;    /* a round has begun since the start */
-	bool inherits;  /* this is the first round of a restored store */
-	bool published; /* this round has found new calls */
-	uint64_t due_ns, seen_receipts, node_seq;
+	bool looked;      /* a round has begun since the start */
+	bool inherits;    /* this is the first round of a restored store */
+	bool published;   /* this round has found new calls */
+	bool rolled_back; /* the store lacks receipts that its sheets have, so they stay as they are */
+	uint64_t due_ns, first_receipts, seen_receipts, node_seq;
 	struct listed_day *days; /* those that the round has yet to look at, the oldest first */
 	size_t day_count, day_capacity;
 	size_t kept_bytes, sent_bytes; /* of the newer days; in this round */
@@ -96,6 +97,7 @@ bool totals_settle_origin(struct totals *totals);
 
 /* publish.c */
 void totals_publish_start(void *totals);
+void totals_note_rollback(struct totals *totals);
 void totals_publish_tick(struct totals *totals);
 bool totals_publish_stop(void *totals, enum cluster_stop why);
 

@@ -57,6 +57,12 @@ void totals_forget_sums(struct totals *totals)
 		trie_fini(&totals->nodes[i].windows);
 }
 
+/* A record is synced before it is sent, and so are the receipts that it counts. No crash loses one that a peer has. */
+static bool is_later_sheet(const struct gossip_record *record, const struct gossip_record *before)
+{
+	return sheet_read(record->value).receipts > (before ? sheet_read(before->value).receipts : 0);
+}
+
 /* What a restored store has inherited comes off the share of another node, whose sums then change too. */
 static void on_record(void *context, const struct gossip_record *record, const struct gossip_record *before)
 {
@@ -67,7 +73,6 @@ static void on_record(void *context, const struct gossip_record *record, const s
 	uint32_t day = unpack_u32(&id);
 	bool may_be_inherited = false;
 
-	(void)before;
 	assert_on_shard(cluster_thread(totals->cluster));
 	if (node && kind == TOTALS_NODE) {
 		uint64_t restored_from = node->is.restored_from;
@@ -79,6 +84,8 @@ static void on_record(void *context, const struct gossip_record *record, const s
 		node->first_day = MIN(node->first_day, day);
 		node->end_day = MAX(node->end_day, day + 1);
 		trie_fini(&node->windows);
+		if (node == totals->nodes && cluster_speaks(totals->cluster) && is_later_sheet(record, before))
+			totals_note_rollback(totals);
 		may_be_inherited = kind == TOTALS_INHERITED || day < totals_born_day(node);
 	}
 	if (may_be_inherited && node->is.restored_from)
@@ -170,6 +177,7 @@ struct totals *totals_open(struct cluster *cluster, struct store *store)
 	}
 	totals->cluster = cluster;
 	totals->store = store;
+	totals->publisher.first_receipts = store_counts(store).receipts;
 	pthread_mutex_init(&totals->lock, NULL);
 	gossip_register(cluster_gossip(cluster),
 		&(struct gossip_class){

@@ -4,6 +4,8 @@
  *
  * A node that dies cannot say what it had left to send. So it says beforehand that calls of the next seconds may be
  * missing, and takes that back after a round without new calls.
+ *
+ * A sheet never falls. A store that has less than its sheets was rolled back, and goes on as a restored one.
  */
 #include "core/array.h"
 #include "route/cluster/origin.h"
@@ -167,6 +169,26 @@ static uint32_t first_open_day(struct totals *totals)
 	return (uint32_t)((now_s(totals) - LONG_CALL_S) / DAY_S);
 }
 
+/* The original of a running copy also gets sheets that it never wrote. The alarm about the two says what to do. */
+void totals_note_rollback(struct totals *totals)
+{
+	if (totals->publisher.rolled_back || gossip_cloned(cluster_gossip(totals->cluster)))
+		return;
+	totals->publisher.rolled_back = true;
+	totals->publisher.speaks = false;
+	cluster_note_rollback(totals->cluster);
+}
+
+/* The next id takes what was served since the rollback for a part of these sheets, so the sums will lack that much. */
+static void admit_calls_after_rollback(struct totals *totals)
+{
+	const struct node_record *own = &totals->nodes[0].is;
+	uint32_t unsent_day = own->unsent_until_s ? (uint32_t)(own->unsent_since_s / DAY_S) : UINT32_MAX;
+
+	if (totals->publisher.rolled_back && store_counts(totals->store).receipts != totals->publisher.first_receipts)
+		write_node(totals, MIN(unsent_day, first_open_day(totals)));
+}
+
 /* After an error the node's record still says that calls are missing, so a later round tries again. */
 static void end_round(struct totals *totals)
 {
@@ -200,6 +222,10 @@ static bool find_next_day(struct totals *totals)
 		const struct listed_day *listed = &publisher->days[publisher->day_count - 1];
 
 		totals_sheets(totals, totals->nodes[0].id, listed->day, &base, &changes);
+		if (changes.receipts > listed->receipts) {
+			totals_note_rollback(totals);
+			return false;
+		}
 		publisher->dimensions = publisher->kept_bytes < KEPT_BYTES_MAX ? SHEET_FULL : SHEET_BRIEF;
 		publisher->published |= changes.receipts != listed->receipts;
 		if (changes.receipts != listed->receipts ||
@@ -251,7 +277,7 @@ void totals_publish_start(void *context)
 {
 	struct publisher *publisher = &((struct totals *)context)->publisher;
 
-	publisher->speaks = true;
+	publisher->speaks = !publisher->rolled_back;
 	publisher->stopping = publisher->looked = false;
 }
 
@@ -268,6 +294,7 @@ void totals_publish_tick(struct totals *totals)
 	const struct node_record *own = &totals->nodes[0].is;
 	uint64_t receipts = store_counts(totals->store).receipts;
 
+	admit_calls_after_rollback(totals);
 	if (publisher->working || !may_write(totals))
 		return;
 	if (publisher->looked && totals_settle_origin(totals)) {
@@ -287,6 +314,7 @@ bool totals_publish_stop(void *context, enum cluster_stop why)
 	struct totals *totals = context;
 	struct publisher *publisher = &totals->publisher;
 
+	admit_calls_after_rollback(totals);
 	publisher->speaks &= why != CLUSTER_STOP_HANDOVER;
 	if (publisher->working)
 		return !publisher->speaks;

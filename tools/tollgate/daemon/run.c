@@ -25,6 +25,7 @@
 #include "core/clock.h"
 #include "core/heap.h"
 #include "core/kconfig.h"
+#include "route/cluster/origin.h"
 #include "route/gateway/handover.h"
 #include "route/gateway/node.h"
 #include "route/outputs/notify/webhook.h"
@@ -256,6 +257,13 @@ static void follow_cluster(struct run *run)
 	systemd_set_busy(&run->control.systemd, false);
 }
 
+static bool must_restart(const struct run *run)
+{
+	const struct cluster *cluster = node_gateway(run->node)->services.cluster;
+
+	return CONFIG(CLUSTER) && cluster && cluster_must_restart(cluster);
+}
+
 /* Returns for how long the drain is to be announced. */
 static uint64_t serve(struct run *run)
 {
@@ -266,7 +274,7 @@ static uint64_t serve(struct run *run)
 	for (;;) {
 		int signal_number = next_signal(run, flushed ? LOG_FLUSH_MS : LOG_QUIET_MS, &flushed);
 
-		if (signal_number == SIGINT || run->control.must_drain)
+		if (signal_number == SIGINT || run->control.must_drain || must_restart(run))
 			return 0;
 		if (signal_number == SIGTERM || atomic_load(&gateway->services.drain_announced))
 			return node_settings(run->node)->drain.announce_ns;
@@ -460,6 +468,7 @@ static int run_gateway(const struct arguments *arguments)
 		say_ready(&run);
 		configuration_welcome(&run.config.source, node_settings(run.node));
 		stop(&run, serve(&run));
+		rc = must_restart(&run) ? -ESTALE : 0; /* a service manager starts again what has failed */
 		run_watch_close(&run.watch);
 	}
 	control_stop(&run.control);

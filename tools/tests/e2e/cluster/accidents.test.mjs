@@ -104,6 +104,32 @@ const tests = {
       for (const node of [n2, n4]) await spend(node, 1);
       await expectBill(cluster, provider);
     }),
+
+  "a volume that is rolled back takes nothing off the statement": ({ build }) =>
+    withMoney(build, { nodes: 3, voters: true, extra: EXTRA }, async (cluster, provider) => {
+      const [n1, n2] = cluster.nodes, snapshot = `${cluster.folder}/snapshot`, { id } = await n2.status();
+      await deposit(n1);
+      await spend(n2, 3);
+      await n2.stop();
+      fs.cpSync(n2.store, snapshot, { recursive: true });
+      await n2.start();
+      await cluster.joined();
+      await spend(n2, 8);
+      await n2.stop();
+      fs.rmSync(n2.store, { recursive: true });
+      fs.renameSync(snapshot, n2.store);
+      await n2.start();
+      n2.gateway.killed = true; // It ends by itself.
+      await published({ running: () => [n1] });
+      assert.deepEqual(await statementOf(n1), { statement: provider.billedTokens, unanswered: undefined });
+      assert.equal((await n2.gateway.child.ended).code, 1);
+      assert.match(n2.gateway.child.output(), /was rolled back/);
+      await n2.start();
+      await cluster.joined();
+      assert.equal((await n2.status()).restored_from, id);
+      await spend(n2, 1);
+      await expectBill(cluster, provider);
+    }),
 };
 
 export const suites = [{ name: "cluster, accidents", open: (build) => ({ build, close() {} }), tests }];
