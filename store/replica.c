@@ -16,7 +16,7 @@
 #include <wolfssl/wolfcrypt/aes.h>
 
 #define PREFIX SLICE("gossip/")
-#define PLAIN_IDENTITY_KEY SLICE("identity") /* id and restored_from, as u64 */
+#define PLAIN_IDENTITY_KEY SLICE("identity") /* store_id and restored_from, as u64 */
 
 enum { KEY_BYTES = 32, NONCE_BYTES = 12, TAG_BYTES = 16, IDENTITY_BYTES = KEY_BYTES + 3 * 8 };
 
@@ -78,7 +78,7 @@ static int read_plain_identity(struct kv *kv, struct replica_identity *identity)
 	if (rc < 0)
 		return rc == -ENOENT ? 0 : rc;
 	u = unpacker_over(row.value);
-	identity->id = unpack_u64(&u);
+	identity->store_id = unpack_u64(&u);
 	identity->restored_from = unpack_u64(&u);
 	identity->origin = identity->restored_from ? REPLICA_RESTORED_ALONE : REPLICA_SETTLED;
 	kv_row_fini(&row);
@@ -89,11 +89,13 @@ static int read_identity(struct replica *replica)
 {
 	char *value;
 	size_t size;
-	int rc = sealed_get(replica->store->sealed, &identity_name, 1, &value, &size);
+	int rc = read_plain_identity(replica->store->kv, &replica->identity);
 
+	if (rc == 0)
+		rc = sealed_get(replica->store->sealed, &identity_name, 1, &value, &size);
 	if (rc == -ENOENT) {
 		rand_system(replica->key, KEY_BYTES);
-		return read_plain_identity(replica->store->kv, &replica->identity);
+		return 0;
 	}
 	if (rc < 0)
 		return rc;
@@ -123,7 +125,27 @@ static int read_id_file(const char *data_dir, char path[static PATH_MAX], uint64
 	return rc == -ENOENT ? 0 : rc;
 }
 
-/* Returns 1 if the store has become a new node, else 0 or -errno. */
+static int make_id(const char *data_dir, const char *path, uint64_t *id)
+{
+	int rc;
+
+	do
+		rand_system(id, sizeof(*id));
+	while (!*id || *id == REPLICA_NAMELESS);
+	rc = disk_make(path, sizeof(*id), id, sizeof(*id));
+	return rc < 0 ? rc : disk_sync_names(data_dir);
+}
+
+/* For a store that has never been a member. Any other id in the file is that of a start which did not get to join. */
+static bool note_restore(struct replica_identity *identity, uint64_t filed)
+{
+	if (filed != REPLICA_NAMELESS && (filed || !identity->store_id))
+		return false;
+	identity->restored_from = identity->store_id ? identity->store_id : REPLICA_NAMELESS;
+	identity->origin = REPLICA_RESTORED;
+	return true;
+}
+
 static int choose_id(struct replica_identity *identity, const char *data_dir)
 {
 	char path[PATH_MAX];
@@ -132,25 +154,20 @@ static int choose_id(struct replica_identity *identity, const char *data_dir)
 
 	if (rc < 0 || (identity->id && identity->id == filed))
 		return rc;
-	if (!identity->boot || identity->origin == REPLICA_SETTLED) /* else no member has counted under the last id */
-		identity->restored_from = identity->id || filed != REPLICA_NAMELESS ? identity->id : REPLICA_NAMELESS;
-	if (!identity->boot && identity->restored_from)
-		identity->origin = REPLICA_RESTORED;
-	do
-		rand_system(&identity->id, sizeof(identity->id));
-	while (!identity->id || identity->id == REPLICA_NAMELESS);
-	rc = disk_make(path, sizeof(identity->id), &identity->id, sizeof(identity->id));
-	if (rc == 0)
-		rc = disk_sync_names(data_dir);
-	return rc < 0 ? rc : 1;
+	if (!identity->id)
+		note_restore(identity, filed);
+	else if (identity->origin == REPLICA_SETTLED) /* otherwise the last id has counted nothing */
+		identity->restored_from = identity->id;
+	return make_id(data_dir, path, &identity->id);
 }
 
 void replica_name_store(struct store *store)
 {
 	struct replica_identity identity = {0};
-	char key[SEALED_KEY_BYTES], value[2 * 8];
+	char key[SEALED_KEY_BYTES], path[PATH_MAX], value[2 * 8];
 	struct packer p = PACKER(value);
 	struct kv_row member;
+	uint64_t filed;
 	int rc;
 
 	sealed_key(&identity_name, key);
@@ -158,9 +175,12 @@ void replica_name_store(struct store *store)
 	if (rc == 0)
 		kv_row_fini(&member);
 	if (rc != -ENOENT || read_plain_identity(store->kv, &identity) < 0 ||
-		choose_id(&identity, store->data_dir) != 1)
+		read_id_file(store->data_dir, path, &filed) < 0)
 		return;
-	pack_u64(&p, identity.id);
+	if ((!note_restore(&identity, filed) && identity.store_id) ||
+		make_id(store->data_dir, path, &identity.store_id) < 0)
+		return;
+	pack_u64(&p, identity.store_id);
 	pack_u64(&p, identity.restored_from);
 	(void)kv_set_meta(store->kv, PLAIN_IDENTITY_KEY, packed(&p), true);
 }

@@ -5,8 +5,8 @@
  * no backup holds. Unless both agree, the store becomes a new node: its rows may show rights that the old node has
  * spent since.
  *
- * A store that has never been a member has its id in a plain row instead, since it must start without that key. So each
- * backup names the store that it was made of, and a restored store knows whose receipts it has inherited.
+ * A store that starts outside a cluster has a `store_id`, in a plain row, since it must start without that key. So each
+ * backup names the store that it was made of. That is no node's id: hosts that are made from one image share it.
  */
 #ifndef STORE_REPLICA_H
 #define STORE_REPLICA_H
@@ -32,7 +32,8 @@ enum replica_origin {
 };
 
 struct replica_identity {
-	uint64_t id, restored_from; /* the latter may be REPLICA_NAMELESS until the origin is settled */
+	uint64_t id, store_id;
+	uint64_t restored_from; /* a node; until the origin is settled, a store or REPLICA_NAMELESS */
 	enum replica_origin origin;
 	uint32_t boot; /* above all earlier ones; durable with the first commit */
 };

@@ -5,14 +5,17 @@
 
 uint64_t cluster_restored_from(const struct cluster *cluster)
 {
-	uint64_t node = replica_identity(cluster->storage.replica)->restored_from;
+	return cluster_origin(cluster) == REPLICA_SETTLED ? cluster_identity(cluster)->restored_from : 0;
+}
 
-	return node == REPLICA_NAMELESS ? 0 : node;
+const struct replica_identity *cluster_identity(const struct cluster *cluster)
+{
+	return replica_identity(cluster->storage.replica);
 }
 
 enum replica_origin cluster_origin(const struct cluster *cluster)
 {
-	return replica_identity(cluster->storage.replica)->origin;
+	return cluster_identity(cluster)->origin;
 }
 
 void cluster_settle_origin(struct cluster *cluster, uint64_t restored_from)

@@ -10,6 +10,7 @@
 #include "store/replica.h"
 
 /* For the cluster's thread. */
+const struct replica_identity *cluster_identity(const struct cluster *cluster);
 enum replica_origin cluster_origin(const struct cluster *cluster);
 void cluster_settle_origin(struct cluster *cluster, uint64_t restored_from); /* 0: no node counts its receipts */
 void cluster_note_rollback(struct cluster *cluster); /* the next start is like one after a restore */

@@ -105,11 +105,16 @@ static struct escrow_tenant *next_tenant(struct escrow_service *service, size_t 
 	return first ? container_of(first, struct escrow_tenant, link) : NULL;
 }
 
+static bool may_look(struct escrow_service *service)
+{
+	return gossip_recovered(escrow_gossip(service)) && cluster_origin(service->options.cluster) == REPLICA_SETTLED;
+}
+
 static void look_at_tenants(struct escrow_service *service, size_t count)
 {
 	struct escrow_tenant *tenant;
 
-	if (!gossip_recovered(escrow_gossip(service)) || cluster_origin(service->options.cluster) != REPLICA_SETTLED)
+	if (!may_look(service))
 		return;
 	for (size_t i = 0; i < count && (tenant = next_tenant(service, i)); i++) {
 		struct escrow_home home = escrow_home(service->escrow, tenant->hash);
@@ -278,6 +283,15 @@ static void fall_silent(struct escrow_service *service)
 	assert(list_empty(&service->moves) && list_empty(&service->payments) && list_empty(&service->top_ups));
 }
 
+/* The first look takes a restored store's receipts for inherited ones, so it must precede the first lease. */
+static void note_inheritance(struct escrow_service *service)
+{
+	if (service->has_noted_inheritance || !cluster_restored_from(service->options.cluster) || !may_look(service))
+		return;
+	service->has_noted_inheritance = true;
+	look_at_tenants(service, SIZE_MAX);
+}
+
 static void run(struct turn_hook *hook)
 {
 	struct escrow_service *service = container_of(hook, struct escrow_service, run);
@@ -286,6 +300,7 @@ static void run(struct turn_hook *hook)
 		fall_silent(service);
 		return;
 	}
+	note_inheritance(service);
 	timer_arm(&service->thread->timers, &service->timer, escrow_run(service->escrow));
 	escrow_payments_answer(service);
 	escrow_top_ups_answer(service);

@@ -37,7 +37,8 @@ struct escrow_service {
 	struct turn_hook run;
 	struct timer timer;
 	bool speaks, stopping;
-	bool served_alone;    /* as in struct escrow_settings */
+	bool served_alone; /* as in struct escrow_settings */
+	bool has_noted_inheritance;
 	pthread_mutex_t lock; /* guards `tenants` and `turns` */
 	struct trie tenants;
 	struct list turns; /* the tenants, the next to be looked at first */

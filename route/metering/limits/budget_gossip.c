@@ -9,6 +9,7 @@
  * A release asks for no parts: it frees what the operator saw.
  */
 #include "route/cluster/confirmation.h"
+#include "route/cluster/origin.h"
 #include "route/cluster/record_classes.h"
 #include "route/metering/limits/terms.h"
 
@@ -87,7 +88,7 @@ static int64_t own_part_nusd(const struct limit_book *book, const struct budget_
 		return 0;
 	limit_terms_find(book, accounts, (enum escrow_kind)window, reset->first_day, &terms);
 	if (terms.meter.share->first_day != reset->first_day || !terms.meter.share->attached)
-		return cluster_restored_from(book->cluster) ? 0 : *terms.meter.used;
+		return cluster_identity(book->cluster)->restored_from ? 0 : *terms.meter.used;
 	return MAX(*terms.meter.used + MIN(terms.meter.share->offset, 0), 0);
 }
 

@@ -3,7 +3,8 @@
  *
  * The records are durable and never expire. Their id is a kind (u8), and for a sheet its day (u32).
  *
- *   NODE        its name as a string; restored_from (u64); born_ms, unsent_since_s and unsent_until_s as varints
+ *   NODE        its name as a string; restored_from (u64); born_ms, unsent_since_s and unsent_until_s as varints;
+ *               store_id (u64), if the store has one
  *   BASE        a sheet
  *   CHANGES     the rows that differ from a BASE. It counts only beside the one that it names by its receipts.
  *   INHERITED   what a restored store held of its first day, before it served
@@ -27,7 +28,7 @@ enum { TOTALS_ID_BYTES = 5, DAY_S = 86400 };
 
 struct node_record { /* zeroed: the node has written none */
 	char name[GOSSIP_NAME_BYTES];
-	uint64_t restored_from, born_ms;
+	uint64_t restored_from, store_id, born_ms;
 	uint64_t unsent_since_s, unsent_until_s; /* calls of that time may be missing in its sheets; 0: none is */
 };
 

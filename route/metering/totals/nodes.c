@@ -22,6 +22,8 @@ void totals_pack_node(const struct node_record *node, struct packer *writer)
 	pack_varint(writer, node->born_ms);
 	pack_varint(writer, node->unsent_since_s);
 	pack_varint(writer, node->unsent_until_s);
+	if (node->store_id)
+		pack_u64(writer, node->store_id);
 }
 
 static void read_node(struct slice value, struct node_record *node)
@@ -33,6 +35,7 @@ static void read_node(struct slice value, struct node_record *node)
 	read.born_ms = unpack_varint(&reader);
 	read.unsent_since_s = unpack_varint(&reader);
 	read.unsent_until_s = unpack_varint(&reader);
+	read.store_id = unpack_has_more(&reader) ? unpack_u64(&reader) : 0;
 	if (reader.bad || name.size >= sizeof(read.name))
 		return;
 	memcpy(read.name, name.data, name.size);

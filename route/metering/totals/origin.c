@@ -53,17 +53,28 @@ static bool covers(struct totals *totals, const struct totals_node *node)
 	return has_any;
 }
 
-/* A backup may name no node, or a store that never joined. Then the first node of this name that covers it counts. */
+/* A backup may name no store, or one that never joined. Then only the node's name says whose place it takes. */
+static unsigned likeness(const struct totals *totals, const struct totals_node *node)
+{
+	bool has_store = node->is.store_id == cluster_identity(totals->cluster)->restored_from;
+
+	return 2u * has_store + (strcmp(node->is.name, totals->nodes[0].is.name) == 0);
+}
+
+/* Of nodes that are alike, the first brought the receipts, and the others have inherited them. */
 static uint64_t find_origin(struct totals *totals)
 {
 	const struct totals_node *found = NULL;
+	unsigned best = 0;
 
 	for (const struct totals_node *at = totals->nodes + 1; at < totals->nodes + totals->node_count; at++) {
-		if (at->id == cluster_restored_from(totals->cluster))
-			return at->id;
-		if (strcmp(at->is.name, totals->nodes[0].is.name) == 0 &&
-			(!found || at->is.born_ms < found->is.born_ms) && covers(totals, at))
+		unsigned alike = likeness(totals, at);
+
+		if ((alike > best || (found && alike == best && at->is.born_ms < found->is.born_ms)) &&
+			covers(totals, at)) {
 			found = at;
+			best = alike;
+		}
 	}
 	return found ? found->id : 0;
 }

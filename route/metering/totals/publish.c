@@ -22,7 +22,7 @@ enum {
 	ROUND_BYTES_MAX = 4 << 20,
 	UNSENT_S = 10,
 	LONG_CALL_S = 600,
-	NODE_BYTES_MAX = GOSSIP_NAME_BYTES + 5 * PACK_VARINT_BYTES_MAX,
+	NODE_BYTES_MAX = GOSSIP_NAME_BYTES + 6 * PACK_VARINT_BYTES_MAX,
 };
 #define ROUND_NS (3 * NS_PER_S)
 
@@ -44,6 +44,7 @@ static void write_node(struct totals *totals, uint32_t since_day)
 
 	snprintf(node.name, sizeof(node.name), "%s", cluster_self(totals->cluster)->name.data);
 	node.restored_from = cluster_restored_from(totals->cluster);
+	node.store_id = cluster_identity(totals->cluster)->store_id;
 	node.born_ms = own->born_ms ? own->born_ms : shard_wall_ns(cluster_thread(totals->cluster)) / NS_PER_MS;
 	node.unsent_since_s = since_day == UINT32_MAX ? 0 : (uint64_t)since_day * DAY_S;
 	node.unsent_until_s = since_day == UINT32_MAX ? 0 : now_s(totals) + UNSENT_S;
@@ -265,9 +266,7 @@ static void begin_round(struct totals *totals, uint64_t receipts)
 	publisher->due_ns = shard_now_ns(cluster_thread(totals->cluster)) + ROUND_NS;
 	publisher->seen_receipts = receipts;
 	publisher->kept_bytes = publisher->sent_bytes = 0;
-	publisher->inherits =
-		!totals->nodes[0].is.born_ms &&
-		(cluster_restored_from(totals->cluster) || cluster_origin(totals->cluster) != REPLICA_SETTLED);
+	publisher->inherits = !totals->nodes[0].is.born_ms && cluster_identity(totals->cluster)->restored_from;
 	publisher->working = publisher->looked = true;
 	publisher->published = false;
 	start_work(totals, list_days);

@@ -51,8 +51,8 @@ async function expectBill(cluster, provider) {
 const deposit = async (node) => assert.ok((await node.admin("POST", "/admin/workspaces/default/deposits", { amount_usd: 10 })).status < 300);
 const seenDead = (node, id) => until(async () => (await node.status()).members.find((member) => member.id === id).state === "dead", "the death is known");
 
-// `between` runs after the backup, while the first node is still alone and stopped.
-const growsAndIsRestored = (between) => ({ build }) =>
+// `between` runs after the backup, while the first node is still alone and stopped. `name` is that of the restored node.
+const growsAndIsRestored = ({ name, between }) => ({ build }) =>
   withMoney(build, { nodes: 0, extra: EXTRA }, async (cluster, provider) => {
     const [n1, n2, n3] = [await cluster.add({ cluster: { enabled: false } }), await cluster.add(), await cluster.add()], backup = `${cluster.folder}/backup`;
     const restore = async () => {
@@ -72,6 +72,7 @@ const growsAndIsRestored = (between) => ({ build }) =>
     const { id } = await n1.status();
     await n1.stop();
     await restore();
+    n1.options.cluster.node = name;
     await n1.start();
     await cluster.joined();
     await seenDead(n2, id);
@@ -83,12 +84,26 @@ const growsAndIsRestored = (between) => ({ build }) =>
   });
 
 const tests = {
-  "a backup from before the cluster counts once": growsAndIsRestored(),
+  "a backup from before the cluster counts once, under any name": growsAndIsRestored({ name: "spare" }),
 
-  "so does one that names no node of the cluster": growsAndIsRestored(async (node, restore) => {
-    await restore();
-    await (await node.start()).stop();
+  "so does one of a store that never joined, under the name of the node that has its receipts": growsAndIsRestored({
+    name: "n1",
+    async between(node, restore) {
+      await restore();
+      await (await node.start()).stop();
+    },
   }),
+
+  "hosts from one image of a gateway that never joined are different nodes": ({ build }) =>
+    withMoney(build, { nodes: 0, extra: EXTRA }, async (cluster) => {
+      const [n1, n2] = [await cluster.add({ cluster: { enabled: false } }), await cluster.add()];
+      await (await n1.start()).stop();
+      fs.cpSync(n1.store, n2.store, { recursive: true });
+      n1.options.cluster.enabled = true;
+      for (const node of cluster.nodes) await node.start();
+      assert.notEqual((await n1.status()).id, (await n2.status()).id);
+      await cluster.joined();
+    }),
 
   "a backup counts once beside the member that it was made of": ({ build }) =>
     withMoney(build, { nodes: 3, voters: true, extra: EXTRA }, async (cluster, provider) => {
