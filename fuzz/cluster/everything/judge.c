@@ -77,7 +77,10 @@ static int64_t most_booked_nusd(const struct order *order)
 /* The most that it can leave as unaccounted money. */
 static int64_t most_held_nusd(const struct order *order)
 {
-	if (order->cut_creation && !order->arrived_ns) /* a request in flight, whose money was not yet a stored hold */
+	bool is_forfeited_hold = order->kind == ORDER_BATCH && order->site->forfeited && !has_spread(order);
+
+	/* The first is a request in flight, whose money was not yet a stored hold. */
+	if ((order->cut_creation && !order->arrived_ns) || is_forfeited_hold)
 		return BATCH_LINES * price_nusd(PROMPT_BYTES_MAX, order->max_tokens) / 2;
 	if (is_exact(order) || order->kind == ORDER_BATCH)
 		return 0;

@@ -163,7 +163,7 @@ int64_t escrow_spent(const struct escrow_account *account)
 	int64_t sum = 0;
 
 	FOR_EACH_HOLDER (holder, account)
-		sum = escrow_add(sum, escrow_max(holder->row.spent, holder->reported));
+		sum = escrow_add(sum, escrow_max(escrow_gone(holder), holder->reported));
 	return escrow_add(
 		escrow_max(sum, account->own.row.spent + account->spent_elsewhere), account->borrow.unreported);
 }
@@ -178,7 +178,8 @@ int64_t escrow_lost(const struct escrow_account *account)
 	int64_t sum = 0;
 
 	FOR_EACH_HOLDER (holder, account)
-		sum = escrow_add(sum, holder->row.lost);
+		sum = escrow_add(sum,
+			holder->row.lost + escrow_min(holder->written_off, escrow_gone(holder) - holder->row.spent));
 	return sum;
 }
 
@@ -416,6 +417,10 @@ void escrow_rights_review(void *context, const struct gossip_record *record)
 			account->used_ns = escrow->now_ns;
 			escrow_account_wake(account);
 		}
+	} else if (escrow_has_written_off_hold(escrow, &id)) { /* no row has it, so the account's step shows it */
+		account = escrow_account_open(escrow, &id, sum.workspace);
+		if (account)
+			escrow_account_wake(account);
 	} else {
 		sum.spent_elsewhere = escrow_add(sum.spent_elsewhere, escrow_unreported(escrow, &id));
 		escrow_show_spend(escrow, &id, sum.spent_elsewhere, sum.lost_elsewhere, sum.own.row.lost);

@@ -51,9 +51,10 @@ struct escrow_holder {
 	int64_t recorded;          /* the part of escrow_version() that its last record gives */
 	int64_t reported;          /* its spend, if a report is newer than its row */
 	int64_t forfeited;
-	int64_t floor;      /* it counts as having at least this much: see holds.h */
-	int64_t ceiling;    /* the highest that it has announced; 0 in `own` */
-	uint64_t witnessed; /* the last digest that it has confirmed as a voter */
+	int64_t floor;       /* it counts as having at least this much: see holds.h */
+	int64_t written_off; /* the part of `floor` that a forfeit has made unaccounted money */
+	int64_t ceiling;     /* the highest that it has announced; 0 in `own` */
+	uint64_t witnessed;  /* the last digest that it has confirmed as a voter */
 	struct escrow_ask ask;
 	uint64_t served_ns, recalled_ns;
 	uint64_t answer_seq; /* the last LEND to this node waits until this seq is durable */
@@ -143,6 +144,12 @@ static inline int64_t escrow_held(const struct escrow_holder *holder)
 static inline int64_t escrow_unseen_mints(const struct escrow_holder *holder)
 {
 	return escrow_max(0, holder->ceiling - escrow_settled_ceiling(&holder->row));
+}
+
+/* What the node's row has spent, and what a forfeit has written off beyond that. */
+static inline int64_t escrow_gone(const struct escrow_holder *holder)
+{
+	return escrow_max(holder->row.spent, holder->written_off ? holder->floor : 0);
 }
 
 static inline int64_t escrow_block(const struct escrow_holder *holder)

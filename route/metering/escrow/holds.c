@@ -2,16 +2,19 @@
  * See holds.h.
  *
  *   id: u64 budget                value: u64 workspace, amount; for each window its first day and what is booked
- *   id: u64 node, u64 workspace   value: a seq. A forfeit has voided that node's holds up to it. Workspace 0: all.
+ *   id: u64 node, u64 workspace   value: a seq. A forfeit has ended that node's holds up to it. Workspace 0: all.
+ *   id: u64 node, u8 0            value: struct escrow_debt_days, as two u32. It never expires.
  */
 #include "route/cluster/record_classes.h"
 #include "route/metering/escrow/internal.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum {
 	KEPT_S = 35 * 86400, /* longer than a batch is followed */
 	ID_BYTES_MAX = 16,
+	WALKED_RECORDS = 65536,
 	VALUE_BYTES_MAX = 8 + (1 + 2 * BUDGET_WINDOWS) * PACK_VARINT_BYTES_MAX,
 };
 
@@ -33,6 +36,7 @@ static struct slice write_id(const uint64_t *parts, unsigned count, uint8_t byte
 
 #define HOLD_ID(name) write_id(&(name), 1, (uint8_t[ID_BYTES_MAX]){0})
 #define FORFEIT_ID(node, workspace) write_id((uint64_t[]){node, workspace}, 2, (uint8_t[ID_BYTES_MAX]){0})
+#define DEBT_ID(node) slice_of(FORFEIT_ID(node, 0).data, 8 + 1)
 
 static bool write_record(struct escrow *escrow, struct slice id, struct slice value)
 {
@@ -73,29 +77,127 @@ static bool write_hold(struct escrow *escrow, const struct escrow_hold *hold)
 	return write_record(escrow, HOLD_ID(hold->name), packed(&value));
 }
 
-bool escrow_forfeit_holds(struct escrow *escrow, uint64_t node, uint64_t workspace)
+static uint32_t day_of(const struct gossip_record *record)
 {
-	uint8_t bytes[PACK_VARINT_BYTES_MAX];
-	struct packer value = PACKER(bytes);
-
-	for (size_t i = 0; i < gossip_head_count(escrow->gossip); i++)
-		if (gossip_head_at(escrow->gossip, i).origin == node)
-			pack_varint(&value, gossip_head_at(escrow->gossip, i).known);
-	return !packed_bytes(&value) || write_record(escrow, FORFEIT_ID(node, workspace), packed(&value));
+	return (uint32_t)((record->hlc >> 16) / ESCROW_DAY_MS);
 }
 
-static bool is_forfeited(const struct escrow *escrow, const struct gossip_record *record, uint64_t workspace)
+/* The day of the first forfeit of this workspace, or with 0 of all, that covers the record. UINT32_MAX: none does. */
+static uint32_t marked_day(const struct escrow *escrow, const struct gossip_record *record, uint64_t workspace)
 {
 	const struct gossip_record *mark =
 		gossip_first(escrow->gossip, RECORD_CLASS_HOLD, FORFEIT_ID(record->origin, workspace));
+	uint32_t day = UINT32_MAX;
 
 	for (; mark; mark = gossip_next(mark)) {
 		struct unpacker value = unpacker_over(mark->value);
 
 		if (unpack_varint(&value) >= record->seq)
-			return true;
+			day = MIN(day, day_of(mark));
 	}
+	return day;
+}
+
+static uint32_t forfeit_day(const struct escrow *escrow, const struct gossip_record *record, uint64_t workspace)
+{
+	return MIN(marked_day(escrow, record, 0), marked_day(escrow, record, workspace));
+}
+
+/* Whether the hold is unaccounted money in that window: from the one in which it was, up to that of its forfeit. */
+static bool is_written_off(const struct escrow *escrow, const struct gossip_record *record,
+	const struct escrow_hold *hold, const struct escrow_id *id)
+{
+	uint32_t day = forfeit_day(escrow, record, hold->workspace), first_day = hold->windows[id->kind].first_day;
+
+	return hold->nusd && record->origin != escrow->self && day != UINT32_MAX && id->first_day >= first_day &&
+	       id->first_day <= MAX(day, first_day);
+}
+
+bool escrow_has_written_off_hold(const struct escrow *escrow, const struct escrow_id *id)
+{
+	const struct gossip_record *record = gossip_first(escrow->gossip, RECORD_CLASS_HOLD, HOLD_ID(id->name));
+	struct escrow_hold hold;
+
+	for (; record && id->kind < ESCROW_BALANCE; record = gossip_next(record))
+		if (read_hold(record, &hold) && is_written_off(escrow, record, &hold, id))
+			return true;
 	return false;
+}
+
+struct escrow_debt_days escrow_debt_days(const struct gossip *gossip, uint64_t node)
+{
+	const struct gossip_record *record = gossip_first(gossip, RECORD_CLASS_HOLD, DEBT_ID(node));
+	struct escrow_debt_days days = {UINT32_MAX, 0};
+
+	for (; record; record = gossip_next(record)) {
+		struct unpacker value = unpacker_over(record->value);
+		uint32_t first = unpack_u32(&value), end = unpack_u32(&value);
+
+		if (!value.bad)
+			days = (struct escrow_debt_days){MIN(days.first, first), MAX(days.end, end)};
+	}
+	return days;
+}
+
+struct debt_search {
+	const struct escrow *escrow;
+	uint64_t node, workspace;
+	uint32_t first_day; /* UINT32_MAX: the node holds nothing that is not forfeited already */
+};
+
+static void find_debt(void *context, const struct gossip_record *record)
+{
+	struct debt_search *search = context;
+	struct escrow_hold hold;
+
+	if (record->origin == search->node && read_hold(record, &hold) && hold.nusd &&
+		(!search->workspace || hold.workspace == search->workspace) &&
+		forfeit_day(search->escrow, record, hold.workspace) == UINT32_MAX)
+		search->first_day = MIN(search->first_day, day_of(record));
+}
+
+static bool write_debt_days(struct escrow *escrow, uint64_t node, uint32_t first_day)
+{
+	struct escrow_debt_days before = escrow_debt_days(escrow->gossip, node);
+	struct gossip_record record = {.class = RECORD_CLASS_HOLD, .urgent = true, .id = DEBT_ID(node)};
+	uint8_t bytes[2 * 4];
+	struct packer value = PACKER(bytes);
+
+	pack_u32(&value, MIN(before.first, first_day));
+	pack_u32(&value, MAX(before.end, MAX(first_day, escrow_today(escrow)) + 1));
+	record.value = packed(&value);
+	return gossip_write(escrow->gossip, &record, &escrow->seq) == 0;
+}
+
+/* Idle accounts show the unaccounted money only once they are looked at. */
+static void review_again(struct escrow *escrow)
+{
+	escrow->reviewed = false;
+	escrow->review_cursor = 0;
+}
+
+/* A repeated forfeit keeps its mark, whose date decides in which windows the holds count. */
+bool escrow_forfeit_holds(struct escrow *escrow, uint64_t node, uint64_t workspace)
+{
+	struct debt_search search = {escrow, node, workspace, UINT32_MAX};
+	const struct gossip_record *own;
+	uint8_t bytes[PACK_VARINT_BYTES_MAX];
+	struct packer value = PACKER(bytes);
+	size_t cursor = 0;
+
+	do
+		cursor = gossip_walk(escrow->gossip, RECORD_CLASS_HOLD, cursor, WALKED_RECORDS, find_debt, &search);
+	while (cursor);
+	if (search.first_day != UINT32_MAX && !write_debt_days(escrow, node, search.first_day))
+		return false;
+	for (size_t i = 0; i < gossip_head_count(escrow->gossip); i++)
+		if (gossip_head_at(escrow->gossip, i).origin == node)
+			pack_varint(&value, gossip_head_at(escrow->gossip, i).known);
+	own = gossip_get(escrow->gossip, RECORD_CLASS_HOLD, FORFEIT_ID(node, workspace), escrow->self);
+	if (own && slice_equal(own->value, packed(&value)) && escrow_debt_days(escrow->gossip, node).end)
+		return true;
+	review_again(escrow);
+	return !packed_bytes(&value) || write_record(escrow, FORFEIT_ID(node, workspace), packed(&value));
 }
 
 static bool precedes_forfeit(const struct escrow *escrow, const struct gossip_record *record, uint64_t workspace)
@@ -144,12 +246,15 @@ void escrow_read_holds(struct escrow_account *account)
 	struct escrow_hold hold;
 
 	FOR_EACH_HOLDER (holder, account)
-		holder->floor = 0;
+		holder->floor = holder->written_off = 0;
 	for (; record && id->kind < ESCROW_BALANCE; record = gossip_next(record)) {
 		struct escrow_holder *holder;
+		bool written_off;
 
-		if (!read_hold(record, &hold) || hold.windows[id->kind].first_day > id->first_day ||
-			is_forfeited(escrow, record, 0) || is_forfeited(escrow, record, hold.workspace))
+		if (!read_hold(record, &hold) || hold.windows[id->kind].first_day > id->first_day)
+			continue;
+		written_off = is_written_off(escrow, record, &hold, id);
+		if (!written_off && forfeit_day(escrow, record, hold.workspace) != UINT32_MAX)
 			continue;
 		holder = escrow_holder_of(account, record->origin);
 		escrow->broken |= !holder;
@@ -158,6 +263,7 @@ void escrow_read_holds(struct escrow_account *account)
 		if (hold.windows[id->kind].first_day == id->first_day)
 			holder->floor = escrow_add(hold.windows[id->kind].used_nusd, -holder->row.inherited);
 		holder->floor = escrow_add(holder->floor, hold.nusd);
+		holder->written_off = written_off ? hold.nusd : 0;
 		account->check_limit |= hold.nusd && holder->floor > escrow_held(holder);
 	}
 }
@@ -253,6 +359,8 @@ void escrow_hold_changed(void *context, const struct gossip_record *record, cons
 	if (record->id.size == ID_BYTES_MAX && unpack_u64(&id) == escrow->self) /* it is back after a forfeit */
 		for (const struct trie_entry *at = trie_first(own); at; at = trie_after(own, at->name))
 			plan_write(escrow, at->value);
+	if (record->id.size == ID_BYTES_MAX)
+		review_again(escrow);
 	if (!read_hold(record, &hold))
 		return;
 	if (record->origin == escrow->self)

@@ -5,6 +5,9 @@
  *
  * A hold may grow only once the home and a majority of the voters have that record. A new home catches up before it
  * lends. Shortly before a window begins, its rights may be out already, so the node also waits until enough are back.
+ *
+ * The provider bills a batch whose node is gone. So a forfeit turns a hold into unaccounted money, in the windows that
+ * have begun by then. If the node returns, it writes its holds again, and they count as before.
  */
 #ifndef ROUTE_METERING_ESCROW_HOLDS_H
 #define ROUTE_METERING_ESCROW_HOLDS_H
@@ -27,6 +30,12 @@ struct escrow_hold {
 
 /* What the node held before its start, and does not set again before it serves, is released. */
 void escrow_set_hold(struct escrow *escrow, const struct escrow_hold *hold);
+
+/* The UTC days on which a node had holds that were forfeited, so that sums of spend may lack their cost. */
+struct escrow_debt_days {
+	uint32_t first, end; /* `end` is the day after the last; 0: there are none */
+};
+struct escrow_debt_days escrow_debt_days(const struct gossip *gossip, uint64_t node);
 
 struct escrow_hold_wait {
 	void (*done)(struct escrow_hold_wait *wait); /* always runs, perhaps before escrow_await_holds() returns */

@@ -135,6 +135,7 @@ int64_t escrow_own_hold_floor(const struct escrow_account *account);
 void escrow_write_holds(struct escrow *escrow);
 void escrow_finish_hold_waits(struct escrow *escrow);
 bool escrow_forfeit_holds(struct escrow *escrow, uint64_t node, uint64_t workspace); /* false: out of memory */
+bool escrow_has_written_off_hold(const struct escrow *escrow, const struct escrow_id *id);
 void escrow_complete_forfeits(struct escrow_account *account);
 void escrow_hold_changed(void *escrow, const struct gossip_record *record, const struct gossip_record *before);
 

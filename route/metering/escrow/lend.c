@@ -172,7 +172,7 @@ static void mint(struct escrow_account *account, struct escrow_holder *borrower)
 
 static bool may_have_spare(const struct escrow_holder *holder)
 {
-	return escrow_exposure(holder) > holder->row.spent;
+	return escrow_exposure(holder) > escrow_gone(holder);
 }
 
 static void begin_recall(struct escrow_account *account)

@@ -4,6 +4,7 @@
  */
 #include "core/array.h"
 #include "route/cluster/record_classes.h"
+#include "route/metering/escrow/holds.h"
 #include "route/metering/totals/internal.h"
 #include "store/search/edges.h"
 #include "store/spend.h"
@@ -285,6 +286,14 @@ static bool may_miss_sheets(const struct totals_ask *ask, const struct totals_no
 	return false;
 }
 
+/* Nobody books the batches of a node that was forfeited. */
+static bool may_miss_batches(const struct totals_ask *ask, const struct totals_node *node)
+{
+	struct escrow_debt_days days = escrow_debt_days(cluster_gossip(ask->totals->cluster), node->id);
+
+	return days.end && is_in_range(ask, (uint64_t)days.first * DAY_S, (uint64_t)days.end * DAY_S);
+}
+
 /* False: out of memory. */
 static bool copy_node(struct totals_ask *ask, const struct totals_node *node)
 {
@@ -295,7 +304,7 @@ static bool copy_node(struct totals_ask *ask, const struct totals_node *node)
 	assert(ask->node_count < ask->totals->node_count); /* it has a place for each node, and omits this one */
 	absent->id = node->id;
 	absent->lacks = !node->is.born_ms || is_in_range(ask, node->is.unsent_since_s, unsent_until_s(ask, node)) ||
-			may_miss_sheets(ask, node);
+			may_miss_sheets(ask, node) || may_miss_batches(ask, node);
 	if (node->is.born_ms)
 		memcpy(absent->name, node->is.name, sizeof(absent->name));
 	else

@@ -1,8 +1,10 @@
 // An operator's accidents with backups and volumes, judged by the provider's own bill.
 import assert from "node:assert/strict";
 import fs from "node:fs";
+import { openBatchProvider } from "../support/batch_provider.mjs";
+import { batchClients, refuses, request, secretOf, upstream } from "../support/batch_world.mjs";
 import { served, tokensOf, withMoney } from "../support/cluster_money.mjs";
-import { headsOf } from "../support/cluster_world.mjs";
+import { headsOf, withCluster } from "../support/cluster_world.mjs";
 import { call } from "../support/generations.mjs";
 import { MASTER_KEY, run, until } from "../support/harness.mjs";
 
@@ -145,6 +147,34 @@ const tests = {
       await spend(n2, 1);
       await expectBill(cluster, provider);
     }),
+
+  async "a forfeited batch is unaccounted money, and statements name its node"({ build }) {
+    const provider = await openBatchProvider();
+    const config = (node) => `listen: [{ address: "127.0.0.1:${node.port}" }]
+admin: { master_key: ${MASTER_KEY} }
+data_dir: ${node.store}
+${upstream(provider.url)}keys: [{ name: app, secret: ${secretOf("app")}, budget: { monthly_usd: 1 } }]
+`;
+    const send = (node, usd) => batchClients(node.base).anthropic("app").messages.batches.create({ requests: [request("a", { max_tokens: usd * 250000 })] });
+    await withCluster(build, { nodes: 3, voters: true, config }, async (cluster) => {
+      const [n1, n2, n3] = cluster.nodes, { id } = await n2.status();
+      await send(n2, 0.9);
+      await published(cluster);
+      await n2.stop();
+      fs.rmSync(n2.store, { recursive: true });
+      await seenDead(n1, id);
+      for (let n = 0; n < 2; n++) assert.equal((await n1.admin("POST", "/admin/cluster/rehome", { lost: id, forfeit: true })).status, 200);
+      await published(cluster);
+      for (const node of [n1, n3]) {
+        const [{ unaccounted_usd }] = (await node.admin("GET", "/admin/budgets")).body.data;
+        assert.deepEqual({ ...await statementOf(node), unaccounted: unaccounted_usd.toFixed(2) }, { statement: 0, unanswered: "n2", unaccounted: "0.90" });
+        assert.equal((await node.admin("GET", "/admin/spend?to=2020-01-31")).headers.get("x-gateway-unanswered"), null);
+        await refuses(send(node, 0.9), 402, /budget/);
+      }
+      assert.equal(provider.batches.size, 1);
+      await send(n3, 0.05);
+    }).finally(() => provider.close());
+  },
 };
 
 export const suites = [{ name: "cluster, accidents", open: (build) => ({ build, close() {} }), tests }];

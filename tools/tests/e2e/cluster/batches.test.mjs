@@ -186,6 +186,10 @@ const tests = {
       await home.kill();
       await isRefused(third, 0.2);
       await until(async () => (await third.admin("POST", "/admin/cluster/rehome", { lost: homeId, forfeit: true })).status === 200, "the forfeit");
+      await until(() => send(third, 0.6).then(() => assert.fail("the batch's money is spent again"), ({ status }) => status === 402), "a refusal for good");
+      const { id: key } = (await third.admin("GET", "/admin/keys")).body.data.find(({ name }) => name === "windows");
+      for (const window of ["daily", "weekly", "monthly"])
+        assert.equal((await third.admin("POST", "/admin/budgets/release", { scope: "key", id: key, window })).status, 200);
       await isServed(third, 0.6);
     }, { voters: true, cluster: { lease_wait_ms: 1000 } }).finally(clock.close);
   },
