@@ -154,11 +154,15 @@ static int move_all_up(struct restore *restore)
 static int mark_as_restored(const struct restore *restore)
 {
 	const uint64_t id = REPLICA_NAMELESS;
-	char path[PATH_MAX];
+	int file = files_create(restore->draft, REPLICA_ID_FILE), rc = 0;
 
-	if (snprintf(path, sizeof(path), "%s/%s/" REPLICA_ID_FILE, restore->data_dir, draft_name) >= (int)sizeof(path))
-		return -ENAMETOOLONG;
-	return disk_make(path, sizeof(id), &id, sizeof(id));
+	if (file < 0)
+		return file;
+	errno = ENOSPC; /* a short write sets none */
+	if (write(file, &id, sizeof(id)) != sizeof(id) || fsync(file) < 0)
+		rc = -errno;
+	close(file);
+	return rc;
 }
 
 static int publish(struct restore *restore)
