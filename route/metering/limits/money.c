@@ -152,10 +152,10 @@ static int take_rights(struct limit_extension *extension)
 	return limit_rights_take(rights);
 }
 
-/* Goes on from the cluster's verdict. False: it waits for another. */
+/* Goes on from the cluster's verdict. Only spent money lowers the amount. False: it waits for another verdict. */
 static bool conclude(struct limit_extension *extension)
 {
-	if (!extension->rights.granted && extension->flexible) {
+	if (!extension->rights.granted && extension->flexible && extension->refusal.cause == BUDGET_SPENT) {
 		take_portion_of_spare(extension);
 		if (extension->priced_tokens && take_rights(extension) == 0)
 			return false;

@@ -130,8 +130,7 @@ static enum call_step refuse_unreachable(struct call *call)
 
 enum call_step call_run_refuse(struct call *call, int64_t most_nusd)
 {
-	return call->run->claim.verdict == RUN_UNREACHABLE ? refuse_unreachable(call)
-							   : refuse_exceeded(call, most_nusd);
+	return call_run_is_unreachable(call) ? refuse_unreachable(call) : refuse_exceeded(call, most_nusd);
 }
 
 /* ---- admission ---- */
@@ -194,6 +193,11 @@ enum call_step step_limit_run(struct call *call)
 int64_t call_run_spare_nusd(const struct call *call)
 {
 	return call->run->claim.held.nusd - call->limits.key.ask.nusd - call->run->aside_nusd;
+}
+
+bool call_run_is_unreachable(const struct call *call)
+{
+	return call->run->claim.verdict == RUN_UNREACHABLE;
 }
 
 bool call_run_extend(struct call *call, const struct limit_extension *more, void (*decided)(struct call *call))

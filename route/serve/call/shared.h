@@ -159,6 +159,7 @@ call_step_function step_limit_run; /* the beginning of CALL_LIMIT_KEY; it goes o
  */
 bool call_run_extend(struct call *call, const struct limit_extension *more, void (*decided)(struct call *call));
 int64_t call_run_spare_nusd(const struct call *call);
+bool call_run_is_unreachable(const struct call *call);                /* its last ask found too few nodes */
 enum call_step call_run_refuse(struct call *call, int64_t most_nusd); /* the run has not granted what was asked */
 void call_run_trim(struct call *call);
 void call_run_set_aside(struct call *call, int64_t nusd); /* trims, and keeps so much unaccounted money */

@@ -410,6 +410,8 @@ static enum call_step give_up(struct model_call *call)
 		return call_fail(&call->base, last_error(&call->attempts));
 	if (call->attempts.withdrawn && refusal)
 		return call->request->head_sent ? call_fail(&call->base, *refusal) : call_refuse(&call->base, *refusal);
+	if (budget_refuse_unreachable(call))
+		return call->request->head_sent ? call_fail(&call->base, call->base.error) : CALL_REFUSE;
 	if (call->request->head_sent) /* a keep-alive went out while owner shards were asked */
 		return call_fail(&call->base, failure_error(&(struct failure){.kind = FAILURE_RATE_LIMITED}));
 	return call_note_refusal(call, plan_refuse_for_now(call));

@@ -56,6 +56,8 @@ enum admission budget_admit(struct model_call *call, const struct candidate *can
 /* For a long answer. The first charges the requests so far and prices the next one; the second reserves for that. */
 void budget_price_further(struct model_call *call, struct attempt *attempt);
 enum admission budget_admit_further(struct model_call *call, const struct candidate *candidate);
+/* Whether the last candidate was skipped for money that is out of reach. If so, call->base.error is set. */
+bool budget_refuse_unreachable(struct model_call *call);
 
 /* Reserves free tokens for an output of `output_tokens`. A replay never caps an output. */
 void budget_draw_replayed(struct model_call *call, const struct candidate *candidate, uint64_t output_tokens);

@@ -84,8 +84,14 @@ static bool narrow(struct model_call *call, int64_t nusd);
 
 static enum admission ask_within_run(struct model_call *call)
 {
-	const struct limit_extension *extension = &call->limits.extension;
+	struct limit_extension *extension = &call->limits.extension;
 	int64_t spare_nusd = call_run_spare_nusd(&call->base);
+
+	if (extension->nusd > spare_nusd && call_run_is_unreachable(&call->base)) {
+		extension->refusal.cause = BUDGET_OUT_OF_REACH;
+		call->budget.run_refused = true;
+		return take_decision(call, false);
+	}
 
 	call->budget.run_refused = extension->nusd > spare_nusd && !(extension->flexible && narrow(call, spare_nusd));
 	return call->budget.run_refused ? take_decision(call, false) : ask_budgets(call);
@@ -295,7 +301,15 @@ static bool narrow(struct model_call *call, int64_t nusd)
 		call, candidate, output_paid_tokens(call, candidate->model, reserved_nusd), reserved_nusd + nusd);
 }
 
-/* The candidate is called even if nothing more is granted, since the least output is reserved. */
+static bool is_out_of_reach(const struct model_call *call)
+{
+	return call->limits.extension.refusal.cause != BUDGET_SPENT;
+}
+
+/*
+ * Where the money is spent, the candidate is called even if nothing more is granted, since the least output is
+ * reserved. Money that is only out of reach caps no answer: a client repeats a 503, but goes on with half an answer.
+ */
 static enum admission reserve_output(struct model_call *call, const struct candidate *candidate)
 {
 	uint64_t tokens;
@@ -307,13 +321,32 @@ static enum admission reserve_output(struct model_call *call, const struct candi
 	tokens = output_paid_tokens(call, candidate->model, spare_nusd(call, candidate));
 	if (call->budget.widened_for != candidate && tokens < output_whole_tokens(call, candidate->model)) {
 		call->budget.widened_for = candidate;
+		call->limits.extension.refusal.cause = BUDGET_SPENT; /* it may be another candidate's */
 		if (ask_for_output(call, candidate, tokens, allowed_nusd(call, candidate)) &&
 			extend(call) == ADMISSION_PENDING)
 			return ADMISSION_PENDING;
 		tokens = output_paid_tokens(call, candidate->model, spare_nusd(call, candidate));
 	}
+	if (call->budget.widened_for == candidate && is_out_of_reach(call) &&
+		tokens < output_whole_tokens(call, candidate->model)) {
+		call_skip(call, candidate, VERDICT_OVER_BUDGET);
+		return ADMISSION_REFUSED;
+	}
 	output_limit(call, candidate, tokens);
 	return ADMITTED;
+}
+
+bool budget_refuse_unreachable(struct model_call *call)
+{
+	if (!call->budget.widened_for || !is_out_of_reach(call))
+		return false;
+	if (call->budget.run_refused) {
+		call_run_refuse(&call->base, 0);
+		return true;
+	}
+	metric_add(&call->request->worker->limits->metrics.unreachable, 1);
+	limit_refuse_extension(&call->base, &call->limits.extension);
+	return true;
 }
 
 enum admission budget_admit(struct model_call *call, const struct candidate *candidate)

@@ -16,14 +16,14 @@ const tests = {
           assert.equal(capOf(await served(node, APP, tokens, more)), 0);
     }),
 
-  "a node that has lost its home caps at a portion of what it holds": ({ build }) =>
+  "a node that has lost its home refuses a long answer, and does not cap it": ({ build }) =>
     withBudget(build, 8, { nodes: 2 }, async ({ nodes: [home, other] }, provider) => {
       provider.part = 0.01;
       await served(other, APP, 100);
       await home.kill();
       await other.reload({ lease_wait_ms: 50 });
-      const cap = capOf(await served(other, APP, 500000, THINKING));
-      assert.ok(cap > 500 && cap < 8 * TOKENS_A_USD * 0.003, `${cap}`);
+      assert.equal((await call(other, APP, 500000, THINKING)).status, 503);
+      assert.equal(capOf(await served(other, APP, 500, THINKING)), 0);
     }),
 
   "three nodes race with providers that use all that they may, and overspend nothing": ({ build }) =>
