@@ -5,7 +5,7 @@
 
 /*
  * A request may wait this long past its deadline for what surely ends soon: this node's start, its disk, a planned move
- * of the home, or the work of a lender that keeps answering.
+ * of the home, a takeover, or the work of a lender that keeps answering.
  */
 #define GRACE_NS (5 * NS_PER_S)
 
@@ -68,6 +68,8 @@ static bool has_grace(const struct escrow *escrow, const struct escrow_claim *cl
 	if (!workspace || claim->promised || !escrow->lends ||
 		escrow->now_ns - escrow->lends_ns < escrow->settings.wait_ns)
 		return true;
+	if (escrow_has_voters(escrow) && !escrow_is_cut_off(escrow) && !escrow_is_frozen(claim->account))
+		return true; /* the home answers, or the majority replaces it */
 	if (escrow->now_ns - claim->account->borrow.progress_ns < escrow->settings.wait_ns)
 		return true;
 	return escrow->now_ns - workspace->moved_ns < (workspace->term.accepted ? escrow->settings.wait_ns : GRACE_NS);
