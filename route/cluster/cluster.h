@@ -67,6 +67,9 @@ const struct cluster_settings *cluster_settings(const struct cluster *cluster);
 /* Lists the node id at each address of cluster.join (possibly this node's); 0: no reply yet. Returns the count. */
 unsigned cluster_seeds(const struct cluster *cluster, uint64_t ids[static GOSSIP_SEEDS_MAX]);
 
+/* Tells all nodes that an operator has given up this member, until it speaks again. False: out of memory. */
+bool cluster_declare_lost(struct cluster *cluster, uint64_t node);
+
 struct log_writer *cluster_log(struct cluster *cluster); /* NULL: no log */
 
 #endif

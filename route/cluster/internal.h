@@ -209,6 +209,7 @@ void cluster_metrics_publish(struct cluster *cluster);
 void cluster_stops_open(struct cluster *cluster);
 void cluster_announce_stop(struct cluster *cluster);
 bool cluster_has_stopped(const struct cluster *cluster, uint64_t node);
+bool cluster_is_declared_lost(const struct cluster *cluster, const struct gossip_member *member);
 
 /* voters.c */
 int cluster_voters_open(struct cluster *cluster);

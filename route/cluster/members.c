@@ -71,6 +71,7 @@ void cluster_view_update(struct cluster *cluster, const struct gossip_member *me
 		log_state(cluster, member);
 	view->member.state = (enum cluster_state)member->state;
 	view->member.draining = member->draining;
+	view->member.lost = member->state == GOSSIP_DEAD && cluster_is_declared_lost(cluster, member);
 	metric_set(&view->lag, cluster_lag(cluster->gossip, member->is.id));
 	views->slots[slot] = view;
 	if (slot == views->used_slots)

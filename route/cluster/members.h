@@ -18,7 +18,14 @@ struct cluster_member {
 	bool same_region;          /* The member is in this node's region. */
 	_Atomic(enum cluster_state) state;
 	atomic_bool draining;
+	atomic_bool lost; /* It is dead, and an operator has declared it lost since it last spoke. */
 };
+
+/* Whether the cluster no longer expects the member back, nor what it has stored. */
+static inline bool cluster_member_is_gone(const struct cluster_member *member)
+{
+	return member->state == CLUSTER_LEFT || member->lost;
+}
 
 static inline bool cluster_member_is_up(const struct cluster_member *member)
 {

@@ -11,7 +11,7 @@ enum record_class {
 	RECORD_CLASS_HOME = 6,         /* metering/escrow/homes.c */
 	RECORD_CLASS_PAYMENT = 7,      /* metering/escrow/payments.c */
 	RECORD_CLASS_MAJORITY = 8,     /* a node's votes, and the latest decision that it knows */
-	RECORD_CLASS_STOP = 9,         /* the boot that stopped cleanly */
+	RECORD_CLASS_STOP = 9,         /* the boot that stopped cleanly, and what operators said of a node */
 	RECORD_CLASS_BUDGET = 11,      /* a budget's resets and fixed windows */
 	RECORD_CLASS_CONFIG = 13,      /* the configuration that a node serves */
 	RECORD_CLASS_TOTALS = 14,      /* a node's sheets of counters */

@@ -12,7 +12,7 @@
 enum { TRIES_MAX = 10 }; /* enough for a member that hands over to its next process */
 
 #define PAUSE_NS (100 * NS_PER_MS)
-#define ROLL_CALL "\xff" /* the whole request; the reply has the id (u64) of each member that has not left */
+#define ROLL_CALL "\xff" /* the whole request; the reply has the id (u64) of each member that is not gone */
 
 struct peers_leg {
 	struct peers_call *call;
@@ -65,7 +65,7 @@ bool peers_serve_roll_call(struct cluster *cluster, struct cluster_request *requ
 	count = cluster_members(cluster, members);
 	ids = packer_over(malloc(count * sizeof(uint64_t)), count * sizeof(uint64_t));
 	for (unsigned i = 0; ids.start && i < count; i++)
-		if (members[i]->state != CLUSTER_LEFT)
+		if (!cluster_member_is_gone(members[i]))
 			pack_u64(&ids, members[i]->id);
 	cluster_reply(request, cluster_thread(cluster), ids.start ? 0 : -ENOMEM, ids.start, packed_bytes(&ids));
 	return true;
@@ -78,7 +78,7 @@ static bool was_missed(const struct peers_call *call, uint64_t node)
 	for (unsigned i = 0; i < call->leg_count; i++)
 		if (call->legs[i].node == node)
 			return false;
-	return !member || (node != cluster_self(call->scope->cluster)->id && member->state != CLUSTER_LEFT &&
+	return !member || (node != cluster_self(call->scope->cluster)->id && !cluster_member_is_gone(member) &&
 				  reaches(call, member));
 }
 
@@ -170,7 +170,7 @@ int peers_call_start(struct peers_call *call)
 		enum cluster_state state = members[i]->state;
 		struct peers_leg *leg = &call->legs[call->leg_count];
 
-		if (state == CLUSTER_LEFT || !reaches(call, members[i]))
+		if (cluster_member_is_gone(members[i]) || !reaches(call, members[i]))
 			continue;
 		if (state == CLUSTER_DEAD) {
 			call->some_dead = true;

@@ -26,7 +26,7 @@ struct peers_call {
 	bool (*replied)(struct peers_call *call, struct cluster_call *reply);
 	void (*done)(struct peers_call *call);
 	/* Results. */
-	bool some_dead; /* A member was not asked because it is dead (but has not left), or is new to this node. */
+	bool some_dead; /* A member was not asked because it is dead (but not gone), or is new to this node. */
 	/* Private. */
 	struct peers_leg *legs;
 	unsigned leg_count, pending;
