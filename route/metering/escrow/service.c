@@ -168,6 +168,15 @@ static bool forfeit_runs(const struct escrow_move *move)
 	       move->forfeit_runs(move->service->options.cluster, rehome->lost, rehome->workspace);
 }
 
+/* A node that is named for one workspace only keeps its place among the members. */
+static bool declare_lost(const struct escrow_move *move)
+{
+	const struct escrow_rehome *rehome = &move->rehome;
+
+	return !rehome->lost || rehome->workspace || rehome->dry_run ||
+	       cluster_declare_lost(move->service->options.cluster, rehome->lost);
+}
+
 /* Returns true when the move has ended. */
 static bool advance_move(struct escrow_move *move)
 {
@@ -182,7 +191,8 @@ static bool advance_move(struct escrow_move *move)
 	}
 	drop_lost_voter(move);
 	move->begun = true;
-	if (!move->barrier && escrow_rehome(service->escrow, &move->rehome) && forfeit_runs(move)) {
+	if (!move->barrier && escrow_rehome(service->escrow, &move->rehome) && forfeit_runs(move) &&
+		declare_lost(move)) {
 		move->result = 0;
 		if (move->rehome.dry_run)
 			return true;
