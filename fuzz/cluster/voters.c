@@ -15,6 +15,7 @@ enum { DECISIONS_MAX = 512, PROPOSALS_MAX = 128, ROUNDS = 30, HALF = SIM_ALWAYS 
 #define REPLACED_NS (6 * NS_PER_S)
 #define DEAF_REPLACED_NS (8 * NS_PER_S)
 #define SETTLED_NS (60 * NS_PER_S)
+#define VOTE_BACK_NS (300 * NS_PER_S) /* across regions, gossip may take minutes to declare the old id dead */
 
 struct run {
 	struct world *world;
@@ -330,6 +331,37 @@ static bool is_beyond_help(const struct run *run)
 	return run->latest.voters.count && running_voters(run) < majority_of(run->latest.voters.count);
 }
 
+/* Whether a node that is in its own `join` has yet to take the vote of the id that it had before it lost its disk. */
+static bool awaits_vote(const struct run *run, const struct machine *machine)
+{
+	const struct world *world = machine->world;
+	const struct majority_voters *voters = &run->latest.voters;
+	bool votes = majority_voters_have(voters, majority_at(machine)->self);
+
+	if (machine->index >= world->seed_count || world->unlisted[machine->index] >> machine->index & 1)
+		return false;
+	for (size_t i = 1; i < gossip_member_count(machine_gossip(machine)); i++) {
+		const struct gossip_member *member = gossip_member_at(machine_gossip(machine), i);
+
+		if (member->state == GOSSIP_LEFT || strcmp(member->is.name, machine->name) != 0)
+			continue;
+		if (voters->count < MAJORITY_VOTERS_MIN)
+			return !votes;
+		return majority_voters_have(voters, member->is.id) && (!votes || voters->count > MAJORITY_VOTERS_MIN);
+	}
+	return false;
+}
+
+static bool have_their_votes(struct world *world)
+{
+	const struct run *run = world->context;
+
+	FOR_RUNNING (machine, world)
+		if (awaits_vote(run, machine))
+			return is_beyond_help(run);
+	return true;
+}
+
 static bool is_settled(struct world *world)
 {
 	const struct run *run = world->context;
@@ -358,6 +390,13 @@ static _Noreturn void fail_liveness(const struct run *run, const char *what)
 			majority->own.vote.promised.round, majority->own.vote.proposed.round);
 	}
 	broken(run->world->sim, "P12 successors", "%s", what);
+}
+
+static void settle(const struct run *run)
+{
+	world_run(run->world, MAJORITY_CHANGE_MS * NS_PER_MS);
+	if (!world_run_until(run->world, SETTLED_NS, is_settled))
+		fail_liveness(run, "the nodes do not all have their leases");
 }
 
 /* Each living node knows one and the same living successor of each victim. */
@@ -455,9 +494,12 @@ static uint64_t voters(uint64_t seed)
 	if (!world->faults && run.latest.ending_count)
 		broken(world->sim, "P12 successors", "an epoch ended without a fault");
 	world_heal(world);
-	world_run(world, MAJORITY_CHANGE_MS * NS_PER_MS);
-	if (!world_run_until(world, SETTLED_NS, is_settled))
-		fail_liveness(&run, "the nodes do not all have their leases");
+	settle(&run);
+	if (!have_their_votes(world)) {
+		if (!world_run_until(world, VOTE_BACK_NS, have_their_votes))
+			fail_liveness(&run, "a node that lost its disk does not get its vote back");
+		settle(&run);
+	}
 	if (!is_beyond_help(&run))
 		check_takeover(&run, sim_between(world->sim, 0, 3));
 	return world_close(world);

@@ -210,6 +210,8 @@ void cluster_stops_open(struct cluster *cluster);
 void cluster_announce_stop(struct cluster *cluster);
 bool cluster_has_stopped(const struct cluster *cluster, uint64_t node);
 bool cluster_is_declared_lost(const struct cluster *cluster, const struct gossip_member *member);
+void cluster_note_dismissal(struct cluster *cluster, uint64_t node); /* an operator takes it out of the voters */
+bool cluster_is_dismissed(const struct cluster *cluster, uint64_t node);
 
 /* voters.c */
 int cluster_voters_open(struct cluster *cluster);

@@ -44,6 +44,9 @@ static const struct {
 	[PROBLEM_SECRETS_MISSING] = {"secrets_missing", 10,
 		"A node's file has encrypted secrets that no member has given it, so it serves no model. Start a node that has the same file, or copy the present file of one.",
 		"A node waited for the encrypted secrets of its file."},
+	[PROBLEM_VOTERS_MISSING] = {"voters_missing", 10,
+		"cluster.join has three nodes or more, but fewer than three vote, so no owner node is replaced and one disk can hold the only copy of a deposit. Start all nodes of cluster.join, force out voters that are gone, and add the others.",
+		"Fewer than three nodes voted, as happens while the nodes of a new cluster start one by one."},
 };
 
 /* The protocol reports each time that it meets these, and never that their cause has ended. */

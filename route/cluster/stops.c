@@ -11,7 +11,7 @@ enum { KEPT_S = 2 * 86400 /* longer than a member is remembered */ };
 #define RECORD_ID SLICE("stop")
 
 /* A note's id is one of these bytes and the id of the node that it is about. They are on the wire and in the store. */
-enum note { NOTE_LOST = 1 };
+enum note { NOTE_LOST = 1, NOTE_DISMISSED = 2 };
 enum { NOTE_ID_BYTES = 1 + sizeof(uint64_t) };
 
 /* The members' views show a note before its writer is told that it has arrived. */
@@ -104,4 +104,18 @@ bool cluster_is_declared_lost(const struct cluster *cluster, const struct gossip
 			return true;
 	}
 	return false;
+}
+
+void cluster_note_dismissal(struct cluster *cluster, uint64_t node)
+{
+	uint8_t id[NOTE_ID_BYTES];
+
+	write_record(cluster, note_id(NOTE_DISMISSED, node, id), SLICE(""));
+}
+
+bool cluster_is_dismissed(const struct cluster *cluster, uint64_t node)
+{
+	uint8_t id[NOTE_ID_BYTES];
+
+	return gossip_first(cluster->gossip, RECORD_CLASS_STOP, note_id(NOTE_DISMISSED, node, id));
 }

@@ -10,6 +10,9 @@
 
 enum { ID_BYTES = 17 };
 
+/* A newcomer that votes and then loses its disk again can cost the majority, so it first shows that it stays up. */
+#define PROBATION_NS (10 * NS_PER_S)
+
 struct cluster_voters {
 	struct cluster *cluster;
 	struct majority *majority;
@@ -91,6 +94,22 @@ static void log_decisions(struct cluster_voters *voters)
 	voters->logged_voters = *now;
 }
 
+/* An address that has not replied counts as a node of its own. */
+static unsigned count_listed(const struct cluster *cluster)
+{
+	uint64_t ids[GOSSIP_SEEDS_MAX];
+	unsigned count = cluster_seeds(cluster, ids), nodes = 0;
+
+	for (unsigned i = 0; i < count; i++) {
+		unsigned first = 0;
+
+		while (ids[first] != ids[i])
+			first++;
+		nodes += !ids[i] || first == i;
+	}
+	return nodes;
+}
+
 static void check_voters(struct cluster *cluster, const struct majority *majority)
 {
 	const struct majority_voters *voters = majority_voters(majority);
@@ -110,6 +129,63 @@ static void check_voters(struct cluster *cluster, const struct majority *majorit
 	cluster_note_problem(cluster, PROBLEM_VOTER_DEAD, dead, dead.node);
 	cluster_note_problem(
 		cluster, PROBLEM_MAJORITY_LOST, (struct cluster_case){0}, in_force && !majority_reached(majority));
+	cluster_note_problem(cluster, PROBLEM_VOTERS_MISSING, (struct cluster_case){0},
+		!in_force && count_listed(cluster) >= MAJORITY_VOTERS_MIN);
+}
+
+/* ---- a node that has returned under a new id ---- */
+
+static bool is_listed(const struct cluster *cluster, uint64_t node)
+{
+	uint64_t ids[GOSSIP_SEEDS_MAX];
+	unsigned count = cluster_seeds(cluster, ids);
+
+	while (count && ids[count - 1] != node)
+		count--;
+	return count > 0;
+}
+
+/* A dead member with this node's name and no other place in `join`: a voter if there is one. 0: there is none. */
+static uint64_t find_predecessor(const struct cluster *cluster)
+{
+	const struct majority *majority = cluster_majority(cluster);
+	const char *name = gossip_member_at(cluster->gossip, 0)->is.name;
+	uint64_t found = 0;
+
+	for (size_t i = 1; i < gossip_member_count(cluster->gossip); i++) {
+		const struct gossip_member *member = gossip_member_at(cluster->gossip, i);
+
+		if (member->state == GOSSIP_DEAD && strcmp(member->is.name, name) == 0 &&
+			!is_listed(cluster, member->is.id) && !majority_answers(majority, member->is.id) &&
+			!majority_is_voter(majority, found))
+			found = member->is.id;
+	}
+	return found;
+}
+
+/*
+ * A node of `join` asks for the vote of its predecessor, by the two changes that an operator would make. It is added
+ * first, so that takeover stays on. If the predecessor was forced out, it asks only while voters are missing.
+ */
+static void succeed_predecessor(struct cluster_voters *voters)
+{
+	const struct cluster *cluster = voters->cluster;
+	struct majority *majority = voters->majority;
+	const struct gossip_member *self = gossip_member_at(cluster->gossip, 0);
+	uint64_t predecessor = find_predecessor(cluster);
+	unsigned count = majority_voters(majority)->count;
+
+	if (!predecessor || !count || cluster->life.phase != PHASE_SPEAKING || self->draining ||
+		!list_empty(&voters->changes) || !gossip_caught_up(cluster->gossip) || !is_listed(cluster, self->is.id))
+		return;
+	if (majority_is_voter(majority, self->is.id)) {
+		if (count > MAJORITY_VOTERS_MIN)
+			majority_change(majority, predecessor, false);
+	} else if ((majority_is_voter(majority, predecessor) || count < MAJORITY_VOTERS_MIN) &&
+		   !cluster_is_dismissed(cluster, self->is.id) &&
+		   cluster_now_ns(cluster) - cluster->life.since_ns >= PROBATION_NS) {
+		majority_change(majority, self->is.id, true);
+	}
 }
 
 /* ---- an operator's changes ---- */
@@ -122,12 +198,28 @@ static bool is_called(const struct cluster *cluster, uint64_t node, struct slice
 	       slice_equal(name, slice_of_string(cluster_node_name(cluster, node, memory)));
 }
 
+/*
+ * A dead member of that name that no operator has removed yet, or 0. Its successor may have taken its vote a moment
+ * ago, and a command that was meant for the dead one must not remove the successor.
+ */
+static uint64_t find_replaced(const struct cluster *cluster, struct slice name)
+{
+	for (size_t i = 1; i < gossip_member_count(cluster->gossip); i++) {
+		const struct gossip_member *member = gossip_member_at(cluster->gossip, i);
+
+		if (member->state == GOSSIP_DEAD && is_called(cluster, member->is.id, name) &&
+			!cluster_is_dismissed(cluster, member->is.id))
+			return member->is.id;
+	}
+	return 0;
+}
+
 /* A replacement often has the name of the node that it replaces. So remove one that is down, and add one that is up. */
 static uint64_t find_node(const struct cluster *cluster, const struct voter_change *change)
 {
 	const struct majority *majority = cluster_majority(cluster);
 	const struct majority_voters *voters = majority_voters(majority);
-	uint64_t voter = 0, member = 0;
+	uint64_t voter = 0, member = 0, replaced = change->votes ? 0 : find_replaced(cluster, change->node);
 
 	for (unsigned i = 0; i < voters->count; i++)
 		if (is_called(cluster, voters->ids[i], change->node) &&
@@ -139,6 +231,8 @@ static uint64_t find_node(const struct cluster *cluster, const struct voter_chan
 		if (is_called(cluster, at->is.id, change->node) && (!member || at->state == GOSSIP_ALIVE))
 			member = at->is.id;
 	}
+	if (replaced && voter && majority_answers(majority, voter))
+		return replaced;
 	return (change->votes ? !member : voter) ? voter : member;
 }
 
@@ -178,6 +272,8 @@ static void on_change_asked(struct letter *message)
 	if (change->found && cluster->life.phase == PHASE_SPEAKING)
 		change->refusal = change->force ? majority_force_out(majority, change->id)
 						: majority_change(majority, change->id, change->votes);
+	if (change->refusal == MAJORITY_BEGUN && !change->votes)
+		cluster_note_dismissal(cluster, change->id);
 	change->until_ns = cluster_now_ns(cluster) + MAJORITY_CHANGE_MS * NS_PER_MS;
 	if (change->refusal == MAJORITY_BEGUN)
 		list_append(&cluster->voters->changes, &change->link);
@@ -226,6 +322,7 @@ static void on_tick(void *context)
 	log_decisions(voters);
 	check_voters(voters->cluster, voters->majority);
 	end_changes(voters, false);
+	succeed_predecessor(voters);
 }
 
 /* The others remove a voter that has left, but they may be no majority without it. */

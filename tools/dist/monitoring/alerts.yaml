@@ -140,6 +140,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot reach one of its cluster's voters"
+      - alert: TollgateClusterVotersMissing
+        expr: tollgate_cluster_problems{alarm="voters_missing"} > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has fewer than three voters, so no owner node is replaced"
       - alert: TollgateClusterEqualNames
         expr: tollgate_cluster_problems{alarm="equal_names"} > 0
         for: 1m

@@ -1,10 +1,11 @@
 // What a cluster does by itself after it has lost a node, and what it tells clients and operators until then.
 import assert from "node:assert/strict";
+import fs from "node:fs";
 import { openBatchProvider } from "../support/batch_provider.mjs";
 import { upstream } from "../support/batch_world.mjs";
 import { call, rightsOf, served, withMoney } from "../support/cluster_money.mjs";
-import { withCluster } from "../support/cluster_world.mjs";
-import { KEY, MASTER_KEY, until } from "../support/harness.mjs";
+import { PATIENCE_MS, withCluster } from "../support/cluster_world.mjs";
+import { KEY, MASTER_KEY, eventually, until } from "../support/harness.mjs";
 
 const APP = "app-key", LONG = [128000, { stream: true }];
 const VOTERS = { nodes: 3, voters: true };
@@ -16,7 +17,20 @@ const withBudget = (build, options, body) =>
   });
 const outcomeOf = ({ status, headers }) => ({ status, cap: headers.get("x-gateway-output-cap") });
 const idOf = async (node) => (await node.status()).id;
+const votersAt = async (node) => (await node.status()).voters.map(({ id }) => id).sort();
+const problemsAt = async (node) => (await node.status()).problems.map(({ alarm }) => alarm);
+const changeVoters = (node, body) => node.admin("POST", "/admin/cluster/voters", body);
 const seenDead = (node, id) => until(async () => (await node.status()).members.some((member) => member.id === id && member.state === "dead"), "its death");
+
+async function loseVolume(node) {
+  await node.kill();
+  fs.rmSync(node.store, { recursive: true });
+}
+
+async function allVote(nodes) {
+  const ids = (await Promise.all(nodes.map(idOf))).sort().join();
+  for (const node of nodes) await eventually(async () => (await votersAt(node)).join() === ids, "the present nodes are the voters", PATIENCE_MS);
+}
 
 const fileOf = (node, providers) => `listen: [{ address: "127.0.0.1:${node.port}" }]
 admin: { master_key: ${MASTER_KEY} }
@@ -83,6 +97,42 @@ const tests = {
       assert.deepEqual(await lists(n2), [503, 503]);
     }).finally(() => provider.close());
   },
+
+  "a node that returns with an empty volume takes its old vote, and nothing is forfeited": ({ build }) => withBudget(build, VOTERS, async (cluster) => {
+    const [n1, , n3] = cluster.nodes, old = await idOf(n3);
+    await served(n3, APP, 100);
+    await cluster.converged();
+    await loseVolume(n3);
+    await seenDead(n1, old);
+    await n3.start();
+    await allVote(cluster.nodes);
+    await cluster.voting();
+    await until(async () => (await problemsAt(n1)).length === 0, "the end of all problems");
+    assert.ok(!n1.gateway.child.output().includes('"takeover":"off"', n1.gateway.child.output().indexOf('"takeover":"on"')), "takeover stayed on");
+    const { at_risk_usd } = (await n1.admin("POST", "/admin/cluster/rehome", { lost: old, forfeit: true, dry_run: true })).body;
+    assert.ok(at_risk_usd > 0, "the old id still holds its leases");
+
+    // The commands that replace a voter by hand find their work done, and leave the successor alone.
+    const voters = await votersAt(n1);
+    for (const body of [{ add: "n3" }, { remove: "n3" }]) assert.equal((await changeVoters(n1, body)).status, 200);
+    assert.deepEqual(await votersAt(n1), voters);
+
+    await until(async () => (await changeVoters(n1, { remove: "n3" })).status === 200, "the successor's removal");
+    await until(async () => (await problemsAt(n3)).includes("voters_missing"), "the alarm, which no vote of its own ends");
+    assert.equal((await votersAt(n1)).length, 2);
+  }),
+
+  "after two lost volumes, an alarm lasts until three nodes vote again": ({ build }) => withCluster(build, VOTERS, async (cluster) => {
+    const [n1, ...lost] = cluster.nodes;
+    await cluster.converged();
+    await Promise.all(lost.map(loseVolume));
+    await until(async () => (await problemsAt(n1)).includes("majority_lost"), "majority_lost");
+    for (const { name } of lost) await until(async () => (await changeVoters(n1, { remove: name, force: true })).status === 200, "the removal");
+    await until(async () => (await problemsAt(n1)).includes("voters_missing"), "voters_missing");
+    for (const node of lost) await node.start();
+    await allVote(cluster.nodes);
+    await until(async () => !(await problemsAt(n1)).includes("voters_missing"), "the end of voters_missing");
+  }),
 };
 
 export const suites = [{ name: "cluster healing", open: async (build) => ({ build, close() {} }), tests }];

@@ -79,12 +79,13 @@ const tests = {
     assert.equal(await votersAt(n1), "n1,n2,n3");
   }),
 
-  "a voter that lost its disk gets a successor, shows as dead, and is replaced by name": ({ build }) => withCluster(build, { nodes: 3, voters: true }, async (cluster) => {
+  "a voter that lost its disk and its place in join gets a successor, shows as dead, and is replaced by name": ({ build }) => withCluster(build, { nodes: 3, voters: true }, async (cluster) => {
     const [n1, , n3] = cluster.nodes, old = (await n3.status()).id;
     await cluster.converged();
     await n3.kill();
     await logs(n1, /"warn".*"cluster member has a successor".*"node":"n3","successor":"n[12]"/);
     fs.rmSync(n3.store, { recursive: true });
+    n3.options.cluster.join = [n1.address];
     await n3.start();
     await expectProblem(n1, "voter_dead", { node: "n3" });
     assert.match(await metrics(n1), /^tollgate_cluster_voters_reachable 2$/m);
