@@ -36,6 +36,7 @@ struct config_exchange {
 	struct state own;
 	struct slice version, secrets, wanted; /* one allocation, in this order */
 	struct config_view view;
+	enum { CATCH_UP_NONE, CATCH_UP_WANTED, CATCH_UP_RUNNING } catch_up;
 	uint64_t holder; /* a live member that serves view.newest */
 	_Atomic(enum config_delivery) delivery;
 	char *delivered;
@@ -129,6 +130,59 @@ static void note_unconfirmed(struct text *names, const struct gossip_member *mem
 		*names = longer;
 }
 
+/* A version is on disk before its record is written, so the record holds across a restart. */
+static bool has_shared(const struct gossip *gossip, uint64_t node, struct state *state)
+{
+	return read_state(gossip_get(gossip, RECORD_CLASS_CONFIG, RECORD_ID, node), state) && state->flags & SHARES;
+}
+
+/* Voters that share no configuration never serve it. Where the others are no majority, all of them must. */
+static bool is_stored(const struct config_exchange *exchange, const struct gossip *gossip)
+{
+	const struct majority *majority = cluster_majority(exchange->cluster);
+	const struct majority_voters *voters = majority_voters(majority);
+	unsigned sharing = 0, serving = 0;
+	struct state state;
+
+	for (unsigned i = 0; i < voters->count; i++) {
+		if (!has_shared(gossip, voters->ids[i], &state))
+			continue;
+		sharing++;
+		serving += !config_stamp_is_after(exchange->own.served, state.served);
+	}
+	return !majority_in_force(majority) || serving >= MIN(sharing, voters->count / 2 + 1);
+}
+
+/* Unlike `newest`, this counts a member that has just restarted, and a voter that gossip still takes for dead. */
+static bool is_outdated(const struct config_exchange *exchange, const struct gossip *gossip)
+{
+	const struct majority *majority = cluster_majority(exchange->cluster);
+	struct state state;
+
+	for (size_t i = 1; i < gossip_member_count(gossip); i++) {
+		const struct gossip_member *member = gossip_member_at(gossip, i);
+
+		if ((gossip_is_live(member) || majority_answers(majority, member->is.id)) &&
+			has_shared(gossip, member->is.id, &state) &&
+			config_stamp_is_after(state.served, exchange->own.served))
+			return true;
+	}
+	return false;
+}
+
+static void advance_catch_up(struct config_exchange *exchange, struct gossip *gossip)
+{
+	const struct majority *majority = cluster_majority(exchange->cluster);
+
+	if (exchange->catch_up == CATCH_UP_WANTED && majority_in_force(majority)) {
+		exchange->catch_up = CATCH_UP_RUNNING;
+		gossip_catch_up(gossip);
+	} else if (exchange->catch_up && (!majority_in_force(majority) || majority_has_fetched(majority))) {
+		exchange->catch_up = CATCH_UP_NONE;
+		exchange->view.caught_up = true;
+	}
+}
+
 static void survey(struct config_exchange *exchange, const struct gossip *gossip)
 {
 	struct config_view *view = &exchange->view;
@@ -138,6 +192,8 @@ static void survey(struct config_exchange *exchange, const struct gossip *gossip
 	view->newest = (struct config_stamp){0};
 	view->checked_id = exchange->own.served.id;
 	view->confirming = false;
+	view->outdated = is_outdated(exchange, gossip);
+	view->stored = is_stored(exchange, gossip);
 	for (size_t i = 0; i < peers; i++) {
 		const struct gossip_member *member = gossip_member_at(gossip, 1 + (i + exchange->turn) % peers);
 		struct state state;
@@ -306,6 +362,7 @@ static void on_tick(void *context)
 	struct gossip *gossip = cluster_gossip(exchange->cluster);
 
 	pthread_mutex_lock(&exchange->mutex);
+	advance_catch_up(exchange, gossip);
 	if (exchange->offered) {
 		/* The pause between fetches is for failures, so it ends with a success. */
 		if (exchange->view.checked_id != exchange->own.served.id)
@@ -367,6 +424,14 @@ void config_exchange_settle(struct config_exchange *exchange)
 	pthread_mutex_lock(&exchange->mutex);
 	exchange->settled = true;
 	note_readiness(exchange);
+	pthread_mutex_unlock(&exchange->mutex);
+}
+
+void config_exchange_catch_up(struct config_exchange *exchange)
+{
+	pthread_mutex_lock(&exchange->mutex);
+	exchange->catch_up = CATCH_UP_WANTED;
+	exchange->view.caught_up = false;
 	pthread_mutex_unlock(&exchange->mutex);
 }
 

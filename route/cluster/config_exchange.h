@@ -4,6 +4,8 @@
  * member that has them, and are opaque here.
  *
  * There is no vote. Every node that shares its configuration moves to the highest version that a live member serves.
+ * With voters, the author of a change first catches up with a majority, and acknowledges the change once a majority
+ * serves it. The two majorities overlap, so a later author knows of every change that was acknowledged.
  * All functions are for the control thread, which reads and applies configurations.
  */
 #ifndef ROUTE_CLUSTER_CONFIG_EXCHANGE_H
@@ -43,10 +45,13 @@ struct config_offer {
 };
 
 struct config_view {
-	struct config_stamp newest;           /* among the live members */
-	uint64_t generation_max;              /* among all nodes */
-	uint64_t checked_id;                  /* the served version that the next two are about */
-	bool confirming;                      /* A live member has yet to apply or refuse it. */
+	struct config_stamp newest; /* among the live members */
+	uint64_t generation_max;    /* among all nodes */
+	bool caught_up;             /* with a majority, since config_exchange_catch_up() */
+	uint64_t checked_id;        /* the served version that the rest is about */
+	bool outdated;              /* A member that is up has said that it serves a later one. */
+	bool stored;                /* A majority of the voters serves it or a later one, or takeover is off. */
+	bool confirming;            /* A live member has yet to apply or refuse it. */
 	char unconfirmed[CONFIG_NAMES_BYTES]; /* the members that do not serve it, as JSON strings with commas */
 };
 
@@ -64,6 +69,9 @@ void config_exchange_refuse(struct config_exchange *exchange, uint64_t id, const
 
 /* From now on, the node stays ready while it fetches a version. */
 void config_exchange_settle(struct config_exchange *exchange);
+
+/* Clears the view's `caught_up`, until this node has what a majority has now. Without takeover that takes one tick. */
+void config_exchange_catch_up(struct config_exchange *exchange);
 
 bool config_exchange_has_delivery(struct config_exchange *exchange);
 

@@ -122,6 +122,14 @@ void reload_job_refuse(
 	reload_job_finish(job, RELOAD_REFUSED);
 }
 
+void reload_job_finish_unconfirmed(struct reload_job *job, const char *message)
+{
+	job->errors.size = 0;
+	text_string(&job->errors, message);
+	job->refusal = api_error_of(503, SLICE("config_unconfirmed"), text_slice(&job->errors), SLICE_NONE);
+	reload_job_finish(job, RELOAD_DONE);
+}
+
 bool is_first_run(const struct settings *settings)
 {
 	const struct provider_settings *provider = settings->providers;
@@ -130,6 +138,14 @@ bool is_first_run(const struct settings *settings)
 		return settings->provider_count == 0;
 	return strcmp(provider->name, "demo") == 0 && strcmp(provider->host, "127.0.0.1") == 0 &&
 	       settings->model_count == 1 && strcmp(settings->models->id, "demo") == 0;
+}
+
+static void refuse(struct request *request, struct file_change *change, const struct api_error *error)
+{
+	if (change)
+		change->refused(change, error);
+	else
+		request_refuse(request, error);
 }
 
 /* The reload stands even when the store cannot take its audit record. */
@@ -148,7 +164,9 @@ static void on_audited(struct tenancy_ask *audit)
 	json_put_array(answer, "warnings");
 	text_add(answer, text_slice(&job->warnings.text));
 	text_string(answer, audit->status == 200 ? "],\"audited\":true}\n" : "],\"audited\":false}\n");
-	if (job->order.change)
+	if (job->refusal.status && (job->order.change || !job->request->gone))
+		refuse(job->request, job->order.change, &job->refusal);
+	else if (job->order.change)
 		job->order.change->done(job->order.change, SLICE_NONE);
 	else if (!job->request->gone)
 		request_answer_json(job->request, answer);
@@ -177,14 +195,6 @@ static void start_audit(struct reload_job *job)
 		.object = SLICE("file"),
 		.after = text_slice(&job->answer)};
 	tenancy_ask_start(job->request->worker->services->tenancy, &job->audit);
-}
-
-static void refuse(struct request *request, struct file_change *change, const struct api_error *error)
-{
-	if (change)
-		change->refused(change, error);
-	else
-		request_refuse(request, error);
 }
 
 static void refuse_mistakes(const struct reload_job *job)

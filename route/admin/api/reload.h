@@ -64,6 +64,8 @@ void reload_job_error(struct reload_job *job, const char *line);
 void reload_job_warning(struct reload_job *job, const char *line);
 void reload_job_change(struct reload_job *job, const char *path, const char *change);
 void reload_job_unconfirmed(struct reload_job *job, const char *names); /* JSON strings, with commas between */
+/* Ends a job whose change is current here, and is audited, but which too few nodes have. Its client gets 503. */
+void reload_job_finish_unconfirmed(struct reload_job *job, const char *message);
 void reload_job_finish(struct reload_job *job, enum reload_result result);
 
 /* These finish a job without a reload, and copy everything but `code`. NULL data in `json` means out of memory. */

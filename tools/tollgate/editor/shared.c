@@ -20,6 +20,8 @@
 #include <unistd.h>
 
 #define CONFIRM_WAIT_NS (5 * NS_PER_S) /* Each node asks its providers for their models first. */
+#define MAJORITY_WAIT_NS (10 * NS_PER_S)
+#define CATCH_UP_WAIT_NS (5 * NS_PER_S)
 
 enum { ANCESTORS_MAX = 1024, CONFIRM_POLL_MS = 10 };
 
@@ -195,25 +197,67 @@ static void refuse(struct edit *edit, struct slice code, const char *message)
 	reload_job_refuse(edit->job, 409, code, message, SLICE_NONE);
 }
 
-/* Of two changes at once, all nodes take the one with the higher id. This thread also writes the log, as it waits. */
+/* This thread also writes the log, as it waits. */
+static void look_again(struct edit *edit, struct config_exchange *exchange, struct config_view *view)
+{
+	struct log *log = node_gateway(edit->editor->node)->log;
+
+	if (log)
+		log_flush(log);
+	poll(NULL, 0, CONFIRM_POLL_MS);
+	config_exchange_view(exchange, view);
+}
+
+/* A node that is behind would undo what it lacks. False: the job was refused. */
+static bool catch_up(struct edit *edit, struct config_exchange *exchange, struct config_view *view)
+{
+	uint64_t deadline_ns = clock_monotonic_ns() + CATCH_UP_WAIT_NS;
+	bool joining = replicator_is_joining(node_gateway(edit->editor->node)->services.tenancy);
+
+	if (!joining)
+		config_exchange_catch_up(exchange);
+	*view = (struct config_view){0};
+	while (!joining && !view->caught_up && clock_monotonic_ns() < deadline_ns)
+		look_again(edit, exchange, view);
+	if (joining || view->outdated) {
+		refuse(edit, SLICE("config_changed"),
+			"This node may lack the cluster's latest configuration. Read it again in a moment, or use another "
+			"node if GET /admin/cluster says that this one cannot apply it.");
+		return false;
+	}
+	if (!view->caught_up)
+		reload_job_refuse(edit->job, 503, SLICE("config_unconfirmed"),
+			"This node reaches no majority of the voters, so it may lack the cluster's latest configuration. "
+			"Nothing was changed. Try again, or use another node.",
+			SLICE_NONE);
+	return view->caught_up;
+}
+
+/* Of two changes at once, all nodes take the one with the higher id. */
 static void await_members(struct edit *edit, struct config_exchange *exchange, struct config_stamp stamp)
 {
-	uint64_t deadline_ns = clock_monotonic_ns() + CONFIRM_WAIT_NS;
-	struct log *log = node_gateway(edit->editor->node)->log;
+	uint64_t begun_ns = clock_monotonic_ns();
 	struct config_view view;
-	bool lost;
+	bool lost, stored;
 
 	do {
-		if (log)
-			log_flush(log);
-		poll(NULL, 0, CONFIRM_POLL_MS);
-		config_exchange_view(exchange, &view);
+		look_again(edit, exchange, &view);
 		lost = view.newest.generation == stamp.generation && view.newest.id > stamp.id;
-	} while (!lost && (view.checked_id != stamp.id || view.confirming) && clock_monotonic_ns() < deadline_ns);
+		stored = view.checked_id == stamp.id && view.stored;
+	} while (!lost && (!stored || view.confirming) &&
+		 clock_monotonic_ns() - begun_ns < (stored ? CONFIRM_WAIT_NS : MAJORITY_WAIT_NS));
 	if (lost) {
 		refuse(edit, SLICE("config_changed"),
 			"Another node was changed at the same moment, and its change replaces this one. Read the "
 			"configuration again, and repeat the change.");
+		return;
+	}
+	if (!stored) {
+		reload_job_finish_unconfirmed(edit->job,
+			edit_print(edit,
+				"This node serves the change, but no majority of the voters does, so it may be undone. These "
+				"nodes lack it: %s. GET /admin/cluster says why.",
+				view.unconfirmed));
 		return;
 	}
 	if (*view.unconfirmed)
@@ -223,7 +267,6 @@ static void await_members(struct edit *edit, struct config_exchange *exchange, s
 	reload_job_finish(edit->job, RELOAD_DONE);
 }
 
-/* A node that is behind would undo what it lacks. */
 static void publish(struct edit *edit, struct slice text, struct slice prices)
 {
 	const struct shared_version *served = &edit->basis->stored.version;
@@ -237,15 +280,8 @@ static void publish(struct edit *edit, struct slice text, struct slice prices)
 	struct config_view view = {0};
 	int rc;
 
-	if (CONFIG(CLUSTER) && exchange)
-		config_exchange_view(exchange, &view);
-	if (config_stamp_is_after(view.newest, served->stamp) ||
-		(CONFIG(CLUSTER) && replicator_is_joining(node_gateway(edit->editor->node)->services.tenancy))) {
-		refuse(edit, SLICE("config_changed"),
-			"This node may lack the cluster's latest configuration. Read it again in a moment, or use another "
-			"node if GET /admin/cluster says that this one cannot apply it.");
+	if (CONFIG(CLUSTER) && exchange && !catch_up(edit, exchange, &view))
 		return;
-	}
 	next.ancestors.size = MIN(next.ancestors.size, ANCESTORS_MAX * sizeof(parent));
 	next.stamp.generation = MAX(view.generation_max, served->stamp.generation) + 1;
 	rand_system(&next.stamp.id, sizeof(next.stamp.id));

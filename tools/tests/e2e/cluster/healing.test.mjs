@@ -4,7 +4,7 @@ import fs from "node:fs";
 import { openBatchProvider } from "../support/batch_provider.mjs";
 import { upstream } from "../support/batch_world.mjs";
 import { call, rightsOf, served, withMoney } from "../support/cluster_money.mjs";
-import { PATIENCE_MS, withCluster } from "../support/cluster_world.mjs";
+import { PATIENCE_MS, ringKey, withCluster } from "../support/cluster_world.mjs";
 import { KEY, MASTER_KEY, eventually, until } from "../support/harness.mjs";
 
 const APP = "app-key", LONG = [128000, { stream: true }];
@@ -38,6 +38,18 @@ data_dir: ${node.store}
 shards: 1
 ${providers}keys: [{ name: demo, secret: ${KEY} }]
 `;
+
+const sharedFile = (node) => fileOf(node, `providers:
+  - { name: mock, kind: openai_compatible, base_url: "http://127.0.0.1:${node.mock.port}/v1", credentials: [{ api_key: upstream-secret }] }
+models:
+  - { id: first, provider: mock, upstream_model: mock, price: { input: 1, output: 2 } }
+`);
+const SHARED = { config: sharedFile, voters: true, cluster: { shared_config: true } };
+const configAt = async (node) => (await node.admin("GET", "/admin/config")).body;
+const modelsAt = async (node) => (await configAt(node)).document.models.map(({ id }) => id).join();
+const addModel = async (node, id, upstream_model = "mock") => node.admin("PATCH", "/admin/config", { version: (await configAt(node)).version,
+  changes: [{ op: "add", path: ["models"], value: { id, provider: "mock", upstream_model, price: { input: 1, output: 2 } } }] });
+const refusalOf = ({ status, body }) => [status, body.error?.code];
 
 const tests = {
   "no answer is capped while a dead owner is replaced": ({ build }) => withBudget(build, VOTERS, async ({ nodes }) => {
@@ -133,6 +145,31 @@ const tests = {
     await allVote(cluster.nodes);
     await until(async () => !(await problemsAt(n1)).includes("voters_missing"), "the end of voters_missing");
   }),
+
+  "a node alone cannot undo a change of the configuration that the majority has": ({ build }) => withCluster(build, { ...SHARED, nodes: 3 }, async (cluster) => {
+    const [n1, n2, n3] = cluster.nodes;
+    await n3.stop();
+    assert.equal((await addModel(n1, "confirmed")).status, 200);
+    await Promise.all([n1.stop(), n2.stop()]);
+    await n3.start();
+    await until(() => n3.ready(), "the lone node is ready");
+    for (const id of ["lone", "lonelier"]) assert.deepEqual(refusalOf(await addModel(n3, id)), [503, "config_unconfirmed"]);
+    assert.equal(await modelsAt(n3), "first");
+
+    await n2.start();
+    await until(async () => (await addModel(n3, "later")).status === 200, "a change with a majority");
+    for (const node of [n2, n3]) assert.equal(await modelsAt(node), "first,confirmed,later");
+  }),
+
+  "a change that no majority can apply gets 503 and is audited, and a partitioned node changes nothing": ({ build }) =>
+    withCluster(build, { ...SHARED, nodes: [{ env: { ONLY_HERE: "mock" } }, {}, {}] }, async ({ nodes: [n1, , n3] }) => {
+      assert.deepEqual(refusalOf(await addModel(n1, "local", "${ONLY_HERE}")), [503, "config_unconfirmed"]);
+      assert.equal(await modelsAt(n1), "first,local");
+      assert.match(JSON.stringify((await n1.admin("GET", "/admin/audit")).body), /local/);
+      await n3.reload({ keys: [ringKey()] });
+      assert.notEqual((await addModel(n3, "apart")).status, 200);
+      assert.equal(await modelsAt(n3), "first");
+    }),
 };
 
 export const suites = [{ name: "cluster healing", open: async (build) => ({ build, close() {} }), tests }];
