@@ -16,7 +16,7 @@
 #include <wolfssl/wolfcrypt/aes.h>
 
 #define PREFIX SLICE("gossip/")
-#define PLAIN_IDENTITY_KEY SLICE("identity") /* store_id and restored_from, as u64 */
+#define PLAIN_IDENTITY_KEY SLICE("identity") /* store_id and restored_from as u64, and origin as u32 */
 
 enum { KEY_BYTES = 32, NONCE_BYTES = 12, TAG_BYTES = 16, IDENTITY_BYTES = KEY_BYTES + 3 * 8 };
 
@@ -80,9 +80,20 @@ static int read_plain_identity(struct kv *kv, struct replica_identity *identity)
 	u = unpacker_over(row.value);
 	identity->store_id = unpack_u64(&u);
 	identity->restored_from = unpack_u64(&u);
-	identity->origin = identity->restored_from ? REPLICA_RESTORED_ALONE : REPLICA_SETTLED;
+	identity->origin = (enum replica_origin)unpack_u32(&u);
 	kv_row_fini(&row);
 	return 0;
+}
+
+static int write_plain_identity(struct kv *kv, const struct replica_identity *identity)
+{
+	char value[2 * 8 + 4];
+	struct packer p = PACKER(value);
+
+	pack_u64(&p, identity->store_id);
+	pack_u64(&p, identity->restored_from);
+	pack_u32(&p, identity->origin);
+	return kv_set_meta(kv, PLAIN_IDENTITY_KEY, packed(&p), true);
 }
 
 static int read_identity(struct replica *replica)
@@ -146,26 +157,25 @@ static bool note_restore(struct replica_identity *identity, uint64_t filed)
 	return true;
 }
 
-static int choose_id(struct replica_identity *identity, const char *data_dir)
+static int choose_id(struct replica_identity *identity, struct store *store)
 {
 	char path[PATH_MAX];
 	uint64_t filed;
-	int rc = read_id_file(data_dir, path, &filed);
+	int rc = read_id_file(store->data_dir, path, &filed);
 
 	if (rc < 0 || (identity->id && identity->id == filed))
 		return rc;
-	if (!identity->id)
-		note_restore(identity, filed);
-	else if (identity->origin == REPLICA_SETTLED) /* otherwise the last id has counted nothing */
+	if (!identity->id && note_restore(identity, filed)) /* the new file erases the mark, and this start may fail */
+		rc = write_plain_identity(store->kv, identity);
+	else if (identity->id && identity->origin == REPLICA_SETTLED) /* otherwise the last id has counted nothing */
 		identity->restored_from = identity->id;
-	return make_id(data_dir, path, &identity->id);
+	return rc < 0 ? rc : make_id(store->data_dir, path, &identity->id);
 }
 
 void replica_name_store(struct store *store)
 {
 	struct replica_identity identity = {0};
-	char key[SEALED_KEY_BYTES], path[PATH_MAX], value[2 * 8];
-	struct packer p = PACKER(value);
+	char key[SEALED_KEY_BYTES], path[PATH_MAX];
 	struct kv_row member;
 	uint64_t filed;
 	int rc;
@@ -177,12 +187,13 @@ void replica_name_store(struct store *store)
 	if (rc != -ENOENT || read_plain_identity(store->kv, &identity) < 0 ||
 		read_id_file(store->data_dir, path, &filed) < 0)
 		return;
-	if ((!note_restore(&identity, filed) && identity.store_id) ||
-		make_id(store->data_dir, path, &identity.store_id) < 0)
+	note_restore(&identity, filed);
+	if (identity.origin == REPLICA_RESTORED)
+		identity.origin = REPLICA_RESTORED_ALONE;
+	else if (identity.store_id)
 		return;
-	pack_u64(&p, identity.store_id);
-	pack_u64(&p, identity.restored_from);
-	(void)kv_set_meta(store->kv, PLAIN_IDENTITY_KEY, packed(&p), true);
+	if (make_id(store->data_dir, path, &identity.store_id) == 0)
+		(void)write_plain_identity(store->kv, &identity);
 }
 
 static int queue_identity(struct replica *replica)
@@ -221,7 +232,7 @@ static int identify(struct replica *replica, char *why, size_t why_bytes)
 				       : strerror(-rc));
 		return rc;
 	}
-	rc = choose_id(identity, replica->store->data_dir);
+	rc = choose_id(identity, replica->store);
 	if (rc < 0) {
 		snprintf(why, why_bytes, "%s/" REPLICA_ID_FILE " cannot be used: %s", replica->store->data_dir,
 			strerror(-rc));

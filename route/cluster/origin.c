@@ -31,9 +31,11 @@ void cluster_settle_origin(struct cluster *cluster, uint64_t restored_from)
 
 void cluster_note_rollback(struct cluster *cluster)
 {
-	const char *remedy = replica_give_up_id(cluster->storage.replica) == 0
-				     ? "This node stops, and its next start takes a new id."
-				     : "Stop this node, and delete " REPLICA_ID_FILE " from its data directory.";
+	const char *remedy =
+		replica_give_up_id(cluster->storage.replica) == 0
+			? "This node stops, and its next start takes a new id. If half of the voters "
+			  "or more were rolled back, run tollgate cluster remove-voter --force for each old id."
+			: "Stop this node, and delete " REPLICA_ID_FILE " from its data directory.";
 
 	cluster_say(cluster, LOG_ERROR,
 		"the data directory was rolled back: it lacks receipts that this node had reported",

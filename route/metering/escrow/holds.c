@@ -103,14 +103,17 @@ static uint32_t forfeit_day(const struct escrow *escrow, const struct gossip_rec
 	return MIN(marked_day(escrow, record, 0), marked_day(escrow, record, workspace));
 }
 
-/* Whether the hold is unaccounted money in that window: from the one in which it was, up to that of its forfeit. */
+/*
+ * Whether the hold is unaccounted money in that window: from the one in which it was, up to that of its forfeit.
+ * A forfeit of 0.3.0 has no days of debt. It freed the money, which may have been spent again since.
+ */
 static bool is_written_off(const struct escrow *escrow, const struct gossip_record *record,
 	const struct escrow_hold *hold, const struct escrow_id *id)
 {
 	uint32_t day = forfeit_day(escrow, record, hold->workspace), first_day = hold->windows[id->kind].first_day;
 
 	return hold->nusd && record->origin != escrow->self && day != UINT32_MAX && id->first_day >= first_day &&
-	       id->first_day <= MAX(day, first_day);
+	       id->first_day <= MAX(day, first_day) && escrow_debt_days(escrow->gossip, record->origin).end;
 }
 
 bool escrow_has_written_off_hold(const struct escrow *escrow, const struct escrow_id *id)

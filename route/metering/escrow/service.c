@@ -379,6 +379,34 @@ static void on_drain(void *context)
 		escrow_set_phase(service->escrow, ESCROW_DRAINING);
 }
 
+static void read_nothing(struct store_work *work, struct kv *kv)
+{
+	(void)work;
+	(void)kv;
+}
+
+static void on_last_count(struct store_work *work)
+{
+	struct escrow_service *service = container_of(work, struct escrow_service, last_count);
+
+	service->counting = false;
+	if (!service->speaks)
+		return;
+	look_at_tenants(service, SIZE_MAX);
+	escrow_set_phase(service->escrow, service->last_phase);
+	wake(service);
+}
+
+/* The last calls' receipts may still be in a journal, and the other nodes' balances would lack them. */
+static void begin_exit(struct escrow_service *service, enum cluster_stop why)
+{
+	service->counting = true;
+	service->last_phase = why == CLUSTER_STOP_LEAVE ? ESCROW_LEAVING : ESCROW_STOPPING;
+	service->last_count = (struct store_work){
+		.shard = service->thread, .run = read_nothing, .done = on_last_count, .needs_counters = true};
+	store_work_start(service->options.store, &service->last_count);
+}
+
 static bool on_stop(void *context, enum cluster_stop why)
 {
 	struct escrow_service *service = context;
@@ -386,11 +414,10 @@ static bool on_stop(void *context, enum cluster_stop why)
 
 	assert_on_shard(service->thread);
 	service->stopping = true;
-	if (exits && first) {
-		look_at_tenants(service, SIZE_MAX);
-		escrow_set_phase(service->escrow, why == CLUSTER_STOP_LEAVE ? ESCROW_LEAVING : ESCROW_STOPPING);
-	}
-	if (service->posting || !list_empty(&service->payments) || (exits && !escrow_settled(service->escrow))) {
+	if (exits && first)
+		begin_exit(service, why);
+	if (service->posting || service->counting || !list_empty(&service->payments) ||
+		(exits && !escrow_settled(service->escrow))) {
 		wake(service);
 		return false;
 	}

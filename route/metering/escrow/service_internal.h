@@ -7,6 +7,7 @@
 #include "route/cluster/cluster.h"
 #include "route/metering/escrow/formats.h"
 #include "route/metering/escrow/service.h"
+#include "store/work.h"
 
 /* A workspace that the configuration or a record has named. It lives as long as the service. */
 struct escrow_tenant {
@@ -37,6 +38,9 @@ struct escrow_service {
 	struct turn_hook run;
 	struct timer timer;
 	bool speaks, stopping;
+	struct store_work last_count; /* before an exit, waits until the store has counted all receipts */
+	enum escrow_phase last_phase; /* follows that count */
+	bool counting;
 	bool served_alone; /* as in struct escrow_settings */
 	bool has_noted_inheritance;
 	pthread_mutex_t lock; /* guards `tenants` and `turns` */

@@ -3,6 +3,7 @@
 #include "route/metering/limits/unaccounted.h"
 
 #include "core/kconfig.h"
+#include "route/metering/escrow/escrow.h"
 #include "route/metering/limits/hold.h"
 
 #include <assert.h>
@@ -152,10 +153,24 @@ static int take_rights(struct limit_extension *extension)
 	return limit_rights_take(rights);
 }
 
-/* Goes on from the cluster's verdict. Only spent money lowers the amount. False: it waits for another verdict. */
+/*
+ * A lost node's leases stay out of reach until the window ends. Where they are the smaller part of what is left, the
+ * budget is low with or without them, and a retry would only get another 503.
+ */
+static bool is_budget_low(const struct limit_extension *extension)
+{
+	const struct budget_refusal *refusal = &extension->refusal;
+	int64_t left_nusd = refusal->limit_nusd - refusal->used_nusd - refusal->lost_nusd - refusal->reserved_nusd;
+
+	return refusal->cause == BUDGET_SPENT ||
+	       (extension->rights.verdict == ESCROW_ELSEWHERE && extension->rights.spare > left_nusd / 2);
+}
+
+/* Goes on from the cluster's verdict. Only a low budget lowers the amount. False: it waits for another verdict. */
 static bool conclude(struct limit_extension *extension)
 {
-	if (!extension->rights.granted && extension->flexible && extension->refusal.cause == BUDGET_SPENT) {
+	if (!extension->rights.granted && extension->flexible && is_budget_low(extension)) {
+		extension->refusal.cause = BUDGET_SPENT;
 		take_portion_of_spare(extension);
 		if (extension->priced_tokens && take_rights(extension) == 0)
 			return false;

@@ -61,7 +61,12 @@ static unsigned likeness(const struct totals *totals, const struct totals_node *
 	return 2u * has_store + (strcmp(node->is.name, totals->nodes[0].is.name) == 0);
 }
 
-/* Of nodes that are alike, the first brought the receipts, and the others have inherited them. */
+static bool is_older(const struct totals_node *a, const struct totals_node *b)
+{
+	return a->is.born_ms != b->is.born_ms ? a->is.born_ms < b->is.born_ms : a->id < b->id;
+}
+
+/* Of nodes that are alike, this one included, the first brought the receipts, and the others have inherited them. */
 static uint64_t find_origin(struct totals *totals)
 {
 	const struct totals_node *found = NULL;
@@ -70,7 +75,7 @@ static uint64_t find_origin(struct totals *totals)
 	for (const struct totals_node *at = totals->nodes + 1; at < totals->nodes + totals->node_count; at++) {
 		unsigned alike = likeness(totals, at);
 
-		if ((alike > best || (found && alike == best && at->is.born_ms < found->is.born_ms)) &&
+		if ((alike > best || (found && alike == best && is_older(at, found))) && is_older(at, totals->nodes) &&
 			covers(totals, at)) {
 			found = at;
 			best = alike;

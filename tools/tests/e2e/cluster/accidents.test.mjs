@@ -1,6 +1,7 @@
 // An operator's accidents with backups and volumes, judged by the provider's own bill.
 import assert from "node:assert/strict";
 import fs from "node:fs";
+import net from "node:net";
 import { openBatchProvider } from "../support/batch_provider.mjs";
 import { batchClients, refuses, request, secretOf, upstream } from "../support/batch_world.mjs";
 import { served, tokensOf, withMoney } from "../support/cluster_money.mjs";
@@ -53,8 +54,9 @@ async function expectBill(cluster, provider) {
 const deposit = async (node) => assert.ok((await node.admin("POST", "/admin/workspaces/default/deposits", { amount_usd: 10 })).status < 300);
 const seenDead = (node, id) => until(async () => (await node.status()).members.find((member) => member.id === id).state === "dead", "the death is known");
 
-// `between` runs after the backup, while the first node is still alone and stopped. `name` is that of the restored node.
-const growsAndIsRestored = ({ name, between }) => ({ build }) =>
+// `between` runs after the backup, while the first node is still alone and stopped. `name` is that of the restored node,
+// and `before` runs before its start.
+const growsAndIsRestored = ({ name, between, before }) => ({ build }) =>
   withMoney(build, { nodes: 0, extra: EXTRA }, async (cluster, provider) => {
     const [n1, n2, n3] = [await cluster.add({ cluster: { enabled: false } }), await cluster.add(), await cluster.add()], backup = `${cluster.folder}/backup`;
     const restore = async () => {
@@ -75,6 +77,7 @@ const growsAndIsRestored = ({ name, between }) => ({ build }) =>
     await n1.stop();
     await restore();
     n1.options.cluster.node = name;
+    await before?.(n1);
     await n1.start();
     await cluster.joined();
     await seenDead(n2, id);
@@ -95,6 +98,45 @@ const tests = {
       await (await node.start()).stop();
     },
   }),
+
+  "so does one whose first start fails": growsAndIsRestored({
+    name: "n1",
+    async before(node) {
+      const squatter = net.createServer((socket) => socket.destroy());
+      await new Promise((resolve) => squatter.listen(node.gossipPort, "127.0.0.1", resolve));
+      await assert.rejects(node.start());
+      await new Promise((resolve) => squatter.close(resolve));
+    },
+  }),
+
+  "so does one that is restored at two nodes of a new cluster": ({ build }) =>
+    withMoney(build, { nodes: 0, extra: EXTRA }, async (cluster, provider) => {
+      const [n1, n2] = [await cluster.add({ cluster: { enabled: false } }), await cluster.add(), await cluster.add()], backup = `${cluster.folder}/backup`;
+      cluster.seeds = cluster.nodes.map(({ address }) => address);
+      await deposit(await n1.start());
+      await spend(n1, 8);
+      await command(n1, "backup", backup, "-d", n1.store);
+      await n1.stop();
+      fs.rmSync(n1.store, { recursive: true });
+      for (const node of [n1, n2]) await command(node, "restore", backup, "-d", node.store);
+      n1.options.cluster.enabled = true;
+      for (const node of cluster.nodes) await node.start();
+      await cluster.voting();
+      await expectBill(cluster, provider);
+    }),
+
+  "after a clean stop, the other nodes' balance has the last calls": ({ build }) =>
+    withMoney(build, { nodes: 3, voters: true, extra: EXTRA }, async (cluster, provider) => {
+      const [n1, n2] = cluster.nodes;
+      await deposit(n1);
+      for (let round = 0; round < 6; round++) {
+        await spend(n1, 2);
+        await n1.stop();
+        await until(async () => tokensOf(10 - (await n2.admin("GET", "/admin/workspaces/default/balance")).body.balance_usd) === provider.billedTokens, "the balance");
+        await n1.start();
+        await cluster.joined();
+      }
+    }),
 
   "hosts from one image of a gateway that never joined are different nodes": ({ build }) =>
     withMoney(build, { nodes: 0, extra: EXTRA }, async (cluster) => {

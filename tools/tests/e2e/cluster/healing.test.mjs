@@ -64,6 +64,18 @@ const tests = {
     }, "a whole answer");
   }),
 
+  "the leases of a lost volume keep nobody from the rest of a low budget": ({ build }) => withBudget(build, VOTERS, async (cluster, provider) => {
+    const [n1, , n3] = cluster.nodes, old = await idOf(n3);
+    for (const node of [n1, n3]) await served(node, APP, 100);
+    await loseVolume(n3);
+    await seenDead(n1, old);
+    provider.part = 1;
+    await served(n1, APP, 4860000);
+    Object.assign(provider, { part: 0.02, inOneChunk: true });
+    // From 1.40 USD left to less than the 1.28 USD that each stream asks for.
+    while (provider.billedTokens < 4875000) await served(n1, APP, 128000, { stream: true, reasoning_effort: "high" });
+  }),
+
   "without a takeover, an answer that needs more than the node holds gets 503": ({ build }) =>
     withBudget(build, { nodes: 2 }, async ({ nodes: [home, other] }, provider) => {
       await served(other, APP, 100);
