@@ -219,7 +219,7 @@ static enum call_step after_holding(struct object_call *call)
 	if (call->message.crowded)
 		return call_fail(&call->base,
 			api_error_of(429, SLICE("too_many_batches"),
-				SLICE("This team or workspace has its share of batches under way. Send more requests in each batch, or wait until one has ended."),
+				SLICE("This team has its share of the batches under way: at most 1,000 batches, and fewer beside other teams. Send more requests in each batch, or wait until one has ended."),
 				SLICE_NONE));
 	if (!call->message.taken)
 		return call_fail(&call->base, api_error_overloaded(SLICE("gateway_overloaded"),
