@@ -281,9 +281,11 @@ const withUsers = (users, test, more = () => {}) =>
   Object.assign(test, { changesOf: (world) => ({ ours: { users: { header: "x-user", ...users }, ...more(world) } }) });
 
 const places = {
-  "requests that their key's limit refuses take none": withUsers({ max: 40, budget: { daily_usd: 5 } }, async (world) => {
+  "requests of a key that has reached its limit take none": withUsers({ max: 40, budget: { daily_usd: 5 } }, async (world) => {
     const key = await greedyKey(world, { limits: { rpm: 1 } });
-    await times(60, (n) => small(world, key, "m", {}, { "x-user": `refused-${n}`, ...(n % 2 && { "idempotency-key": `${n}` }) }));
+    await must(asUser(world, key, "served"));
+    const refused = await times(60, (n) => small(world, key, "m", {}, { "x-user": `refused-${n}`, ...(n % 2 && { "idempotency-key": `${n}` }) }));
+    assert.deepEqual([...new Set(refused.map(({ status }) => status))], [429]);
     assert.equal((await takeAll(60, (n) => asUser(world, "honest", `honest-${n}`))).taken.length, 39);
   }),
 
