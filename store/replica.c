@@ -187,7 +187,8 @@ void replica_name_store(struct store *store)
 	if (rc != -ENOENT || read_plain_identity(store->kv, &identity) < 0 ||
 		read_id_file(store->data_dir, path, &filed) < 0)
 		return;
-	note_restore(&identity, filed);
+	if (note_restore(&identity, filed) && write_plain_identity(store->kv, &identity) < 0)
+		return;
 	if (identity.origin == REPLICA_RESTORED)
 		identity.origin = REPLICA_RESTORED_ALONE;
 	else if (identity.store_id)
