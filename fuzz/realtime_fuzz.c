@@ -211,6 +211,7 @@ enum call_step guard_ask_hooks(struct call *call, call_step_function *then)
 }
 
 NOT_REACHED(guard_hook_replied)
+NOT_REACHED(request_lane)
 NOT_REACHED(request_open_parser)
 NOT_REACHED(request_time_owner)
 NOT_REACHED(client_socket_take_message)

@@ -8,7 +8,7 @@
 
 enum { NOW_S = 1800000000 };
 
-static const struct run_id run = {1, 2};
+static const struct run_id run = {.name = 1, .place = 2};
 
 static struct run_table open_in_memory(void)
 {
