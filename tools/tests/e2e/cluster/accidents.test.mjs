@@ -109,7 +109,7 @@ const tests = {
     },
   }),
 
-  "so does one that is restored at two nodes of a new cluster": ({ build }) =>
+  "statements count one that is restored at two nodes of a new cluster once": ({ build }) =>
     withMoney(build, { nodes: 0, extra: EXTRA }, async (cluster, provider) => {
       const [n1, n2] = [await cluster.add({ cluster: { enabled: false } }), await cluster.add(), await cluster.add()], backup = `${cluster.folder}/backup`;
       cluster.seeds = cluster.nodes.map(({ address }) => address);
@@ -122,7 +122,8 @@ const tests = {
       n1.options.cluster.enabled = true;
       for (const node of cluster.nodes) await node.start();
       await cluster.voting();
-      await expectBill(cluster, provider);
+      await published(cluster);
+      for (const node of cluster.nodes) assert.deepEqual(await statementOf(node), { statement: provider.billedTokens, unanswered: undefined });
     }),
 
   "after a clean stop, the other nodes' balance has the last calls": ({ build }) =>
@@ -172,9 +173,12 @@ const tests = {
       await n2.stop();
       fs.cpSync(n2.store, snapshot, { recursive: true });
       await n2.start();
+      const startedMs = Date.now();
       await cluster.joined();
       await spend(n2, 8);
       await n2.stop();
+      // Starts are numbered by the clock's seconds. One that repeats a number is taken for a running copy.
+      await until(() => Date.now() > startedMs + 2000, "a later second than that of the last start");
       fs.rmSync(n2.store, { recursive: true });
       fs.renameSync(snapshot, n2.store);
       await n2.start();
