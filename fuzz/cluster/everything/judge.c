@@ -74,13 +74,22 @@ static int64_t most_booked_nusd(const struct order *order)
 	       (order->kind == ORDER_CALL ? order->billed_nusd : 0);
 }
 
+/* A batch that no majority has stored is refused after it has reserved, and its node's block shrinks only later. */
+static bool was_refused_before_power_cut(const struct order *order)
+{
+	const struct machine *machine = order->site->machine;
+
+	return order->kind == ORDER_BATCH && order->refused_ns && !order->arrived_ns && machine &&
+	       machine->forgot_ns >= order->refused_ns && machine->forgot_ns < order->refused_ns + 2 * NS_PER_S;
+}
+
 /* The most that it can leave as unaccounted money. */
 static int64_t most_held_nusd(const struct order *order)
 {
 	bool is_forfeited_hold = order->kind == ORDER_BATCH && order->site->forfeited && !has_spread(order);
 
 	/* The first is a request in flight, whose money was not yet a stored hold. */
-	if ((order->cut_creation && !order->arrived_ns) || is_forfeited_hold)
+	if ((order->cut_creation && !order->arrived_ns) || is_forfeited_hold || was_refused_before_power_cut(order))
 		return BATCH_LINES * price_nusd(PROMPT_BYTES_MAX, order->max_tokens) / 2;
 	if (is_exact(order) || order->kind == ORDER_BATCH)
 		return 0;
