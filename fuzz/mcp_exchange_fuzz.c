@@ -225,6 +225,7 @@ static void exchange_with(unsigned revision, struct slice responses, struct cuts
 	run.tool_may_have_run = false;
 	run.tool_id = SLICE_NONE;
 	own.worker = run.request->worker;
+	own.current = run.request->shard_snapshot;
 	list_init(&own.notifications);
 	server.shared->revision = revision % MCP_REVISIONS;
 	server.snapshot = run.request->shard_snapshot;
