@@ -104,8 +104,7 @@ void offload_start_in(struct offload_lane *lane, struct shard *shard, struct off
 	shard_send(lane->thread, &job->message, run, shard);
 }
 
-/* ---- choosing a lane: the shards of a group do so without a lock, and a choice that is out of date is only slower
- * ---- */
+/* ---- choosing a lane ---- */
 
 static bool take_if_free(struct offload_lane *lane, struct fair_owner owner, uint64_t now_ns)
 {
@@ -131,6 +130,7 @@ static struct offload_lane *younger(struct offload_lane *best, struct offload_la
 	return !best || lane->since_ns > best->since_ns ? lane : best;
 }
 
+/* The shards of a group choose without a lock. A choice that is out of date is only slower. */
 static struct offload_lane *choose_lane(struct offload_lane *lanes, struct fair_owner owner, uint64_t now_ns)
 {
 	struct offload_lane *own = NULL, *any = NULL;

@@ -25,8 +25,7 @@ struct store;
 /* These numbers are stored. */
 enum replica_origin {
 	REPLICA_SETTLED,
-	/* The backup was made outside a cluster, so only the members' records can tell which of them has its receipts.
-	 */
+	/* The backup was made outside a cluster, so only the members' records tell which of them has its receipts. */
 	REPLICA_RESTORED,
 	REPLICA_RESTORED_ALONE, /* likewise, but the store has run alone since, and may be founding the cluster */
 };

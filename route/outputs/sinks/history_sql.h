@@ -30,8 +30,7 @@ bool history_filter(const struct store_query *query, struct receipt_filter *filt
 /* The first yields one byte: whether the table has all that the query needs. */
 void history_write_check(
 	struct sql *sql, const struct history_ask *ask, const struct receipt_filter *filter, struct slice node);
-/* This yields a byte for whether it has receipts of unknown nodes, and one for each absent node: whether it has fewer.
- */
+/* Yields a byte for whether the table has unknown nodes, and one for each absent node that says if it lacks rows. */
 void history_write_counts(struct sql *sql, const struct history_ask *ask);
 void history_write_query(struct sql *sql, const struct store_query *query, const struct receipt_filter *filter);
 

@@ -35,8 +35,7 @@ void run_reopen_log(const struct run_config *config, struct node *node)
 			strerror(-rc));
 }
 
-/* This comes days before the disk is full, as the alert TollgateDiskFilling does. Two thresholds keep it from flapping.
- */
+/* This warns before the disk is full, as the alert TollgateDiskFilling does. Two thresholds keep it from flapping. */
 static void watch_filling(struct run_watch *watch, const struct process_metrics *process)
 {
 	uint64_t free_bytes = metric_get(&process->disk_free_bytes);

@@ -309,6 +309,7 @@ static bool is_out_of_reach(const struct model_call *call)
 /*
  * Where the money is spent, the candidate is called even if nothing more is granted, since the least output is
  * reserved. Money that is only out of reach caps no answer: a client repeats a 503, but goes on with half an answer.
+ * A budget that is low with or without that money counts as spent.
  */
 static enum admission reserve_output(struct model_call *call, const struct candidate *candidate)
 {
