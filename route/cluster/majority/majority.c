@@ -27,6 +27,8 @@ static void take_state(struct majority *majority, const struct majority_state *s
 	majority->own.vote = (struct majority_vote){0};
 	majority->highest = (struct majority_ballot){0};
 	majority->wanted_ns = 0;
+	if (majority_is_voter(majority, majority->change.node) == majority->change.votes)
+		majority->change.until_ns = 0; /* or this node would undo an opposite change that follows */
 	majority_relink(majority, new_epoch);
 }
 
