@@ -292,5 +292,6 @@ void escrow_answer_recall(struct escrow_account *account)
 	answer.burnt = account->own.row.burnt;
 	answer.released = account->own.row.released;
 	answer.spent = account->own.row.spent;
+	answer.lost = account->own.row.lost;
 	escrow_tell_durably(account, home, &answer);
 }

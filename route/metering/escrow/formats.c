@@ -258,8 +258,10 @@ void escrow_message_write(struct packer *writer, const struct escrow_message *me
 		pack_string(writer, message->scope_id);
 	if (message->type == ESCROW_BORROW)
 		pack_varint(writer, (uint64_t)escrow_add(message->spare, 0));
-	if (message->type == ESCROW_RETURN)
+	if (message->type == ESCROW_RETURN) {
 		pack_varint(writer, (uint64_t)message->lent);
+		pack_varint(writer, (uint64_t)message->lost);
+	}
 }
 
 static bool is_alert(const struct escrow_message *message)
@@ -290,5 +292,7 @@ bool escrow_message_read(uint8_t type, struct slice body, struct escrow_message 
 		message->spare = escrow_take_amount(&reader);
 	if (type == ESCROW_RETURN && unpack_has_more(&reader)) /* nor what they have lent */
 		message->lent = escrow_take_amount(&reader);
+	if (type == ESCROW_RETURN && unpack_has_more(&reader)) /* nor which part of their spend is unaccounted */
+		message->lost = escrow_take_amount(&reader);
 	return !reader.bad && message->workspace && (type != ESCROW_ALERT || is_alert(message));
 }

@@ -55,6 +55,7 @@ void escrow_on_return(struct escrow_account *account, struct escrow_holder *from
 	from->row.burnt = escrow_max(from->row.burnt, message->burnt);
 	from->row.released = escrow_max(from->row.released, message->released);
 	from->row.spent = escrow_max(from->row.spent, message->spent);
+	from->row.lost = escrow_max(from->row.lost, message->lost);
 	/* A loan between peers counts at both of them until a record tells of it, so the recall waits for that. */
 	if (message->number == account->recall.number && message->lent <= from->lent)
 		from->recalled = false;
