@@ -157,6 +157,17 @@ static bool note_restore(struct replica_identity *identity, uint64_t filed)
 	return true;
 }
 
+/* If the last id was still seeking its origin, it has counted nothing, and the search goes on. */
+static void note_restored_member(struct replica_identity *identity)
+{
+	if (identity->origin == REPLICA_JOINING)
+		identity->origin = REPLICA_RESTORED;
+	if (identity->origin != REPLICA_SETTLED && identity->origin != REPLICA_RESTORED_MEMBER)
+		return;
+	identity->restored_from = identity->id;
+	identity->origin = REPLICA_RESTORED_MEMBER;
+}
+
 static int choose_id(struct replica_identity *identity, struct store *store)
 {
 	char path[PATH_MAX];
@@ -165,10 +176,14 @@ static int choose_id(struct replica_identity *identity, struct store *store)
 
 	if (rc < 0 || (identity->id && identity->id == filed))
 		return rc;
-	if (!identity->id && note_restore(identity, filed)) /* the new file erases the mark, and this start may fail */
+	if (identity->id) {
+		note_restored_member(identity);
+	} else if (note_restore(identity, filed)) { /* the new file erases the mark, and this start may fail */
 		rc = write_plain_identity(store->kv, identity);
-	else if (identity->id && identity->origin == REPLICA_SETTLED) /* otherwise the last id has counted nothing */
-		identity->restored_from = identity->id;
+	} else if (!identity->restored_from && store_counts(store).receipts) {
+		identity->restored_from = identity->store_id ? identity->store_id : REPLICA_NAMELESS;
+		identity->origin = REPLICA_JOINING;
+	}
 	return rc < 0 ? rc : make_id(store->data_dir, path, &identity->id);
 }
 

@@ -28,11 +28,14 @@ enum replica_origin {
 	/* The backup was made outside a cluster, so only the members' records tell which of them has its receipts. */
 	REPLICA_RESTORED,
 	REPLICA_RESTORED_ALONE, /* likewise, but the store has run alone since, and may be founding the cluster */
+	/* The store has run alone and joins for the first time, unless its volume was rolled back to that time. */
+	REPLICA_JOINING,
+	REPLICA_RESTORED_MEMBER, /* the backup names its node, but has only old records of it */
 };
 
 struct replica_identity {
 	uint64_t id, store_id;
-	uint64_t restored_from; /* a node; until the origin is settled, a store or REPLICA_NAMELESS */
+	uint64_t restored_from; /* a node; while that is being sought, a store or REPLICA_NAMELESS */
 	enum replica_origin origin;
 	uint32_t boot; /* above all earlier ones; durable with the first commit */
 };

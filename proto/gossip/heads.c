@@ -222,6 +222,14 @@ static bool owes_records(const struct gossip_peer *peer)
 	return is_live(peer) && !peer->returned;
 }
 
+bool gossip_has_own_records(const struct gossip *gossip)
+{
+	for (size_t i = 1; i < gossip->peer_count; i++)
+		if (gossip->peers[i].returned)
+			return true;
+	return gossip->peer_count == 1;
+}
+
 static void ask_for_own(struct gossip *gossip, const struct gossip_group *group)
 {
 	FOR_OTHERS (peer, gossip)
@@ -250,7 +258,7 @@ void gossip_heads_tick(struct gossip *gossip, struct gossip_group *group)
 {
 	struct gossip_peer *with;
 
-	if (!gossip->recovered)
+	if (!gossip->recovered || !gossip_has_own_records(gossip))
 		ask_for_own(gossip, group);
 	for (size_t i = 0; i < gossip->log_count; i++)
 		ask_if_due(gossip, gossip->logs[i]);

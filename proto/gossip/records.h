@@ -59,6 +59,8 @@ bool gossip_durable(const struct gossip *gossip, uint64_t seq);
 bool gossip_confirmed(const struct gossip *gossip, uint64_t member, uint64_t seq);
 /* Whether the peers have returned the records that this node lost, or had 3 s to. Lend and flush only afterwards. */
 bool gossip_recovered(const struct gossip *gossip);
+/* Whether a peer has returned them, also after those 3 s, or this node knows no other member. */
+bool gossip_has_own_records(const struct gossip *gossip);
 /* Whether this node holds the durable records that its first peer had, or has found no peer for 3 s. */
 bool gossip_caught_up(const struct gossip *gossip);
 /* Fetches each member's current durable records, skipping members silent for 3 s. Calls progress() when done. */

@@ -1,4 +1,4 @@
-obj-y += cluster.o config.o connection.o datagrams.o lifecycle.o members.o origin.o rpc_client.o rpc_server.o seeds.o status.o
+obj-y += cluster.o config.o connection.o datagrams.o lifecycle.o members.o origin.o bookings.o rpc_client.o rpc_server.o seeds.o status.o
 obj-y += config_exchange.o confirmation.o problems.o stops.o unknown_peers.o voters.o
 
 cluster-test-$(CONFIG_CLUSTER) := node_test rpc_test unknown_peers_test

@@ -298,6 +298,7 @@ int cluster_gossip_open(struct cluster *cluster)
 	if (!cluster->gossip)
 		return -ENOMEM;
 	cluster_stops_open(cluster);
+	cluster_bookings_open(cluster);
 	metric_set(&cluster->views.heard_ns, cluster_now_ns(cluster));
 	cluster_views_refresh(cluster);
 	return cluster->views.newest ? 0 : -ENOMEM;

@@ -55,6 +55,17 @@ struct config_view {
 	char unconfirmed[CONFIG_NAMES_BYTES]; /* the members that do not serve it, as JSON strings with commas */
 };
 
+/* Of two changes at once, all nodes take the one with the higher id. */
+static inline bool config_view_is_overruled(const struct config_view *view, struct config_stamp own)
+{
+	return view->newest.generation == own.generation && view->newest.id > own.id;
+}
+
+static inline bool config_view_has_stored(const struct config_view *view, struct config_stamp own)
+{
+	return view->checked_id == own.id && view->stored;
+}
+
 enum config_delivery { DELIVERY_NONE, DELIVERY_VERSION, DELIVERY_SECRETS };
 
 /* Open it before cluster_start(), and close it after cluster_stop(). NULL: out of memory. */

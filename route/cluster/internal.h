@@ -45,6 +45,7 @@ struct cluster_storage {
 	bool committing, failing;
 	bool sync_wanted, syncing; /* Gossip waits for the next commit, or for the running one. */
 	bool boot_durable;
+	bool knows_origin;     /* see cluster_may_count_spend() */
 	unsigned last_commits; /* begun since the start of PHASE_FLUSHING */
 	uint64_t committed_ns;
 };
@@ -206,6 +207,7 @@ void cluster_seeds_tick(struct cluster *cluster);
 void cluster_metrics_publish(struct cluster *cluster);
 
 /* stops.c */
+void cluster_bookings_open(struct cluster *cluster);
 void cluster_stops_open(struct cluster *cluster);
 void cluster_announce_stop(struct cluster *cluster);
 bool cluster_has_stopped(const struct cluster *cluster, uint64_t node);

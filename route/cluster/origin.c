@@ -5,7 +5,10 @@
 
 uint64_t cluster_restored_from(const struct cluster *cluster)
 {
-	return cluster_origin(cluster) == REPLICA_SETTLED ? cluster_identity(cluster)->restored_from : 0;
+	enum replica_origin origin = cluster_origin(cluster);
+
+	return origin == REPLICA_SETTLED || origin == REPLICA_RESTORED_MEMBER ? cluster_identity(cluster)->restored_from
+									      : 0;
 }
 
 const struct replica_identity *cluster_identity(const struct cluster *cluster)
@@ -20,13 +23,43 @@ enum replica_origin cluster_origin(const struct cluster *cluster)
 
 void cluster_settle_origin(struct cluster *cluster, uint64_t restored_from)
 {
+	bool is_restored = cluster_origin(cluster) != REPLICA_JOINING;
+
 	assert_on_shard(&cluster->shard);
 	replica_settle_origin(cluster->storage.replica, restored_from);
-	if (!restored_from)
+	if (!restored_from && is_restored)
 		cluster_say(cluster, LOG_WARN, "a restored store joins, and its receipts count as new spend",
 			LOG_TEXT(
 				"detail", SLICE("No node of this cluster is known to have them. If one has, they count "
 						"twice.")));
+}
+
+enum ancestor_state cluster_ancestor_state(const struct cluster *cluster, uint64_t node)
+{
+	const struct gossip_member *member = gossip_member(cluster->gossip, node);
+
+	if (member && gossip_is_live(member) && member->heard_ns)
+		return ANCESTOR_RUNS;
+	if (!member || member->state == GOSSIP_LEFT || cluster_is_declared_lost(cluster, member) ||
+		strcmp(member->is.name, gossip_member_at(cluster->gossip, 0)->is.name) == 0)
+		return ANCESTOR_GONE;
+	return gossip_is_live(member) ? ANCESTOR_UNHEARD : ANCESTOR_DOWN;
+}
+
+bool cluster_may_count_spend(struct cluster *cluster)
+{
+	cluster->storage.knows_origin =
+		cluster->storage.knows_origin ||
+		(cluster_origin(cluster) == REPLICA_SETTLED && gossip_recovered(cluster->gossip) &&
+			cluster_ancestor_state(cluster, cluster_restored_from(cluster)) != ANCESTOR_UNHEARD);
+	return cluster->storage.knows_origin && !cluster_must_restart(cluster);
+}
+
+int64_t cluster_inherited(const struct cluster *cluster, int64_t held, int64_t reported)
+{
+	bool runs = cluster_ancestor_state(cluster, cluster_restored_from(cluster)) == ANCESTOR_RUNS;
+
+	return runs || held < reported ? held : reported;
 }
 
 void cluster_note_rollback(struct cluster *cluster)

@@ -15,6 +15,24 @@ enum replica_origin cluster_origin(const struct cluster *cluster);
 void cluster_settle_origin(struct cluster *cluster, uint64_t restored_from); /* 0: no node counts its receipts */
 void cluster_note_rollback(struct cluster *cluster); /* the next start is like one after a restore */
 
+/* A node whose store this one has a copy of. */
+enum ancestor_state {
+	ANCESTOR_RUNS,    /* so it reports all that it has booked, and books its batches */
+	ANCESTOR_UNHEARD, /* it counts as alive, but has not spoken to this process */
+	ANCESTOR_DOWN,
+	ANCESTOR_GONE, /* it is unknown, has left, was declared lost, or this node has its name */
+};
+enum ancestor_state cluster_ancestor_state(const struct cluster *cluster, uint64_t node);
+
+/* Whether this node knows which of its store's receipts are its own. Leases and bookings wait until then. */
+bool cluster_may_count_spend(struct cluster *cluster);
+
+/*
+ * Of an amount that the store held when this node began, the part that it leaves to cluster_restored_from(), whose
+ * records show `reported`. That is all if the node runs. Otherwise this node reports what the other no longer can.
+ */
+int64_t cluster_inherited(const struct cluster *cluster, int64_t held, int64_t reported);
+
 bool cluster_must_restart(const struct cluster *cluster); /* any thread; only a new process can have a new id */
 
 #endif

@@ -17,6 +17,9 @@ static const struct {
 	[PROBLEM_HOME_UNKNOWN] = {"home_unknown", 10,
 		"A workspace has no owner node among the members. Start all nodes of cluster.join and cluster.home, or declare its owner lost.",
 		"A workspace had no owner node, as happens while the nodes of a new cluster start one by one."},
+	[PROBLEM_NODE_REPLACED] = {"node_replaced", 10,
+		"A node has returned under a new id. The leases of its old id are out of reach, and lists of files and batches get 503. Run tollgate cluster rehome --lost ID, with --forfeit to free the money.",
+		"A node had returned under a new id, and its old id was not yet declared lost."},
 	[PROBLEM_HOME_MISNAMED] = {"home_misnamed", 10,
 		"cluster.home names no member, so new workspaces get no owner node. Correct it, or start that node.",
 		"cluster.home named no member, so new workspaces got no owner node."},
@@ -196,12 +199,40 @@ static const char *find_equal_name(const struct gossip *gossip)
 	return NULL;
 }
 
+/* A dead member whose name a live one has, unless it has stopped cleanly and so returned its leases. */
+static const struct gossip_member *find_replaced(const struct cluster *cluster)
+{
+	for (size_t i = 1; i < gossip_member_count(cluster->gossip); i++) {
+		const struct gossip_member *member = gossip_member_at(cluster->gossip, i);
+		const struct cluster_member *namesake =
+			member->state == GOSSIP_DEAD ? cluster_member_by_name(cluster, slice_of_string(member->is.name))
+						     : NULL;
+
+		if (namesake && cluster_member_is_up(namesake) && !cluster_has_stopped(cluster, member->is.id) &&
+			!cluster_is_declared_lost(cluster, member))
+			return member;
+	}
+	return NULL;
+}
+
+static void check_replaced(struct cluster *cluster)
+{
+	const struct gossip_member *old = find_replaced(cluster);
+	char detail[40];
+
+	if (old)
+		snprintf(detail, sizeof(detail), "The old id is %016" PRIx64 ".", old->is.id);
+	cluster_note_problem(cluster, PROBLEM_NODE_REPLACED,
+		(struct cluster_case){.node = old ? old->is.name : NULL, .detail = old ? detail : NULL}, old);
+}
+
 void cluster_check_names(struct cluster *cluster)
 {
 	const char *home = cluster_settings(cluster)->home, *equal = find_equal_name(cluster->gossip);
 	const struct cluster_member *named = home ? cluster_member_by_name(cluster, slice_of_string(home)) : NULL;
 
 	cluster_note_problem(cluster, PROBLEM_EQUAL_NAMES, (struct cluster_case){.node = equal}, equal);
+	check_replaced(cluster);
 	cluster_note_problem(cluster, PROBLEM_HOME_MISNAMED, (struct cluster_case){.node = home},
 		home && home[0] && (!named || named->state == CLUSTER_LEFT));
 }

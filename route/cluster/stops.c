@@ -4,6 +4,7 @@
  */
 #include "core/pack.h"
 #include "route/cluster/internal.h"
+#include "route/cluster/origin.h"
 #include "route/cluster/record_classes.h"
 
 enum { KEPT_S = 2 * 86400 /* longer than a member is remembered */ };
@@ -49,14 +50,15 @@ bool cluster_has_stopped(const struct cluster *cluster, uint64_t node)
 	return member && unpack_u32(&reader) == member->is.boot && !reader.bad;
 }
 
-/* If the write fails, the others take the stop for a crash. */
+/* If the write fails, the others take the stop for a crash. So they should if this id will not return. */
 void cluster_announce_stop(struct cluster *cluster)
 {
 	uint8_t bytes[sizeof(uint32_t)];
 	struct packer writer = PACKER(bytes);
 
 	pack_u32(&writer, gossip_member_at(cluster->gossip, 0)->is.boot);
-	write_record(cluster, RECORD_ID, packed(&writer));
+	if (!cluster_must_restart(cluster))
+		write_record(cluster, RECORD_ID, packed(&writer));
 }
 
 /* ---- notes about other nodes ---- */

@@ -31,7 +31,7 @@ struct node_options {
 	unsigned memory_shift; /* of each shard: see struct shard_options */
 	uint64_t memory_bytes; /* that the process may use, of which tenants get shares; 0: any amount */
 	struct reload_queue *reloads; /* the caller serves it; NULL: there is no file to read again */
-	bool exchanges_config;        /* the caller serves node_config_exchange(), which a simulation does not */
+	bool exchanges_config;        /* the caller serves node_config_exchange() */
 	bool runs_weekly;             /* looks for recommendations, on a real thread that a simulation cannot have */
 	int log_fd;                   /* -1: no log */
 	/* In the shard's thread, once for each shard that was started. */

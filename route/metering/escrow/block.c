@@ -59,15 +59,18 @@ static void release_idle(struct escrow_account *account)
 }
 
 /* A restored store has receipts that the old node's row counts already. */
-static void inherit(struct escrow_account *account, int64_t settled)
+static void inherit(struct escrow_account *account)
 {
+	const struct escrow *escrow = account->escrow;
 	struct escrow_row *row = &account->own.row;
+	int64_t reported = 0;
 
-	if (row->charged || row->inherited)
+	if (row->charged || row->inherited || !escrow->settings.restored_from)
 		return;
 	FOR_EACH_HOLDER (holder, account)
-		if (holder->node == account->escrow->settings.restored_from)
-			row->inherited = escrow_min(settled, holder->row.spent + holder->row.inherited);
+		if (holder->node == escrow->settings.restored_from)
+			reported = holder->row.spent + holder->row.inherited;
+	row->inherited = escrow->host.inherited(escrow->host.context, &account->terms, reported);
 	account->dirty |= row->inherited > 0;
 }
 
@@ -86,7 +89,7 @@ static void attach_anew(struct escrow_account *account)
 	account->seen_lost = escrow_add(*meter->lost, 0);
 	account->has_seen_lost = true;
 	settled = escrow_add(used, account->seen_lost);
-	inherit(account, settled);
+	inherit(account);
 	block = escrow_max(block - holds, escrow_min(block, row->spent));
 	meter->share->offset = escrow_max(block - settled, -row->inherited);
 	meter->share->attached = true;

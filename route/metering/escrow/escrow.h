@@ -63,6 +63,8 @@ struct escrow_host {
 	const struct majority *majority;                                /* NULL: there are never voters */
 	/* What absent nodes spent in that window, and never told the account. NULL: nothing. */
 	int64_t (*unreported_nusd)(void *context, const struct escrow_id *id);
+	/* The part of a meter that `restored_from` counts, whose row has `reported`. Needed only with such a node. */
+	int64_t (*inherited)(void *context, const struct escrow_terms *terms, int64_t reported);
 };
 
 struct escrow_settings {
@@ -73,7 +75,7 @@ struct escrow_settings {
 	char home[GOSSIP_NAME_BYTES];     /* the home of new workspaces; empty: a seed */
 	uint64_t seeds[GOSSIP_SEEDS_MAX]; /* node ids; 0: that seed has not answered yet */
 	unsigned seed_count;
-	bool awaits_origin; /* `restored_from` is not final, so the store's spend cannot be counted yet */
+	bool awaits_origin; /* it is not known which of the store's spend is this node's own */
 	bool served_alone;  /* the store has receipts, and this process is its first in a cluster */
 };
 

@@ -107,7 +107,7 @@ static struct escrow_tenant *next_tenant(struct escrow_service *service, size_t 
 
 static bool may_look(struct escrow_service *service)
 {
-	return gossip_recovered(escrow_gossip(service)) && cluster_origin(service->options.cluster) == REPLICA_SETTLED;
+	return cluster_may_count_spend(service->options.cluster);
 }
 
 static void look_at_tenants(struct escrow_service *service, size_t count)
@@ -160,6 +160,15 @@ static void drop_lost_voter(const struct escrow_move *move)
 		majority_force_out(majority, move->rehome.lost);
 }
 
+/* A restored member waits for the others' records, unless an operator says that a node is lost. */
+static void stop_awaiting_members(const struct escrow_move *move)
+{
+	struct cluster *cluster = move->service->options.cluster;
+
+	if (move->rehome.lost && !move->rehome.dry_run && cluster_origin(cluster) == REPLICA_RESTORED_MEMBER)
+		cluster_settle_origin(cluster, cluster_restored_from(cluster));
+}
+
 static bool forfeit_runs(const struct escrow_move *move)
 {
 	const struct escrow_rehome *rehome = &move->rehome;
@@ -190,6 +199,7 @@ static bool advance_move(struct escrow_move *move)
 		return true;
 	}
 	drop_lost_voter(move);
+	stop_awaiting_members(move);
 	move->begun = true;
 	if (!move->barrier && escrow_rehome(service->escrow, &move->rehome) && forfeit_runs(move) &&
 		declare_lost(move)) {
@@ -265,6 +275,22 @@ static int64_t unreported_nusd(void *context, const struct escrow_id *id)
 	return service->options.unreported_nusd(service->options.context, id);
 }
 
+/*
+ * A budget may be set after this node has spent too, so the daily totals say what it began with. They know no time zone
+ * and not every budget. No call is paid from a balance or an allowance before its account is open.
+ */
+static int64_t inherited(void *context, const struct escrow_terms *terms, int64_t reported)
+{
+	const struct escrow_service *service = context;
+	int64_t used = escrow_add(*terms->meter.used, 0), lost = escrow_add(*terms->meter.lost, 0), held = used;
+
+	if (terms->id.kind < ESCROW_BALANCE)
+		held = terms->calendar ? -1 : service->options.inherited_nusd(service->options.context, &terms->id);
+	if (held < 0)
+		return escrow_min(escrow_add(used, lost), reported);
+	return cluster_inherited(service->options.cluster, escrow_add(escrow_min(held, used), lost), reported);
+}
+
 static void alert(void *context, const struct escrow_alert *alert)
 {
 	struct escrow_service *service = context;
@@ -293,6 +319,24 @@ static void fall_silent(struct escrow_service *service)
 	assert(list_empty(&service->moves) && list_empty(&service->payments) && list_empty(&service->top_ups));
 }
 
+static void configure(struct escrow_service *service)
+{
+	struct cluster *cluster = service->options.cluster;
+	const struct cluster_settings *current = cluster_settings(cluster);
+	struct escrow_settings settings = {.mode = current->budget_mode,
+		.epsilon_percent = current->epsilon_percent,
+		.max_nodes = current->max_nodes,
+		.wait_ns = current->lease_wait_ms * NS_PER_MS,
+		.restored_from = cluster_restored_from(cluster),
+		.awaits_origin = !may_look(service),
+		.served_alone = service->served_alone};
+
+	snprintf(settings.home, sizeof(settings.home), "%s", current->home ? current->home : "");
+	settings.seed_count = cluster_seeds(cluster, settings.seeds);
+	service->awaits_origin = settings.awaits_origin;
+	escrow_configure(service->escrow, &settings);
+}
+
 /* The first look takes a restored store's receipts for inherited ones, so it must precede the first lease. */
 static void note_inheritance(struct escrow_service *service)
 {
@@ -310,6 +354,8 @@ static void run(struct turn_hook *hook)
 		fall_silent(service);
 		return;
 	}
+	if (service->speaks && service->awaits_origin == may_look(service)) /* it cannot wait for the tick */
+		configure(service);
 	note_inheritance(service);
 	timer_arm(&service->thread->timers, &service->timer, escrow_run(service->escrow));
 	escrow_payments_answer(service);
@@ -323,23 +369,6 @@ static void on_timer(struct timer *timer)
 }
 
 /* ---- the cluster's user ---- */
-
-static void configure(struct escrow_service *service)
-{
-	const struct cluster *cluster = service->options.cluster;
-	const struct cluster_settings *current = cluster_settings(cluster);
-	struct escrow_settings settings = {.mode = current->budget_mode,
-		.epsilon_percent = current->epsilon_percent,
-		.max_nodes = current->max_nodes,
-		.wait_ns = current->lease_wait_ms * NS_PER_MS,
-		.restored_from = cluster_restored_from(cluster),
-		.awaits_origin = cluster_origin(cluster) != REPLICA_SETTLED,
-		.served_alone = service->served_alone};
-
-	snprintf(settings.home, sizeof(settings.home), "%s", current->home ? current->home : "");
-	settings.seed_count = cluster_seeds(cluster, settings.seeds);
-	escrow_configure(service->escrow, &settings);
-}
 
 static void on_tick(void *context)
 {
@@ -428,8 +457,8 @@ static bool on_stop(void *context, enum cluster_stop why)
 struct escrow_service *escrow_service_open(const struct escrow_service_options *options)
 {
 	struct escrow_service *service = calloc(1, sizeof(*service));
-	const struct escrow_host host = {
-		service, monotonic_ns, wake, find_meter, alert, cluster_majority(options->cluster), unreported_nusd};
+	const struct escrow_host host = {service, monotonic_ns, wake, find_meter, alert,
+		cluster_majority(options->cluster), unreported_nusd, inherited};
 	const struct cluster_user loans = {service, ESCROW_BORROW, ESCROW_LEND, .message = on_message};
 	const struct cluster_user rest = {service, ESCROW_RECALL, ESCROW_WITNESS, .message = on_message,
 		.start = on_start, .tick = on_tick, .progress = wake, .drain = on_drain, .stop = on_stop,

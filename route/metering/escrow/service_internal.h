@@ -41,7 +41,8 @@ struct escrow_service {
 	struct store_work last_count; /* before an exit, waits until the store has counted all receipts */
 	enum escrow_phase last_phase; /* follows that count */
 	bool counting;
-	bool served_alone; /* as in struct escrow_settings */
+	bool served_alone;  /* as in struct escrow_settings */
+	bool awaits_origin; /* as the escrow was last told */
 	bool has_noted_inheritance;
 	pthread_mutex_t lock; /* guards `tenants` and `turns` */
 	struct trie tenants;

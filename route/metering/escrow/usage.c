@@ -4,6 +4,7 @@
  *   id:    u32 day, the workspace's id
  *   value: spend, hosted spend and hosted calls; then the same of a restored store's old receipts, which do not count
  */
+#include "route/cluster/origin.h"
 #include "route/cluster/record_classes.h"
 #include "route/metering/escrow/service_internal.h"
 
@@ -139,11 +140,12 @@ int escrow_each_day_elsewhere(void *context, struct slice workspace, ledger_visi
 
 /* ---- this node's usage ---- */
 
-static struct ledger_day least_of(const struct ledger_day *a, const struct ledger_day *b)
+static struct ledger_day inherited_of(
+	const struct cluster *cluster, const struct ledger_day *held, const struct ledger_day *reported)
 {
-	return (struct ledger_day){.spend_nusd = escrow_min(a->spend_nusd, b->spend_nusd),
-		.hosted_nusd = escrow_min(a->hosted_nusd, b->hosted_nusd),
-		.hosted_calls = escrow_min(a->hosted_calls, b->hosted_calls)};
+	return (struct ledger_day){.spend_nusd = cluster_inherited(cluster, held->spend_nusd, reported->spend_nusd),
+		.hosted_nusd = cluster_inherited(cluster, held->hosted_nusd, reported->hosted_nusd),
+		.hosted_calls = cluster_inherited(cluster, held->hosted_calls, reported->hosted_calls)};
 }
 
 static void publish_day(struct escrow_service *service, struct escrow_tenant *tenant, const struct ledger_day *day)
@@ -167,7 +169,7 @@ static void publish_day(struct escrow_service *service, struct escrow_tenant *te
 	if (day->spend_nusd <= before.counted.spend_nusd && day->hosted_calls <= before.counted.hosted_calls)
 		return;
 	restored = read_record(gossip_get(gossip, record.class, record.id, cluster_restored_from(cluster)));
-	inherited = own || tenant->usage_ns ? before.inherited : least_of(day, &restored.counted);
+	inherited = own || tenant->usage_ns ? before.inherited : inherited_of(cluster, day, &restored.counted);
 	put_day(&value, day);
 	put_day(&value, &inherited);
 	record.value = packed(&value);

@@ -30,6 +30,11 @@ static int64_t unreported_nusd(void *book, const struct escrow_id *id)
 	return totals_unreported_nusd(((struct limit_book *)book)->totals, id);
 }
 
+static int64_t inherited_nusd(void *book, const struct escrow_id *id)
+{
+	return totals_inherited_nusd(((struct limit_book *)book)->totals, id);
+}
+
 /* ---- borrowing for a call ---- */
 
 struct borrowing {
@@ -368,8 +373,8 @@ bool limit_book_join(struct limit_book *book, struct cluster *cluster, struct st
 	/* Until the first tick. A store that has served, or that a running process hands over, goes on serving. */
 	book->awaits_owner = !store_counts(store).receipts && cluster_sockets(cluster).listener < 0;
 	book->totals = totals_open(cluster, store);
-	book->escrow = escrow_service_open(
-		&(struct escrow_service_options){cluster, store, book, find_meter, on_alert, unreported_nusd});
+	book->escrow = escrow_service_open(&(struct escrow_service_options){
+		cluster, store, book, find_meter, on_alert, unreported_nusd, inherited_nusd});
 	if (!book->totals || !book->escrow)
 		return false;
 	cluster_add_user(cluster, &(struct cluster_user){.context = book, .tick = on_tick});

@@ -335,11 +335,8 @@ static bool copy_surplus(struct totals_ask *ask, const struct totals_node *node)
 		return true;
 	memcpy(ask->nodes[ask->node_count++].name, heir->is.name, sizeof(heir->is.name));
 	for (uint64_t day = MAX(heir->first_day, ask->since_ns / NS_PER_DAY); day < end_day; day++) {
-		struct day_share surplus = {.day = (uint32_t)day};
+		struct day_share surplus = totals_inherited_share(ask->totals, heir, (uint32_t)day);
 
-		totals_inherited(ask->totals, heir, surplus.day, &counted);
-		surplus.base = counted.counted_base;
-		surplus.changes = counted.counted_changes;
 		if (surplus.changes.receipts && is_in_range(ask, day * DAY_S, surplus.changes.end_s) &&
 			!copy_share(ask, surplus))
 			return false;

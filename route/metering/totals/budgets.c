@@ -116,24 +116,31 @@ static bool has_reported(struct totals *totals, uint64_t node, const struct escr
 	return has_charged(totals, node, *account) || has_charged(totals, node, before);
 }
 
-static int64_t spend_nusd(struct totals *totals, struct totals_node *node, const struct escrow_id *account)
+/* Returns the dimension and then the name of the row that the account counts. Empty: there is none. */
+static struct slice row_of(struct totals *totals, const struct escrow_id *account, struct packer name)
 {
-	char memory[1 + COUNTER_KEY_BYTES_MAX];
-	struct packer name = PACKER(memory);
 	const struct budget_row *row;
-	const struct edges *sums;
-	size_t at;
 
 	pthread_mutex_lock(&totals->lock);
 	row = trie_get(&totals->budgets, slice_of(&account->name, sizeof(account->name)));
 	if (row)
 		pack_bytes(&name, row->name, row->size);
 	pthread_mutex_unlock(&totals->lock);
-	sums = packed_bytes(&name) ? sums_of(totals, node, account, (uint8_t)memory[0]) : NULL;
+	return packed(&name);
+}
+
+static int64_t spend_nusd(struct totals *totals, struct totals_node *node, const struct escrow_id *account)
+{
+	char memory[1 + COUNTER_KEY_BYTES_MAX];
+	struct slice name = row_of(totals, account, (struct packer)PACKER(memory));
+	const struct edges *sums;
+	size_t at;
+
+	sums = name.size ? sums_of(totals, node, account, (uint8_t)memory[0]) : NULL;
 	if (!sums)
 		return 0;
-	at = edges_find(sums, packed(&name));
-	return at < sums->count && slice_equal(sums->rows[at].name, packed(&name)) ? sums->rows[at].sum.spend_nusd : 0;
+	at = edges_find(sums, name);
+	return at < sums->count && slice_equal(sums->rows[at].name, name) ? sums->rows[at].sum.spend_nusd : 0;
 }
 
 int64_t totals_unreported_nusd(struct totals *totals, const struct escrow_id *account)
@@ -145,4 +152,38 @@ int64_t totals_unreported_nusd(struct totals *totals, const struct escrow_id *ac
 			now_ns(totals) < node->absent_until_ns && !has_reported(totals, node->id, account))
 			nusd = escrow_add(nusd, spend_nusd(totals, node, account));
 	return nusd;
+}
+
+/* ---- what a restored store has inherited ---- */
+
+struct row_sum {
+	struct slice name;
+	int64_t nusd;
+};
+
+static int add_named_row(void *context, struct slice name, const struct counter *counter)
+{
+	struct row_sum *sum = context;
+
+	sum->nusd += slice_equal(name, sum->name) ? counter->spend_nusd : 0;
+	return 0;
+}
+
+int64_t totals_inherited_nusd(struct totals *totals, const struct escrow_id *account)
+{
+	char memory[1 + COUNTER_KEY_BYTES_MAX];
+	struct slice row = row_of(totals, account, (struct packer)PACKER(memory));
+	struct row_sum sum = {0};
+
+	if (!row.size || account->kind >= ESCROW_BALANCE || !totals->publisher.has_published_all)
+		return -1;
+	sum.name = slice_after(row, 1);
+	for (uint32_t day = account->first_day; day < escrow_end_day(account); day++) {
+		struct day_share share = totals_inherited_share(totals, totals->nodes, day);
+
+		if (share.changes.lacking >> memory[0] & 1)
+			return -1;
+		day_share_each(&share, (enum counter_dimension)memory[0], add_named_row, &sum);
+	}
+	return sum.nusd;
 }

@@ -4,7 +4,7 @@
  * The records are durable and never expire. Their id is a kind (u8), and for a sheet its day (u32).
  *
  *   NODE        its name as a string; restored_from (u64); born_ms, unsent_since_s and unsent_until_s as varints;
- *               store_id (u64), if the store has one
+ *               store_id (u64); a byte that is 1 until restored_from is final. 0.3.0 writes neither of these two.
  *   BASE        a sheet
  *   CHANGES     the rows that differ from a BASE. It counts only beside the one that it names by its receipts.
  *   INHERITED   what a restored store held of its first day, before it served
@@ -30,6 +30,7 @@ struct node_record { /* zeroed: the node has written none */
 	char name[GOSSIP_NAME_BYTES];
 	uint64_t restored_from, store_id, born_ms;
 	uint64_t unsent_since_s, unsent_until_s; /* calls of that time may be missing in its sheets; 0: none is */
+	uint64_t seeks_origin;                   /* a bool without padding, since records are compared as bytes */
 };
 
 /* A node that has published totals, however long ago. */
@@ -55,11 +56,12 @@ struct listed_day {
 struct publisher {
 	struct store_work work;
 	bool speaks, working, stopping;
-	bool looked;      /* a round has begun since the start */
-	bool inherits;    /* this is the first round of a restored store */
-	bool published;   /* this round has found new calls */
-	bool rolled_back; /* the store lacks receipts that its sheets have, so they stay as they are */
-	uint64_t due_ns, first_receipts, seen_receipts, node_seq;
+	bool looked;            /* a round has begun since the start */
+	bool has_published_all; /* a round has got through all days since the start */
+	bool inherits;          /* this is the first round of a restored store */
+	bool published;         /* this round has found new calls */
+	bool rolled_back;       /* the store lacks receipts that its sheets have, so they stay as they are */
+	uint64_t started_ns, due_ns, first_receipts, seen_receipts, node_seq;
 	struct listed_day *days; /* those that the round has yet to look at, the oldest first */
 	size_t day_count, day_capacity;
 	size_t kept_bytes, sent_bytes; /* of the newer days; in this round */
@@ -91,6 +93,7 @@ bool totals_share(struct totals *totals, const struct totals_node *node, uint32_
 void totals_inherited(struct totals *totals, const struct totals_node *heir, uint32_t day, struct day_share *share);
 const struct totals_node *totals_counted_elsewhere(
 	struct totals *totals, const struct totals_node *node, uint32_t day, struct day_share *share);
+struct day_share totals_inherited_share(struct totals *totals, const struct totals_node *heir, uint32_t day);
 void totals_forget_sums(struct totals *totals);
 
 /* origin.c: call it once this node's sheets are written. True: cluster_restored_from() has just become final. */

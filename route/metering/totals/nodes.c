@@ -22,8 +22,8 @@ void totals_pack_node(const struct node_record *node, struct packer *writer)
 	pack_varint(writer, node->born_ms);
 	pack_varint(writer, node->unsent_since_s);
 	pack_varint(writer, node->unsent_until_s);
-	if (node->store_id)
-		pack_u64(writer, node->store_id);
+	pack_u64(writer, node->store_id);
+	pack_u8(writer, (uint8_t)node->seeks_origin);
 }
 
 static void read_node(struct slice value, struct node_record *node)
@@ -36,6 +36,7 @@ static void read_node(struct slice value, struct node_record *node)
 	read.unsent_since_s = unpack_varint(&reader);
 	read.unsent_until_s = unpack_varint(&reader);
 	read.store_id = unpack_has_more(&reader) ? unpack_u64(&reader) : 0;
+	read.seeks_origin = unpack_has_more(&reader) && unpack_u8(&reader);
 	if (reader.bad || name.size >= sizeof(read.name))
 		return;
 	memcpy(read.name, name.data, name.size);
@@ -60,12 +61,6 @@ void totals_forget_sums(struct totals *totals)
 		trie_fini(&totals->nodes[i].windows);
 }
 
-/* A record is synced before it is sent, and so are the receipts that it counts. No crash loses one that a peer has. */
-static bool is_later_sheet(const struct gossip_record *record, const struct gossip_record *before)
-{
-	return sheet_read(record->value).receipts > (before ? sheet_read(before->value).receipts : 0);
-}
-
 /* What a restored store has inherited comes off the share of another node, whose sums then change too. */
 static void on_record(void *context, const struct gossip_record *record, const struct gossip_record *before)
 {
@@ -77,6 +72,10 @@ static void on_record(void *context, const struct gossip_record *record, const s
 	bool may_be_inherited = false;
 
 	assert_on_shard(cluster_thread(totals->cluster));
+	(void)before;
+	/* A record is synced before it is sent, so no crash loses one that a peer can bring back. */
+	if (node == totals->nodes && cluster_speaks(totals->cluster))
+		totals_note_rollback(totals);
 	if (node && kind == TOTALS_NODE) {
 		uint64_t restored_from = node->is.restored_from;
 
@@ -87,8 +86,6 @@ static void on_record(void *context, const struct gossip_record *record, const s
 		node->first_day = MIN(node->first_day, day);
 		node->end_day = MAX(node->end_day, day + 1);
 		trie_fini(&node->windows);
-		if (node == totals->nodes && cluster_speaks(totals->cluster) && is_later_sheet(record, before))
-			totals_note_rollback(totals);
 		may_be_inherited = kind == TOTALS_INHERITED || day < totals_born_day(node);
 	}
 	if (may_be_inherited && node->is.restored_from)
@@ -138,6 +135,14 @@ void totals_inherited(struct totals *totals, const struct totals_node *heir, uin
 		totals_sheets(totals, heir->id, day, &share->counted_base, &share->counted_changes);
 	else
 		share->counted_changes = sheet_of(totals, heir->id, TOTALS_INHERITED, day);
+}
+
+struct day_share totals_inherited_share(struct totals *totals, const struct totals_node *heir, uint32_t day)
+{
+	struct day_share counted;
+
+	totals_inherited(totals, heir, day, &counted);
+	return (struct day_share){.day = day, .base = counted.counted_base, .changes = counted.counted_changes};
 }
 
 const struct totals_node *totals_counted_elsewhere(

@@ -1,7 +1,10 @@
-/* Finds the node that counts the receipts of a backup from outside the cluster: see route/cluster/origin.h. */
+/* Takes the members' records for a restored store, and finds the node that counts its receipts: see cluster/origin.h.
+ */
 #include "route/cluster/origin.h"
 
 #include "route/metering/totals/internal.h"
+
+#define FIRST_ANSWER_NS (400 * NS_PER_MS) /* a seed that is up has answered by then */
 
 static bool has_other_seeds(const struct totals *totals)
 {
@@ -17,8 +20,12 @@ static bool has_other_seeds(const struct totals *totals)
 static bool has_records(struct totals *totals)
 {
 	struct gossip *gossip = cluster_gossip(totals->cluster);
+	enum replica_origin origin = cluster_origin(totals->cluster);
 	bool has_peer = false, has_fetched = false;
 
+	if (origin == REPLICA_JOINING && gossip_member_count(gossip) == 1 &&
+		shard_now_ns(cluster_thread(totals->cluster)) - totals->publisher.started_ns >= FIRST_ANSWER_NS)
+		return true;
 	if (gossip_catching_up(gossip) || !gossip_caught_up(gossip))
 		return false;
 	for (size_t i = 1; i < gossip_member_count(gossip); i++) {
@@ -28,7 +35,7 @@ static bool has_records(struct totals *totals)
 		has_fetched |= gossip_has_fetched(gossip, member->is.id);
 	}
 	if (!has_peer)
-		return cluster_origin(totals->cluster) == REPLICA_RESTORED_ALONE || !has_other_seeds(totals);
+		return origin == REPLICA_JOINING || origin == REPLICA_RESTORED_ALONE || !has_other_seeds(totals);
 	if (!has_fetched)
 		gossip_catch_up(gossip);
 	return has_fetched;
@@ -53,20 +60,32 @@ static bool covers(struct totals *totals, const struct totals_node *node)
 	return has_any;
 }
 
-/* A backup may name no store, or one that never joined. Then only the node's name says whose place it takes. */
+/*
+ * A backup may name no store, or one that never joined. Then only the node's name says whose place it takes. Hosts that
+ * were made from one image share a store's id, so a store that is not known to be restored needs both.
+ */
 static unsigned likeness(const struct totals *totals, const struct totals_node *node)
 {
-	bool has_store = node->is.store_id == cluster_identity(totals->cluster)->restored_from;
+	const struct replica_identity *self = cluster_identity(totals->cluster);
+	bool has_name = strcmp(node->is.name, totals->nodes[0].is.name) == 0;
 
-	return 2u * has_store + (strcmp(node->is.name, totals->nodes[0].is.name) == 0);
+	if (self->origin == REPLICA_JOINING)
+		return has_name && node->is.store_id == self->store_id;
+	return 2u * (node->is.store_id == self->restored_from) + has_name;
 }
 
-static bool is_older(const struct totals_node *a, const struct totals_node *b)
+/* The node that brought the receipts comes first. Clocks decide only among those that are restored themselves. */
+static bool comes_before(const struct totals_node *a, const struct totals_node *b)
 {
+	bool a_is_heir = a->is.seeks_origin || a->is.restored_from,
+	     b_is_heir = b->is.seeks_origin || b->is.restored_from;
+
+	if (a_is_heir != b_is_heir)
+		return b_is_heir;
 	return a->is.born_ms != b->is.born_ms ? a->is.born_ms < b->is.born_ms : a->id < b->id;
 }
 
-/* Of nodes that are alike, this one included, the first brought the receipts, and the others have inherited them. */
+/* Of nodes that are alike, this one included, the first counts the receipts, and the others have inherited them. */
 static uint64_t find_origin(struct totals *totals)
 {
 	const struct totals_node *found = NULL;
@@ -75,8 +94,8 @@ static uint64_t find_origin(struct totals *totals)
 	for (const struct totals_node *at = totals->nodes + 1; at < totals->nodes + totals->node_count; at++) {
 		unsigned alike = likeness(totals, at);
 
-		if ((alike > best || (found && alike == best && is_older(at, found))) && is_older(at, totals->nodes) &&
-			covers(totals, at)) {
+		if ((alike > best || (found && alike == best && comes_before(at, found))) &&
+			comes_before(at, totals->nodes) && covers(totals, at)) {
 			found = at;
 			best = alike;
 		}
@@ -86,8 +105,10 @@ static uint64_t find_origin(struct totals *totals)
 
 bool totals_settle_origin(struct totals *totals)
 {
+	uint64_t named = cluster_restored_from(totals->cluster);
+
 	if (cluster_origin(totals->cluster) == REPLICA_SETTLED || !has_records(totals))
 		return false;
-	cluster_settle_origin(totals->cluster, find_origin(totals));
+	cluster_settle_origin(totals->cluster, named ? named : find_origin(totals));
 	return true;
 }

@@ -45,6 +45,7 @@ static void write_node(struct totals *totals, uint32_t since_day)
 	snprintf(node.name, sizeof(node.name), "%s", cluster_self(totals->cluster)->name.data);
 	node.restored_from = cluster_restored_from(totals->cluster);
 	node.store_id = cluster_identity(totals->cluster)->store_id;
+	node.seeks_origin = cluster_origin(totals->cluster) != REPLICA_SETTLED;
 	node.born_ms = own->born_ms ? own->born_ms : shard_wall_ns(cluster_thread(totals->cluster)) / NS_PER_MS;
 	node.unsent_since_s = since_day == UINT32_MAX ? 0 : (uint64_t)since_day * DAY_S;
 	node.unsent_until_s = since_day == UINT32_MAX ? 0 : now_s(totals) + UNSENT_S;
@@ -198,6 +199,7 @@ static void end_round(struct totals *totals)
 		       (publisher->published && !publisher->stopping);
 
 	publisher->working = publisher->inherits = false;
+	publisher->has_published_all |= !publisher->day_count && publisher->result == 0;
 	if (publisher->speaks)
 		write_node(totals, first_unsent_day(totals, is_busy ? first_open_day(totals) : UINT32_MAX));
 }
@@ -274,17 +276,24 @@ static void begin_round(struct totals *totals, uint64_t receipts)
 
 void totals_publish_start(void *context)
 {
-	struct publisher *publisher = &((struct totals *)context)->publisher;
+	struct totals *totals = context;
+	struct publisher *publisher = &totals->publisher;
 
+	publisher->started_ns = shard_now_ns(cluster_thread(totals->cluster));
 	publisher->speaks = !publisher->rolled_back;
 	publisher->stopping = publisher->looked = false;
 }
 
-/* A new node has lost no records, and a restored one must note what it has inherited before it serves. */
+/*
+ * A new node has lost no records, and a restored one must note what it has inherited before it serves. Any other waits
+ * for a member, however long: it would replace the sheets that show a rollback, and nobody could read them before.
+ */
 static bool may_write(struct totals *totals)
 {
+	const struct gossip *gossip = cluster_gossip(totals->cluster);
+
 	return totals->publisher.speaks &&
-	       (!totals->nodes[0].is.born_ms || gossip_recovered(cluster_gossip(totals->cluster)));
+	       (!totals->nodes[0].is.born_ms || (gossip_recovered(gossip) && gossip_has_own_records(gossip)));
 }
 
 void totals_publish_tick(struct totals *totals)

@@ -62,4 +62,7 @@ bool totals_name_budget(struct totals *totals, uint64_t budget, enum counter_dim
 /* What absent nodes spent in the account's window and never reported to it. For the cluster's thread. */
 int64_t totals_unreported_nusd(struct totals *totals, const struct escrow_id *account);
 
+/* What this node's store held of the account's window in UTC when it was restored. -1: its sheets do not say. */
+int64_t totals_inherited_nusd(struct totals *totals, const struct escrow_id *account);
+
 #endif

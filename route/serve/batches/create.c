@@ -232,9 +232,11 @@ static enum call_step after_holding(struct object_call *call)
 static enum call_step hand_to_job(struct object_call *call)
 {
 	const struct request *request = call->base.request;
+	const struct cluster *cluster = request->worker->services->cluster;
 	struct job_record *record = &call->record;
 
 	assert(!call->pending);
+	record->node = CONFIG(CLUSTER) && cluster ? cluster_self(cluster)->id : 0;
 	record->id = ulid_make(&request->worker->shard->rand, shard_wall_ns(request->worker->shard));
 	record->owner = call->status.object.owner;
 	record->kind = call->kind;

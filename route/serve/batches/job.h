@@ -7,6 +7,7 @@
 #define ROUTE_SERVE_BATCHES_JOB_H
 
 #include "core/clock.h"
+#include "route/cluster/bookings.h"
 #include "route/metering/limits/hold.h"
 #include "route/serve/batches/job_record.h"
 #include "route/serve/batches/batch_status.h"
@@ -64,6 +65,8 @@ struct poll {
 	bool given_up; /* its booking takes the reservation for the results */
 	struct timer timer;
 	struct records_work work;
+	struct booking_question question;
+	void (*if_ours)(struct poll *poll);
 	struct slice row; /* the job's next */
 	struct poll_model {
 		const struct model_settings *settings; /* NULL: it is not configured any more */
@@ -124,6 +127,9 @@ static inline struct poll *poll_of_work(struct records_work *work)
 {
 	return container_of(work, struct poll, work);
 }
+
+/* then() follows if the batch is this node's to book. With `begins`, no other node will from now on. */
+void poll_if_ours(struct poll *poll, bool begins, void (*then)(struct poll *poll));
 
 void poll_drop_job(struct poll *poll); /* removes the row, and ends both */
 /* Likewise, but first it logs an error and books what is left of the reservation. */

@@ -2,6 +2,7 @@
 #include "route/serve/batches/job.h"
 
 #include "core/clock.h"
+#include "core/kconfig.h"
 #include "route/metering/limits/user.h"
 
 #include <assert.h>
@@ -139,6 +140,43 @@ void poll_drop_job(struct poll *poll)
 	poll_store(poll, remove_row, poll_end);
 }
 
+static void follow_turn(struct poll *poll)
+{
+	if (poll->question.answer == BOOKING_HERE)
+		poll->if_ours(poll);
+	else if (poll->question.answer == BOOKING_ELSEWHERE)
+		poll_drop_job(poll);
+	else
+		poll_end(poll);
+}
+
+static void on_turn(struct booking_question *question)
+{
+	poll_replied(container_of(question, struct poll, question));
+}
+
+void poll_if_ours(struct poll *poll, bool begins, void (*then)(struct poll *poll))
+{
+	const struct worker *worker = poll->call.request->worker;
+	struct cluster *cluster = worker->services->cluster;
+	const struct job_record *record = &poll->job->record;
+
+	if (!CONFIG(CLUSTER) || !cluster || (!begins && record->node == cluster_self(cluster)->id)) {
+		then(poll);
+		return;
+	}
+	poll->question = (struct booking_question){.shard = worker->shard,
+		.done = on_turn,
+		.job = record->id,
+		.key_id = slice_of_string(poll->call.request->key->id),
+		.creator = record->node,
+		.begins = begins};
+	poll->if_ours = then;
+	poll->then = follow_turn;
+	poll->pending++;
+	cluster_ask_who_books(cluster, &poll->question);
+}
+
 static void on_transfer_done(struct transfer *transfer)
 {
 	struct poll *poll = container_of(transfer, struct poll, transfer);
@@ -199,6 +237,11 @@ static void ask_provider(struct poll *poll)
 		search_start(poll);
 	else
 		poll_ask(poll, (struct transfer_ask){.kind = record->kind, .id = record->batch_id}, take_batch);
+}
+
+static void ask_provider_if_ours(struct poll *poll)
+{
+	poll_if_ours(poll, false, ask_provider);
 }
 
 /* ---- the money ---- */
@@ -281,7 +324,7 @@ static enum call_step go_on(struct call *call)
 
 	if (call->step == CALL_REFUSE)
 		call->user = NULL;
-	poll->then = poll->only_holds ? poll_end : ask_provider;
+	poll->then = poll->only_holds ? poll_end : ask_provider_if_ours;
 	if (poll->stopped || !hold_money(poll))
 		poll->stopped = true;
 	for (unsigned i = 0; !poll->stopped && i < poll->job->record.model_count; i++)

@@ -146,6 +146,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has fewer than three voters, so no owner node is replaced"
+      - alert: TollgateClusterNodeReplaced
+        expr: tollgate_cluster_problems{alarm="node_replaced"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} knows a node whose old id holds money until it is forfeited"
       - alert: TollgateClusterEqualNames
         expr: tollgate_cluster_problems{alarm="equal_names"} > 0
         for: 1m

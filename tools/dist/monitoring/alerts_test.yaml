@@ -196,6 +196,14 @@ tests:
         exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
   - interval: 1m
     input_series:
+      - { series: 'tollgate_cluster_problems{instance="bad",alarm="node_replaced"}', values: 1x30 }
+      - { series: 'tollgate_cluster_problems{instance="good",alarm="node_replaced"}', values: 1x20 0x9 }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="TollgateClusterNodeReplaced",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - interval: 1m
+    input_series:
       - { series: 'tollgate_cluster_problems{instance="bad",alarm="config_differs"}', values: 1x30 }
       - { series: 'tollgate_cluster_problems{instance="good",alarm="config_differs"}', values: 1x20 0x9 }
     promql_expr_test:

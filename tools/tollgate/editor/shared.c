@@ -233,7 +233,6 @@ static bool catch_up(struct edit *edit, struct config_exchange *exchange, struct
 	return view->caught_up;
 }
 
-/* Of two changes at once, all nodes take the one with the higher id. */
 static void await_members(struct edit *edit, struct config_exchange *exchange, struct config_stamp stamp)
 {
 	uint64_t begun_ns = clock_monotonic_ns();
@@ -242,8 +241,8 @@ static void await_members(struct edit *edit, struct config_exchange *exchange, s
 
 	do {
 		look_again(edit, exchange, &view);
-		lost = view.newest.generation == stamp.generation && view.newest.id > stamp.id;
-		stored = view.checked_id == stamp.id && view.stored;
+		lost = config_view_is_overruled(&view, stamp);
+		stored = config_view_has_stored(&view, stamp);
 	} while (!lost && (!stored || view.confirming) &&
 		 clock_monotonic_ns() - begun_ns < (stored ? CONFIRM_WAIT_NS : MAJORITY_WAIT_NS));
 	if (lost) {

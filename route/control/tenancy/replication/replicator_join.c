@@ -1,6 +1,7 @@
 /* Decides whether this node knows enough to serve: it has caught up, and hears the other members. */
 #include "route/control/tenancy/replication/replicator_internal.h"
 
+#include "route/cluster/origin.h"
 #include "route/cluster/config_exchange.h"
 #include "route/cluster/lifecycle.h"
 #include "route/cluster/record_classes.h"
@@ -12,18 +13,19 @@ static const struct slice mark_published = SLICE_INIT("published"); /* all of th
 static const struct slice mark_joined = SLICE_INIT("joined");       /* the node has been ready */
 
 /* A store that has served without a cluster goes on serving. */
-static bool must_join(const struct tenancy *tenancy)
+static bool must_join(const struct tenancy *tenancy, const struct cluster *cluster)
 {
 	bool has_served = store_counts(tenancy->store).receipts > 0;
 
 	for (unsigned kind = 0; kind < TENANT_KINDS; kind++)
 		has_served |= tenancy->tables.of[kind].count > 0;
-	return tenancy->base->settings->cluster.join.count && (tenancy->objects->existed || !has_served);
+	return tenancy->base->settings->cluster.join.count &&
+	       (tenancy->objects->existed || !has_served || cluster_origin(cluster) == REPLICA_RESTORED);
 }
 
 void replicator_open_join(struct replicator *replicator)
 {
-	replicator->joining = must_join(replicator->tenancy);
+	replicator->joining = must_join(replicator->tenancy, replicator->cluster);
 	replicator->may_be_behind = cluster_sockets(replicator->cluster).listener < 0; /* no inherited socket */
 	replicator->behind = replicator->may_be_behind && replicator->joining;
 	replicator->fresh_ns = cluster_last_heard_ns(replicator->cluster);
@@ -134,7 +136,7 @@ static bool has_all_records(struct replicator *replicator)
 	const struct gossip *gossip = cluster_gossip(replicator->cluster);
 
 	if (!atomic_load(&replicator->has_peers))
-		return is_founder(replicator);
+		return cluster_origin(replicator->cluster) != REPLICA_RESTORED && is_founder(replicator);
 	for (size_t i = 1; i < gossip_member_count(gossip); i++) {
 		const struct gossip_member *member = gossip_member_at(gossip, i);
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import net from "node:net";
 import { openBatchProvider } from "../support/batch_provider.mjs";
-import { batchClients, refuses, request, secretOf, upstream } from "../support/batch_world.mjs";
+import { batchClients, LINE_NUSD, nusd, refuses, request, secretOf, upstream } from "../support/batch_world.mjs";
 import { served, tokensOf, withMoney } from "../support/cluster_money.mjs";
 import { headsOf, withCluster } from "../support/cluster_world.mjs";
 import { call } from "../support/generations.mjs";
@@ -88,6 +88,18 @@ const growsAndIsRestored = ({ name, between, before }) => ({ build }) =>
     await expectBill(cluster, provider);
   });
 
+async function withBatches(build, test) {
+  const provider = await openBatchProvider();
+  const config = (node) => `listen: [{ address: "127.0.0.1:${node.port}" }]
+admin: { master_key: ${MASTER_KEY} }
+data_dir: ${node.store}
+${upstream(provider.url)}keys: [{ name: app, secret: ${secretOf("app")}, budget: { monthly_usd: 1 } }]
+`;
+  await withCluster(build, { nodes: 3, voters: true, config }, (cluster) => test(cluster, provider)).finally(() => provider.close());
+}
+
+const send = (node, usd) => batchClients(node.base).anthropic("app").messages.batches.create({ requests: [request("a", { max_tokens: usd * 250000 })] });
+
 const tests = {
   "a backup from before the cluster counts once, under any name": growsAndIsRestored({ name: "spare" }),
 
@@ -109,7 +121,7 @@ const tests = {
     },
   }),
 
-  "statements count one that is restored at two nodes of a new cluster once": ({ build }) =>
+  "so does one that is restored at two nodes of a new cluster": ({ build }) =>
     withMoney(build, { nodes: 0, extra: EXTRA }, async (cluster, provider) => {
       const [n1, n2] = [await cluster.add({ cluster: { enabled: false } }), await cluster.add(), await cluster.add()], backup = `${cluster.folder}/backup`;
       cluster.seeds = cluster.nodes.map(({ address }) => address);
@@ -122,8 +134,7 @@ const tests = {
       n1.options.cluster.enabled = true;
       for (const node of cluster.nodes) await node.start();
       await cluster.voting();
-      await published(cluster);
-      for (const node of cluster.nodes) assert.deepEqual(await statementOf(node), { statement: provider.billedTokens, unanswered: undefined });
+      await expectBill(cluster, provider);
     }),
 
   "after a clean stop, the other nodes' balance has the last calls": ({ build }) =>
@@ -194,15 +205,33 @@ const tests = {
       await expectBill(cluster, provider);
     }),
 
-  async "a forfeited batch is unaccounted money, and statements name its node"({ build }) {
-    const provider = await openBatchProvider();
-    const config = (node) => `listen: [{ address: "127.0.0.1:${node.port}" }]
-admin: { master_key: ${MASTER_KEY} }
-data_dir: ${node.store}
-${upstream(provider.url)}keys: [{ name: app, secret: ${secretOf("app")}, budget: { monthly_usd: 1 } }]
-`;
-    const send = (node, usd) => batchClients(node.base).anthropic("app").messages.batches.create({ requests: [request("a", { max_tokens: usd * 250000 })] });
-    await withCluster(build, { nodes: 3, voters: true, config }, async (cluster) => {
+  "a batch that was under way in a backup is booked once": ({ build }) =>
+    withBatches(build, async (cluster, provider) => {
+      const [n1, n2] = cluster.nodes, copy = await cluster.add(), backup = `${cluster.folder}/backup`;
+      const [early, late] = [await send(n2, 0.1), await send(n2, 0.1)];
+      const spentNusd = async () => nusd((await n1.admin("GET", "/admin/spend")).body.total.spend_usd);
+      const booked = async (count) => {
+        await until(async () => await spentNusd() >= count * LINE_NUSD, "the booking");
+        await published(cluster);
+        assert.equal(await spentNusd(), count * LINE_NUSD);
+      };
+      await command(n2, "backup", backup, "-d", n2.store);
+      await command(copy, "restore", backup, "-d", copy.store);
+      await copy.start();
+      await cluster.joined();
+      provider.end(early.id);
+      await booked(1);
+
+      await n2.stop();
+      fs.rmSync(n2.store, { recursive: true });
+      await command(n2, "restore", backup, "-d", n2.store);
+      provider.end(late.id);
+      await n2.start();
+      await booked(2);
+    }),
+
+  "a forfeited batch is unaccounted money, and statements name its node": ({ build }) =>
+    withBatches(build, async (cluster, provider) => {
       const [n1, n2, n3] = cluster.nodes, { id } = await n2.status();
       await send(n2, 0.9);
       await published(cluster);
@@ -219,8 +248,7 @@ ${upstream(provider.url)}keys: [{ name: app, secret: ${secretOf("app")}, budget:
       }
       assert.equal(provider.batches.size, 1);
       await send(n3, 0.05);
-    }).finally(() => provider.close());
-  },
+    }),
 };
 
 export const suites = [{ name: "cluster, accidents", open: (build) => ({ build, close() {} }), tests }];

@@ -131,10 +131,13 @@ const tests = {
     await n3.start();
     await allVote(cluster.nodes);
     await cluster.voting();
-    await until(async () => (await problemsAt(n1)).length === 0, "the end of all problems");
+    await until(async () => (await problemsAt(n1)).join() === "node_replaced", "the only problem that is left");
+    assert.match((await n1.status()).problems[0].message, new RegExp(`--lost.*${old}`));
     assert.ok(!n1.gateway.child.output().includes('"takeover":"off"', n1.gateway.child.output().indexOf('"takeover":"on"')), "takeover stayed on");
     const { at_risk_usd } = (await n1.admin("POST", "/admin/cluster/rehome", { lost: old, forfeit: true, dry_run: true })).body;
     assert.ok(at_risk_usd > 0, "the old id still holds its leases");
+    assert.equal((await n1.admin("POST", "/admin/cluster/rehome", { lost: old })).status, 200);
+    await until(async () => (await problemsAt(n1)).length === 0, "the end of all problems");
 
     // The commands that replace a voter by hand find their work done, and leave the successor alone.
     const voters = await votersAt(n1);
