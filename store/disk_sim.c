@@ -81,6 +81,23 @@ struct sim_disk *sim_disk_clone(struct sim_disk *disk)
 	return clone;
 }
 
+struct sim_disk *sim_disk_back_up(struct sim_disk *disk)
+{
+	struct sim_disk *backup = sim_disk_open(&disk->rand);
+
+	backup->names = sim_names_survive(&disk->names, false, &backup->rand);
+	for (struct sim_name *name = backup->names.items; name < backup->names.items + backup->names.count; name++) {
+		struct sim_object *object = sim_name_now(name);
+
+		if (object && object->kind == SIM_FILE)
+			sim_names_set(&backup->names, name->path, NULL);
+		if (object && object->kind == SIM_DATABASE)
+			sim_rows_write(object->rows, &(struct sim_batch){0}, true, &backup->rand);
+		sim_names_sync_one(&backup->names, name->path);
+	}
+	return backup;
+}
+
 void sim_disk_close(struct sim_disk *disk)
 {
 	list_take_each (handle, &disk->handles, struct sim_handle, link)

@@ -21,6 +21,7 @@ struct sim_disk;
 /* Draws a seed of its own from `rand`, which is not kept. */
 struct sim_disk *sim_disk_open(struct rand *rand);
 struct sim_disk *sim_disk_clone(struct sim_disk *disk); /* holds what a power cut would leave now */
+struct sim_disk *sim_disk_back_up(struct sim_disk *disk); /* holds its databases as they are now, and no file */
 void sim_disk_close(struct sim_disk *disk);             /* with all that is still open on it */
 
 /* The disk that disk.h and kv.h mean from now on, until another is named; NULL: none. */

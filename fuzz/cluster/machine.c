@@ -1,10 +1,13 @@
 /* One machine of the cluster: its configuration, and the starts and stops of its gateway. */
 #include <assert.h>
+#include <sys/mman.h>
 
 #include "core/kconfig.h"
 #include "fuzz/cluster/world.h"
 #include "route/cluster/internal.h"
 #include "route/cluster/lifecycle.h"
+#include "route/cluster/origin.h"
+#include "route/metering/limits/accounts.h"
 #include "store/disk_sim.h"
 
 #define OLD_KEY "\"b2xkIG9sZCBvbGQgb2xkIG9sZCBvbGQgb2xkIG9sZCA=\""
@@ -38,7 +41,8 @@ static struct settings *settings_of(struct machine *machine)
 	/* An encoder beside the program would get a thread, and so change every history. */
 	if (CONFIG(SENTENCE_ENCODER))
 		bytes_add(&yaml, SLICE("cache: { semantic: { encoder_file: none } }\n"));
-	bytes_print(&yaml, "cluster: { enabled: true, node: %s, home: n0, join: [", machine->name);
+	bytes_print(&yaml, "cluster: { enabled: %s, node: %s, home: n0, join: [",
+		world->begins_alone ? "false" : "true", machine->name);
 	for (unsigned i = 0, listed = 0; i < world->seed_count; i++)
 		if (!(world->unlisted[machine->index] >> i & 1))
 			bytes_print(&yaml, "%s\"10.0.1.%u:%d\"", listed++ ? ", " : "", i + 1, GOSSIP_PORT);
@@ -77,6 +81,17 @@ static const struct gateway_sockets *open_sockets(struct machine *machine)
 	return &machine->sockets;
 }
 
+/* Few of its pages are touched, and they end with the history. */
+static void *map_accounts(void)
+{
+	void *region = mmap(NULL, limit_accounts_region_bytes(), PROT_READ | PROT_WRITE,
+		MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+
+	assert(region != MAP_FAILED);
+	madvise(region, limit_accounts_region_bytes(), MADV_NOHUGEPAGE);
+	return region;
+}
+
 static void start(struct machine *machine)
 {
 	struct node_options options = {.name = machine->name,
@@ -86,6 +101,8 @@ static void start(struct machine *machine)
 		.ring = {.entry_count = 256, .buffer_count = 128, .buffer_bytes = 2048},
 		.arena_blocks_kept = 8,
 		.log_fd = -1,
+		.accounts = machine->world->maps_accounts ? map_accounts() : NULL,
+		.exchanges_config = machine->world->exchanges_config,
 		.shard_started = on_shard_started,
 		.context = machine};
 	char why[256] = "";
@@ -225,13 +242,19 @@ void machine_crash(struct machine *machine, bool power)
 	went_down(machine);
 }
 
-void machine_lose_disk(struct machine *machine)
+void machine_replace_disk(struct machine *machine, struct sim_disk *disk)
 {
 	machine_crash(machine, false);
 	machine->disks_lost++;
 	machine->forgot_ns = sim_now_ns(machine->world->sim);
 	sim_disk_close(machine->disk);
-	machine->disk = sim_disk_open(sim_rand(machine->world->sim));
+	machine->disk = disk;
+}
+
+void machine_lose_disk(struct machine *machine)
+{
+	machine_crash(machine, false);
+	machine_replace_disk(machine, sim_disk_open(sim_rand(machine->world->sim)));
 }
 
 void machine_drain(struct machine *machine)
@@ -247,6 +270,14 @@ void machine_drain(struct machine *machine)
 	gateway_drain(node_gateway(machine->node));
 	sim_process_leave();
 	sim_after(sim, &machine->look, LOOK_NS);
+}
+
+void machine_restart_if_it_must(struct machine *machine)
+{
+	const struct cluster *cluster = machine->node ? node_gateway(machine->node)->services.cluster : NULL;
+
+	if (cluster && cluster_must_restart(cluster))
+		machine_drain(machine);
 }
 
 void machine_leave(struct machine *machine)

@@ -7,7 +7,7 @@
 #include "core/clock.h"
 #include "core/sim/sim.h"
 
-enum { WORKLOAD_KINDS_MAX = 32 };
+enum { WORKLOAD_KINDS_MAX = 40 };
 
 struct workload {
 	const char *name;

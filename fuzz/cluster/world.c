@@ -127,21 +127,48 @@ void world_converge(struct world *world)
 	broken(world->sim, "P3 convergence", "%s after %" PRIu64 " s", world_disagreement(world), most_s);
 }
 
+static void start_members(struct world *world)
+{
+	struct machine *end = world->machines + world->machine_count;
+
+	for (struct machine *machine = world->machines; machine < end; machine++)
+		if (machine + 1 < end || !(world->faults & FAULT_JOIN))
+			machine_start_after(machine, sim_between(world->sim, 0, 200 * NS_PER_MS));
+	world_converge(world);
+}
+
 void world_start(struct world *world)
 {
 	struct machine *end = world->machines + world->machine_count;
 
 	provider_open(world);
-	for (unsigned i = 0; i < world->machine_count; i++)
+	for (unsigned i = 0; i < world->machine_count; i++) {
 		machine_open(world, i);
-	for (struct machine *machine = world->machines; machine < end; machine++) {
+		world->machines[i].gone = i >= world->machine_count - world->spare_count;
+	}
+	for (struct machine *machine = world->machines; machine < end; machine++)
 		for (const struct machine *other = world->machines; other < end; other++)
 			if (other->region != machine->region)
 				sim_link(machine->host, other->host)->delay_ns = 40 * NS_PER_MS;
-		if (machine + 1 < end || !(world->faults & FAULT_JOIN))
-			machine_start_after(machine, sim_between(world->sim, 0, 200 * NS_PER_MS));
-	}
-	world_converge(world);
+	if (world->begins_alone)
+		machine_start_after(world->machines, 0);
+	else
+		start_members(world);
+}
+
+static bool first_is_down(struct world *world)
+{
+	return world->machines[0].state == MACHINE_DOWN;
+}
+
+void world_grow(struct world *world)
+{
+	world->machines[0].gone = true;
+	machine_drain(world->machines);
+	if (!world_run_until(world, PATIENCE_NS, first_is_down))
+		broken(world->sim, "every drain ends", "the single gateway is still up");
+	world->begins_alone = world->machines[0].gone = false;
+	start_members(world);
 }
 
 void world_storm(struct world *world, uint64_t duration_ns)

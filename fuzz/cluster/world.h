@@ -108,8 +108,12 @@ struct world {
 	unsigned seed_count;             /* `join` lists so many machines, from n0 on. It is 1, and takeover needs 3. */
 	unsigned unlisted[MACHINES_MAX]; /* for each machine, a bit for each that its own `join` leaves out */
 	const char *durability;
-	bool hosted; /* the balance pays for the model */
-	bool relays; /* each node has the Unix socket through which it serves requests that others forward */
+	bool hosted;        /* the balance pays for the model */
+	bool relays;        /* each node has the Unix socket through which it serves requests that others forward */
+	bool maps_accounts; /* as the daemon does; otherwise a node shows what others spend only while it has calls */
+	bool exchanges_config; /* the workload serves each node's node_config_exchange() */
+	bool begins_alone;     /* n0 is a gateway without a cluster, and the others wait, until world_grow() */
+	unsigned spare_count;  /* so many of the last machines are `gone` from the start */
 	/* Set by the workload. Each may be NULL. */
 	void *context;
 	const char *cluster_yaml; /* further fields of `cluster`, each with a comma before it */
@@ -138,6 +142,7 @@ struct world {
 /* The seed draws about half of the `allowed` faults, and every eighth seed none. */
 struct world *world_open(uint64_t seed, unsigned allowed);
 void world_start(struct world *world); /* returns when the machines have joined */
+void world_grow(struct world *world);  /* likewise */
 void world_storm(struct world *world, uint64_t duration_ns);
 /* Ends all faults, starts what is down, waits for the open requests and then calls world_converge(). */
 void world_heal(struct world *world);
@@ -159,10 +164,12 @@ void provider_open(struct world *world);
 /* machine.c. Enter machine->process before a call into its node that reads a clock or the disk. */
 void machine_open(struct world *world, unsigned index);
 void machine_start_after(struct machine *machine, uint64_t delay_ns);
-void machine_crash(struct machine *machine, bool power); /* restarts later, unless it is `gone` */
-void machine_drain(struct machine *machine);             /* likewise */
-void machine_lose_disk(struct machine *machine);         /* likewise, as a new node */
+void machine_crash(struct machine *machine, bool power);                   /* restarts later, unless it is `gone` */
+void machine_drain(struct machine *machine);                               /* likewise */
+void machine_lose_disk(struct machine *machine);                           /* likewise, as a new node */
+void machine_replace_disk(struct machine *machine, struct sim_disk *disk); /* likewise; it takes the disk */
 void machine_leave(struct machine *machine);
+void machine_restart_if_it_must(struct machine *machine); /* as the daemon and its service manager do */
 void machine_act_newer(struct machine *machine);
 void machine_reload(struct machine *machine);
 const struct gossip *machine_gossip(const struct machine *machine);

@@ -16,7 +16,7 @@ struct machine *clients_pick(struct history *history)
 	for (unsigned i = 0; i < 4 * MACHINES_MAX; i++) {
 		struct machine *machine = world_pick(history->world);
 
-		if (machine && site_of(machine)->machine)
+		if (machine && site_of(machine)->is_ready)
 			return machine;
 	}
 	return NULL;

@@ -8,6 +8,9 @@
 
 #include "fuzz/cluster/world.h"
 #include "fuzz/sim/book.h"
+#include "route/cluster/config_exchange.h"
+
+#include <sys/param.h>
 
 #define BUDGET_NUSD INT64_C(1000000000)
 #define RUN_NUSD INT64_C(60000000)
@@ -48,6 +51,12 @@ enum served_kind {
 	SERVED_VOTER_CHANGE,
 	SERVED_MOVE,
 	SERVED_FORFEIT,
+	SERVED_GROWTH,
+	SERVED_RESTORE,
+	SERVED_ROLLBACK,
+	SERVED_COPY,
+	SERVED_CONFIG_CHANGE,
+	SERVED_NEW_VOTER,
 	SERVED_STATEMENT,
 	SERVED_LACKING_STATEMENT,
 	SERVED_REST,
@@ -59,15 +68,24 @@ enum payer { PAYER_BUDGET, PAYER_BALANCE, PAYER_RUNS, PAYERS };
 
 enum order_kind { ORDER_CALL, ORDER_STREAM, ORDER_BACKGROUND, ORDER_BATCH, ORDER_DEPOSIT };
 
+struct config_version {
+	struct config_stamp stamp;
+	uint64_t changes; /* a bit for each */
+};
+
 /* A machine with one disk. */
 struct site {
-	struct machine *machine; /* NULL: it has not been ready, so the load balancer sends it nothing */
+	struct machine *machine; /* NULL: it has not been seen running */
 	uint64_t id;             /* set when it goes */
 	enum { SITE_THERE, SITE_LEAVING, SITE_LEFT, SITE_DESTROYED } state;
+	bool is_ready;       /* or has been; until then the load balancer sends it nothing */
 	bool probed;         /* the load balancer is waiting for its /readyz */
 	bool asked_to_leave; /* and it has neither refused nor stopped */
 	bool left_in_a_storm, forfeited;
-	uint64_t heard_ns; /* what it had booked until then has had 10 s to reach the others */
+	bool rolled_back;             /* it is destroyed, and its machine has returned with a snapshot of it */
+	uint64_t heard_ns;            /* what it had booked until then has had 10 s to reach the others */
+	struct config_version config; /* that is on its disk */
+	unsigned offered_start;       /* the start of its machine that has been told of that version */
 };
 
 /* What one client wants, over all the requests that this takes. Its id is the marker of book.h. */
@@ -110,6 +128,26 @@ struct charge {
 	bool declined;
 };
 
+struct accident {
+	bool planned;
+	bool is_snapshot; /* of the volume; otherwise the image is the backup of a running gateway */
+	bool is_early;    /* the image is from before the cluster */
+	struct sim_event next;
+	struct site *source;
+	struct sim_disk *image; /* NULL: none was taken */
+	struct config_version config;
+	uint64_t taken_ns;
+};
+
+/* The operator makes one change at a time. */
+struct config_edits {
+	struct sim_event look;
+	struct machine *author; /* NULL: no change is under way */
+	unsigned author_start, count;
+	struct config_stamp stamp; /* zeros: the author is catching up */
+	uint64_t until_ns, confirmed;
+};
+
 struct history { /* the world's context */
 	struct world *world;
 	uint64_t midnight_ns; /* when the month ends, by the world's clock */
@@ -117,6 +155,7 @@ struct history { /* the world's context */
 	struct site sites[2 * MACHINES_MAX];
 	struct order orders[ORDERS_MAX];
 	unsigned order_count;
+	uint64_t grown_ns;       /* until then there was a single gateway */
 	uint64_t storm_ended_ns; /* 0: not yet */
 	bool healed;
 
@@ -131,6 +170,8 @@ struct history { /* the world's context */
 	struct sim_event destruction;
 	uint64_t busy_until_ns;       /* a change of the voters may be under way */
 	uint64_t voter_changes_ns[2]; /* the latest first */
+	struct accident accident;
+	struct config_edits edits;
 };
 
 static inline struct history *history_of(const struct machine *machine)
@@ -172,24 +213,39 @@ bool clients_have_finished(struct world *world);
 /* operator.c */
 void operator_watch(struct history *history); /* call it several times a second */
 void operator_act(struct history *history);
+void operator_destroy(struct machine *machine); /* within seconds */
 void operator_note_ending(struct machine *machine, bool crash);
 bool operator_may_lack_majority(struct history *history);
-bool operator_is_told_of_lost_owner(struct history *history); /* runs the world */
-void operator_give_up_the_gone(struct history *history);      /* likewise */
+bool operator_sees_alarm(struct machine *machine, struct slice code); /* runs the world */
+bool operator_is_told_of_lost_owner(struct history *history);         /* runs the world */
+void operator_give_up_the_gone(struct history *history);              /* likewise */
+
+/* accidents.c */
+void accidents_plan(struct history *history);         /* before the world starts */
+void accidents_begin(struct history *history);        /* runs the world until it is a cluster */
+bool accidents_replace_disk(struct machine *machine); /* false: no image is meant for it */
+
+/* configs.c */
+void configs_begin(struct history *history);
+void configs_change(struct history *history);
+void configs_judge(struct history *history); /* runs the world */
 
 /* upstream.c: the provider and the billing system. */
 void upstream_serve(struct connection *connection);
 int64_t upstream_batch_nusd(const struct order *batch, unsigned lines);
 
-/* judge.c. The last three run the world, and are for the time after the faults. */
+/* judge.c. The last six run the world, and are for the time after the faults. */
 int64_t judge_left_nusd(struct history *history, enum payer payer); /* if the batches that run are completed */
 void judge_bill(struct order *order);                               /* its bill has grown */
 void judge_top_up(struct history *history);                         /* a new one is about to be charged */
 bool judge_may_be_unknown(const struct order *order);               /* its id */
 void judge_status(const struct order *order, const struct ask *ask, bool names_id);
 void judge_refusal(const struct order *order, const struct ask *ask);
+void judge_service(struct history *history);
+void judge_voters(struct history *history);
 void judge_payments(struct history *history);
 void judge_statements(struct history *history);
+void judge_accounts(struct history *history);
 void judge_the_rest(struct history *history, enum payer payer);
 
 #endif

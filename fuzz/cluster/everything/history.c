@@ -34,6 +34,12 @@ static const char *const kinds[SERVED_KINDS + 1] = {
 	[SERVED_VOTER_CHANGE] = "changes of the voters",
 	[SERVED_MOVE] = "moves of a workspace",
 	[SERVED_FORFEIT] = "forfeits",
+	[SERVED_GROWTH] = "gateways that grew into a cluster",
+	[SERVED_RESTORE] = "restored backups",
+	[SERVED_ROLLBACK] = "volumes that were rolled back",
+	[SERVED_COPY] = "copies beside their original",
+	[SERVED_CONFIG_CHANGE] = "changes of the shared configuration",
+	[SERVED_NEW_VOTER] = "nodes that got their vote back",
 	[SERVED_STATEMENT] = "complete statements",
 	[SERVED_LACKING_STATEMENT] = "statements that name a missing node",
 	[SERVED_REST] = "calls for all that was left",
@@ -62,7 +68,15 @@ static void on_tick(struct sim_event *event)
 		clients_act(history);
 	if (world->storming && sim_chance(world->sim, ONE_IN_8 * 3 / 2))
 		operator_act(history);
+	if (world->storming && world->exchanges_config && sim_chance(world->sim, ONE_IN_8))
+		configs_change(history);
 	sim_after(world->sim, event, sim_between(world->sim, 0, 2 * TICK_NS));
+}
+
+static void restart_who_must(struct world *world)
+{
+	for (unsigned i = 0; i < world->machine_count; i++)
+		machine_restart_if_it_must(&world->machines[i]);
 }
 
 /* The operator takes over the faults after which a node is gone, so that a majority of the voters remains. */
@@ -90,11 +104,14 @@ static struct history *open_history(uint64_t seed)
 	world->more_models =
 		", { id: " PLAIN_MODEL ", provider: p, upstream_model: gpt-4o-mini, price: { input: 1, output: 10 } }"
 		", { id: " HOSTED_MODEL ", provider: p, hosted: true, price: { input: 1, output: 10 } }";
-	world->relays = true;
+	world->relays = world->maps_accounts = true;
 	world->context = history;
 	world->configure = configure;
 	world->serve = upstream_serve;
 	world->ending = operator_note_ending;
+	world->stepped = restart_who_must;
+	if (seed / 8 % 2) /* each eighth seed has no faults, and both halves get those */
+		accidents_plan(history);
 	return history;
 }
 
@@ -126,13 +143,16 @@ static uint64_t everything(uint64_t seed)
 	struct history *history = open_history(seed);
 	struct world *world = history->world;
 
+	configs_begin(history);
 	world_start(world);
 	history->midnight_ns = sim_now_ns(world->sim) + NS_PER_DAY - sim_wall_ns(world->clients) % NS_PER_DAY;
 	sim_after(world->sim, &history->tick, 0);
+	accidents_begin(history);
 	world_run(world, CALM_NS);
 	world_storm(world, STORM_NS);
 	sim_event_cancel(world->sim, &history->tick);
 	sim_event_cancel(world->sim, &history->destruction);
+	sim_event_cancel(world->sim, &history->accident.next);
 	history->storm_ended_ns = sim_now_ns(world->sim);
 	world_heal(world);
 	await_nodes(history);
@@ -140,9 +160,13 @@ static uint64_t everything(uint64_t seed)
 	if (operator_may_lack_majority(history))
 		operator_give_up_the_gone(history);
 	await_clients(history);
+	judge_service(history);
+	judge_voters(history);
 	operator_give_up_the_gone(history);
+	configs_judge(history);
 	judge_statements(history);
 	judge_payments(history);
+	judge_accounts(history);
 	judge_the_rest(history, PAYER_BUDGET);
 	judge_the_rest(history, PAYER_BALANCE);
 	return world_close(world);

@@ -1,6 +1,4 @@
 /* What must hold. docs/internals/cluster-protocol.md lists the properties, and each allowance with its reason. */
-#include <sys/param.h>
-
 #include "fuzz/cluster/everything/everything.h"
 
 #define P1 "P1 never over a budget"
@@ -9,6 +7,8 @@
 #define P18 "P18 each payment counts once"
 #define P19 "P19 an id works at any node"
 #define P20 "P20 a statement equals the bill"
+#define P21 "P21 a cluster has its voters, or says so"
+#define P23 "P23 a budget and a balance show the bill"
 
 #define SLACK_NUSD (BUDGET_NUSD / 200)   /* a prompt's reservation, and what nodes keep of their leases */
 #define CRASH_NUSD INT64_C(50000000)     /* the manual's usual margin of a crash */
@@ -155,10 +155,10 @@ int64_t judge_left_nusd(struct history *history, enum payer payer)
 	return nusd;
 }
 
-/* A run's counts may also be lost while the call's nodes are outvoted by two new voters. */
+/* A run's counts may also be lost while the call's nodes are outvoted by two new voters, or predate them. */
 static bool run_may_forget(const struct order *order)
 {
-	return world_may_forget(order->first) ||
+	return world_may_forget(order->first) || order->first->sent_ns < order->history->grown_ns ||
 	       (order->first->disturbed && order->history->voter_changes_ns[1] > order->first->sent_ns);
 }
 
@@ -200,7 +200,8 @@ void judge_bill(struct order *latest)
 /* An id ends with its node's place in the cluster. A batch's is synced, and the others are as safe as a receipt. */
 bool judge_may_be_unknown(const struct order *order)
 {
-	if (order->site->state == SITE_LEAVING || order->site->state == SITE_LEFT || order->site->forfeited)
+	if (order->site->state == SITE_LEAVING || order->site->state == SITE_LEFT || order->site->forfeited ||
+		order->site->rolled_back)
 		return true;
 	return !order->has_batch && power_cut_may_lose(order);
 }
@@ -354,6 +355,14 @@ static bool may_be_missing(const struct site *site)
 	return site->state == SITE_DESTROYED || site->left_in_a_storm;
 }
 
+static bool has_missing_site(struct history *history)
+{
+	FOR_EACH_SITE (site, history)
+		if (may_be_missing(site))
+			return true;
+	return false;
+}
+
 /* The first moment, from its last undisturbed second on, at which the node had answered no call for PAUSE_NS. */
 static uint64_t first_pause_ns(struct history *history, const struct site *site)
 {
@@ -387,10 +396,8 @@ static bool may_be_unannounced(const struct order *order)
 static bool check_statement(struct machine *machine, const struct statement *statement, bool final)
 {
 	struct history *history = history_of(machine);
-	bool may_lack = false;
+	bool may_lack = has_missing_site(history);
 
-	FOR_EACH_SITE (site, history)
-		may_lack |= may_be_missing(site);
 	if (statement->lacks && !may_lack && final)
 		broken(machine->world->sim, P20, "%s names a node as missing, and none is", machine->name);
 	for (enum payer payer = 0; payer < PAYERS; payer++) {
@@ -437,17 +444,58 @@ void judge_statements(struct history *history)
 	}
 }
 
-/* ---- the money that nobody has spent ---- */
+/* ---- what budgets and balances show ---- */
+
+static int64_t read_budget(struct machine *machine, const char *name)
+{
+	struct ask *ask = get(machine, "/admin/budgets");
+
+	return amount_in(ask, look_item(look_member(bytes_slice(&ask->body), "data"), 0), name);
+}
 
 static int64_t read_unaccounted(struct machine *machine, enum payer payer)
 {
-	struct ask *ask;
-
-	if (payer == PAYER_BALANCE)
-		return read_balance(machine, "unaccounted_usd");
-	ask = get(machine, "/admin/budgets");
-	return amount_in(ask, look_item(look_member(bytes_slice(&ask->body), "data"), 0), "unaccounted_usd");
+	return payer == PAYER_BALANCE ? read_balance(machine, "unaccounted_usd")
+				      : read_budget(machine, "unaccounted_usd");
 }
+
+/* Spend is no more than the bill. With the unaccounted money, it covers all that a forfeit has not set free. */
+static bool shows_bill(struct machine *machine, enum payer payer, bool final)
+{
+	struct history *history = history_of(machine);
+	enum month month = now_ns(history) < history->midnight_ns ? JANUARY : FEBRUARY;
+	int64_t spent_nusd =
+		payer == PAYER_BALANCE ? read_balance(machine, "used_usd") : read_budget(machine, "spent_usd");
+	int64_t unaccounted_nusd = read_unaccounted(machine, payer), least_nusd = 0, most_nusd = 0;
+
+	FOR_EACH_ORDER (order, history) {
+		if (!is_paid_by(order, payer))
+			continue;
+		least_nusd += payer == PAYER_BALANCE || counts_in(order, month) ? binding_nusd(order) : 0;
+		most_nusd += most_booked_nusd(order);
+	}
+	if (spent_nusd <= most_nusd && spent_nusd + unaccounted_nusd >= least_nusd)
+		return true;
+	if (final)
+		broken(machine->world->sim, P23,
+			"%s shows %" PRId64 " nano-USD of the %s as spent and %" PRId64 " as unaccounted, for %" PRId64
+			" to %" PRId64,
+			machine->name, spent_nusd, payer_names[payer], unaccounted_nusd, least_nusd, most_nusd);
+	return false;
+}
+
+void judge_accounts(struct history *history)
+{
+	struct world *world = history->world;
+	uint64_t until_ns = now_ns(history) + PATIENCE_NS;
+
+	for (struct machine *machine = world->machines; machine < world->machines + world->machine_count; machine++)
+		for (enum payer payer = PAYER_BUDGET; machine->state == MACHINE_UP && payer <= PAYER_BALANCE; payer++)
+			while (!shows_bill(machine, payer, now_ns(history) > until_ns))
+				world_run(world, 2 * NS_PER_S);
+}
+
+/* ---- the money that nobody has spent ---- */
 
 /* Beside its open calls, a crash writes off a margin of at least one request, and a power cut also recent calls. */
 static int64_t most_written_off_nusd(struct history *history, enum payer payer)
@@ -507,16 +555,18 @@ void judge_the_rest(struct history *history, enum payer payer)
 
 /* ---- refusals ---- */
 
-/* Whether all nodes have been in reach of each other, without delay, since RECOVERY_NS before the request. */
+/*
+ * Whether all nodes that are left have been in reach of each other, without delay, since RECOVERY_NS before the
+ * request. By then a majority has replaced a node that has gone.
+ */
 static bool is_calm(const struct ask *ask)
 {
 	struct history *history = history_of(ask->machine);
 	const struct world *world = history->world;
 	uint64_t since_ns = ask->sent_ns - RECOVERY_NS;
 
-	FOR_EACH_SITE (site, history)
-		if (may_be_missing(site))
-			return false;
+	if (has_missing_site(history) && (world->seed_count == 1 || operator_may_lack_majority(history)))
+		return false;
 	if ((world->faults & (FAULT_LOSS | FAULT_DELAY)) && (world->storming || history->storm_ended_ns >= since_ns))
 		return false;
 	return !world_is_disturbed(world, since_ns);
@@ -527,6 +577,8 @@ static int64_t most_taken_nusd(const struct order *order, uint64_t since_ns)
 {
 	int64_t worst_nusd = price_nusd(PROMPT_BYTES_MAX, order->max_tokens ? order->max_tokens : UNLIMITED_TOKENS);
 
+	if (may_be_missing(order->site)) /* its node may have gone with the lease */
+		return order->kind == ORDER_BATCH ? BATCH_LINES * worst_nusd / 2 : worst_nusd;
 	if (order->refused_ns && order->refused_ns + NS_PER_S < since_ns && !order->arrived_ns)
 		return 0;
 	if (order->done_ns && order->done_ns + NS_PER_S < since_ns && is_exact(order))
@@ -553,6 +605,64 @@ void judge_refusal(const struct order *order, const struct ask *ask)
 	if (!is_calm(ask) || (ask->status == 503 && order->step == SERVED_BATCH && may_be_unreachable(order, ask)) ||
 		is_draining(order, ask))
 		return;
-	if (ask->status == 503 || !may_lack_money(order, ask))
+	if ((ask->status == 503 && !has_missing_site(order->history)) || !may_lack_money(order, ask))
 		wrong_answer(ask, P7, "a refusal without a cause");
+}
+
+/* Before the operator has done anything about a node that has gone, each of the others serves a small call. */
+void judge_service(struct history *history)
+{
+	struct world *world = history->world;
+	uint64_t due_ns = MAX(history->storm_ended_ns, world->outage_until_ns) + RECOVERY_NS + NS_PER_S;
+
+	if (!has_missing_site(history))
+		return;
+	if (now_ns(history) < due_ns)
+		world_run(world, due_ns - now_ns(history));
+	for (struct machine *machine = world->machines; machine < world->machines + world->machine_count; machine++)
+		if (machine->state == MACHINE_UP)
+			ask_wait(clients_call(machine, PAYER_BUDGET, SLACK_NUSD / 5)->first);
+}
+
+/* ---- voters ---- */
+
+static bool has_all_voters(struct machine *machine)
+{
+	struct slice status = bytes_slice(&get(machine, "/admin/cluster")->body);
+
+	return slice_equal(look_string(look_member(status, "takeover")), SLICE("on")) &&
+	       !slice_contains(look_member(status, "voters"), SLICE("\"reachable\":false"));
+}
+
+/* Only an operator can replace a voter that stays away, or one that is not in `join`. */
+static bool needs_operator(struct history *history)
+{
+	FOR_EACH_SITE (site, history)
+		if (site_is_gone(site) && (site->machine->gone || site->machine->index >= history->world->seed_count))
+			return true;
+	return false;
+}
+
+static bool is_alarmed(struct machine *machine)
+{
+	return operator_sees_alarm(machine, SLICE("voter_dead")) ||
+	       operator_sees_alarm(machine, SLICE("voters_missing")) ||
+	       operator_sees_alarm(machine, SLICE("majority_lost"));
+}
+
+void judge_voters(struct history *history)
+{
+	struct world *world = history->world;
+	uint64_t until_ns = now_ns(history) + PATIENCE_NS;
+
+	for (struct machine *machine = world->machines; machine < world->machines + world->machine_count; machine++) {
+		while (world->seed_count > 1 && machine->state == MACHINE_UP && !has_all_voters(machine) &&
+			!(needs_operator(history) && is_alarmed(machine))) {
+			if (now_ns(history) > until_ns)
+				wrong_answer(get(machine, "/admin/cluster"), P21, "a voter is missing");
+			world_run(world, 2 * NS_PER_S);
+		}
+	}
+	if (has_missing_site(history) && !needs_operator(history))
+		served(SERVED_NEW_VOTER);
 }

@@ -22,7 +22,7 @@ static void on_probed(struct ask *ask)
 	site->probed = false;
 	if (ask->status != 200 || site != site_of(ask->machine))
 		return;
-	site->machine = ask->machine;
+	site->is_ready = true;
 	if (ask->machine->world->storming)
 		served(SERVED_JOIN);
 }
@@ -41,7 +41,8 @@ void operator_watch(struct history *history)
 			continue;
 		if (calm)
 			site->heard_ns = now_ns - SPREAD_NS;
-		if (site->machine || site->probed)
+		site->machine = machine;
+		if (site->is_ready || site->probed)
 			continue;
 		site->probed = true;
 		probe = ask_http(machine, NULL, "GET", "/readyz", NULL);
@@ -72,15 +73,14 @@ static bool votes(const struct machine *machine)
 	return majority_is_voter(latest_majority(machine->world), id_of(machine));
 }
 
-/* Whether three voters remain without one more, beside one that is leaving. */
+/* Whether three voters remain without one more, beside those that are leaving or have gone. */
 static bool has_spare_voter(struct history *history)
 {
 	const struct majority *majority = latest_majority(history->world);
 	unsigned count = majority_voters(majority)->count;
 
 	FOR_EACH_SITE (site, history)
-		count -= (site->state == SITE_LEAVING || site->state == SITE_LEFT) &&
-			 majority_is_voter(majority, site->id);
+		count -= site->state != SITE_THERE && majority_is_voter(majority, site->id);
 	return count > MAJORITY_VOTERS_MIN;
 }
 
@@ -155,7 +155,8 @@ void operator_note_ending(struct machine *machine, bool crash)
 	struct history *history = history_of(machine);
 	struct site *site = site_of(machine);
 	uint64_t now_ns = sim_now_ns(machine->world->sim);
-	bool has_left = !crash && gossip_member_at(machine_gossip(machine), 0)->state == GOSSIP_LEFT;
+	bool has_left = !crash && site->state == SITE_LEAVING &&
+			gossip_member_at(machine_gossip(machine), 0)->state == GOSSIP_LEFT;
 
 	FOR_EACH_ORDER (order, history) {
 		if (order->site != site)
@@ -175,7 +176,7 @@ void operator_note_ending(struct machine *machine, bool crash)
 		served(SERVED_LEAVE);
 }
 
-/* Half of the machines return with an empty disk. They no longer list themselves, so that they wait for the cluster. */
+/* Without an image, half of the machines return with an empty disk. */
 static void on_destruction(struct sim_event *event)
 {
 	struct history *history = container_of(event, struct history, destruction);
@@ -185,31 +186,39 @@ static void on_destruction(struct sim_event *event)
 	if (site->state != SITE_THERE)
 		return;
 	site->state = SITE_DESTROYED;
+	if (accidents_replace_disk(machine))
+		return;
 	machine->gone = sim_chance(history->world->sim, ONE_IN_2);
-	history->world->unlisted[machine->index] = 1u << machine->index;
 	machine_lose_disk(machine);
 	if (machine->gone)
 		sim_event_cancel(history->world->sim, &machine->look);
 }
 
 /* A machine often fails in steps: first its network, and then the rest. It is still asked for something in between. */
-static void destroy(struct machine *machine)
+void operator_destroy(struct machine *machine)
 {
 	struct history *history = history_of(machine);
 	struct sim *sim = history->world->sim;
 
-	if (!history->may_destroy)
-		return;
-	if (history->cashier->state == MACHINE_UP && sim_chance(sim, ONE_IN_2))
-		machine = history->cashier;
 	history->may_destroy = false;
 	history->doomed = machine;
 	site_of(machine)->id = id_of(machine);
-	if (!sim_chance(sim, ONE_IN_4))
+	if (history->accident.image ? machine->world->faults && sim_chance(sim, ONE_IN_4) : !sim_chance(sim, ONE_IN_4))
 		world_isolate(machine, 8 * NS_PER_S);
 	clients_deposit(machine);
 	history->destruction.run = on_destruction;
 	sim_after(sim, &history->destruction, sim_between(sim, 0, 8 * NS_PER_S));
+}
+
+static void destroy(struct machine *machine)
+{
+	struct history *history = history_of(machine);
+
+	if (!history->may_destroy)
+		return;
+	if (history->cashier->state == MACHINE_UP && sim_chance(history->world->sim, ONE_IN_2))
+		machine = history->cashier;
+	operator_destroy(machine);
 }
 
 static void on_moved(struct ask *ask)
@@ -239,32 +248,48 @@ void operator_act(struct history *history)
 }
 
 /* The command is refused while the node still seems alive. */
-static void forfeit(struct history *history, struct site *site)
+static void forfeit_at(struct machine *machine, const struct site *site)
 {
-	struct world *world = history->world;
+	struct world *world = machine->world;
 	struct ask *ask = NULL;
 	char body[64];
 
-	site->forfeited = true;
 	snprintf(body, sizeof(body), "{\"lost\":\"%016" PRIx64 "\",\"forfeit\":true}", site->id);
 	for (int second = 0; second < 300; second++) {
-		ask = ask_wait(
-			ask_http(clients_pick(history), WORLD_MASTER_KEY, "POST", "/admin/cluster/rehome", body));
+		ask = ask_wait(ask_http(machine, WORLD_MASTER_KEY, "POST", "/admin/cluster/rehome", body));
 		if (ask->status == 200) {
 			served(SERVED_FORFEIT);
 			return;
 		}
 		world_run(world, NS_PER_S);
 	}
-	broken(world->sim, "a node that is gone can be given up", "%s answered %u %.*s", ask->machine->name,
-		ask->status, (int)ask->body.size, ask->body.data);
+	broken(world->sim, "a node that is gone can be given up", "%s answered %u %.*s", machine->name, ask->status,
+		(int)ask->body.size, ask->body.data);
 }
 
-static bool has_alarm(struct machine *machine, struct slice code)
+/* After a rollback, an owner may know a later row of the old id than the records have. */
+static void forfeit(struct history *history, struct site *site)
+{
+	struct world *world = history->world;
+
+	site->forfeited = true;
+	if (!site->rolled_back) {
+		forfeit_at(clients_pick(history), site);
+		return;
+	}
+	if (site->machine->state == MACHINE_UP &&
+		id_of(site->machine) == site->id) /* it had told nobody of a call since the snapshot */
+		return;
+	for (struct machine *machine = world->machines; machine < world->machines + world->machine_count; machine++)
+		if (machine->state == MACHINE_UP)
+			forfeit_at(machine, site);
+}
+
+bool operator_sees_alarm(struct machine *machine, struct slice code)
 {
 	const struct ask *status = ask_wait(ask_http(machine, WORLD_MASTER_KEY, "GET", "/admin/cluster", NULL));
 
-	return slice_contains(look_member(bytes_slice(&status->body), "alarms"), code);
+	return slice_contains(look_member(bytes_slice(&status->body), "problems"), code);
 }
 
 static bool is_lost(const struct site *site)
@@ -291,7 +316,7 @@ bool operator_may_lack_majority(struct history *history)
 bool operator_is_told_of_lost_owner(struct history *history)
 {
 	return history->world->seed_count == 1 && count_lost(history) &&
-	       has_alarm(clients_pick(history), SLICE("home_dead"));
+	       operator_sees_alarm(clients_pick(history), SLICE("home_dead"));
 }
 
 /* A forfeit forces its node out only if the majority is known to be gone by then. Later, the alarm says what to do. */
@@ -304,7 +329,7 @@ static void restore_majority(struct history *history)
 	FOR_EACH_SITE (site, history) {
 		if (!is_lost(site))
 			continue;
-		if (!has_alarm(machine, SLICE("majority_lost")))
+		if (!operator_sees_alarm(machine, SLICE("majority_lost")))
 			return;
 		snprintf(body, sizeof(body), "{\"remove\":\"%016" PRIx64 "\",\"force\":true}", site->id);
 		ask_wait(ask_http(machine, WORLD_MASTER_KEY, "POST", "/admin/cluster/voters", body));

@@ -43,6 +43,7 @@ static void note_arrival(const struct connection *connection, struct order *orde
 		refuse(connection, "a request that was sent before");
 	order->arrived_ns = sim_now_ns(connection->world->sim);
 	order->site = site_of(connection->from);
+	order->site->machine = connection->from;
 }
 
 static void bill(struct order *order, struct figures figures)
