@@ -43,6 +43,7 @@ enum fault {
 	FAULT_ONE_WAY = 1 << 15,    /* for up to 20 s, a machine cannot hear or cannot be heard */
 	FAULT_DRIFT = 1 << 16,      /* each clock is up to 2.4 % fast or slow */
 	FAULTS_OF_LEASES = FAULT_LONG_PAUSE | FAULT_ONE_WAY | FAULT_DRIFT,
+	FAULTS_OF_LINKS = FAULT_LOSS | FAULT_PARTITION | FAULT_ONE_WAY,
 };
 
 enum machine_state { MACHINE_DOWN, MACHINE_STARTING, MACHINE_UP, MACHINE_DRAINING };

@@ -74,6 +74,20 @@ static int64_t most_booked_nusd(const struct order *order)
 	       (order->kind == ORDER_CALL ? order->billed_nusd : 0);
 }
 
+/*
+ * In a budget or balance. A restored store reports what it finds unreported, and the members that it reaches in a storm
+ * may lack the old node's last records.
+ */
+static int64_t most_counted_nusd(const struct order *order)
+{
+	const struct accident *accident = &order->history->accident;
+	bool is_in_image = order->site == accident->source && order->first->sent_ns < accident->taken_ns;
+	bool may_count_twice = is_in_image && order->site->state == SITE_DESTROYED && !has_spread(order) &&
+			       (order->history->world->faults & FAULTS_OF_LINKS);
+
+	return (1 + may_count_twice) * most_booked_nusd(order);
+}
+
 /* A batch that no majority has stored is refused after it has reserved, and its node's block shrinks only later. */
 static bool was_refused_before_power_cut(const struct order *order)
 {
@@ -472,7 +486,7 @@ static bool shows_bill(struct machine *machine, enum payer payer, bool final)
 		if (!is_paid_by(order, payer))
 			continue;
 		least_nusd += payer == PAYER_BALANCE || counts_in(order, month) ? binding_nusd(order) : 0;
-		most_nusd += most_booked_nusd(order);
+		most_nusd += most_counted_nusd(order);
 	}
 	if (spent_nusd <= most_nusd && spent_nusd + unaccounted_nusd >= least_nusd)
 		return true;
@@ -523,7 +537,7 @@ static int64_t unspent_nusd(struct machine *machine, enum payer payer)
 	FOR_EACH_ORDER (order, history) {
 		if (!is_paid_by(order, payer))
 			continue;
-		nusd -= most_booked_nusd(order);
+		nusd -= most_counted_nusd(order);
 		held_nusd += most_held_nusd(order);
 	}
 	if (unaccounted_nusd > held_nusd + most_written_off_nusd(history, payer))
