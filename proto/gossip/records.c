@@ -70,15 +70,15 @@ static struct gossip_row *insert(
 		return NULL;
 	}
 	row->hash = gossip_record_hash(record);
+	if (before) /* first, since the two have one key if their seq is the same */
+		save_row(gossip, before, SLICE_NONE);
 	if (gossip->started) {
 		gossip_put_record(&value, record, &(struct gossip_record){0});
 		save_row(gossip, row, packed(&value));
 	}
 	free(value.start);
-	if (before) {
-		save_row(gossip, before, SLICE_NONE);
+	if (before)
 		gossip_table_remove(gossip, before);
-	}
 	gossip_table_add(gossip, row);
 	return row;
 }
@@ -280,6 +280,12 @@ static enum applied recover(struct gossip *gossip, const struct gossip_record *f
 	return APPLIED_NEW;
 }
 
+/* A node that was rolled back may use a seq again, and be gone before it has mended that. */
+static bool replaces(const struct gossip_record *record, const struct gossip_record *before)
+{
+	return record->seq != before->seq ? record->seq > before->seq : record->hlc > before->hlc;
+}
+
 enum applied gossip_apply(struct gossip *gossip, struct gossip_log *log, const struct gossip_record *record)
 {
 	const struct gossip_class *class = &gossip->classes[record->class];
@@ -288,7 +294,7 @@ enum applied gossip_apply(struct gossip *gossip, struct gossip_log *log, const s
 	/* A class never changes its kind. */
 	if (class->kind != GOSSIP_DURABLE || (before && before->log != log))
 		return APPLIED_KNOWN;
-	if (before && !log->own && before->record.seq >= record->seq)
+	if (before && !log->own && !replaces(record, &before->record))
 		return APPLIED_KNOWN;
 	if (!before && has_expired(gossip, record))
 		return APPLIED_KNOWN;
