@@ -269,7 +269,7 @@ static enum applied recover(struct gossip *gossip, const struct gossip_record *f
 
 		if (ours->hash == gossip_record_hash(found) || (above && later))
 			return APPLIED_KNOWN;
-		if (later)
+		if (later && !gossip->classes[found->class].only_grows)
 			record = ours->record;
 	}
 	gossip_use_seq(gossip, found->seq);

@@ -36,7 +36,8 @@ struct gossip_record {
 struct gossip_class {
 	uint8_t class;
 	enum gossip_kind kind;
-	bool regional; /* soft: only for the members of our region */
+	bool regional;   /* soft: only for the members of our region */
+	bool only_grows; /* durable: a record that this node had lost beats what it has written without knowing of it */
 	void *context;
 	/*
 	 * Called when a record is loaded or arrives from a peer, including one of our own that we had lost. `before` is

@@ -2,7 +2,8 @@
  * See bookings.h.
  *
  *   id: u32, the hour in which the batches were created; their key's id
- *   value: the last 8 bytes of each one's job id
+ *   value: marks. The last 8 bytes of a job's id say that it is booked. Inverted, they say that the node had the job
+ *          when it joined.
  */
 #include "route/cluster/bookings.h"
 
@@ -12,7 +13,7 @@
 #include "route/cluster/record_classes.h"
 
 enum {
-	MARK_BYTES = 8,
+	MARK_AT = 8,
 	MARKS_MAX = 4096, /* for a key and an hour; a restored store may book further ones again */
 	HOUR_S = 3600,
 	KEPT_S = 35 * 86400, /* longer than a batch is followed */
@@ -23,59 +24,92 @@ void cluster_bookings_open(struct cluster *cluster)
 	gossip_register(cluster->gossip, &(struct gossip_class){.class = RECORD_CLASS_BOOKING, .kind = GOSSIP_DURABLE});
 }
 
-static bool has_mark(const struct gossip_record *record, struct slice mark)
+struct marks {
+	struct cluster *cluster;
+	struct gossip_record record; /* without a value */
+	uint64_t booked, brought;
+};
+
+static bool has_mark(const struct gossip_record *record, uint64_t mark)
 {
-	return record && slice_contains(record->value, mark);
+	for (struct unpacker value = unpacker_over(record ? record->value : SLICE("")); unpack_has_more(&value);)
+		if (unpack_u64(&value) == mark || value.bad)
+			return !value.bad;
+	return false;
+}
+
+static bool another_has_mark(const struct marks *marks, uint64_t mark)
+{
+	const struct gossip_record *at = gossip_first(marks->cluster->gossip, marks->record.class, marks->record.id);
+
+	for (; at; at = gossip_next(at))
+		if (at->origin != cluster_self(marks->cluster)->id && has_mark(at, mark))
+			return true;
+	return false;
 }
 
 /* False: out of memory. */
-static bool add_mark(struct cluster *cluster, struct gossip_record record, struct slice mark)
+static bool add_mark(const struct marks *marks, uint64_t mark)
 {
-	struct gossip *gossip = cluster_gossip(cluster);
-	const struct gossip_record *own = gossip_get(gossip, record.class, record.id, cluster_self(cluster)->id);
-	char bytes[MARKS_MAX * MARK_BYTES];
+	struct gossip *gossip = cluster_gossip(marks->cluster);
+	struct gossip_record record = marks->record;
+	const struct gossip_record *own = gossip_get(gossip, record.class, record.id, cluster_self(marks->cluster)->id);
+	char bytes[MARKS_MAX * sizeof(mark)];
 	struct packer value = PACKER(bytes);
 
 	pack_slice(&value, own ? own->value : SLICE(""));
-	pack_slice(&value, mark);
+	pack_u64(&value, mark);
 	record.value = packed(&value);
 	return value.full || has_mark(own, mark) || gossip_write(gossip, &record, NULL) == 0;
 }
 
-static enum booking_turn turn_after(const struct cluster *cluster, uint64_t node)
+/* The member that created the job, or the node that has brought it into the cluster. 0: none is known. */
+static uint64_t find_keeper(const struct cluster *cluster, const struct ulid *job)
+{
+	for (size_t i = 1; i < gossip_member_count(cluster->gossip); i++)
+		if (booking_has_tag(job, gossip_member_at(cluster->gossip, i)->is.id))
+			return gossip_member_at(cluster->gossip, i)->is.id;
+	return booking_has_tag(job, 0) ? cluster_restored_from(cluster) : 0;
+}
+
+/* A job from before the cluster that no node has brought along was booked before it. */
+static enum booking_turn find_turn(const struct marks *marks, const struct ulid *job)
 {
 	static const enum booking_turn turns[] = {[ANCESTOR_RUNS] = BOOKING_ELSEWHERE,
 		[ANCESTOR_UNHEARD] = BOOKING_UNDECIDED,
-		[ANCESTOR_DOWN] = BOOKING_UNDECIDED,
+		[ANCESTOR_DOWN] = BOOKING_ELSEWHERE,
 		[ANCESTOR_GONE] = BOOKING_HERE};
+	const struct cluster *cluster = marks->cluster;
+	bool predates_cluster = booking_has_tag(job, 0);
 
-	return turns[cluster_ancestor_state(cluster, node)];
+	if (another_has_mark(marks, marks->booked))
+		return BOOKING_DONE;
+	if (predates_cluster && !cluster_restored_from(cluster))
+		return add_mark(marks, marks->brought) ? BOOKING_HERE : BOOKING_UNDECIDED;
+	if (predates_cluster && !another_has_mark(marks, marks->brought))
+		return BOOKING_DONE;
+	return turns[cluster_ancestor_state(cluster, find_keeper(cluster, job))];
 }
 
 static enum booking_turn decide(struct cluster *cluster, const struct booking_question *question)
 {
-	const uint64_t self = cluster_self(cluster)->id,
-		       ancestors[] = {cluster_restored_from(cluster), question->creator};
-	const struct slice mark = slice_of(question->job.bytes + sizeof(question->job.bytes) - MARK_BYTES, MARK_BYTES);
+	struct unpacker end = unpacker_over(slice_after(slice_of(&question->job, sizeof(question->job)), MARK_AT));
 	uint32_t hour = (uint32_t)(ulid_wall_ns(&question->job) / NS_PER_S / HOUR_S);
-	struct gossip_record record = {
-		.class = RECORD_CLASS_BOOKING, .urgent = true, .expires_s = hour * HOUR_S + KEPT_S};
 	char id_bytes[GOSSIP_ID_BYTES_MAX];
 	struct packer id = PACKER(id_bytes);
+	struct marks marks = {.cluster = cluster,
+		.record = {.class = RECORD_CLASS_BOOKING, .urgent = true, .expires_s = hour * HOUR_S + KEPT_S},
+		.booked = unpack_u64(&end)};
 
 	if (!cluster_speaks(cluster) || !cluster_may_count_spend(cluster))
 		return BOOKING_UNDECIDED;
 	pack_u32(&id, hour);
 	pack_slice(&id, question->key_id);
-	record.id = packed(&id);
-	for (const struct gossip_record *at = gossip_first(cluster->gossip, record.class, record.id); at;
-		at = gossip_next(at))
-		if (at->origin != self && has_mark(at, mark))
-			return BOOKING_ELSEWHERE;
-	for (unsigned i = 0; question->creator != self && i < sizeof(ancestors) / sizeof(*ancestors); i++)
-		if (turn_after(cluster, ancestors[i]) != BOOKING_HERE)
-			return turn_after(cluster, ancestors[i]);
-	return !question->begins || add_mark(cluster, record, mark) ? BOOKING_HERE : BOOKING_UNDECIDED;
+	marks.record.id = packed(&id);
+	marks.brought = ~marks.booked;
+	if (question->is_booked)
+		return add_mark(&marks, marks.booked) ? BOOKING_DONE : BOOKING_UNDECIDED;
+	return find_turn(&marks, &question->job);
 }
 
 DEFINE_REPLY(on_answered, struct booking_question, message)

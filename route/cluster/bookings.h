@@ -1,6 +1,7 @@
 /*
  * Which node books a batch. A restored store has the batches that were under way in its backup, and the node that was
- * backed up may have booked them since, or may still run. So each node notes the batches that it begins to book.
+ * backed up may have booked them since, or may still run. So a job's id names its node, and each node tells the others
+ * which batches it has booked.
  */
 #ifndef ROUTE_CLUSTER_BOOKINGS_H
 #define ROUTE_CLUSTER_BOOKINGS_H
@@ -8,10 +9,28 @@
 #include "core/ulid.h"
 #include "route/cluster/cluster.h"
 
+enum { BOOKING_TAG_AT = 6 }; /* the first random byte of an id */
+
+/* The node is 0 outside a cluster. Release 0.3.0 has random bytes there. */
+static inline void booking_tag(struct ulid *job, uint64_t node)
+{
+	for (unsigned i = 0; i < 4; i++)
+		job->bytes[BOOKING_TAG_AT + i] = (uint8_t)(node >> 8 * i);
+}
+
+static inline bool booking_has_tag(const struct ulid *job, uint64_t node)
+{
+	struct ulid tagged = *job;
+
+	booking_tag(&tagged, node);
+	return memcmp(&tagged, job, sizeof(tagged)) == 0;
+}
+
 enum booking_turn {
 	BOOKING_HERE,
-	BOOKING_ELSEWHERE, /* another node has booked it, or will */
-	BOOKING_UNDECIDED, /* ask again later */
+	BOOKING_DONE,      /* by any node, and the others will know */
+	BOOKING_ELSEWHERE, /* another node holds its money, and books it unless it is lost */
+	BOOKING_UNDECIDED,
 };
 
 struct booking_question {
@@ -19,8 +38,7 @@ struct booking_question {
 	void (*done)(struct booking_question *question);
 	struct ulid job;
 	struct slice key_id;
-	uint64_t creator; /* the node that created the batch; 0: none is known */
-	bool begins;      /* the booking follows, if it is this node's */
+	bool is_booked; /* this node has committed all of its receipts */
 	enum booking_turn answer;
 	struct cluster *cluster;
 	struct letter message;

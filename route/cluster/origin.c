@@ -43,7 +43,7 @@ enum ancestor_state cluster_ancestor_state(const struct cluster *cluster, uint64
 	if (!member || member->state == GOSSIP_LEFT || cluster_is_declared_lost(cluster, member) ||
 		strcmp(member->is.name, gossip_member_at(cluster->gossip, 0)->is.name) == 0)
 		return ANCESTOR_GONE;
-	return gossip_is_live(member) ? ANCESTOR_UNHEARD : ANCESTOR_DOWN;
+	return member->state == GOSSIP_ALIVE ? ANCESTOR_UNHEARD : ANCESTOR_DOWN;
 }
 
 bool cluster_may_count_spend(struct cluster *cluster)

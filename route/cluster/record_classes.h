@@ -24,7 +24,7 @@ enum record_class {
 	RECORD_CLASS_RUN_WRITER = 32,  /* which node is behind a writer of runs */
 	RECORD_CLASS_HOLD = 33,        /* what a node's batches have reserved of a budget */
 	RECORD_CLASS_ACCOUNT = 34,     /* a person's account at an MCP server */
-	RECORD_CLASS_BOOKING = 36,     /* the batches that a node has begun to book */
+	RECORD_CLASS_BOOKING = 36,     /* the batches that a node has booked */
 };
 
 #endif

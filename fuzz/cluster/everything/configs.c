@@ -10,8 +10,6 @@
 #define CATCH_UP_NS (5 * NS_PER_S)
 #define CONFIRM_NS (10 * NS_PER_S)
 
-enum { CHANGES_MAX = 8 };
-
 static struct config_exchange *exchange_of(const struct machine *machine)
 {
 	return machine->state == MACHINE_UP ? node_config_exchange(machine->node) : NULL;
@@ -70,7 +68,8 @@ static void publish(struct config_edits *edits, const struct config_view *view)
 
 	next.stamp.generation = MAX(view->generation_max, next.stamp.generation) + 1;
 	next.stamp.id = rand_u64(sim_rand(sim)) | 1;
-	next.changes |= 1u << edits->count++;
+	next.changes |= 1u << edits->count;
+	edits->versions[edits->count++] = next.changes;
 	edits->stamp = next.stamp;
 	edits->until_ns = sim_now_ns(sim) + CONFIRM_NS;
 	adopt(edits->author, next);
@@ -134,7 +133,12 @@ static bool all_serve_one(struct world *world)
 	return true;
 }
 
-/* The manual lets a version win whose author was cut off before it was confirmed. Its change is then in force. */
+/* The manual lets an earlier change win that its author, being cut off, could neither confirm nor pass on. */
+static bool had_rival(const struct config_edits *edits, unsigned change, uint64_t served)
+{
+	return served & ~edits->confirmed & ~edits->versions[change] & ((1u << change) - 1);
+}
+
 void configs_judge(struct history *history)
 {
 	struct world *world = history->world;
@@ -144,8 +148,7 @@ void configs_judge(struct history *history)
 	if (!world_run_until(world, 30 * NS_PER_S, all_serve_one))
 		broken(world->sim, P22, "the nodes serve different versions");
 	changes = site_of(clients_pick(history))->config.changes;
-	if ((edits->confirmed & ~changes) && !(changes & ~edits->confirmed) && world->seed_count > 1 &&
-		!operator_may_lack_majority(history))
-		broken(world->sim, P22, "the changes %#" PRIx64 " were confirmed, and the nodes serve %#" PRIx64,
-			edits->confirmed, changes);
+	for (unsigned i = 0; i < edits->count && world->seed_count > 1 && !operator_may_lack_majority(history); i++)
+		if ((edits->confirmed & ~changes) >> i & 1 && !had_rival(edits, i, changes))
+			broken(world->sim, P22, "change %u was confirmed, and the nodes serve %#" PRIx64, i, changes);
 }

@@ -23,7 +23,7 @@
 #define PLAIN_MODEL "sim/plain"
 #define HOSTED_MODEL "sim/hosted"
 
-enum { ORDERS_MAX = 1024, CHARGES_MAX = 256, BATCH_LINES = 3, RUNS = 2, PROMPT_TOKENS = 8 };
+enum { ORDERS_MAX = 1024, CHARGES_MAX = 256, CHANGES_MAX = 8, BATCH_LINES = 3, RUNS = 2, PROMPT_TOKENS = 8 };
 enum { ONE_IN_2 = SIM_ALWAYS / 2, ONE_IN_4 = SIM_ALWAYS / 4, ONE_IN_8 = SIM_ALWAYS / 8 };
 
 enum served_kind {
@@ -83,6 +83,7 @@ struct site {
 	bool asked_to_leave; /* and it has neither refused nor stopped */
 	bool left_in_a_storm, forfeited;
 	bool rolled_back;             /* it is destroyed, and its machine has returned with a snapshot of it */
+	bool ran_unaware;             /* and that has gone on under its id, since no member told it within 3 s */
 	uint64_t heard_ns;            /* what it had booked until then has had 10 s to reach the others */
 	struct config_version config; /* that is on its disk */
 	unsigned offered_start;       /* the start of its machine that has been told of that version */
@@ -146,6 +147,7 @@ struct config_edits {
 	unsigned author_start, count;
 	struct config_stamp stamp; /* zeros: the author is catching up */
 	uint64_t until_ns, confirmed;
+	uint64_t versions[CHANGES_MAX]; /* that each change made */
 };
 
 struct history { /* the world's context */

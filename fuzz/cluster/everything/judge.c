@@ -75,17 +75,25 @@ static int64_t most_booked_nusd(const struct order *order)
 }
 
 /*
- * In a budget or balance. A restored store reports what it finds unreported, and the members that it reaches in a storm
- * may lack the old node's last records.
+ * A restored store reports and books what it finds unreported, and the members that it reaches in a storm may lack the
+ * old node's last records.
  */
 static int64_t most_counted_nusd(const struct order *order)
 {
+	const struct world *world = order->history->world;
 	const struct accident *accident = &order->history->accident;
 	bool is_in_image = order->site == accident->source && order->first->sent_ns < accident->taken_ns;
-	bool may_count_twice = is_in_image && order->site->state == SITE_DESTROYED && !has_spread(order) &&
-			       (order->history->world->faults & FAULTS_OF_LINKS);
+	bool was_cut_off = (world->faults & FAULTS_OF_LINKS) &&
+			   (!order->done_ns || order->done_ns + PAYMENT_SPREAD_NS > order->site->heard_ns + SPREAD_NS);
+	bool has_two_heirs = order->kind == ORDER_BATCH && world->spare_count > 1;
+	bool may_count_twice = is_in_image && order->site->state == SITE_DESTROYED && (was_cut_off || has_two_heirs);
 
 	return (1 + may_count_twice) * most_booked_nusd(order);
+}
+
+static bool ran_unaware(const struct history *history)
+{
+	return history->accident.source && history->accident.source->ran_unaware;
 }
 
 /* A batch that no majority has stored is refused after it has reserved, and its node's block shrinks only later. */
@@ -115,9 +123,11 @@ static bool is_paid_by(const struct order *order, enum payer payer)
 	return order->payer == payer && order->kind != ORDER_DEPOSIT;
 }
 
-static unsigned count_crashes(const struct world *world)
+/* A node that starts from a snapshot finds what a power cut would have left. */
+static unsigned count_crashes(const struct history *history)
 {
-	unsigned crashes = 0;
+	const struct world *world = history->world;
+	unsigned crashes = history->accident.is_snapshot ? world->spare_count : 0;
 
 	for (unsigned i = 0; i < world->machine_count; i++)
 		crashes += world->machines[i].crashes;
@@ -154,6 +164,8 @@ static bool counts_in(const struct order *order, enum month month)
 /* A forfeit lets that money be spent again which its node had spent without the others knowing. */
 static int64_t binding_nusd(const struct order *order)
 {
+	if (order->site->ran_unaware) /* it may have replaced its records by those of the snapshot */
+		return 0;
 	return order->site->forfeited && !(is_exact(order) && has_spread(order)) ? 0 : order->billed_nusd;
 }
 
@@ -214,8 +226,10 @@ void judge_bill(struct order *latest)
 /* An id ends with its node's place in the cluster. A batch's is synced, and the others are as safe as a receipt. */
 bool judge_may_be_unknown(const struct order *order)
 {
-	if (order->site->state == SITE_LEAVING || order->site->state == SITE_LEFT || order->site->forfeited ||
-		order->site->rolled_back)
+	if (order->site->state == SITE_LEAVING || order->site->state == SITE_LEFT || order->site->forfeited)
+		return true;
+	if (order->site->rolled_back && !(order->has_batch && order->step != SERVED_BATCH_RESULTS &&
+						order->arrived_ns + NS_PER_S < order->history->accident.taken_ns))
 		return true;
 	return !order->has_batch && power_cut_may_lose(order);
 }
@@ -424,7 +438,7 @@ static bool check_statement(struct machine *machine, const struct statement *sta
 			if (!is_paid_by(order, payer))
 				continue;
 			least_nusd += is_exact(order) && !excused ? order->billed_nusd : 0;
-			most_nusd += most_booked_nusd(order);
+			most_nusd += order->kind == ORDER_BATCH ? most_counted_nusd(order) : most_booked_nusd(order);
 		}
 		if (nusd >= least_nusd && nusd <= most_nusd)
 			continue;
@@ -485,7 +499,9 @@ static bool shows_bill(struct machine *machine, enum payer payer, bool final)
 	FOR_EACH_ORDER (order, history) {
 		if (!is_paid_by(order, payer))
 			continue;
-		least_nusd += payer == PAYER_BALANCE || counts_in(order, month) ? binding_nusd(order) : 0;
+		if ((payer == PAYER_BALANCE || counts_in(order, month)) &&
+			(order->kind != ORDER_BATCH || is_exact(order)))
+			least_nusd += binding_nusd(order);
 		most_nusd += most_counted_nusd(order);
 	}
 	if (spent_nusd <= most_nusd && spent_nusd + unaccounted_nusd >= least_nusd)
@@ -524,7 +540,7 @@ static int64_t most_written_off_nusd(struct history *history, enum payer payer)
 		largest_nusd = MAX(largest_nusd, nusd);
 		recent_nusd += order->site->machine->forgot_ns >= order->first->sent_ns ? nusd : 0;
 	}
-	return recent_nusd + count_crashes(history->world) * (CRASH_NUSD + largest_nusd);
+	return recent_nusd + count_crashes(history) * (CRASH_NUSD + largest_nusd);
 }
 
 /* Only a crash and a call that was cut may leave unaccounted money. */
@@ -560,6 +576,8 @@ void judge_the_rest(struct history *history, enum payer payer)
 			served(SERVED_REST);
 			break;
 		}
+		if (ask->status == 503 && ran_unaware(history) && now_ns(history) > until_ns)
+			break;
 		if (now_ns(history) > until_ns)
 			wrong_answer(ask, P7, payer_names[payer]);
 		world_run(history->world, 2 * NS_PER_S);
@@ -657,9 +675,11 @@ static bool needs_operator(struct history *history)
 	return false;
 }
 
+/* A voter that has stopped cleanly raises no alarm, and the status shows it as stopped. */
 static bool is_alarmed(struct machine *machine)
 {
-	return operator_sees_alarm(machine, SLICE("voter_dead")) ||
+	return slice_contains(bytes_slice(&get(machine, "/admin/cluster")->body), SLICE("\"stopped\":true")) ||
+	       operator_sees_alarm(machine, SLICE("voter_dead")) ||
 	       operator_sees_alarm(machine, SLICE("voters_missing")) ||
 	       operator_sees_alarm(machine, SLICE("majority_lost"));
 }

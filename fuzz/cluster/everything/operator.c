@@ -6,6 +6,7 @@
 #include "fuzz/cluster/everything/everything.h"
 #include "route/cluster/voters.h"
 
+#define UNAWARE_NS (5 * NS_PER_S / 2) /* the watch, which looks twice a second, sees those that get to 3 s */
 #define CHANGE_NS ((MAJORITY_CHANGE_MS + 1000) * NS_PER_MS)
 
 static uint64_t id_of(const struct machine *machine)
@@ -42,6 +43,9 @@ void operator_watch(struct history *history)
 		if (calm)
 			site->heard_ns = now_ns - SPREAD_NS;
 		site->machine = machine;
+		if (machine->disks_lost && site[-1].rolled_back && id_of(machine) == site[-1].id &&
+			now_ns >= machine->up_ns + UNAWARE_NS)
+			site[-1].ran_unaware = true;
 		if (site->is_ready || site->probed)
 			continue;
 		site->probed = true;
@@ -267,22 +271,12 @@ static void forfeit_at(struct machine *machine, const struct site *site)
 		(int)ask->body.size, ask->body.data);
 }
 
-/* After a rollback, an owner may know a later row of the old id than the records have. */
+/* A rolled-back node keeps its id until it has noticed, and for good if it had told of no call since the snapshot. */
 static void forfeit(struct history *history, struct site *site)
 {
-	struct world *world = history->world;
-
 	site->forfeited = true;
-	if (!site->rolled_back) {
+	if (!site->rolled_back || site->machine->state != MACHINE_UP || id_of(site->machine) != site->id)
 		forfeit_at(clients_pick(history), site);
-		return;
-	}
-	if (site->machine->state == MACHINE_UP &&
-		id_of(site->machine) == site->id) /* it had told nobody of a call since the snapshot */
-		return;
-	for (struct machine *machine = world->machines; machine < world->machines + world->machine_count; machine++)
-		if (machine->state == MACHINE_UP)
-			forfeit_at(machine, site);
 }
 
 bool operator_sees_alarm(struct machine *machine, struct slice code)
@@ -339,7 +333,7 @@ static void restore_majority(struct history *history)
 void operator_give_up_the_gone(struct history *history)
 {
 	FOR_EACH_SITE (site, history)
-		if (is_lost(site) && !site->forfeited)
+		if (is_lost(site) && (!site->forfeited || site->rolled_back))
 			forfeit(history, site);
 	if (operator_may_lack_majority(history))
 		restore_majority(history);

@@ -487,7 +487,9 @@ struct escrow *escrow_open(struct gossip *gossip, const struct escrow_host *host
 	escrow->standing.users.of_users = true;
 	class.class = RECORD_CLASS_RIGHTS;
 	class.changed = escrow_rights_changed;
+	class.only_grows = true;
 	gossip_register(gossip, &class);
+	class.only_grows = false;
 	class.class = RECORD_CLASS_HOLD;
 	class.changed = escrow_hold_changed;
 	gossip_register(gossip, &class);

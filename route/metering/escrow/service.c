@@ -160,12 +160,12 @@ static void drop_lost_voter(const struct escrow_move *move)
 		majority_force_out(majority, move->rehome.lost);
 }
 
-/* A restored member waits for the others' records, unless an operator says that a node is lost. */
+/* A restored member waits for the others' records, unless an operator names a lost node, also in a dry run. */
 static void stop_awaiting_members(const struct escrow_move *move)
 {
 	struct cluster *cluster = move->service->options.cluster;
 
-	if (move->rehome.lost && !move->rehome.dry_run && cluster_origin(cluster) == REPLICA_RESTORED_MEMBER)
+	if (move->rehome.lost && cluster_origin(cluster) == REPLICA_RESTORED_MEMBER)
 		cluster_settle_origin(cluster, cluster_restored_from(cluster));
 }
 
@@ -285,7 +285,9 @@ static int64_t inherited(void *context, const struct escrow_terms *terms, int64_
 	int64_t used = escrow_add(*terms->meter.used, 0), lost = escrow_add(*terms->meter.lost, 0), held = used;
 
 	if (terms->id.kind < ESCROW_BALANCE)
-		held = terms->calendar ? -1 : service->options.inherited_nusd(service->options.context, &terms->id);
+		held = terms->calendar && *terms->calendar
+			       ? -1
+			       : service->options.inherited_nusd(service->options.context, &terms->id);
 	if (held < 0)
 		return escrow_min(escrow_add(used, lost), reported);
 	return cluster_inherited(service->options.cluster, escrow_add(escrow_min(held, used), lost), reported);

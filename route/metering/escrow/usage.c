@@ -177,25 +177,28 @@ static void publish_day(struct escrow_service *service, struct escrow_tenant *te
 		count(service, &record, &before);
 }
 
-/* The first call goes back until all hosted spend is in records, since the node may have served alone before. */
+/*
+ * The first call goes back until all hosted spend is in records, since the node may have served alone before. It begins
+ * with tomorrow, which the clock of a restored store's old node may have reached.
+ */
 void escrow_usage_look(struct escrow_service *service, struct escrow_tenant *tenant)
 {
 	const struct store *store = service->options.store;
 	struct slice id = slice_of_string(tenant->id);
 	uint64_t now_ns = shard_now_ns(service->thread);
-	uint32_t today = current_day(), recent_days = tenant->usage_ns ? 2 : WATCHED_DAYS - 1;
+	uint32_t last_day = current_day() + !tenant->usage_ns, recent_days = tenant->usage_ns ? 2 : WATCHED_DAYS;
 	int64_t total_nusd, hosted_nusd;
 
 	if (tenant->usage_ns && now_ns - tenant->usage_ns < LOOK_NS && !service->stopping)
 		return;
 	total_nusd = store_total_nusd(store, COUNTER_WORKSPACE, id, SLICE(""));
 	hosted_nusd = tenant->usage_ns ? 0 : store_total_nusd(store, COUNTER_HOSTED, id, SLICE(""));
-	for (uint32_t age = 0; total_nusd != tenant->total_nusd && age < HISTORY_DAYS && age < today; age++) {
+	for (uint32_t age = 0; total_nusd != tenant->total_nusd && age < HISTORY_DAYS && age < last_day; age++) {
 		struct ledger_day day;
 
 		if (age >= recent_days && tenant->hosted_nusd >= hosted_nusd)
 			break;
-		day = ledger_day(store, id, today - age);
+		day = ledger_day(store, id, last_day - age);
 		if (age < recent_days || day.hosted_calls)
 			publish_day(service, tenant, &day);
 	}
@@ -205,7 +208,9 @@ void escrow_usage_look(struct escrow_service *service, struct escrow_tenant *ten
 
 void escrow_usage_open(struct escrow_service *service)
 {
-	gossip_register(escrow_gossip(service),
-		&(struct gossip_class){
-			.class = RECORD_CLASS_USAGE, .kind = GOSSIP_DURABLE, .context = service, .changed = changed});
+	gossip_register(escrow_gossip(service), &(struct gossip_class){.class = RECORD_CLASS_USAGE,
+							.kind = GOSSIP_DURABLE,
+							.only_grows = true,
+							.context = service,
+							.changed = changed});
 }

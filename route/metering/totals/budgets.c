@@ -52,6 +52,26 @@ void totals_follow_members(struct totals *totals)
 	}
 }
 
+static bool has_charged(struct totals *totals, uint64_t node, struct escrow_id account)
+{
+	uint8_t id[ESCROW_ID_BYTES];
+	const struct gossip_record *record =
+		gossip_get(cluster_gossip(totals->cluster), RECORD_CLASS_RIGHTS, escrow_id_write(&account, id), node);
+	struct unpacker entries;
+	struct escrow_row row;
+
+	return record && escrow_row_read(record->value, &row, &entries) && (row.charged || row.inherited);
+}
+
+/* In a time zone, a UTC day also has calls of the window before. A node that knew the budget then has reported all. */
+static bool has_reported(struct totals *totals, uint64_t node, const struct escrow_id *account)
+{
+	struct escrow_id before = *account;
+
+	before.first_day = budget_first_day((enum budget_window)account->kind, account->first_day - 1);
+	return has_charged(totals, node, *account) || has_charged(totals, node, before);
+}
+
 /* ---- a node's sums over a window, which are kept until its sheets change ---- */
 
 struct window_sum {
@@ -71,11 +91,12 @@ static void close_sums(void *sums)
 	edges_close(sums);
 }
 
-/* NULL: out of memory. */
+/* What a node has inherited is left out if its origin has reported it. NULL: out of memory. */
 static const struct edges *sums_of(
 	struct totals *totals, struct totals_node *node, const struct escrow_id *account, uint8_t dimension)
 {
-	const uint32_t window[] = {account->first_day, account->kind, dimension};
+	bool only_own = node->is.restored_from && has_reported(totals, node->is.restored_from, account);
+	const uint32_t window[] = {account->first_day, account->kind, dimension, only_own};
 	struct window_sum sum = {trie_get(&node->windows, slice_of(window, sizeof(window))), dimension};
 	struct day_share share;
 	int rc = 0;
@@ -85,35 +106,23 @@ static const struct edges *sums_of(
 	sum.sums = calloc(1, sizeof(*sum.sums));
 	if (!sum.sums)
 		return NULL;
-	for (uint32_t day = account->first_day; rc == 0 && day < escrow_end_day(account); day++)
-		if (totals_share(totals, node, day, &share))
-			rc = day_share_each(&share, dimension, add_row, &sum);
+	for (uint32_t day = account->first_day; rc == 0 && day < escrow_end_day(account); day++) {
+		if (!totals_share(totals, node, day, &share))
+			continue;
+		if (only_own && !share.counted_changes.receipts) {
+			struct day_share inherited = totals_inherited_share(totals, node, day);
+
+			share.counted_base = inherited.base;
+			share.counted_changes = inherited.changes;
+		}
+		rc = day_share_each(&share, dimension, add_row, &sum);
+	}
 	if (rc < 0) {
 		edges_close(sum.sums);
 		return NULL;
 	}
 	edges_sort(sum.sums);
 	return trie_put(&node->windows, slice_of(window, sizeof(window)), sum.sums, close_sums) ? sum.sums : NULL;
-}
-
-static bool has_charged(struct totals *totals, uint64_t node, struct escrow_id account)
-{
-	uint8_t id[ESCROW_ID_BYTES];
-	const struct gossip_record *record =
-		gossip_get(cluster_gossip(totals->cluster), RECORD_CLASS_RIGHTS, escrow_id_write(&account, id), node);
-	struct unpacker entries;
-	struct escrow_row row;
-
-	return record && escrow_row_read(record->value, &row, &entries) && (row.charged || row.inherited);
-}
-
-/* In a time zone, a UTC day also has calls of the window before. A node that knew the budget then has reported all. */
-static bool has_reported(struct totals *totals, uint64_t node, const struct escrow_id *account)
-{
-	struct escrow_id before = *account;
-
-	before.first_day = budget_first_day((enum budget_window)account->kind, account->first_day - 1);
-	return has_charged(totals, node, *account) || has_charged(totals, node, before);
 }
 
 /* Returns the dimension and then the name of the row that the account counts. Empty: there is none. */

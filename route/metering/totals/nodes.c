@@ -187,9 +187,11 @@ struct totals *totals_open(struct cluster *cluster, struct store *store)
 	totals->store = store;
 	totals->publisher.first_receipts = store_counts(store).receipts;
 	pthread_mutex_init(&totals->lock, NULL);
-	gossip_register(cluster_gossip(cluster),
-		&(struct gossip_class){
-			.class = RECORD_CLASS_TOTALS, .kind = GOSSIP_DURABLE, .context = totals, .changed = on_record});
+	gossip_register(cluster_gossip(cluster), &(struct gossip_class){.class = RECORD_CLASS_TOTALS,
+							 .kind = GOSSIP_DURABLE,
+							 .only_grows = true,
+							 .context = totals,
+							 .changed = on_record});
 	cluster_add_user(cluster, &(struct cluster_user){.context = totals,
 					  .start = totals_publish_start,
 					  .tick = on_tick,

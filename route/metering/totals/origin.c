@@ -2,18 +2,37 @@
  */
 #include "route/cluster/origin.h"
 
+#include "route/cluster/voters.h"
 #include "route/metering/totals/internal.h"
 
 #define FIRST_ANSWER_NS (400 * NS_PER_MS) /* a seed that is up has answered by then */
 
-static bool has_other_seeds(const struct totals *totals)
+/* Of the addresses in `join`, those at which that node has answered; with 0, those that are silent. */
+static unsigned count_seeds(const struct totals *totals, uint64_t node, unsigned *all)
 {
 	uint64_t seeds[GOSSIP_SEEDS_MAX];
+	unsigned count = 0;
 
-	for (unsigned i = cluster_seeds(totals->cluster, seeds); i > 0; i--)
-		if (seeds[i - 1] != totals->nodes[0].id)
-			return true;
-	return false;
+	*all = cluster_seeds(totals->cluster, seeds);
+	for (unsigned i = 0; i < *all; i++)
+		count += seeds[i] == node;
+	return count;
+}
+
+static bool has_other_seeds(const struct totals *totals)
+{
+	unsigned all, own = count_seeds(totals, totals->nodes[0].id, &all);
+
+	return own < all;
+}
+
+/* Its members may all be as new as this node, and cut off from a cluster that has its receipts. */
+static bool may_miss_cluster(const struct totals *totals)
+{
+	unsigned all;
+
+	return cluster_origin(totals->cluster) == REPLICA_RESTORED && count_seeds(totals, 0, &all) &&
+	       all >= MAJORITY_VOTERS_MIN && !majority_voters(cluster_majority(totals->cluster))->count;
 }
 
 /* Whether this node has the records of its members, or may take it that there are none. */
@@ -105,10 +124,13 @@ static uint64_t find_origin(struct totals *totals)
 
 bool totals_settle_origin(struct totals *totals)
 {
-	uint64_t named = cluster_restored_from(totals->cluster);
+	uint64_t origin = cluster_restored_from(totals->cluster);
 
 	if (cluster_origin(totals->cluster) == REPLICA_SETTLED || !has_records(totals))
 		return false;
-	cluster_settle_origin(totals->cluster, named ? named : find_origin(totals));
+	origin = origin ? origin : find_origin(totals);
+	if (!origin && may_miss_cluster(totals))
+		return false;
+	cluster_settle_origin(totals->cluster, origin);
 	return true;
 }

@@ -445,7 +445,7 @@ static void take_present(struct poll *poll)
 }
 
 /* It follows a work, so the present lies behind every receipt of an earlier booking. */
-static void begin(struct poll *poll)
+void booking_start(struct poll *poll)
 {
 	struct booking *booking = arena_zalloc(&poll->call.request->arena, sizeof(*booking));
 
@@ -462,9 +462,4 @@ static void begin(struct poll *poll)
 		follow(poll, 0, take_present);
 	else
 		poll_end(poll);
-}
-
-void booking_start(struct poll *poll)
-{
-	poll_if_ours(poll, true, begin);
 }

@@ -236,8 +236,8 @@ static enum call_step hand_to_job(struct object_call *call)
 	struct job_record *record = &call->record;
 
 	assert(!call->pending);
-	record->node = CONFIG(CLUSTER) && cluster ? cluster_self(cluster)->id : 0;
 	record->id = ulid_make(&request->worker->shard->rand, shard_wall_ns(request->worker->shard));
+	booking_tag(&record->id, CONFIG(CLUSTER) && cluster ? cluster_self(cluster)->id : 0);
 	record->owner = call->status.object.owner;
 	record->kind = call->kind;
 	record->workspace = slice_of_string(request->key->workspace);

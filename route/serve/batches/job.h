@@ -66,7 +66,6 @@ struct poll {
 	struct timer timer;
 	struct records_work work;
 	struct booking_question question;
-	void (*if_ours)(struct poll *poll);
 	struct slice row; /* the job's next */
 	struct poll_model {
 		const struct model_settings *settings; /* NULL: it is not configured any more */
@@ -128,10 +127,7 @@ static inline struct poll *poll_of_work(struct records_work *work)
 	return container_of(work, struct poll, work);
 }
 
-/* then() follows if the batch is this node's to book. With `begins`, no other node will from now on. */
-void poll_if_ours(struct poll *poll, bool begins, void (*then)(struct poll *poll));
-
-void poll_drop_job(struct poll *poll); /* removes the row, and ends both */
+void poll_drop_job(struct poll *poll); /* tells the cluster, removes the row, and ends both */
 /* Likewise, but first it logs an error and books what is left of the reservation. */
 void poll_give_up(struct poll *poll, struct slice batch_id, const char *cause);
 

@@ -8,7 +8,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-enum { ROW_VERSION = 1, FRAME_BYTES = 392 + JOB_MODELS_MAX * 3 * PACK_VARINT_BYTES_MAX };
+enum { ROW_VERSION = 1, FRAME_BYTES = 384 + JOB_MODELS_MAX * 3 * PACK_VARINT_BYTES_MAX };
 
 #define AT(member) offsetof(struct job_record, member)
 
@@ -50,7 +50,6 @@ static void pack_prices(struct packer *p, const struct job_record *record)
 	pack_varint(p, tokens->longest_output);
 	pack_u32(p, tokens->extras);
 	pack_u8(p, tokens->has_side_calls);
-	pack_u64(p, record->node);
 }
 
 static void unpack_prices(struct unpacker *u, struct job_record *record)
@@ -68,7 +67,6 @@ static void unpack_prices(struct unpacker *u, struct job_record *record)
 	tokens->longest_output = unpack_varint(u);
 	tokens->extras = unpack_u32(u);
 	tokens->has_side_calls = unpack_u8(u);
-	record->node = unpack_u64(u);
 }
 
 static void pack_checks(struct packer *p, const struct file_checks *checks)

@@ -53,7 +53,6 @@ struct job_record {
 	uint32_t fee_ppm;
 	struct slice upstream_model; /* that a file's lines name */
 	struct job_tokens tokens;
-	uint64_t node; /* of the cluster, that created the batch; 0: none is known */
 	struct file_checks checks;
 };
 

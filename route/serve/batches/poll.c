@@ -135,17 +135,20 @@ void poll_store_record(struct poll *poll, const struct job_record *record, int (
 	poll_store(poll, work, then);
 }
 
-void poll_drop_job(struct poll *poll)
-{
-	poll_store(poll, remove_row, poll_end);
-}
+static void ask_provider(struct poll *poll);
 
+/* The node that keeps an inherited batch holds its money too. */
 static void follow_turn(struct poll *poll)
 {
-	if (poll->question.answer == BOOKING_HERE)
-		poll->if_ours(poll);
-	else if (poll->question.answer == BOOKING_ELSEWHERE)
-		poll_drop_job(poll);
+	struct job *job = poll->job;
+	enum booking_turn turn = poll->question.answer;
+
+	for (unsigned i = 0; turn == BOOKING_ELSEWHERE && i < job->record.model_count; i++)
+		limit_hold_set(&job->holds[i], poll->call.request->worker->limits, poll->models[i].subject, 0);
+	if (turn == BOOKING_HERE)
+		ask_provider(poll);
+	else if (turn == BOOKING_DONE)
+		poll_store(poll, remove_row, poll_end);
 	else
 		poll_end(poll);
 }
@@ -155,26 +158,31 @@ static void on_turn(struct booking_question *question)
 	poll_replied(container_of(question, struct poll, question));
 }
 
-void poll_if_ours(struct poll *poll, bool begins, void (*then)(struct poll *poll))
+/* A node needs nobody's word to book its own batch. */
+static void ask_cluster(struct poll *poll, bool is_booked)
 {
-	const struct worker *worker = poll->call.request->worker;
-	struct cluster *cluster = worker->services->cluster;
-	const struct job_record *record = &poll->job->record;
+	const struct request *request = poll->call.request;
+	struct cluster *cluster = request->worker->services->cluster;
 
-	if (!CONFIG(CLUSTER) || !cluster || (!begins && record->node == cluster_self(cluster)->id)) {
-		then(poll);
+	poll->question = (struct booking_question){.shard = request->worker->shard,
+		.done = on_turn,
+		.job = poll->job->record.id,
+		.key_id = slice_of_string(request->key->id),
+		.is_booked = is_booked,
+		.answer = is_booked ? BOOKING_DONE : BOOKING_HERE};
+	if (!CONFIG(CLUSTER) || !cluster ||
+		(!is_booked && booking_has_tag(&poll->question.job, cluster_self(cluster)->id))) {
+		follow_turn(poll);
 		return;
 	}
-	poll->question = (struct booking_question){.shard = worker->shard,
-		.done = on_turn,
-		.job = record->id,
-		.key_id = slice_of_string(poll->call.request->key->id),
-		.creator = record->node,
-		.begins = begins};
-	poll->if_ours = then;
 	poll->then = follow_turn;
 	poll->pending++;
 	cluster_ask_who_books(cluster, &poll->question);
+}
+
+void poll_drop_job(struct poll *poll)
+{
+	ask_cluster(poll, true);
 }
 
 static void on_transfer_done(struct transfer *transfer)
@@ -241,7 +249,7 @@ static void ask_provider(struct poll *poll)
 
 static void ask_provider_if_ours(struct poll *poll)
 {
-	poll_if_ours(poll, false, ask_provider);
+	ask_cluster(poll, false);
 }
 
 /* ---- the money ---- */

@@ -135,8 +135,10 @@ static bool has_all_records(struct replicator *replicator)
 {
 	const struct gossip *gossip = cluster_gossip(replicator->cluster);
 
+	if (cluster_origin(replicator->cluster) == REPLICA_RESTORED)
+		return false;
 	if (!atomic_load(&replicator->has_peers))
-		return cluster_origin(replicator->cluster) != REPLICA_RESTORED && is_founder(replicator);
+		return is_founder(replicator);
 	for (size_t i = 1; i < gossip_member_count(gossip); i++) {
 		const struct gossip_member *member = gossip_member_at(gossip, i);
 

@@ -174,6 +174,12 @@ const tests = {
       await expectBill(cluster, provider);
       for (const node of [n2, n4]) await spend(node, 1);
       await expectBill(cluster, provider);
+
+      const later = await n1.admin("PATCH", "/admin/workspaces/default", { budget: { monthly_usd: 9 } });
+      assert.equal(later.status, 200, JSON.stringify(later.body));
+      await published(cluster);
+      const { spent_usd } = (await n1.admin("GET", "/admin/budgets")).body.data.find(({ scope }) => scope === "workspace");
+      assert.equal(tokensOf(spent_usd), provider.billedTokens, "a budget that is set later");
     }),
 
   "a volume that is rolled back takes nothing off the statement": ({ build }) =>
