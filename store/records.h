@@ -26,6 +26,7 @@ enum record_table {
 	RECORDS_RECOMMENDATIONS = 'R', /* that were applied or dismissed */
 	RECORDS_ACCOUNTS = 'm', /* at MCP servers: names of sealed rows, see route/serve/accounts/table.c */
 	RECORDS_TOKENS = 'o',
+	RECORDS_PEOPLE = 'U', /* the settings of end users */
 	RECORDS_PERSONAL_KEYS = 'P',
 	RECORDS_PROJECTS = 'p',
 	RECORDS_TEAMS = 't',

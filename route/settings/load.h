@@ -43,6 +43,9 @@ const char *settings_switched_off(const struct settings_load *load, const char *
  * ids. */
 void settings_derive(struct settings_load *load);
 
+/* Sets the key's id from its workspace and `name`. Ids of different kinds never meet. */
+void settings_derive_key_id(struct settings_load *load, struct key_settings *key, const char *kind, const char *name);
+
 /* Makes the proxy rules of the settings and of each provider. */
 void settings_derive_proxies(struct settings_load *load);
 

@@ -100,6 +100,8 @@ struct settings {
 		enum io_choice io;
 	} shards;
 	char *region;
+	int64_t unbounded_reserve_nusd; /* the default of every budget; -1: none */
+	char *refusal_note;             /* ends the message of each 402; NULL: none */
 	struct {
 		enum log_level level;
 		enum log_format format;

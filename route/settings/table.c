@@ -219,6 +219,22 @@ static const struct schema_field catalog_fields[] = {
 };
 static const struct schema catalog_schema = SCHEMA(catalog_fields);
 
+static bool check_note(struct slice text)
+{
+	enum { NOTE_CHARACTERS_MAX = 256 };
+	size_t characters = 0;
+
+	for (size_t i = 0; i < text.size; i++) {
+		unsigned char byte = (unsigned char)text.data[i];
+
+		if (byte < ' ' || byte == 127)
+			return false;
+		characters += (byte & 0xc0) != 0x80; /* UTF-8 continues a character with 10xxxxxx */
+	}
+	return characters && characters <= NOTE_CHARACTERS_MAX && text.size <= 4 * characters &&
+	       !has_direction_control(text);
+}
+
 static const struct schema_field root_fields[] = {
 	ROW_ITEMS("listen", SCHEMA_LIST, struct settings, listeners, listener_count, listener_schema,
 		"The listeners. Unset: one on 0.0.0.0:8080."),
@@ -265,6 +281,11 @@ static const struct schema_field root_fields[] = {
 		"Groups of keys that share limits and a budget."),
 	ROW_ITEMS("keys", SCHEMA_LIST, struct settings, keys, key_count, key_schema,
 		"The virtual keys that clients authenticate with. The admin API can add more."),
+	ROW_USD("unbounded_reserve_usd", struct settings, unbounded_reserve_nusd,
+		"What a request [without a bound](../budgets.md#hosted-tools) reserves under each budget that does not "
+		"set this itself. Unset or 0: it is refused."),
+	ROW_CHECKED("refusal_note", struct settings, refusal_note, check_note, "1 to 256 printable characters", NULL,
+		"A text that ends the message of each 402, such as whom to ask for more."),
 	ROW_PART("identity", callers_schema, "Lets callers [sign in](sign-in.md) with a token in place of a key."),
 	ROW_PART("routing", routing_schema, "How a model is chosen, and what happens when it fails."),
 	ROW_PART("cache", cache_schema, "The response cache."),

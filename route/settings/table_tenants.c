@@ -114,6 +114,17 @@ static void finish_budget_of_all_models(struct schema_walk *walk, const struct c
 	finish_budget(walk, node, target);
 }
 
+/* A person's spend is one count in a workspace, whichever budget bounds it. */
+static void finish_budget_of_person(struct schema_walk *walk, const struct config_node *node, void *target)
+{
+	const struct config_node *zone = config_member(node, "time_zone");
+
+	if (!config_is_null(zone))
+		config_complain(walk->errors, zone->line, zone->column,
+			"this budget cannot have a time_zone (expected it in the workspace's users.budget)");
+	finish_budget_of_all_models(walk, node, target);
+}
+
 static bool check_display_name(struct slice name)
 {
 	return check_label(name) && !has_direction_control(name);
@@ -226,7 +237,6 @@ static bool keep_user_header(struct slice name, void *field, struct config_memor
 static void finish_users(struct schema_walk *walk, const struct config_node *node, void *target)
 {
 	struct user_settings *users = target;
-	const struct limit_settings *limits = &users->limits;
 
 	(void)walk, (void)node;
 	users->header = users->written.header;
@@ -234,8 +244,7 @@ static void finish_users(struct schema_walk *walk, const struct config_node *nod
 	if (!users->header || check_user_header(slice_of_string(users->header)))
 		return;
 	users->header = "in users.header, which must not hold a key,";
-	users->required |= budget_has_amount(users->budget.nusd) || users->budget.per_request_nusd >= 0 ||
-			   limits->rpm || limits->rph || limits->rpd || limits->tpm || limits->concurrency;
+	users->required |= budget_is_set(&users->budget) || limits_are_set(&users->limits);
 }
 
 static const struct schema_field user_fields[] = {
@@ -299,12 +308,33 @@ static const struct schema_field workspace_fields[] = {
 };
 const struct schema workspace_schema = SCHEMA(workspace_fields);
 
+#define ROW_MODELS(s, says)                                                                                            \
+	{                                                                                                              \
+		.name = "models", .restricts = true, .type = SCHEMA_STRINGS, MEMBER(s, models), .min = 1, .max = 256,  \
+		.fallback = "*", .meaning = (says)                                                                     \
+	}
+
+static const struct schema_field team_user_fields[] = {
+	ROW_BUDGET_WITH(finish_budget_of_person, struct team_user_settings,
+		"The budget of each person, in place of the workspace's `users.budget`. It has no `time_zone` or `models`."),
+	ROW_LIMITS(struct team_user_settings, "The limits of each person, in place of the workspace's `users.limits`."),
+};
+static const struct schema team_user_schema = SCHEMA(team_user_fields);
+
 static const struct schema_field team_fields[] = {
 	ROW_ID("id", struct team_settings, id, "The team's unique name."),
 	ROW_DISPLAY_NAME(struct team_settings),
 	ROW_NAME("workspace", struct team_settings, workspace, "default", "The workspace that it belongs to."),
 	ROW_BUDGET(struct team_settings, "The budget of all its keys together."),
 	ROW_LIMITS(struct team_settings, "Limits of all its keys together."),
+	ROW_MODELS(struct team_settings,
+		"Names or globs of the models that its keys may call. A call must fit its key's `models` too."),
+	{.name = "users",
+		.restricts = true,
+		.type = SCHEMA_OBJECT,
+		.offset = offsetof(struct team_settings, users),
+		.object = &team_user_schema,
+		.meaning = "The default for each [end user](../budgets.md#end-users) who calls with one of its keys."},
 };
 const struct schema team_schema = SCHEMA(team_fields);
 
@@ -347,14 +377,7 @@ static const struct schema_field key_fields[] = {
 		MEMBER(struct key_settings, environment),
 		.names = environment_names,
 		.meaning = "A label. It sets the prefix of a secret that the admin API generates."},
-	{.name = "models",
-		.restricts = true,
-		.type = SCHEMA_STRINGS,
-		MEMBER(struct key_settings, models),
-		.min = 1,
-		.max = 256,
-		.fallback = "*",
-		.meaning = "Names or globs of the models that it may call."},
+	ROW_MODELS(struct key_settings, "Names or globs of the models that it may call."),
 	{.name = "endpoints",
 		.restricts = true,
 		.type = SCHEMA_STRINGS,
@@ -454,6 +477,28 @@ static const struct schema_field personal_key_fields[] = {
 const struct schema personal_key_schema = SCHEMA(personal_key_fields);
 const struct schema personal_key_shown_schema = {
 	personal_key_fields, sizeof(personal_key_fields) / sizeof(personal_key_fields[0]) - 1};
+
+/* What a change may say comes first. The gateway writes the rest. */
+enum { PERSON_PATCH_FIELDS = 4 };
+static const struct schema_field person_fields[] = {
+	ROW_BUDGET_WITH(finish_budget_of_person, struct person_settings,
+		"The person's budget, without `time_zone` or `models`. It is not set unless it has an amount."),
+	ROW_LIMITS(struct person_settings, "The person's limits. They are not set unless one is above 0."),
+	{.name = "until",
+		.type = SCHEMA_PARSED,
+		MEMBER(struct person_settings, until_ns),
+		.parse = parse_rfc3339,
+		.print = print_time_or_null,
+		.expected = EXPECTED_RFC3339,
+		.meaning = "When the budget and the limits end. Unset: never."},
+	ROW_BOOL("disabled", struct person_settings, disabled, "false", "Whether the person's calls are refused."),
+	ROW_REQUIRED("id", struct person_settings, user, check_label, EXPECTED_LABEL, "As receipts name the person."),
+	ROW_ID("workspace", struct person_settings, workspace, "The person's workspace."),
+	ROW_NAME("team", struct person_settings, team, NULL, "The team for whose keys the settings hold."),
+	ROW_INT("owner_birth_ns", struct person_settings, owner_birth_ns, 0, INT64_MAX, "0"),
+};
+const struct schema person_schema = SCHEMA(person_fields);
+const struct schema person_patch_schema = {person_fields, PERSON_PATCH_FIELDS};
 
 #define ROW_CONNECTION_SECRET(n, says)                                                                                 \
 	{                                                                                                              \

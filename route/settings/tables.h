@@ -14,7 +14,8 @@ extern const struct schema settings_schema;
 /* Parts that several tables share, or that another file holds. */
 extern const struct schema provider_schema, model_schema, rule_schema, comparison_schema, cache_override_schema;
 extern const struct schema limit_schema, budget_schema, workspace_schema, team_schema, key_schema, key_admin_schema,
-	token_schema, connection_schema, connection_input_schema, personal_key_schema, personal_key_shown_schema;
+	token_schema, connection_schema, connection_input_schema, personal_key_schema, personal_key_shown_schema,
+	person_schema, person_patch_schema;
 extern const struct schema routing_schema, cache_schema, lockout_schema, telemetry_schema, cluster_schema,
 	project_schema, endpoint_schema; /* routing, cache ... cluster: offsets in struct settings */
 
@@ -129,7 +130,7 @@ extern const char *const admin_role_names[], *const prompt_cache_names[];
 #define ROW_UNBOUNDED_RESERVE(s)                                                                                       \
 	ROW_USD("unbounded_reserve_usd", s, unbounded_reserve_nusd,                                                    \
 		"What a request [without a bound](../budgets.md#hosted-tools), such as a web search, reserves "        \
-		"besides. Unset or 0: it is refused.")
+		"besides. 0: it is refused. Unset: the top-level `unbounded_reserve_usd`.")
 #define ROW_TPM_COUNTS_CACHED(s, m)                                                                                    \
 	ROW_BOOL("tpm_counts_cached", s, m, "true", "Whether `tpm` counts the tokens that the provider reads from its cache.")
 bool reserve_output_is_set(const struct schema_walk *walk, const struct config_node *budget, uint32_t tokens, bool said);

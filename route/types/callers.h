@@ -9,8 +9,8 @@ enum { ISSUERS_MAX = 16, AUDIENCES_MAX = 64 };
 /* A row of an issuer's `keys` or `roles`. */
 struct claim_rule {
 	char *claim, *value; /* NULL: everybody matches */
-	char *key, *workspace;
-	const char *key_id; /* of `key` */
+	char *key, *team, *workspace;
+	const char *key_id; /* of `key`, or of the key that is derived from `team` */
 	uint32_t personal_keys, personal_keys_days;
 	enum admin_role role;
 	struct admin_bounds bounds;
@@ -41,9 +41,10 @@ struct certificate_key {
 
 struct caller_settings {
 	uint64_t id; /* random for each load, so that what was concluded from another one is not trusted */
-	unsigned issuer_count, certificate_count;
+	unsigned issuer_count, certificate_count, team_key_count;
 	struct issuer_settings *issuers;
 	struct certificate_key *certificates; /* sorted by name */
+	struct key_settings *team_keys;       /* of the rules that name a team; each exists only while its team does */
 };
 
 #endif

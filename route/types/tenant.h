@@ -17,6 +17,11 @@ struct limit_settings {
 	bool smooth, tpm_counts_cached;
 };
 
+static inline bool limits_are_set(const struct limit_settings *limits)
+{
+	return limits->rpm || limits->rph || limits->rpd || limits->tpm || limits->concurrency;
+}
+
 struct model_budget_settings { /* -1: none */
 	char *match;
 	int64_t nusd[BUDGET_WINDOWS];
@@ -26,13 +31,24 @@ enum { MODEL_BUDGETS_MAX = 16 };
 
 struct budget_settings { /* -1: none */
 	int64_t nusd[BUDGET_WINDOWS], per_request_nusd;
-	int64_t unbounded_reserve_nusd; /* 0 is none too */
+	int64_t unbounded_reserve_nusd; /* see budget_unbounded_reserve_nusd() */
 	uint32_t reserve_output_tokens;
 	bool reserve_output_set; /* reserve_output_tokens was set explicitly. */
 	unsigned model_count;
 	struct model_budget_settings *models;
 	char *time_zone; /* NULL: UTC */
 };
+
+static inline bool budget_is_set(const struct budget_settings *budget)
+{
+	return budget_has_amount(budget->nusd) || budget->per_request_nusd >= 0;
+}
+
+/* `default_nusd` is the top-level setting. 0 or less: the budget refuses a request without a bound. */
+static inline int64_t budget_unbounded_reserve_nusd(const struct budget_settings *budget, int64_t default_nusd)
+{
+	return budget->unbounded_reserve_nusd >= 0 ? budget->unbounded_reserve_nusd : default_nusd;
+}
 
 enum { RESERVE_OUTPUT_TOKENS_DEFAULT = 1024 };
 
@@ -117,6 +133,11 @@ struct team_settings {
 	char *id, *display_name, *workspace;
 	struct budget_settings budget;
 	struct limit_settings limits;
+	struct strings models;
+	struct team_user_settings {
+		struct budget_settings budget;
+		struct limit_settings limits;
+	} users; /* the default for each person who calls with one of its keys */
 };
 
 enum key_scope {
@@ -155,6 +176,9 @@ struct key_settings {
 	struct cache_overrides cache;
 	struct routing_preferences routing;
 	struct guardrails guardrails;
+	bool people; /* It is derived from its team, for the people of an issuer's rule. */
+	/* The index of tenants sets this if the key's team has `models` or `users`. Otherwise it is NULL. */
+	const struct team_settings *team_rules;
 	/* The admin API sets these, and they take precedence over the configuration file. */
 	bool disabled;
 	uint64_t revoked_at_ns; /* wall; 0: not revoked */
@@ -206,6 +230,38 @@ struct personal_key_settings {
 	char id[3 + 26 + 1];              /* pk_ + ULID */
 	char person[PERSON_DIGEST_BYTES]; /* of `user`, which is too long to name a group of the index */
 };
+
+/* What an admin has set for one end user: in the whole workspace, or for the keys of one team. */
+struct person_settings {
+	char *user, *workspace, *team; /* `team` NULL: in the whole workspace */
+	struct budget_settings budget;
+	struct limit_settings limits;
+	uint64_t until_ns; /* wall, when the budget and the limits end; 0: never */
+	bool disabled;
+	uint64_t owner_birth_ns;      /* the bounds_birth_ns() of the team, or else of the workspace */
+	char id[PERSON_DIGEST_BYTES]; /* of the three names */
+};
+
+static inline bool person_has_lapsed(const struct person_settings *person, uint64_t wall_ns)
+{
+	return person->until_ns && person->until_ns <= wall_ns;
+}
+
+/* Whose budget, or whose limits, apply to a person: the first that is set. */
+enum person_source { SOURCE_OWN, SOURCE_OWN_IN_TEAM, SOURCE_TEAM, SOURCE_WORKSPACE, SOURCE_NONE };
+
+/* What applies to a person's call. It points into a snapshot. Without a source, it points to the workspace's `users`. */
+struct person_terms {
+	const struct budget_settings *budget; /* Its windows are in the time zone of the workspace's users.budget. */
+	const struct limit_settings *limits;
+	enum person_source budget_source, limits_source;
+	uint64_t until_ns; /* wall, when the first of the two ends; 0: never */
+};
+
+static inline bool person_is_bounded(const struct person_terms *terms)
+{
+	return terms->budget_source != SOURCE_NONE || terms->limits_source != SOURCE_NONE;
+}
 
 /* A workspace's own credential at a provider. */
 struct connection_settings {

@@ -133,7 +133,8 @@ static bool bind_limits(struct snapshot *snapshot, const struct tenancy_version 
 	if (version->kind == TENANT_KEY)
 		return bind_tenant(
 			&binder, version->tenants, TENANT_KEY, key_find_by_id(version->tenants, version->id));
-	return version->kind == TENANT_TOKEN || version->kind == TENANT_PERSONAL_KEY || bind_group(&binder, version);
+	return version->kind == TENANT_TOKEN || version->kind == TENANT_PERSONAL_KEY ||
+	       version->kind == TENANT_PERSON || bind_group(&binder, version);
 }
 
 /* ---- snapshots that serve ---- */

@@ -24,6 +24,8 @@ static const char *team_of(enum tenant_kind kind, const void *item)
 {
 	if (kind == TENANT_TEAM)
 		return ((const struct team_settings *)item)->id;
+	if (kind == TENANT_PERSON)
+		return ((const struct person_settings *)item)->team;
 	if (kind == TENANT_PERSONAL_KEY)
 		return ((const struct personal_key_settings *)item)->team;
 	return kind == TENANT_KEY ? ((const struct key_settings *)item)->team : NULL;
@@ -83,6 +85,13 @@ const void *bounds_walk_next(const struct bounds *bounds, struct tenant_walk *wa
 		item = by_groups ? next_key(bounds, walk) : tenant_walk_next(walk);
 	while (item && !bounds_reach(bounds, walk->kind, item));
 	return item;
+}
+
+struct slice bounds_default_workspace(const struct bounds *bounds, const struct team_settings *team)
+{
+	if (team)
+		return slice_of_string(team->workspace);
+	return bounds && bounds->count ? bounds->workspaces[0] : SLICE("default");
 }
 
 enum admin_role bounds_role_at(enum admin_role role, enum reach reach)

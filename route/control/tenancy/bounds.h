@@ -25,6 +25,12 @@ const void *bounds_item(
 	const struct bounds *bounds, const struct tenant_index *index, enum tenant_kind kind, struct slice id);
 const void *bounds_walk_next(const struct bounds *bounds, struct tenant_walk *walk);
 
+/*
+ * The workspace of a question about a person that names none: that of `team`, or else the first within the bounds, or
+ * else `default`. `team` may be NULL.
+ */
+struct slice bounds_default_workspace(const struct bounds *bounds, const struct team_settings *team);
+
 /* The role by which a tenant's URLs are shown: nobody sees the whole of one that they cannot change. */
 enum admin_role bounds_role_at(enum admin_role role, enum reach reach);
 

@@ -442,6 +442,7 @@ bool draft_check(struct draft *d, const struct tenant *tenant, const void *befor
 		return check_project(d, tenant, before);
 	case TENANT_PERSONAL_KEY:
 		return check_personal_key(d, &tenant->item.personal_key);
+	case TENANT_PERSON: /* draft_people.c */
 	case TENANT_KINDS:
 		break;
 	}

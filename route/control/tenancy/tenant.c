@@ -7,6 +7,7 @@
 #include "core/json_write.h"
 #include "core/rand.h"
 #include "core/ulid.h"
+#include "route/control/tenancy/people.h"
 #include "route/settings/guardrails.h"
 #include "route/settings/projects.h"
 
@@ -88,6 +89,12 @@ const struct tenant_shape tenant_shapes[TENANT_KINDS] = {
 		.item_bytes = sizeof(struct personal_key_settings),
 		MADE_ID(struct personal_key_settings),
 		.workspace_at = offsetof(struct personal_key_settings, workspace)},
+	[TENANT_PERSON] = {.name = "person",
+		.table = RECORDS_PEOPLE,
+		.schema = &person_schema,
+		.item_bytes = sizeof(struct person_settings),
+		MADE_ID(struct person_settings),
+		.workspace_at = offsetof(struct person_settings, workspace)},
 };
 
 static struct tenant *wrap(enum tenant_kind kind, const void *item)
@@ -114,17 +121,19 @@ struct tenant *tenant_of_declared(enum tenant_kind kind, const void *item)
 	return tenant;
 }
 
-struct tenant *tenant_with_state(struct tenant *key, bool disabled, uint64_t revoked_ns)
+struct tenant *tenant_with_state(struct tenant *key, bool disabled, uint64_t revoked_ns, struct tenant *team)
 {
 	struct tenant *tenant;
 
-	if (key->item.key.disabled == disabled && key->item.key.revoked_at_ns == revoked_ns)
+	if (key->item.key.disabled == disabled && key->item.key.revoked_at_ns == revoked_ns && !team)
 		return tenant_borrow(key);
 	tenant = wrap(TENANT_KEY, &key->item);
 	if (!tenant)
 		return NULL;
 	tenant->declared = key->declared;
 	tenant->original = tenant_borrow(key);
+	tenant->team = team ? tenant_borrow(team) : NULL;
+	tenant->item.key.team_rules = team ? &team->item.team : NULL;
 	tenant->item.key.disabled = disabled;
 	tenant->item.key.revoked_at_ns = revoked_ns;
 	return tenant;
@@ -183,15 +192,27 @@ const struct guardrails *tenant_guardrails(const struct tenant *tenant, unsigned
 	return tenant->kind == TENANT_WORKSPACE && index == 0 ? &tenant->item.workspace.guardrails : NULL;
 }
 
-void tenant_person_digest(const char *user, char digest[static PERSON_DIGEST_BYTES])
+static void print_digest(struct slice name, char digest[static PERSON_DIGEST_BYTES])
 {
 	struct text hex = text_over(digest, PERSON_DIGEST_BYTES - 1);
 	uint8_t sha256[SECRET_HASH_BYTES];
-	int rc = wc_Sha256Hash((const uint8_t *)user, (word32)strlen(user), sha256);
+	int rc = wc_Sha256Hash((const uint8_t *)name.data, (word32)name.size, sha256);
 
 	assert(rc == 0);
 	text_hex(&hex, sha256, sizeof(sha256));
 	digest[hex.size] = '\0';
+}
+
+void tenant_person_digest(const char *user, char digest[static PERSON_DIGEST_BYTES])
+{
+	print_digest(slice_of_string(user), digest);
+}
+
+void tenant_person_id(const struct person_settings *person, char id[static PERSON_DIGEST_BYTES])
+{
+	char memory[PERSON_PLACE_BYTES];
+
+	print_digest(person_place_print(person_place_of(person), memory), id);
 }
 
 void tenant_settle(struct tenant *tenant)
@@ -230,6 +251,7 @@ struct tenant *tenant_borrow(struct tenant *tenant)
 	return tenant;
 }
 
+/* NOLINTNEXTLINE(misc-no-recursion): a team refers to no team */
 void tenant_release(void *tenant)
 {
 	struct tenant *t = tenant;
@@ -237,6 +259,7 @@ void tenant_release(void *tenant)
 	while (t && atomic_fetch_sub_explicit(&t->references, 1, memory_order_acq_rel) == 1) {
 		struct tenant *original = t->original;
 
+		tenant_release(t->team);
 		config_memory_fini(&t->memory);
 		explicit_bzero(t, sizeof(*t));
 		free(t);
@@ -359,6 +382,18 @@ static void read_bound_row(struct schema_walk *walk, const struct config_node *r
 	token->bounds.births = bound.births;
 }
 
+/* The row has only what is set, so that two nodes' first changes of a person merge by field. */
+static void print_person_row(const struct person_settings *person, struct text *json)
+{
+	const bool is_set[] = {
+		budget_is_set(&person->budget), limits_are_set(&person->limits), person->until_ns, person->disabled};
+
+	assert(person_patch_schema.count == sizeof(is_set) / sizeof(is_set[0]));
+	for (unsigned i = 0; i < person_schema.count; i++)
+		if (i >= person_patch_schema.count || is_set[i])
+			schema_print_members(&(struct schema){&person_schema.fields[i], 1}, person, json);
+}
+
 void tenant_print_row(const struct tenant *tenant, struct text *json)
 {
 	const struct schema meta = {meta_fields, tenant_meta_schema.count - !tenant->meta.ungranted_weight};
@@ -371,6 +406,8 @@ void tenant_print_row(const struct tenant *tenant, struct text *json)
 		print_key_row(&tenant->item.key, json);
 	else if (tenant->kind == TENANT_TOKEN && admin_bounds_ids(&tenant->item.token.bounds)->count)
 		print_bound_row(&tenant->item.token, json);
+	else if (tenant->kind == TENANT_PERSON)
+		print_person_row(&tenant->item.person, json);
 	else
 		schema_print_members(tenant_shapes[tenant->kind].schema, &tenant->item, json);
 	text_literal(json, "}}");
@@ -510,6 +547,33 @@ static void print_key(const struct key_settings *key, const struct tenant *tenan
 	print_time_or_null(
 		&(uint64_t){key->revoked_at_ns ? 0 : key->previous_until_ns}, json_put(json, "previous_secret_until"));
 	print_time_or_null(&(uint64_t){key->revoked_at_ns}, json_put(json, "revoked_at"));
+	json_put_bool(json, "people", key->people);
+}
+
+void tenant_print_person_settings(const struct person_settings *person, uint64_t wall_ns, struct text *json)
+{
+	bool holds = person && !person_has_lapsed(person, wall_ns);
+	const bool is_set[] = {holds && budget_is_set(&person->budget), holds && limits_are_set(&person->limits)};
+
+	for (size_t i = 0; i < sizeof(is_set) / sizeof(is_set[0]); i++) {
+		const struct schema_field *field = &person_schema.fields[i];
+
+		if (is_set[i])
+			schema_print_members(&(struct schema){field, 1}, person, json);
+		else
+			json_put_string(json, field->name, NULL);
+	}
+	print_time_or_null(&(uint64_t){holds ? person->until_ns : 0}, json_put(json, "until"));
+	json_put_bool(json, "disabled", person && person->disabled);
+}
+
+static void print_person(const struct person_settings *person, uint64_t wall_ns, struct text *json)
+{
+	json_put_string(json, "id", person->user);
+	json_put_string(json, "object", "person");
+	json_put_string(json, "workspace", person->workspace);
+	json_put_string(json, "team", person->team);
+	tenant_print_person_settings(person, wall_ns, json);
 }
 
 void tenant_print(
@@ -517,6 +581,10 @@ void tenant_print(
 {
 	const struct tenant_shape *shape = &tenant_shapes[kind];
 
+	if (kind == TENANT_PERSON) {
+		print_person(item, wall_ns, json);
+		return;
+	}
 	if (!shape->param_id)
 		json_put_string(json, "id", tenant_id_of(shape, item));
 	json_put_string(json, "object", shape->name);

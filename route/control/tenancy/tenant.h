@@ -21,6 +21,7 @@ enum tenant_kind {
 	TENANT_CONNECTION,
 	TENANT_PROJECT,
 	TENANT_PERSONAL_KEY,
+	TENANT_PERSON,
 	TENANT_KINDS
 };
 
@@ -47,6 +48,7 @@ struct tenant {
 	bool abridged;           /* see abridged.h */
 	size_t kept_bytes;       /* as it counts in the sums of kept.h; 0: it is in no table */
 	struct tenant *original; /* a reference, when this is that key in another state; else NULL */
+	struct tenant *team;     /* then also a reference to what has its team_rules; or NULL */
 	const struct outdated_value *outdated; /* in `memory` */
 	struct config_memory memory;
 	char id[TENANT_ID_BYTES_MAX + 1];
@@ -59,6 +61,7 @@ struct tenant {
 		struct connection_settings connection;
 		struct project_settings project;
 		struct personal_key_settings personal_key;
+		struct person_settings person;
 	} item;
 };
 
@@ -107,7 +110,7 @@ static inline unsigned tenant_count_of(const struct settings *settings, enum ten
 
 /* Both return NULL when memory is out. */
 struct tenant *tenant_of_declared(enum tenant_kind kind, const void *item); /* whose texts outlive it */
-struct tenant *tenant_with_state(struct tenant *key, bool disabled, uint64_t revoked_ns);
+struct tenant *tenant_with_state(struct tenant *key, bool disabled, uint64_t revoked_ns, struct tenant *team);
 
 /*
  * From the members that `tree` holds; what is wrong goes to the document's report. NULL only when memory is out. The
@@ -143,6 +146,10 @@ void tenant_print(
 const char *tenant_key_status(const struct key_settings *key, uint64_t wall_ns);
 
 void tenant_person_digest(const char *user, char digest[static PERSON_DIGEST_BYTES]); /* its SHA-256 in hex */
+void tenant_person_id(const struct person_settings *person, char id[static PERSON_DIGEST_BYTES]); /* from its names */
+
+/* Appends `budget`, `limits`, `until` and `disabled` as they hold now. `person` NULL: nothing is set. */
+void tenant_print_person_settings(const struct person_settings *person, uint64_t wall_ns, struct text *json);
 
 static inline struct slice secret_hash_slice(const uint8_t *sha256)
 {

@@ -1,6 +1,7 @@
 #include "route/control/tenancy/tenant_index.h"
 
 #include "core/rand.h"
+#include "route/control/tenancy/bounds.h"
 #include "route/control/tenancy/tables.h"
 
 #include <stdlib.h>
@@ -105,6 +106,29 @@ static bool link_personal_key(struct tenant_index *index, struct tenant *tenant,
 	       link_group(index, tenant, GROUP_PERSON, tenant->item.personal_key.person, in);
 }
 
+/*
+ * Settings end with their team or workspace at once, also if their rows are deleted later. What the file declares has
+ * no birth, so moving a team into the file or out of it keeps them.
+ */
+static bool has_owner(const struct tenant_index *index, const struct person_settings *person)
+{
+	enum tenant_kind kind = person->team ? TENANT_TEAM : TENANT_WORKSPACE;
+	const void *owner = tenant_index_item(index, kind, slice_of_string(person->team ? person->team : person->workspace));
+
+	if (!owner || strcmp(tenant_workspace_of(&tenant_shapes[kind], owner), person->workspace) != 0)
+		return false;
+	return !person->owner_birth_ns || !bounds_birth_ns(kind, owner) ||
+	       person->owner_birth_ns == bounds_birth_ns(kind, owner);
+}
+
+static bool link_person(struct tenant_index *index, struct tenant *tenant, bool in)
+{
+	const struct person_settings *person = &tenant->item.person;
+
+	return (in && has_owner(index, person) ? people_put : people_remove)(&index->people, person) &&
+	       link_group(index, tenant, GROUP_TEAM, person->team, in);
+}
+
 static bool link_tenant(struct tenant_index *index, struct tenant *tenant, bool in)
 {
 	const struct tenant_shape *shape = &tenant_shapes[tenant->kind];
@@ -114,6 +138,8 @@ static bool link_tenant(struct tenant_index *index, struct tenant *tenant, bool 
 		return false;
 	if (tenant->kind == TENANT_PERSONAL_KEY)
 		return link_personal_key(index, tenant, in);
+	if (tenant->kind == TENANT_PERSON)
+		return link_person(index, tenant, in);
 	if (tenant->kind != TENANT_KEY)
 		return true;
 	if (key->previous_until_ns && !link_secret(index, tenant, key->previous_sha256, in))
@@ -123,6 +149,12 @@ static bool link_tenant(struct tenant_index *index, struct tenant *tenant, bool 
 	       link_group(index, tenant, GROUP_EXPIRING, key->expires_at_ns || key->previous_until_ns ? "" : NULL, in);
 }
 
+static bool has_rules_for_keys(const struct team_settings *team)
+{
+	return team->models.count != 1 || strcmp(team->models.list[0], "*") != 0 || budget_is_set(&team->users.budget) ||
+	       limits_are_set(&team->users.limits);
+}
+
 /* A key whose workspace or team has left the configuration is disabled until that returns. NULL: out of memory. */
 static struct tenant *settle_key(
 	const struct tenant_index *index, const struct tenant_tables *tables, struct tenant *tenant)
@@ -130,6 +162,7 @@ static struct tenant *settle_key(
 	const struct key_settings *key = &tenant->item.key;
 	const struct tenant_override *override = tenant_tables_override(tables, key);
 	const struct tenant *twin = trie_get(&index->keys_by_secret, secret_hash_slice(key->secret_sha256));
+	struct tenant *team = key->team ? trie_get(&index->by_id[TENANT_TEAM], slice_of_string(key->team)) : NULL;
 	bool disabled = override && tenant->declared ? override->disabled : key->disabled;
 	uint64_t revoked_ns = key->revoked_at_ns;
 
@@ -137,10 +170,9 @@ static struct tenant *settle_key(
 		revoked_ns = override->revoked_ns;
 	if (!revoked_ns && twin)
 		revoked_ns = twin->item.key.revoked_at_ns;
-	if (!tenant_index_item(index, TENANT_WORKSPACE, slice_of_string(key->workspace)) ||
-		(key->team && !tenant_index_item(index, TENANT_TEAM, slice_of_string(key->team))))
+	if (!tenant_index_item(index, TENANT_WORKSPACE, slice_of_string(key->workspace)) || (key->team && !team))
 		disabled = true;
-	return tenant_with_state(tenant, disabled, revoked_ns);
+	return tenant_with_state(tenant, disabled, revoked_ns, team && has_rules_for_keys(&team->item.team) ? team : NULL);
 }
 
 /* Borrows `source`, which replaces the tenant with the same id. */
@@ -169,6 +201,33 @@ static bool enter_declared(
 
 	tenant_give(&tenant);
 	return good;
+}
+
+static bool leave(struct tenant_index *index, struct tenant *tenant)
+{
+	return link_tenant(index, tenant, false) && trie_remove(&index->by_id[tenant->kind], slice_of_string(tenant->id));
+}
+
+/* Adds or removes the keys that rules derive from the team `id`, or from any team if that has NULL data. */
+static bool settle_team_keys(
+	struct tenant_index *index, const struct settings *base, const struct tenant_tables *tables, struct slice id)
+{
+	const struct caller_settings *callers = &base->access.callers;
+
+	for (unsigned i = 0; i < callers->team_key_count; i++) {
+		const struct key_settings *key = &callers->team_keys[i];
+		const struct team_settings *team;
+		struct tenant *current;
+
+		if (id.data && !slice_equal(id, slice_of_string(key->team)))
+			continue;
+		team = tenant_index_item(index, TENANT_TEAM, slice_of_string(key->team));
+		current = trie_get(&index->by_id[TENANT_KEY], slice_of_string(key->id));
+		if (team && strcmp(team->workspace, key->workspace) == 0 ? !enter_declared(index, tables, TENANT_KEY, key)
+									 : current && !leave(index, current))
+			return false;
+	}
+	return true;
 }
 
 /* ---- versions ---- */
@@ -212,22 +271,27 @@ struct tenant_index *tenant_index_share(const struct tenant_index *previous)
 	index->keys_by_secret = trie_share(&previous->keys_by_secret);
 	index->personal_keys_by_secret = trie_share(&previous->personal_keys_by_secret);
 	index->groups = trie_share(&previous->groups);
+	index->people = people_share(&previous->people);
 	return index;
 }
 
 struct tenant_index *tenant_index_make(const struct settings *base, const struct tenant_tables *tables)
 {
+	/* People and keys come last, since they look for their teams and workspaces. */
+	static const enum tenant_kind order[] = {TENANT_WORKSPACE, TENANT_TEAM, TENANT_TOKEN, TENANT_CONNECTION,
+		TENANT_PROJECT, TENANT_PERSONAL_KEY, TENANT_PERSON, TENANT_KEY};
 	static const struct tenant_tables nothing;
 	struct tenant_index *index = tenant_index_share(&(struct tenant_index){0});
+	bool good = index != NULL;
 
-	_Static_assert(TENANT_KEY == 0, "keys come last, since they look for their teams and workspaces");
-	for (int kind = TENANT_KINDS - 1; index && kind >= 0; kind--) {
-		if (!enter_kind(index, base, tables ? tables : &nothing, kind)) {
-			tenant_index_free(index);
-			return NULL;
-		}
-	}
-	return index;
+	_Static_assert(sizeof(order) / sizeof(order[0]) == TENANT_KINDS, "each kind has its turn");
+	tables = tables ? tables : &nothing;
+	for (unsigned i = 0; good && i < TENANT_KINDS; i++)
+		good = enter_kind(index, base, tables, order[i]);
+	if (good && settle_team_keys(index, base, tables, SLICE_NONE))
+		return index;
+	tenant_index_free(index);
+	return NULL;
 }
 
 void tenant_index_free(struct tenant_index *index)
@@ -240,24 +304,20 @@ void tenant_index_free(struct tenant_index *index)
 	trie_fini(&index->personal_keys_by_secret);
 	trie_fini(&index->groups);
 	trie_fini(&index->known_secrets);
+	people_fini(&index->people);
 	free(index);
 }
 
-/* Updates the keys of an added or removed tenant. Walks a copy of the index, since enter() changes the original. */
-static bool settle_members(
-	struct tenant_index *index, const struct tenant_tables *tables, enum tenant_kind kind, struct slice id)
+/* Enters a team's or a workspace's members again. Walks a copy of the index, since enter() changes the original. */
+static bool settle_members(struct tenant_index *index, const struct tenant_tables *tables, enum tenant_kind kind,
+	enum tenant_kind owner_kind, struct slice owner)
 {
-	struct tenant_index *before;
-	struct tenant_walk keys;
-	bool good;
+	struct tenant_index *before = tenant_index_share(index);
+	struct tenant_walk members = tenant_members(before, kind, owner_kind, owner);
+	bool good = before != NULL;
 
-	if (kind != TENANT_WORKSPACE && kind != TENANT_TEAM)
-		return true;
-	before = tenant_index_share(index);
-	keys = tenant_members(before, TENANT_KEY, kind, id);
-	good = before != NULL;
-	while (good && tenant_walk_next(&keys))
-		good = enter_again(index, tables, trie_get(&index->by_id[TENANT_KEY], keys.after));
+	while (good && tenant_walk_next(&members))
+		good = enter_again(index, tables, trie_get(&index->by_id[kind], members.after));
 	tenant_index_free(before);
 	return good;
 }
@@ -273,19 +333,45 @@ static const struct workspace_settings *built_in(const struct settings *base, en
 	return NULL;
 }
 
-bool tenant_index_update(struct tenant_index *index, const struct settings *base, const struct tenant_tables *tables,
+static bool update_one(struct tenant_index *index, const struct settings *base, const struct tenant_tables *tables,
 	enum tenant_kind kind, struct slice id)
 {
 	struct tenant *current = trie_get(&index->by_id[kind], id), *stored = trie_get(&tables->of[kind], id);
 
 	if (!current)
-		return !stored || (enter(index, tables, stored) && settle_members(index, tables, kind, id));
+		return !stored || enter(index, tables, stored);
 	if (current->declared && !gives_way(kind, &current->item))
 		return enter_again(index, tables, current);
 	if (stored)
 		return enter(index, tables, stored);
 	if (built_in(base, kind, id))
 		return enter_declared(index, tables, kind, built_in(base, kind, id));
-	return link_tenant(index, current, false) && trie_remove(&index->by_id[kind], id) &&
-	       settle_members(index, tables, kind, id);
+	return leave(index, current);
+}
+
+/* Tells the team or workspace from an earlier one with its id, and from none. */
+static uint64_t life_of(const struct tenant_index *index, enum tenant_kind kind, struct slice id)
+{
+	const void *item = tenant_index_item(index, kind, id);
+
+	return item ? bounds_birth_ns(kind, item) : UINT64_MAX;
+}
+
+bool tenant_index_update(struct tenant_index *index, const struct settings *base, const struct tenant_tables *tables,
+	enum tenant_kind kind, struct slice id)
+{
+	uint64_t life;
+	bool is_same;
+
+	if (kind != TENANT_WORKSPACE && kind != TENANT_TEAM)
+		return update_one(index, base, tables, kind, id);
+	life = life_of(index, kind, id);
+	if (!update_one(index, base, tables, kind, id))
+		return false;
+	is_same = life == life_of(index, kind, id);
+	if (!is_same && !settle_members(index, tables, TENANT_PERSON, kind, id))
+		return false;
+	if (kind == TENANT_WORKSPACE)
+		return is_same || settle_members(index, tables, TENANT_KEY, kind, id);
+	return settle_team_keys(index, base, tables, id) && settle_members(index, tables, TENANT_KEY, kind, id);
 }

@@ -6,6 +6,7 @@
 #define ROUTE_CONTROL_TENANCY_TENANT_INDEX_H
 
 #include "core/trie.h"
+#include "route/control/tenancy/people.h"
 #include "route/control/tenancy/tenant.h"
 
 struct tenant_tables;
@@ -17,6 +18,7 @@ struct tenant_index {
 	struct trie personal_keys_by_secret;
 	struct trie groups;        /* by kind, group and id */
 	struct trie known_secrets; /* secrets.c */
+	struct people people;
 };
 
 /* `base` must outlive the result; `tables` need not, and is NULL when nothing is stored. NULL: out of memory. */

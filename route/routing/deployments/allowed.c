@@ -62,7 +62,8 @@ static inline bool preferences_allow_model(
 bool key_allows_model(
 	const struct model_index *index, const struct key_settings *key, const struct model_settings *model)
 {
-	return preferences_allow_model(index, &key->routing, model) && allows(index, &key->models, model);
+	return preferences_allow_model(index, &key->routing, model) && allows(index, &key->models, model) &&
+	       (!key->team_rules || allows(index, &key->team_rules->models, model));
 }
 
 bool lists_allow_model(const struct model_index *index, const struct routing_features *routing,
@@ -148,6 +149,7 @@ void lists_review(const struct settings *settings, void (*say)(void *context, co
 	review.owner_kind = "team ";
 	for (unsigned i = 0; i < settings->team_count; i++) {
 		review.owner = settings->teams[i].id;
+		review_list(&review, "models", &settings->teams[i].models);
 		review_bounds(&review, &settings->teams[i].budget);
 	}
 	for (unsigned i = 0; i < settings->key_count; i++) {
@@ -181,7 +183,8 @@ static bool lists_none(const struct strings *allowed, const struct strings *bloc
 bool lists_allow_every_model(
 	const struct settings *settings, const struct workspace_settings *workspace, const struct key_settings *key)
 {
-	return is_among(&key->models, "*") && lists_none(&key->routing.allowed_models, &key->routing.blocked_models) &&
+	return is_among(&key->models, "*") && (!key->team_rules || is_among(&key->team_rules->models, "*")) &&
+	       lists_none(&key->routing.allowed_models, &key->routing.blocked_models) &&
 	       (!workspace || lists_none(&workspace->routing.allowed_models, &workspace->routing.blocked_models)) &&
 	       lists_none(&settings->routing.more.allowed_models, &settings->routing.more.blocked_models);
 }

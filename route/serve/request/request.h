@@ -85,6 +85,7 @@ struct request {
 	} admin;                                          /* of an admin route; the last two also of a holder's query */
 	struct {
 		const char *personal_key_id; /* which stands in for the person's token; NULL: none */
+		struct slice disabled_user;  /* whom the request was refused for; NULL data: nobody */
 		bool waits, has_waited;      /* see request_identify() */
 		bool body_came_early;        /* it was complete while the request waited */
 	} identifying;

@@ -1,0 +1,169 @@
+/* See people.h. */
+#include "route/control/tenancy/people.h"
+
+#include "core/text.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+enum { FILTER_BITS = 1 << 23 }; /* 100,000 people set about one in eighty */
+
+/*
+ * A bit for the hash of each user who has had settings since the last reload. All versions of the index share it: bits
+ * are only set, and before the version that needs them is sent to a shard.
+ */
+struct people_filter {
+	_Atomic uint32_t references;
+	_Atomic uint8_t bits[FILTER_BITS / 8];
+};
+
+const char *const person_source_names[SOURCE_NONE + 1] = {"own", "own_in_team", "team", "workspace", NULL};
+
+static size_t bit_of(struct slice user)
+{
+	return XXH3_64bits(user.data, user.size) % FILTER_BITS;
+}
+
+static bool may_have_settings(const struct people *people, struct slice user)
+{
+	size_t bit;
+
+	if (!people->filter)
+		return false;
+	bit = bit_of(user);
+	return atomic_load_explicit(&people->filter->bits[bit / 8], memory_order_relaxed) >> bit % 8 & 1;
+}
+
+struct slice person_place_print(struct person_place place, char memory[static PERSON_PLACE_BYTES])
+{
+	struct text name = text_over(memory, PERSON_PLACE_BYTES);
+
+	text_add(&name, place.workspace);
+	text_char(&name, '\0');
+	text_add(&name, place.user);
+	text_char(&name, '\0');
+	text_add(&name, place.team);
+	return name.full ? SLICE_NONE : text_slice(&name);
+}
+
+const struct person_settings *people_find(const struct people *people, struct person_place place)
+{
+	char memory[PERSON_PLACE_BYTES];
+	struct slice name = person_place_print(place, memory);
+
+	return name.data ? trie_get(&people->by_place, name) : NULL;
+}
+
+const struct person_settings *people_after(const struct people *people, struct person_place place)
+{
+	char memory[PERSON_PLACE_BYTES];
+	struct slice name = person_place_print(place, memory);
+	const struct trie_entry *entry = name.data ? trie_after(&people->by_place, name) : NULL;
+
+	return entry ? entry->value : NULL;
+}
+
+/* ---- what applies ---- */
+
+/* `source` is SOURCE_OWN or SOURCE_OWN_IN_TEAM. */
+static const struct person_settings *find_own(const struct people *people, enum person_source source,
+	const char *workspace, const char *team, struct slice user)
+{
+	struct person_place place = {slice_of_string(workspace), user, SLICE_NONE};
+
+	if (source == SOURCE_OWN_IN_TEAM)
+		place.team = slice_of_string(team);
+	return source == SOURCE_OWN || team ? people_find(people, place) : NULL;
+}
+
+bool people_disable(const struct people *people, const struct key_settings *key, struct slice user)
+{
+	if (!may_have_settings(people, user))
+		return false;
+	for (enum person_source source = SOURCE_OWN; source <= SOURCE_OWN_IN_TEAM; source++) {
+		const struct person_settings *own = find_own(people, source, key->workspace, key->team, user);
+
+		if (own && own->disabled)
+			return true;
+	}
+	return false;
+}
+
+/* Takes what is set and no earlier source has given. Returns whether it took anything. */
+static inline bool offer(struct person_terms *terms, enum person_source source, const struct budget_settings *budget,
+	const struct limit_settings *limits)
+{
+	if (terms->budget_source == SOURCE_NONE && budget_is_set(budget)) {
+		terms->budget = budget;
+		terms->budget_source = source;
+	}
+	if (terms->limits_source == SOURCE_NONE && limits_are_set(limits)) {
+		terms->limits = limits;
+		terms->limits_source = source;
+	}
+	return terms->budget_source == source || terms->limits_source == source;
+}
+
+static void offer_own(
+	struct person_terms *terms, enum person_source source, const struct person_settings *own, uint64_t wall_ns)
+{
+	if (!own || person_has_lapsed(own, wall_ns) || !offer(terms, source, &own->budget, &own->limits))
+		return;
+	if (own->until_ns && (!terms->until_ns || own->until_ns < terms->until_ns))
+		terms->until_ns = own->until_ns;
+}
+
+struct person_terms people_terms(const struct people *people, const struct workspace_settings *workspace,
+	const char *team_id, const struct team_settings *team, struct slice user, uint64_t wall_ns)
+{
+	struct person_terms terms = {&workspace->users.budget, &workspace->users.limits, SOURCE_NONE, SOURCE_NONE, 0};
+
+	if (may_have_settings(people, user))
+		for (enum person_source source = SOURCE_OWN; source <= SOURCE_OWN_IN_TEAM; source++)
+			offer_own(&terms, source, find_own(people, source, workspace->id, team_id, user), wall_ns);
+	if (team)
+		offer(&terms, SOURCE_TEAM, &team->users.budget, &team->users.limits);
+	offer(&terms, SOURCE_WORKSPACE, &workspace->users.budget, &workspace->users.limits);
+	return terms;
+}
+
+/* ---- versions ---- */
+
+bool people_put(struct people *people, const struct person_settings *person)
+{
+	const struct person_place place = person_place_of(person);
+	size_t bit = bit_of(place.user);
+	char memory[PERSON_PLACE_BYTES];
+
+	if (!people->filter) {
+		people->filter = calloc(1, sizeof(*people->filter));
+		if (!people->filter)
+			return false;
+		people->filter->references = 1;
+	}
+	atomic_fetch_or_explicit(&people->filter->bits[bit / 8], (uint8_t)(1u << bit % 8), memory_order_relaxed);
+	return trie_put(&people->by_place, person_place_print(place, memory), (void *)(uintptr_t)person, NULL);
+}
+
+bool people_remove(struct people *people, const struct person_settings *person)
+{
+	char memory[PERSON_PLACE_BYTES];
+
+	return trie_remove(&people->by_place, person_place_print(person_place_of(person), memory));
+}
+
+struct people people_share(const struct people *people)
+{
+	if (people->filter)
+		atomic_fetch_add_explicit(&people->filter->references, 1, memory_order_relaxed);
+	return (struct people){trie_share(&people->by_place), people->filter};
+}
+
+void people_fini(struct people *people)
+{
+	if (people->filter && atomic_fetch_sub_explicit(&people->filter->references, 1, memory_order_acq_rel) == 1)
+		free(people->filter);
+	trie_fini(&people->by_place);
+}

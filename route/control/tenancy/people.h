@@ -1,0 +1,59 @@
+/*
+ * What applies to an end user: their own settings, their team's default or their workspace's. The settings are part of
+ * the index of tenants, so any thread may look them up, without a lock or an allocation.
+ */
+#ifndef ROUTE_CONTROL_TENANCY_PEOPLE_H
+#define ROUTE_CONTROL_TENANCY_PEOPLE_H
+
+#include "core/trie.h"
+#include "route/types/tenant.h"
+
+struct people {                       /* zeroed: nobody has settings */
+	struct trie by_place;         /* the index owns the values */
+	struct people_filter *filter; /* spares most calls a walk through the trie */
+};
+
+/* Whom some settings are for. An empty `team` stands for the whole workspace. */
+struct person_place {
+	struct slice workspace, user, team;
+};
+
+enum { PERSON_PLACE_BYTES = 64 + 1 + 128 + 1 + 64 };
+
+static inline struct person_place person_place_of(const struct person_settings *person)
+{
+	return (struct person_place){
+		slice_of_string(person->workspace), slice_of_string(person->user), slice_of_string(person->team)};
+}
+
+/* The place as one name. NULL data: it is longer than any that can have settings. */
+struct slice person_place_print(struct person_place place, char memory[static PERSON_PLACE_BYTES]);
+
+extern const char *const person_source_names[SOURCE_NONE + 1]; /* NULL for SOURCE_NONE */
+
+/* `team` is NULL for a key without one. It may also be NULL if it has no `users`, and `team_id` then names it. */
+struct person_terms people_terms(const struct people *people, const struct workspace_settings *workspace,
+	const char *team_id, const struct team_settings *team, struct slice user, uint64_t wall_ns);
+
+/* What applies when `user` calls with this key, which is from the same index. */
+static inline struct person_terms people_terms_with_key(const struct people *people,
+	const struct workspace_settings *workspace, const struct key_settings *key, struct slice user, uint64_t wall_ns)
+{
+	return people_terms(people, workspace, key->team, key->team_rules, user, wall_ns);
+}
+
+/* Whether `user` is disabled in the key's workspace, or in its team. */
+bool people_disable(const struct people *people, const struct key_settings *key, struct slice user);
+
+/* These two return NULL if there is none. Settings whose `until` has passed are still found. */
+const struct person_settings *people_find(const struct people *people, struct person_place place);
+/* The next in the order of workspace, user and team, by bytes. `place` need not have settings, and may be zeroed. */
+const struct person_settings *people_after(const struct people *people, struct person_place place);
+
+/* For the index. False: out of memory. */
+bool people_put(struct people *people, const struct person_settings *person);
+bool people_remove(struct people *people, const struct person_settings *person);
+struct people people_share(const struct people *people);
+void people_fini(struct people *people);
+
+#endif
