@@ -41,9 +41,12 @@ static bool check_prefix(struct slice text)
 
 static const struct schema_field key_rule_fields[] = {
 	ROWS_MATCH,
-	ROW_REQUIRED("key", struct claim_rule, key, check_label, EXPECTED_LABEL,
-		"The name of a key in this file, or the id of one from the admin API."),
-	ROW_TEXT("workspace", struct claim_rule, workspace, "The key's workspace, where several keys have that name."),
+	ROW_CHECKED("key", struct claim_rule, key, check_label, EXPECTED_LABEL, NULL,
+		"The name of a key in this file, or the id of one from the admin API. A rule needs this or `team`."),
+	ROW_CHECKED("team", struct claim_rule, team, check_name, EXPECTED_NAME, NULL,
+		"A team of this file or of the admin API. Its people act as a key that is derived from it."),
+	ROW_TEXT("workspace", struct claim_rule, workspace,
+		"The key's workspace, where several keys have that name. With `team`, the team's; unset: `default`."),
 	ROW_INT("personal_keys", struct claim_rule, personal_keys, 0, 100, "0",
 		"How many [keys of their own](../teams.md#peoples-own-keys) each of these people may hold."),
 	ROW_INT("personal_keys_days", struct claim_rule, personal_keys_days, 1, 3650, "30",
@@ -209,6 +212,58 @@ static void find_key(struct settings_load *load, struct claim_rule *rule, const 
 			rule->key, rule->workspace ? " in that workspace" : "");
 }
 
+/* The admin API may make the team later, so only one that can never fit is worth a warning. */
+static void warn_of_other_workspace(
+	struct settings_load *load, const struct key_settings *key, const struct config_node *node)
+{
+	for (unsigned i = 0; i < load->settings->team_count; i++) {
+		const struct team_settings *team = &load->settings->teams[i];
+
+		if (team->id && team->workspace && strcmp(team->id, key->team) == 0 &&
+			strcmp(team->workspace, key->workspace) != 0)
+			settings_warning(load, node, "team",
+				"this team is in the workspace %s, so the rule gives no key (expected that \"workspace\" "
+				"beside it)",
+				team->workspace);
+	}
+}
+
+/* Rules with the same team share its key, which has every default. */
+static void derive_team_key(struct settings_load *load, struct claim_rule *rule, const struct config_node *node)
+{
+	struct caller_settings *callers = &load->settings->access.callers;
+	struct key_settings key = {.people = true}, *found = callers->team_keys;
+	struct schema_walk walk = load->walk;
+	size_t name_bytes = sizeof("people of ") + strlen(rule->team);
+
+	walk.quiet = true;
+	schema_read(&walk, &key_schema, NULL, node, &key);
+	key.team = rule->team;
+	key.workspace = rule->workspace ? rule->workspace : key.workspace;
+	key.name = config_alloc(walk.memory, name_bytes, 1);
+	if (!found || walk.memory->failed)
+		return;
+	snprintf(key.name, name_bytes, "people of %s", key.team);
+	settings_derive_key_id(load, &key, "people", key.team);
+	excuse_secret(&key);
+	warn_of_other_workspace(load, &key, node);
+	while (found < callers->team_keys + callers->team_key_count && strcmp(found->id, key.id) != 0)
+		found++;
+	callers->team_key_count += !found->id[0];
+	*found = key;
+	rule->key_id = found->id;
+}
+
+static void check_key_rule(struct settings_load *load, struct claim_rule *rule, const struct config_node *node)
+{
+	if (config_is_null(config_member(node, "key")) == config_is_null(config_member(node, "team")))
+		settings_error(load, node, NULL, "a rule names a \"key\" or a \"team\" (expected one of the two)");
+	else if (rule->key)
+		find_key(load, rule, node);
+	else if (rule->team)
+		derive_team_key(load, rule, node);
+}
+
 static void check_rules(struct settings_load *load, struct claim_rule *rules, unsigned count,
 	const struct config_node *issuer, const char *name)
 {
@@ -228,8 +283,8 @@ static void check_rules(struct settings_load *load, struct claim_rule *rules, un
 		else if (!has_claim && i + 1 < count)
 			settings_warning(
 				load, node, NULL, "this rule matches everybody, so those after it are never used");
-		if (rules[i].key)
-			find_key(load, &rules[i], node);
+		if (strcmp(name, "keys") == 0)
+			check_key_rule(load, &rules[i], node);
 		else
 			settings_check_admin_bounds(load, &rules[i].bounds, rules[i].role, node);
 	}
@@ -281,12 +336,25 @@ static void check_issuer(struct settings_load *load, struct issuer_settings *iss
 			"\"user_prefix\": \"\" if it has been the only one, and else its URL with # behind it)");
 }
 
+static unsigned count_team_rules(const struct caller_settings *callers)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < callers->issuer_count; i++)
+		for (unsigned k = 0; k < callers->issuers[i].key_count; k++)
+			count += callers->issuers[i].keys[k].team != NULL;
+	return count;
+}
+
 static void check_issuers(struct settings_load *load, struct caller_settings *callers)
 {
 	const struct config_entry *entry = first_entry(config_member(load->root, "identity"), "issuers");
 	struct declared urls = declared_make(load, "an issuer with this URL", callers->issuer_count);
 	struct declared prefixes = declared_make(load, "an issuer with this user_prefix", callers->issuer_count);
+	unsigned team_rules = count_team_rules(callers);
 
+	if (team_rules)
+		callers->team_keys = config_alloc(load->walk.memory, team_rules, sizeof(*callers->team_keys));
 	for (unsigned i = 0; i < callers->issuer_count; i++) {
 		const struct config_node *node = take_node(&entry);
 

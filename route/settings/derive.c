@@ -152,25 +152,21 @@ static void derive_provider(struct settings_load *load, struct provider_settings
 		provider->api_version = copy_string(load, provider->kind->default_version);
 }
 
-/* SHA-256("key" NUL workspace NUL name): the same on every node, after a restart and with a new secret. */
-static void derive_key(struct settings_load *load, struct key_settings *key)
+/* SHA-256(kind NUL workspace NUL name): the same on every node, after a restart and with a new secret. */
+void settings_derive_key_id(struct settings_load *load, struct key_settings *key, const char *kind, const char *name)
 {
 	struct ulid ulid;
 	uint8_t digest[32];
-	size_t workspace_size, name_size, size;
+	size_t size;
 	char *text;
 
-	if (!key->workspace || !key->name)
+	if (!key->workspace || !name)
 		return;
-	workspace_size = strlen(key->workspace);
-	name_size = strlen(key->name);
-	size = 4 + workspace_size + 1 + name_size;
-	text = config_alloc(load->scratch, size, 1);
+	size = strlen(kind) + 1 + strlen(key->workspace) + 1 + strlen(name);
+	text = config_alloc(load->scratch, size + 1, 1);
 	if (!text)
 		return;
-	memcpy(text, "key", 4);
-	memcpy(text + 4, key->workspace, workspace_size + 1);
-	memcpy(text + 4 + workspace_size + 1, key->name, name_size);
+	stpcpy(stpcpy(stpcpy(text, kind) + 1, key->workspace) + 1, name);
 	if (wc_Sha256Hash((const uint8_t *)text, (word32)size, digest) != 0) {
 		load->scratch->failed = true; /* the only way that it fails */
 		return;
@@ -206,5 +202,5 @@ void settings_derive(struct settings_load *load)
 	settings_derive_proxies(load); /* before the models, whose wildcards ask the providers */
 	settings_derive_models(load);
 	for (i = 0; i < settings->key_count; i++)
-		derive_key(load, &settings->keys[i]);
+		settings_derive_key_id(load, &settings->keys[i], "key", settings->keys[i].name);
 }
