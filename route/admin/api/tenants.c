@@ -12,7 +12,8 @@
 struct admin_ask {
 	struct tenancy_ask ask;
 	struct request *request;
-	struct slice noted; /* of a note that is stored: the answer */
+	struct slice noted;        /* of a note that is stored: the answer */
+	struct tenant_walk people; /* of a deleted team or workspace, whose rows are still to delete */
 };
 
 bool admin_reaches(struct request *request, enum tenant_kind kind, const void *item, enum reach needed)
@@ -104,19 +105,49 @@ static void answer(struct request *request, const struct tenancy_ask *ask, struc
 	request_answer(request, ask->status, MEDIA_JSON, json);
 }
 
+static void free_answer(struct tenancy_ask *ask)
+{
+	if (ask->answer)
+		explicit_bzero(ask->answer, ask->answer_bytes);
+	free(ask->answer);
+	free(ask->replication.unconfirmed);
+}
+
+/*
+ * People's settings have ended with their team or workspace. Their rows are deleted after the response, one at a time,
+ * so that other changes get their turn. A row that a failure or a stop leaves behind has no effect.
+ */
+static void delete_next_person(struct tenancy_ask *ask)
+{
+	struct admin_ask *whole = container_of(ask, struct admin_ask, ask);
+	const struct services *services = whole->request->worker->services;
+
+	free_answer(ask);
+	if (ask->status != 200 || atomic_load(&services->draining) || !tenant_walk_next(&whole->people)) {
+		request_release(whole->request);
+		return;
+	}
+	ask->done = delete_next_person;
+	ask->kind = TENANT_PERSON;
+	ask->id = whole->people.after;
+	tenancy_ask_start(services->tenancy, ask);
+}
+
 static void answered(struct tenancy_ask *ask)
 {
-	const struct admin_ask *whole = container_of(ask, struct admin_ask, ask);
+	struct admin_ask *whole = container_of(ask, struct admin_ask, ask);
 	struct request *request = whole->request;
 
 	if (ask->status != 200 && ask->verb == TENANCY_NOTE && ask->note.undo)
 		ask->note.undo(request, &ask->note);
 	if (!request->gone)
 		answer(request, ask, whole->noted);
-	if (ask->answer)
-		explicit_bzero(ask->answer, ask->answer_bytes);
-	free(ask->answer);
-	free(ask->replication.unconfirmed);
+	if (ask->verb == TENANCY_REMOVE && (ask->kind == TENANT_TEAM || ask->kind == TENANT_WORKSPACE)) {
+		whole->people = tenant_members(request->snapshot->keys, TENANT_PERSON, ask->kind, ask->id);
+		delete_next_person(ask);
+		return;
+	}
+	free_answer(ask);
 	request_release(request);
 }
 
@@ -139,7 +170,7 @@ static void start(struct request *request, struct admin_ask *ask)
 	tenancy_ask_start(request->worker->services->tenancy, &ask->ask);
 }
 
-void admin_tenancy(struct request *request)
+static void ask_tenancy(struct request *request, struct slice body)
 {
 	struct admin_ask *ask = admin_ask_make(request);
 
@@ -156,11 +187,21 @@ void admin_tenancy(struct request *request)
 	if (ask->ask.kind == TENANT_PROJECT)
 		tenancy_split_endpoint(&ask->ask);
 	ask->ask.query = arena_copy(&request->arena, request->http->head.query);
-	ask->ask.body = arena_copy_padded(&request->arena, request->http->body);
+	ask->ask.body = arena_copy_padded(&request->arena, body);
 	if (ask->ask.query.data && ask->ask.body.data)
 		start(request, ask);
 	else
 		request_refuse_memory(request);
+}
+
+void admin_tenancy(struct request *request)
+{
+	ask_tenancy(request, request->http->body);
+}
+
+static void unset_person(struct request *request)
+{
+	ask_tenancy(request, SLICE("{\"budget\":null,\"limits\":null,\"until\":null,\"disabled\":null}"));
 }
 
 void admin_workspace_update(struct request *request, struct slice id, struct slice body)
@@ -256,6 +297,9 @@ const struct route admin_tenants_routes[] = {
 	{TENANT_ROUTE(DELETE, "/admin/tokens/*", TOKEN, REMOVE, CHANGE_TOKENS)},
 	{TENANT_ROUTE(GET, "/admin/personal-keys", PERSONAL_KEY, LIST, VIEW_TENANTS), .bounds = BOUNDS_TENANTS},
 	{TENANT_ROUTE(DELETE, "/admin/personal-keys/*", PERSONAL_KEY, REMOVE, CHANGE_KEYS), .bounds = BOUNDS_TENANTS},
+	{TENANT_ROUTE(PATCH, "/admin/people/*", PERSON, UPDATE, CHANGE_TEAMS), .bounds = BOUNDS_TENANTS},
+	{ADMIN_ROUTE(HTTP_DELETE, "/admin/people/*", ACTION_CHANGE_TEAMS, unset_person), .subject = TENANT_PERSON,
+		.verb = TENANCY_UPDATE, .bounds = BOUNDS_TENANTS},
 	{ADMIN_ROUTE(HTTP_GET, "/admin/audit", ACTION_VIEW_AUDIT, admin_audit), .bounds = BOUNDS_TENANTS},
 	{0},
 };

@@ -7,12 +7,12 @@
 #include <inttypes.h>
 #include <math.h>
 
-/* Returns NULL unless the first word of the name is an active key. */
+/* Returns NULL unless the first word of the name is an active key that can be changed. */
 static const struct key_settings *active_key(const struct review *review, struct slice name)
 {
 	const struct key_settings *key = key_find_by_id(review->traffic.snapshot->keys, slice_cut(&name, ' '));
 
-	return review_key_is_active(review, key) ? key : NULL;
+	return review_key_is_active(review, key) && !key->people ? key : NULL;
 }
 
 /* ---- the cache ---- */

@@ -61,7 +61,8 @@ static void find_idle(struct review *review)
 		return;
 	for (const struct trie_entry *at = NULL;
 		row_next(&review->traffic.snapshot->keys->by_id[TENANT_KEY], &at) && review_goes_on(review);)
-		judge_idle(review, at->value);
+		if (!((const struct tenant *)at->value)->item.key.people) /* which cannot be disabled */
+			judge_idle(review, at->value);
 }
 
 static int64_t keys_closed(struct review *review, const struct recommendation *applied)
@@ -170,7 +171,7 @@ static void find_wide(struct review *review)
 
 		if (review->cut_short || !review_goes_on(review))
 			return;
-		if (is_well_known(review, used) && !used->roams && review_key_is_active(review, key) &&
+		if (is_well_known(review, used) && !used->roams && review_key_is_active(review, key) && !key->people &&
 			keeps_receipts(review, key))
 			judge_wide(review, key, used);
 	}

@@ -37,7 +37,8 @@ static bool restrict_alike(const struct key_settings *a, const struct key_settin
 {
 	if (a == b)
 		return true;
-	if (!a || !b || a->routing.given || b->routing.given || a->models.count != b->models.count)
+	if (!a || !b || a->routing.given || b->routing.given || a->team_rules != b->team_rules ||
+		a->models.count != b->models.count)
 		return false;
 	for (unsigned i = 0; i < a->models.count; i++)
 		if (strcmp(a->models.list[i], b->models.list[i]) != 0)
@@ -51,7 +52,8 @@ static void add_caller(struct model_traffic *asked, const struct traffic_call *c
 	const struct workspace_settings *workspace = call->workspace;
 	struct caller_traffic *caller = asked->callers, *end = caller + asked->caller_count;
 
-	if (key && !key->routing.given && key->models.count == 1 && strcmp(key->models.list[0], "*") == 0)
+	if (key && !key->routing.given && !key->team_rules && key->models.count == 1 &&
+	    strcmp(key->models.list[0], "*") == 0)
 		key = NULL;
 	if (workspace && !workspace->routing.given && !workspace->residency)
 		workspace = NULL;

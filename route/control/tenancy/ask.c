@@ -49,7 +49,8 @@ void tenancy_refuse_unknown(struct tenancy_ask *ask)
 		[TENANT_TOKEN] = {"token_not_found", 15},
 		[TENANT_CONNECTION] = {"connection_not_found", 20},
 		[TENANT_PROJECT] = {"project_not_found", 17},
-		[TENANT_PERSONAL_KEY] = {"key_not_found", 13}};
+		[TENANT_PERSONAL_KEY] = {"key_not_found", 13},
+		[TENANT_PERSON] = {"person_not_found", 16}};
 	const char *name = ask->kind == TENANT_PERSONAL_KEY ? "personal-key" : tenant_shapes[ask->kind].name;
 
 	tenancy_refuse(
@@ -138,6 +139,7 @@ struct list_query {
 	enum tenant_kind kind;
 	struct slice workspace, team, status, project_kind, cursor; /* NULL data: any */
 	char search[SEARCH_BYTES_MAX + 1];                         /* empty: any */
+	char user[SEARCH_BYTES_MAX + 1];                           /* likewise */
 	struct slice searched; /* the last id of a page that ended before it was full; NULL data: none */
 	unsigned limit;
 	const void *items[LIST_MAX + 1]; /* one beyond the page tells that there are more */
@@ -151,8 +153,7 @@ static bool same(struct slice wanted, const char *value)
 
 static bool has_text(const struct key_settings *key, const char *text)
 {
-	const struct tenant *tenant = container_of(key, struct tenant, item.key);
-	const char *prefix = (tenant->original ? tenant->original : tenant)->meta.secret_prefix;
+	const char *prefix = container_of(key, struct tenant, item.key)->meta.secret_prefix;
 
 	return !text[0] || strcasestr(key->name, text) || !strncasecmp(key->id, text, strlen(text)) ||
 	       (prefix && !strncmp(prefix, text, strlen(text)));
@@ -165,6 +166,8 @@ static bool matches(const struct tenancy *tenancy, const struct list_query *quer
 
 	if (!same(query->workspace, tenant_workspace_of(shape, item)))
 		return false;
+	if (query->kind == TENANT_PERSONAL_KEY)
+		return same(query->team, ((const struct personal_key_settings *)item)->team);
 	if (query->kind == TENANT_PROJECT)
 		return same(query->project_kind, project_kind_names[((const struct project_settings *)item)->kind]);
 	return query->kind != TENANT_KEY ||
@@ -231,9 +234,9 @@ static bool read_query(struct tenancy_ask *ask, struct list_query *query)
 	static const char expected[] =
 		"Lists take limit (1 to 1000) and cursor, and those of teams and keys workspace; of keys "
 		"also team, search (up to 256 bytes) and status (active, disabled, revoked or expired); of projects "
-		"kind (endpoints, mcp or http).";
+		"kind (endpoints, mcp or http); of personal keys team and user.";
 	struct slice rest = ask->query, name, value;
-	bool keys = ask->kind == TENANT_KEY, good = true;
+	bool keys = ask->kind == TENANT_KEY, personal = ask->kind == TENANT_PERSONAL_KEY, good = true;
 	char param[32];
 
 	while (good && tenancy_next_parameter(&rest, &name, &value)) {
@@ -243,8 +246,10 @@ static bool read_query(struct tenancy_ask *ask, struct list_query *query)
 			query->cursor = value;
 		else if (slice_equal(name, SLICE("workspace")) && tenant_shapes[ask->kind].workspace_at)
 			query->workspace = value;
-		else if (slice_equal(name, SLICE("team")) && keys)
+		else if (slice_equal(name, SLICE("team")) && (keys || personal))
 			query->team = value;
+		else if (slice_equal(name, SLICE("user")) && personal)
+			good = read_search(value, query->user) && query->user[0];
 		else if (slice_equal(name, SLICE("status")) && keys)
 			query->status = value;
 		else if (slice_equal(name, SLICE("search")) && keys)
@@ -264,11 +269,14 @@ static void list(struct tenancy *tenancy, struct tenancy_ask *ask)
 {
 	struct list_query query = {.ask = ask, .kind = ask->kind, .limit = LIST_DEFAULT};
 	struct tenant_walk walk = {.index = tenancy->config->tenants, .kind = ask->kind};
+	char person[PERSON_DIGEST_BYTES];
 	const void *item;
 
 	if (!read_query(ask, &query))
 		return;
-	if (query.team.data)
+	if (query.user[0])
+		walk = tenant_personal_keys(walk.index, query.user, person);
+	else if (query.team.data && ask->kind == TENANT_KEY)
 		walk = tenant_members(walk.index, ask->kind, TENANT_TEAM, query.team);
 	else if (query.workspace.data)
 		walk = tenant_members(walk.index, ask->kind, TENANT_WORKSPACE, query.workspace);

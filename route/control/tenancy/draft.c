@@ -511,7 +511,9 @@ bool draft_is_used(struct draft *d, const char *id)
 		const void *item;
 
 		while ((item = tenant_walk_next(&walk))) {
-			if (walk.kind == TENANT_KEY && ((const struct key_settings *)item)->revoked_at_ns)
+			const struct key_settings *key = item;
+
+			if (walk.kind == TENANT_KEY && (key->revoked_at_ns || key->people))
 				continue;
 			draft_refuse(d, 409, SLICE("in_use"), NULL, "%s %s belongs to this %s: %s it first.",
 				members[i].name, tenant_id_of(&tenant_shapes[walk.kind], item), d->shape->name,

@@ -15,7 +15,7 @@ struct draft {
 	struct json_config document;
 	char secret[TENANT_SECRET_BYTES_MAX];
 	size_t secret_bytes; /* 0: none was made */
-	const void *item;    /* as it will be, for the answer */
+	const void *item;    /* as it will be, for the answer; NULL: draft_commit() chooses */
 	const struct tenant *stored;
 	bool waits; /* for its patterns: it seems refused, and is worked off anew later */
 };
@@ -87,6 +87,12 @@ bool draft_commit_override(
 /* Begins the change if it has all its records and its response can be printed. Otherwise drops it. */
 bool draft_begin(struct draft *draft, bool has_records, unsigned status, tenancy_print *print, const void *context);
 bool draft_print_answer(struct draft *draft, unsigned status); /* shows draft->item. False: refused. */
+
+/*
+ * draft_people.c. An update names the person in `id` and the place in `query`. A removal has a row's id, and deletes
+ * the row only if its team or workspace is gone. True: it is on its way.
+ */
+bool draft_change_person(struct draft *draft);
 
 /* A patch of a section, whole. True: it is on its way. */
 bool draft_change_section(struct draft *draft);

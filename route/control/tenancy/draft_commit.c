@@ -72,10 +72,12 @@ static bool add_audit(struct draft *d, const char *verb, const void *before, con
 {
 	const void *item = after ? after : before;
 	const char *workspace = tenant_workspace_of(d->shape, item);
+	const char *id = d->ask->kind == TENANT_PERSON ? ((const struct person_settings *)item)->user
+						       : tenant_id_of(d->shape, item);
 	struct text old = print_object(d, before, stored_before), new = print_object(d, after, stored_after);
 	bool good = (old.data || !before) && (new.data || !after) &&
-		    tenancy_audit_add(d->tenancy, verb, d->shape->name, slice_of_string(tenant_id_of(d->shape, item)),
-			    workspace, text_slice(&old), text_slice(&new));
+		    tenancy_audit_add(d->tenancy, verb, d->shape->name, slice_of_string(id), workspace,
+			    text_slice(&old), text_slice(&new));
 
 	free(old.data);
 	free(new.data);
@@ -112,7 +114,8 @@ bool draft_commit(struct draft *d, const char *verb, unsigned status, struct ten
 	struct tenancy_change *change = &d->tenancy->change;
 	bool good;
 
-	d->item = after ? (const void *)&after->item : item_before;
+	if (!d->item)
+		d->item = after ? (const void *)&after->item : item_before;
 	d->stored = after ? after : before;
 	*change = (struct tenancy_change){.ask = d->ask, .kind = d->ask->kind, .before = before, .after = after};
 	if (after)

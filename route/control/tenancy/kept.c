@@ -67,13 +67,14 @@ static size_t patterns_bytes(const struct tenant *tenant)
 static size_t entry_bytes(const struct tenant *tenant)
 {
 	const struct key_settings *key = &tenant->item.key;
-	const struct limit_settings *limits = &key->limits;
 
+	if (tenant->kind == TENANT_PERSON)
+		return METERS_BYTES;
 	if (tenant->kind != TENANT_KEY)
 		return OTHER_KIND_BYTES;
 	if (!tenant->meta.revoked_ns || budget_has_amount(key->budget.nusd))
 		return METERS_BYTES;
-	return limits->rpm || limits->rph || limits->rpd || limits->tpm || limits->concurrency ? METERS_BYTES : 0;
+	return limits_are_set(&key->limits) ? METERS_BYTES : 0;
 }
 
 size_t kept_bytes_of(const struct tenant *tenant)
@@ -104,6 +105,8 @@ const char *kept_team_of(const struct tenant *tenant)
 {
 	if (tenant->kind == TENANT_KEY)
 		return tenant->item.key.team;
+	if (tenant->kind == TENANT_PERSON)
+		return tenant->item.person.team;
 	return tenant->kind == TENANT_PERSONAL_KEY ? tenant->item.personal_key.team : NULL;
 }
 

@@ -131,6 +131,7 @@ struct tenant *tenant_with_state(struct tenant *key, bool disabled, uint64_t rev
 	if (!tenant)
 		return NULL;
 	tenant->declared = key->declared;
+	tenant->meta = key->meta;
 	tenant->original = tenant_borrow(key);
 	tenant->team = team ? tenant_borrow(team) : NULL;
 	tenant->item.key.team_rules = team ? &team->item.team : NULL;

@@ -148,6 +148,16 @@ static bool refuse_if_revoked(struct draft *d, const void *item)
 	return true;
 }
 
+static bool refuse_if_derived(struct draft *d, const void *item)
+{
+	if (d->ask->kind != TENANT_KEY || !((const struct key_settings *)item)->people)
+		return false;
+	draft_refuse(d, 409, SLICE("derived_from_team"), NULL,
+		"This key is derived from its team, for the people of an issuer's rule. Change the team, or disable a "
+		"person.");
+	return true;
+}
+
 static bool read_disabled(struct draft *d, const struct config_node *value, bool *disabled)
 {
 	if (value->kind == CONFIG_SCALAR && value->plain) {
@@ -372,6 +382,8 @@ static bool work(struct draft *d)
 		return false;
 	if (ask->verb == TENANCY_SECTION)
 		return draft_change_section(d);
+	if (ask->kind == TENANT_PERSON)
+		return draft_change_person(d);
 	if (ask->verb == TENANCY_CREATE)
 		return create(d);
 	item = tenancy_item(d->tenancy, ask->kind, ask->id);
@@ -382,7 +394,7 @@ static bool work(struct draft *d)
 		tenancy_refuse_unknown(ask);
 		return false;
 	}
-	if (!draft_may_change(d, item))
+	if (!draft_may_change(d, item) || refuse_if_derived(d, item))
 		return false;
 	if (ask->part.data)
 		return change_endpoint(d, item, stored);

@@ -87,8 +87,10 @@ enum call_step step_authenticate(struct call *call)
 
 	if (may_have_tags(&request->http->head) && !copy_tags(call))
 		return call_refuse_memory(call);
-	if (!request_authenticate(request, &call->error))
+	if (!request_authenticate(request, &call->error)) {
+		call->receipt.user = request->identifying.disabled_user;
 		return CALL_REFUSE;
+	}
 	if (call->kind->accept_head && call->kind->accept_head(call) == CALL_REFUSE)
 		return CALL_REFUSE;
 	if (call_name_run(call) == CALL_REFUSE)

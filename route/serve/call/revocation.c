@@ -1,8 +1,9 @@
 /*
- * Calls end with their key: when it is revoked, disabled, removed or given another secret by the file, or expires. A
- * shard lists its calls, and checks them after a change of keys and at the earliest expiry among them. Events and an
- * idle shard pay nothing for this. An endless call also ends when its token expires. It, and any WebSocket, is admitted
- * again after each change of the configuration, and ends if its start would be refused.
+ * Calls end with their key: when it is revoked, disabled, removed or given another secret by the file, or expires. They
+ * also end when their user is disabled. A shard lists its calls, and checks them after a change of tenants and at the
+ * earliest expiry among them. Events and an idle shard pay nothing for this. An endless call also ends when its token
+ * expires. It, and any WebSocket, is admitted again after each change of the configuration, and ends if its start would
+ * be refused.
  */
 #include "route/serve/call/shared.h"
 
@@ -11,6 +12,7 @@
 #include "route/control/tenancy/keys.h"
 #include "route/oidc/person.h"
 #include "route/serve/request/authenticate.h"
+#include "route/serve/request/disabled_user.h"
 #include "route/serve/request/personal_key.h"
 
 #define CHECK_DELAY_NS (100 * NS_PER_MS)   /* a run of changes leads to one check */
@@ -68,6 +70,8 @@ static bool cut_if_ended(struct call *call, enum key_end end)
 	else if (end == KEY_END_EXPIRED)
 		call->error = api_error_of(
 			401, SLICE("expired_api_key"), SLICE("This virtual key expired during the call."), SLICE_NONE);
+	else if (end == KEY_END_USER_DISABLED)
+		call->error = user_disabled_error();
 	else
 		return false;
 	call_interrupt(call, CALL_CUT);
@@ -137,11 +141,36 @@ static const struct key_settings *key_in(struct request *request, const struct s
 	return revocation_find_key(current, slice_of_string(request->key->id), request->key->secret_sha256);
 }
 
+/* The receipt has no user yet while the call waits for its body, or for the user's meters. */
+static struct slice user_of(const struct call *call)
+{
+	return call->receipt.user.size ? call->receipt.user : request_user_in_head(call->request);
+}
+
+static bool is_disabled(const struct call *call, struct slice user)
+{
+	return user.size && people_disable(&current_snapshot(call)->keys->people, call->request->key, user);
+}
+
+/* `key` is the call's, as it is now. */
+static enum key_end end_of(const struct call *call, const struct key_settings *key)
+{
+	enum key_end end = revocation_key_end(key, shard_wall_ns(call->shard->worker.shard));
+
+	return end == KEY_END_NONE && is_disabled(call, user_of(call)) ? KEY_END_USER_DISABLED : end;
+}
+
 bool revocation_has_ended(const struct call *call)
 {
-	const struct key_settings *key = key_in(call->request, current_snapshot(call));
+	return end_of(call, key_in(call->request, current_snapshot(call))) != KEY_END_NONE;
+}
 
-	return revocation_key_end(key, shard_wall_ns(call->shard->worker.shard)) != KEY_END_NONE;
+enum call_step revocation_check_user(struct call *call, struct slice user)
+{
+	if (!is_disabled(call, user))
+		return CALL_NEXT;
+	call->receipt.user = user;
+	return call_refuse(call, user_disabled_error());
 }
 
 void revocation_check(struct call *call)
@@ -150,7 +179,7 @@ void revocation_check(struct call *call)
 	const struct snapshot *current = current_snapshot(call);
 	const struct key_settings *key = key_in(call->request, current);
 
-	if (cut_if_ended(call, revocation_key_end(key, shard_wall_ns(shard->worker.shard))))
+	if (cut_if_ended(call, end_of(call, key)))
 		return;
 	check_at_expiry(shard, key->expires_at_ns);
 	if (check_token(call) == CALL_REFUSE || admit_again(call, current, key) == CALL_REFUSE)
@@ -174,7 +203,7 @@ void revocation_check_by(struct call_shard *shard, key_judge *judge, void *conte
 {
 	list_for_each (call, &shard->revocation.calls, struct call, link)
 		if (!call->request->offloaded && can_be_cut(call))
-			cut_if_ended(call, judge(context, call->request->key));
+			cut_if_ended(call, judge(context, call->request->key, user_of(call)));
 }
 
 void revocation_init(struct revocation *revocation)

@@ -7,6 +7,7 @@
 #include "route/oidc/jwt.h"
 #include "route/oidc/person.h"
 #include "route/outputs/cluster_hints/cluster_hints.h"
+#include "route/serve/request/disabled_user.h"
 #include "route/serve/request/personal_key.h"
 #include "route/serve/request/route.h"
 #include "route/serve/request/token.h"
@@ -166,6 +167,26 @@ static bool check_scope(const struct request *request, const struct key_settings
 	return refuse(refusal, 403, SLICE("scope_missing"), SLICE("This virtual key's scopes do not cover this API."));
 }
 
+/* Returns whom the request's head names, if `snapshot` has them disabled. NULL data: it has not. */
+static inline struct slice find_disabled_user(
+	const struct request *request, const struct snapshot *snapshot, const struct key_settings *key)
+{
+	struct slice user = snapshot_has_people(snapshot) ? request_user_in_head(request) : SLICE_NONE;
+
+	return user.size && people_disable(&snapshot->keys->people, key, user) ? user : SLICE_NONE;
+}
+
+static bool check_user(struct request *request, struct api_error *refusal)
+{
+	struct slice user = find_disabled_user(request, request->snapshot, request->key);
+
+	if (!user.data)
+		return true;
+	request->identifying.disabled_user = arena_copy(&request->arena, user);
+	*refusal = user_disabled_error();
+	return false;
+}
+
 /* Whether a key that exists is good now, from this address, for this workspace. */
 static bool check_key(const struct request *request, const struct key_settings *key, struct api_error *refusal)
 {
@@ -225,6 +246,16 @@ static bool refuse_left_out(struct request *request, struct slice code, const ch
 	return message.data ? refuse(refusal, 403, code, message) : api_error_refuse_memory(refusal);
 }
 
+static bool refuse_without_team(struct request *request, const struct claim_rule *rule, struct api_error *refusal)
+{
+	struct slice message = arena_format(&request->arena, SLICE_NONE,
+		"You belong to the team '%s', which does not exist in the workspace '%s'. Ask the gateway's operator to "
+		"create it.",
+		rule->team, rule->workspace ? rule->workspace : "default");
+
+	return message.data ? refuse(refusal, 403, SLICE("key_missing"), message) : api_error_refuse_memory(refusal);
+}
+
 static bool refuse_keyless(struct request *request, struct api_error *refusal)
 {
 	struct slice secret = key_presented(&request->http->head);
@@ -234,6 +265,8 @@ static bool refuse_keyless(struct request *request, struct api_error *refusal)
 			SLICE("No API key was sent. Send it as 'Authorization: Bearer KEY' or 'x-api-key: KEY'."));
 	if (is_bad_token(request))
 		return refuse_token(request, refusal);
+	if (request->person && request->person->key_rule && request->person->key_rule->team)
+		return refuse_without_team(request, request->person->key_rule, refusal);
 	if (request->identifying.personal_key_id) {
 		*refusal = personal_key_refusal(request);
 		return false;
@@ -263,7 +296,7 @@ static bool authenticate_key(struct request *request, struct api_error *refusal)
 	}
 	request->key = caller.key;
 	request->subject = caller.subject;
-	if (!check_scope(request, caller.key, refusal))
+	if (!check_user(request, refusal) || !check_scope(request, caller.key, refusal))
 		return false;
 	return request->settings->cluster.max_stale_ns ? check_fresh(request, refusal) : true;
 }
@@ -416,6 +449,10 @@ bool request_key_stands(const struct request *request, const struct snapshot *cu
 						 : !is_still_mapped(request, &current->settings->access.callers))
 		return refuse(refusal, 403, SLICE("key_missing"),
 			SLICE("This token or certificate no longer maps to the call's virtual key. Ask the operator."));
+	if (find_disabled_user(request, current, key).data) {
+		*refusal = user_disabled_error();
+		return false;
+	}
 	return check_address(request, key, limit_subject_of(current->limits, key)->workspace, refusal) &&
 	       check_scope(request, key, refusal);
 }

@@ -111,6 +111,7 @@ void retired_answer_kept(struct control *control, struct control_request *reques
 
 /* ---- keys: the request is sorted rows, and the reply is the same with `end` and `draining` filled in ---- */
 
+/* A row without an id asks about a person's settings, and has their id in place of a secret's hash. */
 struct key_row {
 	char id[31]; /* padded with NULs */
 	uint8_t secret_sha256[SECRET_HASH_BYTES];
@@ -130,13 +131,23 @@ struct keys {
 
 static_assert(sizeof(((struct key_settings *)NULL)->id) <= sizeof(((struct key_row *)NULL)->id), "an id fits its row");
 
-static struct key_row row_of(const struct key_settings *key)
-{
-	struct key_row row = {.end = KEY_END_NONE};
+enum { ROWS_A_CALL = 3 };
 
-	memcpy(row.id, key->id, strlen(key->id));
-	memcpy(row.secret_sha256, key->secret_sha256, SECRET_HASH_BYTES);
-	return row;
+/* The key's row comes first. Its user has one for the workspace, and one for the key's team. Returns their number. */
+static unsigned rows_of(const struct key_settings *key, struct slice user, struct key_row rows[static ROWS_A_CALL])
+{
+	unsigned count = !user.size ? 1 : key->team ? 3 : 2;
+	struct person_place place = {slice_of_string(key->workspace), user, SLICE_NONE};
+	char memory[PERSON_PLACE_BYTES];
+
+	memset(rows, 0, count * sizeof(*rows));
+	memcpy(rows->id, key->id, strlen(key->id));
+	memcpy(rows->secret_sha256, key->secret_sha256, SECRET_HASH_BYTES);
+	for (unsigned i = 1; i < count; i++) {
+		secret_hash(person_place_print(place, memory), rows[i].secret_sha256);
+		place.team = slice_of_string(key->team);
+	}
+	return count;
 }
 
 static int compare_rows(const void *a, const void *b)
@@ -144,22 +155,29 @@ static int compare_rows(const void *a, const void *b)
 	return memcmp(a, b, offsetof(struct key_row, end));
 }
 
-static enum key_end note_key(void *context, const struct key_settings *key)
+static enum key_end note_key(void *context, const struct key_settings *key, struct slice user)
 {
 	struct keys *keys = context;
 
-	if (keys->count < keys->capacity)
-		keys->list->rows[keys->count++] = row_of(key);
+	if (keys->count + ROWS_A_CALL <= keys->capacity)
+		keys->count += rows_of(key, user, &keys->list->rows[keys->count]);
 	return KEY_END_NONE;
 }
 
-static enum key_end look_up_key(void *context, const struct key_settings *key)
+/* A successor of release 0.3.0 takes a person's row for that of a revoked key. */
+static enum key_end look_up_key(void *context, const struct key_settings *key, struct slice user)
 {
 	const struct keys *keys = context;
-	struct key_row wanted = row_of(key);
-	const struct key_row *row = bsearch(&wanted, keys->list->rows, keys->count, sizeof(wanted), compare_rows);
+	struct key_row wanted[ROWS_A_CALL];
+	unsigned count = rows_of(key, user, wanted);
 
-	return row ? row->end : KEY_END_NONE;
+	for (unsigned i = 0; i < count; i++) {
+		const struct key_row *row = bsearch(&wanted[i], keys->list->rows, keys->count, sizeof(*row), compare_rows);
+
+		if (row && row->end != KEY_END_NONE && (row->id[0] || row->end == KEY_END_USER_DISABLED))
+			return row->end;
+	}
+	return KEY_END_NONE;
 }
 
 static void list_keys(struct gateway_shard *gs, void *keys)
@@ -196,7 +214,7 @@ void retired_check_keys(struct control *control)
 		return;
 	control->check_keys_ns = clock_monotonic_ns() + CHECK_KEYS_NS;
 	for (unsigned i = 0; i < control->shard_count; i++)
-		keys.capacity += gateway_shard_requests(gateway_shard_at(gateway, i));
+		keys.capacity += (size_t)ROWS_A_CALL * gateway_shard_requests(gateway_shard_at(gateway, i));
 	keys.list = calloc(1, sizeof(*keys.list) + keys.capacity * sizeof(struct key_row));
 	if (!keys.list)
 		return;
@@ -213,17 +231,32 @@ void retired_check_keys(struct control *control)
 	free(keys.list);
 }
 
+static enum key_end judge_person(const struct tenant_index *index, const uint8_t *sha256)
+{
+	char memory[PERSON_DIGEST_BYTES];
+	struct text id = text_over(memory, sizeof(memory));
+	const struct person_settings *person;
+
+	text_hex(&id, sha256, SECRET_HASH_BYTES);
+	person = tenant_index_item(index, TENANT_PERSON, text_slice(&id));
+	person = person ? people_find(&index->people, person_place_of(person)) : NULL; /* unless its team is gone */
+	return person && person->disabled ? KEY_END_USER_DISABLED : KEY_END_NONE;
+}
+
 static void judge_keys(void *context)
 {
 	const struct keys *keys = context;
+	const struct snapshot *current = keys->shard->snapshot->shared;
 
 	assert_on_shard(keys->shard->shard);
 	for (struct key_row *row = keys->list->rows; row < keys->list->rows + keys->count; row++) {
 		struct slice id = slice_of(row->id, strnlen(row->id, sizeof(row->id)));
 
-		row->end = (uint8_t)revocation_key_end(
-			revocation_find_key(keys->shard->snapshot->shared, id, row->secret_sha256),
-			shard_wall_ns(keys->shard->shard));
+		if (id.size)
+			row->end = (uint8_t)revocation_key_end(
+				revocation_find_key(current, id, row->secret_sha256), shard_wall_ns(keys->shard->shard));
+		else
+			row->end = (uint8_t)judge_person(current->keys, row->secret_sha256);
 	}
 }
 

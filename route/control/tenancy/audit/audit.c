@@ -24,7 +24,8 @@ enum {
 	PIECE_BYTES = 512 * 1024, /* of rows looked at */
 	AUDIT_DAYS_LEAST = 7,
 	AUDIT_DAYS_MOST = 365,
-	PRUNED_A_WRITE = 512
+	PRUNED_A_WRITE = 512,
+	OBJECT_TEXT_BYTES_MAX = 3 * 128 /* a person's id, percent-encoded */
 };
 
 static void print_actor(const struct tenancy_actor *actor, struct text *json)
@@ -103,6 +104,7 @@ struct audit_page {
 	struct tenancy *tenancy;
 	const struct bounds *bounds;
 	struct slice action, object, workspace; /* NULL data: any */
+	char decoded[OBJECT_TEXT_BYTES_MAX];    /* of `object` */
 	struct slice cursor;
 	unsigned limit; /* 0: none */
 	struct audit_progress *progress;
@@ -190,14 +192,16 @@ static bool is_budget_of_bound_team(const struct audit_page *page, struct slice 
 static bool is_within_bounds(const struct audit_page *page)
 {
 	static const char *const of_one_workspace[] = {
-		"auth", "budget", "connection", "content", "key", "personal_key", "project", "team", "workspace", NULL};
+		"auth", "budget", "connection", "content", "key", "person", "personal_key", "project", "team", "workspace",
+		NULL};
+	static const char *const with_team[] = {"key", "person", "personal_key", NULL};
 	const struct json_parser *json = page->tenancy->json;
 	struct slice action = chat_member_text(json, 0, SLICE("action")), kind = slice_cut(&action, '.');
 	struct slice object = chat_member_text(json, 0, SLICE("object"));
 
 	if (!page->bounds->of_teams)
 		return slice_is_among(kind, of_one_workspace) && covers(page, SLICE_NONE);
-	if (slice_equal(kind, SLICE("key")) || slice_equal(kind, SLICE("personal_key")))
+	if (slice_is_among(kind, with_team))
 		return is_of_bound_team(page, SLICE("before")) && is_of_bound_team(page, SLICE("after"));
 	if (slice_equal(kind, SLICE("budget")))
 		return is_budget_of_bound_team(page, object);
@@ -253,7 +257,9 @@ static bool read_query(struct tenancy_ask *ask, struct audit_page *page)
 		else if (slice_equal(name, SLICE("action")))
 			page->action = value;
 		else if (slice_equal(name, SLICE("object")))
-			page->object = value;
+			page->object = value.size > sizeof(page->decoded)
+					       ? value
+					       : slice_of(page->decoded, text_percent_decode(value, page->decoded));
 		else if (slice_equal(name, SLICE("workspace")))
 			page->workspace = value;
 		else if (slice_equal(name, SLICE("format")) && slice_equal(value, SLICE("csv")))

@@ -1,7 +1,7 @@
 /*
  * The fields of an object, by the first letter of their names, and their stamps:
  *
- *   s NAME  a top-level setting           the time of its change in ms; 0 as created
+ *   s NAME  a top-level setting           the time of its change in ms; 0 as created, except for a person
  *   m NAME  a member of a tenant's meta   1, so a revocation stays and the earliest wins; updated_ns: itself
  *   m ungranted_weight                    as a setting
  *   k       the hashes of its secrets     the number of rotations, then the time
@@ -38,6 +38,7 @@ const struct object_shape object_shapes[OBJECT_KINDS] = {
 	[OBJECT_KEY] = {"key", RECORDS_KEYS, TENANT_KEY, ID_BYTES(key_settings)},
 	[OBJECT_PERSONAL_KEY] = {"personal_key", RECORDS_PERSONAL_KEYS, TENANT_PERSONAL_KEY,
 		ID_BYTES(personal_key_settings)},
+	[OBJECT_PERSON] = {"person", RECORDS_PEOPLE, TENANT_PERSON, ID_BYTES(person_settings)},
 };
 
 static bool make_name(char name[static OBJECT_NAME_BYTES], unsigned kind, struct slice id)
@@ -326,7 +327,7 @@ static void edit_settings(struct edit *edit, json_ref before, json_ref after, js
 		if (value.data)
 			copy_value(&edit->copy, &schema->fields[i], member(json, after, name), member(json, old, name));
 		field->value = slice_after(text_slice(&edit->copy.out), start);
-		if (edit->change->now_ns != edit->change->created_ns)
+		if (edit->change->now_ns != edit->change->created_ns || edit->change->name[0] == OBJECT_PERSON)
 			stamp_now(edit, field);
 	}
 }
@@ -465,6 +466,11 @@ int object_take_change(struct object *object, const struct row_change *change, s
 
 	if (kind != TENANT_KINDS && tenant_shapes[kind].param_id && !change->before.data) { /* only names are reused */
 		birth = MAX(birth + 1, change->created_ns);
+		edit.old = SLICE_NONE;
+	}
+	/* Two nodes that both give a person their first settings choose the same birth, so neither change is lost. */
+	if (kind == TENANT_PERSON && !change->before.data) {
+		birth++;
 		edit.old = SLICE_NONE;
 	}
 	if (change->name[0] == OBJECT_DEPLOYMENT)

@@ -14,7 +14,7 @@
 enum { FIELD_BYTES_MAX = 32 * 1024 }; /* a longer field counts as changed */
 
 static const char *const restrictions[] = {"guardrails", "limits", "budget", "runs", "scopes", "endpoints", "allow_ips",
-	"team", "plan", "users", "tag_budgets", "residency", "retention", NULL};
+	"team", "plan", "users", "tag_budgets", "residency", "retention", "until", NULL};
 
 static bool field_differs(const struct schema_field *field, const void *then, const void *now)
 {
@@ -50,6 +50,17 @@ static bool tenant_differs(
 {
 	return restrictions_differ(
 		tenant_shapes[kind].schema, tenant_in(request->snapshot, kind, id), tenant_in(now, kind, id));
+}
+
+static bool person_differs(const struct model_call *call, const struct snapshot *now)
+{
+	const struct people *old = &call->request->snapshot->keys->people, *new = &now->keys->people;
+	const struct key_settings *key = call->request->key;
+	const struct person_place own = {slice_of_string(key->workspace), call->base.receipt.user, SLICE_NONE};
+	const struct person_place in_team = {own.workspace, own.user, slice_of_string(key->team)};
+
+	return restrictions_differ(&person_schema, people_find(old, own), people_find(new, own)) ||
+	       restrictions_differ(&person_schema, people_find(old, in_team), people_find(new, in_team));
 }
 
 static bool endpoint_differs(const struct endpoint *then, const struct snapshot *now)
@@ -155,6 +166,6 @@ bool changes_concern(const struct model_call *call)
 	return field_differs(schema_find(&settings_schema, SLICE("guardrails")), request->settings, now->settings) ||
 	       tenant_differs(request, now, TENANT_KEY, request->key->id) ||
 	       tenant_differs(request, now, TENANT_TEAM, request->key->team) ||
-	       tenant_differs(request, now, TENANT_WORKSPACE, request->key->workspace) ||
+	       tenant_differs(request, now, TENANT_WORKSPACE, request->key->workspace) || person_differs(call, now) ||
 	       endpoint_differs(call->base.endpoint, now) || loses_candidate(call, now, key);
 }

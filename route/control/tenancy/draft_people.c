@@ -1,0 +1,190 @@
+/* Changes of a person's settings. A person needs no creation: their row exists while something is set. */
+#include "route/control/tenancy/draft.h"
+
+#include "core/buffer.h"
+#include "route/settings/tables.h"
+
+enum { PEOPLE_MAX = 2000000 }; /* all of them are in memory */
+
+/* ---- whom a request means ---- */
+
+static bool is_utf8(struct slice text)
+{
+	size_t bytes = 1;
+
+	for (; text.size && bytes; text = slice_after(text, bytes))
+		bytes = (unsigned char)text.data[0] < 0x80 ? 1 : text_utf8_bytes(text.data, text.size);
+	return bytes;
+}
+
+/* A parameter that is not given has NULL data. False: refused. */
+static bool read_place(struct draft *d, struct person_place *place)
+{
+	struct slice rest = d->ask->query, name, value;
+
+	*place = (struct person_place){.user = d->ask->id};
+	if (!check_label(place->user) || !is_utf8(place->user))
+		return draft_refuse(d, 400, SLICE("invalid_value"), "id",
+			"id: this names no person (expected " EXPECTED_LABEL ", percent-encoded)");
+	while (tenancy_next_parameter(&rest, &name, &value)) {
+		if (slice_equal(name, SLICE("workspace")))
+			place->workspace = value;
+		else if (slice_equal(name, SLICE("team")))
+			place->team = value;
+		else
+			return draft_refuse(d, 400, SLICE("invalid_query"), config_copy(&d->memory, name),
+				"A change of a person takes workspace and team.");
+	}
+	return true;
+}
+
+/* Fills in all that the gateway writes of the settings. False: refused. */
+static bool identify(struct draft *d, struct person_settings *person)
+{
+	const struct tenant_index *index = d->tenancy->config->tenants;
+	const struct bounds *bounds = d->ask->actor.bounds;
+	const struct workspace_settings *workspace;
+	const struct team_settings *team;
+	struct person_place place;
+
+	if (!read_place(d, &place))
+		return false;
+	team = place.team.data ? bounds_item(bounds, index, TENANT_TEAM, place.team) : NULL;
+	if (!place.workspace.data)
+		place.workspace = bounds_default_workspace(bounds, team);
+	if (place.team.data && (!team || !slice_equal(place.workspace, slice_of_string(team->workspace))))
+		return draft_refuse(d, 404, SLICE("team_not_found"), "team",
+			"No team of this workspace has this id. GET /admin/teams lists them.");
+	if (!team && bounds && bounds->of_teams)
+		return draft_refuse(d, 403, SLICE("out_of_bounds"), "team",
+			"You are bound to some teams, so you can change a person only in one of them. Add ?team=ID.");
+	workspace = bounds_item(bounds, index, TENANT_WORKSPACE, place.workspace);
+	if (!workspace)
+		return draft_refuse(d, 404, SLICE("workspace_not_found"), "workspace",
+			"No workspace has this id. GET /admin/workspaces lists them.");
+	*person = (struct person_settings){.user = config_copy(&d->memory, place.user),
+		.workspace = workspace->id,
+		.team = team ? team->id : NULL,
+		.owner_birth_ns = team ? bounds_birth_ns(TENANT_TEAM, team) : bounds_birth_ns(TENANT_WORKSPACE, workspace)};
+	if (!person->user)
+		return draft_refuse_memory(d);
+	tenant_person_id(person, person->id);
+	return true;
+}
+
+/* ---- what they will have ---- */
+
+/* The settings as GET shows them, so that a patch revives nothing that has lapsed. `held` may be NULL. NULL: refused. */
+static struct config_node *tree_of(struct draft *d, const struct person_settings *held)
+{
+	enum { SETTINGS_BYTES = 2048 };
+	struct text json = text_over(config_alloc(&d->memory, SETTINGS_BYTES + BUFFER_PADDING_BYTES, 1), SETTINGS_BYTES);
+	struct config_node *tree = NULL;
+
+	if (json.data) {
+		text_char(&json, '{');
+		tenant_print_person_settings(held, tenancy_wall_ns(d->tenancy), &json);
+		text_char(&json, '}');
+		tree = json_config_parse(&d->document, d->tenancy->json, text_slice(&json));
+	}
+	if (!tree)
+		draft_refuse_tree(d);
+	return tree;
+}
+
+static bool check_patch(struct draft *d, const struct config_node *patch)
+{
+	struct schema_walk walk = {.memory = &d->memory, .errors = &d->report, .warnings = &d->report, .typed = true};
+	struct person_settings given = {0};
+
+	schema_read(&walk, &person_patch_schema, patch, patch, &given);
+	if (!draft_is_sound(d))
+		return false;
+	if (!person_has_lapsed(&given, tenancy_wall_ns(d->tenancy)))
+		return true;
+	return draft_refuse(
+		d, 400, SLICE("invalid_value"), "until", "until is in the past (expected a future time, or null)");
+}
+
+/* NULL: refused. */
+static struct tenant *read_patched(
+	struct draft *d, const struct person_settings *named, const struct person_settings *held)
+{
+	struct config_node *patch = draft_read_body(d);
+	struct config_node *tree = patch && check_patch(d, patch) ? tree_of(d, held) : NULL;
+	struct tenant *after;
+
+	if (!tree)
+		return NULL;
+	draft_merge(tree, patch);
+	if (!draft_set_text(d, tree, "id", slice_of_string(named->user)) ||
+		!draft_set_text(d, tree, "workspace", slice_of_string(named->workspace)) ||
+		(named->team && !draft_set_text(d, tree, "team", slice_of_string(named->team))))
+		return NULL;
+	after = draft_read_tenant(d, tree);
+	if (!after)
+		return NULL;
+	after->item.person.owner_birth_ns = named->owner_birth_ns;
+	memcpy(after->id, named->id, sizeof(named->id));
+	tenant_settle(after);
+	return after;
+}
+
+static bool has_settings(const struct person_settings *person)
+{
+	return budget_is_set(&person->budget) || limits_are_set(&person->limits) || person->until_ns || person->disabled;
+}
+
+static bool may_store(struct draft *d, const struct tenant *after, const struct tenant *before)
+{
+	if (!before && d->tenancy->tables.of[TENANT_PERSON].count >= PEOPLE_MAX)
+		return draft_refuse(d, 409, SLICE("too_many"), NULL,
+			"%d people already have settings, which is the limit.", PEOPLE_MAX);
+	return draft_check_shares(d, after, before);
+}
+
+/* ---- the change ---- */
+
+static bool update(struct draft *d)
+{
+	struct person_settings named = {0};
+	const struct person_settings *held;
+	struct tenant *before, *after;
+	bool begun = false;
+
+	if (!identify(d, &named))
+		return false;
+	held = people_find(&d->tenancy->config->tenants->people, person_place_of(&named));
+	before = tenancy_stored(d->tenancy, TENANT_PERSON, slice_of_string(named.id));
+	after = read_patched(d, &named, held);
+	if (!after)
+		return false;
+	after->meta.updated_ns = tenancy_wall_ns(d->tenancy);
+	after->meta.created_ns = before ? before->meta.created_ns : after->meta.updated_ns;
+	d->item = &after->item;
+	if (has_settings(&after->item.person)) {
+		if (may_store(d, after, before))
+			return draft_commit(d, "update", 200, before, held, after);
+	} else if (held) {
+		begun = draft_commit(d, "delete", 200, before, held, NULL);
+	} else {
+		draft_print_answer(d, 200);
+	}
+	tenant_give(&after);
+	return begun;
+}
+
+static bool remove_ownerless(struct draft *d)
+{
+	struct tenant *row = tenancy_stored(d->tenancy, TENANT_PERSON, d->ask->id);
+
+	if (row && !people_find(&d->tenancy->config->tenants->people, person_place_of(&row->item.person)))
+		return draft_commit(d, "delete", 200, row, &row->item, NULL);
+	d->ask->status = 200;
+	return false;
+}
+
+bool draft_change_person(struct draft *d)
+{
+	return d->ask->verb == TENANCY_REMOVE ? remove_ownerless(d) : update(d);
+}

@@ -1,0 +1,28 @@
+/* The refusal of a person whom an admin has disabled. It applies to the clients' routes, so an admin role stays. */
+#ifndef ROUTE_SERVE_REQUEST_DISABLED_USER_H
+#define ROUTE_SERVE_REQUEST_DISABLED_USER_H
+
+#include "route/serve/request/request.h"
+
+/* Whom the request's token, personal key or header names. Empty: nobody, or the header has left with the client. */
+static inline struct slice request_user_in_head(const struct request *request)
+{
+	const char *header = request->workspace ? request->workspace->users.header : NULL;
+
+	if (request->person)
+		return slice_of_string(request->person->user);
+	return header && !request->gone ? request_header(request, slice_of_string(header)) : SLICE_NONE;
+}
+
+static inline bool snapshot_has_people(const struct snapshot *snapshot)
+{
+	return snapshot->keys->people.by_place.count;
+}
+
+static inline struct api_error user_disabled_error(void)
+{
+	return api_error_of(403, SLICE("user_disabled"),
+		SLICE("This user is disabled. Ask an admin of the gateway to enable them."), SLICE_NONE);
+}
+
+#endif
