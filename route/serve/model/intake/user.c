@@ -3,6 +3,7 @@
 
 #include "proto/llm/chat/chat.h"
 #include "route/metering/limits/user.h"
+#include "route/serve/call/revocation.h"
 #include "route/serve/call/user.h"
 #include "route/settings/text.h"
 #include "store/receipt_block.h"
@@ -55,6 +56,8 @@ enum call_step body_user_find(struct call *base)
 {
 	struct slice name = slice_of_string(model_call_of(base)->body.user);
 
+	if (revocation_check_user(base, name) == CALL_REFUSE)
+		return CALL_REFUSE;
 	return limit_users_are_bounded(&base->request->workspace->users) ? call_find_user(base, name)
 									 : call_note_user(base, name);
 }
@@ -77,13 +80,13 @@ bool body_user_read_late(struct model_call *call)
 	if (body_user_read(&call->base) == CALL_REFUSE)
 		return false;
 	call->base.receipt.user = slice_of_string(call->body.user);
-	return true;
+	return revocation_check_user(&call->base, call->base.receipt.user) != CALL_REFUSE;
 }
 
 /* The steps that follow CALL_READ may rely on the view, which other calls have used meanwhile. */
 enum call_step step_body_user_found(struct call *base)
 {
-	if (step_user_found(base) == CALL_REFUSE)
+	if (step_user_found(base) == CALL_REFUSE || revocation_check_user(base, base->receipt.user) == CALL_REFUSE)
 		return CALL_REFUSE;
 	return payload_view(&model_call_of(base)->payload) < 0 ? call_refuse_memory(base) : CALL_NEXT;
 }
