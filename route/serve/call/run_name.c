@@ -6,10 +6,10 @@
 #define OWN_HEADER "X-Gateway-Run"
 
 /* In the order of precedence. */
-enum source { SOURCE_OWN, SOURCE_CLAUDE_CODE, SOURCE_CODEX, SOURCE_OPENCODE, SOURCES };
+enum source { SOURCE_GATEWAY, SOURCE_CLAUDE_CODE, SOURCE_CODEX, SOURCE_OPENCODE, SOURCES };
 
 #define HEADERS(ROW)                                                                                                   \
-	ROW(SOURCE_OWN, OWN_HEADER)                                                                                    \
+	ROW(SOURCE_GATEWAY, OWN_HEADER)                                                                                \
 	ROW(SOURCE_CLAUDE_CODE, "X-Claude-Code-Session-Id")                                                            \
 	ROW(SOURCE_CODEX, "Session-Id")                                                                                \
 	ROW(SOURCE_OPENCODE, "X-Session-Id")
@@ -77,8 +77,8 @@ enum call_step call_name_run(struct call *call)
 
 		if (source == SOURCES)
 			continue;
-		if (source == SOURCE_OWN && needs_name(call) &&
-			(best == SOURCE_OWN || !check_label(head->headers[i].value)))
+		if (source == SOURCE_GATEWAY && needs_name(call) &&
+			(best == SOURCE_GATEWAY || !check_label(head->headers[i].value)))
 			return refuse_name(call);
 		if (source < best && names_run(call, source, head->headers[i].value)) {
 			best = source;
