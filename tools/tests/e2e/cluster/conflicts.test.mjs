@@ -62,6 +62,25 @@ export const suites = [clusterSuite("cluster conflicts", { shards: 1 }, {
       }, "both changes hold");
   },
 
+  async "a person's first settings merge by field, and can be deleted and set anew"(cluster) {
+    const changes = { n1: { disabled: true }, n2: { limits: { rpm: 900 } } }, [a, b] = cluster.nodes;
+    const expect = async (disabled, rpm) => {
+      for (const node of cluster.nodes)
+        await until(async () => {
+          const person = (await node.admin("GET", "/admin/people/ann")).body;
+          return (person.disabled ?? false) === disabled && person.limits?.rpm === rpm;
+        }, `the settings at ${node.name}`);
+    };
+    await apart(cluster, (node) => ok(node, "PATCH", "people/ann", changes[node.name]));
+    await expect(true, 900);
+    await ok(b, "PATCH", "people/ann", { disabled: false });
+    await expect(false, 900);
+    await ok(a, "DELETE", "people/ann");
+    await expect(false, undefined);
+    await ok(b, "PATCH", "people/ann", { disabled: true });
+    await expect(true, undefined);
+  },
+
   async "a newer version's fields survive a change and a restart of an older node"(cluster) {
     const [older] = cluster.nodes, newer = await cluster.add();
     newer.build = renameFields(cluster, { allow_ips: "other_ips", weekly_usd: "yearly_usd" });

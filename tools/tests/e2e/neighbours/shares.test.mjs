@@ -147,6 +147,16 @@ const storedMemory = {
     await must(admin(world, "POST", "/admin/keys", { name: "the owner's", workspace: "ours", team: "greedy" }));
   },
 
+  async "settings for ever new people"(world) {
+    const lead = await leadOf(world, "greedy"), set = (n, body) => lead("PATCH", `/people/person-${n}?team=greedy`, body);
+    await world.restart({ admin: { stored_bytes: MiB } });
+    assert.equal((await takeAll(400, (n) => set(n, { budget: { daily_usd: 1 } }))).refusal, "409 too_many");
+    await must(set(1, { disabled: true }));
+    await must((await leadOf(world, "honest"))("PATCH", "/people/ann?team=honest", { disabled: true }));
+    for (const n of [1, 2]) await must(lead("DELETE", `/people/person-${n}?team=greedy`));
+    await must(set("another", { disabled: true }));
+  },
+
   async "ever new names of a budget's models"(world) {
     const lead = await leadOf(world, "greedy"), { id } = await must(lead.makeKey());
     await world.restart({ admin: { stored_bytes: MiB } });

@@ -152,6 +152,16 @@ const upgrades = {
     assert.deepEqual(world.provider.last.messages.map(({ content }) => content), ["one", "one", "hold", "Well", "three"]);
   },
 
+  async "old streams end when their user is disabled"(world) {
+    await world.start({ more: "workspaces: [{ id: default, users: { header: x-user } }]\nteams: [{ id: lab }]" });
+    const { secret: key } = (await world.admin("/admin/keys", { name: "lab", team: "lab" })).json, streams = {};
+    for (const name of ["ann", "bob", "cyd"]) streams[name] = await world.hold({}, { key, headers: { "x-user": name } });
+    await world.upgrade();
+    for (const target of ["ann", "bob?team=lab"]) await world.admin(`/admin/people/${target}`, { disabled: true }, { method: "PATCH" });
+    for (const name of ["ann", "bob"]) assert.match(await streams[name].text, /user_disabled/);
+    assert.match(await streams.cyd.end(), DONE);
+  },
+
   async "a response in the background ends in its old process"(world) {
     await world.start();
     const { id } = (await world.call("/v1/responses", { model: "m", input: "hold", background: true })).json, pid = world.pid;
