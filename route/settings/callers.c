@@ -222,8 +222,8 @@ static void warn_of_other_workspace(
 		if (team->id && team->workspace && strcmp(team->id, key->team) == 0 &&
 			strcmp(team->workspace, key->workspace) != 0)
 			settings_warning(load, node, "team",
-				"this team is in the workspace %s, so the rule gives no key (expected that \"workspace\" "
-				"beside it)",
+				"this team is in the workspace %s, so the rule gives no key (expected that "
+				"\"workspace\" beside it)",
 				team->workspace);
 	}
 }

@@ -13,6 +13,7 @@
 #include "route/settings/features.h"
 #include "route/types/callers.h"
 #include "route/types/model.h"
+#include "route/types/person.h"
 #include "route/types/provider.h"
 #include "route/types/tenant.h"
 #include "store/store.h"
@@ -123,8 +124,6 @@ struct settings {
 	struct key_settings *keys;
 	unsigned admin_token_count; /* made through the admin API alone */
 	struct admin_token_settings *admin_tokens;
-	unsigned connection_count; /* likewise */
-	struct connection_settings *connections;
 	struct routing_settings routing;
 	struct guardrails guardrails;
 	uint32_t declared[SECTION_COUNT]; /* the fields of each that the file gives, as bits */

@@ -316,7 +316,8 @@ const struct schema workspace_schema = SCHEMA(workspace_fields);
 
 static const struct schema_field team_user_fields[] = {
 	ROW_BUDGET_WITH(finish_budget_of_person, struct team_user_settings,
-		"The budget of each person, in place of the workspace's `users.budget`. It has no `time_zone` or `models`."),
+		"The budget of each person, in place of the workspace's `users.budget`. It has no `time_zone` "
+		"or `models`."),
 	ROW_LIMITS(struct team_user_settings, "The limits of each person, in place of the workspace's `users.limits`."),
 };
 static const struct schema team_user_schema = SCHEMA(team_user_fields);
@@ -491,7 +492,9 @@ static const struct schema_field person_fields[] = {
 		.print = print_time_or_null,
 		.expected = EXPECTED_RFC3339,
 		.meaning = "When the budget and the limits end. Unset: never."},
-	ROW_BOOL("disabled", struct person_settings, disabled, "false", "Whether the person's calls are refused."),
+	ROW_BOOL("disabled", struct person_settings, disabled, "false", 
+		"Whether each request that names the person gets 403 `user_disabled`. Their calls in flight end, and "
+		"their admin role stays."),
 	ROW_REQUIRED("id", struct person_settings, user, check_label, EXPECTED_LABEL, "As receipts name the person."),
 	ROW_ID("workspace", struct person_settings, workspace, "The person's workspace."),
 	ROW_NAME("team", struct person_settings, team, NULL, "The team for whose keys the settings hold."),

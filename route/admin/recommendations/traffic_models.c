@@ -53,7 +53,7 @@ static void add_caller(struct model_traffic *asked, const struct traffic_call *c
 	struct caller_traffic *caller = asked->callers, *end = caller + asked->caller_count;
 
 	if (key && !key->routing.given && !key->team_rules && key->models.count == 1 &&
-	    strcmp(key->models.list[0], "*") == 0)
+		strcmp(key->models.list[0], "*") == 0)
 		key = NULL;
 	if (workspace && !workspace->routing.given && !workspace->residency)
 		workspace = NULL;

@@ -65,7 +65,8 @@ static bool identify(struct draft *d, struct person_settings *person)
 	*person = (struct person_settings){.user = config_copy(&d->memory, place.user),
 		.workspace = workspace->id,
 		.team = team ? team->id : NULL,
-		.owner_birth_ns = team ? bounds_birth_ns(TENANT_TEAM, team) : bounds_birth_ns(TENANT_WORKSPACE, workspace)};
+		.owner_birth_ns =
+			team ? bounds_birth_ns(TENANT_TEAM, team) : bounds_birth_ns(TENANT_WORKSPACE, workspace)};
 	if (!person->user)
 		return draft_refuse_memory(d);
 	tenant_person_id(person, person->id);
@@ -74,11 +75,13 @@ static bool identify(struct draft *d, struct person_settings *person)
 
 /* ---- what they will have ---- */
 
-/* The settings as GET shows them, so that a patch revives nothing that has lapsed. `held` may be NULL. NULL: refused. */
+/* The settings as GET shows them, so that a patch revives nothing that has lapsed. `held` may be NULL. NULL: refused.
+ */
 static struct config_node *tree_of(struct draft *d, const struct person_settings *held)
 {
 	enum { SETTINGS_BYTES = 2048 };
-	struct text json = text_over(config_alloc(&d->memory, SETTINGS_BYTES + BUFFER_PADDING_BYTES, 1), SETTINGS_BYTES);
+	struct text json =
+		text_over(config_alloc(&d->memory, SETTINGS_BYTES + BUFFER_PADDING_BYTES, 1), SETTINGS_BYTES);
 	struct config_node *tree = NULL;
 
 	if (json.data) {
@@ -132,7 +135,8 @@ static struct tenant *read_patched(
 
 static bool has_settings(const struct person_settings *person)
 {
-	return budget_is_set(&person->budget) || limits_are_set(&person->limits) || person->until_ns || person->disabled;
+	return budget_is_set(&person->budget) || limits_are_set(&person->limits) || person->until_ns ||
+	       person->disabled;
 }
 
 static bool may_store(struct draft *d, const struct tenant *after, const struct tenant *before)

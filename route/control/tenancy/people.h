@@ -6,7 +6,7 @@
 #define ROUTE_CONTROL_TENANCY_PEOPLE_H
 
 #include "core/trie.h"
-#include "route/types/tenant.h"
+#include "route/types/person.h"
 
 struct people {                       /* zeroed: nobody has settings */
 	struct trie by_place;         /* the index owns the values */

@@ -69,8 +69,6 @@ const struct tenant_shape tenant_shapes[TENANT_KINDS] = {
 		.schema = &connection_schema,
 		.input = &connection_input_schema,
 		.item_bytes = sizeof(struct connection_settings),
-		.list_at = offsetof(struct settings, connections),
-		.count_at = offsetof(struct settings, connection_count),
 		MADE_ID(struct connection_settings),
 		.workspace_at = offsetof(struct connection_settings, workspace)},
 	[TENANT_PROJECT] = {.name = "project",

@@ -113,7 +113,8 @@ static bool link_personal_key(struct tenant_index *index, struct tenant *tenant,
 static bool has_owner(const struct tenant_index *index, const struct person_settings *person)
 {
 	enum tenant_kind kind = person->team ? TENANT_TEAM : TENANT_WORKSPACE;
-	const void *owner = tenant_index_item(index, kind, slice_of_string(person->team ? person->team : person->workspace));
+	const void *owner =
+		tenant_index_item(index, kind, slice_of_string(person->team ? person->team : person->workspace));
 
 	if (!owner || strcmp(tenant_workspace_of(&tenant_shapes[kind], owner), person->workspace) != 0)
 		return false;
@@ -151,8 +152,8 @@ static bool link_tenant(struct tenant_index *index, struct tenant *tenant, bool 
 
 static bool has_rules_for_keys(const struct team_settings *team)
 {
-	return team->models.count != 1 || strcmp(team->models.list[0], "*") != 0 || budget_is_set(&team->users.budget) ||
-	       limits_are_set(&team->users.limits);
+	return team->models.count != 1 || strcmp(team->models.list[0], "*") != 0 ||
+	       budget_is_set(&team->users.budget) || limits_are_set(&team->users.limits);
 }
 
 /* A key whose workspace or team has left the configuration is disabled until that returns. NULL: out of memory. */
@@ -172,7 +173,8 @@ static struct tenant *settle_key(
 		revoked_ns = twin->item.key.revoked_at_ns;
 	if (!tenant_index_item(index, TENANT_WORKSPACE, slice_of_string(key->workspace)) || (key->team && !team))
 		disabled = true;
-	return tenant_with_state(tenant, disabled, revoked_ns, team && has_rules_for_keys(&team->item.team) ? team : NULL);
+	return tenant_with_state(
+		tenant, disabled, revoked_ns, team && has_rules_for_keys(&team->item.team) ? team : NULL);
 }
 
 /* Borrows `source`, which replaces the tenant with the same id. */
@@ -205,7 +207,8 @@ static bool enter_declared(
 
 static bool leave(struct tenant_index *index, struct tenant *tenant)
 {
-	return link_tenant(index, tenant, false) && trie_remove(&index->by_id[tenant->kind], slice_of_string(tenant->id));
+	return link_tenant(index, tenant, false) &&
+	       trie_remove(&index->by_id[tenant->kind], slice_of_string(tenant->id));
 }
 
 /* Adds or removes the keys that rules derive from the team `id`, or from any team if that has NULL data. */
@@ -223,8 +226,9 @@ static bool settle_team_keys(
 			continue;
 		team = tenant_index_item(index, TENANT_TEAM, slice_of_string(key->team));
 		current = trie_get(&index->by_id[TENANT_KEY], slice_of_string(key->id));
-		if (team && strcmp(team->workspace, key->workspace) == 0 ? !enter_declared(index, tables, TENANT_KEY, key)
-									 : current && !leave(index, current))
+		if (team && strcmp(team->workspace, key->workspace) == 0
+				? !enter_declared(index, tables, TENANT_KEY, key)
+				: current && !leave(index, current))
 			return false;
 	}
 	return true;

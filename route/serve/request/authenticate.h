@@ -25,7 +25,8 @@ enum identity request_identify(struct request *request, request_resume *resume);
 
 /*
  * Whether the caller may use the request's route. Sets request->key and ->workspace, or ->admin.token. A key that lacks
- * nothing but the scope, or whose user is disabled, is set although it is refused, so that its refusal leaves a receipt.
+ * nothing but the scope, or whose user is disabled, is set although it is refused, so that its refusal leaves a
+ * receipt.
  */
 bool request_authenticate(struct request *request, struct api_error *refusal);
 

@@ -59,11 +59,17 @@ static const struct schema_term terms[] = {
 
 static const struct schema_section sections[] = {
 	{"Top level", "Only `admin.master_key` is required.", &settings_schema},
+	{"A person's settings",
+		"The file has none. `PATCH /admin/people/{id}` sets these for a workspace, or with `?team=` for one "
+		"team's keys. A call gets the first budget that is set, as a whole: the person's own, their own in the "
+		"key's team, the team's `users.budget`, or the workspace's. Its limits are chosen likewise. "
+		"The settings are deleted with their team or workspace.",
+		&person_patch_schema},
 	{"Limits",
-		"Plans, workspaces, teams, keys and client addresses share these fields. See [Keys and "
+		"Plans, workspaces, teams, keys, people and client addresses share these fields. See [Keys and "
 		"limits](../keys-and-limits.md).",
 		&limit_schema},
-	{"Budget", "Workspaces, teams, keys and tags share these fields. See [Budgets](../budgets.md).",
+	{"Budget", "Workspaces, teams, keys, people and tags share these fields. See [Budgets](../budgets.md).",
 		&budget_schema},
 	{"Comparison", "A rule compares a number with these fields. All that are given must hold.", &comparison_schema},
 };

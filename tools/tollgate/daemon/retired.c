@@ -172,7 +172,8 @@ static enum key_end look_up_key(void *context, const struct key_settings *key, s
 	unsigned count = rows_of(key, user, wanted);
 
 	for (unsigned i = 0; i < count; i++) {
-		const struct key_row *row = bsearch(&wanted[i], keys->list->rows, keys->count, sizeof(*row), compare_rows);
+		const struct key_row *row =
+			bsearch(&wanted[i], keys->list->rows, keys->count, sizeof(*row), compare_rows);
 
 		if (row && row->end != KEY_END_NONE && (row->id[0] || row->end == KEY_END_USER_DISABLED))
 			return row->end;
@@ -253,8 +254,8 @@ static void judge_keys(void *context)
 		struct slice id = slice_of(row->id, strnlen(row->id, sizeof(row->id)));
 
 		if (id.size)
-			row->end = (uint8_t)revocation_key_end(
-				revocation_find_key(current, id, row->secret_sha256), shard_wall_ns(keys->shard->shard));
+			row->end = (uint8_t)revocation_key_end(revocation_find_key(current, id, row->secret_sha256),
+				shard_wall_ns(keys->shard->shard));
 		else
 			row->end = (uint8_t)judge_person(current->keys, row->secret_sha256);
 	}

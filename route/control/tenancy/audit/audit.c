@@ -192,8 +192,8 @@ static bool is_budget_of_bound_team(const struct audit_page *page, struct slice 
 static bool is_within_bounds(const struct audit_page *page)
 {
 	static const char *const of_one_workspace[] = {
-		"auth", "budget", "connection", "content", "key", "person", "personal_key", "project", "team", "workspace",
-		NULL};
+		"auth", "budget", "connection", "content", "key", "person", "personal_key", "project", "team",
+		"workspace", NULL};
 	static const char *const with_team[] = {"key", "person", "personal_key", NULL};
 	const struct json_parser *json = page->tenancy->json;
 	struct slice action = chat_member_text(json, 0, SLICE("action")), kind = slice_cut(&action, '.');

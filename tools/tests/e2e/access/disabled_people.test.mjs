@@ -70,12 +70,14 @@ const tests = {
     for (const path of [CHAT, "/v1/batches", "/v1/me", "/v1beta/models/x:generateContent"]) assert.ok(routes.some(([, each]) => each === path), path);
     const walk = (options) => Promise.all(routes.map(async ([method, path]) => [`${method} ${path}`, await send(world, method, path, options)]));
     await disable(world, "ann");
+    for (const { key, headers } of credentials) { // first, since a flood of refusals gets few receipts
+      const answer = await ask(world, key, "POST", CHAT, chat("m"), headers), receipt = await receiptOf(world, answer.id);
+      assert.deepEqual([outcome(answer), receipt.user, receipt.error.code], ["403 user_disabled", "ann", "user_disabled"]);
+    }
     for (const options of credentials) {
       assert.deepEqual((await walk(options)).filter(([, answer]) => !isRefused(answer)).map(([route, { status }]) => `${route}: ${status}`), []);
       for (const path of ["/v1/realtime?model=voice", "/v1/responses", "/api/web/live"])
         assert.equal((await connect(world, path, options)).error?.code, "user_disabled", path);
-      const answer = await ask(world, options.key, "POST", CHAT, chat("m"), options.headers), receipt = await receiptOf(world, answer.id);
-      assert.deepEqual([outcome(answer), receipt.user, receipt.error.code], ["403 user_disabled", "ann", "user_disabled"]);
     }
     assert.deepEqual(world.a.seen, []);
     assert.deepEqual((await walk({ key: KEY, headers: { "x-user": "anne" } })).filter(([, answer]) => isRefused(answer)), []);
@@ -87,11 +89,12 @@ const tests = {
   async "a name in the body is refused"(world) {
     const field = (head, value) => `--b\r\nContent-Disposition: form-data; name=${head}\r\n\r\n${value}\r\n`;
     const form = `${field('"model"', "ear")}${field('"file"; filename="a.wav"', "RIFF")}${field('"user"', "bob")}--b--\r\n`;
+    const { secret } = await must(admin(world, "POST", "/admin/keys", { name: "with all its receipts" }));
     await disable(world, "bob");
     for (const [path, body] of [[CHAT, chat("m", { user: "bob" })], [CHAT, chat("m", { user: "bob", filler: "x".repeat(300000) })],
       ["/v1/responses", { model: "m", input: "Hello.", safety_identifier: "bob" }], ["/v1/embeddings", { model: "m", input: "Hello.", user: "bob" }],
       ["/v1/messages", chat("m", { max_tokens: 9, metadata: { user_id: "bob" } })]]) {
-      const answer = await ask(world, KEY, "POST", path, body);
+      const answer = await ask(world, secret, "POST", path, body);
       assert.ok(isRefused(answer), `${path}: ${answer.body}`);
       assert.equal((await receiptOf(world, answer.id)).user, "bob");
     }

@@ -113,7 +113,7 @@ const teams = {
     assert.deepEqual(await allowed(), ["m"]);
     await must(admin(world, "PATCH", "/admin/teams/narrow", { models: ["n"] }));
     assert.deepEqual(await allowed(), ["n"]);
-    assert.equal((await receiptOf(world, (await use(world, secret, "ann", "auto")).id)).routing.selected_model, "n");
+    assert.equal((await receiptOf(world, (await use(world, secret, "ann", "auto")).id)).execution.model, "n");
     await world.restart();
     assert.deepEqual(await allowed(), ["n"]);
     const lead = await tokenOf(world, { teams: ["narrow"] });

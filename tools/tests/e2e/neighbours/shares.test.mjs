@@ -148,11 +148,12 @@ const storedMemory = {
   },
 
   async "settings for ever new people"(world) {
-    const lead = await leadOf(world, "greedy"), set = (n, body) => lead("PATCH", `/people/person-${n}?team=greedy`, body);
+    const adminOf = (team) => leadOf(world, team, { role: "admin", teams: [team] });
+    const lead = await adminOf("greedy"), set = (n, body) => lead("PATCH", `/people/person-${n}?team=greedy`, body);
     await world.restart({ admin: { stored_bytes: MiB } });
     assert.equal((await takeAll(400, (n) => set(n, { budget: { daily_usd: 1 } }))).refusal, "409 too_many");
     await must(set(1, { disabled: true }));
-    await must((await leadOf(world, "honest"))("PATCH", "/people/ann?team=honest", { disabled: true }));
+    await must((await adminOf("honest"))("PATCH", "/people/ann?team=honest", { disabled: true }));
     for (const n of [1, 2]) await must(lead("DELETE", `/people/person-${n}?team=greedy`));
     await must(set("another", { disabled: true }));
   },
