@@ -337,3 +337,12 @@ struct reservation *reservations_slot(struct reservations *r, uint64_t name, uin
 	slot->last_day = day;
 	return slot;
 }
+
+bool reservations_each(const struct reservations *r, reservation_visit *visit, void *context)
+{
+	for (; r; r = r->next)
+		for (uint32_t at = 0; at < INDEX_SLOTS; at++)
+			if (r->index[at] && !visit(context, &r->slots[r->index[at] - 1]))
+				return false;
+	return true;
+}

@@ -51,6 +51,17 @@ struct reservation {
 	_Atomic uint64_t streams_end_nusd; /* the sum of each rate times its `end_ms`, modulo 2^64 */
 };
 
+/* A user's slot has a tag of its workspace, in a word that the second of `lost` does not use. 0: none. */
+static inline uint32_t reservation_workspace(const struct reservation *slot)
+{
+	return slot->lost[1].streams_nusd_per_ms;
+}
+
+static inline void reservation_set_workspace(struct reservation *slot, uint32_t tag)
+{
+	slot->lost[1].streams_nusd_per_ms = tag;
+}
+
 struct reservation_stream {
 	uint32_t nusd_per_ms;
 	uint64_t end_ms; /* monotonic: when it can have spent its whole reservation */
@@ -85,5 +96,12 @@ int reservations_sync(struct reservations *reservations, unsigned number, uint64
 
 /* The slot of that name, found or made; NULL: another file is needed, and cannot be made. */
 struct reservation *reservations_slot(struct reservations *reservations, uint64_t name, uint32_t day);
+
+struct store;
+struct reservations *store_reservations(const struct store *store); /* store.c */
+
+/* Visits the slots that are given out. False: a visit has returned false, and was the last. */
+typedef bool reservation_visit(void *context, const struct reservation *slot);
+bool reservations_each(const struct reservations *reservations, reservation_visit *visit, void *context);
 
 #endif

@@ -168,6 +168,11 @@ struct reservation *store_reservation(const struct store *store, uint64_t name, 
 	return store->writer.retired ? NULL : reservations_slot(store->reservations, name, day);
 }
 
+struct reservations *store_reservations(const struct store *store)
+{
+	return store->reservations;
+}
+
 static int open_threads(struct store *store, const struct store_options *options, char *why, size_t why_bytes)
 {
 	const struct writer_options writer = {.kv = store->kv,

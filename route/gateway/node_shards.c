@@ -24,7 +24,8 @@ static void map_runs(struct gateway *gateway, const struct settings *settings)
 	const struct services *services = &gateway->services;
 	const struct run_table_options options = {.data_dir = settings->data_dir,
 		.node = CONFIG(CLUSTER) && services->cluster ? cluster_self(services->cluster)->id : 0,
-		.inherited = store_oldest_start_ns(services->store) != 0};
+		.inherited = store_oldest_start_ns(services->store) != 0,
+		.start_s = limit_book_release_time_s(gateway->limits, clock_wall_ns())};
 	int rc = run_table_map(services->runs, &options);
 	struct log_writer *writer = rc != 0 && gateway->log ? log_writer_open(gateway->log) : NULL;
 
@@ -90,7 +91,9 @@ static void run_tick(void *context, struct shard *shard, struct settings_ref *cu
 
 	if (atomic_load(&gateway->retired))
 		return;
-	limit_recount(gateway->limits, current->settings, gateway->services.store, snapshot_of(current)->limits);
+	limit_recount(&(struct limit_binder){gateway->limits, current->settings, gateway->services.store,
+			      snapshot_of(current)->limits},
+		shard);
 	limit_book_store(gateway->limits, gateway->services.store, shard);
 	if (CONFIG(MCP_GATEWAY))
 		accounts_tick(gateway->services.accounts, shard, snapshot_of(current));

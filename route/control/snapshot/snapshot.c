@@ -92,12 +92,30 @@ static bool bind_each(const struct limit_binder *binder, struct tenant_walk walk
 	return true;
 }
 
+static bool bind_people(const struct limit_binder *binder, const struct people *people)
+{
+	const struct person_settings *person = people_after(people, (struct person_place){0});
+
+	while (person && limit_bind_person(binder, person))
+		person = people_after(people, person_place_of(person));
+	return !person;
+}
+
+static bool bind_changed_person(const struct limit_binder *binder, const struct tenancy_version *version)
+{
+	const struct person_settings *before =
+		tenant_index_item(version->previous->tenants, TENANT_PERSON, version->id);
+	const struct person_settings *after = tenant_index_item(version->tenants, TENANT_PERSON, version->id);
+
+	return after ? limit_bind_person(binder, after) : !before || limit_unbind_person(binder, before);
+}
+
 static bool bind_all(const struct limit_binder *binder, const struct tenant_index *index)
 {
 	return bind_each(binder, (struct tenant_walk){.index = index, .kind = TENANT_WORKSPACE}) &&
 	       bind_each(binder, (struct tenant_walk){.index = index, .kind = TENANT_TEAM}) &&
 	       bind_each(binder, (struct tenant_walk){.index = index, .kind = TENANT_KEY}) &&
-	       limit_bind_upstream(binder);
+	       bind_people(binder, &index->people) && limit_bind_upstream(binder);
 }
 
 /* Binds the changed workspace or team, and its members. */
@@ -133,8 +151,9 @@ static bool bind_limits(struct snapshot *snapshot, const struct tenancy_version 
 	if (version->kind == TENANT_KEY)
 		return bind_tenant(
 			&binder, version->tenants, TENANT_KEY, key_find_by_id(version->tenants, version->id));
-	return version->kind == TENANT_TOKEN || version->kind == TENANT_PERSONAL_KEY ||
-	       version->kind == TENANT_PERSON || bind_group(&binder, version);
+	if (version->kind == TENANT_PERSON)
+		return bind_changed_person(&binder, version);
+	return version->kind == TENANT_TOKEN || version->kind == TENANT_PERSONAL_KEY || bind_group(&binder, version);
 }
 
 /* ---- snapshots that serve ---- */

@@ -427,6 +427,38 @@ void escrow_rights_review(void *context, const struct gossip_record *record)
 	}
 }
 
+void escrow_show(struct escrow *escrow, const struct escrow_id *id)
+{
+	uint8_t bytes[ESCROW_ID_BYTES];
+	struct slice name = escrow_id_write(id, bytes);
+	struct escrow_account *account = trie_get(&escrow->accounts, name);
+	const struct gossip_record *record = gossip_first(escrow->gossip, RECORD_CLASS_RIGHTS, name);
+
+	if (!escrow_may_write(escrow))
+		return;
+	if (account && !account->terms.meter.share)
+		escrow_publish(account);
+	else if (record)
+		escrow_rights_review(escrow, record);
+}
+
+/* The host may have no meter for the account. */
+static void tell_unaccounted(
+	const struct escrow *escrow, const struct escrow_id *id, const struct gossip_record *record)
+{
+	struct summary sum = {.own.node = escrow->self};
+	struct unpacker entries;
+	struct escrow_row row;
+
+	if (!escrow->host.unaccounted || id->kind >= ESCROW_BALANCE ||
+		!escrow_row_read(record->value, &row, &entries) || !row.lost)
+		return;
+	for (record = gossip_first(escrow->gossip, record->class, record->id); record; record = gossip_next(record))
+		summarize(escrow, &sum, record);
+	escrow->host.unaccounted(
+		escrow->host.context, id, row.workspace, escrow_add(sum.lost_elsewhere, sum.own.row.lost));
+}
+
 /* A peer knows of blocks that this node's disk has forgotten. They count as spent. */
 static void write_off(struct escrow_account *account, int64_t amount)
 {
@@ -449,6 +481,7 @@ void escrow_rights_changed(void *context, const struct gossip_record *record, co
 	if (before)
 		escrow_count(escrow, &id, before->origin, before->value, -1);
 	escrow_count(escrow, &id, record->origin, record->value, 1);
+	tell_unaccounted(escrow, &id, record);
 	account = trie_get(&escrow->accounts, record->id);
 	if (account) {
 		int64_t block = escrow_block(&account->own);

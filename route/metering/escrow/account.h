@@ -181,6 +181,7 @@ void escrow_rights_review(void *escrow, const struct gossip_record *record);
 
 /* block.c: between this node's rights and its meter. */
 bool escrow_attach(struct escrow_account *account, const struct escrow_terms *terms); /* false: wrong window */
+void escrow_charge_taken(struct escrow_account *account); /* also where no rights have covered it */
 int64_t escrow_own_taken(const struct escrow_account *account);
 int64_t escrow_allowed(const struct escrow_account *account);                  /* the largest block */
 int64_t escrow_overdraft(const struct escrow_account *account, int64_t limit); /* allowed without a home */

@@ -113,6 +113,13 @@ static void note_end(struct escrow_account *account, const struct escrow_terms *
 	workspace->behind_ms = end_ms - utc_end_ms;
 }
 
+/* What was spent without rights, before the limit or the cluster began, concerns all nodes at once. */
+void escrow_charge_taken(struct escrow_account *account)
+{
+	if (charge(account, escrow_own_taken(account)))
+		account->dirty = account->urgent = account->check_limit = true;
+}
+
 bool escrow_attach(struct escrow_account *account, const struct escrow_terms *terms)
 {
 	struct escrow_share *share = terms->meter.share;
@@ -140,9 +147,8 @@ bool escrow_attach(struct escrow_account *account, const struct escrow_terms *te
 		release_idle(account);
 		attach_anew(account);
 	}
-	/* What was spent without rights, before the limit or the cluster began, concerns all nodes at once. */
-	if (new_terms && charge(account, escrow_own_taken(account)))
-		account->dirty = account->urgent = account->check_limit = true;
+	if (new_terms)
+		escrow_charge_taken(account);
 	return true;
 }
 

@@ -308,7 +308,7 @@ static void take_notices(struct escrow *escrow)
 
 	for (unsigned i = 0; i < SLICE_ITEMS && (first = list_take_first(&escrow->notices)); i++) {
 		struct queued_notice *queued = container_of(first, struct queued_notice, link);
-		const struct escrow_terms *terms = &queued->notice.terms;
+		struct escrow_terms *terms = &queued->notice.terms;
 		struct escrow_account *account;
 
 		if (queued->notice.has_zone)
@@ -317,7 +317,13 @@ static void take_notices(struct escrow *escrow)
 						: escrow_account_open(escrow, &terms->id, terms->workspace);
 		if (!queued->notice.refused)
 			escrow_configure_share(escrow, &queued->notice);
+		if (account && queued->notice.only_spend)
+			terms->limit = account->terms.limit;
+		else if (queued->notice.only_spend)
+			escrow_show(escrow, &terms->id);
 		if (account && escrow_attach(account, terms)) {
+			if (queued->notice.only_spend)
+				escrow_charge_taken(account);
 			escrow_note_told(account, queued->notice.told, terms->limit);
 			account->alert.refused |= queued->notice.refused;
 			if (queued->notice.refused)

@@ -65,6 +65,8 @@ struct escrow_host {
 	int64_t (*unreported_nusd)(void *context, const struct escrow_id *id);
 	/* The part of a meter that `restored_from` counts, whose row has `reported`. Needed only with such a node. */
 	int64_t (*inherited)(void *context, const struct escrow_terms *terms, int64_t reported);
+	/* All nodes' records of a budget now hold so much as unaccounted. May be NULL. */
+	void (*unaccounted)(void *context, const struct escrow_id *id, uint64_t workspace, int64_t nusd);
 };
 
 struct escrow_settings {
@@ -141,10 +143,13 @@ struct escrow_notice {
 	bool refused;
 	bool has_zone;                 /* some budget of the workspace does */
 	bool unused;                   /* only the standing share follows the limit: there is no spend to count */
+	bool only_spend;               /* the limit differs between calls, so each brings its own */
 	const _Atomic int64_t *credit; /* a balance's limit, which rises without a notice; it outlives the escrow */
 	uint8_t told;                  /* enum budget_mark: the marks that need no alert any more */
 };
 bool escrow_notify(struct escrow *escrow, const struct escrow_notice *notice); /* false: out of memory */
+
+void escrow_show(struct escrow *escrow, const struct escrow_id *id); /* gives a new meter what the records say */
 
 /* Sums over the money accounts whose windows have not ended. A call under two budgets counts in both. */
 struct escrow_sums {

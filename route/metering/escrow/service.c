@@ -293,6 +293,14 @@ static int64_t inherited(void *context, const struct escrow_terms *terms, int64_
 	return cluster_inherited(service->options.cluster, escrow_add(escrow_min(held, used), lost), reported);
 }
 
+static void unaccounted(void *context, const struct escrow_id *id, uint64_t workspace, int64_t nusd)
+{
+	const struct escrow_service *service = context;
+
+	if (service->options.unaccounted)
+		service->options.unaccounted(service->options.context, id, workspace, nusd);
+}
+
 static void alert(void *context, const struct escrow_alert *alert)
 {
 	struct escrow_service *service = context;
@@ -460,7 +468,7 @@ struct escrow_service *escrow_service_open(const struct escrow_service_options *
 {
 	struct escrow_service *service = calloc(1, sizeof(*service));
 	const struct escrow_host host = {service, monotonic_ns, wake, find_meter, alert,
-		cluster_majority(options->cluster), unreported_nusd, inherited};
+		cluster_majority(options->cluster), unreported_nusd, inherited, unaccounted};
 	const struct cluster_user loans = {service, ESCROW_BORROW, ESCROW_LEND, .message = on_message};
 	const struct cluster_user rest = {service, ESCROW_RECALL, ESCROW_WITNESS, .message = on_message,
 		.start = on_start, .tick = on_tick, .progress = wake, .drain = on_drain, .stop = on_stop,

@@ -18,6 +18,7 @@ struct escrow_service_options {
 	void (*alert)(void *context, const char *workspace, const struct escrow_alert *alert);
 	int64_t (*unreported_nusd)(void *context, const struct escrow_id *id);
 	int64_t (*inherited_nusd)(void *context, const struct escrow_id *id); /* as totals_inherited_nusd() */
+	void (*unaccounted)(void *context, const struct escrow_id *id, uint64_t workspace, int64_t nusd);
 };
 
 /* Open before cluster_start(), and close after cluster_stop(). NULL: out of memory. */

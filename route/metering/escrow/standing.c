@@ -263,6 +263,11 @@ void escrow_configure_share(struct escrow *escrow, const struct escrow_notice *n
 	struct escrow_standing_part *part = part_for(escrow, terms);
 	struct standing *standing = find(escrow, &terms->id);
 
+	if (notice->only_spend) { /* its share follows the limits that are seen in use */
+		if (standing)
+			standing->configured = false;
+		return;
+	}
 	if (standing && terms->limit < 0)
 		drop(escrow, standing);
 	if (terms->limit < 0 || !(standing = standing ? standing : add(escrow, terms)))

@@ -7,6 +7,7 @@
 #include "route/metering/limits/book.h"
 #include "route/metering/limits/budget_states.h"
 #include "route/metering/limits/history.h"
+#include "route/metering/limits/user_spend.h"
 
 #include <sys/param.h>
 
@@ -32,6 +33,7 @@ struct limit_entry {
 		uint32_t first_moment;
 		int64_t unmarked_nusd[BUDGET_WINDOWS];
 	} recount;
+	struct limit_user user;
 	uint64_t hash;
 	char name[]; /* as limit_name() writes it */
 };
@@ -44,6 +46,11 @@ static inline const char *limit_entry_workspace(const struct limit_entry *entry)
 static inline const char *limit_entry_id(const struct limit_entry *entry)
 {
 	return strchr(limit_entry_workspace(entry), '\0') + 1;
+}
+
+static inline unsigned limit_user_watched(const struct limit_entry *user)
+{
+	return user->user.watched | user->user.all->user.watched;
 }
 
 struct limit_book {
@@ -71,9 +78,12 @@ struct limit_book {
 	struct limit_debtor *address_debtors; /* LIMIT_ADDRESS_DEBTORS of each shard */
 	struct {
 		uint64_t taken, max; /* in all workspaces; a max of 0: no bound */
+		uint64_t placeless;  /* users with a meter who have made no call; `max` bounds them apart */
 		struct tally counts;
 	} places; /* of users: user.c */
-	_Atomic(struct limit_entry *) users[LIMIT_USER_SLOTS]; /* by hash; of two that collide, the later */
+	struct user_spend user_spend;
+	uint64_t user_seed;                                    /* so that no client can aim at one bucket */
+	_Atomic(struct limit_entry *) users[LIMIT_USER_SLOTS]; /* by hash; these lists only grow, at their heads */
 };
 
 struct limit_binding {
@@ -119,6 +129,12 @@ bool limit_bind_budget(
 bool limit_bind_caller(struct limit_binding *binding); /* the subject has its workspace's balance and tags already */
 bool limit_key_has_own(
 	const struct limit_book *book, const struct key_settings *key, const struct workspace_settings *workspace);
+
+/* A meter for the accounts of that name, for the caller to free. NULL: memory is out. */
+struct budget_meter *limit_meter_make(struct limit_book *book, uint64_t name, enum account_state *found);
+/* Gives a new meter its slot, and with it what earlier processes left unaccounted. */
+void limit_meter_keep(
+	const struct limit_binding *binding, struct budget_meter *meter, enum account_state found, uint32_t moment);
 
 /* The entry's budget gets these limits, and a meter if it has none. `match` is a bound's. False: memory is out. */
 bool limit_bind_meter(const struct limit_binding *binding, struct limit_entry *entry, struct budget_scope *scope,

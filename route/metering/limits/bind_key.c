@@ -155,15 +155,51 @@ bool limit_has_unmarked_spend(const struct limit_binding *b, const struct limit_
 	       account_spend_nusd(b, entry->hash, from_day, day);
 }
 
-/* What calls had reserved that an earlier process did not bring to an end. Those of a retired one still go on. */
-static void bring_back_lost(struct limit_book *book, struct budget_meter *meter, enum account_state found,
-	struct reservation *kept, uint32_t moment)
+struct budget_meter *limit_meter_make(struct limit_book *book, uint64_t name, enum account_state *found)
 {
+	struct budget_accounts *accounts = limit_accounts_take(&book->accounts, ACCOUNT_BUDGET, name, found);
+	struct budget_meter *meter = accounts ? calloc(1, sizeof(*meter)) : NULL;
+
+	if (!meter)
+		return NULL;
+	meter->accounts = accounts;
+	meter->shares = book->cluster ? limit_accounts_shares(&book->accounts, accounts) : NULL;
+	return meter;
+}
+
+/* NULL: there is no room. */
+static struct reservation *slot_of(const struct limit_binding *b, const struct budget_meter *meter, uint32_t moment)
+{
+	struct reservation *kept =
+		store_reservation(b->store, limit_accounts_name(meter->accounts), budget_utc_day(moment));
+
+	if (kept && meter->place == BUDGET_USER)
+		reservation_set_workspace(kept, limit_workspace_tag(b->workspace->id));
+	return kept;
+}
+
+/* What calls had reserved that an earlier process did not bring to an end. Those of a retired one still go on. */
+void limit_meter_keep(const struct limit_binding *b, struct budget_meter *meter, enum account_state found, uint32_t moment)
+{
+	struct reservation *kept = slot_of(b, meter, moment);
+
+	if (!kept)
+		return;
 	if (found == ACCOUNT_NEW)
 		budget_keep(meter, kept, moment);
 	meter->kept = kept;
 	if (budget_meter_reserved(meter) || budget_unaccounted_nusd(meter, BUDGET_MONTHLY, moment))
-		limit_watch(book, meter);
+		limit_watch(b->book, meter);
+}
+
+/* For a user whose first calls had no budget. */
+static void keep_late(const struct limit_binding *b, struct budget_meter *meter)
+{
+	uint32_t moment = budget_moment(clock_wall_ns());
+	struct reservation *kept = slot_of(b, meter, moment);
+
+	if (kept)
+		budget_keep_late(meter, kept, moment);
 }
 
 /* Calls of this process or of a retired one may be under way. A user has its meter before its first call. */
@@ -193,31 +229,29 @@ static void begin_marking(const struct limit_binding *b, struct limit_entry *ent
 static bool make_budget(
 	const struct limit_binding *b, struct limit_entry *entry, const budget_calendar_slot *calendar, const char *match, bool is_kept)
 {
-	enum account_state found;
-	struct budget_accounts *accounts = limit_accounts_take(&b->book->accounts, ACCOUNT_BUDGET, entry->hash, &found);
-	struct budget_meter *meter = accounts ? calloc(1, sizeof(*meter)) : NULL;
+	enum account_state found = ACCOUNT_STALE;
+	struct budget_meter *meter = user_leftover_take(b->book, entry->hash);
 	uint32_t moment = budget_moment(clock_wall_ns());
-	struct reservation *kept;
 
+	if (!meter)
+		meter = limit_meter_make(b->book, entry->hash, &found);
 	if (!meter)
 		return false;
 	entry->budget = meter;
-	meter->accounts = accounts;
 	meter->id = limit_entry_id(entry);
 	meter->place = entry->budget_place;
 	meter->match = match;
 	meter->calendar = calendar;
-	meter->shares = b->book->cluster ? limit_accounts_shares(&b->book->accounts, accounts) : NULL;
 	if (!b->store)
 		return true;
-	budget_states_restore(b->book, entry->hash, meter);
+	if (!budget_states_restore(b->book, entry->hash, meter))
+		return false;
 	for (enum budget_window window = 0; found != ACCOUNT_CURRENT && window < BUDGET_WINDOWS; window++)
 		budget_bring_back(meter, window, moment, limit_spend_nusd(b, entry, window, moment));
 	if (found == ACCOUNT_NEW && may_miss_calls(b, meter->place))
 		begin_marking(b, entry, moment);
-	kept = is_kept ? store_reservation(b->store, entry->hash, budget_utc_day(moment)) : NULL;
-	if (kept)
-		bring_back_lost(b->book, meter, found, kept, moment);
+	if (is_kept)
+		limit_meter_keep(b, meter, found, moment);
 	return true;
 }
 
@@ -246,21 +280,22 @@ static void note_budget(struct limit_subject *subject, enum budget_place place, 
 	if (!subject->has_budget)
 		subject->reserve_output_tokens = budget_set_output_tokens(budget);
 	subject->has_budget = true;
-	subject->needs_bound |= budget->unbounded_reserve_nusd <= 0;
+	limit_note_reserve(subject, place, budget);
 	note_per_request(subject, place, budget->per_request_nusd);
 }
 
 bool limit_bind_meter(const struct limit_binding *b, struct limit_entry *entry, struct budget_scope *scope,
 	const budget_calendar_slot *calendar, const char *match)
 {
-	bool is_new = !entry->budget, is_kept = scope->place != BUDGET_USER;
-
+	bool is_new = !entry->budget, is_user = scope->place == BUDGET_USER;
 	/* Clients name users, so a user takes room on disk only under a budget. */
-	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
-		is_kept |= scope->limits_nusd[window] >= 0;
+	bool is_kept = !is_user || budget_has_amount(scope->limits_nusd) || user_has_leftover(b->book, entry->hash);
+
 	entry->budget_place = scope->place;
 	if (is_new && !make_budget(b, entry, calendar, match, is_kept))
 		return false;
+	if (is_user && is_kept && b->store && !entry->budget->kept)
+		keep_late(b, entry->budget);
 	scope->meter = entry->budget;
 	if (is_new && may_miss_calls(b, scope->place))
 		limit_recount_add(b->book, b->settings, entry);

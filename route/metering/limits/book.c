@@ -27,6 +27,7 @@ struct limit_book *limit_book_open(unsigned shard_count)
 	list_init(&book->recounts.entries);
 	budget_states_init(&book->states);
 	book->recounts.time = (struct limit_time){clock_monotonic_ns(), clock_wall_ns()};
+	book->user_seed = book->recounts.time.now_ns * book->recounts.time.wall_ns;
 	return book;
 }
 
@@ -46,6 +47,9 @@ void limit_book_close(struct limit_book *book)
 		totals_close(book->totals);
 	free_addresses(book);
 	trie_fini(&book->entries);
+	trie_fini(&book->user_spend.leftovers);
+	trie_fini(&book->user_spend.people);
+	trie_fini(&book->user_spend.sweep.names);
 	tally_clear(&book->places.counts);
 	limit_history_fini(&book->history);
 	budget_states_fini(&book->states);
@@ -124,6 +128,7 @@ static void free_entry(void *value)
 
 	free(entry->debtors);
 	free(entry->budget);
+	free(entry->user.first_team);
 	free(entry);
 }
 

@@ -59,7 +59,7 @@ static struct shared_reset merged_reset(const struct gossip *gossip, struct slic
 /* 0: never. */
 static uint32_t end_day_of(const struct budget_reset *reset)
 {
-	return reset->part == BUDGET_PART_BALANCE ? 0
+	return reset->part >= BUDGET_PART_BALANCE ? 0
 						  : budget_next_day(budget_part_window(reset->part), reset->first_day);
 }
 
@@ -165,7 +165,7 @@ static void share(struct limit_book *book, const struct budget_state *state)
 		struct shared_reset all =
 			merged_reset(cluster_gossip(book->cluster), budget_record_id(id, state->name, part), part);
 
-		if (reset->nusd && (part == BUDGET_PART_BALANCE || end_day_of(reset) >= today) &&
+		if (reset->nusd && (part >= BUDGET_PART_BALANCE || end_day_of(reset) >= today) &&
 			(all.first_day < reset->first_day ||
 				(all.first_day == reset->first_day && MAX(all.total_nusd, all.own_nusd) < reset->nusd)))
 			write_reset(book, reset, all.first_day == reset->first_day ? all.round : 0);
@@ -207,6 +207,7 @@ static void answer_resets(struct limit_book *book, bool all)
 void budget_gossip_reset(struct limit_reset *reset)
 {
 	struct limit_book *book = reset->book;
+	const struct trie *releases = &reset->all.releases;
 	struct shared_reset all = merged_reset(cluster_gossip(book->cluster), reset->record.id, reset->forgiven.part);
 
 	assert_on_shard(cluster_thread(book->cluster));
@@ -214,6 +215,8 @@ void budget_gossip_reset(struct limit_reset *reset)
 		answer_reset(reset);
 		return;
 	}
+	for (const struct trie_entry *at = trie_first(releases); at; at = trie_after(releases, at->name))
+		reset->applied &= write_reset(book, at->value, 0) != 0;
 	reset->seq =
 		write_reset(book, &reset->forgiven, reset->forgiven.part < BUDGET_PART_RELEASES ? all.round + 1 : 0);
 	reset->applied &= reset->seq != 0;

@@ -6,10 +6,12 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 enum { QUARTER_MAX = UINT16_MAX * BUDGET_QUARTERS_A_DAY };
 
-static const char part_letters[] = "012dwmbz";
+static const char part_letters[] = "012dwmbrz";
 
 struct published_calendar {
 	struct published_calendar *next;
@@ -32,6 +34,7 @@ void budget_states_fini(struct budget_states *states)
 	}
 	trie_fini(&states->states);
 	trie_fini(&states->zones);
+	trie_fini(&states->meters);
 	pthread_mutex_destroy(&states->lock);
 }
 
@@ -161,21 +164,27 @@ static void forgive(
 		accounts, window, period, add_nusd(own->nusd, other->first_day == own->first_day ? other->nusd : 0));
 }
 
-static void apply(struct limit_book *book, const struct budget_state *state, const struct budget_reset *reset)
+static void apply(struct limit_book *book, struct budget_state *state, const struct budget_reset *reset)
 {
 	enum account_kind kind = reset->part == BUDGET_PART_BALANCE ? ACCOUNT_BALANCE : ACCOUNT_BUDGET;
 	void *memory = reset->memory ? reset->memory : limit_accounts_find(&book->accounts, kind, reset->name);
-	struct budget_meter *meter = reset->part >= BUDGET_PART_RELEASES ? book->states.meters : NULL;
 
-	if (!memory)
-		return;
-	if (kind == ACCOUNT_BALANCE) {
-		balance_release(memory, reset->nusd);
+	if (reset->part == BUDGET_PART_RUNS) {
+		state->runs_released_s = (uint32_t)MIN(reset->nusd, UINT32_MAX);
+		book->states.last_release_s = MAX(book->states.last_release_s, state->runs_released_s);
 		return;
 	}
-	while (meter && meter->accounts != memory)
-		meter = meter->next;
-	forgive(memory, meter, state, reset->part);
+	if (memory && kind == ACCOUNT_BALANCE)
+		balance_release(memory, reset->nusd);
+	else if (memory)
+		forgive(memory, trie_get(&book->states.meters, slice_of(&state->name, sizeof(state->name))), state,
+			reset->part);
+}
+
+bool budget_reset_replaces(const struct budget_reset *reset, const struct budget_reset *known)
+{
+	return reset->first_day > known->first_day || is_void(budget_part_window(reset->part), known->first_day) ||
+	       (reset->first_day == known->first_day && reset->nusd > known->nusd);
 }
 
 bool budget_states_take_reset(struct limit_book *book, const struct budget_reset *reset)
@@ -189,8 +198,7 @@ bool budget_states_take_reset(struct limit_book *book, const struct budget_reset
 	pthread_mutex_lock(&book->states.lock);
 	state = state_of(&book->states, reset->name);
 	known = state ? &state->resets[reset->part] : NULL;
-	if (known && (reset->first_day > known->first_day || is_void(window, known->first_day) ||
-			     (reset->first_day == known->first_day && reset->nusd > known->nusd))) {
+	if (known && budget_reset_replaces(reset, known)) {
 		uint32_t end_day = budget_next_day(window, reset->first_day) + 1; /* in any zone */
 
 		if (reset->nusd && reset->part < BUDGET_PART_RELEASES && end_day > book->states.reset_end_day)
@@ -202,17 +210,18 @@ bool budget_states_take_reset(struct limit_book *book, const struct budget_reset
 	return state != NULL;
 }
 
-void budget_states_restore(struct limit_book *book, uint64_t name, struct budget_meter *meter)
+bool budget_states_restore(struct limit_book *book, uint64_t name, struct budget_meter *meter)
 {
 	const struct budget_state *state;
+	bool is_listed;
 
 	pthread_mutex_lock(&book->states.lock);
-	meter->next = book->states.meters;
-	book->states.meters = meter;
+	is_listed = trie_put(&book->states.meters, slice_of(&name, sizeof(name)), meter, NULL);
 	state = find(&book->states, name);
 	for (unsigned part = 0; state && part < BUDGET_PART_BALANCE; part++)
 		forgive(meter->accounts, meter, state, part);
 	pthread_mutex_unlock(&book->states.lock);
+	return is_listed;
 }
 
 void budget_states_restore_balance(struct limit_book *book, uint64_t name, struct balance_meter *balance)
@@ -229,6 +238,83 @@ void budget_states_restore_balance(struct limit_book *book, uint64_t name, struc
 bool limit_book_has_reset(struct limit_book *book, uint32_t since_day)
 {
 	return book->states.reset_end_day > since_day;
+}
+
+/* ---- budgets that may have no meter here, and runs ---- */
+
+void budget_states_note_unaccounted(struct limit_book *book, uint32_t workspace, const struct budget_reset *release)
+{
+	enum budget_window window = budget_part_window(release->part);
+	struct budget_state *state;
+
+	pthread_mutex_lock(&book->states.lock);
+	state = is_void(window, release->first_day) ? NULL : state_of(&book->states, release->name);
+	if (state && budget_reset_replaces(release, &state->unaccounted[window])) {
+		state->unaccounted[window] = *release;
+		state->workspace = workspace;
+	}
+	pthread_mutex_unlock(&book->states.lock);
+}
+
+bool budget_states_each_unreleased(struct limit_book *book, uint32_t workspace,
+	bool (*visit)(void *context, const struct budget_reset *release), void *context)
+{
+	const struct trie *states = &book->states.states;
+	uint32_t today = (uint32_t)(clock_wall_ns() / NS_PER_DAY);
+	bool good = true;
+
+	pthread_mutex_lock(&book->states.lock);
+	for (const struct trie_entry *at = trie_first(states); good && at; at = trie_after(states, at->name)) {
+		const struct budget_state *state = at->value;
+
+		for (enum budget_window window = 0; state->workspace == workspace && window < BUDGET_WINDOWS;
+			window++) {
+			const struct budget_reset *release = &state->unaccounted[window];
+
+			if (budget_next_day(window, release->first_day) >= today && /* in any zone */
+				budget_reset_replaces(release, &state->resets[BUDGET_PART_RELEASES + window]))
+				good &= visit(context, release);
+		}
+	}
+	pthread_mutex_unlock(&book->states.lock);
+	return good;
+}
+
+static int64_t amount_in(const struct budget_reset *reset, uint32_t first_day)
+{
+	return reset->first_day == first_day ? reset->nusd : 0;
+}
+
+struct budget_amounts budget_states_amounts(
+	struct limit_book *book, uint64_t name, enum budget_window window, uint32_t first_day)
+{
+	struct budget_amounts amounts = {0};
+	const struct budget_state *state;
+
+	pthread_mutex_lock(&book->states.lock);
+	state = find(&book->states, name);
+	if (state)
+		amounts = (struct budget_amounts){amount_in(&state->resets[BUDGET_PART_RESETS + window], first_day),
+			amount_in(&state->resets[BUDGET_PART_RELEASES + window], first_day),
+			amount_in(&state->unaccounted[window], first_day)};
+	pthread_mutex_unlock(&book->states.lock);
+	return amounts;
+}
+
+/* A budget's name begins with a digit for its place, and has a NUL. */
+uint64_t budget_runs_name(const char *workspace)
+{
+	return XXH3_64bits(workspace, strlen(workspace));
+}
+
+const _Atomic uint32_t *budget_states_runs_released(struct limit_book *book, const char *workspace)
+{
+	struct budget_state *state;
+
+	pthread_mutex_lock(&book->states.lock);
+	state = state_of(&book->states, budget_runs_name(workspace));
+	pthread_mutex_unlock(&book->states.lock);
+	return state ? &state->runs_released_s : NULL;
 }
 
 /* ---- calendars ---- */
@@ -391,6 +477,8 @@ int limit_book_load(struct limit_book *book, const struct store *store)
 	struct loading loading = {book, 0};
 	int rc = records_read(store, RECORDS_BUDGETS, SLICE_NONE, false, load_record, &loading);
 
+	if (rc == 0 && loading.result == 0 && !user_leftovers_load(book, store))
+		return -ENOMEM;
 	return rc < 0 ? rc : loading.result;
 }
 

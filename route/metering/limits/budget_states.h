@@ -4,7 +4,7 @@
  * agree in whatever order they hear of it. The store has them all (RECORDS_BUDGETS), and budget_gossip.c shares them.
  *
  *   id:       the hash of the budget's name as 16 hex digits, then the part: '0' + window for a reset, 'd', 'w' or 'm'
- *             for a release, 'b' for a balance's release, and 'z' for the calendar
+ *             for a release, 'b' for a balance's release, 'r' for that of a workspace's runs, and 'z' for the calendar
  *   reset:    varint first day, varint nano-USD; a release is the same
  *   calendar: for each window three varints, then the zone's name
  *
@@ -31,14 +31,19 @@ struct budget_state {
 	struct budget_calendar calendar;
 	budget_calendar_slot *slot; /* where meters read it; NULL: it is not bound */
 	struct list unstored, unshared;
+	_Atomic uint32_t runs_released_s; /* shards read it */
+	/* What the cluster's records hold as unaccounted, as the releases that would free it. It is not stored. */
+	struct budget_reset unaccounted[BUDGET_WINDOWS];
+	uint32_t workspace; /* limit_workspace_tag() */
 };
 
 struct budget_states {
 	pthread_mutex_t lock;
 	struct trie states, zones;
-	struct budget_meter *meters; /* all; a release looks for its own among them */
+	struct trie meters; /* all, by name; a release looks for its own among them */
 	struct list unstored, unshared;
 	_Atomic uint32_t reset_end_day;       /* every window that was reset has ended before it */
+	_Atomic uint32_t last_release_s;      /* the latest `runs_released_s` */
 	struct published_calendar *published; /* a shard may read any of them until the end */
 	struct list resets;                   /* the cluster's thread's: those that wait for other nodes */
 	bool writing;
@@ -58,13 +63,39 @@ bool budget_record_id_read(struct slice id, uint64_t *name, unsigned *part);
 void budget_spans_write(struct packer *writer, const struct budget_span spans[static BUDGET_WINDOWS]);
 bool budget_spans_read(struct unpacker *reader, struct budget_span spans[static BUDGET_WINDOWS]);
 
+/* reset.c */
+struct record budget_reset_record(const struct budget_reset *reset, char id[static BUDGET_RECORD_ID_BYTES],
+	char bytes[static BUDGET_RESET_BYTES]);
+struct budget_reset budget_release_of(const struct budget_meter *meter, enum budget_window window, uint32_t moment);
+struct budget_reset balance_release_of(const struct limit_book *book, struct balance_meter *balance);
+void limit_reset_apply(struct limit_reset *reset, struct shard *from); /* once its records are stored */
+
+bool budget_reset_replaces(const struct budget_reset *reset, const struct budget_reset *known); /* of the same part */
+
 /* These merge, and apply the result. False: out of memory. */
 bool budget_states_take_reset(struct limit_book *book, const struct budget_reset *reset);
 bool budget_states_take_spans(
 	struct limit_book *book, uint64_t name, const struct budget_span spans[static BUDGET_WINDOWS]);
 
-/* Give a new meter or balance what was forgiven before. */
-void budget_states_restore(struct limit_book *book, uint64_t name, struct budget_meter *meter);
+/* Notes what all nodes' records hold as unaccounted in a window. If memory is out, only meters know of it. */
+void budget_states_note_unaccounted(struct limit_book *book, uint32_t workspace, const struct budget_reset *release);
+
+/* Visits, under the lock, what that has noted of a workspace and is not released. False: a visit has returned false. */
+bool budget_states_each_unreleased(struct limit_book *book, uint32_t workspace,
+	bool (*visit)(void *context, const struct budget_reset *release), void *context);
+
+struct budget_amounts {
+	int64_t reset_nusd, released_nusd, unaccounted_nusd; /* the last includes what was released */
+};
+struct budget_amounts budget_states_amounts(
+	struct limit_book *book, uint64_t name, enum budget_window window, uint32_t first_day);
+
+/* The name under which the runs of a workspace are released, and where the time of that stays. NULL: out of memory. */
+uint64_t budget_runs_name(const char *workspace);
+const _Atomic uint32_t *budget_states_runs_released(struct limit_book *book, const char *workspace);
+
+/* Give a new meter or balance what was forgiven before. False: out of memory. */
+bool budget_states_restore(struct limit_book *book, uint64_t name, struct budget_meter *meter);
 void budget_states_restore_balance(struct limit_book *book, uint64_t name, struct balance_meter *balance);
 
 /*

@@ -35,6 +35,22 @@ static int64_t inherited_nusd(void *book, const struct escrow_id *id)
 	return totals_inherited_nusd(((struct limit_book *)book)->totals, id);
 }
 
+static void on_unaccounted(void *book, const struct escrow_id *id, uint64_t workspace, int64_t nusd)
+{
+	budget_states_note_unaccounted(book, limit_workspace_tag_of(workspace),
+		&(struct budget_reset){id->name, BUDGET_PART_RELEASES + id->kind, id->first_day, nusd, NULL});
+}
+
+void limit_show_spend(struct limit_book *book, const struct budget_meter *meter)
+{
+	struct escrow_terms terms = {.limit = -1};
+
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+		limit_terms_of_budget(book, meter, window, budget_moment(clock_wall_ns()), &terms);
+		escrow_show(escrow_of(book->escrow), &terms.id);
+	}
+}
+
 /* ---- borrowing for a call ---- */
 
 struct borrowing {
@@ -153,13 +169,19 @@ static bool notify(struct limit_book *book, const struct workspace_settings *wor
 	return true;
 }
 
+static bool has_taken(const struct escrow_terms *terms)
+{
+	bool had_idle_sessions = terms->meter.idle && *terms->meter.idle;
+
+	return *terms->meter.used || *terms->meter.reserved || *terms->meter.lost || had_idle_sessions;
+}
+
 /* An account that has taken nothing has no spend to report, and its share's memory stays untouched. */
 static bool is_news(const struct escrow_terms *terms, bool is_new)
 {
 	const struct escrow_share *share = terms->meter.share;
-	bool had_idle_sessions = terms->meter.idle && *terms->meter.idle;
 
-	if (!*terms->meter.used && !*terms->meter.reserved && !*terms->meter.lost && !had_idle_sessions)
+	if (!has_taken(terms))
 		return false;
 	if (share->first_day != terms->id.first_day || !share->attached)
 		return terms->limit >= 0;
@@ -215,12 +237,48 @@ static bool name_row(const struct limit_binding *b, const struct budget_scope *s
 	return totals_name_budget(b->book->totals, terms.id.name, rows[scope->place].dimension, text_slice(&name));
 }
 
+bool limit_report_spend(const struct limit_binding *b, struct budget_meter *meter, unsigned windows)
+{
+	uint32_t moment = budget_moment(clock_wall_ns());
+
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+		uint32_t period = budget_period(window, budget_day(meter, window, moment));
+		struct escrow_notice notice = {.only_spend = true, .terms.place = meter->place};
+
+		if (!(windows & 1u << window))
+			continue;
+		limit_terms_of_budget(b->book, meter, window, moment, &notice.terms);
+		notice.terms.scope_id = NULL;
+		notice.unused = meter->accounts->of[window][period & 1].period != period || !has_taken(&notice.terms);
+		if (!notify(b->book, b->workspace, &notice, NULL))
+			return false;
+		meter->notified_nusd[window] = -1;
+	}
+	return true;
+}
+
+/* No one limit holds for all calls of this user, so the cluster is told only the spend. */
+static bool report_user(const struct limit_binding *b, struct limit_entry *user)
+{
+	unsigned watched = limit_user_watched(user);
+
+	if (watched != user->user.reported && !limit_report_spend(b, user->budget, watched & USER_WINDOWS))
+		return false;
+	user->user.reported = (uint8_t)watched;
+	return true;
+}
+
 bool limit_notify_budget(const struct limit_binding *b, const struct budget_scope *scope, bool is_new)
 {
+	struct limit_entry *user = scope->place == BUDGET_USER
+					   ? limit_entry_find(b->book, LIMIT_USER, b->workspace->id, scope->meter->id)
+					   : NULL;
 	uint32_t moment = budget_moment(clock_wall_ns());
 
 	if (is_new && !name_row(b, scope))
 		return false;
+	if (user && limit_user_watched(user) & USER_VARIES)
+		return report_user(b, user);
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
 		uint32_t period = budget_period(window, budget_day(scope->meter, window, moment));
 		const struct budget_account *account = &scope->meter->accounts->of[window][period & 1];
@@ -279,29 +337,12 @@ static bool notify_balance(const struct limit_binding *b, const struct limit_bal
 	return notify(b->book, b->workspace, &notice, NULL);
 }
 
-/* Users are bound once, so a change of their budget is reported from here. */
-static bool notify_users(const struct limit_binding *b)
-{
-	const struct budget_settings *budget = &b->workspace->users.budget;
-	struct budget_scope scope = {.limits_nusd = BUDGET_AMOUNTS(budget->nusd), .place = BUDGET_USER};
-	char memory[NAME_BYTES_MAX];
-	struct slice prefix = limit_name(memory, LIMIT_USER, slice_of_string(b->workspace->id), "");
-	const struct trie_entry *at = trie_after(&b->book->entries, prefix);
-
-	for (; at && slice_starts_with(at->name, prefix); at = trie_after(&b->book->entries, at->name)) {
-		scope.meter = ((const struct limit_entry *)at->value)->budget;
-		if (scope.meter && !limit_notify_budget(b, &scope, false))
-			return false;
-	}
-	return true;
-}
-
 bool limit_notify_workspace(const struct limit_binding *b)
 {
 	const struct limit_balance *balance = b->subject->balance;
 
 	return escrow_add_workspace(b->book->escrow, b->workspace->id, balance ? balance->meter : NULL) &&
-	       (!balance || notify_balance(b, balance)) && notify_users(b);
+	       (!balance || notify_balance(b, balance));
 }
 
 /* This allocates on a shard, as an alert does: once in a budget's window, and once a second for a balance. */
@@ -374,7 +415,7 @@ bool limit_book_join(struct limit_book *book, struct cluster *cluster, struct st
 	book->awaits_owner = !store_counts(store).receipts && cluster_sockets(cluster).listener < 0;
 	book->totals = totals_open(cluster, store);
 	book->escrow = escrow_service_open(&(struct escrow_service_options){
-		cluster, store, book, find_meter, on_alert, unreported_nusd, inherited_nusd});
+		cluster, store, book, find_meter, on_alert, unreported_nusd, inherited_nusd, on_unaccounted});
 	if (!book->totals || !book->escrow)
 		return false;
 	cluster_add_user(cluster, &(struct cluster_user){.context = book, .tick = on_tick});

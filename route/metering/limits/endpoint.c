@@ -22,7 +22,8 @@ static void add_budgets(struct limit_subject *joined, const struct limit_subject
 		joined->budgets[joined->budget_count++] = endpoint->budgets[i];
 	}
 	joined->unbounded_reserve_nusd = MAX(joined->unbounded_reserve_nusd, endpoint->unbounded_reserve_nusd);
-	joined->needs_bound |= endpoint->needs_bound;
+	joined->reserve_unset |= endpoint->reserve_unset;
+	joined->reserve_zero |= endpoint->reserve_zero;
 	if (!endpoint->has_budget)
 		return;
 	if (!joined->has_budget)

@@ -6,6 +6,7 @@
 #include "route/metering/limits/book.h"
 #include "route/metering/limits/unaccounted.h"
 #include "route/metering/limits/hold.h"
+#include "route/metering/limits/user_spend.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -164,6 +165,8 @@ static void admit(struct limit_request *request, struct limit_shard *owner, unsi
 	if (kept_nusd < claimed_nusd)
 		budget_settle(subject->budgets, count, ask.moment, claimed_nusd - kept_nusd, 0);
 	assert(kept_nusd <= claimed_nusd); /* the request and its lease get only money that is reserved */
+	if (CONFIG(CLUSTER) && subject->unclaimed_user && kept_nusd)
+		user_reports_note_spend(owner->book, subject->unclaimed_user);
 }
 
 static void on_decision_reply(struct letter *message);
@@ -420,6 +423,8 @@ static void settle_money(
 		allowance_settle(back->allowance, back->budget_moment, back->free_reserved_tokens, back->free_used_tokens);
 	if ((back->used_nusd || back->balance_used_nusd) && !owner->clustered)
 		owner->hooks->budgets_changed(owner, subject, back->budget_moment, NULL);
+	if (CONFIG(CLUSTER) && subject->unclaimed_user)
+		user_reports_note_spend(owner->book, subject->unclaimed_user);
 }
 
 void limit_settle_at(struct limit_shard *owner, const struct limit_subject *subject, struct limit_meter *meter,

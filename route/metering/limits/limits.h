@@ -37,7 +37,7 @@ struct limit_subject {
 	enum budget_place per_request_place;
 	uint32_t reserve_output_tokens; /* 0: nobody has set it */
 	int64_t unbounded_reserve_nusd; /* the largest of all; 0: nobody has set it */
-	bool needs_bound;               /* one of its budgets has not set it */
+	uint8_t reserve_unset, reserve_zero; /* a bit for each place with a budget that has not set it, or has 0 */
 	const struct key_settings *key;                 /* without an id where keys share the subject */
 	const struct workspace_settings *workspace;     /* NULL: unknown */
 	struct budget_scope budgets[LIMIT_BUDGETS_MAX]; /* behind those that are counted, the balance */
@@ -53,12 +53,30 @@ struct limit_subject {
 	const struct limit_subject *tags;
 	uint32_t own_tags;
 	bool bounds_models; /* some of its budgets do */
+	struct limit_entry *unclaimed_user; /* whose spend a cluster has to be told of (user_spend.h); NULL: none */
 };
 
-/* What a request whose cost has no bound reserves besides. 0: it is refused. */
-static inline int64_t limit_unbounded_reserve_nusd(const struct limit_subject *subject)
+static inline void limit_note_reserve(
+	struct limit_subject *subject, enum budget_place place, const struct budget_settings *budget)
 {
-	return subject->needs_bound ? 0 : subject->unbounded_reserve_nusd;
+	subject->reserve_unset |= (uint8_t)((budget->unbounded_reserve_nusd < 0) << place);
+	subject->reserve_zero |= (uint8_t)((budget->unbounded_reserve_nusd == 0) << place);
+}
+
+/* A bit for each place with a budget that refuses a cost without a bound. `default_nusd` is the top-level setting. */
+static inline unsigned limit_places_without_reserve(const struct limit_subject *subject, int64_t default_nusd)
+{
+	return subject->reserve_zero | (default_nusd > 0 ? 0u : subject->reserve_unset);
+}
+
+/* What a request whose cost has no bound reserves besides. 0: it is refused. */
+static inline int64_t limit_unbounded_reserve_nusd(const struct limit_subject *subject, int64_t default_nusd)
+{
+	int64_t set_nusd = subject->unbounded_reserve_nusd > 0 ? subject->unbounded_reserve_nusd : 0;
+
+	if (limit_places_without_reserve(subject, default_nusd))
+		return 0;
+	return default_nusd > set_nusd && (subject->reserve_unset || !set_nusd) ? default_nusd : set_nusd;
 }
 
 /* A workspace's balance, and whose it is. */

@@ -120,24 +120,26 @@ static bool recount(struct limit_binding *b, const struct limit_table *table, st
 	return budget_meter_reserved(meter) == 0;
 }
 
-void limit_recount(struct limit_book *book, const struct settings *settings, const struct store *store,
-	const struct limit_table *table)
+void limit_recount(const struct limit_binder *binder, struct shard *thread)
 {
-	struct limit_binding binding = {.book = book, .settings = settings, .store = store};
+	struct limit_binding binding = limit_binding_of(binder);
+	struct limit_book *book = binder->book;
 	unsigned recounts = 0;
 
-	follow_clock(book, settings, store);
+	if (CONFIG(CLUSTER) && book->cluster)
+		user_reports_tick(binder, thread);
+	follow_clock(book, binder->settings, binder->store);
 	for (unsigned looks = MIN(book->recounts.count, LOOKS_MAX); looks && recounts < RECOUNTS_MAX; looks--) {
 		struct limit_entry *entry =
 			container_of(list_take_first(&book->recounts.entries), struct limit_entry, recount.link);
-		int64_t total_nusd = total_nusd_of(store, entry);
+		int64_t total_nusd = total_nusd_of(binder->store, entry);
 
 		assert(entry->recount.until_ns); /* or limit_recount_add() would list it twice */
 		if (total_nusd != entry->recount.total_nusd) {
 			bool was_idle = budget_meter_reserved(entry->budget) == 0;
 
 			recounts++;
-			if (recount(&binding, table, entry) && was_idle)
+			if (recount(&binding, binder->table, entry) && was_idle)
 				entry->recount.total_nusd = total_nusd;
 		}
 		if (book->recounts.time.now_ns < entry->recount.until_ns) {

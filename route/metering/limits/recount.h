@@ -16,8 +16,8 @@ struct limit_entry;
 /* Watches the entry's budget from now on, for as long as a call can take. */
 void limit_recount_add(struct limit_book *book, const struct settings *settings, struct limit_entry *entry);
 
-/* Does a bounded part of the work. Call it several times a second, with the current table. */
-void limit_recount(struct limit_book *book, const struct settings *settings, const struct store *store,
-	const struct limit_table *table);
+/* Does a bounded part of the work, and of that in user_spend.h. Call it several times a second, with the current table.
+ */
+void limit_recount(const struct limit_binder *binder, struct shard *thread);
 
 #endif

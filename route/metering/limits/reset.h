@@ -3,30 +3,33 @@
  * limit is that much higher for the rest of the window. So receipts, reservations of calls in flight and a cluster's
  * rights all stay as they are.
  *
- * A release forgives the unaccounted money of a window, or of a balance, in the same way.
+ * A release forgives the unaccounted money of a window, or of a balance, in the same way. Runs cannot be listed, so a
+ * release of all that a workspace holds notes its time, and each run looks at that (route/metering/runs/table.h).
  */
 #ifndef ROUTE_METERING_LIMITS_RESET_H
 #define ROUTE_METERING_LIMITS_RESET_H
 
+#include "core/trie.h"
 #include "route/metering/money/budget.h"
 #include "store/records.h"
 
 struct limit_book;
 
-enum { BUDGET_RECORD_ID_BYTES = 17 };
+enum { BUDGET_RECORD_ID_BYTES = 17, BUDGET_RESET_BYTES = 20 };
 
 /* What a record is about. The resets and the releases have one for each window. */
 enum {
 	BUDGET_PART_RESETS,
 	BUDGET_PART_RELEASES = BUDGET_PART_RESETS + BUDGET_WINDOWS,
 	BUDGET_PART_BALANCE = BUDGET_PART_RELEASES + BUDGET_WINDOWS,
+	BUDGET_PART_RUNS, /* its amount is a time in Unix seconds */
 	BUDGET_PART_CALENDAR,
 };
 
 struct budget_reset {
 	uint64_t name; /* of the account */
 	unsigned part;
-	uint32_t first_day; /* 0 for a balance */
+	uint32_t first_day; /* 0 for a balance, and for runs */
 	int64_t nusd;       /* all that this part has forgiven in this window, earlier too */
 	void *memory;       /* the accounts or the balance; NULL: it is looked up by name */
 };
@@ -36,20 +39,28 @@ static inline enum budget_window budget_part_window(unsigned part)
 	return (enum budget_window)(part % BUDGET_WINDOWS);
 }
 
-/* Embedded in who waits for it. */
+/* Embedded in who waits for it, and zeroed at first. */
 struct limit_reset {
 	struct budget_reset forgiven;
 	struct record record; /* to be durable before limit_reset_start() */
 	void (*done)(struct limit_reset *reset);
-	bool applied;      /* false: out of memory, so only a restart applies it */
-	char *unconfirmed; /* as route/cluster/confirmation.h lists them, for done() to free; NULL: no cluster */
+	bool applied;          /* false: memory or the store has failed, so at most a restart applies it */
+	size_t released_count; /* by limit_release_all_start(): the windows and balances that held something */
+	char *unconfirmed;     /* as route/cluster/confirmation.h lists them, for done() to free; NULL: no cluster */
 	/* The rest is private. */
 	struct letter message;
 	struct limit_book *book;
 	struct shard *shard, *thread;
 	struct list link;
 	uint64_t seq, deadline_ns;
-	char id[BUDGET_RECORD_ID_BYTES], value[20];
+	char id[BUDGET_RECORD_ID_BYTES], value[BUDGET_RESET_BYTES];
+	struct {
+		const char *workspace;
+		uint32_t moment;
+		struct trie releases; /* by their records' ids; each value begins with a struct budget_reset */
+		struct store *store;
+		struct records_write write;
+	} all;
 };
 
 /* These fill in `forgiven` and `record`, for the window of `moment`. Any thread. */
@@ -63,6 +74,15 @@ void limit_release_prepare_balance(
 /* done() runs on `shard` once the reset holds here, and a cluster's other nodes have it or have had a second. */
 void limit_reset_start(
 	struct limit_reset *reset, struct limit_book *book, struct shard *shard, struct shard *tenancy_thread);
+
+/* The same two for all that a workspace holds. The second stores the records itself. The id lives until done(). */
+void limit_release_all_prepare(
+	struct limit_reset *reset, const struct limit_book *book, const char *workspace, uint64_t wall_ns);
+void limit_release_all_start(struct limit_reset *reset, struct limit_book *book, struct shard *shard,
+	struct shard *tenancy_thread, struct store *store);
+
+/* A time in Unix seconds. No release of all that is known here is later, and each that is made here from now on is. */
+uint32_t limit_book_release_time_s(const struct limit_book *book, uint64_t wall_ns);
 
 /* Whether a window was reset that may reach into that day of UTC, or a later one. Any thread. */
 bool limit_book_has_reset(struct limit_book *book, uint32_t since_day);

@@ -10,6 +10,8 @@ struct group {
 	struct limit_subject subject; /* first: the table's entries point to it */
 	struct key_settings anybody;
 	/* Only a workspace has the rest. */
+	const struct limit_entry *users; /* the one without a name; NULL: their windows are in UTC */
+	const _Atomic uint32_t *runs_released_s;
 	struct limit_balance balance;
 	struct limit_subject tags[]; /* the allowances follow */
 };
@@ -22,6 +24,7 @@ struct limit_table *limit_table_make(const struct limit_table *previous)
 		*table = *previous;
 		table->subjects = trie_share(&previous->subjects);
 		table->memory = NULL;
+		table->is_change = true;
 	}
 	return table;
 }
@@ -63,7 +66,7 @@ static bool bind_subject(struct limit_table *table, struct limit_binding *b, enu
 }
 
 /* A workspace that has neither users nor a zone for them gets no entry. */
-static bool bind_users(const struct limit_binding *b)
+static bool bind_zone_of_users(const struct limit_binding *b, struct group *group)
 {
 	const struct user_settings *users = &b->workspace->users;
 	struct limit_entry *all = limit_entry_find(b->book, LIMIT_USER, b->workspace->id, "");
@@ -72,7 +75,19 @@ static bool bind_users(const struct limit_binding *b)
 		return true;
 	if (!all)
 		all = limit_entry_of(b->book, NULL, LIMIT_USER, b->workspace->id, "");
+	group->users = all;
 	return all && budget_states_bind_zone(b, all, BUDGET_USER, users->budget.time_zone, all->user_count > 0);
+}
+
+/* In a cluster, leftovers wait for a sweep. */
+static bool bind_users(const struct limit_binding *b, struct group *group)
+{
+	if (!bind_zone_of_users(b, group))
+		return false;
+	if (CONFIG(CLUSTER) && b->book->cluster)
+		return limit_notify_workspace(b) &&
+		       user_reports_watch_default(b, user_windows_of(b->workspace->users.budget.nusd));
+	return user_leftovers_bind(b);
 }
 
 bool limit_bind_workspace(const struct limit_binder *binder, const struct workspace_settings *workspace)
@@ -88,8 +103,9 @@ bool limit_bind_workspace(const struct limit_binder *binder, const struct worksp
 	b.subject = &group->subject;
 	b.key = &group->anybody;
 	b.workspace = workspace;
-	if (limit_bind_balance(&b, &group->balance) && limit_bind_tags(&b, group->tags) && bind_users(&b) &&
-		(!CONFIG(CLUSTER) || !b.book->cluster || limit_notify_workspace(&b)))
+	group->runs_released_s = budget_states_runs_released(b.book, workspace->id);
+	if (group->runs_released_s && limit_bind_balance(&b, &group->balance) && limit_bind_tags(&b, group->tags) &&
+		bind_users(&b, group))
 		return bind_subject(binder->table, &b, LIMIT_WORKSPACE, "");
 	free(group);
 	return false;
@@ -110,6 +126,10 @@ bool limit_bind_team(const struct limit_binder *binder, const struct team_settin
 
 	if (!workspace)
 		return limit_unbind_team(binder->table, team);
+	b.workspace = workspace->workspace;
+	if (CONFIG(CLUSTER) && b.book->cluster && budget_is_set(&team->users.budget) &&
+		!user_reports_watch_default(&b, USER_VARIES | user_windows_of(team->users.budget.nusd)))
+		return false;
 	group = calloc(1, sizeof(*group));
 	if (!group)
 		return false;
@@ -136,6 +156,16 @@ bool limit_bind_key(const struct limit_binder *binder, const struct key_settings
 	b.team = team && strcmp(team->workspace, key->workspace) == 0 ? team : NULL;
 	inherit(&b, workspace);
 	return bind_subject(binder->table, &b, LIMIT_KEY, key->id);
+}
+
+bool limit_bind_person(const struct limit_binder *binder, const struct person_settings *person)
+{
+	return !CONFIG(CLUSTER) || !binder->book->cluster || user_reports_watch_person(binder, person, true);
+}
+
+bool limit_unbind_person(const struct limit_binder *binder, const struct person_settings *person)
+{
+	return !CONFIG(CLUSTER) || !binder->book->cluster || user_reports_watch_person(binder, person, false);
 }
 
 bool limit_unbind_workspace(struct limit_table *table, const struct workspace_settings *workspace)
@@ -167,6 +197,27 @@ const struct limit_balance *limit_balance_of(const struct limit_table *table, st
 		trie_get(&table->subjects, limit_name(memory, LIMIT_WORKSPACE, workspace, ""));
 
 	return subject ? subject->balance : NULL;
+}
+
+/* NULL: the workspace is gone. */
+static const struct group *group_of(const struct limit_table *table, const char *workspace)
+{
+	return (const struct group *)find(table, LIMIT_WORKSPACE, workspace, "");
+}
+
+uint32_t limit_runs_released_s(const struct limit_table *table, const char *workspace)
+{
+	const struct group *group = group_of(table, workspace);
+
+	return group ? *group->runs_released_s : 0;
+}
+
+struct budget_span limit_user_span(const struct limit_table *table, const struct workspace_settings *workspace,
+	enum budget_window window, uint32_t moment)
+{
+	const struct group *group = group_of(table, workspace->id);
+
+	return budget_span_at(group && group->users ? group->users->calendar : NULL, window, moment);
 }
 
 bool limit_table_has(const struct limit_table *table, const struct limit_subject *subject)

@@ -15,7 +15,8 @@ struct limit_table {
 	const struct limit_subject *endpoints, *addresses; /* NULL: none is limited. Endpoints are by their number. */
 	unsigned *first_credential;                        /* by the provider's index */
 	unsigned credential_count;
-	void *memory; /* holds all but `subjects`; NULL: an earlier table owns it, and outlives this one */
+	bool is_change; /* it was made from an earlier one */
+	void *memory;   /* holds all but `subjects`; NULL: an earlier table owns it, and outlives this one */
 };
 
 struct limit_binder {
@@ -38,12 +39,16 @@ bool limit_bind_workspace(const struct limit_binder *binder, const struct worksp
 bool limit_bind_team(const struct limit_binder *binder, const struct team_settings *team);
 bool limit_bind_key(
 	const struct limit_binder *binder, const struct key_settings *key, const struct team_settings *team);
+bool limit_bind_person(const struct limit_binder *binder, const struct person_settings *person);
+bool limit_unbind_person(const struct limit_binder *binder, const struct person_settings *person);
 bool limit_unbind_workspace(struct limit_table *table, const struct workspace_settings *workspace);
 bool limit_unbind_team(struct limit_table *table, const struct team_settings *team);
 
 const struct limit_subject *limit_subject_of(
 	const struct limit_table *table, const struct key_settings *key);                              /* never NULL */
 const struct limit_balance *limit_balance_of(const struct limit_table *table, struct slice workspace); /* or NULL */
+/* When all that the workspace holds was last released, in Unix seconds; 0: never. */
+uint32_t limit_runs_released_s(const struct limit_table *table, const char *workspace);
 bool limit_table_has(const struct limit_table *table, const struct limit_subject *subject);
 
 #endif

@@ -79,6 +79,9 @@ void limit_rights_borrow(struct letter *message); /* on the cluster's thread */
 bool limit_notify_budget(const struct limit_binding *binding, const struct budget_scope *scope, bool is_new);
 void limit_notify_spend(const struct limit_binding *binding, const struct budget_meter *meter, enum budget_place place,
 	uint32_t moment);
+/* Tells what the meter has taken in these windows (a bit for each), and leaves their limits to the calls. */
+bool limit_report_spend(const struct limit_binding *binding, struct budget_meter *meter, unsigned windows);
+void limit_show_spend(struct limit_book *book, const struct budget_meter *meter); /* on the cluster's thread */
 bool limit_notify_zone(const struct limit_binding *binding);
 bool limit_notify_workspace(const struct limit_binding *binding);
 

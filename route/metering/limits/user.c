@@ -1,8 +1,10 @@
 /* See user.h. */
 #include "route/metering/limits/user.h"
 
+#include "core/kconfig.h"
 #include "core/share.h"
-#include "route/metering/limits/bind.h"
+#include "route/cluster/cluster.h"
+#include "route/metering/limits/terms.h"
 
 #include <errno.h>
 #define XXH_INLINE_ALL
@@ -10,18 +12,30 @@
 
 enum { USER_BYTES = 2560, MEMORY_PARTS = 2, RESERVE_PARTS = 4 };
 
-static size_t slot_of(const char *workspace, const char *name)
+static size_t bucket_of(const struct limit_book *book, const char *workspace, const char *name)
 {
-	return XXH3_64bits_withSeed(name, strlen(name), XXH3_64bits(workspace, strlen(workspace))) % LIMIT_USER_SLOTS;
+	uint64_t seed = XXH3_64bits(workspace, strlen(workspace)) ^ book->user_seed;
+
+	return XXH3_64bits_withSeed(name, strlen(name), seed) % LIMIT_USER_SLOTS;
 }
 
 struct limit_entry *limit_user_find(const struct limit_book *book, const char *workspace, const char *name)
 {
-	struct limit_entry *user = atomic_load_explicit(&book->users[slot_of(workspace, name)], memory_order_acquire);
+	struct limit_entry *user = book->users[bucket_of(book, workspace, name)];
 
-	return user && strcmp(limit_entry_id(user), name) == 0 && strcmp(limit_entry_workspace(user), workspace) == 0
-		       ? user
-		       : NULL;
+	while (user && (strcmp(limit_entry_id(user), name) != 0 || strcmp(limit_entry_workspace(user), workspace) != 0))
+		user = user->user.next;
+	return user;
+}
+
+enum limit_user_stage limit_user_stage(const struct limit_entry *user)
+{
+	return user->user.stage;
+}
+
+const char *limit_user_first_team(const struct limit_entry *user)
+{
+	return user->user.stage == LIMIT_USER_METERED ? NULL : user->user.first_team;
 }
 
 /* ---- places ---- */
@@ -63,7 +77,7 @@ static bool fits_reserve(struct limit_book *book, const struct key_settings *key
 	return counts[RESERVED_OF_KEY] < share && 2 * counts[OF_KEY] < max;
 }
 
-/* `all` is the workspace's user without a name. Returns as limit_user_bind(). */
+/* `all` is the workspace's user without a name. `key` is NULL for a person. 0, -EDQUOT or -ENOMEM. */
 static int take_place(struct limit_book *book, struct limit_entry *all, const struct key_settings *key, uint64_t max)
 {
 	uint64_t taken = key ? all->user_count - all->person_count : all->person_count;
@@ -83,59 +97,178 @@ static int take_place(struct limit_book *book, struct limit_entry *all, const st
 	return 0;
 }
 
-/* ---- meters ---- */
-
-int limit_user_bind(struct limit_book *book, const struct store *store, const struct workspace_settings *workspace,
-	const struct key_settings *key, const char *name, struct limit_entry **user)
+/* `user` is NULL if it has no meter yet. Returns as take_place(). */
+static int find_room(const struct limit_user_binding *binding, struct limit_entry *all, const struct limit_entry *user)
 {
-	const struct key_settings anybody = {.workspace = workspace->id};
-	struct limit_subject unused = {0};
-	struct limit_binding binding = {
-		.book = book, .store = store, .subject = &unused, .key = &anybody, .workspace = workspace};
-	struct limit_entry *all = limit_entry_of(book, NULL, LIMIT_USER, workspace->id, "");
-	int err = all ? 0 : -ENOMEM;
+	struct limit_book *book = binding->book;
 
-	if (!err && !limit_entry_find(book, LIMIT_USER, workspace->id, name))
-		err = take_place(book, all, key, workspace->users.count_max);
-	if (err)
-		return err;
-	if (!limit_entry_under(book, store, LIMIT_USER, workspace->id, name, &workspace->users.limits) ||
-		!limit_bind_budget(&binding, BUDGET_USER, name, &workspace->users.budget))
-		return -ENOMEM;
-	*user = limit_entry_find(book, LIMIT_USER, workspace->id, name);
-	atomic_store_explicit(&book->users[slot_of(workspace->id, name)], *user, memory_order_release);
+	if (user && (!binding->key || user->user.stage != LIMIT_USER_METERED))
+		return 0;
+	if (binding->key)
+		return take_place(
+			book, all, binding->is_person ? NULL : binding->key, binding->workspace->users.count_max);
+	if (book->places.max && book->places.placeless >= book->places.max)
+		return -EDQUOT;
+	book->places.placeless++;
 	return 0;
 }
 
-static bool has_bound(const struct budget_settings *budget)
+/* ---- meters ---- */
+
+/* NULL: out of memory. */
+static struct limit_entry *bind_meters(const struct limit_user_binding *binding, const struct limit_entry *all)
 {
-	return budget_limits(budget) || budget->per_request_nusd >= 0;
+	const char *workspace = binding->workspace->id;
+	const struct key_settings anybody = {.workspace = binding->workspace->id};
+	struct limit_subject unused = {0};
+	struct limit_binding b = {.book = binding->book,
+		.store = binding->store,
+		.subject = &unused,
+		.key = &anybody,
+		.workspace = binding->workspace};
+	struct limit_entry *user =
+		limit_entry_under(b.book, b.store, LIMIT_USER, workspace, binding->name, binding->terms.limits);
+
+	if (!user)
+		return NULL;
+	if (!user->user.all)
+		user->user.all = all;
+	if (CONFIG(CLUSTER) && b.book->cluster)
+		user->user.watched |= (uint8_t)user_own_windows(b.book, workspace, binding->name);
+	return limit_bind_budget(&b, BUDGET_USER, binding->name, binding->terms.budget) ? user : NULL;
 }
 
-bool limit_users_are_bounded(const struct user_settings *settings)
+/* If memory runs out, the team is not known. */
+static void note_call(struct limit_entry *user, const struct limit_user_binding *binding)
 {
-	return has_bound(&settings->budget) || limit_settings_any(&settings->limits);
+	if (user->user.stage == LIMIT_USER_METERED) {
+		user->user.first_team = binding->key->team ? strdup(binding->key->team) : NULL;
+		user->user.stage = LIMIT_USER_PLACED;
+	}
+	if (budget_limits(binding->terms.budget))
+		user->user.stage = LIMIT_USER_KEPT;
 }
 
-void limit_user_join(struct limit_subject *subject, struct limit_entry *user, const struct user_settings *settings)
+void limit_user_bind(struct limit_user_binding *binding)
 {
-	const struct budget_settings *budget = &settings->budget;
-	bool has_budget = has_bound(budget);
-	const struct limit_subject own = {.scope_count = limit_settings_any(&settings->limits),
-		.scopes = {{&user->meter, settings->limits, LIMIT_USER}},
-		.tokens_least = limit_settings_tokens(&settings->limits),
+	const char *workspace = binding->workspace->id;
+	struct limit_entry *all = limit_entry_of(binding->book, NULL, LIMIT_USER, workspace, "");
+	const struct limit_entry *known = limit_user_find(binding->book, workspace, binding->name);
+	_Atomic(struct limit_entry *) *bucket =
+		&binding->book->users[bucket_of(binding->book, workspace, binding->name)];
+
+	binding->result = all ? find_room(binding, all, known) : -ENOMEM;
+	if (binding->result < 0)
+		return;
+	binding->user = bind_meters(binding, all);
+	if (!binding->user) {
+		binding->result = -ENOMEM;
+		return;
+	}
+	if (binding->key)
+		note_call(binding->user, binding);
+	if (known)
+		return;
+	binding->user->user.next = *bucket;
+	*bucket = binding->user;
+}
+
+DEFINE_REPLY(on_opened, struct limit_user_opening, message)
+
+static void show_at_cluster(struct letter *message)
+{
+	struct limit_user_opening *opening = container_of(message, struct limit_user_opening, message);
+	struct limit_book *book = opening->binding.book;
+
+	assert_on_shard(cluster_thread(book->cluster));
+	limit_show_spend(book, opening->binding.user->budget);
+	shard_send(opening->shard, message, on_opened, cluster_thread(book->cluster));
+}
+
+static void bind_at_thread(struct letter *message)
+{
+	struct limit_user_opening *opening = container_of(message, struct limit_user_opening, message);
+	struct cluster *cluster = opening->binding.book->cluster;
+
+	assert_on_shard(opening->binding_thread);
+	limit_user_bind(&opening->binding);
+	if (CONFIG(CLUSTER) && cluster && opening->binding.result == 0)
+		shard_send(cluster_thread(cluster), message, show_at_cluster, opening->binding_thread);
+	else
+		shard_send(opening->shard, message, on_opened, opening->binding_thread);
+}
+
+void limit_user_open(struct limit_user_opening *opening)
+{
+	shard_send(opening->binding_thread, &opening->message, bind_at_thread, opening->shard);
+}
+
+struct budget_scope limit_user_scope(const struct limit_entry *user, const struct budget_settings *budget)
+{
+	return (struct budget_scope){.meter = user->budget,
+		.limits_nusd = BUDGET_AMOUNTS(budget->nusd),
+		.place = BUDGET_USER,
+		.name = limit_entry_id(user)};
+}
+
+void limit_user_join(struct limit_subject *subject, struct limit_entry *user, const struct person_terms *terms)
+{
+	const struct budget_settings *budget = terms->budget;
+	unsigned watched = limit_user_watched(user);
+	struct limit_subject own = {.scope_count = terms->limits_source != SOURCE_NONE,
+		.scopes = {{&user->meter, *terms->limits, LIMIT_USER}},
+		.tokens_least = limit_settings_tokens(terms->limits),
 		.budget_count = 1,
-		.budgets = {{.meter = user->budget,
-			.limits_nusd = BUDGET_AMOUNTS(budget->nusd),
-			.place = BUDGET_USER,
-			.name = limit_entry_id(user)}},
-		.has_budget = has_budget,
+		.budgets = {limit_user_scope(user, budget)},
+		.has_budget = terms->budget_source != SOURCE_NONE,
 		.unbounded_reserve_nusd = budget->unbounded_reserve_nusd,
-		.needs_bound = has_budget && budget->unbounded_reserve_nusd <= 0,
 		.per_request_nusd = budget->per_request_nusd,
 		.per_request_place = BUDGET_USER,
 		.reserve_output_tokens = budget_set_output_tokens(budget)};
 
+	if (own.has_budget)
+		limit_note_reserve(&own, BUDGET_USER, budget);
+	if (watched & USER_VARIES && watched & USER_WINDOWS & ~user_windows_of(budget->nusd))
+		subject->unclaimed_user = user;
 	subject->joined = true;
 	limit_subject_add(subject, &own);
+}
+
+/* ---- for reports ---- */
+
+/* Adds what this node has booked, and what the cluster has told its share. The accounts need no meter. */
+static void add_accounts(const struct limit_book *book, struct budget_accounts *accounts, enum budget_window window,
+	uint32_t first_day, struct user_standing *all)
+{
+	uint32_t period = budget_period(window, first_day);
+	const struct budget_account *account = &accounts->of[window][period & 1];
+	const struct budget_meter meter = {.accounts = accounts,
+		.shares = book->cluster ? limit_accounts_shares(&book->accounts, accounts) : NULL};
+
+	all->spent_nusd = MAX(all->spent_nusd, budget_booked_nusd(&meter, window, first_day));
+	all->reserved_nusd = account->period == period ? account->reserved_nusd : 0;
+	all->unaccounted_nusd = MAX(all->unaccounted_nusd, budget_unaccounted_nusd(&meter, window, first_day));
+}
+
+struct user_standing limit_user_standing(struct limit_book *book, const char *workspace, const char *name,
+	enum budget_window window, struct budget_span span, int64_t receipts_nusd)
+{
+	const struct limit_entry *user = limit_user_find(book, workspace, name);
+	struct user_standing all = {.spent_nusd = receipts_nusd};
+	uint64_t hash = user ? user->hash : 0;
+	struct budget_accounts *accounts;
+	struct budget_amounts known;
+	char memory[NAME_BYTES_MAX];
+
+	if (!user &&
+		!limit_hash_name(LIMIT_USER, limit_name(memory, LIMIT_USER, slice_of_string(workspace), name), &hash))
+		return all;
+	known = budget_states_amounts(book, hash, window, span.first_day);
+	all.unaccounted_nusd = known.unaccounted_nusd;
+	accounts = user ? user->budget->accounts : limit_accounts_find(&book->accounts, ACCOUNT_BUDGET, hash);
+	if (accounts)
+		add_accounts(book, accounts, window, span.first_day, &all);
+	all.spent_nusd = MAX(all.spent_nusd - known.reset_nusd, 0);
+	all.unaccounted_nusd = MAX(all.unaccounted_nusd - known.released_nusd, 0);
+	return all;
 }

@@ -1,6 +1,7 @@
 /*
  * End users. Clients name them, so their meters are made on first sight, by the thread that binds limits. A user then
- * lives as long as the book, and shards find it without a message.
+ * lives as long as the book, and shards find it without a message. A user has one meter in a workspace, and each call
+ * brings the budget and the limits that apply to it.
  *
  * A workspace has `users.max` places for the names that requests bring, and as many for the people whom issuers name.
  * When the first are taken, a quarter more is left for the keys that have brought few, in shares by team and key.
@@ -9,25 +10,67 @@
 #define ROUTE_METERING_LIMITS_USER_H
 
 #include "route/metering/limits/limits.h"
+#include "route/metering/money/calendar.h"
 
 #define TOO_MANY_USERS "This workspace accepts no more users. Raise its users.max, or the gateway's memory limit."
 
-/* Any thread. NULL: the user was not seen lately, so the caller needs limit_user_bind(). */
+/* Any thread. NULL: the user has no meter. */
 struct limit_entry *limit_user_find(const struct limit_book *book, const char *workspace, const char *name);
+
+/* A call needs limit_user_bind() until the user has a place, and under a budget also a slot for its reservations. */
+enum limit_user_stage { LIMIT_USER_METERED, LIMIT_USER_PLACED, LIMIT_USER_KEPT };
+enum limit_user_stage limit_user_stage(const struct limit_entry *user); /* any thread */
 
 /* Users may take half of so much memory, in shares by workspace. Without this call, they may take any amount. */
 void limit_users_fit_memory(struct limit_book *book, uint64_t memory_bytes);
 
-/*
- * The binding thread. Finds or makes the user, with what `store` has counted. `key` is that of the request which names
- * them, or NULL for a person. 0; -EDQUOT: too many; -ENOMEM.
- */
-int limit_user_bind(struct limit_book *book, const struct store *store, const struct workspace_settings *workspace,
-	const struct key_settings *key, const char *name, struct limit_entry **user);
+/* What is given lives until the user is bound. */
+struct limit_user_binding {
+	struct limit_book *book;
+	const struct store *store; /* the source of what was used before; may be NULL */
+	const struct workspace_settings *workspace;
+	const char *name;
+	const struct key_settings *key; /* of the request; NULL: the user makes none, and takes no place */
+	bool is_person;                 /* an issuer names the user */
+	struct person_terms terms;
+	/* Out. */
+	int result; /* 0; -EDQUOT: too many; -ENOMEM */
+	struct limit_entry *user;
+};
 
-bool limit_users_are_bounded(const struct user_settings *settings); /* by a limit or a budget */
+void limit_user_bind(struct limit_user_binding *binding); /* on the binding thread; finds or makes the user */
+
+/* The same for a shard that wants to show the meter, which then also has what a cluster's other nodes have told. */
+struct limit_user_opening {
+	struct limit_user_binding binding;
+	struct shard *shard, *binding_thread;
+	void (*done)(struct limit_user_opening *opening);
+	struct letter message;
+};
+
+void limit_user_open(struct limit_user_opening *opening);
+
+/* Any thread. The team of the key with which the user took its place; NULL: none. */
+const char *limit_user_first_team(const struct limit_entry *user);
+
+struct budget_scope limit_user_scope(const struct limit_entry *user, const struct budget_settings *budget);
 
 /* Holds the requests of `subject` against the user's limits and budget too. */
-void limit_user_join(struct limit_subject *subject, struct limit_entry *user, const struct user_settings *settings);
+void limit_user_join(struct limit_subject *subject, struct limit_entry *user, const struct person_terms *terms);
+
+/* Any thread. The window of all users of a workspace. */
+struct budget_span limit_user_span(const struct limit_table *table, const struct workspace_settings *workspace,
+	enum budget_window window, uint32_t moment);
+
+struct user_standing {
+	int64_t spent_nusd, reserved_nusd, unaccounted_nusd;
+};
+
+/*
+ * What counts against a user's budget in that window, if their receipts on all nodes come to so much. It makes no
+ * meter. It takes a lock, so it is for any thread but a shard's.
+ */
+struct user_standing limit_user_standing(struct limit_book *book, const char *workspace, const char *name,
+	enum budget_window window, struct budget_span span, int64_t receipts_nusd);
 
 #endif

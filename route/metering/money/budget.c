@@ -23,15 +23,6 @@ const char *budget_window_name(enum budget_window window)
 	return names[window];
 }
 
-const char *budget_place_name(enum budget_place place)
-{
-	static const char *const names[BUDGET_PLACES] = {"this virtual key", "this virtual key's team",
-		"this workspace", "this endpoint", "the tag", "the user", "this workspace's balance"};
-
-	assert(place < BUDGET_PLACES);
-	return names[place];
-}
-
 bool budget_limits(const struct budget_settings *budget)
 {
 	return budget_has_amount(budget->nusd);
@@ -439,6 +430,19 @@ int64_t budget_keep(struct budget_meter *meter, struct reservation *kept, uint32
 	}
 	meter->kept = kept;
 	return meter->accounts->of[BUDGET_MONTHLY][period_at(meter, BUDGET_MONTHLY, moment) & 1].lost_nusd;
+}
+
+/* What is under way reaches the slot with the next reservation or settlement. */
+void budget_keep_late(struct budget_meter *meter, struct reservation *kept, uint32_t moment)
+{
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+		uint32_t period = period_at(meter, window, moment);
+		const struct budget_account *account = &meter->accounts->of[window][period & 1];
+
+		if (account->period == period && account->lost_nusd)
+			lose(kept, window, period, account->lost_nusd);
+	}
+	meter->kept = kept;
 }
 
 bool budget_reserve(const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd)

@@ -57,7 +57,7 @@ typedef _Atomic(const struct budget_calendar *) budget_calendar_slot; /* holds N
 
 struct budget_meter {
 	struct budget_accounts *accounts;
-	struct reservation *kept;              /* what is reserved, where a death does not lose it; NULL: nowhere */
+	struct reservation *_Atomic kept;      /* what is reserved, where a death does not lose it; NULL: nowhere */
 	_Atomic int64_t stored_nusd[2];        /* by the day's parity: what a death does not lose (budget_spare()) */
 	const char *id;                        /* of its scope; empty for a workspace */
 	struct budget_meter *_Atomic bounds;   /* the next in the list of its scope's bounds by model, which only grows */
@@ -72,10 +72,10 @@ struct budget_meter {
 	_Atomic uint16_t released_period[BUDGET_WINDOWS];
 	atomic_bool is_first; /* receipts name its account, to tell them from earlier calls' (limits/recount.h) */
 	int64_t held_nusd, told_nusd; /* on the owner shard: the sum of its holds, and what the cluster was told of it */
-	/* For route/metering/limits: the lists of all meters, and of those that may have unaccounted money. */
+	/* For route/metering/limits: the list of the meters that may have unaccounted money. */
 	atomic_bool watched;
 	enum budget_place place;
-	struct budget_meter *next, *next_watched;
+	struct budget_meter *next_watched;
 };
 
 /* What a workspace has paid in, and what hosted models have cost it; in no window. */
@@ -108,7 +108,6 @@ struct budget_scope {
 
 const char *budget_window_name(enum budget_window window);
 const char *budget_scope_name(enum budget_place place); /* in alerts and metrics */
-const char *budget_place_name(enum budget_place place); /* as a message names it */
 
 /*
  * A moment is a quarter of an hour, which is fine enough for every zone's midnight: the day since 1970 (UTC), with the
@@ -288,6 +287,7 @@ void budget_bring_back(struct budget_meter *meter, enum budget_window window, ui
  * windows that it belongs to. Returns how much of it is in the month of `moment`.
  */
 int64_t budget_keep(struct budget_meter *meter, struct reservation *kept, uint32_t moment);
+void budget_keep_late(struct budget_meter *meter, struct reservation *kept, uint32_t moment); /* in an empty slot */
 void balance_keep(struct balance_meter *balance, struct reservation *kept, bool clustered);
 
 /* Where nothing is reserved, the slot says so too. Any thread. */

@@ -56,7 +56,8 @@ bool run_claim_ask(struct run_claim *claim, const struct run_ask *ask);
 
 void run_claim_keep(struct run_claim *claim, int64_t nusd); /* gives back the money beyond that */
 
-/* Books what was used in place of what is held. An ask that is under way ends without a verdict. */
-bool run_claim_settle(struct run_claim *claim, struct run_amount used);
+/* Books what was used and what is unaccounted in place of what is held. An ask that is under way ends without a
+ * verdict. */
+bool run_claim_settle(struct run_claim *claim, struct run_amount used, int64_t unaccounted_nusd);
 
 #endif

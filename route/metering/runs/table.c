@@ -22,7 +22,14 @@ enum { PATH_BYTES = 4096, HEADER_BYTES = 4096, KEY_SHIFT = 48, NAME_BYTES_MAX = 
 enum { TEAM_BITS = 12, RANDOM_BITS = 32 - TEAM_BITS };
 enum { WRITER_NONE, WRITER_BUSY }; /* a free row; one that is being filled in */
 
-/* Sums may wrap around, since only their differences are read. */
+enum { STARTS_AT = 1024, STARTS_KEPT = 512 }; /* in the header: when each of the latest epochs began */
+
+/*
+ * Sums may wrap around, since only their differences are read.
+ *
+ * A row of unaccounted money has its node's tag without the lowest bit. It has no calls, and `used_calls` is a time
+ * instead: a release that is later than that frees the row's money.
+ */
 struct run_row {
 	_Atomic uint64_t writer; /* the tag of the node that adds to it, then the team, then random bits */
 	_Atomic uint64_t name;
@@ -96,6 +103,11 @@ static uint32_t tag_of(uint64_t seed, uint64_t node)
 	return (uint32_t)XXH3_64bits(parts, sizeof(parts)) | 1;
 }
 
+static uint32_t *start_s_of(char *map, uint32_t epoch)
+{
+	return (uint32_t *)(void *)(map + STARTS_AT) + epoch % STARTS_KEPT;
+}
+
 int run_table_map(struct run_table *table, const struct run_table_options *options)
 {
 	char path[PATH_BYTES], *map;
@@ -114,6 +126,8 @@ int run_table_map(struct run_table *table, const struct run_table_options *optio
 		return rc;
 	header = (struct header *)(void *)map;
 	header->epoch += !options->inherited;
+	if (!options->inherited)
+		*start_s_of(map, header->epoch) = options->start_s;
 	table->seed = header->seed;
 	table->epoch = header->epoch;
 	table->tag = tag_of(header->seed, options->node);
@@ -274,27 +288,86 @@ static bool is_own(const struct run_table *table, const struct copy *copy)
 	return copy->writer >> 32 == table->tag;
 }
 
-/* What an earlier process left open may have been spent, and nobody will settle it. */
-static void write_off(const struct run_table *table, struct run_row *row, struct copy *copy, uint32_t epoch)
+static bool is_unaccounted(const struct copy *copy)
 {
-	const struct run_amount taken = taken_of(copy);
+	return !(copy->writer >> 32 & 1);
+}
 
-	if (epoch == table->epoch || !is_own(table, copy) ||
+static void raise_nusd(_Atomic uint64_t *sum, uint64_t to)
+{
+	if ((int64_t)(to - *sum) > 0)
+		*sum = to;
+}
+
+/* `used_nusd` was read before the row's time, and is written after it. So it has no loss that is later than that. */
+static void apply_release(struct run_row *row, const struct run_id *id, struct copy *copy)
+{
+	if (id->released_s <= copy->used_calls || copy->released_nusd == copy->used_nusd)
+		return;
+	raise_nusd(&row->released_nusd, copy->used_nusd);
+	copy->released_nusd = copy->used_nusd;
+}
+
+/* `writer` is that of the row where the money was claimed. A release after `until_s` frees it. */
+static bool lose(struct run_table *table, const struct run_id *id, uint32_t now_s, uint64_t writer, int64_t nusd,
+	uint32_t until_s)
+{
+	struct copy copy, added = {.writer = writer & ~(UINT64_C(1) << 32), .used_calls = until_s, .started_s = now_s};
+
+	FOR_EACH_ROW(row, bucket_of(table, id))
+	{
+		if (row->writer != added.writer || !copy_row(row, id, now_s, &copy))
+			continue;
+		apply_release(row, id, &copy);
+		row->used_calls = MAX(copy.used_calls, until_s);
+		row->claimed_nusd += (uint64_t)nusd;
+		row->used_nusd += (uint64_t)nusd;
+		return true;
+	}
+	added.claimed_nusd = added.used_nusd = (uint64_t)nusd;
+	return add_row(table, id, now_s, &added) != NULL;
+}
+
+/* What an earlier process left open may have been spent, and nobody will settle it. Any release since then frees it. */
+static void write_off(struct run_table *table, struct run_row *row, const struct run_id *id, uint32_t now_s)
+{
+	uint32_t epoch = row->epoch;
+	struct run_amount taken;
+	struct copy copy;
+	int64_t open_nusd;
+
+	if (epoch == table->epoch || !copy_row(row, id, now_s, &copy) || !is_own(table, &copy) ||
 		!atomic_compare_exchange_strong(&row->epoch, &epoch, table->epoch))
 		return;
-	row->used_nusd += (uint64_t)taken.nusd - copy->used_nusd;
-	row->used_calls += (uint32_t)taken.calls - copy->used_calls;
-	copy->used_nusd = (uint64_t)taken.nusd;
-	copy->used_calls = (uint32_t)taken.calls;
+	taken = taken_of(&copy);
+	open_nusd = (int64_t)((uint64_t)taken.nusd - copy.used_nusd);
+	if (open_nusd > 0 && lose(table, id, now_s, copy.writer, open_nusd, *start_s_of(table->map, epoch + 1)))
+		row->released_nusd += (uint64_t)open_nusd;
+	else
+		row->used_nusd += (uint64_t)open_nusd;
+	row->used_calls += (uint32_t)taken.calls - copy.used_calls;
+}
+
+/* The run's bucket, with nothing left open by an earlier process. That may add a row, so it comes before a walk. */
+static struct run_row *settled_bucket(struct run_table *table, const struct run_id *id, uint32_t now_s)
+{
+	struct run_row *bucket = bucket_of(table, id);
+
+	FOR_EACH_ROW(row, bucket)
+	{
+		if (row->name == id->name)
+			write_off(table, row, id, now_s);
+	}
+	return bucket;
 }
 
 /* As copy_row(), and the row is in use from then on. */
-static bool visit(
-	const struct run_table *table, struct run_row *row, const struct run_id *id, uint32_t now_s, struct copy *copy)
+static bool visit(struct run_row *row, const struct run_id *id, uint32_t now_s, struct copy *copy)
 {
 	if (!copy_row(row, id, now_s, copy))
 		return false;
-	write_off(table, row, copy, row->epoch);
+	if (is_unaccounted(copy))
+		apply_release(row, id, copy);
 	touch(row, now_s);
 	return true;
 }
@@ -304,17 +377,20 @@ struct run_totals run_table_read(struct run_table *table, const struct run_id *i
 	struct run_totals totals = {.started_s = UINT32_MAX};
 	struct copy copy;
 
-	FOR_EACH_ROW(row, bucket_of(table, id))
+	FOR_EACH_ROW(row, settled_bucket(table, id, now_s))
 	{
 		struct run_amount taken;
+		int64_t used_nusd;
 
-		if (!visit(table, row, id, now_s, &copy))
+		if (!visit(row, id, now_s, &copy))
 			continue;
 		taken = taken_of(&copy);
+		used_nusd = (int64_t)MIN(copy.used_nusd, (uint64_t)taken.nusd);
 		totals.taken.nusd = add_nusd(totals.taken.nusd, taken.nusd);
 		totals.taken.calls += taken.calls;
-		totals.used.nusd = add_nusd(totals.used.nusd, (int64_t)MIN(copy.used_nusd, (uint64_t)taken.nusd));
+		totals.used.nusd = add_nusd(totals.used.nusd, used_nusd);
 		totals.used.calls += MIN(copy.used_calls, taken.calls);
+		totals.unaccounted_nusd = add_nusd(totals.unaccounted_nusd, is_unaccounted(&copy) ? used_nusd : 0);
 		totals.started_s = MIN(totals.started_s, copy.started_s);
 	}
 	return totals;
@@ -325,9 +401,9 @@ bool run_table_hold(
 {
 	struct copy copy;
 
-	FOR_EACH_ROW(row, bucket_of(table, id))
+	FOR_EACH_ROW(row, settled_bucket(table, id, now_s))
 	{
-		if (visit(table, row, id, now_s, &copy) && is_own(table, &copy)) {
+		if (visit(row, id, now_s, &copy) && is_own(table, &copy)) {
 			*hold = (struct run_hold){row, copy.writer};
 			return true;
 		}
@@ -365,15 +441,22 @@ void run_hold_settle(const struct run_hold *hold, struct run_amount claimed, str
 	hold->row->used_calls += (uint32_t)used.calls;
 }
 
+bool run_table_lose(
+	struct run_table *table, const struct run_id *id, uint32_t now_s, const struct run_hold *hold, int64_t nusd)
+{
+	assert(nusd > 0);
+	return still_holds(hold) && lose(table, id, now_s, hold->writer, nusd, id->released_s);
+}
+
 /* ---- between nodes ---- */
 
 void run_table_pack(struct run_table *table, const struct run_id *id, uint32_t now_s, struct packer *rows)
 {
 	struct copy copy;
 
-	FOR_EACH_ROW(row, bucket_of(table, id))
+	FOR_EACH_ROW(row, settled_bucket(table, id, now_s))
 	{
-		if (!visit(table, row, id, now_s, &copy))
+		if (!visit(row, id, now_s, &copy))
 			continue;
 		pack_u64(rows, copy.writer);
 		pack_u64(rows, copy.claimed_nusd);
@@ -399,12 +482,6 @@ static bool unpack_row(struct unpacker *rows, struct copy *copy)
 	return !rows->bad && copy->writer > WRITER_BUSY;
 }
 
-static void raise_nusd(_Atomic uint64_t *sum, uint64_t to)
-{
-	if ((int64_t)(to - *sum) > 0)
-		*sum = to;
-}
-
 static void raise_calls(_Atomic uint32_t *sum, uint32_t to)
 {
 	if ((int32_t)(to - *sum) > 0)
@@ -425,8 +502,8 @@ static bool merge_row(struct run_table *table, const struct run_id *id, uint32_t
 		raise_calls(&row->claimed_calls, copy->claimed_calls);
 		raise_nusd(&row->released_nusd, copy->released_nusd);
 		raise_calls(&row->released_calls, copy->released_calls);
-		raise_nusd(&row->used_nusd, copy->used_nusd);
 		raise_calls(&row->used_calls, copy->used_calls);
+		raise_nusd(&row->used_nusd, copy->used_nusd);
 		return true;
 	}
 	return add_row(table, id, now_s, copy) != NULL;

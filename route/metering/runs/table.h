@@ -8,6 +8,9 @@
  *
  *   taken = claimed - released          taken - used is held by open calls
  *
+ * Unaccounted money moves to a second row of its node, which a release can free. To a node of release 0.3.0 that is a
+ * row like any other.
+ *
  * A run is forgotten RUN_IDLE_S after its last call. It goes earlier if its bucket is full, its team has the most rows
  * there, its key has the most of those, and it has been idle longest among them. So a key that names runs without end
  * displaces only its own, and a team with many keys only the team's.
@@ -30,7 +33,8 @@ struct run_table;
 struct run_id {
 	uint64_t name; /* its top 16 bits depend on the key alone */
 	uint64_t place;
-	uint32_t team; /* from run_team_of(). Other nodes learn it from the rows. */
+	uint32_t team;       /* from run_team_of(). Other nodes learn it from the rows. */
+	uint32_t released_s; /* when all of its workspace's unaccounted money was last released; 0: not known */
 };
 
 struct run_amount {
@@ -40,6 +44,7 @@ struct run_amount {
 /* Over all rows of a run. */
 struct run_totals {
 	struct run_amount taken, used; /* `used` includes what a crash of this node left open */
+	int64_t unaccounted_nusd;      /* a part of both */
 	uint32_t started_s;            /* UINT32_MAX: the run has no row */
 };
 
@@ -54,8 +59,9 @@ void run_table_close(struct run_table *table); /* accepts NULL */
 
 struct run_table_options {
 	const char *data_dir;
-	uint64_t node;  /* in a cluster; else 0 */
-	bool inherited; /* a retired process may have open calls */
+	uint64_t node;    /* in a cluster; else 0 */
+	bool inherited;   /* a retired process may have open calls */
+	uint32_t start_s; /* a release that is later frees what earlier processes left open */
 };
 
 /* Maps the file, unless that is done. For one thread at a time. 0; 1: a damaged file was replaced; -errno. */
@@ -77,6 +83,10 @@ bool run_table_hold(
 
 void run_hold_claim(const struct run_hold *hold, struct run_amount amount);
 void run_hold_settle(const struct run_hold *hold, struct run_amount claimed, struct run_amount used);
+
+/* Holds so much besides, until a release. It comes before run_hold_settle(). False: there is no room for its row. */
+bool run_table_lose(
+	struct run_table *table, const struct run_id *id, uint32_t now_s, const struct run_hold *hold, int64_t nusd);
 
 /* A run's rows, for other nodes. One thread merges. False: the bytes are malformed, or the bucket is full. */
 void run_table_pack(struct run_table *table, const struct run_id *id, uint32_t now_s, struct packer *rows);

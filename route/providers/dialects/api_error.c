@@ -41,6 +41,16 @@ bool api_error_has_member(struct slice name)
 	return slice_is_among(name, names);
 }
 
+void api_error_put_scope(const struct api_error *error, struct text *json)
+{
+	if (!error->scope_name.data)
+		return;
+	json_put_string(json, "scope", error->scope);
+	json_put_text(json, "scope_name", error->scope_name);
+	if (error->resets_at_ns)
+		json_put_time(json, "resets_at", error->resets_at_ns);
+}
+
 void api_error_print_member(const struct api_error *error, struct slice request_id, struct text *json)
 {
 	text_literal(json, "\"error\":{");
@@ -51,6 +61,7 @@ void api_error_print_member(const struct api_error *error, struct slice request_
 	json_put_text_or_null(json, "param", api_error_excerpt(error->param, API_ERROR_NAME_BYTES_MAX));
 	if (error->kind.data)
 		json_put_text(json, "kind", error->kind);
+	api_error_put_scope(error, json);
 	if (error->details.data)
 		text_add(json_put(json, "details"), error->details);
 	if (error->retry_after_s)

@@ -23,6 +23,8 @@ struct api_error {
 	bool final;             /* SDKs are told not to try again */
 	bool relayed;           /* it is about the caller's own credential, so its limits' headers are the provider's */
 	bool whole;             /* `message` has a bound of its own, and is not cut */
+	struct slice scope_name; /* with it, the client is told `scope` too; NULL data: both are left out */
+	uint64_t resets_at_ns;   /* wall, when a budget's window ends; 0: left out */
 	/* For the receipt alone. Each is NULL where it does not apply. */
 	const char *scope;             /* whose limit or budget refused */
 	struct slice rule;             /* the setting of the guardrail that blocked */
@@ -69,6 +71,9 @@ enum { API_ERROR_MESSAGE_BYTES_MAX = 4096, API_ERROR_NAME_BYTES_MAX = 256 };
 
 /* The beginning of `text`, cut between two characters. */
 struct slice api_error_excerpt(struct slice text, size_t bytes_max);
+
+/* Appends `scope`, `scope_name` and `resets_at` to an object, as far as the error has them. */
+void api_error_put_scope(const struct api_error *error, struct text *json);
 
 /* {"error":{...}}; request_id may be empty. */
 void api_error_print(const struct api_error *error, struct slice request_id, struct text *json);

@@ -112,6 +112,7 @@ static void print_error_info(const struct api_error *error, struct slice request
 	text_json(json, error->type.data ? error->type : api_error_type(error->status));
 	chat_write_text(json, SLICE("param"), api_error_excerpt(error->param, API_ERROR_NAME_BYTES_MAX));
 	chat_write_text(json, SLICE("kind"), error->kind);
+	api_error_put_scope(error, json);
 	chat_write_text(json, SLICE("request_id"), request_id.size ? request_id : SLICE_NONE);
 	text_literal(json, "}}");
 }

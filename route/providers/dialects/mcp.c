@@ -25,6 +25,7 @@ void mcp_api_error_print(const struct api_error *error, struct slice request_id,
 	json_put_u64(json, "status", error->status);
 	if (error->kind.data)
 		json_put_text(json, "kind", error->kind);
+	api_error_put_scope(error, json);
 	if (error->retry_after_s)
 		json_put_u64(json, "retry_after", error->retry_after_s);
 	if (request_id.size)

@@ -13,7 +13,7 @@ void mcp_api_error_print(const struct api_error *error, struct slice request_id,
 /* The most that it prints, besides the id. */
 static inline size_t mcp_api_error_bytes(const struct api_error *error)
 {
-	return 512 + 6 * (error->message.size + 2 * error->code.size + error->kind.size);
+	return 512 + 6 * (error->message.size + 2 * error->code.size + error->kind.size + error->scope_name.size);
 }
 
 #endif

@@ -50,6 +50,8 @@ static enum call_step fail_line(struct intake *intake, const struct api_error *e
 					      .members = copy(arena, error->members),
 					      .retry_after_s = error->retry_after_s,
 					      .final = error->final,
+					      .scope_name = copy(arena, error->scope_name),
+					      .resets_at_ns = error->resets_at_ns,
 					      .scope = error->scope});
 }
 

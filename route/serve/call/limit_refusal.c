@@ -1,34 +1,24 @@
 /* The errors for when a limit is reached, or a budget or a balance has no room. */
 #include "route/serve/call/shared.h"
 
+#include <stdlib.h>
 #include <sys/param.h>
 
+#include "core/civil.h"
 #include "core/clock.h"
+#include "route/metering/money/calendar.h"
+#include "route/serve/call/refusal_text.h"
+#include "route/serve/call/scope_name.h"
 
 enum {
 	NEVER_RETRY_S = 60, /* a request above its whole limit never fits, but Retry-After needs a number */
-	MESSAGE_BYTES = 1024,
 	HEADER_BYTES = 64,
+	MINUTES_A_QUARTER = 15,
 };
 
-/* The names of the scopes in receipts. */
-static const char *const limit_scopes[LIMIT_PLACES] = {[LIMIT_KEY] = "key",
-	[LIMIT_TEAM] = "team",
-	[LIMIT_WORKSPACE] = "workspace",
-	[LIMIT_PLAN] = "plan",
-	[LIMIT_ENDPOINT] = "endpoint",
-	[LIMIT_TAG] = "tag",
-	[LIMIT_ADDRESS] = "address",
-	[LIMIT_CREDENTIAL] = "credential",
-	[LIMIT_USER] = "user"};
+#define CENT_NUSD INT64_C(10000000)
 
-static const char *const budget_scopes[BUDGET_PLACES] = {[BUDGET_KEY] = "key",
-	[BUDGET_TEAM] = "team",
-	[BUDGET_WORKSPACE] = "workspace",
-	[BUDGET_ENDPOINT] = "endpoint",
-	[BUDGET_TAG] = "tag",
-	[BUDGET_USER] = "user",
-	[BUDGET_BALANCE] = "balance"};
+/* ---- rates ---- */
 
 static uint32_t retry_after_s(const struct limit_answer *answer)
 {
@@ -39,7 +29,8 @@ static uint32_t retry_after_s(const struct limit_answer *answer)
 	return fits_ns > now_ns + NS_PER_S ? (uint32_t)((fits_ns - now_ns + NS_PER_S - 1) / NS_PER_S) : 1;
 }
 
-static void print_limit(const struct limit_request *request, uint32_t retry_s, struct text *message)
+static void print_limit(
+	const struct limit_request *request, struct named_scope owner, uint32_t retry_s, struct text *message)
 {
 	const struct limit_answer *answer = &request->answer;
 
@@ -61,6 +52,8 @@ static void print_limit(const struct limit_request *request, uint32_t retry_s, s
 	text_u64(message, answer->limit);
 	text_literal(message, " ");
 	text_string(message, limit_kind_unit(answer->kind));
+	text_literal(message, " for ");
+	named_scope_print(owner, false, message);
 	if (answer->fits_ns == LIMIT_NEVER_NS) {
 		text_literal(message, ". Send less, or allow fewer output tokens.");
 		return;
@@ -73,11 +66,12 @@ static void print_limit(const struct limit_request *request, uint32_t retry_s, s
 static enum call_step refuse_rate(struct call *call, const struct limit_request *limit)
 {
 	struct slice kind = slice_of_string(limit_kind_name(limit->answer.kind));
-	struct text message = arena_text(&call->request->arena, MESSAGE_BYTES);
+	struct text message = arena_text(&call->request->arena, REFUSAL_BYTES);
 	struct text header = arena_text(&call->request->arena, HEADER_BYTES);
+	struct named_scope owner = call_name_limit(call, limit->answer.place);
 	uint32_t wait_s = retry_after_s(&limit->answer);
 
-	print_limit(limit, wait_s, &message);
+	print_limit(limit, owner, wait_s, &message);
 	text_literal(&message, " The key is ");
 	text_string(&message, call->request->key->id);
 	text_char(&message, '.');
@@ -86,19 +80,73 @@ static enum call_step refuse_rate(struct call *call, const struct limit_request 
 		.code = SLICE("rate_limit_exceeded"),
 		.message = text_or(&message, SLICE("A rate limit is reached. Try again later.")),
 		.kind = kind,
-		.scope = limit_scopes[limit->answer.place],
+		.scope = owner.scope,
+		.scope_name = owner.name,
 		.retry_after_s = wait_s,
 		.headers = text_or(&header, SLICE_NONE),
 		.final = limit->answer.fits_ns == LIMIT_NEVER_NS};
 	return CALL_REFUSE;
 }
 
+/* ---- amounts and times in words ---- */
+
+/* `round_nusd` is added before the fraction of a cent is dropped. */
+static void add_amount(struct text *message, int64_t nusd, int64_t round_nusd)
+{
+	int64_t cents = add_nusd(nusd, round_nusd) / CENT_NUSD;
+
+	if (nusd < CENT_NUSD) {
+		text_usd(message, nusd);
+		return;
+	}
+	text_i64(message, cents / 100);
+	text_char(message, '.');
+	text_char(message, (char)('0' + cents / 10 % 10));
+	text_char(message, (char)('0' + cents % 10));
+}
+
 void limit_add_usd(struct text *message, const char *before, int64_t nusd)
 {
 	text_string(message, before);
-	text_usd(message, nusd);
+	add_amount(message, nusd, CENT_NUSD / 2);
 	text_literal(message, " USD");
 }
+
+void limit_add_most_usd(struct text *message, const char *before, int64_t nusd)
+{
+	text_string(message, before);
+	add_amount(message, nusd, CENT_NUSD - 1);
+	text_literal(message, " USD");
+}
+
+/* On the clocks of the budget's zone, which are named by how far they are ahead of UTC. */
+static void add_reset(struct text *message, const struct budget_calendar *calendar, uint32_t quarter)
+{
+	static const char *const months[] = {"January", "February", "March", "April", "May", "June", "July", "August",
+		"September", "October", "November", "December"};
+	int64_t minute = (int64_t)quarter * MINUTES_A_QUARTER;
+	int ahead = calendar && calendar->zone ? zone_ahead_s(calendar->zone, minute * 60) / 60 : 0;
+	struct civil_date date = civil_date((uint32_t)((minute + ahead) / (24 * 60)));
+
+	text_format(message, " The budget resets on %u %s %u at %02d:%02d UTC", date.day, months[date.month - 1],
+		date.year, (int)((minute + ahead) / 60 % 24), (int)((minute + ahead) % 60));
+	if (ahead)
+		text_format(message, "%c%02d:%02d", ahead < 0 ? '-' : '+', abs(ahead) / 60, abs(ahead) % 60);
+	text_char(message, '.');
+}
+
+struct slice limit_end_message(const struct call *call, struct text *message, struct slice otherwise)
+{
+	const char *note = call->request->settings->refusal_note;
+
+	if (note && note[0]) {
+		text_char(message, ' ');
+		text_string(message, note);
+	}
+	return text_or(message, otherwise);
+}
+
+/* ---- money ---- */
 
 /* Whether one of the prices would fit if no other call were under way. */
 static bool fits_later(const struct limit_request *limit)
@@ -126,22 +174,26 @@ static const char *advice(const struct call *call, const struct limit_request *l
 	return call->limits.advice ? call->limits.advice : "Send less";
 }
 
-/* An end user's budget has no row that a release could name. */
 static void name_release(const struct budget_refusal *refusal, struct text *message)
 {
-	if (refusal->lost_nusd && refusal->place != BUDGET_USER)
+	if (refusal->lost_nusd)
 		text_literal(message, " An operator can free the unaccounted money with POST /admin/budgets/release.");
+}
+
+static int64_t spent_nusd(const struct budget_refusal *refusal)
+{
+	return refusal->used_nusd - MIN(refusal->forgiven_nusd, refusal->used_nusd);
 }
 
 static enum call_step refuse_balance(struct call *call, const struct limit_request *limit)
 {
 	const struct budget_refusal *refusal = &limit->answer.budget;
-	struct text message = arena_text(&call->request->arena, MESSAGE_BYTES);
+	struct text message = arena_text(&call->request->arena, REFUSAL_BYTES);
 
-	limit_add_usd(&message, "This model is paid from the workspace's balance, and this request may cost up to ",
-		limit->ask.nusd);
+	limit_add_most_usd(&message,
+		"This model is paid from the workspace's balance, and this request may cost up to ", limit->ask.nusd);
 	limit_add_usd(&message, ": of ", refusal->limit_nusd - refusal->forgiven_nusd);
-	limit_add_usd(&message, " paid in, ", refusal->used_nusd - MIN(refusal->forgiven_nusd, refusal->used_nusd));
+	limit_add_usd(&message, " paid in, ", spent_nusd(refusal));
 	if (refusal->lost_nusd)
 		limit_add_usd(&message, " are used, ", refusal->lost_nusd);
 	limit_add_usd(
@@ -153,58 +205,74 @@ static enum call_step refuse_balance(struct call *call, const struct limit_reque
 	call->error = (struct api_error){.status = 402,
 		.type = SLICE("insufficient_balance"),
 		.code = SLICE("insufficient_balance"),
-		.message = text_or(&message, SLICE("This workspace's balance does not cover this request.")),
-		.scope = budget_scopes[BUDGET_BALANCE],
+		.message = limit_end_message(
+			call, &message, SLICE("This workspace's balance does not cover this request.")),
+		.scope = budget_scope_name(BUDGET_BALANCE),
 		.final = true};
 	return CALL_REFUSE;
 }
 
 static enum call_step over_budget(
-	struct call *call, enum budget_place place, const char *kind, const struct text *message)
+	struct call *call, enum budget_place place, struct named_scope owner, const char *kind, struct text *message)
 {
+	const struct slice otherwise = SLICE("A budget has no room for this request.");
 	bool of_defined_endpoint = place == BUDGET_ENDPOINT && call->endpoint->project->kind == PROJECT_ENDPOINTS;
 
 	call->error = (struct api_error){.status = of_defined_endpoint ? 422 : 402,
 		.type = SLICE("budget_exceeded"),
 		.code = SLICE("budget_exceeded"),
-		.message = text_or(message, SLICE("A budget has no room for this request.")),
+		.message =
+			of_defined_endpoint ? text_or(message, otherwise) : limit_end_message(call, message, otherwise),
 		.kind = slice_of_string(kind),
-		.scope = budget_scopes[place],
 		.final = true};
+	api_error_set_scope(&call->error, owner);
 	return CALL_REFUSE;
+}
+
+/* The dashboard reads the tag, the models and the last two amounts of the first sentence from receipts. */
+static void print_budget(const struct limit_request *limit, struct named_scope owner, struct text *message)
+{
+	const struct budget_refusal *refusal = &limit->answer.budget;
+
+	named_scope_print(owner, true, message);
+	text_literal(message, " has used ");
+	add_amount(message, spent_nusd(refusal), CENT_NUSD / 2);
+	text_string(message, refusal->place == BUDGET_USER ? " of their " : " of its ");
+	text_string(message, budget_window_name(refusal->window));
+	limit_add_usd(message, " budget of ", refusal->limit_nusd - refusal->forgiven_nusd);
+	if (refusal->meter && refusal->meter->match) {
+		text_literal(message, " for the models ");
+		text_string(message, refusal->meter->match);
+	}
+	limit_add_most_usd(message, ", and this request needs up to ", limit->ask.nusd);
+	text_char(message, '.');
+	if (refusal->reserved_nusd > 0) {
+		limit_add_usd(message, " Another ", refusal->reserved_nusd);
+		text_literal(message, " are reserved for requests in flight.");
+	}
+	if (refusal->lost_nusd) {
+		limit_add_usd(message, " Another ", refusal->lost_nusd);
+		text_literal(message, " are unaccounted, for requests that were cut off.");
+	}
 }
 
 static enum call_step refuse_budget(struct call *call, const struct limit_request *limit)
 {
 	const struct budget_refusal *refusal = &limit->answer.budget;
-	struct text message = arena_text(&call->request->arena, MESSAGE_BYTES);
+	const struct budget_calendar *calendar = refusal->meter ? budget_calendar_of(refusal->meter) : NULL;
+	uint32_t end = budget_span_at(calendar, refusal->window, limit->ask.moment).end;
+	struct named_scope owner = call_name_budget(call, refusal->place, refusal->name);
+	struct text message = arena_text(&call->request->arena, REFUSAL_BYTES);
 
-	text_literal(&message, "The ");
-	text_string(&message, budget_window_name(refusal->window));
-	text_literal(&message, " budget of ");
-	text_string(&message, budget_place_name(refusal->place));
-	if (refusal->name) {
-		text_char(&message, ' ');
-		text_string(&message, refusal->name);
-	}
-	if (refusal->meter && refusal->meter->match) {
-		text_literal(&message, " for the models ");
-		text_string(&message, refusal->meter->match);
-	}
-	limit_add_usd(&message, " has no room for this request, which may cost up to ", limit->ask.nusd);
-	limit_add_usd(&message, ": of ", refusal->limit_nusd - refusal->forgiven_nusd);
-	limit_add_usd(&message, ", ", refusal->used_nusd - MIN(refusal->forgiven_nusd, refusal->used_nusd));
-	limit_add_usd(&message, " are spent and ", refusal->reserved_nusd);
-	text_literal(&message, " are reserved for requests in flight");
-	if (refusal->lost_nusd) {
-		limit_add_usd(&message, ", and ", refusal->lost_nusd);
-		text_literal(&message, " are unaccounted, for requests that were cut off");
-	}
-	text_literal(&message, ". ");
+	print_budget(limit, owner, &message);
+	add_reset(&message, calendar, end);
+	text_char(&message, ' ');
 	text_string(&message, advice(call, limit));
-	text_literal(&message, ", or raise the budget.");
+	text_literal(&message, ", or ask for a higher budget.");
 	name_release(refusal, &message);
-	return over_budget(call, refusal->place, budget_window_name(refusal->window), &message);
+	over_budget(call, refusal->place, owner, budget_window_name(refusal->window), &message);
+	call->error.resets_at_ns = end * BUDGET_QUARTER_NS;
+	return CALL_REFUSE;
 }
 
 static void invite_retry(struct api_error *error)
@@ -223,7 +291,7 @@ static enum call_step refuse_unreachable(struct call *call, const struct budget_
 				"needs every node of cluster.join, and that of cluster.home, to be up.")
 			: SLICE("Money is left for this request, but this node cannot reach the nodes that hold it. "
 				"Try again."));
-	call->error.scope = budget_scopes[refusal->place];
+	call->error.scope = budget_scope_name(refusal->place);
 	if (refusal->place != BUDGET_BALANCE)
 		call->error.kind = slice_of_string(budget_window_name(refusal->window));
 	invite_retry(&call->error);
@@ -259,15 +327,75 @@ enum call_step limit_refuse_extension(struct call *call, const struct limit_exte
 	return limit_refuse(call, &whole);
 }
 
+/* ---- requests that no budget could admit ---- */
+
+typedef bool tag_test(const struct call *call, const struct limit_subject *tag);
+
+/* The first of the call's tags whose budget passes the test. NULL: none does. */
+static const char *find_tag(const struct call *call, tag_test *test)
+{
+	const struct limit_subject *subject = request_key_subject(call->request);
+	const struct workspace_settings *workspace = call->request->workspace;
+	uint32_t tags = subject->tags ? subject->own_tags | call_budgeted_tags(call) : 0;
+
+	for (unsigned t = 0; tags && t < workspace->tag_budget_count; t++)
+		if (tags & 1u << t && test(call, &subject->tags[t]))
+			return workspace->tag_budgets[t].tag;
+	return NULL;
+}
+
+static bool sets_per_request(const struct call *call, const struct limit_subject *tag)
+{
+	return tag->per_request_nusd == call->limits.key.subject->per_request_nusd;
+}
+
 enum call_step limit_refuse_per_request(struct call *call, int64_t least_nusd)
 {
 	const struct limit_subject *subject = call->limits.key.subject;
-	struct text message = arena_text(&call->request->arena, MESSAGE_BYTES);
+	struct named_scope owner = call_name_budget(call, subject->per_request_place, find_tag(call, sets_per_request));
+	struct text message = arena_text(&call->request->arena, REFUSAL_BYTES);
 
-	limit_add_usd(&message, "This request may cost up to ", least_nusd);
+	limit_add_most_usd(&message, "This request may cost up to ", least_nusd);
 	text_literal(&message, ", and one request of ");
-	text_string(&message, budget_place_name(subject->per_request_place));
+	named_scope_print(owner, false, &message);
 	limit_add_usd(&message, " may cost ", subject->per_request_nusd);
 	text_literal(&message, ". Send less, allow fewer output tokens, or use a cheaper model.");
-	return over_budget(call, subject->per_request_place, "per_request", &message);
+	return over_budget(call, subject->per_request_place, owner, "per_request", &message);
+}
+
+static bool lacks_reserve(const struct call *call, const struct limit_subject *tag)
+{
+	return limit_places_without_reserve(tag, call->request->settings->unbounded_reserve_nusd);
+}
+
+/* A run, a bound by model and a balance have no such setting, and use that of the other budgets. */
+static struct named_scope name_without_reserve(const struct call *call, const struct limit_subject *subject)
+{
+	unsigned places = limit_places_without_reserve(subject, call->request->settings->unbounded_reserve_nusd);
+
+	if (places)
+		return call_name_budget(call, (enum budget_place)__builtin_ctz(places), find_tag(call, lacks_reserve));
+	if (call_run_has_budget(call))
+		return (struct named_scope){"run", call->receipt.run};
+	for (unsigned i = 0; i < subject->budget_count; i++)
+		if (subject->budgets[i].settings)
+			return call_name_budget(call, subject->budgets[i].place, NULL);
+	return call_name_budget(call, BUDGET_BALANCE, NULL);
+}
+
+enum call_step limit_refuse_unbounded(
+	struct call *call, const struct limit_subject *subject, struct slice reason, struct slice field)
+{
+	struct named_scope owner = name_without_reserve(call, subject);
+	struct text message = arena_text(&call->request->arena, REFUSAL_BYTES);
+
+	text_literal(&message, "The budget of ");
+	named_scope_print(owner, false, &message);
+	text_literal(&message, " reserves nothing for a cost without a bound, and ");
+	text_add(&message, reason);
+	text_literal(&message, ", or set 'unbounded_reserve_usd' above 0. Its value at the top level of the "
+			       "configuration applies to every budget that has none.");
+	call->error = api_error_of(400, SLICE("unbounded_input"), text_or(&message, reason), field);
+	api_error_set_scope(&call->error, owner);
+	return CALL_REFUSE;
 }

@@ -4,10 +4,9 @@
 #include "core/kconfig.h"
 #include "route/metering/escrow/service.h"
 #include "route/metering/runs/claim.h"
+#include "route/serve/call/refusal_text.h"
 
 #include <sys/param.h>
-
-enum { MESSAGE_BYTES = 640 };
 
 struct call_run {
 	struct run_claim claim;
@@ -24,6 +23,13 @@ static void on_done(struct run_claim *claim)
 	if (!claim->settled)
 		run->decided(run->call);
 	request_release(request);
+}
+
+static void note_release(struct call_run *run)
+{
+	const struct request *request = run->call->request;
+
+	run->claim.exchange.id.released_s = limit_runs_released_s(request->snapshot->limits, request->key->workspace);
 }
 
 bool call_open_run(struct call *call)
@@ -46,6 +52,7 @@ bool call_open_run(struct call *call)
 	run->claim.exchange.id.team = run_team_of(request->key->workspace, request->key->team);
 	if (CONFIG(CLUSTER) && services->cluster)
 		run->claim.exchange.workspace = escrow_workspace_hash(slice_of_string(request->key->workspace));
+	note_release(run);
 	call->run = run;
 	return true;
 }
@@ -68,10 +75,15 @@ static void print_money(const struct call *call, int64_t most_nusd, struct text 
 	const struct run_totals *totals = &claim->totals;
 
 	limit_add_usd(message, " has no room for this call in its budget of ", claim->bounds->budget_nusd);
-	limit_add_usd(message, ". The call may cost up to ", most_nusd);
-	limit_add_usd(message, ", ", totals->used.nusd);
+	limit_add_most_usd(message, ". The call may cost up to ", most_nusd);
+	limit_add_usd(message, ", ", totals->used.nusd - MIN(totals->unaccounted_nusd, totals->used.nusd));
 	limit_add_usd(message, " are spent and ", totals->taken.nusd - totals->used.nusd);
 	text_literal(message, " are reserved for calls in flight.");
+	if (!totals->unaccounted_nusd)
+		return;
+	limit_add_usd(message, " Another ", totals->unaccounted_nusd);
+	text_literal(message, " are unaccounted, for calls that were cut off. An operator can free them with POST "
+			      "/admin/budgets/release.");
 }
 
 /* Returns the name of the bound's setting. */
@@ -97,7 +109,7 @@ static const char *print_bound(const struct call *call, int64_t most_nusd, struc
 
 static enum call_step refuse_exceeded(struct call *call, int64_t most_nusd)
 {
-	struct text message = arena_text(&call->request->arena, MESSAGE_BYTES);
+	struct text message = arena_text(&call->request->arena, REFUSAL_BYTES);
 	bool later = call->run->claim.may_fit_later;
 	const char *bound;
 
@@ -109,15 +121,16 @@ static enum call_step refuse_exceeded(struct call *call, int64_t most_nusd)
 	text_literal(&message, ", or raise this virtual key's runs.");
 	text_string(&message, bound);
 	text_char(&message, '.');
-	return call_refuse(call, (struct api_error){.status = 402,
-					 .type = SLICE("run_exceeded"),
-					 .code = SLICE("run_exceeded"),
-					 .message = text_or(&message, SLICE("This call's run has reached a bound.")),
-					 .kind = slice_of_string(bound),
-					 .scope = "run",
-					 .retry_after_s = later,
-					 .headers = later ? SLICE("x-should-retry: true\r\n") : SLICE_NONE,
-					 .final = !later});
+	return call_refuse(call,
+		(struct api_error){.status = 402,
+			.type = SLICE("run_exceeded"),
+			.code = SLICE("run_exceeded"),
+			.message = limit_end_message(call, &message, SLICE("This call's run has reached a bound.")),
+			.kind = slice_of_string(bound),
+			.scope = "run",
+			.retry_after_s = later,
+			.headers = later ? SLICE("x-should-retry: true\r\n") : SLICE_NONE,
+			.final = !later});
 }
 
 static enum call_step refuse_unreachable(struct call *call)
@@ -225,10 +238,12 @@ void call_run_set_aside(struct call *call, int64_t nusd)
 void call_run_settle(struct call *call, int64_t unaccounted_nusd)
 {
 	struct run_claim *claim = &call->run->claim;
-	const struct run_amount used = {
-		.nusd = add_nusd(MAX(call->charge.cost.total_nusd, 0), unaccounted_nusd + call->run->aside_nusd),
+	const struct run_amount used = {.nusd = MAX(call->charge.cost.total_nusd, 0),
 		.calls = call->kind->work(call) == WORK_UPSTREAM ? claim->held.calls : 0};
 
-	if (!claim->settled && !run_claim_settle(claim, used))
+	unaccounted_nusd += call->run->aside_nusd;
+	if (unaccounted_nusd > 0) /* a release while the call was open does not free it */
+		note_release(call->run);
+	if (!claim->settled && !run_claim_settle(claim, used, unaccounted_nusd))
 		request_hold(call->request);
 }

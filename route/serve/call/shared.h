@@ -126,7 +126,7 @@ const struct limit_subject *call_with_user(struct call *call, const struct limit
 enum call_step call_find_user(struct call *call, struct slice name);
 enum call_step call_refuse_nameless(struct call *call); /* where a user is required, and the body could name one */
 call_step_function step_user_of_head; /* step_user() for a kind that looks for a user in the body later */
-/* As limit_user_bind(), for a replay, which has its limits to itself. */
+/* Makes the user's meter at once, for a replay, which has its limits to itself. 0, -EDQUOT or -ENOMEM. */
 int call_bind_user(struct call *call, struct slice name);
 
 /* Both add to `tags`, which has the form of X-Gateway-Tags. False: out of memory. */
@@ -199,7 +199,9 @@ enum call_step limit_refuse(struct call *call, const struct limit_request *limit
 /* As if the call had asked for its reservation and the extension at once. */
 enum call_step limit_refuse_extension(struct call *call, const struct limit_extension *more);
 enum call_step limit_refuse_per_request(struct call *call, int64_t least_nusd);
-void limit_add_usd(struct text *message, const char *before, int64_t nusd); /* with its unit */
+/* `reason` is a clause in lower case, and a sentence of advice without its full stop. */
+enum call_step limit_refuse_unbounded(
+	struct call *call, const struct limit_subject *subject, struct slice reason, struct slice field);
 void limit_add_headers(const struct call *call, struct text *headers);
 struct receipt_error receipt_error_of(struct call *call); /* for a call whose status is 400 or above */
 

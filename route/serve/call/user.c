@@ -25,6 +25,28 @@ static void on_bound(struct letter *message)
 	request_release(call->request);
 }
 
+struct person_terms request_user_terms(const struct request *request, struct slice name)
+{
+	return people_terms_with_key(
+		&request->snapshot->keys->people, request->workspace, request->key, name, request->received_wall_ns);
+}
+
+static int bind_meters(struct call_user *user, const struct store *store, bool is_person)
+{
+	const struct request *request = user->call->request;
+	struct limit_user_binding binding = {.book = request->worker->limits->book,
+		.store = store,
+		.workspace = request->workspace,
+		.name = user->name,
+		.key = request->key,
+		.is_person = is_person,
+		.terms = request_user_terms(request, slice_of_string(user->name))};
+
+	limit_user_bind(&binding);
+	user->entry = binding.user;
+	return binding.result;
+}
+
 /* The request is held, and with it the snapshot that has its workspace. */
 static void bind_user(struct letter *message)
 {
@@ -33,8 +55,7 @@ static void bind_user(struct letter *message)
 	const struct worker *worker = request->worker;
 
 	assert_on_shard(worker->services->tenancy_thread);
-	user->result = limit_user_bind(worker->limits->book, worker->services->store, request->workspace,
-		request->person ? NULL : request->key, user->name, &user->entry);
+	user->result = bind_meters(user, worker->services->store, request->person);
 	shard_send(worker->shard, message, on_bound, worker->services->tenancy_thread);
 }
 
@@ -87,18 +108,15 @@ enum call_step call_note_user(struct call *call, struct slice name)
 
 int call_bind_user(struct call *call, struct slice name)
 {
-	const struct request *request = call->request;
-	const struct user_settings *users = &request->workspace->users;
+	const struct person_terms terms = request_user_terms(call->request, name);
 	struct call_user *user;
 
-	if (users->from_body && !limit_users_are_bounded(users))
+	if (call->request->workspace->users.from_body && !person_is_bounded(&terms))
 		return 0;
 	user = make_user(call, name);
 	if (!user)
 		return -ENOMEM;
-	if (user->entry)
-		return 0;
-	return limit_user_bind(request->worker->limits->book, NULL, request->workspace, NULL, user->name, &user->entry);
+	return user->entry ? 0 : bind_meters(user, NULL, true);
 }
 
 static enum call_step ask_for_meters(struct call *call)
@@ -110,6 +128,14 @@ static enum call_step ask_for_meters(struct call *call)
 	return CALL_WAIT;
 }
 
+static bool is_ready(const struct call *call, struct slice name)
+{
+	enum limit_user_stage stage = call->user->entry ? limit_user_stage(call->user->entry) : LIMIT_USER_METERED;
+
+	return stage == LIMIT_USER_KEPT ||
+	       (stage == LIMIT_USER_PLACED && !budget_has_amount(request_user_terms(call->request, name).budget->nusd));
+}
+
 /* A name takes its place for good, so a request that its key's limits of requests refuse gets none. */
 enum call_step call_find_user(struct call *call, struct slice name)
 {
@@ -117,7 +143,7 @@ enum call_step call_find_user(struct call *call, struct slice name)
 
 	if (!user)
 		return call_refuse_memory(call);
-	if (user->entry)
+	if (is_ready(call, name))
 		return step_user_found(call);
 	return call->request->person ? ask_for_meters(call) : call_try_admission(call, ask_for_meters);
 }
@@ -163,11 +189,23 @@ enum call_step step_user_found(struct call *call)
 
 const struct limit_subject *call_with_user(struct call *call, const struct limit_subject *subject)
 {
+	const struct person_terms terms = request_user_terms(call->request, slice_of_string(call->user->name));
 	struct limit_subject *joined = arena_alloc(&call->request->arena, sizeof(*joined));
 
 	if (joined) {
 		*joined = *subject;
-		limit_user_join(joined, call->user->entry, &call->request->workspace->users);
+		limit_user_join(joined, call->user->entry, &terms);
 	}
 	return joined;
+}
+
+bool call_user_has_budget(const struct call *call)
+{
+	return call->user &&
+	       request_user_terms(call->request, slice_of_string(call->user->name)).budget_source != SOURCE_NONE;
+}
+
+const char *call_user_name(const struct call *call)
+{
+	return call->user->name;
 }

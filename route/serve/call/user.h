@@ -1,8 +1,13 @@
-/* End users who are only a name in receipts. See shared.h for those who have meters. */
+/* What applies to a call's end user. See shared.h for finding their meters. */
 #ifndef ROUTE_SERVE_CALL_USER_H
 #define ROUTE_SERVE_CALL_USER_H
 
 #include "route/serve/call/shared.h"
+
+/* The budget and the limits of that user, with the request's key and at its time. The request has a workspace. */
+struct person_terms request_user_terms(const struct request *request, struct slice name);
+const char *call_user_name(const struct call *call); /* the call has a user with meters */
+bool call_user_has_budget(const struct call *call);  /* false also if the call has no user */
 
 /* As call_find_user(), but it makes no meters, so it never waits and `users.max` does not count the name. */
 enum call_step call_note_user(struct call *call, struct slice name);

@@ -6,6 +6,8 @@
 #include "route/control/access/lockout.h"
 #include "route/metering/limits/user.h"
 #include "route/oidc/person.h"
+#include "route/serve/call/scope_name.h"
+#include "route/serve/call/user.h"
 #include "route/serve/local/pages.h"
 #include "route/serve/request/user_header.h"
 #include "route/settings/text.h"
@@ -108,49 +110,57 @@ bool holder_admit(struct request *request)
 
 /* ---- GET /v1/me ---- */
 
+/* The holder's own meter, which only a person who has signed in sees. */
 struct binding {
-	struct letter message;
+	struct limit_user_opening opening; /* its terms have a budget only if the holder has one as an end user */
 	struct request *request;
-	struct limit_entry *user; /* NULL unless a person has signed in, and has a budget as an end user */
-	int result;
 };
 
-/* NULL: the holder is no end user, or has no budget as one. */
-static const struct budget_settings *user_budget(const struct request *request)
+static void find_terms(const struct request *request, struct person_terms *terms)
 {
-	const struct budget_settings *budget = request->workspace ? &request->workspace->users.budget : NULL;
-
-	if (!budget || !request->person || !request->person->user[0])
-		return NULL;
-	return budget_limits(budget) || budget->per_request_nusd >= 0 ? budget : NULL;
+	*terms = (struct person_terms){.budget_source = SOURCE_NONE};
+	if (request->workspace && request->person && request->person->user[0])
+		*terms = request_user_terms(request, slice_of_string(request->person->user));
 }
 
 /* What was spent of a shared budget would tell of the others. */
-static void print_windows(const struct request *request, const struct budget_scope *scope, struct text *json)
+static void print_window(
+	const struct request *request, const struct budget_scope *scope, enum budget_window window, struct text *json)
 {
 	bool is_own = scope->place == BUDGET_USER ? !is_named_by_header(request)
 						  : scope->place == BUDGET_KEY && !request->person;
+	uint32_t moment = budget_moment(request->received_wall_ns);
+	struct budget_span span =
+		scope->meter ? budget_span_at(budget_calendar_of(scope->meter), window, moment)
+			     : limit_user_span(request->snapshot->limits, request->workspace, window, moment);
 
-	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
-		if (scope->limits_nusd[window] < 0)
-			continue;
-		json_put_object(json, NULL);
-		json_put_string(json, "scope", budget_scope_name(scope->place));
-		json_put_string(json, "match", scope->meter ? scope->meter->match : NULL);
-		json_put_bool(json, "shared", !is_own);
-		if (is_own) {
-			budget_print_window(scope, window, budget_moment(request->received_wall_ns), json);
-		} else {
-			json_put_string(json, "window", budget_window_name(window));
-			json_put_usd(json, "limit_usd", scope->limits_nusd[window]);
-		}
-		text_char(json, '}');
+	json_put_object(json, NULL);
+	json_put_string(json, "scope", budget_scope_name(scope->place));
+	json_put_text(json, "scope_name", request_name_budget(request, scope->place, scope->name).name);
+	json_put_string(json, "match", scope->meter ? scope->meter->match : NULL);
+	json_put_bool(json, "shared", !is_own);
+	if (is_own) {
+		budget_print_window(scope, window, moment, json);
+	} else {
+		json_put_string(json, "window", budget_window_name(window));
+		json_put_usd(json, "limit_usd", scope->limits_nusd[window]);
+		json_put_time(json, "starts_at", span.start * BUDGET_QUARTER_NS);
+		json_put_time(json, "resets_at", span.end * BUDGET_QUARTER_NS);
 	}
+	text_char(json, '}');
 }
 
-static void print_budgets(const struct request *request, const struct limit_subject *subject, struct text *json)
+static void print_windows(const struct request *request, const struct budget_scope *scope, struct text *json)
 {
-	const struct budget_settings *named = is_named_by_header(request) ? user_budget(request) : NULL;
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
+		if (scope->limits_nusd[window] >= 0)
+			print_window(request, scope, window, json);
+}
+
+static void print_budgets(const struct request *request, const struct limit_user_binding *user, struct text *json)
+{
+	const struct limit_subject *subject = request->subject;
+	const struct budget_settings *own = user->terms.budget_source == SOURCE_NONE ? NULL : user->terms.budget;
 	int64_t per_request_nusd = subject->per_request_nusd;
 
 	json_put_array(json, "budgets");
@@ -162,12 +172,14 @@ static void print_budgets(const struct request *request, const struct limit_subj
 			print_windows(request, &bound, json);
 		}
 	}
-	if (named) {
-		const struct budget_scope user = {.place = BUDGET_USER, .limits_nusd = BUDGET_AMOUNTS(named->nusd)};
+	if (own) {
+		const struct budget_scope unmetered = {
+			.place = BUDGET_USER, .limits_nusd = BUDGET_AMOUNTS(own->nusd), .name = request->person->user};
+		const struct budget_scope scope = user->user ? limit_user_scope(user->user, own) : unmetered;
 
-		print_windows(request, &user, json);
-		if ((uint64_t)named->per_request_nusd < (uint64_t)per_request_nusd) /* -1, no bound, is the greatest */
-			per_request_nusd = named->per_request_nusd;
+		print_windows(request, &scope, json);
+		if ((uint64_t)own->per_request_nusd < (uint64_t)per_request_nusd) /* -1, no bound, is the greatest */
+			per_request_nusd = own->per_request_nusd;
 	}
 	text_char(json, ']');
 	if (json_put_known(json, "per_request_usd", per_request_nusd >= 0))
@@ -179,10 +191,7 @@ static void print_me(const struct request *request, struct text *json)
 	const struct binding *binding = request_handler(request, HANDLER_HOLDER_BINDING);
 	const struct key_settings *key = request->key;
 	const struct person *person = request->person;
-	struct limit_subject subject = *request->subject;
 
-	if (binding->user)
-		limit_user_join(&subject, binding->user, &request->workspace->users);
 	text_literal(json, "{\"key\":{");
 	json_put_string(json, "id", key->id);
 	json_put_string(json, "name", key->name);
@@ -204,19 +213,18 @@ static void print_me(const struct request *request, struct text *json)
 	json_put_u64(json, "personal_keys",
 		person && person->key_rule && !request->identifying.personal_key_id ? person->key_rule->personal_keys
 										    : 0);
-	print_budgets(request, &subject, json);
+	print_budgets(request, &binding->opening.binding, json);
 	text_literal(json, "}\n");
 }
 
-static void on_bound(struct letter *message)
+static void on_opened(struct limit_user_opening *opening)
 {
-	const struct binding *binding = container_of(message, struct binding, message);
-	struct request *request = binding->request;
+	struct request *request = container_of(opening, struct binding, opening)->request;
 
 	assert_on_shard(request->worker->shard);
-	if (binding->result == -EDQUOT)
+	if (opening->binding.result == -EDQUOT)
 		page_refuse(request, 403, SLICE("too_many_users"), SLICE(TOO_MANY_USERS), SLICE_NONE);
-	else if (binding->result < 0)
+	else if (opening->binding.result < 0)
 		request_refuse_memory(request);
 	else if (!request->gone)
 		request_answer_printed(request, MEDIA_JSON, print_me);
@@ -224,16 +232,22 @@ static void on_bound(struct letter *message)
 }
 
 /* The request is held, and with it the snapshot that has its workspace. */
-static void bind_user(struct letter *message)
+static void open_meter(struct request *request, struct limit_user_opening *opening)
 {
-	struct binding *binding = container_of(message, struct binding, message);
-	const struct request *request = binding->request;
 	const struct worker *worker = request->worker;
 
-	assert_on_shard(worker->services->tenancy_thread);
-	binding->result = limit_user_bind(worker->limits->book, worker->services->store, request->workspace, NULL,
-		request->person->user, &binding->user);
-	shard_send(worker->shard, message, on_bound, worker->services->tenancy_thread);
+	*opening = (struct limit_user_opening){.binding = {.book = worker->limits->book,
+						       .store = worker->services->store,
+						       .workspace = request->workspace,
+						       .name = request->person->user,
+						       .key = request->key,
+						       .is_person = true,
+						       .terms = opening->binding.terms},
+		.shard = worker->shard,
+		.binding_thread = worker->services->tenancy_thread,
+		.done = on_opened};
+	request_hold(request);
+	limit_user_open(opening);
 }
 
 static void page_me(struct request *request)
@@ -245,17 +259,16 @@ static void page_me(struct request *request)
 		return;
 	}
 	request_set_handler(request, HANDLER_HOLDER_BINDING, binding);
-	*binding = (struct binding){.message.open = bind_user, .request = request};
+	*binding = (struct binding){.request = request};
 	if (!holder_admit(request))
 		return;
+	find_terms(request, &binding->opening.binding.terms);
 	/* A user's meter counts all keys of the workspace, and any of them can name anybody. So a name opens no meter.
 	 */
-	if (!user_budget(request) || is_named_by_header(request)) {
+	if (binding->opening.binding.terms.budget_source == SOURCE_NONE || is_named_by_header(request))
 		request_answer_printed(request, MEDIA_JSON, print_me);
-		return;
-	}
-	request_hold(request);
-	shard_post(request->worker->services->tenancy_thread, &binding->message, request->worker->shard);
+	else
+		open_meter(request, &binding->opening);
 }
 
 const struct route page_holder_routes[] = {

@@ -76,15 +76,19 @@ static void page_spend(struct request *request)
 		page_ask_store(request, &query, page_answer_found);
 }
 
-/* An error's message is left out: it may quote a prompt, or what others have spent of a shared budget. */
+/* Only a refusal for money has its message, which the holder was told before. Others may quote a prompt. */
 static void print_error(const struct receipt_error *error, struct text *json)
 {
+	static const char *const for_money[] = {"budget_exceeded", "insufficient_balance", "run_exceeded", NULL};
+
 	if (!json_put_known(json, "error", error->code.size))
 		return;
 	text_char(json, '{');
 	json_put_text(json, "code", error->code);
 	json_put_text_or_null(json, "kind", error->kind);
 	json_put_text_or_null(json, "scope", error->scope);
+	json_put_text_or_null(json, "message",
+		error->scope.size && slice_is_among(error->code, for_money) ? error->message : SLICE_NONE);
 	text_char(json, '}');
 }
 

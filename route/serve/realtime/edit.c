@@ -7,6 +7,7 @@
 #include "proto/json/arena.h"
 #include "proto/llm/chat/chat.h"
 #include "route/serve/call/guard.h"
+#include "route/serve/call/user.h"
 
 #include <assert.h>
 
@@ -81,14 +82,18 @@ static bool edit_transcriber(struct call *call, json_ref object, struct json_edi
 	return replace_string(call, edits, json_member(json, transcription, SLICE("model")), upstream);
 }
 
+static bool has_budget(const struct call *call)
+{
+	return request_key_subject(call->request)->has_budget || call_user_has_budget(call);
+}
+
 static bool check_prompt(struct call *call, json_ref object)
 {
 	const struct json_parser *json = call_parser(call);
 
-	return !chat_given(json, json_member(json, object, SLICE("prompt"))) ||
-	       !request_key_subject(call->request)->has_budget ||
+	return !chat_given(json, json_member(json, object, SLICE("prompt"))) || !has_budget(call) ||
 	       refuse(call, 400, "unbounded_input",
-		       "This virtual key has a budget, and a stored prompt's size is not known. Send 'instructions'.",
+		       "This session has a budget, and a stored prompt's size is not known. Send 'instructions'.",
 		       "prompt");
 }
 
@@ -98,14 +103,14 @@ static bool check_tools(struct call *call, json_ref object)
 	const struct json_parser *json = call_parser(call);
 	json_ref tools = json_member(json, object, SLICE("tools"));
 
-	if (!request_key_subject(call->request)->has_budget)
+	if (!has_budget(call))
 		return true;
 	for (json_ref tool = chat_first(json, tools); tool != JSON_NONE; tool = json_next(json, tool)) {
 		struct slice type = chat_member_text(json, tool, SLICE("type"));
 
 		if (type.data && !slice_equal(type, SLICE("function")))
 			return refuse(call, 400, "unbounded_input",
-				"This virtual key has a budget, and nothing bounds the input from a tool that the "
+				"This session has a budget, and nothing bounds the input from a tool that the "
 				"provider runs. Offer only tools of the type 'function'.",
 				"tools");
 	}
@@ -142,7 +147,7 @@ static void edit_output_limit(struct call *call, json_ref object, struct json_ed
 			   slice_equal(chat_member_text(json, object, SLICE("type")), SLICE("realtime"));
 
 	if (model->max_output_tokens || realtime_limits_output(json, object) ||
-		!(subject->has_budget || subject->bounds_models || (model->hosted && subject->has_balance)))
+		!(has_budget(call) || subject->bounds_models || (model->hosted && subject->has_balance)))
 		return;
 	if (limit != JSON_NONE)
 		json_replace(edits, json, limit, SLICE("4096"));

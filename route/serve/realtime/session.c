@@ -91,7 +91,7 @@ void session_refuse(struct realtime_session *session, unsigned status, struct sl
 
 void session_fail(struct realtime_session *session, struct api_error error)
 {
-	char memory[1024];
+	char memory[4096];
 	struct text body = text_over(memory, sizeof(memory));
 
 	api_error_print(&error, request_id(session_request(session)), &body);

@@ -73,7 +73,8 @@ static uint32_t named_wait_s(const struct dialect *dialect, const struct api_err
 void response_init_error(struct response *response, struct request *request, const struct api_error *error)
 {
 	struct api_error told = *error;
-	size_t capacity = 1024 + 6 * (error->message.size + error->param.size + error->code.size) +
+	size_t capacity = 1024 +
+			  6 * (error->message.size + error->param.size + error->code.size + error->scope_name.size) +
 			  error->upstream.size + error->members.size;
 	struct text body = arena_text(&request->arena, capacity);
 

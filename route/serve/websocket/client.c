@@ -12,7 +12,7 @@
 /* A browser that offers its key as a subprotocol gives up unless the server chooses one. It is this other one. */
 #define SUBPROTOCOL SLICE("realtime")
 
-enum { ERROR_BYTES = 2048 };
+enum { ERROR_BYTES = 4096 };
 
 static struct pace *pace_of(const struct client_socket *client)
 {

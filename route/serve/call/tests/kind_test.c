@@ -84,7 +84,7 @@ SPEC(a_budget_is_reserved_and_settled_until_it_refuses)
 	finish_tool();
 	serve("poor", "");
 	post("poor", "");
-	check_end(402, "0.0006 USD are spent", 0);
+	check_end(402, "has used 0.0006 of", 0);
 	assert_false(tool()->started);
 	assert_int_equal(calls.metrics.cost_nusd, 2 * TOOL_COST_NUSD);
 }

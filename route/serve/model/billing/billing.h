@@ -71,4 +71,10 @@ bool bounds_differ(const struct model_call *call, const struct candidate *candid
  */
 bool bounds_move(struct model_call *call, const struct candidate *candidate);
 
+/* What the call reserves besides if its cost has no bound. 0: it is refused then. */
+static inline int64_t call_unbounded_reserve_nusd(const struct call *call)
+{
+	return limit_unbounded_reserve_nusd(call->limits.key.subject, call->request->settings->unbounded_reserve_nusd);
+}
+
 #endif

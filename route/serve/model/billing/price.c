@@ -154,7 +154,7 @@ static bool lacks_bound(const struct model_call *call, const struct candidate *c
 
 static __attribute__((noinline)) void reserve_for_unbounded(struct model_call *call)
 {
-	int64_t reserve_nusd = limit_unbounded_reserve_nusd(call->base.limits.key.subject);
+	int64_t reserve_nusd = call_unbounded_reserve_nusd(&call->base);
 
 	for (unsigned i = 0; reserve_nusd > 0 && i < call->plan.candidate_count; i++)
 		call->budget.unbounded |= lacks_bound(call, &call->plan.candidates[i]);
@@ -252,18 +252,18 @@ static enum call_step refuse_all(struct model_call *call, const struct pricing *
 		return limit_refuse_per_request(&call->base, pricing->least_nusd);
 	if (pricing->gap)
 		return call_refuse(&call->base, ways_refusal(pricing->gap));
+	if (pricing->side && side_only_lacks_bound(call))
+		return limit_refuse_unbounded(&call->base, call->base.limits.key.subject,
+			call->body.side.refusal->message, call->body.side.field);
 	if (pricing->side) {
 		call->base.error = *call->body.side.refusal;
 		call->base.error.param = call->body.side.field;
 		return CALL_REFUSE;
 	}
 	if (pricing->unbounded)
-		return call_refuse(&call->base,
-			api_error_of(400, SLICE("unbounded_input"),
-				SLICE("This virtual key has a budget, and the size of this field's input is not known. "
-				      "Send the content itself, set 'unbounded_reserve_usd' in each of its budgets, or "
-				      "use a key without a budget."),
-				unbounded_field(&call->body.prompt)));
+		return limit_refuse_unbounded(&call->base, call->base.limits.key.subject,
+			SLICE("the size of this field's input is not known. Send the content itself"),
+			unbounded_field(&call->body.prompt));
 	return call_refuse(
 		&call->base, api_error_of(400, SLICE("price_unknown"),
 				     SLICE("This virtual key has a budget, and this model has no price. Use another "
@@ -309,7 +309,7 @@ static enum call_step price_candidates(struct call *base)
 	unsigned kept = 0;
 
 	recall_note_bound(call);
-	if (base->limits.key.subject->unbounded_reserve_nusd)
+	if (base->limits.key.subject->unbounded_reserve_nusd > 0 || call->request->settings->unbounded_reserve_nusd > 0)
 		reserve_for_unbounded(call);
 	for (unsigned i = 0; i < plan->candidate_count; i++) {
 		enum receipt_verdict verdict = price_candidate(call, &pricing, &plan->candidates[i]);

@@ -23,7 +23,11 @@ enum {
 	USES_MAX = 1000,          /* with counts below 2^31, no sum of tokens overflows */
 };
 
-#define UNBOUNDED(text) REFUSAL("unbounded_input", text ", set 'unbounded_reserve_usd' in each of its budgets")
+/* limit_refuse_unbounded() completes these messages. */
+#define UNBOUNDED(text)                                                                                                \
+	{                                                                                                              \
+		.status = 400, .code = SLICE_INIT("unbounded_input"), .message = SLICE_INIT(text)                      \
+	}
 #define REFUSAL(code_, text)                                                                                           \
 	{                                                                                                              \
 		.status = 400, .code = SLICE_INIT(code_),                                                              \
@@ -323,7 +327,7 @@ void side_bound(struct model_call *call)
 		bound = bound_of(call, &sides);
 	call->body.prompt.may_vary |= sides.count && call->body.prompt.files; /* a count would cover one pass alone */
 	/* A reserve admits what has no bound, but nothing can be booked without a price. */
-	if (call->base.limits.key.subject->unbounded_reserve_nusd > 0 && (sides.count || sides.refusal))
+	if ((sides.count || sides.refusal) && call_unbounded_reserve_nusd(&call->base) > 0)
 		walk_sides(call,
 			&(struct side_walk){call->payload.json, check_price, &(struct price_check){call, &sides}});
 	if (thread_is_asked(call))

@@ -176,6 +176,7 @@ static enum call_step refuse_tokens(struct model_call *call, uint64_t prompt_tok
 		.message = text_or(&message, SLICE("This request needs more tokens than this endpoint allows.")),
 		.kind = SLICE("max_tokens_per_request"),
 		.scope = "endpoint",
+		.scope_name = call->base.endpoint->name,
 		.final = true};
 	return CALL_REFUSE;
 }

@@ -2,7 +2,6 @@
 #include "route/serve/model/intake/intake.h"
 
 #include "proto/llm/chat/chat.h"
-#include "route/metering/limits/user.h"
 #include "route/serve/call/revocation.h"
 #include "route/serve/call/user.h"
 #include "route/settings/text.h"
@@ -55,22 +54,25 @@ enum call_step body_user_read(struct call *base)
 enum call_step body_user_find(struct call *base)
 {
 	struct slice name = slice_of_string(model_call_of(base)->body.user);
+	const struct person_terms terms = request_user_terms(base->request, name);
 
 	if (revocation_check_user(base, name) == CALL_REFUSE)
 		return CALL_REFUSE;
-	return limit_users_are_bounded(&base->request->workspace->users) ? call_find_user(base, name)
-									 : call_note_user(base, name);
+	return person_is_bounded(&terms) ? call_find_user(base, name) : call_note_user(base, name);
 }
 
 bool body_waits_for_user(const struct call *base)
 {
 	const struct request *request = base->request;
 	const struct user_settings *users;
+	struct person_terms terms;
 
 	if (!call_names_users(base))
 		return false;
 	users = &request->workspace->users;
-	return request->person || users->header || users->required || limit_users_are_bounded(users);
+	terms = request_user_terms(request, SLICE("")); /* the defaults */
+	return request->person || users->header || users->required || person_is_bounded(&terms) ||
+	       request->snapshot->keys->people.by_place.count;
 }
 
 bool body_user_read_late(struct model_call *call)

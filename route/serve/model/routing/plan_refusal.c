@@ -125,17 +125,17 @@ static const struct api_error provider_not_allowed = {.status = 403,
 	.param = SLICE_INIT("model")};
 
 /* Under a budget, a connection of its own would not help either. A file is bounded by the context window. */
-static const struct api_error unbounded_reference = {.status = 400,
-	.code = SLICE_INIT("unbounded_input"),
-	.message = SLICE_INIT("This virtual key has a budget, and the size of what the provider stores is not known. "
-			      "Send the content itself, or set 'unbounded_reserve_usd' in each of its budgets.")};
-
-static bool is_unbounded(const struct model_call *call, struct slice reference)
+static enum call_step refuse_reference(struct call *call, struct slice reference)
 {
-	const struct limit_subject *subject = request_key_subject(call->request);
+	const struct limit_subject *subject = limits_subject(call);
 
-	return subject->has_budget && !limit_unbounded_reserve_nusd(subject) &&
-	       !slice_equal(reference, SLICE("file_id"));
+	if (subject && subject->has_budget && !slice_equal(reference, SLICE("file_id")) &&
+		!limit_unbounded_reserve_nusd(subject, call->request->settings->unbounded_reserve_nusd))
+		return limit_refuse_unbounded(call, subject,
+			SLICE("the size of what the provider stores is not known. Send the content itself"), reference);
+	call->error = named_objects_shared;
+	call->error.param = reference;
+	return CALL_REFUSE;
 }
 
 enum call_step plan_refuse_empty(struct model_call *call)
@@ -148,12 +148,8 @@ enum call_step plan_refuse_empty(struct model_call *call)
 	if (plan->lacks_own_credential)
 		return call_refuse(&call->base,
 			call->objects && call->objects->line ? own_credential_unserved : own_credential_missing);
-	if (plan->refused_reference.data) {
-		call->base.error =
-			is_unbounded(call, plan->refused_reference) ? unbounded_reference : named_objects_shared;
-		call->base.error.param = plan->refused_reference;
-		return CALL_REFUSE;
-	}
+	if (plan->refused_reference.data)
+		return refuse_reference(&call->base, plan->refused_reference);
 	if (plan->verdict_count == 0)
 		return call_refuse(&call->base, call->choice.automatic ? lasting[VERDICT_NOT_ALLOWED] : no_deployment);
 	verdict = plan->verdicts[0].verdict;

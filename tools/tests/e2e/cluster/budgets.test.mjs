@@ -33,8 +33,8 @@ const tests = {
         if (!answer.ok) refusals.push(answer.text);
       });
       await Promise.race([racing, until(() => refusals.length + provider.held.length === 320, "each call is refused or held")]);
-      const [, spent, reserved] = refusals[0].match(/([\d.]+) USD are spent and ([\d.]+) USD are reserved/);
-      assert.ok(tokensOf(spent) + tokensOf(reserved) >= 99500, refusals[0]);
+      const [, spent, reserved] = refusals[0].match(/has used ([\d.]+) of .* Another ([\d.]+) USD are reserved/);
+      assert.ok(tokensOf(spent) + tokensOf(reserved) >= 99000, refusals[0]); // over 99,700, in whole cents
       assert.equal(provider.billedTokens + 300 * provider.held.length, 99900, "by the provider's count");
       provider.release();
       await racing;
@@ -101,7 +101,7 @@ workspaces:
         await node.admin("GET", "/admin/receipts"); // commits them
         await setBudget(node, 1000);
       }
-      await until(async () => /0\.006 USD are spent/.test((await call(home, APP, 2000)).text), "the home knows of both");
+      await until(async () => /has used 0\.006 of/.test((await call(home, APP, 2000)).text), "the home knows of both");
       assert.equal(await useUp([home], APP, 100), 400);
       await setBudget(other, 100000);
       await served(other, APP, 100);
@@ -171,7 +171,7 @@ workspaces:
       provider.inOneChunk = true;
       const { text } = await served(node, APP, undefined, { stream: true });
       assert.deepEqual(text.match(/"finish_reason":"\w+"/g), ['"finish_reason":"stop"']);
-      assert.match((await call(node, APP, 5000)).text, /0\.03 USD are spent/);
+      assert.match((await call(node, APP, 5000)).text, /has used 0\.03 of/);
     }),
 
   "a home is moved, lost, and replaced by its backup": ({ build }) =>
@@ -183,7 +183,7 @@ workspaces:
       await served(second, APP, 1000);
       assert.equal((await run(`${build}/tollgate`, ["backup", backup, "-d", second.store])).code, 0);
       await served(second, APP, 1000);
-      await until(async () => /0\.02 USD are spent/.test((await call(first, APP, 20000)).text), "the spend is known");
+      await until(async () => /has used 0\.02 of/.test((await call(first, APP, 20000)).text), "the spend is known");
       await second.kill();
       fs.rmSync(second.store, { recursive: true });
       assert.equal((await run(`${build}/tollgate`, ["restore", backup, "-d", second.store])).code, 0);
@@ -244,7 +244,7 @@ projects: [{ id: shop, endpoints: [{ slug: ask, model: till/own, budget: { month
     withMoney(build, { extra: key("app", budget(10000)), cluster: { epsilon_percent: 20, max_nodes: 4 } }, async (cluster) => {
       const [home, other] = cluster.nodes;
       await served(home, APP, 4000);
-      await until(async () => /0\.04 USD are spent/.test((await call(other, APP, 20000)).text), "the spend is known");
+      await until(async () => /has used 0\.04 of/.test((await call(other, APP, 20000)).text), "the spend is known");
       other.options.extra += `${key("new", `workspace: new, ${budget(1000)}`)}workspaces: [{ id: default }, { id: new }]\n`;
       await other.reload({ keys: [ringKey()], lease_wait_ms: 100 });
       assert.match((await call(other, "new-key", 100)).text, /no owner node yet/);
@@ -256,7 +256,7 @@ projects: [{ id: shop, endpoints: [{ slug: ask, model: till/own, budget: { month
       }
       await other.reload({ keys: [cluster.key], budget_mode: "strict", lease_wait_ms: 30000 });
       await served(other, "new-key", 100);
-      await until(async () => /0\.1 USD are spent/.test((await call(home, APP, 20000)).text), "the home knows of the debt");
+      await until(async () => /has used 0\.10 of/.test((await call(home, APP, 20000)).text), "the home knows of the debt");
       assert.equal(await useUp(cluster.nodes, APP, 100), 0);
     }),
 
@@ -270,7 +270,8 @@ projects: [{ id: shop, endpoints: [{ slug: ask, model: till/own, budget: { month
         await node.reload({ budget_mode: "bounded" });
         provider.promptTokens = 3000;
         await until(async () => (await call(node, APP, 10, long)).ok, "the estimate fits");
-        await until(async () => /0\.0301 USD are spent/.test((await call(node, APP, 10, long)).text), "all of it is booked");
+        await until(async () => (await node.admin("GET", "/admin/budgets")).body.data.some(({ spent_usd }) => spent_usd === 0.0301), "all of it is booked");
+        assert.match((await call(node, APP, 10, long)).text, /has used 0\.03 of/);
         assert.equal(await overruns(), "0");
         assert.equal((await call(node, "capped-key", 10, long)).ok, false);
         assert.equal((await call(node, KEY, 10, { ...long, model: "till/hosted-reader" })).ok, false);

@@ -58,7 +58,7 @@ for (const [scope, patch] of Object.entries(BUDGETS)) {
       await change(world, "PATCH", ...patch(own, { monthly_usd: (CALLS + 2.5) * CALL_USD }));
       release();
       for (const answer of await Promise.all(running)) assert.equal(answer.status, 200, answer.text);
-      await eventually(async () => / 0\.05 USD are spent/.test((await own.call("paid", { max_tokens: 100 })).text), "they are counted");
+      await eventually(async () => /has used 0\.05 of/.test((await own.call("paid", { max_tokens: 100 })).text), "they are counted");
       assert.equal(await spendAll(own), 2);
     };
   }
@@ -71,7 +71,7 @@ for (const [scope, patch] of Object.entries(BUDGETS)) {
       return () => (gates[count](), answer);
     };
     const spent = (calls) => eventually(async () =>
-      (await own.call("paid", { max_tokens: 100 })).text.includes(` ${calls / 100} USD are spent`), `${calls} calls are counted`);
+      (await own.call("paid", { max_tokens: 100 })).text.includes(`has used ${(calls / 100).toFixed(2)} of`), `${calls} calls are counted`);
     await world.answer(() => new Promise((resolve) => gates.push(resolve)));
     await (await hold())();
     const earlier = [await hold(), await hold()];

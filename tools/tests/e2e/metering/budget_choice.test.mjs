@@ -22,7 +22,7 @@ const tests = {
     const direct = await call(world, "little-key", "test/dear");
     assert.equal(direct.status, 402, direct.text);
     assert.equal(direct.error.kind, "monthly");
-    assert.match(direct.error.message, /may cost up to 0\.00\d+ USD: of 0\.0005 USD/);
+    assert.match(direct.error.message, /budget of 0\.0005 USD, and this request needs up to 0\.00\d+ USD/);
     const answer = await call(world, "little-key", "test/dear-first");
     assert.deepEqual([answer.status, answer.model], [200, "test/mock"], answer.text);
     assert.deepEqual(await verdicts(answer), ["test/dear-first over_budget", "test/mock chosen"]);

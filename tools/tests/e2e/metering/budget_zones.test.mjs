@@ -152,7 +152,7 @@ const inTime = {
       await crash(node);
       assert.deepEqual((await rowsOf(node, key.id)).map(({ spent_usd }) => tokensOf(spent_usd)), [200, 500]);
       assert.equal(await useUp([node], key.secret, 100), 300);
-      assert.match((await call(node, key.secret, 100)).text, /of 0\.005 USD, 0\.005 USD are spent/);
+      assert.match((await call(node, key.secret, 100)).text, /has used 0\.005 of its \w+ budget of 0\.005 USD/);
       const [record] = (await node.admin("GET", "/admin/audit?action=budget.reset")).body.data;
       assert.deepEqual([record.object, record.before.spent_usd, record.before.window], [key.id, 0.003, "daily"]);
       await goTo(Date.parse("2031-06-11T12:00Z"));
@@ -363,7 +363,7 @@ const bounds = {
     assert.deepEqual(await key.statuses("own/big", "big", "best", "own/small", "own/unpriced"), [200, 200, 402, 200, 200]);
     const { error } = await key.ask("own/big");
     assert.deepEqual([error.code, error.kind], ["budget_exceeded", "monthly"]);
-    assert.match(error.message, /budget of this virtual key for the models best has no room/);
+    assert.match(error.message, /^Key \S+ has used .* USD for the models best, and this request/);
     const answer = await world.admin("POST", "/budgets/reset", { scope: "key", id: key.id, window: "monthly", match: "best" });
     assert.equal(answer.status, 200, answer.text);
     assert.deepEqual(await key.statuses("best", "best", "best"), [200, 200, 402]);

@@ -79,7 +79,7 @@ async function race(world, key, count, atOnce, more = {}) {
         admitted++;
         spent += nusd(answer.cost);
       } else {
-        expectOver(answer, "daily", /of this virtual key/, { racing: true });
+        expectOver(answer, "daily", /^Key \S+ has used/, { racing: true });
       }
     }
   };
@@ -94,7 +94,7 @@ const tests = {
       spent += nusd(answer.cost);
       assert.ok(calls < 1000);
     }
-    expectOver(answer, "monthly", /The monthly budget of this virtual key has no room for this request, which may cost up to 0\.000\d+ USD: of 0\.001 USD/);
+    expectOver(answer, "monthly", /^Key \S+ has used [\d.]+ of its monthly budget of 0\.001 USD, and this request needs up to 0\.000\d+ USD/);
     assert.ok(spent <= 1000000 && spent > 500000, `${spent}`);
     // What costs less at most still fits.
     assert.equal((await call(world, "poor-key", { max_tokens: 5 })).status, 200);
@@ -102,7 +102,7 @@ const tests = {
 
   async "one request's price has a bound of its own"(world) {
     assert.equal((await call(world, "careful-key", { max_tokens: 50 })).status, 200);
-    expectOver(await call(world, "careful-key", { max_tokens: 500 }), "per_request", /one request of this virtual key may cost 0\.0001 USD/);
+    expectOver(await call(world, "careful-key", { max_tokens: 500 }), "per_request", /one request of key careful may cost 0\.0001 USD/);
     const long = await call(world, "careful-key", { max_tokens: 1, messages: [{ role: "user", content: "x".repeat(1000) }] });
     expectOver(long, "per_request", /may cost up to/);
   },
@@ -111,10 +111,10 @@ const tests = {
     let answer;
     for (let calls = 0; (answer = await call(world, calls % 2 ? "mate-key" : "other-mate-key", { max_tokens: 100 })).status === 200; calls++)
       assert.ok(calls < 100);
-    expectOver(answer, "weekly", /The weekly budget of this virtual key's team/);
+    expectOver(answer, "weekly", /^Team \S+ has used [\d.]+ of its weekly budget/);
     let spent = 0;
     for (let calls = 0; (answer = await call(world, "guest-key", { max_tokens: 100 })).status === 200; calls++) spent += nusd(answer.cost);
-    expectOver(answer, "daily", /The daily budget of this workspace/);
+    expectOver(answer, "daily", /^Workspace \S+ has used [\d.]+ of its daily budget/);
     assert.ok(spent <= 500000 && spent > 300000, `${spent}`);
   },
 
@@ -342,7 +342,7 @@ workspaces: [{ id: tenant, platform_fee_percent: 10 }]
     },
 
     async "a key's budget holds besides"(world) {
-      expectOver(await call(world, "bound-key", { model: "own/hosted", max_tokens: 100 }), "daily", /of this virtual key/);
+      expectOver(await call(world, "bound-key", { model: "own/hosted", max_tokens: 100 }), "daily", /^Key \S+ has used/);
       assert.equal((await call(world, "bound-key", { model: "own/hosted", max_tokens: 5 })).status, 200);
     },
 
@@ -519,7 +519,7 @@ const restarting = {
       const before = total(await receiptsOf(world, ofKey));
       const refused = await call(world, "loaded-key", { max_tokens: 1000000 });
       assert.equal(refused.status, 402, refused.text);
-      const said = refused.error.message.match(/of 0\.01 USD, (0\.\d+) USD are spent/);
+      const said = refused.error.message.match(/has used (0\.00\d+) of its \w+ budget of 0\.01 USD/);
       assert.equal(nusd(Number(said[1])), before, refused.error.message);
       await race(world, "loaded-key", 600, 32, { max_tokens: 20 });
       const receipts = await receiptsOf(world, ofKey);
@@ -536,8 +536,8 @@ const restarting = {
       await settled();
       await gateway.reload(world.config.replace(`{ name: demo, secret: ${KEY} }`, `{ name: demo, secret: ${KEY}, budget: { daily_usd: 0.0003 } }`));
       const refused = await call(world, KEY, { max_tokens: 450 });
-      expectOver(refused, "daily", /of this virtual key/);
-      assert.ok(nusd(Number(refused.error.message.match(/USD, (0\.\d+) USD are spent/)[1])) >= spent, refused.error.message);
+      expectOver(refused, "daily", /^Key \S+ has used/);
+      assert.ok(nusd(Number(refused.error.message.match(/has used (0\.00\d+) of/)[1])) >= spent, refused.error.message);
       await gateway.stop();
     },
   },

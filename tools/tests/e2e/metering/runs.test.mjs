@@ -102,7 +102,7 @@ const tests = {
     await world.stop("SIGKILL");
     await world.start();
     assert.equal(await agent.served("a", 8), 2);
-    assertStopped(await agent.call("a"), "budget_usd", /0.01 USD are spent/);
+    assertStopped(await agent.call("a"), "budget_usd", / 0\.007 USD are spent and 0 USD are reserved.* 0\.003 USD are unaccounted/);
     await world.stop();
     await expectSound(world.build, world.data);
   },

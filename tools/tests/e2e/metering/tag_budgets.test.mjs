@@ -60,7 +60,7 @@ const tests = {
     assert.ok(calls > 0 && spent <= 0.004e9, `${spent}`);
     assert.equal(refused.error.type, "budget_exceeded");
     assert.equal(refused.error.kind, "daily");
-    assert.match(refused.error.message, /daily budget of the tag job=nightly has no room/);
+    assert.match(refused.error.message, /^Tag job=nightly has used [\d.]+ of its daily budget/);
     assert.equal((await call(world, KEY, "job=daily")).status, 200);
     assert.equal((await call(world, KEY, null)).status, 200);
     assert.equal((await call(world, "searcher-key", "job=nightly")).status, 402);
@@ -70,7 +70,7 @@ const tests = {
   async "a tag that is too dear for one request"(world) {
     const refused = await call(world, KEY, "one=call");
     assert.deepEqual([refused.status, refused.error.kind], [402, "per_request"]);
-    assert.match(refused.error.message, /one request of the tag/);
+    assert.match(refused.error.message, /one request of tag \w+=\w+ may/);
   },
 
   async "a key's tag and a request's are one budget, exact with many at once"(world) {
@@ -80,7 +80,7 @@ const tests = {
     const rest = await spendAll(world, KEY, "team=search"); // what was reserved by those that ran together is free again
     const spent = first.cost + a.spent + b.spent + rest.spent;
     assert.ok(spent <= 0.01e9 && spent > 0.0085e9, `${spent}`);
-    assert.match(rest.refused.error.message, /monthly budget of the tag team=search/);
+    assert.match(rest.refused.error.message, /^Tag team=search has used [\d.]+ of its monthly budget/);
     assert.equal(await spendOf(world, "search"), spent);
     assert.equal((await call(world, "other-key", null)).status, 200, "another workspace's tag is another one");
   },

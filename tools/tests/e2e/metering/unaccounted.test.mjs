@@ -54,7 +54,8 @@ const calls = {
       await node.start();
       await deposit(node, 0.002);
       assert.equal(await useUp([node], KEY, 100, HOSTED), 1000);
-      assert.match((await call(node, KEY, 100, HOSTED)).text, /of 0\.012 USD paid in, 0\.012 USD are used and 0 USD/);
+      assert.match((await call(node, KEY, 100, HOSTED)).text, /of 0\.01 USD paid in, 0\.01 USD are used and 0 USD/);
+      assert.deepEqual(await balanceOf(node).then((sums) => [sums.credited_usd, sums.used_usd, sums.unaccounted_usd]), [0.012, 0.012, 0]);
     }),
 
   "a release frees a budget's unaccounted money and nothing else, for good": ({ build }) =>
@@ -69,7 +70,7 @@ const calls = {
       assert.equal(await metricOf(node.base, "key"), 0);
       await crashDuring(node, provider, key.secret, 300);
       assert.deepEqual(amounts(await rowOf(node, key.id)), [200, 300]);
-      assert.match((await call(node, key.secret, 600)).text, /of 0\.01 USD, 0\.002 USD are spent.* 0\.003 USD are unaccounted/);
+      assert.match((await call(node, key.secret, 600)).text, /has used 0\.002 of its monthly budget of 0\.01 USD.* 0\.003 USD are unaccounted/);
       assert.deepEqual(amounts((await node.admin("POST", "/admin/budgets/reset", row)).body), [0, 300]);
       await node.handOver();
       assert.equal(await useUp([node], key.secret, 100), 700);

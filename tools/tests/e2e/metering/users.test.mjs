@@ -42,7 +42,7 @@ const tests = {
     assert.deepEqual(await Promise.all(["a", "b", "c"].map((user) => world.served(user, 16))), [4, 4, 4]);
     const { status, error } = await world.call("a", "second-key");
     assert.equal(status, 402);
-    assert.match(error.message, /monthly budget of the user a has no room/);
+    assert.match(error.message, /^User a has used 0\.02 of their monthly budget/);
     assert.equal((await world.call("a", "stranger-key")).status, 200);
     assert.equal(await world.served(null, 5), 5);
     await world.gateway.kill();

@@ -313,18 +313,18 @@ const budgets = {
     const good = answers.filter(({ status }) => status === 200);
     assert.ok(good.length > 20 && good.length < 200, `${good.length}`);
     assert.ok(spent() <= 1000000 && spent() > 500000, `${spent()}`);
-    expectOver(answers.find(({ status }) => status !== 200), "daily", /^The daily budget of this endpoint has no room/);
+    expectOver(answers.find(({ status }) => status !== 200), "daily", /^Endpoint \S+ has used [\d.]+ of its daily budget/);
     for (;;) {
       const answer = await inProject(world, "poor", { max_tokens: 500 });
       if (answer.status === 200) continue;
-      expectOver(answer, "monthly", /^The monthly budget of this endpoint has no room for this request, which may cost up to 0\.000\d+ USD: of 0\.001 USD/);
+      expectOver(answer, "monthly", /^Endpoint \S+ has used [\d.]+ of its monthly budget of 0\.001 USD, and this request needs up to 0\.000\d+ USD/);
       break;
     }
   },
 
   async "one request's price and tokens have bounds"(world) {
     assert.equal((await inProject(world, "careful", { max_tokens: 50 })).status, 200);
-    expectOver(await inProject(world, "careful", { max_tokens: 500 }), "per_request", /one request of this endpoint may cost 0\.0001 USD/);
+    expectOver(await inProject(world, "careful", { max_tokens: 500 }), "per_request", /one request of endpoint \S+\/careful may cost 0\.0001 USD/);
     const capped = await inProject(world, "brief");
     assert.equal(capped.status, 200, capped.text);
     assert.ok((await sent(world)).max_tokens > 10);
@@ -342,7 +342,7 @@ const budgets = {
   async "a key's own budget is 402 here as everywhere, and without a price nothing is called"(world) {
     let answer;
     do answer = await inProject(world, "free", { max_tokens: 500 }, "pg_live_poor"); while (answer.status === 200);
-    expectOver(answer, "monthly", /budget of this virtual key/, 402);
+    expectOver(answer, "monthly", /^Key \S+ has used/, 402);
     answer = await inProject(world, "unpriced");
     assert.deepEqual([answer.status, answer.error.code], [400, "price_unknown"]);
   },

@@ -1,0 +1,503 @@
+/*
+ * POST /admin/budgets/reset starts one budget's window anew. POST /admin/budgets/release frees its unaccounted money,
+ * or a balance's, or all that a workspace holds. Each is stored with its audit record first, and applied then.
+ */
+#include "route/admin/api/budgets.h"
+
+#include "core/json_write.h"
+#include "route/metering/limits/reset.h"
+#include "route/metering/limits/unaccounted.h"
+#include "route/metering/limits/user.h"
+#include "route/serve/request/authenticate.h"
+#include "route/settings/text.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+enum { ROW_JSON_BYTES = 4096 };
+
+struct reset {
+	struct request *request;
+	bool releases, all;
+	const char *scope, *id, *window_name, *workspace, *match, *team; /* of the body; NULL: not given */
+	struct budget_owner owner;
+	enum tenant_kind kind;
+	const void *tenant; /* whose settings have the budget */
+	const struct limit_subject *subject;
+	struct budget_scope budget;
+	enum budget_window window;
+	uint32_t moment;
+	struct limit_user_opening user;
+	struct tenancy_ask ask;
+	struct limit_reset limit;
+};
+
+static bool refuse_field(struct request *request, const char *message, struct slice field)
+{
+	request_refuse_invalid(request, SLICE("invalid_value"), slice_of_string(message), field);
+	return false;
+}
+
+static const char **field_of(struct reset *reset, struct slice name)
+{
+	const char *const names[] = {"scope", "id", "window", "workspace", "match", "team"};
+	const char **fields[] = {
+		&reset->scope, &reset->id, &reset->window_name, &reset->workspace, &reset->match, &reset->team};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (slice_equal(name, slice_of_string(names[i])))
+			return fields[i];
+	return NULL;
+}
+
+/* Returns whether the member is a release's `all`. */
+static bool read_all(struct reset *reset, const struct json_parser *json, json_ref member)
+{
+	enum json_type type = json_type(json, member);
+
+	if (!reset->releases || !slice_equal(json_key(json, member), SLICE("all")))
+		return false;
+	reset->all = type == JSON_TRUE;
+	return type == JSON_TRUE || type == JSON_FALSE || type == JSON_NULL;
+}
+
+/* False, here and below: the request was refused. */
+static bool read_body(struct reset *reset)
+{
+	static const char expected[] = "Send a JSON object with the texts scope, id and window of a row of GET "
+				       "/admin/budgets, and its workspace and match where these tell rows apart.";
+	struct request *request = reset->request;
+	struct json_parser *json = request->worker->json;
+	struct json_error error;
+
+	if (json_parse(json, request->http->body, &error) || json_type(json, 0) != JSON_OBJECT) {
+		request_refuse_invalid(request, SLICE("invalid_json"), slice_of_string(expected), SLICE_NONE);
+		return false;
+	}
+	for (json_ref m = json_first(json, 0); m != JSON_NONE; m = json_next(json, m)) {
+		const char **field = field_of(reset, json_key(json, m));
+		struct slice value;
+
+		if (field && json_type(json, m) == JSON_NULL)
+			continue;
+		if (read_all(reset, json, m))
+			continue;
+		if (!field || json_type(json, m) != JSON_STRING)
+			return refuse_field(request, expected, json_key(json, m));
+		value = json_string(json, m);
+		if (!value.size || memchr(value.data, '\0', value.size))
+			return refuse_field(request, expected, json_key(json, m));
+		*field = arena_copy_padded(&request->arena, value).data;
+		if (!*field) {
+			request_refuse_memory(request);
+			return false;
+		}
+	}
+	return reset->id || refuse_field(request, expected, SLICE("id"));
+}
+
+static bool read_names(struct reset *reset)
+{
+	struct slice scope = slice_of_string(reset->scope), window = slice_of_string(reset->window_name);
+	enum budget_place *place = &reset->owner.place;
+
+	if (reset->team && !slice_equal(scope, SLICE("user")))
+		return refuse_field(reset->request, "Only the scope user takes a team.", SLICE("team"));
+	if (reset->all) {
+		*place = BUDGET_WORKSPACE;
+		return (slice_equal(scope, SLICE("workspace")) && !reset->window_name && !reset->match) ||
+		       refuse_field(
+			       reset->request, "With 'all', send only the scope workspace and its id.", SLICE("all"));
+	}
+	if (reset->releases && slice_equal(scope, SLICE("balance"))) {
+		*place = BUDGET_BALANCE;
+		return !(reset->window_name || reset->match) ||
+		       refuse_field(reset->request, "A balance has no window and no match. Send only scope and id.",
+			       reset->match ? SLICE("match") : SLICE("window"));
+	}
+	while (*place < BUDGET_BALANCE && !slice_equal(scope, slice_of_string(budget_scope_name(*place))))
+		++*place;
+	if (*place == BUDGET_BALANCE)
+		return refuse_field(reset->request,
+			reset->releases ? "'scope' has to be key, team, workspace, tag, endpoint, user or balance."
+					: "'scope' has to be key, team, workspace, tag, endpoint or user.",
+			SLICE("scope"));
+	while (reset->window < BUDGET_WINDOWS &&
+		!slice_equal(window, slice_of_string(budget_window_name(reset->window))))
+		reset->window++;
+	return reset->window < BUDGET_WINDOWS ||
+	       refuse_field(reset->request, "'window' has to be daily, weekly or monthly.", SLICE("window"));
+}
+
+static void find_tenant(struct reset *reset, enum tenant_kind kind)
+{
+	const struct snapshot *snapshot = reset->request->snapshot;
+	const void *item = bounds_item(reset->request->admin.bounds, snapshot->keys, kind, slice_of_string(reset->id));
+	const struct key_settings *key = item;
+	const struct team_settings *team = item;
+	const struct workspace_settings *workspace = item;
+	struct key_settings anybody = {0};
+
+	if (!item)
+		return;
+	reset->kind = kind;
+	reset->tenant = item;
+	if (kind == TENANT_KEY) {
+		reset->owner =
+			(struct budget_owner){BUDGET_KEY, key->id, key->name, key->workspace, key->budget.time_zone};
+	} else if (kind == TENANT_TEAM) {
+		reset->owner =
+			(struct budget_owner){BUDGET_TEAM, team->id, NULL, team->workspace, team->budget.time_zone};
+		anybody = (struct key_settings){.workspace = team->workspace, .team = team->id};
+	} else {
+		reset->owner = (struct budget_owner){
+			BUDGET_WORKSPACE, workspace->id, NULL, workspace->id, workspace->budget.time_zone};
+		anybody.workspace = workspace->id;
+	}
+	reset->subject = limit_subject_of(snapshot->limits, kind == TENANT_KEY ? key : &anybody);
+}
+
+/* A tag is a row of each workspace that gives it a budget. False: several do, and the body names none. */
+static bool find_tag(struct reset *reset)
+{
+	const struct snapshot *snapshot = reset->request->snapshot;
+	struct tenant_walk walk = tenant_workspaces(snapshot->keys);
+	const struct workspace_settings *workspace;
+
+	while ((workspace = bounds_walk_next(reset->request->admin.bounds, &walk))) {
+		unsigned i = 0;
+
+		while (i < workspace->tag_budget_count && strcmp(workspace->tag_budgets[i].tag, reset->id) != 0)
+			i++;
+		if (i == workspace->tag_budget_count ||
+			(reset->workspace && strcmp(workspace->id, reset->workspace) != 0))
+			continue;
+		if (reset->subject)
+			return refuse_field(reset->request,
+				"Several workspaces have a budget for this tag. Name one in 'workspace'.",
+				SLICE("workspace"));
+		reset->kind = TENANT_WORKSPACE;
+		reset->tenant = workspace;
+		reset->owner = (struct budget_owner){
+			BUDGET_TAG, reset->id, NULL, workspace->id, workspace->tag_budgets[i].budget.time_zone};
+		reset->subject = &limit_subject_of(snapshot->limits, &(struct key_settings){.workspace = workspace->id})
+					  ->tags[i];
+	}
+	return true;
+}
+
+static void find_endpoint(struct reset *reset)
+{
+	const struct limit_subject *subject = reset->request->snapshot->limits->endpoints;
+	const struct settings *settings = reset->request->settings;
+
+	for (unsigned i = 0; subject && i < settings->project_count; i++) {
+		const struct project_settings *project = &settings->projects[i];
+
+		for (unsigned k = 0; k < project->endpoint_count + project->route_count; k++, subject++) {
+			if (!subject->budget_count || strcmp(subject->budgets[0].meter->id, reset->id) != 0 ||
+				!bounds_reach(reset->request->admin.bounds, TENANT_PROJECT, project))
+				continue;
+			reset->kind = TENANT_PROJECT;
+			reset->tenant = project;
+			reset->owner =
+				(struct budget_owner){BUDGET_ENDPOINT, reset->id, NULL, project->workspace, NULL};
+			reset->subject = subject;
+		}
+	}
+}
+
+static bool find_balance(struct reset *reset)
+{
+	const struct limit_balance *balance =
+		limit_balance_of(reset->request->snapshot->limits, slice_of_string(reset->id));
+
+	reset->kind = TENANT_WORKSPACE;
+	reset->tenant = bounds_item(
+		reset->request->admin.bounds, reset->request->snapshot->keys, reset->kind, slice_of_string(reset->id));
+	if (!balance || !reset->tenant || (reset->workspace && strcmp(reset->workspace, reset->id) != 0)) {
+		page_refuse(reset->request, 404, SLICE("budget_not_found"),
+			SLICE("No workspace with a balance has this id."), SLICE("id"));
+		return false;
+	}
+	reset->owner.workspace = reset->id;
+	reset->budget.balance = balance->meter;
+	return true;
+}
+
+static bool refuse_unknown(struct request *request)
+{
+	page_refuse(request, 404, SLICE("budget_not_found"),
+		SLICE("No budget has this scope, id and window. GET /admin/budgets lists them, and GET /admin/people "
+		      "those of people."),
+		SLICE("id"));
+	return false;
+}
+
+static bool find_budget(struct reset *reset)
+{
+	static const enum tenant_kind kinds[] = {
+		[BUDGET_KEY] = TENANT_KEY, [BUDGET_TEAM] = TENANT_TEAM, [BUDGET_WORKSPACE] = TENANT_WORKSPACE};
+	enum budget_place place = reset->owner.place;
+	const struct budget_scope *scope;
+
+	if (place == BUDGET_BALANCE)
+		return find_balance(reset);
+	if (place == BUDGET_ENDPOINT)
+		find_endpoint(reset);
+	else if (place != BUDGET_TAG)
+		find_tenant(reset, kinds[place]);
+	else if (!find_tag(reset))
+		return false;
+	scope = admin_own_budget(reset->subject, place);
+	if (scope && !reset->match)
+		reset->budget = *scope;
+	for (unsigned i = 0; scope && scope->settings && reset->match && i < scope->settings->model_count; i++)
+		if (strcmp(scope->settings->models[i].match, reset->match) == 0)
+			reset->budget = limit_model_bound(scope, i);
+	if (reset->budget.meter && reset->budget.limits_nusd[reset->window] >= 0 &&
+		(!reset->workspace || strcmp(reset->workspace, reset->owner.workspace) == 0))
+		return true;
+	return refuse_unknown(reset->request);
+}
+
+static void print_balance(const struct reset *reset, struct text *json)
+{
+	text_literal(json, "{\"scope\":\"balance\"");
+	json_put_string(json, "id", reset->id);
+	json_put_string(json, "workspace", reset->id);
+	json_put_usd(json, "unaccounted_usd",
+		limit_balance_unaccounted_nusd(reset->request->worker->limits->book, reset->budget.balance));
+	text_char(json, '}');
+}
+
+/* The count is known only after the release. */
+static void print_all(const struct reset *reset, struct text *json)
+{
+	text_literal(json, "{\"scope\":\"workspace\"");
+	json_put_string(json, "id", reset->id);
+	json_put_bool(json, "all", true);
+	if (reset->limit.applied)
+		json_put_u64(json, "budgets", reset->limit.released_count);
+	text_char(json, '}');
+}
+
+/* NULL data: out of memory. */
+static struct slice row_of(const struct reset *reset)
+{
+	struct text json = arena_text(&reset->request->arena, ROW_JSON_BYTES);
+
+	if (reset->all)
+		print_all(reset, &json);
+	else if (reset->budget.balance)
+		print_balance(reset, &json);
+	else
+		admin_print_budget(&reset->owner, &reset->budget, reset->window, reset->moment, &json);
+	return text_or(&json, SLICE_NONE);
+}
+
+static void on_applied(struct limit_reset *limit)
+{
+	struct reset *reset = container_of(limit, struct reset, limit);
+	struct request *request = reset->request;
+	struct slice json = limit->applied ? row_of(reset) : SLICE_NONE;
+
+	if (limit->unconfirmed)
+		json = admin_with_list(request, json, "unconfirmed", slice_of_string(limit->unconfirmed));
+	free(limit->unconfirmed);
+	if (!request->gone && json.data)
+		request_answer(request, 200, MEDIA_JSON, json);
+	else if (!request->gone && limit->all.write.result < 0)
+		request_refuse_overloaded(request, SLICE("store_not_writable"),
+			SLICE("The release could not be stored. Try again in a moment."));
+	else if (!request->gone)
+		request_refuse_memory(request);
+	request_release(request);
+}
+
+static void on_stored(struct tenancy_ask *ask)
+{
+	struct reset *reset = container_of(ask, struct reset, ask);
+	struct request *request = reset->request;
+	const struct worker *worker = request->worker;
+
+	free(ask->answer);
+	free(ask->replication.unconfirmed);
+	reset->limit.done = on_applied;
+	if (ask->status != 200) {
+		if (!request->gone)
+			page_refuse_ask(request, ask);
+		request_release(request);
+	} else if (reset->all) {
+		limit_release_all_start(&reset->limit, worker->limits->book, worker->shard,
+			worker->services->tenancy_thread, worker->services->store);
+	} else {
+		limit_reset_start(&reset->limit, worker->limits->book, worker->shard, worker->services->tenancy_thread);
+	}
+}
+
+static void prepare(struct reset *reset)
+{
+	const struct request *request = reset->request;
+
+	if (reset->all)
+		limit_release_all_prepare(
+			&reset->limit, request->worker->limits->book, reset->id, request->received_wall_ns);
+	else if (reset->budget.balance)
+		limit_release_prepare_balance(
+			&reset->limit, reset->request->worker->limits->book, reset->budget.balance);
+	else if (reset->releases)
+		limit_release_prepare(&reset->limit, reset->budget.meter, reset->window, reset->moment);
+	else
+		limit_reset_prepare(&reset->limit, reset->budget.meter, reset->window, reset->moment);
+}
+
+/* A release of all stores its records itself, once it has found them. */
+static void store(struct reset *reset)
+{
+	struct request *request = reset->request;
+	struct tenancy_ask *ask = &reset->ask;
+
+	prepare(reset);
+	*ask = (struct tenancy_ask){.shard = request->worker->shard,
+		.done = on_stored,
+		.actor = ask->actor,
+		.verb = TENANCY_NOTE,
+		.note = {.kind = "budget",
+			.verb = reset->releases ? "release" : "reset",
+			.object = slice_of_string(reset->id),
+			.before = row_of(reset),
+			.workspace = reset->owner.workspace,
+			.record = reset->all ? (struct record){0} : reset->limit.record}};
+	if (!ask->note.before.data) {
+		request_refuse_memory(request);
+		return;
+	}
+	request_hold(request);
+	tenancy_ask_start(request->worker->services->tenancy, ask);
+}
+
+/* ---- a person ---- */
+
+static bool take_terms(struct reset *reset, const char *team_id)
+{
+	const struct tenant_index *index = reset->request->snapshot->keys;
+	struct limit_user_binding *user = &reset->user.binding;
+	const struct team_settings *team =
+		team_id ? tenant_index_item(index, TENANT_TEAM, slice_of_string(team_id)) : NULL;
+
+	if (team_id && (!team || strcmp(team->workspace, user->workspace->id) != 0))
+		return false;
+	user->terms = people_terms(&index->people, user->workspace, team_id, team, slice_of_string(reset->id),
+		reset->request->received_wall_ns);
+	return user->terms.budget->nusd[reset->window] >= 0;
+}
+
+/* A person has one count, so the team only says which limit the row shows. False: no budget limits the window. */
+static bool find_terms(struct reset *reset)
+{
+	const struct tenant_index *index = reset->request->snapshot->keys;
+	const char *workspace = reset->owner.workspace;
+	const struct limit_entry *user = limit_user_find(reset->user.binding.book, workspace, reset->id);
+	struct tenant_walk teams = tenant_members(index, TENANT_TEAM, TENANT_WORKSPACE, slice_of_string(workspace));
+	const struct team_settings *team;
+
+	if (reset->team)
+		return take_terms(reset, reset->team);
+	if ((user && take_terms(reset, limit_user_first_team(user))) || take_terms(reset, NULL))
+		return true;
+	while ((team = tenant_walk_next(&teams)))
+		if (take_terms(reset, team->id))
+			return true;
+	return false;
+}
+
+static void on_user_opened(struct limit_user_opening *opening)
+{
+	struct reset *reset = container_of(opening, struct reset, user);
+	struct request *request = reset->request;
+
+	if (opening->binding.result == -EDQUOT) {
+		page_refuse(request, 403, SLICE("too_many_users"), SLICE(TOO_MANY_USERS), SLICE_NONE);
+	} else if (opening->binding.result < 0) {
+		request_refuse_memory(request);
+	} else {
+		reset->budget = limit_user_scope(opening->binding.user, opening->binding.terms.budget);
+		store(reset);
+	}
+	request_release(request);
+}
+
+/* The count spans teams, so the admin has to reach the person in the whole workspace. */
+static void start_for_user(struct reset *reset)
+{
+	struct request *request = reset->request;
+	const struct worker *worker = request->worker;
+	const struct workspace_settings *workspace =
+		bounds_item(request->admin.bounds, request->snapshot->keys, TENANT_WORKSPACE,
+			reset->workspace ? slice_of_string(reset->workspace)
+					 : bounds_default_workspace(request->admin.bounds, NULL));
+
+	if (!workspace) {
+		refuse_unknown(request);
+		return;
+	}
+	if (!admin_reaches(request, TENANT_PERSON, &(struct person_settings){.workspace = workspace->id}, REACH_FULL))
+		return;
+	reset->owner =
+		(struct budget_owner){BUDGET_USER, reset->id, NULL, workspace->id, workspace->users.budget.time_zone};
+	reset->user = (struct limit_user_opening){
+		.binding = {worker->limits->book, worker->services->store, workspace, reset->id},
+		.shard = worker->shard,
+		.binding_thread = worker->services->tenancy_thread,
+		.done = on_user_opened};
+	if (reset->match || !check_label(slice_of_string(reset->id)) || !find_terms(reset)) {
+		refuse_unknown(request);
+		return;
+	}
+	request_hold(request);
+	limit_user_open(&reset->user);
+}
+
+/* ---- the start ---- */
+
+/* No bound admin has a workspace in full. */
+static bool find_workspace(struct reset *reset)
+{
+	find_tenant(reset, TENANT_WORKSPACE);
+	if (reset->tenant && (!reset->workspace || strcmp(reset->workspace, reset->id) == 0))
+		return true;
+	page_refuse(reset->request, 404, SLICE("budget_not_found"), SLICE("No workspace has this id."), SLICE("id"));
+	return false;
+}
+
+static void start(struct request *request, bool releases)
+{
+	struct reset *reset = arena_zalloc(&request->arena, sizeof(*reset));
+
+	if (!reset) {
+		request_refuse_memory(request);
+		return;
+	}
+	reset->request = request;
+	reset->releases = releases;
+	reset->moment = budget_moment(request->received_wall_ns);
+	request_actor(request, &reset->ask.actor);
+	if (!read_body(reset) || !read_names(reset))
+		return;
+	if (reset->owner.place == BUDGET_USER)
+		start_for_user(reset);
+	else if ((reset->all ? find_workspace(reset) : find_budget(reset)) &&
+		 admin_reaches(request, reset->kind, reset->tenant, REACH_FULL))
+		store(reset);
+}
+
+void admin_budget_reset(struct request *request)
+{
+	start(request, false);
+}
+
+void admin_budget_release(struct request *request)
+{
+	start(request, true);
+}

@@ -1,0 +1,124 @@
+/* Finds and stores the releases that free all unaccounted money of a workspace: see reset.h. */
+#include "route/metering/limits/bind.h"
+#include "route/metering/limits/unaccounted.h"
+
+#include <stdlib.h>
+
+struct release {
+	struct budget_reset forgiven; /* first: others read the trie's values as these */
+	char id[BUDGET_RECORD_ID_BYTES], value[BUDGET_RESET_BYTES];
+	struct record record;
+};
+
+/* A meter and the cluster may both know of an account. The later window counts, and then the higher amount. */
+static bool add(void *context, const struct budget_reset *forgiven)
+{
+	struct trie *releases = context;
+	struct release *release = malloc(sizeof(*release));
+	const struct release *known;
+
+	if (!release)
+		return false;
+	release->forgiven = *forgiven;
+	release->record = budget_reset_record(forgiven, release->id, release->value);
+	known = trie_get(releases, release->record.id);
+	if (!known || budget_reset_replaces(forgiven, &known->forgiven))
+		return trie_put(releases, release->record.id, release, free);
+	free(release);
+	return true;
+}
+
+static bool add_meter(struct trie *releases, const struct budget_meter *meter, uint32_t moment)
+{
+	for (enum budget_window window = 0; meter && window < BUDGET_WINDOWS; window++) {
+		const struct budget_reset forgiven = budget_release_of(meter, window, moment);
+
+		if (budget_unaccounted_nusd(meter, window, moment) && !add(releases, &forgiven))
+			return false;
+	}
+	return true;
+}
+
+static bool add_entries(struct trie *releases, const struct limit_reset *reset, enum limit_place place)
+{
+	const struct trie *entries = &reset->book->entries;
+	char memory[NAME_BYTES_MAX];
+	struct slice prefix = limit_name(memory, place, slice_of_string(reset->all.workspace), "");
+	const struct trie_entry *at = trie_find(entries, prefix);
+
+	for (at = at ? at : trie_after(entries, prefix); at; at = trie_after(entries, at->name)) {
+		const struct limit_entry *entry = at->value;
+
+		if (entry->name[0] != prefix.data[0] || strcmp(limit_entry_workspace(entry), reset->all.workspace) != 0)
+			break;
+		if (!add_meter(releases, entry->budget, reset->all.moment))
+			return false;
+		if (entry->balance && limit_balance_unaccounted_nusd(reset->book, entry->balance)) {
+			const struct budget_reset forgiven = balance_release_of(reset->book, entry->balance);
+
+			if (!add(releases, &forgiven))
+				return false;
+		}
+	}
+	return true;
+}
+
+static bool find_releases(struct limit_reset *reset)
+{
+	const struct trie *leftovers = &reset->book->user_spend.leftovers;
+	uint32_t tag = limit_workspace_tag(reset->all.workspace);
+	struct trie *releases = &reset->all.releases;
+
+	for (enum limit_place place = 0; place < LIMIT_PLACES; place++)
+		if (!add_entries(releases, reset, place))
+			return false;
+	for (const struct trie_entry *at = trie_first(leftovers); at; at = trie_after(leftovers, at->name)) {
+		const struct user_leftover *leftover = at->value;
+
+		if (leftover->workspace == tag && !add_meter(releases, leftover->meter, reset->all.moment))
+			return false;
+	}
+	return budget_states_each_unreleased(reset->book, tag, add, releases);
+}
+
+static void on_stored(struct records_write *write)
+{
+	struct limit_reset *reset = container_of(write, struct limit_reset, all.write);
+
+	free((void *)(uintptr_t)write->records);
+	if (write->result == 0)
+		limit_reset_apply(reset, reset->thread);
+	else
+		limit_reset_reply(reset);
+}
+
+static void store_releases(struct letter *message)
+{
+	struct limit_reset *reset = container_of(message, struct limit_reset, message);
+	const struct trie *releases = &reset->all.releases;
+	struct record *records;
+	unsigned count = 0;
+
+	assert_on_shard(reset->thread);
+	records = find_releases(reset) ? calloc(releases->count + 1, sizeof(*records)) : NULL;
+	if (!records) {
+		limit_reset_reply(reset);
+		return;
+	}
+	records[count++] = reset->record;
+	for (const struct trie_entry *at = trie_first(releases); at; at = trie_after(releases, at->name))
+		records[count++] = ((const struct release *)at->value)->record;
+	reset->all.write =
+		(struct records_write){.shard = reset->thread, .done = on_stored, .records = records, .count = count};
+	records_write_start(reset->all.store, &reset->all.write);
+}
+
+void limit_release_all_start(struct limit_reset *reset, struct limit_book *book, struct shard *shard,
+	struct shard *tenancy_thread, struct store *store)
+{
+	reset->book = book;
+	reset->shard = shard;
+	reset->thread = tenancy_thread;
+	reset->all.store = store;
+	shard_send(tenancy_thread, &reset->message, store_releases, shard);
+}

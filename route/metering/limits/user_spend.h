@@ -1,0 +1,81 @@
+/*
+ * What users have spent, or left unaccounted, where no call of theirs brings it up. Private to route/metering/limits.
+ *
+ * A cluster learns of a node's spend through the calls that claim rights in a window. But a user's budget depends on
+ * the call's team and time, so a window may be limited for one call and not for another. A node therefore *watches*
+ * every window that some budget of the user has had, and reports the spend that no claim has covered. Users who have no
+ * meter yet get one from a sweep over the store's counters.
+ *
+ * A crash may leave a slot of reservations for a user who has no receipt, and so no known name. Such a *leftover* gets
+ * a meter without a name, which the user adopts with their next call.
+ */
+#ifndef ROUTE_METERING_LIMITS_USER_SPEND_H
+#define ROUTE_METERING_LIMITS_USER_SPEND_H
+
+#include "core/trie.h"
+#include "route/metering/limits/user.h"
+#include "store/work.h"
+
+/* A bit for each watched window, and one that says that the workspace's default need not be the user's budget. */
+enum { USER_WINDOWS = (1 << BUDGET_WINDOWS) - 1, USER_VARIES = 1 << BUDGET_WINDOWS };
+
+/* A user's part of its entry. The workspace's user without a name has the bits of the defaults in `watched`. */
+struct limit_user {
+	_Atomic(struct limit_entry *) next; /* in its bucket */
+	const struct limit_entry *all;      /* the user without a name */
+	_Atomic uint8_t stage;              /* enum limit_user_stage */
+	_Atomic uint8_t watched;            /* bits are only added */
+	uint8_t reported;                   /* those under which the cluster was last told */
+	atomic_bool is_due;                 /* it is listed for a report */
+	struct limit_entry *next_due;
+	char *first_team; /* set before `stage` */
+};
+
+struct user_leftover {
+	uint64_t name;
+	uint32_t workspace;         /* limit_workspace_tag(); 0: not known */
+	struct budget_meter *meter; /* owned; NULL: none yet */
+};
+
+/* The binding thread's, except for `due`. */
+struct user_spend {
+	struct trie leftovers; /* by name */
+	struct trie people; /* by workspace, user and team: the bits of a person's own budget, in place of a pointer */
+	_Atomic(struct limit_entry *) due;
+	struct limit_entry *reporting; /* taken from `due` */
+	struct {
+		bool is_due;
+		enum { SWEEP_IDLE, SWEEP_READING, SWEEP_BINDING } state;
+		struct store_work work; /* it has the next two while it runs */
+		struct trie names;      /* by limit_name() */
+		uint64_t room;          /* for further names */
+	} sweep;
+};
+
+struct limit_binding;
+
+static inline unsigned user_windows_of(const int64_t limits_nusd[static BUDGET_WINDOWS])
+{
+	return (unsigned)((limits_nusd[BUDGET_DAILY] >= 0) << BUDGET_DAILY |
+			  (limits_nusd[BUDGET_WEEKLY] >= 0) << BUDGET_WEEKLY |
+			  (limits_nusd[BUDGET_MONTHLY] >= 0) << BUDGET_MONTHLY);
+}
+
+/* The functions that return a bool return false when out of memory. */
+
+/* user_leftovers.c */
+uint32_t limit_workspace_tag(const char *workspace); /* never 0 */
+uint32_t limit_workspace_tag_of(uint64_t hash);      /* from escrow_workspace_hash() */
+bool user_leftovers_load(struct limit_book *book, const struct store *store);
+bool user_leftovers_bind(const struct limit_binding *binding); /* those of its workspace get meters */
+bool user_has_leftover(const struct limit_book *book, uint64_t name);
+struct budget_meter *user_leftover_take(struct limit_book *book, uint64_t name); /* NULL: it has no meter */
+
+/* user_reports.c: only in a cluster. */
+unsigned user_own_windows(const struct limit_book *book, const char *workspace, const char *name);
+bool user_reports_watch_default(const struct limit_binding *binding, unsigned bits);
+bool user_reports_watch_person(const struct limit_binder *binder, const struct person_settings *person, bool is_set);
+void user_reports_note_spend(struct limit_book *book, struct limit_entry *user); /* any thread */
+void user_reports_tick(const struct limit_binder *binder, struct shard *thread);
+
+#endif
