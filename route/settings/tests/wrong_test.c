@@ -116,6 +116,8 @@ static const struct wrong wrong_parts[] = {
 	{"plans: { free: { rpn: 1 } }", "1:18: unknown field \"rpn\" (did you mean"},
 	{"plans: { free: 5 }", "1:16: a string is invalid here"},
 	/* Keys. */
+	{"refusal_note: \"Ask\\nBob.\"", "1:15: refusal_note: "},
+	{"teams: [{ id: t, users: { budget: { time_zone: UTC } } }]", "1:48: this budget cannot have a time_zone"},
 	{"keys: [{ secret: s }]", "1:8: \"name\" is missing"},
 	{"keys: [{ name: k }]", "1:8: this key has neither \"secret\" nor \"secret_sha256\""},
 	{"keys: [{ name: k, secret: 'a b' }]", "1:27: secret: the value is invalid (expected 1..256 printable"},

@@ -103,6 +103,8 @@ const refusals = {
     const issuer = { issuer: "https://id.example", audience: "a" }, file = `${world.folder}/wrong.yaml`;
     for (const [message, issuers, keys = []] of [
       [/no key "nobody"/, [{ ...issuer, keys: [{ key: "nobody" }] }]],
+      [/a "key" or a "team"/, [{ ...issuer, keys: [{ personal_keys: 1 }] }]],
+      [/a "key" or a "team"/, [{ ...issuer, keys: [{ key: "a", team: "a" }] }], [{ name: "a", secret: "a" }]],
       [/neither "secret"/, [issuer], [{ name: "unnamed" }]],
       [/2 keys are named/, [{ ...issuer, keys: [{ key: "a" }] }], [{ name: "a" }, { name: "a", workspace: "w" }]],
       [/go together/, [{ ...issuer, roles: [{ value: "a", role: "owner" }] }]],

@@ -275,6 +275,17 @@ const rules = {
     }
   },
 
+  async "nor for a person whose own settings have changed"(world) {
+    await world.gateway.reload(world.config.replace("workspaces:\n", "$&  - { id: default, users: { from_body: true } }\n"));
+    const release = await occupy(world, "a", "narrow");
+    const answers = await line(world, ["ann", "bob", "cyd"].map((user) => ["b", "narrow", { user }]));
+    await world.admin("PATCH", "/people/ann", { budget: { daily_usd: 0 } });
+    await world.admin("PATCH", "/people/bob", { disabled: true });
+    await release();
+    assert.deepEqual((await Promise.all(answers)).map(told), [[503, "settings_changed"], [403, "user_disabled"], [200, undefined]]);
+    await world.gateway.reload(world.config);
+  },
+
   async "nor to a deployment that was disabled meanwhile"(world) {
     const release = await occupy(world, "a", "narrow");
     const [answer] = await line(world, [["b", "narrow"]]);
