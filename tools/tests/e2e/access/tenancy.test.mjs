@@ -224,7 +224,8 @@ const refusals = {
   ],
   teams: [
     [{ id: "" }, "id"], [{ id: "a b" }, "id"], [{ id: 7 }, "id"], [{ id: null }, "id", "missing_field"], [{ id: "x".repeat(65) }, "id"],
-    [{ workspace: "nowhere" }, "workspace"], [{ limits: { rpm: -1 } }, "limits.rpm"], [{ budget: { daily_usd: "x" } }, "budget.daily_usd"], [{ models: [] }, "models", "unknown_field"],
+    [{ workspace: "nowhere" }, "workspace"], [{ limits: { rpm: -1 } }, "limits.rpm"], [{ budget: { daily_usd: "x" } }, "budget.daily_usd"], [{ scopes: [] }, "scopes", "unknown_field"],
+    [{ models: "m" }, "models"], [{ users: { header: "x-user" } }, "users.header", "unknown_field"], [{ users: { limits: { rpm: -1 } } }, "users.limits.rpm"],
   ],
   workspaces: [
     [{ id: "a/b" }, "id"], [{ id: null }, "id", "missing_field"], [{ plan: "gold" }, "plan"], [{ plan: 1 }, "plan"],
