@@ -7,7 +7,7 @@
 #include <sys/param.h>
 
 #include "store/receipt_index.h"
-#include "store/search/search.h"
+#include "store/search/people.h"
 
 enum {
 	BLOCKS_A_SLICE = 32, /* some 0.1 ms each; other queries have their turn between slices */
@@ -134,6 +134,8 @@ static int answer(struct kv *kv, struct store_query *query)
 		return search_run(kv, query, &breakdown_collector);
 	case STORE_QUERY_LATENCY:
 		return search_run(kv, query, &latency_collector);
+	case STORE_QUERY_PEOPLE:
+		return search_run(kv, query, &people_collector);
 	default:
 		assert(query->kind == STORE_QUERY_LIST && query->limit >= 1 && query->limit <= STORE_LIST_MAX);
 		return search_run(kv, query, &list_collector);

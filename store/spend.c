@@ -109,7 +109,8 @@ static bool name_of(const struct store_query *query, bool of_days, struct slice 
 
 static bool has_all_in_edges(const struct store_query *query)
 {
-	return query->filter.bounds || (query->spend_export && query->spend_export->has_all_in_edges);
+	return query->filter.bounds || spend_needs_receipts(query) ||
+	       (query->spend_export && query->spend_export->has_all_in_edges);
 }
 
 /* Whether the all-time totals answer the query. */
@@ -129,6 +130,19 @@ static size_t first_key(const struct store_query *query, bool of_days, char key[
 	return (size_t)(p.at - key);
 }
 
+static int keep_first(struct rows *rows, size_t count);
+
+/* A statement by user may have more days times names than there is room for, so it adds them up on the way. */
+static int add_up_if_full(const struct store_query *query, struct rows *rows)
+{
+	int rc;
+
+	if (rows->count < SPEND_ROWS_MAX || query->dimension != COUNTER_USER || !query->spend_export)
+		return 0;
+	rc = keep_first(rows, SIZE_MAX);
+	return rc == 0 && rows->count > SPEND_ROWS_MAX / 4 * 3 ? -E2BIG : rc;
+}
+
 static int gather(struct kv *kv, const struct store_query *query, struct rows *rows)
 {
 	bool of_days = query->dimension != COUNTER_DAY && !is_all_time(query), past = false;
@@ -142,7 +156,8 @@ static int gather(struct kv *kv, const struct store_query *query, struct rows *r
 		kv_walk_next(walk)) {
 		struct slice name;
 
-		if (name_of(query, of_days, kv_walk_key(walk), &name, &past))
+		rc = add_up_if_full(query, rows);
+		if (rc == 0 && name_of(query, of_days, kv_walk_key(walk), &name, &past))
 			rc = add_row(rows, name, kv_walk_value(walk));
 	}
 	if (rc == 0)
@@ -345,18 +360,8 @@ static int add_workspace(const struct store_query *query, struct slice workspace
 	return rc == 0 && (rest.receipts || rest.spend_nusd) ? append_row(rows, text_slice(&name), rest) : rc;
 }
 
-static void drop_sent(const struct spend_export *state, struct rows *rows)
-{
-	size_t count = 0;
-
-	for (size_t i = 0; i < rows->count; i++)
-		if (slice_compare(row_name(rows, &rows->list[i]), slice_of(state->last, state->last_bytes)) > 0)
-			rows->list[count++] = rows->list[i];
-	rows->count = count;
-}
-
 /*
- * The rows of teams, or of one tag's values, and for each workspace a row with an empty name: the calls without one.
+ * The rows of teams, of users, or of one tag's values, and for each workspace a row with an empty name: the calls without one.
  * The workspaces are read last, so that new calls can only raise that row.
  */
 static int gather_statement(struct kv *kv, const struct store_query *query, struct rows *rows)
@@ -378,9 +383,23 @@ static int gather_statement(struct kv *kv, const struct store_query *query, stru
 			query, row_name(&workspaces, &workspaces.list[i]), workspaces.list[i].counter, &all, &next, rows);
 	rows_fini(&all);
 	rows_fini(&workspaces);
-	if (query->cursor)
-		drop_sent(query->spend_export, rows);
-	return rc < 0 ? rc : keep_first(rows, query->limit);
+	merge(rows);
+	return rc;
+}
+
+/* All pieces come from one reading of the totals, so their rows add up even while calls go on. */
+static int gather_statement_piece(struct kv *kv, const struct store_query *query, struct rows *rows)
+{
+	struct rows **all = &query->spend_export->statement;
+	int rc = 0;
+
+	if (!*all) {
+		*all = calloc(1, sizeof(**all));
+		rc = *all ? gather_statement(kv, query, *all) : -ENOMEM;
+	}
+	for (size_t i = query->cursor; rc == 0 && i < (*all)->count && rows->count < query->limit; i++)
+		rc = append_row(rows, row_name(*all, &(*all)->list[i]), (*all)->list[i].counter);
+	return rc;
 }
 
 static int gather_piece(struct kv *kv, const struct store_query *query, struct rows *rows)
@@ -519,7 +538,7 @@ static int answer_page(struct kv *kv, struct store_query *query, struct rows *ro
 
 static int answer_piece(struct kv *kv, struct store_query *query, struct rows *rows)
 {
-	int rc = query->spend_export->is_statement ? gather_statement(kv, query, rows) : gather_piece(kv, query, rows);
+	int rc = (query->spend_export->is_statement ? gather_statement_piece : gather_piece)(kv, query, rows);
 	size_t bytes = json_bytes(rows, 0, rows->count) + rows->count * CSV_NAME_BYTES_MAX;
 	struct slice name = SLICE("");
 	struct text text;
@@ -557,7 +576,7 @@ static int sum_edges(struct kv *kv, struct store_query *query)
 
 static int sum_first(struct kv *kv, struct store_query *query)
 {
-	if (query->filter.bounds)
+	if (query->filter.bounds || spend_needs_receipts(query))
 		return query->spend_export->edges ? 0 : search_run(kv, query, &share_collector);
 	return query->time_zone.data && !query->spend_export->edges ? sum_edges(kv, query) : 0;
 }
@@ -586,4 +605,8 @@ void spend_export_fini(struct spend_export *export)
 {
 	edges_close(export->edges);
 	export->edges = NULL;
+	if (export->statement)
+		rows_fini(export->statement);
+	free(export->statement);
+	export->statement = NULL;
 }

@@ -12,12 +12,32 @@ struct spend_export {
 	bool daily; /* a row for each day and name, by day */
 	/* A statement's rows add up to all spend: see gather_statement(). One by tag has the values of one tag. */
 	bool is_statement;
+	bool names_teams; /* a row of CSV ends with the name that the query's namer has for its workspace, NUL and team */
 	struct slice tag;
+	struct rows *statement; /* all its rows: the first piece gathers them, for spend_export_fini() */
 	struct edges *edges; /* of days in the query's time zone: the first piece sums them, for spend_export_fini() */
 	bool has_all_in_edges; /* the caller has made `edges`, and the counters are not read */
 	size_t last_bytes;
 	char last[COUNTER_KEY_BYTES_MAX]; /* the name at which the piece before ended, if the query has a cursor */
 };
+
+static inline bool spend_has_models(const struct store_query *query)
+{
+	return query->then == DIMENSION_MODEL;
+}
+
+static inline bool spend_has_filter(const struct store_query *query)
+{
+	const struct slice *equals = query->filter.equals;
+
+	return equals[DIMENSION_TEAM].data || equals[DIMENSION_KEY].data || equals[DIMENSION_USER].data;
+}
+
+/* The running totals know one dimension at a time. Such a query has a `spend_export` in any format. */
+static inline bool spend_needs_receipts(const struct store_query *query)
+{
+	return spend_has_models(query) || spend_has_filter(query);
+}
 
 /* In the reader's thread, after the counters' rows were written: fills in query->json and result. */
 bool spend_answer(struct kv *kv, struct store_query *query); /* false: call again for the next slice */

@@ -333,7 +333,8 @@ static struct search_queue *queue_of(const struct store_query *query)
 	if (query->of_client)
 		return &query->store->clients;
 	if (query->kind == STORE_QUERY_HISTOGRAM || query->kind == STORE_QUERY_BREAKDOWN ||
-		query->kind == STORE_QUERY_LATENCY || (query->kind == STORE_QUERY_SPEND && query->time_zone.data))
+		query->kind == STORE_QUERY_LATENCY || query->kind == STORE_QUERY_PEOPLE ||
+		(query->kind == STORE_QUERY_SPEND && (query->time_zone.data || spend_needs_receipts(query))))
 		return &query->store->sums;
 	if (query->filter.bounds && (query->kind == STORE_QUERY_SPEND || query->kind == STORE_QUERY_FOLLOW))
 		return &query->store->of_bound_admins;

@@ -77,6 +77,7 @@ enum store_query_kind {
 	STORE_QUERY_BREAKDOWN,
 	STORE_QUERY_LATENCY,
 	STORE_QUERY_SPEND,
+	STORE_QUERY_PEOPLE, /* search/people.h */
 	STORE_QUERY_BALANCE,
 	STORE_QUERY_TRANSACTIONS
 };
@@ -102,7 +103,7 @@ struct store_query {
 	uint64_t cursor;         /* 0: from the newest, or from the first row of spend */
 	uint32_t limit;          /* at least 1 */
 	uint64_t step_ns;        /* of a histogram, whose filter has an end behind its beginning */
-	enum dimension by, then; /* of a breakdown, or of latencies */
+	enum dimension by, then; /* of a breakdown, or of latencies; a statement may have `then` too */
 	struct slice time_zone;  /* of their days, hours and minutes; NULL data: UTC */
 	bool with_buckets;       /* of latencies */
 	bool of_client;          /* a key's holder asks, and waits only behind other holders */
@@ -110,6 +111,7 @@ struct store_query {
 	enum counter_dimension dimension;
 	uint32_t from_day, to_day;
 	struct spend_export *spend_export; /* spend.h; with any format but JSON, and with bounds */
+	const struct people_query *people;
 	/* Of a balance: the workspace's free allowances, and of which month, by its first day and last. */
 	const struct store_allowance *allowances;
 	unsigned allowance_count;

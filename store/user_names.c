@@ -8,11 +8,13 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#define PREFIX SLICE("user/")
+
 static struct slice key_of(char memory[static COUNTER_KEY_BYTES_MAX], struct slice workspace, struct slice user)
 {
 	struct text key = text_over(memory, COUNTER_KEY_BYTES_MAX);
 
-	text_literal(&key, "user/");
+	text_add(&key, PREFIX);
 	text_add(&key, workspace);
 	text_char(&key, '\0');
 	text_add(&key, user);
@@ -51,4 +53,19 @@ void user_names_print(struct kv *kv, struct slice workspace, struct slice user, 
 	user_name_print(is_found ? row.value : SLICE_NONE, csv, text);
 	if (is_found)
 		kv_row_fini(&row);
+}
+
+int user_names_each(struct kv *kv, struct slice workspace, struct slice user, user_name_visit *visit, void *context)
+{
+	char memory[COUNTER_KEY_BYTES_MAX];
+	struct slice first = workspace.data ? key_of(memory, workspace, user) : PREFIX;
+	struct kv_walk *walk = kv_walk_open(kv, KV_META);
+	int rc = 0;
+
+	if (!walk)
+		return -EIO;
+	for (kv_walk_seek(walk, first); rc == 0 && kv_walk_valid(walk) && slice_starts_with(kv_walk_key(walk), first);
+		kv_walk_next(walk))
+		rc = visit(context, slice_after(kv_walk_key(walk), PREFIX.size), kv_walk_value(walk));
+	return kv_walk_finish(walk, rc);
 }

@@ -25,4 +25,11 @@ void user_names_note(struct user_names *names, struct kv *kv, struct kv_batch *b
 void user_names_print(struct kv *kv, struct slice workspace, struct slice user, bool csv, struct text *text);
 void user_name_print(struct slice name, bool csv, struct text *text); /* the same for a name that is at hand */
 
+/*
+ * Visits the names of a workspace's users whose ids begin with `user`, or with NULL data in `workspace` all names. A
+ * key is the workspace, a NUL and the id. Returns as kv_each().
+ */
+typedef int user_name_visit(void *context, struct slice key, struct slice name);
+int user_names_each(struct kv *kv, struct slice workspace, struct slice user, user_name_visit *visit, void *context);
+
 #endif

@@ -12,8 +12,9 @@
 enum { PARTS_MAX = 3, DATE_BYTES = 10 };
 
 /* Sets the column names for the NUL-separated parts of a name, and returns their count. */
-static unsigned part_names(enum counter_dimension dimension, const char *names[static PARTS_MAX])
+static unsigned part_names(const struct store_query *query, const char *names[static PARTS_MAX])
 {
+	enum counter_dimension dimension = query->dimension;
 	unsigned count = 0;
 
 	if (dimension == COUNTER_TEAM || dimension == COUNTER_USER || dimension == COUNTER_TAG)
@@ -24,6 +25,8 @@ static unsigned part_names(enum counter_dimension dimension, const char *names[s
 		names[count++] = counter_dimension_name(dimension);
 	if (dimension == COUNTER_TAG)
 		names[count++] = "value";
+	else if (spend_has_models(query))
+		names[count++] = "model";
 	return count;
 }
 
@@ -32,10 +35,15 @@ static bool has_day(const struct store_query *query)
 	return query->dimension == COUNTER_DAY || (query->spend_export && query->spend_export->daily);
 }
 
+static bool names_teams(const struct store_query *query)
+{
+	return query->spend_export && query->spend_export->names_teams;
+}
+
 void spend_csv_head(const struct store_query *query, struct text *csv)
 {
 	const char *names[PARTS_MAX];
-	unsigned count = part_names(query->dimension, names);
+	unsigned count = part_names(query, names);
 
 	text_string(csv, has_day(query) ? "day," : "");
 	for (unsigned i = 0; i < count; i++) {
@@ -45,6 +53,7 @@ void spend_csv_head(const struct store_query *query, struct text *csv)
 	spend_csv_figures_head(csv);
 	text_string(csv, spend_has_key(query->dimension) ? ",key_name" : "");
 	text_string(csv, query->dimension == COUNTER_USER ? ",user_name" : "");
+	text_string(csv, names_teams(query) ? ",team_name" : "");
 }
 
 void spend_csv_figures_head(struct text *csv)
@@ -79,6 +88,15 @@ void spend_print_figures(const struct counter *counter, bool csv, struct text *t
 	for (unsigned part = 0; part < SAVINGS_PARTS; part++)
 		print_usd(savings_parts[part].field, counter->savings.nusd[part], csv, text);
 	print_usd("savings_usd", savings_total_nusd(&counter->savings), csv, text);
+}
+
+struct slice spend_first_two(struct slice name)
+{
+	struct slice rest = name;
+
+	for (unsigned i = 0; i < 2 && rest.data; i++)
+		slice_cut(&rest, '\0');
+	return rest.data ? slice_of(name.data, name.size - rest.size - 1) : name;
 }
 
 static void print_part(const char *name, struct slice value, bool csv, struct text *text)
@@ -120,7 +138,7 @@ void spend_print_row(
 {
 	bool csv = query->format == STORE_FORMAT_CSV;
 	const char *names[PARTS_MAX];
-	unsigned count = part_names(query->dimension, names);
+	unsigned count = part_names(query, names);
 	char memory[64];
 	struct text time = text_over(memory, sizeof(memory));
 	struct slice parts;
@@ -137,6 +155,8 @@ void spend_print_row(
 	if (csv && spend_has_key(query->dimension))
 		csv_add_name(text, query->namer, parts.data ? slice_cut(&parts, '\0') : parts);
 	if (query->dimension == COUNTER_USER)
-		print_user_name(query, parts, text);
+		print_user_name(query, spend_first_two(parts), text);
+	if (csv && names_teams(query))
+		csv_add_name(text, query->namer, spend_first_two(parts));
 	text_string(text, csv ? "" : "}");
 }

@@ -136,6 +136,16 @@ const struct total_name total_names[COUNTER_DIMENSIONS] = {
 	[COUNTER_PROJECT] = {DIMENSION_NONE, DIMENSION_PROJECT},
 };
 
+/* Every call is in one row, where a part that it lacks is empty. So such a statement needs no remainder. */
+static int add_by_model(struct edges *edges, enum counter_dimension by, const struct edge_calls *calls)
+{
+	struct slice parts[4] = {calls->first, calls->second, calls->model};
+
+	for (unsigned i = 0; i < 3; i++)
+		parts[i] = parts[i].size ? parts[i] : SLICE("");
+	return edges_add(edges, by, SLICE(""), parts + (total_names[by].first == DIMENSION_NONE), &calls->sum);
+}
+
 /* COUNTER_TOTAL has each call with a tag once. The rows of workspaces are for a statement's remainder. */
 int edges_add_calls(struct edges *edges, const struct store_query *query, const struct edge_calls *calls)
 {
@@ -144,11 +154,13 @@ int edges_add_calls(struct edges *edges, const struct store_query *query, const 
 	struct slice day = slice_of(&number, by == COUNTER_DAY || query->spend_export->daily ? sizeof(number) : 0);
 	struct slice wanted = query->spend_export->tag, parts[4] = {calls->first, calls->second};
 	const struct slice workspace[2] = {calls->workspace};
-	int rc = calls->in_total && workspace->size ? edges_add(edges, COUNTER_WORKSPACE, day, workspace, &calls->sum)
-						    : 0;
+	bool counts_whole = calls->in_total && workspace->size && !spend_has_models(query);
+	int rc = counts_whole ? edges_add(edges, COUNTER_WORKSPACE, day, workspace, &calls->sum) : 0;
 
 	if (rc == 0 && by == COUNTER_DAY)
 		return edges_add(edges, by, day, &SLICE_NONE, &calls->sum);
+	if (rc == 0 && spend_has_models(query))
+		return add_by_model(edges, by, calls);
 	if (rc < 0 || by == COUNTER_WORKSPACE || !calls->second.size)
 		return rc;
 	if (by == COUNTER_TAG) {
@@ -177,7 +189,8 @@ int edges_add_call(struct edges *edges, const struct search *search, const struc
 	struct edge_calls call = {.workspace = text_at(columns, DIMENSION_WORKSPACE, 0, row),
 		.first = text_at(columns, name->first, 0, row),
 		.day = (uint32_t)(columns[COLUMN_WALL_NS]->values[row] / NS_PER_DAY),
-		.sum = call_at(columns, row)};
+		.sum = call_at(columns, row),
+		.model = spend_has_models(search->query) ? text_at(columns, DIMENSION_MODEL, 0, row) : SLICE_NONE};
 	int rc = 0;
 
 	for (unsigned i = 0; rc == 0 && i < count; i++) {
@@ -209,13 +222,14 @@ static bool has_cut_day(const struct summing *summing, const struct segment *seg
 
 static int take(struct search *search)
 {
+	enum counter_dimension by = search->query->dimension;
 	struct summing *summing = search->state;
 	int rc;
 
 	if (!has_cut_day(summing, &search->segment))
 		return 0;
-	edges_fetch(search, summing->columns, DIMENSION_KEY, DIMENSION_TEAM + 1);
-	if (search->query->dimension == COUNTER_TAG)
+	edges_fetch(search, summing->columns, DIMENSION_KEY, DIMENSION_USER + 1);
+	if (by == COUNTER_TAG)
 		edges_fetch(search, summing->columns, DIMENSION_TAG, DIMENSION_TAG + search->segment.tag_columns);
 	edges_fetch(search, summing->columns, COLUMN_WALL_NS, COLUMN_WALL_NS + 1);
 	edges_fetch(search, summing->columns, COLUMN_PROMPT_TOKENS, COLUMN_BLOOM);
@@ -231,8 +245,8 @@ static int take(struct search *search)
 				rc = edges_add_call(summing->edges, search, summing->columns, row);
 		}
 	}
-	/* Clients choose the values of tags, and a statement could not take more rows. */
-	return search->query->dimension == COUNTER_TAG && summing->edges->count > SPEND_ROWS_MAX ? -E2BIG : rc;
+	/* Clients choose tags and users, and a statement could not take more rows. */
+	return (by == COUNTER_TAG || by == COUNTER_USER) && summing->edges->count > SPEND_ROWS_MAX ? -E2BIG : rc;
 }
 
 static int compare_rows(const void *a, const void *b)

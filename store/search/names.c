@@ -72,9 +72,14 @@ int names_add(struct names *names, struct slice name)
 	return (int)*slot;
 }
 
+uint32_t names_find(const struct names *names, struct slice name)
+{
+	return names->count ? *find_slot(names, name) : 0;
+}
+
 bool names_have(const struct names *names, struct slice name)
 {
-	return names->count && *find_slot(names, name);
+	return names_find(names, name) != 0;
 }
 
 void names_clear(struct names *names)

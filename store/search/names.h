@@ -13,7 +13,8 @@ struct names {
 	uint32_t latest; /* a cache, since consecutive names are often equal */
 };
 
-int names_add(struct names *names, struct slice name); /* its number, or -ENOMEM */
+int names_add(struct names *names, struct slice name);             /* its number, or -ENOMEM */
+uint32_t names_find(const struct names *names, struct slice name); /* its number; 0: it is not there */
 bool names_have(const struct names *names, struct slice name);
 void names_clear(struct names *names); /* frees its memory */
 

@@ -19,6 +19,7 @@ struct share {
 	uint64_t since_ns, until_ns; /* the search covers the whole days of UTC around these */
 	uint64_t missing;            /* of the receipts that the totals count, those not met yet */
 	bool from_totals;
+	struct slice counted; /* only the totals with this last part of their name count; NULL data: all */
 	const struct column *columns[COLUMN_BLOOM]; /* of the current segment */
 };
 
@@ -36,17 +37,23 @@ static int add(struct search *search, enum counter_dimension by, uint32_t day, c
 
 /* ---- the totals ---- */
 
+static bool is_of_teams(const struct store_query *query)
+{
+	return query->filter.bounds && query->filter.bounds->of_teams;
+}
+
 static int add_total(
 	struct search *search, enum counter_dimension of, uint32_t day, struct slice name, struct slice value)
 {
 	const struct store_query *query = search->query;
 	struct share *share = search->state;
-	struct slice team = name, workspace = slice_cut(&team, '\0');
-	bool is_whole = (of == COUNTER_TEAM) == query->filter.bounds->of_teams; /* such rows hold each call once */
+	struct slice last = name, workspace = slice_cut(&last, '\0');
+	bool is_whole = (of == COUNTER_TEAM) == is_of_teams(query); /* such rows hold each call once */
 	struct counter sum;
 	int rc;
 
-	if (!bounds_cover(query->filter.bounds, workspace, team))
+	if (!bounds_cover(query->filter.bounds, workspace, last) ||
+		(share->counted.data && !slice_equal(last.data ? last : name, share->counted)))
 		return 0;
 	rc = counters_read_row(value, &sum);
 	if (rc < 0)
@@ -108,13 +115,37 @@ static int set_range(struct search *search)
 	return 0;
 }
 
+/*
+ * Returns the totals that count the receipts which the search will meet. They know one filter at most, and only those
+ * of teams tell what is within any bounds. So the search keeps that filter, and take() applies them all.
+ */
+static enum counter_dimension choose_counted(struct search *search)
+{
+	static const enum counter_dimension narrowest_first[] = {COUNTER_USER, COUNTER_KEY, COUNTER_TEAM};
+	enum counter_dimension of = is_of_teams(search->query) ? COUNTER_TEAM : COUNTER_WORKSPACE;
+	struct share *share = search->state;
+
+	for (size_t i = 0; i < sizeof(narrowest_first) / sizeof(narrowest_first[0]); i++) {
+		struct slice *wanted = &search->filter.equals[total_names[narrowest_first[i]].second];
+
+		if (wanted->data && !share->counted.data &&
+			(!search->filter.bounds || narrowest_first[i] == COUNTER_TEAM)) {
+			of = narrowest_first[i];
+			share->counted = *wanted;
+		} else {
+			*wanted = SLICE_NONE;
+		}
+	}
+	return of;
+}
+
 /* The totals are read first, so that new calls can only add to the receipts that are met. */
 static int begin(struct search *search)
 {
 	const unsigned known = 1u << COUNTER_DAY | 1u << COUNTER_WORKSPACE | 1u << COUNTER_TEAM;
 	const struct store_query *query = search->query;
 	struct share *share = search->state;
-	bool of_teams = query->filter.bounds->of_teams;
+	bool of_teams = is_of_teams(query);
 	int rc = set_range(search);
 
 	if (rc < 0)
@@ -123,8 +154,8 @@ static int begin(struct search *search)
 	if (!share->sums)
 		return -ENOMEM;
 	share->from_totals = known >> query->dimension & 1 && share->since_ns == search->filter.since_ns &&
-			     share->until_ns == search->filter.until_ns;
-	rc = read_totals(search, of_teams ? COUNTER_TEAM : COUNTER_WORKSPACE);
+			     share->until_ns == search->filter.until_ns && !spend_needs_receipts(query);
+	rc = read_totals(search, choose_counted(search));
 	if (!share->from_totals)
 		return rc;
 	search->block = 0;
@@ -138,14 +169,28 @@ static void fetch(struct search *search, unsigned first, unsigned count)
 	edges_fetch(search, ((struct share *)search->state)->columns, first, first + count);
 }
 
+static bool is_wanted(const struct search *search, size_t row)
+{
+	const struct share *share = search->state;
+
+	for (enum dimension d = DIMENSION_KEY; d <= DIMENSION_USER; d++) {
+		struct slice wanted = search->query->filter.equals[d];
+
+		if (wanted.data && !slice_equal(share->columns[d]->names[share->columns[d]->values[row]], wanted))
+			return false;
+	}
+	return true;
+}
+
 static int take(struct search *search)
 {
 	enum counter_dimension by = search->query->dimension;
 	struct share *share = search->state;
 	int rc;
 
-	fetch(search, DIMENSION_KEY, 1);
-	fetch(search, DIMENSION_WORKSPACE, 1);
+	fetch(search, DIMENSION_KEY, (spend_has_filter(search->query) ? DIMENSION_USER : DIMENSION_WORKSPACE) + 1);
+	if (spend_has_models(search->query))
+		fetch(search, DIMENSION_MODEL, 1);
 	if (by == COUNTER_TAG)
 		fetch(search, DIMENSION_TAG, search->segment.tag_columns);
 	else if (by != COUNTER_DAY)
@@ -159,7 +204,7 @@ static int take(struct search *search)
 		if (!search->matches[row])
 			continue;
 		share->missing -= share->missing > 0;
-		if (wall_ns >= share->since_ns && wall_ns < share->until_ns)
+		if (wall_ns >= share->since_ns && wall_ns < share->until_ns && is_wanted(search, row))
 			rc = edges_add_call(share->sums, search, share->columns, row);
 	}
 	return share->sums->count > SPEND_ROWS_MAX ? -E2BIG : rc;

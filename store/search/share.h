@@ -1,6 +1,7 @@
 /*
  * The spend of some teams or workspaces alone. The running totals know it by day, workspace and team. Any other sum,
- * and any in a time zone, comes from receipts, and is exact or refused: the totals tell how many receipts there were.
+ * any in a time zone, and any that spend_needs_receipts(), comes from receipts. It is exact or refused: the totals tell
+ * how many receipts there were.
  */
 #ifndef STORE_SEARCH_SHARE_H
 #define STORE_SEARCH_SHARE_H
@@ -8,7 +9,7 @@
 #include "store/search/edges.h"
 
 /*
- * For a query of spend with bounds. It fills in query->spend_export->edges with all rows of the answer, and those of
+ * For such a query of spend. It fills in query->spend_export->edges with all rows of the answer, and those of
  * workspaces. Its errors are those of edges_collector, and -E2BIG.
  */
 extern const struct collector share_collector;

@@ -31,6 +31,8 @@ extern const struct route admin_live_routes[];
 extern const struct route admin_me_routes[];
 extern const struct route admin_models_routes[];
 extern const struct route admin_names_routes[];
+extern const struct route admin_people_routes[];
+extern const struct route admin_people_accounts_routes[];
 extern const struct route admin_projects_routes[];
 extern const struct route admin_provider_tests_routes[];
 extern const struct route admin_receipts_routes[];

@@ -202,7 +202,8 @@ void admin_send_rows(struct request *request, const struct store_query *query, u
 	sending->query.shard = request->worker->shard;
 	sending->query.done = on_piece;
 	sending->query.filter.bounds = request->admin.bounds;
-	sending->query.namer = page_namer(request);
+	sending->query.namer = query->spend_export && query->spend_export->names_teams ? admin_team_namer(request)
+										       : page_namer(request);
 	timer_init(&sending->timer, on_timer);
 	request_set_handler(request, HANDLER_ROWS_SENDING, sending);
 	request->events = &events;

@@ -13,6 +13,8 @@ bool admin_read_format(struct slice name, enum store_format *format);
 /* Reads the valid parameters of a request for spend, usage or a statement. query->spend_export is zeroed, and stays. */
 bool admin_spend_read(struct request *request, struct slice parameters, struct store_query *query);
 
+struct namer admin_team_namer(const struct request *request); /* for spend_export.names_teams */
+
 /* Follows the query's cursors for at most `count` rows. The query's data must live as long as the request. */
 void admin_send_rows(struct request *request, const struct store_query *query, uint64_t count);
 

@@ -3,6 +3,7 @@
 #include "route/admin/api/rows.h"
 
 #include "core/civil.h"
+#include "route/control/tenancy/tenant_index.h"
 #include "store/spend.h"
 
 #include <sys/param.h>
@@ -19,10 +20,25 @@ static bool read_day(struct slice value, uint32_t *day)
 	return true;
 }
 
+static struct slice *filter_named(struct store_query *query, struct slice name)
+{
+	static const enum dimension offered[] = {DIMENSION_TEAM, DIMENSION_KEY, DIMENSION_USER};
+
+	for (size_t i = 0; i < sizeof(offered) / sizeof(offered[0]); i++)
+		if (slice_equal(name, slice_of_string(dimension_names[offered[i]])))
+			return &query->filter.equals[offered[i]];
+	return NULL;
+}
+
 static bool set_parameter(struct store_query *query, struct slice name, struct slice value)
 {
+	struct slice *filter = filter_named(query, name);
 	uint64_t number;
 
+	if (filter) {
+		*filter = value;
+		return value.size > 0;
+	}
 	if (slice_equal(name, SLICE("by")))
 		return counter_dimension_find(value, &query->dimension);
 	if (slice_equal(name, SLICE("format")))
@@ -47,8 +63,8 @@ static void refuse_parameter(struct request *request, struct slice name)
 {
 	request_refuse_invalid(request, SLICE("invalid_query"),
 		SLICE("Parameters are by (key, team, workspace, user, run, project, endpoint, model, provider, tag, error_code or day), "
-		      "from and to (a day, RFC 3339 or Unix seconds; days are UTC, both included), format (csv, jsonl, "
-		      "or json for spend), limit, and with json cursor."),
+		      "from and to (a day, RFC 3339 or Unix seconds; days are UTC, both included), team, key, user, "
+		      "format (csv, jsonl, or json for spend), limit, and with json cursor."),
 		name);
 }
 
@@ -100,9 +116,8 @@ static void admin_spend(struct request *request)
 		return;
 	}
 	query.limit = query.limit ? MIN(query.limit, request->internal ? UINT32_MAX : ROWS_MAX) : ROWS_DEFAULT;
-	if (request->admin.bounds)
-		query.spend_export = arena_zalloc(&request->arena, sizeof(*query.spend_export));
-	if (request->admin.bounds && !query.spend_export)
+	if ((request->admin.bounds || spend_needs_receipts(&query)) &&
+		!(query.spend_export = arena_zalloc(&request->arena, sizeof(*query.spend_export))))
 		request_refuse_memory(request);
 	else
 		page_ask_store(request, &query, page_answer_found);
@@ -134,7 +149,7 @@ static bool read_month(struct slice value, struct store_query *query)
 
 static bool set_statement_parameter(struct store_query *query, struct slice name, struct slice value)
 {
-	const unsigned offered = 1u << COUNTER_TEAM | 1u << COUNTER_TAG | 1u << COUNTER_KEY | 1u << COUNTER_WORKSPACE;
+	const unsigned offered = 1u << COUNTER_TEAM | 1u << COUNTER_TAG | 1u << COUNTER_KEY | 1u << COUNTER_WORKSPACE | 1u << COUNTER_USER;
 
 	if (slice_equal(name, SLICE("month")))
 		return read_month(value, query);
@@ -142,6 +157,10 @@ static bool set_statement_parameter(struct store_query *query, struct slice name
 		return counter_dimension_find(value, &query->dimension) && offered >> query->dimension & 1;
 	if (slice_equal(name, SLICE("format")))
 		return admin_read_format(value, &query->format) && query->format != STORE_FORMAT_JSON;
+	if (slice_equal(name, SLICE("then"))) {
+		query->then = DIMENSION_MODEL;
+		return slice_equal(value, SLICE("model"));
+	}
 	if (slice_equal(name, SLICE("time_zone"))) {
 		query->time_zone = value;
 		return value.size > 0;
@@ -152,7 +171,7 @@ static bool set_statement_parameter(struct store_query *query, struct slice name
 
 /*
  * Returns the parameter that is wrong or missing; NULL data: none is. Every call has one key and one workspace, so those
- * statements are plain exports.
+ * statements are plain exports. So are those by model, whose rows come from receipts.
  */
 static struct slice read_statement(
 	struct request *request, struct slice rest, struct spend_export *export, struct store_query *query)
@@ -166,7 +185,10 @@ static struct slice read_statement(
 			return name;
 	if (!query->to_day)
 		return SLICE("month");
-	export->is_statement = query->dimension == COUNTER_TEAM || query->dimension == COUNTER_TAG;
+	if (spend_has_models(query) && query->dimension == COUNTER_TAG)
+		return SLICE("then");
+	export->is_statement = query->dimension != COUNTER_KEY && query->dimension != COUNTER_WORKSPACE && !spend_has_models(query);
+	export->names_teams = query->dimension == COUNTER_TEAM;
 	return (query->dimension == COUNTER_TAG) == (query->spend_export->tag.data != NULL) ? SLICE_NONE : SLICE("tag");
 }
 
@@ -178,8 +200,9 @@ static void admin_statement(struct request *request)
 
 	if (wrong.data) {
 		request_refuse_invalid(request, SLICE("invalid_query"),
-			SLICE("Parameters are month (such as 2026-01; it is required), by (team, tag, key or workspace), with "
-			      "by=tag the tag's name in tag, time_zone (such as Europe/Berlin), and format (csv or jsonl)."),
+			SLICE("Parameters are month (such as 2026-01; it is required), by (team, user, tag, key or workspace), "
+			      "with by=tag the tag's name in tag, with the others then (model), time_zone (such as "
+			      "Europe/Berlin), and format (csv or jsonl)."),
 			wrong);
 		return;
 	}
@@ -188,6 +211,21 @@ static void admin_statement(struct request *request)
 		return;
 	}
 	admin_send_rows(request, &query, ROWS_ALL);
+}
+
+/* A team of another workspace may have taken the id of one that was deleted. */
+static struct slice team_name_of(const void *index, struct slice id)
+{
+	struct slice workspace = slice_cut(&id, '\0');
+	const struct team_settings *team = id.size ? tenant_index_item(index, TENANT_TEAM, id) : NULL;
+
+	return team && slice_equal(workspace, slice_of_string(team->workspace)) ? slice_of_string(team->display_name)
+										: SLICE_NONE;
+}
+
+struct namer admin_team_namer(const struct request *request)
+{
+	return (struct namer){team_name_of, request->snapshot->keys};
 }
 
 bool admin_spend_read(struct request *request, struct slice parameters, struct store_query *query)

@@ -19,9 +19,20 @@ struct asking {
 
 /* ---- what the members were asked ---- */
 
+/* The totals cannot make a sum that needs receipts. So they only name the nodes that had calls around its days. */
 static bool read_spend(struct fanout *fanout, struct store_query *query)
 {
-	return admin_spend_read(fanout->request, text_slice(&fanout->query), query);
+	uint32_t margin_days;
+
+	if (!admin_spend_read(fanout->request, text_slice(&fanout->query), query))
+		return false;
+	if (!spend_needs_receipts(query))
+		return true;
+	margin_days = query->time_zone.data != NULL;
+	query->kind = STORE_QUERY_LIST;
+	query->filter.since_ns = (MIN(query->from_day, UINT16_MAX) - MIN(query->from_day, margin_days)) * NS_PER_DAY;
+	query->filter.until_ns = (MIN(query->to_day, UINT16_MAX) + margin_days + 1) * NS_PER_DAY;
+	return true;
 }
 
 static bool read_filter(struct fanout *fanout, struct store_query *query)
@@ -31,6 +42,12 @@ static bool read_filter(struct fanout *fanout, struct store_query *query)
 	struct receipt_filter *filter = &query->filter;
 	uint64_t end_ns;
 
+	if (fanout->people) {
+		*filter = fanout->people->query.filter;
+		if (request->admin.bounds) /* whether a node is named must not tell of calls beyond the bounds */
+			filter->equals[DIMENSION_USER] = SLICE_NONE;
+		return true;
+	}
 	while (request_next_parameter(request, &rest, &name, &value))
 		for (const struct receipt_parameter *row = receipt_parameters; row->name; row++)
 			if (slice_equal(name, slice_of_string(row->name)))

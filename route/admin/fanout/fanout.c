@@ -230,13 +230,17 @@ static void add_header_name(struct text *header, struct slice name)
 		text_add(header, name.data[i] > ' ' && name.data[i] <= '~' ? slice_of(&name.data[i], 1) : SLICE("?"));
 }
 
+bool fanout_lacks_member(const struct fanout *fanout)
+{
+	for (unsigned i = 0; i < fanout->count; i++)
+		if (is_missing(&fanout->sources[i]))
+			return true;
+	return false;
+}
+
 static void add_unanswered_header(const struct fanout *fanout, struct text *headers)
 {
-	bool any = fanout->gone_count;
-
-	for (unsigned i = 0; i < fanout->count; i++)
-		any |= is_missing(&fanout->sources[i]);
-	if (!any || headers->full)
+	if ((!fanout->gone_count && !fanout_lacks_member(fanout)) || headers->full)
 		return;
 	headers->full = !arena_text_reserve(&fanout->request->arena, headers, fanout_frame_bytes(fanout));
 	text_literal(headers, "x-gateway-unanswered: ");
@@ -405,6 +409,8 @@ static void on_freed(struct request *request)
 
 	for (unsigned i = 0; i < fanout->count; i++)
 		free(fanout->sources[i].queue.memory);
+	if (fanout->people)
+		people_seen_clear(&fanout->people->seen);
 	if (fanout->live)
 		atomic_fetch_sub(&fanout->live->watchers, 1);
 }

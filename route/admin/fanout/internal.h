@@ -3,6 +3,7 @@
 #define ROUTE_ADMIN_FANOUT_INTERNAL_H
 
 #include "core/clock.h"
+#include "route/admin/api/people.h"
 #include "route/admin/api/rows.h"
 #include "route/cluster/cluster.h"
 #include "route/cluster/rpc.h"
@@ -55,7 +56,7 @@ struct fanout {
 	uint64_t session;
 	/* The client's request. */
 	struct text query; /* sent to the members, without `node` and without a cluster cursor */
-	struct slice node, cursor, by;
+	struct slice node, cursor, by, then;
 	enum store_format format;
 	bool has_format, all_nodes;
 	uint64_t limit, offset, until_ns;
@@ -65,6 +66,8 @@ struct fanout {
 	struct live_feed *live; /* set for /admin/live, whose watchers are no requests in flight */
 	struct slice csv_head;
 	unsigned key_place; /* from 1, among the names of a row of CSV whose last cell names its key; 0: none */
+	bool names_teams;   /* as in struct spend_export */
+	struct people_page *people;
 	struct list_cursor last;
 	bool resuming;        /* the line of `last` has not come yet */
 	uint64_t lines_asked; /* lines requested from each member for a page */
@@ -92,6 +95,7 @@ void fanout_start(struct fanout *fanout);
 void fanout_advance(struct fanout *fanout);
 /* True when all responses are complete and no call is in flight. Rejects the request if they grow too large. */
 bool fanout_has_all(struct fanout *fanout);
+bool fanout_lacks_member(const struct fanout *fanout); /* a member that may have a share did not respond */
 void fanout_print_unanswered(const struct fanout *fanout, struct text *json); /* a JSON member, with a leading comma */
 size_t fanout_frame_bytes(const struct fanout *fanout); /* room for that member and the rest of a list's frame */
 
@@ -109,6 +113,7 @@ void fanout_take(struct source *source, size_t bytes);
 fanout_step merge_found, merge_sums, merge_audit;       /* merge_documents.c */
 fanout_step merge_alone, merge_newest, merge_sum_lines; /* merge_lines.c */
 fanout_step merge_events;                               /* merge_events.c */
+fanout_step merge_people;                               /* merge_people.c */
 fanout_step merge_latency;                              /* merge_latency.c */
 
 bool list_cursor_read(struct slice text, struct list_cursor *cursor);

@@ -2,6 +2,7 @@
 #include "route/admin/fanout/internal.h"
 
 #include "core/json_write.h"
+#include "store/export/spend_row.h"
 
 #include <inttypes.h>
 
@@ -288,6 +289,8 @@ static void write_sum(struct fanout *fanout, const struct sum_row *first)
 		csv_add_name(&fanout->out, page_namer(fanout->request), sum_row_name(&sum, fanout->key_place));
 	if (csv && slice_equal(fanout->by, SLICE("user")))
 		sum_row_print_user_name(&sum, &fanout->out);
+	if (csv && fanout->names_teams)
+		csv_add_name(&fanout->out, admin_team_namer(fanout->request), spend_first_two(sum.order));
 	text_string(&fanout->out, csv ? "\r\n" : "}\n");
 	add_line(fanout, text_slice(&fanout->out));
 }

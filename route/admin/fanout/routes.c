@@ -114,11 +114,13 @@ static void plan_histogram(struct fanout *fanout)
 
 static void plan_export(struct fanout *fanout, bool daily)
 {
-	struct spend_export export = {.daily = daily};
+	struct spend_export export = {.daily = daily, .names_teams = fanout->names_teams};
 	struct store_query query = {.dimension = COUNTER_WORKSPACE, .spend_export = &export};
 	struct text head = arena_text(&fanout->request->arena, CSV_HEAD_BYTES);
 
 	counter_dimension_find(fanout->by, &query.dimension); /* the members refuse an unknown one */
+	if (fanout->then.data)
+		query.then = DIMENSION_MODEL;
 	spend_csv_head(&query, &head);
 	text_literal(&head, "\r\n");
 	if (fanout->format == STORE_FORMAT_CSV)
@@ -158,6 +160,7 @@ static void plan_statement(struct fanout *fanout)
 		fanout->format = STORE_FORMAT_CSV;
 	if (!fanout->by.data)
 		fanout->by = SLICE("team");
+	fanout->names_teams = slice_equal(fanout->by, SLICE("team"));
 	if (fanout->format != STORE_FORMAT_JSON)
 		plan_export(fanout, false);
 }
@@ -201,6 +204,16 @@ static void plan_own_calls(struct fanout *fanout)
 	fanout->merge = merge_newest;
 }
 
+/* A person's spend is that at all members, so each sends all of its people. This node searches and orders them. */
+static void plan_people(struct fanout *fanout)
+{
+	pass_cursor(fanout);
+	fanout->people = people_page_read(fanout->request, text_slice(&fanout->query), &(struct slice){0});
+	text_literal(&fanout->query, "&" PEOPLE_ROWS_PARAMETER "=true");
+	if (fanout->people)
+		fanout->merge = merge_people;
+}
+
 static void plan_purge(struct fanout *fanout)
 {
 	pass_cursor(fanout);
@@ -234,6 +247,8 @@ static const struct route_plan {
 	{HTTP_GET, SLICE_INIT("/admin/spend/breakdown"), .plan = plan_breakdown, .absent = ABSENT_CALLS},
 	{HTTP_GET, SLICE_INIT("/admin/statement"), .plan = plan_statement, .absent = ABSENT_SPEND},
 	{HTTP_GET, SLICE_INIT("/admin/usage"), .plan = plan_usage, .absent = ABSENT_SPEND},
+	{HTTP_GET, SLICE_INIT("/admin/people"), .plan = plan_people, .absent = ABSENT_CALLS},
+	{HTTP_GET, SLICE_INIT("/admin/people/*"), .plan = plan_people, .absent = ABSENT_CALLS},
 	{HTTP_GET, SLICE_INIT("/admin/audit"), .plan = plan_audit},
 	{HTTP_GET, SLICE_INIT("/admin/live"), .plan = plan_live},
 	{HTTP_DELETE, SLICE_INIT("/admin/cache"), .plan = plan_purge},
@@ -267,6 +282,8 @@ static void note_parameter(struct fanout *fanout, struct slice name, struct slic
 		fanout->until_ns = number;
 	else if (slice_equal(name, SLICE("by")))
 		fanout->by = value;
+	else if (slice_equal(name, SLICE("then")))
+		fanout->then = value;
 	else if (slice_equal(name, SLICE("nodes")))
 		fanout->all_nodes = slice_equal(value, SLICE("all"));
 }

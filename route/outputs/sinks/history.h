@@ -6,7 +6,7 @@
 #define ROUTE_OUTPUTS_SINKS_HISTORY_H
 
 #include "core/text.h"
-#include "store/store.h"
+#include "store/spend.h"
 
 struct cluster;
 struct receiver;
@@ -36,7 +36,7 @@ struct history_absent {
 
 static inline bool history_suits_totals(const struct store_query *query)
 {
-	return query->kind == STORE_QUERY_SPEND && !query->time_zone.data;
+	return query->kind == STORE_QUERY_SPEND && !query->time_zone.data && !spend_needs_receipts(query);
 }
 
 /* Its owner keeps it, and the query, until done() runs on the query's shard. */

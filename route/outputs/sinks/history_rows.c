@@ -5,6 +5,7 @@
 #include "store/search/edges.h"
 #include "store/search/groups.h"
 #include "store/search/histogram.h"
+#include "store/search/people.h"
 #include "store/search/timings.h"
 #include "store/spend.h"
 
@@ -41,6 +42,16 @@ static int read_receipts(struct store_query *query, struct unpacker *rows)
 	if (!is_list && !query->count)
 		return -ENOENT;
 	return rc == 0 && is_array ? page_add(query, SLICE("]")) : rc;
+}
+
+/* ---- people ---- */
+
+/* One person's first receipt may not have arrived yet, so the nodes say whether there is none. */
+static int read_people(struct store_query *query, struct unpacker *rows)
+{
+	if (!unpack_has_more(rows))
+		return query->filter.equals[DIMENSION_USER].data ? -ENOENT : 0;
+	return people_rows_are_whole(unpack_rest(rows)) ? page_add(query, unpack_rest(rows)) : -EBADMSG;
 }
 
 /* ---- groups ---- */
@@ -145,7 +156,8 @@ static int take_bucket(struct reading *reading, const struct row *row)
 static int take_spend(struct reading *reading, const struct row *row)
 {
 	const struct edge_calls calls = {row->names[HISTORY_WORKSPACE], row->names[HISTORY_FIRST],
-		row->names[HISTORY_SECOND], (uint32_t)row->step, row->in_total, read_counter(&reading->rows, row)};
+		row->names[HISTORY_SECOND], (uint32_t)row->step, row->in_total, read_counter(&reading->rows, row),
+		row->names[HISTORY_DAY]};
 	const struct slice user[4] = {calls.workspace, calls.second, unpack_string(&reading->rows)};
 	int rc = reading->edges->count > SPEND_ROWS_MAX ? -E2BIG
 							: edges_add_calls(reading->edges, reading->query, &calls);
@@ -155,6 +167,7 @@ static int take_spend(struct reading *reading, const struct row *row)
 
 static int take_rows(struct reading *reading, int (*take)(struct reading *reading, const struct row *row))
 {
+	bool has_steps = reading->query->kind != STORE_QUERY_SPEND || !spend_has_models(reading->query);
 	struct unpacker *rows = &reading->rows;
 	int rc = 0;
 
@@ -165,7 +178,8 @@ static int take_rows(struct reading *reading, int (*take)(struct reading *readin
 			row.names[i] = unpack_string(rows);
 		row.in_total = unpack_u8(rows);
 		row.requests = unpack_u64(rows);
-		if (rows->bad || (row.names[HISTORY_DAY].size && !slice_decimal(row.names[HISTORY_DAY], 10, &row.step)))
+		if (rows->bad || (has_steps && row.names[HISTORY_DAY].size &&
+					 !slice_decimal(row.names[HISTORY_DAY], 10, &row.step)))
 			return -EBADMSG;
 		rc = take(reading, &row);
 	}
@@ -181,6 +195,8 @@ static int read_groups(struct reading *reading)
 	case STORE_QUERY_HISTOGRAM:
 		rc = take_rows(reading, take_bucket);
 		return rc < 0 ? rc : histogram_print(&reading->buckets, query);
+	case STORE_QUERY_PEOPLE:
+		return read_people(query, &reading->rows);
 	case STORE_QUERY_LATENCY:
 		rc = timings_reserve(&reading->timings, 0);
 		rc = rc < 0 ? rc : take_rows(reading, take_latency);

@@ -3,6 +3,7 @@
 #include "core/clock.h"
 #include "route/cluster/members.h"
 #include "store/search/edges.h"
+#include "store/search/people.h"
 #include "store/spend.h"
 
 #include <inttypes.h>
@@ -308,7 +309,7 @@ static void add_figures(struct text *sql, enum store_query_kind kind, bool by_us
 	}
 }
 
-/* The name HISTORY_DAY counts days since 1970, or a histogram's steps. */
+/* The name HISTORY_DAY counts days since 1970, or a histogram's steps. In a statement by model it is the model. */
 static void add_names(struct sql *sql, const struct store_query *query, const enum dimension *by)
 {
 	bool of_days =
@@ -325,7 +326,9 @@ static void add_names(struct sql *sql, const struct store_query *query, const en
 		text_format(&sql->text, "toString(intDiv(toUnixTimestamp(timestamp), %" PRIu64 "))",
 			(uint64_t)((of_days ? NS_PER_DAY : query->step_ns) / NS_PER_S));
 	else
-		text_literal(&sql->text, "''");
+		text_string(&sql->text,
+			values[query->kind == STORE_QUERY_SPEND && spend_has_models(query) ? DIMENSION_MODEL
+											   : DIMENSION_NONE]);
 	text_literal(&sql->text, " AS name3, ");
 }
 
@@ -367,10 +370,41 @@ static void write_groups(struct sql *sql, const struct store_query *query, const
 		SPEND_ROWS_MAX);
 }
 
+/* ---- people ---- */
+
+static void add_window_spend(struct sql *sql, const struct people_query *query, unsigned window)
+{
+	text_literal(&sql->text, ", toInt64(sumIf(cost_total_usd, timestamp >= multiIf(false, timestamp");
+	for (const struct people_windows *own = query->others; own < query->others + query->other_count; own++) {
+		if (own->starts_ns[window] == query->usual.starts_ns[window])
+			continue;
+		sql_add(sql, ", workspace = $", own->workspace);
+		sql_add_time(sql, ", ", own->starts_ns[window]);
+	}
+	sql_add_time(sql, ", ", query->usual.starts_ns[window]);
+	text_literal(&sql->text, ")) * 1000000000)");
+}
+
+static void write_people(struct sql *sql, const struct store_query *query, const struct receipt_filter *filter)
+{
+	text_literal(&sql->text, "SELECT workspace, user, argMaxIf(user_name, timestamp, user_name != ''), "
+				 "argMax(team, timestamp), toUnixTimestamp64Nano(max(timestamp)), ");
+	sql_add(sql, query->people->team.data ? "countIf(team = $) > 0" : "true", query->people->team);
+	for (unsigned window = 0; window < PEOPLE_WINDOWS; window++)
+		add_window_spend(sql, query->people, window);
+	sql_add(sql, " FROM @ FINAL", SLICE_NONE);
+	add_where(sql, filter);
+	text_literal(&sql->text, " AND user != '' GROUP BY workspace, user FORMAT RowBinary");
+	text_format(
+		&sql->parameters, "&do_not_merge_across_partitions_select_final=1&max_rows_to_group_by=%d", PEOPLE_SEEN_MAX);
+}
+
 void history_write_query(struct sql *sql, const struct store_query *query, const struct receipt_filter *filter)
 {
 	if (query->kind == STORE_QUERY_BY_ID)
 		write_by_id(sql, query, filter);
+	else if (query->kind == STORE_QUERY_PEOPLE)
+		write_people(sql, query, filter);
 	else
 		(query->kind == STORE_QUERY_LIST ? write_list : write_groups)(sql, query, filter);
 }

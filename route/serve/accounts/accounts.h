@@ -52,6 +52,8 @@ enum account_verb {
 	ACCOUNT_LINK,   /* gives the URL at which the caller consents, and sets `state` */
 	ACCOUNT_REDEEM, /* trades the code that came back for the link that `id` names */
 	ACCOUNT_DISCONNECT,
+	ACCOUNT_FORGET, /* disconnects, and ends the caller's open links, so that none of them connects the account
+			   again */
 };
 
 /* Embedded in its owner, and the courier's until done() runs on `shard`. So is all that it points to. */
@@ -71,8 +73,9 @@ struct account_ask {
 	char state[ACCOUNT_STATE_BYTES];
 	/* 0; -ENOENT: not connected, or no such link; -EPROTO: the server or its issuer failed; -EAGAIN; -ENOMEM. */
 	int result;
-	char *text;       /* the token or the URL, for the asker to wipe and free(); NULL: there is none */
-	uint64_t life_ns; /* for so long after it asked, the asker may use the token */
+	char *text;         /* the token or the URL, for the asker to wipe and free(); NULL: there is none */
+	bool was_connected; /* ACCOUNT_FORGET */
+	uint64_t life_ns;   /* for so long after it asked, the asker may use the token */
 	char why[TOKEN_EXCHANGE_WHY_BYTES]; /* of a failure; it holds no secret */
 	struct accounts *accounts;          /* private */
 };

@@ -403,6 +403,18 @@ static void begin_redeeming(struct job *job)
 		flow_grant(&job->flow, ask->code);
 }
 
+/* A link's end is stored and published with the next tick. The account's is written last, and so goes out at once. */
+static void forget(struct job *job)
+{
+	struct account_ask *ask = job->ask;
+	struct account_id link = ask->id;
+
+	ask->was_connected = job->flow.account.fields[FIELD_SERVER];
+	for (link.part = PART_LINK; link.part < PART_LINK + LINKS_MAX; link.part++)
+		if (read_part(job, link.part).expires_ns)
+			replace_row(job, link, (struct account_value){0});
+}
+
 static void work(struct job *job)
 {
 	struct account_ask *ask = job->ask;
@@ -410,6 +422,8 @@ static void work(struct job *job)
 	job->flow.server = ask->server;
 	job->flow.allow = &ask->snapshot->settings->private_networks.allow;
 	job->flow.exchange.credential = &ask->server->upstream.credential;
+	if (ask->verb == ACCOUNT_FORGET)
+		forget(job);
 	if (ask->verb == ACCOUNT_TOKEN)
 		flow_grant(&job->flow, NULL);
 	else if (ask->verb == ACCOUNT_LINK)
@@ -418,7 +432,7 @@ static void work(struct job *job)
 		begin_redeeming(job);
 	else if (job->flow.account.since_ns || job->accounts->services->cluster)
 		replace_row(job, ask->id, (struct account_value){0});
-	if (ask->verb == ACCOUNT_DISCONNECT || ask->result)
+	if (ask->verb == ACCOUNT_DISCONNECT || ask->verb == ACCOUNT_FORGET || ask->result)
 		finish(job);
 	else
 		go_on(job);
@@ -502,6 +516,7 @@ void account_ask_start(struct accounts *accounts, struct account_ask *ask)
 	ask->accounts = accounts;
 	ask->result = 0;
 	ask->text = NULL;
+	ask->was_connected = false;
 	ask->why[0] = '\0';
 	shard_send(&accounts->services->courier->shard, &ask->letter, on_ask, ask->shard);
 }

@@ -83,6 +83,11 @@ void page_refuse_query(struct request *request, const struct store_query *query)
 		request_refuse_overloaded(request, SLICE("range_too_large"),
 			SLICE("These receipts fall into too many groups; 65,536 are the most. Ask for fewer days, or add "
 			      "a filter."));
+	else if (query->result == -ENODATA && spend_needs_receipts(query))
+		page_refuse(request, 409, SLICE("receipts_expired"),
+			SLICE("With then, team, key or user this sum comes from receipts, and some of those days' have expired "
+			      "('retention.receipts_days'). Ask for later days, or without these parameters."),
+			SLICE_NONE);
 	else if (query->result == -ENODATA && query->filter.bounds)
 		page_refuse(request, 409, SLICE("receipts_expired"),
 			SLICE("For your teams or workspaces this sum comes from receipts, and some of those days' have expired "
@@ -93,7 +98,7 @@ void page_refuse_query(struct request *request, const struct store_query *query)
 			SLICE("In this time zone the month begins or ends within a day of UTC, and receipts of that day have "
 			      "expired ('retention.receipts_days'), so no exact sum is possible. Ask for the month in UTC."),
 			SLICE("time_zone"));
-	else if (query->result == -E2BIG && query->filter.bounds)
+	else if (query->result == -E2BIG && (query->filter.bounds || spend_has_filter(query)))
 		request_refuse_overloaded(request, SLICE("range_too_large"),
 			SLICE("These days hold too many rows. Ask for fewer days at a time."));
 	else if (query->result == -E2BIG && query->spend_export)

@@ -1,0 +1,321 @@
+/*
+ * Joins the people who have receipts with those who have settings, and orders and prints them. A team's admin has got
+ * only their teams' receipts, and nothing here reads a meter for them: so not even the order tells of other teams.
+ */
+#include "route/admin/api/people.h"
+
+#include "core/base64.h"
+#include "core/json_write.h"
+#include "route/control/tenancy/bounds.h"
+#include "route/control/tenancy/people.h"
+#include "route/metering/limits/user.h"
+#include "route/metering/money/calendar.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+enum { PERSON_JSON_BYTES = 2048, CURSOR_BYTES = sizeof(uint64_t) + PEOPLE_KEY_BYTES };
+
+#define RANK_WITH_BUDGET (UINT64_C(1) << 63)
+#define WHOLE_BUDGET 1000000000
+
+struct entry {
+	struct people_position position;
+	const struct person_seen *seen;
+};
+
+/* What is known of one person, and the budget that applies to them. */
+struct view {
+	const struct people_page *page;
+	const struct person_seen *seen;
+	struct slice workspace_id;
+	const struct workspace_settings *workspace; /* NULL: it was deleted */
+	const struct budget_settings *budget;       /* NULL: none applies */
+	enum person_source source;
+	struct slice id;
+	char id_string[PEOPLE_KEY_BYTES];
+};
+
+static bool is_of_teams(const struct people_page *page)
+{
+	return page->request->admin.bounds && page->request->admin.bounds->of_teams;
+}
+
+static bool is_wanted(struct slice wanted, const char *value)
+{
+	return !wanted.data || slice_equal(wanted, slice_of_string(value));
+}
+
+static int add_people_with_settings(struct people_page *page)
+{
+	const struct people *people = &page->request->snapshot->keys->people;
+	const struct slice *wanted = page->query.filter.equals;
+	const struct person_place first = {wanted[DIMENSION_WORKSPACE], wanted[DIMENSION_USER], SLICE_NONE};
+	const struct person_settings *person = page->is_one ? people_find(people, first) : NULL;
+
+	for (person = person ? person : people_after(people, first);
+		person && is_wanted(first.workspace, person->workspace) && is_wanted(first.user, person->user);
+		person = people_after(people, person_place_of(person))) {
+		const struct person_place place = person_place_of(person);
+		int number;
+
+		if (!is_wanted(page->terms.team, person->team) ||
+			!bounds_cover(page->request->admin.bounds, place.workspace, place.team))
+			continue;
+		number = people_seen_add(&page->seen, place.workspace, place.user);
+		if (number < 0)
+			return number;
+		page->seen.seen[number - 1].in_team = true;
+	}
+	return 0;
+}
+
+/* ---- one person ---- */
+
+static void open_view(struct view *view, const struct people_page *page, const struct entry *entry)
+{
+	const struct tenant_index *index = page->request->snapshot->keys;
+	struct slice team_id = page->team.data ? page->team : names_at(&page->seen.labels, entry->seen->team);
+	const struct team_settings *team = team_id.size ? tenant_index_item(index, TENANT_TEAM, team_id) : NULL;
+	struct person_terms terms = {.budget_source = SOURCE_NONE};
+
+	view->page = page;
+	view->seen = entry->seen;
+	view->id = entry->position.key;
+	view->workspace_id = slice_cut(&view->id, '\0');
+	*(char *)mempcpy(view->id_string, view->id.data, view->id.size) = '\0';
+	view->workspace = tenant_index_item(index, TENANT_WORKSPACE, view->workspace_id);
+	if (team && !is_wanted(view->workspace_id, team->workspace))
+		team = NULL; /* it has only taken the id of a deleted one */
+	if (view->workspace)
+		terms = people_terms(&index->people, view->workspace, team ? team->id : NULL, team, view->id,
+			page->request->received_wall_ns);
+	view->source = terms.budget_source;
+	view->budget = terms.budget_source == SOURCE_NONE ? NULL : terms.budget;
+}
+
+static bool limits_window(const struct view *view, enum budget_window window)
+{
+	return view->budget && view->budget->nusd[window] >= 0;
+}
+
+static struct budget_span span_of(const struct view *view, enum budget_window window)
+{
+	const struct request *request = view->page->request;
+
+	return limit_user_span(
+		request->snapshot->limits, view->workspace, window, budget_moment(request->received_wall_ns));
+}
+
+static struct user_standing standing_of(const struct view *view, enum budget_window window)
+{
+	const struct request *request = view->page->request;
+
+	if (is_of_teams(view->page))
+		return (struct user_standing){.spent_nusd = view->seen->spent_nusd[window]};
+	return limit_user_standing(request->worker->limits->book, view->workspace->id, view->id_string, window,
+		span_of(view, window), view->seen->spent_nusd[window]);
+}
+
+/* People with a budget rank by the part that is gone of their tightest window, and the others by the month's spend. */
+static uint64_t rank_by_used(const struct people_page *page, const struct entry *entry)
+{
+	uint64_t rank = (uint64_t)MAX(entry->seen->spent_nusd[BUDGET_MONTHLY], 0);
+	struct view view;
+
+	open_view(&view, page, entry);
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+		struct user_standing standing;
+		__int128 gone;
+
+		if (!limits_window(&view, window))
+			continue;
+		standing = standing_of(&view, window);
+		gone = MAX(add_nusd(standing.spent_nusd, standing.unaccounted_nusd), 0);
+		gone = view.budget->nusd[window] ? gone * WHOLE_BUDGET / view.budget->nusd[window] : WHOLE_BUDGET;
+		rank = MAX(rank, RANK_WITH_BUDGET + (uint64_t)MIN(gone, INT64_MAX));
+	}
+	return rank;
+}
+
+static void print_amount(const struct view *view, const char *name, int64_t nusd, struct text *json)
+{
+	if (is_of_teams(view->page))
+		json_put_null(json, name);
+	else
+		json_put_usd(json, name, nusd);
+}
+
+/* The members of a row of GET /admin/budgets. */
+static void print_window(const struct view *view, enum budget_window window, struct text *json)
+{
+	const char *zone = view->workspace->users.budget.time_zone;
+	const struct user_standing standing = standing_of(view, window);
+	const struct budget_span span = span_of(view, window);
+
+	json_put_object(json, NULL);
+	json_put_string(json, "scope", budget_scope_name(BUDGET_USER));
+	json_put_text(json, "id", view->id);
+	json_put_text_or_null(json, "name", names_at(&view->page->seen.labels, view->seen->name));
+	json_put_text(json, "workspace", view->workspace_id);
+	json_put_null(json, "match");
+	json_put_string(json, "time_zone", zone ? zone : "UTC");
+	json_put_string(json, "window", budget_window_name(window));
+	json_put_usd(json, "limit_usd", view->budget->nusd[window]);
+	print_amount(view, "spent_usd", standing.spent_nusd, json);
+	print_amount(view, "reserved_usd", standing.reserved_nusd, json);
+	print_amount(view, "unaccounted_usd", standing.unaccounted_nusd, json);
+	json_put_time(json, "starts_at", span.start * BUDGET_QUARTER_NS);
+	json_put_time(json, "resets_at", span.end * BUDGET_QUARTER_NS);
+	text_char(json, '}');
+}
+
+static void print_person(const struct people_page *page, const struct entry *entry, struct text *json)
+{
+	const struct request *request = page->request;
+	const struct person_settings *own;
+	struct view view;
+
+	open_view(&view, page, entry);
+	own = people_find(
+		&request->snapshot->keys->people, (struct person_place){view.workspace_id, view.id, page->team});
+	json_put_text(json, "workspace", view.workspace_id);
+	json_put_text(json, "id", view.id);
+	json_put_text_or_null(json, "name", names_at(&page->seen.labels, view.seen->name));
+	json_put_text_or_null(json, "team", names_at(&page->seen.labels, view.seen->team));
+	if (view.seen->last_ns)
+		json_put_time(json, "last_seen", view.seen->last_ns);
+	else
+		json_put_null(json, "last_seen");
+	tenant_print_person_settings(own, request->received_wall_ns, json);
+	json_put_string(json, "source", person_source_names[view.source]);
+	json_put_array(json, "windows");
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
+		if (limits_window(&view, window))
+			print_window(&view, window, json);
+	text_char(json, ']');
+}
+
+/* ---- the list ---- */
+
+bool people_cursor_read(struct arena *arena, struct slice cursor, struct people_position *position)
+{
+	char memory[CURSOR_BYTES];
+	struct unpacker reader = unpacker_over(base64_decode_url(cursor, memory, sizeof(memory)));
+
+	position->rank = unpack_be64(&reader);
+	if (!unpack_has_more(&reader))
+		return false;
+	position->key = arena_copy(arena, unpack_rest(&reader));
+	return position->key.data;
+}
+
+static void print_cursor(const struct people_position *position, struct text *json)
+{
+	char memory[CURSOR_BYTES];
+	struct packer cursor = PACKER(memory);
+
+	pack_be64(&cursor, position->rank);
+	pack_slice(&cursor, position->key);
+	text_char(json, '"');
+	base64_encode_url(json, packed(&cursor));
+	text_char(json, '"');
+}
+
+static int compare_positions(const void *left, const void *right)
+{
+	const struct people_position *a = left, *b = right;
+
+	return a->rank == b->rank ? slice_compare(a->key, b->key) : a->rank < b->rank ? 1 : -1;
+}
+
+static bool has_text(struct slice text, struct slice part)
+{
+	for (; text.size >= part.size; text = slice_after(text, 1))
+		if (slice_starts_with_nocase(text, part))
+			return true;
+	return false;
+}
+
+static bool is_found(const struct people_page *page, const struct entry *entry)
+{
+	struct slice id = entry->position.key;
+
+	slice_cut(&id, '\0');
+	return entry->seen->in_team && (!page->search.size || has_text(id, page->search) ||
+					       has_text(names_at(&page->seen.labels, entry->seen->name), page->search));
+}
+
+/* Fills `entries` with those behind the cursor, in order, and returns their count. *total also has those before it. */
+static size_t find_entries(const struct people_page *page, struct entry *entries, size_t *total)
+{
+	size_t count = 0;
+
+	for (uint32_t number = 1; number <= page->seen.keys.count; number++) {
+		struct entry *entry = &entries[count];
+
+		*entry = (struct entry){{0, names_at(&page->seen.keys, number)}, &page->seen.seen[number - 1]};
+		if (!is_found(page, entry))
+			continue;
+		++*total;
+		if (page->order != PEOPLE_BY_ID)
+			entry->position.rank =
+				page->order == PEOPLE_BY_USED ? rank_by_used(page, entry) : entry->seen->last_ns;
+		count += !page->after.key.data || compare_positions(&entry->position, &page->after) > 0;
+	}
+	qsort(entries, count, sizeof(*entries), compare_positions);
+	return count;
+}
+
+/* A person's texts stand in their own members and in each window, and a byte may take six in JSON. */
+static size_t json_bytes(const struct people_page *page, const struct entry *entries, size_t count)
+{
+	size_t bytes = BASE64_BYTES(CURSOR_BYTES) + PERSON_JSON_BYTES;
+
+	for (const struct entry *entry = entries; entry < entries + count; entry++)
+		bytes += PERSON_JSON_BYTES +
+			 6 * (1 + BUDGET_WINDOWS) *
+				 (entry->position.key.size + names_at(&page->seen.labels, entry->seen->name).size);
+	return bytes;
+}
+
+static void print_list(struct people_page *page, const struct entry *entries, size_t count, size_t total)
+{
+	struct text *json = &page->json;
+
+	json_put_string(json, "object", "list");
+	json_put_array(json, "data");
+	for (size_t i = 0; i < MIN(count, page->limit); i++) {
+		json_put_object(json, NULL);
+		print_person(page, &entries[i], json);
+		text_char(json, '}');
+	}
+	text_char(json, ']');
+	json_put_u64(json, "total", total);
+	if (json_put_known(json, "next_cursor", count > page->limit))
+		print_cursor(&entries[page->limit - 1].position, json);
+}
+
+void people_page_make(struct people_page *page, size_t more_bytes)
+{
+	struct entry *entries;
+	size_t count, total = 0;
+
+	page->result = add_people_with_settings(page);
+	entries = page->result == 0 ? malloc((page->seen.keys.count + 1) * sizeof(*entries)) : NULL;
+	if (!entries) {
+		page->result = page->result < 0 ? page->result : -ENOMEM;
+		return;
+	}
+	count = find_entries(page, entries, &total);
+	page->json = arena_text(&page->request->arena, json_bytes(page, entries, MIN(count, page->limit)) + more_bytes);
+	text_char(&page->json, '{');
+	if (!page->is_one)
+		print_list(page, entries, count, total);
+	else if (count)
+		print_person(page, entries, &page->json);
+	else
+		page->result = -ENOENT;
+	free(entries);
+}

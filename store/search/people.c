@@ -1,0 +1,348 @@
+/* See people.h. */
+#include "store/search/people.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "core/array.h"
+#include "core/clock.h"
+#include "store/search/edges.h"
+#include "store/user_names.h"
+
+enum { ROW_BYTES = 5 * DIMENSION_VALUE_BYTES };
+
+/* ---- the table, and its rows ---- */
+
+int people_seen_add(struct people_seen *people, struct slice workspace, struct slice id)
+{
+	uint32_t known = people->keys.count;
+	char memory[PEOPLE_KEY_BYTES];
+	struct text key = text_over(memory, sizeof(memory));
+	int number;
+
+	text_add(&key, workspace);
+	text_char(&key, '\0');
+	text_add(&key, id);
+	if (key.full)
+		return -EBADMSG;
+	if (!ARRAY_RESERVE(people->seen, people->capacity, (size_t)known + 1))
+		return -ENOMEM;
+	people->seen[known] = (struct person_seen){0};
+	number = names_add(&people->keys, text_slice(&key));
+	return number > PEOPLE_SEEN_MAX ? -E2BIG : number;
+}
+
+void people_seen_clear(struct people_seen *people)
+{
+	names_clear(&people->keys);
+	names_clear(&people->labels);
+	free(people->seen);
+	*people = (struct people_seen){0};
+}
+
+static int set_label(struct people_seen *people, uint32_t *label, struct slice text)
+{
+	int number = text.size > DIMENSION_VALUE_BYTES ? -EBADMSG : names_add(&people->labels, text);
+
+	if (number < 0)
+		return number;
+	*label = (uint32_t)number;
+	return 0;
+}
+
+struct row {
+	struct slice workspace, id, name, team;
+	struct person_seen seen;
+};
+
+static bool read_row(struct unpacker *rows, struct row *row)
+{
+	row->workspace = unpack_string(rows);
+	row->id = unpack_string(rows);
+	row->name = unpack_string(rows);
+	row->team = unpack_string(rows);
+	row->seen.last_ns = unpack_u64(rows);
+	row->seen.in_team = unpack_u8(rows);
+	for (unsigned i = 0; i < PEOPLE_WINDOWS; i++)
+		row->seen.spent_nusd[i] = (int64_t)unpack_u64(rows);
+	return !rows->bad;
+}
+
+bool people_rows_are_whole(struct slice rows)
+{
+	struct unpacker reader = unpacker_over(rows);
+	struct row row;
+
+	while (unpack_has_more(&reader))
+		read_row(&reader, &row);
+	return !reader.bad;
+}
+
+static int merge_row(struct people_seen *people, const struct row *row)
+{
+	int number = people_seen_add(people, row->workspace, row->id), rc = 0;
+	struct person_seen *seen;
+	bool is_later;
+
+	if (number < 0)
+		return number;
+	seen = &people->seen[number - 1];
+	is_later = row->seen.last_ns > seen->last_ns;
+	seen->last_ns = MAX(seen->last_ns, row->seen.last_ns);
+	seen->in_team |= row->seen.in_team;
+	for (unsigned i = 0; i < PEOPLE_WINDOWS; i++)
+		seen->spent_nusd[i] = add_nusd(seen->spent_nusd[i], row->seen.spent_nusd[i]);
+	if (row->name.size && (is_later || !seen->name))
+		rc = set_label(people, &seen->name, row->name);
+	return rc == 0 && is_later ? set_label(people, &seen->team, row->team) : rc;
+}
+
+ssize_t people_seen_merge(struct people_seen *people, struct slice rows)
+{
+	struct unpacker reader = unpacker_over(rows);
+	size_t taken = 0;
+	struct row row;
+
+	while (taken < rows.size && read_row(&reader, &row)) {
+		int rc = merge_row(people, &row);
+
+		if (rc < 0)
+			return rc;
+		taken = rows.size - unpack_rest(&reader).size;
+	}
+	return (ssize_t)taken;
+}
+
+static int print_row(struct store_query *query, const struct people_seen *people, uint32_t number)
+{
+	const struct person_seen *seen = &people->seen[number - 1];
+	struct slice id = names_at(&people->keys, number), workspace = slice_cut(&id, '\0');
+	char memory[ROW_BYTES];
+	struct packer row = PACKER(memory);
+
+	pack_string(&row, workspace);
+	pack_string(&row, id);
+	pack_string(&row, names_at(&people->labels, seen->name));
+	pack_string(&row, names_at(&people->labels, seen->team));
+	pack_u64(&row, seen->last_ns);
+	pack_u8(&row, seen->in_team);
+	for (unsigned i = 0; i < PEOPLE_WINDOWS; i++)
+		pack_u64(&row, (uint64_t)seen->spent_nusd[i]);
+	return page_add(query, packed(&row));
+}
+
+/* ---- the receipts ---- */
+
+struct collecting {
+	struct people_seen people;
+	const struct column *columns[COLUMN_BLOOM]; /* of the current segment */
+	/* Who each name of its column of users was in the last row that had it, to avoid comparing texts. */
+	struct shortcut {
+		uint32_t workspace, person;
+		const struct people_windows *windows;
+	} shortcuts[SEGMENT_ROWS_MAX + 1];
+};
+
+static bool is_of_teams(const struct store_query *query)
+{
+	return query->filter.bounds && query->filter.bounds->of_teams;
+}
+
+static int compare_workspace(const void *workspace, const void *windows)
+{
+	return slice_compare(*(const struct slice *)workspace, ((const struct people_windows *)windows)->workspace);
+}
+
+static const struct people_windows *windows_of(const struct people_query *query, struct slice workspace)
+{
+	const struct people_windows *own = query->other_count ? bsearch(&workspace, query->others, query->other_count,
+									sizeof(*own), compare_workspace)
+							      : NULL;
+
+	return own ? own : &query->usual;
+}
+
+/* Whether the running totals count for that day in that window: the day lies wholly in it, and may lack receipts. */
+static bool counts_total(const struct people_windows *windows, unsigned window, uint64_t day)
+{
+	return day < windows->kept_day && day * NS_PER_DAY >= windows->starts_ns[window];
+}
+
+static struct slice text_at(const struct collecting *collecting, enum dimension dimension, size_t row)
+{
+	return collecting->columns[dimension]->names[collecting->columns[dimension]->values[row]];
+}
+
+static int find_person(struct search *search, size_t row, struct shortcut *shortcut)
+{
+	struct collecting *collecting = search->state;
+	uint32_t workspace = (uint32_t)collecting->columns[DIMENSION_WORKSPACE]->values[row];
+	struct slice name = text_at(collecting, DIMENSION_WORKSPACE, row);
+	int number;
+
+	if (shortcut->person && shortcut->workspace == workspace)
+		return 0;
+	number = people_seen_add(&collecting->people, name, text_at(collecting, DIMENSION_USER, row));
+	if (number < 0)
+		return number;
+	*shortcut = (struct shortcut){workspace, (uint32_t)number, windows_of(search->query->people, name)};
+	return 0;
+}
+
+static int add_call(struct search *search, size_t row, const struct shortcut *shortcut)
+{
+	struct collecting *collecting = search->state;
+	struct person_seen *seen = &collecting->people.seen[shortcut->person - 1];
+	struct slice team = text_at(collecting, DIMENSION_TEAM, row), wanted = search->query->people->team;
+	uint64_t wall_ns = collecting->columns[COLUMN_WALL_NS]->values[row];
+	int64_t nusd = (int64_t)collecting->columns[COLUMN_COST_NUSD]->values[row];
+
+	for (unsigned i = 0; i < PEOPLE_WINDOWS; i++)
+		if (wall_ns >= shortcut->windows->starts_ns[i] &&
+			(!counts_total(shortcut->windows, i, wall_ns / NS_PER_DAY) || is_of_teams(search->query)))
+			seen->spent_nusd[i] = add_nusd(seen->spent_nusd[i], nusd);
+	seen->in_team |= !wanted.data || slice_equal(team, wanted);
+	if (wall_ns <= seen->last_ns)
+		return 0;
+	seen->last_ns = wall_ns;
+	seen->place = collecting->columns[COLUMN_PLACE]->values[row];
+	return set_label(&collecting->people, &seen->team, team);
+}
+
+static int take(struct search *search)
+{
+	struct collecting *collecting = search->state;
+	int rc;
+
+	edges_fetch(search, collecting->columns, DIMENSION_USER, DIMENSION_USER + 1);
+	if (search->error || !collecting->columns[DIMENSION_USER]->name_count)
+		return search->error;
+	edges_fetch(search, collecting->columns, DIMENSION_WORKSPACE, DIMENSION_TEAM + 1);
+	edges_fetch(search, collecting->columns, COLUMN_WALL_NS, COLUMN_PLACE + 1);
+	edges_fetch(search, collecting->columns, COLUMN_COST_NUSD, COLUMN_COST_NUSD + 1);
+	memset(collecting->shortcuts, 0,
+		(collecting->columns[DIMENSION_USER]->name_count + 1) * sizeof(*collecting->shortcuts));
+	rc = search->error;
+	for (size_t row = search->segment.rows; rc == 0 && row-- > 0;) {
+		uint64_t user = collecting->columns[DIMENSION_USER]->values[row];
+
+		if (!user || !search->matches[row])
+			continue;
+		rc = find_person(search, row, &collecting->shortcuts[user]);
+		if (rc == 0)
+			rc = add_call(search, row, &collecting->shortcuts[user]);
+	}
+	return rc;
+}
+
+/* ---- days whose receipts may have expired ---- */
+
+struct expired_day {
+	struct search *search;
+	const struct people_windows *windows;
+	uint32_t day;
+};
+
+static int add_total(void *context, struct slice id, struct slice value)
+{
+	const struct expired_day *at = context;
+	struct people_seen *people = &((struct collecting *)at->search->state)->people;
+	struct slice wanted = at->search->filter.equals[DIMENSION_USER];
+	struct counter total;
+	int number;
+
+	if (wanted.data && !slice_equal(id, wanted))
+		return 0;
+	number = counters_read_row(value, &total) < 0 ? -EBADMSG : people_seen_add(people, at->windows->workspace, id);
+	if (number < 0)
+		return number;
+	for (unsigned i = 0; i < PEOPLE_WINDOWS; i++) {
+		struct person_seen *seen = &people->seen[number - 1];
+
+		if (!counts_total(at->windows, i, at->day))
+			continue;
+		seen->spent_nusd[i] = add_nusd(seen->spent_nusd[i], total.spend_nusd);
+		seen->in_team |= !at->search->query->people->team.data;
+	}
+	return 0;
+}
+
+static int add_expired_days(struct search *search, const struct people_windows *windows)
+{
+	struct expired_day at = {search, windows, windows->kept_day};
+	struct slice name = slice_of(windows->workspace.data, windows->workspace.size + 1); /* with its NUL */
+	int rc = 0;
+
+	for (unsigned i = 0; i < PEOPLE_WINDOWS; i++)
+		at.day = MIN(at.day, (uint32_t)(windows->starts_ns[i] / NS_PER_DAY));
+	for (; rc == 0 && at.day < windows->kept_day; at.day++) {
+		char key[COUNTER_KEY_BYTES_MAX];
+		size_t size = counters_day_key(key, COUNTER_USER, at.day, name);
+
+		rc = kv_each(search->kv, KV_COUNTERS, slice_of(key, size), add_total, &at);
+	}
+	return rc;
+}
+
+/* The totals of users know no teams. */
+static int begin(struct search *search)
+{
+	const struct people_query *query = search->query->people;
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < query->other_count && !is_of_teams(search->query); i++)
+		rc = add_expired_days(search, &query->others[i]);
+	return rc;
+}
+
+/* ---- names ---- */
+
+static int take_name(void *context, struct slice key, struct slice name)
+{
+	struct people_seen *people = context;
+	uint32_t number = names_find(&people->keys, key);
+
+	return number ? set_label(people, &people->seen[number - 1].name, name) : 0;
+}
+
+/* The workspace's latest name may come from another team's call, so a team's admin gets that of their own last one. */
+static int take_name_of_call(struct kv *kv, struct people_seen *people, struct person_seen *seen)
+{
+	uint16_t index = (uint16_t)seen->place;
+	struct block_view view;
+	struct receipt receipt;
+	struct kv_row row;
+	int rc = block_get(kv, seen->place >> PLACE_INDEX_BITS, &row);
+
+	seen->name = 0;
+	if (rc < 0)
+		return rc == -ENOENT ? 0 : rc;
+	rc = block_view_open(&view, row.value);
+	if (rc == 0 && index < view.count && block_read_receipt(&view, index, &receipt))
+		rc = set_label(people, &seen->name, receipt.user_name);
+	kv_row_fini(&row);
+	return rc;
+}
+
+static int print(struct search *search)
+{
+	struct people_seen *people = &((struct collecting *)search->state)->people;
+	const struct slice *wanted = search->filter.equals;
+	int rc = user_names_each(search->kv, wanted[DIMENSION_WORKSPACE], wanted[DIMENSION_USER], take_name, people);
+
+	for (uint32_t number = 1; rc == 0 && number <= people->keys.count; number++) {
+		if (is_of_teams(search->query) && people->seen[number - 1].name)
+			rc = take_name_of_call(search->kv, people, &people->seen[number - 1]);
+		if (rc == 0)
+			rc = print_row(search->query, people, number);
+	}
+	return rc;
+}
+
+static void end(struct search *search)
+{
+	people_seen_clear(&((struct collecting *)search->state)->people);
+}
+
+const struct collector people_collector = {sizeof(struct collecting), begin, take, print, end};
