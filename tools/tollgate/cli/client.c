@@ -326,10 +326,14 @@ bool client_add_query(char path[static CLIENT_PATH_BYTES], const char *name, con
 	size_t size = strlen(path);
 	int n = snprintf(path + size, CLIENT_PATH_BYTES - size, "%c%s=", strchr(path, '?') ? '&' : '?', name);
 
-	if (n < 0 || (size_t)n >= CLIENT_PATH_BYTES - size)
-		return false;
-	size += (size_t)n;
-	for (; *value; value++) {
+	return n >= 0 && (size_t)n < CLIENT_PATH_BYTES - size && client_add_encoded(path, value);
+}
+
+bool client_add_encoded(char path[static CLIENT_PATH_BYTES], const char *value)
+{
+	for (size_t size = strlen(path); *value; value++) {
+		int n;
+
 		if (CLIENT_PATH_BYTES - size < 4)
 			return false;
 		if (slice_is_alnum_or(slice_of(value, 1), "-._~"))

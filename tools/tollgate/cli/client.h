@@ -89,7 +89,8 @@ int client_read_duration(const char *text, long *duration_s);
 /* Whether `text` is safe to use as an id in a URL path. */
 bool client_is_id(const char *text);
 
-/* Appends a percent-encoded parameter (RFC 3986 section 2.1) to a query. Returns false if it does not fit. */
+/* These append a percent-encoded text (RFC 3986 section 2.1), or a parameter with one. False: it does not fit. */
+bool client_add_encoded(char path[static CLIENT_PATH_BYTES], const char *value);
 bool client_add_query(char path[static CLIENT_PATH_BYTES], const char *name, const char *value);
 
 #endif

@@ -6,6 +6,7 @@
 
 extern const struct command command_adapt;
 extern const struct command command_backup;
+extern const struct command command_budgets;
 extern const struct command command_catalog;
 extern const struct command command_check;
 extern const struct command command_cluster;
@@ -18,6 +19,7 @@ extern const struct command command_init;
 extern const struct command command_keys;
 extern const struct command command_manpage;
 extern const struct command command_models;
+extern const struct command command_people;
 extern const struct command command_receipts;
 extern const struct command command_reconcile;
 extern const struct command command_reload;

@@ -14,6 +14,8 @@ const struct command *const commands[] = {
 	&command_top,
 	&command_keys,
 	&command_teams,
+	&command_people,
+	&command_budgets,
 	&command_tokens,
 	&command_models,
 	&command_receipts,

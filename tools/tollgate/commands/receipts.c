@@ -6,6 +6,7 @@
 #include "core/text.h"
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/cli/key_names.h"
+#include "tools/tollgate/cli/person_names.h"
 #include "tools/tollgate/cli/table.h"
 
 #include <limits.h>
@@ -45,7 +46,7 @@ struct receipts {
 	struct key_names names;
 	struct table table;
 	const struct client_filter *filters;
-	char key[KEY_NAMES_ID_BYTES];
+	char key[KEY_NAMES_ID_BYTES], user[PERSON_NAMES_ID_BYTES];
 	unsigned wanted_count; /* what is left of --limit */
 };
 
@@ -259,10 +260,11 @@ static bool show_one(struct receipts *r, const char *id)
 static bool show_many(struct receipts *r, const char *since, const char *until)
 {
 	const char *key = argument(r->arguments, "key"), *format = argument(r->arguments, "format");
+	const char *user = argument(r->arguments, "user");
 	const struct client_filter filters[] = {
 		{"key", key ? r->key : NULL},
 		{"model", argument(r->arguments, "model")},
-		{"user", argument(r->arguments, "user")},
+		{"user", user ? r->user : NULL},
 		{"team", argument(r->arguments, "team")},
 		{"tag", argument(r->arguments, "tag")},
 		{"run", argument(r->arguments, "run")},
@@ -279,6 +281,8 @@ static bool show_many(struct receipts *r, const char *since, const char *until)
 	bool good;
 
 	if (key && !key_id_of(&r->client, key, r->key))
+		return false;
+	if (user && !person_id_of(&r->client, r->arguments, user, r->user))
 		return false;
 	if (format)
 		return client_export(&r->client, "/admin/receipts", filters);
@@ -322,7 +326,7 @@ static const struct command_option options[] = {
 	{"content", NULL, "with --id: the prompt and the response, if the workspace stores them", .needs = "id"},
 	{"key", "KEY", .help = "of one key, by its name or id"},
 	{"model", "ID", .help = "of one model"},
-	{"user", "NAME", .help = "of one end user"},
+	{"user", "PERSON", .help = "of one end user, by their id or name"},
 	{"team", "ID", .help = "of one team"},
 	{"tag", "NAME=VALUE", .help = "with this tag"},
 	{"run", "NAME", .help = "of one run"},

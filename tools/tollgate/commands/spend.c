@@ -2,6 +2,7 @@
 #include "core/text.h"
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/cli/key_names.h"
+#include "tools/tollgate/cli/person_names.h"
 #include "tools/tollgate/cli/table.h"
 
 enum { NAME_BYTES = 512 };
@@ -10,7 +11,8 @@ struct spend {
 	struct client client;
 	struct key_names names;
 	struct table table;
-	const char *by, *since, *until, *node;
+	const char *by, *since, *until, *node, *team, *key, *user;
+	char key_id[KEY_NAMES_ID_BYTES], user_id[PERSON_NAMES_ID_BYTES];
 	bool savings; /* the table has the savings in place of the spend */
 };
 
@@ -73,8 +75,8 @@ static bool show_total_savings(struct spend *s, const struct table_column *colum
 
 static bool show(struct spend *s)
 {
-	const struct client_filter filters[] = {
-		{"by", s->by}, {"from", s->since}, {"to", s->until}, {"node", s->node}, {0}};
+	const struct client_filter filters[] = {{"by", s->by}, {"from", s->since}, {"to", s->until}, {"node", s->node},
+		{"team", s->team}, {"key", s->key}, {"user", s->user}, {0}};
 	char cursor[CLIENT_CURSOR_BYTES] = "", memory[NAME_BYTES];
 	struct client *client = &s->client;
 
@@ -94,10 +96,21 @@ static bool show(struct spend *s)
 
 static bool export_rows(struct spend *s, const char *format, bool daily)
 {
-	const struct client_filter filters[] = {
-		{"format", format}, {"by", s->by}, {"from", s->since}, {"to", s->until}, {"node", s->node}, {0}};
+	const struct client_filter filters[] = {{"format", format}, {"by", s->by}, {"from", s->since}, {"to", s->until},
+		{"node", s->node}, {"team", s->team}, {"key", s->key}, {"user", s->user}, {0}};
 
 	return client_export(&s->client, daily ? "/admin/usage" : "/admin/spend", filters);
+}
+
+static bool find_ids(struct spend *s, const struct arguments *arguments)
+{
+	const char *key = argument(arguments, "key"), *user = argument(arguments, "user");
+
+	s->team = argument(arguments, "team");
+	s->key = key ? s->key_id : NULL;
+	s->user = user ? s->user_id : NULL;
+	return (!key || key_id_of(&s->client, key, s->key_id)) &&
+	       (!user || person_id_of(&s->client, arguments, user, s->user_id));
 }
 
 static int show_spend(const struct arguments *arguments)
@@ -137,8 +150,8 @@ static int show_spend(const struct arguments *arguments)
 	if (!format && argument(arguments, "daily"))
 		format = s.client.json ? "jsonl" : "csv";
 	table_init(&s.table, s.savings ? savings_columns : columns, terminal_of(stdout));
-	good = format ? export_rows(&s, format, argument(arguments, "daily") != NULL)
-		      : show(&s) && show_total_savings(&s, savings_columns);
+	good = find_ids(&s, arguments) && (format ? export_rows(&s, format, argument(arguments, "daily") != NULL)
+						  : show(&s) && show_total_savings(&s, savings_columns));
 	table_fini(&s.table);
 	key_names_fini(&s.names);
 	client_close(&s.client);
@@ -150,6 +163,9 @@ static const struct command_option options[] = {
 		.choices = "workspace team key project endpoint model provider tag user run error_code day"},
 	{"since", "TIME", .help = "since that day (UTC): 2026-01-31, or 24h, 7d ago"},
 	{"until", "TIME", .help = "up to that day, which is included"},
+	{"team", "ID", .help = "of one team"},
+	{"key", "KEY", .help = "of one key, by its name or id"},
+	{"user", "PERSON", .help = "of one end user, by their id or name"},
 	{"node", "NAME", .help = "of one node of a cluster"},
 	{"savings", .help = "show what the gateway saved, with its parts"},
 	{"format", "FORMAT", "export all rows", .choices = "csv jsonl", .excludes = "json"},
@@ -161,7 +177,8 @@ const struct command command_spend = {
 	.name = "spend",
 	.summary = "print what was spent and saved, by key, model and more",
 	.description =
-		"Prints what was spent, the most expensive first, and the sum. A terminal also shows what was saved.",
+		"Prints what was spent, the most expensive first, and the sum. A terminal also shows what was saved.\n"
+		"With --team, --key or --user the sums come from receipts, so those of all the days must still be stored.",
 	.examples = "tollgate spend --by model --since 7d",
 	.options = options,
 	.asks_gateway = true,

@@ -29,14 +29,16 @@ static bool print_statement(struct client *client, const struct arguments *argum
 		{"by", tag   ? "tag"
 			: by ? by
 			     : "team"},
-		{"tag", tag}, {"time_zone", zone}, {"format", argument(arguments, "json") ? "jsonl" : "csv"}, {0}};
+		{"tag", tag}, {"then", argument(arguments, "then")}, {"time_zone", zone},
+		{"format", argument(arguments, "json") ? "jsonl" : "csv"}, {0}};
 
 	/* A bill that lacks a node is wrong. */
 	return client_export(client, "/admin/statement", filters) && !client->answer.incomplete;
 }
 
 static const struct command_option options[] = {
-	{"by", "WHAT", "what to group by (default: team)", .choices = "team key workspace", .excludes = "tag"},
+	{"by", "WHAT", "what to group by (default: team)", .choices = "team user key workspace", .excludes = "tag"},
+	{"then", "WHAT", "split each row, from the month's receipts", .choices = "model", .excludes = "tag"},
 	{"tag", "NAME", .help = "group by the values of this tag"},
 	{"time-zone", "ZONE", .help = "of the month, such as Europe/Berlin (default: UTC)"},
 	{0},
@@ -44,7 +46,7 @@ static const struct command_option options[] = {
 
 const struct command command_statement = {
 	.name = "statement",
-	.summary = "print a month's spend by team or tag, as CSV",
+	.summary = "print a month's spend by team, person or tag, as CSV",
 	.description =
 		"Prints the spend of MONTH, such as 2026-01, or else of last month. To agree with a budget that has a "
 		"time zone, give the same one. What has no team, "

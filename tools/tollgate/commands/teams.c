@@ -29,6 +29,10 @@ static const struct command_option options[] = {
 	{"unbounded-reserve-usd", "X", "reserved for a request without a bound, such as a web search",
 		.verbs = "create update"},
 	{"time-zone", "ZONE", "of the budget's days: Europe/Berlin, or null for UTC", .verbs = "create update"},
+	{"model", "GLOB", "models that its keys may use, once for each (default: *)", .verbs = "create update"},
+	{"user-daily-usd", "X", "each person's budget per day", .verbs = "create update"},
+	{"user-weekly-usd", "X", "each person's budget per week", .verbs = "create update"},
+	{"user-monthly-usd", "X", "each person's budget per month", .verbs = "create update"},
 	{0},
 };
 

@@ -13,7 +13,7 @@ enum { BODY_BYTES = 65536 };
 enum form { FORM_TEXT, FORM_TEXT_OR_NULL, FORM_TIME, FORM_PLAIN, FORM_LIST, FORM_PAIRS };
 
 static const struct member {
-	const char *option, *part, *name; /* part NULL: a member of the body itself */
+	const char *option, *part, *name; /* part: the path of its object, with dots; NULL: the body itself */
 	enum form form;
 } members[] = {
 	{"name", NULL, "name", FORM_TEXT},
@@ -25,6 +25,7 @@ static const struct member {
 	{"team", NULL, "team", FORM_TEXT_OR_NULL},
 	{"environment", NULL, "environment", FORM_TEXT},
 	{"expires", NULL, "expires_at", FORM_TIME},
+	{"until", NULL, "until", FORM_TIME},
 	{"disabled", NULL, "disabled", FORM_PLAIN},
 	{"overlap", NULL, "overlap_seconds", FORM_PLAIN},
 	{"model", NULL, "models", FORM_LIST},
@@ -46,6 +47,9 @@ static const struct member {
 	{"per-request-usd", "budget", "per_request_usd", FORM_PLAIN},
 	{"unbounded-reserve-usd", "budget", "unbounded_reserve_usd", FORM_PLAIN},
 	{"time-zone", "budget", "time_zone", FORM_TEXT_OR_NULL},
+	{"user-daily-usd", "users.budget", "daily_usd", FORM_PLAIN},
+	{"user-weekly-usd", "users.budget", "weekly_usd", FORM_PLAIN},
+	{"user-monthly-usd", "users.budget", "monthly_usd", FORM_PLAIN},
 	{"run-budget-usd", "runs", "budget_usd", FORM_PLAIN},
 	{"run-max-calls", "runs", "max_calls", FORM_PLAIN},
 	{"run-max-minutes", "runs", "max_minutes", FORM_PLAIN},
@@ -108,6 +112,18 @@ static void add_member(const struct arguments *arguments, unsigned member, struc
 		add_value(json, form, last);
 }
 
+static void open_part(const char *part, struct text *json)
+{
+	for (struct slice rest = slice_of_string(part); rest.size;)
+		text_char(json_put_key(json, slice_cut(&rest, '.')), '{');
+}
+
+static void close_part(const char *part, struct text *json)
+{
+	for (struct slice rest = slice_of_string(part); rest.size; slice_cut(&rest, '.'))
+		text_char(json, '}');
+}
+
 /* Members of a part are adjacent in the table. */
 static bool print_body(const struct arguments *arguments, const char *id, struct text *json)
 {
@@ -119,17 +135,15 @@ static bool print_body(const struct arguments *arguments, const char *id, struct
 	for (unsigned m = 0; m < MEMBERS; m++) {
 		if (!argument(arguments, members[m].option))
 			continue;
-		if (part && (!members[m].part || strcmp(members[m].part, part) != 0)) {
-			text_char(json, '}');
-			part = NULL;
-		}
-		if (members[m].part && !part) {
+		if (!slice_equal(slice_of_string(members[m].part), slice_of_string(part))) {
+			close_part(part, json);
 			part = members[m].part;
-			json_put_object(json, part);
+			open_part(part, json);
 		}
 		add_member(arguments, m, json);
 	}
-	text_string(json, part ? "}}" : "}");
+	close_part(part, json);
+	text_char(json, '}');
 	text_char(json, '\0');
 	if (json->full)
 		fputs("tollgate: the options are too long\n", stderr);

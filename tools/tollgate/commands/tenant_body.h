@@ -1,4 +1,4 @@
-/* The options of `tollgate keys` and `tollgate teams` as the members of a JSON body. The gateway checks the values. */
+/* The options of `tollgate keys`, `teams` and `people` as the members of a JSON body. The gateway checks the values. */
 #ifndef TOOLS_TOLLGATE_COMMANDS_TENANT_BODY_H
 #define TOOLS_TOLLGATE_COMMANDS_TENANT_BODY_H
 
