@@ -53,6 +53,7 @@ static const struct {
 	{"Workspace", &workspace_schema, NULL},
 	{"Token", &token_schema, NULL},
 	{"PersonalKey", &personal_key_shown_schema, NULL},
+	{"Person", &person_patch_schema, NULL},
 	{"Connection", &connection_schema, &connection_input_schema},
 	{"Project", &project_schema, NULL},
 	{"Endpoint", &endpoint_schema, NULL},

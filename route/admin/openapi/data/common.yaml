@@ -9,6 +9,9 @@ Common:
       code: ErrorCode | string | null -- The gateway's code, or the provider's own.
       param: string | null -- The field at fault.
       kind?: string -- Which limit, budget, schema or guardrail.
+      scope?: string -- Whose limit or budget, as in receipts.
+      scope_name?: string -- The name of its owner, or else the id.
+      resets_at?: time -- When the budget's window ends.
       retry_after_seconds?: integer
       request_id?: string
       upstream?: any -- The last provider's own error.

@@ -98,14 +98,15 @@ Own usage:
         budgets:
           - scope: =key | =team | =workspace | =tag | =user
             match: string | null -- The models that it bounds.
-            shared: boolean -- If others spend of it too, it has only its window and limit.
+            scope_name: string -- The name of its owner, or else the id.
+            shared: boolean -- If others spend of it too, it has no amount but its limit.
             window: =daily | =weekly | =monthly
             limit_usd: number
             spent_usd?: number
             reserved_usd?: number
             unaccounted_usd?: number
-            starts_at?: time
-            resets_at?: time
+            starts_at: time
+            resets_at: time
         per_request_usd: number | null
     GET /v1/me/keys:
       id: listOwnKeys
@@ -156,7 +157,7 @@ Own usage:
             endpoint: string | null
             model: string | null
             status: integer
-            error: { $or: [{ code: string, kind: string | null, scope: string | null }, null] }
+            error: { $or: [{ code: string, kind: string | null, scope: string | null, message: string | null -- Of a refusal for money. }, null] }
             prompt_tokens: integer
             completion_tokens: integer
             latency_ms: integer
@@ -192,7 +193,8 @@ Money:
       query:
         month: string -- Such as 2026-01.
         time_zone?: string -- Of the month, such as Europe/Berlin. By default it is UTC.
-        by?: =team | =tag | =key | =workspace
+        by?: =team | =user | =tag | =key | =workspace
+        then?: =model -- Splits each row, from the month's receipts. It does not go with by=tag.
         tag?: string -- The tag's name, with by=tag.
         format?: =csv | =jsonl
         $with: OfNode
@@ -220,22 +222,25 @@ Money:
       id: resetBudget
       summary: Start a budget's current window anew
       body:
-        scope: =workspace | =tag | =team | =endpoint | =key
+        scope: =workspace | =tag | =team | =endpoint | =key | =user
         id: string
         window: =daily | =weekly | =monthly
-        workspace?: string | null -- Needed for a tag that several workspaces have.
+        workspace?: string | null -- Of a user; and needed for a tag that several workspaces have.
+        team?: string | null -- Of a user, the team whose budget the response shows.
         match?: string | null -- Of a bound by model.
       answer: { $with: [BudgetState, Replicated] }
     POST /admin/budgets/release:
       id: releaseBudget
       summary: Free the unaccounted money of a budget's current window, or of a balance
       body:
-        scope: =workspace | =tag | =team | =endpoint | =key | =balance
+        scope: =workspace | =tag | =team | =endpoint | =key | =user | =balance
         id: string -- For a balance, its workspace.
-        window?: =daily | =weekly | =monthly -- Needed, except for a balance.
-        workspace?: string | null -- Needed for a tag that several workspaces have.
+        window?: =daily | =weekly | =monthly -- Needed, except for a balance or with all.
+        all?: boolean -- With the scope workspace, frees that of all its budgets and of its balance.
+        workspace?: string | null -- Of a user; and needed for a tag that several workspaces have.
+        team?: string | null -- Of a user, the team whose budget the response shows.
         match?: string | null -- Of a bound by model.
-      answer: ReleasedBudget | ReleasedBalance
+      answer: ReleasedBudget | ReleasedBalance | ReleasedWorkspace
     GET /admin/alerts:
       id: listAlerts
       summary: Show each workspace's alerts
@@ -261,6 +266,9 @@ Money:
       by?: SpendDimension
       from?: string -- The first day, in UTC.
       to?: string -- The last day, which is included.
+      team?: string -- With this filter or the next two, the sums come from receipts.
+      key?: string
+      user?: string
       $with: OfNode
     Amounts: { requests: integer, prompt_tokens: integer, completion_tokens: integer, spend_usd: number, cache_savings_usd: number }
     Sums:
@@ -286,20 +294,23 @@ Money:
       tag?: string | null
       value?: string | null -- The tag's value.
       $with: Sums
-    BudgetState:
-      scope: =workspace | =tag | =team | =endpoint | =key
+    BudgetWindow:
+      scope: =workspace | =tag | =team | =endpoint | =key | =user
       id: string
-      name: string | null -- Of a key.
+      name: string | null -- Of a key or a person.
       workspace: string
       match: string | null -- The models of a bound by model.
       time_zone: string -- As it is set. A new one applies from the next window.
       window: =daily | =weekly | =monthly
       limit_usd: number
+      starts_at: time
+      resets_at: time
+    BudgetState:
+      $with: BudgetWindow
       spent_usd: number
       reserved_usd: number -- For this node's calls under way.
       unaccounted_usd: number -- Held for calls that were cut off, which the provider may have billed.
-      starts_at: time
-      resets_at: time
+    ReleasedWorkspace: { scope: =workspace, id: string, all: boolean, budgets: integer -- How many budgets and balances held something., $with: Replicated }
     ReleasedBudget: { $with: [BudgetState, Replicated] }
     ReleasedBalance: { scope: =balance, id: string, workspace: string, unaccounted_usd: number, $with: Replicated }
     Balance:

@@ -21,9 +21,29 @@ Tenants:
     GET /admin/personal-keys:
       id: listPersonalKeys
       summary: List the keys that people have made for themselves
-      query: [Paging, { workspace?: string }]
+      query: [Paging, { workspace?: string, team?: string, user?: string -- A person's id. }]
       answer: { object: =list, data: [PersonalKey], $with: Page }
     DELETE /admin/personal-keys/{id}: { id: revokePersonalKey, summary: Revoke a person's key, answer: PersonalKey }
+
+    GET /admin/people:
+      id: listPeople
+      summary: List the people who have receipts or settings
+      sets: SourceHeaders
+      query:
+        workspace?: string
+        team?: string -- Those with receipts or settings of this team.
+        search?: string -- A part of the id or the name.
+        order?: =id | =used | =last_seen -- With used, those nearest to a limit come first.
+        $with: [Paging, OfNode]
+      answer: { object: =list, data: [Person], total: integer -- On all pages., $with: [Page, Gathered] }
+    GET /admin/people/{id}: { id: getPerson, summary: Show a person, sets: SourceHeaders, query: [PersonPlace, OfNode], answer: { $with: [Person, Gathered] } }
+    PATCH /admin/people/{id}: { id: updatePerson, summary: Change a person's own settings, query: PersonPlace, body: PersonPatch, answer: ChangedPerson }
+    DELETE /admin/people/{id}: { id: deletePerson, summary: Remove a person's own settings, query: PersonPlace, answer: ChangedPerson }
+    DELETE /admin/people/{id}/accounts:
+      id: forgetAccounts
+      summary: Forget a person's accounts at MCP servers
+      query: { workspace?: string }
+      answer: { workspace: string, id: string, deleted: integer -- How many accounts were connected. }
 
     GET /admin/names:
       id: getNames
@@ -93,6 +113,25 @@ Tenants:
       $with: [KeySettings, Stored]
     NewKey: { secret: string -- It is shown only once., $with: Key }
     PersonalKey: { id: string, object: =personal_key, secret_prefix: string, $with: [PersonalKeySettings, Stored] }
+    PersonPlace:
+      workspace?: string -- By default the team's, or else default.
+      team?: string -- The settings that hold for this team's keys alone.
+    OwnSettings: { budget: BudgetSettings | null, limits: LimitSettings | null, until: time | null -- When the budget and the limits end., disabled: boolean }
+    ChangedPerson: { id: string, object: =person, workspace: string, team: string | null, $with: [OwnSettings, Replicated] }
+    Person:
+      workspace: string
+      id: string -- As receipts have it in user.
+      name: string | null
+      team: string | null -- That of their last receipt.
+      last_seen: time | null
+      source: =own | =own_in_team | =team | =workspace | null -- Whose budget applies.
+      windows: [PersonWindow]
+      $with: OwnSettings
+    PersonWindow:
+      spent_usd: number | null -- This and the next two are null for a team's admin.
+      reserved_usd: number | null
+      unaccounted_usd: number | null
+      $with: BudgetWindow
     Team: { object: =team, $with: [TeamSettings, Stored] }
     Workspace: { object: =workspace, built_in: boolean -- It is `default` and nobody has set it up. PATCH changes it., $with: [WorkspaceSettings, Stored] }
     Token: { id: string, object: =token, secret_prefix: string | null, $with: [TokenSettings, Stored] }

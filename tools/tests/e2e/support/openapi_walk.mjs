@@ -114,6 +114,12 @@ async function tenants(call) {
   }
   await call("POST", "/admin/budgets/release", { scope: "workspace", id: "w", window: "daily" });
   await call("POST", "/admin/budgets/reset", { scope: "workspace", id: "w", window: "daily" });
+  await call("POST", "/admin/budgets/release", { scope: "workspace", id: "w", all: true });
+  const person = "/admin/people/ada?workspace=w";
+  await call("PATCH", person, { budget: { monthly_usd: 5 }, limits: { rpm: 5 }, until: "2099-01-01T00:00:00Z" });
+  for (const target of [person, "/admin/people?order=used", "/admin/personal-keys?user=ada"]) await call("GET", target);
+  await call("POST", "/admin/budgets/reset", { scope: "user", workspace: "w", id: "ada", window: "monthly" });
+  for (const target of ["/admin/people/ada/accounts?workspace=w", person]) await call("DELETE", target);
   await call("POST", `${at.keys}/rotate`, { overlap_seconds: 60 });
   await call("POST", `${at.connections}/test`);
   for (const project of ["tools", "api"]) await call("POST", `/admin/projects/${project}/test`, {});
@@ -223,7 +229,7 @@ export async function walkCluster([first, second], nodes) {
   await first("POST", "/admin/workspaces/default/deposits", { amount_usd: 1 });
   await first("PATCH", "/admin/cache", { ttl_seconds: 60 });
   for (const target of ["cluster", "status", "deployments", "cache", "budgets", "receipts", "receipts?node=n1", "receipts/latency", "receipts/histogram", "spend", "spend/breakdown",
-    "audit", "workspaces/default/balance", "workspaces/default/transactions"]) await second("GET", `/admin/${target}`);
+    "people", "audit", "workspaces/default/balance", "workspaces/default/transactions"]) await second("GET", `/admin/${target}`);
   await second("DELETE", "/admin/cache");
   await first("POST", "/admin/cluster/rehome", { workspace: "default", to: "n2" });
   await first("POST", "/admin/cluster/voters", { add: "n2" });
