@@ -77,6 +77,24 @@ const tests = {
     assert.deepEqual([await whoami(world, key), await whoami(world, ada)], [null, "ada"]);
   },
 
+  async "an admin forgets one person's accounts and open links, in their workspace alone"(world) {
+    const [leaver, stayer] = await Promise.all(["a/b c", "stays"].map((sub) => world.people.token({ sub }))), target = "/admin/people/a%2Fb%20c/accounts";
+    for (const [token, account] of [[leaver, JIRA], [leaver, "tools/wiki"], [stayer, JIRA]]) await connect(world, token, account, "ada");
+    const link = await makeLink(world, leaver, JIRA), back = await consent(link, "ada");
+    await admin(world, "POST", "/admin/teams", { id: "theirs" });
+    for (const [fields, query, status] of [[{ role: "developer" }, "", 403], [{ teams: ["theirs"] }, "", 403], [{ workspaces: ["other"] }, "?workspace=default", 404], [{ workspaces: ["other"] }, "", 200]]) {
+      const { secret } = (await admin(world, "POST", "/admin/tokens", { name: "lead", role: "admin", ...fields })).json;
+      assert.equal((await send(world, "DELETE", target + query, { key: secret })).status, status);
+    }
+    assert.equal(await whoami(world, leaver), "ada");
+    assert.deepEqual((await admin(world, "DELETE", target)).json, { workspace: "default", id: "a/b c", deleted: 2 });
+    assert.equal((await comeBack(world, back, link.cookie)).status, 400);
+    assert.deepEqual([await whoami(world, leaver), await whoami(world, leaver, "wiki"), await whoami(world, stayer)], [null, null, "ada"]);
+    const [{ action, object, after }] = (await admin(world, "GET", "/admin/audit?limit=1")).json.data;
+    assert.deepEqual([action, object, after.deleted], ["person.forget_accounts", "a/b c", 2]);
+    assert.deepEqual([(await admin(world, "DELETE", target)).json.deleted, (await admin(world, "DELETE", "/admin/people/a%00b/accounts")).status], [0, 400]);
+  },
+
   async "a caller cannot connect what they cannot call"(world, key) {
     const [foreign, narrow] = [await newKey(world, { workspace: "other" }), await newKey(world, { endpoints: ["tools/wiki_*"] })];
     assert.deepEqual([await list(world, foreign.secret), (await list(world, narrow.secret)).map(({ server }) => server)], [[], ["wiki"]]);
@@ -327,6 +345,14 @@ const together = {
     assert.deepEqual(await Promise.all(nodes.map((node) => whoami(node, key))), [null, null, null]);
   },
 
+  async "an admin forgets a person's account at any node"({ nodes, people }) {
+    const token = await people.token({ sub: "leaver" }), seen = () => Promise.all(nodes.map((node) => whoami(node, token)));
+    await connect(nodes[0], token, JIRA, "ada");
+    assert.deepEqual(await seen(), ["ada", "ada", "ada"]);
+    assert.equal((await admin(nodes[1], "DELETE", "/admin/people/leaver/accounts")).json.deleted, 1);
+    assert.deepEqual(await seen(), [null, null, null]);
+  },
+
   async "a client hears of it when its caller connects or disconnects at another node"({ nodes: [here, there] }, key) {
     const client = await clientOf(here, key), stream = await client.listen();
     assert.deepEqual(await client.list(), ["jira_connect"]);
@@ -368,10 +394,11 @@ const together = {
 };
 
 async function openNodes(build) {
-  const issuer = await startStrictIssuer(), jira = await startGuardedServer(issuer);
-  const config = (node) => mcpConfiguration(node.port, node.store, { admin: { master_key: MASTER_KEY }, projects: { tools: [{ name: "jira", server: jira, identity: OAUTH }] } });
+  const issuer = await startStrictIssuer(), jira = await startGuardedServer(issuer), people = await startIssuer();
+  const identity = { issuers: [{ issuer: people.url, audience: "tollgate", keys: [{ key: "agent" }] }] };
+  const config = (node) => mcpConfiguration(node.port, node.store, { admin: { master_key: MASTER_KEY }, identity, projects: { tools: [{ name: "jira", server: jira, identity: OAUTH }] } });
   const cluster = await clusterSuite("", { nodes: 3, config }).open(build), close = cluster.close.bind(cluster);
-  return Object.assign(cluster, { issuer, jira, close: () => close().finally(() => [issuer, jira].map((each) => each.close())) });
+  return Object.assign(cluster, { issuer, jira, people, close: () => close().finally(() => [issuer, jira, people].map((each) => each.close())) });
 }
 
 export const suites = [{ name: "accounts at MCP servers", open, tests: fresh((world) => world, tests) },

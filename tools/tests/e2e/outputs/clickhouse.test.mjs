@@ -147,11 +147,16 @@ async function expectSameAnswers(world, { calls, queries, filtersAQuery }) {
   await world.use({ again: house.sinks({ batch_bytes: 500000 }).warehouse }); // a new name sends doubles of all
   await house.holds(rows + receipts.length, "");
   await answersFrom(world, "clickhouse");
+  for (const person of ["ada", "bo"]) await admin(world, "PATCH", `/people/${person}`, { budget: { daily_usd: 1, weekly_usd: 2, monthly_usd: 3 } });
 
   const tokenOf = async (bounds) => (await admin(world, "POST", "/tokens", { name: "lead", role: "admin", ...bounds })).secret;
   const keys = [MASTER_KEY, MASTER_KEY, await tokenOf({ teams: ["shared"] }), await tokenOf({ workspaces: ["guests"] })];
   const asks = Array.from({ length: queries }, () => [drawQuery(receipts), pick(keys)]);
   for (const key of new Set(keys)) for (const target of ["/admin/receipts?format=csv", "/admin/statement?month=2026-03&by=key"]) asks.push([target, key]);
+  for (const key of new Set(keys))
+    for (const target of ["people?order=used", "people?team=shared&search=o'g", "statement?month=2026-03&by=user", "statement?month=2026-03&by=user&then=model&time_zone=Asia/Kolkata",
+      "statement?month=2026-03&then=model", `spend?by=model&team=shared&user=ada&from=${DAYS[1]}`]) asks.push([`/admin/${target}`, key]);
+  for (const target of ["people/ada", `people?team=${encodeURIComponent(HOSTILE[4])}`]) asks.push([`/admin/${target}`, MASTER_KEY]);
   for (const text of HOSTILE) {
     for (const filters = Object.keys(FILTERS).map((name) => [name, text]); filters.length;)
       asks.push([urlOf(pick(["/admin/receipts", "/admin/spend/breakdown"]), Object.fromEntries(filters.splice(0, filtersAQuery))), pick(keys)]);
@@ -184,7 +189,7 @@ async function expectFrom(node, source, targets, key) {
 
 async function expectFallbacks(world) {
   const { house } = world, id = await call(world, "free");
-  const targets = [SUM, `${SUM}&format=csv`, "/admin/receipts", "/admin/receipts?format=csv", `/admin/receipts/${id}`, "/admin/receipts/latency"];
+  const targets = [SUM, `${SUM}&format=csv`, "/admin/receipts", "/admin/receipts?format=csv", `/admin/receipts/${id}`, "/admin/receipts/latency", "/admin/people"];
   await house.holds(1);
   await answersFrom(world, "clickhouse");
   const answers = await expectFrom(world, "clickhouse", targets);
