@@ -60,7 +60,8 @@ static int add_people_with_settings(struct people_page *page)
 		const struct person_place place = person_place_of(person);
 		int number;
 
-		if (!is_wanted(page->terms.team, person->team) ||
+		if ((person_has_lapsed(person, page->request->received_wall_ns) && !person->disabled) ||
+			!is_wanted(page->terms.team, person->team) ||
 			!bounds_cover(page->request->admin.bounds, place.workspace, place.team))
 			continue;
 		number = people_seen_add(&page->seen, place.workspace, place.user);

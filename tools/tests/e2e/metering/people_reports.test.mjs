@@ -220,9 +220,12 @@ const tests = {
       await node.start();
       assert.equal(await spent(), 0.0032);
       assert.deepEqual(await rowsOf(node, `statement?${MONTH}&by=user&time_zone=Asia/Tokyo`, MASTER_KEY, "user", "spend_usd"), ["u-ada|0.0032"]);
+      await node.admin("PATCH", "/admin/people/u-guest", { budget: { daily_usd: 1 }, until: "2031-03-10T00:00:00Z" });
+      assert.deepEqual(await idsOf(node, "people"), ["u-ada", "u-guest"]);
       await goTo(NOW);
       await named("other-key", "u-ada", 4);
       assert.equal((await node.admin("POST", "/admin/retention/sweep?confirm_date=2031-03-20")).body.erased.receipts, 3);
+      assert.deepEqual(await idsOf(node, "people?workspace=default"), ["u-ada"]);
       assert.equal(await spent(), 0.003, "the totals know the whole days of UTC");
       for (const target of [`statement?${MONTH}&then=model`, "spend?team=search", "spend?user=u-ada"]) assert.equal((await get(node, target)).json.error.code, "receipts_expired");
       assert.equal((await get(node, "spend?user=u-ada&from=2031-03-10")).json.total.spend_usd, 0.00004);
