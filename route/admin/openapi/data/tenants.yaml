@@ -110,6 +110,7 @@ Tenants:
       secret_prefix: string | null
       previous_secret_until: time | null
       revoked_at: time | null
+      people: boolean -- It is derived from a team, for the people whom an issuer's rule sends there.
       $with: [KeySettings, Stored]
     NewKey: { secret: string -- It is shown only once., $with: Key }
     PersonalKey: { id: string, object: =personal_key, secret_prefix: string, $with: [PersonalKeySettings, Stored] }
