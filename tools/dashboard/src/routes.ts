@@ -74,12 +74,12 @@ export const MENU: Entry[] = [
     icon: "teams",
     tabs: [
       { name: "teams", title: "Teams", view: Teams, key: "t", needs: "GET /admin/teams" },
-      { name: "people", title: "People", view: People, needs: "GET /admin/spend/breakdown" },
+      { name: "people", title: "People", view: People, needs: "GET /admin/people" },
       { name: "workspaces", title: "Workspaces", view: Workspaces, key: "w", needs: "GET /admin/workspaces" },
     ],
     details: [
       { name: "team", title: "Team", view: TeamPage, list: "teams", needs: "GET /admin/teams" },
-      { name: "person", title: "Person", view: PersonPage, list: "people", needs: "GET /admin/spend/breakdown" },
+      { name: "person", title: "Person", view: PersonPage, list: "people", needs: "GET /admin/people/{id}" },
     ],
   },
   {

@@ -3,23 +3,26 @@ import { change } from "../lib/api";
 import {
   type Budget,
   type Limit,
+  type Spender,
   budgetId,
   covering,
-  knownZone,
+  endOf,
+  kindOfBudget,
   left,
   locate,
   outlook,
   rowOf,
   share,
+  toneOfShare,
   useBudgets,
 } from "../lib/budgets";
-import { day, percent } from "../lib/format";
+import { percent } from "../lib/format";
 import type { Nusd } from "../lib/money";
 import type { Key, Stored } from "../lib/objects";
 import { type Refusal, refusingSince } from "../lib/refusals";
 import { pageUrl } from "../lib/router";
 import { may } from "../lib/session";
-import { type Tenants, governs, isDeclared, keyUrl, mayChange, personUrl, teamUrl, titleOf } from "../lib/tenants";
+import { type Tenants, governs, isDeclared, keyUrl, mayChange, teamUrl, titleOf } from "../lib/tenants";
 import { FormOpener } from "./actions";
 import { Release } from "./release";
 import { type Column, actionsColumn, moneyColumn } from "./table";
@@ -31,16 +34,12 @@ const OWNER_KINDS: Record<string, "key" | "team" | "workspace" | undefined> = {
   team: "team",
   workspace: "workspace",
   tag: "workspace",
-  user: "workspace",
 };
 
-/** The wider budgets of a key or a team, which a higher limit does not lift. */
-function WiderBudgets({ limit, owner }: { limit: Limit; owner: Stored }) {
+/** The wider budgets of a key, a team or a person, which a higher limit does not lift. */
+export function WiderBudgets({ of: { workspace, team, tags }, models }: { of: Spender; models?: string | null }) {
   const budgets = useBudgets();
-  const { workspace, team, tags } = owner as Key;
-  const wider = covering(budgets.rows, { workspace, team, tags }).filter(
-    ({ match }) => !match || match === limit.match,
-  );
+  const wider = covering(budgets.rows, { workspace, team, tags }).filter(({ match }) => !match || match === models);
   return (
     <div aria-busy={budgets.loading}>
       {wider.map((each) => (
@@ -73,14 +72,13 @@ export function Raise({ limit, owner, spent, needed, primary }: RaiseProps) {
   if (!owner || cannotRaise(limit.scope, owner)) return null;
   const { amount, patch } = locate(owner, limit);
   if (amount == null) return null;
-  const whose = { tag: `the tag ${limit.id}`, user: `each user of ${titleOf(owner)}` }[limit.scope] ?? titleOf(owner);
-  const what = limit.window === "per_request" ? "budget for one request" : `${limit.window} budget`;
+  const whose = limit.scope === "tag" ? `the tag ${limit.id}` : titleOf(owner);
   const path = `/admin/${OWNER_KINDS[limit.scope]}s/${owner.id}`;
   return (
     <FormOpener
       label="Raise"
       primary={primary}
-      title={`Raise the ${what} of ${whose}`}
+      title={`Raise the ${kindOfBudget(limit.window)} of ${whose}`}
       fields={[{ path: "amount", label: "New limit (USD)", kind: "usd", required: true }]}
       object={{ amount }}
       submit="Save"
@@ -100,33 +98,34 @@ export function Raise({ limit, owner, spent, needed, primary }: RaiseProps) {
           </>
         )}
       </p>
-      {OWNER_KINDS[limit.scope] !== "workspace" && <WiderBudgets limit={limit} owner={owner} />}
+      {OWNER_KINDS[limit.scope] !== "workspace" && <WiderBudgets of={owner as Key} models={limit.match} />}
     </FormOpener>
   );
 }
 
-function endOf({ resets_at, time_zone }: Budget) {
-  if (knownZone(time_zone) === "UTC") return day(resets_at);
-  const local = new Date(resets_at).toLocaleString("sv", { timeZone: time_zone }); // Swedish writes ISO dates
-  return `${local.slice(0, 16).replace(" 00:00", "")}, ${time_zone}`;
-}
+export const Used = ({ of, refuses }: { of: Budget; refuses: boolean }) => (
+  <div class="share">
+    <Bar share={share(of)} tone={refuses ? "bad" : toneOfShare(share(of))} />
+    {percent(share(of))}
+  </div>
+);
 
 function nameOfBudget({ scope, id, name }: Budget, { teamName, workspaceName }: Tenants) {
   return scope === "team" ? teamName(id) : scope === "workspace" ? workspaceName(id) : (name ?? id);
 }
 
 const urlOf = ({ scope, id, workspace }: Budget) =>
-  ({ key: keyUrl(id), team: teamUrl(workspace, id), user: personUrl(workspace, id) })[scope] ??
-  pageUrl("cost", { workspace, [scope]: id });
+  ({ key: keyUrl(id), team: teamUrl(workspace, id) })[scope] ?? pageUrl("cost", { workspace, [scope]: id });
 
 function detailOf({ scope, workspace, match }: Budget, tenants: Tenants) {
   const owner = scope === "workspace" ? scope : `${scope} in ${tenants.workspaceName(workspace)}`;
   return match === null ? owner : `${owner}, models ${match}`;
 }
 
-function resets(budget: Budget, name: string) {
-  const kind = budget.scope === "endpoint" ? "project" : OWNER_KINDS[budget.scope];
-  if (!may("POST /admin/budgets/reset") || budget.scope === "user" || !kind || !governs(kind)) return null;
+export function resets(budget: Budget, name: string) {
+  // A person's count spans the teams of their workspace, so whoever governs those may reset it.
+  const kind = { ...OWNER_KINDS, endpoint: "project" as const, user: "team" as const }[budget.scope];
+  if (!may("POST /admin/budgets/reset") || !kind || !governs(kind)) return null;
   const [of, row] = [`the ${budget.window} budget of ${name}`, rowOf(budget)];
   return (
     <>

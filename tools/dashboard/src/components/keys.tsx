@@ -90,6 +90,7 @@ export function useKeyActions(form: KeyForm) {
   const [rotated, setRotated] = useState<NewSecret>();
   function actions(key: Key) {
     if (key.status === "revoked" || !may("PATCH /admin/keys/{id}")) return null;
+    if (key.people) return <Badge>for people</Badge>;
     const path = `/admin/keys/${key.id}`;
     const toggle = key.disabled ? "Enable" : "Disable";
     const rotate = async (body: object) =>

@@ -1,83 +1,121 @@
 // People: end users and those who sign in, with the keys that they have made for themselves.
-import { count, day } from "../lib/format";
+import { isCounted } from "../lib/budgets";
+import { day } from "../lib/format";
 import { useList } from "../lib/hooks";
+import {
+  type Person,
+  type PersonalKey,
+  type Who,
+  nameOfPerson,
+  newcomer,
+  personId,
+  personalKeysPath,
+  shareUsed,
+  sourceOf,
+  tightest,
+} from "../lib/people";
 import { useRange } from "../lib/ranges";
-import { type Query, withQuery } from "../lib/router";
+import { type Refusals, refusedSince } from "../lib/refusals";
+import { withQuery } from "../lib/router";
 import { may } from "../lib/session";
-import { type Tenants, personUrl } from "../lib/tenants";
+import { type Tenants } from "../lib/tenants";
+import { Used } from "./budgets";
 import { Revoke } from "./keys";
-import { Card, Failure, Loaded, Notice } from "./layout";
-import type { Row } from "./spend";
-import { ListTable, Table, actionsColumn, moneyColumn, numberColumn, textColumn } from "./table";
-import { shareColumn, useBreakdown } from "./usage";
-import { Named, State } from "./values";
+import { Card, Failure } from "./layout";
+import { PersonLink, RaisePerson } from "./person_budget";
+import { ROWS_MAX } from "./spend";
+import { ListTable, actionsColumn, moneyColumn, numberColumn, textColumn } from "./table";
+import { useBreakdown } from "./usage";
+import { Badge, Money, Named, State } from "./values";
 
-interface PersonalKey {
-  id: string;
-  name: string;
-  user: string;
-  workspace: string;
-  team: string | null;
-  secret_prefix: string;
-  expires_at: string;
-}
-
-const usePersonalKeys = (workspace: Query[string]) =>
-  useList<PersonalKey>(withQuery("/admin/personal-keys?limit=1000", { workspace }), Infinity);
-
-const personId = (workspace: string | null, user: string | null) => `${workspace} ${user}`;
-const NOTHING = { requests: 0, spend_usd: 0n };
+const usePersonalKeys = (workspace?: string, user?: string) =>
+  useList<PersonalKey>(personalKeysPath(workspace, user), Infinity);
 
 interface PeopleProps {
-  subject: Query;
+  subject: { workspace?: string; team?: string };
   tenants: Tenants;
-  filter?: (...texts: unknown[]) => boolean;
+  refusals: Refusals;
+  search?: string;
+  typing?: boolean;
 }
 
-/** Those who made a request in the range, and then those who only hold a key. */
-export function PeopleTable({ subject, tenants, filter }: PeopleProps) {
-  const groups = useBreakdown({ ...subject, ...useRange(), by: "user", then: "workspace" });
+/** Those who are refused come first, and then those nearest to their limit. */
+export function PeopleTable({ subject, tenants, refusals, search = "", typing }: PeopleProps) {
+  const list = useList<Person>(withQuery("/admin/people", { ...subject, search, order: "used" }));
+  const spend = useBreakdown({ ...subject, ...useRange(), by: "user", then: "workspace", limit: ROWS_MAX });
   const keys = usePersonalKeys(subject.workspace);
-  const people = new Map(groups.data?.data.flatMap((row) => (row.name ? [[personId(row.then, row.name), row]] : [])));
+  const idOf = ({ workspace, id }: Who) => personId(workspace, id);
+  const people = new Map(list.rows.map((each) => [idOf(each), { ...each, team: subject.team ?? each.team }]));
   const held = new Map<string, number>();
   for (const { workspace, user, team } of keys.rows) {
     if (subject.team && team !== subject.team) continue;
     const id = personId(workspace, user);
     held.set(id, (held.get(id) ?? 0) + 1);
-    if (!people.has(id) && !groups.data?.has_more) people.set(id, { ...NOTHING, name: user, then: workspace } as Row);
+    // The gateway does not list somebody who only holds a key.
+    if (!people.has(id) && !list.more && user.includes(search))
+      people.set(id, { ...newcomer({ workspace, id: user }), team });
   }
-  const title = (row: Row) => row.user_name ?? row.name ?? "";
+  const sums = new Map(spend.data?.data.map((row) => [personId(row.then, row.name), row.spend_usd]));
+  const spent = (person: Person) => sums.get(idOf(person)) ?? (spend.data && !spend.data.has_more ? 0n : null);
+  const refused = new Map(refusals.people.map((each) => [idOf(each.person), each]));
+  const isRefused = (person: Person) => refused.has(idOf(person));
+  const data = [...people.values()].sort((a, b) => Number(isRefused(b)) - Number(isRefused(a)));
+
+  function name(person: Person) {
+    const place = [
+      !subject.team && tenants.workspaces.rows.length > 1 && tenants.workspaceName(person.workspace),
+      !subject.team && person.team && tenants.teamName(person.team),
+      person.name && person.name !== person.id && person.id,
+    ];
+    return <Named name={<PersonLink of={person} />} detail={place.filter(Boolean).join(" · ")} />;
+  }
+
+  function budget(person: Person) {
+    const row = tightest(person);
+    return row && <Named name={[<Money of={row.limit_usd} />, ` ${row.window}`]} detail={sourceOf(person, tenants)} />;
+  }
+
+  function used(person: Person) {
+    const row = tightest(person);
+    return row && isCounted(row) ? <Used of={row} refuses={isRefused(person)} /> : null;
+  }
+
+  function status(person: Person) {
+    const refusal = refused.get(idOf(person));
+    if (person.disabled) return <State of="disabled" />;
+    return refusal && <Badge tone="bad">{refusedSince(refusal)}</Badge>;
+  }
+
+  function raise(person: Person) {
+    const refusal = refused.get(idOf(person));
+    const limit = refusal ?? tightest(person);
+    return (
+      limit && (
+        <RaisePerson person={refusal?.person ?? person} limit={limit} needed={refusal?.needed} primary={!!refusal} />
+      )
+    );
+  }
+
+  const loading = [list, spend, keys, refusals, tenants].some((each) => each.loading) || !!typing;
   return (
-    <Loaded from={{ ...groups, loading: groups.loading || keys.loading || tenants.loading }}>
-      {({ data, total, has_more }) => (
-        <>
-          <Failure error={keys.error} />
-          {has_more && <Notice>These are the {count(data.length)} who spent the most.</Notice>}
-          <Table<Row>
-            label="People"
-            rows={[...people.values()].filter((row) => filter?.(row.name, row.user_name) ?? true)}
-            empty="Nobody here. A request names its person by their sign-in, or as an end user of its workspace."
-            columns={[
-              {
-                title: "Person",
-                sortBy: title,
-                cell: (row) => (
-                  <Named
-                    name={<a href={personUrl(row.then ?? "", row.name ?? "")}>{title(row)}</a>}
-                    detail={row.user_name && row.name}
-                  />
-                ),
-              },
-              !subject.team && textColumn("Workspace", (row) => tenants.workspaceName(row.then ?? "")),
-              held.size > 0 && numberColumn("Own keys", (row) => held.get(personId(row.then, row.name))),
-              shareColumn(total),
-              numberColumn("Requests", (row) => row.requests),
-              moneyColumn("Spend", (row) => row.spend_usd),
-            ]}
-          />
-        </>
-      )}
-    </Loaded>
+    <>
+      <Failure error={spend.error ?? keys.error ?? refusals.error} />
+      <ListTable<Person>
+        label="People"
+        list={{ ...list, loading, data: list.data && { ...list.data, data } }}
+        rowKey={idOf}
+        empty="Nobody here. A request names its person by their sign-in, or as an end user of its workspace."
+        columns={[
+          { title: "Person", sortBy: nameOfPerson, cell: name },
+          data.some(budget) && { title: "Budget", cell: budget },
+          data.some(used) && { title: "Used", sortBy: (person) => shareUsed(tightest(person)), cell: used },
+          data.some(status) && { title: "Status", cell: status },
+          held.size > 0 && numberColumn("Own keys", (person) => held.get(idOf(person))),
+          moneyColumn("Spend", spent),
+          may("PATCH /admin/people/{id}") && data.some(raise) && actionsColumn(raise),
+        ]}
+      />
+    </>
   );
 }
 
@@ -86,8 +124,7 @@ export function KeysOfPerson({ workspace, user }: Record<"workspace" | "user", s
     <Card title="Own keys" about="Keys that this person has made. They act as the person.">
       <ListTable<PersonalKey>
         label="Own keys"
-        list={usePersonalKeys(workspace)}
-        filter={(key) => key.user === user}
+        list={usePersonalKeys(workspace, user)}
         rowKey={({ id }) => id}
         empty="This person has no key of their own."
         columns={[

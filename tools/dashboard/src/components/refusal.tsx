@@ -4,14 +4,21 @@ import { left } from "../lib/budgets";
 import { dateTime, sentence } from "../lib/format";
 import { type Nusd, exactUsd, shortUsd } from "../lib/money";
 import type { Key, Receipt } from "../lib/objects";
-import { type Refusal, refuserOf, refusingSince } from "../lib/refusals";
+import { personId } from "../lib/people";
+import { type PersonRefusal, type Refusal, refusedSince, refuserOf } from "../lib/refusals";
+import { may } from "../lib/session";
 import { Raise, cannotRaise } from "./budgets";
-import type { Tone } from "./layout";
-import { Money, ReceiptLink, Time } from "./values";
+import { Card, type Tone } from "./layout";
+import { PersonLink, RaisePerson, cannotRaisePerson } from "./person_budget";
+import { Table, actionsColumn } from "./table";
+import { Badge, Money, ReceiptLink, Time } from "./values";
 
-export const RaiseRefuser = ({ of, primary }: { of: Refusal; primary?: boolean }) => (
-  <Raise limit={of} owner={of.owner} spent={of.budget?.spent_usd} needed={of.needed} primary={primary} />
-);
+export const RaiseRefuser = ({ of, primary }: { of: Refusal; primary?: boolean }) =>
+  of.person ? (
+    <RaisePerson person={of.person} limit={of} needed={of.needed} primary={primary} />
+  ) : (
+    <Raise limit={of} owner={of.owner} spent={of.budget?.spent_usd} needed={of.needed} primary={primary} />
+  );
 
 /** A sentence that names the budget, and tells why the request does not fit it. */
 export function Reason({ of }: { of: Refusal }) {
@@ -41,7 +48,7 @@ export function Reason({ of }: { of: Refusal }) {
   );
 }
 
-function Banner(props: {
+export function Banner(props: {
   tone: Tone;
   title: ComponentChildren;
   action?: ComponentChildren;
@@ -60,10 +67,32 @@ function Banner(props: {
 
 export function RefusalBanner({ of }: { of: Refusal }) {
   return (
-    <Banner tone="bad" title={refusingSince(of.sinceMs)} action={<RaiseRefuser of={of} primary />}>
-      <Reason of={of} /> {cannotRaise(of.scope, of.owner)}{" "}
+    <Banner tone="bad" title={refusedSince(of)} action={<RaiseRefuser of={of} primary />}>
+      <Reason of={of} /> {of.person ? cannotRaisePerson(of.person, of.match) : cannotRaise(of.scope, of.owner)}{" "}
       <ReceiptLink id={of.receipt.request_id}>See that request</ReceiptLink>
     </Banner>
+  );
+}
+
+export function RefusedPeople({ rows }: { rows: PersonRefusal[] }) {
+  if (!rows.length) return null;
+  return (
+    <Card
+      title="People whom their budget refuses"
+      about="Their requests get 402, while others with their key are served."
+    >
+      <Table<PersonRefusal>
+        label="Refused people"
+        rows={rows}
+        rowKey={({ person }) => personId(person.workspace, person.id)}
+        columns={[
+          { title: "Person", cell: ({ person }) => <PersonLink of={person} /> },
+          { title: "Status", cell: (each) => <Badge tone="bad">{refusedSince(each)}</Badge> },
+          { title: "Reason", cell: (each) => <Reason of={each} /> },
+          may("PATCH /admin/people/{id}") && actionsColumn((each) => <RaiseRefuser of={each} primary />),
+        ]}
+      />
+    </Card>
   );
 }
 

@@ -209,16 +209,17 @@ function settingText(field: Field, object: object) {
 
 /** The values that a form would show, without those that are unset. */
 export function SettingsCard(props: {
+  title?: string;
   about?: string;
   first: Record<string, ComponentChildren>;
   fields: Field[];
   object: object;
   actions?: ComponentChildren;
 }) {
-  const { about, first, fields, object, actions } = props;
+  const { title = "Settings", about, first, fields, object, actions } = props;
   const set = Object.fromEntries(fields.map((field) => [field.label, settingText(field, object)]));
   return (
-    <Card title="Settings" about={about} actions={actions}>
+    <Card title={title} about={about} actions={actions}>
       <div class="settings">
         <Facts of={{ ...first, ...set }} />
       </div>

@@ -5,7 +5,7 @@ import { useList } from "./hooks";
 import { getPath, withPath } from "./json";
 import type { Nusd } from "./money";
 
-export interface Budget {
+export interface Window {
   scope: string;
   id: string;
   name: string | null;
@@ -14,12 +14,24 @@ export interface Budget {
   time_zone: string;
   window: string;
   limit_usd: Nusd;
-  spent_usd: Nusd;
-  reserved_usd: Nusd;
-  unaccounted_usd: Nusd;
   starts_at: string;
   resets_at: string;
 }
+
+interface Counted {
+  limit_usd: Nusd;
+  spent_usd: Nusd;
+  reserved_usd: Nusd;
+  unaccounted_usd: Nusd;
+}
+
+export type Budget = Window & Counted;
+
+/** A team's admin does not learn the spend of a person's budget, nor a holder that of a shared one. */
+export const isCounted = <Row>(row: Row): row is Row & Counted => getPath(row, "spent_usd") != null;
+
+export const kindOfBudget = (window: string) =>
+  window === "per_request" ? "budget for one request" : `${window} budget`;
 
 export const useBudgets = () => useList<Budget>("/admin/budgets", Infinity);
 
@@ -33,9 +45,13 @@ export const rowOf = ({ scope, id, workspace, match, window }: Limit & { workspa
 });
 export const budgetId = (budget: Limit & { workspace: string }) => JSON.stringify(rowOf(budget));
 
-export const gone = (budget: Budget) => budget.spent_usd + budget.unaccounted_usd;
-export const left = (budget: Budget) => (gone(budget) < budget.limit_usd ? budget.limit_usd - gone(budget) : 0n);
-export const share = (budget: Budget) => (budget.limit_usd ? Number(gone(budget)) / Number(budget.limit_usd) : 1);
+export const gone = (budget: Counted) => budget.spent_usd + budget.unaccounted_usd;
+export const left = (budget: Counted) => (gone(budget) < budget.limit_usd ? budget.limit_usd - gone(budget) : 0n);
+export const share = (budget: Counted) => (budget.limit_usd ? Number(gone(budget)) / Number(budget.limit_usd) : 1);
+export const lacks = (budget: Counted, needed: Nusd) => !left(budget) || left(budget) - budget.reserved_usd < needed;
+
+export const NEARLY_SPENT = 0.8;
+export const toneOfShare = (used: number) => (used < NEARLY_SPENT ? "good" : used < 1 ? "warn" : "bad");
 
 export function outlook(budget: Budget) {
   if (!left(budget)) return { tone: "bad", text: "spent" } as const;
@@ -54,20 +70,23 @@ export function knownZone(timeZone: string) {
   }
 }
 
-/** The window that holds a time. Weeks begin on Monday. */
-export function windowAt(window: string, zone: string, nowMs: number) {
+export function endOf({ resets_at, time_zone }: Window) {
+  if (knownZone(time_zone) === "UTC") return day(resets_at);
+  const local = new Date(resets_at).toLocaleString("sv", { timeZone: time_zone }); // Swedish writes ISO dates
+  return `${local.slice(0, 16).replace(" 00:00", "")}, ${time_zone}`;
+}
+
+/** When the window that holds a time began. Weeks begin on Monday. */
+export function windowStart(window: string, zone: string, nowMs: number) {
   const timeZone = knownZone(zone);
   const clockAt = (ms: number) => Date.parse(`${new Date(ms).toLocaleString("sv", { timeZone }).replace(" ", "T")}Z`);
   // The zone's offset may differ between the first guess and the time itself.
   const timeOf = (clockMs: number) => iso([0, 1].reduce((ms) => ms + clockMs - clockAt(ms), clockMs));
   const today = new Date(day(clockAt(nowMs)));
   const mondayMs = +today - ((today.getUTCDay() + 6) % 7) * DAY_MS;
-  const monthMs = (later: number) => Date.UTC(today.getUTCFullYear(), today.getUTCMonth() + later);
-  const [startMs = 0, endMs = 0] =
-    { daily: [+today, +today + DAY_MS], weekly: [mondayMs, mondayMs + 7 * DAY_MS], monthly: [monthMs(0), monthMs(1)] }[
-      window
-    ] ?? [];
-  return { firstDay: day(startMs), starts_at: timeOf(startMs), resets_at: timeOf(endMs) };
+  const monthMs = Date.UTC(today.getUTCFullYear(), today.getUTCMonth());
+  const startMs = { daily: +today, weekly: mondayMs, monthly: monthMs }[window] ?? 0;
+  return timeOf(startMs);
 }
 
 export interface Spender {
@@ -90,13 +109,12 @@ export type Limit = Pick<Budget, "scope" | "id" | "match" | "window">;
 
 /** The limit's amount and time zone, and the merge patch that changes it, which replaces a list as a whole. */
 export function locate(owner: object, { scope, id, match, window }: Limit) {
-  const budget = scope === "user" ? "users.budget" : "budget";
   const tag = { list: "tag_budgets", name: "tag", value: id };
   const steps = [
     ...(scope === "tag" ? [tag] : []),
-    ...(match ? [{ list: `${budget}.models`, name: "match", value: match }] : []),
+    ...(match ? [{ list: "budget.models", name: "match", value: match }] : []),
   ];
-  const last = match ? `${window}_usd` : `${budget}.${window}_usd`;
+  const last = match ? `${window}_usd` : `budget.${window}_usd`;
   const items = (at: unknown, list: string) => (getPath(at, list) ?? []) as object[];
   const enter = (at: unknown, { list, name, value }: typeof tag) =>
     items(at, list).find((item) => getPath(item, name) === value);
@@ -108,7 +126,7 @@ export function locate(owner: object, { scope, id, match, window }: Limit) {
   }
   return {
     amount: getPath(steps.reduce<unknown>(enter, owner), last) as Nusd | null | undefined,
-    timeZone: (getPath(scope === "tag" ? enter(owner, tag) : owner, `${budget}.time_zone`) as string | null) ?? "UTC",
+    timeZone: (getPath(scope === "tag" ? enter(owner, tag) : owner, "budget.time_zone") as string | null) ?? "UTC",
     patch,
   };
 }

@@ -57,6 +57,12 @@ export function useLoaded<T>(
 export const useGet = <T>(path: string | null, pauseMs = 0, key?: string) =>
   useLoaded(path, (target, signal) => ask<T>("GET", target, { signal, key }), pauseMs);
 
+/** All pages of a list. */
+export async function allOf<T>(path: string, signal?: AbortSignal, cursor?: string): Promise<T[]> {
+  const { data, next_cursor } = await ask<List<T>>("GET", withQuery(path, { cursor }), { signal });
+  return next_cursor ? data.concat(await allOf<T>(path, signal, next_cursor)) : data;
+}
+
 export interface ListResource<T> extends Resource<List<T>> {
   rows: T[];
   more?: () => void;

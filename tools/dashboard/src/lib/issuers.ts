@@ -8,6 +8,7 @@ export interface Rule {
   teams?: string[];
   workspaces?: string[];
   key?: string;
+  team?: string;
   personal_keys?: number;
 }
 

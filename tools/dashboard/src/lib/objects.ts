@@ -28,6 +28,7 @@ export interface Key extends Stored, Bounded {
   revoked_at: string | null;
   created_at: string | null;
   disabled: boolean;
+  people?: boolean; // it is derived from its team, for the people whose rule names that team
   tags: Record<string, string> | null;
 }
 

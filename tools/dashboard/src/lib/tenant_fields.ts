@@ -40,19 +40,44 @@ export function namingFields(edits: Edits): Field[] {
 
 export const withId = (values: JsonObject) => ({ ...values, id: values.id ?? idFrom(String(values.display_name)) });
 
-export const TEAM_FIELDS = [...BOUNDS, ...BUDGET_DETAIL_FIELDS];
-
 const windowFields = (path: string, whose: string) =>
   BUDGET_FIELDS.slice(0, 3).map((field) => ({ ...field, path: path + field.path, label: `${whose} ${field.label}` }));
+
+/** The default of a workspace or a team for each of its people. */
+const eachPersonFields = (whose: string): Field[] => [
+  ...windowFields("users.", whose),
+  { path: "users.limits.rpm", label: `${whose} requests a minute`, kind: "limit", placeholder: "No limit" },
+  { path: "users.limits.tpm", label: `${whose} tokens a minute`, kind: "limit", placeholder: "No limit" },
+  { path: "users.limits.concurrency", label: `${whose} requests at once`, kind: "limit", placeholder: "No limit" },
+];
 
 export const END_USER_FIELDS: Field[] = [
   { path: "users.header", label: "Header that names the user", placeholder: "Such as X-User-Id" },
   { path: "users.from_body", label: "Also take the user from the body, such as OpenAI's user", kind: "flag" },
   { path: "users.required", label: "Refuse requests that name no user", kind: "flag" },
-  ...windowFields("users.", "Each user's"),
-  { path: "users.limits.rpm", label: "Each user's requests a minute", kind: "limit", placeholder: "No limit" },
-  { path: "users.limits.tpm", label: "Each user's tokens a minute", kind: "limit", placeholder: "No limit" },
-  { path: "users.limits.concurrency", label: "Each user's requests at once", kind: "limit", placeholder: "No limit" },
+  ...eachPersonFields("Each user's"),
+];
+
+const useModelsField = (): Field => ({
+  path: "models",
+  label: "Models",
+  kind: "list",
+  choices: useIds("/admin/models"),
+  placeholder: "*",
+  hint: "Names or globs, with commas between",
+});
+
+export const useTeamFields = (): Field[] => [
+  useModelsField(),
+  ...BOUNDS,
+  ...headed("Each person, in place of the workspace's default", eachPersonFields("Each person's")),
+  ...BUDGET_DETAIL_FIELDS,
+];
+
+export const PERSON_FIELDS: Field[] = [
+  { path: "until", label: "Budget and limits end (UTC)", kind: "time" },
+  { path: "disabled", label: "Disabled", kind: "flag" },
+  ...BOUNDS,
 ];
 
 export const TAG_BUDGETS_FIELD: Field = {
@@ -119,19 +144,7 @@ function isLocked({ path }: Field, workspace?: Workspace) {
 }
 
 export function useKeyForm(tenants: Tenants) {
-  const models = useIds("/admin/models");
-  const settings: Field[] = [
-    {
-      path: "models",
-      label: "Models",
-      kind: "list",
-      choices: models,
-      placeholder: "*",
-      hint: "Names or globs, with commas between",
-    },
-    ...KEY_SETTINGS,
-    ...useTenantPolicyFields(),
-  ];
+  const settings: Field[] = [useModelsField(), ...KEY_SETTINGS, ...useTenantPolicyFields()];
   const fieldsIn = (workspace: string, place: Field[]): Field[] => [
     { path: "name", label: "Name", required: true },
     ...place,

@@ -9,6 +9,7 @@ export type Kind = "key" | "team" | "workspace" | "token" | "connection" | "proj
 
 export interface Team extends Stored, Bounded {
   workspace: string;
+  users: Bounded;
 }
 
 export interface Workspace extends Stored, Bounded {
@@ -22,7 +23,8 @@ export const titleOf = (object: Stored) => object.display_name ?? object.name ??
 
 export const keyUrl = (id: string) => pageUrl("key", { id });
 export const teamUrl = (workspace: string, id: string) => pageUrl("team", { workspace, id });
-export const personUrl = (workspace: string, user: string) => pageUrl("person", { workspace, user });
+export const personUrl = (workspace: string, user: string, team?: string | null) =>
+  pageUrl("person", { workspace, user, team });
 
 /** "Données & IA" becomes donnees-ia. A name without Latin letters or digits gives no id. */
 export const idFrom = (name: string) =>
@@ -49,11 +51,17 @@ export const isDeclared = (object: Stored) => object.declared && !object.built_i
 export const mayChange = (kind: Kind) => may(`PATCH /admin/${kind}s/{id}`) && governs(kind);
 export const mayRename = (kind: Kind) => may(`PATCH /admin/${kind}s/{id}`) && kind === boundTo();
 
+export const lookupIn = (teams: Team[], workspaces: Workspace[]) => ({
+  team: (id?: string | null) => teams.find((each) => each.id === id),
+  workspace: (id?: string | null) => workspaces.find((each) => each.id === id),
+});
+
+export type Lookup = ReturnType<typeof lookupIn>;
+
 export function useTenants() {
   const teams = useList<Team>("/admin/teams?limit=1000", Infinity);
   const workspaces = useList<Workspace>("/admin/workspaces?limit=1000", Infinity);
-  const team = (id?: string | null) => teams.rows.find((each) => each.id === id);
-  const workspace = (id?: string | null) => workspaces.rows.find((each) => each.id === id);
+  const { team, workspace } = lookupIn(teams.rows, workspaces.rows);
   return {
     teams,
     workspaces,

@@ -4,7 +4,7 @@ import { SilentMembers } from "../components/cluster";
 import { Search, searchFinds } from "../components/filters";
 import { Card, Failure, Page } from "../components/layout";
 import { Declared, Edit, boundsColumn } from "../components/objects";
-import { RaiseRefuser, Reason } from "../components/refusal";
+import { RaiseRefuser, Reason, RefusedPeople } from "../components/refusal";
 import { ListTable, Table, actionsColumn, textColumn } from "../components/table";
 import { Badge } from "../components/values";
 import { change, download } from "../lib/api";
@@ -16,8 +16,17 @@ import type { Key } from "../lib/objects";
 import { type Refusal, refusingSince, useRefusals } from "../lib/refusals";
 import { withQuery } from "../lib/router";
 import { may } from "../lib/session";
-import { END_USER_FIELDS, TAG_BUDGETS_FIELD } from "../lib/tenant_fields";
-import { type Tenants, type Workspace, isDeclared, keyUrl, mayChange, titleOf, useTenants } from "../lib/tenants";
+import { END_USER_FIELDS, TAG_BUDGETS_FIELD, usualWorkspace, workspaceField } from "../lib/tenant_fields";
+import {
+  type Tenants,
+  type Workspace,
+  boundTo,
+  isDeclared,
+  keyUrl,
+  mayChange,
+  titleOf,
+  useTenants,
+} from "../lib/tenants";
 
 interface Alert {
   workspace: string;
@@ -35,8 +44,15 @@ const ALERT_FIELDS: Field[] = [
 const STATEMENT_FIELDS: Field[] = [
   { path: "month", label: "Month", required: true, hint: "Such as 2026-01" },
   { path: "time_zone", label: "Time zone", choices: Intl.supportedValuesOf("timeZone"), placeholder: "UTC" },
-  { path: "by", label: "Group by", kind: "select", required: true, choices: ["team", "tag", "key", "workspace"] },
+  {
+    path: "by",
+    label: "Group by",
+    kind: "select",
+    required: true,
+    choices: ["team", ["user", "person"], "tag", "key", "workspace"],
+  },
   { path: "tag", label: "Tag name", hint: "Only when grouped by tag" },
+  { path: "then", label: "Split by model, except for tags", kind: "flag" },
 ];
 
 /** A monthly budget in the zone that most of them have. */
@@ -61,10 +77,36 @@ function Statement({ budgets }: { budgets: Budget[] }) {
       submit="Export CSV"
       onSubmit={(values) => {
         const { month, time_zone, by, tag } = values as { month: string; time_zone?: string; by: string; tag?: string };
-        const query = { month, time_zone: time_zone || null, by, tag: by === "tag" ? (tag ?? "") : null };
+        const query = {
+          month,
+          time_zone: time_zone || null,
+          by,
+          tag: by === "tag" ? (tag ?? "") : null,
+          then: values.then && by !== "tag" ? "model" : null,
+        };
         return download(withQuery("/admin/statement", query), `statement-${month}-by-${by}.csv`);
       }}
     />
+  );
+}
+
+function ReleaseAll({ tenants }: { tenants: Tenants }) {
+  if (!may("POST /admin/budgets/release") || boundTo()) return null;
+  return (
+    <FormOpener
+      label="Release all"
+      title="Release all unaccounted money of a workspace?"
+      fields={[workspaceField(tenants)]}
+      object={{ workspace: usualWorkspace(tenants) }}
+      submit="Release"
+      danger
+      onSubmit={({ workspace }) =>
+        change("Released", "POST", "/admin/budgets/release", { scope: "workspace", id: workspace, all: true })
+      }
+    >
+      Calls that were cut off, as by a crash, still hold money. This frees it in all budgets of the workspace, also
+      people's, and in its balance. The provider may have billed a part of it.
+    </FormOpener>
   );
 }
 
@@ -148,12 +190,22 @@ export function Budgets() {
     <Page
       title="Budgets"
       about="Set a budget on its key, team, workspace or endpoint. Windows are UTC unless it has a time zone."
-      actions={<Statement budgets={budgets.rows} />}
+      actions={
+        <>
+          <ReleaseAll tenants={tenants} />
+          <Statement budgets={budgets.rows} />
+        </>
+      }
     >
       <SilentMembers />
       <Failure error={refusals.error} />
       {refusals.rows.length > 0 && <RefusedKeys rows={refusals.rows} />}
-      <Card title="Current windows" about="The outlook continues each window's rate so far." actions={<Search />}>
+      <RefusedPeople rows={refusals.people} />
+      <Card
+        title="Current windows"
+        about="The outlook continues each window's rate so far. People's budgets are on the page People."
+        actions={<Search />}
+      >
         <ListTable<Budget>
           label="Budgets"
           list={{ ...budgets, loading }}

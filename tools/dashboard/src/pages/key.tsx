@@ -2,7 +2,7 @@
 import { useKeyActions } from "../components/keys";
 import { Failure, Page } from "../components/layout";
 import { Missing } from "../components/objects";
-import { LastRefusal, RefusalBanner, StatusBanner } from "../components/refusal";
+import { LastRefusal, RefusalBanner, RefusedPeople, StatusBanner } from "../components/refusal";
 import { CoveringBudgets, SettingsCard, Usage, useNewest } from "../components/usage";
 import { Time } from "../components/values";
 import { covering, useBudgets } from "../lib/budgets";
@@ -30,7 +30,8 @@ function Details({ of: key }: { of: Key }) {
       title={key.name}
       about={
         <>
-          A key {team && <>of the team {team}, </>}in the workspace {workspace}
+          {key.people ? "The key of the people" : "A key"} {team && <>of the team {team}, </>}in the workspace{" "}
+          {workspace}
         </>
       }
       actions={actions(key)}
@@ -41,6 +42,7 @@ function Details({ of: key }: { of: Key }) {
         {refusal && <RefusalBanner of={refusal} />}
         {isNews && <LastRefusal of={newest.receipt} />}
       </div>
+      <RefusedPeople rows={refusals.people} />
       <Usage subject={subject} newest={newest}>
         <CoveringBudgets
           from={budgets}
@@ -56,7 +58,8 @@ function Details({ of: key }: { of: Key }) {
           "Secret begins with": key.secret_prefix,
           Created: key.created_at && <Time of={key.created_at} />,
         }}
-        fields={form.settings}
+        about={key.people ? "It has no secret or settings. Its team's models, budgets and limits apply." : undefined}
+        fields={key.people ? [] : form.settings}
         object={key}
       />
       {dialog}

@@ -7,11 +7,12 @@ import { Chart } from "../components/chart";
 import { RangePicker } from "../components/filters";
 import { Form, Input } from "../components/form";
 import { Card, Facts, Failure, Loaded, Notice, Page } from "../components/layout";
+import { type Allowance, OwnBudgets, WhyRefused, refusalOf } from "../components/own_budgets";
 import { OwnKeys } from "../components/own_keys";
 import { Table, moneyColumn, numberColumn, textColumn } from "../components/table";
-import { Bar, Code, Money, Named, State, Time } from "../components/values";
+import { Code, Money, Named, State, Time } from "../components/values";
 import { ApiError, ask, refresh, toast } from "../lib/api";
-import { DAY_MS, compact, count, duration, percent, price, roundedUsd, sentence } from "../lib/format";
+import { DAY_MS, compact, count, duration, price, roundedUsd } from "../lib/format";
 import { type List, useGet } from "../lib/hooks";
 import type { Nusd } from "../lib/money";
 import { type Spend, chatModelIds } from "../lib/objects";
@@ -26,23 +27,12 @@ import { IssuerButtons } from "./sign_in";
 
 const CALLS_MAX = 100; // of /v1/me/calls
 
-interface Budget {
-  scope: string;
-  match: string | null;
-  window: string;
-  limit_usd: Nusd;
-  spent_usd?: Nusd; // absent where others share the budget
-  resets_at?: string;
-}
-
-interface Holder {
+interface Holder extends Allowance {
   key: { name: string; workspace: string; team: string | null; expires_at: string | null };
   user: { name: string } | null;
   sees_calls: boolean;
   sees_models: boolean;
   personal_keys: number;
-  budgets: Budget[];
-  per_request_usd: Nusd | null;
 }
 
 interface Call {
@@ -70,50 +60,6 @@ type Row = Spend & { name: string | null };
 
 /** Undefined for a person, whose token is the session's secret. */
 const bearer = () => clientKey.value || undefined;
-
-function Budgets({ budgets, per_request_usd }: Holder) {
-  const share = ({ spent_usd, limit_usd }: Budget) => (limit_usd ? Number(spent_usd) / Number(limit_usd) : 1);
-  const used = (budget: Budget) =>
-    budget.spent_usd === undefined ? (
-      <span class="muted">Shared with others</span>
-    ) : (
-      <div class="share">
-        <Bar share={share(budget)} tone={share(budget) < 0.8 ? "good" : share(budget) < 1 ? "warn" : "bad"} />
-        {percent(share(budget))}
-      </div>
-    );
-  const name = ({ scope, window, match }: Budget) => (
-    <Named
-      name={`${scope === "user" ? "Yours" : sentence(scope)}, ${window}`}
-      detail={match ? `Models ${match}` : "All models"}
-    />
-  );
-  return (
-    <Card
-      title="Budgets"
-      about={
-        per_request_usd !== null && (
-          <>
-            One request may cost at most <Money of={per_request_usd} />.
-          </>
-        )
-      }
-    >
-      <Table<Budget>
-        label="Budgets"
-        rows={budgets}
-        empty="No daily, weekly or monthly budget applies to you."
-        columns={[
-          { title: "Budget", cell: name },
-          { title: "Used", cell: used },
-          moneyColumn("Spent", (budget) => budget.spent_usd),
-          moneyColumn("Limit", (budget) => budget.limit_usd),
-          { title: zoned("Resets"), right: true, cell: ({ resets_at }) => resets_at && <Time of={resets_at} /> },
-        ]}
-      />
-    </Card>
-  );
-}
 
 function Timeline({ range }: { range: Range }) {
   const step = spanMs(range) <= 2 * DAY_MS ? "hour" : "day";
@@ -296,6 +242,8 @@ function Models({ sees_models, personal_keys }: Holder) {
 
 function Overview() {
   const { data, error, loading } = useGet<Holder>("/v1/me", 0, bearer());
+  const calls = useGet<List<Call>>(data?.sees_calls ? "/v1/me/calls" : null, 0, bearer());
+  const refused = data && refusalOf(data, calls.data?.data ?? []);
   const key = data?.key;
   const about = key && (
     <>
@@ -321,12 +269,13 @@ function Overview() {
         </>
       }
     >
-      <div class="stack holder" aria-busy={loading}>
-        <Failure error={error} />
+      <div class="stack holder" aria-busy={loading || calls.loading}>
+        <Failure error={error ?? calls.error} />
         {data && (
           <>
+            {refused && <WhyRefused of={refused} />}
             <Accounts bearer={bearer()} />
-            <Budgets {...data} />
+            <OwnBudgets {...data} refused={refused} />
             {!bearer() && data.personal_keys > 0 && <OwnKeys max={data.personal_keys} />}
             {data.sees_calls ? (
               <Usage />

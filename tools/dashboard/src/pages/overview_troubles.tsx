@@ -1,27 +1,28 @@
 // The overview's cards on what needs attention. Each row leads to its cause.
 import { type Groups, Link } from "../components/groups";
 import { Card, Loaded } from "../components/layout";
+import { PersonLink } from "../components/person_budget";
 import { BREAKDOWN, type Breakdown, type Row } from "../components/spend";
 import { Table } from "../components/table";
 import { Badge, Money, Named, ReceiptLink, Time } from "../components/values";
-import { type Budget, budgetId, gone, outlook, share, useBudgets } from "../lib/budgets";
+import { type Budget, NEARLY_SPENT, budgetId, gone, outlook, share, useBudgets } from "../lib/budgets";
 import { count, counted, percent, sentence, sum } from "../lib/format";
 import { type List, type Resource, useGet, useList } from "../lib/hooks";
 import type { Deployment, Receipt } from "../lib/objects";
-import { type Refusal, refuserOf, refusingSince, useRefusals } from "../lib/refusals";
+import { type Refusal, refusedSince, refuserOf, useRefusals } from "../lib/refusals";
 import { pageUrl, withQuery } from "../lib/router";
 import { may } from "../lib/session";
 import { type Tenants, keyUrl, teamUrl, useTenants } from "../lib/tenants";
 
 const RISKS_SHOWN = 4;
 const FAILURES_SHOWN = 5;
-const NEARLY_SPENT = 0.8;
 
-function RefusedKey({ of }: { of: Refusal }) {
+function Refused({ of }: { of: Refusal }) {
+  const name = of.person ? <PersonLink of={of.person} /> : <a href={keyUrl(of.key.id)}>{of.key.name}</a>;
   return (
     <li>
-      <Named name={<a href={keyUrl(of.key.id)}>{of.key.name}</a>} detail={`${refuserOf(of)} has no room.`} />
-      <Badge tone="bad">{refusingSince(of.sinceMs)}</Badge>
+      <Named name={name} detail={`${refuserOf(of)} has no room.`} />
+      <Badge tone="bad">{refusedSince(of)}</Badge>
     </li>
   );
 }
@@ -59,7 +60,7 @@ export function BudgetsAtRisk() {
     .filter((budget) => (endsEarly(budget) || share(budget) >= NEARLY_SPENT) && !refusesItsKey(budget))
     .sort((a, b) => share(b) - share(a));
   const items = [
-    ...refusals.rows.map((each) => <RefusedKey of={each} />),
+    ...[...refusals.rows, ...refusals.people].map((each) => <Refused of={each} />),
     ...risky.map((each) => <RiskyBudget of={each} tenants={tenants} />),
   ];
   const all = items.length > RISKS_SHOWN ? `${count(items.length - RISKS_SHOWN)} more` : "All budgets";

@@ -1,18 +1,19 @@
-// The list of people and end users, with what each has spent.
-import { RangePicker, Search, searchFinds } from "../components/filters";
+// The list of people and end users, with each one's budget and spend.
+import { RangePicker, Search, useSearch } from "../components/filters";
 import { Card, Page } from "../components/layout";
 import { PeopleTable } from "../components/people";
-import { useTenants } from "../lib/tenants";
+import { useRefusals } from "../lib/refusals";
+import { boundTo, useTenants } from "../lib/tenants";
 
 export function People() {
+  const about =
+    boundTo() === "team"
+      ? "Those who are refused come first. Spend is what they spent in your teams, in the chosen range."
+      : "Those nearest to their limit come first. Used is of the budget's window, and Spend of the chosen range.";
   return (
     <Page title="People" about="Those who sign in, and the end users of applications." actions={<RangePicker />}>
-      <Card
-        title="By spend"
-        about="A share is of all spend, also of the requests that name nobody."
-        actions={<Search />}
-      >
-        <PeopleTable subject={{}} tenants={useTenants()} filter={searchFinds} />
+      <Card title="Budgets and spend" about={about} actions={<Search />}>
+        <PeopleTable subject={{}} tenants={useTenants()} refusals={useRefusals()} {...useSearch()} />
       </Card>
     </Page>
   );

@@ -1,86 +1,150 @@
-// The page of one person or end user: their spend, budget and own keys.
-import { Page } from "../components/layout";
-import { Edit, Missing } from "../components/objects";
+// The page of one person or end user: their spend, budget, settings and own keys.
+import { FormOpener } from "../components/actions";
+import { Failure, Page } from "../components/layout";
+import { Missing } from "../components/objects";
 import { KeysOfPerson } from "../components/people";
-import { LastRefusal } from "../components/refusal";
-import { CoveringBudgets, SettingsCard, SpentByKey, Usage, useBreakdown, useNewest } from "../components/usage";
-import { type Budget, covering, useBudgets, windowAt } from "../lib/budgets";
-import { DAY_MS, day } from "../lib/format";
-import { getPath } from "../lib/json";
-import { type Nusd, sumUsd } from "../lib/money";
+import { PersonBudget } from "../components/person_budget";
+import { Banner, LastRefusal, RefusalBanner } from "../components/refusal";
+import { CoveringBudgets, SettingsCard, SpentByKey, Usage, useNewest } from "../components/usage";
+import { change } from "../lib/api";
+import { covering, useBudgets } from "../lib/budgets";
+import {
+  type OwnSettings,
+  type Profile,
+  type Who,
+  mayChangePerson,
+  nameOfPerson,
+  offboard,
+  personPath,
+  useProfile,
+} from "../lib/people";
+import { useRefusals } from "../lib/refusals";
 import { param } from "../lib/router";
-import { END_USER_FIELDS } from "../lib/tenant_fields";
-import { type Tenants, type Workspace, boundTo, isDeclared, mayChange, titleOf, useTenants } from "../lib/tenants";
+import { PERSON_FIELDS } from "../lib/tenant_fields";
+import { type Tenants, boundTo, teamUrl, useTenants } from "../lib/tenants";
 
-const LONGEST_WINDOW_MS = 33 * DAY_MS;
-
-/** The gateway lists no end user's budget, so receipts tell what is spent. A team's admin has only a part of those. */
-function useOwnBudgets(workspace: Workspace, user: string, name: string) {
-  const time_zone = (getPath(workspace, "users.budget.time_zone") as string | null) ?? "UTC";
-  const since = day(Date.now() - LONGEST_WINDOW_MS);
-  const days = useBreakdown({
-    workspace: workspace.id,
-    user,
-    by: "day",
-    since,
-    time_zone: time_zone === "UTC" ? null : time_zone,
-  });
-  const rows = (["daily", "weekly", "monthly"] as const).flatMap((window): Budget[] => {
-    const limit_usd = getPath(workspace, `users.budget.${window}_usd`) as Nusd | null;
-    if (limit_usd === null || !days.data || boundTo() === "team") return [];
-    const { firstDay, ...span } = windowAt(window, time_zone, Date.now());
-    const spent_usd = sumUsd(days.data.data.flatMap((row) => ((row.name ?? "") >= firstDay ? row.spend_usd : [])));
-    const owner = { scope: "user", id: user, name, workspace: workspace.id, match: null };
-    return [{ ...owner, ...span, time_zone, window, limit_usd, spent_usd, reserved_usd: 0n, unaccounted_usd: 0n }];
-  });
-  return { ...days, rows };
+function Offboard({ person, tenants }: { person: Profile; tenants: Tenants }) {
+  return (
+    <FormOpener
+      label="Offboard"
+      title={`Offboard ${nameOfPerson(person)}?`}
+      submit="Offboard"
+      danger
+      onSubmit={() => offboard(person)}
+    >
+      {boundTo() === "team"
+        ? `This disables them in the team ${tenants.teamName(person.team ?? "")}, and revokes their own keys of that team. ` +
+          "If they leave the company, an admin with wider bounds has to offboard them too."
+        : "This disables them, revokes their own keys, and forgets their accounts at MCP servers. " +
+          "An admin role stays until the issuer takes it away."}{" "}
+      Their calls in flight end, and their receipts stay.
+    </FormOpener>
+  );
 }
 
-function Details({ workspace, user, tenants }: { workspace: Workspace; user: string; tenants: Tenants }) {
-  const subject = { workspace: workspace.id, user };
-  const newest = useNewest(subject);
-  const name = newest.receipt?.user_name ?? user;
-  const [own, shared] = [useOwnBudgets(workspace, user, name), useBudgets()];
-  const latest = { workspace: workspace.id, team: newest.receipt?.team, key: newest.receipt?.key_id ?? undefined };
+/** With `team`, the settings hold for that team's keys alone. */
+function Own({ person, of, team, tenants }: { person: Profile; of: OwnSettings; team?: string; tenants: Tenants }) {
+  const [name, path] = [nameOfPerson(person), personPath(person, team)];
+  const where = team ? ` in ${tenants.teamName(team)}` : "";
+  const isSet = !!(of.budget ?? of.limits) || of.disabled;
+  const actions = (
+    <>
+      <FormOpener
+        label="Edit"
+        title={`Settings of ${name}${where}`}
+        fields={PERSON_FIELDS}
+        object={of}
+        submit="Save"
+        onSubmit={(_, patch) => change(`Saved ${name}`, "PATCH", path, patch)}
+      >
+        A budget here replaces the default as a whole, and so do rate limits.
+      </FormOpener>
+      {isSet && (
+        <FormOpener
+          label="Remove"
+          title={`Remove the settings of ${name}${where}?`}
+          submit="Remove"
+          danger
+          onSubmit={() => change(`Removed the settings of ${name}`, "DELETE", path)}
+        >
+          The defaults apply again{of.disabled && ", and they are no longer disabled here"}.
+        </FormOpener>
+      )}
+    </>
+  );
   return (
-    <Page title={name} about={`A person in the workspace ${titleOf(workspace)}`}>
-      <LastRefusal of={newest.receipt} />
+    <SettingsCard
+      title={`Settings${where}`}
+      about={team ? "These hold for that team's keys." : "These hold for all keys, and come before those in a team."}
+      first={isSet ? {} : { "Budget and limits": "None of their own" }}
+      fields={PERSON_FIELDS}
+      object={of}
+      actions={mayChangePerson(person) && actions}
+    />
+  );
+}
+
+function Details({ person, tenants, loading }: { person: Profile; tenants: Tenants; loading: boolean }) {
+  const { workspace, id, team, own, inTeam } = person;
+  const subject = { workspace, user: id };
+  const [newest, shared, refusals] = [useNewest(subject), useBudgets(), useRefusals(subject)];
+  const [refusal] = refusals.people;
+  const { error, key_id } = newest.receipt ?? {};
+  // Their own budget and their being disabled have banners that end when the cause does.
+  const isNews = error?.code !== "user_disabled" && !(error?.code === "budget_exceeded" && error.scope === "user");
+  const ofTeam = team && <a href={teamUrl(workspace, team)}>{tenants.teamName(team)}</a>;
+  return (
+    <Page
+      title={nameOfPerson(person)}
+      about={
+        <>
+          A person {ofTeam && <>of the team {ofTeam}, </>}in the workspace {tenants.workspaceName(workspace)}
+          {nameOfPerson(person) !== id && `, with the id ${id}`}
+        </>
+      }
+      actions={mayChangePerson(person) && <Offboard person={person} tenants={tenants} />}
+    >
+      <div class="stack" aria-busy={loading || refusals.loading}>
+        <Failure error={refusals.error} />
+        {person.disabled && (
+          <Banner tone="warn" title={`This person is disabled${own?.disabled ? "" : " in their team"}`}>
+            Their requests get 403. They work again once that is changed in the settings below.
+          </Banner>
+        )}
+        {refusal && <RefusalBanner of={refusal} />}
+        {isNews && <LastRefusal of={newest.receipt} />}
+      </div>
       <Usage subject={subject} newest={newest}>
+        <PersonBudget person={person} tenants={tenants} refusal={refusal} />
         <CoveringBudgets
-          from={{ ...shared, loading: shared.loading || own.loading, error: shared.error ?? own.error }}
-          rows={[...own.rows, ...covering(shared.rows, latest)]}
+          from={shared}
+          rows={covering(shared.rows, { workspace, team, key: key_id ?? undefined })}
           tenants={tenants}
-          note="The key and the team are those of the last request."
+          note="They share these with others, so a change here is for everybody."
         />
       </Usage>
       <div class="columns">
         <SpentByKey subject={subject} />
-        <KeysOfPerson workspace={workspace.id} user={user} />
+        <KeysOfPerson workspace={workspace} user={id} />
       </div>
-      <SettingsCard
-        about="The workspace has the same settings for each of its people."
-        first={{ "Id in receipts": user }}
-        fields={END_USER_FIELDS}
-        object={workspace}
-        actions={
-          mayChange("workspace") &&
-          !isDeclared(workspace) && (
-            <Edit
-              kind="workspace"
-              title={`End users of ${titleOf(workspace)}`}
-              object={workspace}
-              fields={END_USER_FIELDS}
-            />
-          )
-        }
-      />
+      {own && <Own person={person} of={own} tenants={tenants} />}
+      {team && inTeam && <Own person={person} of={inTeam} team={team} tenants={tenants} />}
     </Page>
   );
 }
 
+function Found({ who, tenants }: { who: Who; tenants: Tenants }) {
+  const profile = useProfile(who, tenants);
+  if (!profile.data) return <Missing kind="person" from={profile} />;
+  return <Details person={profile.data} tenants={tenants} loading={profile.loading} />;
+}
+
 export function PersonPage() {
   const tenants = useTenants();
-  const [workspace, user] = [tenants.workspace(param("workspace") || "default"), param("user")];
-  if (!workspace || !user) return <Missing kind="person" from={tenants.workspaces} />;
-  return <Details key={`${workspace.id} ${user}`} workspace={workspace} user={user} tenants={tenants} />;
+  const [workspace, id] = [param("workspace") || "default", param("user")];
+  if (!tenants.teams.data) return <Missing kind="person" from={tenants.teams} />;
+  if (!tenants.workspace(workspace) || !id) return <Missing kind="person" from={tenants.workspaces} />;
+  const [only, other] = tenants.teams.rows.filter((team) => team.workspace === workspace);
+  const team = param("team") || (boundTo() === "team" && !other ? only?.id : null);
+  return <Found key={`${workspace} ${id}`} who={{ workspace, id, team }} tenants={tenants} />;
 }

@@ -45,7 +45,8 @@ async function saveIssuers(config: Config, done: string, changes: Change[]) {
 }
 
 function useIssuerFields(hasSecret: boolean): Field[] {
-  const keys = useList<Key>("/admin/keys?status=active&limit=1000").rows;
+  const keys = useList<Key>("/admin/keys?status=active&limit=1000").rows.filter(({ people }) => !people);
+  const teams = useIds("/admin/teams");
   const bound = (path: string, label: string, choices: string[]): Field => ({
     path,
     label,
@@ -85,7 +86,7 @@ function useIssuerFields(hasSecret: boolean): Field[] {
           placeholder: "Choose",
           required: true,
         },
-        bound("teams", "Only these teams", useIds("/admin/teams")),
+        bound("teams", "Only these teams", teams),
         bound("workspaces", "Or only these workspaces", useIds("/admin/workspaces")),
       ],
     },
@@ -94,16 +95,22 @@ function useIssuerFields(hasSecret: boolean): Field[] {
       label: "Who may call models",
       kind: "rows",
       item: "key rule",
-      hint: "A person acts as the key of the first rule that matches, with its models and budget.",
+      hint: "The first rule that matches gives a person a team or a key, with its models and budget.",
       fields: [
         ...MATCH,
+        { path: "team", label: "Belongs to the team", kind: "select", choices: teams, placeholder: "None" },
+        {
+          path: "workspace",
+          label: "That team's workspace",
+          choices: useIds("/admin/workspaces"),
+          placeholder: "default",
+        },
         {
           path: "key",
-          label: "Acts as the key",
+          label: "Or acts as the key",
           kind: "select",
           choices: keys.map(({ id, name, declared }): Choice => [declared ? name : id, name]),
-          placeholder: "Choose",
-          required: true,
+          placeholder: "None",
         },
         { path: "personal_keys", label: "Personal keys each", kind: "number", placeholder: "0" },
         { path: "personal_keys_days", label: "Days that one works", kind: "number", placeholder: "30" },
@@ -194,8 +201,9 @@ function EditIssuer({
   );
 }
 
-function grantOf({ role, teams, workspaces, key = "", personal_keys }: Rule) {
-  if (!role) return `${nameOf(key)}${personal_keys ? `, and ${counted(personal_keys, "personal key")}` : ""}`;
+function grantOf({ role, teams, workspaces, team, key = "", personal_keys }: Rule) {
+  if (!role)
+    return `${team ? `the team ${team}` : nameOf(key)}${personal_keys ? `, and ${counted(personal_keys, "personal key")}` : ""}`;
   const bounds = [teams ?? workspaces ?? []].flat();
   return bounds.length ? `${role} of ${bounds.join(", ")}` : role;
 }
@@ -247,7 +255,7 @@ function IssuerCard({ config, issuers, issuer }: Props & { issuer: Issuer }) {
       />
       <div class="columns">
         <Rules title="Who may administer" rules={issuer.roles} />
-        <Rules title="Who may call models, and as which key" rules={issuer.keys} />
+        <Rules title="Who may call models, and as which team or key" rules={issuer.keys} />
       </div>
     </Card>
   );

@@ -9,12 +9,12 @@ import { useList } from "../lib/hooks";
 import type { Key } from "../lib/objects";
 import { useRefusals } from "../lib/refusals";
 import { param, withQuery } from "../lib/router";
-import { DISPLAY_NAME, TEAM_FIELDS, useKeyForm } from "../lib/tenant_fields";
+import { DISPLAY_NAME, useKeyForm, useTeamFields } from "../lib/tenant_fields";
 import { type Team, type Tenants, titleOf, useTenants } from "../lib/tenants";
 
 function Details({ team, tenants }: { team: Team; tenants: Tenants }) {
   const subject = { workspace: team.workspace, team: team.id };
-  const form = useKeyForm(tenants);
+  const [form, fields] = [useKeyForm(tenants), useTeamFields()];
   const keys = useList<Key>(withQuery("/admin/keys", subject));
   const [budgets, refusals, newest] = [useBudgets(), useRefusals(subject), useNewest(subject)];
   return (
@@ -23,7 +23,7 @@ function Details({ team, tenants }: { team: Team; tenants: Tenants }) {
       about={`A team in the workspace ${tenants.workspaceName(team.workspace)}`}
       actions={
         <>
-          {editActions("team", team, [DISPLAY_NAME, ...TEAM_FIELDS])}
+          {editActions("team", team, [DISPLAY_NAME, ...fields])}
           <NewKey tenants={tenants} form={form} team={team.id} />
         </>
       }
@@ -41,10 +41,10 @@ function Details({ team, tenants }: { team: Team; tenants: Tenants }) {
       </Usage>
       <Card title="People">
         <div class="short">
-          <PeopleTable subject={subject} tenants={tenants} />
+          <PeopleTable subject={subject} tenants={tenants} refusals={refusals} />
         </div>
       </Card>
-      <SettingsCard first={{ Id: team.id }} fields={TEAM_FIELDS} object={team} />
+      <SettingsCard first={{ Id: team.id }} fields={fields} object={team} />
     </Page>
   );
 }

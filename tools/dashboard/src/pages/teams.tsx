@@ -3,20 +3,30 @@ import { Card, Page } from "../components/layout";
 import { Create, boundsColumn, editColumn, useMonthSpend } from "../components/objects";
 import { ListTable, textColumn } from "../components/table";
 import { Named } from "../components/values";
-import { DISPLAY_NAME, TEAM_FIELDS, namingFields, usualWorkspace, withId, workspaceField } from "../lib/tenant_fields";
+import {
+  DISPLAY_NAME,
+  namingFields,
+  useTeamFields,
+  usualWorkspace,
+  withId,
+  workspaceField,
+} from "../lib/tenant_fields";
 import { type Team, teamUrl, titleOf, useTenants } from "../lib/tenants";
+
+const eachPerson = ({ users }: Team) => boundsColumn.cell(users);
 
 export function Teams() {
   const tenants = useTenants();
+  const fields = useTeamFields();
   const spend = useMonthSpend("team");
   return (
     <Page
       title="Teams"
-      about="Groups of keys that share a budget and limits."
+      about="Groups of keys and people that share a budget and limits."
       actions={
         <Create
           kind="team"
-          fields={(edits) => [...namingFields(edits), workspaceField(tenants), ...TEAM_FIELDS]}
+          fields={(edits) => [...namingFields(edits), workspaceField(tenants), ...fields]}
           defaults={{ workspace: usualWorkspace(tenants) }}
           complete={withId}
         />
@@ -45,8 +55,9 @@ export function Teams() {
             },
             textColumn("Workspace", (team) => tenants.workspaceName(team.workspace)),
             boundsColumn,
+            tenants.teams.rows.some(eachPerson) && { title: "Each person has", cell: eachPerson },
             spend.column,
-            editColumn("team", [DISPLAY_NAME, ...TEAM_FIELDS]),
+            editColumn("team", [DISPLAY_NAME, ...fields]),
           ]}
         />
       </Card>

@@ -1,0 +1,210 @@
+// A person's budget, and the dialog that raises it for them alone.
+import { change } from "../lib/api";
+import { type Window, endOf, isCounted, kindOfBudget, outlook } from "../lib/budgets";
+import type { Choice, Field } from "../lib/fields";
+import { dateTime } from "../lib/format";
+import { type JsonObject, getPath } from "../lib/json";
+import type { Nusd } from "../lib/money";
+import { BUDGET_FIELDS } from "../lib/objects";
+import {
+  type Person,
+  type Profile,
+  type Who,
+  budgetOf,
+  changePath,
+  mayChangePerson,
+  nameOfPerson,
+  sourceOf,
+  useProfile,
+} from "../lib/people";
+import { type Refusal, refusedSince } from "../lib/refusals";
+import { type Tenants, boundTo, personUrl, useTenants } from "../lib/tenants";
+import { Opener } from "./actions";
+import { Used, WiderBudgets, resets } from "./budgets";
+import { Form } from "./form";
+import { Card, Loaded } from "./layout";
+import { Table, actionsColumn, moneyColumn } from "./table";
+import { Badge, Money, Named } from "./values";
+
+const FOR_GOOD = "for_good";
+
+export const PersonLink = ({ of }: { of: Who }) => (
+  <a href={personUrl(of.workspace, of.id, of.team)}>{nameOfPerson(of)}</a>
+);
+
+/** Why the admin cannot raise this person's budget, or null if they can. */
+export function cannotRaisePerson(person: Person, match: string | null) {
+  if (match) return "The workspace's settings have this budget, for all of its people.";
+  if (!mayChangePerson(person)) return "An admin can raise it.";
+  return boundTo() === "team" && person.source === "own"
+    ? "It holds in all their teams, so an admin with wider bounds can raise it."
+    : null;
+}
+
+interface RaiseProps {
+  person: Person;
+  limit: Pick<Window, "window" | "match">;
+  needed?: Nusd;
+}
+
+interface FormProps {
+  person: Profile;
+  window: string;
+  needed?: Nusd;
+  tenants: Tenants;
+  onDone: () => void;
+}
+
+function RaiseForm({ person, window, needed, tenants, onDone }: FormProps) {
+  const name = nameOfPerson(person);
+  const applied = budgetOf(person, tenants);
+  const replaced = boundTo() === "team" ? person.inTeam : person.own;
+  const row = person.windows.find((each) => each.window === window && !each.match);
+  const amount = getPath(applied, `${window}_usd`) as Nusd | undefined;
+  const lasting = !!(replaced?.budget ?? replaced?.limits) && !replaced.until;
+  const ends = new Map<string, string>();
+  if (replaced?.until) ends.set(replaced.until, `Until ${dateTime(replaced.until).slice(0, 16)} UTC, as now`);
+  if (row) ends.set(row.resets_at, `Until the window ends (${endOf(row)})`);
+  const choices: Choice[] = [...ends, [FOR_GOOD, "For good"]];
+  const hint = lasting
+    ? "An end also removes the budget and limits that they have of their own now."
+    : "After the end, the default applies again.";
+  const fields: Field[] = [
+    { path: "amount", label: "New limit (USD)", kind: "usd", required: true },
+    { path: "until", label: "How long", kind: "select", choices, hint, wide: true },
+  ];
+
+  async function save({ amount, until }: JsonObject) {
+    // A budget applies as a whole, so the new one gets the other amounts too.
+    const copied = BUDGET_FIELDS.map(({ path }) => [path.split(".")[1], getPath({ budget: applied }, path) ?? null]);
+    const budget = { ...(Object.fromEntries(copied) as JsonObject), [`${window}_usd`]: amount };
+    const patch = { budget, until: until === FOR_GOOD ? null : until };
+    await change(`Saved the budget of ${name}`, "PATCH", changePath(person), patch);
+    onDone();
+  }
+
+  return (
+    <>
+      <div>
+        <p>
+          This changes the budget of <b>{name}</b> alone, for the keys of{" "}
+          {boundTo() === "team" ? `the team ${tenants.teamName(person.team ?? "")}` : "all teams"}. The limit is{" "}
+          <Money of={amount} />
+          {row && isCounted(row) && (
+            <>
+              , of which <Money of={row.spent_usd} /> is spent
+            </>
+          )}
+          .{" "}
+          {needed !== undefined && (
+            <>
+              The last refused request could have cost up to <Money of={needed} />.
+            </>
+          )}
+        </p>
+        {person.windows.some(({ match }) => match) && (
+          <p class="muted">The default's bounds by model will no longer apply to them.</p>
+        )}
+        <WiderBudgets of={person} />
+      </div>
+      <Form
+        fields={fields}
+        object={{ amount, until: lasting ? FOR_GOOD : (replaced?.until ?? row?.resets_at ?? FOR_GOOD) }}
+        submit="Save"
+        buttons={
+          <button type="button" onClick={onDone}>
+            Cancel
+          </button>
+        }
+        onSubmit={save}
+      />
+    </>
+  );
+}
+
+/** A row of the list lacks the settings that the new budget is copied from. */
+function RaiseLoaded({ person, ...form }: Omit<FormProps, "person"> & { person: Person }) {
+  return (
+    <Loaded from={useProfile(person, form.tenants)}>{(profile) => <RaiseForm person={profile} {...form} />}</Loaded>
+  );
+}
+
+function RaiseDialog({ person, limit: { window }, needed, onDone }: RaiseProps & { onDone: () => void }) {
+  const tenants = useTenants();
+  return (
+    <Loaded from={{ ...tenants.teams, loading: tenants.loading }}>
+      {() => tenants.workspaces.data && <RaiseLoaded {...{ person, window, needed, tenants, onDone }} />}
+    </Loaded>
+  );
+}
+
+export function RaisePerson({ primary, ...props }: RaiseProps & { primary?: boolean }) {
+  const { person, limit } = props;
+  if (cannotRaisePerson(person, limit.match)) return null;
+  return (
+    <Opener
+      label="Raise"
+      primary={primary}
+      title={`Raise the ${kindOfBudget(limit.window)} of ${nameOfPerson(person)}`}
+    >
+      {(close) => <RaiseDialog {...props} onDone={close} />}
+    </Opener>
+  );
+}
+
+export function PersonBudget({ person, tenants, refusal }: { person: Profile; tenants: Tenants; refusal?: Refusal }) {
+  const { windows, source } = person;
+  const counted = windows.filter(isCounted);
+  const until = { own: person.own, own_in_team: person.inTeam }[String(source)]?.until;
+  const refuses = ({ window, match }: Window) => refusal?.window === window && refusal.match === match;
+  const state = (row: Window) =>
+    refusal && refuses(row) ? ({ tone: "bad", text: refusedSince(refusal) } as const) : isCounted(row) && outlook(row);
+  const amountColumn = (title: string, name: "spent_usd" | "unaccounted_usd") =>
+    moneyColumn<Window>(title, (row) => (isCounted(row) ? row[name] : null));
+  const about = [
+    source && `${sourceOf(person, tenants)}${until ? `, until ${dateTime(until).slice(0, 16)} UTC` : ""}.`,
+    counted.length < windows.length && "It counts their spend in all teams, so you cannot see how much is used.",
+  ];
+  return (
+    <Card title="Their budget" about={about.filter(Boolean).join(" ")}>
+      <Table<Window>
+        label="Their budget"
+        rows={windows}
+        rowKey={({ window, match }) => `${window} ${match}`}
+        empty="This person has no daily, weekly or monthly budget."
+        columns={[
+          {
+            title: "Window",
+            cell: (row) => (
+              <Named
+                name={row.match ? `${row.window}, models ${row.match}` : row.window}
+                detail={<time>until {endOf(row)}</time>}
+              />
+            ),
+          },
+          counted.length > 0 && {
+            title: "Used",
+            cell: (row) => isCounted(row) && <Used of={row} refuses={refuses(row)} />,
+          },
+          counted.length > 0 && amountColumn("Spent", "spent_usd"),
+          counted.some((row) => row.unaccounted_usd) && amountColumn("Unaccounted", "unaccounted_usd"),
+          moneyColumn("Limit", (row) => row.limit_usd),
+          windows.some(state) && {
+            title: "Outlook",
+            cell: (row) => {
+              const { tone, text } = state(row) || {};
+              return text && <Badge tone={tone}>{text}</Badge>;
+            },
+          },
+          windows.some((row) => !cannotRaisePerson(person, row.match) || (isCounted(row) && resets(row, ""))) &&
+            actionsColumn((row) => (
+              <>
+                <RaisePerson person={person} limit={row} />
+                {isCounted(row) && resets(row, nameOfPerson(person))}
+              </>
+            )),
+        ]}
+      />
+    </Card>
+  );
+}

@@ -1,0 +1,140 @@
+// The people of /admin/people: their own settings, and whose budget applies to them.
+import { ApiError, ask, change, toast } from "./api";
+import { type Window, isCounted, share } from "./budgets";
+import { allOf, useLoaded } from "./hooks";
+import type { Bounded } from "./objects";
+import { withQuery } from "./router";
+import { may } from "./session";
+import { type Lookup, boundTo, titleOf } from "./tenants";
+
+export interface OwnSettings {
+  budget: Bounded["budget"] | null;
+  limits: Bounded["limits"] | null;
+  until: string | null;
+  disabled: boolean;
+}
+
+/** `team` is the one whose keys they call with, which decides the budget that applies. */
+export interface Who {
+  workspace: string;
+  id: string;
+  name?: string | null;
+  team?: string | null;
+}
+
+export interface Person extends Who, OwnSettings {
+  last_seen: string | null;
+  source: "own" | "own_in_team" | "team" | "workspace" | null;
+  windows: Window[];
+}
+
+/** A person with their settings in both places. A team's admin gets no `own`. */
+export interface Profile extends Person {
+  own?: OwnSettings;
+  inTeam?: OwnSettings;
+}
+
+export interface PersonalKey {
+  id: string;
+  name: string;
+  user: string;
+  workspace: string;
+  team: string | null;
+  secret_prefix: string;
+  expires_at: string;
+}
+
+export const personId = (workspace?: string | null, id?: string | null) => `${workspace} ${id}`;
+export const nameOfPerson = ({ name, id }: Who) => name ?? id;
+
+/** Somebody who has neither receipts nor settings. */
+export const newcomer = (who: Who): Person => ({
+  ...who,
+  ...{ budget: null, limits: null, until: null, disabled: false, last_seen: null, source: null, windows: [] },
+});
+
+export const personPath = ({ workspace, id }: Who, team?: string | null, below = "") =>
+  withQuery(`/admin/people/${encodeURIComponent(id)}${below}`, { workspace, team });
+
+/** The settings that the admin changes: a team's admin has only those in the team. */
+export const changePath = (who: Who) => personPath(who, boundTo() === "team" ? who.team : null);
+
+export const mayChangePerson = ({ team }: Who) => may("PATCH /admin/people/{id}") && (boundTo() !== "team" || !!team);
+
+async function find(who: Who, team: string | null | undefined, signal: AbortSignal) {
+  try {
+    return await ask<Person>("GET", personPath(who, team), { signal });
+  } catch (error) {
+    if (error instanceof ApiError && error.code === "person_not_found") return newcomer(who);
+    throw error;
+  }
+}
+
+/** Without `who.team`, the team is that of their last request, unless it has been deleted since. */
+export async function loadProfile(who: Who, tenants: Lookup, signal: AbortSignal): Promise<Profile> {
+  const anywhere = await find(who, null, signal);
+  const known = tenants.team(who.team ?? anywhere.team);
+  const team = known?.workspace === who.workspace ? known.id : null;
+  const inTeam = team ? await find(who, team, signal) : undefined;
+  const own = boundTo() === "team" ? undefined : anywhere;
+  const disabled = anywhere.disabled || !!inTeam?.disabled;
+  return { ...(inTeam ?? anywhere), name: anywhere.name, team, disabled, own, inTeam };
+}
+
+export const useProfile = (who: Who, tenants: Lookup) =>
+  useLoaded(personPath(who, who.team), (_, signal) => loadProfile(who, tenants, signal));
+
+/** The budget that applies, as it is set. */
+export function budgetOf({ source, own, inTeam, team, workspace }: Profile, tenants: Lookup) {
+  const places = {
+    own,
+    own_in_team: inTeam,
+    team: tenants.team(team)?.users,
+    workspace: tenants.workspace(workspace)?.users,
+  };
+  return source ? places[source]?.budget : null;
+}
+
+/** Whose budget applies: "Default of the team Search". */
+export function sourceOf({ source, team }: Person, tenants: Lookup) {
+  const known = tenants.team(team);
+  const ofTeam = known ? titleOf(known) : "their team";
+  const texts = {
+    own: "Their own",
+    own_in_team: `Their own in ${ofTeam}`,
+    team: `Default of ${ofTeam}`,
+    workspace: "Default of the workspace",
+  };
+  return source && texts[source];
+}
+
+export const shareUsed = (window?: Window) => (window && isCounted(window) ? share(window) : -1);
+
+/** The window that is nearest to its limit. */
+export const tightest = ({ windows }: Person) => windows.toSorted((a, b) => shareUsed(b) - shareUsed(a))[0];
+
+export const personalKeysPath = (workspace?: string, user?: string) =>
+  withQuery("/admin/personal-keys?limit=1000", { workspace, user });
+
+/** Tries every step, also after one has failed, and then throws what failed. Any step can be repeated. */
+export async function offboard(who: Who) {
+  const name = nameOfPerson(who);
+  const failures: string[] = [];
+  const step = <T>(what: string, done: Promise<T>) =>
+    done.catch((error: Error) => void failures.push(`${what} failed: ${error.message}`));
+
+  // A disabled person can make no new key, so the list that follows is complete.
+  await step("Disabling", change(`Disabled ${name}`, "PATCH", changePath(who), { disabled: true }));
+  const keys = await step("Listing their keys", allOf<PersonalKey>(personalKeysPath(who.workspace, who.id)));
+  const isTheirs = ({ user, team }: PersonalKey) => user === who.id && (boundTo() !== "team" || team === who.team);
+  for (const key of keys?.filter(isTheirs) ?? []) {
+    const path = `/admin/personal-keys/${key.id}`;
+    await step(`Revoking the key ${key.name}`, change(`Revoked ${key.name}`, "DELETE", path));
+  }
+  if (boundTo() !== "team") {
+    const path = personPath(who, null, "/accounts");
+    await step("Forgetting their accounts", change(`Forgot the accounts of ${name}`, "DELETE", path));
+  }
+  toast.value = failures.length ? "" : `Offboarded ${name}`;
+  if (failures.length) throw new Error(`${failures.join(" ")} The other steps are done, and you can try again.`);
+}
