@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { eventually, freePort, start } from "../e2e/support/harness.mjs";
 
-export const PASSWORD = "password-for-tests";
+export const PASSWORD = "password-for-tests", REALM = "company";
 
 export async function startKeycloak(build, folder) {
   const port = await freePort();
@@ -40,4 +40,33 @@ export async function allowRegistration(manage, realm) {
   const policy = (await manage("GET", `/${realm}/components`)).find(({ providerId }) => providerId === "trusted-hosts");
   await manage("PUT", `/${realm}/components/${policy.id}`,
     { ...policy, config: { ...policy.config, "trusted-hosts": ["localhost", "127.0.0.1"], "host-sending-registration-request-must-match": ["false"] } });
+}
+
+// What the company has before: its people, and a client with Keycloak's defaults.
+export const makeRealm = (manage, people) => manage("POST", "", {
+  realm: REALM, enabled: true, groups: [...new Set(Object.values(people).flat())].map((path) => ({ name: path.slice(1) })),
+  users: Object.entries(people).map(([username, groups]) => ({ username, groups, enabled: true, email: `${username}@example.com`, firstName: username, lastName: "Example",
+    realmRoles: [`default-roles-${REALM}`], credentials: [{ type: "password", value: PASSWORD }] })),
+}).then(() => manage("POST", `/${REALM}/clients`, { clientId: "older", publicClient: true, directAccessGrantsEnabled: true }));
+
+// The steps of the manual's recipe.
+export async function takeSteps(manage, home) {
+  const scope = await manage("POST", `/${REALM}/client-scopes`, { name: "tollgate", protocol: "openid-connect", protocolMappers: [
+    mapper("oidc-audience-mapper", { "included.custom.audience": "tollgate" }), mapper("oidc-group-membership-mapper", { "claim.name": "groups", "full.path": "true" })] });
+  await manage("PUT", `/${REALM}/default-default-client-scopes/${scope}`);
+
+  await manage("POST", `/${REALM}/clients`, { clientId: "tollgate-dashboard", publicClient: true, redirectUris: [home], webOrigins: ["+"], attributes: { "post.logout.redirect.uris": home } });
+
+  await allowRegistration(manage, REALM);
+}
+
+export const toKeycloak = ({ page }) => page.getByRole("button", { name: /^Sign in with 127/ }).click();
+
+export async function signIn(tab, username, page = "keys") {
+  await tab.page.context().clearCookies();
+  await tab.open(page, null);
+  await toKeycloak(tab);
+  await enter(tab, username);
+  await tab.page.waitForURL((url) => url.origin === tab.world.base && !url.searchParams.has("state"));
+  await tab.idle();
 }

@@ -8,28 +8,11 @@ import { chat, eventually, post, startMock } from "../e2e/support/harness.mjs";
 import { openProjects, send } from "../e2e/support/http_project.mjs";
 import { followRecipe } from "../e2e/support/issuers.mjs";
 import { startMcpServer, tool } from "../e2e/support/mcp_server.mjs";
-import { PASSWORD, allowRegistration, enter, managerOf, mapper, startKeycloak, tokenOf } from "./keycloak.mjs";
+import { REALM, enter, makeRealm, managerOf, signIn, startKeycloak, takeSteps, toKeycloak, tokenOf } from "./keycloak.mjs";
 
-const REALM = "company", SECRET = "a secret: +&%";
+const SECRET = "a secret: +&%";
 const PEOPLE = { ada: ["/platform", "/engineering"], alan: ["/engineering"], lena: ["/search-leads"], mia: ["/search"] };
 const OTHER_TEAM = /Customer care|helpdesk|customer-7/;
-
-// What the company has before: its people, and a client with Keycloak's defaults.
-const makeRealm = (manage) => manage("POST", "", {
-  realm: REALM, enabled: true, groups: [...new Set(Object.values(PEOPLE).flat())].map((path) => ({ name: path.slice(1) })),
-  users: Object.entries(PEOPLE).map(([username, groups]) => ({ username, groups, enabled: true, email: `${username}@example.com`, firstName: username, lastName: "Example",
-    realmRoles: [`default-roles-${REALM}`], credentials: [{ type: "password", value: PASSWORD }] })),
-}).then(() => manage("POST", `/${REALM}/clients`, { clientId: "older", publicClient: true, directAccessGrantsEnabled: true }));
-
-async function takeSteps(manage, home) {
-  const scope = await manage("POST", `/${REALM}/client-scopes`, { name: "tollgate", protocol: "openid-connect", protocolMappers: [
-    mapper("oidc-audience-mapper", { "included.custom.audience": "tollgate" }), mapper("oidc-group-membership-mapper", { "claim.name": "groups", "full.path": "true" })] });
-  await manage("PUT", `/${REALM}/default-default-client-scopes/${scope}`);
-
-  await manage("POST", `/${REALM}/clients`, { clientId: "tollgate-dashboard", publicClient: true, redirectUris: [home], webOrigins: ["+"], attributes: { "post.logout.redirect.uris": home } });
-
-  await allowRegistration(manage, REALM);
-}
 
 async function open(build) {
   const world = await openProjects(build, () => ({})), base = `http://127.0.0.1:${world.port}`;
@@ -43,22 +26,11 @@ async function open(build) {
     telemetry: { metrics: false },
   };
   world.closers.push(keycloak, server, { close: mock.stop });
-  await makeRealm(manage);
+  await makeRealm(manage, PEOPLE);
   await takeSteps(manage, `${base}/ui/`);
   Object.assign(world, { build, base, keycloak, manage, follow: (edit) => followRecipe(world, "Keycloak", `${keycloak.base}/realms/${REALM}`, { sections, edit }) });
   await world.follow();
   return world;
-}
-
-const toKeycloak = ({ page }) => page.getByRole("button", { name: /^Sign in with 127/ }).click();
-
-async function signIn(tab, username, page = "keys") {
-  await tab.page.context().clearCookies();
-  await tab.open(page, null);
-  await toKeycloak(tab);
-  await enter(tab, username);
-  await tab.page.waitForURL((url) => url.origin === tab.world.base && !url.searchParams.has("state"));
-  await tab.idle();
 }
 
 // A thousand tokens may cost 0.075 USD.

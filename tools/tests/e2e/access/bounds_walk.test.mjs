@@ -1,8 +1,8 @@
 // Every operation of /openapi.json with a team's token and a workspace's: nothing of another comes back, and nothing of theirs changes.
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { admin } from "../support/admin.mjs";
-import { ask, beginStalled, call, furnish, must, openAlone, openTogether, tokenOf } from "../support/bounds_world.mjs";
+import { admin, receiptOf } from "../support/admin.mjs";
+import { CHAT, ask, beginStalled, call, furnish, must, openAlone, openTogether, tokenOf } from "../support/bounds_world.mjs";
 import { chat, until } from "../support/harness.mjs";
 import { open, read } from "../support/http_project.mjs";
 
@@ -11,6 +11,20 @@ const NOW_S = Math.floor(Date.now() / 1000), RANGE = `since=${NOW_S - 3600}&unti
 const byEach = (more = "") => DIMENSIONS.map((by) => ({ query: `by=${by}${more}` }));
 const filters = ({ key, team, workspace }, more = "") => [`key=${key}`, `team=${team}`, `workspace=${workspace}`].map((query) => ({ query: query + more }));
 const budgetOf = ({ key }) => ({ body: { scope: "key", id: key, window: "monthly" } });
+const personOf = ({ label, workspace, team }, body) => ({ id: `${label}-user`, query: `workspace=${workspace}&team=${team}`, body });
+const SHARED = "everybodys-colleague"; // calls with the keys of every team
+
+// The team's own end user and the shared one get settings in the team. Those of another team have an amount that tells.
+async function furnishWithPeople(world, team) {
+  const things = await furnish(world, team), monthly_usd = team === "red" ? 500 : 7654321;
+  for (const id of [`${things.label}-user`, SHARED]) await must(admin(world.nodes[0], "PATCH", `/admin/people/${id}?team=${team}`, { budget: { monthly_usd } }));
+  await callAsShared(world.nodes.at(-1), things);
+  return things;
+}
+
+async function callAsShared(node, { secret }) {
+  await receiptOf(node, (await ask(node, secret, "POST", CHAT, chat("m", { max_tokens: 9 }), { "x-user": SHARED })).id);
+}
 
 // An entry has the statuses that a team's token and a workspace's get for what is theirs, and those that they may get for another's.
 // The file declares the workspaces, so a change that the bounds allow gets 409.
@@ -48,7 +62,7 @@ const ENTRIES = {
   "GET /admin/spend": list(() => [...byEach(), ...byEach("&format=csv")]),
   "GET /admin/usage": list(() => byEach()),
   "GET /admin/spend/breakdown": list((things) => [...byEach("&then=team"), { query: "by=key&format=csv" }, ...filters(things)]),
-  "GET /admin/statement": list(() => ["team", "key", "workspace", "tag&tag=by"].flatMap((by) =>
+  "GET /admin/statement": list(() => ["team", "key", "workspace", "tag&tag=by", "user", "user&then=model", "team&then=model"].flatMap((by) =>
     ["UTC", "Asia/Kolkata"].map((zone) => ({ query: `month=${MONTH}&by=${by}&time_zone=${zone}` })))),
 
   "GET /admin/keys": list(({ team, workspace, label }) => ["", "limit=1", `team=${team}`, `workspace=${workspace}`, `search=${label}`].map((query) => ({ query }))),
@@ -58,7 +72,13 @@ const ENTRIES = {
   "POST /admin/keys/{id}/rotate": one([200, 200], ({ key }) => ({ id: key, body: {} })),
   "POST /admin/budgets/reset": one([200, 200], budgetOf),
   "POST /admin/budgets/release": one([200, 200], budgetOf),
-  "GET /admin/personal-keys": list(({ workspace }) => [{}, { query: `workspace=${workspace}` }]),
+  "GET /admin/personal-keys": list(({ workspace, team, label }) => ["", `workspace=${workspace}`, `team=${team}`, `user=${label}-person`].map((query) => ({ query }))),
+
+  "GET /admin/people": entry([200, 200], [200, 404], ({ team, workspace, label }) =>
+    ["", "limit=1", "order=used", "order=last_seen", `team=${team}`, `workspace=${workspace}`, `search=${label}`].map((query) => ({ query }))),
+  "GET /admin/people/{id}": one([200, 200], (things) => [`${things.label}-user`, SHARED].flatMap((id) =>
+    [{ ...personOf(things), id }, { id, query: `workspace=${things.workspace}` }])),
+  "PATCH /admin/people/{id}": one([200, 200], (things) => [personOf(things, { disabled: true }), { ...personOf(things, { limits: { rpm: 900 } }), id: SHARED }]),
 
   "GET /admin/teams": list(({ workspace }) => [{}, { query: `workspace=${workspace}` }]),
   "POST /admin/teams": making([403, 201], ({ project, workspace }) => ({ body: { id: `${project}-team`, workspace } })),
@@ -96,6 +116,8 @@ const ENTRIES = {
   "DELETE /admin/projects/{id}/endpoints/{slug}": one([403, 200], ({ project }) => ({ id: project })),
   "DELETE /admin/projects/{id}": one([403, 200], ({ project }) => ({ id: project })),
   "DELETE /admin/connections/{id}": one([404, 200], ({ connection }) => ({ id: connection })),
+  "DELETE /admin/people/{id}/accounts": entry([403, 200], [403, 404], ({ label, workspace }) => ({ id: `${label}-person`, query: `workspace=${workspace}` })),
+  "DELETE /admin/people/{id}": one([200, 200], (things) => [personOf(things), { ...personOf(things), id: SHARED }]),
   "DELETE /admin/personal-keys/{id}": one([200, 200], ({ personal }) => ({ id: personal })),
   "DELETE /admin/keys/{id}": one([200, 200], ({ key }) => ({ id: key })),
   "DELETE /admin/teams/{id}": one([404, 200], ({ emptyTeam }) => ({ id: emptyTeam })),
@@ -138,7 +160,7 @@ async function follow(world, key, own) {
 function viewOf(world, kind, own) {
   const { key, secret, team, receipt, personal, label, token } = world.sibling, sibling = { key, secret, team, receipt, personal, label, token };
   const others = kind === "teams" ? [world.foreign, { ...own, ...sibling }] : [world.foreign];
-  const marks = ["foreign", ...Object.values(world.foreign), ...(kind === "teams" ? ["sibling", own.connection, "hook-of", ...Object.values(sibling)] : [])];
+  const marks = ["foreign", ...Object.values(world.foreign), ...(kind === "teams" ? ["sibling", '_usd":7654321', own.connection, "hook-of", ...Object.values(sibling)] : [])];
   return { others, marks: [...marks, own.token] };
 }
 
@@ -152,12 +174,15 @@ async function stateOfOthers({ nodes: [node] }, kind) {
   for (const path of ["keys", "personal-keys", "teams", "workspaces", "connections", "projects", "tokens", "alerts", "workspaces/foreign-space/transactions"])
     state[path] = (await must(admin(node, "GET", `/admin/${path}?limit=1000`))).data.filter((row) => path.includes("/") || pattern.test(JSON.stringify(row)));
   for (const path of ["routing", "guardrails", "workspaces/ours", "teams/red"]) state[path] = await must(admin(node, "GET", `/admin/${path}`));
+  for (const team of ["sibling-team", "foreign-team"].filter((each) => pattern.test(each)))
+    state[team] = (await must(admin(node, "GET", `/admin/people?team=${team}&limit=1000`))).data
+      .filter(({ budget }) => budget).map(({ id, budget, limits, until, disabled }) => ({ id, budget, limits, until, disabled }));
   state.resets = (await must(admin(node, "GET", "/admin/audit?action=budget.reset&limit=1000"))).data.filter((row) => pattern.test(JSON.stringify(row)));
   return state;
 }
 
 async function walk(world, kind) {
-  const [node] = world.nodes, key = world.tokens[kind], own = await furnish(world, "red"), { others, marks } = viewOf(world, kind, own);
+  const [node] = world.nodes, key = world.tokens[kind], own = await furnishWithPeople(world, "red"), { others, marks } = viewOf(world, kind, own);
   const before = await stateOfOthers(world, kind), { may } = await must(ask(node, key, "GET", "/admin/me"));
   for (const [name, expected] of Object.entries(ENTRIES)) {
     const mine = requestsOf(name, own), status = expected.own[kind === "teams" ? 0 : 1];
@@ -176,9 +201,11 @@ async function walk(world, kind) {
 }
 
 // An amount has no name to look for. But if any of another's were in an answer, the answer would change with their calls.
-// Left out are those that move by themselves. A budget does so in a cluster, but its row has a name.
+// Left out are those that move by themselves. A budget does so in a cluster, but its row has a name. So has a person's, whose
+// amounts a team's token must not get at all.
 async function expectUnmoved(world, kind) {
-  const [node] = world.nodes, own = await furnish(world, "red"), moving = /\/(stream|cluster|content|calls|budgets)$/;
+  const [node] = world.nodes, own = await furnishWithPeople(world, "red");
+  const moving = kind === "teams" ? /\/(stream|cluster|content|calls|budgets)$/ : /\/(stream|cluster|content|calls|budgets|people.*)$/;
   const targets = Object.keys(ENTRIES).filter((name) => name.startsWith("GET") && !moving.test(name)).flatMap((name) => requestsOf(name, own));
   async function readAll() {
     const answers = {};
@@ -187,8 +214,8 @@ async function expectUnmoved(world, kind) {
     return answers;
   }
   const before = await readAll();
-  await furnish(world, "foreign-team");
-  if (kind === "teams") for (const each of world.nodes) await call(each, world.sibling);
+  await furnishWithPeople(world, "foreign-team");
+  if (kind === "teams") for (const each of world.nodes) await Promise.all([call(each, world.sibling), callAsShared(each, world.sibling)]);
   assert.deepEqual(await readAll(), before);
 }
 
@@ -219,6 +246,27 @@ const tests = {
     await Promise.all(stalled);
   },
 
+  async "what spans teams or is a team's policy stays out of a bound token's reach"(world) {
+    const [node] = world.nodes, { emptyTeam } = await furnishWithPeople(world, "red"), budget = { monthly_usd: 1 };
+    const count = (workspace) => ({ scope: "user", workspace, id: SHARED, window: "monthly" });
+    const resets = (workspace) => ["reset", "release"].map((verb) => ["POST", `budgets/${verb}`, count(workspace)]);
+    const all = ["POST", "budgets/release", { scope: "workspace", id: "ours", all: true }];
+    const refused = [
+      ["teams", 403, [all, ...resets("ours"), ["PATCH", `people/${SHARED}?workspace=ours`, { budget }], ["DELETE", `people/${SHARED}?workspace=ours`],
+        ["PATCH", "teams/red", { users: { budget } }], ["PATCH", "teams/red", { models: ["m"] }]]],
+      ["teams", 404, [["PATCH", `people/${SHARED}?team=${emptyTeam}`, { budget }]]],
+      ["workspaces", 403, [all]],
+      ["workspaces", 404, [...resets("foreign-space"), ["PATCH", `people/${SHARED}?workspace=foreign-space`, { budget }]]],
+    ];
+    for (const [kind, status, requests] of refused)
+      for (const [method, path, body] of requests) {
+        const answer = await ask(node, world.tokens[kind], method, `/admin/${path}`, body);
+        assert.equal(answer.status, status, `${kind}: ${method} ${path} ${JSON.stringify(body)}: ${answer.body}`);
+      }
+    const { budget: own, windows: [row] } = await must(admin(node, "GET", `/admin/people/${SHARED}?workspace=ours`));
+    assert.ok(own === null && row.spent_usd > 0, JSON.stringify([own, row]));
+  },
+
   "a team's token": (world) => walk(world, "teams"),
   "a workspace's token": (world) => walk(world, "workspaces"),
 };
@@ -227,7 +275,7 @@ const furnished = (openWorld) => async (build) => {
   const world = await openWorld(build), { paths } = await must(admin(world.nodes[0], "GET", "/openapi.json"));
   const operations = Object.entries(paths).flatMap(([path, methods]) => Object.entries(methods).map(([method, { security }]) => ({ name: `${method.toUpperCase()} ${path}`, security })));
   try {
-    return Object.assign(world, { operations, sibling: await furnish(world, "sibling-team"), foreign: await furnish(world, "foreign-team"),
+    return Object.assign(world, { operations, sibling: await furnishWithPeople(world, "sibling-team"), foreign: await furnishWithPeople(world, "foreign-team"),
       tokens: { teams: await tokenOf(world, { teams: ["red"] }), workspaces: await tokenOf(world, { workspaces: ["ours"] }) } });
   } catch (error) {
     await world.close();

@@ -100,7 +100,7 @@ const tests = {
     await tab.open("sign-in-settings");
     await tab.inspect("sign-in-settings-empty");
     await tab.click("Add issuer");
-    await tab.fill({ "Acts as the key": ["app"], Issuer: issuer.url, "Client secret": issuer.clientSecret });
+    await tab.fill({ "Or acts as the key": ["app"], Issuer: issuer.url, "Client secret": issuer.clientSecret });
     await tab.click("Add");
     await tab.sees("Who may administer: replace <GROUP>");
     await within(tab, "Role rule 1", { "Has the value": "platform", "Only these teams": "leads" });

@@ -6,11 +6,12 @@ import { startIssuer } from "../support/issuers.mjs";
 import { openWeek } from "../support/week.mjs";
 import { admin, browserSuite, nusd } from "./browser.mjs";
 import { within } from "./editing.mjs";
+import { TEAM_RULES, people } from "./people.mjs";
 
 const ODD = `<b>"R&D"</b> + 100% #1?`;
 const TIME = { timeZone: "Asia/Kolkata" }; // the browser's
 const SETTINGS = (issuer) => `identity:
-  issuers: [{ issuer: "${issuer.url}", audience: tollgate, name_claim: name, keys: [{ claim: groups, value: engineering, key: web, personal_keys: 2 }] }]
+  issuers: [{ issuer: "${issuer.url}", audience: tollgate, name_claim: name, keys: [${TEAM_RULES}, { claim: groups, value: engineering, key: web, personal_keys: 2 }] }]
 workspaces:
 `;
 
@@ -99,7 +100,7 @@ const tests = {
     const { secret } = await (await post(world, "/v1/me/keys", { name: ODD }, { key: token })).json();
     assert.equal(await statusOf(world, secret), 200);
     await tab.open("people");
-    assert.equal((await tab.table("People")).find((row) => row.Person === ODD + user)["Own keys"], "1");
+    assert.equal((await tab.table("People")).find((row) => row.Person.startsWith(ODD) && row.Person.endsWith(user))["Own keys"], "1");
     await tab.inspect("people");
     await follow(tab, ODD);
     assert.equal(await tab.title(), ODD);
@@ -122,7 +123,7 @@ const tests = {
       ["tagged", { tags: { job: "night" } }, "The tag job=night's daily budget"],
       ["opus", { budget: { models: [{ match: "south/*", ...small }, { match: "north/*", ...small }] } }, "Its own daily budget for the models north/*"],
       ["single", { budget: { per_request_usd: 0.05 } }, "Its own budget for one request"],
-      ["crowd", {}, "An end user's daily budget", { "x-user": "ada" }],
+      ["crowd", {}, "active", { "x-user": "ada" }],
     ];
     const keys = [];
     for (const [name, settings, budget, headers] of cases) {
@@ -137,6 +138,10 @@ const tests = {
     await tab.go("Budgets");
     assert.equal((await tab.table("Budgets")).filter((row) => row.Outlook.startsWith("Refusing since")).length, 6);
     await tab.inspect("budgets-refused");
+    assert.match((await tab.table("Refused people"))[0].Reason, /^ada's daily budget has \$0.05 left/);
+    await raise(tab, "1", tab.row("ada"));
+    const { secret: crowd, headers: ada } = keys.pop();
+    assert.deepEqual([await statusOf(world, crowd, ada), await statusOf(world, crowd, { "x-user": "bob" })], [200, 402]);
     for (const { name, secret, headers } of keys.slice(1)) {
       await raise(tab, "1", tab.row(name).first());
       assert.ok(!(await tab.table("Refused keys")).some((row) => row.Key === name), name);
@@ -185,9 +190,9 @@ const tests = {
     const as = (user) => call(world, secret, {}, chat("north/large", { max_tokens: 1000, user })), first = await as("ada");
     assert.deepEqual([first.status, (await as("ada")).status, (await as("bob")).status, await statusOf(world, secret, { "x-gateway-tags": "job=night" })], [200, 402, 200, 402]);
     await tab.open("person?workspace=rd&user=ada", null);
-    assert.equal(nusd((await tab.table("Budgets"))[0].Spent), (await receiptOf(world, first)).cost.total_usd);
+    assert.equal(nusd((await tab.table("Their budget"))[0].Spent), (await receiptOf(world, first)).cost.total_usd);
     await raise(tab, "1");
-    assert.equal((await as("ada")).status, 200);
+    assert.deepEqual([(await as("ada")).status, (await as("bob")).status], [200, 402]);
 
     await tab.go("Admin tokens");
     await tab.click("New token");
@@ -273,6 +278,8 @@ const tests = {
     await tab.go("Balances");
     assert.deepEqual([await tab.fact("Balance"), await buttons(tab.top)], ["$0.00", ["Apply"]]);
   },
+
+  ...people,
 
   "in a cluster, one node shows a viewer what another refuses, until the key is served again": within(({ build }) => openCluster(build), async (tab, cluster) => {
     const [here, there] = cluster.nodes;

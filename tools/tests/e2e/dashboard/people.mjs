@@ -1,0 +1,68 @@
+// A person's own budget, and somebody who leaves. The gateway's answers to those people judge what the pages did.
+import assert from "node:assert/strict";
+import { chat, post } from "../support/harness.mjs";
+import { admin, nusd } from "./browser.mjs";
+
+/** Rules of the issuer's `keys`, for the teams that these tests make. */
+export const TEAM_RULES = ["ranking", "billing"].map((team) => `{ claim: groups, value: ${team}, team: ${team}, workspace: firm, personal_keys: 2 }`).join(", ");
+
+// It may cost about 0.075 USD, and costs a tenth of that.
+async function call(world, key) {
+  const response = await post(world, "/v1/chat/completions", chat("north/large", { max_tokens: 1000 }), { key, headers: { connection: "close" } });
+  return { status: response.status, error: (await response.json()).error };
+}
+
+const statuses = (world, ...keys) => Promise.all(keys.map(async (key) => (await call(world, key)).status));
+const tokenOf = (world, name, team) => world.issuer.token({ sub: `id/${name}`, name, groups: [team] });
+const ownKey = async (world, token) => (await (await post(world, "/v1/me/keys", { name: "laptop" }, { key: token })).json()).secret;
+const firmOf = (world) => (world.firm ??= (async () => {
+  await admin(world, "POST", "workspaces", { id: "firm" });
+  for (const id of ["ranking", "billing"]) await admin(world, "POST", "teams", { id, workspace: "firm", users: { budget: { daily_usd: 0.08, monthly_usd: 3 } } });
+})());
+
+export const people = {
+  async "a person reads why they are refused, and their team's lead raises them alone until the window ends"(tab, world) {
+    await firmOf(world);
+    const [kim, lee] = [await tokenOf(world, "Kim", "ranking"), await tokenOf(world, "Lee", "ranking")];
+    assert.deepEqual(await statuses(world, kim, lee), [200, 200]);
+    const { error } = await call(world, kim);
+    await tab.open("me", null);
+    await tab.submit({ "Virtual key": await ownKey(world, kim) }, "Show");
+    assert.deepEqual([await tab.top.locator(".holder > :first-child p").textContent(), await tab.top.locator(".bar.good").count()], [error.message, 0]);
+
+    await tab.open("keys", (await admin(world, "POST", "tokens", { name: "lead", role: "admin", teams: ["ranking"] })).secret);
+    assert.deepEqual((await tab.table("Keys")).map((row) => [row.Status, row.Actions]), [["active", "for people"]]);
+    await tab.go("People");
+    assert.deepEqual((await tab.table("People")).map((row) => [row.Person.slice(0, 3), row.Status.split(" ")[0]]), [["Kim", "Refused"], ["Lee", "–"]]);
+    await tab.click("Raise");
+    await tab.sees("This changes the budget of Kim alone");
+    await tab.submit({ "New limit (USD)": "1" }, "Save");
+    assert.doesNotMatch(await tab.row("Kim").textContent(), /Refused/);
+    const { budget, until } = await admin(world, "GET", "people/id%2FKim?team=ranking");
+    assert.deepEqual([budget.daily_usd, budget.monthly_usd, Date.parse(until)], [nusd("1"), nusd("3"), Date.parse(error.resets_at)]);
+    assert.deepEqual(await statuses(world, kim, lee), [200, 402]);
+  },
+
+  async "a person's budget is reset, and offboarding says which step failed"(tab, world) {
+    await firmOf(world);
+    const [max, eva] = [await tokenOf(world, "Max", "billing"), await tokenOf(world, "Eva", "billing")];
+    const [laptop, spare] = [await ownKey(world, max), await ownKey(world, eva)];
+    assert.deepEqual([(await call(world, max)).status, (await call(world, laptop)).status], [200, 402]);
+    await tab.open("person?workspace=firm&user=id%2FMax");
+    assert.match(await tab.top.locator(".banner").textContent(), /^Refused since .*Max's daily budget has/);
+    await tab.click("Reset", tab.card("Their budget"));
+    await tab.click("Reset");
+    assert.deepEqual([await tab.top.locator(".banner").count(), await statuses(world, max)], [0, [200]]);
+
+    tab.expectFailure("503.*/accounts");
+    await tab.page.route("**/accounts?*", (route) => route.fulfill({ status: 503, json: { error: { message: "The store is busy." } } }), { times: 1 });
+    await tab.click("Offboard");
+    await tab.click("Offboard");
+    assert.match(await tab.top.getByRole("alert").textContent(), /^Forgetting their accounts failed: The store is busy\. The other/);
+    assert.deepEqual(await statuses(world, max, laptop, spare), [403, 401, 200]);
+    const [forgotten] = await Promise.all([tab.page.waitForResponse(/\/people\/id%2FMax\/accounts\?workspace=firm$/), tab.click("Offboard")]);
+    await tab.sees("Offboarded Max");
+    assert.deepEqual([forgotten.request().method(), forgotten.status()], ["DELETE", 200]);
+    assert.match(await tab.top.locator(".banner").textContent(), /^This person is disabled/);
+  },
+};
