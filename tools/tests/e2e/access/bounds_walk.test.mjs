@@ -13,6 +13,7 @@ const filters = ({ key, team, workspace }, more = "") => [`key=${key}`, `team=${
 const budgetOf = ({ key }) => ({ body: { scope: "key", id: key, window: "monthly" } });
 const personOf = ({ label, workspace, team }, body) => ({ id: `${label}-user`, query: `workspace=${workspace}&team=${team}`, body });
 const SHARED = "everybodys-colleague"; // calls with the keys of every team
+const spenders = ({ team, key, label }) => [`team=${team}`, `key=${key}`, `user=${label}-user`, `user=${SHARED}`].map((filter) => ({ query: `by=team&${filter}` }));
 
 // The team's own end user and the shared one get settings in the team. Those of another team have an amount that tells.
 async function furnishWithPeople(world, team) {
@@ -59,8 +60,8 @@ const ENTRIES = {
   "GET /admin/receipts/{id}": one([200, 200], ({ receipt }) => ({ id: receipt })),
   "GET /admin/receipts/{id}/explain": one([200, 200], ({ receipt }) => ({ id: receipt })),
   "GET /admin/receipts/{id}/content": one([200, 200], ({ receipt }) => ({ id: receipt })),
-  "GET /admin/spend": list(() => [...byEach(), ...byEach("&format=csv")]),
-  "GET /admin/usage": list(() => byEach()),
+  "GET /admin/spend": list((things) => [...byEach(), ...byEach("&format=csv"), ...spenders(things)]),
+  "GET /admin/usage": list((things) => [...byEach(), ...spenders(things)]),
   "GET /admin/spend/breakdown": list((things) => [...byEach("&then=team"), { query: "by=key&format=csv" }, ...filters(things)]),
   "GET /admin/statement": list(() => ["team", "key", "workspace", "tag&tag=by", "user", "user&then=model", "team&then=model"].flatMap((by) =>
     ["UTC", "Asia/Kolkata"].map((zone) => ({ query: `month=${MONTH}&by=${by}&time_zone=${zone}` })))),
