@@ -150,8 +150,11 @@ static bool link_tenant(struct tenant_index *index, struct tenant *tenant, bool 
 	       link_group(index, tenant, GROUP_EXPIRING, key->expires_at_ns || key->previous_until_ns ? "" : NULL, in);
 }
 
+/* `team` may be NULL. */
 static bool has_rules_for_keys(const struct team_settings *team)
 {
+	if (!team)
+		return false;
 	return team->models.count != 1 || strcmp(team->models.list[0], "*") != 0 ||
 	       budget_is_set(&team->users.budget) || limits_are_set(&team->users.limits);
 }
@@ -173,8 +176,9 @@ static struct tenant *settle_key(
 		revoked_ns = twin->item.key.revoked_at_ns;
 	if (!tenant_index_item(index, TENANT_WORKSPACE, slice_of_string(key->workspace)) || (key->team && !team))
 		disabled = true;
-	return tenant_with_state(
-		tenant, disabled, revoked_ns, team && has_rules_for_keys(&team->item.team) ? team : NULL);
+	if (team && (strcmp(team->item.team.workspace, key->workspace) != 0 || !has_rules_for_keys(&team->item.team)))
+		team = NULL;
+	return tenant_with_state(tenant, disabled, revoked_ns, team);
 }
 
 /* Borrows `source`, which replaces the tenant with the same id. */
@@ -365,11 +369,12 @@ bool tenant_index_update(struct tenant_index *index, const struct settings *base
 	enum tenant_kind kind, struct slice id)
 {
 	uint64_t life;
-	bool is_same;
+	bool is_same, had_rules;
 
 	if (kind != TENANT_WORKSPACE && kind != TENANT_TEAM)
 		return update_one(index, base, tables, kind, id);
 	life = life_of(index, kind, id);
+	had_rules = kind == TENANT_TEAM && has_rules_for_keys(tenant_index_item(index, kind, id));
 	if (!update_one(index, base, tables, kind, id))
 		return false;
 	is_same = life == life_of(index, kind, id);
@@ -377,5 +382,7 @@ bool tenant_index_update(struct tenant_index *index, const struct settings *base
 		return false;
 	if (kind == TENANT_WORKSPACE)
 		return is_same || settle_members(index, tables, TENANT_KEY, kind, id);
+	if (is_same && !had_rules && !has_rules_for_keys(tenant_index_item(index, kind, id)))
+		return true; /* a team may have millions of keys */
 	return settle_team_keys(index, base, tables, id) && settle_members(index, tables, TENANT_KEY, kind, id);
 }
