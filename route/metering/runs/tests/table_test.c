@@ -21,7 +21,7 @@ struct node {
 static void start(struct node *node, bool inherited)
 {
 	node->table = run_table_open();
-	assert_int_equal(run_table_map(node->table, &(struct run_table_options){node->dir, 0, inherited}), 0);
+	assert_int_equal(run_table_map(node->table, &(struct run_table_options){node->dir, 0, inherited, NOW_S}), 0);
 }
 
 static struct node open_node(void)
@@ -95,6 +95,40 @@ static void test_a_successor_shares_open_calls_and_a_restart_writes_them_off(voi
 	assert_int_equal(run_table_read(node.table, &id, NOW_S).used.calls, 3);
 	expect(node.table, id_of("b", 1), NOW_S, 0, 0);
 	close_node(&node);
+}
+
+static int64_t unaccounted_nusd(struct run_table *table, struct run_id id, uint32_t released_s)
+{
+	id.released_s = released_s;
+	return run_table_read(table, &id, NOW_S).unaccounted_nusd;
+}
+
+static void test_a_release_frees_only_what_was_lost_before_it(void **state)
+{
+	struct run_id id = id_of("a", 1);
+	struct node node = open_node(), peer = open_node();
+	char memory[RUN_PACKED_BYTES_MAX];
+	struct packer rows = PACKER(memory);
+	struct run_hold cut;
+
+	(void)state;
+	claim(node.table, id, NOW_S, 70);
+	run_table_close(node.table);
+	start(&node, false);
+	assert_int_equal(unaccounted_nusd(node.table, id, NOW_S), 70);
+	id.released_s = NOW_S + 1;
+	cut = claim(node.table, id, NOW_S, 30);
+	assert_true(run_table_lose(node.table, &id, NOW_S, &cut, 20));
+	run_hold_settle(&cut, (struct run_amount){30, 1}, (struct run_amount){5, 1});
+	expect(node.table, id, NOW_S, 25, 25);
+	run_table_pack(node.table, &id, NOW_S, &rows);
+	assert_true(run_table_merge(peer.table, &id, NOW_S, packed(&rows)));
+	assert_int_equal(unaccounted_nusd(peer.table, id, NOW_S + 1), 20);
+	assert_int_equal(unaccounted_nusd(peer.table, id, NOW_S + 2), 0);
+	expect(peer.table, id, NOW_S, 5, 5);
+	assert_int_equal(run_table_read(peer.table, &id, NOW_S).taken.calls, 2);
+	close_node(&node);
+	close_node(&peer);
 }
 
 static void test_a_cut_file_is_made_anew(void **state)
@@ -260,6 +294,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_successor_shares_open_calls_and_a_restart_writes_them_off),
+		cmocka_unit_test(test_a_release_frees_only_what_was_lost_before_it),
 		cmocka_unit_test(test_a_cut_file_is_made_anew),
 		cmocka_unit_test(test_an_idle_run_is_forgotten),
 		cmocka_unit_test(test_a_flood_displaces_its_own_idle_runs),

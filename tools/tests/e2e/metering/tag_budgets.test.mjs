@@ -91,7 +91,7 @@ const tests = {
     assert.equal((await ask("POST", "/admin/workspaces", { id: "made", tag_budgets: [{ tag: "a=b", budget: budget(0.003) }] })).status, 201);
     const { secret, key } = await (await ask("POST", "/admin/keys", { name: "in", workspace: "made" })).json();
     const { refused } = await spendAll(world, secret ?? key, "a=b");
-    assert.match(refused.error.message, /the tag a=b/);
+    assert.match(refused.error.message, /^Tag a=b has used/);
     const patched = await ask("PATCH", "/admin/workspaces/made", { tag_budgets: [{ tag: "a=b", budget: budget(0.03) }, { tag: "c=d", budget: budget(1) }] });
     assert.equal(patched.status, 200);
     const shown = await patched.json();
