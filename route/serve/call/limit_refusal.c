@@ -146,6 +146,14 @@ struct slice limit_end_message(const struct call *call, struct text *message, st
 	return text_or(message, otherwise);
 }
 
+struct slice limit_note_of(const struct call *call, const struct api_error *error)
+{
+	struct slice note = slice_of_string(call->request->settings->refusal_note);
+	bool has_note = note.size && note.size < error->message.size && slice_ends_with(error->message, note);
+
+	return slice_after(error->message, error->message.size - (has_note ? 1 + note.size : 0));
+}
+
 /* ---- money ---- */
 
 /* Whether one of the prices would fit if no other call were under way. */

@@ -13,4 +13,7 @@ void limit_add_most_usd(struct text *message, const char *before, int64_t nusd);
 /* Ends the message of a 402 with the operator's note. Returns `otherwise` if it has no room. */
 struct slice limit_end_message(const struct call *call, struct text *message, struct slice otherwise);
 
+/* The operator's note at the end of an error's message, with the space before it; or nothing. */
+struct slice limit_note_of(const struct call *call, const struct api_error *error);
+
 #endif

@@ -5,7 +5,7 @@
  * expires. It, and any WebSocket, is admitted again after each change of the configuration, and ends if its start would
  * be refused.
  */
-#include "route/serve/call/shared.h"
+#include "route/serve/call/user.h"
 
 #include "core/clock.h"
 #include "route/serve/call/revocation.h"

@@ -3,7 +3,6 @@
 #define ROUTE_SERVE_CALL_REVOCATION_H
 
 #include "route/serve/call/shard.h"
-#include "route/serve/call/steps.h"
 
 struct call;
 
@@ -20,9 +19,6 @@ const struct key_settings *revocation_find_key(
 	const struct snapshot *current, struct slice id, const uint8_t *secret_sha256);
 enum key_end revocation_key_end(const struct key_settings *key, uint64_t wall_ns);
 bool revocation_has_ended(const struct call *call); /* whether its key has, or its user is disabled; it cuts nothing */
-
-/* For a name that only the body has told, maybe long after the call began. CALL_REFUSE or CALL_NEXT. */
-enum call_step revocation_check_user(struct call *call, struct slice user);
 
 /* Asks `judge` about each call that can be cut: a retired process sees no change of keys, and asks its successor. */
 typedef enum key_end key_judge(void *context, const struct key_settings *key, struct slice user /* empty: none */);

@@ -9,6 +9,9 @@ struct person_terms request_user_terms(const struct request *request, struct sli
 const char *call_user_name(const struct call *call); /* the call has a user with meters */
 bool call_user_has_budget(const struct call *call);  /* false also if the call has no user */
 
+/* revocation.c: for a name that only the body has told, maybe long after the call began. CALL_REFUSE or CALL_NEXT. */
+enum call_step revocation_check_user(struct call *call, struct slice user);
+
 /* As call_find_user(), but it makes no meters, so it never waits and `users.max` does not count the name. */
 enum call_step call_note_user(struct call *call, struct slice name);
 

@@ -2,6 +2,7 @@
 #include "route/serve/model/billing/sent_prompt.h"
 
 #include "core/arena_text.h"
+#include "route/serve/call/refusal_text.h"
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/billing/prompt_count.h"
 
@@ -121,10 +122,13 @@ void sent_prompt_keep_refusal(struct model_call *call)
 	struct api_error *refusal = arena_alloc(arena, sizeof(*refusal));
 
 	if (refusal) {
+		struct slice note = limit_note_of(&call->base, &call->base.error);
+
 		*refusal = call->base.error;
 		refusal->message = arena_format(arena, refusal->message,
-			"%.*s In the form that its provider needs, this request has %llu bytes of text.",
-			SLICE_ARGUMENTS(refusal->message), (unsigned long long)call->budget.growth.of->covered_bytes);
+			"%.*s In the form that its provider needs, this request has %llu bytes of text.%.*s",
+			(int)(refusal->message.size - note.size), refusal->message.data,
+			(unsigned long long)call->budget.growth.of->covered_bytes, SLICE_ARGUMENTS(note));
 	}
 	call->budget.growth.refusal = refusal;
 	call->base.error = (struct api_error){0}; /* another candidate may still serve the call */

@@ -2,7 +2,6 @@
 #include "route/serve/model/intake/intake.h"
 
 #include "proto/llm/chat/chat.h"
-#include "route/serve/call/revocation.h"
 #include "route/serve/call/user.h"
 #include "route/settings/text.h"
 #include "store/receipt_block.h"

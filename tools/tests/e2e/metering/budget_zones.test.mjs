@@ -404,7 +404,7 @@ const bounds = {
     assert.match((await world.admin("POST", "/workspaces", { id: "x", users: { budget: { models: [twice] } } })).error.message, /cannot have models/);
     const row = { scope: "workspace", id: "default", window: "monthly" }, tag = { ...row, scope: "tag", id: "job=a" };
     for (const [body, status] of [[row, 200], [{ ...row, window: "daily" }, 404], [{ ...row, id: "nobody" }, 404], [{ ...row, match: "a" }, 404],
-      [{ ...row, scope: "user" }, 400], [{ ...row, window: "yearly" }, 400], [{ ...row, id: 7 }, 400], [{ ...row, more: "x" }, 400], [[], 400],
+      [{ ...row, scope: "run" }, 400], [{ ...row, scope: "user" }, 404], [{ ...row, window: "yearly" }, 400], [{ ...row, id: 7 }, 400], [{ ...row, more: "x" }, 400], [[], 400],
       [tag, 400], [{ ...tag, workspace: "plain" }, 200], [{ scope: "team", id: "search", window: "monthly" }, 404]])
       assert.equal((await world.admin("POST", "/budgets/reset", body)).status, status, JSON.stringify(body));
     const { secret } = (await world.admin("POST", "/tokens", { name: "dev", role: "developer" })).json;

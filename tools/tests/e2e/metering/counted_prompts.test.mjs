@@ -207,7 +207,7 @@ const tests = {
     assert.match((await search()).error.message, /unbounded_reserve_usd/);
     await admin(world, "PATCH", `/admin/keys/${account.id}`, { budget: { unbounded_reserve_usd: 0.5 } });
     assert.equal((await search("job=strict,")).error.code, "unbounded_input");
-    assert.match((await search("job=open,")).error.message, /may cost up to 2\.00/);
+    assert.match((await search("job=open,")).error.message, /needs up to 2\.01 USD/);
     assert.deepEqual([(await search()).status, (await search()).status, (await search()).status], [200, 200, 402]);
     const receipts = await receiptsTagged(world, `key=${account.id}`, 6);
     assert.equal(receipts.reduce((sum, { cost }) => sum + cost.total_usd, 0).toFixed(6), account.billUsd.toFixed(6));

@@ -95,7 +95,7 @@ const tests = {
       account.options.headers["x-gateway-run"] = "a";
       const [{ status, error, headers }] = await race(world, account, 1, CHAT, GROWING, { counts: false });
       assert.deepEqual([status, error.code, error.kind, headers["x-should-retry"]], [402, code, kind, "false"]);
-      assert.match(error.message, /may cost up to 2\.\d.* In the form that its provider needs, this request has \d{6} bytes of text/);
+      assert.match(error.message, /(needs|may cost) up to 2\.\d.* In the form that its provider needs, this request has \d{6} bytes of text\. Ask us\.$/);
     }
   },
 
@@ -141,4 +141,4 @@ const tests = {
   },
 };
 
-export const suites = [{ name: "the body that is sent", open: (build) => openScripted(build, CONFIGURATION, { routing: "max_wait_ms: 20000" }), tests }];
+export const suites = [{ name: "the body that is sent", open: (build) => openScripted(build, `${CONFIGURATION}\nrefusal_note: Ask us.\n`, { routing: "max_wait_ms: 20000" }), tests }];

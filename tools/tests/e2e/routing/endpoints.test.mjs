@@ -525,7 +525,7 @@ const crashed = {
     while ((await inProject(world, "poor", { max_tokens: 500 })).status === 200);
     await world.restart();
     assert.equal((await inProject(world, "hour")).error.kind, "rph");
-    expectOver(await inProject(world, "poor", { max_tokens: 500 }), "monthly", /of this endpoint/);
+    expectOver(await inProject(world, "poor", { max_tokens: 500 }), "monthly", /^Endpoint p\/poor has used/);
     assert.equal((await inProject(world, "free")).status, 200);
   },
 };
