@@ -21,7 +21,7 @@ enum { PERSON_JSON_BYTES = 2048, CURSOR_BYTES = sizeof(uint64_t) + PEOPLE_KEY_BY
 #define WHOLE_BUDGET 1000000000
 
 struct entry {
-	struct people_position position;
+	struct people_position position; /* first, for compare_positions() */
 	const struct person_seen *seen;
 };
 
@@ -248,9 +248,13 @@ static bool is_found(const struct people_page *page, const struct entry *entry)
 					       has_text(names_at(&page->seen.labels, entry->seen->name), page->search));
 }
 
-/* Fills `entries` with those behind the cursor, in order, and returns their count. *total also has those before it. */
-static size_t find_entries(const struct people_page *page, struct entry *entries, size_t *total)
+/*
+ * Sorts the first of those behind the cursor into `entries`, and returns their count: more than a page, if there are so
+ * many. Whenever `entries` is full, its later half is dropped, and so is everybody who would have stood behind that.
+ */
+static size_t find_entries(const struct people_page *page, struct entry *entries, size_t capacity, size_t *total)
 {
+	const struct entry *last_kept = NULL;
 	size_t count = 0;
 
 	for (uint32_t number = 1; number <= page->seen.keys.count; number++) {
@@ -263,7 +267,13 @@ static size_t find_entries(const struct people_page *page, struct entry *entries
 		if (page->order != PEOPLE_BY_ID)
 			entry->position.rank =
 				page->order == PEOPLE_BY_USED ? rank_by_used(page, entry) : entry->seen->last_ns;
-		count += !page->after.key.data || compare_positions(&entry->position, &page->after) > 0;
+		count += (!page->after.key.data || compare_positions(entry, &page->after) > 0) &&
+			 (!last_kept || compare_positions(entry, last_kept) < 0);
+		if (count < capacity)
+			continue;
+		qsort(entries, count, sizeof(*entries), compare_positions);
+		count = capacity / 2;
+		last_kept = &entries[count - 1];
 	}
 	qsort(entries, count, sizeof(*entries), compare_positions);
 	return count;
@@ -300,16 +310,16 @@ static void print_list(struct people_page *page, const struct entry *entries, si
 
 void people_page_make(struct people_page *page, size_t more_bytes)
 {
+	size_t capacity = 2 * (page->limit + 1), count, total = 0;
 	struct entry *entries;
-	size_t count, total = 0;
 
 	page->result = add_people_with_settings(page);
-	entries = page->result == 0 ? malloc((page->seen.keys.count + 1) * sizeof(*entries)) : NULL;
+	entries = page->result == 0 ? malloc(capacity * sizeof(*entries)) : NULL;
 	if (!entries) {
 		page->result = page->result < 0 ? page->result : -ENOMEM;
 		return;
 	}
-	count = find_entries(page, entries, &total);
+	count = find_entries(page, entries, capacity, &total);
 	page->json = arena_text(&page->request->arena, json_bytes(page, entries, MIN(count, page->limit)) + more_bytes);
 	text_char(&page->json, '{');
 	if (!page->is_one)

@@ -102,7 +102,7 @@ async function expectList({ nodes, node }) {
   for (const [query, expected] of Object.entries(lists)) {
     const ids = [];
     for (let cursor = ""; cursor !== null;) {
-      const { json } = await get(nodes[ids.length % nodes.length], `people?${query}&limit=3&cursor=${cursor}`);
+      const { json } = await get(nodes[ids.length % nodes.length], `people?${query}&limit=${1 + ids.length % 3}&cursor=${cursor}`);
       ids.push(...json.data.map(({ id }) => id));
       cursor = json.next_cursor;
     }
