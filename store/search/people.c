@@ -306,22 +306,45 @@ static int take_name(void *context, struct slice key, struct slice name)
 	return number ? set_label(people, &people->seen[number - 1].name, name) : 0;
 }
 
-/* The workspace's latest name may come from another team's call, so a team's admin gets that of their own last one. */
-static int take_name_of_call(struct kv *kv, struct people_seen *people, struct person_seen *seen)
-{
-	uint16_t index = (uint16_t)seen->place;
-	struct block_view view;
-	struct receipt receipt;
+/* People were met from the newest receipt on, so the next one's last call is often in the same block. */
+struct open_block {
+	uint64_t number; /* 0: none */
 	struct kv_row row;
-	int rc = block_get(kv, seen->place >> PLACE_INDEX_BITS, &row);
+	struct block_view view;
+};
 
-	seen->name = 0;
-	if (rc < 0)
-		return rc == -ENOENT ? 0 : rc;
-	rc = block_view_open(&view, row.value);
-	if (rc == 0 && index < view.count && block_read_receipt(&view, index, &receipt))
-		rc = set_label(people, &seen->name, receipt.user_name);
-	kv_row_fini(&row);
+static int open_block(struct kv *kv, struct open_block *block, uint64_t number)
+{
+	int rc;
+
+	if (block->number == number)
+		return 0;
+	if (block->number)
+		kv_row_fini(&block->row);
+	rc = block_get(kv, number, &block->row);
+	block->number = rc == 0 ? number : 0;
+	return rc < 0 ? rc : block_view_open(&block->view, block->row.value);
+}
+
+/* The workspace's latest name may come from another team's call, so a team's admin gets that of their own last one. */
+static int take_names_of_calls(struct kv *kv, struct people_seen *people)
+{
+	struct open_block block = {.number = 0};
+	struct receipt receipt;
+	int rc = 0;
+
+	for (uint32_t i = 0; rc == 0 && i < people->keys.count; i++) {
+		struct person_seen *seen = &people->seen[i];
+		uint16_t index = (uint16_t)seen->place;
+
+		rc = open_block(kv, &block, seen->place >> PLACE_INDEX_BITS);
+		if (rc == 0 && index < block.view.count && block_read_receipt(&block.view, index, &receipt))
+			rc = set_label(people, &seen->name, receipt.user_name);
+		else if (rc == -ENOENT) /* it has just expired */
+			rc = 0;
+	}
+	if (block.number)
+		kv_row_fini(&block.row);
 	return rc;
 }
 
@@ -329,14 +352,12 @@ static int print(struct search *search)
 {
 	struct people_seen *people = &((struct collecting *)search->state)->people;
 	const struct slice *wanted = search->filter.equals;
-	int rc = user_names_each(search->kv, wanted[DIMENSION_WORKSPACE], wanted[DIMENSION_USER], take_name, people);
+	int rc = is_of_teams(search->query) ? take_names_of_calls(search->kv, people)
+					    : user_names_each(search->kv, wanted[DIMENSION_WORKSPACE],
+						      wanted[DIMENSION_USER], take_name, people);
 
-	for (uint32_t number = 1; rc == 0 && number <= people->keys.count; number++) {
-		if (is_of_teams(search->query) && people->seen[number - 1].name)
-			rc = take_name_of_call(search->kv, people, &people->seen[number - 1]);
-		if (rc == 0)
-			rc = print_row(search->query, people, number);
-	}
+	for (uint32_t number = 1; rc == 0 && number <= people->keys.count; number++)
+		rc = print_row(search->query, people, number);
 	return rc;
 }
 
