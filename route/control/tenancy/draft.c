@@ -133,13 +133,19 @@ struct config_node *draft_read_body(struct draft *d)
 	return tree && respell(d, tree) ? tree : NULL;
 }
 
-void draft_merge(struct config_node *tree, const struct config_node *patch)
+/* Whoever names these tokens sets them, also to the default. Both nodes are owners of a budget, or NULL. */
+static void forget_reserve_output_set(const struct config_node *tree, const struct config_node *patch)
 {
 	struct config_node *budget = (struct config_node *)(uintptr_t)config_member(tree, "budget");
 
-	/* Whoever names these tokens sets them, also to the default. */
 	if (budget && config_member(config_member(patch, "budget"), "reserve_output_tokens"))
 		json_config_take(budget, "reserve_output_set");
+}
+
+void draft_merge(struct config_node *tree, const struct config_node *patch)
+{
+	forget_reserve_output_set(tree, patch);
+	forget_reserve_output_set(config_member(tree, "users"), config_member(patch, "users"));
 	json_config_merge(tree, patch);
 }
 

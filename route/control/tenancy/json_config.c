@@ -193,36 +193,20 @@ struct config_node *json_config_add_map(struct json_config *config, struct confi
 	return entry->value;
 }
 
-/* One level: members that are maps on both sides are told to `deeper`, or replaced when it is NULL. */
-static void merge_members(struct config_node *target, const struct config_node *patch,
-	void (*deeper)(struct config_node *target, const struct config_node *patch))
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as the patch, which JSON_CONFIG_DEPTH_MAX bounds */
+void json_config_merge(struct config_node *target, const struct config_node *patch)
 {
 	struct config_entry *next;
 
 	for (struct config_entry *entry = patch->first; entry; entry = next) {
-		const struct config_node *old = config_member(target, entry->key->text.data);
-		struct config_entry *taken;
+		struct config_entry *old = json_config_take(target, entry->key->text.data);
+		bool merges = old && old->value->kind == CONFIG_MAP && entry->value->kind == CONFIG_MAP;
 
 		next = entry->next;
-		if (deeper && old && old->kind == CONFIG_MAP && entry->value->kind == CONFIG_MAP) {
-			taken = json_config_take(target, entry->key->text.data);
-			deeper(taken->value, entry->value);
-			json_config_put(target, taken);
-			continue;
-		}
-		json_config_take(target, entry->key->text.data);
-		json_config_put(target, entry); /* null stays as null, which is as if it were not given */
+		if (merges)
+			json_config_merge(old->value, entry->value);
+		json_config_put(target, merges ? old : entry); /* null stays as null, which is as if it were not given */
 	}
-}
-
-static void merge_last_level(struct config_node *target, const struct config_node *patch)
-{
-	merge_members(target, patch, NULL);
-}
-
-void json_config_merge(struct config_node *target, const struct config_node *patch)
-{
-	merge_members(target, patch, merge_last_level);
 }
 
 char *json_config_pad(struct slice document)

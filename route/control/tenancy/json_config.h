@@ -27,7 +27,7 @@ struct config_node *json_config_parse(struct json_config *config, struct json_pa
 /* A copy of a document with BUFFER_PADDING_BYTES behind it, as json_parse() wants; to be freed. NULL: memory is out. */
 char *json_config_pad(struct slice document);
 
-/* RFC 7396, for two levels of members: null takes away, a map changes its members, anything else replaces. Takes the
+/* RFC 7396: null takes away, a map changes its members, anything else replaces. Takes the
  * patch's entries; both are of the same memory. */
 void json_config_merge(struct config_node *target, const struct config_node *patch);
 

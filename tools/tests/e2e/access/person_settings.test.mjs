@@ -133,6 +133,15 @@ const teams = {
       assert.equal(outcome(await admin(world, "POST", "/admin/teams", { id: "zoned", users: { budget } })), "400 invalid_value");
   },
 
+  async "a patch of a team's or a workspace's users keeps what it does not name"(world) {
+    for (const kind of ["teams", "workspaces"]) {
+      await make(world, kind, { id: "deep", users: { budget: { daily_usd: 1, weekly_usd: 2, monthly_usd: 3 }, limits: { rpm: 5 } } });
+      const change = { budget: { weekly_usd: null, monthly_usd: 4 }, limits: { rpd: 6 } };
+      const { budget, limits } = (await must(admin(world, "PATCH", `/admin/${kind}/deep`, { users: change }))).users;
+      assert.deepEqual([budget.daily_usd, budget.weekly_usd, budget.monthly_usd, limits.rpm, limits.rpd], [1, null, 4, 5, 6], kind);
+    }
+  },
+
   async "a rule's team gives its people a key that comes and goes with it"(world) {
     const rule = { claim: "groups", value: "blue", team: "blue", workspace: "ours", personal_keys: 1 }, token = await world.issuer.token({ sub: "bea", groups: ["blue"] });
     const derived = async () => (await must(admin(world, "GET", "/admin/keys"))).data.filter(({ people }) => people);
