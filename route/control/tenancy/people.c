@@ -78,10 +78,10 @@ static const struct person_settings *find_own(const struct people *people, enum 
 	return source == SOURCE_OWN || team ? people_find(people, place) : NULL;
 }
 
-bool people_disable(const struct people *people, const struct key_settings *key, struct slice user)
+/* Out of line, so that a call of somebody without settings does not pay for its frame. */
+__attribute__((noinline)) static bool is_disabled(
+	const struct people *people, const struct key_settings *key, struct slice user)
 {
-	if (!may_have_settings(people, user))
-		return false;
 	for (enum person_source source = SOURCE_OWN; source <= SOURCE_OWN_IN_TEAM; source++) {
 		const struct person_settings *own = find_own(people, source, key->workspace, key->team, user);
 
@@ -89,6 +89,11 @@ bool people_disable(const struct people *people, const struct key_settings *key,
 			return true;
 	}
 	return false;
+}
+
+bool people_disable(const struct people *people, const struct key_settings *key, struct slice user)
+{
+	return may_have_settings(people, user) && is_disabled(people, key, user);
 }
 
 /* Takes what is set and no earlier source has given. Returns whether it took anything. */

@@ -10,7 +10,8 @@ struct call_user {
 	struct letter message;
 	struct call *call;
 	struct limit_entry *entry;
-	enum call_step step; /* that waits for it */
+	struct person_terms terms; /* in the request's own snapshot */
+	enum call_step step;       /* that waits for it */
 	int result;
 	char name[];
 };
@@ -40,7 +41,7 @@ static int bind_meters(struct call_user *user, const struct store *store, bool i
 		.name = user->name,
 		.key = request->key,
 		.is_person = is_person,
-		.terms = request_user_terms(request, slice_of_string(user->name))};
+		.terms = user->terms};
 
 	limit_user_bind(&binding);
 	user->entry = binding.user;
@@ -86,7 +87,10 @@ static struct call_user *make_user(struct call *call, struct slice name)
 
 	if (!user)
 		return NULL;
-	*user = (struct call_user){.message.open = bind_user, .call = call, .step = call->step};
+	*user = (struct call_user){.message.open = bind_user,
+		.call = call,
+		.terms = request_user_terms(request, name),
+		.step = call->step};
 	*(char *)mempcpy(user->name, name.data, name.size) = '\0';
 	call->user = user;
 	user->entry = limit_user_find(request->worker->limits->book, request->workspace->id, user->name);
@@ -128,12 +132,11 @@ static enum call_step ask_for_meters(struct call *call)
 	return CALL_WAIT;
 }
 
-static bool is_ready(const struct call *call, struct slice name)
+static bool is_ready(const struct call_user *user)
 {
-	enum limit_user_stage stage = call->user->entry ? limit_user_stage(call->user->entry) : LIMIT_USER_METERED;
+	enum limit_user_stage stage = user->entry ? limit_user_stage(user->entry) : LIMIT_USER_METERED;
 
-	return stage == LIMIT_USER_KEPT ||
-	       (stage == LIMIT_USER_PLACED && !budget_has_amount(request_user_terms(call->request, name).budget->nusd));
+	return stage == LIMIT_USER_KEPT || (stage == LIMIT_USER_PLACED && !budget_has_amount(user->terms.budget->nusd));
 }
 
 /* A name takes its place for good, so a request that its key's limits of requests refuse gets none. */
@@ -143,7 +146,7 @@ enum call_step call_find_user(struct call *call, struct slice name)
 
 	if (!user)
 		return call_refuse_memory(call);
-	if (is_ready(call, name))
+	if (is_ready(user))
 		return step_user_found(call);
 	return call->request->person ? ask_for_meters(call) : call_try_admission(call, ask_for_meters);
 }
@@ -189,12 +192,11 @@ enum call_step step_user_found(struct call *call)
 
 const struct limit_subject *call_with_user(struct call *call, const struct limit_subject *subject)
 {
-	const struct person_terms terms = request_user_terms(call->request, slice_of_string(call->user->name));
 	struct limit_subject *joined = arena_alloc(&call->request->arena, sizeof(*joined));
 
 	if (joined) {
 		*joined = *subject;
-		limit_user_join(joined, call->user->entry, &terms);
+		limit_user_join(joined, call->user->entry, &call->user->terms);
 	}
 	return joined;
 }

@@ -168,10 +168,10 @@ static bool check_scope(const struct request *request, const struct key_settings
 }
 
 /* Returns whom the request's head names, if `snapshot` has them disabled. NULL data: it has not. */
-static inline struct slice find_disabled_user(
+static struct slice find_disabled_user(
 	const struct request *request, const struct snapshot *snapshot, const struct key_settings *key)
 {
-	struct slice user = snapshot_has_people(snapshot) ? request_user_in_head(request) : SLICE_NONE;
+	struct slice user = request_user_in_head(request);
 
 	return user.size && people_disable(&snapshot->keys->people, key, user) ? user : SLICE_NONE;
 }
@@ -296,7 +296,8 @@ static bool authenticate_key(struct request *request, struct api_error *refusal)
 	}
 	request->key = caller.key;
 	request->subject = caller.subject;
-	if (!check_user(request, refusal) || !check_scope(request, caller.key, refusal))
+	if ((snapshot_has_people(request->snapshot) && !check_user(request, refusal)) ||
+		!check_scope(request, caller.key, refusal))
 		return false;
 	return request->settings->cluster.max_stale_ns ? check_fresh(request, refusal) : true;
 }

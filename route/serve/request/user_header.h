@@ -14,9 +14,10 @@ static inline bool user_header_read(
 {
 	unsigned count = 0;
 
+	*name = SLICE_NONE;
 	for (unsigned i = 0; i < head->header_count; i++)
-		count += slice_equal_nocase(head->headers[i].name, header);
-	*name = http_header(head, header);
+		if (slice_equal_nocase(head->headers[i].name, header) && count++ == 0)
+			*name = head->headers[i].value;
 	return count <= 1 && (name->size ? check_label(*name) : !required);
 }
 
