@@ -450,7 +450,8 @@ static void start_for_user(struct reset *reset)
 		.binding = {worker->limits->book, worker->services->store, workspace, reset->id},
 		.shard = worker->shard,
 		.binding_thread = worker->services->tenancy_thread,
-		.done = on_user_opened};
+		.done = on_user_opened,
+		.is_shown = true};
 	if (reset->match || !check_label(slice_of_string(reset->id)) || !find_terms(reset)) {
 		refuse_unknown(request);
 		return;

@@ -192,15 +192,36 @@ static void bind_at_thread(struct letter *message)
 
 	assert_on_shard(opening->binding_thread);
 	limit_user_bind(&opening->binding);
-	if (CONFIG(CLUSTER) && cluster && opening->binding.result == 0)
+	if (CONFIG(CLUSTER) && cluster && opening->is_shown && opening->binding.result == 0)
 		shard_send(cluster_thread(cluster), message, show_at_cluster, opening->binding_thread);
 	else
 		shard_send(opening->shard, message, on_opened, opening->binding_thread);
 }
 
+static int commit_only(struct records_work *commit)
+{
+	(void)commit;
+	return 0;
+}
+
+static void send_to_binder(struct records_work *commit)
+{
+	struct limit_user_opening *opening = container_of(commit, struct limit_user_opening, commit);
+
+	shard_send(opening->binding_thread, &opening->message, bind_at_thread, opening->shard);
+}
+
+/* A name from the body may have been served without a meter, so the store has to count its latest receipts first. */
 void limit_user_open(struct limit_user_opening *opening)
 {
-	shard_send(opening->binding_thread, &opening->message, bind_at_thread, opening->shard);
+	const struct limit_user_binding *binding = &opening->binding;
+
+	opening->commit = (struct records_work){.shard = opening->shard, .work = commit_only, .done = send_to_binder};
+	if (binding->store && binding->workspace->users.from_body &&
+		!limit_user_find(binding->book, binding->workspace->id, binding->name))
+		records_work_start((struct store *)(uintptr_t)binding->store, &opening->commit);
+	else
+		send_to_binder(&opening->commit);
 }
 
 struct budget_scope limit_user_scope(const struct limit_entry *user, const struct budget_settings *budget)

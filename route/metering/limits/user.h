@@ -11,6 +11,7 @@
 
 #include "route/metering/limits/limits.h"
 #include "route/metering/money/calendar.h"
+#include "store/records.h"
 
 #define TOO_MANY_USERS "This workspace accepts no more users. Raise its users.max, or the gateway's memory limit."
 
@@ -40,12 +41,14 @@ struct limit_user_binding {
 
 void limit_user_bind(struct limit_user_binding *binding); /* on the binding thread; finds or makes the user */
 
-/* The same for a shard that wants to show the meter, which then also has what a cluster's other nodes have told. */
+/* The same for a shard. */
 struct limit_user_opening {
 	struct limit_user_binding binding;
 	struct shard *shard, *binding_thread;
 	void (*done)(struct limit_user_opening *opening);
+	bool is_shown; /* the meter first gets what a cluster's other nodes have told */
 	struct letter message;
+	struct records_work commit;
 };
 
 void limit_user_open(struct limit_user_opening *opening);

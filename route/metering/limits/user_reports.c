@@ -96,7 +96,10 @@ static bool has_spent(const struct limit_binding *b, const char *name)
 		       today - (SWEPT_DAYS - 1), today) > 0;
 }
 
-/* A whole configuration may have very many people, so it leaves those without a meter to a sweep. */
+/*
+ * A person without a meter is left to a sweep in a whole configuration, which may have very many, and where names come
+ * from the body, whose latest receipts may not be counted yet.
+ */
 bool user_reports_watch_person(const struct limit_binder *binder, const struct person_settings *person, bool is_set)
 {
 	const struct limit_binding b = binding_in(binder, person->workspace);
@@ -111,10 +114,11 @@ bool user_reports_watch_person(const struct limit_binder *binder, const struct p
 		return true;
 	if (!trie_put(&spend->people, name, (void *)(uintptr_t)bits, NULL))
 		return false;
-	if (limit_user_find(b.book, person->workspace, person->user) ||
-		(binder->table->is_change && has_spent(&b, person->user)))
+	if (limit_user_find(b.book, person->workspace, person->user))
 		return bind_and_notify(&b, person->user);
-	spend->sweep.is_due |= !binder->table->is_change;
+	if (binder->table->is_change && !b.workspace->users.from_body)
+		return !has_spent(&b, person->user) || bind_and_notify(&b, person->user);
+	spend->sweep.is_due = true;
 	return true;
 }
 

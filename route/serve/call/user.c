@@ -7,24 +7,18 @@
 #include <errno.h>
 
 struct call_user {
-	struct letter message;
-	struct call *call;
 	struct limit_entry *entry;
 	struct person_terms terms; /* in the request's own snapshot */
-	enum call_step step;       /* that waits for it */
 	int result;
 	char name[];
 };
 
-static void on_bound(struct letter *message)
-{
-	const struct call_user *user = container_of(message, struct call_user, message);
-	struct call *call = user->call;
-
-	assert_on_shard(call->request->worker->shard);
-	call_wake(call, user->step);
-	request_release(call->request);
-}
+struct user_wait {
+	struct limit_user_opening opening;
+	struct call *call;
+	struct call_user *user;
+	enum call_step step; /* that waits */
+};
 
 struct person_terms request_user_terms(const struct request *request, struct slice name)
 {
@@ -32,32 +26,29 @@ struct person_terms request_user_terms(const struct request *request, struct sli
 		&request->snapshot->keys->people, request->workspace, request->key, name, request->received_wall_ns);
 }
 
-static int bind_meters(struct call_user *user, const struct store *store, bool is_person)
+static struct limit_user_binding binding_of(const struct call *call, const struct store *store, bool is_person)
 {
-	const struct request *request = user->call->request;
-	struct limit_user_binding binding = {.book = request->worker->limits->book,
+	const struct request *request = call->request;
+
+	return (struct limit_user_binding){.book = request->worker->limits->book,
 		.store = store,
 		.workspace = request->workspace,
-		.name = user->name,
+		.name = call->user->name,
 		.key = request->key,
 		.is_person = is_person,
-		.terms = user->terms};
-
-	limit_user_bind(&binding);
-	user->entry = binding.user;
-	return binding.result;
+		.terms = call->user->terms};
 }
 
-/* The request is held, and with it the snapshot that has its workspace. */
-static void bind_user(struct letter *message)
+static void on_bound(struct limit_user_opening *opening)
 {
-	struct call_user *user = container_of(message, struct call_user, message);
-	const struct request *request = user->call->request;
-	const struct worker *worker = request->worker;
+	const struct user_wait *wait = container_of(opening, struct user_wait, opening);
+	struct request *request = wait->call->request;
 
-	assert_on_shard(worker->services->tenancy_thread);
-	user->result = bind_meters(user, worker->services->store, request->person);
-	shard_send(worker->shard, message, on_bound, worker->services->tenancy_thread);
+	assert_on_shard(request->worker->shard);
+	wait->user->entry = opening->binding.user;
+	wait->user->result = opening->binding.result;
+	call_wake(wait->call, wait->step);
+	request_release(request);
 }
 
 static enum call_step refuse_header(struct call *call, const char *header)
@@ -87,10 +78,7 @@ static struct call_user *make_user(struct call *call, struct slice name)
 
 	if (!user)
 		return NULL;
-	*user = (struct call_user){.message.open = bind_user,
-		.call = call,
-		.terms = request_user_terms(request, name),
-		.step = call->step};
+	*user = (struct call_user){.terms = request_user_terms(request, name)};
 	*(char *)mempcpy(user->name, name.data, name.size) = '\0';
 	call->user = user;
 	user->entry = limit_user_find(request->worker->limits->book, request->workspace->id, user->name);
@@ -113,6 +101,7 @@ enum call_step call_note_user(struct call *call, struct slice name)
 int call_bind_user(struct call *call, struct slice name)
 {
 	const struct person_terms terms = request_user_terms(call->request, name);
+	struct limit_user_binding binding;
 	struct call_user *user;
 
 	if (call->request->workspace->users.from_body && !person_is_bounded(&terms))
@@ -120,15 +109,32 @@ int call_bind_user(struct call *call, struct slice name)
 	user = make_user(call, name);
 	if (!user)
 		return -ENOMEM;
-	return user->entry ? 0 : bind_meters(user, NULL, true);
+	if (user->entry)
+		return 0;
+	binding = binding_of(call, NULL, true);
+	limit_user_bind(&binding);
+	user->entry = binding.user;
+	return binding.result;
 }
 
+/* The request is held, and with it the snapshot that has its workspace. */
 static enum call_step ask_for_meters(struct call *call)
 {
-	const struct worker *worker = call->request->worker;
+	struct request *request = call->request;
+	const struct services *services = request->worker->services;
+	struct user_wait *wait = arena_alloc(&request->arena, sizeof(*wait));
 
-	request_hold(call->request);
-	shard_post(worker->services->tenancy_thread, &call->user->message, worker->shard);
+	if (!wait)
+		return call_refuse_memory(call);
+	*wait = (struct user_wait){.opening = {.binding = binding_of(call, services->store, request->person),
+					   .shard = request->worker->shard,
+					   .binding_thread = services->tenancy_thread,
+					   .done = on_bound},
+		.call = call,
+		.user = call->user,
+		.step = call->step};
+	request_hold(request);
+	limit_user_open(&wait->opening);
 	return CALL_WAIT;
 }
 

@@ -245,7 +245,8 @@ static void open_meter(struct request *request, struct limit_user_opening *openi
 						       .terms = opening->binding.terms},
 		.shard = worker->shard,
 		.binding_thread = worker->services->tenancy_thread,
-		.done = on_opened};
+		.done = on_opened,
+		.is_shown = true};
 	request_hold(request);
 	limit_user_open(opening);
 }
