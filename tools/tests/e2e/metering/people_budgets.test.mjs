@@ -10,6 +10,7 @@ const NOTE = "Ask #platform for more.";
 const LAB = "lab-key", OPS = "ops-key", FREE = "free-key", BODY = "body-key", AGENT = "agent-key", OTHER = "other-key";
 const HOSTED = { model: "till/hosted" };
 const configuration = (more = "") => `  - { name: lab, secret: ${LAB}, team: lab }
+  - { name: staff, secret: staff-key, team: lab } # a key gets few receipts of refusals a second, so this one races for nothing
   - { name: ops, secret: ${OPS}, team: ops }
   - { name: free, secret: ${FREE} }
   - { name: body, secret: ${BODY}, workspace: apps }
@@ -64,7 +65,7 @@ async function crashDuring(node, provider, calls) {
 function shared(options) {
   return async (build) => {
     const issuer = await startIssuer();
-    const identity = `identity: { issuers: [{ issuer: "${issuer.url}", audience: tollgate, name_claim: name, keys: [{ key: lab }] }] }\n`;
+    const identity = `identity: { issuers: [{ issuer: "${issuer.url}", audience: tollgate, name_claim: name, keys: [{ key: staff }] }] }\n`;
     let finish, running;
     const world = await new Promise((opened, failed) => {
       running = withMoney(build, { ...options, extra: configuration(identity) }, (cluster, provider) => {
@@ -141,7 +142,6 @@ const alone = {
     const own = await refusalOf(node, token);
     assert.match(own.message, /^User Hana Ito has used 0 of their monthly budget of 0\.008 USD/);
     assert.deepEqual((await read("/v1/me")).budgets.map(fieldsOf), [["user", "Hana Ito", +resets]]);
-    await node.admin("GET", "/admin/receipts"); // commits them
     assert.equal((await read("/v1/me/calls")).data[0].error.message, own.message);
     assert.equal((await refusalOf(node, LAB, as("u-1"))).scope_name, "u-1", "a header that names her does not learn her name");
   },
@@ -203,7 +203,7 @@ const alone = {
     const before = provider.calls;
     for (const [key, user] of [[OPS, "lu"], [LAB, "ole"]]) assert.equal((await search(key, user)).status, 200);
     assert.equal(await refusedBy(OPS, "mo"), "unbounded_input user mo");
-    assert.equal(await refusedBy(FREE, "ned"), "budget_exceeded user ned", "the default is reserved");
+    assert.equal(await refusedBy("staff-key", "ned"), "budget_exceeded user ned", "the default is reserved");
     assert.equal(provider.calls, before + 2);
   },
 };
