@@ -145,7 +145,7 @@ const tests = {
     const foreign = await pagesOfOtherTeam(world);
     tab.expectFailure("403.*/admin/me");
     await signIn(tab, "mia", "me");
-    await tab.sees("mia@example.com · Key search-people");
+    await tab.sees("mia@example.com · Team search");
     await tab.click("New key");
     await tab.submit({ Name: "laptop" }, "Create");
     const { status, id } = await call(world, await tab.code());

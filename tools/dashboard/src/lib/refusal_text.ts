@@ -12,7 +12,9 @@ export interface Quoted {
 export function quotedIn(message: string): Quoted {
   const found = (pattern: RegExp) => pattern.exec(message)?.[1];
   return {
-    tag: found(/^(?:Tag|The \w+ budget of the tag) (.*?) (?:has used|for the models|has no room)/),
+    tag:
+      found(/^(?:Tag|The \w+ budget of the tag) (.*?) (?:has used|for the models|has no room)/) ??
+      found(/ one request of tag (.*?) may cost/),
     match: found(/ for the models (.*?)(?:, and this request| has no room)/) ?? null,
     needed: parseUsd(found(/(?:needs|may cost) up to ([\d.]+) USD/) ?? ""),
     limit: parseUsd(found(/(?: budget| USD:) of ([\d.]+) USD/) ?? ""),

@@ -74,3 +74,7 @@ export function useTenants() {
 }
 
 export type Tenants = ReturnType<typeof useTenants>;
+
+/** The team of an admin who is bound to only one. */
+export const soleTeam = ({ teams: { rows } }: Tenants) =>
+  boundTo() === "team" && rows.length === 1 ? rows[0] : undefined;

@@ -245,9 +245,11 @@ function Overview() {
   const calls = useGet<List<Call>>(data?.sees_calls ? "/v1/me/calls" : null, 0, bearer());
   const refused = data && refusalOf(data, calls.data?.data ?? []);
   const key = data?.key;
+  // The key that a team's people share means nothing to one of them.
+  const place = data?.user && key?.team ? [`Team ${key.team}`] : [`Key ${key?.name}`, key?.team];
   const about = key && (
     <>
-      {[data.user?.name, `Key ${key.name}`, key.team, key.workspace].filter(Boolean).join(" · ")}
+      {[data.user?.name, ...place, key.workspace].filter(Boolean).join(" · ")}
       {key.expires_at && (
         <>
           {" · expires "}

@@ -96,7 +96,7 @@ function Latest({ code, since, groups }: { code: string | null; since: string; g
   );
   const [receipt] = rows;
   if (!receipt) return <small aria-busy={loading}>{error?.message}</small>;
-  const { request_id, timestamp, key_id, execution, routing } = receipt;
+  const { request_id, timestamp, key_id, workspace, user, user_name, execution, routing } = receipt;
   const model = execution.model ?? routing.requested_model;
   return (
     <Named
@@ -107,7 +107,9 @@ function Latest({ code, since, groups }: { code: string | null; since: string; g
       }
       detail={
         <>
-          {groups.link("key", { key: key_id })}
+          {receipt.error?.scope === "user"
+            ? groups.link("user", { workspace, user, user_name })
+            : groups.link("key", { key: key_id })}
           {model && ` · ${model}`}
         </>
       }

@@ -1,11 +1,13 @@
 // The list of people and end users, with each one's budget and spend.
 import { RangePicker, Search, useSearch } from "../components/filters";
-import { Card, Page } from "../components/layout";
+import { Card, Loaded, Page } from "../components/layout";
 import { PeopleTable } from "../components/people";
 import { useRefusals } from "../lib/refusals";
-import { boundTo, useTenants } from "../lib/tenants";
+import { boundTo, soleTeam, useTenants } from "../lib/tenants";
 
 export function People() {
+  const [tenants, refusals, search] = [useTenants(), useRefusals(), useSearch()];
+  const team = soleTeam(tenants);
   const about =
     boundTo() === "team"
       ? "Those who are refused come first. Spend is what they spent in your teams, in the chosen range."
@@ -13,7 +15,16 @@ export function People() {
   return (
     <Page title="People" about="Those who sign in, and the end users of applications." actions={<RangePicker />}>
       <Card title="Budgets and spend" about={about} actions={<Search />}>
-        <PeopleTable subject={{}} tenants={useTenants()} refusals={useRefusals()} {...useSearch()} />
+        <Loaded from={tenants.teams}>
+          {() => (
+            <PeopleTable
+              subject={{ workspace: team?.workspace, team: team?.id }}
+              tenants={tenants}
+              refusals={refusals}
+              {...search}
+            />
+          )}
+        </Loaded>
       </Card>
     </Page>
   );

@@ -21,7 +21,7 @@ import {
 import { useRefusals } from "../lib/refusals";
 import { param } from "../lib/router";
 import { PERSON_FIELDS } from "../lib/tenant_fields";
-import { type Tenants, boundTo, teamUrl, useTenants } from "../lib/tenants";
+import { type Tenants, boundTo, soleTeam, teamUrl, useTenants } from "../lib/tenants";
 
 function Offboard({ person, tenants }: { person: Profile; tenants: Tenants }) {
   return (
@@ -120,7 +120,7 @@ function Details({ person, tenants, loading }: { person: Profile; tenants: Tenan
           from={shared}
           rows={covering(shared.rows, { workspace, team, key: key_id ?? undefined })}
           tenants={tenants}
-          note="They share these with others, so a change here is for everybody."
+          note="This person shares the following ones, so a change to them affects others too."
         />
       </Usage>
       <div class="columns">
@@ -144,7 +144,6 @@ export function PersonPage() {
   const [workspace, id] = [param("workspace") || "default", param("user")];
   if (!tenants.teams.data) return <Missing kind="person" from={tenants.teams} />;
   if (!tenants.workspace(workspace) || !id) return <Missing kind="person" from={tenants.workspaces} />;
-  const [only, other] = tenants.teams.rows.filter((team) => team.workspace === workspace);
-  const team = param("team") || (boundTo() === "team" && !other ? only?.id : null);
+  const team = param("team") || soleTeam(tenants)?.id;
   return <Found key={`${workspace} ${id}`} who={{ workspace, id, team }} tenants={tenants} />;
 }

@@ -25,10 +25,11 @@ export const people = {
     await firmOf(world);
     const [kim, lee] = [await tokenOf(world, "Kim", "ranking"), await tokenOf(world, "Lee", "ranking")];
     assert.deepEqual(await statuses(world, kim, lee), [200, 200]);
-    const { error } = await call(world, kim);
+    const { error } = await call(world, kim), laptop = await ownKey(world, kim);
+    const reason = async () => [await tab.top.locator(".holder > :first-child p").textContent(), await tab.top.locator(".bar.good").count()];
     await tab.open("me", null);
-    await tab.submit({ "Virtual key": await ownKey(world, kim) }, "Show");
-    assert.deepEqual([await tab.top.locator(".holder > :first-child p").textContent(), await tab.top.locator(".bar.good").count()], [error.message, 0]);
+    await tab.submit({ "Virtual key": laptop }, "Show");
+    assert.deepEqual(await reason(), [error.message, 0]);
 
     await tab.open("keys", (await admin(world, "POST", "tokens", { name: "lead", role: "admin", teams: ["ranking"] })).secret);
     assert.deepEqual((await tab.table("Keys")).map((row) => [row.Status, row.Actions]), [["active", "for people"]]);
@@ -41,6 +42,40 @@ export const people = {
     const { budget, until } = await admin(world, "GET", "people/id%2FKim?team=ranking");
     assert.deepEqual([budget.daily_usd, budget.monthly_usd, Date.parse(until)], [nusd("1"), nusd("3"), Date.parse(error.resets_at)]);
     assert.deepEqual(await statuses(world, kim, lee), [200, 402]);
+
+    await admin(world, "PATCH", "teams/ranking", { budget: { monthly_usd: 0.01 } });
+    const shared = await call(world, kim);
+    await tab.open("me", null);
+    await tab.submit({ "Virtual key": laptop }, "Show");
+    assert.deepEqual([await reason(), (await tab.table("Budgets"))[0].Used], [[shared.error.message, 0], "No room"]);
+  },
+
+  async "a team gets a default and models, a person their own budget, and the statement a row for them"(tab, world) {
+    await firmOf(world);
+    const ida = await tokenOf(world, "Ida", "billing");
+    assert.deepEqual(await statuses(world, ida), [200]);
+    await tab.open("person?workspace=firm&user=id%2FIda");
+    await tab.click("Edit", tab.card("Settings"));
+    await tab.submit({ "USD a week": "2" }, "Save");
+    assert.deepEqual([(await tab.table("Their budget")).map((row) => row.Limit), await statuses(world, ida)], [["$2.00"], [200]]);
+    await tab.click("Remove");
+    await tab.click("Remove");
+    assert.deepEqual(await statuses(world, ida), [402]);
+
+    await tab.top.getByRole("link", { name: "billing" }).first().click();
+    await tab.idle();
+    await tab.click("Edit");
+    await tab.submit({ Models: "north/*", "Each person's USD a month": "4" }, "Save");
+    const { models, users } = await admin(world, "GET", "teams/billing");
+    assert.deepEqual([models, users.budget.monthly_usd, users.budget.daily_usd], [["north/*"], nusd("4"), nusd("0.08")]);
+
+    await tab.go("Budgets");
+    await tab.click("Release all");
+    await tab.submit({ Workspace: ["firm"] }, "Release");
+    await tab.sees("Released");
+    await tab.click("Statement");
+    await tab.fill({ Month: new Date().toISOString().slice(0, 7), "Group by": ["user"] });
+    assert.match(await tab.exportCsv(), /^"firm","id\/Ida",3,/m);
   },
 
   async "a person's budget is reset, and offboarding says which step failed"(tab, world) {
