@@ -126,7 +126,7 @@ const tests = {
 
     await tab.click("Add issuer");
     await tab.fill({ "Start from": ["Entra ID"] });
-    await tab.fill({ Issuer: `${issuer.url}/second`, "Client id": "abc", "Acts as the key": ["app"] });
+    await tab.fill({ Issuer: `${issuer.url}/second`, "Client id": "abc", "Belongs to the team": ["leads"] });
     for (const rule of ["Role rule 1", "Key rule 1"]) await within(tab, rule, { "Has the value": "engineer" });
     await tab.click("Add");
     const { audience, scopes } = (await admin(world, "GET", "config")).document.identity.issuers[1];
