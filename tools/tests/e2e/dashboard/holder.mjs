@@ -80,7 +80,7 @@ const tests = {
     await page.getByRole("button", { name: /^Sign in with/ }).click();
     await page.locator("input[name=login]").fill("ada");
     await page.getByRole("button", { name: "Enter" }).click();
-    await tab.sees("ada@example.org · Key staff");
+    await tab.sees("ada@example.org · Team lab");
     await tab.idle();
     assert.equal(await tab.fact("Requests"), "0");
     await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
