@@ -1,5 +1,6 @@
 // A person's own budget, and somebody who leaves. The gateway's answers to those people judge what the pages did.
 import assert from "node:assert/strict";
+import { receiptOf } from "../support/admin.mjs";
 import { chat, post } from "../support/harness.mjs";
 import { admin, nusd } from "./browser.mjs";
 
@@ -9,7 +10,9 @@ export const TEAM_RULES = ["ranking", "billing"].map((team) => `{ claim: groups,
 // It may cost about 0.075 USD, and costs a tenth of that.
 async function call(world, key) {
   const response = await post(world, "/v1/chat/completions", chat("north/large", { max_tokens: 1000 }), { key, headers: { connection: "close" } });
-  return { status: response.status, error: (await response.json()).error };
+  const { error } = await response.json();
+  if ([200, 402].includes(response.status)) await receiptOf(world, response.headers.get("x-request-id")); // the pages read it
+  return { status: response.status, error };
 }
 
 const statuses = (world, ...keys) => Promise.all(keys.map(async (key) => (await call(world, key)).status));
