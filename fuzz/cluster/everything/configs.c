@@ -139,6 +139,15 @@ static bool had_rival(const struct config_edits *edits, unsigned change, uint64_
 	return served & ~edits->confirmed & ~edits->versions[change] & ((1u << change) - 1);
 }
 
+/* A rolled-back voter answers for its old id until a member tells it of what it has forgotten. */
+static bool majorities_overlap(struct history *history)
+{
+	const struct site *source = history->accident.source;
+
+	return history->world->seed_count > 1 && !operator_may_lack_majority(history) &&
+	       !(source && source->rolled_back);
+}
+
 void configs_judge(struct history *history)
 {
 	struct world *world = history->world;
@@ -148,7 +157,7 @@ void configs_judge(struct history *history)
 	if (!world_run_until(world, 30 * NS_PER_S, all_serve_one))
 		broken(world->sim, P22, "the nodes serve different versions");
 	changes = site_of(clients_pick(history))->config.changes;
-	for (unsigned i = 0; i < edits->count && world->seed_count > 1 && !operator_may_lack_majority(history); i++)
+	for (unsigned i = 0; i < edits->count && majorities_overlap(history); i++)
 		if ((edits->confirmed & ~changes) >> i & 1 && !had_rival(edits, i, changes))
 			broken(world->sim, P22, "change %u was confirmed, and the nodes serve %#" PRIx64, i, changes);
 }

@@ -249,11 +249,17 @@ static bool may_be_unreachable(const struct order *order, const struct ask *ask)
 	       world_is_disturbed(ask->machine->world, ask->sent_ns - RECOVERY_NS);
 }
 
+/* A node of `join` that returns without its disk can be ready before it has heard of every member. */
+static bool may_know_few_members(const struct machine *machine)
+{
+	return machine->disks_lost && !site_of(machine)->heard_ns && machine->world->cut_until_ns > machine->up_ns;
+}
+
 void judge_status(const struct order *order, const struct ask *ask, bool names_id)
 {
 	bool too_late = order->step == SERVED_BACKGROUND_CANCEL && ask->status == 400;
 
-	if (ask->status == 404 && names_id && !judge_may_be_unknown(order))
+	if (ask->status == 404 && names_id && !judge_may_be_unknown(order) && !may_know_few_members(ask->machine))
 		wrong_answer(ask, P19, "an id that a client was given");
 	if (ask->status == 503 && names_id && !wire_header(&ask->wire, "retry-after").data)
 		wrong_answer(ask, P19, "no Retry-After");
@@ -433,7 +439,7 @@ static bool check_statement(struct machine *machine, const struct statement *sta
 
 		FOR_EACH_ORDER (order, history) {
 			bool excused = may_be_missing(order->site) && !has_spread(order) &&
-				       (statement->lacks || may_be_unannounced(order));
+				       (statement->lacks || may_be_unannounced(order) || order->site->ran_unaware);
 
 			if (!is_paid_by(order, payer))
 				continue;
@@ -499,9 +505,8 @@ static bool shows_bill(struct machine *machine, enum payer payer, bool final)
 	FOR_EACH_ORDER (order, history) {
 		if (!is_paid_by(order, payer))
 			continue;
-		if ((payer == PAYER_BALANCE || counts_in(order, month)) &&
-			(order->kind != ORDER_BATCH || is_exact(order)))
-			least_nusd += binding_nusd(order);
+		if (payer == PAYER_BALANCE ? !power_cut_may_lose(order) : counts_in(order, month))
+			least_nusd += order->kind != ORDER_BATCH || is_exact(order) ? binding_nusd(order) : 0;
 		most_nusd += most_counted_nusd(order);
 	}
 	if (spent_nusd <= most_nusd && spent_nusd + unaccounted_nusd >= least_nusd)

@@ -2,37 +2,33 @@
  */
 #include "route/cluster/origin.h"
 
-#include "route/cluster/voters.h"
 #include "route/metering/totals/internal.h"
 
 #define FIRST_ANSWER_NS (400 * NS_PER_MS) /* a seed that is up has answered by then */
 
-/* Of the addresses in `join`, those at which that node has answered; with 0, those that are silent. */
-static unsigned count_seeds(const struct totals *totals, uint64_t node, unsigned *all)
-{
-	uint64_t seeds[GOSSIP_SEEDS_MAX];
-	unsigned count = 0;
-
-	*all = cluster_seeds(totals->cluster, seeds);
-	for (unsigned i = 0; i < *all; i++)
-		count += seeds[i] == node;
-	return count;
-}
-
 static bool has_other_seeds(const struct totals *totals)
 {
-	unsigned all, own = count_seeds(totals, totals->nodes[0].id, &all);
+	uint64_t seeds[GOSSIP_SEEDS_MAX];
 
-	return own < all;
+	for (unsigned i = cluster_seeds(totals->cluster, seeds); i > 0; i--)
+		if (seeds[i - 1] != totals->nodes[0].id)
+			return true;
+	return false;
 }
 
-/* Its members may all be as new as this node, and cut off from a cluster that has its receipts. */
-static bool may_miss_cluster(const struct totals *totals)
+/* A member may be as new as this node, and cut off from a cluster that has its receipts. Most of `join` are not. */
+static bool has_asked_most_seeds(struct totals *totals)
 {
-	unsigned all;
+	struct gossip *gossip = cluster_gossip(totals->cluster);
+	uint64_t seeds[GOSSIP_SEEDS_MAX];
+	unsigned count = cluster_seeds(totals->cluster, seeds), asked = 0;
 
-	return cluster_origin(totals->cluster) == REPLICA_RESTORED && count_seeds(totals, 0, &all) &&
-	       all >= MAJORITY_VOTERS_MIN && !majority_voters(cluster_majority(totals->cluster))->count;
+	for (unsigned i = 0; i < count; i++)
+		asked += seeds[i] == totals->nodes[0].id || gossip_has_fetched(gossip, seeds[i]);
+	if (2 * asked >= count)
+		return true;
+	gossip_catch_up(gossip);
+	return false;
 }
 
 /* Whether this node has the records of its members, or may take it that there are none. */
@@ -129,7 +125,7 @@ bool totals_settle_origin(struct totals *totals)
 	if (cluster_origin(totals->cluster) == REPLICA_SETTLED || !has_records(totals))
 		return false;
 	origin = origin ? origin : find_origin(totals);
-	if (!origin && may_miss_cluster(totals))
+	if (!origin && cluster_origin(totals->cluster) == REPLICA_RESTORED && !has_asked_most_seeds(totals))
 		return false;
 	cluster_settle_origin(totals->cluster, origin);
 	return true;
