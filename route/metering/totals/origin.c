@@ -101,7 +101,7 @@ static bool comes_before(const struct totals_node *a, const struct totals_node *
 }
 
 /* Of nodes that are alike, this one included, the first counts the receipts, and the others have inherited them. */
-static uint64_t find_origin(struct totals *totals)
+static const struct totals_node *find_origin(struct totals *totals)
 {
 	const struct totals_node *found = NULL;
 	unsigned best = 0;
@@ -115,18 +115,20 @@ static uint64_t find_origin(struct totals *totals)
 			best = alike;
 		}
 	}
-	return found ? found->id : 0;
+	return found;
 }
 
 bool totals_settle_origin(struct totals *totals)
 {
-	uint64_t origin = cluster_restored_from(totals->cluster);
+	enum replica_origin origin = cluster_origin(totals->cluster);
+	uint64_t named = cluster_restored_from(totals->cluster);
+	const struct totals_node *found;
 
-	if (cluster_origin(totals->cluster) == REPLICA_SETTLED || !has_records(totals))
+	if (origin == REPLICA_SETTLED || !has_records(totals))
 		return false;
-	origin = origin ? origin : find_origin(totals);
-	if (!origin && cluster_origin(totals->cluster) == REPLICA_RESTORED && !has_asked_most_seeds(totals))
+	found = named ? NULL : find_origin(totals);
+	if (origin == REPLICA_RESTORED && (!found || found->is.seeks_origin) && !has_asked_most_seeds(totals))
 		return false;
-	cluster_settle_origin(totals->cluster, origin);
+	cluster_settle_origin(totals->cluster, found ? found->id : named);
 	return true;
 }
