@@ -2,6 +2,7 @@
 #include "route/metering/limits/meter.h"
 
 #include <assert.h>
+#include <sys/param.h>
 
 /* A slot in flight comes free at a time that nobody knows: try again in a second. */
 #define CONCURRENCY_RETRY_NS NS_PER_S
@@ -24,6 +25,7 @@ struct line {
 	struct limit_day *day;
 	uint64_t *in_flight;
 	struct limit_pace *pace; /* decides instead of the window, when the scope is smooth */
+	bool is_of_user;
 };
 
 const char *limit_kind_name(enum limit_kind kind)
@@ -82,7 +84,8 @@ static inline struct line line_of(const struct limit_scope *scope, enum limit_ki
 		.counts_tokens = row->counts == LIMIT_TOKENS,
 		.limit = limit_setting(&scope->limits, kind),
 		.length_ns = row->window_ns,
-		.span = row->span};
+		.span = row->span,
+		.is_of_user = scope->place == LIMIT_USER};
 	struct limit_sliding *sliding;
 
 	switch (row->span) {
@@ -101,12 +104,29 @@ static inline struct line line_of(const struct limit_scope *scope, enum limit_ki
 	return line;
 }
 
+/*
+ * A user has one pace, but each of their teams may give them another limit. So the pace is never further ahead than
+ * this limit can have put it: by all that the window holds, and for requests by no more than may come at once.
+ */
+static inline void bound_pace(const struct line *line, uint64_t now_ns)
+{
+	uint64_t ahead_ns = limit_pace_cost_ns(line->length_ns, line->limit, line->window->used);
+	uint64_t at_once_ns =
+		MAX(line->length_ns / LIMIT_WINDOW_SLOTS, limit_pace_cost_ns(line->length_ns, line->limit, 1));
+
+	if (!line->counts_tokens)
+		ahead_ns = MIN(ahead_ns, at_once_ns);
+	line->pace->busy_until_ns = MIN(line->pace->busy_until_ns, now_ns + ahead_ns);
+}
+
 static inline void advance(const struct line *line, const struct limit_time *time)
 {
 	if (line->span == LIMIT_DAILY)
 		limit_day_advance(line->day, time->wall_ns);
 	else if (line->span == LIMIT_SLIDING)
 		limit_window_advance(line->window, time->now_ns);
+	if (line->pace && line->is_of_user)
+		bound_pace(line, time->now_ns);
 }
 
 static uint64_t less(uint64_t limit, uint64_t used)

@@ -77,18 +77,34 @@ static bool fits_reserve(struct limit_book *book, const struct key_settings *key
 	return counts[RESERVED_OF_KEY] < share && 2 * counts[OF_KEY] < max;
 }
 
-/* `all` is the workspace's user without a name. `key` is NULL for a person. 0, -EDQUOT or -ENOMEM. */
-static int take_place(struct limit_book *book, struct limit_entry *all, const struct key_settings *key, uint64_t max)
+enum room { ROOM_NONE, ROOM_FREE, ROOM_IN_RESERVE };
+
+/* `all` is the workspace's user without a name. The binding has a key. */
+static enum room room_for(const struct limit_user_binding *binding, const struct limit_entry *all)
 {
-	uint64_t taken = key ? all->user_count - all->person_count : all->person_count;
-	char memory[NAME_BYTES_MAX];
+	struct limit_book *book = binding->book;
+	uint64_t taken = binding->is_person ? all->person_count : all->user_count - all->person_count;
+	uint64_t max = binding->workspace->users.count_max;
 
 	if (book->places.max)
 		max = MIN(max,
 			share_of(book->places.max, book->places.taken, taken) / (RESERVE_PARTS + 1) * RESERVE_PARTS);
-	if (taken >= max && !(key && fits_reserve(book, key, max)))
+	if (taken < max)
+		return ROOM_FREE;
+	return !binding->is_person && fits_reserve(book, binding->key, max) ? ROOM_IN_RESERVE : ROOM_NONE;
+}
+
+/* 0, -EDQUOT or -ENOMEM. */
+static int take_place(const struct limit_user_binding *binding, struct limit_entry *all)
+{
+	struct limit_book *book = binding->book;
+	const struct key_settings *key = binding->is_person ? NULL : binding->key;
+	enum room room = room_for(binding, all);
+	char memory[NAME_BYTES_MAX];
+
+	if (room == ROOM_NONE)
 		return -EDQUOT;
-	for (enum place_count count = 0; key && count < (taken < max ? RESERVED_OF_KEY : PLACE_COUNTS); count++)
+	for (enum place_count count = 0; key && count < (room == ROOM_FREE ? RESERVED_OF_KEY : PLACE_COUNTS); count++)
 		if (!tally_add(&book->places.counts, count_name(memory, key, count), 1))
 			return -ENOMEM;
 	all->user_count++;
@@ -105,8 +121,7 @@ static int find_room(const struct limit_user_binding *binding, struct limit_entr
 	if (user && (!binding->key || user->user.stage != LIMIT_USER_METERED))
 		return 0;
 	if (binding->key)
-		return take_place(
-			book, all, binding->is_person ? NULL : binding->key, binding->workspace->users.count_max);
+		return take_place(binding, all);
 	if (book->places.max && book->places.placeless >= book->places.max)
 		return -EDQUOT;
 	book->places.placeless++;
@@ -211,6 +226,29 @@ static void send_to_binder(struct records_work *commit)
 	shard_send(opening->binding_thread, &opening->message, bind_at_thread, opening->shard);
 }
 
+static void start_commit(struct letter *message)
+{
+	struct limit_user_opening *opening = container_of(message, struct limit_user_opening, message);
+
+	assert_on_shard(opening->shard);
+	records_work_start((struct store *)(uintptr_t)opening->binding.store, &opening->commit);
+}
+
+/* A name without room is refused at once, so that a flood of names does not keep the store's writer busy. */
+static void commit_if_room(struct letter *message)
+{
+	struct limit_user_opening *opening = container_of(message, struct limit_user_opening, message);
+	const struct limit_user_binding *binding = &opening->binding;
+	const struct limit_entry *all;
+
+	assert_on_shard(opening->binding_thread);
+	all = limit_entry_of(binding->book, NULL, LIMIT_USER, binding->workspace->id, "");
+	if (all && binding->key && room_for(binding, all) == ROOM_NONE)
+		bind_at_thread(message);
+	else
+		shard_send(opening->shard, message, start_commit, opening->binding_thread);
+}
+
 /* A name from the body may have been served without a meter, so the store has to count its latest receipts first. */
 void limit_user_open(struct limit_user_opening *opening)
 {
@@ -219,7 +257,7 @@ void limit_user_open(struct limit_user_opening *opening)
 	opening->commit = (struct records_work){.shard = opening->shard, .work = commit_only, .done = send_to_binder};
 	if (binding->store && binding->workspace->users.from_body &&
 		!limit_user_find(binding->book, binding->workspace->id, binding->name))
-		records_work_start((struct store *)(uintptr_t)binding->store, &opening->commit);
+		shard_send(opening->binding_thread, &opening->message, commit_if_room, opening->shard);
 	else
 		send_to_binder(&opening->commit);
 }
