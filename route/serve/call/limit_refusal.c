@@ -9,6 +9,7 @@
 #include "route/metering/money/calendar.h"
 #include "route/serve/call/refusal_text.h"
 #include "route/serve/call/scope_name.h"
+#include "route/serve/call/user.h"
 
 enum {
 	NEVER_RETRY_S = 60, /* a request above its whole limit never fits, but Retry-After needs a number */
@@ -237,14 +238,24 @@ static enum call_step over_budget(
 	return CALL_REFUSE;
 }
 
+/* A team's admin can give any id a budget in their team and call under it, but may not learn what it has spent. */
+static bool may_tell_spend(const struct call *call, const struct budget_refusal *refusal)
+{
+	return refusal->place != BUDGET_USER || call->request->person ||
+	       request_user_terms(call->request, slice_of_string(call_user_name(call))).budget_source !=
+		       SOURCE_OWN_IN_TEAM;
+}
+
 /* The dashboard reads the tag, the models and the last two amounts of the first sentence from receipts. */
-static void print_budget(const struct limit_request *limit, struct named_scope owner, struct text *message)
+static void print_budget(
+	const struct limit_request *limit, struct named_scope owner, bool tells_spend, struct text *message)
 {
 	const struct budget_refusal *refusal = &limit->answer.budget;
 
 	named_scope_print(owner, true, message);
-	text_literal(message, " has used ");
-	add_amount(message, spent_nusd(refusal), CENT_NUSD / 2);
+	text_string(message, tells_spend ? " has used " : " has too little left");
+	if (tells_spend)
+		add_amount(message, spent_nusd(refusal), CENT_NUSD / 2);
 	text_string(message, refusal->place == BUDGET_USER ? " of their " : " of its ");
 	text_string(message, budget_window_name(refusal->window));
 	limit_add_usd(message, " budget of ", refusal->limit_nusd - refusal->forgiven_nusd);
@@ -254,11 +265,11 @@ static void print_budget(const struct limit_request *limit, struct named_scope o
 	}
 	limit_add_most_usd(message, ", and this request needs up to ", limit->ask.nusd);
 	text_char(message, '.');
-	if (refusal->reserved_nusd > 0) {
+	if (tells_spend && refusal->reserved_nusd > 0) {
 		limit_add_usd(message, " Another ", refusal->reserved_nusd);
 		text_literal(message, " are reserved for requests in flight.");
 	}
-	if (refusal->lost_nusd) {
+	if (tells_spend && refusal->lost_nusd) {
 		limit_add_usd(message, " Another ", refusal->lost_nusd);
 		text_literal(message, " are unaccounted, for requests that were cut off.");
 	}
@@ -272,7 +283,7 @@ static enum call_step refuse_budget(struct call *call, const struct limit_reques
 	struct named_scope owner = call_name_budget(call, refusal->place, refusal->name);
 	struct text message = arena_text(&call->request->arena, REFUSAL_BYTES);
 
-	print_budget(limit, owner, &message);
+	print_budget(limit, owner, may_tell_spend(call, refusal), &message);
 	add_reset(&message, calendar, end);
 	text_char(&message, ' ');
 	text_string(&message, advice(call, limit));

@@ -60,6 +60,14 @@ enum call_step body_user_find(struct call *base)
 	return person_is_bounded(&terms) ? call_find_user(base, name) : call_note_user(base, name);
 }
 
+static bool has_people_with_settings(const struct request *request)
+{
+	const struct person_place first = {.workspace = slice_of_string(request->workspace->id)};
+	const struct person_settings *person = people_after(&request->snapshot->keys->people, first);
+
+	return person && strcmp(person->workspace, request->workspace->id) == 0;
+}
+
 bool body_waits_for_user(const struct call *base)
 {
 	const struct request *request = base->request;
@@ -71,7 +79,7 @@ bool body_waits_for_user(const struct call *base)
 	users = &request->workspace->users;
 	terms = request_user_terms(request, SLICE("")); /* the defaults */
 	return request->person || users->header || users->required || person_is_bounded(&terms) ||
-	       request->snapshot->keys->people.by_place.count;
+	       has_people_with_settings(request);
 }
 
 bool body_user_read_late(struct model_call *call)
