@@ -10,27 +10,35 @@
 #include "store/search/edges.h"
 #include "store/user_names.h"
 
-enum { ROW_BYTES = 5 * DIMENSION_VALUE_BYTES };
+enum { ROW_BYTES = 5 * DIMENSION_VALUE_BYTES, MERGED_PEOPLE = 4 * PEOPLE_SEEN_MAX };
 
 /* ---- the table, and its rows ---- */
 
-int people_seen_add(struct people_seen *people, struct slice workspace, struct slice id)
+int people_seen_add(struct people_seen *people, struct slice workspace, struct slice id, uint32_t max)
 {
 	uint32_t known = people->keys.count;
 	char memory[PEOPLE_KEY_BYTES];
 	struct text key = text_over(memory, sizeof(memory));
-	int number;
 
 	text_add(&key, workspace);
 	text_char(&key, '\0');
 	text_add(&key, id);
 	if (key.full)
 		return -EBADMSG;
+	if (known >= max)
+		return (int)names_find(&people->keys, text_slice(&key));
 	if (!ARRAY_RESERVE(people->seen, people->capacity, (size_t)known + 1))
 		return -ENOMEM;
 	people->seen[known] = (struct person_seen){0};
-	number = names_add(&people->keys, text_slice(&key));
-	return number > PEOPLE_SEEN_MAX ? -E2BIG : number;
+	return names_add(&people->keys, text_slice(&key));
+}
+
+bool people_text_has(struct slice text, struct slice part)
+{
+	for (; text.size >= part.size; text = slice_after(text, 1))
+		if (slice_starts_with_nocase(text, part))
+			return true;
+	return false;
 }
 
 void people_seen_clear(struct people_seen *people)
@@ -81,11 +89,11 @@ bool people_rows_are_whole(struct slice rows)
 
 static int merge_row(struct people_seen *people, const struct row *row)
 {
-	int number = people_seen_add(people, row->workspace, row->id), rc = 0;
+	int number = people_seen_add(people, row->workspace, row->id, MERGED_PEOPLE), rc = 0;
 	struct person_seen *seen;
 	bool is_later;
 
-	if (number < 0)
+	if (number <= 0)
 		return number;
 	seen = &people->seen[number - 1];
 	is_later = row->seen.last_ns > seen->last_ns;
@@ -174,6 +182,19 @@ static struct slice text_at(const struct collecting *collecting, enum dimension 
 	return collecting->columns[dimension]->names[collecting->columns[dimension]->values[row]];
 }
 
+/* One key can send any number of names, and those must not crowd out whom the query looks for. */
+static int add_person(struct search *search, struct slice workspace, struct slice id, struct slice team)
+{
+	struct people_seen *people = &((struct collecting *)search->state)->people;
+	const struct people_query *query = search->query->people;
+	bool is_sought = people->keys.count >= PEOPLE_SEEN_MAX && (query->team.data || query->search.size) &&
+			 (!query->team.data || slice_equal(team, query->team)) &&
+			 (!query->search.size || people_text_has(id, query->search));
+
+	return people_seen_add(people, workspace, id, is_sought ? 2 * PEOPLE_SEEN_MAX : PEOPLE_SEEN_MAX);
+}
+
+/* The shortcut has no person if there is no room for them. */
 static int find_person(struct search *search, size_t row, struct shortcut *shortcut)
 {
 	struct collecting *collecting = search->state;
@@ -183,7 +204,8 @@ static int find_person(struct search *search, size_t row, struct shortcut *short
 
 	if (shortcut->person && shortcut->workspace == workspace)
 		return 0;
-	number = people_seen_add(&collecting->people, name, text_at(collecting, DIMENSION_USER, row));
+	number = add_person(
+		search, name, text_at(collecting, DIMENSION_USER, row), text_at(collecting, DIMENSION_TEAM, row));
 	if (number < 0)
 		return number;
 	*shortcut = (struct shortcut){workspace, (uint32_t)number, windows_of(search->query->people, name)};
@@ -230,7 +252,7 @@ static int take(struct search *search)
 		if (!user || !search->matches[row])
 			continue;
 		rc = find_person(search, row, &collecting->shortcuts[user]);
-		if (rc == 0)
+		if (rc == 0 && collecting->shortcuts[user].person)
 			rc = add_call(search, row, &collecting->shortcuts[user]);
 	}
 	return rc;
@@ -254,8 +276,9 @@ static int add_total(void *context, struct slice id, struct slice value)
 
 	if (wanted.data && !slice_equal(id, wanted))
 		return 0;
-	number = counters_read_row(value, &total) < 0 ? -EBADMSG : people_seen_add(people, at->windows->workspace, id);
-	if (number < 0)
+	number = counters_read_row(value, &total) < 0 ? -EBADMSG
+						      : add_person(at->search, at->windows->workspace, id, SLICE(""));
+	if (number <= 0)
 		return number;
 	for (unsigned i = 0; i < PEOPLE_WINDOWS; i++) {
 		struct person_seen *seen = &people->seen[number - 1];
@@ -285,8 +308,8 @@ static int add_expired_days(struct search *search, const struct people_windows *
 	return rc;
 }
 
-/* The totals of users know no teams. */
-static int begin(struct search *search)
+/* The totals of users know no teams. They come after the receipts, whose people have called later. */
+static int add_totals(struct search *search)
 {
 	const struct people_query *query = search->query->people;
 	int rc = 0;
@@ -352,10 +375,13 @@ static int print(struct search *search)
 {
 	struct people_seen *people = &((struct collecting *)search->state)->people;
 	const struct slice *wanted = search->filter.equals;
-	int rc = is_of_teams(search->query) ? take_names_of_calls(search->kv, people)
-					    : user_names_each(search->kv, wanted[DIMENSION_WORKSPACE],
-						      wanted[DIMENSION_USER], take_name, people);
+	int rc = add_totals(search);
 
+	if (rc < 0)
+		return rc;
+	rc = is_of_teams(search->query) ? take_names_of_calls(search->kv, people)
+					: user_names_each(search->kv, wanted[DIMENSION_WORKSPACE],
+						  wanted[DIMENSION_USER], take_name, people);
 	for (uint32_t number = 1; rc == 0 && number <= people->keys.count; number++)
 		rc = print_row(search->query, people, number);
 	return rc;
@@ -366,4 +392,4 @@ static void end(struct search *search)
 	people_seen_clear(&((struct collecting *)search->state)->people);
 }
 
-const struct collector people_collector = {sizeof(struct collecting), begin, take, print, end};
+const struct collector people_collector = {sizeof(struct collecting), NULL, take, print, end};

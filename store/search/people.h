@@ -13,6 +13,7 @@
 
 #include <sys/types.h>
 
+/* A node's answer has the PEOPLE_SEEN_MAX people who called last, and as many more whom the query looks for. */
 enum { PEOPLE_WINDOWS = 3, PEOPLE_SEEN_MAX = 262144, PEOPLE_KEY_BYTES = 2 * DIMENSION_VALUE_BYTES };
 
 struct people_windows {
@@ -23,7 +24,8 @@ struct people_windows {
 
 /* The query's filter has the workspace, the user and the bounds. */
 struct people_query {
-	struct slice team; /* It leaves out no receipt, since a person's spend spans teams. NULL data: any. */
+	struct slice team;   /* It leaves out no receipt, since a person's spend spans teams. NULL data: any. */
+	struct slice search; /* a part of the ids that are looked for; empty: none is */
 	struct people_windows usual;
 	const struct people_windows *others; /* sorted by workspace */
 	size_t other_count;
@@ -44,8 +46,10 @@ struct people_seen {       /* zeroed at first, and never moved */
 	size_t capacity;
 };
 
-/* Finds or adds a person. Returns their key's number, -E2BIG, -EBADMSG or -ENOMEM. */
-int people_seen_add(struct people_seen *people, struct slice workspace, struct slice id);
+/* Finds or adds a person. Returns their key's number, 0 if they are new and there are `max`, -EBADMSG or -ENOMEM. */
+int people_seen_add(struct people_seen *people, struct slice workspace, struct slice id, uint32_t max);
+
+bool people_text_has(struct slice text, struct slice part); /* in either case of ASCII letters */
 
 /* Adds the rows that are whole. Returns the bytes that those take, or an error of people_seen_add(). */
 ssize_t people_seen_merge(struct people_seen *people, struct slice rows);

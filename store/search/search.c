@@ -267,7 +267,9 @@ static int open_search(struct kv *kv, struct store_query *query, const struct co
 		.filter = query->filter,
 		.block = UINT64_MAX,
 		.builder = segment_builder_open()};
-	return search->state && search->builder ? collector->begin(search) : -ENOMEM;
+	if (!search->state || !search->builder)
+		return -ENOMEM;
+	return collector->begin ? collector->begin(search) : 0;
 }
 
 static void close_search(struct search *search, const struct collector *collector)

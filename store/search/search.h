@@ -37,7 +37,7 @@ int search_mark_errors(struct search *search, uint8_t marks[static SEGMENT_ROWS_
 
 struct collector {
 	size_t state_bytes;
-	int (*begin)(struct search *search);
+	int (*begin)(struct search *search); /* may be NULL */
 	int (*take)(struct search *search);
 	int (*print)(struct search *search);
 	void (*end)(struct search *search); /* may be NULL */

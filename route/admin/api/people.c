@@ -48,7 +48,7 @@ static bool set_parameter(struct people_page *page, struct slice name, struct sl
 	if (page->is_one)
 		return false;
 	if (slice_equal(name, SLICE("search")))
-		return read_text(value, &page->search);
+		return read_text(value, &page->terms.search);
 	if (slice_equal(name, SLICE("order")))
 		return read_order(value, &page->order);
 	if (slice_equal(name, SLICE("cursor")))
@@ -149,9 +149,6 @@ void people_page_refuse(const struct people_page *page)
 		page_refuse(page->request, 404, SLICE("person_not_found"),
 			SLICE("Nobody with this id has receipts or settings here. GET /admin/people lists those who have."),
 			SLICE_NONE);
-	else if (page->result == -E2BIG)
-		request_refuse_overloaded(page->request, SLICE("range_too_large"),
-			SLICE("The receipts name more than 262,144 people. Ask for one workspace, or for one person."));
 	else if (page->result == -ENOMEM)
 		request_refuse_memory(page->request);
 	else

@@ -24,11 +24,11 @@ struct people_page {
 	bool is_one; /* the path names a person */
 	bool wants_rows;
 	struct slice team; /* whose settings are shown; NULL data: their own */
-	struct slice search;
 	enum people_order order;
 	struct people_position after; /* NULL data in its key: the first page */
 	uint64_t limit;
 	struct people_seen seen;
+	bool is_truncated; /* `seen` may lack people who have receipts */
 	/* Outputs of people_page_make(). */
 	int result; /* 0, -ENOENT: there is no such person, or an error of people_seen_add() */
 	struct text json;

@@ -64,7 +64,7 @@ static int add_people_with_settings(struct people_page *page)
 			!is_wanted(page->terms.team, person->team) ||
 			!bounds_cover(page->request->admin.bounds, place.workspace, place.team))
 			continue;
-		number = people_seen_add(&page->seen, place.workspace, place.user);
+		number = people_seen_add(&page->seen, place.workspace, place.user, UINT32_MAX);
 		if (number < 0)
 			return number;
 		page->seen.seen[number - 1].in_team = true;
@@ -231,21 +231,14 @@ static int compare_positions(const void *left, const void *right)
 	return a->rank == b->rank ? slice_compare(a->key, b->key) : a->rank < b->rank ? 1 : -1;
 }
 
-static bool has_text(struct slice text, struct slice part)
-{
-	for (; text.size >= part.size; text = slice_after(text, 1))
-		if (slice_starts_with_nocase(text, part))
-			return true;
-	return false;
-}
-
 static bool is_found(const struct people_page *page, const struct entry *entry)
 {
-	struct slice id = entry->position.key;
+	struct slice id = entry->position.key, search = page->terms.search;
 
 	slice_cut(&id, '\0');
-	return entry->seen->in_team && (!page->search.size || has_text(id, page->search) ||
-					       has_text(names_at(&page->seen.labels, entry->seen->name), page->search));
+	return entry->seen->in_team &&
+	       (!search.size || people_text_has(id, search) ||
+		       people_text_has(names_at(&page->seen.labels, entry->seen->name), search));
 }
 
 /*
@@ -304,6 +297,7 @@ static void print_list(struct people_page *page, const struct entry *entries, si
 	}
 	text_char(json, ']');
 	json_put_u64(json, "total", total);
+	json_put_bool(json, "truncated", page->is_truncated);
 	if (json_put_known(json, "next_cursor", count > page->limit))
 		print_cursor(&entries[page->limit - 1].position, json);
 }
@@ -313,6 +307,7 @@ void people_page_make(struct people_page *page, size_t more_bytes)
 	size_t capacity = 2 * (page->limit + 1), count, total = 0;
 	struct entry *entries;
 
+	page->is_truncated = page->seen.keys.count >= PEOPLE_SEEN_MAX;
 	page->result = add_people_with_settings(page);
 	entries = page->result == 0 ? malloc(capacity * sizeof(*entries)) : NULL;
 	if (!entries) {

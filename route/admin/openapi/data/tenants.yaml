@@ -35,7 +35,7 @@ Tenants:
         search?: string -- A part of the id or the name.
         order?: =id | =used | =last_seen -- With used, those nearest to a limit come first.
         $with: [Paging, OfNode]
-      answer: { object: =list, data: [Person], total: integer -- On all pages., $with: [Page, Gathered] }
+      answer: { object: =list, data: [Person], total: integer -- On all pages., truncated: boolean -- People who called long ago may be missing., $with: [Page, Gathered] }
     GET /admin/people/{id}: { id: getPerson, summary: Show a person, sets: SourceHeaders, query: [PersonPlace, OfNode], answer: { $with: [Person, Gathered] } }
     PATCH /admin/people/{id}: { id: updatePerson, summary: Change a person's own settings, query: PersonPlace, body: PersonPatch, answer: ChangedPerson }
     DELETE /admin/people/{id}: { id: deletePerson, summary: Remove a person's own settings, query: PersonPlace, answer: ChangedPerson }
