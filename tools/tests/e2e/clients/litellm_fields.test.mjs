@@ -142,6 +142,8 @@ const tests = {
 
   async "a large recording still passes as it arrives, and may name its user afterwards"(user, { provider }) {
     await serveOwn(user, "users: { from_body: true }");
+    await admin(user, "POST", "/admin/workspaces", { id: "elsewhere" });
+    assert.equal((await admin(user, "PATCH", "/admin/people/late?workspace=elsewhere", { disabled: true })).status, 200);
     const part = (name, more = "") => `--b\r\nContent-Disposition: form-data; name="${name}"${more}\r\n\r\n`;
     const first = `${part("model")}ears\r\n${part("file", '; filename="a.mp3"')}${LONG}`, last = `\r\n${part("user")}late\r\n--b--\r\n`;
     const headers = { authorization: `Bearer ${KEY}`, "content-type": "multipart/form-data; boundary=b", "content-length": first.length + last.length };

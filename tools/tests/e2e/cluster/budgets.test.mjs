@@ -256,7 +256,9 @@ projects: [{ id: shop, endpoints: [{ slug: ask, model: till/own, budget: { month
       }
       await other.reload({ keys: [cluster.key], budget_mode: "strict", lease_wait_ms: 30000 });
       await served(other, "new-key", 100);
-      await until(async () => /has used 0\.10 of/.test((await call(home, APP, 20000)).text), "the home knows of the debt");
+      const budgetsAtHome = async () => (await home.admin("GET", "/admin/budgets")).body.data;
+      await until(async () => (await budgetsAtHome()).some(({ spent_usd }) => spent_usd === 0.1), "the home knows of the debt");
+      await until(async () => /has used 0\.10 of/.test((await call(home, APP, 20000)).text), "its refusals say so");
       assert.equal(await useUp(cluster.nodes, APP, 100), 0);
     }),
 

@@ -12,12 +12,16 @@ const HOSTED = { model: "till/hosted" };
 const configuration = (more = "") => `  - { name: lab, secret: ${LAB}, team: lab }
   - { name: staff, secret: staff-key, team: lab } # a key gets few receipts of refusals a second, so this one races for nothing
   - { name: ops, secret: ${OPS}, team: ops }
+  - { name: lab-search, secret: lab-search-key, team: lab } # and so do this one and the next
+  - { name: ops-search, secret: ops-search-key, team: ops }
+  - { name: desk, secret: desk-key, team: desk }
   - { name: free, secret: ${FREE} }
   - { name: body, secret: ${BODY}, workspace: apps }
   - { name: agent, secret: ${AGENT}, budget: { monthly_usd: 1 }, runs: { budget_usd: ${usd(1000)} } }
   - { name: other, secret: ${OTHER}, workspace: other }
 teams:
   - { id: lab, users: { budget: { monthly_usd: ${usd(800)} } } }
+  - { id: desk, users: { budget: { monthly_usd: ${usd(800)} } } }
   - { id: ops, display_name: Payments, budget: { monthly_usd: 18.65 }, limits: { rph: 1000 } }
 workspaces:
   - { id: default, users: { header: X-User }, alerts: { threshold_percent: 50, webhook_url: HOOK } }
@@ -38,6 +42,8 @@ async function change(node, method, target, body) {
 }
 
 const setPerson = (node, id, body) => change(node, "PATCH", `/admin/people/${id}`, body);
+const endSoon = (node, id) => until(async () =>
+  (await node.admin("PATCH", `/admin/people/${id}`, { until: new Date(Date.now() + 300).toISOString() })).status === 200, "a change arrives before its end");
 const forUser = (node, verb, id, more) => change(node, "POST", `/admin/budgets/${verb}`, { scope: "user", workspace: "default", id, window: "monthly", ...more });
 const releaseAll = (node) => change(node, "POST", "/admin/budgets/release", { scope: "workspace", id: "default", all: true });
 
@@ -89,7 +95,7 @@ const alone = {
     assert.equal(await useUp([node], LAB, 100, as("ann")), 500, "no monthly amount applies beside her own weekly one");
     await setPerson(node, "ann", { budget: { weekly_usd: usd(1200) } });
     assert.equal(await useUp([node], FREE, 100, as("ann")), 0);
-    await setPerson(node, "ann", { until: new Date(Date.now() + 300).toISOString() });
+    await endSoon(node, "ann");
     await told(node, LAB, as("ann"), /monthly budget of 0\.01 USD/);
     await served(node, FREE, 100, as("ann"));
     assert.equal(await useUp([node], LAB, 100, as("bob")), 800, "nobody else's budget has changed");
@@ -111,11 +117,21 @@ const alone = {
     assert.equal(await useUp([node], LAB, 100, as("cy")), 600, "the team's budget has applied throughout");
   },
 
+  async "a smooth limit in one team causes no wait in another"({ node }) {
+    await setPerson(node, "tom?team=lab", { limits: { rph: 1, smooth: true } });
+    await setPerson(node, "tom?team=ops", { limits: { rph: 10000, smooth: true } });
+    await served(node, LAB, 1, as("tom"));
+    assert.equal((await post(node, "/v1/chat/completions", chat("till/own", { max_tokens: 1 }), { key: LAB, ...as("tom") })).status, 429);
+    for (let n = 0; n < 3; n++) await served(node, OPS, 1, as("tom"));
+  },
+
   async "a name from the body takes a place only under a budget, which counts its receipts"({ node }) {
     for (const user of ["di", "ed", "flo"]) await served(node, BODY, 300, { user });
     await setPerson(node, "ed?workspace=apps", { budget: { monthly_usd: usd(500) } });
     assert.equal(await useUp([node], BODY, 100, { user: "ed" }), 200);
     await served(node, BODY, 900, { user: "di" });
+    await setPerson(node, "flo?workspace=apps", { budget: { monthly_usd: 1 } });
+    assert.equal((await (await post(node, "/v1/chat/completions", chat("till/own", { max_tokens: 1, user: "flo" }), { key: BODY })).json()).error.code, "too_many_users");
   },
 
   async "a refusal says whose budget it was and when it resets, in every API and on the holder's page"({ node, issuer }) {
@@ -142,8 +158,12 @@ const alone = {
     const own = await refusalOf(node, token);
     assert.match(own.message, /^User Hana Ito has used 0 of their monthly budget of 0\.008 USD/);
     assert.deepEqual((await read("/v1/me")).budgets.map(fieldsOf), [["user", "Hana Ito", +resets]]);
-    assert.equal((await read("/v1/me/calls")).data[0].error.message, own.message);
+    assert.equal((await until(async () => (await read("/v1/me/calls")).data[0], "her refusal has its receipt")).error.message, own.message);
     assert.equal((await refusalOf(node, LAB, as("u-1"))).scope_name, "u-1", "a header that names her does not learn her name");
+    await served(node, FREE, 300, as("u-1"));
+    await setPerson(node, "u-1?team=lab", { budget: { monthly_usd: 0 } });
+    assert.match((await refusalOf(node, LAB, as("u-1"))).message, /^User u-1 has too little left of their monthly budget of 0 USD, and this request needs up to 30\.00 USD\. The budget resets/);
+    await told(node, token, {}, /^User Hana Ito has used 0\.003 of their monthly budget of 0 USD/);
   },
 
   async "a person is reset and released, for good and with an audit record"({ node, provider }) {
@@ -189,21 +209,24 @@ const alone = {
     const search = (key, user) => post(node, "/v1/chat/completions", chat("till/own", { max_tokens: 10, web_search_options: {} }), { key, ...as(user) });
     const refusedBy = async (key, user) => {
       const answer = await search(key, user), { error } = await answer.json();
-      const receipt = (await node.admin("GET", `/admin/receipts/${answer.headers.get("x-request-id")}`)).body;
+      const receipt = await until(async () => {
+        const { status, body } = await node.admin("GET", `/admin/receipts/${answer.headers.get("x-request-id")}`);
+        return status === 200 && body;
+      }, "the refusal has its receipt");
       assert.equal(receipt.error.scope, error.scope);
       return `${error.code} ${error.scope} ${error.scope_name}`;
     };
     await setPerson(node, "lu", { budget: { monthly_usd: 1, unbounded_reserve_usd: 0.001 } });
     await setPerson(node, "mo", { budget: { monthly_usd: 1, unbounded_reserve_usd: 0 } });
     await setPerson(node, "ned", { budget: { monthly_usd: 0.001 } });
-    assert.equal(await refusedBy(OPS, "lu"), "unbounded_input team Payments");
-    assert.equal(await refusedBy(LAB, "ole"), "unbounded_input user ole");
+    assert.equal(await refusedBy("ops-search-key", "lu"), "unbounded_input team Payments");
+    assert.equal(await refusedBy("lab-search-key", "ole"), "unbounded_input user ole");
     node.options.extra += "unbounded_reserve_usd: 0.002\n";
     await node.reload({});
     const before = provider.calls;
     for (const [key, user] of [[OPS, "lu"], [LAB, "ole"]]) assert.equal((await search(key, user)).status, 200);
-    assert.equal(await refusedBy(OPS, "mo"), "unbounded_input user mo");
-    assert.equal(await refusedBy("staff-key", "ned"), "budget_exceeded user ned", "the default is reserved");
+    assert.equal(await refusedBy("ops-search-key", "mo"), "unbounded_input user mo");
+    assert.equal(await refusedBy("lab-search-key", "ned"), "budget_exceeded user ned", "the default is reserved");
     assert.equal(provider.calls, before + 2);
   },
 };
@@ -246,12 +269,13 @@ const clustered = {
     await setPerson(first, "cy?team=ops", { budget: { monthly_usd: usd(800) } });
     await setPerson(first, "cy?team=lab", { budget: { weekly_usd: usd(500) } });
     assert.equal(await useUp([first, second], LAB, 50, as("cy")), 500);
-    await told(third, OPS, as("cy", { max_tokens: 1000 }), /has used 0\.005 of their monthly/);
-    const ending = () => setPerson(third, "cy?team=lab", { until: new Date(Date.now() + 500).toISOString() });
+    await told(third, OPS, as("cy", { max_tokens: 1000 }), /too little left of their monthly/);
+    await told(third, "desk-key", as("cy", { max_tokens: 1000 }), /has used 0\.005 of their monthly/);
+    const ending = () => endSoon(third, "cy?team=lab");
     assert.equal(await race(world, "cy", /monthly budget/, ending), 300);
     await setPerson(first, "di", { budget: { monthly_usd: 1 } });
     for (const node of world.nodes) await served(node, LAB, 100, as("di"));
-    await setPerson(second, "di", { until: new Date(Date.now() + 300).toISOString() });
+    await endSoon(second, "di");
     for (const node of world.nodes) await told(node, LAB, as("di"), /budget of 0\.008 USD/);
     assert.equal(await race(world, "di", /budget of 0\.008 USD/), 500, "the leases of the higher budget are not spent");
   },

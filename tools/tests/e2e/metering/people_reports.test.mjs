@@ -73,8 +73,8 @@ async function expectList({ nodes, node }) {
   await patch("u-bob", { budget: { weekly_usd: 0.004 } });
   await patch("u-new?team=ads", { budget: { monthly_usd: 2 } });
 
-  const { data, total, next_cursor, unanswered } = (await get(node, "people")).json;
-  assert.deepEqual([total, next_cursor, unanswered], [7, null, nodes.length > 1 ? [] : undefined]);
+  const { data, total, truncated, next_cursor, unanswered } = (await get(node, "people")).json;
+  assert.deepEqual([total, truncated, next_cursor, unanswered], [7, false, null, nodes.length > 1 ? [] : undefined]);
   assert.deepEqual(data.map((person) => [person.workspace, person.id, person.name, person.team, person.source, person.disabled,
     person.windows.map((row) => `${row.window} ${row.spent_usd}/${row.limit_usd}`).join()]), [
     ["default", ODD_ID, null, null, "workspace", true, "monthly 0/0.01"],
