@@ -393,6 +393,24 @@ static void print_person_row(const struct person_settings *person, struct text *
 			schema_print_members(&(struct schema){&person_schema.fields[i], 1}, person, json);
 }
 
+static bool are_default_users(const struct team_user_settings *users)
+{
+	return !budget_is_set(&users->budget) && users->budget.unbounded_reserve_nusd < 0 &&
+	       !budget_set_output_tokens(&users->budget) && !limits_are_set(&users->limits) && !users->limits.smooth;
+}
+
+/* Release 0.3.0 does not start on a row with `models` or `users`, so the row has them only where they are set. */
+static void print_team_row(const struct team_settings *team, struct text *json)
+{
+	bool has_all_models = team->models.count == 1 && strcmp(team->models.list[0], "*") == 0;
+
+	for (const struct schema_field *field = team_schema.fields; field < team_schema.fields + team_schema.count;
+		field++)
+		if (!(field->offset == offsetof(struct team_settings, models) && has_all_models) &&
+			!(field->offset == offsetof(struct team_settings, users) && are_default_users(&team->users)))
+			schema_print_members(&(struct schema){field, 1}, team, json);
+}
+
 void tenant_print_row(const struct tenant *tenant, struct text *json)
 {
 	const struct schema meta = {meta_fields, tenant_meta_schema.count - !tenant->meta.ungranted_weight};
@@ -405,6 +423,8 @@ void tenant_print_row(const struct tenant *tenant, struct text *json)
 		print_key_row(&tenant->item.key, json);
 	else if (tenant->kind == TENANT_TOKEN && admin_bounds_ids(&tenant->item.token.bounds)->count)
 		print_bound_row(&tenant->item.token, json);
+	else if (tenant->kind == TENANT_TEAM)
+		print_team_row(&tenant->item.team, json);
 	else if (tenant->kind == TENANT_PERSON)
 		print_person_row(&tenant->item.person, json);
 	else

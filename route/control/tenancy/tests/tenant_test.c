@@ -126,6 +126,8 @@ static void rows_come_back(void **state)
 		text_char(&printed, '\0');
 		if (!is_ordered_subset(slice_of_string(expected), slice_of_string(memory)))
 			fail_msg("%s lacks something of %s", memory, expected);
+		if (rows[i].kind == TENANT_TEAM) /* release 0.3.0 refuses these, and they are at their defaults */
+			assert_true(!strstr(memory, "\"users\"") && !strstr(memory, "\"models\":[\"*\"]"));
 		tenant_give(&tenant);
 		tenant = tenant_read_row(rows[i].kind, slice_of_string(rows[i].id), f->json, pad(f, memory));
 		assert_non_null(tenant);
