@@ -5,6 +5,7 @@
 #include "route/metering/totals/internal.h"
 
 #define FIRST_ANSWER_NS (400 * NS_PER_MS) /* a seed that is up has answered by then */
+#define GAP_PATIENCE_NS (30 * NS_PER_S)
 
 static bool has_other_seeds(const struct totals *totals)
 {
@@ -118,6 +119,22 @@ static const struct totals_node *find_origin(struct totals *totals)
 	return found;
 }
 
+/* A dead node's log can have a gap, and the records behind it come later than a catch-up ends. */
+static bool may_lack_origin(struct totals *totals)
+{
+	const struct gossip *gossip = cluster_gossip(totals->cluster);
+
+	if (shard_now_ns(cluster_thread(totals->cluster)) - totals->publisher.started_ns >= GAP_PATIENCE_NS)
+		return false;
+	for (size_t i = 0; i < gossip_head_count(gossip); i++) {
+		const struct gossip_member *member = gossip_member(gossip, gossip_head_at(gossip, i).origin);
+
+		if (!member || member->state != GOSSIP_ALIVE || (!member->self && !member->heard_ns))
+			return true;
+	}
+	return false;
+}
+
 bool totals_settle_origin(struct totals *totals)
 {
 	enum replica_origin origin = cluster_origin(totals->cluster);
@@ -127,7 +144,8 @@ bool totals_settle_origin(struct totals *totals)
 	if (origin == REPLICA_SETTLED || !has_records(totals))
 		return false;
 	found = named ? NULL : find_origin(totals);
-	if (origin == REPLICA_RESTORED && (!found || found->is.seeks_origin) && !has_asked_most_seeds(totals))
+	if (origin == REPLICA_RESTORED && (!found || found->is.seeks_origin) &&
+		(may_lack_origin(totals) || !has_asked_most_seeds(totals)))
 		return false;
 	cluster_settle_origin(totals->cluster, found ? found->id : named);
 	return true;
