@@ -46,6 +46,7 @@ static void follow(struct machine *machine)
 		adopt(machine, version);
 }
 
+/* A pause stops a control thread too, so none begins a change while a machine may be paused. */
 void configs_change(struct history *history)
 {
 	struct config_edits *edits = &history->edits;
@@ -53,6 +54,8 @@ void configs_change(struct history *history)
 
 	if (!machine || edits->author || edits->count == CHANGES_MAX ||
 		site_of(machine)->offered_start != machine->starts)
+		return;
+	if (history->world->outage_until_ns > sim_now_ns(history->world->sim))
 		return;
 	edits->author = machine;
 	edits->author_start = machine->starts;
