@@ -14,8 +14,9 @@
 
 #include <errno.h>
 
-/* The page makes five requests. A key's holder may name any end user, so those of one key have a joint rate too. */
-enum { WINDOW_S = 10, REQUESTS_OF_ONE = 40, REQUESTS_OF_NAMED_USERS = 200 };
+/* The page makes up to seven requests. A key's holder may name any end user, so those of one key have a joint rate too.
+ */
+enum { WINDOW_S = 10, REQUESTS_OF_ONE = 60, REQUESTS_OF_NAMED_USERS = 200 };
 
 /* ---- admission ---- */
 
