@@ -146,7 +146,7 @@ const tests = {
   async "the end user and the tags of the creation pay for the lines"(world) {
     const client = world.anthropic("shared", { defaultHeaders: { "X-User": "ada", "X-Gateway-Tags": "job=nightly" } });
     const send = () => client.messages.batches.create({ requests: [request("a")] }), { id } = await send();
-    await refuses(send(), 402, /the user/);
+    await refuses(send(), 402, /User \S+ has used/);
     world.provider.end(id);
     const [{ user, tags }] = await world.booked("shared");
     assert.deepEqual([user, tags], ["ada", { job: "nightly" }]);

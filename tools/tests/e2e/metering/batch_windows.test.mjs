@@ -88,7 +88,7 @@ const tests = {
       world.holdPolls();
       await world.start();
       await until(() => world.polled, "the first poll");
-      for (const user of users.reverse()) await refuses(send(user), 402, /the user/);
+      for (const user of users.reverse()) await refuses(send(user), 402, /User \S+ has used/);
     }),
 
   "a batch whose credential has gone is booked at its reservation after a week": ({ build }) => withWorld(build, "monthly_usd: 1", "", async (world) => {
