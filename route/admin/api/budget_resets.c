@@ -367,8 +367,9 @@ static void store(struct reset *reset)
 			.verb = reset->releases ? "release" : "reset",
 			.object = slice_of_string(reset->id),
 			.before = row_of(reset),
-			.workspace = reset->owner.workspace,
-			.record = reset->all ? (struct record){0} : reset->limit.record}};
+			.workspace = reset->owner.workspace}};
+	if (!reset->all)
+		ask->note.record = reset->limit.record;
 	if (!ask->note.before.data) {
 		request_refuse_memory(request);
 		return;
