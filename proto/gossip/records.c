@@ -70,13 +70,13 @@ static struct gossip_row *insert(
 		return NULL;
 	}
 	row->hash = gossip_record_hash(record);
-	if (before) /* first, since the two have one key if their seq is the same */
-		save_row(gossip, before, SLICE_NONE);
 	if (gossip->started) {
 		gossip_put_record(&value, record, &(struct gossip_record){0});
 		save_row(gossip, row, packed(&value));
 	}
 	free(value.start);
+	if (before && before->record.seq != record->seq) /* or the two have one key */
+		save_row(gossip, before, SLICE_NONE);
 	if (before)
 		gossip_table_remove(gossip, before);
 	gossip_table_add(gossip, row);
