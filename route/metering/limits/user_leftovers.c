@@ -4,6 +4,8 @@
 #include "route/metering/limits/unaccounted.h"
 
 #include <stdlib.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 #define KEY_OF(name) slice_of(&(name), sizeof(name))
 
@@ -12,9 +14,10 @@ uint32_t limit_workspace_tag_of(uint64_t hash)
 	return (uint32_t)hash | 1;
 }
 
+/* The hash is that of escrow_workspace_hash(), which a build without clusters lacks. */
 uint32_t limit_workspace_tag(const char *workspace)
 {
-	return limit_workspace_tag_of(escrow_workspace_hash(slice_of_string(workspace)));
+	return limit_workspace_tag_of(XXH3_64bits(workspace, strlen(workspace)));
 }
 
 static void free_leftover(void *value)
