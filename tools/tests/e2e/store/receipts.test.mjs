@@ -225,7 +225,7 @@ const errors = {
       /,error_code,error_kind,error_scope,error_message,savings_usd,run,key_name,connection_name,paid_by,list_usd,provider_request_id,user_name\r\n.*,"rare_code","refused_request","","The provider refused the request.",0,"","\w+","","gateway",,"",""\r\n/);
     assert.match(await tollgate("spend", "--by", "error_code"), /^rare_code\s+2\s/m);
     assert.match(await tollgate("explain", "--receipt", (await failed(world, "poor", "Hello.")).id),
-      /^asked for m\nfailed with 402 budget_exceeded, kind monthly, scope team: The monthly budget/m);
+      /^asked for m\nfailed with 402 budget_exceeded, kind monthly, scope team: Team poor has used 0 of its monthly budget/m);
   },
 };
 
