@@ -120,15 +120,12 @@ static bool recount(struct limit_binding *b, const struct limit_table *table, st
 	return budget_meter_reserved(meter) == 0;
 }
 
-void limit_recount(const struct limit_binder *binder, struct shard *thread)
+/* Not inlined, so that an idle tick saves no registers for it. */
+__attribute__((noinline)) static void recount_some(const struct limit_binder *binder)
 {
-	struct limit_binding binding = limit_binding_of(binder);
 	struct limit_book *book = binder->book;
 	unsigned recounts = 0;
 
-	if (CONFIG(CLUSTER) && book->cluster)
-		user_reports_tick(binder, thread);
-	follow_clock(book, binder->settings, binder->store);
 	for (unsigned looks = MIN(book->recounts.count, LOOKS_MAX); looks && recounts < RECOUNTS_MAX; looks--) {
 		struct limit_entry *entry =
 			container_of(list_take_first(&book->recounts.entries), struct limit_entry, recount.link);
@@ -136,6 +133,7 @@ void limit_recount(const struct limit_binder *binder, struct shard *thread)
 
 		assert(entry->recount.until_ns); /* or limit_recount_add() would list it twice */
 		if (total_nusd != entry->recount.total_nusd) {
+			struct limit_binding binding = limit_binding_of(binder);
 			bool was_idle = budget_meter_reserved(entry->budget) == 0;
 
 			recounts++;
@@ -150,4 +148,13 @@ void limit_recount(const struct limit_binder *binder, struct shard *thread)
 			book->recounts.count--;
 		}
 	}
+}
+
+void limit_recount(const struct limit_binder *binder, struct shard *thread)
+{
+	if (CONFIG(CLUSTER) && binder->book->cluster)
+		user_reports_tick(binder, thread);
+	follow_clock(binder->book, binder->settings, binder->store);
+	if (binder->book->recounts.count)
+		recount_some(binder);
 }
