@@ -36,7 +36,7 @@ fuzz-y += replay_main.o json_reference.o fixture.o
 
 # The rooms of route/ that targets may link. The others are not compiled for them, since sanitizers make compiling slow.
 fuzzed_rooms := types providers settings cluster metering routing control/tenancy control/endpoints content/semantic \
-	content/memo content/guardrails content/cache provider_auth oidc control/snapshot
+	content/memo content/guardrails content/cache provider_auth oidc control/snapshot control/access
 
 $B/fuzz/account_discovery_fuzz: $B/route/serve/accounts/discovery.o $B/route/serve/accounts/grant.o
 $B/fuzz/history_rows_fuzz: $B/route/outputs/sinks/history_rows.o
