@@ -8,6 +8,7 @@
 #include "fuzz/fixture.h"
 #include "proto/llm/chat/chat.h"
 #include "route/serve/call/guard.h"
+#include "route/serve/call/user.h"
 #include "route/serve/realtime/session.h"
 
 enum { CHOICE_KEY = 3, CHOICE_NO_MONEY = 4 };
@@ -191,6 +192,13 @@ bool http_inner_start(
 	(void)outer, (void)head;
 	inner->body = body;
 	return true;
+}
+
+/* No session here names an end user. */
+bool call_user_has_budget(const struct call *call)
+{
+	assert(!call->user);
+	return false;
 }
 
 bool call_wake(struct call *call, enum call_step step)
