@@ -166,6 +166,7 @@ bool gossip_bridged(const struct gossip *gossip);
 /* False while a new node joins: it has loaded no member, and no peer has yet listed the same live members. */
 bool gossip_knows_members(const struct gossip *gossip);
 bool gossip_cloned(const struct gossip *gossip);      /* another process has our id; stays true until the next start */
+bool gossip_is_shut_out(const struct gossip *gossip); /* the members follow that process, though it has died */
 uint64_t gossip_time_ms(const struct gossip *gossip); /* the cluster's time: the median of the members' wall clocks */
 const struct gossip_counters *gossip_counters(const struct gossip *gossip);
 

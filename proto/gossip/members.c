@@ -55,6 +55,12 @@ bool gossip_cloned(const struct gossip *gossip)
 	return gossip->cloned;
 }
 
+/* A process that the members once took in is an original, and its operator decides between it and the copy. */
+bool gossip_is_shut_out(const struct gossip *gossip)
+{
+	return gossip->shut_out && !gossip_has_own_records(gossip);
+}
+
 size_t gossip_draw(struct gossip *gossip, bool wan, bool live, struct gossip_peer **drawn, size_t count)
 {
 	size_t seen = 0;
@@ -330,6 +336,8 @@ static void hear_of_self(struct gossip *gossip, const struct arrival *from, cons
 		return;
 	}
 	found_clone(gossip);
+	gossip->shut_out = news->state == GOSSIP_DEAD && gossip_compare_process(news->is.boot, news->is.instance,
+								 self->member.is.boot, self->member.is.instance) > 0;
 	pack_u64(&writer, news->is.instance);
 	if (gossip_allow(gossip, &self->clone_rate_ns, NS_PER_S, 1))
 		gossip_post_to_address(gossip, &news->is.address, news->is.id, MESSAGE_CLONE, packed(&writer));

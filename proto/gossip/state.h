@@ -183,7 +183,7 @@ struct gossip {
 	struct rand rand;
 	struct gossip_counters counters;
 	uint64_t now_ns, started_ns, alarm_rate_ns[GOSSIP_ALARMS];
-	bool started, cloned, bridged, recovered, caught_up, heads_seen, knows_members, progressed;
+	bool started, cloned, shut_out, bridged, recovered, caught_up, heads_seen, knows_members, progressed;
 
 	struct gossip_key keys[GOSSIP_KEYS_MAX];
 	uint64_t packet_seq;

@@ -71,7 +71,7 @@ void cluster_note_rollback(struct cluster *cluster)
 			: "Stop this node, and delete " REPLICA_ID_FILE " from its data directory.";
 
 	cluster_say(cluster, LOG_ERROR,
-		"the data directory was rolled back: it lacks receipts that this node had reported",
+		"the data directory was rolled back: the members know a later state of this node",
 		LOG_TEXT("detail", slice_of_string(remedy)));
 }
 

@@ -282,6 +282,22 @@ static void both_clones_find_out_but_a_restart_is_none(void **state)
 	assert_false(gossip_cloned(cores->gossip));
 }
 
+static void a_start_with_an_old_boot_number_finds_itself_shut_out(void **state)
+{
+	struct core *cores = joined(state, 3, 1);
+
+	core_crash(&cores[2], 0);
+	core_start(&cores[2]);
+	run_ms(state, 2000);
+	core_crash(&cores[2], 0);
+	cores[2].identity.boot -= 2;
+	core_start(&cores[2]);
+	run_ms(state, 1000);
+	assert_false(gossip_is_shut_out(cores[2].gossip)); /* the later process may still run */
+	run_ms(state, 30000);
+	assert_true(gossip_is_shut_out(cores[2].gossip));
+}
+
 static void a_wrong_clock_is_outvoted(void **state)
 {
 	struct core *cores = joined(state, 3, 1);
@@ -359,6 +375,7 @@ int main(void)
 		TEST(a_newcomer_knows_the_dead_when_it_has_caught_up),
 		TEST(pauses_of_five_seconds_kill_nobody_under_loss),
 		TEST(both_clones_find_out_but_a_restart_is_none),
+		TEST(a_start_with_an_old_boot_number_finds_itself_shut_out),
 		TEST(a_wrong_clock_is_outvoted),
 		TEST(the_oldest_live_member_sets_the_schema),
 		TEST(messages_and_fields_of_a_newer_version_are_skipped),

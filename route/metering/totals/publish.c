@@ -174,7 +174,9 @@ static uint32_t first_open_day(struct totals *totals)
 /* The original of a running copy also gets sheets that it never wrote. The alarm about the two says what to do. */
 void totals_note_rollback(struct totals *totals)
 {
-	if (totals->publisher.rolled_back || gossip_cloned(cluster_gossip(totals->cluster)))
+	const struct gossip *gossip = cluster_gossip(totals->cluster);
+
+	if (totals->publisher.rolled_back || (gossip_cloned(gossip) && !gossip_is_shut_out(gossip)))
 		return;
 	totals->publisher.rolled_back = true;
 	totals->publisher.speaks = false;
@@ -302,6 +304,8 @@ void totals_publish_tick(struct totals *totals)
 	const struct node_record *own = &totals->nodes[0].is;
 	uint64_t receipts = store_counts(totals->store).receipts;
 
+	if (gossip_is_shut_out(cluster_gossip(totals->cluster))) /* by a start that this store does not know of */
+		totals_note_rollback(totals);
 	admit_calls_after_rollback(totals);
 	if (publisher->working || !may_write(totals))
 		return;
