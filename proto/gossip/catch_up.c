@@ -1,6 +1,7 @@
 /*
  * Catches up with every member that responds. A member's first HEADS set the target, so later writes do not prolong the
  * wait. The timeout is counted in ticks, so a pause of this node makes no member seem silent.
+ * HEADS do not say what they answer, and may be old. They count from the ACK on that answers this catch-up's ping.
  */
 #include "proto/gossip/state.h"
 
@@ -52,6 +53,8 @@ void gossip_catch_up_tick(struct gossip *gossip)
 		if (!may_answer(peer) || !has_more(gossip, peer))
 			continue;
 		peer->catch_up.unanswered++;
+		if (!peer->session.fresh_seq)
+			gossip_ping_for_catch_up(gossip, peer);
 		gossip_ask_heads(gossip, peer);
 	}
 }
@@ -60,22 +63,34 @@ void gossip_catch_up(struct gossip *gossip)
 {
 	gossip->catching_up = true;
 	forget_heads(gossip);
-	FOR_OTHERS (peer, gossip)
+	gossip->catch_up_number = ++gossip->probe_number;
+	FOR_OTHERS (peer, gossip) {
 		peer->catch_up.unanswered = 0;
+		peer->session.fresh_seq = 0;
+	}
 	gossip_catch_up_tick(gossip);
 }
 
-void gossip_catch_up_note_head(const struct gossip_peer *peer, struct gossip_log *log, uint64_t have)
+static bool is_fresh(const struct arrival *from)
 {
-	if (peer->catch_up.compared || have <= log->catch_up.seq)
-		return;
-	log->catch_up.seq = have;
-	log->catch_up.source = peer->member.is.id;
+	return from->peer->session.fresh_seq && from->seq >= from->peer->session.fresh_seq;
 }
 
-void gossip_catch_up_note_part(struct gossip_peer *peer, unsigned part, bool last)
+void gossip_catch_up_note_head(const struct arrival *from, struct gossip_log *log, uint64_t have)
 {
+	if (!is_fresh(from) || from->peer->catch_up.compared || have <= log->catch_up.seq)
+		return;
+	log->catch_up.seq = have;
+	log->catch_up.source = from->peer->member.is.id;
+}
+
+void gossip_catch_up_note_part(const struct arrival *from, unsigned part, bool last)
+{
+	struct gossip_peer *peer = from->peer;
+
 	peer->catch_up.unanswered = 0;
+	if (!is_fresh(from))
+		return;
 	if (!peer->catch_up.parts)
 		peer->catch_up.instance = peer->session.instance;
 	peer->catch_up.parts |= 1u << part;

@@ -156,8 +156,9 @@ static uint64_t patience_ns(const struct gossip *gossip, const struct gossip_pee
 	return 2 * timers->tick_ns;
 }
 
-static void compare_head(struct gossip *gossip, struct gossip_peer *peer, struct unpacker *body, bool same_horizon)
+static void compare_head(struct gossip *gossip, const struct arrival *from, struct unpacker *body, bool same_horizon)
 {
+	struct gossip_peer *peer = from->peer;
 	struct gossip_log *log = gossip_take_log(gossip, body);
 	uint64_t have = gossip_take_seq(body, 0);
 	uint64_t top = gossip_take_seq(body, have);
@@ -166,7 +167,7 @@ static void compare_head(struct gossip *gossip, struct gossip_peer *peer, struct
 	if (!log || body->bad)
 		return;
 	log->head.known = MAX(log->head.known, have);
-	gossip_catch_up_note_head(peer, log, have);
+	gossip_catch_up_note_head(from, log, have);
 	if (!gossip->heads_seen)
 		log->first_known = have;
 	if (have > log->head.have && !log->own) {
@@ -197,11 +198,11 @@ void gossip_on_heads(struct gossip *gossip, const struct arrival *from, struct u
 	uint64_t their_horizon_s = unpack_u32(body);
 
 	while (unpack_has_more(body) && !body->bad)
-		compare_head(gossip, from->peer, body, their_horizon_s && their_horizon_s == horizon_s(gossip));
+		compare_head(gossip, from, body, their_horizon_s && their_horizon_s == horizon_s(gossip));
 	if (body->bad)
 		return;
 	gossip_follow_horizon(gossip, (uint32_t)their_horizon_s);
-	gossip_catch_up_note_part(from->peer, (unsigned)flags >> HEADS_PART_SHIFT, flags & HEADS_LAST);
+	gossip_catch_up_note_part(from, (unsigned)flags >> HEADS_PART_SHIFT, flags & HEADS_LAST);
 	if (!(flags & HEADS_LAST))
 		return;
 	/* A peer that is also starting may have nothing yet, so rely on it only if no other is found. */

@@ -24,6 +24,11 @@ void gossip_ping(struct gossip *gossip, struct gossip_peer *peer)
 		post_number(gossip, peer, MESSAGE_PING, 0);
 }
 
+void gossip_ping_for_catch_up(struct gossip *gossip, struct gossip_peer *peer)
+{
+	post_number(gossip, peer, MESSAGE_PING, gossip->catch_up_number);
+}
+
 void gossip_last_ping(struct gossip *gossip, struct gossip_peer *suspect)
 {
 	if (suspect->verdict_ns)
@@ -71,6 +76,8 @@ void gossip_on_ack(struct gossip *gossip, const struct arrival *from, struct unp
 
 	if (!number)
 		return;
+	if (number == gossip->catch_up_number && !from->peer->session.fresh_seq)
+		from->peer->session.fresh_seq = from->seq;
 	for (struct gossip_group *group = gossip->groups; group < gossip->groups + GROUPS; group++)
 		if (group->probe.target && group->probe.number == number)
 			probe_answered(gossip, group, from);

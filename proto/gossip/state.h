@@ -58,6 +58,7 @@ struct gossip_session {
 	uint32_t derived_from[GOSSIP_KEYS_MAX]; /* the fingerprint of each key's ring key */
 	uint64_t newest_seq, seen[REPLAY_WINDOW / 64];
 	uint64_t rate_ns;
+	uint64_t fresh_seq; /* the first packet that was surely sent after our catch-up began; 0: none yet */
 	bool knows_us;
 };
 
@@ -194,7 +195,7 @@ struct gossip {
 
 	struct gossip_group groups[GROUPS];
 	struct relay relays[RELAYS_MAX];
-	uint32_t probe_number;
+	uint32_t probe_number, catch_up_number;
 	unsigned health;  /* 0 is best */
 	int64_t clock_ms; /* the cluster's time minus our monotonic clock */
 	uint64_t hlc;
@@ -302,6 +303,7 @@ void gossip_members_tick(struct gossip *gossip, const struct gossip_group *group
 
 /* probe.c */
 void gossip_ping(struct gossip *gossip, struct gossip_peer *peer);
+void gossip_ping_for_catch_up(struct gossip *gossip, struct gossip_peer *peer);
 void gossip_last_ping(struct gossip *gossip, struct gossip_peer *suspect);
 void gossip_probe(struct gossip *gossip, struct gossip_group *group);
 void gossip_probe_tick(struct gossip *gossip);
@@ -368,8 +370,8 @@ void gossip_heads_tick(struct gossip *gossip, struct gossip_group *group);
 void gossip_check_start(struct gossip *gossip);
 
 /* catch_up.c */
-void gossip_catch_up_note_head(const struct gossip_peer *peer, struct gossip_log *log, uint64_t have);
-void gossip_catch_up_note_part(struct gossip_peer *peer, unsigned part, bool last);
+void gossip_catch_up_note_head(const struct arrival *from, struct gossip_log *log, uint64_t have);
+void gossip_catch_up_note_part(const struct arrival *from, unsigned part, bool last);
 void gossip_catch_up_tick(struct gossip *gossip);
 void gossip_catch_up_check(struct gossip *gossip);
 

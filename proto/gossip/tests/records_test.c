@@ -325,6 +325,22 @@ static void catching_up_waits_for_no_push_and_later_gaps_do_not_undo_it(void **s
 	assert_true(gossip_has_fetched(cores[1].gossip, origin));
 }
 
+static void catching_up_ignores_heads_from_before_it_began(void **state)
+{
+	struct core *cores = joined(state, 2, 2);
+
+	cores->network->wan_delay_ns = 400 * NS_PER_MS;
+	gossip_catch_up(cores[1].gossip);
+	core_wake(&cores[1]);
+	run_ms(state, 500);
+	core_write(cores, RECORD(CLASS_DURABLE, "a", "written while the first answer is on its way"));
+	run_ms(state, 100);
+	gossip_catch_up(cores[1].gossip);
+	while (gossip_catching_up(cores[1].gossip))
+		sim_step(cores->network->sim);
+	assert_non_null(gossip_first(cores[1].gossip, CLASS_DURABLE, SLICE("a")));
+}
+
 static void write_many_frames(struct core *core)
 {
 	static const char value[100000];
@@ -445,6 +461,7 @@ int main(void)
 		TEST(catching_up_ends_when_the_source_restarts_with_less),
 		TEST(catching_up_needs_every_datagram_of_the_heads),
 		TEST(catching_up_waits_for_no_push_and_later_gaps_do_not_undo_it),
+		TEST(catching_up_ignores_heads_from_before_it_began),
 		TEST(catching_up_goes_around_a_member_whose_frames_are_lost),
 		TEST(catching_up_includes_own_records_that_the_disk_has_lost),
 		TEST(a_record_that_one_member_holds_reaches_all_in_twenty_seconds),
