@@ -33,6 +33,7 @@ static void check_row(struct slice value)
 		assert(entry.lent >= 0 && entry.lent <= ESCROW_AMOUNT_MAX);
 	escrow_row_write(&writer, &row);
 	escrow_row_write_end(&writer, &row);
+	escrow_row_write_ancestor(&writer, &row);
 	assert(count == row.entry_count && !writer.full);
 	ceilings = unpacker_over(row.ceilings);
 	for (count = 0; escrow_ceiling_read(&ceilings, &ceiling); count++)

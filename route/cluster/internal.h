@@ -45,7 +45,6 @@ struct cluster_storage {
 	bool committing, failing;
 	bool sync_wanted, syncing; /* Gossip waits for the next commit, or for the running one. */
 	bool boot_durable;
-	bool knows_origin;     /* see cluster_may_count_spend() */
 	unsigned last_commits; /* begun since the start of PHASE_FLUSHING */
 	uint64_t committed_ns;
 };

@@ -48,18 +48,8 @@ enum ancestor_state cluster_ancestor_state(const struct cluster *cluster, uint64
 
 bool cluster_may_count_spend(struct cluster *cluster)
 {
-	cluster->storage.knows_origin =
-		cluster->storage.knows_origin ||
-		(cluster_origin(cluster) == REPLICA_SETTLED && gossip_recovered(cluster->gossip) &&
-			cluster_ancestor_state(cluster, cluster_restored_from(cluster)) != ANCESTOR_UNHEARD);
-	return cluster->storage.knows_origin && !cluster_must_restart(cluster);
-}
-
-int64_t cluster_inherited(const struct cluster *cluster, int64_t held, int64_t reported)
-{
-	bool runs = cluster_ancestor_state(cluster, cluster_restored_from(cluster)) == ANCESTOR_RUNS;
-
-	return runs || held < reported ? held : reported;
+	return cluster_origin(cluster) == REPLICA_SETTLED && gossip_recovered(cluster->gossip) &&
+	       !cluster_must_restart(cluster);
 }
 
 void cluster_note_rollback(struct cluster *cluster)

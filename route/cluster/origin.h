@@ -27,12 +27,6 @@ enum ancestor_state cluster_ancestor_state(const struct cluster *cluster, uint64
 /* Whether this node knows which of its store's receipts are its own. Leases and bookings wait until then. */
 bool cluster_may_count_spend(struct cluster *cluster);
 
-/*
- * Of an amount that the store held when this node began, the part that it leaves to cluster_restored_from(), whose
- * records show `reported`. That is all if the node runs. Otherwise this node reports what the other no longer can.
- */
-int64_t cluster_inherited(const struct cluster *cluster, int64_t held, int64_t reported);
-
 bool cluster_must_restart(const struct cluster *cluster); /* any thread; only a new process can have a new id */
 
 #endif

@@ -74,10 +74,7 @@ static int64_t most_booked_nusd(const struct order *order)
 	       (order->kind == ORDER_CALL ? order->billed_nusd : 0);
 }
 
-/*
- * A restored store reports and books what it finds unreported, and the members that it reaches in a storm may lack the
- * old node's last records.
- */
+/* A restored store books the batches that it finds unbooked, and in a storm it may lack the old node's last records. */
 static int64_t most_counted_nusd(const struct order *order)
 {
 	const struct world *world = order->history->world;
@@ -85,8 +82,8 @@ static int64_t most_counted_nusd(const struct order *order)
 	bool is_in_image = order->site == accident->source && order->first->sent_ns < accident->taken_ns;
 	bool was_cut_off = (world->faults & FAULTS_OF_LINKS) &&
 			   (!order->done_ns || order->done_ns + PAYMENT_SPREAD_NS > order->site->heard_ns + SPREAD_NS);
-	bool has_two_heirs = order->kind == ORDER_BATCH && world->spare_count > 1;
-	bool may_count_twice = is_in_image && order->site->state == SITE_DESTROYED && (was_cut_off || has_two_heirs);
+	bool may_count_twice = order->kind == ORDER_BATCH && is_in_image && order->site->state == SITE_DESTROYED &&
+			       (was_cut_off || world->spare_count > 1);
 
 	return (1 + may_count_twice) * most_booked_nusd(order);
 }
@@ -444,7 +441,7 @@ static bool check_statement(struct machine *machine, const struct statement *sta
 			if (!is_paid_by(order, payer))
 				continue;
 			least_nusd += is_exact(order) && !excused ? order->billed_nusd : 0;
-			most_nusd += order->kind == ORDER_BATCH ? most_counted_nusd(order) : most_booked_nusd(order);
+			most_nusd += most_counted_nusd(order);
 		}
 		if (nusd >= least_nusd && nusd <= most_nusd)
 			continue;

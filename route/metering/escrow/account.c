@@ -89,6 +89,8 @@ static void merge_row(struct escrow_row *row, const struct escrow_row *other)
 	row->spent = escrow_max(row->spent, other->spent);
 	row->lost = escrow_max(row->lost, other->lost);
 	row->inherited = escrow_max(row->inherited, other->inherited);
+	row->ancestor = row->ancestor ? row->ancestor : other->ancestor;
+	row->ancestor_used = escrow_max(row->ancestor_used, other->ancestor_used);
 	row->withdrawn = escrow_max(row->withdrawn, other->withdrawn);
 	row->announced = escrow_max(row->announced, other->announced);
 	row->told |= other->told;
@@ -96,10 +98,27 @@ static void merge_row(struct escrow_row *row, const struct escrow_row *other)
 		row->next_alert[i] = escrow_max(row->next_alert[i], other->next_alert[i]);
 }
 
-/* Only records count. A RETURN reaches only the home, which forgets it when the account closes. */
+/*
+ * Only the present record counts, so that all nodes get the same version. A RETURN reaches only the home, and a
+ * rolled-back node can replace a record by a lower one.
+ */
 static void note_recorded(struct escrow_holder *holder, const struct escrow_row *row)
 {
-	holder->recorded = escrow_max(holder->recorded, row->burnt + row->charged + row->spent);
+	holder->recorded = row->burnt + row->charged + row->spent;
+}
+
+bool escrow_merge_ancestor(struct escrow_account *account, const struct escrow_row *row)
+{
+	struct escrow_holder *ancestor;
+
+	if (!row->ancestor || row->ancestor == account->own.node)
+		return true;
+	ancestor = escrow_holder_of(account, row->ancestor);
+	if (!ancestor)
+		return false;
+	account->check_limit |= row->ancestor_used > ancestor->bequeathed;
+	ancestor->bequeathed = escrow_max(ancestor->bequeathed, row->ancestor_used);
+	return true;
 }
 
 static bool merge_record(struct escrow_account *account, const struct gossip_record *record)
@@ -117,7 +136,7 @@ static bool merge_record(struct escrow_account *account, const struct gossip_rec
 	while (escrow_entry_read(&entries, &entry))
 		if (!escrow_merge_entry(account, writer, &entry))
 			return false;
-	if (!escrow_merge_ceilings(account, row.ceilings))
+	if (!escrow_merge_ceilings(account, row.ceilings) || !escrow_merge_ancestor(account, &row))
 		return false;
 	account->check_limit |= escrow_debt(writer) || writer->forfeited;
 	/* Loans under a higher limit leave too many rights out for this node's. A balance's limit only rises. */
@@ -142,7 +161,7 @@ int64_t escrow_version(const struct escrow_holder *holder)
 
 int64_t escrow_exposure(const struct escrow_holder *holder)
 {
-	int64_t least = escrow_max(holder->row.spent, holder->floor);
+	int64_t least = escrow_max(escrow_known_spent(holder), holder->floor);
 
 	if (holder->forfeited == escrow_version(holder))
 		return least;
@@ -178,8 +197,8 @@ int64_t escrow_lost(const struct escrow_account *account)
 	int64_t sum = 0;
 
 	FOR_EACH_HOLDER (holder, account)
-		sum = escrow_add(sum,
-			holder->row.lost + escrow_min(holder->written_off, escrow_gone(holder) - holder->row.spent));
+		sum = escrow_add(sum, holder->row.lost + escrow_min(holder->written_off,
+								 escrow_gone(holder) - escrow_known_spent(holder)));
 	return sum;
 }
 
@@ -345,6 +364,7 @@ bool escrow_account_save(struct escrow_account *account)
 		write_entries(account, &writer);
 		escrow_row_write_end(&writer, row);
 		escrow_write_ceilings(account, &writer);
+		escrow_row_write_ancestor(&writer, row);
 		account->dirty = !write_row(account, packed(&writer));
 		free(writer.start);
 	}
@@ -365,7 +385,21 @@ struct summary {
 	struct escrow_holder own;
 	uint64_t workspace;
 	int64_t highest_limit, spent_elsewhere, lost_elsewhere;
+	bool lacks_bequest; /* a restored store has more of a node's receipts than that node's row */
 };
+
+static bool exceeds_ancestor(
+	const struct escrow *escrow, const struct gossip_record *record, const struct escrow_row *row)
+{
+	struct escrow_row ancestor;
+	struct unpacker entries;
+
+	if (!row->ancestor || row->ancestor == escrow->self)
+		return false;
+	record = gossip_get(escrow->gossip, record->class, record->id, row->ancestor);
+	return !record || !escrow_row_read(record->value, &ancestor, &entries) ||
+	       row->ancestor_used > ancestor.spent + ancestor.inherited;
+}
 
 static void summarize(const struct escrow *escrow, struct summary *summary, const struct gossip_record *record)
 {
@@ -378,6 +412,7 @@ static void summarize(const struct escrow *escrow, struct summary *summary, cons
 	if (!escrow_row_read(record->value, &row, &entries))
 		return;
 	summary->workspace = row.workspace;
+	summary->lacks_bequest |= exceeds_ancestor(escrow, record, &row);
 	summary->highest_limit = escrow_max(summary->highest_limit, row.limit);
 	if (record->origin == own->node) {
 		own->row = row;
@@ -417,7 +452,7 @@ void escrow_rights_review(void *context, const struct gossip_record *record)
 			account->used_ns = escrow->now_ns;
 			escrow_account_wake(account);
 		}
-	} else if (escrow_has_written_off_hold(escrow, &id)) { /* no row has it, so the account's step shows it */
+	} else if (sum.lacks_bequest || escrow_has_written_off_hold(escrow, &id)) { /* only a step sums these */
 		account = escrow_account_open(escrow, &id, sum.workspace);
 		if (account)
 			escrow_account_wake(account);
@@ -459,14 +494,15 @@ static void tell_unaccounted(
 		escrow->host.context, id, row.workspace, escrow_add(sum.lost_elsewhere, sum.own.row.lost));
 }
 
-/* A peer knows of blocks that this node's disk has forgotten. They count as spent. */
-static void write_off(struct escrow_account *account, int64_t amount)
+/* A peer knows of blocks that this node's disk has forgotten. What it knows no spend for is unaccounted money. */
+static void write_off(struct escrow_account *account, int64_t amount, int64_t spent)
 {
 	struct escrow_share *share = account->terms.meter.share;
 
 	if (amount <= 0 || !share)
 		return;
 	share->offset = escrow_min(share->offset + amount, ESCROW_AMOUNT_MAX);
+	account->own.row.lost = escrow_add(account->own.row.lost, escrow_max(0, amount - spent));
 	account->dirty = true;
 }
 
@@ -484,10 +520,10 @@ void escrow_rights_changed(void *context, const struct gossip_record *record, co
 	tell_unaccounted(escrow, &id, record);
 	account = trie_get(&escrow->accounts, record->id);
 	if (account) {
-		int64_t block = escrow_block(&account->own);
+		int64_t block = escrow_block(&account->own), spent = account->own.row.spent;
 
 		escrow->broken |= !merge_record(account, record);
-		write_off(account, escrow_block(&account->own) - block);
+		write_off(account, escrow_block(&account->own) - block, account->own.row.spent - spent);
 		escrow_account_wake(account);
 	} else if (escrow_may_write(escrow)) {
 		escrow_rights_review(escrow, record);

@@ -50,6 +50,7 @@ struct escrow_holder {
 	int64_t lent, borrowed;    /* the sums of the known loans from and to this node */
 	int64_t recorded;          /* the part of escrow_version() that its last record gives */
 	int64_t reported;          /* its spend, if a report is newer than its row */
+	int64_t bequeathed;        /* the most that a store restored from it has of its receipts; 0 in `own` */
 	int64_t forfeited;
 	int64_t floor;       /* it counts as having at least this much: see holds.h */
 	int64_t written_off; /* the part of `floor` that a forfeit has made unaccounted money */
@@ -146,10 +147,16 @@ static inline int64_t escrow_unseen_mints(const struct escrow_holder *holder)
 	return escrow_max(0, holder->ceiling - escrow_settled_ceiling(&holder->row));
 }
 
-/* What the node's row has spent, and what a forfeit has written off beyond that. */
+/* A restored store may have receipts that the node has not reported yet, or never will. They count once either way. */
+static inline int64_t escrow_known_spent(const struct escrow_holder *holder)
+{
+	return escrow_max(holder->row.spent, holder->bequeathed - holder->row.inherited);
+}
+
+/* What the node has spent, and what a forfeit has written off beyond that. */
 static inline int64_t escrow_gone(const struct escrow_holder *holder)
 {
-	return escrow_max(holder->row.spent, holder->written_off ? holder->floor : 0);
+	return escrow_max(escrow_known_spent(holder), holder->written_off ? holder->floor : 0);
 }
 
 static inline int64_t escrow_block(const struct escrow_holder *holder)
@@ -169,6 +176,7 @@ void escrow_account_wake(struct escrow_account *account);
 bool escrow_account_save(struct escrow_account *account); /* writes the row if it is dirty */
 struct escrow_holder *escrow_holder_of(struct escrow_account *account, uint64_t node);
 bool escrow_merge_entry(struct escrow_account *account, struct escrow_holder *writer, const struct escrow_entry *entry);
+bool escrow_merge_ancestor(struct escrow_account *account, const struct escrow_row *row);
 int64_t escrow_lent(const struct escrow_holder *lender, uint64_t node);
 int64_t escrow_version(const struct escrow_holder *holder);
 int64_t escrow_exposure(const struct escrow_holder *holder); /* the most that the node can have spent */

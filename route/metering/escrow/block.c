@@ -58,10 +58,10 @@ static void release_idle(struct escrow_account *account)
 	account->dirty = true;
 }
 
-/* A restored store has receipts that the old node's row counts already. */
+/* A restored store's old receipts are the old node's spend, also where that node's row lacks them. */
 static void inherit(struct escrow_account *account)
 {
-	const struct escrow *escrow = account->escrow;
+	struct escrow *escrow = account->escrow;
 	struct escrow_row *row = &account->own.row;
 	int64_t reported = 0;
 
@@ -71,7 +71,13 @@ static void inherit(struct escrow_account *account)
 		if (holder->node == escrow->settings.restored_from)
 			reported = holder->row.spent + holder->row.inherited;
 	row->inherited = escrow->host.inherited(escrow->host.context, &account->terms, reported);
-	account->dirty |= row->inherited > 0;
+	if (!row->inherited)
+		return;
+	row->ancestor = escrow->settings.restored_from;
+	row->ancestor_used = escrow_max(0, row->inherited - account->seen_lost);
+	escrow->broken |= !escrow_merge_ancestor(account, row);
+	account->dirty = true;
+	account->urgent |= row->ancestor_used > reported;
 }
 
 /*

@@ -105,11 +105,19 @@ void escrow_row_write_end(struct packer *writer, const struct escrow_row *row)
 {
 	for (unsigned i = 0; row->told && i < BUDGET_MARKS; i++)
 		pack_varint(writer, (uint64_t)row->next_alert[i]);
-	if (!row->withdrawn && !row->announced && !row->ceiling_count)
+	if (!row->withdrawn && !row->announced && !row->ceiling_count && !row->ancestor)
 		return;
 	pack_varint(writer, (uint64_t)row->withdrawn);
 	pack_varint(writer, (uint64_t)escrow_add(row->minted, -row->announced));
 	pack_varint(writer, row->ceiling_count);
+}
+
+void escrow_row_write_ancestor(struct packer *writer, const struct escrow_row *row)
+{
+	if (!row->ancestor)
+		return;
+	pack_u64(writer, row->ancestor);
+	pack_varint(writer, (uint64_t)row->ancestor_used);
 }
 
 static bool read_ceilings(struct unpacker *reader, struct escrow_row *row)
@@ -151,7 +159,11 @@ bool escrow_row_read(struct slice value, struct escrow_row *row, struct unpacker
 		return false;
 	for (unsigned i = 0; i < BUDGET_MARKS; i++)
 		row->next_alert[i] = row->told && unpack_has_more(&reader) ? escrow_take_amount(&reader) : 0;
-	return read_ceilings(&reader, row);
+	if (!read_ceilings(&reader, row))
+		return false;
+	row->ancestor = unpack_has_more(&reader) ? unpack_u64(&reader) : 0;
+	row->ancestor_used = row->ancestor ? escrow_take_amount(&reader) : 0;
+	return !reader.bad;
 }
 
 void escrow_ceiling_write(struct packer *writer, const struct escrow_ceiling *ceiling)

@@ -10,7 +10,7 @@
 
 enum {
 	ESCROW_ID_BYTES = 13,
-	ESCROW_ROW_BYTES_MAX = 178, /* without its entries and ceilings */
+	ESCROW_ROW_BYTES_MAX = 196, /* without its entries and ceilings */
 	ESCROW_ENTRY_BYTES_MAX = 38,
 	ESCROW_CEILING_BYTES_MAX = 18,
 	ESCROW_SCOPE_ID_BYTES_MAX = 300,
@@ -38,6 +38,9 @@ struct escrow_row {
 			    */
 	uint64_t ceiling_count;
 	struct slice ceilings; /* set by the reader, and points into the record */
+	/* After the ceilings, and only after a restore: the node whose receipts are inherited, and their sum. */
+	uint64_t ancestor;
+	int64_t ancestor_used;
 };
 
 /* The most that a node may have minted or withdrawn. */
@@ -108,7 +111,8 @@ void escrow_message_write(struct packer *writer, const struct escrow_message *me
 
 /* These return false for bytes that no writer makes. */
 bool escrow_id_read(struct slice bytes, struct escrow_id *id);
-void escrow_row_write_end(struct packer *writer, const struct escrow_row *row); /* after its entries */
+void escrow_row_write_ancestor(struct packer *writer, const struct escrow_row *row); /* after the ceilings */
+void escrow_row_write_end(struct packer *writer, const struct escrow_row *row);      /* after its entries */
 bool escrow_row_read(struct slice value, struct escrow_row *row, struct unpacker *entries);
 bool escrow_entry_read(struct unpacker *entries, struct escrow_entry *entry);        /* also false after the last */
 bool escrow_ceiling_read(struct unpacker *ceilings, struct escrow_ceiling *ceiling); /* likewise */

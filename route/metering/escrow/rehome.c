@@ -17,7 +17,7 @@ struct visit {
 static int64_t risk_in(const struct escrow_account *account, const struct escrow_holder *lost)
 {
 	const struct escrow_term *term = &account->workspace->term;
-	int64_t limit = 0, risk = escrow_exposure(lost) - lost->row.spent;
+	int64_t limit = 0, risk = escrow_exposure(lost) - escrow_known_spent(lost);
 
 	FOR_EACH_HOLDER (holder, account)
 		limit = escrow_max(limit, holder->row.limit);

@@ -288,9 +288,7 @@ static int64_t inherited(void *context, const struct escrow_terms *terms, int64_
 		held = terms->calendar && *terms->calendar
 			       ? -1
 			       : service->options.inherited_nusd(service->options.context, &terms->id);
-	if (held < 0)
-		return escrow_min(escrow_add(used, lost), reported);
-	return cluster_inherited(service->options.cluster, escrow_add(escrow_min(held, used), lost), reported);
+	return held < 0 ? escrow_min(escrow_add(used, lost), reported) : escrow_add(escrow_min(held, used), lost);
 }
 
 static void unaccounted(void *context, const struct escrow_id *id, uint64_t workspace, int64_t nusd)

@@ -2,7 +2,8 @@
  * USAGE: what each node's receipts of a workspace come to in a day, for the ledger's lines and the watch over spending.
  *
  *   id:    u32 day, the workspace's id
- *   value: spend, hosted spend and hosted calls; then the same of a restored store's old receipts, which do not count
+ *   value: spend, hosted spend and hosted calls. A restored store adds the same for the old receipts that its old node
+ *          counts, and which come off; and then for all of its old receipts.
  */
 #include "route/cluster/origin.h"
 #include "route/cluster/record_classes.h"
@@ -14,7 +15,7 @@ enum { WATCHED_DAYS = 9, HISTORY_DAYS = 3660, DAY_S = 86400 };
 #define LOOK_NS (2 * NS_PER_S)
 
 struct day_record {
-	struct ledger_day counted, inherited;
+	struct ledger_day counted, inherited, restored;
 };
 
 static void take_day(struct unpacker *reader, struct ledger_day *day)
@@ -38,6 +39,7 @@ static struct day_record read_record(const struct gossip_record *record)
 
 	take_day(&reader, &read.counted);
 	take_day(&reader, &read.inherited);
+	take_day(&reader, &read.restored);
 	return read;
 }
 
@@ -85,6 +87,8 @@ static void count(struct escrow_service *service, const struct gossip_record *re
 	assert_on_shard(service->thread);
 	if (!tenant)
 		return;
+	if (record->origin == cluster_restored_from(service->options.cluster))
+		tenant->total_nusd = -1; /* the next look leaves to that node what it has reported late */
 	add_change(&change, &before->inherited, &now.inherited);
 	if (record->origin == cluster_self(service->options.cluster)->id)
 		tenant->hosted_nusd =
@@ -140,38 +144,49 @@ int escrow_each_day_elsewhere(void *context, struct slice workspace, ledger_visi
 
 /* ---- this node's usage ---- */
 
-static struct ledger_day inherited_of(
-	const struct cluster *cluster, const struct ledger_day *held, const struct ledger_day *reported)
+/* This node counts the old receipts that the old node has not reported, until it does. */
+static void inherit(struct day_record *own, const struct ledger_day *reported)
 {
-	return (struct ledger_day){.spend_nusd = cluster_inherited(cluster, held->spend_nusd, reported->spend_nusd),
-		.hosted_nusd = cluster_inherited(cluster, held->hosted_nusd, reported->hosted_nusd),
-		.hosted_calls = cluster_inherited(cluster, held->hosted_calls, reported->hosted_calls)};
+	struct ledger_day *day = &own->inherited;
+
+	day->spend_nusd = escrow_max(day->spend_nusd, escrow_min(own->restored.spend_nusd, reported->spend_nusd));
+	day->hosted_nusd = escrow_max(day->hosted_nusd, escrow_min(own->restored.hosted_nusd, reported->hosted_nusd));
+	day->hosted_calls =
+		escrow_max(day->hosted_calls, escrow_min(own->restored.hosted_calls, reported->hosted_calls));
+}
+
+static bool has_grown(const struct ledger_day *now, const struct ledger_day *before)
+{
+	return now->spend_nusd > before->spend_nusd || now->hosted_calls > before->hosted_calls;
 }
 
 static void publish_day(struct escrow_service *service, struct escrow_tenant *tenant, const struct ledger_day *day)
 {
 	const struct cluster *cluster = service->options.cluster;
 	struct gossip *gossip = escrow_gossip(service);
-	uint8_t id_bytes[GOSSIP_ID_BYTES_MAX], value_bytes[6 * PACK_VARINT_BYTES_MAX];
+	uint8_t id_bytes[GOSSIP_ID_BYTES_MAX], value_bytes[9 * PACK_VARINT_BYTES_MAX];
 	struct packer id = PACKER(id_bytes), value = PACKER(value_bytes);
 	struct gossip_record record = {.class = RECORD_CLASS_USAGE,
 		.origin = cluster_self(cluster)->id,
 		.expires_s = day->hosted_calls ? 0 : (day->day + WATCHED_DAYS) * DAY_S};
 	const struct gossip_record *own;
-	struct day_record before, restored;
-	struct ledger_day inherited;
+	struct day_record before, now, ancestor;
 
 	pack_fixed(&id, day->day, 4);
 	pack_slice(&id, slice_of_string(tenant->id));
 	record.id = packed(&id);
 	own = gossip_get(gossip, record.class, record.id, record.origin);
-	before = read_record(own);
-	if (day->spend_nusd <= before.counted.spend_nusd && day->hosted_calls <= before.counted.hosted_calls)
+	now = before = read_record(own);
+	if (!own && !tenant->usage_ns && cluster_restored_from(cluster))
+		now.restored = *day;
+	ancestor = read_record(gossip_get(gossip, record.class, record.id, cluster_restored_from(cluster)));
+	inherit(&now, &ancestor.counted);
+	if (!has_grown(day, &before.counted) && !has_grown(&now.inherited, &before.inherited))
 		return;
-	restored = read_record(gossip_get(gossip, record.class, record.id, cluster_restored_from(cluster)));
-	inherited = own || tenant->usage_ns ? before.inherited : inherited_of(cluster, day, &restored.counted);
-	put_day(&value, day);
-	put_day(&value, &inherited);
+	put_day(&value, has_grown(day, &before.counted) ? day : &before.counted);
+	put_day(&value, &now.inherited);
+	if (now.restored.spend_nusd || now.restored.hosted_calls)
+		put_day(&value, &now.restored);
 	record.value = packed(&value);
 	if (gossip_write(gossip, &record, NULL) == 0)
 		count(service, &record, &before);

@@ -222,6 +222,48 @@ static void a_forfeit_counts_though_the_home_has_heard_that_all_is_back(void **s
 	assert_true(spends(&nodes[0], LIMIT - 100, LIMIT));
 }
 
+static int64_t whole_meter(void *context, const struct escrow_terms *terms, int64_t reported)
+{
+	(void)context;
+	(void)reported;
+	return *terms->meter.used;
+}
+
+/* The old node has spent 3,000 and reported 1,000 when it is cut off. Another node starts from its backup. */
+static void restore_unreported_spend(void)
+{
+	assert_true(spends(&nodes[1], 1000, LIMIT));
+	run_ms(3000);
+	assert_true(spends(&nodes[1], 2000, LIMIT));
+	core_isolate(nodes[1].core, 30 * NS_PER_S);
+	nodes[2].used = 3000;
+	nodes[2].escrow->host.inherited = whole_meter;
+	nodes[2].escrow->settings.restored_from = nodes[1].core->identity.id;
+	assert_true(spends(&nodes[2], 1, LIMIT));
+	run_ms(3000);
+	assert_int_equal(nodes[0].share.elsewhere, 3001);
+}
+
+static void restored_spend_counts_once_when_its_old_node_returns(void **state)
+{
+	(void)state;
+	restore_unreported_spend();
+	run_ms(120000);
+	assert_int_equal(nodes[0].share.elsewhere, 3001);
+	assert_true(spends(&nodes[0], LIMIT - 3001, LIMIT));
+}
+
+static void a_forfeit_does_not_free_restored_spend(void **state)
+{
+	(void)state;
+	restore_unreported_spend();
+	lose(&nodes[1]);
+	forfeit(&nodes[0], &nodes[1]);
+	run_ms(120000);
+	assert_false(spends(&nodes[0], LIMIT - 3000, LIMIT));
+	assert_true(spends(&nodes[0], LIMIT - 3001, LIMIT));
+}
+
 /* Tries again, as a client does, while the money is said to be out of reach. */
 static enum escrow_verdict last_verdict(struct node *node, int64_t amount)
 {
@@ -581,6 +623,8 @@ int main(void)
 		TEST(a_lower_limit_counts_spend_that_is_learnt_later),
 		TEST(nodes_with_a_lower_limit_do_not_each_spend_its_rest),
 		TEST(a_forfeit_outlasts_the_open_account),
+		TEST(restored_spend_counts_once_when_its_old_node_returns),
+		TEST(a_forfeit_does_not_free_restored_spend),
 		TEST(a_forfeit_at_another_node_counts_at_the_home),
 		TEST(a_forfeit_counts_though_the_home_has_heard_that_all_is_back),
 		TEST(a_recall_does_not_miss_a_loan_between_peers),
