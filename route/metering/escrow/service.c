@@ -348,10 +348,10 @@ static void configure(struct escrow_service *service)
 /* The first look takes a restored store's receipts for inherited ones, so it must precede the first lease. */
 static void note_inheritance(struct escrow_service *service)
 {
-	if (service->has_noted_inheritance || !cluster_restored_from(service->options.cluster) || !may_look(service))
+	if (!service->speaks || !may_look(service) || !escrow_usage_inherits(service))
 		return;
-	service->has_noted_inheritance = true;
 	look_at_tenants(service, SIZE_MAX);
+	escrow_usage_end_inheritance(service);
 }
 
 static void run(struct turn_hook *hook)

@@ -41,9 +41,8 @@ struct escrow_service {
 	struct store_work last_count; /* before an exit, waits until the store has counted all receipts */
 	enum escrow_phase last_phase; /* follows that count */
 	bool counting;
-	bool served_alone;  /* as in struct escrow_settings */
-	bool awaits_origin; /* as the escrow was last told */
-	bool has_noted_inheritance;
+	bool served_alone;    /* as in struct escrow_settings */
+	bool awaits_origin;   /* as the escrow was last told */
 	pthread_mutex_t lock; /* guards `tenants` and `turns` */
 	struct trie tenants;
 	struct list turns; /* the tenants, the next to be looked at first */
@@ -76,6 +75,8 @@ void escrow_top_ups_answer(struct escrow_service *service);
 bool escrow_has_open_top_up(struct escrow_service *service, struct escrow_tenant *tenant);
 
 void escrow_usage_open(struct escrow_service *service);
+bool escrow_usage_inherits(struct escrow_service *service); /* it takes all receipts that it finds for old ones */
+void escrow_usage_end_inheritance(struct escrow_service *service);
 void escrow_usage_look(struct escrow_service *service, struct escrow_tenant *tenant);
 
 void escrow_check_home(struct escrow_service *service, const struct escrow_tenant *tenant, uint64_t holder);

@@ -4,6 +4,8 @@
  *   id:    u32 day, the workspace's id
  *   value: spend, hosted spend and hosted calls. A restored store adds the same for the old receipts that its old node
  *          counts, and which come off; and then for all of its old receipts.
+ *
+ * A record with an id too short for a day says that a restored store has noted all of its old receipts.
  */
 #include "route/cluster/origin.h"
 #include "route/cluster/record_classes.h"
@@ -13,6 +15,7 @@
 
 enum { WATCHED_DAYS = 9, HISTORY_DAYS = 3660, DAY_S = 86400 };
 #define LOOK_NS (2 * NS_PER_S)
+#define NOTED_ID SLICE("n")
 
 struct day_record {
 	struct ledger_day counted, inherited, restored;
@@ -160,6 +163,21 @@ static bool has_grown(const struct ledger_day *now, const struct ledger_day *bef
 	return now->spend_nusd > before->spend_nusd || now->hosted_calls > before->hosted_calls;
 }
 
+bool escrow_usage_inherits(struct escrow_service *service)
+{
+	const struct cluster *cluster = service->options.cluster;
+
+	return cluster_restored_from(cluster) &&
+	       !gossip_get(escrow_gossip(service), RECORD_CLASS_USAGE, NOTED_ID, cluster_self(cluster)->id);
+}
+
+/* If memory runs out, the next turn tries again. */
+void escrow_usage_end_inheritance(struct escrow_service *service)
+{
+	gossip_write(
+		escrow_gossip(service), &(struct gossip_record){.class = RECORD_CLASS_USAGE, .id = NOTED_ID}, NULL);
+}
+
 static void publish_day(struct escrow_service *service, struct escrow_tenant *tenant, const struct ledger_day *day)
 {
 	const struct cluster *cluster = service->options.cluster;
@@ -177,7 +195,7 @@ static void publish_day(struct escrow_service *service, struct escrow_tenant *te
 	record.id = packed(&id);
 	own = gossip_get(gossip, record.class, record.id, record.origin);
 	now = before = read_record(own);
-	if (!own && !tenant->usage_ns && cluster_restored_from(cluster))
+	if (!own && escrow_usage_inherits(service))
 		now.restored = *day;
 	ancestor = read_record(gossip_get(gossip, record.class, record.id, cluster_restored_from(cluster)));
 	inherit(&now, &ancestor.counted);
