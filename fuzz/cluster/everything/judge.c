@@ -620,6 +620,20 @@ static int64_t most_taken_nusd(const struct order *order, uint64_t since_ns)
 	return order->kind == ORDER_BATCH ? BATCH_LINES * worst_nusd / 2 : worst_nusd;
 }
 
+/* A lease that an owner has announced for a waiting call goes with that owner, wherever the call was. */
+static int64_t most_announced_nusd(struct history *history, enum payer payer)
+{
+	int64_t nusd = 0;
+
+	FOR_EACH_SITE (site, history)
+		FOR_EACH_ORDER (order, history)
+			if (site->state == SITE_DESTROYED && order->payer == payer && order->site != site &&
+				order->first->status == 503 && order->first->sent_ns > site->heard_ns + SPREAD_NS &&
+				order->first->sent_ns < site->destroyed_ns)
+				nusd = MAX(nusd, price_nusd(PROMPT_BYTES_MAX, order->max_tokens));
+	return nusd;
+}
+
 static bool may_lack_money(const struct order *refused, const struct ask *ask)
 {
 	struct history *history = refused->history;
@@ -630,6 +644,8 @@ static bool may_lack_money(const struct order *refused, const struct ask *ask)
 	FOR_EACH_ORDER (order, history)
 		if (order->payer == refused->payer && (order->payer != PAYER_RUNS || order->run == refused->run))
 			left_nusd -= most_taken_nusd(order, ask->sent_ns);
+	if (ask->status == 503 && refused->payer == PAYER_BUDGET)
+		left_nusd -= most_announced_nusd(history, PAYER_BUDGET);
 	return left_nusd < most_written_off_nusd(history, refused->payer);
 }
 
