@@ -32,6 +32,7 @@ struct round {
 	unsigned open;
 	int missing; /* replies that count */
 	bool by_majority;
+	bool hears_stopping; /* no reply is needed, so a member that is stopping may be the last that has the rows */
 	char body[ID_BYTES + RUN_PACKED_BYTES_MAX];
 	struct question questions[];
 };
@@ -55,7 +56,8 @@ static void advance(struct round *round)
 {
 	bool reached = round->missing <= 0;
 
-	if (round->exchange && (!round->open || (reached && !round->exchange->waits_for_all))) {
+	if (round->exchange &&
+		(!round->open || (reached && !round->exchange->waits_for_all && !round->hears_stopping))) {
 		if (round->exchange->waits_for_all)
 			run_writers_end_claims(round->exchange, now_s());
 		end(round->exchange, reached);
@@ -168,6 +170,8 @@ static void ask_members(struct round *round, const struct cluster_member **membe
 		round->open++;
 		cluster_call_start(cluster, &question->call);
 	}
+	for (unsigned i = 1; i < count && !round->by_majority && !round->missing; i++)
+		round->hears_stopping |= members[i]->state == CLUSTER_ALIVE;
 	/* A node that is still joining may know no member, or only some that are stopping. */
 	if (!round->by_majority && strict && !round->missing && has_other_seed(cluster))
 		round->missing = count == 1 || !gossip_knows_members(cluster_gossip(cluster));
