@@ -165,7 +165,8 @@ static uint64_t find_predecessor(const struct cluster *cluster)
 
 /*
  * A node of `join` asks for the vote of its predecessor, by the two changes that an operator would make. It is added
- * first, so that takeover stays on. If the predecessor was forced out, it asks only while voters are missing.
+ * first, so that takeover stays on. If the predecessor was forced out, it asks only while voters are missing. A node
+ * that an operator has removed asks for no vote, but still for the end of its predecessor's.
  */
 static void succeed_predecessor(struct cluster_voters *voters)
 {
@@ -178,11 +179,10 @@ static void succeed_predecessor(struct cluster_voters *voters)
 	if (!predecessor || !count || cluster->life.phase != PHASE_SPEAKING || self->draining ||
 		!list_empty(&voters->changes) || !gossip_caught_up(cluster->gossip) || !is_listed(cluster, self->is.id))
 		return;
-	if (majority_is_voter(majority, self->is.id)) {
+	if (majority_is_voter(majority, self->is.id) || cluster_is_dismissed(cluster, self->is.id)) {
 		if (count > MAJORITY_VOTERS_MIN)
 			majority_change(majority, predecessor, false);
 	} else if ((majority_is_voter(majority, predecessor) || count < MAJORITY_VOTERS_MIN) &&
-		   !cluster_is_dismissed(cluster, self->is.id) &&
 		   cluster_now_ns(cluster) - cluster->life.since_ns >= PROBATION_NS) {
 		majority_change(majority, self->is.id, true);
 	}
