@@ -57,7 +57,7 @@ static bool has_records(struct totals *totals)
 	return has_fetched;
 }
 
-/* Whether the node has at least as many receipts on each day as the backup had. */
+/* Whether the node has at least as many receipts on each day as the backup had. A name alone needs one receipt. */
 static bool covers(struct totals *totals, const struct totals_node *node)
 {
 	const struct totals_node *self = &totals->nodes[0];
@@ -73,7 +73,7 @@ static bool covers(struct totals *totals, const struct totals_node *node)
 			return false;
 		has_any |= inherited.counted_changes.receipts > 0;
 	}
-	return has_any;
+	return has_any || node->is.store_id == cluster_identity(totals->cluster)->restored_from;
 }
 
 /*
