@@ -82,12 +82,12 @@ struct site {
 	bool probed;         /* the load balancer is waiting for its /readyz */
 	bool asked_to_leave; /* and it has neither refused nor stopped */
 	bool left_in_a_storm, forfeited;
-	bool rolled_back;  /* it is destroyed, and its machine has returned with a snapshot of it */
-	bool ran_unaware;  /* and that has gone on under its id, since no member told it within 3 s */
-	uint64_t heard_ns; /* what it had booked until then has had 10 s to reach the others */
-	uint64_t destroyed_ns;
-	struct config_version config; /* that is on its disk */
-	unsigned offered_start;       /* the start of its machine that has been told of that version */
+	bool rolled_back;                    /* it is destroyed, and its machine has returned with a snapshot of it */
+	bool ran_unaware;                    /* and that has gone on under its id, since no member told it within 3 s */
+	uint64_t heard_ns;                   /* what it had booked until then has had 10 s to reach the others */
+	uint64_t destroyed_ns, power_cut_ns; /* the last power cut before that */
+	struct config_version config;        /* that is on its disk */
+	unsigned offered_start;              /* the start of its machine that has been told of that version */
 };
 
 /* What one client wants, over all the requests that this takes. Its id is the marker of book.h. */

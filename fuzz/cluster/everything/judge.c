@@ -37,10 +37,10 @@ static _Noreturn void wrong_answer(const struct ask *ask, const char *property, 
 /* In the mode `process`, a power cut takes what was written before it. */
 static bool power_cut_may_lose(const struct order *order)
 {
-	const struct machine *machine = order->site->machine;
+	const struct site *site = order->site;
 
-	return strcmp(order->history->world->durability, "power") != 0 && machine &&
-	       machine->forgot_ns >= order->first->sent_ns && order->site->state != SITE_DESTROYED;
+	return strcmp(order->history->world->durability, "power") != 0 && site->machine &&
+	       (site->state == SITE_DESTROYED ? site->power_cut_ns : site->machine->forgot_ns) >= order->first->sent_ns;
 }
 
 /* Whether its node must have booked exactly its bill. The search for an unconfirmed batch needs the right time. */

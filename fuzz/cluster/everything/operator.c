@@ -190,6 +190,7 @@ static void on_destruction(struct sim_event *event)
 	if (site->state != SITE_THERE)
 		return;
 	site->state = SITE_DESTROYED;
+	site->power_cut_ns = machine->forgot_ns;
 	site->destroyed_ns = sim_now_ns(history->world->sim);
 	if (accidents_replace_disk(machine))
 		return;
