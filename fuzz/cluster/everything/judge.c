@@ -231,12 +231,12 @@ bool judge_may_be_unknown(const struct order *order)
 	return !order->has_batch && power_cut_may_lose(order);
 }
 
-/* A leaving node takes no request. */
+/* A leaving node takes no request, nor does a single gateway that is stopped so that it can join a cluster. */
 static bool is_draining(const struct order *order, const struct ask *ask)
 {
 	return slice_contains(bytes_slice(&ask->body), SLICE("\"code\":\"draining\"")) &&
 	       (site_of(ask->machine)->asked_to_leave || site_is_gone(site_of(ask->machine)) ||
-		       order->site->asked_to_leave);
+		       order->site->asked_to_leave || (ask->machine->world->begins_alone && ask->machine->gone));
 }
 
 /* An id that is lost gets 503 too, while any node that might have it is down. */
