@@ -240,6 +240,14 @@ void cluster_stay(struct cluster *cluster)
 	cluster->life.leave = false;
 }
 
+void cluster_refuse_to_leave(struct cluster *cluster, const char *reason)
+{
+	cluster_stay(cluster);
+	cluster_say(cluster, LOG_ERROR,
+		"this node stops but stays a member: start it, and let it leave when it reaches one",
+		LOG_TEXT("detail", slice_of_string(reason)));
+}
+
 bool cluster_speaks(const struct cluster *cluster)
 {
 	enum cluster_phase phase = cluster->life.phase;

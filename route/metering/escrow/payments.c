@@ -135,7 +135,8 @@ struct scan {
 static int publish_row(void *context, uint64_t number, const struct ledger_row *row)
 {
 	struct escrow_tenant *tenant = ((struct scan *)context)->tenant;
-	struct gossip *gossip = escrow_gossip(((struct scan *)context)->service);
+	struct escrow_service *service = ((struct scan *)context)->service;
+	struct gossip *gossip = escrow_gossip(service);
 	uint8_t id[ID_BYTES], value_bytes[ESCROW_PAYMENT_BYTES_MAX];
 	struct packer value = PACKER(value_bytes);
 	struct gossip_record record = {.class = RECORD_CLASS_PAYMENT, .urgent = true};
@@ -146,7 +147,7 @@ static int publish_row(void *context, uint64_t number, const struct ledger_row *
 	write_value(&value, slice_of_string(tenant->id), number, row);
 	record.id = write_id(tenant, identity, id);
 	record.value = packed(&value);
-	if (!gossip_first(gossip, record.class, record.id) && gossip_write(gossip, &record, NULL) < 0)
+	if (!gossip_first(gossip, record.class, record.id) && gossip_write(gossip, &record, &service->payment_seq) < 0)
 		return -ENOMEM;
 	if (!trie_put(&tenant->payments, slice_of(&identity, sizeof(identity)), tenant, NULL))
 		return -ENOMEM;

@@ -1,4 +1,5 @@
 /* See service.h. */
+#include "route/cluster/lifecycle.h"
 #include "route/cluster/origin.h"
 #include "route/cluster/voters.h"
 #include "route/metering/escrow/service_internal.h"
@@ -444,6 +445,22 @@ static void begin_exit(struct escrow_service *service, enum cluster_stop why)
 	store_work_start(service->options.store, &service->last_count);
 }
 
+/* Whether a member remains, and none has this node's last payment. That would go with this node's disk. */
+static bool has_only_copy_of_payment(struct escrow_service *service)
+{
+	const struct gossip *gossip = escrow_gossip(service);
+	bool one_remains = false;
+
+	for (size_t i = 1; i < gossip_member_count(gossip); i++) {
+		const struct gossip_member *member = gossip_member_at(gossip, i);
+
+		if (gossip_confirmed(gossip, member->is.id, service->payment_seq))
+			return false;
+		one_remains |= member->state != GOSSIP_LEFT;
+	}
+	return one_remains;
+}
+
 static bool on_stop(void *context, enum cluster_stop why)
 {
 	struct escrow_service *service = context;
@@ -451,6 +468,10 @@ static bool on_stop(void *context, enum cluster_stop why)
 
 	assert_on_shard(service->thread);
 	service->stopping = true;
+	if (first && why == CLUSTER_STOP_LEAVE && has_only_copy_of_payment(service)) {
+		cluster_refuse_to_leave(service->options.cluster, "No other node has its last payment.");
+		why = CLUSTER_STOP_EXIT;
+	}
 	if (exits && first)
 		begin_exit(service, why);
 	if (service->posting || service->counting || !list_empty(&service->payments) ||
