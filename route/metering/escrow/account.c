@@ -130,6 +130,8 @@ static bool merge_record(struct escrow_account *account, const struct gossip_rec
 
 	if (!writer || !escrow_row_read(record->value, &row, &entries))
 		return writer != NULL;
+	if (writer->rollback.at_ms || row.charged < writer->row.charged)
+		writer->rollback.at_ms = gossip_time_ms(account->escrow->gossip);
 	merge_row(&writer->row, &row);
 	note_recorded(writer, &row);
 	writer->reported = escrow_max(writer->reported, escrow_reported_spend(account->escrow, record));
@@ -163,7 +165,7 @@ int64_t escrow_exposure(const struct escrow_holder *holder)
 {
 	int64_t least = escrow_max(escrow_known_spent(holder), holder->floor);
 
-	if (holder->forfeited == escrow_version(holder))
+	if (holder->forfeited == escrow_version(holder) || holder->rollback.forfeited)
 		return least;
 	return escrow_max(escrow_held(holder) + escrow_unseen_mints(holder), escrow_max(escrow_block(holder), least));
 }

@@ -52,6 +52,11 @@ struct escrow_holder {
 	int64_t reported;          /* its spend, if a report is newer than its row */
 	int64_t bequeathed;        /* the most that a store restored from it has of its receipts; 0 in `own` */
 	int64_t forfeited;
+	/* Its record was replaced by a lower one, so this open account knows more than a node that forfeits it. */
+	struct {
+		uint64_t at_ms; /* the cluster's time of its last sign of life since then; 0: it was not rolled back */
+		bool forfeited; /* after that */
+	} rollback;
 	int64_t floor;       /* it counts as having at least this much: see holds.h */
 	int64_t written_off; /* the part of `floor` that a forfeit has made unaccounted money */
 	int64_t ceiling;     /* the highest that it has announced; 0 in `own` */

@@ -203,15 +203,26 @@ bool escrow_forfeit_holds(struct escrow *escrow, uint64_t node, uint64_t workspa
 	return !packed_bytes(&value) || write_record(escrow, FORFEIT_ID(node, workspace), packed(&value));
 }
 
-static bool precedes_forfeit(const struct escrow *escrow, const struct gossip_record *record, uint64_t workspace)
+static bool precedes_forfeit(const struct escrow_account *account, uint64_t node, uint64_t hlc)
 {
-	const struct gossip_record *mark =
-		gossip_first(escrow->gossip, RECORD_CLASS_HOLD, FORFEIT_ID(record->origin, workspace));
+	const uint64_t workspaces[] = {0, account->terms.workspace};
 
-	for (; mark; mark = gossip_next(mark))
-		if (record->hlc < mark->hlc)
-			return true;
+	for (unsigned i = 0; i < 2; i++)
+		for (const struct gossip_record *mark = gossip_first(
+			     account->escrow->gossip, RECORD_CLASS_HOLD, FORFEIT_ID(node, workspaces[i]));
+			mark; mark = gossip_next(mark))
+			if (hlc < mark->hlc)
+				return true;
 	return false;
+}
+
+static void follow_rollback(const struct escrow_account *account, struct escrow_holder *holder)
+{
+	if (escrow_is_live(account->escrow, holder->node))
+		holder->rollback.at_ms = gossip_time_ms(account->escrow->gossip);
+	holder->rollback.forfeited = holder->forfeited &&
+				     precedes_forfeit(account, holder->node, holder->rollback.at_ms << 16) &&
+				     !escrow_is_live(account->escrow, holder->node);
 }
 
 /*
@@ -226,14 +237,15 @@ void escrow_complete_forfeits(struct escrow_account *account)
 	FOR_EACH_HOLDER (holder, account) {
 		const struct gossip_record *record;
 
+		if (holder->rollback.at_ms)
+			follow_rollback(account, holder);
 		if (!holder->forfeited || holder->forfeited >= escrow_version(holder) || holder == &account->own ||
 			holder->borrowed > holder->row.received || escrow_unseen_mints(holder) ||
 			escrow_is_live(escrow, holder->node))
 			continue;
 		record = gossip_get(
 			escrow->gossip, RECORD_CLASS_RIGHTS, escrow_id_write(&account->terms.id, id), holder->node);
-		if (record && (precedes_forfeit(escrow, record, 0) ||
-				      precedes_forfeit(escrow, record, account->terms.workspace)))
+		if (record && precedes_forfeit(account, holder->node, record->hlc))
 			account->dirty |= escrow_merge_entry(account, &account->own,
 				&(struct escrow_entry){.node = holder->node, .forfeited = escrow_version(holder)});
 	}
