@@ -88,9 +88,9 @@ void gossip_catch_up_note_part(const struct arrival *from, unsigned part, bool l
 {
 	struct gossip_peer *peer = from->peer;
 
-	peer->catch_up.unanswered = 0;
 	if (!is_fresh(from))
 		return;
+	peer->catch_up.unanswered = 0;
 	if (!peer->catch_up.parts)
 		peer->catch_up.instance = peer->session.instance;
 	peer->catch_up.parts |= 1u << part;
