@@ -52,7 +52,8 @@ void cluster_add_user(struct cluster *cluster, const struct cluster_user *user);
 
 /* Any thread. */
 struct shard *cluster_thread(struct cluster *cluster);
-bool cluster_speaks(const struct cluster *cluster); /* between the users' `start` and the end of their `stop` */
+bool cluster_speaks(const struct cluster *cluster);     /* between the users' `start` and the end of their `stop` */
+bool cluster_is_joining(const struct cluster *cluster); /* it may not know all members yet */
 
 /* The rest is for the cluster's thread. */
 
@@ -66,6 +67,8 @@ const struct cluster_settings *cluster_settings(const struct cluster *cluster);
 
 /* Lists the node id at each address of cluster.join (possibly this node's); 0: no reply yet. Returns the count. */
 unsigned cluster_seeds(const struct cluster *cluster, uint64_t ids[static GOSSIP_SEEDS_MAX]);
+
+bool cluster_has_other_seed(const struct cluster *cluster); /* a node that is its own only seed has nobody to join */
 
 /* Tells all nodes that an operator has given up this member, until it speaks again. False: out of memory. */
 bool cluster_declare_lost(struct cluster *cluster, uint64_t node);

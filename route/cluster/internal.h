@@ -33,7 +33,7 @@ enum cluster_phase {
 /* The current phase, and the flags with which other threads request a change. */
 struct cluster_life {
 	_Atomic(enum cluster_phase) phase;
-	atomic_bool speak, retire, drain, leave, notified;
+	atomic_bool speak, retire, drain, leave, notified, has_only_copy;
 	struct letter message;
 	struct timer timer;
 	uint64_t since_ns;      /* when the phase began */
@@ -119,6 +119,7 @@ struct cluster {
 	struct cluster_problem_state problems[CLUSTER_PROBLEMS];
 	struct cluster_alarm_times alarm_times[CLUSTER_ALARMS];
 	atomic_bool awaits_config;
+	atomic_bool has_joined; /* see cluster_is_joining() */
 
 	struct sockaddr_storage bound;
 	struct cluster_sockets sockets;

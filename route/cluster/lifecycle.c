@@ -89,6 +89,16 @@ static enum cluster_stop stop_reason(const struct cluster *cluster)
 	return cluster->life.leave ? CLUSTER_STOP_LEAVE : CLUSTER_STOP_EXIT;
 }
 
+/* A payment may have been booked since the node agreed to leave. */
+static void begin_stopping(struct cluster *cluster)
+{
+	if (stop_reason(cluster) != CLUSTER_STOP_LEAVE || !cluster_has_only_copy(cluster))
+		return;
+	cluster_stay(cluster);
+	cluster_say(cluster, LOG_ERROR, "this node stops without leaving, since no other node has its last payment",
+		LOG_TEXT("detail", SLICE("Keep its disk. Start it, and let it leave when it reaches a member.")));
+}
+
 static enum cluster_phase while_stopping(struct cluster *cluster)
 {
 	unsigned busy = 0;
@@ -163,7 +173,7 @@ static const struct {
 	[PHASE_SILENT] = {.next = while_silent, .lasts = true},
 	[PHASE_BOOTING] = {.next = while_booting},
 	[PHASE_SPEAKING] = {.begin = begin_speaking, .next = while_speaking, .lasts = true},
-	[PHASE_STOPPING] = {.next = while_stopping},
+	[PHASE_STOPPING] = {.begin = begin_stopping, .next = while_stopping},
 	[PHASE_FLUSHING] = {.begin = begin_flushing, .next = while_flushing},
 	[PHASE_RETIRED] = {.next = while_retired, .lasts = true},
 	[PHASE_CLOSING] = {.begin = cluster_server_dismiss, .next = while_closing},
@@ -240,12 +250,14 @@ void cluster_stay(struct cluster *cluster)
 	cluster->life.leave = false;
 }
 
-void cluster_refuse_to_leave(struct cluster *cluster, const char *reason)
+void cluster_note_only_copy(struct cluster *cluster, bool has_only_copy)
 {
-	cluster_stay(cluster);
-	cluster_say(cluster, LOG_ERROR,
-		"this node stops but stays a member: start it, and let it leave when it reaches one",
-		LOG_TEXT("detail", slice_of_string(reason)));
+	cluster->life.has_only_copy = has_only_copy;
+}
+
+bool cluster_has_only_copy(const struct cluster *cluster)
+{
+	return cluster->life.has_only_copy;
 }
 
 bool cluster_speaks(const struct cluster *cluster)

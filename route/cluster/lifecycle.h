@@ -46,7 +46,8 @@ struct cluster_sockets cluster_sockets(const struct cluster *cluster); /* valid 
 
 void cluster_leave(struct cluster *cluster); /* any thread; makes the next drain a permanent departure */
 void cluster_stay(struct cluster *cluster);  /* takes that back, on a shard that has not drained yet */
-void cluster_refuse_to_leave(struct cluster *cluster, const char *reason); /* likewise, in a user's stop() */
+void cluster_note_only_copy(struct cluster *cluster, bool has_only_copy); /* of a payment; it then does not leave */
+bool cluster_has_only_copy(const struct cluster *cluster);                /* any thread */
 void cluster_drain(struct cluster *cluster);
 bool cluster_drained(const struct cluster *cluster);
 

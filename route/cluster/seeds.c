@@ -210,6 +210,22 @@ void cluster_seeds_tick(struct cluster *cluster)
 		for (unsigned i = 0; i < entry->seed_count; i++)
 			probe_if_due(entry, &entry->seeds[i]);
 	}
+	cluster->has_joined = gossip_knows_members(cluster->gossip) || !cluster_has_other_seed(cluster);
+}
+
+bool cluster_has_other_seed(const struct cluster *cluster)
+{
+	uint64_t seeds[GOSSIP_SEEDS_MAX];
+
+	for (unsigned i = cluster_seeds(cluster, seeds); i > 0; i--)
+		if (seeds[i - 1] != cluster_self(cluster)->id)
+			return true;
+	return false;
+}
+
+bool cluster_is_joining(const struct cluster *cluster)
+{
+	return !cluster->has_joined;
 }
 
 /* ---- settings ---- */

@@ -83,7 +83,7 @@ static int64_t most_counted_nusd(const struct order *order)
 	bool was_cut_off = (world->faults & FAULTS_OF_LINKS) &&
 			   (!order->done_ns || order->done_ns + PAYMENT_SPREAD_NS > order->site->heard_ns + SPREAD_NS);
 	bool may_count_twice = order->kind == ORDER_BATCH && is_in_image && order->site->state == SITE_DESTROYED &&
-			       (was_cut_off || world->spare_count > 1);
+			       (was_cut_off || (world->spare_count > 1 && !has_spread(order)));
 
 	return (1 + may_count_twice) * most_booked_nusd(order);
 }
@@ -246,17 +246,11 @@ static bool may_be_unreachable(const struct order *order, const struct ask *ask)
 	       world_is_disturbed(ask->machine->world, ask->sent_ns - RECOVERY_NS);
 }
 
-/* A node of `join` that returns without its disk can be ready before it has heard of every member. */
-static bool may_know_few_members(const struct machine *machine)
-{
-	return machine->disks_lost && !site_of(machine)->heard_ns && machine->world->cut_until_ns > machine->up_ns;
-}
-
 void judge_status(const struct order *order, const struct ask *ask, bool names_id)
 {
 	bool too_late = order->step == SERVED_BACKGROUND_CANCEL && ask->status == 400;
 
-	if (ask->status == 404 && names_id && !judge_may_be_unknown(order) && !may_know_few_members(ask->machine))
+	if (ask->status == 404 && names_id && !judge_may_be_unknown(order))
 		wrong_answer(ask, P19, "an id that a client was given");
 	if (ask->status == 503 && names_id && !wire_header(&ask->wire, "retry-after").data)
 		wrong_answer(ask, P19, "no Retry-After");
@@ -611,7 +605,7 @@ static int64_t most_taken_nusd(const struct order *order, uint64_t since_ns)
 {
 	int64_t worst_nusd = price_nusd(PROMPT_BYTES_MAX, order->max_tokens ? order->max_tokens : UNLIMITED_TOKENS);
 
-	if (may_be_missing(order->site)) /* its node may have gone with the lease */
+	if (may_be_missing(order->site) && !has_spread(order)) /* its node may have gone with the lease */
 		return order->kind == ORDER_BATCH ? BATCH_LINES * worst_nusd / 2 : worst_nusd;
 	if (order->refused_ns && order->refused_ns + NS_PER_S < since_ns && !order->arrived_ns)
 		return 0;

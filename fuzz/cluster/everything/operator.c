@@ -44,7 +44,7 @@ void operator_watch(struct history *history)
 			site->heard_ns = now_ns - SPREAD_NS;
 		site->machine = machine;
 		if (machine->disks_lost && site[-1].rolled_back && id_of(machine) == site[-1].id &&
-			now_ns >= machine->up_ns + UNAWARE_NS)
+			now_ns >= machine->up_ns + UNAWARE_NS && world_is_disturbed(world, machine->up_ns + 1))
 			site[-1].ran_unaware = true;
 		if (site->is_ready || site->probed)
 			continue;
@@ -77,14 +77,15 @@ static bool votes(const struct machine *machine)
 	return majority_is_voter(latest_majority(machine->world), id_of(machine));
 }
 
-/* Whether three voters remain without one more, beside those that are leaving or have gone. */
+/* Whether three voters remain without one more, beside one that is leaving. */
 static bool has_spare_voter(struct history *history)
 {
 	const struct majority *majority = latest_majority(history->world);
 	unsigned count = majority_voters(majority)->count;
 
 	FOR_EACH_SITE (site, history)
-		count -= site->state != SITE_THERE && majority_is_voter(majority, site->id);
+		count -= (site->state == SITE_LEAVING || site->state == SITE_LEFT) &&
+			 majority_is_voter(majority, site->id);
 	return count > MAJORITY_VOTERS_MIN;
 }
 

@@ -1,7 +1,7 @@
 /*
  * POST /admin/drain does what SIGTERM does: the control thread sees services->drain_announced and does the rest. POST
  * /admin/cluster/leave also announces to the other nodes that this one will not return. It is refused while the
- * node has a batch under way, which no other node would book.
+ * node has a batch under way, which no other node would book, or the only copy of a payment.
  */
 #include "route/admin/api/admin.h"
 #include "route/cluster/lifecycle.h"
@@ -84,6 +84,14 @@ static void admin_drain(struct request *request)
 	if (admin_has_options(request->http->body)) {
 		request_refuse_invalid(request, SLICE("invalid_value"),
 			SLICE("A drain has no options. Send no body, or {}."), SLICE_NONE);
+		return;
+	}
+	if (CONFIG(CLUSTER) && request->route->verb == VERB_LEAVE && cluster_has_only_copy(services->cluster)) {
+		const struct api_error error = api_error_of(409, SLICE("payment_not_copied"),
+			SLICE("No other node has this node's last payment. Try again when it reaches a member."),
+			SLICE_NONE);
+
+		request_refuse(request, &error);
 		return;
 	}
 	if (!drain) {

@@ -166,6 +166,7 @@ int peers_call_start(struct peers_call *call)
 	call->leg_count = 0;
 	if (!call->legs)
 		return -ENOMEM;
+	call->some_dead |= call->reach == PEERS_ALL && cluster_is_joining(call->scope->cluster);
 	for (unsigned i = 1; i < count; i++) {
 		enum cluster_state state = members[i]->state;
 		struct peers_leg *leg = &call->legs[call->leg_count];

@@ -276,6 +276,16 @@ static int64_t unreported_nusd(void *context, const struct escrow_id *id)
 	return service->options.unreported_nusd(service->options.context, id);
 }
 
+/* An older release sees only what each node reports of itself, so this node reports what an absent ancestor cannot. */
+static bool must_report_for_ancestor(const struct escrow_service *service)
+{
+	const struct cluster *cluster = service->options.cluster;
+	enum ancestor_state state = cluster_ancestor_state(cluster, cluster_restored_from(cluster));
+
+	return gossip_schema(escrow_gossip(service)) < ANCESTOR_SCHEMA &&
+	       (state == ANCESTOR_DOWN || state == ANCESTOR_GONE);
+}
+
 /*
  * A budget may be set after this node has spent too, so the daily totals say what it began with. They know no time zone
  * and not every budget. No call is paid from a balance or an allowance before its account is open.
@@ -289,7 +299,10 @@ static int64_t inherited(void *context, const struct escrow_terms *terms, int64_
 		held = terms->calendar && *terms->calendar
 			       ? -1
 			       : service->options.inherited_nusd(service->options.context, &terms->id);
-	return held < 0 ? escrow_min(escrow_add(used, lost), reported) : escrow_add(escrow_min(held, used), lost);
+	if (held < 0)
+		return escrow_min(escrow_add(used, lost), reported);
+	held = escrow_add(escrow_min(held, used), lost);
+	return must_report_for_ancestor(service) ? escrow_min(held, reported) : held;
 }
 
 static void unaccounted(void *context, const struct escrow_id *id, uint64_t workspace, int64_t nusd)
@@ -355,6 +368,24 @@ static void note_inheritance(struct escrow_service *service)
 	escrow_usage_end_inheritance(service);
 }
 
+/* Whether members remain, and none of them has this node's last payment. */
+static bool has_only_copy_of_payment(struct escrow_service *service)
+{
+	const struct gossip *gossip = escrow_gossip(service);
+	bool one_remains = false;
+
+	for (size_t i = 1; i < gossip_member_count(gossip); i++) {
+		const struct gossip_member *member = gossip_member_at(gossip, i);
+
+		if (member->state == GOSSIP_LEFT)
+			continue;
+		if (gossip_confirmed(gossip, member->is.id, service->payment_seq))
+			return false;
+		one_remains = true;
+	}
+	return one_remains;
+}
+
 static void run(struct turn_hook *hook)
 {
 	struct escrow_service *service = container_of(hook, struct escrow_service, run);
@@ -369,6 +400,7 @@ static void run(struct turn_hook *hook)
 	timer_arm(&service->thread->timers, &service->timer, escrow_run(service->escrow));
 	escrow_payments_answer(service);
 	escrow_top_ups_answer(service);
+	cluster_note_only_copy(service->options.cluster, has_only_copy_of_payment(service));
 	escrow_gossip(service); /* makes gossip send and sync */
 }
 
@@ -445,22 +477,6 @@ static void begin_exit(struct escrow_service *service, enum cluster_stop why)
 	store_work_start(service->options.store, &service->last_count);
 }
 
-/* Whether a member remains, and none has this node's last payment. That would go with this node's disk. */
-static bool has_only_copy_of_payment(struct escrow_service *service)
-{
-	const struct gossip *gossip = escrow_gossip(service);
-	bool one_remains = false;
-
-	for (size_t i = 1; i < gossip_member_count(gossip); i++) {
-		const struct gossip_member *member = gossip_member_at(gossip, i);
-
-		if (gossip_confirmed(gossip, member->is.id, service->payment_seq))
-			return false;
-		one_remains |= member->state != GOSSIP_LEFT;
-	}
-	return one_remains;
-}
-
 static bool on_stop(void *context, enum cluster_stop why)
 {
 	struct escrow_service *service = context;
@@ -468,10 +484,6 @@ static bool on_stop(void *context, enum cluster_stop why)
 
 	assert_on_shard(service->thread);
 	service->stopping = true;
-	if (first && why == CLUSTER_STOP_LEAVE && has_only_copy_of_payment(service)) {
-		cluster_refuse_to_leave(service->options.cluster, "No other node has its last payment.");
-		why = CLUSTER_STOP_EXIT;
-	}
 	if (exits && first)
 		begin_exit(service, why);
 	if (service->posting || service->counting || !list_empty(&service->payments) ||

@@ -47,7 +47,7 @@ struct escrow_service {
 	struct trie tenants;
 	struct list turns; /* the tenants, the next to be looked at first */
 	struct list moves, payments, top_ups;
-	uint64_t payment_seq; /* of the last payment that this process has booked; 0: none */
+	uint64_t payment_seq; /* of the last payment that this node has published; 0: none */
 	unsigned posting;     /* rows that the store is writing */
 };
 

@@ -127,18 +127,6 @@ static struct quorum find_quorum(const struct cluster *cluster)
 	return quorum;
 }
 
-/* A node that is its own only seed has nobody to join. */
-static bool has_other_seed(const struct cluster *cluster)
-{
-	uint64_t seeds[GOSSIP_SEEDS_MAX];
-	unsigned count = cluster_seeds(cluster, seeds);
-
-	for (unsigned i = 0; i < count; i++)
-		if (seeds[i] != cluster_self(cluster)->id)
-			return true;
-	return false;
-}
-
 static bool is_needed(const struct cluster_member *member, bool strict)
 {
 	return !member->draining && (cluster_member_is_up(member) || (strict && member->state == CLUSTER_DEAD));
@@ -173,7 +161,7 @@ static void ask_members(struct round *round, const struct cluster_member **membe
 	for (unsigned i = 1; i < count && !round->by_majority && !round->missing; i++)
 		round->hears_stopping |= members[i]->state == CLUSTER_ALIVE;
 	/* A node that is still joining may know no member, or only some that are stopping. */
-	if (!round->by_majority && strict && !round->missing && has_other_seed(cluster))
+	if (!round->by_majority && strict && !round->missing && cluster_has_other_seed(cluster))
 		round->missing = count == 1 || !gossip_knows_members(cluster_gossip(cluster));
 }
 

@@ -7,16 +7,6 @@
 #define FIRST_ANSWER_NS (400 * NS_PER_MS) /* a seed that is up has answered by then */
 #define GAP_PATIENCE_NS (30 * NS_PER_S)
 
-static bool has_other_seeds(const struct totals *totals)
-{
-	uint64_t seeds[GOSSIP_SEEDS_MAX];
-
-	for (unsigned i = cluster_seeds(totals->cluster, seeds); i > 0; i--)
-		if (seeds[i - 1] != totals->nodes[0].id)
-			return true;
-	return false;
-}
-
 /* A member may be as new as this node, and cut off from a cluster that has its receipts. Most of `join` are not. */
 static bool has_asked_most_seeds(struct totals *totals)
 {
@@ -51,7 +41,8 @@ static bool has_records(struct totals *totals)
 		has_fetched |= gossip_has_fetched(gossip, member->is.id);
 	}
 	if (!has_peer)
-		return origin == REPLICA_JOINING || origin == REPLICA_RESTORED_ALONE || !has_other_seeds(totals);
+		return origin == REPLICA_JOINING || origin == REPLICA_RESTORED_ALONE ||
+		       !cluster_has_other_seed(totals->cluster);
 	if (!has_fetched)
 		gossip_catch_up(gossip);
 	return has_fetched;
