@@ -141,18 +141,14 @@ static int publish_row(void *context, uint64_t number, const struct ledger_row *
 	struct packer value = PACKER(value_bytes);
 	struct gossip_record record = {.class = RECORD_CLASS_PAYMENT, .urgent = true};
 	uint64_t identity = identity_of(row);
-	const struct gossip_record *own;
 
 	while (has_row(tenant, identity))
 		identity++;
 	write_value(&value, slice_of_string(tenant->id), number, row);
 	record.id = write_id(tenant, identity, id);
 	record.value = packed(&value);
-	if (!gossip_first(gossip, record.class, record.id) && gossip_write(gossip, &record, NULL) < 0)
+	if (!gossip_first(gossip, record.class, record.id) && gossip_write(gossip, &record, &service->payment_seq) < 0)
 		return -ENOMEM;
-	own = gossip_get(gossip, record.class, record.id, cluster_self(service->options.cluster)->id);
-	if (own && own->seq > service->payment_seq)
-		service->payment_seq = own->seq;
 	if (!trie_put(&tenant->payments, slice_of(&identity, sizeof(identity)), tenant, NULL))
 		return -ENOMEM;
 	tenant->ledger = (struct ledger_state){number, row->credit_nusd};
@@ -249,6 +245,8 @@ static void changed(void *context, const struct gossip_record *record, const str
 	struct list *after;
 
 	assert_on_shard(service->thread);
+	if (record->origin == cluster_self(service->options.cluster)->id && record->seq > service->payment_seq)
+		service->payment_seq = record->seq;
 	if (!copy)
 		return;
 	row = row_of(&copy->post);

@@ -45,6 +45,22 @@ const tests = {
       for (const node of cluster.nodes) await until(async () => await credited(node, "default") === 500, `${node.name} has one deposit`);
     }),
 
+  "an owner does not leave with the only copy of a deposit, also after a restart": ({ build }) =>
+    withMoney(build, { nodes: 2 }, async (cluster) => {
+      const owner = await ownerOf(cluster, "default"), other = cluster.nodes.find((node) => node !== owner);
+      const leave = () => owner.admin("POST", "/admin/cluster/leave", {});
+      await other.stop();
+      assert.equal((await deposit(owner, { amount_usd: 40 })).status, 200);
+      assert.equal((await leave()).body.error?.code, "payment_not_copied");
+      await owner.kill();
+      await owner.start();
+      await until(() => owner.ready(), "the start");
+      assert.equal((await leave()).body.error?.code, "payment_not_copied");
+      await other.start();
+      await until(async () => (await leave()).status === 200, "the leave");
+      await until(async () => await credited(other, "default") === 40, "the copy");
+    }),
+
   "a successor repeats the id of an unanswered top-up, until it is credited or declined": ({ build }) => withBilling((billing, url) => {
     const names = ["paid", "declined"], each = (line) => names.map(line).join("");
     const extra = `${each((id) => `  - { name: ${id}, secret: ${id}-key, workspace: ${id} }\n`)}workspaces:
