@@ -678,13 +678,13 @@ static bool has_all_voters(struct machine *machine)
 	       !slice_contains(look_member(status, "voters"), SLICE("\"reachable\":false"));
 }
 
-/* Only an operator can replace a voter that stays away, or one that is not in `join`. */
+/* Only an operator can replace a voter that stays away, is not in `join`, or was removed by an operator. */
 static bool needs_operator(struct history *history)
 {
 	FOR_EACH_SITE (site, history)
 		if (site_is_gone(site) && (site->machine->gone || site->machine->index >= history->world->seed_count))
 			return true;
-	return false;
+	return history->removed_needed_voter;
 }
 
 /* A voter that has stopped cleanly raises no alarm, and the status shows it as stopped. */

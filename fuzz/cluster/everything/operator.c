@@ -89,6 +89,16 @@ static bool has_spare_voter(struct history *history)
 	return count > MAJORITY_VOTERS_MIN;
 }
 
+static bool lacks_living_spare_voter(struct history *history)
+{
+	const struct majority *majority = latest_majority(history->world);
+	unsigned count = majority_voters(majority)->count;
+
+	FOR_EACH_SITE (site, history)
+		count -= site->state != SITE_THERE && majority_is_voter(majority, site->id);
+	return count <= MAJORITY_VOTERS_MIN;
+}
+
 static void begin_change(struct history *history)
 {
 	history->busy_until_ns = UINT64_MAX;
@@ -121,6 +131,7 @@ static void change_voter(struct machine *machine)
 		(votes(machine) && !has_spare_voter(history)))
 		return;
 	snprintf(body, sizeof(body), "{\"%s\":\"%016" PRIx64 "\"}", votes(machine) ? "remove" : "add", id_of(machine));
+	history->removed_needed_voter |= votes(machine) && lacks_living_spare_voter(history);
 	begin_change(history);
 	ask_http(asked, WORLD_MASTER_KEY, "POST", "/admin/cluster/voters", body)->done = on_voters_changed;
 }
