@@ -14,9 +14,11 @@ enum {
 	TEXT_BYTES_MAX = 140, /* longer texts are cut */
 	LONG_TEXT_BYTES_MAX = 256,
 	MESSAGE_BYTES_MAX = 512,
+	TIER_BYTES_MAX = 64,
 	CHOICE_BITS = 2, /* a priority or a bucket */
 	CHOICE_MAX = 2,
 	PLACE_BITS = 5,
+	MISS_BITS = 7,
 };
 
 struct encoder {
@@ -151,6 +153,16 @@ static void read_cost_source(struct decoder *d, uint8_t *value)
 	*value = read_byte(d, COST_SOURCES - 1);
 }
 
+static void write_cause(struct encoder *e, const uint8_t *value)
+{
+	write_byte(e, *value, CAUSE_COUNT - 1);
+}
+
+static void read_cause(struct decoder *d, uint8_t *value)
+{
+	*value = read_byte(d, CAUSE_COUNT - 1);
+}
+
 static void write_id(struct encoder *e, const struct ulid *id)
 {
 	pack_bytes(&e->out, id->bytes, sizeof(id->bytes));
@@ -255,19 +267,9 @@ static void write_long_text(struct encoder *e, const struct slice *text)
 	write_cut(e, *text, LONG_TEXT_BYTES_MAX);
 }
 
-static void read_long_text(struct decoder *d, struct slice *text)
-{
-	read_text(d, text);
-}
-
 static void write_message(struct encoder *e, const struct slice *text)
 {
 	write_cut(e, *text, MESSAGE_BYTES_MAX);
-}
-
-static void read_message(struct decoder *d, struct slice *text)
-{
-	read_text(d, text);
 }
 
 static void write_facts(struct encoder *e, const struct slice *facts)
@@ -275,9 +277,34 @@ static void write_facts(struct encoder *e, const struct slice *facts)
 	write_cut(e, *facts, RECEIPT_FACTS_BYTES_MAX);
 }
 
-static void read_facts(struct decoder *d, struct slice *facts)
+static void write_agent(struct encoder *e, const struct slice *agent)
 {
-	read_text(d, facts);
+	write_cut(e, *agent, RECEIPT_AGENT_BYTES_MAX);
+}
+
+static void write_address(struct encoder *e, const struct slice *address)
+{
+	write_cut(e, *address, RECEIPT_ADDRESS_BYTES_MAX);
+}
+
+/* These differ from a text only in where they are cut. */
+#define read_long_text read_text
+#define read_message read_text
+#define read_facts read_text
+#define read_agent read_text
+#define read_address read_text
+
+/* The usual tier is stored as the empty text. */
+static void write_tier(struct encoder *e, const struct slice *tier)
+{
+	write_cut(e, slice_equal(*tier, SLICE("standard")) ? SLICE("") : *tier, TIER_BYTES_MAX);
+}
+
+static void read_tier(struct decoder *d, struct slice *tier)
+{
+	read_text(d, tier);
+	if (tier->data && !tier->size)
+		*tier = SLICE("standard");
 }
 
 #define WRITE(since, coding, member, ...)                                                                              \
@@ -431,6 +458,40 @@ static void read_payer(struct decoder *d, struct receipt *r)
 	r->list_nusd = r->paid_by_caller ? unpack_signed(&d->in) : 0;
 }
 
+/* The reason fills up a byte. The amount follows only after a miss. */
+static void write_miss(struct encoder *e, const struct receipt *r)
+{
+	write_bits(e, r->miss, MISS_BITS);
+	if (r->miss)
+		write_i64(e, &r->miss_nusd);
+}
+
+static void read_miss(struct decoder *d, struct receipt *r)
+{
+	r->miss = (uint8_t)at_most(d, read_bits(d, MISS_BITS), MISS_COUNT - 1);
+	r->miss_nusd = r->miss ? unpack_signed(&d->in) : 0;
+}
+
+static void write_items(struct encoder *e, const struct cost_items *items)
+{
+	write_byte(e, items->count, COST_ITEMS_MAX);
+	for (const struct cost_item *item = items->list; item < items->list + items->count; item++) {
+		write_byte(e, item->kind, COST_KINDS - 1);
+		write_u64(e, &item->quantity);
+		write_u64(e, &item->rate_nusd);
+	}
+}
+
+static void read_items(struct decoder *d, struct cost_items *items)
+{
+	items->count = items->kept_count = read_byte(d, COST_ITEMS_MAX);
+	for (struct cost_item *item = items->list; item < items->list + items->count; item++) {
+		item->kind = read_byte(d, COST_KINDS - 1);
+		read_u64(d, &item->quantity);
+		read_u64(d, &item->rate_nusd);
+	}
+}
+
 DEFINE_CODING(receipt, struct receipt, RECEIPT_FIELDS)
 
 #define ADD_BYTES(since, coding, ...) +BYTES_##coding
@@ -445,6 +506,7 @@ enum {
 	BYTES_api = 1,
 	BYTES_verdict = 1,
 	BYTES_cost_source = 1,
+	BYTES_cause = 1,
 	BYTES_id = 16,
 	BYTES_time = 8,
 	BYTES_u16 = 3,
@@ -452,6 +514,11 @@ enum {
 	BYTES_u64 = 10,
 	BYTES_i64 = 10,
 	BYTES_payer = 1 + BYTES_i64,
+	BYTES_miss = 1 + BYTES_i64,
+	BYTES_items = 1 + COST_ITEMS_MAX * (1 + 2 * BYTES_u64),
+	BYTES_tier = 1 + TIER_BYTES_MAX,
+	BYTES_address = 1 + RECEIPT_ADDRESS_BYTES_MAX,
+	BYTES_agent = 1 + RECEIPT_AGENT_BYTES_MAX,
 	BYTES_text = 2 + TEXT_BYTES_MAX,
 	BYTES_long_text = 2 + LONG_TEXT_BYTES_MAX,
 	BYTES_message = 2 + MESSAGE_BYTES_MAX,
@@ -485,6 +552,7 @@ __attribute__((flatten)) int receipt_decode(struct slice record, struct receipt 
 	if (d.version == 0)
 		return -EBADMSG;
 	receipt->version = (uint8_t)d.version;
+	receipt->predates_items = d.version < 12;
 	read_receipt_fields(&d, receipt);
 	return d.in.bad || d.in.at != d.in.end ? -EBADMSG : 0;
 }

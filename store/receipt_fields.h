@@ -12,9 +12,10 @@
 #include "core/slice.h"
 #include "core/ulid.h"
 #include "store/api.h"
+#include "store/cost_items.h"
 
 /* The version of the records that are written. Stores of schema 9 hold versions 1 to 3. */
-enum { RECEIPT_VERSION = 11 };
+enum { RECEIPT_VERSION = 12 };
 
 enum receipt_verdict {
 	VERDICT_CHOSEN,
@@ -40,8 +41,25 @@ enum receipt_verdict {
 /* The source of the price that a cost was computed from. */
 enum cost_source { COST_SOURCE_NONE, COST_SOURCE_CONFIGURED, COST_SOURCE_CATALOG, COST_SOURCE_PROVIDER, COST_SOURCES };
 
-enum { RECEIPT_CANDIDATES_MAX = 16, RECEIPT_ATTEMPTS_MAX = 8, RECEIPT_TAGS_MAX = 16, RECEIPT_BYTES_MAX = 20480 };
-enum { RECEIPT_FACTS_BYTES_MAX = 2048 };
+/* How a connection to a provider failed. */
+enum receipt_cause { CAUSE_NONE, CAUSE_REFUSED, CAUSE_RESET, CAUSE_UNREACHABLE, CAUSE_COUNT };
+
+/* Why a turn missed the provider's prompt cache. */
+enum receipt_miss {
+	MISS_NONE,
+	MISS_MODEL_CHANGED,
+	MISS_CREDENTIAL_CHANGED,
+	MISS_TOOLS_CHANGED,
+	MISS_SYSTEM_CHANGED,
+	MISS_MESSAGES_CHANGED,
+	MISS_PARAMETERS_CHANGED,
+	MISS_EXPIRED,
+	MISS_UNKNOWN,
+	MISS_COUNT
+};
+
+enum { RECEIPT_CANDIDATES_MAX = 16, RECEIPT_ATTEMPTS_MAX = 8, RECEIPT_TAGS_MAX = 16, RECEIPT_BYTES_MAX = 21504 };
+enum { RECEIPT_FACTS_BYTES_MAX = 2048, RECEIPT_ADDRESS_BYTES_MAX = 16, RECEIPT_AGENT_BYTES_MAX = 32 };
 
 struct receipt_candidate {
 	struct slice model;
@@ -73,6 +91,8 @@ struct receipt_decision {
 struct receipt_attempt {
 	struct slice provider, model, credential, error;
 	uint16_t status;
+	uint8_t cause;  /* enum receipt_cause */
+	uint32_t start; /* receipt_start() */
 	uint64_t latency_ns;
 };
 
@@ -105,8 +125,13 @@ struct receipt {
 	struct slice provider, model, credential, provider_request_id;
 	uint64_t latency_ns, ttft_ns, overhead_ns; /* ttft_ns 0: none */
 	uint64_t queued_ns;
-	uint64_t prompt_tokens, completion_tokens, cached_tokens, reasoning_tokens;
+	uint64_t prompt_tokens, completion_tokens, cached_tokens, cache_write_tokens, reasoning_tokens;
+	struct slice service_tier;
 	bool tokens_estimated;
+	bool predates_items; /* Its first record is older than version 12, whose fields are therefore unknown. */
+	uint8_t miss;        /* enum receipt_miss */
+	uint32_t start;      /* receipt_start() */
+	int64_t miss_nusd;
 	int64_t provider_cost_nusd, platform_fee_nusd, savings_nusd;
 	int64_t list_nusd; /* of a call that its caller paid */
 	bool cost_incomplete;
@@ -126,6 +151,9 @@ struct receipt {
 	struct slice facts; /* what its decisions read, coded by route/routing/replay_inputs/replay_inputs.h; NULL data
 			       if not kept */
 	struct slice accounts; /* u64 names of the budgets that are counted by a zone or by model (counters.h) */
+	struct slice address;  /* the client's, as 4 or 16 bytes */
+	struct slice agent, personal_key_id;
+	struct cost_items items;
 	struct receipt_decision decision;
 	unsigned candidate_count, attempt_count, tag_count;
 	/* The large lists come last, this one first: callers clear a receipt only up to it. */
@@ -250,7 +278,31 @@ struct receipt {
 	FIELD(10, u64, r->queued_ns, 48, "execution.queued_ms", ms, \
 		"Time spent waiting for room. It is part of `latency_ms`, but not of `routing_overhead_ms`.") \
 	FIELD(11, text, r->user_name, 17, "user_name", text_or_absent, \
-		"The person's name, from the `name_claim` of their token's issuer.")
+		"The person's name, from the `name_claim` of their token's issuer.") \
+	STORED(12, flag, r->predates_items) \
+	STORED(12, miss, *r) \
+	SHOWN(r->miss, 85, "prompt_cache.miss", miss, "Why the turn missed the provider's prompt cache; null if it did not.") \
+	SHOWN(r, 86, "prompt_cache.miss_usd", miss_usd, "What the lost tokens cost beyond a read, with the fee.") \
+	STORED(12, items, r->items) \
+	SHOWN(r, 74, "cost.items", items, \
+		"What was billed, in all attempts. It adds up to `provider_cost_usd`, or to `list_usd` if the caller paid.") \
+	STORED(12, u64, r->cache_write_tokens) \
+	SHOWN(r, 56, "execution.tokens.cache_write", cache_write, "Prompt tokens that the provider wrote to its cache.") \
+	FIELD(12, tier, r->service_tier, 57, "execution.service_tier", text, \
+		"The tier that was billed, such as `standard` or `priority`; null if no model was billed.") \
+	FIELD(12, u32, r->start, 49, "execution.start_ms", start, \
+		"Time from request headers to the start of that last attempt; null without one.") \
+	FIELD(12, address, r->address, 95, "client.address", address, \
+		"The client's address; null under `/v1`, and with `retention.client_addresses: false`.") \
+	FIELD(12, agent, r->agent, 96, "client.agent", text, \
+		"`User-Agent` up to its first `/` or space, such as `claude-cli`, cut to 32 bytes.") \
+	FIELD(12, text, r->personal_key_id, 18, "personal_key_id", text_or_absent, "The personal key that was used.")
+
+#define RECEIPT_LINE_FIELDS(FIELD, STORED, SHOWN) \
+	SHOWN(r->item.kind, 0, "kind", cost_kind, "What was billed. A kind may recur at another rate.") \
+	SHOWN(&r->item, 1, "quantity", quantity, "How many tokens, or how much of what the kind names.") \
+	SHOWN(&r->item, 2, "rate_usd", rate, "The rate at that time: for a million tokens or characters, or else for one.") \
+	SHOWN(r->nusd, 3, "usd", usd, "The quantity at that rate. The largest item takes the rounding.")
 
 #define RECEIPT_ERROR_FIELDS(FIELD, STORED, SHOWN) \
 	FIELD(7, text, r->code, 0, "code", required_text, \
@@ -273,7 +325,9 @@ struct receipt {
 	FIELD(1, text, r->credential, 2, "credential", text, "The credential's name or the connection's id.") \
 	FIELD(1, long_text, r->error, 4, "error", text, "Why, such as `tls_expired`; `outrun` if a hedge won.") \
 	FIELD(1, u16, r->status, 3, "status", integer_or_null, "The provider's HTTP status; null without one.") \
-	FIELD(1, u64, r->latency_ns, 5, "latency_ms", ms, "How long the attempt took.")
+	FIELD(1, u64, r->latency_ns, 5, "latency_ms", ms, "How long the attempt took.") \
+	FIELD(12, u32, r->start, 6, "start_ms", start, "Time from request headers to the attempt's start.") \
+	FIELD(12, cause, r->cause, 7, "cause", cause, "How the connection failed, if it did.")
 
 #define RECEIPT_TAG_FIELDS(FIELD, STORED, SHOWN) \
 	STORED(1, text, r->name) \

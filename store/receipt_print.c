@@ -1,6 +1,7 @@
 /* A receipt as JSON, and the reference of that JSON, both from the table in receipt_fields.h. */
 #include "store/receipt.h"
 
+#include <arpa/inet.h>
 #include <assert.h>
 
 #include "core/json_write.h"
@@ -60,6 +61,51 @@ static const struct slice cost_source_names[COST_SOURCES] = {
 	[COST_SOURCE_PROVIDER] = SLICE_INIT("provider"),
 };
 
+static const struct slice cost_kind_names[COST_KINDS] = {
+	[COST_INPUT] = SLICE_INIT("input"),
+	[COST_CACHE_READ] = SLICE_INIT("cache_read"),
+	[COST_CACHE_WRITE] = SLICE_INIT("cache_write"),
+	[COST_CACHE_WRITE_1H] = SLICE_INIT("cache_write_1h"),
+	[COST_CACHE_WRITE_12H] = SLICE_INIT("cache_write_12h"),
+	[COST_OUTPUT] = SLICE_INIT("output"),
+	[COST_REASONING] = SLICE_INIT("reasoning"),
+	[COST_AUDIO_INPUT] = SLICE_INIT("audio_input"),
+	[COST_AUDIO_CACHE_READ] = SLICE_INIT("audio_cache_read"),
+	[COST_AUDIO_OUTPUT] = SLICE_INIT("audio_output"),
+	[COST_IMAGE_INPUT] = SLICE_INIT("image_input"),
+	[COST_IMAGE_CACHE_READ] = SLICE_INIT("image_cache_read"),
+	[COST_IMAGE_OUTPUT] = SLICE_INIT("image_output"),
+	[COST_CHARACTERS] = SLICE_INIT("characters"),
+	[COST_IMAGES] = SLICE_INIT("images"),
+	[COST_WEB_SEARCHES] = SLICE_INIT("web_searches"),
+	[COST_SEARCHES] = SLICE_INIT("searches"),
+	[COST_CALLS] = SLICE_INIT("calls"),
+	[COST_AUDIO_MINUTES] = SLICE_INIT("audio_minutes"),
+	[COST_GPU_HOURS] = SLICE_INIT("gpu_hours"),
+	[COST_REPORTED] = SLICE_INIT("reported"),
+	[COST_RESERVED] = SLICE_INIT("reserved"),
+	[COST_FREE_TOKENS] = SLICE_INIT("free_tokens"),
+	[COST_CAPPED] = SLICE_INIT("capped"),
+	[COST_OTHER] = SLICE_INIT("other"),
+};
+
+static const struct slice cause_names[CAUSE_COUNT] = {
+	[CAUSE_REFUSED] = SLICE_INIT("refused"),
+	[CAUSE_RESET] = SLICE_INIT("reset"),
+	[CAUSE_UNREACHABLE] = SLICE_INIT("unreachable"),
+};
+
+static const struct slice miss_names[MISS_COUNT] = {
+	[MISS_MODEL_CHANGED] = SLICE_INIT("model_changed"),
+	[MISS_CREDENTIAL_CHANGED] = SLICE_INIT("credential_changed"),
+	[MISS_TOOLS_CHANGED] = SLICE_INIT("tools_changed"),
+	[MISS_SYSTEM_CHANGED] = SLICE_INIT("system_changed"),
+	[MISS_MESSAGES_CHANGED] = SLICE_INIT("messages_changed"),
+	[MISS_PARAMETERS_CHANGED] = SLICE_INIT("parameters_changed"),
+	[MISS_EXPIRED] = SLICE_INIT("expired"),
+	[MISS_UNKNOWN] = SLICE_INIT("unknown"),
+};
+
 static const struct slice payer_names[] = {SLICE_INIT("gateway"), SLICE_INIT("caller")};
 
 static_assert(sizeof(api_names) / sizeof(*api_names) == API_COUNT, "each api has a name");
@@ -81,6 +127,31 @@ struct slice receipt_cost_source_name(enum cost_source source)
 {
 	assert(source < COST_SOURCES);
 	return cost_source_names[source];
+}
+
+struct slice receipt_cause_name(enum receipt_cause cause)
+{
+	assert(cause < CAUSE_COUNT);
+	return cause_names[cause];
+}
+
+struct slice receipt_miss_name(enum receipt_miss miss)
+{
+	assert(miss < MISS_COUNT);
+	return miss_names[miss];
+}
+
+void receipt_print_address(struct slice address, struct text *text)
+{
+	char v6[INET6_ADDRSTRLEN];
+
+	if (address.size == sizeof(struct in6_addr) && inet_ntop(AF_INET6, address.data, v6, sizeof(v6)))
+		text_string(text, v6);
+	for (size_t i = 0; address.size == sizeof(struct in_addr) && i < address.size; i++) {
+		if (i)
+			text_char(text, '.');
+		text_u64(text, (uint8_t)address.data[i]);
+	}
 }
 
 struct slice receipt_payer_name(bool paid_by_caller)
@@ -139,6 +210,14 @@ static struct text *print_key(struct printer *p, struct slice path)
 	text_add(p->json, rest);
 	text_literal(p->json, "\":");
 	return p->json;
+}
+
+/* Prints null unless the value is known, and returns whether it is. */
+static bool is_known(struct printer *p, struct slice path, bool known)
+{
+	if (!known)
+		text_literal(print_key(p, path), "null");
+	return known;
 }
 
 static const struct receipt_format format_text = {.type = "string or null"};
@@ -234,10 +313,8 @@ static const struct receipt_format format_integer_or_null = {.type = "integer or
 
 static void print_integer_or_null(struct printer *p, struct slice path, uint64_t value)
 {
-	if (value)
+	if (is_known(p, path, value))
 		print_integer(p, path, value);
-	else
-		text_literal(print_key(p, path), "null");
 }
 
 static const struct receipt_format format_ms = {.type = "integer"};
@@ -251,10 +328,8 @@ static const struct receipt_format format_ms_or_null = {.type = "integer or null
 
 static void print_ms_or_null(struct printer *p, struct slice path, uint64_t time_ns)
 {
-	if (time_ns)
+	if (is_known(p, path, time_ns))
 		print_ms(p, path, time_ns);
-	else
-		text_literal(print_key(p, path), "null");
 }
 
 static const struct receipt_format format_fractional_ms = {.type = "number"};
@@ -275,30 +350,101 @@ static const struct receipt_format format_list_usd = {.type = "number or null"};
 
 static void print_list_usd(struct printer *p, struct slice path, const struct receipt *r)
 {
-	if (r->paid_by_caller)
+	if (is_known(p, path, r->paid_by_caller))
 		print_usd(p, path, r->list_nusd);
-	else
-		text_literal(print_key(p, path), "null");
 }
 
 static const struct receipt_format format_score = {.type = "number or null"};
 
 static void print_score(struct printer *p, struct slice path, const struct receipt *r)
 {
-	if (r->has_score)
+	if (is_known(p, path, r->has_score))
 		text_milli(print_key(p, path), r->score_milli);
-	else
-		text_literal(print_key(p, path), "null");
 }
 
 static const struct receipt_format format_ppm_or_null = {.type = "number or null"};
 
 static void print_ppm_or_null(struct printer *p, struct slice path, uint32_t ppm)
 {
-	if (ppm)
+	if (is_known(p, path, ppm))
 		text_usd(print_key(p, path), (int64_t)ppm * 1000); /* which prints billionths */
+}
+
+static const struct receipt_format format_cause = {
+	.type = "string or null", .names = cause_names + 1, .name_count = CAUSE_COUNT - 1};
+
+static void print_cause(struct printer *p, struct slice path, enum receipt_cause cause)
+{
+	print_text(p, path, receipt_cause_name(cause));
+}
+
+static const struct receipt_format format_miss = {
+	.type = "string or null", .names = miss_names + 1, .name_count = MISS_COUNT - 1};
+
+static void print_miss(struct printer *p, struct slice path, enum receipt_miss miss)
+{
+	print_text(p, path, receipt_miss_name(miss));
+}
+
+static const struct receipt_format format_miss_usd = {.type = "number or null"};
+
+static void print_miss_usd(struct printer *p, struct slice path, const struct receipt *r)
+{
+	if (is_known(p, path, !r->predates_items))
+		print_usd(p, path, r->miss_nusd);
+}
+
+static const struct receipt_format format_cache_write = {.type = "integer or null"};
+
+static void print_cache_write(struct printer *p, struct slice path, const struct receipt *r)
+{
+	if (is_known(p, path, !r->predates_items))
+		print_integer(p, path, r->cache_write_tokens);
+}
+
+static const struct receipt_format format_start = {.type = "integer or null"};
+
+static void print_start(struct printer *p, struct slice path, uint32_t start)
+{
+	if (is_known(p, path, start))
+		print_integer(p, path, start - 1);
+}
+
+static const struct receipt_format format_address = {.type = "string or null"};
+
+static void print_address(struct printer *p, struct slice path, struct slice address)
+{
+	char memory[INET6_ADDRSTRLEN];
+	struct text text = text_over(memory, sizeof(memory));
+
+	receipt_print_address(address, &text);
+	print_text(p, path, text.size ? text_slice(&text) : SLICE_NONE);
+}
+
+static const struct receipt_format format_cost_kind = {
+	.type = "string", .names = cost_kind_names, .name_count = COST_KINDS};
+
+static void print_cost_kind(struct printer *p, struct slice path, enum cost_kind kind)
+{
+	print_text(p, path, cost_kind_names[kind]);
+}
+
+static const struct receipt_format format_quantity = {.type = "number"};
+
+static void print_quantity(struct printer *p, struct slice path, const struct cost_item *item)
+{
+	if (cost_terms[item->kind].in_parts)
+		text_format(print_key(p, path), "%.12g", (double)item->quantity / (double)cost_terms[item->kind].per);
 	else
-		text_literal(print_key(p, path), "null");
+		print_integer(p, path, item->quantity);
+}
+
+static const struct receipt_format format_rate = {.type = "number or null"};
+
+static void print_rate(struct printer *p, struct slice path, const struct cost_item *item)
+{
+	if (is_known(p, path, cost_terms[item->kind].per))
+		print_usd(p, path, (int64_t)item->rate_nusd);
 }
 
 static const struct receipt_format format_counts = {.type = "object of integers"};
@@ -357,6 +503,7 @@ static void print_tags(struct printer *p, struct slice path, const struct receip
 
 DEFINE_OBJECT(candidate, struct receipt_candidate, RECEIPT_CANDIDATE_FIELDS)
 DEFINE_OBJECT(attempt, struct receipt_attempt, RECEIPT_ATTEMPT_FIELDS)
+DEFINE_OBJECT(line, struct cost_line, RECEIPT_LINE_FIELDS)
 DEFINE_OBJECT(error_object, struct receipt_error, RECEIPT_ERROR_FIELDS)
 
 void receipt_print_error(const struct receipt_error *error, struct text *json)
@@ -397,6 +544,22 @@ static void print_attempts(struct printer *p, struct slice path, const struct re
 	text_char(p->json, ']');
 }
 
+static const struct receipt_format format_items = {
+	.type = "array or null", .items = line_reference, .item_count = COUNT(line_reference)};
+
+static void print_items(struct printer *p, struct slice path, const struct receipt *r)
+{
+	struct cost_line lines[COST_ITEMS_MAX + 1];
+	unsigned count = cost_items_lines(&r->items, r->paid_by_caller ? r->list_nusd : r->provider_cost_nusd, lines);
+
+	if (!is_known(p, path, !r->predates_items))
+		return;
+	text_char(print_key(p, path), '[');
+	for (unsigned i = 0; i < count; i++)
+		print_line(&lines[i], json_put(p->json, NULL), false);
+	text_char(p->json, ']');
+}
+
 DEFINE_OBJECT(receipt, struct receipt, RECEIPT_FIELDS)
 
 const struct receipt_format receipt_fields = {
@@ -405,6 +568,14 @@ const struct receipt_format receipt_fields = {
 void receipt_print(const struct receipt *receipt, struct text *json)
 {
 	print_receipt(receipt, json, false);
+}
+
+void receipt_print_for_holder(const struct receipt *receipt, struct text *json)
+{
+	struct receipt shown = *receipt;
+
+	shown.address = SLICE_NONE;
+	receipt_print(&shown, json);
 }
 
 void receipt_print_flat(const struct receipt *receipt, struct text *json)
@@ -422,7 +593,7 @@ static void describe(struct text *markdown, const struct reference_row *parent, 
 	text_literal(markdown, "| `");
 	if (parent) {
 		text_string(markdown, parent->path);
-		text_string(markdown, strcmp(parent->format->type, "array") == 0 ? "[]." : ".");
+		text_string(markdown, strstr(parent->format->type, "array") ? "[]." : ".");
 	}
 	text_string(markdown, row->path);
 	text_literal(markdown, "` | ");

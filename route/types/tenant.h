@@ -118,7 +118,7 @@ struct workspace_settings {
 	char *residency;
 	uint32_t receipts_days, audit_days, responses_ttl_s;
 	uint64_t kept_bytes;
-	bool store_prompts, store_responses, conversation_store;
+	bool store_prompts, store_responses, conversation_store, client_addresses;
 	int64_t auto_reload_threshold_nusd, auto_reload_amount_nusd; /* -1: none */
 	char *auto_reload_webhook_url;
 	enum webhook_source alert_webhook_source, auto_reload_webhook_source;

@@ -19,8 +19,8 @@ struct group_workspace {
 struct breakdown {
 	struct groups groups;
 	struct group *sums; /* indexed by the name's number minus one */
-	struct counter total;
-	const struct column *prompt, *completion, *cost;
+	struct group_figures total;
+	const struct column *prompt, *completion, *cost, *cached, *cache_write, *miss;
 	/* A user's name is that in a workspace of the matching receipts, so that no other workspace's name shows. */
 	const struct column *workspace;
 	struct names workspaces;
@@ -56,8 +56,13 @@ static void end(struct search *search)
 	free(breakdown->sums);
 }
 
-static inline void add_row(const struct breakdown *breakdown, size_t row, struct counter *restrict sum)
+static inline void add_row(const struct breakdown *breakdown, size_t row, struct group_figures *restrict figures)
 {
+	struct counter *sum = &figures->counter;
+
+	figures->cached_tokens += breakdown->cached->values[row];
+	figures->cache_write_tokens += breakdown->cache_write->values[row];
+	figures->miss_nusd = add_nusd(figures->miss_nusd, (int64_t)breakdown->miss->values[row]);
 	sum->receipts++;
 	sum->prompt_tokens += breakdown->prompt->values[row];
 	sum->completion_tokens += breakdown->completion->values[row];
@@ -131,12 +136,15 @@ static int take(struct search *search)
 {
 	struct breakdown *breakdown = search->state;
 	unsigned passes = groups_open(&breakdown->groups, search);
-	struct counter total = breakdown->total;
+	struct group_figures total = breakdown->total;
 	int rc;
 
 	breakdown->prompt = search_column(search, COLUMN_PROMPT_TOKENS);
 	breakdown->completion = search_column(search, COLUMN_COMPLETION_TOKENS);
 	breakdown->cost = search_column(search, COLUMN_COST_NUSD);
+	breakdown->cached = search_column(search, COLUMN_CACHED_TOKENS);
+	breakdown->cache_write = search_column(search, COLUMN_CACHE_WRITE_TOKENS);
+	breakdown->miss = search_column(search, COLUMN_MISS_NUSD);
 	if (has_dimension(search->query, DIMENSION_USER))
 		breakdown->workspace = search_column(search, DIMENSION_WORKSPACE);
 	open_parts(search);
@@ -156,8 +164,8 @@ static int dearest_first(const void *left, const void *right)
 {
 	const struct group *a = left, *b = right;
 
-	if (a->sum.spend_nusd != b->sum.spend_nusd)
-		return a->sum.spend_nusd < b->sum.spend_nusd ? 1 : -1;
+	if (a->sum.counter.spend_nusd != b->sum.counter.spend_nusd)
+		return a->sum.counter.spend_nusd < b->sum.counter.spend_nusd ? 1 : -1;
 	return slice_compare(a->name, b->name);
 }
 
@@ -169,7 +177,18 @@ static void print_csv_head(const struct store_query *query, struct text *csv)
 	text_char(csv, ',');
 	spend_csv_figures_head(csv);
 	text_string(csv, has_dimension(query, DIMENSION_KEY) ? ",key_name" : "");
-	text_string(csv, has_dimension(query, DIMENSION_USER) ? ",user_name\r\n" : "\r\n");
+	text_string(csv, has_dimension(query, DIMENSION_USER) ? ",user_name" : "");
+	text_literal(csv, BREAKDOWN_CSV_HEAD_END);
+}
+
+static void print_cache_figures(const struct group_figures *sum, bool csv, struct text *text)
+{
+	text_string(text, csv ? "," : ",\"cached_tokens\":");
+	text_u64(text, sum->cached_tokens);
+	text_string(text, csv ? "," : ",\"cache_write_tokens\":");
+	text_u64(text, sum->cache_write_tokens);
+	text_string(text, csv ? "," : ",\"prompt_cache_miss_usd\":");
+	text_usd(text, sum->miss_nusd);
 }
 
 static void print_csv_group(const struct store_query *query, const struct group *group, struct text *csv)
@@ -182,7 +201,7 @@ static void print_csv_group(const struct store_query *query, const struct group 
 		csv_text(csv, second);
 	}
 	text_char(csv, ',');
-	spend_print_figures(&group->sum, true, csv);
+	spend_print_figures(&group->sum.counter, true, csv);
 	if (has_dimension(query, DIMENSION_KEY))
 		csv_add_name(csv, query->namer, query->by == DIMENSION_KEY ? first : second);
 }
@@ -191,7 +210,7 @@ static void print_json_group(const struct store_query *query, const struct group
 {
 	groups_print_names(query, group->name, json);
 	text_char(json, ',');
-	spend_print_figures(&group->sum, false, json);
+	spend_print_figures(&group->sum.counter, false, json);
 }
 
 static void print_group(
@@ -206,6 +225,7 @@ static void print_group(
 			query->by == DIMENSION_USER ? first : second, csv, text);
 	else if (has_dimension(query, DIMENSION_USER))
 		user_name_print(names_at(sums->labels, group->label), csv, text);
+	print_cache_figures(&group->sum, csv, text);
 	text_string(text, csv ? "\r\n" : "}");
 }
 
@@ -231,7 +251,8 @@ int breakdown_print(const struct group_sums *sums, struct store_query *query)
 		return rc;
 	text.size = 0;
 	text_literal(&text, "],\"total\":{");
-	spend_print_figures(sums->total, false, &text);
+	spend_print_figures(&sums->total->counter, false, &text);
+	print_cache_figures(sums->total, false, &text);
 	text_char(&text, '}');
 	json_put_bool(&text, "has_more", count > query->limit);
 	text_char(&text, '}');

@@ -19,6 +19,10 @@ const char *const dimension_names[DIMENSION_NONE + 1] = {
 	[DIMENSION_ERROR_CODE] = "error_code",
 	[DIMENSION_RUN] = "run",
 	[DIMENSION_GUARDRAIL] = "guardrail",
+	[DIMENSION_AGENT] = "agent",
+	[DIMENSION_ADDRESS] = "address",
+	[DIMENSION_PERSONAL_KEY] = "personal_key",
+	[DIMENSION_MISS] = "prompt_cache_miss",
 	[DIMENSION_TAG] = "tag",
 	[DIMENSION_DAY] = "day",
 	[DIMENSION_HOUR] = "hour",
@@ -36,6 +40,8 @@ static const size_t member_offsets[DIMENSION_TAG] = {
 	[DIMENSION_CACHE] = offsetof(struct receipt, cache_status),
 	[DIMENSION_ERROR_CODE] = offsetof(struct receipt, error.code),
 	[DIMENSION_RUN] = offsetof(struct receipt, run),
+	[DIMENSION_AGENT] = offsetof(struct receipt, agent),
+	[DIMENSION_PERSONAL_KEY] = offsetof(struct receipt, personal_key_id),
 };
 
 static void add_guardrail(const struct receipt *receipt, struct text *text)
@@ -82,6 +88,11 @@ static struct slice derived_value(const struct receipt *receipt, unsigned dimens
 	case DIMENSION_GUARDRAIL:
 		add_guardrail(receipt, &text);
 		break;
+	case DIMENSION_ADDRESS:
+		receipt_print_address(receipt->address, &text);
+		break;
+	case DIMENSION_MISS:
+		return receipt_miss_name(receipt->miss);
 	default:
 		if (dimension - DIMENSION_TAG >= receipt->tag_count)
 			break;

@@ -23,7 +23,11 @@ enum dimension {
 	DIMENSION_ERROR_CODE,
 	DIMENSION_RUN,
 	DIMENSION_GUARDRAIL, /* "blocked:" and the rule or kind, or else the kinds that were found: "email,phone" */
-	DIMENSION_TAG,       /* "name=value"; a receipt has several */
+	DIMENSION_AGENT,
+	DIMENSION_ADDRESS,
+	DIMENSION_PERSONAL_KEY,
+	DIMENSION_MISS,
+	DIMENSION_TAG, /* "name=value"; a receipt has several */
 	FILTER_DIMENSIONS,
 	DIMENSION_DAY = FILTER_DIMENSIONS,
 	DIMENSION_HOUR,

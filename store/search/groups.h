@@ -41,8 +41,17 @@ int groups_pass(struct groups *groups, const struct search *search, unsigned pas
 void groups_print_head(const struct store_query *query, struct text *json);
 void groups_print_names(const struct store_query *query, struct slice name, struct text *json);
 
+/* The running totals lack these figures, so only a breakdown has them. They end its rows of CSV. */
+#define BREAKDOWN_CSV_HEAD_END ",cached_tokens,cache_write_tokens,prompt_cache_miss_usd\r\n"
+
+struct group_figures {
+	struct counter counter;
+	uint64_t cached_tokens, cache_write_tokens;
+	int64_t miss_nusd;
+};
+
 struct group {
-	struct counter sum;
+	struct group_figures sum;
 	struct slice name; /* breakdown_print() sets it */
 	uint32_t label;    /* among `labels`; only in sums by user */
 };
@@ -51,7 +60,7 @@ struct group {
 struct group_sums {
 	struct group *groups;      /* by their name's number minus one */
 	const struct names *names; /* as in `struct groups` */
-	const struct counter *total;
+	const struct group_figures *total;
 	const struct names *labels; /* with `kv`, the workspaces in which it has the users' names; else those names */
 	struct kv *kv;
 };

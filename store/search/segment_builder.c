@@ -69,6 +69,9 @@ static int add_row(struct segment_builder *builder, const struct receipt *receip
 	builder->values[COLUMN_PLACE][row] = place;
 	builder->values[COLUMN_LATENCY_MS][row] = receipt->latency_ns / NS_PER_MS;
 	builder->values[COLUMN_FIRST_TOKEN][row] = receipt->ttft_ns ? receipt->ttft_ns / NS_PER_MS + 1 : 0;
+	builder->values[COLUMN_CACHED_TOKENS][row] = receipt->cached_tokens;
+	builder->values[COLUMN_CACHE_WRITE_TOKENS][row] = receipt->cache_write_tokens;
+	builder->values[COLUMN_MISS_NUSD][row] = (uint64_t)receipt->miss_nusd;
 	builder->values[COLUMN_PROMPT_TOKENS][row] = receipt->prompt_tokens;
 	builder->values[COLUMN_COMPLETION_TOKENS][row] = receipt->completion_tokens;
 	builder->values[COLUMN_COST_NUSD][row] = (uint64_t)receipt_total_nusd(receipt);

@@ -3,11 +3,10 @@
 
 #include "core/json_write.h"
 #include "route/admin/api/rows.h"
+#include "route/control/access/client_address.h"
 #include "route/outputs/telemetry/live_feed.h"
 #include "route/serve/request/authenticate.h"
 #include "route/serve/request/page_events.h"
-
-#include <netinet/in.h>
 
 enum { DOCUMENTS_BYTES_MAX = 64 << 20, FRAME_BYTES = 2048, CURSOR_PARAMETER_BYTES = 32 };
 
@@ -87,15 +86,6 @@ static void pull(struct source *source)
 		ask(source, (struct part_message){.verb = PART_KEEP});
 }
 
-static struct slice address_bytes(const struct sockaddr_storage *address)
-{
-	if (address->ss_family == AF_INET)
-		return slice_of(&((const struct sockaddr_in *)address)->sin_addr, sizeof(struct in_addr));
-	if (address->ss_family == AF_INET6)
-		return slice_of(&((const struct sockaddr_in6 *)address)->sin6_addr, sizeof(struct in6_addr));
-	return SLICE_NONE;
-}
-
 /* NULL data: out of memory. */
 static struct slice role_with_bounds(struct request *request)
 {
@@ -127,7 +117,7 @@ static void open_source(struct source *source)
 		.texts = {[PART_METHOD] = request->route->method == HTTP_DELETE ? SLICE("DELETE") : SLICE("GET"),
 			[PART_PATH] = request->http->head.path,
 			[PART_REQUEST_ID] = request_id(request),
-			[PART_ADDRESS] = address_bytes(request->client),
+			[PART_ADDRESS] = client_address_bytes(request->client),
 			[PART_CERTIFICATE] = request->client_certificate}};
 
 	if (source->position) {

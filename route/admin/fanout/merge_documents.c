@@ -4,8 +4,9 @@
 #include "core/json_write.h"
 #include "route/serve/request/offload.h"
 #include "store/export/spend_row.h"
+#include "store/search/groups.h"
 
-enum { FIGURES_BYTES_MAX = 640, AUDIT_NODE_BYTES = 16 + 6 * GOSSIP_NAME_BYTES };
+enum { FIGURES_BYTES_MAX = 768, AUDIT_NODE_BYTES = 16 + 6 * GOSSIP_NAME_BYTES };
 
 /* ---- one receipt ---- */
 
@@ -233,7 +234,8 @@ static void print_breakdown_csv(const struct merging *merging, size_t to, struct
 	}
 	spend_csv_figures_head(out);
 	text_string(out, key_place ? ",key_name" : "");
-	text_string(out, has_users ? ",user_name\r\n" : "\r\n");
+	text_string(out, has_users ? ",user_name" : "");
+	text_literal(out, BREAKDOWN_CSV_HEAD_END);
 	for (size_t i = 0; i < to; i++) {
 		struct sum_row row = merging->rows[i];
 
@@ -245,6 +247,7 @@ static void print_breakdown_csv(const struct merging *merging, size_t to, struct
 			csv_add_name(out, page_namer(merging->fanout->request), sum_row_name(&row, key_place));
 		if (has_users)
 			sum_row_print_user_name(&row, out);
+		sum_row_print_cache(&row, out);
 		text_literal(out, "\r\n");
 	}
 }

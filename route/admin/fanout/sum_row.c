@@ -7,14 +7,15 @@ enum { USD_DIGITS = 9 };
 static const char *figure_name(unsigned figure)
 {
 	static const char *const names[FIGURES] = {"requests", "prompt_tokens", "completion_tokens",
-		"spend_usd", [FIGURE_SAVINGS] = "savings_usd", "errors", "deleted"};
+		"spend_usd", [FIGURE_SAVINGS] = "savings_usd", "errors", "deleted", "cached_tokens",
+		"cache_write_tokens", "prompt_cache_miss_usd"};
 
 	return names[figure] ? names[figure] : savings_parts[figure - FIGURE_SAVINGS_PARTS].field;
 }
 
 static bool is_usd(unsigned figure)
 {
-	return figure >= FIGURE_SPEND && figure <= FIGURE_SAVINGS;
+	return (figure >= FIGURE_SPEND && figure <= FIGURE_SAVINGS) || figure == FIGURE_MISS;
 }
 
 /* Parses the digits directly, since a double loses nano-USD above 9 million USD. */
@@ -164,6 +165,14 @@ void sum_row_print(const struct sum_row *row, bool csv, struct text *text)
 	}
 	if (!csv && row->user_name.size)
 		json_put_text(text, "user_name", row->user_name);
+}
+
+void sum_row_print_cache(const struct sum_row *row, struct text *csv)
+{
+	for (unsigned i = FIGURE_CACHED_TOKENS; i <= FIGURE_MISS; i++) {
+		text_char(csv, ',');
+		(is_usd(i) ? text_usd : text_i64)(csv, row->figures[i]);
+	}
 }
 
 void sum_row_print_user_name(const struct sum_row *row, struct text *csv)

@@ -17,6 +17,9 @@ enum figure {
 	FIGURE_SAVINGS = FIGURE_SAVINGS_PARTS + SAVINGS_PARTS,
 	FIGURE_ERRORS,
 	FIGURE_DELETED,
+	FIGURE_CACHED_TOKENS, /* these three end a breakdown's row of CSV */
+	FIGURE_CACHE_WRITE_TOKENS,
+	FIGURE_MISS,
 	FIGURES
 };
 
@@ -41,6 +44,7 @@ struct slice sum_row_name(const struct sum_row *row, unsigned place);  /* from 1
 void sum_row_add(struct sum_row *sum, const struct sum_row *row);
 void sum_row_negate(struct sum_row *row);
 void sum_row_print_user_name(const struct sum_row *row, struct text *csv);  /* a comma and its cell */
+void sum_row_print_cache(const struct sum_row *row, struct text *csv);      /* likewise, the last three figures */
 void sum_row_print(const struct sum_row *row, bool csv, struct text *text); /* without braces or line end */
 
 #endif

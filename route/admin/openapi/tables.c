@@ -158,17 +158,17 @@ static void print_format(const struct receipt_format *format, struct text *yaml)
 {
 	struct slice rest = slice_of_string(format->type), first = slice_cut(&rest, ' ');
 
-	if (format->items && slice_equal(rest, SLICE("or null"))) {
-		text_literal(yaml, "{$or: [");
+	if (format->items) {
+		bool is_array = slice_equal(first, SLICE("array"));
+
+		text_string(yaml, rest.size ? "{$or: [" : "");
+		text_string(yaml, is_array ? "[" : "");
 		print_rows(format->items, format->items + format->item_count, SLICE(""), yaml);
-		text_literal(yaml, ", null]}");
+		text_string(yaml, is_array ? "]" : "");
+		text_string(yaml, rest.size ? ", null]}" : "");
 		return;
 	}
-	if (format->items) {
-		text_char(yaml, '[');
-		print_rows(format->items, format->items + format->item_count, SLICE(""), yaml);
-		text_char(yaml, ']');
-	} else if (slice_equal(first, SLICE("object"))) {
+	if (slice_equal(first, SLICE("object"))) {
 		text_string(yaml, slice_equal(rest, SLICE("of integers")) ? "{$others: integer}" : "{$others: string}");
 	} else if (!format->names) {
 		text_add(yaml, first);

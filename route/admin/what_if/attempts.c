@@ -26,11 +26,23 @@ struct trial {
 	const struct candidate *latest;
 };
 
+static uint64_t billed_tokens(const struct receipt *receipt, enum cost_kind kind)
+{
+	uint64_t tokens = 0;
+
+	for (unsigned i = 0; i < receipt->items.count; i++)
+		tokens += receipt->items.list[i].kind == kind ? receipt->items.list[i].quantity : 0;
+	return tokens;
+}
+
 struct input_charge replay_charge_of(const struct receipt *receipt)
 {
 	return (struct input_charge){.prompt_tokens = receipt->prompt_tokens,
 		.completion_tokens = receipt->completion_tokens,
 		.cached_tokens = receipt->cached_tokens,
+		.cache_write_tokens = receipt->cache_write_tokens,
+		.cache_write_1h_tokens = billed_tokens(receipt, COST_CACHE_WRITE_1H),
+		.cache_write_12h_tokens = billed_tokens(receipt, COST_CACHE_WRITE_12H),
 		.reasoning_tokens = receipt->reasoning_tokens,
 		.took_ns = receipt->latency_ns};
 }
@@ -53,7 +65,7 @@ void replay_charge(struct model_call *call, const struct candidate *candidate, c
 	attempt->whole.begun_ns = request_now_ns(call->request);
 	attempt->whole.ended_ns = attempt->whole.begun_ns + charge->took_ns;
 	budget_draw_replayed(call, candidate, charge->completion_tokens);
-	bill_add(call, attempt, cost_recall(call, candidate, charge, bill_cost(call, attempt)));
+	bill_add(call, attempt, cost_recall(call, candidate, charge, bill_cost(call, attempt, NULL)));
 }
 
 void replay_guess_output(const struct model_call *call, const struct limit_subject *subject, uint64_t deployment)

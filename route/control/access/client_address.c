@@ -1,6 +1,8 @@
 /* Who a request comes from: see client_address.h. */
 #include "route/control/access/client_address.h"
 
+#include "store/receipt.h"
+
 #include "core/resolve.h"
 
 #include <arpa/inet.h>
@@ -58,17 +60,16 @@ void client_address(const struct strings *proxies, const struct http_head *head,
 	}
 }
 
+struct slice client_address_bytes(const struct sockaddr_storage *address)
+{
+	if (address->ss_family == AF_INET)
+		return slice_of(&((const struct sockaddr_in *)address)->sin_addr, sizeof(struct in_addr));
+	if (address->ss_family == AF_INET6)
+		return slice_of(&((const struct sockaddr_in6 *)address)->sin6_addr, sizeof(struct in6_addr));
+	return SLICE_NONE;
+}
+
 void client_address_print(const struct sockaddr_storage *address, struct text *text)
 {
-	const uint8_t *v4 = (const uint8_t *)&((const struct sockaddr_in *)address)->sin_addr;
-	char v6[INET6_ADDRSTRLEN];
-
-	if (address->ss_family == AF_INET6 &&
-		inet_ntop(AF_INET6, &((const struct sockaddr_in6 *)address)->sin6_addr, v6, sizeof(v6)))
-		text_string(text, v6);
-	for (unsigned i = 0; address->ss_family == AF_INET && i < 4; i++) {
-		if (i)
-			text_char(text, '.');
-		text_u64(text, v4[i]);
-	}
+	receipt_print_address(client_address_bytes(address), text);
 }

@@ -19,6 +19,8 @@
 void client_address(const struct strings *proxies, const struct http_head *head, const struct sockaddr_storage *peer,
 	struct sockaddr_storage *client);
 
+struct slice client_address_bytes(const struct sockaddr_storage *address); /* 4, 16, or NULL data */
+
 enum { CLIENT_ADDRESS_TEXT_BYTES = 46 };
 
 /* Without a port; nothing when it is no internet address. */

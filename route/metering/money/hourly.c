@@ -25,13 +25,23 @@ struct cost hourly_cost(const struct provider_settings *provider, uint64_t took_
 	return cost;
 }
 
-struct cost hourly_cap(struct cost cost, int64_t per_request_nusd)
+/* A call is billed for its share of the machine. */
+void hourly_itemize(const struct provider_settings *provider, uint64_t took_ns, struct cost_items *items)
 {
+	cost_items_add(items, COST_GPU_HOURS, MIN(took_ns, provider->total_ns) / MAX(provider->gpu_max_concurrency, 1),
+		(uint64_t)provider->gpu_price_per_hour_nusd);
+}
+
+struct cost hourly_cap(struct cost cost, int64_t per_request_nusd, struct cost_items *items)
+{
+	int64_t whole_nusd = cost.provider_nusd;
+
 	if (per_request_nusd <= 0 || cost.total_nusd <= per_request_nusd)
 		return cost;
 	cost.provider_nusd = (int64_t)((__int128)cost.provider_nusd * per_request_nusd / cost.total_nusd);
 	cost.total_nusd = per_request_nusd;
 	cost.fee_nusd = cost.total_nusd - cost.provider_nusd;
 	cost.incomplete = true;
+	cost_items_add(items, COST_CAPPED, 1, (uint64_t)(whole_nusd - cost.provider_nusd));
 	return cost;
 }

@@ -13,8 +13,9 @@ static inline bool hourly_applies(const struct provider_settings *provider, cons
 
 /* No more than the provider's total_ms is charged, so UINT64_MAX gives the most that a call can cost. */
 struct cost hourly_cost(const struct provider_settings *provider, uint64_t took_ns, uint32_t fee_ppm);
+void hourly_itemize(const struct provider_settings *provider, uint64_t took_ns, struct cost_items *items);
 
 /* A client cannot ask for less time, so a limit per request that is above 0 bounds the charge and refuses nothing. */
-struct cost hourly_cap(struct cost cost, int64_t per_request_nusd);
+struct cost hourly_cap(struct cost cost, int64_t per_request_nusd, struct cost_items *items);
 
 #endif

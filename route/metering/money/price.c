@@ -72,18 +72,30 @@ static uint64_t charged_audio_ms(const struct price_settings *price, uint64_t au
 	return audio_ms && audio_ms < min_ms ? min_ms : audio_ms;
 }
 
-static unsigned __int128 pieces_pusd(const struct price_settings *price, const struct usage *usage)
-{
-	enum { MS_PER_MINUTE = 60000, MILLION = 1000000 };
-	uint64_t audio_ms = charged_audio_ms(price, usage->audio_ms);
-	unsigned __int128 nusd =
-		term(usage->images, price->image_nusd) + term(usage->web_searches, price->web_search_nusd) +
-		term(usage->searches, price->per_search_nusd);
+/* The few terms of a usage, each cut, have room in the sum. */
+struct tally {
+	unsigned __int128 pusd;
+	struct cost_items *items;
+};
 
-	/* A sum of five that are cut has room for the factor. */
-	return cut(nusd * PUSD_PER_NUSD +
-		   divide_up(term(audio_ms, price->per_minute_nusd) * PUSD_PER_NUSD, MS_PER_MINUTE) +
-		   divide_up(term(usage->characters, price->per_million_chars_nusd) * PUSD_PER_NUSD, MILLION));
+static inline void add_tokens(struct tally *tally, enum cost_kind kind, uint64_t tokens, int64_t pusd_each)
+{
+	enum { NUSD_A_MILLION_PER_PUSD_EACH = 1000 };
+
+	if (!tokens)
+		return;
+	tally->pusd += term(tokens, pusd_each);
+	if (tally->items)
+		cost_items_add(tally->items, kind, tokens, (uint64_t)MAX(pusd_each, 0) * NUSD_A_MILLION_PER_PUSD_EACH);
+}
+
+/* A piece without a rate is no item: the model bills its tokens instead. */
+static void add_pieces(struct tally *tally, enum cost_kind kind, uint64_t quantity, int64_t rate_nusd)
+{
+	if (rate_nusd <= 0)
+		return;
+	tally->pusd += divide_up(term(quantity, rate_nusd) * PUSD_PER_NUSD, (unsigned)cost_terms[kind].per);
+	cost_items_add(tally->items, kind, quantity, (uint64_t)rate_nusd);
 }
 
 /* The tokens that have not been priced yet. Each has one rate, and belongs to one of these. */
@@ -100,20 +112,22 @@ static uint64_t take(uint64_t *left, uint64_t wanted)
 }
 
 /* Tokens without a rate of their own are left to be priced as text. */
-static unsigned __int128 take_at(uint64_t *left, uint64_t wanted, int64_t pusd_each)
+static void take_at(struct tally *tally, enum cost_kind kind, uint64_t *left, uint64_t wanted, int64_t pusd_each)
 {
-	return pusd_each ? term(take(left, wanted), pusd_each) : 0;
+	if (pusd_each)
+		add_tokens(tally, kind, take(left, wanted), pusd_each);
 }
 
-static unsigned __int128 take_medium(
-	struct tokens *left, const struct usage_medium *used, const struct medium_price *price, bool has_cached_input)
+/* `input` is the first of the medium's three kinds. */
+static void take_medium(struct tally *tally, enum cost_kind input, struct tokens *left, const struct usage_medium *used,
+	const struct medium_price *price, bool has_cached_input)
 {
 	uint64_t cached = MIN(used->cached_tokens, used->prompt_tokens);
 	int64_t cached_pusd = rate_or(price->cached_input_pusd, has_cached_input ? 0 : price->input_pusd);
 
-	return take_at(&left->input, used->prompt_tokens - cached, price->input_pusd) +
-	       take_at(&left->cached, cached, cached_pusd) +
-	       take_at(&left->output, used->completion_tokens, price->output_pusd);
+	take_at(tally, input, &left->input, used->prompt_tokens - cached, price->input_pusd);
+	take_at(tally, input + 1, &left->cached, cached, cached_pusd);
+	take_at(tally, input + 2, &left->output, used->completion_tokens, price->output_pusd);
 }
 
 static bool is_text_only(const struct usage *usage)
@@ -137,26 +151,44 @@ static bool lacks_rate(const struct price_settings *price, const struct usage *u
 	return usage->web_searches && !price->has_web_search;
 }
 
-static unsigned __int128 provider_pusd(const struct price_settings *price, const struct usage *usage, bool *incomplete)
+/* All that is not a token of text at one of the usual rates. */
+static void take_rare(struct tally *tally, const struct price_settings *price, const struct rates *rates,
+	const struct usage *usage, struct tokens *left)
+{
+	add_pieces(tally, COST_IMAGES, usage->images, price->image_nusd);
+	add_pieces(tally, COST_WEB_SEARCHES, usage->web_searches, price->web_search_nusd);
+	add_pieces(tally, COST_SEARCHES, usage->searches, price->per_search_nusd);
+	add_pieces(tally, COST_AUDIO_MINUTES, charged_audio_ms(price, usage->audio_ms), price->per_minute_nusd);
+	add_pieces(tally, COST_CHARACTERS, usage->characters, price->per_million_chars_nusd);
+	take_at(tally, COST_CACHE_WRITE_1H, &left->cache_write, usage->cache_write_1h_tokens,
+		rates->cache_write_1h_pusd);
+	take_at(tally, COST_CACHE_WRITE_12H, &left->cache_write, usage->cache_write_12h_tokens,
+		rates->cache_write_12h_pusd);
+	take_medium(tally, COST_AUDIO_INPUT, left, &usage->audio, &price->audio, price->has_cached_input);
+	take_medium(tally, COST_IMAGE_INPUT, left, &usage->image, &price->image, price->has_cached_input);
+}
+
+static unsigned __int128 provider_pusd(
+	const struct price_settings *price, const struct usage *usage, bool *incomplete, struct cost_items *items)
 {
 	struct rates rates = rates_for(price, usage->prompt_tokens);
 	struct tokens left = {.input = usage->prompt_tokens, .output = usage->completion_tokens};
-	unsigned __int128 pusd = 0;
+	struct tally tally = {.items = items};
 
 	left.cached = take(&left.input, usage->cached_tokens);
 	left.cache_write = take(&left.input, usage->cache_write_tokens);
 	left.reasoning = take(&left.output, usage->reasoning_tokens);
 	if (!is_text_only(usage)) {
-		pusd += pieces_pusd(price, usage);
-		pusd += take_at(&left.cache_write, usage->cache_write_1h_tokens, rates.cache_write_1h_pusd);
-		pusd += take_at(&left.cache_write, usage->cache_write_12h_tokens, rates.cache_write_12h_pusd);
-		pusd += take_medium(&left, &usage->audio, &price->audio, price->has_cached_input);
-		pusd += take_medium(&left, &usage->image, &price->image, price->has_cached_input);
+		take_rare(&tally, price, &rates, usage, &left);
 		*incomplete |= lacks_rate(price, usage);
 	}
-	pusd += term(left.input, rates.input_pusd) + term(left.cached, rates.cached_pusd);
-	pusd += term(left.cache_write, rates.cache_write_pusd);
-	return cut(pusd + term(left.output, rates.output_pusd) + term(left.reasoning, rates.reasoning_pusd));
+	add_tokens(&tally, COST_INPUT, left.input, rates.input_pusd);
+	add_tokens(&tally, COST_CACHE_READ, left.cached, rates.cached_pusd);
+	add_tokens(&tally, COST_CACHE_WRITE, left.cache_write, rates.cache_write_pusd);
+	add_tokens(&tally, COST_OUTPUT, left.output, rates.output_pusd);
+	add_tokens(&tally, rates.reasoning_pusd == rates.output_pusd ? COST_OUTPUT : COST_REASONING, left.reasoning,
+		rates.reasoning_pusd);
+	return cut(tally.pusd);
 }
 
 static int64_t total_nusd(unsigned __int128 provider_pusd, uint32_t fee_ppm)
@@ -168,7 +200,8 @@ static int64_t total_nusd(unsigned __int128 provider_pusd, uint32_t fee_ppm)
 }
 
 /* The fee is what is left of the total, which is rounded once: so the parts add up, and neither is negative. */
-struct cost price_cost(const struct price_settings *price, const struct usage *usage, uint32_t fee_ppm)
+struct cost price_cost_itemized(
+	const struct price_settings *price, const struct usage *usage, uint32_t fee_ppm, struct cost_items *items)
 {
 	unsigned __int128 provider;
 	struct cost cost = {.incomplete = !price->known || price->incomplete || usage->unpriced};
@@ -176,7 +209,7 @@ struct cost price_cost(const struct price_settings *price, const struct usage *u
 	if (!price->known)
 		return cost;
 	cost.source = price->from_catalog ? COST_SOURCE_CATALOG : COST_SOURCE_CONFIGURED;
-	provider = provider_pusd(price, usage, &cost.incomplete);
+	provider = provider_pusd(price, usage, &cost.incomplete, items);
 	cost.total_nusd = total_nusd(provider, fee_ppm);
 	cost.provider_nusd = (int64_t)divide_up(provider, PUSD_PER_NUSD);
 	cost.fee_nusd = cost.total_nusd - cost.provider_nusd;
@@ -232,14 +265,28 @@ const struct price_settings *price_at(const struct price_settings *price, uint64
 	return find_rates(price, (struct way){0}, wall_ns).price;
 }
 
-struct cost price_charge(
-	const struct price_settings *price, const struct usage *usage, uint64_t wall_ns, uint32_t fee_ppm)
+struct cost price_charge_itemized(const struct price_settings *price, const struct usage *usage, uint64_t wall_ns,
+	uint32_t fee_ppm, struct cost_items *items)
 {
 	const struct found_rates found = find_rates(price, usage->way, wall_ns);
-	struct cost cost = price_cost(found.price, usage, fee_ppm);
+	struct cost cost = price_cost_itemized(found.price, usage, fee_ppm, items);
 
 	cost.incomplete |= way_pack(found.way) != way_pack(usage->way);
 	return cost;
+}
+
+struct slice price_tier_name(const struct price_settings *price, uint16_t tier)
+{
+	static const struct slice names[] = {SLICE_INIT("standard"), [WAY_TIER_PRIORITY] = SLICE_INIT("priority"),
+		[WAY_TIER_FLEX] = SLICE_INIT("flex"), [WAY_TIER_BATCH] = SLICE_INIT("batch"),
+		[WAY_TIER_PREPAID] = SLICE_INIT("prepaid")};
+
+	if (tier <= WAY_TIER_PREPAID)
+		return names[tier];
+	for (unsigned i = 0; i < price->variant_count; i++)
+		if (price->variants[i].tier.number == tier)
+			return slice_of_string(price->variants[i].tier.text);
+	return SLICE("other");
 }
 
 struct price_settings price_of_batch(const struct price_settings *price, struct way way, uint64_t wall_ns)

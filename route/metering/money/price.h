@@ -24,7 +24,13 @@ static inline void cost_add(struct cost *sum, struct cost more)
 }
 
 /* At exactly these rates. Price unknown: zero and incomplete. Never negative; saturates at INT64_MAX. */
-struct cost price_cost(const struct price_settings *price, const struct usage *usage, uint32_t fee_ppm);
+struct cost price_cost_itemized(const struct price_settings *price, const struct usage *usage, uint32_t fee_ppm,
+	struct cost_items *items); /* gets what is billed; it may always be NULL */
+
+static inline struct cost price_cost(const struct price_settings *price, const struct usage *usage, uint32_t fee_ppm)
+{
+	return price_cost_itemized(price, usage, fee_ppm, NULL);
+}
 
 /* What the provider charges, with the fee. */
 struct cost price_with_fee(int64_t provider_nusd, uint32_t fee_ppm);
@@ -33,8 +39,16 @@ struct cost price_with_fee(int64_t provider_nusd, uint32_t fee_ppm);
 const struct price_settings *price_at(const struct price_settings *price, uint64_t wall_ns);
 
 /* At the rates of that time and of the usage's way. What no variant names of that way is charged as the standard. */
-struct cost price_charge(
-	const struct price_settings *price, const struct usage *usage, uint64_t wall_ns, uint32_t fee_ppm);
+struct cost price_charge_itemized(const struct price_settings *price, const struct usage *usage, uint64_t wall_ns,
+	uint32_t fee_ppm, struct cost_items *items);
+
+static inline struct cost price_charge(
+	const struct price_settings *price, const struct usage *usage, uint64_t wall_ns, uint32_t fee_ppm)
+{
+	return price_charge_itemized(price, usage, wall_ns, fee_ppm, NULL);
+}
+
+struct slice price_tier_name(const struct price_settings *price, uint16_t tier); /* "other" if no variant names it */
 
 /*
  * The rates of a batch at that time, and at the speed and place of `way`: the price's variant for batches, or else half

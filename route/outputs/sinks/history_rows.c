@@ -67,7 +67,7 @@ struct reading {
 	struct unpacker rows;
 	struct names names, user_names;
 	struct group *groups;
-	struct counter total;
+	struct group_figures total;
 	struct timings timings;
 	struct buckets buckets;
 	struct edges *edges;
@@ -99,19 +99,30 @@ static int find_group(struct reading *reading, const struct row *row)
 	return number > STORE_GROUPS_MAX ? -E2BIG : number;
 }
 
+static void add_figures(struct group_figures *sum, const struct group_figures *more)
+{
+	counter_add(&sum->counter, &more->counter);
+	sum->cached_tokens += more->cached_tokens;
+	sum->cache_write_tokens += more->cache_write_tokens;
+	sum->miss_nusd = add_nusd(sum->miss_nusd, more->miss_nusd);
+}
+
 static int take_breakdown(struct reading *reading, const struct row *row)
 {
-	const struct counter sum = read_counter(&reading->rows, row);
+	struct group_figures sum = {.counter = read_counter(&reading->rows, row)};
 	struct slice user_name = unpack_string(&reading->rows);
 	int number = find_group(reading, row), label = names_add(&reading->user_names, user_name);
 
+	sum.cached_tokens = unpack_u64(&reading->rows);
+	sum.cache_write_tokens = unpack_u64(&reading->rows);
+	sum.miss_nusd = (int64_t)unpack_u64(&reading->rows);
 	if (number < 0 || label < 0 || user_name.size > DIMENSION_VALUE_BYTES)
 		return number < 0 ? number : -E2BIG;
-	counter_add(&reading->groups[number - 1].sum, &sum);
+	add_figures(&reading->groups[number - 1].sum, &sum);
 	if (label)
 		reading->groups[number - 1].label = (uint32_t)label;
 	if (row->in_total)
-		counter_add(&reading->total, &sum);
+		add_figures(&reading->total, &sum);
 	return 0;
 }
 

@@ -103,6 +103,10 @@ static const char *const values[DIMENSION_NONE + 1] = {
 	[DIMENSION_ERROR_CODE] = "error_code",
 	[DIMENSION_RUN] = "run",
 	[DIMENSION_GUARDRAIL] = "guardrail",
+	[DIMENSION_AGENT] = "client_agent",
+	[DIMENSION_ADDRESS] = "client_address",
+	[DIMENSION_PERSONAL_KEY] = "personal_key_id",
+	[DIMENSION_MISS] = "prompt_cache_miss",
 	[DIMENSION_DAY] = "toString(toDate(timestamp, $))",
 	[DIMENSION_HOUR] = "formatDateTime(timestamp, '%FT%H', $)",
 	[DIMENSION_MINUTE] = "formatDateTime(timestamp, '%FT%R', $)",
@@ -307,6 +311,9 @@ static void add_figures(struct text *sql, enum store_query_kind kind, bool by_us
 				savings_parts[part].field);
 		text_string(sql, by_user ? "argMaxIf(user_name, timestamp, user_name != '')" : "''");
 	}
+	if (kind == STORE_QUERY_BREAKDOWN)
+		text_literal(sql, ", sum(execution_tokens_cached), sum(ifNull(execution_tokens_cache_write, 0)), "
+				  "toInt64(ifNull(sum(prompt_cache_miss_usd), 0) * 1000000000)");
 }
 
 /* The name HISTORY_DAY counts days since 1970, or a histogram's steps. In a statement by model it is the model. */

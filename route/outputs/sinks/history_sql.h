@@ -42,6 +42,7 @@ void history_write_query(struct sql *sql, const struct store_query *query, const
  *                of a histogram: u64 errors
  *                of latencies:   u64 errors, and for each timing an array of times and one of their counts
  *                of money:       u64 prompt and completion tokens, i64 nano-USD of spend and each saving, a user's name
+ *                of a breakdown: those of money, u64 tokens read from and written to the cache, i64 nano-USD of misses
  *   people     as in store/search/people.h
  */
 enum { HISTORY_FIRST, HISTORY_SECOND, HISTORY_WORKSPACE, HISTORY_DAY, HISTORY_NAMES };

@@ -317,6 +317,7 @@ static bool book_rest_of_model(struct poll *poll, unsigned model)
 	receipt->provider_cost_nusd = (int64_t)((__int128)rest_nusd * WHOLE_PPM / (WHOLE_PPM + record->fee_ppm));
 	receipt->platform_fee_nusd = rest_nusd - receipt->provider_cost_nusd;
 	receipt->cost_incomplete = true;
+	cost_items_add(&receipt->items, COST_RESERVED, 1, (uint64_t)receipt->provider_cost_nusd);
 	return append(poll, model);
 }
 

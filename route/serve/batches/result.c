@@ -105,15 +105,18 @@ static bool find_advisor_rates(const struct poll *poll, struct slice name, struc
 		price_of_name(poll->call.request->settings, poll->transfer.option->deployment, name), rates);
 }
 
-static struct cost cost_at(const struct poll *poll, const struct price_settings *rates, const struct usage *usage)
+static struct cost cost_at(
+	const struct poll *poll, const struct price_settings *rates, const struct usage *usage, struct receipt *receipt)
 {
 	const struct job_record *record = &poll->job->record;
 
-	return price_cost(rates, usage, record->models[0].price.size ? record->fee_ppm : call_fee_ppm(&poll->call));
+	return price_cost_itemized(rates, usage,
+		record->models[0].price.size ? record->fee_ppm : call_fee_ppm(&poll->call), &receipt->items);
 }
 
 /* Compactions and advisors are billed beside the usage. The view holds the response. */
-static void add_items(const struct poll *poll, const struct price_settings *own, struct arena *arena, struct cost *cost)
+static void add_items(const struct poll *poll, const struct price_settings *own, struct arena *arena,
+	struct receipt *receipt, struct cost *cost)
 {
 	const struct dialect *dialect = dialect_of_api(poll->job->record.api);
 	const struct request *request = poll->call.request;
@@ -129,7 +132,7 @@ static void add_items(const struct poll *poll, const struct price_settings *own,
 		if (item->kind == USAGE_ITEM_ANSWER || item->waived)
 			continue;
 		is_priced = is_advice && find_advisor_rates(poll, item->model, &advisor);
-		cost_add(cost, cost_at(poll, is_priced ? &advisor : own, &item->usage));
+		cost_add(cost, cost_at(poll, is_priced ? &advisor : own, &item->usage, receipt));
 		cost->incomplete |= is_advice && !is_priced;
 	}
 }
@@ -163,6 +166,7 @@ static bool read_cost(const struct poll *poll, const struct result *result, unsi
 	receipt->prompt_tokens = answer.usage.prompt_tokens;
 	receipt->completion_tokens = answer.usage.completion_tokens;
 	receipt->cached_tokens = answer.usage.cached_tokens;
+	receipt->cache_write_tokens = answer.usage.cache_write_tokens;
 	receipt->reasoning_tokens = answer.usage.reasoning_tokens;
 	if (!find_rates(poll, poll->job->record.models[model].price,
 		    settings ? provider_price(settings, poll->transfer.option->provider->name) : NULL, &rates) ||
@@ -170,9 +174,9 @@ static bool read_cost(const struct poll *poll, const struct result *result, unsi
 		return false;
 	if (answer.usage.way.speed || answer.usage.way.place)
 		take_rates_of_way(poll, settings, answer.usage.way, &rates);
-	*cost = cost_at(poll, &rates, &answer.usage);
+	*cost = cost_at(poll, &rates, &answer.usage, receipt);
 	if (answer.usage.itemized)
-		add_items(poll, &rates, arena, cost);
+		add_items(poll, &rates, arena, receipt, cost);
 	return true;
 }
 
@@ -190,10 +194,13 @@ void result_charge(const struct poll *poll, const struct result *result, unsigne
 		return;
 	}
 	receipt->winner = receipt->model;
-	if (!read_cost(poll, result, model, arena, receipt, &cost))
+	receipt->service_tier = SLICE("batch");
+	if (!read_cost(poll, result, model, arena, receipt, &cost)) {
 		cost = (struct cost){
 			.provider_nusd = record->models[model].reserved_nusd / MAX(poll->line_counts[model], 1),
 			.incomplete = true};
+		cost_items_add(&receipt->items, COST_RESERVED, 1, (uint64_t)cost.provider_nusd);
+	}
 	receipt->provider_cost_nusd = cost.provider_nusd;
 	receipt->platform_fee_nusd = cost.fee_nusd;
 	receipt->cost_incomplete = cost.incomplete;

@@ -140,7 +140,9 @@ struct call {
 	bool receipt_lost;
 	/* call_init() clears up to the receipt's lists. They, and what follows, are large and written before read. */
 	struct receipt receipt;
-	struct api_error error; /* for CALL_REFUSE and CALL_FAIL */
+	char address[RECEIPT_ADDRESS_BYTES_MAX],
+		agent[RECEIPT_AGENT_BYTES_MAX + 1]; /* the receipt's, copied as tags are */
+	struct api_error error;                     /* for CALL_REFUSE and CALL_FAIL */
 	struct store_ticket ticket;
 	struct call_limits limits;
 };
@@ -177,6 +179,14 @@ static inline void call_cancel(struct call *call)
 {
 	if (call->kind->cancel)
 		call->kind->cancel(call);
+}
+
+/* For a kind with one price for each call. It may be repeated. */
+static inline void call_charge_once(struct call *call, struct cost price)
+{
+	call->charge.cost = price;
+	cost_items_take_back(&call->receipt.items);
+	cost_items_add(&call->receipt.items, COST_CALLS, price.provider_nusd > 0, (uint64_t)price.provider_nusd);
 }
 
 /* ---- for a step to return ---- */

@@ -3,6 +3,7 @@
 
 #include "core/clock.h"
 #include "core/log.h"
+#include "route/control/access/client_address.h"
 #include "route/serve/call/revocation.h"
 #include "route/serve/request/held.h"
 
@@ -81,10 +82,27 @@ static __attribute__((noinline)) bool copy_tags(struct call *call)
 	return !litellm.size || tags_add_litellm_header(&request->arena, &call->tags_header, litellm);
 }
 
+/* The agent keeps one byte more than a record does, by which the record finds the end of a character. */
+static void copy_client(struct call *call)
+{
+	struct slice address = client_address_bytes(call->request->client);
+	struct slice agent = request_header(call->request, SLICE("user-agent"));
+	size_t size = 0;
+
+	if (address.size)
+		call->receipt.address = slice_of(memcpy(call->address, address.data, address.size), address.size);
+	for (; size < MIN(agent.size, sizeof(call->agent)) && agent.data[size] != '/' && agent.data[size] != ' ';
+		size++)
+		call->agent[size] = agent.data[size];
+	if (size)
+		call->receipt.agent = slice_of(call->agent, size);
+}
+
 enum call_step step_authenticate(struct call *call)
 {
 	struct request *request = call->request;
 
+	copy_client(call);
 	if (may_have_tags(&request->http->head) && !copy_tags(call))
 		return call_refuse_memory(call);
 	if (!request_authenticate(request, &call->error)) {

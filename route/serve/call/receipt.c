@@ -22,6 +22,9 @@ static void fill_caller(const struct call *call, struct receipt *receipt)
 	receipt->team = slice_of_nonempty(request->key->team);
 	receipt->key_id = slice_of_string(request->key->id);
 	receipt->client_certificate = request->client_certificate;
+	receipt->personal_key_id = slice_of_nonempty(request->identifying.personal_key_id);
+	if (request->workspace && !request->workspace->client_addresses)
+		receipt->address = SLICE_NONE;
 	if (request->person && request->person->reports_name && receipt->user.data)
 		receipt->user_name = slice_of_string(request->person->name);
 	receipt->api = request->route->subject;
@@ -43,6 +46,7 @@ static void fill_outcome(struct call *call, struct receipt *receipt)
 	receipt->prompt_tokens = charge->usage.prompt_tokens;
 	receipt->completion_tokens = charge->usage.completion_tokens;
 	receipt->cached_tokens = charge->usage.cached_tokens;
+	receipt->cache_write_tokens = charge->usage.cache_write_tokens;
 	receipt->reasoning_tokens = charge->usage.reasoning_tokens;
 	receipt->tokens_estimated = charge->usage.estimated;
 	receipt->free_tokens = charge->free_tokens;
@@ -50,6 +54,8 @@ static void fill_outcome(struct call *call, struct receipt *receipt)
 	receipt->platform_fee_nusd = charge->cost.fee_nusd;
 	receipt->cost_incomplete = charge->cost.incomplete;
 	receipt->cost_source = charge->cost.source;
+	if (receipt->items.kept_count)
+		cost_items_keep(&receipt->items);
 	if (call->guard)
 		receipt->redactions = guard_counts(&call->guard->guard);
 }

@@ -166,7 +166,8 @@ void page_ask_receipt(struct request *request, struct store_query query, page_fo
 
 static void page_receipt(struct request *request)
 {
-	struct store_query query = {.workspace = slice_of_string(request->key->workspace)};
+	struct store_query query = {
+		.workspace = slice_of_string(request->key->workspace), .print = receipt_print_for_holder};
 
 	if (request->person)
 		query.filter.equals[DIMENSION_USER] = slice_of_string(request->person->user);

@@ -32,7 +32,7 @@ static void charge(struct mcp_call *call)
 {
 	if (!mcp_is_tool_call(call))
 		return;
-	call->base.charge.cost = price_of(call);
+	call_charge_once(&call->base, price_of(call));
 	if (!call->request->http) /* call_done() has counted the call already */
 		metric_add(&call->base.shard->metrics.cost_nusd, (uint64_t)call->base.charge.cost.total_nusd);
 }
@@ -47,6 +47,8 @@ static void note_end(struct mcp_call *call)
 	assert(upstream->is_running);
 	if (!upstream->was_reached && report->sent_ns > call->request->received_ns)
 		call->base.overhead_ns = report->sent_ns - call->request->received_ns;
+	if (report->sent)
+		call->base.receipt.start = receipt_start(call->request->received_ns, report->sent_ns);
 	upstream->was_reached |= report->sent;
 	upstream->is_running = false;
 }

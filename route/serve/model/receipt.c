@@ -62,6 +62,7 @@ void receipt_add_attempt(struct model_call *call, const struct attempt *attempt)
 		.credential = credential_name(candidate),
 		.error = failed ? failure_name(&attempt->failure) : SLICE("outrun"),
 		.status = failed && attempt_reached_provider(attempt) ? (uint16_t)attempt->failure.status : 0,
+		.start = receipt_start(call->request->received_ns, attempt->started_ns),
 		.latency_ns = request_now_ns(call->request) - attempt->started_ns,
 	};
 	call_add_verdict(call, candidate->model, failed ? VERDICT_FAILED : VERDICT_SLOWER);
@@ -127,6 +128,7 @@ static void fill_route(struct model_call *call, const struct attempt *attempt, s
 	receipt->model = slice_of_string(candidate->model->id);
 	receipt->credential = credential_name(candidate);
 	receipt->provider_request_id = attempt->from_head.request_id;
+	receipt->start = receipt_start(call->request->received_ns, attempt->started_ns);
 	receipt->hosted = candidate->model->hosted;
 	receipt->prompt_cache_savings_nusd = call->base.charge.prompt_cache_savings_nusd;
 	receipt->fallback_served =

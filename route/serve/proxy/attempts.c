@@ -116,6 +116,7 @@ static void note_failure(struct proxy_call *call, struct slice error, unsigned s
 			(struct receipt_attempt){.provider = proxy_backend(call)->authority,
 				.error = error,
 				.status = (uint16_t)status,
+				.start = receipt->start,
 				.latency_ns = request_now_ns(call->base.request) - call->attempt.started_ns};
 }
 
@@ -253,6 +254,7 @@ enum call_step proxy_attempt(struct call *base)
 	if (call->attempt_count++ == 0)
 		retry_budget_request(&call->upstreams->retry_budgets[shard_index(call)], request_now_ns(base->request));
 	attempt->started_ns = request_now_ns(base->request);
+	base->receipt.start = receipt_start(base->request->received_ns, attempt->started_ns);
 	attempt->probe = health_begin(&backend->health->health, base->request->worker->health);
 	attempt->counted = true;
 	send_to(call, backend);

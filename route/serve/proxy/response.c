@@ -11,7 +11,7 @@
 void proxy_charge(struct proxy_call *call)
 {
 	if (call->response.status < 400)
-		call->base.charge.cost = call->price;
+		call_charge_once(&call->base, call->price);
 }
 
 static void send_head(struct proxy_call *call)

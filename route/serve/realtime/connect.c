@@ -193,6 +193,7 @@ static void fail_attempt(struct realtime_session *session, struct slice cause, u
 			.model = slice_of_string(session->model->id),
 			.error = arena_copy(&call->request->arena, cause),
 			.status = (uint16_t)status,
+			.start = receipt_start(call->request->received_ns, session->provider.upstream.http.started_ns),
 			.latency_ns = request_now_ns(call->request) - session->provider.upstream.http.started_ns};
 	text_format(&message, "The provider did not open the session: %.*s", SLICE_ARGUMENTS(cause));
 	if (status)

@@ -115,8 +115,8 @@ void realtime_charge(struct call *call, const struct model_settings *model, cons
 	struct cost cost = {.incomplete = true};
 
 	if (model && model->price.known)
-		cost = price_charge(
-			provider_price(model, provider), usage, call->request->received_wall_ns, call_fee_ppm(call));
+		cost = price_charge_itemized(provider_price(model, provider), usage, call->request->received_wall_ns,
+			call_fee_ppm(call), &call->receipt.items);
 	else if (model)
 		unpriced_warn(call->request->worker, model);
 	usage_add_tokens(&call->charge.usage, usage);
@@ -140,5 +140,6 @@ void realtime_fill_receipt(struct call *call, const struct model_settings *model
 		receipt->credential = arena_copy(arena, slice_of_string(candidate->credential->name));
 	receipt->model = receipt->requested_model;
 	receipt->winner = call->outcome == OUTCOME_SERVED ? receipt->model : SLICE_NONE;
+	receipt->service_tier = receipt->items.count ? SLICE("standard") : SLICE_NONE;
 	receipt->hosted = model->hosted;
 }

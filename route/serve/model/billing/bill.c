@@ -15,8 +15,10 @@ const struct allowance *bill_allowance(const struct model_call *call, const stru
 }
 
 /* Tokens are free up to the amount reserved from the allowance, and the cost falls in proportion. */
-static uint64_t draw_allowance(const struct usage *usage, uint64_t reserved_tokens, struct cost *cost)
+static uint64_t draw_allowance(
+	const struct usage *usage, uint64_t reserved_tokens, struct cost *cost, struct cost_items *items)
 {
+	int64_t whole_nusd = cost->provider_nusd;
 	uint64_t tokens = usage->prompt_tokens + usage->completion_tokens;
 	uint64_t free_tokens = reserved_tokens < tokens ? reserved_tokens : tokens;
 
@@ -25,22 +27,24 @@ static uint64_t draw_allowance(const struct usage *usage, uint64_t reserved_toke
 	cost->total_nusd = allowance_rest_nusd(cost->total_nusd, tokens, free_tokens);
 	cost->provider_nusd = allowance_rest_nusd(cost->provider_nusd, tokens, free_tokens);
 	cost->fee_nusd = cost->total_nusd - cost->provider_nusd;
+	cost_items_add(items, COST_FREE_TOKENS, free_tokens, (uint64_t)(whole_nusd - cost->provider_nusd));
 	return free_tokens;
 }
 
-struct cost bill_cost(const struct model_call *call, struct attempt *attempt)
+struct cost bill_cost(const struct model_call *call, struct attempt *attempt, struct cost_items *items)
 {
 	const struct candidate *candidate = attempt->candidate;
 	const struct limit_request *key = &call->base.limits.key;
 	struct cost cost;
 
 	if (!hourly_applies(candidate->provider, candidate->model))
-		return cost_of_usage(call, attempt);
+		return cost_of_usage(call, attempt, items);
 	if (!attempt->whole.ended_ns) /* fixed once, so the cost in the response is final */
 		attempt->whole.ended_ns = request_now_ns(call->request);
 	cost = hourly_cost(
 		candidate->provider, attempt->whole.ended_ns - attempt->whole.begun_ns, call_fee_ppm(&call->base));
-	return key->ask.price_count ? hourly_cap(cost, key->subject->per_request_nusd) : cost;
+	hourly_itemize(candidate->provider, attempt->whole.ended_ns - attempt->whole.begun_ns, items);
+	return key->ask.price_count ? hourly_cap(cost, key->subject->per_request_nusd, items) : cost;
 }
 
 /* Free tokens lower the savings as they lower the cost. */
@@ -71,8 +75,9 @@ void bill_add(struct model_call *call, struct attempt *attempt, struct cost cost
 		return;
 	}
 	if (bill_allowance(call, attempt->candidate->model))
-		total->free_tokens += draw_allowance(
-			&usage, call->base.limits.key.ask.allowance_tokens - earlier->free_tokens, &cost);
+		total->free_tokens +=
+			draw_allowance(&usage, call->base.limits.key.ask.allowance_tokens - earlier->free_tokens, &cost,
+				&call->base.receipt.items);
 	cost_add(&total->cost, cost);
 	if (attempt->notes.uses_prompt_cache)
 		total->prompt_cache_savings_nusd = add_nusd(earlier->prompt_cache_savings_nusd,
@@ -80,10 +85,20 @@ void bill_add(struct model_call *call, struct attempt *attempt, struct cost cost
 				total->free_tokens - earlier->free_tokens));
 }
 
+void bill_price(struct model_call *call, struct attempt *attempt)
+{
+	struct receipt *receipt = &call->base.receipt;
+
+	cost_items_take_back(&receipt->items);
+	bill_add(call, attempt, bill_cost(call, attempt, &receipt->items));
+	if (receipt->items.count > receipt->items.kept_count)
+		receipt->service_tier = price_tier_name(cost_own_price(attempt), attempt->usage.way.tier);
+}
+
 void bill_charge(struct model_call *call, struct attempt *attempt)
 {
 	attempt_count_usage(attempt);
-	bill_add(call, attempt, bill_cost(call, attempt));
+	bill_price(call, attempt);
 	call->bill.charged = attempt;
 	call->bill.unaccounted_nusd = call->bill.earlier_unaccounted_nusd;
 	if (attempt->usage.estimated || way_pack(attempt->usage.way) || attempt->usage.cache_write_12h_tokens)
@@ -94,6 +109,7 @@ void bill_keep_charge(struct model_call *call)
 {
 	call->bill.charged = NULL;
 	call->bill.earlier = call->base.charge;
+	cost_items_keep(&call->base.receipt.items);
 	call->bill.earlier_unaccounted_nusd = call->bill.unaccounted_nusd;
 }
 

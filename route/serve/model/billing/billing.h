@@ -14,8 +14,9 @@ void bill_charge(struct model_call *call, struct attempt *attempt);         /* r
 void bill_keep_charge(struct model_call *call); /* makes it permanent: later charges add to it */
 void bill_note_charge(struct model_call *call, enum input_kind kind, const struct attempt *attempt); /* for a replay */
 
-/* The two halves of bill_charge(), for an attempt whose usage is complete. A replay runs them by themselves. */
-struct cost bill_cost(const struct model_call *call, struct attempt *attempt);
+/* bill_charge() for an attempt whose usage is complete, and its two halves, which a replay runs by themselves. */
+void bill_price(struct model_call *call, struct attempt *attempt);
+struct cost bill_cost(const struct model_call *call, struct attempt *attempt, struct cost_items *items);
 void bill_add(struct model_call *call, struct attempt *attempt, struct cost cost);
 
 /* limits.c */

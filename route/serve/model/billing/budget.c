@@ -374,7 +374,7 @@ void budget_price_further(struct model_call *call, struct attempt *attempt)
 	const struct usage_items *requests = attempt->notes.items;
 	struct call_budget *budget = &call->budget;
 
-	bill_add(call, attempt, bill_cost(call, attempt));
+	bill_price(call, attempt);
 	if (!candidate->most_nusd || !output_is_priced(call, candidate))
 		return;
 	attempt->long_answer->cost_nusd = call->base.charge.cost.total_nusd - call->bill.earlier.cost.total_nusd;

@@ -20,9 +20,10 @@ static const struct price_settings *price_by_name(
 	return price_of_name(call->request->settings, candidate->deployment, name);
 }
 
-static struct cost charge(const struct model_call *call, const struct price_settings *price, const struct usage *usage)
+static struct cost charge(const struct model_call *call, const struct price_settings *price, const struct usage *usage,
+	struct cost_items *billed)
 {
-	return price_charge(price, usage, call->request->received_wall_ns, call_fee_ppm(&call->base));
+	return price_charge_itemized(price, usage, call->request->received_wall_ns, call_fee_ppm(&call->base), billed);
 }
 
 /* ---- items ---- */
@@ -39,7 +40,7 @@ static void take_away(struct usage *rest, const struct usage *part)
 
 /* An item whose model has no price is charged at the price of the attempt's own model. */
 static struct cost cost_of_item(const struct model_call *call, const struct attempt *attempt,
-	const struct usage_item *item, const struct price_settings *own)
+	const struct usage_item *item, const struct price_settings *own, struct cost_items *billed)
 {
 	bool is_own = !item->model.size || (item->kind != USAGE_ITEM_ADVICE &&
 						   price_name_is_own(attempt->candidate->deployment, item->model));
@@ -50,15 +51,15 @@ static struct cost cost_of_item(const struct model_call *call, const struct atte
 	usage.way = attempt->usage.way;
 	if (item->kind == USAGE_ITEM_ADVICE) /* the request's speed is its own model's */
 		usage.way.speed = item->usage.way.speed;
-	cost = charge(call, price ? price : own, &usage);
+	cost = charge(call, price ? price : own, &usage, billed);
 	cost.incomplete |= !price;
 	return cost;
 }
 
 /* Each item is charged at its own rates, which may depend on its prompt's length. Usage outside the items, such as
  * searches, is added. */
-static struct cost cost_of_items(
-	const struct model_call *call, const struct attempt *attempt, const struct price_settings *own)
+static struct cost cost_of_items(const struct model_call *call, const struct attempt *attempt,
+	const struct price_settings *own, struct cost_items *billed)
 {
 	const struct usage_items *items = attempt->notes.items;
 	struct usage rest = attempt->usage;
@@ -68,9 +69,9 @@ static struct cost cost_of_items(
 		if (item->kind == USAGE_ITEM_ANSWER)
 			take_away(&rest, &item->usage);
 		if (!item->waived)
-			cost_add(&sum, cost_of_item(call, attempt, item, own));
+			cost_add(&sum, cost_of_item(call, attempt, item, own, billed));
 	}
-	cost_add(&sum, charge(call, own, &rest));
+	cost_add(&sum, charge(call, own, &rest, billed));
 	whole = price_with_fee(sum.provider_nusd, call_fee_ppm(&call->base));
 	whole.incomplete = sum.incomplete;
 	whole.source = sum.source;
@@ -90,10 +91,17 @@ struct usage cost_counted_usage(const struct attempt *attempt)
 
 /* ---- the whole ---- */
 
+static struct cost bill_at_price(const struct model_call *call, const struct attempt *attempt,
+	const struct price_settings *price, struct cost_items *billed)
+{
+	return attempt->notes.items ? cost_of_items(call, attempt, price, billed)
+				    : charge(call, price, &attempt->usage, billed);
+}
+
 struct cost cost_at_price(
 	const struct model_call *call, const struct attempt *attempt, const struct price_settings *price)
 {
-	return attempt->notes.items ? cost_of_items(call, attempt, price) : charge(call, price, &attempt->usage);
+	return bill_at_price(call, attempt, price, NULL);
 }
 
 /* Items name their models themselves: the response's name may be that of a fallback. */
@@ -114,15 +122,17 @@ static struct cost cost_as_reported(const struct model_call *call, int64_t provi
 	return cost;
 }
 
-struct cost cost_of_usage(const struct model_call *call, const struct attempt *attempt)
+struct cost cost_of_usage(const struct model_call *call, const struct attempt *attempt, struct cost_items *billed)
 {
 	enum usage_cost told =
 		is_configured(&attempt->candidate->model->price) ? USAGE_COST_UNTOLD : attempt->usage.cost;
 	struct cost cost;
 
-	if (told == USAGE_COST_REPORTED)
+	if (told == USAGE_COST_REPORTED) {
+		cost_items_add(billed, COST_REPORTED, 1, (uint64_t)attempt->usage.reported_nusd);
 		return cost_as_reported(call, attempt->usage.reported_nusd);
-	cost = cost_at_price(call, attempt, cost_own_price(attempt));
+	}
+	cost = bill_at_price(call, attempt, cost_own_price(attempt), billed);
 	cost.incomplete |= told == USAGE_COST_ABSURD;
 	return cost;
 }
@@ -135,7 +145,7 @@ int64_t cost_saved_at_price_nusd(
 	uncached.cached_tokens = uncached.cache_write_tokens = 0;
 	uncached.cache_write_1h_tokens = uncached.cache_write_12h_tokens = 0;
 	uncached.audio.cached_tokens = uncached.image.cached_tokens = 0;
-	return charge(call, price, &uncached).total_nusd - charge(call, price, &attempt->usage).total_nusd;
+	return charge(call, price, &uncached, NULL).total_nusd - charge(call, price, &attempt->usage, NULL).total_nusd;
 }
 
 int64_t cost_saved_by_prompt_cache_nusd(const struct model_call *call, const struct attempt *attempt)
@@ -169,7 +179,8 @@ void cost_note(const struct model_call *call, const struct attempt *attempt, str
 		return;
 	input->items_nusd = nusd + 1;
 	input->by_tokens_nusd =
-		(uint64_t)charge(call, deployment_price(model, attempt->candidate->deployment), &counted).provider_nusd;
+		(uint64_t)charge(call, deployment_price(model, attempt->candidate->deployment), &counted, NULL)
+			.provider_nusd;
 }
 
 /* Stored inputs may hold any number. */

@@ -7,7 +7,7 @@
 
 #include "route/serve/model/state/queries.h"
 
-struct cost cost_of_usage(const struct model_call *call, const struct attempt *attempt);
+struct cost cost_of_usage(const struct model_call *call, const struct attempt *attempt, struct cost_items *billed);
 
 const struct price_settings *cost_own_price(const struct attempt *attempt); /* of the model that answered */
 

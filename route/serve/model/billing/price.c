@@ -138,7 +138,7 @@ static int64_t most_by_the_hour_nusd(const struct model_call *call, const struct
 {
 	struct cost most = hourly_cost(candidate->provider, UINT64_MAX, call_fee_ppm(&call->base));
 
-	return hourly_cap(most, call->base.limits.key.subject->per_request_nusd).total_nusd;
+	return hourly_cap(most, call->base.limits.key.subject->per_request_nusd, NULL).total_nusd;
 }
 
 /* ---- a cost without a bound ---- */

@@ -36,7 +36,7 @@ static const struct model_settings *reference_model(const struct model_call *cal
 static int64_t routing_savings_nusd(
 	const struct model_call *call, struct attempt *attempt, const struct price_settings *reference)
 {
-	struct cost chosen = bill_cost(call, attempt), other = cost_at_price(call, attempt, reference);
+	struct cost chosen = bill_cost(call, attempt, NULL), other = cost_at_price(call, attempt, reference);
 
 	if (chosen.incomplete || other.incomplete)
 		return 0;

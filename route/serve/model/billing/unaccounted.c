@@ -162,6 +162,7 @@ void unaccounted_hold(struct model_call *call, const struct attempt *attempt, bo
 void unaccounted_hold_uncharged(struct model_call *call, const struct attempt *attempt)
 {
 	call->base.charge = call->bill.earlier;
+	cost_items_take_back(&call->base.receipt.items);
 	hold(call, attempt, false);
 	bill_keep_charge(call);
 }

@@ -18,7 +18,8 @@ static void cap_estimate(struct model_call *call, const struct attempt *attempt)
 	bool delivered = attempt->committed && !(attempt->state == ATTEMPT_FAILED && attempt->failure.too_large);
 
 	if (attempt->usage.estimated && !delivered && attempt->candidate->most_nusd)
-		*cost = hourly_cap(*cost, MAX(call->base.limits.key.ask.nusd, call->bill.earlier.cost.total_nusd));
+		*cost = hourly_cap(*cost, MAX(call->base.limits.key.ask.nusd, call->bill.earlier.cost.total_nusd),
+			&call->base.receipt.items);
 }
 
 /* A bound that rests on the provider's count knows better than an estimate, which may be far above it. */
