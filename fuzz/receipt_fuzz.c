@@ -208,6 +208,14 @@ static void draw_receipt(struct input *input, struct receipt *r)
 	draw_decision(input, r);
 	r->error.code = draw_text(input);
 	r->error.message = draw_text(input);
+	r->address = draw_text(input);
+	r->agent = draw_text(input);
+	for (unsigned i = input_byte(input) % (COST_ITEMS_MAX + 2); i > 0; i--) {
+		enum cost_kind kind = input_byte(input) % COST_KINDS;
+		uint64_t quantity = input_u64(input);
+
+		cost_items_add(&r->items, kind, quantity, input_u64(input));
+	}
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

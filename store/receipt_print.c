@@ -220,31 +220,28 @@ static bool is_known(struct printer *p, struct slice path, bool known)
 	return known;
 }
 
-static const struct receipt_format format_text = {.type = "string or null"};
+/* Defines format_NAME, and begins print_NAME(). */
+#define FORMAT(name, json_type, parameter)                                                                             \
+	static const struct receipt_format format_##name = {.type = (json_type)};                                      \
+	static void print_##name(struct printer *p, struct slice path, parameter)
 
-static void print_text(struct printer *p, struct slice path, struct slice text)
+FORMAT(text, "string or null", struct slice text)
 {
 	text_json_or_null(print_key(p, path), text);
 }
 
-static const struct receipt_format format_required_text = {.type = "string"};
-
-static void print_required_text(struct printer *p, struct slice path, struct slice text)
+FORMAT(required_text, "string", struct slice text)
 {
 	text_json(print_key(p, path), text);
 }
 
-static const struct receipt_format format_text_or_absent = {.type = "string or absent"};
-
-static void print_text_or_absent(struct printer *p, struct slice path, struct slice text)
+FORMAT(text_or_absent, "string or absent", struct slice text)
 {
 	if (text.data)
 		print_text(p, path, text);
 }
 
-static const struct receipt_format format_id = {.type = "string"};
-
-static void print_id(struct printer *p, struct slice path, struct ulid id)
+FORMAT(id, "string", struct ulid id)
 {
 	char digits[ULID_TEXT_BYTES];
 
@@ -254,165 +251,106 @@ static void print_id(struct printer *p, struct slice path, struct ulid id)
 	text_char(p->json, '"');
 }
 
-static const struct receipt_format format_time = {.type = "string"};
-
-static void print_time(struct printer *p, struct slice path, uint64_t wall_ns)
+FORMAT(time, "string", uint64_t wall_ns)
 {
 	text_char(print_key(p, path), '"');
 	text_rfc3339(p->json, wall_ns);
 	text_char(p->json, '"');
 }
 
-static const struct receipt_format format_api = {.type = "string", .names = api_names, .name_count = API_COUNT};
+/* Defines the format of an enum from NAME_names[]. With `first` 1, the value 0 is null. */
+#define DEFINE_NAMES(name, first)                                                                                      \
+	static const struct receipt_format format_##name = {.type = (first) ? "string or null" : "string",             \
+		.names = name##_names + (first),                                                                       \
+		.name_count = COUNT(name##_names) - (first)};                                                          \
+	static void print_##name(struct printer *p, struct slice path, unsigned value)                                 \
+	{                                                                                                              \
+		assert(value < COUNT(name##_names));                                                                   \
+		print_text(p, path, name##_names[value]);                                                              \
+	}
 
-static void print_api(struct printer *p, struct slice path, enum api api)
-{
-	print_text(p, path, receipt_api_name(api));
-}
+DEFINE_NAMES(api, 0)
+DEFINE_NAMES(verdict, 0)
+DEFINE_NAMES(payer, 0)
+DEFINE_NAMES(cost_kind, 0)
+DEFINE_NAMES(cost_source, 1)
+DEFINE_NAMES(cause, 1)
+DEFINE_NAMES(miss, 1)
 
-static const struct receipt_format format_verdict = {
-	.type = "string", .names = verdict_names, .name_count = VERDICT_COUNT};
-
-static void print_verdict(struct printer *p, struct slice path, enum receipt_verdict verdict)
-{
-	print_text(p, path, receipt_verdict_name(verdict));
-}
-
-static const struct receipt_format format_cost_source = {.type = "string or null",
-	.names = cost_source_names + COST_SOURCE_CONFIGURED,
-	.name_count = COST_SOURCES - COST_SOURCE_CONFIGURED};
-
-static void print_cost_source(struct printer *p, struct slice path, enum cost_source source)
-{
-	print_text(p, path, receipt_cost_source_name(source));
-}
-
-static const struct receipt_format format_payer = {
-	.type = "string", .names = payer_names, .name_count = COUNT(payer_names)};
-
-static void print_payer(struct printer *p, struct slice path, bool paid_by_caller)
-{
-	print_text(p, path, receipt_payer_name(paid_by_caller));
-}
-
-static const struct receipt_format format_boolean = {.type = "boolean"};
-
-static void print_boolean(struct printer *p, struct slice path, bool value)
+FORMAT(boolean, "boolean", bool value)
 {
 	text_add(print_key(p, path), value ? SLICE("true") : SLICE("false"));
 }
 
-static const struct receipt_format format_integer = {.type = "integer"};
-
-static void print_integer(struct printer *p, struct slice path, uint64_t value)
+FORMAT(integer, "integer", uint64_t value)
 {
 	text_u64(print_key(p, path), value);
 }
 
-static const struct receipt_format format_integer_or_null = {.type = "integer or null"};
-
-static void print_integer_or_null(struct printer *p, struct slice path, uint64_t value)
+FORMAT(integer_or_null, "integer or null", uint64_t value)
 {
 	if (is_known(p, path, value))
 		print_integer(p, path, value);
 }
 
-static const struct receipt_format format_ms = {.type = "integer"};
-
-static void print_ms(struct printer *p, struct slice path, uint64_t time_ns)
+FORMAT(ms, "integer", uint64_t time_ns)
 {
 	print_integer(p, path, time_ns / 1000000);
 }
 
-static const struct receipt_format format_ms_or_null = {.type = "integer or null"};
-
-static void print_ms_or_null(struct printer *p, struct slice path, uint64_t time_ns)
+FORMAT(ms_or_null, "integer or null", uint64_t time_ns)
 {
 	if (is_known(p, path, time_ns))
 		print_ms(p, path, time_ns);
 }
 
-static const struct receipt_format format_fractional_ms = {.type = "number"};
-
-static void print_fractional_ms(struct printer *p, struct slice path, uint64_t time_ns)
+FORMAT(fractional_ms, "number", uint64_t time_ns)
 {
 	text_milli(print_key(p, path), time_ns / 1000);
 }
 
-static const struct receipt_format format_usd = {.type = "number"};
-
-static void print_usd(struct printer *p, struct slice path, int64_t nusd)
+FORMAT(usd, "number", int64_t nusd)
 {
 	text_usd(print_key(p, path), nusd);
 }
 
-static const struct receipt_format format_list_usd = {.type = "number or null"};
-
-static void print_list_usd(struct printer *p, struct slice path, const struct receipt *r)
+FORMAT(list_usd, "number or null", const struct receipt *r)
 {
 	if (is_known(p, path, r->paid_by_caller))
 		print_usd(p, path, r->list_nusd);
 }
 
-static const struct receipt_format format_score = {.type = "number or null"};
-
-static void print_score(struct printer *p, struct slice path, const struct receipt *r)
+FORMAT(score, "number or null", const struct receipt *r)
 {
 	if (is_known(p, path, r->has_score))
 		text_milli(print_key(p, path), r->score_milli);
 }
 
-static const struct receipt_format format_ppm_or_null = {.type = "number or null"};
-
-static void print_ppm_or_null(struct printer *p, struct slice path, uint32_t ppm)
+FORMAT(ppm_or_null, "number or null", uint32_t ppm)
 {
 	if (is_known(p, path, ppm))
 		text_usd(print_key(p, path), (int64_t)ppm * 1000); /* which prints billionths */
 }
 
-static const struct receipt_format format_cause = {
-	.type = "string or null", .names = cause_names + 1, .name_count = CAUSE_COUNT - 1};
-
-static void print_cause(struct printer *p, struct slice path, enum receipt_cause cause)
-{
-	print_text(p, path, receipt_cause_name(cause));
-}
-
-static const struct receipt_format format_miss = {
-	.type = "string or null", .names = miss_names + 1, .name_count = MISS_COUNT - 1};
-
-static void print_miss(struct printer *p, struct slice path, enum receipt_miss miss)
-{
-	print_text(p, path, receipt_miss_name(miss));
-}
-
-static const struct receipt_format format_miss_usd = {.type = "number or null"};
-
-static void print_miss_usd(struct printer *p, struct slice path, const struct receipt *r)
+FORMAT(miss_usd, "number or null", const struct receipt *r)
 {
 	if (is_known(p, path, !r->predates_items))
 		print_usd(p, path, r->miss_nusd);
 }
 
-static const struct receipt_format format_cache_write = {.type = "integer or null"};
-
-static void print_cache_write(struct printer *p, struct slice path, const struct receipt *r)
+FORMAT(cache_write, "integer or null", const struct receipt *r)
 {
 	if (is_known(p, path, !r->predates_items))
 		print_integer(p, path, r->cache_write_tokens);
 }
 
-static const struct receipt_format format_start = {.type = "integer or null"};
-
-static void print_start(struct printer *p, struct slice path, uint32_t start)
+FORMAT(start, "integer or null", uint32_t start)
 {
 	if (is_known(p, path, start))
 		print_integer(p, path, start - 1);
 }
 
-static const struct receipt_format format_address = {.type = "string or null"};
-
-static void print_address(struct printer *p, struct slice path, struct slice address)
+FORMAT(address, "string or null", struct slice address)
 {
 	char memory[INET6_ADDRSTRLEN];
 	struct text text = text_over(memory, sizeof(memory));
@@ -421,17 +359,7 @@ static void print_address(struct printer *p, struct slice path, struct slice add
 	print_text(p, path, text.size ? text_slice(&text) : SLICE_NONE);
 }
 
-static const struct receipt_format format_cost_kind = {
-	.type = "string", .names = cost_kind_names, .name_count = COST_KINDS};
-
-static void print_cost_kind(struct printer *p, struct slice path, enum cost_kind kind)
-{
-	print_text(p, path, cost_kind_names[kind]);
-}
-
-static const struct receipt_format format_quantity = {.type = "number"};
-
-static void print_quantity(struct printer *p, struct slice path, const struct cost_item *item)
+FORMAT(quantity, "number", const struct cost_item *item)
 {
 	if (cost_terms[item->kind].in_parts)
 		text_format(print_key(p, path), "%.12g", (double)item->quantity / (double)cost_terms[item->kind].per);
@@ -439,17 +367,13 @@ static void print_quantity(struct printer *p, struct slice path, const struct co
 		print_integer(p, path, item->quantity);
 }
 
-static const struct receipt_format format_rate = {.type = "number or null"};
-
-static void print_rate(struct printer *p, struct slice path, const struct cost_item *item)
+FORMAT(rate, "number or null", const struct cost_item *item)
 {
 	if (is_known(p, path, cost_terms[item->kind].per))
 		print_usd(p, path, (int64_t)item->rate_nusd);
 }
 
-static const struct receipt_format format_counts = {.type = "object of integers"};
-
-static void print_counts(struct printer *p, struct slice path, struct slice pairs)
+FORMAT(counts, "object of integers", struct slice pairs)
 {
 	text_char(print_key(p, path), '{');
 	while (pairs.size) {
@@ -466,9 +390,7 @@ static void print_counts(struct printer *p, struct slice path, struct slice pair
 	text_char(p->json, '}');
 }
 
-static const struct receipt_format format_tags = {.type = "object of strings"};
-
-static void print_tags(struct printer *p, struct slice path, const struct receipt *r)
+FORMAT(tags, "object of strings", const struct receipt *r)
 {
 	text_char(print_key(p, path), '{');
 	for (unsigned i = 0; i < r->tag_count; i++)

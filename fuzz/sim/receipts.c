@@ -4,6 +4,7 @@
 #include "fuzz/sim/audit.h"
 #include "fuzz/sim/bill.h"
 #include "fuzz/sim/hostile.h"
+#include "fuzz/sim/items.h"
 #include "fuzz/sim/kinds/kinds.h"
 #include "fuzz/sim/race.h"
 #include "fuzz/sim/repeats.h"
@@ -110,6 +111,7 @@ static void check(struct scenario *s, const struct gate *gate, const struct rece
 	if (kind && kind->find_billed && !(call = kind->find_billed(s, call, receipt)))
 		return;
 	call->receipt_count++;
+	items_check(s, call, receipt);
 	count(s, gate, receipt);
 	add_up(s, gate, receipt);
 	add_hosted(s, gate, receipt);

@@ -178,12 +178,12 @@ static const struct schema_field retention_fields[] = {
 	ROW_KEPT(store_responses, "false", "Whether responses are stored, encrypted, as long as their receipts."),
 	ROW_KEPT(conversation_store, "true",
 		"Whether conversations of `/v1/responses` and sessions of endpoints are stored."),
-	ROW_KEPT(client_addresses, "true", "Whether new receipts hold the client's address."),
 	ROW_KEPT_NUMBER("responses_ttl_seconds", responses_ttl_s, 31536000, "86400",
 		"How long a response of `/v1/responses` is stored."),
 	ROW_KEPT_NUMBER("kept_bytes", kept_bytes, KEPT_BYTES_MAX, "1073741824",
 		"The maximum size of all stored responses, sessions, idempotent responses and prompts. The oldest are "
 		"deleted first."),
+	ROW_KEPT(client_addresses, "true", "Whether new receipts hold the client's address."),
 };
 static const struct schema retention_schema = SCHEMA(retention_fields);
 

@@ -51,13 +51,20 @@ static void fill_longest(struct receipt *r)
 	r->paid_by_caller = true;
 	r->list_nusd = INT64_MAX;
 	r->output_cap_tokens = UINT32_MAX;
-	r->queued_ns = UINT64_MAX;
+	r->queued_ns = r->cache_write_tokens = UINT64_MAX;
+	r->service_tier = r->address = r->agent = r->personal_key_id = text;
+	r->start = UINT32_MAX;
+	r->miss = MISS_UNKNOWN;
+	r->miss_nusd = INT64_MIN;
+	for (unsigned i = 0; i < COST_ITEMS_MAX; i++)
+		cost_items_add(&r->items, COST_GPU_HOURS, UINT64_MAX, UINT64_MAX - i);
 	r->candidate_count = RECEIPT_CANDIDATES_MAX;
 	for (unsigned i = 0; i < RECEIPT_CANDIDATES_MAX; i++)
 		r->candidates[i] = (struct receipt_candidate){text, (enum receipt_verdict)(i % VERDICT_COUNT)};
 	r->attempt_count = RECEIPT_ATTEMPTS_MAX;
 	for (unsigned i = 0; i < RECEIPT_ATTEMPTS_MAX; i++)
-		r->attempts[i] = (struct receipt_attempt){text, text, text, text, UINT16_MAX, UINT64_MAX};
+		r->attempts[i] = (struct receipt_attempt){
+			text, text, text, text, UINT16_MAX, CAUSE_UNREACHABLE, UINT32_MAX, UINT64_MAX};
 	r->tag_count = RECEIPT_TAGS_MAX;
 	for (unsigned i = 0; i < RECEIPT_TAGS_MAX; i++)
 		r->tags[i] = (struct receipt_tag){text, text};
@@ -132,6 +139,10 @@ static void keeps_every_field(void **state)
 	assert_true(receipt.paid_by_caller && receipt.list_nusd == INT64_MAX && receipt.provider_request_id.size == 140);
 	assert_true(receipt.queued_ns == UINT64_MAX && receipt.user_name.size == 140);
 	assert_true(receipt.error.param.size == 140 && receipt.error.rule.size == 140);
+	assert_true(receipt.miss == MISS_UNKNOWN && receipt.miss_nusd == INT64_MIN && receipt.start == UINT32_MAX);
+	assert_true(receipt.agent.size == 32 && receipt.address.size == 16 && receipt.personal_key_id.size == 140);
+	assert_true(receipt.items.count == COST_ITEMS_MAX && receipt.items.list[15].rate_nusd == UINT64_MAX - 15);
+	assert_true(receipt.attempts[7].cause == CAUSE_UNREACHABLE && receipt.attempts[7].start == UINT32_MAX);
 	assert_int_equal(receipt.attempts[7].status, UINT16_MAX);
 	assert_int_equal(receipt.candidates[15].verdict, 15);
 	size = encode_case(1, record);
@@ -180,6 +191,23 @@ static void expect_json(const struct receipt *receipt, const char *expected)
 	}
 }
 
+/* Later versions append their fields: to the record, and two zeros to the one attempt that it has. */
+static void expect_begins_as(const struct receipt *receipt, struct slice released)
+{
+	static char record[RECEIPT_BYTES_MAX], marked[RECEIPT_BYTES_MAX];
+	struct receipt other = *receipt;
+	size_t at = 1;
+
+	other.attempts[0].start = 1;
+	assert_true(receipt_encode(receipt, record, sizeof(record)) >= (int)released.size + 2);
+	assert_true(receipt->attempt_count == 1 && receipt_encode(&other, marked, sizeof(marked)) > 0);
+	while (record[at] == marked[at])
+		at++;
+	assert_true(at < released.size && !record[at] && !record[at + 1]);
+	assert_memory_equal(record + 1, released.data + 1, at - 1);
+	assert_memory_equal(record + at + 2, released.data + at, released.size - at);
+}
+
 static void reads_and_writes_the_records_of_the_release(void **state)
 {
 	static char record[RECEIPT_BYTES_MAX], again[RECEIPT_BYTES_MAX];
@@ -189,6 +217,7 @@ static void reads_and_writes_the_records_of_the_release(void **state)
 		const char *hex = released_receipts[i].hex;
 		struct receipt receipt = {.client_certificate = SLICE("stale"), .decision.made = true};
 		size_t size = strlen(hex) / 2;
+		int written;
 
 		for (size_t at = 0; at < size; at++)
 			assert_int_equal(sscanf(hex + 2 * at, "%2hhx", (unsigned char *)&record[at]), 1);
@@ -198,19 +227,23 @@ static void reads_and_writes_the_records_of_the_release(void **state)
 		expect_json(&receipt, "\"error\":null,\"output_cap\":null,\"source\":null");
 		assert_int_equal(receipt.client_certificate.data != NULL, record[0] >= 2);
 		assert_int_equal(receipt.decision.made, record[0] >= 3);
-		/* Later versions append their fields. */
-		assert_true(receipt_encode(&receipt, again, sizeof(again)) >= (int)size);
-		assert_memory_equal(record + 1, again + 1, size - 1);
+		/* A table of ClickHouse holds it encoded anew, and still knows what it lacks. */
+		written = receipt_encode(&receipt, again, sizeof(again));
+		assert_int_equal(receipt_decode(slice_of(again, (size_t)written), &receipt), 0);
+		expect_json(&receipt, released_receipts[i].json);
+		expect_json(&receipt,
+			"\"start_ms\":null,\"cache_write\":null,\"service_tier\":null,\"items\":null,\"miss_usd\":null");
+		expect_begins_as(&receipt, slice_of(record, size));
 		/* The JSON does not show every field, so the receipt that the release encoded is encoded too. */
 		fill_released(&receipt);
-		assert_true(receipt_encode(&receipt, again, sizeof(again)) >= (int)size);
-		assert_memory_equal(record + 1, again + 1, size - 1);
+		expect_begins_as(&receipt, slice_of(record, size));
 	}
 }
 
 /*
  * Version 7 added one byte to the record of a call that succeeded, version 8 six without savings, a run or accounts,
- * version 9 two without a provider's id, version 10 one without a wait, and version 11 one without a name.
+ * version 9 two without a provider's id, version 10 one without a wait, version 11 one without a name,
+ * and version 12 eight without items or a client.
  */
 static void reads_records_of_version_6(void **state)
 {
@@ -220,8 +253,58 @@ static void reads_records_of_version_6(void **state)
 
 	(void)state;
 	record[0] = 6;
-	assert_int_equal(receipt_decode(slice_of(record, size - 11), &receipt), 0);
+	assert_int_equal(receipt_decode(slice_of(record, size - 19), &receipt), 0);
 	assert_true(!receipt.error.code.data && !receipt.fallback_served && !receipt.cache_cost_nusd);
+}
+
+static void a_plain_call_grows_by_64_bytes_at_most(void **state)
+{
+	enum { VERSION_12_EMPTY_BYTES = 8 };
+	static char record[RECEIPT_BYTES_MAX];
+	int before = encode_case(1, record) - VERSION_12_EMPTY_BYTES;
+	struct receipt r;
+
+	(void)state;
+	fill_usual(&r);
+	r.start = 1;
+	r.service_tier = SLICE("standard");
+	r.address = slice_of(long_text, 16);
+	r.agent = SLICE("python-requests");
+	cost_items_add(&r.items, COST_INPUT, 100000, 15000000000);
+	cost_items_add(&r.items, COST_OUTPUT, 4000, 75000000000);
+	assert_in_range(receipt_encode(&r, record, sizeof(record)) - before, 1, 64);
+}
+
+static void prints_items_that_add_up(void **state)
+{
+	struct receipt r = {.provider_cost_nusd = 2402};
+
+	(void)state;
+	cost_items_add(&r.items, COST_INPUT, 1, 400000);
+	cost_items_add(&r.items, COST_OUTPUT, 1, 1000000000);
+	cost_items_keep(&r.items);
+	cost_items_add(&r.items, COST_IMAGES, 1, 5);
+	cost_items_take_back(&r.items);
+	cost_items_add(&r.items, COST_OUTPUT, 2, 1000000000);
+	cost_items_add(&r.items, COST_AUDIO_MINUTES, 90000, 2);
+	cost_items_add(&r.items, COST_FREE_TOKENS, 1, 602);
+	cost_items_keep(&r.items);
+	expect_json(&r, "\"items\":[{\"kind\":\"input\",\"quantity\":1,\"rate_usd\":0.0004,\"usd\":0},"
+			"{\"kind\":\"output\",\"quantity\":3,\"rate_usd\":1,\"usd\":0.000003001},"
+			"{\"kind\":\"audio_minutes\",\"quantity\":1.5,\"rate_usd\":0.000000002,\"usd\":0.000000003},"
+			"{\"kind\":\"free_tokens\",\"quantity\":1,\"rate_usd\":null,\"usd\":-0.000000602}]");
+}
+
+static void shows_items_without_room_as_one(void **state)
+{
+	struct receipt r = {0};
+
+	(void)state;
+	for (uint64_t rate_nusd = 1000; rate_nusd <= 1000 * (COST_ITEMS_MAX + 2); rate_nusd += 1000) {
+		cost_items_add(&r.items, COST_IMAGES, 1, rate_nusd);
+		r.provider_cost_nusd += (int64_t)rate_nusd;
+	}
+	expect_json(&r, "\"usd\":0.000016},{\"kind\":\"other\",\"quantity\":1,\"rate_usd\":null,\"usd\":0.000035}]");
 }
 
 static void refuses_unknown_versions(void **state)
@@ -368,8 +451,8 @@ static void prints_the_documented_json(void **state)
 	(void)state;
 	assert_true(ulid_parse(id, &r.request_id));
 	r.candidates[0].model = SLICE("m");
-	r.attempts[0] =
-		(struct receipt_attempt){SLICE("q"), SLICE("m"), slice_of(NULL, 0), SLICE("overloaded"), 529, 12000000};
+	r.attempts[0] = (struct receipt_attempt){
+		SLICE("q"), SLICE("m"), slice_of(NULL, 0), SLICE("overloaded"), 529, .latency_ns = 12000000};
 	r.tags[0] = (struct receipt_tag){SLICE("a"), SLICE("b")};
 	receipt_print(&r, &json);
 	assert_false(json.full);
@@ -419,6 +502,9 @@ int main(void)
 		cmocka_unit_test(keeps_every_field),
 		cmocka_unit_test(reads_and_writes_the_records_of_the_release),
 		cmocka_unit_test(reads_records_of_version_6),
+		cmocka_unit_test(a_plain_call_grows_by_64_bytes_at_most),
+		cmocka_unit_test(prints_items_that_add_up),
+		cmocka_unit_test(shows_items_without_room_as_one),
 		cmocka_unit_test(refuses_unknown_versions),
 		cmocka_unit_test(describes_fields_in_the_order_of_the_json),
 		cmocka_unit_test(cuts_between_characters),

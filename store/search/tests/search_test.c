@@ -42,6 +42,10 @@ static void make_receipt(struct receipt *receipt, uint64_t n, char user[static 1
 	snprintf(user, 16, "user-%u", (unsigned)rand_below(&rand, 3000));
 	receipt->user = n % 9 ? slice_of_string(user) : SLICE_NONE;
 	receipt->team = n % 5 == 1 ? SLICE("red") : n % 5 == 2 ? SLICE("blue") : n % 5 ? SLICE("green") : SLICE_NONE;
+	receipt->address = n % 4 ? slice_of(n % 4 == 1 ? "\x0a\0\0\1" : "\x0a\0\0\2", 4) : SLICE_NONE;
+	receipt->miss = (uint8_t)(n % MISS_COUNT);
+	receipt->miss_nusd = (int64_t)n * receipt->miss;
+	receipt->cache_write_tokens = n % 50;
 	receipt->tag_count = n % RARE_EVERY == 17 ? 2 : n % 7 != 0;
 	receipt->tags[1] = (struct receipt_tag){SLICE("job"), SLICE("rare")};
 	receipt->redactions = n % 11 == 1 ? SLICE("email=2,phone=1") : n % 11 == 2 ? SLICE("phone=3") : SLICE_NONE;
@@ -133,14 +137,16 @@ static struct store_query draw_query(unsigned n)
 		{.equals[DIMENSION_TAG] = SLICE_INIT("job=rare")}, {.equals[DIMENSION_TAG] = SLICE_INIT("")},
 		{.equals[DIMENSION_MODEL] = SLICE_INIT("absent")}, {.min_latency_ms = 990, .min_cost_nusd = 30000},
 		{.equals[DIMENSION_GUARDRAIL] = SLICE_INIT("phone")}, {.equals[DIMENSION_GUARDRAIL] = SLICE_INIT("")},
-		{.equals[DIMENSION_GUARDRAIL] = SLICE_INIT("email,phone")}};
+		{.equals[DIMENSION_GUARDRAIL] = SLICE_INIT("email,phone")},
+		{.equals[DIMENSION_ADDRESS] = SLICE_INIT("10.0.0.2")},
+		{.equals[DIMENSION_MISS] = SLICE_INIT("expired")}};
 	static const struct bounds bounds[] = {
 		{true, 4, {SLICE_INIT("red"), SLICE_INIT("absent"), SLICE_INIT("green"), SLICE_INIT("blue")},
 			{SLICE_INIT("main"), SLICE_INIT("main"), SLICE_INIT("absent"), SLICE_INIT("main")}},
 		{false, 1, {SLICE_INIT("main")}, {SLICE_INIT("main")}}, {.of_teams = true}};
 	static const enum store_query_kind kinds[] = {STORE_QUERY_LIST, STORE_QUERY_HISTOGRAM, STORE_QUERY_BREAKDOWN,
 		STORE_QUERY_LATENCY, STORE_QUERY_LATENCY};
-	struct store_query query = {.kind = kinds[n % 5], .filter = filters[n % 11], .by = n / 4 % DIMENSION_NONE};
+	struct store_query query = {.kind = kinds[n % 5], .filter = filters[n % 13], .by = n / 3 % DIMENSION_NONE};
 	struct rand rand;
 
 	rand_seed(&rand, SEED + n);

@@ -1,7 +1,10 @@
-/* `tollgate explain`: shows from a receipt why a request was routed as it was, and repeats the ranking. */
+/* `tollgate explain`: shows from a receipt why a request was routed as it was, what it cost and where its time went. */
 #include "tools/tollgate/cli/client.h"
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/cli/table.h"
+
+#include <inttypes.h>
+#include <sys/param.h>
 
 static const struct table_column columns[] = {
 	{"#", "place", COLUMN_NUMBER, 2, 0},
@@ -12,6 +15,14 @@ static const struct table_column columns[] = {
 	{"MS", "latency_ms", COLUMN_NUMBER, 9, 2},
 	{"CONTEXT", "context_window", COLUMN_NUMBER, 8, 4},
 	{"WHY", "why", COLUMN_NAME, 1, 3},
+	{0},
+};
+
+static const struct table_column item_columns[] = {
+	{"BILLED", "kind", COLUMN_WHOLE, 17, 0},
+	{"QUANTITY", "quantity", COLUMN_NUMBER, 10, 0},
+	{"RATE", "rate_usd", COLUMN_NUMBER, 10, 0},
+	{"USD", "usd", COLUMN_NUMBER, 12, 0},
 	{0},
 };
 
@@ -84,17 +95,14 @@ static void print_head(const struct client *client)
 	fputs("\n\n", stdout);
 }
 
-static bool print_candidates(const struct client *client)
+static bool print_list(const struct client *client, const char *path, const struct table_column *heads)
 {
-	const struct json_parser *p = client->parser;
-	json_ref list = client_find(client, 0, "candidates");
 	struct table table;
 
-	table_init(&table, columns, terminal_of(stdout));
-	if (list != JSON_NONE && json_type(p, list) == JSON_ARRAY)
-		for (json_ref one = json_first(p, list); one != JSON_NONE; one = json_next(p, one))
-			for (const struct table_column *column = columns; column->head; column++)
-				table_add(&table, client_text(client, one, column->path));
+	table_init(&table, heads, terminal_of(stdout));
+	for (json_ref one = client_first(client, 0, path); one != JSON_NONE; one = json_next(client->parser, one))
+		for (const struct table_column *column = heads; column->head; column++)
+			table_add(&table, client_text(client, one, column->path));
 	return table_finish(&table, stdout);
 }
 
@@ -112,6 +120,77 @@ static void print_replay(const struct json_parser *p)
 		     "changed.");
 }
 
+/* ---- from the receipt itself ---- */
+
+static bool print_cost(const struct client *client)
+{
+	bool has_items = client_first(client, 0, "cost.items") != JSON_NONE;
+
+	fputs(has_items ? "\n" : "", stdout);
+	if (has_items && !print_list(client, "cost.items", item_columns))
+		return false;
+	print_value(client, "\ncost ", "cost.provider_cost_usd");
+	print_value(client, " + fee ", "cost.platform_fee_usd");
+	print_value(client, " = USD ", "cost.total_usd");
+	if (client_find(client, 0, "cost.list_usd") != JSON_NONE)
+		print_value(client, "; the caller paid the provider USD ", "cost.list_usd");
+	if (client_find(client, 0, "execution.service_tier") != JSON_NONE)
+		print_value(client, ", in the tier ", "execution.service_tier");
+	if (client_find(client, 0, "prompt_cache.miss") != JSON_NONE) {
+		print_value(client, "\nmissed the prompt cache: ", "prompt_cache.miss");
+		print_value(client, ", which added USD ", "prompt_cache.miss_usd");
+	}
+	putchar('\n');
+	return true;
+}
+
+static int64_t ms_at(const struct client *client, json_ref object, const char *path)
+{
+	json_ref value = client_find(client, object, path);
+	int64_t ms;
+
+	return json_is(client->parser, value, JSON_INTEGER) && json_integer(client->parser, value, &ms) ? ms : -1;
+}
+
+/* Prints the gap since `*end_ms`, if there is one, and the attempt. A hedge may have begun before that time. */
+static void print_attempt(const struct client *client, json_ref attempt, int64_t took_ms, int64_t *end_ms)
+{
+	static const char *const words[] = {"provider", "model", "error", "cause", "status"};
+	int64_t start_ms = ms_at(client, attempt, "start_ms");
+
+	if (start_ms > MAX(*end_ms, 0))
+		printf("%8" PRId64 " %8" PRId64 "  %s\n", MAX(*end_ms, 0), start_ms - MAX(*end_ms, 0),
+			*end_ms < 0 ? "before the first attempt" : "pause");
+	printf("%8" PRId64 " %8" PRId64 "  attempt", start_ms, took_ms);
+	for (size_t i = 0; i < sizeof(words) / sizeof(*words); i++) {
+		if (client_find(client, attempt, words[i]) == JSON_NONE)
+			continue;
+		putchar(' ');
+		terminal_print(client_text(client, attempt, words[i]), stdout);
+	}
+	putchar('\n');
+	*end_ms = MAX(*end_ms, start_ms + took_ms);
+}
+
+/* The last attempt of a call that failed is in the list too. */
+static void print_time(const struct client *client)
+{
+	int64_t last_ms = ms_at(client, 0, "execution.start_ms"), end_ms = -1;
+	bool is_listed = false;
+
+	print_value(client, "\ntook ms ", "execution.latency_ms");
+	print_value(client, ", of which in the queue ", "execution.queued_ms");
+	puts(last_ms < 0 ? "" : "\n   AT MS       MS  WHAT");
+	for (json_ref one = client_first(client, 0, "fallback.attempts"); last_ms >= 0 && one != JSON_NONE;
+		one = json_next(client->parser, one)) {
+		print_attempt(client, one, ms_at(client, one, "latency_ms"), &end_ms);
+		is_listed |= ms_at(client, one, "start_ms") == last_ms && ms_at(client, 0, "status") >= 400;
+	}
+	if (last_ms >= 0 && !is_listed)
+		print_attempt(client, client_find(client, 0, "execution"),
+			ms_at(client, 0, "execution.latency_ms") - last_ms, &end_ms);
+}
+
 static bool explain(struct client *client, const struct arguments *arguments)
 {
 	char path[CLIENT_PATH_BYTES];
@@ -126,11 +205,15 @@ static bool explain(struct client *client, const struct arguments *arguments)
 	print_head(client);
 	if (calls_no_model(client->parser)) {
 		puts("Nothing was ranked: this is a tool or HTTP call.");
-		return true;
+	} else {
+		if (!print_list(client, "candidates", columns))
+			return false;
+		print_replay(client->parser);
 	}
-	if (!print_candidates(client))
+	*strrchr(path, '/') = '\0';
+	if (!client_get(client, path) || !print_cost(client))
 		return false;
-	print_replay(client->parser);
+	print_time(client);
 	return true;
 }
 
@@ -151,9 +234,10 @@ static const struct command_option options[] = {
 
 const struct command command_explain = {
 	.name = "explain",
-	.summary = "explain how a request was routed",
+	.summary = "explain a request's route, cost and time",
 	.description = "Explains a decision from its receipt: each candidate with its verdict and the figures that "
-		       "ranked it, and whether the same figures rank them in the same order again.",
+		       "ranked it, and whether the same figures rank them in the same order again. Then it prints "
+		       "what was billed, with the rates of tokens for a million, and each attempt and pause.",
 	.operand = "[ID]",
 	.options = options,
 	.check = check_usage,

@@ -71,11 +71,15 @@ static struct slice local_time(struct slice timestamp, char memory[static CLIENT
 	return slice_of(memory, strftime(memory, CLIENT_TIME_BYTES, "%b %d %T", localtime_r(&seconds, &parts)));
 }
 
-static bool calls_no_model(const struct client *client, json_ref receipt)
+/* A request that reached no model shows what it asked for. */
+static const char *model_path(const struct client *client, json_ref receipt)
 {
 	struct slice api = client_text(client, receipt, "api");
 
-	return slice_equal(api, SLICE("mcp.tool")) || slice_equal(api, SLICE("http"));
+	if (slice_equal(api, SLICE("mcp.tool")) || slice_equal(api, SLICE("http")))
+		return "endpoint";
+	return client_find(client, receipt, "execution.model") == JSON_NONE ? "routing.requested_model"
+									    : "execution.model";
 }
 
 static void add_receipt(struct receipts *r, json_ref receipt)
@@ -89,8 +93,8 @@ static void add_receipt(struct receipts *r, json_ref receipt)
 	for (const struct table_column *column = columns; column->head; column++) {
 		struct slice cell = client_text(&r->client, receipt, column->path);
 
-		if (strcmp(column->path, "execution.model") == 0 && calls_no_model(&r->client, receipt))
-			cell = client_text(&r->client, receipt, "endpoint");
+		if (strcmp(column->path, "execution.model") == 0)
+			cell = client_text(&r->client, receipt, model_path(&r->client, receipt));
 		if (r->table.terminal.width && strcmp(column->path, "timestamp") == 0)
 			cell = local_time(cell, memory);
 		if (r->table.terminal.width && strcmp(column->path, "key_id") == 0)
@@ -274,6 +278,10 @@ static bool show_many(struct receipts *r, const char *since, const char *until)
 		{"cache", argument(r->arguments, "cache")},
 		{"status", argument(r->arguments, "status")},
 		{"error_code", argument(r->arguments, "error-code")},
+		{"agent", argument(r->arguments, "agent")},
+		{"address", argument(r->arguments, "address")},
+		{"personal_key", argument(r->arguments, "personal-key")},
+		{"prompt_cache_miss", argument(r->arguments, "prompt-cache-miss")},
 		{"node", argument(r->arguments, "node")},
 		{"format", format},
 		{0},
@@ -320,8 +328,8 @@ static int show_receipts(const struct arguments *arguments)
 
 static const struct command_option options[] = {
 	{"id", "ID", "one complete receipt, by its request id (req_...), which can also stand alone",
-		.excludes =
-			"key model user team tag run since until fallback cache status error-code node limit follow format",
+		.excludes = "key model user team tag run since until fallback cache status error-code agent address "
+			    "personal-key prompt-cache-miss node limit follow format",
 		.is_operand = true},
 	{"content", NULL, "with --id: the prompt and the response, if the workspace stores them", .needs = "id"},
 	{"key", "KEY", .help = "of one key, by its name or id"},
@@ -336,6 +344,10 @@ static const struct command_option options[] = {
 	{"cache", "STATUS", "what the cache did", .choices = "hit semantic shared miss bypass"},
 	{"status", "STATUS", .help = "of one HTTP status, or of a class such as 5xx"},
 	{"error-code", "CODE", .help = "of calls that failed with this code, such as budget_exceeded"},
+	{"agent", "NAME", .help = "of one client, such as claude-cli"},
+	{"address", "IP", .help = "from one address"},
+	{"personal-key", "ID", .help = "of one personal key"},
+	{"prompt-cache-miss", "REASON", .help = "of turns that missed the provider's prompt cache, such as expired"},
 	{"limit", "N", "only the newest N (default: 50, or all with --since)", .excludes = "format"},
 	{"follow", NULL, "print oldest first, and go on with new ones as they come", .letter = 'f'},
 	{"node", "NAME", .help = "of one node of a cluster"},

@@ -143,7 +143,7 @@ Own usage:
       summary: Sum the caller's spend
       sets: SourceHeaders
       query: [OwnRange, { by?: =model | =day | =hour, time_zone?: string }]
-      answer: { by: string, then: null, data: [{ name: string | null, then: null, $with: Sums }], total: Sums, has_more: boolean, $with: Gathered }
+      answer: { by: string, then: null, data: [{ name: string | null, then: null, $with: GroupSums }], total: GroupSums, has_more: boolean, $with: Gathered }
     GET /v1/me/calls:
       id: listOwnCalls
       summary: List the caller's newest 100 calls in a range
@@ -208,8 +208,8 @@ Money:
       answer:
         by: string
         then: string | null
-        data: [{ name: string | null, then: string | null, user_name?: string, $with: Sums }]
-        total: Sums
+        data: [{ name: string | null, then: string | null, user_name?: string, $with: GroupSums }]
+        total: GroupSums
         has_more: boolean
         $with: Gathered
       media: [text/csv]
@@ -278,6 +278,11 @@ Money:
       routing_cost_usd: number -- Shadow requests, and attempts that routing made in vain.
       prompt_cache_savings_usd: number -- Cache reads less cache writes, where the gateway added the marks.
       savings_usd: number -- The three savings less the two costs. May be negative.
+    GroupSums:
+      $with: Sums
+      cached_tokens: integer -- Prompt tokens that providers read from their caches.
+      cache_write_tokens: integer -- Prompt tokens that they wrote to them.
+      prompt_cache_miss_usd: number -- What misses of those caches added to the spend.
     SpendRow:
       day?: string | null
       workspace?: string | null

@@ -133,7 +133,7 @@ export const suites = [{
         const row = (await json(nodes[0], `/admin/${target}`)).data.find(({ user, name }) => (user ?? name) === "saver");
         assert.deepEqual([row.savings_usd, row.routing_savings_usd].map(nusd), Array(2).fill(sum(amounts, Number)));
         const cells = (await text(nodes[1], `/admin/${target}&format=csv`)).split("\r\n").find((line) => line.includes("saver")).split(",");
-        assert.deepEqual(cells.slice(-7, -1).map(Number), [0, 0, row.savings_usd, 0, 0, row.savings_usd]); // before user_name
+        assert.deepEqual(cells.slice(cells.indexOf('"saver"') + 5).slice(0, 6).map(Number), [0, 0, row.savings_usd, 0, 0, row.savings_usd]);
       }
     },
 

@@ -24,11 +24,13 @@ const HOSTILE = ["'", "\\", "\\'", "' OR '1'='1", "'); DROP TABLE tollgate_recei
 const FILTERS = { key: (r) => r.key_id, workspace: (r) => r.workspace, team: (r) => r.team, user: (r) => r.user, run: (r) => r.run,
   project: (r) => r.endpoint?.split("/")[0], endpoint: (r) => r.endpoint, model: (r) => r.execution.model, provider: (r) => r.execution.provider,
   api: (r) => r.api, tag: (r) => pick([...Object.entries(r.tags), []]).join("="), error_code: (r) => r.error?.code,
+  agent: (r) => r.client.agent, address: (r) => r.client.address, personal_key: (r) => r.personal_key_id, prompt_cache_miss: (r) => r.prompt_cache.miss,
   guardrail: (r) => pick([...Object.keys(r.guardrails.redactions), Object.keys(r.guardrails.redactions).join(",")]) };
 const OTHER_FILTERS = { cache: (r) => r.cache.status ?? "hit", fallback: (r) => r.fallback.used, status: (r) => pick([r.status, `${`${r.status}`[0]}xx`]),
   min_latency_ms: (r) => r.execution.latency_ms, min_cost_usd: (r) => r.cost.total_usd.toFixed(9), since: (r) => r.timestamp, until: (r) => r.timestamp };
 const SUMS = ["key", "workspace", "team", "user", "run", "project", "endpoint", "model", "provider", "tag", "error_code", "day"];
-const GROUPS = [...SUMS, "api", "cache", "fallback", "status", "status_class", "guardrail", "hour", "minute"];
+const GROUPS = [...SUMS, "api", "cache", "fallback", "status", "status_class", "guardrail", "hour", "minute", "agent", "address", "personal_key",
+  "prompt_cache_miss"];
 const ZONES = [undefined, "UTC", "Asia/Kolkata", "America/Los_Angeles", "Europe/Berlin", "Pacific/Auckland"];
 // They lie around two ends of months, and a change of Berlin's clocks.
 const TIMES = ["2026-02-27T12:00:00Z", "2026-02-28T20:00:00Z", "2026-03-01T03:00:00Z", "2026-03-29T01:30:00Z", "2026-03-31T22:30:00Z"];
@@ -94,7 +96,8 @@ async function drawReceipts(world, calls) {
     for (let i = 0; i < 30; i++) {
       const sub = pick(["ada", "bo", "cy"]), now = Date.parse(time) / 1000, content = pick(["Hi", "I am ada@example.com", "ada@example.com, 4111 1111 1111 1111"]);
       const person = await world.issuer.token({ sub, name: `${sub}, "the" O'Great`, groups: ["all"], iat: now - 60, nbf: now - 60, exp: now + 3600 });
-      const headers = { "x-gateway-run": pick(["r1", "r2"]), "x-gateway-tags": pick(["job=a,site=x", "site=y,job=b,odd=it's", "site=x", "odd=a\\b"]) };
+      const headers = { "x-gateway-run": pick(["r1", "r2"]), "x-gateway-tags": pick(["job=a,site=x", "site=y,job=b,odd=it's", "site=x", "odd=a\\b"]),
+        "user-agent": pick(["claude-cli/2.0", "');DROP", "=1+1"]) };
       await call(world, pick([person, "guarded", "free"]), pick([headers, headers, {}]), chat("small", { messages: [{ role: "user", content }] }));
     }
   }

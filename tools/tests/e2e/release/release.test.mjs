@@ -2,6 +2,7 @@
 // release/record.mjs recorded each folder of release/ from that release's binary. A later build may add to it, but not take away.
 import assert from "node:assert/strict";
 import fs from "node:fs";
+import { assertItemized } from "../support/items.mjs";
 import { BACKUP_STATES, assertKept, dropFreshAudit, openRecording, readLines, recorded, restore } from "./recordings.mjs";
 import { assertSettingsKept } from "./settings.mjs";
 import { ASKED_AT, ask } from "./stores.mjs";
@@ -42,6 +43,32 @@ async function assertAnswers(world, lines) {
   }
 }
 
+const NEW_FILTERS = {
+  agent: (receipt) => receipt.client.agent,
+  address: (receipt) => receipt.client.address,
+  personal_key: (receipt) => receipt.personal_key_id ?? null,
+  prompt_cache_miss: (receipt) => receipt.prompt_cache.miss,
+};
+
+// The store has the release's receipts now, and those of the recorded calls that were made again.
+async function assertExplained(world) {
+  const get = async (target) => (await ask(world, { target })).body;
+  const all = (await get("/admin/receipts?limit=1000")).data.map(assertItemized);
+  const old = all.filter(({ timestamp }) => Date.parse(timestamp) < Date.parse(ASKED_AT) - 60000), fresh = all.filter((one) => !old.includes(one));
+  assert.ok(old.length && fresh.every(({ cost }) => cost.items));
+  for (const { cost, execution, client, prompt_cache, fallback } of old) {
+    const fields = [cost.items, execution.tokens.cache_write, execution.service_tier, execution.start_ms, client.address, client.agent, prompt_cache.miss,
+      prompt_cache.miss_usd, ...fallback.attempts.flatMap(({ start_ms, cause }) => [start_ms, cause])];
+    assert.deepEqual(new Set(fields), new Set([null]));
+  }
+  for (const [name, valueOf] of Object.entries(NEW_FILTERS)) {
+    const groups = Map.groupBy(all, valueOf), { data, total } = await get(`/admin/spend/breakdown?by=${name}`);
+    assert.deepEqual(new Map(data.map((row) => [row.name, row.requests])), new Map([...groups].map(([value, rows]) => [value, rows.length])));
+    assert.equal(total.cached_tokens, all.reduce((sum, { execution }) => sum + execution.tokens.cached, 0));
+    for (const [value, rows] of groups) assert.deepEqual((await get(`/admin/receipts?limit=1000&${name}=${value ?? ""}`)).data, rows);
+  }
+}
+
 async function assertSoundAfterStop(world) {
   assert.equal((await world.gateway.stop()).code, 0, world.gateway.child.output());
   await assertSound(world);
@@ -53,6 +80,7 @@ const storeSuite = (release, name) => ({
   tests: {
     "it is sound as the release left it": assertSound,
     "it gives the answers that the release gave": (world) => assertAnswers(world, readLines(release, `${name}.jsonl`)),
+    "its receipts have null in later fields and are found by them, and new ones are itemized": assertExplained,
     "it is sound after new calls": assertSoundAfterStop,
   },
 });

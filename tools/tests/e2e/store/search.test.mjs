@@ -60,13 +60,15 @@ const tests = {
         [name, rows.length, sum(rows, ({ r }) => r.execution.tokens.prompt), sum(rows, ({ r }) => cost(r))]);
       const answer = await world.get(`/admin/spend/breakdown?by=${by}&then=${then}&limit=60000`);
       assert.deepEqual(answer.data.map((row) => [`${row.name} ${row.then}`, row.requests, row.prompt_tokens, nano(row.spend_usd)]).sort(), expected.sort());
-      assert.deepEqual(answer.total, total);
+      assert.deepEqual(answer.total, { ...total, cached_tokens: sum(world.receipts, (r) => r.execution.tokens.cached),
+        cache_write_tokens: sum(world.receipts, (r) => r.execution.tokens.cache_write), prompt_cache_miss_usd: 0 });
     }
     const { data: [top], has_more } = await world.get("/admin/spend/breakdown?by=model&limit=1");
     assert.deepEqual([top.name, has_more], ["north/large", true]);
     assert.deepEqual((await world.text("/admin/spend/breakdown?by=model&format=csv")).split("\r\n").slice(0, 2), [
-      "model,requests,prompt_tokens,completion_tokens,spend_usd,cache_savings_usd,cache_cost_usd,routing_savings_usd,routing_cost_usd,prompt_cache_savings_usd,savings_usd",
-      `"north/large",${top.requests},${top.prompt_tokens},${top.completion_tokens},${top.spend_usd},0,0,0,0,0,0`]);
+      "model,requests,prompt_tokens,completion_tokens,spend_usd,cache_savings_usd,cache_cost_usd,routing_savings_usd,routing_cost_usd,prompt_cache_savings_usd,savings_usd," +
+        "cached_tokens,cache_write_tokens,prompt_cache_miss_usd",
+      `"north/large",${top.requests},${top.prompt_tokens},${top.completion_tokens},${top.spend_usd},0,0,0,0,0,0,${top.cached_tokens},0,0`]);
   },
 
   "latencies and errors agree with the receipts, in each group and under each filter": async (world) => {

@@ -1,6 +1,7 @@
 // What tests ask a gateway with the master key: the admin API, metrics and receipts. A `node` is anything with a `base` or a `port`.
 import assert from "node:assert/strict";
 import { MASTER_KEY, until } from "./harness.mjs";
+import { assertItemized } from "./items.mjs";
 import { send } from "./http_project.mjs";
 
 // Resolves with the response's `status`, `headers`, `body` and `json`, and an error's `code`. It opens a new connection, because the gateway
@@ -26,11 +27,11 @@ export function receiptOf(node, call, { wait = true } = {}) {
     const { status, json } = await admin(node, "GET", `/admin/receipts/${id}`);
     assert.ok(wait || status === 200, `${id} has no receipt: status ${status}`);
     return status === 200 && json;
-  }, `the receipt of ${id}`);
+  }, `the receipt of ${id}`).then(assertItemized);
 }
 
 // Resolves with the receipts that have the tag NAME=VALUE, once there are so many.
 export const receiptsTagged = (node, tag, count = 1) => until(async () => {
   const { data } = (await admin(node, "GET", `/admin/receipts?tag=${tag}`)).json;
   return data.length >= count && data;
-}, `${count} receipts of ${tag}`);
+}, `${count} receipts of ${tag}`).then((receipts) => receipts.map(assertItemized));
