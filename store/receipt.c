@@ -123,45 +123,21 @@ static void read_spare_bits(struct decoder *d, void *unused)
 	d->bit_count = 0;
 }
 
-static void write_api(struct encoder *e, const enum api *value)
-{
-	write_byte(e, *value, API_COUNT - 1);
-}
+/* Defines the coding of an enum as one byte. */
+#define DEFINE_ENUM_CODING(name, type, count)                                                                          \
+	static void write_##name(struct encoder *e, const type *value)                                                 \
+	{                                                                                                              \
+		write_byte(e, *value, (count)-1);                                                                      \
+	}                                                                                                              \
+	static void read_##name(struct decoder *d, type *value)                                                        \
+	{                                                                                                              \
+		*value = (type)read_byte(d, (count)-1);                                                                \
+	}
 
-static void read_api(struct decoder *d, enum api *value)
-{
-	*value = (enum api)read_byte(d, API_COUNT - 1);
-}
-
-static void write_verdict(struct encoder *e, const enum receipt_verdict *value)
-{
-	write_byte(e, *value, VERDICT_COUNT - 1);
-}
-
-static void read_verdict(struct decoder *d, enum receipt_verdict *value)
-{
-	*value = (enum receipt_verdict)read_byte(d, VERDICT_COUNT - 1);
-}
-
-static void write_cost_source(struct encoder *e, const uint8_t *value)
-{
-	write_byte(e, *value, COST_SOURCES - 1);
-}
-
-static void read_cost_source(struct decoder *d, uint8_t *value)
-{
-	*value = read_byte(d, COST_SOURCES - 1);
-}
-
-static void write_cause(struct encoder *e, const uint8_t *value)
-{
-	write_byte(e, *value, CAUSE_COUNT - 1);
-}
-
-static void read_cause(struct decoder *d, uint8_t *value)
-{
-	*value = read_byte(d, CAUSE_COUNT - 1);
-}
+DEFINE_ENUM_CODING(api, enum api, API_COUNT)
+DEFINE_ENUM_CODING(verdict, enum receipt_verdict, VERDICT_COUNT)
+DEFINE_ENUM_CODING(cost_source, uint8_t, COST_SOURCES)
+DEFINE_ENUM_CODING(cause, uint8_t, CAUSE_COUNT)
 
 static void write_id(struct encoder *e, const struct ulid *id)
 {

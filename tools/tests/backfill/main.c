@@ -88,14 +88,17 @@ static int compare_times(const void *left, const void *right)
 /* A simulated provider answers at once, and a real one does not. */
 static void invent_latencies(struct rand *rand, struct receipt *receipt)
 {
-	uint64_t waited_ns = (150 + rand_below(rand, 30) * rand_below(rand, 30)) * NS_PER_MS;
+	uint64_t waited_ns = (150 + rand_below(rand, 30) * rand_below(rand, 30)) * NS_PER_MS, spent_ns = 0;
 
 	if (!receipt->credential.data)
 		return;
 	for (unsigned i = 0; i < receipt->attempt_count; i++) {
+		receipt->attempts[i].start = receipt_start(0, spent_ns);
 		receipt->attempts[i].latency_ns = (40 + rand_below(rand, 300)) * NS_PER_MS;
-		waited_ns += receipt->attempts[i].latency_ns;
+		spent_ns += receipt->attempts[i].latency_ns;
 	}
+	receipt->start = receipt_start(0, spent_ns);
+	waited_ns += spent_ns;
 	if (receipt->ttft_ns)
 		receipt->ttft_ns = waited_ns;
 	receipt->latency_ns = waited_ns + receipt->completion_tokens * 12 * NS_PER_MS;
