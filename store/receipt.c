@@ -162,35 +162,19 @@ static void read_time(struct decoder *d, uint64_t *wall_ns)
 	*wall_ns = unpack_u64(&d->in);
 }
 
-static void write_u16(struct encoder *e, const uint16_t *value)
-{
-	pack_varint(&e->out, *value);
-}
+#define DEFINE_VARINT_CODING(name, type, max)                                                                          \
+	static void write_##name(struct encoder *e, const type *value)                                                 \
+	{                                                                                                              \
+		pack_varint(&e->out, *value);                                                                          \
+	}                                                                                                              \
+	static void read_##name(struct decoder *d, type *value)                                                        \
+	{                                                                                                              \
+		*value = (type)at_most(d, unpack_varint(&d->in), max);                                                 \
+	}
 
-static void read_u16(struct decoder *d, uint16_t *value)
-{
-	*value = (uint16_t)at_most(d, unpack_varint(&d->in), UINT16_MAX);
-}
-
-static void write_u32(struct encoder *e, const uint32_t *value)
-{
-	pack_varint(&e->out, *value);
-}
-
-static void read_u32(struct decoder *d, uint32_t *value)
-{
-	*value = (uint32_t)at_most(d, unpack_varint(&d->in), UINT32_MAX);
-}
-
-static void write_u64(struct encoder *e, const uint64_t *value)
-{
-	pack_varint(&e->out, *value);
-}
-
-static void read_u64(struct decoder *d, uint64_t *value)
-{
-	*value = unpack_varint(&d->in);
-}
+DEFINE_VARINT_CODING(u16, uint16_t, UINT16_MAX)
+DEFINE_VARINT_CODING(u32, uint32_t, UINT32_MAX)
+DEFINE_VARINT_CODING(u64, uint64_t, UINT64_MAX)
 
 static void write_i64(struct encoder *e, const int64_t *value)
 {

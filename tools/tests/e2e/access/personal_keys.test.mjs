@@ -19,6 +19,8 @@ const tests = {
     const who = async (key) => (({ key_id, user, team, status }) => ({ key_id, user, team, status }))(await receiptOf(world, (await use(world, key)).id));
     assert.deepEqual(await who(made.secret), { ...await who(token), user: "ada", team: "red" });
     assert.equal((await must(ask(world, made.secret, "GET", "/v1/me/spend"))).total.requests, 2);
+    const used = await must(admin(world, "GET", `/admin/receipts?personal_key=${made.id}`));
+    assert.deepEqual(used.data.map(({ personal_key_id }) => personal_key_id), [made.id]);
     const { secret, ...shown } = made;
     assert.deepEqual(await must(ask(world, token, "GET", KEYS)), { object: "list", data: [shown], max: 2 });
     assert.ok(!world.gateway.child.output().includes(secret));
