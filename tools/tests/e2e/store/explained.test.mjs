@@ -25,6 +25,7 @@ const USAGE = { input_tokens: 4, cache_read_input_tokens: 45934, cache_creation_
 const ask = async (world, model, options) => receiptOf(world, (await world.ask(CHAT, chat(model, { max_tokens: 300 }), options)).headers["x-request-id"]);
 const itemsOf = ({ cost }) => cost.items.map(({ kind, quantity, rate_usd, usd }) => [kind, quantity, rate_usd, usd]).sort();
 const get = async (world, target) => (await admin(world, "GET", target)).json;
+const csv = async (world, query) => `${(await admin(world, "GET", `/admin/spend/breakdown?${query}&format=csv`)).body}`;
 const completion = (more, usage) => () => [200, { id: "c", model: "up", choices: [{ index: 0, message: { role: "assistant", content: "Hi" }, finish_reason: "stop" }],
   usage: { prompt_tokens: 10, completion_tokens: 1, total_tokens: 11, ...usage }, ...more }];
 
@@ -44,7 +45,7 @@ const tests = {
     const told = await tollgate(world, "explain", receipt.request_id);
     assert.match(told, /^cache_write +10000 +6\.25 +0\.0625$/m);
     assert.match(told, /^cost 0\.092187 \+ fee 0\.0092187 = USD 0\.1014057, in the tier standard$/m);
-    assert.match((await admin(world, "GET", "/admin/spend/breakdown?by=model&model=opus&format=csv")).text,
+    assert.match(await csv(world, "by=model&model=opus"),
       /,cached_tokens,cache_write_tokens,prompt_cache_miss_usd\r\n"opus",1,.*,45934,10170,0\r\n$/);
     const { differences } = (await admin(world, "POST", "/admin/what-if", { config: world.config.replace("cache_write: 6.25", "cache_write: 7.25") })).json;
     assert.deepEqual(differences.map(({ what_if }) => what_if.cost_usd), [0.1124057]);
@@ -61,9 +62,10 @@ const tests = {
   },
 
   async "attempts have their starts, and the command shows the pause between them"(world) {
-    await world.answer(() => world.calls.length === 1 && [503, { error: { message: "Later." } }, { "retry-after-ms": PAUSE_MS }]);
-    const { request_id, execution, fallback: { attempts: [first] } } = await ask(world, "tiered");
-    assert.ok(first.start_ms >= 0 && execution.start_ms > first.start_ms + first.latency_ms && execution.start_ms <= execution.latency_ms);
+    await world.answer(() => world.calls.length <= 2 && [503, { error: { message: "Later." } }]);
+    const { request_id, execution, fallback: { attempts: [first, second] } } = await ask(world, "tiered");
+    assert.ok(first.start_ms + first.latency_ms <= second.start_ms && second.start_ms + second.latency_ms + PAUSE_MS <= execution.start_ms);
+    assert.ok(first.start_ms !== null && execution.start_ms <= execution.latency_ms);
     assert.match(await tollgate(world, "explain", request_id), /attempt open tiered \w+ 503\n +\d+ +\d+ {2}pause\n +\d+ +\d+ {2}attempt open tiered\n$/);
   },
 
@@ -84,7 +86,7 @@ const tests = {
     assert.deepEqual((await get(world, "/admin/receipts?address=2001:db8::1")).data, [thief]);
     for (const option of [["--agent", "claude-cli"], ["--address", "192.0.2.7"]]) assert.deepEqual(JSON.parse(await tollgate(world, "receipts", "--json", ...option)), owner);
     for (const option of [["--personal-key", "pk_none"], ["--prompt-cache-miss", "expired"]]) assert.equal(await tollgate(world, "receipts", "--json", ...option), "");
-    const { text } = await admin(world, "GET", `/admin/spend/breakdown?by=address&then=agent&key=${owner.key_id}&format=csv`);
+    const text = await csv(world, `by=address&then=agent&key=${owner.key_id}`);
     assert.ok(text.includes('\r\n"192.0.2.7","claude-cli",1,') && text.includes(`\r\n"2001:db8::1","'=cmd|""x"",y",1,`), text);
   },
 };

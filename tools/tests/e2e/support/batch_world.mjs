@@ -5,6 +5,7 @@ import Anthropic from "@anthropic-ai/sdk";
 import OpenAI from "openai";
 import { USAGE, openBatchProvider } from "./batch_provider.mjs";
 import { MASTER_KEY, freePort, startGateway, temporaryFolder, until } from "./harness.mjs";
+import { assertItemized } from "./items.mjs";
 
 export const secretOf = (name) => `${name}-key-for-tests-0123456789`;
 
@@ -52,7 +53,7 @@ export function batchClients(base, gateway = () => null) {
       const all = [], query = `receipts?api=batch&key=${await world.keyId(name)}&limit=1000`;
       for (let cursor = ""; cursor !== null;) {
         const page = await admin(query + (cursor && `&cursor=${cursor}`));
-        all.push(...page.data);
+        all.push(...page.data.map(assertItemized));
         cursor = page.next_cursor ?? null;
       }
       return all;
