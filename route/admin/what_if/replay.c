@@ -331,6 +331,14 @@ static void price_anew(struct model_call *call, const struct receipt *receipt, s
 
 	if (!outcome->tokens || payload_is_media(&call->payload) || !find_place(call, outcome, &place))
 		return;
+	if (receipt->api == API_BATCH) {
+		const struct usage usage = recall_usage(&charge);
+		const struct price_settings rates =
+			price_of_batch(deployment_price(place.model, place.deployment), usage.way, receipt->wall_ns);
+
+		outcome->cost_nusd = price_cost(&rates, &usage, call_fee_ppm(&call->base)).total_nusd;
+		return;
+	}
 	call->base.limits.key.ask.price_count = 0;
 	replay_charge(call, &place, &charge);
 	call->attempts.latest = NULL;

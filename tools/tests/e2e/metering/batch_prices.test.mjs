@@ -1,11 +1,12 @@
 // A batch is reserved and booked at the prices of its creation, whatever the configuration says before or after.
 import assert from "node:assert/strict";
+import { admin } from "../support/admin.mjs";
 import { USAGE } from "../support/batch_provider.mjs";
 import { LINE_NUSD, costOf, fileOf, line, many, nusd, openBatchWorld, refuses, request } from "../support/batch_world.mjs";
 import { until } from "../support/harness.mjs";
 
 const BUDGET = "budget: { monthly_usd: 1 }", LINES = 10;
-const open = (build) => openBatchWorld(build, { ...Object.fromEntries(["cheaper", "renamed", "advised", "risen", "other", "unknown"].map((name) => [name, BUDGET])), free: "" });
+const open = (build) => openBatchWorld(build, { ...Object.fromEntries(["cheaper", "renamed", "advised", "risen", "other", "unknown", "replayed"].map((name) => [name, BUDGET])), free: "" });
 
 const GPT = /id: gpt,.*/;
 const reloadGpt = (world, rest) => world.gateway.reload(world.config.replace(GPT, `${rest}, provider: openai }`));
@@ -45,6 +46,18 @@ const tests = {
     Object.assign(world.provider.batches.get(id).results[0].result.message.usage, own,
       { iterations: [{ type: "advisor_message", model: "up-big", ...tokens }, { type: "message", ...own }] });
     assert.equal(costOf(await world.booked("advised")), 11 * LINE_NUSD + 1000 * 100);
+  },
+
+  async "a replay prices a line again with its cache writes, at the rates of a batch"(world) {
+    const priced = (usd) => world.config.replace(/(id: claude,.*price: \{)/, `$1 cache_write: ${usd},`), since = new Date().toISOString();
+    await world.gateway.reload(priced(4));
+    const { id } = await world.anthropic("replayed").messages.batches.create({ requests: [request("a")] });
+    world.provider.end(id);
+    world.provider.batches.get(id).results[0].result.message.usage.cache_creation_input_tokens = 1000;
+    await world.anthropic("replayed").messages.batches.retrieve(id);
+    const [receipt] = await world.booked("replayed");
+    const { differences } = (await admin(world, "POST", "/admin/what-if", { config: priced(6), since })).json;
+    assert.deepEqual([costOf([receipt]), ...differences.map(({ what_if }) => nusd(what_if.cost_usd))], [LINE_NUSD + 1000 * 2000, LINE_NUSD + 1000 * 3000]);
   },
 
   async "a price that has risen since the upload is reserved and booked"(world) {
