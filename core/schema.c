@@ -407,8 +407,11 @@ void schema_read(struct schema_walk *walk, const struct schema *schema, const st
 
 	if (node && node->kind != CONFIG_MAP) {
 		if (!config_is_null(node))
-			config_complain(walk->errors, node->line, node->column, "%s is invalid here (expected a map)",
-				node->kind == CONFIG_LIST ? "a list" : "a string");
+			config_complain(walk->errors, node->line, node->column, "%s is invalid here (expected a map%s)",
+				node->kind == CONFIG_LIST ? "a list" : "a string",
+				slice_contains(node->text, SLICE("\xc2\xa0"))
+					? "; it has a no-break space, which YAML does not treat as a space"
+					: "");
 		walk->quiet = walk->quiet || !config_is_null(node);
 		node = NULL;
 	} else if (complain_if_refused(walk, schema, node)) {

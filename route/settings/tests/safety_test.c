@@ -109,6 +109,7 @@ static void test_causes_are_named(void **state)
 		{"```yaml\n" CLOSED "```\n", "without the ``` of Markdown"},
 		{CLOSED "```\n", "without the ``` of Markdown"},
 		{CLOSED "log:\u00a0{ level: info }\nshards:\u00a01\n", "a no-break space"},
+		{CLOSED "log:\n  level:\u00a0info\n", "a no-break space"},
 		{CLOSED "log: { level: ${LEVEL} }", "a variable needs quotes"},
 		{KEY "models: [${MODEL}]", "a variable needs quotes"},
 		{CLOSED "telemetry: { metrics_on: admin }", "expected admin.address"},

@@ -147,13 +147,19 @@ static bool parse_answer(struct client *client)
 /* Reports the gateway's own error message, if the response has one. */
 static bool fail_with_refusal(struct client *client, bool parsed)
 {
-	struct slice message;
+	struct slice message, mistakes = SLICE_NONE;
 
 	if (!parsed || client_find(client, 0, "error.message") == JSON_NONE)
 		return client_fail(client, "the gateway answered %u", client->answer.status);
 	message = client_text(client, 0, "error.message");
-	return client_fail(
-		client, "the gateway answered %u: %.*s", client->answer.status, (int)message.size, message.data);
+	if (slice_equal(client_text(client, 0, "error.code"), SLICE("invalid_configuration")) && !client->quiet) {
+		mistakes = message;
+		message = slice_cut(&mistakes, '\n');
+	}
+	client_fail(client, "the gateway answered %u: %.*s", client->answer.status, (int)message.size, message.data);
+	while (mistakes.size)
+		terminal_print_line("", slice_cut(&mistakes, '\n'), stderr);
+	return false;
 }
 
 static void warn_once(struct client *client, const char *message, struct slice nodes)

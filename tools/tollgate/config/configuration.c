@@ -26,7 +26,7 @@ struct reading {
 	unsigned file_lines; /* as in struct config_basis */
 	struct adaptation adaptation;
 	struct config_source variables;                     /* for those within encrypted secrets */
-	char written_keys[STARTER_KEYS][STARTER_KEY_BYTES]; /* see key_file.h */
+	struct written_key written_keys[STARTER_KEYS];
 };
 
 const char *configuration_find(const struct arguments *arguments)
@@ -133,17 +133,40 @@ static const char *supply_demo(struct reading *reading)
 	return NULL;
 }
 
+/* The message never quotes the key. */
+static void check_written_key(struct reading *reading, enum starter_key which, const char *path)
+{
+	const struct written_key *key = &reading->written_keys[which];
+	const char *variable = starter_keys[which].variable, *expected = key_file_expected(which, key->secret);
+	char message[LINE_BYTES / 2];
+
+	if (expected) {
+		snprintf(message, sizeof(message), "%s is invalid (expected %s)", variable, expected);
+		report(reading, (struct adapt_place){path, key->line, 1}, true, message);
+		reading->failed = true;
+	} else if (key->ignored_line) {
+		snprintf(message, sizeof(message), "this line is ignored, since line %u sets %s", key->line, variable);
+		report(reading, (struct adapt_place){path, key->ignored_line, 1}, false, message);
+	}
+}
+
 /* NULL: the file does not have it. */
 static const char *supply_written_key(struct reading *reading, enum starter_key which)
 {
-	char path[PATH_MAX], what[LINE_BYTES], *key = reading->written_keys[which];
-	int rc = key_file_path(reading->configuration->path, path) ? key_file_read(path, which, key) : -ENOENT;
+	struct written_key *key = &reading->written_keys[which];
+	char path[PATH_MAX], what[LINE_BYTES];
+	int rc;
 
-	if (rc < 0 && rc != -ENOENT) {
+	if (key->line)
+		return key->secret;
+	rc = key_file_path(reading->configuration->path, path) ? key_file_read(path, which, key) : -ENOENT;
+	if (rc == 0) {
+		check_written_key(reading, which, path);
+	} else if (rc != -ENOENT) {
 		snprintf(what, sizeof(what), "%.1024s cannot be read", path);
 		fail(reading, what, strerror(-rc));
 	}
-	return rc == 0 ? key : NULL;
+	return rc == 0 ? key->secret : NULL;
 }
 
 static const char *look_up(void *context, const char *name)

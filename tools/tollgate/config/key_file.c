@@ -5,10 +5,11 @@
 #include "route/settings/text.h"
 #include "tools/tollgate/config/encrypted.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 
-enum { KEY_FILE_BYTES = 1024 };
+enum { KEY_FILE_BYTES = 1024, MASTER_KEY_BYTES_MIN = 16, MASTER_KEY_BYTES_MAX = 256 };
 
 bool key_file_path(const char *configuration, char path[static PATH_MAX])
 {
@@ -19,34 +20,88 @@ bool key_file_path(const char *configuration, char path[static PATH_MAX])
 	return snprintf(path, PATH_MAX, "%.*s.secrets.env", (int)stem_bytes, configuration) < PATH_MAX;
 }
 
-static int find_key(struct slice rest, const char *variable, char key[static STARTER_KEY_BYTES])
+/* Copies what stands within quotes. False: `text` is more than one quoted word and a comment. */
+static bool unquote(struct slice text, struct text *value)
 {
-	while (rest.size) {
-		struct slice value = slice_cut(&rest, '\n'), name = slice_cut(&value, '=');
+	const char quote = text.size ? text.data[0] : '\0';
+	size_t at = 1;
 
-		value = slice_strip(value, "\r");
-		if (!value.size || !slice_equal(name, slice_of_string(variable)))
-			continue;
-		if (value.size >= STARTER_KEY_BYTES)
-			return -EFBIG;
-		*(char *)mempcpy(key, value.data, value.size) = '\0';
-		return 0;
+	if (quote != '"' && quote != '\'')
+		return false;
+	for (; at < text.size && text.data[at] != quote; at++) {
+		at += quote == '"' && text.data[at] == '\\' && at + 1 < text.size && strchr("\"\\$`", text.data[at + 1]);
+		text_char(value, text.data[at]);
 	}
-	return -ENOENT;
+	if (at == text.size)
+		return false;
+	text = slice_trim(slice_after(text, at + 1));
+	return !text.size || text.data[0] == '#';
 }
 
-int key_file_read(const char *path, enum starter_key which, char key[static STARTER_KEY_BYTES])
+/* Without quotes, only a comment and the blanks around a value are left out: a key may have any other character. */
+static void read_value(struct slice text, struct text *value)
+{
+	size_t size = 0;
+
+	if (unquote(slice_trim(text), value))
+		return;
+	while (size < text.size && !(size && text.data[size] == '#' && isblank((unsigned char)text.data[size - 1])))
+		size++;
+	*value = text_over(value->data, STARTER_KEY_BYTES - 1);
+	text_add(value, slice_trim(slice_of(text.data, size)));
+}
+
+static bool names(struct slice name, const char *variable)
+{
+	name = slice_trim(name);
+	if (slice_starts_with(name, SLICE("export ")) || slice_starts_with(name, SLICE("export\t")))
+		name = slice_trim(slice_after(name, strlen("export")));
+	return slice_equal(name, slice_of_string(variable));
+}
+
+/* The last line counts, as in a shell. But an installed key must stay, so none replaces a plain NAME=value. */
+static void find_key(struct slice rest, const char *variable, struct written_key *key)
+{
+	bool is_plain = false;
+
+	for (unsigned line = 1; rest.size; line++) {
+		struct slice text = slice_strip(slice_cut(&rest, '\n'), "\r"), name = slice_cut(&text, '=');
+		char memory[STARTER_KEY_BYTES] = "";
+		struct text value = text_over(memory, STARTER_KEY_BYTES - 1);
+
+		if (!text.size || !names(name, variable))
+			continue;
+		read_value(text, &value);
+		if (is_plain && !slice_equal(text_slice(&value), slice_of_string(key->secret)))
+			key->ignored_line = line;
+		if (is_plain || (!value.size && !value.full))
+			continue;
+		is_plain = name.size == strlen(variable) && value.size == text.size;
+		*(char *)mempcpy(key->secret, memory, value.full ? 0 : value.size) = '\0';
+		key->line = line;
+	}
+}
+
+int key_file_read(const char *path, enum starter_key which, struct written_key *key)
 {
 	struct config_memory memory;
 	struct slice content;
 	int rc;
 
+	*key = (struct written_key){0};
 	config_memory_init(&memory, 2 * SMALL_FILE_BYTES_MAX);
 	rc = small_file_read(path, &memory, &content);
 	if (rc == 0)
-		rc = find_key(small_file_without_mark(content), starter_keys[which].variable, key);
+		find_key(small_file_without_mark(content), starter_keys[which].variable, key);
 	config_memory_fini(&memory);
-	return rc;
+	return rc == 0 && !key->line ? -ENOENT : rc;
+}
+
+const char *key_file_expected(enum starter_key which, const char *secret)
+{
+	if (which == STARTER_MASTER_KEY)
+		return strlen(secret) < MASTER_KEY_BYTES_MIN || strlen(secret) > MASTER_KEY_BYTES_MAX ? "16..256 bytes" : NULL;
+	return check_secret(slice_of_string(secret)) ? NULL : EXPECTED_SECRET;
 }
 
 /* The starter writes each key last on its line, and `app` is its only virtual key. NULL: it is a variable already. */

@@ -1,6 +1,7 @@
 /*
  * The file in which `tollgate init` puts the gateway's own two keys, so that the configuration can go into version
  * control. It lies beside the configuration, has lines of NAME=value, and supplies those variables when they are unset.
+ * Quotes, comments and `export` mean what they do in a shell. Nothing is expanded.
  */
 #ifndef TOOLS_TOLLGATE_CONFIG_KEY_FILE_H
 #define TOOLS_TOLLGATE_CONFIG_KEY_FILE_H
@@ -11,8 +12,14 @@
 /* "a/tollgate.yaml" has "a/tollgate.secrets.env". False: the name is too long. */
 bool key_file_path(const char *configuration, char path[static PATH_MAX]);
 
+struct written_key {
+	char secret[STARTER_KEY_BYTES]; /* empty if it is too long */
+	unsigned line, ignored_line;    /* the second sets the variable to something else; 0: no line does */
+};
+
 /* 0 or -errno; -ENOENT: there is no such file, or it lacks this key. */
-int key_file_read(const char *path, enum starter_key which, char key[static STARTER_KEY_BYTES]);
+int key_file_read(const char *path, enum starter_key which, struct written_key *key);
+const char *key_file_expected(enum starter_key which, const char *secret); /* NULL: the secret is valid */
 
 struct key_file_split {
 	struct slice configuration, keys; /* `keys` is empty if there were none to move */

@@ -141,6 +141,34 @@ const tests = {
     assert.doesNotMatch(first, /[0-9a-f]{64}/);
   },
 
+  async "the keys' file is read as a shell reads it, and is named in errors"(user) {
+    await user.shell(`tollgate init --listen ${user.address}`);
+    const written = (...lines) => user.write("tollgate.secrets.env", `${lines.join("\n")}\n`);
+    const master = `TOLLGATE_MASTER_KEY=${MASTER_KEY}`;
+    written("# The keys", `export TOLLGATE_MASTER_KEY="${MASTER_KEY}" # prod`, "TOLLGATE_APP_KEY=first");
+    const gateway = await user.serve([]);
+    for (const [lines, key] of [
+      [["TOLLGATE_APP_KEY=one "], "one"], [["TOLLGATE_APP_KEY=two # prod"], "two"], [["  TOLLGATE_APP_KEY = 'a\\$b'"], "a\\$b"],
+      [[String.raw`TOLLGATE_APP_KEY="a\"b\\c\d"`], String.raw`a"b\c\d`], [["#TOLLGATE_APP_KEY=old", "export TOLLGATE_APP_KEY=older", "TOLLGATE_APP_KEY='new'"], "new"],
+      ...["#a#b=$c\\", "'open", '"a"b'].map((plain) => [[`TOLLGATE_APP_KEY=${plain}`], plain]), [["TOLLGATE_APP_KEY=kept", "TOLLGATE_APP_KEY=later"], "kept"],
+    ]) {
+      written(`TOLLGATE_MASTER_KEY=${MASTER_KEY} # prod`, ...lines);
+      assert.equal((await post(user, "/admin/reload", {}, { key: MASTER_KEY })).status, 200, lines[0]);
+      assert.equal((await post(user, "/v1/chat/completions", chat("demo"), { key })).status, 200, lines[0]);
+    }
+    await gateway.stop();
+    assert.match((await user.tollgate("check")).stderr, /^tollgate.secrets.env:3:1: warning: this line is ignored, since line 2 sets TOLLGATE_APP_KEY$/m);
+    for (const [lines, said] of [
+      [[master, "TOLLGATE_APP_KEY='two words'"], /^tollgate.secrets.env:2:1: TOLLGATE_APP_KEY is invalid \(expected .* without spaces\)\n/],
+      [[master, `TOLLGATE_APP_KEY=${"x".repeat(300)}`], /^tollgate.secrets.env:2:1: TOLLGATE_APP_KEY is invalid/],
+      [["TOLLGATE_APP_KEY=a", "", "TOLLGATE_MASTER_KEY=short"], /^tollgate.secrets.env:3:1: TOLLGATE_MASTER_KEY is invalid \(expected 16..256 bytes\)\n/],
+    ]) {
+      written(...lines);
+      const { code, stderr } = await user.tollgate("check");
+      assert.deepEqual([code, said.test(stderr), /tollgate.yaml:\d|two words|short/.test(stderr)], [1, true, false], stderr);
+    }
+  },
+
   async "the keys' file lies beside any configuration, and yields to the environment"(user) {
     await user.shell(`mkdir etc; tollgate init --listen ${user.address}; mv tollgate.yaml etc/own.yml; mv tollgate.secrets.env etc/own.secrets.env`);
     const key = user.read("etc/own.secrets.env").match(/^TOLLGATE_APP_KEY=(.*)/m)[1];
