@@ -121,6 +121,7 @@ static void fill_model(struct settings_load *load, struct model_settings *model,
 		model->max_output_tokens = facts->traits.max_output_tokens;
 	if (!model->has_quality && facts->quality_milli) {
 		model->quality_milli = facts->quality_milli;
+		model->has_catalog_quality = true;
 		model->by_name_only = false;
 	}
 	if (model->capabilities.count == 0 && facts->use)

@@ -106,6 +106,7 @@ struct model_settings {
 	uint32_t listed_context_window;             /* as a wildcard's provider lists it; 0: not listed */
 	uint32_t quality_milli;
 	bool has_quality; /* The configuration sets the quality. */
+	bool has_catalog_quality;
 	bool hosted;
 	bool from_wildcard;
 	bool guessed;                /* The catalog gave a wildcard this model, but the provider does not list it. */

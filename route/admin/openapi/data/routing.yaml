@@ -38,6 +38,7 @@ Routing:
             context_window: integer | null
             max_output_tokens: integer | null
             quality: number
+            quality_known: boolean -- False where `quality` is only the default.
             capabilities: [string]
             hosted: boolean
     GET /admin/models/keys:

@@ -138,6 +138,20 @@ static enum call_step refuse_reference(struct call *call, struct slice reference
 	return CALL_REFUSE;
 }
 
+/* `auto` had no model to rank. */
+static struct api_error error_of_no_choice(const struct model_call *call)
+{
+	const struct settings *settings = call->request->settings;
+	struct api_error error = lasting[VERDICT_NOT_ALLOWED];
+
+	for (unsigned i = 0; i < settings->model_count; i++)
+		if (settings->models[i].by_name_only && call_may_use(call, &settings->models[i]))
+			error.message = SLICE("No model is a candidate for 'auto': those that this key may use come from a "
+					      "wildcard, and their quality is not known. Name a model, or have an admin "
+					      "set 'quality' for one.");
+	return error;
+}
+
 enum call_step plan_refuse_empty(struct model_call *call)
 {
 	const struct plan *plan = &call->plan;
@@ -151,7 +165,7 @@ enum call_step plan_refuse_empty(struct model_call *call)
 	if (plan->refused_reference.data)
 		return refuse_reference(&call->base, plan->refused_reference);
 	if (plan->verdict_count == 0)
-		return call_refuse(&call->base, call->choice.automatic ? lasting[VERDICT_NOT_ALLOWED] : no_deployment);
+		return call_refuse(&call->base, call->choice.automatic ? error_of_no_choice(call) : no_deployment);
 	verdict = plan->verdicts[0].verdict;
 	if (verdict == VERDICT_EXCLUDED && call->body.survey.excludes)
 		return call_refuse(
