@@ -29,6 +29,7 @@
 #include "route/control/access/lockout.h"
 #include "route/serve/accounts/accounts.h"
 #include "route/serve/mcp_servers/servers.h"
+#include "route/serve/model/billing/prompt_miss.h"
 #include "tls/ticket.h"
 
 #include <errno.h>
@@ -291,11 +292,12 @@ int node_open_services(struct node *node, char *why, size_t why_bytes)
 	node->gateway.services.lockout = lockout_open();
 	node->gateway.services.runs = run_table_open();
 	node->gateway.services.prompt_counts = memo_open();
+	node->gateway.services.prompt_turns = memo_open_for(PROMPT_MISS_KEPT_S);
 	node->gateway.services.cache_versions = heap_table(sizeof(struct cache_versions));
 	node->gateway.services.held = heap_table(sizeof(struct held_bytes));
 	node->gateway.services.mcp_lists = heap_table(sizeof(struct held_bytes));
 	if (!node->gateway.limits || !share_accounts(node) || !node->gateway.services.lockout ||
-		!node->gateway.services.runs || !node->gateway.services.prompt_counts ||
+		!node->gateway.services.runs || !node->gateway.services.prompt_counts || !node->gateway.services.prompt_turns ||
 		!node->gateway.services.cache_versions || !node->gateway.services.held ||
 		!node->gateway.services.mcp_lists) {
 		snprintf(why, why_bytes, "out of memory");
@@ -393,6 +395,7 @@ void node_close(struct node *node)
 	lockout_close(node->gateway.services.lockout);
 	run_table_close(node->gateway.services.runs);
 	memo_close(node->gateway.services.prompt_counts);
+	memo_close(node->gateway.services.prompt_turns);
 	if (CONFIG(TLS))
 		tls_tickets_free(node->gateway.tickets);
 	spawner_close(&node->spawner);

@@ -29,7 +29,7 @@ static const char usage[] =
 	"  --tokens-per-second N   pace of an answer; 0: at once (0)\n"
 	"  --cert FILE --key FILE  speak TLS, with these (PEM)\n"
 	"  --script FILE           answer chats with these steps (see tools/mockllm/script.h)\n"
-	"  --prompt-cache-seconds N  bill Claude's prompt cache, whose entries live so long (really 300)\n"
+	"  --prompt-cache-seconds N  bill Claude's prompt cache (with --script, any) and keep entries so long\n"
 	"  --answer-bytes N        text of an answer (156, which makes about 700 bytes of JSON)\n\n"
 	"Models: mock, with any of -events-N -words-N -paced-MS -status-NNN -retry-after-S -refuse -reset -stall-head\n"
 	"-stall-body -truncated -invalid-json -drip -cut -no-done -error-event -large-KB -no-usage -tool\n"

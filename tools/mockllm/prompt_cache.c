@@ -11,6 +11,7 @@
 
 enum { BYTES_PER_TOKEN = 4, LOOK_BACK_BLOCKS = 20, LONG_LIFETIMES = 12, SETS = 16384, SET_ENTRIES = 8 };
 enum { FIXED_READ_TOKENS = 100, FIXED_WRITTEN_TOKENS = 20 };
+enum { UNASKED_TOKENS_MIN = 1024, UNASKED_STEP_TOKENS = 128 };
 
 /* These drop the thoughts of earlier turns from the prompt when the user speaks again. */
 #define FORGETS_THOUGHTS "claude-3|-4-2025|-4-0|-4-1|haiku-4-5|sonnet-4-5"
@@ -261,6 +262,49 @@ static void use_cache(
 			r->cache.written_1h_tokens = r->cache.written_tokens;
 	}
 }
+
+/* ---- providers that cache unasked ---- */
+
+/* Nothing is normalised but the marks, and every item ends a prefix. */
+static void read_unmarked_prompt(struct prompt *prompt, const struct mock_connection *c)
+{
+	static const char *const settings[] = {"prompt_cache_key", "reasoning", "reasoning_effort", "text", "tool_choice",
+		"parallel_tool_calls", "response_format", "generationConfig.thinkingConfig", "toolConfig"};
+	static const char *const parts[] = {"tools", "instructions", "systemInstruction", "messages", "input", "contents"};
+	const struct json_parser *p = prompt->p;
+
+	add_account(prompt, c);
+	add_setting(prompt, http_header(&c->head, SLICE("x-goog-api-key")));
+	for (size_t i = 0; i < sizeof(settings) / sizeof(settings[0]); i++)
+		add_setting(prompt, mock_text(p, mock_find(p, 0, settings[i])));
+	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+		add_blocks(prompt, mock_find(p, 0, parts[i]), true);
+}
+
+void mock_prompt_cache_bill_unasked(struct mock_connection *c, const struct json_parser *p)
+{
+	struct mock_prompt_cache *cache = c->mock->options->prompt_cache;
+	const uint64_t now_ns = shard_now_ns(&c->mock->shard);
+	struct mock_request *r = &c->request;
+	struct prompt prompt = {.p = p};
+
+	read_unmarked_prompt(&prompt, c);
+	r->cache = (struct mock_cache_use){0};
+	pthread_mutex_lock(&cache->lock);
+	for (const struct prefix *prefix = prompt.prefixes; prefix < prompt.prefixes + prompt.count; prefix++) {
+		if (tokens_of(prefix) < UNASKED_TOKENS_MIN)
+			continue;
+		if (use_entry(cache, prefix, now_ns))
+			r->cache.read_tokens = tokens_of(prefix) / UNASKED_STEP_TOKENS * UNASKED_STEP_TOKENS;
+		else
+			put_entry(cache, prefix, now_ns);
+	}
+	pthread_mutex_unlock(&cache->lock);
+	r->prompt_tokens = tokens_of(&prompt.end) + 1 - r->cache.read_tokens;
+	free(prompt.prefixes);
+}
+
+/* ---- Claude ---- */
 
 void mock_prompt_cache_bill(struct mock_connection *c, const struct json_parser *p)
 {

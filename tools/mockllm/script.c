@@ -1,6 +1,8 @@
 /* Reads a script, and finds the step and the tool with which it answers a request. */
 #include "tools/mockllm/script.h"
 
+#include "tools/mockllm/prompt_cache.h"
+
 #include "tools/mockllm/select.h"
 
 #include <errno.h>
@@ -247,7 +249,9 @@ static const char *play(struct mock_connection *c, const struct json_parser *p)
 	turn.thinks = r->plan.thinking;
 	turn.thinking_tokens = turn.thinks ? (uint64_t)step->thinking_tokens : 0;
 	count_tokens(&turn, r, step == script->steps);
-	if (r->path == MOCK_MESSAGES && c->mock->options->prompt_cache)
+	if (r->path != MOCK_MESSAGES && c->mock->options->prompt_cache)
+		mock_prompt_cache_bill_unasked(c, p);
+	if (c->mock->options->prompt_cache)
 		take_cache_use(&turn, r);
 	if (turn.output_tokens > r->max_words)
 		return "The output limit of this request would cut the step of the script.";

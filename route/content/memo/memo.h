@@ -13,8 +13,8 @@
  * a full memo of 2^15 entries, a string of 32 MiB gets a false hit with a probability below 2^-66.
  * Where AES-GCM is faster (tls/gcm.h), a run's tag is its GMAC under a key of its own, whose bound is lower still.
  *
- * Each shard has one memo, which its offload thread uses too, and all share one for the counts of prompts. No thread
- * ever waits: a bucket that another one is using counts as a miss.
+ * Each shard has one memo, which its offload thread uses too. All share one for the counts of prompts, and one for the
+ * turns of conversations. No thread ever waits: a bucket that another one is using counts as a miss.
  * The table is allocated once, and its pages are touched only when they are used.
  */
 #ifndef ROUTE_CONTENT_MEMO_MEMO_H
@@ -34,6 +34,7 @@ enum {
 enum memo_result { MEMO_MISS, MEMO_HIT, MEMO_RESULTS };
 
 struct memo *memo_open(void); /* Call it at the start, since it asks the kernel for the keys. NULL: out of memory. */
+struct memo *memo_open_for(uint32_t idle_s); /* in place of MEMO_IDLE_S */
 void memo_close(struct memo *memo); /* accepts NULL */
 
 /* The tags of a request's runs, so that no run is read twice to be named. Starts zeroed. */

@@ -7,6 +7,7 @@
 #include "route/serve/model/response/response.h"
 #include "route/serve/model/steps.h"
 #include "route/serve/model/billing/prompt_count.h"
+#include "route/serve/model/billing/prompt_miss.h"
 #include "route/serve/model/billing/unfinished.h"
 
 #include <assert.h>
@@ -54,6 +55,8 @@ enum call_step step_settle(struct call *base)
 	ready = call->request->head_sent ? prepare_stream_end(call, attempt) : prepare_whole(call, attempt);
 	if (call->body.count)
 		prompt_count_learn(call, attempt);
+	if (call->body.turn)
+		prompt_miss_settle(call, attempt);
 	return ready ? CALL_NEXT : call_fail(base, failure_error(&(struct failure){.kind = FAILURE_NO_MEMORY}));
 }
 

@@ -15,6 +15,7 @@ struct services {
 	struct lockout *lockout; /* NULL: nobody is ever locked out */
 	struct run_table *runs;
 	struct memo *prompt_counts; /* route/serve/model/billing/prompt_count.h */
+	struct memo *prompt_turns;  /* route/serve/model/billing/prompt_miss.h */
 	struct tenancy *tenancy;
 	struct shard *tenancy_thread;
 	struct courier *courier;     /* NULL: no webhook is called */

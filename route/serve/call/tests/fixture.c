@@ -14,6 +14,7 @@ enum { OWN, OWNER, SHARDS, PROVIDERS_MAX = 8 };
 
 #define URL "base_url: 'http://127.0.0.1:1/v1'"
 #define PRICE "price: { input: 1, output: 2 }" /* 1000 and 2000 nusd a token */
+#define CACHING "quality: 0.01, price: { input: 1, cached_input: 0.1, cache_write: 1.25, cache_write_1h: 2, output: 3 }"
 
 static const char settings_yaml[] =
 	"admin: { master_key: master-key-for-tests }\n"
@@ -33,6 +34,9 @@ static const char settings_yaml[] =
 	"- { id: claude, provider: anthropic, upstream_model: claude-3-5-haiku-20241022, " PRICE " }\n"
 	"- { id: voice, provider: a, upstream_model: tts-1 }\n"
 	"- { id: titan, provider: aws, upstream_model: 'amazon.titan-embed-text-v2:0' }\n"
+	"- { id: gpt, deployments: [{ provider: a }, { provider: b }], " CACHING " }\n"
+	"- { id: gpt-b, provider: b, " CACHING " }\n"
+	"- { id: opus, provider: anthropic, " CACHING " }\n"
 	"projects:\n"
 	"- id: p\n"
 	"  endpoints:\n"

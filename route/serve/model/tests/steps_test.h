@@ -49,6 +49,7 @@ int ending_tests(void);
 int guardrails_tests(void);
 int memo_tests(void);
 int memory_tests(void);
+int misses_tests(void);
 int queue_tests(void);
 int semantic_tests(void);
 int users_tests(void);

@@ -1,0 +1,275 @@
+/* Why a provider's prompt cache was missed. The test plays the provider, and so decides what each turn has read. */
+#include "route/serve/model/tests/steps_test.h"
+
+#include "route/content/memo/memo.h"
+#include "route/serve/model/billing/prompt_miss.h"
+#include "route/serve/model/billing/prompt_outline.h"
+
+#define MISS_TEST(test) MISS_TEST_WITH(test, "")
+#define MISS_TEST_WITH(test, yaml) cmocka_unit_test_prestate_setup_teardown(test, open_turns, close_turns, yaml)
+
+/* In a form, ' stands for a quote and $ for a text of 9,000 bytes. */
+#define SYSTEM "{'role':'system','content':'$'}"
+#define USER(text) ",{'role':'user','content':'" text "'}"
+#define MODEL(text) ",{'role':'assistant','content':'" text "'}"
+#define TWO USER("Go") MODEL("One") USER("On")
+#define THREE TWO MODEL("Two") USER("On")
+#define FOUR THREE MODEL("Three") USER("On")
+#define GPT(more, messages) "{'model':'gpt'" more ",'messages':[" SYSTEM messages "]}"
+#define TOOLS ",'tools':[{'type':'function','function':{'name':'f'}}]"
+
+#define MARKED(text, ttl) "[{'type':'text','text':'" text "','cache_control':{'type':'ephemeral'" ttl "}}]"
+#define CLAUDE(build, messages, ttl)                                                                                   \
+	"{'model':'opus','max_tokens':9,'system':[{'type':'text','text':'x-anthropic-billing-header: " build           \
+	"'},{'type':'text','text':'$'}],'messages':[{'role':'user','content':'Go'}" MODEL("One") messages              \
+		",{'role':'user','content':" MARKED("On", ttl) "}]}"
+#define HOUR ",'ttl':'1h'"
+
+enum { FILL_BYTES = 9000 };
+
+struct use {
+	unsigned prompt, read, written, written_1h;
+};
+
+static int open_turns(void **state)
+{
+	int rc = fixture_open(state);
+
+	calls.worker.services->prompt_turns = memo_open_for(PROMPT_MISS_KEPT_S);
+	return rc;
+}
+
+static int close_turns(void **state)
+{
+	memo_close(calls.worker.services->prompt_turns);
+	return fixture_close(state);
+}
+
+static const char *filled(const char *form)
+{
+	static char body[CAPTURE_BYTES];
+	char *at = body;
+
+	for (; *form; form++) {
+		if (*form == '$')
+			at = (char *)memset(at, 'x', FILL_BYTES) + FILL_BYTES;
+		else
+			*at++ = *form == '\'' ? '"' : *form;
+	}
+	*at = '\0';
+	return body;
+}
+
+static unsigned answer(struct use use)
+{
+	const unsigned upstream = upstream_count - 1;
+	char form[1024];
+
+	if (strstr(upstreams[upstream].request, "POST /v1/messages"))
+		snprintf(form, sizeof(form),
+			"{'id':'m','type':'message','role':'assistant','content':[{'type':'text','text':'Yes'}],"
+			"'stop_reason':'end_turn','usage':{'input_tokens':%u,'output_tokens':1,'cache_read_input_tokens':%u,"
+			"'cache_creation_input_tokens':%u,'cache_creation':{'ephemeral_1h_input_tokens':%u}}}",
+			use.prompt - use.read - use.written, use.read, use.written, use.written_1h);
+	else
+		snprintf(form, sizeof(form),
+			"{'id':'c','choices':[{'index':0,'message':{'role':'assistant','content':'Yes'},'finish_reason':'stop'}],"
+			"'usage':{'prompt_tokens':%u,'completion_tokens':1,'prompt_tokens_details':{'cached_tokens':%u}}}",
+			use.prompt, use.read);
+	provider_answers(upstream, 200, filled(form));
+	assert_answer(200, "Yes");
+	fixture_settle();
+	assert_int_equal(storage.receipt.miss_nusd > 0, storage.receipt.miss != MISS_NONE);
+	return storage.receipt.miss;
+}
+
+static void ask(const char *key, const char *headers, const char *form)
+{
+	post(strstr(form, "'opus'") ? "/v1/messages" : CHAT_PATH, key, headers, filled(form));
+	assert_waits(CALL_AWAIT);
+}
+
+static unsigned turn_using(const char *form, struct use use)
+{
+	ask("free", "", form);
+	return answer(use);
+}
+
+static unsigned turn(const char *form, unsigned prompt, unsigned read)
+{
+	return turn_using(form, (struct use){.prompt = prompt, .read = read});
+}
+
+static void forget(void)
+{
+	memo_close(calls.worker.services->prompt_turns);
+	calls.worker.services->prompt_turns = memo_open_for(PROMPT_MISS_KEPT_S);
+}
+
+SPEC(the_first_reason_that_applies_is_told)
+{
+	static const struct {
+		const char *next;
+		unsigned pause_s, miss;
+	} rows[] = {
+		{"{'model':'gpt-b'" TOOLS ",'messages':[" SYSTEM THREE "]}", 400, MISS_MODEL_CHANGED},
+		{GPT(",'x-routing-hints':{'exclude_providers':['a']}" TOOLS, THREE), 0, MISS_CREDENTIAL_CHANGED},
+		{GPT(TOOLS, ",{'role':'developer','content':'More'}" THREE), 0, MISS_TOOLS_CHANGED},
+		{GPT(",'reasoning_effort':'low'", ",{'role':'developer','content':'More'}" THREE), 0, MISS_SYSTEM_CHANGED},
+		{GPT(",'prompt_cache_key':'k'", USER("Go") MODEL("One") USER("Of") MODEL("Two") USER("On")), 0,
+			MISS_MESSAGES_CHANGED},
+		{GPT(",'prompt_cache_key':'k'", THREE), 400, MISS_PARAMETERS_CHANGED},
+		{GPT(",'temperature':1,'max_tokens':7", THREE), 300, MISS_EXPIRED},
+		{GPT("", THREE ",{'role':'system','content':'Later'}"), 290, MISS_UNKNOWN},
+		{GPT("", THREE), PROMPT_MISS_KEPT_S - 5, MISS_EXPIRED},
+		{GPT("", THREE), PROMPT_MISS_KEPT_S, MISS_NONE},
+	};
+
+	for (size_t i = 0; i < COUNT(rows); i++) {
+		forget();
+		ask("free", "", GPT(",'x-routing-hints':{'exclude_providers':['b']}", TWO));
+		assert_int_equal(answer((struct use){.prompt = 10000}), MISS_NONE);
+		advance_ms(rows[i].pause_s * UINT64_C(1000));
+		ask("free", "", rows[i].next);
+		assert_int_equal(answer((struct use){.prompt = 11000}), rows[i].miss);
+		assert_int_equal(storage.receipt.miss_nusd, rows[i].miss ? 10000 * 900 : 0);
+	}
+}
+
+SPEC(a_miss_loses_over_a_quarter_and_at_least_4096_tokens_of_its_own_prompt)
+{
+	static const struct {
+		unsigned before, prompt, read, lost;
+	} rows[] = {{40000, 41000, 30000, 0}, {40000, 41000, 29999, 10001}, {5000, 6000, 905, 0}, {5000, 6000, 904, 4096},
+		{40000, 8000, 7000, 0}, {40000, 8000, 1000, 7000}, {10000, 90000, 10000, 0}};
+
+	for (size_t i = 0; i < COUNT(rows); i++) {
+		forget();
+		turn(GPT("", TWO), rows[i].before, 0);
+		turn(GPT("", THREE), rows[i].prompt, rows[i].read);
+		assert_int_equal(storage.receipt.miss_nusd, rows[i].lost * 900);
+	}
+}
+
+SPEC(nothing_is_missed_where_reads_are_no_cheaper_or_the_prompt_is_short)
+{
+	turn("{'model':'solo','messages':[" SYSTEM TWO "]}", 10000, 0);
+	assert_int_equal(turn("{'model':'solo','messages':[" SYSTEM THREE "]}", 11000, 0), MISS_NONE);
+	turn("{'model':'gpt','messages':[{'role':'system','content':'x'}" THREE "]}", 10000, 0);
+	assert_int_equal(turn("{'model':'gpt','messages':[{'role':'system','content':'x'}" FOUR "]}", 11000, 0), MISS_NONE);
+}
+
+SPEC(claude_owes_only_what_it_read_and_wrote)
+{
+	turn(CLAUDE("1", "", ""), 10000, 0);
+	assert_int_equal(turn_using(CLAUDE("1", USER("On") MODEL("Two"), ""), (struct use){11000, 0, 9000, 0}), MISS_NONE);
+	turn_using(CLAUDE("1", USER("On") MODEL("Two") USER("On") MODEL("Three"), ""), (struct use){12000, 0, 7000, 2000});
+	assert_int_equal(storage.receipt.miss_nusd, 2000 * 1900 + 5000 * 1150 + 2000 * 900);
+}
+
+SPEC(marks_and_the_billing_line_are_no_change_and_a_mark_may_ask_for_an_hour)
+{
+	turn_using(CLAUDE("1", "", HOUR), (struct use){10000, 9000, 0, 0});
+	advance_ms(3500 * 1000);
+	assert_int_equal(turn_using(CLAUDE("2", USER("On") MODEL("Two"), HOUR), (struct use){11000, 0, 11000, 11000}),
+		MISS_UNKNOWN);
+	advance_ms(3600 * 1000);
+	assert_int_equal(turn(CLAUDE("3", USER("On") MODEL("Two") USER("On") MODEL("Three"), ""), 12000, 0), MISS_EXPIRED);
+}
+
+SPEC(the_second_turn_is_compared_with_its_own_first)
+{
+	turn(GPT("", USER("Go")), 10000, 0);
+	assert_int_equal(turn(GPT(TOOLS, USER("Go")), 50000, 0), MISS_NONE);
+	assert_int_equal(turn(GPT("", TWO), 60000, 10000), MISS_NONE);
+	assert_int_equal(turn(GPT(TOOLS, USER("Go") MODEL("Other") USER("On")), 60000, 10000), MISS_UNKNOWN);
+	assert_int_equal(turn("{'model':'gpt','messages':[{'role':'user','content':'Go'}" MODEL("Short") USER("$") "]}", 60000, 0),
+		MISS_NONE);
+}
+
+SPEC(a_side_call_is_held_to_what_the_last_turn_read)
+{
+	turn(GPT("", THREE), 50000, 10000);
+	assert_int_equal(turn(GPT("", TWO MODEL("Two") USER("Aside")), 50000, 10000), MISS_NONE);
+	assert_int_equal(turn(GPT("", TWO MODEL("Two") USER("Again")), 50000, 0), MISS_UNKNOWN);
+	assert_int_equal(storage.receipt.miss_nusd, 10000 * 900);
+	assert_int_equal(turn(GPT("", USER("Go") MODEL("One") USER("Of") MODEL("Two") USER("On")), 50000, 0), MISS_NONE);
+}
+
+SPEC(a_turn_is_compared_with_the_one_that_it_continues)
+{
+	turn(GPT("", THREE), 20000, 10000);
+	assert_int_equal(turn(GPT(TOOLS, TWO USER("Fewer answers")), 90000, 0), MISS_NONE);
+	assert_int_equal(turn(GPT("", THREE USER("Aside")), 90000, 20000), MISS_NONE);
+	advance_ms(300 * 1000);
+	assert_int_equal(turn(GPT("", FOUR), 90000, 0), MISS_EXPIRED);
+	assert_int_equal(storage.receipt.miss_nusd, 20000 * 900);
+}
+
+SPEC(a_conversation_is_known_by_key_person_run_and_first_answer)
+{
+	static const struct {
+		const char *key, *runs[2], *next;
+		unsigned miss;
+	} rows[] = {
+		{"other", {"", ""}, GPT("", THREE), MISS_NONE},
+		{"free", {"", ""}, GPT(",'user':'ann'", THREE), MISS_NONE},
+		{"free", {"x-gateway-run: a\n", "x-gateway-run: b\n"}, GPT("", THREE), MISS_NONE},
+		{"free", {"", ""}, GPT("", USER("Go") MODEL("Uno") USER("On") MODEL("Two") USER("On")), MISS_NONE},
+		{"free", {"", ""}, GPT("", USER("Do") MODEL("One") USER("On") MODEL("Two") USER("On")), MISS_NONE},
+		{"free", {"x-gateway-run: a\n", "x-gateway-run: a\n"},
+			GPT("", USER("Do") MODEL("One") USER("On") MODEL("Two") USER("On")), MISS_MESSAGES_CHANGED},
+	};
+
+	for (size_t i = 0; i < COUNT(rows); i++) {
+		forget();
+		ask("free", rows[i].runs[0], GPT("", TWO));
+		answer((struct use){.prompt = 10000});
+		ask(rows[i].key, rows[i].runs[1], rows[i].next);
+		assert_int_equal(answer((struct use){.prompt = 11000}), rows[i].miss);
+	}
+}
+
+SPEC(a_workspace_that_keeps_no_conversations_has_no_misses)
+{
+	turn(GPT("", TWO), 10000, 0);
+	assert_int_equal(turn(GPT("", THREE), 11000, 0), MISS_NONE);
+}
+
+SPEC(every_byte_of_a_long_text_counts_in_both_twins)
+{
+	char text[3 * PROMPT_LONG_TEXT_BYTES];
+
+	memset(text, 'x', sizeof(text));
+	for (size_t size = PROMPT_LONG_TEXT_BYTES; size <= sizeof(text); size++) {
+		const uint64_t before = prompt_hash_long(slice_of(text, size), 1);
+
+		for (size_t at = 0; at < size; at++) {
+			text[at]++;
+			assert_int_not_equal(prompt_hash_long(slice_of(text, size), 1), before);
+			assert_int_equal(
+				prompt_hash_long(slice_of(text, size), 1), prompt_hash_long_plain(slice_of(text, size), 1));
+			text[at]--;
+		}
+	}
+}
+
+int misses_tests(void)
+{
+	const struct CMUnitTest tests[] = {
+		MISS_TEST(the_first_reason_that_applies_is_told),
+		MISS_TEST(a_miss_loses_over_a_quarter_and_at_least_4096_tokens_of_its_own_prompt),
+		MISS_TEST(nothing_is_missed_where_reads_are_no_cheaper_or_the_prompt_is_short),
+		MISS_TEST(claude_owes_only_what_it_read_and_wrote),
+		MISS_TEST(marks_and_the_billing_line_are_no_change_and_a_mark_may_ask_for_an_hour),
+		MISS_TEST(the_second_turn_is_compared_with_its_own_first),
+		MISS_TEST(a_side_call_is_held_to_what_the_last_turn_read),
+		MISS_TEST(a_turn_is_compared_with_the_one_that_it_continues),
+		MISS_TEST_WITH(a_conversation_is_known_by_key_person_run_and_first_answer, "- { name: other, secret: other }"),
+		MISS_TEST_WITH(a_workspace_that_keeps_no_conversations_has_no_misses,
+			"workspaces: [{ id: default, retention: { conversation_store: false } }]"),
+		cmocka_unit_test(every_byte_of_a_long_text_counts_in_both_twins),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
