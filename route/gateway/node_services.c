@@ -297,9 +297,9 @@ int node_open_services(struct node *node, char *why, size_t why_bytes)
 	node->gateway.services.held = heap_table(sizeof(struct held_bytes));
 	node->gateway.services.mcp_lists = heap_table(sizeof(struct held_bytes));
 	if (!node->gateway.limits || !share_accounts(node) || !node->gateway.services.lockout ||
-		!node->gateway.services.runs || !node->gateway.services.prompt_counts || !node->gateway.services.prompt_turns ||
-		!node->gateway.services.cache_versions || !node->gateway.services.held ||
-		!node->gateway.services.mcp_lists) {
+		!node->gateway.services.runs || !node->gateway.services.prompt_counts ||
+		!node->gateway.services.prompt_turns || !node->gateway.services.cache_versions ||
+		!node->gateway.services.held || !node->gateway.services.mcp_lists) {
 		snprintf(why, why_bytes, "out of memory");
 		return -ENOMEM;
 	}

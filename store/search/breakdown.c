@@ -8,6 +8,7 @@
 #include "core/json_write.h"
 #include "store/export/csv.h"
 #include "store/export/spend_row.h"
+#include "store/search/blocks.h"
 #include "store/user_names.h"
 
 enum { ROW_BYTES = 24 * DIMENSION_VALUE_BYTES };
@@ -23,6 +24,7 @@ struct breakdown {
 	const struct column *prompt, *completion, *cost, *cached, *cache_write, *miss;
 	/* A user's name is that in a workspace of the matching receipts, so that no other workspace's name shows. */
 	const struct column *workspace;
+	const struct column *wall, *place; /* NULL unless the sums are of runs */
 	struct names workspaces;
 	struct names others; /* a group's further workspaces, each as a struct group_workspace */
 	/* The parts of the savings that are not zero throughout the current segment. Most are. */
@@ -116,6 +118,31 @@ static int note_workspaces(struct breakdown *breakdown, size_t rows)
 	return 0;
 }
 
+/* Calls that belong to no run are in no row, and not in the total. */
+static void open_runs(struct search *search)
+{
+	struct breakdown *breakdown = search->state;
+	const struct column *run = search_column(search, DIMENSION_RUN);
+
+	breakdown->wall = search_column(search, COLUMN_WALL_NS);
+	breakdown->place = search_column(search, COLUMN_PLACE);
+	for (size_t row = 0; run && row < search->segment.rows; row++)
+		search->matches[row] &= run->values[row] != 0;
+}
+
+static void note_first_calls(struct breakdown *breakdown, size_t rows)
+{
+	for (size_t row = 0; row < rows; row++) {
+		uint32_t number = breakdown->groups.numbers[row];
+		struct group *group = number ? &breakdown->sums[number - 1] : NULL;
+
+		if (group && (!group->first_ns || breakdown->wall->values[row] < group->first_ns)) {
+			group->first_ns = breakdown->wall->values[row];
+			group->first_place = breakdown->place->values[row];
+		}
+	}
+}
+
 static int add_pass(struct search *search, unsigned pass)
 {
 	struct breakdown *breakdown = search->state;
@@ -129,6 +156,8 @@ static int add_pass(struct search *search, unsigned pass)
 	for (size_t row = 0; row < search->segment.rows; row++)
 		if (groups->numbers[row])
 			add_row(breakdown, row, &breakdown->sums[groups->numbers[row] - 1].sum);
+	if (breakdown->wall)
+		note_first_calls(breakdown, search->segment.rows);
 	return breakdown->workspace ? note_workspaces(breakdown, search->segment.rows) : 0;
 }
 
@@ -147,6 +176,8 @@ static int take(struct search *search)
 	breakdown->miss = search_column(search, COLUMN_MISS_NUSD);
 	if (has_dimension(search->query, DIMENSION_USER))
 		breakdown->workspace = search_column(search, DIMENSION_WORKSPACE);
+	if (search->query->of_runs)
+		open_runs(search);
 	open_parts(search);
 	rc = search->error;
 	for (unsigned pass = 0; rc == 0 && pass < passes; pass++)
@@ -213,6 +244,31 @@ static void print_json_group(const struct store_query *query, const struct group
 	spend_print_figures(&group->sum.counter, false, json);
 }
 
+/* It begins with the time, by which a cluster chooses among its nodes' first calls. A holder learns of no person. */
+static void print_first_call(const struct store_query *query, struct kv *kv, uint64_t place, struct text *json)
+{
+	const uint16_t index = (uint16_t)place;
+	struct block_view view;
+	struct receipt receipt;
+	struct kv_row row;
+	bool has_block = block_get(kv, place >> PLACE_INDEX_BITS, &row) == 0;
+
+	if (json_put_known(json, "first",
+		    has_block && block_view_open(&view, row.value) == 0 && index < view.count &&
+			    block_read_receipt(&view, index, &receipt))) {
+		text_char(json, '{');
+		json_put_time(json, "timestamp", receipt.wall_ns);
+		json_put_text_or_null(json, "agent", receipt.agent);
+		if (!query->of_client) {
+			json_put_text_or_null(json, "user", receipt.user);
+			json_put_text_or_null(json, "user_name", receipt.user_name);
+		}
+		text_char(json, '}');
+	}
+	if (has_block)
+		kv_row_fini(&row);
+}
+
 static void print_group(
 	const struct store_query *query, const struct group_sums *sums, const struct group *group, struct text *text)
 {
@@ -226,6 +282,8 @@ static void print_group(
 	else if (has_dimension(query, DIMENSION_USER))
 		user_name_print(names_at(sums->labels, group->label), csv, text);
 	print_cache_figures(&group->sum, csv, text);
+	if (query->of_runs)
+		print_first_call(query, sums->kv, group->first_place, text);
 	text_string(text, csv ? "\r\n" : "}");
 }
 

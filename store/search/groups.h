@@ -52,8 +52,9 @@ struct group_figures {
 
 struct group {
 	struct group_figures sum;
-	struct slice name; /* breakdown_print() sets it */
-	uint32_t label;    /* among `labels`; only in sums by user */
+	struct slice name;              /* breakdown_print() sets it */
+	uint32_t label;                 /* among `labels`; only in sums by user */
+	uint64_t first_ns, first_place; /* of its earliest receipt; only in sums of runs */
 };
 
 /* A breakdown, wherever its sums were made. */

@@ -268,9 +268,11 @@ static void use_cache(
 /* Nothing is normalised but the marks, and every item ends a prefix. */
 static void read_unmarked_prompt(struct prompt *prompt, const struct mock_connection *c)
 {
-	static const char *const settings[] = {"prompt_cache_key", "reasoning", "reasoning_effort", "text", "tool_choice",
-		"parallel_tool_calls", "response_format", "generationConfig.thinkingConfig", "toolConfig"};
-	static const char *const parts[] = {"tools", "instructions", "systemInstruction", "messages", "input", "contents"};
+	static const char *const settings[] = {"prompt_cache_key", "reasoning", "reasoning_effort", "text",
+		"tool_choice", "parallel_tool_calls", "response_format", "generationConfig.thinkingConfig",
+		"toolConfig"};
+	static const char *const parts[] = {
+		"tools", "instructions", "systemInstruction", "messages", "input", "contents"};
 	const struct json_parser *p = prompt->p;
 
 	add_account(prompt, c);

@@ -116,6 +116,23 @@ static void admin_spend_breakdown(struct request *request)
 	page_ask_store(request, &query, query.format == STORE_FORMAT_CSV ? answer_csv : page_answer_found);
 }
 
+static void admin_runs(struct request *request)
+{
+	struct store_query query = {.kind = STORE_QUERY_BREAKDOWN,
+		.by = DIMENSION_RUN,
+		.then = DIMENSION_KEY,
+		.of_runs = true,
+		.limit = GROUPS_DEFAULT};
+
+	if (!receipt_query_read(request, &query))
+		return;
+	if (query.by == DIMENSION_RUN && query.then == DIMENSION_KEY && query.format == STORE_FORMAT_JSON)
+		page_ask_store(request, &query, page_answer_found);
+	else
+		request_refuse_invalid(request, SLICE("invalid_query"),
+			SLICE("Runs take no by, then or format. GET /admin/spend/breakdown does."), SLICE_NONE);
+}
+
 static void admin_receipts_latency(struct request *request)
 {
 	struct store_query query;
@@ -134,6 +151,7 @@ const struct route admin_receipts_routes[] = {
 		.bounds = BOUNDS_CALLS},
 	{ADMIN_ROUTE(HTTP_GET, "/admin/spend/breakdown", ACTION_VIEW_SPEND, admin_spend_breakdown),
 		.bounds = BOUNDS_CALLS},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/runs", ACTION_VIEW_SPEND, admin_runs), .bounds = BOUNDS_CALLS},
 	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/*/explain", ACTION_VIEW, admin_receipt_explain),
 		.bounds = BOUNDS_CALLS},
 	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/**", ACTION_VIEW, admin_receipt), .bounds = BOUNDS_CALLS},

@@ -174,6 +174,12 @@ static void plan_breakdown(struct fanout *fanout)
 		fanout->merge = merge_sums;
 }
 
+static void plan_runs(struct fanout *fanout)
+{
+	if (fanout->format == STORE_FORMAT_JSON)
+		plan_breakdown(fanout);
+}
+
 /* Each member sends all of its groups. merge_latency() applies the client's own `buckets` and `limit`. */
 static void plan_latency(struct fanout *fanout)
 {
@@ -231,6 +237,8 @@ static const struct route_plan {
 	{HTTP_GET, SLICE_INIT("/v1/receipts/**"), .plan = plan_receipt, .absent = ABSENT_RECEIPT},
 	{HTTP_GET, SLICE_INIT("/v1/me/spend"), .plan = plan_own_spend, .absent = ABSENT_CALLS,
 		.default_days = HOLDER_DAYS_DEFAULT},
+	{HTTP_GET, SLICE_INIT("/v1/me/runs"), .plan = plan_own_spend, .absent = ABSENT_CALLS,
+		.default_days = HOLDER_DAYS_DEFAULT, .nodes_only = true},
 	{HTTP_GET, SLICE_INIT("/v1/me/calls"), .plan = plan_own_calls, .absent = ABSENT_CALLS,
 		.default_days = HOLDER_DAYS_DEFAULT},
 	{HTTP_GET, SLICE_INIT("/admin/receipts/**"), .plan = plan_receipt, .absent = ABSENT_RECEIPT},
@@ -245,6 +253,7 @@ static const struct route_plan {
 	{HTTP_GET, SLICE_INIT("/admin/receipts/latency"), .plan = plan_latency, .absent = ABSENT_CALLS},
 	{HTTP_GET, SLICE_INIT("/admin/spend"), .plan = plan_spend, .absent = ABSENT_SPEND},
 	{HTTP_GET, SLICE_INIT("/admin/spend/breakdown"), .plan = plan_breakdown, .absent = ABSENT_CALLS},
+	{HTTP_GET, SLICE_INIT("/admin/runs"), .plan = plan_runs, .absent = ABSENT_CALLS, .nodes_only = true},
 	{HTTP_GET, SLICE_INIT("/admin/statement"), .plan = plan_statement, .absent = ABSENT_SPEND},
 	{HTTP_GET, SLICE_INIT("/admin/usage"), .plan = plan_usage, .absent = ABSENT_SPEND},
 	{HTTP_GET, SLICE_INIT("/admin/people"), .plan = plan_people, .absent = ABSENT_CALLS},

@@ -86,13 +86,14 @@ static void complete_savings(struct sum_row *row)
 bool sum_row_read(struct sum_row *row, const struct json_parser *json, json_ref object, bool csv, struct text *texts)
 {
 	json_ref user_name = json_member(json, object, SLICE("user_name"));
+	json_ref first = json_member(json, object, SLICE("first"));
 	size_t start = texts->size;
 
 	*row = (struct sum_row){0};
 	if (json_type(json, object) != JSON_OBJECT)
 		return false;
 	for (json_ref at = json_first(json, object); at != JSON_NONE; at = json_next(json, at)) {
-		if (at == user_name)
+		if (at == user_name || at == first)
 			continue;
 		if (!is_number(json, at))
 			print_name(json, at, csv, texts);
@@ -102,7 +103,7 @@ bool sum_row_read(struct sum_row *row, const struct json_parser *json, json_ref 
 	complete_savings(row);
 	row->names = slice_after(text_slice(texts), start);
 	for (json_ref at = json_first(json, object); at != JSON_NONE; at = json_next(json, at)) {
-		if (is_number(json, at) || at == user_name)
+		if (is_number(json, at) || at == user_name || at == first)
 			continue;
 		text_add(texts, name_text(json, at));
 		text_char(texts, '\0');
@@ -111,6 +112,11 @@ bool sum_row_read(struct sum_row *row, const struct json_parser *json, json_ref 
 	if (json_is(json, user_name, JSON_STRING)) {
 		text_add(texts, json_string(json, user_name));
 		row->user_name = slice_after(text_slice(texts), start + row->names.size + row->order.size);
+	}
+	if (first != JSON_NONE) {
+		start = texts->size;
+		text_add(texts, json_raw(json, first));
+		row->first = slice_after(text_slice(texts), start);
 	}
 	return row->present && !texts->full;
 }
@@ -136,6 +142,9 @@ void sum_row_add(struct sum_row *sum, const struct sum_row *row)
 	sum->present |= row->present;
 	if (slice_compare(row->user_name, sum->user_name) > 0) /* the same choice at every node */
 		sum->user_name = row->user_name;
+	if (slice_starts_with(row->first, SLICE("{")) &&
+		(!slice_starts_with(sum->first, SLICE("{")) || slice_compare(row->first, sum->first) < 0))
+		sum->first = row->first;
 	for (unsigned i = 0; i < FIGURES; i++)
 		if (__builtin_add_overflow(sum->figures[i], row->figures[i], &sum->figures[i]))
 			sum->figures[i] = row->figures[i] < 0 ? INT64_MIN : INT64_MAX;
@@ -165,6 +174,8 @@ void sum_row_print(const struct sum_row *row, bool csv, struct text *text)
 	}
 	if (!csv && row->user_name.size)
 		json_put_text(text, "user_name", row->user_name);
+	if (!csv && row->first.size)
+		text_add(json_put(text, "first"), row->first);
 }
 
 void sum_row_print_cache(const struct sum_row *row, struct text *csv)

@@ -1,5 +1,5 @@
 /* A row of sums as JSON. Its numbers are "figures", which add exactly; its other members are its names,
- * but for `user_name`. Pure. */
+ * but for `user_name` and `first`. Pure. */
 #ifndef ROUTE_ADMIN_FANOUT_SUM_ROW_H
 #define ROUTE_ADMIN_FANOUT_SUM_ROW_H
 
@@ -27,6 +27,7 @@ struct sum_row {
 	struct slice order;     /* the names, separated by NULs, which is how the store orders rows */
 	struct slice names;     /* as printed, each followed by a comma */
 	struct slice user_name; /* it tells no rows apart, since a node may lack it or have an older one */
+	struct slice first;     /* a run's first call, as JSON that begins with its time */
 	uint32_t present;       /* a bit for each figure */
 	int64_t figures[FIGURES];
 };

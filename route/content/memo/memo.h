@@ -35,7 +35,7 @@ enum memo_result { MEMO_MISS, MEMO_HIT, MEMO_RESULTS };
 
 struct memo *memo_open(void); /* Call it at the start, since it asks the kernel for the keys. NULL: out of memory. */
 struct memo *memo_open_for(uint32_t idle_s); /* in place of MEMO_IDLE_S */
-void memo_close(struct memo *memo); /* accepts NULL */
+void memo_close(struct memo *memo);          /* accepts NULL */
 
 /* The tags of a request's runs, so that no run is read twice to be named. Starts zeroed. */
 struct memo_tags {

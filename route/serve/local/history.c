@@ -112,7 +112,7 @@ static bool is_for_table(const struct store_query *query)
 		return !query->print;
 	if (query->kind == STORE_QUERY_SPEND)
 		return !query->spend_export || !query->spend_export->edges;
-	return query->kind != STORE_QUERY_FOLLOW && query->kind <= STORE_QUERY_PEOPLE;
+	return query->kind != STORE_QUERY_FOLLOW && query->kind <= STORE_QUERY_PEOPLE && !query->of_runs;
 }
 
 void history_query_start(struct request *request, struct store_query *query)

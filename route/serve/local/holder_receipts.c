@@ -1,4 +1,4 @@
-/* A holder's spend and calls. The filter on key and user is never the client's to set, and nor is a cursor. */
+/* A holder's spend, runs and calls. The filter on key and user is never the client's to set, and nor is a cursor. */
 #include "route/serve/local/holder.h"
 
 #include "core/clock.h"
@@ -27,7 +27,11 @@ static bool read_parameter(struct store_query *query, struct slice name, struct 
 		return parameter_time(value, &query->filter.since_ns);
 	if (slice_equal(name, SLICE("until")))
 		return parameter_time(value, &query->filter.until_ns);
-	if (query->kind != STORE_QUERY_BREAKDOWN)
+	if (query->kind == STORE_QUERY_LIST && slice_equal(name, SLICE("run"))) {
+		query->filter.equals[DIMENSION_RUN] = value;
+		return value.size > 0;
+	}
+	if (query->kind != STORE_QUERY_BREAKDOWN || query->of_runs)
 		return false;
 	if (slice_equal(name, SLICE("by")))
 		return read_by(value, &query->by);
@@ -53,8 +57,8 @@ static bool read_query(struct request *request, struct store_query *query)
 	while (request_next_parameter(request, &rest, &name, &value))
 		if (!read_parameter(query, name, value))
 			return refuse(request,
-				"The parameters are since and until (RFC 3339, a day or Unix seconds), and for spend also "
-				"by (model, day or hour) and time_zone.",
+				"The parameters are since and until (RFC 3339, a day or Unix seconds), for spend also "
+				"by (model, day or hour) and time_zone, and for calls also run.",
 				name);
 	end_ns = filter->until_ns ? filter->until_ns : request->received_wall_ns;
 	if (!filter->since_ns && end_ns > HOLDER_DAYS_DEFAULT * NS_PER_DAY)
@@ -71,6 +75,18 @@ static void page_spend(struct request *request)
 {
 	struct store_query query = {
 		.kind = STORE_QUERY_BREAKDOWN, .by = DIMENSION_MODEL, .then = DIMENSION_NONE, .limit = GROUPS_MAX};
+
+	if (read_query(request, &query))
+		page_ask_store(request, &query, page_answer_found);
+}
+
+static void page_runs(struct request *request)
+{
+	struct store_query query = {.kind = STORE_QUERY_BREAKDOWN,
+		.by = DIMENSION_RUN,
+		.then = DIMENSION_KEY,
+		.of_runs = true,
+		.limit = GROUPS_MAX};
 
 	if (read_query(request, &query))
 		page_ask_store(request, &query, page_answer_found);
@@ -110,6 +126,10 @@ static void print_call(const struct receipt *receipt, struct text *json)
 	json_put_u64(json, "completion_tokens", receipt->completion_tokens);
 	json_put_u64(json, "latency_ms", receipt->latency_ns / NS_PER_MS);
 	json_put_usd(json, "cost_usd", receipt_total_nusd(receipt));
+	json_put_text_or_null(json, "run", receipt->run);
+	json_put_u64(json, "cached_tokens", receipt->cached_tokens);
+	json_put_text_or_null(json, "prompt_cache_miss", receipt_miss_name(receipt->miss));
+	json_put_usd(json, "prompt_cache_miss_usd", receipt->miss_nusd);
 	text_char(json, '}');
 }
 
@@ -137,6 +157,7 @@ static void page_calls(struct request *request)
 
 const struct route page_holder_receipts_routes[] = {
 	{HTTP_GET, SLICE_INIT("/v1/me/spend"), ACCESS_KEY, SCOPE_RECEIPTS, .handle = page_spend},
+	{HTTP_GET, SLICE_INIT("/v1/me/runs"), ACCESS_KEY, SCOPE_RECEIPTS, .handle = page_runs},
 	{HTTP_GET, SLICE_INIT("/v1/me/calls"), ACCESS_KEY, SCOPE_RECEIPTS, .handle = page_calls},
 	{0},
 };

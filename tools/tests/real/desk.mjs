@@ -30,6 +30,13 @@ function write(file, text) {
   fs.writeFileSync(file, text);
 }
 
+// The environment of a program whose clocks are ahead by the seconds in the file ~/clock.
+function clockOf(home) {
+  write(`${home}/clock`, "+0\n");
+  return { LD_PRELOAD: "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1", FAKETIME_TIMESTAMP_FILE: `${home}/clock`, FAKETIME_NO_CACHE: "1",
+    FAKETIME_DISABLE_SHM: "1" };
+}
+
 // `keyOptions` change the page's key. The commands `before` and `after` stand around the agent's own.
 async function runAgent(build, home, { heading, settingsFile, options, files, boundsRuns, keyOptions, before = "", after = "", env: own }) {
   const { sh, toml, json } = section(heading), work = `${home}/work`;
@@ -56,13 +63,15 @@ export async function work(build, task) {
   let provider, gateway;
   try {
     write(`${home}/script.json`, JSON.stringify(task.script));
+    const clock = task.skipsTime ? clockOf(home) : {};
     const cache = task.cachesPrompts ? ["--prompt-cache-seconds", "300"] : [];
     ({ child: provider } = await start(`${build}/mockllm`, ["--listen", new URL(PROVIDER).host, "--script", `${home}/script.json`, ...cache],
-      { ready: /listening/ }));
-    const config = `${simulated(section("The gateway").yaml)}${task.moreConfig ?? ""}data_dir: ${home}/data\n`;
+      { ready: /listening/, env: clock }));
+    const { editConfig = (text) => text } = task;
+    const config = `${editConfig(simulated(section("The gateway").yaml))}${task.moreConfig ?? ""}data_dir: ${home}/data\n`;
     gateway = await startGateway(build, {
       dataDir: home, config,
-      env: { TOLLGATE_MASTER_KEY: MASTER_KEY, ...Object.fromEntries(captures(config, /(\w+_API_KEY)/g).map((name) => [name, "made-up"])) },
+      env: { ...clock, TOLLGATE_MASTER_KEY: MASTER_KEY, ...Object.fromEntries(captures(config, /(\w+_API_KEY)/g).map((name) => [name, "made-up"])) },
     });
     const agent = await runAgent(build, home, task);
     const bill = () => provider.output().split("\n").filter((line) => line.startsWith("{")).map((line) => JSON.parse(line));

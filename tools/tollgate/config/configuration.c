@@ -25,7 +25,7 @@ struct reading {
 	bool failed;         /* one of our variables is missing: further errors would mislead */
 	unsigned file_lines; /* as in struct config_basis */
 	struct adaptation adaptation;
-	struct config_source variables;                     /* for those within encrypted secrets */
+	struct config_source variables; /* for those within encrypted secrets */
 	struct written_key written_keys[STARTER_KEYS];
 };
 

@@ -29,7 +29,8 @@ static bool unquote(struct slice text, struct text *value)
 	if (quote != '"' && quote != '\'')
 		return false;
 	for (; at < text.size && text.data[at] != quote; at++) {
-		at += quote == '"' && text.data[at] == '\\' && at + 1 < text.size && strchr("\"\\$`", text.data[at + 1]);
+		at += quote == '"' && text.data[at] == '\\' && at + 1 < text.size &&
+		      strchr("\"\\$`", text.data[at + 1]);
 		text_char(value, text.data[at]);
 	}
 	if (at == text.size)
@@ -100,7 +101,8 @@ int key_file_read(const char *path, enum starter_key which, struct written_key *
 const char *key_file_expected(enum starter_key which, const char *secret)
 {
 	if (which == STARTER_MASTER_KEY)
-		return strlen(secret) < MASTER_KEY_BYTES_MIN || strlen(secret) > MASTER_KEY_BYTES_MAX ? "16..256 bytes" : NULL;
+		return strlen(secret) < MASTER_KEY_BYTES_MIN || strlen(secret) > MASTER_KEY_BYTES_MAX ? "16..256 bytes"
+												      : NULL;
 	return check_secret(slice_of_string(secret)) ? NULL : EXPECTED_SECRET;
 }
 

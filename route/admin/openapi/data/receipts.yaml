@@ -144,11 +144,16 @@ Own usage:
       sets: SourceHeaders
       query: [OwnRange, { by?: =model | =day | =hour, time_zone?: string }]
       answer: { by: string, then: null, data: [{ name: string | null, then: null, $with: GroupSums }], total: GroupSums, has_more: boolean, $with: Gathered }
+    GET /v1/me/runs:
+      id: listOwnRuns
+      summary: List the caller's runs, the most expensive first
+      query: OwnRange
+      answer: Runs
     GET /v1/me/calls:
       id: listOwnCalls
       summary: List the caller's newest 100 calls in a range
       sets: SourceHeaders
-      query: OwnRange
+      query: [OwnRange, { run?: string }]
       answer:
         data:
           - request_id: string
@@ -162,10 +167,25 @@ Own usage:
             completion_tokens: integer
             latency_ms: integer
             cost_usd: number
+            run: string | null
+            cached_tokens: integer
+            prompt_cache_miss: string | null
+            prompt_cache_miss_usd: number
         $with: Gathered
 
   schemas:
     Account: { project: string, server: string, connected: boolean }
+    Runs:
+      by: =run
+      then: =key
+      data:
+        - name: string -- The run's name.
+          then: string | null -- Its key's id.
+          first: { $or: [{ timestamp: time, agent: string | null, user?: string | null, user_name?: string | null }, null] }
+          $with: GroupSums
+      total: GroupSums
+      has_more: boolean
+      $with: Gathered
     OwnRange: { since?: string -- By default 30 days before the end; at most 93., until?: string -- The end; it is excluded. }
 
 Money:
@@ -213,6 +233,11 @@ Money:
         has_more: boolean
         $with: Gathered
       media: [text/csv]
+    GET /admin/runs:
+      id: listRuns
+      summary: List agents' runs, the most expensive first
+      query: [{ since?: string, until?: string, workspace?: string, team?: string, key?: string, user?: string, agent?: string, limit?: integer }, OfNode]
+      answer: Runs
     GET /admin/budgets:
       id: listBudgets
       summary: Show each budget's current window

@@ -23,7 +23,8 @@ struct turn {
 	uint16_t answered; /* the hash of its messages up to the end of the last answer */
 	uint16_t message_count, answer_count;
 	uint32_t messages;
-	uint32_t read_tokens, kept_tokens; /* the provider's cache had the first before the turn, and the second after */
+	uint32_t read_tokens,
+		kept_tokens; /* the provider's cache had the first before the turn, and the second after */
 	uint32_t expires_s;
 };
 
@@ -182,11 +183,12 @@ static struct turn turn_of(const struct model_call *call, const struct attempt *
 /* 0: the turn has not missed. */
 static uint64_t lost_tokens(const struct turn *before, const struct turn *now, uint64_t prompt_tokens)
 {
-	uint64_t due = MIN(now->answer_count > before->answer_count ? before->kept_tokens : before->read_tokens,
-		prompt_tokens);
+	uint64_t due = MIN(
+		now->answer_count > before->answer_count ? before->kept_tokens : before->read_tokens, prompt_tokens);
 	uint64_t lost = due - MIN(now->read_tokens, due);
 
-	return now->answer_count >= before->answer_count && lost >= LOST_TOKENS_MIN && lost * LOST_PARTS > due ? lost : 0;
+	return now->answer_count >= before->answer_count && lost >= LOST_TOKENS_MIN && lost * LOST_PARTS > due ? lost
+													       : 0;
 }
 
 /* The lost tokens follow those that were read, so they are the first that were written, and the longest kept. */
@@ -238,7 +240,8 @@ static void judge(struct model_call *call, const struct attempt *served, const s
 		return;
 	call->base.receipt.miss = reason_of(call->body.turn, now);
 	call->base.receipt.miss_nusd = MIN(charge->cost.total_nusd,
-		allowance_rest_nusd(nusd, charge->usage.prompt_tokens + charge->usage.completion_tokens, charge->free_tokens));
+		allowance_rest_nusd(
+			nusd, charge->usage.prompt_tokens + charge->usage.completion_tokens, charge->free_tokens));
 }
 
 /* Other turns may have been served meanwhile, so the memo is read again. */

@@ -12,7 +12,8 @@ enum { PROMPT_MISS_BYTES_MIN = 8192, PROMPT_MISS_KEPT_S = 86400 };
 
 /*
  * For a body of at least PROMPT_MISS_BYTES_MIN: finds the turn to compare with, among those that were served by now.
- * Sets call->body.turn, unless the call is not to be judged or memory is out. Either thread; the view holds the payload.
+ * Sets call->body.turn, unless the call is not to be judged or memory is out. Either thread; the view holds the
+ * payload.
  */
 void prompt_miss_survey(struct model_call *call);
 

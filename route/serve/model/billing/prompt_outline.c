@@ -106,7 +106,8 @@ static uint64_t hash_value(struct walk *walk, json_ref value, uint64_t hash)
 
 		if (slice_equal(name, SLICE("content")))
 			hash = hash_value(walk, part, hash);
-		else if (slice_equal(name, SLICE("cache_control")) || slice_equal(name, SLICE("prompt_cache_breakpoint")))
+		else if (slice_equal(name, SLICE("cache_control")) ||
+			 slice_equal(name, SLICE("prompt_cache_breakpoint")))
 			walk->mark = part;
 		else if (!slice_equal(name, SLICE("type")) || !slice_ends_with(json_raw(json, part), SLICE("text\"")))
 			hash = hash_raw(json_raw(json, part), hash);
@@ -175,7 +176,8 @@ static void add_message(struct walk *walk, json_ref message, struct prompt_outli
 	uint32_t *start = &outline->starts[outline->message_count];
 
 	if (speaker == SPEAKER_SYSTEM && !outline->message_count) {
-		uint64_t *part = chat_is_type(walk->json, message, "additional_tools") ? &outline->tools : &outline->system;
+		uint64_t *part =
+			chat_is_type(walk->json, message, "additional_tools") ? &outline->tools : &outline->system;
 
 		*part = join(*part, hash);
 		return;

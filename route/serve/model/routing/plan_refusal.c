@@ -146,9 +146,10 @@ static struct api_error error_of_no_choice(const struct model_call *call)
 
 	for (unsigned i = 0; i < settings->model_count; i++)
 		if (settings->models[i].by_name_only && call_may_use(call, &settings->models[i]))
-			error.message = SLICE("No model is a candidate for 'auto': those that this key may use come from a "
-					      "wildcard, and their quality is not known. Name a model, or have an admin "
-					      "set 'quality' for one.");
+			error.message =
+				SLICE("No model is a candidate for 'auto': those that this key may use come from a "
+				      "wildcard, and their quality is not known. Name a model, or have an admin "
+				      "set 'quality' for one.");
 	return error;
 }
 

@@ -115,7 +115,8 @@ SPEC(the_first_reason_that_applies_is_told)
 		{"{'model':'gpt-b'" TOOLS ",'messages':[" SYSTEM THREE "]}", 400, MISS_MODEL_CHANGED},
 		{GPT(",'x-routing-hints':{'exclude_providers':['a']}" TOOLS, THREE), 0, MISS_CREDENTIAL_CHANGED},
 		{GPT(TOOLS, ",{'role':'developer','content':'More'}" THREE), 0, MISS_TOOLS_CHANGED},
-		{GPT(",'reasoning_effort':'low'", ",{'role':'developer','content':'More'}" THREE), 0, MISS_SYSTEM_CHANGED},
+		{GPT(",'reasoning_effort':'low'", ",{'role':'developer','content':'More'}" THREE), 0,
+			MISS_SYSTEM_CHANGED},
 		{GPT(",'prompt_cache_key':'k'", USER("Go") MODEL("One") USER("Of") MODEL("Two") USER("On")), 0,
 			MISS_MESSAGES_CHANGED},
 		{GPT(",'prompt_cache_key':'k'", THREE), 400, MISS_PARAMETERS_CHANGED},
@@ -140,8 +141,8 @@ SPEC(a_miss_loses_over_a_quarter_and_at_least_4096_tokens_of_its_own_prompt)
 {
 	static const struct {
 		unsigned before, prompt, read, lost;
-	} rows[] = {{40000, 41000, 30000, 0}, {40000, 41000, 29999, 10001}, {5000, 6000, 905, 0}, {5000, 6000, 904, 4096},
-		{40000, 8000, 7000, 0}, {40000, 8000, 1000, 7000}, {10000, 90000, 10000, 0}};
+	} rows[] = {{40000, 41000, 30000, 0}, {40000, 41000, 29999, 10001}, {5000, 6000, 905, 0},
+		{5000, 6000, 904, 4096}, {40000, 8000, 7000, 0}, {40000, 8000, 1000, 7000}, {10000, 90000, 10000, 0}};
 
 	for (size_t i = 0; i < COUNT(rows); i++) {
 		forget();
@@ -156,14 +157,17 @@ SPEC(nothing_is_missed_where_reads_are_no_cheaper_or_the_prompt_is_short)
 	turn("{'model':'solo','messages':[" SYSTEM TWO "]}", 10000, 0);
 	assert_int_equal(turn("{'model':'solo','messages':[" SYSTEM THREE "]}", 11000, 0), MISS_NONE);
 	turn("{'model':'gpt','messages':[{'role':'system','content':'x'}" THREE "]}", 10000, 0);
-	assert_int_equal(turn("{'model':'gpt','messages':[{'role':'system','content':'x'}" FOUR "]}", 11000, 0), MISS_NONE);
+	assert_int_equal(
+		turn("{'model':'gpt','messages':[{'role':'system','content':'x'}" FOUR "]}", 11000, 0), MISS_NONE);
 }
 
 SPEC(claude_owes_only_what_it_read_and_wrote)
 {
 	turn(CLAUDE("1", "", ""), 10000, 0);
-	assert_int_equal(turn_using(CLAUDE("1", USER("On") MODEL("Two"), ""), (struct use){11000, 0, 9000, 0}), MISS_NONE);
-	turn_using(CLAUDE("1", USER("On") MODEL("Two") USER("On") MODEL("Three"), ""), (struct use){12000, 0, 7000, 2000});
+	assert_int_equal(
+		turn_using(CLAUDE("1", USER("On") MODEL("Two"), ""), (struct use){11000, 0, 9000, 0}), MISS_NONE);
+	turn_using(
+		CLAUDE("1", USER("On") MODEL("Two") USER("On") MODEL("Three"), ""), (struct use){12000, 0, 7000, 2000});
 	assert_int_equal(storage.receipt.miss_nusd, 2000 * 1900 + 5000 * 1150 + 2000 * 900);
 }
 
@@ -174,7 +178,8 @@ SPEC(marks_and_the_billing_line_are_no_change_and_a_mark_may_ask_for_an_hour)
 	assert_int_equal(turn_using(CLAUDE("2", USER("On") MODEL("Two"), HOUR), (struct use){11000, 0, 11000, 11000}),
 		MISS_UNKNOWN);
 	advance_ms(3600 * 1000);
-	assert_int_equal(turn(CLAUDE("3", USER("On") MODEL("Two") USER("On") MODEL("Three"), ""), 12000, 0), MISS_EXPIRED);
+	assert_int_equal(
+		turn(CLAUDE("3", USER("On") MODEL("Two") USER("On") MODEL("Three"), ""), 12000, 0), MISS_EXPIRED);
 }
 
 SPEC(the_second_turn_is_compared_with_its_own_first)
@@ -183,7 +188,8 @@ SPEC(the_second_turn_is_compared_with_its_own_first)
 	assert_int_equal(turn(GPT(TOOLS, USER("Go")), 50000, 0), MISS_NONE);
 	assert_int_equal(turn(GPT("", TWO), 60000, 10000), MISS_NONE);
 	assert_int_equal(turn(GPT(TOOLS, USER("Go") MODEL("Other") USER("On")), 60000, 10000), MISS_UNKNOWN);
-	assert_int_equal(turn("{'model':'gpt','messages':[{'role':'user','content':'Go'}" MODEL("Short") USER("$") "]}", 60000, 0),
+	assert_int_equal(turn("{'model':'gpt','messages':[{'role':'user','content':'Go'}" MODEL("Short") USER("$") "]}",
+				 60000, 0),
 		MISS_NONE);
 }
 
@@ -193,7 +199,8 @@ SPEC(a_side_call_is_held_to_what_the_last_turn_read)
 	assert_int_equal(turn(GPT("", TWO MODEL("Two") USER("Aside")), 50000, 10000), MISS_NONE);
 	assert_int_equal(turn(GPT("", TWO MODEL("Two") USER("Again")), 50000, 0), MISS_UNKNOWN);
 	assert_int_equal(storage.receipt.miss_nusd, 10000 * 900);
-	assert_int_equal(turn(GPT("", USER("Go") MODEL("One") USER("Of") MODEL("Two") USER("On")), 50000, 0), MISS_NONE);
+	assert_int_equal(
+		turn(GPT("", USER("Go") MODEL("One") USER("Of") MODEL("Two") USER("On")), 50000, 0), MISS_NONE);
 }
 
 SPEC(a_turn_is_compared_with_the_one_that_it_continues)
@@ -247,8 +254,8 @@ SPEC(every_byte_of_a_long_text_counts_in_both_twins)
 		for (size_t at = 0; at < size; at++) {
 			text[at]++;
 			assert_int_not_equal(prompt_hash_long(slice_of(text, size), 1), before);
-			assert_int_equal(
-				prompt_hash_long(slice_of(text, size), 1), prompt_hash_long_plain(slice_of(text, size), 1));
+			assert_int_equal(prompt_hash_long(slice_of(text, size), 1),
+				prompt_hash_long_plain(slice_of(text, size), 1));
 			text[at]--;
 		}
 	}
@@ -265,7 +272,8 @@ int misses_tests(void)
 		MISS_TEST(the_second_turn_is_compared_with_its_own_first),
 		MISS_TEST(a_side_call_is_held_to_what_the_last_turn_read),
 		MISS_TEST(a_turn_is_compared_with_the_one_that_it_continues),
-		MISS_TEST_WITH(a_conversation_is_known_by_key_person_run_and_first_answer, "- { name: other, secret: other }"),
+		MISS_TEST_WITH(
+			a_conversation_is_known_by_key_person_run_and_first_answer, "- { name: other, secret: other }"),
 		MISS_TEST_WITH(a_workspace_that_keeps_no_conversations_has_no_misses,
 			"workspaces: [{ id: default, retention: { conversation_store: false } }]"),
 		cmocka_unit_test(every_byte_of_a_long_text_counts_in_both_twins),

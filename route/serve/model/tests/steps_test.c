@@ -107,8 +107,8 @@ int main(void)
 {
 	const struct CMUnitTest last[] = {cmocka_unit_test(every_way_in_the_table_was_tested)};
 	int (*const topics[])(void) = {driver_tests, intake_tests, admission_tests, attempts_tests, bodies_tests,
-		cache_tests, ending_tests, guardrails_tests, memo_tests, misses_tests, memory_tests, background_tests, semantic_tests,
-		users_tests, objects_tests, queue_tests};
+		cache_tests, ending_tests, guardrails_tests, memo_tests, misses_tests, memory_tests, background_tests,
+		semantic_tests, users_tests, objects_tests, queue_tests};
 	int failed = 0;
 
 	for (size_t i = 0; i < COUNT(topics); i++)

@@ -62,6 +62,7 @@ const ENTRIES = {
   "GET /admin/receipts/{id}/content": one([200, 200], ({ receipt }) => ({ id: receipt })),
   "GET /admin/spend": list((things) => [...byEach(), ...byEach("&format=csv"), ...spenders(things)]),
   "GET /admin/usage": list((things) => [...byEach(), ...spenders(things)]),
+  "GET /admin/runs": list((things) => [{}, ...filters(things)]),
   "GET /admin/spend/breakdown": list((things) => [...byEach("&then=team"), { query: "by=key&format=csv" }, ...filters(things)]),
   "GET /admin/statement": list(() => ["team", "key", "workspace", "tag&tag=by", "user", "user&then=model", "team&then=model"].flatMap((by) =>
     ["UTC", "Asia/Kolkata"].map((zone) => ({ query: `month=${MONTH}&by=${by}&time_zone=${zone}` })))),

@@ -162,6 +162,7 @@ export const ROUTES = {
   "GET /v1/balance": {},
   "GET /v1/me": ownUsage,
   "GET /v1/me/spend": ownUsage,
+  "GET /v1/me/runs": ownUsage,
   "GET /v1/me/calls": ownUsage,
   "GET /v1/me/keys": forPeople,
   "POST /v1/me/keys": { ...forPeople, body: { name: "a" } },

@@ -86,14 +86,14 @@ async function receipts(call) {
   for (const model of ["auto", "south/flaky"]) {
     const id = (await call("POST", "/v1/chat/completions", chat(model)))["x-llm-gateway"].request_id;
     const { key_id } = await call("GET", `/v1/receipts/${id}`);
-    for (const part of ["", "/spend?by=day", "/calls"]) await call("GET", `/v1/me${part}`);
+    for (const part of ["", "/spend?by=day", "/runs", "/calls"]) await call("GET", `/v1/me${part}`);
     await call("GET", `/admin/names?ids=${key_id}`);
     for (const part of ["", "/explain", "/content"]) await call("GET", `/admin/receipts/${id}${part}`);
     await call("POST", `/admin/routing/explain?key=${key_id}`, chat(model));
   }
   for (const by of ["workspace", "team", "key", "user", "project", "endpoint", "model", "provider", "tag", "day"]) await call("GET", `/admin/spend?by=${by}`);
   for (const target of ["receipts?limit=300", "receipts?format=csv", "receipts?format=jsonl&limit=5", "receipts/stream?cursor=1&limit=5", "receipts/histogram",
-    "spend?format=jsonl", "spend/breakdown?by=team&then=day", "spend/breakdown?format=csv", "usage", "usage?format=jsonl", "budgets", "statement?month=2026-01", "models",
+    "spend?format=jsonl", "spend/breakdown?by=team&then=day", "spend/breakdown?format=csv", "runs", "usage", "usage?format=jsonl", "budgets", "statement?month=2026-01", "models",
     "receipts/latency?by=key&then=day&buckets=true", "keys?search=e", "models/keys?model=media", "providers"]) await call("GET", `/admin/${target}`);
 }
 
