@@ -29,7 +29,6 @@
 #include "route/control/access/lockout.h"
 #include "route/serve/accounts/accounts.h"
 #include "route/serve/mcp_servers/servers.h"
-#include "route/serve/model/billing/prompt_miss.h"
 #include "tls/ticket.h"
 
 #include <errno.h>
@@ -292,7 +291,7 @@ int node_open_services(struct node *node, char *why, size_t why_bytes)
 	node->gateway.services.lockout = lockout_open();
 	node->gateway.services.runs = run_table_open();
 	node->gateway.services.prompt_counts = memo_open();
-	node->gateway.services.prompt_turns = memo_open_for(PROMPT_MISS_KEPT_S);
+	node->gateway.services.prompt_turns = memo_open();
 	node->gateway.services.cache_versions = heap_table(sizeof(struct cache_versions));
 	node->gateway.services.held = heap_table(sizeof(struct held_bytes));
 	node->gateway.services.mcp_lists = heap_table(sizeof(struct held_bytes));

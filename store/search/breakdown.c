@@ -130,16 +130,11 @@ static void open_runs(struct search *search)
 		search->matches[row] &= run->values[row] != 0;
 }
 
-static void note_first_calls(struct breakdown *breakdown, size_t rows)
+static void note_first_call(const struct breakdown *breakdown, size_t row, struct group *group)
 {
-	for (size_t row = 0; row < rows; row++) {
-		uint32_t number = breakdown->groups.numbers[row];
-		struct group *group = number ? &breakdown->sums[number - 1] : NULL;
-
-		if (group && (!group->first_ns || breakdown->wall->values[row] < group->first_ns)) {
-			group->first_ns = breakdown->wall->values[row];
-			group->first_place = breakdown->place->values[row];
-		}
+	if (!group->first_ns || breakdown->wall->values[row] < group->first_ns) {
+		group->first_ns = breakdown->wall->values[row];
+		group->first_place = breakdown->place->values[row];
 	}
 }
 
@@ -156,8 +151,9 @@ static int add_pass(struct search *search, unsigned pass)
 	for (size_t row = 0; row < search->segment.rows; row++)
 		if (groups->numbers[row])
 			add_row(breakdown, row, &breakdown->sums[groups->numbers[row] - 1].sum);
-	if (breakdown->wall)
-		note_first_calls(breakdown, search->segment.rows);
+	for (size_t row = 0; breakdown->wall && row < search->segment.rows; row++)
+		if (groups->numbers[row])
+			note_first_call(breakdown, row, &breakdown->sums[groups->numbers[row] - 1]);
 	return breakdown->workspace ? note_workspaces(breakdown, search->segment.rows) : 0;
 }
 

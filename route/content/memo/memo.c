@@ -37,7 +37,6 @@ struct memo {
 	byte key[POLY1305_KEY_BYTES], secret[SECRET_BYTES];
 	bool has_gmac; /* for the tags of runs */
 	Aes gmac;
-	uint32_t idle_s;
 	metric lookups[MEMO_RESULTS]; /* two threads add to these */
 	struct bucket buckets[BUCKETS];
 };
@@ -52,7 +51,7 @@ static bool open_gmac(struct memo *memo)
 }
 
 /* calloc() would clear the table, and so touch it. */
-struct memo *memo_open_for(uint32_t idle_s)
+struct memo *memo_open(void)
 {
 	struct memo *memo = mmap(NULL, sizeof(*memo), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 
@@ -61,13 +60,7 @@ struct memo *memo_open_for(uint32_t idle_s)
 	rand_system(memo->key, sizeof(memo->key));
 	rand_system(memo->secret, sizeof(memo->secret));
 	memo->has_gmac = open_gmac(memo);
-	memo->idle_s = idle_s;
 	return memo;
-}
-
-struct memo *memo_open(void)
-{
-	return memo_open_for(MEMO_IDLE_S);
 }
 
 void memo_close(struct memo *memo)
@@ -243,7 +236,8 @@ struct memo_run memo_run_from(const struct json_parser *json, json_ref first)
 
 static struct entry entry_of(const struct memo_name *name, unsigned part)
 {
-	return (struct entry){{name->hash[0] + part, name->hash[1]}, name->owner, name->now_s + name->memo->idle_s};
+	return (struct entry){
+		{name->hash[0] + part, name->hash[1]}, name->owner, name->now_s + MEMO_IDLE_S + name->longer_s};
 }
 
 /* NULL: the other thread is using it. */

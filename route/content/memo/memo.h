@@ -34,8 +34,7 @@ enum {
 enum memo_result { MEMO_MISS, MEMO_HIT, MEMO_RESULTS };
 
 struct memo *memo_open(void); /* Call it at the start, since it asks the kernel for the keys. NULL: out of memory. */
-struct memo *memo_open_for(uint32_t idle_s); /* in place of MEMO_IDLE_S */
-void memo_close(struct memo *memo);          /* accepts NULL */
+void memo_close(struct memo *memo); /* accepts NULL */
 
 /* The tags of a request's runs, so that no run is read twice to be named. Starts zeroed. */
 struct memo_tags {
@@ -52,6 +51,7 @@ struct memo_name {
 	struct memo_tags *tags; /* optional; they belong to one memo */
 	uint64_t hash[2];
 	uint32_t owner, now_s;
+	uint32_t longer_s; /* its entry may be idle for so much longer than MEMO_IDLE_S */
 };
 
 /* `created_ns` tells a workspace from a deleted one with the same id. `now_ns` is monotonic. `memo` may be NULL. */

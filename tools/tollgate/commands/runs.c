@@ -23,20 +23,6 @@ static const struct table_column run_columns[] = {
 	{0},
 };
 
-/* For a terminal. Scripts rely on the columns above. */
-static const struct table_column wide_run_columns[] = {
-	{"RUN", NULL, COLUMN_NAME, 36, 0},
-	{"START (UTC)", NULL, COLUMN_WHOLE, 16, 1},
-	{"PERSON", NULL, COLUMN_NAME, 24, 2},
-	{"AGENT", NULL, COLUMN_NAME, 12, 3},
-	{"KEY", NULL, COLUMN_NAME, 29, 4},
-	{"CALLS", NULL, COLUMN_NUMBER, 8, 5},
-	{"CACHED", NULL, COLUMN_NUMBER, 6, 3},
-	{"MISSES USD", NULL, COLUMN_NUMBER, 12, 6},
-	{"USD", NULL, COLUMN_NUMBER, 16, 0},
-	{0},
-};
-
 static const struct table_column call_columns[] = {
 	{"SECONDS", NULL, COLUMN_NUMBER, 10, 0},
 	{"TIME LINE", NULL, COLUMN_WHOLE, LINE_CELLS, 2},
@@ -68,13 +54,6 @@ struct runs {
 	size_t call_count, call_capacity;
 };
 
-static int64_t number_at(const struct client *client, json_ref receipt, const char *path, unsigned digits)
-{
-	int64_t number;
-
-	return schema_decimal(client_text(client, receipt, path), digits, &number) ? number : 0;
-}
-
 /* ---- the list ---- */
 
 static void add_run(struct runs *r, json_ref row)
@@ -83,42 +62,12 @@ static void add_run(struct runs *r, json_ref row)
 		client_show(&r->client, row);
 		return;
 	}
-	for (const struct table_column *column = run_columns; column->head; column++)
-		table_add(&r->table, client_text(&r->client, row, column->path));
-}
+	for (const struct table_column *column = run_columns; column->head; column++) {
+		struct slice cell = client_text(&r->client, row, column->path);
+		bool named = r->table.terminal.width && strcmp(column->path, "key") == 0;
 
-static void add_wide_run(struct runs *r, json_ref row)
-{
-	const struct client *client = &r->client;
-	struct slice start = client_text(client, row, "first.timestamp");
-	const bool is_named = client_find(client, row, "first.user_name") != JSON_NONE;
-	const double prompt_tokens = (double)MAX(number_at(client, row, "prompt_tokens", 0), 1);
-	char share[CELL_BYTES];
-
-	snprintf(share, sizeof(share), "%.0f %%",
-		100 * (double)number_at(client, row, "cached_tokens", 0) / prompt_tokens);
-	table_add(&r->table, client_text(client, row, "name"));
-	table_add(&r->table, slice_of(start.data, MIN(start.size, strlen("2026-01-31T12:00"))));
-	table_add(&r->table, client_text(client, row, is_named ? "first.user_name" : "first.user"));
-	table_add(&r->table, client_text(client, row, "first.agent"));
-	table_add(&r->table, key_name(&r->names, client_text(client, row, "then")));
-	table_add(&r->table, client_text(client, row, "requests"));
-	table_add(&r->table, slice_of_string(share));
-	table_add(&r->table, client_text(client, row, "prompt_cache_miss_usd"));
-	table_add(&r->table, client_text(client, row, "spend_usd"));
-}
-
-static bool list_wide_runs(struct runs *r)
-{
-	const struct client_filter filters[] = {
-		{"key", r->key}, {"since", r->since}, {"until", r->until}, {"node", r->node}, {0}};
-	struct client *client = &r->client;
-
-	if (!client_get_page(client, "/admin/runs?limit=1000", filters, (char[CLIENT_CURSOR_BYTES]){0}))
-		return false;
-	for (json_ref row = client_first_row(client); row != JSON_NONE; row = json_next(client->parser, row))
-		add_wide_run(r, row);
-	return table_print(&r->table, stdout);
+		table_add(&r->table, named ? key_name(&r->names, cell) : cell);
+	}
 }
 
 static bool list_runs(struct runs *r)
@@ -138,6 +87,13 @@ static bool list_runs(struct runs *r)
 }
 
 /* ---- one run ---- */
+
+static int64_t number_at(const struct client *client, json_ref receipt, const char *path, unsigned digits)
+{
+	int64_t number;
+
+	return schema_decimal(client_text(client, receipt, path), digits, &number) ? number : 0;
+}
 
 static bool hold_call(struct runs *r, json_ref receipt)
 {
@@ -255,7 +211,7 @@ static int show_runs(const struct arguments *arguments)
 	struct runs r = {.node = argument(arguments, "node"), .names.arguments = arguments};
 	const char *key = argument(arguments, "key"), *run = arguments->operand;
 	char times[2][CLIENT_TIME_BYTES], key_id[KEY_NAMES_ID_BYTES];
-	bool good, wide;
+	bool good;
 
 	if (run && !check_label(slice_of_string(run)))
 		return usage_error(arguments, "that is no run's name (expected " EXPECTED_LABEL ")");
@@ -263,11 +219,8 @@ static int show_runs(const struct arguments *arguments)
 		!client_read_time(arguments, "until", times[1], &r.until) || !client_open(&r.client, arguments))
 		return CLI_USAGE;
 	r.key = key ? key_id : NULL;
-	wide = terminal_of(stdout).width && !r.client.json;
-	table_init(&r.table, run ? call_columns : wide ? wide_run_columns : run_columns, terminal_of(stdout));
-	good = (!key || key_id_of(&r.client, key, key_id)) && (run           ? show_run(&r, run)
-								      : wide ? list_wide_runs(&r)
-									     : list_runs(&r));
+	table_init(&r.table, run ? call_columns : run_columns, terminal_of(stdout));
+	good = (!key || key_id_of(&r.client, key, key_id)) && (run ? show_run(&r, run) : list_runs(&r));
 	for (size_t i = 0; i < r.call_count; i++)
 		free(r.calls[i].json);
 	free(r.calls);
@@ -279,8 +232,7 @@ static int show_runs(const struct arguments *arguments)
 
 static const struct command_option options[] = {
 	{"key", "KEY", .help = "of one key, by its name or id"},
-	{"since", "TIME",
-		.help = "since then: 2026-01-31, or 24h, 7d ago; in a pipe, the list counts whole days (UTC)"},
+	{"since", "TIME", .help = "since then: 2026-01-31, or 24h, 7d ago; the list counts whole days (UTC)"},
 	{"until", "TIME", .help = "up to then"},
 	{"node", "NAME", .help = "of one node of a cluster"},
 	{0},
@@ -290,7 +242,7 @@ const struct command command_runs = {
 	.name = "runs",
 	.summary = "list agents' runs, or show one run's calls",
 	.description =
-		"Lists runs, the most expensive first; a terminal shows 1,000, with their start, person, agent and cached share. With a run's name, it shows that run's calls on a time line, "
+		"Lists runs, the most expensive first. With a run's name, it shows that run's calls on a time line, "
 		"with what each cost. With --json each run or receipt is a line of its own.",
 	.examples = "tollgate runs --since 24h\ntollgate runs nightly-42 --key agent",
 	.operand = "[RUN]",

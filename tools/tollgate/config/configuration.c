@@ -2,6 +2,7 @@
 #include "tools/tollgate/config/configuration.h"
 
 #include "route/settings/load.h"
+#include "route/settings/text.h"
 #include "store/sealed.h"
 #include "tools/tollgate/litellm/adapt.h"
 #include "tools/tollgate/config/basis.h"
@@ -133,21 +134,19 @@ static const char *supply_demo(struct reading *reading)
 	return NULL;
 }
 
-/* The message never quotes the key. */
+/* The loader would report a wrong key at the line that names its variable. The message never quotes the key. */
 static void check_written_key(struct reading *reading, enum starter_key which, const char *path)
 {
 	const struct written_key *key = &reading->written_keys[which];
-	const char *variable = starter_keys[which].variable, *expected = key_file_expected(which, key->secret);
+	const struct slice secret = slice_of_string(key->secret);
 	char message[LINE_BYTES / 2];
 
-	if (expected) {
-		snprintf(message, sizeof(message), "%s is invalid (expected %s)", variable, expected);
-		report(reading, (struct adapt_place){path, key->line, 1}, true, message);
-		reading->failed = true;
-	} else if (key->ignored_line) {
-		snprintf(message, sizeof(message), "this line is ignored, since line %u sets %s", key->line, variable);
-		report(reading, (struct adapt_place){path, key->ignored_line, 1}, false, message);
-	}
+	if (which == STARTER_MASTER_KEY ? secret.size >= 16 && secret.size <= 256 : check_secret(secret))
+		return;
+	snprintf(message, sizeof(message), "%s is invalid (expected %s)", starter_keys[which].variable,
+		which == STARTER_MASTER_KEY ? "16..256 bytes" : EXPECTED_SECRET);
+	report(reading, (struct adapt_place){path, key->line, 1}, true, message);
+	reading->failed = true;
 }
 
 /* NULL: the file does not have it. */
@@ -155,11 +154,8 @@ static const char *supply_written_key(struct reading *reading, enum starter_key 
 {
 	struct written_key *key = &reading->written_keys[which];
 	char path[PATH_MAX], what[LINE_BYTES];
-	int rc;
+	int rc = key_file_path(reading->configuration->path, path) ? key_file_read(path, which, key) : -ENOENT;
 
-	if (key->line)
-		return key->secret;
-	rc = key_file_path(reading->configuration->path, path) ? key_file_read(path, which, key) : -ENOENT;
 	if (rc == 0) {
 		check_written_key(reading, which, path);
 	} else if (rc != -ENOENT) {

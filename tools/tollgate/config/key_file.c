@@ -5,11 +5,12 @@
 #include "route/settings/text.h"
 #include "tools/tollgate/config/encrypted.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 
-enum { KEY_FILE_BYTES = 1024, MASTER_KEY_BYTES_MIN = 16, MASTER_KEY_BYTES_MAX = 256 };
+#define ESCAPED "\"\\$`" /* within double quotes */
+
+enum { KEY_FILE_BYTES = 1024 };
 
 bool key_file_path(const char *configuration, char path[static PATH_MAX])
 {
@@ -20,66 +21,52 @@ bool key_file_path(const char *configuration, char path[static PATH_MAX])
 	return snprintf(path, PATH_MAX, "%.*s.secrets.env", (int)stem_bytes, configuration) < PATH_MAX;
 }
 
-/* Copies what stands within quotes. False: `text` is more than one quoted word and a comment. */
+/* Copies what stands within quotes. False: `text` is not one quoted word, with or without a comment. */
 static bool unquote(struct slice text, struct text *value)
 {
 	const char quote = text.size ? text.data[0] : '\0';
 	size_t at = 1;
 
-	if (quote != '"' && quote != '\'')
-		return false;
 	for (; at < text.size && text.data[at] != quote; at++) {
-		at += quote == '"' && text.data[at] == '\\' && at + 1 < text.size &&
-		      strchr("\"\\$`", text.data[at + 1]);
+		if (quote == '"' && text.data[at] == '\\' && at + 1 < text.size && strchr(ESCAPED, text.data[at + 1]))
+			at++;
 		text_char(value, text.data[at]);
 	}
-	if (at == text.size)
+	if ((quote != '"' && quote != '\'') || at == text.size)
 		return false;
 	text = slice_trim(slice_after(text, at + 1));
 	return !text.size || text.data[0] == '#';
 }
 
 /* Without quotes, only a comment and the blanks around a value are left out: a key may have any other character. */
-static void read_value(struct slice text, struct text *value)
+static struct slice without_comment(struct slice text)
 {
-	size_t size = 0;
-
-	if (unquote(slice_trim(text), value))
-		return;
-	while (size < text.size && !(size && text.data[size] == '#' && isblank((unsigned char)text.data[size - 1])))
-		size++;
-	*value = text_over(value->data, STARTER_KEY_BYTES - 1);
-	text_add(value, slice_trim(slice_of(text.data, size)));
+	for (size_t at = 1; at < text.size; at++)
+		if (text.data[at] == '#' && (text.data[at - 1] == ' ' || text.data[at - 1] == '\t'))
+			return slice_trim(slice_of(text.data, at));
+	return slice_trim(text);
 }
 
-static bool names(struct slice name, const char *variable)
+/* The last line counts, as in a shell. But a key that is in use must stay, so a plain NAME=value ends the search. */
+static void find_key(struct slice rest, struct slice variable, struct written_key *key)
 {
-	name = slice_trim(name);
-	if (slice_starts_with(name, SLICE("export ")) || slice_starts_with(name, SLICE("export\t")))
-		name = slice_trim(slice_after(name, strlen("export")));
-	return slice_equal(name, slice_of_string(variable));
-}
-
-/* The last line counts, as in a shell. But an installed key must stay, so none replaces a plain NAME=value. */
-static void find_key(struct slice rest, const char *variable, struct written_key *key)
-{
-	bool is_plain = false;
-
 	for (unsigned line = 1; rest.size; line++) {
-		struct slice text = slice_strip(slice_cut(&rest, '\n'), "\r"), name = slice_cut(&text, '=');
-		char memory[STARTER_KEY_BYTES] = "";
-		struct text value = text_over(memory, STARTER_KEY_BYTES - 1);
+		struct slice text = slice_strip(slice_cut(&rest, '\n'), "\r"), name = slice_cut(&text, '='), value;
+		struct slice word = slice_trim(name);
+		char memory[STARTER_KEY_BYTES];
+		struct text quoted = text_over(memory, sizeof(memory));
 
-		if (!text.size || !names(name, variable))
+		if (slice_starts_with(word, SLICE("export ")))
+			word = slice_trim(slice_after(word, strlen("export")));
+		if (!text.size || !slice_equal(word, variable))
 			continue;
-		read_value(text, &value);
-		if (is_plain && !slice_equal(text_slice(&value), slice_of_string(key->secret)))
-			key->ignored_line = line;
-		if (is_plain || (!value.size && !value.full))
+		value = unquote(slice_trim(text), &quoted) ? text_slice(&quoted) : without_comment(text);
+		if (!value.size)
 			continue;
-		is_plain = name.size == strlen(variable) && value.size == text.size;
-		*(char *)mempcpy(key->secret, memory, value.full ? 0 : value.size) = '\0';
+		snprintf(key->secret, sizeof(key->secret), "%.*s", SLICE_ARGUMENTS(value));
 		key->line = line;
+		if (name.size == word.size && value.size == text.size)
+			return;
 	}
 }
 
@@ -89,21 +76,13 @@ int key_file_read(const char *path, enum starter_key which, struct written_key *
 	struct slice content;
 	int rc;
 
-	*key = (struct written_key){0};
+	key->line = 0;
 	config_memory_init(&memory, 2 * SMALL_FILE_BYTES_MAX);
 	rc = small_file_read(path, &memory, &content);
 	if (rc == 0)
-		find_key(small_file_without_mark(content), starter_keys[which].variable, key);
+		find_key(small_file_without_mark(content), slice_of_string(starter_keys[which].variable), key);
 	config_memory_fini(&memory);
 	return rc == 0 && !key->line ? -ENOENT : rc;
-}
-
-const char *key_file_expected(enum starter_key which, const char *secret)
-{
-	if (which == STARTER_MASTER_KEY)
-		return strlen(secret) < MASTER_KEY_BYTES_MIN || strlen(secret) > MASTER_KEY_BYTES_MAX ? "16..256 bytes"
-												      : NULL;
-	return check_secret(slice_of_string(secret)) ? NULL : EXPECTED_SECRET;
 }
 
 /* The starter writes each key last on its line, and `app` is its only virtual key. NULL: it is a variable already. */

@@ -13,13 +13,12 @@
 bool key_file_path(const char *configuration, char path[static PATH_MAX]);
 
 struct written_key {
-	char secret[STARTER_KEY_BYTES]; /* empty if it is too long */
-	unsigned line, ignored_line;    /* the second sets the variable to something else; 0: no line does */
+	char secret[STARTER_KEY_BYTES]; /* a longer one is cut, and is still too long for a key */
+	unsigned line;
 };
 
 /* 0 or -errno; -ENOENT: there is no such file, or it lacks this key. */
 int key_file_read(const char *path, enum starter_key which, struct written_key *key);
-const char *key_file_expected(enum starter_key which, const char *secret); /* NULL: the secret is valid */
 
 struct key_file_split {
 	struct slice configuration, keys; /* `keys` is empty if there were none to move */

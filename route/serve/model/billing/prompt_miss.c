@@ -5,15 +5,13 @@
  */
 #include "route/serve/model/billing/prompt_miss.h"
 
+#include "core/seeded_hash.h"
 #include "route/content/memo/memo.h"
 #include "route/metering/money/hourly.h"
 #include "route/serve/model/billing/cost.h"
 #include "route/serve/model/billing/prompt_outline.h"
 
 #include <sys/param.h>
-
-#define XXH_INLINE_ALL
-#include <xxhash.h>
 
 enum { TURNS_KEPT = 3, LOST_TOKENS_MIN = 4096, LOST_PARTS = 4, LIFETIME_S = 300, LONG_LIFETIME_S = 3600 };
 
@@ -23,8 +21,7 @@ struct turn {
 	uint16_t answered; /* the hash of its messages up to the end of the last answer */
 	uint16_t message_count, answer_count;
 	uint32_t messages;
-	uint32_t read_tokens,
-		kept_tokens; /* the provider's cache had the first before the turn, and the second after */
+	uint32_t read_tokens, kept_tokens; /* in the provider's cache before the turn, and after it */
 	uint32_t expires_s;
 };
 
@@ -43,27 +40,18 @@ struct prompt_turn {
 
 /* ---- finding the turn before ---- */
 
-static uint64_t hash_string(const char *text, uint64_t seed)
-{
-	return XXH3_64bits_withSeed(text, strlen(text), seed);
-}
-
-static uint64_t hash_slice(struct slice text, uint64_t seed)
-{
-	return XXH3_64bits_withSeed(text.data, text.size, seed);
-}
-
 /* Half of the name depends on the key alone, so no text that a client chooses finds the turns of another key. */
 static struct memo_name name_of(const struct model_call *call, uint64_t opening, uint64_t first_answer)
 {
 	const struct request *request = call->request;
 	const struct services *services = request->worker->services;
-	const uint64_t workspace = hash_string(request->key->workspace, services->sketch_seed);
-	const uint64_t key = hash_string(request->key->id, workspace), parts[] = {opening, first_answer};
-	const uint64_t caller = hash_slice(call->base.receipt.run, hash_slice(call->base.receipt.user, key) + 1);
+	const uint64_t workspace = seeded_hash(services->sketch_seed, slice_of_string(request->key->workspace));
+	const uint64_t key = seeded_hash(workspace, slice_of_string(request->key->id));
+	const uint64_t caller = seeded_hash(seeded_hash(key, call->base.receipt.user) + 1, call->base.receipt.run);
 
 	return (struct memo_name){.memo = services->prompt_turns,
-		.hash = {hash_slice(slice_of(parts, sizeof(parts)), caller), key},
+		.hash = {seeded_hash_u64(seeded_hash_u64(caller, opening), first_answer), key},
+		.longer_s = PROMPT_MISS_KEPT_S - MEMO_IDLE_S,
 		.owner = (uint32_t)workspace,
 		.now_s = (uint32_t)(request->received_ns / NS_PER_S)};
 }
@@ -161,13 +149,15 @@ static struct turn turn_of(const struct model_call *call, const struct attempt *
 	const struct candidate *candidate = served->candidate;
 	const struct usage *usage = &served->usage;
 	const uint64_t prompt_tokens = usage_is_of_prompt(served) ? usage->prompt_tokens : 0;
-	const uint64_t provider = hash_string(candidate->provider->name, hash_slice(call->payload.own_credential, 0));
+	const uint64_t provider =
+		seeded_hash(seeded_hash(1, call->payload.own_credential), slice_of_string(candidate->provider->name));
 	const uint64_t marked_tokens = MIN(usage->cached_tokens + usage->cache_write_tokens, prompt_tokens);
 	const bool for_hour = outline->asks_for_hour ||
 			      (usage->cache_write_tokens && usage->cache_write_1h_tokens == usage->cache_write_tokens);
 
-	return (struct turn){.model = (uint16_t)hash_string(candidate->model->id, 0),
-		.credential = (uint16_t)hash_string(candidate->credential ? candidate->credential->name : "", provider),
+	return (struct turn){.model = (uint16_t)seeded_hash(1, slice_of_string(candidate->model->id)),
+		.credential = (uint16_t)seeded_hash(
+			provider, slice_of_string(candidate->credential ? candidate->credential->name : "")),
 		.tools = (uint16_t)outline->tools,
 		.system = (uint16_t)outline->system,
 		.parameters = (uint16_t)outline->parameters,
@@ -229,21 +219,6 @@ static enum receipt_miss reason_of(const struct prompt_turn *turn, const struct 
 	return turn->name.now_s >= before->expires_s ? MISS_EXPIRED : MISS_UNKNOWN;
 }
 
-/* The amount is a part of the call's cost: free tokens lower it, and it is 0 if the caller paid. */
-static void judge(struct model_call *call, const struct attempt *served, const struct turn *now)
-{
-	const struct charge *charge = &call->base.charge;
-	const uint64_t lost = lost_tokens(&call->body.turn->before, now, served->usage.prompt_tokens);
-	const int64_t nusd = lost ? loss_nusd(call, served, lost) : 0;
-
-	if (nusd <= 0)
-		return;
-	call->base.receipt.miss = reason_of(call->body.turn, now);
-	call->base.receipt.miss_nusd = MIN(charge->cost.total_nusd,
-		allowance_rest_nusd(
-			nusd, charge->usage.prompt_tokens + charge->usage.completion_tokens, charge->free_tokens));
-}
-
 /* Other turns may have been served meanwhile, so the memo is read again. */
 static void remember(const struct prompt_turn *turn, const struct turn *now)
 {
@@ -256,11 +231,18 @@ static void remember(const struct prompt_turn *turn, const struct turn *now)
 	memo_put(&turn->name, slice_of(new.list, new.count * sizeof(*now)));
 }
 
+/* A miss is a part of the call's cost, which is 0 if the caller paid or the tokens were free. */
 void prompt_miss_settle(struct model_call *call, const struct attempt *served)
 {
 	const struct turn now = turn_of(call, served);
+	const uint64_t lost = usage_is_of_prompt(served)
+				      ? lost_tokens(&call->body.turn->before, &now, served->usage.prompt_tokens)
+				      : 0;
+	const int64_t nusd = lost ? loss_nusd(call, served, lost) : 0;
 
-	if (usage_is_of_prompt(served))
-		judge(call, served, &now);
+	if (nusd > 0) {
+		call->base.receipt.miss = reason_of(call->body.turn, &now);
+		call->base.receipt.miss_nusd = MIN(nusd, call->base.charge.cost.total_nusd);
+	}
 	remember(call->body.turn, &now);
 }

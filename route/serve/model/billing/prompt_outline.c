@@ -9,6 +9,8 @@
 
 #define BILLING_LINE "\"x-anthropic-billing-header:"
 
+enum { LONG_TEXT_BYTES = 128 };
+
 /* ---- texts ---- */
 
 /*
@@ -34,27 +36,18 @@ __attribute__((always_inline)) static inline uint64_t sum_lanes(struct slice tex
 	return XXH3_64bits_withSeed(sums, sizeof(sums), seed + text.size);
 }
 
-uint64_t prompt_hash_long_plain(struct slice text, uint64_t seed)
-{
-	return sum_lanes(text, seed);
-}
-
 #if SIMD_BUILT
-SIMD static uint64_t hash_long_simd(struct slice text, uint64_t seed)
+SIMD static uint64_t sum_lanes_simd(struct slice text, uint64_t seed)
 {
 	return sum_lanes(text, seed);
 }
 #endif
 
-uint64_t prompt_hash_long(struct slice text, uint64_t seed)
-{
-	return SIMD_OR(hash_long_simd(text, seed), prompt_hash_long_plain(text, seed));
-}
-
 static uint64_t hash_text(struct slice text, uint64_t seed)
 {
-	return text.size < PROMPT_LONG_TEXT_BYTES ? XXH3_64bits_withSeed(text.data, text.size, seed)
-						  : prompt_hash_long(text, seed);
+	if (text.size < LONG_TEXT_BYTES)
+		return XXH3_64bits_withSeed(text.data, text.size, seed);
+	return SIMD_OR(sum_lanes_simd(text, seed), sum_lanes(text, seed));
 }
 
 static uint64_t join(uint64_t before, uint64_t next)
@@ -67,7 +60,6 @@ static uint64_t join(uint64_t before, uint64_t next)
 struct walk {
 	const struct json_parser *json;
 	json_ref mark; /* the last one that was passed */
-	bool skips_thoughts;
 };
 
 /* The line is a block of its own, or else it begins a text. */
@@ -81,13 +73,6 @@ static uint64_t hash_raw(struct slice raw, uint64_t seed)
 	return end ? hash_text(slice_after(raw, (size_t)(end - raw.data)), seed) : seed;
 }
 
-static bool is_thought(const struct json_parser *json, json_ref value)
-{
-	struct slice type = chat_member_text(json, value, SLICE("type"));
-
-	return slice_ends_with(type, SLICE("thinking")) || slice_equal(type, SLICE("reasoning"));
-}
-
 /*
  * A client turns a text into a list of one block to give it a mark, and back again. Both get one hash, since only
  * values count, and not the type of a text. The parser bounds the depth.
@@ -99,8 +84,6 @@ static uint64_t hash_value(struct walk *walk, json_ref value, uint64_t hash)
 
 	if (type != JSON_ARRAY && type != JSON_OBJECT)
 		return hash_raw(json_raw(json, value), hash);
-	if (walk->skips_thoughts && is_thought(json, value))
-		return hash;
 	for (json_ref part = json_first(json, value); part != JSON_NONE; part = json_next(json, part)) {
 		struct slice name = type == JSON_OBJECT ? json_key(json, part) : SLICE("content");
 
@@ -159,16 +142,6 @@ static enum speaker speaker_of(const struct json_parser *json, json_ref message)
 											      : SPEAKER_USER;
 }
 
-static void add_answer(const struct json_parser *json, json_ref message, struct prompt_outline *outline)
-{
-	struct walk naming = {json, JSON_NONE, .skips_thoughts = true};
-
-	outline->answer_count += !outline->answer_count || outline->answered + 1 < outline->message_count;
-	outline->answered = outline->message_count;
-	if (outline->answer_count == 1)
-		outline->first_answer = hash_value(&naming, message, outline->first_answer);
-}
-
 static void add_message(struct walk *walk, json_ref message, struct prompt_outline *outline)
 {
 	enum speaker speaker = speaker_of(walk->json, message);
@@ -183,9 +156,13 @@ static void add_message(struct walk *walk, json_ref message, struct prompt_outli
 		return;
 	}
 	start[1] = (uint32_t)join(start[0], hash);
+	if (speaker == SPEAKER_MODEL) {
+		outline->answer_count += !outline->answer_count || outline->answered < outline->message_count;
+		outline->answered = outline->message_count + 1;
+		if (outline->answer_count == 1)
+			outline->first_answer = join(outline->first_answer, hash);
+	}
 	outline->message_count++;
-	if (speaker == SPEAKER_MODEL)
-		add_answer(walk->json, message, outline);
 	if (outline->answer_count)
 		outline->later_bytes += json_raw(walk->json, message).size;
 	else if (speaker == SPEAKER_USER)
@@ -195,7 +172,7 @@ static void add_message(struct walk *walk, json_ref message, struct prompt_outli
 struct prompt_outline prompt_outline_read(const struct json_parser *json, json_ref messages, uint32_t *starts)
 {
 	struct prompt_outline outline = {.starts = starts};
-	struct walk walk = {json, JSON_NONE, false};
+	struct walk walk = {json, JSON_NONE};
 	json_ref mark = json_member(json, 0, SLICE("cache_control"));
 
 	starts[0] = 0;

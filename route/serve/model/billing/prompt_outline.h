@@ -10,9 +10,9 @@
 /* Leading system and developer messages count as the system prompt, and not among the messages. */
 struct prompt_outline {
 	uint64_t tools, system, parameters;
-	uint64_t opening;      /* the user's messages before the model's first answer */
-	uint64_t first_answer; /* without its thoughts, which clients drop later */
-	uint32_t *starts;      /* [n]: the first n messages */
+	uint64_t opening; /* the user's messages before the model's first answer */
+	uint64_t first_answer;
+	uint32_t *starts; /* [n]: the first n messages */
 	uint32_t message_count;
 	uint32_t answer_count; /* neighbouring messages of the model are one answer */
 	uint32_t answered;     /* the messages up to the end of the last answer */
@@ -22,10 +22,5 @@ struct prompt_outline {
 
 /* `messages` is a list. `starts` has room for one more hash than it has elements. */
 struct prompt_outline prompt_outline_read(const struct json_parser *json, json_ref messages, uint32_t *starts);
-
-/* The two twins that hash a text of at least PROMPT_LONG_TEXT_BYTES. The first uses AVX2 where it can. */
-enum { PROMPT_LONG_TEXT_BYTES = 128 };
-uint64_t prompt_hash_long(struct slice text, uint64_t seed);
-uint64_t prompt_hash_long_plain(struct slice text, uint64_t seed);
 
 #endif

@@ -3,7 +3,6 @@
 
 #include "route/content/memo/memo.h"
 #include "route/serve/model/billing/prompt_miss.h"
-#include "route/serve/model/billing/prompt_outline.h"
 
 #define MISS_TEST(test) MISS_TEST_WITH(test, "")
 #define MISS_TEST_WITH(test, yaml) cmocka_unit_test_prestate_setup_teardown(test, open_turns, close_turns, yaml)
@@ -23,6 +22,8 @@
 	"{'model':'opus','max_tokens':9,'system':[{'type':'text','text':'x-anthropic-billing-header: " build           \
 	"'},{'type':'text','text':'$'}],'messages':[{'role':'user','content':'Go'}" MODEL("One") messages              \
 		",{'role':'user','content':" MARKED("On", ttl) "}]}"
+#define TEN "0123456789"
+#define HUNDRED TEN TEN TEN TEN TEN TEN TEN TEN TEN TEN
 #define HOUR ",'ttl':'1h'"
 
 enum { FILL_BYTES = 9000 };
@@ -35,7 +36,7 @@ static int open_turns(void **state)
 {
 	int rc = fixture_open(state);
 
-	calls.worker.services->prompt_turns = memo_open_for(PROMPT_MISS_KEPT_S);
+	calls.worker.services->prompt_turns = memo_open();
 	return rc;
 }
 
@@ -103,7 +104,7 @@ static unsigned turn(const char *form, unsigned prompt, unsigned read)
 static void forget(void)
 {
 	memo_close(calls.worker.services->prompt_turns);
-	calls.worker.services->prompt_turns = memo_open_for(PROMPT_MISS_KEPT_S);
+	calls.worker.services->prompt_turns = memo_open();
 }
 
 SPEC(the_first_reason_that_applies_is_told)
@@ -243,21 +244,19 @@ SPEC(a_workspace_that_keeps_no_conversations_has_no_misses)
 	assert_int_equal(turn(GPT("", THREE), 11000, 0), MISS_NONE);
 }
 
-SPEC(every_byte_of_a_long_text_counts_in_both_twins)
+SPEC(every_byte_of_a_long_text_counts)
 {
-	char text[3 * PROMPT_LONG_TEXT_BYTES];
+	enum { TEXT_BYTES = 300 };
+	char form[] = GPT(",'tools':[{'type':'function','function':{'name':'f','description':'" HUNDRED HUNDRED HUNDRED
+			  "'}}]",
+		TWO);
+	char *text = strstr(form, HUNDRED);
 
-	memset(text, 'x', sizeof(text));
-	for (size_t size = PROMPT_LONG_TEXT_BYTES; size <= sizeof(text); size++) {
-		const uint64_t before = prompt_hash_long(slice_of(text, size), 1);
-
-		for (size_t at = 0; at < size; at++) {
-			text[at]++;
-			assert_int_not_equal(prompt_hash_long(slice_of(text, size), 1), before);
-			assert_int_equal(prompt_hash_long(slice_of(text, size), 1),
-				prompt_hash_long_plain(slice_of(text, size), 1));
-			text[at]--;
-		}
+	turn(form, 10000, 9000);
+	for (size_t at = 0; at < TEXT_BYTES; at++) {
+		text[at]++;
+		assert_int_equal(turn(form, 10000, 4500), MISS_TOOLS_CHANGED);
+		turn(form, 10000, 9000);
 	}
 }
 
@@ -276,7 +275,7 @@ int misses_tests(void)
 			a_conversation_is_known_by_key_person_run_and_first_answer, "- { name: other, secret: other }"),
 		MISS_TEST_WITH(a_workspace_that_keeps_no_conversations_has_no_misses,
 			"workspaces: [{ id: default, retention: { conversation_store: false } }]"),
-		cmocka_unit_test(every_byte_of_a_long_text_counts_in_both_twins),
+		MISS_TEST(every_byte_of_a_long_text_counts),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

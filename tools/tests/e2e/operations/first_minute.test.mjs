@@ -157,7 +157,6 @@ const tests = {
       assert.equal((await post(user, "/v1/chat/completions", chat("demo"), { key })).status, 200, lines[0]);
     }
     await gateway.stop();
-    assert.match((await user.tollgate("check")).stderr, /^tollgate.secrets.env:3:1: warning: this line is ignored, since line 2 sets TOLLGATE_APP_KEY$/m);
     for (const [lines, said] of [
       [[master, "TOLLGATE_APP_KEY='two words'"], /^tollgate.secrets.env:2:1: TOLLGATE_APP_KEY is invalid \(expected .* without spaces\)\n/],
       [[master, `TOLLGATE_APP_KEY=${"x".repeat(300)}`], /^tollgate.secrets.env:2:1: TOLLGATE_APP_KEY is invalid/],
