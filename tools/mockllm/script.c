@@ -17,7 +17,7 @@ enum { SCRIPT_BYTES = 65536, STEPS_MAX = 128, BYTES_PER_TOKEN = 4 };
 struct step {
 	regex_t when;
 	char *tool; /* NULL: the step is text */
-	char *content;
+	char *content, *space;
 	bool is_object;
 	int64_t thinking_tokens;
 };
@@ -69,6 +69,7 @@ static const char *read_step(struct mock_script *script, const struct json_parse
 	if (!compiled)
 		return "expected a regular expression in `when`";
 	step->tool = copy(tool);
+	step->space = copy(mock_string(p, object, "namespace"));
 	step->content = copy(mock_text(p, content));
 	step->is_object = json_type(p, content) == JSON_OBJECT;
 	script->count++;
@@ -112,6 +113,7 @@ void mock_script_free(struct mock_script *script)
 		regfree(&script->steps[i].when);
 		free(script->steps[i].tool);
 		free(script->steps[i].content);
+		free(script->steps[i].space);
 	}
 	free(script);
 }
@@ -175,6 +177,7 @@ static bool plan_call(struct mock_turn *turn, const struct step *step, const str
 	if (tool == JSON_NONE)
 		return false;
 	turn->tool = mock_string(p, tool, "name");
+	turn->space = slice_of_string(step->space);
 	turn->kind = mock_find(p, tool, "?type=custom.format") == JSON_NONE ? MOCK_TURN_CALL : MOCK_TURN_CUSTOM_CALL;
 	if (step->is_object || turn->kind == MOCK_TURN_CUSTOM_CALL)
 		return true;

@@ -6,6 +6,7 @@
  *   text             what the model says; or
  *   tool, input      what it calls: a shell pattern for the name of a tool that the request must offer, and an object
  *                    of arguments. A string is the input of a custom tool, or else the function's first argument.
+ *   namespace        of that tool, which the call then names
  *   thinking_tokens  how long it reasons before that, unseen
  *
  * "$1" in `text` and `input` stands for the first group of `when`. A request must first pass the provider's usual
@@ -30,7 +31,7 @@ enum mock_turn_kind {
 /* What a step produces for one request. */
 struct mock_turn {
 	enum mock_turn_kind kind;
-	struct slice tool;
+	struct slice tool, space; /* the second is its namespace; NULL data: none */
 	struct slice content; /* the text, the arguments or the input; not escaped */
 	bool thinks;
 	uint64_t input_tokens, cached_tokens, written_tokens; /* the first includes the others */

@@ -159,6 +159,10 @@ static void write_value(struct writer *w, char letter)
 		break;
 	case 'n':
 		text_json(&w->t, w->turn->tool);
+		if (w->turn->space.data) {
+			text_literal(&w->t, ",\"namespace\":");
+			text_json(&w->t, w->turn->space);
+		}
 		break;
 	case 'q':
 		text_u64(&w->t, w->c->events.sequence++);

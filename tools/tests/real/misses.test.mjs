@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import http from "node:http";
-import { CLAUDE, CODEX_6, costOf } from "./cast.mjs";
+import { CLAUDE, CODEX as OLDER_CODEX, CODEX_6, costOf } from "./cast.mjs";
 import { work } from "./desk.mjs";
 
 const FILES = Object.fromEntries([0, 1, 2, 3, 4, 5].map((i) => [`part${i}`, `${`Line of part ${i}, which goes on for a while.\n`.repeat(200)}~${i}~\n`]));
@@ -15,17 +15,20 @@ const secondTask = (agent) => [reads(agent, "Read on", 2), step("~2~", { text: "
 
 const CLAUDE_CODE = {
   ...CLAUDE, options: "", model: "claude-opus-5-5", provider: "anthropic", fallback: "anthropic/claude-opus-5-6",
-  readOn: (options = "") => `claude -p --continue --allowedTools=Bash ${options} 'Read on.'`, otherTools: "--disallowedTools=Write",
+  readOn: (options = "") => `claude -p --continue --allowedTools=Bash ${options} 'Read on.'`,
 };
 const CODEX = {
   ...CODEX_6, options: "", model: "gpt-6.3-astra", provider: "openai", fallback: "openai/gpt-5.5",
-  readOn: (options = "") => `codex exec --sandbox workspace-write ${options} resume --last 'Read on.'`, otherTools: "-c features.goals=false",
+  readOn: (options = "") => `codex exec --sandbox workspace-write ${options} resume --last 'Read on.'`,
 };
+// For its newest models, Codex appends a change of its tools to the conversation, which loses nothing.
+const GPT_5 = "--model gpt-5.5 -c web_search=disabled", CODEX_5 = { ...CODEX, ...OLDER_CODEX, options: GPT_5 };
 
 async function misses(build, task) {
   const result = await work(build, { files: FILES, cachesPrompts: true, ...task });
+  (await import("node:fs")).writeFileSync(`/tmp/misses-last-${task.script.length}.json`, JSON.stringify(result.lastRequest)); // DEBUG
   const { agent: { code, stdout, stderr }, bill } = result, receipts = result.receipts.filter(({ api }) => !api.includes("count"));
-  const told = `${stdout}${stderr.slice(-2000)}\n${bill.map((line) => JSON.stringify(line)).join("\n")}\n${receipts.map((each) => each.prompt_cache.miss)}`;
+  const told = `${stdout}${stderr.slice(-500)}\n${bill.map((line) => JSON.stringify(line)).join("\n")}\n${receipts.map((each) => each.prompt_cache.miss)}`;
   assert.ok(code === 0 && stdout.includes("Goodbye."), told);
   assert.deepEqual([...new Set(receipts.map(({ status }) => status))], [200], told);
   return { bill, receipts, told, found: receipts.flatMap(({ prompt_cache: { miss } }, at) => miss ? [[at, miss]] : []) };
@@ -69,7 +72,7 @@ async function fallsBack(build, agent) {
   }
 }
 
-// Two subagents work at once. Later steps of a script win, so each conversation goes by what it alone has read.
+// Later steps of a script win, so each conversation goes by what it alone has read.
 const CLAUDE_TASK = {
   ...CLAUDE_CODE, options: "--allowedTools=Agent", after: `claude -p --continue /compact\n${CLAUDE_CODE.readOn()}`,
   script: [
@@ -82,16 +85,24 @@ const CLAUDE_TASK = {
     step("create a detailed summary", { text: "<summary>The parts go on.</summary>" }), ...secondTask(CLAUDE)],
 };
 
+// The subagent is a fork, and so shares its first answer with its parent.
 const CODEX_TASK = {
-  ...CODEX,
-  script: [...firstTask(CODEX), ...secondTask(CODEX)], after: CODEX.readOn(),
+  ...CODEX, options: "-c model_auto_compact_token_limit=21000",
+  script: [
+    reads(CODEX, "Copy the address", 0),
+    step("~0~", { tool: "spawn_agent", namespace: "collaboration", input: { task_name: "reader", message: "Look at part three." } }),
+    step('part three\\.\\\\"', { tool: "wait_agent", namespace: "collaboration", input: { timeout_ms: 120000 } }),
+    reads(CODEX, 'part three\\."', 3), step("~3~", { text: "Three is seen." }),
+    reads(CODEX, "Three is seen", 1), reads(CODEX, "~1~", 4), reads(CODEX, "~4~", 5),
+    step("CHECKPOINT COMPACTION", { text: "Handed over." }), reads(CODEX, "Handed over", 2), step("~2~", { text: "Goodbye." })],
 };
 
 const cases = [
   ["Claude Code misses nothing with subagents and a compaction", (build) => isUndisturbed(build, CLAUDE_TASK)],
   ["Codex misses nothing with subagents and a compaction", (build) => isUndisturbed(build, CODEX_TASK)],
+  ...[[CLAUDE_CODE, "--disallowedTools=Write"], [CODEX_5, `${GPT_5} -c features.view_image=false`]].map(([agent, options]) =>
+    [`${agent.heading} misses after its tools change`, (build) => missesOnce(build, agent, "tools_changed", { after: agent.readOn(options) })]),
   ...[CLAUDE_CODE, CODEX].flatMap((agent) => [
-    [`${agent.heading} misses after its tools change`, (build) => missesOnce(build, agent, "tools_changed", { after: agent.readOn(agent.otherTools) })],
     [`${agent.heading} misses after a pause`, (build) =>
       missesOnce(build, agent, "expired", { skipsTime: true, after: `echo +400 >~/later && mv ~/later ~/clock\n${agent.readOn()}` })],
     [`${agent.heading} misses after a fallback`, (build) => fallsBack(build, agent)]]),

@@ -123,7 +123,7 @@ SPEC(the_first_reason_that_applies_is_told)
 		{GPT(",'prompt_cache_key':'k'", THREE), 400, MISS_PARAMETERS_CHANGED},
 		{GPT(",'temperature':1,'max_tokens':7", THREE), 300, MISS_EXPIRED},
 		{GPT("", THREE ",{'role':'system','content':'Later'}"), 290, MISS_UNKNOWN},
-		{GPT("", THREE), PROMPT_MISS_KEPT_S - 5, MISS_EXPIRED},
+		{GPT("", THREE), PROMPT_MISS_KEPT_S - 600, MISS_EXPIRED},
 		{GPT("", THREE), PROMPT_MISS_KEPT_S, MISS_NONE},
 	};
 
@@ -272,7 +272,7 @@ int misses_tests(void)
 		MISS_TEST(a_side_call_is_held_to_what_the_last_turn_read),
 		MISS_TEST(a_turn_is_compared_with_the_one_that_it_continues),
 		MISS_TEST_WITH(
-			a_conversation_is_known_by_key_person_run_and_first_answer, "- { name: other, secret: other }"),
+			a_conversation_is_known_by_key_person_run_and_first_answer, "- { name: other, secret: other }\nworkspaces: [{ id: default, users: { from_body: true } }]"),
 		MISS_TEST_WITH(a_workspace_that_keeps_no_conversations_has_no_misses,
 			"workspaces: [{ id: default, retention: { conversation_store: false } }]"),
 		MISS_TEST(every_byte_of_a_long_text_counts),

@@ -163,8 +163,8 @@ const tests = {
       [["TOLLGATE_APP_KEY=a", "", "TOLLGATE_MASTER_KEY=short"], /^tollgate.secrets.env:3:1: TOLLGATE_MASTER_KEY is invalid \(expected 16..256 bytes\)\n/],
     ]) {
       written(...lines);
-      const { code, stderr } = await user.tollgate("check");
-      assert.deepEqual([code, said.test(stderr), /tollgate.yaml:\d|two words|short/.test(stderr)], [1, true, false], stderr);
+      const { code, stdout } = await user.tollgate("check");
+      assert.deepEqual([code, said.test(stdout), /tollgate.yaml:\d|two words|short/.test(stdout)], [1, true, false], stdout);
     }
   },
 
