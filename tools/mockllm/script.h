@@ -32,7 +32,7 @@ enum mock_turn_kind {
 struct mock_turn {
 	enum mock_turn_kind kind;
 	struct slice tool, space; /* the second is its namespace; NULL data: none */
-	struct slice content; /* the text, the arguments or the input; not escaped */
+	struct slice content;     /* the text, the arguments or the input; not escaped */
 	bool thinks;
 	uint64_t input_tokens, cached_tokens, written_tokens; /* the first includes the others */
 	uint64_t output_tokens, thinking_tokens;              /* likewise */

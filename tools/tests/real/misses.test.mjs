@@ -26,7 +26,6 @@ const GPT_5 = "--model gpt-5.5 -c web_search=disabled", CODEX_5 = { ...CODEX, ..
 
 async function misses(build, task) {
   const result = await work(build, { files: FILES, cachesPrompts: true, ...task });
-  (await import("node:fs")).writeFileSync(`/tmp/misses-last-${task.script.length}.json`, JSON.stringify(result.lastRequest)); // DEBUG
   const { agent: { code, stdout, stderr }, bill } = result, receipts = result.receipts.filter(({ api }) => !api.includes("count"));
   const told = `${stdout}${stderr.slice(-500)}\n${bill.map((line) => JSON.stringify(line)).join("\n")}\n${receipts.map((each) => each.prompt_cache.miss)}`;
   assert.ok(code === 0 && stdout.includes("Goodbye."), told);

@@ -15,6 +15,7 @@
 #define THREE TWO MODEL("Two") USER("On")
 #define FOUR THREE MODEL("Three") USER("On")
 #define GPT(more, messages) "{'model':'gpt'" more ",'messages':[" SYSTEM messages "]}"
+#define AT_A ",'x-routing-hints':{'exclude_providers':['b']}"
 #define TOOLS ",'tools':[{'type':'function','function':{'name':'f'}}]"
 
 #define MARKED(text, ttl) "[{'type':'text','text':'" text "','cache_control':{'type':'ephemeral'" ttl "}}]"
@@ -129,7 +130,7 @@ SPEC(the_first_reason_that_applies_is_told)
 
 	for (size_t i = 0; i < COUNT(rows); i++) {
 		forget();
-		ask("free", "", GPT(",'x-routing-hints':{'exclude_providers':['b']}", TWO));
+		ask("free", "", GPT(AT_A, TWO));
 		assert_int_equal(answer((struct use){.prompt = 10000}), MISS_NONE);
 		advance_ms(rows[i].pause_s * UINT64_C(1000));
 		ask("free", "", rows[i].next);
@@ -226,12 +227,12 @@ SPEC(a_conversation_is_known_by_key_person_run_and_first_answer)
 		{"free", {"", ""}, GPT("", USER("Go") MODEL("Uno") USER("On") MODEL("Two") USER("On")), MISS_NONE},
 		{"free", {"", ""}, GPT("", USER("Do") MODEL("One") USER("On") MODEL("Two") USER("On")), MISS_NONE},
 		{"free", {"x-gateway-run: a\n", "x-gateway-run: a\n"},
-			GPT("", USER("Do") MODEL("One") USER("On") MODEL("Two") USER("On")), MISS_MESSAGES_CHANGED},
+			GPT(AT_A, USER("Do") MODEL("One") USER("On") MODEL("Two") USER("On")), MISS_MESSAGES_CHANGED},
 	};
 
 	for (size_t i = 0; i < COUNT(rows); i++) {
 		forget();
-		ask("free", rows[i].runs[0], GPT("", TWO));
+		ask("free", rows[i].runs[0], GPT(AT_A, TWO));
 		answer((struct use){.prompt = 10000});
 		ask(rows[i].key, rows[i].runs[1], rows[i].next);
 		assert_int_equal(answer((struct use){.prompt = 11000}), rows[i].miss);
@@ -271,8 +272,8 @@ int misses_tests(void)
 		MISS_TEST(the_second_turn_is_compared_with_its_own_first),
 		MISS_TEST(a_side_call_is_held_to_what_the_last_turn_read),
 		MISS_TEST(a_turn_is_compared_with_the_one_that_it_continues),
-		MISS_TEST_WITH(
-			a_conversation_is_known_by_key_person_run_and_first_answer, "- { name: other, secret: other }\nworkspaces: [{ id: default, users: { from_body: true } }]"),
+		MISS_TEST_WITH(a_conversation_is_known_by_key_person_run_and_first_answer,
+			"- { name: other, secret: other }\nworkspaces: [{ id: default, users: { from_body: true } }]"),
 		MISS_TEST_WITH(a_workspace_that_keeps_no_conversations_has_no_misses,
 			"workspaces: [{ id: default, retention: { conversation_store: false } }]"),
 		MISS_TEST(every_byte_of_a_long_text_counts),

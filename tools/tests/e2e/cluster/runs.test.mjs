@@ -41,6 +41,9 @@ const tests = {
     assert.deepEqual(spend.data.map(({ run, spend_usd: usd }) => [run, tokensOf(usd)]), [["money", provider.billedTokens], ["calls", 2000]]);
     const { body: receipts } = await nodes[2].admin("GET", "/admin/receipts?run=calls&status=200");
     assert.equal(receipts.data.length, 20);
+    const { body: runs } = await nodes[2].admin("GET", "/admin/runs?status=200");
+    assert.deepEqual(runs.data.map(({ name }) => name), ["money", "calls"]);
+    assert.deepEqual([runs.data[1].requests, runs.data[1].first.timestamp], [20, receipts.data.at(-1).timestamp]);
   }),
 
   "a node that is upgraded or dies takes nothing of a run with it": inCluster(async ({ nodes: [first, second, third] }, provider) => {

@@ -80,7 +80,7 @@ keys:
   };
 }
 
-const get = async (world, target) => (await fetch(world.base + target, { headers: { authorization: `Bearer ${KEY}` } })).json();
+const get = async (world, target, key = KEY) => (await fetch(world.base + target, { headers: { authorization: `Bearer ${key}` } })).json();
 const ask = async (world, model, more, key) => (await post(world, "/v1/chat/completions", chat(model, more), { key })).json();
 const summary = async (...question) => (await ask(...question))["x-llm-gateway"];
 const listed = async (world) => (await get(world, "/v1/models")).data.map(({ id }) => id);
@@ -118,6 +118,15 @@ const tests = {
     const { candidates } = (await get(world, `/v1/receipts/${id}`)).routing;
     assert.ok(candidates.length > 0);
     assert.deepEqual(candidates.filter(({ model }) => !ids.includes(model)), []);
+  },
+
+  async "a quality that nobody knows is shown so, and is why auto has no candidate"(world) {
+    const known = Object.fromEntries((await get(world, "/admin/models", MASTER_KEY)).data.map((model) => [model.id, model.quality_known]));
+    assert.deepEqual([known["openai/gpt-4o-mini"], known["openai/gpt-next"]], [true, false]);
+    for (const [models, said] of [[["openai/gpt-next"], /their quality is not known/], [["nobody/*"], /may use no model here/]]) {
+      const { secret } = await (await post(world, "/admin/keys", { name: "narrow-auto", models }, { key: MASTER_KEY })).json();
+      assert.match((await (await post(world, "/v1/chat/completions", chat("auto"), { key: secret })).json()).error.message, said);
+    }
   },
 
   async "the list tells price, hosted name and allowance"(world) {
