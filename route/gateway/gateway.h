@@ -38,6 +38,7 @@ struct gateway {
 	struct exporter *exporter;
 	struct mcp_registry *mcp_registry; /* NULL: no MCP project is served */
 	struct watch *watch; /* NULL: no reminders are sent */
+	uint64_t next_alerts_ns; /* when the tenancy's thread looks for outages again */
 };
 
 /*

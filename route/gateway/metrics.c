@@ -11,6 +11,7 @@
 #include "route/content/semantic/semantic.h"
 #include "route/serve/proxy/proxy.h"
 #include "route/serve/mcp_servers/servers.h"
+#include "route/serve/local/pages.h"
 #include "route/serve/request/held.h"
 #include "route/serve/request/authenticate.h"
 #include "route/serve/request/respond.h"
@@ -208,27 +209,20 @@ static void print_metrics(const struct request *request, struct text *text)
 			"Log records lost: too many at once, or not writable.", log_dropped(gateway->log));
 }
 
-static void refuse(struct request *request, unsigned status, struct slice code, struct slice message)
-{
-	const struct api_error error = api_error_of(status, code, message, SLICE_NONE);
-
-	request_refuse(request, &error);
-}
-
 static void page_metrics(struct request *request)
 {
 	const struct telemetry_settings *telemetry = &request->settings->telemetry;
 	struct slice token = slice_of_string(telemetry->metrics_token);
 
 	if (!telemetry->metrics)
-		refuse(request, 404, SLICE("metrics_off"),
-			SLICE("Metrics are turned off in the configuration (telemetry.metrics)."));
+		page_refuse(request, 404, SLICE("metrics_off"),
+			SLICE("Metrics are turned off in the configuration (telemetry.metrics)."), SLICE_NONE);
 	else if (telemetry->metrics_on == METRICS_ON_ADMIN && !request->on_admin_listener)
-		refuse(request, 404, SLICE("metrics_off"),
-			SLICE("Metrics are served on admin.address alone (telemetry.metrics_on)."));
+		page_refuse(request, 404, SLICE("metrics_off"),
+			SLICE("Metrics are served on admin.address alone (telemetry.metrics_on)."), SLICE_NONE);
 	else if (token.size && !same_secret(key_presented(&request->http->head), token))
-		refuse(request, 401, SLICE("invalid_api_key"),
-			SLICE("Send telemetry.metrics_token as 'Authorization: Bearer TOKEN'."));
+		page_refuse(request, 401, SLICE("invalid_api_key"),
+			SLICE("Send telemetry.metrics_token as 'Authorization: Bearer TOKEN'."), SLICE_NONE);
 	else
 		request_answer_printed(request, SLICE("text/plain; version=0.0.4; charset=utf-8"), print_metrics);
 }

@@ -85,6 +85,15 @@ static struct log *log_of(void *context)
 	return ((struct gateway *)context)->log;
 }
 
+/* The first shard sends them, so what holds at the start waits for the shards. */
+static void tell_alerts(struct gateway *gateway, struct shard *shard, const struct snapshot *current)
+{
+	if (!gateway_shard_at(gateway, 0))
+		return;
+	gateway->next_alerts_ns = shard_now_ns(shard) + NS_PER_S;
+	watch_outages(gateway->watch, shard, current->deployments, gateway->services.node);
+}
+
 static void run_tick(void *context, struct shard *shard, struct settings_ref *current)
 {
 	struct gateway *gateway = context;
@@ -95,6 +104,8 @@ static void run_tick(void *context, struct shard *shard, struct settings_ref *cu
 			      snapshot_of(current)->limits},
 		shard);
 	limit_book_store(gateway->limits, gateway->services.store, shard);
+	if (current->settings->telemetry.alerts.webhook_url && gateway->next_alerts_ns <= shard_now_ns(shard))
+		tell_alerts(gateway, shard, snapshot_of(current));
 	if (CONFIG(MCP_GATEWAY))
 		accounts_tick(gateway->services.accounts, shard, snapshot_of(current));
 	if (gateway->services.weekly)

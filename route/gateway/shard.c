@@ -449,7 +449,8 @@ int gateway_shard_open(struct gateway_shard **gateway_shard, struct gateway *gat
 		.shard = shard,
 		.tenancy = &gs->tenancy,
 		.limits = &gs->limits,
-		.health = &gs->health};
+		.health = &gs->health,
+		.webhooks = &gs->webhooks};
 	timer_init(&gs->second, second_expired);
 	err = open_parts(gs, snapshot->settings, why, why_bytes);
 	if (err)

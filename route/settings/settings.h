@@ -63,6 +63,7 @@ enum metrics_on { METRICS_ON_ALL, METRICS_ON_ADMIN };
 enum { OTLP_TEXT_BYTES_MAX = 2048 }; /* of the endpoint, of the headers and of the resource's attributes */
 
 struct telemetry_settings {
+	struct alert_settings alerts; /* the top-level section */
 	bool metrics;
 	enum metrics_on metrics_on;
 	char *metrics_token; /* NULL: none is needed */

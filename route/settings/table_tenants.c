@@ -163,8 +163,15 @@ static const struct schema_field alert_fields[] = {
 		"The percentage of a budget that must be spent for an alert to be sent."),
 	ROW_URL("webhook_url", struct workspace_settings, alert_webhook_url,
 		"Where alerts are posted. Unset: nowhere."),
+	ROW_BOOL("people", struct workspace_settings, alerts_people, "true",
+		"Whether this webhook also gets the alerts about people's budgets."), /* last: tenant_print_row() */
 };
 static const struct schema alert_schema = SCHEMA(alert_fields);
+
+static const struct schema_field alert_webhook_fields[] = {
+	ROW_URL("webhook_url", struct alert_settings, webhook_url, "Where alerts are posted. Unset: nowhere."),
+};
+const struct schema alert_webhook_schema = SCHEMA(alert_webhook_fields);
 
 #define KEPT_BYTES_MAX INT64_C(1000000000000000)
 #define ROW_KEPT_NUMBER(n, m, hi, d, says) ROW_INT(n, struct workspace_settings, m, 1, hi, d, says)
@@ -183,7 +190,7 @@ static const struct schema_field retention_fields[] = {
 	ROW_KEPT_NUMBER("kept_bytes", kept_bytes, KEPT_BYTES_MAX, "1073741824",
 		"The maximum size of all stored responses, sessions, idempotent responses and prompts. The oldest are "
 		"deleted first."),
-	ROW_KEPT(client_addresses, "true", "Whether new receipts hold the client's address."),
+	ROW_KEPT(client_addresses, "true", "Whether new receipts hold the client's address."), /* last, likewise */
 };
 static const struct schema retention_schema = SCHEMA(retention_fields);
 
@@ -337,6 +344,11 @@ static const struct schema_field team_fields[] = {
 		.offset = offsetof(struct team_settings, users),
 		.object = &team_user_schema,
 		.meaning = "The default for each [end user](../budgets.md#end-users) who calls with one of its keys."},
+	{.name = "alerts",
+		.type = SCHEMA_OBJECT,
+		.offset = offsetof(struct team_settings, alerts),
+		.object = &alert_webhook_schema,
+		.meaning = "[Alerts](budgets.md#alerts) about the team, its keys and its people."},
 };
 const struct schema team_schema = SCHEMA(team_fields);
 

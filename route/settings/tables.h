@@ -135,6 +135,7 @@ extern const char *const admin_role_names[], *const prompt_cache_names[];
 	ROW_BOOL("tpm_counts_cached", s, m, "true", "Whether `tpm` counts the tokens that the provider reads from its cache.")
 bool reserve_output_is_set(const struct schema_walk *walk, const struct config_node *budget, uint32_t tokens, bool said);
 
+extern const struct schema alert_webhook_schema;
 #define ROW_PART(n, part, ...)                                                                                         \
 	{                                                                                                              \
 		.name = (n), .type = SCHEMA_OBJECT, .object = &(part), .meaning = "" __VA_ARGS__                       \

@@ -8,6 +8,7 @@
 #include "route/types/guardrails.h"
 #include "route/types/preferences.h"
 #include "route/types/prompt_cache.h"
+#include "route/types/webhook.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -100,9 +101,6 @@ struct plan_settings {
 	struct limit_settings limits;
 };
 
-/* A guarded webhook was set through the admin API and must obey webhook_rule.h. A legacy one was stored by 0.1.0. */
-enum webhook_source { WEBHOOK_DECLARED, WEBHOOK_GUARDED, WEBHOOK_LEGACY };
-
 struct workspace_settings {
 	bool built_in; /* This is the implicit workspace `default`. */
 	char *id, *display_name, *plan;
@@ -122,6 +120,7 @@ struct workspace_settings {
 	int64_t auto_reload_threshold_nusd, auto_reload_amount_nusd; /* -1: none */
 	char *auto_reload_webhook_url;
 	enum webhook_source alert_webhook_source, auto_reload_webhook_source;
+	bool alerts_people; /* its webhook also gets the alerts about people */
 	bool alert_webhook_url_from_variable, auto_reload_webhook_url_from_variable;
 	enum prompt_cache prompt_cache;
 	struct cache_overrides cache;
@@ -134,6 +133,7 @@ struct team_settings {
 	struct budget_settings budget;
 	struct limit_settings limits;
 	struct strings models;
+	struct alert_settings alerts;
 	struct team_user_settings {
 		struct budget_settings budget;
 		struct limit_settings limits;

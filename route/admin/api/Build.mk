@@ -10,6 +10,7 @@ obj-y += content.o
 obj-y += deployments.o
 obj-y += drain.o
 obj-y += guardrails.o
+obj-y += key_lookup.o
 obj-y += live.o
 obj-y += me.o
 obj-y += models.o

@@ -12,6 +12,7 @@ const struct route *const admin_routes[] = {
 	admin_deployments_routes,
 	admin_drain_routes,
 	admin_guardrails_routes,
+	admin_key_lookup_routes,
 	admin_live_routes,
 	admin_me_routes,
 	admin_models_routes,

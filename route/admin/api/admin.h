@@ -27,6 +27,7 @@ extern const struct route admin_content_routes[];
 extern const struct route admin_deployments_routes[];
 extern const struct route admin_drain_routes[];
 extern const struct route admin_guardrails_routes[];
+extern const struct route admin_key_lookup_routes[];
 extern const struct route admin_live_routes[];
 extern const struct route admin_me_routes[];
 extern const struct route admin_models_routes[];
@@ -70,6 +71,12 @@ void admin_change_file(struct request *request, struct file_change *change);
 
 /* Whether the caller's bounds reach so far into a tenant that they can see. False: refused with 403. */
 bool admin_reaches(struct request *request, enum tenant_kind kind, const void *item, enum reach needed);
+
+void admin_print_deployments_down(const struct request *request, struct text *json); /* a member of the status */
+
+/* Parses the body into the worker's view. False: it is no object, and was refused with `expected`, or a default for
+ * NULL. */
+bool admin_read_object(struct request *request, const char *expected);
 
 bool admin_has_options(struct slice body); /* true unless empty or {} */
 void admin_audit(struct request *request);

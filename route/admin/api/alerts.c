@@ -25,6 +25,7 @@ static void print_row(
 	json_put_object(json, NULL);
 	json_put_string(json, "workspace", workspace->id);
 	json_put_u64(json, "threshold_percent", workspace->alert_threshold_percent);
+	json_put_bool(json, "people", workspace->alerts_people);
 	text_literal(json, ",\"webhook_url\":");
 	url_at = json->size;
 	text_json_or_null(json, slice_of_string(url));
@@ -82,16 +83,11 @@ static void admin_alerts_change(struct request *request)
 {
 	struct json_parser *json = request->worker->json;
 	struct slice workspace, body;
-	struct json_error error;
 	json_ref value;
 
-	if (json_parse(json, request->http->body, &error) || json_type(json, 0) != JSON_OBJECT) {
-		request_refuse_invalid(request, SLICE("invalid_json"),
-			SLICE("Send a JSON object: {\"workspace\": \"...\", \"threshold_percent\": 80, "
-			      "\"webhook_url\": \"...\"}."),
-			SLICE_NONE);
+	if (!admin_read_object(request, "Send a JSON object: {\"workspace\": \"...\", \"threshold_percent\": 80, "
+					"\"webhook_url\": \"...\"}."))
 		return;
-	}
 	value = json_member(json, 0, SLICE("workspace"));
 	if (value == JSON_NONE || json_type(json, value) != JSON_STRING || json_string(json, value).size == 0) {
 		request_refuse_invalid(request, SLICE("invalid_value"),

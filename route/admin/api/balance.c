@@ -128,14 +128,8 @@ static bool read_text(struct request *request, struct slice name, size_t bytes_m
 
 static bool read_body(struct request *request, struct ledger_post *post)
 {
-	struct json_error error;
-
-	if (json_parse(request->worker->json, request->http->body, &error) ||
-		json_type(request->worker->json, 0) != JSON_OBJECT) {
-		request_refuse_invalid(request, SLICE("invalid_json"),
-			SLICE("Send a JSON object: {\"amount_usd\": 10, \"reference\": \"...\"}."), SLICE_NONE);
+	if (!admin_read_object(request, "Send a JSON object: {\"amount_usd\": 10, \"reference\": \"...\"}."))
 		return false;
-	}
 	return read_amount(request, &post->amount_nusd) &&
 	       read_text(request, SLICE("note"), LEDGER_NOTE_BYTES_MAX, &post->note) &&
 	       read_text(request, SLICE("reference"), LEDGER_REFERENCE_BYTES_MAX, &post->reference);

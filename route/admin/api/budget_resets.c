@@ -68,12 +68,9 @@ static bool read_body(struct reset *reset)
 				       "/admin/budgets, and its workspace and match where these tell rows apart.";
 	struct request *request = reset->request;
 	struct json_parser *json = request->worker->json;
-	struct json_error error;
 
-	if (json_parse(json, request->http->body, &error) || json_type(json, 0) != JSON_OBJECT) {
-		request_refuse_invalid(request, SLICE("invalid_json"), slice_of_string(expected), SLICE_NONE);
+	if (!admin_read_object(request, expected))
 		return false;
-	}
 	for (json_ref m = json_first(json, 0); m != JSON_NONE; m = json_next(json, m)) {
 		const char **field = field_of(reset, json_key(json, m));
 		struct slice value;

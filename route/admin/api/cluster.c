@@ -76,10 +76,8 @@ struct changing {
 
 static bool refuse(struct request *request, uint16_t status, const char *code, const char *message)
 {
-	struct api_error error = api_error_of(status, slice_of_string(code), slice_of_string(message), SLICE_NONE);
-
 	if (!request->gone)
-		request_refuse(request, &error);
+		page_refuse(request, status, slice_of_string(code), slice_of_string(message), SLICE_NONE);
 	return false;
 }
 

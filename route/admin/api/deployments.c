@@ -11,6 +11,7 @@
 #include "route/routing/deployments/deployment_metrics.h"
 #include "route/routing/deployments/call.h"
 #include "route/routing/deployments/parts.h"
+#include "route/settings/text.h"
 
 static const char *const breaker_names[] = {
 	[BREAKER_CLOSED] = "closed", [BREAKER_OPEN] = "open", [BREAKER_HALF_OPEN] = "half_open"};
@@ -37,15 +38,40 @@ static void add_models(const struct deployment_option *first, struct text *text)
 	text_char(text, ']');
 }
 
-static const char *state_name(const struct deployment_figures *f, const struct token_slot *slot, uint64_t now_ns)
+enum state { STATE_IN_USE, STATE_DISABLED, STATE_COOLING, STATE_NO_CREDENTIAL, STATE_BREAKER_OPEN };
+
+static const char *const state_names[] = {"in_use", "disabled", "cooling", "no_credential", "breaker_open"};
+
+static enum state state_of(const struct deployment_option *use, const struct deployment_figures *f, uint64_t now_ns)
 {
 	if (f->disabled)
-		return "disabled";
-	if (f->rejected_until_ns > now_ns || (slot && token_slot_is_down(slot, now_ns)))
-		return "no_credential";
+		return STATE_DISABLED;
+	if (deployment_lacks_credential(use, f, now_ns))
+		return STATE_NO_CREDENTIAL;
 	if (f->cooling_until_ns > now_ns)
-		return "cooling";
-	return f->breaker == BREAKER_CLOSED ? "in_use" : "breaker_open";
+		return STATE_COOLING;
+	return f->breaker == BREAKER_CLOSED ? STATE_IN_USE : STATE_BREAKER_OPEN;
+}
+
+static void add_history(struct deployment *d, const struct deployment_figures *f, struct text *text)
+{
+	static const char *const names[RECENT_COUNTS] = {"attempts", "failed", "served_elsewhere"};
+	const struct deployment_error error = deployment_last_error(d);
+
+	if (json_put_known(text, "last_error", error.at_ns)) {
+		text_char(text, '{');
+		json_put_string(text, "kind", error.kind);
+		if (json_put_known(text, "status", error.status))
+			text_u64(text, error.status);
+		json_put_text_or_null(text, "cause", receipt_cause_name(error.cause));
+		json_put_time(text, "at", error.at_ns);
+		text_char(text, '}');
+	}
+	print_time_or_null(&(uint64_t){metric_get(&d->errors.since_ns)}, json_put(text, "failing_since"));
+	json_put_object(text, "recent");
+	for (enum recent_count count = 0; count < RECENT_COUNTS; count++)
+		json_put_u64(text, names[count], f->recent[count]);
+	text_char(text, '}');
 }
 
 static void print_deployment(
@@ -60,7 +86,7 @@ static void print_deployment(
 	text_char(text, '{');
 	json_put_string(text, "deployment", d->name);
 	add_models(first_use, text);
-	json_put_string(text, "state", state_name(&f, slot, now_ns));
+	json_put_string(text, "state", state_names[state_of(first_use, &f, now_ns)]);
 	json_put_bool(text, "rejected", f.rejected_until_ns > now_ns);
 	json_put_string(text, "breaker", breaker_names[f.breaker]);
 	json_put_bool(text, "disabled", f.disabled);
@@ -74,6 +100,7 @@ static void print_deployment(
 	json_put_u64(text, "attempts", f.attempts);
 	json_put_u64(text, "failures", f.failures);
 	json_put_u64(text, "breaker_openings", f.openings);
+	add_history(first_use->of, &f, text);
 	if (json_put_known(text, "token", slot))
 		token_print(first_use->credential, now_ns, text);
 	text_char(text, '}');
@@ -88,6 +115,20 @@ static void print_deployments(const struct request *request, struct text *text)
 	while ((use = deployment_walk_next(&walk)))
 		print_deployment(request, use, json_put(text, NULL));
 	text_literal(text, "]}\n");
+}
+
+void admin_print_deployments_down(const struct request *request, struct text *json)
+{
+	struct deployment_walk walk = {.view = request->snapshot->deployments};
+	struct deployment_figures figures;
+
+	json_put_array(json, "deployments_down");
+	for (const struct deployment_option *use; (use = deployment_walk_next(&walk));) {
+		deployment_sum(use->of, request_now_ns(request), &figures);
+		if (state_of(use, &figures, request_now_ns(request)) >= STATE_NO_CREDENTIAL)
+			json_put_string(json, NULL, use->of->name);
+	}
+	text_char(json, ']');
 }
 
 static void admin_deployments(struct request *request)

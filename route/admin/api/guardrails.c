@@ -126,14 +126,10 @@ static void admin_guardrails_test(struct request *request)
 {
 	struct json_parser *json = request->worker->json;
 	const struct key_settings *key;
-	struct json_error error;
 	struct slice text;
 
-	if (json_parse(json, request->http->body, &error) || json_type(json, 0) != JSON_OBJECT) {
-		request_refuse_invalid(
-			request, SLICE("invalid_json"), SLICE("The body is not a JSON object."), SLICE_NONE);
+	if (!admin_read_object(request, NULL))
 		return;
-	}
 	key = bounds_item(
 		request->admin.bounds, request->snapshot->keys, TENANT_KEY, chat_member_text(json, 0, SLICE("key")));
 	text = chat_member_text(json, 0, SLICE("text"));

@@ -436,15 +436,11 @@ static void admin_model_test(struct request *request)
 {
 	struct json_parser *json = request->worker->json;
 	struct provider_test *test;
-	struct json_error error;
 	struct slice name;
 	unsigned provider;
 
-	if (json_parse(json, request->http->body, &error) || json_type(json, 0) != JSON_OBJECT) {
-		request_refuse_invalid(
-			request, SLICE("invalid_json"), SLICE("The body is not a JSON object."), SLICE_NONE);
+	if (!admin_read_object(request, NULL))
 		return;
-	}
 	provider = find_provider(request->settings, chat_member_text(json, 0, SLICE("provider")));
 	name = chat_member_text(json, 0, SLICE("upstream_model"));
 	if (provider == request->settings->provider_count)

@@ -21,10 +21,8 @@ struct rehome {
 
 static bool refuse(struct request *request, uint16_t status, struct slice code, const char *message, struct slice param)
 {
-	struct api_error error = api_error_of(status, code, slice_of_string(message), param);
-
 	if (!request->gone)
-		request_refuse(request, &error);
+		page_refuse(request, status, code, slice_of_string(message), param);
 	return false;
 }
 

@@ -70,6 +70,7 @@ static void print_status(const struct request *request, struct text *text)
 		return;
 	}
 	print_totals(services, text);
+	admin_print_deployments_down(request, text);
 	print_store(services, text);
 	weekly_print_status(services->weekly, text);
 	text_literal(text, ",\"unrestricted_webhooks\":[");

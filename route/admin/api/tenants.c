@@ -24,6 +24,18 @@ bool admin_reaches(struct request *request, enum tenant_kind kind, const void *i
 	return false;
 }
 
+bool admin_read_object(struct request *request, const char *expected)
+{
+	struct json_parser *json = request->worker->json;
+	struct json_error error;
+
+	if (json_parse(json, request->http->body, &error) == 0 && json_type(json, 0) == JSON_OBJECT)
+		return true;
+	request_refuse_invalid(request, SLICE("invalid_json"),
+		slice_of_string(expected ? expected : "The body is not a JSON object."), SLICE_NONE);
+	return false;
+}
+
 struct slice admin_with_list(struct request *request, struct slice json, const char *name, struct slice items)
 {
 	const char *end = json.size ? memrchr(json.data, '}', json.size) : NULL;
@@ -296,6 +308,7 @@ const struct route admin_tenants_routes[] = {
 	{TENANT_ROUTE(GET, "/admin/tokens/*", TOKEN, SHOW, VIEW_TOKENS), .bounds = BOUNDS_REFUSED},
 	{TENANT_ROUTE(DELETE, "/admin/tokens/*", TOKEN, REMOVE, CHANGE_TOKENS)},
 	{TENANT_ROUTE(GET, "/admin/personal-keys", PERSONAL_KEY, LIST, VIEW_TENANTS), .bounds = BOUNDS_TENANTS},
+	{TENANT_ROUTE(GET, "/admin/personal-keys/*", PERSONAL_KEY, SHOW, VIEW_TENANTS), .bounds = BOUNDS_TENANTS},
 	{TENANT_ROUTE(DELETE, "/admin/personal-keys/*", PERSONAL_KEY, REMOVE, CHANGE_KEYS), .bounds = BOUNDS_TENANTS},
 	{TENANT_ROUTE(PATCH, "/admin/people/*", PERSON, UPDATE, CHANGE_TEAMS), .bounds = BOUNDS_TENANTS},
 	{ADMIN_ROUTE(HTTP_DELETE, "/admin/people/*", ACTION_CHANGE_TEAMS, unset_person), .subject = TENANT_PERSON,

@@ -18,7 +18,7 @@ static const struct {
 	{unread, GLOBS("listen.*", "admin.*", "data_dir", "disk_reserve_bytes", "durability", "shards", "io", "log.*",
 			 "drain_*", "webhooks.*", "telemetry.*", "receipt_sinks.*", "cluster.*", "providers.base_url",
 			 "providers.api_version", "providers.tls.*", "providers.credentials.organization", "*.alerts.*",
-			 "*.retention.*", "*.auto_reload.*", "*.display_name", "proxy.*", "refusal_note")},
+			 "*.retention.*", "*.auto_reload.*", "*.display_name", "proxy.*", "refusal_note", "alerts.*")},
 	{"What comes before routing stays as it was.",
 		GLOBS("http.*", "lockout.*", "*guardrails.*", "*.allow_ips", "keys.scopes", "keys.expires_at",
 			"identity.*", "keys.client_certificate.*", "*.users.header", "*.users.from_body",

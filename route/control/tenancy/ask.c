@@ -87,8 +87,10 @@ void tenancy_shorten_urls(
 	const struct tenancy_ask *ask, const void *item, bool declared, struct text *json, size_t from)
 {
 	enum reach reach = bounds_reach(ask->actor.bounds, ask->kind, item);
+	/* Whoever may change anything of a team may change its only URL. */
+	enum admin_role role = ask->kind == TENANT_TEAM ? ask->actor.role : bounds_role_at(ask->actor.role, reach);
 
-	urls_shorten(json, from, whole_urls_of(bounds_role_at(ask->actor.role, reach), ask->kind, declared));
+	urls_shorten(json, from, whole_urls_of(role, ask->kind, declared));
 }
 
 void tenancy_print_tenant(const struct tenancy *tenancy, enum tenant_kind kind, const void *item,

@@ -469,8 +469,14 @@ static bool guard_webhook(struct draft *d, const char *param, const char *url, c
 		param);
 }
 
-bool draft_guard_webhooks(struct draft *d, struct tenant *after, const struct workspace_settings *before)
+bool draft_guard_webhooks(struct draft *d, struct tenant *after, const void *item_before)
 {
+	const struct workspace_settings *before = item_before;
+	const struct team_settings *team = item_before;
+
+	if (after->kind == TENANT_TEAM) /* no release stored an unguarded one */
+		return guard_webhook(d, "alerts.webhook_url", after->item.team.alerts.webhook_url,
+			team ? team->alerts.webhook_url : NULL, &(bool){true});
 	if (after->kind != TENANT_WORKSPACE)
 		return true;
 	return guard_webhook(d, "alerts.webhook_url", after->item.workspace.alert_webhook_url,

@@ -17,6 +17,7 @@ struct draft {
 	size_t secret_bytes; /* 0: none was made */
 	const void *item;    /* as it will be, for the answer; NULL: draft_commit() chooses */
 	const struct tenant *stored;
+	bool ends_previous_secret; /* the patch of a key says so */
 	bool waits; /* for its patterns: it seems refused, and is worked off anew later */
 };
 
@@ -76,7 +77,7 @@ bool draft_check_patterns(struct draft *draft, struct tenant *tenant);
 bool draft_check_section_patterns(struct draft *draft, struct stored_section *section);
 
 /* Checks the webhooks that a workspace changes, and marks them as guarded in its meta. False: refused. */
-bool draft_guard_webhooks(struct draft *draft, struct tenant *after, const struct workspace_settings *before);
+bool draft_guard_webhooks(struct draft *draft, struct tenant *after, const void *before);
 
 /* Replaces `before` (NULL: new), shown as `item_before`, by `after` (NULL: deleted), which it owns. False: refused. */
 bool draft_commit(struct draft *draft, const char *verb, unsigned status, struct tenant *before,

@@ -237,6 +237,8 @@ void tenant_settle(struct tenant *tenant)
 		workspace->alert_webhook_source = tenant->meta.alert_guarded ? WEBHOOK_GUARDED : WEBHOOK_LEGACY;
 		workspace->auto_reload_webhook_source =
 			tenant->meta.auto_reload_guarded ? WEBHOOK_GUARDED : WEBHOOK_LEGACY;
+	} else if (tenant->kind == TENANT_TEAM) {
+		tenant->item.team.alerts.source = WEBHOOK_GUARDED;
 	} else if (tenant->kind == TENANT_TOKEN) {
 		memcpy(token->secret_sha256, tenant->meta.secret_sha256, sizeof(token->secret_sha256));
 	} else if (tenant->kind == TENANT_PERSONAL_KEY) {
@@ -399,7 +401,7 @@ static bool are_default_users(const struct team_user_settings *users)
 	       !budget_set_output_tokens(&users->budget) && !limits_are_set(&users->limits) && !users->limits.smooth;
 }
 
-/* Release 0.3.0 does not start on a row with `models` or `users`, so the row has them only where they are set. */
+/* Release 0.3.0 does not start on a row with `models`, `users` or `alerts`, so the row has them only where they are set. */
 static void print_team_row(const struct team_settings *team, struct text *json)
 {
 	bool has_all_models = team->models.count == 1 && strcmp(team->models.list[0], "*") == 0;
@@ -407,8 +409,25 @@ static void print_team_row(const struct team_settings *team, struct text *json)
 	for (const struct schema_field *field = team_schema.fields; field < team_schema.fields + team_schema.count;
 		field++)
 		if (!(field->offset == offsetof(struct team_settings, models) && has_all_models) &&
+			!(field->offset == offsetof(struct team_settings, alerts) && !team->alerts.webhook_url) &&
 			!(field->offset == offsetof(struct team_settings, users) && are_default_users(&team->users)))
 			schema_print_members(&(struct schema){field, 1}, team, json);
+}
+
+/* Likewise for `alerts.people` and `retention.client_addresses`, each of which is the last member of its object. */
+static void print_workspace_row(const struct workspace_settings *workspace, struct text *json)
+{
+	for (unsigned i = 0; i < workspace_schema.count; i++) {
+		struct schema_field field = workspace_schema.fields[i];
+		struct schema older;
+
+		if ((strcmp(field.name, "alerts") == 0 && workspace->alerts_people) ||
+			(strcmp(field.name, "retention") == 0 && workspace->client_addresses)) {
+			older = (struct schema){field.object->fields, field.object->count - 1};
+			field.object = &older;
+		}
+		schema_print_members(&(struct schema){&field, 1}, workspace, json);
+	}
 }
 
 void tenant_print_row(const struct tenant *tenant, struct text *json)
@@ -425,6 +444,8 @@ void tenant_print_row(const struct tenant *tenant, struct text *json)
 		print_bound_row(&tenant->item.token, json);
 	else if (tenant->kind == TENANT_TEAM)
 		print_team_row(&tenant->item.team, json);
+	else if (tenant->kind == TENANT_WORKSPACE)
+		print_workspace_row(&tenant->item.workspace, json);
 	else if (tenant->kind == TENANT_PERSON)
 		print_person_row(&tenant->item.person, json);
 	else

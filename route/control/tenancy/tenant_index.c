@@ -97,6 +97,15 @@ static bool link_secret(struct tenant_index *index, struct tenant *key, const ui
 	return true;
 }
 
+static bool link_replaced(struct tenant_index *index, struct tenant *key, bool in)
+{
+	static const uint8_t none[SECRET_HASH_BYTES];
+	struct slice name = secret_hash_slice(key->item.key.previous_sha256);
+
+	return slice_equal(name, secret_hash_slice(none)) ||
+	       (in ? trie_put(&index->keys_by_replaced, name, key, NULL) : trie_remove(&index->keys_by_replaced, name));
+}
+
 static bool link_personal_key(struct tenant_index *index, struct tenant *tenant, bool in)
 {
 	struct trie *by_secret = &index->personal_keys_by_secret;
@@ -145,7 +154,7 @@ static bool link_tenant(struct tenant_index *index, struct tenant *tenant, bool 
 		return true;
 	if (key->previous_until_ns && !link_secret(index, tenant, key->previous_sha256, in))
 		return false;
-	return link_secret(index, tenant, key->secret_sha256, in) &&
+	return link_secret(index, tenant, key->secret_sha256, in) && link_replaced(index, tenant, in) &&
 	       link_group(index, tenant, GROUP_TEAM, key->team, in) &&
 	       link_group(index, tenant, GROUP_EXPIRING, key->expires_at_ns || key->previous_until_ns ? "" : NULL, in);
 }
@@ -277,6 +286,7 @@ struct tenant_index *tenant_index_share(const struct tenant_index *previous)
 	for (unsigned kind = 0; kind < TENANT_KINDS; kind++)
 		index->by_id[kind] = trie_share(&previous->by_id[kind]);
 	index->keys_by_secret = trie_share(&previous->keys_by_secret);
+	index->keys_by_replaced = trie_share(&previous->keys_by_replaced);
 	index->personal_keys_by_secret = trie_share(&previous->personal_keys_by_secret);
 	index->groups = trie_share(&previous->groups);
 	index->people = people_share(&previous->people);
@@ -309,6 +319,7 @@ void tenant_index_free(struct tenant_index *index)
 	for (unsigned kind = 0; kind < TENANT_KINDS; kind++)
 		trie_fini(&index->by_id[kind]);
 	trie_fini(&index->keys_by_secret);
+	trie_fini(&index->keys_by_replaced);
 	trie_fini(&index->personal_keys_by_secret);
 	trie_fini(&index->groups);
 	trie_fini(&index->known_secrets);

@@ -15,6 +15,7 @@ struct tenant_index {
 	uint64_t id;                     /* random and never 0: a cache distinguishes indexes by it */
 	struct trie by_id[TENANT_KINDS]; /* holds the references */
 	struct trie keys_by_secret;      /* by SHA-256, including rotated secrets that are still valid */
+	struct trie keys_by_replaced;    /* by the SHA-256 of the secret before the last rotation, valid or not */
 	struct trie personal_keys_by_secret;
 	struct trie groups;        /* by kind, group and id */
 	struct trie known_secrets; /* secrets.c */

@@ -208,6 +208,8 @@ static bool store_tree(
 	}
 	touch(d, after, before ? &before->meta : NULL);
 	note_weight(d, after, before);
+	if (d->ends_previous_secret)
+		after->meta.previous_until_ns = 0;
 	if (!keep_secrets(d, before, after) || !draft_guard_webhooks(d, after, stored_item) ||
 		(d->ask->verb != TENANCY_REMOVE && !draft_check_shares(d, after, before)) ||
 		!draft_check_patterns(d, after)) {
@@ -219,6 +221,18 @@ static bool store_tree(
 	return draft_commit(d, verb, 200, before, item, after);
 }
 
+/* The end of a replaced secret is no setting, and a patch can only bring it about. */
+static bool take_previous_secret(struct draft *d, struct config_node *patch)
+{
+	const char *name = "previous_secret_until";
+	const struct config_entry *entry = d->ask->kind == TENANT_KEY ? json_config_take(patch, name) : NULL;
+
+	d->ends_previous_secret = entry != NULL;
+	return !entry || config_is_null(entry->value) ||
+	       draft_refuse(d, 400, SLICE("invalid_value"), name,
+		       "%s: the value is invalid (expected null, which ends the replaced secret)", name);
+}
+
 static bool update_stored(struct draft *d, const void *item, struct tenant *before, struct config_node *patch)
 {
 	const void *stored_item = before ? (const void *)&before->item : item;
@@ -226,7 +240,7 @@ static bool update_stored(struct draft *d, const void *item, struct tenant *befo
 
 	if (!tree)
 		return draft_refuse_tree(d);
-	if (!draft_keep_secret_members(d, tree, patch))
+	if (!draft_keep_secret_members(d, tree, patch) || !take_previous_secret(d, patch))
 		return false;
 	draft_merge(tree, patch);
 	return store_tree(d, "update", item, before, tree);

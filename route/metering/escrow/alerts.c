@@ -4,6 +4,9 @@
  */
 #include "route/metering/escrow/internal.h"
 
+#include "core/latest.h"
+#include "core/text.h"
+
 #define REPEAT_NS NS_PER_S
 
 /* The marks whose alerts were sent under this limit or a higher one. */
@@ -47,9 +50,28 @@ static unsigned reached_marks(const struct escrow_account *account)
 	return marks;
 }
 
+/* An older home reads the id up to its NUL, and so skips the caller. That is left out where it does not fit. */
+static struct slice name_scope(const struct escrow_terms *terms, char memory[static ESCROW_SCOPE_ID_BYTES_MAX])
+{
+	struct slice id = slice_of(terms->scope_id, strnlen(terms->scope_id, ESCROW_SCOPE_ID_BYTES_MAX));
+	struct latest_caller *latest = terms->place == BUDGET_USER && terms->caller ? *terms->caller : NULL;
+	struct text text = text_over(memory, ESCROW_SCOPE_ID_BYTES_MAX);
+	struct budget_caller caller;
+
+	if (!latest)
+		return id;
+	latest_read(&latest->busy, &latest->caller, &caller, sizeof(caller));
+	text_add(&text, id);
+	text_char(&text, '\0');
+	text_add(&text, slice_of(caller.team, strlen(caller.team) + 1));
+	text_string(&text, caller.name);
+	return text.full ? id : text_slice(&text);
+}
+
 static void report(struct escrow_account *account, enum budget_mark mark)
 {
 	const struct escrow_terms *terms = &account->terms;
+	char memory[ESCROW_SCOPE_ID_BYTES_MAX];
 	struct escrow_message message = {.type = ESCROW_ALERT,
 		.number = terms->place,
 		.flags = (uint8_t)mark,
@@ -57,7 +79,7 @@ static void report(struct escrow_account *account, enum budget_mark mark)
 		.spent = escrow_spent(account),
 		.reserved = *terms->meter.reserved,
 		.lost = unaccounted(account),
-		.scope_id = slice_of(terms->scope_id, strnlen(terms->scope_id, ESCROW_SCOPE_ID_BYTES_MAX))};
+		.scope_id = name_scope(terms, memory)};
 
 	account->alert.sent_ns = account->escrow->now_ns;
 	escrow_tell(account, account->workspace->term.holder, &message);

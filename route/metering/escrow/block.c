@@ -145,6 +145,7 @@ bool escrow_attach(struct escrow_account *account, const struct escrow_terms *te
 		note_end(account, terms);
 	if (terms->scope_id) {
 		account->terms.scope_id = terms->scope_id;
+		account->terms.caller = terms->caller;
 		account->terms.place = terms->place;
 		account->terms.calendar = terms->calendar;
 		account->terms.alert_percent = terms->alert_percent;

@@ -37,6 +37,7 @@ struct escrow_terms {
 	struct escrow_meter meter;
 	/* These are for alerts. scope_id outlives the escrow. If it is NULL, the account keeps the earlier values. */
 	const char *scope_id;
+	struct latest_caller *_Atomic const *caller; /* of a user's meter; may be NULL */
 	enum budget_place place;
 	uint32_t alert_percent;
 	const budget_calendar_slot *calendar; /* for asking ahead; it outlives the escrow. NULL: UTC */
@@ -46,7 +47,7 @@ struct escrow_terms {
 struct escrow_alert {
 	struct escrow_id id;
 	uint64_t workspace;
-	struct slice scope_id;
+	struct slice scope_id; /* after that of a user may follow NUL, a team, NUL and a name: struct budget_caller */
 	enum budget_place place;
 	enum budget_mark mark;
 	int64_t limit_nusd, used_nusd, reserved_nusd, lost_nusd;

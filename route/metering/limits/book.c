@@ -129,6 +129,7 @@ static void free_entry(void *value)
 	free(entry->debtors);
 	free(entry->budget);
 	free(entry->user.first_team);
+	free(entry->user.caller);
 	free(entry);
 }
 

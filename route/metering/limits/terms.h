@@ -48,6 +48,7 @@ static inline void limit_terms_of_budget(const struct limit_book *book, const st
 	limit_terms_find(book, meter->accounts, (enum escrow_kind)window, budget_day(meter, window, moment), terms);
 	terms->meter.idle = (_Atomic int64_t *)&meter->idle_nusd[window];
 	terms->scope_id = meter->id;
+	terms->caller = &meter->caller;
 	terms->calendar = meter->calendar;
 	if (terms->meter.forgiven)
 		terms->meter.released = budget_released_nusd(meter, window, budget_period(window, terms->id.first_day));

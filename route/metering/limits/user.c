@@ -2,6 +2,7 @@
 #include "route/metering/limits/user.h"
 
 #include "core/kconfig.h"
+#include "core/latest.h"
 #include "core/share.h"
 #include "route/cluster/cluster.h"
 #include "route/metering/limits/terms.h"
@@ -160,8 +161,25 @@ static void note_call(struct limit_entry *user, const struct limit_user_binding 
 		user->user.first_team = binding->key->team ? strdup(binding->key->team) : NULL;
 		user->user.stage = LIMIT_USER_PLACED;
 	}
-	if (budget_limits(binding->terms.budget))
-		user->user.stage = LIMIT_USER_KEPT;
+	if (!budget_limits(binding->terms.budget))
+		return;
+	if (!user->user.caller)
+		user->budget->caller = user->user.caller = calloc(1, sizeof(*user->user.caller));
+	user->user.stage = LIMIT_USER_KEPT;
+}
+
+void limit_user_note_caller(const struct limit_entry *user, const char *team, const char *name)
+{
+	struct latest_caller *latest = user->budget->caller;
+	struct budget_caller caller = {0};
+
+	if (!latest)
+		return;
+	if (team)
+		memcpy(caller.team, team, strnlen(team, sizeof(caller.team) - 1));
+	if (name)
+		memcpy(caller.name, name, strnlen(name, sizeof(caller.name) - 1));
+	latest_write(&latest->busy, &latest->caller, &caller, sizeof(caller));
 }
 
 void limit_user_bind(struct limit_user_binding *binding)

@@ -28,7 +28,8 @@ struct limit_user {
 	uint8_t reported;                   /* those under which the cluster was last told */
 	atomic_bool is_due;                 /* it is listed for a report */
 	struct limit_entry *next_due;
-	char *first_team; /* set before `stage` */
+	char *first_team;             /* set before `stage` */
+	struct latest_caller *caller; /* owns that of the budget's meter */
 };
 
 struct user_leftover {

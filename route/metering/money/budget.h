@@ -55,6 +55,16 @@ struct budget_accounts { /* zeroed: nothing was spent */
 struct budget_calendar; /* calendar.h */
 typedef _Atomic(const struct budget_calendar *) budget_calendar_slot; /* holds NULL for UTC */
 
+/* For the alerts about a user's budget: the team and the user's name, as the latest call had them. Either may be "". */
+struct budget_caller {
+	char team[64 + 1], name[63];
+};
+
+struct latest_caller {
+	atomic_bool busy; /* core/latest.h */
+	struct budget_caller caller;
+};
+
 struct budget_meter {
 	struct budget_accounts *accounts;
 	struct reservation *_Atomic kept;      /* what is reserved, where a death does not lose it; NULL: nowhere */
@@ -76,6 +86,7 @@ struct budget_meter {
 	atomic_bool watched;
 	enum budget_place place;
 	struct budget_meter *next_watched;
+	struct latest_caller *_Atomic caller; /* of a user who has had a budget; else NULL */
 };
 
 /* What a workspace has paid in, and what hosted models have cost it; in no window. */

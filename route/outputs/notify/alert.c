@@ -3,7 +3,9 @@
 
 #include "core/clock.h"
 #include "core/json_write.h"
+#include "core/latest.h"
 #include "core/ulid.h"
+#include "route/control/tenancy/keys.h"
 #include "route/metering/limits/cluster.h"
 #include "route/outputs/notify/auto_reload.h"
 
@@ -19,6 +21,7 @@ struct report {
 	uint32_t day;
 	const struct budget_account *account;
 	bool full;
+	struct slice team, name; /* of a user, from the call that is the cause; empty: unknown */
 };
 
 static const char *scope_id(const struct report *r)
@@ -59,6 +62,21 @@ void alert_begin_text(struct text *json, const char *what, const char *workspace
 	text_char(json, ')');
 }
 
+/* A chat service takes an @ for a mention only at the start of a word. */
+void alert_add_name(struct text *json, struct slice name)
+{
+	for (size_t at = 0, bytes; at < name.size && at < TEXT_ID_BYTES_MAX; at += bytes ? bytes : 1) {
+		unsigned char c = (unsigned char)name.data[at];
+		bool is_in_word = at && isalnum((unsigned char)name.data[at - 1]);
+
+		bytes = text_utf8_bytes(name.data + at, name.size - at);
+		if (bytes > 1 || isalnum(c) || (c && strchr(" _-.,'", c)) || (c == '@' && is_in_word))
+			text_add(json, slice_of(name.data + at, bytes));
+		else
+			text_char(json, '?');
+	}
+}
+
 static const char *what_of(const struct report *r)
 {
 	return r->full ? "a budget has no room for a call" : "a budget comes near its end";
@@ -69,6 +87,8 @@ static void print_text(const struct report *r, struct text *json)
 	alert_begin_text(json, what_of(r), r->workspace->id, budget_scope_name(r->scope->place),
 		r->id[0] ? r->id : NULL);
 	text_literal(json, ": ");
+	alert_add_name(json, r->name);
+	text_string(json, r->name.size ? " has spent " : "");
 	text_usd(json, r->account->used_nusd);
 	text_literal(json, " of ");
 	text_usd(json, r->scope->limits_nusd[r->window]);
@@ -93,17 +113,38 @@ static void print_body(const struct webhook_shard *own, const struct report *r, 
 	text_char(json, '}');
 }
 
+void alert_send(struct webhook_shard *own, const struct workspace_settings *workspace, struct slice team,
+	bool is_about_person, struct slice body)
+{
+	const struct team_settings *settings =
+		team.size ? tenant_index_item(own->snapshot->keys, TENANT_TEAM, team) : NULL;
+
+	if (!is_about_person || workspace->alerts_people)
+		webhook_send(own, webhook_of_workspace(workspace, WEBHOOK_ALERTS), body, NULL, NULL);
+	if (settings && strcmp(settings->workspace, workspace->id) == 0)
+		webhook_send(own, webhook_of_team(settings), body, NULL, NULL);
+}
+
+/* Empty: the budget concerns no one team. The id of a bound by model is that of its scope, a colon and its match. */
+static struct slice team_of(const struct webhook_shard *own, const struct report *r)
+{
+	struct slice rest = slice_of_string(r->id), id = slice_cut(&rest, ':');
+	const struct key_settings *key = r->scope->place == BUDGET_KEY ? key_find_by_id(own->snapshot->keys, id) : NULL;
+
+	if (key)
+		return slice_of_string(key->team);
+	return r->scope->place == BUDGET_TEAM ? id : r->team;
+}
+
 static void deliver(struct webhook_shard *own, const struct report *report)
 {
-	const struct workspace_settings *workspace = report->workspace;
 	char memory[WEBHOOK_BODY_BYTES];
 	struct text body = text_over(memory, sizeof(memory));
 
-	if (!workspace->alert_webhook_url)
-		return;
 	print_body(own, report, &body);
 	if (!body.full)
-		webhook_send(own, workspace, WEBHOOK_ALERTS, text_slice(&body), NULL, NULL);
+		alert_send(own, report->workspace, team_of(own, report), report->scope->place == BUDGET_USER,
+			text_slice(&body));
 }
 
 /* ---- what was reached ---- */
@@ -124,6 +165,17 @@ static void tell(struct webhook_shard *own, const struct report *report)
 	deliver(own, report);
 }
 
+static void name_caller(struct report *report, const struct limit_subject *subject, struct budget_caller *memory)
+{
+	struct latest_caller *latest = report->scope->meter->caller;
+
+	report->team = slice_of_string(subject->key ? subject->key->team : NULL);
+	if (!latest)
+		return;
+	latest_read(&latest->busy, &latest->caller, memory, sizeof(*memory));
+	report->name = slice_of_string(memory->name);
+}
+
 static void alert_budget(struct webhook_shard *own, const struct limit_subject *subject,
 	const struct budget_scope *scope, uint32_t moment, const struct budget_refusal *refusal)
 {
@@ -132,6 +184,7 @@ static void alert_budget(struct webhook_shard *own, const struct limit_subject *
 			       budget_refusal_is_alarming(refusal);
 		const struct budget_account *account;
 		struct budget_account since_reset;
+		struct budget_caller caller;
 		struct report report;
 		unsigned reached;
 
@@ -145,7 +198,9 @@ static void alert_budget(struct webhook_shard *own, const struct limit_subject *
 			.used_nusd = budget_spent_nusd(scope->meter, window, moment),
 			.lost_nusd = budget_unaccounted_nusd(scope->meter, window, moment)};
 		report = (struct report){subject->workspace, scope->meter->id, scope, window,
-			budget_day(scope->meter, window, moment), &since_reset, false};
+			budget_day(scope->meter, window, moment), &since_reset, .full = false};
+		if (scope->place == BUDGET_USER)
+			name_caller(&report, subject, &caller);
 		if (reached & BUDGET_NEAR)
 			tell(own, &report);
 		report.full = true;
@@ -175,13 +230,14 @@ void alert_cluster(struct webhook_shard *own, const struct limit_shard *limits, 
 		.used_nusd = alert->used_nusd, .reserved_nusd = alert->reserved_nusd, .lost_nusd = alert->lost_nusd};
 	struct budget_scope scope = {.place = alert->place};
 	enum budget_window window = (enum budget_window)alert->id.kind;
+	struct slice name = alert->scope_id, id = slice_cut(&name, '\0'), team = slice_cut(&name, '\0');
 
 	if (!subject->workspace)
 		return;
 	if (window < BUDGET_WINDOWS) {
 		scope.limits_nusd[window] = alert->limit_nusd;
-		tell(own, &(struct report){subject->workspace, alert->scope_id.data, &scope, window,
-				  alert->id.first_day, &account, alert->mark == BUDGET_FULL});
+		tell(own, &(struct report){subject->workspace, id.data, &scope, window,
+				  alert->id.first_day, &account, alert->mark == BUDGET_FULL, team, name});
 	} else if (subject->balance && !own->retired) {
 		auto_reload_look(own, subject->workspace, subject->balance->meter,
 			&(struct auto_reload_cluster){limit_book_escrow(limits->book),

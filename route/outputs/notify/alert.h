@@ -1,5 +1,5 @@
 /*
- * Alerts go to the log and to a workspace's webhook when a budget is nearly spent and when it is exhausted. The shard
+ * Alerts go to the log and to webhooks when a budget is nearly spent and when it is exhausted. The shard
  * that counts the budget sends each alert once per budget window.
  */
 #ifndef ROUTE_OUTPUTS_NOTIFY_ALERT_H
@@ -16,6 +16,10 @@ void alert_budgets(struct webhook_shard *own, const struct limit_subject *subjec
 void alert_cluster(struct webhook_shard *own, const struct limit_shard *limits, const char *workspace,
 	const struct escrow_alert *alert);
 
+/* Posts an alert to the workspace's webhook, and to that of `team` unless it is empty. */
+void alert_send(struct webhook_shard *own, const struct workspace_settings *workspace, struct slice team,
+	bool is_about_person, struct slice body);
+
 /* Opens an alert's JSON object, with the members that all alerts begin with. */
 void alert_begin(struct text *json, struct shard *shard, const char *type, struct slice node, const char *workspace);
 
@@ -24,5 +28,8 @@ void alert_begin(struct text *json, struct shard *shard, const char *type, struc
  * keeps only harmless characters. `kind` is "key" or the like; with a NULL id only the workspace is named.
  */
 void alert_begin_text(struct text *json, const char *what, const char *workspace, const char *kind, const char *id);
+
+/* Appends a name to that text. It keeps letters of any script and spaces, too. */
+void alert_add_name(struct text *json, struct slice name);
 
 #endif

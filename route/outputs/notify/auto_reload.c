@@ -221,7 +221,8 @@ static bool ask(struct reload *reload)
 	json_put_usd(&json, "threshold_usd", workspace->auto_reload_threshold_nusd);
 	text_char(&json, '}');
 	return !json.full &&
-	       webhook_send(reload->own, workspace, WEBHOOK_AUTO_RELOAD, text_slice(&json), asked, reload);
+	       webhook_send(reload->own, webhook_of_workspace(workspace, WEBHOOK_AUTO_RELOAD), text_slice(&json),
+		       asked, reload);
 }
 
 /* A node without a majority asks for nothing. It, or its successor, tries again when the balance next refuses a call. */

@@ -15,7 +15,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-enum { TOLD_AT_ONCE_MAX = 32, VALUE_BYTES = 9 };
+enum { TOLD_AT_ONCE_MAX = 32, VALUE_BYTES = 9, RANKED_KEYS_MAX = 10000 };
 
 #define HOUR_NS (3600 * NS_PER_S)
 #define DAY_NS (24 * HOUR_NS)
@@ -33,10 +33,10 @@ struct report {
 	struct watch *watch;
 	struct webhook_shard *sender;
 	struct snapshot *snapshot; /* whose the workspace is; a reference */
-	const struct workspace_settings *workspace;
-	const char *what;
+	const struct workspace_settings *workspace; /* NULL: it is about the gateway */
+	const char *team, *what;
 	size_t body_bytes;
-	char body[WEBHOOK_BODY_BYTES];
+	char body[];
 };
 
 struct hour {
@@ -127,15 +127,17 @@ static void on_report(struct letter *message)
 {
 	struct report *report = container_of(message, struct report, message);
 	struct webhook_shard *sender = report->sender;
-	struct log_field fields[] = {LOG_TEXT("workspace", slice_of_string(report->workspace->id)),
-		LOG_TEXT("alert", slice_of(report->body, report->body_bytes))};
+	struct slice body = slice_of(report->body, report->body_bytes);
+	struct log_field fields[] = {LOG_TEXT("workspace", slice_of_string(report->workspace ? report->workspace->id : "")),
+		LOG_TEXT("alert", body)};
 
 	assert_on_shard(sender->shard);
-	if (sender->log)
+	if (sender->log && report->workspace)
 		log_say(sender->log, LOG_WARN, report->what, fields, sizeof(fields) / sizeof(fields[0]));
-	if (report->workspace->alert_webhook_url)
-		webhook_send(sender, report->workspace, WEBHOOK_ALERTS, slice_of(report->body, report->body_bytes),
-			NULL, NULL);
+	if (report->workspace)
+		alert_send(sender, report->workspace, slice_of_string(report->team), false, body);
+	else
+		webhook_send(sender, webhook_of_gateway(sender->snapshot->settings), body, NULL, NULL);
 	snapshot_give(&report->snapshot);
 	atomic_fetch_sub(&report->watch->unsettled, 1);
 	free(report);
@@ -156,6 +158,19 @@ static void send_report(struct watch *watch, struct report *report)
 	}
 	atomic_fetch_add(&watch->unsettled, 1);
 	shard_send(report->sender->shard, &report->message, on_report, watch->shard);
+}
+
+void watch_tell(struct watch *watch, struct shard *shard, struct slice body)
+{
+	struct report *report = calloc(1, sizeof(*report) + body.size);
+
+	if (!report)
+		return;
+	watch->shard = shard;
+	report->watch = watch;
+	report->body_bytes = body.size;
+	memcpy(report->body, body.data, body.size);
+	send_report(watch, report);
 }
 
 static void on_written(struct records_write *write)
@@ -181,23 +196,22 @@ static void add_record(struct watch *watch, struct slice id, struct slice value)
 struct subject {
 	const struct workspace_settings *workspace;
 	char kind; /* the first of its id */
-	const char *id, *type, *what;
+	const char *id, *team, *type, *what;
 	uint64_t until_ns;
 	unsigned stage;
 };
 
 static struct text begin_body(const struct watch *watch, const struct subject *subject, struct report *report)
 {
-	struct text json = text_over(report->body, sizeof(report->body));
+	struct text json = text_over(report->body, WEBHOOK_BODY_BYTES);
 
 	alert_begin(&json, watch->shard, subject->type, watch->options.node, subject->workspace->id);
 	alert_begin_text(&json, subject->what, subject->workspace->id, "key",
 		subject->id == subject->workspace->id ? NULL : subject->id);
-	text_char(&json, '"');
 	return json;
 }
 
-/* Whether it is to be told; then its body is begun, and end_notice() follows. */
+/* Whether it is to be told; then its body is begun up to the closing quote of `text`, and end_notice() follows. */
 static struct report *begin_notice(struct watch *watch, const struct subject *subject, struct text *json)
 {
 	struct notice *notice = &watch->told[watch->told_count];
@@ -216,11 +230,12 @@ static struct report *begin_notice(struct watch *watch, const struct subject *su
 	before = find(watch, slice_of(notice->id, notice->id_bytes));
 	if (before && before->until_ns == subject->until_ns && before->stage >= subject->stage)
 		return NULL;
-	report = calloc(1, sizeof(*report));
+	report = calloc(1, sizeof(*report) + WEBHOOK_BODY_BYTES);
 	if (!report)
 		return NULL;
 	report->watch = watch;
 	report->workspace = subject->workspace;
+	report->team = subject->team;
 	report->what = subject->what;
 	report->snapshot = snapshot_borrow(watch->snapshot);
 	*json = begin_body(watch, subject, report);
@@ -267,11 +282,13 @@ static void look_at_end(
 	subject->stage = stage_of(subject->until_ns, shard_wall_ns(watch->shard));
 	if (subject->stage == 0)
 		return;
+	subject->team = key->team;
 	subject->workspace =
 		tenant_index_item(watch->snapshot->keys, TENANT_WORKSPACE, slice_of_string(key->workspace));
 	report = subject->workspace ? begin_notice(watch, subject, &json) : NULL;
 	if (!report)
 		return;
+	text_char(&json, '"');
 	json_put_text(&json, "key_id", slice_of_string(key->id));
 	json_put_string(&json, "key_name", key->name);
 	json_put_time(&json, member, subject->until_ns);
@@ -363,6 +380,28 @@ static void learn_usual(struct watch *watch, const char *workspace, uint32_t day
 	anomaly->usual_day = day;
 }
 
+/* By this node's receipts, which are counted by the day. NULL: no key has spent, or there are too many to ask. */
+static const struct key_settings *find_top_key(const struct watch *watch, const char *workspace, uint32_t day)
+{
+	struct tenant_walk keys =
+		tenant_members(watch->snapshot->keys, TENANT_KEY, TENANT_WORKSPACE, slice_of_string(workspace));
+	const struct key_settings *key, *top = NULL;
+	int64_t top_nusd = 0;
+
+	for (unsigned count = 0; (key = tenant_walk_next(&keys)); count++) {
+		int64_t nusd =
+			store_spend_nusd(watch->options.store, COUNTER_KEY, slice_of_string(key->id), SLICE(""), day, day);
+
+		if (count == RANKED_KEYS_MAX)
+			return NULL;
+		if (nusd > top_nusd) {
+			top = key;
+			top_nusd = nusd;
+		}
+	}
+	return top;
+}
+
 static void tell_hour(struct watch *watch, const struct workspace_settings *workspace, const struct anomaly *anomaly,
 	int64_t spent_nusd)
 {
@@ -375,9 +414,23 @@ static void tell_hour(struct watch *watch, const struct workspace_settings *work
 		.stage = 1};
 	struct text json;
 	struct report *report = begin_notice(watch, &subject, &json);
+	const struct key_settings *key;
 
 	if (!report)
 		return;
+	key = find_top_key(watch, workspace->id, anomaly->usual_day);
+	text_literal(&json, ": ");
+	text_usd(&json, spent_nusd);
+	text_literal(&json, " USD in this hour, against ");
+	text_usd(&json, anomaly->usual_nusd);
+	text_literal(&json, " in a usual one");
+	if (key) {
+		text_literal(&json, ". The key ");
+		alert_add_name(&json, slice_of_string(key->name));
+		text_format(&json, " (%s) has spent the most today%s", key->id, watch->options.escrow ? " at this node" : "");
+	}
+	text_char(&json, '"');
+	json_put_string(&json, "key_id", key ? key->id : NULL);
 	json_put_time(&json, "hour_begins", anomaly->hour * HOUR_NS);
 	json_put_usd(&json, "spent_usd", spent_nusd);
 	json_put_usd(&json, "usual_usd", anomaly->usual_nusd);

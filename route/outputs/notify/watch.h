@@ -25,6 +25,12 @@ int watch_open(struct watch **watch, const struct watch_options *options);
 /* Checks all keys and workspaces of the current snapshot. Every call comes from the thread of the same `shard`. */
 void watch_look(struct watch *watch, struct shard *shard, struct snapshot *snapshot);
 
+/* Posts an alert about the gateway itself to its own webhook, from the same thread. */
+void watch_tell(struct watch *watch, struct shard *shard, struct slice body);
+
+/* outages.c: tells that webhook of deployments that go down or return. Call it every second, from the same thread. */
+void watch_outages(struct watch *watch, struct shard *shard, const struct deployment_view *view, struct slice node);
+
 bool watch_settled(const struct watch *watch); /* no message is on its way to the sender; any thread */
 void watch_close(struct watch *watch);         /* after that thread has ended; accepts NULL */
 

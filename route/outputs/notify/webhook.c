@@ -10,12 +10,16 @@
 #include "tls/client.h"
 #include "route/control/tenancy/tenant_index.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <wolfssl/options.h>
 #include <wolfssl/wolfcrypt/hmac.h>
 
 enum {
 	PENDING_ALERTS_MAX = 1024, /* of a shard; a top-up needs no place, since a workspace has one at a time */
+	PENDING_ALERTS_SURE = 16,  /* of a webhook, whatever the others have */
+	NAME_BYTES = 2 * (TENANT_ID_BYTES_MAX + 1),
+	SHARES_MAX = 3,
 	TIMEOUT_S = 20,
 	PAUSES = 5,
 };
@@ -34,37 +38,33 @@ struct webhook {
 	struct post post;
 	unsigned failures;
 	bool given_up;
-	char workspace[TENANT_ID_BYTES_MAX + 1];
-	char body[WEBHOOK_BODY_BYTES], head[WEBHOOK_HEAD_BYTES], url[];
+	char name[NAME_BYTES]; /* that it is signed with: "WORKSPACE", "WORKSPACE/TEAM" or "" */
+	char head[WEBHOOK_HEAD_BYTES], url[]; /* the body follows the URL */
 };
 
-struct target {
-	const char *field, *url;
-	enum webhook_source source;
-};
-
-static struct target target_of(const struct workspace_settings *workspace, enum webhook_kind kind)
+struct webhook_target webhook_of_workspace(const struct workspace_settings *workspace, enum webhook_kind kind)
 {
-	if (kind == WEBHOOK_ALERTS)
-		return (struct target){
-			"alerts.webhook_url", workspace->alert_webhook_url, workspace->alert_webhook_source};
-	return (struct target){
-		"auto_reload.webhook_url", workspace->auto_reload_webhook_url, workspace->auto_reload_webhook_source};
+	if (kind == WEBHOOK_AUTO_RELOAD)
+		return (struct webhook_target){kind, workspace->auto_reload_webhook_url,
+			workspace->auto_reload_webhook_source, .workspace = workspace->id};
+	return (struct webhook_target){
+		kind, workspace->alert_webhook_url, workspace->alert_webhook_source, .workspace = workspace->id};
 }
 
 void webhook_list_legacy(const struct tenant_index *tenants, webhook_tell *tell, void *context)
 {
+	static const char *const fields[] = {"alerts.webhook_url", "auto_reload.webhook_url"};
 	struct tenant_walk workspaces = tenant_workspaces(tenants);
 	const struct workspace_settings *workspace;
 
 	while ((workspace = tenant_walk_next(&workspaces))) {
-		for (unsigned kind = 0; kind < WEBHOOK_KINDS; kind++) {
-			struct target target = target_of(workspace, kind);
+		for (unsigned kind = 0; kind <= WEBHOOK_AUTO_RELOAD; kind++) {
+			struct webhook_target target = webhook_of_workspace(workspace, kind);
 			struct url_parts url;
 
 			if (target.url && target.source == WEBHOOK_LEGACY &&
 				url_split(slice_of_string(target.url), &url))
-				tell(context, workspace->id, target.field, url.host);
+				tell(context, workspace->id, fields[kind], url.host);
 		}
 	}
 }
@@ -152,33 +152,55 @@ static void say(const struct webhook *hook, enum log_level level, const char *wh
 		log_say(log, level, what, fields, sizeof(fields) / sizeof(fields[0]) - !hook->post.failure);
 }
 
-static bool has_room(struct webhook_shard *own, const char *workspace)
+/*
+ * Names the shares that an alert counts in, the widest first, and returns their number. The webhooks of teams have a
+ * room of their own, which is shared by workspace and then by team.
+ */
+static unsigned name_shares(const struct webhook *hook, struct slice names[static SHARES_MAX])
 {
-	uint64_t count = tally_get(&own->alerts, slice_of_string(workspace));
+	const char *slash = strchr(hook->name, '/');
+	unsigned count = 0;
 
-	return count < share_of(PENDING_ALERTS_MAX, own->alert_count, count);
+	if (hook->kind == WEBHOOK_AUTO_RELOAD)
+		return 0;
+	names[count++] = slash ? SLICE("all teams") : SLICE("all others");
+	if (slash)
+		names[count++] = slice_of(hook->name, (size_t)(slash + 1 - hook->name));
+	names[count++] = slice_of_string(hook->name);
+	return count;
 }
 
-/* False: out of memory. */
+static void uncount_pending(const struct webhook *hook, unsigned shares_max)
+{
+	struct slice names[SHARES_MAX];
+
+	for (unsigned i = 0, count = name_shares(hook, names); i < count && i < shares_max; i++)
+		tally_subtract(&hook->own->alerts, names[i], 1);
+}
+
+/* False: there is no room, or no memory. */
 static bool count_pending(const struct webhook *hook)
 {
-	struct webhook_shard *own = hook->own;
+	struct tally *tally = &hook->own->alerts;
+	struct slice names[SHARES_MAX];
+	unsigned count = name_shares(hook, names), counted = 0;
+	uint64_t room = PENDING_ALERTS_MAX, own = 0;
 
-	if (hook->kind == WEBHOOK_ALERTS && !tally_add(&own->alerts, slice_of_string(hook->workspace), 1))
+	for (unsigned i = 1; i < count; i++) {
+		own = tally_get(tally, names[i]);
+		room = share_of(room, tally_get(tally, names[i - 1]), own);
+	}
+	if (own >= room && own >= PENDING_ALERTS_SURE) {
+		if (hook->own->log)
+			log_event(hook->own->log, LOG_WARN, "an alert was not sent: too many wait for this workspace's webhook",
+				LOG_TEXT("workspace", slice_of_string(hook->name)));
 		return false;
-	own->alert_count += hook->kind == WEBHOOK_ALERTS;
-	own->count++;
-	return true;
-}
-
-static void uncount_pending(const struct webhook *hook)
-{
-	struct webhook_shard *own = hook->own;
-
-	if (hook->kind == WEBHOOK_ALERTS)
-		tally_subtract(&own->alerts, slice_of_string(hook->workspace), 1);
-	own->alert_count -= hook->kind == WEBHOOK_ALERTS;
-	own->count--;
+	}
+	while (counted < count && tally_add(tally, names[counted], 1))
+		counted++;
+	if (counted < count)
+		uncount_pending(hook, counted);
+	return counted == count;
 }
 
 static void on_returned(struct letter *message)
@@ -186,7 +208,8 @@ static void on_returned(struct letter *message)
 	struct webhook *hook = container_of(message, struct webhook, message);
 
 	assert_on_shard(hook->own->shard);
-	uncount_pending(hook);
+	uncount_pending(hook, SHARES_MAX);
+	hook->own->count--;
 	if (hook->done)
 		hook->done(hook->own, hook->context, hook->outcome);
 	free(hook);
@@ -276,24 +299,19 @@ static void on_sent(struct letter *message)
 	attempt(hook);
 }
 
-bool webhook_send(struct webhook_shard *own, const struct workspace_settings *workspace, enum webhook_kind kind,
-	struct slice body, webhook_done *done, void *context)
+bool webhook_send(struct webhook_shard *own, struct webhook_target target, struct slice body,
+	webhook_done *done, void *context)
 {
 	struct courier *courier = own->courier;
-	struct target target = target_of(workspace, kind);
 	struct url_parts url;
 	struct webhook *hook;
+	size_t url_bytes;
 
-	if (!courier || own->closed || body.size > WEBHOOK_BODY_BYTES ||
-		!url_split(slice_of_string(target.url), &url) || url.host.size > RESOLVE_NAME_MAX)
+	if (!courier || own->closed || !target.url || !url_split(slice_of_string(target.url), &url) ||
+		url.host.size > RESOLVE_NAME_MAX)
 		return false;
-	if (kind == WEBHOOK_ALERTS && !has_room(own, workspace->id)) {
-		if (own->log)
-			log_event(own->log, LOG_WARN, "an alert was not sent: too many wait for this workspace's webhook",
-				LOG_TEXT("workspace", slice_of_string(workspace->id)));
-		return false;
-	}
-	hook = calloc(1, sizeof(*hook) + strlen(target.url) + 1);
+	url_bytes = strlen(target.url) + 1;
+	hook = calloc(1, sizeof(*hook) + url_bytes + body.size);
 	if (!hook)
 		return false;
 	*hook = (struct webhook){.message.open = on_sent,
@@ -301,25 +319,27 @@ bool webhook_send(struct webhook_shard *own, const struct workspace_settings *wo
 		.own = own,
 		.done = done,
 		.context = context,
-		.kind = kind,
+		.kind = target.kind,
 		.post = {.courier = courier,
-			.body = slice_of(hook->body, body.size),
+			.body = slice_of(hook->url + url_bytes, body.size),
 			.timeout_ns = TIMEOUT_S * NS_PER_S,
 			.allow = target.source == WEBHOOK_GUARDED ? &own->snapshot->settings->private_networks.allow
 								  : NULL,
 			.done = on_posted}};
 	list_init(&hook->link);
 	timer_init(&hook->timer, again);
-	memcpy(hook->url, target.url, strlen(target.url) + 1);
+	memcpy(hook->url, target.url, url_bytes);
 	url_split(slice_of_string(hook->url), &hook->post.url);
-	memcpy(hook->body, body.data, body.size);
-	memcpy(hook->workspace, workspace->id, strnlen(workspace->id, TENANT_ID_BYTES_MAX));
-	if (!webhook_write_head(&hook->post, hook->snapshot, workspace->id, NULL, text_over(hook->head, sizeof(hook->head))) ||
+	memcpy(hook->url + url_bytes, body.data, body.size);
+	snprintf(hook->name, sizeof(hook->name), "%s%s%s", target.workspace ? target.workspace : "",
+		target.team ? "/" : "", target.team ? target.team : "");
+	if (!webhook_write_head(&hook->post, hook->snapshot, hook->name, NULL, text_over(hook->head, sizeof(hook->head))) ||
 		!count_pending(hook)) {
 		snapshot_give(&hook->snapshot);
 		free(hook);
 		return false;
 	}
+	own->count++;
 	shard_post(&courier->shard, &hook->message, own->shard);
 	return true;
 }

@@ -1,5 +1,5 @@
 /*
- * Webhooks: a POST of JSON to an address that a workspace names, signed, tried again with growing pauses. They are
+ * Webhooks: a POST of JSON to an address that a workspace, a team or the file names, signed, tried again with growing pauses. They are
  * called from the courier's thread, and what becomes of them is told to the shard that sent them: nothing waits for
  * them, and what is not delivered when the gateway ends is in the log alone.
  */
@@ -29,13 +29,32 @@ struct webhook_shard {
 	unsigned storing; /* messages to the store that follow from one */
 	bool retired;     /* the ledger is another process's */
 	bool closed;
-	unsigned alert_count; /* a part of `count` */
-	struct tally alerts;  /* the same by workspace */
+	struct tally alerts; /* a part of `count`, by the names of their shares */
 };
 
 enum { WEBHOOK_BODY_BYTES = 2048, WEBHOOK_HEAD_BYTES = 1536, WEBHOOK_SIGNATURE_BYTES = 64 };
 
-enum webhook_kind { WEBHOOK_ALERTS, WEBHOOK_AUTO_RELOAD, WEBHOOK_KINDS };
+enum webhook_kind { WEBHOOK_ALERTS, WEBHOOK_AUTO_RELOAD };
+
+struct webhook_target {
+	enum webhook_kind kind;
+	const char *url; /* NULL: none is set */
+	enum webhook_source source;
+	const char *workspace, *team; /* whose it is; both NULL: the gateway's */
+};
+
+struct webhook_target webhook_of_workspace(const struct workspace_settings *workspace, enum webhook_kind kind);
+
+static inline struct webhook_target webhook_of_team(const struct team_settings *team)
+{
+	return (struct webhook_target){
+		WEBHOOK_ALERTS, team->alerts.webhook_url, team->alerts.source, team->workspace, team->id};
+}
+
+static inline struct webhook_target webhook_of_gateway(const struct settings *settings)
+{
+	return (struct webhook_target){.kind = WEBHOOK_ALERTS, .url = settings->telemetry.alerts.webhook_url};
+}
 
 /* Tells each webhook that release 0.1.0 stored: `private_networks` does not bind it. A URL's path may be a secret. */
 typedef void webhook_tell(void *context, const char *workspace, const char *field, struct slice host);
@@ -52,8 +71,8 @@ enum webhook_outcome {
 typedef void webhook_done(struct webhook_shard *own, void *context, enum webhook_outcome outcome);
 
 /* The body is copied. False: it is not sent, and done() is not called. With a NULL `done` nobody wants to know. */
-bool webhook_send(struct webhook_shard *own, const struct workspace_settings *workspace, enum webhook_kind kind,
-	struct slice body, webhook_done *done, void *context);
+bool webhook_send(struct webhook_shard *own, struct webhook_target target, struct slice body,
+	webhook_done *done, void *context);
 
 /* Gives up what is pending. True when no reply is outstanding. */
 bool webhook_shard_close(struct webhook_shard *own);

@@ -5,6 +5,7 @@
 #include "route/routing/deployments/call.h"
 
 #include "core/clock.h"
+#include "core/latest.h"
 #include "route/routing/deployments/closure.h"
 #include "route/routing/deployments/registry.h"
 
@@ -376,6 +377,16 @@ static enum deployment_change end_health(const struct deployment_call *call, con
 	return change == BREAKER_RECOVERED ? DEPLOYMENT_BREAKER_CLOSED : DEPLOYMENT_SAME;
 }
 
+static void note_error(struct deployment *trunk, const struct deployment_end *end, const struct shard *shard)
+{
+	struct deployment_error error = {.at_ns = shard_wall_ns(shard), .status = end->status, .cause = end->cause};
+
+	memcpy(error.kind, end->error.data, MIN(end->error.size, sizeof(error.kind) - 1));
+	latest_write(&trunk->errors.busy, &trunk->errors.last, &error, sizeof(error));
+	atomic_compare_exchange_strong(&trunk->errors.since_ns, &(uint64_t){0}, error.at_ns);
+	recent_counts_add(&state_of(trunk, shard)->recent, RECENT_FAILED, shard_now_ns(shard));
+}
+
 enum deployment_change deployment_call_end(
 	struct deployment_call *call, const struct deployment_end *end, struct health_shard *own)
 {
@@ -385,6 +396,11 @@ enum deployment_change deployment_call_end(
 		call->workspace || end->outcome != DEPLOYMENT_SERVED ? closure_end(call, end, shard) : end->outcome;
 	enum deployment_change result;
 
+	recent_counts_add(&state_of(d->trunk, shard)->recent, RECENT_ATTEMPTS, shard_now_ns(shard));
+	if (end->error.data)
+		note_error(d->trunk, end, shard);
+	else if (end->outcome == DEPLOYMENT_SERVED && metric_get(&d->trunk->errors.since_ns))
+		metric_set(&d->trunk->errors.since_ns, 0);
 	if (call->pool_max)
 		learn_pool(call, end, shard_now_ns(shard));
 	if (call->counted)

@@ -55,6 +55,9 @@ struct deployment_end {
 	bool overloaded;      /* it is throttled by a 503, not by a rate limit */
 	bool may_be_provoked; /* the request may have caused the failure */
 	bool hung_up;         /* the connection closed without a response */
+	struct slice error;   /* as in receipts; NULL data: none, or one that says nothing against the deployment */
+	uint16_t status;
+	uint8_t cause; /* enum receipt_cause */
 };
 
 /* What the end of a call changed for all shards; for the log. */

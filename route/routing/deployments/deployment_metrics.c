@@ -2,7 +2,9 @@
 #include "route/routing/deployments/deployment_metrics.h"
 
 #include "core/clock.h"
+#include "core/latest.h"
 #include "core/metrics_print.h"
+#include "route/provider_auth/slot.h"
 #include "route/routing/deployments/parts.h"
 
 #include <sys/param.h>
@@ -52,6 +54,9 @@ static void add_family(const struct deployment *d, bool with_latencies, uint64_t
 
 		if (gravity[breaker] > gravity[f->breaker])
 			f->breaker = breaker;
+		f->success_ns = MAX(f->success_ns, metric_get(&h->success_ns));
+		f->forbidden_until_ns = MAX(f->forbidden_until_ns, metric_get(&s->shown_forbidden_until_ns));
+		recent_counts_sum(&s->recent, now_ns, f->recent);
 		f->in_flight += metric_get(&h->in_flight);
 		f->attempts += metric_get(&h->attempts);
 		f->failures += metric_get(&h->failures);
@@ -79,6 +84,21 @@ void deployment_sum(const struct deployment *trunk, uint64_t now_ns, struct depl
 		if (branch)
 			add_family(branch, trunk_is_unused && family != FAMILY_REALTIME, now_ns, f);
 	}
+}
+
+struct deployment_error deployment_last_error(struct deployment *trunk)
+{
+	struct deployment_error error;
+
+	latest_read(&trunk->errors.busy, &trunk->errors.last, &error, sizeof(error));
+	return error;
+}
+
+bool deployment_lacks_credential(
+	const struct deployment_option *use, const struct deployment_figures *figures, uint64_t now_ns)
+{
+	return figures->rejected_until_ns > now_ns ||
+	       (use->credential && use->credential->slot && token_slot_is_down(use->credential->slot, now_ns));
 }
 
 static const struct metrics_row rows[] = {

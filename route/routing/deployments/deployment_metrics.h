@@ -13,8 +13,16 @@ struct deployment_figures {
 	bool disabled;
 	enum breaker_state breaker;
 	uint64_t in_flight, attempts, failures, openings, cooling_until_ns, rejected_until_ns, ewma_ns[BALANCE_KINDS];
+	uint64_t forbidden_until_ns; /* as rejected_until_ns, as far as only this model is concerned */
+	uint64_t success_ns, recent[RECENT_COUNTS];
 };
 void deployment_sum(const struct deployment *trunk, uint64_t now_ns, struct deployment_figures *figures);
+struct deployment_error deployment_last_error(struct deployment *trunk);
+
+/* Whether the provider has rejected its credential, or that has no token. */
+bool deployment_lacks_credential(
+	const struct deployment_option *use, const struct deployment_figures *figures, uint64_t now_ns);
+
 void deployment_metrics_print(const struct deployment_view *view, struct text *text);
 
 #endif

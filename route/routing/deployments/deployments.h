@@ -16,6 +16,7 @@
 #include "core/trie.h"
 #include "route/routing/deployments/family.h"
 #include "route/routing/deployments/hedge.h"
+#include "route/routing/deployments/history.h"
 #include "route/providers/dialects/dialect.h"
 #include "route/routing/deployments/pool_limit.h"
 #include "route/routing/deployments/rate_room.h"
@@ -38,9 +39,20 @@ struct provider_pool {
 	_Atomic uint32_t calls_max; /* the current bound; 0: the configured bound */
 };
 
+enum outage_alert { OUTAGE_DOWN, OUTAGE_UP, OUTAGE_REJECTED, OUTAGE_ALERTS };
+
+/* What the gateway's webhook knows of a deployment. Only route/outputs/notify/outages.c uses it, in one thread. */
+struct deployment_outage {
+	uint64_t down_ns, last_down_ns, last_rejected_ns; /* monotonic times at which it was seen so */
+	uint8_t untold, due;                              /* 1 << enum outage_alert: at the last look; at the last two */
+	bool told_down, told_rejected;
+	bool forbidden; /* its credential was rejected only for this model */
+};
+
 struct provider_load {
 	_Atomic uint32_t in_flight; /* of all shards; counted where the provider has a bound */
 	struct provider_pool pool;
+	uint64_t next_alert_ns[OUTAGE_ALERTS]; /* as struct deployment_outage */
 	char name[];
 };
 
@@ -66,6 +78,7 @@ struct deployment_credential {
 	uint32_t number;                                   /* from 1 */
 	_Atomic(const struct token_slot *) rejected_token; /* a new token there ends the rejection; never followed */
 	_Atomic uint64_t polls_wait_until_ns;              /* as the provider of its batches has asked */
+	uint64_t seen_served_ns;                           /* as struct deployment_outage */
 	char name[];                                       /* provider/credential */
 };
 
@@ -80,6 +93,7 @@ struct deployment_state {
 	uint32_t refused_cap_tokens; /* the last output cap of the gateway's that it has refused; 0: none */
 	metric shown_ewma_ns[BALANCE_KINDS], shown_cooling_until_ns, shown_forbidden_until_ns;
 	struct recent_workspaces served, failed; /* where there are several workspaces: closure.c */
+	struct recent_counts recent;             /* of a trunk */
 };
 
 struct deployment {
@@ -96,6 +110,8 @@ struct deployment {
 	const struct health_group *group;
 	_Atomic(struct deployment *) branches[FAMILY_COUNT]; /* of a trunk, which is the first; NULL: not called yet */
 	struct blame breaker_blame, forbidden_blame;
+	struct deployment_errors errors;    /* of a trunk */
+	struct deployment_outage outage;    /* likewise */
 	struct deployment_option *last_use; /* while a view is made; else NULL */
 	char name[];                        /* provider/credential/model; a branch's begins with FAMILY: */
 };

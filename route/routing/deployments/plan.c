@@ -181,6 +181,8 @@ static enum receipt_verdict judge_health(struct plan *plan, const struct plan_re
 		plan->again_ns = until_ns;
 	if (health.last_resort)
 		offer_last_resort(plan, candidate);
+	if (health.verdict == VERDICT_BREAKER_OPEN || health.verdict == VERDICT_NO_CREDENTIAL)
+		plan_note_down(plan, candidate->option, plan->candidate_count);
 	return (enum receipt_verdict)health.verdict;
 }
 
@@ -445,4 +447,21 @@ void plan_other_provider_first(struct plan *plan, unsigned failed, unsigned next
 			move_up(plan->candidates, i, next);
 			return;
 		}
+}
+
+void plan_note_down(struct plan *plan, const struct deployment_option *option, unsigned place)
+{
+	for (unsigned i = 0; i < plan->down_count; i++)
+		if (plan->down[i].trunk == option->of)
+			return;
+	if (plan->down_count < PLAN_DOWN_MAX)
+		plan->down[plan->down_count++] = (struct plan_down){option->of, place};
+}
+
+void plan_count_served(const struct plan *plan, const struct candidate *served, const struct shard *shard)
+{
+	for (const struct plan_down *down = plan->down; down < plan->down + plan->down_count; down++)
+		if (down->trunk != served->option->of && plan->candidates + down->place <= served)
+			recent_counts_add(
+				&down->trunk->states[shard->index].recent, RECENT_SERVED_ELSEWHERE, shard_now_ns(shard));
 }

@@ -10,6 +10,7 @@
 #include "route/routing/deployments/deployments.h"
 #include "store/receipt.h"
 
+enum { PLAN_DOWN_MAX = 8 };
 enum { PLAN_CANDIDATES_MAX = RECEIPT_CANDIDATES_MAX, PLAN_PROVIDER_EXCLUDED = 255, PLAN_PROVIDER_UNRANKED = 254 };
 
 struct candidate {
@@ -58,8 +59,13 @@ struct plan { /* plan_begin() empties it */
 	bool lacks_token;               /* one was skipped because its credential could not be renewed */
 	bool lacks_own_credential;      /* one was passed over that the caller's own credential would have opened */
 	bool has_last_resort;
+	uint8_t down_count;
 	struct candidate candidates[PLAN_CANDIDATES_MAX], last_resort;
 	struct receipt_candidate verdicts[RECEIPT_CANDIDATES_MAX];
+	struct plan_down {
+		struct deployment *trunk;
+		unsigned place; /* so many candidates would have gone before it */
+	} down[PLAN_DOWN_MAX];
 };
 
 /* Of the deployment, for its state. */
@@ -101,5 +107,9 @@ void plan_end(struct plan *plan);
  * first, since what ails a provider seldom ails one credential alone.
  */
 void plan_other_provider_first(struct plan *plan, unsigned failed, unsigned next);
+
+/* Notes a deployment that was skipped as down, or has failed. A call that is then served elsewhere counts for it. */
+void plan_note_down(struct plan *plan, const struct deployment_option *option, unsigned place);
+void plan_count_served(const struct plan *plan, const struct candidate *served, const struct shard *shard);
 
 #endif

@@ -99,8 +99,10 @@ void deployment_leave(struct attempt *attempt, enum deployment_outcome outcome)
 		.took_ns = until_ns - attempt->started_ns,
 		.tokens = payload_tokens_by_size(attempt->payload)};
 
-	if (attempt->state == ATTEMPT_FAILED)
+	if (attempt->state == ATTEMPT_FAILED) {
 		visit_describe_failure(&end, &attempt->failure, attempt_reached_provider(attempt));
+		attempt->failure.is_deployments = end.error.data != NULL;
+	}
 	visit_end(&attempt->deployment_call, &end, worker);
 	if (!attempt->whole.ended_ns)
 		attempt->whole.ended_ns = shard_now_ns(worker->shard);

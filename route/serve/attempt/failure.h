@@ -46,6 +46,8 @@ struct failure {
 	struct slice words;              /* the message of that error; `message` may be this very text */
 	const struct api_error *relayed; /* the provider's refusal of the caller's own credential; NULL: it is none */
 	uint32_t retry_after_s;
+	enum receipt_cause cause;     /* of a connection that failed */
+	bool is_deployments;          /* it is an error of the deployment, and not of the request or the gateway */
 	bool provider_fault;          /* it counts against the deployment's breaker */
 	bool only_this_call;          /* the deployment works, whatever its status says; another may serve the call */
 	bool too_large;               /* the response passed a bound of the gateway's */

@@ -77,6 +77,7 @@ void attempt_fail_http(struct attempt *attempt, enum http_failure failure, int e
 		fail_tls(attempt, error);
 	else
 		attempt_fail(attempt, (enum failure_kind)failure, SLICE_NONE);
+	attempt->failure.cause = upstream_connection_cause(error);
 }
 
 void attempt_serve(struct attempt *attempt)

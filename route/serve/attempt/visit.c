@@ -37,9 +37,16 @@ void visit_describe_failure(struct deployment_end *end, const struct failure *fa
 	end->hung_up = failure->kind == FAILURE_SEND;
 	end->overloaded = end->outcome == DEPLOYMENT_THROTTLED && failure->kind == FAILURE_OVERLOADED;
 	end->wait_ns = failure->retry_after_s * NS_PER_S;
+	if (end->outcome < DEPLOYMENT_FAULT && !failure->provider_fault &&
+		(failure->kind != FAILURE_MODEL_GONE || failure->only_this_call))
+		return;
+	end->error = failure_name(failure);
+	end->status = reached ? (uint16_t)failure->status : 0;
+	end->cause = (uint8_t)failure->cause;
 }
 
-static void log_change(struct log_writer *log, const struct deployment *deployment, enum deployment_change change)
+static void log_change(struct log_writer *log, const struct deployment *deployment, const struct deployment_end *end,
+	enum deployment_change change)
 {
 	static const char *const texts[] = {
 		[DEPLOYMENT_BREAKER_OPENED] = "a breaker opened: the deployment is left alone for a while",
@@ -48,10 +55,11 @@ static void log_change(struct log_writer *log, const struct deployment *deployme
 		[DEPLOYMENT_CREDENTIAL_OUT] = "a credential was not accepted: it is left alone for a while",
 	};
 	struct log_field fields[] = {LOG_TEXT("deployment", slice_of_string(deployment->trunk->name)),
-		LOG_TEXT("family", slice_of_string(family_names[deployment->family]))};
+		LOG_TEXT("family", slice_of_string(family_names[deployment->family])), LOG_TEXT("error", end->error),
+		LOG_INT("status", end->status), LOG_TEXT("cause", receipt_cause_name(end->cause))};
+	unsigned known_count = end->error.data ? 4u + (end->cause != CAUSE_NONE) : 2;
 
-	log_say(log, change == DEPLOYMENT_BREAKER_CLOSED ? LOG_INFO : LOG_WARN, texts[change], fields,
-		sizeof(fields) / sizeof(fields[0]));
+	log_say(log, change == DEPLOYMENT_BREAKER_CLOSED ? LOG_INFO : LOG_WARN, texts[change], fields, known_count);
 }
 
 void visit_end(struct deployment_call *call, const struct deployment_end *end, const struct worker *worker)
@@ -60,5 +68,5 @@ void visit_end(struct deployment_call *call, const struct deployment_end *end, c
 	enum deployment_change change = deployment ? deployment_call_end(call, end, worker->health) : DEPLOYMENT_SAME;
 
 	if (change != DEPLOYMENT_SAME && worker->log)
-		log_change(worker->log, deployment, change);
+		log_change(worker->log, deployment, end, change);
 }

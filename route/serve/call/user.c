@@ -199,7 +199,11 @@ enum call_step step_user_found(struct call *call)
 const struct limit_subject *call_with_user(struct call *call, const struct limit_subject *subject)
 {
 	struct limit_subject *joined = arena_alloc(&call->request->arena, sizeof(*joined));
+	const struct person *person = call->request->person;
 
+	if (call->user->terms.budget_source != SOURCE_NONE)
+		limit_user_note_caller(call->user->entry, call->request->key->team,
+			person && person->reports_name ? person->name : NULL);
 	if (joined) {
 		*joined = *subject;
 		limit_user_join(joined, call->user->entry, &call->user->terms);

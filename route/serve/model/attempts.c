@@ -297,6 +297,8 @@ static struct attempt *launch(struct model_call *call, const struct candidate *c
 	if (verdict != VERDICT_CHOSEN) {
 		note_skip(call, candidate, verdict);
 		call_skip(call, candidate, verdict);
+		if (verdict != VERDICT_LIMITED)
+			plan_note_down(&call->plan, candidate->option, 0);
 		return NULL;
 	}
 	if (call->wait)
@@ -583,6 +585,8 @@ enum call_step step_attempt_ended(struct call *base)
 	struct model_call *call = model_call_of(base);
 	struct attempt *attempt = call->attempts.ended;
 
+	if (attempt->state == ATTEMPT_SERVED && call->plan.down_count)
+		plan_count_served(&call->plan, attempt->candidate, call->request->worker->shard);
 	if (attempt->state == ATTEMPT_SERVED)
 		return call->body.usage_wait ? unfinished_take_usage(call) : CALL_NEXT;
 	if (attempt_waits_to_go_on(attempt)) {

@@ -54,6 +54,8 @@ void receipt_add_attempt(struct model_call *call, const struct attempt *attempt)
 	bool failed = attempt->state == ATTEMPT_FAILED;
 
 	note_failure(call, attempt);
+	if (failed && attempt->failure.is_deployments)
+		plan_note_down(&call->plan, candidate->option, 0);
 	if (receipt->attempt_count == RECEIPT_ATTEMPTS_MAX)
 		return;
 	receipt->attempts[receipt->attempt_count++] = (struct receipt_attempt){
@@ -62,6 +64,7 @@ void receipt_add_attempt(struct model_call *call, const struct attempt *attempt)
 		.credential = credential_name(candidate),
 		.error = failed ? failure_name(&attempt->failure) : SLICE("outrun"),
 		.status = failed && attempt_reached_provider(attempt) ? (uint16_t)attempt->failure.status : 0,
+		.cause = failed ? (uint8_t)attempt->failure.cause : CAUSE_NONE,
 		.start = receipt_start(call->request->received_ns, attempt->started_ns),
 		.latency_ns = request_now_ns(call->request) - attempt->started_ns,
 	};

@@ -107,7 +107,7 @@ void proxy_cancel_attempt(struct proxy_call *call)
 	end_health(call, HEALTH_ABANDONED);
 }
 
-static void note_failure(struct proxy_call *call, struct slice error, unsigned status)
+static void note_failure(struct proxy_call *call, struct slice error, unsigned status, enum receipt_cause connection)
 {
 	struct receipt *receipt = &call->base.receipt;
 
@@ -116,6 +116,7 @@ static void note_failure(struct proxy_call *call, struct slice error, unsigned s
 			(struct receipt_attempt){.provider = proxy_backend(call)->authority,
 				.error = error,
 				.status = (uint16_t)status,
+				.cause = (uint8_t)connection,
 				.start = receipt->start,
 				.latency_ns = request_now_ns(call->base.request) - call->attempt.started_ns};
 }
@@ -137,10 +138,11 @@ static enum call_step fail(struct proxy_call *call, unsigned status, struct slic
 	return call_fail(&call->base, error);
 }
 
-static enum call_step after_fault(struct proxy_call *call, unsigned status, struct slice cause)
+static enum call_step after_fault(
+	struct proxy_call *call, unsigned status, struct slice cause, enum receipt_cause connection)
 {
 	end_health(call, HEALTH_FAULT);
-	note_failure(call, arena_copy(&call->base.request->arena, cause), 0);
+	note_failure(call, arena_copy(&call->base.request->arena, cause), 0, connection);
 	return !call->response.status && take_retry(call) ? CALL_ATTEMPT : fail(call, status, cause);
 }
 
@@ -172,7 +174,7 @@ static void on_head(struct upstream_call *upstream)
 
 	end_health(call, outcome_of(call, status));
 	if (retries_status(call, status)) {
-		note_failure(call, SLICE("error status"), status);
+		note_failure(call, SLICE("error status"), status, CAUSE_NONE);
 		upstream_cancel(upstream);
 		call_end_await(&call->base, CALL_ATTEMPT);
 	} else if (!proxy_response_begin(call)) {
@@ -204,7 +206,7 @@ static enum call_step after_failure(struct proxy_call *call, const struct upstre
 			 failure->http == HTTP_FAILURE_IDLE_TIMEOUT;
 
 	if (problem == UPSTREAM_READY || problem == UPSTREAM_UNRESOLVED || problem == UPSTREAM_FORBIDDEN)
-		return after_fault(call, timed_out ? 504 : 502, cause);
+		return after_fault(call, timed_out ? 504 : 502, cause, failure->connection);
 	end_health(call, HEALTH_ABANDONED); /* the gateway itself lacks something */
 	return problem == UPSTREAM_NO_MEMORY ? call_fail(&call->base, api_error_no_memory()) : fail(call, 502, cause);
 }

@@ -180,7 +180,8 @@ void session_cancel_connect(struct call *call)
 }
 
 /* `status` is the provider's, or 0. Its words are not passed on, since they may quote the credential. */
-static void fail_attempt(struct realtime_session *session, struct slice cause, unsigned status)
+static void fail_attempt(
+	struct realtime_session *session, struct slice cause, unsigned status, enum receipt_cause connection)
 {
 	struct call *call = &session->client.call;
 	struct receipt *receipt = &call->receipt;
@@ -193,6 +194,7 @@ static void fail_attempt(struct realtime_session *session, struct slice cause, u
 			.model = slice_of_string(session->model->id),
 			.error = arena_copy(&call->request->arena, cause),
 			.status = (uint16_t)status,
+			.cause = (uint8_t)connection,
 			.start = receipt_start(call->request->received_ns, session->provider.upstream.http.started_ns),
 			.latency_ns = request_now_ns(call->request) - session->provider.upstream.http.started_ns};
 	text_format(&message, "The provider did not open the session: %.*s", SLICE_ARGUMENTS(cause));
@@ -241,7 +243,8 @@ static void on_head(struct upstream_call *upstream)
 		upstream_cancel(upstream);
 		judge_refusal(session);
 		session->tried_count -= upstream->has_newer_token && may_repeat(session);
-		fail_attempt(session, status == 101 ? SLICE("a wrong handshake with status") : SLICE("status"), status);
+		fail_attempt(session, status == 101 ? SLICE("a wrong handshake with status") : SLICE("status"), status,
+			CAUSE_NONE);
 		return;
 	}
 	leave_deployment(session, DEPLOYMENT_SERVED, NULL);
@@ -274,10 +277,10 @@ static void on_failed(struct upstream_call *upstream, const struct upstream_fail
 		session->provider.candidate = session->provider.asked;
 		call_end_await(&session->client.call, CALL_ATTEMPT);
 	} else {
-		const struct failure broken = {.kind = (enum failure_kind)failure->http};
+		const struct failure broken = {.kind = (enum failure_kind)failure->http, .cause = failure->connection};
 
 		leave_deployment(session, visit_outcome(&broken), &broken);
-		fail_attempt(session, slice_of_string(failure->cause), 0);
+		fail_attempt(session, slice_of_string(failure->cause), 0, failure->connection);
 	}
 }
 

@@ -256,6 +256,28 @@ static bool refuse_without_team(struct request *request, const struct claim_rule
 	return message.data ? refuse(refusal, 403, SLICE("key_missing"), message) : api_error_refuse_memory(refusal);
 }
 
+/* The end of a secret without an overlap is not stored. The key's last change is that moment, or a later one. */
+static struct slice explain_unknown(struct request *request, struct slice secret)
+{
+	/* One text for all others, so that this listener tells nobody whether a guess is the master key. */
+	const struct slice unknown =
+		SLICE("This API key is not known here. Check it for typos. This path needs a virtual key, not the "
+		      "master key or an admin token: 'tollgate keys create' makes one.");
+	const struct trie *replaced = &request->snapshot->keys->keys_by_replaced;
+	uint8_t sha256[SECRET_HASH_BYTES];
+	const struct tenant *key =
+		replaced->count && secret_hash(secret, sha256) ? trie_get(replaced, secret_hash_slice(sha256)) : NULL;
+	struct text message;
+
+	if (!key)
+		return unknown;
+	message = arena_text(&request->arena, unknown.size);
+	text_literal(&message, "This secret was replaced by a rotation of its key, and has not worked since ");
+	text_rfc3339(&message, key->meta.previous_until_ns ? key->meta.previous_until_ns : key->meta.updated_ns);
+	text_literal(&message, ". Ask the key's owner for the new one.");
+	return text_or(&message, unknown);
+}
+
 static bool refuse_keyless(struct request *request, struct api_error *refusal)
 {
 	struct slice secret = key_presented(&request->http->head);
@@ -276,11 +298,7 @@ static bool refuse_keyless(struct request *request, struct api_error *refusal)
 	if (request->person)
 		return refuse(refusal, 403, SLICE("key_missing"),
 			SLICE("This token is valid, but it maps to no virtual key here. Ask the gateway's operator."));
-	/* One text for all, so that this listener tells nobody whether a guess is the master key. */
-	return refuse_unknown(request, secret,
-		SLICE("This API key is not known here. Check it for typos. This path needs a virtual key, not the "
-		      "master key or an admin token: 'tollgate keys create' makes one."),
-		refusal);
+	return refuse_unknown(request, secret, explain_unknown(request, secret), refusal);
 }
 
 static bool authenticate_key(struct request *request, struct api_error *refusal)

@@ -78,3 +78,13 @@ bool personal_key_stands(const struct request *request, const struct snapshot *c
 	arena_fini(&arena);
 	return rc == -ENOMEM || (rc == 0 && strcmp(person.key_id, request->key->id) == 0);
 }
+
+const struct key_settings *personal_key_acts_as(struct request *request, const struct personal_key_settings *key)
+{
+	struct person person;
+
+	if (key->expires_at_ns <= request->received_wall_ns ||
+		read_person(request, request->snapshot, key, &request->arena, &person) < 0)
+		return NULL;
+	return key_find_by_id(request->snapshot->keys, slice_of_string(person.key_id));
+}

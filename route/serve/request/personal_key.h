@@ -17,4 +17,7 @@ const struct personal_key_settings *personal_key_in(const struct request *reques
 /* Whether it still acts as the request's key in `current`. A lack of memory ends no call. */
 bool personal_key_stands(const struct request *request, const struct snapshot *current);
 
+/* The virtual key that any personal key acts as now. NULL: none. */
+const struct key_settings *personal_key_acts_as(struct request *request, const struct personal_key_settings *key);
+
 #endif

@@ -72,6 +72,7 @@ struct worker {
 	struct tenancy_shard *tenancy;
 	struct limit_shard *limits;
 	struct health_shard *health;
+	struct webhook_shard *webhooks;
 	struct freelist spare_requests;
 	struct worker_metrics metrics;
 	struct pace pace; /* of all that callers make the shard do */

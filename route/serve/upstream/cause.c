@@ -4,6 +4,17 @@
 
 #include <errno.h>
 
+enum receipt_cause upstream_connection_cause(int error)
+{
+	if (error == -ECONNREFUSED)
+		return CAUSE_REFUSED;
+	if (error == -ECONNRESET || error == -EPIPE)
+		return CAUSE_RESET;
+	return error == -EHOSTUNREACH || error == -ENETUNREACH || error == -EHOSTDOWN || error == -ENETDOWN
+		       ? CAUSE_UNREACHABLE
+		       : CAUSE_NONE;
+}
+
 bool upstream_lacks_socket(enum http_failure failure, int error)
 {
 	return failure == HTTP_FAILURE_CONNECT && (error == -EMFILE || error == -ENFILE || error == -EADDRNOTAVAIL ||

@@ -74,8 +74,10 @@ static void on_failed(struct http_call *http, enum http_failure failure, int err
 	upstream_describe_failure(&cause, http, failure, error);
 	memory[cause.size] = '\0';
 	call->problem = upstream_lacks_socket(failure, error) ? UPSTREAM_NO_SOCKET : UPSTREAM_READY;
-	call->options.handler->on_failed(
-		call, &(struct upstream_failure){.problem = call->problem, .http = failure, .cause = memory});
+	call->options.handler->on_failed(call, &(struct upstream_failure){.problem = call->problem,
+						       .http = failure,
+						       .connection = upstream_connection_cause(error),
+						       .cause = memory});
 }
 
 static void report_problem(struct timer *timer)

@@ -19,6 +19,7 @@ enum { UPSTREAM_CAUSE_BYTES = HTTP_PROXY_FAILURE_BYTES, UPSTREAM_RESPONSE_HEAD_B
 struct upstream_failure {
 	enum upstream_problem problem; /* why nothing was sent; UPSTREAM_READY: see `http` */
 	enum http_failure http;
+	enum receipt_cause connection;
 	const char *cause; /* as in "its name has no address"; it holds no secret, and lasts only for on_failed() */
 };
 
@@ -104,6 +105,8 @@ static inline bool upstream_is_running(const struct upstream_call *call)
 
 /* Appends why a call failed: what TLS or the outbound proxy found, or else the name of the failure. */
 void upstream_describe_failure(struct text *cause, const struct http_call *http, enum http_failure failure, int error);
+
+enum receipt_cause upstream_connection_cause(int error); /* of a negative errno */
 
 /* Whether the gateway is out of descriptors or local ports, which says nothing about the upstream's health. */
 bool upstream_lacks_socket(enum http_failure failure, int error);

@@ -11,6 +11,7 @@ extern const struct command command_catalog;
 extern const struct command command_check;
 extern const struct command command_cluster;
 extern const struct command command_completion;
+extern const struct command command_deployments;
 extern const struct command command_explain;
 extern const struct command command_features;
 extern const struct command command_health;

@@ -18,6 +18,7 @@ const struct command *const commands[] = {
 	&command_budgets,
 	&command_tokens,
 	&command_models,
+	&command_deployments,
 	&command_receipts,
 	&command_explain,
 	&command_spend,

@@ -1,4 +1,5 @@
 /* `tollgate keys`: manages virtual keys through the admin API. */
+#include "route/control/tenancy/keys.h"
 #include "route/settings/text.h"
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/cli/key_names.h"
@@ -179,23 +180,69 @@ static int create(struct client *client, const struct arguments *arguments)
 	return status;
 }
 
+/* ---- by a secret ---- */
+
+/* Only the hash leaves this machine. The client then views the result. */
+static bool look_up(struct client *client, const char *operand)
+{
+	char line[KEY_SECRET_BYTES_MAX + sizeof("\r\n")], memory[CLIENT_PATH_BYTES] = "";
+	struct text body = text_over(memory, sizeof(memory) - 1);
+	uint8_t sha256[SECRET_HASH_BYTES];
+
+	if (strcmp(operand, "-") == 0)
+		operand = fgets(line, sizeof(line), stdin) ? line : "";
+	operand += strspn(operand, " \t\r\n");
+	if (!*operand || !secret_hash(slice_of(operand, strcspn(operand, " \t\r\n")), sha256))
+		return client_fail(client, "the standard input has no secret");
+	text_literal(&body, "{\"secret_sha256\":\"");
+	text_hex(&body, sha256, sizeof(sha256));
+	text_literal(&body, "\"}");
+	return client_ask(client, "POST", "/admin/keys/lookup", memory);
+}
+
+/* A secret that a rotation has replaced is ended alone. */
+static int ask_by_secret(struct client *client, const struct arguments *arguments, const char *method)
+{
+	const char *list = "keys";
+	char path[CLIENT_PATH_BYTES];
+
+	if (!look_up(client, arguments->operand))
+		return CLI_FAILED;
+	if (!client_has_text(client, 0, "kind", "key"))
+		list = client_has_text(client, 0, "kind", "personal_key") ? "personal-keys" : "tokens";
+	snprintf(path, sizeof(path), "/admin/%s/%.*s", list, SLICE_ARGUMENTS(client_text(client, 0, "id")));
+	if (!client_has_text(client, 0, "replaced", "true"))
+		return ask(client, arguments, method, path);
+	if (verb_is(arguments, "revoke") && !client_ask(client, "PATCH", path, "{\"previous_secret_until\":null}"))
+		return CLI_FAILED;
+	fprintf(stderr, "tollgate: a rotation has replaced this secret, and it %s\n",
+		client_has_text(client, 0, "works", "true") ? "still works" : "works no more");
+	return ask(client, arguments, "GET", path);
+}
+
 static int run_verb(struct client *client, const struct arguments *arguments)
 {
 	char path[CLIENT_PATH_BYTES], id[KEY_NAMES_ID_BYTES];
+	const char *word = arguments->operand;
+	const char *method = verb_is(arguments, "show") ? "GET" : verb_is(arguments, "revoke") ? "DELETE" : NULL;
 
 	if (verb_is(arguments, "list"))
 		return list(client, arguments);
 	if (verb_is(arguments, "create"))
 		return create(client, arguments);
-	if (!key_id_of(client, arguments->operand, id))
+	if (strcmp(word, "-") == 0 ||
+		tenant_secret_is_well_formed(slice_of_string(word))) /* it must not get into a URL */
+		return method ? ask_by_secret(client, arguments, method)
+			      : usage_error(
+					arguments, "this takes a key's name or id, which `tollgate keys show` finds");
+	if (!key_id_of(client, word, id))
 		return CLI_FAILED;
 	if (!client_is_id(id))
 		return usage_error(arguments, "no key is called \"%s\" (see `tollgate keys list`)", id);
-	snprintf(path, sizeof(path), "/admin/keys/%s%s", id, verb_is(arguments, "rotate") ? "/rotate" : "");
-	if (verb_is(arguments, "show"))
-		return ask(client, arguments, "GET", path);
-	if (verb_is(arguments, "revoke"))
-		return ask(client, arguments, "DELETE", path);
+	snprintf(path, sizeof(path), "/admin/%s/%s%s", strncmp(id, "pk_", 3) == 0 ? "personal-keys" : "keys", id,
+		verb_is(arguments, "rotate") ? "/rotate" : "");
+	if (method)
+		return ask(client, arguments, method, path);
 	if (verb_is(arguments, "update"))
 		return tenant_update(client, arguments, path) ? CLI_DONE : CLI_FAILED;
 	return ask(client, arguments, "POST", path);
@@ -223,6 +270,8 @@ const struct command command_keys = {
 	.description =
 		"Creates and changes virtual keys. KEY is a name or an id. A secret is printed once, by create and "
 		"rotate; it cannot be shown again.\n"
+		"For show and revoke, KEY can also be the id of a personal key, a generated secret, or - for any secret "
+		"on the standard input. Revoking a secret that a rotation has replaced ends only that secret.\n"
 		"A limit of 0 removes the key's own limit, and a budget of null its budget.\n"
 		"On a terminal, list adds each key's budget, what it has spent of that or else in this month, and the last "
 		"day of the past 90 on which it was used.",

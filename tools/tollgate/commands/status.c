@@ -14,6 +14,8 @@ static bool show_status(struct client *client, const struct arguments *arguments
 const struct command command_status = {
 	.name = "status",
 	.summary = "print the state of a running gateway",
-	.description = "Prints the version, the counts and the store's state of a running gateway.",
+	.description =
+		"Prints the version, the counts, the deployments that are down and the store's state of a running "
+		"gateway.",
 	.ask = show_status,
 };

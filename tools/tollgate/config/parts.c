@@ -7,7 +7,7 @@
 bool parts_is_own(struct slice section, bool fixes_keys)
 {
 	static const char *const own[] = {"listen", "admin", "data_dir", "disk_reserve_bytes", "durability", "region",
-		"shards", "io", "log", "proxy", "telemetry", "receipt_sinks", "cluster", NULL};
+		"shards", "io", "log", "proxy", "alerts", "telemetry", "receipt_sinks", "cluster", NULL};
 
 	return slice_is_among(section, own) || (fixes_keys && slice_equal(section, SLICE("keys")));
 }

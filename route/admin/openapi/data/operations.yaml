@@ -67,6 +67,7 @@ Operations:
         in_flight?: integer
         connections?: integer
         upstream_connections?: integer
+        deployments_down?: [string]
         store?: { writable: boolean, receipts: integer, groups: integer, bytes: integer, replayed: integer, failed_commits: integer, spend_usd: number }
         recommendations?: { open: integer -- When they were last looked for., weekly_run_at: time | null }
         unrestricted_webhooks?: [{ workspace: string, field: string, host: string }]

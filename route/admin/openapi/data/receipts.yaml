@@ -269,11 +269,11 @@ Money:
     GET /admin/alerts:
       id: listAlerts
       summary: Show each workspace's alerts
-      answer: { data: [{ workspace: string, threshold_percent: integer, webhook_url: string | null }] }
+      answer: { data: [{ workspace: string, threshold_percent: integer, people: boolean, webhook_url: string | null }] }
     PATCH /admin/alerts:
       id: updateAlerts
       summary: Change a workspace's alerts
-      body: { workspace: string, threshold_percent?: integer | null, webhook_url?: string | null }
+      body: { workspace: string, threshold_percent?: integer | null, people?: boolean | null, webhook_url?: string | null }
       answer: Workspace
     GET /v1/balance: { id: getOwnBalance, summary: Show the balance of this key's workspace, answer: Balance }
     GET /admin/workspaces/{id}/balance: { id: getBalance, summary: Show a workspace's balance, answer: Balance }

@@ -96,7 +96,11 @@ Routing:
       attempts: integer
       failures: integer
       breaker_openings: integer
+      last_error: DeploymentError | null
+      failing_since: time | null -- The first error since the last success.
+      recent: { attempts: integer, failed: integer, served_elsewhere: integer -- Requests that another deployment served because this one failed or was down. }
       token: DeploymentToken | null -- Null for a credential with a fixed key.
+    DeploymentError: { kind: string -- As an attempt's error in receipts., status: integer | null, cause: =refused | =reset | =unreachable | null, at: time }
     DeploymentToken:
       source: =file | =oauth2 | =aws | =azure | =google
       valid: boolean

@@ -9,7 +9,7 @@ Tenants:
       answer: { object: =list, data: [Key], $with: Page }
     POST /admin/keys: { id: createKey, summary: Create a key, body: KeyInput, status: 201, answer: NewKey }
     GET /admin/keys/{id}: { id: getKey, summary: Show a key, answer: Key }
-    PATCH /admin/keys/{id}: { id: updateKey, summary: Change a key, body: KeyPatch, answer: Key }
+    PATCH /admin/keys/{id}: { id: updateKey, summary: Change a key, body: { $with: KeyPatch, previous_secret_until?: null -- Ends the replaced secret at once. }, answer: Key }
     DELETE /admin/keys/{id}: { id: revokeKey, summary: Revoke a key, answer: Key }
     POST /admin/keys/{id}/rotate:
       id: rotateKey
@@ -17,12 +17,25 @@ Tenants:
       body: { overlap_seconds?: integer -- How long the old secret still works. }
       optional: true
       answer: NewKey
+    POST /admin/keys/lookup:
+      id: lookUpSecret
+      summary: Find the key or the admin token that has a secret
+      body: { secret?: string, secret_sha256?: string -- In hexadecimal. Send one of the two. }
+      answer:
+        kind: =key | =personal_key | =admin_token
+        id: string
+        name: string
+        workspace: string | null
+        user: string | null -- Of a personal key.
+        works: boolean
+        replaced: boolean -- It is the secret before the key's last rotation.
 
     GET /admin/personal-keys:
       id: listPersonalKeys
       summary: List the keys that people have made for themselves
       query: [Paging, { workspace?: string, team?: string, user?: string -- A person's id. }]
       answer: { object: =list, data: [PersonalKey], $with: Page }
+    GET /admin/personal-keys/{id}: { id: getPersonalKey, summary: Show a person's key, answer: PersonalKey }
     DELETE /admin/personal-keys/{id}: { id: revokePersonalKey, summary: Revoke a person's key, answer: PersonalKey }
 
     GET /admin/people:

@@ -44,6 +44,8 @@ const ENTRIES = {
   "GET /admin/guardrails": list(),
   "GET /admin/cache": list(),
   "GET /admin/alerts": list(),
+  "POST /admin/keys/lookup": one([200, 200], ({ secret }) => ({ body: { secret } })),
+  "GET /admin/personal-keys/{id}": one([200, 200], ({ personal }) => ({ id: personal })),
   "GET /admin/budgets": list(),
   "GET /admin/calls": list(),
   "GET /admin/models": one([200, 200], ({ key }) => [{}, { query: `key=${key}` }]),

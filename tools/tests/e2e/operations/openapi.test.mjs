@@ -141,6 +141,7 @@ const tests = {
       for (const [path, by] of [["/v1/me/keys", person], ["/admin/personal-keys", lead]]) {
         const { id } = await call("POST", "/v1/me/keys", { name: "laptop" }, person);
         await call("GET", path, undefined, by);
+        await call("GET", `/admin/personal-keys/${id}`, undefined, lead);
         await call("DELETE", `${path}/${id}`, undefined, by);
       }
       for (const path of ["me", "status", "cache", "cluster", "spend"]) await call("GET", `/admin/${path}`, undefined, lead);

@@ -79,8 +79,8 @@ workspaces:
       assert.equal(changed.http, 200, JSON.stringify(changed));
       const { data } = await ask(world, "GET", "/admin/alerts");
       assert.deepEqual(data.filter(({ workspace }) => workspace !== "default"), [
-        { workspace: "watched", threshold_percent: 80, webhook_url: `${world.hook}/declared` },
-        { workspace: "made", threshold_percent: 70, webhook_url: `${world.hook}/made` },
+        { workspace: "watched", threshold_percent: 80, people: true, webhook_url: `${world.hook}/declared` },
+        { workspace: "made", threshold_percent: 70, people: true, webhook_url: `${world.hook}/made` },
       ]);
       for (const [body, status, param] of [[{ threshold_percent: 1 }, 400, "workspace"], [{ workspace: "nobody", threshold_percent: 1 }, 404],
         [{ workspace: "made", threshold_percent: 200 }, 400], [{ workspace: "made", color: "red" }, 400],
@@ -164,6 +164,9 @@ workspaces: [{ id: watched, alerts: { webhook_url: "${server.hook}/hook" } }]
       const told = world.calls[2];
       assert.deepEqual([told.type, told.workspace], ["spend.anomaly", "watched"]);
       assert.ok(told.usual_usd > 0 && told.spent_usd > 1 && told.spent_usd > 3 * told.usual_usd, JSON.stringify(told));
+      assert.equal(told.key_id, world.calls[1].key_id);
+      assert.ok(told.text.endsWith(`: ${told.spent_usd} USD in this hour, against ${told.usual_usd} in a usual one. ` +
+        `The key spender (${told.key_id}) has spent the most today`), told.text);
       assert.match(told.hour_begins, /T\d\d:00:00/);
       assert.ok(Date.now() - Date.parse(told.hour_begins) < 2 * HOUR_MS);
     },

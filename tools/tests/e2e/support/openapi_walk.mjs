@@ -120,7 +120,9 @@ async function tenants(call) {
   for (const target of [person, "/admin/people?order=used", "/admin/personal-keys?user=ada"]) await call("GET", target);
   await call("POST", "/admin/budgets/reset", { scope: "user", workspace: "w", id: "ada", window: "monthly" });
   for (const target of ["/admin/people/ada/accounts?workspace=w", person]) await call("DELETE", target);
-  await call("POST", `${at.keys}/rotate`, { overlap_seconds: 60 });
+  const { secret } = await call("POST", `${at.keys}/rotate`, { overlap_seconds: 60 });
+  await call("POST", "/admin/keys/lookup", { secret });
+  await call("PATCH", at.keys, { previous_secret_until: null });
   await call("POST", `${at.connections}/test`);
   for (const project of ["tools", "api"]) await call("POST", `/admin/projects/${project}/test`, {});
   await call("GET", "/admin/projects/tools/servers");

@@ -1,0 +1,155 @@
+/*
+ * Alerts about deployments that go down or return, and about rejected credentials. They compare each deployment with
+ * what was last told of it, so calls do nothing for them. A provider gets one alert of each type a minute at most.
+ */
+#include "route/outputs/notify/watch.h"
+
+#include "core/clock.h"
+#include "core/json_write.h"
+#include "route/outputs/notify/alert.h"
+#include "route/routing/deployments/deployment_metrics.h"
+#include "store/receipt.h"
+
+#include <sys/param.h>
+
+enum { NAMES_MAX = 10, BODY_BYTES = 16384 };
+
+#define ALERT_EVERY_NS (60 * NS_PER_S)
+
+static const struct {
+	const char *type, *one, *several;
+} alerts[OUTAGE_ALERTS] = {
+	[OUTAGE_DOWN] = {"deployment.down", "is down", "are down"},
+	[OUTAGE_UP] = {"deployment.up", "is up again", "are up again"},
+	[OUTAGE_REJECTED] = {"credential.rejected", "has no accepted credential", "have no accepted credential"},
+};
+
+/* A rejection runs out by itself, and comes back with the next call. So only a success ends it here. */
+static void follow_rejection(struct deployment *d, const struct deployment_figures *f, bool rejected, uint64_t now_ns)
+{
+	struct deployment_outage *outage = &d->outage;
+
+	d->credential->seen_served_ns = MAX(d->credential->seen_served_ns, f->success_ns);
+	if (rejected) {
+		outage->last_rejected_ns = now_ns;
+		outage->forbidden = f->forbidden_until_ns > now_ns;
+	} else if ((outage->forbidden ? f->success_ns : d->credential->seen_served_ns) > outage->last_rejected_ns) {
+		outage->told_rejected = false;
+	}
+}
+
+/* News is due at its second look, so that the first alert of an outage has more than its first deployment. */
+static void follow(const struct deployment_option *use, uint64_t now_ns)
+{
+	struct deployment_outage *outage = &use->of->outage;
+	struct deployment_figures f;
+	bool down, rejected;
+	unsigned untold;
+
+	deployment_sum(use->of, now_ns, &f);
+	down = f.breaker != BREAKER_CLOSED;
+	rejected = deployment_lacks_credential(use, &f, now_ns);
+	follow_rejection(use->of, &f, rejected, now_ns);
+	if (down && !outage->told_down && !(outage->untold & 1u << OUTAGE_DOWN))
+		outage->down_ns = now_ns;
+	if (down)
+		outage->last_down_ns = now_ns;
+	untold = (unsigned)(down != outage->told_down) << (down ? OUTAGE_DOWN : OUTAGE_UP) |
+		 (unsigned)(rejected && !outage->told_rejected) << OUTAGE_REJECTED;
+	if (f.disabled || (use->credential && use->credential->workspace))
+		untold = 0;
+	outage->due = (uint8_t)(outage->untold & untold);
+	outage->untold = (uint8_t)untold;
+}
+
+/* The deployments of one provider with the same untold news. */
+struct group {
+	const struct provider_load *provider;
+	enum outage_alert alert;
+	unsigned count;
+	char *names[NAMES_MAX];
+	struct deployment_error error; /* the latest */
+	uint64_t down_s;               /* the longest */
+};
+
+/* From here on its news count as told. */
+static void join(struct group *group, struct deployment *d)
+{
+	const struct deployment_error error = deployment_last_error(d);
+
+	if (group->count < NAMES_MAX)
+		group->names[group->count] = d->name;
+	group->count++;
+	group->down_s = MAX(group->down_s, (d->outage.last_down_ns - d->outage.down_ns) / NS_PER_S + 1);
+	if (error.at_ns > group->error.at_ns &&
+		(group->alert != OUTAGE_REJECTED || strcmp(error.kind, "credential") == 0))
+		group->error = error;
+	if (group->alert == OUTAGE_REJECTED)
+		d->outage.told_rejected = true;
+	else
+		d->outage.told_down = group->alert == OUTAGE_DOWN;
+}
+
+static void print_news(const struct group *group, struct text *json)
+{
+	const struct deployment_error *error = &group->error;
+	struct slice cause = receipt_cause_name(error->cause);
+	const char *kind =
+		error->at_ns ? error->kind : "no_token"; /* no provider has rejected it, but its renewal fails */
+
+	text_format(json, ",\"text\":\"tollgate: %u deployment%s of the provider ", group->count,
+		group->count > 1 ? "s" : "");
+	alert_add_name(json, slice_of_string(group->provider->name));
+	text_format(json, " %s", group->count > 1 ? alerts[group->alert].several : alerts[group->alert].one);
+	if (group->alert == OUTAGE_UP) {
+		text_format(json, " after %u s\"", (unsigned)group->down_s);
+		json_put_u64(json, "down_seconds", group->down_s);
+		return;
+	}
+	text_format(json, ": %s", kind);
+	if (cause.data)
+		text_format(json, " (%.*s)", SLICE_ARGUMENTS(cause));
+	else if (error->status)
+		text_format(json, " (%u)", error->status);
+	text_char(json, '"');
+	json_put_string(json, "error", kind);
+	json_put_text_or_null(json, "cause", cause);
+}
+
+static void print_alert(const struct deployment_view *view, struct group *group, struct text *json)
+{
+	for (unsigned i = 0; i < view->deployment_count; i++) {
+		struct deployment *d = view->first_uses[i]->of;
+
+		if (d->provider == group->provider && d->outage.untold & 1u << group->alert)
+			join(group, d);
+	}
+	print_news(group, json);
+	json_put_string(json, "provider", group->provider->name);
+	json_put_u64(json, "count", group->count);
+	json_put_strings(json, "deployments", group->names, MIN(group->count, NAMES_MAX));
+	text_char(json, '}');
+}
+
+void watch_outages(struct watch *watch, struct shard *shard, const struct deployment_view *view, struct slice node)
+{
+	uint64_t now_ns = shard_now_ns(shard);
+	char memory[BODY_BYTES];
+
+	for (unsigned i = 0; i < view->deployment_count; i++)
+		follow(view->first_uses[i], now_ns);
+	for (unsigned i = 0; i < view->deployment_count; i++) {
+		for (enum outage_alert alert = 0; alert < OUTAGE_ALERTS; alert++) {
+			const struct deployment *d = view->first_uses[i]->of;
+			struct text json = text_over(memory, sizeof(memory));
+
+			if (!(d->outage.due & 1u << alert) || d->provider->next_alert_ns[alert] > now_ns)
+				continue;
+			d->provider->next_alert_ns[alert] = now_ns + ALERT_EVERY_NS;
+			alert_begin(&json, shard, alerts[alert].type, node, NULL);
+			print_alert(view, &(struct group){.provider = d->provider, .alert = alert}, &json);
+			if (!json.full)
+				watch_tell(watch, shard, text_slice(&json));
+		}
+	}
+}

@@ -1,0 +1,17 @@
+/* Where a webhook goes, and who has set it. */
+#ifndef ROUTE_TYPES_WEBHOOK_H
+#define ROUTE_TYPES_WEBHOOK_H
+
+#include <stdbool.h>
+
+/* A guarded webhook was set through the admin API and must obey webhook_rule.h. A legacy one was stored by 0.1.0. */
+enum webhook_source { WEBHOOK_DECLARED, WEBHOOK_GUARDED, WEBHOOK_LEGACY };
+
+/* The webhook of a team, or of the gateway itself. */
+struct alert_settings {
+	char *webhook_url; /* NULL: none */
+	bool webhook_url_from_variable;
+	enum webhook_source source;
+};
+
+#endif

@@ -1,0 +1,207 @@
+// What the webhooks of the gateway and of teams hear, and what the admin API says of an outage. One server is all providers and webhooks.
+import assert from "node:assert/strict";
+import { createHmac } from "node:crypto";
+import { once } from "node:events";
+import fs from "node:fs";
+import http from "node:http";
+import { text } from "node:stream/consumers";
+import { admin, receiptOf } from "../support/admin.mjs";
+import { CHAT, ask, must, outcome, tokenOf } from "../support/bounds_world.mjs";
+import { openCluster } from "../support/cluster_world.mjs";
+import { KEY, MASTER_KEY, chat, freePort, run, startGateway, temporaryFolder, until } from "../support/harness.mjs";
+import { startIssuer } from "../support/issuers.mjs";
+
+const ANSWER = JSON.stringify({ id: "c", choices: [{ index: 0, message: { role: "assistant", content: "Hi" }, finish_reason: "stop" }],
+  usage: { prompt_tokens: 1, completion_tokens: 900 } });
+const MODELS = Array.from({ length: 50 }, (_, i) => `m${i}`);
+const yaml = (sections) => Object.entries(sections).map(([name, value]) => `${name}: ${JSON.stringify(value)}\n`).join("");
+
+// The first part of a path is a provider's name, or "hook". `statuses` has what a path gets in place of 200; "reset" and "hang" are no response.
+async function startOutside(port = 0) {
+  const posts = [], statuses = {};
+  const server = http.createServer(async (request, response) => {
+    const body = await text(request).catch(() => "{}"), [, name, hook] = request.url.split("/"), status = statuses[name === "hook" ? hook : name] ?? 200;
+    if (name === "hook") posts.push({ hook, body, signature: request.headers["x-tollgate-signature"], ...JSON.parse(body) });
+    if (status === "reset") request.socket.resetAndDestroy();
+    else if (status !== "hang") response.writeHead(status, { "content-type": "application/json" }).end(status === 200 ? ANSWER : '{"error":{"message":"own words"}}');
+  });
+  await once(server.listen(port, "127.0.0.1", 1024), "listening");
+  const url = `http://127.0.0.1:${server.address().port}`;
+  return { url, posts, statuses, hook: (name) => ({ webhook_url: `${url}/hook/${name}` }), close: () => server.close().closeAllConnections() };
+}
+
+async function startAlone(build, sections) {
+  const folder = temporaryFolder(), port = await freePort(), node = { build, port };
+  const config = yaml({ listen: [{ address: `127.0.0.1:${port}` }], admin: { master_key: MASTER_KEY }, data_dir: `${folder}/data`, shards: 2, ...await sections(folder, port) });
+  node.gateway = await startGateway(build, { dataDir: folder, config });
+  return { nodes: [node], close: () => node.gateway.stop().finally(() => fs.rmSync(folder, { recursive: true, force: true })) };
+}
+
+function assertSigned({ body, signature }, name) {
+  const key = createHmac("sha256", MASTER_KEY).update(`webhook\0${name}`).digest();
+  assert.equal(signature, `sha256=${createHmac("sha256", key).update(body).digest("hex")}`);
+}
+
+const posted = ({ outside }, wanted) => outside.posts.filter((post) => Object.entries(wanted).every(([name, value]) => post[name] === value));
+const heard = (world, wanted) => until(() => posted(world, wanted)[0], `the alert ${JSON.stringify(wanted)}`);
+const rowOf = async ({ node }, provider, model = "m") =>
+  (await must(admin(node, "GET", "/admin/deployments"))).data.find(({ deployment }) => deployment === `${provider}/main/${model}`);
+const use = ({ node }, model) => ask(node, KEY, "POST", CHAT, chat(model));
+const command = ({ node }, ...args) =>
+  run(`${node.build}/tollgate`, args, { TOLLGATE_URL: `http://127.0.0.1:${node.port}`, TOLLGATE_MASTER_KEY: MASTER_KEY });
+
+const outages = {
+  name: "alerts about the gateway",
+  async open(build) {
+    const outside = await startOutside(), deadPort = await freePort();
+    const provider = (name, url = outside.url) => ({ name, kind: "openai_compatible", base_url: `${url}/${name}`, credentials: [{ name: "main", api_key: "secret" }] });
+    const model = (id, at, upstream_model = "m") => ({ id, provider: at, upstream_model, fallback: ["spare"] });
+    const alone = await startAlone(build, () => {
+      return { alerts: outside.hook("gateway"), keys: [{ name: "app", secret: KEY }],
+        routing: { breaker: { consecutive_failures: 1, open_ms: 600000 }, retries: { budget_percent: 100, pause_ms: 0 } },
+        providers: [provider("dead", `http://127.0.0.1:${deadPort}`), ...["spare", "picky", "rude", "strict"].map((name) => provider(name))],
+        models: [...MODELS.map((id) => model(id, "dead", id)), { id: "spare", provider: "spare", upstream_model: "m", fallback: ["m0"] },
+          model("picky", "picky"), model("picky-too", "picky", "n"), model("rude", "rude"), model("strict", "strict")] };
+    });
+    return { outside, node: alone.nodes[0], close: () => alone.close().finally(outside.close) };
+  },
+  tests: {
+    async "a provider of 50 models is down, and each place says so"(world) {
+      const answers = await Promise.all(MODELS.map((id) => use(world, id)));
+      assert.deepEqual(new Set(answers.map(outcome)), new Set(["200"]));
+      assert.equal((await receiptOf(world.node, answers[0].id)).fallback.attempts[0].cause, "refused");
+      const down = await heard(world, { type: "deployment.down" });
+      assertSigned(down, "");
+      assert.deepEqual([down.provider, down.error, down.cause, down.deployments.length], ["dead", "connect", "refused", Math.min(down.count, 10)]);
+      assert.match(down.text, /^tollgate: \d+ deployments? of the provider dead (is|are) down: connect \(refused\)$/);
+
+      for (const model of ["m0", "m0", "spare"]) await must(use(world, model)); // the last has m0 only as its fallback
+      const { last_error: { at, ...error }, failing_since, recent } = await rowOf(world, "dead", "m0");
+      assert.deepEqual([error, failing_since, recent], [{ kind: "connect", status: null, cause: "refused" }, at, { attempts: 1, failed: 1, served_elsewhere: 3 }]);
+      const spare = await rowOf(world, "spare");
+      assert.deepEqual([spare.last_error, spare.failing_since, spare.recent], [null, null, { attempts: 53, failed: 0, served_elsewhere: 0 }]);
+      assert.deepEqual((await must(admin(world.node, "GET", "/admin/status"))).deployments_down, MODELS.map((id) => `dead/main/${id}`));
+      assert.match((await command(world, "status")).stdout, /^deployments_down:\n {2}1: dead\/main\/m0$/m);
+      assert.match((await command(world, "deployments")).stdout, /^dead\/main\/m0 +breaker_open +1 +1 +3 +\S+Z +connect +- +refused$/m);
+      await until(() => /a breaker opened.*connect.*cause\W+refused/.test(world.node.gateway.child.output()), "the cause in the log");
+    },
+
+    async "its return and a rejected credential are told, and an outage is told no more within its minute"(world) {
+      const [down] = posted(world, { type: "deployment.down" }), began = Date.parse(down.created_at);
+      for (const deployment of down.deployments.slice(0, 1)) await must(admin(world.node, "POST", "/admin/deployments/reset", { deployment }));
+      world.outside.statuses.picky = 401;
+      await must(use(world, "picky"));
+      const up = await heard(world, { type: "deployment.up" }), rejected = await heard(world, { type: "credential.rejected" });
+      assert.deepEqual([up.provider, up.count, up.deployments, up.down_seconds >= 1], ["dead", 1, down.deployments.slice(0, 1), true]);
+      assert.deepEqual([rejected.provider, rejected.count, rejected.deployments, rejected.error], ["picky", 2, ["picky/main/m", "picky/main/n"], "credential"]);
+      const picky = await rowOf(world, "picky");
+      assert.deepEqual([picky.state, picky.last_error.kind, picky.last_error.status], ["no_credential", "credential", 401]);
+      assert.doesNotMatch(JSON.stringify([picky, rejected]), /own words/);
+
+      await must(use(world, up.deployments[0].split("/")[2])); // it is down again
+      world.outside.statuses.rude = "reset";
+      await must(use(world, "rude"));
+      assert.equal((await heard(world, { type: "deployment.down", provider: "rude" })).cause, "reset");
+      const inFirstMinute = posted(world, { provider: "dead" }).filter(({ created_at }) => Date.parse(created_at) - began < 59000);
+      assert.equal(new Set(inFirstMinute.map(({ type }) => type)).size, inFirstMinute.length);
+      assert.equal(posted(world, { type: "credential.rejected" }).length, 1);
+    },
+
+    async "a request's own fault is no error, and a success ends the failing"(world) {
+      world.outside.statuses.strict = 400;
+      assert.equal((await use(world, "strict")).status, 400);
+      const strict = await rowOf(world, "strict");
+      assert.deepEqual([strict.last_error, strict.recent], [null, { attempts: 1, failed: 0, served_elsewhere: 0 }]);
+      delete world.outside.statuses.rude;
+      await must(admin(world.node, "POST", "/admin/deployments/reset", { deployment: "rude/main/m" }));
+      assert.notEqual((await rowOf(world, "rude")).failing_since, null);
+      await must(use(world, "rude"));
+      const rude = await rowOf(world, "rude");
+      assert.deepEqual([rude.failing_since, rude.last_error.cause, rude.recent], [null, "reset", { attempts: 2, failed: 1, served_elsewhere: 1 }]);
+    },
+  },
+};
+
+// A call costs 0.9 USD, which is beyond the threshold of a budget of 1 USD.
+const BUDGET = { monthly_usd: 1 };
+const spend = (world, key) => must(ask(world.nodes.at(-1), key, "POST", CHAT, chat("m", { max_tokens: 900 })));
+const make = ({ nodes: [node] }, kind, body) => must(admin(node, "POST", `/admin/${kind}`, body));
+const hooksOf = (world, scope_id) => posted(world, { type: "budget.threshold", scope_id }).map(({ hook }) => hook).sort();
+
+function teamsSuite(name, start, tests) {
+  async function open(build) {
+    const outside = await startOutside(), issuer = await startIssuer();
+    const world = await start(build, { alerts: outside.hook("gateway"), private_networks: { allow: ["127.0.0.1/32"] },
+      providers: [{ name: "p", kind: "openai_compatible", base_url: `${outside.url}/p` }], models: [{ id: "m", provider: "p", price: { input: 0, output: 1000 } }],
+      identity: { issuers: [{ issuer: issuer.url, audience: "tollgate", name_claim: "name", keys: ["red", "blue"].map((team) => ({ claim: "groups", value: team, team })) }] } });
+    await must(admin(world.nodes[0], "PATCH", "/admin/workspaces/default", { alerts: outside.hook("workspace"), users: { budget: BUDGET } }));
+    for (const id of ["red", "blue"]) await make(world, "teams", { id, alerts: outside.hook(id) });
+    await until(async () => (await admin(world.nodes.at(-1), "GET", "/admin/teams/blue")).status === 200, "the last node has the teams");
+    return { outside, issuer, nodes: world.nodes, close: () => world.close().finally(() => (outside.close(), issuer.close())) };
+  }
+  return { name, open, tests };
+}
+
+const everywhere = {
+  async "a team hears of its budget, its keys and its people, and of nothing else"(world) {
+    await make(world, "teams", { id: "green", budget: BUDGET, alerts: world.outside.hook("green") });
+    const keys = await Promise.all([{ team: "red", budget: BUDGET }, { budget: BUDGET }, { team: "green" }].map((key) => make(world, "keys", { name: "k", ...key })));
+    for (const { secret } of keys) await spend(world, secret);
+    await spend(world, await world.issuer.token({ sub: "u-1", name: "Zoë <!here> @all", groups: ["blue"] }));
+    await until(() => posted(world, { type: "budget.threshold" }).length >= 7, "all alerts");
+    assert.deepEqual([keys[0].id, keys[1].id, "green", "u-1"].map((id) => hooksOf(world, id)),
+      [["red", "workspace"], ["workspace"], ["green", "workspace"], ["blue", "workspace"]]);
+    const [person] = posted(world, { hook: "blue" });
+    assert.equal(person.text, "tollgate: a budget comes near its end (workspace default, user u-1): Zoë ??here? ?all has spent 0.9 of 1 USD monthly");
+    assertSigned(person, "default/blue");
+    assertSigned(posted(world, { hook: "workspace" })[0], "default");
+  },
+
+  async "alerts.people keeps people from the workspace's webhook, and a team's webhook can be removed"(world) {
+    await must(admin(world.nodes[0], "PATCH", "/admin/alerts", { workspace: "default", people: false }));
+    await spend(world, await world.issuer.token({ sub: "u-2", groups: ["red"] }));
+    await heard(world, { scope_id: "u-2" });
+    assert.deepEqual(hooksOf(world, "u-2"), ["red"]);
+    const shown = async () => [(await must(admin(world.nodes.at(-1), "GET", "/admin/alerts"))).data[0].people,
+      (await must(admin(world.nodes.at(-1), "GET", "/admin/teams/green"))).alerts.webhook_url];
+    await until(async () => (await shown())[0] === false, "the last node has the setting");
+    await must(admin(world.nodes[0], "PATCH", "/admin/alerts", { workspace: "default", people: true }));
+    await must(admin(world.nodes[0], "PATCH", "/admin/teams/green", { alerts: null }));
+    await until(async () => JSON.stringify(await shown()) === "[true,null]", "the last node has the defaults again");
+  },
+};
+
+const alone = teamsSuite("alerts of teams", (build, sections) => startAlone(build, () => sections), {
+  ...everywhere,
+
+  async "a team's admin sets their own webhook, which obeys the rule on private addresses"(world) {
+    const [node] = world.nodes, lead = await tokenOf(world, { teams: ["red"] }), as = (...request) => ask(node, lead, ...request);
+    const forbidden = { webhook_url: `${world.outside.url.replace("127.0.0.1", "127.0.0.2")}/hook/red` };
+    assert.match(`${(await as("PATCH", "/admin/teams/red", { alerts: forbidden })).body}`, /the address is private/);
+    assert.deepEqual((await must(as("PATCH", "/admin/teams/red", { alerts: world.outside.hook("own") }))).alerts, world.outside.hook("own"));
+    assert.equal((await must(as("GET", "/admin/status"))).deployments_down, undefined);
+    for (const role of ["viewer", "billing"]) {
+      const { secret } = await make(world, "tokens", { name: role, role });
+      assert.equal((await must(ask(node, secret, "GET", "/admin/teams/red"))).alerts.webhook_url, `${world.outside.url}/…`);
+    }
+    assert.doesNotMatch(`${(await admin(node, "GET", "/admin/audit")).body}`, /hook\/own/);
+  },
+
+  async "a team's webhook that hangs fills only its own share of the queue"(world) {
+    const [node] = world.nodes, dropped = () => node.gateway.child.output().includes("too many wait");
+    world.outside.statuses.blue = "hang";
+    await must(admin(node, "PATCH", "/admin/workspaces/default", { alerts: { people: false, threshold_percent: 1 }, users: { header: "x-user" } }));
+    const { secret } = await make(world, "keys", { name: "crowd", team: "blue" });
+    for (let round = 0; round < 5; round++) // a team may have 454 alerts waiting
+      await Promise.all(Array.from({ length: 92 }, (_, n) => must(ask(node, secret, "POST", CHAT, chat("m", { max_tokens: 900 }), { "x-user": `${round}-${n}` }))));
+    await until(dropped, "the share is used up");
+    const key = await make(world, "keys", { name: "other", team: "red", budget: BUDGET });
+    await spend(world, key.secret);
+    await until(() => hooksOf(world, key.id).length === 2, "the alerts of the other team and of the workspace");
+  },
+});
+
+const together = teamsSuite("alerts of teams in a cluster", (build, sections) => openCluster(build, { nodes: 2,
+  config: ({ port, store }) => yaml({ listen: [{ address: `127.0.0.1:${port}` }], admin: { master_key: MASTER_KEY }, data_dir: store, shards: 1, ...sections }) }), everywhere);
+
+export const suites = [outages, alone, together];
