@@ -71,21 +71,13 @@ static bool read_query(struct request *request, struct store_query *query)
 	return true;
 }
 
-static void page_spend(struct request *request)
+static void page_sums(struct request *request)
 {
-	struct store_query query = {
-		.kind = STORE_QUERY_BREAKDOWN, .by = DIMENSION_MODEL, .then = DIMENSION_NONE, .limit = GROUPS_MAX};
-
-	if (read_query(request, &query))
-		page_ask_store(request, &query, page_answer_found);
-}
-
-static void page_runs(struct request *request)
-{
+	const bool of_runs = slice_ends_with(request->route->path, SLICE("/runs"));
 	struct store_query query = {.kind = STORE_QUERY_BREAKDOWN,
-		.by = DIMENSION_RUN,
-		.then = DIMENSION_KEY,
-		.of_runs = true,
+		.by = of_runs ? DIMENSION_RUN : DIMENSION_MODEL,
+		.then = of_runs ? DIMENSION_KEY : DIMENSION_NONE,
+		.of_runs = of_runs,
 		.limit = GROUPS_MAX};
 
 	if (read_query(request, &query))
@@ -156,8 +148,8 @@ static void page_calls(struct request *request)
 }
 
 const struct route page_holder_receipts_routes[] = {
-	{HTTP_GET, SLICE_INIT("/v1/me/spend"), ACCESS_KEY, SCOPE_RECEIPTS, .handle = page_spend},
-	{HTTP_GET, SLICE_INIT("/v1/me/runs"), ACCESS_KEY, SCOPE_RECEIPTS, .handle = page_runs},
+	{HTTP_GET, SLICE_INIT("/v1/me/spend"), ACCESS_KEY, SCOPE_RECEIPTS, .handle = page_sums},
+	{HTTP_GET, SLICE_INIT("/v1/me/runs"), ACCESS_KEY, SCOPE_RECEIPTS, .handle = page_sums},
 	{HTTP_GET, SLICE_INIT("/v1/me/calls"), ACCESS_KEY, SCOPE_RECEIPTS, .handle = page_calls},
 	{0},
 };

@@ -185,7 +185,6 @@ static uint64_t lost_tokens(const struct turn *before, const struct turn *now, u
 static int64_t loss_nusd(const struct model_call *call, const struct attempt *served, uint64_t lost)
 {
 	const struct price_settings *price = cost_own_price(served);
-	const uint64_t wall_ns = call->request->received_wall_ns;
 	const uint32_t fee_ppm = call_fee_ppm(&call->base);
 	struct usage read = served->usage;
 
@@ -195,8 +194,8 @@ static int64_t loss_nusd(const struct model_call *call, const struct attempt *se
 	read.cache_write_tokens -= MIN(read.cache_write_tokens, lost);
 	read.cache_write_1h_tokens -= (uint32_t)MIN(read.cache_write_1h_tokens, lost);
 	read.cache_write_12h_tokens -= (uint32_t)MIN(read.cache_write_12h_tokens, lost);
-	return price_charge(price, &served->usage, wall_ns, fee_ppm).total_nusd -
-	       price_charge(price, &read, wall_ns, fee_ppm).total_nusd;
+	return price_charge(price, &served->usage, call->request->received_wall_ns, fee_ppm).total_nusd -
+	       price_charge(price, &read, call->request->received_wall_ns, fee_ppm).total_nusd;
 }
 
 static enum receipt_miss reason_of(const struct prompt_turn *turn, const struct turn *now)

@@ -9,90 +9,99 @@
 
 #define BILLING_LINE "\"x-anthropic-billing-header:"
 
-enum { LONG_TEXT_BYTES = 128 };
-
-/* ---- texts ---- */
+typedef uint64_t lanes __attribute__((vector_size(32)));
 
 /*
  * Every turn hashes its whole prompt, so this is Fletcher's checksum in four lanes, which takes a third of XXH3's
- * instructions. A client that makes two texts collide only mislabels a miss of its own.
+ * instructions. A client that makes two texts collide only mislabels a miss of its own. The text fills the lanes once.
  */
 __attribute__((always_inline)) static inline uint64_t sum_lanes(struct slice text, uint64_t seed)
 {
-	uint64_t __attribute__((vector_size(32))) lanes, sum = {0}, sum_of_sums = {0};
 	const char *last = text.data + text.size - sizeof(lanes);
-	uint64_t sums[8];
+	lanes next, sum = {0}, sum_of_sums = {0};
 
 #pragma GCC unroll 4
-	for (const char *at = text.data; at < last; at += sizeof(lanes)) {
-		memcpy(&lanes, at, sizeof(lanes));
-		sum += lanes;
+	for (const char *at = text.data; at < last; at += sizeof(next)) {
+		memcpy(&next, at, sizeof(next));
+		sum += next;
 		sum_of_sums += sum;
 	}
-	memcpy(&lanes, last, sizeof(lanes));
-	sum += lanes;
-	memcpy(sums, &sum, sizeof(sum));
-	memcpy(sums + 4, &sum_of_sums, sizeof(sum));
-	return XXH3_64bits_withSeed(sums, sizeof(sums), seed + text.size);
+	memcpy(&next, last, sizeof(next));
+	sum = (sum + next) ^ (sum_of_sums << 29 | sum_of_sums >> 35);
+	return XXH3_64bits_withSeed(&sum, sizeof(sum), seed + text.size);
 }
 
 #if SIMD_BUILT
-SIMD static uint64_t sum_lanes_simd(struct slice text, uint64_t seed)
+SIMD static uint64_t hash_long_simd(struct slice text, uint64_t seed)
 {
 	return sum_lanes(text, seed);
 }
 #endif
 
-static uint64_t hash_text(struct slice text, uint64_t seed)
+__attribute__((noinline)) static uint64_t hash_long_plain(struct slice text, uint64_t seed)
 {
-	if (text.size < LONG_TEXT_BYTES)
-		return XXH3_64bits_withSeed(text.data, text.size, seed);
-	return SIMD_OR(sum_lanes_simd(text, seed), sum_lanes(text, seed));
+	return sum_lanes(text, seed);
 }
 
-static uint64_t join(uint64_t before, uint64_t next)
+static inline uint64_t hash_text(struct slice text, uint64_t seed)
 {
-	return XXH3_64bits_withSeed(&next, sizeof(next), before);
+	if (text.size <= sizeof(lanes))
+		return XXH3_64bits_withSeed(text.data, text.size, seed);
+	return SIMD_OR(hash_long_simd(text, seed), hash_long_plain(text, seed));
+}
+
+static uint64_t join(uint64_t before, uint64_t hash)
+{
+	return before * 0x9e3779b97f4a7c15 + hash;
 }
 
 /* ---- values ---- */
 
 struct walk {
 	const struct json_parser *json;
-	json_ref mark; /* the last one that was passed */
+	json_ref mark, role; /* the last ones that were passed */
 };
 
 /* The line is a block of its own, or else it begins a text. */
-static uint64_t hash_raw(struct slice raw, uint64_t seed)
+static inline uint64_t hash_raw(struct slice raw, uint64_t seed)
 {
-	const char *end;
+	const char *end = raw.data;
 
-	if (!slice_starts_with(raw, SLICE(BILLING_LINE)))
-		return hash_text(raw, seed);
-	end = memmem(raw.data, raw.size, "\\n", 2);
+	if (slice_starts_with(raw, SLICE(BILLING_LINE)))
+		end = memmem(raw.data, raw.size, "\\n", 2);
 	return end ? hash_text(slice_after(raw, (size_t)(end - raw.data)), seed) : seed;
 }
 
-/*
- * A client turns a text into a list of one block to give it a mark, and back again. Both get one hash, since only
- * values count, and not the type of a text. The parser bounds the depth.
- */
-static uint64_t hash_value(struct walk *walk, json_ref value, uint64_t hash)
+static uint64_t hash_object(struct walk *walk, json_ref object, uint64_t hash);
+
+/* A client turns a text into a list of one block to give it a mark, and back again. Both get one hash. */
+static inline uint64_t hash_content(struct walk *walk, json_ref value, uint64_t hash)
+{
+	const struct slice raw = json_raw(walk->json, value);
+
+	if (raw.data[0] != '[')
+		return hash_raw(raw, hash);
+	for (json_ref item = json_first(walk->json, value); item != JSON_NONE; item = json_next(walk->json, item))
+		hash = hash_object(walk, item, hash);
+	return hash;
+}
+
+/* Only the values of a message, a block or a tool count, and not its type. The parser bounds the depth. */
+static uint64_t hash_object(struct walk *walk, json_ref object, uint64_t hash)
 {
 	const struct json_parser *json = walk->json;
-	enum json_type type = json_type(json, value);
 
-	if (type != JSON_ARRAY && type != JSON_OBJECT)
-		return hash_raw(json_raw(json, value), hash);
-	for (json_ref part = json_first(json, value); part != JSON_NONE; part = json_next(json, part)) {
-		struct slice name = type == JSON_OBJECT ? json_key(json, part) : SLICE("content");
+	for (json_ref part = json_first(json, object); part != JSON_NONE; part = json_next(json, part)) {
+		struct slice name = json_key(json, part);
 
 		if (slice_equal(name, SLICE("content")))
-			hash = hash_value(walk, part, hash);
+			hash = hash_content(walk, part, hash);
+		else if (slice_equal(name, SLICE("role")))
+			walk->role = part;
 		else if (slice_equal(name, SLICE("cache_control")) ||
 			 slice_equal(name, SLICE("prompt_cache_breakpoint")))
 			walk->mark = part;
-		else if (!slice_equal(name, SLICE("type")) || !slice_ends_with(json_raw(json, part), SLICE("text\"")))
+		else if (!slice_equal(name, SLICE("type")))
 			hash = hash_raw(json_raw(json, part), hash);
 	}
 	return hash;
@@ -100,7 +109,7 @@ static uint64_t hash_value(struct walk *walk, json_ref value, uint64_t hash)
 
 /* ---- members and messages ---- */
 
-/* Other members, such as the temperature, cost no provider's cache anything. Their order does not count. */
+/* Other members, such as the temperature, cost no provider's cache anything. */
 static void read_members(struct walk *walk, struct prompt_outline *outline)
 {
 	static const char *const system[] = {"system", "instructions", "systemInstruction", NULL};
@@ -114,9 +123,9 @@ static void read_members(struct walk *walk, struct prompt_outline *outline)
 		struct slice name = json_key(json, member);
 
 		if (slice_equal(name, SLICE("tools")))
-			outline->tools = hash_value(walk, member, 0);
+			outline->tools = hash_content(walk, member, 0);
 		else if (slice_is_among(name, system))
-			outline->system = hash_value(walk, member, 0);
+			outline->system = hash_content(walk, member, 0);
 		else if (slice_is_among(name, parameters))
 			outline->parameters += hash_text(json_raw(json, member), hash_text(name, 0));
 	}
@@ -124,10 +133,10 @@ static void read_members(struct walk *walk, struct prompt_outline *outline)
 
 enum speaker { SPEAKER_USER, SPEAKER_SYSTEM, SPEAKER_MODEL };
 
-/* The calls and thoughts of the Responses API have no role. */
-static enum speaker speaker_of(const struct json_parser *json, json_ref message)
+/* The walk has just passed the message. The calls and thoughts of the Responses API have no role. */
+static enum speaker speaker_of(const struct walk *walk, json_ref message)
 {
-	struct slice role = chat_member_text(json, message, SLICE("role")), type;
+	struct slice role = walk->role > message ? json_string(walk->json, walk->role) : SLICE_NONE, type;
 
 	if (slice_equal(role, SLICE("assistant")) || slice_equal(role, SLICE("model")))
 		return SPEAKER_MODEL;
@@ -135,7 +144,7 @@ static enum speaker speaker_of(const struct json_parser *json, json_ref message)
 		return SPEAKER_SYSTEM;
 	if (role.size)
 		return SPEAKER_USER;
-	type = chat_member_text(json, message, SLICE("type"));
+	type = chat_member_text(walk->json, message, SLICE("type"));
 	if (slice_equal(type, SLICE("additional_tools")))
 		return SPEAKER_SYSTEM;
 	return slice_ends_with(type, SLICE("_call")) || slice_equal(type, SLICE("reasoning")) ? SPEAKER_MODEL
@@ -144,8 +153,8 @@ static enum speaker speaker_of(const struct json_parser *json, json_ref message)
 
 static void add_message(struct walk *walk, json_ref message, struct prompt_outline *outline)
 {
-	enum speaker speaker = speaker_of(walk->json, message);
-	uint64_t hash = hash_value(walk, message, 0);
+	uint64_t hash = hash_object(walk, message, 0);
+	enum speaker speaker = speaker_of(walk, message);
 	uint32_t *start = &outline->starts[outline->message_count];
 
 	if (speaker == SPEAKER_SYSTEM && !outline->message_count) {
@@ -163,20 +172,21 @@ static void add_message(struct walk *walk, json_ref message, struct prompt_outli
 			outline->first_answer = join(outline->first_answer, hash);
 	}
 	outline->message_count++;
-	if (outline->answer_count)
-		outline->later_bytes += json_raw(walk->json, message).size;
-	else if (speaker == SPEAKER_USER)
+	if (!outline->answer_count && speaker == SPEAKER_USER)
 		outline->opening = join(outline->opening, hash);
+	if (outline->answer_count == 1)
+		outline->later_bytes += json_raw(walk->json, message).size;
 }
 
 struct prompt_outline prompt_outline_read(const struct json_parser *json, json_ref messages, uint32_t *starts)
 {
 	struct prompt_outline outline = {.starts = starts};
-	struct walk walk = {json, JSON_NONE};
+	struct walk walk = {json, JSON_NONE, 0};
 	json_ref mark = json_member(json, 0, SLICE("cache_control"));
 
 	starts[0] = 0;
 	read_members(&walk, &outline);
+	walk.role = 0;
 	for (json_ref message = json_first(json, messages); message != JSON_NONE; message = json_next(json, message))
 		add_message(&walk, message, &outline);
 	mark = mark == JSON_NONE ? walk.mark : mark;

@@ -10,13 +10,12 @@
 /* Leading system and developer messages count as the system prompt, and not among the messages. */
 struct prompt_outline {
 	uint64_t tools, system, parameters;
-	uint64_t opening; /* the user's messages before the model's first answer */
-	uint64_t first_answer;
-	uint32_t *starts; /* [n]: the first n messages */
+	uint64_t first_answer, opening; /* the opening is what the user said before that answer */
+	uint32_t *starts;               /* [n]: the first n messages */
 	uint32_t message_count;
 	uint32_t answer_count; /* neighbouring messages of the model are one answer */
 	uint32_t answered;     /* the messages up to the end of the last answer */
-	size_t later_bytes;    /* of the messages from the first answer on */
+	size_t later_bytes;    /* of the first answer, and the messages up to the second */
 	bool asks_for_hour;    /* its last cache mark does */
 };
 
