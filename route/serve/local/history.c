@@ -109,7 +109,7 @@ static void on_answer(struct letter *message)
 static bool is_for_table(const struct store_query *query)
 {
 	if (query->kind == STORE_QUERY_BY_ID)
-		return !query->print;
+		return !query->print || query->print == receipt_print_for_holder;
 	if (query->kind == STORE_QUERY_SPEND)
 		return !query->spend_export || !query->spend_export->edges;
 	return query->kind != STORE_QUERY_FOLLOW && query->kind <= STORE_QUERY_PEOPLE && !query->of_runs;

@@ -108,7 +108,7 @@ const speech = {
     const response = await client(world).audio.speech.create({ model: "speech/tokens", voice: "alloy", input: "a".repeat(100) });
     await response.arrayBuffer();
     const receipt = await receiptOf(world, response.headers.get("x-request-id"));
-    assert.deepEqual(receipt.execution.tokens, { prompt: 26, completion: 140, total: 166, cached: 0, reasoning: 0, estimated: true });
+    assert.deepEqual(receipt.execution.tokens, { prompt: 26, completion: 140, total: 166, cached: 0, cache_write: 0, reasoning: 0, estimated: true });
     assert.equal(receipt.cost.total_usd, 0.0016956); // 26 x 0.6 and 140 x 12 USD a million
   },
 
@@ -215,7 +215,7 @@ const transcription = {
   async "a model with a price for tokens costs those that the provider counted"(world) {
     const { response } = await client(world).audio.transcriptions.create({ model: "heard/tokens", file: await recording() }).withResponse();
     const receipt = await receiptOf(world, response.headers.get("x-request-id"));
-    assert.deepEqual(receipt.execution.tokens, { prompt: 14, completion: 45, total: 59, cached: 0, reasoning: 0, estimated: false });
+    assert.deepEqual(receipt.execution.tokens, { prompt: 14, completion: 45, total: 59, cached: 0, cache_write: 0, reasoning: 0, estimated: false });
     assert.equal(receipt.cost.total_usd, 0.000485);
   },
 
