@@ -24,18 +24,27 @@ static const struct {
 	[OUTAGE_REJECTED] = {"credential.rejected", "has no accepted credential", "have no accepted credential"},
 };
 
-/* A rejection runs out by itself, and comes back with the next call. So only a success ends it here. */
-static void follow_rejection(struct deployment *d, const struct deployment_figures *f, bool rejected, uint64_t now_ns)
+/*
+ * Whether its credential is out of use, or has not served since it was. A rejection runs out by itself, perhaps between
+ * two looks, and comes back with the next call. So only a success ends it here.
+ */
+static bool follow_rejection(const struct deployment_option *use, const struct deployment_figures *f, uint64_t now_ns)
 {
-	struct deployment_outage *outage = &d->outage;
+	struct deployment_outage *outage = &use->of->outage;
+	struct deployment_credential *credential = use->of->credential;
+	bool is_out = deployment_lacks_credential(use, f, now_ns), rejected;
+	uint64_t served_ns;
 
-	d->credential->seen_served_ns = MAX(d->credential->seen_served_ns, f->success_ns);
-	if (rejected) {
+	credential->seen_served_ns = MAX(credential->seen_served_ns, f->success_ns);
+	if (f->rejected_until_ns)
+		outage->forbidden = f->forbidden_until_ns == f->rejected_until_ns;
+	served_ns = outage->forbidden ? f->success_ns : credential->seen_served_ns;
+	rejected = is_out || f->rejected_until_ns > served_ns;
+	if (is_out || !outage->told_rejected)
 		outage->last_rejected_ns = now_ns;
-		outage->forbidden = f->forbidden_until_ns > now_ns;
-	} else if ((outage->forbidden ? f->success_ns : d->credential->seen_served_ns) > outage->last_rejected_ns) {
+	else if (served_ns > outage->last_rejected_ns)
 		outage->told_rejected = false;
-	}
+	return rejected;
 }
 
 /* News is due at its second look, so that the first alert of an outage has more than its first deployment. */
@@ -48,8 +57,7 @@ static void follow(const struct deployment_option *use, uint64_t now_ns)
 
 	deployment_sum(use->of, now_ns, &f);
 	down = f.breaker != BREAKER_CLOSED;
-	rejected = deployment_lacks_credential(use, &f, now_ns);
-	follow_rejection(use->of, &f, rejected, now_ns);
+	rejected = follow_rejection(use, &f, now_ns);
 	if (down && !outage->told_down && !(outage->untold & 1u << OUTAGE_DOWN))
 		outage->down_ns = now_ns;
 	if (down)

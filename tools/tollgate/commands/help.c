@@ -6,7 +6,7 @@
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/cli/terminal.h"
 
-enum { PIPE_WIDTH = 80, WIDTH_MAX = 100, COMMAND_INDENT = 14, OPTION_INDENT = 27 };
+enum { PIPE_WIDTH = 80, WIDTH_MAX = 100, COMMAND_INDENT = 15, OPTION_INDENT = 27 };
 
 /* The cursor is at `indent`. */
 static void print_wrapped(struct slice rest, unsigned indent, FILE *to)

@@ -132,7 +132,8 @@ function teamsSuite(name, start, tests) {
   async function open(build) {
     const outside = await startOutside(), issuer = await startIssuer();
     const world = await start(build, { alerts: outside.hook("gateway"), private_networks: { allow: ["127.0.0.1/32"] },
-      providers: [{ name: "p", kind: "openai_compatible", base_url: `${outside.url}/p` }], models: [{ id: "m", provider: "p", price: { input: 0, output: 1000 } }],
+      providers: ["p", "picky"].map((id) => ({ name: id, kind: "openai_compatible", base_url: `${outside.url}/${id}`, credentials: [{ api_key: "secret" }] })),
+      models: [{ id: "m", provider: "p", price: { input: 0, output: 1000 } }, { id: "picky", provider: "picky" }], routing: { breaker: { open_ms: 100 } },
       identity: { issuers: [{ issuer: issuer.url, audience: "tollgate", name_claim: "name", keys: ["red", "blue"].map((team) => ({ claim: "groups", value: team, team })) }] } });
     await must(admin(world.nodes[0], "PATCH", "/admin/workspaces/default", { alerts: outside.hook("workspace"), users: { budget: BUDGET } }));
     for (const id of ["red", "blue"]) await make(world, "teams", { id, alerts: outside.hook(id) });
@@ -173,6 +174,13 @@ const everywhere = {
 
 const alone = teamsSuite("alerts of teams", (build, sections) => startAlone(build, () => sections), {
   ...everywhere,
+
+  async "a rejection that runs out at once is told all the same"(world) {
+    const { secret } = await make(world, "keys", { name: "brief" });
+    world.outside.statuses.picky = 401;
+    assert.equal(outcome(await ask(world.nodes[0], secret, "POST", CHAT, chat("picky"))), "502 upstream_auth_error");
+    assert.equal((await heard(world, { type: "credential.rejected" })).hook, "gateway");
+  },
 
   async "a team's admin sets their own webhook, which obeys the rule on private addresses"(world) {
     const [node] = world.nodes, lead = await tokenOf(world, { teams: ["red"] }), as = (...request) => ask(node, lead, ...request);
