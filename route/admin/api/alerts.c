@@ -1,16 +1,18 @@
 /*
  * /admin/alerts: from which percentage of a budget on, and where, each workspace is told. A change is one of the
- * workspace's `alerts`, and takes its way.
+ * workspace's `alerts`, and takes its way. Any webhook can be tested, and a node lists what it has sent.
  */
 #include "route/admin/api/admin.h"
 
 #include "core/json_write.h"
 #include "core/schema.h"
+#include "route/outputs/notify/alert.h"
+#include "route/outputs/notify/post.h"
 #include "route/serve/request/authenticate.h"
 #include "route/control/tenancy/shown_urls.h"
 #include "route/control/tenancy/tenant_index.h"
 
-enum { ROW_BYTES = 128 };
+enum { ROW_BYTES = 128, RESULT_BYTES = 2048 };
 
 static void print_row(
 	const struct request *request, const struct workspace_settings *workspace, bool declared, struct text *json)
@@ -102,7 +104,125 @@ static void admin_alerts_change(struct request *request)
 		request_refuse_memory(request);
 }
 
+/* ---- a test ---- */
+
+static void on_tested(struct webhook_shard *own, void *context, enum webhook_outcome outcome, const struct post *last)
+{
+	struct request *request = context;
+	struct text json = arena_text(&request->arena, RESULT_BYTES);
+
+	(void)own;
+	text_char(&json, '{');
+	json_put_bool(&json, "delivered", outcome == WEBHOOK_TAKEN);
+	if (json_put_known(&json, "status", last->status))
+		text_u64(&json, last->status);
+	json_put_string(&json, "error", last->status && outcome != WEBHOOK_TAKEN ? "its status is not 2xx" : last->failure);
+	text_literal(&json, "}\n");
+	if (!request->gone)
+		request_answer_json(request, &json);
+	request_release(request);
+}
+
+/* The webhook that the parsed body names. False: refused. */
+static bool read_target(struct request *request, struct webhook_target *target)
+{
+	const struct json_parser *json = request->worker->json;
+	bool is_team = json_member(json, 0, SLICE("team")) != JSON_NONE;
+	enum tenant_kind kind = is_team ? TENANT_TEAM : TENANT_WORKSPACE;
+	json_ref id = json_member(json, 0, slice_of_string(tenant_shapes[kind].name));
+	const void *item;
+
+	*target = webhook_of_gateway(request->settings);
+	if (json_count(json, 0) == 0) /* it is beyond all bounds */
+		return !request->admin.bounds || admin_reaches(request, kind, NULL, REACH_BINDING);
+	if (json_count(json, 0) != 1 || !json_is(json, id, JSON_STRING)) {
+		request_refuse_invalid(request, SLICE("invalid_value"),
+			SLICE("Send the id of a workspace or of a team, or {} for the gateway's own webhook."), SLICE_NONE);
+		return false;
+	}
+	item = bounds_item(request->admin.bounds, request->snapshot->keys, kind, json_string(json, id));
+	if (!item) {
+		page_refuse(request, 404, is_team ? SLICE("team_not_found") : SLICE("workspace_not_found"),
+			SLICE("There is none with this id."), slice_of_string(tenant_shapes[kind].name));
+		return false;
+	}
+	*target = is_team ? webhook_of_team(item) : webhook_of_workspace(item, WEBHOOK_TEST);
+	return admin_reaches(request, kind, item, REACH_BINDING);
+}
+
+static void admin_alerts_test(struct request *request)
+{
+	struct webhook_shard *webhooks = request->worker->webhooks;
+	char memory[WEBHOOK_BODY_BYTES];
+	struct text body = text_over(memory, sizeof(memory));
+	struct webhook_target target;
+
+	if (!admin_read_object(request, NULL) || !read_target(request, &target))
+		return;
+	if (!target.url) {
+		page_refuse(request, 409, SLICE("no_webhook"), SLICE("Set alerts.webhook_url there first."), SLICE_NONE);
+		return;
+	}
+	target.kind = WEBHOOK_TEST;
+	alert_begin(&body, webhooks->shard, "test", webhooks->node, target.workspace);
+	json_put_string(&body, "text", "tollgate: this is a test, and alerts will arrive here");
+	text_char(&body, '}');
+	request_hold(request);
+	if (!webhook_send(webhooks, target, text_slice(&body), on_tested, request))
+		on_tested(webhooks, request, WEBHOOK_FAILED, &(struct post){.failure = "too many alerts wait for it"});
+}
+
+/* ---- what was sent ---- */
+
+/* A bound admin sees nothing of an earlier team or workspace with the same id. */
+static bool may_see(const struct request *request, const struct sent_alert *alert, enum tenant_kind kind, struct slice id)
+{
+	const void *item = tenant_index_item(request->snapshot->keys, kind, id);
+
+	return !request->admin.bounds || (bounds_reach(request->admin.bounds, kind, item) >= REACH_BINDING &&
+						 bounds_birth_ns(kind, item) <= alert->at_ns);
+}
+
+static void print_sent_alert(const struct request *request, const struct sent_alert *alert, struct text *text)
+{
+	struct slice team = slice_of_string(alert->webhook), workspace = slice_cut(&team, '/');
+	struct json_parser *json = request->worker->json;
+	struct json_error error;
+
+	if (!may_see(request, alert, team.size ? TENANT_TEAM : TENANT_WORKSPACE, team.size ? team : workspace) ||
+		json_parse(json, alert->body, &error))
+		return;
+	json_put_object(text, NULL);
+	text_add(json_put(text, "type"), json_raw(json, json_member(json, 0, SLICE("type"))));
+	text_add(json_put(text, "text"), json_raw(json, json_member(json, 0, SLICE("text"))));
+	json_put_time(text, "at", alert->at_ns);
+	if (json_put_known(text, "delivered", alert->delivery != DELIVERY_PENDING))
+		text_string(text, alert->delivery == DELIVERY_DONE ? "true" : "false");
+	json_put_text_or_null(text, "workspace", workspace.size ? workspace : SLICE_NONE);
+	json_put_text_or_null(text, "team", team.size ? team : SLICE_NONE);
+	text_char(text, '}');
+}
+
+static void print_sent(const struct request *request, struct text *text)
+{
+	struct sent_alerts *sent = &request->worker->services->courier->sent;
+
+	text_literal(text, "{\"data\":[");
+	pthread_mutex_lock(&sent->lock);
+	for (unsigned i = sent->count; i-- > 0;)
+		print_sent_alert(request, sent->alerts[i], text);
+	pthread_mutex_unlock(&sent->lock);
+	text_literal(text, "]}\n");
+}
+
+static void admin_alerts_sent(struct request *request)
+{
+	request_answer_printed(request, MEDIA_JSON, print_sent);
+}
+
 const struct route admin_alerts_routes[] = {
+	{ADMIN_ROUTE(HTTP_POST, "/admin/alerts/test", ACTION_CHANGE_ALERTS, admin_alerts_test), .bounds = BOUNDS_TENANTS},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/alerts/sent", ACTION_VIEW, admin_alerts_sent), .bounds = BOUNDS_TENANTS},
 	{ADMIN_ROUTE(HTTP_GET, "/admin/alerts", ACTION_VIEW, admin_alerts), .bounds = BOUNDS_TENANTS},
 	{ADMIN_ROUTE(HTTP_PATCH, "/admin/alerts", ACTION_CHANGE_ALERTS, admin_alerts_change),
 		.bounds = BOUNDS_WORKSPACES},

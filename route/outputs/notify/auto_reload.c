@@ -164,10 +164,11 @@ static void declined(struct escrow_top_up *top_up)
 	close_top_up(reload, after_pause_ns(reload));
 }
 
-static void asked(struct webhook_shard *own, void *context, enum webhook_outcome outcome)
+static void asked(struct webhook_shard *own, void *context, enum webhook_outcome outcome, const struct post *last)
 {
 	struct reload *reload = context;
 
+	(void)last;
 	if (outcome == WEBHOOK_TAKEN) {
 		reload->post.wall_ns = shard_wall_ns(own->shard);
 		own->storing++;

@@ -135,6 +135,7 @@ int courier_open(struct courier **courier, const struct courier_options *options
 		return -ENOMEM;
 	made->options = *options;
 	list_init(&made->webhooks);
+	made->sent = SENT_ALERTS_NONE;
 	timer_init(&made->drain_timer, look_at_drain);
 	rand_system(&shard.seed, sizeof(shard.seed));
 	rc = shard_open(&made->shard, &shard, why, why_bytes);
@@ -170,6 +171,7 @@ void courier_close(struct courier *courier)
 	if (CONFIG(TLS))
 		tls_client_give(&courier->issuers);
 	proxy_rules_free(courier->proxy);
+	sent_alerts_fini(&courier->sent);
 	shard_close(&courier->shard);
 	free(courier);
 }

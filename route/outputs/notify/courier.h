@@ -11,6 +11,7 @@
 
 #include "core/shard.h"
 #include "proto/http/client.h"
+#include "route/outputs/notify/sent.h"
 
 #include <stdatomic.h>
 
@@ -39,6 +40,7 @@ struct courier {
 	struct log_writer *log;     /* NULL: no log */
 	struct proxy_rules *proxy;  /* of the current configuration; NULL: none */
 	struct list webhooks;       /* under way: route/outputs/notify/webhook.h */
+	struct sent_alerts sent;
 	struct timer drain_timer;
 	struct letter drain_message;
 	bool client_closed;

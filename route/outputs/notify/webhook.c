@@ -38,6 +38,7 @@ struct webhook {
 	struct post post;
 	unsigned failures;
 	bool given_up;
+	uint64_t sent_number; /* of an alert */
 	char name[NAME_BYTES]; /* that it is signed with: "WORKSPACE", "WORKSPACE/TEAM" or "" */
 	char head[WEBHOOK_HEAD_BYTES], url[]; /* the body follows the URL */
 };
@@ -210,8 +211,10 @@ static void on_returned(struct letter *message)
 	assert_on_shard(hook->own->shard);
 	uncount_pending(hook, SHARES_MAX);
 	hook->own->count--;
+	sent_alerts_end(&hook->post.courier->sent, hook->sent_number,
+		hook->outcome == WEBHOOK_TAKEN ? DELIVERY_DONE : DELIVERY_FAILED);
 	if (hook->done)
-		hook->done(hook->own, hook->context, hook->outcome);
+		hook->done(hook->own, hook->context, hook->outcome, &hook->post);
 	free(hook);
 }
 
@@ -232,7 +235,7 @@ static void failed(struct webhook *hook)
 	struct shard *shard = &hook->post.courier->shard;
 	uint64_t pause_ns = webhook_pause_ns(++hook->failures);
 
-	if (pause_ns && !hook->given_up) {
+	if (pause_ns && !hook->given_up && hook->kind != WEBHOOK_TEST) {
 		timer_arm(&shard->timers, &hook->timer, shard_now_ns(shard) + pause_ns);
 		return;
 	}
@@ -333,8 +336,11 @@ bool webhook_send(struct webhook_shard *own, struct webhook_target target, struc
 	memcpy(hook->url + url_bytes, body.data, body.size);
 	snprintf(hook->name, sizeof(hook->name), "%s%s%s", target.workspace ? target.workspace : "",
 		target.team ? "/" : "", target.team ? target.team : "");
+	if (target.kind != WEBHOOK_AUTO_RELOAD)
+		hook->sent_number = sent_alerts_add(&courier->sent, hook->name, body, shard_wall_ns(own->shard));
 	if (!webhook_write_head(&hook->post, hook->snapshot, hook->name, NULL, text_over(hook->head, sizeof(hook->head))) ||
 		!count_pending(hook)) {
+		sent_alerts_end(&courier->sent, hook->sent_number, DELIVERY_FAILED);
 		snapshot_give(&hook->snapshot);
 		free(hook);
 		return false;

@@ -34,7 +34,7 @@ struct webhook_shard {
 
 enum { WEBHOOK_BODY_BYTES = 2048, WEBHOOK_HEAD_BYTES = 1536, WEBHOOK_SIGNATURE_BYTES = 64 };
 
-enum webhook_kind { WEBHOOK_ALERTS, WEBHOOK_AUTO_RELOAD };
+enum webhook_kind { WEBHOOK_ALERTS, WEBHOOK_AUTO_RELOAD, WEBHOOK_TEST /* an alert that is tried once */ };
 
 struct webhook_target {
 	enum webhook_kind kind;
@@ -67,8 +67,9 @@ enum webhook_outcome {
 	WEBHOOK_DECLINED, /* that to a top-up was 402, which is not tried again */
 };
 
-/* Once for each that was sent. */
-typedef void webhook_done(struct webhook_shard *own, void *context, enum webhook_outcome outcome);
+/* Once for each that was sent. `last` has the status or the failure of its last attempt. */
+typedef void webhook_done(
+	struct webhook_shard *own, void *context, enum webhook_outcome outcome, const struct post *last);
 
 /* The body is copied. False: it is not sent, and done() is not called. With a NULL `done` nobody wants to know. */
 bool webhook_send(struct webhook_shard *own, struct webhook_target target, struct slice body,

@@ -275,6 +275,22 @@ Money:
       summary: Change a workspace's alerts
       body: { workspace: string, threshold_percent?: integer | null, people?: boolean | null, webhook_url?: string | null }
       answer: Workspace
+    POST /admin/alerts/test:
+      id: testAlerts
+      summary: Post a test alert to the webhook of a workspace, of a team, or else of the gateway
+      body: { workspace?: string, team?: string }
+      answer: { delivered: boolean, status: integer | null -- The webhook's., error: string | null }
+    GET /admin/alerts/sent:
+      id: listSentAlerts
+      summary: List this node's last alerts, the newest first
+      answer:
+        data:
+          - type: string
+            text: string
+            at: time
+            delivered: boolean | null -- Null while it is being tried.
+            workspace: string | null -- Whose webhook it went to. Null for the gateway's.
+            team: string | null
     GET /v1/balance: { id: getOwnBalance, summary: Show the balance of this key's workspace, answer: Balance }
     GET /admin/workspaces/{id}/balance: { id: getBalance, summary: Show a workspace's balance, answer: Balance }
     GET /admin/workspaces/{id}/transactions:

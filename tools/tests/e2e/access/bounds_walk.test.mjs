@@ -44,6 +44,8 @@ const ENTRIES = {
   "GET /admin/guardrails": list(),
   "GET /admin/cache": list(),
   "GET /admin/alerts": list(),
+  "GET /admin/alerts/sent": list(),
+  "POST /admin/alerts/test": one([409, 409], ({ team }) => ({ body: { team } })), // the team has no webhook
   "POST /admin/keys/lookup": one([200, 200], ({ secret }) => ({ body: { secret } })),
   "GET /admin/personal-keys/{id}": one([200, 200], ({ personal }) => ({ id: personal })),
   "GET /admin/budgets": list(),

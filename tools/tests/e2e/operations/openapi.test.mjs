@@ -144,6 +144,8 @@ const tests = {
         await call("GET", `/admin/personal-keys/${id}`, undefined, lead);
         await call("DELETE", `${path}/${id}`, undefined, by);
       }
+      await call("POST", "/admin/alerts/test", { workspace: "ours" });
+      await call("GET", "/admin/alerts/sent");
       for (const path of ["me", "status", "cache", "cluster", "spend"]) await call("GET", `/admin/${path}`, undefined, lead);
     } finally {
       await own.close();

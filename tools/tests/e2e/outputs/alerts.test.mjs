@@ -119,6 +119,20 @@ const outages = {
       const rude = await rowOf(world, "rude");
       assert.deepEqual([rude.failing_since, rude.last_error.cause, rude.recent], [null, "reset", { attempts: 2, failed: 1, served_elsewhere: 1 }]);
     },
+
+    async "a test is tried once, and the list has what became of each alert"(world) {
+      const test = (body) => admin(world.node, "POST", "/admin/alerts/test", body);
+      assert.deepEqual(await must(test({})), { delivered: true, status: 200, error: null });
+      world.outside.statuses.gateway = 500;
+      assert.deepEqual(await must(test({})), { delivered: false, status: 500, error: "its status is not 2xx" });
+      delete world.outside.statuses.gateway;
+      const { data } = await must(admin(world.node, "GET", "/admin/alerts/sent")), tests = data.filter(({ type }) => type === "test");
+      assert.deepEqual(tests.map(({ delivered, workspace, team }) => [delivered, workspace, team]), [[false, null, null], [true, null, null]]);
+      assert.ok(data.some((row) => row.delivered && row.text === posted(world, { type: "deployment.down" })[0].text));
+      for (const [body, expected] of [[{ workspace: "default" }, "409 no_webhook"], [{ team: "none" }, "404 team_not_found"], [{ team: 1 }, "400 invalid_value"],
+        [{ key: "app" }, "400 invalid_value"], [{ team: "a", workspace: "b" }, "400 invalid_value"], [[], "400 invalid_json"]])
+        assert.equal(outcome(await test(body)), expected);
+    },
   },
 };
 
@@ -162,7 +176,8 @@ const everywhere = {
     await must(admin(world.nodes[0], "PATCH", "/admin/alerts", { workspace: "default", people: false }));
     await spend(world, await world.issuer.token({ sub: "u-2", groups: ["red"] }));
     await heard(world, { scope_id: "u-2" });
-    assert.deepEqual(hooksOf(world, "u-2"), ["red"]);
+    const { data } = await must(admin(world.nodes[0], "GET", "/admin/alerts/sent"));
+    assert.deepEqual(data.filter((row) => row.text.includes("u-2")).map(({ team }) => team), ["red"]);
     const shown = async () => [(await must(admin(world.nodes.at(-1), "GET", "/admin/alerts"))).data[0].people,
       (await must(admin(world.nodes.at(-1), "GET", "/admin/teams/green"))).alerts.webhook_url];
     await until(async () => (await shown())[0] === false, "the last node has the setting");
@@ -182,11 +197,16 @@ const alone = teamsSuite("alerts of teams", (build, sections) => startAlone(buil
     assert.equal((await heard(world, { type: "credential.rejected" })).hook, "gateway");
   },
 
-  async "a team's admin sets their own webhook, which obeys the rule on private addresses"(world) {
+  async "a team's admin sets, tests and sees only their own webhook, which obeys the rule on private addresses"(world) {
     const [node] = world.nodes, lead = await tokenOf(world, { teams: ["red"] }), as = (...request) => ask(node, lead, ...request);
     const forbidden = { webhook_url: `${world.outside.url.replace("127.0.0.1", "127.0.0.2")}/hook/red` };
     assert.match(`${(await as("PATCH", "/admin/teams/red", { alerts: forbidden })).body}`, /the address is private/);
     assert.deepEqual((await must(as("PATCH", "/admin/teams/red", { alerts: world.outside.hook("own") }))).alerts, world.outside.hook("own"));
+    assert.equal((await must(as("POST", "/admin/alerts/test", { team: "red" }))).delivered, true);
+    assertSigned(posted(world, { hook: "own" })[0], "default/red");
+    for (const [body, expected] of [[{}, "403 out_of_bounds"], [{ workspace: "default" }, "403 out_of_bounds"], [{ team: "blue" }, "404 team_not_found"]])
+      assert.equal(outcome(await as("POST", "/admin/alerts/test", body)), expected);
+    assert.deepEqual((await must(as("GET", "/admin/alerts/sent"))).data.map(({ team }) => team), ["red", "red", "red"]);
     assert.equal((await must(as("GET", "/admin/status"))).deployments_down, undefined);
     for (const role of ["viewer", "billing"]) {
       const { secret } = await make(world, "tokens", { name: role, role });
@@ -195,7 +215,7 @@ const alone = teamsSuite("alerts of teams", (build, sections) => startAlone(buil
     assert.doesNotMatch(`${(await admin(node, "GET", "/admin/audit")).body}`, /hook\/own/);
   },
 
-  async "a team's webhook that hangs fills only its own share of the queue"(world) {
+  async "a team's webhook that hangs fills only its own share, of the queue and of the list"(world) {
     const [node] = world.nodes, dropped = () => node.gateway.child.output().includes("too many wait");
     world.outside.statuses.blue = "hang";
     await must(admin(node, "PATCH", "/admin/workspaces/default", { alerts: { people: false, threshold_percent: 1 }, users: { header: "x-user" } }));
@@ -206,6 +226,9 @@ const alone = teamsSuite("alerts of teams", (build, sections) => startAlone(buil
     const key = await make(world, "keys", { name: "other", team: "red", budget: BUDGET });
     await spend(world, key.secret);
     await until(() => hooksOf(world, key.id).length === 2, "the alerts of the other team and of the workspace");
+    const { data } = await must(admin(node, "GET", "/admin/alerts/sent"));
+    assert.deepEqual([data.length, data.some(({ team }) => team === "green")], [200, true]);
+    assert.deepEqual(new Set(data.filter(({ team }) => team === "blue").map(({ delivered }) => delivered)), new Set([null, false]));
   },
 });
 
