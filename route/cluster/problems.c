@@ -1,6 +1,7 @@
 /* See problems.h. This file also finds the problems that the list of members shows. */
 #include "core/json_write.h"
 #include "route/cluster/internal.h"
+#include "route/cluster/status.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -160,6 +161,17 @@ static void print_alarm(const struct cluster *cluster, unsigned alarm, struct te
 static bool lasts(const struct cluster *cluster, unsigned alarm)
 {
 	return alarm >= GOSSIP_ALARMS && metric_get(&cluster->metrics.problems[alarm - GOSSIP_ALARMS]);
+}
+
+bool cluster_alarm_at(const struct cluster *cluster, unsigned index, struct cluster_alarm *alarm)
+{
+	if (index < GOSSIP_ALARMS)
+		*alarm = (struct cluster_alarm){gossip_alarm_names[index], event_messages[index],
+			.events = metric_get(&cluster->metrics.alarms[index])};
+	else if (index < CLUSTER_ALARMS)
+		*alarm = (struct cluster_alarm){kinds[index - GOSSIP_ALARMS].name, kinds[index - GOSSIP_ALARMS].message,
+			.lasts = lasts(cluster, index)};
+	return index < CLUSTER_ALARMS;
 }
 
 void cluster_problems_print(const struct cluster *cluster, struct text *json)

@@ -20,4 +20,13 @@ void cluster_status_start(struct cluster *cluster, struct cluster_status *status
 /* Any thread. The numbers are up to a second old. */
 void cluster_metrics_print(const struct cluster *cluster, struct text *text);
 
+struct cluster_alarm {
+	const char *name, *message; /* static */
+	bool lasts;
+	uint64_t events; /* how often it was raised, if it is one whose end the cluster cannot see; else 0 */
+};
+
+/* Any thread. False: `index` is beyond the last kind of alarm. */
+bool cluster_alarm_at(const struct cluster *cluster, unsigned index, struct cluster_alarm *alarm);
+
 #endif

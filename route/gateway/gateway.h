@@ -11,6 +11,7 @@
 
 #include "core/resolve.h"
 #include "core/version.h"
+#include "route/gateway/alarms.h"
 #include "route/gateway/sockets.h"
 #include "route/serve/request/worker.h"
 #include "route/control/snapshot/snapshot.h"
@@ -39,6 +40,7 @@ struct gateway {
 	struct mcp_registry *mcp_registry; /* NULL: no MCP project is served */
 	struct watch *watch; /* NULL: no reminders are sent */
 	uint64_t next_alerts_ns; /* when the tenancy's thread looks for outages again */
+	struct alarm_state alarms[ALARMS_MAX];
 };
 
 /*

@@ -92,6 +92,7 @@ static void tell_alerts(struct gateway *gateway, struct shard *shard, const stru
 		return;
 	gateway->next_alerts_ns = shard_now_ns(shard) + NS_PER_S;
 	watch_outages(gateway->watch, shard, current->deployments, gateway->services.node);
+	alarms_look(gateway, shard, current->settings);
 }
 
 static void run_tick(void *context, struct shard *shard, struct settings_ref *current)

@@ -7,6 +7,7 @@ import http from "node:http";
 import { text } from "node:stream/consumers";
 import { admin, receiptOf } from "../support/admin.mjs";
 import { CHAT, ask, must, outcome, tokenOf } from "../support/bounds_world.mjs";
+import { issue } from "../support/certificates.mjs";
 import { openCluster } from "../support/cluster_world.mjs";
 import { KEY, MASTER_KEY, chat, freePort, run, startGateway, temporaryFolder, until } from "../support/harness.mjs";
 import { startIssuer } from "../support/issuers.mjs";
@@ -56,8 +57,10 @@ const outages = {
     const outside = await startOutside(), deadPort = await freePort();
     const provider = (name, url = outside.url) => ({ name, kind: "openai_compatible", base_url: `${url}/${name}`, credentials: [{ name: "main", api_key: "secret" }] });
     const model = (id, at, upstream_model = "m") => ({ id, provider: at, upstream_model, fallback: ["spare"] });
-    const alone = await startAlone(build, () => {
-      return { alerts: outside.hook("gateway"), keys: [{ name: "app", secret: KEY }],
+    const alone = await startAlone(build, async (folder, port) => {
+      issue(folder, "soon", { days: 5 });
+      return { listen: [{ address: `127.0.0.1:${port}` }, { address: `127.0.0.1:${await freePort()}`, tls: { cert: `${folder}/soon.pem`, key: `${folder}/soon.key` } }],
+        alerts: outside.hook("gateway"), disk_reserve_bytes: 2 ** 50, keys: [{ name: "app", secret: KEY }],
         routing: { breaker: { consecutive_failures: 1, open_ms: 600000 }, retries: { budget_percent: 100, pause_ms: 0 } },
         providers: [provider("dead", `http://127.0.0.1:${deadPort}`), ...["spare", "picky", "rude", "strict"].map((name) => provider(name))],
         models: [...MODELS.map((id) => model(id, "dead", id)), { id: "spare", provider: "spare", upstream_model: "m", fallback: ["m0"] },
@@ -118,6 +121,11 @@ const outages = {
       await must(use(world, "rude"));
       const rude = await rowOf(world, "rude");
       assert.deepEqual([rude.failing_since, rude.last_error.cause, rude.recent], [null, "reset", { attempts: 2, failed: 1, served_elsewhere: 1 }]);
+    },
+
+    async "alarms that hold at the start are told once"(world) {
+      for (const alarm of ["disk_short", "certificate_expiring"]) assertSigned(await heard(world, { type: "gateway.alarm", alarm }), "");
+      assert.equal(posted(world, { type: "gateway.alarm" }).length, 2);
     },
 
     async "a test is tried once, and the list has what became of each alert"(world) {
