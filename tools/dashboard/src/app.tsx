@@ -4,6 +4,7 @@ import { Icon } from "./components/icon";
 import { Notice, Page } from "./components/layout";
 import { ask, toast, warnings } from "./lib/api";
 import { counted } from "./lib/format";
+import { manualOf } from "./lib/manual";
 import { leave } from "./lib/oidc";
 import { navigate, pageName, pageUrl } from "./lib/router";
 import { type Me, holder, may, me, openRecommendations } from "./lib/session";
@@ -130,6 +131,16 @@ function Messages() {
   );
 }
 
+/** The manual has no public address, so this names its file. */
+function Manual({ name }: { name: string }) {
+  const file = manualOf(name);
+  return file ? (
+    <small class="manual">
+      The manual explains this page in <code>docs/{file}</code>, which a package has in /usr/share/doc/tollgate.
+    </small>
+  ) : null;
+}
+
 function Content({ name }: { name: string }) {
   const [error] = useErrorBoundary(reportError) as [Error | undefined, unknown];
   const route = ROUTES.find((each) => each.name === name);
@@ -165,6 +176,7 @@ export function App() {
       {hasMenu && entry && <Tabs entry={entry} />}
       <main id="content" ref={main} class="stack" tabIndex={-1}>
         <Content key={`${user?.role} ${name}`} name={name} />
+        {hasMenu && <Manual name={name} />}
         {(user || isHolderPage()) && <Messages />}
       </main>
     </div>

@@ -1,6 +1,7 @@
 // The menu: its entries, and the pages of each.
 import type { FunctionComponent } from "preact";
 import { may, me } from "./lib/session";
+import { Alerts } from "./pages/alerts";
 import { Audit } from "./pages/audit";
 import { Balances } from "./pages/balances";
 import { Budgets } from "./pages/budgets";
@@ -83,10 +84,11 @@ export const MENU: Entry[] = [
     ],
   },
   {
-    title: "Budgets",
+    title: "Budgets & alerts",
     icon: "budgets",
     tabs: [
       { name: "budgets", title: "Budgets", view: Budgets, key: "b", needs: "GET /admin/budgets" },
+      { name: "alerts", title: "Alerts", view: Alerts, needs: "GET /admin/alerts" },
       { name: "balances", title: "Balances", view: Balances, key: "s", needs: "GET /admin/workspaces/{id}/balance" },
     ],
   },
@@ -95,7 +97,7 @@ export const MENU: Entry[] = [
     icon: "receipts",
     tabs: [
       { name: "receipts", title: "Requests", view: Receipts, key: "r", needs: "GET /admin/receipts" },
-      { name: "runs", title: "Runs", view: Runs, key: "j", needs: "GET /admin/receipts" },
+      { name: "runs", title: "Runs", view: Runs, key: "j", needs: "GET /admin/runs" },
       { name: "latency", title: "Latency", view: Latency, key: "v", needs: "GET /admin/receipts/latency" },
     ],
   },
@@ -137,7 +139,7 @@ export const MENU: Entry[] = [
     ],
   },
   {
-    title: "Projects",
+    title: "Endpoints & MCP",
     icon: "projects",
     tabs: [
       { name: "endpoints", title: "Endpoints", view: Endpoints, key: "e", needs: "GET /admin/projects" },
@@ -146,7 +148,7 @@ export const MENU: Entry[] = [
     ],
   },
   {
-    title: "Policies",
+    title: "Guardrails & cache",
     icon: "guardrails",
     tabs: [
       { name: "guardrails", title: "Guardrails", view: Guardrails, key: "g", needs: "GET /admin/guardrails" },
@@ -154,7 +156,7 @@ export const MENU: Entry[] = [
     ],
   },
   {
-    title: "Playground",
+    title: "Playground & API",
     icon: "playground",
     tabs: [
       { name: "playground", title: "Playground", view: Playground, key: "y", needs: "GET /admin/models" },

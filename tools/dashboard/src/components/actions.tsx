@@ -41,6 +41,7 @@ export function Action({ label, primary, run }: ButtonProps & { run: () => unkno
 interface OpenerProps extends ButtonProps {
   title?: string;
   sheet?: boolean;
+  danger?: boolean;
   onClosed?: () => void;
 }
 
@@ -49,6 +50,7 @@ export function Opener({
   primary,
   title = label,
   sheet,
+  danger,
   onClosed,
   children,
 }: OpenerProps & { children: (close: () => void) => ComponentChildren }) {
@@ -59,7 +61,7 @@ export function Opener({
   };
   return (
     <>
-      <button type="button" class={primary ? "primary" : undefined} onClick={() => setOpen(true)}>
+      <button type="button" class={primary ? "primary" : danger ? "risky" : undefined} onClick={() => setOpen(true)}>
         {label}
       </button>
       {open && (
@@ -118,9 +120,7 @@ export function Settings({ path, fields, object }: { path: string; fields: Field
   return (
     <Card
       title="Settings"
-      about={
-        allowed ? "What the configuration file sets can be changed only there." : "Your role may not change these."
-      }
+      about={allowed ? "Settings from the configuration file are locked here." : "Your role may not change these."}
     >
       <Form
         key={printJson(fields.map((field) => fieldText(field, object, {})))}

@@ -7,7 +7,7 @@ import { isId, nameOf } from "../lib/names";
 import { useKeySearch } from "../lib/objects";
 import { RECENT, boundMs, isMonth, monthClockMs, rangeName, useRange } from "../lib/ranges";
 import { navigate, param, params, setParams, urlWith } from "../lib/router";
-import { chooseUtc, fromClock, inUtc, localZone, toClock, zoned, zonedDateTime } from "../lib/zone";
+import { chooseUtc, inUtc, localZone, toClock, zonedMinute } from "../lib/zone";
 import { FormOpener } from "./actions";
 import { Input, submitting } from "./form";
 
@@ -84,19 +84,29 @@ export function Filters({ fields, more = [], defaults = {} }: { fields: Field[];
   );
 }
 
-export function Search() {
+interface SearchProps {
+  text: string;
+  placeholder?: string;
+  onText: (text: string) => void;
+}
+
+export function SearchField({ text, placeholder = "Search", onText }: SearchProps) {
   return (
     <div role="search">
       <input
         type="search"
         aria-label="Search"
-        placeholder="Search"
-        value={param("q")}
-        onInput={(event) => navigate(urlWith({ q: event.currentTarget.value }), "replaceState")}
+        placeholder={placeholder}
+        autocomplete="off"
+        spellcheck={false}
+        value={text}
+        onInput={(event) => onText(event.currentTarget.value)}
       />
     </div>
   );
 }
+
+export const Search = () => <SearchField text={param("q")} onText={(q) => navigate(urlWith({ q }), "replaceState")} />;
 
 /** For a search that the gateway makes. `typing` is true until it has caught up with the field. */
 export function useSearch() {
@@ -125,16 +135,14 @@ function MonthPicker() {
   );
 }
 
-/** The form's times are clock times, which its fields take for UTC. */
 function FreeRange() {
   const range = useRange();
   const [sinceMs, untilMs] = [boundMs(range.since), boundMs(range.until)];
-  const clock = (ms: number) => (ms ? iso(toClock(ms)) : null);
-  const time = (clock: unknown) => (typeof clock === "string" ? iso(fromClock(Date.parse(clock))) : null);
-  const shown = (ms: number) => (ms ? zonedDateTime(ms).slice(0, 16) : "now");
+  const time = (ms: number) => (ms ? iso(ms) : null);
+  const shown = (ms: number) => (ms ? zonedMinute(ms) : "now");
 
   function apply(values: Record<string, unknown>) {
-    const [since, until] = [time(values.since), time(values.until)];
+    const { since, until } = values as Record<string, string | null>;
     if (since && until && since >= until) throw new Error("The range has to begin before it ends.");
     setParams({ range: null, since, until });
   }
@@ -143,10 +151,10 @@ function FreeRange() {
     <FormOpener
       label={param("since") && sinceMs ? `${shown(sinceMs)} to ${shown(untilMs)}` : "Custom"}
       title="Custom range"
-      object={{ since: clock(sinceMs), until: clock(untilMs) }}
+      object={{ since: time(sinceMs), until: time(untilMs) }}
       fields={[
-        { path: "since", label: zoned("From"), kind: "time", required: true },
-        { path: "until", label: zoned("Before"), kind: "time", hint: "Empty means until now." },
+        { path: "since", label: "From", kind: "time", required: true },
+        { path: "until", label: "Before", kind: "time", hint: "Empty means until now." },
       ]}
       submit="Apply"
       onSubmit={apply}

@@ -9,8 +9,10 @@ import {
   applyEdits,
   blames,
   fieldText,
+  labelOf,
   parseRows,
   patchOf,
+  splitList,
 } from "../lib/fields";
 import { sentence, words } from "../lib/format";
 import { useTask } from "../lib/hooks";
@@ -30,10 +32,8 @@ const pair = (choice: Choice): [string, string] => (typeof choice === "string" ?
 
 function Control({ id, field, text, invalid, onText }: InputProps & { id: string }) {
   const { kind, placeholder, required, hint, choices = [] } = field;
-  // A suggestion replaces the whole text, so in a list it repeats the items before the last comma.
-  const before = kind === "list" ? (/^.*,\s*/.exec(text)?.[0] ?? "") : "";
-  const options = choices.map(pair).map(([value, label]) => (
-    <option key={value} value={before + value}>
+  const options = (kind === "list" ? [] : choices).map(pair).map(([value, label]) => (
+    <option key={value} value={value}>
       {label}
     </option>
   ));
@@ -96,6 +96,24 @@ function Control({ id, field, text, invalid, onText }: InputProps & { id: string
         </>
       );
   }
+}
+
+/** Adds one of its choices to a list that can also be typed. */
+function Picker({ field: { label, choices = [] }, text, onText }: InputProps) {
+  const items = splitList(text);
+  if (!choices.length) return null;
+  // Beside a star, which allows all, a further item would mean nothing.
+  const add = (value: string) => onText([...items.filter((item) => item !== "*"), value].join(", "));
+  return (
+    <select aria-label={`Add to ${label}`} value="" onChange={(event) => add(event.currentTarget.value)}>
+      <option value="">Add…</option>
+      {choices.map(pair).map(([value, title]) => (
+        <option key={value} value={value} disabled={items.includes(value)}>
+          {title}
+        </option>
+      ))}
+    </select>
+  );
 }
 
 function Checkboxes({ field, text, onText }: InputProps) {
@@ -231,15 +249,16 @@ function KeyInput({ field, text, invalid, onText }: InputProps) {
 
 export function Input(props: InputProps) {
   const id = useId();
-  const { kind = "text", label, hint, wide } = props.field;
+  const { kind = "text", hint, wide } = props.field;
   if (kind === "set") return <Checkboxes {...props} />;
   if (kind === "order") return <Order {...props} />;
   if (kind === "key") return <KeyInput {...props} />;
   if (kind === "rows") return <Rows {...props} />;
   return (
     <div class={`field ${kind} ${wide ? "wide" : ""}`}>
-      <label for={id}>{label}</label>
+      <label for={id}>{labelOf(props.field)}</label>
       <Control id={id} {...props} />
+      {kind === "list" && <Picker {...props} />}
       {hint && <small id={`${id}-hint`}>{hint}</small>}
     </div>
   );

@@ -1,17 +1,22 @@
 // Making, handing over, listing and changing keys.
 import { useState } from "preact/hooks";
 import { change } from "../lib/api";
+import { share, useBudgets } from "../lib/budgets";
 import { asCurl } from "../lib/curl";
-import { day } from "../lib/format";
+import type { Field } from "../lib/fields";
 import { type ListResource, useList } from "../lib/hooks";
 import type { JsonObject } from "../lib/json";
 import { type Key, type Model, chatModelIds } from "../lib/objects";
+import { shareUsed } from "../lib/people";
 import { type Refusal, type Refusals, refuserOf, refusingSince } from "../lib/refusals";
 import { withQuery } from "../lib/router";
 import { clientOrigin, may } from "../lib/session";
 import { type KeyForm, SCOPES, usualWorkspace } from "../lib/tenant_fields";
 import { type Tenants, boundTo, keyUrl, teamUrl } from "../lib/tenants";
+import { zoned, zonedMinute } from "../lib/zone";
 import { Action, FormOpener } from "./actions";
+import { Used } from "./budgets";
+import { LastUse } from "./last_use";
 import { Dialog, Failure } from "./layout";
 import { Declared, Edit, SECRET_NOTE, boundsColumn, useMonthSpend } from "./objects";
 import { RaiseRefuser } from "./refusal";
@@ -85,49 +90,74 @@ export function NewKey({ tenants, form, team }: { tenants: Tenants; form: KeyFor
   );
 }
 
-/** The new secret outlives the key's row, which a refresh may take away. */
+const OVERLAP: Field = {
+  path: "overlap_seconds",
+  label: "The old secret stops working",
+  kind: "select",
+  choices: [
+    ["0", "Now, because it may have leaked"],
+    ["86400", "In a day, so that there is time to deploy the new one"],
+  ],
+  placeholder: "Choose",
+  required: true,
+  wide: true,
+};
+
+const pathOf = ({ id }: Key) => `/admin/keys/${id}`;
+const mayAct = (key: Key) => key.status !== "revoked" && !key.people && may("PATCH /admin/keys/{id}");
+
+/** Each function gives a key's button, if it has that one. The new secret outlives the button, which a refresh may take away. */
 export function useKeyActions(form: KeyForm) {
   const [rotated, setRotated] = useState<NewSecret>();
-  function actions(key: Key) {
-    if (key.status === "revoked" || !may("PATCH /admin/keys/{id}")) return null;
-    if (key.people) return <Badge>for people</Badge>;
-    const path = `/admin/keys/${key.id}`;
-    const toggle = key.disabled ? "Enable" : "Disable";
-    const rotate = async (body: object) =>
-      setRotated(await change<NewSecret>(`Rotated ${key.name}`, "POST", `${path}/rotate`, body));
+
+  function edit(key: Key) {
+    if (key.people && may("PATCH /admin/keys/{id}")) return <Badge>for people</Badge>;
+    return mayAct(key) && (key.declared ? <Declared /> : <Edit kind="key" object={key} fields={form.ofKey(key)} />);
+  }
+
+  function rotate(key: Key) {
+    async function send({ overlap_seconds }: JsonObject) {
+      const body = { overlap_seconds: Number(overlap_seconds) };
+      setRotated(await change<NewSecret>(`Rotated ${key.name}`, "POST", `${pathOf(key)}/rotate`, body));
+    }
     return (
-      <>
-        {key.declared ? (
-          <Declared />
-        ) : (
-          <>
-            <Edit kind="key" object={key} fields={form.ofKey(key)} />
-            <FormOpener
-              label="Rotate"
-              title={`Rotate ${key.name}`}
-              submit="Rotate"
-              onSubmit={rotate}
-              object={{ overlap_seconds: 86400 }}
-              fields={[
-                {
-                  path: "overlap_seconds",
-                  label: "Grace period of the old secret (seconds)",
-                  kind: "number",
-                  wide: true,
-                },
-              ]}
-            />
-          </>
-        )}
-        <Action
-          label={toggle}
-          run={() => change(`${toggle}d ${key.name}`, "PATCH", path, { disabled: !key.disabled })}
-        />
-        <Revoke name={key.name} path={path} />
-      </>
+      mayAct(key) &&
+      !key.declared && (
+        <FormOpener label="Rotate" title={`Rotate ${key.name}`} submit="Rotate" fields={[OVERLAP]} onSubmit={send}>
+          The key gets a new secret, and keeps its budgets, settings and receipts.
+        </FormOpener>
+      )
     );
   }
-  return { actions, dialog: rotated && <HandOver of={rotated} onClose={() => setRotated(undefined)} /> };
+
+  function toggle(key: Key) {
+    const verb = key.disabled ? "Enable" : "Disable";
+    const run = () => change(`${verb}d ${key.name}`, "PATCH", pathOf(key), { disabled: !key.disabled });
+    return mayAct(key) && <Action label={verb} run={run} />;
+  }
+
+  const revoke = (key: Key) => mayAct(key) && <Revoke name={key.name} path={pathOf(key)} />;
+  const dialog = rotated && <HandOver of={rotated} onClose={() => setRotated(undefined)} />;
+  return { edit, rotate, toggle, revoke, dialog };
+}
+
+/** Until when the secret from before the last rotation works, if it still does. */
+export const replacedUntil = ({ previous_secret_until: until, status }: Key) =>
+  until && status !== "revoked" && Date.parse(until) > Date.now() ? until : null;
+
+export function EndReplaced({ of: key }: { of: Key }) {
+  if (!mayAct(key) || !replacedUntil(key)) return null;
+  return (
+    <FormOpener
+      label="End it now"
+      title={`End the replaced secret of ${key.name}?`}
+      submit="End it"
+      danger
+      onSubmit={() => change("Ended the replaced secret", "PATCH", pathOf(key), { previous_secret_until: null })}
+    >
+      Whoever still uses it gets 401. The new secret keeps working.
+    </FormOpener>
+  );
 }
 
 export const Revoke = ({ name, path }: { name: string; path: string }) => (
@@ -162,7 +192,15 @@ interface TableProps {
 
 export function KeysTable({ list, tenants, form, refusals, empty }: TableProps) {
   const spend = useMonthSpend("key");
-  const { actions, dialog } = useKeyActions(form);
+  const { edit, revoke } = useKeyActions(form);
+  const budgets = useBudgets();
+  // The fullest budget of a key comes last, and so it is the one that stays.
+  const ofKeys = budgets.rows.filter(({ scope }) => scope === "key").sort((a, b) => share(a) - share(b));
+  const fullest = new Map(ofKeys.map((each) => [each.id, each]));
+  function used(key: Key) {
+    const budget = fullest.get(key.id);
+    return budget && <Used of={budget} refuses={refusalOf(key)?.scope === "key"} />;
+  }
   const refusalOf = ({ id }: Key) => refusals.rows.find(({ key }) => key.id === id);
   const place = ({ workspace, team, secret_prefix }: Key) => (
     <>
@@ -174,10 +212,10 @@ export function KeysTable({ list, tenants, form, refusals, empty }: TableProps) 
   return (
     <>
       {spend.notice}
-      <Failure error={refusals.error} />
+      <Failure error={refusals.error ?? budgets.error} />
       <ListTable<Key>
         label="Keys"
-        list={{ ...list, loading: list.loading || refusals.loading || tenants.loading }}
+        list={{ ...list, loading: [list, refusals, tenants, budgets].some((each) => each.loading) }}
         rowKey={({ id }) => id}
         empty={empty}
         columns={[
@@ -192,9 +230,11 @@ export function KeysTable({ list, tenants, form, refusals, empty }: TableProps) 
             sortBy: (key) => (refusalOf(key) ? "" : key.status),
           },
           boundsColumn,
+          list.rows.some(used) && { title: "Used", cell: used, sortBy: ({ id }) => shareUsed(fullest.get(id)) },
+          { title: zoned("Last used"), cell: ({ id }) => <LastUse id={id} /> },
           list.rows.some((key) => key.expires_at) && {
-            title: "Expires (UTC)",
-            cell: (key) => key.expires_at && <time>{day(key.expires_at)}</time>,
+            title: zoned("Expires"),
+            cell: (key) => key.expires_at && <time>{zonedMinute(key.expires_at).slice(0, 10)}</time>,
             sortBy: (key) => key.expires_at ?? "never",
           },
           spend.column,
@@ -204,13 +244,13 @@ export function KeysTable({ list, tenants, form, refusals, empty }: TableProps) 
               return (
                 <>
                   {refusal && <RaiseRefuser of={refusal} primary />}
-                  {actions(key)}
+                  {edit(key)}
+                  {revoke(key)}
                 </>
               );
             }),
         ]}
       />
-      {dialog}
     </>
   );
 }

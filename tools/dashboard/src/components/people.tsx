@@ -1,6 +1,5 @@
 // People: end users and those who sign in, with the keys that they have made for themselves.
 import { isCounted } from "../lib/budgets";
-import { day } from "../lib/format";
 import { useList } from "../lib/hooks";
 import {
   type Person,
@@ -19,9 +18,10 @@ import { type Refusals, refusedSince } from "../lib/refusals";
 import { withQuery } from "../lib/router";
 import { may } from "../lib/session";
 import { type Tenants } from "../lib/tenants";
+import { zoned, zonedMinute } from "../lib/zone";
 import { Used } from "./budgets";
 import { Revoke } from "./keys";
-import { Card, Failure } from "./layout";
+import { Card, Failure, Notice } from "./layout";
 import { PersonLink, RaisePerson } from "./person_budget";
 import { ROWS_MAX } from "./spend";
 import { ListTable, actionsColumn, moneyColumn, numberColumn, textColumn } from "./table";
@@ -100,6 +100,12 @@ export function PeopleTable({ subject, tenants, refusals, search = "", typing }:
   return (
     <>
       <Failure error={spend.error ?? keys.error ?? refusals.error} />
+      {list.data?.truncated && (
+        <Notice tone="warn">
+          There are more people than the gateway lists at once. Those who called long ago may be missing, and so may a
+          part of the others' spend. A search finds more.
+        </Notice>
+      )}
       <ListTable<Person>
         label="People"
         list={{ ...list, loading, data: list.data && { ...list.data, data } }}
@@ -133,7 +139,7 @@ export function KeysOfPerson({ workspace, user }: Record<"workspace" | "user", s
             title: "Status",
             cell: (key) => <State of={Date.parse(key.expires_at) > Date.now() ? "active" : "expired"} />,
           },
-          textColumn("Expires (UTC)", (key) => day(key.expires_at)),
+          textColumn(zoned("Expires"), (key) => zonedMinute(key.expires_at)),
           may("DELETE /admin/personal-keys/{id}") &&
             actionsColumn((key) => <Revoke name={key.name} path={`/admin/personal-keys/${key.id}`} />),
         ]}

@@ -2,7 +2,6 @@
 import { change } from "../lib/api";
 import { type Window, endOf, isCounted, kindOfBudget, outlook } from "../lib/budgets";
 import type { Choice, Field } from "../lib/fields";
-import { dateTime } from "../lib/format";
 import { type JsonObject, getPath } from "../lib/json";
 import type { Nusd } from "../lib/money";
 import { BUDGET_FIELDS } from "../lib/objects";
@@ -19,6 +18,7 @@ import {
 } from "../lib/people";
 import { type Refusal, refusedSince } from "../lib/refusals";
 import { type Tenants, boundTo, personUrl, useTenants } from "../lib/tenants";
+import { zonedMinute } from "../lib/zone";
 import { Opener } from "./actions";
 import { Used, WiderBudgets, resets } from "./budgets";
 import { Form } from "./form";
@@ -63,7 +63,7 @@ function RaiseForm({ person, window, needed, tenants, onDone }: FormProps) {
   const amount = getPath(applied, `${window}_usd`) as Nusd | undefined;
   const lasting = !!(replaced?.budget ?? replaced?.limits) && !replaced.until;
   const ends = new Map<string, string>();
-  if (replaced?.until) ends.set(replaced.until, `Until ${dateTime(replaced.until).slice(0, 16)} UTC, as now`);
+  if (replaced?.until) ends.set(replaced.until, `Until ${zonedMinute(replaced.until)}, as now`);
   if (row) ends.set(row.resets_at, `Until the window ends (${endOf(row)})`);
   const choices: Choice[] = [...ends, [FOR_GOOD, "For good"]];
   const hint = lasting
@@ -162,7 +162,7 @@ export function PersonBudget({ person, tenants, refusal }: { person: Profile; te
   const amountColumn = (title: string, name: "spent_usd" | "unaccounted_usd") =>
     moneyColumn<Window>(title, (row) => (isCounted(row) ? row[name] : null));
   const about = [
-    source && `${sourceOf(person, tenants)}${until ? `, until ${dateTime(until).slice(0, 16)} UTC` : ""}.`,
+    source && `${sourceOf(person, tenants)}${until ? `, until ${zonedMinute(until)}` : ""}.`,
     counted.length < windows.length && "It counts their spend in all teams, so you cannot see how much is used.",
   ];
   return (

@@ -1,12 +1,13 @@
 // Why a key or a person is refused, and what ends it.
 import type { ComponentChildren } from "preact";
 import { left } from "../lib/budgets";
-import { dateTime, sentence } from "../lib/format";
+import { sentence } from "../lib/format";
 import { type Nusd, exactUsd, shortUsd } from "../lib/money";
 import type { Key, Receipt } from "../lib/objects";
 import { personId } from "../lib/people";
 import { type PersonRefusal, type Refusal, refusedSince, refuserOf } from "../lib/refusals";
 import { may } from "../lib/session";
+import { zonedMinute } from "../lib/zone";
 import { Raise, cannotRaise } from "./budgets";
 import { Card, type Tone } from "./layout";
 import { PersonLink, RaisePerson, cannotRaisePerson } from "./person_budget";
@@ -98,7 +99,7 @@ export function RefusedPeople({ rows }: { rows: PersonRefusal[] }) {
 
 /** Such a key gets 401, which leaves no receipt. */
 export function StatusBanner({ of: { status, expires_at, revoked_at } }: { of: Key }) {
-  const at = (time: string | null) => (time ? ` on ${dateTime(time).slice(0, 16)} UTC` : "");
+  const at = (time: string | null) => (time ? ` on ${zonedMinute(time)}` : "");
   const [title, remedy] =
     {
       disabled: ["This key is disabled", "It works again once it is enabled."],

@@ -8,6 +8,8 @@ import { namesLoading } from "../lib/names";
 import { Loaded } from "./layout";
 import { Money } from "./values";
 
+const MORE_ROWS = 100;
+
 export interface Column<T> {
   title: string;
   cell: (row: T) => ComponentChildren;
@@ -39,13 +41,23 @@ interface TableProps<T> {
   empty?: string;
   /** Needed where a row holds state, such as an open dialog, which must not pass to another row. */
   rowKey?: (row: T) => string;
+  /** Only so many rows are drawn at first. Sorting covers the others too. */
+  step?: number;
 }
 
 function sorted<T>(rows: T[], by: Column<T>["sortBy"], sign = 1) {
   return by ? rows.toSorted((a, b) => sign * (Number(by(a) > by(b)) - Number(by(a) < by(b)))) : rows;
 }
 
-export function Table<T>({ label, columns, rows, rowKey, empty = "Nothing yet." }: TableProps<T> & { rows: T[] }) {
+export function Table<T>({
+  label,
+  columns,
+  rows,
+  rowKey,
+  step = Infinity,
+  empty = "Nothing yet.",
+}: TableProps<T> & { rows: T[] }) {
+  const [drawn, setDrawn] = useState(step);
   const [order, setOrder] = useState<{ title: string; sign: number }>();
   if (!rows.length) return <p class="empty">{empty}</p>;
   const shown = columns.filter((column) => column !== false);
@@ -74,17 +86,29 @@ export function Table<T>({ label, columns, rows, rowKey, empty = "Nothing yet." 
           <tr>{shown.map(head)}</tr>
         </thead>
         <tbody>
-          {sorted(rows, shown.find(({ title }) => title === order?.title)?.sortBy, order?.sign).map((row) => (
-            <tr key={rowKey?.(row)}>
-              {shown.map(({ title, cell, right }) => (
-                <td data-title={title} class={right ? "right" : undefined}>
-                  {cell(row) ?? NONE}
-                </td>
-              ))}
-            </tr>
-          ))}
+          {sorted(rows, shown.find(({ title }) => title === order?.title)?.sortBy, order?.sign)
+            .slice(0, drawn)
+            .map((row) => (
+              <tr key={rowKey?.(row)}>
+                {shown.map(({ title, cell, right }) => (
+                  <td data-title={title} class={right ? "right" : undefined}>
+                    {cell(row) ?? NONE}
+                  </td>
+                ))}
+              </tr>
+            ))}
         </tbody>
       </table>
+      {rows.length > drawn && (
+        <div class="row">
+          <button type="button" onClick={() => setDrawn(drawn + MORE_ROWS)}>
+            Show more
+          </button>
+          <span class="muted">
+            These are {count(drawn)} of {count(rows.length)} rows.
+          </span>
+        </div>
+      )}
     </div>
   );
 }

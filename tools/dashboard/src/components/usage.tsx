@@ -1,7 +1,7 @@
 // What the pages of a key, a team and a person share. A `subject` is the filter that selects its receipts.
 import type { ComponentChildren } from "preact";
 import { type Budget, budgetId } from "../lib/budgets";
-import { type Field, fieldText } from "../lib/fields";
+import { type Field, fieldText, labelOf } from "../lib/fields";
 import { NONE, compact, count, counted, percent, sentence, sum } from "../lib/format";
 import { useGet, useList } from "../lib/hooks";
 import { getPath } from "../lib/json";
@@ -10,14 +10,14 @@ import { useRange } from "../lib/ranges";
 import type { Refusal } from "../lib/refusals";
 import { type Query, pageUrl, withQuery } from "../lib/router";
 import { type Tenants, boundTo } from "../lib/tenants";
-import { zonedDateTime } from "../lib/zone";
+import { zonedMinute } from "../lib/zone";
 import { budgetColumns } from "./budgets";
 import { SilentMembers } from "./cluster";
 import { RangePicker } from "./filters";
 import { groupOf, useGroups } from "./groups";
 import { Card, Facts, Failure, Loaded } from "./layout";
-import { BREAKDOWN, type Breakdown, type Row, Timeline } from "./spend";
-import { type Column, Table, moneyColumn, numberColumn } from "./table";
+import { BREAKDOWN, type Breakdown, ROWS_MAX, type Row, Timeline } from "./spend";
+import { type Column, Table, moneyColumn, numberColumn, textColumn } from "./table";
 import { Bar, Money, ReceiptLink } from "./values";
 
 export const useBreakdown = (query: Query) => useGet<Breakdown>(withQuery(BREAKDOWN, query));
@@ -94,6 +94,36 @@ export function SpentByKey({ subject }: { subject: Query }) {
   );
 }
 
+const CLIENTS_SHOWN = 10;
+
+/** Tells a thief's requests from the owner's. */
+export function Clients({ subject }: { subject: Query }) {
+  const query = { ...subject, ...useRange() };
+  const clients = useBreakdown({ ...query, by: "address", then: "agent", limit: ROWS_MAX });
+  const address = ({ name, then }: Row) =>
+    name ? <a href={pageUrl("receipts", { ...query, address: name, agent: then })}>{name}</a> : "Not stored";
+  return (
+    <Card title="Addresses and clients" about="A client goes by its User-Agent, which it can choose freely.">
+      <Loaded from={clients}>
+        {({ data }) => (
+          <Table<Row>
+            label="Addresses and clients"
+            rows={data}
+            step={CLIENTS_SHOWN}
+            empty="There was no request in this range."
+            columns={[
+              { ...textColumn("Address", ({ name }) => name), cell: address },
+              textColumn("Client", ({ then }) => then),
+              numberColumn("Requests", (row) => row.requests),
+              moneyColumn("Spend", (row) => row.spend_usd),
+            ]}
+          />
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
 /** `children` stand between the totals and their details. */
 export function Usage({
   subject,
@@ -128,7 +158,7 @@ export function Usage({
             "Last used": (
               <span class="last-used">
                 {receipt ? (
-                  <ReceiptLink id={receipt.request_id}>{zonedDateTime(receipt.timestamp).slice(0, 16)}</ReceiptLink>
+                  <ReceiptLink id={receipt.request_id}>{zonedMinute(receipt.timestamp)}</ReceiptLink>
                 ) : newest.data ? (
                   "No receipt"
                 ) : (
@@ -217,7 +247,7 @@ export function SettingsCard(props: {
   actions?: ComponentChildren;
 }) {
   const { title = "Settings", about, first, fields, object, actions } = props;
-  const set = Object.fromEntries(fields.map((field) => [field.label, settingText(field, object)]));
+  const set = Object.fromEntries(fields.map((field) => [labelOf(field), settingText(field, object)]));
   return (
     <Card title={title} about={about} actions={actions}>
       <div class="settings">

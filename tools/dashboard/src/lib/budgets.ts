@@ -1,9 +1,10 @@
 // The rows of /admin/budgets, and what follows from them.
 import { runsOutMs } from "./forecast";
-import { DAY_MS, dateTime, day, iso } from "./format";
+import { DAY_MS, day, iso } from "./format";
 import { useList } from "./hooks";
 import { getPath, withPath } from "./json";
 import type { Nusd } from "./money";
+import { zonedMinute } from "./zone";
 
 export interface Window {
   scope: string;
@@ -58,7 +59,7 @@ export function outlook(budget: Budget) {
   const endMs = runsOutMs(share(budget), Date.parse(budget.starts_at), Date.now());
   if (endMs === null) return { tone: "plain", text: "too early to say" } as const;
   if (endMs >= Date.parse(budget.resets_at)) return { tone: "good", text: "lasts" } as const;
-  return { tone: "warn", text: `runs out ${dateTime(endMs).slice(0, 16)} UTC` } as const;
+  return { tone: "warn", text: `runs out ${zonedMinute(endMs)}` } as const;
 }
 
 /** A gateway may know a zone that this browser does not. */

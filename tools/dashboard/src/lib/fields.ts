@@ -3,6 +3,7 @@ import { ApiError } from "./api";
 import { iso } from "./format";
 import { type JsonObject, getPath, parseJson, printJson, withPath } from "./json";
 import { type Nusd, decimalUsd, parseUsd } from "./money";
+import { fromClock, toClock, zoned } from "./zone";
 
 /** A value, or a value and its label. */
 export type Choice = string | [string, string];
@@ -22,6 +23,9 @@ export interface Field {
   terse?: boolean; // such a row does not list its members without a field
   item?: string; // what such a row is called
 }
+
+/** A time is shown and typed in the zone of the pages, which its label names. */
+export const labelOf = ({ label, kind }: Omit<Field, "path">) => (kind === "time" ? zoned(label) : label);
 
 export const grouped = (group: string, fields: Field[]) => fields.map((field): Field => ({ ...field, group }));
 export const headed = (section: string, fields: Field[]) => fields.map((field): Field => ({ ...field, section }));
@@ -59,7 +63,7 @@ const kind = <T>(show: (value: T) => string, read: (text: string, fields: unknow
 });
 const trimmed = kind<string>(String, (text) => text.trim());
 const flag = kind<boolean>(String, (text) => text === "true");
-const splitList = (text: string) =>
+export const splitList = (text: string) =>
   text
     .split(",")
     .map((item) => item.trim())
@@ -139,8 +143,8 @@ const KINDS = {
     (text) => parseUsd(text.trim()) ?? expected("an amount such as 12.50, with at most 9 decimals"),
   ),
   time: kind<string>(
-    (time) => iso(time).slice(0, 16),
-    (text) => iso(`${text}Z`),
+    (time) => iso(toClock(Date.parse(time))).slice(0, 16),
+    (text) => iso(fromClock(Date.parse(`${text}Z`))),
   ),
   json: kind<unknown>((value) => printJson(value, 2), parseJson),
 };

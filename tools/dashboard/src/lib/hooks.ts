@@ -13,6 +13,7 @@ export interface List<T> {
   data: T[];
   next_cursor?: string | null;
   unanswered?: string[];
+  truncated?: boolean;
 }
 
 /** Old data stays during a refresh, but never stands under another path. */
@@ -80,7 +81,7 @@ export function useList<T>(path: string | null, step = 100): ListResource<T> {
     while (list.next_cursor && list.data.length < rows) {
       const page = await ask<List<T>>("GET", withQuery(target, { cursor: list.next_cursor }), { signal });
       const unanswered = [...new Set([list, page].flatMap((each) => each.unanswered ?? []))];
-      list = { data: [...list.data, ...page.data], next_cursor: page.next_cursor, unanswered };
+      list = { ...list, data: [...list.data, ...page.data], next_cursor: page.next_cursor, unanswered };
     }
     loaded.current = { stamp, list };
     return list;

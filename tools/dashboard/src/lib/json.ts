@@ -1,4 +1,4 @@
-// JSON that loses no digits: members named *_usd become nano-USD, and long integers stay as they were written.
+// JSON that loses no digits: members named *_usd, and a cost item's usd, become nano-USD, and long integers stay as they were written.
 import { decimalUsd, parseUsd } from "./money";
 
 declare global {
@@ -15,7 +15,7 @@ function revive(this: JsonObject, name: string, value: unknown, context?: { sour
   if (typeof value !== "number" || !context?.source) return value;
   // A recommendation's figures are { metric, value }.
   const unit = name === "value" && typeof this.metric === "string" ? this.metric : name;
-  if (unit.endsWith("_usd")) return parseUsd(context.source) ?? value;
+  if (unit.endsWith("_usd") || (unit === "usd" && "kind" in this)) return parseUsd(context.source) ?? value;
   return Math.abs(value) > Number.MAX_SAFE_INTEGER ? JSON.rawJSON(context.source) : value;
 }
 

@@ -26,6 +26,7 @@ export interface Key extends Stored, Bounded {
   secret_prefix: string | null;
   expires_at: string | null;
   revoked_at: string | null;
+  previous_secret_until: string | null;
   created_at: string | null;
   disabled: boolean;
   people?: boolean; // it is derived from its team, for the people whose rule names that team
@@ -44,6 +45,7 @@ export interface Model {
   context_window: number | null;
   max_output_tokens: number | null;
   quality: number;
+  quality_known: boolean;
   capabilities: string[];
 }
 
@@ -58,6 +60,9 @@ export interface Deployment {
   attempts: number;
   failures: number;
   breaker_openings: number;
+  last_error: { kind: string; status: number | null; cause: string | null; at: string } | null;
+  failing_since: string | null;
+  recent: { attempts: number; failed: number; served_elsewhere: number };
   token?: { error: string | null } | null;
   ewma_ms: { unary: number | null; first_token: number | null };
 }
@@ -76,6 +81,15 @@ export interface Spend extends Savings {
   prompt_tokens: number;
   completion_tokens: number;
   spend_usd: Nusd;
+  cached_tokens?: number;
+  prompt_cache_miss_usd?: Nusd;
+}
+
+export interface CostItem {
+  kind: string;
+  quantity: number | null;
+  rate_usd: Nusd | number | null; // a number if it has more than nine decimals
+  usd: Nusd;
 }
 
 export interface Receipt {
@@ -89,6 +103,9 @@ export interface Receipt {
   user?: string;
   user_name?: string;
   run?: string | null;
+  personal_key_id?: string;
+  client?: { address: string | null; agent: string | null } | null;
+  prompt_cache?: { miss: string | null; miss_usd: Nusd | null } | null;
   tags: Record<string, string>;
   api: string;
   stream: boolean;
@@ -108,6 +125,8 @@ export interface Receipt {
     model: string | null;
     credential: string | null;
     latency_ms: number;
+    start_ms?: number | null;
+    service_tier?: string | null;
     ttft_ms: number | null;
     routing_overhead_ms: number;
     queued_ms: number;
@@ -118,6 +137,7 @@ export interface Receipt {
       completion: number;
       total: number;
       cached: number;
+      cache_write?: number | null;
       reasoning: number;
       estimated: boolean;
     };
@@ -130,6 +150,7 @@ export interface Receipt {
     source: string | null;
     paid_by: "gateway" | "caller";
     list_usd: Nusd | null;
+    items?: CostItem[] | null;
   };
   cache: { status: string | null; savings_usd: Nusd };
   guardrails: { redactions: Record<string, number> };
@@ -140,10 +161,25 @@ export interface Receipt {
       model: string | null;
       status: number | null;
       error: string | null;
+      cause?: string | null;
+      start_ms?: number | null;
       latency_ms: number;
     }[];
   };
 }
+
+export const MISS_REASONS: Record<string, string> = {
+  model_changed: "The model changed",
+  credential_changed: "The credential changed",
+  tools_changed: "The tools changed",
+  system_changed: "The system prompt changed",
+  messages_changed: "Earlier messages changed",
+  parameters_changed: "The parameters changed",
+  expired: "The cache expired",
+  unknown: "No known reason",
+};
+
+export const callsModel = ({ api }: Receipt) => !["mcp.tool", "http", "files", "batches"].includes(api);
 
 export const BUDGET_FIELDS: Field[] = [
   { path: "budget.daily_usd", label: "USD a day", kind: "usd", placeholder: "No budget" },

@@ -1,6 +1,6 @@
 // The filters that receipts, their histogram and the breakdown of spend all take.
 import type { Field } from "./fields";
-import { useIds } from "./objects";
+import { MISS_REASONS, useIds } from "./objects";
 import { params } from "./router";
 
 const USUAL_ERROR_CODES = [
@@ -43,6 +43,10 @@ export function useReceiptFilters(shown: string[]) {
     { path: "team", label: "Team" },
     { path: "user", label: "User" },
     { path: "run", label: "Run" },
+    { path: "agent", label: "Agent" },
+    { path: "address", label: "Address" },
+    { path: "personal_key", label: "Personal key" },
+    { path: "prompt_cache_miss", label: "Prompt cache miss", kind: "select", choices: Object.entries(MISS_REASONS) },
     { path: "project", label: "Project" },
     { path: "endpoint", label: "Endpoint", placeholder: "project/slug" },
     { path: "api", label: "API" },

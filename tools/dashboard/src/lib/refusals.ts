@@ -1,7 +1,7 @@
 // Which keys and people a budget refuses now. Receipts tell it, so it holds for all nodes and within the admin's bounds.
 import { ApiError, ask } from "./api";
 import { type Budget, type Limit, budgetId, isCounted, kindOfBudget, lacks, locate, windowStart } from "./budgets";
-import { DAY_MS, day, iso } from "./format";
+import { DAY_MS, iso } from "./format";
 import { type List, allOf, useLoaded } from "./hooks";
 import { getPath } from "./json";
 import type { Nusd } from "./money";
@@ -11,7 +11,7 @@ import { stepClockMs } from "./ranges";
 import { type Quoted, exceeds, quotedIn } from "./refusal_text";
 import { type Query, withQuery } from "./router";
 import { type Lookup, type Team, type Workspace, lookupIn } from "./tenants";
-import { toClock, zonedDateTime } from "./zone";
+import { shortTime } from "./zone";
 
 /** A key got 402, or one person with it, and none of their requests has been served since. */
 interface Streak {
@@ -173,11 +173,7 @@ export function useRefusals(query: Query = {}) {
 
 export type Refusals = ReturnType<typeof useRefusals>;
 
-/** "Refusing since 10:29", with the day if it is not today. */
-export function refusingSince(sinceMs: number, verb = "Refusing") {
-  const time = zonedDateTime(sinceMs).slice(0, 16);
-  return `${verb} since ${time.replace(`${day(toClock(Date.now()))} `, "")}`;
-}
+export const refusingSince = (sinceMs: number, verb = "Refusing") => `${verb} since ${shortTime(sinceMs)}`;
 
 export const refusedSince = ({ sinceMs, person }: Refusal) => refusingSince(sinceMs, person && "Refused");
 

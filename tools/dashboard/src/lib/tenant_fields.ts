@@ -67,15 +67,18 @@ const useModelsField = (): Field => ({
   hint: "Names or globs, with commas between",
 });
 
+export const TEAM_WEBHOOK: Field = { path: "alerts.webhook_url", label: "Webhook", wide: true };
+
 export const useTeamFields = (): Field[] => [
   useModelsField(),
   ...BOUNDS,
   ...headed("Each person, in place of the workspace's default", eachPersonFields("Each person's")),
   ...BUDGET_DETAIL_FIELDS,
+  ...grouped("Alerts", [TEAM_WEBHOOK]),
 ];
 
 export const PERSON_FIELDS: Field[] = [
-  { path: "until", label: "Budget and limits end (UTC)", kind: "time" },
+  { path: "until", label: "Budget and limits end", kind: "time" },
   { path: "disabled", label: "Disabled", kind: "flag" },
   ...BOUNDS,
 ];
@@ -100,6 +103,12 @@ export const useWorkspaceFields = (): Field[] => [
     { path: "residency", label: "Residency", placeholder: "Any region" },
     { path: "retention.store_prompts", label: "Store prompts", kind: "flag" },
     { path: "retention.store_responses", label: "Store responses", kind: "flag" },
+    {
+      path: "retention.client_addresses",
+      label: "Store clients' addresses",
+      kind: "either",
+      placeholder: "Default (yes)",
+    },
   ]),
   ...grouped("End users", END_USER_FIELDS),
   ...grouped("Tag budgets", [TAG_BUDGETS_FIELD]),
@@ -116,7 +125,7 @@ export const useWorkspaceFields = (): Field[] => [
 
 const KEY_SETTINGS: Field[] = [
   { path: "environment", label: "Environment", kind: "select", choices: ["prod", "dev"], placeholder: "None" },
-  { path: "expires_at", label: "Expires (UTC)", kind: "time" },
+  { path: "expires_at", label: "Expires", kind: "time" },
   { path: "tags", label: "Tags", kind: "tags", placeholder: "project=shop, owner=ada" },
   ...BOUNDS,
   ...grouped("Access", [

@@ -10,11 +10,13 @@ export type Kind = "key" | "team" | "workspace" | "token" | "connection" | "proj
 export interface Team extends Stored, Bounded {
   workspace: string;
   users: Bounded;
+  alerts: { webhook_url: string | null };
 }
 
 export interface Workspace extends Stored, Bounded {
   plan: string;
   residency: string | null;
+  retention?: { store_prompts: boolean; store_responses: boolean };
   users: Bounded & { header: string | null; from_body: boolean };
   tag_budgets: { tag: string; budget: Record<string, Nusd | null> }[];
 }

@@ -1,7 +1,7 @@
 // The time zone that pages show: the browser's, until the user chooses UTC.
 // A "clock time" is what the clocks of that zone show, in milliseconds as if it were UTC.
 import { signal } from "@preact/signals";
-import { dateTime, iso } from "./format";
+import { dateTime, day, iso } from "./format";
 
 const STORED_ZONE = "tollgate.zone";
 
@@ -22,3 +22,7 @@ export const zoned = (title: string) => `${title} (${inUtc.value ? "UTC" : "loca
 export const toClock = (ms: number) => (inUtc.value ? ms : ms - new Date(ms).getTimezoneOffset() * 60_000);
 export const fromClock = (clockMs: number) => (inUtc.value ? clockMs : Date.parse(iso(clockMs).slice(0, -1)));
 export const zonedDateTime = (time: number | string) => dateTime(toClock(new Date(time).getTime()));
+export const zonedMinute = (time: number | string) => zonedDateTime(time).slice(0, 16);
+
+/** "10:29", with the day if it is not today. */
+export const shortTime = (time: number | string) => zonedMinute(time).replace(`${day(toClock(Date.now()))} `, "");

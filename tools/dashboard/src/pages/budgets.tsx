@@ -8,9 +8,8 @@ import { RaiseRefuser, Reason, RefusedPeople } from "../components/refusal";
 import { ListTable, Table, actionsColumn, textColumn } from "../components/table";
 import { Badge } from "../components/values";
 import { change, download } from "../lib/api";
-import { type Budget, budgetId, useBudgets } from "../lib/budgets";
+import { type Budget, budgetId, share, useBudgets } from "../lib/budgets";
 import type { Field } from "../lib/fields";
-import { percent } from "../lib/format";
 import { useList } from "../lib/hooks";
 import type { Key } from "../lib/objects";
 import { type Refusal, refusingSince, useRefusals } from "../lib/refusals";
@@ -28,18 +27,8 @@ import {
   useTenants,
 } from "../lib/tenants";
 
-interface Alert {
-  workspace: string;
-  threshold_percent: number;
-  webhook_url: string | null;
-}
-
+const ROWS_SHOWN = 20;
 const WEEK_MS = 7 * 86_400_000;
-
-const ALERT_FIELDS: Field[] = [
-  { path: "threshold_percent", label: "Threshold (%)", kind: "number" },
-  { path: "webhook_url", label: "Webhook", wide: true },
-];
 
 const STATEMENT_FIELDS: Field[] = [
   { path: "month", label: "Month", required: true, hint: "Such as 2026-01" },
@@ -110,20 +99,6 @@ function ReleaseAll({ tenants }: { tenants: Tenants }) {
   );
 }
 
-function editAlert(alert: Alert) {
-  const { workspace } = alert;
-  return (
-    <FormOpener
-      label="Edit"
-      title={`Alerts of ${workspace}`}
-      fields={ALERT_FIELDS}
-      object={alert}
-      submit="Save"
-      onSubmit={(_, patch) => change("Saved", "PATCH", "/admin/alerts", { workspace, ...patch })}
-    />
-  );
-}
-
 function RefusedKeys({ rows }: { rows: Refusal[] }) {
   return (
     <Card title="Keys that a budget refuses" about="Their requests get 402.">
@@ -183,7 +158,9 @@ function UsersAndTags({ tenants }: { tenants: Tenants }) {
 export function Budgets() {
   const [budgets, refusals, tenants] = [useBudgets(), useRefusals(), useTenants()];
   const keys = useList<Key>(mayChange("key") ? "/admin/keys?limit=1000" : null, 1000);
-  const alerts = useList<Alert>("/admin/alerts");
+  const refusing = new Set(refusals.rows.flatMap(({ budget }) => (budget ? budgetId(budget) : [])));
+  const refuses = (budget: Budget) => Number(refusing.has(budgetId(budget)));
+  const data = budgets.rows.toSorted((a, b) => refuses(b) - refuses(a) || share(b) - share(a));
   const loading = budgets.loading || refusals.loading || tenants.loading || keys.loading;
   const teamName = ({ scope, id }: Budget) => (scope === "team" ? tenants.teamName(id) : "");
   return (
@@ -203,12 +180,13 @@ export function Budgets() {
       <RefusedPeople rows={refusals.people} />
       <Card
         title="Current windows"
-        about="The outlook continues each window's rate so far. People's budgets are on the page People."
+        about="The fullest come first. The outlook continues each window's rate so far. People's budgets are on the page People."
         actions={<Search />}
       >
         <ListTable<Budget>
           label="Budgets"
-          list={{ ...budgets, loading }}
+          list={{ ...budgets, loading, data: budgets.data && { ...budgets.data, data } }}
+          step={ROWS_SHOWN}
           rowKey={budgetId}
           filter={(each) =>
             searchFinds(
@@ -226,19 +204,6 @@ export function Budgets() {
         />
       </Card>
       <UsersAndTags tenants={tenants} />
-      <Card title="Alerts" about="The webhook hears of budgets at the threshold, expiring keys and unusual spend.">
-        <ListTable<Alert>
-          label="Alerts"
-          list={alerts}
-          rowKey={(alert) => alert.workspace}
-          columns={[
-            textColumn("Workspace", (alert) => tenants.workspaceName(alert.workspace)),
-            { title: "Threshold", cell: (alert) => percent(alert.threshold_percent / 100) },
-            textColumn("Webhook", (alert) => alert.webhook_url),
-            may("PATCH /admin/alerts") && actionsColumn(editAlert),
-          ]}
-        />
-      </Card>
     </Page>
   );
 }

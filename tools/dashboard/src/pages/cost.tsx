@@ -2,6 +2,7 @@ import { ExportCsv } from "../components/actions";
 import { Filters, RangePicker } from "../components/filters";
 import { Link, groupOf, useGroups } from "../components/groups";
 import { Card, Facts, Loaded, Notice, Page } from "../components/layout";
+import { Misses, cachedColumn } from "../components/prompt_cache";
 import { BREAKDOWN, type Breakdown, Forecast, ROWS_MAX, type Row, Timeline, type View } from "../components/spend";
 import { type Column, Table, moneyColumn, numberColumn } from "../components/table";
 import { shareColumn } from "../components/usage";
@@ -14,10 +15,10 @@ import { useReceiptFilters } from "../lib/receipt_filters";
 import { type Query, pageUrl, param, withQuery } from "../lib/router";
 import { fromClock, zoneName } from "../lib/zone";
 
-const DIMENSIONS =
-  "model provider key team workspace user run project endpoint tag api status error_code cache fallback day hour".split(
-    " ",
-  );
+const DIMENSIONS = [
+  ..."model provider key team workspace user agent address personal_key run project endpoint tag".split(" "),
+  ..."api status error_code cache prompt_cache_miss fallback day hour".split(" "),
+];
 const GROUPING: Field[] = [
   { path: "by", label: "Group by", kind: "select", choices: DIMENSIONS },
   { path: "then", label: "Then by", kind: "select", choices: DIMENSIONS, placeholder: "Nothing" },
@@ -72,6 +73,7 @@ function Rows({ by, then, query, groups, data, total, has_more }: View & Breakdo
           shareColumn(total),
           { ...numberColumn("Requests", (row) => row.requests), cell: receipts },
           numberColumn("Tokens in", (row) => row.prompt_tokens),
+          cachedColumn(),
           numberColumn("Tokens out", (row) => row.completion_tokens),
           moneyColumn("Spend", (row) => row.spend_usd),
           moneyColumn("Saved", (row) => row.savings_usd),
@@ -121,6 +123,7 @@ export function Cost() {
                 Spend: <Money of={found.total.spend_usd} />,
                 Requests: count(found.total.requests),
                 Tokens: compact(found.total.prompt_tokens + found.total.completion_tokens),
+                "Cached tokens": compact(found.total.cached_tokens),
                 Saved: <Money of={found.total.savings_usd} />,
                 "Forecast for this month": <Forecast query={query} />,
               }}
@@ -128,6 +131,7 @@ export function Cost() {
             <Timeline {...view} />
             <SavingsParts of={found.total} />
             <Rows {...view} {...found} />
+            <Misses query={query} groups={groups} />
           </>
         )}
       </Loaded>

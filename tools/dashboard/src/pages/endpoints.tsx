@@ -121,7 +121,10 @@ export function Endpoints() {
           data.length ? (
             data.map((project) => <ProjectCard key={project.id} project={project} />)
           ) : (
-            <p class="card empty">Endpoints belong to a project, so create one first.</p>
+            <p class="card empty">
+              An endpoint keeps a prompt and its model here, so that you can change them without deploying the
+              application. A project groups the endpoints of one application. Begin with New project.
+            </p>
           )
         }
       </Loaded>

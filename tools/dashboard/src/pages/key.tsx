@@ -1,9 +1,9 @@
 // The page of one key: its spend, budgets, errors and settings.
-import { useKeyActions } from "../components/keys";
+import { EndReplaced, replacedUntil, useKeyActions } from "../components/keys";
 import { Failure, Page } from "../components/layout";
 import { Missing } from "../components/objects";
-import { LastRefusal, RefusalBanner, RefusedPeople, StatusBanner } from "../components/refusal";
-import { CoveringBudgets, SettingsCard, Usage, useNewest } from "../components/usage";
+import { Banner, LastRefusal, RefusalBanner, RefusedPeople, StatusBanner } from "../components/refusal";
+import { Clients, CoveringBudgets, SettingsCard, Usage, useNewest } from "../components/usage";
 import { Time } from "../components/values";
 import { covering, useBudgets } from "../lib/budgets";
 import { useList } from "../lib/hooks";
@@ -12,12 +12,14 @@ import { useRefusals } from "../lib/refusals";
 import { param, withQuery } from "../lib/router";
 import { useKeyForm } from "../lib/tenant_fields";
 import { teamUrl, useTenants } from "../lib/tenants";
+import { zonedMinute } from "../lib/zone";
 
 function Details({ of: key }: { of: Key }) {
   const subject = { key: key.id };
   const tenants = useTenants();
   const form = useKeyForm(tenants);
-  const { actions, dialog } = useKeyActions(form);
+  const { edit, rotate, toggle, revoke, dialog } = useKeyActions(form);
+  const until = replacedUntil(key);
   const [budgets, refusals, newest] = [useBudgets(), useRefusals(subject), useNewest(subject)];
   const [refusal] = refusals.rows;
   const team = key.team && <a href={teamUrl(key.workspace, key.team)}>{tenants.teamName(key.team)}</a>;
@@ -34,11 +36,27 @@ function Details({ of: key }: { of: Key }) {
           {workspace}
         </>
       }
-      actions={actions(key)}
+      actions={
+        <>
+          {edit(key)}
+          {rotate(key)}
+          {toggle(key)}
+          {revoke(key)}
+        </>
+      }
     >
       <div class="stack" aria-busy={refusals.loading}>
         <Failure error={refusals.error} />
         <StatusBanner of={key} />
+        {until && (
+          <Banner
+            tone="warn"
+            title={`The replaced secret works until ${zonedMinute(until)}`}
+            action={<EndReplaced of={key} />}
+          >
+            End it now if it may have leaked, or once nothing uses it.
+          </Banner>
+        )}
         {refusal && <RefusalBanner of={refusal} />}
         {isNews && <LastRefusal of={newest.receipt} />}
       </div>
@@ -52,6 +70,7 @@ function Details({ of: key }: { of: Key }) {
           refusals={refusals.rows}
         />
       </Usage>
+      <Clients subject={subject} />
       <SettingsCard
         first={{
           Id: key.id,

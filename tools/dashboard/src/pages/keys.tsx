@@ -1,21 +1,17 @@
-import { Filters, Search, useSearch } from "../components/filters";
+import { Filters, SearchField } from "../components/filters";
+import { FoundSecret } from "../components/found_secret";
 import { KeysTable, NewKey } from "../components/keys";
 import { Card, Page } from "../components/layout";
 import type { Field } from "../lib/fields";
-import { useList } from "../lib/hooks";
-import type { Key } from "../lib/objects";
+import { useKeysFound } from "../lib/key_search";
 import { useRefusals } from "../lib/refusals";
-import { params, withQuery } from "../lib/router";
+import { params } from "../lib/router";
 import { choicesOf, useKeyForm, workspaceField } from "../lib/tenant_fields";
 import { useTenants } from "../lib/tenants";
 
-/** A search shows its result once it has this many keys, or has seen all. */
-const FOUND_ROWS = 20;
-
 export function Keys() {
-  const { search, typing } = useSearch();
-  const query = { ...params(["workspace", "team", "status"]), search };
-  const list = useList<Key>(withQuery("/admin/keys?limit=500", query), search ? FOUND_ROWS : 500);
+  const { field, list, secret } = useKeysFound(params(["workspace", "team", "status"]));
+  const refusals = useRefusals(params(["workspace", "team"]));
   const tenants = useTenants();
   const form = useKeyForm(tenants);
   const filters: Field[] = [
@@ -30,14 +26,14 @@ export function Keys() {
       actions={<NewKey tenants={tenants} form={form} />}
     >
       <Filters fields={filters.map((field) => ({ ...field, placeholder: "Any" }))} />
-      <Card title="Virtual keys" actions={<Search />}>
-        <KeysTable
-          list={{ ...list, loading: list.loading || typing }}
-          tenants={tenants}
-          form={form}
-          refusals={useRefusals(params(["workspace", "team"]))}
-          empty="No key matches."
-        />
+      <Card title="Virtual keys" actions={<SearchField {...field} placeholder="Name, id or whole secret" />}>
+        {secret ? (
+          <div aria-busy={list.loading}>
+            <FoundSecret key={secret.id} of={secret} form={form} />
+          </div>
+        ) : (
+          <KeysTable list={list} tenants={tenants} form={form} refusals={refusals} empty="No key matches." />
+        )}
       </Card>
     </Page>
   );

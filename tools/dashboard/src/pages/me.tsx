@@ -9,6 +9,8 @@ import { Form, Input } from "../components/form";
 import { Card, Facts, Failure, Loaded, Notice, Page } from "../components/layout";
 import { type Allowance, OwnBudgets, WhyRefused, refusalOf } from "../components/own_budgets";
 import { OwnKeys } from "../components/own_keys";
+import { Miss, cachedColumn } from "../components/prompt_cache";
+import { type Run, type RunList, runColumns } from "../components/runs";
 import { Table, moneyColumn, numberColumn, textColumn } from "../components/table";
 import { Code, Money, Named, State, Time } from "../components/values";
 import { ApiError, ask, refresh, toast } from "../lib/api";
@@ -18,7 +20,7 @@ import type { Nusd } from "../lib/money";
 import { type Spend, chatModelIds } from "../lib/objects";
 import { leave, secretExpiry } from "../lib/oidc";
 import { type Range, STEPS_MS, everyStep, spanMs, stepClockMs, useRange, useZoned } from "../lib/ranges";
-import { withQuery } from "../lib/router";
+import { param, urlWith, withQuery } from "../lib/router";
 import { clientKey, holder, me, secret, signOutReason } from "../lib/session";
 import { SNIPPETS } from "../lib/snippets";
 import { theme, toggleTheme } from "../lib/theme";
@@ -26,6 +28,7 @@ import { fromClock, zoned } from "../lib/zone";
 import { IssuerButtons } from "./sign_in";
 
 const CALLS_MAX = 100; // of /v1/me/calls
+const RUNS_SHOWN = 10;
 
 interface Holder extends Allowance {
   key: { name: string; workspace: string; team: string | null; expires_at: string | null };
@@ -45,6 +48,9 @@ interface Call {
   error: CallError | null;
   prompt_tokens: number;
   completion_tokens: number;
+  cached_tokens: number;
+  prompt_cache_miss: string | null;
+  prompt_cache_miss_usd: Nusd | null;
   latency_ms: number;
   cost_usd: Nusd;
 }
@@ -82,11 +88,39 @@ function Timeline({ range }: { range: Range }) {
   return <Loaded from={timeline}>{({ data }) => data.some((row) => row.spend_usd) && chart(data)}</Loaded>;
 }
 
+function Runs({ range }: { range: Range }) {
+  const runs = useGet<RunList>(withQuery("/v1/me/runs", range), 0, bearer());
+  return (
+    <Loaded from={runs}>
+      {({ data }) =>
+        data.length > 0 && (
+          <Card title="Runs" about="Each is one job of an agent. Choose one to see its requests below.">
+            <Table<Run>
+              label="Runs"
+              rows={data}
+              step={RUNS_SHOWN}
+              columns={runColumns(data, ({ name }) => urlWith({ run: name }))}
+            />
+          </Card>
+        )
+      }
+    </Loaded>
+  );
+}
+
+const miss = ({ prompt_cache_miss: reason, prompt_cache_miss_usd }: Call) =>
+  reason && <Miss reason={reason} extra={prompt_cache_miss_usd} />;
+
 function Calls({ range }: { range: Range }) {
-  const calls = useGet<List<Call>>(withQuery("/v1/me/calls", range), 0, bearer());
+  const run = param("run");
+  const calls = useGet<List<Call>>(withQuery("/v1/me/calls", { ...range, run }), 0, bearer());
   const cut = calls.data?.data.length === CALLS_MAX;
   return (
-    <Card title="Requests" about={cut && `The last ${CALLS_MAX} of this range. An earlier range shows older ones.`}>
+    <Card
+      title={run ? "Requests of one run" : "Requests"}
+      actions={run && [<code class="run-name">{run}</code>, <a href={urlWith({ run: null })}>All requests</a>]}
+      about={cut && `The last ${CALLS_MAX} of this range. An earlier range shows older ones.`}
+    >
       <Loaded from={calls}>
         {({ data }) => (
           <div class="short">
@@ -103,6 +137,8 @@ function Calls({ range }: { range: Range }) {
                 { title: "Error", cell: ({ error }) => error && <Cause of={error} /> },
                 textColumn("Model", (call) => call.endpoint ?? call.model ?? call.api),
                 numberColumn("Tokens", (call) => call.prompt_tokens + call.completion_tokens),
+                cachedColumn(),
+                data.some(miss) && { title: "Miss", cell: miss },
                 numberColumn("Latency", (call) => call.latency_ms, duration),
                 moneyColumn("Cost", (call) => call.cost_usd),
               ]}
@@ -131,6 +167,7 @@ function Usage() {
                 Spend: <Money of={total.spend_usd} />,
                 Requests: count(total.requests),
                 Tokens: compact(total.prompt_tokens + total.completion_tokens),
+                "Cached tokens": compact(total.cached_tokens),
               }}
             />
             <Timeline range={range} />
@@ -143,12 +180,14 @@ function Usage() {
                     textColumn("Model", (row) => row.name ?? "No model"),
                     numberColumn("Requests", (row) => row.requests),
                     numberColumn("Tokens in", (row) => row.prompt_tokens),
+                    cachedColumn(),
                     numberColumn("Tokens out", (row) => row.completion_tokens),
                     moneyColumn("Spend", (row) => row.spend_usd),
                   ]}
                 />
               </Card>
             )}
+            <Runs range={range} />
             <Calls range={range} />
           </>
         )}

@@ -152,7 +152,7 @@ export function Models() {
             numberColumn("Output", (model) => model.price?.output, price),
             numberColumn("Context", (model) => model.context_window, compact),
             numberColumn("Max output", (model) => model.max_output_tokens, compact),
-            numberColumn("Quality", (model) => model.quality),
+            numberColumn("Quality", (model) => (model.quality_known ? model.quality : null)),
             actionsColumn((model) => (
               <>
                 <Opener label="Keys" title={`Who may use ${model.id}`}>

@@ -15,6 +15,7 @@ import { pageUrl, param, setParams, withQuery } from "../lib/router";
 import { may, me } from "../lib/session";
 import { boundTo } from "../lib/tenants";
 import { fromClock, inUtc, toClock, zoneWords } from "../lib/zone";
+import { type Deployments, Outages, useDeployments } from "./overview_outages";
 import { BudgetsAtRisk, FailingProviders, RecentFailures, failuresOf } from "./overview_troubles";
 
 const SPENDERS_SHOWN = 5;
@@ -93,7 +94,12 @@ function WhoSpends({ starts, groups }: { starts: Record<keyof typeof PERIODS, st
   );
 }
 
-function Month({ data, total, starts }: Breakdown & { starts: ReturnType<typeof useStarts> }) {
+function Month({
+  data,
+  total,
+  starts,
+  deployments,
+}: Breakdown & { starts: ReturnType<typeof useStarts>; deployments: Deployments }) {
   const groups = useGroups();
   const recent = useGet<Breakdown>(withQuery(BREAKDOWN, { by: "error_code", since: starts.lastDay }));
   const range = { range: starts.monthName };
@@ -133,7 +139,7 @@ function Month({ data, total, starts }: Breakdown & { starts: ReturnType<typeof 
       </div>
       <div class="columns">
         <RecentFailures causes={recent} since={starts.lastDay} groups={groups} />
-        <FailingProviders since={starts.lastDay} />
+        <FailingProviders since={starts.lastDay} deployments={deployments} />
       </div>
     </div>
   );
@@ -168,6 +174,7 @@ function Welcome() {
 
 export function Overview() {
   const starts = useStarts();
+  const deployments = useDeployments();
   const month = useGet<Breakdown>(withQuery(BREAKDOWN, { by: "team", since: starts.month }));
   // A month that has just begun is empty too.
   const earlier = useList(month.data?.total.requests === 0 ? "/admin/receipts?limit=1" : null, 1);
@@ -184,8 +191,15 @@ export function Overview() {
         </>
       }
     >
+      <Outages from={deployments} />
       <Loaded from={{ ...month, loading: month.loading || earlier.loading }}>
-        {(found) => (isNew ? <Welcome /> : (earlier.data || !earlier.loading) && <Month {...found} starts={starts} />)}
+        {(found) =>
+          isNew ? (
+            <Welcome />
+          ) : (
+            (earlier.data || !earlier.loading) && <Month {...found} starts={starts} deployments={deployments} />
+          )
+        }
       </Loaded>
     </Page>
   );

@@ -7,12 +7,14 @@ import { Table } from "../components/table";
 import { Badge, Money, Named, ReceiptLink, Time } from "../components/values";
 import { type Budget, NEARLY_SPENT, budgetId, gone, outlook, share, useBudgets } from "../lib/budgets";
 import { count, counted, percent, sentence, sum } from "../lib/format";
-import { type List, type Resource, useGet, useList } from "../lib/hooks";
+import { type Resource, useGet, useList } from "../lib/hooks";
 import type { Deployment, Receipt } from "../lib/objects";
+import { healthOf, isOut, providerOf, servedElsewhere } from "../lib/outages";
 import { type Refusal, refusedSince, refuserOf, useRefusals } from "../lib/refusals";
 import { pageUrl, withQuery } from "../lib/router";
 import { may } from "../lib/session";
 import { type Tenants, keyUrl, teamUrl, useTenants } from "../lib/tenants";
+import type { Deployments } from "./overview_outages";
 
 const RISKS_SHOWN = 4;
 const FAILURES_SHOWN = 5;
@@ -27,7 +29,8 @@ function Refused({ of }: { of: Refusal }) {
   );
 }
 
-function RiskyBudget({ of, tenants }: { of: Budget; tenants: Tenants }) {
+/** A budget that refuses already gets no forecast. */
+function RiskyBudget({ of, refuses, tenants }: { of: Budget; refuses: boolean; tenants: Tenants }) {
   const { scope, id, workspace, window, match } = of;
   const url = { key: keyUrl(id), team: teamUrl(workspace, id) }[scope] ?? pageUrl("budgets", { q: id });
   const name = { team: tenants.teamName(id), workspace: tenants.workspaceName(id) }[scope] ?? of.name ?? id;
@@ -41,8 +44,8 @@ function RiskyBudget({ of, tenants }: { of: Budget; tenants: Tenants }) {
   return (
     <li>
       <Named name={<a href={url}>{name}</a>} detail={detail} />
-      <Badge tone={tone === "bad" ? tone : "warn"}>
-        {endsEarly(of) ? sentence(text) : `${percent(share(of))} used`}
+      <Badge tone={refuses || tone === "bad" ? "bad" : "warn"}>
+        {endsEarly(of) && !refuses ? sentence(text) : `${percent(share(of))} used`}
       </Badge>
     </li>
   );
@@ -54,14 +57,15 @@ export function BudgetsAtRisk() {
   const budgets = useBudgets();
   const tenants = useTenants();
   const refusals = useRefusals();
-  const refusesItsKey = (budget: Budget) =>
-    budget.scope === "key" && refusals.rows.some((each) => each.budget && budgetId(each.budget) === budgetId(budget));
+  const refusing = new Set(refusals.rows.flatMap(({ budget }) => (budget ? budgetId(budget) : [])));
+  const refuses = (budget: Budget) => refusing.has(budgetId(budget));
+  const refusesItsKey = (budget: Budget) => budget.scope === "key" && refuses(budget);
   const risky = budgets.rows
     .filter((budget) => (endsEarly(budget) || share(budget) >= NEARLY_SPENT) && !refusesItsKey(budget))
     .sort((a, b) => share(b) - share(a));
   const items = [
     ...[...refusals.rows, ...refusals.people].map((each) => <Refused of={each} />),
-    ...risky.map((each) => <RiskyBudget of={each} tenants={tenants} />),
+    ...risky.map((each) => <RiskyBudget of={each} refuses={refuses(each)} tenants={tenants} />),
   ];
   const all = items.length > RISKS_SHOWN ? `${count(items.length - RISKS_SHOWN)} more` : "All budgets";
   const calm = budgets.rows.length ? "No budget is at risk, and none refuses a key." : "There is no budget yet.";
@@ -161,48 +165,57 @@ interface Provider {
   requests: number;
   failed: number;
   out: number; // deployments
+  elsewhere: number; // requests of the last minutes
 }
 
-/** A call that a fallback served does not name the provider that failed it, but that one's breaker tells. */
+/** A call that a fallback served does not name the provider that failed it, but that one's deployments tell. */
 function failing(statuses: Row[], deployments: Deployment[]): Provider[] {
-  const out = deployments
-    .filter((each) => !each.disabled && (each.rejected || each.state === "breaker_open"))
-    .map(({ deployment }) => deployment.split("/")[0] ?? "");
+  const troubled = deployments.filter((each) => isOut(each) || each.recent.served_elsewhere);
+  const troubledOf = (name: string) => troubled.filter((each) => providerOf(each) === name);
   const failed = statuses.filter((row) => row.then === "5xx");
   const requestsOf = (name: string, rows: Row[]) => sum(rows, (row) => (row.name === name ? row.requests : 0));
-  return [...new Set([...out, ...failed.flatMap(({ name }) => name ?? [])])]
+  return [...new Set([...troubled.map(providerOf), ...failed.flatMap(({ name }) => name ?? [])])]
     .map((name) => ({
       name,
       requests: requestsOf(name, statuses),
       failed: requestsOf(name, failed),
-      out: out.filter((each) => each === name).length,
+      out: troubledOf(name).filter(isOut).length,
+      elsewhere: healthOf(troubledOf(name)).elsewhere,
     }))
     .sort((a, b) => b.out - a.out || b.failed - a.failed);
 }
 
-export function FailingProviders({ since }: { since: string }) {
+export function FailingProviders({ since, deployments }: { since: string; deployments: Deployments }) {
   const seesProviders = may("GET /admin/deployments");
   const statuses = useGet<Breakdown>(withQuery(BREAKDOWN, { by: "provider", then: "status_class", since }));
-  const deployments = useGet<List<Deployment>>(seesProviders ? "/admin/deployments" : null);
-  const item = ({ name, requests, failed, out }: Provider) => (
+  const item = ({ name, requests, failed, out, elsewhere }: Provider) => (
     <li>
       <Named
         name={<Link to={seesProviders && pageUrl("providers", { q: name })}>{name}</Link>}
         detail={
-          <Link to={failed > 0 && pageUrl("receipts", { provider: name, status: "5xx", since })}>
-            {`${count(failed)} of ${counted(requests, "request")} failed`}
-          </Link>
+          <>
+            {failed > 0 && (
+              <a href={pageUrl("receipts", { provider: name, status: "5xx", since })}>
+                {`${count(failed)} of ${counted(requests, "request")} failed`}
+              </a>
+            )}
+            {elsewhere > 0 && <div>In the last five minutes {servedElsewhere(elsewhere)}.</div>}
+          </>
         }
       />
       <Badge tone={out ? "bad" : "warn"}>
-        {out ? `${counted(out, "deployment")} out of use` : `${percent(failed / requests)} failed`}
+        {out
+          ? `${counted(out, "deployment")} out of use`
+          : failed
+            ? `${percent(failed / requests)} failed`
+            : "Needed a fallback"}
       </Badge>
     </li>
   );
   const loading = statuses.loading || deployments.loading;
   return (
     <Card title="Failing providers" actions={seesProviders && <a href={pageUrl("providers")}>All providers</a>}>
-      <Loaded from={{ ...statuses, loading, error: statuses.error ?? deployments.error }}>
+      <Loaded from={{ ...statuses, loading }}>
         {({ data }) => {
           const items = failing(data, deployments.data?.data ?? []).map(item);
           return items.length ? <ul class="troubles">{items}</ul> : <p class="empty">No provider has failed.</p>;

@@ -5,7 +5,7 @@ import { Missing } from "../components/objects";
 import { KeysOfPerson } from "../components/people";
 import { PersonBudget } from "../components/person_budget";
 import { Banner, LastRefusal, RefusalBanner } from "../components/refusal";
-import { CoveringBudgets, SettingsCard, SpentByKey, Usage, useNewest } from "../components/usage";
+import { Clients, CoveringBudgets, SettingsCard, SpentByKey, Usage, useNewest } from "../components/usage";
 import { change } from "../lib/api";
 import { covering, useBudgets } from "../lib/budgets";
 import {
@@ -127,6 +127,7 @@ function Details({ person, tenants, loading }: { person: Profile; tenants: Tenan
         <SpentByKey subject={subject} />
         <KeysOfPerson workspace={workspace} user={id} />
       </div>
+      <Clients subject={subject} />
       {own && <Own person={person} of={own} tenants={tenants} />}
       {team && inTeam && <Own person={person} of={inTeam} team={team} tenants={tenants} />}
     </Page>

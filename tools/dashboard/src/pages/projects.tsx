@@ -23,6 +23,7 @@ interface Kind<T extends Upstream> {
   kind: Project["kind"];
   title: string;
   about: string;
+  purpose: string; // for a page without projects
   item: "server" | "route";
   root: string; // of the projects' paths
   items: (project: Project) => T[];
@@ -71,6 +72,8 @@ const MCP: Kind<Server> = {
   kind: "mcp",
   title: "MCP servers",
   about: "A project serves the tools, prompts and resources of its servers at one address.",
+  purpose:
+    "A project gives agents the tools of several MCP servers at one address, with a receipt for each call. The servers' credentials stay in the gateway.",
   item: "server",
   root: "/mcp",
   items: (project) => project.servers,
@@ -105,6 +108,8 @@ const HTTP: Kind<HttpRoute> = {
   kind: "http",
   title: "HTTP APIs",
   about: "A project forwards requests to any HTTP API. The first route that matches serves.",
+  purpose:
+    "A project puts other HTTP APIs behind your virtual keys, with a price and a receipt for each call. Their credentials stay in the gateway.",
   item: "route",
   root: "/api",
   items: (project) => project.routes,
@@ -291,7 +296,7 @@ function Projects<T extends Upstream>({ of }: { of: Kind<T> }) {
           data.length ? (
             data.map((project) => <ProjectCard key={project.id} project={project} of={of} />)
           ) : (
-            <p class="card empty">Each {of.item} belongs to a project, so create one first.</p>
+            <p class="card empty">{of.purpose} Begin with New project.</p>
           )
         }
       </Loaded>

@@ -13,8 +13,10 @@ import { count, counted, duration, percent } from "../lib/format";
 import { type List, useGet, useList } from "../lib/hooks";
 import { nameOf, withNames } from "../lib/names";
 import { type Deployment, type Model, type Stored, useWorkspaceField } from "../lib/objects";
+import { credentialOf, failureText, healthOf, providerOf } from "../lib/outages";
 import { param } from "../lib/router";
 import { may } from "../lib/session";
+import { shortTime, zoneWords } from "../lib/zone";
 import { AddProvider, ProviderActions, credentialName } from "./provider_forms";
 
 interface Connection extends Stored {
@@ -42,11 +44,34 @@ function stateOf({ state, rejected, breaker, disabled }: Deployment) {
   return breaker === "half_open" ? breaker : state;
 }
 
-/** A rejection is not counted as a failure, so a share would mislead. */
-function failedShare(deployments: Deployment[]) {
-  const judged = deployments.filter((each) => !each.rejected);
-  const attempts = judged.reduce((total, each) => total + each.attempts, 0);
-  return attempts ? judged.reduce((total, each) => total + each.failures, 0) / attempts : null;
+/** The columns on failures, for a row that stands for one deployment or for several. */
+function healthColumns<T>(deploymentsOf: (row: T) => Deployment[]): Column<T>[] {
+  const health = (row: T) => healthOf(deploymentsOf(row));
+  function lastError(row: T) {
+    const { lastError, failingSince } = health(row);
+    if (!lastError) return null;
+    const when = failingSince ? `Failing since ${shortTime(failingSince)}` : `At ${shortTime(lastError.at)}`;
+    return <Named name={failureText(lastError)} detail={when} />;
+  }
+  function recent(row: T) {
+    const { failed, attempts, elsewhere } = health(row);
+    const detail = (
+      <>
+        {attempts > 0 && <div>{`${count(failed)} of ${counted(attempts, "attempt")}`}</div>}
+        {elsewhere > 0 && <div>{count(elsewhere)} served elsewhere</div>}
+      </>
+    );
+    return <Named name={percent(failed / attempts)} detail={detail} />;
+  }
+  return [
+    { title: "Last error", cell: lastError, sortBy: (row) => health(row).lastError?.at ?? "" },
+    {
+      title: "Failed in 5 min",
+      right: true,
+      cell: recent,
+      sortBy: (row) => health(row).failed / health(row).attempts || 0,
+    },
+  ];
 }
 
 const COLUMNS: Column<Deployment>[] = [
@@ -56,9 +81,8 @@ const COLUMNS: Column<Deployment>[] = [
     sortBy: (each) => each.deployment,
   },
   { title: "State", cell: (each) => <State of={stateOf(each)} />, sortBy: (each) => each.state },
+  ...healthColumns((each: Deployment) => [each]),
   numberColumn("In flight", (each) => each.in_flight),
-  numberColumn("Attempts", (each) => each.attempts),
-  numberColumn("Failed", (each) => failedShare([each]), percent),
   numberColumn("Trips", (each) => each.breaker_openings),
   numberColumn("Latency", (each) => each.ewma_ms.unary, duration),
   numberColumn("First token", (each) => each.ewma_ms.first_token, duration),
@@ -145,7 +169,6 @@ interface Provider {
   deployments: Deployment[];
 }
 
-const partOf = ({ deployment }: Deployment, index: number) => deployment.split("/")[index] ?? "";
 const sum = ({ deployments }: Provider, of: (each: Deployment) => number) =>
   deployments.reduce((total, each) => total + of(each), 0);
 
@@ -156,12 +179,9 @@ function stateOfAll(deployments: Deployment[]) {
 }
 
 function Credentials({ entry, deployments }: Provider) {
-  const names = new Set([
-    ...(entry?.credentials ?? []).map(credentialName),
-    ...deployments.map((each) => partOf(each, 1)),
-  ]);
+  const names = new Set([...(entry?.credentials ?? []).map(credentialName), ...deployments.map(credentialOf)]);
   const badge = (name: string) => {
-    const uses = deployments.filter((each) => partOf(each, 1) === name);
+    const uses = deployments.filter((each) => credentialOf(each) === name);
     if (!uses.length) return <Badge>{name}: unused</Badge>;
     if (uses.every((each) => each.rejected)) return <Badge tone="bad">{nameOf(name)}: rejected</Badge>;
     return <Badge>{nameOf(name)}</Badge>;
@@ -193,9 +213,9 @@ const PROVIDER_COLUMNS: Column<Provider>[] = [
     ),
   },
   { title: "Credentials", cell: (provider) => <Credentials {...provider} /> },
+  ...healthColumns(({ deployments }: Provider) => deployments),
   numberColumn("In flight", (provider) => sum(provider, (each) => each.in_flight)),
   numberColumn("Attempts", (provider) => sum(provider, (each) => each.attempts)),
-  numberColumn("Failed", ({ deployments }) => failedShare(deployments), percent),
 ];
 
 /** A wildcard also serves the catalog's models that its provider does not list. They show once they are used or sought. */
@@ -222,11 +242,11 @@ function AllProviders() {
   const deployments = useGet<List<Deployment>>("/admin/deployments", 5000);
   const config = useConfig();
   const { rows, loading } = useShown(deployments.data?.data ?? []);
-  const names = [...new Set([...config.providers.map(({ name }) => name), ...rows.map((each) => partOf(each, 0))])];
+  const names = [...new Set([...config.providers.map(({ name }) => name), ...rows.map(providerOf)])];
   const providers = names.map((name) => ({
     name,
     entry: config.providers.find((each) => each.name === name),
-    deployments: rows.filter((each) => partOf(each, 0) === name),
+    deployments: rows.filter((each) => providerOf(each) === name),
   }));
   const inState = (state: string) => count(rows.filter((each) => each.state === state).length);
   const finds = (each: Deployment) => searchFinds(each.deployment, titleOf(each), each.models);
@@ -258,7 +278,11 @@ function AllProviders() {
                 Disabled: inState("disabled"),
               }}
             />
-            <Card title="All providers" about="Counts are since this node's start." actions={<Search />}>
+            <Card
+              title="All providers"
+              about={`Attempts count since this node's start. Times are in ${zoneWords()}.`}
+              actions={<Search />}
+            >
               <Table<Provider>
                 label="Providers"
                 rows={providers.filter((each) => searchFinds(each.name) || each.deployments.some(finds))}

@@ -2,23 +2,23 @@ import { useState } from "preact/hooks";
 import { Action } from "../components/actions";
 import { Conversation } from "../components/conversation";
 import { Card, Dialog, Facts, Loaded, Notice } from "../components/layout";
+import { missReason } from "../components/prompt_cache";
 import { Table, moneyColumn, numberColumn } from "../components/table";
-import { Bar, Code, Money, Named, State, Time } from "../components/values";
+import { Code, Money, Named, State, Time } from "../components/values";
 import { ApiError, ask } from "../lib/api";
 import type { StoredContent } from "../lib/conversation";
 import { asCurl } from "../lib/curl";
-import { count, duration, sentence, sum, words } from "../lib/format";
+import { count, duration, sentence } from "../lib/format";
 import { useGet } from "../lib/hooks";
 import { isObject, printJson } from "../lib/json";
 import type { Nusd } from "../lib/money";
 import { nameOf } from "../lib/names";
-import type { Receipt } from "../lib/objects";
+import { type Receipt, callsModel } from "../lib/objects";
 import { pageUrl, setParams } from "../lib/router";
 import { may } from "../lib/session";
 import { keyUrl, personUrl, teamUrl, useTenants } from "../lib/tenants";
 import { zoned } from "../lib/zone";
-
-type Span = Receipt["fallback"]["attempts"][number] & { startMs: number; served: boolean };
+import { CostLines, TimeLines } from "./receipt_lines";
 
 interface Candidate {
   model: string;
@@ -33,12 +33,10 @@ const pairs = (object: object) =>
     .map((pair) => pair.join("="))
     .join(", ");
 
-export const callsModel = ({ api }: Receipt) => !["mcp.tool", "http", "files", "batches"].includes(api);
-
 const nonzero = (amount: Nusd) => amount !== 0n && <Money of={amount} />;
 
 function Headline({ receipt }: { receipt: Receipt }) {
-  const { execution, cost, error } = receipt;
+  const { execution, cost, error, prompt_cache } = receipt;
   return (
     <>
       <Facts
@@ -52,6 +50,12 @@ function Headline({ receipt }: { receipt: Receipt }) {
         }}
       />
       {error && <Notice tone="bad">{error.message}</Notice>}
+      {prompt_cache?.miss && (
+        <Notice tone="warn">
+          This turn missed the provider's prompt cache, which cost <Money of={prompt_cache.miss_usd} /> more.{" "}
+          {missReason(prompt_cache.miss)}.
+        </Notice>
+      )}
       {cost.incomplete && (
         <Notice tone="warn">
           The cost may differ from the provider's bill: a price is missing, or the usage is an estimate.
@@ -92,6 +96,9 @@ function Summary({ receipt }: { receipt: Receipt }) {
         Workspace: workspace && workspaceName(workspace),
         Team: workspace && team && <a href={teamUrl(workspace, team)}>{teamName(team)}</a>,
         User: workspace && user && <a href={personUrl(workspace, user)}>{person}</a>,
+        "Personal key": receipt.personal_key_id,
+        Address: receipt.client?.address,
+        Client: receipt.client?.agent,
         Run: receipt.run && (
           <a class="run-name" href={pageUrl("runs", { run: receipt.run, key: receipt.key_id })}>
             {receipt.run}
@@ -103,6 +110,7 @@ function Summary({ receipt }: { receipt: Receipt }) {
           isModel &&
           `${count(tokens.prompt)} in, ${count(tokens.completion)} out${tokens.estimated ? " (estimated)" : ""}`,
         "Cached tokens": tokens.cached > 0 && count(tokens.cached),
+        "Tokens written to the cache": !!tokens.cache_write && count(tokens.cache_write),
         "Reasoning tokens": tokens.reasoning > 0 && count(tokens.reasoning),
         "Output cap": execution.output_cap !== null && count(execution.output_cap),
         "Source of the cost": cost.source,
@@ -138,64 +146,6 @@ function Candidates({ receipt: { request_id, routing } }: { receipt: Receipt }) 
           />
         )}
       </Loaded>
-    </Card>
-  );
-}
-
-/** Lays the attempts end to end. One that was outrun ran beside the next, and the one that served gets the rest. */
-function spans(receipt: Receipt): Span[] {
-  const { fallback, execution, routing, cache, status, error } = receipt;
-  const answered = callsModel(receipt)
-    ? routing.winner
-    : execution.provider && (!error || error.code === "upstream_status" || !fallback.attempts.length);
-  const startMs = (index: number) =>
-    sum(fallback.attempts.slice(0, index), (each) => (each.error === "outrun" ? 0 : each.latency_ms));
-  const rows = fallback.attempts.map((attempt, index) => ({ ...attempt, startMs: startMs(index), served: false }));
-  if (answered && ["miss", "bypass"].includes(cache.status ?? "bypass")) {
-    const lastMs = Math.min(startMs(rows.length), execution.latency_ms);
-    rows.push({
-      ...execution,
-      status,
-      error: null,
-      startMs: lastMs,
-      latency_ms: execution.latency_ms - lastMs,
-      served: callsModel(receipt) || !error,
-    });
-  }
-  return rows;
-}
-
-function Waterfall({ receipt }: { receipt: Receipt }) {
-  const totalMs = receipt.execution.latency_ms || 1;
-  return (
-    <Card title="Attempts" about="A receipt keeps durations, not starts: pauses count towards the attempt that served.">
-      <Table<Span>
-        label="Attempts"
-        rows={spans(receipt)}
-        empty="No provider was called."
-        columns={[
-          { title: "Provider", cell: (span) => <Named name={span.provider} detail={span.model} /> },
-          {
-            title: "Result",
-            cell: (span) => (
-              <>
-                {span.status && <State of={span.status} />} {span.error !== "status" && words(span.error ?? "")}
-              </>
-            ),
-          },
-          {
-            title: "Timeline",
-            cell: (span) => (
-              <Bar
-                from={span.startMs / totalMs}
-                share={Math.max(span.latency_ms / totalMs, 0.02)}
-                tone={span.served ? "good" : "bad"}
-              />
-            ),
-          },
-          numberColumn("Took", (span) => span.latency_ms, duration),
-        ]}
-      />
     </Card>
   );
 }
@@ -245,14 +195,23 @@ type Stored = StoredContent | null | undefined;
 
 function ContentCard({ receipt, content, load }: { receipt: Receipt; content: Stored; load: () => Promise<void> }) {
   const reached = receipt.error && receipt.fallback.attempts.some(({ status }) => status);
+  const { retention } = useTenants().workspace(receipt.workspace) ?? {};
+  const storesNone = retention && !retention.store_prompts && !retention.store_responses;
   const what = reached ? "The provider's own message, the prompt and the response" : "The prompt and the response";
   if (!may("GET /admin/receipts/{id}/content"))
     return reached ? <p class="muted">{what} are not in a receipt, and your role may not read them.</p> : null;
   return (
     <Card
       title="Conversation"
-      about={content === undefined && `${what} are stored apart from the receipt. Reading them is audited.`}
-      actions={content === undefined && <Action label="Load stored content" primary run={load} />}
+      about={
+        content === undefined &&
+        (storesNone
+          ? "The workspace stores no prompts or responses, unless it did at the time of this call."
+          : `${what} are stored apart from the receipt. Reading them is audited.`)
+      }
+      actions={
+        content === undefined && <Action label="Load stored content" primary={retention && !storesNone} run={load} />
+      }
     >
       {content === null && (
         <Notice>
@@ -282,9 +241,10 @@ function Details({ receipt }: { receipt: Receipt }) {
   return (
     <>
       <Headline receipt={receipt} />
-      {hasContent && <ContentCard receipt={receipt} content={content} load={load} />}
+      <CostLines receipt={receipt} />
+      <TimeLines receipt={receipt} />
       <Summary receipt={receipt} />
-      <Waterfall receipt={receipt} />
+      {hasContent && <ContentCard receipt={receipt} content={content} load={load} />}
       {callsModel(receipt) && <Candidates receipt={receipt} />}
       {hasContent && receipt.api !== "images.edits" && (
         <Card title="As curl" about={!isObject(content?.request) && "Without stored content, the prompt is left out."}>

@@ -1,27 +1,26 @@
 import { ExportCsv } from "../components/actions";
 import { RangePicker, Search, searchFinds } from "../components/filters";
+import { useGroups } from "../components/groups";
 import { Card, Facts, Loaded, Notice, Page } from "../components/layout";
-import { ListTable, Table, moneyColumn, numberColumn, textColumn } from "../components/table";
+import { Miss } from "../components/prompt_cache";
+import { type Run, type RunList, runColumns } from "../components/runs";
+import { Table, moneyColumn, numberColumn, textColumn } from "../components/table";
 import { Badge, Bar, Money, Named, State, Time } from "../components/values";
 import { refresh } from "../lib/api";
-import { NONE, compact, count, day, duration, percent, sum } from "../lib/format";
-import { useList } from "../lib/hooks";
+import { NONE, compact, count, counted, day, duration, percent, sum } from "../lib/format";
+import { useGet, useList } from "../lib/hooks";
 import { type Nusd, sumUsd } from "../lib/money";
 import { nameOf } from "../lib/names";
-import type { Receipt, Spend } from "../lib/objects";
+import { type Receipt, callsModel } from "../lib/objects";
 import { boundMs, useRange } from "../lib/ranges";
 import { pageUrl, param, urlWith, withQuery } from "../lib/router";
 import { zoneWords } from "../lib/zone";
 import "../styles/conversation.css";
-import { ReceiptDetail, callsModel } from "./receipt_detail";
+import { ReceiptDetail } from "./receipt_detail";
 
 const PAGE_ROWS = 1000;
+const RUNS_SHOWN = 50;
 const SHORTEST_BAR = 0.01;
-
-interface Run extends Spend {
-  key: string | null;
-  run: string | null;
-}
 
 interface Call extends Receipt {
   startMs: number; // from the first call's start
@@ -58,9 +57,13 @@ function Cached({ call }: { call: Call }) {
   );
 }
 
+const miss = ({ prompt_cache }: Call) =>
+  prompt_cache?.miss ? <Miss reason={prompt_cache.miss} extra={prompt_cache.miss_usd} /> : null;
+
 function Timeline({ calls }: { calls: Call[] }) {
   const lengthMs = calls.reduce((most, call) => Math.max(most, call.startMs + call.execution.latency_ms), 1);
   const stop = calls.findLast(({ error }) => error?.code === "run_exceeded");
+  const misses = calls.filter(miss);
   const bar = ({ startMs, execution, status }: Call) => (
     <div class="when">
       <Bar
@@ -94,6 +97,12 @@ function Timeline({ calls }: { calls: Call[] }) {
           Length: duration(lengthMs),
         }}
       />
+      {misses.length > 0 && (
+        <Notice tone="warn">
+          {counted(misses.length, "turn")} missed the provider's prompt cache, which cost{" "}
+          <Money of={sumUsd(misses.map((call) => call.prompt_cache?.miss_usd ?? 0n))} /> more.
+        </Notice>
+      )}
       {stop && <Notice tone="warn">{stop.error?.message}</Notice>}
       <Card
         title="Turns"
@@ -117,6 +126,7 @@ function Timeline({ calls }: { calls: Call[] }) {
             numberColumn("Latency", (call) => call.execution.latency_ms, duration),
             numberColumn("Tokens in", (call) => (callsModel(call) ? promptTokens(call) : null)),
             { title: "From the cache", cell: (call) => <Cached call={call} /> },
+            misses.length > 0 && { title: "Miss", cell: miss },
             numberColumn("Tokens out", (call) => (callsModel(call) ? call.execution.tokens.completion : null)),
             moneyColumn("Cost", (call) => call.cost.total_usd),
             moneyColumn("So far", (call) => call.sum_usd),
@@ -157,48 +167,43 @@ function OneRun({ run }: { run: string }) {
 }
 
 function AllRuns() {
-  const { since, until } = useRange();
-  // The gateway sums runs by UTC days, so this asks for each that the range touches.
+  const range = useRange();
+  const groups = useGroups();
+  const runs = useGet<RunList>(withQuery("/admin/runs", range));
+  // The export sums runs by UTC days, so it asks for each that the range touches.
   const date = (ms: number) => (ms ? day(ms) : null);
-  const path = withQuery("/admin/spend", { by: "run", from: date(boundMs(since)), to: date(boundMs(until) - 1) });
-  const list = useList<Run>(path);
+  const days = { from: date(boundMs(range.since)), to: date(boundMs(range.until) - 1) };
+  const nameOfUser = ({ first }: Run) => first?.user_name ?? first?.user;
+  const person = ({ first }: Run) =>
+    first?.user &&
+    groups.link("user", { user: first.user, user_name: first.user_name }, { ...range, user: first.user });
+  const finds = (run: Run) => searchFinds(run.name, nameOf(run.then), nameOfUser(run), run.first?.agent);
   return (
-    <Page
-      title="Runs"
-      about="Each is one job of an agent: its model, tool and HTTP calls. Sums cover whole days, in UTC."
-      actions={<RangePicker />}
-    >
+    <Page title="Runs" about="Each is one job of an agent: its model, tool and HTTP calls." actions={<RangePicker />}>
       <Card
         title="The most expensive runs"
+        about={runs.data?.has_more && `The search covers these ${count(runs.data.data.length)}. The export has all.`}
         actions={
           <>
             <Search />
-            <ExportCsv path={path} name="runs" />
+            <ExportCsv path={withQuery("/admin/spend", { by: "run", ...days })} name="runs" />
           </>
         }
       >
-        <ListTable<Run>
-          label="Runs"
-          list={list}
-          filter={({ run, key }) => searchFinds(run, nameOf(key))}
-          empty="No run matches. A call names its run in X-Gateway-Run. Claude Code, Codex and opencode need no setting."
-          columns={[
-            {
-              title: "Run",
-              sortBy: ({ run }) => run ?? "",
-              cell: ({ run, key }) => (
-                <a class="run-name" href={pageUrl("runs", { run, key })}>
-                  {run}
-                </a>
-              ),
-            },
-            textColumn("Key", ({ key }) => nameOf(key)),
-            numberColumn("Calls", (row) => row.requests),
-            numberColumn("Tokens in", (row) => row.prompt_tokens),
-            numberColumn("Tokens out", (row) => row.completion_tokens),
-            moneyColumn("Spend", (row) => row.spend_usd),
-          ]}
-        />
+        <Loaded from={{ ...runs, loading: runs.loading || groups.loading }}>
+          {({ data }) => (
+            <Table<Run>
+              label="Runs"
+              rows={data.filter(finds)}
+              step={RUNS_SHOWN}
+              empty="No run matches. A call names its run in X-Gateway-Run. Claude Code, Codex and opencode need no setting."
+              columns={runColumns(data, ({ name, then }) => pageUrl("runs", { run: name, key: then }), [
+                data.some(nameOfUser) && { ...textColumn("Person", nameOfUser), cell: person },
+                textColumn("Key", ({ then }) => nameOf(then)),
+              ])}
+            />
+          )}
+        </Loaded>
       </Card>
     </Page>
   );

@@ -3,12 +3,12 @@ import { Create, editColumn } from "../components/objects";
 import { ListTable, textColumn } from "../components/table";
 import { Badge } from "../components/values";
 import { type Edits, type Field, headed } from "../lib/fields";
-import { dateTime } from "../lib/format";
 import { useList } from "../lib/hooks";
 import type { JsonObject } from "../lib/json";
 import type { Stored } from "../lib/objects";
 import { choicesOf } from "../lib/tenant_fields";
 import { type Tenants, useTenants } from "../lib/tenants";
+import { zoned, zonedMinute } from "../lib/zone";
 
 interface Token extends Stored {
   role: string;
@@ -21,7 +21,7 @@ interface Token extends Stored {
 const FIELDS: Field[] = [
   { path: "name", label: "Name", required: true },
   { path: "role", label: "Role", kind: "select", choices: ["viewer", "billing", "developer", "admin", "owner"] },
-  { path: "expires_at", label: "Expires (UTC)", kind: "time" },
+  { path: "expires_at", label: "Expires", kind: "time" },
   { path: "allow_ips", label: "Addresses", kind: "list", placeholder: "Any" },
 ];
 
@@ -93,7 +93,7 @@ export function Tokens() {
             textColumn("Role", (token) => token.role),
             { title: "Reach", cell: (token) => <Bounds of={token} tenants={tenants} /> },
             textColumn("Begins with", (token) => token.secret_prefix),
-            textColumn("Expires (UTC)", (token) => token.expires_at && dateTime(token.expires_at)),
+            textColumn(zoned("Expires"), (token) => token.expires_at && zonedMinute(token.expires_at)),
             editColumn("token", []),
           ]}
         />

@@ -92,7 +92,7 @@ const tests = {
 
   async "the routes need a client key, and spend and calls the scope receipts"({ nodes: [node] }) {
     const statuses = (key) => Promise.all(ROUTES.map(async (target) => (await get(node, target, { key })).status));
-    assert.deepEqual([await statuses(secretOf("blind")), await statuses(MASTER_KEY)], [[200, 403, 403, 403, 403], Array(5).fill(401)]);
+    assert.deepEqual([await statuses(secretOf("blind")), await statuses(MASTER_KEY)], [[200, 403, 403, 403, 403, 403], Array(6).fill(401)]);
   },
 
   async "who asks too often waits, and nobody else does"({ nodes: [node], issuer }) {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { MASTER_KEY } from "../support/harness.mjs";
 import { admin } from "./browser.mjs";
 
-const COMMON_PAGES = "Overview,Live,Requests,Runs,Latency,Cost,Recommendations,Providers,Models,Routing,Endpoints,MCP servers,HTTP APIs,Cache,Guardrails,Playground,Keys,Teams,People,Workspaces,Budgets,Cluster,API reference".split(",");
+const COMMON_PAGES = "Overview,Live,Requests,Runs,Latency,Cost,Recommendations,Providers,Models,Routing,Endpoints,MCP servers,HTTP APIs,Cache,Guardrails,Playground,Keys,Teams,People,Workspaces,Budgets,Alerts,Cluster,API reference".split(",");
 const ADMIN_PAGES = ["What if", "Balances", "Admin tokens", "Audit"];
 const ADMIN_BUTTONS = ["New key", "Revoke", "New project", "New team", "New workspace", "New connection", "Save", "Remove entries", "Edit", "Deposit", "Dismiss"];
 const ROLES = {

@@ -90,11 +90,14 @@ const tests = {
     await tab.sees(`The provider said: ${JSON.parse(text).error.message}`);
     await tab.inspect("conversation-refused");
     tab.expectFailure("404.*/content");
-    await show(tab, (await call(world, ...refused, { key: "unstored-key-for-tests-0123456789" })).id);
+    await tab.open(`receipts?id=${(await call(world, ...refused, { key: "unstored-key-for-tests-0123456789" })).id}`, null);
+    await tab.sees("The workspace stores no prompts or responses");
+    assert.equal(await tab.top.locator("button.primary").count(), 0);
+    await tab.click("Load stored content");
     await tab.sees("The provider's own message, the prompt and the response of this call are not stored.");
   },
 
-  async "a run shows each turn's cost, and the share of its prompt that the provider had cached"(tab, world) {
+  async "a run shows each turn's cost and cached share, and a miss shows there, in its receipt, in Cost and to the holder"(tab, world) {
     const history = [], usages = [];
     for (let turn = 0; turn < 4; turn++) {
       history.push({ role: "user", content: `File ${turn}: ${"toll roads ".repeat(1500)}` });
@@ -112,7 +115,38 @@ const tests = {
     assert.deepEqual((await tab.table("Calls")).map((row) => [row.Call.match(/Turn \d/)[0], row["From the cache"], nusd(row.Cost)]),
       usages.map((usage, at) => [`Turn ${at + 1}`, share(usage.cache_read_input_tokens, usage.prompt), cost(usage)]));
     assert.deepEqual([await tab.fact("Turns"), await tab.fact("From the cache")], ["4", share(total("cache_read_input_tokens"), total("prompt"))]);
+    assert.equal(await tab.top.locator(".notice, [data-title=Miss]").count(), 0);
+
+    history.push({ role: "user", content: "Go on." });
+    const changed = { model: "test/claude", max_tokens: 50, cache_control: { type: "ephemeral" }, tools: [{ name: "Read", input_schema: { type: "object" } }], messages: history };
+    const { id, text } = await call(world, "/v1/messages", changed, { key: KEY, headers: { "x-gateway-run": "task" } }), { usage } = JSON.parse(text);
+    usages.push({ ...usage, prompt: usage.input_tokens + usage.cache_creation_input_tokens + usage.cache_read_input_tokens });
+    const lost = BigInt((3750 - 300) * (usages[3].cache_read_input_tokens + usages[3].cache_creation_input_tokens));
+    const missOf = ({ Miss }) => (Miss === "–" ? undefined : nusd(Miss.match(/^The tools changed(\S+) more$/)[1]));
+    await tab.press("r");
+    assert.deepEqual([(await tab.table("Calls")).map(missOf), nusd(await tab.top.locator(".notice .money").getAttribute("title"))], [[...Array(4), lost], lost]);
     await tab.inspect("run-turns");
+
+    await tab.open(`receipts?id=${id}`, null);
+    const lines = (await tab.table("What was billed")).map((row) => [row.Item, Number(row.Quantity.replace(",", "")), row.Rate, nusd(row.Cost)]);
+    const billed = [["Input", usage.input_tokens, "$3.00", 3000], ["Written to the prompt cache", usage.cache_creation_input_tokens, "$3.75", 3750], ["Output", usage.output_tokens, "$15.00", 15000]];
+    assert.deepEqual(lines, [...billed.filter(([, tokens]) => tokens).map(([item, tokens, rate, each]) => [item, tokens, rate, BigInt(tokens * each)]), ["Total", NaN, "–", cost(usage)]]);
+    await tab.inspect("receipt-billed");
+
+    const cached = share(total("cache_read_input_tokens"), total("prompt"));
+    await tab.open("cost?by=agent&run=task", null);
+    assert.deepEqual((await tab.table("Breakdown")).map((row) => [row.Agent, row.Cached]), [["node", cached]]);
+    assert.deepEqual((await tab.table("Prompt cache misses")).map((row) => [row.Team, row.Reason, row.Turns, nusd(row["Extra cost"])]), [["No team", "The tools changed", "1", lost]]);
+    await tab.top.getByRole("link", { name: "The tools changed" }).click();
+    await tab.sees("1 in all");
+
+    await tab.open("me", null);
+    await tab.submit({ "Virtual key": KEY }, "Show");
+    assert.deepEqual((await tab.table("Runs")).map((row) => [row.Run, row.Agent, row.Calls, row.Cached, nusd(row["Lost to misses"])]), [["task", "node", "5", cached, lost]]);
+    await tab.top.getByRole("link", { name: "task" }).click();
+    await tab.idle();
+    assert.deepEqual((await tab.table("Requests")).map(missOf), [lost, ...Array(4)]);
+    await tab.inspect("me-runs");
   },
 };
 

@@ -227,7 +227,7 @@ export const editing = {
 
     assert.match(await call(world, secret, "locked"), /^502/);
     await tab.go("Providers");
-    await tab.comesTo(async () => (await tab.table("Providers")).map((row) => [row.State, row.Credentials, row.Failed]), [["rejected", "default: rejected", "–"]]);
+    await tab.comesTo(async () => (await tab.table("Providers")).map((row) => [row.State, row.Credentials, row["Last error"].split("Failing since")[0]]), [["rejected", "default: rejected", "Credential rejected (401)"]]);
     await tab.inspect("providers-rejected");
     await tab.click("Credentials");
     await tab.click("Add credential");

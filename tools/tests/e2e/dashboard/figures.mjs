@@ -100,24 +100,32 @@ export const figures = {
     await tab.open("receipts?fallback=true&status=200");
     await tab.top.locator("tbody a").first().click();
     assert.equal(nusd(await tab.fact("Cost")), receipt.cost.total_usd);
-    assert.deepEqual((await tab.table("Attempts")).map((row) => parseInt(row.Result)), [...receipt.fallback.attempts.map(({ status }) => status), 200]);
+    assert.deepEqual((await tab.table("Attempts")).filter((row) => row.Result).map((row) => parseInt(row.Result)), [...receipt.fallback.attempts.map(({ status }) => status), 200]);
     assert.deepEqual((await tab.table("Candidates")).map((row) => row.Verdict), receipt.routing.candidates.map(({ verdict }) => verdict));
     await tab.inspect("receipt");
     await tab.press("Escape");
     assert.doesNotMatch(tab.page.url(), /id=/);
   },
 
-  async "budgets show what was spent in their window, and alerts can be changed"(tab, world) {
+  async "budgets show what was spent in their window, the fullest first, and alerts can be changed"(tab, world) {
     const [answer] = await Promise.all([tab.page.waitForResponse(/admin\/budgets/), tab.open("budgets")]);
     const { starts_at } = (await answer.json()).data.find(({ scope }) => scope === "workspace");
     const row = (await tab.table("Budgets")).find((row) => row.Limit === "$500.00");
     assert.equal(nusd(row.Spent), costOf(await receiptsOf(world, `&workspace=default&since=${starts_at}`)));
     await tab.inspect("budgets");
-    await admin(world, "POST", "workspaces", { id: "alerted" });
+    for (let n = 0; n < 20; n++) await admin(world, "POST", "teams", { id: `roomy-${n}`, budget: { daily_usd: n < 19 ? 1 : 0 } });
     await tab.press("r");
+    const shown = await tab.table("Budgets");
+    assert.deepEqual([shown.length, shown[0].Budget], [20, "roomy-19team in default"]);
+    await tab.click("Show more");
+    const used = (await tab.table("Budgets")).map((each) => parseFloat(each.Used));
+    assert.deepEqual([used.length, used], [(await admin(world, "GET", "budgets")).data.length, used.toSorted((a, b) => b - a)]);
+    await admin(world, "POST", "workspaces", { id: "alerted" });
+    await tab.go("Alerts");
     await tab.click("Edit", tab.row("alerted"));
-    await tab.submit({ "Threshold (%)": "65" }, "Save");
-    assert.equal((await admin(world, "GET", "workspaces/alerted")).alerts.threshold_percent, 65);
+    await tab.submit({ "Threshold (%)": "65", "Also send alerts about single people": false }, "Save");
+    const { alerts } = await admin(world, "GET", "workspaces/alerted");
+    assert.deepEqual([alerts.threshold_percent, alerts.people], [65, false]);
   },
 
   async "a balance keeps digits that a float would lose"(tab, world) {

@@ -1,13 +1,17 @@
 // What of the dashboard needs no browser: how its files are served, the checks of its build, and its arithmetic.
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import { once } from "node:events";
+import fs from "node:fs";
 import http from "node:http";
 import { buffer } from "node:stream/consumers";
 import { brotliDecompressSync, gunzipSync } from "node:zlib";
 import { problems } from "../../../dashboard/checks.mjs";
 import { monthEndUsd, runsOutMs } from "../../../dashboard/src/lib/forecast.ts";
 import { DAY_MS, duration, roundedUsd } from "../../../dashboard/src/lib/format.ts";
+import { MANUAL, manualOf } from "../../../dashboard/src/lib/manual.ts";
 import { decimalUsd, exactUsd, parseUsd, shortUsd } from "../../../dashboard/src/lib/money.ts";
+import { sha256 } from "../../../dashboard/src/lib/sha256.ts";
 import { freePort } from "../support/harness.mjs";
 import { operatorSuite } from "../support/operator.mjs";
 
@@ -64,6 +68,18 @@ const tests = {
       assert.deepEqual([decimalUsd, shortUsd, exactUsd].map((print) => print(parseUsd(text))), [text, shown, exact]);
     for (const text of ["", "1e3", "1,5", "0.0000000001"]) assert.equal(parseUsd(text), undefined);
     assert.deepEqual([roundedUsd(2e-7), ...[0, 0.042, 1234, -90000].map(duration)], ["$0.0000002", "0 ms", "42 µs", "1.23 s", "-1.5 min"]);
+  },
+
+  "a secret's hash is its SHA-256, at every length around the ends of blocks"() {
+    for (let length = 0; length <= 260; length++)
+      for (const text of ["gw_virt_0aZ-~".repeat(20).slice(0, length), "é".repeat(length)]) assert.equal(sha256(text), createHash("sha256").update(text).digest("hex"), text);
+  },
+
+  "each page names a file of the manual"() {
+    const inRoot = (name) => new URL(`../../../../${name}`, import.meta.url);
+    const pages = [...fs.readFileSync(inRoot("tools/dashboard/src/routes.ts"), "utf8").matchAll(/name: "([\w-]+)"/g)].map(([, name]) => name);
+    assert.deepEqual(Object.values(MANUAL).flatMap((names) => names.split(" ")).sort(), pages.sort());
+    for (const page of pages) assert.ok(fs.existsSync(inRoot(`docs/${manualOf(page)}`)), page);
   },
 
   "forecasts continue the rate so far"() {

@@ -51,7 +51,7 @@ async function clicksOf(tab, find) {
 
 // The other tests inspect a page in the state that they need. ALL_LOOKS adds each as it opens.
 async function inspectPages(tab, state) {
-  const titles = "Live,Keys,Teams,People,Workspaces,Budgets,Balances,Requests,Runs,Latency,Cost,What if,Models,Providers,Guardrails,Cache,Admin tokens,Sign-in";
+  const titles = "Live,Keys,Teams,People,Workspaces,Budgets,Alerts,Balances,Requests,Runs,Latency,Cost,What if,Models,Providers,Guardrails,Cache,Admin tokens,Sign-in";
   for (const title of process.env.ALL_LOOKS ? titles.split(",") : []) {
     await tab.go(title);
     await tab.inspect(`${title.toLowerCase().replace(" ", "-")}-${state}`);
@@ -158,6 +158,10 @@ const month = {
     assert.match(await link.textContent(), new RegExp(`^${south.filter(({ status }) => status >= 500).length} of ${number(south.length)} requests? failed$`));
     await follow(tab, "south", providers);
     assert.deepEqual([await tab.title(), (await tab.table("Providers")).length], ["Providers", 1]);
+
+    assert.equal((await call(tab, spender.secret, "north/large")).status, 402);
+    await tab.go("Overview");
+    assert.match(await risks.locator("li", { hasText: "Data science" }).locator(".badge").textContent(), /^[\d.]+% used$/, "a budget that refuses has no forecast");
   },
 
   async "three clicks from the first page tell who spent the most this week, why a key is refused, and what a provider said"(tab, world) {

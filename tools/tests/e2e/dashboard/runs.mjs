@@ -12,7 +12,7 @@ export const runs = {
     await tab.click("Edit", tab.row("looper"));
     await tab.submit({ "USD a run": "2", "Calls a run": "4", "Minutes a run": "60", "Each call must name a run": true }, "Save");
     assert.deepEqual((await admin(world, "GET", `keys/${id}`)).runs, { budget_usd: nusd("2"), max_calls: 4, max_minutes: 60, required: true });
-    const call = async (name, ...args) => (await post(world, ...args, { key: secret, headers: { "x-gateway-run": name } })).text();
+    const call = async (name, ...args) => (await post(world, ...args, { key: secret, headers: { "x-gateway-run": name, "x-user": "<i>ada</i>", "user-agent": "<b>codex/1.0" } })).text();
     await call("other", "/v1/chat/completions", chat("north/small"));
     await call(NAME, "/api/texts/summarize", { input: "Toll roads" });
     for (const model of ["north/large", "south/medium", "north/small", "north/small"]) await call(NAME, "/v1/chat/completions", chat(model, { stream: true }));
@@ -20,7 +20,9 @@ export const runs = {
     const total = receipts.reduce((sum, { cost }) => sum + cost.total_usd, 0n);
 
     await tab.go("Runs");
-    assert.deepEqual((await tab.table("Runs")).map((row) => [row.Run, row.Key, row.Calls]), [[NAME, "looper", "5"], ["other", "looper", "1"]]);
+    assert.deepEqual((await tab.table("Runs")).map((row) => [row.Run, row.Key, row.Person, row.Agent, row.Calls]),
+      [[NAME, "looper", "<i>ada</i>", "<b>codex", "5"], ["other", "looper", "<i>ada</i>", "<b>codex", "1"]]);
+    assert.equal(await tab.top.locator("tbody time").first().getAttribute("datetime"), receipts[0].timestamp);
     await tab.inspect("runs-listed");
     await tab.top.getByRole("link", { name: NAME }).click();
     await tab.sees("has reached its bound of 4 calls");

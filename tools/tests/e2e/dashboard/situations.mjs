@@ -32,7 +32,34 @@ models: [{ id: m, provider: gpu, upstream_model: m }]
 keys: [{ name: app, secret: ${KEY} }]
 `);
 
+const pausing = ({ build }) => openScripted(build, `providers: [{ name: gpu, kind: openai_compatible, base_url: ORIGIN/v1 }]
+models: [{ id: m, provider: gpu, upstream_model: m }, { id: rated, provider: gpu, upstream_model: m, quality: 0.5 }]
+keys: [{ name: app, secret: ${KEY} }]
+webhooks: { allow: [127.0.0.1] }
+`, { routing: "retries: { budget_percent: 100, pause_ms: 100 }" });
+
 export const situations = {
+  "a receipt's attempts and pauses add up to its latency, an unknown quality is a dash, and a team's admin sets their webhook": within(pausing, async (tab, world) => {
+    await world.answer(() => world.calls.length < 3 && [500, {}]);
+    const id = (await world.ask("/v1/chat/completions", chat("m"))).headers["x-request-id"], { execution } = await admin(world, "GET", `receipts/${id}`);
+    await tab.open(`receipts?id=${id}`);
+    const rows = (await tab.table("Attempts")).filter((row) => !row.Provider.startsWith("Before"));
+    assert.deepEqual(rows.map((row) => row.Result || row.Provider), ["500", "Pause", "500", "Pause", "200"]);
+    const tookMs = (await tab.table("Attempts")).reduce((sum, { Took }) => sum + parseFloat(Took) * (Took.endsWith(" s") ? 1000 : 1), 0);
+    assert.ok(Math.abs(tookMs - execution.latency_ms) <= 0.005 * tookMs, `${tookMs} for ${execution.latency_ms}`); // each has three digits
+    await tab.inspect("receipt-pauses");
+    await tab.open("models", null);
+    assert.deepEqual((await tab.table("Models")).map((row) => row.Quality), ["–", "0.5"]);
+
+    for (const team of ["red", "blue"]) await admin(world, "POST", "teams", { id: team });
+    await tab.click("Sign out", tab.page);
+    await tab.open("alerts", (await admin(world, "POST", "tokens", { name: "lead", role: "admin", teams: ["red"] })).secret);
+    assert.deepEqual((await tab.table("Teams' alerts")).map((row) => row.Team), ["red"]);
+    await tab.click("Edit");
+    await tab.submit({ Webhook: `${world.origin}/hook` }, "Save");
+    assert.equal((await admin(world, "GET", "teams/red")).alerts.webhook_url, `${world.origin}/hook`);
+  }),
+
   "a key is set to wait for room, and the live page and its receipt show that it does": within(onePlace, async (tab, world) => {
     const { id, secret } = await admin(world, "POST", "keys", { name: "nightly" });
     await tab.open("keys");

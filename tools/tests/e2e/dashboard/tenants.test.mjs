@@ -6,6 +6,7 @@ import { startIssuer } from "../support/issuers.mjs";
 import { openWeek } from "../support/week.mjs";
 import { admin, browserSuite, nusd } from "./browser.mjs";
 import { within } from "./editing.mjs";
+import { leaks } from "./leaks.mjs";
 import { TEAM_RULES, people } from "./people.mjs";
 
 const ODD = `<b>"R&D"</b> + 100% #1?`;
@@ -84,7 +85,7 @@ const tests = {
     await tab.go("Keys");
     await follow(tab, "idle");
     assert.deepEqual([await statusOf(world, world.keys.idle), await tab.fact("Last used")], [401, "No receipt"]);
-    assert.match(await banner(tab), /^This key expired on 2020-01-02 03:04 UTC/);
+    assert.match(await banner(tab), /^This key expired on 2020-01-02 08:34Its/);
     await tab.inspect("key-unused");
 
     assert.equal(await statusOf(world, world.keys.helpdesk), 402);
@@ -272,7 +273,8 @@ const tests = {
     await tab.go("Budgets");
     assert.match((await tab.table("Refused keys"))[0].Reason, /^The workspace's monthly budget has \$0.05 left/);
     assert.deepEqual([await buttons(tab.row("Data Science")), await tab.top.getByRole("button", { name: /^(Raise|Reset|End users)$/ }).count()], [["Raise", "Reset"], 2]);
-    await tab.click("Edit");
+    await tab.go("Alerts");
+    await tab.click("Edit", tab.card("Workspaces"));
     await tab.submit({ "Threshold (%)": "50" }, "Save");
     assert.equal((await admin(world, "GET", "workspaces/branch")).alerts.threshold_percent, 50);
     await tab.go("Balances");
@@ -280,6 +282,7 @@ const tests = {
   },
 
   ...people,
+  ...leaks,
 
   "in a cluster, one node shows a viewer what another refuses, until the key is served again": within(({ build }) => openCluster(build), async (tab, cluster) => {
     const [here, there] = cluster.nodes;

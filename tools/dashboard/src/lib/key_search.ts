@@ -1,0 +1,71 @@
+// The search of the page Keys. Any text may be a secret, since the configuration can declare one of any form.
+import { useLayoutEffect, useState } from "preact/hooks";
+import { ApiError, ask } from "./api";
+import { useList, useLoaded, usePaused } from "./hooks";
+import { isId } from "./names";
+import type { Key } from "./objects";
+import { type Query, navigate, param, urlWith, withQuery } from "./router";
+import { sha256 } from "./sha256";
+
+/** The gateway itself shows this much of a secret. No more of a text reaches the address or a request. */
+const OPEN_CHARACTERS = 12;
+/** A search shows its result once it has this many keys, or has seen all. */
+const FOUND_ROWS = 20;
+const PAGE_ROWS = 500;
+
+export interface Secret {
+  kind: "key" | "personal_key" | "admin_token";
+  id: string;
+  name: string;
+  workspace: string | null;
+  user: string | null; // whose personal key it is
+  works: boolean;
+  replaced?: boolean;
+}
+
+const isOpen = (text: string) => text.length <= OPEN_CHARACTERS || isId(text);
+
+async function lookUp(secret_sha256: string, signal: AbortSignal) {
+  try {
+    return await ask<Secret>("POST", "/admin/keys/lookup", { body: { secret_sha256 }, signal });
+  } catch (error) {
+    if (error instanceof ApiError && error.code === "secret_not_found") return null;
+    throw error;
+  }
+}
+
+/** Its data is null if the text is no secret that the admin may know of. */
+const useSecret = (text: string) => useLoaded(text ? sha256(text) : null, lookUp);
+
+/** The field's text. A long one stays in this page. */
+function useText() {
+  const [kept, setKept] = useState("");
+  useLayoutEffect(() => void (param("q") && setKept("")), [param("q")]);
+  function onText(text: string) {
+    setKept(isOpen(text) ? "" : text);
+    navigate(urlWith({ q: isOpen(text) ? text : null }), "replaceState");
+  }
+  return { text: kept || param("q"), onText };
+}
+
+/** A long text is looked up by its hash first. If that finds nothing, the page filters the keys that fit its start. */
+export function useKeysFound(filters: Query) {
+  const field = useText();
+  const paused = usePaused(field.text);
+  const text = paused.trim();
+  const isLong = !isOpen(text);
+  const long = useSecret(isLong ? text : "");
+  const isName = !isLong || long.data === null;
+  const search = isLong ? text.slice(0, OPEN_CHARACTERS) : text;
+  const named = useList<Key>(
+    isName ? withQuery("/admin/keys", { ...filters, search, limit: PAGE_ROWS }) : null,
+    isLong ? Infinity : search ? FOUND_ROWS : PAGE_ROWS,
+  );
+  const short = useSecret(!isLong && named.data && !named.rows.length ? text : "");
+  const fits = ({ id, name }: Key) => !isLong || id.startsWith(text) || name.toLowerCase().includes(text.toLowerCase());
+  const rows = named.rows.filter(fits);
+  const loading = paused !== field.text || [long, named, short].some((each) => each.loading);
+  const error = long.error ?? named.error ?? short.error;
+  const list = { ...named, rows, data: named.data && { ...named.data, data: rows }, loading, error };
+  return { field, list, secret: long.data ?? short.data };
+}

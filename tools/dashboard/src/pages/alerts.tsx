@@ -1,0 +1,178 @@
+// The webhooks of the gateway, its workspaces and its teams, and what was sent to them.
+import { Action, FormOpener } from "../components/actions";
+import { OneNode } from "../components/cluster";
+import { Search, searchFinds } from "../components/filters";
+import { Card, Loaded, Page } from "../components/layout";
+import { Declared, Edit } from "../components/objects";
+import { ListTable, Table, actionsColumn, textColumn } from "../components/table";
+import { Named, State, Time } from "../components/values";
+import { ask, change, refresh, toast } from "../lib/api";
+import type { Field } from "../lib/fields";
+import { percent } from "../lib/format";
+import { type List, useGet, useList } from "../lib/hooks";
+import { may } from "../lib/session";
+import { TEAM_WEBHOOK } from "../lib/tenant_fields";
+import { type Team, type Tenants, boundTo, isDeclared, titleOf, useTenants } from "../lib/tenants";
+import { zoned } from "../lib/zone";
+
+const PAUSE_MS = 5000;
+const ROWS_SHOWN = 10;
+
+interface Settings {
+  workspace: string;
+  threshold_percent: number;
+  webhook_url: string | null;
+  people: boolean;
+}
+
+/** Without either, it is the gateway's own. */
+interface Webhook {
+  workspace?: string | null;
+  team?: string | null;
+}
+
+interface Sent extends Webhook {
+  type: string;
+  text: string;
+  at: string;
+  delivered: boolean | null; // null while it is being tried
+}
+
+interface Outcome {
+  delivered: boolean;
+  status: number | null;
+  error: string | null;
+}
+
+const FIELDS: Field[] = [
+  { path: "threshold_percent", label: "Threshold (%)", kind: "number" },
+  { path: "webhook_url", label: "Webhook", wide: true },
+  { path: "people", label: "Also send alerts about single people", kind: "flag" },
+];
+
+const mayTest = () => may("POST /admin/alerts/test");
+
+function Test({ of, label = "Test" }: { of: Webhook; label?: string }) {
+  async function run() {
+    const { delivered, status, error } = await ask<Outcome>("POST", "/admin/alerts/test", { body: of });
+    refresh();
+    if (!delivered) throw new Error(status ? `The webhook answered ${status}.` : `It was not delivered: ${error}`);
+    toast.value = "The webhook took the test alert";
+  }
+  return mayTest() ? <Action label={label} run={run} /> : null;
+}
+
+function Workspaces({ tenants }: { tenants: Tenants }) {
+  const actions = (settings: Settings, { workspace, webhook_url } = settings) => (
+    <>
+      {webhook_url && <Test of={{ workspace }} />}
+      <FormOpener
+        label="Edit"
+        title={`Alerts of ${tenants.workspaceName(workspace)}`}
+        fields={FIELDS}
+        object={settings}
+        submit="Save"
+        onSubmit={(_, patch) => change("Saved", "PATCH", "/admin/alerts", { workspace, ...patch })}
+      />
+    </>
+  );
+  return (
+    <Card title="Workspaces" about="The webhook hears of budgets at the threshold, expiring keys and unusual spend.">
+      <ListTable<Settings>
+        label="Workspaces' alerts"
+        list={useList("/admin/alerts")}
+        rowKey={({ workspace }) => workspace}
+        step={ROWS_SHOWN}
+        columns={[
+          textColumn("Workspace", ({ workspace }) => tenants.workspaceName(workspace)),
+          { title: "Threshold", cell: (each) => percent(each.threshold_percent / 100) },
+          textColumn("About people", ({ people }) => (people ? "yes" : "no")),
+          textColumn("Webhook", (each) => each.webhook_url),
+          may("PATCH /admin/alerts") && actionsColumn((each) => actions(each)),
+        ]}
+      />
+    </Card>
+  );
+}
+
+function Teams({ tenants }: { tenants: Tenants }) {
+  const edit = (team: Team) =>
+    isDeclared(team) ? (
+      <Declared />
+    ) : (
+      <Edit kind="team" object={team} fields={[TEAM_WEBHOOK]} title={`Alerts of ${titleOf(team)}`} />
+    );
+  const actions = (team: Team) => (
+    <>
+      {team.alerts.webhook_url && <Test of={{ team: team.id }} />}
+      {may("PATCH /admin/teams/{id}") && edit(team)}
+    </>
+  );
+  return (
+    <Card
+      title="Teams"
+      about="A team's webhook also gets the workspace's alerts about the team, its keys and its people."
+      actions={<Search />}
+    >
+      <ListTable<Team>
+        label="Teams' alerts"
+        list={tenants.teams}
+        rowKey={({ id }) => id}
+        step={ROWS_SHOWN}
+        filter={(team) => searchFinds(team.id, team.display_name)}
+        empty="No team here."
+        columns={[
+          textColumn("Team", titleOf),
+          textColumn("Webhook", (team) => team.alerts.webhook_url),
+          (mayTest() || may("PATCH /admin/teams/{id}")) && actionsColumn(actions),
+        ]}
+      />
+    </Card>
+  );
+}
+
+function SentAlerts({ tenants }: { tenants: Tenants }) {
+  const sent = useGet<List<Sent>>("/admin/alerts/sent", PAUSE_MS);
+  const webhookOf = ({ workspace, team }: Sent) =>
+    team ? `Team ${tenants.teamName(team)}` : workspace ? `Workspace ${tenants.workspaceName(workspace)}` : "Gateway";
+  const stateOf = ({ delivered }: Sent) => (delivered ? "delivered" : delivered === null ? "sending" : "failed");
+  return (
+    <Card title="Sent" about="The last 200 alerts since the gateway's start.">
+      <OneNode what="These are the alerts of" />
+      <Loaded from={sent}>
+        {({ data }) => (
+          <Table<Sent>
+            label="Sent alerts"
+            rows={data}
+            step={ROWS_SHOWN}
+            empty="No alert has been sent."
+            columns={[
+              { title: zoned("Time"), cell: ({ at }) => <Time of={at} /> },
+              { title: "Alert", cell: ({ type, text }) => <Named name={type} detail={text} /> },
+              textColumn("To", webhookOf),
+              { title: "Result", cell: (each) => <State of={stateOf(each)} /> },
+            ]}
+          />
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
+export function Alerts() {
+  const tenants = useTenants();
+  return (
+    <Page title="Alerts" about="Each alert is posted to a webhook, such as one of Slack or Mattermost.">
+      {!boundTo() && (
+        <Card
+          title="The gateway"
+          about="The webhook alerts.webhook_url of the configuration file hears of the gateway itself, such as of outages."
+          actions={<Test of={{}} />}
+        />
+      )}
+      {boundTo() !== "team" && <Workspaces tenants={tenants} />}
+      <Teams tenants={tenants} />
+      {may("GET /admin/alerts/sent") && <SentAlerts tenants={tenants} />}
+    </Page>
+  );
+}

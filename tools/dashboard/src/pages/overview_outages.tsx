@@ -1,0 +1,50 @@
+// The top of the overview: which providers are down, and which credentials are rejected.
+import { Failure } from "../components/layout";
+import { Banner } from "../components/refusal";
+import { counted } from "../lib/format";
+import { type List, type Resource, useGet } from "../lib/hooks";
+import { nameOf } from "../lib/names";
+import type { Deployment } from "../lib/objects";
+import { credentialOf, failureText, healthOf, isOut, providerOf, recentText } from "../lib/outages";
+import { pageUrl } from "../lib/router";
+import { may } from "../lib/session";
+import { shortTime } from "../lib/zone";
+
+const PAUSE_MS = 10_000;
+
+export type Deployments = Resource<List<Deployment>>;
+
+/** A bound admin sees none. */
+export const useDeployments = (): Deployments =>
+  useGet(may("GET /admin/deployments") ? "/admin/deployments" : null, PAUSE_MS);
+
+/** What is out of use, as a sentence. The deployments with the same one are one outage. */
+function subjectOf(each: Deployment) {
+  const credential = `The credential ${nameOf(credentialOf(each))} of ${providerOf(each)}`;
+  if (each.rejected) return `${credential} is rejected`;
+  return each.state === "no_credential" ? `${credential} is unavailable` : `${providerOf(each)} is down`;
+}
+
+function Outage({ subject, rows }: { subject: string; rows: Deployment[] }) {
+  const { lastError, failingSince } = healthOf(rows);
+  const [model, ...others] = new Set(rows.flatMap((each) => each.models));
+  const cause = rows[0]?.token?.error ?? (lastError && failureText(lastError));
+  return (
+    <Banner tone="bad" title={`${subject} for ${others.length ? counted(others.length + 1, "model") : model}`}>
+      {cause && `${cause}${failingSince ? `, since ${shortTime(failingSince)}` : ""}. `}
+      {recentText(rows)} <a href={pageUrl("providers", { q: rows[0] && providerOf(rows[0]) })}>See the provider</a>
+    </Banner>
+  );
+}
+
+export function Outages({ from }: { from: Deployments }) {
+  const out = from.data?.data.filter(isOut) ?? [];
+  return (
+    <div class="stack outages" aria-busy={from.loading}>
+      <Failure error={from.error} />
+      {[...new Set(out.map(subjectOf))].map((subject) => (
+        <Outage key={subject} subject={subject} rows={out.filter((each) => subjectOf(each) === subject)} />
+      ))}
+    </div>
+  );
+}
