@@ -188,6 +188,12 @@ const tests = {
     const renewed = await tab.code();
     await admin(world, "PATCH", `keys/${id}`, { budget: null });
     assert.deepEqual([await steal(), await turn(world, "spare", { key: renewed })], [401, "spare"]);
+
+    await tab.click("Close");
+    await tab.go("Alerts");
+    const listed = async () => (await tab.table("Sent alerts")).map((row) => [row.Alert, row.To, row.Result]).sort();
+    await tab.comesTo(listed, world.alerts().map(({ type, text, path }) => [type + text, path === "/team" ? "Team payments" : "Gateway", "delivered"]).sort());
+    await tab.inspect("alerts");
   },
 };
 

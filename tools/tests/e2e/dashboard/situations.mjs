@@ -39,7 +39,7 @@ webhooks: { allow: [127.0.0.1] }
 `, { routing: "retries: { budget_percent: 100, pause_ms: 100 }" });
 
 export const situations = {
-  "a receipt's attempts and pauses add up to its latency, an unknown quality is a dash, and a team's admin sets their webhook": within(pausing, async (tab, world) => {
+  "a receipt's attempts and pauses add up to its latency, an unknown quality is a dash, and a team's admin tests their webhook": within(pausing, async (tab, world) => {
     await world.answer(() => world.calls.length < 3 && [500, {}]);
     const id = (await world.ask("/v1/chat/completions", chat("m"))).headers["x-request-id"], { execution } = await admin(world, "GET", `receipts/${id}`);
     await tab.open(`receipts?id=${id}`);
@@ -54,10 +54,16 @@ export const situations = {
     for (const team of ["red", "blue"]) await admin(world, "POST", "teams", { id: team });
     await tab.click("Sign out", tab.page);
     await tab.open("alerts", (await admin(world, "POST", "tokens", { name: "lead", role: "admin", teams: ["red"] })).secret);
-    assert.deepEqual((await tab.table("Teams' alerts")).map((row) => row.Team), ["red"]);
+    assert.deepEqual([await tab.top.locator("h2").allTextContents(), (await tab.table("Teams' alerts")).map((row) => row.Team)], [["Teams", "Sent"], ["red"]]);
     await tab.click("Edit");
     await tab.submit({ Webhook: `${world.origin}/hook` }, "Save");
-    assert.equal((await admin(world, "GET", "teams/red")).alerts.webhook_url, `${world.origin}/hook`);
+    await world.answer(() => world.calls.length === 1 && [404, {}]);
+    await tab.click("Test");
+    await tab.sees("The webhook answered 404.");
+    await tab.click("Close");
+    await tab.click("Test");
+    assert.deepEqual(world.calls.map(({ path, body }) => [path, body.type]), Array(2).fill(["/hook", "test"]));
+    await tab.comesTo(async () => (await tab.table("Sent alerts")).map((row) => [row.To, row.Result]), [["Team red", "delivered"], ["Team red", "failed"]]);
   }),
 
   "a key is set to wait for room, and the live page and its receipt show that it does": within(onePlace, async (tab, world) => {
