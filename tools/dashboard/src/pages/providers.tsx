@@ -215,7 +215,6 @@ const PROVIDER_COLUMNS: Column<Provider>[] = [
   { title: "Credentials", cell: (provider) => <Credentials {...provider} /> },
   ...healthColumns(({ deployments }: Provider) => deployments),
   numberColumn("In flight", (provider) => sum(provider, (each) => each.in_flight)),
-  numberColumn("Attempts", (provider) => sum(provider, (each) => each.attempts)),
 ];
 
 /** A wildcard also serves the catalog's models that its provider does not list. They show once they are used or sought. */
@@ -278,11 +277,7 @@ function AllProviders() {
                 Disabled: inState("disabled"),
               }}
             />
-            <Card
-              title="All providers"
-              about={`Attempts count since this node's start. Times are in ${zoneWords()}.`}
-              actions={<Search />}
-            >
+            <Card title="All providers" about={`Times are in ${zoneWords()}.`} actions={<Search />}>
               <Table<Provider>
                 label="Providers"
                 rows={providers.filter((each) => searchFinds(each.name) || each.deployments.some(finds))}
