@@ -87,7 +87,7 @@ static void print_deployment(
 	json_put_string(text, "deployment", d->name);
 	add_models(first_use, text);
 	json_put_string(text, "state", state_names[state_of(first_use, &f, now_ns)]);
-	json_put_bool(text, "rejected", f.rejected_until_ns > now_ns);
+	json_put_bool(text, "rejected", f.rejected);
 	json_put_string(text, "breaker", breaker_names[f.breaker]);
 	json_put_bool(text, "disabled", f.disabled);
 	add_milliseconds(text, "cooling_ms", f.cooling_until_ns > now_ns ? f.cooling_until_ns - now_ns : 0);

@@ -24,25 +24,17 @@ static const struct {
 	[OUTAGE_REJECTED] = {"credential.rejected", "has no accepted credential", "have no accepted credential"},
 };
 
-/*
- * Whether its credential is out of use, or has not served since it was. A rejection runs out by itself, perhaps between
- * two looks, and comes back with the next call. So only a success ends it here.
- */
+/* A reset or a new token ends a rejection too, but it may come back with the next call. That is no news. */
 static bool follow_rejection(const struct deployment_option *use, const struct deployment_figures *f, uint64_t now_ns)
 {
 	struct deployment_outage *outage = &use->of->outage;
-	struct deployment_credential *credential = use->of->credential;
-	bool is_out = deployment_lacks_credential(use, f, now_ns), rejected;
-	uint64_t served_ns;
+	bool rejected = deployment_lacks_credential(use, f, now_ns);
 
-	credential->seen_served_ns = MAX(credential->seen_served_ns, f->success_ns);
 	if (f->rejected_until_ns)
 		outage->forbidden = f->forbidden_until_ns == f->rejected_until_ns;
-	served_ns = outage->forbidden ? f->success_ns : credential->seen_served_ns;
-	rejected = is_out || f->rejected_until_ns > served_ns;
-	if (is_out || !outage->told_rejected)
+	if (rejected || !outage->told_rejected)
 		outage->last_rejected_ns = now_ns;
-	else if (served_ns > outage->last_rejected_ns)
+	else if ((outage->forbidden ? f->success_ns : f->credential_served_ns) > outage->last_rejected_ns)
 		outage->told_rejected = false;
 	return rejected;
 }

@@ -352,6 +352,7 @@ static void forgive(struct deployment *d, const struct shard *shard)
 	state_of(d, shard)->cooling.guesses = 0;
 	credential_of(d, shard)->cooling.guesses = 0;
 	credential_of(d, shard)->rejections = 0;
+	metric_set(&credential_of(d, shard)->served_ns, shard_now_ns(shard));
 }
 
 /* A breaker that one workspace has opened closes as soon as another is served. */

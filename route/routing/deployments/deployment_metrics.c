@@ -14,21 +14,21 @@
 /* The worst state has the highest number; the metric shows these numbers. */
 static const unsigned char gravity[] = {[BREAKER_CLOSED] = 0, [BREAKER_HALF_OPEN] = 1, [BREAKER_OPEN] = 2};
 
-static bool branch_served_since(const struct deployment *trunk, uint64_t since_ns)
+static bool other_family_served_since(const struct deployment *d, uint64_t since_ns)
 {
-	for (unsigned family = FAMILY_CHAT + 1; family < FAMILY_COUNT; family++) {
-		const struct deployment *branch = atomic_load(&trunk->branches[family]);
+	for (unsigned family = 0; family < FAMILY_COUNT; family++) {
+		const struct deployment *other = atomic_load(&d->trunk->branches[family]);
 
-		for (unsigned i = 0; branch && i < trunk->group->shard_count; i++)
-			if (metric_get(&branch->health.states[i].success_ns) > since_ns)
+		for (unsigned i = 0; other && other != d && i < d->group->shard_count; i++)
+			if (metric_get(&other->health.states[i].success_ns) > since_ns)
 				return true;
 	}
 	return false;
 }
 
 /*
- * Only probes close a breaker, so that of a family which nobody calls any more would be shown as open for ever. The
- * trunk's stands for the deployment until another family shows that it works.
+ * Only probes close a breaker, so that of a family which nobody calls any more would be shown as open for ever. It
+ * stands for the deployment until another family shows that the deployment works.
  */
 static enum breaker_state shown_breaker(const struct deployment *d, const struct health_state *h, uint64_t now_ns)
 {
@@ -37,7 +37,7 @@ static enum breaker_state shown_breaker(const struct deployment *d, const struct
 
 	if (state == BREAKER_CLOSED || metric_get(&h->in_flight) || due_ns + UNCALLED_SHOWN_NS > now_ns)
 		return state;
-	return d != d->trunk || branch_served_since(d, due_ns) ? BREAKER_CLOSED : state;
+	return other_family_served_since(d, due_ns) ? BREAKER_CLOSED : state;
 }
 
 static void add_family(const struct deployment *d, bool with_latencies, uint64_t now_ns, struct deployment_figures *f)
@@ -84,6 +84,11 @@ void deployment_sum(const struct deployment *trunk, uint64_t now_ns, struct depl
 		if (branch)
 			add_family(branch, trunk_is_unused && family != FAMILY_REALTIME, now_ns, f);
 	}
+	f->credential_served_ns = f->success_ns;
+	for (size_t i = 0; i < (size_t)FAMILY_COUNT * trunk->group->shard_count; i++)
+		f->credential_served_ns =
+			MAX(f->credential_served_ns, metric_get(&trunk->credential->states[i].served_ns));
+	f->rejected = f->rejected_until_ns > f->credential_served_ns || f->forbidden_until_ns > f->success_ns;
 }
 
 struct deployment_error deployment_last_error(struct deployment *trunk)
@@ -97,7 +102,7 @@ struct deployment_error deployment_last_error(struct deployment *trunk)
 bool deployment_lacks_credential(
 	const struct deployment_option *use, const struct deployment_figures *figures, uint64_t now_ns)
 {
-	return figures->rejected_until_ns > now_ns ||
+	return figures->rejected ||
 	       (use->credential && use->credential->slot && token_slot_is_down(use->credential->slot, now_ns));
 }
 

@@ -14,7 +14,8 @@ struct deployment_figures {
 	enum breaker_state breaker;
 	uint64_t in_flight, attempts, failures, openings, cooling_until_ns, rejected_until_ns, ewma_ns[BALANCE_KINDS];
 	uint64_t forbidden_until_ns; /* as rejected_until_ns, as far as only this model is concerned */
-	uint64_t success_ns, recent[RECENT_COUNTS];
+	uint64_t success_ns, credential_served_ns /* with any model */, recent[RECENT_COUNTS];
+	bool rejected; /* its credential is out of use, or has not served since it was */
 };
 void deployment_sum(const struct deployment *trunk, uint64_t now_ns, struct deployment_figures *figures);
 struct deployment_error deployment_last_error(struct deployment *trunk);

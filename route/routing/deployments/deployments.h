@@ -69,7 +69,7 @@ struct credential_state {
 	uint64_t rejected_until_ns; /* it was not accepted */
 	uint64_t probe_ns;          /* from when a call that has no other candidate may try it meanwhile */
 	uint32_t rejections;        /* in a row */
-	metric shown_cooling_until_ns, shown_rejected_until_ns;
+	metric shown_cooling_until_ns, shown_rejected_until_ns, served_ns;
 };
 
 struct deployment_credential {
@@ -78,7 +78,6 @@ struct deployment_credential {
 	uint32_t number;                                   /* from 1 */
 	_Atomic(const struct token_slot *) rejected_token; /* a new token there ends the rejection; never followed */
 	_Atomic uint64_t polls_wait_until_ns;              /* as the provider of its batches has asked */
-	uint64_t seen_served_ns;                           /* as struct deployment_outage */
 	char name[];                                       /* provider/credential */
 };
 

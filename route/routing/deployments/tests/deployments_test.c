@@ -302,7 +302,7 @@ static void a_family_closes_only_itself(void **state)
 	}
 }
 
-static void a_branch_is_shown_while_it_is_called(void **state)
+static void a_branch_is_shown_until_another_api_is_served(void **state)
 {
 	struct world *w = *state;
 	struct deployment_figures figures;
@@ -312,9 +312,14 @@ static void a_branch_is_shown_while_it_is_called(void **state)
 	deployment_sum(w->x, w->shard.now_ns + 80 * S, &figures);
 	assert_int_equal(figures.breaker, BREAKER_OPEN);
 	assert_true(figures.ewma_ns[BALANCE_UNARY] > 100 * MS);
+	deployment_sum(w->x, w->shard.now_ns + 1000 * S, &figures);
+	assert_int_equal(figures.breaker, BREAKER_OPEN);
+	w->shard.now_ns += 40 * S;
 	w->api = API_CHAT_COMPLETIONS;
 	call(w, DEPLOYMENT_SERVED, 0);
-	deployment_sum(w->x, w->shard.now_ns + 100 * S, &figures);
+	deployment_sum(w->x, w->shard.now_ns + 40 * S, &figures);
+	assert_int_equal(figures.breaker, BREAKER_OPEN);
+	deployment_sum(w->x, w->shard.now_ns + 60 * S, &figures);
 	assert_int_equal(figures.breaker, BREAKER_CLOSED);
 	assert_int_equal(figures.ewma_ns[BALANCE_UNARY], 100 * MS);
 	assert_int_equal(figures.attempts, 3);
@@ -334,6 +339,35 @@ static void chats_that_failed_are_shown_until_another_api_is_served(void **state
 	call(w, DEPLOYMENT_SERVED, 0);
 	deployment_sum(w->x, w->shard.now_ns, &figures);
 	assert_int_equal(figures.breaker, BREAKER_CLOSED);
+}
+
+static bool lacks_credential(const struct world *w, unsigned model)
+{
+	struct deployment_figures figures;
+
+	deployment_sum(w->view->options[model].of, w->shard.now_ns, &figures);
+	return deployment_lacks_credential(&w->view->options[model], &figures, w->shard.now_ns);
+}
+
+static void a_rejection_is_shown_until_the_credential_serves_or_is_reset(void **state)
+{
+	struct world *w = *state;
+	struct deployment_call other;
+	bool full;
+
+	call(w, DEPLOYMENT_REJECTED, 0);
+	w->shard.now_ns += 1000 * S;
+	assert_true(lacks_credential(w, 0) && lacks_credential(w, 1));
+	call(w, DEPLOYMENT_SERVED, 0);
+	assert_false(lacks_credential(w, 0) || lacks_credential(w, 1));
+
+	call(w, DEPLOYMENT_FORBIDDEN, 0);
+	w->shard.now_ns += 1000 * S;
+	assert_true(begin(w, &other, 1, &full));
+	end(w, &other, DEPLOYMENT_SERVED, 0);
+	assert_true(lacks_credential(w, 0) && !lacks_credential(w, 1));
+	deployment_reset(w->x, &w->own);
+	assert_false(lacks_credential(w, 0));
 }
 
 static void a_handshake_is_not_shown_as_a_latency(void **state)
@@ -479,7 +513,8 @@ int main(void)
 		TEST(probes_of_a_credential_back_off),
 		TEST(a_breaker_opens_and_closes),
 		TEST(a_family_closes_only_itself),
-		TEST(a_branch_is_shown_while_it_is_called),
+		TEST(a_branch_is_shown_until_another_api_is_served),
+		TEST(a_rejection_is_shown_until_the_credential_serves_or_is_reset),
 		TEST(chats_that_failed_are_shown_until_another_api_is_served),
 		TEST(a_handshake_is_not_shown_as_a_latency),
 		TEST(other_nodes_name_a_branch),
