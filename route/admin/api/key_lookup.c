@@ -1,10 +1,15 @@
 /* POST /admin/keys/lookup: whose a secret is, for the hour in which one has leaked. */
 #include "route/admin/api/admin.h"
 
+#include "core/clock.h"
 #include "core/json_write.h"
+#include "route/control/access/lockout.h"
 #include "route/serve/request/authenticate.h"
 #include "route/serve/request/personal_key.h"
 #include "route/settings/text.h"
+
+/* A secret that somebody chose can be guessed here. Wrong texts lock their sender out of this route alone. */
+static const struct lockout_settings guesses = {.failures = 30, .window_ns = 60 * NS_PER_S, .lock_ns = 60 * NS_PER_S};
 
 struct holder {
 	const char *kind; /* NULL: there is none that the caller may list */
@@ -68,12 +73,29 @@ static bool read_hash(const struct json_parser *json, uint8_t sha256[static SECR
 	return json_is(json, hex, JSON_STRING) && parse_sha256_hex(json_string(json, hex), sha256, NULL);
 }
 
+/* No secret has a line feed, so none shares this id. */
+static uint64_t guesser_id(const struct request *request)
+{
+	const char *token = request->admin.token ? request->admin.token->id : "";
+	char memory[PERSON_NAME_BYTES + 64];
+	struct text name = text_over(memory, sizeof(memory));
+
+	text_format(&name, "\nlookup %s %s", token, request->person ? request->person->user : "");
+	return lockout_id_of_secret(request->worker->services->lockout, text_slice(&name));
+}
+
 static void admin_key_lookup(struct request *request)
 {
 	struct text json = arena_text(&request->arena, 4096);
 	uint8_t sha256[SECRET_HASH_BYTES];
+	struct lockout *lockout = request->worker->services->lockout;
 	struct holder holder;
 
+	if (lockout_left_ns(lockout, guesser_id(request), request_now_ns(request))) {
+		page_refuse(request, 429, SLICE("rate_limit_exceeded"),
+			SLICE("You have looked up too many unknown secrets. Try again in a minute."), SLICE_NONE);
+		return;
+	}
 	if (!admin_read_object(request, NULL))
 		return;
 	if (!read_hash(request->worker->json, sha256)) {
@@ -87,6 +109,7 @@ static void admin_key_lookup(struct request *request)
 	if (!holder.kind)
 		holder = find_token(request, secret_hash_slice(sha256));
 	if (!holder.kind) {
+		lockout_fail(lockout, &guesses, guesser_id(request), request_now_ns(request));
 		page_refuse(request, 404, SLICE("secret_not_found"),
 			SLICE("No key or admin token that you may list has this secret."), SLICE_NONE);
 		return;

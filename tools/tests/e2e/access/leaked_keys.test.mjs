@@ -63,6 +63,17 @@ const tests = {
     assert.equal(outcome(await admin(world, "POST", "/admin/keys/lookup", { secret_sha256: "0".repeat(64) })), "404 secret_not_found");
   },
 
+  async "whoever guesses secrets is locked out of the lookup, and of nothing else"(world) {
+    const { secret: guesser } = await make(world, "tokens", { name: "guesser", role: "viewer" });
+    for (let n = 0; n < 30; n++) {
+      await must(lookUp(world, DECLARED, guesser));
+      assert.equal(outcome(await lookUp(world, `guess-${n}`, guesser)), "404 secret_not_found");
+    }
+    for (const secret of ["another guess", DECLARED]) assert.equal(outcome(await lookUp(world, secret, guesser)), "429 rate_limit_exceeded");
+    await must(ask(world, guesser, "GET", "/admin/keys"));
+    await must(lookUp(world, DECLARED));
+  },
+
   async "keys show and keys revoke take secrets and personal keys"(world) {
     const { id, secret: old } = await make(world, "keys", { name: "cli" }), { secret } = await make(world, `keys/${id}/rotate`, {});
     const [one, other] = [await makePersonal(world, "bo"), await makePersonal(world, "bo")];
