@@ -169,7 +169,7 @@ static void admin_alerts_test(struct request *request)
 	text_char(&body, '}');
 	request_hold(request);
 	if (!webhook_send(webhooks, target, text_slice(&body), on_tested, request))
-		on_tested(webhooks, request, WEBHOOK_FAILED, &(struct post){.failure = "too many alerts wait for it"});
+		on_tested(webhooks, request, WEBHOOK_FAILED, &(struct post){.failure = "too many tests are under way"});
 }
 
 /* ---- what was sent ---- */

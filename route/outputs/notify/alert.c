@@ -82,20 +82,23 @@ static const char *what_of(const struct report *r)
 	return r->full ? "a budget has no room for a call" : "a budget comes near its end";
 }
 
-static void print_text(const struct report *r, struct text *json)
+static void print_text(const struct report *r, bool with_spend, struct text *json)
 {
 	alert_begin_text(json, what_of(r), r->workspace->id, budget_scope_name(r->scope->place),
 		r->id[0] ? r->id : NULL);
 	text_literal(json, ": ");
 	alert_add_name(json, r->name);
-	text_string(json, r->name.size ? " has spent " : "");
-	text_usd(json, r->account->used_nusd);
+	text_string(json, !r->name.size ? "" : with_spend ? " has spent " : " has ");
+	if (with_spend)
+		text_usd(json, r->account->used_nusd);
+	else
+		text_literal(json, "a budget");
 	text_literal(json, " of ");
 	text_usd(json, r->scope->limits_nusd[r->window]);
 	text_format(json, " USD %s\"", budget_window_name(r->window));
 }
 
-static void print_body(const struct webhook_shard *own, const struct report *r, struct text *json)
+static void print_body(const struct webhook_shard *own, const struct report *r, bool with_spend, struct text *json)
 {
 	int64_t limit_nusd = r->scope->limits_nusd[r->window];
 
@@ -106,23 +109,29 @@ static void print_body(const struct webhook_shard *own, const struct report *r, 
 	print_day(json_put(json, "window_begins"), budget_first_day(r->window, r->day));
 	json_put_u64(json, "threshold_percent", r->full ? 100 : r->workspace->alert_threshold_percent);
 	json_put_usd(json, "budget_usd", limit_nusd);
-	json_put_usd(json, "spent_usd", r->account->used_nusd);
-	json_put_usd(json, "reserved_usd", r->account->reserved_nusd);
-	json_put_usd(json, "unaccounted_usd", r->account->lost_nusd);
-	print_text(r, json);
+	if (with_spend) {
+		json_put_usd(json, "spent_usd", r->account->used_nusd);
+		json_put_usd(json, "reserved_usd", r->account->reserved_nusd);
+		json_put_usd(json, "unaccounted_usd", r->account->lost_nusd);
+	}
+	print_text(r, with_spend, json);
 	text_char(json, '}');
 }
 
-void alert_send(struct webhook_shard *own, const struct workspace_settings *workspace, struct slice team,
-	bool is_about_person, struct slice body)
+/* It has no URL unless the workspace has such a team. */
+static struct webhook_target team_webhook(
+	const struct webhook_shard *own, const struct workspace_settings *workspace, struct slice id)
 {
-	const struct team_settings *settings =
-		team.size ? tenant_index_item(own->snapshot->keys, TENANT_TEAM, team) : NULL;
+	const struct team_settings *team = id.size ? tenant_index_item(own->snapshot->keys, TENANT_TEAM, id) : NULL;
 
-	if (!is_about_person || workspace->alerts_people)
-		webhook_send(own, webhook_of_workspace(workspace, WEBHOOK_ALERTS), body, NULL, NULL);
-	if (settings && strcmp(settings->workspace, workspace->id) == 0)
-		webhook_send(own, webhook_of_team(settings), body, NULL, NULL);
+	return team && strcmp(team->workspace, workspace->id) == 0 ? webhook_of_team(team) : (struct webhook_target){0};
+}
+
+void alert_send(
+	struct webhook_shard *own, const struct workspace_settings *workspace, struct slice team, struct slice body)
+{
+	webhook_send(own, webhook_of_workspace(workspace, WEBHOOK_ALERTS), body, NULL, NULL);
+	webhook_send(own, team_webhook(own, workspace, team), body, NULL, NULL);
 }
 
 /* Empty: the budget concerns no one team. The id of a bound by model is that of its scope, a colon and its match. */
@@ -136,15 +145,24 @@ static struct slice team_of(const struct webhook_shard *own, const struct report
 	return r->scope->place == BUDGET_TEAM ? id : r->team;
 }
 
-static void deliver(struct webhook_shard *own, const struct report *report)
+static void deliver_to(struct webhook_shard *own, struct webhook_target target, const struct report *r, bool with_spend)
 {
 	char memory[WEBHOOK_BODY_BYTES];
 	struct text body = text_over(memory, sizeof(memory));
 
-	print_body(own, report, &body);
+	print_body(own, r, with_spend, &body);
 	if (!body.full)
-		alert_send(own, report->workspace, team_of(own, report), report->scope->place == BUDGET_USER,
-			text_slice(&body));
+		webhook_send(own, target, text_slice(&body), NULL, NULL);
+}
+
+/* A person's spend is one count across teams, so no team is told it. */
+static void deliver(struct webhook_shard *own, const struct report *r)
+{
+	bool is_about_person = r->scope->place == BUDGET_USER;
+
+	if (!is_about_person || r->workspace->alerts_people)
+		deliver_to(own, webhook_of_workspace(r->workspace, WEBHOOK_ALERTS), r, true);
+	deliver_to(own, team_webhook(own, r->workspace, team_of(own, r)), r, !is_about_person);
 }
 
 /* ---- what was reached ---- */

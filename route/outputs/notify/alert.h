@@ -17,8 +17,8 @@ void alert_cluster(struct webhook_shard *own, const struct limit_shard *limits, 
 	const struct escrow_alert *alert);
 
 /* Posts an alert to the workspace's webhook, and to that of `team` unless it is empty. */
-void alert_send(struct webhook_shard *own, const struct workspace_settings *workspace, struct slice team,
-	bool is_about_person, struct slice body);
+void alert_send(
+	struct webhook_shard *own, const struct workspace_settings *workspace, struct slice team, struct slice body);
 
 /* Opens an alert's JSON object, with the members that all alerts begin with. */
 void alert_begin(struct text *json, struct shard *shard, const char *type, struct slice node, const char *workspace);

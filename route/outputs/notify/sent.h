@@ -11,7 +11,8 @@ enum { SENT_ALERTS_MAX = 200 };
 enum delivery { DELIVERY_PENDING, DELIVERY_DONE, DELIVERY_FAILED };
 
 struct sent_alert {
-	uint64_t number, at_ns; /* the time is wall time */
+	uint64_t number, at_ns;                   /* the time is wall time */
+	int later_of_workspace, later_of_webhook; /* the listed alerts that are newer */
 	enum delivery delivery;
 	struct slice body; /* padded for the JSON parser */
 	char webhook[];    /* its name: "WORKSPACE", "WORKSPACE/TEAM", or "" for the gateway's */

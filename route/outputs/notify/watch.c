@@ -135,7 +135,7 @@ static void on_report(struct letter *message)
 	if (sender->log && report->workspace)
 		log_say(sender->log, LOG_WARN, report->what, fields, sizeof(fields) / sizeof(fields[0]));
 	if (report->workspace)
-		alert_send(sender, report->workspace, slice_of_string(report->team), false, body);
+		alert_send(sender, report->workspace, slice_of_string(report->team), body);
 	else
 		webhook_send(sender, webhook_of_gateway(sender->snapshot->settings), body, NULL, NULL);
 	snapshot_give(&report->snapshot);

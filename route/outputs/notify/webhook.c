@@ -17,12 +17,18 @@
 
 enum {
 	PENDING_ALERTS_MAX = 1024, /* of a shard; a top-up needs no place, since a workspace has one at a time */
-	PENDING_ALERTS_SURE = 16,  /* of a webhook, whatever the others have */
 	NAME_BYTES = 2 * (TENANT_ID_BYTES_MAX + 1),
 	SHARES_MAX = 3,
 	TIMEOUT_S = 20,
 	PAUSES = 5,
 };
+
+/* Where a pending alert has its place. One that finds its share of the common pool full tries the reserve. */
+enum pool { POOL_COMMON, POOL_RESERVE, POOL_TESTS };
+
+/* On a shard. Anybody who may make teams can have any number of webhooks, so all those of teams have a bound too. */
+static const unsigned places_of_webhook[] = {[POOL_RESERVE] = 16, [POOL_TESTS] = 2};
+static const unsigned places_of_workspace[] = {[POOL_RESERVE] = 64, [POOL_TESTS] = 4};
 
 /* The shard's, then the courier's thread's, then the shard's again. */
 struct webhook {
@@ -40,6 +46,7 @@ struct webhook {
 	bool given_up;
 	uint64_t sent_number; /* of an alert */
 	char name[NAME_BYTES]; /* that it is signed with: "WORKSPACE", "WORKSPACE/TEAM" or "" */
+	char share[1 + NAME_BYTES]; /* its name in the tally: its pool as a digit, and then `name` */
 	char head[WEBHOOK_HEAD_BYTES], url[]; /* the body follows the URL */
 };
 
@@ -154,20 +161,21 @@ static void say(const struct webhook *hook, enum log_level level, const char *wh
 }
 
 /*
- * Names the shares that an alert counts in, the widest first, and returns their number. The webhooks of teams have a
- * room of their own, which is shared by workspace and then by team.
+ * Names the shares that an alert counts in, the widest first, and returns their number. In each pool, the webhooks of
+ * teams have a room of their own, which is shared by workspace and then by team.
  */
 static unsigned name_shares(const struct webhook *hook, struct slice names[static SHARES_MAX])
 {
-	const char *slash = strchr(hook->name, '/');
+	const char *slash = strchr(hook->share, '/');
 	unsigned count = 0;
 
 	if (hook->kind == WEBHOOK_AUTO_RELOAD)
 		return 0;
-	names[count++] = slash ? SLICE("all teams") : SLICE("all others");
+	if (hook->share[0] == '0' + POOL_COMMON)
+		names[count++] = slash ? SLICE("all teams") : SLICE("all others");
 	if (slash)
-		names[count++] = slice_of(hook->name, (size_t)(slash + 1 - hook->name));
-	names[count++] = slice_of_string(hook->name);
+		names[count++] = slice_of(hook->share, (size_t)(slash + 1 - hook->share));
+	names[count++] = slice_of_string(hook->share);
 	return count;
 }
 
@@ -179,29 +187,45 @@ static void uncount_pending(const struct webhook *hook, unsigned shares_max)
 		tally_subtract(&hook->own->alerts, names[i], 1);
 }
 
+static bool has_room(struct tally *tally, enum pool pool, const struct slice *names, unsigned count)
+{
+	uint64_t room = PENDING_ALERTS_MAX, own = tally_get(tally, names[count - 1]);
+
+	if (pool != POOL_COMMON)
+		return own < places_of_webhook[pool] && tally_get(tally, names[0]) < places_of_workspace[pool];
+	for (unsigned i = 1; i < count; i++)
+		room = share_of(room, tally_get(tally, names[i - 1]), tally_get(tally, names[i]));
+	return own < room;
+}
+
 /* False: there is no room, or no memory. */
-static bool count_pending(const struct webhook *hook)
+static bool count_in(struct webhook *hook, enum pool pool)
 {
 	struct tally *tally = &hook->own->alerts;
 	struct slice names[SHARES_MAX];
-	unsigned count = name_shares(hook, names), counted = 0;
-	uint64_t room = PENDING_ALERTS_MAX, own = 0;
+	unsigned count, counted = 0;
 
-	for (unsigned i = 1; i < count; i++) {
-		own = tally_get(tally, names[i]);
-		room = share_of(room, tally_get(tally, names[i - 1]), own);
-	}
-	if (own >= room && own >= PENDING_ALERTS_SURE) {
-		if (hook->own->log)
-			log_event(hook->own->log, LOG_WARN, "an alert was not sent: too many wait for this workspace's webhook",
-				LOG_TEXT("workspace", slice_of_string(hook->name)));
+	snprintf(hook->share, sizeof(hook->share), "%c%s", '0' + pool, hook->name);
+	count = name_shares(hook, names);
+	if (count && !has_room(tally, pool, names, count))
 		return false;
-	}
 	while (counted < count && tally_add(tally, names[counted], 1))
 		counted++;
 	if (counted < count)
 		uncount_pending(hook, counted);
 	return counted == count;
+}
+
+static bool count_pending(struct webhook *hook)
+{
+	if (hook->kind == WEBHOOK_TEST)
+		return count_in(hook, POOL_TESTS);
+	if (count_in(hook, POOL_COMMON) || count_in(hook, POOL_RESERVE))
+		return true;
+	if (hook->own->log)
+		log_event(hook->own->log, LOG_WARN, "an alert was not sent: too many wait for this workspace's webhook",
+			LOG_TEXT("workspace", slice_of_string(hook->name)));
+	return false;
 }
 
 static void on_returned(struct letter *message)

@@ -211,6 +211,15 @@ SPEC(a_call_with_a_reservation_waits_for_the_usage_until_the_shard_aborts)
 	models.aborting = false;
 }
 
+SPEC(an_attempt_says_how_its_connection_failed)
+{
+	chat("free", CHAT("first"));
+	provider_fails(0, HTTP_FAILURE_CONNECT, -EHOSTUNREACH);
+	serve(1);
+	fixture_settle();
+	assert_int_equal(storage.receipt.attempts[0].cause, CAUSE_UNREACHABLE);
+}
+
 SPEC(no_kind_of_json_passes_as_sound)
 {
 	post("/v1/audio/speech", "free", "", SPEECH);
@@ -229,6 +238,7 @@ int attempts_tests(void)
 		TEST(a_client_that_leaves_during_an_error_pays_nothing),
 		TEST(a_call_with_a_reservation_waits_for_the_usage_until_the_shard_aborts),
 		TEST(an_answer_that_cannot_be_rewritten_is_paid_for),
+		TEST(an_attempt_says_how_its_connection_failed),
 		TEST(no_kind_of_json_passes_as_sound),
 		TEST(a_slow_client_holds_back_its_provider),
 		TEST(a_failure_after_a_keep_alive_is_an_event),

@@ -1,10 +1,11 @@
 // What the webhooks of the gateway and of teams hear, and what the admin API says of an outage. One server is all providers and webhooks.
 import assert from "node:assert/strict";
-import { createHmac } from "node:crypto";
+import { createHmac, randomUUID } from "node:crypto";
 import { once } from "node:events";
 import fs from "node:fs";
 import http from "node:http";
 import { text } from "node:stream/consumers";
+import { ownClock } from "../../faults/host.mjs";
 import { admin, receiptOf } from "../support/admin.mjs";
 import { CHAT, ask, must, outcome, tokenOf } from "../support/bounds_world.mjs";
 import { issue } from "../support/certificates.mjs";
@@ -31,10 +32,10 @@ async function startOutside(port = 0) {
   return { url, posts, statuses, hook: (name) => ({ webhook_url: `${url}/hook/${name}` }), close: () => server.close().closeAllConnections() };
 }
 
-async function startAlone(build, sections) {
+async function startAlone(build, sections, env) {
   const folder = temporaryFolder(), port = await freePort(), node = { build, port };
   const config = yaml({ listen: [{ address: `127.0.0.1:${port}` }], admin: { master_key: MASTER_KEY }, data_dir: `${folder}/data`, shards: 2, ...await sections(folder, port) });
-  node.gateway = await startGateway(build, { dataDir: folder, config });
+  node.gateway = await startGateway(build, { dataDir: folder, config, env });
   return { nodes: [node], close: () => node.gateway.stop().finally(() => fs.rmSync(folder, { recursive: true, force: true })) };
 }
 
@@ -144,10 +145,32 @@ const outages = {
   },
 };
 
+async function tellsOfSinkLag({ build }) {
+  const outside = await startOutside(), clock = ownClock();
+  assert.ok(clock.env, clock.why);
+  outside.statuses.sink = 503;
+  const { nodes: [node], close } = await startAlone(build, () => ({ alerts: outside.hook("gateway"), keys: [{ name: "app", secret: KEY }],
+    receipt_sinks: { away: { url: `${outside.url}/sink` } }, models: [{ id: "m", provider: "p" }],
+    providers: [{ name: "p", kind: "openai_compatible", base_url: `${outside.url}/p`, credentials: [{ api_key: "secret" }] }] }), clock.env);
+  try {
+    await must(use({ node }, "m"));
+    assert.deepEqual(posted({ outside }, { alarm: "sink_lag" }), []);
+    clock.set(310);
+    assertSigned(await heard({ outside }, { type: "gateway.alarm", alarm: "sink_lag" }), "");
+  } finally {
+    delete outside.statuses.sink;
+    await close().finally(() => (outside.close(), clock.close()));
+  }
+}
+
+const lag = { name: "alerts about a sink", open: (build) => ({ build, close() {} }), tests: { "a receipt has waited five minutes": tellsOfSinkLag } };
+
 // A call costs 0.9 USD, which is beyond the threshold of a budget of 1 USD.
 const BUDGET = { monthly_usd: 1 };
 const spend = (world, key) => must(ask(world.nodes.at(-1), key, "POST", CHAT, chat("m", { max_tokens: 900 })));
 const make = ({ nodes: [node] }, kind, body) => must(admin(node, "POST", `/admin/${kind}`, body));
+const alarm = ({ nodes: [node] }, key, people) => Promise.all(Array.from({ length: people },
+  () => must(ask(node, key, "POST", CHAT, chat("m", { max_tokens: 900 }), { "x-user": randomUUID() }))));
 const hooksOf = (world, scope_id) => posted(world, { type: "budget.threshold", scope_id }).map(({ hook }) => hook).sort();
 
 function teamsSuite(name, start, tests) {
@@ -174,8 +197,11 @@ const everywhere = {
     await until(() => posted(world, { type: "budget.threshold" }).length >= 7, "all alerts");
     assert.deepEqual([keys[0].id, keys[1].id, "green", "u-1"].map((id) => hooksOf(world, id)),
       [["red", "workspace"], ["workspace"], ["green", "workspace"], ["blue", "workspace"]]);
-    const [person] = posted(world, { hook: "blue" });
-    assert.equal(person.text, "tollgate: a budget comes near its end (workspace default, user u-1): Zoë ??here? ?all has spent 0.9 of 1 USD monthly");
+    // A person's spend is one count across teams, so only the workspace is told it.
+    const [[whole], [person]] = ["workspace", "blue"].map((hook) => posted(world, { hook, scope_id: "u-1" }));
+    const about = "tollgate: a budget comes near its end (workspace default, user u-1): Zoë ??here? ?all";
+    assert.deepEqual([whole.text, whole.spent_usd, posted(world, { hook: "green" })[0].spent_usd], [`${about} has spent 0.9 of 1 USD monthly`, 0.9, 0.9]);
+    assert.deepEqual([person.text, Object.keys(person).filter((name) => name.endsWith("_usd"))], [`${about} has a budget of 1 USD monthly`, ["budget_usd"]]);
     assertSigned(person, "default/blue");
     assertSigned(posted(world, { hook: "workspace" })[0], "default");
   },
@@ -185,7 +211,7 @@ const everywhere = {
     await spend(world, await world.issuer.token({ sub: "u-2", groups: ["red"] }));
     await heard(world, { scope_id: "u-2" });
     const { data } = await must(admin(world.nodes[0], "GET", "/admin/alerts/sent"));
-    assert.deepEqual(data.filter((row) => row.text.includes("u-2")).map(({ team }) => team), ["red"]);
+    assert.deepEqual(data.filter((row) => row.text.includes("u-2")).map((row) => [row.team, row.text.split(": ").at(-1)]), [["red", "a budget of 1 USD monthly"]]);
     const shown = async () => [(await must(admin(world.nodes.at(-1), "GET", "/admin/alerts"))).data[0].people,
       (await must(admin(world.nodes.at(-1), "GET", "/admin/teams/green"))).alerts.webhook_url];
     await until(async () => (await shown())[0] === false, "the last node has the setting");
@@ -198,11 +224,16 @@ const everywhere = {
 const alone = teamsSuite("alerts of teams", (build, sections) => startAlone(build, () => sections), {
   ...everywhere,
 
-  async "a rejection that runs out at once is told all the same"(world) {
+  async "a rejection that runs out at once is told all the same, and lasts until the credential has served"(world) {
     const { secret } = await make(world, "keys", { name: "brief" });
     world.outside.statuses.picky = 401;
     assert.equal(outcome(await ask(world.nodes[0], secret, "POST", CHAT, chat("picky"))), "502 upstream_auth_error");
     assert.equal((await heard(world, { type: "credential.rejected" })).hook, "gateway");
+    const down = async () => (await must(admin(world.nodes[0], "GET", "/admin/status"))).deployments_down;
+    assert.deepEqual(await down(), ["picky/default/picky"]);
+    delete world.outside.statuses.picky;
+    await until(async () => (await ask(world.nodes[0], secret, "POST", CHAT, chat("picky"))).status === 200, "the credential serves");
+    await until(async () => (await down()).length === 0, "nothing is down");
   },
 
   async "a team's admin sets, tests and sees only their own webhook, which obeys the rule on private addresses"(world) {
@@ -228,8 +259,7 @@ const alone = teamsSuite("alerts of teams", (build, sections) => startAlone(buil
     world.outside.statuses.blue = "hang";
     await must(admin(node, "PATCH", "/admin/workspaces/default", { alerts: { people: false, threshold_percent: 1 }, users: { header: "x-user" } }));
     const { secret } = await make(world, "keys", { name: "crowd", team: "blue" });
-    for (let round = 0; round < 5; round++) // a team may have 454 alerts waiting
-      await Promise.all(Array.from({ length: 92 }, (_, n) => must(ask(node, secret, "POST", CHAT, chat("m", { max_tokens: 900 }), { "x-user": `${round}-${n}` }))));
+    for (let round = 0; round < 5; round++) await alarm(world, secret, 96); // a team may have 470 alerts waiting
     await until(dropped, "the share is used up");
     const key = await make(world, "keys", { name: "other", team: "red", budget: BUDGET });
     await spend(world, key.secret);
@@ -238,9 +268,34 @@ const alone = teamsSuite("alerts of teams", (build, sections) => startAlone(buil
     assert.deepEqual([data.length, data.some(({ team }) => team === "green")], [200, true]);
     assert.deepEqual(new Set(data.filter(({ team }) => team === "blue").map(({ delivered }) => delivered)), new Set([null, false]));
   },
+
+  async "further teams have a bound together, and push none of the gateway's alerts from the list"(world) {
+    const sent = async () => (await must(admin(world.nodes[0], "GET", "/admin/alerts/sent"))).data;
+    for (let n = 0; n < 20; n++) {
+      await make(world, "teams", { id: `many-${n}`, alerts: world.outside.hook("blue") });
+      await alarm(world, (await make(world, "keys", { name: "k", team: `many-${n}` })).secret, 16);
+    }
+    const key = await make(world, "keys", { name: "late", team: "red", budget: BUDGET });
+    await spend(world, key.secret);
+    await heard(world, { scope_id: key.id, hook: "workspace" });
+    await until(async () => (await sent()).some((row) => row.team === "red" && row.text.includes(key.id) && row.delivered === false), "the team's alert finds no room");
+    assert.ok((await sent()).some(({ type }) => type === "credential.rejected"));
+  },
+
+  async "few tests are under way at a time for the teams of a workspace"(world) {
+    const test = (body) => must(admin(world.nodes[0], "POST", "/admin/alerts/test", body)), errors = [];
+    const hanging = () => posted(world, { type: "test", hook: "blue" });
+    const tests = Array.from({ length: 20 }, async (_, n) => errors.push((await test({ team: `many-${n}` })).error));
+    await until(() => hanging().length + errors.length === tests.length, "each test hangs or is refused");
+    assert.ok(hanging().length >= 4 && hanging().length <= 8, `${hanging().length} on two shards`);
+    assert.deepEqual(new Set(errors), new Set(["too many tests are under way"]));
+    assert.equal((await test({ workspace: "default" })).delivered, true);
+    world.outside.close();
+    await Promise.all(tests);
+  },
 });
 
 const together = teamsSuite("alerts of teams in a cluster", (build, sections) => openCluster(build, { nodes: 2,
   config: ({ port, store }) => yaml({ listen: [{ address: `127.0.0.1:${port}` }], admin: { master_key: MASTER_KEY }, data_dir: store, shards: 1, ...sections }) }), everywhere);
 
-export const suites = [outages, alone, together];
+export const suites = [outages, lag, alone, together];
