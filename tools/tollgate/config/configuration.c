@@ -149,15 +149,23 @@ static void check_written_key(struct reading *reading, enum starter_key which, c
 	reading->failed = true;
 }
 
+static const char changed_key[] =
+	"release 0.3.0 read another key here, because it took quotes, blanks and comments as a part of it. "
+	"To keep that key, put all that follows the = in quotes of a kind that it does not contain. "
+	"For either key, begin the line with \"export \" to end this warning";
+
 /* NULL: the file does not have it. */
 static const char *supply_written_key(struct reading *reading, enum starter_key which)
 {
 	struct written_key *key = &reading->written_keys[which];
+	const bool is_first_read = !key->line;
 	char path[PATH_MAX], what[LINE_BYTES];
 	int rc = key_file_path(reading->configuration->path, path) ? key_file_read(path, which, key) : -ENOENT;
 
 	if (rc == 0) {
 		check_written_key(reading, which, path);
+		if (is_first_read && key->changed_line)
+			report(reading, (struct adapt_place){path, key->changed_line, 1}, false, changed_key);
 	} else if (rc != -ENOENT) {
 		snprintf(what, sizeof(what), "%.1024s cannot be read", path);
 		fail(reading, what, strerror(-rc));

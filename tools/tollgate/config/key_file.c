@@ -50,6 +50,8 @@ static struct slice without_comment(struct slice text)
 /* The last line counts, as in a shell. But a key that is in use must stay, so a plain NAME=value ends the search. */
 static void find_key(struct slice rest, struct slice variable, struct written_key *key)
 {
+	struct slice verbatim = SLICE_NONE; /* release 0.3.0 took all that follows the first "NAME=" */
+
 	for (unsigned line = 1; rest.size; line++) {
 		struct slice text = slice_strip(slice_cut(&rest, '\n'), "\r"), name = slice_cut(&text, '='), value;
 		struct slice word = slice_trim(name);
@@ -60,14 +62,20 @@ static void find_key(struct slice rest, struct slice variable, struct written_ke
 			word = slice_trim(slice_after(word, strlen("export")));
 		if (!text.size || !slice_equal(word, variable))
 			continue;
+		if (!verbatim.size && name.size == word.size) {
+			verbatim = text;
+			key->changed_line = line;
+		}
 		value = unquote(slice_trim(text), &quoted) ? text_slice(&quoted) : without_comment(text);
 		if (!value.size)
 			continue;
 		snprintf(key->secret, sizeof(key->secret), "%.*s", SLICE_ARGUMENTS(value));
 		key->line = line;
 		if (name.size == word.size && value.size == text.size)
-			return;
+			break;
 	}
+	if (slice_equal(verbatim, slice_of_string(key->secret)))
+		key->changed_line = 0;
 }
 
 int key_file_read(const char *path, enum starter_key which, struct written_key *key)
@@ -76,7 +84,7 @@ int key_file_read(const char *path, enum starter_key which, struct written_key *
 	struct slice content;
 	int rc;
 
-	key->line = 0;
+	*key = (struct written_key){0};
 	config_memory_init(&memory, 2 * SMALL_FILE_BYTES_MAX);
 	rc = small_file_read(path, &memory, &content);
 	if (rc == 0)

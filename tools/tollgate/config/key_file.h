@@ -15,6 +15,7 @@ bool key_file_path(const char *configuration, char path[static PATH_MAX]);
 struct written_key {
 	char secret[STARTER_KEY_BYTES]; /* a longer one is cut, and is still too long for a key */
 	unsigned line;
+	unsigned changed_line; /* from which release 0.3.0 read another key; 0: none */
 };
 
 /* 0 or -errno; -ENOENT: there is no such file, or it lacks this key. */
