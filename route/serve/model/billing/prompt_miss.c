@@ -72,11 +72,15 @@ static bool continues(const struct prompt_outline *outline, const struct turn *t
 	return turn->message_count <= outline->message_count && turn->messages == outline->starts[turn->message_count];
 }
 
-/* The latest of the turns that the prompt is closest to. */
-static struct turn closest(const struct prompt_outline *outline, const struct turns *turns)
+/*
+ * The latest of the turns that the prompt is closest to. Without a run, conversations with one greeting or example
+ * share a name. Where that name has no opening, or may have lost a turn, the prompt must continue the one it is held
+ * to.
+ */
+static struct turn closest(const struct prompt_outline *outline, const struct turns *turns, bool has_run)
 {
 	struct turn best = {0};
-	unsigned best_rank = 0;
+	unsigned best_rank = !has_run && (!outline->opening || turns->count == TURNS_KEPT);
 
 	for (const struct turn *turn = turns->list; turn < turns->list + turns->count; turn++) {
 		bool same_start = turn->tools == (uint16_t)outline->tools && turn->system == (uint16_t)outline->system;
@@ -105,7 +109,7 @@ static void find_before(const struct model_call *call, struct prompt_turn *turn)
 	if (!turns.count && outline->answer_count == 1 &&
 		call->payload.body.size - outline->later_bytes >= PROMPT_MISS_BYTES_MIN)
 		turns = recall(&of_opening);
-	turn->before = closest(outline, &turns);
+	turn->before = closest(outline, &turns, call->base.receipt.run.size > 0);
 }
 
 void prompt_miss_survey(struct model_call *call)

@@ -239,6 +239,20 @@ SPEC(a_conversation_is_known_by_key_person_run_and_first_answer)
 	}
 }
 
+SPEC(conversations_with_one_greeting_or_example_are_not_held_to_each_other)
+{
+	turn(GPT("", MODEL("Hello") USER("A")), 30000, 2400);
+	assert_int_equal(turn(GPT("", MODEL("Hello") USER("B") MODEL("Two") USER("On")), 30000, 2400), MISS_NONE);
+	assert_int_not_equal(turn(GPT("", MODEL("Hello") USER("A") MODEL("Two") USER("On")), 31000, 2400), MISS_NONE);
+
+	turn(GPT("", TWO), 2500, 0);
+	turn(GPT("", USER("Go") MODEL("One") USER("A")), 30000, 2400);
+	turn(GPT("", USER("Go") MODEL("One") USER("C")), 30000, 2400);
+	turn(GPT("", USER("Go") MODEL("One") USER("D")), 30000, 2400);
+	assert_int_equal(turn(GPT("", THREE), 30000, 2400), MISS_NONE);
+	assert_int_not_equal(turn(GPT("", FOUR), 31000, 2400), MISS_NONE);
+}
+
 SPEC(a_workspace_that_keeps_no_conversations_has_no_misses)
 {
 	turn(GPT("", TWO), 10000, 0);
@@ -276,6 +290,7 @@ int misses_tests(void)
 			"- { name: other, secret: other }\nworkspaces: [{ id: default, users: { from_body: true } }]"),
 		MISS_TEST_WITH(a_workspace_that_keeps_no_conversations_has_no_misses,
 			"workspaces: [{ id: default, retention: { conversation_store: false } }]"),
+		MISS_TEST(conversations_with_one_greeting_or_example_are_not_held_to_each_other),
 		MISS_TEST(every_byte_of_a_long_text_counts),
 	};
 
