@@ -19,6 +19,7 @@ static const struct way_name way_tiers[] = {
 	{SLICE_INIT("batch"), WAY_TIER_BATCH},
 	{SLICE_INIT("scale"), WAY_TIER_PREPAID},    /* OpenAI */
 	{SLICE_INIT("reserved"), WAY_TIER_PREPAID}, /* Bedrock */
+	{SLICE_INIT("prepaid"), WAY_TIER_PREPAID},  /* receipts */
 	{{0}, 0},
 };
 static const struct way_name way_speeds[] = {{SLICE_INIT("standard"), 0}, {{0}, 0}};

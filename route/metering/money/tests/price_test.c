@@ -166,11 +166,20 @@ static void test_worst(void **state)
 		    INT64_MAX);
 }
 
+/* A replay finds the tier again by the name in the receipt. */
+static void test_tier_names(void **state)
+{
+	(void)state;
+	for (uint16_t tier = 0; tier <= WAY_TIER_PREPAID; tier++)
+		assert_int_equal(way_tier_of(price_tier_name(&(struct price_settings){0}, tier)), tier);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_parts),
 		cmocka_unit_test(test_tier),
+		cmocka_unit_test(test_tier_names),
 		cmocka_unit_test(test_worst),
 		cmocka_unit_test(test_absurd_figures),
 	};
