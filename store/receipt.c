@@ -267,6 +267,31 @@ static void read_tier(struct decoder *d, struct slice *tier)
 		*tier = SLICE("standard");
 }
 
+/*
+ * From version 12 on, the usual reason and the empty one are each stored as the other. That saves most records as many
+ * bytes as that version added, and so a block of their hash. The text is a part of the format.
+ */
+static struct slice swap_usual_reason(struct slice reason)
+{
+	const struct slice usual = SLICE("the request named the model");
+
+	if (reason.data && !reason.size)
+		return usual;
+	return slice_equal(reason, usual) ? SLICE("") : reason;
+}
+
+static void write_reason(struct encoder *e, const struct slice *reason)
+{
+	write_cut(e, swap_usual_reason(*reason), LONG_TEXT_BYTES_MAX);
+}
+
+static void read_reason(struct decoder *d, struct slice *reason)
+{
+	read_text(d, reason);
+	if (d->version >= 12)
+		*reason = swap_usual_reason(*reason);
+}
+
 #define WRITE(since, coding, member, ...)                                                                              \
 	static_assert((since) <= RECEIPT_VERSION, "a new field raises RECEIPT_VERSION");                               \
 	write_##coding(e, &(member));
@@ -481,6 +506,7 @@ enum {
 	BYTES_agent = 1 + RECEIPT_AGENT_BYTES_MAX,
 	BYTES_text = 2 + TEXT_BYTES_MAX,
 	BYTES_long_text = 2 + LONG_TEXT_BYTES_MAX,
+	BYTES_reason = BYTES_long_text,
 	BYTES_message = 2 + MESSAGE_BYTES_MAX,
 	BYTES_error = 1 + BYTES_OF(RECEIPT_ERROR_FIELDS),
 	BYTES_facts = 2 + RECEIPT_FACTS_BYTES_MAX,

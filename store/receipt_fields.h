@@ -223,7 +223,7 @@ struct receipt {
 		"How the model was chosen, such as `direct`, `rule`, `cost_optimized` or `shadow`.") \
 	FIELD(1, text, r->requested_model, 21, "routing.requested_model", text, "The model in the request.") \
 	FIELD(1, text, r->winner, 23, "routing.winner", text, "The model that responded; null if none did.") \
-	FIELD(1, long_text, r->reason, 24, "routing.reason", text, "The reasons for the choice, in words.") \
+	FIELD(1, reason, r->reason, 24, "routing.reason", text, "The reasons for the choice, in words.") \
 	FIELD(1, text, r->bucket, 25, "routing.bucket", text, \
 		"`simple`, `standard` or `complex`; `direct` if the request was not scored.") \
 	FIELD(1, text, r->provider, 40, "execution.provider", text, "The provider that was tried last.") \
