@@ -39,6 +39,9 @@ async function assertAnswers(world, lines) {
     // A key that had all nine scopes of its release has the later ones too.
     if (target.startsWith("/admin/keys"))
       for (const key of answer.body.data ?? [answer.body]) if (key.scopes?.length === 9) key.scopes.push("files", "batches", "realtime", "rerank");
+    // The releases replayed a batch's line at the standard rates, and so found a difference without any change.
+    if (answer["body.differences"]) answer["body.differences"] = answer["body.differences"].filter(({ requested_model: model, past, what_if: replayed }) =>
+      !(model === "batched" && replayed.cost_usd === 2 * past.cost_usd));
     assertKept(now, answer, `line ${index + 1}: ${target}: answer`);
   }
 }
