@@ -83,8 +83,8 @@ async function namesOf(node, user) {
     names.push(...(await get(node, `/admin/${target}`)).json.data.filter(isHers).map(({ user_name }) => user_name));
   for (const target of ["spend?by=user", "usage?by=user", "spend/breakdown?by=user&then=key"]) {
     const [head, ...lines] = `${(await get(node, `/admin/${target}&format=csv`)).body}`.split("\r\n");
-    assert.match(head, /,user_name$/);
-    names.push(...lines.filter((line) => line.includes(`"${user}"`)).map((line) => line.match(/,"((?:[^"]|"")*)"$/)[1].replaceAll('""', '"') || undefined));
+    assert.match(head, target.includes("breakdown") ? /,user_name,cached_tokens,cache_write_tokens,prompt_cache_miss_usd$/ : /,user_name$/);
+    names.push(...lines.filter((line) => line.includes(`"${user}"`)).map((line) => line.match(/,"((?:[^"]|"")*)"(?:(?:,[\d.]+){3})?$/)[1].replaceAll('""', '"') || undefined));
   }
   return names;
 }
