@@ -216,6 +216,20 @@ static bool precedes_forfeit(const struct escrow_account *account, uint64_t node
 	return false;
 }
 
+/* A node whose machine runs under a new id announces nothing more, so its ceiling is as old as its last record. */
+static bool is_replaced(const struct gossip *gossip, uint64_t node)
+{
+	const struct gossip_member *old = gossip_member(gossip, node);
+
+	for (size_t i = 0; old && i < gossip_member_count(gossip); i++) {
+		const struct gossip_member *member = gossip_member_at(gossip, i);
+
+		if (member != old && gossip_is_live(member) && strcmp(member->is.name, old->is.name) == 0)
+			return true;
+	}
+	return false;
+}
+
 static void follow_rollback(const struct escrow_account *account, struct escrow_holder *holder)
 {
 	if (escrow_is_live(account->escrow, holder->node))
@@ -237,15 +251,20 @@ void escrow_complete_forfeits(struct escrow_account *account)
 	FOR_EACH_HOLDER (holder, account) {
 		const struct gossip_record *record;
 
+		holder->rollback.forfeited = false;
 		if (holder->rollback.at_ms)
 			follow_rollback(account, holder);
-		if (!holder->forfeited || holder->forfeited >= escrow_version(holder) || holder == &account->own ||
-			holder->borrowed > holder->row.received || escrow_unseen_mints(holder) ||
-			escrow_is_live(escrow, holder->node))
+		if (!holder->forfeited || holder->forfeited == escrow_version(holder) || holder == &account->own ||
+			holder->borrowed > holder->row.received || escrow_is_live(escrow, holder->node))
 			continue;
 		record = gossip_get(
 			escrow->gossip, RECORD_CLASS_RIGHTS, escrow_id_write(&account->terms.id, id), holder->node);
-		if (record && precedes_forfeit(account, holder->node, record->hlc))
+		if (!record || !precedes_forfeit(account, holder->node, record->hlc))
+			continue;
+		if (escrow_unseen_mints(
+			    holder)) /* the node that forfeited may have had the row from before a rollback */
+			holder->rollback.forfeited |= is_replaced(escrow->gossip, holder->node);
+		else if (holder->forfeited < escrow_version(holder))
 			account->dirty |= escrow_merge_entry(account, &account->own,
 				&(struct escrow_entry){.node = holder->node, .forfeited = escrow_version(holder)});
 	}
