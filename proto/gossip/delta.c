@@ -221,6 +221,11 @@ static void advance(struct gossip *gossip, struct gossip_log *log, uint64_t lo, 
 	gossip_save_head(gossip, log, log->head.have);
 }
 
+uint64_t gossip_next_own_seq(const struct gossip *gossip, const struct gossip_peer *peer)
+{
+	return MAX(peer->returned_seq + 1, gossip->own.lost_from);
+}
+
 void gossip_on_delta(struct gossip *gossip, const struct arrival *from, struct unpacker *body)
 {
 	struct gossip_log *log = gossip_take_log(gossip, body);
@@ -243,6 +248,9 @@ void gossip_on_delta(struct gossip *gossip, const struct arrival *from, struct u
 	if ((flags & DELTA_MORE) && !duplicate)
 		gossip_ask(gossip, from->peer, log, record.seq + 1);
 	if (log->own) {
+		if (lo > gossip_next_own_seq(gossip, from->peer)) /* an earlier datagram is missing */
+			return;
+		from->peer->returned_seq = MAX(from->peer->returned_seq, MAX(hi, record.seq));
 		from->peer->returned |= (flags & DELTA_LAST) != 0;
 		return;
 	}

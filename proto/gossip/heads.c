@@ -235,7 +235,7 @@ static void ask_for_own(struct gossip *gossip, const struct gossip_group *group)
 {
 	FOR_OTHERS (peer, gossip)
 		if (peer->member.wan == group->wan && owes_records(peer))
-			gossip_ask(gossip, peer, gossip->own.log, gossip->own.lost_from);
+			gossip_ask(gossip, peer, gossip->own.log, gossip_next_own_seq(gossip, peer));
 }
 
 /* Members take turns. Random partners can miss the only holder of a record for many rounds. */

@@ -74,9 +74,10 @@ struct gossip_peer {
 	bool probed;              /* in this round */
 	uint64_t new_until_ns;    /* until then it may still be joining */
 	uint64_t ping_rate_ns, table_rate_ns, clone_rate_ns, send_rate_ns;
-	int64_t clock_ms;   /* its wall clock minus our monotonic clock; valid once heard */
-	uint64_t confirmed; /* the highest seq of our durable log that it acknowledged */
-	bool returned;      /* The peer has returned the records that we had lost. */
+	int64_t clock_ms;      /* its wall clock minus our monotonic clock; valid once heard */
+	uint64_t confirmed;    /* the highest seq of our durable log that it acknowledged */
+	bool returned;         /* The peer has returned the records that we had lost. */
+	uint64_t returned_seq; /* It has done so up to here, without a gap. */
 	struct {
 		const struct gossip_log *log;
 		uint64_t from_seq, until_ns;
@@ -358,6 +359,7 @@ void gossip_follow_horizon(struct gossip *gossip, uint32_t horizon_s);
 void gossip_push_urgent(struct gossip *gossip);
 void gossip_push_tick(struct gossip *gossip, const struct gossip_group *group);
 void gossip_send_acks(struct gossip *gossip);
+uint64_t gossip_next_own_seq(const struct gossip *gossip, const struct gossip_peer *peer); /* that it has to return */
 
 /* heads.c */
 void gossip_ask(struct gossip *gossip, struct gossip_peer *peer, const struct gossip_log *log, uint64_t from_seq);

@@ -388,6 +388,36 @@ static void catching_up_includes_own_records_that_the_disk_has_lost(void **state
 	assert_start_catches_up(cores, 2);
 }
 
+/* The records fill several datagrams, of which the last may arrive alone. */
+static void own_records_have_returned_only_when_none_is_missing(void **state)
+{
+	struct core *cores = joined(state, 2, 1);
+	struct network *network = *state;
+	char ids[10][6], value[300] = {0};
+
+	for (int round = 0; round < 20; round++) {
+		size_t backup = cores->saved_count;
+
+		for (int i = 0; i < 10; i++) {
+			snprintf(ids[i], sizeof(ids[i]), "%02d-%d", round, i);
+			core_write(cores, (struct gossip_record){.class = CLASS_DURABLE,
+						  .id = slice_of_string(ids[i]),
+						  .value = slice_of(value, sizeof(value))});
+		}
+		run_ms(state, 5000);
+		core_crash(cores, 0);
+		core_truncate_disk(cores, backup);
+		network->loss = SIM_ALWAYS / 4;
+		core_start(cores);
+		while (!gossip_has_own_records(cores->gossip))
+			sim_step(network->sim);
+		for (int i = 0; i < 10; i++)
+			assert_non_null(gossip_first(cores->gossip, CLASS_DURABLE, slice_of_string(ids[i])));
+		network->loss = 0;
+		run_ms(state, 5000);
+	}
+}
+
 /* One regular round of HEADS finds it, and hurried ones do the rest. */
 static void a_record_that_one_member_holds_reaches_all_in_twenty_seconds(void **state)
 {
@@ -464,6 +494,7 @@ int main(void)
 		TEST(catching_up_ignores_heads_from_before_it_began),
 		TEST(catching_up_goes_around_a_member_whose_frames_are_lost),
 		TEST(catching_up_includes_own_records_that_the_disk_has_lost),
+		TEST(own_records_have_returned_only_when_none_is_missing),
 		TEST(a_record_that_one_member_holds_reaches_all_in_twenty_seconds),
 		TEST(soft_records_keep_their_order_region_and_lifetime),
 		TEST(bridges_carry_records_between_regions),
