@@ -37,7 +37,8 @@ struct run {
 	struct majority_state before; /* their death */
 	struct {
 		uint64_t origin, seq;
-	} stored[MACHINES_MAX]; /* what a majority had of each node's log when the voters last changed */
+	} stored[MACHINES_MAX];           /* what a majority had of each node's log when the voters last changed */
+	struct majority_voters caught_up; /* the voters that have done so since then */
 };
 
 static struct majority *majority_at(const struct machine *machine)
@@ -76,6 +77,8 @@ static void check_stored(struct run *run)
 {
 	const struct majority_voters *voters = &run->latest.voters;
 
+	if (voters->count && run->caught_up.count < majority_of(voters->count))
+		broken(run->world->sim, "P11 one majority", "the voters change before most of them have caught up");
 	for (unsigned i = 0; i < MACHINES_MAX && voters->count; i++) {
 		unsigned lacking = 0;
 
@@ -119,6 +122,7 @@ static void check_decision(struct run *run, const struct machine *machine)
 	if (majority->state.voters_since > run->latest.voters_since) {
 		check_stored(run);
 		note_stored(run);
+		run->caught_up.count = 0;
 	}
 	if (number > run->latest.number) {
 		run->latest = majority->state;
@@ -204,6 +208,9 @@ static void after_step(struct world *world)
 
 		if (run->seen[machine->index].number != majority->state.number)
 			check_decision(run, machine);
+		if (majority->own.settled == run->latest.voters_since &&
+			majority_voters_have(&run->latest.voters, majority->self))
+			majority_voters_add(&run->caught_up, majority->self);
 		note_proposal(run, majority);
 		aim_at_vote(run, machine);
 		run->seen[machine->index].number = majority->state.number;

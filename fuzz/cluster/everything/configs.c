@@ -142,13 +142,13 @@ static bool had_rival(const struct config_edits *edits, unsigned change, uint64_
 	return served & ~edits->confirmed & ~edits->versions[change] & ((1u << change) - 1);
 }
 
-/* A rolled-back voter answers for its old id until a member tells it of what it has forgotten. */
+/* A rolled-back voter answers for its old id until a member tells it of the changes that it has forgotten. */
 static bool majorities_overlap(struct history *history)
 {
 	const struct site *source = history->accident.source;
 
 	return history->world->seed_count > 1 && !operator_may_lack_majority(history) &&
-	       !(source && source->rolled_back);
+	       !(source && source->rolled_back && source->config.stamp.id != history->accident.config.stamp.id);
 }
 
 void configs_judge(struct history *history)

@@ -88,11 +88,6 @@ static int64_t most_counted_nusd(const struct order *order)
 	return (1 + may_count_twice) * most_booked_nusd(order);
 }
 
-static bool ran_unaware(const struct history *history)
-{
-	return history->accident.source && history->accident.source->ran_unaware;
-}
-
 /* A batch that no majority has stored is refused after it has reserved, and its node's block shrinks only later. */
 static bool was_refused_before_power_cut(const struct order *order)
 {
@@ -572,8 +567,6 @@ void judge_the_rest(struct history *history, enum payer payer)
 			served(SERVED_REST);
 			break;
 		}
-		if (ask->status == 503 && ran_unaware(history) && now_ns(history) > until_ns)
-			break;
 		if (now_ns(history) > until_ns)
 			wrong_answer(ask, P7, payer_names[payer]);
 		world_run(history->world, 2 * NS_PER_S);
@@ -622,7 +615,8 @@ static int64_t most_announced_nusd(struct history *history, enum payer payer)
 	FOR_EACH_SITE (site, history)
 		FOR_EACH_ORDER (order, history)
 			if (site->state == SITE_DESTROYED && order->payer == payer && order->site != site &&
-				order->first->status == 503 && order->first->sent_ns > site->heard_ns + SPREAD_NS &&
+				!order->overreaches && order->first->status == 503 &&
+				order->first->sent_ns > site->heard_ns + SPREAD_NS &&
 				order->first->sent_ns < site->destroyed_ns)
 				nusd = MAX(nusd, price_nusd(PROMPT_BYTES_MAX, order->max_tokens));
 	return nusd;
@@ -688,10 +682,20 @@ static bool needs_operator(struct history *history)
 }
 
 /* A voter that has stopped cleanly raises no alarm, and the status shows it as stopped. */
+static bool shows_stopped_voter(struct machine *machine)
+{
+	struct slice status = bytes_slice(&get(machine, "/admin/cluster")->body), member;
+
+	for (unsigned i = 0; (member = look_item(look_member(status, "members"), i)).size; i++)
+		if (slice_equal(look_member(member, "stopped"), SLICE("true")) &&
+			slice_contains(look_member(status, "voters"), look_member(member, "id")))
+			return true;
+	return false;
+}
+
 static bool is_alarmed(struct machine *machine)
 {
-	return slice_contains(bytes_slice(&get(machine, "/admin/cluster")->body), SLICE("\"stopped\":true")) ||
-	       operator_sees_alarm(machine, SLICE("voter_dead")) ||
+	return shows_stopped_voter(machine) || operator_sees_alarm(machine, SLICE("voter_dead")) ||
 	       operator_sees_alarm(machine, SLICE("voters_missing")) ||
 	       operator_sees_alarm(machine, SLICE("majority_lost"));
 }
