@@ -277,6 +277,9 @@ static enum misdeed draw_misdeed(struct client *client, const struct call *call,
 		return chance(s, 16384) ? MISDEED_LEAVE_AT_BYTES : MISDEED_LEAVE_LATER;
 	if (call_is_stream(call) && s->terms.flood && chance(s, 32768))
 		return MISDEED_READ_SLOWLY;
+	/* Their upstream answers soon, so few would otherwise leave while it has the request. */
+	if ((call->kind == CALL_HTTP_GET || call->kind == CALL_HTTP_POST) && chance(s, 16384))
+		return MISDEED_LEAVE_LATER;
 	if (!chance(s, s->terms.mischief))
 		return MISDEED_NONE;
 	misdeed = (enum misdeed)pick(s, MISDEED_NONE + 1, MISDEEDS - 1);

@@ -221,6 +221,15 @@ static bool no_exchange_is_lost(struct scenario *s, struct gate *gate, char *how
 	return true;
 }
 
+/* A response that the provider began and the gateway refused is on its session's receipt, which is written last. */
+static bool may_be_on_lost_receipt(const struct scenario *s, const struct call *call)
+{
+	const struct call *session = call->kind == CALL_REALTIME_SPEECH ? book_call(&s->book, call->parent) : NULL;
+
+	return session && !session->receipt_count && !invariants_work_has_receipt(s, session) &&
+	       (s->was_full || s->terms.scarce_money || s->terms.calls_at_once);
+}
+
 static bool answers_have_receipts(struct scenario *s, struct gate *gate, char *how, size_t how_bytes)
 {
 	(void)gate;
@@ -228,7 +237,7 @@ static bool answers_have_receipts(struct scenario *s, struct gate *gate, char *h
 		const struct call *call = &s->book.calls[i];
 
 		if (call->receipt_count || !call->decided || call->outcome != OUTCOME_WHOLE ||
-			!invariants_receipt_due(s, call))
+			!invariants_receipt_due(s, call) || may_be_on_lost_receipt(s, call))
 			continue;
 		snprintf(how, how_bytes, "call %u (%s) was answered with %u, and has no receipt", call->id,
 			call_kind_name(call->kind), call->status);

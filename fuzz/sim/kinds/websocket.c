@@ -4,6 +4,8 @@
  */
 #include "fuzz/sim/kinds/kind.h"
 
+#include "fuzz/sim/bill.h"
+#include "fuzz/sim/invoice.h"
 #include "fuzz/sim/look.h"
 
 static struct call *add_call(struct scenario *s)
@@ -67,10 +69,12 @@ static bool read_message(struct scenario *s, struct call *call, struct answer *a
 
 /*
  * All receipts of a socket have the handshake's tags, and come in the order of its turns. A refused turn may have none.
- * Its client knows its id, unless it has gone; then the turns that reached a provider come first.
+ * Its client knows its id, unless it has gone; then the turns that reached a provider come first, though not a billed
+ * one for a receipt that costs nothing.
  */
 static struct call *find_billed(struct scenario *s, struct call *socket, const struct receipt *receipt)
 {
+	bool is_free = !bill_cost_nusd(receipt) && !receipt->cost_incomplete;
 	struct call *unnamed = NULL;
 
 	if (kind_names_request(socket, receipt) || (socket->status != 101 && receipt->status >= 400))
@@ -83,7 +87,8 @@ static struct call *find_billed(struct scenario *s, struct call *socket, const s
 		if (kind_names_request(turn, receipt))
 			return turn;
 		if (!turn->request_id[0] && !turn->receipt_count &&
-			(!unnamed || (turn->attempt_count && !unnamed->attempt_count && !unnamed->status)))
+			(!unnamed || (turn->attempt_count && !unnamed->attempt_count && !unnamed->status &&
+					     !(is_free && invoice_call_nusd(s, turn)))))
 			unnamed = turn;
 	}
 	if (!unnamed)
