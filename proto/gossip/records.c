@@ -276,8 +276,14 @@ static enum applied recover(struct gossip *gossip, const struct gossip_record *f
 	row = write_own(gossip, record);
 	if (!row)
 		return APPLIED_REFUSED;
+	gossip->had_lost_records = true;
 	gossip_tell_changed(gossip, row, ours);
 	return APPLIED_NEW;
+}
+
+bool gossip_had_lost_records(const struct gossip *gossip)
+{
+	return gossip->had_lost_records;
 }
 
 /* A node that was rolled back may use a seq again, and be gone before it has mended that. */

@@ -62,6 +62,7 @@ bool gossip_confirmed(const struct gossip *gossip, uint64_t member, uint64_t seq
 bool gossip_recovered(const struct gossip *gossip);
 /* Whether a peer has returned them, also after those 3 s, or this node knows no other member. */
 bool gossip_has_own_records(const struct gossip *gossip);
+bool gossip_had_lost_records(const struct gossip *gossip); /* a peer has returned one that this node lacked */
 /* Whether this node holds the durable records that its first peer had, or has found no peer for 3 s. */
 bool gossip_caught_up(const struct gossip *gossip);
 /* Fetches each member's current durable records, skipping members silent for 3 s. Calls progress() when done. */

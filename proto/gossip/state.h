@@ -186,6 +186,7 @@ struct gossip {
 	struct gossip_counters counters;
 	uint64_t now_ns, started_ns, alarm_rate_ns[GOSSIP_ALARMS];
 	bool started, cloned, shut_out, bridged, recovered, caught_up, heads_seen, knows_members, progressed;
+	bool had_lost_records;
 
 	struct gossip_key keys[GOSSIP_KEYS_MAX];
 	uint64_t packet_seq;

@@ -300,6 +300,7 @@ int cluster_gossip_open(struct cluster *cluster)
 		return -ENOMEM;
 	cluster_stops_open(cluster);
 	cluster_bookings_open(cluster);
+	cluster->is_unknown = cluster_origin(cluster) == REPLICA_RESTORED_MEMBER;
 	metric_set(&cluster->views.heard_ns, cluster_now_ns(cluster));
 	cluster_views_refresh(cluster);
 	return cluster->views.newest ? 0 : -ENOMEM;

@@ -54,6 +54,7 @@ void cluster_add_user(struct cluster *cluster, const struct cluster_user *user);
 struct shard *cluster_thread(struct cluster *cluster);
 bool cluster_speaks(const struct cluster *cluster);     /* between the users' `start` and the end of their `stop` */
 bool cluster_is_joining(const struct cluster *cluster); /* it may not know all members yet */
+bool cluster_is_unknown(const struct cluster *cluster); /* it is restored, and no member may know of it yet */
 
 /* The rest is for the cluster's thread. */
 

@@ -120,6 +120,7 @@ struct cluster {
 	struct cluster_alarm_times alarm_times[CLUSTER_ALARMS];
 	atomic_bool awaits_config;
 	atomic_bool has_joined; /* see cluster_is_joining() */
+	atomic_bool is_unknown; /* see cluster_is_unknown() */
 
 	struct sockaddr_storage bound;
 	struct cluster_sockets sockets;

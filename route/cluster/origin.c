@@ -21,12 +21,18 @@ enum replica_origin cluster_origin(const struct cluster *cluster)
 	return cluster_identity(cluster)->origin;
 }
 
+bool cluster_is_unknown(const struct cluster *cluster)
+{
+	return cluster->is_unknown;
+}
+
 void cluster_settle_origin(struct cluster *cluster, uint64_t restored_from)
 {
 	bool is_restored = cluster_origin(cluster) != REPLICA_JOINING;
 
 	assert_on_shard(&cluster->shard);
 	replica_settle_origin(cluster->storage.replica, restored_from);
+	cluster->is_unknown = false;
 	if (!restored_from && is_restored)
 		cluster_say(cluster, LOG_WARN, "a restored store joins, and its receipts count as new spend",
 			LOG_TEXT(

@@ -96,6 +96,8 @@ static void attach_anew(struct escrow_account *account)
 	account->has_seen_lost = true;
 	settled = escrow_add(used, account->seen_lost);
 	inherit(account);
+	if (account->escrow->settings.restored_from) /* each start also holds the batches that the old node keeps */
+		holds = escrow_min(holds, escrow_earlier_holds(account));
 	block = escrow_max(block - holds, escrow_min(block, row->spent));
 	meter->share->offset = escrow_max(block - settled, -row->inherited);
 	meter->share->attached = true;

@@ -21,6 +21,7 @@ enum {
 struct own_hold {
 	struct list unwritten;
 	struct escrow_hold hold;
+	int64_t earlier_nusd; /* what this node's record had before */
 };
 
 /* ---- records ---- */
@@ -333,12 +334,21 @@ static void plan_write(struct escrow *escrow, struct own_hold *own)
 	escrow_wake(escrow);
 }
 
+static int64_t recorded_nusd(const struct escrow *escrow, uint64_t name)
+{
+	const struct gossip_record *record = gossip_get(escrow->gossip, RECORD_CLASS_HOLD, HOLD_ID(name), escrow->self);
+	struct escrow_hold hold;
+
+	return record && read_hold(record, &hold) ? hold.nusd : 0;
+}
+
 void escrow_set_hold(struct escrow *escrow, const struct escrow_hold *hold)
 {
 	struct own_hold *own = trie_get(&escrow->holds.own, HOLD_ID(hold->name));
 
 	if (!own && (own = malloc(sizeof(*own)))) {
 		list_init(&own->unwritten);
+		own->earlier_nusd = recorded_nusd(escrow, hold->name);
 		own = trie_put(&escrow->holds.own, HOLD_ID(hold->name), own, free_own) ? own : NULL;
 	}
 	escrow->broken |= !own;
@@ -356,6 +366,13 @@ int64_t escrow_own_hold_floor(const struct escrow_account *account)
 	if (!own || id->kind >= ESCROW_BALANCE || own->hold.windows[id->kind].first_day != id->first_day)
 		return 0;
 	return escrow_add(own->hold.windows[id->kind].used_nusd, own->hold.nusd);
+}
+
+int64_t escrow_earlier_holds(const struct escrow_account *account)
+{
+	const struct own_hold *own = trie_get(&account->escrow->holds.own, HOLD_ID(account->terms.id.name));
+
+	return own ? own->earlier_nusd : recorded_nusd(account->escrow, account->terms.id.name);
 }
 
 void escrow_write_holds(struct escrow *escrow)

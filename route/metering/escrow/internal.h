@@ -132,6 +132,7 @@ void escrow_read_holds(struct escrow_account *account);                         
 bool escrow_has_caught_up(struct escrow *escrow, struct escrow_workspace *workspace); /* since it became the home */
 /* What this process has told of its holds in the account's window, plus what the meter had booked by then. */
 int64_t escrow_own_hold_floor(const struct escrow_account *account);
+int64_t escrow_earlier_holds(const struct escrow_account *account); /* that this node had told of before its start */
 void escrow_write_holds(struct escrow *escrow);
 void escrow_finish_hold_waits(struct escrow *escrow);
 bool escrow_forfeit_holds(struct escrow *escrow, uint64_t node, uint64_t workspace); /* false: out of memory */

@@ -302,9 +302,13 @@ void totals_publish_tick(struct totals *totals)
 {
 	struct publisher *publisher = &totals->publisher;
 	const struct node_record *own = &totals->nodes[0].is;
+	const struct gossip *gossip = cluster_gossip(totals->cluster);
 	uint64_t receipts = store_counts(totals->store).receipts;
 
-	if (gossip_is_shut_out(cluster_gossip(totals->cluster))) /* by a start that this store does not know of */
+	if (gossip_is_shut_out(gossip)) /* by a start that this store does not know of */
+		totals_note_rollback(totals);
+	/* A node that was busy in its snapshot may have gone on serving without another record of its totals. */
+	if (!publisher->looked && own->unsent_until_s && gossip_had_lost_records(gossip))
 		totals_note_rollback(totals);
 	admit_calls_after_rollback(totals);
 	if (publisher->working || !may_write(totals))

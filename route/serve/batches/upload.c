@@ -1,6 +1,8 @@
 /* An uploaded form. It is read strictly, and all but a batch's lines reaches the provider as it came. See intake.h. */
 #include "route/serve/batches/intake.h"
 
+#include "route/cluster/cluster.h"
+
 #include <sys/param.h>
 
 enum { FIELDS_BYTES_MAX = 8192 }; /* before the file, and behind it */
@@ -180,6 +182,13 @@ static enum call_step take_file(struct object_call *call)
 
 enum call_step upload_finish(struct object_call *call)
 {
+	const struct cluster *cluster = call->base.request->worker->services->cluster;
+
+	/* The other nodes would not ask this one for the file, and tell its client that there is none. */
+	if (CONFIG(CLUSTER) && cluster && cluster_is_unknown(cluster))
+		return call_fail(&call->base,
+			api_error_overloaded(SLICE("node_unanswered"),
+				SLICE("This node was restored, and takes no file until it has reached its cluster.")));
 	call->then = take_file;
 	if (!transfer_write(&call->transfer, text_slice(&call->intake->form.tail)) ||
 		!transfer_end_body(&call->transfer))
