@@ -234,7 +234,7 @@ static void fuzz_passing(struct room *room, const struct chat_dialect *dialect, 
 
 	json_edits_init(&edits);
 	err = fit_passthrough(&fit, dialect == &chat_responses ? API_RESPONSES : api, &(struct api_request){0}, &edits);
-	assert(err == 0);
+	assert(err == 0 || err == FIT_NEEDS_TRANSLATION);
 	assert(edits.full || chat_is_object(json_edited_copy(&edits, json_document(room->parser), &room->arena)));
 }
 

@@ -60,8 +60,15 @@ bool json_integer(
 	const struct json_parser *p, json_ref value, int64_t *integer); /* also 3.0; false unless an int64_t holds it */
 bool json_number(const struct json_parser *p, json_ref value, double *number);
 
+/* Whether all escapes in [from, end) are right. No escape is under way at `from`. */
+bool json_check_escapes(const char *from, const char *end);
+
+/* Writes the text of `string`, whose escapes are right, to `text`, which has as much room. Its size. */
+size_t json_unescape(struct slice string, char *text);
+
 /* Member of an object by unescaped key; JSON_NONE when absent or not an object. */
 json_ref json_member(const struct json_parser *p, json_ref object, struct slice key);
+json_ref json_follow(const struct json_parser *p, json_ref container, struct slice token); /* one step of RFC 6901 */
 
 /* How many members, at any depth, repeat the unescaped key of an earlier one in their object; or -ENOMEM. */
 int json_find_repeats(struct json_parser *p);

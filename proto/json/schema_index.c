@@ -192,33 +192,11 @@ static const struct schema_place *find(
 	return found;
 }
 
-static json_ref part_of(const struct json_parser *json, json_ref container, struct slice token)
-{
-	char memory[URI_BYTES_MAX];
-	struct text name = text_over(memory, sizeof(memory));
-	json_ref item;
-	uint64_t number;
-
-	if (json_type(json, container) == JSON_ARRAY) {
-		item = slice_decimal(token, 9, &number) ? json_first(json, container) : JSON_NONE;
-		for (; item != JSON_NONE && number; number--)
-			item = json_next(json, item);
-		return item;
-	}
-	for (size_t i = 0; i < token.size; i++)
-		if (token.data[i] == '~' && i + 1 < token.size &&
-			(token.data[i + 1] == '0' || token.data[i + 1] == '1'))
-			text_char(&name, token.data[++i] == '0' ? '~' : '/');
-		else
-			text_char(&name, token.data[i]);
-	return json_member(json, container, text_slice(&name));
-}
-
 /* RFC 6901. The pointer begins with a slash. */
 static json_ref follow(const struct json_parser *json, json_ref at, struct slice pointer)
 {
 	for (pointer = slice_after(pointer, 1); at != JSON_NONE && pointer.data;)
-		at = part_of(json, at, slice_cut(&pointer, '/'));
+		at = json_follow(json, at, slice_cut(&pointer, '/'));
 	return at;
 }
 

@@ -5,6 +5,8 @@
  */
 #include "proto/json/view.h"
 
+#include "core/text.h"
+
 #include "core/heap.h"
 #include "core/held_bytes.h"
 #include "core/poison.h"
@@ -412,6 +414,29 @@ json_ref json_member(const struct json_parser *p, json_ref object, struct slice 
 			return v;
 	}
 	return JSON_NONE;
+}
+
+json_ref json_follow(const struct json_parser *p, json_ref container, struct slice token)
+{
+	enum { NAME_BYTES_MAX = 2048 };
+	char memory[NAME_BYTES_MAX];
+	struct text name = text_over(memory, sizeof(memory));
+	json_ref item;
+	uint64_t number;
+
+	if (json_type(p, container) == JSON_ARRAY) {
+		item = slice_decimal(token, 9, &number) ? json_first(p, container) : JSON_NONE;
+		for (; item != JSON_NONE && number; number--)
+			item = json_next(p, item);
+		return item;
+	}
+	for (size_t i = 0; i < token.size; i++)
+		if (token.data[i] == '~' && i + 1 < token.size &&
+			(token.data[i + 1] == '0' || token.data[i + 1] == '1'))
+			text_char(&name, token.data[++i] == '0' ? '~' : '/');
+		else
+			text_char(&name, token.data[i]);
+	return json_member(p, container, text_slice(&name));
 }
 
 uint32_t json_count(const struct json_parser *p, json_ref container)

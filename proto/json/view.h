@@ -55,13 +55,7 @@ struct json_parser {
  */
 int json_build(struct json_parser *p);
 
-/* Whether all escapes in [from, end) are right. No escape is under way at `from`. */
-bool json_check_escapes(const char *from, const char *end);
-
-/* Writes the text of `string`, whose escapes are right, to `text`, which has as much room. Its size. */
-size_t json_unescape(struct slice string, char *text);
-
-/* The same two without vector code. */
+/* json_check_escapes() and json_unescape() without vector code. */
 bool json_check_escapes_plain(const char *from, const char *end);
 size_t json_unescape_plain(struct slice string, char *text);
 

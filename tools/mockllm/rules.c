@@ -187,6 +187,22 @@ static bool check_table(struct mock_connection *c, const struct json_parser *p, 
 	return true;
 }
 
+static bool check_schemas(struct mock_connection *c, const struct json_parser *p)
+{
+	uint64_t api = UINT64_C(1) << c->request.path;
+	const char *fault = NULL, *code = NULL;
+
+	if (api & (API(MESSAGES) | API(BEDROCK))) {
+		fault = mock_claude_schemas_fault(p);
+	} else if (api & RESPONSES || (api & OPENAI_CHATS && mock_model_is(&c->request, GPT))) {
+		fault = mock_openai_schemas_fault(p);
+		code = "invalid_json_schema";
+	}
+	if (fault)
+		mock_answer_error(c, 400, slice_of_string(fault), NULL, code);
+	return !fault;
+}
+
 bool mock_rules_check(struct mock_connection *c, const struct json_parser *p)
 {
 	const struct mock_request *r = &c->request;
@@ -202,5 +218,5 @@ bool mock_rules_check(struct mock_connection *c, const struct json_parser *p)
 		if (!check_table(c, p, table))
 			return false;
 	}
-	return true;
+	return check_schemas(c, p);
 }

@@ -56,6 +56,10 @@ extern const struct mock_rule mock_chat_rules[], mock_chat_tool_rules[], mock_ca
 /* Whether the model's name, with a dash appended, contains one of "a|b": "gpt-5-" is gpt-5 and not gpt-5.1. */
 bool mock_model_is(const struct mock_request *r, const char *models);
 
+/* rules_schemas.c: why the strict schemas of a request are refused; NULL: they are not. */
+const char *mock_claude_schemas_fault(const struct json_parser *p);
+const char *mock_openai_schemas_fault(const struct json_parser *p);
+
 /* Returns false after responding with the refusal of the first rule that is broken. */
 bool mock_rules_check(struct mock_connection *c, const struct json_parser *p);
 

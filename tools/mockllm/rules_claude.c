@@ -18,6 +18,8 @@
 		.says = "%p: For 'object' type, 'additionalProperties' must be explicitly set to false"
 #define UNSUPPORTED .says = "%p: property '%k' is not supported"
 #define FEW_ITEMS RANGE(0, 1), .says = "%p: For 'array' type, 'minItems' values other than 0 or 1 are not supported"
+#define NO_CHOICE .says = "%p: input_schema does not support oneOf, allOf, or anyOf at the top level"
+#define PROPERTY_KEY has_odd_key, .says = "%p: Property keys should match pattern '^[a-zA-Z0-9_.-]{1,64}$'"
 #define PICTURE                                                                                                        \
 	ONE_OF("image/jpeg|image/png|image/gif|image/webp"),                                                           \
 		.says = "%p: Input should be 'image/jpeg', 'image/png', 'image/gif' or 'image/webp'"
@@ -59,6 +61,13 @@ static bool ends_in_space(const struct mock_check *check, json_ref value)
 	struct slice text = mock_text(check->p, value);
 
 	return text.size && isspace((unsigned char)text.data[text.size - 1]);
+}
+
+static bool has_odd_key(const struct mock_check *check, json_ref value)
+{
+	struct slice key = json_key(check->p, value);
+
+	return !key.size || key.size > 64 || !slice_is_alnum_or(key, "_.-");
 }
 
 static bool reaches_limit(const struct mock_check *check, json_ref value)
@@ -230,6 +239,8 @@ const struct mock_rule mock_anthropic_rules[] = {
 		.says = "%p: Tools with defer_loading cannot use prompt caching."},
 	{"tools.*.name", NAME("_-", 128), .says = "%p: String should match pattern '^[a-zA-Z0-9_-]{1,128}$'"},
 	{"tools.*.name", UNIQUE, .says = "tools: Tool names must be unique."},
+	{"tools.*.input_schema.oneOf|allOf|anyOf", NO_CHOICE},
+	{"tools.*.input_schema.properties.*", PROPERTY_KEY},
 	{"tool_choice.name", AMONG("tools.*.name"), .says = "Tool '%v' not found in provided tools"},
 	{"tool_choice.?type=any|tool", .when = "thinking.?type=enabled", FORCED_THINKING},
 	{"output_config.format.schema.**.?type=object", CLOSED},
@@ -316,6 +327,8 @@ const struct mock_rule mock_bedrock_claude_rules[] = {
 		.says = "output_config.format.schema: constraints of numbers, strings and arrays are not supported"},
 	{"toolConfig.tools.*.toolSpec.?strict=true.inputSchema.json.**.?type=object", CLOSED},
 	{"toolConfig.tools.*.toolSpec.?strict=true.inputSchema.json.**." CONSTRAINTS, UNSUPPORTED},
+	{"toolConfig.tools.*.toolSpec.inputSchema.json.oneOf|allOf|anyOf", NO_CHOICE},
+	{"toolConfig.tools.*.toolSpec.inputSchema.json.properties.*", PROPERTY_KEY},
 	{"inferenceConfig.temperature", RANGE(1, 1), DEPRECATED},
 	{"inferenceConfig.topP", RANGE(0.99, 1), .models = MOCK_CLAUDE_SINCE_4_7,
 		.says = "`top_p` is deprecated for this model."},

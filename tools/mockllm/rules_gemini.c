@@ -30,6 +30,11 @@ static bool has_more_than_reference(const struct mock_check *check, json_ref sch
 	return false;
 }
 
+static bool is_list(const struct mock_check *check, json_ref value)
+{
+	return json_type(check->p, value) == JSON_ARRAY;
+}
+
 struct schema {
 	const struct json_parser *p;
 	json_ref root;
@@ -54,6 +59,19 @@ static bool has_unknown_reference(const struct mock_check *check, json_ref root)
 	       JSON_NONE;
 }
 
+/* In a function's response, `$ref` names one of the response's media parts. */
+static bool refers_to_no_part(const struct mock_check *check, json_ref value)
+{
+	const struct json_parser *p = check->p;
+
+	if (mock_find(p, value, "$ref") != JSON_NONE)
+		return true;
+	for (json_ref v = json_first(p, value); v != JSON_NONE; v = json_next(p, v))
+		if (refers_to_no_part(check, v))
+			return true;
+	return false;
+}
+
 static bool lacks_image_signature(const struct mock_check *check, json_ref part)
 {
 	return mock_find(check->p, part, "inlineData") != JSON_NONE &&
@@ -75,9 +93,14 @@ const struct mock_rule mock_gemini_rules[] = {
 	{"toolConfig.functionCallingConfig.allowedFunctionNames.*", AMONG(FUNCTIONS ".name"),
 		.says = "allowed_function_names should be a subset of the provided function_declarations names."},
 	{FUNCTIONS ".parametersJsonSchema.**", LONE_REFERENCE},
+	{FUNCTIONS ".parametersJsonSchema.**.items", is_list, .says = "schema at %p must be a boolean or an object"},
 	{FUNCTIONS ".parametersJsonSchema", KNOWN_REFERENCES},
 	{"generationConfig.responseJsonSchema.**", LONE_REFERENCE},
 	{"generationConfig.responseJsonSchema", KNOWN_REFERENCES},
+	{"contents.*.parts.*.functionResponse.response", refers_to_no_part, .models = "gemini-3",
+		.unless = "contents.*.parts.*.functionResponse.parts",
+		.says = "The referenced name in function_response.response does not match to a display_name in the "
+			"function_response.parts."},
 	{"contents.*.parts.*.inlineData.mimeType.?=image/jpg|image/pjpeg|image/JPEG|image/JPG|image/PNG",
 		.says = "Unsupported MIME type: %v"},
 	{"contents.*.?role=model.parts.*", lacks_image_signature, .models = "gemini-3-pro-image",

@@ -27,6 +27,11 @@
 	.says = "Invalid schema at '%b': 'additionalProperties' is required to be supplied and to be false, and "      \
 		"'required' to include every key in properties.",                                                      \
 	.code = "invalid_json_schema"
+#define CHOICES "oneOf|anyOf|allOf|enum|const|not"
+#define PLAIN_TOP                                                                                                      \
+	.says = "Invalid schema for function: schema must have type 'object' and not have "                            \
+		"'oneOf'/'anyOf'/'allOf'/'enum'/'const'/'not' at the top level.",                                      \
+	.code = "invalid_function_parameters"
 #define ANSWER_LIMIT(tokens)                                                                                           \
 	"max_tokens|max_completion_tokens|max_output_tokens", RANGE(1, tokens),                                        \
 		.says = "%k is too large: %v. This model supports at most " #tokens " completion tokens.",             \
@@ -158,6 +163,7 @@ const struct mock_rule mock_gpt_chat_rules[] = {
 		.says = "Invalid value for '%b.content': expected a string, got null."},
 	{"messages.*.?role=system|developer|assistant|tool.content.*.image_url",
 		.says = "Invalid '%b'. Image URLs are only allowed for messages with role 'user'."},
+	{"tools.*.function.parameters." CHOICES, PLAIN_TOP},
 	{"response_format.json_schema.?strict=true.schema.**.?type=object", STRICT},
 	{"tools.*.function.?strict=true.parameters.**.?type=object", STRICT},
 	{0},
@@ -185,6 +191,8 @@ const struct mock_rule mock_responses_rules[] = {
 	{"tools.*.name", AT_MOST(64)},
 	{"tools|input.*.name", PATTERN},
 	{"tools.*.parameters.?type=object", PROPERTIES},
+	{"tools.*.parameters." CHOICES, PLAIN_TOP},
+	{"tools.*.tools.*.parameters." CHOICES, PLAIN_TOP},
 	{"tools.*.?strict=true.parameters.**.?type=object", STRICT},
 	{"text.format.?strict=true.schema.**.?type=object", STRICT},
 	{"tool_choice.name", AMONG("tools.*.name"), .says = "Tool choice '%v' not found in 'tools' parameter."},

@@ -87,6 +87,8 @@ static bool fit_part(struct fit *fit, struct chat_part *part)
 	case CHAT_TOOL_CALL:
 		part->name = fit_name(fit, part->name, part->origin);
 		part->id = fit_call_id(fit, part->id);
+		if (fit->sent_parameters)
+			part->arguments = fit_sent_arguments(fit, part->arguments);
 		fit_output_signature(fit, part);
 		break;
 	case CHAT_TOOL_RESULT:
@@ -318,7 +320,8 @@ static void fit_roles(struct fit *fit, bool prefill)
 
 	while (*first && (*first)->role == CHAT_SYSTEM)
 		first = &(*first)->next;
-	if (*first && (*first)->role == CHAT_ASSISTANT && fit->rules->needs_user_first)
+	if (*first ? (*first)->role == CHAT_ASSISTANT && fit->rules->needs_user_first
+		   : fit->chat->messages && fit->rules->needs_turn)
 		insert_empty_turn(fit, first, CHAT_USER);
 	for (struct chat_message *m = *first; m; m = m->next) {
 		if (m->role == CHAT_SYSTEM)

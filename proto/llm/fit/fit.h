@@ -21,11 +21,16 @@ struct fit {
 	const char *provider;    /* its name; may be NULL */
 	bool without_signatures; /* this credential cannot read the history's signatures */
 	uint64_t conversation;   /* names the conversation, which is to use the prompt cache; 0: nothing is added */
+	bool keeps_format;       /* the request is never translated, so no tool can stand in for its format */
 	/* Results, zero at first. */
 	struct chat *chat;           /* for a passthrough only options and `dropped`; NULL: none was needed */
 	struct fit_changes *changes; /* NULL: the answer needs no restoring */
-	struct fit_seen_id *seen_ids;
-	size_t reference_work;  /* members searched and bytes repeated for the references of all its schemas */
+	struct fit_known_word *seen_ids, *sent_parameters; /* the second by the client's names */
+	struct fit_grammar {
+		size_t tools, optional, unions;
+	} grammar;              /* what counts against Claude's limits for the strict schemas of one request */
+	size_t schema_work;     /* members searched and bytes repeated for all its schemas */
+	bool keeps_names;       /* it passes, and has tools whose calls a rewritten answer would lose */
 	bool uses_prompt_cache; /* cache marks or a cache key were added */
 	bool out_of_memory;
 };
@@ -37,7 +42,7 @@ enum { FIT_NEEDS_TRANSLATION = 1 };
 
 /*
  * Adds to the edits of a request of chat completions, Messages or Responses, and skips members that are edited already.
- * 0; -ENOMEM; FIT_NEEDS_TRANSLATION: a tool has to stand in for its response format, which only fit_chat() does.
+ * 0; -ENOMEM; FIT_NEEDS_TRANSLATION: its response format needs a looser way, which only fit_chat() takes.
  */
 int fit_passthrough(struct fit *fit, enum api api, const struct api_request *request, struct json_edits *edits);
 

@@ -15,7 +15,7 @@ static bool is_allowed(const char *symbols, char c)
 	return usual || c == '_' || (c && strchr(symbols, c));
 }
 
-static bool is_taken(const struct fit_word_rule *rule, struct slice word)
+bool fit_is_taken(const struct fit_word_rule *rule, struct slice word)
 {
 	if (rule->bytes_max && word.size > rule->bytes_max)
 		return false;
@@ -39,7 +39,7 @@ static struct slice fit_word(struct fit *fit, const struct fit_word_rule *rule, 
 	struct text made;
 	uint64_t hash;
 
-	if (is_taken(rule, word))
+	if (fit_is_taken(rule, word))
 		return word;
 	hash = chat_hash(word);
 	for (unsigned i = 0; i < HASH_BYTES; i++)
@@ -92,28 +92,51 @@ struct slice fit_declared_name(struct fit *fit, struct slice name, const struct 
 	return sent;
 }
 
-/* A trie over the bits of the hash, so that no choice of ids makes a look-up long. */
-struct fit_seen_id {
-	struct fit_seen_id *children[2];
-	uint64_t hash;
-	uint32_t calls, results;
-};
+/* Adds it to the trie if it is new. NULL: memory is out. */
+static struct fit_known_word *know(struct fit *fit, struct fit_known_word **words, struct slice word)
+{
+	uint64_t hash = chat_hash(word);
+	struct fit_known_word **link = fit_link_of(words, hash);
+
+	if (!*link && (*link = fit_alloc(fit, sizeof(**link))))
+		(*link)->hash = hash;
+	return *link;
+}
+
+void fit_declare_parameter(struct fit *fit, struct slice name)
+{
+	struct fit_known_word *own, *other;
+	struct slice sent;
+
+	if (fit->keeps_names || fit_is_taken(&fit->rules->parameter, name) || !fit_open_changes(fit))
+		return;
+	sent = fit_word(fit, &fit->rules->parameter, name, SLICE("tools.parameters"));
+	own = know(fit, &fit->sent_parameters, name);
+	other = know(fit, &fit->changes->parameters, sent);
+	if (own && other) {
+		own->alias = fit_quote(fit, sent);
+		other->alias = fit_quote(fit, name);
+	}
+}
+
+struct slice fit_sent_arguments(struct fit *fit, struct slice json)
+{
+	struct fit_renaming renaming = {.out = arena_text(fit->arena, json.size + 1)};
+
+	fit->out_of_memory |=
+		!fit_rename_arguments(&renaming, fit->sent_parameters, fit->arena, &json) || renaming.out.full;
+	return json;
+}
 
 /* Some servers say "call_0" in every turn. The n-th result with an id answers the n-th call with it. */
 static struct slice make_unique(struct fit *fit, struct slice id, enum chat_part_kind kind)
 {
-	struct fit_seen_id **link = &fit->seen_ids;
-	uint64_t hash = chat_hash(id);
+	struct fit_known_word *seen = know(fit, &fit->seen_ids, id);
 	uint32_t count;
 
-	for (uint64_t bits = hash; *link && (*link)->hash != hash; bits >>= 1)
-		link = &(*link)->children[bits & 1];
-	if (!*link)
-		*link = fit_alloc(fit, sizeof(**link));
-	if (!*link)
+	if (!seen)
 		return id;
-	(*link)->hash = hash;
-	count = kind == CHAT_TOOL_CALL ? ++(*link)->calls : ++(*link)->results;
+	count = kind == CHAT_TOOL_CALL ? ++seen->calls : ++seen->results;
 	if (count == 1)
 		return id;
 	fit_note(fit, SLICE("tool_call_id"));

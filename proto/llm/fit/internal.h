@@ -26,6 +26,9 @@ static inline bool fit_wants_reasoning(const struct fit *fit)
 /* identifiers.c: each returns its argument where that fits. */
 struct slice fit_name(struct fit *fit, struct slice name, const struct chat_tool_origin *origin);
 struct slice fit_declared_name(struct fit *fit, struct slice name, const struct chat_tool_origin *origin);
+bool fit_is_taken(const struct fit_word_rule *rule, struct slice word);
+void fit_declare_parameter(struct fit *fit, struct slice name);                  /* gives it an alias if it needs one */
+struct slice fit_sent_arguments(struct fit *fit, struct slice json);             /* of a call in the history */
 struct slice fit_id(struct fit *fit, struct slice id, enum chat_part_kind kind); /* once for each call and result */
 struct slice fit_call_id(struct fit *fit, struct slice id);                      /* also records the original */
 struct slice fit_user(struct fit *fit, struct slice user);                       /* NULL data: it is left out */
@@ -37,10 +40,34 @@ struct slice fit_prefill(struct fit *fit, struct slice text);
 bool fit_takes_signature(const struct fit *fit, struct slice signature); /* a thinking block's, unchanged */
 void fit_unwrap_signatures(struct fit *fit, struct chat_parts *parts);   /* of one message */
 
-/* schema.c: the JSON to send; NULL data: the client's own fits. */
+/* schema.c: the first two return the JSON to send; NULL data: the client's own fits. */
 struct slice fit_format_schema(struct fit *fit, json_ref schema);
 struct slice fit_tool_schema(struct fit *fit, json_ref schema, bool strict);
-bool fit_schema_can_be_strict(const struct fit *fit, json_ref schema);
+json_ref fit_follow_reference(struct fit *fit, json_ref root, struct slice pointer); /* JSON_NONE: it leads nowhere */
+
+/* Bounds the work on a request's schemas. False: it is used up. */
+static inline bool fit_spend(struct fit *fit, size_t work)
+{
+	enum { SCHEMA_WORK_MAX = 1 << 20 };
+
+	fit->schema_work += work;
+	return fit->schema_work <= SCHEMA_WORK_MAX;
+}
+
+/* strict.c: whether the provider enforces it beside those claimed before. JSON_NONE: a tool without a schema. */
+bool fit_claim_strict(struct fit *fit, json_ref schema, bool of_tool);
+bool fit_looks_around(struct slice pattern);
+
+/* parameters.c */
+struct fit_parameter {
+	struct fit_parameter *next, *alternative; /* the second has the same name, in another branch */
+	json_ref schema;
+	bool own; /* it is of no branch */
+};
+void fit_gather_parameters(
+	struct fit *fit, struct fit_parameter **list, json_ref root, json_ref schema, unsigned depth);
+bool fit_is_refused_at_top(const struct fit *fit, struct slice keyword);
+bool fit_takes_top(const struct fit *fit, json_ref schema); /* as it is */
 
 /* cache.c */
 bool fit_part_takes_mark(const struct fit *fit, const struct chat_part *part);

@@ -16,6 +16,7 @@ enum field {
 	INPUT,
 	SYSTEM,
 	RESPONSE_FORMAT,
+	TEXT,
 	USER,
 	SAFETY_IDENTIFIER,
 	PROMPT_CACHE_KEY,
@@ -44,6 +45,7 @@ static const struct slice names[FIELDS] = {
 	[INPUT] = SLICE_INIT("input"),
 	[SYSTEM] = SLICE_INIT("system"),
 	[RESPONSE_FORMAT] = SLICE_INIT("response_format"),
+	[TEXT] = SLICE_INIT("text"),
 	[USER] = SLICE_INIT("user"),
 	[SAFETY_IDENTIFIER] = SLICE_INIT("safety_identifier"),
 	[PROMPT_CACHE_KEY] = SLICE_INIT("prompt_cache_key"),
@@ -345,17 +347,23 @@ static struct slice map_choice(struct passthrough *passthrough, json_ref choice)
 	return fit_map(passthrough, choice, fit_map_named);
 }
 
-static bool lacks_format(const struct root *root)
+static bool takes_format(const struct root *root)
 {
-	const struct json_parser *p = root->passthrough.p;
-	json_ref format = value_of(root, RESPONSE_FORMAT);
+	struct fit *fit = root->passthrough.fit;
+	const struct json_parser *p = fit->json;
+	enum api api = root->passthrough.api;
+	json_ref format = json_member(p, value_of(root, api == API_MESSAGES ? OUTPUT_CONFIG : TEXT), SLICE("format"));
+	json_ref holder = format;
 
-	if (root->passthrough.api == API_MESSAGES)
-		format = json_member(p, value_of(root, OUTPUT_CONFIG), SLICE("format"));
-	else if (root->passthrough.api == API_RESPONSES)
-		format = json_member(p, json_member(p, 0, SLICE("text")), SLICE("format"));
-	return format != JSON_NONE && (chat_capability(chat_member_text(p, format, SLICE("type"))) &
-					      root->passthrough.fit->target->lacks_formats);
+	if (api == API_CHAT_COMPLETIONS) {
+		format = value_of(root, RESPONSE_FORMAT);
+		holder = json_member(p, format, SLICE("json_schema"));
+	}
+	if (chat_capability(chat_member_text(p, format, SLICE("type"))) & fit->target->lacks_formats)
+		return false;
+	if (api != API_MESSAGES && !chat_is_true(p, json_member(p, holder, SLICE("strict"))))
+		return true;
+	return holder == JSON_NONE || fit_claim_strict(fit, json_member(p, holder, SLICE("schema")), false);
 }
 
 static void use_prompt_cache(struct root *root)
@@ -380,7 +388,8 @@ int fit_passthrough(struct fit *fit, enum api api, const struct api_request *req
 	root.edits = edits;
 	root.found = 0;
 	find_fields(&root, request);
-	if (fit->target->lacks_formats && lacks_format(&root))
+	if (root.found & (1u << RESPONSE_FORMAT | 1u << TEXT | 1u << OUTPUT_CONFIG) && !takes_format(&root) &&
+		!fit->keeps_format)
 		return FIT_NEEDS_TRANSLATION;
 	if (fit->conversation)
 		use_prompt_cache(&root);

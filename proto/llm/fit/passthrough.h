@@ -8,8 +8,7 @@ struct passthrough {
 	struct fit *fit;
 	const struct json_parser *p;
 	enum api api;
-	bool keeps_names; /* it has tools whose calls a rewritten answer would lose */
-	bool strict;      /* the tool that is being fitted */
+	bool strict, loosened; /* the tool that is being fitted is so, or has only asked for it */
 	/* The state of a Messages history, up to the message that is being fitted. */
 	bool in_prefill, calling, thought;
 	bool in_last_text;           /* of a prefill */

@@ -206,6 +206,8 @@ static struct slice map_block_member(struct passthrough *passthrough, json_ref m
 		return map_id(passthrough, member);
 	if (slice_equal(key, SLICE("content")))
 		return fit_map(passthrough, member, map_block);
+	if (passthrough->fit->sent_parameters && slice_equal(key, SLICE("input")))
+		return fit_sent_arguments(passthrough->fit, json_raw(passthrough->p, member));
 	if (slice_equal(key, SLICE("source")))
 		return fit_map(passthrough, member, map_block_member);
 	if (slice_equal(key, SLICE("media_type")))

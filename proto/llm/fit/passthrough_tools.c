@@ -9,7 +9,7 @@ bool fit_is_function(const struct passthrough *passthrough, json_ref tool)
 	return !type.data || slice_equal(type, passthrough->api == API_MESSAGES ? SLICE("custom") : SLICE("function"));
 }
 
-static struct slice map_function(struct passthrough *passthrough, json_ref function);
+static fit_mapper map_function, map_tool;
 
 static struct slice map_member(struct passthrough *passthrough, json_ref member)
 {
@@ -17,11 +17,15 @@ static struct slice map_member(struct passthrough *passthrough, json_ref member)
 
 	if (slice_equal(key, SLICE("function")))
 		return map_function(passthrough, member);
-	if (slice_equal(key, SLICE("name")) && !passthrough->keeps_names)
+	if (slice_equal(key, SLICE("name")) && !passthrough->fit->keeps_names)
 		return fit_map_text(passthrough, member,
 			fit_declared_name(passthrough->fit, json_string(passthrough->p, member), NULL));
 	if (slice_equal(key, SLICE("parameters")) || slice_equal(key, SLICE("input_schema")))
 		return fit_tool_schema(passthrough->fit, member, passthrough->strict);
+	if (passthrough->loosened && slice_equal(key, SLICE("strict")))
+		return SLICE("false");
+	if (slice_equal(key, SLICE("tools"))) /* of a namespace */
+		return fit_map(passthrough, member, map_tool);
 	if (slice_equal(key, SLICE("cache_control")) && (passthrough->fit->rules->fields || passthrough->adds_marks))
 		return fit_map_drop(passthrough, member);
 	return FIT_SAME;
@@ -29,15 +33,23 @@ static struct slice map_member(struct passthrough *passthrough, json_ref member)
 
 static struct slice map_function(struct passthrough *passthrough, json_ref function)
 {
-	passthrough->strict = passthrough->fit->rules->schema &&
-			      chat_is_true(passthrough->p, json_member(passthrough->p, function, SLICE("strict")));
+	const struct json_parser *p = passthrough->p;
+	struct slice schema = passthrough->api == API_MESSAGES ? SLICE("input_schema") : SLICE("parameters");
+	bool asked = chat_is_true(p, json_member(p, function, SLICE("strict")));
+
+	passthrough->strict = asked && fit_claim_strict(passthrough->fit, json_member(p, function, schema), true);
+	passthrough->loosened = asked && !passthrough->strict;
+	if (passthrough->loosened)
+		fit_note(passthrough->fit, SLICE("strict"));
 	return fit_map(passthrough, function, map_member);
 }
 
 static struct slice map_tool(struct passthrough *passthrough, json_ref tool)
 {
-	return passthrough->keeps_names && !fit_is_function(passthrough, tool) ? FIT_SAME
-									       : map_function(passthrough, tool);
+	bool has_functions = !passthrough->fit->keeps_names || fit_is_function(passthrough, tool) ||
+			     chat_is_type(passthrough->p, tool, "namespace");
+
+	return has_functions ? map_function(passthrough, tool) : FIT_SAME;
 }
 
 static struct slice map_marked_tool(struct passthrough *passthrough, json_ref tool)
@@ -49,7 +61,7 @@ struct slice fit_map_tools(struct passthrough *passthrough, json_ref tools)
 {
 	for (json_ref tool = json_first(passthrough->p, tools); tool != JSON_NONE;
 		tool = json_next(passthrough->p, tool))
-		passthrough->keeps_names |= !fit_is_function(passthrough, tool);
+		passthrough->fit->keeps_names |= !fit_is_function(passthrough, tool);
 	return fit_map(passthrough, tools, passthrough->adds_marks ? map_marked_tool : map_tool);
 }
 
@@ -59,7 +71,7 @@ struct slice fit_map_named(struct passthrough *passthrough, json_ref member)
 
 	if (slice_equal(key, SLICE("function")))
 		return fit_map(passthrough, member, fit_map_named);
-	if (slice_equal(key, SLICE("name")) && !passthrough->keeps_names)
+	if (slice_equal(key, SLICE("name")) && !passthrough->fit->keeps_names)
 		return fit_map_text(
 			passthrough, member, fit_name(passthrough->fit, json_string(passthrough->p, member), NULL));
 	return FIT_SAME;

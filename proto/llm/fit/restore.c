@@ -2,6 +2,66 @@
 #include "proto/llm/fit/restore.h"
 
 #include "core/arena_text.h"
+#include "proto/llm/chat/chat.h"
+
+struct fit_known_word **fit_link_of(struct fit_known_word **words, uint64_t hash)
+{
+	for (uint64_t bits = hash; *words && (*words)->hash != hash; bits >>= 1)
+		words = &(*words)->children[bits & 1];
+	return words;
+}
+
+struct slice fit_alias(struct fit_known_word *names, struct slice name, struct slice otherwise)
+{
+	const struct fit_known_word *known = names ? *fit_link_of(&names, chat_hash(name)) : NULL;
+
+	return known ? known->alias : otherwise;
+}
+
+/* The output ends with a whole key. False: memory is out. */
+static bool rename_key(struct fit_renaming *r, struct fit_known_word *names, struct arena *arena, size_t rest_bytes)
+{
+	struct slice key = slice_of(r->out.data + r->ready_bytes + 1, r->out.size - r->ready_bytes - 2), alias;
+	char *plain = arena_alloc(arena, key.size + 1);
+
+	if (plain && json_check_escapes(key.data, key.data + key.size))
+		key = slice_of(plain, json_unescape(key, plain));
+	alias = fit_alias(names, key, SLICE_NONE);
+	if (!plain || !arena_text_reserve(arena, &r->out, alias.size + rest_bytes))
+		return false;
+	if (alias.data)
+		r->out.size = r->ready_bytes;
+	text_add(&r->out, alias);
+	return true;
+}
+
+bool fit_rename_arguments(
+	struct fit_renaming *r, struct fit_known_word *names, struct arena *arena, struct slice *piece)
+{
+	if (!names)
+		return true;
+	r->out.size -= r->ready_bytes;
+	if (r->ready_bytes)
+		memmove(r->out.data, r->out.data + r->ready_bytes, r->out.size);
+	r->ready_bytes = 0;
+	if (!arena_text_reserve(arena, &r->out, piece->size + 1))
+		return false;
+	for (size_t i = 0; i < piece->size; i++) {
+		char c = piece->data[i];
+
+		nesting_step(&r->nesting, c);
+		text_char(&r->out, c);
+		if (r->nesting.depth == 1 && !r->nesting.in_string && (c == ':' || c == ','))
+			r->in_value = c == ':';
+		if (r->in_key && !r->nesting.in_string && !rename_key(r, names, arena, piece->size - i))
+			return false;
+		r->in_key = r->nesting.in_string && !r->in_value;
+		if (!r->in_key)
+			r->ready_bytes = r->out.size;
+	}
+	*piece = slice_of(r->out.data, r->ready_bytes);
+	return true;
+}
 
 static const struct chat_tool_origin *restore(const struct fit_rename *renames, struct slice *word)
 {
@@ -55,21 +115,33 @@ static void restore_choice(const struct fit_changes *changes, struct chat_answer
 		answer->finish = CHAT_FINISH_STOP;
 }
 
-void fit_restore_answer(const struct fit_changes *changes, struct chat_answer *answer)
+int fit_restore_answer(const struct fit_changes *changes, struct arena *arena, struct chat_answer *answer)
 {
-	for (; answer; answer = answer->next)
+	for (; answer; answer = answer->next) {
+		for (struct chat_part *part = answer->parts.first; part; part = part->next)
+			if (part->kind == CHAT_TOOL_CALL && !fit_rename_arguments(&(struct fit_renaming){0},
+								    changes->parameters, arena, &part->arguments))
+				return -ENOMEM;
 		restore_choice(changes, answer);
+	}
+	return 0;
 }
 
-bool fit_restore_event(struct fit_changes *changes, struct chat_event *event)
+int fit_restore_event(struct fit_changes *changes, struct arena *arena, struct chat_event *event)
 {
+	struct fit_renaming *renaming = &changes->renamings[event->choice];
 	uint32_t choice = 1u << event->choice;
 
+	if (event->kind == CHAT_EVENT_TOOL)
+		*renaming = (struct fit_renaming){0};
+	if (event->kind == CHAT_EVENT_ARGUMENTS &&
+		!fit_rename_arguments(renaming, changes->parameters, arena, &event->text))
+		return -ENOMEM;
 	if (event->kind == CHAT_EVENT_TOOL && is_format_tool(changes, event->name)) {
 		changes->in_format |= choice;
 		changes->repeats |= changes->answered & choice;
 		changes->answered |= choice;
-		return false;
+		return 0;
 	}
 	if (event->kind == CHAT_EVENT_TOOL) {
 		changes->in_format &= ~choice;
@@ -83,7 +155,7 @@ bool fit_restore_event(struct fit_changes *changes, struct chat_event *event)
 	}
 	if (event->kind == CHAT_EVENT_FINISH && event->finish == CHAT_FINISH_TOOLS && !(changes->called & choice))
 		event->finish = CHAT_FINISH_STOP;
-	return true;
+	return 1;
 }
 
 bool fit_hold_text(struct fit_changes *changes, struct arena *arena, const struct chat_event *event)

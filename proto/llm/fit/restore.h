@@ -7,6 +7,7 @@
 #define PROTO_LLM_FIT_RESTORE_H
 
 #include "proto/llm/chat/answer.h"
+#include "proto/llm/repair/nesting.h"
 
 struct fit_rename {
 	struct fit_rename *next;
@@ -14,22 +15,47 @@ struct fit_rename {
 	const struct chat_tool_origin *origin; /* of a tool; NULL: a plain function */
 };
 
+/* A trie over the bits of the hash, so that no choice of words makes a look-up long. */
+struct fit_known_word {
+	struct fit_known_word *children[2];
+	uint64_t hash;
+	uint32_t calls, results; /* with this id */
+	struct slice alias;      /* a parameter's other name, quoted */
+};
+
+/* Of one call's arguments, which may come in pieces. Zero at first. */
+struct fit_renaming {
+	struct nesting nesting;
+	bool in_key, in_value; /* of the outermost object */
+	struct text out;
+	size_t ready_bytes; /* of `out`; a key that has not ended follows */
+};
+
 struct fit_changes {
 	struct fit_rename *names, *ids;
-	struct slice format_tool; /* its name; NULL data: there is none */
+	struct fit_known_word *parameters; /* by the names that were sent */
+	struct slice format_tool;          /* its name; NULL data: there is none */
 	/* The state of a stream: each of these has a bit for each choice. */
 	uint32_t in_format;         /* the call begun last is of the format tool */
 	uint32_t answered, repeats; /* the format tool was called once, and again */
 	uint32_t called;            /* a tool of the client's was called */
 	uint32_t released;          /* the choice's text is no longer held */
 	struct text held[CHAT_CHOICES_MAX];
+	struct fit_renaming renamings[CHAT_CHOICES_MAX]; /* of the call begun last */
 };
 
-/* Restores every choice of the answer. */
-void fit_restore_answer(const struct fit_changes *changes, struct chat_answer *answer);
+struct fit_known_word **fit_link_of(struct fit_known_word **words, uint64_t hash);
+struct slice fit_alias(struct fit_known_word *names, struct slice name, struct slice otherwise);
 
-/* A call's event must have its whole name. False: the client does not get this event. */
-bool fit_restore_event(struct fit_changes *changes, struct chat_event *event);
+/* Gives the outermost keys their aliases. *piece may become empty, and lasts until the next. False: memory is out. */
+bool fit_rename_arguments(
+	struct fit_renaming *r, struct fit_known_word *names, struct arena *arena, struct slice *piece);
+
+/* Restores every choice of the answer. 0; -ENOMEM. */
+int fit_restore_answer(const struct fit_changes *changes, struct arena *arena, struct chat_answer *answer);
+
+/* A call's event must have its whole name. 1; 0: the client does not get this event; -ENOMEM. */
+int fit_restore_event(struct fit_changes *changes, struct arena *arena, struct chat_event *event);
 
 /*
  * With a format tool, a stream's first text may be a preamble to the tool call, which would spoil the JSON. True: this

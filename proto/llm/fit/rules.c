@@ -6,54 +6,41 @@
 static const char *const openai_cache_fields[] = {
 	"prompt_cache_key", "prompt_cache_retention", "prompt_cache_options", NULL};
 
+#define OF_OPENAI                                                                                                      \
+	.name = {64, "_-", false}, .user_bytes_max = 64, .cache_marks = FIT_MARKS_BREAKPOINTS,                         \
+	.needs_properties = true, .strict_needs_all = true, .refuses_top_choice = true,                                \
+	.own_fields = openai_cache_fields
+
 const struct fit_rules fit_openai = {
-	.name = {64, "_-", false},
+	OF_OPENAI,
 	.id = {.bytes_max = 40},
 	.takes_reasoning_content = true,
-	.user_bytes_max = 64,
-	.cache_marks = FIT_MARKS_BREAKPOINTS,
-	.needs_properties = true,
-	.strict_needs_all = true,
-	.own_fields = openai_cache_fields,
 };
 
 const struct fit_rules fit_responses = {
-	.name = {64, "_-", false},
+	OF_OPENAI,
 	.id = {.bytes_max = 64},
-	.user_bytes_max = 64,
 	.signatures = FIT_SIGNATURES_OPENAI,
 	.takes_media_results = true,
-	.cache_marks = FIT_MARKS_BREAKPOINTS,
-	.needs_properties = true,
-	.strict_needs_all = true,
-	.own_fields = openai_cache_fields,
 };
 
 /*
  * Such a server may be Ollama, or a proxy in front of OpenAI or Gemini. The chat templates of many open models take
  * one system message, as the first.
  */
+#define OF_OPEN_MODELS                                                                                                 \
+	.later_system = FIT_SYSTEM_AS_USER, .needs_one_system = true, .name = {64, "_-", false},                       \
+	.needs_properties = true, .ignores_max_completion_tokens = true, .takes_reasoning_content = true
+
 const struct fit_rules fit_compatible = {
-	.later_system = FIT_SYSTEM_AS_USER,
-	.needs_one_system = true,
-	.name = {64, "_-", false},
+	OF_OPEN_MODELS,
 	.id = {.bytes_max = 64},
 	.user_bytes_max = 64,
 	.signatures = FIT_SIGNATURES_GEMINI,
 	.is_proxy = true,
-	.needs_properties = true,
-	.ignores_max_completion_tokens = true,
-	.takes_reasoning_content = true,
 };
 
-const struct fit_rules fit_together = {
-	.later_system = FIT_SYSTEM_AS_USER,
-	.needs_one_system = true,
-	.name = {64, "_-", false},
-	.needs_properties = true,
-	.ignores_max_completion_tokens = true,
-	.takes_reasoning_content = true,
-};
+const struct fit_rules fit_together = {OF_OPEN_MODELS};
 
 /* Groq's SDK also lists logit_bias, logprobs, top_logprobs and a message's name, but the service refuses them. */
 static const char *const groq_fields[] = {"model", "messages", "stream", "stream_options", "max_tokens",
@@ -82,6 +69,7 @@ const struct fit_rules fit_mistral = {
 	.later_system = FIT_SYSTEM_AS_USER,
 	.needs_properties = true,
 	.refuses_user_after_tool = true,
+	.needs_turn = true,
 	.takes_unsigned_thoughts = true,
 	.own_fields = mistral_fields,
 };
@@ -90,36 +78,32 @@ const struct fit_rules fit_cohere = {
 	.name = {64, "_", true},
 	.schema = FIT_SCHEMA_COHERE,
 	.strict_for_all = true,
+	.needs_turn = true,
 	.refuses_json_with_tools = true,
 	.refuses_blank_text = true,
 };
 
+#define OF_CLAUDE                                                                                                      \
+	.parameter = {64, "_-.", false}, .schema = FIT_SCHEMA_CLAUDE, .later_system = FIT_SYSTEM_BY_MODEL,             \
+	.signatures = FIT_SIGNATURES_CLAUDE, .refuses_top_choice = true, .refuses_blank_text = true,                   \
+	.takes_media_results = true, .needs_turn = true, .needs_unique_ids = true
+
 const struct fit_rules fit_anthropic = {
+	OF_CLAUDE,
 	.name = {128, "_-", false},
 	.id = {.symbols = "_-"},
 	.user_bytes_max = 256,
-	.schema = FIT_SCHEMA_CLAUDE,
-	.later_system = FIT_SYSTEM_BY_MODEL,
-	.signatures = FIT_SIGNATURES_CLAUDE,
 	.cache_marks = FIT_MARKS_BLOCKS,
-	.refuses_blank_text = true,
 	.refuses_email_user = true,
-	.takes_media_results = true,
-	.needs_unique_ids = true,
 	.only_claude = true,
 };
 
 const struct fit_rules fit_bedrock = {
+	OF_CLAUDE,
 	.name = {64, "_-", false},
 	.id = {64, "_-", false},
-	.schema = FIT_SCHEMA_CLAUDE,
-	.later_system = FIT_SYSTEM_BY_MODEL,
-	.signatures = FIT_SIGNATURES_CLAUDE,
 	.cache_marks = FIT_MARKS_BY_VENDOR,
-	.refuses_blank_text = true,
 	.needs_user_first = true,
-	.takes_media_results = true,
-	.needs_unique_ids = true,
 	.takes_citations = true,
 	.serves_claude = true,
 };
@@ -132,6 +116,7 @@ const struct fit_rules fit_gemini = {
 	.later_system = FIT_SYSTEM_TO_TOP,
 	.signatures = FIT_SIGNATURES_GEMINI,
 	.reduces_all_tools = true,
+	.needs_turn = true,
 	.needs_user_first = true,
 	.own_fields = gemini_fields,
 };

@@ -4,14 +4,14 @@
 
 #include <stdbool.h>
 
-/* The allowed form of tool names and call ids. */
+/* The allowed form of tool names, call ids and the names of a tool's parameters. */
 struct fit_word_rule {
 	unsigned bytes_max;  /* 0: no limit */
 	const char *symbols; /* allowed besides letters and digits; NULL: all */
 	bool letter_first;   /* or an underscore */
 };
 
-/* Subsets of JSON Schema, as bits; 0 is the whole. */
+/* Subsets of JSON Schema, as bits; 0 is all of it. */
 enum fit_schema_subset { FIT_SCHEMA_CLAUDE = 1, FIT_SCHEMA_GEMINI = 2, FIT_SCHEMA_COHERE = 4 };
 
 /* What becomes of a system message after the conversation has begun. */
@@ -23,22 +23,24 @@ enum fit_signatures { FIT_SIGNATURES_NONE, FIT_SIGNATURES_CLAUDE, FIT_SIGNATURES
 enum fit_cache_marks { FIT_MARKS_NONE, FIT_MARKS_BLOCKS, FIT_MARKS_BY_VENDOR, FIT_MARKS_BREAKPOINTS };
 
 struct fit_rules {
-	struct fit_word_rule name, id;
+	struct fit_word_rule name, id, parameter;
 	unsigned user_bytes_max; /* also of prompt_cache_key; 0: no limit */
 	enum fit_schema_subset schema;
 	enum fit_later_system later_system;
 	enum fit_signatures signatures;
 	enum fit_cache_marks cache_marks;
-	bool reduces_all_tools; /* `schema` holds for tools that are not strict, too */
-	bool strict_for_all;    /* one strict tool makes all strict */
-	bool needs_properties;  /* in a tool's schema, even if there are none */
-	bool strict_needs_all;  /* a strict schema requires all its properties and allows no others */
+	bool reduces_all_tools;  /* `schema` holds for tools that are not strict, too */
+	bool strict_for_all;     /* one strict tool makes all strict */
+	bool needs_properties;   /* in a tool's schema, even if there are none */
+	bool strict_needs_all;   /* a strict schema requires all its properties and allows no others */
+	bool refuses_top_choice; /* anyOf and its like at the top of a tool's schema */
 	bool refuses_json_with_tools;
 	bool refuses_blank_text;
 	bool refuses_email_user;
 	bool refuses_user_after_tool;
 	bool takes_media_results;
 	bool needs_user_first;
+	bool needs_turn;       /* system messages alone are refused */
 	bool needs_one_system; /* before the conversation */
 	bool needs_unique_ids;
 	bool ignores_max_completion_tokens;

@@ -1,6 +1,7 @@
 /*
  * Reduces a JSON Schema to the subset that a provider takes. As in the providers' SDKs, a constraint that has to go is
- * appended to the description, where the model still reads it. Recursion is bounded by the JSON view's depth.
+ * appended to the description, where the model still reads it. A tool that needs no subset may still need another top
+ * (parameters.c). Recursion is bounded by the JSON view's depth.
  */
 #include "proto/llm/fit/internal.h"
 
@@ -10,16 +11,17 @@ enum {
 	CLAUDE = FIT_SCHEMA_CLAUDE,
 	GEMINI = FIT_SCHEMA_GEMINI,
 	COHERE = FIT_SCHEMA_COHERE,
-	ALL = CLAUDE | GEMINI | COHERE
+	ALL = CLAUDE | GEMINI | COHERE,
+	WHOLE = ALL + 1 /* no subset: every keyword stays */
 };
-enum { MOVED_MAX = 64, POINTER_STEP_BYTES_MAX = 256, REFERENCE_WORK_MAX = 1 << 20 };
+enum { MOVED_MAX = 64 };
 
 #define DEFS "#/$defs/"
 #define DEFINITIONS "#/definitions/"
 #define MOVED_NAME "tollgate_ref_"
 
 /* What a keyword's value is. */
-enum shape { PLAIN, SCHEMAS, NAMED_SCHEMAS, LIST_OF_ONE, REFERENCE, DESCRIPTION, OMITTED };
+enum shape { PLAIN, SCHEMAS, NAMED_SCHEMAS, NAMES, LIST_OF_ONE, REFERENCE, DESCRIPTION, OMITTED };
 
 struct keyword {
 	struct slice name;
@@ -36,15 +38,15 @@ static const char *const claude_formats[] = {"\"date-time\"", "\"date\"", "\"tim
 
 static const struct keyword keywords[] = {
 	{SLICE_INIT("type"), ALL, PLAIN, NULL, NULL},
-	{SLICE_INIT("description"), ALL, DESCRIPTION, NULL, NULL},
-	{SLICE_INIT("properties"), ALL, NAMED_SCHEMAS, NULL, NULL},
-	{SLICE_INIT("required"), ALL, PLAIN, NULL, NULL},
+	{SLICE_INIT("description"), ALL | WHOLE, DESCRIPTION, NULL, NULL},
+	{SLICE_INIT("properties"), ALL | WHOLE, NAMED_SCHEMAS, NULL, NULL},
+	{SLICE_INIT("required"), ALL | WHOLE, NAMES, NULL, NULL},
 	{SLICE_INIT("additionalProperties"), GEMINI | COHERE, SCHEMAS, NULL, NULL},
 	{SLICE_INIT("additionalProperties"), CLAUDE, PLAIN, only_false, NULL},
 	{SLICE_INIT("items"), ALL, SCHEMAS, NULL, NULL},
-	{SLICE_INIT("enum"), ALL, PLAIN, NULL, NULL},
+	{SLICE_INIT("enum"), ALL | WHOLE, PLAIN, NULL, NULL},
 	{SLICE_INIT("title"), ALL, PLAIN, NULL, NULL},
-	{SLICE_INIT("const"), CLAUDE | COHERE, PLAIN, NULL, NULL},
+	{SLICE_INIT("const"), CLAUDE | COHERE | WHOLE, PLAIN, NULL, NULL},
 	{SLICE_INIT("const"), GEMINI, LIST_OF_ONE, NULL, "enum"},
 	{SLICE_INIT("default"), CLAUDE | COHERE, PLAIN, NULL, NULL},
 	{SLICE_INIT("pattern"), CLAUDE | COHERE, PLAIN, NULL, NULL},
@@ -65,10 +67,10 @@ static const struct keyword keywords[] = {
 	{SLICE_INIT("propertyOrdering"), GEMINI, PLAIN, NULL, NULL},
 	{SLICE_INIT("$id"), GEMINI, PLAIN, NULL, NULL},
 	{SLICE_INIT("$anchor"), GEMINI, PLAIN, NULL, NULL},
-	{SLICE_INIT("$ref"), ALL, REFERENCE, NULL, NULL},
-	{SLICE_INIT("$schema"), ALL, OMITTED, NULL, NULL}, /* it asks for nothing */
-	{SLICE_INIT("$defs"), ALL, OMITTED, NULL, NULL},   /* see write_definitions() */
-	{SLICE_INIT("definitions"), ALL, OMITTED, NULL, NULL},
+	{SLICE_INIT("$ref"), ALL | WHOLE, REFERENCE, NULL, NULL},
+	{SLICE_INIT("$schema"), ALL, OMITTED, NULL, NULL},       /* it asks for nothing */
+	{SLICE_INIT("$defs"), ALL | WHOLE, OMITTED, NULL, NULL}, /* see write_definitions() */
+	{SLICE_INIT("definitions"), ALL | WHOLE, OMITTED, NULL, NULL},
 };
 
 struct reduction {
@@ -76,7 +78,9 @@ struct reduction {
 	const struct json_parser *p;
 	json_ref root, definitions;
 	struct slice definitions_prefix; /* the prefix of references into `definitions` */
-	bool adds_type, changed;
+	unsigned subset;
+	bool of_tool, adds_type, changed;
+	const struct fit_parameter *parameters; /* of a tool */
 	struct text out;
 	json_ref moved[MOVED_MAX]; /* other targets of references, which are repeated in $defs */
 	unsigned moved_count;
@@ -87,14 +91,6 @@ static bool has(const struct json_parser *p, json_ref schema, const char *keywor
 	return json_member(p, schema, slice_of_string(keyword)) != JSON_NONE;
 }
 
-static bool describes_object(const struct json_parser *p, json_ref schema)
-{
-	struct slice type = chat_member_json(p, schema, SLICE("type")), object = SLICE("\"object\"");
-
-	return type.data ? memmem(type.data, type.size, object.data, object.size) != NULL
-			 : has(p, schema, "properties");
-}
-
 static void note(struct reduction *r, struct slice keyword)
 {
 	r->changed = true;
@@ -103,46 +99,26 @@ static void note(struct reduction *r, struct slice keyword)
 
 /* ---- references ---- */
 
-/* One step of a JSON Pointer (RFC 6901). */
-static json_ref follow_step(struct reduction *r, json_ref at, struct slice step)
+json_ref fit_follow_reference(struct fit *fit, json_ref root, struct slice pointer)
 {
-	char memory[POINTER_STEP_BYTES_MAX];
-	uint64_t index = 0;
+	json_ref at = slice_equal(slice_cut(&pointer, '/'), SLICE("#")) ? root : JSON_NONE;
 
-	for (json_ref v = json_first(r->p, at); v != JSON_NONE && r->fit->reference_work < REFERENCE_WORK_MAX;
-		v = json_next(r->p, v), r->fit->reference_work++) {
-		struct text escaped = text_over(memory, sizeof(memory));
-		struct slice key = json_key(r->p, v);
-
-		if (!key.data)
-			text_u64(&escaped, index++);
-		for (size_t i = 0; i < key.size && escaped.size <= step.size && !escaped.full; i++) {
-			if (key.data[i] == '~' || key.data[i] == '/')
-				text_string(&escaped, key.data[i] == '~' ? "~0" : "~1");
-			else
-				text_char(&escaped, key.data[i]);
-		}
-		if (!escaped.full && slice_equal(text_slice(&escaped), step))
-			return v;
-	}
-	return JSON_NONE;
+	while (pointer.data && at != JSON_NONE)
+		at = fit_spend(fit, json_count(fit->json, at)) ? json_follow(fit->json, at, slice_cut(&pointer, '/'))
+							       : JSON_NONE;
+	return at;
 }
 
 /* The target's number in `moved`; -1: there is no such target, or no room. */
 static int move_target(struct reduction *r, struct slice pointer)
 {
-	json_ref at = r->root;
+	json_ref at = fit_follow_reference(r->fit, r->root, pointer);
 
-	for (struct slice rest = slice_after(pointer, 2); rest.data && at != JSON_NONE;)
-		at = follow_step(r, at, slice_cut(&rest, '/'));
 	for (unsigned i = 0; i < r->moved_count; i++)
 		if (r->moved[i] == at)
 			return (int)i;
-	if (at == JSON_NONE || r->moved_count == MOVED_MAX)
-		return -1;
-	r->fit->reference_work += json_raw(r->p, at).size; /* targets may contain each other */
-	if (r->fit->reference_work > REFERENCE_WORK_MAX)
-		return -1;
+	if (at == JSON_NONE || r->moved_count == MOVED_MAX || !fit_spend(r->fit, json_raw(r->p, at).size))
+		return -1; /* targets may contain each other, so their sizes count */
 	r->moved[r->moved_count] = at;
 	return (int)r->moved_count++;
 }
@@ -153,7 +129,8 @@ static void write_pointer(struct reduction *r, json_ref value)
 	struct slice pointer = json_string(r->p, value), name;
 	int number;
 
-	if (!slice_starts_with(pointer, SLICE("#/"))) {
+	/* Without a subset only the top changes, so a reference to it gets a copy of what it was. */
+	if (!slice_starts_with(pointer, r->subset == WHOLE ? SLICE("#") : SLICE("#/"))) {
 		text_add(&r->out, json_raw(r->p, value));
 		return;
 	}
@@ -177,6 +154,8 @@ static void write_pointer(struct reduction *r, json_ref value)
 
 /* Keeps two members of a schema from being written under one name. */
 struct places {
+	json_ref schema;
+	bool top, tool_top;
 	json_ref any_of;      /* the member that is written as anyOf */
 	bool constant;        /* its const is written as enum */
 	bool wraps_reference; /* Gemini takes nothing beside $ref, so it goes into an anyOf of one */
@@ -184,14 +163,14 @@ struct places {
 
 static struct places places_of(const struct reduction *r, json_ref schema)
 {
-	struct places places = {json_member(r->p, schema, SLICE("anyOf")),
-		r->fit->rules->schema == FIT_SCHEMA_GEMINI && has(r->p, schema, "const"),
-		schema == r->root && r->adds_type};
+	bool top = !r->out.size;
+	struct places places = {schema, top, top && r->of_tool, json_member(r->p, schema, SLICE("anyOf")),
+		r->subset == GEMINI && has(r->p, schema, "const"), top && r->adds_type};
 
 	for (json_ref m = json_first(r->p, schema); m != JSON_NONE && !places.wraps_reference; m = json_next(r->p, m))
 		places.wraps_reference = !slice_starts_with(json_key(r->p, m), SLICE("$")) ||
 					 slice_equal(json_key(r->p, m), SLICE("$comment"));
-	places.wraps_reference &= r->fit->rules->schema == FIT_SCHEMA_GEMINI;
+	places.wraps_reference &= r->subset == GEMINI;
 	return places;
 }
 
@@ -202,8 +181,33 @@ static bool take_place(json_ref *place, json_ref member)
 	return *place == member;
 }
 
+/* Claude's patterns have no lookaround, backreferences, word boundaries or large counts: here, of three digits. */
+static bool is_simple_pattern(struct slice pattern)
+{
+	bool in_count = false;
+	unsigned digits = 0;
+
+	for (size_t i = 0; i < pattern.size && digits < 3; i++) {
+		char c = pattern.data[i];
+
+		if (c == '\\' && ++i < pattern.size && strchr("123456789kbBpP", pattern.data[i]))
+			return false;
+		digits = in_count && c >= '0' && c <= '9' ? digits + 1 : 0;
+		in_count = c == '{' || (in_count && c != '}');
+	}
+	return digits < 3 && !fit_looks_around(pattern);
+}
+
 static bool can_keep(const struct reduction *r, const struct keyword *keyword, json_ref member, struct places *places)
 {
+	/* These cover what another keyword leaves over, and would cover more without it. A list is an old tuple. */
+	if (slice_equal(keyword->name, SLICE("items")))
+		return !json_is(r->p, member, JSON_ARRAY) &&
+		       (r->subset == GEMINI || !has(r->p, places->schema, "prefixItems"));
+	if (slice_equal(keyword->name, SLICE("additionalProperties")) && has(r->p, places->schema, "patternProperties"))
+		return false;
+	if (r->subset == CLAUDE && slice_equal(keyword->name, SLICE("pattern")))
+		return is_simple_pattern(json_string(r->p, member));
 	if (keyword->values)
 		return slice_is_among(json_raw(r->p, member), keyword->values);
 	if (keyword->shape == LIST_OF_ONE)
@@ -220,12 +224,15 @@ static bool can_keep(const struct reduction *r, const struct keyword *keyword, j
 /* NULL: the member goes into the description. */
 static const struct keyword *keyword_of(const struct reduction *r, json_ref member, struct places *places)
 {
+	static const struct keyword other = {.shape = SCHEMAS}; /* it may hold references */
 	struct slice name = json_key(r->p, member);
 
+	if (places->tool_top && fit_is_refused_at_top(r->fit, name))
+		return NULL;
 	for (size_t i = 0; i < sizeof(keywords) / sizeof(keywords[0]); i++)
-		if ((keywords[i].subsets & r->fit->rules->schema) && slice_equal(name, keywords[i].name))
+		if ((keywords[i].subsets & r->subset) && slice_equal(name, keywords[i].name))
 			return can_keep(r, &keywords[i], member, places) ? &keywords[i] : NULL;
-	return NULL;
+	return r->subset == WHOLE ? &other : NULL;
 }
 
 static void write_description(struct reduction *r, json_ref schema, struct places *places)
@@ -278,6 +285,33 @@ static void write_definitions(struct reduction *r)
 	text_char(&r->out, '}');
 }
 
+static void write_parameters(struct reduction *r)
+{
+	json_put_object(&r->out, "properties");
+	for (const struct fit_parameter *first = r->parameters; first; first = first->next) {
+		text_add(json_put(&r->out, NULL), fit_alias(r->fit->sent_parameters, json_key(r->p, first->schema),
+							  json_key_raw(r->p, first->schema)));
+		text_string(&r->out, first->alternative ? ":{\"anyOf\":[" : ":");
+		for (const struct fit_parameter *each = first; each; each = each->alternative) {
+			text_string(&r->out, each == first ? "" : ",");
+			write_schemas(r, each->schema);
+		}
+		text_string(&r->out, first->alternative ? "]}" : "");
+	}
+	text_char(&r->out, '}');
+}
+
+static void write_required(struct reduction *r, json_ref names)
+{
+	if (json_type(r->p, names) != JSON_ARRAY)
+		return;
+	json_put_array(&r->out, "required");
+	for (json_ref v = json_first(r->p, names); v != JSON_NONE; v = json_next(r->p, v))
+		text_add(json_put(&r->out, NULL),
+			fit_alias(r->fit->sent_parameters, json_string(r->p, v), json_raw(r->p, v)));
+	text_char(&r->out, ']');
+}
+
 static void write_member(struct reduction *r, const struct keyword *keyword, json_ref member, bool wraps_reference)
 {
 	struct text *out = &r->out;
@@ -293,7 +327,7 @@ static void write_member(struct reduction *r, const struct keyword *keyword, jso
 	r->changed |= keyword->renamed != NULL;
 	if (keyword->renamed && keyword->shape == SCHEMAS)
 		note(r, keyword->name);
-	json_put_key(out, keyword->renamed ? slice_of_string(keyword->renamed) : keyword->name);
+	json_put_key(out, keyword->renamed ? slice_of_string(keyword->renamed) : json_key(r->p, member));
 	if (keyword->shape == SCHEMAS) {
 		write_schemas(r, member);
 	} else if (keyword->shape == NAMED_SCHEMAS) {
@@ -308,35 +342,37 @@ static void write_member(struct reduction *r, const struct keyword *keyword, jso
 	}
 }
 
-static bool is_closed(const struct json_parser *p, json_ref schema)
-{
-	return slice_equal(chat_member_json(p, schema, SLICE("additionalProperties")), SLICE("false"));
-}
-
 static void write_schema(struct reduction *r, json_ref schema)
 {
 	struct places places = places_of(r, schema);
-	bool adds_type = schema == r->root && r->adds_type, loses = false;
+	bool adds_type = places.top && r->adds_type, loses = false;
 
 	for (json_ref m = json_first(r->p, schema); m != JSON_NONE; m = json_next(r->p, m))
 		loses |= !keyword_of(r, m, &places);
 	text_string(&r->out, adds_type ? "{\"type\":\"object\"" : "{");
+	if (places.tool_top && r->subset == WHOLE && !has(r->p, schema, "properties"))
+		write_parameters(r);
 	for (json_ref m = json_first(r->p, schema); m != JSON_NONE; m = json_next(r->p, m)) {
 		const struct keyword *keyword = keyword_of(r, m, &places);
 
 		if (keyword && keyword->shape == OMITTED)
 			r->changed |= !slice_equal(keyword->name, SLICE("$defs"));
+		else if (keyword && places.tool_top && keyword->shape == NAMED_SCHEMAS)
+			write_parameters(r);
+		else if (keyword && places.tool_top && keyword->shape == NAMES)
+			write_required(r, m);
 		else if (keyword && !(keyword->shape == DESCRIPTION && loses))
 			write_member(r, keyword, m, places.wraps_reference);
 	}
 	if (loses)
 		write_description(r, schema, &places);
-	if (r->fit->rules->schema == FIT_SCHEMA_CLAUDE && (adds_type || describes_object(r->p, schema)) &&
-		!is_closed(r->p, schema)) {
+	if (r->subset == CLAUDE &&
+		(adds_type || slice_contains(chat_member_json(r->p, schema, SLICE("type")), SLICE("object"))) &&
+		!json_is(r->p, json_member(r->p, schema, SLICE("additionalProperties")), JSON_FALSE)) {
 		note(r, SLICE("additionalProperties"));
 		json_put_bool(&r->out, "additionalProperties", false);
 	}
-	if (schema == r->root)
+	if (places.top)
 		write_definitions(r);
 	text_char(&r->out, '}');
 }
@@ -360,12 +396,15 @@ static void write_schemas(struct reduction *r, json_ref value)
 	}
 }
 
-static struct slice reduce(struct fit *fit, json_ref schema, bool adds_type)
+static struct slice reduce(struct fit *fit, json_ref schema, unsigned subset, bool of_tool)
 {
 	enum { GROWTH_BYTES = 256 };
+	struct fit_parameter *parameters = NULL;
 	bool has_defs = has(fit->json, schema, "$defs");
 	size_t capacity = json_raw(fit->json, schema).size * 3 / 2 + GROWTH_BYTES;
 
+	if (of_tool)
+		fit_gather_parameters(fit, &parameters, schema, schema, 0);
 	for (; !fit->out_of_memory; capacity *= 2) {
 		struct reduction r = {
 			.fit = fit,
@@ -373,8 +412,11 @@ static struct slice reduce(struct fit *fit, json_ref schema, bool adds_type)
 			.root = schema,
 			.definitions = json_member(fit->json, schema, has_defs ? SLICE("$defs") : SLICE("definitions")),
 			.definitions_prefix = has_defs ? SLICE(DEFS) : SLICE(DEFINITIONS),
-			.adds_type = adds_type,
-			.changed = adds_type,
+			.subset = subset,
+			.of_tool = of_tool,
+			.adds_type = of_tool && !has(fit->json, schema, "type"),
+			.changed = of_tool && !fit_takes_top(fit, schema),
+			.parameters = parameters,
 			.out = arena_text(fit->arena, capacity),
 		};
 
@@ -388,80 +430,14 @@ static struct slice reduce(struct fit *fit, json_ref schema, bool adds_type)
 
 struct slice fit_format_schema(struct fit *fit, json_ref schema)
 {
-	return fit->rules->schema ? reduce(fit, schema, false) : SLICE_NONE;
-}
-
-/* Go writes an empty map or list as null, and PHP an empty map as []. */
-static bool is_miswritten_map(const struct json_parser *p, json_ref value)
-{
-	return json_is(p, value, JSON_NULL) || (json_is(p, value, JSON_ARRAY) && !json_count(p, value));
-}
-
-/* The schema with a type, with `properties` as an object, and without a `required` of null. */
-static struct slice complete(struct fit *fit, json_ref schema, bool untyped, bool adds_properties)
-{
-	enum { ADDED_BYTES_MAX = 64 };
-	const struct json_parser *p = fit->json;
-	struct text out = arena_text(fit->arena, 2 * json_raw(p, schema).size + ADDED_BYTES_MAX);
-
-	text_string(&out, untyped ? "{\"type\":\"object\"" : "{");
-	if (adds_properties)
-		text_literal(json_put(&out, "properties"), "{}");
-	for (json_ref m = json_first(p, schema); m != JSON_NONE; m = json_next(p, m)) {
-		struct slice key = json_key(p, m);
-		bool mends = slice_equal(key, SLICE("properties")) && is_miswritten_map(p, m);
-
-		if (slice_equal(key, SLICE("required")) && json_is(p, m, JSON_NULL))
-			continue;
-		json_put_key(&out, key);
-		text_add(&out, mends ? SLICE("{}") : json_raw(p, m));
-	}
-	text_char(&out, '}');
-	fit->out_of_memory |= out.full;
-	return text_or(&out, SLICE_NONE);
+	return fit->rules->schema ? reduce(fit, schema, fit->rules->schema, false) : SLICE_NONE;
 }
 
 struct slice fit_tool_schema(struct fit *fit, json_ref schema, bool strict)
 {
-	const struct json_parser *p = fit->json;
-	bool untyped = !has(p, schema, "type"), adds_properties;
-	json_ref properties;
-
-	if (json_type(p, schema) != JSON_OBJECT)
+	if (json_type(fit->json, schema) != JSON_OBJECT)
 		return SLICE_NONE;
 	if (fit->rules->schema && (strict || fit->rules->reduces_all_tools))
-		return reduce(fit, schema, untyped);
-	properties = json_member(p, schema, SLICE("properties"));
-	adds_properties = properties == JSON_NONE && (fit->rules->needs_properties || !json_count(p, schema));
-	if (untyped || adds_properties || is_miswritten_map(p, properties) ||
-		json_is(p, json_member(p, schema, SLICE("required")), JSON_NULL))
-		return complete(fit, schema, untyped, adds_properties);
-	return SLICE_NONE;
-}
-
-static uint32_t count_of(const struct json_parser *p, json_ref schema, struct slice keyword)
-{
-	json_ref value = json_member(p, schema, keyword);
-
-	return value == JSON_NONE ? 0 : json_count(p, value);
-}
-
-bool fit_schema_can_be_strict(const struct fit *fit, json_ref schema)
-{
-	static const char *const containers[] = {"properties", "anyOf", "$defs", "definitions"};
-	const struct json_parser *p = fit->json;
-
-	if (!fit->rules->strict_needs_all || schema == JSON_NONE)
-		return true;
-	if (describes_object(p, schema) && (!is_closed(p, schema) || count_of(p, schema, SLICE("required")) <
-									     count_of(p, schema, SLICE("properties"))))
-		return false;
-	for (size_t i = 0; i < sizeof(containers) / sizeof(containers[0]); i++) {
-		json_ref container = json_member(p, schema, slice_of_string(containers[i]));
-
-		for (json_ref v = chat_first(p, container); v != JSON_NONE; v = json_next(p, v))
-			if (!fit_schema_can_be_strict(fit, v))
-				return false;
-	}
-	return fit_schema_can_be_strict(fit, json_member(p, schema, SLICE("items")));
+		return reduce(fit, schema, fit->rules->schema, true);
+	return fit_takes_top(fit, schema) ? SLICE_NONE : reduce(fit, schema, WHOLE, true);
 }

@@ -1,4 +1,4 @@
-/* A chat's tools and its response format. Where the model has no such format, a forced tool stands in for it. */
+/* A chat's tools and its response format. Where the model cannot take the format, a forced tool stands in for it. */
 #include "proto/llm/fit/internal.h"
 
 #define FORMAT_TOOL SLICE("tollgate_json_answer")
@@ -8,10 +8,9 @@ static bool is_true(struct slice json)
 	return slice_equal(json, SLICE("true"));
 }
 
-/* Claude's strict schemas may have optional properties; OpenAI's may not. */
-static void fit_strictness(struct fit *fit, struct slice *strict, json_ref schema)
+static void fit_strictness(struct fit *fit, struct slice *strict, json_ref schema, bool of_tool)
 {
-	if (!fit->chat->from_messages || !is_true(*strict) || fit_schema_can_be_strict(fit, schema))
+	if (!is_true(*strict) || fit_claim_strict(fit, schema, of_tool))
 		return;
 	*strict = SLICE("false");
 	fit_note(fit, SLICE("strict"));
@@ -26,14 +25,13 @@ static void fit_tool(struct fit *fit, struct chat_tool *tool, bool strict)
 		tool->parameters = SLICE("{\"type\":\"object\",\"properties\":{},\"additionalProperties\":false}");
 	if (!tool->parameters_value)
 		return;
-	fit_strictness(fit, &tool->strict, tool->parameters_value);
 	schema = fit_tool_schema(fit, tool->parameters_value, strict);
 	if (schema.data)
 		tool->parameters = schema;
 	tool->untyped = false;
 }
 
-static bool needs_format_tool(const struct fit *fit)
+static bool needs_format_tool(struct fit *fit)
 {
 	const struct chat *chat = fit->chat;
 
@@ -41,7 +39,10 @@ static bool needs_format_tool(const struct fit *fit)
 		return false;
 	if (chat->tools && (fit->rules->refuses_json_with_tools || fit->target->traits.refuses_json_with_tools))
 		return true;
-	return chat->needs & fit->target->lacks_formats;
+	/* Claude has no format that it does not enforce. */
+	return (chat->needs & fit->target->lacks_formats) ||
+	       (chat->format == CHAT_FORMAT_JSON_SCHEMA && fit->rules->schema == FIT_SCHEMA_CLAUDE &&
+		       !fit_claim_strict(fit, chat->schema_value, false));
 }
 
 /* Adds the tool that stands for the response format. The model must then call it or one of the client's tools. */
@@ -67,6 +68,8 @@ static void add_format_tool(struct fit *fit)
 	chat->choice = alone ? CHAT_CHOICE_TOOL : CHAT_CHOICE_REQUIRED;
 	if (fit->target->traits.refuses_forced_tools)
 		chat->choice = CHAT_CHOICE_AUTO;
+	if (alone && chat->choice == CHAT_CHOICE_AUTO) /* the client has forbidden its own tools */
+		chat->tools = tool;
 }
 
 static int replace_format(struct fit *fit, struct api_problem *problem)
@@ -78,7 +81,8 @@ static int replace_format(struct fit *fit, struct api_problem *problem)
 
 	if (type.data && !slice_equal(type, SLICE("\"object\"")))
 		return chat_refuse(problem, SLICE("unsupported_feature"),
-			SLICE("This model supports only schemas of type object. Wrap the schema in one."), param);
+			SLICE("This model takes such a schema only with the type object. Wrap the schema in one."),
+			param);
 	fit_note(fit, param);
 	if (!chat_forces_tool(chat)) /* else the answer is a call, which has no format */
 		add_format_tool(fit);
@@ -93,7 +97,8 @@ static void fit_format(struct fit *fit)
 
 	if (schema.data)
 		chat->schema = schema;
-	fit_strictness(fit, &chat->schema_strict, chat->schema_value);
+	if (fit->rules->strict_needs_all)
+		fit_strictness(fit, &chat->schema_strict, chat->schema_value, false);
 }
 
 /* A choice names a tool without its namespace; a tool that has none goes first. */
@@ -125,7 +130,9 @@ int fit_tools(struct fit *fit, struct api_problem *problem)
 		fit_choice(fit);
 	for (const struct chat_tool *tool = chat->tools; tool && fit->rules->strict_for_all; tool = tool->next)
 		all_strict |= is_true(tool->strict);
-	for (struct chat_tool *tool = chat->tools; tool; tool = tool->next)
+	for (struct chat_tool *tool = chat->tools; tool; tool = tool->next) {
+		fit_strictness(fit, &tool->strict, tool->parameters_value ? tool->parameters_value : JSON_NONE, true);
 		fit_tool(fit, tool, all_strict || is_true(tool->strict));
+	}
 	return 0;
 }

@@ -147,13 +147,15 @@ static void write_joined(struct text *t, const struct chat_parts *parts)
 }
 
 /* A text is unescaped only if it can begin with a brace. */
-static bool says_object(const struct chat_part *part)
+static bool says_plain_object(const struct chat_part *part)
 {
 	struct slice rest = slice_trim(part->text);
 
 	if (part->escaped.view && rest.size && rest.data[0] != '{' && rest.data[0] != '\\')
 		return false;
-	return chat_is_object(chat_unescaped(part->text, part->escaped));
+	rest = chat_unescaped(part->text, part->escaped);
+	/* Gemini takes a member `$ref` for the name of a media part, and refuses a request that lacks the part. */
+	return chat_is_object(rest) && !slice_contains(rest, SLICE("$ref")) && !slice_contains(rest, SLICE("\\u0024"));
 }
 
 /* The response is an object: the result itself where it is one. */
@@ -161,7 +163,7 @@ static void write_response(struct text *t, const struct chat_part *part)
 {
 	const struct chat_part *only = part->content.first;
 
-	if (only && !only->next && only->kind == CHAT_TEXT && !part->is_error && says_object(only)) {
+	if (only && !only->next && only->kind == CHAT_TEXT && !part->is_error && says_plain_object(only)) {
 		text_add(t, chat_unescaped(only->text, only->escaped));
 		return;
 	}

@@ -165,8 +165,8 @@ static int take_chat(struct attempt *attempt, struct reading *reading)
 
 	if (err)
 		return err;
-	if (attempt->changes)
-		fit_restore_answer(attempt->changes, &reading->chat);
+	if (attempt->changes && fit_restore_answer(attempt->changes, &attempt->request->arena, &reading->chat) < 0)
+		return -ENOMEM;
 	if (!reading->chat.id.size)
 		reading->chat.id = request_id(attempt->request);
 	attempt->notes.interrupted = chat_is_interrupted(&reading->chat);

@@ -291,7 +291,7 @@ static int fit_input_edits(struct attempt *attempt, struct chat_target *target, 
 	if (!of_responses && (payload->api != API_COUNT_TOKENS || !signature_mark_is_in(payload->body)))
 		return 0;
 	fit = fit_of(attempt, target);
-	target->lacks_formats = 0;
+	fit.keeps_format = true;
 	target->reasoning = true;
 	err = fit_passthrough(&fit, of_responses ? API_RESPONSES : API_MESSAGES, &payload->asked, edits);
 	return err || !fit.chat || !fit.chat->dropped_count ? err : add_dropped(attempt, fit.chat);

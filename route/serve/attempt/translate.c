@@ -163,10 +163,13 @@ static void release_texts(struct translation *translation)
 static bool restore_event(struct translation *translation, struct chat_event *event)
 {
 	struct attempt *attempt = translation->attempt;
+	int restored;
 
 	if (event->kind == CHAT_EVENT_TEXT && fit_hold_text(attempt->changes, &attempt->request->arena, event))
 		return false;
-	if (!fit_restore_event(attempt->changes, event))
+	restored = fit_restore_event(attempt->changes, &attempt->request->arena, event);
+	translation->result->no_memory |= restored < 0;
+	if (restored <= 0)
 		return false;
 	if (event->kind == CHAT_EVENT_TEXT || event->kind == CHAT_EVENT_TOOL || event->kind == CHAT_EVENT_FINISH)
 		release_text(translation, event->choice);
@@ -181,7 +184,7 @@ static bool goes_on(struct translation *translation)
 
 	if (!attempt->long_answer || long_answer_is(attempt, LONG_ANSWER_GOES_ON))
 		result = long_answer_take_finish(attempt, &attempt->stream.reader.usage);
-	translation->result->no_memory = result < 0;
+	translation->result->no_memory |= result < 0;
 	return result > 0;
 }
 
@@ -305,7 +308,7 @@ int translate_delta(struct attempt *attempt, const struct chat_event *delta, str
 	on_event(&translation.sink, delta);
 	if (!attempt->translates)
 		stream->writer.kept.sequence = stream->reader.sequence;
-	return end_reading(&translation, 0);
+	return end_reading(&translation, event->no_memory ? -ENOMEM : 0);
 }
 
 int translate_calls(struct attempt *attempt, json_ref choices, struct translated *event)

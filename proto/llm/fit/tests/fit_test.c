@@ -9,6 +9,7 @@
 #define TOOL "'tools':[{'type':'function','function':{'name':'f'}}]"
 #define CALL "{'role':'assistant','tool_calls':[{'id':'c','function':{'name':'f'}}]}"
 #define RESULT "{'role':'tool','tool_call_id':'c','content':'r'}"
+#define LIST "'type':'array','items':{'type':'null'}"
 #define LATER "{'role':'system','content':'s'}"
 #define MARKED "{'type':'text','text':'m','cache_control':{'type':'ephemeral'}}"
 #define BREAKPOINT "'prompt_cache_breakpoint':{'mode':'explicit'}"
@@ -94,12 +95,23 @@ static void schemas_and_formats(void **state)
 	static const struct model_traits either = {.refuses_json_with_tools = true};
 	static const struct row rows[] = {
 		{&chat_openai, &chat_anthropic, &unknown,
-			SCHEMA("{'properties':{'minimum':{'description':'d','minimum':1,'format':'x'}}}"),
-			"{'minimum':{'description':'d\\n\\n{minimum: 1, format: "
+			SCHEMA("{'type':'object','properties':{'minimum':{'type':'number','description':'d','minimum':1,"
+			       "'format':'x'}}}"),
+			"{'minimum':{'type':'number','description':'d\\n\\n{minimum: 1, format: "
 			"\\'x\\'}'}},'additionalProperties':false}",
 			"minimum,format,additionalProperties"},
-		{&chat_openai, &chat_anthropic, &unknown, SCHEMA("{'oneOf':[{'minItems':1},{'minItems':2}]}"),
-			"{'anyOf':[{'minItems':1},{'description':'{minItems: 2}'}]}", "oneOf,minItems"},
+		{&chat_openai, &chat_anthropic, &unknown,
+			SCHEMA("{'oneOf':[{" LIST ",'minItems':1},{" LIST ",'minItems':2}]}"),
+			"{'anyOf':[{" LIST ",'minItems':1},{" LIST ",'description':'{minItems: 2}'}]}",
+			"oneOf,minItems"},
+		{&chat_openai, &chat_anthropic, &unknown, SCHEMA("{'type':'string','pattern':'^a{2,64}$'}"),
+			"'pattern':'^a{2,64}$'", ""},
+		{&chat_openai, &chat_anthropic, &unknown, SCHEMA("{'type':'string','pattern':'(?!a)'}"),
+			"'description':'{pattern: ", "pattern"},
+		{&chat_openai, &chat_gemini, &unknown, SCHEMA("{'items':[{}]}"), "{'description':'{items: [{}]}'}",
+			"items"},
+		{&chat_openai, &chat_cohere, &unknown, SCHEMA("{'prefixItems':[{}],'items':false}"),
+			"{'description':'{prefixItems: [{}], items: false}'}", "prefixItems,items"},
 		{&chat_openai, &chat_cohere, &unknown, SCHEMA("{'items':{'maximum':5}}"),
 			"{'items':{'description':'{maximum: 5}'}}", "maximum"},
 		{&chat_openai, &chat_gemini, &unknown,
@@ -236,7 +248,7 @@ static void only_the_first_format_call_is_the_text(void **state)
 	struct chat_answer answer = {.parts = {&preamble, &again}, .finish = CHAT_FINISH_TOOLS};
 
 	(void)state;
-	fit_restore_answer(&changes, &answer);
+	assert_int_equal(fit_restore_answer(&changes, NULL, &answer), 0);
 	expect_text(0, answer.parts.first->text, "{ }");
 	assert_null(answer.parts.first->next);
 	assert_int_equal(answer.finish, CHAT_FINISH_STOP);
@@ -244,10 +256,31 @@ static void only_the_first_format_call_is_the_text(void **state)
 		struct chat_event arguments = {.kind = CHAT_EVENT_ARGUMENTS};
 
 		assert_false(fit_restore_event(
-			&changes, &(struct chat_event){.kind = CHAT_EVENT_TOOL, .name = SLICE("json")}));
-		assert_int_equal(fit_restore_event(&changes, &arguments), i == 0);
+			&changes, NULL, &(struct chat_event){.kind = CHAT_EVENT_TOOL, .name = SLICE("json")}));
+		assert_int_equal(fit_restore_event(&changes, NULL, &arguments), i == 0);
 		assert_int_equal(arguments.kind, CHAT_EVENT_TEXT);
 	}
+}
+
+/* Each of 30 definitions uses the next one twice, which makes 2^30 ways through the schema. */
+static void work_on_references_is_bounded(void **state)
+{
+	struct fixture *f = *state;
+	struct text schema = arena_text(&f->arena, 8192);
+	struct fit fit = {.rules = &fit_anthropic,
+		.target = &(struct chat_target){.sampling = true},
+		.json = f->parser,
+		.arena = &f->arena};
+
+	text_add(&schema, requoted(f, "{'$ref':'#/$defs/0','$defs':{'30':{'type':'null'}"));
+	for (unsigned i = 0; i < 30; i++)
+		text_add(&schema, arena_format(&f->arena, SLICE_NONE,
+					  ",\"%u\":{\"anyOf\":[{\"$ref\":\"#/$defs/%u\"},{\"$ref\":\"#/$defs/%u\"}]}",
+					  i, i + 1, i + 1));
+	text_literal(&schema, "}}");
+	parse(f, text_slice(&schema));
+	assert_false(fit_claim_strict(&fit, 0, false));
+	assert_in_range(fit.schema_work, 1 << 20, 1 << 21);
 }
 
 #define SPELLED "'\\u00e9\\/\\'\\\\\\n'"
@@ -322,6 +355,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(thinking_and_sampling),
 		cmocka_unit_test(schemas_and_formats),
+		cmocka_unit_test(work_on_references_is_bounded),
 		cmocka_unit_test(references_repeat_a_bounded_amount_in_all_schemas),
 		cmocka_unit_test(conversations),
 		cmocka_unit_test(cache_marks),
