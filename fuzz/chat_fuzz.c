@@ -116,22 +116,6 @@ static void print_turn(struct text *t, const struct chat_message *begin, const s
 		print_said(t, begin->role, &begin->parts, results);
 }
 
-/* A schema that says no type is of an object, and a tool without one takes an object: some dialects have to say so. */
-static void print_schema(struct text *t, const struct chat_tool *tool)
-{
-	struct slice rest = tool->parameters.data ? tool->parameters : SLICE("{}");
-
-	if (tool->untyped || !tool->parameters.data) {
-		rest = slice_after(rest, 1);
-		while (memchr(" \n\r\t", rest.data[0], 4))
-			rest = slice_after(rest, 1);
-		text_literal(t, "{\"type\":\"object\",");
-		if (rest.data[0] == '}')
-			text_literal(t, "\"properties\":{}");
-	}
-	text_add(t, rest);
-}
-
 static void print_tool(struct text *t, const struct chat_tool *tool)
 {
 	const struct slice fields[] = {
@@ -141,7 +125,7 @@ static void print_tool(struct text *t, const struct chat_tool *tool)
 		text_json(t, fields[i]);
 		text_char(t, ' ');
 	}
-	print_schema(t, tool);
+	chat_write_object_schema(tool, t);
 	text_char(t, '\n');
 }
 

@@ -544,22 +544,5 @@ size_t chat_count_characters(struct slice text)
 
 void chat_write_object_schema(const struct chat_tool *tool, struct text *t)
 {
-	struct slice rest;
-
-	if (!tool->parameters.data) {
-		text_literal(t, "{\"type\":\"object\",\"properties\":{}}");
-		return;
-	}
-	if (!tool->untyped) {
-		text_add(t, tool->parameters);
-		return;
-	}
-	rest = slice_after(tool->parameters, 1);
-	while (rest.size && is_space(rest.data[0]))
-		rest = slice_after(rest, 1);
-	if (rest.size && rest.data[0] == '}')
-		text_literal(t, "{\"type\":\"object\",\"properties\":{}");
-	else
-		text_literal(t, "{\"type\":\"object\",");
-	text_add(t, rest);
+	text_add(t, tool->parameters.data ? tool->parameters : SLICE("{\"type\":\"object\",\"properties\":{}}"));
 }

@@ -71,7 +71,6 @@ struct chat_tool {
 	json_ref parameters_value;             /* in the view; 0: they are not there */
 	const struct chat_tool_origin *origin; /* NULL: a plain function */
 	enum chat_tool_offer offer;
-	bool untyped;                          /* parameters say no "type" */
 	struct slice strict;                   /* JSON true or false; NULL data: not said */
 	struct slice cache_control;            /* JSON */
 };
@@ -269,7 +268,7 @@ void chat_close_members(const struct chat_members *members);
 void chat_write_stops(const struct chat *chat, struct text *t);
 void chat_drop_blank_stops(struct chat *chat); /* from the chat itself, which each attempt reads anew */
 
-/* A tool's schema, which has to say that it is of type object. */
+/* A tool's schema, or that of an empty object if it has none. Fitting has given it a type. */
 void chat_write_object_schema(const struct chat_tool *tool, struct text *t);
 
 /* Whether so many choices as are asked for can be held. 0; -EINVAL with *problem. */

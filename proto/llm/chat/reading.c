@@ -105,10 +105,8 @@ int chat_read_named_tool(struct chat_reading *r, json_ref value, struct slice na
 	if (tool->parameters.data && tool->parameters.data[0] != '{')
 		return chat_read_refuse(r, CHAT_MISTYPED,
 			SLICE("A function's parameters have to be a JSON Schema: an object."), SLICE("tools"));
-	if (tool->parameters.data) {
+	if (tool->parameters.data)
 		tool->parameters_value = json_member(r->p, value, schema);
-		tool->untyped = json_member(r->p, tool->parameters_value, SLICE("type")) == JSON_NONE;
-	}
 	return 0;
 }
 

@@ -28,7 +28,6 @@ static void fit_tool(struct fit *fit, struct chat_tool *tool, bool strict)
 	schema = fit_tool_schema(fit, tool->parameters_value, strict);
 	if (schema.data)
 		tool->parameters = schema;
-	tool->untyped = false;
 }
 
 static bool needs_format_tool(struct fit *fit)

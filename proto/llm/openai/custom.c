@@ -27,7 +27,6 @@ int chat_make_custom(struct chat_reading *r, struct chat_tool *tool, json_ref gr
 	tool->parameters = SLICE("{\"type\":\"object\",\"properties\":{\"input\":{\"type\":\"string\"}},"
 				 "\"required\":[\"input\"],\"additionalProperties\":false}");
 	tool->parameters_value = 0;
-	tool->untyped = false;
 	if (grammar.size)
 		chat_drop(r->chat, SLICE("tools.format"));
 	return chat_add_description(r, tool, SLICE("The string `input` follows this grammar:\n"), grammar);

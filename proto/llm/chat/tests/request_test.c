@@ -165,11 +165,11 @@ static void from_openai_to_anthropic(void **state)
 			"logit_bias,new?field,seed,presence_penalty"},
 		{OPENAI "\"reasoning_effort\":\"minimal\",\"response_format\":{\"type\":\"json_schema\",\"json_"
 			"schema\":{\"name\":"
-			"\"n\",\"strict\":true,\"schema\":{\"type\":\"object\"}}}," USER "}",
+			"\"n\",\"strict\":true,\"schema\":{\"type\":\"object\",\"additionalProperties\":false}}}," USER "}",
 			"{\"model\":\"up\",\"max_tokens\":4096," ANTHROPIC_USER
 			",\"output_config\":{\"effort\":\"low\",\"format\":{\"type\":\"json_schema\",\"schema\":{"
 			"\"type\":\"object\",\"additionalProperties\":false}}}}",
-			"additionalProperties,reasoning_effort"},
+			"reasoning_effort"},
 		{OPENAI "\"reasoning_effort\":\"none\",\"response_format\":{\"type\":\"text\"}," USER "}",
 			"{\"model\":\"up\",\"max_tokens\":4096," ANTHROPIC_USER
 			",\"thinking\":{\"type\":\"disabled\"}}",
