@@ -84,7 +84,7 @@ const tests = {
   },
 
   async "OpenAI's client, Anthropic's provider: images, a schema, thinking that goes back"(world) {
-    const response_format = { type: "json_schema", json_schema: { name: "n", schema: { type: "object" } } };
+    const response_format = { type: "json_schema", json_schema: { name: "n", schema: { type: "object", additionalProperties: false } } };
     await openai(world).chat.completions.create({ model: "claude/mock", response_format, messages: [{ role: "user", content: [
       { type: "image_url", image_url: { url: "data:image/png;base64,AAAA" } }, { type: "text", text: "What is it?" }] }] });
     const sent = await lastTo(world, "/v1/messages");

@@ -119,7 +119,7 @@ const tests = {
   },
 
   async "structured output, images, files, limits, effort"(world) {
-    const format = { type: "json_schema", name: "n", schema: { type: "object" }, strict: true };
+    const format = { type: "json_schema", name: "n", schema: { type: "object", additionalProperties: false }, strict: true };
     const content = [{ type: "input_text", text: "What is it?" }, { type: "input_image", image_url: "data:image/png;base64,AAAA" }];
     for (const provider of BRIDGED) {
       const data = await openai(world).responses.create({ model: `${provider}/mock`, input: [{ role: "user", content }], text: { format },
@@ -130,7 +130,7 @@ const tests = {
       assert.deepEqual(data.text, { format });
     }
     const chat = await lastTo(world, "/v1/chat/completions");
-    assert.deepEqual(chat.response_format, { type: "json_schema", json_schema: { name: "n", schema: { type: "object" }, strict: true } });
+    assert.deepEqual(chat.response_format, { type: "json_schema", json_schema: { name: "n", schema: { type: "object", additionalProperties: false }, strict: true } });
     assert.equal(chat.messages[0].content[1].image_url.url, "data:image/png;base64,AAAA");
     assert.equal(chat.reasoning_effort, "low");
     const sent = await lastTo(world, "/v1/messages");
