@@ -563,7 +563,7 @@ projects:
       - { slug: lies, model: test/json, output_schema: { type: object, required: [no such member] } }
       - { slug: talks, model: test/mock, output_schema: { type: object } }
       - { slug: tools, model: test/mock-tool, output_schema: { type: object } }
-      - { slug: translated, model: other/claude, output_schema: { type: object } }
+      - { slug: translated, model: other/claude, output_schema: { type: object, additionalProperties: false } }
       - { slug: unable, model: test/unable, output_schema: { type: object } }
 `;
 const jsonModels = `  - { id: test/json, provider: mock, upstream_model: mock-json, price: { input: 1, output: 1 } }
