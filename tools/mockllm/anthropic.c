@@ -97,7 +97,8 @@ static bool check_source(struct mock_connection *c, const struct json_parser *p,
 static bool check_block(struct mock_connection *c, const struct json_parser *p, json_ref block, bool user)
 {
 	static const char *const types[] = {
-		"text", "image", "document", "tool_use", "tool_result", "thinking", "redacted_thinking", "server_tool_use", NULL};
+		"text", "image", "document", "tool_use", "tool_result", "thinking", "redacted_thinking", "server_tool_use",
+		"web_search_tool_result", NULL};
 	struct slice type = mock_string(p, block, "type");
 	json_ref input = json_member(p, block, SLICE("input"));
 
@@ -116,6 +117,9 @@ static bool check_block(struct mock_connection *c, const struct json_parser *p, 
 		return refuse(c, "messages.content.tool_result: unexpected or without tool_use_id");
 	if (slice_equal(type, SLICE("thinking")) && !mock_string(p, block, "signature").size)
 		return refuse(c, "messages.content.thinking.signature: Field required");
+	for (json_ref v = mock_first(p, json_member(p, block, SLICE("content"))); v != JSON_NONE; v = json_next(p, v))
+		if (slice_equal(type, SLICE("web_search_tool_result")) && !mock_string(p, v, "encrypted_content").size)
+			return refuse(c, "messages.content: Invalid `encrypted_content` in `search_result` block");
 	return true;
 }
 

@@ -3,6 +3,7 @@
  * that API, not from the gateway's translation, so that one cannot agree with the other's mistakes.
  */
 #include "tools/mockllm/mock.h"
+#include "tools/mockllm/select.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -273,13 +274,17 @@ static bool check_schema(struct mock_connection *c, const struct json_parser *p,
 
 static bool check_tools(struct mock_connection *c, const struct json_parser *p)
 {
-	static const char *const tool_names[] = {"functionDeclarations", NULL};
+	static const char *const tool_names[] = {"functionDeclarations", "googleSearch", NULL};
+	static const char *const search_names[] = {"searchTypes", "timeRangeFilter", NULL};
 	static const char *const known[] = {
 		"name", "description", "parameters", "parametersJsonSchema", "response", "responseJsonSchema", NULL};
 	json_ref tools = member(p, 0, "tools");
 
+	if (mock_find(p, tools, "*.googleSearch") != JSON_NONE && mock_find(p, tools, "*.functionDeclarations") != JSON_NONE)
+		return refuse(c, "Please enable tool_config.include_server_side_tool_invocations to use Built-in tools with "
+				 "Function calling.");
 	for (json_ref tool = mock_first(p, tools); tool != JSON_NONE; tool = json_next(p, tool)) {
-		if (!check_names(c, p, tool, tool_names))
+		if (!check_names(c, p, tool, tool_names) || !check_names(c, p, member(p, tool, "googleSearch"), search_names))
 			return false;
 		for (json_ref f = mock_first(p, member(p, tool, "functionDeclarations")); f != JSON_NONE;
 			f = json_next(p, f)) {

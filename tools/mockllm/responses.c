@@ -238,6 +238,16 @@ static bool check_input(struct mock_connection *c, const struct json_parser *p)
 
 /* ---- options ------------------------------------------------------------------------------------------------ */
 
+static bool check_search(struct mock_connection *c, const struct json_parser *p, json_ref tool)
+{
+	for (json_ref m = json_first(p, tool); m != JSON_NONE; m = json_next(p, m))
+		if (!mock_listed(json_key(p, m), SLICE("type|filters|user_location|search_context_size|external_web_access|"
+						       "search_content_types|image_settings")))
+			return refuse(c, "Unknown parameter of the tool 'web_search'.", "tools", "unknown_parameter");
+	return mock_find(p, 0, "reasoning.?effort=minimal") == JSON_NONE ||
+	       refuse(c, "The following tools cannot be used with reasoning.effort 'minimal': web_search.", "tools", NULL);
+}
+
 static bool check_tools(struct mock_connection *c, const struct json_parser *p)
 {
 	json_ref tools = json_member(p, 0, SLICE("tools"));
@@ -250,6 +260,8 @@ static bool check_tools(struct mock_connection *c, const struct json_parser *p)
 		if (slice_equal(type, SLICE("function")) && !mock_string(p, v, "name").size)
 			return refuse(c, "Missing required parameter: 'tools[].name'.", "tools[].name",
 				"missing_required_parameter");
+		if (slice_equal(type, SLICE("web_search")) && !check_search(c, p, v))
+			return false;
 	}
 	return true;
 }

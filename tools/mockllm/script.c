@@ -3,7 +3,7 @@
 
 #include "tools/mockllm/prompt_cache.h"
 
-#include "tools/mockllm/select.h"
+#include "tools/mockllm/rules.h"
 
 #include <errno.h>
 #include <fnmatch.h>
@@ -18,7 +18,7 @@ struct step {
 	regex_t when;
 	char *tool; /* NULL: the step is text */
 	char *content, *space;
-	bool is_object;
+	bool is_object, searches;
 	int64_t thinking_tokens;
 };
 
@@ -72,6 +72,7 @@ static const char *read_step(struct mock_script *script, const struct json_parse
 	step->space = copy(mock_string(p, object, "namespace"));
 	step->content = copy(mock_text(p, content));
 	step->is_object = json_type(p, content) == JSON_OBJECT;
+	step->searches = mock_find(p, object, "?searches=true") != JSON_NONE;
 	script->count++;
 	return NULL;
 }
@@ -193,6 +194,23 @@ static bool plan_call(struct mock_turn *turn, const struct step *step, const str
 	return true;
 }
 
+/* Returns false if the request offers no web search. */
+static bool plan_search(struct mock_turn *turn, const struct json_parser *p)
+{
+	turn->kind = MOCK_TURN_SEARCH;
+	turn->lists_sources = mock_find_text(p, 0, "include.*", SLICE("web_search_call.action.sources")) != JSON_NONE;
+	return mock_find(p, 0, "tools.*.?type=web_search") != JSON_NONE ||
+	       mock_find(p, 0, "tools.*.googleSearch") != JSON_NONE;
+}
+
+/* Before Gemini 3, Google bills one search for the request. Opening a page and repeating a query are free. */
+static unsigned billed_searches(const struct mock_request *r, const struct mock_turn *turn)
+{
+	if (turn->kind != MOCK_TURN_SEARCH)
+		return 0;
+	return mock_model_is(r, "gemini-2.") ? 1 : 2;
+}
+
 static void take_cache_use(struct mock_turn *turn, const struct mock_request *r)
 {
 	turn->cached_tokens = r->cache.read_tokens;
@@ -218,9 +236,10 @@ static void print_bill(
 	const char *signature = apis[r->path].signature;
 
 	printf("{\"step\":%td,\"api\":\"%s\",\"model\":\"%.*s\",\"input\":%" PRIu64 ",\"cached\":%" PRIu64
-	       ",\"written\":%" PRIu64 ",\"output\":%" PRIu64 ",\"thinking\":%" PRIu64 ",\"thought_came_back\":%s}\n",
+	       ",\"written\":%" PRIu64 ",\"output\":%" PRIu64 ",\"thinking\":%" PRIu64
+	       ",\"searches\":%u,\"thought_came_back\":%s}\n",
 		step, apis[r->path].name, (int)r->model.size, r->model.data, turn->input_tokens, turn->cached_tokens,
-		turn->written_tokens, turn->output_tokens, turn->thinking_tokens,
+		turn->written_tokens, turn->output_tokens, turn->thinking_tokens, billed_searches(r, turn),
 		signature && mock_find(p, 0, signature) != JSON_NONE ? "true" : "false");
 	fflush(stdout);
 }
@@ -238,12 +257,16 @@ static const char *play(struct mock_connection *c, const struct json_parser *p)
 
 	if (!step)
 		return "No step of the script matches this request.";
+	if (!r->stream && !step->searches)
+		return "A script answers only requests for a stream.";
 	write_content(&content, step->content, group);
 	turn.content = text_slice(&content);
 	if (mock_find(p, 0, "input.*.?type=compaction_trigger") != JSON_NONE)
 		turn.kind = MOCK_TURN_COMPACTION;
 	if (step->tool && !plan_call(&turn, step, p, &apis[r->path], &arguments))
 		return "The script calls a tool that this request does not offer.";
+	if (step->searches && !plan_search(&turn, p))
+		return "The script searches the web, which this request does not offer.";
 	if (content.full || arguments.full)
 		return "The step of the script is too long.";
 	r->plan.thinking = step->thinking_tokens > 0;
@@ -259,7 +282,10 @@ static const char *play(struct mock_connection *c, const struct json_parser *p)
 	if (turn.output_tokens > r->max_words)
 		return "The output limit of this request would cut the step of the script.";
 	print_bill(r, p, &turn, step - script->steps);
-	mock_turn_stream(c, &turn);
+	if (r->stream)
+		mock_turn_stream(c, &turn);
+	else
+		mock_turn_write(c, &turn);
 	return NULL;
 }
 
@@ -274,8 +300,8 @@ void mock_script_answer(struct mock_connection *c)
 	const char *wrong;
 
 	/* The shard's view may be of another request if this one has waited. */
-	if (!c->request.stream || json_parse(c->mock->json, c->request.body, &error) < 0)
-		wrong = "A script answers only requests for a stream.";
+	if (json_parse(c->mock->json, c->request.body, &error) < 0)
+		wrong = "The request is not JSON.";
 	else
 		wrong = play(c, c->mock->json);
 	if (wrong)

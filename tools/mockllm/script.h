@@ -7,6 +7,8 @@
  *   tool, input      what it calls: a shell pattern for the name of a tool that the request must offer, and an object
  *                    of arguments. A string is the input of a custom tool, or else the function's first argument.
  *   namespace        of that tool, which the call then names
+ *   searches         true: it searches the web twice before its `text`, with the search of OpenAI or Google that the
+ *                    request must offer. Only such a step also answers a request for a whole response.
  *   thinking_tokens  how long it reasons before that, unseen
  *
  * "$1" in `text` and `input` stands for the first group of `when`. A request must first pass the provider's usual
@@ -25,6 +27,7 @@ enum mock_turn_kind {
 	MOCK_TURN_CALL,
 	MOCK_TURN_CUSTOM_CALL,
 	MOCK_TURN_COMPACTION,
+	MOCK_TURN_SEARCH, /* and then a text */
 	MOCK_TURN_KINDS,
 };
 
@@ -34,6 +37,7 @@ struct mock_turn {
 	struct slice tool, space; /* the second is its namespace; NULL data: none */
 	struct slice content;     /* the text, the arguments or the input; not escaped */
 	bool thinks;
+	bool lists_sources;                                   /* of a search: OpenAI does only on request */
 	uint64_t input_tokens, cached_tokens, written_tokens; /* the first includes the others */
 	uint64_t output_tokens, thinking_tokens;              /* likewise */
 };
@@ -46,5 +50,6 @@ void mock_script_answer(struct mock_connection *c);
 
 /* script_answer.c */
 void mock_turn_stream(struct mock_connection *c, const struct mock_turn *turn);
+void mock_turn_write(struct mock_connection *c, const struct mock_turn *turn); /* a search, whole */
 
 #endif

@@ -5,6 +5,7 @@
  *   $c the content as a JSON string   $r the same as it is   $p a piece of it   $e it, encrypted
  *   $I input tokens   $F those that no cache has   $C cached   $W written   $O output   $T thinking   $V visible
  *   $A all tokens   $R the list's reasoning item, if there is one   $G Gemini's signature, if the model signs
+ *   $S a search's sources, if they are asked for   $+ nothing, but $x counts on
  */
 #include "tools/mockllm/script.h"
 
@@ -22,6 +23,7 @@ struct form {
 	struct block blocks[MOCK_TURN_KINDS];
 	const char *usage; /* a last event that the request must ask for */
 	const char *end;
+	const char *whole_search; /* a search's response, if it is no stream */
 };
 
 #define EVENT(type, members) "event: " type "\ndata: {'type':'" type "'" members "}\n\n"
@@ -48,16 +50,16 @@ static const struct form messages = {
 };
 
 #define RESPONSE(type, members) EVENT("response." type, ",'sequence_number':$q" members)
-#define WHOLE(type, status, rest)                                                                                      \
-	RESPONSE(type, ",'response':{'id':'resp_$d','object':'response','created_at':1790000000,'model':'$m',"         \
-		       "'status':'" status "','error':null,'incomplete_details':null," rest "}")
+#define OBJECT(status, rest)                                                                                           \
+	"{'id':'resp_$d','object':'response','created_at':1790000000,'model':'$m','status':'" status                   \
+	"','error':null,'incomplete_details':null," rest "}"
+#define WHOLE(type, status, rest) RESPONSE(type, ",'response':" OBJECT(status, rest))
 #define ITEM(when, index, item) RESPONSE("output_item." when, ",'output_index':" index ",'item':" item)
 #define WITHIN(type, prefix, members) RESPONSE(type, ",'output_index':$x,'item_id':'" prefix "_$d'," members)
-#define LAST_ITEM(item)                                                                                                \
-	ITEM("done", "$x", item)                                                                                       \
-	WHOLE("completed", "completed",                                                                                \
-		"'output':[$R" item "],'usage':{'input_tokens':$I,'input_tokens_details':{'cached_tokens':$C},"        \
-		"'output_tokens':$O,'output_tokens_details':{'reasoning_tokens':$T},'total_tokens':$A}")
+#define OUTPUT(items)                                                                                                  \
+	"'output':[$R" items "],'usage':{'input_tokens':$I,'input_tokens_details':{'cached_tokens':$C},"               \
+	"'output_tokens':$O,'output_tokens_details':{'reasoning_tokens':$T},'total_tokens':$A}"
+#define LAST_ITEM(item) ITEM("done", "$x", item) WHOLE("completed", "completed", OUTPUT(item))
 #define REASONING "{'id':'rs_$d','type':'reasoning','summary':[],'encrypted_content':'gAAAA$d'}"
 #define PART(text) "{'type':'output_text','annotations':[],'text':" text "}"
 #define MESSAGE(status, parts)                                                                                         \
@@ -67,6 +69,22 @@ static const struct form messages = {
 	"'arguments':" arguments "}"
 #define CUSTOM_CALL(input) "{'id':'ctc_$d','type':'custom_tool_call','call_id':'call_$d','name':$n,'input':" input "}"
 #define COMPACTION "{'id':'cmp_$d','type':'compaction','encrypted_content':'gAAAA$e'}"
+
+#define SOURCES                                                                                                        \
+	"[{'type':'url','url':'https://a.example/'},{'type':'api','name':'oai-weather'},{'type':'url','url':'https://b.example/'}]"
+#define WEB_CALL(number, status, rest) "{'id':'ws_$d" number "','type':'web_search_call','status':'" status "'" rest "}"
+#define WEB_DONE(number, action) WEB_CALL(number, "completed", ",'action':{" action "}")
+#define WEB_EVENTS(number, action)                                                                                     \
+	ITEM("added", "$x", WEB_CALL(number, "in_progress", ""))                                                       \
+	RESPONSE("web_search_call.completed", ",'output_index':$x,'item_id':'ws_$d" number "'")                        \
+	ITEM("done", "$x", WEB_DONE(number, action)) "$+"
+#define FIRST_SEARCH "'type':'search','queries':['lanes','tolls'],'query':'lanes'$S"
+#define OPEN_PAGE "'type':'open_page','url':'https://a.example/'"
+#define SECOND_SEARCH "'type':'search','query':'gates'"
+#define ANNOTATION "{'type':'url_citation','start_index':0,'end_index':1,'title':'A','url':'https://a.example/'}"
+#define CITING MESSAGE("completed", "{'type':'output_text','annotations':[" ANNOTATION "],'text':$c}")
+#define SEARCHED                                                                                                       \
+	OUTPUT(WEB_DONE("0", FIRST_SEARCH) "," WEB_DONE("1", OPEN_PAGE) "," WEB_DONE("2", SECOND_SEARCH) "," CITING)
 
 static const struct form responses = {
 	.begin = WHOLE("created", "in_progress", "'output':[],'usage':null"),
@@ -83,6 +101,13 @@ static const struct form responses = {
 		WITHIN("custom_tool_call_input.delta", "ctc", "'delta':$p"),
 		WITHIN("custom_tool_call_input.done", "ctc", "'input':$c") LAST_ITEM(CUSTOM_CALL("$c"))},
 	.blocks[MOCK_TURN_COMPACTION] = {ITEM("added", "$x", COMPACTION), NULL, LAST_ITEM(COMPACTION)},
+	.blocks[MOCK_TURN_SEARCH] = {WEB_EVENTS("0", FIRST_SEARCH) WEB_EVENTS("1", OPEN_PAGE) WEB_EVENTS(
+					     "2", SECOND_SEARCH) ITEM("added", "$x", MESSAGE("in_progress", "")),
+		WITHIN("output_text.delta", "msg", "'content_index':0,'delta':$p"),
+		WITHIN("output_text.annotation.added", "msg",
+			"'content_index':0,'annotation_index':0,'annotation':" ANNOTATION) ITEM("done", "$x", CITING)
+			WHOLE("completed", "completed", SEARCHED)},
+	.whole_search = OBJECT("completed", SEARCHED),
 };
 
 #define CHUNK(members)                                                                                                 \
@@ -102,16 +127,26 @@ static const struct form chat = {
 	.end = "data: [DONE]\n\n",
 };
 
-#define CANDIDATE(part, reason, tokens)                                                                                \
-	"data: {'candidates':[{'content':{'role':'model','parts':[{" part "}]}" reason ",'index':0}],"                 \
-	"'usageMetadata':{'promptTokenCount':$I," tokens "},'modelVersion':'$m','responseId':'r$d'}\r\n\r\n"
-#define SO_FAR(part) CANDIDATE(part, "", "'totalTokenCount':$I")
+#define CANDIDATE(part, rest, tokens)                                                                                  \
+	"{'candidates':[{'content':{'role':'model','parts':[{" part "}]}" rest ",'index':0}],"                         \
+	"'usageMetadata':{'promptTokenCount':$I," tokens "},'modelVersion':'$m','responseId':'r$d'}"
+#define DATA(json) "data: " json "\r\n\r\n"
+#define SO_FAR(part) DATA(CANDIDATE(part, "", "'totalTokenCount':$I"))
+#define FINISHED(part, rest)                                                                                           \
+	CANDIDATE(part, ",'finishReason':'STOP'" rest,                                                                 \
+		"'cachedContentTokenCount':$C,'candidatesTokenCount':$V,'thoughtsTokenCount':$T,'totalTokenCount':$A")
+#define GROUNDING                                                                                                      \
+	",'groundingMetadata':{'searchEntryPoint':{'renderedContent':'<style></style>'},'groundingChunks':["           \
+	"{'web':{'uri':'https://a.example/','title':'A'}},{'web':{'uri':'https://b.example/'}}],"                      \
+	"'groundingSupports':[{'segment':{'endIndex':1},'groundingChunkIndices':[0,1]}],"                              \
+	"'webSearchQueries':['','lanes','tolls','lanes']}"
 
 static const struct form gemini = {
-	.blocks[MOCK_TURN_TEXT] = {.piece = SO_FAR("'text':$p")},
-	.blocks[MOCK_TURN_CALL] = {.open = SO_FAR("'functionCall':{'name':$n,'args':$r}$G")},
-	.end = CANDIDATE("'text':''", ",'finishReason':'STOP'",
-		"'cachedContentTokenCount':$C,'candidatesTokenCount':$V,'thoughtsTokenCount':$T,'totalTokenCount':$A"),
+	.blocks[MOCK_TURN_TEXT] = {NULL, SO_FAR("'text':$p"), DATA(FINISHED("'text':''", ""))},
+	.blocks[MOCK_TURN_CALL] = {SO_FAR("'functionCall':{'name':$n,'args':$r}$G"), NULL,
+		DATA(FINISHED("'text':''", ""))},
+	.blocks[MOCK_TURN_SEARCH] = {NULL, SO_FAR("'text':$p"), DATA(FINISHED("'text':''", GROUNDING))},
+	.whole_search = FINISHED("'text':$c", GROUNDING),
 };
 
 static const struct form *const forms[MOCK_PATHS] = {
@@ -121,6 +156,7 @@ struct writer {
 	struct mock_connection *c;
 	const struct mock_turn *turn;
 	struct slice piece;
+	unsigned items_done; /* after the thought */
 	struct text t;
 };
 
@@ -138,7 +174,7 @@ static void write_number(struct writer *w, char letter)
 		['T'] = turn->thinking_tokens,
 		['V'] = turn->output_tokens - turn->thinking_tokens,
 		['A'] = turn->input_tokens + turn->output_tokens,
-		['x'] = turn->thinks,
+		['x'] = turn->thinks + w->items_done,
 	};
 
 	assert(strchr("IFCWOTVAx", letter));
@@ -184,6 +220,12 @@ static void write_value(struct writer *w, char letter)
 		break;
 	case 'R':
 		expand(w, w->turn->thinks ? REASONING "," : NULL);
+		break;
+	case 'S':
+		expand(w, w->turn->lists_sources ? ",'sources':" SOURCES : NULL);
+		break;
+	case '+':
+		w->items_done++;
 		break;
 	case 'G':
 		expand(w, mock_gemini_signs(r) ? ",'thoughtSignature':'" MOCK_GEMINI_SIGNATURE "'" : NULL);
@@ -244,4 +286,12 @@ void mock_turn_stream(struct mock_connection *c, const struct mock_turn *turn)
 		send_events(&w, form->usage);
 	send_events(&w, form->end);
 	mock_stream_close(c);
+}
+
+void mock_turn_write(struct mock_connection *c, const struct mock_turn *turn)
+{
+	struct writer w = {.c = c, .turn = turn, .t = mock_body_open(c, EVENTS_BYTES)};
+
+	expand(&w, forms[c->request.path]->whole_search);
+	mock_body_finish(c, 200, SLICE_NONE, &w.t);
 }
