@@ -60,6 +60,11 @@ void anthropic_write_usage(const struct usage *usage, struct text *t)
 	text_u64(t, usage->cached_tokens);
 	text_literal(t, ",\"output_tokens\":");
 	text_u64(t, usage->completion_tokens);
+	if (usage->web_searches) {
+		text_literal(t, ",\"server_tool_use\":{\"web_fetch_requests\":0,\"web_search_requests\":");
+		text_u64(t, usage->web_searches);
+		text_char(t, '}');
+	}
 	text_char(t, '}');
 }
 
@@ -78,6 +83,20 @@ static void write_citations(struct text *t, const struct chat_citation *first)
 		anthropic_write_citation(t, citation);
 	}
 	text_string(t, first ? "]" : "");
+}
+
+void anthropic_write_search_call(struct text *t, struct slice id, struct slice input)
+{
+	text_literal(t, "\"server_tool_use\",\"name\":\"web_search\",\"caller\":{\"type\":\"direct\"},\"id\":");
+	signature_write(t, SIGNATURE_SEARCH_MARK, id);
+	chat_write_json(t, SLICE("input"), input);
+}
+
+void anthropic_write_search_result(struct text *t, struct slice id, struct slice content)
+{
+	text_literal(t, "\"web_search_tool_result\",\"caller\":{\"type\":\"direct\"},\"tool_use_id\":");
+	signature_write(t, SIGNATURE_SEARCH_MARK, id);
+	chat_write_json(t, SLICE("content"), content);
 }
 
 /*
@@ -104,6 +123,12 @@ static int write_block(struct text *t, const struct chat_part *part, bool cut)
 			write_thought(t, part->text, SIGNATURE_GEMINI_MARK, part->next->signature);
 		else
 			write_thought(t, part->text, SLICE(""), part->signature);
+		break;
+	case CHAT_TOOL_RESULT:
+		text_literal(t, "{\"type\":");
+		anthropic_write_search_call(t, part->id, part->arguments);
+		text_literal(t, "},{\"type\":");
+		anthropic_write_search_result(t, part->id, part->text);
 		break;
 	case CHAT_IMAGE:
 		return -EPROTO;

@@ -83,32 +83,26 @@ void anthropic_edit_request(const struct json_parser *p, const struct api_reques
 
 /* ---- reasons ------------------------------------------------------------------------------------------------ */
 
+static const struct slice stop_reasons[] = {
+	[CHAT_FINISH_STOP] = SLICE_INIT("end_turn"),
+	[CHAT_FINISH_LENGTH] = SLICE_INIT("max_tokens"),
+	[CHAT_FINISH_TOOLS] = SLICE_INIT("tool_use"),
+	[CHAT_FINISH_FILTER] = SLICE_INIT("refusal"),
+};
+
 enum chat_finish anthropic_finish(struct slice stop_reason)
 {
 	if (!stop_reason.data)
 		return CHAT_FINISH_NONE;
-	if (slice_equal(stop_reason, SLICE("max_tokens")) ||
-		slice_equal(stop_reason, SLICE("model_context_window_exceeded")))
-		return CHAT_FINISH_LENGTH;
-	if (slice_equal(stop_reason, SLICE("tool_use")))
-		return CHAT_FINISH_TOOLS;
-	if (slice_equal(stop_reason, SLICE("refusal")))
-		return CHAT_FINISH_FILTER;
-	return CHAT_FINISH_STOP;
+	for (unsigned i = CHAT_FINISH_STOP; i <= CHAT_FINISH_FILTER; i++)
+		if (slice_equal(stop_reason, stop_reasons[i]))
+			return (enum chat_finish)i;
+	return slice_equal(stop_reason, SLICE("model_context_window_exceeded")) ? CHAT_FINISH_LENGTH : CHAT_FINISH_STOP;
 }
 
 struct slice anthropic_stop_reason(enum chat_finish finish)
 {
-	switch (finish) {
-	case CHAT_FINISH_LENGTH:
-		return SLICE("max_tokens");
-	case CHAT_FINISH_TOOLS:
-		return SLICE("tool_use");
-	case CHAT_FINISH_FILTER:
-		return SLICE("refusal");
-	default:
-		return SLICE("end_turn");
-	}
+	return stop_reasons[finish == CHAT_FINISH_NONE ? CHAT_FINISH_STOP : finish];
 }
 
 /* ---- answers and events that stay as they are ---------------------------------------------------------------- */

@@ -8,6 +8,9 @@
 #include "proto/llm/chat/chat.h"
 #include "proto/llm/chat/usage_items.h"
 
+/* Claude Code begins its system prompt with this line, which is Anthropic's and differs between sessions. */
+#define ANTHROPIC_BILLING_LINE "x-anthropic-billing-header:"
+
 /* As openai_read_request(). A stream always tells its usage. */
 int anthropic_read_common(const struct json_parser *p, struct api_request *request, struct api_problem *problem);
 
@@ -60,6 +63,10 @@ void anthropic_write_event(
 	struct chat_writer *writer, const struct chat_event *event, const struct chat_frame *frame, struct text *out);
 
 void anthropic_write_citation(struct text *t, const struct chat_citation *citation);
+
+/* The two blocks of a web search (proto/llm/chat/search.h), from the value of `type` on, without the last brace. */
+void anthropic_write_search_call(struct text *t, struct slice id, struct slice input);
+void anthropic_write_search_result(struct text *t, struct slice id, struct slice content);
 
 /* `"usage":{...}` */
 void anthropic_write_usage(const struct usage *usage, struct text *t);

@@ -164,6 +164,22 @@ static const struct {
 	{"tool_addition", CHAT_TEXT, read_tool_addition, false},
 };
 
+/*
+ * Only the provider that ran a web search can read it again. The text after it has what the model found. OpenAI refuses
+ * reasoning without the item that it led to, so the thought before a search loses its signature.
+ */
+static bool skip_search(struct chat_reading *r, struct chat_parts *parts, json_ref block)
+{
+	if (!chat_is_type(r->p, block, "web_search_tool_result") &&
+		!(chat_is_type(r->p, block, "server_tool_use") &&
+			slice_equal(chat_member_text(r->p, block, SLICE("name")), SLICE("web_search"))))
+		return false;
+	if (parts->last && parts->last->kind == CHAT_THINKING)
+		parts->last->signature = SLICE_NONE;
+	chat_drop(r->chat, SLICE("web_search_tool_result"));
+	return true;
+}
+
 static int read_block(struct chat_reading *r, struct chat_parts *parts, json_ref block, bool nested)
 {
 	struct slice type = chat_member_text(r->p, block, SLICE("type"));
@@ -180,7 +196,8 @@ static int read_block(struct chat_reading *r, struct chat_parts *parts, json_ref
 		part->cache_control = chat_member_json(r->p, block, SLICE("cache_control"));
 		return blocks[i].read(r, part, block);
 	}
-	chat_need(r->chat, CHAT_OWN_PARTS, SLICE("messages"));
+	if (!skip_search(r, parts, block))
+		chat_need(r->chat, CHAT_OWN_PARTS, SLICE("messages"));
 	return 0;
 }
 
@@ -225,9 +242,23 @@ static int read_messages(struct chat_reading *r, json_ref value)
 
 	for (json_ref m = json_first(r->p, value); m != JSON_NONE && !err; m = json_next(r->p, m))
 		err = read_message(r, m);
-	if (!err && r->chat->last_message && r->chat->last_message->role == CHAT_ASSISTANT && !chat_ends_in_pause(r->p, value))
-		chat_need(r->chat, CHAT_PREFILL, SLICE("messages"));
+	if (!err && r->chat->last_message && r->chat->last_message->role == CHAT_ASSISTANT)
+		chat_need(r->chat, chat_ends_in_pause(r->p, value) ? CHAT_OWN_PARTS : CHAT_PREFILL, SLICE("messages"));
 	return err;
+}
+
+/* Another provider would take the line for an instruction, and cache no prompt across sessions. */
+static void drop_billing_line(struct chat *chat, struct chat_part *first)
+{
+	struct slice rest;
+
+	if (!first || first->kind != CHAT_TEXT || !slice_starts_with(first->text, SLICE(ANTHROPIC_BILLING_LINE)))
+		return;
+	rest = chat_unescaped(first->text, first->escaped);
+	slice_cut(&rest, '\n');
+	first->text = rest.data ? rest : SLICE("");
+	first->escaped = (struct chat_escaped){0};
+	chat_drop(chat, SLICE("system.billing_header"));
 }
 
 /* Before the messages, wherever it stands in the document. */
@@ -235,21 +266,62 @@ static int read_system(struct chat_reading *r)
 {
 	json_ref system = json_member(r->p, 0, SLICE("system"));
 	struct chat_message *message;
+	int err;
 
 	if (!chat_given(r->p, system))
 		return 0;
 	message = chat_add_message(r->chat, CHAT_SYSTEM);
-	return message ? read_content(r, &message->parts, system, true) : r->chat->err;
+	err = message ? read_content(r, &message->parts, system, true) : r->chat->err;
+	if (!err)
+		drop_billing_line(r->chat, message->parts.first);
+	return err;
 }
 
 /* ---- tools -------------------------------------------------------------------------------------------------- */
+
+static struct slice domains_of(const struct json_parser *p, json_ref tool, struct slice key)
+{
+	json_ref list = json_member(p, tool, key);
+
+	return json_is(p, list, JSON_ARRAY) && !json_count(p, list) ? SLICE_NONE : chat_member_json(p, tool, key);
+}
+
+static int read_search_tool(struct chat_reading *r, json_ref value)
+{
+	struct chat_search_tool *search = arena_alloc(r->chat->arena, sizeof(*search));
+
+	if (!search)
+		return -ENOMEM;
+	*search = (struct chat_search_tool){.allowed_domains = domains_of(r->p, value, SLICE("allowed_domains")),
+		.blocked_domains = domains_of(r->p, value, SLICE("blocked_domains")),
+		.user_location = chat_member_json(r->p, value, SLICE("user_location")),
+		.max_uses = chat_member_json(r->p, value, SLICE("max_uses"))};
+	r->chat->search = search;
+	return 0;
+}
+
+/* When the tools and the choice among them are read. */
+static void settle_search(struct chat *chat)
+{
+	struct chat_search_tool *search = chat->search;
+
+	chat_need(chat, CHAT_WEB_SEARCH, SLICE("tools"));
+	if (chat->tools || search->allowed_domains.data || search->blocked_domains.data)
+		chat_need(chat, CHAT_SEARCH_OPTIONS, SLICE("tools"));
+	search->forced = (chat->choice == CHAT_CHOICE_TOOL && slice_equal(chat->choice_name, SLICE("web_search"))) ||
+			 (chat->choice == CHAT_CHOICE_REQUIRED && !chat->tools);
+	if (search->forced)
+		chat->choice = CHAT_CHOICE_UNSAID;
+}
 
 static int read_tool(struct chat_reading *r, json_ref value)
 {
 	struct slice type = chat_member_text(r->p, value, SLICE("type"));
 	int err;
 
-	/* Claude Code searches the web in a request of its own. Without the tool, a model would make up the results. */
+	if (slice_starts_with(type, SLICE("web_search_")) && !r->chat->search)
+		return read_search_tool(r, value);
+	/* Without such a tool, a model would make up its results. */
 	if (type.data && !slice_equal(type, SLICE("custom"))) {
 		chat_need(r->chat, CHAT_OWN_TOOLS, SLICE("tools"));
 		return 0;
@@ -390,5 +462,7 @@ int anthropic_read_request(const struct json_parser *p, struct chat *chat, struc
 		err = chat_read_fields(&r, 0, fields, sizeof(fields) / sizeof(fields[0]), NULL);
 	if (!err)
 		err = chat_settle_tools(chat);
+	if (!err && chat->search)
+		settle_search(chat);
 	return chat_read_end(&r, err, SLICE("messages"));
 }

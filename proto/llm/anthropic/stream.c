@@ -142,20 +142,6 @@ bool anthropic_find_delta(struct chat_reader *reader, const struct json_parser *
 
 /* ---- writing ------------------------------------------------------------------------------------------------ */
 
-static void open_event(struct text *out, const char *name)
-{
-	text_literal(out, "event: ");
-	text_string(out, name);
-	text_literal(out, "\ndata: {\"type\":\"");
-	text_string(out, name);
-	text_char(out, '"');
-}
-
-static void close_event(struct text *out)
-{
-	text_literal(out, "}\n\n");
-}
-
 static void write_index(const struct chat_writer *w, struct text *out)
 {
 	text_literal(out, ",\"index\":");
@@ -166,9 +152,9 @@ static void close_block(struct chat_writer *w, struct text *out)
 {
 	if (w->open < 0)
 		return;
-	open_event(out, "content_block_stop");
+	chat_open_event(out, "content_block_stop");
 	write_index(w, out);
-	close_event(out);
+	chat_close_event(out);
 	w->open = -1;
 }
 
@@ -177,14 +163,14 @@ static void open_block(struct chat_writer *w, int kind, struct text *out)
 	close_block(w, out);
 	w->open = kind;
 	w->block_count++;
-	open_event(out, "content_block_start");
+	chat_open_event(out, "content_block_start");
 	write_index(w, out);
 	text_literal(out, ",\"content_block\":{\"type\":");
 }
 
 static void write_delta(struct chat_writer *w, const char *type, const char *key, struct slice text, struct text *out)
 {
-	open_event(out, "content_block_delta");
+	chat_open_event(out, "content_block_delta");
 	write_index(w, out);
 	text_literal(out, ",\"delta\":{\"type\":\"");
 	text_string(out, type);
@@ -193,7 +179,7 @@ static void write_delta(struct chat_writer *w, const char *type, const char *key
 	text_literal(out, "\":");
 	text_json(out, text);
 	text_char(out, '}');
-	close_event(out);
+	chat_close_event(out);
 }
 
 static inline void open_text(struct chat_writer *w, const struct chat_event *event, struct text *out)
@@ -202,7 +188,7 @@ static inline void open_text(struct chat_writer *w, const struct chat_event *eve
 		return;
 	open_block(w, CHAT_TEXT, out);
 	text_literal(out, "\"text\",\"text\":\"\"}");
-	close_event(out);
+	chat_close_event(out);
 }
 
 static void write_text(struct chat_writer *w, const struct chat_event *event, struct text *out)
@@ -214,12 +200,12 @@ static void write_text(struct chat_writer *w, const struct chat_event *event, st
 static void write_citation(struct chat_writer *w, const struct chat_event *event, struct text *out)
 {
 	open_text(w, event, out);
-	open_event(out, "content_block_delta");
+	chat_open_event(out, "content_block_delta");
 	write_index(w, out);
 	text_literal(out, ",\"delta\":{\"type\":\"citations_delta\",\"citation\":");
 	anthropic_write_citation(out, event->citation);
 	text_char(out, '}');
-	close_event(out);
+	chat_close_event(out);
 }
 
 /* A signature ends its block: only the rest of that signature goes on in it. */
@@ -233,18 +219,18 @@ static void open_thinking(struct chat_writer *w, const struct chat_event *event,
 		return;
 	open_block(w, CHAT_THINKING, out);
 	text_literal(out, "\"thinking\",\"thinking\":\"\",\"signature\":\"\"}");
-	close_event(out);
+	chat_close_event(out);
 }
 
 static void write_call_seal(struct chat_writer *w, struct slice signature, struct text *out)
 {
 	open_thinking(w, &(struct chat_event){.kind = CHAT_EVENT_SIGNATURE, .first_piece = true}, out);
-	open_event(out, "content_block_delta");
+	chat_open_event(out, "content_block_delta");
 	write_index(w, out);
 	text_literal(out, ",\"delta\":{\"type\":\"signature_delta\",\"signature\":");
 	signature_write(out, SIGNATURE_GEMINI_MARK, signature);
 	text_char(out, '}');
-	close_event(out);
+	chat_close_event(out);
 }
 
 static void write_tool(struct chat_writer *w, const struct chat_event *event, struct text *out)
@@ -257,7 +243,22 @@ static void write_tool(struct chat_writer *w, const struct chat_event *event, st
 	text_literal(out, ",\"name\":");
 	text_json(out, event->name);
 	text_literal(out, ",\"input\":{}}");
-	close_event(out);
+	chat_close_event(out);
+}
+
+/* Clients expect the call's input in a delta, and the result whole. */
+static void write_search(struct chat_writer *w, const struct chat_event *event, struct text *out)
+{
+	open_block(w, CHAT_TOOL_CALL, out);
+	anthropic_write_search_call(out, event->id, SLICE("{}"));
+	text_char(out, '}');
+	chat_close_event(out);
+	write_delta(w, "input_json_delta", "partial_json", event->name, out);
+	open_block(w, CHAT_TOOL_RESULT, out);
+	anthropic_write_search_result(out, event->id, event->text);
+	text_char(out, '}');
+	chat_close_event(out);
+	close_block(w, out);
 }
 
 static void write_start(
@@ -267,7 +268,7 @@ static void write_start(
 
 	w->open = -1;
 	w->started = true;
-	open_event(out, "message_start");
+	chat_open_event(out, "message_start");
 	text_literal(out, ",\"message\":{\"id\":");
 	text_json(out, event->id);
 	text_literal(out, ",\"type\":\"message\",\"role\":\"assistant\",\"model\":");
@@ -275,18 +276,18 @@ static void write_start(
 	text_literal(out, ",\"content\":[],\"stop_reason\":null,\"stop_sequence\":null,");
 	anthropic_write_usage(&usage, out);
 	text_char(out, '}');
-	close_event(out);
+	chat_close_event(out);
 }
 
 static void write_end(struct chat_writer *w, const struct chat_frame *frame, struct text *out)
 {
 	close_block(w, out);
-	open_event(out, "message_delta");
+	chat_open_event(out, "message_delta");
 	text_literal(out, ",\"delta\":{\"stop_reason\":");
 	text_json(out, anthropic_stop_reason(w->finish));
 	text_literal(out, ",\"stop_sequence\":null},");
 	anthropic_write_usage(&frame->usage, out);
-	close_event(out);
+	chat_close_event(out);
 }
 
 void anthropic_write_event(
@@ -312,6 +313,9 @@ void anthropic_write_event(
 	case CHAT_EVENT_CITATION:
 		write_citation(w, event, out);
 		break;
+	case CHAT_EVENT_SEARCH:
+		write_search(w, event, out);
+		break;
 	case CHAT_EVENT_IMAGE:
 		break; /* a model that is known to make images is refused before the call */
 	case CHAT_EVENT_THINKING:
@@ -327,7 +331,7 @@ void anthropic_write_event(
 		text_literal(out, "\"redacted_thinking\",\"data\":");
 		text_json(out, event->text);
 		text_char(out, '}');
-		close_event(out);
+		chat_close_event(out);
 		break;
 	case CHAT_EVENT_TOOL:
 		write_tool(w, event, out);

@@ -85,6 +85,7 @@ enum chat_event_kind {
 	CHAT_EVENT_ARGUMENTS, /* a piece of the arguments of the call begun last, or of `index` */
 	CHAT_EVENT_CITATION,  /* belongs to the current text */
 	CHAT_EVENT_IMAGE,     /* a whole one: `text` is its base64, `name` its media type */
+	CHAT_EVENT_SEARCH,    /* a whole web search (search.h): `id`, its input in `name`, its results in `text` */
 	CHAT_EVENT_FINISH,
 	CHAT_EVENT_ERROR, /* the provider's own error */
 	CHAT_EVENT_END    /* the provider said that this is all */

@@ -199,13 +199,16 @@ static const struct {
 	{SLICE_INIT("prefill"),
 		SLICE_INIT("This model cannot continue a response: the last message has to be the user's.")},
 	{{NULL, 0},
-		SLICE_INIT("This model's provider does not know this kind of tool, such as another's web search. "
+		SLICE_INIT("This model's provider does not know this kind of tool, such as another's code execution. "
 "Leave it out, send functions with a schema, or use another model.")},
 	{{NULL, 0}, SLICE_INIT("This model's provider does not know a part of this message. Send text and images.")},
 	{{NULL, 0}, SLICE_INIT("This model cannot respond with audio. Ask for text.")},
 	{{NULL, 0}, SLICE_INIT("This model's provider lacks this option. Leave it out, or use another model.")},
 	{{NULL, 0}, SLICE_INIT("This model cannot respond with images. Ask for text, or use another model.")},
 	{{NULL, 0}, SLICE_INIT("This model cannot read a file by URL. Send the file itself, or use another model.")},
+	{{NULL, 0}, SLICE_INIT("This model's provider has no web search. Use a model or a fallback that has one.")},
+	{{NULL, 0}, SLICE_INIT("This model's web search cannot be limited by domain or offered beside other tools. "
+			       "Search without them, or use another model.")},
 };
 
 int chat_check(const struct chat *chat, uint32_t has, struct api_problem *problem)
@@ -319,9 +322,7 @@ struct slice chat_member_text(const struct json_parser *p, json_ref object, stru
 {
 	json_ref value = json_member(p, object, key);
 
-	if (value == JSON_NONE || json_type(p, value) != JSON_STRING)
-		return slice_of(NULL, 0);
-	return json_string(p, value);
+	return json_is(p, value, JSON_STRING) ? json_string(p, value) : SLICE_NONE;
 }
 
 struct slice chat_member_json(const struct json_parser *p, json_ref object, struct slice key)
@@ -409,13 +410,17 @@ void chat_write_knobs(struct chat *chat, const char *const *names, struct text *
 	}
 }
 
+static bool is_space(char c)
+{
+	return c == ' ' || c == '\n' || c == '\r' || c == '\t';
+}
+
 bool chat_is_object(struct slice json)
 {
 	struct json_error error;
 	size_t at = 0;
 
-	while (at < json.size &&
-		(json.data[at] == ' ' || json.data[at] == '\n' || json.data[at] == '\t' || json.data[at] == '\r'))
+	while (at < json.size && is_space(json.data[at]))
 		at++;
 	return at < json.size && json.data[at] == '{' && json_explain(json, &error) == 0;
 }
@@ -517,11 +522,6 @@ void chat_drop_blank_stops(struct chat *chat)
 			chat->stops[kept++] = chat->stops[i];
 	}
 	chat->stop_count = kept;
-}
-
-static bool is_space(char c)
-{
-	return c == ' ' || c == '\n' || c == '\r' || c == '\t';
 }
 
 bool chat_is_blank(struct slice s)

@@ -47,7 +47,9 @@ enum chat_need {
 	CHAT_OWN_OPTIONS = 1 << 13, /* web search, moderation, containers ... */
 	CHAT_IMAGE_OUTPUT = 1 << 14, /* no dialect has it by itself: see makes_images in model_traits.h */
 	CHAT_FILE_URLS = 1 << 15, /* a document or sound that the provider fetches */
-	CHAT_NEEDS = 16,
+	CHAT_WEB_SEARCH = 1 << 16,
+	CHAT_SEARCH_OPTIONS = 1 << 17, /* a web search that is limited by domain, or offered beside functions */
+	CHAT_NEEDS = 18,
 	CHAT_PREFIX = 1 << CHAT_NEEDS /* no need: the dialect has CHAT_PREFILL for a chat that says `prefix` */
 };
 
@@ -75,6 +77,12 @@ struct chat_tool {
 	struct slice cache_control;            /* JSON */
 };
 
+/* A web search that the provider runs. The slices are JSON; NULL data: not said, or an empty list. */
+struct chat_search_tool {
+	struct slice allowed_domains, blocked_domains, user_location, max_uses;
+	bool forced; /* the model must search; the chat's `choice` is then unsaid */
+};
+
 enum chat_choice { CHAT_CHOICE_UNSAID, CHAT_CHOICE_AUTO, CHAT_CHOICE_NONE, CHAT_CHOICE_REQUIRED, CHAT_CHOICE_TOOL };
 
 /* Knobs that some dialects have and no answer's meaning depends on. */
@@ -99,6 +107,7 @@ struct chat {
 	unsigned part_count; /* of CHAT_PARTS_MAX */
 	struct chat_message *messages, *last_message;
 	struct chat_tool *tools, *last_tool;
+	struct chat_search_tool *search; /* NULL: none is offered */
 	enum chat_choice choice;
 	struct slice choice_name;
 	int parallel_tools; /* -1: not said */
@@ -241,6 +250,21 @@ static inline struct slice chat_cache_param(const struct chat *chat)
 
 /* An event's own `type`, as the line `event:` wants it; NULL data: none that can stand there. */
 struct slice chat_event_name(const struct json_parser *p);
+
+/* A server-sent event that has its name as its `type` too, as those of Messages and Responses do. */
+static inline void chat_open_event(struct text *out, const char *name)
+{
+	text_literal(out, "event: ");
+	text_string(out, name);
+	text_literal(out, "\ndata: {\"type\":\"");
+	text_string(out, name);
+	text_char(out, '"');
+}
+
+static inline void chat_close_event(struct text *out)
+{
+	text_literal(out, "}\n\n");
+}
 
 /* Whether this is JSON of an object. Empty text is not. */
 bool chat_is_object(struct slice json);

@@ -23,6 +23,9 @@
 /* The `encrypted_index` of a citation that the gateway wrote for a client of Messages. Anthropic would refuse it. */
 #define SIGNATURE_CITATION_MARK SLICE("tollgate1.citation")
 
+/* Begins the id in both blocks of another provider's web search, which Anthropic would refuse too. */
+#define SIGNATURE_SEARCH_MARK SLICE("srvtoolu_tollgate_")
+
 static inline bool signature_mark_is_in(struct slice json)
 {
 	return slice_contains(json, SIGNATURE_MARK);

@@ -250,6 +250,15 @@ static struct slice map_text_block(struct passthrough *passthrough, json_ref blo
 	return FIT_SAME;
 }
 
+/* Anthropic cannot read a web search that another provider ran. The text after it has what the model found. */
+static struct slice map_search(struct passthrough *passthrough, json_ref block, struct slice id_key)
+{
+	if (!slice_starts_with(chat_member_text(passthrough->p, block, id_key), SIGNATURE_SEARCH_MARK))
+		return FIT_SAME;
+	fit_note(passthrough->fit, SLICE("web_search_tool_result"));
+	return FIT_REMOVED;
+}
+
 static struct slice map_block(struct passthrough *passthrough, json_ref block)
 {
 	static const char *const fitted[] = {"tool_use", "tool_result", "image", "document", NULL};
@@ -262,7 +271,10 @@ static struct slice map_block(struct passthrough *passthrough, json_ref block)
 	if (slice_equal(type, SLICE("redacted_thinking")))
 		return map_thought(passthrough, block, SLICE("data"));
 	passthrough->calling |= slice_equal(type, SLICE("tool_use"));
-	return slice_is_among(type, fitted) ? fit_map(passthrough, block, map_block_member) : FIT_SAME;
+	if (slice_is_among(type, fitted))
+		return fit_map(passthrough, block, map_block_member);
+	return map_search(
+		passthrough, block, slice_equal(type, SLICE("server_tool_use")) ? SLICE("id") : SLICE("tool_use_id"));
 }
 
 static struct slice map_marked_block(struct passthrough *passthrough, json_ref block)

@@ -1,6 +1,24 @@
 /* Whole answers in Gemini's dialect, and the events of its streams, which are answers in pieces. */
 #include "proto/llm/gemini/gemini.h"
 
+#include "proto/llm/chat/search.h"
+
+/*
+ * Google does not say which query found which page, so all are one search. It lists only the pages that its answer
+ * rests on, so each is a citation too. False: there was no search.
+ */
+static bool find_search(const struct json_parser *p, json_ref candidate, struct chat_search_report *report)
+{
+	json_ref grounding = json_member(p, candidate, SLICE("groundingMetadata"));
+
+	if (grounding == JSON_NONE)
+		return false;
+	*report = (struct chat_search_report){.id = chat_member_text(p, 0, SLICE("responseId")),
+		.queries = json_member(p, grounding, SLICE("webSearchQueries")),
+		.sources = json_member(p, grounding, SLICE("groundingChunks"))};
+	return chat_first(p, report->queries) != JSON_NONE || chat_first(p, report->sources) != JSON_NONE;
+}
+
 /* ---- whole answers ------------------------------------------------------------------------------------------ */
 
 static struct slice arguments_of(const struct json_parser *p, json_ref call)
@@ -14,17 +32,16 @@ static int add_call(
 	const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref value, uint32_t number)
 {
 	json_ref call = json_member(p, value, SLICE("functionCall"));
-	struct chat_part *part = chat_add_part(chat, &answer->parts, CHAT_TOOL_CALL);
 	char *memory = arena_alloc(chat->arena, CHAT_ID_BYTES);
+	struct chat_part part = {.kind = CHAT_TOOL_CALL,
+		.name = chat_member_text(p, call, SLICE("name")),
+		.arguments = arguments_of(p, call),
+		.signature = chat_member_text(p, value, SLICE("thoughtSignature"))};
 
-	if (!part || !memory)
-		return part ? -ENOMEM : chat->err;
-	part->id = gemini_call_id(p, call, answer->choice, number, memory);
-	part->name = chat_member_text(p, call, SLICE("name"));
-	part->arguments = arguments_of(p, call);
-	part->signature = chat_member_text(p, value, SLICE("thoughtSignature"));
-	answer->output_bytes += part->name.size + part->arguments.size;
-	return part->name.size ? 0 : -EPROTO;
+	if (!memory)
+		return -ENOMEM;
+	part.id = gemini_call_id(p, call, answer->choice, number, memory);
+	return chat_add_output(chat, answer, &part);
 }
 
 static enum chat_part_kind text_kind(const struct json_parser *p, json_ref part)
@@ -58,14 +75,20 @@ static int add_part(const struct json_parser *p, struct chat *chat, struct chat_
 static int read_candidate(
 	const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref candidate)
 {
+	struct chat_search_report search = {.sources = JSON_NONE};
 	uint32_t call_count = 0;
-	int err = 0;
+	int err = find_search(p, candidate, &search) ? chat_add_search(p, chat, answer, search) : 0;
 
 	for (json_ref v = gemini_parts(p, candidate); v != JSON_NONE && !err; v = json_next(p, v)) {
 		if (chat_given(p, json_member(p, v, SLICE("functionCall"))))
 			err = add_call(p, chat, answer, v, call_count++);
 		else
 			err = add_part(p, chat, answer, v);
+	}
+	for (json_ref v = chat_first(p, search.sources); v != JSON_NONE && !err; v = json_next(p, v)) {
+		const struct chat_citation page = chat_search_source(p, v);
+
+		err = page.address.size ? chat_add_citation(chat, answer, &page) : 0;
 	}
 	if (!err && gemini_read_end(p, candidate, call_count > 0, &answer->finish) == GEMINI_FAILED)
 		return -EPROTO;
@@ -123,8 +146,21 @@ static int tell_part(const struct chat_telling *t, json_ref value)
 	return 0;
 }
 
+/* A stream reports the search after the text that rests on it. */
+static int tell_search(const struct chat_telling *t, struct chat_search_report search)
+{
+	for (json_ref v = chat_first(t->p, search.sources); v != JSON_NONE; v = json_next(t->p, v)) {
+		const struct chat_citation page = chat_search_source(t->p, v);
+
+		if (page.address.size)
+			chat_tell(t, (struct chat_event){.kind = CHAT_EVENT_CITATION, .citation = &page});
+	}
+	return chat_tell_search(t, search);
+}
+
 static int tell_candidate(const struct chat_telling *t, json_ref candidate)
 {
+	struct chat_search_report search;
 	enum chat_finish finish;
 	enum gemini_end end;
 	int err = 0;
@@ -132,6 +168,8 @@ static int tell_candidate(const struct chat_telling *t, json_ref candidate)
 	chat_tell_start(t, SLICE("responseId"));
 	for (json_ref v = gemini_parts(t->p, candidate); v != JSON_NONE && !err; v = json_next(t->p, v))
 		err = tell_part(t, v);
+	if (!err && !t->reader->passing && find_search(t->p, candidate, &search))
+		err = tell_search(t, search);
 	if (err)
 		return err;
 	end = gemini_read_end(t->p, candidate, t->reader->choices[t->choice].tool_count > 0, &finish);

@@ -41,13 +41,28 @@ static void read_details(const struct json_parser *p, json_ref metadata, struct 
 	openai_set_media(usage, audio, image);
 }
 
-/* Google bills its searches, by the query or by the request, and the usage does not count them. */
-static bool is_grounded(const struct json_parser *p)
+/*
+ * The usage does not count searches. Google bills each distinct query that is not empty, and before Gemini 3 one search
+ * for the request. `before` is the count of a stream's earlier events.
+ */
+static uint32_t count_searches(const struct json_parser *p, uint32_t before)
 {
+	enum { QUERIES_MAX = 256 };
 	json_ref candidate = chat_first(p, json_member(p, 0, SLICE("candidates")));
 	json_ref grounding = json_member(p, candidate, SLICE("groundingMetadata"));
+	json_ref first = chat_first(p, json_member(p, grounding, SLICE("webSearchQueries"))), query = first;
+	uint32_t count = 0;
 
-	return chat_first(p, json_member(p, grounding, SLICE("webSearchQueries"))) != JSON_NONE;
+	for (unsigned i = 0; query != JSON_NONE && i < QUERIES_MAX; query = json_next(p, query), i++) {
+		json_ref same = first;
+
+		while (same != query && !slice_equal(json_string(p, same), json_string(p, query)))
+			same = json_next(p, same);
+		count += same == query && json_string(p, query).size;
+	}
+	if (count && slice_contains(chat_member_text(p, 0, SLICE("modelVersion")), SLICE("gemini-2.")))
+		count = 1;
+	return count > before ? count : before;
 }
 
 /* What is cached counts among the prompt's tokens; thoughts count beside the answer's, which OpenAI counts together. */
@@ -56,6 +71,7 @@ bool gemini_read_usage(const struct json_parser *p, struct usage *usage)
 	json_ref metadata = json_member(p, 0, SLICE("usageMetadata"));
 	uint64_t prompt = 0, tools = 0, cached = 0, answer = 0, thoughts = 0, total = 0;
 
+	usage->web_searches = count_searches(p, usage->web_searches);
 	if (metadata == JSON_NONE || json_type(p, metadata) != JSON_OBJECT)
 		return false;
 	if (!openai_read_figure(p, metadata, SLICE("promptTokenCount"), &prompt) ||
@@ -69,7 +85,7 @@ bool gemini_read_usage(const struct json_parser *p, struct usage *usage)
 		.completion_tokens = answer + thoughts,
 		.cached_tokens = cached < prompt ? cached : prompt,
 		.reasoning_tokens = thoughts,
-		.unpriced = is_grounded(p)};
+		.web_searches = usage->web_searches};
 	usage->adds_up = answer && openai_read_figure(p, metadata, SLICE("totalTokenCount"), &total) &&
 			 total == usage->prompt_tokens + usage->completion_tokens;
 	read_details(p, metadata, usage);
@@ -155,7 +171,7 @@ struct slice gemini_call_id(const struct json_parser *p, json_ref call, uint32_t
 const struct chat_dialect chat_gemini = {
 	.name = "gemini",
 	.has = CHAT_TOOLS | CHAT_FORCED_TOOLS | CHAT_VISION | CHAT_AUDIO_INPUT | CHAT_FILES | CHAT_JSON_OBJECT |
-	       CHAT_JSON_SCHEMA | CHAT_N,
+	       CHAT_JSON_SCHEMA | CHAT_N | CHAT_WEB_SEARCH,
 	.read_request = gemini_read_request,
 	.write_request = gemini_write_request,
 	.read_answer = gemini_read_answer,

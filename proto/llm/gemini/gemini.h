@@ -29,7 +29,7 @@ void gemini_write_model(struct text *body, struct slice model);
 /* Of embeddings: adds the options that a client of this dialect gave to an open object. */
 void gemini_write_embedding_options(const struct json_parser *p, struct text *body);
 
-/* `usageMetadata`: false when there is none that is credible. */
+/* `usageMetadata`: false when there is none that is credible. `usage` is zeroed, or a stream's so far. */
 bool gemini_read_usage(const struct json_parser *p, struct usage *usage);
 
 /* Why an answer ended. An answer that failed has no reason that OpenAI knows. */

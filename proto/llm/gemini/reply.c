@@ -391,6 +391,7 @@ static void take_event(struct stream *s, const struct chat_event *event)
 		send_end(s);
 		break;
 	case CHAT_EVENT_CITATION:
+	case CHAT_EVENT_SEARCH:
 	case CHAT_EVENT_ERROR:
 		break;
 	}

@@ -1,6 +1,20 @@
 /* Writes a chat as a request in Gemini's dialect: tools and options; the conversation is contents.c's. */
 #include "proto/llm/gemini/gemini.h"
 
+/* Google Search has no options: the model decides whether to search, and how often. */
+static void write_search_tool(struct chat *chat, struct text *t)
+{
+	if (chat->choice == CHAT_CHOICE_NONE)
+		return;
+	text_literal(t, ",\"tools\":[{\"googleSearch\":{}}]");
+	if (chat->search->max_uses.data)
+		chat_drop(chat, SLICE("max_uses"));
+	if (chat->search->user_location.data)
+		chat_drop(chat, SLICE("user_location"));
+	if (chat->search->forced)
+		chat_drop(chat, SLICE("tool_choice"));
+}
+
 static void write_tools(struct chat *chat, struct text *t)
 {
 	bool first = true;
@@ -150,6 +164,10 @@ int gemini_write_request(
 	err = gemini_write_contents(chat, target, body, problem);
 	if (err)
 		return err;
+	if (chat->search && chat->tools) /* a tool stands in for the response format */
+		return chat_check(chat, ~(uint32_t)(CHAT_JSON_OBJECT | CHAT_JSON_SCHEMA), problem);
+	if (chat->search)
+		write_search_tool(chat, body);
 	write_tools(chat, body);
 	write_choice(chat, body);
 	write_options(chat, target, body);

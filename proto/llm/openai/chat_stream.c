@@ -488,6 +488,7 @@ void chat_openai_write_event(
 	case CHAT_EVENT_END:
 		write_end(w, frame, out);
 		break;
+	case CHAT_EVENT_SEARCH: /* only clients of Messages can ask for one */
 	case CHAT_EVENT_ERROR:
 		break; /* the caller's to tell */
 	}
@@ -496,7 +497,8 @@ void chat_openai_write_event(
 const struct chat_dialect chat_openai = {
 	.name = "openai",
 	.has = ((1 << CHAT_NEEDS) - 1) & ~(CHAT_PREFILL | CHAT_FILE_URLS | CHAT_OWN_TOOLS | CHAT_OWN_PARTS | CHAT_OWN_OPTIONS |
-						 CHAT_AUDIO_OUTPUT | CHAT_IMAGE_OUTPUT | CHAT_AUDIO_INPUT),
+						 CHAT_AUDIO_OUTPUT | CHAT_IMAGE_OUTPUT | CHAT_AUDIO_INPUT |
+						 CHAT_WEB_SEARCH | CHAT_SEARCH_OPTIONS),
 	.read_request = chat_openai_read_request,
 	.write_request = chat_openai_write_request,
 	.read_answer = chat_openai_read_answer,

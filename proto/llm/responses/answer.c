@@ -79,6 +79,24 @@ bool responses_read_image(const struct json_parser *p, json_ref item, struct cha
 	return image->data.size;
 }
 
+bool responses_is_search(const struct json_parser *p, json_ref item)
+{
+	json_ref action = json_member(p, item, SLICE("action"));
+
+	return chat_is_type(p, item, "web_search_call") &&
+	       (chat_is_type(p, action, "search") || !chat_member_text(p, action, SLICE("type")).size);
+}
+
+struct chat_search_report responses_search_report(const struct json_parser *p, json_ref item)
+{
+	json_ref action = json_member(p, item, SLICE("action")), queries = json_member(p, action, SLICE("queries"));
+
+	return (struct chat_search_report){.id = chat_member_text(p, item, SLICE("id")),
+		.queries = chat_first(p, queries) == JSON_NONE ? json_member(p, action, SLICE("query")) : queries,
+		.sources = json_member(p, action, SLICE("sources")),
+		.failed = slice_equal(chat_member_text(p, item, SLICE("status")), SLICE("failed"))};
+}
+
 static int read_item(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref item)
 {
 	struct slice type = chat_member_text(p, item, SLICE("type"));
@@ -90,6 +108,8 @@ static int read_item(const struct json_parser *p, struct chat *chat, struct chat
 		return read_call(p, chat, answer, item);
 	if (slice_equal(type, SLICE("reasoning")))
 		return read_reasoning(p, chat, answer, item);
+	if (responses_is_search(p, item))
+		return chat_add_search(p, chat, answer, responses_search_report(p, item));
 	return responses_read_image(p, item, &image) ? chat_add_image(chat, answer, &image) : 0;
 }
 

@@ -59,21 +59,20 @@ static bool is_call(struct slice type)
 /* Tools that the provider runs have prices beside the tokens. Opening a page that a search found has none. */
 static void read_usage(const struct json_parser *p, json_ref response, struct usage *usage)
 {
+	uint32_t streamed = usage->web_searches, listed = 0; /* the end of a stream that failed may list none */
+
 	openai_read_usage(p, json_member(p, response, SLICE("usage")), true, usage);
 	usage->way.tier = way_tier_of(chat_member_text(p, response, SLICE("service_tier")));
 	for (json_ref v = chat_first(p, json_member(p, response, SLICE("output"))); v != JSON_NONE;
 		v = json_next(p, v)) {
 		struct slice type = chat_member_text(p, v, SLICE("type"));
 
-		if (slice_equal(type, SLICE("web_search_call"))) {
-			struct slice action = chat_member_text(p, json_member(p, v, SLICE("action")), SLICE("type"));
-
-			usage->web_searches += !action.size || slice_equal(action, SLICE("search"));
-		}
+		listed += slice_equal(type, SLICE("web_search_call")) && responses_is_search(p, v);
 		usage->unpriced |= slice_equal(type, SLICE("file_search_call")) ||
 				   slice_equal(type, SLICE("code_interpreter_call")) ||
 				   slice_equal(type, SLICE("image_generation_call"));
 	}
+	usage->web_searches = listed > streamed ? listed : streamed;
 }
 
 static bool calls_functions(const struct json_parser *p, json_ref output)
@@ -198,10 +197,15 @@ static void read_annotation(const struct json_parser *p, struct chat_sink *sink)
 static int read_item_done(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
 {
 	json_ref item = json_member(p, 0, SLICE("item"));
+	const struct chat_telling telling = {p, sink, reader, 0};
 	struct chat_part image;
 
+	if (responses_is_search(p, item)) {
+		reader->usage.web_searches++; /* it is billed even if the stream breaks after it */
+		return reader->passing ? 0 : chat_tell_search(&telling, responses_search_report(p, item));
+	}
 	if (!reader->passing && responses_read_image(p, item, &image))
-		chat_tell_image(&(struct chat_telling){.sink = sink}, &image);
+		chat_tell_image(&telling, &image);
 	if (!slice_equal(chat_member_text(p, item, SLICE("type")), SLICE("function_call")))
 		return reader->passing ? 0 : read_sealed(reader, p, item, sink);
 	if (!reader->arguments_seen)
@@ -292,7 +296,8 @@ static bool find_delta(struct chat_reader *reader, const struct json_parser *p, 
 
 const struct chat_dialect chat_responses = {
 	.name = "responses",
-	.has = CHAT_TOOLS | CHAT_FORCED_TOOLS | CHAT_VISION | CHAT_FILES | CHAT_JSON_OBJECT | CHAT_JSON_SCHEMA,
+	.has = CHAT_TOOLS | CHAT_FORCED_TOOLS | CHAT_VISION | CHAT_FILES | CHAT_JSON_OBJECT | CHAT_JSON_SCHEMA |
+	       CHAT_WEB_SEARCH | CHAT_SEARCH_OPTIONS,
 	.read_request = responses_read_request,
 	.write_request = responses_write_request,
 	.read_answer = responses_read_answer,

@@ -9,6 +9,7 @@
 #ifndef PROTO_LLM_RESPONSES_RESPONSES_H
 #define PROTO_LLM_RESPONSES_RESPONSES_H
 
+#include "proto/llm/chat/search.h"
 #include "proto/llm/openai/chat.h"
 
 /* Before a signature and before redacted data in `encrypted_content`. */
@@ -172,6 +173,10 @@ void responses_open_image(
 	struct text *t, const struct chat_frame *frame, uint32_t place, struct slice media_type, const char *status);
 /* False: the item is no image, or has no result. */
 bool responses_read_image(const struct json_parser *p, json_ref item, struct chat_part *image);
+
+/* Whether the item is a search, and no other action of that tool. OpenAI bills each. */
+bool responses_is_search(const struct json_parser *p, json_ref item);
+struct chat_search_report responses_search_report(const struct json_parser *p, json_ref item);
 
 /* Whether the API has a form for the citation, and that form. */
 static inline bool responses_can_cite(const struct chat_citation *citation)

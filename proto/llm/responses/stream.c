@@ -65,17 +65,9 @@ static struct slice kept_from(const struct chat_writer *w, size_t begin)
 
 static void open_event(struct chat_writer *w, const char *type, struct text *out)
 {
-	text_literal(out, "event: ");
-	text_string(out, type);
-	text_literal(out, "\ndata: {\"type\":\"");
-	text_string(out, type);
-	text_literal(out, "\",\"sequence_number\":");
+	chat_open_event(out, type);
+	text_literal(out, ",\"sequence_number\":");
 	text_u64(out, w->kept.sequence++);
-}
-
-static void close_event(struct text *out)
-{
-	text_literal(out, "}\n\n");
 }
 
 static const char *item_prefix(const struct chat_writer *w)
@@ -114,7 +106,7 @@ static void write_item_event(
 	text_literal(out, ",\"item\":");
 	text_add(out, item);
 	text_string(out, rest);
-	close_event(out);
+	chat_close_event(out);
 }
 
 /* ---- the kinds of parts ------------------------------------------------------------------------------------- */
@@ -165,7 +157,7 @@ static void close_part(struct chat_writer *w, const struct chat_frame *frame, st
 	text_literal(out, "\":\"");
 	text_add(out, text);
 	text_string(out, kind->logprobs ? "\",\"logprobs\":[]" : "\"");
-	close_event(out);
+	chat_close_event(out);
 	if (w->kept.annotation_count)
 		keep_annotations(w, out);
 	else
@@ -173,7 +165,7 @@ static void close_part(struct chat_writer *w, const struct chat_frame *frame, st
 	open_part_event(w, kind->part_done, frame, out);
 	text_literal(out, ",\"part\":");
 	text_add(out, kept_from(w, w->kept.part_at));
-	close_event(out);
+	chat_close_event(out);
 }
 
 static void close_arguments(struct chat_writer *w, const struct chat_frame *frame, struct text *out)
@@ -189,7 +181,7 @@ static void close_arguments(struct chat_writer *w, const struct chat_frame *fram
 	text_add(out, slice_of(kept_from(w, w->kept.name_at).data, w->kept.name_bytes));
 	text_literal(out, ",\"arguments\":");
 	text_add(out, arguments);
-	close_event(out);
+	chat_close_event(out);
 }
 
 /* A custom tool's arguments were kept as they came. Its input takes their place, and is told in one piece. */
@@ -203,11 +195,11 @@ static void close_input(struct chat_writer *w, const struct chat_frame *frame, s
 	chat_write_custom_input(out, kept_from(w, w->kept.text_at));
 	w->kept.output.size = w->kept.text_at - 1;
 	keep(w, slice_after(text_slice(out), begin), out);
-	close_event(out);
+	chat_close_event(out);
 	open_item_event(w, "response.custom_tool_call_input.done", frame, out);
 	text_literal(out, ",\"input\":");
 	text_add(out, kept_from(w, w->kept.text_at - 1));
-	close_event(out);
+	chat_close_event(out);
 }
 
 /* A search's arguments were kept as they came, too. No event tells them but the item's end. */
@@ -277,7 +269,7 @@ static void open_part(struct chat_writer *w, int kind, const struct chat_frame *
 	text_literal(out, ",\"part\":");
 	text_add(out, kinds[kind].open);
 	text_add(out, kinds[kind].close);
-	close_event(out);
+	chat_close_event(out);
 }
 
 /* So that a piece of that kind can follow. */
@@ -318,7 +310,7 @@ static void write_piece(
 		keep(w, slice_of(out->data + begin + 1, out->size - begin - 2), out);
 	if (kinds[kind].logprobs)
 		text_literal(out, ",\"logprobs\":[]");
-	close_event(out);
+	chat_close_event(out);
 }
 
 static void write_citation(
@@ -340,7 +332,7 @@ static void write_citation(
 	}
 	text_string(&kept->annotations, kept->annotation_count++ ? "," : "");
 	text_add(&kept->annotations, slice_after(text_slice(out), begin));
-	close_event(out);
+	chat_close_event(out);
 }
 
 /* ---- reasoning that goes back to its provider ----------------------------------------------------------------- */
@@ -408,7 +400,7 @@ static void write_image(
 	keep(w, SLICE("\"}"), out);
 	w->open = CHAT_IMAGE;
 	open_item_event(w, "response.image_generation_call.completed", frame, out);
-	close_event(out);
+	chat_close_event(out);
 	write_item_event(w, "response.output_item.done", kept_from(w, w->kept.item_at), "", out);
 	w->open = -1;
 }
@@ -444,7 +436,7 @@ static void write_tool(
 	out->size = name;
 	text_string(out, w->kept.form == CHAT_FORM_SEARCH ? "{}" : "\"\"");
 	text_literal(out, ",\"status\":\"in_progress\"}");
-	close_event(out);
+	chat_close_event(out);
 	w->open = CHAT_TOOL_CALL;
 }
 
@@ -464,7 +456,7 @@ static void write_arguments(struct chat_writer *w, struct slice piece, const str
 	text_json(out, piece);
 	if (!out->full)
 		keep(w, slice_of(out->data + begin + 1, out->size - begin - 2), out);
-	close_event(out);
+	chat_close_event(out);
 }
 
 /* ---- compaction --------------------------------------------------------------------------------------------- */
@@ -487,7 +479,7 @@ static void write_summary(struct chat_writer *w, struct slice piece, const struc
 	text_literal(out, ",\"item_id\":");
 	responses_write_item_id(out, "cmp_", frame, 0);
 	text_literal(out, ",\"output_index\":0");
-	close_event(out);
+	chat_close_event(out);
 }
 
 static void close_summary(struct chat_writer *w, struct text *out)
@@ -511,7 +503,7 @@ static void write_object_event(struct chat_writer *w, const char *type, const st
 	if (output)
 		text_add(out, text_slice(&w->kept.output));
 	responses_close_object(out, &bare, object);
-	close_event(out);
+	chat_close_event(out);
 }
 
 static void write_start(struct chat_writer *w, const struct chat_frame *frame, struct text *out)
@@ -607,6 +599,7 @@ void responses_write_event(
 	}
 	switch (event->kind) {
 	case CHAT_EVENT_START:
+	case CHAT_EVENT_SEARCH: /* only clients of Messages can ask for one */
 	case CHAT_EVENT_ERROR: /* the caller's to tell */
 		break;
 	case CHAT_EVENT_TEXT:

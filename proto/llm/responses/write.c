@@ -200,16 +200,46 @@ static void write_tool(struct chat *chat, struct text *t, const struct chat_tool
 	text_char(t, '}');
 }
 
+static void write_search_tool(const struct chat_search_tool *search, struct text *t)
+{
+	struct chat_members filters = {.t = t, .name = "filters"};
+
+	text_literal(json_put(t, NULL), "{\"type\":\"web_search\"");
+	if (search->allowed_domains.data)
+		text_add(chat_put_member(&filters, "allowed_domains"), search->allowed_domains);
+	if (search->blocked_domains.data)
+		text_add(chat_put_member(&filters, "blocked_domains"), search->blocked_domains);
+	chat_close_members(&filters);
+	chat_write_json(t, SLICE("user_location"), search->user_location);
+	text_char(t, '}');
+}
+
+/* OpenAI refuses a search at the effort "minimal". Its limit also counts the pages that a model opens. */
+static void write_search_options(struct chat *chat, const struct chat_target *target, struct text *t)
+{
+	text_literal(t, ",\"include\":[\"web_search_call.action.sources\"");
+	text_string(t, target->reasoning ? ",\"reasoning.encrypted_content\"]" : "]");
+	chat_write_json(t, SLICE("max_tool_calls"), chat->search->max_uses);
+	if (chat->search->forced)
+		text_string(json_put(t, "tool_choice"), chat->tools ? "{\"type\":\"web_search\"}" : "\"required\"");
+	if (slice_equal(chat->effort, SLICE("minimal"))) {
+		chat->effort = SLICE("low");
+		chat_drop(chat, SLICE("reasoning_effort"));
+	}
+}
+
 static void write_tools(struct chat *chat, struct text *t)
 {
 	static const char *const choices[CHAT_CHOICE_TOOL + 1] = {
 		[CHAT_CHOICE_AUTO] = "auto", [CHAT_CHOICE_NONE] = "none", [CHAT_CHOICE_REQUIRED] = "required"};
 
-	if (!chat->tools)
+	if (!chat->tools && !chat->search)
 		return;
 	text_literal(t, ",\"tools\":[");
 	for (const struct chat_tool *tool = chat->tools; tool; tool = tool->next)
 		write_tool(chat, t, tool);
+	if (chat->search)
+		write_search_tool(chat->search, t);
 	text_char(t, ']');
 	chat_write_text(t, SLICE("tool_choice"), slice_of_string(choices[chat->choice]));
 	if (chat->choice == CHAT_CHOICE_TOOL) {
@@ -245,7 +275,7 @@ static void write_format(const struct chat *chat, struct text *t)
 /* No summary is asked for: OpenAI refuses that to organisations that it has not verified. */
 static void write_effort(struct chat *chat, const struct chat_target *target, struct text *t)
 {
-	if (target->reasoning)
+	if (target->reasoning && !chat->search)
 		text_literal(t, ",\"include\":[\"reasoning.encrypted_content\"]");
 	if (chat->effort.data) {
 		text_literal(t, ",\"reasoning\":{\"effort\":");
@@ -272,6 +302,8 @@ int responses_write_request(
 		return chat_refuse(problem, SLICE("invalid_value"),
 			SLICE("This model needs at least one message that is not empty."), SLICE("messages"));
 	write_tools(chat, body);
+	if (chat->search)
+		write_search_options(chat, target, body);
 	write_format(chat, body);
 	write_effort(chat, target, body);
 	write_sampling(chat, body);

@@ -159,7 +159,8 @@ static void collect(struct chat_sink *sink, const struct chat_event *event)
 	struct cache_collector *collector = container_of(sink, struct cache_collector, sink);
 	struct collected_choice *choice = &collector->choices[event->choice];
 
-	if (event->kind == CHAT_EVENT_START || event->kind == CHAT_EVENT_END || event->kind == CHAT_EVENT_ERROR)
+	if (event->kind == CHAT_EVENT_START || event->kind == CHAT_EVENT_END || event->kind == CHAT_EVENT_ERROR ||
+		event->kind == CHAT_EVENT_SEARCH)
 		return;
 	if (!choice->answer)
 		choice->answer = arena_zalloc(collector->chat.arena, sizeof(*choice->answer));

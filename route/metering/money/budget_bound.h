@@ -18,7 +18,7 @@ struct prompt_bound {
 	uint64_t unloaded_bytes; /* of `bytes`, the tools that a count may lack: deferred ones, and toolsets */
 	uint32_t asked_window; /* a context window that the request turns on; 0, until the caller knows better */
 	bool has_tools, has_advisor, has_recording;
-	bool has_provider_tool; /* it has no bound, but never reaches a provider of another dialect */
+	bool has_provider_tool; /* it has no bound, and only a web search of Messages is translated */
 	bool has_unsure_image;  /* nothing says that it is not sound, video or a document */
 	struct way way;         /* that the request asks for */
 	uint8_t cache_time;     /* enum cache_time */

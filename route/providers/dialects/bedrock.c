@@ -160,9 +160,11 @@ const struct dialect dialect_mantle_responses = {
 	DIALECT_SPEAKS_RESPONSES,
 	.paths = {[API_CHAT_COMPLETIONS] = "/openai/v1/responses", [API_COMPACT] = "/openai/v1/responses/compact"},
 	.authorize = authorize_mantle,
+	.lacks = CHAT_WEB_SEARCH,
 };
 
-const struct dialect dialect_mantle_claude = {MESSAGES_AT("/anthropic/v1"), .authorize = authorize_mantle};
+const struct dialect dialect_mantle_claude = {
+	MESSAGES_AT("/anthropic/v1"), .authorize = authorize_mantle, .lacks = CHAT_WEB_SEARCH};
 const struct dialect dialect_mantle_claude_count = {COUNTS_AT("/anthropic/v1"), .authorize = authorize_mantle};
 const struct dialect dialect_aws_claude = {MESSAGES_AT(""), .authorize = authorize_platform};
 const struct dialect dialect_aws_claude_count = {COUNTS_AT(""), .authorize = authorize_platform};

@@ -9,6 +9,7 @@ const PRICES = {
   "gemini-3.1-pro-preview": [2000, 200, 0, 12000],
   "qwen3.5": [100, 100, 0, 400],
 };
+const SEARCH_PRICES = { "gpt-6.3-astra": 10_000_000, "gemini-3.1-pro-preview": 14_000_000 };
 
 export const CLAUDE = { heading: "Claude Code", shell: (command) => ({ tool: "Bash", input: { command } }) };
 export const OPENCODE = {
@@ -32,6 +33,7 @@ export const AGENTS = [CLAUDE, CODEX_6, OPENCODE, GEMINI_CLI];
 // opencode asks for a title beside its task.
 export const TITLE = { when: "You are a title generator", text: "Copy an address" };
 
-export function costOf({ model, input, cached, written, output }) {
-  return [input - cached - written, cached, written, output].reduce((sum, tokens, i) => sum + tokens * PRICES[model][i], 0);
+export function costOf({ model, input, cached, written, output, searches }) {
+  const searchCost = searches ? searches * SEARCH_PRICES[model] : 0;
+  return [input - cached - written, cached, written, output].reduce((sum, tokens, i) => sum + tokens * PRICES[model][i], searchCost);
 }

@@ -143,11 +143,17 @@ static int64_t most_by_the_hour_nusd(const struct model_call *call, const struct
 
 /* ---- a cost without a bound ---- */
 
+/* Of all that a provider runs beside the model, only a web search is translated. */
+static bool refusal_reaches(const struct model_call *call, const struct candidate *candidate)
+{
+	return side_reaches(call, candidate) || (call->payload.chat && call->payload.chat->needs & CHAT_WEB_SEARCH);
+}
+
 static bool lacks_bound(const struct model_call *call, const struct candidate *candidate)
 {
 	uint64_t tokens;
 
-	if (call->body.side.refusal && side_reaches(call, candidate))
+	if (call->body.side.refusal && refusal_reaches(call, candidate))
 		return side_only_lacks_bound(call);
 	return !prompt_tokens_most(call, candidate, &tokens);
 }
@@ -211,7 +217,7 @@ static enum receipt_verdict price_candidate(
 		pricing->gap = gap;
 		return VERDICT_PRICE_UNKNOWN;
 	}
-	if (call->body.side.refusal && side_reaches(call, candidate) &&
+	if (call->body.side.refusal && refusal_reaches(call, candidate) &&
 		!(call->budget.unbounded && side_only_lacks_bound(call))) {
 		pricing->side = true;
 		return VERDICT_OVER_BUDGET;

@@ -2,12 +2,12 @@
 #include "route/serve/model/billing/prompt_outline.h"
 
 #include "core/simd.h"
-#include "proto/llm/chat/chat.h"
+#include "proto/llm/anthropic/anthropic.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#define BILLING_LINE "\"x-anthropic-billing-header:"
+#define BILLING_LINE "\"" ANTHROPIC_BILLING_LINE
 
 typedef uint64_t lanes __attribute__((vector_size(32)));
 

@@ -241,7 +241,7 @@ static enum call_step add_with_fallbacks(struct model_call *call, const struct p
 	return CALL_NEXT;
 }
 
-/* Some of OpenAI's models take certain chats through the Responses API alone. */
+/* Some of OpenAI's models take certain chats through the Responses API alone, and only that API has a web search. */
 static void choose_dialect(struct model_call *call, struct candidate *candidate)
 {
 	const struct payload *payload = &call->payload;
@@ -249,6 +249,10 @@ static void choose_dialect(struct model_call *call, struct candidate *candidate)
 	if (candidate->deployment->traits.responses_api && payload_is_chat(payload) &&
 		payload->request->dialect != &dialect_responses && recall_chat(call))
 		candidate->dialect = dialect_of_chat(candidate->provider, candidate->deployment, payload->chat);
+	if (payload->api == API_MESSAGES && candidate->dialect->chat == &chat_openai && recall_chat(call) &&
+		payload->chat->needs & CHAT_WEB_SEARCH)
+		candidate->dialect =
+			dialect_of_call(candidate->provider, candidate->model, candidate->deployment, API_RESPONSES);
 }
 
 /* The image would be billed, but could not be returned. */
@@ -298,12 +302,12 @@ static bool can_serve(struct model_call *call, const struct candidate *candidate
 {
 	struct payload *payload = &call->payload;
 	bool translated = dialect_translates(payload->request->dialect, candidate->dialect);
-	uint32_t has;
+	uint32_t has, unasked = payload->api == API_MESSAGES ? 0 : CHAT_WEB_SEARCH;
 
 	if (payload->token_mark.data && !gemini_mark_names(payload->token_mark, plan_attempt_name(candidate)))
 		return refuse_token(payload);
 	if (!payload_is_chat(payload) ||
-		(!translated && candidate->model->capabilities.count == 0 && !candidate->dialect->lacks))
+		(!translated && candidate->model->capabilities.count == 0 && !(candidate->dialect->lacks & ~unasked)))
 		return true;
 	if (!recall_chat(call))
 		return !translated; /* the provider will say what is wrong with it */

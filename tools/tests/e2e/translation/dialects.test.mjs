@@ -126,7 +126,7 @@ const tests = {
       assert.equal(error.param, param);
     }
     const error = await refusal(anthropic(world).messages.create({ model: "gpt/mock", max_tokens: 5, messages,
-      tools: [{ type: "web_search_20260209", name: "web_search" }] }));
+      tools: [{ type: "code_execution_20250825", name: "code_execution" }] }));
     assert.equal(error.status, 400);
     assert.equal(error.error.type, "error");
     assert.equal(error.error.error.code, "unsupported_feature");

@@ -1,0 +1,214 @@
+// Anthropic's web search with the models of OpenAI and Google, through the official SDK. The simulator prints its bill.
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import Anthropic from "@anthropic-ai/sdk";
+import { KEY, MASTER_KEY, eventually, post, temporaryFolder } from "../support/harness.mjs";
+import { openWithProvider } from "../support/own_provider.mjs";
+import { checkEach, openProviders } from "../support/providers.mjs";
+
+const GPT = "openai/gpt-5", GEMINI = "gemini/gemini-3.1-pro-preview", OLD_GEMINI = "gemini/gemini-2.5-flash", CLAUDE = "anthropic/claude-haiku-4-5";
+const SEARCHERS = [GPT, "openai/gpt-4o", GEMINI, OLD_GEMINI, "vertex/gemini-3.1-pro-preview"];
+const WITHOUT_SEARCH = ["bedrock/us.anthropic.claude-sonnet-4-6", "mantle/anthropic.claude-opus-5-5", "mantle/openai.gpt-5.5", "openai_compatible/llama3.2:3b"];
+const RESERVED_KEY = "reserved-key-for-tests-0123456789", STRICT_KEY = "strict-key-for-tests-0123456789", SMALL_KEY = "small-key-for-tests-0123456789";
+const SEARCH_NUSD = 10_000_000, TOOL = { type: "web_search_20250305", name: "web_search" }, FUNCTION = { name: "f", input_schema: { type: "object" } };
+const QUESTION = { role: "user", content: "Look it up." }, FOLLOW_UP = { role: "user", content: "Go on." };
+const SCRIPT = [{ when: "Look it up", searches: true, thinking_tokens: 20, text: "It is Bern." }, { when: "Go on", text: "That is all." }];
+
+const client = (world, key = KEY) => new Anthropic({ apiKey: key, authToken: null, baseURL: world.base, maxRetries: 0 });
+const request = (model, more) => ({ model, max_tokens: 2000, messages: [QUESTION], tools: [TOOL], ...more });
+const bill = (world) => world.mock.child.output().split("\n").filter((line) => line.startsWith("{")).map((line) => JSON.parse(line));
+const lastSent = async (world) => (await fetch(`${world.mock.base}/mock/last`)).json();
+const ofType = (message, type) => message.content.filter((block) => block.type === type);
+const searchesOf = ({ cost }) => cost.items.find(({ kind }) => kind === "web_searches")?.quantity ?? 0;
+const everyWay = (models, check) => (world) => checkEach(models, (model) => checkEach([false, true], (stream) => check(world, model, stream)));
+
+const receiptOf = (world, id) => eventually(async () => {
+  const answer = await fetch(`${world.base}/admin/receipts/${id}`, { headers: { authorization: `Bearer ${MASTER_KEY}` } });
+  return answer.ok && answer.json();
+}, `a receipt of ${id}`);
+
+async function ask(world, body, { stream = true, key } = {}) {
+  const { messages } = client(world, key);
+  const { data, response } = await (stream ? messages.stream(body) : messages.create(body)).withResponse();
+  const message = stream ? await data.finalMessage() : data;
+  return { message, id: response.headers.get("x-request-id"), dropped: response.headers.get("x-gateway-dropped")?.split(",") ?? [] };
+}
+
+async function assertRefused(world, body, status, words, key) {
+  const before = (await world.mock.stats()).requests;
+  await assert.rejects(ask(world, body, { key }), { status, message: words });
+  assert.equal((await world.mock.stats()).requests, before);
+}
+
+const tests = {
+  "the client gets each search with its sources, and the text with its citations": everyWay(SEARCHERS, async (world, model, stream) => {
+    const { message } = await ask(world, request(model), { stream }), atOpenAI = model.startsWith("openai");
+    const calls = ofType(message, "server_tool_use"), results = ofType(message, "web_search_tool_result"), [text, ...more] = ofType(message, "text");
+    assert.deepEqual(calls.map(({ name, input }) => `${name}: ${input.query}`), atOpenAI ? ["web_search: lanes; tolls", "web_search: gates"] : ["web_search: lanes; tolls; lanes"]);
+    assert.deepEqual(results.map((result) => result.tool_use_id), [...new Set(calls.map(({ id }) => id))]);
+    assert.deepEqual(results[0].content.map(({ type, url, title }) => [type, url, title]),
+      [["web_search_result", "https://a.example/", atOpenAI ? "https://a.example/" : "A"], ["web_search_result", "https://b.example/", "https://b.example/"]]);
+    assert.deepEqual([text.text, more, message.stop_reason], ["It is Bern.", [], "end_turn"]);
+    assert.deepEqual(text.citations.map(({ url }) => url), atOpenAI ? ["https://a.example/"] : ["https://a.example/", "https://b.example/"]);
+  }),
+
+  "the receipt and the usage have what the provider billed": everyWay(SEARCHERS, async (world, model, stream) => {
+    const before = bill(world).length, { message, id } = await ask(world, request(model), { stream });
+    const line = await eventually(() => bill(world)[before], "the provider's bill"), { cost } = await receiptOf(world, id);
+    assert.equal(line.searches, model === OLD_GEMINI ? 1 : 2);
+    assert.deepEqual([message.usage.server_tool_use.web_search_requests, Math.round(cost.total_usd * 1e9), cost.incomplete],
+      [line.searches, 1000 * line.input + 2000 * line.output + SEARCH_NUSD * line.searches, false]);
+  }),
+
+  "so has that of a client of Google's own API": (world) => checkEach(["generateContent", "streamGenerateContent?alt=sse"], async (method) => {
+    const response = await post(world, `/v1beta/models/${GEMINI}:${method}`, { contents: [{ parts: [{ text: "Look it up." }] }], tools: [{ googleSearch: {} }] });
+    assert.match(await response.text(), /groundingChunks/);
+    const receipt = await receiptOf(world, response.headers.get("x-request-id"));
+    assert.deepEqual([searchesOf(receipt), receipt.cost.incomplete], [2, false]);
+  }),
+
+  async "OpenAI gets every restriction"(world) {
+    const location = { type: "approximate", city: "Bern", country: "CH" };
+    for (const domains of [{ allowed_domains: ["a.example"] }, { blocked_domains: ["c.example"] }]) {
+      const tools = [{ ...TOOL, allowed_domains: [], blocked_domains: null, ...domains, max_uses: 8, user_location: location }];
+      const { dropped } = await ask(world, request(GPT, { tools, tool_choice: { type: "tool", name: "web_search" } })), sent = await lastSent(world);
+      assert.deepEqual([sent.tools, sent.max_tool_calls, sent.tool_choice, dropped], [[{ type: "web_search", filters: domains, user_location: location }], 8, "required", []]);
+    }
+  },
+
+  async "and the choice among the search and functions"(world) {
+    for (const [choice, expected] of [[{ type: "tool", name: "web_search" }, { type: "web_search" }], [{ type: "tool", name: "f" }, { type: "function", name: "f" }],
+      [{ type: "any" }, "required"], [{ type: "none" }, "none"]]) {
+      await ask(world, request(GPT, { tools: [TOOL, FUNCTION], tool_choice: choice }));
+      const sent = await lastSent(world);
+      assert.deepEqual([sent.tools.map(({ type }) => type), sent.tool_choice], [["function", "web_search"], expected]);
+    }
+  },
+
+  async "and an effort with which it searches"(world) {
+    const { dropped } = await ask(world, request(GPT, { output_config: { effort: "minimal" } }));
+    assert.deepEqual([(await lastSent(world)).reasoning, dropped], [{ effort: "low" }, ["reasoning_effort"]]);
+  },
+
+  async "the header names what Google cannot be told"(world) {
+    const tools = [{ ...TOOL, allowed_domains: [], max_uses: 8, user_location: { type: "approximate", city: "Bern" } }];
+    const { dropped } = await ask(world, request(GEMINI, { tools, tool_choice: { type: "any" } }));
+    assert.deepEqual(dropped.sort(), ["max_uses", "tool_choice", "user_location"]);
+    await ask(world, request(GEMINI, { messages: [FOLLOW_UP], tool_choice: { type: "none" } }));
+    assert.equal((await lastSent(world)).tools, undefined);
+  },
+
+  "a search that Google cannot limit goes to a fallback, or is refused": (world) => checkEach([[{ ...TOOL, allowed_domains: ["a.example"] }],
+    [{ ...TOOL, blocked_domains: ["a.example"] }], [TOOL, FUNCTION]], async (tools) => {
+    await assertRefused(world, request(GEMINI, { tools }), 400, /cannot be limited by domain/);
+    await ask(world, request(GEMINI, { tools, "x-fallback-chain": [GPT] }));
+    assert.equal((await lastSent(world)).model, "gpt-5");
+  }),
+
+  "so does one at a provider that has none": (world) => checkEach(WITHOUT_SEARCH, async (model) => {
+    await assertRefused(world, request(model), 400, /has no web search/);
+    const before = (await world.mock.stats()).requests, { message } = await ask(world, request(model, { "x-fallback-chain": [GEMINI] }));
+    assert.deepEqual([ofType(message, "web_search_tool_result").length, (await world.mock.stats()).requests], [1, before + 1]);
+  }),
+
+  "a budget reserves for a search as it does at Claude": (world) => checkEach([CLAUDE, GPT, GEMINI], async (model) => {
+    await assertRefused(world, request(model), 400, /unbounded_reserve_usd/, STRICT_KEY);
+    await assertRefused(world, request(model), 402, /budget/, SMALL_KEY);
+    await ask(world, request(model, { messages: [FOLLOW_UP] }), { key: RESERVED_KEY });
+    await ask(world, request(model, { messages: [FOLLOW_UP], tools: undefined }), { key: SMALL_KEY });
+  }),
+
+  "the conversation goes on with any model": everyWay([GPT, GEMINI], async (world, first, stream) => {
+    const { message: { content } } = await ask(world, request(first), { stream });
+    const messages = [QUESTION, { role: "assistant", content }, FOLLOW_UP];
+    await checkEach([GPT, GEMINI, CLAUDE, "openai_compatible/llama3.2:3b"], async (model) => {
+      const { message, dropped } = await ask(world, request(model, { messages, tools: WITHOUT_SEARCH.includes(model) ? undefined : [TOOL] }));
+      const sent = JSON.stringify(await lastSent(world));
+      assert.equal(ofType(message, "text")[0].text, "That is all.");
+      assert.match(sent, /It is Bern/);
+      assert.doesNotMatch(sent, /tollgate|gAAAA/);
+      assert.ok(dropped.includes("web_search_tool_result"), dropped.join());
+    });
+    await checkEach([GPT, GEMINI, CLAUDE], async (model) => {
+      assert.ok((await client(world).messages.countTokens({ model, messages, tools: [TOOL] })).input_tokens > 0);
+    });
+  }),
+
+  async "Claude gets its own searches back, and no other model goes on with its paused turn"(world) {
+    const content = [{ type: "server_tool_use", id: "srvtoolu_01", name: "web_search", input: { query: "a" } },
+      { type: "web_search_tool_result", tool_use_id: "srvtoolu_01", content: [{ type: "web_search_result", url: "https://a.example/", title: "A", encrypted_content: "c2VhbGVk" }] },
+      { type: "text", text: "It is Bern." }];
+    const messages = [QUESTION, { role: "assistant", content }, FOLLOW_UP];
+    await ask(world, request(CLAUDE, { messages }));
+    assert.deepEqual((await lastSent(world)).messages, messages);
+    await ask(world, request(GPT, { messages }));
+    await assertRefused(world, request(GPT, { messages: messages.slice(0, 2) }), 400, /does not know a part/);
+  },
+
+  async "Claude Code's billing line reaches only Anthropic"(world) {
+    const line = "x-anthropic-billing-header: cc_version=2.1.358.a1b; cch=00a1b;", rules = 'Say "yes".';
+    for (const system of [[{ type: "text", text: line }, { type: "text", text: rules }], `${line}\n${rules}`, line])
+      await checkEach([GPT, GEMINI, CLAUDE], async (model) => {
+        await ask(world, { model, max_tokens: 2000, system, messages: [FOLLOW_UP] });
+        const sent = JSON.stringify(await lastSent(world));
+        assert.deepEqual([sent.includes("cch="), sent.includes(JSON.stringify(rules).slice(1, -1))], [model === CLAUDE, system !== line]);
+      });
+  },
+};
+
+const BEDROCK_KEYS = "access_key_id: AKIDEXAMPLE, secret_access_key: mock-secret, region: eu-west-1";
+const modelRow = (id) => `  - { id: "${id}", provider: ${id.split("/")[0]}, upstream_model: "${id.split("/")[1]}", price: { input: 1, cached_input: 1, output: 2, web_search: 0.01 } }\n`;
+
+async function openSimulated(build) {
+  const folder = temporaryFolder();
+  fs.writeFileSync(`${folder}/script.json`, JSON.stringify(SCRIPT));
+  try {
+    return await openProviders(build, { openai: [], gemini: [], vertex: [], anthropic: [], bedrock: [], openai_compatible: [] }, {
+      mockArgs: ["--script", `${folder}/script.json`],
+      extraProviders: `  - { name: mantle, kind: bedrock_mantle, base_url: "http://127.0.0.1:MOCK", credentials: [{ ${BEDROCK_KEYS} }] }\n`,
+      extraModels: [...SEARCHERS, ...WITHOUT_SEARCH, CLAUDE].map(modelRow).join(""),
+      extra: `  - { name: reserved, secret: ${RESERVED_KEY}, budget: { daily_usd: 2, unbounded_reserve_usd: 1 } }
+  - { name: small, secret: ${SMALL_KEY}, budget: { daily_usd: 0.9, unbounded_reserve_usd: 1 } }
+  - { name: strict, secret: ${STRICT_KEY}, budget: { daily_usd: 2 } }\n`,
+    });
+  } finally {
+    fs.rmSync(folder, { recursive: true });
+  }
+}
+
+// What the simulator does not play: the question names the items of the response.
+const MANY = Array.from({ length: 3000 }, (_, i) => ({ type: "url", url: `https://a.example/"${i}"` }));
+const searchItem = (status, sources) => ({ id: "ws_1", type: "web_search_call", status, action: { type: "search", query: 'a "b"\n', sources } });
+const ITEMS = { failed: searchItem("failed"), many: searchItem("completed", MANY), broken: searchItem("completed") };
+
+function playItems(text, _, response) {
+  const { input: [{ content: name }], stream } = JSON.parse(text), item = ITEMS[name];
+  const whole = { id: "resp_1", status: "completed", output: [item], usage: { input_tokens: 9, output_tokens: 9 } };
+  if (!stream) return whole;
+  const last = name === "broken" ? { type: "error", code: "server_error", message: "It broke." } : { type: "response.completed", response: whole };
+  const events = [{ type: "response.created", response: { id: "resp_1" } }, { type: "response.output_item.done", item }, last];
+  response.setHeader("content-type", "text/event-stream").end(events.map((event) => `event: ${event.type}\ndata: ${JSON.stringify(event)}\n\n`).join(""));
+  return undefined;
+}
+
+const playing = (name) => request(GPT, { messages: [{ role: "user", content: name }] });
+
+const oddTests = {
+  "a search that failed is an error, and a long list of sources is whole": everyWay([GPT], async (world, _, stream) => {
+    const [call, failed] = (await ask(world, playing("failed"), { stream })).message.content;
+    assert.deepEqual([call.input.query, failed.content], ['a "b"\n', { type: "web_search_tool_result_error", error_code: "unavailable" }]);
+    const [, many] = (await ask(world, playing("many"), { stream })).message.content;
+    assert.deepEqual(many.content.map(({ url }) => url), MANY.map(({ url }) => url));
+  }),
+
+  async "a search is billed though its stream breaks"(world) {
+    const response = await post(world, "/v1/messages", { ...playing("broken"), stream: true });
+    assert.match(await response.text(), /event: error/);
+    assert.equal(searchesOf(await receiptOf(world, response.headers.get("x-request-id"))), 1);
+  },
+};
+
+export const suites = [
+  { name: "web search", open: openSimulated, tests },
+  { name: "web search, odd responses", open: (build) => openWithProvider(build, playItems, `models:\n${modelRow(GPT)}keys: [{ name: demo, secret: ${KEY} }]\n`), tests: oddTests },
+];
