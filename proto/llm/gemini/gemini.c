@@ -47,13 +47,13 @@ static void read_details(const struct json_parser *p, json_ref metadata, struct 
  */
 static uint32_t count_searches(const struct json_parser *p, uint32_t before)
 {
-	enum { QUERIES_MAX = 256 };
+	enum { COUNTED_MAX = 256 };
 	json_ref candidate = chat_first(p, json_member(p, 0, SLICE("candidates")));
 	json_ref grounding = json_member(p, candidate, SLICE("groundingMetadata"));
 	json_ref first = chat_first(p, json_member(p, grounding, SLICE("webSearchQueries"))), query = first;
 	uint32_t count = 0;
 
-	for (unsigned i = 0; query != JSON_NONE && i < QUERIES_MAX; query = json_next(p, query), i++) {
+	for (unsigned i = 0; query != JSON_NONE && i < COUNTED_MAX; query = json_next(p, query), i++) {
 		json_ref same = first;
 
 		while (same != query && !slice_equal(json_string(p, same), json_string(p, query)))

@@ -231,7 +231,7 @@ const tests = {
   "Claude Code's web search is refused where nobody would search": async (world) => {
     const { status, error } = await claude(world, QWEN, { messages: [{ role: "user", content: "Search." }], tools: [{ type: "web_search_20250305", name: "web_search" }] });
     assert.equal(status, 400);
-    assert.match(error.message, /kind of tool/);
+    assert.match(error.message, /has no web search/);
   },
 
   "open models get one system message, and later ones as the user's": (world) => checkEach([QWEN, "together/Qwen/Qwen3.5-9B"], async (model) => {

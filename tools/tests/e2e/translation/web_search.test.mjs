@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import Anthropic from "@anthropic-ai/sdk";
-import { KEY, MASTER_KEY, eventually, post, temporaryFolder } from "../support/harness.mjs";
+import { receiptOf } from "../support/admin.mjs";
+import { KEY, eventually, post, temporaryFolder } from "../support/harness.mjs";
 import { openWithProvider } from "../support/own_provider.mjs";
 import { checkEach, openProviders } from "../support/providers.mjs";
 
@@ -21,11 +22,6 @@ const lastSent = async (world) => (await fetch(`${world.mock.base}/mock/last`)).
 const ofType = (message, type) => message.content.filter((block) => block.type === type);
 const searchesOf = ({ cost }) => cost.items.find(({ kind }) => kind === "web_searches")?.quantity ?? 0;
 const everyWay = (models, check) => (world) => checkEach(models, (model) => checkEach([false, true], (stream) => check(world, model, stream)));
-
-const receiptOf = (world, id) => eventually(async () => {
-  const answer = await fetch(`${world.base}/admin/receipts/${id}`, { headers: { authorization: `Bearer ${MASTER_KEY}` } });
-  return answer.ok && answer.json();
-}, `a receipt of ${id}`);
 
 async function ask(world, body, { stream = true, key } = {}) {
   const { messages } = client(world, key);
