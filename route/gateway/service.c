@@ -124,6 +124,34 @@ bool service_door_leads(enum service_door door, struct slice path, const struct 
 	return is_admin_path(path) == (door == DOOR_ADMIN);
 }
 
+static bool lists_origin(const struct strings *origins, struct slice origin)
+{
+	for (unsigned i = 0; origin.data && i < origins->count; i++)
+		if (strcmp(origins->list[i], "*") == 0 || slice_equal_nocase(origin, slice_of_string(origins->list[i])))
+			return true;
+	return false;
+}
+
+/*
+ * Applies http.allowed_origins. True: the request was a preflight, and is answered. Only paths that need a client's key
+ * are opened, and unknown ones, for their errors. Outside /admin, all others have a route for GET.
+ */
+static __attribute__((noinline)) bool admit_web_page(struct request *request)
+{
+	const struct http_head *head = &request->http->head;
+	const struct route *route;
+
+	if (!lists_origin(&request->settings->http.allowed_origins, request_header(request, SLICE("origin"))))
+		return false;
+	route = service_find_route(HTTP_GET, head->path).route;
+	request->identifying.from_allowed_page = !is_admin_path(head->path) && (!route || route->access == ACCESS_KEY);
+	if (!request->identifying.from_allowed_page || head->method != HTTP_OPTIONS ||
+		!request_header(request, SLICE("access-control-request-method")).data)
+		return false;
+	request_answer_preflight(request, SLICE("GET, POST, PUT, PATCH, DELETE, OPTIONS"));
+	return true;
+}
+
 static void begin_page(struct request *request)
 {
 	struct api_error refusal;
@@ -260,6 +288,8 @@ static void enter(struct gateway_shard *gs, enum service_door door, struct http_
 		respond_no_memory(http, &dialect_openai);
 		return;
 	}
+	if (request->settings->http.allowed_origins.count && door != DOOR_ADMIN && admit_web_page(request))
+		return;
 	if (CONFIG(HTTP_GATEWAY) && (!match.route || match.route->subject == API_ENDPOINT))
 		proxy_find_route(request, &match);
 	if (!service_door_leads(door, http->head.path, match.route))
@@ -394,6 +424,8 @@ static void write_error(void *context, struct http_request *http, unsigned statu
 		header_add_number(headers, SLICE("Retry-After: "), error.retry_after_s);
 	header_add(headers, SLICE("Content-Type: "), MEDIA_JSON);
 	header_add(headers, SLICE("x-request-id: "), slice_of(id_text, sizeof(id_text)));
+	if (request)
+		response_allow_page(request, headers);
 	dialect->print_error(&error, slice_of(id_text, sizeof(id_text)), body);
 }
 

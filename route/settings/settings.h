@@ -45,7 +45,7 @@ struct http_settings {
 	uint64_t overload_delay_ns;
 	uint32_t max_connections, max_connections_per_ip;
 	uint32_t max_tls_handshakes_per_s, max_tls_handshakes_per_s_per_ip; /* of a shard */
-	struct strings trusted_proxies;
+	struct strings trusted_proxies, allowed_origins;
 	struct limit_settings limits_per_ip;
 };
 

@@ -233,6 +233,16 @@ bool check_base_url(struct slice text)
 	       !memchr(text.data, '?', text.size);
 }
 
+/* Applications and extensions have schemes of their own, as in app://obsidian.md. */
+bool check_origin(struct slice text)
+{
+	struct slice rest = text, scheme = slice_cut(&rest, ':');
+	struct url_parts parts = {0};
+
+	return slice_equal(text, SLICE("*")) || (scheme.size && slice_starts_with(rest, SLICE("//")) &&
+							split_authority(slice_after(rest, 2), &parts));
+}
+
 bool check_peer(struct slice text)
 {
 	struct url_parts parts = {0};

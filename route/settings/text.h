@@ -13,6 +13,7 @@ bool check_label(struct slice text);    /* 1..128 printable characters, none of 
 bool check_model_id(struct slice text); /* a name with / : @ + besides, 1..200 */
 bool check_url(struct slice text);      /* http or https, absolute */
 bool check_base_url(struct slice text); /* the same, without query and fragment */
+bool check_origin(struct slice text);   /* scheme://host with any scheme, perhaps with a port; or "*" */
 bool check_network(struct slice text);  /* CIDR, or a plain address */
 bool check_peer(struct slice text);     /* host:port */
 

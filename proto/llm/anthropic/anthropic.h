@@ -14,6 +14,9 @@
 /* As openai_read_request(). A stream always tells its usage. */
 int anthropic_read_common(const struct json_parser *p, struct api_request *request, struct api_problem *problem);
 
+/* Reads a request of chat completions that may have Anthropic's `system`, tools and blocks. */
+int anthropic_read_mixed_chat(const struct json_parser *p, struct chat *chat, struct api_problem *problem);
+
 /* Of one that asks how many tokens it has: without a limit of the answer. */
 int anthropic_read_count(const struct json_parser *p, struct api_request *request, struct api_problem *problem);
 

@@ -5,6 +5,7 @@
 #include "proto/llm/chat/deferred.h"
 #include "proto/llm/chat/reading.h"
 #include "proto/llm/known/tools.h"
+#include "proto/llm/openai/chat.h"
 
 static int refuse_message(struct chat_reading *r, struct slice message)
 {
@@ -465,4 +466,14 @@ int anthropic_read_request(const struct json_parser *p, struct chat *chat, struc
 	if (!err && chat->search)
 		settle_search(chat);
 	return chat_read_end(&r, err, SLICE("messages"));
+}
+
+int anthropic_read_mixed_chat(const struct json_parser *p, struct chat *chat, struct api_problem *problem)
+{
+	struct chat_reading r = {.p = p, .chat = chat, .problem = problem, .read_block = read_block};
+	int err = read_system(&r);
+
+	if (!err)
+		err = chat_openai_read_fields(&r);
+	return chat_read_end(&r, err ? err : chat_settle_tools(chat), SLICE("messages"));
 }

@@ -16,6 +16,7 @@ struct api_request {
 	bool include_usage;       /* the client itself asked for the usage chunk */
 	bool include_thoughts;    /* a client of Gemini's API asked to see the model's thoughts */
 	bool more_stream_options; /* stream_options has more than include_usage */
+	bool of_responses;        /* a body of the Responses API, which Cursor sends to chat completions */
 	json_ref stream_value, stream_options, include_usage_value;
 	json_ref hints,
 		chain; /* x-routing-hints (an object), x-fallback-chain (an array of strings), JSON_NONE when absent */

@@ -128,6 +128,7 @@ struct chat {
 	struct slice user;
 	struct slice own_members;   /* `,"name":value` for each field that the provider takes as the client wrote it */
 	struct slice cache_control; /* JSON: a mark for the end of the conversation */
+	struct slice placeholder;   /* the signature of a turn's first call that has none; NULL data: it needs none */
 	bool stream;
 	bool from_messages; /* the client speaks Messages, where an effort alone does not ask for thinking */
 	bool breakpoints;   /* its cache marks came as prompt_cache_breakpoint */

@@ -13,6 +13,8 @@ struct chat_reading {
 	struct chat *chat;
 	struct api_problem *problem;
 	struct slice field; /* static: the name of the field that is read, for what is wrong with it */
+	/* Reads one of Anthropic's blocks in a chat that may have them; else NULL. `nested`: it is in a tool's result. */
+	int (*read_block)(struct chat_reading *r, struct chat_parts *parts, json_ref block, bool nested);
 };
 
 #define CHAT_INVALID SLICE("invalid_value")

@@ -106,6 +106,7 @@ int fit_chat(struct fit *fit, struct chat *chat, struct api_problem *problem)
 	if (fit_tools(fit, problem) < 0)
 		return -EINVAL;
 	fit_conversation(fit);
+	chat->placeholder = fit_wants_placeholder(fit) ? SLICE(GEMINI_NO_SIGNATURE) : SLICE_NONE;
 	if (fit->conversation)
 		fit_use_prompt_cache(fit);
 	fit_cache_marks(fit);

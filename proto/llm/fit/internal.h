@@ -4,6 +4,7 @@
 
 #include "core/arena_text.h"
 #include "proto/llm/fit/fit.h"
+#include "proto/llm/gemini/gemini.h"
 
 /* Stands where a provider wants a turn that the conversation lacks. */
 #define FIT_EMPTY_TURN "(empty)"
@@ -38,7 +39,8 @@ struct slice fit_prefill(struct fit *fit, struct slice text);
 
 /* signatures.c */
 bool fit_takes_signature(const struct fit *fit, struct slice signature); /* a thinking block's, unchanged */
-void fit_unwrap_signatures(struct fit *fit, struct chat_parts *parts);   /* of one message */
+bool fit_wants_placeholder(const struct fit *fit); /* GEMINI_NO_SIGNATURE, at a server of chat completions */
+void fit_unwrap_signatures(struct fit *fit, struct chat_parts *parts); /* of one message */
 
 /* schema.c: the first two return the JSON to send; NULL data: the client's own fits. */
 struct slice fit_format_schema(struct fit *fit, json_ref schema);

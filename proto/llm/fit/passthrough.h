@@ -11,6 +11,7 @@ struct passthrough {
 	bool strict, loosened; /* the tool that is being fitted is so, or has only asked for it */
 	/* The state of a Messages history, up to the message that is being fitted. */
 	bool in_prefill, calling, thought;
+	json_ref first_call;         /* of the current message, if it needs a signature; else 0 */
 	bool in_last_text;           /* of a prefill */
 	struct slice role, content;  /* what is mapped of the current message */
 	bool adds_marks;             /* so every cache_control of the request is null, and is removed */

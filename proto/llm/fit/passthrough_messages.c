@@ -32,7 +32,14 @@ static struct slice map_call_member(struct passthrough *passthrough, json_ref me
 
 static struct slice map_call(struct passthrough *passthrough, json_ref call)
 {
-	return fit_map(passthrough, call, map_call_member);
+	struct slice mapped = fit_map(passthrough, call, map_call_member);
+
+	if (call != passthrough->first_call ||
+		(!passthrough->fit->without_signatures &&
+			json_member(passthrough->p, call, SLICE("extra_content")) != JSON_NONE))
+		return mapped;
+	return fit_map_add(passthrough, call, mapped,
+		SLICE("\"extra_content\":{\"google\":{\"thought_signature\":\"" GEMINI_NO_SIGNATURE "\"}}"));
 }
 
 static struct slice map_part_member(struct passthrough *passthrough, json_ref member)
@@ -69,8 +76,11 @@ static struct slice map_chat_member(struct passthrough *passthrough, json_ref me
 		return fit_map_drop(passthrough, member);
 	if (known && slice_equal(key, SLICE("content")))
 		return fit_map(passthrough, member, map_part);
-	if (slice_equal(key, SLICE("tool_calls")))
+	if (slice_equal(key, SLICE("tool_calls"))) {
+		if (fit_wants_placeholder(passthrough->fit))
+			passthrough->first_call = json_first(passthrough->p, member);
 		return fit_map(passthrough, member, map_call);
+	}
 	if (slice_equal(key, SLICE("tool_call_id")))
 		return map_id(passthrough, member);
 	return is_unreadable(passthrough, member, key) ? fit_map_drop(passthrough, member) : FIT_SAME;

@@ -16,6 +16,14 @@ static bool takes_gemini_signatures(const struct fit *fit)
 	       (!fit->rules->is_proxy || fit->target->traits.vendor == VENDOR_GOOGLE);
 }
 
+/* Google's own chat completions refuse a turn of Gemini 3 whose first call has no signature. */
+bool fit_wants_placeholder(const struct fit *fit)
+{
+	const struct model_traits *traits = &fit->target->traits;
+
+	return fit->rules->is_proxy && traits->vendor == VENDOR_GOOGLE && traits->thinking == THINKING_BY_EFFORT;
+}
+
 bool fit_takes_signature(const struct fit *fit, struct slice signature)
 {
 	if (fit->without_signatures || !signature.size)

@@ -75,7 +75,9 @@ static int64_t claude_budget(struct fit *fit, bool limit_lowered)
 	bool own = chat->thinking.mode == CHAT_THINKS_BY_BUDGET;
 	int64_t budget = own ? chat->thinking.budget_tokens : chat_effort_budget(chat->effort);
 
-	if (budget < limit || (own && !limit_lowered)) /* interleaved thinking may exceed the limit */
+	if (budget < CLAUDE_BUDGET_TOKENS_MIN && !chat->from_messages) /* other makers' budgets begin lower */
+		budget = CLAUDE_BUDGET_TOKENS_MIN;
+	if (budget < limit || (own && chat->from_messages && !limit_lowered)) /* interleaved thinking may exceed it */
 		return budget;
 	fit_note(fit, chat->from_messages ? SLICE("thinking") : effort_param(chat));
 	if (limit <= CLAUDE_BUDGET_TOKENS_MIN)

@@ -1,6 +1,8 @@
 /* Writes a chat as a request in Gemini's dialect: tools and options; the conversation is contents.c's. */
 #include "proto/llm/gemini/gemini.h"
 
+#include <sys/param.h>
+
 /* Google Search has no options: the model decides whether to search, and how often. */
 static void write_search_tool(struct chat *chat, struct text *t)
 {
@@ -100,6 +102,8 @@ static unsigned budget_tokens(struct chat *chat, const struct model_traits *trai
 {
 	unsigned tokens = chat_effort_budget(chat->effort);
 
+	if (chat->thinking.implies_effort && !chat->from_messages && traits->max_budget_tokens)
+		tokens = (unsigned)MAX(MIN(chat->thinking.budget_tokens, traits->max_budget_tokens), traits->min_budget_tokens);
 	if (tokens || !traits->always_thinks)
 		return tokens;
 	chat_drop(chat, SLICE("reasoning_effort"));

@@ -6,6 +6,10 @@
 #include "proto/llm/openai/openai.h"
 
 int chat_openai_read_messages(struct chat_reading *r, json_ref value);
+int chat_openai_read_fields(struct chat_reading *r); /* all of the root's */
+
+/* Whether a chat with these tools has tools or results in another API's form, as Cursor sends them. */
+bool chat_openai_is_mixed(const struct json_parser *p, json_ref tools);
 
 /* For both of OpenAI's APIs. An image's URL or a file's base64, `param`: the field that it came in. */
 int chat_openai_set_image(struct chat_reading *r, struct chat_part *part, struct slice url, struct slice param);

@@ -13,16 +13,14 @@ static int read_text_part(
 	struct chat_reading *r, struct chat_parts *parts, json_ref value, enum chat_part_kind kind, struct slice key)
 {
 	json_ref text = json_member(r->p, value, key);
-	struct chat_part *part;
+	int err;
 
 	if (!json_is(r->p, text, JSON_STRING))
 		return refuse_message(r, SLICE("A part of type text or refusal needs its text as a string."));
-	part = chat_add_part(r->chat, parts, kind);
-	if (!part)
-		return r->chat->err;
-	part->text = chat_keep_escaped(&part->escaped, r->p, text);
-	part->cache_control = chat_read_mark(r, value);
-	return 0;
+	err = chat_read_string(r, parts, kind, text);
+	if (!err)
+		parts->last->cache_control = chat_read_mark(r, value);
+	return err;
 }
 
 int chat_openai_set_image(struct chat_reading *r, struct chat_part *part, struct slice url, struct slice param)
@@ -187,10 +185,12 @@ static int read_part(struct chat_reading *r, struct chat_parts *parts, json_ref 
 		return read_audio(r, parts, value);
 	if (slice_equal(type, SLICE("document_url")))
 		return read_document(r, parts, value);
-	if (slice_equal(type, SLICE("thinking")))
+	if (slice_equal(type, SLICE("thinking")) && !r->read_block)
 		return read_thinking(r, parts, value);
 	if (!type.data)
 		return refuse_message(r, SLICE("Each part of a message's content needs a type."));
+	if (r->read_block)
+		return r->read_block(r, parts, value, parts != &r->chat->last_message->parts);
 	chat_need(r->chat, CHAT_OWN_PARTS, SLICE("messages"));
 	return 0;
 }

@@ -2,6 +2,8 @@
 #include "proto/llm/openai/chat.h"
 #include "proto/llm/openai/custom.h"
 
+#include "core/arena_text.h"
+
 #include <limits.h>
 
 /* ---- tools -------------------------------------------------------------------------------------------------- */
@@ -14,10 +16,39 @@ static bool is_function(const struct json_parser *p, json_ref value)
 	return type.data ? slice_equal(type, SLICE("function")) : json_member(p, value, SLICE("function")) != JSON_NONE;
 }
 
+/* What chat completions nest under `key`, the other APIs have in the holder itself. */
+static json_ref nested_or_flat(const struct json_parser *p, json_ref holder, struct slice key)
+{
+	json_ref nested = json_member(p, holder, key);
+
+	return nested == JSON_NONE ? holder : nested;
+}
+
+/* A client's tool as Messages or the Responses API has it. */
+static bool is_flat_tool(const struct json_parser *p, json_ref tool)
+{
+	return json_member(p, tool, SLICE("function")) == JSON_NONE && json_member(p, tool, SLICE("name")) != JSON_NONE &&
+	       (chat_is_type(p, tool, "function") || chat_is_type(p, tool, "custom") ||
+		       json_member(p, tool, SLICE("input_schema")) != JSON_NONE);
+}
+
+bool chat_openai_is_mixed(const struct json_parser *p, json_ref tools)
+{
+	for (json_ref tool = json_first(p, tools); tool != JSON_NONE; tool = json_next(p, tool))
+		if (is_flat_tool(p, tool))
+			return true;
+	/* The first result of a tool shows the form of the history. A chat's has a third member. */
+	for (json_ref m = chat_first(p, json_member(p, 0, SLICE("messages"))); m != JSON_NONE && json_count(p, m) <= 2;
+		m = json_next(p, m))
+		if (chat_is_type(p, chat_first(p, json_member(p, m, SLICE("content"))), "tool_result"))
+			return true;
+	return false;
+}
+
 /* A stream holds one custom call at a time, so only a provider of this dialect can give several answers with them. */
 static int read_custom(struct chat_reading *r, json_ref custom)
 {
-	json_ref grammar = json_member(r->p, json_member(r->p, custom, SLICE("format")), SLICE("grammar"));
+	json_ref grammar = nested_or_flat(r->p, json_member(r->p, custom, SLICE("format")), SLICE("grammar"));
 	struct slice n = chat_member_json(r->p, 0, SLICE("n"));
 	int err = chat_read_tool(r, custom, SLICE("parameters"));
 
@@ -30,15 +61,17 @@ static int read_custom(struct chat_reading *r, json_ref custom)
 
 static int read_tool(struct chat_reading *r, json_ref value)
 {
+	bool is_anthropics = json_member(r->p, value, SLICE("input_schema")) != JSON_NONE;
 	int err;
 
-	if (chat_is_type(r->p, value, "custom"))
-		return read_custom(r, json_member(r->p, value, SLICE("custom")));
-	if (!is_function(r->p, value)) {
+	if (!is_anthropics && chat_is_type(r->p, value, "custom"))
+		return read_custom(r, nested_or_flat(r->p, value, SLICE("custom")));
+	if (!is_anthropics && !is_function(r->p, value)) {
 		chat_need(r->chat, CHAT_OWN_TOOLS, SLICE("tools"));
 		return 0;
 	}
-	err = chat_read_tool(r, json_member(r->p, value, SLICE("function")), SLICE("parameters"));
+	err = chat_read_tool(r, nested_or_flat(r->p, value, SLICE("function")),
+		is_anthropics ? SLICE("input_schema") : SLICE("parameters"));
 	if (!err)
 		r->chat->last_tool->cache_control = chat_member_json(r->p, value, SLICE("cache_control"));
 	return err;
@@ -60,10 +93,10 @@ int chat_openai_read_choice(struct chat_reading *r, json_ref value)
 		chat->choice = CHAT_CHOICE_AUTO;
 	} else if (slice_equal(word, SLICE("none"))) {
 		chat->choice = CHAT_CHOICE_NONE;
-	} else if (slice_equal(word, SLICE("required")) || slice_equal(json_raw(r->p, value), SLICE("\"any\""))) { /* Mistral's */
+	} else if (slice_equal(word, SLICE("required")) || slice_equal(word, SLICE("any"))) { /* Mistral's, Anthropic's */
 		chat->choice = CHAT_CHOICE_REQUIRED;
-	} else if (is_function(r->p, value) || custom) {
-		json_ref tool = json_member(r->p, value, custom ? SLICE("custom") : SLICE("function"));
+	} else if (is_function(r->p, value) || custom || chat_is_type(r->p, value, "tool")) {
+		json_ref tool = nested_or_flat(r->p, value, custom ? SLICE("custom") : SLICE("function"));
 
 		chat->choice = CHAT_CHOICE_TOOL;
 		chat->choice_name = chat_member_text(r->p, tool, SLICE("name"));
@@ -77,8 +110,10 @@ int chat_openai_read_choice(struct chat_reading *r, json_ref value)
 			SLICE("'tool_choice' has to be auto, none, required, or an object that names a function."),
 			SLICE("tool_choice"));
 	}
-	if (chat->choice == CHAT_CHOICE_REQUIRED || chat->choice == CHAT_CHOICE_TOOL)
+	if (chat_forces_tool(chat))
 		chat_need(chat, CHAT_FORCED_TOOLS, SLICE("tool_choice"));
+	if (chat_is_true(r->p, json_member(r->p, value, SLICE("disable_parallel_tool_use"))))
+		chat->parallel_tools = 0;
 	return 0;
 }
 
@@ -134,9 +169,61 @@ static int read_format(struct chat_reading *r, json_ref value)
 static int read_effort(struct chat_reading *r, json_ref value)
 {
 	if (json_type(r->p, value) != JSON_STRING)
-		return chat_read_refuse(
-			r, CHAT_MISTYPED, SLICE("'reasoning_effort' has to be a string."), SLICE("reasoning_effort"));
+		return chat_read_refuse(r, CHAT_MISTYPED, SLICE("The effort has to be a string."), r->field);
 	r->chat->effort = json_string(r->p, value);
+	r->chat->thinking.implies_effort = false;
+	return 0;
+}
+
+/* Thinking that is only switched on or off, unless the request says how much. */
+static int read_switch(struct chat_reading *r, json_ref value)
+{
+	bool is_off = json_type(r->p, value) == JSON_FALSE || chat_is_type(r->p, value, "disabled");
+
+	if (is_off && slice_equal(r->field, SLICE("include_thoughts"))) /* thoughts are always shown */
+		chat_drop(r->chat, r->field);
+	else if (!r->chat->effort.data)
+		r->chat->effort = is_off ? SLICE("none") : SLICE("medium");
+	return 0;
+}
+
+/* Google's 0 is no thinking, and its -1 leaves the amount to the model. */
+static int read_budget(struct chat_reading *r, json_ref value)
+{
+	struct slice json;
+	int64_t tokens;
+
+	if (!json_integer(r->p, value, &tokens))
+		return chat_read_refuse(r, CHAT_MISTYPED, SLICE("The budget of thinking has to be an integer."), r->field);
+	r->chat->effort = tokens > 0 ? chat_budget_effort(tokens) : tokens ? SLICE("medium") : SLICE("none");
+	if (tokens <= 0)
+		return 0;
+	json = arena_format(r->chat->arena, SLICE_NONE, "{\"type\":\"enabled\",\"budget_tokens\":%lld}", (long long)tokens);
+	r->chat->thinking = (struct chat_thinking){json, CHAT_THINKS_BY_BUDGET, tokens, .implies_effort = true};
+	return json.data ? 0 : -ENOMEM;
+}
+
+/* Anthropic's. Other makers have its `type` without a budget. */
+static int read_thinking(struct chat_reading *r, json_ref value)
+{
+	chat_read_thinking(r->chat, r->p, value);
+	if (r->chat->thinking.mode != CHAT_THINKS_UNSAID)
+		return 0;
+	r->chat->thinking.json = SLICE_NONE;
+	return read_switch(r, value);
+}
+
+/* OpenRouter's `reasoning` and Google's `extra_body.google.thinking_config`. */
+static int read_reasoning(struct chat_reading *r, json_ref value)
+{
+	static const struct chat_field members[] = {{"effort", read_effort, 0}, {"max_tokens", read_budget, 0},
+		{"enabled", read_switch, 0}, {"google", read_reasoning, 0}, {"thinking_config", read_reasoning, 0},
+		{"thinking_level", read_effort, 0}, {"thinking_budget", read_budget, 0},
+		{"include_thoughts", read_switch, 0}};
+
+	if (json_type(r->p, value) == JSON_OBJECT)
+		return chat_read_fields(r, value, members, sizeof(members) / sizeof(members[0]), NULL);
+	chat_drop(r->chat, r->field);
 	return 0;
 }
 
@@ -225,6 +312,9 @@ static const struct chat_field fields[] = {
 	{"tool_choice", chat_openai_read_choice, 0},
 	{"response_format", read_format, 0},
 	{"reasoning_effort", read_effort, 0},
+	{"thinking", read_thinking, 0},
+	{"reasoning", read_reasoning, 0},
+	{"extra_body", read_reasoning, 0},
 	{"verbosity", read_verbosity, 0},
 	{"n", read_n, 0},
 	{"logprobs", read_logprobs, 0},
@@ -242,15 +332,20 @@ int chat_openai_read_option(struct chat_reading *r, json_ref value)
 
 	if (field)
 		return chat_read_field(r, field, value);
-	if (json_type(r->p, value) != JSON_FALSE) /* false is what all of them do unasked */
+	/* False is what all of them do unasked. A mixed chat's `system` was read first. */
+	if (json_type(r->p, value) != JSON_FALSE && !(r->read_block && slice_equal(key, SLICE("system"))))
 		chat_drop(r->chat, key);
 	return 0;
+}
+
+int chat_openai_read_fields(struct chat_reading *r)
+{
+	return chat_read_fields(r, 0, fields, sizeof(fields) / sizeof(fields[0]), chat_openai_read_option);
 }
 
 int chat_openai_read_request(const struct json_parser *p, struct chat *chat, struct api_problem *problem)
 {
 	struct chat_reading r = {.p = p, .chat = chat, .problem = problem};
-	int err = chat_read_fields(&r, 0, fields, sizeof(fields) / sizeof(fields[0]), chat_openai_read_option);
 
-	return chat_read_end(&r, err, SLICE("messages"));
+	return chat_read_end(&r, chat_openai_read_fields(&r), SLICE("messages"));
 }

@@ -129,7 +129,8 @@ void chat_openai_write_signature(struct text *t, struct slice signature)
 }
 
 /* A provider sees only functions, and a client its custom tools too. */
-static void write_calls(struct text *t, const struct chat_parts *parts, bool with_indexes, bool for_client)
+static void write_calls(struct text *t, const struct chat_parts *parts, bool with_indexes, bool for_client,
+	struct slice placeholder)
 {
 	bool first = true;
 
@@ -137,7 +138,6 @@ static void write_calls(struct text *t, const struct chat_parts *parts, bool wit
 		if (part->kind != CHAT_TOOL_CALL)
 			continue;
 		text_string(t, first ? ",\"tool_calls\":[" : ",");
-		first = false;
 		text_literal(t, "{\"id\":");
 		text_json(t, part->id);
 		if (for_client && chat_is_custom(part->origin)) {
@@ -152,7 +152,8 @@ static void write_calls(struct text *t, const struct chat_parts *parts, bool wit
 			text_json(t, part->arguments);
 		}
 		text_char(t, '}');
-		chat_openai_write_signature(t, part->signature);
+		chat_openai_write_signature(t, first && !part->signature.size ? placeholder : part->signature);
+		first = false;
 		if (with_indexes)
 			chat_write_json(t, SLICE("index"), part->index);
 		text_char(t, '}');
@@ -163,7 +164,7 @@ static void write_calls(struct text *t, const struct chat_parts *parts, bool wit
 
 void chat_openai_write_calls(struct text *t, const struct chat_parts *parts)
 {
-	write_calls(t, parts, false, true);
+	write_calls(t, parts, false, true, SLICE_NONE);
 }
 
 void chat_openai_write_image(struct text *t, const struct chat_part *image)
@@ -218,7 +219,7 @@ static void write_assistant(const struct chat_openai_flavour *flavour, struct ch
 		write_reasoning(t, &message->parts);
 	chat_openai_write_details(t, &message->parts);
 	chat_openai_write_images(t, &message->parts, true);
-	write_calls(t, &message->parts, flavour->indexes_calls, false);
+	write_calls(t, &message->parts, flavour->indexes_calls, false, chat->placeholder);
 	if (chat->prefix && !message->next)
 		text_literal(t, ",\"prefix\":true");
 	text_char(t, '}');

@@ -53,10 +53,8 @@ static int read_stream(
 	return 0;
 }
 
-static int read_messages(const struct json_parser *p, struct api_problem *problem)
+static int read_messages(const struct json_parser *p, json_ref messages, struct api_problem *problem)
 {
-	json_ref messages = json_member(p, 0, SLICE("messages"));
-
 	if (!chat_given(p, messages))
 		return chat_refuse(problem, MISSING, SLICE("Send the conversation in 'messages'."), SLICE("messages"));
 	if (json_type(p, messages) != JSON_ARRAY)
@@ -113,10 +111,16 @@ static int read_speech(const struct json_parser *p, struct api_problem *problem)
 	return err;
 }
 
-static int read_subject(const struct json_parser *p, enum api api, struct api_problem *problem)
+static int read_subject(
+	const struct json_parser *p, enum api api, struct api_request *request, struct api_problem *problem)
 {
-	if (api == API_CHAT_COMPLETIONS)
-		return read_messages(p, problem);
+	if (api == API_CHAT_COMPLETIONS) {
+		json_ref messages = json_member(p, 0, SLICE("messages"));
+
+		if (chat_first(p, messages) != JSON_NONE || !chat_given(p, json_member(p, 0, SLICE("input"))))
+			return read_messages(p, messages, problem);
+		request->of_responses = true;
+	}
 	if (api == API_IMAGES || api == API_IMAGE_EDITS)
 		return read_text(p, SLICE("prompt"), SLICE("Describe the image in 'prompt'."),
 			SLICE("'prompt' has to be a string."), problem);
@@ -153,7 +157,7 @@ int openai_read_request(
 	if (!err)
 		err = read_stream(p, api, request, problem);
 	if (!err)
-		err = read_subject(p, api, problem);
+		err = read_subject(p, api, request, problem);
 	if (!err)
 		err = api_read_extensions(p, request, problem);
 	return err;

@@ -1,21 +1,6 @@
 /* Reads a request to the Responses API into the form of a chat: all but its input and its tools. */
 #include "proto/llm/responses/responses.h"
 
-static int read_choice(struct chat_reading *r, json_ref value)
-{
-	struct slice type = chat_member_text(r->p, value, SLICE("type"));
-
-	if (!slice_equal(type, SLICE("function")) && !slice_equal(type, SLICE("custom")))
-		return chat_openai_read_choice(r, value);
-	r->chat->choice = CHAT_CHOICE_TOOL;
-	r->chat->choice_name = chat_member_text(r->p, value, SLICE("name"));
-	if (!r->chat->choice_name.size)
-		return chat_read_refuse(
-			r, CHAT_INVALID, SLICE("'tool_choice' names no function."), SLICE("tool_choice"));
-	chat_need(r->chat, CHAT_FORCED_TOOLS, SLICE("tool_choice"));
-	return 0;
-}
-
 static int read_text(struct chat_reading *r, json_ref value)
 {
 	json_ref format = json_member(r->p, value, SLICE("format"));
@@ -60,7 +45,7 @@ static int read_truncation(struct chat_reading *r, json_ref value)
 /* What is not in this table is chat_openai_read_option()'s. */
 static const struct chat_field fields[] = {
 	{.name = "instructions"}, {.name = "tools"}, /* read first */
-	{"input", responses_read_input, 0}, {"tool_choice", read_choice, 0},
+	{"input", responses_read_input, 0}, {"tool_choice", chat_openai_read_choice, 0},
 	{"text", read_text, 0}, {"reasoning", read_reasoning, 0}, {"max_output_tokens", chat_read_limit, 0},
 	{"include", read_include, 0}, {"truncation", read_truncation, 0}, {"conversation", NULL, CHAT_OWN_OPTIONS},
 	{"prompt", NULL, CHAT_OWN_OPTIONS}, {.name = "store"},  /* the gateway keeps conversations itself */

@@ -39,4 +39,3 @@ static void print_error(const struct api_error *error, struct slice request_id, 
 }
 
 const struct dialect dialect_mcp = {.name = "mcp", .print_error = print_error};
-const struct dialect dialect_mcp_page = {.name = "mcp", .print_error = print_error};

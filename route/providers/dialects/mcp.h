@@ -4,8 +4,7 @@
 
 #include "route/providers/dialects/dialect.h"
 
-extern const struct dialect dialect_mcp;      /* only prints errors, with the id null */
-extern const struct dialect dialect_mcp_page; /* the same for a web page that may read the response */
+extern const struct dialect dialect_mcp; /* only prints errors, with the id null */
 
 /* Clients show only the message, so it begins with the code. `id` is JSON; NULL data is written as null. */
 void mcp_api_error_print(const struct api_error *error, struct slice request_id, struct slice id, struct text *json);

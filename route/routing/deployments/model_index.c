@@ -230,14 +230,26 @@ static __attribute__((noinline)) const struct model_settings *find_by_pattern(
 	return best;
 }
 
-const struct model_settings *model_index_find(const struct model_index *index, struct slice name)
+static inline const struct model_settings *find_exactly(const struct model_index *index, struct slice name)
 {
 	size_t slot = XXH3_64bits(name.data, name.size) & index->slot_mask;
 
 	for (; index->slots[slot].name.data; slot = (slot + 1) & index->slot_mask)
 		if (slice_equal(index->slots[slot].name, name))
 			return index->slots[slot].model;
-	return index->has_patterns ? find_by_pattern(index->settings, name) : NULL;
+	return NULL;
+}
+
+const struct model_settings *model_index_find(const struct model_index *index, struct slice name)
+{
+	const struct slice suffix = SLICE("[1m]"); /* Claude Code's mark for a context of a million tokens */
+	const struct model_settings *model = find_exactly(index, name);
+
+	if (!model && slice_ends_with(name, suffix)) {
+		name.size -= suffix.size;
+		model = find_exactly(index, name);
+	}
+	return model || !index->has_patterns ? model : find_by_pattern(index->settings, name);
 }
 
 const struct settings *model_index_settings(const struct model_index *index)
@@ -427,16 +439,61 @@ void model_index_print_list(const struct model_index *index, struct model_index_
 	text_literal(text, "]}");
 }
 
+static void print_known(struct text *text, const char *name, bool is_known, int64_t number, const char *exponent)
+{
+	if (!json_put_known(text, name, is_known))
+		return;
+	text_i64(text, number);
+	text_string(text, exponent);
+}
+
+/* Clients look a model up by either of its two names, so the second is not the provider's. */
+static void print_info(const struct model_settings *model, uint64_t wall_ns, struct text *text)
+{
+	const struct price_settings *price = price_at(deployment_price(model, model->deployments), wall_ns);
+	const char *per_token = "e-12"; /* prices are in pico-USD */
+	bool chats = dialect_model_lists(model, "chat");
+
+	text_char(text, '{');
+	json_put_text(text, "model_name", listed_name(model));
+	json_put_object(text, "litellm_params");
+	json_put_text(text, "model", listed_name(model));
+	text_literal(text, "},\"model_info\":{");
+	json_put_string(text, "id", model->id);
+	if (json_put_known(text, "mode", chats || dialect_model_lists(model, "embeddings")))
+		text_string(text, chats ? "\"chat\"" : "\"embedding\"");
+	print_known(text, "max_input_tokens", model->context_window, model->context_window, "");
+	print_known(text, "max_output_tokens", model->max_output_tokens, model->max_output_tokens, "");
+	print_known(text, "max_tokens", model->max_output_tokens, model->max_output_tokens, "");
+	print_known(text, "input_cost_per_token", model->price.known, price->input_pusd, per_token);
+	print_known(text, "output_cost_per_token", model->price.known, price->output_pusd, per_token);
+	print_known(text, "cache_read_input_token_cost", price->has_cached_input, price->cached_input_pusd, per_token);
+	print_known(text, "cache_creation_input_token_cost", price->has_cache_write, price->cache_write_pusd, per_token);
+	json_put_bool(text, "supports_function_calling", dialect_model_lists(model, "tools"));
+	json_put_bool(text, "supports_vision", dialect_model_lists(model, "vision"));
+	json_put_bool(text, "supports_reasoning", dialect_model_lists(model, "reasoning"));
+	json_put_bool(text, "supports_prompt_caching", price->has_cached_input);
+	text_literal(text, "}}");
+}
+
+void model_index_print_infos(
+	const struct model_index *index, struct model_index_viewer viewer, uint64_t wall_ns, struct text *text)
+{
+	text_literal(text, "{\"data\":[");
+	for (unsigned i = 0; i < index->settings->model_count; i++)
+		if (is_listed(index, viewer, &index->settings->models[i]))
+			print_info(&index->settings->models[i], wall_ns, json_put(text, NULL));
+	text_literal(text, "]}");
+}
+
 void model_index_print_messages_model(const struct model_settings *model, uint64_t created_s, struct text *text)
 {
 	text_literal(text, "{\"type\":\"model\",\"id\":");
 	text_json(text, listed_name(model));
 	json_put_text(text, "display_name", listed_name(model));
 	json_put_time(text, "created_at", created_s * NS_PER_S);
-	if (json_put_known(text, "max_input_tokens", model->context_window))
-		text_u64(text, model->context_window);
-	if (json_put_known(text, "max_tokens", model->max_output_tokens))
-		text_u64(text, model->max_output_tokens);
+	print_known(text, "max_input_tokens", model->context_window, model->context_window, "");
+	print_known(text, "max_tokens", model->max_output_tokens, model->max_output_tokens, "");
 	text_char(text, '}');
 }
 

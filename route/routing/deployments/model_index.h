@@ -49,6 +49,10 @@ void model_index_print_list(const struct model_index *index, struct model_index_
 void model_index_print_model(const struct model_index *index, const struct model_settings *model, uint64_t created_s,
 	uint64_t wall_ns, struct text *text);
 
+/* The same list as LiteLLM's /model/info has it. */
+void model_index_print_infos(
+	const struct model_index *index, struct model_index_viewer viewer, uint64_t wall_ns, struct text *text);
+
 /* Whether the viewer may use the model, and routing reaches it. */
 bool model_index_shows(
 	const struct model_index *index, struct model_index_viewer viewer, const struct model_settings *model);

@@ -72,7 +72,7 @@ static __attribute__((noinline)) int write_with_defaults(
 {
 	const struct model_defaults *defaults = &attempt->candidate->model->defaults;
 	struct payload *payload = attempt->payload;
-	const char *common = common_of(defaults, payload->api);
+	const char *common = common_of(defaults, payload_body_api(payload));
 	const struct slice clients = payload->body;
 	const struct iovec whole = iovec_of(clients);
 	int err;

@@ -67,6 +67,12 @@ static inline bool failure_is_final(const struct failure *failure)
 	return failure->too_large || (failure->kind == FAILURE_REFUSED_REQUEST && !failure->only_this_call);
 }
 
+/* The server does not know the path, as many that chat do not know the one that counts tokens. */
+static inline bool failure_lacks_route(const struct failure *failure)
+{
+	return failure->kind == FAILURE_STATUS && (failure->status == 404 || failure->status == 405);
+}
+
 /* Whether the same request may succeed there in a moment: 408, 5xx or a broken connection, with no time to wait. */
 bool failure_may_pass(const struct failure *failure);
 

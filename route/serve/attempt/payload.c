@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "proto/json/arena.h"
 #include "proto/json/changes.h"
+#include "proto/llm/anthropic/anthropic.h"
 #include "proto/llm/responses/responses.h"
 #include "route/serve/attempt/form.h"
 #include "route/serve/attempt/upload.h"
@@ -252,6 +253,14 @@ static int complete_response_chat(struct payload *payload)
 	return chat->echo.data ? 0 : -ENOMEM;
 }
 
+/* No conversation is stored for a chat completion, so none can be continued. */
+static int read_responses_as_chat(struct payload *payload)
+{
+	if (chat_member_json(payload->json, 0, SLICE("previous_response_id")).data)
+		chat_need(payload->chat, CHAT_OWN_OPTIONS, SLICE("previous_response_id"));
+	return chat_responses.read_request(payload->json, payload->chat, &payload->problem);
+}
+
 static int read_chat(struct payload *payload)
 {
 	struct request *request = payload->request;
@@ -262,6 +271,10 @@ static int read_chat(struct payload *payload)
 	if (!payload->chat)
 		return -ENOMEM;
 	chat_init(payload->chat, &request->arena);
+	if (payload->asked.of_responses)
+		return read_responses_as_chat(payload);
+	if (payload->is_mixed)
+		return anthropic_read_mixed_chat(payload->json, payload->chat, &payload->problem);
 	err = request->dialect->chat->read_request(payload->json, payload->chat, &payload->problem);
 	return err || !payload->conversation ? err : complete_response_chat(payload);
 }

@@ -9,8 +9,10 @@
 #define ROUTE_SERVE_ATTEMPT_PAYLOAD_H
 
 #include "proto/llm/cohere/rerank.h"
+#include "proto/llm/fit/rules.h"
 #include "proto/llm/openai/media.h"
-#include "route/providers/dialects/apis.h"
+#include "route/providers/kinds/provider_kind.h"
+#include "route/routing/deployments/plan.h"
 #include "route/serve/request/offload.h"
 
 /* Providers differ in which of several fields they heed, so each count is the largest that the payload gives. */
@@ -37,6 +39,8 @@ struct payload {
 	bool without_signatures; /* a provider could not read its signatures: they are left out */
 	bool is_form;            /* the body is announced as one */
 	bool may_be_for_litellm; /* false: it has none of LiteLLM's own fields, as the reading of counts has seen */
+	bool is_mixed;           /* a chat completion with another API's tools, blocks or `system` */
+	bool names_thinking;     /* it has `thinking`, `reasoning` or `extra_body` */
 	struct openai_media media;
 	struct rerank rerank;
 	struct form *form;                 /* NULL: the body is JSON */
@@ -52,6 +56,26 @@ struct payload {
 static inline bool payload_is_chat(const struct payload *payload)
 {
 	return api_traits[payload->api].chat;
+}
+
+/* The API whose members the body has. The response has the form of payload->api. */
+static inline enum api payload_body_api(const struct payload *payload)
+{
+	return payload->asked.of_responses ? API_RESPONSES : payload->api;
+}
+
+/*
+ * Whether the candidate gets a chat through the neutral form. Even in its own dialect it does if the body mixes APIs,
+ * or asks OpenAI for thinking in other providers' words. Other servers may know those words, and get them.
+ */
+static inline bool payload_must_translate(const struct payload *payload, const struct candidate *candidate)
+{
+	if (dialect_translates(payload->request->dialect, candidate->dialect) || payload->is_mixed ||
+		payload->asked.of_responses)
+		return true;
+	return payload->names_thinking && payload->api == API_CHAT_COMPLETIONS &&
+	       candidate->deployment->traits.vendor == VENDOR_OPENAI &&
+	       provider_kind_of(candidate->provider, candidate->deployment)->rules == &fit_openai;
 }
 
 /* Images, audio and searches, which are priced by the piece. */

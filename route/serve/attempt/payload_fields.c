@@ -7,6 +7,7 @@
 
 #include "proto/llm/known/members.h"
 #include "proto/llm/openai/call_pieces.h"
+#include "proto/llm/openai/chat.h"
 #include "route/serve/request/route.h"
 
 #include <math.h>
@@ -137,7 +138,7 @@ static bool read_count(
 		return refuse(payload, SLICE("invalid_value"), field->name, expected, refusal);
 	if (saturated(number) > *most)
 		*most = saturated(number);
-	if (number > 0 && field->apis >> payload->api & 1)
+	if (number > 0 && field->apis >> payload_body_api(payload) & 1)
 		payload->counts.output_bounded = true;
 	return true;
 }
@@ -152,6 +153,8 @@ static bool check_tools(struct payload *payload, json_ref tools, struct api_erro
 		payload->tool_names = call_pieces_list_names(payload->tools, &payload->request->arena);
 	for (json_ref tool = json_first(json, tools); right && tool != JSON_NONE; tool = json_next(json, tool))
 		right = json_type(json, tool) == JSON_OBJECT;
+	if (right && payload->api == API_CHAT_COMPLETIONS)
+		payload->is_mixed |= chat_openai_is_mixed(json, tools);
 	if (right)
 		return true;
 	return refuse(payload, SLICE("invalid_type"), SLICE("tools"), "has to be an array of objects.", refusal);
@@ -166,6 +169,11 @@ static bool read_member(struct payload *payload, json_ref value, struct api_erro
 			return read_count(payload, &count_fields[i], value, refusal);
 	if (member_is_litellms(name) || slice_equal(name, SLICE("metadata")))
 		payload->may_be_for_litellm = true;
+	if (slice_equal(name, SLICE("thinking")) || slice_equal(name, SLICE("reasoning")) ||
+		slice_equal(name, SLICE("extra_body")))
+		payload->names_thinking = true;
+	if (slice_equal(name, SLICE("system")) && payload->api == API_CHAT_COMPLETIONS)
+		payload->is_mixed |= json_type(payload->json, value) == JSON_ARRAY;
 	return slice_equal(name, SLICE("tools")) ? check_tools(payload, value, refusal) : true;
 }
 

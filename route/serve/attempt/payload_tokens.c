@@ -10,7 +10,7 @@ uint64_t payload_tokens_by_size(const struct payload *payload)
 
 json_ref payload_messages(const struct payload *payload)
 {
-	struct slice name = api_traits[payload->api].messages;
+	struct slice name = api_traits[payload_body_api(payload)].messages;
 
 	return json_member(payload->json, 0, name.data ? name : SLICE("messages"));
 }

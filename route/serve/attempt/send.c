@@ -378,7 +378,7 @@ static int edit_body(struct attempt *attempt)
 
 static int write_chat(struct attempt *attempt)
 {
-	bool foreign = dialect_translates(attempt->request->dialect, attempt->candidate->dialect);
+	bool foreign = payload_must_translate(attempt->payload, attempt->candidate);
 
 	if (attempt->options.recoverable)
 		continuation_prepare(attempt);

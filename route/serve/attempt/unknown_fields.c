@@ -10,14 +10,18 @@
 
 enum { NAMES_BYTES = 256 };
 
-/* The rules of a provider's kind may know more than the API does. */
+/* The rules of a provider's kind may know more than the API does, and so does the reader of a chat completion. */
 static bool is_known(const struct attempt *attempt, json_ref member)
 {
+	static const char *const translated[] = {"system", "thinking", "reasoning", "extra_body", NULL};
 	const struct candidate *candidate = attempt->candidate;
 	const struct fit_rules *rules = provider_kind_of(candidate->provider, candidate->deployment)->rules;
 	struct slice name = json_key(attempt->payload->json, member);
 
-	return member_is_known(attempt->payload->api, name) || slice_is_among(name, rules->own_fields) ||
+	if (attempt->payload->api == API_CHAT_COMPLETIONS && slice_is_among(name, translated) &&
+		payload_must_translate(attempt->payload, candidate))
+		return true;
+	return member_is_known(payload_body_api(attempt->payload), name) || slice_is_among(name, rules->own_fields) ||
 	       slice_is_among(name, rules->fields);
 }
 

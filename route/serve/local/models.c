@@ -31,17 +31,13 @@ static bool is_shown(const struct request *request, const struct model_settings 
 
 /* ---- pages of a list, as Anthropic's clients ask for them ----------------------------------------------------- */
 
-/* Returns the value of a query parameter, still escaped; empty if there is none. */
-static struct slice parameter(const struct request *request, struct slice wanted)
+/* Returns the value of a query parameter; empty if there is none. */
+static struct slice parameter(struct request *request, struct slice wanted)
 {
-	struct slice rest = request->http->head.query, value, name;
-
-	while (rest.size) {
-		value = slice_cut(&rest, '&');
-		name = slice_cut(&value, '=');
+	for (struct slice rest = request->http->head.query, name, value;
+		request_next_parameter(request, &rest, &name, &value);)
 		if (slice_equal(name, wanted))
 			return value;
-	}
 	return SLICE_NONE;
 }
 
@@ -64,7 +60,7 @@ static bool read_cursor(struct request *request, struct slice name, const struct
 	*model = NULL;
 	if (!id.size)
 		return true;
-	*model = model_index_find(request->snapshot->model_index, request_unescape(request, id));
+	*model = model_index_find(request->snapshot->model_index, id);
 	return is_shown(request, *model);
 }
 
@@ -163,9 +159,20 @@ static void page_model(struct request *request)
 			SLICE("No model has this name. GET /v1/models lists them."), SLICE("model"));
 }
 
+static void print_infos(const struct request *request, struct text *text)
+{
+	model_index_print_infos(request->snapshot->model_index, viewer_of(request), request->received_wall_ns, text);
+}
+
+static void page_infos(struct request *request)
+{
+	request_answer_printed(request, MEDIA_JSON, print_infos);
+}
+
 const struct route page_models_routes[] = {
 	{HTTP_GET, SLICE_INIT("/v1/models"), ACCESS_KEY, SCOPE_MODELS, .handle = page_models},
 	{HTTP_GET, SLICE_INIT("/v1/models/**"), ACCESS_KEY, SCOPE_MODELS, .handle = page_model},
+	{HTTP_GET, SLICE_INIT("/v1/model/info"), ACCESS_KEY, SCOPE_MODELS, .handle = page_infos},
 	{HTTP_GET, SLICE_INIT("/v1beta/models"), ACCESS_KEY, SCOPE_MODELS, .handle = page_models},
 	{HTTP_GET, SLICE_INIT("/v1beta/models/**"), ACCESS_KEY, SCOPE_MODELS, .handle = page_model},
 	{0},

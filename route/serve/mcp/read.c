@@ -47,30 +47,23 @@ static bool allows_origin(const struct request *request, struct slice origin)
 bool mcp_check_origin(struct request *request)
 {
 	struct slice origin = request_header(request, SLICE("origin"));
-	bool is_allowed = !origin.data || allows_origin(request, origin);
 
-	request->dialect = origin.data && is_allowed ? &dialect_mcp_page : &dialect_mcp;
-	return is_allowed;
+	request->dialect = &dialect_mcp;
+	request->identifying.from_allowed_page |= origin.data && allows_origin(request, origin);
+	return !origin.data || request->identifying.from_allowed_page;
 }
 
 static const struct api_error foreign_page = {.status = 403,
 	.code = SLICE_INIT("origin_not_allowed"),
-	.message = SLICE_INIT("Web pages of other sites may not call this gateway. Send no Origin header.")};
+	.message = SLICE_INIT("Web pages of this origin may not call the gateway. Add it to http.allowed_origins.")};
 
-/* A preflight has no key, so its answer is the same for any project. The wildcard does not cover Authorization. */
+/* A preflight has no key, so its answer is the same for any project. */
 void mcp_answer_preflight(struct request *request)
 {
-	struct response response;
-
-	if (!mcp_check_origin(request)) {
+	if (mcp_check_origin(request))
+		request_answer_preflight(request, SLICE("GET, POST, DELETE"));
+	else
 		request_refuse(request, &foreign_page);
-		return;
-	}
-	response_init(&response, request, 200, MEDIA_JSON);
-	text_literal(&response.headers,
-		"Access-Control-Allow-Methods: GET, POST, DELETE\r\n"
-		"Access-Control-Allow-Headers: Authorization, *\r\nAccess-Control-Max-Age: 600\r\n");
-	request_send(request, &response);
 }
 
 enum call_step mcp_accept_head(struct call *base)

@@ -465,6 +465,9 @@ enum call_step step_attempt(struct call *base)
 		}
 		limits_settle_credential(call, &(struct limit_use){.undone = true});
 	}
+	if (api_traits[call->payload.api].counts && call->attempts.failure &&
+		failure_lacks_route(call->attempts.failure))
+		return call->limits.credential_busy ? CALL_WAIT : plan_estimate_count(call);
 	return may_go_on ? pause_or_give_up(call) : give_up(call);
 }
 

@@ -84,7 +84,7 @@ const struct call_step_row model_call_steps[CALL_DONE] = {
 	/* A cached or shared response is sent to the client, and joins the normal path after CALL_SETTLE. */
 	[CALL_PLAY] = {step_play, step_play_on, TO(GUARD_ANSWER) | TO(FAIL)},
 	/* The next candidate that has time, money and room at its credential is called. */
-	[CALL_ATTEMPT] = {step_attempt, step_attempt, TO(REFUSE) | TO(FAIL) | TO(QUEUE)},
+	[CALL_ATTEMPT] = {step_attempt, step_attempt, TO(REFUSE) | TO(FAIL) | TO(QUEUE) | TO(RECEIPT)},
 	/* The attempt runs, perhaps with a hedge beside it; a stream passes to the client meanwhile. */
 	[CALL_AWAIT] = {step_wait, step_attempt_ended, TO(ATTEMPT) | TO(FAIL) | TO(ABANDON)},
 	/* The cost is final. The response, or a stream's end, is prepared and held. */

@@ -88,6 +88,7 @@ struct request {
 		struct slice disabled_user;  /* whom the request was refused for; NULL data: nobody */
 		bool waits, has_waited;      /* see request_identify() */
 		bool body_came_early;        /* it was complete while the request waited */
+		bool from_allowed_page;      /* a web page of another origin has sent it, and may read the response */
 	} identifying;
 	/* Its answer. */
 	unsigned status;

@@ -2,7 +2,6 @@
 #include "route/serve/request/respond.h"
 
 #include "route/serve/request/capture.h"
-#include "route/providers/dialects/mcp.h"
 #include "route/serve/request/challenge.h"
 #include "route/serve/request/held.h"
 
@@ -31,9 +30,7 @@ void response_init(struct response *response, struct request *request, unsigned 
 		header_add(&response->headers, request->dialect->id_header, request_id(request));
 	if (request->admin.source)
 		add_source(request, &response->headers);
-	if (request->dialect == &dialect_mcp_page)
-		text_literal(
-			&response->headers, "Access-Control-Allow-Origin: *\r\nAccess-Control-Expose-Headers: *\r\n");
+	response_allow_page(request, &response->headers);
 }
 
 void response_set_body(struct response *response, struct request *request, struct slice body)
@@ -209,6 +206,21 @@ void request_answer_printed(struct request *request, struct slice media_type, re
 		}
 	}
 	request_refuse_memory(request);
+}
+
+/* The wildcard does not cover Authorization. Older browsers do not know it, so the names are repeated too. */
+void request_answer_preflight(struct request *request, struct slice methods)
+{
+	struct slice names = request_header(request, SLICE("access-control-request-headers"));
+	struct response response;
+
+	response_init(&response, request, 200, MEDIA_JSON);
+	response.headers.full |= !arena_text_reserve(&request->arena, &response.headers, names.size + HEADERS_BYTES);
+	header_add(&response.headers, SLICE("Access-Control-Allow-Methods: "), methods);
+	text_literal(
+		&response.headers, "Access-Control-Max-Age: 600\r\nAccess-Control-Allow-Headers: Authorization, *");
+	header_add(&response.headers, names.size ? SLICE(", ") : SLICE(""), names);
+	request_send(request, &response);
 }
 
 void request_refuse(struct request *request, const struct api_error *error)

@@ -39,6 +39,16 @@ void response_init_error(struct response *response, struct request *request, con
 void response_set_body(struct response *response, struct request *request, struct slice body);
 void request_send(struct request *request, const struct response *response);
 
+/* The origin is never named, since a browser sends neither cookies nor a certificate where it is `*`. */
+static inline void response_allow_page(const struct request *request, struct text *headers)
+{
+	if (request->identifying.from_allowed_page)
+		text_literal(headers,
+			"Access-Control-Allow-Origin: *\r\nAccess-Control-Expose-Headers: *\r\nVary: Origin\r\n");
+}
+
+void request_answer_preflight(struct request *request, struct slice methods);
+
 /* An answer that is written in pieces, which are copied. */
 void request_send_head(struct request *request, const struct response *response);
 void request_send_sized_head(struct request *request, const struct response *response, uint64_t length);

@@ -212,6 +212,10 @@ Models:
       headers: ModelFormat
       answer: Model | MessagesModel
       error: Error | MessagesError
+    GET /v1/model/info:
+      id: listModelInfo
+      summary: List this key's models in LiteLLM's shape
+      answer: { data: [ModelInfo] }
     POST /v1beta/models/{id}:generateContent:
       id: generateContent
       summary: Chat in Gemini's format
@@ -352,6 +356,9 @@ Models:
       tool_choice?: string | object
       response_format?: { type: =text | =json_object | =json_schema, json_schema?: object }
       reasoning_effort?: string | null
+      thinking?: object -- As Anthropic has it.
+      reasoning?: object -- As OpenRouter has it.
+      extra_body?: object -- Its google.thinking_config is read.
       $others: any
     ChatMessage:
       role: =system | =developer | =user | =assistant | =tool | =function
@@ -449,6 +456,23 @@ Models:
       price?: Price
       hosted_name?: string
       free_tokens_per_month?: integer
+    ModelInfo:
+      model_name: string
+      litellm_params: { model: string -- The same name. }
+      model_info:
+        id: string
+        mode: =chat | =embedding | null
+        max_input_tokens: integer | null
+        max_output_tokens: integer | null
+        max_tokens: integer | null -- The same as max_output_tokens.
+        input_cost_per_token: number | null -- USD, like the next three.
+        output_cost_per_token: number | null
+        cache_read_input_token_cost: number | null
+        cache_creation_input_token_cost: number | null
+        supports_function_calling: boolean
+        supports_vision: boolean
+        supports_reasoning: boolean
+        supports_prompt_caching: boolean
     MessagesModel: { type: =model, id: string, display_name: string, created_at: time, max_input_tokens: integer | null, max_tokens: integer | null }
     Price:
       input: number -- USD a million tokens, like the next three.

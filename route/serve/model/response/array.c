@@ -21,8 +21,10 @@ static struct slice elements_of(struct slice events, struct slice opening, bool 
 		}
 		text_char(&out, '\n');
 	}
-	if (closes && comma_at && !out.full)
-		out.data[comma_at] = ']';
+	if (closes && comma_at && !out.full) { /* Google's older library takes no byte after the array */
+		out.size = comma_at;
+		text_char(&out, ']');
+	}
 	return text_or(&out, SLICE_NONE);
 }
 

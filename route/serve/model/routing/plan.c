@@ -301,7 +301,7 @@ static bool takes_sources(struct model_call *call, const struct candidate *candi
 static bool can_serve(struct model_call *call, const struct candidate *candidate)
 {
 	struct payload *payload = &call->payload;
-	bool translated = dialect_translates(payload->request->dialect, candidate->dialect);
+	bool translated = payload_must_translate(payload, candidate);
 	uint32_t has, unasked = payload->api == API_MESSAGES ? 0 : CHAT_WEB_SEARCH;
 
 	if (payload->token_mark.data && !gemini_mark_names(payload->token_mark, plan_attempt_name(candidate)))
@@ -587,6 +587,11 @@ static enum call_step send_estimate(struct call *base)
 	return CALL_RECEIPT;
 }
 
+enum call_step plan_estimate_count(struct model_call *call)
+{
+	return call_offload(&call->base, call->payload.body.size, write_estimate, send_estimate);
+}
+
 /* An upload is streamed only to a sole candidate, since a second one would need the whole recording again. */
 static enum call_step pass_or_gather(struct model_call *call)
 {
@@ -625,9 +630,7 @@ static enum call_step make_plan(struct call *base)
 	}
 	if (api_traits[call->payload.api].counts && plan->verdict_count &&
 		plan->verdicts[0].verdict == VERDICT_NO_CAPABILITY)
-		return call->inputs.replayed
-			       ? send_estimate(base)
-			       : call_offload(base, call->payload.body.size, write_estimate, send_estimate);
+		return call->inputs.replayed ? send_estimate(base) : plan_estimate_count(call);
 	return room_or_refusal(call, call_note_refusal(call, plan_refuse_empty(call)));
 }
 

@@ -31,6 +31,9 @@ bool plan_takes_own_credential(struct model_call *call, const struct model_setti
 /* plan.c: a plan of one of the call's fit_options, by its state alone. It changes nothing of the call. */
 void plan_alone(struct model_call *call, const struct deployment_option *option, struct plan *plan);
 
+/* plan.c: answers a count of tokens that no provider makes. */
+enum call_step plan_estimate_count(struct model_call *call);
+
 /* plan.c. explain.c plans with the last two, which need the payload in the view. The plan may come out empty. */
 call_step_function step_plan, plan_survey;
 enum call_step plan_candidates(struct model_call *call);

@@ -9,7 +9,9 @@ const textOf = (chunks) => chunks.flatMap(({ candidates }) => candidates?.[0].co
 
 async function array(answer) {
   assert.deepEqual([answer.status, answer.headers.get("content-type")], [200, "application/json"]);
-  return answer.json();
+  const text = await answer.text();
+  assert.match(text, /^\[[^]*\]$/, "google-api-core takes no byte outside the array");
+  return JSON.parse(text);
 }
 
 const PARAMETERS = { type: 6, properties: { floor: { type: 3, format: "enum", enum: ["-1", "2"] }, names: { type: 5, items: { type: 1, enum: ["1"] } } } };

@@ -44,6 +44,7 @@ async function models(call) {
   await conversations(call);
   for (const headers of [{}, { "anthropic-version": "2023-06-01" }])
     for (const target of ["models", "models/north%2Fsmall"]) await call("GET", `/v1/${target}`, undefined, { headers });
+  await call("GET", "/v1/model/info");
   await gemini(call);
 }
 
