@@ -132,10 +132,7 @@ static bool lists_origin(const struct strings *origins, struct slice origin)
 	return false;
 }
 
-/*
- * Applies http.allowed_origins. True: the request was a preflight, and is answered. Only paths that need a client's key
- * are opened, and unknown ones, for their errors. Outside /admin, all others have a route for GET.
- */
+/* True: it was a preflight, and is answered. Only the paths of clients' keys are opened, and unknown ones. */
 static __attribute__((noinline)) bool admit_web_page(struct request *request)
 {
 	const struct http_head *head = &request->http->head;
@@ -143,7 +140,7 @@ static __attribute__((noinline)) bool admit_web_page(struct request *request)
 
 	if (!lists_origin(&request->settings->http.allowed_origins, request_header(request, SLICE("origin"))))
 		return false;
-	route = service_find_route(HTTP_GET, head->path).route;
+	route = service_find_route(HTTP_GET, head->path).route; /* outside /admin, all others have this method */
 	request->identifying.from_allowed_page = !is_admin_path(head->path) && (!route || route->access == ACCESS_KEY);
 	if (!request->identifying.from_allowed_page || head->method != HTTP_OPTIONS ||
 		!request_header(request, SLICE("access-control-request-method")).data)

@@ -153,11 +153,11 @@ static bool check_tools(struct payload *payload, json_ref tools, struct api_erro
 		payload->tool_names = call_pieces_list_names(payload->tools, &payload->request->arena);
 	for (json_ref tool = json_first(json, tools); right && tool != JSON_NONE; tool = json_next(json, tool))
 		right = json_type(json, tool) == JSON_OBJECT;
-	if (right && payload->api == API_CHAT_COMPLETIONS)
-		payload->is_mixed |= chat_openai_is_mixed(json, tools);
-	if (right)
-		return true;
-	return refuse(payload, SLICE("invalid_type"), SLICE("tools"), "has to be an array of objects.", refusal);
+	if (!right)
+		return refuse(
+			payload, SLICE("invalid_type"), SLICE("tools"), "has to be an array of objects.", refusal);
+	payload->is_mixed |= payload->api == API_CHAT_COMPLETIONS && chat_openai_is_mixed(json, tools);
+	return true;
 }
 
 static bool read_member(struct payload *payload, json_ref value, struct api_error *refusal)
