@@ -14,7 +14,14 @@
 #define SERVER_SECRET "secret-of-the-server"
 #define VERIFIER "secret-verifier"
 
-enum { CHOOSES_HTTP = 1, CHOOSES_GUARDED = 2, CHOOSES_CLIENT = 4, CHOOSES_SCOPE = 8, HEADERS_MAX = 8 };
+enum {
+	CHOOSES_HTTP = 1,
+	CHOOSES_GUARDED = 2,
+	CHOOSES_CLIENT = 4,
+	CHOOSES_SCOPE = 8,
+	CHOOSES_ISSUER = 128,
+	HEADERS_MAX = 8
+};
 
 /* The ping, the places of two documents, five redirects, and the registration. */
 enum { DISCOVERY_REQUESTS_MAX = 1 + 2 * FLOW_URLS_MAX + 5 + 1 };
@@ -148,6 +155,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		.server = &server,
 		.allow = &(struct strings){.count = 1, .list = (char *[]){"10.1.0.0/16"}},
 		.account.fields = {[FIELD_REDIRECT_URI] = "https://gateway.invalid" ACCOUNT_CALLBACK_PATH,
+			[FIELD_SERVER] = "tools/a",
 			[FIELD_STATE] = "state",
 			[FIELD_VERIFIER] = VERIFIER}};
 
@@ -155,6 +163,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	identity->client_id = choice & CHOOSES_CLIENT ? "client" : NULL;
 	identity->client_secret = choice & CHOOSES_CLIENT ? "secret-of-the-client" : NULL;
 	identity->scope = choice & CHOOSES_SCOPE ? "read" : NULL;
+	identity->issuer = choice & CHOOSES_ISSUER ? "https://id.invalid/t" : NULL;
 	config_memory_init(&flow.exchange.memory, 1 << 26);
 	discover(&flow, &responses);
 	if (flow.exchange.state == TOKEN_EXCHANGE_DONE) {

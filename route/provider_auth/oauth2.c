@@ -21,18 +21,7 @@ void oauth2_begin(struct token_exchange *exchange)
 	token_exchange_form(exchange, "subject_token", subject);
 	token_exchange_form(exchange, "subject_token_type", subject ? ACCESS_TOKEN : NULL);
 	token_exchange_form(exchange, "requested_token_type", subject ? ACCESS_TOKEN : NULL);
-	if (identity->basic_auth) {
-		const char *pair =
-			token_exchange_print(exchange, "%s:%s", token_exchange_encode(exchange, identity->client_id),
-				token_exchange_encode(exchange, identity->client_secret));
-
-		token_exchange_header(exchange, "Authorization",
-			token_exchange_print(
-				exchange, "Basic %s", token_exchange_base64(exchange, slice_of_string(pair), false)));
-	} else {
-		token_exchange_form(exchange, "client_id", identity->client_id);
-		token_exchange_form(exchange, "client_secret", identity->client_secret);
-	}
+	token_exchange_client(exchange, identity->client_id, identity->client_secret, identity->basic_auth);
 	token_exchange_form(exchange, "scope", identity->scope);
 	token_exchange_form(exchange, "audience", identity->audience);
 	if (identity->resource && *identity->resource && !exchange->asked) /* a second request goes without it */

@@ -72,6 +72,23 @@ void token_exchange_form(struct token_exchange *exchange, const char *name, cons
 	text_string(body, token_exchange_encode(exchange, value));
 }
 
+/* RFC 6749, section 2.3.1. */
+void token_exchange_client(struct token_exchange *exchange, const char *id, const char *secret, bool in_header)
+{
+	const char *pair;
+
+	if (!in_header) {
+		token_exchange_form(exchange, "client_id", id);
+		token_exchange_form(exchange, "client_secret", secret);
+		return;
+	}
+	pair = token_exchange_print(
+		exchange, "%s:%s", token_exchange_encode(exchange, id), token_exchange_encode(exchange, secret));
+	token_exchange_header(exchange, "Authorization",
+		token_exchange_print(
+			exchange, "Basic %s", token_exchange_base64(exchange, slice_of_string(pair), false)));
+}
+
 /* RFC 4648: section 4, or section 5 without padding. */
 char *token_exchange_base64(struct token_exchange *exchange, struct slice bytes, bool for_url)
 {

@@ -56,17 +56,30 @@ static bool read_seconds(struct token_exchange *exchange, const char *name, uint
 	return false;
 }
 
+/* Slack's type says whose token it is. So any word passes, but for tokens that need a proof or give no access. */
+static bool is_bearer(const char *type)
+{
+	static const char *const others[] = {"DPoP", "PoP", "mac", "N_A"};
+
+	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+		if (strcasecmp(type, others[i]) == 0)
+			return false;
+	return check_name(slice_of_string(type));
+}
+
 void token_exchange_take_bearer(struct token_exchange *exchange, struct slice body)
 {
-	const char *peer = exchange->request.peer, *type;
+	const char *peer = exchange->request.peer, *token, *type;
 	uint64_t seconds;
 
 	if (!token_exchange_parse(exchange, token_exchange_print(exchange, "the response of %s", peer), body))
 		return;
-	exchange->token.parts[TOKEN_KEY] = token_exchange_required(
-		exchange, "access_token", slice_of_string(token_exchange_member(exchange, 0, "access_token")));
+	token = token_exchange_member(exchange, 0, "access_token");
+	if (!token && token_exchange_child(exchange, 0, "error") != JSON_NONE)
+		token_exchange_refused(exchange, 200, body); /* as Slack and GitHub do it */
+	exchange->token.parts[TOKEN_KEY] = token_exchange_required(exchange, "access_token", slice_of_string(token));
 	type = token_exchange_member(exchange, 0, "token_type");
-	if (type && strcasecmp(type, "bearer") != 0)
+	if (type && !is_bearer(type))
 		token_exchange_fail(exchange, "the response of %s has another token_type (expected Bearer)", peer);
 	exchange->token.life_ns = 0;
 	if (read_seconds(exchange, "expires_in", &seconds)) {

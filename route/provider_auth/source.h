@@ -72,7 +72,8 @@ void token_exchange_ask(struct token_exchange *exchange, const char *peer, const
 void token_exchange_header(
 	struct token_exchange *exchange, const char *name, const char *value); /* a NULL value adds nothing */
 void token_exchange_form(
-	struct token_exchange *exchange, const char *name, const char *value);   /* likewise; sets the content type */
+	struct token_exchange *exchange, const char *name, const char *value); /* likewise; sets the content type */
+void token_exchange_client(struct token_exchange *exchange, const char *id, const char *secret, bool in_header);
 char *token_exchange_encode(struct token_exchange *exchange, const char *value); /* for a query or a form */
 char *token_exchange_base64(struct token_exchange *exchange, struct slice bytes, bool for_url);
 bool token_exchange_is_loopback(struct slice host);

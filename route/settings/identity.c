@@ -7,6 +7,10 @@
 
 const char *const identity_source_names[] = {"oauth2", "aws", "azure", "google", "token_exchange", "user_oauth", NULL};
 
+static const char *const callback_names[] = {"own", "shared", NULL};
+
+enum { PARAMETERS_BYTES_MAX = 2048 };
+
 #define ROW(m, says) ROW_TEXT(#m, struct identity_settings, m, says)
 
 static const struct schema_field identity_fields[] = {
@@ -46,8 +50,31 @@ static const struct schema_field identity_fields[] = {
 		MEMBER(struct identity_settings, resource),
 		.max = 2048,
 		.meaning =
-			"`oauth2`, `token_exchange`: sent as `resource`. Unset: an MCP server's URL without its query, "
-			"unless `token_exchange` has an `audience`. `\"\"`: nothing."},
+			"`oauth2`, `token_exchange`, `user_oauth`: sent as `resource`. Unset: an MCP server's URL without "
+			"its query, unless `token_exchange` has an `audience`, or the server names one for `user_oauth`. "
+			"`\"\"`: nothing."},
+	{.name = "issuer",
+		.type = SCHEMA_STRING,
+		MEMBER(struct identity_settings, issuer),
+		.min = 1,
+		.max = 2048,
+		.check = check_base_url,
+		.expected = "an http:// or https:// URL without a query",
+		.meaning = "`user_oauth`: the [issuer](accounts.md#the-issuer) that the metadata must name. Unset: the "
+			   "server's choice."},
+	{.name = "parameters",
+		.type = SCHEMA_PAIRS,
+		MEMBER(struct identity_settings, parameters),
+		.count_offset = offsetof(struct identity_settings, parameter_count),
+		.meaning = "`user_oauth`: more parameters of the request for consent, at most 2,048 bytes. They are "
+			   "public. One that is `\"\"` is not sent."},
+	{.name = "callback",
+		.type = SCHEMA_STRING,
+		MEMBER(struct identity_settings, callback),
+		.names = callback_names,
+		.meaning =
+			"`user_oauth`: whether the server has a [redirect URI](accounts.md#redirect-uris) of its own. "
+			"Unset: `shared` with a `client_id`, and else `own`."},
 	ROW(tenant_id, "`azure`: replaces `AZURE_TENANT_ID`."),
 	ROW(token_file, "`aws`, `azure`: replaces `AWS_WEB_IDENTITY_TOKEN_FILE` or `AZURE_FEDERATED_TOKEN_FILE`."),
 	ROW(profile, "`aws`: replaces `AWS_PROFILE`. Keys and roles in the environment are then ignored."),
@@ -92,7 +119,10 @@ static const struct field_rule {
 	{"client_secret", .allowed = TOKEN_URL | AZURE | USER_OAUTH, .required = TOKEN_URL},
 	{"basic_auth", .allowed = TOKEN_URL},
 	{"audience", .allowed = TOKEN_URL},
-	{"resource", .allowed = TOKEN_URL},
+	{"resource", .allowed = TOKEN_URL | USER_OAUTH},
+	{"issuer", .allowed = USER_OAUTH},
+	{"parameters", .allowed = USER_OAUTH},
+	{"callback", .allowed = USER_OAUTH},
 	{"tenant_id", .allowed = AZURE},
 	{"token_file", .allowed = AWS | AZURE, .excludes = "client_secret"},
 	{"profile", .allowed = AWS, .excludes = "token_file"},
@@ -133,6 +163,31 @@ static bool has_known_source(const struct identity_settings *identity, const str
 	return source && slice_equal(source->text, slice_of_string(identity_source_names[identity->source]));
 }
 
+/* None may decide where a code goes, how it is protected, or what its token is for. */
+static void check_parameters(
+	struct settings_load *load, const struct identity_settings *identity, const struct config_node *map)
+{
+	static const char *const reserved[] = {"response_type", "response_mode", "client_id", "client_secret",
+		"redirect_uri", "state", "code_challenge", "code_challenge_method", "resource", "scope", "request",
+		"request_uri", NULL};
+	size_t bytes = 0;
+
+	for (unsigned i = 0; i < identity->parameter_count; i++) {
+		const char *name = identity->parameters[i].name;
+
+		bytes += strlen(name) + strlen("&=") + strlen(identity->parameters[i].value);
+		if (!name[0] || name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_-")])
+			settings_error(load, map, name,
+				"this parameter's name is invalid (expected small letters, digits, \"_\" and \"-\")");
+		else if (slice_is_among(slice_of_string(name), reserved))
+			settings_error(
+				load, map, name, "the gateway decides the parameter %s (expected another)", name);
+	}
+	if (bytes > PARAMETERS_BYTES_MAX)
+		settings_error(
+			load, map, NULL, "parameters has %zu bytes (expected at most %d)", bytes, PARAMETERS_BYTES_MAX);
+}
+
 static void check_fields(struct settings_load *load, const struct identity_settings *identity, bool of_mcp_server,
 	const struct config_node *node)
 {
@@ -144,6 +199,7 @@ static void check_fields(struct settings_load *load, const struct identity_setti
 			load, node, "client_secret", "client_secret has no effect (expected client_id beside it)");
 	for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
 		check_field(load, &rules[i], identity->source, node);
+	check_parameters(load, identity, config_member(node, "parameters"));
 }
 
 void settings_print_server_identity(const void *field, struct text *json)
@@ -158,7 +214,19 @@ void settings_print_server_identity(const void *field, struct text *json)
 	json_put_string(json, "client_id", identity->client_id);
 	json_put_string(json, "client_secret", identity->client_secret ? SCHEMA_HIDDEN_SECRET : NULL);
 	json_put_string(json, "scope", identity->scope);
-	text_char(json, '}');
+	/* These are left out while unset, so that a node of release 0.3.0 finds no field that it does not know. */
+	if (identity->resource)
+		json_put_string(json, "resource", identity->resource);
+	if (identity->issuer)
+		json_put_string(json, "issuer", identity->issuer);
+	if (identity->callback)
+		json_put_string(json, "callback", identity->callback);
+	if (identity->parameter_count)
+		json_put_object(json, "parameters");
+	for (unsigned i = 0; i < identity->parameter_count; i++)
+		text_json(json_put_key(json, slice_of_string(identity->parameters[i].name)),
+			slice_of_string(identity->parameters[i].value));
+	text_string(json, identity->parameter_count ? "}}" : "}");
 }
 
 void settings_check_bearer_identity(struct settings_load *load, const struct identity_settings *identity,

@@ -102,6 +102,7 @@ struct settings {
 		enum io_choice io;
 	} shards;
 	char *region;
+	char *public_url; /* NULL: each request's Host decides */
 	int64_t unbounded_reserve_nusd; /* the default of every budget; -1: none */
 	char *refusal_note;             /* ends the message of each 402; NULL: none */
 	struct {

@@ -241,6 +241,13 @@ static bool check_note(struct slice text)
 	       !has_direction_control(text);
 }
 
+static bool check_public_url(struct slice text)
+{
+	struct url_parts url;
+
+	return check_base_url(text) && url_split(text, &url) && url.path.size <= strlen("/");
+}
+
 static const struct schema_field root_fields[] = {
 	ROW_ITEMS("listen", SCHEMA_LIST, struct settings, listeners, listener_count, listener_schema,
 		"The listeners. Unset: one on 0.0.0.0:8080."),
@@ -260,6 +267,10 @@ static const struct schema_field root_fields[] = {
 		"epoll with a warning. A change needs a restart."),
 	ROW_CHECKED("region", struct settings, region, check_name, EXPECTED_NAME, "eu-west",
 		"This node's region. Receipts record it and rules can match it."),
+	ROW_CHECKED("public_url", struct settings, public_url, check_public_url,
+		"an http:// or https:// URL without a path", NULL,
+		"The gateway's address for people, in [redirect URIs](accounts.md#redirect-uris) and in the links of "
+		"messages. Unset: each request's `Host`."),
 	ROW_PART("log", log_schema, "Logging."),
 	ROW_PART("http", http_schema, "Limits and timeouts for client connections."),
 	ROW_MS("drain_announce_ms", struct settings, drain.announce_ns, 0, "0",

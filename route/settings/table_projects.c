@@ -111,7 +111,7 @@ static const struct schema_field server_fields[] = {
 	ROWS_REACHING(.print = settings_print_server_identity,
 		.meaning =
 			"Gets short-lived tokens for `Authorization`, and renews them. The source cannot be `aws`. The "
-			"admin API takes and shows only `user_oauth`, with `client_id`, `client_secret` and `scope`."),
+			"admin API takes and shows only `user_oauth`, without `ca`."),
 	ROW_MS("timeout_ms", struct upstream_settings, timeout_ns, 1, "60000",
 		"How long a request may take. Each progress notification starts it anew."),
 	ROW_MS("total_timeout_ms", struct mcp_server_settings, total_timeout_ns, 1, "3600000",

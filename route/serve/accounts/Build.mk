@@ -1,1 +1,1 @@
-obj-$(CONFIG_MCP_GATEWAY) += table.o peers.o job.o discovery.o grant.o
+obj-$(CONFIG_MCP_GATEWAY) += table.o peers.o job.o discovery.o grant.o scope.o

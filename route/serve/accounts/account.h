@@ -7,8 +7,14 @@
 #include "route/serve/accounts/accounts.h"
 #include "store/records.h"
 
-/* A caller has up to LINKS_MAX open links to a server. A server's registration belongs to no caller. */
-enum { PART_ACCOUNT = 'a', PART_REGISTRATION = 'r', PART_LINK = '0', LINKS_MAX = 4 };
+/*
+ * A caller has up to LINKS_MAX open links to a server. A server's registration belongs to no caller; that of a
+ * configured client has no redirect URI, and only says where its secret goes. PART_SCOPE has what the server has missed
+ * in the account with the same `since_ns`. It is a row of its own, so that it never competes with a renewal.
+ */
+enum { PART_ACCOUNT = 'a', PART_REGISTRATION = 'r', PART_SCOPE = 's', PART_LINK = '0', LINKS_MAX = 4 };
+
+enum { ACCOUNT_VALUE_BYTES_MAX = 4096 };
 
 /* These numbers are stored, so new ones go to the end. */
 enum account_field {
@@ -28,6 +34,8 @@ enum account_field {
 	FIELD_STATE, /* this and the next two: of a link */
 	FIELD_VERIFIER,
 	FIELD_SENDS_ISS,
+	FIELD_SCOPE,   /* that was asked for */
+	FIELD_REFUSED, /* the issuer has refused to renew it, since `expires_ns` */
 	FIELDS
 };
 
@@ -75,6 +83,14 @@ static inline bool account_has(const struct account_value *account, enum account
 {
 	return account->fields[field] && value && strcmp(account->fields[field], value) == 0;
 }
+
+/* ---- scope.c: any thread ---- */
+
+/* A parameter of any WWW-Authenticate header, with quotes or without. `start` is its name and "=". Empty: none. */
+struct slice account_challenge(const struct http_head *head, struct slice start);
+
+/* Appends those words of `more` that `scope` lacks. True: there was one. */
+bool account_add_scope(struct text *scope, struct slice more);
 
 /* ---- table.c: any thread ---- */
 

@@ -11,6 +11,12 @@
 
 #define ACCOUNT_CALLBACK_PATH "/oauth/callback"
 
+/* PROJECT/SERVER follows, and then one of the next two. Slack and GitHub redirect to any path below a registered one,
+ * so no redirect URI lies below another. */
+#define ACCOUNT_SERVERS_PATH "/oauth/servers/"
+#define ACCOUNT_OWN_CALLBACK "/callback"
+#define ACCOUNT_OWN_DOCUMENT "/client.json"
+
 enum { ACCOUNT_LINK_S = 600, ACCOUNT_STATE_BYTES = 64 };
 
 struct log;
@@ -47,6 +53,18 @@ uint64_t accounts_generation(const struct accounts *accounts);
 uint64_t account_connection(struct accounts *accounts, const struct account_id *id,
 	const struct mcp_server_settings *server, uint64_t wall_ns);
 
+/* True: this 403 of the server asks for more scope. The caller's next link will ask for it too. It takes a lock. */
+bool account_note_scope(struct accounts *accounts, const struct account_id *id, const struct http_head *head);
+
+/* A configured client has the shared redirect URI unless it says otherwise, since its issuer may know only that. */
+static inline bool account_has_own_callback(const struct identity_settings *identity)
+{
+	return identity->callback ? strcmp(identity->callback, "own") == 0 : !identity->client_id;
+}
+
+/* Appends the JSON members that describe the gateway to an issuer (RFC 7591, section 2). */
+void account_print_client(struct text *json, const char *redirect_uri, const char *auth_method);
+
 enum account_verb {
 	ACCOUNT_TOKEN,  /* gives an access token, and renews it if that is due */
 	ACCOUNT_LINK,   /* gives the URL at which the caller consents, and sets `state` */
@@ -70,6 +88,7 @@ struct account_ask {
 	const char *key_id;   /* ACCOUNT_LINK: the key if it is the caller, or NULL */
 	const char *redirect_uri, *cookie, *verifier; /* ACCOUNT_LINK; the last two are random */
 	const char *code, *issuer; /* ACCOUNT_REDEEM, which finds the server itself; either may be NULL */
+	struct slice path;         /* ACCOUNT_REDEEM: where the browser has come back */
 	char state[ACCOUNT_STATE_BYTES];
 	/* 0; -ENOENT: not connected, or no such link; -EPROTO: the server or its issuer failed; -EAGAIN; -ENOMEM. */
 	int result;

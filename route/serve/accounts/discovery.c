@@ -8,7 +8,7 @@
 #include "route/control/tenancy/keys.h"
 #include "route/settings/webhook_rule.h"
 
-enum { REDIRECTS_MAX = 5, VALUE_BYTES_MAX = 4096 };
+enum { REDIRECTS_MAX = 5, VALUE_BYTES_MAX = ACCOUNT_VALUE_BYTES_MAX };
 
 /* ---- URLs ---- */
 
@@ -41,6 +41,22 @@ static bool same_origin(const char *a, const char *b)
 	const struct url_parts x = split(a), y = split(b);
 
 	return x.https == y.https && x.port == y.port && slice_equal_nocase(x.host, y.host);
+}
+
+static bool same_issuer(const char *a, const char *b)
+{
+	return same_origin(a, b) && slice_equal(path_of(a), path_of(b));
+}
+
+/* Entra ID's metadata for all tenants has a placeholder in its `issuer`, which stands for one segment. */
+static bool fits_tenants(const char *name, const char *url)
+{
+	const char *hole = name ? strstr(name, "/{tenantid}/") : NULL, *rest;
+
+	if (!hole || strncmp(name, url, (size_t)(hole - name) + 1) != 0)
+		return false;
+	rest = strchr(url + (hole - name) + 1, '/');
+	return rest && strcmp(rest, strchr(hole + 1, '/')) == 0;
 }
 
 bool flow_is_own_host(const struct flow *flow, const struct url_parts *url)
@@ -143,10 +159,30 @@ static void find_document(struct flow *flow, const char *peer, void (*take)(stru
 
 static void add_parameter(struct flow *flow, const char *name, const char *value)
 {
-	if (value)
+	if (value && value[0])
 		flow->authorize_url = token_exchange_print(&flow->exchange, "%s%c%s=%s", flow->authorize_url,
 			strchr(flow->authorize_url, '?') ? '&' : '?', name,
 			token_exchange_encode(&flow->exchange, value));
+}
+
+/* OpenID Connect gives a refresh token only after it has asked, and Google only for `access_type` besides. */
+static void add_more_parameters(struct flow *flow)
+{
+	const struct identity_settings *identity = &flow->exchange.credential->identity;
+	const char *scope = flow->scope ? flow->scope : "";
+	bool is_google = same_origin(flow->authorize_url, "https://accounts.google.com") ||
+			 strstr(scope, "https://www.googleapis.com/auth/");
+	bool has_access_type = false, has_prompt = false;
+
+	for (unsigned i = 0; i < identity->parameter_count; i++) {
+		add_parameter(flow, identity->parameters[i].name, identity->parameters[i].value);
+		has_access_type |= strcmp(identity->parameters[i].name, "access_type") == 0;
+		has_prompt |= strcmp(identity->parameters[i].name, "prompt") == 0;
+	}
+	if (is_google && !has_access_type)
+		add_parameter(flow, "access_type", "offline");
+	if ((is_google || strstr(scope, "offline_access")) && !has_prompt)
+		add_parameter(flow, "prompt", "consent");
 }
 
 static void finish(struct flow *flow)
@@ -165,7 +201,7 @@ static void finish(struct flow *flow)
 	add_parameter(flow, "code_challenge_method", "S256");
 	add_parameter(flow, "resource", fields[FIELD_RESOURCE]);
 	add_parameter(flow, "scope", flow->scope);
-	add_parameter(flow, "prompt", flow->scope && strstr(flow->scope, "offline_access") ? "consent" : NULL);
+	add_more_parameters(flow);
 	token_exchange_finish(&flow->exchange);
 }
 
@@ -190,6 +226,19 @@ static void read_registration(struct token_exchange *exchange, struct slice body
 	finish(flow);
 }
 
+/* An OpenID issuer lets only a native application have a redirect URI on loopback. */
+void account_print_client(struct text *json, const char *redirect_uri, const char *auth_method)
+{
+	text_literal(json, "\"client_name\":\"tollgate\",\"grant_types\":[\"authorization_code\",\"refresh_token\"],"
+			   "\"response_types\":[\"code\"]");
+	json_put_string(
+		json, "application_type", token_exchange_is_loopback(split(redirect_uri).host) ? "native" : "web");
+	json_put_string(json, "token_endpoint_auth_method", auth_method);
+	json_put_array(json, "redirect_uris");
+	json_put_string(json, NULL, redirect_uri);
+	text_char(json, ']');
+}
+
 static void ask_to_register(struct flow *flow, const char *url)
 {
 	struct text *json = &flow->exchange.request.body;
@@ -198,14 +247,11 @@ static void ask_to_register(struct flow *flow, const char *url)
 	token_exchange_ask(&flow->exchange, "the registration endpoint", "POST",
 		accept_url(flow, "the issuer's registration_endpoint", url), read_registration);
 	token_exchange_header(&flow->exchange, "Content-Type", "application/json");
-	text_literal(json, "{\"client_name\":\"tollgate\",\"grant_types\":[\"authorization_code\",\"refresh_token\"],"
-			   "\"response_types\":[\"code\"]");
-	json_put_string(json, "token_endpoint_auth_method", flow->account.fields[FIELD_AUTH_METHOD]);
+	text_char(json, '{');
+	account_print_client(json, flow->account.fields[FIELD_REDIRECT_URI], flow->account.fields[FIELD_AUTH_METHOD]);
 	if (flow->scope)
 		json_put_string(json, "scope", flow->scope);
-	json_put_array(json, "redirect_uris");
-	json_put_string(json, NULL, flow->account.fields[FIELD_REDIRECT_URI]);
-	text_literal(json, "]}");
+	text_char(json, '}');
 }
 
 /* A registered client needs no secret: PKCE protects its codes, and a secret may expire before its tokens. */
@@ -228,25 +274,117 @@ static const char *endpoint(struct flow *flow, json_ref document, const char *na
 				     : token_exchange_member(&flow->exchange, document, name);
 }
 
+/* An issuer may keep a client to the scope that it has registered. */
+static bool fits_registration(struct flow *flow)
+{
+	const struct account_value *earlier = &flow->registration;
+	const char *const *fields = flow->account.fields;
+	struct text scope = token_exchange_text(&flow->exchange, VALUE_BYTES_MAX);
+
+	account_add_scope(&scope, slice_of_string(earlier->fields[FIELD_SCOPE]));
+	return account_has(earlier, FIELD_ISSUER, fields[FIELD_ISSUER]) &&
+	       account_has(earlier, FIELD_TOKEN_URL, fields[FIELD_TOKEN_URL]) &&
+	       account_has(earlier, FIELD_REDIRECT_URI, fields[FIELD_REDIRECT_URI]) &&
+	       !account_add_scope(&scope, slice_of_string(flow->scope));
+}
+
+/*
+ * An issuer cannot fetch the document of a gateway in a private network, and tells only the browser. So a server
+ * registers after a link that was left unused, and from then on. Only an issuer without https may take one without.
+ */
+static bool uses_client_document(struct flow *flow, json_ref document, bool can_register)
+{
+	struct token_exchange *exchange = &flow->exchange;
+	const char *const *fields = flow->account.fields;
+	bool has_registered = flow->registration.fields[FIELD_REDIRECT_URI] &&
+			      account_has(&flow->registration, FIELD_ISSUER, fields[FIELD_ISSUER]);
+
+	if (!account_has_own_callback(&exchange->credential->identity) ||
+		!json_is(exchange->json,
+			token_exchange_child(exchange, document, "client_id_metadata_document_supported"), JSON_TRUE))
+		return false;
+	if (!split(fields[FIELD_REDIRECT_URI]).https)
+		return !can_register && !split(fields[FIELD_ISSUER]).https;
+	return !can_register || !(has_registered || flow->has_unused_link);
+}
+
 static void find_client(struct flow *flow, json_ref document)
 {
 	const char *url = endpoint(flow, document, "registration_endpoint", SLICE("/register"));
-	const struct account_value *earlier = &flow->registration;
 	const char **fields = flow->account.fields;
 
 	fields[FIELD_AUTH_METHOD] = choose_auth_method(flow, document);
-	fields[FIELD_CLIENT_ID] = flow->exchange.credential->identity.client_id;
-	if (!fields[FIELD_CLIENT_ID] && account_has(earlier, FIELD_ISSUER, fields[FIELD_ISSUER]) &&
-		account_has(earlier, FIELD_TOKEN_URL, fields[FIELD_TOKEN_URL]) &&
-		account_has(earlier, FIELD_REDIRECT_URI, fields[FIELD_REDIRECT_URI]))
+	if (flow->exchange.credential->identity.client_id) {
+		fields[FIELD_CLIENT_ID] = flow->exchange.credential->identity.client_id;
+	} else if (flow->may_reuse && fits_registration(flow)) {
 		for (unsigned i = FIELD_CLIENT_ID; i <= FIELD_AUTH_METHOD; i++)
-			fields[i] = earlier->fields[i];
+			fields[i] = flow->registration.fields[i];
+	} else if (uses_client_document(flow, document, url)) {
+		fields[FIELD_CLIENT_ID] = at_origin(flow, fields[FIELD_REDIRECT_URI], SLICE(ACCOUNT_SERVERS_PATH),
+			slice_of_string(token_exchange_print(
+				&flow->exchange, "%s" ACCOUNT_OWN_DOCUMENT, fields[FIELD_SERVER])));
+	}
 	if (fields[FIELD_CLIENT_ID])
 		finish(flow);
 	else if (url)
 		ask_to_register(flow, url);
 	else
 		token_exchange_fail(&flow->exchange, "the issuer registers no clients (expected identity.client_id)");
+}
+
+/* A configured secret stays with the origin that it first went to, unless the issuer of the settings names another. */
+static void bind_secret(struct flow *flow, bool is_vouched_for)
+{
+	const struct identity_settings *identity = &flow->exchange.credential->identity;
+	const struct account_value *first = &flow->registration;
+	bool is_bound = account_has(first, FIELD_CLIENT_ID, identity->client_id) &&
+			account_has(first, FIELD_SERVER_URL, flow->server->url);
+
+	if (!identity->client_secret ||
+		(is_bound && same_origin(first->fields[FIELD_TOKEN_URL], flow->account.fields[FIELD_TOKEN_URL])))
+		return;
+	if (is_bound && !is_vouched_for)
+		token_exchange_fail(&flow->exchange,
+			"the server would send client_secret to another host than before (expected that "
+			"host's issuer in identity.issuer)");
+	flow->has_registered = true;
+}
+
+/*
+ * Any metadata can claim the name in identity.issuer. It is believed if it lies at that issuer, or its token endpoint
+ * does. If not, a code with that `iss` may be meant for another server, unless the redirect URI shows that it is not.
+ */
+static void check_issuer(struct flow *flow, const char *name)
+{
+	const struct identity_settings *identity = &flow->exchange.credential->identity;
+	const char **fields = flow->account.fields,
+		   *wanted = identity->issuer ? identity->issuer : fields[FIELD_ISSUER];
+	bool is_believed = same_issuer(wanted, fields[FIELD_ISSUER]) || same_origin(wanted, fields[FIELD_TOKEN_URL]);
+
+	if (!name || !same_issuer(name, wanted))
+		token_exchange_fail(&flow->exchange, "the issuer's metadata names another issuer than %s",
+			identity->issuer ? "identity.issuer"
+					 : "the server does (expected its name in identity.issuer)");
+	else if (is_believed || account_has_own_callback(identity))
+		fields[FIELD_ISSUER] = accept_url(flow, "the issuer", name);
+	bind_secret(flow, identity->issuer && is_believed);
+}
+
+/* A scope in the settings is also a limit. */
+static const char *choose_scope(struct flow *flow, json_ref document)
+{
+	struct text scope = token_exchange_text(&flow->exchange, VALUE_BYTES_MAX);
+
+	if (flow->exchange.credential->identity.scope)
+		return flow->exchange.credential->identity.scope;
+	account_add_scope(&scope, slice_of_string(flow->scope));
+	for (size_t i = 0; i < sizeof(flow->more_scope) / sizeof(flow->more_scope[0]); i++)
+		account_add_scope(&scope, slice_of_string(flow->more_scope[i]));
+	if (scope.size && lists(flow, document, "scopes_supported", "offline_access"))
+		account_add_scope(&scope, SLICE("offline_access"));
+	if (scope.full)
+		token_exchange_fail(&flow->exchange, "the scope has more than %d bytes", VALUE_BYTES_MAX);
+	return scope.size ? scope.data : NULL;
 }
 
 static void take_issuer(struct flow *flow, json_ref document)
@@ -256,23 +394,16 @@ static void take_issuer(struct flow *flow, json_ref document)
 	const char **fields = flow->account.fields, *name = token_exchange_member(exchange, document, "issuer");
 	json_ref sends_iss = token_exchange_child(exchange, document, "authorization_response_iss_parameter_supported");
 
-	if (name && same_origin(name, fields[FIELD_ISSUER]) &&
-		slice_equal(path_of(name), path_of(fields[FIELD_ISSUER])))
-		fields[FIELD_ISSUER] = accept_url(flow, "the issuer", name);
-	else if (document != JSON_NONE)
-		token_exchange_fail(exchange, "the issuer's metadata names another issuer than the server does");
-	if (token_exchange_child(exchange, document, methods) != JSON_NONE && !lists(flow, document, methods, "S256"))
-		token_exchange_fail(exchange, "the issuer lacks PKCE with S256");
-	fields[FIELD_SENDS_ISS] = json_is(exchange->json, sends_iss, JSON_TRUE) ? "true" : NULL;
 	fields[FIELD_TOKEN_URL] = accept_url(
 		flow, "the issuer's token_endpoint", endpoint(flow, document, "token_endpoint", SLICE("/token")));
 	flow->authorize_url = accept_url(flow, "the issuer's authorization_endpoint",
 		endpoint(flow, document, "authorization_endpoint", SLICE("/authorize")));
-	if (exchange->credential->identity.scope)
-		flow->scope = exchange->credential->identity.scope;
-	else if (flow->scope && !strstr(flow->scope, "offline_access") &&
-		 lists(flow, document, "scopes_supported", "offline_access"))
-		flow->scope = token_exchange_print(exchange, "%s offline_access", flow->scope);
+	check_issuer(
+		flow, document == JSON_NONE || fits_tenants(name, fields[FIELD_ISSUER]) ? fields[FIELD_ISSUER] : name);
+	if (token_exchange_child(exchange, document, methods) != JSON_NONE && !lists(flow, document, methods, "S256"))
+		token_exchange_fail(exchange, "the issuer lacks PKCE with S256");
+	fields[FIELD_SENDS_ISS] = json_is(exchange->json, sends_iss, JSON_TRUE) ? "true" : NULL;
+	fields[FIELD_SCOPE] = flow->scope = choose_scope(flow, document);
 	find_client(flow, document);
 }
 
@@ -285,21 +416,37 @@ static bool covers(const char *resource, const char *url)
 	       (part.size == whole.size || part.data[whole.size] == '/');
 }
 
+/* Only the configuration file is trusted to name a resource that is not the server. NULL: none is sent. */
+static const char *choose_resource(struct flow *flow, json_ref document)
+{
+	const char *url = flow->server->url, *own = flow->exchange.credential->identity.resource;
+	const char *resource = own ? own : token_exchange_member(&flow->exchange, document, "resource");
+	struct slice query = split(url).path;
+
+	if (own && (!own[0] || !flow->server->upstream.guarded))
+		return own[0] ? own : NULL;
+	if (resource && !covers(accept_url(flow, "the server's resource", resource), url))
+		token_exchange_fail(&flow->exchange, "%s describes another resource than its url",
+			own ? "the server's identity.resource" : "the server's metadata");
+	return resource ? resource : at_origin(flow, url, slice_cut(&query, '?'), SLICE(""));
+}
+
 static void take_resource(struct flow *flow, json_ref document)
 {
 	const struct slice oauth = SLICE("/.well-known/oauth-authorization-server"),
 			   oidc = SLICE("/.well-known/openid-configuration");
-	const char *url = flow->server->url, *resource = token_exchange_member(&flow->exchange, document, "resource");
+	const struct identity_settings *identity = &flow->exchange.credential->identity;
 	const char *issuer = join(flow, document, "authorization_servers", 1);
-	struct slice query = split(url).path;
 
-	if (resource && !covers(accept_url(flow, "the server's resource", resource), url))
-		token_exchange_fail(&flow->exchange, "the server's metadata describes another resource than its url");
-	issuer = accept_url(flow, "the issuer", issuer ? issuer : at_origin(flow, url, SLICE(""), SLICE("")));
-	flow->account.fields[FIELD_RESOURCE] =
-		resource ? resource : at_origin(flow, url, slice_cut(&query, '?'), SLICE(""));
+	flow->account.fields[FIELD_RESOURCE] = choose_resource(flow, document);
+	issuer = accept_url(
+		flow, "the issuer", issuer ? issuer : at_origin(flow, flow->server->url, SLICE(""), SLICE("")));
+	/* The settings may choose among the server's issuers, or among the tenants at its issuer's host. */
+	if (identity->issuer && (same_origin(identity->issuer, issuer) ||
+					lists(flow, document, "authorization_servers", identity->issuer)))
+		issuer = identity->issuer;
 	flow->account.fields[FIELD_ISSUER] = issuer;
-	if (!flow->scope && !flow->exchange.credential->identity.scope)
+	if (!flow->scope && !identity->scope)
 		flow->scope = join(flow, document, "scopes_supported", UINT32_MAX);
 	flow->urls[0] = at_origin(flow, issuer, oauth, path_of(issuer));
 	flow->urls[1] = at_origin(flow, issuer, oidc, path_of(issuer));
@@ -307,28 +454,12 @@ static void take_resource(struct flow *flow, json_ref document)
 	find_document(flow, "the issuer's metadata", take_issuer);
 }
 
-/* A parameter of any WWW-Authenticate header, with quotes or without. NULL: there is none. */
+/* NULL: there is none. */
 static const char *challenge_parameter(struct flow *flow, const struct http_head *head, struct slice start)
 {
-	for (unsigned i = 0; i < head->header_count; i++) {
-		struct slice rest = head->headers[i].value;
-		bool is_quoted = false;
+	const char *value = token_exchange_copy(&flow->exchange, account_challenge(head, start));
 
-		if (!slice_equal_nocase(head->headers[i].name, SLICE("www-authenticate")))
-			continue;
-		for (char last = '\0'; rest.size; last = rest.data[0], rest = slice_after(rest, 1)) {
-			is_quoted ^= last == '"';
-			if (is_quoted || (last != ' ' && last != ',') || !slice_starts_with(rest, start))
-				continue;
-			char *value = token_exchange_copy(&flow->exchange, slice_after(rest, start.size));
-
-			is_quoted = value[0] == '"';
-			value += is_quoted;
-			value[strcspn(value, is_quoted ? "\"" : ", ")] = '\0';
-			return *value ? value : NULL;
-		}
-	}
-	return NULL;
+	return value[0] ? value : NULL;
 }
 
 static bool read_challenge(struct flow *flow, const struct http_head *head, struct slice body)

@@ -18,14 +18,17 @@ struct flow {
 	/* Sees each response first; NULL: none does. True: it has dealt with it. */
 	bool (*intercept)(struct flow *flow, const struct http_head *head, struct slice body);
 	/* Of discovery. */
-	struct account_value registration; /* an earlier one that may be used again */
-	bool has_registered;
+	struct account_value registration; /* the last one */
+	bool may_reuse, has_registered;
+	bool has_unused_link;      /* the issuer may have refused the client, which it tells only the browser */
+	const char *more_scope[2]; /* what the caller's account has, and what the server has missed in it; or NULL */
 	const char *scope, *authorize_url;
 	const char *urls[FLOW_URLS_MAX + 1], **next_url, *peer; /* where the document that is wanted may be */
 	void (*take)(struct flow *flow, json_ref document);     /* JSON_NONE: it is at none of them */
 	unsigned redirects;
 	/* Of a grant. */
 	const char *error; /* the issuer's code */
+	bool is_refused;   /* if it fails, then not for an outage or a rate limit */
 	bool has_rotated;
 };
 

@@ -9,8 +9,8 @@ static bool note_response(struct flow *flow, const struct http_head *head, struc
 	struct token_exchange *exchange = &flow->exchange;
 	const char *refresh_token;
 
-	if (head->status >= 500 || !token_exchange_try_parse(exchange, body) ||
-		!json_is(exchange->json, 0, JSON_OBJECT))
+	flow->is_refused = head->status < 500 && head->status != 408 && head->status != 429;
+	if (!flow->is_refused || !token_exchange_try_parse(exchange, body) || !json_is(exchange->json, 0, JSON_OBJECT))
 		return false;
 	flow->error = token_exchange_member(exchange, 0, "error");
 	refresh_token = token_exchange_member(exchange, 0, "refresh_token");
@@ -30,6 +30,7 @@ static void read_tokens(struct token_exchange *exchange, struct slice body)
 		return;
 	life_ns = exchange->token.life_ns;
 	account->fields[FIELD_ACCESS_TOKEN] = exchange->token.parts[TOKEN_KEY];
+	account->fields[FIELD_REFUSED] = NULL;
 	account->expires_ns = life_ns ? exchange->wall_ns + life_ns : UINT64_MAX;
 	account->renew_at_ns = life_ns && account->fields[FIELD_REFRESH_TOKEN]
 				       ? exchange->wall_ns + token_renew_after_ns(life_ns)
@@ -38,23 +39,13 @@ static void read_tokens(struct token_exchange *exchange, struct slice body)
 
 static void authenticate(struct flow *flow)
 {
-	struct token_exchange *exchange = &flow->exchange;
-	const struct identity_settings *identity = &exchange->credential->identity;
-	const char *id = flow->account.fields[FIELD_CLIENT_ID], *pair;
+	const struct identity_settings *identity = &flow->exchange.credential->identity;
 	const char *secret = account_has(&flow->account, FIELD_CLIENT_ID, identity->client_id)
 				     ? identity->client_secret
 				     : flow->account.fields[FIELD_CLIENT_SECRET];
 
-	if (!secret || account_has(&flow->account, FIELD_AUTH_METHOD, "client_secret_post")) {
-		token_exchange_form(exchange, "client_id", id);
-		token_exchange_form(exchange, "client_secret", secret);
-		return;
-	}
-	pair = token_exchange_print(
-		exchange, "%s:%s", token_exchange_encode(exchange, id), token_exchange_encode(exchange, secret));
-	token_exchange_header(exchange, "Authorization",
-		token_exchange_print(
-			exchange, "Basic %s", token_exchange_base64(exchange, slice_of_string(pair), false)));
+	token_exchange_client(&flow->exchange, flow->account.fields[FIELD_CLIENT_ID], secret,
+		secret && !account_has(&flow->account, FIELD_AUTH_METHOD, "client_secret_post"));
 }
 
 void flow_grant(struct flow *flow, const char *code)

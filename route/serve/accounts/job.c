@@ -21,6 +21,7 @@ enum { MEMORY_BYTES_MAX = 8 << 20, HEAD_FRAME_BYTES = 512 };
 #define REQUEST_TIMEOUT_NS (15 * NS_PER_S)
 #define CLAIM_WAIT_NS (20 * NS_PER_S) /* outlasts another's request, and the news of a node's death */
 #define CLAIM_PAUSE_NS (100 * NS_PER_MS)
+#define REFUSED_PAUSE_MAX_NS (60 * NS_PER_S)
 
 struct job {
 	struct account_ask *ask;
@@ -184,17 +185,34 @@ static struct account_id registration_id(const struct job *job)
 	return id;
 }
 
+/* The tokens stay, since the cause may be the client's or may pass. The pause before the next try doubles. */
+static void mark_refused(struct account_value *account, uint64_t wall_ns)
+{
+	if (!account->fields[FIELD_REFUSED] || account->expires_ns > wall_ns)
+		account->expires_ns = wall_ns;
+	account->renew_at_ns = wall_ns + MIN(MAX(wall_ns - account->expires_ns, NS_PER_S), REFUSED_PAUSE_MAX_NS);
+	account->fields[FIELD_REFUSED] = "true";
+}
+
+/* Slack says `invalid_refresh_token`, and GitHub `bad_refresh_token`. */
+static bool names_refresh_token(const char *error)
+{
+	return error && (strcmp(error, "invalid_grant") == 0 || strstr(error, "refresh_token"));
+}
+
 static void take_renewal(struct job *job, bool is_done)
 {
 	struct flow *flow = &job->flow;
-	bool has_ended = !is_done && flow->error && strcmp(flow->error, "invalid_grant") == 0;
+	struct account_value *account = &flow->account;
 
-	flow->account.renewals++;
-	if (has_ended)
-		flow->account =
-			(struct account_value){.since_ns = flow->account.since_ns, .renewals = flow->account.renewals};
-	if (is_done || has_ended || flow->has_rotated)
-		write_row(job, job->ask->id, &flow->account);
+	account->renewals++;
+	if (!is_done && names_refresh_token(flow->error))
+		*account = (struct account_value){.since_ns = account->since_ns, .renewals = account->renewals};
+	else if (!is_done && (flow->is_refused || account->fields[FIELD_REFUSED]) && !is_usable(job, account))
+		mark_refused(account, shard_wall_ns(thread_of(job)));
+	else if (!is_done && !flow->has_rotated)
+		return;
+	write_row(job, job->ask->id, account);
 }
 
 static void take_link(struct job *job, bool is_done)
@@ -205,6 +223,8 @@ static void take_link(struct job *job, bool is_done)
 		return;
 	registration.fields[FIELD_KEY_ID] = registration.fields[FIELD_STATE] = registration.fields[FIELD_VERIFIER] =
 		NULL;
+	if (job->ask->server->upstream.credential.identity.client_id)
+		registration.fields[FIELD_REDIRECT_URI] = NULL;
 	if (job->flow.has_registered)
 		replace_row(job, registration_id(job), registration);
 	link->expires_ns = shard_wall_ns(thread_of(job)) + ACCOUNT_LINK_S * NS_PER_S;
@@ -326,6 +346,8 @@ static bool needs_renewal(struct job *job)
 	const struct account_value *account = &job->flow.account;
 	uint64_t wall_ns = shard_wall_ns(thread_of(job));
 
+	if (account->fields[FIELD_REFUSED])
+		return account_has(account, FIELD_SERVER_URL, job->ask->server->url) && wall_ns >= account->renew_at_ns;
 	return account_connected_since(account, job->ask->server, wall_ns) && account->fields[FIELD_REFRESH_TOKEN] &&
 	       (wall_ns >= account->renew_at_ns || !is_usable(job, account));
 }
@@ -354,29 +376,44 @@ static bool has_work(struct job *job)
 }
 
 /*
- * A new link takes the place of the caller's oldest. An issuer that has forgotten a registration tells only the
- * browser, so one is renewed sooner for a caller who has left a link unused.
+ * An issuer that has forgotten a registration tells only the browser, so one is renewed sooner for a caller who has
+ * left a link unused, and at once for one whom the issuer has refused with it.
  */
+static void recall_for_link(struct job *job)
+{
+	const struct account_id id = registration_id(job);
+	const struct account_value account = read_part(job, PART_ACCOUNT), missed = read_part(job, PART_SCOPE);
+	uint64_t wall_ns = shard_wall_ns(thread_of(job));
+	struct flow *flow = &job->flow;
+
+	account_copy(job->accounts, &id, &flow->exchange.memory, &flow->registration);
+	flow->may_reuse = wall_ns <= flow->registration.since_ns + (flow->has_unused_link ? 60 * NS_PER_S : NS_PER_DAY);
+	if (account.fields[FIELD_REFUSED] &&
+		account_has(&flow->registration, FIELD_CLIENT_ID, account.fields[FIELD_CLIENT_ID]))
+		flow->may_reuse = false;
+	if (!account_connected_since(&account, job->ask->server, wall_ns))
+		return;
+	flow->more_scope[0] = account.fields[FIELD_SCOPE];
+	flow->more_scope[1] = missed.since_ns == account.since_ns ? missed.fields[FIELD_SCOPE] : NULL;
+}
+
+/* A new link takes the place of the caller's oldest. */
 static void begin_link(struct job *job)
 {
 	struct account_ask *ask = job->ask;
-	const struct account_id registration = registration_id(job);
-	uint64_t oldest_ns = UINT64_MAX, reuse_ns = NS_PER_DAY;
+	uint64_t oldest_ns = UINT64_MAX;
 	struct flow *flow = &job->flow;
 
 	for (uint8_t part = PART_LINK; part < PART_LINK + LINKS_MAX; part++) {
 		const struct account_value link = read_part(job, part);
 
-		if (link.expires_ns)
-			reuse_ns = 60 * NS_PER_S;
+		flow->has_unused_link |= link.expires_ns != 0;
 		if (link.expires_ns < oldest_ns) {
 			oldest_ns = link.expires_ns;
 			ask->id.part = part;
 		}
 	}
-	account_copy(job->accounts, &registration, &flow->exchange.memory, &flow->registration);
-	if (flow->registration.since_ns + reuse_ns < shard_wall_ns(thread_of(job)))
-		flow->registration = (struct account_value){0};
+	recall_for_link(job);
 	account_print_state(&ask->id, slice_of_string(ask->cookie), ask->state);
 	flow->account = (struct account_value){.fields = {[FIELD_SERVER] = ask->server->upstream.full_name,
 						       [FIELD_SERVER_URL] = ask->server->url,
@@ -388,14 +425,17 @@ static void begin_link(struct job *job)
 	flow_discover(flow);
 }
 
-/* A code from another issuer must not reach this one (RFC 9207). The link is spent whatever comes of it. */
+/* A code from another issuer must not reach this one (RFC 9700, section 4.4.2). The link is spent in any case. */
 static void begin_redeeming(struct job *job)
 {
 	const struct account_ask *ask = job->ask;
 	const struct account_value *link = &job->flow.account;
+	struct url_parts back;
 
 	replace_row(job, ask->id, (struct account_value){0});
-	if (ask->issuer ? !account_has(link, FIELD_ISSUER, ask->issuer) : link->fields[FIELD_SENDS_ISS] != NULL)
+	if (!url_split(slice_of_string(link->fields[FIELD_REDIRECT_URI]), &back) || !slice_equal(back.path, ask->path))
+		fail(job, -ENOENT, "the response came to the redirect URI of another server");
+	else if (ask->issuer ? !account_has(link, FIELD_ISSUER, ask->issuer) : link->fields[FIELD_SENDS_ISS] != NULL)
 		fail(job, -ENOENT, "the response does not name the issuer that was asked");
 	else if (!ask->code)
 		fail(job, -ENOENT, "the issuer has not granted access");

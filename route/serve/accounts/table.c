@@ -143,7 +143,8 @@ static bool put(struct accounts *accounts, struct account_row *row, enum source 
 	}
 	row->account = unpack(slice_of(row->bytes, row->size));
 	is_news = !old || old->account.since_ns != row->account.since_ns ||
-		  !old->account.expires_ns != !row->account.expires_ns;
+		  !old->account.expires_ns != !row->account.expires_ns ||
+		  !old->account.fields[FIELD_REFUSED] != !row->account.fields[FIELD_REFUSED];
 	row->was_known = !is_news && old->was_known;
 	if (!trie_put(&accounts->rows, account_name(&row->id), row, free_row))
 		return false;
@@ -210,7 +211,8 @@ struct slice account_copy(struct accounts *accounts, const struct account_id *id
 uint64_t account_connected_since(
 	const struct account_value *account, const struct mcp_server_settings *server, uint64_t wall_ns)
 {
-	bool is_alive = account->fields[FIELD_REFRESH_TOKEN] || wall_ns < account->expires_ns;
+	bool is_alive =
+		account->fields[FIELD_REFRESH_TOKEN] ? !account->fields[FIELD_REFUSED] : wall_ns < account->expires_ns;
 
 	return is_alive && account_has(account, FIELD_SERVER_URL, server->url) ? account->since_ns : 0;
 }

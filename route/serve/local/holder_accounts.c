@@ -1,4 +1,4 @@
-/* /v1/me/accounts and /oauth/callback: a caller lists, connects and disconnects their own accounts at MCP servers. */
+/* /v1/me/accounts and /oauth: a caller lists, connects and disconnects their own accounts at MCP servers. */
 #include "route/serve/local/holder.h"
 
 #include "core/base64.h"
@@ -11,7 +11,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-enum { SECRET_BYTES = 32, ORIGIN_BYTES_MAX = 280, BODY_BYTES = 1024 };
+enum { SECRET_BYTES = 32, ORIGIN_BYTES_MAX = 280, URL_BYTES_MAX = 512, BODY_BYTES = 1024 };
 
 /* The callback's URL has the code, so no page may learn it. */
 #define BACK_TO_PAGE "; url=/ui/me\r\nReferrer-Policy: no-referrer\r\n"
@@ -20,7 +20,7 @@ struct change {
 	struct account_ask ask;
 	struct request *request;
 	char cookie[BASE64_BYTES(SECRET_BYTES) + 1], verifier[BASE64_BYTES(SECRET_BYTES) + 1];
-	char redirect_uri[ORIGIN_BYTES_MAX];
+	char redirect_uri[URL_BYTES_MAX];
 };
 
 /* An end user whom a header names is no caller: anybody with the key could name them. NULL: the key calls. */
@@ -78,7 +78,7 @@ static bool is_https(const struct request *request)
 	char memory[ORIGIN_BYTES_MAX] = "";
 	struct text origin = text_over(memory, sizeof(memory));
 
-	challenge_print_origin(request, &origin);
+	challenge_print_public_origin(request, &origin);
 	return slice_starts_with(text_slice(&origin), SLICE("https:"));
 }
 
@@ -95,7 +95,7 @@ static void set_cookie(const struct change *change, const char *value, struct te
 
 	text_format(headers, "Set-Cookie: %.*s=%s; Max-Age=%d; HttpOnly; SameSite=Lax; Path=%s\r\n",
 		SLICE_ARGUMENTS(name), value, *value ? ACCOUNT_LINK_S : 0,
-		is_https(change->request) ? "/; Secure" : ACCOUNT_CALLBACK_PATH);
+		is_https(change->request) ? "/; Secure" : "/oauth");
 }
 
 /* Finds the link of a state, if the browser has that link's cookie. */
@@ -222,22 +222,60 @@ static const char *draw_secret(char secret[static BASE64_BYTES(SECRET_BYTES) + 1
 	return secret;
 }
 
+/* With NULL `end` it is the shared redirect URI, and else a URL of the request's server. False: it was refused. */
+static bool print_url(struct request *request, const char *end, char url[static URL_BYTES_MAX])
+{
+	struct text text = text_over(url, URL_BYTES_MAX - 1);
+	struct url_parts origin;
+	bool is_origin;
+
+	challenge_print_public_origin(request, &text);
+	is_origin = url_split(text_slice(&text), &origin) && !origin.path.size;
+	if (end)
+		text_format(&text, ACCOUNT_SERVERS_PATH "%.*s%s", SLICE_ARGUMENTS(request->argument), end);
+	else
+		text_literal(&text, ACCOUNT_CALLBACK_PATH);
+	url[text.size] = '\0';
+	if (!is_origin || text.full)
+		request_refuse_invalid(request, SLICE("invalid_value"),
+			SLICE("The Host header has to name the gateway as a browser reaches it."), SLICE("Host"));
+	return is_origin && !text.full;
+}
+
+/* Any name is described, so that a caller without a key does not learn which servers exist. */
+static void page_client(struct request *request)
+{
+	char id[URL_BYTES_MAX], redirect_uri[URL_BYTES_MAX];
+	struct text json = arena_text(&request->arena, 2 * BODY_BYTES);
+	struct slice server = request->argument, project = slice_cut(&server, '/');
+
+	if (!CONFIG(MCP_GATEWAY) || !check_name(project) || !check_name(server)) {
+		page_refuse(request, 404, SLICE("account_not_found"), SLICE("The path has to name PROJECT/SERVER."),
+			SLICE_NONE);
+		return;
+	}
+	if (!print_url(request, ACCOUNT_OWN_DOCUMENT, id) || !print_url(request, ACCOUNT_OWN_CALLBACK, redirect_uri))
+		return;
+	text_char(&json, '{');
+	if (CONFIG(MCP_GATEWAY))
+		account_print_client(&json, redirect_uri, "none");
+	json_put_string(&json, "client_id", id);
+	text_char(&json, '}');
+	request_answer_json(request, &json);
+}
+
 static bool prepare_link(struct change *change)
 {
-	struct text uri = text_over(change->redirect_uri, sizeof(change->redirect_uri) - 1);
-	struct url_parts url;
+	struct account_ask *ask = &change->ask;
 
-	challenge_print_origin(change->request, &uri);
-	text_literal(&uri, ACCOUNT_CALLBACK_PATH);
-	if (uri.full || !url_split(text_slice(&uri), &url) || !slice_equal(url.path, SLICE(ACCOUNT_CALLBACK_PATH))) {
-		request_refuse_invalid(change->request, SLICE("invalid_value"),
-			SLICE("The Host header has to name the gateway as a browser reaches it."), SLICE("Host"));
-		return false;
-	}
-	change->ask.redirect_uri = change->redirect_uri;
-	change->ask.cookie = draw_secret(change->cookie);
-	change->ask.verifier = draw_secret(change->verifier);
-	return find_account(change);
+	ask->redirect_uri = change->redirect_uri;
+	ask->cookie = draw_secret(change->cookie);
+	ask->verifier = draw_secret(change->verifier);
+	return find_account(change) &&
+	       print_url(change->request,
+		       account_has_own_callback(&ask->server->upstream.credential.identity) ? ACCOUNT_OWN_CALLBACK
+											    : NULL,
+		       change->redirect_uri);
 }
 
 static bool read_callback(struct change *change)
@@ -245,6 +283,7 @@ static bool read_callback(struct change *change)
 	struct request *request = change->request;
 	struct slice query = request->http->head.query, name, value, state = SLICE("");
 
+	change->ask.path = arena_copy(&request->arena, request->http->head.path);
 	while (request_next_parameter(request, &query, &name, &value)) {
 		if (slice_equal(name, SLICE("state")))
 			state = value;
@@ -287,5 +326,8 @@ const struct route page_holder_accounts_routes[] = {
 	{HTTP_DELETE, SLICE_INIT("/v1/me/accounts/**"), ACCESS_KEY, UINT32_MAX, .verb = ACCOUNT_DISCONNECT,
 		.handle = page_change},
 	{HTTP_GET, SLICE_INIT(ACCOUNT_CALLBACK_PATH), ACCESS_OPEN, .verb = ACCOUNT_REDEEM, .handle = page_change},
+	{HTTP_GET, SLICE_INIT(ACCOUNT_SERVERS_PATH "**" ACCOUNT_OWN_CALLBACK), ACCESS_OPEN, .verb = ACCOUNT_REDEEM,
+		.handle = page_change},
+	{HTTP_GET, SLICE_INIT(ACCOUNT_SERVERS_PATH "**" ACCOUNT_OWN_DOCUMENT), ACCESS_OPEN, .handle = page_client},
 	{0},
 };

@@ -89,16 +89,21 @@ struct api_error mcp_server_error(
 		[MCP_FAILURE_TIMEOUT] = SLICE_INIT("timeout"),
 		[MCP_FAILURE_BROKEN] = SLICE_INIT("broken"),
 		[MCP_FAILURE_STATUS] = SLICE_INIT("status"),
+		[MCP_FAILURE_SCOPE] = SLICE_INIT("status"),
 		[MCP_FAILURE_MALFORMED] = SLICE_INIT("malformed"),
 		[MCP_FAILURE_TOO_LARGE] = SLICE_INIT("too_large")};
 	struct api_error error = api_error_of(502, SLICE("upstream_error"), SLICE("The server failed."), SLICE_NONE);
+	char memory[512];
+	struct text advice = text_over(memory, sizeof(memory));
 
 	if (failure == MCP_FAILURE_MEMORY)
 		return api_error_no_memory();
 	if (failure == MCP_FAILURE_TIMEOUT)
 		error = api_error_of(504, SLICE("upstream_timeout"), error.message, SLICE_NONE);
-	error.message = arena_format(
-		&call->request->arena, error.message, "The server '%s' failed: %s.", server->upstream.name, why);
+	if (failure == MCP_FAILURE_SCOPE)
+		mcp_print_connect_link(call->request, server, "Connect again", &advice);
+	error.message = arena_format(&call->request->arena, error.message, "The server '%s' failed: %s.%s%.*s",
+		server->upstream.name, why, advice.size ? " " : "", SLICE_ARGUMENTS(text_slice(&advice)));
 	error.kind = kinds[failure];
 	return error;
 }

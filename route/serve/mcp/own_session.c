@@ -88,6 +88,8 @@ static void on_greeted(void *owner, const struct mcp_message *response)
 	(void)response;
 	own->call->client.caller.sessions = &mcp_exchange_report(own->greeting)->session;
 	own->call->client.caller.session_count = 1;
+	if (own->call->client.caller.sessions->id.size && !mcp_client_is_legacy(own->call))
+		mcp_note_lost_state(own->server);
 	listen_then_ask(own);
 }
 

@@ -56,6 +56,14 @@ void mcp_stranger_publish(struct mcp_server *server, enum mcp_list_kind kind)
 	mcp_shared_publish(server->own->registry, server->shared, kind, &result);
 }
 
+void mcp_print_connect_link(
+	const struct request *request, const struct mcp_server_settings *server, const char *button, struct text *text)
+{
+	text_literal(text, "Ask the user to open ");
+	challenge_print_public_origin(request, text);
+	text_format(text, "/ui/me and to press %s beside %s.", button, server->upstream.name);
+}
+
 struct slice mcp_connect_reply(
 	struct request *request, const struct mcp_server_settings *server, struct slice id, enum mcp_revision revision)
 {
@@ -63,10 +71,8 @@ struct slice mcp_connect_reply(
 	struct text message = text_over(memory, sizeof(memory));
 	struct text json = arena_text(&request->arena, 8 * MESSAGE_BYTES);
 
-	text_literal(&message, "Ask the user to open ");
-	challenge_print_origin(request, &message);
-	text_format(
-		&message, "/ui/me and to press Connect beside %s. Its tools appear afterwards.", server->upstream.name);
+	mcp_print_connect_link(request, server, "Connect", &message);
+	text_literal(&message, " Its tools appear afterwards.");
 	text_literal(&json, "\"content\":[{\"type\":\"text\"");
 	json_put_text(&json, "text", text_slice(&message));
 	text_literal(&json, "}]");

@@ -126,8 +126,13 @@ void mcp_exchange_fail(struct mcp_exchange *exchange, enum mcp_failure failure, 
 	report_failure(exchange, failure, why);
 }
 
-static const char *meaning_of(const struct upstream_settings *upstream, unsigned status)
+static const char *meaning_of(const struct mcp_exchange *exchange, unsigned status)
 {
+	const struct upstream_settings *upstream = &exchange->server->settings->upstream;
+
+	if (exchange->transfer.lacks_scope)
+		return upstream->credential.identity.scope ? ", since it needs more than its identity.scope"
+							   : ", since the account lacks a scope";
 	if (status == 401)
 		return upstream->header_count || upstream->credential.identity.given
 			       ? ", so it does not take the gateway's credentials"
@@ -140,16 +145,17 @@ static const char *meaning_of(const struct upstream_settings *upstream, unsigned
 void mcp_exchange_fail_by_status(struct mcp_exchange *exchange)
 {
 	unsigned status = exchange->transfer.status;
+	bool may_consent =
+		exchange->transfer.lacks_scope && !exchange->server->settings->upstream.credential.identity.scope;
 	char why[UPSTREAM_CAUSE_BYTES];
 
 	snprintf(why, sizeof(why), "it refused %s with %s %d%s",
 		exchange->phase < CHECKING ? "the handshake" : "the request", status < 300 ? "the error" : "status",
 		status < 300 ? exchange->refusal.code : (int)status,
-		exchange->phase == CONNECTING && (status == 404 || status == 405)
-			? ", so its url may be wrong"
-			: meaning_of(&exchange->server->settings->upstream, status));
+		exchange->phase == CONNECTING && (status == 404 || status == 405) ? ", so its url may be wrong"
+										  : meaning_of(exchange, status));
 	end(exchange);
-	report_failure(exchange, MCP_FAILURE_STATUS, why);
+	report_failure(exchange, may_consent ? MCP_FAILURE_SCOPE : MCP_FAILURE_STATUS, why);
 }
 
 static void on_deadline(struct timer *timer)
@@ -287,7 +293,7 @@ static bool may_mean_lost_session(const struct mcp_exchange *exchange, const str
 
 	/* A 404 for a GET may only mean that the server has no stream, so it says nothing of the session. */
 	if ((status < 400 && !(response && response->kind == MCP_ERROR)) || status == 429 ||
-		exchange->transfer.outgoing.method != HTTP_POST)
+		exchange->transfer.lacks_scope || exchange->transfer.outgoing.method != HTTP_POST)
 		return false;
 	if (is_legacy(exchange) && session_words(response))
 		return true;

@@ -19,6 +19,7 @@ enum mcp_failure {
 	MCP_FAILURE_TIMEOUT,
 	MCP_FAILURE_BROKEN, /* the stream ended before the response, and cannot be resumed */
 	MCP_FAILURE_STATUS, /* an HTTP error without a JSON-RPC error, or 401 or 403 */
+	MCP_FAILURE_SCOPE,  /* a 403 that the caller can mend by connecting their account again */
 	MCP_FAILURE_MALFORMED,
 	MCP_FAILURE_TOO_LARGE,
 	MCP_FAILURE_MEMORY

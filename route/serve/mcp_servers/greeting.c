@@ -53,6 +53,15 @@ bool mcp_needs_sessions(struct request *request, const struct project_settings *
 	return false;
 }
 
+void mcp_note_lost_state(const struct mcp_server *server)
+{
+	struct mcp_shared *common = server->shared->owner.common ? server->shared->owner.common : server->shared;
+	struct log_writer *log = server->own->worker->log;
+
+	if (!common->has_lost_state && !atomic_exchange(&common->has_lost_state, true) && log)
+		log_event(log, LOG_WARN, MCP_LOST_STATE, LOG_TEXT("server", slice_of_string(common->name)));
+}
+
 /* A server names its tools without their prefix, so the heading tells the model which are meant. */
 static void add_instructions(struct text *all, struct arena *arena, const struct mcp_server *server)
 {

@@ -23,6 +23,13 @@ static inline bool mcp_server_may_keep_sessions(const struct mcp_server *server)
 /* Whether a client without a session may lose its state at a server after each request. */
 bool mcp_needs_sessions(struct request *request, const struct project_settings *project);
 
+#define MCP_LOST_STATE                                                                                                  \
+	"a client of 2026-07-28 called this legacy server, and loses its state after each call; set shared_session if " \
+	"the clients of a key may share that state"
+
+/* Such a client has got a session for one request. The operator is told once. */
+void mcp_note_lost_state(const struct mcp_server *server);
+
 /* Returns `members`, with `instructions` if there are any. NULL data: out of memory. */
 struct slice mcp_with_instructions(
 	struct request *request, const struct project_settings *project, struct slice members);

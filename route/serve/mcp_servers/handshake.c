@@ -33,7 +33,10 @@ static void ask_in(struct mcp_exchange *exchange, enum mcp_revision revision, st
 
 static void initialize(struct mcp_exchange *exchange, struct slice channel_id)
 {
-	use(exchange, MCP_2025_11_25, channel_id);
+	const struct mcp_shared *shared = exchange->server->shared;
+	enum mcp_revision known = shared->refuses_newer ? shared->revision : MCP_REVISION_UNKNOWN;
+
+	use(exchange, known != MCP_REVISION_UNKNOWN && mcp_is_legacy(known) ? known : MCP_2025_11_25, channel_id);
 	mcp_exchange_post_own(exchange, INITIALIZING, MCP_INITIALIZE);
 }
 
@@ -189,6 +192,15 @@ static void connect_channel(struct mcp_exchange *exchange)
 		mcp_exchange_fail(exchange, MCP_FAILURE_MEMORY, "out of memory");
 }
 
+/* A server should answer with its own revision, but some refuse one that they do not know. */
+static bool may_take_older(const struct mcp_exchange *exchange)
+{
+	enum mcp_revision offered = exchange->report.session.revision;
+
+	return offered > MCP_2025_03_26 && offered <= MCP_2025_11_25 &&
+	       slice_contains(text_slice(&exchange->transfer.document), SLICE("ersion"));
+}
+
 static void initialize_refused(struct mcp_exchange *exchange, const struct mcp_message *response)
 {
 	unsigned status = exchange->transfer.status;
@@ -204,6 +216,10 @@ static void initialize_refused(struct mcp_exchange *exchange, const struct mcp_m
 		exchange->has_discovered = false;
 		exchange->probes_again = true;
 		mcp_handshake_advance(exchange);
+	} else if (has_other_ways && (response || status == 400) && may_take_older(exchange)) {
+		exchange->server->shared->refuses_newer = true;
+		exchange->report.session.revision--;
+		mcp_exchange_post_own(exchange, INITIALIZING, MCP_INITIALIZE);
 	} else if (has_other_ways && (status == 400 || status == 404 || status == 405)) {
 		connect_channel(exchange);
 	} else if (response || status >= 300) {

@@ -2,6 +2,7 @@
 
 #include "core/json_write.h"
 #include "route/control/endpoints/endpoint_table.h"
+#include "route/serve/mcp_servers/greeting.h"
 #include "route/serve/mcp_servers/view.h"
 
 #include <errno.h>
@@ -196,6 +197,8 @@ void mcp_server_print_state(struct request *request, const struct project_settin
 	json_put_text_or_null(
 		json, "revision", revision == MCP_REVISION_UNKNOWN ? SLICE_NONE : mcp_revision_name(revision));
 	json_put_string(json, "error", tools->failed ? tools->problem : NULL);
+	json_put_string(json, "warning",
+		server->shared->has_lost_state && !project->servers[index].shared_session ? MCP_LOST_STATE : NULL);
 	if (json_put_known(json, "status", tools->status))
 		text_u64(json, tools->status);
 	if (tools->version)

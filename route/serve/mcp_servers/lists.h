@@ -47,6 +47,10 @@ struct mcp_found {
 	const char *problem; /* with -EHOSTDOWN, and valid as long: why the last fetch failed; empty: none has */
 };
 
+/* Appends a sentence that sends the user to this button of their page. */
+void mcp_print_connect_link(
+	const struct request *request, const struct mcp_server_settings *server, const char *button, struct text *text);
+
 /* The response to a call of `connect`, where that is the server's only tool for this caller. NULL data: no memory. */
 struct slice mcp_connect_reply(
 	struct request *request, const struct mcp_server_settings *server, struct slice id, enum mcp_revision revision);

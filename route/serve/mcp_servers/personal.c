@@ -205,6 +205,8 @@ struct mcp_server *mcp_personal_get(struct mcp_server *common, struct request *r
 	if (!server || !take_lines(server, request, head) || !take_subject_token(server, request, head))
 		return NULL;
 	server->personal->used_ns = mcp_now_ns(server->own);
+	if (mcp_has_connect_tool(server))
+		mcp_personal_retry(server);
 	if (!server->shared->watched)
 		mcp_watch_start(server);
 	return server;

@@ -24,6 +24,7 @@ struct mcp_personal {
 	/* Of `user_oauth`. Another connection gets another instance. */
 	struct account_id account;
 	uint64_t connection, accounts_generation;
+	uint64_t retry_ns; /* a stranger's account is not asked for before then */
 };
 
 void mcp_personal_sweep(struct mcp_server *server);
@@ -31,6 +32,9 @@ void mcp_personal_free(struct mcp_server *server); /* accepts any server */
 
 /* personal_token.c, for upstream_caller.renew. */
 void mcp_personal_renew(void *server);
+
+/* A stranger may have an account that its issuer has refused to renew. This tries again, and nobody waits for it. */
+void mcp_personal_retry(struct mcp_server *server);
 
 /* connect.c: stands in for the fetch of a stranger's list. */
 void mcp_stranger_publish(struct mcp_server *server, enum mcp_list_kind kind);

@@ -9,7 +9,7 @@
 
 #define RETRY_NS NS_PER_S
 
-/* It cannot be cancelled, and holds its server and that snapshot until finish(). */
+/* It cannot be cancelled, and holds its server and that snapshot until close_renewal(). */
 struct renewal {
 	struct mcp_server *server;
 	struct shard_snapshot *snapshot;
@@ -21,6 +21,30 @@ struct renewal {
 	struct upstream_call upstream;
 	struct text response;
 };
+
+/* NULL: out of memory. */
+static struct renewal *open_renewal(struct mcp_server *server)
+{
+	struct renewal *renewal = calloc(1, sizeof(*renewal));
+
+	if (!renewal)
+		return NULL;
+	server->holds++;
+	renewal->server = server;
+	renewal->snapshot = shard_snapshot_borrow(server->snapshot);
+	renewal->started_ns = mcp_now_ns(server->own);
+	arena_init(&renewal->arena, &server->own->worker->shard->arenas, REQUEST_ARENA_BYTES_MAX);
+	return renewal;
+}
+
+static void close_renewal(struct renewal *renewal)
+{
+	renewal->server->holds--;
+	token_exchange_end(&renewal->exchange);
+	arena_fini(&renewal->arena);
+	shard_snapshot_give(renewal->snapshot);
+	free(renewal);
+}
 
 /* `token` is NULL after a failure. Its life counts from the request, to be safe. */
 static void finish(struct renewal *renewal, const struct token *token, uint64_t renew_after_ns, const char *why)
@@ -40,11 +64,7 @@ static void finish(struct renewal *renewal, const struct token *token, uint64_t 
 	kept->renew_ns = token ? renewal->started_ns + renew_after_ns : mcp_now_ns(server->own) + RETRY_NS;
 	kept->slot.asked = false;
 	kept->renewing = false;
-	server->holds--;
-	token_exchange_end(&renewal->exchange);
-	arena_fini(&renewal->arena);
-	shard_snapshot_give(renewal->snapshot);
-	free(renewal);
+	close_renewal(renewal);
 }
 
 /* ---- token_exchange ---- */
@@ -121,8 +141,14 @@ static void trade(struct renewal *renewal)
 static void on_account(struct account_ask *ask)
 {
 	const struct token token = {.parts[TOKEN_KEY] = ask->text, .life_ns = ask->life_ns};
+	struct renewal *renewal = container_of(ask, struct renewal, ask);
 
-	finish(container_of(ask, struct renewal, ask), ask->result ? NULL : &token, token.life_ns, ask->why);
+	if (mcp_is_stranger(renewal->server)) {
+		renewal->server->personal->retry_ns = mcp_now_ns(renewal->server->own) + RETRY_NS;
+		close_renewal(renewal);
+	} else {
+		finish(renewal, ask->result ? NULL : &token, token.life_ns, ask->why);
+	}
 	if (token.parts[TOKEN_KEY])
 		explicit_bzero(token.parts[TOKEN_KEY], strlen(token.parts[TOKEN_KEY]));
 	free(token.parts[TOKEN_KEY]);
@@ -133,7 +159,7 @@ static void ask_account(struct renewal *renewal)
 	const struct mcp_server *server = renewal->server;
 	struct upstream_token rejected = {0};
 
-	if (server->shared->token->slot.asked)
+	if (!mcp_is_stranger(server) && server->shared->token->slot.asked)
 		upstream_token_read(&rejected, &server->personal->credential, &renewal->arena);
 	renewal->ask = (struct account_ask){.shard = server->own->worker->shard,
 		.done = on_account,
@@ -144,6 +170,16 @@ static void ask_account(struct renewal *renewal)
 		.server = server->settings,
 		.rejected = rejected.credential ? rejected.credential->api_key : NULL};
 	account_ask_start(server->own->worker->services->accounts, &renewal->ask);
+}
+
+void mcp_personal_retry(struct mcp_server *server)
+{
+	struct renewal *renewal = mcp_now_ns(server->own) >= server->personal->retry_ns ? open_renewal(server) : NULL;
+
+	if (!renewal)
+		return;
+	server->personal->retry_ns = UINT64_MAX;
+	ask_account(renewal);
 }
 
 static bool is_due(const struct mcp_token *kept, uint64_t now_ns)
@@ -160,16 +196,11 @@ void mcp_personal_renew(void *owner)
 
 	if (!is_due(kept, now_ns) || atomic_exchange(&kept->renewing, true))
 		return;
-	renewal = is_due(kept, now_ns) ? calloc(1, sizeof(*renewal)) : NULL; /* another shard may just have finished */
+	renewal = is_due(kept, now_ns) ? open_renewal(server) : NULL; /* another shard may just have finished */
 	kept->renewing = renewal != NULL;
 	if (!renewal)
 		return;
 	kept->slot.given_up = false;
-	server->holds++;
-	renewal->server = server;
-	renewal->snapshot = shard_snapshot_borrow(server->snapshot);
-	renewal->started_ns = now_ns;
-	arena_init(&renewal->arena, &server->own->worker->shard->arenas, REQUEST_ARENA_BYTES_MAX);
 	if (server->settings->token_endpoint.url_count)
 		trade(renewal);
 	else

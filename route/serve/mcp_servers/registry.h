@@ -59,6 +59,8 @@ struct mcp_shared {
 	_Atomic(enum mcp_revision) revision;
 	atomic_bool stateless;       /* a legacy server that hands out no session */
 	atomic_bool loses_unclearly; /* it has refused a lost session in a way that a tool could have caused too */
+	atomic_bool refuses_newer;   /* it refuses `initialize` for a revision that it does not know */
+	atomic_bool has_lost_state;  /* a client of 2026-07-28 has had a session of it for just one request */
 	atomic_uint offers;
 	atomic_bool watched, watch_tried; /* a shard runs its watch; that has opened or failed */
 	struct {

@@ -352,6 +352,15 @@ static bool take_session_id(struct mcp_transfer *transfer)
 	return true;
 }
 
+static void note_scope(struct mcp_transfer *transfer)
+{
+	const struct mcp_server *server = transfer->caller->owner;
+
+	if (server->personal->connection)
+		transfer->lacks_scope |= account_note_scope(
+			transfer->worker->services->accounts, &server->personal->account, &transfer->upstream.head);
+}
+
 static void on_head(struct upstream_call *upstream)
 {
 	struct mcp_transfer *transfer = transfer_of(upstream);
@@ -359,6 +368,8 @@ static void on_head(struct upstream_call *upstream)
 	const struct http_head *head = &transfer->upstream.head;
 
 	transfer->status = head->status;
+	if (head->status == 403 && transfer->caller)
+		note_scope(transfer);
 	if (head->status > 300 && head->status <= 308 && http_header(head, SLICE("location")).size) {
 		take_redirect(transfer, http_header(head, SLICE("location")));
 		return;

@@ -43,6 +43,7 @@ struct mcp_transfer {
 	struct text document;    /* the last message, or the body */
 	struct text last_event_id;
 	uint64_t retry_ms; /* 0: it named none */
+	bool lacks_scope;  /* it has refused the caller's account for that */
 	/* Private. */
 	struct mcp_outgoing outgoing;
 	struct mcp_server *server; /* only for starting, unless the owner holds it */

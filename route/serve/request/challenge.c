@@ -23,6 +23,16 @@ void challenge_print_origin(const struct request *request, struct text *text)
 	text_add(text, request_header(request, SLICE("host")));
 }
 
+void challenge_print_public_origin(const struct request *request, struct text *text)
+{
+	struct slice url = slice_of_string(request->settings->public_url);
+
+	if (url.data)
+		text_add(text, slice_of(url.data, url.size - slice_ends_with(url, SLICE("/"))));
+	else if (request->http && !request->gone)
+		challenge_print_origin(request, text);
+}
+
 bool challenge_has_metadata(const struct request *request)
 {
 	char memory[ORIGIN_BYTES_MAX];

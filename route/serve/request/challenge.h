@@ -17,4 +17,7 @@ bool challenge_has_metadata(const struct request *request);
 /* After that: SCHEME://HOST as the client sees the gateway. It needs no escape in JSON or between quotes. */
 void challenge_print_origin(const struct request *request, struct text *text);
 
+/* SCHEME://HOST for a person's browser. Without `public_url`, it prints nothing once the client has left. */
+void challenge_print_public_origin(const struct request *request, struct text *text);
+
 #endif

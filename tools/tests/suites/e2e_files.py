@@ -21,7 +21,7 @@ SLOW = """
     cluster/payments cluster/projects cluster/queries cluster/runs cluster/standing cluster/totals cluster/voters
     content/prompt_cache content/semantic_encoder dashboard/accounts dashboard/bad_day dashboard/conversation
     dashboard/dashboard dashboard/forms dashboard/overview dashboard/sign_in dashboard/tenants mcp/accounts
-    mcp/callers mcp/calls mcp/clients mcp/conformance mcp/differential mcp/lists mcp/odd_servers mcp/state
+    mcp/callers mcp/calls mcp/clients mcp/conformance mcp/differential mcp/issuers mcp/lists mcp/odd_servers mcp/state
     mcp/subscriptions mcp/teams metering/batch_windows metering/budget_zones metering/limits_restarts metering/race
     metering/runs metering/savings metering/statements neighbours/shares operations/busy operations/editor
     operations/handover operations/held_bytes operations/local_gateway operations/on_demand operations/openapi

@@ -138,6 +138,24 @@ Own usage:
       summary: Where an issuer sends the browser that has opened such a link
       query: { state: string, code?: string, iss?: string }
       media: [text/plain]
+    GET /oauth/servers/{project}/{server}/callback:
+      route: GET /oauth/servers/{id}/callback
+      id: finishConnectingServer
+      summary: The same, for a server with a redirect URI of its own
+      query: { state: string, code?: string, iss?: string }
+      media: [text/plain]
+    GET /oauth/servers/{project}/{server}/client.json:
+      route: GET /oauth/servers/{id}/client.json
+      id: getClientMetadata
+      summary: Describe the gateway to an issuer that takes client id metadata documents
+      answer:
+        client_id: string -- This document's URL.
+        client_name: string
+        application_type: =web | =native
+        grant_types: [string]
+        response_types: [string]
+        token_endpoint_auth_method: =none
+        redirect_uris: [string]
     GET /v1/me/spend:
       id: getOwnSpend
       summary: Sum the caller's spend

@@ -214,6 +214,7 @@ Endpoints:
           state: =up | =down | =unknown
           revision: string | null
           error: string | null
+          warning: string | null -- What the operator should know although the server works.
           status: integer | null
           checked_at: time | null
           tools: [any]

@@ -57,11 +57,14 @@ export function Accounts({ bearer }: { bearer: string | undefined }) {
             cell: ({ connected }) => (connected ? <Badge tone="good">Connected</Badge> : <Badge>Not connected</Badge>),
           },
           actionsColumn((account) => (
-            <Action
-              label={account.connected ? "Disconnect" : "Connect"}
-              primary={!account.connected}
-              run={() => (account.connected ? disconnect : connect)(account)}
-            />
+            <>
+              <Action
+                label={account.connected ? "Connect again" : "Connect"}
+                primary={!account.connected}
+                run={() => connect(account)}
+              />
+              {account.connected && <Action label="Disconnect" run={() => disconnect(account)} />}
+            </>
           )),
         ]}
       />

@@ -40,6 +40,7 @@ export interface ServerState {
   state: string;
   revision: string | null;
   error: string | null;
+  warning: string | null;
   status: number | null;
   tools: Tool[];
   tool_count: number | null;

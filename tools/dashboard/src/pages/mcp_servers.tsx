@@ -72,7 +72,7 @@ function Health({ server, known }: { server: Server; known?: ServerState }) {
   if (known.state === "unknown") return <Badge>not asked yet</Badge>;
   return (
     <>
-      <Named name={<State of={known.state} />} detail={causeOf(known) ?? known.revision} />
+      <Named name={<State of={known.state} />} detail={causeOf(known) ?? known.warning ?? known.revision} />
       {isPrivateAddress(known.error) && <AllowNetwork url={server.url} />}
     </>
   );

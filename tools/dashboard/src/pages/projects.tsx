@@ -63,7 +63,21 @@ const CALLER_FIELDS = (
     },
     { path: "identity.client_id", label: "Client ID", hint: "Without one, the gateway registers itself." },
     { path: "identity.client_secret", label: "Client secret", kind: "secret" },
+    {
+      path: "identity.callback",
+      label: "Redirect URI",
+      kind: "select",
+      placeholder: "Shared with a client ID, else its own",
+      choices: [
+        ["own", "/oauth/servers/PROJECT/NAME/callback"],
+        ["shared", "/oauth/callback"],
+      ],
+      hint: "With its own, no other server can get its codes.",
+    },
     { path: "identity.scope", label: "Scope" },
+    { path: "identity.issuer", label: "Issuer", hint: "The one that its metadata must name" },
+    { path: "identity.resource", label: "Resource", kind: "quoted", hint: 'Write "" for none.' },
+    { path: "identity.parameters", label: "Parameters for consent", kind: "tags", placeholder: "prompt=select_account" },
     { path: "shared_session", label: "Clients of 2026-07-28 on one key share a session", kind: "flag" },
   ] satisfies Field[]
 ).map((field) => ({ ...field, group: "Callers" }));

@@ -65,8 +65,8 @@ const tests = {
     const [ada, bob] = await Promise.all(["ada", "bob"].map((sub) => world.people.token({ sub })));
     assert.deepEqual(await list(world, ada), ["jira", "wiki"].map((server) => ({ project: "tools", server, connected: false })));
     const { url, setCookie } = await connect(world, ada, JIRA, "ada");
-    assert.match(setCookie, /; Max-Age=600; HttpOnly; SameSite=Lax; Path=\/oauth\/callback$/);
-    assert.deepEqual(["tenant", "scope", "redirect_uri"].map((name) => url.searchParams.get(name)), ["a", "read write", `http://127.0.0.1:${world.port}/oauth/callback`]);
+    assert.match(setCookie, /; Max-Age=600; HttpOnly; SameSite=Lax; Path=\/oauth$/);
+    assert.deepEqual(["tenant", "scope", "redirect_uri"].map((name) => url.searchParams.get(name)), ["a", "read write", `http://127.0.0.1:${world.port}/oauth/servers/${JIRA}/callback`]);
     assert.deepEqual([await whoami(world, bob), await whoami(world, ada, "wiki")], [null, null]);
     await connect(world, bob, JIRA, "bob");
     assert.equal(world.issuer.seen.filter((path) => path === "/register").length, 1);
@@ -236,13 +236,13 @@ const tests = {
     await world.reload();
   },
 
-  async "calls that find a token refused renew it once, and only invalid_grant ends the connection"(world, key) {
+  async "calls that find a token refused renew it once, and an outage ends no connection"(world, key) {
     const { issuer } = world;
     await connect(world, key, JIRA, "ada");
     issuer.expire();
     assert.deepEqual(await Promise.all(Array.from({ length: 8 }, () => whoami(world, key))), Array(8).fill("ada"));
     assert.equal(issuer.renewals, 1);
-    for (const [status, error] of [[503, "invalid_grant"], [401, "invalid_client"], [429]]) {
+    for (const [status, error] of [[503, "invalid_grant"], [408, "invalid_client"], [429, "invalid_grant"]]) {
       issuer.expire();
       issuer.seen = [];
       issuer.intercept = (_, response) => response.writeHead(status).end(JSON.stringify({ error }));

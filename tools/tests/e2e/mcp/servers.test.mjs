@@ -7,7 +7,7 @@ import net from "node:net";
 import { pipeline } from "node:stream";
 import { issue } from "../support/certificates.mjs";
 import { eventually, temporaryFolder } from "../support/harness.mjs";
-import { openMcpGateway, secretOf } from "../support/mcp_client.mjs";
+import { adminGet, openMcpGateway, secretOf } from "../support/mcp_client.mjs";
 import { LEGACY, MODERN, startMcpServer, tool } from "../support/mcp_server.mjs";
 
 const JSON_TYPE = { "content-type": "application/json" }, EVENTS = { "content-type": "text/event-stream" };
@@ -71,6 +71,37 @@ const calls = (server, name) => server.received("tools/call").filter(({ body }) 
 const inTurn = async (count, act) => (await Array.fromAsync({ length: count }, act)).join();
 
 const tests = {
+  async "a server that refuses newer revisions is offered older ones, and its own from then on"({ build }) {
+    for (const [revision, status, offers] of [["2025-06-18", 400, 2], ["2025-03-26", 200, 3]]) {
+      const intercept = ({ body }, response) => body?.method === "initialize" && body.params.protocolVersion !== revision &&
+        response.writeHead(status, JSON_TYPE).end(status === 400 ? '{"error":"unsupported version"}' : errorOf(body.id, -32602, "Unsupported protocol version"));
+      const server = await startMcpServer({ revision, intercept, tools: [tool("echo")] }), own = await openMcpGateway(build, { projects: { p: [{ name: "s", server }] } });
+      try {
+        for (let n = 0; n < 2; n++) assert.equal(await (await own.connect("p", LEGACY)).say("s_echo"), "echo");
+        assert.equal(server.received("initialize").findLastIndex(({ body }) => body.params.protocolVersion !== revision), offers - 2);
+      } finally {
+        await own.close();
+      }
+    }
+  },
+
+  async "the operator is told once that a client of 2026-07-28 loses a server's state"({ build }) {
+    const start = (more) => startMcpServer({ revision: LEGACY, tools: [tool("echo")], ...more }), server = await start();
+    const servers = [{ name: "kept", server }, { name: "own", server, caller_header: "X-User" }, { name: "shared", server, shared_session: true },
+      { name: "stateless", server: await start({ stateless: true }) }];
+    const own = await openMcpGateway(build, { projects: { p: servers } });
+    const warned = async () => (await adminGet(own.base, "/admin/projects/p/servers")).servers.filter(({ warning }) => /shared_session/.test(warning)).map(({ name }) => name);
+    try {
+      for (const [revision, expected] of [[LEGACY, []], [MODERN, ["kept", "own"]]]) {
+        for (const { name } of [...servers, ...servers]) assert.equal(await (await own.connect("p", revision)).say(`${name}_echo`), "echo");
+        assert.deepEqual(await warned(), expected);
+      }
+    } finally {
+      await own.close();
+    }
+    assert.deepEqual(own.logged("shared_session").map((line) => line.match(/p\/\w+/)[0]).sort(), ["p/kept", "p/own"]);
+  },
+
   "each revision serves each, as JSON and as events, and is found once": async ({ front, servers }) => {
     for (const name of ["modern", "legacy", "older", "stateless"]) {
       for (const revision of [MODERN, LEGACY]) {
@@ -292,7 +323,7 @@ async function open(build) {
   const front = await openMcpGateway(build, { projects, workspaces: [{ id: "other" }], keys: { agent: {}, other: {}, neighbour: { workspace: "other" } } });
   // One call after another, so that no two find the revision at the same time.
   for (const { name } of projects.all) await (await front.connect("all", MODERN)).say(`${name}_echo`, { text: "" });
-  return { front, servers, projects, issuer, proxy, close: () => front.close().finally(() => fs.rmSync(folder, { recursive: true })) };
+  return { build, front, servers, projects, issuer, proxy, close: () => front.close().finally(() => fs.rmSync(folder, { recursive: true })) };
 }
 
 export const suites = [{ name: "servers", open, tests }];

@@ -171,6 +171,8 @@ export const ROUTES = {
   "POST /v1/me/accounts/{project}/{server}": { ...ownUsage, request: "POST /v1/me/accounts/tools/none", outcome: /404/ },
   "DELETE /v1/me/accounts/{project}/{server}": { ...ownUsage, request: "DELETE /v1/me/accounts/tools/none", outcome: /404/ },
   "GET /oauth/callback": { outcome: /400/ },
+  "GET /oauth/servers/{project}/{server}/callback": { request: "GET /oauth/servers/tools/none/callback", outcome: /400/ },
+  "GET /oauth/servers/{project}/{server}/client.json": { request: "GET /oauth/servers/tools/none/client.json" },
   "GET /healthz": {},
   "GET /readyz": {},
   "GET /metrics": {},

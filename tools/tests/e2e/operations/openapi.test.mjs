@@ -154,10 +154,14 @@ const tests = {
 
   "the answers of accounts": async (world) => {
     const issuer = await startStrictIssuer(), server = await startGuardedServer(issuer), by = { key: KEY };
-    const own = await openMcpGateway(world.build, { keys: { agent: { secret: KEY } }, projects: { tools: [{ name: "jira", server, identity: { source: "user_oauth" } }] } }), call = caller(world, own.base);
+    const own = await openMcpGateway(world.build, { keys: { agent: { secret: KEY } }, projects: { tools: [{ name: "jira", server, identity: { source: "user_oauth" } },
+      { name: "wiki", server, identity: { source: "user_oauth", callback: "shared" } }] } }), call = caller(world, own.base);
     try {
-      const link = await makeLink(new URL(own.base), by.key, "tools/jira");
-      await call("GET", `${await consent(link, "ada")}`, undefined, { headers: { cookie: link.cookie } });
+      for (const account of ["tools/jira", "tools/wiki"]) {
+        const link = await makeLink(new URL(own.base), by.key, account);
+        await call("GET", `${await consent(link, "ada")}`, undefined, { headers: { cookie: link.cookie } });
+      }
+      await call("GET", "/oauth/servers/tools/jira/client.json");
       await call("GET", "/oauth/callback", undefined, { status: 400 });
       for (const [method, path] of [["GET", ""], ["POST", "/tools/jira"], ["DELETE", "/tools/jira"]]) await call(method, `/v1/me/accounts${path}`, undefined, by);
     } finally {
