@@ -26,9 +26,12 @@ void metrics_print_head(struct text *text, const char *name, enum metrics_type t
 	text_format(text, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type_names[type]);
 }
 
-void metrics_print_sample(struct text *text, const char *name, uint64_t value)
+void metrics_print_one(struct text *text, const char *name, enum metrics_type type, const char *help, uint64_t value)
 {
-	text_format(text, "%s %" PRIu64 "\n", name, value);
+	metrics_print_head(text, name, type, help);
+	text_format(text, "%s ", name);
+	(type == METRICS_COUNTER_NS || type == METRICS_GAUGE_NS ? metrics_print_billionths : text_u64)(text, value);
+	text_char(text, '\n');
 }
 
 /* The text format has these three escapes and no others. */
@@ -60,13 +63,6 @@ void metrics_print_labelled(struct text *text, const char *name, const char *lab
 void metrics_print_billionths(struct text *text, uint64_t value)
 {
 	text_usd(text, (int64_t)(value & INT64_MAX)); /* a sum that wraps looks like a restart, and is never negative */
-}
-
-static void print_decimal_sample(struct text *text, const char *name, uint64_t billionths)
-{
-	text_format(text, "%s ", name);
-	metrics_print_billionths(text, billionths);
-	text_char(text, '\n');
 }
 
 static void print_histogram(struct text *text, struct metrics_shards shards, const char *name, size_t offset)
@@ -108,13 +104,12 @@ static void print_series(struct text *text, struct metrics_shards shards, const 
 void metrics_print_rows(struct text *text, struct metrics_shards shards, const struct metrics_row *rows, size_t count)
 {
 	for (const struct metrics_row *row = rows; row < rows + count; row++) {
-		metrics_print_head(text, row->name, row->type, row->help);
+		if (row->type == METRICS_HISTOGRAM || row->label)
+			metrics_print_head(text, row->name, row->type, row->help);
+		else
+			metrics_print_one(text, row->name, row->type, row->help, metrics_sum(shards, row->offset));
 		if (row->type == METRICS_HISTOGRAM)
 			print_histogram(text, shards, row->name, row->offset);
-		else if (row->type == METRICS_COUNTER_NS || row->type == METRICS_GAUGE_NS)
-			print_decimal_sample(text, row->name, metrics_sum(shards, row->offset));
-		else if (!row->label)
-			metrics_print_sample(text, row->name, metrics_sum(shards, row->offset));
 		for (unsigned i = 0; i < row->label_count; i++)
 			print_series(text, shards, row, i);
 	}

@@ -26,7 +26,7 @@ static inline struct metrics_shards metrics_member(struct metrics_shards shards,
 
 uint64_t metrics_sum(struct metrics_shards shards, size_t offset);
 
-/* The last two hold nanoseconds, are printed in seconds, and take no label. */
+/* The last two hold billionths, as of a second or a dollar, are printed in whole units, and take no label. */
 enum metrics_type { METRICS_COUNTER, METRICS_GAUGE, METRICS_HISTOGRAM, METRICS_COUNTER_NS, METRICS_GAUGE_NS };
 
 struct metrics_row {
@@ -44,7 +44,7 @@ void metrics_print_rows(struct text *text, struct metrics_shards shards, const s
 
 /* These print the metric families that no row describes. */
 void metrics_print_head(struct text *text, const char *name, enum metrics_type type, const char *help);
-void metrics_print_sample(struct text *text, const char *name, uint64_t value);
+void metrics_print_one(struct text *text, const char *name, enum metrics_type type, const char *help, uint64_t value);
 void metrics_print_labelled(struct text *text, const char *name, const char *label, const char *value, uint64_t number);
 void metrics_print_label_value(struct text *text, const char *value); /* with its quotes */
 void metrics_print_billionths(struct text *text, uint64_t value);

@@ -91,36 +91,30 @@ static void print_savings(const struct savings *savings, struct text *text)
 	}
 }
 
-static void print_one(struct text *text, const char *name, enum metrics_type type, const char *help, uint64_t value)
-{
-	metrics_print_head(text, name, type, help);
-	metrics_print_sample(text, name, value);
-}
-
 static void print_store(const struct gateway *gateway, struct text *text)
 {
 	struct store_counts counts = store_counts(gateway->services.store);
 
-	print_one(text, "tollgate_store_receipts_total", METRICS_COUNTER, "Receipts committed.", counts.receipts);
-	print_one(text, "tollgate_store_receipts_expired_total", METRICS_COUNTER,
+	metrics_print_one(text, "tollgate_store_receipts_total", METRICS_COUNTER, "Receipts committed.", counts.receipts);
+	metrics_print_one(text, "tollgate_store_receipts_expired_total", METRICS_COUNTER,
 		"Receipts blanked since the start, their retention over.", counts.expired);
-	print_one(text, "tollgate_retention_clock_ahead_seconds", METRICS_GAUGE,
+	metrics_print_one(text, "tollgate_retention_clock_ahead_seconds", METRICS_GAUGE,
 		"How far the clock is ahead of the time by which things are erased.",
 		tenancy_clock_ahead_s(gateway->services.tenancy));
-	print_one(text, "tollgate_store_groups_total", METRICS_COUNTER, "Groups committed.", counts.groups);
-	print_one(text, "tollgate_store_failed_commits_total", METRICS_COUNTER, "Commits that failed.",
+	metrics_print_one(text, "tollgate_store_groups_total", METRICS_COUNTER, "Groups committed.", counts.groups);
+	metrics_print_one(text, "tollgate_store_failed_commits_total", METRICS_COUNTER, "Commits that failed.",
 		counts.failed_commits);
-	print_one(text, "tollgate_store_damaged", METRICS_GAUGE, "1 once this process has met damage in data_dir.",
+	metrics_print_one(text, "tollgate_store_damaged", METRICS_GAUGE, "1 once this process has met damage in data_dir.",
 		counts.damaged);
-	print_one(text, "tollgate_store_journal_bytes", METRICS_GAUGE,
+	metrics_print_one(text, "tollgate_store_journal_bytes", METRICS_GAUGE,
 		"Receipts appended and not yet committed, in bytes.", counts.journal_used_bytes);
-	print_one(text, "tollgate_sealed_rows", METRICS_GAUGE, "Rows of kept content.", counts.sealed_rows);
-	print_one(text, "tollgate_sealed_bytes", METRICS_GAUGE, "Their size, as quotas count it.", counts.sealed_bytes);
-	print_one(text, "tollgate_sealed_expired_total", METRICS_COUNTER,
+	metrics_print_one(text, "tollgate_sealed_rows", METRICS_GAUGE, "Rows of kept content.", counts.sealed_rows);
+	metrics_print_one(text, "tollgate_sealed_bytes", METRICS_GAUGE, "Their size, as quotas count it.", counts.sealed_bytes);
+	metrics_print_one(text, "tollgate_sealed_expired_total", METRICS_COUNTER,
 		"Sealed rows whose time was over, since the start.", counts.sealed_expired);
-	print_one(text, "tollgate_sealed_evicted_total", METRICS_COUNTER, "Rows that a quota pushed out.",
+	metrics_print_one(text, "tollgate_sealed_evicted_total", METRICS_COUNTER, "Rows that a quota pushed out.",
 		counts.sealed_evicted);
-	print_one(text, "tollgate_store_writable", METRICS_GAUGE, "1 when receipts can be stored.",
+	metrics_print_one(text, "tollgate_store_writable", METRICS_GAUGE, "1 when receipts can be stored.",
 		store_writable(gateway->services.store));
 	print_savings(&counts.savings, text);
 }
@@ -139,35 +133,29 @@ static void print_expiry(const struct gateway *gateway, struct text *text)
 
 	if (not_after_s == INT64_MAX)
 		return;
-	text_literal(text,
-		"# HELP tollgate_tls_certificate_days_left Until the first of the listeners' certificates ends.\n"
-		"# TYPE tollgate_tls_certificate_days_left gauge\n"
-		"tollgate_tls_certificate_days_left ");
-	if (not_after_s < now_s)
-		text_char(text, '-');
-	text_u64(text, (uint64_t)llabs(not_after_s - now_s) / DAY_S);
-	text_char(text, '\n');
+	metrics_print_head(text, "tollgate_tls_certificate_days_left", METRICS_GAUGE,
+		"Until the first of the listeners' certificates ends.");
+	text_format(text, "tollgate_tls_certificate_days_left %s%lld\n", not_after_s < now_s ? "-" : "",
+		llabs(not_after_s - now_s) / DAY_S);
 }
 
 static void print_tls(const struct gateway *gateway, struct text *text)
 {
-	text_literal(text, "# HELP tollgate_tls_handshakes_total TLS handshakes that ended well.\n"
-			   "# TYPE tollgate_tls_handshakes_total counter\n");
+	metrics_print_head(text, "tollgate_tls_handshakes_total", METRICS_COUNTER, "TLS handshakes that ended well.");
 	for (unsigned side = 0; side < TLS_SIDE_COUNT; side++) {
 		add_sample(text, "tollgate_tls_handshakes_total", side_names[side], "kind", "full",
 			gateway_sum(gateway, offsetof(struct gateway_metrics, tls_full) + side * sizeof(metric)));
 		add_sample(text, "tollgate_tls_handshakes_total", side_names[side], "kind", "resumed",
 			gateway_sum(gateway, offsetof(struct gateway_metrics, tls_resumed) + side * sizeof(metric)));
 	}
-	text_literal(text, "# HELP tollgate_tls_failures_total TLS connections that failed, by cause.\n"
-			   "# TYPE tollgate_tls_failures_total counter\n");
+	metrics_print_head(text, "tollgate_tls_failures_total", METRICS_COUNTER, "TLS connections that failed, by cause.");
 	for (unsigned side = 0; side < TLS_SIDE_COUNT; side++)
 		for (unsigned cause = 1; cause < TLS_CAUSE_COUNT; cause++)
 			add_sample(text, "tollgate_tls_failures_total", side_names[side], "cause",
 				tls_cause_name(cause),
 				gateway_sum(gateway, offsetof(struct gateway_metrics, tls_failed) +
 							     (side * TLS_CAUSE_COUNT + cause) * sizeof(metric)));
-	print_one(text, "tollgate_tls_handshakes_delayed_total", METRICS_COUNTER,
+	metrics_print_one(text, "tollgate_tls_handshakes_delayed_total", METRICS_COUNTER,
 		"Steps of TLS handshakes that waited for their turn.",
 		gateway_sum(gateway, offsetof(struct gateway_metrics, tls_delayed)));
 	print_expiry(gateway, text);
@@ -205,7 +193,7 @@ static void print_metrics(const struct request *request, struct text *text)
 	if (CONFIG(TLS))
 		print_tls(gateway, text);
 	if (gateway->log)
-		print_one(text, "tollgate_log_records_dropped_total", METRICS_COUNTER,
+		metrics_print_one(text, "tollgate_log_records_dropped_total", METRICS_COUNTER,
 			"Log records lost: too many at once, or not writable.", log_dropped(gateway->log));
 }
 

@@ -36,6 +36,7 @@ int node_configure_outputs(struct gateway *gateway, const struct settings *setti
 		courier_change_send(change);
 		exporter_configure(gateway->exporter, target);
 		sinks_configure(sinks);
+		model_series_announce(gateway->services.telemetry->series, settings);
 		return 0;
 	}
 	if (!change)

@@ -72,7 +72,7 @@ struct telemetry_settings {
 	struct named_value *otlp_headers, *resource_attributes;
 	unsigned otlp_header_count, resource_attribute_count;
 	uint64_t otlp_interval_ns;
-	bool exports_traces;
+	bool exports_traces, content;
 	uint32_t trace_ppm;
 	unsigned sink_count;
 	struct sink_settings *sinks;

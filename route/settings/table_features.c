@@ -54,6 +54,8 @@ static const struct schema_field telemetry_fields[] = {
 		.meaning = "The time between two exports of metrics. 0: only traces are exported."},
 	ROW_DECIMAL("trace_percent", struct settings, telemetry.trace_ppm, 4, 1000000, "100",
 		"The share of requests without a `traceparent` whose spans are exported."),
+	ROW_BOOL("content", struct settings, telemetry.content, "false",
+		"Whether spans have the prompts and responses that their workspace stores."),
 	ROW_TEXT_UP_TO("service_name", struct settings, telemetry.service_name, 128, "tollgate",
 		"The `service.name` of exported traces and metrics. Unset: `OTEL_SERVICE_NAME`, if set."),
 	{.name = "resource_attributes",

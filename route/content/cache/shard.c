@@ -44,12 +44,9 @@ void cache_metrics_print(struct metrics_shards shards, struct text *text)
 			storage.in_use.bytes)},
 		{ROW("store_failures_total", METRICS_COUNTER, "Reads and writes of the cache that failed or were late.",
 			storage.failures)},
+		{ROW("savings_usd_total", METRICS_COUNTER_NS,
+			"What cached and shared answers cost when they were bought.", savings_nusd)},
 	};
 
 	metrics_print_rows(text, shards, rows, sizeof(rows) / sizeof(rows[0]));
-	metrics_print_head(text, "tollgate_cache_savings_usd_total", METRICS_COUNTER,
-		"What cached and shared answers cost when they were bought.");
-	text_literal(text, "tollgate_cache_savings_usd_total ");
-	text_usd(text, (int64_t)metrics_sum(shards, offsetof(struct cache_shard, savings_nusd)));
-	text_char(text, '\n');
 }

@@ -111,8 +111,14 @@ static enum stored_progress take_background(
 	struct conversation *conversation, json_ref member, struct api_error *refusal)
 {
 	const struct stored_scope *scope = &conversation->stored.scope;
+	json_ref options = json_member(scope->json, 0, SLICE("background_options"));
+	struct slice window = chat_member_text(scope->json, options, SLICE("completion_window"));
 	struct json_edits edits;
 
+	if (window.data && !slice_equal(window, SLICE("soonest")))
+		return refuse_background(refusal,
+			SLICE("The gateway runs a background response itself, at once and at the standard price, so "
+			      "'background_options.completion_window' can only be 'soonest'. A batch is discounted."));
 	if (conversation->api != API_RESPONSES || !conversation->may_detach)
 		return refuse_background(
 			refusal, SLICE("Only POST /v1/responses runs in the background. Leave it out."));
@@ -127,6 +133,8 @@ static enum stored_progress take_background(
 		return stored_refuse(refusal, api_error_no_memory());
 	json_edits_init(&edits);
 	json_remove(&edits, scope->json, 0, member);
+	if (options != JSON_NONE)
+		json_remove(&edits, scope->json, 0, options);
 	set_member(scope->json, 0, SLICE("stream"), SLICE("\"stream\":true"), &edits);
 	return rewrite(conversation, &edits, refusal);
 }

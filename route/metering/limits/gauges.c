@@ -84,7 +84,6 @@ void limit_gauges_print(const struct limit_table *table, uint32_t moment, struct
 		print_owners(&printing, &table->subjects, LIMIT_WORKSPACE, BUDGET_WORKSPACE);
 		print_owners(&printing, &table->subjects, LIMIT_TEAM, BUDGET_TEAM);
 	}
-	metrics_print_head(text, "tollgate_budget_series_truncated", METRICS_GAUGE,
-		"1 when there are too many workspaces and teams for all budgets to have a series.");
-	metrics_print_sample(text, "tollgate_budget_series_truncated", printing.truncated);
+	metrics_print_one(text, "tollgate_budget_series_truncated", METRICS_GAUGE,
+		"1 when there are too many workspaces and teams for all budgets to have a series.", printing.truncated);
 }

@@ -1,7 +1,9 @@
 #include "route/outputs/telemetry/model_series.h"
 
 #include "core/clock.h"
-#include "route/providers/dialects/apis.h"
+#include "route/providers/dialects/dialect.h"
+#include "route/providers/kinds/provider_kind.h"
+#include "route/settings/settings.h"
 
 #include <stdlib.h>
 #define XXH_INLINE_ALL
@@ -100,6 +102,25 @@ static unsigned find_slot(struct model_series *series, const struct series_key *
 	}
 }
 
+/* Half of the table is left to the series that calls begin. A model without capabilities is taken to be for chats. */
+static void announce(
+	struct model_series *series, const struct model_settings *model, const struct provider_settings *at)
+{
+	for (enum api api = 0; api < API_COUNT && atomic_load(&series->count) < MODEL_SERIES_MAX / 2; api++)
+		if (api_traits[api].operation && !api_traits[api].counts &&
+			(model->capabilities.count ? dialect_model_lists(model, api_traits[api].capability)
+						   : api == API_CHAT_COMPLETIONS))
+			find_slot(series, &(struct series_key){model->id, at->name, provider_telemetry_name(at), api});
+}
+
+void model_series_announce(struct model_series *series, const struct settings *settings)
+{
+	for (const struct model_settings *model = settings->models; model < settings->models + settings->model_count;
+		model++)
+		for (unsigned i = 0; i < model->deployment_count && !model->from_wildcard; i++)
+			announce(series, model, &settings->providers[model->deployments[i].provider]);
+}
+
 struct series_figures *model_series_find(struct model_series *series, unsigned shard, const struct series_key *key)
 {
 	unsigned slot = find_slot(series, key);
@@ -125,23 +146,11 @@ void series_count_usage(struct series_figures *figures, const struct usage *usag
 	metric_add(&figures->cost_nusd, (uint64_t)cost_nusd);
 }
 
-static void add_histogram(struct series_histogram *sum, const struct series_histogram *one)
-{
-	metric_add(&sum->sum, metric_get(&one->sum));
-	for (unsigned i = 0; i < SERIES_BUCKETS; i++)
-		metric_add(&sum->buckets[i], metric_get(&one->buckets[i]));
-}
-
+/* The figures are nothing but counters. */
 static void add_figures(struct series_figures *sum, const struct series_figures *one)
 {
-	for (unsigned i = 0; i < SERIES_OUTCOMES; i++)
-		add_histogram(&sum->duration_ns[i], &one->duration_ns[i]);
-	add_histogram(&sum->first_token_ns, &one->first_token_ns);
-	add_histogram(&sum->prompt_tokens, &one->prompt_tokens);
-	add_histogram(&sum->completion_tokens, &one->completion_tokens);
-	metric_add(&sum->cached_tokens, metric_get(&one->cached_tokens));
-	metric_add(&sum->reasoning_tokens, metric_get(&one->reasoning_tokens));
-	metric_add(&sum->cost_nusd, metric_get(&one->cost_nusd));
+	for (size_t at = 0; at < sizeof(*sum); at += sizeof(metric))
+		metric_add((void *)((char *)sum + at), metric_get((const void *)((const char *)one + at)));
 }
 
 const struct series_name *model_series_next(

@@ -1,7 +1,7 @@
 /*
- * Calls, time, tokens and cost by model, provider and operation. A series begins with its first call and outlives
- * reloads. Once there are MODEL_SERIES_MAX, further ones count together as "other". Shards share the table of names,
- * without a lock, and each has figures of its own. Any thread may read.
+ * Calls, time, tokens and cost by model, provider and operation. A series begins when it is announced, or with its
+ * first call, and outlives reloads. Once there are MODEL_SERIES_MAX, further ones count together as "other". Shards
+ * share the table of names, without a lock, and each has figures of its own. Any thread may read.
  */
 #ifndef ROUTE_OUTPUTS_TELEMETRY_MODEL_SERIES_H
 #define ROUTE_OUTPUTS_TELEMETRY_MODEL_SERIES_H
@@ -34,14 +34,18 @@ struct series_name {
 };
 
 struct series_key {
-	const char *model, *provider, *provider_kind;
+	const char *model, *provider, *provider_kind; /* the kind as telemetry names it */
 	enum api api;
 };
 
 struct model_series;
+struct settings;
 
 struct model_series *model_series_open(unsigned shard_count); /* NULL: out of memory */
 void model_series_close(struct model_series *series);
+
+/* Begins the configured models' series at 0, since Prometheus does not count the value with which a series appears. */
+void model_series_announce(struct model_series *series, const struct settings *settings);
 
 /* Call on the shard with that index. */
 struct series_figures *model_series_find(struct model_series *series, unsigned shard, const struct series_key *key);

@@ -38,8 +38,6 @@ static void print_histogram(
 {
 	uint64_t below = 0, count = series_count(histogram);
 
-	if (!count)
-		return;
 	for (unsigned i = 0; bounds_ns[i] != UINT64_MAX; i++) {
 		below += histogram->buckets[i];
 		begin_sample(p, "_bucket", ",le=\"");

@@ -50,15 +50,8 @@ static void add_text(struct text *out, unsigned field, const char *key, struct s
 
 static void add_operation(struct text *out, unsigned field, const char *operation, const char *provider_kind)
 {
-	static const char *const names[][2] = {{"azure", "azure.ai.openai"}, {"bedrock", "aws.bedrock"},
-		{"gemini", "gcp.gemini"}, {"mistral", "mistral_ai"}, {"vertex", "gcp.vertex_ai"}, {"xai", "x_ai"}};
-	const char *name = provider_kind;
-
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-		if (strcmp(provider_kind, names[i][0]) == 0)
-			name = names[i][1];
 	add_text(out, field, "gen_ai.operation.name", slice_of_string(operation));
-	add_text(out, field, "gen_ai.provider.name", slice_of_string(name));
+	add_text(out, field, "gen_ai.provider.name", slice_of_string(provider_kind));
 }
 
 static bool names_attribute(const struct telemetry_settings *settings, const char *key)
@@ -158,6 +151,7 @@ static const struct number_name {
 	{SPAN_FIRST_CHUNK_NS, "gen_ai.response.time_to_first_chunk", true},
 	{SPAN_OVERHEAD_NS, "tollgate.overhead", true},
 	{SPAN_COST_NUSD, "tollgate.cost.usd", true},
+	{SPAN_ATTEMPT_NUSD, "gen_ai.usage.cost", true},
 };
 
 static void add_span_text(struct text *out, enum span_text which, struct slice value)
@@ -201,8 +195,15 @@ static void add_span_attributes(struct text *out, const struct span *span)
 		if (span->texts[i].size)
 			add_span_text(out, i, span_text(span, i));
 	for (size_t i = 0; i < sizeof(number_names) / sizeof(number_names[0]); i++)
-		if (span->numbers[number_names[i].number])
+		if (span->numbers[number_names[i].number] ||
+			(number_names[i].number == SPAN_ATTEMPT_NUSD && span->priced))
 			add_span_number(out, &number_names[i], span->numbers[number_names[i].number]);
+	if (span->texts[SPAN_RUN].size)
+		add_text(out, SPAN_ATTRIBUTES, "gen_ai.conversation.id", span_text(span, SPAN_RUN));
+	if (span->messages[SPAN_INPUT].size)
+		add_text(out, SPAN_ATTRIBUTES, "gen_ai.input.messages", span->messages[SPAN_INPUT]);
+	if (span->messages[SPAN_OUTPUT].size)
+		add_text(out, SPAN_ATTRIBUTES, "gen_ai.output.messages", span->messages[SPAN_OUTPUT]);
 }
 
 static void add_span_name(struct text *out, const struct span *span)

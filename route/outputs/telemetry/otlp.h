@@ -1,4 +1,4 @@
-/* The bodies of OTLP export requests and responses, with the names of OpenTelemetry's GenAI conventions. Pure. */
+/* The bodies of OTLP export requests and responses, with the names of OpenTelemetry's conventions 1.41. Pure. */
 #ifndef ROUTE_OUTPUTS_TELEMETRY_OTLP_H
 #define ROUTE_OUTPUTS_TELEMETRY_OTLP_H
 

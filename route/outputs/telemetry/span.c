@@ -1,5 +1,7 @@
 #include "route/outputs/telemetry/span.h"
 
+#include "core/share.h"
+
 #include <sys/param.h>
 
 void span_set_text(struct span *span, enum span_text which, struct slice text)
@@ -15,8 +17,7 @@ void span_set_text(struct span *span, enum span_text which, struct slice text)
 
 void span_queue_init(struct span_queue *queue)
 {
-	atomic_init(&queue->written, 0);
-	atomic_init(&queue->dropped, 0);
+	memset(queue, 0, offsetof(struct span_queue, slots));
 	atomic_init(&queue->read, 0);
 }
 
@@ -29,6 +30,26 @@ struct span *span_queue_reserve(struct span_queue *queue)
 		return NULL;
 	}
 	return memset(&queue->slots[written % SPAN_QUEUE_SLOTS], 0, offsetof(struct span, bytes));
+}
+
+/* Messages slow the export, so they stop long before a span could find the queue full. */
+void span_add_messages(struct span_queue *queue, struct span *span, enum span_messages which, struct slice json)
+{
+	uint32_t used_bytes = atomic_load(&queue->message_bytes); /* first, so that it is never below `own_bytes` */
+	uint32_t own_bytes = atomic_load(&queue->owner_bytes[span->owner]);
+
+	if (!json.size)
+		return;
+	if (atomic_load(&queue->written) - atomic_load(&queue->read) > SPAN_QUEUE_SLOTS / 4 ||
+		own_bytes + json.size > share_of(SPAN_QUEUE_MESSAGES_BYTES, used_bytes, own_bytes)) {
+		metric_add(&queue->messages_dropped, 1);
+		return;
+	}
+	span->messages[which] =
+		slice_of(memcpy(queue->messages + queue->next_message_at, json.data, json.size), json.size);
+	queue->next_message_at = (queue->next_message_at + (uint32_t)json.size) % SPAN_QUEUE_MESSAGES_BYTES;
+	atomic_fetch_add(&queue->message_bytes, (uint32_t)json.size);
+	atomic_fetch_add(&queue->owner_bytes[span->owner], (uint32_t)json.size);
 }
 
 void span_queue_push(struct span_queue *queue)
@@ -45,5 +66,10 @@ const struct span *span_queue_peek(const struct span_queue *queue)
 
 void span_queue_pop(struct span_queue *queue)
 {
+	const struct span *span = span_queue_peek(queue);
+	uint32_t bytes = (uint32_t)(span->messages[SPAN_OUTPUT].size + span->messages[SPAN_INPUT].size);
+
+	atomic_fetch_sub(&queue->owner_bytes[span->owner], bytes);
+	atomic_fetch_sub(&queue->message_bytes, bytes);
 	atomic_store_explicit(&queue->read, atomic_load(&queue->read) + 1, memory_order_release);
 }

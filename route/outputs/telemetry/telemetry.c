@@ -70,15 +70,19 @@ static const struct metrics_row rows[] = {
 void telemetry_print(const struct telemetry *telemetry, struct text *prometheus)
 {
 	const void *base = telemetry;
-	uint64_t dropped = metric_get(&telemetry->spans_undelivered);
+	uint64_t dropped = metric_get(&telemetry->spans_undelivered), messages_dropped = 0;
 
 	metrics_print_head(prometheus, "tollgate_build_info", METRICS_GAUGE, "Always 1.");
 	metrics_print_labelled(prometheus, "tollgate_build_info", "version", tollgate_version, 1);
 	metrics_print_rows(
 		prometheus, (struct metrics_shards){.bases = &base, .count = 1}, rows, sizeof(rows) / sizeof(rows[0]));
-	for (unsigned i = 0; i < telemetry->shard_count; i++)
+	for (unsigned i = 0; i < telemetry->shard_count; i++) {
 		dropped += metric_get(&telemetry->spans[i].dropped);
-	metrics_print_head(prometheus, "tollgate_otlp_spans_dropped_total", METRICS_COUNTER, "Spans that were lost.");
-	metrics_print_sample(prometheus, "tollgate_otlp_spans_dropped_total", dropped);
+		messages_dropped += metric_get(&telemetry->spans[i].messages_dropped);
+	}
+	metrics_print_one(
+		prometheus, "tollgate_otlp_spans_dropped_total", METRICS_COUNTER, "Spans that were lost.", dropped);
+	metrics_print_one(prometheus, "tollgate_otlp_messages_dropped_total", METRICS_COUNTER,
+		"Prompts and responses that found no room beside their spans.", messages_dropped);
 	model_series_print(telemetry->series, prometheus);
 }

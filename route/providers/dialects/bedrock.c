@@ -163,6 +163,8 @@ const struct dialect dialect_mantle_responses = {
 	.lacks = CHAT_WEB_SEARCH,
 };
 
+const struct dialect dialect_mantle_chats = {.name = "openai", DIALECT_SPEAKS_OPENAI, .errors = dialect_errors_openai,
+	.paths = {[API_CHAT_COMPLETIONS] = "/v1/chat/completions"}, .authorize = authorize_mantle};
 const struct dialect dialect_mantle_claude = {
 	MESSAGES_AT("/anthropic/v1"), .authorize = authorize_mantle, .lacks = CHAT_WEB_SEARCH};
 const struct dialect dialect_mantle_claude_count = {COUNTS_AT("/anthropic/v1"), .authorize = authorize_mantle};

@@ -4,7 +4,7 @@
 
 #include "route/providers/dialects/dialect.h"
 
-extern const struct dialect dialect_mantle_responses, dialect_mantle_claude, dialect_mantle_claude_count,
-	dialect_aws_claude, dialect_aws_claude_count;
+extern const struct dialect dialect_mantle_responses, dialect_mantle_chats, dialect_mantle_claude,
+	dialect_mantle_claude_count, dialect_aws_claude, dialect_aws_claude_count;
 
 #endif

@@ -118,7 +118,7 @@ static void write_azure_list_prefix(const struct provider_settings *provider, st
 /* The members of all kinds that speak Anthropic's API, and of all at AWS. */
 #define CLAUDE .rules = &fit_anthropic, .sampling_before_version = "2026-10-21", .image_tokens = IMAGE_TOKENS_ANTHROPIC
 #define AT_AWS .default_region = "us-east-1", .credential_fields = CREDENTIAL_AWS
-#define ONE_TOKEN_OF_CLAUDE "\"max_tokens\":1,\"messages\":[{\"role\":\"user\",\"content\":\"Hi\"}]}"
+#define ONE_TOKEN_OF_CHAT "\"max_tokens\":1,\"messages\":[{\"role\":\"user\",\"content\":\"Hi\"}]}"
 
 static const struct provider_kind vertex_claude = {
 	.name = "vertex",
@@ -127,7 +127,7 @@ static const struct provider_kind vertex_claude = {
 	.count_dialect = &dialect_vertex_claude_count,
 	.body_version = vertex_claude_version,
 	.refuses_urls = true,
-	.test_body = "{\"anthropic_version\":\"" VERTEX_CLAUDE_VERSION "\"," ONE_TOKEN_OF_CLAUDE,
+	.test_body = "{\"anthropic_version\":\"" VERTEX_CLAUDE_VERSION "\"," ONE_TOKEN_OF_CHAT,
 };
 
 static const struct provider_kind mantle_claude = {
@@ -136,7 +136,22 @@ static const struct provider_kind mantle_claude = {
 	.dialect = &dialect_mantle_claude,
 	.count_dialect = &dialect_mantle_claude_count,
 	.refuses_urls = true,
-	.test_body = "{\"model\":{model}," ONE_TOKEN_OF_CLAUDE,
+	.test_body = "{\"model\":{model}," ONE_TOKEN_OF_CHAT,
+};
+
+/* At Mantle, OpenAI's closed models, Grok and Gemma 4 are below /openai/v1. All others have chat completions at /v1. */
+static bool mantle_takes_chats(const char *model)
+{
+	return model && (strstr(model, "gpt-oss") ||
+				!(strstr(model, "openai.") || strstr(model, "xai.") || strstr(model, "gemma-4")));
+}
+
+static const struct provider_kind mantle_chats = {
+	.name = "bedrock_mantle",
+	.rules = &fit_compatible,
+	.dialect = &dialect_mantle_chats,
+	.image_tokens = IMAGE_TOKENS_OPENAI,
+	.test_body = "{\"model\":{model}," ONE_TOKEN_OF_CHAT,
 };
 
 /* It counts images as OpenAI does at most, and lists its models. */
@@ -180,6 +195,7 @@ const struct provider_kind provider_kinds[] = {
 	},
 	{
 		.name = "gemini",
+		.telemetry_name = "gcp.gemini",
 		.key_prefixes = "AIza AQ. ya29.",
 		.rules = &fit_gemini,
 		.image_may_be_recording = true,
@@ -192,6 +208,7 @@ const struct provider_kind provider_kinds[] = {
 	},
 	{
 		.name = "mistral",
+		.telemetry_name = "mistral_ai",
 		.rules = &fit_mistral,
 		.url = "https://api.mistral.ai/v1",
 		.dialect = &dialect_mistral,
@@ -230,6 +247,7 @@ const struct provider_kind provider_kinds[] = {
 	},
 	{
 		.name = "bedrock",
+		.telemetry_name = "aws.bedrock",
 		.key_prefixes = "ABSK bedrock-api-key-",
 		.rules = &fit_bedrock,
 		.url = "https://bedrock-runtime.{region}",
@@ -243,11 +261,14 @@ const struct provider_kind provider_kinds[] = {
 	},
 	{
 		.name = "bedrock_mantle",
+		.telemetry_name = "aws.bedrock",
 		.key_prefixes = "ABSK bedrock-api-key-",
 		.rules = &fit_openai,
 		.url = "https://bedrock-mantle.{region}.api.aws",
 		AT_AWS,
 		.for_claude = &mantle_claude,
+		.for_chats = &mantle_chats,
+		.takes_chats = mantle_takes_chats,
 		.dialect = &dialect_mantle_responses,
 		.responses_dialect = &dialect_mantle_responses,
 		.image_tokens = IMAGE_TOKENS_OPENAI,
@@ -257,17 +278,19 @@ const struct provider_kind provider_kinds[] = {
 	/* It has batches, but their bodies are streamed, and a signature needs the whole body first. */
 	{
 		.name = "anthropic_aws",
+		.telemetry_name = "anthropic",
 		CLAUDE,
 		.url = "https://aws-external-anthropic.{region}.api.aws/v1",
 		.version_path = "/v1",
 		AT_AWS,
 		.dialect = &dialect_aws_claude,
 		.count_dialect = &dialect_aws_claude_count,
-		.test_body = "{\"model\":{model}," ONE_TOKEN_OF_CLAUDE,
+		.test_body = "{\"model\":{model}," ONE_TOKEN_OF_CHAT,
 		.catalog_name = "anthropic",
 	},
 	{
 		.name = "azure",
+		.telemetry_name = "azure.ai.openai",
 		.rules = &fit_openai,
 		.dialect = &dialect_azure,
 		.responses_dialect = &dialect_azure_responses,
@@ -284,6 +307,7 @@ const struct provider_kind provider_kinds[] = {
 	},
 	{
 		.name = "vertex",
+		.telemetry_name = "gcp.vertex_ai",
 		.key_prefixes = "AIza AQ. ya29.",
 		.rules = &fit_gemini,
 		.url = "https://aiplatform.googleapis.com",
@@ -307,7 +331,7 @@ const struct provider_kind provider_kinds[] = {
 	{"deepseek", "https://api.deepseek.com/v1", COMPATIBLE, .shows_reasoning = true, .dialect = &dialect_openai,
 		.catalog_hosts = "api.deepseek.com", .genai_prices = {12, .id = "deepseek"}, OFFERS(0)},
 	{"xai", "https://api.x.ai/v1", COMPATIBLE, .key_prefixes = "xai-", .dialect = &dialect_openai,
-		.catalog_hosts = "api.x.ai", .genai_prices = {17, .id = "x-ai"},
+		.catalog_hosts = "api.x.ai", .genai_prices = {17, .id = "x-ai"}, .telemetry_name = "x_ai",
 		OFFERS(HAS(IMAGES) | HAS(IMAGE_EDITS))},
 	{"perplexity", "https://api.perplexity.ai", COMPATIBLE, .key_prefixes = "pplx-", .dialect = &perplexity,
 		.catalog_hosts = "api.perplexity.ai", .genai_prices = {16, .id = "perplexity"},

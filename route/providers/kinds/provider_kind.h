@@ -51,12 +51,15 @@ struct provider_kind {
 	void (*write_url)(const struct provider_settings *provider, struct text *url);
 	void (*extend_path)(const struct provider_settings *provider, struct text *path);
 	uint32_t credential_fields; /* enum credential_field */
+	const char *telemetry_name; /* its `gen_ai.provider.name` in OpenTelemetry's conventions; NULL: `name` */
 	const char *key_prefixes;   /* with which its keys and tokens begin, apart by spaces; NULL: none is known */
 	bool credentials_optional;  /* It may be a server of one's own. */
 	bool yields_names;          /* It leaves plain model names to such a server: see model_index.c. */
 
 	/* The row that says how Anthropic's models are called, where they have an API of their own; NULL: this one. */
 	const struct provider_kind *for_claude;
+	const struct provider_kind *for_chats; /* Beside that: the same for the models that takes_chats() names. */
+	bool (*takes_chats)(const char *model);
 	const struct dialect *dialect;             /* with its paths and refused fields */
 	const struct dialect *responses_dialect;   /* NULL: the Responses API is bridged to chats */
 	const struct dialect *count_dialect;       /* NULL: token counts are estimated */
@@ -101,7 +104,16 @@ static inline const struct provider_kind *provider_kind_of(
 {
 	const struct provider_kind *kind = provider->kind;
 
-	return kind->for_claude && deployment->traits.vendor == VENDOR_ANTHROPIC ? kind->for_claude : kind;
+	if (!kind->for_claude)
+		return kind;
+	if (deployment->traits.vendor == VENDOR_ANTHROPIC)
+		return kind->for_claude;
+	return kind->for_chats && kind->takes_chats(deployment->upstream_model) ? kind->for_chats : kind;
+}
+
+static inline const char *provider_telemetry_name(const struct provider_settings *provider)
+{
+	return provider->kind->telemetry_name ? provider->kind->telemetry_name : provider->kind->name;
 }
 
 /* The fastest that a model writes at the provider. Few write a fifth of the usual bound. */

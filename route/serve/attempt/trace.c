@@ -2,6 +2,7 @@
 #include "route/serve/attempt/trace.h"
 
 #include "route/providers/dialects/aws_region.h"
+#include "route/serve/request/held.h"
 
 struct traced_attempt {
 	const struct attempt *attempt;
@@ -9,6 +10,7 @@ struct traced_attempt {
 	struct trace_context context;
 	char traceparent[TRACEPARENT_BYTES];
 	struct slice response_model, response_id; /* in the request's arena */
+	int64_t cost_nusd;
 };
 
 void trace_add_attempt(const struct attempt *attempt)
@@ -66,6 +68,14 @@ void trace_note_response(const struct attempt *attempt, struct slice model, stru
 	keep_first(&attempt->request->arena, &traced->response_id, id);
 }
 
+void trace_note_cost(const struct attempt *attempt, int64_t nusd)
+{
+	struct traced_attempt *traced = find_traced(attempt);
+
+	if (traced)
+		traced->cost_nusd += nusd;
+}
+
 void trace_set_headers(const struct attempt *attempt, struct upstream_request *upstream)
 {
 	const struct traced_attempt *traced = find_traced(attempt);
@@ -116,11 +126,12 @@ static void describe(const struct attempt *attempt, struct span *span)
 
 	span->start_wall_ns = request->received_wall_ns + (attempt->whole.begun_ns - request->received_ns);
 	span->end_wall_ns = span->start_wall_ns + (attempt->whole.ended_ns - attempt->whole.begun_ns);
-	span->provider_kind = candidate->provider->kind->name;
+	span->provider_kind = provider_telemetry_name(candidate->provider);
 	span->api = attempt->payload->api;
 	span->stream = attempt->payload->stream;
 	describe_outcome(attempt, span);
 	span->numbers[SPAN_MAX_TOKENS] = max_tokens(attempt);
+	span->priced = candidate->model->price.known && !attempt->payload->own_credential.data;
 	span->numbers[SPAN_PORT] = candidate->provider->port;
 	aws_region_add_host(candidate->provider, candidate->credential, &host);
 	span_set_text(span, SPAN_HOST, text_slice(&host));
@@ -128,8 +139,9 @@ static void describe(const struct attempt *attempt, struct span *span)
 	span_set_text(span, SPAN_REQUEST_MODEL, slice_of_string(candidate->deployment->upstream_model));
 }
 
-void trace_push_attempts(const struct request *request)
+void trace_push_attempts(const struct attempt *last, struct slice run)
 {
+	const struct request *request = last->request;
 	const struct trace *trace = request->trace;
 	struct span_queue *queue = request_spans(request);
 
@@ -145,6 +157,12 @@ void trace_push_attempts(const struct request *request)
 		describe(traced->attempt, span);
 		span_set_text(span, SPAN_MODEL, traced->response_model);
 		span_set_text(span, SPAN_RESPONSE_ID, traced->response_id);
+		span_set_text(span, SPAN_RUN, run);
+		span->numbers[SPAN_ATTEMPT_NUSD] = (uint64_t)traced->cost_nusd;
+		span->owner = workspace_held_owner(request->worker->services, request->key->workspace).id % SPAN_OWNERS;
+		span_add_messages(
+			queue, span, SPAN_OUTPUT, traced->attempt == last ? trace->messages[SPAN_OUTPUT] : SLICE_NONE);
+		span_add_messages(queue, span, SPAN_INPUT, trace->messages[SPAN_INPUT]);
 		span_queue_push(queue);
 	}
 }

@@ -16,6 +16,8 @@ void trace_set_headers(const struct attempt *attempt, struct upstream_request *u
 /* Records the provider's model name and response id; either may be empty. The request must have a trace. */
 void trace_note_response(const struct attempt *attempt, struct slice model, struct slice id);
 
-void trace_push_attempts(const struct request *request); /* the request has a trace */
+/* The request must have a trace for these. `last` is the attempt whose response the client got. */
+void trace_note_cost(const struct attempt *attempt, int64_t nusd);
+void trace_push_attempts(const struct attempt *last, struct slice run);
 
 #endif

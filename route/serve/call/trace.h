@@ -2,6 +2,7 @@
 #ifndef ROUTE_SERVE_CALL_TRACE_H
 #define ROUTE_SERVE_CALL_TRACE_H
 
+#include "route/content/stored/content.h"
 #include "route/outputs/telemetry/telemetry.h"
 #include "route/serve/request/request.h"
 
@@ -9,6 +10,9 @@ struct trace {
 	struct trace_context context; /* of the call's span */
 	uint64_t parent_id;           /* the client's span; 0: the trace begins here */
 	struct traced_attempt *attempts;
+	bool prints_content; /* `stored` is yet to become `messages`: model/conversations/traced_content.c */
+	struct content stored;
+	struct slice messages[SPAN_MESSAGES];
 };
 
 static inline bool request_is_traced(const struct request *request)

@@ -250,8 +250,7 @@ void mcp_registry_print_metrics(struct mcp_registry *registry, struct text *text
 				metrics_print_labelled(
 					text, rows[i].name, "server", shared->name, rows[i].value(shared));
 	}
-	metrics_print_head(
-		text, "tollgate_mcp_streams", METRICS_GAUGE, "Open streams of notifications to MCP clients.");
-	metrics_print_sample(text, "tollgate_mcp_streams", registry->stream_count);
+	metrics_print_one(text, "tollgate_mcp_streams", METRICS_GAUGE, "Open streams of notifications to MCP clients.",
+		registry->stream_count);
 	pthread_mutex_unlock(&registry->lock);
 }

@@ -1,5 +1,6 @@
 /* The step that prepares a model's response, and what a model call adds to the shared final steps. */
 #include "route/serve/model/conversations/background.h"
+#include "route/serve/model/conversations/keep.h"
 #include "route/serve/model/cache/cache.h"
 #include "route/serve/model/guardrails/guard.h"
 #include "route/serve/model/billing/billing.h"
@@ -117,6 +118,8 @@ enum call_step step_model_answer(struct call *base)
 	struct model_call *call = model_call_of(base);
 
 	client_stream_stop_timers(call);
+	if (call->request->trace && call->request->trace->prints_content)
+		return trace_content(call, step_model_answer);
 	if (call->background)
 		return background_end(call);
 	if (call->body.usage_wait)

@@ -9,8 +9,8 @@ static void count_by_model(const struct model_call *call, struct model_series *s
 {
 	const struct request *request = call->request;
 	const struct candidate *candidate = call->attempts.latest->candidate;
-	const struct series_key key = {
-		candidate->model->id, candidate->provider->name, candidate->provider->kind->name, call->payload.api};
+	const struct series_key key = {candidate->model->id, candidate->provider->name,
+		provider_telemetry_name(candidate->provider), call->payload.api};
 	struct series_figures *figures = model_series_find(series, request->worker->shard->index, &key);
 	enum series_outcome outcome = request->status < 400 ? SERIES_OK : SERIES_ERROR;
 
@@ -85,8 +85,10 @@ void call_count_and_log(struct model_call *call)
 	call->base.receipt.stream = call->payload.stream;
 	call->base.receipt.requested_model = call->model_name;
 	call_done(&call->base, fields, count);
-	if (request->trace)
-		trace_push_attempts(request);
+	if (!request->trace || !call->attempts.latest)
+		return;
+	trace_note_cost(call->attempts.latest, call->base.charge.cost.total_nusd - call->bill.earlier.cost.total_nusd);
+	trace_push_attempts(call->attempts.latest, call->base.receipt.run);
 }
 
 /* ---- over all shards ---- */

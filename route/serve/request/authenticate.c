@@ -269,6 +269,11 @@ static struct slice explain_unknown(struct request *request, struct slice secret
 		replaced->count && secret_hash(secret, sha256) ? trie_get(replaced, secret_hash_slice(sha256)) : NULL;
 	struct text message;
 
+	if (!key && key_presented_apart(&request->http->head).data)
+		return arena_format(&request->arena, unknown,
+			"The key was read from '%s', which wins over other headers. %s",
+			request_header(request, SLICE("x-gateway-key")).size ? "X-Gateway-Key" : "x-litellm-api-key",
+			unknown.data);
 	if (!key)
 		return unknown;
 	message = arena_text(&request->arena, unknown.size);

@@ -62,7 +62,6 @@ void held_metrics_print(const struct services *services, const struct snapshot *
 		if (held_bytes_get(services->held, workspace_held_owner(services, workspace->id).id, &bytes))
 			metrics_print_labelled(text, "tollgate_held_bytes", "workspace", workspace->id, bytes);
 	}
-	metrics_print_head(
-		text, "tollgate_held_limit_bytes", METRICS_GAUGE, "Memory that may be held for all callers together.");
-	metrics_print_sample(text, "tollgate_held_limit_bytes", atomic_load(&services->held->max_bytes));
+	metrics_print_one(text, "tollgate_held_limit_bytes", METRICS_GAUGE,
+		"Memory that may be held for all callers together.", atomic_load(&services->held->max_bytes));
 }

@@ -87,7 +87,12 @@ void routes_print(struct text *page)
 	for (const struct provider_kind *kind = provider_kinds; kind->name; kind++) {
 		if (kind->for_claude)
 			print_row(page, kind->for_claude, ", Claude");
-		print_row(page, kind, kind->for_claude ? ", other models" : "");
+		if (kind->for_chats) {
+			print_row(page, kind, ", OpenAI's closed models, Grok and Gemma 4");
+			print_row(page, kind->for_chats, ", other models");
+		} else {
+			print_row(page, kind, kind->for_claude ? ", other models" : "");
+		}
 	}
 	text_char(page, '\n');
 }

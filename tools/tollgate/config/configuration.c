@@ -76,8 +76,18 @@ static struct adapt_place place_of(const struct reading *reading, unsigned line,
 static void on_error(void *context, unsigned line, unsigned column, const char *message)
 {
 	const struct reading *reading = context;
+	char path[PATH_MAX], longer[LINE_BYTES];
 	struct text_place place = shifts_undo(reading->configuration->draft_shifts, (struct text_place){line, column});
 
+	if ((strstr(message, " " MASTER_KEY_VARIABLE " is not set") ||
+		    strstr(message, " " APP_KEY_VARIABLE " is not set")) &&
+		!reading->generated && key_file_path(reading->configuration->path, path)) {
+		snprintf(longer, sizeof(longer),
+			"%.256s. Nor is it in %.1024s. Copy that file too, which `tollgate init` "
+			"writes beside its configuration, or let `tollgate init -o FILE` write one file",
+			message, path);
+		message = longer;
+	}
 	report(reading, place_of(reading, place.line, place.column), true, message);
 }
 

@@ -8,7 +8,8 @@
 enum { MASTER_KEY_BYTES_MIN = 16, ATTEMPTS_MAX = 20 };
 
 static const struct mapping settings[] = {
-	{"num_retries", PLUS_ONE, "routing.retries.max_attempts", "fallbacks count as attempts"},
+	{"num_retries", PLUS_ONE, "routing.retries.max_attempts",
+		"fallbacks count as attempts, and a timeout is not repeated"},
 	{"allowed_fails", PLUS_ONE, "routing.breaker.consecutive_failures", "failures count in a row, not in a minute"},
 	{"cooldown_time", SECONDS_TO_MS, "routing.breaker.open_ms", "it doubles while failures go on, up to 300 s"},
 	{"cache cache_responses", AS_BOOLEAN, .to = "cache.cache_enabled"},

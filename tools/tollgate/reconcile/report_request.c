@@ -38,6 +38,12 @@ static bool ask(
 	return rc == 0 || report_fail(client, account, kind, "%.*s", (int)strcspn(why, ";"), why);
 }
 
+/* The statuses that the providers' SDKs repeat. */
+static bool may_pass(unsigned status)
+{
+	return status == 408 || status == 409 || status == 429 || status >= 500;
+}
+
 /* Only the message of a 400 is shown, since it names the parameter. Others may quote a part of the key. */
 static bool fail_with_status(
 	struct client *client, const struct reconcile_account *account, enum report_kind kind, bool parsed)
@@ -50,8 +56,9 @@ static bool fail_with_status(
 		return report_fail(client, account, kind,
 			"status %u (expected an admin key that may read usage in %s; an API key for models does not do)",
 			status, account->form->key_variable);
-	if (status == 429)
-		return report_fail(client, account, kind, "status 429, %d times in a row (try again later)", TRIES_MAX);
+	if (may_pass(status))
+		return report_fail(
+			client, account, kind, "status %u, %d times in a row (try again later)", status, TRIES_MAX);
 	if (status / 100 == 3)
 		return report_fail(
 			client, account, kind, "status %u (expected 200; redirects are not followed)", status);
@@ -74,10 +81,10 @@ bool report_request(
 
 		if (!ask(client, account, kind, target))
 			return false;
-		if (answer->status != 429 || tries == TRIES_MAX)
+		if (!may_pass(answer->status) || tries == TRIES_MAX)
 			break;
 		wait_s = answer->retry_after_s ? answer->retry_after_s : 1u << tries;
-		fprintf(stderr, "tollgate: the provider answered 429; waiting %u s\n", wait_s);
+		fprintf(stderr, "tollgate: the provider answered %u; waiting %u s\n", answer->status, wait_s);
 		sleep(wait_s);
 	}
 	parsed = json_parse(client->parser, slice_of(answer->body, answer->body_bytes), &error) == 0;

@@ -2,6 +2,7 @@
 
 #include "route/serve/model/state/cache.h"
 #include "route/serve/model/billing/billing.h"
+#include "route/serve/attempt/trace.h"
 #include "route/serve/model/billing/savings.h"
 #include "route/serve/model/billing/unaccounted.h"
 #include "route/metering/money/hourly.h"
@@ -45,6 +46,8 @@ void unfinished_charge_earlier(struct model_call *call, struct attempt *attempt)
 {
 	unfinished_charge(call, attempt);
 	bill_note_charge(call, INPUT_EARLIER_CHARGE, attempt);
+	if (call->request->trace)
+		trace_note_cost(attempt, call->base.charge.cost.total_nusd - call->bill.earlier.cost.total_nusd);
 	if (attempt->state != ATTEMPT_FAILED) /* it lost a hedge */
 		call->base.receipt.routing_cost_nusd +=
 			savings_unmarked_nusd(&call->base.charge) - savings_unmarked_nusd(&call->bill.earlier);

@@ -289,6 +289,10 @@ void keep_content(struct model_call *call)
 		content.provider_message = call->base.error.provider_message;
 	if (call_has_guardrails(&call->base))
 		guard_mask_content(call, &content);
+	if (call->request->trace) {
+		call->request->trace->prints_content = call->request->settings->telemetry.content;
+		call->request->trace->stored = content;
+	}
 	scope = request_stored_scope(call->request);
 	content_keep(&call->shard->content, &scope, request_id(call->request), &content);
 }

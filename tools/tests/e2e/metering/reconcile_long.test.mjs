@@ -24,13 +24,13 @@ models: [{ id: smart, provider: openai, upstream_model: gpt-4o, ${PRICE} }]
 `;
 
 // The command's clock runs 100 times as fast. The provider refuses once for each of `waits`, which are values of Retry-After.
-async function throttled(world, waits) {
+async function throttled(world, waits, status = 429) {
   const clock = ownClock();
   clock.set("0 x100");
   world.provider.spoil = (page, response) => {
     if (!waits.length) return page;
     const wait = waits.shift();
-    response.writeHead(429, wait ? { "retry-after": wait } : {}).end("{}");
+    response.writeHead(status, wait ? { "retry-after": wait } : {}).end("{}");
   };
   const beganMs = performance.now(), result = await reconcile(world, range("openai", "2031-01-01"), clock.env);
   world.provider.spoil = null;
@@ -66,7 +66,7 @@ const tests = {
       ["openai", status(403, ADMIN_KEYS.OPENAI_ADMIN_KEY), /status 403.*OPENAI_ADMIN_KEY/, 1],
       ["openai", status(400, "Unknown parameter"), /status 400.*Unknown parameter/, 1],
       ["openai", status(400, `Bad ${ADMIN_KEYS.OPENAI_ADMIN_KEY}`), /status 400/, 1],
-      ["openai", status(500, ""), /status 500/, 1],
+      ["openai", status(404, ""), /status 404/, 1],
       ["openai", () => "<html>", /not JSON/, 1],
       ["openai", () => [], /data is missing/, 1],
       ["openai", ({ data }) => ({ data }), /has_more is missing/, 1],
@@ -146,6 +146,7 @@ const tests = {
     const waits = Array(7).fill("1"), refused = await throttled(world, waits);
     assert.deepEqual([refused.code, refused.stdout, waits.length], [1, "", 1]);
     assert.match(refused.stderr, /status 429, 6 times in a row/);
+    for (const status of [500, 529]) assert.equal((await throttled(world, [null], status)).code, 0, `a ${status} is repeated too`);
   },
 
   async "it goes through HTTPS_PROXY, and --insecure does not apply to the provider"(world) {

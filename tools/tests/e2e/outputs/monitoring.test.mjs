@@ -15,6 +15,7 @@ const ofModel = (family, model, more = "") => `tollgate_model_${family}{model="$
 const metrics = watchedSuite("monitoring, metrics", {
   async "calls count by model over reloads, and a name that a client invents makes no series"(world) {
     await world.start(world.settings());
+    for (const family of ["cost_usd_total", "duration_seconds_count"]) assert.equal(await world.metric(ofModel(family, "ok")), 0, "before its first call");
     await world.call("ok");
     await world.reload(world.settings());
     await world.reload("shards: many");

@@ -54,7 +54,8 @@ export const suites = [watchedSuite("otlp", {
       "gen_ai.provider.name": "openai_compatible", "server.address": "127.0.0.1", "gen_ai.request.stream": true };
     assertHas(failed, { ...attempt, name: "chat down", status: { code: "STATUS_CODE_ERROR" }, "error.type": "status", "http.response.status_code": 500 });
     assertHas(served, { ...attempt, name: "chat ok", "gen_ai.usage.input_tokens": 10, "gen_ai.usage.output_tokens": 5, "gen_ai.response.finish_reasons": ["stop"],
-      "gen_ai.response.model": "m", "gen_ai.response.id": "c", "gen_ai.request.max_tokens": 77 });
+      "gen_ai.response.model": "m", "gen_ai.response.id": "c", "gen_ai.usage.cost": 0.00002, "gen_ai.conversation.id": "job-1", "gen_ai.input.messages": undefined,
+      "gen_ai.request.max_tokens": 77 });
     const times = [server.startTimeUnixNano, ...[failed, served].flatMap((span) => [span.startTimeUnixNano, span.endTimeUnixNano]), server.endTimeUnixNano];
     assert.deepEqual(times, times.toSorted());
     assert.deepEqual(world.seen.map((sent) => [sent.traceparent, sent.tracestate]), [failed, served].map((span) => [`00-${TRACE}-${hex(span.spanId)}-01`, "a=b"]));

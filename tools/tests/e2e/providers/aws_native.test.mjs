@@ -34,6 +34,16 @@ const tests = {
     assert.equal((await call("platform/claude-opus-5-5")).owner, world.owner, "rejected keys are renewed");
   }),
 
+  "Mantle is asked at the path of each model's family"(world) {
+    const models = ["openai.gpt-oss-120b", "mistral.ministral-3-8b-instruct", "xai.grok-4.3", "google.gemma-4-31b"].map((id) => ({ id, provider: "mantle" }));
+    return withGateway(world, { ...world, more: { models } }, async (gateway) => {
+      for (const { id } of models) {
+        assert.equal((await gateway.call(id)).owner, world.owner, id);
+        assert.ok((await (await post(gateway, "/v1/responses", { model: id, input: "Hi" })).text()).includes(world.owner), id);
+      }
+    });
+  },
+
   "streams cost the same, passed or translated, and keep their betas and context_management": (world) =>
     withGateway(world, { ...world, more: { models: world.models } }, async (gateway) => {
       const stream = async (target, body, headers) => {

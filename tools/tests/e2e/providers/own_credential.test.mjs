@@ -106,6 +106,10 @@ const tests = {
   },
 
   async "either header carries the gateway's key, and none of the gateway's secrets is an own credential"(world) {
+    for (const name of ["X-Gateway-Key", "x-litellm-api-key"]) {
+      const headers = { authorization: `Bearer ${KEY}`, [name]: "of-another-gateway" };
+      assert.match(await (await fetch(`${world.base}/v1/models`, { headers })).text(), new RegExp(`read from '${name}'`));
+    }
     for (const name of ["x-gateway-key", "x-litellm-api-key"])
       for (const value of [KEY, `Bearer ${KEY}`]) {
         const response = await post(world, CHAT, chat("personal"), { key: OWN, headers: { [name]: value } });

@@ -236,6 +236,16 @@ function provideNatively(cloud, request) {
     output: [{ type: "message", id: "msg_1", role: "assistant", status: "completed", content: [{ type: "output_text", text: caller.owner, annotations: [] }] }] };
 }
 
+// Mantle has each model below one of two paths, and blames the model at the other.
+function provideAtMantle(cloud, request) {
+  const { target, json } = request, isBelowOpenai = /^(openai\.gpt-\d|xai\.|google\.gemma-4)/.test(json.model);
+  demand(isBelowOpenai === target.startsWith("/openai/"), 400, { error: { message: `The model '${json.model}' does not support the '${target}' API` } });
+  if (isBelowOpenai) return provideNatively(cloud, request);
+  const { owner } = checkSignature(cloud, request, "bedrock-mantle");
+  demand(owner && json.messages, 400, { error: { message: "A signature and messages are required." } });
+  return chatAnswer(owner);
+}
+
 // Each kind has its own place for a key, and all take a token as a bearer. The answer's text names whom the token was issued to.
 function provide(cloud, request) {
   const { target, headers } = request;
@@ -269,7 +279,8 @@ async function readRequest(incoming) {
 async function answer(cloud, request) {
   const route = `${request.method} ${request.target}`;
   if (/^\/(llm|model)\//.test(request.target)) return provide(cloud, request);
-  if (/^(\/anthropic)?\/v1\/messages(\/count_tokens)?$|^\/openai\/v1\/responses$/.test(request.target)) return provideNatively(cloud, request);
+  if (/^(\/anthropic)?\/v1\/messages(\/count_tokens)?$/.test(request.target)) return provideNatively(cloud, request);
+  if (["/openai/v1/responses", "/v1/chat/completions"].includes(request.target)) return provideAtMantle(cloud, request);
   if (DISCOVERY[route]) return DISCOVERY[route](cloud);
   cloud.asked.push(request);
   await cloud.gate;

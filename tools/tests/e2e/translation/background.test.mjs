@@ -37,6 +37,14 @@ const tests = {
     });
   },
 
+  async "a discounted completion window is refused with its reason, and the usual one is served"(world) {
+    await assert.rejects(begin(world, "brief", { background_options: { completion_window: "2h" } }), /400 .*completion_window' can only be 'soonest'/);
+    await checkEach(idsOf(USUAL_MODELS), async (model) => {
+      assert.equal((await ended(world, (await begin(world, model, { background_options: { completion_window: "soonest" } })).id)).status, "completed");
+      assert.doesNotMatch(await world.mock.last(), /background/);
+    });
+  },
+
   async "it is billed once, though nobody asks for it and the request is repeated"(world) {
     const ask = async () => (await post(world, "/v1/responses", { model: "brief", input: "large ".repeat(60_000), background: true }, { headers: { "idempotency-key": "once" } })).json();
     const { id } = await ask();
