@@ -312,10 +312,15 @@ static void add_tokens(const struct points *p)
 	add_histogram(p, &p->sum.completion_tokens, "gen_ai.token.type", "output");
 }
 
+/* A point has its start time, so a series without calls needs none. */
 static void add_cost(const struct points *p)
 {
-	size_t point = begin_point(p, NUMBER_ATTRIBUTES);
+	static const struct series_figures unused;
+	size_t point;
 
+	if (memcmp(&p->sum, &unused, sizeof(unused)) == 0)
+		return;
+	point = begin_point(p, NUMBER_ATTRIBUTES);
 	pb_double(p->out, NUMBER_DOUBLE, (double)p->sum.cost_nusd / p->instrument->per_unit);
 	pb_end(p->out, point);
 }
