@@ -177,7 +177,7 @@ const tests = {
       assert.deepEqual([code, said.test(stdout), /tollgate.yaml:\d|two words|short/.test(stdout)], [1, true, false], stdout);
     }
     user.write("copy.yaml", user.read("tollgate.yaml"));
-    assert.match((await user.tollgate("check", "-c", "copy.yaml")).stdout, /TOLLGATE_MASTER_KEY is not set.* copy.secrets.env.*init -o/);
+    assert.match((await user.tollgate("check -c copy.yaml")).stdout, /TOLLGATE_MASTER_KEY is not set.* copy.secrets.env.*init -o/);
   },
 
   async "the keys' file lies beside any configuration, and yields to the environment"(user) {
