@@ -42,6 +42,13 @@ struct genai_source {
 #define PREFIX_OF_ANYONE "sk-"       /* of OpenAI's older keys, and of many other companies' */
 #define PREFIX_OF_CHATGPT "chatgpt:" /* stands for a subscription's token, which has none of its own */
 
+/* The rows that say how some models are called, where those have an API of their own. NULL: the kind's row does. */
+struct kind_variants {
+	const struct provider_kind *for_claude;
+	const struct provider_kind *for_chats; /* only beside `for_claude`: for the models that takes_chats() names */
+	bool (*takes_chats)(const char *model);
+};
+
 struct provider_kind {
 	const char *name; /* first, as SCHEMA_ROW requires */
 	const char *url;  /* the default base_url; NULL: none. "{region}": one of AWS; at the end, with its domain */
@@ -56,10 +63,7 @@ struct provider_kind {
 	bool credentials_optional;  /* It may be a server of one's own. */
 	bool yields_names;          /* It leaves plain model names to such a server: see model_index.c. */
 
-	/* The row that says how Anthropic's models are called, where they have an API of their own; NULL: this one. */
-	const struct provider_kind *for_claude;
-	const struct provider_kind *for_chats; /* Beside that: the same for the models that takes_chats() names. */
-	bool (*takes_chats)(const char *model);
+	struct kind_variants variants;
 	const struct dialect *dialect;             /* with its paths and refused fields */
 	const struct dialect *responses_dialect;   /* NULL: the Responses API is bridged to chats */
 	const struct dialect *count_dialect;       /* NULL: token counts are estimated */
@@ -104,11 +108,13 @@ static inline const struct provider_kind *provider_kind_of(
 {
 	const struct provider_kind *kind = provider->kind;
 
-	if (!kind->for_claude)
+	if (!kind->variants.for_claude)
 		return kind;
 	if (deployment->traits.vendor == VENDOR_ANTHROPIC)
-		return kind->for_claude;
-	return kind->for_chats && kind->takes_chats(deployment->upstream_model) ? kind->for_chats : kind;
+		return kind->variants.for_claude;
+	return kind->variants.for_chats && kind->variants.takes_chats(deployment->upstream_model)
+		       ? kind->variants.for_chats
+		       : kind;
 }
 
 static inline const char *provider_telemetry_name(const struct provider_settings *provider)

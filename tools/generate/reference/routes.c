@@ -85,13 +85,13 @@ void routes_print(struct text *page)
 {
 	text_literal(page, "\n| Kind | Untranslated chats | Counts tokens for | Other routes |\n|---|---|---|---|\n");
 	for (const struct provider_kind *kind = provider_kinds; kind->name; kind++) {
-		if (kind->for_claude)
-			print_row(page, kind->for_claude, ", Claude");
-		if (kind->for_chats) {
+		if (kind->variants.for_claude)
+			print_row(page, kind->variants.for_claude, ", Claude");
+		if (kind->variants.for_chats) {
 			print_row(page, kind, ", OpenAI's closed models, Grok and Gemma 4");
-			print_row(page, kind->for_chats, ", other models");
+			print_row(page, kind->variants.for_chats, ", other models");
 		} else {
-			print_row(page, kind, kind->for_claude ? ", other models" : "");
+			print_row(page, kind, kind->variants.for_claude ? ", other models" : "");
 		}
 	}
 	text_char(page, '\n');
