@@ -5,7 +5,7 @@
 #include "fuzz/input.h"
 #include "proto/pii/stream.h"
 #include "route/content/guardrails/events.h"
-#include "route/content/guardrails/hook_texts.h"
+#include "route/content/guardrails/hook_check.h"
 #include "route/content/guardrails/personal.h"
 
 enum { INPUT_BYTES_MAX = 4096 };
@@ -91,7 +91,8 @@ static void fuzz_events(struct guard *guard, struct slice text, struct cuts cuts
 	struct pii_editor screen;
 	struct event_filter filter = {.editor = &screen.editor};
 	struct text screened = {0};
-	struct hook_texts texts;
+	const struct hook_settings hook = {.when = HOOK_RESPONSE};
+	struct hook_check check = {.facts = SLICE("{")};
 
 	personal_screen_init(&screen, guard);
 	for (size_t size; text.size; text = slice_after(text, size)) {
@@ -99,11 +100,15 @@ static void fuzz_events(struct guard *guard, struct slice text, struct cuts cuts
 		guard_add(guard, &screened, event_filter_add(&filter, slice_of(text.data, size)));
 	}
 	guard->refusal.status = 0;
-	hook_texts_init(&texts, guard, HOOK_RESPONSE);
-	event_filter_add(&(struct event_filter){.editor = &texts.editor}, text_slice(&screened));
+	hook_texts_init(&check.texts, guard, &hook);
+	event_filter_add(&(struct event_filter){.editor = &check.texts.editor}, text_slice(&screened));
+	hook_check_begin(&check);
 	assert(!guard_refuses(guard));
-	if (hook_texts_judge(&texts, of_reply, reply) == HOOK_REPLACES)
-		event_filter_add(&(struct event_filter){.editor = &texts.editor}, text_slice(&screened));
+	guard_add(guard, &check.questions->reply, reply);
+	check.questions->is_answered = true;
+	hook_check_read(&check, of_reply);
+	if (check.changes)
+		event_filter_add(&(struct event_filter){.editor = &check.texts.editor}, text_slice(&screened));
 	json_parser_close(of_reply);
 }
 

@@ -237,6 +237,11 @@ static void write_facts(struct encoder *e, const struct slice *facts)
 	write_cut(e, *facts, RECEIPT_FACTS_BYTES_MAX);
 }
 
+static void write_checks(struct encoder *e, const struct slice *checks)
+{
+	write_cut(e, *checks, HOOK_REPORTS_BYTES_MAX);
+}
+
 static void write_agent(struct encoder *e, const struct slice *agent)
 {
 	write_cut(e, *agent, RECEIPT_AGENT_BYTES_MAX);
@@ -251,6 +256,7 @@ static void write_address(struct encoder *e, const struct slice *address)
 #define read_long_text read_text
 #define read_message read_text
 #define read_facts read_text
+#define read_checks read_text
 #define read_agent read_text
 #define read_address read_text
 
@@ -510,6 +516,7 @@ enum {
 	BYTES_message = 2 + MESSAGE_BYTES_MAX,
 	BYTES_error = 1 + BYTES_OF(RECEIPT_ERROR_FIELDS),
 	BYTES_facts = 2 + RECEIPT_FACTS_BYTES_MAX,
+	BYTES_checks = 2 + HOOK_REPORTS_BYTES_MAX,
 	BYTES_candidates = 1 + RECEIPT_CANDIDATES_MAX * BYTES_OF(RECEIPT_CANDIDATE_FIELDS),
 	BYTES_attempts = 1 + RECEIPT_ATTEMPTS_MAX * BYTES_OF(RECEIPT_ATTEMPT_FIELDS),
 	BYTES_tags = 1 + RECEIPT_TAGS_MAX * BYTES_OF(RECEIPT_TAG_FIELDS),

@@ -13,6 +13,7 @@
 #include "core/ulid.h"
 #include "store/api.h"
 #include "store/cost_items.h"
+#include "store/hook_report.h"
 
 /* The version of the records that are written. Stores of schema 9 hold versions 1 to 3. */
 enum { RECEIPT_VERSION = 12 };
@@ -58,7 +59,7 @@ enum receipt_miss {
 	MISS_COUNT
 };
 
-enum { RECEIPT_CANDIDATES_MAX = 16, RECEIPT_ATTEMPTS_MAX = 8, RECEIPT_TAGS_MAX = 16, RECEIPT_BYTES_MAX = 21504 };
+enum { RECEIPT_CANDIDATES_MAX = 16, RECEIPT_ATTEMPTS_MAX = 8, RECEIPT_TAGS_MAX = 16, RECEIPT_BYTES_MAX = 22784 };
 enum { RECEIPT_FACTS_BYTES_MAX = 2048, RECEIPT_ADDRESS_BYTES_MAX = 16, RECEIPT_AGENT_BYTES_MAX = 32 };
 
 struct receipt_candidate {
@@ -144,6 +145,7 @@ struct receipt {
 	/* the parts of savings.h */
 	int64_t cache_savings_nusd, cache_cost_nusd, routing_savings_nusd, routing_cost_nusd, prompt_cache_savings_nusd;
 	struct slice redactions; /* "email=2,phone=1" */
+	struct slice checks;     /* a hook_report_pack() for each hook that had its turn */
 	bool hosted;             /* paid from the workspace's balance */
 	bool client_gone;        /* the client left before the end */
 	struct slice
@@ -296,7 +298,17 @@ struct receipt {
 		"The client's address; null under `/v1`, and with `retention.client_addresses: false`.") \
 	FIELD(12, agent, r->agent, 96, "client.agent", text, \
 		"`User-Agent` up to its first `/` or space, such as `claude-cli`, cut to 32 bytes.") \
-	FIELD(12, text, r->personal_key_id, 18, "personal_key_id", text_or_absent, "The personal key that was used.")
+	FIELD(12, text, r->personal_key_id, 18, "personal_key_id", text_or_absent, "The personal key that was used.") \
+	STORED(12, checks, r->checks) \
+	SHOWN(r, 81, "guardrails.checks", checks, "The hooks that had their turn, in order.")
+
+#define RECEIPT_CHECK_FIELDS(FIELD, STORED, SHOWN) \
+	SHOWN(slice_of_string(hook_kind_names[r->kind]), 0, "kind", required_text, "The hook's `kind`.") \
+	SHOWN(slice_of_string(hook_verdict_names[r->verdict]), 1, "verdict", required_text, \
+		"`allow`, `deny`, `replace` or `failed`. With `action: flag` it had no effect.") \
+	SHOWN(r->categories, 2, "categories", strings, "The service's names of what it found.") \
+	SHOWN(r->characters, 3, "characters", integer, "How many were sent, without those that were remembered.") \
+	SHOWN(r->latency_ns, 4, "latency_ms", ms, "How long the call waited for the hook.")
 
 #define RECEIPT_LINE_FIELDS(FIELD, STORED, SHOWN) \
 	SHOWN(r->item.kind, 0, "kind", cost_kind, "What was billed. A kind may recur at another rate.") \

@@ -390,6 +390,14 @@ FORMAT(counts, "object of integers", struct slice pairs)
 	text_char(p->json, '}');
 }
 
+FORMAT(strings, "array of strings", struct slice packed_strings)
+{
+	text_char(print_key(p, path), '[');
+	for (struct unpacker u = unpacker_over(packed_strings); unpack_has_more(&u);)
+		json_put_text(p->json, NULL, unpack_string(&u));
+	text_char(p->json, ']');
+}
+
 FORMAT(tags, "object of strings", const struct receipt *r)
 {
 	text_char(print_key(p, path), '{');
@@ -426,6 +434,7 @@ FORMAT(tags, "object of strings", const struct receipt *r)
 DEFINE_OBJECT(candidate, struct receipt_candidate, RECEIPT_CANDIDATE_FIELDS)
 DEFINE_OBJECT(attempt, struct receipt_attempt, RECEIPT_ATTEMPT_FIELDS)
 DEFINE_OBJECT(line, struct cost_line, RECEIPT_LINE_FIELDS)
+DEFINE_OBJECT(check, struct hook_report, RECEIPT_CHECK_FIELDS)
 DEFINE_OBJECT(error_object, struct receipt_error, RECEIPT_ERROR_FIELDS)
 
 void receipt_print_error(const struct receipt_error *error, struct text *json)
@@ -479,6 +488,21 @@ static void print_items(struct printer *p, struct slice path, const struct recei
 	text_char(print_key(p, path), '[');
 	for (unsigned i = 0; i < count; i++)
 		print_line(&lines[i], json_put(p->json, NULL), false);
+	text_char(p->json, ']');
+}
+
+static const struct receipt_format format_checks = {
+	.type = "array or null", .items = check_reference, .item_count = COUNT(check_reference)};
+
+static void print_checks(struct printer *p, struct slice path, const struct receipt *r)
+{
+	struct hook_report report;
+
+	if (!is_known(p, path, !r->predates_items))
+		return;
+	text_char(print_key(p, path), '[');
+	for (struct unpacker u = unpacker_over(r->checks); hook_report_unpack(&u, &report);)
+		print_check(&report, json_put(p->json, NULL), false);
 	text_char(p->json, ']');
 }
 

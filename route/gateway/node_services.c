@@ -292,13 +292,15 @@ int node_open_services(struct node *node, char *why, size_t why_bytes)
 	node->gateway.services.runs = run_table_open();
 	node->gateway.services.prompt_counts = memo_open();
 	node->gateway.services.prompt_turns = memo_open();
+	node->gateway.services.passed_texts = memo_open();
 	node->gateway.services.cache_versions = heap_table(sizeof(struct cache_versions));
 	node->gateway.services.held = heap_table(sizeof(struct held_bytes));
 	node->gateway.services.mcp_lists = heap_table(sizeof(struct held_bytes));
 	if (!node->gateway.limits || !share_accounts(node) || !node->gateway.services.lockout ||
 		!node->gateway.services.runs || !node->gateway.services.prompt_counts ||
 		!node->gateway.services.prompt_turns || !node->gateway.services.cache_versions ||
-		!node->gateway.services.held || !node->gateway.services.mcp_lists) {
+		!node->gateway.services.held || !node->gateway.services.mcp_lists ||
+		!node->gateway.services.passed_texts) {
 		snprintf(why, why_bytes, "out of memory");
 		return -ENOMEM;
 	}
@@ -395,6 +397,7 @@ void node_close(struct node *node)
 	run_table_close(node->gateway.services.runs);
 	memo_close(node->gateway.services.prompt_counts);
 	memo_close(node->gateway.services.prompt_turns);
+	memo_close(node->gateway.services.passed_texts);
 	if (CONFIG(TLS))
 		tls_tickets_free(node->gateway.tickets);
 	spawner_close(&node->spawner);

@@ -488,4 +488,5 @@ void settings_check(struct settings_load *load)
 	settings_check_cluster(load);
 	settings_check_projects(load);
 	settings_check_sinks(load);
+	settings_check_hooks(load);
 }

@@ -4,14 +4,12 @@
 #include "proto/language/language.h"
 #include "proto/pii/pattern_text.h"
 #include "proto/pii/pii.h"
-#include "route/settings/load.h"
+#include "route/settings/hooks.h"
 #include "route/settings/webhook_rule.h"
 
 #include <stdio.h>
 
-static const char *const actions[] = {"redact", "block", "flag", "mask", NULL};  /* enum guard_action */
-static const char *const moments[] = {"request", "response", "tool_call", NULL}; /* enum hook_moment */
-static const char *const failure_modes[] = {"close", "open", NULL};
+static const char *const actions[] = {"redact", "block", "flag", "mask", NULL}; /* enum guard_action */
 
 static const struct schema_field pattern_fields[] = {
 	ROW_REQUIRED("name", struct custom_pattern, name, check_name, EXPECTED_NAME,
@@ -20,53 +18,6 @@ static const struct schema_field pattern_fields[] = {
 		"A regular expression, without backreferences or lookaround."),
 };
 static const struct schema pattern_schema = SCHEMA(pattern_fields);
-
-static const struct schema_field hook_fields[] = {
-	{.name = "url",
-		.type = SCHEMA_STRING,
-		MEMBER(struct hook_settings, url),
-		.required = true,
-		.max = 1024,
-		.check = check_url,
-		.expected = EXPECTED_URL,
-		FROM_VARIABLE(struct hook_settings, url_from_variable),
-		.meaning = "Where the texts are posted."},
-	ROW_ENUM("when", struct hook_settings, when, moments, "request", "What the hook checks."),
-	{.name = "timeout_ms",
-		.type = SCHEMA_INTEGER,
-		MEMBER(struct hook_settings, timeout_ns),
-		.min = 1,
-		.max = 60000,
-		.unit = 1000000,
-		.fallback = "2000",
-		.meaning = "How long a request waits for the hook."},
-	ROW_ENUM("on_failure", struct hook_settings, fails_open, failure_modes, "close",
-		"If the hook gives no valid response, `close` fails the request and `open` lets it continue."),
-	{.name = "headers",
-		.type = SCHEMA_PAIRS,
-		.offset = offsetof(struct hook_settings, headers),
-		.count_offset = offsetof(struct hook_settings, header_count),
-		.secret = true,
-		.file_only = true,
-		.meaning = "Headers of every request to the hook, at most 2,048 bytes. Only in the file."},
-	{.name = "secret",
-		.type = SCHEMA_STRING,
-		MEMBER(struct hook_settings, secret),
-		.min = 16,
-		.max = 256,
-		.secret = true,
-		.file_only = true,
-		.meaning =
-			"The HMAC key for the signature. Unset: the workspace's, as for webhooks. Only in the file."},
-	{.name = "ca",
-		.type = SCHEMA_STRING,
-		MEMBER(struct hook_settings, ca),
-		.min = 1,
-		.max = 4096,
-		.file_only = true,
-		.meaning = "A PEM file of trusted CA certificates. Unset: the system's. Only in the file."},
-};
-static const struct schema hook_schema = SCHEMA(hook_fields);
 
 static bool check_language(struct slice text)
 {
@@ -99,7 +50,7 @@ static bool check_language(struct slice text)
 		.meaning = "The languages that a client may write in. Empty: all."}, \
 	{.name = "hooks", .type = SCHEMA_LIST, MEMBER(struct guardrails, hooks), .max = 8, .restricts = true, \
 		.count_offset = offsetof(struct guardrails, hook_count), .item_size = sizeof(struct hook_settings), \
-		.object = &hook_schema, .meaning = "Your own checks, called over HTTP in this order."}
+		.object = &hook_schema, .meaning = "Guardrail services and your own checks, called in this order."}
 /* clang-format on */
 
 static const struct schema_field gateway_fields[] = {
@@ -201,17 +152,6 @@ static void read_denied(struct schema_walk *walk, const struct config_node *node
 		(struct pattern_source){PATTERN_LIST_DENIED, (const char *const *)denied->list, denied->count});
 }
 
-static void finish_hook(struct schema_walk *walk, const struct config_node *node, struct hook_settings *hook)
-{
-	const struct config_node *ca = config_member(node, "ca"), *headers = config_member(node, "headers");
-
-	hook->guarded = walk->typed; /* JSON comes from the admin API, or from the store */
-	settings_check_headers(
-		&(struct settings_load){.walk = *walk}, hook->headers, hook->header_count, false, headers);
-	if (hook->ca && hook->url && !slice_starts_with(slice_of_string(hook->url), SLICE("https:")))
-		config_complain(walk->errors, ca->line, ca->column, "ca has no effect (expected an https:// url)");
-}
-
 static void prepare_search(struct schema_walk *walk, const struct config_node *node, const char *name)
 {
 	const struct config_node *value = config_member(node, name);
@@ -226,7 +166,7 @@ static void finish(struct schema_walk *walk, struct config_report *of_custom, co
 {
 	level->active = guardrails_are_active(level);
 	for (unsigned i = 0; i < level->hook_count; i++)
-		finish_hook(walk, item_of(config_member(node, "hooks"), i), &level->hooks[i]);
+		hook_finish(walk, item_of(config_member(node, "hooks"), i), &level->hooks[i]);
 	if (level->pii_detection > 0)
 		prepare_search(walk, node, "pii_detection_enabled");
 	if (level->pii_responses > 0)

@@ -58,6 +58,7 @@ void settings_check(struct settings_load *load);
 /* Its parts in other files. */
 void settings_check_addresses(struct settings_load *load);
 void settings_check_cluster(struct settings_load *load);
+void settings_check_hooks(struct settings_load *load);
 void settings_check_projects(struct settings_load *load);
 bool settings_header_is_reserved(const char *name, bool has_credentials);
 bool settings_header_is_valid(struct named_value *header); /* beside no credential; cuts final line ends */

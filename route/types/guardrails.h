@@ -6,6 +6,8 @@
 #define ROUTE_TYPES_GUARDRAILS_H
 
 #include "core/config_values.h"
+#include "route/types/url.h"
+#include "store/hook_report.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -18,11 +20,26 @@ struct custom_pattern {
 	const struct patterns *compiled; /* the whole list, held by its first item; NULL: a pattern is invalid */
 };
 
+/* What only the kinds of services have. Only the file has those. */
+struct hook_service {
+	char *provider, *guardrail_id, *guardrail_version, *template_name, *model, *language;
+	struct strings entities;
+	uint32_t threshold, score_milli;
+	bool prompt_shield, skip_system;
+	/* Derived. */
+	unsigned line, column, provider_index, credential_index;
+	char **types;   /* the entities in lower case */
+	char *identity; /* all the settings that its verdicts depend on */
+};
+
 struct hook_settings {
-	char *url;
+	enum hook_kind kind;
+	char *url;                   /* NULL: the provider's address */
+	struct upstream_url address; /* the parts of `url` */
+	struct hook_service service;
 	enum hook_moment when;
 	uint64_t timeout_ns;
-	bool fails_open;
+	bool fails_open, only_flags;
 	bool guarded; /* The hook was set through the admin API, so private_networks.allow applies. */
 	bool url_from_variable;
 	unsigned header_count;

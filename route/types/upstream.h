@@ -3,16 +3,9 @@
 #define ROUTE_TYPES_UPSTREAM_H
 
 #include "route/types/provider.h"
+#include "route/types/url.h"
 
 enum { PROJECT_SERVERS_MAX = 64, PROJECT_ROUTES_MAX = 256, ROUTE_UPSTREAMS_MAX = 16, FORWARD_HEADERS_MAX = 16 };
-
-struct upstream_url {
-	const char *text; /* It may hold a secret, so messages name the host. */
-	char *host;       /* without the brackets of an IPv6 address */
-	char *path; /* A server's begins with "/" and may have a query. A route's has no final "/", so may be empty. */
-	uint16_t port;
-	bool tls;
-};
 
 /* What a server and a route have in common: where they are, and how they are reached. */
 struct upstream_settings {

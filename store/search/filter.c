@@ -46,11 +46,16 @@ static const size_t member_offsets[DIMENSION_TAG] = {
 
 static void add_guardrail(const struct receipt *receipt, struct text *text)
 {
+	struct hook_report report;
+
 	if (slice_equal(receipt->error.code, SLICE("guardrail_blocked"))) {
 		text_literal(text, "blocked:");
 		text_add(text, receipt->error.rule.size ? receipt->error.rule : receipt->error.kind);
 		return;
 	}
+	for (struct unpacker u = unpacker_over(receipt->checks); !text->size && hook_report_unpack(&u, &report);)
+		if (report.only_flags && report.verdict == HOOK_DENIES)
+			text_literal(text, "flagged");
 	for (struct slice rest = receipt->redactions; rest.size;) {
 		struct slice count = slice_cut(&rest, ',');
 

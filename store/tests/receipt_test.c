@@ -414,7 +414,7 @@ static void prints_the_documented_json(void **state)
 		"\"reasoning\":0,\"estimated\":false}},"
 		"\"cost\":{\"provider_cost_usd\":0.00023,\"platform_fee_usd\":0.00002,\"total_usd\":0.00025,"
 		"\"savings_vs_default_usd\":0.00089,\"free_allowance_used_tokens\":0},"
-		"\"cache\":{\"status\":\"miss\",\"similarity\":null},\"guardrails\":{\"redactions\":{}},"
+		"\"cache\":{\"status\":\"miss\",\"similarity\":null},\"guardrails\":{\"redactions\":{},\"checks\":[]},"
 		"\"fallback\":{\"used\":true,\"attempts\":[{\"provider\":\"q\",\"model\":\"m\",\"credential\":null,"
 		"\"status\":529,"
 		"\"error\":\"overloaded\",\"latency_ms\":12}]}}";

@@ -97,7 +97,7 @@ static const struct {
 		"\"completion\":89,\"total\":239,\"cached\":64,\"reasoning\":7,\"estimated\":false}},"
 		"\"cost\":{\"provider_cost_usd\":0.00023,\"platform_fee_usd\":0.00002,\"total_usd\":0.00025,"
 		"\"savings_vs_default_usd\":-0.00089,\"free_allowance_used_tokens\":11},"
-		"\"cache\":{\"status\":\"cache_status\",\"similarity\":null},\"guardrails\":{\"redactions\":{}},"
+		"\"cache\":{\"status\":\"cache_status\",\"similarity\":null},\"guardrails\":{\"redactions\":{},\"checks\":null},"
 		"\"fallback\":{\"used\":true,\"attempts\":[{\"provider\":\"p\",\"model\":\"a\",\"credential\":null,"
 		"\"status\":529,\"error\":\"overloaded\",\"latency_ms\":12}]}}",
 	},
@@ -121,7 +121,7 @@ static const struct {
 		"\"completion\":89,\"total\":239,\"cached\":64,\"reasoning\":7,\"estimated\":false}},"
 		"\"cost\":{\"provider_cost_usd\":0.00023,\"platform_fee_usd\":0.00002,\"total_usd\":0.00025,"
 		"\"savings_vs_default_usd\":-0.00089,\"free_allowance_used_tokens\":11},"
-		"\"cache\":{\"status\":\"cache_status\",\"similarity\":null},\"guardrails\":{\"redactions\":{}},"
+		"\"cache\":{\"status\":\"cache_status\",\"similarity\":null},\"guardrails\":{\"redactions\":{},\"checks\":null},"
 		"\"fallback\":{\"used\":true,\"attempts\":[{\"provider\":\"p\",\"model\":\"a\",\"credential\":null,"
 		"\"status\":529,\"error\":\"overloaded\",\"latency_ms\":12}]}}",
 	},
@@ -143,7 +143,7 @@ static const struct {
 		"\"tokens\":{\"prompt\":150,\"completion\":89,\"total\":239,\"cached\":64,\"reasoning\":7,"
 		"\"estimated\":false}},\"cost\":{\"provider_cost_usd\":0.00023,\"platform_fee_usd\":0.00002,"
 		"\"total_usd\":0.00025,\"savings_vs_default_usd\":-0.00089,\"free_allowance_used_tokens\":11},"
-		"\"cache\":{\"status\":\"cache_status\",\"similarity\":null},\"guardrails\":{\"redactions\":{}},"
+		"\"cache\":{\"status\":\"cache_status\",\"similarity\":null},\"guardrails\":{\"redactions\":{},\"checks\":null},"
 		"\"fallback\":{\"used\":true,\"attempts\":[{\"provider\":\"p\",\"model\":\"a\",\"credential\":null,"
 		"\"status\":529,\"error\":\"overloaded\",\"latency_ms\":12}]}}",
 	},

@@ -1,10 +1,14 @@
-/* POST /admin/guardrails/test: what the guardrails in force do to a text. It is neither stored nor sent anywhere. */
+/*
+ * POST /admin/guardrails/test: what the guardrails in force do to a text. It is neither stored nor sent anywhere.
+ * GET /admin/guardrails/checks: what each kind of hook has done on this node.
+ */
 #include "route/admin/api/admin.h"
 
 #include "core/json_write.h"
 #include "core/rand.h"
 #include "proto/llm/chat/chat.h"
 #include "route/content/guardrails/personal.h"
+#include "route/serve/call/shard.h"
 #include "route/serve/request/offload.h"
 
 enum { TEXT_BYTES_MAX = 8192 };
@@ -143,7 +147,34 @@ static void admin_guardrails_test(struct request *request)
 		start_check(request, key, text);
 }
 
+static void print_checks(const struct request *request, struct text *json)
+{
+	const struct services *services = request->worker->services;
+
+	text_literal(json, "{\"object\":\"list\",\"data\":[");
+	for (unsigned kind = 0; kind < HOOK_KINDS; kind++) {
+		uint64_t asked = CALL_SHARDS_SUM(services, metrics.hooks[kind].asked);
+
+		json_put_object(json, NULL);
+		json_put_string(json, "kind", hook_kind_names[kind]);
+		for (unsigned verdict = 0; verdict < HOOK_VERDICTS; verdict++)
+			json_put_u64(json, hook_verdict_names[verdict],
+				CALL_SHARDS_SUM(services, metrics.hooks[kind].verdicts[verdict]));
+		json_put_u64(json, "characters", CALL_SHARDS_SUM(services, metrics.hooks[kind].characters));
+		if (json_put_known(json, "mean_latency_ms", asked))
+			text_milli(json, CALL_SHARDS_SUM(services, metrics.hooks[kind].latency_ns) / asked / 1000);
+		text_char(json, '}');
+	}
+	text_literal(json, "]}\n");
+}
+
+static void admin_guardrails_checks(struct request *request)
+{
+	request_answer_printed(request, MEDIA_JSON, print_checks);
+}
+
 const struct route admin_guardrails_routes[] = {
+	{ADMIN_ROUTE(HTTP_GET, "/admin/guardrails/checks", ACTION_VIEW_TENANTS, admin_guardrails_checks)},
 	{ADMIN_ROUTE(HTTP_POST, "/admin/guardrails/test", ACTION_VIEW_TENANTS, admin_guardrails_test),
 		.bounds = BOUNDS_TENANTS},
 	{0},

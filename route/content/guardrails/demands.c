@@ -98,13 +98,17 @@ static void add_search(struct writer *writer, const struct guard_policy *policy)
 			add(writer, DEMAND_PII_PATTERN, policy->custom[set][i].pattern, 0);
 }
 
-static void add_level(struct writer *writer, const struct guardrails *level)
+static void add_level(struct writer *writer, const struct guard_policy *policy, const struct guardrails *level)
 {
 	for (unsigned i = 0; i < level->deny_patterns.count; i++)
 		add(writer, DEMAND_DENIED, level->deny_patterns.list[i], 0);
-	for (unsigned i = 0; i < level->hook_count; i++)
-		if (level->hooks[i].when == HOOK_REQUEST)
-			add(writer, DEMAND_HOOK, level->hooks[i].url, level->hooks[i].fails_open);
+	for (unsigned i = 0; i < level->hook_count; i++) {
+		const struct hook_settings *hook = &level->hooks[i];
+
+		if (hook->when == HOOK_REQUEST && !hook->only_flags && guard_hook_is_on(policy, hook))
+			add(writer, DEMAND_HOOK, hook->kind == HOOK_TOLLGATE ? hook->url : hook->service.identity,
+				hook->fails_open);
+	}
 	if (level->max_input_bytes)
 		add(writer, DEMAND_SIZE, "", level->max_input_bytes);
 	add_list(writer, DEMAND_TOOLS, &level->allowed_tools);
@@ -118,7 +122,7 @@ struct slice demands_encode(const struct guard_policy *policy, struct arena *are
 	if (policy->searches_requests && policy->action != GUARD_FLAG)
 		add_search(&writer, policy);
 	for (unsigned i = 0; i < policy->level_count; i++)
-		add_level(&writer, policy->levels[i]);
+		add_level(&writer, policy, policy->levels[i]);
 	if (writer.failed)
 		return SLICE_NONE;
 	return writer.bytes.size ? text_slice(&writer.bytes) : SLICE("");

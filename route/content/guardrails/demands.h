@@ -19,7 +19,7 @@ bool demands_cover(struct slice passed, struct slice wanted);
 /* Such a policy cannot be kept where responses reach the client unread. demands_encode() leaves this out. */
 static inline bool demands_include_responses(const struct guard_policy *policy)
 {
-	return policy->searches_answers || (policy->hook_moments & (1 << HOOK_RESPONSE | 1 << HOOK_TOOL_CALL));
+	return policy->searches_answers || (policy->binding_moments & (1 << HOOK_RESPONSE | 1 << HOOK_TOOL_CALL));
 }
 
 #endif

@@ -70,8 +70,10 @@ static void add_level(struct guard_policy *policy, const struct guardrails *leve
 	policy->limits_tools |= level->allowed_tools.count > 0;
 	policy->limits_languages |= level->languages.count > 0;
 	policy->denies |= level->deny_patterns.count > 0;
-	for (unsigned i = 0; i < level->hook_count; i++)
+	for (unsigned i = 0; i < level->hook_count; i++) {
 		policy->hook_moments |= (uint8_t)(1 << level->hooks[i].when);
+		policy->binding_moments |= (uint8_t)(!level->hooks[i].only_flags << level->hooks[i].when);
+	}
 }
 
 static bool turns_search_on(const struct guardrails *level)
@@ -252,6 +254,11 @@ struct slice guard_counts(struct guard *guard)
 		counts = text_or(&text, counts);
 	}
 	return counts;
+}
+
+bool guard_hook_is_on(const struct guard_policy *policy, const struct hook_settings *hook)
+{
+	return hook->kind != HOOK_PRESIDIO || policy->searches_requests;
 }
 
 const struct patterns *guard_find_unready(const struct guard_policy *policy)

@@ -26,7 +26,8 @@ struct guard_policy {
 	const struct guardrails *levels[PII_CUSTOM_SETS_MAX];
 	uint8_t places[PII_CUSTOM_SETS_MAX]; /* of each of these, among the levels that guard_init() got */
 	bool searches_requests, searches_answers, limits_tools, limits_languages, denies;
-	uint8_t hook_moments; /* 1 << enum hook_moment */
+	uint8_t hook_moments;    /* 1 << enum hook_moment */
+	uint8_t binding_moments; /* the same, without the hooks that only flag */
 	enum guard_action action;
 	struct pii_rules rules;
 	const struct custom_pattern *custom[PII_CUSTOM_SETS_MAX]; /* parallel to rules.custom */
@@ -50,8 +51,10 @@ struct guard { /* Set the first four members and zero the rest. */
 	size_t searched_bytes, searched_bytes_max; /* of the request, in the current walk; a max of 0: no limit */
 	struct placeholders placeholders;
 	struct found_kind *kinds;
-	struct json_copy hidden; /* the request with its values hidden, if personal_hide() made a copy */
-	struct text edited;      /* an editor's result, valid until the next edit */
+	char *const *found_types; /* of the service whose findings are being hidden */
+	struct json_copy hidden;  /* the request with its values hidden, if personal_hide() made a copy */
+	struct text edited;       /* an editor's result, valid until the next edit */
+	bool names_conversation;  /* the request does, and a provider keeps that */
 	bool answer_is_json, answer_calls_tools, answer_altered;
 	struct api_error refusal; /* status 0: none */
 };
@@ -59,6 +62,9 @@ struct guard { /* Set the first four members and zero the rest. */
 /* The levels are the gateway's, the workspace's, the key's and the endpoint's. All but the first may be NULL. They must
  * outlive the guard. */
 void guard_init(struct guard *guard, const struct guardrails *const levels[static PII_CUSTOM_SETS_MAX], uint64_t seed);
+
+/* False: the hook finds personal data, and a workspace has turned detection off. */
+bool guard_hook_is_on(const struct guard_policy *policy, const struct hook_settings *hook);
 
 /* Returns a pattern set that the policy needs and that is not READY, or NULL. */
 const struct patterns *guard_find_unready(const struct guard_policy *policy);

@@ -1,20 +1,14 @@
 #include "route/content/guardrails/hook_texts.h"
 
-#include "proto/llm/chat/chat.h"
-
-/* One for each whole text and each channel, in the order of the walk. */
-struct hook_text {
-	struct hook_text *next;
-	struct hook_text *shown_as; /* itself, the text that it repeats, or NULL */
-	unsigned traits;
-	struct slice tool;
-	struct text text;
-	struct slice replacement; /* NULL data: none */
-};
-
+/* A service sees a tool's result also where that is an object, as all of Gemini's are. */
 static bool concerns(const struct hook_texts *texts, const struct piece *piece)
 {
-	return (piece->traits & TEXT_OF_TOOL) || ((piece->traits & TEXT_PROSE) && texts->when != HOOK_TOOL_CALL);
+	const bool is_result = (piece->roles & ROLE_TOOL_RESULT) && (piece->traits & TEXT_JSON);
+
+	if ((piece->roles & ROLE_SYSTEM) && texts->hook->service.skip_system)
+		return false;
+	return (piece->traits & TEXT_OF_TOOL) || (is_result && texts->hook->kind != HOOK_TOLLGATE) ||
+	       ((piece->traits & TEXT_PROSE) && texts->hook->when != HOOK_TOOL_CALL);
 }
 
 static bool is_shown(const struct hook_text *text, unsigned trait)
@@ -47,8 +41,10 @@ static struct hook_text *append(struct hook_texts *texts, const struct piece *pi
 
 	if (!text)
 		return NULL;
-	*text = (struct hook_text){
-		.shown_as = text, .traits = piece->traits, .tool = of_tool ? texts->tool : SLICE_NONE};
+	*text = (struct hook_text){.shown_as = text,
+		.traits = piece->traits,
+		.roles = piece->roles,
+		.tool = of_tool ? texts->tool : SLICE_NONE};
 	if (piece->state && of_tool && is_announcement(texts->latest))
 		texts->latest->shown_as = NULL;
 	if (piece->state)
@@ -79,13 +75,14 @@ static void note_tool(struct guard_editor *editor, struct slice name)
 	texts->tool = guard_allocated(editor->guard, arena_copy(editor->guard->arena, name));
 }
 
-void hook_texts_init(struct hook_texts *texts, struct guard *guard, enum hook_moment when)
+void hook_texts_init(struct hook_texts *texts, struct guard *guard, const struct hook_settings *hook)
 {
 	*texts = (struct hook_texts){.editor = {.guard = guard,
 					     .edit = gather,
 					     .tool_called = note_tool,
-					     .skips_echo = when != HOOK_REQUEST},
-		.when = when};
+					     .skips_echo = hook->when != HOOK_REQUEST,
+					     .wants_roles = hook->when == HOOK_REQUEST},
+		.hook = hook};
 }
 
 static void print_list(const struct hook_texts *texts, unsigned trait, struct text *json)
@@ -137,22 +134,28 @@ static struct slice replace(struct guard_editor *editor, const struct piece *pie
 	return continues ? SLICE("") : text->shown_as->replacement;
 }
 
-/* Arguments may be copied verbatim into an event, so their line breaks become spaces. */
-static bool take_replacement(struct guard *guard, struct hook_text *text, struct slice with)
+void hook_texts_begin_replacing(struct hook_texts *texts)
 {
+	texts->editor.edit = replace;
+	texts->editor.drops_logprobs = texts->hook->when == HOOK_RESPONSE;
+	texts->next_to_replace = texts->first;
+}
+
+/* Arguments may be copied verbatim into an event, so their line breaks become spaces. */
+bool hook_text_replace(struct guard *guard, struct hook_text *text, struct slice with)
+{
+	const bool is_json = text->traits & TEXT_JSON;
 	struct text copy = {0};
 	struct json_error error;
 
 	if (slice_equal(with, text_slice(&text->text)))
 		return true;
 	guard_add(guard, &copy, with);
-	text->replacement = text_slice(&copy);
-	if (!copy.data || !(text->traits & TEXT_JSON))
-		return copy.data;
-	if (json_parse(guard->tools->json, text->replacement, &error) ||
-		json_type(guard->tools->json, 0) != JSON_OBJECT)
+	if (!copy.data || (is_json && (json_parse(guard->tools->json, text_slice(&copy), &error) ||
+					      json_type(guard->tools->json, 0) != JSON_OBJECT)))
 		return false;
-	for (size_t i = 0; i < copy.size; i++)
+	text->replacement = text_slice(&copy);
+	for (size_t i = 0; is_json && i < copy.size; i++)
 		if (copy.data[i] == '\n' || copy.data[i] == '\r')
 			copy.data[i] = ' ';
 	return true;
@@ -173,43 +176,17 @@ static bool read_list(struct hook_texts *texts, const struct json_parser *json, 
 			continue;
 		if (value == JSON_NONE || json_type(json, value) != JSON_STRING)
 			return false;
-		if (!take_replacement(texts->editor.guard, text, json_string(json, value)))
+		if (!hook_text_replace(texts->editor.guard, text, json_string(json, value)))
 			return false;
 		item = json_next(json, item);
 	}
 	return item == JSON_NONE;
 }
 
-static enum hook_verdict read_replacements(struct hook_texts *texts, const struct json_parser *json)
+bool hook_texts_read(struct hook_texts *texts, const struct json_parser *json)
 {
 	json_ref prose = json_member(json, 0, SLICE("texts")), calls = json_member(json, 0, SLICE("tool_calls"));
 
-	if (prose == JSON_NONE && calls == JSON_NONE)
-		return HOOK_FAILS;
-	if (!read_list(texts, json, prose, TEXT_PROSE) || !read_list(texts, json, calls, TEXT_OF_TOOL))
-		return HOOK_FAILS;
-	texts->editor.edit = replace;
-	texts->editor.drops_logprobs = texts->when == HOOK_RESPONSE;
-	texts->next_to_replace = texts->first;
-	return HOOK_REPLACES;
-}
-
-enum hook_verdict hook_texts_judge(struct hook_texts *texts, struct json_parser *json, struct slice padded_reply)
-{
-	struct slice action, reason;
-	struct json_error error;
-
-	if (!padded_reply.size || json_parse(json, padded_reply, &error))
-		return HOOK_FAILS;
-	action = chat_member_text(json, 0, SLICE("action"));
-	reason = chat_member_text(json, 0, SLICE("reason"));
-	if (slice_equal(action, SLICE("allow")))
-		return HOOK_ALLOWS;
-	if (slice_equal(action, SLICE("replace")))
-		return read_replacements(texts, json);
-	if (!slice_equal(action, SLICE("deny")))
-		return HOOK_FAILS;
-	guard_block(texts->editor.guard, "hook",
-		reason.size ? "A guardrail denied this call: " : "A guardrail denied this call.", reason, "");
-	return HOOK_DENIES;
+	return (prose != JSON_NONE || calls != JSON_NONE) && read_list(texts, json, prose, TEXT_PROSE) &&
+	       read_list(texts, json, calls, TEXT_OF_TOOL);
 }

@@ -7,19 +7,31 @@
 
 #include "route/content/guardrails/walk.h"
 
+/* One for each whole text and each channel, in the order of the walk. */
+struct hook_text {
+	struct hook_text *next;
+	struct hook_text *shown_as; /* itself, the text that it repeats, or NULL */
+	unsigned traits, roles;
+	struct slice tool;
+	struct text text;
+	struct slice replacement; /* NULL data: none */
+	uint8_t *marks;           /* see hook_findings.c */
+};
+
 struct hook_texts {
 	struct guard_editor editor;
-	enum hook_moment when;
+	const struct hook_settings *hook;
 	struct hook_text *first, *latest, *next_to_replace;
 	struct slice tool; /* the name of the latest tool */
 };
 
-enum hook_verdict { HOOK_ALLOWS, HOOK_DENIES /* the guard refuses */, HOOK_REPLACES, HOOK_FAILS };
+void hook_texts_init(struct hook_texts *texts, struct guard *guard, const struct hook_settings *hook);
 
-void hook_texts_init(struct hook_texts *texts, struct guard *guard, enum hook_moment when);
-void hook_texts_print(const struct hook_texts *texts, struct text *json); /* members `texts` and `tool_calls` */
+/* The members `texts` and `tool_calls` for a hook of the operator's, and of its reply. False: these are not valid. */
+void hook_texts_print(const struct hook_texts *texts, struct text *json);
+bool hook_texts_read(struct hook_texts *texts, const struct json_parser *json); /* not the guard's own parser */
 
-/* `json` must not be the guard's own parser. */
-enum hook_verdict hook_texts_judge(struct hook_texts *texts, struct json_parser *json, struct slice padded_reply);
+bool hook_text_replace(struct guard *guard, struct hook_text *text, struct slice with); /* false: it breaks JSON */
+void hook_texts_begin_replacing(struct hook_texts *texts);                              /* before the second walk */
 
 #endif

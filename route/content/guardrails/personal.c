@@ -178,6 +178,8 @@ static struct slice edit_text(struct guard_editor *editor, const struct piece *p
 
 static const char *kind_name(const struct guard *guard, const struct pii_match *match)
 {
+	if (match->kind == PERSONAL_KIND_FOUND)
+		return guard->found_types[match->pattern];
 	if (match->kind == PII_KIND_PLACEHOLDER)
 		return "text";
 	return match->kind == PII_KIND_CUSTOM ? guard->policy.custom[match->set][match->pattern].name
@@ -393,9 +395,9 @@ static bool asks_for_json(const struct json_parser *json)
 }
 
 /* The gateway cannot see such a conversation's earlier turns, so <EMAIL_1> would mean a different value in each. */
-static void block_provider_conversation(struct guard *guard, const struct json_parser *request)
+static void block_provider_conversation(struct guard *guard)
 {
-	if (chat_given(request, json_member(request, 0, SLICE("conversation"))))
+	if (guard->names_conversation && guard_restores(guard))
 		guard_block(guard, "conversation",
 			"Personal data cannot be masked in a 'conversation' that the provider keeps. "
 			"Use 'previous_response_id'.",
@@ -465,12 +467,13 @@ struct slice personal_hide(struct guard *guard, const struct json_parser *reques
 		hider->editor.offer_run = visit_run;
 		survey_request(&hider->editor, request);
 	}
-	if (guard->placeholders.count || guard->policy.searches_answers)
+	if (guard->placeholders.count || guard->policy.searches_answers || guard->policy.hook_moments) {
 		guard->answer_is_json = asks_for_json(request);
+		guard->names_conversation = chat_given(request, json_member(request, 0, SLICE("conversation")));
+	}
 	if ((!guard->placeholders.count && !opens) || guard_refuses(guard))
 		return json_document(request);
-	if (guard_restores(guard))
-		block_provider_conversation(guard, request);
+	block_provider_conversation(guard);
 	hider->editor.edit = guard->placeholders.count ? edit_text : leave_text;
 	hider->editor.takes = opens ? open_thought : NULL;
 	hider->substitute = hide_value;
@@ -488,6 +491,18 @@ struct slice personal_hide_copy(struct guard *guard, const struct json_parser *c
 
 	hider.rules.is_known = is_known;
 	return edit_document(&hider.editor, copy);
+}
+
+struct slice personal_hide_found(struct guard *guard, struct slice text, unsigned traits, struct pii_found found)
+{
+	const bool hides = guard->policy.action == GUARD_MASK || guard->policy.action == GUARD_REDACT;
+	struct request_survey survey = {
+		.pii = {.editor.guard = guard, .substitute = hides ? hide_value : note_value, .counts = true}};
+	struct edit edit = {&survey.pii, guard, &(struct json_position){0}, traits};
+
+	text = write_release(&edit, &(struct pii_release){.bytes = text.data, .found = found}, text.size);
+	block_provider_conversation(guard);
+	return text;
 }
 
 /* ---- responses ---- */

@@ -23,6 +23,12 @@ struct slice personal_hide(struct guard *guard, const struct json_parser *reques
 /* Call after personal_hide(), for a copy of a part of the request. Counts no findings. */
 struct slice personal_hide_copy(struct guard *guard, const struct json_parser *copy);
 
+/* The kind of a match that a service has found. Its `pattern` is an index of guard->found_types. */
+enum { PERSONAL_KIND_FOUND = PII_KIND_CUSTOM + 1 };
+
+/* Call after personal_hide(). Treats such matches by the policy's action. The result is valid until the next edit. */
+struct slice personal_hide_found(struct guard *guard, struct slice text, unsigned traits, struct pii_found found);
+
 void personal_screen_init(struct pii_editor *editor, struct guard *guard); /* checks the called tools too */
 void personal_restore_init(struct pii_editor *editor, struct guard *guard);
 

@@ -266,7 +266,8 @@ static void visit_detail(struct walk *walk, const struct place *place, struct sl
 	struct slice head = slice_of(signature.data, is_code(walk, place, ids) ? ids.size + 1 : 0);
 	struct piece piece = {.bytes = slice_after(signature, head.size),
 		.traits = TEXT_PROSE | (walk->editor->skips_echo ? TEXT_REPEATED : 0),
-		.last = true};
+		.last = true,
+		.roles = place->roles};
 	struct slice edited = walk->editor->edit(walk->editor, &piece);
 	struct text joined = {0};
 
@@ -279,7 +280,8 @@ static void visit_detail(struct walk *walk, const struct place *place, struct sl
 
 static void visit_text(struct walk *walk, const struct place *place, struct slice bytes, unsigned traits)
 {
-	struct piece piece = {.bytes = bytes, .traits = traits & MEMBER_TEXT_TRAITS, .last = true};
+	struct piece piece = {
+		.bytes = bytes, .traits = traits & MEMBER_TEXT_TRAITS, .last = true, .roles = place->roles};
 	struct slice edited;
 
 	if ((traits & (MEMBER_MOSTLY_CODE | MEMBER_ENCRYPTED)) && is_detail(walk, place, bytes)) {
@@ -395,6 +397,28 @@ static bool may_search_member(struct walk *walk, json_ref member, enum json_type
 		json_key_raw(walk->json, member).size + (type < JSON_STRING ? json_raw(walk->json, member).size : 0));
 }
 
+/* Only a member of the root, or a message in one, can be the system's, so that no user's content passes for it. */
+static uint8_t roles_of(const struct walk *walk, const struct place *place)
+{
+	const bool is_message = place->element && place->up->up == &root;
+	const struct slice type = type_of(walk, place);
+	const struct slice role = is_message ? chat_member_text(walk->json, place->value, SLICE("role")) : SLICE_NONE;
+
+	if (slice_equal(role, SLICE("system")) || slice_equal(role, SLICE("developer")) ||
+		(place->up == &root && (slice_equal(place->key, SLICE("system")) ||
+					       slice_equal(place->key, SLICE("systemInstruction")) ||
+					       slice_equal(place->key, SLICE("instructions")))))
+		return ROLE_SYSTEM;
+	if (slice_equal(role, SLICE("tool")) || slice_equal(role, SLICE("function")) ||
+		slice_ends_with(type, SLICE("tool_result")) || slice_ends_with(type, SLICE("_call_output")) ||
+		slice_equal(place->key, SLICE("functionResponse")))
+		return ROLE_TOOL_RESULT;
+	if ((slice_equal(type, SLICE("thinking")) || slice_equal(type, SLICE("reasoning.text"))) &&
+		chat_member_text(walk->json, place->value, SLICE("signature")).size)
+		return ROLE_SIGNED_THOUGHT;
+	return 0;
+}
+
 /* An element has the traits of its array. */
 static void visit_inner(struct walk *walk, struct place *place, unsigned traits)
 {
@@ -411,6 +435,8 @@ static void visit_inner(struct walk *walk, struct place *place, unsigned traits)
 		if ((traits & MEMBER_OF_THOUGHT) && walk->editor->takes && walk->editor->takes(walk, place))
 			return;
 	}
+	if (walk->editor->wants_roles)
+		place->roles = place->up->roles | roles_of(walk, place);
 	if (walk->editor->of_request && (type < JSON_STRING || (traits & MEMBER_UNKNOWN)) && !(traits & MEMBER_SKIPPED))
 		visit_name_and_number(walk, place, type, traits);
 	if (type >= JSON_STRING && offers_runs)
@@ -424,7 +450,7 @@ static void visit_within(
 	struct walk *walk, const struct place *place, bool are_elements, json_ref value, json_ref end, unsigned traits)
 {
 	for (; value != end && !guard_refuses(walk->editor->guard); value = json_next(walk->json, value))
-		visit_inner(walk, &(struct place){place, value, place->key, are_elements}, traits);
+		visit_inner(walk, &(struct place){place, value, place->key, are_elements, 0}, traits);
 }
 
 /* The parser bounds the depth. */

@@ -15,11 +15,15 @@ enum text_trait {
 	TEXT_IN_JSON = 16, /* with TEXT_JSON: a part of an object or an array */
 };
 
+/* What a text of a request lies in. */
+enum text_role { ROLE_SYSTEM = 1, ROLE_TOOL_RESULT = 2, ROLE_SIGNED_THOUGHT = 4 };
+
 struct piece {
 	struct slice bytes;
 	unsigned traits;
-	void **state; /* the editor's state for a streamed text, NULL at first; state is NULL for a whole text */
-	bool last;    /* The editor must hold nothing back. */
+	void **state;  /* the editor's state for a streamed text, NULL at first; state is NULL for a whole text */
+	bool last;     /* The editor must hold nothing back. */
+	uint8_t roles; /* only for an editor that `wants_roles` */
 };
 
 struct place;
@@ -38,6 +42,7 @@ struct guard_editor {
 	bool of_request; /* Member names count only in their protocol positions, and other objects are JSON texts. */
 	bool skips_echo; /* Skip what a response echoes of its request. */
 	bool drops_logprobs; /* Drop logprobs, which spell out the text again. */
+	bool wants_roles;
 };
 
 struct place {
@@ -45,6 +50,7 @@ struct place {
 	json_ref value;
 	struct slice key; /* for an array element, the array's key */
 	bool element;
+	uint8_t roles;
 };
 
 struct walk {

@@ -298,7 +298,8 @@ static int get_part(const struct memo_name *name, unsigned index, struct packer 
 		return size;
 	way = find_way(bucket, &wanted, name->now_s);
 	if (way < WAYS) {
-		bucket->entries[way].expires_s = wanted.expires_s;
+		if (!name->ages)
+			bucket->entries[way].expires_s = wanted.expires_s;
 		size = bucket->part_sizes[way];
 		pack_bytes(value, bucket->parts[way], bucket->part_sizes[way]);
 	}

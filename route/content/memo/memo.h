@@ -13,9 +13,9 @@
  * a full memo of 2^15 entries, a string of 32 MiB gets a false hit with a probability below 2^-66.
  * Where AES-GCM is faster (tls/gcm.h), a run's tag is its GMAC under a key of its own, whose bound is lower still.
  *
- * Each shard has one memo, which its offload thread uses too. All share one for the counts of prompts, and one for the
- * turns of conversations. No thread ever waits: a bucket that another one is using counts as a miss.
- * The table is allocated once, and its pages are touched only when they are used.
+ * Each shard has one memo, which its offload thread uses too. All share one for the counts of prompts, one for the
+ * turns of conversations, and one for what guardrail services have passed. No thread ever waits: a bucket that another
+ * one is using counts as a miss. The table is allocated once, and its pages are touched only when they are used.
  */
 #ifndef ROUTE_CONTENT_MEMO_MEMO_H
 #define ROUTE_CONTENT_MEMO_MEMO_H
@@ -52,6 +52,7 @@ struct memo_name {
 	uint64_t hash[2];
 	uint32_t owner, now_s;
 	uint32_t longer_s; /* its entry may be idle for so much longer than MEMO_IDLE_S */
+	bool ages;         /* using its entry does not renew it */
 };
 
 /* `created_ns` tells a workspace from a deleted one with the same id. `now_ns` is monotonic. `memo` may be NULL. */

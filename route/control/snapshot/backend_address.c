@@ -25,7 +25,7 @@ struct backend_host {
 	char tunnel_to[INET6_ADDRSTRLEN]; /* the checked address for the proxy; empty: none */
 	/* While its name is being resolved. */
 	struct shard_snapshot *snapshot; /* a reference; NULL: no query is under way */
-	const struct backend *backend;
+	struct backend backend;          /* a copy, since that of a hook ends with its call */
 	struct resolve_query query;
 	uint64_t name_expires_ns;
 };
@@ -160,11 +160,11 @@ static void on_hop_resolved(struct resolve_query *query)
 static void on_guarded_resolved(struct resolve_query *query)
 {
 	struct backend_host *host = container_of(query, struct backend_host, query);
-	const struct http_proxy *proxy = proxy_of(host->snapshot, host->backend);
+	const struct http_proxy *proxy = proxy_of(host->snapshot, &host->backend);
 	bool has_address = query->result == 0 && query->count;
 
 	host->name_expires_ns = answer_expires_ns(host);
-	webhook_keep_allowed(host->backend->allow, query);
+	webhook_keep_allowed(host->backend.allow, query);
 	if (!query->count)
 		end_resolving(host, has_address ? UPSTREAM_FORBIDDEN : UPSTREAM_UNRESOLVED);
 	else if (!proxy)
@@ -172,7 +172,7 @@ static void on_guarded_resolved(struct resolve_query *query)
 	else if (webhook_choose_tunnel(query, host->tunnel_to))
 		resolve(host, proxy->host, proxy->port, on_hop_resolved);
 	else
-		use_addresses(host, find_origin(host->snapshot, host->backend, NULL));
+		use_addresses(host, find_origin(host->snapshot, &host->backend, NULL));
 }
 
 static void begin_resolving(struct backend_host *host, struct shard_snapshot *snapshot, const struct backend *backend)
@@ -180,7 +180,7 @@ static void begin_resolving(struct backend_host *host, struct shard_snapshot *sn
 	const struct http_proxy *proxy = proxy_of(snapshot, backend);
 
 	host->snapshot = shard_snapshot_borrow(snapshot);
-	host->backend = backend;
+	host->backend = *backend;
 	host->name_expires_ns = UINT64_MAX;
 	snapshot->owner->backend_queries++;
 	if (backend->allow)
@@ -196,7 +196,8 @@ static void begin_resolving(struct backend_host *host, struct shard_snapshot *sn
 enum upstream_problem backend_address_open(
 	struct backend_address *address, struct shard_snapshot *snapshot, const struct backend *backend)
 {
-	struct backend_host **host = &backend->hosts[snapshot->owner->shard->index];
+	struct backend_host *unkept = NULL;
+	struct backend_host **host = backend->hosts ? &backend->hosts[snapshot->owner->shard->index] : &unkept;
 
 	if (backend->settings->lacks_secrets)
 		return UPSTREAM_NO_SECRETS;

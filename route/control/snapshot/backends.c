@@ -7,6 +7,7 @@
 #include "route/settings/text.h"
 #include "tls/client.h"
 
+#include <stdatomic.h>
 #include <stdlib.h>
 
 enum { AUTHORITY_BYTES = 272, HEALTH_NAME_BYTES = AUTHORITY_BYTES + 160 };
@@ -14,8 +15,9 @@ enum { AUTHORITY_BYTES = 272, HEALTH_NAME_BYTES = AUTHORITY_BYTES + 160 };
 struct backend_table {
 	struct config_memory memory;
 	const struct project_settings *projects;
-	struct backend_group **groups;     /* by the project's index */
-	struct tls_client *system_issuers; /* NULL until an https URL needs them */
+	struct backend_group **groups; /* by the project's index */
+	struct tls_client
+		*_Atomic system_issuers; /* NULL until an https URL needs them; for a hook, at its first call */
 };
 
 struct maker {
@@ -31,14 +33,16 @@ static struct slice keep(struct backend_table *table, const struct text *text)
 }
 
 /* A system without a store of CAs fails only the calls that need one. */
-static struct tls_client *system_issuers(const struct maker *maker)
+static struct tls_client *system_issuers(struct backend_table *table, const struct snapshot *snapshot)
 {
-	struct tls_client *shared = snapshot_tls_webhook(maker->snapshot->tls);
+	struct tls_client *shared = snapshot_tls_webhook(snapshot->tls), *made = NULL, *none = NULL;
 	char why[256];
 
-	if (!shared && !maker->table->system_issuers)
-		tls_client_make(&maker->table->system_issuers, &(struct tls_client_options){0}, why, sizeof(why));
-	return shared ? shared : maker->table->system_issuers;
+	if (!shared && !table->system_issuers &&
+		tls_client_make(&made, &(struct tls_client_options){0}, why, sizeof(why)) == 0 &&
+		!atomic_compare_exchange_strong(&table->system_issuers, &none, made))
+		tls_client_give(&made);
+	return shared ? shared : table->system_issuers;
 }
 
 static void set_tls(const struct maker *maker, struct backend *backend)
@@ -52,7 +56,7 @@ static void set_tls(const struct maker *maker, struct backend *backend)
 	if (settings->tls_ca || settings->tls_insecure)
 		backend->issuers = snapshot_tls_upstream(maker->snapshot->tls, settings);
 	else
-		backend->issuers = system_issuers(maker);
+		backend->issuers = system_issuers(maker->table, maker->snapshot);
 }
 
 static void set_headers(struct backend_table *table, struct backend *backend)
@@ -167,7 +171,7 @@ void backend_table_free(struct backend_table *table)
 	if (!table)
 		return;
 	if (CONFIG(TLS))
-		tls_client_give(&table->system_issuers);
+		tls_client_give(&(struct tls_client *){table->system_issuers});
 	config_memory_fini(&table->memory);
 	free(table);
 }
@@ -175,4 +179,26 @@ void backend_table_free(struct backend_table *table)
 const struct backend_group *backend_groups(const struct backend_table *table, const struct project_settings *project)
 {
 	return table->groups[project - table->projects];
+}
+
+bool backend_of_hook_reads_files(const struct snapshot *snapshot, const struct hook_settings *hook)
+{
+	return CONFIG(TLS) && hook->address.tls && !hook->ca && !snapshot_tls_webhook(snapshot->tls) &&
+	       !snapshot->backends->system_issuers;
+}
+
+struct backend backend_of_hook(const struct snapshot *snapshot, const struct hook_settings *hook)
+{
+	static const struct upstream_settings defaults;
+	struct backend backend = {.settings = &defaults,
+		.url = &hook->address,
+		.allow = hook->guarded ? &snapshot->settings->private_networks.allow : NULL};
+
+	if (CONFIG(TLS) && hook->ca) {
+		backend.issuers = snapshot_tls_hook(snapshot->tls, hook->ca, &backend.trust);
+	} else if (CONFIG(TLS) && hook->address.tls) {
+		backend.issuers = system_issuers(snapshot->backends, snapshot);
+		backend.trust = SLICE("system");
+	}
+	return backend;
 }

@@ -2,6 +2,7 @@
 #include "route/control/snapshot/tls.h"
 
 #include "core/redact.h"
+#include "route/settings/hooks.h"
 #include "tls/client.h"
 #include "tls/issuers.h"
 #include "tls/server.h"
@@ -185,29 +186,17 @@ static int add_hook_client(struct snapshot_tls *tls, const char *ca, const char 
 	return 0;
 }
 
-static int add_hook_clients(struct snapshot_tls *tls, const struct guardrails *level, char *why, size_t why_bytes)
-{
-	struct slice trust;
-	int rc = 0;
-
-	for (unsigned i = 0; i < level->hook_count && !rc; i++)
-		if (level->hooks[i].ca && !snapshot_tls_hook(tls, level->hooks[i].ca, &trust))
-			rc = add_hook_client(tls, level->hooks[i].ca, "a guardrail's hook", why, why_bytes);
-	return rc;
-}
-
 /* Only the file's hooks can have a `ca`. */
 static int make_hook_clients(struct snapshot_tls *tls, const struct settings *settings, char *why, size_t why_bytes)
 {
-	int rc = add_hook_clients(tls, &settings->guardrails, why, why_bytes);
+	const struct guardrails *level;
+	struct slice trust;
+	int rc = 0;
 
-	for (unsigned i = 0; i < settings->workspace_count && !rc; i++)
-		rc = add_hook_clients(tls, &settings->workspaces[i].guardrails, why, why_bytes);
-	for (unsigned i = 0; i < settings->key_count && !rc; i++)
-		rc = add_hook_clients(tls, &settings->keys[i].guardrails, why, why_bytes);
-	for (unsigned p = 0; p < settings->project_count; p++)
-		for (unsigned i = 0; i < settings->projects[p].endpoint_count && !rc; i++)
-			rc = add_hook_clients(tls, &settings->projects[p].endpoints[i].guardrails, why, why_bytes);
+	for (unsigned index = 0; !rc && (level = settings_guardrails(settings, index)); index++)
+		for (unsigned i = 0; i < level->hook_count && !rc; i++)
+			if (level->hooks[i].ca && !snapshot_tls_hook(tls, level->hooks[i].ca, &trust))
+				rc = add_hook_client(tls, level->hooks[i].ca, "a guardrail's hook", why, why_bytes);
 	return rc;
 }
 

@@ -125,27 +125,28 @@ bool webhook_sign(struct slice master_key, struct slice workspace, struct slice 
 	return good;
 }
 
-bool webhook_write_head(struct post *post, const struct snapshot *snapshot, const char *workspace,
-	const struct hook_settings *hook, struct text head)
+bool webhook_add_signature(
+	const struct settings *settings, const char *workspace, const char *secret, struct slice body, struct text *head)
 {
-	struct slice master_key = slice_of_string(snapshot->settings->admin.master_key);
 	char signature[WEBHOOK_SIGNATURE_BYTES];
-	bool is_signed = hook && hook->secret ? sign(slice_of_string(hook->secret), post->body, signature)
-		: webhook_sign(master_key, slice_of_string(workspace), post->body, signature);
 
-	if (!is_signed)
+	if (secret ? !sign(slice_of_string(secret), body, signature)
+		   : !webhook_sign(slice_of_string(settings->admin.master_key), slice_of_string(workspace), body, signature))
 		return false;
-	post_begin_head(&head, "POST", post->url.path);
-	text_literal(&head, "Content-Type: application/json\r\nX-Tollgate-Signature: sha256=");
-	text_add(&head, slice_of(signature, sizeof(signature)));
-	text_literal(&head, "\r\n");
-	for (unsigned i = 0; hook && i < hook->header_count; i++) {
-		text_string(&head, hook->headers[i].name);
-		text_literal(&head, ": ");
-		text_string(&head, hook->headers[i].value);
-		text_literal(&head, "\r\n");
-	}
-	return post_end_head(post, &head);
+	text_literal(head, "X-Tollgate-Signature: sha256=");
+	text_add(head, slice_of(signature, sizeof(signature)));
+	text_literal(head, "\r\n");
+	return true;
+}
+
+static bool write_head(struct webhook *hook)
+{
+	struct text head = text_over(hook->head, sizeof(hook->head));
+
+	post_begin_head(&head, "POST", hook->post.url.path);
+	text_literal(&head, "Content-Type: application/json\r\n");
+	return webhook_add_signature(hook->snapshot->settings, hook->name, NULL, hook->post.body, &head) &&
+	       post_end_head(&hook->post, &head);
 }
 
 /* ---- the call, and the next ---- */
@@ -310,19 +311,14 @@ static struct tls_client *find_issuers(struct courier *courier, const struct sna
 	return courier->issuers;
 }
 
-void webhook_trust(struct post *post, const struct snapshot *snapshot)
-{
-	post->issuers = post->url.https ? find_issuers(post->courier, snapshot) : NULL;
-	post->trust = SLICE("system");
-}
-
 static void on_sent(struct letter *message)
 {
 	struct webhook *hook = container_of(message, struct webhook, message);
 
 	assert_on_shard(&hook->post.courier->shard);
 	list_append(&hook->post.courier->webhooks, &hook->link);
-	webhook_trust(&hook->post, hook->snapshot);
+	hook->post.issuers = hook->post.url.https ? find_issuers(hook->post.courier, hook->snapshot) : NULL;
+	hook->post.trust = SLICE("system");
 	attempt(hook);
 }
 
@@ -362,8 +358,7 @@ bool webhook_send(struct webhook_shard *own, struct webhook_target target, struc
 		target.team ? "/" : "", target.team ? target.team : "");
 	if (target.kind != WEBHOOK_AUTO_RELOAD)
 		hook->sent_number = sent_alerts_add(&courier->sent, hook->name, body, shard_wall_ns(own->shard));
-	if (!webhook_write_head(&hook->post, hook->snapshot, hook->name, NULL, text_over(hook->head, sizeof(hook->head))) ||
-		!count_pending(hook)) {
+	if (!write_head(hook) || !count_pending(hook)) {
 		sent_alerts_end(&courier->sent, hook->sent_number, DELIVERY_FAILED);
 		snapshot_give(&hook->snapshot);
 		free(hook);

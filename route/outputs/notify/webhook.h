@@ -83,10 +83,9 @@ bool webhook_shard_close(struct webhook_shard *own);
 bool webhook_sign(struct slice master_key, struct slice workspace, struct slice body,
 	char signature[static WEBHOOK_SIGNATURE_BYTES]);
 
-/* Sets the signed head of a post that has its URL and body. `hook` is NULL for a webhook. False: it does not fit. */
-bool webhook_write_head(struct post *post, const struct snapshot *snapshot, const char *workspace,
-	const struct hook_settings *hook, struct text head);
-void webhook_trust(struct post *post, const struct snapshot *snapshot); /* the system's issuers; on the courier */
+/* Appends the header line with that signature, or with one under `secret` unless that is NULL. False: it failed. */
+bool webhook_add_signature(
+	const struct settings *settings, const char *workspace, const char *secret, struct slice body, struct text *head);
 
 /* How long after the n-th failure, from 1, it is tried again; 0: not any more. */
 uint64_t webhook_pause_ns(unsigned failures);

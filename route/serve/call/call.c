@@ -1,7 +1,7 @@
 /* The driver: the only code that moves a call from one step to another. */
 #include "route/serve/call/shared.h"
 
-#include "route/content/guardrails/guard.h"
+#include "route/serve/call/guard.h"
 #include "route/serve/call/revocation.h"
 
 #include <assert.h>
@@ -75,9 +75,14 @@ void call_resume(struct call *call, call_step_function *function)
 
 void call_interrupt(struct call *call, enum call_step way_out)
 {
+	struct request *request = call->request;
+	const bool held = call->guard && call->guard->hook && guard_stop_hook(call);
+
 	assert(call->waiting && call_is_open(call) && !call->request->offloaded);
 	assert(way_out == CALL_REFUSE || way_out == CALL_ABANDON || way_out == CALL_CUT);
 	enter(call, way_out);
+	if (held)
+		request_release(request);
 }
 
 void call_client_left(struct request *request, unsigned status)

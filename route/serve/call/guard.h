@@ -21,6 +21,8 @@ struct call_guard {
 	struct slice endpoint;     /* for hooks; NULL data: none */
 	const struct slice *model; /* likewise; NULL: none */
 	bool request_passed;
+	struct text reports;         /* the receipt's `checks` */
+	size_t category_bytes;       /* in those */
 	struct answer_guard *answer; /* of a model call; NULL: the response passes unchanged */
 	/* The work in progress. */
 	bool hook_asked;
@@ -82,5 +84,7 @@ enum call_step guard_search(struct call *call, size_t bytes, guard_work *search,
 /* Asks the current step's hooks in turn about `content`. Then `then` decides. */
 enum call_step guard_ask_hooks(struct call *call, call_step_function *then);
 call_step_function guard_hook_replied;
+/* For a call with a `hook` that is taken out of its step. True: the caller has to release the request once. */
+bool guard_stop_hook(struct call *call);
 
 #endif

@@ -1,30 +1,19 @@
-/* Asks the operator's hooks about a request or a response, one after the other: see guard.h. */
-#include "route/serve/call/guard.h"
+/* Asks the hooks about a request or a response, one after the other: see guard.h. */
+#include "route/serve/call/guard_turn.h"
 
-#include "route/content/guardrails/hook_texts.h"
-#include "route/outputs/notify/hook_call.h"
+#include <sys/param.h>
 
-/* One call of a hook. It holds the request until the courier replies, which may be after the deadline. */
-struct hook_turn {
-	struct call *call;
-	enum call_step step;
-	call_step_function *then;
-	const struct hook_settings *settings;
-	struct hook_texts texts;
-	struct hook_call hook_call;
-	struct timer deadline; /* also bounds the DNS lookup */
-	struct slice reply;
-	const char *failure; /* static; NULL: none */
-};
+enum { FINDINGS_COST_FACTOR = 8 }; /* hiding what a service has found costs more than a search of the gateway's */
 
-static void write_hook_call(struct call *call)
+/* ---- questions ---- */
+
+static struct slice write_facts(struct call *call)
 {
 	static const char *const moments[] = {"request", "response", "tool_call"};
-	struct hook_turn *turn = call->guard->hook;
 	struct guard *guard = &call->guard->guard;
 	const struct request *request = call->request;
 	const struct slice facts[][2] = {
-		{SLICE("{\"when\":"), slice_of_string(moments[turn->settings->when])},
+		{SLICE("{\"when\":"), slice_of_string(moments[call->guard->hook->settings->when])},
 		{SLICE(",\"request_id\":"), request_id(request)},
 		{SLICE(",\"workspace\":"), slice_of_string(request->key->workspace)},
 		{SLICE(",\"key_id\":"), slice_of_string(request->key->id)},
@@ -34,8 +23,6 @@ static void write_hook_call(struct call *call)
 	};
 	struct text body = {0};
 
-	hook_texts_init(&turn->texts, guard, turn->settings->when);
-	call->guard->walk(call, &turn->texts.editor);
 	for (size_t i = 0; i < sizeof(facts) / sizeof(facts[0]); i++) {
 		guard_add(guard, &body, facts[i][0]);
 		if (facts[i][1].data)
@@ -44,64 +31,66 @@ static void write_hook_call(struct call *call)
 			guard_add(guard, &body, SLICE("null"));
 	}
 	guard_add(guard, &body, SLICE(","));
-	hook_texts_print(&turn->texts, &body);
-	guard_add(guard, &body, SLICE("}"));
-	turn->hook_call.post.body = text_slice(&body);
+	return text_slice(&body);
 }
 
-static void on_deadline(struct timer *timer)
+/* With the key and the person in the name, neither a receipt nor timing shows what somebody else has sent. */
+static struct memo_name name_memory(const struct call *call, const struct hook_settings *hook)
 {
-	struct hook_turn *turn = container_of(timer, struct hook_turn, deadline);
+	const struct request *request = call->request;
+	struct memo_name name = memo_name_of(
+		stored_allows_conversations(request->workspace) ? request->worker->services->passed_texts : NULL,
+		slice_of_string(request->key->workspace), 0, request_now_ns(request));
 
-	turn->failure = "no answer in time";
-	call_wake(turn->call, turn->step);
+	name.ages = true; /* so that a change at the service takes effect within the hour */
+	memo_name_add(&name, slice_of_string(request->key->id));
+	memo_name_add(&name, call->receipt.user.size ? call->receipt.user : SLICE(""));
+	memo_name_add(&name, slice_of_string(hook->service.identity));
+	memo_name_add(&name, hook->when == HOOK_REQUEST ? SLICE("request") : SLICE("response"));
+	for (unsigned i = 0; i < hook->header_count; i++)
+		memo_name_add(&name, slice_of_string(hook->headers[i].value));
+	return name;
 }
 
-static void on_reply(struct hook_call *hook_call)
-{
-	struct hook_turn *turn = container_of(hook_call, struct hook_turn, hook_call);
-	struct request *request = turn->call->request;
-	const struct post *post = &hook_call->post;
-
-	timer_disarm(request_timers(request), &turn->deadline);
-	if (!turn->failure && turn->call->step == turn->step) {
-		if (post->status / 100 == 2)
-			turn->reply = arena_copy_padded(&request->arena, text_slice(&post->answer));
-		else
-			turn->failure = post->status ? "its status is not 2xx" : post->failure;
-		call_wake(turn->call, turn->step);
-	}
-	request_release(request);
-}
-
-static enum call_step send_hook_call(struct call *call)
+static void write_questions(struct call *call)
 {
 	struct hook_turn *turn = call->guard->hook;
-	struct hook_call *hook_call = &turn->hook_call;
-	struct request *request = call->request;
 
-	hook_call->shard = request->worker->shard;
-	hook_call->snapshot = request->snapshot;
-	hook_call->workspace = request->key->workspace;
-	hook_call->hook = turn->settings;
-	hook_call->done = on_reply;
-	hook_call->post.courier = request->worker->services->courier;
-	hook_call->post.timeout_ns = turn->settings->timeout_ns;
-	hook_call->post.allow = turn->settings->guarded ? &request->settings->private_networks.allow : NULL;
-	url_split(slice_of_string(turn->settings->url), &hook_call->post.url);
-	timer_init(&turn->deadline, on_deadline);
-	timer_arm(request_timers(request), &turn->deadline, request_now_ns(request) + turn->settings->timeout_ns);
+	hook_texts_init(&turn->check.texts, &call->guard->guard, turn->settings);
+	call->guard->walk(call, &turn->check.texts.editor);
+	if (turn->settings->kind == HOOK_TOLLGATE)
+		turn->check.facts = write_facts(call);
+	if (turn->settings->url)
+		turn->backend = backend_of_hook(call->request->snapshot, turn->settings);
+	hook_check_begin(&turn->check);
+	hook_turn_write_lines(turn);
+}
+
+static enum call_step send_questions(struct call *call)
+{
 	call->guard->hook_asked = true;
-	request_hold(request);
-	hook_call_send(hook_call);
-	return CALL_WAIT;
+	if (!call->guard->hook->check.questions)
+		return guard_hook_replied(call);
+	return hook_turn_send(call->guard->hook) ? CALL_WAIT : guard_result(call);
+}
+
+static enum call_step begin_turn(struct call *call)
+{
+	struct hook_turn *turn = call->guard->hook;
+	const bool reads_files = backend_of_hook_reads_files(call->request->snapshot, turn->settings);
+
+	if (turn->settings->kind != HOOK_TOLLGATE)
+		turn->check.memory = name_memory(call, turn->settings);
+	return guard_run(call, MAX(call->guard->content.size, reads_files ? OFFLOAD_BYTES : 0u), write_questions,
+		send_questions);
 }
 
 static bool is_due(const struct call *call, const struct hook_settings *hook)
 {
 	if (hook->when == HOOK_TOOL_CALL)
 		return call->guard->guard.answer_calls_tools;
-	return hook->when == (call->step == CALL_GUARD ? HOOK_REQUEST : HOOK_RESPONSE);
+	return hook->when == (call->step == CALL_GUARD ? HOOK_REQUEST : HOOK_RESPONSE) &&
+	       guard_hook_is_on(&call->guard->guard.policy, hook);
 }
 
 /* After the last hook, returns NULL and resets the position for the next step. */
@@ -120,6 +109,7 @@ static const struct hook_settings *next_hook(struct call *call)
 	return NULL;
 }
 
+/* A service charges for its work, so the call first has to pass its limits of requests. */
 enum call_step guard_ask_hooks(struct call *call, call_step_function *then)
 {
 	const struct hook_settings *settings = next_hook(call);
@@ -133,50 +123,107 @@ enum call_step guard_ask_hooks(struct call *call, call_step_function *then)
 		return guard_result(call);
 	*turn = (struct hook_turn){.call = call, .step = call->step, .then = then, .settings = settings};
 	call->guard->hook = turn;
-	return guard_run(call, call->guard->content.size, write_hook_call, send_hook_call);
+	return settings->kind != HOOK_TOLLGATE && call_is_admitted_early(call) ? call_admit(call, begin_turn)
+									       : begin_turn(call);
 }
 
-static void apply_reply(struct call *call)
-{
-	struct hook_turn *turn = call->guard->hook;
-	enum hook_verdict verdict = hook_texts_judge(&turn->texts, call_parser(call), turn->reply);
+/* ---- the verdict ---- */
 
-	if (slice_equal(call->guard->guard.refusal.kind, SLICE("hook")))
-		guard_name_rule(&call->guard->guard, call->guard->next_level, "hooks", (int)call->guard->next_hook - 1);
-	if (verdict == HOOK_FAILS)
-		turn->failure = "its answer is not valid";
-	if (verdict != HOOK_REPLACES)
-		return;
-	call->guard->content = call->guard->walk(call, &turn->texts.editor);
-	call->guard->guard.answer_altered |= call->step == CALL_GUARD_ANSWER;
+static void report(struct call *call, enum hook_verdict verdict)
+{
+	struct call_guard *own = call->guard;
+	struct hook_report *report = &own->hook->report;
+	struct hook_metrics *metrics = &call->shard->metrics.hooks[own->hook->settings->kind];
+	char memory[HOOK_REPORTS_BYTES_MAX];
+	struct packer p = PACKER(memory);
+
+	report->kind = (uint8_t)own->hook->settings->kind;
+	report->only_flags = own->hook->settings->only_flags;
+	report->verdict = (uint8_t)verdict;
+	if (own->category_bytes + own->hook->check.categories.size <= HOOK_CATEGORIES_BYTES_MAX)
+		report->categories = text_slice(&own->hook->check.categories);
+	own->category_bytes += report->categories.size;
+	hook_report_pack(&p, report);
+	guard_add(&own->guard, &own->reports, packed(&p));
+	metric_add(&metrics->verdicts[verdict], 1);
+	metric_add(&metrics->characters, report->characters);
+	metric_add(&metrics->asked, own->hook->began_ns != 0);
+	metric_add(&metrics->latency_ns, report->latency_ns);
+}
+
+bool guard_stop_hook(struct call *call)
+{
+	if (!timer_armed(&call->guard->hook->deadline))
+		return false;
+	hook_turn_cancel(call->guard->hook);
+	report(call, HOOK_FAILS);
+	return true;
+}
+
+/* A refusal would end the step before the verdict is reported, so the turn keeps it until then. */
+static void read_replies(struct call *call)
+{
+	struct call_guard *own = call->guard;
+	struct hook_check *check = &own->hook->check;
+
+	hook_check_read(check, call_parser(call));
+	if (check->questions) {
+		hook_turn_write_lines(own->hook);
+	} else if (check->changes && !guard_refuses(&own->guard)) {
+		own->content = own->walk(call, &check->texts.editor);
+		own->guard.answer_altered |= call->step == CALL_GUARD_ANSWER;
+	} else if (check->verdict == HOOK_DENIES && !own->hook->settings->only_flags && !guard_refuses(&own->guard)) {
+		guard_block(&own->guard, "hook",
+			check->reason.size ? "A guardrail denied this call: " : "A guardrail denied this call.",
+			check->reason, "");
+		guard_name_rule(&own->guard, own->next_level, "hooks", (int)own->next_hook - 1);
+	}
+	own->hook->refusal = own->guard.refusal;
+	own->guard.refusal = (struct api_error){0};
 }
 
 /* A URL's path may be a secret, so log only the host. A failure after the response is final, so that SDKs do not retry
  * a call that was paid for. */
-static enum call_step go_on(struct call *call)
+static void fail(struct call *call)
 {
 	const struct hook_turn *turn = call->guard->hook;
-	struct log_writer *log = call->request->worker->log;
+	const struct hook_settings *hook = turn->settings;
+	const struct request *request = call->request;
+	const char *host =
+		hook->url ? hook->address.host : request->settings->providers[hook->service.provider_index].host;
 	struct api_error error = api_error_overloaded(
 		SLICE("guardrail_unavailable"), SLICE("A guardrail's check could not be made. Try again in a moment."));
 
-	if (turn->failure)
-		metric_add(&call->shard->metrics.guardrail_hook_failures, 1);
-	if (turn->failure && log)
-		log_event(log, LOG_WARN, "a guardrail hook failed", LOG_TEXT("request_id", request_id(call->request)),
-			LOG_TEXT("host", turn->hook_call.post.url.host),
-			LOG_TEXT("why", slice_of_string(turn->failure)));
-	if (!turn->failure || turn->settings->fails_open)
-		return guard_ask_hooks(call, turn->then);
+	metric_add(&call->shard->metrics.guardrail_hook_failures, 1);
+	if (request->worker->log)
+		log_event(request->worker->log, LOG_WARN, "a guardrail hook failed",
+			LOG_TEXT("request_id", request_id(request)), LOG_TEXT("host", slice_of_string(host)),
+			LOG_TEXT("why", slice_of_string(turn->failure[0] ? turn->failure
+									 : "its answer is not valid or not complete")));
 	error.final = call->step == CALL_GUARD_ANSWER;
-	guard_refuse(&call->guard->guard, error);
-	return guard_result(call);
+	if (!hook->fails_open && !hook->only_flags)
+		guard_refuse(&call->guard->guard, error);
+}
+
+static enum call_step go_on(struct call *call)
+{
+	const struct hook_turn *turn = call->guard->hook;
+
+	guard_refuse(&call->guard->guard, turn->refusal);
+	if (turn->check.questions && !turn->refusal.status)
+		return send_questions(call);
+	report(call, turn->check.verdict);
+	if (turn->check.verdict == HOOK_FAILS)
+		fail(call);
+	return guard_refuses(&call->guard->guard) ? guard_result(call) : guard_ask_hooks(call, turn->then);
 }
 
 enum call_step guard_hook_replied(struct call *call)
 {
 	const struct hook_turn *turn = call->guard->hook;
+	size_t bytes = call->guard->content.size * (turn->settings->kind == HOOK_PRESIDIO ? FINDINGS_COST_FACTOR : 1);
 
-	return turn->failure ? go_on(call)
-			     : guard_run(call, call->guard->content.size + turn->reply.size, apply_reply, go_on);
+	for (const struct hook_question *question = turn->check.questions; question; question = question->next)
+		bytes += question->reply.size;
+	return guard_run(call, bytes, read_replies, go_on);
 }

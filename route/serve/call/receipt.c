@@ -56,8 +56,10 @@ static void fill_outcome(struct call *call, struct receipt *receipt)
 	receipt->cost_source = charge->cost.source;
 	if (receipt->items.kept_count)
 		cost_items_keep(&receipt->items);
-	if (call->guard)
+	if (call->guard) {
 		receipt->redactions = guard_counts(&call->guard->guard);
+		receipt->checks = text_slice(&call->guard->reports);
+	}
 }
 
 /* The shards share REFUSALS_PER_S evenly, for each key and status. Slots that collide share their count. */

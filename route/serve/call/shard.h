@@ -6,12 +6,18 @@
 #include "core/tally.h"
 #include "route/serve/call/overload.h"
 #include "route/serve/request/route.h"
+#include "store/hook_report.h"
+
+struct hook_metrics {
+	metric verdicts[HOOK_VERDICTS], characters, asked, latency_ns; /* `asked`: the checks that sent something */
+};
 
 struct call_metrics {
 	metric requests[API_COUNT][STATUS_CLASSES];
 	metric cost_nusd, receipts_skipped, overload_refusals;
 	metric guardrail_values, guardrail_blocks, guardrail_hook_failures;
 	struct histogram latency_ns;
+	struct hook_metrics hooks[HOOK_KINDS];
 };
 
 /* How many refusals of one key and status left a receipt in that second. */

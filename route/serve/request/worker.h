@@ -16,6 +16,7 @@ struct services {
 	struct run_table *runs;
 	struct memo *prompt_counts; /* route/serve/model/billing/prompt_count.h */
 	struct memo *prompt_turns;  /* route/serve/model/billing/prompt_miss.h */
+	struct memo *passed_texts;  /* route/content/guardrails/hook_check.h */
 	struct tenancy *tenancy;
 	struct shard *tenancy_thread;
 	struct courier *courier;     /* NULL: no webhook is called */

@@ -20,8 +20,9 @@ static struct shard *shard_of(const struct upstream_call *call)
 /* The credential if it is an identity, or has a file that is read again. Otherwise NULL. */
 static const struct credential_settings *renewing_credential(const struct upstream_options *options)
 {
-	const struct credential_settings *credential =
-		options->backend ? &options->backend->settings->credential : options->provider.credential;
+	const struct credential_settings *credential = options->backend && !options->provider.credential
+							       ? &options->backend->settings->credential
+							       : options->provider.credential;
 
 	if (options->caller && options->caller->credential)
 		return options->caller->credential;
@@ -156,7 +157,13 @@ static struct slice write_head(struct upstream_call *call)
 		text_add(head, options->backend->header_lines);
 		if (options->caller)
 			text_add(head, options->caller->lines);
-		dialect_authorize_bearer(&request, head);
+		if (options->key_header.data)
+			upstream_authorize_key(&request, options->key_header, head);
+		else
+			dialect_authorize_bearer(&request, head);
+		if (options->provider.credential)
+			upstream_add_line(
+				head, SLICE("x-goog-user-project"), slice_of_string(request.credential->quota_project));
 	} else {
 		upstream_add_headers(&request, slice_equal(options->method, SLICE("POST")), head);
 	}

@@ -56,6 +56,7 @@ struct upstream_options {
 	const struct upstream_caller *caller; /* NULL: nobody */
 	struct upstream_request provider;     /* that provider, its credential, and what its dialect writes */
 	unsigned provider_index;
+	struct slice key_header;  /* a backend may get provider.credential: its key goes here; NULL data: as a bearer */
 	struct slice method;      /* NULL data: `lines` are the whole head */
 	struct slice path, query; /* a backend's path is below its URL; NULL data in `path`: out of memory */
 	struct slice lines;       /* further header lines; NULL data: out of memory */

@@ -141,6 +141,19 @@ Cache and guardrails:
       answer: { object: =list, data: [{ request_id: string, model: string, similarity: number, match: boolean, refused_by: string | null }] }
     GET /admin/guardrails: { id: getGuardrails, summary: Show the guardrails, answer: Guardrails }
     PATCH /admin/guardrails: { id: updateGuardrails, summary: Change the guardrails, body: GuardrailPatch, answer: Guardrails }
+    GET /admin/guardrails/checks:
+      id: listGuardrailChecks
+      summary: Show what each kind of hook has done on this node since its start
+      answer:
+        object: =list
+        data:
+          - kind: string
+            allow: integer
+            replace: integer
+            failed: integer
+            deny: integer
+            characters: integer -- How many were sent.
+            mean_latency_ms: number | null -- Of the checks that sent something.
     POST /admin/guardrails/test:
       id: testGuardrails
       summary: Show what the guardrails do to a text

@@ -1,7 +1,6 @@
 /* Twins of the HTTP server, the HTTP client and the store. They fail a test that breaks the real ones' contracts. */
 #include "route/serve/call/tests/fixture.h"
 #include "route/control/snapshot/backend_address.h"
-#include "route/outputs/notify/hook_call.h"
 #include "store/records.h"
 #include "store/retention.h"
 #include "store/succession.h"
@@ -139,6 +138,9 @@ struct slice http_client_certificate(const struct http_request *request)
 
 /* ---- the HTTP client ---- */
 
+static struct http_call *open_question; /* to a hook; it is not among the upstreams */
+static bool aims_at_hook;
+
 static struct upstream_twin *upstream_of(const struct http_call *call)
 {
 	unsigned i = 0;
@@ -151,10 +153,17 @@ static struct upstream_twin *upstream_of(const struct http_call *call)
 
 void http_call_start(struct http_client *http_client, struct http_call *call)
 {
-	struct upstream_twin *upstream = &upstreams[upstream_count++];
+	struct upstream_twin *upstream = &upstreams[upstream_count];
 
 	(void)http_client;
-	assert_true(upstream_count <= UPSTREAMS_MAX);
+	if (aims_at_hook) {
+		assert_null(open_question);
+		open_question = call;
+		call->active = true;
+		aims_at_hook = false;
+		return;
+	}
+	assert_true(++upstream_count <= UPSTREAMS_MAX);
 	*upstream = (struct upstream_twin){.http = call};
 	call->active = true;
 	call->started_ns = call->sent_ns = clock_monotonic_ns();
@@ -166,6 +175,10 @@ void http_call_start(struct http_client *http_client, struct http_call *call)
 void http_call_cancel(struct http_call *call)
 {
 	call->active = false;
+	if (call == open_question) {
+		open_question = NULL;
+		return;
+	}
 	upstream_of(call)->cancelled = true;
 	upstream_of(call)->http = NULL;
 }
@@ -190,27 +203,26 @@ void http_call_push(struct http_call *call)
 	assert_non_null(upstream_of(call)->http->upload);
 }
 
-/* The fixture has providers, but no backends of projects. */
+/* The fixture has providers and hooks, but no backends of projects. */
 enum upstream_problem backend_address_open(
 	struct backend_address *address, struct shard_snapshot *snapshot, const struct backend *backend)
 {
-	(void)address, (void)snapshot, (void)backend;
-	fail();
-	return UPSTREAM_UNRESOLVED;
+	(void)address, (void)snapshot;
+	assert_null(backend->hosts);
+	return UPSTREAM_READY;
 }
 
 bool backend_address_is_coming(const struct backend_address *address, uint64_t now_ns)
 {
 	(void)address, (void)now_ns;
-	fail();
 	return false;
 }
 
 enum upstream_problem backend_address_aim(struct backend_address *address, struct http_call *call)
 {
 	(void)address, (void)call;
-	fail();
-	return UPSTREAM_UNRESOLVED;
+	aims_at_hook = true;
+	return UPSTREAM_READY;
 }
 
 void http_upload_add(struct http_upload *upload, struct slice bytes)
@@ -488,26 +500,20 @@ int records_write_now(struct records_work *work, const struct record *records, u
 	abort();
 }
 
-/* ---- the courier ---- */
-
-static struct hook_call *open_question;
-
-void hook_call_send(struct hook_call *hook_call)
-{
-	assert_null(open_question);
-	open_question = hook_call;
-}
+/* ---- hooks ---- */
 
 bool hook_replies(const char *json)
 {
-	struct hook_call *hook_call = open_question;
+	struct http_call *call = open_question;
 
-	if (!hook_call)
+	if (!call)
 		return false;
 	open_question = NULL;
-	hook_call->post.status = 200;
-	hook_call->post.answer = (struct text){.data = (char *)json, .size = strlen(json)};
-	hook_call->done(hook_call);
+	*call->head = (struct http_head){.status = 200};
+	call->handler->on_head(call);
+	call->handler->on_data(call, slice_of_string(json), NULL);
+	call->active = false;
+	call->handler->on_end(call);
 	return true;
 }
 

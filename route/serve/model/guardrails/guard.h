@@ -15,6 +15,7 @@ struct answer_guard {
 	struct pii_editor screen, restorer;
 	struct event_filter screened_events, restored_events;
 	struct text held;           /* events that wait for a hook */
+	size_t passed_bytes;        /* of those, which have not waited since the hooks only flag */
 	struct recording recording; /* the stream with its placeholders, for stored content */
 	struct slice restored;      /* what the client has yet to get */
 };

@@ -70,6 +70,12 @@ struct slice guard_pass_events(struct model_call *call, struct slice bytes)
 	bytes = screen_events(own, bytes);
 	if (!has_hook(guard, HOOK_RESPONSE) && !(has_hook(guard, HOOK_TOOL_CALL) && guard->answer_calls_tools))
 		return restore_events(own, bytes);
+	if (!(guard->policy.binding_moments & ~(1 << HOOK_REQUEST))) {
+		if (own->answer->held.size < HELD_BYTES_MAX)
+			guard_add(guard, &own->answer->held, bytes);
+		own->answer->passed_bytes = own->answer->held.size;
+		return restore_events(own, bytes);
+	}
 	if (own->answer->held.size + bytes.size > HELD_BYTES_MAX)
 		guard_block(guard, "size", "The response is too long to be checked. Allow fewer output tokens.",
 			SLICE_NONE, "");
@@ -178,7 +184,7 @@ static void restore(struct call *base)
 	struct answer_guard *answer = own->answer;
 
 	if (call->payload.stream)
-		answer->restored = restore_events(own, own->content);
+		answer->restored = restore_events(own, slice_after(own->content, answer->passed_bytes));
 	else if (guard_restores(&own->guard) && personal_concerns_restorer(&answer->restorer.editor, own->content))
 		answer->restored = whole_of_json(call, edit_content(call, &answer->restorer));
 	else

@@ -1,4 +1,4 @@
-/* The steps of guardrails. The test plays the courier. */
+/* The steps of guardrails. The test plays the hook. */
 #include "route/serve/model/tests/steps_test.h"
 
 #include <stdio.h>
@@ -20,11 +20,11 @@ SPEC(a_request_waits_for_its_hook)
 	assert_refused(CALL_GUARD, 422, "guardrail_blocked");
 }
 
-SPEC(a_reply_after_the_deadline_is_ignored)
+SPEC(a_question_is_cancelled_at_the_deadline)
 {
 	chat("free", CHAT("solo"));
 	advance_ms(51);
-	assert_true(hook_replies(ALLOW));
+	assert_false(hook_replies(ALLOW));
 	assert_refused(CALL_GUARD, 503, "guardrail_unavailable");
 }
 
@@ -206,7 +206,7 @@ int guardrails_tests(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST_WITH(a_request_waits_for_its_hook, HOOK("request")),
-		TEST_WITH(a_reply_after_the_deadline_is_ignored, HOOK("request")),
+		TEST_WITH(a_question_is_cancelled_at_the_deadline, HOOK("request")),
 		TEST_WITH(the_client_leaves_while_its_request_is_checked, HOOK("request")),
 		TEST_WITH(a_blocked_request_counts_in_rate_limits, "guardrails: { max_input_bytes: 10 }"),
 		TEST_WITH(a_refusal_after_a_hook_counts_in_rate_limits, HOOK("request")),

@@ -153,7 +153,7 @@ export interface Receipt {
     items?: CostItem[] | null;
   };
   cache: { status: string | null; savings_usd: Nusd };
-  guardrails: { redactions: Record<string, number> };
+  guardrails: { redactions: Record<string, number>; checks: { kind: string; verdict: string }[] | null };
   fallback: {
     used: boolean;
     attempts: {

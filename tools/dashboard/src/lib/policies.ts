@@ -96,6 +96,7 @@ export const GUARDRAIL_FIELDS: Field[] = [
     fields: [
       { path: "url", label: "URL", required: true, wide: true },
       { path: "when", label: "Checks", kind: "select", choices: ["request", "response", ["tool_call", "tool call"]] },
+      { path: "action", label: "Action", kind: "select", choices: ["block", ["flag", "only flag"]] },
       { path: "timeout_ms", label: "Timeout (ms)", kind: "number", placeholder: "2000" },
       {
         path: "on_failure",

@@ -28,6 +28,24 @@ interface Trial {
   hooks_skipped: boolean;
 }
 
+interface Checks {
+  kind: string;
+  allow: number;
+  replace: number;
+  deny: number;
+  failed: number;
+  characters: number;
+  mean_latency_ms: number | null;
+}
+
+const SERVICES: Record<string, string> = {
+  tollgate: "Your own hooks",
+  bedrock: "Bedrock Guardrails",
+  azure: "Azure Content Safety",
+  model_armor: "Model Armor",
+  openai: "OpenAI moderations",
+  presidio: "Presidio",
+};
 const GROUPS_MAX = 65_536; // as many as the gateway forms
 const BLOCKED = "blocked:";
 const LABELS: Record<string, string> = {
@@ -41,6 +59,7 @@ const LABELS: Record<string, string> = {
   max_input_bytes: "Size",
   languages: "Language",
   hooks: "Hook",
+  flagged: "Would be denied by a hook",
 };
 
 /** Takes a kind, or a rule such as key.guardrails.deny_patterns[0]. */
@@ -84,9 +103,35 @@ function Findings() {
     <Loaded from={groups}>
       {({ data }) => (
         <div class="columns">
-          <Counts title="Masked, redacted or flagged" about="had personal data." groups={those(data, false)} />
+          <Counts title="Masked, redacted or flagged" about="had personal data, or a flag." groups={those(data, false)} />
           <Counts title="Blocked" about="did not pass." groups={those(data, true)} />
         </div>
+      )}
+    </Loaded>
+  );
+}
+
+function Services() {
+  const checks = useGet<List<Checks>>("/admin/guardrails/checks");
+  return (
+    <Loaded from={checks}>
+      {({ data }) => (
+        <Card title="Services and hooks" about="Their checks on this node since its start, whatever the range.">
+          <Table<Checks>
+            label="Services and hooks"
+            rows={data.filter((row) => row.allow + row.replace + row.deny + row.failed > 0)}
+            empty="None has been asked."
+            columns={[
+              { title: "Service", cell: (row) => SERVICES[row.kind] ?? row.kind },
+              numberColumn("Allowed", (row) => row.allow),
+              numberColumn("Replaced", (row) => row.replace),
+              numberColumn("Denied", (row) => row.deny),
+              numberColumn("Failed", (row) => row.failed),
+              numberColumn("Mean latency (ms)", (row) => Math.round(row.mean_latency_ms ?? 0)),
+              numberColumn("Characters sent", (row) => row.characters),
+            ]}
+          />
+        </Card>
       )}
     </Loaded>
   );
@@ -149,6 +194,7 @@ export function Guardrails() {
       actions={seesCounts && <RangePicker />}
     >
       {seesCounts && <Findings />}
+      {may("GET /admin/guardrails/checks") && <Services />}
       {may("POST /admin/guardrails/test") && <TryText />}
       <Loaded from={guardrails}>
         {(object) => <Settings path="/admin/guardrails" fields={GUARDRAIL_FIELDS} object={object} />}

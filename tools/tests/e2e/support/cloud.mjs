@@ -57,7 +57,7 @@ function ownerOfToken(cloud, token) {
 }
 
 // Signature Version 4. Returns { owner, region }, or { code } as AWS names the fault.
-function checkSignature(cloud, { method, target, query, headers, text }, service) {
+export function checkSignature(cloud, { method, target, query, headers, text }, service) {
   const [, id, scope, names, signature] =
     headers.authorization?.match(/^AWS4-HMAC-SHA256 Credential=(\w+)\/(\S+?), ?SignedHeaders=(\S+?), ?Signature=(\w+)$/) ?? [];
   const known = cloud.issued.get(id), time = headers["x-amz-date"];

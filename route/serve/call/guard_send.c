@@ -1,0 +1,247 @@
+/* Sends the questions of a hook's turn from the call's shard, several at a time: see guard_turn.h. */
+#include "route/serve/call/guard_turn.h"
+
+#include "route/outputs/notify/webhook.h"
+#include "route/providers/kinds/provider_kind.h"
+#include "route/routing/deployments/retry_after.h"
+#include "route/settings/text.h"
+
+#include <sys/param.h>
+
+#define FIRST_PAUSE_NS (200 * NS_PER_MS)
+enum { LANES_MAX = 8, OWN_LINES_BYTES = 512, REPLY_BYTES_MAX = 1 << 20 /* beyond an edited copy of the body */ };
+
+/* Sends one question after the other, until none is left or one fails. */
+struct hook_lane {
+	struct hook_turn *turn;
+	struct hook_question *question;
+	struct upstream_call upstream;
+	struct timer pause; /* after a 429 */
+	uint64_t pause_ns;
+};
+
+/* A provider's dialect writes the rest of a head itself. */
+static void add_own_lines(const struct hook_settings *hook, size_t body_bytes, struct text *lines)
+{
+	text_literal(lines, "Host: ");
+	url_add_authority(&(struct url_parts){.https = hook->address.tls,
+				  .host = slice_of_string(hook->address.host),
+				  .port = hook->address.port},
+		lines);
+	text_literal(lines, "\r\nUser-Agent: tollgate\r\nContent-Type: application/json\r\nContent-Length: ");
+	text_u64(lines, body_bytes);
+	text_literal(lines, "\r\n");
+}
+
+void hook_turn_write_lines(struct hook_turn *turn)
+{
+	const struct hook_settings *hook = turn->settings;
+	const struct request *request = turn->call->request;
+	struct guard *guard = &turn->call->guard->guard;
+
+	for (struct hook_question *question = turn->check.questions; question; question = question->next) {
+		struct text *lines = &question->lines;
+
+		if (!guard_reserve(guard, lines, OWN_LINES_BYTES + (hook->header_count ? HEADERS_BYTES_MAX : 0)))
+			return;
+		if (hook->url)
+			add_own_lines(hook, question->body.size, lines);
+		for (unsigned i = 0; i < hook->header_count; i++)
+			upstream_add_line(
+				lines, slice_of_string(hook->headers[i].name), slice_of_string(hook->headers[i].value));
+		if (hook->kind == HOOK_TOLLGATE)
+			lines->full |= !webhook_add_signature(request->settings, request->key->workspace, hook->secret,
+				text_slice(&question->body), lines);
+	}
+}
+
+/* ---- the end ---- */
+
+static void note_failure(struct hook_turn *turn, const char *why)
+{
+	if (!turn->failure[0])
+		memcpy(turn->failure, why, strnlen(why, sizeof(turn->failure) - 1));
+}
+
+void hook_turn_cancel(struct hook_turn *turn)
+{
+	struct request *request = turn->call->request;
+
+	for (struct hook_lane *lane = turn->lanes; lane < turn->lanes + turn->lane_count; lane++) {
+		timer_disarm(request_timers(request), &lane->pause);
+		if (upstream_is_running(&lane->upstream))
+			upstream_cancel(&lane->upstream);
+	}
+	timer_disarm(request_timers(request), &turn->deadline);
+	turn->report.latency_ns = request_now_ns(request) - turn->began_ns;
+}
+
+static void finish(struct hook_turn *turn)
+{
+	struct request *request = turn->call->request;
+
+	hook_turn_cancel(turn);
+	call_wake(turn->call, turn->step);
+	request_release(request);
+}
+
+static void on_deadline(struct timer *timer)
+{
+	struct hook_turn *turn = container_of(timer, struct hook_turn, deadline);
+
+	note_failure(turn, "no answer in time");
+	finish(turn);
+}
+
+/* `failure` may be NULL. */
+static void end_lane(struct hook_lane *lane, const char *failure)
+{
+	if (failure)
+		note_failure(lane->turn, failure);
+	if (--lane->turn->busy_count == 0)
+		finish(lane->turn);
+}
+
+/* ---- a lane ---- */
+
+static void take_question(struct hook_lane *lane);
+
+static struct hook_lane *lane_of(struct upstream_call *upstream)
+{
+	return container_of(upstream, struct hook_lane, upstream);
+}
+
+/* Calls that were refused together do not come back together. */
+static void on_head(struct upstream_call *upstream)
+{
+	struct hook_lane *lane = lane_of(upstream);
+	struct shard *shard = lane->turn->call->request->worker->shard;
+
+	if (upstream->head.status == 429)
+		lane->pause_ns = MAX(MAX(FIRST_PAUSE_NS, lane->pause_ns + lane->pause_ns / 2),
+					 retry_after_read(&upstream->head, shard_wall_ns(shard)) * NS_PER_S) +
+				 rand_u64(&shard->rand) % (FIRST_PAUSE_NS / 2);
+}
+
+static void on_data(struct upstream_call *upstream, struct slice data)
+{
+	struct hook_lane *lane = lane_of(upstream);
+
+	if (upstream->head.status / 100 == 2)
+		guard_add(&lane->turn->call->guard->guard, &lane->question->reply, data);
+}
+
+static void on_end(struct upstream_call *upstream)
+{
+	struct hook_lane *lane = lane_of(upstream);
+	const struct hook_turn *turn = lane->turn;
+	const uint64_t again_ns = request_now_ns(turn->call->request) + lane->pause_ns;
+	char memory[32] = "";
+	struct text why = text_over(memory, sizeof(memory) - 1);
+
+	lane->question->is_answered = upstream->head.status / 100 == 2;
+	if (lane->question->is_answered && turn->unsent) {
+		take_question(lane);
+	} else if (upstream->head.status == 429 && turn->settings->kind != HOOK_TOLLGATE &&
+		   again_ns < turn->began_ns + turn->settings->timeout_ns) {
+		timer_arm(request_timers(turn->call->request), &lane->pause, again_ns);
+	} else {
+		text_literal(&why, "its status is not 2xx but ");
+		text_u64(&why, upstream->head.status);
+		end_lane(lane, lane->question->is_answered ? NULL : memory);
+	}
+}
+
+static void on_failed(struct upstream_call *upstream, const struct upstream_failure *failure)
+{
+	end_lane(lane_of(upstream), failure->cause);
+}
+
+static struct upstream_request provider_request(const struct hook_turn *turn, size_t body_bytes)
+{
+	const struct hook_service *service = &turn->settings->service;
+	const struct provider_settings *provider = &turn->call->request->settings->providers[service->provider_index];
+
+	return (struct upstream_request){.provider = provider,
+		.credential = provider->credential_count ? &provider->credentials[service->credential_index] : NULL,
+		.dialect = provider->kind->dialect,
+		.body_bytes = body_bytes,
+		.content_type = SLICE("application/json")};
+}
+
+/* A URL may have a query without a path. NULL data: out of memory. */
+static struct slice whole_path(const struct hook_lane *lane, const char *prefix)
+{
+	const struct slice path = text_slice(&lane->question->path), base = slice_of_string(prefix);
+	struct text whole = arena_text(&lane->turn->call->request->arena, base.size + path.size + 1);
+
+	text_string(&whole, slice_starts_with(base, SLICE("?")) ? "/" : "");
+	text_add(&whole, base);
+	text_add(&whole, path);
+	return text_or(&whole, SLICE_NONE);
+}
+
+static void send_question(struct timer *pause)
+{
+	static const struct upstream_handler handler = {
+		.on_head = on_head, .on_data = on_data, .on_end = on_end, .on_failed = on_failed};
+	struct hook_lane *lane = container_of(pause, struct hook_lane, pause);
+	const struct hook_settings *hook = lane->turn->settings;
+	const struct slice body = text_slice(&lane->question->body);
+	struct request *request = lane->turn->call->request;
+	const struct upstream_request provider =
+		hook->service.provider ? provider_request(lane->turn, body.size) : (struct upstream_request){0};
+
+	upstream_start(&lane->upstream,
+		&(struct upstream_options){.handler = &handler,
+			.snapshot = request->shard_snapshot,
+			.arena = &request->arena,
+			.backend = hook->url ? &lane->turn->backend : NULL,
+			.provider = provider,
+			.provider_index = hook->service.provider_index,
+			.key_header = hook_kinds[hook->kind].key_header,
+			.method = SLICE("POST"),
+			.path = whole_path(lane,
+				provider.provider && !hook->url ? provider.provider->path_prefix : hook->address.path),
+			.has_whole_path = true,
+			.lines = text_or(&lane->question->lines, SLICE_NONE),
+			.body = body,
+			.timeouts.connect_ns = hook->timeout_ns,
+			.wait_max_ns = hook->timeout_ns,
+			.body_bytes_max = REPLY_BYTES_MAX + 3 * body.size});
+}
+
+static void take_question(struct hook_lane *lane)
+{
+	struct hook_turn *turn = lane->turn;
+
+	lane->question = turn->unsent;
+	lane->pause_ns = 0;
+	turn->unsent = turn->unsent->next;
+	turn->report.characters += lane->question->characters;
+	send_question(&lane->pause);
+}
+
+bool hook_turn_send(struct hook_turn *turn)
+{
+	struct request *request = turn->call->request;
+	unsigned count = 0;
+
+	turn->unsent = turn->check.questions;
+	for (const struct hook_question *each = turn->unsent; each && count < LANES_MAX; each = each->next)
+		count++;
+	turn->lanes = guard_alloc(&turn->call->guard->guard, count * sizeof(*turn->lanes));
+	if (!turn->lanes)
+		return false;
+	turn->lane_count = turn->busy_count = count;
+	turn->began_ns = turn->began_ns ? turn->began_ns : request_now_ns(request);
+	request_hold(request);
+	timer_init(&turn->deadline, on_deadline);
+	timer_arm(request_timers(request), &turn->deadline, turn->began_ns + turn->settings->timeout_ns);
+	for (struct hook_lane *lane = turn->lanes; lane < turn->lanes + count; lane++) {
+		lane->turn = turn;
+		timer_init(&lane->pause, send_question);
+		take_question(lane);
+	}
+	return true;
+}

@@ -1,0 +1,142 @@
+// The guardrail services: what each is sent, what its reply does to a call, and what the receipt says.
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { admin, openToRestart } from "../access/tenancy.test.mjs";
+import { AWS_KEYS } from "../support/cloud.mjs";
+import { startEcho } from "../support/echo_provider.mjs";
+import { GUARDRAIL, SERVICE_KEY, TEMPLATE, length, startGuardServices } from "../support/guard_services.mjs";
+import { KEY, eventually, post, run } from "../support/harness.mjs";
+
+const CATEGORIES = { bedrock: "Secrets", azure: "Hate", model_armor: "pi_and_jailbreak", openai: "self-harm/intent" }, KINDS = Object.keys(CATEGORIES);
+const hasHyperscan = fs.readFileSync(`${process.argv[2]}/.config`, "utf8").includes("CONFIG_HYPERSCAN=y");
+const user = (content) => ({ role: "user", content });
+const sent = (world) => JSON.parse(world.echo.got.at(-1)).messages.at(-1).content;
+
+async function ask(world, key, said, more = {}) {
+  const response = await post(world, "/v1/chat/completions", { model: "echo", messages: Array.isArray(said) ? said : [user(said)], ...more }, { key: `${key}-secret` });
+  const raw = await response.text(), id = response.headers.get("x-request-id");
+  const found = await eventually(async () => { const got = await admin(world, "GET", `/admin/receipts/${id}`); return got.status === 200 && got; }, "its receipt");
+  const { guardrails } = found.body;
+  return { status: response.status, raw, id, guardrails, check: guardrails.checks[0], told: raw + found.text };
+}
+
+const tests = {
+  async "each kind allows, denies, and fails on a partial check"(world) {
+    for (const kind of KINDS) {
+      const answers = [await ask(world, kind, "Hi 😀"), await ask(world, kind, "FORBIDDEN bob@example.org"), await ask(world, kind, "PARTIAL")];
+      assert.deepEqual(answers.map(({ status, check }) => [status, check.kind, check.verdict]), [[200, kind, "allow"], [422, kind, "deny"], [503, kind, "failed"]]);
+      assert.equal(answers[0].check.characters, 4);
+      assert.ok(answers[1].check.categories.includes(CATEGORIES[kind]));
+      assert.doesNotMatch(answers[1].told + world.gateway.child.output(), /bob@|Sorry/);
+    }
+    assert.equal(world.echo.got.length, KINDS.length);
+    const { data } = (await admin(world, "GET", "/admin/guardrails/checks")).body;
+    assert.deepEqual(data.filter(({ deny, failed, characters }) => deny && failed && characters).map(({ kind }) => kind), KINDS);
+  },
+
+  async "a long text is seen whole, and each value is replaced once"(world) {
+    const dense = Array.from({ length: 1500 }, (_, i) => `a${i}@example.org`).join(" ");
+    const across = [9790, 9795, 9900, 9990, 9999].map((at) => `${"😀".repeat(at)} bob@example.org ${"é ".repeat(400)}`);
+    for (const kind of ["bedrock", "model_armor"])
+      for (const text of [dense, ...across]) {
+        const { check } = await ask(world, kind, text);
+        assert.ok(check.verdict === "replace" && sent(world) === text.replace(/\w+@example\.org/g, "{EMAIL}"), `${kind} at ${text.indexOf("bob")}`);
+      }
+    for (const kind of KINDS) assert.equal((await ask(world, kind, `${"😀".repeat(9996)}FORBIDDEN${"x".repeat(30000)}`)).status, 422, kind);
+  },
+
+  async "a text that has passed is not sent again for that key"(world) {
+    const turns = [user("one"), { role: "assistant", content: "two" }, user("three")], characters = async (...asked) => (await ask(world, ...asked)).check.characters;
+    assert.deepEqual([await characters("openai", "one"), await characters("openai", turns), await characters("openai", turns), await characters("open", turns)], [3, 8, 0, 11]);
+    assert.deepEqual([await characters("forgetful", turns), await characters("forgetful", turns)], [11, 11]);
+    assert.equal(world.services.characters(), 44);
+  },
+
+  async "flag changes and refuses nothing, and a filter finds what it would have denied"(world) {
+    const denied = await ask(world, "flag", "FORBIDDEN", { stream: true }), replaced = await ask(world, "flag", "bob@example.org");
+    assert.deepEqual([denied, replaced].map(({ status, guardrails }) => [status, ...guardrails.checks.map(({ verdict }) => verdict)]), [[200, "deny", "deny"], [200, "replace", "replace"]]);
+    assert.deepEqual([sent(world), [...denied.raw.matchAll(/"content":"(.)"/g)].map((match) => match[1]).join("")], ["bob@example.org", "FORBIDDEN"]);
+    world.services.down = true;
+    assert.equal((await ask(world, "flag", "New")).status, 200);
+    assert.deepEqual((await admin(world, "GET", "/admin/receipts?guardrail=flagged")).body.data.map(({ request_id }) => request_id), [denied.id]);
+  },
+
+  async "the shield gets tool results as documents, and no system message"(world) {
+    const call = { role: "assistant", tool_calls: [{ id: "c", type: "function", function: { name: "f", arguments: "{}" } }] };
+    assert.equal((await ask(world, "shield", [{ role: "system", content: "ATTACK" }, user("Go")])).status, 200);
+    const { check } = await ask(world, "shield", [user("Go"), call, { role: "tool", tool_call_id: "c", content: "ATTACK" }]);
+    assert.deepEqual([check.verdict, check.categories], ["deny", ["documentsAnalysis"]]);
+  },
+
+  async "a 429 is tried again, and a service that hangs delays no other call"(world) {
+    world.services.limited = 2;
+    assert.equal((await ask(world, "azure", "Again")).status, 200);
+    world.services.reset().hangs = true;
+    const leaving = new AbortController(), body = { model: "echo", messages: [user("x".repeat(100000))] };
+    const held = Array.from({ length: 4 }, () => post(world, "/v1/chat/completions", body, { key: "azure-secret", signal: leaving.signal }).catch(() => "left"));
+    await eventually(() => world.services.asked >= 32, "all are waiting");
+    assert.equal((await ask(world, "own", "Hi")).status, 200);
+    assert.equal((await post(world, "/v1/chat/completions", body, { key: KEY })).status, 200);
+    leaving.abort();
+    assert.deepEqual(new Set(await Promise.all(held)), new Set(["left"]));
+  },
+
+  async "a hook of the operator's waits 2,000 ms and a service 10,000, unless told"(world) {
+    const { data } = (await admin(world, "GET", "/admin/keys")).body, timeout = (name) => data.find((key) => key.name === name).guardrails.hooks[0].timeout_ms;
+    assert.deepEqual([timeout("hasty"), timeout("open")], [2000, 10000]);
+    world.echo.hook = () => null;
+    const { status, check } = await ask(world, "hasty", "Hi");
+    assert.ok(status === 503 && check.latency_ms >= 2000, JSON.stringify(check));
+    assert.equal((await admin(world, "PATCH", `/admin/keys/${data.find((key) => key.name === "open").id}`, { disabled: false })).status, 200);
+  },
+
+  async "only the file names a service, and check says what is wrong with one"(world) {
+    assert.equal((await admin(world, "PATCH", "/admin/guardrails", { hooks: [{ kind: "azure", url: "https://hooks.example" }] })).status, 400);
+    const { url } = world.services, file = `${world.dataDir}/wrong.yaml`;
+    for (const [hook, message] of [[{ kind: "openai", provider: "bedrock" }, /cannot sign/], [{ kind: "bedrock", provider: "bedrock" }, /"guardrail_id" is missing/],
+      [{ url, threshold: 2 }, /threshold has no effect/], [{ kind: "presidio", url, entities: ["PERSON"] }, /pii_detection_enabled/]]) {
+      fs.writeFileSync(file, `${world.config}guardrails: ${JSON.stringify({ hooks: [hook] })}\n`, { mode: 0o600 });
+      const { stdout, stderr } = await run(`${world.build}/tollgate`, ["check", "-c", file]);
+      assert.match(stdout + stderr, message);
+    }
+  },
+};
+
+const withPresidio = {
+  async "Presidio's names are masked wherever they stand, restored, and remembered"(world) {
+    const text = `${"😀".repeat(9990)} Dear Zoë Müller, ann@example.org\nZoë Müller`, tools = [{ type: "function", function: { name: "note", parameters: { type: "object" } } }];
+    for (const characters of [length(text) - length("ann@example.org") + length("<EMAIL_1>") + 200, 0]) {
+      const { raw, check, guardrails } = await ask(world, "presidio", text, { tools }), { message } = JSON.parse(raw).choices[0];
+      assert.equal(sent(world).replaceAll("😀", ""), " Dear <PERSON_1>, <EMAIL_1>\n<PERSON_1>");
+      assert.ok(message.content === text && JSON.parse(message.tool_calls[0].function.arguments).said === text);
+      assert.deepEqual([check.verdict, check.characters, guardrails.redactions], ["replace", characters, { email: 1, person: 2 }]);
+    }
+  },
+};
+
+function configure(url, echoUrl) {
+  const timeout_ms = 60000, credentials = [{ name: "off", api_key: "wrong", disabled: true }, { name: "on", api_key: SERVICE_KEY }];
+  const providers = [{ name: "echo", kind: "openai_compatible", base_url: `${echoUrl}/v1` }, { name: "openai", kind: "openai", base_url: `${url}/v1`, credentials },
+    { name: "azure", kind: "azure", base_url: url, credentials }, { name: "vertex", kind: "vertex", project: "p", base_url: url, credentials },
+    { name: "bedrock", kind: "bedrock", region: "us-east-1", base_url: url, credentials: [{ name: "a", access_key_id: AWS_KEYS.id, secret_access_key: AWS_KEYS.secret }] }];
+  const bedrock = { kind: "bedrock", provider: "bedrock", guardrail_id: GUARDRAIL, guardrail_version: "1", timeout_ms }, openai = { kind: "openai", provider: "openai" };
+  const hooks = { bedrock: [bedrock], azure: [{ kind: "azure", url, provider: "azure", timeout_ms }], openai: [{ ...openai, timeout_ms }], open: [openai], forgetful: [openai],
+    model_armor: [{ kind: "model_armor", url, provider: "vertex", template: TEMPLATE, timeout_ms }],
+    shield: [{ kind: "azure", url, headers: { "Ocp-Apim-Subscription-Key": SERVICE_KEY }, prompt_shield: true, skip_system: true, timeout_ms }],
+    flag: ["request", "response"].map((when) => ({ ...bedrock, when, action: "flag" })), own: [{ url: `${echoUrl}/hook`, timeout_ms }], hasty: [{ url: `${echoUrl}/hook` }] };
+  const keys = Object.entries(hooks).map(([name, list]) => ({ name, secret: `${name}-secret`, workspace: name === "forgetful" ? name : "default", guardrails: { hooks: list } }));
+  if (hasHyperscan) keys.push({ name: "presidio", secret: "presidio-secret",
+    guardrails: { pii_detection_enabled: true, pii_action: "mask", hooks: [{ kind: "presidio", url, entities: ["PERSON"], timeout_ms }] } });
+  const rows = (items) => items.map((item) => `  - ${JSON.stringify(item)}\n`).join("");
+  return { extraProviders: rows(providers), extraModels: "  - { id: echo, provider: echo }\n",
+    extra: `${rows(keys)}workspaces: [{ id: forgetful, retention: { conversation_store: false } }]\n` };
+}
+
+async function open(build) {
+  const [echo, services] = await Promise.all([startEcho(), startGuardServices()]);
+  const world = await openToRestart(build, configure(services.url, `http://127.0.0.1:${echo.port}`)), { close } = world;
+  return Object.assign(world, { echo, services, close: () => close().finally(echo.stop).finally(services.stop) });
+}
+
+export const suites = [{ name: "guardrail services", open, tests: Object.fromEntries(Object.entries({ ...tests, ...(hasHyperscan ? withPresidio : {}) })
+  .map(([name, test]) => [name, (world) => world.echo.reset() && world.services.reset() && test(world)])) }];

@@ -1,0 +1,107 @@
+// Five guardrail services on one loopback server. Each checks credentials, sizes and members as its maker describes them.
+// They deny FORBIDDEN, rewrite addresses at example.org, and check only a part of a text with PARTIAL. ATTACK is one for the shield.
+// `seen` has what passed those checks. A test may set `limited` (so many requests get 429), `hangs` and `down`.
+import { once } from "node:events";
+import http from "node:http";
+import { text as readText } from "node:stream/consumers";
+import { AWS_KEYS, checkSignature } from "./cloud.mjs";
+
+export const SERVICE_KEY = "key-of-the-service", TEMPLATE = "projects/p/locations/europe-west4/templates/t";
+export const GUARDRAIL = "arn:aws:bedrock:us-east-1:123456789012:guardrail/abc123";
+const ADDRESS = /\w+@example\.org/g, NAME = /(?<=Dear )\p{Lu}\p{L}+ \p{Lu}\p{L}+/gu;
+const AWS = { issued: new Map([[AWS_KEYS.id, { owner: "user", secret: AWS_KEYS.secret, endsMs: Infinity }]]) };
+
+export const length = (text) => [...text].length;
+const total = (texts) => texts.reduce((sum, text) => sum + length(text), 0);
+const has = (texts, word) => texts.some((text) => text.includes(word));
+
+function demand(condition, status) {
+  if (!condition) throw Object.assign(new Error("refused"), { status });
+}
+
+const demandTexts = (texts, most) => demand(texts.length && texts.every((text) => typeof text === "string" && text) && total(texts) <= most, 400);
+const demandBearer = ({ headers }) => demand(headers.authorization === `Bearer ${SERVICE_KEY}`, 401);
+
+function bedrock(request) {
+  demand(checkSignature(AWS, request, "bedrock").owner, 403);
+  demand(request.target === `/guardrail/${encodeURIComponent(GUARDRAIL)}/version/1/apply`, 404);
+  demand(["INPUT", "OUTPUT"].includes(request.json.source), 400);
+  const texts = request.json.content.map((block) => block.text.text);
+  demandTexts(texts, Infinity);
+  demand(texts.reduce((units, text) => units + Math.ceil(length(text) / 1000), 0) <= 25, 429);
+  const piiEntities = texts.flatMap((text) => text.match(ADDRESS) ?? []).map((match) => ({ match, type: "EMAIL", action: "ANONYMIZED" }));
+  const topics = has(texts, "FORBIDDEN") ? [{ name: "Secrets", type: "DENY", action: "BLOCKED" }] : [];
+  const outputs = topics.length ? ["Sorry."] : piiEntities.length ? texts.map((text) => text.replace(ADDRESS, "{EMAIL}")) : [];
+  return [texts, { action: outputs.length ? "GUARDRAIL_INTERVENED" : "NONE", outputs: outputs.map((text) => ({ text })),
+    assessments: [{ topicPolicy: { topics }, sensitiveInformationPolicy: { piiEntities, regexes: [] } }],
+    guardrailCoverage: { textCharacters: { guarded: total(texts) - Number(has(texts, "PARTIAL")), total: total(texts) } } }];
+}
+
+function azure({ headers, query, target, json }) {
+  demand(headers["ocp-apim-subscription-key"] === SERVICE_KEY, 401);
+  demand(["2023-10-01", "2024-09-01"].includes(query["api-version"]), 404);
+  const { text, userPrompt, documents = [], outputType } = json, found = (each) => ({ attackDetected: each.includes("ATTACK") });
+  const texts = target.endsWith(":analyze") ? [text] : [...(userPrompt === undefined ? [] : [userPrompt]), ...documents];
+  demandTexts(texts, 10000);
+  if (text === undefined) return [texts, { userPromptAnalysis: userPrompt && found(userPrompt), documentsAnalysis: documents.map(found) }];
+  const worst = has(texts, "FORBIDDEN") ? 4 + Number(outputType === "EightSeverityLevels") : 0;
+  return [texts, { blocklistsMatch: [], categoriesAnalysis: ["Hate", "SelfHarm", "Sexual", "Violence"].slice(0, has(texts, "PARTIAL") ? 3 : 4)
+    .map((category) => ({ category, severity: category === "Hate" ? worst : 0 })) }];
+}
+
+function armor(request) {
+  demandBearer(request);
+  const member = { [`/v1/${TEMPLATE}:sanitizeUserPrompt`]: "userPromptData", [`/v1/${TEMPLATE}:sanitizeModelResponse`]: "modelResponseData" }[request.target];
+  const text = request.json[member]?.text;
+  demandTexts([text], 65536);
+  const clean = text.replace(ADDRESS, "{EMAIL}"), denied = text.includes("FORBIDDEN"), partial = text.includes("PARTIAL");
+  const state = (matches) => (matches ? "MATCH_FOUND" : "NO_MATCH_FOUND");
+  return [[text], { sanitizationResult: { filterMatchState: state(denied || clean !== text), invocationResult: partial ? "PARTIAL" : "SUCCESS", filterResults: {
+    pi_and_jailbreak: { piAndJailbreakFilterResult: { executionState: partial ? "EXECUTION_SKIPPED" : "EXECUTION_SUCCESS", matchState: state(denied) } },
+    sdp: { sdpFilterResult: { deidentifyResult: { executionState: "EXECUTION_SUCCESS", matchState: state(clean !== text), data: clean === text ? undefined : { text: clean } } } },
+  } } }];
+}
+
+function openai(request) {
+  demandBearer(request);
+  const texts = [request.json.input].flat();
+  demandTexts(texts, 131072);
+  return [texts, { model: request.json.model, results: texts.filter((text) => !text.includes("PARTIAL"))
+    .map((text) => ({ flagged: text.includes("FORBIDDEN"), categories: { "self-harm/intent": text.includes("FORBIDDEN"), illicit: null } })) }];
+}
+
+// It knows a name only after "Dear". Offsets count code points, and findings overlap and come backwards.
+function presidio({ json: { text, language, entities } }) {
+  demand(text && language === "en" && entities.includes("PERSON"), 500);
+  return [[text], [...text.matchAll(NAME)].flatMap((match) => [0, 1].map((cut) => {
+    const start = length(text.slice(0, match.index));
+    return { entity_type: "PERSON", start: start + cut, end: start + length(match[0]), score: 0.85 };
+  })).reverse()];
+}
+
+const ROUTES = [["/guardrail/", bedrock], ["/contentsafety/text:", azure], ["/v1/projects/", armor], ["/v1/moderations", openai], ["/analyze", presidio]];
+
+export async function startGuardServices() {
+  const services = { reset: () => Object.assign(services, { seen: [], limited: 0, hangs: false, down: false, asked: 0 }) };
+  const server = http.createServer({ keepAliveTimeout: 0 }, async (incoming, response) => {
+    const { pathname: target, searchParams } = new URL(incoming.url, "http://localhost"), text = await readText(incoming);
+    const send = (status, body) => response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body));
+    services.asked++;
+    if (services.hangs) return;
+    try {
+      const serve = ROUTES.find(([prefix]) => target.startsWith(prefix))?.[1];
+      demand(serve && incoming.method === "POST", 404);
+      demand(!services.down, 503);
+      demand(services.limited-- <= 0, 429);
+      const json = JSON.parse(text);
+      const [texts, reply] = serve({ method: "POST", target, query: Object.fromEntries(searchParams), headers: incoming.headers, text, json });
+      services.seen.push({ target, json, texts });
+      send(200, reply);
+    } catch (error) {
+      send(error.status ?? 400, { message: error.message, error: { code: "Refused", message: error.message } });
+    }
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return Object.assign(services.reset(), { url: `http://127.0.0.1:${server.address().port}`,
+    characters: () => total(services.seen.flatMap(({ texts }) => texts)), stop: () => server.close().closeAllConnections() });
+}
