@@ -68,7 +68,7 @@ static void add_sequence(struct event_filter *filter)
 
 static void flush(struct event_filter *filter, struct channel *channel)
 {
-	const struct piece nothing = {SLICE(""), channel->traits, &channel->state, true};
+	const struct piece nothing = {SLICE(""), channel->traits, &channel->state, .last = true};
 	struct slice rest = filter->editor->edit(filter->editor, &nothing);
 	struct guard *guard = filter->editor->guard;
 

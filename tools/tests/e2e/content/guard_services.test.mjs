@@ -72,7 +72,7 @@ const tests = {
     world.services.limited = 2;
     assert.equal((await ask(world, "azure", "Again")).status, 200);
     world.services.reset().hangs = true;
-    const leaving = new AbortController(), body = { model: "echo", messages: [user("x".repeat(100000))] };
+    const leaving = new AbortController(), body = { model: "echo", messages: [user("y".repeat(100000))] };
     const held = Array.from({ length: 4 }, () => post(world, "/v1/chat/completions", body, { key: "azure-secret", signal: leaving.signal }).catch(() => "left"));
     await eventually(() => world.services.asked >= 32, "all are waiting");
     assert.equal((await ask(world, "own", "Hi")).status, 200);
