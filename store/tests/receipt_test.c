@@ -243,7 +243,7 @@ static void reads_and_writes_the_records_of_the_release(void **state)
 /*
  * Version 7 added one byte to the record of a call that succeeded, version 8 six without savings, a run or accounts,
  * version 9 two without a provider's id, version 10 one without a wait, version 11 one without a name,
- * and version 12 eight without items or a client.
+ * and version 12 nine without items, checks or a client.
  */
 static void reads_records_of_version_6(void **state)
 {
@@ -253,13 +253,13 @@ static void reads_records_of_version_6(void **state)
 
 	(void)state;
 	record[0] = 6;
-	assert_int_equal(receipt_decode(slice_of(record, size - 19), &receipt), 0);
+	assert_int_equal(receipt_decode(slice_of(record, size - 20), &receipt), 0);
 	assert_true(!receipt.error.code.data && !receipt.fallback_served && !receipt.cache_cost_nusd);
 }
 
 static void a_plain_call_grows_by_64_bytes_at_most(void **state)
 {
-	enum { VERSION_12_EMPTY_BYTES = 8 };
+	enum { VERSION_12_EMPTY_BYTES = 9 };
 	static char record[RECEIPT_BYTES_MAX];
 	int before = encode_case(1, record) - VERSION_12_EMPTY_BYTES;
 	struct receipt r;

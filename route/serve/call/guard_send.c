@@ -154,6 +154,8 @@ static void on_end(struct upstream_call *upstream)
 
 static void on_failed(struct upstream_call *upstream, const struct upstream_failure *failure)
 {
+	if (failure->problem == UPSTREAM_NO_MEMORY) /* a caller can bring that about, so it must not fail open */
+		guard_refuse(&lane_of(upstream)->turn->call->guard->guard, api_error_no_memory());
 	end_lane(lane_of(upstream), failure->cause);
 }
 

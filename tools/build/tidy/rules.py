@@ -26,7 +26,7 @@ ORDERS = {
     "route/control": "access tenancy endpoints snapshot",
     "route/content": "semantic memo guardrails stored provider_objects cache",
     "route/outputs": "cluster_hints notify telemetry sinks",
-    "route/serve": "request residency call upstream attempt model batches accounts mcp_servers mcp websocket realtime proxy local",
+    "route/serve": "request residency upstream call attempt model batches accounts mcp_servers mcp websocket realtime proxy local",
     "route/serve/model": "state replay billing intake routing response queue guardrails conversations cache * tests",
     "route/admin": "what_if recommendations api fanout openapi",
     "tools/tollgate": "client cli litellm config editor backup daemon top reconcile genai_prices commands main.c",

@@ -47,7 +47,7 @@ const tests = {
     const script = [...parts.map((i) => ({ when: i ? `~${i - 1}~` : "Copy the address", ...CLAUDE.shell(`cat part${i}`) })), { when: `~${parts.at(-1)}~`, text: "Goodbye." }];
     const hooks = [{ kind: "azure", url: services.url, headers: { "Ocp-Apim-Subscription-Key": SERVICE_KEY } }, { url: `http://127.0.0.1:${echo.port}/hook`, timeout_ms: 60000 }];
     services.reset();
-    const { agent, receipts } = await work(build, { ...CLAUDE, options: "", files, script, moreConfig: `guardrails: ${JSON.stringify({ hooks })}\n` }).finally(echo.stop);
+    const { agent, receipts } = await work(build, { ...CLAUDE, options: "", files, script, editConfig: (text) => text.replace("guardrails: {", `guardrails: { hooks: ${JSON.stringify(hooks)},`) }).finally(echo.stop);
     const whole = receipts.map(({ guardrails }) => guardrails.checks[1].characters), sent = services.characters();
     console.log(`${whole.length} turns; last prompt ${whole.at(-1)} characters; sent ${sent}; without the memory ${whole.reduce((a, b) => a + b)}`);
     assert.ok(agent.stdout.includes("Goodbye.") && whole.length >= TURNS, agent.stdout + agent.stderr);

@@ -139,7 +139,7 @@ struct slice http_client_certificate(const struct http_request *request)
 /* ---- the HTTP client ---- */
 
 static struct http_call *open_question; /* to a hook; it is not among the upstreams */
-static bool aims_at_hook;
+static struct http_call *aimed_at_hook;
 
 static struct upstream_twin *upstream_of(const struct http_call *call)
 {
@@ -156,11 +156,11 @@ void http_call_start(struct http_client *http_client, struct http_call *call)
 	struct upstream_twin *upstream = &upstreams[upstream_count];
 
 	(void)http_client;
-	if (aims_at_hook) {
+	if (call == aimed_at_hook) {
 		assert_null(open_question);
 		open_question = call;
 		call->active = true;
-		aims_at_hook = false;
+		aimed_at_hook = NULL;
 		return;
 	}
 	assert_true(++upstream_count <= UPSTREAMS_MAX);
@@ -220,8 +220,8 @@ bool backend_address_is_coming(const struct backend_address *address, uint64_t n
 
 enum upstream_problem backend_address_aim(struct backend_address *address, struct http_call *call)
 {
-	(void)address, (void)call;
-	aims_at_hook = true;
+	(void)address;
+	aimed_at_hook = call;
 	return UPSTREAM_READY;
 }
 
@@ -506,8 +506,11 @@ bool hook_replies(const char *json)
 {
 	struct http_call *call = open_question;
 
-	if (!call)
+	aimed_at_hook = NULL;
+	if (!call) {
+		advance_ms(2); /* a timer reports a question that could not be sent */
 		return false;
+	}
 	open_question = NULL;
 	*call->head = (struct http_head){.status = 200};
 	call->handler->on_head(call);

@@ -94,7 +94,7 @@ export const GUARDRAIL_FIELDS: Field[] = [
     kind: "rows",
     item: "hook",
     fields: [
-      { path: "url", label: "URL", required: true, wide: true },
+      { path: "url", label: "URL", wide: true }, // a service of the file may have none
       { path: "when", label: "Checks", kind: "select", choices: ["request", "response", ["tool_call", "tool call"]] },
       { path: "action", label: "Action", kind: "select", choices: ["block", ["flag", "only flag"]] },
       { path: "timeout_ms", label: "Timeout (ms)", kind: "number", placeholder: "2000" },
