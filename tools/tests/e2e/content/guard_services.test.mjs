@@ -68,6 +68,22 @@ const tests = {
     assert.deepEqual([check.verdict, check.categories], ["deny", ["documentsAnalysis"]]);
   },
 
+  async "tool results are checked in every API, and a stream is rewritten"(world) {
+    const bodies = {
+      "/v1/messages": { model: "echo", max_tokens: 9, messages: [user("Go"), { role: "assistant", content: [{ type: "tool_use", id: "c", name: "f", input: {} }] },
+        user([{ type: "tool_result", tool_use_id: "c", content: "ATTACK" }])] },
+      "/v1/responses": { model: "echo", input: [{ type: "function_call", call_id: "c", name: "f", arguments: "{}" }, { type: "function_call_output", call_id: "c", output: "ATTACK" }] },
+      "/v1beta/models/echo:generateContent": { contents: [{ role: "model", parts: [{ functionCall: { name: "f", args: {} } }] },
+        { role: "user", parts: [{ functionResponse: { name: "f", response: { output: "ATTACK" } } }] }] },
+    };
+    for (const [target, body] of Object.entries(bodies)) {
+      world.services.reset();
+      assert.equal((await post(world, target, body, { key: "shield-secret" })).status, 422, target);
+      assert.ok(world.services.seen.some(({ json }) => json.documents?.[0]?.includes("ATTACK")), target);
+    }
+    assert.match((await ask(world, "answers", "To bob@example.org", { stream: true })).raw, /"content":"To \{EMAIL\}"/);
+  },
+
   async "a 429 is tried again, and a service that hangs delays no other call"(world) {
     world.services.limited = 2;
     assert.equal((await ask(world, "azure", "Again")).status, 200);
@@ -123,6 +139,7 @@ function configure(url, echoUrl) {
   const hooks = { bedrock: [bedrock], azure: [{ kind: "azure", url, provider: "azure", timeout_ms }], openai: [{ ...openai, timeout_ms }], open: [openai], forgetful: [openai],
     model_armor: [{ kind: "model_armor", url, provider: "vertex", template: TEMPLATE, timeout_ms }],
     shield: [{ kind: "azure", url, headers: { "Ocp-Apim-Subscription-Key": SERVICE_KEY }, prompt_shield: true, skip_system: true, timeout_ms }],
+    answers: [{ ...bedrock, when: "response" }],
     flag: ["request", "response"].map((when) => ({ ...bedrock, when, action: "flag" })), own: [{ url: `${echoUrl}/hook`, timeout_ms }], hasty: [{ url: `${echoUrl}/hook` }] };
   const keys = Object.entries(hooks).map(([name, list]) => ({ name, secret: `${name}-secret`, workspace: name === "forgetful" ? name : "default", guardrails: { hooks: list } }));
   if (hasHyperscan) keys.push({ name: "presidio", secret: "presidio-secret",

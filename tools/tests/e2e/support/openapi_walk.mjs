@@ -149,6 +149,7 @@ async function operations(call, world) {
   await call("PATCH", "/admin/cache", { ttl_seconds: 60 });
   await call("PATCH", "/admin/guardrails", { pii_action: "flag" });
   await call("POST", "/admin/guardrails/test", { key, text: "Write to ann@example.org." });
+  await call("GET", "/admin/guardrails/checks");
   const [{ name: provider, models: [{ upstream_model }] }] = (await call("GET", "/admin/providers")).data;
   await call("POST", "/admin/models/test", { provider, upstream_model });
   for (const target of ["me", "status", "alerts", "routing", "routing/shadow", "cache", "cache/semantic", "guardrails", "cluster", "audit", "audit?format=csv", "live"])
