@@ -103,7 +103,11 @@ function Findings() {
     <Loaded from={groups}>
       {({ data }) => (
         <div class="columns">
-          <Counts title="Masked, redacted or flagged" about="had personal data, or a flag." groups={those(data, false)} />
+          <Counts
+            title="Masked, redacted or flagged"
+            about="had personal data, or a flag."
+            groups={those(data, false)}
+          />
           <Counts title="Blocked" about="did not pass." groups={those(data, true)} />
         </div>
       )}

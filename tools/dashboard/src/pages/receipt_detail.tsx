@@ -122,7 +122,8 @@ function Summary({ receipt }: { receipt: Receipt }) {
         "Spent on routing": nonzero(cost.routing_cost_usd),
         "Spent on the semantic cache": nonzero(cost.cache_cost_usd),
         "Guardrails found": pairs(receipt.guardrails.redactions),
-        "Guardrail checks": receipt.guardrails.checks?.map((each) => `${each.kind}: ${each.verdict}`).join(", ") || null,
+        "Guardrail checks":
+          receipt.guardrails.checks?.map((each) => `${each.kind}: ${each.verdict}`).join(", ") || null,
       }}
     />
   );
