@@ -81,7 +81,8 @@ void hook_texts_init(struct hook_texts *texts, struct guard *guard, const struct
 					     .edit = gather,
 					     .tool_called = note_tool,
 					     .skips_echo = hook->when != HOOK_REQUEST,
-					     .wants_roles = hook->when == HOOK_REQUEST},
+					     .wants_roles = hook->when == HOOK_REQUEST,
+					     .sees_results = hook->kind != HOOK_TOLLGATE},
 		.hook = hook};
 }
 

@@ -351,7 +351,7 @@ static bool is_free_form(const struct walk *walk, const struct place *place, uns
 {
 	if ((traits & MEMBER_FREE_FORM) && !place->element)
 		return true;
-	if (!walk->editor->of_request)
+	if (!walk->editor->of_request && !(walk->editor->sees_results && (place->roles & ROLE_TOOL_RESULT)))
 		return false;
 	if (!(traits & MEMBER_PARTS))
 		return !is_container(place->key);

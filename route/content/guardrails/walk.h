@@ -43,6 +43,7 @@ struct guard_editor {
 	bool skips_echo; /* Skip what a response echoes of its request. */
 	bool drops_logprobs; /* Drop logprobs, which spell out the text again. */
 	bool wants_roles;
+	bool sees_results; /* With `wants_roles`: an object in a tool's result is a JSON text, as with `of_request`. */
 };
 
 struct place {
