@@ -73,6 +73,7 @@ static void add_level(struct guard_policy *policy, const struct guardrails *leve
 	for (unsigned i = 0; i < level->hook_count; i++) {
 		policy->hook_moments |= (uint8_t)(1 << level->hooks[i].when);
 		policy->binding_moments |= (uint8_t)(!level->hooks[i].only_flags << level->hooks[i].when);
+		policy->binding_kinds |= (uint8_t)(!level->hooks[i].only_flags << level->hooks[i].kind);
 	}
 }
 
@@ -94,8 +95,8 @@ void guard_init(struct guard *guard, const struct guardrails *const levels[stati
 {
 	struct guard_policy *policy = &guard->policy;
 
-	guard->placeholders.arena = guard->arena;
-	guard->placeholders.seed = seed;
+	guard->placeholders.arena = guard->opened.arena = guard->arena;
+	guard->placeholders.seed = guard->opened.seed = seed;
 	for (unsigned i = 0; i < PII_CUSTOM_SETS_MAX; i++) {
 		if (!levels[i])
 			continue;

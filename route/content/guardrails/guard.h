@@ -28,6 +28,7 @@ struct guard_policy {
 	bool searches_requests, searches_answers, limits_tools, limits_languages, denies;
 	uint8_t hook_moments;    /* 1 << enum hook_moment */
 	uint8_t binding_moments; /* the same, without the hooks that only flag */
+	uint8_t binding_kinds;   /* 1 << enum hook_kind, likewise */
 	enum guard_action action;
 	struct pii_rules rules;
 	const struct custom_pattern *custom[PII_CUSTOM_SETS_MAX]; /* parallel to rules.custom */
@@ -50,6 +51,7 @@ struct guard { /* Set the first four members and zero the rest. */
 	struct memo_tags tags;                     /* of the request, and then of `hidden` */
 	size_t searched_bytes, searched_bytes_max; /* of the request, in the current walk; a max of 0: no limit */
 	struct placeholders placeholders;
+	struct placeholders opened; /* its names: the texts of the request's sealed thoughts */
 	struct found_kind *kinds;
 	char *const *found_types; /* of the service whose findings are being hidden */
 	struct json_copy hidden;  /* the request with its values hidden, if personal_hide() made a copy */

@@ -183,7 +183,6 @@ static void ask_about_seams(struct hook_check *check)
 	write_questions(check);
 }
 
-/* A provider takes its reasoning back only as it has signed it. */
 static void join_pieces(struct hook_check *check)
 {
 	struct guard *guard = check->texts.editor.guard;
@@ -196,8 +195,7 @@ static void join_pieces(struct hook_check *check)
 		guard_add(guard, &joined, slice_after(rewritten(piece), joint.skipped_bytes));
 		if (piece->next && piece->next->text == piece->text)
 			continue;
-		if (!(piece->text->roles & ROLE_SIGNED_THOUGHT) &&
-			!hook_text_replace(guard, piece->text, text_slice(&joined)))
+		if (!piece->text->is_signed && !hook_text_replace(guard, piece->text, text_slice(&joined)))
 			check->verdict = HOOK_FAILS;
 		joined.size = 0;
 	}

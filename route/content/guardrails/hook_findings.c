@@ -199,8 +199,7 @@ enum hook_verdict hook_findings_apply(struct hook_check *check)
 	}
 	for (unsigned pass = 0; pass < 2; pass++) {
 		for (struct hook_text *text = check->texts.first; text && !guard_refuses(guard); text = text->next) {
-			/* A provider takes its reasoning back only as it has signed it, and it saw no value. */
-			if ((text->roles & ROLE_SIGNED_THOUGHT) || (text->roles & ROLE_SYSTEM ? 0u : 1u) != pass)
+			if (text->is_signed || (text->roles & ROLE_SYSTEM ? 0u : 1u) != pass)
 				continue;
 			if (values.marks.count)
 				mark_repeats(guard, text, &values);

@@ -44,6 +44,8 @@ static struct hook_text *append(struct hook_texts *texts, const struct piece *pi
 	*text = (struct hook_text){.shown_as = text,
 		.traits = piece->traits,
 		.roles = piece->roles,
+		.is_signed = texts->hook->when == HOOK_REQUEST &&
+			     placeholder_find(&texts->editor.guard->opened, PLACEHOLDER_NAME, piece->bytes),
 		.tool = of_tool ? texts->tool : SLICE_NONE};
 	if (piece->state && of_tool && is_announcement(texts->latest))
 		texts->latest->shown_as = NULL;

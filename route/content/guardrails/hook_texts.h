@@ -12,6 +12,7 @@ struct hook_text {
 	struct hook_text *next;
 	struct hook_text *shown_as; /* itself, the text that it repeats, or NULL */
 	unsigned traits, roles;
+	bool is_signed; /* reasoning that the gateway has sealed, which its provider takes back only unchanged */
 	struct slice tool;
 	struct text text;
 	struct slice replacement; /* NULL data: none */

@@ -129,8 +129,8 @@ static bool has_value(struct guard *guard, const struct pii_rules *rules, struct
 	struct pii_found found;
 	int err;
 
-	if (!text.size)
-		return false;
+	if (!text.size || (guard->policy.binding_kinds & (REWRITING_KINDS | FINDING_KINDS)))
+		return text.size;
 	scanner->decided_bytes = 0;
 	scanner->decided_bytes_max = DECIDED_BYTES_MAX;
 	err = pii_find(scanner, rules, (struct pii_text){.bytes = text}, &found);
@@ -219,15 +219,25 @@ bool thought_is_sealed(struct walk *walk, const struct place *place)
 	return sealed_shape(walk, place);
 }
 
+static void note_opened(struct guard *guard, struct slice text)
+{
+	if (guard->policy.binding_kinds && text.size && !placeholder_add(&guard->opened, text, SLICE("")))
+		guard_refuse(guard, api_error_no_memory());
+}
+
 /* A thought that fails to decrypt keeps only the mark, so it is later dropped like another provider's. */
 static void open_object(struct thought_opener *opener, struct walk *walk, json_ref object, const struct shape *shape)
 {
 	struct slice sealed = chat_member_text(walk->json, object, shape->signature_key);
-	struct slice plain = unseal(walk->editor->guard, slice_after(sealed, SEALED_THOUGHT_MARK.size));
+	struct slice plain = unseal(walk->editor->guard, slice_after(sealed, SEALED_THOUGHT_MARK.size)), carried;
 
 	opener->object = object;
 	opener->signature = plain.data ? slice_cut(&plain, '\0') : SEALED_THOUGHT_MARK;
 	opener->thought = plain.data ? plain : SLICE("");
+	carried = opener->signature;
+	slice_cut(&carried, ' '); /* see SIGNATURE_DETAIL_MARK */
+	note_opened(walk->editor->guard, opener->thought);
+	note_opened(walk->editor->guard, carried);
 }
 
 static void add_thought(struct guard *guard, struct text *json, const struct shape *shape, struct slice thought)

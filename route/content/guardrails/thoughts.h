@@ -23,10 +23,15 @@ struct thought_opener {  /* One per walk over a request; starts zeroed. */
 	struct slice thought, signature;
 };
 
+/* Nobody knows beforehand which thoughts these services will rewrite, so with one of them all are sealed. */
+enum { REWRITING_KINDS = 1 << HOOK_BEDROCK | 1 << HOOK_MODEL_ARMOR, FINDING_KINDS = 1 << HOOK_PRESIDIO };
+
 static inline bool guard_seals_thoughts(const struct guard *guard)
 {
-	return (guard->policy.searches_requests || guard->policy.searches_answers) &&
-	       guard->policy.action != GUARD_FLAG;
+	const struct guard_policy *policy = &guard->policy;
+
+	return ((policy->searches_requests || policy->searches_answers) && policy->action != GUARD_FLAG) ||
+	       (policy->binding_kinds & REWRITING_KINDS);
 }
 
 /* These implement an editor's `takes`. A thought is encrypted if `rules` find something in it. */

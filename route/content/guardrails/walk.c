@@ -413,9 +413,6 @@ static uint8_t roles_of(const struct walk *walk, const struct place *place)
 		slice_ends_with(type, SLICE("tool_result")) || slice_ends_with(type, SLICE("_call_output")) ||
 		slice_equal(place->key, SLICE("functionResponse")))
 		return ROLE_TOOL_RESULT;
-	if ((slice_equal(type, SLICE("thinking")) || slice_equal(type, SLICE("reasoning.text"))) &&
-		chat_member_text(walk->json, place->value, SLICE("signature")).size)
-		return ROLE_SIGNED_THOUGHT;
 	return 0;
 }
 

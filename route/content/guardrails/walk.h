@@ -16,7 +16,7 @@ enum text_trait {
 };
 
 /* What a text of a request lies in. */
-enum text_role { ROLE_SYSTEM = 1, ROLE_TOOL_RESULT = 2, ROLE_SIGNED_THOUGHT = 4 };
+enum text_role { ROLE_SYSTEM = 1, ROLE_TOOL_RESULT = 2 };
 
 struct piece {
 	struct slice bytes;
