@@ -95,8 +95,8 @@ void guard_init(struct guard *guard, const struct guardrails *const levels[stati
 {
 	struct guard_policy *policy = &guard->policy;
 
-	guard->placeholders.arena = guard->opened.arena = guard->arena;
-	guard->placeholders.seed = guard->opened.seed = seed;
+	guard->placeholders.arena = guard->opened.arena = guard->redacted.arena = guard->arena;
+	guard->placeholders.seed = guard->opened.seed = guard->redacted.seed = seed;
 	for (unsigned i = 0; i < PII_CUSTOM_SETS_MAX; i++) {
 		if (!levels[i])
 			continue;

@@ -51,7 +51,8 @@ struct guard { /* Set the first four members and zero the rest. */
 	struct memo_tags tags;                     /* of the request, and then of `hidden` */
 	size_t searched_bytes, searched_bytes_max; /* of the request, in the current walk; a max of 0: no limit */
 	struct placeholders placeholders;
-	struct placeholders opened; /* its names: the texts of the request's sealed thoughts */
+	struct placeholders opened;   /* its names: the texts of the request's sealed thoughts */
+	struct placeholders redacted; /* from each text in which a service's findings were redacted to the result */
 	struct found_kind *kinds;
 	char *const *found_types; /* of the service whose findings are being hidden */
 	struct json_copy hidden;  /* the request with its values hidden, if personal_hide() made a copy */

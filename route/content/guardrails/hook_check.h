@@ -70,5 +70,7 @@ size_t hook_skip_characters(struct slice text, size_t *count); /* returns their 
 
 void hook_findings_pack(struct packer *findings, size_t begin, size_t end, unsigned entity); /* bytes of a piece */
 enum hook_verdict hook_findings_apply(struct hook_check *check);
+struct slice hook_findings_redact_copy(
+	struct guard *guard, const struct json_parser *copy); /* of a turn that is kept */
 
 #endif

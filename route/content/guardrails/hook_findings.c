@@ -175,6 +175,9 @@ static bool treat_values(struct hook_check *check, struct hook_text *text)
 			.count = matches.size / sizeof(struct pii_match),
 			.decided = text->text.size});
 	text->replacement = guard_allocated(guard, arena_copy(guard->arena, hidden));
+	if (guard->policy.action == GUARD_REDACT && !slice_equal(hidden, text_slice(&text->text)) &&
+		!placeholder_add(&guard->redacted, text_slice(&text->text), hidden))
+		guard_refuse(guard, api_error_no_memory());
 	check->changes = true;
 	return true;
 }
@@ -209,4 +212,22 @@ enum hook_verdict hook_findings_apply(struct hook_check *check)
 		}
 	}
 	return has_values ? verdicts[guard->policy.action] : HOOK_ALLOWS;
+}
+
+/* A second service may have redacted more. */
+static struct slice redact_again(struct guard_editor *editor, const struct piece *piece)
+{
+	struct slice text = piece->bytes;
+
+	for (const struct placeholder *done;
+		(done = placeholder_find(&editor->guard->redacted, PLACEHOLDER_NAME, text));)
+		text = done->text[PLACEHOLDER_VALUE];
+	return text;
+}
+
+struct slice hook_findings_redact_copy(struct guard *guard, const struct json_parser *copy)
+{
+	struct guard_editor editor = {.guard = guard, .edit = redact_again, .wants_roles = true, .sees_results = true};
+
+	return edit_document(&editor, copy);
 }

@@ -4,6 +4,7 @@
 #include "route/serve/attempt/form.h"
 #include "route/serve/model/state/cache.h"
 #include "route/serve/model/state/shadow.h"
+#include "route/content/guardrails/hook_check.h"
 #include "route/content/stored/conversation.h"
 #include "route/content/stored/session.h"
 
@@ -61,8 +62,10 @@ static void read_form_texts(struct model_call *call)
 
 /* ---- the checks ---- */
 
+typedef struct slice redactor(struct guard *guard, const struct json_parser *copy);
+
 /* `turn` is JSON values with commas between them. */
-static void redact_turn(struct guard *guard, struct slice *turn)
+static void redact_turn(struct guard *guard, struct slice *turn, redactor *redact)
 {
 	struct text list = {0};
 	struct slice hidden;
@@ -72,20 +75,20 @@ static void redact_turn(struct guard *guard, struct slice *turn)
 	guard_add(guard, &list, SLICE("]"));
 	if (!guard_parse(guard, guard->tools->json, text_slice(&list)))
 		return;
-	hidden = personal_hide_copy(guard, guard->tools->json);
+	hidden = redact(guard, guard->tools->json);
 	if (!guard_refuses(guard))
 		*turn = slice_of(hidden.data + 1, hidden.size - 2);
 }
 
 /* With `mask` a conversation keeps the client's own words, encrypted, and they are masked again in each turn. */
-static void redact_kept_turn(struct model_call *call)
+static void redact_kept_turn(struct model_call *call, redactor *redact)
 {
 	struct conversation *conversation = call->payload.conversation;
 
 	if (call->session)
-		redact_turn(&call->base.guard->guard, &call->session->said);
+		redact_turn(&call->base.guard->guard, &call->session->said, redact);
 	else if (conversation && conversation_needs_input(conversation) && conversation->input.size)
-		redact_turn(&call->base.guard->guard, &conversation->input);
+		redact_turn(&call->base.guard->guard, &conversation->input, redact);
 }
 
 /* Copy the input: the body is freed if the client leaves during a response hook, and the turn is stored later. */
@@ -129,7 +132,7 @@ static void check_request(struct call *base)
 		guard_check_offered_tools(guard, payload->json);
 	call->base.guard->content = personal_hide(guard, payload->json);
 	if (guard->policy.action == GUARD_REDACT && guard->placeholders.count)
-		redact_kept_turn(call);
+		redact_kept_turn(call, personal_hide_copy);
 	else if (guard->policy.hook_moments & (1 << HOOK_RESPONSE | 1 << HOOK_TOOL_CALL))
 		detach_kept_turn(call);
 }
@@ -139,6 +142,8 @@ static void replace_payload(struct call *base)
 	struct model_call *call = model_call_of(base);
 	struct guard *guard = &call->base.guard->guard;
 
+	if (guard->redacted.count)
+		redact_kept_turn(call, hook_findings_redact_copy);
 	if (call->payload.form) {
 		read_form_texts(call);
 	} else if (call->base.guard->content.data == guard->hidden.bytes.data) {
