@@ -4,6 +4,7 @@
 
 /* In code points. Every service takes so many in one request. */
 enum { PIECE_CHARACTERS = 10000, SHARED_CHARACTERS = 200 };
+enum { QUESTIONS_MAX = 4096 }; /* Each takes up to 4 kB, and a caller's text of four bytes can make two. */
 
 static bool continues_character(char byte)
 {
@@ -40,6 +41,7 @@ static struct hook_question *add_question(struct hook_check *check)
 {
 	struct hook_question *question = guard_alloc(check->texts.editor.guard, sizeof(*question));
 
+	check->question_count++;
 	if (question)
 		check->latest = *(check->questions ? &check->latest->next : &check->questions) = question;
 	return question;
@@ -84,6 +86,10 @@ static void recall_or_ask(struct hook_check *check, struct hook_piece *piece)
 		piece->result = guard_allocated(guard, arena_copy(guard->arena, known));
 	if (known.data || is_blank(piece->bytes))
 		return;
+	if (check->question_count >= QUESTIONS_MAX) {
+		check->verdict = HOOK_FAILS;
+		return;
+	}
 	ask(check, piece, false);
 	if (shields)
 		ask(check, piece, true);

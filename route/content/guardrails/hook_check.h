@@ -42,6 +42,7 @@ struct hook_check { /* Set `texts` and the next two members, and zero the rest. 
 	struct memo_name memory; /* has all that a verdict depends on, except the piece */
 	struct hook_piece *pieces;
 	struct hook_question *questions, *latest;
+	unsigned question_count;
 	enum hook_verdict verdict;
 	bool changes; /* texts.editor is ready for the second walk; also after some pieces have failed */
 	struct slice reason;
