@@ -81,6 +81,10 @@ const tests = {
       assert.equal((await post(world, target, body, { key: "shield-secret" })).status, 422, target);
       assert.ok(world.services.seen.some(({ json }) => json.documents?.[0]?.includes("ATTACK")), target);
     }
+    for (const response of [{ result: "ATTACK now" }, { error: "ATTACK" }, { rows: [{ url: "ATTACK" }] }]) {
+      const contents = [bodies["/v1beta/models/echo:generateContent"].contents[0], { role: "user", parts: [{ functionResponse: { name: "f", response } }] }];
+      assert.equal((await post(world, "/v1beta/models/echo:generateContent", { contents }, { key: "shield-secret" })).status, 422, JSON.stringify(response));
+    }
     assert.match((await ask(world, "answers", "To bob@example.org", { stream: true })).raw, /"content":"To \{EMAIL\}"/);
   },
 
@@ -97,6 +101,31 @@ const tests = {
     assert.deepEqual(new Set(await Promise.all(held)), new Set(["left"]));
   },
 
+  async "a request of very many texts asks a bounded number of questions, and the rest in its next try"(world) {
+    const texts = Array.from({ length: 4200 }, (_, at) => user(`${at}`));
+    assert.deepEqual([(await ask(world, "azure", texts)).status, world.services.asked], [503, 4096]);
+    assert.equal((await ask(world, "azure", texts)).status, 200);
+  },
+
+  async "only reasoning that the provider wrote goes back unchanged"(world) {
+    const thought = "Dear Zoë Müller is at bob@example.org";
+    const send = async (key, target, body) => (await post(world, target, { model: "thinks", ...body }, { key: `${key}-secret` })).json();
+    const turns = (content) => ({ max_tokens: 99, messages: [user("Hi"), { role: "assistant", content }, user("So?")] });
+    const returned = () => JSON.parse(world.echo.got.at(-1)).messages[1].content[0];
+    world.echo.says = "Done.";
+    for (const [key, value] of [["bedrock", /bob@/], ["answers"], ...(hasHyperscan ? [["redacts", /Zoë/]] : [])]) {
+      world.echo.thinks = [key === "redacts" ? "Dear Zoë Müller" : thought];
+      const signed = { type: "thinking", thinking: world.echo.thinks[0], signature: "c2ln0" }, first = { max_tokens: 99, messages: [user("Hi")] };
+      await send(key, "/v1/messages", turns((await send(key, "/v1/messages", first)).content));
+      assert.deepEqual(returned(), signed, key);
+      const { output } = await send(key, "/v1/responses", { input: "Hi", store: false });
+      await send(key, "/v1/responses", { input: [user("Hi"), ...output, user("So?")], store: false });
+      assert.deepEqual(returned(), signed, key);
+      await send(key, "/v1/messages", turns([signed, { type: "text", text: "Done." }]));
+      if (value) assert.doesNotMatch(returned().thinking, value, key);
+    }
+  },
+
   async "a hook of the operator's waits 2,000 ms and a service 10,000, unless told"(world) {
     const { data } = (await admin(world, "GET", "/admin/keys")).body, timeout = (name) => data.find((key) => key.name === name).guardrails.hooks[0].timeout_ms;
     assert.deepEqual([timeout("hasty"), timeout("open")], [2000, 10000]);
@@ -109,6 +138,11 @@ const tests = {
   async "only the file names a service, and check says what is wrong with one"(world) {
     assert.equal((await admin(world, "PATCH", "/admin/guardrails", { hooks: [{ kind: "azure", url: "https://hooks.example" }] })).status, 400);
     const { url } = world.services, file = `${world.dataDir}/wrong.yaml`;
+    for (const [hook, message] of [[{ kind: "azure", url }, /only the configuration file/], [{ kind: "openai", provider: "openai" }, /file/], [{ url, provider: "openai" }, /provider/], [{ url }, /private/]])
+      for (const [target, name] of [["keys", "name"], ["workspaces", "id"]]) {
+        const { status, text } = await admin(world, "POST", `/admin/${target}`, { [name]: "tenant", guardrails: { hooks: [hook] } });
+        assert.ok(status === 400 && message.test(text), text);
+      }
     for (const [hook, message] of [[{ kind: "openai", provider: "bedrock" }, /cannot sign/], [{ kind: "bedrock", provider: "bedrock" }, /"guardrail_id" is missing/],
       [{ url, threshold: 2 }, /threshold has no effect/], [{ kind: "presidio", url, entities: ["PERSON"] }, /pii_detection_enabled/]]) {
       fs.writeFileSync(file, `${world.config}guardrails: ${JSON.stringify({ hooks: [hook] })}\n`, { mode: 0o600 });
@@ -119,6 +153,15 @@ const tests = {
 };
 
 const withPresidio = {
+  async "with redact, a stored conversation has none of Presidio's names"(world) {
+    const said = "Dear Zoë Müller, ann@example.org", get = async (target) => (await admin(world, "GET", target, undefined, "redacts-secret")).text;
+    for (const input of [said, [user("Ask Zoë Müller"), user([{ type: "input_text", text: said }])]]) {
+      const { id } = await (await post(world, "/v1/responses", { model: "echo", input }, { key: "redacts-secret" })).json();
+      const kept = await get(`/v1/responses/${id}/input_items`);
+      assert.ok(kept.includes("Dear [REDACTED_PERSON], [REDACTED_EMAIL]") && !kept.includes("Zo"), kept);
+    }
+  },
+
   async "Presidio's names are masked wherever they stand, restored, and remembered"(world) {
     const text = `${"😀".repeat(9990)} Dear Zoë Müller, ann@example.org\nZoë Müller`, tools = [{ type: "function", function: { name: "note", parameters: { type: "object" } } }];
     for (const characters of [length(text) - length("ann@example.org") + length("<EMAIL_1>") + 200, 0]) {
@@ -132,7 +175,8 @@ const withPresidio = {
 
 function configure(url, echoUrl) {
   const timeout_ms = 60000, credentials = [{ name: "off", api_key: "wrong", disabled: true }, { name: "on", api_key: SERVICE_KEY }];
-  const providers = [{ name: "echo", kind: "openai_compatible", base_url: `${echoUrl}/v1` }, { name: "openai", kind: "openai", base_url: `${url}/v1`, credentials },
+  const providers = [{ name: "echo", kind: "openai_compatible", base_url: `${echoUrl}/v1` },
+    { name: "thinks", kind: "anthropic", base_url: `${echoUrl}/v1`, credentials }, { name: "openai", kind: "openai", base_url: `${url}/v1`, credentials },
     { name: "azure", kind: "azure", base_url: url, credentials }, { name: "vertex", kind: "vertex", project: "p", base_url: url, credentials },
     { name: "bedrock", kind: "bedrock", region: "us-east-1", base_url: url, credentials: [{ name: "a", access_key_id: AWS_KEYS.id, secret_access_key: AWS_KEYS.secret }] }];
   const bedrock = { kind: "bedrock", provider: "bedrock", guardrail_id: GUARDRAIL, guardrail_version: "1", timeout_ms }, openai = { kind: "openai", provider: "openai" };
@@ -142,10 +186,10 @@ function configure(url, echoUrl) {
     answers: [{ ...bedrock, when: "response" }],
     flag: ["request", "response"].map((when) => ({ ...bedrock, when, action: "flag" })), own: [{ url: `${echoUrl}/hook`, timeout_ms }], hasty: [{ url: `${echoUrl}/hook` }] };
   const keys = Object.entries(hooks).map(([name, list]) => ({ name, secret: `${name}-secret`, workspace: name === "forgetful" ? name : "default", guardrails: { hooks: list } }));
-  if (hasHyperscan) keys.push({ name: "presidio", secret: "presidio-secret",
-    guardrails: { pii_detection_enabled: true, pii_action: "mask", hooks: [{ kind: "presidio", url, entities: ["PERSON"], timeout_ms }] } });
+  for (const [name, pii_action] of hasHyperscan ? [["presidio", "mask"], ["redacts", "redact"]] : [])
+    keys.push({ name, secret: `${name}-secret`, guardrails: { pii_detection_enabled: true, pii_action, hooks: [{ kind: "presidio", url, entities: ["PERSON"], timeout_ms }] } });
   const rows = (items) => items.map((item) => `  - ${JSON.stringify(item)}\n`).join("");
-  return { extraProviders: rows(providers), extraModels: "  - { id: echo, provider: echo }\n",
+  return { extraProviders: rows(providers), extraModels: "  - { id: echo, provider: echo }\n  - { id: thinks, provider: thinks }\n",
     extra: `${rows(keys)}workspaces: [{ id: forgetful, retention: { conversation_store: false } }]\n` };
 }
 

@@ -1,6 +1,7 @@
 // Five guardrail services on one loopback server. Each checks credentials, sizes and members as its maker describes them.
 // They deny FORBIDDEN, rewrite addresses at example.org, and check only a part of a text with PARTIAL. ATTACK is one for the shield.
-// `seen` has what passed those checks. A test may set `limited` (so many requests get 429), `hangs` and `down`.
+// `seen` has what passed those checks. A test may set `limited` (so many requests get 429), `hangs` and `down`,
+// and `gate`, a promise that replies wait for. With a `cloud` they also take its tokens, if those have the right scope.
 import { once } from "node:events";
 import http from "node:http";
 import { text as readText } from "node:stream/consumers";
@@ -20,7 +21,8 @@ function demand(condition, status) {
 }
 
 const demandTexts = (texts, most) => demand(texts.length && texts.every((text) => typeof text === "string" && text) && total(texts) <= most, 400);
-const demandBearer = ({ headers }) => demand(headers.authorization === `Bearer ${SERVICE_KEY}`, 401);
+const hasBearer = ({ headers }) => headers.authorization === `Bearer ${SERVICE_KEY}`;
+const hasScope = ({ issued }, scope) => issued?.endsMs > Date.now() && issued.owner.endsWith(scope);
 
 function bedrock(request) {
   demand(checkSignature(AWS, request, "bedrock").owner, 403);
@@ -37,8 +39,9 @@ function bedrock(request) {
     guardrailCoverage: { textCharacters: { guarded: total(texts) - Number(has(texts, "PARTIAL")), total: total(texts) } } }];
 }
 
-function azure({ headers, query, target, json }) {
-  demand(headers["ocp-apim-subscription-key"] === SERVICE_KEY, 401);
+function azure(request) {
+  const { headers, query, target, json } = request, key = headers["ocp-apim-subscription-key"];
+  demand(key ? key === SERVICE_KEY : hasScope(request, "https://cognitiveservices.azure.com/.default"), 401);
   demand(["2023-10-01", "2024-09-01"].includes(query["api-version"]), 404);
   const { text, userPrompt, documents = [], outputType } = json, found = (each) => ({ attackDetected: each.includes("ATTACK") });
   const texts = target.endsWith(":analyze") ? [text] : [...(userPrompt === undefined ? [] : [userPrompt]), ...documents];
@@ -50,7 +53,7 @@ function azure({ headers, query, target, json }) {
 }
 
 function armor(request) {
-  demandBearer(request);
+  demand(hasBearer(request) || hasScope(request, "https://www.googleapis.com/auth/cloud-platform"), 401);
   const member = { [`/v1/${TEMPLATE}:sanitizeUserPrompt`]: "userPromptData", [`/v1/${TEMPLATE}:sanitizeModelResponse`]: "modelResponseData" }[request.target];
   const text = request.json[member]?.text;
   demandTexts([text], 65536);
@@ -63,7 +66,7 @@ function armor(request) {
 }
 
 function openai(request) {
-  demandBearer(request);
+  demand(hasBearer(request), 401);
   const texts = [request.json.input].flat();
   demandTexts(texts, 131072);
   return [texts, { model: request.json.model, results: texts.filter((text) => !text.includes("PARTIAL"))
@@ -81,20 +84,21 @@ function presidio({ json: { text, language, entities } }) {
 
 const ROUTES = [["/guardrail/", bedrock], ["/contentsafety/text:", azure], ["/v1/projects/", armor], ["/v1/moderations", openai], ["/analyze", presidio]];
 
-export async function startGuardServices() {
-  const services = { reset: () => Object.assign(services, { seen: [], limited: 0, hangs: false, down: false, asked: 0 }) };
+export async function startGuardServices(cloud) {
+  const services = { reset: () => Object.assign(services, { seen: [], limited: 0, hangs: false, down: false, gate: null, asked: 0 }) };
   const server = http.createServer({ keepAliveTimeout: 0 }, async (incoming, response) => {
     const { pathname: target, searchParams } = new URL(incoming.url, "http://localhost"), text = await readText(incoming);
     const send = (status, body) => response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body));
     services.asked++;
     if (services.hangs) return;
+    await services.gate;
     try {
       const serve = ROUTES.find(([prefix]) => target.startsWith(prefix))?.[1];
       demand(serve && incoming.method === "POST", 404);
       demand(!services.down, 503);
       demand(services.limited-- <= 0, 429);
-      const json = JSON.parse(text);
-      const [texts, reply] = serve({ method: "POST", target, query: Object.fromEntries(searchParams), headers: incoming.headers, text, json });
+      const json = JSON.parse(text), issued = cloud?.issued.get(incoming.headers.authorization?.replace("Bearer ", ""));
+      const [texts, reply] = serve({ method: "POST", target, query: Object.fromEntries(searchParams), headers: incoming.headers, text, json, issued });
       services.seen.push({ target, json, texts });
       send(200, reply);
     } catch (error) {
