@@ -62,10 +62,12 @@ const tests = {
       socket.say(saying(text));
       assert.equal((await socket.until("error")).error.code, code);
     }
-    world.services.reset().hangs = true;
-    socket.say(saying("Last"));
+    const { promise, resolve } = Promise.withResolvers();
+    world.services.reset().gate = promise;
+    socket.say(saying("FORBIDDEN at last"));
     await until(() => world.services.asked, "the question");
     socket.terminate();
+    resolve();
     await world.realtime.last.ended;
     assert.equal(world.realtime.last.got.length, events.length);
     assert.equal((await connect(world, "/v1/realtime?model=voice", { key: secretOf("both") })).status, 403);
