@@ -179,8 +179,9 @@ static int read_effort(struct chat_reading *r, json_ref value)
 static int read_switch(struct chat_reading *r, json_ref value)
 {
 	bool is_off = json_type(r->p, value) == JSON_FALSE || chat_is_type(r->p, value, "disabled");
+	bool is_on = json_type(r->p, value) == JSON_TRUE || chat_is_type(r->p, value, "enabled");
 
-	if (is_off && slice_equal(r->field, SLICE("include_thoughts"))) /* thoughts are always shown */
+	if (is_off ? slice_equal(r->field, SLICE("include_thoughts")) : !is_on) /* thoughts are always shown */
 		chat_drop(r->chat, r->field);
 	else if (!r->chat->effort.data)
 		r->chat->effort = is_off ? SLICE("none") : SLICE("medium");
@@ -203,10 +204,14 @@ static int read_budget(struct chat_reading *r, json_ref value)
 	return json.data ? 0 : -ENOMEM;
 }
 
-/* Anthropic's. Other makers have its `type` without a budget. */
+/* Anthropic's. Other makers have its `type` without a budget, and LiteLLM has Google's 0 and -1. */
 static int read_thinking(struct chat_reading *r, json_ref value)
 {
 	chat_read_thinking(r->chat, r->p, value);
+	if (r->chat->thinking.mode == CHAT_THINKS_BY_BUDGET && r->chat->thinking.budget_tokens <= 0) {
+		r->chat->thinking = (struct chat_thinking){0};
+		return read_budget(r, json_member(r->p, value, SLICE("budget_tokens")));
+	}
 	if (r->chat->thinking.mode != CHAT_THINKS_UNSAID)
 		return 0;
 	r->chat->thinking.json = SLICE_NONE;
@@ -216,13 +221,14 @@ static int read_thinking(struct chat_reading *r, json_ref value)
 /* OpenRouter's `reasoning` and Google's `extra_body.google.thinking_config`. */
 static int read_reasoning(struct chat_reading *r, json_ref value)
 {
-	static const struct chat_field members[] = {{"effort", read_effort, 0}, {"max_tokens", read_budget, 0},
-		{"enabled", read_switch, 0}, {"google", read_reasoning, 0}, {"thinking_config", read_reasoning, 0},
+	static const struct chat_field members[] = {{"google", read_reasoning, 0}, {"effort", read_effort, 0},
+		{"max_tokens", read_budget, 0}, {"enabled", read_switch, 0}, {"thinking_config", read_reasoning, 0},
 		{"thinking_level", read_effort, 0}, {"thinking_budget", read_budget, 0},
 		{"include_thoughts", read_switch, 0}};
+	size_t count = slice_equal(r->field, SLICE("extra_body")) ? 1 : sizeof(members) / sizeof(members[0]);
 
 	if (json_type(r->p, value) == JSON_OBJECT)
-		return chat_read_fields(r, value, members, sizeof(members) / sizeof(members[0]), NULL);
+		return chat_read_fields(r, value, members, count, NULL);
 	chat_drop(r->chat, r->field);
 	return 0;
 }

@@ -130,6 +130,7 @@ const tests = {
       [{ reasoning: { enabled: true } }, 4096, 4096, "medium"], [{ reasoning: { enabled: false } }, undefined, 0, "minimal"],
       [google({ thinking_level: "low", include_thoughts: true }), 1024, 1024, "low"], [google({ thinking_budget: 800 }), 1024, 800, "low"],
       [google({ thinking_budget: 0 }), undefined, 0, "minimal"], [{ reasoning: { max_tokens: 20000 } }, 10000, 20000, "high"],
+      [{ thinking: { type: "enabled", budget_tokens: 0 } }, undefined, 0, "minimal"],
     ];
     for (const [fields, ...wanted] of rows) {
       const sent = async (model) => (await call(world, chat(model, { max_tokens: 20000, ...fields }))).sent;
@@ -140,6 +141,13 @@ const tests = {
     const hidden = await call(world, chat("gemini", { reasoning: { effort: "low", exclude: true }, ...google({ include_thoughts: false }) }));
     assert.equal(hidden.dropped, "exclude,include_thoughts");
     assert.equal((await post(world, CHAT, chat("claude", { reasoning: { max_tokens: "9" } }))).status, 400);
+  },
+
+  async "what does not ask for thinking buys none"(world) {
+    for (const fields of [{ thinking: "off" }, { thinking: {} }, { thinking: { type: "none" } }, { extra_body: { max_tokens: 5000 } }]) {
+      const { sent, dropped } = await call(world, chat("claude", { max_tokens: 20000, ...fields }));
+      assert.deepEqual([sent.thinking, dropped], [undefined, fields.thinking ? "thinking" : "max_tokens"], JSON.stringify(fields));
+    }
   },
 
   async "Gemini 3 at a server of chat completions gets a signature for each turn's first call"(world) {
