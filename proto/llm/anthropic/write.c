@@ -233,6 +233,7 @@ int anthropic_write_request(
 		text_char(body, '}');
 	}
 	chat_drop_verbosity(chat);
+	text_add(body, chat->own_members);
 	text_string(body, chat->stream ? ",\"stream\":true}" : "}");
 	return 0;
 }

@@ -80,11 +80,11 @@ static bool take_from_dropped(struct chat *chat, struct slice name)
 }
 
 /* Takes back the provider's own fields, which the reader dropped because the neutral form has no place for them. */
-static void keep_own_fields(struct fit *fit)
+static void keep_own_fields(struct fit *fit, const char *const *fields)
 {
 	struct chat *chat = fit->chat;
 
-	for (const char *const *field = fit->rules->own_fields; chat->dropped_count && field && *field; field++) {
+	for (const char *const *field = fields; chat->dropped_count && field && *field; field++) {
 		struct slice name = slice_of_string(*field), value = chat_member_json(fit->json, 0, name);
 
 		if (!value.data || !take_from_dropped(chat, name))
@@ -102,7 +102,9 @@ int fit_chat(struct fit *fit, struct chat *chat, struct api_problem *problem)
 	if (fit->target->traits.refuses_several_answers && chat_check(chat, ~(uint32_t)CHAT_N, problem) < 0)
 		return -EINVAL;
 	if (!fit->target->old_version)
-		keep_own_fields(fit);
+		keep_own_fields(fit, fit->rules->own_fields);
+	if (fit->keeps_way && !fit->rules->fields)
+		keep_own_fields(fit, (const char *const[]){"service_tier", "speed", "inference_geo", NULL});
 	if (fit_tools(fit, problem) < 0)
 		return -EINVAL;
 	fit_conversation(fit);

@@ -22,6 +22,7 @@ struct fit {
 	bool without_signatures; /* this credential cannot read the history's signatures */
 	uint64_t conversation;   /* names the conversation, which is to use the prompt cache; 0: nothing is added */
 	bool keeps_format;       /* the request is never translated, so no tool can stand in for its format */
+	bool keeps_way; /* it is rewritten in its own API, and was priced at the tier, speed and place it names */
 	/* Results, zero at first. */
 	struct chat *chat;           /* for a passthrough only options and `dropped`; NULL: none was needed */
 	struct fit_changes *changes; /* NULL: the answer needs no restoring */
@@ -42,7 +43,7 @@ enum { FIT_NEEDS_TRANSLATION = 1 };
 
 /*
  * Adds to the edits of a request of chat completions, Messages or Responses, and skips members that are edited already.
- * 0; -ENOMEM; FIT_NEEDS_TRANSLATION: its response format needs a looser way, which only fit_chat() takes.
+ * 0; -ENOMEM; FIT_NEEDS_TRANSLATION: a tool has to stand in for its response format, which only fit_chat() does.
  */
 int fit_passthrough(struct fit *fit, enum api api, const struct api_request *request, struct json_edits *edits);
 

@@ -45,7 +45,7 @@ void fit_unwrap_signatures(struct fit *fit, struct chat_parts *parts); /* of one
 /* schema.c: the first two return the JSON to send; NULL data: the client's own fits. */
 struct slice fit_format_schema(struct fit *fit, json_ref schema);
 struct slice fit_tool_schema(struct fit *fit, json_ref schema, bool strict);
-json_ref fit_follow_reference(struct fit *fit, json_ref root, struct slice pointer); /* JSON_NONE: it leads nowhere */
+json_ref fit_enter_reference(struct fit *fit, json_ref root, json_ref reference); /* JSON_NONE: it leads nowhere */
 
 /* Bounds the work on a request's schemas. False: it is used up. */
 static inline bool fit_spend(struct fit *fit, size_t work)
@@ -68,6 +68,7 @@ struct fit_parameter {
 };
 void fit_gather_parameters(
 	struct fit *fit, struct fit_parameter **list, json_ref root, json_ref schema, unsigned depth);
+bool fit_may_be_object(struct fit *fit, json_ref root, json_ref schema, unsigned depth); /* as a tool's input is */
 bool fit_is_refused_at_top(const struct fit *fit, struct slice keyword);
 bool fit_takes_top(const struct fit *fit, json_ref schema); /* as it is */
 

@@ -46,9 +46,25 @@ void fit_gather_parameters(struct fit *fit, struct fit_parameter **list, json_re
 			v = json_next(p, v))
 			fit_gather_parameters(fit, list, root, v, depth + 1);
 		if (depth && depth < BRANCHES_DEEP_MAX && slice_equal(json_key(p, m), SLICE("$ref")))
-			fit_gather_parameters(
-				fit, list, root, fit_follow_reference(fit, root, json_string(p, m)), depth + 1);
+			fit_gather_parameters(fit, list, root, fit_enter_reference(fit, root, m), depth + 1);
 	}
+}
+
+bool fit_may_be_object(struct fit *fit, json_ref root, json_ref schema, unsigned depth)
+{
+	const struct json_parser *p = fit->json;
+	json_ref type = json_member(p, schema, SLICE("type")), reference = json_member(p, schema, SLICE("$ref"));
+	json_ref any = json_member(p, schema, SLICE("anyOf"));
+	json_ref branches = any == JSON_NONE ? json_member(p, schema, SLICE("oneOf")) : any;
+
+	if (type != JSON_NONE || depth == BRANCHES_DEEP_MAX)
+		return type == JSON_NONE || chat_is_type(p, schema, "object");
+	if (reference != JSON_NONE)
+		return fit_may_be_object(fit, root, fit_enter_reference(fit, root, reference), depth + 1);
+	for (json_ref v = chat_first(p, branches); v != JSON_NONE; v = json_next(p, v))
+		if (fit_may_be_object(fit, root, v, depth + 1))
+			return true;
+	return branches == JSON_NONE;
 }
 
 bool fit_is_refused_at_top(const struct fit *fit, struct slice keyword)

@@ -347,7 +347,8 @@ static struct slice map_choice(struct passthrough *passthrough, json_ref choice)
 	return fit_map(passthrough, choice, fit_map_named);
 }
 
-static bool takes_format(const struct root *root)
+/* False: a tool has to stand in for it. */
+static bool edit_format(struct root *root)
 {
 	struct fit *fit = root->passthrough.fit;
 	const struct json_parser *p = fit->json;
@@ -363,7 +364,13 @@ static bool takes_format(const struct root *root)
 		return false;
 	if (api != API_MESSAGES && !chat_is_true(p, json_member(p, holder, SLICE("strict"))))
 		return true;
-	return holder == JSON_NONE || fit_claim_strict(fit, json_member(p, holder, SLICE("schema")), false);
+	if (holder == JSON_NONE || fit_claim_strict(fit, json_member(p, holder, SLICE("schema")), false))
+		return true;
+	if (api == API_MESSAGES)
+		return false;
+	fit_note(fit, SLICE("strict"));
+	edit(root, json_member(p, holder, SLICE("strict")), SLICE("false"));
+	return true;
 }
 
 static void use_prompt_cache(struct root *root)
@@ -388,7 +395,9 @@ int fit_passthrough(struct fit *fit, enum api api, const struct api_request *req
 	root.edits = edits;
 	root.found = 0;
 	find_fields(&root, request);
-	if (root.found & (1u << RESPONSE_FORMAT | 1u << TEXT | 1u << OUTPUT_CONFIG) && !takes_format(&root) &&
+	for (json_ref v = chat_first(fit->json, value_of(&root, TOOLS)); v != JSON_NONE; v = json_next(fit->json, v))
+		fit->keeps_names |= !fit_is_function(&root.passthrough, v);
+	if (root.found & (1u << RESPONSE_FORMAT | 1u << TEXT | 1u << OUTPUT_CONFIG) && !edit_format(&root) &&
 		!fit->keeps_format)
 		return FIT_NEEDS_TRANSLATION;
 	if (fit->conversation)

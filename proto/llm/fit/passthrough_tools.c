@@ -59,9 +59,6 @@ static struct slice map_marked_tool(struct passthrough *passthrough, json_ref to
 
 struct slice fit_map_tools(struct passthrough *passthrough, json_ref tools)
 {
-	for (json_ref tool = json_first(passthrough->p, tools); tool != JSON_NONE;
-		tool = json_next(passthrough->p, tool))
-		passthrough->fit->keeps_names |= !fit_is_function(passthrough, tool);
 	return fit_map(passthrough, tools, passthrough->adds_marks ? map_marked_tool : map_tool);
 }
 

@@ -48,7 +48,8 @@ static const struct keyword keywords[] = {
 	{SLICE_INIT("title"), ALL, PLAIN, NULL, NULL},
 	{SLICE_INIT("const"), CLAUDE | COHERE | WHOLE, PLAIN, NULL, NULL},
 	{SLICE_INIT("const"), GEMINI, LIST_OF_ONE, NULL, "enum"},
-	{SLICE_INIT("default"), CLAUDE | COHERE, PLAIN, NULL, NULL},
+	{SLICE_INIT("default"), CLAUDE | COHERE | WHOLE, PLAIN, NULL, NULL},
+	{SLICE_INIT("examples"), WHOLE, PLAIN, NULL, NULL},
 	{SLICE_INIT("pattern"), CLAUDE | COHERE, PLAIN, NULL, NULL},
 	{SLICE_INIT("format"), GEMINI, PLAIN, NULL, NULL},
 	{SLICE_INIT("format"), CLAUDE, PLAIN, claude_formats, NULL},
@@ -99,7 +100,7 @@ static void note(struct reduction *r, struct slice keyword)
 
 /* ---- references ---- */
 
-json_ref fit_follow_reference(struct fit *fit, json_ref root, struct slice pointer)
+static json_ref follow_reference(struct fit *fit, json_ref root, struct slice pointer)
 {
 	json_ref at = slice_equal(slice_cut(&pointer, '/'), SLICE("#")) ? root : JSON_NONE;
 
@@ -109,10 +110,20 @@ json_ref fit_follow_reference(struct fit *fit, json_ref root, struct slice point
 	return at;
 }
 
+/* A definition is read again at each use, so a small request could otherwise have long texts searched without end. */
+json_ref fit_enter_reference(struct fit *fit, json_ref root, json_ref reference)
+{
+	enum { USE_WORK = 64, BYTES_PER_WORK = 8 };
+	json_ref at = follow_reference(fit, root, json_string(fit->json, reference));
+
+	return at != JSON_NONE && fit_spend(fit, USE_WORK + json_raw(fit->json, at).size / BYTES_PER_WORK) ? at
+													   : JSON_NONE;
+}
+
 /* The target's number in `moved`; -1: there is no such target, or no room. */
 static int move_target(struct reduction *r, struct slice pointer)
 {
-	json_ref at = fit_follow_reference(r->fit, r->root, pointer);
+	json_ref at = follow_reference(r->fit, r->root, pointer);
 
 	for (unsigned i = 0; i < r->moved_count; i++)
 		if (r->moved[i] == at)

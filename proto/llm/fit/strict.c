@@ -14,7 +14,8 @@ struct judging {
 	const struct json_parser *p;
 	json_ref root;
 	bool of_tool, by_claude;
-	unsigned depth, levels;         /* of schemas, and of objects among them */
+	bool closes_open;       /* no tool can stand in for this format, so it may lose keys that are not listed */
+	unsigned depth, levels; /* of schemas, and of objects among them */
 	size_t properties, enum_values; /* of this schema */
 	struct fit_grammar grammar;     /* with this schema */
 };
@@ -55,9 +56,9 @@ static bool enforces_object(struct judging *j, json_ref schema)
 	uint32_t count = size_of(j, properties), optional = count;
 	/* An object without properties is a map, but a tool may say in this way that it has no parameters. */
 	bool lists_all = count || (j->of_tool && schema == j->root && (properties != JSON_NONE || !size_of(j, schema)));
-	bool enforced;
+	bool unsaid = others == JSON_NONE || (j->closes_open && count && !size_of(j, others)), enforced;
 
-	if (others == JSON_NONE ? !j->by_claude || !lists_all : !json_is(j->p, others, JSON_FALSE))
+	if (unsaid ? !j->by_claude || !lists_all : !json_is(j->p, others, JSON_FALSE))
 		return false;
 	for (json_ref name = chat_first(j->p, required); name != JSON_NONE; name = json_next(j->p, name)) {
 		if (!optional-- || (j->by_claude && !fit_spend(j->fit, count)))
@@ -79,7 +80,7 @@ static bool claude_enforces_choice(struct judging *j, json_ref schema)
 	json_ref reference = part_of(j, schema, "$ref"), all = part_of(j, schema, "allOf");
 
 	if (reference != JSON_NONE)
-		return enforces(j, fit_follow_reference(j->fit, j->root, json_string(j->p, reference)));
+		return enforces(j, fit_enter_reference(j->fit, j->root, reference));
 	if (all != JSON_NONE) /* closed objects exclude each other */
 		return size_of(j, all) == 1 && enforces_each(j, all);
 	j->grammar.unions++;
@@ -164,6 +165,7 @@ bool fit_claim_strict(struct fit *fit, json_ref schema, bool of_tool)
 	if (!j.by_claude && !fit->rules->strict_needs_all)
 		return true;
 	j.grammar.tools += of_tool;
+	j.closes_open = j.by_claude && !of_tool && (fit->keeps_names || !fit_may_be_object(fit, schema, schema, 0));
 	enforced = schema == JSON_NONE || enforces(&j, schema);
 	grammar = j.grammar; /* a definition counts where it is used, but even an unused one is checked */
 	if (!enforced || !enforces_each(&j, part_of(&j, schema, "$defs")) ||

@@ -76,9 +76,8 @@ static int replace_format(struct fit *fit, struct api_problem *problem)
 	struct chat *chat = fit->chat;
 	bool schema = chat->format == CHAT_FORMAT_JSON_SCHEMA;
 	struct slice param = chat->need_params[__builtin_ctz(schema ? CHAT_JSON_SCHEMA : CHAT_JSON_OBJECT)];
-	struct slice type = schema ? chat_member_json(fit->json, chat->schema_value, SLICE("type")) : SLICE_NONE;
 
-	if (type.data && !slice_equal(type, SLICE("\"object\"")))
+	if (schema && !fit_may_be_object(fit, chat->schema_value, chat->schema_value, 0))
 		return chat_refuse(problem, SLICE("unsupported_feature"),
 			SLICE("This model takes such a schema only with the type object. Wrap the schema in one."),
 			param);

@@ -96,6 +96,8 @@ static struct fit fit_of(const struct attempt *attempt, struct chat_target *targ
 		.arena = &attempt->request->arena,
 		.provider = candidate->provider->name,
 		.without_signatures = payload->without_signatures,
+		.keeps_way = !dialect_translates(attempt->request->dialect, candidate->dialect) &&
+			     !candidate->dialect->fields,
 		.conversation = attempt->left_out & OPTION_PROMPT_CACHE ? 0 : attempt->options.conversation,
 	};
 }

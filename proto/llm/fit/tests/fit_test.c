@@ -283,6 +283,35 @@ static void work_on_references_is_bounded(void **state)
 	assert_in_range(fit.schema_work, 1 << 20, 1 << 21);
 }
 
+/* A definition is read again at each use, so its bytes count each time. */
+static void long_definitions_count_at_each_use(void **state)
+{
+	enum { USES = 60, LONG_BYTES = 4000 };
+	struct fixture *f = *state;
+	struct text schema = arena_text(&f->arena, 4 * LONG_BYTES);
+	struct fit judged = {.rules = &fit_anthropic,
+		.target = &(struct chat_target){.sampling = true},
+		.json = f->parser,
+		.arena = &f->arena};
+	struct fit gathered = judged;
+
+	text_add(&schema, requoted(f, "{'a':{'type':'"));
+	for (unsigned i = 0; i < LONG_BYTES; i++)
+		text_char(&schema, 'x');
+	text_add(&schema, requoted(f, "'},'b':{'anyOf':[{'type':'null'}"));
+	for (unsigned i = 0; i < USES; i++)
+		text_literal(&schema, ",{\"$ref\":\"#/a\"}");
+	text_add(&schema, requoted(f, "]},'anyOf':[{'type':'null'}"));
+	for (unsigned i = 0; i < USES; i++)
+		text_literal(&schema, ",{\"$ref\":\"#/b\"}");
+	text_literal(&schema, "]}");
+	parse(f, text_slice(&schema));
+	assert_false(fit_claim_strict(&judged, 0, false));
+	assert_in_range(judged.schema_work, 1 << 20, 1 << 21);
+	fit_gather_parameters(&gathered, &(struct fit_parameter *){NULL}, 0, 0, 0);
+	assert_in_range(gathered.schema_work, 1 << 20, 1 << 21);
+}
+
 #define SPELLED "'\\u00e9\\/\\'\\\\\\n'"
 
 /* In every direction, and in every place that can hold a long text. */
@@ -356,6 +385,7 @@ int main(void)
 		cmocka_unit_test(thinking_and_sampling),
 		cmocka_unit_test(schemas_and_formats),
 		cmocka_unit_test(work_on_references_is_bounded),
+		cmocka_unit_test(long_definitions_count_at_each_use),
 		cmocka_unit_test(references_repeat_a_bounded_amount_in_all_schemas),
 		cmocka_unit_test(conversations),
 		cmocka_unit_test(cache_marks),

@@ -241,7 +241,61 @@ const restored = {
   }),
 };
 
+// ---- what a request keeps beside a format that cannot be enforced ----------------------------------------------------
+
+const BOTH_YAML = `providers:
+  - { name: one, kind: anthropic, base_url: ORIGIN/v1, credentials: [{ api_key: sk-secret-0123 }] }
+  - { name: two, kind: openai, base_url: ORIGIN/v1, credentials: [{ api_key: sk-secret-0123 }] }
+models: [{ id: claude, provider: one, upstream_model: claude-sonnet-4-6 }, { id: gpt, provider: two, upstream_model: gpt-5 }]
+keys: [{ name: app, secret: ${KEY} }]
+`;
+const OPEN = { ...PLAIN, additionalProperties: true };
+const withFormat = (api, model, format, more) => ({ ...bodyOf(api, model, { tools: [], calls: [], format }), ...more });
+
+async function received(world, api, body) {
+  const { status, text } = await world.ask(PATHS[api], body);
+  assert.equal(status, 200, text);
+  return world.calls.at(-1).body;
+}
+
+const kept = {
+  async "an untranslated request to OpenAI loses only strict"(world) {
+    for (const [api, more] of [["chat", { store: true, min_p: 0.1 }], ["responses", { tools: [{ type: "web_search" }] }]]) {
+      const sent = await received(world, api, withFormat(api, "gpt", optional(1), more));
+      assert.equal((sent.response_format?.json_schema ?? sent.text.format).strict, false);
+      assert.deepEqual(sent, { ...sent, ...more });
+    }
+  },
+
+  async "a request that is rewritten in its own API keeps its place, speed and tier"(world) {
+    const way = { inference_geo: "us", speed: "fast", service_tier: "standard_only" };
+    const sent = await received(world, "messages", withFormat("messages", "claude", MAP, way));
+    assert.deepEqual(sent, { ...sent, ...way, tool_choice: { type: "tool", name: FORMAT_TOOL } });
+    const flex = { messages: ASKED, reasoning: { effort: "low" }, service_tier: "flex" };
+    assert.equal((await received(world, "chat", { model: "gpt", ...flex })).service_tier, "flex");
+    assert.equal((await received(world, "chat", { model: "claude", ...flex })).service_tier, undefined);
+  },
+
+  async "where no tool can stand in for a format, open objects are closed and maps are refused"(world) {
+    const search = { tools: [{ type: "web_search_20250305", name: "web_search" }] }, list = (items) => ({ type: "array", items });
+    for (const [api, wrap, more] of [["messages", (schema) => schema, search], ["chat", list],
+      ["chat", (schema) => ({ anyOf: [list(schema), { type: "null" }] })], ["responses", (schema) => ({ $ref: "#/$defs/all", $defs: { all: list(schema) } })]]) {
+      const sent = await received(world, api, withFormat(api, "claude", wrap(OPEN), more));
+      assert.match(JSON.stringify(sent.output_config?.format) ?? "", /"additionalProperties":false/, JSON.stringify(sent));
+      assert.deepEqual(sent.tools, more?.tools);
+      assert.equal((await world.ask(PATHS[api], withFormat(api, "claude", wrap(MAP), more))).status, 400);
+    }
+  },
+
+  async "a tool whose top is rewritten keeps its defaults and examples"(world) {
+    const value = { definitions: [1], properties: 3 }, properties = { form: { default: value, examples: [value] } };
+    const sent = await received(world, "messages", bodyOf("messages", "claude", { tools: toolsOf([{ properties }]), calls: [], strict: false }));
+    assert.deepEqual(sent.tools[0].input_schema, { type: "object", properties });
+  },
+};
+
 export const suites = [
+  { name: "beside a format", open: (build) => openScripted(build, BOTH_YAML), tests: kept },
   { name: "schemas", open: (build) => openProviders(build, MODELS), tests: drawn },
   { name: "names of parameters", open: (build) => openScripted(build, YAML), tests: restored },
 ];
