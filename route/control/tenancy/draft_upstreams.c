@@ -103,8 +103,8 @@ bool draft_seal_project(struct draft *d, struct tenant *after, const struct proj
 		if (upstream->lacks_secrets)
 			return refuse_member(d, SLICE("secret_required"), project, i,
 				upstream->header_count ? "headers" : "identity",
-				"a stored value is kept only for the name and the URLs that it was set with (expected each "
-				"value again, or {} for no headers)");
+				"a stored value is kept only for the name, the URLs and the issuer that it was set with "
+				"(expected each value again, or {} for no headers)");
 		if (header_bytes(upstream) > HEADERS_BYTES_MAX)
 			return refuse_member(d, SLICE("invalid_value"), project, i, "headers",
 				"they are too large with their stored values (expected at most 2048 bytes)");

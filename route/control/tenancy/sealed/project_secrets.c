@@ -1,7 +1,8 @@
 /*
  * A sealed text has lines, each of which begins with a letter. A server or a route is one line `s` or `r` with its
  * name, a line `u` for each URL, and a line `h` for each header, with a space between its name and its value.
- * The secret of a server's OAuth client counts as a header, under a name that no header can have.
+ * The secret of a server's OAuth client counts as a header, under a name that no header can have. So does the issuer
+ * that it was set with, since that may choose where the secret goes.
  */
 #include "route/control/tenancy/sealed/project_secrets.h"
 
@@ -12,6 +13,7 @@
 #include <strings.h>
 
 #define CLIENT_SECRET "identity:client_secret"
+#define ISSUER "identity:issuer"
 
 static bool has_secrets(const struct upstream_settings *upstream)
 {
@@ -86,14 +88,17 @@ static bool unseal_value(const char *name, char **value, struct slice lines, str
 
 static void unseal_upstream(struct upstream_settings *upstream, struct slice lines, struct config_memory *memory)
 {
+	struct identity_settings *identity = &upstream->credential.identity;
+
 	for (unsigned i = 0; i < upstream->url_count; i++)
 		if (!has_url(lines, upstream->urls[i].text))
 			lines = SLICE_NONE;
 	for (unsigned i = 0; i < upstream->header_count; i++)
 		upstream->lacks_secrets |=
 			!unseal_value(upstream->headers[i].name, &upstream->headers[i].value, lines, memory);
-	upstream->lacks_secrets |=
-		!unseal_value(CLIENT_SECRET, &upstream->credential.identity.client_secret, lines, memory);
+	if (identity->issuer && !slice_equal(find_value(lines, ISSUER), slice_of_string(identity->issuer)))
+		lines = SLICE_NONE;
+	upstream->lacks_secrets |= !unseal_value(CLIENT_SECRET, &identity->client_secret, lines, memory);
 }
 
 int project_unseal(struct project_settings *project, struct slice sealed, struct config_memory *memory)
@@ -131,6 +136,8 @@ static size_t add_lines(struct text *text, const struct project_settings *projec
 			bytes += add_line(text, 'h', upstream->headers[k].name, upstream->headers[k].value);
 		if (upstream->credential.identity.client_secret)
 			bytes += add_line(text, 'h', CLIENT_SECRET, upstream->credential.identity.client_secret);
+		if (upstream->credential.identity.issuer)
+			bytes += add_line(text, 'h', ISSUER, upstream->credential.identity.issuer);
 	}
 	return bytes;
 }

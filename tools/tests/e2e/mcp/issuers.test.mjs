@@ -164,6 +164,21 @@ const tests = {
     await admin(world, "DELETE", `/admin/projects/${world.project}`);
   },
 
+  async "a stored secret is kept only for the issuer that it was set with"(world) {
+    const { issuer, url } = await startPair(world), [honest, tenant] = [issuer.metadata.issuer, `${issuer.url}/tenant`];
+    const put = (more) => admin(world, "PUT", `/admin/projects/${world.project}`, { kind: "mcp", servers: [{ name: "a", url, identity: { ...CLIENT, ...more } }] });
+    await world.reload({ private_networks: { allow: ["127.0.0.1"] } });
+    for (const before of [undefined, honest]) {
+      assert.ok((await put({ issuer: before })).status < 300);
+      assert.equal((await put({ issuer: tenant, client_secret: "…" })).json.error?.code, "secret_required");
+    }
+    assert.equal((await put({ issuer: honest, client_secret: "…" })).status, 200);
+    await world.restart();
+    await world.reload({ private_networks: { allow: ["127.0.0.1"] } });
+    await join(world);
+    await admin(world, "DELETE", `/admin/projects/${world.project}`);
+  },
+
   async "public_url decides redirect URIs and links, whatever Host says"(world) {
     const { url } = await startPair(world);
     await serve(world, [{ name: "a", url, identity: OAUTH }], { public_url: "https://gateway.invalid/" });
