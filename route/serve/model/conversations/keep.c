@@ -289,7 +289,7 @@ void keep_content(struct model_call *call)
 		content.provider_message = call->base.error.provider_message;
 	if (call_has_guardrails(&call->base))
 		guard_mask_content(call, &content);
-	if (call->request->trace) {
+	if (call->request->trace && !workspace->residency) { /* the collector may be in any region */
 		call->request->trace->prints_content = call->request->settings->telemetry.content;
 		call->request->trace->stored = content;
 	}

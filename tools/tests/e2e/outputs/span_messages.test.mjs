@@ -33,17 +33,19 @@ async function open(build) {
     response.end();
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
-  const world = await openWithProvider(build, answer, `  - { name: engine, kind: openai_compatible, base_url: "PROVIDER_URL/v1" }
+  const world = await openWithProvider(build, answer, `  - { name: engine, kind: openai_compatible, base_url: "PROVIDER_URL/v1", region: eu }
 shards: 1
 models:
 ${[["gpt", "openai"], ["echo", "openai"], ["claude", "anthropic"], ["gemini", "gemini"], ["ranker", "engine"]]
     .map(([id, provider]) => `  - { id: ${id}, provider: ${provider}, price: { input: 1, output: 2 } }`).join("\n")}
-workspaces: [{ id: default, ${STORED} }, { id: other, ${STORED} }, { id: asks, retention: { store_prompts: true } }, { id: shy }]
+workspaces: [{ id: default, ${STORED} }, { id: other, ${STORED} }, { id: asks, retention: { store_prompts: true } }, { id: shy },
+  { id: resident, residency: eu, ${STORED} }]
 keys:
   - { name: app, secret: ${KEY} }
   - { name: other, secret: ${OTHER_KEY}, workspace: other }
   - { name: asks, secret: asks-${KEY}, workspace: asks }
   - { name: shy, secret: shy-${KEY}, workspace: shy }
+  - { name: resident, secret: resident-${KEY}, workspace: resident }
   - { name: masked, secret: masked-${KEY}, guardrails: { pii_detection_enabled: true, pii_action: mask } }
 telemetry: { otlp_endpoint: "http://127.0.0.1:${server.address().port}", otlp_interval_ms: 0, content: true }
 `);
@@ -100,6 +102,11 @@ const tests = {
     assert.deepEqual([texts(asks.input), asks.output, shy.input, shy.output], [[messages[0].content], undefined, undefined, undefined]);
     for (const list of [masked.input, masked.output, streamed.input, streamed.output]) assert.match(texts(list)[0], /^Write to [^@]+$/);
     assert.deepEqual([streamed.output[0].finish_reason, streamed.output[0].parts[1]], ["tool_call", { type: "tool_call", name: "look", arguments: { at: "sky" } }]);
+  },
+
+  async "nothing of a workspace with a residency leaves, since the collector may be anywhere"(world) {
+    await world.call("resident", { model: "ranker", messages: [user("Say hello.")] }, `resident-${KEY}`);
+    assert.deepEqual((await world.collect()).resident, { input: undefined, output: undefined, usd: 0.0012 });
   },
 
   async "the newest messages stay, and one that is too long loses its end"(world) {
