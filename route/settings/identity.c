@@ -229,6 +229,13 @@ void settings_print_server_identity(const void *field, struct text *json)
 	text_string(json, identity->parameter_count ? "}}" : "}");
 }
 
+/* Whoever knows the id of a client without a secret gets its codes at the shared redirect URI. */
+static bool may_borrow_client(const struct identity_settings *identity)
+{
+	return identity->client_id && !identity->client_secret &&
+	       !slice_equal(slice_of_string(identity->callback), SLICE("own"));
+}
+
 void settings_check_bearer_identity(struct settings_load *load, const struct identity_settings *identity,
 	bool of_mcp_server, const struct config_node *node)
 {
@@ -242,6 +249,11 @@ void settings_check_bearer_identity(struct settings_load *load, const struct ide
 	/* A line break would add lines, such as a URL, to the text in which a project's secrets are sealed. */
 	if (load->walk.typed && identity->client_secret && strchr(identity->client_secret, '\n'))
 		settings_error(load, node, "client_secret", "client_secret has a line break (expected one line)");
+	if (load->walk.typed && may_borrow_client(identity) &&
+		((identity->resource && !identity->resource[0]) || has(config_member(node, "parameters"), "audience")))
+		settings_error(load, node, "client_id",
+			"this client could get tokens that are meant for another server (expected callback: own, or a "
+			"client_secret)");
 	check_fields(load, identity, of_mcp_server, node);
 	if (identity->source == SOURCE_AWS)
 		settings_error(

@@ -179,6 +179,17 @@ const tests = {
     await admin(world, "DELETE", `/admin/projects/${world.project}`);
   },
 
+  async "a server of the admin API cannot borrow a public client for tokens that are not its own"(world) {
+    const { url } = await startPair(world);
+    const put = (identity) => admin(world, "PUT", `/admin/projects/${world.project}`, { kind: "mcp", servers: [{ name: "a", url, identity }] });
+    await world.reload({ private_networks: { allow: ["127.0.0.1"] } });
+    for (const more of [{ resource: "" }, { parameters: { audience: "https://other.invalid" } }]) {
+      assert.match((await put({ ...OAUTH, client_id: "app", ...more })).json.error?.message ?? "", /expected callback: own/);
+      for (const own of [OAUTH, CLIENT, { ...OAUTH, client_id: "app", callback: "own" }]) assert.ok((await put({ ...own, ...more })).status < 300);
+    }
+    await admin(world, "DELETE", `/admin/projects/${world.project}`);
+  },
+
   async "public_url decides redirect URIs and links, whatever Host says"(world) {
     const { url } = await startPair(world);
     await serve(world, [{ name: "a", url, identity: OAUTH }], { public_url: "https://gateway.invalid/" });
