@@ -38,7 +38,7 @@ fuzz-y += replay_main.o json_reference.o fixture.o
 fuzzed_rooms := types providers settings cluster metering routing control/tenancy control/endpoints content/semantic \
 	content/memo content/guardrails content/cache provider_auth oidc control/snapshot control/access
 
-$B/fuzz/account_discovery_fuzz: $B/route/serve/accounts/discovery.o $B/route/serve/accounts/grant.o
+$B/fuzz/account_discovery_fuzz: $(addprefix $B/route/serve/accounts/,discovery.o grant.o scope.o)
 $B/fuzz/history_rows_fuzz: $B/route/outputs/sinks/history_rows.o
 $B/fuzz/caller_fuzz: $B/route/control/access/client_address.o
 $B/fuzz/cluster_frames_fuzz: $B/route/cluster/connection.o

@@ -383,7 +383,8 @@ static const char *choose_scope(struct flow *flow, json_ref document)
 	if (scope.size && lists(flow, document, "scopes_supported", "offline_access"))
 		account_add_scope(&scope, SLICE("offline_access"));
 	if (scope.full)
-		token_exchange_fail(&flow->exchange, "the scope has more than %d bytes", VALUE_BYTES_MAX);
+		token_exchange_fail(
+			&flow->exchange, "the scope has too many words, or more than %d bytes", VALUE_BYTES_MAX);
 	return scope.size ? scope.data : NULL;
 }
 

@@ -1,5 +1,7 @@
-/* The scopes that a server asks for in its challenges (RFC 6750, section 3): see account.h. */
+/* The scopes that a server asks for in its challenges (RFC 6750, section 3): see account.h. Pure. */
 #include "route/serve/accounts/account.h"
+
+enum { WORDS_MAX = 256 }; /* a server chooses them, and each is compared with all that are there */
 
 struct slice account_challenge(const struct http_head *head, struct slice start)
 {
@@ -26,10 +28,11 @@ bool account_add_scope(struct text *scope, struct slice more)
 {
 	bool has_grown = false;
 
-	while (more.size && !scope->full) {
+	for (unsigned count = 0; more.size && !scope->full; count++) {
 		struct slice word = slice_cut(&more, ' '), rest = text_slice(scope);
 		bool is_new = word.size;
 
+		scope->full = count == WORDS_MAX;
 		while (is_new && rest.size)
 			is_new = !slice_equal(slice_cut(&rest, ' '), word);
 		if (!is_new)
@@ -39,31 +42,4 @@ bool account_add_scope(struct text *scope, struct slice more)
 		has_grown = true;
 	}
 	return has_grown;
-}
-
-/* If the row cannot be written, the server's next refusal brings the scope again. */
-bool account_note_scope(struct accounts *accounts, const struct account_id *id, const struct http_head *head)
-{
-	char words[ACCOUNT_VALUE_BYTES_MAX + 1] = "";
-	struct text scope = text_over(words, ACCOUNT_VALUE_BYTES_MAX);
-	struct account_id own = *id;
-	struct account_value account, missed;
-	struct config_memory memory;
-
-	if (!slice_equal(account_challenge(head, SLICE("error=")), SLICE("insufficient_scope")))
-		return false;
-	own.part = PART_SCOPE;
-	config_memory_init(&memory, SIZE_MAX);
-	account_copy(accounts, id, &memory, &account);
-	account_copy(accounts, &own, &memory, &missed);
-	if (missed.since_ns == account.since_ns)
-		text_string(&scope, missed.fields[FIELD_SCOPE] ? missed.fields[FIELD_SCOPE] : "");
-	missed = (struct account_value){
-		.since_ns = account.since_ns, .renewals = missed.renewals + 1, .fields[FIELD_SCOPE] = words};
-	for (unsigned i = FIELD_SERVER; i <= FIELD_KEY_ID; i++)
-		missed.fields[i] = account.fields[i];
-	if (account_add_scope(&scope, account_challenge(head, SLICE("scope="))) && !scope.full)
-		account_write(accounts, &own, &missed);
-	config_memory_fini(&memory);
-	return true;
 }

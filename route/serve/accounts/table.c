@@ -232,6 +232,33 @@ uint64_t accounts_generation(const struct accounts *accounts)
 	return atomic_load(&accounts->generation);
 }
 
+/* If the row cannot be written, the server's next refusal brings the scope again. */
+bool account_note_scope(struct accounts *accounts, const struct account_id *id, const struct http_head *head)
+{
+	char words[ACCOUNT_VALUE_BYTES_MAX + 1] = "";
+	struct text scope = text_over(words, ACCOUNT_VALUE_BYTES_MAX);
+	struct account_id own = *id;
+	struct account_value account, missed;
+	struct config_memory memory;
+
+	if (!slice_equal(account_challenge(head, SLICE("error=")), SLICE("insufficient_scope")))
+		return false;
+	own.part = PART_SCOPE;
+	config_memory_init(&memory, SIZE_MAX);
+	account_copy(accounts, id, &memory, &account);
+	account_copy(accounts, &own, &memory, &missed);
+	if (missed.since_ns == account.since_ns)
+		text_string(&scope, missed.fields[FIELD_SCOPE] ? missed.fields[FIELD_SCOPE] : "");
+	missed = (struct account_value){
+		.since_ns = account.since_ns, .renewals = missed.renewals + 1, .fields[FIELD_SCOPE] = words};
+	for (unsigned i = FIELD_SERVER; i <= FIELD_KEY_ID; i++)
+		missed.fields[i] = account.fields[i];
+	if (account_add_scope(&scope, account_challenge(head, SLICE("scope="))) && !scope.full)
+		account_write(accounts, &own, &missed);
+	config_memory_fini(&memory);
+	return true;
+}
+
 /* ---- claims ---- */
 
 bool account_claim(struct accounts *accounts, const struct account_id *id)

@@ -190,6 +190,16 @@ const tests = {
     await admin(world, "DELETE", `/admin/projects/${world.project}`);
   },
 
+  async "a refusal with more scopes than a worker thread may compare is not remembered"(world) {
+    const { server, url } = await startPair(world), words = Array.from({ length: 1200 }, (_, i) => i.toString(36));
+    server.intercept = ({ body }, response) => body?.method === "tools/call" &&
+      response.writeHead(403, { "www-authenticate": `Bearer error="insufficient_scope", scope="${[...words, ...Array(9000).fill(words.at(-1))].join(" ")}"` }).end();
+    await serve(world, [{ name: "a", url, identity: OAUTH }]);
+    await join(world);
+    assert.match(await say(world, "a_whoami"), /lacks a scope/);
+    assert.equal((await linkTo(world)).url.searchParams.get("scope"), "read write");
+  },
+
   async "public_url decides redirect URIs and links, whatever Host says"(world) {
     const { url } = await startPair(world);
     await serve(world, [{ name: "a", url, identity: OAUTH }], { public_url: "https://gateway.invalid/" });
