@@ -253,12 +253,15 @@ static int complete_response_chat(struct payload *payload)
 	return chat->echo.data ? 0 : -ENOMEM;
 }
 
-/* No conversation is stored for a chat completion, so none can be continued. */
-static int read_responses_as_chat(struct payload *payload)
+int payload_read_chat(const struct payload *payload, struct chat *chat, struct api_problem *problem)
 {
+	if (!payload->asked.of_responses)
+		return payload->is_mixed ? anthropic_read_mixed_chat(payload->json, chat, problem)
+					 : payload->request->dialect->chat->read_request(payload->json, chat, problem);
+	/* No conversation is stored for a chat completion, so none can be continued. */
 	if (chat_member_json(payload->json, 0, SLICE("previous_response_id")).data)
-		chat_need(payload->chat, CHAT_OWN_OPTIONS, SLICE("previous_response_id"));
-	return chat_responses.read_request(payload->json, payload->chat, &payload->problem);
+		chat_need(chat, CHAT_OWN_OPTIONS, SLICE("previous_response_id"));
+	return chat_responses.read_request(payload->json, chat, problem);
 }
 
 static int read_chat(struct payload *payload)
@@ -271,11 +274,7 @@ static int read_chat(struct payload *payload)
 	if (!payload->chat)
 		return -ENOMEM;
 	chat_init(payload->chat, &request->arena);
-	if (payload->asked.of_responses)
-		return read_responses_as_chat(payload);
-	if (payload->is_mixed)
-		return anthropic_read_mixed_chat(payload->json, payload->chat, &payload->problem);
-	err = request->dialect->chat->read_request(payload->json, payload->chat, &payload->problem);
+	err = payload_read_chat(payload, payload->chat, &payload->problem);
 	return err || !payload->conversation ? err : complete_response_chat(payload);
 }
 

@@ -136,6 +136,9 @@ const struct chat *payload_chat(struct payload *payload);
 /* The same for a caller that changes the chat: the next caller gets it read again. */
 struct chat *payload_take_chat(struct payload *payload);
 
+/* Reads the view into a chat of the caller's, by the reader of the form that the body has. */
+int payload_read_chat(const struct payload *payload, struct chat *chat, struct api_problem *problem);
+
 /* Fills in the parts of the request that a written response repeats. */
 void payload_frame(const struct payload *payload, struct chat_frame *frame);
 

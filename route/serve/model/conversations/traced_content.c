@@ -128,7 +128,7 @@ static int read_prompt(struct payload *payload, struct chat *chat, struct chat_a
 		return -ENOMEM;
 	if (!payload_is_chat(payload))
 		return read_texts(payload->json, chat, texts);
-	return payload->request->dialect->chat->read_request(payload->json, chat, &(struct api_problem){0});
+	return payload_read_chat(payload, chat, &(struct api_problem){0});
 }
 
 static int read_response(struct payload *payload, struct chat *chat, struct chat_answer *answer)

@@ -109,6 +109,13 @@ const tests = {
     assert.deepEqual((await world.collect()).resident, { input: undefined, output: undefined, usd: 0.0012 });
   },
 
+  async "Cursor's forms have their prompts"(world) {
+    await world.call("blocks", { system: [{ type: "text", text: "Rules." }], messages: [user("Ask.")], tools: [{ name: "look", input_schema: { type: "object" } }] });
+    await world.call("items", { instructions: "Rules.", input: [user("Ask.")] });
+    const { blocks, items } = await world.collect();
+    for (const { input } of [blocks, items]) assert.deepEqual(texts(input), ["Rules.", "Ask."]);
+  },
+
   async "the newest messages stay, and one that is too long loses its end"(world) {
     await world.call("many", { messages: Array.from({ length: 400 }, (_, i) => user(`${i} ${"é\n".repeat(300)}`)) });
     await world.call("long", { messages: [user("Old."), user(`Start ${'"\u0001€'.repeat(40_000)}`)] });
