@@ -181,7 +181,8 @@ static enum receipt_verdict judge_health(struct plan *plan, const struct plan_re
 		plan->again_ns = until_ns;
 	if (health.last_resort)
 		offer_last_resort(plan, candidate);
-	if (health.verdict == VERDICT_BREAKER_OPEN || health.verdict == VERDICT_NO_CREDENTIAL)
+	if (health.verdict == VERDICT_BREAKER_OPEN || health.verdict == VERDICT_NO_CREDENTIAL ||
+		health.verdict == VERDICT_COOLING)
 		plan_note_down(plan, candidate->option, plan->candidate_count);
 	return (enum receipt_verdict)health.verdict;
 }
