@@ -1,5 +1,7 @@
-// Why a call failed, for a cell of a table.
+// Why a call failed, or what took its place, for a cell of a table.
 import { sentence, words } from "../lib/format";
+import type { Receipt } from "../lib/objects";
+import { Badge } from "./values";
 
 export interface CallError {
   code: string;
@@ -16,4 +18,13 @@ export function Cause({ of: { code, kind, scope, message } }: { of: CallError })
       <small>{detail}</small>
     </div>
   );
+}
+
+/** `fallback.used` is also true for a call that was only repeated at the model that it named. */
+export function Fallback({ of: { fallback, execution, routing } }: { of: Receipt }) {
+  if (!fallback.used) return null;
+  const stayed =
+    execution.model === routing.requested_model &&
+    fallback.attempts.every(({ provider, model }) => provider === execution.provider && model === execution.model);
+  return <Badge tone="warn">{stayed ? "retried" : "fallback"}</Badge>;
 }

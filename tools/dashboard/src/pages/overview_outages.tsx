@@ -5,7 +5,7 @@ import { counted } from "../lib/format";
 import { type List, type Resource, useGet } from "../lib/hooks";
 import { nameOf } from "../lib/names";
 import type { Deployment } from "../lib/objects";
-import { credentialOf, failureText, healthOf, isOut, providerOf, recentText } from "../lib/outages";
+import { credentialOf, failureText, healthOf, isFailing, isOut, providerOf, recentText } from "../lib/outages";
 import { pageUrl } from "../lib/router";
 import { may } from "../lib/session";
 import { shortTime } from "../lib/zone";
@@ -18,8 +18,9 @@ export type Deployments = Resource<List<Deployment>>;
 export const useDeployments = (): Deployments =>
   useGet(may("GET /admin/deployments") ? "/admin/deployments" : null, PAUSE_MS);
 
-/** What is out of use, as a sentence. The deployments with the same one are one outage. */
+/** What is wrong, as a sentence. The deployments with the same one are one outage. */
 function subjectOf(each: Deployment) {
+  if (!isOut(each)) return `${providerOf(each)} is failing`;
   const credential = `The credential ${nameOf(credentialOf(each))} of ${providerOf(each)}`;
   if (each.rejected) return `${credential} is rejected`;
   return each.state === "no_credential" ? `${credential} is unavailable` : `${providerOf(each)} is down`;
@@ -32,13 +33,14 @@ function Outage({ subject, rows }: { subject: string; rows: Deployment[] }) {
   return (
     <Banner tone="bad" title={`${subject} for ${others.length ? counted(others.length + 1, "model") : model}`}>
       {cause && `${cause}${failingSince ? `, since ${shortTime(failingSince)}` : ""}. `}
-      {recentText(rows)} <a href={pageUrl("providers", { q: rows[0] && providerOf(rows[0]) })}>See the provider</a>
+      {recentText(rows)} {rows[0]?.rejected && "Replace it, or restore the account's credit. "}
+      <a href={pageUrl("providers", { q: rows[0] && providerOf(rows[0]) })}>See the provider</a>
     </Banner>
   );
 }
 
 export function Outages({ from }: { from: Deployments }) {
-  const out = from.data?.data.filter(isOut) ?? [];
+  const out = from.data?.data.filter((each) => isOut(each) || isFailing(each)) ?? [];
   return (
     <div class="stack outages" aria-busy={from.loading}>
       <Failure error={from.error} />

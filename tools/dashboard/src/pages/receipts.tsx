@@ -1,5 +1,5 @@
 import { ExportCsv, FormOpener } from "../components/actions";
-import { Cause } from "../components/cause";
+import { Cause, Fallback } from "../components/cause";
 import { Chart } from "../components/chart";
 import { Filters, RangePicker } from "../components/filters";
 import { type Groups, useGroups } from "../components/groups";
@@ -43,12 +43,13 @@ function Histogram({ query }: { query: Query }) {
   );
 }
 
-function outcome({ status, cache, fallback }: Receipt) {
+function outcome(receipt: Receipt) {
+  const { status, cache } = receipt;
   return (
     <div class="badges">
       <State of={status} />
       {["hit", "semantic", "shared"].includes(cache.status ?? "") && <Badge>cached</Badge>}
-      {fallback.used && <Badge tone="warn">fallback</Badge>}
+      <Fallback of={receipt} />
     </div>
   );
 }

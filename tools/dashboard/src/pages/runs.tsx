@@ -1,4 +1,5 @@
 import { ExportCsv } from "../components/actions";
+import { Fallback } from "../components/cause";
 import { RangePicker, Search, searchFinds } from "../components/filters";
 import { useGroups } from "../components/groups";
 import { Card, Facts, Loaded, Notice, Page } from "../components/layout";
@@ -59,6 +60,13 @@ function Cached({ call }: { call: Call }) {
 
 const miss = ({ prompt_cache }: Call) =>
   prompt_cache?.miss ? <Miss reason={prompt_cache.miss} extra={prompt_cache.miss_usd} /> : null;
+
+const outcome = (call: Call) => (
+  <div class="badges">
+    <State of={call.status} />
+    <Fallback of={call} />
+  </div>
+);
 
 function Timeline({ calls }: { calls: Call[] }) {
   const lengthMs = calls.reduce((most, call) => Math.max(most, call.startMs + call.execution.latency_ms), 1);
@@ -121,7 +129,7 @@ function Timeline({ calls }: { calls: Call[] }) {
           empty="No receipt names this run."
           columns={[
             { title: "Call", cell: name },
-            { title: "Status", cell: ({ status }) => <State of={status} /> },
+            { title: "Status", cell: outcome },
             { title: "When it ran", cell: bar },
             numberColumn("Latency", (call) => call.execution.latency_ms, duration),
             numberColumn("Tokens in", (call) => (callsModel(call) ? promptTokens(call) : null)),

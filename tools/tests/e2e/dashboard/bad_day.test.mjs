@@ -21,14 +21,14 @@ async function serve(port, handle) {
   return { stop: () => new Promise((closed) => server.close(closed).closeAllConnections()) };
 }
 
-const configuration = ({ port, dataDir, hook, north, south }) => `listen: [{ address: "127.0.0.1:${port}" }]
+const configuration = ({ port, dataDir, hook, north, south, breakerFailures }) => `listen: [{ address: "127.0.0.1:${port}" }]
 admin: { master_key: ${MASTER_KEY} }
 data_dir: ${dataDir}/data
 shards: 1
 http: { trusted_proxies: [127.0.0.1] }
 webhooks: { allow: [127.0.0.1] }
 alerts: { webhook_url: "${hook}/gateway" }
-routing: { retries: { pause_ms: 0 }, breaker: { consecutive_failures: 1 } }
+routing: { retries: { pause_ms: 0 }, breaker: { consecutive_failures: ${breakerFailures} } }
 providers:
 ${Object.entries({ north, south }).map(([name, { base }]) => `  - { name: ${name}, kind: anthropic, base_url: "${base}", credentials: [{ name: primary, api_key: upstream-secret }], ${LONG_TIMEOUTS} }`).join("\n")}
 models:
@@ -36,10 +36,10 @@ models:
 ${MODELS.map((id, n) => `  - { id: ${id}, provider: north, upstream_model: mock-words-${n + 1}, fallback: [spare], ${PRICE} }`).join("\n")}
 `;
 
-async function open(build) {
+async function open(build, breakerFailures) {
   const [port, hookPort, dataDir, clock] = [await freePort(), await freePort(), temporaryFolder(), ownClock()];
   assert.ok(clock.env, clock.why);
-  const world = { build, port, dataDir, base: `http://127.0.0.1:${port}`, hook: `http://127.0.0.1:${hookPort}`, north: await startMock(build), south: await startMock(build), aheadSeconds: 0 };
+  const world = { build, port, dataDir, breakerFailures, base: `http://127.0.0.1:${port}`, hook: `http://127.0.0.1:${hookPort}`, north: await startMock(build), south: await startMock(build), aheadSeconds: 0 };
   const alerts = new Map(); // by their ids, since a delivery may be repeated
   const webhook = await serve(hookPort, async (request, response) => {
     const alert = await json(request);
@@ -151,7 +151,7 @@ const tests = {
     assert.equal(await turn(world, MODELS[0]), "spare");
     assert.ok((await statusDown(world)).includes("north/primary/mock-words-1"));
     const [banner, ...others] = await top(tab);
-    assert.match(banner, /^The credential primary of north is rejected for .*Credential rejected \(401\), since /);
+    assert.match(banner, /^The credential primary of north is rejected for .*Credential rejected \(401\), since .* Replace it, or restore the account's credit\./);
     assert.deepEqual(others, []);
     await untilTold(world, "credential.rejected", 1);
     const [{ path, provider, text }, ...more] = world.alerts("credential.rejected");
@@ -197,4 +197,42 @@ const tests = {
   },
 };
 
-export const suites = [browserSuite("a bad day", open, tests)];
+// With few calls, or many worker threads, a breaker opens late.
+const beforeBreakers = {
+  async "a provider that only fails is at the top of the overview, and a run shows its fallbacks and retries"(tab, world) {
+    assert.equal(await turn(world, MODELS[0]), MODELS[0]);
+    await world.north.stop();
+    assert.deepEqual([await turn(world, MODELS[0]), await top(tab)], ["spare", []]);
+    world.pass(15);
+    assert.deepEqual([await turn(world, MODELS[0]), await statusDown(world)], ["spare", []]);
+    assert.match((await top(tab)).join(), /^north is failing for claude-0Connection refused, since .* 2 of 3 attempts failed, and 2 requests were served elsewhere/);
+
+    await world.south.stop();
+    assert.equal(await turn(world, "spare"), 502);
+    await tab.go("Providers");
+    assert.deepEqual((await tab.table("Providers")).map((row) => row.State), ["degraded", "in use"]);
+    world.pass(15);
+    assert.equal(await turn(world, "spare"), 502);
+    await tab.comesTo(async () => (await tab.table("Providers")).map((row) => row.State), ["degraded", "failing"]);
+
+    await tab.open("runs?run=refactoring", null);
+    assert.deepEqual((await tab.table("Calls")).map((row) => row.Status), ["200", "200fallback", "200fallback", "502retried", "502retried"]);
+    await tab.inspect("run-fallbacks");
+    [world.north, world.south] = [await startMock(world.build, world.north.port), await startMock(world.build, world.south.port)];
+    assert.deepEqual([await turns(world, [MODELS[0], "spare"]), await top(tab)], [[MODELS[0], "spare"], []]);
+  },
+
+  async "every request that a rate limit sends elsewhere is counted"(tab, world) {
+    world.pass(400);
+    await world.north.stop();
+    world.north = await serve(world.north.port, (request, response) => request.resume().on("end", () => response.writeHead(429, { "retry-after": "60" }).end()));
+    for (let n = 0; n < 3; n++) assert.equal(await turn(world, MODELS[1]), "spare");
+    await tab.open("overview");
+    assert.match(await tab.card("Failing providers").locator("li", { hasText: "north" }).textContent(), /3 requests were served elsewhere/);
+  },
+};
+
+export const suites = [
+  browserSuite("a bad day", (build) => open(build, 1), tests),
+  browserSuite("a bad day before any breaker opens", (build) => open(build, 100), beforeBreakers),
+];
