@@ -27,7 +27,7 @@ try {
     const tutorialUpTo = (heading) => read("docs/tutorial.md").split(`\n## ${heading}\n`)[0];
     await runExamples(demo, "docs/tutorial.md", tutorialUpTo("Set a fallback"));
     await take("keys", demo, 395, (tab) => tab.open("keys", DEMO_MASTER_KEY));
-    await take("receipt", demo, 618, async (tab) => {
+    await take("receipt", demo, 586, async (tab) => {
       await tab.open("receipts", DEMO_MASTER_KEY);
       await tab.row("broken").getByRole("link").first().click();
       await tab.idle();
