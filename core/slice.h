@@ -145,6 +145,23 @@ static inline bool slice_is_among(struct slice s, const char *const *names)
 	return names && *names;
 }
 
+static inline bool slices_contain(const struct slice *slices, size_t count, struct slice s)
+{
+	for (size_t i = 0; i < count; i++)
+		if (slice_equal(s, slices[i]))
+			return true;
+	return false;
+}
+
+/* Whether `item` is one of the parts of `list` between its separators. */
+static inline bool slice_lists(struct slice list, char separator, struct slice item)
+{
+	while (list.size)
+		if (slice_equal(slice_cut(&list, separator), item))
+			return true;
+	return false;
+}
+
 /* Whether `s` has only letters, digits and the characters of `besides`. */
 static inline bool slice_is_alnum_or(struct slice s, const char *besides)
 {
@@ -152,6 +169,15 @@ static inline bool slice_is_alnum_or(struct slice s, const char *besides)
 		if (!isalnum((unsigned char)s.data[i]) && (!s.data[i] || !strchr(besides, s.data[i])))
 			return false;
 	return true;
+}
+
+/* The place of `s` in `names`, which ends with NULL; -1 if it is not there. */
+static inline int slice_index_in(struct slice s, const char *const *names)
+{
+	for (int i = 0; names[i]; i++)
+		if (slice_equal(s, slice_of_string(names[i])))
+			return i;
+	return -1;
 }
 
 #endif

@@ -196,17 +196,12 @@ static bool judge_host(const struct http_head *head, const struct fields *fields
 	return true;
 }
 
-static bool starts_with_nocase(struct slice s, struct slice prefix)
-{
-	return s.size >= prefix.size && slice_equal_nocase(slice_of(s.data, prefix.size), prefix);
-}
-
 /* Of an absolute-form target's scheme with its slashes; 0 for any other. */
 static size_t scheme_bytes(struct slice target)
 {
-	if (starts_with_nocase(target, SLICE("http://")))
+	if (slice_starts_with_nocase(target, SLICE("http://")))
 		return 7;
-	return starts_with_nocase(target, SLICE("https://")) ? 8 : 0;
+	return slice_starts_with_nocase(target, SLICE("https://")) ? 8 : 0;
 }
 
 /* Path and query of an origin-form or absolute-form target (RFC 9112 section 3.2). */

@@ -66,14 +66,6 @@ static bool is_or_lists(const struct json_parser *json, json_ref claim, struct s
 	return false;
 }
 
-static bool has_word(struct slice words, struct slice wanted)
-{
-	while (words.size)
-		if (slice_equal(slice_cut(&words, ' '), wanted))
-			return true;
-	return false;
-}
-
 /* Zitadel's roles are the names of an object, and each holds an object. A value such as 0 or "no" may be a denial. */
 static bool has_member(const struct json_parser *json, json_ref claim, struct slice wanted)
 {
@@ -89,7 +81,7 @@ static bool rule_matches(const struct claim_rule *rule, const struct json_parser
 	json_ref claim = find_claim(json, 0, name);
 
 	return !rule->claim || is_or_lists(json, claim, value) || has_member(json, claim, value) ||
-	       (is_scope && has_word(jwt_member_text(json, 0, name), value));
+	       (is_scope && slice_lists(jwt_member_text(json, 0, name), ' ', value));
 }
 
 /* `_claim_names` is from OpenID Connect Core, section 5.6.2. Entra ID writes `hasgroups` where a token must be short.

@@ -24,14 +24,6 @@ static void write_tool(struct text *t, const struct chat_tool *tool)
 	bedrock_write_cache_point(tool->cache_control, t);
 }
 
-static bool is_among(const struct slice *names, unsigned count, struct slice name)
-{
-	for (unsigned i = 0; i < count; i++)
-		if (slice_equal(names[i], name))
-			return true;
-	return false;
-}
-
 /* The distinct names of the calls in the conversation, as far as there is room. */
 static unsigned names_of_calls(const struct chat *chat, struct slice *names, unsigned max)
 {
@@ -39,7 +31,7 @@ static unsigned names_of_calls(const struct chat *chat, struct slice *names, uns
 
 	for (const struct chat_message *message = chat->messages; message; message = message->next)
 		for (const struct chat_part *part = message->parts.first; part && count < max; part = part->next)
-			if (part->kind == CHAT_TOOL_CALL && !is_among(names, count, part->name))
+			if (part->kind == CHAT_TOOL_CALL && !slices_contain(names, count, part->name))
 				names[count++] = part->name;
 	return count;
 }

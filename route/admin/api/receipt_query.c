@@ -17,14 +17,6 @@ enum {
 };
 enum { MESSAGE_BYTES = 1024, USD_DIGITS = 9 };
 
-static int index_of(const char *const *names, struct slice name)
-{
-	for (int i = 0; names[i]; i++)
-		if (slice_equal(name, slice_of_string(names[i])))
-			return i;
-	return -1;
-}
-
 static bool read_text(struct slice value, void *member)
 {
 	*(struct slice *)member = value;
@@ -37,7 +29,7 @@ static bool read_status(struct slice value, void *member)
 	struct receipt_filter *filter = member;
 	uint64_t status;
 
-	if (index_of(classes, value) >= 0)
+	if (slice_index_in(value, classes) >= 0)
 		return read_text(value, &filter->equals[DIMENSION_STATUS_CLASS]);
 	if (!parameter_u64(value, &status) || status < 100 || status > 599)
 		return false;
@@ -100,7 +92,7 @@ static bool read_format(struct slice value, void *member)
 
 static bool read_dimension(struct slice value, void *member)
 {
-	*(enum dimension *)member = (enum dimension)index_of(dimension_names, value);
+	*(enum dimension *)member = (enum dimension)slice_index_in(value, dimension_names);
 	return true;
 }
 
@@ -188,7 +180,7 @@ static void refuse_value(struct request *request, const struct receipt_parameter
 
 static bool read_value(const struct receipt_parameter *row, struct slice value, struct store_query *query)
 {
-	return (!row->names || index_of(row->names, value) >= 0) && row->read(value, (char *)query + row->offset);
+	return (!row->names || slice_index_in(value, row->names) >= 0) && row->read(value, (char *)query + row->offset);
 }
 
 bool receipt_query_read(struct request *request, struct store_query *query)

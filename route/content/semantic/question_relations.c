@@ -241,10 +241,7 @@ static bool order_agrees(struct comparison *comparison)
 
 static bool is_among(struct slice role, const char *roles)
 {
-	for (struct slice rest = slice_of_string(roles); rest.size;)
-		if (slice_equal(slice_cut(&rest, ','), role))
-			return true;
-	return false;
+	return slice_lists(slice_of_string(roles), ',', role);
 }
 
 bool is_lasting_role(struct slice role)

@@ -11,14 +11,6 @@ static enum tenant_kind binding_kind(const struct bounds *bounds)
 	return bounds->of_teams ? TENANT_TEAM : TENANT_WORKSPACE;
 }
 
-static bool has_team_in(const struct bounds *bounds, struct slice workspace)
-{
-	for (unsigned i = 0; i < bounds->count; i++)
-		if (slice_equal(bounds->workspaces[i], workspace))
-			return true;
-	return false;
-}
-
 /* NULL: it is in none. */
 static const char *team_of(enum tenant_kind kind, const void *item)
 {
@@ -43,7 +35,8 @@ enum reach bounds_reach(const struct bounds *bounds, enum tenant_kind kind, cons
 	workspace = slice_of_string(tenant_workspace_of(shape, item));
 	if (bounds_cover(bounds, workspace, slice_of_string(team_of(kind, item))))
 		return kind == binding_kind(bounds) ? REACH_BINDING : REACH_FULL;
-	if ((kind == TENANT_WORKSPACE || kind == TENANT_PROJECT) && has_team_in(bounds, workspace))
+	if ((kind == TENANT_WORKSPACE || kind == TENANT_PROJECT) &&
+		slices_contain(bounds->workspaces, bounds->count, workspace))
 		return REACH_SETTINGS;
 	return REACH_NONE;
 }

@@ -26,10 +26,7 @@ static bool says_something(const struct json_parser *json, json_ref member)
 
 	if (type == JSON_NULL || (type >= JSON_ARRAY && json_first(json, member) == JSON_NONE))
 		return false;
-	for (size_t i = 0; i < sizeof(envelope) / sizeof(envelope[0]); i++)
-		if (slice_equal(json_key(json, member), envelope[i]))
-			return false;
-	return true;
+	return !slices_contain(envelope, sizeof(envelope) / sizeof(envelope[0]), json_key(json, member));
 }
 
 /* Appends `"name":value,` for each member that says something, and counts them. */

@@ -218,14 +218,6 @@ static bool keep_checks(struct intake *intake)
 	return true;
 }
 
-static bool lists(struct slice list, struct slice name)
-{
-	while (list.size)
-		if (slice_equal(slice_cut(&list, ','), name))
-			return true;
-	return false;
-}
-
 /* Names beyond the bound are left out. */
 static void keep_dropped(struct intake *intake)
 {
@@ -236,7 +228,7 @@ static void keep_dropped(struct intake *intake)
 
 		if (!all->data)
 			*all = arena_text(&intake->call->base.request->arena, DROPPED_BYTES_MAX);
-		if (lists(text_slice(all), name) || all->size + name.size >= all->capacity)
+		if (slice_lists(text_slice(all), ',', name) || all->size + name.size >= all->capacity)
 			continue;
 		text_string(all, all->size ? "," : "");
 		text_add(all, name);

@@ -67,14 +67,6 @@ struct run {
 	struct control control;
 };
 
-static int find_io_choice(const char *name)
-{
-	for (int choice = 0; io_choice_names[choice]; choice++)
-		if (strcmp(name, io_choice_names[choice]) == 0)
-			return choice;
-	return -1;
-}
-
 static int read_options(struct run *run, const struct arguments *arguments)
 {
 	const char *without = argument(arguments, "ring-without"), *io = argument(arguments, "io");
@@ -84,7 +76,7 @@ static int read_options(struct run *run, const struct arguments *arguments)
 	run->no_seccomp = argument(arguments, "no-seccomp") != NULL;
 	if (without && ring_features_parse(without, &run->ring_without) < 0)
 		return usage_error(arguments, "--ring-without: unknown feature in \"%s\"", without);
-	run->io = io ? find_io_choice(io) : -1;
+	run->io = io ? slice_index_in(slice_of_string(io), io_choice_names) : -1;
 	if (io && run->io < 0)
 		return usage_error(arguments, "--io: expected auto, io_uring or epoll, not \"%s\"", io);
 	return CLI_DONE;

@@ -121,10 +121,7 @@ static bool is_unread(struct slice name)
 		SLICE_INIT("max_output_tokens"), SLICE_INIT("stream"), SLICE_INIT("stream_options"),
 		SLICE_INIT("metadata"), SLICE_INIT("client_metadata"), SLICE_INIT("cache_control")};
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-		if (slice_equal(name, names[i]))
-			return true;
-	return false;
+	return slices_contain(names, sizeof(names) / sizeof(names[0]), name);
 }
 
 static void add_members(struct naming *naming, json_ref messages)
