@@ -41,10 +41,7 @@ static void append(struct expansion *expansion, const struct model_settings *mod
 
 bool settings_model_is_called(const struct model_settings *model, const char *name)
 {
-	for (unsigned i = 0; i < model->aliases.count; i++)
-		if (strcmp(model->aliases.list[i], name) == 0)
-			return true;
-	return (model->id && strcmp(model->id, name) == 0) ||
+	return strings_contain(&model->aliases, name) || (model->id && strcmp(model->id, name) == 0) ||
 	       (model->public_name && strcmp(model->public_name, name) == 0);
 }
 

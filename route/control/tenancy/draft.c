@@ -319,9 +319,8 @@ static bool has_failover(const struct project_settings *project, const char *slu
 	for (unsigned e = 0; project && e < project->endpoint_count; e++) {
 		const struct endpoint_settings *endpoint = &project->endpoints[e];
 
-		for (unsigned i = 0; i < endpoint->failover.count; i++)
-			if (strcmp(endpoint->slug, slug) == 0 && strcmp(endpoint->failover.list[i], entry) == 0)
-				return true;
+		if (strcmp(endpoint->slug, slug) == 0 && strings_contain(&endpoint->failover, entry))
+			return true;
 	}
 	return false;
 }

@@ -37,12 +37,7 @@ const struct api_traits api_traits[API_COUNT] = {API_ROWS(TRAITS)[API_MCP_TOOL] 
 
 bool dialect_model_lists(const struct model_settings *model, const char *capability)
 {
-	if (model->capabilities.count == 0)
-		return true;
-	for (unsigned i = 0; i < model->capabilities.count; i++)
-		if (strcmp(model->capabilities.list[i], capability) == 0)
-			return true;
-	return false;
+	return model->capabilities.count == 0 || strings_contain(&model->capabilities, capability);
 }
 
 bool dialect_samples(const struct model_settings *model)

@@ -167,23 +167,16 @@ bool key_allows_endpoint(const struct key_settings *key, struct slice name)
 	return glob_match_any(&key->endpoints, name);
 }
 
-static bool is_among(const struct strings *names, const char *name)
-{
-	for (unsigned i = 0; i < names->count; i++)
-		if (strcmp(names->list[i], name) == 0)
-			return true;
-	return false;
-}
-
 static bool lists_none(const struct strings *allowed, const struct strings *blocked)
 {
-	return !blocked->count && (!allowed->count || is_among(allowed, "*"));
+	return !blocked->count && (!allowed->count || strings_contain(allowed, "*"));
 }
 
 bool lists_allow_every_model(
 	const struct settings *settings, const struct workspace_settings *workspace, const struct key_settings *key)
 {
-	return is_among(&key->models, "*") && (!key->team_rules || is_among(&key->team_rules->models, "*")) &&
+	return strings_contain(&key->models, "*") &&
+	       (!key->team_rules || strings_contain(&key->team_rules->models, "*")) &&
 	       lists_none(&key->routing.allowed_models, &key->routing.blocked_models) &&
 	       (!workspace || lists_none(&workspace->routing.allowed_models, &workspace->routing.blocked_models)) &&
 	       lists_none(&settings->routing.more.allowed_models, &settings->routing.more.blocked_models);
@@ -191,7 +184,7 @@ bool lists_allow_every_model(
 
 static bool lists_admit(const struct strings *allowed, const struct strings *blocked, const char *name)
 {
-	return (!allowed->count || is_among(allowed, name)) && !is_among(blocked, name);
+	return (!allowed->count || strings_contain(allowed, name)) && !strings_contain(blocked, name);
 }
 
 static bool preferences_allow_provider(const struct routing_preferences *routing, const char *name)
