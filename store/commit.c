@@ -19,6 +19,7 @@
 
 #include "core/heap.h"
 #include "core/pack.h"
+#include "core/why.h"
 #include "store/receipt_index.h"
 #include "store/schema.h"
 #include "store/user_names.h"
@@ -89,10 +90,8 @@ int commit_check_schema(struct kv *kv, char *why, size_t why_bytes)
 	struct kv_row row;
 	int rc = kv_get(kv, KV_META, SCHEMA_KEY, &row);
 
-	if (rc < 0) {
-		snprintf(why, why_bytes, "cannot read the database's schema version");
-		return rc;
-	}
+	if (rc < 0)
+		return fail_why(rc, why, why_bytes, "cannot read the database's schema version");
 	rc = schema_check_version(row.value, why, why_bytes);
 	kv_row_fini(&row);
 	return rc;

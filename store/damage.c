@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <stdio.h>
 
+#include "core/why.h"
 #include "store/disk.h"
 #include "store/journal_list.h"
 #include "store/reservations.h"
@@ -61,11 +62,10 @@ int damage_check_restore(const char *data_dir, char *why, size_t why_bytes)
 {
 	if (!damage_restore_unfinished(data_dir))
 		return 0;
-	snprintf(why, why_bytes,
+	return fail_why(-EINPROGRESS, why, why_bytes,
 		"a restore into %s did not finish: repeat `tollgate restore`. To do without the backup, remove "
 		"%s/" UNFINISHED_RESTORE,
 		data_dir, data_dir);
-	return -EINPROGRESS;
 }
 
 /* ---- the database ---- */
@@ -111,10 +111,8 @@ int damage_open_database(struct damage *damage, struct kv **kv, const char *data
 	char path[PATH_MAX];
 	int rc;
 
-	if (snprintf(path, sizeof(path), "%s/db", data_dir) >= (int)sizeof(path)) {
-		snprintf(why, why_bytes, "data_dir has too long a name");
-		return -ENAMETOOLONG;
-	}
+	if (snprintf(path, sizeof(path), "%s/db", data_dir) >= (int)sizeof(path))
+		return fail_why(-ENAMETOOLONG, why, why_bytes, "data_dir has too long a name");
 	rc = kv_open(kv, path, false, why, why_bytes);
 	if (rc == -EBADMSG && damage_lose(damage, why) == 0)
 		rc = open_without_mark(kv, path, why, why_bytes);

@@ -1,6 +1,8 @@
 /* The file system of the machine: see disk.h. */
 #include "store/disk.h"
 
+#include "core/why.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -66,14 +68,10 @@ static int lock_directory(const char *data_dir, bool make, char *why, size_t why
 	int fd, rc;
 
 	rc = make ? make_directory(data_dir) : 0;
-	if (rc < 0) {
-		snprintf(why, why_bytes, "cannot make data_dir %s: %s", data_dir, strerror(-rc));
-		return rc;
-	}
-	if (snprintf(path, sizeof(path), "%s/lock", data_dir) >= (int)sizeof(path)) {
-		snprintf(why, why_bytes, "data_dir has too long a name");
-		return -ENAMETOOLONG;
-	}
+	if (rc < 0)
+		return fail_why(rc, why, why_bytes, "cannot make data_dir %s: %s", data_dir, strerror(-rc));
+	if (snprintf(path, sizeof(path), "%s/lock", data_dir) >= (int)sizeof(path))
+		return fail_why(-ENAMETOOLONG, why, why_bytes, "data_dir has too long a name");
 	fd = open(path, O_RDWR | O_CLOEXEC | (make ? O_CREAT : 0), 0600);
 	if (fd < 0) {
 		rc = -errno;
@@ -97,10 +95,8 @@ int disk_lock(struct disk_lock **lock, const char *data_dir, bool make, char *wh
 	struct disk_lock *made = malloc(sizeof(*made));
 
 	*lock = NULL;
-	if (!made) {
-		snprintf(why, why_bytes, "out of memory");
-		return -ENOMEM;
-	}
+	if (!made)
+		return fail_why(-ENOMEM, why, why_bytes, "out of memory");
 	made->fd = lock_directory(data_dir, make, why, why_bytes);
 	if (made->fd < 0) {
 		int rc = made->fd;

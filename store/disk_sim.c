@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "core/why.h"
 #include "store/disk.h"
 #include "store/sim_names.h"
 
@@ -191,19 +192,15 @@ struct sim_rows *sim_disk_rows(struct sim_disk *disk, const char *path, bool wri
 {
 	struct sim_object *object = sim_names_find(&disk->names, path, SIM_DATABASE);
 
-	if (!object && !write) {
-		snprintf(why, why_bytes, "cannot open the database %s: there is none", path);
-		return NULL;
-	}
+	if (!object && !write)
+		return fail_why(NULL, why, why_bytes, "cannot open the database %s: there is none", path);
 	if (!object) {
 		object = sim_object_make(SIM_DATABASE);
 		object->rows = sim_rows_open();
 		sim_names_set(&disk->names, path, object);
 	}
-	if (write && object->taken) {
-		snprintf(why, why_bytes, "cannot open the database %s: it is open already", path);
-		return NULL;
-	}
+	if (write && object->taken)
+		return fail_why(NULL, why, why_bytes, "cannot open the database %s: it is open already", path);
 	if (write)
 		object->taken = true;
 	return object->rows;

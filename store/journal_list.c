@@ -6,6 +6,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "core/why.h"
 #include "store/commit.h"
 #include "store/disk.h"
 
@@ -51,10 +52,9 @@ static int find_missing(const struct journal_list *list, const char *data_dir, c
 		if (!(list->listed[number / 8] >> number % 8 & 1))
 			continue;
 		snprintf(path, sizeof(path), "%s/journal-%u", data_dir, number);
-		if (disk_read_head(path, &byte, 1, &file_bytes) == -ENOENT) {
-			snprintf(why, why_bytes, "%s is missing after a crash, and may have held receipts", path);
-			return -EBADMSG;
-		}
+		if (disk_read_head(path, &byte, 1, &file_bytes) == -ENOENT)
+			return fail_why(-EBADMSG, why, why_bytes,
+				"%s is missing after a crash, and may have held receipts", path);
 	}
 	return 0;
 }
@@ -76,12 +76,10 @@ int journal_list_check(struct kv *kv, const char *data_dir, char *why, size_t wh
 		return 0;
 	if (rc == 0 && list.checksum == XXH3_64bits(list.listed, sizeof(list.listed)))
 		return find_missing(&list, data_dir, why, why_bytes);
-	if (rc < 0 && rc != -EBADMSG) {
-		snprintf(why, why_bytes, "cannot read %s: %s", path, strerror(-rc));
-		return rc;
-	}
-	snprintf(why, why_bytes, "%s is cut or altered, so nothing shows that all journals are there", path);
-	return -EBADMSG;
+	if (rc < 0 && rc != -EBADMSG)
+		return fail_why(rc, why, why_bytes, "cannot read %s: %s", path, strerror(-rc));
+	return fail_why(
+		-EBADMSG, why, why_bytes, "%s is cut or altered, so nothing shows that all journals are there", path);
 }
 
 bool journal_list_exists(const char *data_dir)

@@ -10,6 +10,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "core/why.h"
 #include "store/disk.h"
 #include "store/kv.h"
 
@@ -92,12 +93,10 @@ int kv_mark_read(const char *database, struct kv_progress *progress, char *why, 
 		if (progress->checksum == checksum_of(progress))
 			return 0;
 	}
-	if (rc < 0 && rc != -EBADMSG) {
-		snprintf(why, why_bytes, "cannot read %s: %s", path, strerror(-rc));
-		return rc;
-	}
-	snprintf(why, why_bytes, "%s is cut or altered, so nothing shows that the database is complete", path);
-	return -EBADMSG;
+	if (rc < 0 && rc != -EBADMSG)
+		return fail_why(rc, why, why_bytes, "cannot read %s: %s", path, strerror(-rc));
+	return fail_why(
+		-EBADMSG, why, why_bytes, "%s is cut or altered, so nothing shows that the database is complete", path);
 }
 
 int kv_mark_check_manifest(const char *database, const struct kv_progress *progress, char *why, size_t why_bytes)
@@ -106,23 +105,18 @@ int kv_mark_check_manifest(const char *database, const struct kv_progress *progr
 	struct manifest_prefix found = {0};
 	int rc = read_manifest_number(database, &found.number);
 
-	if (rc == -ENOENT || rc == -EBADMSG) {
-		snprintf(why, why_bytes, "%s/CURRENT is missing, cut or altered", database);
-		return -EBADMSG;
-	}
+	if (rc == -ENOENT || rc == -EBADMSG)
+		return fail_why(-EBADMSG, why, why_bytes, "%s/CURRENT is missing, cut or altered", database);
 	if (rc == 0)
 		rc = hash_manifest(database, &found, marked->bytes, false);
 	if (rc == 0 && found.number > marked->number)
 		return 0;
 	if (rc == 0 && memcmp(&found, marked, sizeof(found)) == 0)
 		return 1;
-	if (rc < 0 && rc != -ENOENT) {
-		snprintf(why, why_bytes, "cannot read the manifest of %s: %s", database, strerror(-rc));
-		return rc;
-	}
-	snprintf(why, why_bytes, "%s/%s%06" PRIu64 " is missing, cut, altered or out of date", database, manifest_start,
-		found.number);
-	return -EBADMSG;
+	if (rc < 0 && rc != -ENOENT)
+		return fail_why(rc, why, why_bytes, "cannot read the manifest of %s: %s", database, strerror(-rc));
+	return fail_why(-EBADMSG, why, why_bytes, "%s/%s%06" PRIu64 " is missing, cut, altered or out of date",
+		database, manifest_start, found.number);
 }
 
 int kv_mark_check_sequence(
@@ -133,10 +127,9 @@ int kv_mark_check_sequence(
 
 	if (sequence >= expected)
 		return 0;
-	snprintf(why, why_bytes,
+	return fail_why(-EBADMSG, why, why_bytes,
 		"%s has lost its last %" PRIu64 " of %" PRIu64 " writes: a .log file in it is missing, cut or altered",
 		database, expected - sequence, expected);
-	return -EBADMSG;
 }
 
 /* ---- updating ---- */

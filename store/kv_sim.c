@@ -8,9 +8,9 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 
+#include "core/why.h"
 #include "store/disk_sim.h"
 #include "store/sim_rows.h"
 
@@ -70,10 +70,9 @@ static int open_rows(struct kv *kv, char *why, size_t why_bytes)
 
 	if (!kv->read_only) {
 		sim_disk_touch(disk);
-		if (sim_disk_full(disk) && rand_below(sim_disk_rand(disk), 2)) {
-			snprintf(why, why_bytes, "cannot open the database %s: no space left on device", kv->path);
-			return -EIO;
-		}
+		if (sim_disk_full(disk) && rand_below(sim_disk_rand(disk), 2))
+			return fail_why(
+				-EIO, why, why_bytes, "cannot open the database %s: no space left on device", kv->path);
 	}
 	kv->rows = sim_disk_rows(disk, kv->path, !kv->read_only, why, why_bytes);
 	if (!kv->rows)

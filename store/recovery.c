@@ -13,6 +13,7 @@
 
 #include "core/clock.h"
 #include "core/rand.h"
+#include "core/why.h"
 #include "store/disk.h"
 #include "store/journal_list.h"
 
@@ -118,8 +119,8 @@ static int next_free(const char *data_dir, long *number, char path[static PATH_B
 	while (++*number < COMMIT_JOURNALS_MAX && path_of(path, data_dir, *number) == 0)
 		if (!disk_is_held(path))
 			return 0;
-	snprintf(why, why_bytes, "%s has no free journal: too many old processes are still running", data_dir);
-	return -EMFILE;
+	return fail_why(
+		-EMFILE, why, why_bytes, "%s has no free journal: too many old processes are still running", data_dir);
 }
 
 static int make(struct journal **journal, const char *path, size_t bytes, char *why, size_t why_bytes)
@@ -277,10 +278,8 @@ int journals_open(struct journals *journals, struct recovery *recovery, char *wh
 	if (rc < 0)
 		return rc;
 	rc = disk_sync_names(journals->data_dir);
-	if (rc < 0) {
-		snprintf(why, why_bytes, "cannot sync %s: %s", journals->data_dir, strerror(-rc));
-		return rc;
-	}
+	if (rc < 0)
+		return fail_why(rc, why, why_bytes, "cannot sync %s: %s", journals->data_dir, strerror(-rc));
 	rc = commit_forget_journals(recovery->commit, journals->all, journals->count);
 	if (rc < 0)
 		snprintf(why, why_bytes, "cannot write to the database: is the disk full?");

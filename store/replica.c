@@ -2,6 +2,7 @@
 #include "store/replica.h"
 
 #include "core/clock.h"
+#include "core/why.h"
 #include "store/disk.h"
 #include "core/pack.h"
 #include "store/store_internal.h"
@@ -242,18 +243,14 @@ static int identify(struct replica *replica, char *why, size_t why_bytes)
 	uint32_t now_s = (uint32_t)(clock_wall_ns() / NS_PER_S);
 	int rc = read_identity(replica);
 
-	if (rc < 0) {
-		snprintf(why, why_bytes, "the cluster's records cannot be opened: %s",
+	if (rc < 0)
+		return fail_why(rc, why, why_bytes, "the cluster's records cannot be opened: %s",
 			rc == -EBADMSG ? "they are sealed under another key (name it in TOLLGATE_KEK_PREVIOUS)"
 				       : strerror(-rc));
-		return rc;
-	}
 	rc = choose_id(identity, replica->store);
-	if (rc < 0) {
-		snprintf(why, why_bytes, "%s/" REPLICA_ID_FILE " cannot be used: %s", replica->store->data_dir,
-			strerror(-rc));
-		return rc;
-	}
+	if (rc < 0)
+		return fail_why(rc, why, why_bytes, "%s/" REPLICA_ID_FILE " cannot be used: %s",
+			replica->store->data_dir, strerror(-rc));
 	/* Using the clock keeps `boot` rising even after a disk was rolled back to a snapshot. */
 	identity->boot = now_s > identity->boot ? now_s : identity->boot + 1;
 	if (wc_AesGcmSetKey(&replica->aes, replica->key, KEY_BYTES) != 0)

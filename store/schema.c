@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "core/pack.h"
+#include "core/why.h"
 #include "store/sealed.h"
 
 static uint32_t version_of(struct slice value)
@@ -28,17 +29,14 @@ int schema_check_version(struct slice value, char *why, size_t why_bytes)
 
 	if (version >= SCHEMA_OLDEST && version <= SCHEMA_NEWEST)
 		return 0;
-	if (version > 0 && version < SCHEMA_OLDEST) {
-		snprintf(why, why_bytes,
+	if (version > 0 && version < SCHEMA_OLDEST)
+		return fail_why(-ESTALE, why, why_bytes,
 			"the database has schema version %u, this program needs %u: "
 			"start tollgate 0.1.0 on it once, which upgrades it",
 			version, (unsigned)SCHEMA_OLDEST);
-		return -ESTALE;
-	}
-	snprintf(why, why_bytes,
+	return fail_why(-ENOTSUP, why, why_bytes,
 		"the database has schema version %u, this program knows up to %u: use the program that wrote it",
 		version, (unsigned)SCHEMA_NEWEST);
-	return -ENOTSUP;
 }
 
 /* Secrets in a damaged block were already lost, so the start continues, and the vault reports the damage. */

@@ -3,6 +3,7 @@
 
 #include "core/buffer.h"
 #include "core/rand.h"
+#include "core/why.h"
 #include "store/disk.h"
 #include "core/pack.h"
 
@@ -59,12 +60,10 @@ static int add_secret(struct sealed *sealed, const char *name, const char *secre
 {
 	if (!secret || !secret[0])
 		return 0;
-	if (strlen(secret) < SEALED_SECRET_BYTES_MIN) {
-		snprintf(why, why_bytes,
+	if (strlen(secret) < SEALED_SECRET_BYTES_MIN)
+		return fail_why(-EINVAL, why, why_bytes,
 			"%s is too short: it has to be at least %d characters (32 random bytes as Base64)", name,
 			SEALED_SECRET_BYTES_MIN);
-		return -EINVAL;
-	}
 	return add_key(sealed, secret, strlen(secret));
 }
 

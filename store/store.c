@@ -11,6 +11,7 @@
 
 #include "core/clock.h"
 #include "core/spawner.h"
+#include "core/why.h"
 #include "store/disk.h"
 #include "store/journal_list.h"
 #include "store/reader.h"
@@ -46,10 +47,8 @@ static int open_database(struct store *store, const struct store_options *option
 	if (rc < 0)
 		return rc;
 	rc = retention_open(&store->retention, store->kv, store->commit);
-	if (rc < 0) {
-		snprintf(why, why_bytes, "out of memory");
-		return rc;
-	}
+	if (rc < 0)
+		return fail_why(rc, why, why_bytes, "out of memory");
 	rc = sealed_open(&store->sealed, store->kv, options->data_dir, options->secret, options->previous_secret, why,
 		why_bytes);
 	return rc < 0 ? rc : damage_remember_kek(store->kv, options->data_dir, why, why_bytes);
@@ -65,16 +64,12 @@ static int open_journals(struct store *store, const struct store_options *option
 		.damage = &store->damage};
 	int rc;
 
-	if (options->shard_count < 1 || options->shard_count > COMMIT_JOURNALS_MAX) {
-		snprintf(why, why_bytes, "the store serves 1 to %d shards, not %u", COMMIT_JOURNALS_MAX,
+	if (options->shard_count < 1 || options->shard_count > COMMIT_JOURNALS_MAX)
+		return fail_why(-EINVAL, why, why_bytes, "the store serves 1 to %d shards, not %u", COMMIT_JOURNALS_MAX,
 			options->shard_count);
-		return -EINVAL;
-	}
 	store->journals.data_dir = store->data_dir = strdup(options->data_dir);
-	if (!store->data_dir) {
-		snprintf(why, why_bytes, "out of memory");
-		return -ENOMEM;
-	}
+	if (!store->data_dir)
+		return fail_why(-ENOMEM, why, why_bytes, "out of memory");
 	rc = journals_open(&store->journals, &recovery, why, why_bytes);
 	store->replayed = recovery.replayed;
 	return rc;
@@ -117,10 +112,8 @@ uint64_t store_oldest_start_ns(const struct store *store)
 static int copy_recents(struct store *store, char *why, size_t why_bytes)
 {
 	store->recents = recents_open();
-	if (!store->recents || commit_copy_recents(store->commit, store->recents) < 0) {
-		snprintf(why, why_bytes, "out of memory");
-		return -ENOMEM;
-	}
+	if (!store->recents || commit_copy_recents(store->commit, store->recents) < 0)
+		return fail_why(-ENOMEM, why, why_bytes, "out of memory");
 	recents_sort(store->recents);
 	return 0;
 }
@@ -254,10 +247,8 @@ int store_open(struct store **store, const struct store_options *options, char *
 	int rc;
 
 	*store = NULL;
-	if (!made) {
-		snprintf(why, why_bytes, "out of memory");
-		return -ENOMEM;
-	}
+	if (!made)
+		return fail_why(-ENOMEM, why, why_bytes, "out of memory");
 	memset(made, 0, sizeof(*made));
 	queue_init(&made->lists);
 	queue_init(&made->sums);

@@ -2,6 +2,7 @@
 
 #include "core/clock.h"
 #include "core/spawner.h"
+#include "core/why.h"
 #include "store/disk.h"
 #include "store/journal_list.h"
 #include "store/retention.h"
@@ -22,8 +23,8 @@ static void flush_vault(void *context)
 
 static int lack_thread(char *why, size_t why_bytes)
 {
-	snprintf(why, why_bytes, "the gateway cannot start a thread: has it reached a limit on threads or memory?");
-	return -EAGAIN;
+	return fail_why(-EAGAIN, why, why_bytes,
+		"the gateway cannot start a thread: has it reached a limit on threads or memory?");
 }
 
 int store_flush(struct store *store, char *why, size_t why_bytes)
@@ -53,10 +54,8 @@ static int share_journals(struct store *store, char *why, size_t why_bytes)
 	struct writer *writer = &store->writer;
 	int rc = 0;
 
-	if (atomic_load(&writer->failing)) {
-		snprintf(why, why_bytes, "the store cannot commit at the moment");
-		return -EIO;
-	}
+	if (atomic_load(&writer->failing))
+		return fail_why(-EIO, why, why_bytes, "the store cannot commit at the moment");
 	if (writer->durability == DURABILITY_RELAXED && !writer->spool)
 		rc = journals_open_spare(&store->journals, &writer->spool, why, why_bytes);
 	if (writer->spool)
@@ -125,10 +124,8 @@ static int skip_committed(struct store *store, char *why, size_t why_bytes)
 		uint64_t tail;
 		int rc = commit_journal_tail(store->kv, journal_generation(journal), &tail);
 
-		if (rc < 0) {
-			snprintf(why, why_bytes, "the database cannot be read");
-			return rc;
-		}
+		if (rc < 0)
+			return fail_why(rc, why, why_bytes, "the database cannot be read");
 		if (tail > journal_tail(journal))
 			journal_release(journal, tail);
 	}
@@ -206,10 +203,8 @@ int store_checkpoint(struct store *store, const char *directory, char *why, size
 	if (!spawner_start_now(&store->keeper.shard))
 		return lack_thread(why, why_bytes);
 	shard_call(&store->writer.shard, commit_all, &store->writer);
-	if (atomic_load(&store->writer.failing)) {
-		snprintf(why, why_bytes, "the store cannot commit at the moment");
-		return -EIO;
-	}
+	if (atomic_load(&store->writer.failing))
+		return fail_why(-EIO, why, why_bytes, "the store cannot commit at the moment");
 	snprintf(path, sizeof(path), "%s/db", directory);
 	rc = kv_checkpoint(store->kv, path, why, why_bytes);
 	if (rc < 0)

@@ -3,6 +3,7 @@
  */
 #include "tls/certificate.h"
 
+#include "core/why.h"
 #include "tls/entropy.h"
 #include "tls/secret.h"
 
@@ -170,10 +171,8 @@ int tls_certificate_load(struct tls_certificate *c, const char *cert_path, const
 	int rc;
 
 	*c = (struct tls_certificate){.ctx = make_ctx(min_version)};
-	if (!c->ctx) {
-		snprintf(why, why_bytes, "out of memory");
-		return -ENOMEM;
-	}
+	if (!c->ctx)
+		return fail_why(-ENOMEM, why, why_bytes, "out of memory");
 	rc = load_cert(c, cert_path, why, why_bytes);
 	if (!rc)
 		rc = load_key(c, cert_path, key_path, why, why_bytes);

@@ -1,5 +1,6 @@
 #include "tls/issuers.h"
 
+#include "core/why.h"
 #include "tls/certificate.h"
 #include "tls/chain.h"
 #include "tls/secret.h"
@@ -75,8 +76,7 @@ static int trust_file(
 	secret_give(pem, bytes);
 	if (count > skipped->unusable_count)
 		return 0;
-	snprintf(why, why_bytes, "%s holds no certificate of an issuer in PEM form", path);
-	return -EINVAL;
+	return fail_why(-EINVAL, why, why_bytes, "%s holds no certificate of an issuer in PEM form", path);
 }
 
 int tls_issuers_trust(
@@ -87,11 +87,9 @@ int tls_issuers_trust(
 
 	*skipped = (struct tls_skipped_issuers){0};
 	tls_chain_judge_peers(ctx);
-	if (!file) {
-		snprintf(why, why_bytes,
+	if (!file)
+		return fail_why(-ENOENT, why, why_bytes,
 			"the system has no store of trusted issuers (the package ca-certificates); name a file as ca");
-		return -ENOENT;
-	}
 	rc = trust_file(ctx, file, skipped, why, why_bytes);
 	if (rc < 0 && !path && store_from_environment())
 		snprintf(why + strlen(why), why_bytes - strlen(why), " (SSL_CERT_FILE names this file)");

@@ -1,8 +1,9 @@
 /* Whether this process may use io_uring. */
 #include "core/ring/backend.h"
 
+#include "core/why.h"
+
 #include <pthread.h>
-#include <stdio.h>
 #include <string.h>
 
 struct probe {
@@ -38,10 +39,8 @@ int ring_try_io_uring(char *why, size_t why_bytes)
 	pthread_t thread;
 	int rc = pthread_create(&thread, NULL, run_probe, &probe);
 
-	if (rc != 0) {
-		snprintf(why, why_bytes, "io_uring: cannot start a thread: %s", strerror(rc));
-		return -rc;
-	}
+	if (rc != 0)
+		return fail_why(-rc, why, why_bytes, "io_uring: cannot start a thread: %s", strerror(rc));
 	pthread_join(thread, NULL);
 	return probe.result < 0 ? probe.result : 0;
 }

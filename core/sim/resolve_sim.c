@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "core/sim/sim_internal.h"
+#include "core/why.h"
 
 struct resolver {
 	struct sim_process *process;
@@ -70,10 +71,8 @@ int resolver_open(struct resolver **resolver, char *why, size_t why_bytes)
 	struct resolver *r = calloc(1, sizeof(*r));
 
 	assert(sim_process_current());
-	if (!r) {
-		snprintf(why, why_bytes, "no memory for the resolver");
-		return -ENOMEM;
-	}
+	if (!r)
+		return fail_why(-ENOMEM, why, why_bytes, "no memory for the resolver");
 	r->process = sim_process_current();
 	*resolver = r;
 	return 0;

@@ -2,6 +2,7 @@
 #include "route/gateway/handover.h"
 
 #include "core/clock.h"
+#include "core/why.h"
 #include "proto/http/server_relay.h"
 #include "route/cluster/lifecycle.h"
 #include "route/gateway/shard.h"
@@ -173,15 +174,12 @@ int handover_release(struct handover *handover, char *why, size_t why_bytes)
 	struct limit_accounts *accounts = limit_book_accounts(gateway->limits);
 	int rc;
 
-	if (accounts->overflowed) {
-		snprintf(why, why_bytes, "more than %d budgets were used since the last restart",
+	if (accounts->overflowed)
+		return fail_why(-ENOSPC, why, why_bytes, "more than %d budgets were used since the last restart",
 			LIMIT_ACCOUNTS_MAX - 1);
-		return -ENOSPC;
-	}
-	if (CONFIG(CLUSTER) && gateway->services.cluster && !wait_for_catch_up(gateway->services.tenancy)) {
-		snprintf(why, why_bytes, "this node has not caught up with its cluster since its start");
-		return -ETIMEDOUT;
-	}
+	if (CONFIG(CLUSTER) && gateway->services.cluster && !wait_for_catch_up(gateway->services.tenancy))
+		return fail_why(
+			-ETIMEDOUT, why, why_bytes, "this node has not caught up with its cluster since its start");
 	rc = store_flush(gateway->services.store, why, why_bytes);
 	if (rc < 0)
 		return rc;

@@ -3,6 +3,7 @@
 
 #include "core/clock.h"
 #include "core/kconfig.h"
+#include "core/why.h"
 #include "proto/http/server_relay.h"
 #include "route/content/cache/shard.h"
 #include "route/control/snapshot/tls.h"
@@ -18,7 +19,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 enum { LISTEN_BACKLOG = 4096, IDLE_UPSTREAMS_MAX = 1024, JSON_DOCUMENT_SLACK_BYTES = 1 << 20 };
@@ -27,8 +27,7 @@ enum { LISTEN_BACKLOG = 4096, IDLE_UPSTREAMS_MAX = 1024, JSON_DOCUMENT_SLACK_BYT
 
 static int say_why(char *why, size_t why_bytes, const char *what, int err)
 {
-	snprintf(why, why_bytes, "%s: %s", what, strerror(-err));
-	return err;
+	return fail_why(err, why, why_bytes, "%s: %s", what, strerror(-err));
 }
 
 static struct http_server_options server_options(const struct gateway_shard *gs, const struct settings *settings)
@@ -402,10 +401,9 @@ static int listen_on_all(struct gateway_shard *gs, const struct snapshot *snapsh
 	for (unsigned i = 0; i < settings->listener_count; i++) {
 		err = listen_on(gs, gs->server, &settings->listeners[i].address,
 			settings->listeners[i].has_tls ? &gs->listeners[i].tls : NULL);
-		if (err < 0) {
-			snprintf(why, why_bytes, "cannot listen on address %u of 'listen': %s", i + 1, strerror(-err));
-			return err;
-		}
+		if (err < 0)
+			return fail_why(err, why, why_bytes, "cannot listen on address %u of 'listen': %s", i + 1,
+				strerror(-err));
 	}
 	if (gs->admin_server)
 		err = listen_on(gs, gs->admin_server, &settings->admin.listener.address,

@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "core/log.h"
 #include "core/spawner.h"
+#include "core/why.h"
 #include "store/retention.h"
 #include "store/store_internal.h"
 
@@ -170,10 +171,8 @@ int vault_thread_open(struct vault_thread *thread, const struct store_options *o
 
 	thread->log = options->log ? log_writer_open(options->log) : NULL;
 	thread->vault = vault_open(&vault, now_s);
-	if (!thread->vault || (options->log && !thread->log)) {
-		snprintf(why, why_bytes, "out of memory");
-		return -ENOMEM;
-	}
+	if (!thread->vault || (options->log && !thread->log))
+		return fail_why(-ENOMEM, why, why_bytes, "out of memory");
 	vault_adopt(thread->vault, receipts, 0); /* the clock is not trusted yet: expired rows are left to the sweep */
 	publish_counts(thread);
 	atomic_store(&thread->takes_rows, vault_takes_rows(thread->vault));

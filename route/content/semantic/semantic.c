@@ -3,9 +3,9 @@
 
 #include "core/kconfig.h"
 #include "core/seeded_hash.h"
+#include "core/why.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 enum { ENCODINGS_MAX = 4 }; /* per search: its question, and three entries */
@@ -17,9 +17,8 @@ static int open_table(struct semantic *semantic, const char *path, char *why, si
 
 	if (!err || !path)
 		return 0;
-	snprintf(why, why_bytes, "cache.semantic.table_file %s: %s", path,
+	return fail_why(err, why, why_bytes, "cache.semantic.table_file %s: %s", path,
 		err == -EINVAL ? "it is not an embedder table of this version" : strerror(-err));
-	return err;
 }
 
 static int open_encoder(struct semantic *semantic, const struct semantic_options *options, char *why, size_t why_bytes)
@@ -38,8 +37,8 @@ static int open_encoder(struct semantic *semantic, const struct semantic_options
 			&semantic->encoding, encoder, options->spawner, options->ring_without, why, why_bytes);
 	if (!path)
 		return 0;
-	snprintf(why, why_bytes, "cache.semantic.encoder_file %s: %s", path, semantic->encoding.problem);
-	return -EINVAL;
+	return fail_why(
+		-EINVAL, why, why_bytes, "cache.semantic.encoder_file %s: %s", path, semantic->encoding.problem);
 }
 
 int semantic_open(struct semantic **opened, const struct semantic_options *options, char *why, size_t why_bytes)
@@ -51,10 +50,8 @@ int semantic_open(struct semantic **opened, const struct semantic_options *optio
 	*opened = semantic;
 	if (semantic)
 		semantic->lexicon = lexicon_open();
-	if (!semantic || !semantic->lexicon) {
-		snprintf(why, why_bytes, "out of memory");
-		return -ENOMEM;
-	}
+	if (!semantic || !semantic->lexicon)
+		return fail_why(-ENOMEM, why, why_bytes, "out of memory");
 	semantic->offload = offload;
 	semantic->thread_count = offload->count;
 	for (unsigned i = 0; i < offload->count; i++)

@@ -3,6 +3,7 @@
 
 #include "core/clock.h"
 #include "core/text.h"
+#include "core/why.h"
 
 #include <librdkafka/rdkafka.h>
 #include <stdio.h>
@@ -163,10 +164,9 @@ static bool configure(rd_kafka_conf_t *conf, const struct sink_settings *setting
 		text_string(&list, settings->brokers.list[i]);
 		text_char(&list, i + 1 < settings->brokers.count ? ',' : '\0');
 	}
-	if (list.full) {
-		snprintf(why, why_bytes, "brokers is longer than %d bytes: a few are enough", SINK_TEXT_BYTES_MAX);
-		return false;
-	}
+	if (list.full)
+		return fail_why(false, why, why_bytes, "brokers is longer than %d bytes: a few are enough",
+			SINK_TEXT_BYTES_MAX);
 	snprintf(timeout_ms, sizeof(timeout_ms), "%u", (unsigned)(settings->timeout_ns / NS_PER_MS));
 	rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
 	rd_kafka_conf_set_error_cb(conf, on_error);

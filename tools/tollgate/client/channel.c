@@ -1,5 +1,6 @@
 #include "tools/tollgate/client/channel.h"
 
+#include "core/why.h"
 #include "store/sealed.h"
 
 #include <errno.h>
@@ -117,10 +118,8 @@ int channel_expect(int channel, enum message_type type, struct message *message,
 {
 	int rc = channel_receive(channel, message);
 
-	if (rc == 0 && message->type == MESSAGE_REFUSED) {
-		snprintf(why, why_bytes, "%s", message->body.data);
-		return -ECANCELED;
-	}
+	if (rc == 0 && message->type == MESSAGE_REFUSED)
+		return fail_why(-ECANCELED, why, why_bytes, "%s", message->body.data);
 	if (rc == 0 && message->type != type)
 		rc = -EPROTO;
 	if (rc == -ECONNRESET)
@@ -186,11 +185,9 @@ int channel_dial(const char *data_dir, unsigned timeout_s, char *why, size_t why
 	int channel = folder < 0 ? folder : channel_connect(folder, timeout_s);
 
 	close_descriptor(&folder);
-	if (channel == -ENOENT || channel == -ECONNREFUSED) {
-		snprintf(why, why_bytes, "no gateway listens on %s/run/control (release 0.1.0 has no such socket)",
-			data_dir);
-		return -ESRCH;
-	}
+	if (channel == -ENOENT || channel == -ECONNREFUSED)
+		return fail_why(-ESRCH, why, why_bytes,
+			"no gateway listens on %s/run/control (release 0.1.0 has no such socket)", data_dir);
 	if (channel < 0)
 		snprintf(why, why_bytes, "cannot reach %s/run/control: %s", data_dir, strerror(-channel));
 	return channel;

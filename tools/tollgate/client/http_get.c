@@ -4,6 +4,7 @@
 #include "core/array.h"
 #include "core/clock.h"
 #include "core/kconfig.h"
+#include "core/why.h"
 #include "proto/http/parser.h"
 #include "proto/http/proxy.h"
 #include "route/routing/deployments/retry_after.h"
@@ -48,11 +49,9 @@ static int parse_base(const char *base, struct target *target, char *why)
 	const char *rest = after_scheme(base, target), *slash, *colon, *host_end;
 	size_t authority_bytes;
 
-	if (!rest) {
-		snprintf(why, HTTP_GET_WHY_BYTES, "--url must be %s://HOST[:PORT], not %.100s",
+	if (!rest)
+		return fail_why(-EINVAL, why, HTTP_GET_WHY_BYTES, "--url must be %s://HOST[:PORT], not %.100s",
 			CONFIG(TLS) ? "http or https" : "http", base);
-		return -EINVAL;
-	}
 	slash = rest + strcspn(rest, "/");
 	authority_bytes = (size_t)(slash - rest);
 	snprintf(target->authority, sizeof(target->authority), "%.*s", (int)authority_bytes, rest);
@@ -72,8 +71,7 @@ static int parse_base(const char *base, struct target *target, char *why)
 		target->prefix[size - 1] = '\0';
 	if (*target->host && authority_bytes < sizeof(target->host) && strlen(slash) < sizeof(target->prefix))
 		return 0;
-	snprintf(why, HTTP_GET_WHY_BYTES, "--url \"%.100s\" names no host", base);
-	return -EINVAL;
+	return fail_why(-EINVAL, why, HTTP_GET_WHY_BYTES, "--url \"%.100s\" names no host", base);
 }
 
 static int connect_one(const struct addrinfo *info, unsigned patience_s)
@@ -389,10 +387,9 @@ int http_ask(const char *base, const struct http_trust *trust, const struct http
 
 	if (rc < 0)
 		return rc;
-	if (!is_header_value(question->bearer) || !is_header_value(target.prefix)) {
-		snprintf(why, HTTP_GET_WHY_BYTES, "the key and the URL may not contain control characters");
-		return -EINVAL;
-	}
+	if (!is_header_value(question->bearer) || !is_header_value(target.prefix))
+		return fail_why(
+			-EINVAL, why, HTTP_GET_WHY_BYTES, "the key and the URL may not contain control characters");
 	target.server_name = question->server_name ? question->server_name : target.host;
 	target.proxy = question->proxy;
 	target.patience_s = question->timeout_s ? question->timeout_s : PATIENCE_S;

@@ -1,6 +1,7 @@
 /* See http_tls.h. Bytes go from the socket into the session, and from its output to the socket. */
 #include "tools/tollgate/client/http_tls.h"
 
+#include "core/why.h"
 #include "tls/session.h"
 
 #include <errno.h>
@@ -99,10 +100,8 @@ static int shake_hands(struct http_tls *t, char *why, size_t why_bytes)
 			return 0;
 		if (rc == 0)
 			rc = feed(t);
-		if (rc < 0) {
-			snprintf(why, why_bytes, "the TLS handshake failed: %s", strerror(-rc));
-			return rc;
-		}
+		if (rc < 0)
+			return fail_why(rc, why, why_bytes, "the TLS handshake failed: %s", strerror(-rc));
 	}
 }
 

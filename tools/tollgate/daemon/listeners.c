@@ -15,6 +15,7 @@
 #include "core/clock.h"
 #include "core/ring/ring.h"
 #include "core/tcp_options.h"
+#include "core/why.h"
 #include "route/settings/text.h"
 
 enum {
@@ -101,10 +102,9 @@ int listeners_adopt(
 	struct sockaddr_storage address = {0};
 	char text[ADDRESS_TEXT_BYTES], configured[ADDRESS_TEXT_BYTES];
 
-	if (!prepare_inherited(fd, &address)) {
-		snprintf(why, why_bytes, "the inherited descriptor %d is not a listening TCP socket", fd);
-		return -ENOTSOCK;
-	}
+	if (!prepare_inherited(fd, &address))
+		return fail_why(
+			-ENOTSOCK, why, why_bytes, "the inherited descriptor %d is not a listening TCP socket", fd);
 	format_address(&address, text);
 	for (unsigned i = 0; i < settings_listener_total(settings); i++) {
 		format_address(&settings_listener(settings, i)->address, configured);
