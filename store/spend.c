@@ -160,10 +160,7 @@ static int gather(struct kv *kv, const struct store_query *query, struct rows *r
 		if (rc == 0 && name_of(query, of_days, kv_walk_key(walk), &name, &past))
 			rc = add_row(rows, name, kv_walk_value(walk));
 	}
-	if (rc == 0)
-		rc = kv_walk_error(walk);
-	kv_walk_close(walk);
-	return rc;
+	return kv_walk_finish(walk, rc);
 }
 
 /* ---- adding up ---- */

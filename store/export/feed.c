@@ -83,8 +83,5 @@ int feed_read(const struct store *store, struct feed_position from, struct feed_
 	kv_walk_seek(walk, slice_of(key, sizeof(key)));
 	for (; rc == 0 && !batch->more && kv_walk_valid(walk); kv_walk_next(walk))
 		rc = add_row(batch, kv_walk_key(walk), kv_walk_value(walk));
-	if (rc == 0)
-		rc = kv_walk_error(walk);
-	kv_walk_close(walk);
-	return rc;
+	return kv_walk_finish(walk, rc);
 }

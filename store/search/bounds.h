@@ -23,4 +23,10 @@ static inline bool bounds_cover(const struct bounds *bounds, struct slice worksp
 	return !bounds;
 }
 
+/* `bounds` may be NULL. */
+static inline bool bounds_are_of_teams(const struct bounds *bounds)
+{
+	return bounds && bounds->of_teams;
+}
+
 #endif

@@ -152,11 +152,6 @@ struct collecting {
 	} shortcuts[SEGMENT_ROWS_MAX + 1];
 };
 
-static bool is_of_teams(const struct store_query *query)
-{
-	return query->filter.bounds && query->filter.bounds->of_teams;
-}
-
 static int compare_workspace(const void *workspace, const void *windows)
 {
 	return slice_compare(*(const struct slice *)workspace, ((const struct people_windows *)windows)->workspace);
@@ -222,7 +217,8 @@ static int add_call(struct search *search, size_t row, const struct shortcut *sh
 
 	for (unsigned i = 0; i < PEOPLE_WINDOWS; i++)
 		if (wall_ns >= shortcut->windows->starts_ns[i] &&
-			(!counts_total(shortcut->windows, i, wall_ns / NS_PER_DAY) || is_of_teams(search->query)))
+			(!counts_total(shortcut->windows, i, wall_ns / NS_PER_DAY) ||
+				bounds_are_of_teams(search->query->filter.bounds)))
 			seen->spent_nusd[i] = add_nusd(seen->spent_nusd[i], nusd);
 	seen->in_team |= !wanted.data || slice_equal(team, wanted);
 	if (wall_ns <= seen->last_ns)
@@ -314,7 +310,7 @@ static int add_totals(struct search *search)
 	const struct people_query *query = search->query->people;
 	int rc = 0;
 
-	for (size_t i = 0; rc == 0 && i < query->other_count && !is_of_teams(search->query); i++)
+	for (size_t i = 0; rc == 0 && i < query->other_count && !bounds_are_of_teams(search->query->filter.bounds); i++)
 		rc = add_expired_days(search, &query->others[i]);
 	return rc;
 }
@@ -379,9 +375,10 @@ static int print(struct search *search)
 
 	if (rc < 0)
 		return rc;
-	rc = is_of_teams(search->query) ? take_names_of_calls(search->kv, people)
-					: user_names_each(search->kv, wanted[DIMENSION_WORKSPACE],
-						  wanted[DIMENSION_USER], take_name, people);
+	rc = bounds_are_of_teams(search->query->filter.bounds)
+		     ? take_names_of_calls(search->kv, people)
+		     : user_names_each(
+			       search->kv, wanted[DIMENSION_WORKSPACE], wanted[DIMENSION_USER], take_name, people);
 	for (uint32_t number = 1; rc == 0 && number <= people->keys.count; number++)
 		rc = print_row(search->query, people, number);
 	return rc;

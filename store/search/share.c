@@ -37,18 +37,14 @@ static int add(struct search *search, enum counter_dimension by, uint32_t day, c
 
 /* ---- the totals ---- */
 
-static bool is_of_teams(const struct store_query *query)
-{
-	return query->filter.bounds && query->filter.bounds->of_teams;
-}
-
 static int add_total(
 	struct search *search, enum counter_dimension of, uint32_t day, struct slice name, struct slice value)
 {
 	const struct store_query *query = search->query;
 	struct share *share = search->state;
 	struct slice last = name, workspace = slice_cut(&last, '\0');
-	bool is_whole = (of == COUNTER_TEAM) == is_of_teams(query); /* such rows hold each call once */
+	bool is_whole =
+		(of == COUNTER_TEAM) == bounds_are_of_teams(query->filter.bounds); /* such rows hold each call once */
 	struct counter sum;
 	int rc;
 
@@ -92,10 +88,7 @@ static int read_totals(struct search *search, enum counter_dimension of)
 			break;
 		rc = add_total(search, of, be32toh(day), slice_after(key, size), kv_walk_value(walk));
 	}
-	if (rc == 0)
-		rc = kv_walk_error(walk);
-	kv_walk_close(walk);
-	return rc;
+	return kv_walk_finish(walk, rc);
 }
 
 static int set_range(struct search *search)
@@ -122,7 +115,8 @@ static int set_range(struct search *search)
 static enum counter_dimension choose_counted(struct search *search)
 {
 	static const enum counter_dimension narrowest_first[] = {COUNTER_USER, COUNTER_KEY, COUNTER_TEAM};
-	enum counter_dimension of = is_of_teams(search->query) ? COUNTER_TEAM : COUNTER_WORKSPACE;
+	enum counter_dimension of =
+		bounds_are_of_teams(search->query->filter.bounds) ? COUNTER_TEAM : COUNTER_WORKSPACE;
 	struct share *share = search->state;
 
 	for (size_t i = 0; i < sizeof(narrowest_first) / sizeof(narrowest_first[0]); i++) {
@@ -145,7 +139,7 @@ static int begin(struct search *search)
 	const unsigned known = 1u << COUNTER_DAY | 1u << COUNTER_WORKSPACE | 1u << COUNTER_TEAM;
 	const struct store_query *query = search->query;
 	struct share *share = search->state;
-	bool of_teams = is_of_teams(query);
+	bool of_teams = bounds_are_of_teams(query->filter.bounds);
 	int rc = set_range(search);
 
 	if (rc < 0)
