@@ -472,12 +472,10 @@ static bool find_workspace(struct reset *reset)
 
 static void start(struct request *request, bool releases)
 {
-	struct reset *reset = arena_zalloc(&request->arena, sizeof(*reset));
+	struct reset *reset = page_alloc(request, sizeof(*reset));
 
-	if (!reset) {
-		request_refuse_memory(request);
+	if (!reset)
 		return;
-	}
 	reset->request = request;
 	reset->releases = releases;
 	reset->moment = budget_moment(request->received_wall_ns);

@@ -209,12 +209,10 @@ static bool read_cursor(struct slice value, struct cursor *cursor)
 static void admin_budgets(struct request *request)
 {
 	struct slice rest = request->http->head.query, name, value;
-	struct cursor *cursor = arena_zalloc(&request->arena, sizeof(*cursor));
+	struct cursor *cursor = page_alloc(request, sizeof(*cursor));
 
-	if (!cursor) {
-		request_refuse_memory(request);
+	if (!cursor)
 		return;
-	}
 	request_set_handler(request, HANDLER_BUDGETS_CURSOR, cursor);
 	while (request_next_parameter(request, &rest, &name, &value)) {
 		if (slice_equal(name, SLICE("cursor")) && (!value.size || read_cursor(value, cursor)))

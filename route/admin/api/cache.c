@@ -83,12 +83,10 @@ static void on_counted(struct store_sealed *sealed)
 
 static void admin_cache(struct request *request)
 {
-	struct count *count = arena_alloc(&request->arena, sizeof(*count));
+	struct count *count = page_alloc(request, sizeof(*count));
 
-	if (!count) {
-		request_refuse_memory(request);
+	if (!count)
 		return;
-	}
 	*count = (struct count){.request = request,
 		.sealed = {.kind = STORE_SEALED_WORK,
 			.shard = request->worker->shard,

@@ -55,11 +55,9 @@ static void admin_cluster(struct request *request)
 		request_answer_printed(request, MEDIA_JSON, print_single_node);
 		return;
 	}
-	asking = arena_alloc(&request->arena, sizeof(*asking));
-	if (!asking) {
-		request_refuse_memory(request);
+	asking = page_alloc(request, sizeof(*asking));
+	if (!asking)
 		return;
-	}
 	*asking = (struct asking){request,
 		{.shard = request->worker->shard, .done = on_status, .without_tenants = request->admin.bounds != NULL}};
 	request_hold(request);

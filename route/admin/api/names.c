@@ -43,12 +43,10 @@ static bool are_few(struct slice ids)
 static void admin_names(struct request *request)
 {
 	struct slice rest = request->http->head.query, name, value;
-	struct slice *ids = arena_zalloc(&request->arena, sizeof(*ids));
+	struct slice *ids = page_alloc(request, sizeof(*ids));
 
-	if (!ids) {
-		request_refuse_memory(request);
+	if (!ids)
 		return;
-	}
 	request_set_handler(request, HANDLER_NAMES_IDS, ids);
 	while (request_next_parameter(request, &rest, &name, &value)) {
 		*ids = value;

@@ -92,12 +92,10 @@ static void test_servers(struct request *request, const struct project_settings 
 {
 	static const struct request_events events = {
 		.drained = on_drained, .broken = stop_waiting, .done = page_done, .freed = page_freed};
-	struct mcp_lists_wait *wait = arena_zalloc(&request->arena, sizeof(*wait));
+	struct mcp_lists_wait *wait = page_alloc(request, sizeof(*wait));
 
-	if (!wait) {
-		request_refuse_memory(request);
+	if (!wait)
 		return;
-	}
 	*wait = (struct mcp_lists_wait){.ready = on_lists, .request = request, .project = project};
 	request_set_handler(request, HANDLER_MCP_LISTS_WAIT, wait);
 	request->events = &events;

@@ -84,11 +84,9 @@ static void admin_list(struct request *request)
 			return;
 		}
 	}
-	listing = arena_alloc(&request->arena, sizeof(*listing));
-	if (!listing) {
-		request_refuse_memory(request);
+	listing = page_alloc(request, sizeof(*listing));
+	if (!listing)
 		return;
-	}
 	*listing = (struct listing){{request, .work = list}, status};
 	report_start(&listing->report);
 }

@@ -61,12 +61,10 @@ static bool read_confirmation(struct request *request, bool *confirms)
 static void admin_sweep(struct request *request)
 {
 	struct services *services = request->worker->services;
-	struct sweep *sweep = arena_zalloc(&request->arena, sizeof(*sweep));
+	struct sweep *sweep = page_alloc(request, sizeof(*sweep));
 
-	if (!sweep) {
-		request_refuse_memory(request);
+	if (!sweep)
 		return;
-	}
 	if (admin_has_options(request->http->body)) {
 		request_refuse_invalid(request, SLICE("invalid_value"),
 			SLICE("A sweep takes confirm_date in the query. Send no body, or {}."), SLICE_NONE);

@@ -192,12 +192,10 @@ void admin_send_rows(struct request *request, const struct store_query *query, u
 {
 	static const struct request_events events = {
 		.drained = on_drained, .broken = page_broken, .done = page_done, .freed = on_freed};
-	struct sending *sending = arena_alloc(&request->arena, sizeof(*sending));
+	struct sending *sending = page_alloc(request, sizeof(*sending));
 
-	if (!sending) {
-		request_refuse_memory(request);
+	if (!sending)
 		return;
-	}
 	*sending = (struct sending){.query = *query, .request = request, .rows_left = count};
 	sending->query.shard = request->worker->shard;
 	sending->query.done = on_piece;

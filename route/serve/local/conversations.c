@@ -452,12 +452,10 @@ static void read_head(struct page *page)
 
 static void handle(struct request *request)
 {
-	struct page *page = arena_alloc(&request->arena, sizeof(*page));
+	struct page *page = page_alloc(request, sizeof(*page));
 
-	if (!page) {
-		request_refuse_memory(request);
+	if (!page)
 		return;
-	}
 	*page = (struct page){.stored.scope = request_stored_scope(request),
 		.request = request,
 		.verb = request->route->verb,

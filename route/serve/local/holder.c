@@ -254,12 +254,10 @@ static void open_meter(struct request *request, struct limit_user_opening *openi
 
 static void page_me(struct request *request)
 {
-	struct binding *binding = arena_alloc(&request->arena, sizeof(*binding));
+	struct binding *binding = page_alloc(request, sizeof(*binding));
 
-	if (!binding) {
-		request_refuse_memory(request);
+	if (!binding)
 		return;
-	}
 	request_set_handler(request, HANDLER_HOLDER_BINDING, binding);
 	*binding = (struct binding){.request = request};
 	if (!holder_admit(request))

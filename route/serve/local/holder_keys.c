@@ -105,12 +105,10 @@ static void on_changed(struct tenancy_ask *done)
 /* NULL: refused. */
 static struct change *make_change(struct request *request)
 {
-	struct change *change = arena_zalloc(&request->arena, sizeof(*change));
+	struct change *change = page_alloc(request, sizeof(*change));
 
-	if (!change) {
-		request_refuse_memory(request);
+	if (!change)
 		return NULL;
-	}
 	change->request = request;
 	change->ask.shard = request->worker->shard;
 	change->ask.done = on_changed;

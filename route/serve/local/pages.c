@@ -21,6 +21,15 @@ const struct route *const page_routes[] = {
 	NULL,
 };
 
+void *page_alloc(struct request *request, size_t bytes)
+{
+	void *memory = arena_zalloc(&request->arena, bytes);
+
+	if (!memory)
+		request_refuse_memory(request);
+	return memory;
+}
+
 void page_refuse(struct request *request, unsigned status, struct slice code, struct slice message, struct slice param)
 {
 	const struct api_error error = api_error_of(status, code, message, param);

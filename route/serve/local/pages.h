@@ -13,6 +13,9 @@ extern const struct route page_balance_routes[], page_conversations_routes[], pa
 /* Ends a request with an error of its status's usual type. */
 void page_refuse(struct request *request, unsigned status, struct slice code, struct slice message, struct slice param);
 
+/* Zeroed memory of the request. NULL: there is none, and the request has been refused. */
+void *page_alloc(struct request *request, size_t bytes);
+
 struct tenancy_ask;
 void page_refuse_ask(struct request *request, const struct tenancy_ask *ask); /* sends the tenancy's error */
 

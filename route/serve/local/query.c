@@ -130,12 +130,10 @@ struct namer page_namer(const struct request *request)
 
 void page_ask_store(struct request *request, const struct store_query *query, page_found *found)
 {
-	struct page_query *page = arena_alloc(&request->arena, sizeof(*page));
+	struct page_query *page = page_alloc(request, sizeof(*page));
 
-	if (!page) {
-		request_refuse_memory(request);
+	if (!page)
 		return;
-	}
 	*page = (struct page_query){*query, request, found};
 	page->query.shard = request->worker->shard;
 	page->query.done = replied;
