@@ -19,7 +19,6 @@
 
 #include <stdatomic.h>
 
-struct courier;
 struct limit_book;
 struct watch;
 

@@ -32,7 +32,7 @@ enum { MODEL_BUDGETS_MAX = 16 };
 
 struct budget_settings { /* -1: none */
 	int64_t nusd[BUDGET_WINDOWS], per_request_nusd;
-	int64_t unbounded_reserve_nusd; /* see budget_unbounded_reserve_nusd() */
+	int64_t unbounded_reserve_nusd; /* negative: the top-level setting holds; 0: none */
 	uint32_t reserve_output_tokens;
 	bool reserve_output_set; /* reserve_output_tokens was set explicitly. */
 	unsigned model_count;
@@ -43,12 +43,6 @@ struct budget_settings { /* -1: none */
 static inline bool budget_is_set(const struct budget_settings *budget)
 {
 	return budget_has_amount(budget->nusd) || budget->per_request_nusd >= 0;
-}
-
-/* `default_nusd` is the top-level setting. 0 or less: the budget refuses a request without a bound. */
-static inline int64_t budget_unbounded_reserve_nusd(const struct budget_settings *budget, int64_t default_nusd)
-{
-	return budget->unbounded_reserve_nusd >= 0 ? budget->unbounded_reserve_nusd : default_nusd;
 }
 
 enum { RESERVE_OUTPUT_TOKENS_DEFAULT = 1024 };
