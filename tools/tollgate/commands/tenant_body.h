@@ -4,6 +4,23 @@
 
 #include "tools/tollgate/cli/client.h"
 
+/* Rows of `struct command_option` that keys, teams and people share. `of` are the verbs that take them. */
+/* clang-format off */
+#define TENANT_LIMIT_OPTIONS(of) \
+	{"rpm", "N", "requests a minute", .verbs = (of)}, \
+	{"rph", "N", "requests an hour", .verbs = (of)}, \
+	{"rpd", "N", "requests a day", .verbs = (of)}, \
+	{"tpm", "N", "tokens a minute", .verbs = (of)}, \
+	{"tpm-counts-cached", "BOOL", "false: cache reads do not count in --tpm", .verbs = (of)}, \
+	{"concurrency", "N", "concurrent requests", .verbs = (of)}
+#define TENANT_BUDGET_OPTIONS(of) \
+	{"daily-usd", "X", "budget per day", .verbs = (of)}, \
+	{"weekly-usd", "X", "budget per week", .verbs = (of)}, \
+	{"monthly-usd", "X", "budget per month", .verbs = (of)}, \
+	{"per-request-usd", "X", "budget per request", .verbs = (of)}, \
+	{"unbounded-reserve-usd", "X", "reserved for a request without a bound, such as a web search", .verbs = (of)}
+/* clang-format on */
+
 /* PATCHes, and prints the result: on a terminal, only what has changed. */
 bool tenant_update(struct client *client, const struct arguments *arguments, const char *path);
 
