@@ -10,12 +10,6 @@
 
 enum { FRAME_BYTES = 256 /* keys, roles, commas and quotes around what is filled in */ };
 
-static int refuse(struct api_problem *problem, struct slice code, struct slice message, struct slice param)
-{
-	*problem = (struct api_problem){code, message, param};
-	return -EINVAL;
-}
-
 static int read_stream(const struct endpoint *endpoint, const struct json_parser *json, struct endpoint_call *call,
 	struct api_problem *problem)
 {
@@ -23,10 +17,10 @@ static int read_stream(const struct endpoint *endpoint, const struct json_parser
 
 	call->stream = stream != JSON_NONE && json_type(json, stream) == JSON_TRUE;
 	if (call->stream && endpoint->output_schema)
-		return refuse(problem, SLICE("streaming_disabled"),
+		return chat_refuse(problem, SLICE("streaming_disabled"),
 			SLICE("This endpoint checks whole responses. Leave 'stream' out."), SLICE("stream"));
 	if (call->stream && !endpoint->settings->streaming)
-		return refuse(problem, SLICE("streaming_disabled"),
+		return chat_refuse(problem, SLICE("streaming_disabled"),
 			SLICE("This endpoint does not stream. Leave 'stream' out."), SLICE("stream"));
 	return 0;
 }
@@ -36,16 +30,16 @@ static int read_content(const struct json_parser *json, struct endpoint_call *ca
 	bool messages = chat_given(json, call->messages), input = chat_given(json, call->input);
 
 	if (messages && input)
-		return refuse(problem, SLICE("invalid_value"), SLICE("Send either 'messages' or 'input', not both."),
-			SLICE("input"));
+		return chat_refuse(problem, SLICE("invalid_value"),
+			SLICE("Send either 'messages' or 'input', not both."), SLICE("input"));
 	if (!messages && !input)
-		return refuse(problem, SLICE("missing_required_parameter"),
+		return chat_refuse(problem, SLICE("missing_required_parameter"),
 			SLICE("Send 'input', a string or an object, or 'messages', an array."), SLICE("input"));
 	if (messages && (json_type(json, call->messages) != JSON_ARRAY || !json_count(json, call->messages)))
-		return refuse(problem, SLICE("invalid_type"),
+		return chat_refuse(problem, SLICE("invalid_type"),
 			SLICE("'messages' has to be an array of at least one message."), SLICE("messages"));
 	if (input && json_type(json, call->input) != JSON_STRING && json_type(json, call->input) != JSON_OBJECT)
-		return refuse(problem, SLICE("invalid_type"), SLICE("'input' has to be a string or an object."),
+		return chat_refuse(problem, SLICE("invalid_type"), SLICE("'input' has to be a string or an object."),
 			SLICE("input"));
 	if (messages)
 		call->input = JSON_NONE;
@@ -60,20 +54,20 @@ int endpoint_read_call(const struct endpoint *endpoint, const struct json_parser
 	int err;
 
 	if (json_type(json, 0) != JSON_OBJECT)
-		return refuse(
+		return chat_refuse(
 			problem, SLICE("invalid_type"), SLICE("The body has to be a JSON object."), slice_of(NULL, 0));
 	if (json_member(json, 0, SLICE("model")) != JSON_NONE)
-		return refuse(problem, SLICE("invalid_value"),
+		return chat_refuse(problem, SLICE("invalid_value"),
 			SLICE("This endpoint chooses its model. Leave 'model' out."), SLICE("model"));
 	if (endpoint->output_schema && chat_given(json, json_member(json, 0, SLICE("response_format"))))
-		return refuse(problem, SLICE("invalid_value"),
+		return chat_refuse(problem, SLICE("invalid_value"),
 			SLICE("This endpoint sets its own response format. Leave 'response_format' out."),
 			SLICE("response_format"));
 	*call = (struct endpoint_call){
 		.messages = json_member(json, 0, SLICE("messages")), .input = json_member(json, 0, SLICE("input"))};
 	err = read_content(json, call, problem);
 	if (!err && endpoint->input_schema && call->messages != JSON_NONE)
-		return refuse(problem, SLICE("invalid_value"),
+		return chat_refuse(problem, SLICE("invalid_value"),
 			SLICE("This endpoint takes 'input', which its schema describes. Send that."),
 			SLICE("messages"));
 	return err ? err : read_stream(endpoint, json, call, problem);
@@ -90,7 +84,7 @@ static int refuse_missing(struct slice path, struct arena *arena, struct api_pro
 
 	if (!param.data || !message.data)
 		return -ENOMEM;
-	return refuse(problem, SLICE("missing_required_parameter"), message, param);
+	return chat_refuse(problem, SLICE("missing_required_parameter"), message, param);
 }
 
 /* ---- the request ---- */

@@ -286,10 +286,8 @@ int tenancy_open(struct tenancy **tenancy, const struct tenancy_options *options
 
 void tenancy_stop(struct tenancy *tenancy)
 {
-	if (!tenancy->running || !tenancy->shard.running)
-		return;
-	shard_stop(&tenancy->shard);
-	shard_join(&tenancy->shard);
+	if (tenancy->running)
+		shard_end(&tenancy->shard);
 }
 
 void tenancy_close(struct tenancy *tenancy)
