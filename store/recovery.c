@@ -6,7 +6,6 @@
  */
 #include "store/recovery.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,6 @@
 /* Blanking what has expired: see retention.h. */
 #include "store/retention.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #define XXH_INLINE_ALL

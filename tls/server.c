@@ -2,7 +2,6 @@
 #include "tls/server.h"
 
 #include "tls/certificate.h"
-#include "tls/entropy.h"
 #include "tls/hello.h"
 #include "tls/issuers.h"
 #include "tls/session.h"

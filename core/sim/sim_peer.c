@@ -6,7 +6,6 @@
 #include "core/sim/sim_internal.h"
 
 #include <errno.h>
-#include <stdlib.h>
 
 enum { PIECE_BYTES = 64 << 10 };
 

@@ -2,7 +2,6 @@
 #include "core/sim/sim_internal.h"
 
 #include <arpa/inet.h>
-#include <stdlib.h>
 
 enum { ENTERED_MAX = 16, PORT_FIRST = 32768 };
 

@@ -4,9 +4,7 @@
 #include "core/hex.h"
 
 #include <assert.h>
-#include <ctype.h>
 #include <errno.h>
-#include <stdlib.h>
 
 #define TYPE SLICE("multipart/form-data")
 #define DASHES SLICE("--")

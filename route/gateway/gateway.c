@@ -8,9 +8,7 @@
 #include "route/outputs/sinks/sinks.h"
 #include "route/control/tenancy/tenancy.h"
 
-#include <assert.h>
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 struct wish {

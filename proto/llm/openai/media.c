@@ -3,8 +3,6 @@
 
 #include "proto/llm/chat/chat.h"
 
-#include <errno.h>
-
 /* Longer than any recording that one request can hold: a day. */
 #define CREDIBLE_AUDIO_S 86400
 

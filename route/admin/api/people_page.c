@@ -6,7 +6,6 @@
 
 #include "core/base64.h"
 #include "core/json_write.h"
-#include "route/control/tenancy/bounds.h"
 #include "route/control/tenancy/people.h"
 #include "route/metering/limits/user.h"
 #include "route/metering/money/calendar.h"

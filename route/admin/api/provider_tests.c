@@ -16,8 +16,6 @@
 #include "route/control/tenancy/connection.h"
 #include "route/control/tenancy/tenant_index.h"
 
-#include <errno.h>
-
 enum { HEAD_BYTES = 16384, BODY_BYTES = 65536, PATH_BYTES = 8192, MESSAGE_BYTES_MAX = 500, ANSWER_BYTES = 16384 };
 enum { NAME_BYTES_MAX = 256, CHAT_TOKENS_MAX = 256 };
 

@@ -2,7 +2,6 @@
 #include "route/admin/recommendations/traffic.h"
 
 #include "route/serve/model/routing/sample.h"
-#include "route/serve/model/replay/recall.h"
 #include "route/admin/what_if/outcome.h"
 #include "route/admin/what_if/rows.h"
 

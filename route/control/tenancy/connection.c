@@ -2,7 +2,6 @@
 #include "route/control/tenancy/connection.h"
 
 #include <errno.h>
-#include <stdlib.h>
 
 enum { AWS_PARTS = 3 };
 

@@ -8,14 +8,12 @@
 #include "route/routing/deployments/failover.h"
 #include "route/settings/guardrails.h"
 #include "route/settings/preferences.h"
-#include "route/settings/tables.h"
 #include "route/settings/text.h"
 #include "route/settings/webhook_rule.h"
 #include "route/control/tenancy/connection.h"
 
 #include <assert.h>
 #include <errno.h>
-#include <stdarg.h>
 #include <stdio.h>
 
 enum { PROJECT_ENDPOINTS_MAX = 256 };

@@ -5,8 +5,6 @@
 #include "core/schema.h"
 #include "route/settings/tables.h"
 
-#include <stdlib.h>
-
 /* "PROJECT/endpoints", "PROJECT/endpoints/SLUG"; anything else stays an id, which nothing has. */
 void tenancy_split_endpoint(struct tenancy_ask *ask)
 {

@@ -6,7 +6,6 @@
 #include "core/clock.h"
 #include "core/json_write.h"
 #include "core/rand.h"
-#include "core/ulid.h"
 #include "route/control/tenancy/people.h"
 #include "route/settings/guardrails.h"
 #include "route/settings/projects.h"

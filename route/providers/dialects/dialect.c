@@ -5,8 +5,6 @@
 #include "route/providers/dialects/errors.h"
 #include "route/providers/dialects/upstream.h"
 
-#include <assert.h>
-
 void dialect_authorize_bearer(const struct upstream_request *request, struct text *head)
 {
 	const struct credential_settings *credential = request->credential;

@@ -3,7 +3,6 @@
  * (never in the query, where logs would have it).
  */
 #include "proto/llm/gemini/client.h"
-#include "route/providers/dialects/errors.h"
 #include "route/providers/dialects/upstream.h"
 
 static void authorize(const struct upstream_request *request, struct text *head)

@@ -1,8 +1,6 @@
 /* The order of models: see rank.h. */
 #include "route/routing/auto/rank.h"
 
-#include <stdlib.h>
-
 static enum receipt_verdict judge(const struct rank_model *m, const struct rank_rules *rules)
 {
 	if (m->verdict != VERDICT_CHOSEN)

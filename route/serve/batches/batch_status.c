@@ -4,8 +4,6 @@
 #include "core/clock.h"
 #include "core/json_write.h"
 
-#include <ctype.h>
-
 bool provider_object_id_is_plain(struct slice id)
 {
 	return id.size && id.size <= OBJECT_ID_BYTES_MAX && slice_is_alnum_or(id, "-_");

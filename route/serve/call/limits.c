@@ -8,7 +8,6 @@
 #include "route/serve/call/admission.h"
 
 #include <errno.h>
-#include <sys/param.h>
 
 /* ---- which limits apply: these return NULL when out of memory ---- */
 

@@ -1,6 +1,5 @@
 #include "route/serve/mcp_servers/exchange_internal.h"
 #include "route/serve/mcp_servers/sessions.h"
-#include "route/serve/request/held.h"
 
 #include <stdlib.h>
 

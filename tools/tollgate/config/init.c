@@ -7,7 +7,6 @@
 #include "tools/tollgate/config/configuration.h"
 #include "tools/tollgate/config/key_file.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 

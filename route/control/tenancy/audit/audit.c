@@ -12,7 +12,6 @@
 #include "route/control/tenancy/shown_urls.h"
 #include "store/export/csv.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -4,7 +4,6 @@
  */
 #include "route/serve/model/response/response.h"
 
-#include "proto/json/arena.h"
 #include "proto/llm/interactions/interactions.h"
 
 bool interaction_send_events(struct model_call *call, struct slice events, bool may_wait)

@@ -1,5 +1,4 @@
 /* The model `auto`: all models that may serve a call, ranked; and the figures by which its receipt explains that. */
-#include "route/serve/model/replay/recall.h"
 #include "route/serve/model/routing/routing.h"
 
 #include "core/clock.h"
