@@ -226,6 +226,10 @@ static bool may_be_on_lost_receipt(const struct scenario *s, const struct call *
 {
 	const struct call *session = call->kind == CALL_REALTIME_SPEECH ? book_call(&s->book, call->parent) : NULL;
 
+	for (size_t i = call->id; session && i < s->book.call_count; i++) /* a refusal ends the session */
+		if (call_is_message(&s->book.calls[i]) && s->book.calls[i].parent == call->parent &&
+			s->book.calls[i].receipt_count)
+			return false;
 	return session && !session->receipt_count && !invariants_work_has_receipt(s, session) &&
 	       (s->was_full || s->terms.scarce_money || s->terms.calls_at_once);
 }

@@ -156,7 +156,9 @@ static bool counts_in(const struct order *order, enum month month)
 /* A forfeit lets that money be spent again which its node had spent without the others knowing. */
 static int64_t binding_nusd(const struct order *order)
 {
-	if (order->site->ran_unaware) /* it may have replaced its records by those of the snapshot */
+	bool is_in_image = order->done_ns && order->done_ns + NS_PER_S < order->history->accident.taken_ns;
+
+	if (order->site->ran_unaware && !is_in_image) /* it may have replaced its records by those of the snapshot */
 		return 0;
 	return order->site->forfeited && !(is_exact(order) && has_spread(order)) ? 0 : order->billed_nusd;
 }
