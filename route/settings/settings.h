@@ -102,9 +102,11 @@ struct settings {
 		enum io_choice io;
 	} shards;
 	char *region;
-	char *public_url; /* NULL: each request's Host decides */
 	int64_t unbounded_reserve_nusd; /* the default of every budget; -1: none */
-	char *refusal_note;             /* ends the message of each 402; NULL: none */
+	struct {
+		char *public_url;   /* NULL: each request's Host decides */
+		char *refusal_note; /* ends the message of each 402; NULL: none */
+	} for_people;
 	struct {
 		enum log_level level;
 		enum log_format format;

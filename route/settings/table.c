@@ -267,7 +267,7 @@ static const struct schema_field root_fields[] = {
 		"epoll with a warning. A change needs a restart."),
 	ROW_CHECKED("region", struct settings, region, check_name, EXPECTED_NAME, "eu-west",
 		"This node's region. Receipts record it and rules can match it."),
-	ROW_CHECKED("public_url", struct settings, public_url, check_public_url,
+	ROW_CHECKED("public_url", struct settings, for_people.public_url, check_public_url,
 		"an http:// or https:// URL without a path", NULL,
 		"The gateway's address for people, in [redirect URIs](accounts.md#redirect-uris) and in the links of "
 		"messages. Unset: each request's `Host`."),
@@ -301,7 +301,7 @@ static const struct schema_field root_fields[] = {
 	ROW_USD("unbounded_reserve_usd", struct settings, unbounded_reserve_nusd,
 		"What a request [without a bound](../budgets.md#hosted-tools) reserves under each budget that does not "
 		"set this itself. Unset or 0: it is refused."),
-	ROW_CHECKED("refusal_note", struct settings, refusal_note, check_note, "1 to 256 printable characters", NULL,
+	ROW_CHECKED("refusal_note", struct settings, for_people.refusal_note, check_note, "1 to 256 printable characters", NULL,
 		"A text that ends the message of each 402, such as whom to ask for more."),
 	ROW_PART("identity", callers_schema, "Lets callers [sign in](sign-in.md) with a token in place of a key."),
 	ROW_PART("routing", routing_schema, "How a model is chosen, and what happens when it fails."),

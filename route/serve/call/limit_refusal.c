@@ -138,7 +138,7 @@ static void add_reset(struct text *message, const struct budget_calendar *calend
 
 struct slice limit_end_message(const struct call *call, struct text *message, struct slice otherwise)
 {
-	const char *note = call->request->settings->refusal_note;
+	const char *note = call->request->settings->for_people.refusal_note;
 
 	if (note && note[0]) {
 		text_char(message, ' ');
@@ -149,7 +149,7 @@ struct slice limit_end_message(const struct call *call, struct text *message, st
 
 struct slice limit_note_of(const struct call *call, const struct api_error *error)
 {
-	struct slice note = slice_of_string(call->request->settings->refusal_note);
+	struct slice note = slice_of_string(call->request->settings->for_people.refusal_note);
 	bool has_note = note.size && note.size < error->message.size && slice_ends_with(error->message, note);
 
 	return slice_after(error->message, error->message.size - (has_note ? 1 + note.size : 0));

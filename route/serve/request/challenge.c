@@ -25,7 +25,7 @@ void challenge_print_origin(const struct request *request, struct text *text)
 
 void challenge_print_public_origin(const struct request *request, struct text *text)
 {
-	struct slice url = slice_of_string(request->settings->public_url);
+	struct slice url = slice_of_string(request->settings->for_people.public_url);
 
 	if (url.data)
 		text_add(text, slice_of(url.data, url.size - slice_ends_with(url, SLICE("/"))));

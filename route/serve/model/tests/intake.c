@@ -127,6 +127,14 @@ SPEC(plan_estimates_tokens_that_no_provider_counts)
 	assert_answer(200, "\"estimated\":true");
 }
 
+SPEC(attempt_estimates_tokens_that_a_server_cannot_count)
+{
+	post("/v1/messages/count_tokens", "free", "", CHAT("claude"));
+	provider_answers(0, 404, "{}");
+	assert_went(CALL_ATTEMPT, CALL_RECEIPT);
+	assert_answer(200, "\"estimated\":true");
+}
+
 /* ---- uploads ---- */
 
 enum { RECORDING_BYTES = 300000, PIECE_BYTES = 4096 };
