@@ -1,7 +1,8 @@
 # The load generator. It brings its own connections, so that it measures nothing of ours but the server; for TLS it takes the
-# command line's (tools/tollgate/Build.mk), and what counts then is the server's processor time.
+# gateway's engine, and what counts then is the server's processor time.
 loadgen-y += loadgen/main.o loadgen/options.o loadgen/run.o loadgen/response.o loadgen/latency.o loadgen/report.o
 loadgen-y += loadgen/agents.o
+loadgen-$(CONFIG_TLS) += loadgen/http_tls.o
 
 relay-y += relay/main.o
 

@@ -8,7 +8,7 @@
 #include "core/kconfig.h"
 #include "core/list.h"
 #include "proto/http/sse.h"
-#include "tools/tollgate/client/http_tls.h"
+#include "bench/loadgen/http_tls.h"
 
 #include <err.h>
 #include <errno.h>

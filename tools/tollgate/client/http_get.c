@@ -1,38 +1,44 @@
-/* See http_get.h. */
+/* See http_get.h. Each request has a shard of its own, which the calling thread turns until the response has ended. */
 #include "tools/tollgate/client/http_get.h"
 
 #include "core/array.h"
 #include "core/clock.h"
 #include "core/kconfig.h"
+#include "core/resolve.h"
 #include "core/why.h"
-#include "proto/http/parser.h"
+#include "proto/http/client.h"
 #include "proto/http/proxy.h"
 #include "route/routing/deployments/retry_after.h"
+#include "tls/client.h"
+#include "tls/worker.h"
 
 #include <errno.h>
 #include <netdb.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <sys/time.h>
-#include <unistd.h>
 
-enum { PATIENCE_S = 30, PIECE_BYTES = 65536 };
+enum { PATIENCE_S = 30, HEAD_BYTES_MAX = 65536 };
 
 struct target {
 	bool https;
 	char host[256], port[8], prefix[512], authority[300];
-	const char *server_name;
-	const struct http_proxy *proxy; /* may be NULL */
-	unsigned patience_s;
 };
 
-struct connection {
-	int fd;
-	struct http_tls_peer *peer;
-	struct http_tls *tls; /* NULL: plain */
+struct exchange {
+	const struct http_question *question;
+	struct http_answer *answer;
+	char *why;
+	int rc;           /* -EINPROGRESS until the call has ended */
+	size_t capacity;  /* the bytes that answer->body has room for */
+	bool is_unframed; /* the body ends with the connection */
+	struct target target;
+	struct shard shard;
+	struct http_client *client;
+	struct tls_worker *tls;
+	struct tls_client *issuers;
+	struct http_call call;
+	struct http_head head;
 };
 
 /* What follows the scheme; NULL: it has none of ours. */
@@ -74,123 +80,19 @@ static int parse_base(const char *base, struct target *target, char *why)
 	return fail_why(-EINVAL, why, HTTP_GET_WHY_BYTES, "--url \"%.100s\" names no host", base);
 }
 
-static int connect_one(const struct addrinfo *info, unsigned patience_s)
-{
-	const struct timeval patience = {.tv_sec = patience_s};
-	int fd = socket(info->ai_family, info->ai_socktype | SOCK_CLOEXEC, info->ai_protocol), rc;
-
-	if (fd < 0)
-		return -errno;
-	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
-	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience));
-	if (connect(fd, info->ai_addr, info->ai_addrlen) == 0)
-		return fd;
-	rc = -errno;
-	close(fd);
-	return rc;
-}
-
-/* Returns a socket or -errno. *resolver_error is getaddrinfo()'s result. */
-static int connect_any(const char *host, const char *port, unsigned patience_s, int *resolver_error)
-{
-	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
-	struct addrinfo *list;
-	int fd = -ENOENT;
-
-	*resolver_error = getaddrinfo(host, port, &hints, &list);
-	if (*resolver_error)
-		return -ENOENT;
-	for (struct addrinfo *info = list; info && fd < 0; info = info->ai_next)
-		fd = connect_one(info, patience_s);
-	freeaddrinfo(list);
-	return fd;
-}
-
-static int connect_to(const struct target *target, char *why)
-{
-	int resolver_error, fd = connect_any(target->host, target->port, target->patience_s, &resolver_error);
-
-	if (resolver_error)
-		snprintf(why, HTTP_GET_WHY_BYTES, "%.100s: %s", target->authority, gai_strerror(resolver_error));
-	else if (fd < 0)
-		snprintf(why, HTTP_GET_WHY_BYTES, "cannot connect to %.100s: %s; is the gateway running there?",
-			target->authority, strerror(-fd));
-	return fd;
-}
-
-/* 0 or -errno. */
-static int send_all(const struct connection *c, const char *bytes, size_t size)
-{
-	if (CONFIG(TLS) && c->tls)
-		return http_tls_send(c->tls, bytes, size);
-	while (size) {
-		ssize_t n = send(c->fd, bytes, size, MSG_NOSIGNAL);
-
-		if (n < 0 && errno != EINTR)
-			return -errno;
-		bytes += n > 0 ? n : 0;
-		size -= n > 0 ? (size_t)n : 0;
-	}
-	return 0;
-}
-
-/* How many; 0 at the end; -errno. */
-static ssize_t receive(const struct connection *c, char *bytes, size_t capacity)
-{
-	ssize_t n;
-
-	do {
-		if (CONFIG(TLS) && c->tls)
-			n = http_tls_receive(c->tls, bytes, capacity);
-		else if ((n = recv(c->fd, bytes, capacity, 0)) < 0)
-			n = -errno;
-	} while (n == -EINTR);
-	return n == -EAGAIN ? -ETIMEDOUT : n;
-}
-
-static int send_request(const struct connection *c, const struct target *target, const struct http_question *q)
-{
-	static const char form[] = "%s %s%s HTTP/1.1\r\nhost: %s\r\naccept: application/json\r\nconnection: close\r\n"
-				   "%s%s%s%s%s\r\n%s";
-	const char *body = q->json ? q->json : q->body;
-	char *request = NULL, length[96] = "";
-	int size, rc;
-
-	if (body)
-		snprintf(length, sizeof(length), "%scontent-length: %zu\r\n",
-			q->json ? "content-type: application/json\r\n" : "", strlen(body));
-	size = asprintf(&request, form, q->method, target->prefix, q->path, target->authority,
-		q->bearer ? "authorization: Bearer " : "", q->bearer ? q->bearer : "", q->bearer ? "\r\n" : "",
-		q->headers ? q->headers : "", length, body ? body : "");
-	if (size < 0)
-		return -ENOMEM;
-	rc = send_all(c, request, (size_t)size);
-	explicit_bzero(request, (size_t)size);
-	free(request);
-	return rc;
-}
-
 /* ---- the response ---- */
 
-struct reading {
-	const struct http_question *question;
-	struct http_answer *answer;
-	struct http_parser *parser;
-	struct http_head head;
-	size_t capacity; /* The bytes that answer->body has room for. */
-};
-
 /* Adds to the body, or passes the piece to the sink. */
-static int take_piece(struct reading *r, struct slice piece)
+static int take_piece(struct exchange *x, struct slice piece)
 {
-	const struct http_question *question = r->question;
-	struct http_answer *answer = r->answer;
+	const struct http_question *question = x->question;
+	struct http_answer *answer = x->answer;
 
 	if (question->sink && answer->status == 200 && piece.size)
 		return question->sink(question->sink_context, piece.data, piece.size) ? 0 : -ECANCELED;
 	if (piece.size > HTTP_GET_BYTES_MAX - answer->body_bytes)
 		return -EFBIG;
-	if (!ARRAY_RESERVE(answer->body, r->capacity, answer->body_bytes + piece.size + HTTP_GET_PADDING))
+	if (!ARRAY_RESERVE(answer->body, x->capacity, answer->body_bytes + piece.size + HTTP_GET_PADDING))
 		return -ENOMEM;
 	memcpy(answer->body + answer->body_bytes, piece.data, piece.size);
 	answer->body_bytes += piece.size;
@@ -198,149 +100,202 @@ static int take_piece(struct reading *r, struct slice piece)
 	return 0;
 }
 
-static void note_unanswered(struct http_answer *answer, struct slice nodes)
+static void fail(struct exchange *x, int rc)
 {
+	const char *reason = rc == -EMSGSIZE ? "the response ended early" : strerror(-rc);
+
+	x->rc = fail_why(rc, x->why, HTTP_GET_WHY_BYTES, "%.100s: %s", x->target.authority,
+		rc == -EPROTO ? "the response is not valid HTTP" : reason);
+}
+
+static void on_data(struct http_call *call, struct slice data, struct buffer *buffer)
+{
+	struct exchange *x = container_of(call, struct exchange, call);
+	int rc = take_piece(x, data);
+
+	(void)buffer;
+	if (rc == 0)
+		return;
+	http_call_cancel(call);
+	fail(x, rc);
+}
+
+static void on_head(struct http_call *call)
+{
+	struct exchange *x = container_of(call, struct exchange, call);
+	struct http_answer *answer = x->answer;
+	struct slice nodes = http_header(&x->head, SLICE("x-gateway-unanswered"));
+
+	answer->status = x->head.status;
+	answer->retry_after_s = retry_after_read(&x->head, clock_wall_ns());
 	answer->incomplete = nodes.data != NULL;
 	if (answer->incomplete)
 		snprintf(answer->unanswered, sizeof(answer->unanswered), "%.*s", (int)nodes.size, nodes.data);
+	x->is_unframed = !http_header(&x->head, SLICE("content-length")).data &&
+			 !http_header(&x->head, SLICE("transfer-encoding")).data;
+	on_data(call, SLICE(""), NULL); /* allocates the body */
 }
 
-/* 0 once the response is complete, -EINPROGRESS before, or another -errno. */
-static int take_bytes(struct reading *r, struct slice bytes)
+static void on_end(struct http_call *call)
 {
-	struct slice piece;
-	int rc = 0;
-
-	while (rc == 0) {
-		switch (http_parser_next(r->parser, &bytes, &piece)) {
-		case HTTP_PARSED_HEAD:
-			r->answer->status = r->head.status;
-			note_unanswered(r->answer, http_header(&r->head, SLICE("x-gateway-unanswered")));
-			r->answer->retry_after_s = retry_after_read(&r->head, clock_wall_ns());
-			rc = r->head.status < 200 ? -EPROTO : take_piece(r, SLICE("")); /* allocates the body */
-			break;
-		case HTTP_PARSED_BODY:
-			rc = take_piece(r, piece);
-			break;
-		case HTTP_PARSED_MORE:
-			return -EINPROGRESS;
-		case HTTP_PARSED_END:
-			return 0;
-		case HTTP_PARSED_BAD:
-			return -EPROTO;
-		}
-	}
-	return rc;
+	container_of(call, struct exchange, call)->rc = 0;
 }
 
-/* Many servers end TLS without an alert. A caller that parses the body notices if it is cut, but a sink cannot. */
-static bool may_end_abruptly(const struct reading *r)
+/* ---- failures ---- */
+
+static int fail_at_proxy(struct exchange *x, int error)
 {
-	return r->answer->status && !r->question->sink;
-}
+	struct text sentence = text_over(x->why, HTTP_GET_WHY_BYTES - 1);
 
-static int read_response(const struct connection *c, const struct http_question *question, struct http_answer *answer)
-{
-	static const struct http_limits limits = {PIECE_BYTES, HTTP_HEADERS_MAX, INT64_MAX};
-	bool has_deadline = question->timeout_s && !question->sink;
-	uint64_t deadline_ns = has_deadline ? clock_monotonic_ns() + question->timeout_s * NS_PER_S : UINT64_MAX;
-	struct reading r = {question, answer, .parser = http_parser_open(HTTP_PARSE_RESPONSES, &limits)};
-	char bytes[PIECE_BYTES];
-	int rc = -EINPROGRESS;
-
-	*answer = (struct http_answer){0};
-	if (!r.parser)
-		return -ENOMEM;
-	http_parser_begin(r.parser, &r.head, false);
-	while (rc == -EINPROGRESS) {
-		ssize_t n = clock_monotonic_ns() < deadline_ns ? receive(c, bytes, sizeof(bytes)) : -ETIMEDOUT;
-
-		if (n > 0)
-			rc = take_bytes(&r, slice_of(bytes, (size_t)n));
-		else if (n == 0 || (n == -ECONNRESET && may_end_abruptly(&r)))
-			rc = answer->status && http_parser_finish(r.parser) ? 0 : -EMSGSIZE;
-		else
-			rc = (int)n;
-	}
-	http_parser_close(r.parser);
-	if (rc < 0)
-		http_answer_fini(answer);
-	return rc;
-}
-
-void http_answer_fini(struct http_answer *answer)
-{
-	free(answer->body);
-	answer->body = NULL;
-}
-
-static const char *reason_of(int rc)
-{
-	if (rc == -EPROTO)
-		return "the response is not valid HTTP";
-	return rc == -EMSGSIZE ? "the response ended early" : strerror(-rc);
-}
-
-/* ---- through a proxy ---- */
-
-static int read_tunnel_response(const struct connection *c, unsigned patience_s, struct http_head *head)
-{
-	static const struct http_limits limits = {PIECE_BYTES, HTTP_HEADERS_MAX, 0};
-	uint64_t deadline_ns = clock_monotonic_ns() + patience_s * NS_PER_S;
-	struct http_parser *parser = http_parser_open(HTTP_PARSE_RESPONSES, &limits);
-	char bytes[4096];
-	int rc = -EINPROGRESS;
-
-	if (!parser)
-		return -ENOMEM;
-	http_parser_begin(parser, head, true);
-	while (rc == -EINPROGRESS) {
-		ssize_t n = clock_monotonic_ns() < deadline_ns ? receive(c, bytes, sizeof(bytes)) : -ETIMEDOUT;
-
-		if (n > 0)
-			rc = http_tunnel_read_response(parser, head, slice_of(bytes, (size_t)n));
-		else
-			rc = n ? (int)n : -ECONNRESET;
-	}
-	http_parser_close(parser);
-	return rc;
-}
-
-static int open_tunnel(const struct connection *c, const struct target *target, struct http_head *head)
-{
-	char memory[HTTP_TUNNEL_REQUEST_BYTES];
-	struct text request = text_over(memory, sizeof(memory));
-	int rc;
-
-	http_tunnel_write_request(
-		&request, target->proxy, slice_of_string(target->host), (uint16_t)strtoul(target->port, NULL, 10));
-	rc = send_all(c, request.data, request.size);
-	explicit_bzero(memory, sizeof(memory));
-	return rc < 0 ? rc : read_tunnel_response(c, target->patience_s, head);
-}
-
-/* Returns a socket, or -EHOSTUNREACH whatever went wrong at the proxy. */
-static int connect_through_proxy(const struct target *target, char *why)
-{
-	struct text sentence = text_over(why, HTTP_GET_WHY_BYTES - 1);
-	struct http_head head = {0};
-	struct connection c = {0};
-	char port[8];
-	int resolver_error, rc;
-
-	snprintf(port, sizeof(port), "%u", target->proxy->port);
-	c.fd = connect_any(target->proxy->host, port, target->patience_s, &resolver_error);
-	rc = c.fd < 0 ? c.fd : open_tunnel(&c, target, &head);
-	if (rc == 0)
-		return c.fd;
-	if (c.fd >= 0)
-		close(c.fd);
-	http_proxy_describe_failure(&sentence, target->proxy, rc == -EINPROGRESS ? -ETIMEDOUT : rc, head.status);
-	why[sentence.size] = '\0';
+	http_proxy_describe_failure(&sentence, x->question->proxy, error, x->call.proxy_status);
+	x->why[sentence.size] = '\0';
 	return -EHOSTUNREACH;
 }
 
-/* ---- the exchange ---- */
+/* Many servers end TLS without an alert. A caller that parses the body notices if it is cut, but a sink cannot. */
+static void take_loss(struct exchange *x, int error)
+{
+	bool may_end_abruptly = error == -ECONNRESET && x->answer->status && !x->question->sink;
+
+	if (may_end_abruptly && x->is_unframed)
+		x->rc = 0;
+	else
+		fail(x, error && !may_end_abruptly ? error : -EMSGSIZE);
+}
+
+static void on_failed(struct http_call *call, enum http_failure failure, int error, struct slice detail)
+{
+	struct exchange *x = container_of(call, struct exchange, call);
+
+	(void)detail;
+	if (call->failed_proxy)
+		x->rc = fail_at_proxy(x, error ? error : -ETIMEDOUT);
+	else if (CONFIG(TLS) && failure == HTTP_FAILURE_TLS)
+		x->rc = fail_why(-EPROTO, x->why, HTTP_GET_WHY_BYTES, "%.100s: %s%s", x->target.authority,
+			tls_cause_text(call->tls_cause),
+			call->tls_cause == TLS_CAUSE_UNKNOWN_ISSUER ? "; give its CA with --ca" : "");
+	else if (failure == HTTP_FAILURE_CONNECT)
+		x->rc = fail_why(error, x->why, HTTP_GET_WHY_BYTES,
+			"cannot connect to %.100s: %s; is the gateway running there?", x->target.authority,
+			strerror(-error));
+	else if (failure == HTTP_FAILURE_SEND || failure == HTTP_FAILURE_TRUNCATED)
+		take_loss(x, error);
+	else
+		fail(x, failure == HTTP_FAILURE_PROTOCOL ? -EPROTO : -ETIMEDOUT);
+}
+
+/* ---- the request ---- */
+
+/* A call through a proxy connects to the proxy's addresses. */
+static int resolve_origin(struct exchange *x)
+{
+	const struct http_proxy *proxy = x->question->proxy;
+	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
+	struct sockaddr_storage addresses[RESOLVE_ADDRESSES_MAX] = {0};
+	struct addrinfo *list;
+	unsigned count = 0;
+	char port[8];
+	int error;
+
+	snprintf(port, sizeof(port), "%u", proxy ? proxy->port : 0);
+	error = getaddrinfo(proxy ? proxy->host : x->target.host, proxy ? port : x->target.port, &hints, &list);
+	if (error && proxy)
+		return fail_at_proxy(x, -ENOENT);
+	if (error)
+		return fail_why(
+			-ENOENT, x->why, HTTP_GET_WHY_BYTES, "%.100s: %s", x->target.authority, gai_strerror(error));
+	for (const struct addrinfo *info = list; info && count < RESOLVE_ADDRESSES_MAX; info = info->ai_next)
+		memcpy(&addresses[count++], info->ai_addr, info->ai_addrlen);
+	freeaddrinfo(list);
+	http_origin_set_addresses(x->call.origin, addresses, count);
+	return 0;
+}
+
+static int secure_origin(struct exchange *x, const struct http_trust *trust)
+{
+	const struct tls_client_options options = {.ca = trust->ca, .insecure = trust->insecure};
+	const char *name = x->question->server_name ? x->question->server_name : x->target.host;
+	char cause[HTTP_GET_WHY_BYTES - 128] = "TLS cannot be set up for this name";
+	int rc = tls_client_make(&x->issuers, &options, cause, sizeof(cause));
+
+	if (rc == 0)
+		rc = tls_worker_open(&x->tls, &x->shard);
+	if (rc == 0)
+		rc = http_origin_set_tls(x->call.origin, x->tls, x->issuers, slice_of_string(name));
+	return rc < 0 ? fail_why(rc, x->why, HTTP_GET_WHY_BYTES, "%.100s: %s", x->target.authority, cause) : 0;
+}
+
+static int open_origin(struct exchange *x, const struct http_trust *trust)
+{
+	const struct target *target = &x->target;
+	int rc = ring_enable(x->shard.ring);
+
+	if (rc == 0 && http_client_open(&x->client, &x->shard, 0, 0) == 0)
+		x->call.origin = http_client_origin_via(x->client, slice_of_string(target->host),
+			(uint16_t)strtoul(target->port, NULL, 10), target->https ? SLICE("own") : SLICE(""),
+			x->question->proxy);
+	if (!x->call.origin)
+		return fail_why(rc < 0 ? rc : -ENOMEM, x->why, HTTP_GET_WHY_BYTES, "cannot set up an HTTP client");
+	rc = resolve_origin(x);
+	return CONFIG(TLS) && rc == 0 && target->https ? secure_origin(x, trust) : rc;
+}
+
+/* Returns the size of the request, which is malloc'ed, or -1. */
+static int write_request(char **request, const struct target *target, const struct http_question *q)
+{
+	static const char form[] = "%s %s%s HTTP/1.1\r\nhost: %s\r\naccept: application/json\r\nconnection: close\r\n"
+				   "%s%s%s%s%s\r\n%s";
+	const char *body = q->json ? q->json : q->body;
+	char length[96] = "";
+
+	if (body)
+		snprintf(length, sizeof(length), "%scontent-length: %zu\r\n",
+			q->json ? "content-type: application/json\r\n" : "", strlen(body));
+	return asprintf(request, form, q->method, target->prefix, q->path, target->authority,
+		q->bearer ? "authorization: Bearer " : "", q->bearer ? q->bearer : "", q->bearer ? "\r\n" : "",
+		q->headers ? q->headers : "", length, body ? body : "");
+}
+
+static int run_call(struct exchange *x)
+{
+	static const struct http_call_handler handler = {
+		.on_head = on_head, .on_data = on_data, .on_end = on_end, .on_failed = on_failed};
+	const struct http_question *question = x->question;
+	uint64_t patience_ns = (question->timeout_s ? question->timeout_s : PATIENCE_S) * NS_PER_S;
+	char *request;
+	int size = write_request(&request, &x->target, question);
+
+	if (size < 0)
+		return fail_why(-ENOMEM, x->why, HTTP_GET_WHY_BYTES, "out of memory");
+	x->call = (struct http_call){.handler = &handler,
+		.origin = x->call.origin,
+		.request_head = slice_of(request, (size_t)size),
+		.closes = true,
+		.timeouts = {patience_ns, patience_ns, patience_ns,
+			question->sink ? 0 : question->timeout_s * NS_PER_S},
+		.limits = {HEAD_BYTES_MAX, HTTP_HEADERS_MAX, INT64_MAX},
+		.head = &x->head};
+	shard_turn(&x->shard, 0); /* reads the clock, since resolving takes time */
+	http_call_start(x->client, &x->call);
+	while (x->rc == -EINPROGRESS || !http_client_idle(x->client))
+		shard_turn(&x->shard, shard_sleep(&x->shard));
+	explicit_bzero(request, (size_t)size);
+	free(request);
+	return x->rc;
+}
+
+static void close_exchange(struct exchange *x)
+{
+	if (x->client) {
+		http_client_close(x->client);
+		http_client_free(x->client);
+	}
+	if (CONFIG(TLS)) {
+		tls_worker_close(x->tls);
+		tls_client_give(&x->issuers);
+	}
+	shard_close(&x->shard);
+}
 
 /* A key with a line break in it would be two headers. */
 static bool is_header_value(const char *text)
@@ -351,56 +306,39 @@ static bool is_header_value(const char *text)
 	return true;
 }
 
-static void close_connection(struct connection *c)
-{
-	if (CONFIG(TLS)) {
-		http_tls_close(c->tls);
-		http_tls_peer_close(c->peer);
-	}
-	close(c->fd);
-}
-
-static int open_connection(struct connection *c, const struct target *target, const struct http_trust *trust, char *why)
-{
-	char cause[HTTP_GET_WHY_BYTES - 128];
-	int rc;
-
-	*c = (struct connection){.fd = target->proxy ? connect_through_proxy(target, why) : connect_to(target, why)};
-	if (c->fd < 0 || !CONFIG(TLS) || !target->https)
-		return c->fd < 0 ? c->fd : 0;
-	rc = http_tls_peer_open(&c->peer, target->server_name, trust, cause, sizeof(cause));
-	if (rc == 0)
-		rc = http_tls_open(&c->tls, c->fd, c->peer, cause, sizeof(cause));
-	if (rc == 0)
-		return 0;
-	snprintf(why, HTTP_GET_WHY_BYTES, "%.100s: %s", target->authority, cause);
-	close_connection(c);
-	return rc;
-}
-
 int http_ask(const char *base, const struct http_trust *trust, const struct http_question *question,
 	struct http_answer *answer, char why[static HTTP_GET_WHY_BYTES])
 {
-	struct target target;
-	struct connection connection;
-	int rc = parse_base(base, &target, why);
+	/* A command must work where a seccomp filter ends a process that tries io_uring. */
+	static const struct shard_options options = {.name = "client",
+		.cpu = -1,
+		.ring = {.entry_count = 16,
+			.buffer_count = 16,
+			.buffer_bytes = CONFIG_RECEIVE_BUFFER_BYTES,
+			.without = RING_IO_URING}};
+	struct exchange x = {.question = question, .answer = answer, .why = why, .rc = -EINPROGRESS};
+	int rc = parse_base(base, &x.target, why);
 
 	if (rc < 0)
 		return rc;
-	if (!is_header_value(question->bearer) || !is_header_value(target.prefix))
+	if (!is_header_value(question->bearer) || !is_header_value(x.target.prefix))
 		return fail_why(
 			-EINVAL, why, HTTP_GET_WHY_BYTES, "the key and the URL may not contain control characters");
-	target.server_name = question->server_name ? question->server_name : target.host;
-	target.proxy = question->proxy;
-	target.patience_s = question->timeout_s ? question->timeout_s : PATIENCE_S;
-	rc = open_connection(&connection, &target, trust, why);
+	rc = shard_open(&x.shard, &options, why, HTTP_GET_WHY_BYTES);
 	if (rc < 0)
 		return rc;
-	rc = send_request(&connection, &target, question);
+	*answer = (struct http_answer){0};
+	rc = open_origin(&x, trust);
 	if (rc == 0)
-		rc = read_response(&connection, question, answer);
+		rc = run_call(&x);
+	close_exchange(&x);
 	if (rc < 0)
-		snprintf(why, HTTP_GET_WHY_BYTES, "%.100s: %s", target.authority, reason_of(rc));
-	close_connection(&connection);
+		http_answer_fini(answer);
 	return rc;
+}
+
+void http_answer_fini(struct http_answer *answer)
+{
+	free(answer->body);
+	answer->body = NULL;
 }

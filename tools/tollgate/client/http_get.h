@@ -2,9 +2,15 @@
 #ifndef TOOLS_TOLLGATE_CLIENT_HTTP_GET_H
 #define TOOLS_TOLLGATE_CLIENT_HTTP_GET_H
 
-#include "tools/tollgate/client/http_tls.h"
+#include <stdbool.h>
+#include <stddef.h>
 
 struct http_proxy;
+
+struct http_trust {
+	const char *ca; /* a PEM file of issuers; NULL: the system's */
+	bool insecure;  /* anybody is trusted */
+};
 
 struct http_answer {
 	unsigned status;

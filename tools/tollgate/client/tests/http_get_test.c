@@ -38,7 +38,7 @@ static const struct {
 	{"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nContent-Length: 1\r\n\r\n0\r\n\r\n", -EPROTO, 0, NULL},
 	{"HTTP/1.1 200 OK\r\nContent-Length: -1\r\n\r\n", -EPROTO, 0, NULL},
 	{"HTTP/1.1 200 OK\r\nContent-Length: 99999999999999999999\r\n\r\n", -EPROTO, 0, NULL},
-	{"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\n\r\n", -EPROTO, 0, NULL},
+	{"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\n\r\n", 0, 200, ""},
 	{"HTTP/1.1 2x0 OK\r\n\r\n", -EPROTO, 0, NULL},
 	{"SSH-2.0-OpenSSH\r\n\r\n", -EPROTO, 0, NULL},
 	{"\r\n\r\n", -EMSGSIZE, 0, NULL},

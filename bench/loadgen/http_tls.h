@@ -2,8 +2,8 @@
  * TLS over a connected socket, for programs that have no ring: the engine that the gateway has, fed by hand. A peer is
  * whom connections are made to, one after the other or many at once; they resume the last one's session.
  */
-#ifndef TOOLS_TOLLGATE_CLIENT_HTTP_TLS_H
-#define TOOLS_TOLLGATE_CLIENT_HTTP_TLS_H
+#ifndef BENCH_LOADGEN_HTTP_TLS_H
+#define BENCH_LOADGEN_HTTP_TLS_H
 
 #include <stdbool.h>
 #include <stddef.h>

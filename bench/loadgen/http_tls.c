@@ -1,5 +1,5 @@
 /* See http_tls.h. Bytes go from the socket into the session, and from its output to the socket. */
-#include "tools/tollgate/client/http_tls.h"
+#include "bench/loadgen/http_tls.h"
 
 #include "core/why.h"
 #include "tls/session.h"
