@@ -98,6 +98,8 @@ static const int allowed[] = {
 	/* The resolver, rings on epoll, and what an older io_uring cannot do with a socket. */
 	SCMP_SYS(poll),
 	SCMP_SYS(ppoll),
+	SCMP_SYS(epoll_create1), /* with the next: the ring of a request for a list of models */
+	SCMP_SYS(eventfd2),
 	SCMP_SYS(epoll_ctl),
 	SCMP_SYS(epoll_wait),
 	SCMP_SYS(epoll_pwait),
