@@ -57,6 +57,7 @@ NOT_REACHED(http_call_resume)
 NOT_REACHED(shard_snapshot_regional_origin)
 NOT_REACHED(mcp_server_get)
 NOT_REACHED(mcp_personal_get)
+NOT_REACHED(account_note_scope)
 
 static void check_message(struct slice body, struct pending *pending)
 {

@@ -229,6 +229,7 @@ int intake_tests(void)
 		TEST(recall_waits_for_earlier_turns_and_reads_again),
 		TEST(plan_refuses_an_unknown_model),
 		TEST(plan_estimates_tokens_that_no_provider_counts),
+		TEST(attempt_estimates_tokens_that_a_server_cannot_count),
 		TEST(plan_gathers_a_form_that_a_second_candidate_may_need),
 		TEST(an_upload_loses_nothing_while_a_credential_is_asked_for),
 	};

@@ -53,9 +53,10 @@ function toolWithReferences() {
   const references = {};
   for (let depth = 30; depth > 0; depth--) {
     references[`r${depth}`] = { $ref: `#${"/properties/a".repeat(depth)}` };
-    nested = { type: "object", properties: { a: nested } };
+    nested = { type: "object", properties: { a: nested }, required: ["a"] };
   }
-  return { type: "function", function: { name: "f", strict: true, parameters: { ...nested, properties: { ...nested.properties, ...references } } } };
+  const properties = { ...nested.properties, ...references }; // all are required, or the tool would lose `strict` and need no copies
+  return { type: "function", function: { name: "f", strict: true, parameters: { ...nested, properties, required: Object.keys(properties) } } };
 }
 
 const GROWING = { messages: [user("Hi")], tools: [toolWithReferences()] };
