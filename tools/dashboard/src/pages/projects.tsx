@@ -77,7 +77,12 @@ const CALLER_FIELDS = (
     { path: "identity.scope", label: "Scope" },
     { path: "identity.issuer", label: "Issuer", hint: "The one that its metadata must name" },
     { path: "identity.resource", label: "Resource", kind: "quoted", hint: 'Write "" for none.' },
-    { path: "identity.parameters", label: "Parameters for consent", kind: "tags", placeholder: "prompt=select_account" },
+    {
+      path: "identity.parameters",
+      label: "Parameters for consent",
+      kind: "tags",
+      placeholder: "prompt=select_account",
+    },
     { path: "shared_session", label: "Clients of 2026-07-28 on one key share a session", kind: "flag" },
   ] satisfies Field[]
 ).map((field) => ({ ...field, group: "Callers" }));
