@@ -123,16 +123,20 @@ void mock_script_free(struct mock_script *script)
 
 static const struct step *find_step(const struct mock_script *script, struct slice body, struct slice *group)
 {
-	for (unsigned i = script->count; i-- > 0;) {
-		regmatch_t match[2] = {{.rm_eo = (regoff_t)body.size}};
+	char *text = strndup(body.size ? body.data : "", body.size); /* ASan's regexec() looks for a NUL */
+	const struct step *step = NULL;
 
-		if (regexec(&script->steps[i].when, body.data, 2, match, REG_STARTEND) != 0)
+	for (unsigned i = script->count; text && !step && i-- > 0;) {
+		regmatch_t match[2];
+
+		if (regexec(&script->steps[i].when, text, 2, match, 0) != 0)
 			continue;
 		if (match[1].rm_so >= 0)
 			*group = slice_of(body.data + match[1].rm_so, (size_t)(match[1].rm_eo - match[1].rm_so));
-		return &script->steps[i];
+		step = &script->steps[i];
 	}
-	return NULL;
+	free(text);
+	return step;
 }
 
 static void write_content(struct text *t, const char *content, struct slice group)
