@@ -13,7 +13,7 @@ static void prepare_error(struct call *call)
 		call->last_bytes = SLICE_NONE;
 	} else {
 		response_init_error(&call->response, call->request, &call->error);
-		if (!call->error.relayed)
+		if (!call->error.relayed && !call->limits.is_undecided)
 			limit_add_headers(call, &call->response.headers);
 	}
 	if (call->kind->end_with_error)

@@ -80,6 +80,7 @@ void call_interrupt(struct call *call, enum call_step way_out)
 
 	assert(call->waiting && call_is_open(call) && !call->request->offloaded);
 	assert(way_out == CALL_REFUSE || way_out == CALL_ABANDON || way_out == CALL_CUT);
+	call->limits.is_undecided = call->step == CALL_LIMIT_ADDRESS || call->step == CALL_LIMIT_KEY;
 	enter(call, way_out);
 	if (held)
 		request_release(request);

@@ -84,6 +84,7 @@ struct call_limits {
 	bool asked;                      /* the call has come as far as its limits */
 	bool only_counted;               /* the call is refused already, and passes its limits to count as a request */
 	bool overrun_expected;           /* a cost above the reservation is no reason for a warning */
+	bool is_undecided;               /* it was interrupted while an owner shard may be writing an answer */
 	const char *advice;              /* how a client gets past a budget; NULL: "Send less" */
 	call_step_function *after_trial; /* of call_try_admission() */
 	call_step_function *after_look;  /* of call_admit_unless_repeated() */
