@@ -154,6 +154,7 @@ export const ROUTES = {
   "POST /v1/messages/batches/{id}/cancel": messageBatch(false),
   "GET /v1/messages/batches/{id}/results": messageBatch(true),
 
+  "GET /v1/model/info": {},
   "GET /v1/models": {},
   "GET /v1/models/{id}": { request: "GET /v1/models/gpt" },
   "GET /v1beta/models": {},
