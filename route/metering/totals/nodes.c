@@ -166,7 +166,7 @@ bool totals_share(struct totals *totals, const struct totals_node *node, uint32_
 		heir->is.unsent_since_s / DAY_S <= day)
 		share->late_heir = heir->id;
 	share->changes.lacking |= share->counted_changes.lacking;
-	return share->changes.receipts > share->counted_changes.receipts;
+	return day_share_has_calls(share);
 }
 
 static void on_tick(void *totals)

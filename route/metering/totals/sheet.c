@@ -248,6 +248,17 @@ static struct counter latest(struct cursor *base, struct cursor *changes, struct
 	return read_figures(newer.size ? newer : older);
 }
 
+/* After a rollback, either side can have calls that the other lacks. So each figure is compared by itself. */
+static bool keep_excess(struct counter *counter, struct counter counted)
+{
+	counted.receipts = MIN(counted.receipts, counter->receipts);
+	counted.prompt_tokens = MIN(counted.prompt_tokens, counter->prompt_tokens);
+	counted.completion_tokens = MIN(counted.completion_tokens, counter->completion_tokens);
+	counted.spend_nusd = MIN(counted.spend_nusd, counter->spend_nusd);
+	counter_subtract(counter, &counted);
+	return counter->receipts || counter->spend_nusd;
+}
+
 int day_share_each(const struct day_share *share, enum counter_dimension dimension, share_visit *visit, void *context)
 {
 	struct cursor base = first_row(&share->base, dimension), changes = first_row(&share->changes, dimension);
@@ -259,16 +270,25 @@ int day_share_each(const struct day_share *share, enum counter_dimension dimensi
 		int order = base.ended ? 1 : changes.ended ? -1 : slice_compare(base.name, changes.name);
 		struct slice name = order < 0 ? base.name : changes.name;
 		struct counter counter = read_figures(order < 0 ? base.figures : changes.figures);
-		const struct counter counted = latest(&counted_base, &counted_changes, name);
 
-		if (counter.receipts > counted.receipts) {
-			counter_subtract(&counter, &counted);
+		if (keep_excess(&counter, latest(&counted_base, &counted_changes, name)))
 			rc = visit(context, name, &counter);
-		}
 		if (order <= 0)
 			advance(&base);
 		if (order >= 0)
 			advance(&changes);
 	}
 	return rc;
+}
+
+static int find_any(void *context, struct slice name, const struct counter *counter)
+{
+	(void)context, (void)name, (void)counter;
+	return 1;
+}
+
+bool day_share_has_calls(const struct day_share *share)
+{
+	return share->changes.receipts > share->counted_changes.receipts ||
+	       day_share_each(share, COUNTER_WORKSPACE, find_any, NULL);
 }

@@ -50,6 +50,7 @@ struct day_share {
 /* Visits the share's rows of a dimension that have calls, until `visit` returns another value than 0. Returns that. */
 typedef int share_visit(void *context, struct slice name, const struct counter *counter);
 int day_share_each(const struct day_share *share, enum counter_dimension dimension, share_visit *visit, void *context);
+bool day_share_has_calls(const struct day_share *share);
 
 void counter_subtract(struct counter *rest, const struct counter *part); /* counts may wrap */
 

@@ -132,6 +132,32 @@ static void a_base_and_its_changes_give_the_counters(void **state)
 	}
 }
 
+/* An heir that served before it knew of its rollback has calls that the old sheets lack, and lacks some of theirs. */
+static void the_calls_of_an_heir_hide_no_more_than_they_cost(void **state)
+{
+	struct world *world = *state;
+	struct day_share share = {.day = DAY};
+	int64_t found_nusd[KEYS] = {0};
+
+	call(world, "0", DAY, 90);
+	call(world, "1", DAY, 5);
+	call(world, "1", DAY, 5);
+	share.base = scan(world, SHEET_FULL, 0);
+	share.changes.receipts = share.base.receipts;
+	counters_close(world->counters);
+	assert_int_equal(counters_open(&world->counters), 0);
+	for (unsigned i = 0; i < 4; i++)
+		call(world, "0", DAY, 0);
+	call(world, "1", DAY, 70);
+	share.counted_changes = scan(world, SHEET_FULL, 1);
+	assert_true(day_share_has_calls(&share));
+	assert_int_equal(day_share_each(&share, COUNTER_KEY, note_key, found_nusd), 0);
+	assert_int_equal(found_nusd[0], 90);
+	assert_int_equal(found_nusd[1], 0);
+	share.counted_changes = share.base;
+	assert_false(day_share_has_calls(&share));
+}
+
 static void a_sheet_says_which_rows_it_lacks(void **state)
 {
 	enum { NAME_BYTES = 120, CALLS = SHEET_DIMENSION_BYTES_MAX / NAME_BYTES };
@@ -199,6 +225,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(a_base_and_its_changes_give_the_counters, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(the_calls_of_an_heir_hide_no_more_than_they_cost, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_sheet_says_which_rows_it_lacks, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(one_workspace_leaves_room_for_the_tags_of_others, set_up, tear_down),
 	};
