@@ -34,6 +34,7 @@ enum cluster_phase {
 struct cluster_life {
 	_Atomic(enum cluster_phase) phase;
 	atomic_bool speak, retire, drain, leave, notified, has_only_copy;
+	bool has_started; /* its thread has; only the thread that opened the cluster uses this */
 	struct letter message;
 	struct timer timer;
 	uint64_t since_ns;      /* when the phase began */

@@ -407,6 +407,7 @@ int cluster_start(struct cluster *cluster, struct resolver *resolver, char *why,
 	if (rc < 0)
 		return rc;
 	rc = shard_start(&cluster->shard);
+	cluster->life.has_started = rc == 0;
 	if (rc < 0)
 		snprintf(why, why_bytes, "cannot start the cluster's thread: %s", strerror(-rc));
 	return rc;
@@ -414,10 +415,9 @@ int cluster_start(struct cluster *cluster, struct resolver *resolver, char *why,
 
 void cluster_stop(struct cluster *cluster)
 {
-	if (!cluster->shard.running)
-		return;
-	shard_stop(&cluster->shard);
-	shard_join(&cluster->shard);
+	shard_end(&cluster->shard);
+	if (!cluster->life.has_started) /* what was posted before a start that failed frees itself when it is opened */
+		mailbox_open_all(&cluster->shard.mailbox);
 }
 
 void cluster_close(struct cluster *cluster)
