@@ -6,6 +6,7 @@
 
 #include "core/clock.h"
 #include "core/rand.h"
+#include "tls/hmac.h"
 #include "tls/secret.h"
 
 #include <string.h>
@@ -13,7 +14,6 @@
 #include <wolfssl/options.h>
 #include <wolfssl/ssl.h>
 #include <wolfssl/wolfcrypt/aes.h>
-#include <wolfssl/wolfcrypt/hmac.h>
 
 enum { SECRET_BYTES = 32, NONCE_BYTES = 12, TAG_BYTES = 16, NAME_TAG_BYTES = 8 };
 
@@ -38,18 +38,9 @@ void tls_tickets_free(struct tls_tickets *tickets)
 
 static int derive(const struct tls_tickets *tickets, uint64_t number, uint8_t key[SECRET_BYTES])
 {
-	Hmac hmac;
-	int rc = wc_HmacInit(&hmac, NULL, INVALID_DEVID);
+	const struct slice message = slice_of(&number, sizeof(number));
 
-	if (!rc)
-		rc = wc_HmacSetKey(&hmac, WC_SHA256, tickets->secret, SECRET_BYTES);
-	if (!rc)
-		rc = wc_HmacUpdate(&hmac, (const byte *)&number, sizeof(number));
-	if (!rc)
-		rc = wc_HmacFinal(&hmac, key);
-	wc_HmacFree(&hmac);
-	explicit_bzero(&hmac, sizeof(hmac));
-	return rc;
+	return hmac_sha256(slice_of(tickets->secret, SECRET_BYTES), &message, 1, key);
 }
 
 static int code(const uint8_t *key, int seal, const uint8_t *name, const uint8_t *nonce, uint8_t *tag, uint8_t *text,

@@ -2,10 +2,10 @@
  */
 #include "proto/llm/bedrock/sigv4.h"
 
+#include "tls/hmac.h"
+
 #include <assert.h>
 #include <errno.h>
-#include <wolfssl/options.h>
-#include <wolfssl/wolfcrypt/hmac.h>
 
 #define ALGORITHM "AWS4-HMAC-SHA256"
 #define SCOPE_END "aws4_request"
@@ -116,24 +116,6 @@ static int hash_request(const struct sigv4_request *request, char hex[static SIG
 
 /* ---- the signature ------------------------------------------------------------------------------------------- */
 
-/* Of the pieces; `digest` may be the key. */
-static int authenticate(
-	struct slice key, const struct slice *pieces, unsigned count, uint8_t digest[static WC_SHA256_DIGEST_SIZE])
-{
-	Hmac state;
-	int rc = wc_HmacInit(&state, NULL, INVALID_DEVID);
-
-	if (rc == 0)
-		rc = wc_HmacSetKey(&state, WC_SHA256, (const byte *)key.data, (word32)key.size);
-	for (unsigned i = 0; rc == 0 && i < count; i++)
-		if (pieces[i].size)
-			rc = wc_HmacUpdate(&state, (const byte *)pieces[i].data, (word32)pieces[i].size);
-	if (rc == 0)
-		rc = wc_HmacFinal(&state, digest);
-	wc_HmacFree(&state);
-	return rc ? -EIO : 0;
-}
-
 /* A day's key for a region and a service. */
 static int derive_key(
 	const struct sigv4_credentials *credentials, struct slice date, uint8_t key[static WC_SHA256_DIGEST_SIZE])
@@ -146,9 +128,9 @@ static int derive_key(
 
 	text_literal(&first, "AWS4");
 	text_add(&first, credentials->secret_access_key);
-	err = first.full ? -EIO : authenticate(text_slice(&first), &date, 1, key);
+	err = first.full ? -EIO : hmac_sha256(text_slice(&first), &date, 1, key);
 	for (size_t i = 0; !err && i < sizeof(steps) / sizeof(steps[0]); i++)
-		err = authenticate(slice_of(key, WC_SHA256_DIGEST_SIZE), &steps[i], 1, key);
+		err = hmac_sha256(slice_of(key, WC_SHA256_DIGEST_SIZE), &steps[i], 1, key);
 	explicit_bzero(memory, sizeof(memory));
 	return err;
 }
@@ -170,10 +152,10 @@ int sigv4_sign(const struct sigv4_request *request, const struct sigv4_credentia
 	if (!err)
 		err = derive_key(credentials, date, key);
 	if (!err)
-		err = authenticate(slice_of(key, sizeof(key)), pieces, sizeof(pieces) / sizeof(pieces[0]), digest);
+		err = hmac_sha256(slice_of(key, sizeof(key)), pieces, sizeof(pieces) / sizeof(pieces[0]), digest);
 	explicit_bzero(key, sizeof(key));
 	if (err)
-		return err;
+		return -EIO;
 	text_hex(&t, digest, sizeof(digest));
 	return 0;
 }

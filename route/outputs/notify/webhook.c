@@ -8,12 +8,11 @@
 #include "route/control/snapshot/tls.h"
 #include "route/settings/text.h"
 #include "tls/client.h"
+#include "tls/hmac.h"
 #include "route/control/tenancy/tenant_index.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <wolfssl/options.h>
-#include <wolfssl/wolfcrypt/hmac.h>
 
 enum {
 	PENDING_ALERTS_MAX = 1024, /* of a shard; a top-up needs no place, since a workspace has one at a time */
@@ -86,31 +85,14 @@ uint64_t webhook_pause_ns(unsigned failures)
 
 /* ---- the signature ---- */
 
-static bool hmac(const void *key, size_t key_bytes, const struct slice *parts, unsigned count,
-	uint8_t digest[static WC_SHA256_DIGEST_SIZE])
-{
-	Hmac state;
-	int rc = wc_HmacInit(&state, NULL, INVALID_DEVID);
-
-	if (rc == 0)
-		rc = wc_HmacSetKey(&state, WC_SHA256, key, (word32)key_bytes);
-	for (unsigned i = 0; rc == 0 && i < count; i++)
-		rc = wc_HmacUpdate(&state, (const byte *)parts[i].data, (word32)parts[i].size);
-	if (rc == 0)
-		rc = wc_HmacFinal(&state, digest);
-	wc_HmacFree(&state);
-	return rc == 0;
-}
-
 static bool sign(struct slice key, struct slice body, char signature[static WEBHOOK_SIGNATURE_BYTES])
 {
 	uint8_t digest[WC_SHA256_DIGEST_SIZE];
 	struct text hex = text_over(signature, WEBHOOK_SIGNATURE_BYTES);
 
-	if (!hmac(key.data, key.size, &body, 1, digest))
-		return false;
-	text_hex(&hex, digest, sizeof(digest));
-	return !hex.full;
+	if (hmac_sha256(key, &body, 1, digest) == 0)
+		text_hex(&hex, digest, sizeof(digest));
+	return hex.size == WEBHOOK_SIGNATURE_BYTES;
 }
 
 bool webhook_sign(struct slice master_key, struct slice workspace, struct slice body,
@@ -118,8 +100,7 @@ bool webhook_sign(struct slice master_key, struct slice workspace, struct slice 
 {
 	const struct slice name[] = {slice_of("webhook", sizeof("webhook")), workspace};
 	uint8_t key[WC_SHA256_DIGEST_SIZE];
-	bool good = hmac(master_key.data, master_key.size, name, 2, key) &&
-		    sign(slice_of(key, sizeof(key)), body, signature);
+	bool good = hmac_sha256(master_key, name, 2, key) == 0 && sign(slice_of(key, sizeof(key)), body, signature);
 
 	explicit_bzero(key, sizeof(key));
 	return good;
