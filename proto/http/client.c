@@ -44,8 +44,7 @@ void http_client_close(struct http_client *client)
 {
 	client->closing = true;
 	timer_disarm(&client->shard->timers, &client->idle_timer);
-	for (struct list *l = client->origins.next; l != &client->origins; l = l->next) {
-		struct http_origin *origin = container_of(l, struct http_origin, link);
+	list_for_each (origin, &client->origins, struct http_origin, link) {
 		struct http_connection *connection;
 
 		assert(list_empty(&origin->waiting));
@@ -69,6 +68,7 @@ static void free_connection(struct http_connection *connection)
 
 static void free_origin(struct http_origin *origin)
 {
+	list_remove(&origin->link);
 	if (CONFIG(TLS) && origin->tls.client)
 		tls_target_fini(&origin->tls);
 	if (origin->proxy)
@@ -84,8 +84,8 @@ void http_client_free(struct http_client *client)
 	assert(client->closing && http_client_idle(client));
 	while ((link = list_take_first(&client->spare)))
 		free_connection(container_of(link, struct http_connection, link));
-	while ((link = list_take_first(&client->origins)))
-		free_origin(container_of(link, struct http_origin, link));
+	list_for_each_safe (origin, &client->origins, struct http_origin, link)
+		free_origin(origin);
 	free(client);
 }
 
@@ -107,6 +107,7 @@ static struct http_origin *make_origin(struct http_client *client, struct slice 
 		memcpy(origin->host_bytes + host.size, trust.data, trust.size);
 	origin->trust = slice_of(origin->host_bytes + host.size, trust.size);
 	origin->port = port;
+	origin->holders = 1;
 	list_init(&origin->idle);
 	list_init(&origin->waiting);
 	list_append(&client->origins, &origin->link);
@@ -115,11 +116,13 @@ static struct http_origin *make_origin(struct http_client *client, struct slice 
 
 struct http_origin *http_client_origin_via(struct http_client *client, struct slice host, uint16_t port, struct slice trust, const struct http_proxy *proxy)
 {
-	for (struct list *l = client->origins.next; l != &client->origins; l = l->next) {
-		struct http_origin *origin = container_of(l, struct http_origin, link);
-
-		if (origin->port == port && slice_equal(origin->trust, trust) && slice_equal_nocase(origin->host, host) && http_proxy_equal(origin->proxy, proxy))
+	list_for_each_safe (origin, &client->origins, struct http_origin, link) {
+		if (origin->port == port && slice_equal(origin->trust, trust) && slice_equal_nocase(origin->host, host) && http_proxy_equal(origin->proxy, proxy)) {
+			origin->holders++;
 			return origin;
+		}
+		if (!origin->holders) /* only here, where no caller can be using it */
+			free_origin(origin);
 	}
 	return make_origin(client, host, port, trust, proxy);
 }
@@ -127,6 +130,12 @@ struct http_origin *http_client_origin_via(struct http_client *client, struct sl
 struct http_origin *http_client_origin(struct http_client *client, struct slice host, uint16_t port, struct slice trust)
 {
 	return http_client_origin_via(client, host, port, trust, NULL);
+}
+
+void http_origin_give(struct http_origin *origin)
+{
+	if (origin)
+		origin->holders--;
 }
 
 int http_origin_set_tls(
@@ -219,6 +228,7 @@ struct http_connection *http_client_connection(struct http_origin *origin)
 		connection->client = client;
 	}
 	connection->origin = origin;
+	origin->holders++;
 	client->counts.connections++;
 	return connection;
 }
@@ -257,8 +267,7 @@ static void on_idle_timer(struct timer *timer)
 	struct http_client *client = container_of(timer, struct http_client, idle_timer);
 	uint64_t now_ns = shard_now_ns(client->shard), oldest_ns = UINT64_MAX;
 
-	for (struct list *l = client->origins.next; l != &client->origins; l = l->next) {
-		struct http_origin *origin = container_of(l, struct http_origin, link);
+	list_for_each (origin, &client->origins, struct http_origin, link) {
 		struct http_connection *connection;
 
 		while ((connection = oldest_idle(origin)) &&
@@ -277,6 +286,7 @@ void http_client_release(struct http_connection *connection)
 
 	assert(connection->state == CONNECTION_CLOSING && !connection->call);
 	assert(!connection->head_buffer && !connection->held_buffer);
+	connection->origin->holders--;
 	client->counts.connections--;
 	if (!REUSE_MEMORY || client->closing || client->spare_count >= client->idle_connections_max) {
 		free_connection(connection);

@@ -111,7 +111,7 @@ bool http_client_idle(const struct http_client *client); /* no connection is lef
 void http_client_free(struct http_client *client);       /* closed and idle only: its memory and that of its origins */
 
 /*
- * The origin of that host and port; made when new; lives as long as the client; NULL when memory is out. `addresses`
+ * The origin of that host and port; made when new; lives until it is given back; NULL when memory is out. `addresses`
  * come from core/resolve.h through http_origin_set_addresses(): until they are set, calls wait (bounded by
  * connect_ns). A count of 0 says that the name could not be resolved: calls that wait fail, those that follow fail
  * without waiting until there is an address, and addresses that were known stay in use. They are tried in order,
@@ -129,6 +129,9 @@ struct http_origin *http_client_origin(
  */
 struct http_origin *http_client_origin_via(struct http_client *client, struct slice host, uint16_t port,
 	struct slice trust, const struct http_proxy *proxy);
+
+/* Once for each time it was asked for, with no call under way; accepts NULL. Else it lives as long as the client. */
+void http_origin_give(struct http_origin *origin);
 
 /* How new connections speak TLS: `client` is borrowed; `server_name` is whose certificate it has to be. -EINVAL: no
  * such name. */

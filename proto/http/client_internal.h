@@ -42,6 +42,7 @@ struct http_origin {
 	struct slice host;  /* behind the struct */
 	struct slice trust; /* behind the host; empty: plain */
 	uint16_t port;
+	uint64_t holders;         /* its connections, and those who have asked for it and not given it back */
 	struct http_proxy *proxy; /* owned; NULL: connections are direct */
 	struct tls_worker *tls_worker;
 	struct tls_target tls;
