@@ -45,6 +45,11 @@ struct http_origin *http_client_origin_via(struct http_client *client, struct sl
 	return (struct http_origin *)&run; /* any pointer */
 }
 
+void http_origin_give(struct http_origin *origin)
+{
+	(void)origin;
+}
+
 void http_origin_set_addresses(struct http_origin *origin, const struct sockaddr_storage *addresses, unsigned count)
 {
 	(void)origin, (void)addresses, (void)count;

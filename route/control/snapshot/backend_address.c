@@ -10,14 +10,17 @@
 #include "route/settings/webhook_rule.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #define STALE_USE_NS (60 * NS_PER_S) /* for so long after their time, addresses serve while new ones are asked for */
+enum { SPARE_HOSTS_MAX = 32 };       /* that no backend holds; they keep their addresses for the next one */
 
 struct backend_host {
-	struct backend_host *next;
+	struct backend_host *next;      /* an older one */
+	uint64_t holders;               /* the backends that have it in `hosts` */
 	struct http_origin *configured; /* through the proxy that the rules choose; it identifies the host */
 	struct http_origin *origin;     /* the one in use: a proxy is not asked for a loopback address */
 	enum upstream_problem problem;
@@ -73,6 +76,23 @@ static struct http_origin *find_origin(
 	return origin;
 }
 
+/* Tenants can name any number of addresses, one after the other. */
+static void forget_spare_hosts(struct shard_snapshots *owner)
+{
+	unsigned spare_count = 0;
+
+	for (struct backend_host **at = &owner->backend_hosts, *host; (host = *at);) {
+		if (host->holders || host->snapshot || ++spare_count <= SPARE_HOSTS_MAX) {
+			at = &host->next;
+			continue;
+		}
+		*at = host->next;
+		http_origin_give(host->configured);
+		http_origin_give(host->origin == host->configured ? NULL : host->origin);
+		free(host);
+	}
+}
+
 static struct backend_host *find_host(const struct shard_snapshot *snapshot, const struct backend *backend)
 {
 	struct http_origin *origin = find_origin(snapshot, backend, proxy_of(snapshot, backend));
@@ -80,11 +100,11 @@ static struct backend_host *find_host(const struct shard_snapshot *snapshot, con
 
 	while (host && host->configured != origin)
 		host = host->next;
-	if (host || !origin)
+	if (host || !origin || !(host = calloc(1, sizeof(*host)))) {
+		http_origin_give(origin);
 		return host;
-	host = calloc(1, sizeof(*host));
-	if (!host)
-		return NULL;
+	}
+	forget_spare_hosts(snapshot->owner);
 	host->configured = origin;
 	host->problem = UPSTREAM_UNRESOLVED;
 	host->next = snapshot->owner->backend_hosts;
@@ -127,9 +147,7 @@ static void end_resolving(struct backend_host *host, enum upstream_problem probl
 
 	if (problem != UPSTREAM_UNRESOLVED || host->problem != UPSTREAM_READY)
 		host->problem = problem;
-	host->expires_ns = answer_expires_ns(host);
-	if (host->expires_ns > host->name_expires_ns)
-		host->expires_ns = host->name_expires_ns;
+	host->expires_ns = MIN(answer_expires_ns(host), host->name_expires_ns);
 	host->snapshot = NULL;
 	snapshot->owner->backend_queries--;
 	shard_snapshot_give(snapshot);
@@ -143,6 +161,7 @@ static void use_addresses(struct backend_host *host, struct http_origin *origin)
 		end_resolving(host, origin ? UPSTREAM_UNRESOLVED : UPSTREAM_NO_MEMORY);
 		return;
 	}
+	http_origin_give(origin == host->origin && origin != host->configured ? origin : NULL); /* one hold will do */
 	host->origin = origin;
 	http_origin_set_addresses(origin, query->addresses, query->count);
 	end_resolving(host, UPSTREAM_READY);
@@ -196,17 +215,22 @@ static void begin_resolving(struct backend_host *host, struct shard_snapshot *sn
 enum upstream_problem backend_address_open(
 	struct backend_address *address, struct shard_snapshot *snapshot, const struct backend *backend)
 {
-	struct backend_host *unkept = NULL;
-	struct backend_host **host = backend->hosts ? &backend->hosts[snapshot->owner->shard->index] : &unkept;
+	struct backend_host **host = &backend->hosts[snapshot->owner->shard->index];
 
 	if (backend->settings->lacks_secrets)
 		return UPSTREAM_NO_SECRETS;
 	if (backend->url->tls && !backend->issuers)
 		return UPSTREAM_NO_TLS;
-	if (!*host)
-		*host = find_host(snapshot, backend);
+	if (!*host && (*host = find_host(snapshot, backend)))
+		(*host)->holders++;
 	*address = (struct backend_address){.snapshot = snapshot, .backend = backend, .host = *host};
 	return *host ? UPSTREAM_READY : UPSTREAM_NO_MEMORY;
+}
+
+void backend_give_host(const struct backend *backend, const struct shard *shard)
+{
+	if (backend->hosts[shard->index])
+		backend->hosts[shard->index]->holders--;
 }
 
 bool backend_address_is_coming(const struct backend_address *address, uint64_t now_ns)

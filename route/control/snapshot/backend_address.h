@@ -36,6 +36,9 @@ enum upstream_problem backend_address_open(
 bool backend_address_is_coming(const struct backend_address *address, uint64_t now_ns);
 enum upstream_problem backend_address_aim(struct backend_address *address, struct http_call *call);
 
+/* For a backend that ends with its calls, once they are idle: the shard may then forget its host. */
+void backend_give_host(const struct backend *backend, const struct shard *shard);
+
 /* At the shard's end, when no name is being resolved. */
 void backend_hosts_free(struct shard_snapshots *owner);
 

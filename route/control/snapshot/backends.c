@@ -15,9 +15,8 @@ enum { AUTHORITY_BYTES = 272, HEALTH_NAME_BYTES = AUTHORITY_BYTES + 160 };
 struct backend_table {
 	struct config_memory memory;
 	const struct project_settings *projects;
-	struct backend_group **groups; /* by the project's index */
-	struct tls_client
-		*_Atomic system_issuers; /* NULL until an https URL needs them; for a hook, at its first call */
+	struct backend_group **groups;             /* by the project's index */
+	struct tls_client *_Atomic system_issuers; /* NULL until an https URL or a hook's call needs them */
 };
 
 struct maker {

@@ -22,7 +22,7 @@ struct backend {
 	struct tls_client *issuers;  /* NULL: plain HTTP, or no CA could be loaded */
 	struct slice trust;          /* names the issuers */
 	struct named_health *health; /* outlives the snapshot; its name is PROJECT/NAME/HOST:PORT */
-	struct backend_host **hosts; /* by the shard's index; NULL until its first call. A hook has none. */
+	struct backend_host **hosts; /* by the shard's index; NULL until its first call */
 };
 
 /* The one backend of a server, or those of a route in their configured order. */
@@ -42,8 +42,8 @@ void backend_table_free(struct backend_table *table); /* accepts NULL */
 const struct backend_group *backend_groups(const struct backend_table *table, const struct project_settings *project);
 
 /*
- * Any tenant may have hooks, so theirs are made for each call. The caller adds `header_lines`. Any thread may make one,
- * but no shard if that would read the system's CAs.
+ * Any tenant may have hooks, so theirs are made for each call. The caller adds `header_lines` and `hosts`. Any thread
+ * may make one, but no shard if that would read the system's CAs.
  */
 struct backend backend_of_hook(const struct snapshot *snapshot, const struct hook_settings *hook);
 bool backend_of_hook_reads_files(const struct snapshot *snapshot, const struct hook_settings *hook);

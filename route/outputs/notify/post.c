@@ -35,11 +35,17 @@ bool post_end_head(struct post *post, struct text *head)
 	return !head->full;
 }
 
+static void end(struct post *post)
+{
+	http_origin_give(post->allow ? post->call.origin : NULL); /* tenants can name any number of addresses */
+	post->done(post);
+}
+
 static void fail(struct post *post, const char *failure)
 {
 	post->status = 0;
 	post->failure = failure;
-	post->done(post);
+	end(post);
 }
 
 static void on_head(struct http_call *call)
@@ -69,7 +75,7 @@ static void on_end(struct http_call *call)
 	if (post->answer.full)
 		fail(post, "out of memory");
 	else
-		post->done(post);
+		end(post);
 }
 
 static void on_failed(struct http_call *call, enum http_failure failure, int error, struct slice detail)
@@ -146,6 +152,7 @@ static void call_allowed_addresses(struct post *post)
 		post->call.tunnel_to = slice_of_string(post->tunnel_to);
 	else
 		proxy = NULL;
+	http_origin_give(post->call.origin);
 	post->call.origin = find_origin(post, proxy);
 	if (!post->call.origin)
 		fail(post, "no connection can be made");

@@ -148,7 +148,7 @@ void call_shard_init(struct call_shard *shard)
 	revocation_init(&shard->revocation);
 	rand_system(&shard->bodies.by_workspace.seed, sizeof(shard->bodies.by_workspace.seed));
 	shard->bodies.by_address.seed = shard->histories.by_workspace.seed = shard->bodies.by_workspace.seed;
-	shard->sockets.seed = shard->bodies.by_workspace.seed;
+	shard->sockets.seed = shard->questions.seed = shard->bodies.by_workspace.seed;
 }
 
 void call_shard_fini(struct call_shard *shard)

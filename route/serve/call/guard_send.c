@@ -7,8 +7,11 @@
 #include "route/settings/text.h"
 
 #include <sys/param.h>
+#include <sys/resource.h>
 
 #define FIRST_PAUSE_NS (200 * NS_PER_MS)
+#define ROOM_PAUSE_NS (10 * NS_PER_MS) /* for each lane of the turn, so that all waiting calls cost the same */
+enum { NODE_LANES_MAX = 32768 };       /* that send; one service's share is below the 28,000 ports for its address */
 enum { LANES_MAX = 8, OWN_LINES_BYTES = 512, REPLY_BYTES_MAX = 1 << 20 /* beyond an edited copy of the body */ };
 
 /* Sends one question after the other, until none is left or one fails. */
@@ -16,7 +19,7 @@ struct hook_lane {
 	struct hook_turn *turn;
 	struct hook_question *question;
 	struct upstream_call upstream;
-	struct timer pause; /* after a 429 */
+	struct timer pause; /* after a 429, or until its share has room */
 	uint64_t pause_ns;
 };
 
@@ -70,8 +73,10 @@ void hook_turn_cancel(struct hook_turn *turn)
 	for (struct hook_lane *lane = turn->lanes; lane < turn->lanes + turn->lane_count; lane++) {
 		timer_disarm(request_timers(request), &lane->pause);
 		if (upstream_is_running(&lane->upstream))
-			upstream_cancel(&lane->upstream);
+			share_tally_give(&turn->call->shard->questions, &turn->owner);
+		upstream_cancel(&lane->upstream);
 	}
+	backend_give_host(&turn->backend, request->worker->shard);
 	timer_disarm(request_timers(request), &turn->deadline);
 	turn->report.latency_ns = request_now_ns(request) - turn->began_ns;
 }
@@ -139,6 +144,7 @@ static void on_end(struct upstream_call *upstream)
 	char memory[32] = "";
 	struct text why = text_over(memory, sizeof(memory) - 1);
 
+	share_tally_give(&turn->call->shard->questions, &turn->owner);
 	lane->question->is_answered = upstream->head.status / 100 == 2;
 	if (lane->question->is_answered && turn->unsent) {
 		take_question(lane);
@@ -154,8 +160,11 @@ static void on_end(struct upstream_call *upstream)
 
 static void on_failed(struct upstream_call *upstream, const struct upstream_failure *failure)
 {
+	const struct hook_turn *turn = lane_of(upstream)->turn;
+
+	share_tally_give(&turn->call->shard->questions, &turn->owner);
 	if (failure->problem == UPSTREAM_NO_MEMORY) /* a caller can bring that about, so it must not fail open */
-		guard_refuse(&lane_of(upstream)->turn->call->guard->guard, api_error_no_memory());
+		guard_refuse(&turn->call->guard->guard, api_error_no_memory());
 	end_lane(lane_of(upstream), failure->cause);
 }
 
@@ -183,22 +192,41 @@ static struct slice whole_path(const struct hook_lane *lane, const char *prefix)
 	return text_or(&whole, SLICE_NONE);
 }
 
+/* Questions may have half of the descriptors. An owner with none at its second level gets one, however full it is. */
+static bool take_place(struct call_shard *shard, const struct share_owner *owner)
+{
+	uint64_t counts[SHARE_LEVELS], share;
+	struct rlimit files;
+
+	if (!shard->question_room && getrlimit(RLIMIT_NOFILE, &files) == 0)
+		shard->question_room = MIN(files.rlim_cur / 2, NODE_LANES_MAX) / shard->worker.services->shard_count;
+	share_tally_read(&shard->questions, owner, counts);
+	share = share_of(team_share_of(shard->question_room, counts), counts[SHARE_TEAM], counts[SHARE_KEY]);
+	return (!counts[SHARE_TEAM] || counts[SHARE_KEY] < share) && share_tally_take(&shard->questions, owner);
+}
+
 static void send_question(struct timer *pause)
 {
 	static const struct upstream_handler handler = {
 		.on_head = on_head, .on_data = on_data, .on_end = on_end, .on_failed = on_failed};
 	struct hook_lane *lane = container_of(pause, struct hook_lane, pause);
-	const struct hook_settings *hook = lane->turn->settings;
+	struct hook_turn *turn = lane->turn;
+	const struct hook_settings *hook = turn->settings;
 	const struct slice body = text_slice(&lane->question->body);
-	struct request *request = lane->turn->call->request;
+	struct request *request = turn->call->request;
 	const struct upstream_request provider =
-		hook->service.provider ? provider_request(lane->turn, body.size) : (struct upstream_request){0};
+		hook->service.provider ? provider_request(turn, body.size) : (struct upstream_request){0};
 
+	if (!take_place(turn->call->shard, &turn->owner)) {
+		timer_arm(request_timers(request), pause, request_now_ns(request) + ROOM_PAUSE_NS * turn->lane_count);
+		return;
+	}
+	turn->report.characters += lane->pause_ns ? 0 : lane->question->characters;
 	upstream_start(&lane->upstream,
 		&(struct upstream_options){.handler = &handler,
 			.snapshot = request->shard_snapshot,
 			.arena = &request->arena,
-			.backend = hook->url ? &lane->turn->backend : NULL,
+			.backend = hook->url ? &turn->backend : NULL,
 			.provider = provider,
 			.provider_index = hook->service.provider_index,
 			.key_header = hook_kinds[hook->kind].key_header,
@@ -220,21 +248,26 @@ static void take_question(struct hook_lane *lane)
 	lane->question = turn->unsent;
 	lane->pause_ns = 0;
 	turn->unsent = turn->unsent->next;
-	turn->report.characters += lane->question->characters;
 	send_question(&lane->pause);
 }
 
 bool hook_turn_send(struct hook_turn *turn)
 {
 	struct request *request = turn->call->request;
+	const char *service = turn->settings->url ? turn->settings->url : turn->settings->service.identity;
 	unsigned count = 0;
 
 	turn->unsent = turn->check.questions;
 	for (const struct hook_question *each = turn->unsent; each && count < LANES_MAX; each = each->next)
 		count++;
 	turn->lanes = guard_alloc(&turn->call->guard->guard, count * sizeof(*turn->lanes));
-	if (!turn->lanes)
+	turn->backend.hosts =
+		guard_alloc(&turn->call->guard->guard, request->worker->services->shard_count * sizeof(void *));
+	if (!turn->lanes || !turn->backend.hosts)
 		return false;
+	/* More hooks give a tenant no more room, and more callers give a service of the file none. */
+	turn->owner = turn->settings->guarded ? share_owner_of(request->key->workspace, request->key->team, service)
+					      : share_owner_of(service, request->key->workspace, request->key->team);
 	turn->lane_count = turn->busy_count = count;
 	turn->began_ns = turn->began_ns ? turn->began_ns : request_now_ns(request);
 	request_hold(request);

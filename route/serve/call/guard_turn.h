@@ -2,6 +2,7 @@
 #ifndef ROUTE_SERVE_CALL_GUARD_TURN_H
 #define ROUTE_SERVE_CALL_GUARD_TURN_H
 
+#include "core/share_tally.h"
 #include "route/content/guardrails/hook_check.h"
 #include "route/serve/call/guard.h"
 #include "route/serve/upstream/upstream.h"
@@ -21,6 +22,7 @@ struct hook_turn {
 	struct timer deadline;
 	struct hook_question *unsent;
 	struct hook_lane *lanes;
+	struct share_owner owner; /* of a place in the shard's `questions` for each lane whose upstream call runs */
 	unsigned lane_count, busy_count;
 };
 

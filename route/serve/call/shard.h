@@ -63,6 +63,8 @@ struct call_shard {
 	struct mcp_servers *mcp_servers;
 	struct mcp_shard *mcp;
 	struct job_shard *jobs; /* of batches */
+	struct tally questions; /* those that wait for a hook's reply: guard_send.c */
+	uint64_t question_room; /* 0: not known yet */
 };
 
 static inline struct call_shard *call_shard_of(struct worker *worker)

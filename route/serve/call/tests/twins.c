@@ -208,8 +208,13 @@ enum upstream_problem backend_address_open(
 	struct backend_address *address, struct shard_snapshot *snapshot, const struct backend *backend)
 {
 	(void)address, (void)snapshot;
-	assert_null(backend->hosts);
+	assert_null(backend->health);
 	return UPSTREAM_READY;
+}
+
+void backend_give_host(const struct backend *backend, const struct shard *shard)
+{
+	(void)backend, (void)shard;
 }
 
 bool backend_address_is_coming(const struct backend_address *address, uint64_t now_ns)
