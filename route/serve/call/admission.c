@@ -7,7 +7,7 @@
 
 #include "core/kconfig.h"
 #include "route/metering/cluster_limits/quota.h"
-#include "route/serve/call/shared.h"
+#include "route/serve/call/guard.h"
 #include "route/serve/request/max_wait.h"
 
 #include <assert.h>
@@ -175,10 +175,11 @@ enum call_step call_admit(struct call *call, call_step_function *then)
 
 /* ---- costly work ---- */
 
-/* What the gateway asks by itself, such as a line of a batch, belongs to a call that has been admitted. */
+/* A hook's check of an event belongs to a call that has been admitted. So does what the gateway asks by itself. */
 bool call_is_admitted_early(const struct call *call)
 {
-	return call->step < CALL_PRICE && call->kind->steps[call->step].jumps & TO(REFUSE) && !call->request->internal;
+	return call->step < CALL_PRICE && call->kind->steps[call->step].jumps & TO(REFUSE) &&
+	       !call->request->internal && !(call->guard && call->guard->hook && call->guard->is_event);
 }
 
 /* A repeated request gets its stored response whatever the limits say. */

@@ -21,6 +21,7 @@ struct call_guard {
 	struct slice endpoint;     /* for hooks; NULL data: none */
 	const struct slice *model; /* likewise; NULL: none */
 	bool request_passed;
+	bool is_event;               /* of a session: unless it is refused, it counts as no request */
 	struct text reports;         /* the receipt's `checks` */
 	size_t category_bytes;       /* in those */
 	struct answer_guard *answer; /* of a model call; NULL: the response passes unchanged */

@@ -171,6 +171,7 @@ static enum call_step take_content(struct call *base)
 
 static enum call_step ask_hooks(struct call *call)
 {
+	call->guard->is_event = part_call_of(call)->part->kind == PART_EVENT;
 	return guard_ask_hooks(call, take_content);
 }
 
