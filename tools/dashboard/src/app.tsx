@@ -58,8 +58,8 @@ function Bounds({ teams, workspaces = [] }: { teams?: string[]; workspaces?: str
   return (
     <small class="bounds" aria-busy={loading}>
       {names.length
-        ? `Bound to the ${kind}${names.length > 1 ? "s" : ""} `
-        : `Bound to a ${kind} that no longer exists`}
+        ? `Limited to the ${kind}${names.length > 1 ? "s" : ""} `
+        : `Limited to a ${kind} that no longer exists`}
       <b>{names.join(", ")}</b>
     </small>
   );
@@ -148,7 +148,7 @@ function Content({ name }: { name: string }) {
   if (isHolderPage()) return <HolderPage />;
   if (route && allowed(route)) return <route.view />;
   if (!me.value) return <SignIn />;
-  const who = `The role ${me.value.role}${boundTo() ? `, bound to a ${boundTo()},` : ""}`;
+  const who = `The role ${me.value.role}${boundTo() ? `, limited to a ${boundTo()},` : ""}`;
   if (route) return <Page title="Not allowed" about={`${who} may not call ${route.needs}.`} />;
   return name ? <Page title="No such page" about="Choose one from the menu." /> : null;
 }

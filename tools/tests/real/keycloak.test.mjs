@@ -123,7 +123,7 @@ const tests = {
     await raise("50");
     assert.equal((await call(world, secret, { max_tokens: 20000 })).status, 402);
     await tab.press("r");
-    assert.match(await banner(), /Its team's monthly budget .* An admin with wider bounds can raise it\./);
+    assert.match(await banner(), /Its team's monthly budget .* An admin with more rights can raise it\./);
     assert.equal(await tab.top.locator(".banner, tr:has-text('team in')").getByRole("button").count(), 0);
     const key = await tab.page.evaluate(() => sessionStorage.getItem("tollgate.secret"));
     const lifted = await send(world, "PATCH", "/admin/teams/search", { key, body: JSON.stringify({ budget: { monthly_usd: 50 } }), headers: { "content-type": "application/json" } });

@@ -83,7 +83,7 @@ const tests = {
     assert.match((await platform.table("People"))[0].Person, /^mia@/);
     await platform.inspect("people-2-platform-list");
     await signIn(lead, "lena", "");
-    assert.match(await lead.card("Budgets at risk").textContent(), /mia@example.com's monthly budget has no room/);
+    assert.match(await lead.card("Budgets at risk").textContent(), /mia@example.com's monthly budget has too little left/);
     await lead.inspect("people-3-lead-overview");
     await lead.go("People");
     assert.deepEqual((await lead.table("People")).map((row) => [row.Person.split("@")[0], row.Status.split(" ")[0]]), [["mia", "Refused"], ["noah", "–"]]);

@@ -56,7 +56,7 @@ export function cannotRaise(scope: string, owner?: Stored) {
   const kind = OWNER_KINDS[scope];
   if (!kind || !owner)
     return scope === "balance" ? "A deposit ends this." : "Its endpoint's settings have this budget.";
-  if (!mayChange(kind)) return governs(kind) ? "An admin can raise it." : "An admin with wider bounds can raise it.";
+  if (!mayChange(kind)) return governs(kind) ? "An admin can raise it." : "An admin with more rights can raise it.";
   return isDeclared(owner) ? "The configuration file sets it, so raise it there." : null;
 }
 

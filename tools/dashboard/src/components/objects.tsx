@@ -121,7 +121,7 @@ export const boundsColumn: Column<Bounded> = {
             <Money of={amount} /> {words(name.replace("_usd", ""))}
           </Badge>
         ))}
-        {models.length > 0 && <Badge>{counted(models.length, "bound")} by model</Badge>}
+        {models.length > 0 && <Badge>{counted(models.length, "model budget")}</Badge>}
         {rates.map(([name, limit]) => (
           <Badge>
             {compact(limit)} {name}

@@ -66,7 +66,7 @@ export function OwnBudgets({ budgets, per_request_usd, refused }: Allowance & { 
   function used(row: Row) {
     const refuses = row === refused?.row;
     if (!isCounted(row))
-      return refuses ? <Badge tone="bad">No room</Badge> : <span class="muted">Shared with others</span>;
+      return refuses ? <Badge tone="bad">Too little left</Badge> : <span class="muted">Shared with others</span>;
     // Room in one budget is of no use while another refuses.
     const tone = refused ? (refuses ? "bad" : "plain") : toneOfShare(share(row));
     return (

@@ -24,7 +24,7 @@ export function OwnKeys({ max }: { max: number }) {
   return (
     <Card
       title="Your keys"
-      about={`A key acts as you, under your budgets, and outlasts your token. You may hold ${counted(max, "key")}.`}
+      about={`A key acts as you, under your budgets, and outlasts your token. You may have ${counted(max, "key")}.`}
       actions={
         <FormOpener
           label="New key"

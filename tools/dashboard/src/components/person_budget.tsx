@@ -37,7 +37,7 @@ export function cannotRaisePerson(person: Person, match: string | null) {
   if (match) return "The workspace's settings have this budget, for all of its people.";
   if (!mayChangePerson(person)) return "An admin can raise it.";
   return boundTo() === "team" && person.source === "own"
-    ? "It holds in all their teams, so an admin with wider bounds can raise it."
+    ? "It applies in all their teams, so an admin with more rights can raise it."
     : null;
 }
 
@@ -103,7 +103,7 @@ function RaiseForm({ person, window, needed, tenants, onDone }: FormProps) {
           )}
         </p>
         {person.windows.some(({ match }) => match) && (
-          <p class="muted">The default's bounds by model will no longer apply to them.</p>
+          <p class="muted">The default's model budgets will no longer apply to them.</p>
         )}
         <WiderBudgets of={person} />
       </div>

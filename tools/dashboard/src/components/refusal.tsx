@@ -42,7 +42,7 @@ export function Reason({ of }: { of: Refusal }) {
           , but the last request
         </>
       ) : (
-        `${window === "per_request" ? "is too low" : "had no room"} for the last request, which`
+        `${window === "per_request" ? "is too low" : "had too little left"} for the last request, which`
       )}{" "}
       could have cost up to {amount(needed)}.
     </>

@@ -13,7 +13,7 @@ export function Release({ of, amount, row }: { of: string; amount: Nusd; row: ob
       danger
       onSubmit={() => change("Released", "POST", "/admin/budgets/release", row)}
     >
-      <Money of={amount} /> is held for calls that were cut off, and can then be spent again. The provider may have
+      <Money of={amount} /> is blocked for calls that were cut off, and can then be spent again. The provider may have
       billed a part of it.
     </FormOpener>
   );

@@ -186,12 +186,7 @@ export const BUDGET_FIELDS: Field[] = [
   { path: "budget.weekly_usd", label: "USD a week", kind: "usd", placeholder: "No budget" },
   { path: "budget.monthly_usd", label: "USD a month", kind: "usd", placeholder: "No budget" },
   { path: "budget.per_request_usd", label: "USD a request", kind: "usd", placeholder: "No budget" },
-  {
-    path: "budget.unbounded_reserve_usd",
-    label: "USD reserved for a hosted tool",
-    kind: "usd",
-    placeholder: "Refuse it",
-  },
+  { path: "budget.unbounded_reserve_usd", label: "USD reserved for web search", kind: "usd", placeholder: "Refuse it" },
 ];
 
 export const REQUEST_LIMIT_FIELDS: Field[] = [

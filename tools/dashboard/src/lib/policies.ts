@@ -40,7 +40,7 @@ export function useRoutingFields() {
     { path: "default_priority", label: "auto ranks by", kind: "select", choices: PRIORITIES },
     { path: "quality_threshold", label: "Quality threshold (0 to 1)", kind: "number" },
     { path: "max_latency_ms", label: "Max latency (ms)", kind: "number" },
-    { path: "max_wait_ms", label: "Max wait for room (ms)", kind: "number" },
+    { path: "max_wait_ms", label: "Max time in the queue (ms)", kind: "number" },
     { path: "allowed_providers", label: "Allowed providers", kind: "list", choices: providers, placeholder: "All" },
     { path: "blocked_providers", label: "Blocked providers", kind: "list", choices: providers, placeholder: "None" },
     { path: "allowed_models", label: "Allowed models", kind: "list", choices: models, placeholder: "All" },
@@ -126,9 +126,9 @@ export const BUDGET_DETAIL_FIELDS = grouped("Budget: time zone and models", [
   { path: "budget.time_zone", label: "Time zone", choices: Intl.supportedValuesOf("timeZone"), placeholder: "UTC" },
   {
     path: "budget.models",
-    label: "Bounds by model",
+    label: "Model budgets",
     kind: "rows",
-    item: "bound",
+    item: "model budget",
     fields: [
       { path: "match", label: "Models that match", required: true, placeholder: "*opus*" },
       { path: "daily_usd", label: "Their USD a day", kind: "usd" },

@@ -77,7 +77,10 @@ function Workspaces({ tenants }: { tenants: Tenants }) {
     </>
   );
   return (
-    <Card title="Workspaces" about="The webhook hears of budgets at the threshold, expiring keys and unusual spend.">
+    <Card
+      title="Workspaces"
+      about="The webhook gets alerts about budgets at the threshold, expiring keys and unusual spend."
+    >
       <ListTable<Settings>
         label="Workspaces' alerts"
         list={useList("/admin/alerts")}
@@ -166,7 +169,7 @@ export function Alerts() {
       {!boundTo() && (
         <Card
           title="The gateway"
-          about="The webhook alerts.webhook_url of the configuration file hears of the gateway itself, such as of outages."
+          about="The webhook alerts.webhook_url of the configuration file gets alerts about the gateway, such as outages."
           actions={<Test of={{}} />}
         />
       )}

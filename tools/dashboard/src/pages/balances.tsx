@@ -112,7 +112,7 @@ export function Balances() {
   return (
     <Page
       title="Balances"
-      about="Prepaid credit, from which a workspace pays for hosted models."
+      about="Prepaid credit, from which a workspace pays for the models that you resell."
       actions={[release, credit("Refund", "refunds"), credit("Deposit", "deposits")]}
     >
       <Filters fields={[useWorkspaceField()]} defaults={me.value?.bounds ? { workspace } : {}} />

@@ -93,7 +93,7 @@ function ReleaseAll({ tenants }: { tenants: Tenants }) {
         change("Released", "POST", "/admin/budgets/release", { scope: "workspace", id: workspace, all: true })
       }
     >
-      Calls that were cut off, as by a crash, still hold money. This frees it in all budgets of the workspace, also
+      Calls that were cut off, as by a crash, still block money. This frees it in all budgets of the workspace, also
       people's, and in its balance. The provider may have billed a part of it.
     </FormOpener>
   );

@@ -92,8 +92,8 @@ const RIGHTS_COLUMNS: Column<Rights>[] = [
   { title: "State", cell: ({ state }) => <State of={state} /> },
   textColumn("Owner node", (rights) => rights.home),
   textColumn("Standby", (rights) => rights.deputy),
-  moneyColumn("Held here", (rights) => rights.held_usd),
-  moneyColumn("Held elsewhere", (rights) => rights.held_elsewhere_usd),
+  moneyColumn("Leased here", (rights) => rights.held_usd),
+  moneyColumn("Leased elsewhere", (rights) => rights.held_elsewhere_usd),
   moneyColumn("Unaccounted", (rights) => rights.unaccounted_usd),
 ];
 

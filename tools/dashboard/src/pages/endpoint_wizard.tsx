@@ -104,7 +104,7 @@ const steps = (models: string[], credentials: string[], isNew: boolean): Step[] 
   },
   {
     title: "Rules",
-    about: "The first rule whose conditions all hold chooses the model.",
+    about: "The first rule whose conditions are all met chooses the model.",
     fields: [rulesField(models)],
   },
 ];

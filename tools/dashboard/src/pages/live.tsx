@@ -173,9 +173,9 @@ function WaitingKeys({ calls, keys }: Queue) {
   return (
     <div class="short">
       <Table<WaitingKey>
-        label="Keys that wait for room"
+        label="Keys in the queue"
         rows={keys}
-        empty="No call waits for room."
+        empty="No call is in the queue."
         columns={[
           textColumn("Key", (key) => key.key_name ?? key.key_id),
           textColumn("Workspace", (key) => key.workspace),
@@ -203,7 +203,7 @@ function CallsInFlight() {
         </button>
       }
     >
-      {!watching && <p class="empty">Watch them to find a call that hangs, or to see who waits for room.</p>}
+      {!watching && <p class="empty">Watch them to find a call that hangs, or to see who is in the queue.</p>}
       <Loaded from={calls}>
         {({ data, queue }) => (
           <div class="stack">

@@ -23,7 +23,7 @@ function Refused({ of }: { of: Refusal }) {
   const name = of.person ? <PersonLink of={of.person} /> : <a href={keyUrl(of.key.id)}>{of.key.name}</a>;
   return (
     <li>
-      <Named name={name} detail={`${refuserOf(of)} has no room.`} />
+      <Named name={name} detail={`${refuserOf(of)} has too little left.`} />
       <Badge tone="bad">{refusedSince(of)}</Badge>
     </li>
   );

@@ -34,7 +34,7 @@ function Offboard({ person, tenants }: { person: Profile; tenants: Tenants }) {
     >
       {boundTo() === "team"
         ? `This disables them in the team ${tenants.teamName(person.team ?? "")}, and revokes their own keys of that team. ` +
-          "If they leave the company, an admin with wider bounds has to offboard them too."
+          "If they leave the company, an admin of the workspace has to offboard them too."
         : "This disables them, revokes their own keys, and forgets their accounts at MCP servers. " +
           "An admin role stays until the issuer takes it away."}{" "}
       Their calls in flight end, and their receipts stay.
@@ -75,7 +75,7 @@ function Own({ person, of, team, tenants }: { person: Profile; of: OwnSettings; 
   return (
     <SettingsCard
       title={`Settings${where}`}
-      about={team ? "These hold for that team's keys." : "These hold for all keys, and come before those in a team."}
+      about={team ? "These apply to that team's keys." : "These apply to all keys, and come before those in a team."}
       first={isSet ? {} : { "Budget and limits": "None of their own" }}
       fields={PERSON_FIELDS}
       object={of}

@@ -46,7 +46,7 @@ function Headline({ receipt }: { receipt: Receipt }) {
           Latency: duration(execution.latency_ms),
           "First token": callsModel(receipt) && duration(execution.ttft_ms),
           "In the gateway": duration(execution.routing_overhead_ms),
-          "Waited for room": execution.queued_ms > 0 && duration(execution.queued_ms),
+          "Time in the queue": execution.queued_ms > 0 && duration(execution.queued_ms),
         }}
       />
       {error && <Notice tone="bad">{error.message}</Notice>}

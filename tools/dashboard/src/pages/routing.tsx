@@ -58,7 +58,7 @@ function RulesAndBreaker({ current, models }: { current: object; models: Model[]
       <Locked config={config} what="They" />
       <Form
         key={config.file.data?.version}
-        fields={[...BREAKER_FIELDS, { ...rules, hint: "The first rule whose conditions all hold applies." }]}
+        fields={[...BREAKER_FIELDS, { ...rules, hint: "The first rule whose conditions are all met applies." }]}
         object={config.editable ? (config.file.data?.document?.routing ?? {}) : current}
         submit="Save"
         readOnly={!config.editable}

@@ -27,14 +27,14 @@ const FIELDS: Field[] = [
 
 const REACH: Field = {
   path: "reach",
-  label: "Bound to",
+  label: "Limited to",
   kind: "select",
   choices: [
     ["teams", "Some teams"],
     ["workspaces", "Some workspaces"],
   ],
   placeholder: "Nothing",
-  hint: "A bound token sees and changes only what belongs to those.",
+  hint: "The token then sees and changes only what belongs to those.",
 };
 
 function boundsFields({ role, reach }: Edits, tenants: Tenants): Field[] {

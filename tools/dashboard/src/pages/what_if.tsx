@@ -130,7 +130,7 @@ function Result({ coverage, replayed, repriced, assumed, without_history, models
       <div class="columns">
         <Comparison title="Replayed" about="calls were routed, reserved and priced again." group={replayed} />
         {repriced.receipts > 0 && (
-          <Comparison title="Priced anew" about="older, tool and HTTP calls keep their decision." group={repriced} />
+          <Comparison title="Only repriced" about="older, tool and HTTP calls keep their decision." group={repriced} />
         )}
       </div>
       <Card title="By model">

@@ -174,7 +174,7 @@ const tests = {
     const sent = [];
     tab.page.on("request", (request) => sent.push(`${request.url()} ${request.postData()}`));
     assert.deepEqual(await top(tab), []);
-    assert.match(await tab.card("Budgets at risk").locator("li").textContent(), /^coding-agentIts own monthly budget has no room\.Refusing since/);
+    assert.match(await tab.card("Budgets at risk").locator("li").textContent(), /^coding-agentIts own monthly budget has too little left\.Refusing since/);
     await tab.go("Keys");
     await tab.fill({ Search: secret });
     await tab.sees("This is the secret of the key coding-agent");

@@ -9,7 +9,7 @@ export const budgets = {
     await tab.open("teams");
     await tab.click("Edit", tab.row("finance"));
     await tab.fill({ "Time zone": "Asia/Tokyo" });
-    await tab.click("Add a bound");
+    await tab.click("Add a model budget");
     await tab.submit({ "Models that match": "north/*", "Their USD a month": "3" }, "Save");
     const { secret } = await admin(world, "POST", "keys", { name: "ledger", team: "finance" });
     const answer = await post(world, "/v1/chat/completions", chat("north/large"), { key: secret });

@@ -130,7 +130,7 @@ const month = {
     assert.ok(Math.abs(parseFloat(shown) - (100 * lastDay.filter(({ status }) => status >= 400).length) / lastDay.length) <= 0.051, shown);
     await tab.inspect("overview-troubles");
     const risks = tab.card("Budgets at risk");
-    assert.match((await tab.texts(risks.locator("li"))).join("\n"), /^nightly-importIts own daily budget has no room\.Refusing since [\d :-]+\nData science\$[\d.]+ of the team's monthly [^\n]*$/);
+    assert.match((await tab.texts(risks.locator("li"))).join("\n"), /^nightly-importIts own daily budget has too little left\.Refusing since [\d :-]+\nData science\$[\d.]+ of the team's monthly [^\n]*$/);
     assert.equal(nusd(await risks.locator(".money").first().getAttribute("title")), spent);
     await follow(tab, "nightly-import", risks);
     assert.deepEqual([await tab.title(), address(tab).searchParams.get("id")], ["nightly-import", refused.id]);
@@ -210,8 +210,8 @@ const month = {
     await tab.sees(`${Requests} in all`);
   },
 
-  "a team's admin is offered only pages that work, with nothing of another team": walk({ teams: ["search"] }, "web", `Bound to the team ${TITLES.search}`, /helpdesk|Customer care|Research lab|notebooks|Data science/),
-  "so is a workspace's admin": walk({ workspaces: ["research"] }, "lab", `Bound to the workspace ${TITLES.research}`, /helpdesk|Customer care|Search and ranking|notebooks|Data science/),
+  "a team's admin is offered only pages that work, with nothing of another team": walk({ teams: ["search"] }, "web", `Limited to the team ${TITLES.search}`, /helpdesk|Customer care|Research lab|notebooks|Data science/),
+  "so is a workspace's admin": walk({ workspaces: ["research"] }, "lab", `Limited to the workspace ${TITLES.research}`, /helpdesk|Customer care|Search and ranking|notebooks|Data science/),
 };
 
 const unused = {

@@ -50,7 +50,7 @@ export const people = {
     const shared = await call(world, kim);
     await tab.open("me", null);
     await tab.submit({ "Virtual key": laptop }, "Show");
-    assert.deepEqual([await reason(), (await tab.table("Budgets"))[0].Used], [[shared.error.message, 0], "No room"]);
+    assert.deepEqual([await reason(), (await tab.table("Budgets"))[0].Used], [[shared.error.message, 0], "Too little left"]);
   },
 
   async "a team gets a default and models, a person their own budget, and the statement a row for them"(tab, world) {

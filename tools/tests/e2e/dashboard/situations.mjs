@@ -70,7 +70,7 @@ export const situations = {
     const { id, secret } = await admin(world, "POST", "keys", { name: "nightly" });
     await tab.open("keys");
     await tab.click("Edit", tab.row("nightly"));
-    await tab.submit({ "Queue weight": "4", "Max wait for room (ms)": "600000" }, "Save");
+    await tab.submit({ "Queue weight": "4", "Max time in the queue (ms)": "600000" }, "Save");
     assert.equal((await admin(world, "GET", `keys/${id}`)).routing.max_wait_ms, 600000);
 
     const { promise: held, resolve: release } = Promise.withResolvers();
@@ -80,13 +80,13 @@ export const situations = {
     const answers = [1, 2].map(() => world.ask("/v1/chat/completions", chat("m"), { key: secret }));
     await tab.go("Live");
     await tab.click("Watch");
-    await tab.comesTo(async () => (await tab.table("Keys that wait for room")).map((row) => [row.Key, row.Weight, row.Waiting]), [["nightly", "4", "2"]]);
+    await tab.comesTo(async () => (await tab.table("Keys in the queue")).map((row) => [row.Key, row.Weight, row.Waiting]), [["nightly", "4", "2"]]);
     await tab.inspect("live-waiting");
     release();
     const [{ headers }] = await Promise.all([...answers, first]);
     await tab.sees("No call is under way.");
     await tab.open(`receipts?id=${headers["x-request-id"]}`, null);
-    assert.match(await tab.fact("Waited for room"), /^[\d.]+ (ms|s|min)/);
+    assert.match(await tab.fact("Time in the queue"), /^[\d.]+ (ms|s|min)/);
   }),
 
   "the first run: a provider's key is tested and saved, and the first curl works": within(emptyFolder, async (tab, { mock }) => {

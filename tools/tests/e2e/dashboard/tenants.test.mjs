@@ -197,7 +197,7 @@ const tests = {
 
     await tab.go("Admin tokens");
     await tab.click("New token");
-    await tab.submit({ Name: "bound", "Bound to": ["teams"] }, "Create");
+    await tab.submit({ Name: "bound", "Limited to": ["teams"] }, "Create");
     await tab.sees("Choose at least one of the teams.");
     await tab.fill({ "Données Science": true });
     await tab.inspect("token-bound");
