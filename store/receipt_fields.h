@@ -179,141 +179,141 @@ struct receipt {
  */
 /* clang-format off */
 #define RECEIPT_FIELDS(FIELD, STORED, SHOWN) \
-	FIELD(1, id, r->request_id, 0, "request_id", id, "The request's id, as in `x-request-id`.") \
+	FIELD(1, id, r->request_id, 0, "request_id", id, "As in `x-request-id`.") \
 	FIELD(1, time, r->wall_ns, 1, "timestamp", time, "When the request's headers arrived (RFC 3339, UTC).") \
 	FIELD(1, flag, r->stream, 11, "stream", boolean, "Whether the client asked for a stream.") \
 	STORED(1, flag, r->has_score) \
 	FIELD(1, flag, r->tokens_estimated, 55, "execution.tokens.estimated", boolean, \
-		"Whether the gateway estimated tokens because the provider did not report them.") \
+		"Whether tokens that the provider did not report were estimated.") \
 	STORED(1, flag, r->client_gone) \
 	STORED(1, flag, r->hosted) \
 	FIELD(1, flag, r->cost_incomplete, 65, "cost.incomplete", boolean, \
 		"Whether the cost may differ from the provider's bill: a price is missing, or the usage is an estimate.") \
 	STORED(1, spare_bits, *r) \
-	FIELD(1, api, r->api, 10, "api", api, "The API that was called.") \
+	FIELD(1, api, r->api, 10, "api", api, "The API.") \
 	FIELD(1, u16, r->status, 12, "status", integer, "The HTTP status; 499 if the client disconnected.") \
 	STORED(1, u32, r->score_milli) \
-	SHOWN(r, 26, "routing.score", score, "How hard the request is, from 0 to 1; null if it was not scored.") \
+	SHOWN(r, 26, "routing.score", score, "Its difficulty from 0 to 1, if it was scored.") \
 	FIELD(1, u64, r->latency_ns, 43, "execution.latency_ms", ms, "Time from request headers to the receipt.") \
 	FIELD(1, u64, r->ttft_ns, 44, "execution.ttft_ms", ms_or_null, "Time to a stream's first content.") \
 	FIELD(1, u64, r->overhead_ns, 45, "execution.routing_overhead_ms", fractional_ms, \
-		"Time spent in the gateway itself, as in `X-Gateway-Overhead-Us`.") \
+		"Time in the gateway itself, as in `X-Gateway-Overhead-Us`.") \
 	FIELD(1, u64, r->prompt_tokens, 50, "execution.tokens.prompt", integer, "Tokens in the prompt.") \
 	FIELD(1, u64, r->completion_tokens, 51, "execution.tokens.completion", integer, "Tokens in the response.") \
 	SHOWN(r->prompt_tokens + r->completion_tokens, 52, "execution.tokens.total", integer, "Prompt plus response.") \
 	FIELD(1, u64, r->cached_tokens, 53, "execution.tokens.cached", integer, \
-		"Prompt tokens that the provider read from its cache.") \
+		"Prompt tokens read from the provider's cache.") \
 	FIELD(1, u64, r->reasoning_tokens, 54, "execution.tokens.reasoning", integer, \
-		"Response tokens that the model spent on reasoning.") \
+		"Response tokens spent on reasoning.") \
 	FIELD(1, i64, r->provider_cost_nusd, 60, "cost.provider_cost_usd", usd, \
-		"The usage at the model's price, or the cost that the provider reported, minus free tokens.") \
+		"The usage at the model's price, or the provider's reported cost, minus free tokens.") \
 	FIELD(1, i64, r->platform_fee_nusd, 61, "cost.platform_fee_usd", usd, \
 		"The workspace's `platform_fee_percent` of the provider cost.") \
 	SHOWN(receipt_total_nusd(r), 62, "cost.total_usd", usd, "Cost plus fee; spend and budgets count this.") \
 	FIELD(1, i64, r->savings_nusd, 63, "cost.savings_vs_default_usd", usd, \
 		"How much more `routing.baseline_model` would have cost for the same tokens; may be negative.") \
 	FIELD(1, u64, r->free_tokens, 64, "cost.free_allowance_used_tokens", integer, \
-		"Tokens drawn from a hosted model's `free_tokens_per_month`.") \
-	FIELD(1, text, r->node, 2, "node", text, "The gateway that served the request.") \
+		"Tokens drawn from `free_tokens_per_month`.") \
+	FIELD(1, text, r->node, 2, "node", text, "The gateway that served it.") \
 	FIELD(1, text, r->region, 3, "region", text, "That gateway's `region`.") \
 	FIELD(1, text, r->workspace, 4, "workspace", text, "The key's workspace.") \
 	FIELD(1, text, r->team, 5, "team", text, "The key's team.") \
-	FIELD(1, text, r->key_id, 6, "key_id", text, "The id of the virtual key that was used.") \
+	FIELD(1, text, r->key_id, 6, "key_id", text, "The virtual key's id.") \
 	FIELD(1, text, r->endpoint, 7, "endpoint", text, "`PROJECT/SLUG` if an endpoint was called.") \
 	FIELD(1, text, r->finish_reason, 13, "finish_reason", text, "Why the response ended, such as `stop`.") \
 	FIELD(1, text, r->strategy, 20, "routing.strategy", text, \
 		"How the model was chosen, such as `direct`, `rule`, `cost_optimized` or `shadow`.") \
 	FIELD(1, text, r->requested_model, 21, "routing.requested_model", text, "The model in the request.") \
-	FIELD(1, text, r->winner, 23, "routing.winner", text, "The model that responded; null if none did.") \
-	FIELD(1, reason, r->reason, 24, "routing.reason", text, "The reasons for the choice, in words.") \
+	FIELD(1, text, r->winner, 23, "routing.winner", text, "The model that responded, if any.") \
+	FIELD(1, reason, r->reason, 24, "routing.reason", text, "Why, in words.") \
 	FIELD(1, text, r->bucket, 25, "routing.bucket", text, \
-		"`simple`, `standard` or `complex`; `direct` if the request was not scored.") \
-	FIELD(1, text, r->provider, 40, "execution.provider", text, "The provider that was tried last.") \
-	FIELD(1, text, r->model, 41, "execution.model", text, "The model that was tried last.") \
+		"`simple`, `standard` or `complex`; `direct` if not scored.") \
+	FIELD(1, text, r->provider, 40, "execution.provider", text, "The last provider tried.") \
+	FIELD(1, text, r->model, 41, "execution.model", text, "The last model tried.") \
 	FIELD(1, text, r->credential, 42, "execution.credential", text, \
 		"The credential's name or the connection's id, never its secret.") \
 	FIELD(1, text, r->cache_status, 75, "cache.status", text, "`hit`, `semantic`, `shared`, `miss` or `bypass`.") \
 	STORED(1, candidates, *r) \
 	SHOWN(r->candidate_count, 22, "routing.candidates_evaluated", integer, "The number of candidates listed.") \
-	SHOWN(r, 27, "routing.candidates", candidates, "The candidates that were tried or skipped, at most 16.") \
+	SHOWN(r, 27, "routing.candidates", candidates, "Up to 16 that were tried or skipped.") \
 	STORED(1, attempts, *r) \
 	SHOWN(receipt_fallback_used(r), 90, "fallback.used", boolean, \
 		"Whether a fallback model responded, or an attempt followed a failed one.") \
 	SHOWN(r, 91, "fallback.attempts", attempts, "Attempts that failed or lost to a hedge, at most 8.") \
 	STORED(1, tags, *r) \
-	SHOWN(r, 9, "tags", tags, "The key's tags, then those of the request's headers or body, at most 16.") \
+	SHOWN(r, 9, "tags", tags, "Up to 16: the key's, then those of the headers or body.") \
 	FIELD(2, long_text, r->client_certificate, 8, "client_certificate", text_or_absent, \
 		"The client's TLS certificate, in the form of Envoy's `x-forwarded-client-cert`.") \
 	STORED(3, decision, *r) \
 	FIELD(4, u32, r->cache_similarity_ppm, 76, "cache.similarity", ppm_or_null, \
-		"How close the prompt of a semantic hit was, from 0 to 1.") \
+		"A semantic hit's closeness, from 0 to 1.") \
 	FIELD(4, i64, r->cache_savings_nusd, 77, "cache.savings_usd", usd, \
 		"The original cost of a cached or shared response.") \
 	FIELD(4, long_text, r->redactions, 80, "guardrails.redactions", counts, "What guardrails found, by kind.") \
 	FIELD(4, text, r->user, 14, "user", text_or_absent, "The end user: a token's person, or from a header or the body.") \
 	STORED(5, facts, r->facts) \
 	FIELD(6, cost_source, r->cost_source, 66, "cost.source", cost_source, \
-		"Where the price came from; null if none applied or none was recorded.") \
+		"Where the price came from, if one was recorded.") \
 	FIELD(6, u32, r->output_cap_tokens, 46, "execution.output_cap", integer_or_null, \
-		"The limit on output tokens that the gateway set; null if it set none.") \
+		"The gateway's limit on output tokens, if any.") \
 	STORED(7, flag, r->fallback_served) \
 	STORED(7, error, r->error) \
 	SHOWN(&r->error, 15, "error", error, "Why it failed; null on success, or if no reason was recorded.") \
 	SHOWN(receipt_savings_nusd(r), 67, "cost.savings_usd", usd, \
 		"What the gateway saved: `cache.savings_usd` and the two savings below, less the two costs.") \
 	FIELD(8, i64, r->cache_cost_nusd, 68, "cost.cache_cost_usd", usd, \
-		"The cost of an embedding or a verification for the semantic cache.") \
+		"The cost of a semantic cache's embedding or verification.") \
 	FIELD(8, i64, r->routing_savings_nusd, 69, "cost.routing_savings_usd", usd, \
 		"What the gateway's choice of model saved; may be negative.") \
 	FIELD(8, i64, r->routing_cost_nusd, 70, "cost.routing_cost_usd", usd, \
-		"The cost of a shadow request, or of attempts that routing made in vain.") \
+		"The cost of a shadow request, or of routing's wasted attempts.") \
 	FIELD(8, i64, r->prompt_cache_savings_nusd, 71, "cost.prompt_cache_savings_usd", usd, \
-		"What `prompt_cache` saved in reads of the provider's cache, less what writes added; may be negative.") \
-	FIELD(8, text, r->run, 16, "run", text, "The name of the agent's run that the call belongs to.") \
+		"What `prompt_cache` saved in reads, less what writes added; may be negative.") \
+	FIELD(8, text, r->run, 16, "run", text, "The name of the agent's run.") \
 	STORED(8, long_text, r->accounts) \
 	FIELD(9, text, r->provider_request_id, 47, "execution.provider_request_id", text, \
-		"The provider's own id of the last attempt at a model; null if it sent none.") \
+		"The provider's id of the last attempt at a model.") \
 	STORED(9, payer, *r) \
 	SHOWN(r->paid_by_caller, 72, "cost.paid_by", payer, "Whose credential paid the provider.") \
 	SHOWN(r, 73, "cost.list_usd", list_usd, \
-		"The usage at the model's price, if the caller paid; otherwise null.") \
+		"The usage at the model's price, if the caller paid.") \
 	FIELD(10, u64, r->queued_ns, 48, "execution.queued_ms", ms, \
-		"Time spent waiting for room. It is part of `latency_ms`, but not of `routing_overhead_ms`.") \
+		"Time in the queue: part of `latency_ms`, but not of `routing_overhead_ms`.") \
 	FIELD(11, text, r->user_name, 17, "user_name", text_or_absent, \
-		"The person's name, from the `name_claim` of their token's issuer.") \
+		"The person's `name_claim`.") \
 	STORED(12, flag, r->predates_items) \
 	STORED(12, miss, *r) \
-	SHOWN(r->miss, 85, "prompt_cache.miss", miss, "Why the turn missed the provider's prompt cache; null if it did not.") \
+	SHOWN(r->miss, 85, "prompt_cache.miss", miss, "Why the turn missed the provider's prompt cache.") \
 	SHOWN(r, 86, "prompt_cache.miss_usd", miss_usd, "What the lost tokens cost beyond a read, with the fee.") \
 	STORED(12, items, r->items) \
 	SHOWN(r, 74, "cost.items", items, \
 		"What was billed, in all attempts. It adds up to `provider_cost_usd`, or to `list_usd` if the caller paid.") \
 	STORED(12, u64, r->cache_write_tokens) \
-	SHOWN(r, 56, "execution.tokens.cache_write", cache_write, "Prompt tokens that the provider wrote to its cache.") \
+	SHOWN(r, 56, "execution.tokens.cache_write", cache_write, "Prompt tokens written to the provider's cache.") \
 	FIELD(12, tier, r->service_tier, 57, "execution.service_tier", text, \
-		"The tier that was billed, such as `standard` or `priority`; null if no model was billed.") \
+		"The billed tier, such as `priority`, if a model was billed.") \
 	FIELD(12, u32, r->start, 49, "execution.start_ms", start, \
-		"Time from request headers to the start of that last attempt; null without one.") \
+		"Time from request headers to the last attempt's start.") \
 	FIELD(12, address, r->address, 95, "client.address", address, \
 		"The client's address; null under `/v1`, and with `retention.client_addresses: false`.") \
 	FIELD(12, agent, r->agent, 96, "client.agent", text, \
 		"`User-Agent` up to its first `/` or space, such as `claude-cli`, cut to 32 bytes.") \
-	FIELD(12, text, r->personal_key_id, 18, "personal_key_id", text_or_absent, "The personal key that was used.") \
+	FIELD(12, text, r->personal_key_id, 18, "personal_key_id", text_or_absent, "The personal key's id.") \
 	STORED(12, checks, r->checks) \
-	SHOWN(r, 81, "guardrails.checks", checks, "The hooks that had their turn, in order.")
+	SHOWN(r, 81, "guardrails.checks", checks, "The hooks that ran, in order.")
 
 #define RECEIPT_CHECK_FIELDS(FIELD, STORED, SHOWN) \
 	SHOWN(slice_of_string(hook_kind_names[r->kind]), 0, "kind", required_text, "The hook's `kind`.") \
 	SHOWN(slice_of_string(hook_verdict_names[r->verdict]), 1, "verdict", required_text, \
 		"`allow`, `deny`, `replace` or `failed`. With `action: flag` it had no effect.") \
 	SHOWN(r->categories, 2, "categories", strings, "The service's names of what it found.") \
-	SHOWN(r->characters, 3, "characters", integer, "How many were sent, without those that were remembered.") \
-	SHOWN(r->latency_ns, 4, "latency_ms", ms, "How long the call waited for the hook.")
+	SHOWN(r->characters, 3, "characters", integer, "How many were sent, without remembered ones.") \
+	SHOWN(r->latency_ns, 4, "latency_ms", ms, "The wait for the hook.")
 
 #define RECEIPT_LINE_FIELDS(FIELD, STORED, SHOWN) \
 	SHOWN(r->item.kind, 0, "kind", cost_kind, "What was billed. A kind may recur at another rate.") \
-	SHOWN(&r->item, 1, "quantity", quantity, "How many tokens, or how much of what the kind names.") \
-	SHOWN(&r->item, 2, "rate_usd", rate, "The rate at that time: for a million tokens or characters, or else for one.") \
+	SHOWN(&r->item, 1, "quantity", quantity, "How many tokens or other units.") \
+	SHOWN(&r->item, 2, "rate_usd", rate, "The rate then, for a million tokens or characters, or one other unit.") \
 	SHOWN(r->nusd, 3, "usd", usd, "The quantity at that rate. The largest item takes the rounding.")
 
 #define RECEIPT_ERROR_FIELDS(FIELD, STORED, SHOWN) \
@@ -323,23 +323,23 @@ struct receipt {
 		"The kind of limit, budget or guardrail, such as `rpm` or `monthly`, or how the provider failed.") \
 	FIELD(7, message, r->message, 2, "message", required_text, "What went wrong, in words.") \
 	FIELD(7, text, r->scope, 3, "scope", text, "Whose limit or budget was hit, such as `key` or `team`.") \
-	FIELD(9, text, r->param, 4, "param", text, "The request's field that the provider or the gateway objected to.") \
+	FIELD(9, text, r->param, 4, "param", text, "The request's field that was refused.") \
 	FIELD(9, text, r->rule, 5, "rule", text, \
-		"The guardrail's setting that blocked the call, such as `workspace.guardrails.deny_patterns[0]`.")
+		"The setting that blocked the call, such as `workspace.guardrails.deny_patterns[0]`.")
 
 #define RECEIPT_CANDIDATE_FIELDS(FIELD, STORED, SHOWN) \
-	FIELD(1, verdict, r->verdict, 1, "verdict", verdict, "What became of the candidate.") \
+	FIELD(1, verdict, r->verdict, 1, "verdict", verdict, "What became of it.") \
 	FIELD(1, text, r->model, 0, "model", text, "The candidate's model.")
 
 #define RECEIPT_ATTEMPT_FIELDS(FIELD, STORED, SHOWN) \
-	FIELD(1, text, r->provider, 0, "provider", text, "The provider that was called.") \
-	FIELD(1, text, r->model, 1, "model", text, "The model that was called.") \
+	FIELD(1, text, r->provider, 0, "provider", text, "Its provider.") \
+	FIELD(1, text, r->model, 1, "model", text, "Its model.") \
 	FIELD(1, text, r->credential, 2, "credential", text, "The credential's name or the connection's id.") \
 	FIELD(1, long_text, r->error, 4, "error", text, "Why, such as `tls_expired`; `outrun` if a hedge won.") \
-	FIELD(1, u16, r->status, 3, "status", integer_or_null, "The provider's HTTP status; null without one.") \
-	FIELD(1, u64, r->latency_ns, 5, "latency_ms", ms, "How long the attempt took.") \
-	FIELD(12, u32, r->start, 6, "start_ms", start, "Time from request headers to the attempt's start.") \
-	FIELD(12, cause, r->cause, 7, "cause", cause, "How the connection failed, if it did.")
+	FIELD(1, u16, r->status, 3, "status", integer_or_null, "The provider's HTTP status.") \
+	FIELD(1, u64, r->latency_ns, 5, "latency_ms", ms, "Its duration.") \
+	FIELD(12, u32, r->start, 6, "start_ms", start, "Time from request headers to its start.") \
+	FIELD(12, cause, r->cause, 7, "cause", cause, "How the connection failed.")
 
 #define RECEIPT_TAG_FIELDS(FIELD, STORED, SHOWN) \
 	STORED(1, text, r->name) \

@@ -11,8 +11,8 @@
 		.expected = EXPECTED_NAME, .restricts = true, .meaning = (says)                                        \
 	}
 #define ROWS_BOUNDS(s)                                                                                                 \
-	ROW_BOUNDS(teams, s, "The ids of the teams that it is [bound](../teams.md) to. Unset: it is bound to none."),  \
-		ROW_BOUNDS(workspaces, s, "The ids of the workspaces that it is bound to, in place of `teams`.")
+	ROW_BOUNDS(teams, s, "The ids of the teams that it is [limited](../teams.md) to. Unset: it is not limited."),  \
+		ROW_BOUNDS(workspaces, s, "The ids of the workspaces that it is limited to, in place of `teams`.")
 
 /* What is wrong with the bounds that were read from the map `node`, or NULL. `*field` is set in either case. */
 const char *admin_bounds_objection(

@@ -42,13 +42,13 @@ static bool check_prefix(struct slice text)
 static const struct schema_field key_rule_fields[] = {
 	ROWS_MATCH,
 	ROW_CHECKED("key", struct claim_rule, key, check_label, EXPECTED_LABEL, NULL,
-		"The name of a key in this file, or the id of one from the admin API. A rule needs this or `team`."),
+		"A key's name in this file, or its id in the admin API. A rule needs this or `team`."),
 	ROW_CHECKED("team", struct claim_rule, team, check_name, EXPECTED_NAME, NULL,
-		"A team of this file or of the admin API. Its people act as a key that is derived from it."),
+		"Any team. Its people act as [its key](teams.md#a-rule-that-names-a-team)."),
 	ROW_TEXT("workspace", struct claim_rule, workspace,
 		"The key's workspace, where several keys have that name. With `team`, the team's; unset: `default`."),
 	ROW_INT("personal_keys", struct claim_rule, personal_keys, 0, 100, "0",
-		"How many [keys of their own](../teams.md#peoples-own-keys) each of these people may hold."),
+		"How many [keys of their own](../teams.md#peoples-own-keys) each person may have."),
 	ROW_INT("personal_keys_days", struct claim_rule, personal_keys_days, 1, 3650, "30",
 		"For how many days such a key works."),
 };
@@ -67,16 +67,15 @@ static const struct schema_field role_rule_fields[] = {
 static const struct schema role_rule_schema = SCHEMA(role_rule_fields);
 
 static const struct schema_field issuer_tls_fields[] = {
-	ROW_TEXT("ca", struct issuer_settings, tls_ca,
-		"PEM file of trusted CA certificates. Unset: the system's store."),
+	ROW_TEXT("ca", struct issuer_settings, tls_ca, "PEM file of trusted CA certificates. Unset: the system's."),
 	{.name = "server_name",
 		.type = SCHEMA_STRING,
 		MEMBER(struct issuer_settings, tls_server_name),
 		.in_head = true,
 		.min = 1,
 		.max = 255,
-		.meaning = "The name that the certificate must have. Unset: the URL's host."},
-	ROW_BOOL("insecure", struct issuer_settings, tls_insecure, "false", "Whether to accept any certificate."),
+		.meaning = "The name to verify. Unset: the URL's host."},
+	ROW_BOOL("insecure", struct issuer_settings, tls_insecure, "false", "Accepts any certificate."),
 };
 static const struct schema issuer_tls_schema = SCHEMA(issuer_tls_fields);
 
@@ -88,7 +87,7 @@ static const struct schema_field issuer_fields[] = {
 		.required = true,
 		.check = check_base_url,
 		.expected = EXPECTED_BASE_URL,
-		.meaning = "The issuer's URL, exactly as its tokens have it in `iss`."},
+		.meaning = "Its URL, exactly as in its tokens' `iss`."},
 	{.name = "audience",
 		.type = SCHEMA_STRINGS,
 		MEMBER(struct issuer_settings, audiences),
@@ -111,16 +110,16 @@ static const struct schema_field issuer_fields[] = {
 		"Which admin role a token has. The first match counts."),
 	ROW_CHECKED("user_prefix", struct issuer_settings, user_prefix, check_prefix,
 		"up to 128 printable ASCII characters without spaces", NULL,
-		"Stands before the `user_claim` in the end user's name. Unset: nothing if this is the only "
-		"issuer, and else `ISSUER#`."),
+		"Precedes the `user_claim` in the end user's name. Unset: nothing if this is the only issuer, and else "
+		"`ISSUER#`."),
 	ROW_TEXT_UP_TO("user_claim", struct issuer_settings, user_claim, 1024, "sub",
 		"The claim that identifies a person. A token without it gets 401."),
 	ROW_TEXT("name_claim", struct issuer_settings, name_claim,
-		"The claim that receipts and spend show as `user_name`, such as `email`. Unset: they show no names."),
+		"The claim that receipts and spend show as `user_name`, such as `email`."),
 	ROW_MS("clock_skew_ms", struct issuer_settings, clock_skew_ns, 0, "60000",
-		"How long a token also counts after its `exp`, and before its `nbf`."),
+		"The tolerance for a token's `exp` and `nbf`."),
 	ROW_TEXT("client_id", struct issuer_settings, client_id,
-		"The dashboard's id at the issuer. Unset: the dashboard offers no sign-in there."),
+		"The dashboard's id at the issuer. Unset: no sign-in there."),
 	{.name = "client_secret",
 		.type = SCHEMA_STRING,
 		MEMBER(struct issuer_settings, client_secret),
@@ -132,8 +131,7 @@ static const struct schema_field issuer_fields[] = {
 	ROW_CHECKED_LIST("scopes", struct issuer_settings, scopes, check_word, "a scope without spaces or quotes",
 		"openid profile email", "The scopes that the dashboard asks for."),
 	ROW_CHECKED_LIST("mcp_scopes", struct issuer_settings, mcp_scopes, check_word,
-		"a scope without spaces or quotes", NULL,
-		"The scopes that MCP clients ask for. Unset: the same as `scopes`."),
+		"a scope without spaces or quotes", NULL, "The scopes that MCP clients ask for. Unset: `scopes`."),
 	{.name = "parameters",
 		.type = SCHEMA_PAIRS,
 		MEMBER(struct issuer_settings, parameters),
@@ -156,7 +154,7 @@ const struct schema callers_schema = SCHEMA(callers_fields);
 static const struct schema_field certificate_fields[] = {
 	ROW_CHECKED("name", struct key_settings, certificate_name, check_certificate_name,
 		"a URI or DNS name of up to 160 characters, without spaces or quotes", NULL,
-		"A URI or DNS name among the certificate's alternative names."),
+		"One of the certificate's alternative names."),
 };
 const struct schema certificate_schema = SCHEMA(certificate_fields);
 

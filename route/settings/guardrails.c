@@ -28,7 +28,7 @@ static bool check_language(struct slice text)
 /* clang-format off */
 #define GUARDRAIL_FIELDS(off, action, types) \
 	{.name = "pii_detection_enabled", .type = SCHEMA_BOOL, MEMBER(struct guardrails, pii_detection), \
-		.fallback = (off), .absent = -1, .meaning = "Whether requests are scanned for personal data."}, \
+		.fallback = (off), .absent = -1, .meaning = "Scans requests for personal data."}, \
 	{.name = "pii_action", .type = SCHEMA_ENUM, MEMBER(struct guardrails, pii_action), .names = actions, \
 		.fallback = (action), .absent = -1, .meaning = "What is done with personal data."}, \
 	{.name = "pii_types", .type = SCHEMA_FLAGS, MEMBER(struct guardrails, pii_types), .names = pii_kind_names, \
@@ -38,19 +38,19 @@ static bool check_language(struct slice text)
 	ROW_NAMES("pii_allowed_values", struct guardrails, allowed_values, \
 		"Values or globs that detection ignores, such as `*@example.com`."), \
 	{.name = "pii_responses", .type = SCHEMA_BOOL, MEMBER(struct guardrails, pii_responses), \
-		.fallback = (off), .absent = -1, .meaning = "Whether responses are scanned too, including streams."}, \
+		.fallback = (off), .absent = -1, .meaning = "Scans responses and streams too."}, \
 	{.name = "deny_patterns", .type = SCHEMA_STRINGS, MEMBER(struct guardrails, deny_patterns), .min = 1, \
 		.max = 1024, .restricts = true, .meaning = "Regular expressions that no request may match."}, \
 	ROW_RESTRICTING_NAMES("allowed_tools", struct guardrails, allowed_tools, \
 		"Names or globs of the tools that may be offered and called. Empty: all."), \
 	{.name = "max_input_bytes", .type = SCHEMA_INTEGER, MEMBER(struct guardrails, max_input_bytes), .min = 1, \
-		.max = INT32_MAX, .restricts = true, .meaning = "The largest body that a client may send."}, \
+		.max = INT32_MAX, .restricts = true, .meaning = "The largest request body."}, \
 	{.name = "languages", .type = SCHEMA_STRINGS, MEMBER(struct guardrails, languages), .restricts = true, \
 		.check = check_language, .expected = "an ISO 639-1 code such as en", SCHEMA_NEEDS(HYPERSCAN), \
-		.meaning = "The languages that a client may write in. Empty: all."}, \
+		.meaning = "The allowed languages. Empty: all."}, \
 	{.name = "hooks", .type = SCHEMA_LIST, MEMBER(struct guardrails, hooks), .max = 8, .restricts = true, \
 		.count_offset = offsetof(struct guardrails, hook_count), .item_size = sizeof(struct hook_settings), \
-		.object = &hook_schema, .meaning = "Guardrail services and your own checks, called in this order."}
+		.object = &hook_schema, .meaning = "Guardrail services and your own checks, in order."}
 /* clang-format on */
 
 static const struct schema_field gateway_fields[] = {

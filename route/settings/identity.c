@@ -30,7 +30,7 @@ static const struct schema_field identity_fields[] = {
 		.max = 2048,
 		.check = check_url,
 		.expected = EXPECTED_URL,
-		.meaning = "`oauth2`, `token_exchange`: the token endpoint. It is required."},
+		.meaning = "`oauth2`, `token_exchange`: the required token endpoint."},
 	ROW(client_id, "`oauth2`, `token_exchange`: required. `azure`: replaces `AZURE_CLIENT_ID`. "
 		       "`user_oauth`: unset, the gateway registers itself."),
 	{.name = "client_secret",
@@ -42,9 +42,9 @@ static const struct schema_field identity_fields[] = {
 		.meaning = "`oauth2`, `token_exchange`: required. `azure`: replaces `AZURE_CLIENT_SECRET`. "
 			   "`user_oauth`: that of `client_id`, if it has one."},
 	ROW_BOOL("basic_auth", struct identity_settings, basic_auth, "false",
-		"`oauth2`, `token_exchange`: whether the client's id and secret go in an `Authorization` header, "
-		"and not in the form."),
-	ROW(audience, "`oauth2`, `token_exchange`: sent as `audience`, which some issuers require."),
+		"`oauth2`, `token_exchange`: sends the client's id and secret in `Authorization`, and not in the "
+		"form."),
+	ROW(audience, "`oauth2`, `token_exchange`: sent as `audience`."),
 	{.name = "resource",
 		.type = SCHEMA_STRING,
 		MEMBER(struct identity_settings, resource),
@@ -86,7 +86,7 @@ static const struct schema_field identity_fields[] = {
 		.type = SCHEMA_ANY,
 		MEMBER(struct identity_settings, credentials_json),
 		.secret = true,
-		.meaning = "`google`: the content of such a file, as a map or as JSON in a string."},
+		.meaning = "`google`: such a file's content, as a map or JSON string."},
 	{.name = "ca",
 		.type = SCHEMA_STRING,
 		MEMBER(struct identity_settings, ca),
@@ -94,7 +94,7 @@ static const struct schema_field identity_fields[] = {
 		.min = 1,
 		.max = 4096,
 		SCHEMA_NEEDS(TLS),
-		.meaning = "PEM file of the CA certificates that token endpoints need. Unset: the system's store."},
+		.meaning = "PEM file of the CA certificates that token endpoints need. Unset: the system's."},
 };
 const struct schema identity_schema = SCHEMA(identity_fields);
 

@@ -72,7 +72,7 @@ static const struct schema_field sink_fields[] = {
 	ROW_MS("interval_ms", struct sink_settings, interval_ns, 10, "1000",
 		"The pause after a batch that was not full."),
 	ROW_MS("timeout_ms", struct sink_settings, timeout_ns, 100, "30000",
-		"A batch that is not confirmed in this time is sent again, and a query goes to the nodes."),
+		"After this, an unconfirmed batch is sent again, and a query goes to the nodes."),
 };
 const struct schema sink_schema = SCHEMA(sink_fields);
 

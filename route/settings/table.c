@@ -38,9 +38,7 @@ static const struct schema_field tls_fields[] = {
 		.min = 1,
 		.max = 4096,
 		.restricts = true,
-		.meaning =
-			"PEM file of CA certificates. If set, clients must present a certificate signed by one of "
-			"them."},
+		.meaning = "PEM file of CA certificates. Clients must present a certificate that one of them signed."},
 	ROW_ITEMS("certificates", SCHEMA_LIST, struct listener_settings, tls_more, tls_more_count, key_pair_schema,
 		"More certificates, for other names or for the other key type (ECDSA, RSA)."),
 };
@@ -54,7 +52,7 @@ static const struct schema_field listener_fields[] = {
 		.fallback = "0.0.0.0:8080",
 		.restricts = true,
 		.expected = EXPECTED_ADDRESS,
-		.meaning = "The address to listen on. A change needs a restart."},
+		.meaning = "The address to listen on. Changes need a restart."},
 	{.name = "tls",
 		.type = SCHEMA_OBJECT,
 		.object = &tls_schema,
@@ -74,14 +72,14 @@ static const struct schema_field admin_fields[] = {
 		.required = true,
 		.secret = true,
 		.expected = "16..256 bytes",
-		.meaning = "The key that may do everything in the admin API. Webhook keys are derived from it."},
+		.meaning = "The key that may do everything. Webhook keys are derived from it."},
 	{.name = "address",
 		.type = SCHEMA_PARSED,
 		MEMBER(struct settings, admin.listener.address),
 		.parse = parse_address,
 		PRESENT(struct settings, admin.has_address),
 		.expected = EXPECTED_ADDRESS,
-		.meaning = "A separate listener for the admin API. Unset: every listener serves it. A change needs a "
+		.meaning = "A separate listener for the admin API. Unset: every listener serves it. Changes need a "
 			   "restart."},
 	{.name = "tls",
 		.type = SCHEMA_OBJECT,
@@ -90,59 +88,59 @@ static const struct schema_field admin_fields[] = {
 		PRESENT(struct settings, admin.listener.has_tls),
 		SCHEMA_NEEDS(TLS),
 		.meaning = "If set, `address` uses TLS. Turning that on or off needs a restart."},
-	ROW_NETWORKS(
-		"allow_ips", struct settings, admin.allow_ips, "The addresses that may use the admin API. Empty: all."),
+	ROW_NETWORKS("allow_ips", struct settings, admin.allow_ips, "The addresses that may use it. Empty: all."),
 	ROW_INT("stored_bytes", struct settings, admin.stored_bytes, 0, INT64_C(1) << 40, "0",
-		"The memory for keys, teams and projects, of which bound admins get [shares](operations.md#shares). 0: an "
-		"eighth of the memory limit, up to 1 GiB."),
+		"The memory for keys, teams and projects, of which limited admins get [shares](operations.md#shares). "
+		"0: an eighth of the memory limit, up to 1 GiB."),
 };
 static const struct schema admin_schema = SCHEMA(admin_fields);
 
 static const struct schema_field log_fields[] = {
-	ROW_ENUM("level", struct settings, log.level, log_levels, "info", "The lowest level that is logged."),
-	ROW_ENUM("format", struct settings, log.format, log_formats, "json",
-		"Whether log lines are JSON or plain text."),
-	ROW_BOOL("access", struct settings, log.access, "true", "Whether requests are written to the access log."),
+	ROW_ENUM("level", struct settings, log.level, log_levels, "info", "The lowest level to log."),
+	ROW_ENUM("format", struct settings, log.format, log_formats, "json", "JSON lines or plain text."),
+	ROW_BOOL("access", struct settings, log.access, "true", "Logs each request."),
 	ROW_TEXT("file", struct settings, log.file,
-		"A file to append the log to. SIGUSR1 and a reload open it again. Unset: standard error."),
+		"A file to append to, reopened by SIGUSR1 and reloads. Unset: standard error."),
 };
 static const struct schema log_schema = SCHEMA(log_fields);
 
 static const struct schema_field http_fields[] = {
 	ROW_INT("max_head_bytes", struct settings, http.max_head_bytes, 1024, 1 << 20, "32768",
-		"The maximum size of the request line and the headers together."),
+		"The largest request line and headers together."),
 	ROW_INT("max_headers", struct settings, http.max_headers, 8, HTTP_HEADERS_MAX, "100",
-		"The maximum number of headers in a request."),
+		"The most headers in a request."),
 	ROW_INT("max_body_bytes", struct settings, http.max_body_bytes, 1024, 1 << 30, "33554432",
 		"The largest request body."),
 	ROW_INT("max_file_bytes", struct settings, http.max_file_bytes, 1024, 1ll << 40, "536870912",
 		"The largest uploaded file, and the largest body of a batch."),
 	ROW_INT("max_json_values", struct settings, http.max_json_values, 1000, 1 << 30, "2000000",
-		"The maximum number of JSON values in a request body."),
+		"The most JSON values in a request body."),
 	ROW_INT("max_receiving_bytes", struct settings, http.max_receiving_bytes, 1024, 1ll << 40, NULL,
-		"The maximum total size of the request bodies that each worker thread is receiving. A single body is "
-		"always accepted. The default is 256 MiB, or less under a memory limit."),
+		"The total of the bodies that a worker thread is receiving. A single one always fits. Unset: 256 MiB, "
+		"or less under a memory limit."),
 	ROW_INT("max_receiving_bytes_per_workspace", struct settings, http.max_receiving_bytes_per_workspace, 1024,
-		1ll << 40, NULL, "The part of `max_receiving_bytes` that one workspace may hold, with a quarter more for its teams that hold little. The default is half of that field's default."),
-	ROW_INT("max_receiving_bytes_per_ip", struct settings, http.max_receiving_bytes_per_ip, 1024, 1ll << 40,
-		NULL, "The part of `max_receiving_bytes` that one client address may hold. The default is half of that field's default."),
+		1ll << 40, NULL,
+		"One workspace's part of that, with a quarter more for its teams that use little. Unset: half of that "
+		"default."),
+	ROW_INT("max_receiving_bytes_per_ip", struct settings, http.max_receiving_bytes_per_ip, 1024, 1ll << 40, NULL,
+		"One client address's part. Unset: also half."),
 	ROW_MS("head_timeout_ms", struct settings, http.head_timeout_ns, 1, "10000",
-		"How long a client may take to send the request line and the headers."),
+		"The timeout for the request line and headers."),
 	ROW_MS("body_timeout_ms", struct settings, http.body_timeout_ns, 1, "30000",
-		"How long the gateway waits for a request's body."),
+		"The timeout for a request's body."),
 	ROW_MS("keepalive_timeout_ms", struct settings, http.keepalive_timeout_ns, 1, "75000",
 		"How long an idle connection stays open."),
 	ROW_MS("write_stall_timeout_ms", struct settings, http.write_stall_timeout_ns, 1, "30000",
 		"How long a client may stop reading before it is disconnected."),
 	ROW_MS("overload_delay_ms", struct settings, http.overload_delay_ns, 1, "250",
-		"A worker thread starts to refuse requests when a quarter of them have queued for longer than this, for a "
-		"whole second, or [sooner](operations.md#overload) for a flood of large ones. A large value turns that off."),
+		"An [overload](operations.md#overload) starts when a quarter of a worker thread's requests queue "
+		"longer than this, for a second. A large value turns that off."),
 	ROW_INT("max_connections", struct settings, http.max_connections, 1, 10000000, "100000",
-		"The maximum number of client connections, divided evenly among the worker threads."),
+		"The most client connections, divided evenly among the worker threads."),
 	ROW_INT("max_connections_per_ip", struct settings, http.max_connections_per_ip, 1, 10000000, "10000",
-		"The maximum number of connections from one address, across all worker threads."),
+		"The most connections from one address, at all worker threads."),
 	ROW_INT("max_tls_handshakes_per_second", struct settings, http.max_tls_handshakes_per_s, 1, 10000000, "1000",
-		"The maximum number of TLS handshakes that each worker thread starts per second."),
+		"The most TLS handshakes per worker thread and second."),
 	ROW_INT("max_tls_handshakes_per_second_per_ip", struct settings, http.max_tls_handshakes_per_s_per_ip, 1,
 		10000000, "250", "The same limit for one address."),
 	{.name = "trusted_proxies",
@@ -151,13 +149,14 @@ static const struct schema_field http_fields[] = {
 		.check = check_network,
 		.compile = networks_compile,
 		.expected = EXPECTED_NETWORK,
-		.meaning = "The proxies whose `X-Forwarded-For` header is trusted."},
+		.meaning = "The proxies whose `X-Forwarded-For` counts."},
 	{.name = "allowed_origins",
 		.type = SCHEMA_STRINGS,
 		MEMBER(struct settings, http.allowed_origins),
 		.check = check_origin,
 		.expected = "an origin without a path, such as https://app.example.com, or *",
-		.meaning = "The origins whose [web pages](api.md#web-pages) may call the clients' routes. `*` allows all."},
+		.meaning = "The origins whose [web pages](api.md#web-pages) may call the clients' routes. `*` allows "
+			   "all."},
 	{.name = "limits_per_ip",
 		.type = SCHEMA_OBJECT,
 		.offset = offsetof(struct settings, http.limits_per_ip),
@@ -165,15 +164,15 @@ static const struct schema_field http_fields[] = {
 		.restricts = true,
 		.meaning = "Limits of each client address (IPv6: each /64), whatever keys it uses."},
 	ROW_MS("keepalive_ms", struct settings, http.keepalive_ns, 1, "15000",
-		"How long a stream may be silent before the client is sent a keep-alive."),
+		"The silence after which a stream gets a keep-alive."),
 	{.name = "stream_hold_ms",
 		.type = SCHEMA_INTEGER,
 		MEMBER(struct settings, http.stream_hold_ns),
 		.max = 1000,
 		.unit = 1000000,
 		.fallback = "2",
-		.meaning = "How long a busy worker thread may hold a stream's events, to send them together. The first "
-			   "token and the end never wait. More saves processor time, and 0 holds nothing."},
+		.meaning = "How long a worker thread that forwards 2,000 events a second may delay them, to send them "
+			   "together and save processor time. A stream's first token and end never wait."},
 };
 static const struct schema http_schema = SCHEMA(http_fields);
 
@@ -183,8 +182,7 @@ static const struct schema_field private_network_fields[] = {
 static const struct schema private_network_schema = SCHEMA(private_network_fields);
 
 static const struct schema_field webhook_fields[] = {
-	ROW_NETWORKS("allow", struct settings, private_networks.older,
-		"Another name of `private_networks.allow`. Both lists count."),
+	ROW_NETWORKS("allow", struct settings, private_networks.older, "Adds to `private_networks.allow`."),
 };
 static const struct schema webhook_schema = SCHEMA(webhook_fields);
 
@@ -212,16 +210,15 @@ static const struct schema_field proxy_fields[] = {
 		.secret = true,
 		.check = check_proxy_url,
 		.expected = EXPECTED_PROXY_URL "; or none",
-		.meaning = "The proxy for `http` and `https` URLs. Unset: `HTTPS_PROXY` and `NO_PROXY` apply to `https` "
-			   "URLs."},
+		.meaning = "The proxy for `http` and `https` URLs. Unset: `HTTPS_PROXY`."},
 	ROW_CHECKED_LIST("bypass", struct settings, proxy.bypass, check_proxy_bypass, EXPECTED_PROXY_BYPASS, NULL,
-		"The hosts that are reached directly, as loopback always is."),
+		"The hosts that are reached directly."),
 };
 static const struct schema proxy_schema = SCHEMA(proxy_fields);
 
 static const struct schema_field catalog_fields[] = {
 	ROW_TEXT("file", struct settings, catalog_file,
-		"A file whose prices and model data override the built-in ones. A reload reads it again."),
+		"Overrides the built-in prices and model data. A reload reads it again."),
 };
 static const struct schema catalog_schema = SCHEMA(catalog_fields);
 
@@ -253,36 +250,35 @@ static const struct schema_field root_fields[] = {
 		"The listeners. Unset: one on 0.0.0.0:8080."),
 	ROW_RESTRICTING_PART("admin", admin_schema, "Access to the admin API."),
 	ROW_TEXT_UP_TO("data_dir", struct settings, data_dir, 4096, "./data",
-		"The directory of the store. A change needs a restart."),
+		"The directory of the store. Changes need a restart."),
 	ROW_INT("disk_reserve_bytes", struct settings, disk_reserve_bytes, 0, 1ll << 50, "268435456",
-		"With less free space than this in `data_dir`, the gateway writes only receipts and settings, and "
-		"stores no content. A change needs a restart."),
+		"With less free space in `data_dir`, only receipts and settings are written. Changes need a restart."),
 	ROW_ENUM("durability", struct settings, durability, durabilities, "process",
-		"What a receipt survives once its response has ended: a crash of the `process`, or a `power` "
-		"failure. With `relaxed`, responses do not wait for receipts. A change needs a restart."),
+		"What a receipt survives once its response has ended: a crash of the `process`, or a `power` failure. "
+		"With `relaxed`, responses do not wait for receipts. Changes need a restart."),
 	ROW_INT("shards", struct settings, shards.count, 0, SETTINGS_SHARDS_MAX, "0",
-		"The number of worker threads. 0: one for each usable core, within the cgroup's limits. A change needs a restart."),
+		"The worker threads. 0: [one for each usable core](operations.md#processor-and-memory-limits). Changes "
+		"need a restart."),
 	ROW_ENUM("io", struct settings, shards.io, io_choice_names, "auto",
-		"The kernel interface for sockets. `auto` uses io_uring where the host allows it, and otherwise "
-		"epoll with a warning. A change needs a restart."),
+		"The kernel interface for sockets. `auto` prefers io_uring, and warns if it takes epoll. Changes need "
+		"a restart."),
 	ROW_CHECKED("region", struct settings, region, check_name, EXPECTED_NAME, "eu-west",
-		"This node's region. Receipts record it and rules can match it."),
+		"This node's region, for receipts and rules."),
 	ROW_CHECKED("public_url", struct settings, for_people.public_url, check_public_url,
 		"an http:// or https:// URL without a path", NULL,
-		"The gateway's address for people, in [redirect URIs](accounts.md#redirect-uris) and in the links of "
-		"messages. Unset: each request's `Host`."),
+		"The gateway's address in [redirect URIs](accounts.md#redirect-uris) and messages' links. Unset: each "
+		"request's `Host`."),
 	ROW_PART("log", log_schema, "Logging."),
 	ROW_PART("http", http_schema, "Limits and timeouts for client connections."),
 	ROW_MS("drain_announce_ms", struct settings, drain.announce_ns, 0, "0",
-		"How long the gateway still serves requests after SIGTERM, while `/readyz` returns 503 to load "
-		"balancers."),
+		"How long requests are still served after SIGTERM, while `/readyz` returns 503."),
 	ROW_MS("drain_timeout_ms", struct settings, drain.timeout_ns, 0, "30000",
 		"How long running requests may take to finish at shutdown."),
 	ROW_PART("proxy", proxy_schema, "The [outbound proxy](operations.md#outbound-proxy)."),
 	ROW_ITEMS("providers", SCHEMA_LIST, struct settings, providers, provider_count, provider_schema,
-		"The upstream APIs that the gateway sends requests to."),
+		"The upstream APIs."),
 	ROW_ITEMS("models", SCHEMA_LIST, struct settings, models, model_count, model_schema,
-		"The models that clients can ask for, at most 4096."),
+		"At most 4096 models for clients."),
 	ROW_PART("catalog", catalog_schema, "The [model catalog](providers.md#the-catalog)."),
 	{.name = "plans",
 		.type = SCHEMA_NAMED,
@@ -297,12 +293,11 @@ static const struct schema_field root_fields[] = {
 	ROW_ITEMS("teams", SCHEMA_LIST, struct settings, teams, team_count, team_schema,
 		"Groups of keys that share limits and a budget."),
 	ROW_ITEMS("keys", SCHEMA_LIST, struct settings, keys, key_count, key_schema,
-		"The virtual keys that clients authenticate with. The admin API can add more."),
+		"The clients' virtual keys. The admin API can add more."),
 	ROW_USD("unbounded_reserve_usd", struct settings, unbounded_reserve_nusd,
-		"What a request [without a bound](../budgets.md#hosted-tools) reserves under each budget that does not "
-		"set this itself. Unset or 0: it is refused."),
-	ROW_CHECKED("refusal_note", struct settings, for_people.refusal_note, check_note, "1 to 256 printable characters", NULL,
-		"A text that ends the message of each 402, such as whom to ask for more."),
+		"The default of each budget's `unbounded_reserve_usd`. Unset: 0."),
+	ROW_CHECKED("refusal_note", struct settings, for_people.refusal_note, check_note,
+		"1 to 256 printable characters", NULL, "Ends the message of each 402, to say whom to ask."),
 	ROW_PART("identity", callers_schema, "Lets callers [sign in](sign-in.md) with a token in place of a key."),
 	ROW_PART("routing", routing_schema, "How a model is chosen, and what happens when it fails."),
 	ROW_PART("cache", cache_schema, "The response cache."),
@@ -328,7 +323,7 @@ static const struct schema_field root_fields[] = {
 	ROW_PART("telemetry", telemetry_schema, "Metrics and traces."),
 	ROW_ITEMS("receipt_sinks", SCHEMA_NAMED, struct settings, telemetry.sinks, telemetry.sink_count, sink_schema,
 		"Where [every receipt is sent](receipts.md#sinks): at most 8 ClickHouse tables, Kafka topics or HTTP receivers."),
-	ROW_PART("cluster", cluster_schema, "Runs several gateways as one: see [Clusters](../cluster.md)."),
+	ROW_PART("cluster", cluster_schema, "Runs several gateways as one [cluster](../cluster.md)."),
 	{.name = "projects",
 		.type = SCHEMA_LIST,
 		MEMBER_ITEMS(struct settings, projects, project_count, project_schema),

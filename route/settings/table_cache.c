@@ -17,15 +17,15 @@ static const struct schema_field semantic_fields[] = {
 	ROW_TEXT("embedding_model", struct settings, cache.embedding_model,
 		"The declared model that embeds texts. Unset: the built-in encoder or table."),
 	ROW_MS("embedding_timeout_ms", struct settings, cache.embedding_timeout_ns, 1, "250",
-		"How long a request waits for `embedding_model` or for the built-in encoder."),
+		"The timeout for `embedding_model` or the built-in encoder."),
 	ROW_TEXT("table_file", struct settings, cache.table_file,
 		"The built-in table's file. Unset: the installed one."),
 	ROW_TEXT("encoder_file", struct settings, cache.encoder_file,
 		"The built-in encoder's model, or `none` for the table alone. Unset: the installed one."),
 	ROW_INT("max_entries", struct settings, cache.semantic_entries_max, 1, 100000000, "100000",
-		"The maximum number of questions in a workspace's index."),
+		"The most questions in a workspace's index."),
 	ROW_INT("verify_percent", struct settings, cache.verify_percent, 0, 100, "2",
-		"The percentage of semantic hits that are also sent to the model, and paid for, to detect false hits."),
+		"The percentage of hits that the model also answers, at its price, to detect false hits."),
 };
 static const struct schema semantic_schema = SCHEMA(semantic_fields);
 
@@ -37,13 +37,13 @@ static const struct schema_field cache_fields[] = {
 	ROW_NAMES("exclude_models", struct settings, cache.exclude_models,
 		"Models that are never cached: names, or globs on ids."),
 	ROW_INT("max_bytes", struct settings, cache.max_bytes, 0, BYTES_MAX, "1073741824",
-		"The size of the whole cache on disk. 0: only concurrent requests share a response."),
+		"Its size on disk. 0: only concurrent requests share a response."),
 	ROW_PART("semantic", semantic_schema, "The semantic cache, which also matches reworded questions."),
 };
 const struct schema cache_schema = SCHEMA(cache_fields);
 
 #define OVERRIDE(n, t, m) .name = (n), .type = (t), MEMBER(struct cache_overrides, m), .absent = -1
-#define INHERITED "As in the top-level `cache`. Unset: inherited."
+#define INHERITED "As in the top-level `cache`."
 
 static const struct schema_field semantic_override_fields[] = {
 	{OVERRIDE("enabled", SCHEMA_BOOL, semantic), SCHEMA_NEEDS(SEMANTIC_CACHE), .meaning = INHERITED},
@@ -58,8 +58,7 @@ static const struct schema_field override_fields[] = {
 	{OVERRIDE("cache_enabled", SCHEMA_BOOL, enabled), .meaning = INHERITED},
 	{OVERRIDE("ttl_seconds", SCHEMA_INTEGER, ttl_s), .min = 1, .max = TTL_MAX_S, .meaning = INHERITED},
 	ROW_NAMES("exclude_models", struct cache_overrides, exclude_models, "Further models that are never cached."),
-	{OVERRIDE("max_bytes", SCHEMA_INTEGER, max_bytes), .max = BYTES_MAX,
-		.meaning = "Its own share of the cache. Unset: inherited."},
+	{OVERRIDE("max_bytes", SCHEMA_INTEGER, max_bytes), .max = BYTES_MAX, .meaning = "Its own share of the cache."},
 	ROW_PART("semantic", semantic_override_schema, "The semantic cache, which also matches reworded questions."),
 };
 const struct schema cache_override_schema = SCHEMA(override_fields);

@@ -23,7 +23,7 @@ static const struct schema_field tls_fields[] = {
 		.min = 1,
 		.max = 4096,
 		SCHEMA_NEEDS(TLS),
-		.meaning = "PEM file of trusted CA certificates. Unset: the system's store."},
+		.meaning = "PEM file of trusted CA certificates. Unset: the system's."},
 	{.name = "server_name",
 		.type = SCHEMA_STRING,
 		MEMBER(struct upstream_settings, tls_server_name),
@@ -31,13 +31,13 @@ static const struct schema_field tls_fields[] = {
 		.min = 1,
 		.max = 255,
 		SCHEMA_NEEDS(TLS),
-		.meaning = "The name that the certificate must have. Unset: the URL's host."},
+		.meaning = "The name to verify. Unset: the URL's host."},
 	{.name = "insecure",
 		.type = SCHEMA_BOOL,
 		MEMBER(struct upstream_settings, tls_insecure),
 		.fallback = "false",
 		SCHEMA_NEEDS(TLS),
-		.meaning = "Whether to accept any certificate."},
+		.meaning = "Accepts any certificate."},
 };
 static const struct schema tls_schema = SCHEMA(tls_fields);
 
@@ -60,15 +60,15 @@ static const struct schema call_price_schema = SCHEMA(price_fields);
 		PRESENT(struct upstream_settings, credential.identity.given), .object = &identity_schema, \
 		__VA_ARGS__}, \
 	{.name = "tls", .type = SCHEMA_OBJECT, .object = &tls_schema, .file_only = true, \
-		.meaning = "How the certificate of an `https` URL is verified."}, \
+		.meaning = "How its certificate is verified."}, \
 	{.name = "proxy", .type = SCHEMA_STRING, MEMBER(struct upstream_settings, proxy_url), .secret = true, \
 		.file_only = true, .check = check_proxy_url, .expected = EXPECTED_PROXY_URL "; or none", \
-		.meaning = "The proxy of its requests, even on loopback. Unset: the top-level `proxy` decides."}, \
-	ROW_MS("connect_timeout_ms", struct upstream_settings, connect_ns, 1, "2000", "How long connecting may take.")
+		.meaning = "The proxy of its requests, even on loopback. Unset: the top-level `proxy`."}, \
+	ROW_MS("connect_timeout_ms", struct upstream_settings, connect_ns, 1, "2000", "The timeout for connecting.")
 /* clang-format on */
 
 static const struct schema_field server_fields[] = {
-	ROW_UPSTREAM_NAME("The server's name, unique within the project."),
+	ROW_UPSTREAM_NAME("The server's unique name."),
 	{.name = "url",
 		.type = SCHEMA_STRING,
 		MEMBER(struct mcp_server_settings, url),
@@ -83,10 +83,10 @@ static const struct schema_field server_fields[] = {
 		.file_only = true,
 		.refusal = "the gateway starts no stdio server (expected the url of a bridge in front of it: see "
 			   "\"Servers over stdio\" in docs/mcp.md)",
-		.meaning = "Always refused: the gateway starts no stdio server. Give the `url` of a bridge."},
+		.meaning = "Always refused: put a stdio server behind a bridge."},
 	ROW_CHECKED("prefix", struct mcp_server_settings, prefix, check_tool_prefix,
 		"at most 65 letters, digits, \".\", \"_\", \"-\", or \"\" for none", NULL,
-		"What the names of its tools and prompts begin with. Unset: `NAME_`. `\"\"`: nothing."),
+		"The prefix of its tools' and prompts' names. Unset: `NAME_`."),
 	{.name = "tools",
 		.type = SCHEMA_STRINGS,
 		MEMBER(struct mcp_server_settings, tools),
@@ -94,32 +94,31 @@ static const struct schema_field server_fields[] = {
 		.max = 256,
 		.restricts = true,
 		.fallback = "*",
-		.meaning = "Globs for the tools that are offered, by the server's own names."},
+		.meaning = "Globs for the offered tools, by the server's own names."},
 	{.name = "needs_grant",
 		.type = SCHEMA_BOOL,
 		MEMBER(struct mcp_server_settings, needs_grant),
 		.restricts = true,
 		.fallback = "false",
-		.meaning = "Whether only those globs of a key's `endpoints` count that begin with `PROJECT/`."},
+		.meaning = "Only globs of a key's `endpoints` that begin with `PROJECT/` count."},
 	ROW_BOOL("shared_session", struct mcp_server_settings, shared_session, "false",
-		"Whether clients of 2026-07-28 with the same key and person share one session with this legacy server, "
-		"and so its state. It saves a handshake for each call."),
+		"Clients of 2026-07-28 with the same key and person share a session, and its state, at this legacy "
+		"server. That saves each call's handshake."),
 	ROW_CHECKED("caller_header", struct mcp_server_settings, caller_header, check_name, EXPECTED_NAME, NULL,
-		"A header in which the gateway names the caller: a person's `user`, or `key:` and a key's id."),
+		"A header that names the caller: a person's `user`, or `key:` and a key's id."),
 	ROW_CHECKED_LIST("forward_headers", struct mcp_server_settings, forward_headers, check_name, EXPECTED_NAME,
-		NULL, "The names of at most 16 headers of the client that go on to the server."),
+		NULL, "Up to 16 of the client's headers to forward."),
 	ROWS_REACHING(.print = settings_print_server_identity,
-		.meaning =
-			"Gets short-lived tokens for `Authorization`, and renews them. The source cannot be `aws`. The "
-			"admin API takes and shows only `user_oauth`, without `ca`."),
+		.meaning = "Gets and renews tokens for `Authorization`, from any source but `aws`. The admin API takes "
+			   "and shows only `user_oauth`, without `ca`."),
 	ROW_MS("timeout_ms", struct upstream_settings, timeout_ns, 1, "60000",
-		"How long a request may take. Each progress notification starts it anew."),
+		"A request's timeout. Each progress notification restarts it."),
 	ROW_MS("total_timeout_ms", struct mcp_server_settings, total_timeout_ns, 1, "3600000",
-		"How long a request may take while the server reports progress. A larger `timeout_ms` wins."),
+		"Its timeout while the server reports progress. A larger `timeout_ms` wins."),
 	ROW_INT("max_tools", struct mcp_server_settings, max_tools, 1, 10000, "1000",
-		"The most tools that are taken from the server. Its prompts and its resources have the same limit."),
+		"The most tools taken from the server, and likewise prompts and resources."),
 	ROW_INT("max_response_bytes", struct mcp_server_settings, max_response_bytes, 1024, GIB, "16777216",
-		"The maximum size of one message from the server."),
+		"The server's largest message."),
 	ROW_PART("price", call_price_schema, "What a `tools/call` costs, also if its result has `isError`."),
 };
 const struct schema mcp_server_schema = SCHEMA(server_fields);
@@ -134,16 +133,16 @@ static const struct schema route_limit_schema = SCHEMA(limit_fields);
 
 static const struct schema_field budget_fields[] = {
 	ROW_USD("daily_usd", struct http_route_settings, budget.nusd[BUDGET_DAILY],
-		"The maximum spend in a day (UTC). Unset: no limit."),
+		"The maximum spend in a day (UTC)."),
 	ROW_USD("weekly_usd", struct http_route_settings, budget.nusd[BUDGET_WEEKLY],
-		"The maximum spend in a week from Monday (UTC). Unset: no limit."),
+		"The maximum spend in a week from Monday (UTC)."),
 	ROW_USD("monthly_usd", struct http_route_settings, budget.nusd[BUDGET_MONTHLY],
-		"The maximum spend in a calendar month (UTC). Unset: no limit."),
+		"The maximum spend in a calendar month (UTC)."),
 };
 static const struct schema route_budget_schema = SCHEMA(budget_fields);
 
 static const struct schema_field route_fields[] = {
-	ROW_UPSTREAM_NAME("The route's name, unique within the project."),
+	ROW_UPSTREAM_NAME("The route's unique name."),
 	{.name = "path",
 		.type = SCHEMA_STRING,
 		MEMBER(struct http_route_settings, path),
@@ -160,7 +159,7 @@ static const struct schema_field route_fields[] = {
 		.names = route_method_names,
 		.restricts = true,
 		.fallback = "GET HEAD POST PUT PATCH DELETE OPTIONS",
-		.meaning = "The methods that it serves."},
+		.meaning = "Its methods."},
 	{.name = "upstreams",
 		.type = SCHEMA_STRINGS,
 		MEMBER(struct http_route_settings, upstreams),
@@ -171,9 +170,8 @@ static const struct schema_field route_fields[] = {
 		.meaning =
 			"1 to 16 base URLs, among which requests are balanced. The path below the project is appended."},
 	ROWS_REACHING(.file_only = true,
-		.meaning = "Gets short-lived tokens for `Authorization`, and renews them. The source cannot be `aws`."),
-	ROW_MS("timeout_ms", struct upstream_settings, timeout_ns, 1, "60000",
-		"How long to wait for the headers of a response."),
+		.meaning = "Gets and renews tokens for `Authorization`, from any source but `aws`."),
+	ROW_MS("timeout_ms", struct upstream_settings, timeout_ns, 1, "60000", "The timeout for a response's headers."),
 	ROW_MS("idle_timeout_ms", struct http_route_settings, idle_ns, 1, "60000",
 		"The longest pause after the response headers."),
 	{.name = "max_body_bytes",
@@ -182,11 +180,10 @@ static const struct schema_field route_fields[] = {
 		.restricts = true,
 		.max = INT64_C(1) << 40,
 		.fallback = "1073741824",
-		.meaning = "The maximum size of a request's body."},
+		.meaning = "The largest request body."},
 	ROW_PART("price", call_price_schema, "What a response with a status below 400 costs."),
+	ROW_RESTRICTING_PART("limits", route_limit_schema, "Limits of all its callers together, besides their own."),
 	ROW_RESTRICTING_PART(
-		"limits", route_limit_schema, "Limits of all its callers together, in addition to their own."),
-	ROW_RESTRICTING_PART(
-		"budget", route_budget_schema, "The budget of all its callers together, in addition to their own."),
+		"budget", route_budget_schema, "The budget of all its callers together, besides their own."),
 };
 const struct schema http_route_schema = SCHEMA(route_fields);

@@ -14,11 +14,11 @@ static const char *const recovery_names[] = {"none", "continue", NULL};
 	}
 
 static const struct schema_field comparison_fields[] = {
-	ROW_COMPARE(gt, "The value is greater than this."),
-	ROW_COMPARE(gte, "The value is at least this."),
-	ROW_COMPARE(lt, "The value is less than this."),
-	ROW_COMPARE(lte, "The value is at most this."),
-	ROW_COMPARE(eq, "The value equals this."),
+	ROW_COMPARE(gt, "Greater than this."),
+	ROW_COMPARE(gte, "At least this."),
+	ROW_COMPARE(lt, "Less than this."),
+	ROW_COMPARE(lte, "At most this."),
+	ROW_COMPARE(eq, "Equal to this."),
 };
 const struct schema comparison_schema = SCHEMA(comparison_fields);
 
@@ -28,10 +28,9 @@ static const struct schema_field when_fields[] = {
 		.offset = offsetof(struct rule_settings, input_tokens),
 		.object = &comparison_schema,
 		.meaning = "The estimated tokens of the prompt."},
-	ROW_OPTIONAL_BOOL("has_schema", struct rule_settings, has_schema,
-		"Whether the request asks for output that matches a schema."),
-	ROW_OPTIONAL_BOOL("has_tools", struct rule_settings, has_tools, "Whether the request has tools."),
-	ROW_OPTIONAL_BOOL("has_images", struct rule_settings, has_images, "Whether the request has images."),
+	ROW_OPTIONAL_BOOL("has_schema", struct rule_settings, has_schema, "Whether it has an output schema."),
+	ROW_OPTIONAL_BOOL("has_tools", struct rule_settings, has_tools, "Whether it has tools."),
+	ROW_OPTIONAL_BOOL("has_images", struct rule_settings, has_images, "Whether it has images."),
 	{.name = "monthly_spend_pct",
 		.type = SCHEMA_OBJECT,
 		.offset = offsetof(struct rule_settings, monthly_spend_percent),
@@ -47,7 +46,7 @@ static const struct schema_field when_fields[] = {
 		.print = print_day_span,
 		PRESENT(struct rule_settings, has_time_of_day),
 		.expected = EXPECTED_DAY_SPAN,
-		.meaning = "The time of the request. A span may cross midnight."},
+		.meaning = "The request's time. A span may cross midnight."},
 	ROW_TEXT("model", struct rule_settings, model, "The model's name as the request gives it."),
 	ROW_TEXT("region", struct rule_settings, region, "This node's `region`."),
 	{.name = "key_tag",
@@ -88,7 +87,7 @@ const struct schema rule_schema = SCHEMA(rule_fields);
 #define ROW_TRIAL_MODEL(n, says) ROW_REQUIRED(#n, struct trial_settings, n, check_model_id, EXPECTED_MODEL_ID, says)
 
 static const struct schema_field trial_fields[] = {
-	ROW_TRIAL_MODEL(model, "The id of the model whose simple requests are sampled."),
+	ROW_TRIAL_MODEL(model, "The model whose simple requests are sampled."),
 	ROW_TRIAL_MODEL(shadow_model, "The model that also gets them. The workspace pays."),
 	{.name = "until",
 		.type = SCHEMA_PARSED,
@@ -102,13 +101,13 @@ static const struct schema trial_schema = SCHEMA(trial_fields);
 
 static const struct schema_field retry_fields[] = {
 	ROW_INT("max_attempts", struct settings, routing.max_attempts, 1, 20, "3",
-		"The maximum number of attempts for one request, including the first."),
+		"The most attempts of a request, including the first."),
 	ROW_INT("budget_percent", struct settings, routing.retry_budget_percent, 0, 100, "20",
 		"The maximum retries, as a percentage of a model's requests on a worker thread in the last ten "
 		"seconds. Ten are always allowed."),
 	ROW_INT("pause_ms", struct settings, routing.retry_pause_ms, 0, 60000, "500",
-		"The pause before a model call is repeated at a deployment that has just failed it. It doubles with each "
-		"repeat, up to 16 times this value."),
+		"The pause before a failed model call is repeated at the same deployment. Each repeat doubles it, up "
+		"to 16 times."),
 };
 static const struct schema retry_schema = SCHEMA(retry_fields);
 
@@ -118,16 +117,16 @@ static const struct schema_field breaker_fields[] = {
 	ROW_DECIMAL("error_rate", struct settings, routing.more.breaker.error_rate_milli, 3, 1000, "0.5",
 		"This share of failures in a window opens the breaker."),
 	ROW_INT("min_requests", struct settings, routing.more.breaker.min_requests, 1, 1000000, "20",
-		"The minimum number of requests in a window for `error_rate` to apply."),
-	ROW_MS("window_ms", struct settings, routing.more.breaker.window_ns, 1, "10000", "The length of that window."),
+		"The requests that a window needs for `error_rate`."),
+	ROW_MS("window_ms", struct settings, routing.more.breaker.window_ns, 1, "10000", "That window's length."),
 	ROW_MS("open_ms", struct settings, routing.more.breaker.open_ns, 1, "30000",
-		"How long the breaker first stays open. The time doubles with each reopening, up to 300 s."),
+		"How long it first stays open. Each reopening doubles that, up to 300 s."),
 };
 static const struct schema breaker_schema = SCHEMA(breaker_fields);
 
 static const struct schema_field hedge_fields[] = {
 	ROW_BOOL("enabled", struct settings, routing.more.hedge, "false",
-		"Whether slow chats are hedged. Both attempts are paid for."),
+		"Hedges slow chats. Both attempts are paid for."),
 	ROW_INT("after_percentile", struct settings, routing.more.hedge_after_percentile, 1, 99, "95",
 		"The second attempt starts after this percentile of the deployment's time to begin a "
 		"response."),
@@ -145,31 +144,30 @@ static const struct schema_field routing_fields[] = {
 		"The `quality` that `auto` aims at for complex requests. Standard ones need 80% of it, simple "
 		"ones 60%."),
 	ROW_INT("max_latency_ms", struct settings, routing.more.max_latency_ms, 1, 86400000, "3000",
-		"The longest time to first token that `auto` accepts, if it has a choice."),
+		"The longest time to first token that `auto` accepts, given a choice."),
 	ROW_INT("max_wait_ms", struct settings, routing.more.max_wait_ms, 0, WAIT_MAX_MS, "0",
-		"How long a model call may [wait for room](routing.md#waiting-for-room) before it is refused."),
+		"How long a model call may wait in the [queue](routing.md#waiting-for-room)."),
 	ROW_RESTRICTING_NAMES("allowed_providers", struct settings, routing.more.allowed_providers,
-		"The only providers that may be called. Empty: all."),
-	ROW_RESTRICTING_NAMES("blocked_providers", struct settings, routing.more.blocked_providers,
-		"Providers that are never called."),
+		"The only allowed providers. Empty: all."),
+	ROW_RESTRICTING_NAMES(
+		"blocked_providers", struct settings, routing.more.blocked_providers, "Providers to block."),
 	ROW_RESTRICTING_NAMES("allowed_models", struct settings, routing.more.allowed_models,
-		"Names or globs of the only models that may be called. Empty: all."),
-	ROW_RESTRICTING_NAMES("blocked_models", struct settings, routing.more.blocked_models,
-		"Names or globs of models that are never called."),
+		"Names or globs of the only allowed models. Empty: all."),
+	ROW_RESTRICTING_NAMES(
+		"blocked_models", struct settings, routing.more.blocked_models, "Names or globs to block."),
 	ROW_CHECKED("baseline_model", struct settings, routing.baseline_model, check_model_id, EXPECTED_MODEL_ID,
-		"openai/gpt-4o", "The model that a receipt's savings are measured against."),
+		"openai/gpt-4o", "The model that savings are measured against."),
 	ROW_BOOL("fallback_enabled", struct settings, routing.fallback_enabled, "true",
 		"Whether `fallback` and `fallback_chain` apply. A request's own chain always does."),
 	ROW_BOOL("score_always", struct settings, routing.score_always, "false",
-		"Whether requests for a named model are scored too."),
+		"Scores requests for a named model too."),
 	ROW_ENUM("stream_recovery", struct settings, routing.more.stream_recovery_continue, recovery_names, "none",
-		"With `continue`, a broken text stream continues at the next candidate that supports "
-		"`prefill`."),
+		"Whether a broken text stream [continues](routing.md#stream-recovery) at the next candidate."),
 	ROW_INT("shadow_percent", struct settings, routing.more.shadow_percent, 0, 100, "0",
-		"The percentage of simple, non-streaming `auto` requests that are also sent to the best model "
-		"for comparison. The workspace pays."),
+		"The percentage of simple, non-streaming `auto` requests that the best model also gets, for "
+		"comparison. The workspace pays."),
 	ROW_NAMES("fallback_chain", struct settings, routing.fallback_chain,
-		"The models that are tried, in order, after a model's own `fallback`."),
+		"The models to try, in order, after a model's own `fallback`."),
 	ROW_PART("retries", retry_schema, "Limits on retries after a failure."),
 	ROW_PART("breaker", breaker_schema, "The circuit breaker, which takes a failing deployment out of use."),
 	ROW_PART("hedge", hedge_schema, "Hedging, which starts a second attempt when the first is slow."),
@@ -184,40 +182,39 @@ const struct schema routing_schema = SCHEMA(routing_fields);
 
 static const struct schema_field preference_fields[] = {
 	ROW_CHECKED("default_model", struct routing_preferences, default_model, check_model_id, EXPECTED_MODEL_ID, NULL,
-		"The model for a request that names none. Unset: inherited."),
+		"The model for a request that names none."),
 	{.name = "default_priority",
 		.type = SCHEMA_ENUM,
 		PREFERRED(default_priority),
 		.names = priority_names,
 		.absent = -1,
-		.meaning = "What `auto` ranks models by. Unset: inherited."},
+		.meaning = "What `auto` ranks models by."},
 	ROW_OPTIONAL_DECIMAL("quality_threshold", struct routing_preferences, quality_threshold_milli, 3, 1000,
-		"The `quality` that `auto` aims at for complex requests. Unset: inherited."),
+		"The `quality` that `auto` aims at for complex requests."),
 	{.name = "max_latency_ms",
 		.type = SCHEMA_INTEGER,
 		PREFERRED(max_latency_ms),
 		.min = 1,
 		.max = 86400000,
 		.absent = -1,
-		.meaning =
-			"The longest time to first token that `auto` accepts, if it has a choice. Unset: inherited."},
+		.meaning = "The longest time to first token that `auto` accepts, given a choice."},
 	{.name = "max_wait_ms",
 		.type = SCHEMA_INTEGER,
 		PREFERRED(max_wait_ms),
 		.max = WAIT_MAX_MS,
 		.absent = -1,
-		.meaning = "How long a model call may wait for room before it is refused. Unset: inherited."},
+		.meaning = "How long a model call may wait in the queue."},
 	ROW_RESTRICTING_NAMES("allowed_providers", struct routing_preferences, allowed_providers,
-		"Narrows the providers that may be called to these. Empty: no change."),
-	ROW_RESTRICTING_NAMES("blocked_providers", struct routing_preferences, blocked_providers,
-		"More providers that are never called."),
+		"Narrows the allowed providers to these. Empty: no change."),
+	ROW_RESTRICTING_NAMES(
+		"blocked_providers", struct routing_preferences, blocked_providers, "More providers to block."),
 	ROW_RESTRICTING_NAMES("allowed_models", struct routing_preferences, allowed_models,
-		"Narrows the models that may be called to these names or globs. Empty: no change."),
-	ROW_RESTRICTING_NAMES("blocked_models", struct routing_preferences, blocked_models,
-		"More names or globs of models that are never called."),
+		"Narrows the allowed models to these names or globs. Empty: no change."),
+	ROW_RESTRICTING_NAMES(
+		"blocked_models", struct routing_preferences, blocked_models, "More names or globs to block."),
 	ROW_OPTIONAL_BOOL("fallback_enabled", struct routing_preferences, fallback_enabled,
-		"Whether `fallback` and `fallback_chain` apply. Unset: inherited."),
+		"Whether `fallback` and `fallback_chain` apply."),
 	ROW_NAMES("fallback_chain", struct routing_preferences, fallback_chain,
-		"The models that are tried after a model's own `fallback`. Empty: inherited."),
+		"The models to try after a model's own `fallback`. Empty: inherited."),
 };
 const struct schema preference_schema = SCHEMA(preference_fields);

@@ -24,16 +24,15 @@ static const struct schema_field limit_fields[] = {
 	ROW_LIMIT("tpm", tpm, "Tokens in a sliding minute. 0: no limit."),
 	ROW_LIMIT("concurrency", concurrency, "Concurrent requests. 0: no limit."),
 	ROW_BOOL("smooth", struct limit_settings, smooth, "false",
-		"Whether requests are spaced evenly: with `rpm: 30`, one every two seconds."),
+		"Spaces requests evenly: with `rpm: 30`, one every two seconds."),
 	ROW_TPM_COUNTS_CACHED(struct limit_settings, tpm_counts_cached),
 };
 const struct schema limit_schema = SCHEMA(limit_fields);
 
 #define ROWS_WINDOWS(s)                                                                                                \
-	ROW_USD("daily_usd", s, nusd[BUDGET_DAILY], "The maximum spend in a day. Unset: no limit."),                   \
-		ROW_USD("weekly_usd", s, nusd[BUDGET_WEEKLY],                                                          \
-			"The maximum spend in a week from Monday. Unset: no limit."),                                  \
-		ROW_USD("monthly_usd", s, nusd[BUDGET_MONTHLY], "The maximum spend in a calendar month. Unset: no limit.")
+	ROW_USD("daily_usd", s, nusd[BUDGET_DAILY], "The maximum spend in a day."),                                    \
+		ROW_USD("weekly_usd", s, nusd[BUDGET_WEEKLY], "The maximum spend in a week from Monday."),             \
+		ROW_USD("monthly_usd", s, nusd[BUDGET_MONTHLY], "The maximum spend in a calendar month.")
 
 static const struct schema_field model_budget_fields[] = {
 	ROW_REQUIRED("match", struct model_budget_settings, match, check_label, EXPECTED_LABEL,
@@ -52,8 +51,7 @@ static bool check_time_zone(struct slice name)
 
 static const struct schema_field budget_fields[] = {
 	ROWS_WINDOWS(struct budget_settings),
-	ROW_USD("per_request_usd", struct budget_settings, per_request_nusd,
-		"The maximum cost of one request. Unset: no limit."),
+	ROW_USD("per_request_usd", struct budget_settings, per_request_nusd, "The maximum cost of one request."),
 	ROW_UNBOUNDED_RESERVE(struct budget_settings),
 	ROWS_RESERVE_OUTPUT(struct budget_settings),
 	{.name = "time_zone",
@@ -70,7 +68,7 @@ static const struct schema_field budget_fields[] = {
 		MEMBER_ITEMS(struct budget_settings, models, model_count, model_budget_schema),
 		.max = MODEL_BUDGETS_MAX,
 		.expected = "a list of at most 16 maps { match, monthly_usd }",
-		.meaning = "[Bounds on some models](../budgets.md#bounds-by-model). For keys, teams and workspaces."},
+		.meaning = "[Budgets for some models](../budgets.md#bounds-by-model) of a key, team or workspace."},
 };
 const struct schema budget_schema = SCHEMA(budget_fields);
 
@@ -150,7 +148,7 @@ static bool check_display_name(struct slice name)
 #define ROW_DISPLAY_NAME(s)                                                                                            \
 	{                                                                                                              \
 		.name = "display_name", .type = SCHEMA_STRING, MEMBER(s, display_name), .check = check_display_name,   \
-		.expected = EXPECTED_LABEL, .meaning = "Its name for people to read. Unset: its id."                   \
+		.expected = EXPECTED_LABEL, .meaning = "Its name for people. Unset: its id."                           \
 	}
 #define ROW_URL(n, s, m, says)                                                                                         \
 	{                                                                                                              \
@@ -160,16 +158,15 @@ static bool check_display_name(struct slice name)
 
 static const struct schema_field alert_fields[] = {
 	ROW_INT("threshold_percent", struct workspace_settings, alert_threshold_percent, 1, 100, "80",
-		"The percentage of a budget that must be spent for an alert to be sent."),
-	ROW_URL("webhook_url", struct workspace_settings, alert_webhook_url,
-		"Where alerts are posted. Unset: nowhere."),
+		"The spent percentage of a budget that sends an alert."),
+	ROW_URL("webhook_url", struct workspace_settings, alert_webhook_url, "Where alerts are posted."),
 	ROW_BOOL("people", struct workspace_settings, alerts_people, "true",
-		"Whether this webhook also gets the alerts about people's budgets."), /* last: tenant_print_row() */
+		"Includes alerts about people's budgets."), /* last: tenant_print_row() */
 };
 static const struct schema alert_schema = SCHEMA(alert_fields);
 
 static const struct schema_field alert_webhook_fields[] = {
-	ROW_URL("webhook_url", struct alert_settings, webhook_url, "Where alerts are posted. Unset: nowhere."),
+	ROW_URL("webhook_url", struct alert_settings, webhook_url, "Where alerts are posted."),
 };
 const struct schema alert_webhook_schema = SCHEMA(alert_webhook_fields);
 
@@ -181,40 +178,36 @@ static const struct schema_field retention_fields[] = {
 	ROW_KEPT_NUMBER("receipts_days", receipts_days, 3650, "90", "How long receipts are stored."),
 	ROW_INT("audit_days", struct workspace_settings, audit_days, 7, 365, "365",
 		"How long audit records are stored."),
-	ROW_KEPT(store_prompts, "false", "Whether prompts are stored, encrypted, as long as their receipts."),
-	ROW_KEPT(store_responses, "false", "Whether responses are stored, encrypted, as long as their receipts."),
-	ROW_KEPT(conversation_store, "true",
-		"Whether conversations of `/v1/responses` and sessions of endpoints are stored."),
+	ROW_KEPT(store_prompts, "false", "Stores prompts, encrypted, as long as their receipts."),
+	ROW_KEPT(store_responses, "false", "Stores responses, encrypted, as long as their receipts."),
+	ROW_KEPT(conversation_store, "true", "Stores conversations of `/v1/responses` and sessions of endpoints."),
 	ROW_KEPT_NUMBER("responses_ttl_seconds", responses_ttl_s, 31536000, "86400",
-		"How long a response of `/v1/responses` is stored."),
+		"How long `/v1/responses` stores a response."),
 	ROW_KEPT_NUMBER("kept_bytes", kept_bytes, KEPT_BYTES_MAX, "1073741824",
-		"The maximum size of all stored responses, sessions, idempotent responses and prompts. The oldest are "
-		"deleted first."),
-	ROW_KEPT(client_addresses, "true", "Whether new receipts hold the client's address."), /* last, likewise */
+		"The quota for all stored responses, sessions, idempotent responses and prompts. The oldest go first."),
+	ROW_KEPT(client_addresses, "true", "Puts the client's address in new receipts."), /* last, likewise */
 };
 static const struct schema retention_schema = SCHEMA(retention_fields);
 
 static const struct schema_field key_retention_fields[] = {
 	ROW_INT("kept_bytes", struct key_settings, kept_bytes, 0, KEPT_BYTES_MAX, "0",
-		"The maximum size of the content stored for this key. The oldest is deleted first. 0: only the "
-		"workspace's limit applies."),
+		"The quota for this key's stored content. The oldest goes first. 0: only the workspace's applies."),
 };
 static const struct schema key_retention_schema = SCHEMA(key_retention_fields);
 
 static const struct schema_field auto_reload_fields[] = {
 	ROW_USD("threshold_usd", struct workspace_settings, auto_reload_threshold_nusd,
-		"A charge is requested when the balance falls below this."),
+		"A balance below this requests a charge."),
 	ROW_USD("amount_usd", struct workspace_settings, auto_reload_amount_nusd,
-		"The amount to charge. It is credited when the webhook returns 2xx."),
-	ROW_URL("webhook_url", struct workspace_settings, auto_reload_webhook_url,
-		"Where the request to charge is posted."),
+		"The charge, which is credited when the webhook returns 2xx."),
+	ROW_URL("webhook_url", struct workspace_settings, auto_reload_webhook_url, "Where that request is posted."),
 };
 static const struct schema auto_reload_schema = SCHEMA(auto_reload_fields);
 
 static const struct schema_field tag_budget_fields[] = {
-	ROW_REQUIRED("tag", struct tag_budget_settings, tag, check_tag, EXPECTED_TAG,
-		"The tag, from the key or from `X-Gateway-Tags`."),
-	ROW_BUDGET_WITH(finish_budget_of_all_models, struct tag_budget_settings, "The budget of all requests with this tag."),
+	ROW_REQUIRED(
+		"tag", struct tag_budget_settings, tag, check_tag, EXPECTED_TAG, "From the key or `X-Gateway-Tags`."),
+	ROW_BUDGET_WITH(finish_budget_of_all_models, struct tag_budget_settings, "Their shared budget."),
 };
 static const struct schema tag_budget_schema = SCHEMA(tag_budget_fields);
 
@@ -264,26 +257,24 @@ static const struct schema_field user_fields[] = {
 			"The header holds a key, so it names no user. If users are required or have a budget or limits, a "
 			"request that names none is rejected."},
 		.expected = "the name of a header that holds no key",
-		.meaning = "The request header that names the end user."},
+		.meaning = "It names the end user."},
 	ROW_BOOL("from_body", struct user_settings, from_body, "false",
-		"Whether OpenAI's `user` or `safety_identifier`, or Anthropic's `metadata.user_id`, names the end user of a "
-		"model call without that header."),
-	ROW_BOOL("required", struct user_settings, written.required, "false",
-		"Whether a request that names no user is rejected."),
+		"Without that header, takes a model call's `user` or `safety_identifier` (OpenAI), or "
+		"`metadata.user_id` (Anthropic)."),
+	ROW_BOOL("required", struct user_settings, written.required, "false", "Rejects requests that name no user."),
 	ROW_INT("max", struct user_settings, count_max, 1, 1000000, "100000",
-		"The [places](operations.md#shares) for users since the gateway started. Requests from further users are "
-		"rejected."),
+		"The [most users](operations.md#shares) since the gateway started. Further ones are rejected."),
 	ROW_BUDGET_WITH(finish_budget_of_all_models, struct user_settings, "The budget of each user."),
 	ROW_LIMITS(struct user_settings, "The limits of each user."),
 };
 static const struct schema user_schema = SCHEMA(user_fields);
 
 static const struct schema_field workspace_fields[] = {
-	ROW_ID("id", struct workspace_settings, id, "The workspace's unique name."),
+	ROW_ID("id", struct workspace_settings, id, "Its unique name."),
 	ROW_DISPLAY_NAME(struct workspace_settings),
 	ROW_NAME("plan", struct workspace_settings, plan, "enterprise", "The plan whose limits apply."),
 	ROW_BUDGET(struct workspace_settings, "The budget of all its keys together."),
-	ROW_LIMITS(struct workspace_settings, "Limits of all its keys together, in addition to the plan's."),
+	ROW_LIMITS(struct workspace_settings, "Limits of all its keys together, besides the plan's."),
 	{.name = "users",
 		.restricts = true,
 		.type = SCHEMA_OBJECT,
@@ -299,20 +290,19 @@ static const struct schema_field workspace_fields[] = {
 		.expected = "a list of at most 8 maps { tag, budget }",
 		.meaning = "Budgets for requests that carry a tag."},
 	ROW_DECIMAL("platform_fee_percent", struct workspace_settings, platform_fee_ppm, 4, 1000000, "0",
-		"A fee that is added to the provider's cost of each request."),
+		"A fee on each request's provider cost."),
 	ROW_PART("alerts", alert_schema, "Alerts about budgets, expiring keys and unusual spend."),
 	ROW_NETWORKS(
 		"allow_ips", struct workspace_settings, allow_ips, "The addresses that may use its keys. Empty: all."),
 	ROW_NAME("residency", struct workspace_settings, residency, NULL,
-		"If set, only providers with this `region` serve the workspace."),
+		"Only providers with this `region` serve the workspace."),
 	ROW_RESTRICTING_PART("retention", retention_schema, "What is stored, and for how long."),
-	ROW_PART("auto_reload", auto_reload_schema, "Automatic top-ups of the balance that pays for hosted models."),
-	ROW_CACHE(struct workspace_settings, "Its cache settings, which override `cache`."),
-	ROW_PROMPT_CACHE(struct workspace_settings,
-		"With `auto`, its conversations use the provider's [prompt cache](cache.md#prompt-cache), except at a "
-		"model that says `off`. Unset: the model's value."),
+	ROW_PART("auto_reload", auto_reload_schema, "Automatic top-ups of the balance for `hosted` models."),
+	ROW_CACHE(struct workspace_settings, "Its cache settings. Unset fields are inherited."),
+	ROW_PROMPT_CACHE(
+		struct workspace_settings, "Its [prompt cache](cache.md#prompt-cache) setting. A model's `off` wins."),
 	ROW_GUARDRAILS(struct workspace_settings, "Its guardrails, on top of `guardrails`."),
-	ROW_PREFERENCES(struct workspace_settings, "Its routing preferences, which override `routing`."),
+	ROW_PREFERENCES(struct workspace_settings, "Its routing preferences. Unset fields are inherited."),
 };
 const struct schema workspace_schema = SCHEMA(workspace_fields);
 
@@ -324,26 +314,24 @@ const struct schema workspace_schema = SCHEMA(workspace_fields);
 
 static const struct schema_field team_user_fields[] = {
 	ROW_BUDGET_WITH(finish_budget_of_person, struct team_user_settings,
-		"The budget of each person, in place of the workspace's `users.budget`. It has no `time_zone` "
-		"or `models`."),
-	ROW_LIMITS(struct team_user_settings, "The limits of each person, in place of the workspace's `users.limits`."),
+		"Replaces the workspace's `users.budget`. It has no `time_zone` or `models`."),
+	ROW_LIMITS(struct team_user_settings, "Replaces the workspace's `users.limits`."),
 };
 static const struct schema team_user_schema = SCHEMA(team_user_fields);
 
 static const struct schema_field team_fields[] = {
-	ROW_ID("id", struct team_settings, id, "The team's unique name."),
+	ROW_ID("id", struct team_settings, id, "Its unique name."),
 	ROW_DISPLAY_NAME(struct team_settings),
-	ROW_NAME("workspace", struct team_settings, workspace, "default", "The workspace that it belongs to."),
+	ROW_NAME("workspace", struct team_settings, workspace, "default", "Its workspace."),
 	ROW_BUDGET(struct team_settings, "The budget of all its keys together."),
 	ROW_LIMITS(struct team_settings, "Limits of all its keys together."),
-	ROW_MODELS(struct team_settings,
-		"Names or globs of the models that its keys may call. A call must fit its key's `models` too."),
+	ROW_MODELS(struct team_settings, "Names or globs of the allowed models. Each key's `models` apply too."),
 	{.name = "users",
 		.restricts = true,
 		.type = SCHEMA_OBJECT,
 		.offset = offsetof(struct team_settings, users),
 		.object = &team_user_schema,
-		.meaning = "The default for each [end user](../budgets.md#end-users) who calls with one of its keys."},
+		.meaning = "The default for each [end user](../budgets.md#end-users) of its keys."},
 	{.name = "alerts",
 		.type = SCHEMA_OBJECT,
 		.offset = offsetof(struct team_settings, alerts),
@@ -353,12 +341,12 @@ static const struct schema_field team_fields[] = {
 const struct schema team_schema = SCHEMA(team_fields);
 
 static const struct schema_field run_fields[] = {
-	ROW_USD("budget_usd", struct run_settings, budget_nusd, "The maximum spend of one run. Unset: no limit."),
+	ROW_USD("budget_usd", struct run_settings, budget_nusd, "The maximum spend of one run."),
 	ROW_INT("max_calls", struct run_settings, calls_max, 0, 1000000000, "0",
-		"The maximum number of calls that one run sends upstream. 0: no limit."),
+		"The most calls that one run sends upstream. 0: no limit."),
 	ROW_DECIMAL("max_minutes", struct run_settings, minutes_max_milli, 3, 1000000000, "0",
-		"For how long after its first call a run may begin further calls. 0: no limit."),
-	ROW_BOOL("required", struct run_settings, required, "false", "Whether a call that names no run is rejected."),
+		"How long after its first call a run may begin others. 0: no limit."),
+	ROW_BOOL("required", struct run_settings, required, "false", "Rejects calls that name no run."),
 };
 static const struct schema run_schema = SCHEMA(run_fields);
 
@@ -372,7 +360,9 @@ static const struct schema_field key_fields[] = {
 		.parse = parse_secret,
 		.expected = EXPECTED_SECRET,
 		.secret = true,
-		.meaning = "What the client sends. A key needs this or `secret_sha256`, unless an issuer or a certificate stands for it."},
+		.meaning =
+			"What the client sends. A key needs this or `secret_sha256`, unless an issuer or a certificate "
+			"maps to it."},
 	{.name = "secret_sha256",
 		.type = SCHEMA_PARSED,
 		MEMBER(struct key_settings, secret_sha256),
@@ -383,15 +373,15 @@ static const struct schema_field key_fields[] = {
 	ROW_PART("client_certificate", certificate_schema,
 		"A verified [client certificate](sign-in.md#client-certificates) that acts as this key."),
 	ROW_REQUIRED("name", struct key_settings, name, check_label, EXPECTED_LABEL,
-		"The key's name. A declared key's id is derived from its name and workspace."),
-	ROW_NAME("workspace", struct key_settings, workspace, "default", "The workspace that it belongs to."),
-	ROW_NAME("team", struct key_settings, team, NULL, "Its team, which must be in the same workspace."),
+		"Its name. A declared key's id derives from this and its workspace."),
+	ROW_NAME("workspace", struct key_settings, workspace, "default", "Its workspace."),
+	ROW_NAME("team", struct key_settings, team, NULL, "Its team, in the same workspace."),
 	{.name = "environment",
 		.type = SCHEMA_STRING,
 		MEMBER(struct key_settings, environment),
 		.names = environment_names,
-		.meaning = "A label. It sets the prefix of a secret that the admin API generates."},
-	ROW_MODELS(struct key_settings, "Names or globs of the models that it may call."),
+		.meaning = "A label, which sets a generated secret's prefix."},
+	ROW_MODELS(struct key_settings, "Names or globs of the allowed models."),
 	{.name = "endpoints",
 		.restricts = true,
 		.type = SCHEMA_STRINGS,
@@ -399,7 +389,7 @@ static const struct schema_field key_fields[] = {
 		.min = 1,
 		.max = 256,
 		.fallback = "*",
-		.meaning = "Globs of the endpoints, MCP tools and HTTP routes that it may call, as `PROJECT/NAME`."},
+		.meaning = "Globs of the allowed endpoints, MCP tools and HTTP routes, as `PROJECT/NAME`."},
 	{.name = "scopes",
 		.restricts = true,
 		.type = SCHEMA_FLAGS,
@@ -407,18 +397,17 @@ static const struct schema_field key_fields[] = {
 		.names = scope_names,
 		.fallback = "chat responses embeddings moderations images audio models endpoints receipts "
 			    "files batches realtime rerank",
-		.meaning = "The APIs that it may use."},
-	ROW_LIMITS(struct key_settings, "Its own limits, in addition to those of its team, workspace and plan."),
-	ROW_BUDGET(struct key_settings, "Its own budget, in addition to those of its team and workspace."),
+		.meaning = "The allowed APIs."},
+	ROW_LIMITS(struct key_settings, "Its own limits, besides those of its team, workspace and plan."),
+	ROW_BUDGET(struct key_settings, "Its own budget, besides those of its team and workspace."),
 	{.name = "runs",
 		.restricts = true,
 		.type = SCHEMA_OBJECT,
 		.offset = offsetof(struct key_settings, runs),
 		.object = &run_schema,
-		.meaning = "The bounds of each of its [runs](../budgets.md#runs)."},
+		.meaning = "The limits of each of its [runs](../budgets.md#runs)."},
 	ROW_INT("queue_weight", struct key_settings, queue_weight, 1, 1000, "1",
-		"Its share of the tokens among the keys that [wait for room](routing.md#waiting-for-room). What a bound admin "
-		"sets counts only within the team."),
+		"Its share of the tokens among the keys in the [queue](routing.md#waiting-for-room)."),
 	ROW_NETWORKS("allow_ips", struct key_settings, allow_ips, "The addresses that may use it. Empty: all."),
 	{.name = "expires_at",
 		.type = SCHEMA_PARSED,
@@ -434,12 +423,11 @@ static const struct schema_field key_fields[] = {
 		.count_offset = offsetof(struct key_settings, tag_count),
 		.meaning = "Tags for all its requests, for spend reports, tag budgets and rules."},
 	ROW_RESTRICTING_PART("retention", key_retention_schema, "How much is stored."),
-	ROW_CACHE(struct key_settings, "Its cache settings, which override those of its workspace and of an endpoint."),
+	ROW_CACHE(struct key_settings, "Overrides the workspace's and an endpoint's cache settings."),
 	ROW_PROMPT_CACHE(struct key_settings,
-		"With `auto`, its conversations use the provider's [prompt cache](cache.md#prompt-cache). Unset: the "
-		"workspace and the model decide."),
+		"Overrides the workspace's and the model's [prompt cache](cache.md#prompt-cache) setting."),
 	ROW_GUARDRAILS(struct key_settings, "Its guardrails, on top of its workspace's."),
-	ROW_PREFERENCES(struct key_settings, "Its routing preferences, which override its workspace's."),
+	ROW_PREFERENCES(struct key_settings, "Overrides its workspace's routing preferences."),
 	ROW_BOOL("disabled", struct key_settings, disabled, "false",
 		"Whether the key is refused until it is enabled again."),
 };
@@ -496,8 +484,8 @@ const struct schema personal_key_shown_schema = {
 enum { PERSON_PATCH_FIELDS = 4 };
 static const struct schema_field person_fields[] = {
 	ROW_BUDGET_WITH(finish_budget_of_person, struct person_settings,
-		"The person's budget, without `time_zone` or `models`. It is not set unless it has an amount."),
-	ROW_LIMITS(struct person_settings, "The person's limits. They are not set unless one is above 0."),
+		"Their budget, without `time_zone` or `models`. It needs an amount to count."),
+	ROW_LIMITS(struct person_settings, "Their limits, which count if one is above 0."),
 	{.name = "until",
 		.type = SCHEMA_PARSED,
 		MEMBER(struct person_settings, until_ns),
@@ -505,9 +493,9 @@ static const struct schema_field person_fields[] = {
 		.print = print_time_or_null,
 		.expected = EXPECTED_RFC3339,
 		.meaning = "When the budget and the limits end. Unset: never."},
-	ROW_BOOL("disabled", struct person_settings, disabled, "false", 
-		"Whether each request that names the person gets 403 `user_disabled`. Their calls in flight end, and "
-		"their admin role stays."),
+	ROW_BOOL("disabled", struct person_settings, disabled, "false",
+		"Each request that names them gets 403 `user_disabled`. Their calls in flight end, and their admin "
+		"role stays."),
 	ROW_REQUIRED("id", struct person_settings, user, check_label, EXPECTED_LABEL, "As receipts name the person."),
 	ROW_ID("workspace", struct person_settings, workspace, "The person's workspace."),
 	ROW_NAME("team", struct person_settings, team, NULL, "The team for whose keys the settings hold."),

@@ -25,23 +25,21 @@ static const struct schema credential_limit_schema = SCHEMA(credential_limit_fie
 
 static const struct schema_field credential_fields[] = {
 	ROW_CHECKED("name", struct credential_settings, name, check_name, EXPECTED_NAME, "default",
-		"The credential's name, unique within the provider."),
-	ROW_SECRET("api_key", api_key, 
-		"The provider's API key. It is required unless `api_key_file`, `identity`, `from_caller` or AWS keys "
-		"are given."),
+		"The credential's unique name."),
+	ROW_SECRET("api_key", api_key, "It is required without `api_key_file`, `identity`, `from_caller` or AWS keys."),
 	ROW_TEXT("api_key_file", struct credential_settings, api_key_file,
-		"A file that holds the API key. The gateway reads it again every second."),
+		"A file with the API key, read again every second."),
 	{.name = "identity",
 		.type = SCHEMA_OBJECT,
 		.offset = offsetof(struct credential_settings, identity),
 		PRESENT(struct credential_settings, identity.given),
 		.object = &identity_schema,
-		.meaning = "Gets short-lived tokens in place of a key, and renews them."},
+		.meaning = "Gets and renews short-lived tokens in place of a key."},
 	ROW_BOOL("from_caller", struct credential_settings, from_caller, "false",
-		"Whether each client sends its own credential for this provider, and pays the provider itself."),
+		"Each client sends its own credential, and pays the provider itself."),
 	ROW_NAMES("caller_prefixes", struct credential_settings, caller_prefixes,
-		"With `from_caller`: it takes a client's credential that begins with one of these, in place of those that "
-		"[fit its provider](providers.md#a-clients-own-credential)."),
+		"With `from_caller`: how a client's credential must begin, in place of [the kind's "
+		"prefixes](providers.md#a-clients-own-credential)."),
 	ROW_SECRET("access_key_id", access_key_id, "Bedrock only: the AWS access key id, instead of `api_key`."),
 	ROW_SECRET("secret_access_key", secret_access_key,
 		"Bedrock only: the AWS secret key, required with `access_key_id`."),
@@ -52,8 +50,8 @@ static const struct schema_field credential_fields[] = {
 		.in_head = true,
 		.check = check_name,
 		.expected = EXPECTED_NAME,
-		.meaning = "Bedrock only: the AWS region, which selects the host. Unset: the first credential's, "
-			   "[that of AWS's variables or profile](identity.md#aws), or us-east-1 with a warning."},
+		.meaning = "Bedrock only: the AWS region, which selects the host. Unset: [it is looked "
+			   "up](identity.md#aws), or is us-east-1 with a warning."},
 	{.name = "organization",
 		.type = SCHEMA_STRING,
 		MEMBER(struct credential_settings, organization),
@@ -61,21 +59,20 @@ static const struct schema_field credential_fields[] = {
 		.max = 256,
 		.meaning = "Sent as `OpenAI-Organization`."},
 	ROW_BOOL("disabled", struct credential_settings, disabled, "false",
-		"Whether the credential is never used. Its variables may then be unset."),
+		"Takes it out of use. Its variables may then be unset."),
 	ROW_RESTRICTING_NAMES("models", struct credential_settings, models,
 		"Globs for the models that it serves, by id or upstream name. Empty: all."),
 	ROW_INT("weight", struct credential_settings, weight, 0, 1000, "1",
-		"The credential's share of requests. 0: it is used only when the others fail."),
+		"Its share of requests. 0: only when the others fail."),
 	ROW_RESTRICTING_PART("limits", credential_limit_schema,
-		"The provider's rate limits for this credential. Requests beyond them go to the next "
-		"candidate."),
+		"Its rate limits at the provider. Further requests go to the next candidate."),
 };
 static const struct schema credential_schema = SCHEMA(credential_fields);
 
 static const struct schema_field timeout_fields[] = {
-	ROW_MS("connect_ms", struct provider_settings, connect_ns, 1, "2000", "How long connecting may take."),
+	ROW_MS("connect_ms", struct provider_settings, connect_ns, 1, "2000", "The timeout for connecting."),
 	ROW_MS("head_ms", struct provider_settings, head_ns, 1, NULL,
-		"How long to wait for the headers of a non-streaming response. Unset: `total_ms`."),
+		"The timeout for a non-streaming response's headers. Unset: `total_ms`."),
 	{.name = "first_token_ms",
 		.type = SCHEMA_INTEGER,
 		MEMBER(struct provider_settings, first_token_ns),
@@ -84,13 +81,12 @@ static const struct schema_field timeout_fields[] = {
 		.max = 86400000,
 		.unit = 1000000,
 		.fallback = "60000",
-		.meaning =
-			"How long to wait for a stream's first content. Unless it is set, a model that reasons "
-			"silently gets `total_ms`."},
+		.meaning = "The timeout for a stream's first content. Unless it is set, a model that reasons silently "
+			   "gets `total_ms`."},
 	ROW_MS("idle_ms", struct provider_settings, idle_ns, 1, "60000",
 		"The longest pause after the response headers."),
 	ROW_MS("total_ms", struct provider_settings, total_ns, 1, "600000",
-		"How long a request may take in total, including earlier attempts."),
+		"The timeout for the whole request, including earlier attempts."),
 };
 static const struct schema timeout_schema = SCHEMA(timeout_fields);
 
@@ -102,7 +98,7 @@ static const struct schema_field provider_tls_fields[] = {
 		.min = 1,
 		.max = 4096,
 		SCHEMA_NEEDS(TLS),
-		.meaning = "PEM file of trusted CA certificates. Unset: the system's store."},
+		.meaning = "PEM file of trusted CA certificates. Unset: the system's."},
 	{.name = "server_name",
 		.type = SCHEMA_STRING,
 		MEMBER(struct provider_settings, tls_server_name),
@@ -110,24 +106,23 @@ static const struct schema_field provider_tls_fields[] = {
 		.min = 1,
 		.max = 255,
 		SCHEMA_NEEDS(TLS),
-		.meaning = "The name that the certificate must have. Unset: the URL's host."},
+		.meaning = "The name to verify. Unset: the URL's host."},
 	{.name = "insecure",
 		.type = SCHEMA_BOOL,
 		MEMBER(struct provider_settings, tls_insecure),
 		.fallback = "false",
 		SCHEMA_NEEDS(TLS),
-		.meaning = "Whether to accept any certificate."},
+		.meaning = "Accepts any certificate."},
 };
 static const struct schema provider_tls_schema = SCHEMA(provider_tls_fields);
 
 static const struct schema_field gpu_fields[] = {
 	ROW_DECIMAL("price_per_hour_usd", struct provider_settings, gpu_price_per_hour_nusd, 9,
 		INT64_C(1000000000000000), "0",
-		"The server's hourly cost. Unless it is 0, a request costs its duration at this price, divided "
-		"by `max_concurrency`, if its model has no price of its own."),
+		"The server's hourly cost. Unless it is 0, a request without a model's own price costs its duration at "
+		"this price, divided by `max_concurrency`."),
 	ROW_INT("max_concurrency", struct provider_settings, gpu_max_concurrency, 0, 1000000, "0",
-		"The maximum number of concurrent requests. The gateway lowers it while the server slows down. 0: no "
-		"limit."),
+		"The most concurrent requests. The gateway lowers it while the server slows down. 0: no limit."),
 };
 static const struct schema gpu_schema = SCHEMA(gpu_fields);
 
@@ -147,23 +142,21 @@ static const struct schema_field provider_fields[] = {
 		.rows = provider_kinds,
 		.item_size = sizeof(struct provider_kind),
 		.fallback = "openai",
-		.meaning = "The provider's API. [Providers](../providers.md) lists the kinds."},
+		.meaning = "The provider's API, from [this list](../providers.md)."},
 	{.name = "base_url",
 		.type = SCHEMA_STRING,
 		MEMBER(struct provider_settings, base_url),
 		.in_head = true,
 		.check = check_base_url,
 		.expected = EXPECTED_BASE_URL,
-		.meaning =
-			"The API's URL with its version path. Unset: the kind's default. It is required if the kind "
-			"has none."},
+		.meaning = "The API's URL with its version path. It is required unless the kind has a default."},
 	ROW_CHECKED("project", struct provider_settings, project, check_project_id,
 		"[DOMAIN:]NAME, each " EXPECTED_NAME, NULL,
-		"Vertex only, and required there: the id or number of the Google Cloud project."),
+		"Required for Vertex: the Google Cloud project's id or number."),
 	ROW_CHECKED("location", struct provider_settings, location, check_name, EXPECTED_NAME, NULL,
 		"Vertex only: a region such as `europe-west4`, the multi-region `us` or `eu`, or `global`. Unset: `global`."),
 	ROW_CHECKED("region", struct provider_settings, region, check_name, EXPECTED_NAME, NULL,
-		"Where the provider processes data, for a workspace's `residency`."),
+		"Where it processes data, for a workspace's `residency`."),
 	{.name = "api_version",
 		.type = SCHEMA_STRING,
 		MEMBER(struct provider_settings, api_version),
@@ -175,54 +168,49 @@ static const struct schema_field provider_fields[] = {
 			   "none if `base_url` ends in `/v1`). Other kinds ignore it."},
 	ROW_ITEMS("credentials", SCHEMA_LIST, struct provider_settings, credentials, credential_count,
 		credential_schema,
-		"Your API keys for this provider. They are optional for `openai_compatible`, `ollama`, `vllm` and `llamacpp`."),
+		"Its API keys, which are optional for `openai_compatible`, `ollama`, `vllm` and `llamacpp`."),
 	ROW_BOOL("optional", struct provider_settings, optional, "false",
-		"Whether the provider is off, with its models, while one of its variables is unset or blank."),
+		"Turns the provider and its models off while one of its variables is unset or blank."),
 	{.name = "headers",
 		.type = SCHEMA_PAIRS,
 		.offset = offsetof(struct provider_settings, headers),
 		.count_offset = offsetof(struct provider_settings, header_count),
 		.secret = true,
-		.meaning = "Headers of every request to this provider, at most 2,048 bytes."},
+		.meaning = "Headers of every request, at most 2,048 bytes."},
 	ROW_ENUM("unknown_fields", struct provider_settings, unknown_fields, unknown_fields_names, "pass",
-		"What happens to unknown top-level fields of a JSON request: `pass` forwards them, `drop` "
-		"removes them and names them in `X-Gateway-Dropped`, and `refuse` returns 400."),
+		"For unknown top-level fields of a JSON request. `drop` names them in `X-Gateway-Dropped`, and "
+		"`refuse` returns 400."),
 	ROW_BOOL("drop_logprobs", struct provider_settings, drop_logprobs, "false",
-		"Whether to drop `logprobs` from a chat completion, instead of rejecting it, if this kind of provider "
-		"does not support them."),
+		"Drops a chat completion's `logprobs`, instead of rejecting it, if this kind lacks them."),
 	ROW_DECIMAL("discount_percent", struct provider_settings, discount_ppm, 4, 1000000, "0",
-		"Lowers every catalog rate at this provider. A model's own `price` and a reported cost stay."),
+		"Lowers every catalog rate at this provider."),
 	ROW_BOOL("regional_pricing", struct provider_settings, regional_pricing, "false",
-		"Whether the catalog's [regional surcharge](providers.md#discounts-and-surcharges) applies although the "
-		"host does not tell, as in Azure's Data Zones."),
+		"Applies the [regional surcharge](providers.md#discounts-and-surcharges) whatever the host is."),
 	ROW_INT("output_tokens_per_second", struct provider_settings, output_tokens_per_s, 1, 1000000, NULL,
-		"The fastest that a model writes there. It bounds what a [stream that is "
-		"cut](budgets.md#unfinished-requests) can have cost. Unset: 1,000; at Groq 2,000; at Cerebras and "
-		"OpenRouter 5,000."),
-	ROW_PART("timeouts", timeout_schema, "Timeouts of requests to this provider."),
+		"Its models' top speed, which limits what a [stream that is cut](budgets.md#unfinished-requests) can "
+		"have cost. Unset: 1,000; at Groq 2,000; at Cerebras and OpenRouter 5,000."),
+	ROW_PART("timeouts", timeout_schema, "Its timeouts."),
 	{.name = "max_concurrency",
 		.type = SCHEMA_INTEGER,
 		MEMBER(struct provider_settings, max_concurrency),
 		.restricts = true,
 		.max = 1000000,
 		.fallback = "0",
-		.meaning = "The maximum number of concurrent requests, across all worker threads. 0: no limit."},
-	ROW_PART("tls", provider_tls_schema, "How the certificate of an `https` provider is verified."),
+		.meaning = "The most concurrent requests, across all worker threads. 0: no limit."},
+	ROW_PART("tls", provider_tls_schema, "How an `https` provider's certificate is verified."),
 	{.name = "proxy",
 		.type = SCHEMA_STRING,
 		MEMBER(struct provider_settings, proxy_url),
 		.secret = true,
 		.check = check_proxy_url,
 		.expected = EXPECTED_PROXY_URL "; or none",
-		.meaning = "The proxy of all requests to this provider, even on loopback. Unset: the top-level `proxy` "
-			   "decides."},
+		.meaning = "The proxy of its requests, even on loopback. Unset: the top-level `proxy`."},
 	{.name = "gpu",
 		.type = SCHEMA_OBJECT,
 		.object = &gpu_schema,
 		PRESENT(struct provider_settings, has_gpu),
 		.meaning =
-			"If set, the provider is your own server: it is filled first, and further requests overflow to "
-			"other providers."},
+			"Marks your own server: it is filled first, and further requests overflow to other providers."},
 };
 const struct schema provider_schema = SCHEMA(provider_fields);
 
@@ -232,16 +220,15 @@ static const struct schema_field deployment_fields[] = {
 	ROW_CHECKED("credential", struct deployment_settings, credential, check_name, EXPECTED_NAME, NULL,
 		"The one credential to use. Unset: all of the provider's."),
 	ROW_TEXT_UP_TO("upstream_model", struct deployment_settings, upstream_model, 256, NULL,
-		"The model's name at this provider. Unset: the model's `upstream_model`."),
+		"Replaces the model's at this provider."),
 	ROW_CHECKED("catalog_provider", struct deployment_settings, catalog.provider, check_name, EXPECTED_NAME, NULL,
-		"Which provider's entries in the [catalog](providers.md#the-catalog) apply. Unset: the "
-		"model's."),
+		"Replaces the model's at this provider."),
 	ROW_CHECKED("catalog_model", struct deployment_settings, catalog.model, check_model_id, EXPECTED_MODEL_ID, NULL,
-		"The name to look up in the catalog. Unset: the model's."),
+		"Replaces the model's at this provider."),
 	ROW_ENUM("vendor", struct deployment_settings, catalog.vendor, vendor_names, NULL,
-		"Who made the model, if its name does not reveal that. Unset: the model's."),
+		"Replaces the model's at this provider."),
 	ROW_DECIMAL("weight", struct deployment_settings, weight_milli, 3, 1000000, "1",
-		"The deployment's share of requests. 0: it is used only when the others fail."),
+		"Its share of requests. 0: only when the others fail."),
 };
 static const struct schema deployment_schema = SCHEMA(deployment_fields);
 
@@ -255,47 +242,46 @@ static bool check_id_or_wildcard(struct slice text)
 
 static const struct schema_field model_fields[] = {
 	ROW_REQUIRED("id", struct model_settings, id, check_id_or_wildcard, EXPECTED_MODEL_ID,
-		"The name that clients use. One that ends in `*` is a [wildcard](providers.md#wildcards). "
-		"`auto` and names that begin with `pr/` are reserved."),
+		"The clients' name for it. One that ends in `*` is a [wildcard](providers.md#wildcards). `auto` and "
+		"names that begin with `pr/` are reserved."),
 	ROW_CHECKED("provider", struct model_settings, provider_name, check_name, EXPECTED_NAME, NULL,
-		"The one provider of this model. Either this or `deployments` is required."),
+		"Its one provider. Either this or `deployments` is required."),
 	ROW_ITEMS("deployments", SCHEMA_LIST, struct model_settings, deployments, deployment_count, deployment_schema,
-		"Several providers of this model, among which requests are balanced."),
-	ROW_NAMES("fallback", struct model_settings, fallback,
-		"The models that are tried, in order, when this one fails."),
+		"Several providers, among which its requests are balanced."),
+	ROW_NAMES("fallback", struct model_settings, fallback, "The models to try, in order, when it fails."),
 	ROW_TEXT_UP_TO("upstream_model", struct model_settings, upstream_model, 256, NULL,
-		"The model's name at the provider. Unset: `id` without a leading `PROVIDER/`."),
+		"Its name at the provider. Unset: `id` without a leading `PROVIDER/`."),
 	ROW_CHECKED("catalog_provider", struct model_settings, catalog.provider, check_name, EXPECTED_NAME, NULL,
 		"Which provider's entries in the [catalog](providers.md#the-catalog) apply. Unset: the "
 		"provider's host or kind decides."),
 	ROW_CHECKED("catalog_model", struct model_settings, catalog.model, check_model_id, EXPECTED_MODEL_ID, NULL,
 		"The name to look up in the catalog. Unset: `upstream_model`."),
 	ROW_ENUM("vendor", struct model_settings, catalog.vendor, vendor_names, NULL,
-		"Who made the model, if its name does not reveal that. Unset: the catalog's value."),
+		"Its maker, if the name does not tell. Unset: the catalog's."),
 	ROW_CHECKED_LIST("aliases", struct model_settings, aliases, check_model_id, EXPECTED_MODEL_ID, NULL,
-		"More names that clients can use."),
+		"More names for it."),
 	ROW_CHECKED("public_name", struct model_settings, public_name, check_label, EXPECTED_LABEL, NULL,
-		"One more [name](providers.md#model-names), which `GET /v1/models` lists in place of the id. "
-		"It may have spaces, and `*` matches any text."),
+		"A [name](providers.md#model-names) that `GET /v1/models` lists in place of the id. It may have "
+		"spaces, and `*` matches any text."),
 	ROW_CHECKED("slug", struct model_settings, slug, check_name, EXPECTED_NAME, NULL,
-		"A hosted model is also called `pr/SLUG`. Unset: what follows the last `/` of `id`."),
+		"A `hosted` model is also called `pr/SLUG`. Unset: what follows the last `/` of `id`."),
 	{.name = "price",
 		.type = SCHEMA_OBJECT,
 		.object = &price_schema,
 		.offset = offsetof(struct model_settings, price),
 		PRESENT(struct model_settings, price.known),
 		.meaning =
-			"What the model costs. Rates that it leaves out [come from the catalog](providers.md#your-own-price), "
-			"and \"Unset\" below applies where that has none. A model without any price counts as free, and "
-			"keys with a budget cannot call it."},
+			"What the model costs, in USD. A token price is for a million tokens. Rates that it leaves out "
+			"[come from the catalog](providers.md#your-own-price), and \"Unset\" below applies where that "
+			"has none. An unpriced model counts as free, but budgets refuse it."},
 	ROW_ITEMS("price_variants", SCHEMA_LIST, struct model_settings, price.variants, price.variant_count,
 		price_variant_schema,
-		"Prices that depend on the service tier, the speed, the place, the date or the time of day. Of those "
-		"that apply, the last that names most of the first three replaces `price`."),
+		"Prices by service tier, speed, place, date or time of day. Of those that apply, the last that names "
+		"most of the first three replaces `price`."),
 	ROW_INT("context_window", struct model_settings, context_window, 1, INT32_MAX, NULL,
-		"The size of the model's context window, in tokens. Unset: the catalog's value, if any."),
+		"Its context window, in tokens. Unset: the catalog's."),
 	ROW_INT("max_output_tokens", struct model_settings, max_output_tokens, 1, INT32_MAX, NULL,
-		"The maximum number of output tokens. Unset: the catalog's value, if any."),
+		"The most output tokens. Unset: the catalog's."),
 	{.name = "quality",
 		.type = SCHEMA_DECIMAL,
 		MEMBER(struct model_settings, quality_milli),
@@ -303,26 +289,25 @@ static const struct schema_field model_fields[] = {
 		.max = 1000,
 		.fallback = "0.5",
 		PRESENT(struct model_settings, has_quality),
-		.meaning = "How good the model is, for `auto`. The catalog's value, if any, replaces the default."},
+		.meaning = "For `auto`. A value in the catalog replaces the default."},
 	{.name = "capabilities",
 		.type = SCHEMA_STRINGS,
 		MEMBER(struct model_settings, capabilities),
 		.names = capability_names,
-		.meaning = "What the model can do. Empty: the catalog's list, or all that the provider's kind can do."},
+		.meaning = "What it can do. Empty: the catalog's list, or all of its kind's."},
 	{.name = "defaults",
 		.type = SCHEMA_ANY,
 		MEMBER(struct model_settings, defaults.written),
 		.meaning = "[Request fields](providers.md#default-parameters) for requests that do not set them."},
 	ROW_PROMPT_CACHE(struct model_settings,
-		"With `auto`, conversations use the provider's [prompt cache](cache.md#prompt-cache). Unset: `off`, "
-		"unless the key or the workspace says `auto`."),
+		"With `auto`, conversations use the provider's [prompt cache](cache.md#prompt-cache)."),
 	{.name = "hosted",
 		.type = SCHEMA_BOOL,
 		MEMBER(struct model_settings, hosted),
 		.restricts = true,
 		.fallback = "false",
-		.meaning = "Whether requests are paid from the workspace's balance."},
+		.meaning = "Resells the model: requests are paid from the workspace's balance."},
 	ROW_INT("free_tokens_per_month", struct model_settings, free_tokens_per_month, 0, INT64_C(1000000000000), "0",
-		"Hosted models only: each workspace's free tokens in a calendar month (UTC)."),
+		"With `hosted`: each workspace's free tokens in a calendar month (UTC)."),
 };
 const struct schema model_schema = SCHEMA(model_fields);

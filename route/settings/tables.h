@@ -125,14 +125,13 @@ extern const char *const admin_role_names[], *const prompt_cache_names[];
 		"The output tokens that are first reserved for a request without a token limit. If you set them, "     \
 		"they also cap non-streaming output."),                                                                \
 		ROW_BOOL("reserve_output_set", s, reserve_output_set, "false",                                         \
-			"Whether `reserve_output_tokens` was set. The gateway records this itself, to tell an "        \
-			"explicit 1024 from the default.")
+			"Set by the gateway, to tell an explicit `reserve_output_tokens: 1024` from the default.")
 #define ROW_UNBOUNDED_RESERVE(s)                                                                                       \
 	ROW_USD("unbounded_reserve_usd", s, unbounded_reserve_nusd,                                                    \
-		"What a request [without a bound](../budgets.md#hosted-tools), such as a web search, reserves "        \
+		"What a request [of unknown cost](../budgets.md#hosted-tools), such as a web search, reserves "        \
 		"besides. 0: it is refused. Unset: the top-level `unbounded_reserve_usd`.")
 #define ROW_TPM_COUNTS_CACHED(s, m)                                                                                    \
-	ROW_BOOL("tpm_counts_cached", s, m, "true", "Whether `tpm` counts the tokens that the provider reads from its cache.")
+	ROW_BOOL("tpm_counts_cached", s, m, "true", "Counts prompt cache reads in `tpm`.")
 bool reserve_output_is_set(const struct schema_walk *walk, const struct config_node *budget, uint32_t tokens, bool said);
 
 extern const struct schema alert_webhook_schema;

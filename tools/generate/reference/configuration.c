@@ -10,9 +10,8 @@ static const char introduction[] =
 	"\n"
 	"<!-- `make docs` writes this page from route/settings/table*.c and tools/generate/reference/. -->\n"
 	"\n"
-	"The gateway reads one YAML file. `tollgate run -c FILE` serves it. `tollgate check -c FILE` reports\n"
-	"every mistake in it with line and column. This file is enough for one model at a local server, and\n"
-	"[tools/dist/install/tollgate.yaml](../../tools/dist/install/tollgate.yaml) is a larger one:\n"
+	"The gateway reads one YAML file, and `tollgate check -c FILE` locates its mistakes. This one serves a\n"
+	"model at a local server, and [tollgate.yaml](../../tools/dist/install/tollgate.yaml) is larger:\n"
 	"\n"
 	"```yaml\n"
 	"admin: { master_key: \"${TOLLGATE_MASTER_KEY}\" }\n"
@@ -30,47 +29,50 @@ static const char introduction[] =
 	"- **Variables.** `${VAR}` in a value comes from the environment and must be set. `${VAR:-default}`\n"
 	"  need not be set. `$${` is a literal `${`. Inside `{ }` and `[ ]` a variable needs quotes. A blank\n"
 	"  variable is an error in a field that [restricts something](operations.md#variables-and-secrets).\n"
-	"- **Defaults.** A field that is left out or `null` takes its default. An unset list is empty, and the\n"
-	"  fields of an unset map have their own defaults. An unknown field is an error.\n"
-	"- **Durations and money.** A duration is a whole number in the unit that ends its name: `_ms`, `_s`,\n"
-	"  `_seconds` or `_days`. Money is an exact decimal of US dollars, without an exponent.\n"
-	"- **Reload.** SIGHUP reads the file and the certificates again and drops no connection. A file with\n"
-	"  errors changes nothing. The tables name the fields that need a restart.\n"
+	"- **Defaults.** A field that is left out or `null` takes its default, or is unset. An unset list is\n"
+	"  empty, and an unset map has its fields' defaults. An unknown field is an error.\n"
+	"- **Durations and money.** A duration is a whole number in the unit that ends its name. Money is an\n"
+	"  exact decimal of US dollars, without an exponent. An unset maximum of spend is no limit.\n"
+	"- **Changes** apply at a [reload](../production.md#reload), which also reads the certificates again,\n"
+	"  unless they need a restart.\n"
 	"- **Build options.** `make menuconfig` chooses what is compiled in. A build without TLS rejects the\n"
 	"  `tls` fields.\n"
 	"\n"
 	"## Types\n"
 	"\n"
-	"Each section below describes a map, unless it says otherwise. A bare range such as 1..20 is a whole\n"
-	"number. These types have short names:\n";
+	"A section describes a map unless it names a type. A range such as 1..20 is a whole number.\n";
 
 static const struct schema_term terms[] = {
-	{"a text", "texts", "a string of 1..4096 bytes"},
-	{"a short text", "short texts", "a string of 1..256 bytes"},
-	{"a name", "names", EXPECTED_NAME},
-	{"a model id", "model ids", EXPECTED_MODEL_ID},
-	{"an amount", "amounts", "a number 0..1000000000 with at most 9 decimals"},
-	{"a token price", "token prices", "a number 0..1000000 with at most 6 decimals"},
-	{"a unit price", "unit prices", "a number 0..1000 with at most 9 decimals"},
-	{"a socket address", "socket addresses", EXPECTED_ADDRESS},
-	{"a network", "networks", EXPECTED_NETWORK},
-	{"a proxy URL", "proxy URLs", EXPECTED_PROXY_URL "; or none"},
+	{"string", "strings", "a string of 1..4096 bytes"},
+	{"short string", "short strings", "a string of 1..256 bytes"},
+	{"long string", "long strings", "a string of 1..8192 bytes"},
+	{"label", "labels", "1..128 printable characters"},
+	{"name", "names", EXPECTED_NAME},
+	{"model id", "model ids", EXPECTED_MODEL_ID},
+	{"amount", "amounts", "a number 0..1000000000 with at most 9 decimals"},
+	{"token price", "token prices", "a number 0..1000000 with at most 6 decimals"},
+	{"unit price", "unit prices", "a number 0..1000 with at most 9 decimals"},
+	{"fraction", "fractions", "a number 0..1 with at most 3 decimals"},
+	{"percentage", "percentages", "a number 0..100 with at most 4 decimals"},
+	{"time", "times", "an RFC 3339 time such as 2026-01-31T12:00:00Z"},
+	{"socket address", "socket addresses", EXPECTED_ADDRESS},
+	{"network", "networks", EXPECTED_NETWORK},
+	{"URL", "URLs", "an http:// or https:// URL"},
+	{"base URL", "base URLs",
+		"an http:// or https:// URL without query or user, whose host is a name or an address"},
+	{"proxy URL", "proxy URLs", EXPECTED_PROXY_URL "; or none"},
+	{"any", "values", "a map, a list or a string"},
 };
 
 static const struct schema_section sections[] = {
 	{"Top level", "Only `admin.master_key` is required.", &settings_schema},
-	{"A person's settings",
-		"The file has none. `PATCH /admin/people/{id}` sets these for a workspace, or with `?team=` for one "
-		"team's keys. A call gets the first budget that is set, as a whole: the person's own, their own in the "
-		"key's team, the team's `users.budget`, or the workspace's. Its limits are chosen likewise. "
-		"The settings are deleted with their team or workspace.",
+	{"A person's settings", "The file has none: the admin API [sets these](teams.md#a-persons-settings).",
 		&person_patch_schema},
 	{"Limits",
-		"Plans, workspaces, teams, keys, people and client addresses share these fields. See [Keys and "
-		"limits](../keys-and-limits.md).",
+		"The [rate limits](../keys-and-limits.md) of plans, workspaces, teams, keys, people and client "
+		"addresses.",
 		&limit_schema},
-	{"Budget", "Workspaces, teams, keys, people and tags share these fields. See [Budgets](../budgets.md).",
-		&budget_schema},
+	{"Budget", "The [budgets](../budgets.md) of workspaces, teams, keys, people and tags.", &budget_schema},
 	{"Comparison", "A rule compares a number with these fields. All that are given must hold.", &comparison_schema},
 };
 

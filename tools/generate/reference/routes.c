@@ -4,7 +4,7 @@
 #include "route/providers/kinds/provider_kind.h"
 
 enum service { NOT_SERVED, FORWARDED, TRANSLATED };
-enum column { CHATS, COUNTS, OTHERS, COLUMN_COUNT };
+enum column { CHATS, OTHERS, COLUMN_COUNT };
 
 struct route {
 	const char *name;
@@ -18,9 +18,9 @@ static const struct route routes[] = {
 	{"Responses", CHATS, API_RESPONSES, NULL},
 	{"Messages", CHATS, API_MESSAGES, NULL},
 	{"Gemini", CHATS, API_GEMINI, NULL},
-	{"Responses", COUNTS, API_INPUT_TOKENS, NULL},
-	{"Messages", COUNTS, API_COUNT_TOKENS, NULL},
-	{"Gemini", COUNTS, API_GEMINI_COUNT, NULL},
+	{"Responses' token counts", OTHERS, API_INPUT_TOKENS, NULL},
+	{"token counts", OTHERS, API_COUNT_TOKENS, NULL},
+	{"token counts", OTHERS, API_GEMINI_COUNT, NULL},
 	{"embeddings", OTHERS, API_EMBEDDINGS, NULL},
 	{"completions", OTHERS, API_COMPLETIONS, NULL},
 	{"moderations", OTHERS, API_MODERATIONS, NULL},
@@ -83,7 +83,7 @@ static void print_row(struct text *page, const struct provider_kind *kind, const
 
 void routes_print(struct text *page)
 {
-	text_literal(page, "\n| Kind | Untranslated chats | Counts tokens for | Other routes |\n|---|---|---|---|\n");
+	text_literal(page, "\n| Kind | Untranslated chats | Other routes |\n|---|---|---|\n");
 	for (const struct provider_kind *kind = provider_kinds; kind->name; kind++) {
 		if (kind->variants.for_claude)
 			print_row(page, kind->variants.for_claude, ", Claude");

@@ -7,8 +7,9 @@
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
-enum { TABLES_MAX = 128, TITLE_BYTES = 128, TYPE_BYTES = 400, SHARED_ROWS_MIN = 4 };
+enum { TABLES_MAX = 128, TITLE_BYTES = 128, TYPE_BYTES = 400, SHARED_ROWS_MIN = 3 };
 
 struct table {
 	const struct schema *schema;
@@ -169,11 +170,11 @@ static bool is_word_list(const struct schema_field *field)
 
 static void print_names(struct text *out, const struct schema_field *field)
 {
-	text_string(out, is_word_list(field) ? "a list of " : "one of ");
+	text_string(out, is_word_list(field) ? "list of " : "");
 	for (unsigned i = 0; field->names[i]; i++) {
-		text_string(out, i ? ", `" : "`");
-		text_string(out, field->names[i]);
-		text_char(out, '`');
+		const bool is_last_choice = !field->names[i + 1] && !is_word_list(field);
+
+		text_format(out, "%s`%s`", i == 0 ? "" : is_last_choice ? " or " : ", ", field->names[i]);
 	}
 }
 
@@ -188,12 +189,20 @@ static const struct schema_term *use_term(struct page *page, const char *expecte
 	return NULL;
 }
 
-static void print_type_of_map(struct text *out, const struct schema_field *field)
+/* A table's cell does without the words that begin a type in a sentence. The terms say what a URL is. */
+static const char *without_article(const char *type)
 {
-	char memory[TYPE_BYTES];
+	static const char *const openings[] = {"a string of ", "an http:// or https:// ", "a ", "an "};
 
-	text_string(
-		out, field->type == SCHEMA_NAMED ? "a map of named maps" : schema_expected(field, memory, TYPE_BYTES));
+	for (unsigned i = 0; i < sizeof(openings) / sizeof(openings[0]); i++)
+		if (slice_starts_with(slice_of_string(type), slice_of_string(openings[i])))
+			return type + strlen(openings[i]);
+	return type;
+}
+
+static const char *type_of_map(const struct schema_field *field, char memory[TYPE_BYTES])
+{
+	return field->type == SCHEMA_NAMED ? "a map of named maps" : schema_expected(field, memory, TYPE_BYTES);
 }
 
 /* Types and ranges have the words of the error messages, where those say enough and no term stands for them. */
@@ -204,24 +213,26 @@ static void print_type(struct page *page, const struct schema_field *field)
 	const struct schema_term *term = use_term(page, expected);
 
 	if (field->object) {
-		text_char(page->out, '[');
-		print_type_of_map(page->out, field);
+		text_format(page->out, "[%s", without_article(type_of_map(field, memory)));
 		print_target(page->out, find_table(page, field->object));
 	} else if (field->names) {
 		print_names(page->out, field);
 	} else if (field->type == SCHEMA_ROW) {
-		text_literal(page->out, "a choice"); /* its meaning links to the page that describes the rows */
+		text_literal(page->out, "choice"); /* its meaning links to the page that describes the rows */
 	} else if (field->type == SCHEMA_PAIRS) {
-		text_literal(page->out, "a map of strings");
+		text_literal(page->out, "map of strings");
+	} else if (field->type == SCHEMA_BOOL) {
+		text_literal(page->out, "boolean");
 	} else if (term) {
-		text_string(page->out, is_word_list(field) ? "a list of " : "");
+		text_string(page->out, is_word_list(field) ? "list of " : "");
 		text_string(page->out, is_word_list(field) ? term->plural : term->name);
 	} else if (field->type == SCHEMA_INTEGER && !field->expected) {
 		text_format(page->out, "%" PRId64 "..%" PRId64, field->min, field->max);
-	} else {
-		if (is_word_list(field) && (field->expected || field->max))
-			text_literal(page->out, "a list, each ");
+	} else if (is_word_list(field) && (field->expected || field->max)) {
+		text_literal(page->out, "list, each ");
 		print_escaped(page->out, expected);
+	} else {
+		print_escaped(page->out, without_article(expected));
 	}
 }
 
@@ -240,20 +251,20 @@ static bool defaults_to_all(const struct schema_field *field)
 static void print_default(struct text *out, const struct schema_field *field)
 {
 	if (!field->fallback) {
-		text_string(out, field->required ? "required" : "unset");
+		text_string(out, field->required ? " (required)" : "");
 	} else if (defaults_to_all(field)) {
-		text_literal(out, "all");
+		text_literal(out, " (default all)");
 	} else {
-		text_char(out, '`');
+		text_literal(out, " (default `");
 		for (const char *c = field->fallback; *c; c++)
 			text_add(out, *c == ' ' && is_word_list(field) ? SLICE("`, `") : slice_of(c, 1));
-		text_char(out, '`');
+		text_literal(out, "`)");
 	}
 }
 
 static void print_rows(struct page *page, const struct table *table)
 {
-	const char *head = "\n| Field | Type | Default | Meaning |\n|---|---|---|---|\n";
+	const char *head = "\n| Field | Type | Meaning |\n|---|---|---|\n";
 
 	for (unsigned i = 0; i < table->schema->count; i++) {
 		const struct schema_field *field = &table->schema->fields[i];
@@ -262,7 +273,6 @@ static void print_rows(struct page *page, const struct table *table)
 			continue;
 		text_format(page->out, "%s| `%s` | ", head, field->name);
 		print_type(page, field);
-		text_literal(page->out, " | ");
 		print_default(page->out, field);
 		text_literal(page->out, " | ");
 		print_escaped(page->out, or_empty(field->meaning));
@@ -271,55 +281,43 @@ static void print_rows(struct page *page, const struct table *table)
 	}
 }
 
-/* What stands before item `i` in a list such as "a, b and c". */
-static const char *separator(unsigned i, unsigned count)
-{
-	return i == 0 ? "" : i + 1 < count ? ", " : " and ";
-}
-
 static void print_shared(struct page *page, const struct table *table)
 {
-	const unsigned count = count_shared(page, table, table->base);
-
-	text_literal(page->out, "\nThe fields ");
+	text_format(page->out, "\nAs in [%s", table->base->title);
+	print_target(page->out, table->base);
 	for (unsigned i = 0, printed = 0; i < table->schema->count; i++)
 		if (is_shared(page, table->base, &table->schema->fields[i]))
-			text_format(page->out, "%s`%s`", separator(printed++, count), table->schema->fields[i].name);
-	text_format(page->out, " are as in [%s", table->base->title);
-	print_target(page->out, table->base);
+			text_format(page->out, "%s `%s`", printed++ ? "," : ":", table->schema->fields[i].name);
 	text_literal(page->out, ".\n");
 }
 
 static void print_children(struct page *page, const struct table *table)
 {
-	text_string(page->out, table->child_count == 1 ? "\nThe field " : "\nThe fields ");
 	for (unsigned i = 0; i < table->child_count; i++) {
 		const struct table *child = &page->tables[table->first_child + i];
 
-		text_format(page->out, "%s[`%s`", separator(i, table->child_count), child->field->name);
+		text_format(page->out, "%s [`%s`", i ? "," : "\nSections:", child->field->name);
 		print_target(page->out, child);
 	}
-	text_string(page->out, table->child_count == 1 ? " has its own section.\n" : " have their own sections.\n");
+	text_literal(page->out, ".\n");
 }
 
 static void print_table(struct page *page, const struct table *table)
 {
 	const struct schema_field *field = table->field;
+	char memory[TYPE_BYTES];
 
 	text_format(page->out, "\n%s %s\n\n", strchr(table->title, '.') ? "###" : "##", table->title);
 	text_string(page->out, table->introduction);
-	if (field && field->type != SCHEMA_OBJECT) {
-		text_literal(page->out, " This field is ");
-		print_type_of_map(page->out, field);
-		text_char(page->out, '.');
-	}
+	if (field && field->type != SCHEMA_OBJECT)
+		text_format(page->out, " Type: %s.", without_article(type_of_map(field, memory)));
 	if (field && field->required)
-		text_literal(page->out, " This field is required.");
+		text_literal(page->out, " It is required.");
 	text_char(page->out, '\n');
 	print_rows(page, table);
 	if (table->base)
 		print_shared(page, table);
-	if (table->child_count)
+	if (table == page->tables && table->child_count)
 		print_children(page, table);
 	for (unsigned i = 0; i < table->child_count; i++)
 		print_table(page, &page->tables[table->first_child + i]);

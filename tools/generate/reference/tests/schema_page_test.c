@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#define HEAD "| Field | Type | Default | Meaning |\n|---|---|---|---|\n"
+#define HEAD "| Field | Type | Meaning |\n|---|---|---|\n"
 
 #define NUMBER(n, hi) .name = (n), .type = SCHEMA_INTEGER, .max = (hi), .meaning = "N."
 
@@ -37,6 +37,9 @@ static void a_shared_table_is_printed_once(void **state)
 			.names = colours + 1,
 			.fallback = "green blue",
 			.meaning = "Dyes."},
+		{.name = "tint", .type = SCHEMA_ENUM, .names = colours, .meaning = "Tint."},
+		{.name = "note", .type = SCHEMA_STRING, .min = 1, .max = 8, .meaning = "Note."},
+		{.name = "dry", .type = SCHEMA_BOOL, .fallback = "true", .meaning = "Dry."},
 	};
 	static const struct schema part = SCHEMA(part_fields);
 	static const struct schema_field fields[] = {
@@ -47,11 +50,13 @@ static void a_shared_table_is_printed_once(void **state)
 
 	(void)state;
 	expect(&schema, true,
-		"\n## Top\n\nAll.\n\n" HEAD "| `many` | [a list of maps](#one) | unset | Many. |\n"
-		"\nThe field [`one`](#one) has its own section.\n"
-		"\n## one\n\nOne.\n\n" HEAD "| `size` | 1..9 | required | A\\|B. |\n"
-		"| `inks` | a list of `red`, `green`, `blue` | `red`, `green` | Inks. |\n"
-		"| `dyes` | a list of `green`, `blue` | all | Dyes. |\n");
+		"\n## Top\n\nAll.\n\n" HEAD "| `many` | [list of maps](#one) | Many. |\n"
+		"\nSections: [`one`](#one).\n"
+		"\n## one\n\nOne.\n\n" HEAD "| `size` | 1..9 (required) | A\\|B. |\n"
+		"| `inks` | list of `red`, `green`, `blue` (default `red`, `green`) | Inks. |\n"
+		"| `dyes` | list of `green`, `blue` (default all) | Dyes. |\n"
+		"| `tint` | `red`, `green` or `blue` | Tint. |\n| `note` | 1..8 bytes | Note. |\n"
+		"| `dry` | boolean (default `true`) | Dry. |\n");
 }
 
 static void only_rows_that_are_the_same_are_shared(void **state)
@@ -69,12 +74,12 @@ static void only_rows_that_are_the_same_are_shared(void **state)
 
 	(void)state;
 	expect(&schema, true,
-		"\n## Top\n\nAll.\n\nThe fields [`x`](#x) and [`y`](#y) have their own sections.\n"
-		"\n## x\n\nX. This field is a list of maps.\n\n" HEAD "| `a` | 0..9 | unset | N. |\n"
-		"| `b` | 0..9 | unset | N. |\n| `c` | 0..9 | unset | N. |\n"
-		"| `d` | 0..9 | unset | N. |\n| `e` | 0..9 | unset | N. |\n| `f` | 0..9 | unset | N. |\n"
-		"\n## y\n\nY. This field is required.\n\n" HEAD "| `d` | 0..8 | unset | N. |\n"
-		"| `e` | 0..9 | `1` | N. |\n\nThe fields `a`, `b`, `c` and `f` are as in [x](#x).\n");
+		"\n## Top\n\nAll.\n\nSections: [`x`](#x), [`y`](#y).\n"
+		"\n## x\n\nX. Type: list of maps.\n\n" HEAD "| `a` | 0..9 | N. |\n"
+		"| `b` | 0..9 | N. |\n| `c` | 0..9 | N. |\n"
+		"| `d` | 0..9 | N. |\n| `e` | 0..9 | N. |\n| `f` | 0..9 | N. |\n"
+		"\n## y\n\nY. It is required.\n\n" HEAD "| `d` | 0..8 | N. |\n"
+		"| `e` | 0..9 (default `1`) | N. |\n\nAs in [x](#x): `a`, `b`, `c`, `f`.\n");
 }
 
 static void a_term_stands_for_its_type_and_must_be_used(void **state)
@@ -91,8 +96,8 @@ static void a_term_stands_for_its_type_and_must_be_used(void **state)
 	(void)state;
 	expect_of(&outline, true,
 		"\n| Type | Values |\n|---|---|\n| a word | a string of 1..8 bytes |\n"
-		"\n## Top\n\nAll.\n\n" HEAD "| `one` | a word | unset | One. |\n"
-		"| `many` | a list of words | unset | Many. |\n");
+		"\n## Top\n\nAll.\n\n" HEAD "| `one` | a word | One. |\n"
+		"| `many` | list of words | Many. |\n");
 	outline.term_count = 2;
 	expect_of(&outline, false, "no field has the type \"a date\"\n");
 }

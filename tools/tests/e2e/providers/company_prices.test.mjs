@@ -67,8 +67,8 @@ const tests = {
   },
 
   async "a discount lowers every rate, and a surcharge raises only those for tokens"(world) {
-    const units = ratesIn("models.price", "a unit price"), rates = [...ratesIn("models.price", "a token price"), ...units];
-    const above = ratesIn("models.price.above", "a token price"), file = path.join(world.dataDir, "every-rate.yaml");
+    const units = ratesIn("models.price", "unit price"), rates = [...ratesIn("models.price", "token price"), ...units];
+    const above = ratesIn("models.price.above", "token price"), file = path.join(world.dataDir, "every-rate.yaml");
     const price = { ...allAt(8, rates), above: { tokens: 1000, ...allAt(8, above) } }, names = [...rates, ...above.map((name) => `above.${name}`)];
     fs.writeFileSync(file, JSON.stringify({ source: "ours", providers: [{ name: "openai", models: [{ names: "every-rate", price, regional_surcharge_percent: 10 }] }] }));
     const config = fs.readFileSync(world.gateway.file, "utf8");
