@@ -59,6 +59,13 @@ async function createSecret(demo, target, fields) {
   return (await (await post(demo, target, { name: "docs", ...fields }, { key: DEMO_MASTER_KEY })).json()).secret;
 }
 
+// Reads "name{label,label}" by the rule at the top of metrics.md. A meaning lists values as "`label`: `value`, `value`".
+function metricOf(series, meaning) {
+  const [name, ...labels] = series.match(/\w+/g);
+  const type = labels.includes("le") ? "histogram" : "gauge";
+  return { name, labels, type: name.endsWith("_total") ? "counter" : type, valueLists: captures(meaning, /(`\w+`: [^.]+)/g).map(codeSpans) };
+}
+
 const FIRST_PAGES = ["README.md", "docs/tutorial.md"];
 
 const tests = {
@@ -158,14 +165,14 @@ const tests = {
     // A server has metrics from its first use on.
     await (await ask("tools/list", {}, { "mcp-protocol-version": "2025-11-25", "mcp-session-id": opened.headers.get("mcp-session-id") })).text();
     const text = await (await fetch(`${demo.base}/metrics`)).text();
-    const listed = rows("docs/reference/metrics.md", "Metrics").map(([name, type, labels]) => ({ name: codeSpans(name)[0], type, labels }));
+    const listed = rows("docs/reference/metrics.md", "Metrics").flatMap(([series, meaning]) => codeSpans(series).map((one) => metricOf(one, meaning)));
     assert.deepEqual(listed.map(({ name, type }) => `${name} ${type}`).sort(), captures(text, /^# TYPE (.*)$/gm).sort());
-    for (const { name, labels } of listed) {
+    for (const { name, labels, valueLists } of listed) {
       if (name.startsWith("tollgate_cache_semantic_")) continue; // the demo has no index, so these have no samples
       const served = captures(text, new RegExp(`^${name}(?:_bucket)?\\{(.*)\\}`, "gm")).join();
-      const described = labels ? labels.split(";").map(codeSpans) : [];
-      assert.deepEqual(new Set(captures(served, /(\w+)="/g)), new Set(described.map(([label]) => label)), `the labels of ${name}`);
-      for (const [label, ...values] of described.filter((spans) => spans.length > 1)) {
+      assert.deepEqual(new Set(captures(served, /(\w+)="/g)), new Set(labels), `the labels of ${name}`);
+      for (const [label, ...values] of valueLists) {
+        assert.ok(labels.includes(label), `${name} has no label ${label}`);
         const unlisted = missing(captures(served, new RegExp(`${label}="([^"]*)"`, "g")), values);
         assert.deepEqual(unlisted, [], `${name} also has ${label} = ${JSON.stringify(unlisted)}`);
       }

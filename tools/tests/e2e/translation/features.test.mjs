@@ -85,13 +85,15 @@ const tests = {
     const [, kind, family] = model.match(/^(\w+).*?\/(\w+)/);
     const cells = [`\`${kind}\`${MODELS[kind]?.length > 1 ? `, \`${family}-*\`` : ""}`];
     await checkEach(Object.keys(PROBES), async (feature) => cells.push(await cellOf(world, model, PROBES[feature])));
-    rows.push(line(cells));
+    rows.push(cells);
   }])),
 
   async [`${PAGE} shows what was found`]() {
     assert.equal(rows.length, idsOf(MODELS).length, "a probe failed");
-    const heads = ["`kind`", ...Object.keys(PROBES)];
-    const table = `\n${line(heads)}|${"---|".repeat(heads.length)}\n${rows.join("")}\n`;
+    const heads = ["`kind`", ...Object.keys(PROBES)], isEverywhere = (_, column) => rows.every((cells) => cells[column] === "yes");
+    const [head, ...body] = [heads, ...rows].map((cells) => cells.filter((cell, column) => !isEverywhere(cell, column)));
+    const everywhere = `Each of these kinds supports: ${heads.filter(isEverywhere).join(", ")}.`;
+    const table = `\n${everywhere}\n\n${line(head)}|${"---|".repeat(head.length)}\n${body.map(line).join("")}\n`;
     if (process.env.WRITE_DOCS) fs.writeFileSync(path.join(ROOT, PAGE), read(PAGE).replace(TABLE, table));
     assert.equal(read(PAGE).match(TABLE)?.[0], table, `the table is stale; run WRITE_DOCS=1 tools/tests/run build translation/features${table}`);
   },
