@@ -68,7 +68,7 @@ static const struct schema_field budget_fields[] = {
 		MEMBER_ITEMS(struct budget_settings, models, model_count, model_budget_schema),
 		.max = MODEL_BUDGETS_MAX,
 		.expected = "a list of at most 16 maps { match, monthly_usd }",
-		.meaning = "[Budgets for some models](../budgets.md#bounds-by-model) of a key, team or workspace."},
+		.meaning = "[Budgets for some models](../budgets.md#model-budgets) of a key, team or workspace."},
 };
 const struct schema budget_schema = SCHEMA(budget_fields);
 

@@ -128,7 +128,7 @@ extern const char *const admin_role_names[], *const prompt_cache_names[];
 			"Set by the gateway, to tell an explicit `reserve_output_tokens: 1024` from the default.")
 #define ROW_UNBOUNDED_RESERVE(s)                                                                                       \
 	ROW_USD("unbounded_reserve_usd", s, unbounded_reserve_nusd,                                                    \
-		"What a request [of unknown cost](../budgets.md#hosted-tools), such as a web search, reserves "        \
+		"What a request [of unknown cost](../budgets.md#web-search), such as a web search, reserves "          \
 		"besides. 0: it is refused. Unset: the top-level `unbounded_reserve_usd`.")
 #define ROW_TPM_COUNTS_CACHED(s, m)                                                                                    \
 	ROW_BOOL("tpm_counts_cached", s, m, "true", "Counts prompt cache reads in `tpm`.")
