@@ -62,28 +62,56 @@ bool json_check_escapes_plain(const char *from, const char *end)
 }
 
 #if SIMD_BUILT
-/* The usual escapes are checked by masks, and the others one by one. */
-SIMD static bool check_blocks(const char *from, const char *end)
+/* The backslashes among 32 bytes that stand before a byte with which no usual escape ends. */
+SIMD static inline __m256i find_doubts(const char *bytes)
 {
 	static const char usual_but_r[16] = {
 		1, ['"' % 16] = '"', ['t' % 16] = 't', ['\\' % 16] = '\\', ['n' % 16] = 'n', ['/' % 16] = '/'};
-	size_t taken = 0; /* bytes of this block that belong to escapes which are checked */
+	const __m256i table = _mm256_broadcastsi128_si256(_mm_loadu_si128((const void *)usual_but_r));
+	const __m256i next = _mm256_loadu_si256((const void *)(bytes + 1));
+	const __m256i usual = _mm256_cmpeq_epi8(next, _mm256_shuffle_epi8(table, next)) |
+			      _mm256_cmpeq_epi8(next, _mm256_set1_epi8('r'));
 
-	for (; end - from > SIMD_BYTES; from += SIMD_BYTES) {
-		struct simd_block behind = simd_load(from + 1);
-		uint64_t escapes = simd_escapes(simd_equal(simd_load(from), '\\') & ~simd_first(taken));
-		uint64_t usual = simd_one_of(behind, usual_but_r) | simd_equal(behind, 'r');
+	return _mm256_cmpeq_epi8(_mm256_loadu_si256((const void *)bytes), _mm256_set1_epi8('\\')) & ~usual;
+}
 
-		for (uint64_t others = escapes & ~usual; others; others &= ~simd_first(taken)) {
-			size_t at = _tzcnt_u64(others), size = escape_bytes(from + at, end);
+/* The second, fourth and so on of a row of backslashes begin none. No escape is under way at `from`. */
+static bool begins_escape(const char *from, const char *backslash)
+{
+	const char *first = backslash;
 
-			if (!size)
+	while (first > from && first[-1] == '\\')
+		first--;
+	return (backslash - first) % 2 == 0;
+}
+
+/* Only the last backslash of a row can be doubtful, so the time is linear. The final block overlaps the one before. */
+SIMD static bool check_blocks(const char *from, const char *end)
+{
+	const char *final;
+
+	if (end - from <= SIMD_BYTES)
+		return json_check_escapes_plain(from, end);
+	final = end - 1 - SIMD_BYTES;
+	for (const char *next = from, *block = NULL; block != final; next += SIMD_BYTES) {
+		__m256i low, high;
+
+		block = next < final ? next : final;
+		low = find_doubts(block);
+		high = find_doubts(block + SIMD_BYTES / 2);
+		if (!_mm256_movemask_epi8(low | high))
+			continue;
+		for (uint64_t doubts = simd_mask(low, high); doubts; doubts &= doubts - 1) {
+			const char *backslash = block + _tzcnt_u64(doubts);
+
+			if (backslash < from || !begins_escape(from, backslash))
+				continue;
+			from = backslash + escape_bytes(backslash, end);
+			if (from == backslash)
 				return false;
-			taken = at + size;
 		}
-		taken = taken > SIMD_BYTES ? taken - SIMD_BYTES : escapes >> (SIMD_BYTES - 1);
 	}
-	return json_check_escapes_plain(from + taken, end);
+	return end[-1] != '\\' || !begins_escape(from, end - 1);
 }
 #endif
 
