@@ -32,10 +32,10 @@ struct walk {
 
 #define INLINED static inline __attribute__((always_inline))
 
-/* The token's first byte; NUL behind the last. */
+/* The token's first byte. For the place behind the last, see guard_end(). */
 INLINED char peek(const struct walk *w, uint32_t token)
 {
-	return token < w->token_count ? w->document[w->tokens[token]] : '\0';
+	return w->document[w->tokens[token]];
 }
 
 /* Most tokens end where the next begins. */
@@ -213,8 +213,6 @@ INLINED uint32_t read_value(struct walk *w, uint32_t token, bool *inside)
 	*inside = false;
 	if (c == '{' || c == '[')
 		return open_container(w, token, c, inside);
-	if (c == '\0')
-		return 0;
 	node = add_node(w, token, JSON_STRING);
 	node->end = end = end_of(w, token);
 	if (c != '"')
@@ -275,11 +273,23 @@ static void write_keys(struct json_parser *p)
 	}
 }
 
+/*
+ * Spares the walk a comparison for each token. Within a container that ends with a closing bracket, it can pass the
+ * last token only in search of a comma or of another such bracket. It then finds the root's opening one, and fails.
+ */
+static bool guard_end(struct json_parser *p)
+{
+	const char first = p->document.data[p->tokens[0]], last = p->document.data[p->tokens[p->token_count - 1]];
+
+	p->tokens[p->token_count] = p->tokens[0];
+	return (first != '{' && first != '[') || last == '}' || last == ']';
+}
+
 int json_build(struct json_parser *p)
 {
 	struct json_node *open[JSON_DEPTH_MAX];
 	struct walk w;
-	int rc = reserve_nodes(p);
+	int rc = guard_end(p) ? reserve_nodes(p) : -EINVAL;
 
 	if (rc < 0)
 		return rc;

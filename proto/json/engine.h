@@ -17,7 +17,8 @@ int json_engine_resize(struct json_engine *engine, size_t capacity_bytes);
 
 /*
  * The offsets of the tokens of `document`, which BUFFER_PADDING_BYTES follow, and how many. -EINVAL: bytes that are in
- * no document (UTF-8, a string that is not closed, a control character in one, nothing at all).
+ * no document (UTF-8, a string that is not closed, a control character in one, nothing at all). There is room for
+ * one more offset.
  */
 int json_engine_index(struct json_engine *engine, struct slice document, uint32_t **tokens, uint32_t *count);
 

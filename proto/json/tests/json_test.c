@@ -472,6 +472,29 @@ static void random_documents(void **state)
 	json_parser_close(other);
 }
 
+/* Every sequence of up to five tokens, before padding that would complete many of them. */
+static void no_walk_passes_the_last_token(void **state)
+{
+	static const char *const tokens[] = {"{", "}", "[", "]", ",", ":", "\"a\"", "1"};
+	struct json_parser *p = open_parser();
+	struct json_error error;
+
+	(void)state;
+	for (unsigned count = 1, sequences = COUNT(tokens); count <= 5; count++, sequences *= COUNT(tokens)) {
+		for (unsigned sequence = 0; sequence < sequences; sequence++) {
+			char text[16 + BUFFER_PADDING_BYTES], *end = text;
+			struct slice document;
+
+			for (unsigned i = 0, rest = sequence; i < count; i++, rest /= COUNT(tokens))
+				end = stpcpy(end, tokens[rest % COUNT(tokens)]);
+			document = slice_of(text, (size_t)(end - text));
+			memset(end, text[0] == '{' ? '}' : ']', BUFFER_PADDING_BYTES);
+			assert_int_equal(json_parse(p, document, &error) == 0, json_explain(document, &error) == 0);
+		}
+	}
+	json_parser_close(p);
+}
+
 /* Each string lies in memory of exactly its size, so that the sanitizer sees a byte too many. */
 static void vector_code_reads_escapes_as_plain_code_does(void **state)
 {
@@ -600,6 +623,7 @@ int main(void)
 		cmocka_unit_test(depth_and_size_are_bounded),
 		cmocka_unit_test(large_and_small_alternate),
 		cmocka_unit_test(random_documents),
+		cmocka_unit_test(no_walk_passes_the_last_token),
 		cmocka_unit_test(vector_code_reads_escapes_as_plain_code_does),
 		cmocka_unit_test(long_keys_are_found),
 		cmocka_unit_test(escaped_keys_have_their_plain_size),
