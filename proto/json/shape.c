@@ -57,7 +57,7 @@ static size_t escape_bytes(const char *at, size_t left)
 	return 6;
 }
 
-static inline const char *string_end(const char *at, const char *end, bool *escaped)
+const char *json_string_end(const char *at, const char *end, bool *escaped)
 {
 	size_t bytes;
 
@@ -76,11 +76,6 @@ static inline const char *string_end(const char *at, const char *end, bool *esca
 			break;
 	}
 	return NULL;
-}
-
-const char *json_string_end(const char *at, const char *end, bool *escaped)
-{
-	return string_end(at, end, escaped);
 }
 
 static const char *number_end(const char *begin, const char *end)
@@ -175,30 +170,42 @@ static inline bool has_bytes(const char *at, const char *end, const char *bytes,
 	return size == 1 ? *at == *bytes : memcmp(at, bytes, size) == 0;
 }
 
+/* Most strings have only plain bytes, so this is kept out of the loop that matches. */
+static __attribute__((noinline)) const char *rare_end(
+	const struct json_hole *hole, const char *at, const char *end, struct json_filling *filling)
+{
+	bool escaped = false;
+
+	at = hole->kind == HOLE_NUMBER ? number_end(at, end) : json_string_end(at, end, &escaped);
+	filling->escaped |= (unsigned)escaped << hole->value;
+	return at;
+}
+
+/* The last hole is the one for spaces. */
 bool json_shape_match(const struct json_shape *shape, struct slice document, struct json_filling *filling)
 {
 	const char *at = document.data, *end = at + document.size;
 	size_t from = 0;
 
 	filling->escaped = 0;
-	for (const struct json_hole *hole = shape->holes; hole < shape->holes + shape->hole_count; hole++) {
+	for (const struct json_hole *hole = shape->holes;; from = hole++->end) {
 		const char *begin;
-		bool escaped = false;
 
 		if (!has_bytes(at, end, shape->bytes + from, hole->begin - from))
 			return false;
 		begin = at + (hole->begin - from);
-		if (hole->kind == HOLE_STRING)
-			at = string_end(begin, end, &escaped);
-		else
-			at = hole->kind == HOLE_NUMBER ? number_end(begin, end) : space_end(begin, end);
+		if (hole->kind == HOLE_SPACE) {
+			at = space_end(begin, end);
+			filling->values[JSON_SHAPE_VALUES_MAX] = slice_of(begin, (size_t)(at - begin));
+			return end - at == 1 && *at == '}';
+		}
+		at = hole->kind == HOLE_STRING ? plain_end(begin, end) : begin;
+		if (hole->kind != HOLE_STRING || at == end || *at != '"')
+			at = rare_end(hole, at, end, filling);
 		if (!at)
 			return false;
 		filling->values[hole->value] = slice_of(begin, (size_t)(at - begin));
-		filling->escaped |= (unsigned)escaped << hole->value;
-		from = hole->end;
 	}
-	return end - at == 1 && *at == '}';
 }
 
 struct slice json_filling_string(const struct json_filling *filling, unsigned value, char *memory)
