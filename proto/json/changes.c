@@ -49,16 +49,20 @@ static bool keeps_structure(const struct json_parser *p, const struct json_copy 
 /* Only the containers around a change count it again, so the time is at most the changes times the depth. */
 static void move_ends(struct json_parser *p, const struct json_copy *copy)
 {
-	size_t before = 0;
+	struct json_node *node = p->nodes, *const end = p->nodes + p->node_count;
 
-	for (struct json_node *node = p->nodes; node < p->nodes + p->node_count; node++) {
+	for (size_t before = 0; node < end; before += node++->type == JSON_STRING) {
+		const uint32_t shift = json_copy_shift(copy, before);
+		const uint32_t next_change = before < copy->count ? copy->changes[before].end : UINT32_MAX;
 		size_t passed = before;
 
+		for (; node < end && node->end < next_change; node++)
+			node->end += shift;
+		if (node == end)
+			return;
 		while (passed < copy->count && copy->changes[passed].end <= node->end)
 			passed++;
 		node->end += json_copy_shift(copy, passed);
-		if (node->type == JSON_STRING)
-			before = passed;
 	}
 }
 
