@@ -8,19 +8,22 @@ static bool is_letter(char c)
 	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_';
 }
 
+/* A table, since ids are random: a branch for each kind of character would often be mispredicted. */
 static bool is_allowed(const char *symbols, char c)
 {
-	bool usual = ((unsigned)((c | 0x20) - 'a') < 26) | ((unsigned)(c - '0') < 10); /* one branch: ids are random */
+	static const bool usual[256] = {['0' ... '9'] = true, ['A' ... 'Z'] = true, ['_'] = true, ['a' ... 'z'] = true};
 
-	return usual || c == '_' || (c && strchr(symbols, c));
+	return usual[(unsigned char)c] || (c && strchr(symbols, c));
 }
 
 bool fit_is_taken(const struct fit_word_rule *rule, struct slice word)
 {
+	const char *const symbols = rule->symbols;
+
 	if (rule->bytes_max && word.size > rule->bytes_max)
 		return false;
-	for (size_t i = 0; rule->symbols && i < word.size; i++)
-		if (!is_allowed(rule->symbols, word.data[i]))
+	for (size_t i = 0; symbols && i < word.size; i++)
+		if (!is_allowed(symbols, word.data[i]))
 			return false;
 	return !rule->letter_first || !word.size || is_letter(word.data[0]);
 }

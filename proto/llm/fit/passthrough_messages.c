@@ -20,11 +20,12 @@ static struct slice map_id(struct passthrough *passthrough, json_ref id)
 
 static struct slice map_call_member(struct passthrough *passthrough, json_ref member)
 {
+	const struct slice key = json_key(passthrough->p, member);
 	const struct fit *fit = passthrough->fit;
 
-	if (fit_key_is(passthrough, member, "id"))
+	if (slice_equal(key, SLICE("id")))
 		return map_id(passthrough, member);
-	if (fit_key_is(passthrough, member, "extra_content") &&
+	if (slice_equal(key, SLICE("extra_content")) &&
 		(fit->without_signatures || fit->rules->signatures != FIT_SIGNATURES_GEMINI))
 		return fit_map_drop(passthrough, member);
 	return fit_map_named(passthrough, member);
