@@ -168,15 +168,14 @@ static void open_block(struct chat_writer *w, int kind, struct text *out)
 	text_literal(out, ",\"content_block\":{\"type\":");
 }
 
-static void write_delta(struct chat_writer *w, const char *type, const char *key, struct slice text, struct text *out)
+#define DELTA(type, key) SLICE(",\"delta\":{\"type\":\"" type "\",\"" key "\":")
+
+/* `lead` is the delta's type and the name of its text, as DELTA() joins them. */
+static void write_delta(struct chat_writer *w, struct slice lead, struct slice text, struct text *out)
 {
-	chat_open_event(out, "content_block_delta");
+	text_literal(out, "event: content_block_delta\ndata: {\"type\":\"content_block_delta\"");
 	write_index(w, out);
-	text_literal(out, ",\"delta\":{\"type\":\"");
-	text_string(out, type);
-	text_literal(out, "\",\"");
-	text_string(out, key);
-	text_literal(out, "\":");
+	text_add(out, lead);
 	text_json(out, text);
 	text_char(out, '}');
 	chat_close_event(out);
@@ -194,7 +193,7 @@ static inline void open_text(struct chat_writer *w, const struct chat_event *eve
 static void write_text(struct chat_writer *w, const struct chat_event *event, struct text *out)
 {
 	open_text(w, event, out);
-	write_delta(w, "text_delta", "text", event->text, out);
+	write_delta(w, DELTA("text_delta", "text"), event->text, out);
 }
 
 static void write_citation(struct chat_writer *w, const struct chat_event *event, struct text *out)
@@ -253,7 +252,7 @@ static void write_search(struct chat_writer *w, const struct chat_event *event, 
 	anthropic_write_search_call(out, event->id, SLICE("{}"));
 	text_char(out, '}');
 	chat_close_event(out);
-	write_delta(w, "input_json_delta", "partial_json", event->name, out);
+	write_delta(w, DELTA("input_json_delta", "partial_json"), event->name, out);
 	open_block(w, CHAT_TOOL_RESULT, out);
 	anthropic_write_search_result(out, event->id, event->text);
 	text_char(out, '}');
@@ -320,11 +319,11 @@ void anthropic_write_event(
 		break; /* a model that is known to make images is refused before the call */
 	case CHAT_EVENT_THINKING:
 		open_thinking(w, event, out);
-		write_delta(w, "thinking_delta", "thinking", event->text, out);
+		write_delta(w, DELTA("thinking_delta", "thinking"), event->text, out);
 		break;
 	case CHAT_EVENT_SIGNATURE:
 		open_thinking(w, event, out);
-		write_delta(w, "signature_delta", "signature", event->text, out);
+		write_delta(w, DELTA("signature_delta", "signature"), event->text, out);
 		break;
 	case CHAT_EVENT_REDACTED:
 		open_block(w, CHAT_REDACTED_THINKING, out);
@@ -337,7 +336,7 @@ void anthropic_write_event(
 		write_tool(w, event, out);
 		break;
 	case CHAT_EVENT_ARGUMENTS:
-		write_delta(w, "input_json_delta", "partial_json", event->text, out);
+		write_delta(w, DELTA("input_json_delta", "partial_json"), event->text, out);
 		break;
 	case CHAT_EVENT_FINISH:
 		if (w->finish != CHAT_FINISH_FILTER)
