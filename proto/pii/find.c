@@ -96,6 +96,11 @@ static void add_match(struct search *search, struct pii_match match)
 		search->err = -ENOMEM;
 }
 
+static bool may_begin_placeholder(int c)
+{
+	return c == '<' || c == '&';
+}
+
 static bool decide_by_form(struct probe *probe, size_t at)
 {
 	static const struct {
@@ -111,7 +116,7 @@ static bool decide_by_form(struct probe *probe, size_t at)
 	};
 	int c = probe->bytes[at];
 
-	if (c == '<' || c == '&')
+	if (may_begin_placeholder(c))
 		return is_wanted(probe, PII_KIND_PLACEHOLDER) && pii_decide_placeholder(probe, at);
 	if (c == '-' && is_wanted(probe, PII_KIND_API_KEY) && pii_decide_private_key(probe, at))
 		return true;
@@ -188,12 +193,14 @@ static void continue_key(struct search *search)
 static void decide_up_to(struct search *search, size_t end)
 {
 	struct probe *probe = &search->probe;
+	const bool restores = probe->rules->kinds == 1 << PII_KIND_PLACEHOLDER;
 
 	search->scanner->decided_bytes += end > search->next ? end - search->next : 0;
 	if (pii_scanner_is_exhausted(search->scanner))
 		return;
 	while (search->next < end) {
-		bool found = pii_decide(probe, search->next);
+		bool found = (!restores || may_begin_placeholder(probe->bytes[search->next])) &&
+			     pii_decide(probe, search->next);
 
 		if (needs_more(search))
 			return;
