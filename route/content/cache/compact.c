@@ -1,6 +1,7 @@
 /* After a difference, the writer takes up both events again at their next quotes, where the changed value has ended. */
 #include "route/content/cache/compact.h"
 
+#include "core/buffer.h"
 #include "core/pack.h"
 #include "core/search.h"
 
@@ -52,13 +53,24 @@ static bool add_event(struct compact_writer *writer, struct slice event, struct 
 	return true;
 }
 
+/* 0: the first event is not whole. It has few lines, so memchr() beats a search for both line feeds. */
+static size_t event_bytes(struct slice bytes)
+{
+	for (struct slice rest = bytes; rest.size;) {
+		slice_cut(&rest, '\n');
+		if (slice_starts_with(rest, SLICE("\n")))
+			return bytes.size - rest.size + 1;
+	}
+	return 0;
+}
+
 bool compact_write(struct compact_writer *writer, struct slice bytes, struct arena *arena)
 {
 	struct slice before = writer->before.size ? text_slice(&writer->before) : SLICE("");
 	const size_t stream_bytes = writer->stream_bytes;
 
-	for (const char *end; (end = search_word(bytes, SLICE("\n\n")));) {
-		const struct slice event = slice_of(bytes.data, (size_t)(end + 2 - bytes.data));
+	for (size_t size; (size = event_bytes(bytes));) {
+		const struct slice event = slice_of(bytes.data, size);
 
 		if (!add_event(writer, event, before, arena))
 			return false;
@@ -74,23 +86,31 @@ bool compact_write(struct compact_writer *writer, struct slice bytes, struct are
 	return !writer->before.full;
 }
 
-static bool read_edits(struct unpacker *edits, struct slice before, size_t size, struct text *event)
+/* Fills [at, end). Its arguments are values, so that they stay in registers. Returns the rest of the edits. */
+static struct unpacker read_edits(struct unpacker edits, struct slice before, char *at, const char *end)
 {
-	struct unpacker old = unpacker_over(before);
+	while (at < end) {
+		const uint64_t copied = unpack_varint(&edits);
+		const struct slice added = unpack_string(&edits);
+		const uint64_t skipped = unpack_varint(&edits);
 
-	while (event->size < size && !edits->bad && !old.bad && !event->full) {
-		text_add(event, unpack_slice(&old, unpack_varint(edits)));
-		text_add(event, unpack_string(edits));
-		unpack_bytes(&old, unpack_varint(edits));
+		edits.bad |= copied > before.size || skipped > before.size - copied ||
+			     copied + added.size > (size_t)(end - at);
+		if (edits.bad)
+			break;
+		at = mempcpy(at, before.data, copied);
+		at = added.size ? mempcpy(at, added.data, added.size) : at;
+		before = slice_of(before.data + copied + skipped, before.size - copied - skipped);
 	}
-	return event->size == size && !edits->bad && !old.bad && !event->full;
+	return edits;
 }
 
 int compact_read(
 	struct compact_reader *reader, struct slice form, size_t bytes_max, struct arena *arena, struct slice *event)
 {
 	struct unpacker edits = unpacker_over(slice_after(form, reader->read_bytes));
-	const struct text spare = reader->before;
+	const struct text before = reader->event;
+	const char *end;
 	uint64_t size;
 
 	if (!unpack_has_more(&edits))
@@ -98,13 +118,16 @@ int compact_read(
 	size = unpack_varint(&edits);
 	if (!size || size > bytes_max)
 		return -EPROTO;
-	reader->before = reader->event;
-	reader->event = spare;
+	reader->event = reader->before;
+	reader->before = before;
 	reader->event.size = 0;
-	if (!arena_text_reserve(arena, &reader->event, size))
+	if (!arena_text_reserve(arena, &reader->event, size + BUFFER_PADDING_BYTES))
 		return -ENOMEM;
-	if (!read_edits(&edits, text_slice(&reader->before), size, &reader->event))
+	end = memset(reader->event.data + size, 0, BUFFER_PADDING_BYTES);
+	edits = read_edits(edits, before.size ? text_slice(&before) : SLICE(""), reader->event.data, end);
+	if (edits.bad)
 		return -EPROTO;
+	reader->event.size = size;
 	reader->read_bytes = form.size - unpack_rest(&edits).size;
 	*event = text_slice(&reader->event);
 	return 1;

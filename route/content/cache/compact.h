@@ -28,8 +28,8 @@ struct compact_reader {    /* Starts zeroed. */
 };
 
 /*
- * Sets *event to the next event with its blank line, valid until the next call. It may have at most `bytes_max`.
- * Returns 1, 0 at the end, -EPROTO or -ENOMEM.
+ * Sets *event to the next event with its blank line, padded and valid until the next call. It may have at most
+ * `bytes_max`. Returns 1, 0 at the end, -EPROTO or -ENOMEM.
  */
 int compact_read(
 	struct compact_reader *reader, struct slice form, size_t bytes_max, struct arena *arena, struct slice *event);

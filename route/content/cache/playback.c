@@ -101,34 +101,35 @@ static void add(struct playback *playback, struct slice bytes)
 	text_add(&playback->out, bytes);
 }
 
-/* A document is read from a copy, since the parser reads past the end, where a leader on another thread may write. */
+/*
+ * A document is parsed from a copy. The parser reads past the end, where a leader on another thread may write, and the
+ * view outlives the event.
+ */
 static int copy_line(struct playback *playback, struct slice document)
 {
-	struct text *line = &playback->line;
+	struct text *copy = &playback->copy;
 
-	line->size = 0;
-	if (!arena_text_reserve(playback->arena, line, document.size + BUFFER_PADDING_BYTES))
+	if (copy->data && document.data == copy->data)
+		return 0;
+	copy->size = 0;
+	if (!arena_text_reserve(playback->arena, copy, document.size + BUFFER_PADDING_BYTES))
 		return -ENOMEM;
-	text_add(line, document);
-	memset(line->data + line->size, 0, BUFFER_PADDING_BYTES);
+	text_add(copy, document);
+	memset(copy->data + copy->size, 0, BUFFER_PADDING_BYTES);
+	playback->line = text_slice(copy);
 	return 0;
-}
-
-static int parse_line(struct playback *playback)
-{
-	struct json_error error;
-	int err = json_parse(playback->json, text_slice(&playback->line), &error);
-
-	if (err)
-		return err == -ENOMEM ? err : -EPROTO;
-	return json_type(playback->json, 0) == JSON_OBJECT ? 0 : -EPROTO;
 }
 
 static int parse(struct playback *playback, struct slice document)
 {
+	struct json_error error;
 	int err = copy_line(playback, document);
 
-	return err ? err : parse_line(playback);
+	if (!err)
+		err = json_parse(playback->json, playback->line, &error);
+	if (err)
+		return err == -ENOMEM ? err : -EPROTO;
+	return json_type(playback->json, 0) == JSON_OBJECT ? 0 : -EPROTO;
 }
 
 static struct slice own_id(const struct playback *playback)
@@ -166,7 +167,7 @@ static void add_edited(struct playback *playback, struct json_edits *edits)
 {
 	struct iovec pieces[JSON_PIECES_MAX];
 	size_t size;
-	unsigned count = json_edited(edits, text_slice(&playback->line), pieces, &size);
+	unsigned count = json_edited(edits, playback->line, pieces, &size);
 
 	make_room(playback, size);
 	text_add_pieces(&playback->out, pieces, count);
@@ -231,7 +232,7 @@ static bool repeat_edits(const struct playback *playback, struct json_edits *edi
 {
 	struct json_filling filling;
 
-	if (!playback->has_shape || !json_shape_match(&playback->shape, text_slice(&playback->line), &filling))
+	if (!playback->has_shape || !json_shape_match(&playback->shape, playback->line, &filling))
 		return false;
 	json_edits_init(edits);
 	for (; edits->count < playback->edits->count; edits->count++) {
@@ -262,7 +263,7 @@ static int edit_line(struct playback *playback, struct slice lead)
 	struct json_edits edits;
 
 	if (!repeat_edits(playback, &edits)) {
-		int err = parse_line(playback);
+		int err = parse(playback, playback->line);
 
 		if (err || !edit_event(playback, &edits))
 			return err;
@@ -278,7 +279,7 @@ static int edit_line(struct playback *playback, struct slice lead)
 static int edit_gemini_line(struct playback *playback)
 {
 	struct json_edits edits;
-	int err = parse_line(playback);
+	int err = parse(playback, playback->line);
 	size_t begin;
 
 	if (err)
@@ -433,8 +434,7 @@ static bool repeat_delta(struct playback *playback, struct chat_sink *sink)
 	struct json_filling filling;
 
 	if (!playback->has_shape || playback->line.size > sizeof(memory) ||
-		!json_shape_match(&playback->shape, text_slice(&playback->line), &filling) ||
-		!filling.values[VALUE_TEXT].size)
+		!json_shape_match(&playback->shape, playback->line, &filling) || !filling.values[VALUE_TEXT].size)
 		return false;
 	event.text = json_filling_string(&filling, VALUE_TEXT, memory);
 	for (size_t i = 0; delta->nesting && i < event.text.size; i++)
@@ -452,7 +452,7 @@ static int convert_line(struct playback *playback, const struct chat_dialect *di
 
 	if (repeat_delta(playback, sink))
 		return 0;
-	err = parse_line(playback);
+	err = parse(playback, playback->line);
 	if (!err)
 		err = dialect->read_event(&playback->reader, playback->json, sink);
 	playback->has_shape = !err && take_delta(playback, dialect);
@@ -462,8 +462,10 @@ static int convert_line(struct playback *playback, const struct chat_dialect *di
 static int read_event(struct playback *playback, const struct cache_entry *entry, struct slice event)
 {
 	struct slice data = data_of(event);
-	int err = data.data ? copy_line(playback, data) : 0;
+	int err;
 
+	playback->line = data;
+	err = data.data && !entry->stream_bytes ? copy_line(playback, data) : 0; /* a plain event is not padded */
 	if (err || !data.data)
 		return err;
 	if (!is_edited(entry, playback->api, playback->stream))

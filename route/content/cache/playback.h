@@ -23,7 +23,8 @@ struct playback {
 	size_t read_bytes; /* how much of the entry's response was read, as its client got it */
 	/* Private. */
 	struct slice id_json, created_json;
-	struct text line; /* a padded copy of the document being parsed */
+	struct slice line; /* the padded document being read */
+	struct text copy;  /* of the one that was parsed last */
 	struct chat_sink sink;
 	struct chat_reader reader;
 	struct chat_writer writer;

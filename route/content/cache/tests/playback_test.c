@@ -200,10 +200,43 @@ static void an_event_is_edited_the_same_whatever_came_before_it(void **state)
 	arena_pool_fini(&pool);
 }
 
+/* Each form begins with the event "abcd", and its second event has four bytes too. */
+static void an_edit_stays_within_both_events(void **state)
+{
+#define FIRST "\4\0\4abcd\0"
+	static const struct {
+		struct slice form;
+		int result;
+	} rows[] = {
+		{SLICE_INIT(FIRST "\4\2\1x\1\1\0\0"), 1},
+		{SLICE_INIT(FIRST "\4\2\1x\2\1\0\0"), -EPROTO}, /* copies from behind the event before */
+		{SLICE_INIT(FIRST "\4\2\2xy\3"), -EPROTO},      /* skips too much */
+		{SLICE_INIT(FIRST "\4\2\3xyz\0"), -EPROTO},     /* outgrows its size */
+		{SLICE_INIT(FIRST "\4\2\1x\1"), -EPROTO},       /* ends early */
+		{SLICE_INIT(FIRST "\4\xff\xff\xff\xff\xff\xff\xff\xff\xff\1\2xy\1"), -EPROTO}, /* its sums wrap */
+	};
+	struct arena_pool pool;
+	struct slice event;
+
+	(void)state;
+	arena_pool_init(&pool, 0);
+	arena_init(&arena, &pool, 16 << 20);
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		struct compact_reader reader = {0};
+
+		assert_int_equal(compact_read(&reader, rows[i].form, 4, &arena, &event), 1);
+		assert_int_equal(compact_read(&reader, rows[i].form, 4, &arena, &event), rows[i].result);
+		assert_true(rows[i].result < 0 || slice_equal(event, SLICE("abxd")));
+	}
+	arena_fini(&arena);
+	arena_pool_fini(&pool);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(a_mark_is_found_behind_a_survey_and_across_its_end),
 		cmocka_unit_test(an_event_is_edited_the_same_whatever_came_before_it),
+		cmocka_unit_test(an_edit_stays_within_both_events),
 		cmocka_unit_test(a_compact_stream_plays_the_same_bytes_to_every_client)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
