@@ -32,7 +32,7 @@ listen:
 admin: {{ master_key: {master_key} }}
 data_dir: {data}
 durability: process
-shards: 1
+shards: {shards}
 log: {{ access: {access} }}
 http:
   max_connections_per_ip: 100000
@@ -44,19 +44,21 @@ http:
     kind: openai
     base_url: http://127.0.0.1:{mock}/v1
     credentials: [{{ name: primary, api_key: sk-simulated }}]
+    max_concurrency: {max_concurrency}
   - name: secure
     kind: openai
     base_url: https://127.0.0.1:{secure_mock}/v1
     tls: {{ ca: {certificate}.pem }}
     timeouts: {{ connect_ms: 60000 }}
     credentials: [{{ name: primary, api_key: sk-simulated }}]
+    max_concurrency: {max_concurrency}
 models:
 {models}workspaces:
   - {{ id: default }}
   - {{ id: keeping, retention: {{ store_prompts: true }} }}
 keys:
   - {{ name: bench, secret: {key}, workspace: default }}
-{keys}"""
+{keys}{more_settings}"""
 
 PROJECTS = """projects:
   - id: web
@@ -150,6 +152,7 @@ class Field:
         self.certificate = f"{directory}/server"
         self.loads = 0
         self.stream_hold_ms: int | None = None  # of the gateways that start later; None: their default
+        self.shards, self.max_concurrency, self.more_settings = 1, 0, ""  # likewise
         self.nginx_buffers: dict[str, str] = {}  # in place of peers.LARGE_BUFFERS
         os.makedirs(directory, exist_ok=True)
         for name in [*bodies.MODELS, *bodies.TOOL_NAMES]:
@@ -229,6 +232,9 @@ class Field:
                     models="".join(MODEL.format(name=model, provider=at) for model, at in providers.items()),
                     key=KEY,
                     keys=keys,
+                    shards=self.shards,
+                    max_concurrency=self.max_concurrency,
+                    more_settings=self.more_settings,
                 )
             )
             if name != BEFORE:
@@ -292,9 +298,9 @@ class Field:
         with urllib.request.urlopen(url, timeout=30, context=self.trust) as answer:
             return dict(json.load(answer))
 
-    def metric(self, name: str) -> int:
+    def metric(self, name: str, target: str = OURS) -> int:
         """A plain sample of the gateway's /metrics."""
-        port = self.ports[OURS]["request"]
+        port = self.ports[target]["request"]
         with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=5) as answer:
             for line in answer.read().decode().splitlines():
                 if line.startswith(name + " "):
