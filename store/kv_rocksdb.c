@@ -422,6 +422,7 @@ int kv_write(struct kv *kv, struct kv_batch *batch, bool sync)
 
 	if (!kv->db || kv->write_failed)
 		return -EIO;
+	rocksdb_set_perf_level(rocksdb_disable); /* By default, each thread counts every comparison of two keys. */
 	rocksdb_write(kv->db, sync ? kv->sync_options : kv->write_options, batch->rows, &error);
 	kv->write_failed = error != NULL;
 	if (!error)

@@ -429,6 +429,118 @@ SPEC(absent_cache_rows_are_known_through_drawn_changes_and_starts)
 	}
 }
 
+/* ---- groups ---- */
+
+/* The value is `size` times one letter. Ids below 16 count against a share of their own. */
+static int put_expendable(unsigned id, char letter, size_t size)
+{
+	static char value[GROUP_BYTES_MAX / 8];
+	struct vault_row row = cached_row(&id);
+
+	row.value = slice_of(memset(value, letter, size), size);
+	row.expendable = true;
+	row.quotas[VAULT_KEY] = id < 16 ? (struct vault_quota){SLICE("share"), key_quota} : (struct vault_quota){0};
+	return vault_put(vault, &row, now_s);
+}
+
+/* 0: there is no such row. */
+static char letter_of(unsigned id)
+{
+	struct vault_row row = cached_row(&id);
+	struct vault_found found;
+	int rc = vault_get(vault, &row.name, now_s, false, &found);
+	char letter = rc == 0 ? found.bytes[0] : '\0';
+
+	assert_true(rc == 0 || rc == -ENOENT);
+	vault_found_fini(&found);
+	return letter;
+}
+
+SPEC(expendable_rows_share_a_write_and_an_eviction)
+{
+	workspace_quota = 10 * ROW_BYTES;
+	for (unsigned id = 100; id < 130; id++)
+		assert_int_equal(put_expendable(id, 'a', 2), 0);
+	assert_int_equal(letter_of(99), 0);
+	assert_int_equal(vault->group.count, 30);
+	assert_int_equal(letter_of(129), 'a');
+	assert_int_equal(vault_counts(vault).evicted, 20);
+	assert_int_equal(put_expendable(130, 'a', 2), 0);
+	reopen();
+	for (unsigned id = 100; id <= 130; id++)
+		assert_int_equal(letter_of(id), id > 120 ? 'a' : 0);
+}
+
+SPEC(a_lost_group_brings_nothing_back)
+{
+	const unsigned removed = 101;
+	const struct vault_row row = cached_row(&removed);
+
+	assert_int_equal(put_expendable(100, 'a', 2), 0);
+	assert_int_equal(put_expendable(removed, 'a', 2), 0);
+	assert_int_equal(put_expendable(100, 'b', 2), 0);
+	assert_int_equal(vault_remove(vault, &row.name), 0);
+	assert_int_equal(put_expendable(102, 'a', 2), 0);
+	sim_disk_fill(disk, true);
+	assert_int_equal(vault_write_group(vault), -EIO);
+	assert_true(vault->group.failed);
+	sim_disk_fill(disk, false);
+	assert_int_equal(vault_recover(vault, now_s), 0);
+	assert_int_equal(letter_of(100), 'b');
+	assert_int_equal(letter_of(removed), 0);
+	assert_int_equal(letter_of(102), 0);
+	assert_int_equal(vault_counts(vault).rows, 1);
+}
+
+/* Whatever comes between the rows of a group, a row is its last value or absent, and the sums are those of the rows. */
+SPEC(drawn_groups_keep_their_order_and_their_sums)
+{
+	enum { IDS = 2000, STEPS = 6000 };
+	static char letters[IDS];
+	static size_t sizes[IDS];
+	struct vault_usage all = {0}, share = {0}, counted;
+	struct rand rand;
+
+	print_message("seed %d\n", SEED);
+	rand_seed(&rand, SEED);
+	key_quota = 4 * ROW_BYTES;
+	workspace_quota = 2 * GROUP_BYTES_MAX;
+	for (unsigned step = 0; step < STEPS; step++) {
+		unsigned id = (unsigned)rand_below(&rand, IDS), kind = (unsigned)rand_below(&rand, 200);
+		struct vault_row row = cached_row(&id);
+
+		if (kind == 0) {
+			vault_remove(vault, &row.name);
+			letters[id] = 0;
+		} else if (kind == 1) {
+			assert_int_equal(vault_expire(vault, now_s, 16), 0);
+		} else if (kind == 2) {
+			put("c1", "");
+			assert_int_equal(remove_row("c1"), 0);
+		} else {
+			letters[id] = (char)('a' + step % 26);
+			sizes[id] = id >= 16 && kind < 20 ? GROUP_BYTES_MAX / 8 : 2;
+			assert_int_equal(put_expendable(id, letters[id], sizes[id]), 0);
+			assert_true(kind < 195 || letter_of(id) == letters[id]);
+		}
+	}
+	assert_int_equal(vault_usage(vault, VAULT_WORKSPACE, SLICE("all"), &counted), 0);
+	for (unsigned id = 0; id < IDS; id++) {
+		char letter = letter_of(id);
+
+		assert_true(!letter || letter == letters[id]);
+		all.rows += letter != 0;
+		all.bytes += letter ? sizes[id] + VAULT_ROW_OVERHEAD_BYTES : 0;
+		share = id < 16 ? all : share;
+	}
+	assert_memory_equal(&counted, &all, sizeof(all));
+	assert_int_equal(vault_counts(vault).bytes, all.bytes);
+	assert_in_range(all.bytes, workspace_quota - GROUP_BYTES_MAX / 4, workspace_quota);
+	assert_int_equal(vault_usage(vault, VAULT_KEY, SLICE("share"), &counted), 0);
+	assert_memory_equal(&counted, &share, sizeof(share));
+	assert_true(share.bytes <= key_quota);
+}
+
 #define TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
 int main(void)
@@ -448,6 +560,9 @@ int main(void)
 		TEST(a_compaction_never_fills_the_disk),
 		TEST(drawn_trees_stay_whole_and_within_their_quota),
 		TEST(absent_cache_rows_are_known_through_drawn_changes_and_starts),
+		TEST(expendable_rows_share_a_write_and_an_eviction),
+		TEST(a_lost_group_brings_nothing_back),
+		TEST(drawn_groups_keep_their_order_and_their_sums),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

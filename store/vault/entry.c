@@ -5,6 +5,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <sys/param.h>
 
 enum { ENTRY_VERSION = 1, ENTRY_BYTES_MAX = 128, INDEX_KEY_BYTES_MAX = 1 + ACCOUNT_BYTES + 8, NUMBERS_MAX = 3 };
 
@@ -80,39 +81,45 @@ static int count_in_account(struct vault *vault, const char name[static ACCOUNT_
 	return rc;
 }
 
-/* A batch does not see its own rows, so an account that both entries have is changed once. */
-static int count_in_accounts(struct vault *vault, const struct vault_entry *added, const struct vault_entry *removed)
+/* Entries that are added together, or removed together. They have the same accounts, and their serials rise. */
+struct run {
+	const struct vault_entry *entries;
+	unsigned count;
+};
+
+static struct run run_of(const struct vault_entry *entry)
 {
-	int rc = 0;
-
-	for (unsigned i = 0; rc == 0 && i < VAULT_ACCOUNTS; i++) {
-		bool same = memcmp(added->accounts[i], removed->accounts[i], ACCOUNT_BYTES) == 0;
-
-		rc = count_in_account(
-			vault, added->accounts[i], !same, (int64_t)(added->bytes - (same ? removed->bytes : 0)));
-		if (rc == 0 && !same)
-			rc = count_in_account(vault, removed->accounts[i], -1, -(int64_t)removed->bytes);
-	}
-	return rc;
+	return (struct run){entry, entry != NULL};
 }
 
-/* Either entry may be NULL. */
-static int count_and_write(
-	struct vault *vault, const struct vault_entry *added, const struct vault_entry *removed, bool sync)
+/* The last entry, with the bytes of all. */
+static struct vault_entry sum_of(struct run run)
 {
-	static const struct vault_entry none;
-	struct vault_totals totals = vault->totals;
-	int rc;
+	struct vault_entry sum = run.count ? run.entries[run.count - 1] : (struct vault_entry){0};
 
-	totals.rows += (uint64_t)((added != NULL) - (removed != NULL));
-	added = added ? added : &none;
-	removed = removed ? removed : &none;
-	totals.bytes += added->bytes - removed->bytes;
-	if (added->serial > totals.last_serial)
-		totals.last_serial = added->serial;
+	for (unsigned i = 0; i + 1 < run.count; i++)
+		sum.bytes += run.entries[i].bytes;
+	return sum;
+}
+
+static int count_and_write(struct vault *vault, struct run added, struct run removed, bool sync)
+{
+	const struct vault_entry more = sum_of(added), less = sum_of(removed);
+	const struct vault_totals totals = {vault->totals.rows + added.count - removed.count,
+		vault->totals.bytes + more.bytes - less.bytes, MAX(vault->totals.last_serial, more.serial)};
+	int rc = 0;
+
 	kv_batch_put_numbers(vault->kv, vault->batch, KV_COUNTERS, TOTALS_KEY,
 		(uint64_t[]){totals.rows, totals.bytes, totals.last_serial}, NUMBERS_MAX);
-	rc = count_in_accounts(vault, added, removed);
+	/* A batch does not see its own rows, so an account that both sides have is changed once. */
+	for (unsigned i = 0; rc == 0 && i < VAULT_ACCOUNTS; i++) {
+		bool same = memcmp(more.accounts[i], less.accounts[i], ACCOUNT_BYTES) == 0;
+
+		rc = count_in_account(vault, more.accounts[i], (int)(added.count - (same ? removed.count : 0)),
+			(int64_t)(more.bytes - (same ? less.bytes : 0)));
+		if (rc == 0 && !same)
+			rc = count_in_account(vault, less.accounts[i], -(int)removed.count, -(int64_t)less.bytes);
+	}
 	if (rc == 0)
 		rc = kv_write(vault->kv, vault->batch, sync);
 	if (rc < 0) {
@@ -120,15 +127,23 @@ static int count_and_write(
 		return rc;
 	}
 	vault->totals = totals;
-	presence_count(&vault->presence, added->key, 1);
-	presence_count(&vault->presence, removed->key, -1);
+	for (unsigned i = 0; i < added.count; i++)
+		presence_count(&vault->presence, added.entries[i].key, 1);
+	for (unsigned i = 0; i < removed.count; i++)
+		presence_count(&vault->presence, removed.entries[i].key, -1);
 	return 0;
+}
+
+static void begin_batch(struct vault *vault)
+{
+	assert(!vault->group.count); /* its rows would be lost */
+	kv_batch_clear(vault->batch);
 }
 
 int totals_sync(struct vault *vault)
 {
-	kv_batch_clear(vault->batch);
-	return vault->kv ? count_and_write(vault, NULL, NULL, true) : -EIO;
+	begin_batch(vault);
+	return vault->kv ? count_and_write(vault, run_of(NULL), run_of(NULL), true) : -EIO;
 }
 
 /* ---- indexes ---- */
@@ -307,13 +322,20 @@ int entry_displace(struct vault *vault, const struct vault_entry *entry)
 	if (rc < 0)
 		return rc;
 	displace(&moved);
-	kv_batch_clear(vault->batch);
+	begin_batch(vault);
 	kv_batch_put(vault->kv, vault->batch, KV_META, entry_key(&moved), row.value);
 	kv_row_fini(&row);
 	kv_batch_delete(vault->kv, vault->batch, KV_META, entry_key(entry));
 	kv_batch_delete(vault->kv, vault->batch, KV_RECORDS, entry_key(entry));
 	put_change(vault, entry, &moved);
 	return kv_write(vault->kv, vault->batch, false);
+}
+
+static void put_row(struct vault *vault, const struct vault_entry *entry, struct slice sealed)
+{
+	kv_batch_put(vault->kv, vault->batch, KV_META, entry_key(entry), sealed);
+	put_entry(vault, entry);
+	set_indexes(vault, entry, true);
 }
 
 int entry_insert(struct vault *vault, const struct vault_entry *entry, struct slice sealed,
@@ -323,70 +345,96 @@ int entry_insert(struct vault *vault, const struct vault_entry *entry, struct sl
 
 	assert(!replaced || !replaced->children); /* they would lose their parent */
 	assert(!replaced || !parent); /* a batch does not see its own rows, so it can change only one parent's count */
-	kv_batch_clear(vault->batch);
+	begin_batch(vault);
 	rc = replaced ? unlink_entry(vault, replaced) : 0;
 	if (rc < 0)
 		return rc;
-	kv_batch_put(vault->kv, vault->batch, KV_META, entry_key(entry), sealed);
-	put_entry(vault, entry);
-	set_indexes(vault, entry, true);
+	put_row(vault, entry, sealed);
 	if (parent)
 		count_children(vault, parent, 1);
-	return count_and_write(vault, entry, replaced, sync);
+	return count_and_write(vault, run_of(entry), run_of(replaced), sync);
+}
+
+void entry_hold(struct vault *vault, const struct vault_entry *entry, struct slice sealed)
+{
+	struct vault_group *group = &vault->group;
+
+	assert(group->count < GROUP_ROWS_MAX);
+	if (!group->count)
+		begin_batch(vault);
+	put_row(vault, entry, sealed);
+	group->entries[group->count++] = *entry;
+	group->bytes += entry->bytes;
+}
+
+int entry_insert_held(struct vault *vault)
+{
+	const struct run held = {vault->group.entries, vault->group.count};
+
+	vault->group.bytes = vault->group.count = 0;
+	return count_and_write(vault, held, run_of(NULL), false);
 }
 
 int entry_update(struct vault *vault, const struct vault_entry *before, const struct vault_entry *after, bool sync)
 {
-	kv_batch_clear(vault->batch);
+	begin_batch(vault);
 	put_change(vault, before, after);
 	return kv_write(vault->kv, vault->batch, sync);
 }
 
-int entry_delete(struct vault *vault, const struct vault_entry *entry, bool sync)
+int entry_delete(struct vault *vault, const struct vault_entry *entries, unsigned count, bool sync)
 {
-	int rc;
+	int rc = 0;
 
-	assert(!entry->children); /* a row stays until its last child is gone */
-	kv_batch_clear(vault->batch);
-	kv_batch_delete(vault->kv, vault->batch, KV_META, entry_key(entry));
-	kv_batch_delete(vault->kv, vault->batch, KV_RECORDS, entry_key(entry));
-	rc = unlink_entry(vault, entry);
-	return rc < 0 ? rc : count_and_write(vault, NULL, entry, sync);
+	begin_batch(vault);
+	for (const struct vault_entry *entry = entries; rc == 0 && entry < entries + count; entry++) {
+		assert(!entry->children); /* a row stays until its last child is gone */
+		history_forget(vault, entry->serial);
+		vault->freed_bytes += entry->bytes;
+		kv_batch_delete(vault->kv, vault->batch, KV_META, entry_key(entry));
+		kv_batch_delete(vault->kv, vault->batch, KV_RECORDS, entry_key(entry));
+		rc = unlink_entry(vault, entry);
+	}
+	return rc < 0 ? rc : count_and_write(vault, run_of(NULL), (struct run){entries, count}, sync);
 }
 
 /* ---- finding rows to remove ---- */
 
-static int first_of_account(struct vault *vault, struct slice from, struct vault_entry *entry)
+static bool leave_together(const struct vault_entry *one, const struct vault_entry *other)
 {
-	struct kv_walk *walk = kv_walk_open(vault->kv, KV_INDEX);
-	int rc;
-
-	if (!walk)
-		return -EIO;
-	kv_walk_seek(walk, from);
-	if (kv_walk_valid(walk) && slice_starts_with(kv_walk_key(walk), slice_of(from.data, 1 + ACCOUNT_BYTES)))
-		rc = entry_read(vault, kv_walk_value(walk), entry);
-	else
-		rc = kv_walk_error(walk) < 0 ? -EIO : -ENOENT;
-	kv_walk_close(walk);
-	return rc;
+	return !one->parent_serial && !one->children && !other->parent_serial && !other->children &&
+	       memcmp(one->accounts, other->accounts, sizeof(one->accounts)) == 0;
 }
 
 /* The floor lets the next search skip the deleted rows before it, which RocksDB would step over one by one. */
-int entry_oldest_beyond(
-	struct vault *vault, const char account[static ACCOUNT_BYTES], uint64_t bytes_max, struct vault_entry *oldest)
+int entry_oldest_beyond(struct vault *vault, const struct vault_entry *newest, enum vault_account account,
+	uint64_t bytes_max, struct vault_entry oldest[static GROUP_ROWS_MAX])
 {
-	uint64_t *numbers;
 	char key[INDEX_KEY_BYTES_MAX];
-	int rc = find_account(vault, account, &numbers);
+	uint64_t *numbers, freed_bytes = 0;
+	struct kv_walk *walk;
+	int count = 0, rc = find_account(vault, newest->accounts[account], &numbers);
 
-	if (rc == 0 && numbers[USED_BYTES] <= bytes_max)
-		return -ENOENT;
-	if (rc == 0)
-		rc = first_of_account(vault, age_key(key, account, numbers[FLOOR_SERIAL]), oldest);
-	if (rc == 0)
-		numbers[FLOOR_SERIAL] = oldest->serial; /* written with the account's next change */
-	return rc;
+	if (rc < 0 || numbers[USED_BYTES] <= bytes_max)
+		return rc;
+	walk = kv_walk_open(vault->kv, KV_INDEX);
+	if (!walk)
+		return -EIO;
+	kv_walk_seek(walk, age_key(key, newest->accounts[account], numbers[FLOOR_SERIAL]));
+	for (; kv_walk_valid(walk) && slice_starts_with(kv_walk_key(walk), slice_of(key, 1 + ACCOUNT_BYTES));
+		kv_walk_next(walk)) {
+		struct vault_entry *next = &oldest[count];
+
+		rc = entry_read(vault, kv_walk_value(walk), next);
+		if (rc < 0 || next->serial == newest->serial || (count && !leave_together(oldest, next)))
+			break;
+		numbers[FLOOR_SERIAL] = next->serial; /* written with the account's next change */
+		freed_bytes += next->bytes;
+		if (++count == GROUP_ROWS_MAX || numbers[USED_BYTES] <= bytes_max + freed_bytes)
+			break;
+	}
+	rc = kv_walk_finish(walk, rc == -ENOENT ? 0 : rc);
+	return count ? count : rc;
 }
 
 static bool is_due(struct slice key, uint64_t now_s)

@@ -57,12 +57,27 @@ struct history {
 	size_t size;
 };
 
+enum { GROUP_ROWS_MAX = 64, GROUP_BYTES_MAX = 1 << 20 };
+
+/*
+ * New expendable rows with the same accounts and quotas, which wait in the batch to share one write and one eviction.
+ * Whatever needs the batch, the sums or one of these rows calls vault_write_group() first.
+ */
+struct vault_group {
+	unsigned count;
+	uint64_t bytes;
+	struct vault_quota quotas[VAULT_ACCOUNTS]; /* Only the bounds are read: the names may be gone. */
+	bool failed;                               /* Rows were lost. The vault's thread resets it. */
+	struct vault_entry entries[GROUP_ROWS_MAX];
+};
+
 struct vault {
 	struct vault_options options;
 	char data_dir[VAULT_PATH_BYTES], path[VAULT_PATH_BYTES];
 	struct kv *kv; /* NULL if it could not be opened, or is unmade */
 	bool unmade;   /* nothing was ever kept, so there is no database yet */
 	struct kv_batch *batch;
+	struct vault_group group;
 	struct vault_totals totals;
 	uint64_t expired, evicted;
 	uint64_t freed_bytes;            /* since the last compaction */
@@ -93,9 +108,13 @@ int entry_insert(struct vault *vault, const struct vault_entry *entry, struct sl
 	const struct vault_entry *parent, const struct vault_entry *replaced, bool sync);
 int entry_update(struct vault *vault, const struct vault_entry *before, const struct vault_entry *after, bool sync);
 int entry_displace(struct vault *vault, const struct vault_entry *entry);
-int entry_delete(struct vault *vault, const struct vault_entry *entry, bool sync);
-int entry_oldest_beyond(struct vault *vault, const char account[static ACCOUNT_BYTES], uint64_t bytes_max,
-	struct vault_entry *oldest); /* -ENOENT if the account is within bytes_max */
+void entry_hold(struct vault *vault, const struct vault_entry *entry, struct slice sealed); /* adds it to the group */
+int entry_insert_held(struct vault *vault);
+/* Several entries must have the same accounts and no parent. */
+int entry_delete(struct vault *vault, const struct vault_entry *entries, unsigned count, bool sync);
+/* Finds the next rows before `newest` that its account must lose, as entry_delete() takes them. Returns how many. */
+int entry_oldest_beyond(struct vault *vault, const struct vault_entry *newest, enum vault_account account,
+	uint64_t bytes_max, struct vault_entry oldest[static GROUP_ROWS_MAX]);
 int entry_each_expired(struct vault *vault, uint64_t now_s, unsigned rows_max,
 	int (*each)(struct vault *vault, struct vault_entry entry));
 
@@ -106,5 +125,6 @@ void history_forget_all(struct vault *vault);
 
 /* vault.c */
 bool vault_has_room(struct vault *vault, uint64_t bytes);
+int vault_write_group(struct vault *vault); /* 0 or -EIO */
 
 #endif

@@ -160,6 +160,7 @@ static bool is_confined(const char *damage)
 
 void vault_suspend(struct vault *vault)
 {
+	(void)vault_write_group(vault); /* the group remembers a failure */
 	history_forget_all(vault);
 	presence_forget(&vault->presence);
 	memset(vault->accounts, 0, sizeof(vault->accounts));

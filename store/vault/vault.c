@@ -7,8 +7,20 @@
 #include <errno.h>
 #include <stdlib.h>
 
+static bool is_held(const struct vault_group *group, const char key[static SEALED_KEY_BYTES])
+{
+	for (unsigned i = 0; i < group->count; i++)
+		if (memcmp(group->entries[i].key, key, SEALED_KEY_BYTES) == 0)
+			return true;
+	return false;
+}
+
 static int read_named(struct vault *vault, const char key[static SEALED_KEY_BYTES], struct vault_entry *entry)
 {
+	int rc = is_held(&vault->group, key) ? vault_write_group(vault) : 0;
+
+	if (rc < 0)
+		return rc;
 	if (vault->unmade || presence_lacks_key(&vault->presence, key))
 		return -ENOENT;
 	return entry_read(vault, slice_of(key, SEALED_KEY_BYTES), entry);
@@ -32,9 +44,7 @@ static int drop(struct vault *vault, struct vault_entry entry, bool sync)
 	if (entry.children)
 		return retire(vault, &entry, sync);
 	do {
-		history_forget(vault, entry.serial);
-		vault->freed_bytes += entry.bytes;
-		rc = entry_delete(vault, &entry, sync);
+		rc = entry_delete(vault, &entry, 1, sync);
 		if (rc == 0)
 			rc = entry_read_parent(vault, &entry, &entry);
 		sync = false;
@@ -57,8 +67,10 @@ static int find(struct vault *vault, const struct sealed_name *name, struct vaul
 int vault_remove(struct vault *vault, const struct sealed_name *name)
 {
 	struct vault_entry entry;
-	int rc = find(vault, name, &entry);
+	int rc = vault_write_group(vault);
 
+	if (rc == 0)
+		rc = find(vault, name, &entry);
 	return rc < 0 ? rc : drop(vault, entry, vault->options.sync);
 }
 
@@ -102,7 +114,7 @@ static int sweep_rows(struct vault *vault, struct vault_sweep *sweep, struct kv_
 
 int vault_sweep(struct vault *vault, struct vault_sweep *sweep, uint64_t now_s)
 {
-	struct kv_walk *walk = vault->kv ? kv_walk_open(vault->kv, KV_RECORDS) : NULL;
+	struct kv_walk *walk = vault->kv && vault_write_group(vault) == 0 ? kv_walk_open(vault->kv, KV_RECORDS) : NULL;
 	int rc;
 
 	if (!walk)
@@ -134,8 +146,10 @@ static void give_space_back(struct vault *vault)
 
 int vault_expire(struct vault *vault, uint64_t now_s, unsigned rows_max)
 {
-	int count = vault->unmade ? 0 : entry_each_expired(vault, now_s, rows_max, expire);
+	int count = vault_write_group(vault);
 
+	if (count == 0 && !vault->unmade)
+		count = entry_each_expired(vault, now_s, rows_max, expire);
 	if (count >= 0 && (unsigned)count < rows_max)
 		give_space_back(vault);
 	return count;
@@ -163,7 +177,7 @@ static void name_account(enum vault_account kind, struct slice name, char accoun
 
 static struct vault_entry entry_for(const struct vault *vault, const struct vault_row *row, uint64_t now_s)
 {
-	struct vault_entry entry = {.serial = vault->totals.last_serial + 1,
+	struct vault_entry entry = {.serial = vault->totals.last_serial + vault->group.count + 1,
 		.expires_s = row->ttl_s ? now_s + row->ttl_s : 0,
 		.bytes = row->value.size + VAULT_ROW_OVERHEAD_BYTES};
 
@@ -221,61 +235,111 @@ static int check_link(
 	return rc == -ENOENT || (rc == 0 && present.serial != link->parent_serial) ? -ESTALE : rc;
 }
 
-static int check_bounds(struct vault *vault, const struct vault_row *row, const struct vault_entry *entry)
+static bool fits_quotas(const struct vault_row *row, const struct vault_entry *entry)
 {
 	for (unsigned i = 0; i < VAULT_ACCOUNTS; i++)
 		if (row->quotas[i].bytes_max && entry->chain_bytes > row->quotas[i].bytes_max)
-			return -EDQUOT;
-	return vault_has_room(vault, entry->bytes) ? 0 : -ENOSPC;
+			return false;
+	return true;
 }
 
-static int write_row(struct vault *vault, const struct vault_entry *entry, const struct vault_row *row,
-	const struct vault_entry *parent, const struct vault_entry *replaced)
+static int evict_from(
+	struct vault *vault, const struct vault_entry *newest, enum vault_account account, uint64_t bytes_max)
 {
-	char *sealed;
-	int rc = sealed_seal(vault->options.keys, entry->key, row->value, entry->expires_s, &sealed);
+	struct vault_entry oldest[GROUP_ROWS_MAX];
+	int count;
 
-	if (rc < 0)
-		return rc;
-	rc = entry_insert(vault, entry, slice_of(sealed, row->value.size + SEALED_OVERHEAD_BYTES), parent, replaced,
-		vault->options.sync && !row->expendable);
-	free(sealed);
-	if (replaced)
-		history_forget(vault, replaced->serial);
-	return rc;
-}
+	while ((count = entry_oldest_beyond(vault, newest, account, bytes_max, oldest)) > 0) {
+		int rc = count == 1 ? drop(vault, oldest[0], false)
+				    : entry_delete(vault, oldest, (unsigned)count, false);
 
-static int evict(struct vault *vault, const struct vault_entry *newest, enum vault_account account, uint64_t bytes_max)
-{
-	struct vault_entry oldest;
-	int rc;
-
-	while ((rc = entry_oldest_beyond(vault, newest->accounts[account], bytes_max, &oldest)) == 0 &&
-		oldest.serial != newest->serial) {
-		rc = drop(vault, oldest, false);
 		if (rc < 0)
 			return rc;
-		vault->evicted++;
+		vault->evicted += (unsigned)count;
 	}
-	return rc == -ENOENT ? 0 : rc;
+	return count;
 }
 
 /* The key's quota is enforced first, so that a key over its own quota evicts nobody else's rows. */
+static int evict(struct vault *vault, const struct vault_entry *newest, const struct vault_quota *quotas)
+{
+	int rc = 0;
+
+	for (unsigned i = 0; rc == 0 && i < VAULT_ACCOUNTS; i++)
+		if (quotas[i].bytes_max)
+			rc = evict_from(vault, newest, i, quotas[i].bytes_max);
+	return rc;
+}
+
+int vault_write_group(struct vault *vault)
+{
+	struct vault_group *group = &vault->group;
+	unsigned count = group->count;
+	int rc;
+
+	if (!count)
+		return 0;
+	rc = entry_insert_held(vault);
+	if (rc == 0)
+		rc = evict(vault, &group->entries[count - 1], group->quotas);
+	group->failed |= rc < 0;
+	return rc == -EIO ? rc : 0;
+}
+
+/* Writes the group if the row cannot join it. A row that replaces another never waits, or that one could come back. */
+static bool may_wait(struct vault *vault, const struct vault_row *row, const struct vault_entry *entry)
+{
+	struct vault_group *group = &vault->group;
+	bool joins = group->count < GROUP_ROWS_MAX && group->bytes + entry->bytes <= GROUP_BYTES_MAX &&
+		     memcmp(entry->accounts, group->entries->accounts, sizeof(entry->accounts)) == 0;
+	struct vault_entry present;
+
+	if (!row->expendable || row->link.parent_serial || entry->bytes > GROUP_BYTES_MAX)
+		return false;
+	for (unsigned i = 0; i < VAULT_ACCOUNTS; i++)
+		joins &= row->quotas[i].bytes_max == group->quotas[i].bytes_max;
+	if (!joins && vault_write_group(vault) < 0)
+		return false;
+	memcpy(group->quotas, row->quotas, sizeof(group->quotas));
+	return read_named(vault, entry->key, &present) == -ENOENT &&
+	       (group->count || vault_has_room(vault, GROUP_BYTES_MAX));
+}
+
+static int put_now(struct vault *vault, const struct vault_row *row, struct vault_entry *entry, struct slice sealed)
+{
+	struct vault_entry parent, replaced;
+	int rc = vault_write_group(vault);
+
+	if (rc == 0 && row->link.parent_serial)
+		rc = check_link(vault, &row->link, entry, &parent);
+	if (rc == 0 && !fits_quotas(row, entry)) /* now with its ancestors */
+		rc = -EDQUOT;
+	if (rc == 0)
+		rc = vault_has_room(vault, entry->bytes) ? find_replaced(vault, entry, &replaced) : -ENOSPC;
+	if (rc < 0)
+		return rc;
+	history_forget(vault, replaced.serial);
+	rc = entry_insert(vault, entry, sealed, entry->parent_serial ? &parent : NULL,
+		replaced.serial ? &replaced : NULL, vault->options.sync && !row->expendable);
+	return rc < 0 ? rc : evict(vault, entry, row->quotas);
+}
+
 static int put(struct vault *vault, const struct vault_row *row, uint64_t now_s)
 {
-	struct vault_entry entry = entry_for(vault, row, now_s), parent, replaced;
-	int rc = row->link.parent_serial ? check_link(vault, &row->link, &entry, &parent) : 0;
+	struct vault_entry entry = entry_for(vault, row, now_s);
+	size_t sealed_bytes = row->value.size + SEALED_OVERHEAD_BYTES;
+	char *sealed;
+	int rc = fits_quotas(row, &entry)
+			 ? sealed_seal(vault->options.keys, entry.key, row->value, entry.expires_s, &sealed)
+			 : -EDQUOT;
 
-	if (rc == 0)
-		rc = check_bounds(vault, row, &entry);
-	if (rc == 0)
-		rc = find_replaced(vault, &entry, &replaced);
-	if (rc == 0)
-		rc = write_row(
-			vault, &entry, row, entry.parent_serial ? &parent : NULL, replaced.serial ? &replaced : NULL);
-	for (unsigned i = 0; rc == 0 && i < VAULT_ACCOUNTS; i++)
-		if (row->quotas[i].bytes_max)
-			rc = evict(vault, &entry, i, row->quotas[i].bytes_max);
+	if (rc < 0)
+		return rc;
+	if (may_wait(vault, row, &entry))
+		entry_hold(vault, &entry, slice_of(sealed, sealed_bytes));
+	else
+		rc = put_now(vault, row, &entry, slice_of(sealed, sealed_bytes));
+	free(sealed);
 	return rc;
 }
 
@@ -357,7 +421,7 @@ int vault_usage(struct vault *vault, enum vault_account kind, struct slice accou
 		return 0;
 	}
 	name_account(kind, account, name);
-	return vault->kv ? account_read(vault, name, usage) : -EIO;
+	return vault->kv && vault_write_group(vault) == 0 ? account_read(vault, name, usage) : -EIO;
 }
 
 struct vault_counts vault_counts(const struct vault *vault)

@@ -7,6 +7,7 @@
 #include "core/why.h"
 #include "store/retention.h"
 #include "store/store_internal.h"
+#include "store/vault/internal.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -101,7 +102,33 @@ void vault_thread_perform(struct vault_thread *thread, struct store_sealed *aske
 		asked->result = perform(thread, asked);
 	if (asked->result == -EIO || asked->result == -ENOSPC)
 		plan_sweep(thread, SWEEP_NS);
+	if (thread->vault->group.count)
+		shard_at_turn_end(&thread->shard, &thread->at_turn_end);
 	publish_counts(thread);
+}
+
+static void send_reply(struct letter *message)
+{
+	struct store_sealed *asked = container_of(message, struct store_sealed, letter);
+	struct vault_thread *thread = &asked->store->keeper;
+
+	if (thread->vault->group.failed && asked->row.expendable)
+		asked->result = -EIO;
+	shard_send(asked->shard, message, on_reply, &thread->shard);
+}
+
+/* Lost rows are not stored again, since a later message may have removed their names. */
+static void end_group(struct turn_hook *hook)
+{
+	struct vault_thread *thread = container_of(hook, struct vault_thread, at_turn_end);
+
+	if (vault_write_group(thread->vault) < 0) {
+		recover(thread);
+		plan_sweep(thread, SWEEP_NS);
+	}
+	publish_counts(thread);
+	mailbox_open_all(&thread->replies);
+	thread->vault->group.failed = false;
 }
 
 static void on_message(struct letter *message)
@@ -114,7 +141,10 @@ static void on_message(struct letter *message)
 		asked->result = thread->forward(thread->forward_context, asked);
 	else
 		vault_thread_perform(thread, asked);
-	shard_send(asked->shard, message, on_reply, &thread->shard);
+	message->open = send_reply;
+	mailbox_post(&thread->replies, message);
+	if (!thread->vault->group.count)
+		end_group(&thread->at_turn_end);
 }
 
 void store_trust_time(struct store *store, uint64_t wall_ns)
@@ -169,6 +199,8 @@ int vault_thread_open(struct vault_thread *thread, const struct store_options *o
 	uint64_t now_s = clock_wall_ns() / NS_PER_S;
 	int rc;
 
+	turn_hook_init(&thread->at_turn_end, end_group);
+	mailbox_init(&thread->replies);
 	thread->log = options->log ? log_writer_open(options->log) : NULL;
 	thread->vault = vault_open(&vault, now_s);
 	if (!thread->vault || (options->log && !thread->log))

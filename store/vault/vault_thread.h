@@ -13,6 +13,8 @@ struct vault_thread {
 	struct vault *vault;
 	struct log_writer *log; /* NULL: no log */
 	struct timer sweep;
+	struct turn_hook at_turn_end;
+	struct mailbox replies; /* They wait here, in order, until the vault has written its group of rows. */
 	uint64_t recover_after_ns;
 	int (*forward)(void *context, struct store_sealed *asked); /* NULL until store_retire() */
 	void *forward_context;
