@@ -190,30 +190,42 @@ static void close_objects_outside(struct printer *p, struct slice path)
 	}
 }
 
-/* Returns the text that the value goes to. */
-static struct text *print_key(struct printer *p, struct slice path)
+/* `parents` is a path up to its last dot. Leaves the text within the quotes of the key that follows. */
+static void enter_objects(struct printer *p, struct slice parents)
 {
 	struct slice rest;
-	const char *dot;
 
-	close_objects_outside(p, path);
+	close_objects_outside(p, parents);
 	text_add(p->json, p->has_fields ? SLICE(",\"") : SLICE("\""));
 	p->has_fields = true;
-	rest = slice_after(path, p->open.size);
-	while ((dot = memchr(rest.data, '.', rest.size))) {
-		text_add(p->json, slice_of(rest.data, (size_t)(dot - rest.data)));
+	for (rest = slice_after(parents, p->open.size); rest.size;) {
+		text_add(p->json, slice_cut(&rest, '.'));
 		text_add(p->json, p->flat ? SLICE("_") : SLICE("\":{\""));
-		rest = slice_after(path, (size_t)(dot + 1 - path.data));
-		if (!p->flat)
-			p->open = slice_of(path.data, path.size - rest.size);
 	}
-	text_add(p->json, rest);
+	if (!p->flat)
+		p->open = parents;
+}
+
+/* Paths are literals, so the compiler takes them apart once these functions are inlined. A sink prints each receipt. */
+#define INLINED __attribute__((always_inline)) static inline
+
+/* Returns the text that the value goes to. */
+INLINED struct text *print_key(struct printer *p, struct slice path)
+{
+	const char *dot = strrchr(path.data, '.');
+	struct slice parents = slice_of(path.data, dot ? (size_t)(dot + 1 - path.data) : 0);
+
+	if (p->has_fields && p->open.size == parents.size && memcmp(p->open.data, parents.data, parents.size) == 0)
+		text_literal(p->json, ",\"");
+	else
+		enter_objects(p, parents);
+	text_add(p->json, slice_after(path, parents.size));
 	text_literal(p->json, "\":");
 	return p->json;
 }
 
 /* Prints null unless the value is known, and returns whether it is. */
-static bool is_known(struct printer *p, struct slice path, bool known)
+INLINED bool is_known(struct printer *p, struct slice path, bool known)
 {
 	if (!known)
 		text_literal(print_key(p, path), "null");
@@ -223,7 +235,7 @@ static bool is_known(struct printer *p, struct slice path, bool known)
 /* Defines format_NAME, and begins print_NAME(). */
 #define FORMAT(name, json_type, parameter)                                                                             \
 	static const struct receipt_format format_##name = {.type = (json_type)};                                      \
-	static void print_##name(struct printer *p, struct slice path, parameter)
+	INLINED void print_##name(struct printer *p, struct slice path, parameter)
 
 FORMAT(text, "string or null", struct slice text)
 {
@@ -263,7 +275,7 @@ FORMAT(time, "string", uint64_t wall_ns)
 	static const struct receipt_format format_##name = {.type = (first) ? "string or null" : "string",             \
 		.names = name##_names + (first),                                                                       \
 		.name_count = COUNT(name##_names) - (first)};                                                          \
-	static void print_##name(struct printer *p, struct slice path, unsigned value)                                 \
+	INLINED void print_##name(struct printer *p, struct slice path, unsigned value)                                \
 	{                                                                                                              \
 		assert(value < COUNT(name##_names));                                                                   \
 		print_text(p, path, name##_names[value]);                                                              \
