@@ -30,7 +30,10 @@ static struct pair begin_pair(struct text *out, unsigned field, const char *key)
 {
 	size_t whole = pb_begin(out, field);
 
-	pb_string(out, PAIR_KEY, slice_of_string(key));
+	if (field == RESOURCE_ATTRIBUTES) /* All other keys are our own, and need no check of their UTF-8. */
+		pb_string(out, PAIR_KEY, slice_of_string(key));
+	else
+		pb_bytes(out, PAIR_KEY, key, strlen(key));
 	return (struct pair){whole, pb_begin(out, PAIR_VALUE)};
 }
 

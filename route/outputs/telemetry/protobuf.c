@@ -4,11 +4,13 @@
 
 enum wire_type { WIRE_VARINT, WIRE_FIXED64, WIRE_LENGTH, WIRE_FIXED32 = 5 };
 
-static void add_varint(struct text *out, uint64_t value)
+static inline void add_varint(struct text *out, uint64_t value)
 {
-	for (; value >= 0x80; value >>= 7)
-		text_char(out, (char)(value | 0x80));
-	text_char(out, (char)value);
+	do {
+		uint8_t byte = (uint8_t)(value < 0x80 ? value : value | 0x80);
+
+		text_add(out, slice_of(&byte, 1));
+	} while (value >>= 7);
 }
 
 static void add_tag(struct text *out, unsigned field, enum wire_type type)
@@ -65,20 +67,23 @@ void pb_string(struct text *out, unsigned field, struct slice value)
 size_t pb_begin(struct text *out, unsigned field)
 {
 	add_tag(out, field, WIRE_LENGTH);
+	add_varint(out, 0);
 	return out->size;
 }
 
-/* The length is known only now, so the content moves to make room for it. */
+/* The length is known only now. Most fit the byte that pb_begin() has left; else the content moves to make room. */
 void pb_end(struct text *out, size_t begun)
 {
 	size_t size = out->size - begun;
 	struct text length;
 
-	add_varint(out, size);
+	if (size >= 0x80)
+		add_varint(out, size >> 7);
 	if (out->full)
 		return;
-	length = text_over(out->data + begun, out->size - begun - size);
-	memmove(length.data + length.capacity, length.data, size);
+	length = text_over(out->data + begun - 1, out->size - begun - size + 1);
+	if (size >= 0x80)
+		memmove(length.data + length.capacity, out->data + begun, size);
 	add_varint(&length, size);
 }
 

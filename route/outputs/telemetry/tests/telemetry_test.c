@@ -54,6 +54,24 @@ static void nests_messages_in_any_room(void **state)
 	}
 }
 
+static void a_length_takes_as_many_bytes_as_it_needs(void **state)
+{
+	static const size_t sizes[] = {0, 1, 127, 128, 129, 16383, 16384, 16385};
+	static char letters[16385], nested[sizeof(letters) + 8], direct[sizeof(nested)];
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(letters); i++)
+		letters[i] = (char)('a' + i % 26);
+	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+		struct text out = text_over(nested, sizeof(nested)), expected = text_over(direct, sizeof(direct));
+
+		pb_string(&out, 2, slice_of(letters, sizes[i]));
+		pb_bytes(&expected, 2, letters, sizes[i]);
+		assert_true(slice_equal(text_slice(&out), text_slice(&expected)));
+		assert_true(slice_equal(pb_find(text_slice(&out), 2).bytes, slice_of(letters, sizes[i])));
+	}
+}
+
 static void a_full_queue_drops_the_newest(void **state)
 {
 	struct telemetry *telemetry = telemetry_open(SLICE("node"), 1);
@@ -151,6 +169,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(reads_traceparent),
 		cmocka_unit_test(nests_messages_in_any_room),
+		cmocka_unit_test(a_length_takes_as_many_bytes_as_it_needs),
 		cmocka_unit_test(a_full_queue_drops_the_newest),
 		cmocka_unit_test(reads_partial_success_and_survives_any_cut),
 		cmocka_unit_test(series_are_bounded_and_lose_nothing),
