@@ -2,7 +2,7 @@
 
 A thread's cap is the worker thread's time over its own: with so many busy worker threads, it would fill a core. That is
 a calculation. Here all threads share one core, so they wake more often and find colder caches than near their cap.
-The run fails if a thread saved time by leaving out a span, a receipt or a cache entry.
+A thread that is behind leaves out spans or cache entries, so its time is divided only by the calls that it has served.
 """
 
 import base64
@@ -18,7 +18,7 @@ import subprocess
 import threading
 import time
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -30,6 +30,7 @@ from programs import Programs, say
 SMALL, AGENT = "small", "agent"
 CONNECTIONS = {SMALL: 64, AGENT: 16}
 WORKER = "shard"
+UNCAPPED = [WORKER, "offload"]  # there are more of them on a larger host
 QUEUE = "queue"  # the first worker thread, while it serves no call itself
 QUEUE_CLIENTS = 12
 NEW_TOKENS_A_PASS = 100
@@ -48,25 +49,31 @@ class Case:
     lost: str = ""  # the metric of work that was left out
     done: str = ""  # the metric of work that was done
     done_a_call: int = 1
+    loser: str = ""  # the thread that leaves work out
 
 
 ISSUER = """identity:
   issuers:
     - { issuer: RECEIVER, audience: tollgate, jwks_url: RECEIVER/keys, keys: [{ claim: groups, value: all, key: bench }] }
 """
-CACHE_FAILURES, CACHE_MISSES = "tollgate_cache_store_failures_total", 'tollgate_cache_requests_total{status="miss"}'
+EVERYTHING = Case(
+    "Everything on",
+    key=EVERYTHING_KEY,
+    lost="tollgate_cache_store_failures_total",
+    done='tollgate_cache_requests_total{status="miss"}',
+    loser="store-keeper",
+)
 CASES = {
     "plain": Case("Plain"),
-    "everything": Case("Everything on", key=EVERYTHING_KEY, lost=CACHE_FAILURES, done=CACHE_MISSES),
-    "full-cache": Case(
-        "Everything on, a full cache", "cache: { max_bytes: 4194304 }\n", EVERYTHING_KEY, CACHE_FAILURES, CACHE_MISSES
-    ),
+    "everything": EVERYTHING,
+    "full-cache": replace(EVERYTHING, title="Everything on, a full cache", settings="cache: { max_bytes: 1048576 }\n"),
     "traces": Case(
         "Every call traced",
         "telemetry: { otlp_endpoint: RECEIVER, trace_percent: 100 }\n",
         lost="tollgate_otlp_spans_dropped_total",
         done="tollgate_otlp_spans_exported_total",
         done_a_call=2,
+        loser="courier",
     ),
     "sink": Case(
         "A sink over HTTP",
@@ -220,7 +227,8 @@ class Trial:
         row["us"] = collections.Counter()
         for thread, used_ns in used.items():
             name = QUEUE if self.name == QUEUE and thread == f"{WORKER}/0" else thread.split("/")[0]
-            row["us"][name] += used_ns / 1e3 / max(row["calls"], 1)
+            unserved = row["lost"] / self.case.done_a_call if name == self.case.loser else 0
+            row["us"][name] += used_ns / 1e3 / max(row["calls"] - unserved, 1)
         return row
 
 
@@ -266,14 +274,14 @@ def measure(field: Field, targets: Sequence[str], cases: Sequence[str], passes: 
 
 
 def failed(rows: Sequence[Row]) -> bool:
-    return any(row["errors"] or row["lost"] for row in rows)
+    return any(row["errors"] for row in rows)
 
 
 def cell(row: Row, thread: str) -> str:
     used_us, worker_us = row["us"].get(thread, 0), row["us"][WORKER]
     if used_us < worker_us / 1000:
         return ""
-    return markdown.figure(used_us) + ("" if thread == WORKER else f" ({worker_us / used_us:.0f})")
+    return markdown.figure(used_us) + ("" if thread in UNCAPPED else f" ({worker_us / used_us:.0f})")
 
 
 def print_table(rows: Sequence[Row]) -> None:
@@ -284,5 +292,7 @@ def print_table(rows: Sequence[Row]) -> None:
         ([name, *(cell(row, thread) for thread in threads)] for name, row in zip(names, rows, strict=True)),
     )
     for name, row in zip(names, rows, strict=True):
-        if failed([row]):
-            print(f"{name}: of {row['calls']} calls, {row['errors']} failed and {row['lost']} spans or entries were lost")
+        if row["errors"] or row["lost"]:
+            print(
+                f"{name}: of {row['calls']} calls, {row['errors']} failed and {row['lost']} spans or entries were lost"
+            )
