@@ -23,6 +23,7 @@ enum {
 };
 
 #define POLL_NS (200 * NS_PER_MS)
+#define BUSY_POLL_NS (10 * NS_PER_MS)
 #define TIMEOUT_NS (10 * NS_PER_S)
 #define FLUSH_NS (2 * NS_PER_S)
 
@@ -45,6 +46,7 @@ struct exporter {
 	atomic_bool had_endpoint;                   /* in any configuration so far */
 	struct timer timer;
 	uint64_t metrics_sent_ns, flush_until_ns; /* flush_until_ns 0: not flushing */
+	uint64_t haste_ns;                        /* by how much the next look at the queues comes before POLL_NS */
 	bool last_metrics_due;
 	bool spans_are_next;                       /* Spans follow metrics, however short the metrics' interval is. */
 	bool failing[SIGNALS], rejecting[SIGNALS]; /* already logged */
@@ -141,6 +143,12 @@ static void add_spans(struct exporter *exporter, struct otlp_request *request)
 		}
 	}
 	exporter->more_spans = request->body.size >= BATCH_BYTES;
+	/* A busy shard fills its queue in 50 ms. The pause grows back slowly, since a batch's remainder may be small.
+	 */
+	if (exporter->span_count >= SPAN_QUEUE_SLOTS / 8)
+		exporter->haste_ns = POLL_NS - BUSY_POLL_NS;
+	else
+		exporter->haste_ns -= MIN(exporter->haste_ns, BUSY_POLL_NS);
 }
 
 static bool metrics_are_due(const struct exporter *exporter)
@@ -280,7 +288,8 @@ static void on_posted(struct post *post)
 	metric_add(&telemetry->spans_undelivered, lost);
 	metric_add(&telemetry->spans_exported, exporter->span_count - lost);
 	exporter->signal = SIGNAL_NONE;
-	wake_in(exporter, MAX(asked_ns, exporter->spans_are_next || exporter->more_spans ? 0 : POLL_NS));
+	wake_in(exporter,
+		MAX(asked_ns, exporter->spans_are_next || exporter->more_spans ? 0 : POLL_NS - exporter->haste_ns));
 }
 
 /* False: there is nothing to send. */
@@ -313,7 +322,7 @@ static void on_timer(struct timer *timer)
 	if (exporter->posting || exporter->flush_until_ns)
 		return;
 	if (!send_next(exporter) && exporter->target->endpoint[0])
-		wake_in(exporter, POLL_NS);
+		wake_in(exporter, POLL_NS - exporter->haste_ns);
 }
 
 bool exporter_flush(struct exporter *exporter)
