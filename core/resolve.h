@@ -32,6 +32,7 @@ void resolve_start(struct resolver *resolver, struct resolve_query *query);
 /* True when `name` is an IPv4 or IPv6 literal; then fills in the address. */
 bool resolve_literal(struct slice name, uint16_t port, struct sockaddr_storage *address);
 void resolve_set_port(struct sockaddr_storage *address, uint16_t port);
+bool address_is_loopback(const struct sockaddr_storage *address);
 
 /* Makes a new query empty; true when its name needs no asking: then it has its answer and `result`. */
 bool resolve_known(struct resolve_query *query);

@@ -15,6 +15,18 @@ void resolve_set_port(struct sockaddr_storage *address, uint16_t port)
 		((struct sockaddr_in6 *)address)->sin6_port = htons(port);
 }
 
+bool address_is_loopback(const struct sockaddr_storage *address)
+{
+	enum { MAPPED_IPV4_AT = 12 };
+	const struct in6_addr *v6 = &((const struct sockaddr_in6 *)address)->sin6_addr;
+
+	if (address->ss_family == AF_INET)
+		return ntohl(((const struct sockaddr_in *)address)->sin_addr.s_addr) >> 24 == IN_LOOPBACKNET;
+	if (address->ss_family != AF_INET6)
+		return false;
+	return IN6_IS_ADDR_V4MAPPED(v6) ? v6->s6_addr[MAPPED_IPV4_AT] == IN_LOOPBACKNET : IN6_IS_ADDR_LOOPBACK(v6);
+}
+
 bool resolve_literal(struct slice name, uint16_t port, struct sockaddr_storage *address)
 {
 	struct sockaddr_in *v4 = (struct sockaddr_in *)address;

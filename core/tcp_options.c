@@ -3,7 +3,9 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <string.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 /* A model may reason in silence for longer than a NAT gateway remembers a connection: 240 s at Azure, 350 s at AWS. */
 enum { KEEPALIVE_IDLE_S = 60 };
@@ -20,4 +22,18 @@ int tcp_options_set(int socket)
 		if (setsockopt(socket, option->level, option->name, &option->value, sizeof(option->value)) < 0)
 			return -errno;
 	return 0;
+}
+
+int tcp_congestion_try(const char *name, char got[static TCP_CONGESTION_BYTES])
+{
+	int probe = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), rc;
+	socklen_t bytes = TCP_CONGESTION_BYTES - 1;
+
+	memset(got, 0, TCP_CONGESTION_BYTES);
+	if (probe < 0)
+		return -errno;
+	rc = setsockopt(probe, IPPROTO_TCP, TCP_CONGESTION, name, (socklen_t)strlen(name)) < 0 ? -errno : 0;
+	getsockopt(probe, IPPROTO_TCP, TCP_CONGESTION, got, &bytes);
+	close(probe);
+	return rc;
 }

@@ -288,6 +288,12 @@ void stream_resume(struct stream *s)
 		start_receiving(s);
 }
 
+void stream_set_option(struct stream *s, int name, const void *value, socklen_t value_bytes)
+{
+	assert(!s->closing && s->socket >= 0);
+	ring_set_option(s->shard->ring, s->socket, IPPROTO_TCP, name, value, value_bytes);
+}
+
 void stream_shutdown(struct stream *s)
 {
 	assert(!stream_sending(s));

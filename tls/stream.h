@@ -74,6 +74,9 @@ bool stream_sending(const struct stream *stream);
 void stream_pause(struct stream *stream);
 void stream_resume(struct stream *stream);
 
+/* As ring_set_option(), for an option of TCP. The stream is connected. */
+void stream_set_option(struct stream *stream, int name, const void *value, socklen_t value_bytes);
+
 /* Ends our side of the stream (FIN) after what was sent; receiving goes on. No send may be in flight. */
 void stream_shutdown(struct stream *stream);
 

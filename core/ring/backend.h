@@ -43,6 +43,8 @@ struct ring_backend {
 	void (*datagram)(struct ring *ring, struct op *op); /* sends or receives op->message */
 	void (*cancel)(struct ring *ring, struct op *op);   /* at most once for an op */
 	void (*shutdown)(struct ring *ring, int socket, int how);
+	/* Only with RING_SOCKET_OPTIONS. */
+	void (*set_option)(struct ring *ring, int socket, int level, int name, const void *value, socklen_t bytes);
 	void (*close_socket)(struct ring *ring, int socket, bool reset);
 };
 

@@ -174,6 +174,14 @@ void ring_shutdown(struct ring *ring, int socket, int how)
 	ring->backend->shutdown(ring, socket, how);
 }
 
+void ring_set_option(struct ring *ring, int socket, int level, int name, const void *value, socklen_t value_bytes)
+{
+	if (ring->features & RING_SOCKET_OPTIONS)
+		ring->backend->set_option(ring, socket, level, name, value, value_bytes);
+	else
+		setsockopt(socket, level, name, value, value_bytes);
+}
+
 void ring_close_socket(struct ring *ring, int socket, bool reset)
 {
 	assert(socket >= 0);

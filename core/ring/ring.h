@@ -174,6 +174,12 @@ void ring_send(struct ring *ring, struct op *op, int socket, const struct iovec 
 
 void ring_shutdown(struct ring *ring, int socket, int how);
 
+/*
+ * Sets a socket's option before whatever is started next, and tells of no refusal. `value` stays until the next turn.
+ * Without RING_SOCKET_OPTIONS this is a system call.
+ */
+void ring_set_option(struct ring *ring, int socket, int level, int name, const void *value, socklen_t value_bytes);
+
 /* Ends an operation early: its callback comes with -ECANCELED, or with what it had become by then. */
 void ring_cancel(struct ring *ring, struct op *op);
 

@@ -43,6 +43,15 @@ static void submit_options(struct ring *ring, struct op *op)
 	}
 }
 
+static void set_option(struct ring *ring, int socket, int level, int name, const void *value, socklen_t bytes)
+{
+	struct io_uring_sqe *entry = next_entry(ring);
+
+	io_uring_prep_cmd_sock(
+		entry, SOCKET_URING_OP_SETSOCKOPT, socket, level, name, (void *)(uintptr_t)value, (int)bytes);
+	finish_ignored(entry);
+}
+
 /* The options first, then the connect: both are started by completions of the step before. */
 static void connect_step(struct ring *ring, struct op *op)
 {
@@ -323,5 +332,6 @@ const struct ring_backend uring_backend = {
 	.datagram = submit_datagram,
 	.cancel = cancel,
 	.shutdown = uring_shutdown,
+	.set_option = set_option,
 	.close_socket = uring_close_socket,
 };

@@ -11,14 +11,8 @@ static void close_now(struct ring *ring, int socket, bool reset)
 {
 	struct io_uring_sqe *entry;
 
-	if (reset && (ring->features & RING_SOCKET_OPTIONS)) {
-		entry = next_entry(ring);
-		io_uring_prep_cmd_sock(entry, SOCKET_URING_OP_SETSOCKOPT, socket, SOL_SOCKET, SO_LINGER,
-			(void *)(uintptr_t)&ring_linger_reset, sizeof(ring_linger_reset));
-		finish_ignored(entry);
-	} else if (reset) {
-		setsockopt(socket, SOL_SOCKET, SO_LINGER, &ring_linger_reset, sizeof(ring_linger_reset));
-	}
+	if (reset)
+		ring_set_option(ring, socket, SOL_SOCKET, SO_LINGER, &ring_linger_reset, sizeof(ring_linger_reset));
 	entry = next_entry(ring);
 	io_uring_prep_close(entry, socket);
 	finish_ignored(entry);

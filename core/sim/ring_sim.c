@@ -151,6 +151,14 @@ void ring_shutdown(struct ring *ring, int socket, int how)
 	queue(ring, (struct submission){.kind = SUBMIT_SHUTDOWN, .socket = socket, .how = how});
 }
 
+/* The simulated network has no congestion, and no connection of it times out. */
+void ring_set_option(struct ring *ring, int socket, int level, int name, const void *value, socklen_t value_bytes)
+{
+	(void)level, (void)name;
+	assert(value && value_bytes);
+	open_socket(ring, socket);
+}
+
 void ring_cancel(struct ring *ring, struct op *op)
 {
 	assert(op->in_flight);

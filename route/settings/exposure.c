@@ -1,8 +1,8 @@
 /* See exposure.h. A listener counts as public unless its address is a loopback address. */
 #include "route/settings/exposure.h"
 
+#include "core/resolve.h"
 #include "route/settings/text.h"
-#include "route/settings/webhook_rule.h"
 
 #include <stdarg.h>
 #include <stdio.h>

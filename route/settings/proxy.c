@@ -5,7 +5,6 @@
 #include "route/settings/load.h"
 #include "route/settings/networks.h"
 #include "route/settings/text.h"
-#include "route/settings/webhook_rule.h"
 
 #include <stdlib.h>
 

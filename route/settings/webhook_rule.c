@@ -36,11 +36,6 @@ static struct sockaddr_storage destination_of(const struct sockaddr_storage *add
 	return ipv4;
 }
 
-bool address_is_loopback(const struct sockaddr_storage *address)
-{
-	return is_in(address, "127.0.0.0/8") || is_in(address, "::1");
-}
-
 bool webhook_may_reach(const struct strings *allow, const struct sockaddr_storage *address)
 {
 	const struct sockaddr_storage ip = destination_of(address);

@@ -10,7 +10,6 @@
 
 struct resolve_query;
 
-bool address_is_loopback(const struct sockaddr_storage *address);
 bool webhook_may_reach(const struct strings *allow, const struct sockaddr_storage *address);
 
 /* False only if the host is a forbidden literal address. Names are checked after each DNS lookup. */
