@@ -15,6 +15,7 @@
 enum {
 	SEND_FAILED_GRACE_MS = 1000, /* for an answer that the peer sent before it reset the connection */
 	ROUND_TRIP_MAX_MS = 500,     /* a close that crossed the request arrives within this time */
+	PAUSE_MIN_MS = 1000,         /* a connection that was idle for less is taken to be alive */
 };
 
 static void nearer(uint64_t *due_ns, enum http_failure *what, uint64_t candidate_ns, enum http_failure failure)
@@ -153,6 +154,8 @@ static int place_on_idle(struct http_call *call, struct http_connection *c)
 
 	call->reused_connection = true;
 	attach(call, c);
+	if (!c->on_loopback && !call->once && call->phase_ns - c->idle_since_ns >= PAUSE_MIN_MS * NS_PER_MS)
+		http_connection_doubt(c);
 	rc = http_connection_send(c);
 	if (rc < 0) {
 		detach(call);
@@ -244,16 +247,28 @@ void http_call_complete(struct http_connection *c, bool reusable)
 }
 
 /*
+ * The kernel gave up on a doubted connection, so the peer has not acknowledged the whole request. It reports that once,
+ * and a send under way may swallow it. An ICMP error that came meanwhile takes the place of the timeout.
+ */
+static bool went_unheard(const struct http_connection *c, int error)
+{
+	return timer_armed(&c->doubt) &&
+	       (!c->call->sent_ns || error == -ETIMEDOUT || error == -EHOSTUNREACH || error == -ENETUNREACH);
+}
+
+/*
  * A server may close a connection that is idle at the very moment we reuse it; no byte of an answer says that this is
  * what happened, and only then the call is sent again, once, on a connection that nobody used before.
  */
-static bool retry(struct http_connection *c)
+static bool retry(struct http_connection *c, int error)
 {
 	struct http_call *call = c->call;
 
 	if (!call->reused_connection || call->retried || call->once || c->answered)
 		return false;
-	if (call->billed && shard_now_ns(c->client->shard) - call->phase_ns > ROUND_TRIP_MAX_MS * NS_PER_MS)
+	if (went_unheard(c, error))
+		call->sent_ns = 0;
+	else if (call->billed && shard_now_ns(c->client->shard) - call->phase_ns > ROUND_TRIP_MAX_MS * NS_PER_MS)
 		return false;
 	call->retried = true;
 	call->handed_over = false;
@@ -268,7 +283,7 @@ void http_call_lost(struct http_connection *c, int error)
 {
 	struct http_call *call = c->call;
 
-	if (retry(c))
+	if (retry(c, error))
 		return;
 	if (!error)
 		error = c->send_error;

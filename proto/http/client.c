@@ -27,6 +27,11 @@ int http_client_open(
 	return 0;
 }
 
+void http_client_time_connects(struct http_client *client, struct histogram *connect_ns)
+{
+	client->connect_ns = connect_ns;
+}
+
 static struct http_connection *oldest_idle(struct http_origin *origin)
 {
 	return list_empty(&origin->idle) ? NULL : container_of(origin->idle.prev, struct http_connection, link);
@@ -114,17 +119,38 @@ static struct http_origin *make_origin(struct http_client *client, struct slice 
 	return origin;
 }
 
-struct http_origin *http_client_origin_via(struct http_client *client, struct slice host, uint16_t port, struct slice trust, const struct http_proxy *proxy)
+static bool is_same_tuning(const struct http_tuning *a, const struct http_tuning *b)
 {
+	return a->idle_timeout_ns == b->idle_timeout_ns && a->skips_loopback == b->skips_loopback &&
+	       strcmp(a->congestion, b->congestion) == 0;
+}
+
+struct http_origin *http_client_origin_tuned(struct http_client *client, struct slice host, uint16_t port,
+	struct slice trust, const struct http_proxy *proxy, const struct http_tuning *tuning)
+{
+	struct http_origin *made;
+
 	list_for_each_safe (origin, &client->origins, struct http_origin, link) {
-		if (origin->port == port && slice_equal(origin->trust, trust) && slice_equal_nocase(origin->host, host) && http_proxy_equal(origin->proxy, proxy)) {
+		if (origin->port == port && slice_equal(origin->trust, trust) &&
+			slice_equal_nocase(origin->host, host) && http_proxy_equal(origin->proxy, proxy) &&
+			is_same_tuning(&origin->tuning, tuning)) {
 			origin->holders++;
 			return origin;
 		}
 		if (!origin->holders) /* only here, where no caller can be using it */
 			free_origin(origin);
 	}
-	return make_origin(client, host, port, trust, proxy);
+	made = make_origin(client, host, port, trust, proxy);
+	if (made)
+		made->tuning = *tuning;
+	return made;
+}
+
+struct http_origin *http_client_origin_via(struct http_client *client, struct slice host, uint16_t port, struct slice trust, const struct http_proxy *proxy)
+{
+	const struct http_tuning plain = {.idle_timeout_ns = client->idle_timeout_ns};
+
+	return http_client_origin_tuned(client, host, port, trust, proxy, &plain);
 }
 
 struct http_origin *http_client_origin(struct http_client *client, struct slice host, uint16_t port, struct slice trust)
@@ -188,12 +214,17 @@ void http_origin_set_addresses(struct http_origin *origin, const struct sockaddr
 	}
 }
 
-/* A connection that has long outlived the peer's usual time shows that the time was not a rule. */
-static bool is_about_to_close(const struct http_connection *connection)
+/*
+ * For a call that cannot be sent again. A connection that has long outlived the peer's usual time shows that the time
+ * was not a rule. One that only its tuning has kept may have died unseen.
+ */
+static bool is_risky(const struct http_connection *connection)
 {
 	uint64_t idle_ns = shard_now_ns(connection->client->shard) - connection->idle_since_ns;
-	uint64_t usual_ns = connection->origin->keep_alive_ns;
+	uint64_t usual_ns = connection->origin->keep_alive_ns, plain_ns = connection->client->idle_timeout_ns;
 
+	if (plain_ns && idle_ns > plain_ns)
+		return true;
 	return idle_ns > usual_ns - usual_ns / 4 && idle_ns < usual_ns + usual_ns / 4;
 }
 
@@ -204,7 +235,7 @@ struct http_connection *http_client_take_idle(struct http_origin *origin, bool o
 	if (list_empty(&origin->idle))
 		return NULL;
 	connection = container_of(origin->idle.next, struct http_connection, link);
-	if (once && is_about_to_close(connection))
+	if (once && is_risky(connection))
 		return NULL;
 	http_client_leave_pool(connection);
 	origin->client->counts.reused++;
@@ -233,14 +264,18 @@ struct http_connection *http_client_connection(struct http_origin *origin)
 	return connection;
 }
 
-/*
- * The sweep is lazy: the timer is armed for the oldest idle connection's end at the latest, and looks again when it
- * fires.
- */
-static void watch_idle(struct http_client *client, uint64_t idle_since_ns)
+static uint64_t idle_end_ns(const struct http_connection *connection)
 {
-	if (client->idle_timeout_ns && !timer_armed(&client->idle_timer))
-		timer_arm(&client->shard->timers, &client->idle_timer, idle_since_ns + client->idle_timeout_ns);
+	uint64_t timeout_ns = connection->origin->tuning.idle_timeout_ns;
+
+	return timeout_ns ? connection->idle_since_ns + timeout_ns : UINT64_MAX;
+}
+
+/* The sweep is lazy: the timer is armed for the first end of an idle connection at the latest, and then looks again. */
+static void watch_idle(struct http_client *client, uint64_t end_ns)
+{
+	if (end_ns < (timer_armed(&client->idle_timer) ? client->idle_timer.deadline_ns : UINT64_MAX))
+		timer_arm(&client->shard->timers, &client->idle_timer, end_ns);
 }
 
 void http_client_pool(struct http_connection *connection)
@@ -259,25 +294,22 @@ void http_client_pool(struct http_connection *connection)
 	list_prepend(&origin->idle, &connection->link);
 	origin->idle_count++;
 	client->counts.connections_idle++;
-	watch_idle(client, connection->idle_since_ns);
+	watch_idle(client, idle_end_ns(connection));
 }
 
 static void on_idle_timer(struct timer *timer)
 {
 	struct http_client *client = container_of(timer, struct http_client, idle_timer);
-	uint64_t now_ns = shard_now_ns(client->shard), oldest_ns = UINT64_MAX;
+	uint64_t now_ns = shard_now_ns(client->shard);
 
 	list_for_each (origin, &client->origins, struct http_origin, link) {
 		struct http_connection *connection;
 
-		while ((connection = oldest_idle(origin)) &&
-			now_ns - connection->idle_since_ns >= client->idle_timeout_ns)
+		while ((connection = oldest_idle(origin)) && idle_end_ns(connection) <= now_ns)
 			http_connection_close(connection, false);
-		if (connection && connection->idle_since_ns < oldest_ns)
-			oldest_ns = connection->idle_since_ns;
+		if (connection)
+			watch_idle(client, idle_end_ns(connection));
 	}
-	if (oldest_ns != UINT64_MAX)
-		watch_idle(client, oldest_ns);
 }
 
 void http_client_release(struct http_connection *connection)

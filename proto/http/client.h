@@ -1,8 +1,8 @@
 /*
  * HTTP/1.1 client of one shard: pooled keep-alive connections to named origins, one call at a time on each. Redirects
  * are not followed. A call that a pooled connection turns out to be closed for, before any byte of an answer, is sent
- * once more on a fresh one, unseen, unless it is marked `once`. Surplus bytes, a FIN or a framing error take the
- * connection out of the pool.
+ * once more on a fresh one, unseen, unless it is marked `once`. So is one that the peer does not acknowledge after a
+ * pause. Surplus bytes, a FIN or a framing error take the connection out of the pool.
  *
  * A call is embedded in its owner; from http_call_start() until its on_end or on_failed (exactly one), or
  * http_call_cancel(), it belongs to the client, and so does the memory that `head` and `body` name.
@@ -11,10 +11,12 @@
 #define PROTO_HTTP_CLIENT_H
 
 #include "core/shard.h"
+#include "core/tcp_options.h"
 #include "core/text.h"
 #include "proto/http/http.h"
 #include "tls/cause.h"
 
+struct histogram;
 struct tls_client;
 struct tls_worker;
 struct http_client;
@@ -106,6 +108,8 @@ struct http_call {
 /* At most `idle_connections_max` an origin are kept; one that is idle for `idle_timeout_ns` (0: no bound) is closed. */
 int http_client_open(
 	struct http_client **client, struct shard *shard, uint32_t idle_connections_max, uint64_t idle_timeout_ns);
+/* Records the nanoseconds until each new connection stands, with its tunnel and its handshake. */
+void http_client_time_connects(struct http_client *client, struct histogram *connect_ns);
 void http_client_close(struct http_client *client); /* no call is active; closes idle connections; then poll idle */
 bool http_client_idle(const struct http_client *client); /* no connection is left */
 void http_client_free(struct http_client *client);       /* closed and idle only: its memory and that of its origins */
@@ -129,6 +133,16 @@ struct http_origin *http_client_origin(
  */
 struct http_origin *http_client_origin_via(struct http_client *client, struct slice host, uint16_t port,
 	struct slice trust, const struct http_proxy *proxy);
+
+struct http_tuning {
+	uint64_t idle_timeout_ns;              /* in place of the client's */
+	char congestion[TCP_CONGESTION_BYTES]; /* the algorithm to ask for; empty: the system's */
+	bool skips_loopback;                   /* it is asked for only on connections to other hosts */
+};
+
+/* The same with connections of its own kind, which are shared only with those who name an equal tuning. */
+struct http_origin *http_client_origin_tuned(struct http_client *client, struct slice host, uint16_t port,
+	struct slice trust, const struct http_proxy *proxy, const struct http_tuning *tuning);
 
 /* Once for each time it was asked for, with no call under way; accepts NULL. Else it lives as long as the client. */
 void http_origin_give(struct http_origin *origin);

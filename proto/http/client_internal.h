@@ -26,11 +26,12 @@ enum http_connection_state { CONNECTION_CONNECTING, CONNECTION_BUSY, CONNECTION_
 struct http_client {
 	struct shard *shard;
 	uint32_t idle_connections_max;
-	uint64_t idle_timeout_ns;
+	uint64_t idle_timeout_ns;     /* of origins without a tuning */
+	struct histogram *connect_ns; /* NULL: none */
 	struct list origins;
 	struct list spare; /* closed connections whose memory is kept */
 	uint32_t spare_count;
-	struct timer idle_timer; /* armed while a connection is idle: no later than the oldest one's end */
+	struct timer idle_timer; /* armed while a connection is idle: no later than the first one's end */
 	bool closing;
 	uint32_t kept_heads; /* heads that lie in receive buffers, for as long as their answers last */
 	struct http_client_counts counts;
@@ -44,6 +45,7 @@ struct http_origin {
 	uint16_t port;
 	uint64_t holders;         /* its connections, and those who have asked for it and not given it back */
 	struct http_proxy *proxy; /* owned; NULL: connections are direct */
+	struct http_tuning tuning;
 	struct tls_worker *tls_worker;
 	struct tls_target tls;
 	unsigned address_count, address_first; /* first: to begin with */
@@ -66,6 +68,8 @@ struct http_connection {
 	enum http_connection_state state;
 	struct list link; /* in the pool or among the spare */
 	uint64_t idle_since_ns;
+	struct timer doubt; /* armed while the kernel has little patience with the peer: see http_connection_doubt() */
+	bool on_loopback;
 	unsigned address_count; /* how many to try for this call */
 	unsigned address_tries; /* how many were begun */
 	unsigned address_index; /* of the one under way */
@@ -109,6 +113,7 @@ extern const struct stream_handler http_connection_handler;
 int http_connection_connect(struct http_connection *connection);    /* its attached call waits for it */
 int http_connection_send(struct http_connection *connection);       /* the attached call's request */
 void http_connection_send_more(struct http_connection *connection); /* of its call's upload, if there is and it can */
+void http_connection_doubt(struct http_connection *connection);     /* before a request that follows a pause */
 void http_connection_close(struct http_connection *connection, bool reset);
 bool http_connection_try_next(struct http_connection *c, int *error); /* false: no address is left; *error says why */
 struct buffer *http_connection_take_head_buffer(struct http_connection *connection); /* NULL: the head lies elsewhere */

@@ -5,10 +5,13 @@
  */
 #include "proto/http/client_internal.h"
 
+#include "core/clock.h"
 #include "core/kconfig.h"
+#include "core/metrics.h"
 
 #include <assert.h>
 #include <errno.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 
 static void on_connected(struct stream *stream, int result);
@@ -27,12 +30,36 @@ const struct stream_handler http_connection_handler = {
 
 static void on_resume_turn(struct turn_hook *hook);
 
+/*
+ * A NAT or a firewall may forget a connection without a word, and the kernel would then repeat a request for a quarter
+ * of an hour. So it is told to give up after some seconds without an acknowledgement, and call.c sends the request
+ * again. The doubt ends before the first keep-alive probe, whose loss would otherwise end a call that is well.
+ */
+void http_connection_doubt(struct http_connection *c)
+{
+	enum { DOUBT_S = 30 };
+	static const int patience_ms = 3000;
+
+	stream_set_option(&c->stream, TCP_USER_TIMEOUT, &patience_ms, sizeof(patience_ms));
+	timer_arm(&c->client->shard->timers, &c->doubt, shard_now_ns(c->client->shard) + DOUBT_S * NS_PER_S);
+}
+
+static void end_doubt(struct timer *timer)
+{
+	static const int as_the_system_says = 0;
+	struct http_connection *c = container_of(timer, struct http_connection, doubt);
+
+	timer_disarm(&c->client->shard->timers, timer);
+	stream_set_option(&c->stream, TCP_USER_TIMEOUT, &as_the_system_says, sizeof(as_the_system_says));
+}
+
 static int connect_to_index(struct http_connection *c)
 {
 	const struct sockaddr_storage *address = &c->origin->addresses[c->address_index % c->origin->address_count];
 	socklen_t bytes = address->ss_family == AF_INET6 ? sizeof(struct sockaddr_in6) : sizeof(struct sockaddr_in);
 
 	c->state = CONNECTION_CONNECTING;
+	c->on_loopback = address_is_loopback(address);
 	c->client->counts.connects++;
 	if (c->origin->proxy)
 		return stream_connect(&c->stream, c->client->shard, (const struct sockaddr *)address, bytes, &http_tunnel_handler);
@@ -75,6 +102,7 @@ int http_connection_connect(struct http_connection *c)
 	c->address_tries = 1;
 	c->try_next_address = c->lacks_port = false;
 	turn_hook_init(&c->resume_hook, on_resume_turn);
+	timer_init(&c->doubt, end_doubt);
 	return connect_to_index(c);
 }
 
@@ -124,6 +152,7 @@ void http_connection_close(struct http_connection *c, bool reset)
 		http_client_leave_pool(c);
 	c->state = CONNECTION_CLOSING;
 	turn_hook_withdraw(&c->resume_hook);
+	timer_disarm(&c->client->shard->timers, &c->doubt);
 	if (stream_sending(&c->stream))
 		neutralize(c);
 	stream_close(&c->stream, reset);
@@ -270,6 +299,15 @@ static void fail_connect(struct http_call *call, const struct stream *stream, in
 		http_call_fail(call, HTTP_FAILURE_CONNECT, error, slice_of_string(strerrordesc_np(-error)));
 }
 
+/* Only once it stands: a route's `congctl` would replace an earlier choice. A refusal leaves the system's. */
+static void choose_congestion(struct http_connection *c)
+{
+	const struct http_tuning *tuning = &c->origin->tuning;
+
+	if (tuning->congestion[0] && !(tuning->skips_loopback && c->on_loopback))
+		stream_set_option(&c->stream, TCP_CONGESTION, tuning->congestion, sizeof(tuning->congestion));
+}
+
 static void on_connected(struct stream *stream, int result)
 {
 	struct http_connection *c = container_of(stream, struct http_connection, stream);
@@ -287,6 +325,9 @@ static void on_connected(struct stream *stream, int result)
 	c->origin->address_first = c->address_index % c->origin->address_count; /* they may have changed */
 	c->origin->proven |= 1u << c->address_index;
 	c->origin->doubtful &= ~(1u << c->address_index);
+	choose_congestion(c);
+	if (c->client->connect_ns)
+		histogram_record(c->client->connect_ns, shard_now_ns(c->client->shard) - call->phase_ns);
 	call->phase_ns = shard_now_ns(c->client->shard);
 	result = http_connection_send(c);
 	if (result < 0)
@@ -342,6 +383,8 @@ static bool take_head(struct http_connection *c, struct buffer *buffer)
 		return true;
 	}
 	c->head_done = true;
+	if (timer_armed(&c->doubt))
+		end_doubt(&c->doubt);
 	settle_head(c, buffer);
 	http_parser_limit_body(c->parser, call->limits.max_body_bytes);
 	call->head_received_ns = shard_now_ns(c->client->shard);

@@ -1,6 +1,8 @@
 /* The client over a fake stream: every end of an answer, and the pool of connections. */
 #include "proto/http/tests/client_bench.h"
 
+#include "core/resolve.h"
+
 /* ---- answers ------------------------------------------------------------------------------------------------ */
 
 enum closing { STAYS, FIN, RST };
@@ -353,6 +355,139 @@ static void test_a_call_with_an_effect_avoids_a_connection_that_is_about_to_clos
 	}
 }
 
+static void use_tuning(struct bench *b, struct http_tuning tuning, const char *address)
+{
+	struct sockaddr_storage parsed;
+
+	b->origin = http_client_origin_tuned(b->client, SLICE("a.example"), 80, SLICE(""), NULL, &tuning);
+	assert_true(resolve_literal(slice_of_string(address), 80, &parsed));
+	http_origin_set_addresses(b->origin, &parsed, 1);
+}
+
+static void test_congestion_is_chosen_once_the_connection_stands(void **state)
+{
+	static const struct {
+		const char *address;
+		bool skips_loopback;
+		const char *expected;
+	} rows[] = {{"192.0.2.1", true, "bbr"}, {"2001:db8::1", true, "bbr"}, {"::ffff:192.0.2.127", true, "bbr"},
+		{"127.1.2.3", true, ""}, {"::1", true, ""}, {"::ffff:127.0.0.1", true, ""}, {"::1", false, "bbr"}};
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(rows); i++) {
+		struct reach r = {0};
+		struct bench b;
+
+		bench_open(&b);
+		use_tuning(&b, (struct http_tuning){0, "bbr", rows[i].skips_loopback}, rows[i].address);
+		bench_start(&b, &r);
+		assert_string_equal(fake_stream_congestion(0), "");
+		fake_connected(0, 0);
+		assert_string_equal(fake_stream_congestion(0), rows[i].expected);
+		http_call_cancel(&r.call);
+		bench_close(&b);
+	}
+}
+
+static void test_each_tuning_has_its_own_pool_and_idle_time(void **state)
+{
+	static const unsigned idle_s[] = {300, 2, 40};
+	struct bench b;
+
+	(void)state;
+	bench_open(&b);
+	for (size_t i = 0; i < COUNT(idle_s); i++) {
+		struct reach r = {0};
+
+		use_tuning(&b, (struct http_tuning){.idle_timeout_ns = idle_s[i] * NS_PER_S}, "192.0.2.1");
+		fake_received(bench_connect_and_send(&b, &r), SLICE(OK_ANSWER));
+	}
+	for (unsigned second = 1; second <= 300; second++) {
+		fake_turn(&b.shard, NS_PER_S);
+		for (unsigned i = 0; i < COUNT(idle_s); i++)
+			assert_int_equal(fake_stream_open(i), second < idle_s[i]);
+	}
+	bench_close(&b);
+}
+
+/* Leaves `r` on connection 0, which had been idle for so long, if it takes that one. */
+static void call_after_pause(struct bench *b, struct reach *r, uint64_t pause_ms)
+{
+	struct reach first = {0};
+
+	bench_open(b);
+	use_tuning(b, (struct http_tuning){.idle_timeout_ns = 300 * NS_PER_S}, "192.0.2.1");
+	fake_received(bench_connect_and_send(b, &first), SLICE(OK_ANSWER));
+	fake_turn(&b->shard, pause_ms * NS_PER_MS);
+	bench_start(b, r);
+}
+
+static void test_a_billed_call_is_sent_again_only_if_it_went_unheard(void **state)
+{
+	enum { UNDER_WAY = 1 };
+	static const struct {
+		uint64_t pause_ms, after_ms;
+		int sent, error;
+		bool retried;
+	} rows[] = {{1000, 3000, 0, -ETIMEDOUT, true}, {299000, 3000, 0, -EHOSTUNREACH, true},
+		{1000, 3000, -EPIPE, -ECONNRESET, true}, {1000, 3000, UNDER_WAY, -ECONNRESET, true},
+		{1000, 3000, 0, -ECONNRESET, false}, {1000, 31000, 0, -ETIMEDOUT, false}, {999, 3000, 0, -ETIMEDOUT, false}};
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(rows); i++) {
+		struct reach r = {.call.billed = true};
+		struct bench b;
+
+		call_after_pause(&b, &r, rows[i].pause_ms);
+		assert_int_equal(fake_stream_user_timeout_ms(0), rows[i].pause_ms >= 1000 ? 3000 : 0);
+		if (rows[i].sent == 0)
+			fake_sent(0, 0);
+		fake_turn(&b.shard, rows[i].after_ms * NS_PER_MS);
+		if (rows[i].sent < 0)
+			fake_sent(0, rows[i].sent);
+		fake_failed(0, rows[i].error);
+		assert_int_equal(r.call.active, rows[i].retried);
+		assert_int_equal(r.call.sent_ns == 0, rows[i].retried);
+		http_call_cancel(&r.call);
+		bench_close(&b);
+	}
+}
+
+static void test_doubt_ends_with_the_head_or_before_a_keep_alive_probe(void **state)
+{
+	(void)state;
+	for (int has_head = 0; has_head < 2; has_head++) {
+		struct reach r = {0};
+		struct bench b;
+
+		call_after_pause(&b, &r, 5000);
+		fake_sent(0, 0);
+		if (has_head)
+			fake_received(0, SLICE("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n"));
+		else
+			fake_turn(&b.shard, 59 * NS_PER_S);
+		assert_int_equal(fake_stream_user_timeout_ms(0), 0);
+		assert_true(r.call.active);
+		http_call_cancel(&r.call);
+		bench_close(&b);
+	}
+}
+
+static void test_a_call_with_an_effect_gains_no_risk_from_a_long_idle_time(void **state)
+{
+	(void)state;
+	for (uint64_t pause_ms = 9000; pause_ms <= 11000; pause_ms += 2000) {
+		struct reach r = {.call.once = true};
+		struct bench b;
+
+		call_after_pause(&b, &r, pause_ms);
+		assert_int_equal(r.call.reused_connection, pause_ms < 10000);
+		assert_int_equal(fake_stream_user_timeout_ms(0), 0);
+		http_call_cancel(&r.call);
+		bench_close(&b);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -369,6 +504,11 @@ int main(void)
 		cmocka_unit_test(test_stale_connection_is_retried_once),
 		cmocka_unit_test(test_a_billed_call_is_sent_again_only_after_a_prompt_close),
 		cmocka_unit_test(test_a_call_with_an_effect_avoids_a_connection_that_is_about_to_close),
+		cmocka_unit_test(test_congestion_is_chosen_once_the_connection_stands),
+		cmocka_unit_test(test_each_tuning_has_its_own_pool_and_idle_time),
+		cmocka_unit_test(test_a_billed_call_is_sent_again_only_if_it_went_unheard),
+		cmocka_unit_test(test_doubt_ends_with_the_head_or_before_a_keep_alive_probe),
+		cmocka_unit_test(test_a_call_with_an_effect_gains_no_risk_from_a_long_idle_time),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

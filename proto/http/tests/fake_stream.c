@@ -6,6 +6,7 @@
 
 #include <assert.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 
 struct fake {
@@ -14,6 +15,8 @@ struct fake {
 	const struct iovec *iov;
 	unsigned iov_count;
 	uint16_t port;
+	char congestion[16];
+	int user_timeout_ms;
 	char sent[FAKE_SENT_MAX];
 };
 
@@ -78,6 +81,16 @@ bool fake_stream_reset(unsigned number)
 uint16_t fake_stream_port(unsigned number)
 {
 	return fakes[number].port;
+}
+
+const char *fake_stream_congestion(unsigned number)
+{
+	return fakes[number].congestion;
+}
+
+int fake_stream_user_timeout_ms(unsigned number)
+{
+	return fakes[number].user_timeout_ms;
 }
 
 struct slice fake_stream_sending(unsigned number)
@@ -212,6 +225,15 @@ void stream_send(struct stream *stream, const struct iovec *iov, unsigned count)
 bool stream_sending(const struct stream *stream)
 {
 	return find(stream)->sending;
+}
+
+void stream_set_option(struct stream *stream, int name, const void *value, socklen_t value_bytes)
+{
+	struct fake *f = find(stream);
+
+	assert(f->open && (name == TCP_CONGESTION || name == TCP_USER_TIMEOUT));
+	assert(value_bytes == (name == TCP_CONGESTION ? sizeof(f->congestion) : sizeof(f->user_timeout_ms)));
+	memcpy(name == TCP_CONGESTION ? (void *)f->congestion : &f->user_timeout_ms, value, value_bytes);
 }
 
 void stream_pause(struct stream *stream)

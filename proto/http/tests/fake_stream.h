@@ -20,6 +20,8 @@ bool fake_stream_open(unsigned number); /* stream_close() was not called */
 bool fake_stream_paused(unsigned number);
 bool fake_stream_reset(unsigned number);
 uint16_t fake_stream_port(unsigned number); /* it was connected to */
+const char *fake_stream_congestion(unsigned number); /* that was asked for; empty: none */
+int fake_stream_user_timeout_ms(unsigned number);
 /* What would leave if the ring submitted the send under way now. */
 struct slice fake_stream_sending(unsigned number);
 
