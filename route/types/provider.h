@@ -65,6 +65,8 @@ struct provider_settings {
 	unsigned header_count;
 	struct named_value *headers;
 	uint32_t max_concurrency;
+	char *congestion; /* "auto", "system" or an algorithm */
+	uint64_t idle_connection_ns;
 	uint32_t output_tokens_per_s; /* 0: see provider_output_tokens_per_s() */
 	char *tls_ca, *tls_server_name;
 	bool tls_insecure;

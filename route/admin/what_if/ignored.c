@@ -19,7 +19,7 @@ static const struct {
 			 "drain_*", "webhooks.*", "telemetry.*", "receipt_sinks.*", "cluster.*", "providers.base_url",
 			 "providers.api_version", "providers.tls.*", "providers.credentials.organization", "*.alerts.*",
 			 "*.retention.*", "*.auto_reload.*", "*.display_name", "proxy.*", "refusal_note", "alerts.*",
-			 "public_url")},
+			 "public_url", "providers.congestion", "providers.idle_connection_ms")},
 	{"What comes before routing stays as it was.",
 		GLOBS("http.*", "lockout.*", "*guardrails.*", "*.allow_ips", "keys.scopes", "keys.expires_at",
 			"identity.*", "keys.client_certificate.*", "*.users.header", "*.users.from_body",
