@@ -1,5 +1,6 @@
 /* Tables: providers with their credentials, and models with their prices. */
 #include "core/kconfig.h"
+#include "core/tcp_options.h"
 #include "route/settings/catalog.h"
 #include "route/settings/identity.h"
 #include "route/settings/proxy.h"
@@ -134,6 +135,11 @@ static bool check_project_id(struct slice text)
 	return check_name(slice_cut(&text, ':')) && (!text.data || check_name(text));
 }
 
+static bool check_congestion(struct slice text)
+{
+	return check_name(text) && text.size < TCP_CONGESTION_BYTES;
+}
+
 static const struct schema_field provider_fields[] = {
 	ROW_REQUIRED("name", struct provider_settings, name, check_name, EXPECTED_NAME, "The provider's unique name."),
 	{.name = "kind",
@@ -197,6 +203,17 @@ static const struct schema_field provider_fields[] = {
 		.max = 1000000,
 		.fallback = "0",
 		.meaning = "The most concurrent requests, across all worker threads. 0: no limit."},
+	{.name = "congestion",
+		.type = SCHEMA_STRING,
+		MEMBER(struct provider_settings, congestion),
+		.check = check_congestion,
+		.expected = "auto, system, or the name of an algorithm such as cubic",
+		.fallback = "auto",
+		.meaning =
+			"TCP's congestion control. `auto` asks for `bbr` on connections to other hosts, which "
+			"[sends a long prompt sooner](benchmarks.md#distance). Where the kernel refuses, its own applies."},
+	ROW_MS("idle_connection_ms", struct provider_settings, idle_connection_ns, 1, "300000",
+		"How long an unused connection is kept."),
 	ROW_PART("tls", provider_tls_schema, "How an `https` provider's certificate is verified."),
 	{.name = "proxy",
 		.type = SCHEMA_STRING,
