@@ -144,10 +144,12 @@ static int find_origin(
 	struct slice name = provider->tls_server_name ? slice_of_string(provider->tls_server_name) : host;
 	char memory[SNAPSHOT_TRUST_BYTES];
 	struct text trust = text_over(memory, sizeof(memory));
+	struct http_tuning tuning = {.idle_timeout_ns = provider->idle_connection_ns};
 
 	if (CONFIG(TLS) && provider->tls)
 		snapshot_tls_trust(provider->tls_ca, provider->tls_insecure, provider->tls_server_name, &trust);
-	origin->origin = http_client_origin_via(owner->client, host, provider->port, text_slice(&trust), origin->proxy);
+	origin->origin = http_client_origin_tuned(
+		owner->client, host, provider->port, text_slice(&trust), origin->proxy, &tuning);
 	if (!origin->origin)
 		return -ENOMEM;
 	if (CONFIG(TLS) && provider->tls)
