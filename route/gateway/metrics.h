@@ -9,6 +9,7 @@
 struct gateway_metrics {
 	metric accepted, bad_requests, refused_connections, overload_holds, bytes_in, bytes_out;
 	metric upstream_connects, upstream_reused, upstream_retried;
+	struct histogram upstream_connect_ns; /* the client writes this one itself */
 	metric ring_enters, ring_completions, ring_starved;
 	metric tls_full[TLS_SIDE_COUNT], tls_resumed[TLS_SIDE_COUNT], tls_failed[TLS_SIDE_COUNT][TLS_CAUSE_COUNT];
 	metric tls_delayed;

@@ -22,7 +22,7 @@
 #include <stdlib.h>
 
 enum { LISTEN_BACKLOG = 4096, IDLE_UPSTREAMS_MAX = 1024, JSON_DOCUMENT_SLACK_BYTES = 1 << 20 };
-#define IDLE_UPSTREAM_NS (60 * NS_PER_S)
+#define IDLE_UPSTREAM_NS (60 * NS_PER_S) /* providers have their own */
 #define DRAIN_LOOK_NS (5 * NS_PER_MS)
 
 static int say_why(char *why, size_t why_bytes, const char *what, int err)
@@ -282,6 +282,7 @@ static int open_parts(struct gateway_shard *gs, const struct settings *settings,
 	err = http_client_open(&gs->calls.worker.client, gs->shard, IDLE_UPSTREAMS_MAX, IDLE_UPSTREAM_NS);
 	if (err)
 		return say_why(why, why_bytes, "cannot open the HTTP client", err);
+	http_client_time_connects(gs->calls.worker.client, &gs->metrics.upstream_connect_ns);
 	err = http_server_open(&gs->server, gs->shard, &options, &gateway_service, gs);
 	if (err)
 		return say_why(why, why_bytes, "cannot open the HTTP server", err);
@@ -327,6 +328,7 @@ static int open_rooms(struct gateway_shard *gs, struct snapshot *snapshot)
 
 	gs->snapshots = (struct shard_snapshots){
 		.shard = gs->shard, .client = gs->calls.worker.client, .tls = gs->tls, .resolver = gateway->resolver};
+	gs->snapshots.auto_congestion = gateway->services.upstream_congestion;
 	list_init(&gs->snapshots.all);
 	first = shard_snapshot_open(&gs->snapshots, snapshot);
 	if (!first)

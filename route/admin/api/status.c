@@ -63,6 +63,7 @@ static void print_status(const struct request *request, struct text *text)
 		text, "uptime_s", (shard_wall_ns(request->worker->shard) - services->started_wall_ns) / 1000000000u);
 	json_put_u64(text, "shards", services->shard_count);
 	json_put_string(text, "io", ring_backend_name(ring_features(request->worker->shard->ring)));
+	json_put_nonempty(text, "upstream_congestion", services->upstream_congestion);
 	json_put_u64(text, "models", settings->model_count);
 	json_put_u64(text, "providers", settings->provider_count);
 	if (request->admin.bounds) { /* the rest is of all workspaces */

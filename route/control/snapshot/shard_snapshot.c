@@ -137,6 +137,19 @@ static void again_expired(struct timer *timer)
 	ask_resolver(container_of(timer, struct shard_origin, again));
 }
 
+/* What was refused at the start is not asked for again: for root, the kernel would run modprobe each time. */
+static struct http_tuning tuning_of(const struct shard_snapshots *owner, const struct provider_settings *provider)
+{
+	bool is_auto = strcmp(provider->congestion, "auto") == 0;
+	bool is_allowed = owner->auto_congestion && strcmp(owner->auto_congestion, TCP_CONGESTION_PREFERRED) == 0;
+	struct http_tuning tuning = {.idle_timeout_ns = provider->idle_connection_ns, .skips_loopback = is_auto};
+	struct text name = text_over(tuning.congestion, sizeof(tuning.congestion) - 1);
+
+	if (is_auto ? is_allowed : strcmp(provider->congestion, "system") != 0)
+		text_string(&name, is_auto ? TCP_CONGESTION_PREFERRED : provider->congestion);
+	return tuning;
+}
+
 static int find_origin(
 	struct shard_snapshots *owner, struct shard_origin *origin, const struct snapshot *snapshot, struct slice host)
 {
@@ -144,7 +157,7 @@ static int find_origin(
 	struct slice name = provider->tls_server_name ? slice_of_string(provider->tls_server_name) : host;
 	char memory[SNAPSHOT_TRUST_BYTES];
 	struct text trust = text_over(memory, sizeof(memory));
-	struct http_tuning tuning = {.idle_timeout_ns = provider->idle_connection_ns};
+	struct http_tuning tuning = tuning_of(owner, provider);
 
 	if (CONFIG(TLS) && provider->tls)
 		snapshot_tls_trust(provider->tls_ca, provider->tls_insecure, provider->tls_server_name, &trust);

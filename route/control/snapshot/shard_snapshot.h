@@ -18,6 +18,7 @@ struct shard_snapshots {
 	struct resolver *resolver; /* NULL: only literal addresses work */
 	struct list all;           /* the current one last */
 	bool draining;
+	const char *auto_congestion;        /* the algorithm that `auto` gets */
 	struct backend_host *backend_hosts; /* see backend_address.c */
 	uint32_t backend_queries;           /* names of these that are being resolved */
 };

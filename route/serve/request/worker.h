@@ -5,6 +5,7 @@
 #include "core/metrics.h"
 #include "core/offload.h"
 #include "core/freelist.h"
+#include "core/tcp_options.h"
 #include "route/settings/settings.h"
 
 #include <stdatomic.h>
@@ -36,6 +37,8 @@ struct services {
 	struct held_bytes *mcp_lists; /* likewise, for the lists of the MCP servers that the admin API has added */
 	struct offload offload;
 	struct slice node; /* this node's name in receipts */
+	/* What `congestion: auto` gets; empty: the kernel has not said. */
+	char upstream_congestion[TCP_CONGESTION_BYTES];
 	uint64_t started_wall_ns;
 	uint64_t sketch_seed; /* secret: route/serve/model/routing/sample.h */
 	unsigned shard_count;

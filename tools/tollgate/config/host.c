@@ -1,6 +1,7 @@
 #include "tools/tollgate/config/host.h"
 
 #include <sched.h>
+#include <stdio.h>
 #include <sys/param.h>
 #include <unistd.h>
 
@@ -20,6 +21,47 @@ int host_choose_io(struct host_io *io, enum io_choice choice)
 	if (rc == 0)
 		io->why[0] = '\0';
 	return choice == IO_IO_URING ? rc : 0;
+}
+
+static bool slows_after_idle(void)
+{
+	FILE *file = fopen("/proc/sys/net/ipv4/tcp_slow_start_after_idle", "re");
+	bool is_on = file && fgetc(file) == '1';
+
+	if (file)
+		fclose(file);
+	return is_on;
+}
+
+const char *host_choose_congestion(const struct settings *settings, char algorithm[static TCP_CONGESTION_BYTES])
+{
+	bool is_wanted = settings->provider_count == 0;
+
+	for (unsigned i = 0; i < settings->provider_count; i++)
+		is_wanted |= strcmp(settings->providers[i].congestion, "auto") == 0;
+	if (tcp_congestion_try(TCP_CONGESTION_PREFERRED, algorithm) == 0 || !is_wanted || !slows_after_idle())
+		return NULL;
+	return "the kernel refuses BBR, so a long prompt leaves slowly after a pause. On the host, run `modprobe tcp_bbr` "
+	       "and add bbr to net.ipv4.tcp_allowed_congestion_control, then restart the gateway. "
+	       "Or set net.ipv4.tcp_slow_start_after_idle=0";
+}
+
+void host_review_congestion(const struct settings *settings, void (*tell)(void *, const char *line), void *context)
+{
+	char got[TCP_CONGESTION_BYTES], line[2 * HOST_WHY_BYTES];
+
+	for (unsigned i = 0; i < settings->provider_count; i++) {
+		const char *name = settings->providers[i].congestion;
+		int rc = strcmp(name, "auto") == 0 || strcmp(name, "system") == 0 ? 0 : tcp_congestion_try(name, got);
+
+		if (rc == 0)
+			continue;
+		snprintf(line, sizeof(line),
+			"provider %s: the kernel refuses the congestion control %s (%s), so the system's applies; "
+			"see net.ipv4.tcp_allowed_congestion_control",
+			settings->providers[i].name, name, strerror(-rc));
+		tell(context, line);
+	}
 }
 
 void host_plan_for(

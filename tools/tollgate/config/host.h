@@ -1,9 +1,9 @@
-/* How a gateway fits itself to its host: the kind of I/O, the number of shards, and the size of its caches and pools.
- */
+/* How a gateway fits itself to its host: its I/O, congestion control, shards, and the size of its caches and pools. */
 #ifndef TOOLS_TOLLGATE_CONFIG_HOST_H
 #define TOOLS_TOLLGATE_CONFIG_HOST_H
 
 #include "core/cgroup.h"
+#include "core/tcp_options.h"
 #include "route/settings/settings.h"
 
 enum { HOST_WHY_BYTES = 256 };
@@ -15,6 +15,15 @@ struct host_io {
 
 /* Returns -errno if `choice` insists on io_uring and the host lacks it. With IO_EPOLL it makes no call of io_uring. */
 int host_choose_io(struct host_io *io, enum io_choice choice);
+
+/*
+ * Finds the algorithm that `congestion: auto` gets. Returns what to tell a person if connections to the providers of
+ * `settings` will be slow after a pause for want of a better one; else NULL.
+ */
+const char *host_choose_congestion(const struct settings *settings, char algorithm[static TCP_CONGESTION_BYTES]);
+
+/* Tells of each provider whose own algorithm the kernel refuses. */
+void host_review_congestion(const struct settings *settings, void (*tell)(void *, const char *line), void *context);
 
 struct host_plan {
 	unsigned shard_count;

@@ -12,6 +12,7 @@
 #include "route/outputs/telemetry/telemetry.h"
 #include "route/control/tenancy/tenancy.h"
 #include "tools/tollgate/config/basis.h"
+#include "tools/tollgate/config/host.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -127,6 +128,7 @@ void run_config_review(struct run_config *config, const struct node *node)
 {
 	exposure_list(node_settings(node), run_warn, config);
 	lists_review(node_settings(node), run_warn, config);
+	host_review_congestion(node_settings(node), run_warn, config);
 	if (node_lacks_embedder(node))
 		run_warn(config, "cache.semantic finds nothing: no valid embedder.table is installed");
 	if (CONFIG(TLS))

@@ -114,6 +114,16 @@ static int choose_io(struct run *run, const struct settings *settings, char *why
 	return rc;
 }
 
+/* Comes before the shards start, which read the result. */
+static void choose_congestion(struct run *run)
+{
+	char *algorithm = node_gateway(run->node)->services.upstream_congestion;
+	const char *hint = host_choose_congestion(node_settings(run->node), algorithm);
+
+	if (hint)
+		run_say(&run->config, LOG_INFO, "tollgate: hint: %s", hint);
+}
+
 static void find_name(struct run *run, const struct cluster_settings *cluster)
 {
 	if (cluster->enabled && cluster->node)
@@ -173,6 +183,8 @@ static int open_node(struct run *run, struct settings *settings, char *why, size
 	rc = node_open(&run->node, &options, why, why_bytes);
 	if (rc == 0)
 		rc = control_listen(&run->control, settings, why, why_bytes);
+	if (rc == 0)
+		choose_congestion(run);
 	if (rc == 0) /* the tenancy's configuration cannot change before the shards start */
 		webhook_list_legacy(tenancy_config(node_gateway(run->node)->services.tenancy)->tenants, warn_of_webhook,
 			&run->config);

@@ -60,6 +60,7 @@ Operations:
         uptime_s: integer
         shards: integer
         io: =io_uring | =epoll
+        upstream_congestion?: string | null -- The TCP algorithm of connections to providers with `congestion` set to `auto`.
         models: integer
         providers: integer
         requests?: integer
