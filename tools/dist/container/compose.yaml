@@ -17,6 +17,8 @@ services:
     volumes:
       - data:/data
       # - ./tollgate.yaml:/etc/tollgate/tollgate.yaml:ro
+    sysctls:
+      net.ipv4.tcp_slow_start_after_idle: 0  # keeps connections fast where the host does not allow BBR
     read_only: true
     cap_drop: [ALL]
     security_opt:

@@ -29,8 +29,12 @@ done
 sed -i --follow-symlinks '/kind: openai/a\    base_url: http://127.0.0.1:8081/v1' /etc/tollgate/tollgate.yaml
 /opt/mockllm --listen 127.0.0.1:8081 --shards 1 &
 curl -s -o /dev/null --retry 60 --retry-delay 1 --retry-connrefused http://127.0.0.1:8081/v1/models
+read -r default </proc/sys/net/ipv4/tcp_congestion_control
 systemctl enable --now tollgate
 answers
+curl -fsS -H "Authorization: Bearer $TOLLGATE_MASTER_KEY" http://127.0.0.1:8080/admin/status | grep '"upstream_congestion":"bbr"'
+[ "$default $(cat /proc/sys/net/ipv4/tcp_congestion_control)" = 'cubic cubic' ]
+[ "$(xargs -n 1 </proc/sys/net/ipv4/tcp_allowed_congestion_control | sort | xargs)" = 'bbr cubic reno' ]
 [ "$(awk '/^Uid/ { print $2 }' "/proc/$(property MainPID)/status")" = "$(id -u tollgate)" ]
 
 # The admin API can change the file, and the check before a reload can decrypt what it wrote.
