@@ -16,6 +16,8 @@ enum { ADMIN_BODY_BYTES = 65536 };
 		.handle = handler,                                                                                     \
 		.body_bytes_max = (method) == HTTP_GET || (method) == HTTP_DELETE ? 0 : ADMIN_BODY_BYTES
 
+#define ADMIN_PAGE(path, action, printer) ADMIN_ROUTE(HTTP_GET, path, action, page_print), .print = printer
+
 extern const struct route *const admin_routes[];
 extern const struct route admin_alerts_routes[];
 extern const struct route admin_balance_routes[];

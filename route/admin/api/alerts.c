@@ -8,6 +8,7 @@
 #include "core/schema.h"
 #include "route/outputs/notify/alert.h"
 #include "route/outputs/notify/post.h"
+#include "route/serve/local/pages.h"
 #include "route/serve/request/authenticate.h"
 #include "route/control/tenancy/shown_urls.h"
 #include "route/control/tenancy/tenant_index.h"
@@ -215,14 +216,10 @@ static void print_sent(const struct request *request, struct text *text)
 	text_literal(text, "]}\n");
 }
 
-static void admin_alerts_sent(struct request *request)
-{
-	request_answer_printed(request, MEDIA_JSON, print_sent);
-}
-
 const struct route admin_alerts_routes[] = {
-	{ADMIN_ROUTE(HTTP_POST, "/admin/alerts/test", ACTION_CHANGE_ALERTS, admin_alerts_test), .bounds = BOUNDS_TENANTS},
-	{ADMIN_ROUTE(HTTP_GET, "/admin/alerts/sent", ACTION_VIEW, admin_alerts_sent), .bounds = BOUNDS_TENANTS},
+	{ADMIN_ROUTE(HTTP_POST, "/admin/alerts/test", ACTION_CHANGE_ALERTS, admin_alerts_test),
+		.bounds = BOUNDS_TENANTS},
+	{ADMIN_PAGE("/admin/alerts/sent", ACTION_VIEW, print_sent), .bounds = BOUNDS_TENANTS},
 	{ADMIN_ROUTE(HTTP_GET, "/admin/alerts", ACTION_VIEW, admin_alerts), .bounds = BOUNDS_TENANTS},
 	{ADMIN_ROUTE(HTTP_PATCH, "/admin/alerts", ACTION_CHANGE_ALERTS, admin_alerts_change),
 		.bounds = BOUNDS_WORKSPACES},

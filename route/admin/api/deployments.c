@@ -11,6 +11,7 @@
 #include "route/routing/deployments/deployment_metrics.h"
 #include "route/routing/deployments/call.h"
 #include "route/routing/deployments/parts.h"
+#include "route/serve/local/pages.h"
 #include "route/settings/text.h"
 
 static const char *const breaker_names[] = {
@@ -131,11 +132,6 @@ void admin_print_deployments_down(const struct request *request, struct text *js
 	text_char(json, ']');
 }
 
-static void admin_deployments(struct request *request)
-{
-	request_answer_printed(request, MEDIA_JSON, print_deployments);
-}
-
 static bool refuse_deployment(struct request *request, unsigned status, struct slice code, struct slice message)
 {
 	page_refuse(request, status, code, message, SLICE("deployment"));
@@ -243,7 +239,7 @@ static void admin_deployment_reset(struct request *request)
 }
 
 const struct route admin_deployments_routes[] = {
-	{ADMIN_ROUTE(HTTP_GET, "/admin/deployments", ACTION_VIEW, admin_deployments)},
+	{ADMIN_PAGE("/admin/deployments", ACTION_VIEW, print_deployments)},
 	{ADMIN_ROUTE(HTTP_POST, "/admin/deployments/disable", ACTION_OPERATE, admin_deployment_disable)},
 	{ADMIN_ROUTE(HTTP_POST, "/admin/deployments/enable", ACTION_OPERATE, admin_deployment_enable)},
 	{ADMIN_ROUTE(HTTP_POST, "/admin/deployments/reset", ACTION_OPERATE, admin_deployment_reset)},

@@ -9,6 +9,7 @@
 #include "proto/llm/chat/chat.h"
 #include "route/content/guardrails/personal.h"
 #include "route/serve/call/shard.h"
+#include "route/serve/local/pages.h"
 #include "route/serve/request/offload.h"
 
 enum { TEXT_BYTES_MAX = 8192 };
@@ -168,13 +169,8 @@ static void print_checks(const struct request *request, struct text *json)
 	text_literal(json, "]}\n");
 }
 
-static void admin_guardrails_checks(struct request *request)
-{
-	request_answer_printed(request, MEDIA_JSON, print_checks);
-}
-
 const struct route admin_guardrails_routes[] = {
-	{ADMIN_ROUTE(HTTP_GET, "/admin/guardrails/checks", ACTION_VIEW_TENANTS, admin_guardrails_checks)},
+	{ADMIN_PAGE("/admin/guardrails/checks", ACTION_VIEW_TENANTS, print_checks)},
 	{ADMIN_ROUTE(HTTP_POST, "/admin/guardrails/test", ACTION_VIEW_TENANTS, admin_guardrails_test),
 		.bounds = BOUNDS_TENANTS},
 	{0},

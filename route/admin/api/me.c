@@ -4,6 +4,7 @@
 #include "core/json_write.h"
 #include "core/version.h"
 #include "route/admin/api/reload.h"
+#include "route/serve/local/pages.h"
 
 #include <netinet/in.h>
 
@@ -70,12 +71,7 @@ static void print_me(const struct request *request, struct text *json)
 	text_literal(json, "]}\n");
 }
 
-static void admin_me(struct request *request)
-{
-	request_answer_printed(request, MEDIA_JSON, print_me);
-}
-
 const struct route admin_me_routes[] = {
-	{ADMIN_ROUTE(HTTP_GET, "/admin/me", ACTION_VIEW, admin_me), .bounds = BOUNDS_NEEDLESS},
+	{ADMIN_PAGE("/admin/me", ACTION_VIEW, print_me), .bounds = BOUNDS_NEEDLESS},
 	{0},
 };

@@ -4,6 +4,7 @@
 #include "core/json_write.h"
 #include "route/metering/money/price.h"
 #include "route/providers/kinds/provider_kind.h"
+#include "route/serve/local/pages.h"
 #include "route/settings/rates.h"
 #include "route/settings/text.h"
 
@@ -232,15 +233,10 @@ static void print_all_providers(const struct request *request, struct text *json
 	text_literal(json, "]}\n");
 }
 
-static void admin_providers(struct request *request)
-{
-	request_answer_printed(request, MEDIA_JSON, print_all_providers);
-}
-
 const struct route admin_models_routes[] = {
 	{ADMIN_ROUTE(HTTP_GET, "/admin/models", ACTION_VIEW, admin_models), .bounds = BOUNDS_TENANTS},
 	{ADMIN_ROUTE(HTTP_GET, "/admin/models/keys", ACTION_VIEW_TENANTS, admin_model_keys), .bounds = BOUNDS_TENANTS},
 	/* An address can name an account, so it is only for the roles that see to the bills. */
-	{ADMIN_ROUTE(HTTP_GET, "/admin/providers", ACTION_VIEW_BALANCE, admin_providers)},
+	{ADMIN_PAGE("/admin/providers", ACTION_VIEW_BALANCE, print_all_providers)},
 	{0},
 };

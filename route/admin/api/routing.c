@@ -2,6 +2,7 @@
 #include "route/admin/api/admin.h"
 
 #include "core/json_write.h"
+#include "route/serve/local/pages.h"
 #include "route/serve/model/shard.h"
 #include "route/serve/request/authenticate.h"
 
@@ -22,11 +23,6 @@ static void print_shadows(const struct request *request, struct text *t)
 	json_put_u64(t, "failed", SUM(request, shadows_failed));
 	json_put_u64(t, "left_out", SUM(request, shadows_left_out));
 	text_literal(t, "}\n");
-}
-
-static void admin_shadow(struct request *request)
-{
-	request_answer_printed(request, MEDIA_JSON, print_shadows);
 }
 
 /* ---- explain?key=ID&api=NAME, with a request of that key as its body ---- */
@@ -83,7 +79,7 @@ static void admin_explain(struct request *request)
 }
 
 const struct route admin_routing_routes[] = {
-	{ADMIN_ROUTE(HTTP_GET, "/admin/routing/shadow", ACTION_VIEW, admin_shadow)},
+	{ADMIN_PAGE("/admin/routing/shadow", ACTION_VIEW, print_shadows)},
 	{HTTP_POST, SLICE_INIT("/admin/routing/explain"), ACCESS_ADMIN, ACTION_VIEW, EXPLAIN_BODY_BYTES,
 		.handle = admin_explain, .bounds = BOUNDS_TENANTS},
 	{0},

@@ -164,15 +164,10 @@ static void print_infos(const struct request *request, struct text *text)
 	model_index_print_infos(request->snapshot->model_index, viewer_of(request), request->received_wall_ns, text);
 }
 
-static void page_infos(struct request *request)
-{
-	request_answer_printed(request, MEDIA_JSON, print_infos);
-}
-
 const struct route page_models_routes[] = {
 	{HTTP_GET, SLICE_INIT("/v1/models"), ACCESS_KEY, SCOPE_MODELS, .handle = page_models},
 	{HTTP_GET, SLICE_INIT("/v1/models/**"), ACCESS_KEY, SCOPE_MODELS, .handle = page_model},
-	{HTTP_GET, SLICE_INIT("/v1/model/info"), ACCESS_KEY, SCOPE_MODELS, .handle = page_infos},
+	{HTTP_GET, SLICE_INIT("/v1/model/info"), ACCESS_KEY, SCOPE_MODELS, .handle = page_print, .print = print_infos},
 	{HTTP_GET, SLICE_INIT("/v1beta/models"), ACCESS_KEY, SCOPE_MODELS, .handle = page_models},
 	{HTTP_GET, SLICE_INIT("/v1beta/models/**"), ACCESS_KEY, SCOPE_MODELS, .handle = page_model},
 	{0},

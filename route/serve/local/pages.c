@@ -30,6 +30,11 @@ void *page_alloc(struct request *request, size_t bytes)
 	return memory;
 }
 
+void page_print(struct request *request)
+{
+	request_answer_printed(request, MEDIA_JSON, request->route->print);
+}
+
 void page_refuse(struct request *request, unsigned status, struct slice code, struct slice message, struct slice param)
 {
 	const struct api_error error = api_error_of(status, code, message, param);

@@ -16,6 +16,8 @@ void page_refuse(struct request *request, unsigned status, struct slice code, st
 /* Zeroed memory of the request. NULL: there is none, and the request has been refused. */
 void *page_alloc(struct request *request, size_t bytes);
 
+void page_print(struct request *request); /* a handler: responds with the JSON that its route prints */
+
 struct tenancy_ask;
 void page_refuse_ask(struct request *request, const struct tenancy_ask *ask); /* sends the tenancy's error */
 

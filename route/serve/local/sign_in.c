@@ -55,11 +55,6 @@ static void print_issuers(const struct request *request, struct text *json)
 	text_literal(json, "]}\n");
 }
 
-static void page_issuers(struct request *request)
-{
-	request_answer_printed(request, MEDIA_JSON, print_issuers);
-}
-
 static void print_resource(const struct request *request, struct text *json)
 {
 	const struct caller_settings *callers = &request->settings->access.callers;
@@ -91,7 +86,7 @@ static void page_resource(struct request *request)
 }
 
 const struct route page_sign_in_routes[] = {
-	{HTTP_GET, SLICE_INIT("/admin/issuers"), ACCESS_OPEN, .handle = page_issuers},
+	{HTTP_GET, SLICE_INIT("/admin/issuers"), ACCESS_OPEN, .handle = page_print, .print = print_issuers},
 	{HTTP_POST, SLICE_INIT("/admin/issuers/token"), ACCESS_OPEN, .body_bytes_max = REDEEM_BODY_BYTES_MAX,
 		.handle = redeem_grant},
 	{HTTP_GET, SLICE_INIT(CHALLENGE_METADATA_PATH "*"), ACCESS_OPEN, .handle = page_resource},

@@ -30,8 +30,9 @@ struct route {
 	bool streams;            /* its handler takes the body as it comes, and bounds it */
 	/* The head is there. NULL: it is a page, whose caller and media type are checked before its body is read. */
 	void (*begin)(struct request *request);
-	void (*handle)(struct request *request); /* the body is there */
-	const struct dialect *dialect;           /* of a call's client; NULL: that of its API */
+	void (*handle)(struct request *request);                         /* the body is there */
+	const struct dialect *dialect;                                   /* of a call's client; NULL: that of its API */
+	void (*print)(const struct request *request, struct text *json); /* for the handler page_print() */
 };
 
 struct route_match {
