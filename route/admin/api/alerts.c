@@ -136,17 +136,14 @@ static bool read_target(struct request *request, struct webhook_target *target)
 	*target = webhook_of_gateway(request->settings);
 	if (json_count(json, 0) == 0) /* it is beyond all bounds */
 		return !request->admin.bounds || admin_reaches(request, kind, NULL, REACH_BINDING);
-	if (json_count(json, 0) != 1 || !json_is(json, id, JSON_STRING)) {
-		request_refuse_invalid(request, SLICE("invalid_value"),
-			SLICE("Send the id of a workspace or of a team, or {} for the gateway's own webhook."), SLICE_NONE);
-		return false;
-	}
+	if (json_count(json, 0) != 1 || !json_is(json, id, JSON_STRING))
+		return request_refuse_invalid(request, SLICE("invalid_value"),
+			SLICE("Send the id of a workspace or of a team, or {} for the gateway's own webhook."),
+			SLICE_NONE);
 	item = bounds_item(request->admin.bounds, request->snapshot->keys, kind, json_string(json, id));
-	if (!item) {
-		page_refuse(request, 404, is_team ? SLICE("team_not_found") : SLICE("workspace_not_found"),
+	if (!item)
+		return page_refuse(request, 404, is_team ? SLICE("team_not_found") : SLICE("workspace_not_found"),
 			SLICE("There is none with this id."), slice_of_string(tenant_shapes[kind].name));
-		return false;
-	}
 	*target = is_team ? webhook_of_team(item) : webhook_of_workspace(item, WEBHOOK_TEST);
 	return admin_reaches(request, kind, item, REACH_BINDING);
 }

@@ -100,11 +100,10 @@ static bool read_amount(struct request *request, int64_t *nusd)
 		text = json_raw(json, value);
 	if (text.size && schema_decimal(text, USD_DIGITS, nusd) && *nusd > 0 && *nusd <= LEDGER_SUM_MAX_NUSD)
 		return true;
-	request_refuse_invalid(request, SLICE("invalid_value"),
+	return request_refuse_invalid(request, SLICE("invalid_value"),
 		SLICE("'amount_usd' has to be a positive decimal without an exponent, of at most 9 places: 10 or "
 		      "\"12.50\"."),
 		SLICE("amount_usd"));
-	return false;
 }
 
 /* False: refused. *text has NULL data where there is none; else it is in the arena. */
@@ -121,9 +120,8 @@ static bool read_text(struct request *request, struct slice name, size_t bytes_m
 		*text = arena_copy(&request->arena, json_string(json, value));
 	if (text->data)
 		return true;
-	request_refuse_invalid(request, SLICE("invalid_value"),
+	return request_refuse_invalid(request, SLICE("invalid_value"),
 		SLICE("'note' is a string of 1 to 200 bytes, 'reference' of 1 to 100."), name);
-	return false;
 }
 
 static bool read_body(struct request *request, struct ledger_post *post)

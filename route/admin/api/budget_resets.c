@@ -34,8 +34,7 @@ struct reset {
 
 static bool refuse_field(struct request *request, const char *message, struct slice field)
 {
-	request_refuse_invalid(request, SLICE("invalid_value"), slice_of_string(message), field);
-	return false;
+	return request_refuse_invalid(request, SLICE("invalid_value"), slice_of_string(message), field);
 }
 
 static const char **field_of(struct reset *reset, struct slice name)
@@ -85,10 +84,8 @@ static bool read_body(struct reset *reset)
 		if (!value.size || memchr(value.data, '\0', value.size))
 			return refuse_field(request, expected, json_key(json, m));
 		*field = arena_copy_padded(&request->arena, value).data;
-		if (!*field) {
-			request_refuse_memory(request);
-			return false;
-		}
+		if (!*field)
+			return request_refuse_memory(request);
 	}
 	return reset->id || refuse_field(request, expected, SLICE("id"));
 }
@@ -212,11 +209,9 @@ static bool find_balance(struct reset *reset)
 	reset->kind = TENANT_WORKSPACE;
 	reset->tenant = bounds_item(
 		reset->request->admin.bounds, reset->request->snapshot->keys, reset->kind, slice_of_string(reset->id));
-	if (!balance || !reset->tenant || (reset->workspace && strcmp(reset->workspace, reset->id) != 0)) {
-		page_refuse(reset->request, 404, SLICE("budget_not_found"),
+	if (!balance || !reset->tenant || (reset->workspace && strcmp(reset->workspace, reset->id) != 0))
+		return page_refuse(reset->request, 404, SLICE("budget_not_found"),
 			SLICE("No workspace with a balance has this id."), SLICE("id"));
-		return false;
-	}
 	reset->owner.workspace = reset->id;
 	reset->budget.balance = balance->meter;
 	return true;
@@ -224,11 +219,10 @@ static bool find_balance(struct reset *reset)
 
 static bool refuse_unknown(struct request *request)
 {
-	page_refuse(request, 404, SLICE("budget_not_found"),
+	return page_refuse(request, 404, SLICE("budget_not_found"),
 		SLICE("No budget has this scope, id and window. GET /admin/budgets lists them, and GET /admin/people "
 		      "those of people."),
 		SLICE("id"));
-	return false;
 }
 
 static bool find_budget(struct reset *reset)
@@ -466,8 +460,8 @@ static bool find_workspace(struct reset *reset)
 	find_tenant(reset, TENANT_WORKSPACE);
 	if (reset->tenant && (!reset->workspace || strcmp(reset->workspace, reset->id) == 0))
 		return true;
-	page_refuse(reset->request, 404, SLICE("budget_not_found"), SLICE("No workspace has this id."), SLICE("id"));
-	return false;
+	return page_refuse(
+		reset->request, 404, SLICE("budget_not_found"), SLICE("No workspace has this id."), SLICE("id"));
 }
 
 static void start(struct request *request, bool releases)

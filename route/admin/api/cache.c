@@ -128,17 +128,13 @@ static bool read_filter(struct request *request, struct cache_filter *filter)
 	while (request_next_parameter(request, &rest, &name, &value)) {
 		struct slice *field = filter_named(filter, name);
 
-		if (!field || field->data || !value.size || value.size > CACHE_PREFIX_BYTES) {
-			request_refuse_invalid(request, SLICE("invalid_value"),
+		if (!field || field->data || !value.size || value.size > CACHE_PREFIX_BYTES)
+			return request_refuse_invalid(request, SLICE("invalid_value"),
 				SLICE("Filters are workspace, key, model and prefix, each once and of 1 to 256 bytes."),
 				name);
-			return false;
-		}
 		*field = arena_copy(&request->arena, value);
-		if (!field->data) {
-			request_refuse_memory(request);
-			return false;
-		}
+		if (!field->data)
+			return request_refuse_memory(request);
 	}
 	model = filter->model.data ? model_index_find(request->snapshot->model_index, filter->model) : NULL;
 	if (model)

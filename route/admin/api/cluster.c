@@ -125,18 +125,16 @@ static bool read_change(struct request *request, struct voter_change *change)
 	static const char expected[] =
 		"Send {\"add\": \"NODE\"}, {\"remove\": \"NODE\"} or {\"remove\": \"NODE\", \"force\": true}.";
 	struct json_parser *json = request->worker->json;
-	struct json_error error;
 	json_ref node, force;
 
-	if (json_parse(json, request->http->body, &error) || json_type(json, 0) != JSON_OBJECT)
-		return refuse(request, 400, "invalid_json", expected);
+	if (!admin_read_object(request, expected))
+		return false;
 	change->votes = json_member(json, 0, SLICE("add")) != JSON_NONE;
 	node = json_member(json, 0, change->votes ? SLICE("add") : SLICE("remove"));
 	force = change->votes ? JSON_NONE : json_member(json, 0, SLICE("force"));
-	change->force = force != JSON_NONE && json_type(json, force) == JSON_TRUE;
-	if (node == JSON_NONE || json_type(json, node) != JSON_STRING ||
-		json_count(json, 0) !=
-			1u + (change->force || (force != JSON_NONE && json_type(json, force) == JSON_FALSE)))
+	change->force = json_is(json, force, JSON_TRUE);
+	if (!json_is(json, node, JSON_STRING) ||
+		json_count(json, 0) != 1u + (change->force || json_is(json, force, JSON_FALSE)))
 		return refuse(request, 400, "invalid_value", expected);
 	change->node = arena_copy_padded(&request->arena, json_string(json, node));
 	return true;

@@ -134,8 +134,7 @@ void admin_print_deployments_down(const struct request *request, struct text *js
 
 static bool refuse_deployment(struct request *request, unsigned status, struct slice code, struct slice message)
 {
-	page_refuse(request, status, code, message, SLICE("deployment"));
-	return false;
+	return page_refuse(request, status, code, message, SLICE("deployment"));
 }
 
 /* The deployment that the body names. False: refused. */

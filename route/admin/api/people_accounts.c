@@ -90,30 +90,22 @@ static void on_forgotten(struct account_ask *ask)
 static bool read_request(struct forgetting *forgetting)
 {
 	struct request *request = forgetting->request;
-	struct slice rest = request->http->head.query, name, value;
+	struct slice rest = request->http->head.query, name;
 	struct slice workspace = bounds_default_workspace(request->admin.bounds, NULL);
 
-	while (request_next_parameter(request, &rest, &name, &value)) {
-		workspace = value;
-		if (slice_equal(name, SLICE("workspace")) && value.size)
-			continue;
-		request_refuse_invalid(
-			request, SLICE("invalid_query"), SLICE("The only parameter is workspace."), name);
-		return false;
-	}
-	if (!check_label(forgetting->user)) {
-		request_refuse_invalid(request, SLICE("invalid_value"),
+	while (request_next_parameter(request, &rest, &name, &workspace))
+		if (!slice_equal(name, SLICE("workspace")) || !workspace.size)
+			return request_refuse_invalid(
+				request, SLICE("invalid_query"), SLICE("The only parameter is workspace."), name);
+	if (!check_label(forgetting->user))
+		return request_refuse_invalid(request, SLICE("invalid_value"),
 			SLICE("A person's id has 1 to 128 printable characters, and no space at its ends."),
 			SLICE("id"));
-		return false;
-	}
 	forgetting->workspace =
 		bounds_item(request->admin.bounds, request->snapshot->keys, TENANT_WORKSPACE, workspace);
-	if (!forgetting->workspace) {
-		page_refuse(request, 404, SLICE("workspace_not_found"), SLICE("There is no workspace with this id."),
-			SLICE("workspace"));
-		return false;
-	}
+	if (!forgetting->workspace)
+		return page_refuse(request, 404, SLICE("workspace_not_found"),
+			SLICE("There is no workspace with this id."), SLICE("workspace"));
 	return admin_reaches(request, TENANT_WORKSPACE, forgetting->workspace, REACH_BINDING);
 }
 

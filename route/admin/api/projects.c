@@ -237,31 +237,25 @@ static void start_probes(struct route_test *test)
 		send_probe(test, &test->probes[i], &group->backends[i]);
 }
 
-static bool refuse(struct request *request, struct slice code, struct slice param, struct slice message)
-{
-	page_refuse(request, 400, code, message, param);
-	return false;
-}
-
 /* Leaves what the body does not give. False: refused. */
 static bool read_body(struct request *request, struct slice *route, struct slice *path)
 {
 	struct json_parser *json = request->worker->json;
-	struct json_error error;
 
 	if (!request->http->body.size)
 		return true;
-	if (json_parse(json, request->http->body, &error) || json_type(json, 0) != JSON_OBJECT)
-		return refuse(request, SLICE("invalid_json"), SLICE_NONE, SLICE("Send a JSON object, or no body."));
+	if (!admin_read_object(request, "Send a JSON object, or no body."))
+		return false;
 	for (json_ref at = json_first(json, 0); at != JSON_NONE; at = json_next(json, at)) {
 		bool is_route = slice_equal(json_key(json, at), SLICE("route"));
 		struct slice param = is_route ? SLICE("route") : SLICE("path");
 
 		if (!slice_equal(json_key(json, at), param))
-			return refuse(
-				request, SLICE("unknown_field"), SLICE_NONE, SLICE("A test takes route and path."));
+			return request_refuse_invalid(
+				request, SLICE("unknown_field"), SLICE("A test takes route and path."), SLICE_NONE);
 		if (json_type(json, at) != JSON_STRING)
-			return refuse(request, SLICE("invalid_type"), param, SLICE("The value is not a string."));
+			return request_refuse_invalid(
+				request, SLICE("invalid_type"), SLICE("The value is not a string."), param);
 		*(is_route ? route : path) = arena_copy(&request->arena, json_string(json, at));
 	}
 	return true;
@@ -275,8 +269,8 @@ static bool choose_route(struct route_test *test, struct slice name)
 		if (!name.data || slice_equal(name, slice_of_string(project->routes[i].upstream.name)))
 			test->route = &project->routes[i];
 	if (!test->route)
-		return refuse(test->request, SLICE("invalid_value"), SLICE("route"),
-			SLICE("This project has no such route."));
+		return request_refuse_invalid(test->request, SLICE("invalid_value"),
+			SLICE("This project has no such route."), SLICE("route"));
 	test->method = http_route_allows(test->route, HTTP_GET) ? "GET" : "HEAD";
 	return true;
 }
@@ -289,28 +283,25 @@ static bool choose_path(struct route_test *test, struct slice path)
 
 	if (!path.data)
 		path = slice_of(pattern.data, pattern.size - (slice_ends_with(pattern, SLICE("**")) ? 2 : 0));
-	if (normal.full) {
-		request_refuse_memory(test->request);
-		return false;
-	}
+	if (normal.full)
+		return request_refuse_memory(test->request);
 	if (path.size > PATH_BYTES_MAX || !slice_starts_with(path, SLICE("/")) || memchr(path.data, '?', path.size) ||
 		http_path_normalise(path, &normal) ||
 		http_path_match(pattern, text_slice(&normal)) != HTTP_PATH_MATCHES)
-		return refuse(test->request, SLICE("invalid_value"), SLICE("path"),
-			SLICE("The route does not serve this path (expected one below the project, without a query)."));
+		return request_refuse_invalid(test->request, SLICE("invalid_value"),
+			SLICE("The route does not serve this path (expected one below the project, without a query)."),
+			SLICE("path"));
 	test->path = text_slice(&normal);
 	return true;
 }
 
 static void test_route(struct request *request, const struct project_settings *project)
 {
-	struct route_test *test = arena_zalloc(&request->arena, sizeof(*test));
+	struct route_test *test = page_alloc(request, sizeof(*test));
 	struct slice name = SLICE_NONE, path = SLICE_NONE;
 
-	if (!test) {
-		request_refuse_memory(request);
+	if (!test)
 		return;
-	}
 	test->request = request;
 	test->project = project;
 	if (read_body(request, &name, &path) && choose_route(test, name) && choose_path(test, path))

@@ -414,11 +414,9 @@ static bool read_manual(struct request *request, bool *manual)
 		if (!slice_equal(name, SLICE("manual")))
 			continue;
 		*manual = slice_equal(value, SLICE("true"));
-		if (!*manual && !slice_equal(value, SLICE("false"))) {
-			request_refuse_invalid(
+		if (!*manual && !slice_equal(value, SLICE("false")))
+			return request_refuse_invalid(
 				request, SLICE("invalid_value"), SLICE("manual is true or false."), name);
-			return false;
-		}
 	}
 	return true;
 }

@@ -86,12 +86,10 @@ static const struct slice field_names[FIELDS] = {
 static bool read_fields(struct request *request, struct slice values[static FIELDS])
 {
 	struct json_parser *json = request->worker->json;
-	struct json_error error;
 	unsigned count = 0;
 
-	if (json_parse(json, request->http->body, &error) || json_type(json, 0) != JSON_OBJECT)
-		return refuse(request, 400, SLICE("invalid_json"),
-			"Send a JSON object: {\"workspace\": \"default\", \"to\": \"NODE\"}.", SLICE_NONE);
+	if (!admin_read_object(request, "Send a JSON object: {\"workspace\": \"default\", \"to\": \"NODE\"}."))
+		return false;
 	for (enum field field = 0; field < FIELDS; field++) {
 		json_ref value = json_member(json, 0, field_names[field]);
 		enum json_type type = value == JSON_NONE ? JSON_NULL : json_type(json, value);

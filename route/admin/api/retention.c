@@ -40,19 +40,15 @@ static bool read_confirmation(struct request *request, bool *confirms)
 	uint64_t wall_ns;
 
 	while (request_next_parameter(request, &rest, &name, &value)) {
-		if (!slice_equal(name, SLICE("confirm_date")) || !read_time(value, &wall_ns)) {
-			request_refuse_invalid(request, SLICE("invalid_query"),
+		if (!slice_equal(name, SLICE("confirm_date")) || !read_time(value, &wall_ns))
+			return request_refuse_invalid(request, SLICE("invalid_query"),
 				SLICE("The only parameter is confirm_date: today's date in UTC, such as 2026-01-31."),
 				name);
-			return false;
-		}
-		if (wall_ns / NS_PER_DAY != request->received_wall_ns / NS_PER_DAY) {
-			request_refuse_invalid(request, SLICE("invalid_value"),
+		if (wall_ns / NS_PER_DAY != request->received_wall_ns / NS_PER_DAY)
+			return request_refuse_invalid(request, SLICE("invalid_value"),
 				SLICE("The gateway's clock has a different date (UTC), so nothing was erased. Check "
 				      "that clock."),
 				name);
-			return false;
-		}
 		*confirms = true;
 	}
 	return true;

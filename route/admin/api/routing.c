@@ -49,23 +49,20 @@ static bool read_query(struct request *request, enum api *api)
 			request->key = bounds_item(request->admin.bounds, request->snapshot->keys, TENANT_KEY, value);
 			if (request->key)
 				continue;
-			page_refuse(request, 404, SLICE("key_not_found"),
+			return page_refuse(request, 404, SLICE("key_not_found"),
 				SLICE("There is no key with this id. GET /admin/keys lists them."), SLICE("key"));
-			return false;
 		}
 		if (slice_equal(name, SLICE("api")) && find_api(value, api))
 			continue;
-		page_refuse(request, 400, SLICE("invalid_value"),
+		return page_refuse(request, 400, SLICE("invalid_value"),
 			SLICE("Ask with key=ID and, for an API other than chat.completions, api=NAME as receipts call "
 			      "it."),
 			name);
-		return false;
 	}
 	if (request->key)
 		return true;
-	page_refuse(request, 400, SLICE("missing_required_parameter"), SLICE("Say whose request it is: key=ID."),
+	return page_refuse(request, 400, SLICE("missing_required_parameter"), SLICE("Say whose request it is: key=ID."),
 		SLICE("key"));
-	return false;
 }
 
 static void admin_explain(struct request *request)

@@ -141,8 +141,7 @@ static void search(struct request *request)
 
 static bool reject_param(struct request *request, const char *param, struct slice message)
 {
-	request_refuse_invalid(request, SLICE("invalid_value"), message, slice_of_string(param));
-	return false;
+	return request_refuse_invalid(request, SLICE("invalid_value"), message, slice_of_string(param));
 }
 
 /* The shard's parser holds the parsed body. Returns false after rejecting the request. */

@@ -20,8 +20,7 @@ bool admin_reaches(struct request *request, enum tenant_kind kind, const void *i
 {
 	if (bounds_reach(request->admin.bounds, kind, item) >= needed)
 		return true;
-	page_refuse(request, 403, SLICE("out_of_bounds"), SLICE(BOUNDS_REFUSAL), SLICE_NONE);
-	return false;
+	return page_refuse(request, 403, SLICE("out_of_bounds"), SLICE(BOUNDS_REFUSAL), SLICE_NONE);
 }
 
 bool admin_read_object(struct request *request, const char *expected)
@@ -31,9 +30,8 @@ bool admin_read_object(struct request *request, const char *expected)
 
 	if (json_parse(json, request->http->body, &error) == 0 && json_type(json, 0) == JSON_OBJECT)
 		return true;
-	request_refuse_invalid(request, SLICE("invalid_json"),
+	return request_refuse_invalid(request, SLICE("invalid_json"),
 		slice_of_string(expected ? expected : "The body is not a JSON object."), SLICE_NONE);
-	return false;
 }
 
 struct slice admin_with_list(struct request *request, struct slice json, const char *name, struct slice items)

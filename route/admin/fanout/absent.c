@@ -179,8 +179,7 @@ bool fanout_knows_absent(struct fanout *fanout)
 		asking->query.spend_export = &asking->export;
 	if (!asking || !readers[fanout->absent](fanout, &asking->query)) {
 		fanout->finished = true;
-		request_refuse_memory(request);
-		return false;
+		return request_refuse_memory(request);
 	}
 	asking->fanout = fanout;
 	asking->query.filter.bounds = request->admin.bounds;

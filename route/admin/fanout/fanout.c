@@ -287,8 +287,7 @@ bool fanout_send_head(struct fanout *fanout, struct slice media_type)
 	add_unanswered_header(fanout, &response.headers);
 	if (response.headers.full) {
 		fanout->finished = true;
-		request_refuse_memory(request);
-		return false;
+		return request_refuse_memory(request);
 	}
 	request_send_head(request, &response);
 	for (unsigned i = 0; i < fanout->count; i++)

@@ -54,11 +54,9 @@ static bool find_holder(struct request *request)
 		return set_user(request, SLICE(""));
 	if (!header.data)
 		return true;
-	if (!user_header_read(&request->http->head, header, request->workspace->users.required, &name)) {
-		request_refuse_invalid(request, SLICE("invalid_user"),
+	if (!user_header_read(&request->http->head, header, request->workspace->users.required, &name))
+		return request_refuse_invalid(request, SLICE("invalid_user"),
 			SLICE("This header has to name the end user, once, in " EXPECTED_LABEL "."), header);
-		return false;
-	}
 	return !name.size || set_user(request, name);
 }
 

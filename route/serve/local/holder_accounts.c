@@ -201,12 +201,10 @@ static bool find_account(struct change *change)
 		return false;
 	if (CONFIG(MCP_GATEWAY))
 		ask->server = account_find_server(request->snapshot, request->argument, &ask->project);
-	if (!CONFIG(MCP_GATEWAY) || !ask->server || !may_connect(request, ask->project, ask->server)) {
-		page_refuse(request, 404, SLICE("account_not_found"),
+	if (!CONFIG(MCP_GATEWAY) || !ask->server || !may_connect(request, ask->project, ask->server))
+		return page_refuse(request, 404, SLICE("account_not_found"),
 			SLICE("You can connect no such server. GET /v1/me/accounts lists those that you can."),
 			SLICE_NONE);
-		return false;
-	}
 	ask->id = account_id_of(request->key->id, user_of(request), ask->server);
 	ask->key_id = user_of(request) ? NULL : request->key->id;
 	return true;
@@ -302,12 +300,10 @@ static void page_change(struct request *request)
 {
 	static bool (*const preparers[])(struct change *) = {
 		[ACCOUNT_LINK] = prepare_link, [ACCOUNT_REDEEM] = read_callback, [ACCOUNT_DISCONNECT] = find_account};
-	struct change *change = arena_zalloc(&request->arena, sizeof(*change));
+	struct change *change = page_alloc(request, sizeof(*change));
 
-	if (!change) {
-		request_refuse_memory(request);
+	if (!change)
 		return;
-	}
 	change->request = request;
 	change->ask = (struct account_ask){.shard = request->worker->shard,
 		.done = on_done,

@@ -21,8 +21,7 @@ struct change {
 
 static bool refuse_off(struct request *request, struct slice message)
 {
-	page_refuse(request, 403, SLICE("personal_keys_off"), message, SLICE_NONE);
-	return false;
+	return page_refuse(request, 403, SLICE("personal_keys_off"), message, SLICE_NONE);
 }
 
 /* False: refused. */
@@ -144,12 +143,10 @@ static bool print_name(struct request *request, struct text *settings)
 	struct json_error error;
 
 	if (json_parse(json, request->http->body, &error) || json_type(json, 0) != JSON_OBJECT ||
-		json_count(json, 0) != 1 || json_member(json, 0, SLICE("name")) == JSON_NONE) {
-		request_refuse_invalid(request, SLICE("invalid_value"),
+		json_count(json, 0) != 1 || json_member(json, 0, SLICE("name")) == JSON_NONE)
+		return request_refuse_invalid(request, SLICE("invalid_value"),
 			SLICE("Send a JSON object with a name and nothing else: {\"name\": \"laptop\"}."),
 			SLICE("name"));
-		return false;
-	}
 	text_add(json_put(settings, "name"), json_raw(json, json_member(json, 0, SLICE("name"))));
 	return true;
 }

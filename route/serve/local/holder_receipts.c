@@ -41,8 +41,7 @@ static bool read_parameter(struct store_query *query, struct slice name, struct 
 
 static bool refuse(struct request *request, const char *message, struct slice name)
 {
-	request_refuse_invalid(request, SLICE("invalid_query"), slice_of_string(message), name);
-	return false;
+	return request_refuse_invalid(request, SLICE("invalid_query"), slice_of_string(message), name);
 }
 
 /* A cluster's members get the holder that the asker has admitted. False: the request was refused. */

@@ -35,11 +35,12 @@ void page_print(struct request *request)
 	request_answer_printed(request, MEDIA_JSON, request->route->print);
 }
 
-void page_refuse(struct request *request, unsigned status, struct slice code, struct slice message, struct slice param)
+bool page_refuse(struct request *request, unsigned status, struct slice code, struct slice message, struct slice param)
 {
 	const struct api_error error = api_error_of(status, code, message, param);
 
 	request_refuse(request, &error);
+	return false;
 }
 
 void page_refuse_ask(struct request *request, const struct tenancy_ask *ask)

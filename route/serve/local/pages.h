@@ -10,8 +10,8 @@ extern const struct route *const page_routes[];
 extern const struct route page_balance_routes[], page_conversations_routes[], page_dashboard_routes[],
 	page_health_routes[], page_models_routes[], page_receipts_routes[], page_responses_routes[];
 
-/* Ends a request with an error of its status's usual type. */
-void page_refuse(struct request *request, unsigned status, struct slice code, struct slice message, struct slice param);
+/* Ends a request with an error of its status's usual type. Returns false, for a failed check to return. */
+bool page_refuse(struct request *request, unsigned status, struct slice code, struct slice message, struct slice param);
 
 /* Zeroed memory of the request. NULL: there is none, and the request has been refused. */
 void *page_alloc(struct request *request, size_t bytes);

@@ -233,11 +233,12 @@ void request_refuse(struct request *request, const struct api_error *error)
 	request_send(request, &response);
 }
 
-void request_refuse_invalid(struct request *request, struct slice code, struct slice message, struct slice param)
+bool request_refuse_invalid(struct request *request, struct slice code, struct slice message, struct slice param)
 {
 	const struct api_error error = api_error_of(400, code, message, param);
 
 	request_refuse(request, &error);
+	return false;
 }
 
 void request_refuse_overloaded(struct request *request, struct slice code, struct slice message)
@@ -247,9 +248,10 @@ void request_refuse_overloaded(struct request *request, struct slice code, struc
 	request_refuse(request, &error);
 }
 
-void request_refuse_memory(struct request *request)
+bool request_refuse_memory(struct request *request)
 {
 	const struct api_error error = api_error_no_memory();
 
 	request_refuse(request, &error);
+	return false;
 }

@@ -19,12 +19,12 @@ void request_answer_json(struct request *request, const struct text *json);
 typedef void request_printer(const struct request *request, struct text *text);
 void request_answer_printed(struct request *request, struct slice media_type, request_printer *print);
 
-/* In the client's dialect. The error's texts are copied. */
+/* In the client's dialect. The error's texts are copied. A result is always false, for a failed check to return. */
 void request_refuse(struct request *request, const struct api_error *error);
-void request_refuse_invalid(
+bool request_refuse_invalid(
 	struct request *request, struct slice code, struct slice message, struct slice param);    /* 400 */
 void request_refuse_overloaded(struct request *request, struct slice code, struct slice message); /* 503 */
-void request_refuse_memory(struct request *request); /* works without memory */
+bool request_refuse_memory(struct request *request); /* works without memory */
 
 /* For a handler that adds headers of its own, or that prepares its answer before it may send it. */
 struct response {

@@ -452,8 +452,7 @@ static bool begin(struct request *request, const char *region, uint64_t node)
 
 	if (!forward) {
 		request->events = NULL;
-		request_refuse_memory(request);
-		return false;
+		return request_refuse_memory(request);
 	}
 	request->route = &route;
 	request->events = &events;

@@ -5,11 +5,12 @@
 enum { ROW_BYTES = 2 * OFFLOAD_BYTES };
 
 /* The real one would link the routes of all pages, and the store with them. */
-void page_refuse(struct request *request, unsigned status, struct slice code, struct slice message, struct slice param)
+bool page_refuse(struct request *request, unsigned status, struct slice code, struct slice message, struct slice param)
 {
 	const struct api_error error = api_error_of(status, code, message, param);
 
 	request_refuse(request, &error);
+	return false;
 }
 
 /* Twins of the receipts and the audit log. */
