@@ -7,6 +7,7 @@
  */
 #include "fuzz/input.h"
 #include "proto/llm/bedrock/event_stream.h"
+#include "proto/llm/bedrock/tests/event_writer.h"
 
 enum { STREAM_MAX_BYTES = 4096, MESSAGE_MAX = 65536, SMALL_MESSAGE_MAX = 48 };
 

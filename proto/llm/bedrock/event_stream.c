@@ -10,7 +10,6 @@ enum {
 	PRELUDE_BYTES = 12,
 	FRAME_BYTES = 16, /* beside headers and payload */
 	CHECKSUM_BYTES = 4,
-	HEADERS_BYTES = 512, /* of what is written */
 	TYPE_STRING = 7
 };
 
@@ -198,52 +197,4 @@ void event_stream_print(const struct event_stream_message *message, struct text 
 	text_char(json, ':');
 	text_add(json, payload);
 	text_char(json, '}');
-}
-
-static void write_u32(char *at, uint32_t value)
-{
-	for (unsigned i = 0; i < 4; i++)
-		at[i] = (char)(value >> (24 - 8 * i));
-}
-
-static void write_header(struct text *out, struct slice name, struct slice value)
-{
-	assert(name.size <= UINT8_MAX && value.size <= UINT16_MAX);
-	text_char(out, (char)name.size);
-	text_add(out, name);
-	text_char(out, TYPE_STRING);
-	text_char(out, (char)(value.size >> 8));
-	text_char(out, (char)value.size);
-	text_add(out, value);
-}
-
-void event_stream_frame(struct slice headers, struct slice payload, struct text *out)
-{
-	char prelude[PRELUDE_BYTES], last[CHECKSUM_BYTES];
-	size_t from = out->size;
-
-	write_u32(prelude, (uint32_t)(FRAME_BYTES + headers.size + payload.size));
-	write_u32(prelude + 4, (uint32_t)headers.size);
-	write_u32(prelude + 8, checksum(slice_of(prelude, 8)));
-	text_add(out, slice_of(prelude, sizeof(prelude)));
-	text_add(out, headers);
-	text_add(out, payload);
-	if (out->full)
-		return;
-	write_u32(last, checksum(slice_of(out->data + from, out->size - from)));
-	text_add(out, slice_of(last, sizeof(last)));
-}
-
-void event_stream_write(struct slice type, struct slice name, struct slice payload, struct text *out)
-{
-	bool exception = slice_equal(type, SLICE("exception"));
-	char memory[HEADERS_BYTES];
-	struct text headers = text_over(memory, sizeof(memory));
-
-	write_header(&headers, exception ? SLICE(":exception-type") : SLICE(":event-type"), name);
-	if (payload.size)
-		write_header(&headers, SLICE(":content-type"), SLICE("application/json"));
-	write_header(&headers, SLICE(":message-type"), type);
-	assert(!headers.full);
-	event_stream_frame(text_slice(&headers), payload, out);
 }

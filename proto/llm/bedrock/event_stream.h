@@ -1,6 +1,6 @@
 /*
  * AWS event streams (application/vnd.amazon.eventstream): a parser that takes bytes split anywhere and yields whole
- * messages whose checksums hold, and a writer for one. All integers are big-endian:
+ * messages whose checksums hold. All integers are big-endian:
  *
  *   4 total length | 4 length of the headers | 4 CRC-32 of these eight | headers | payload | 4 CRC-32 of all before it
  *   a header: 1 length of the name | name | 1 type | value, whose size the type tells or its first two bytes
@@ -50,10 +50,5 @@ enum event_stream_result event_stream_next(
  * exception, {"error":{"type":NAME,"message":...}} of an error.
  */
 void event_stream_print(const struct event_stream_message *message, struct text *json);
-
-/* One message around headers that are written already. */
-void event_stream_frame(struct slice headers, struct slice payload, struct text *out);
-/* One message, with an application/json payload where `payload` is not empty; `type` and `name` are short. */
-void event_stream_write(struct slice type, struct slice name, struct slice payload, struct text *out);
 
 #endif

@@ -3,6 +3,7 @@
  * byte and cut at every offset; and what is broken, at every byte.
  */
 #include "proto/llm/bedrock/event_stream.h"
+#include "proto/llm/bedrock/tests/event_writer.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
