@@ -30,8 +30,7 @@ static void free_tunnel(struct http_connection *c)
 {
 	if (!c->tunnel)
 		return;
-	if (c->tunnel->parser)
-		http_parser_close(c->tunnel->parser);
+	http_parser_close(c->tunnel->parser);
 	explicit_bzero(c->tunnel->request, sizeof(c->tunnel->request));
 	free(c->tunnel);
 	c->tunnel = NULL;

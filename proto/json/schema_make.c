@@ -612,8 +612,7 @@ static struct json_schema *make(struct slice document, bool plain, struct text *
 	if (m.json && index_document(&m, document, plain) && read_all_schemas(&m) && !schema->memory.failed)
 		schema->root = m.nodes[0];
 	schema->contains_evaluates = m.index.draft != 2019;
-	if (m.json)
-		json_parser_close(m.json);
+	json_parser_close(m.json);
 	config_memory_fini(&m.scratch);
 	if (schema->root)
 		return schema;

@@ -1,4 +1,5 @@
 /* See lifecycle.h. Other threads set flags, and the cluster's thread moves through its phases towards them. */
+#include "core/why.h"
 #include "route/cluster/internal.h"
 #include "route/settings/text.h"
 #include "store/replica.h"
@@ -397,10 +398,8 @@ int cluster_start(struct cluster *cluster, struct resolver *resolver, char *why,
 {
 	int rc = replica_load(cluster->storage.replica, load_row, cluster->gossip);
 
-	if (rc < 0) {
-		snprintf(why, why_bytes, "the cluster's records cannot be read: %s", strerror(-rc));
-		return rc;
-	}
+	if (rc < 0)
+		return fail_why(rc, why, why_bytes, "the cluster's records cannot be read: %s", strerror(-rc));
 	cluster_views_refresh(cluster);
 	cluster->resolver = resolver;
 	rc = open_sockets_patiently(cluster, why, why_bytes);

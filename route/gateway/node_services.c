@@ -1,4 +1,5 @@
 /* The order in which a node's services open, stop and close. */
+#include "core/why.h"
 #include "route/gateway/node_internal.h"
 
 #include "core/heap.h"
@@ -63,10 +64,8 @@ static int open_telemetry(struct node *node, char *why, size_t why_bytes)
 
 	gateway->services.telemetry = telemetry_open(gateway->services.node, gateway->services.shard_count);
 	gateway->exporter = exporter_open(gateway->services.telemetry, gateway->services.courier);
-	if (!gateway->services.telemetry || !gateway->exporter) {
-		snprintf(why, why_bytes, "out of memory");
-		return -ENOMEM;
-	}
+	if (!gateway->services.telemetry || !gateway->exporter)
+		return fail_why(-ENOMEM, why, why_bytes, "out of memory");
 	return node_configure_outputs(gateway, node->config->settings, why, why_bytes);
 }
 
@@ -81,10 +80,8 @@ static int open_shared(struct node *node, char *why, size_t why_bytes)
 	node->parts = CONFIG(CLUSTER) && services->cluster ? part_server_open(services, service_snapshot) : NULL;
 	node->gateway.mcp_registry = CONFIG(MCP_GATEWAY) ? mcp_registry_open() : NULL;
 	if (!services->peers || !services->admin_peers || (services->cluster && !node->parts) ||
-		(CONFIG(MCP_GATEWAY) && !node->gateway.mcp_registry)) {
-		snprintf(why, why_bytes, "out of memory");
-		return -ENOMEM;
-	}
+		(CONFIG(MCP_GATEWAY) && !node->gateway.mcp_registry))
+		return fail_why(-ENOMEM, why, why_bytes, "out of memory");
 	return offload_open(&services->offload, (services->shard_count + 1) / 2, &node->spawner,
 		node->options.ring.without, why, why_bytes);
 }
@@ -163,15 +160,11 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 
 	if (watch_open(&gateway->watch, &watch) < 0 ||
 		(node->options.runs_weekly && weekly_open(&gateway->services.weekly, gateway->services.store,
-						      gateway->log, gateway->services.cluster != NULL) < 0)) {
-		snprintf(why, why_bytes, "the store cannot be read");
-		return -EIO;
-	}
+						      gateway->log, gateway->services.cluster != NULL) < 0))
+		return fail_why(-EIO, why, why_bytes, "the store cannot be read");
 	/* The tenancy's thread sweeps the accounts from its first tick on. */
-	if (CONFIG(MCP_GATEWAY) && accounts_open(&gateway->services, gateway->log) < 0) {
-		snprintf(why, why_bytes, "the accounts at MCP servers cannot be read");
-		return -EIO;
-	}
+	if (CONFIG(MCP_GATEWAY) && accounts_open(&gateway->services, gateway->log) < 0)
+		return fail_why(-EIO, why, why_bytes, "the accounts at MCP servers cannot be read");
 	limit_users_fit_memory(gateway->limits, node->options.memory_bytes);
 	held_bytes_set_bound(gateway->services.mcp_lists, memory_bytes_of(node) / MCP_LISTS_MEMORY_PARTS);
 	rc = tenancy_open(&gateway->services.tenancy, &tenancy, why, why_bytes);
@@ -266,10 +259,8 @@ int node_open_services(struct node *node, char *why, size_t why_bytes)
 
 	if (node->options.log_fd >= 0)
 		rc = log_open(&node->gateway.log, settings->log.level, settings->log.format, node->options.log_fd);
-	if (rc < 0) {
-		snprintf(why, why_bytes, "log: %s", strerror(-rc));
-		return rc;
-	}
+	if (rc < 0)
+		return fail_why(rc, why, why_bytes, "log: %s", strerror(-rc));
 	rc = spawner_open(&node->spawner, node->gateway.log, node->options.ring.without, why, why_bytes);
 	if (rc < 0)
 		return rc;
@@ -280,10 +271,8 @@ int node_open_services(struct node *node, char *why, size_t why_bytes)
 	if (rc < 0)
 		return rc;
 	rc = records_read(node->gateway.services.store, RECORDS_DISABLED, slice_of(NULL, 0), false, disable, node);
-	if (rc < 0) {
-		snprintf(why, why_bytes, "the store cannot be read: %s", strerror(-rc));
-		return rc;
-	}
+	if (rc < 0)
+		return fail_why(rc, why, why_bytes, "the store cannot be read: %s", strerror(-rc));
 	rc = open_cluster(node, why, why_bytes);
 	if (rc < 0)
 		return rc;
@@ -300,15 +289,12 @@ int node_open_services(struct node *node, char *why, size_t why_bytes)
 		!node->gateway.services.runs || !node->gateway.services.prompt_counts ||
 		!node->gateway.services.prompt_turns || !node->gateway.services.cache_versions ||
 		!node->gateway.services.held || !node->gateway.services.mcp_lists ||
-		!node->gateway.services.passed_texts) {
-		snprintf(why, why_bytes, "out of memory");
-		return -ENOMEM;
-	}
+		!node->gateway.services.passed_texts)
+		return fail_why(-ENOMEM, why, why_bytes, "out of memory");
 	rc = limit_book_load(node->gateway.limits, node->gateway.services.store);
-	if (rc < 0) {
-		snprintf(why, why_bytes, "the budgets' resets and time zones cannot be read: %s", strerror(-rc));
-		return rc;
-	}
+	if (rc < 0)
+		return fail_why(
+			rc, why, why_bytes, "the budgets' resets and time zones cannot be read: %s", strerror(-rc));
 	meters_restore(&node->gateway, node->options.inherits_accounts);
 	rc = open_threads(node, why, why_bytes);
 	if (rc < 0 || !CONFIG(CLUSTER) || !node->gateway.services.cluster)

@@ -112,8 +112,7 @@ void token_exchange_unanswered(struct token_exchange *exchange, const char *fail
 
 void token_exchange_end(struct token_exchange *exchange)
 {
-	if (exchange->json)
-		json_parser_close(exchange->json);
+	json_parser_close(exchange->json);
 	config_memory_fini(&exchange->memory);
 	*exchange = (struct token_exchange){.state = TOKEN_EXCHANGE_FAILED};
 }

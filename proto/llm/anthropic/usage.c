@@ -121,10 +121,8 @@ static bool is_free_refusal(const struct json_parser *p, json_ref trigger)
 
 	if (category == JSON_NONE)
 		return false;
-	for (size_t i = 0; i < sizeof(categories) / sizeof(categories[0]); i++)
-		if (slice_equal(json_string(p, category), categories[i]))
-			return true;
-	return json_type(p, category) == JSON_NULL;
+	return slices_contain(categories, sizeof(categories) / sizeof(categories[0]), json_string(p, category)) ||
+	       json_type(p, category) == JSON_NULL;
 }
 
 /* A `fallback` block stands where one model declined and the next took over. */

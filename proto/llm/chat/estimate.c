@@ -283,10 +283,7 @@ static bool is_frame(struct slice key)
 		{"tool_use_id", 11}, {"call_id", 7}, {"media_type", 10}, {"mime_type", 9}, {"detail", 6},
 		{"signature", 9}, {"format", 6}, {"thoughtSignature", 16}};
 
-	for (size_t i = 0; i < sizeof(frames) / sizeof(frames[0]); i++)
-		if (slice_equal(key, frames[i]))
-			return true;
-	return false;
+	return slices_contain(frames, sizeof(frames) / sizeof(frames[0]), key);
 }
 
 static bool names_media(struct slice string)

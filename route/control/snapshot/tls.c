@@ -2,6 +2,7 @@
 #include "route/control/snapshot/tls.h"
 
 #include "core/redact.h"
+#include "core/why.h"
 #include "route/settings/hooks.h"
 #include "tls/client.h"
 #include "tls/issuers.h"
@@ -41,10 +42,8 @@ static int make_server(struct tls_server **server, const struct listener_setting
 	struct tls_key_pair *pairs = calloc(options.pair_count, sizeof(*pairs));
 	int rc;
 
-	if (!pairs) {
-		snprintf(why, why_bytes, "out of memory");
-		return -ENOMEM;
-	}
+	if (!pairs)
+		return fail_why(-ENOMEM, why, why_bytes, "out of memory");
 	pairs[0] = (struct tls_key_pair){listener->tls_cert, listener->tls_key};
 	for (unsigned i = 0; i < listener->tls_more_count; i++)
 		pairs[i + 1] = (struct tls_key_pair){listener->tls_more[i].cert, listener->tls_more[i].key};
@@ -73,10 +72,8 @@ static int make_servers(struct snapshot_tls *tls, const struct settings *setting
 		if (settings_listener(settings, i)->has_tls)
 			rc = make_server(
 				&tls->servers[i], settings_listener(settings, i), tickets, reason, sizeof(reason));
-		if (rc) {
-			snprintf(why, why_bytes, "tls of %s: %s", listener_name(settings, i, name), reason);
-			return rc;
-		}
+		if (rc)
+			return fail_why(rc, why, why_bytes, "tls of %s: %s", listener_name(settings, i, name), reason);
 	}
 	return 0;
 }
@@ -117,10 +114,8 @@ static int make_clients(struct snapshot_tls *tls, const struct settings *setting
 			continue;
 		}
 		rc = tls_client_make(&tls->clients[i], &options, reason, sizeof(reason));
-		if (rc) {
-			snprintf(why, why_bytes, "tls of provider %s: %s", provider->name, reason);
-			return rc;
-		}
+		if (rc)
+			return fail_why(rc, why, why_bytes, "tls of provider %s: %s", provider->name, reason);
 	}
 	return 0;
 }

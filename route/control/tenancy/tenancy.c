@@ -314,7 +314,6 @@ void tenancy_close(struct tenancy *tenancy)
 	tenant_tables_fini(&tenancy->tables);
 	settings_ref_give(&tenancy->config);
 	settings_ref_give(&tenancy->base);
-	if (tenancy->json)
-		json_parser_close(tenancy->json);
+	json_parser_close(tenancy->json);
 	free(tenancy);
 }

@@ -3,6 +3,7 @@
 #include "core/clock.h"
 #include "core/kconfig.h"
 #include "core/ulid.h"
+#include "core/why.h"
 #include "route/outputs/notify/post.h"
 #include "route/outputs/telemetry/otlp.h"
 #include "tls/client.h"
@@ -90,10 +91,8 @@ static bool fill_target(
 		slice_of(exporter->instance, sizeof(exporter->instance)));
 	assert(!target->headers.full && !target->resource.full); /* the settings bound both */
 	if (!copy_text(target->endpoint, "", settings->otlp_endpoint) ||
-		!copy_text(target->trust, "otlp ", settings->otlp_ca)) {
-		snprintf(why, why_bytes, "telemetry.otlp_endpoint or otlp_ca is longer than 2 KiB");
-		return false;
-	}
+		!copy_text(target->trust, "otlp ", settings->otlp_ca))
+		return fail_why(false, why, why_bytes, "telemetry.otlp_endpoint or otlp_ca is longer than 2 KiB");
 	target->interval_ns = settings->otlp_interval_ns;
 	if (!url_split(slice_of_string(target->endpoint), &target->url) || !target->url.https)
 		return true;

@@ -33,8 +33,7 @@ static bool add_tool(struct mcp_list *list, const struct mcp_server_settings *se
 		server->upstream.name);
 	is_added = json && json_parse(json, text_slice(&tool), &syntax) == 0 &&
 		   mcp_list_add(list, MCP_TOOLS, &unfiltered, json, 0, &why) == 0;
-	if (json)
-		json_parser_close(json);
+	json_parser_close(json);
 	return is_added;
 }
 

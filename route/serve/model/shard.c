@@ -29,8 +29,7 @@ void model_shard_fini(struct model_shard *shard)
 	attempt_shard_fini(&shard->attempts);
 	cache_shard_close(shard->cache);
 	memo_close(shard->memo);
-	if (shard->reshaping)
-		json_parser_close(shard->reshaping);
+	json_parser_close(shard->reshaping);
 	analysis_terms_free(shard->terms);
 	freelist_fini(&shard->spare_calls);
 	free(shard->own_queue);

@@ -430,8 +430,7 @@ static void on_freed(struct request *request)
 {
 	struct forward *forward = request_handler(request, HANDLER_FORWARD);
 
-	if (forward->parser)
-		http_parser_close(forward->parser);
+	http_parser_close(forward->parser);
 	free(forward->queued.data);
 	free(forward->sending.data);
 }
