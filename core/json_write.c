@@ -76,6 +76,20 @@ void json_put_nonempty(struct text *json, const char *name, const char *value)
 	json_put_text_or_null(json, name, slice_of_nonempty(value));
 }
 
+void json_put_u64_or_null(struct text *json, const char *name, uint64_t value)
+{
+	if (json_put_known(json, name, value))
+		text_u64(json, value);
+}
+
+void json_put_time_or_null(struct text *json, const char *name, uint64_t wall_ns)
+{
+	if (wall_ns)
+		json_put_time(json, name, wall_ns);
+	else
+		json_put_null(json, name);
+}
+
 void json_put_strings(struct text *json, const char *name, char *const *values, size_t count)
 {
 	json_put_array(json, name);

@@ -31,6 +31,10 @@ void json_put_string(struct text *json, const char *name, const char *value);
 void json_put_text_or_null(struct text *json, const char *name, struct slice value);
 void json_put_nonempty(struct text *json, const char *name, const char *value); /* null for "" too */
 
+/* These write null for 0. */
+void json_put_u64_or_null(struct text *json, const char *name, uint64_t value);
+void json_put_time_or_null(struct text *json, const char *name, uint64_t wall_ns);
+
 /* Writes the name, and null unless `known`. Returns `known`: the caller then writes the value. */
 bool json_put_known(struct text *json, const char *name, bool known);
 

@@ -126,14 +126,6 @@ void cluster_note_problem(
 	}
 }
 
-static void print_time(struct text *json, const char *name, uint64_t wall_ns)
-{
-	if (wall_ns)
-		json_put_time(json, name, wall_ns);
-	else
-		json_put_null(json, name);
-}
-
 static void print_alarm(const struct cluster *cluster, unsigned alarm, struct text *json)
 {
 	static const struct cluster_problem_state no_case;
@@ -152,8 +144,8 @@ static void print_alarm(const struct cluster *cluster, unsigned alarm, struct te
 		state->detail[0] ? " " : "", state->detail);
 	json_put_string(json, "message", whole);
 	if (is_event || times->ended_ns) {
-		print_time(json, "raised_at", times->raised_ns);
-		print_time(json, "ended_at", times->ended_ns);
+		json_put_time_or_null(json, "raised_at", times->raised_ns);
+		json_put_time_or_null(json, "ended_at", times->ended_ns);
 	}
 	text_char(json, '}');
 }

@@ -74,6 +74,9 @@ void admin_change_file(struct request *request, struct file_change *change);
 /* Whether the caller's bounds reach so far into a tenant that they can see. False: refused with 403. */
 bool admin_reaches(struct request *request, enum tenant_kind kind, const void *item, enum reach needed);
 
+/* Writes the member `name`: the URL of `path` at a provider. */
+void admin_print_url(struct text *json, const char *name, const struct provider_settings *provider, struct slice path);
+
 void admin_print_deployments_down(const struct request *request, struct text *json); /* a member of the status */
 
 /* Parses the body into the worker's view. False: it is no object, and was refused with `expected`, or a default for

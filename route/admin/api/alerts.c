@@ -115,8 +115,7 @@ static void on_tested(struct webhook_shard *own, void *context, enum webhook_out
 	(void)own;
 	text_char(&json, '{');
 	json_put_bool(&json, "delivered", outcome == WEBHOOK_TAKEN);
-	if (json_put_known(&json, "status", last->status))
-		text_u64(&json, last->status);
+	json_put_u64_or_null(&json, "status", last->status);
 	json_put_string(&json, "error", last->status && outcome != WEBHOOK_TAKEN ? "its status is not 2xx" : last->failure);
 	text_literal(&json, "}\n");
 	if (!request->gone)

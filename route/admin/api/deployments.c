@@ -62,8 +62,7 @@ static void add_history(struct deployment *d, const struct deployment_figures *f
 	if (json_put_known(text, "last_error", error.at_ns)) {
 		text_char(text, '{');
 		json_put_string(text, "kind", error.kind);
-		if (json_put_known(text, "status", error.status))
-			text_u64(text, error.status);
+		json_put_u64_or_null(text, "status", error.status);
 		json_put_text_or_null(text, "cause", receipt_cause_name(error.cause));
 		json_put_time(text, "at", error.at_ns);
 		text_char(text, '}');

@@ -62,8 +62,7 @@ static void print_rates(const struct price_settings *price, struct text *json)
 		text_char(json, '}');
 	}
 	text_char(json, ']');
-	if (json_put_known(json, "above_tokens", price->above_tokens))
-		text_u64(json, price->above_tokens);
+	json_put_u64_or_null(json, "above_tokens", price->above_tokens);
 }
 
 static void print_model(const struct model_settings *model, uint64_t wall_ns, struct text *json)
@@ -79,10 +78,8 @@ static void print_model(const struct model_settings *model, uint64_t wall_ns, st
 	if (json_put_known(json, "price", model->price.known))
 		print_price(price, json);
 	print_rates(price, json);
-	if (json_put_known(json, "context_window", model->context_window))
-		text_u64(json, model->context_window);
-	if (json_put_known(json, "max_output_tokens", model->max_output_tokens))
-		text_u64(json, model->max_output_tokens);
+	json_put_u64_or_null(json, "context_window", model->context_window);
+	json_put_u64_or_null(json, "max_output_tokens", model->max_output_tokens);
 	text_milli(json_put(json, "quality"), model->quality_milli);
 	json_put_bool(json, "quality_known", model->has_quality || model->has_catalog_quality);
 	json_put_strings(json, "capabilities", model->capabilities.list, model->capabilities.count);
@@ -190,15 +187,14 @@ static void admin_model_keys(struct request *request)
 			SLICE("Name a model of GET /admin/models: model=ID."), SLICE("model"));
 }
 
-/* As it is called: with the default of its kind, and a version path that the file may leave out. */
-static void print_base_url(const struct provider_settings *provider, struct text *json)
+void admin_print_url(struct text *json, const char *name, const struct provider_settings *provider, struct slice path)
 {
 	const struct url_parts url = {
 		.https = provider->tls, .host = slice_of_string(provider->host), .port = provider->port};
 
-	text_string(json_put(json, "base_url"), url.https ? "\"https://" : "\"http://");
+	text_string(json_put(json, name), url.https ? "\"https://" : "\"http://");
 	url_add_authority(&url, json);
-	text_json_unquoted(json, slice_of_string(provider->path_prefix));
+	text_json_unquoted(json, path);
 	text_char(json, '"');
 }
 
@@ -224,7 +220,9 @@ static void print_all_providers(const struct request *request, struct text *json
 		json_put_object(json, NULL);
 		json_put_string(json, "name", settings->providers[i].name);
 		json_put_string(json, "kind", settings->providers[i].kind->name);
-		print_base_url(&settings->providers[i], json);
+		/* As it is called: with the default of its kind, and a version path that the file may leave out. */
+		admin_print_url(
+			json, "base_url", &settings->providers[i], slice_of_string(settings->providers[i].path_prefix));
 		json_put_array(json, "models");
 		for (unsigned model = 0; model < settings->model_count; model++)
 			print_served(&settings->models[model], i, json);

@@ -184,10 +184,7 @@ static void print_person(const struct people_page *page, const struct entry *ent
 	json_put_text(json, "id", view.id);
 	json_put_text_or_null(json, "name", names_at(&page->seen.labels, view.seen->name));
 	json_put_text_or_null(json, "team", names_at(&page->seen.labels, view.seen->team));
-	if (view.seen->last_ns)
-		json_put_time(json, "last_seen", view.seen->last_ns);
-	else
-		json_put_null(json, "last_seen");
+	json_put_time_or_null(json, "last_seen", view.seen->last_ns);
 	tenant_print_person_settings(own, request->received_wall_ns, json);
 	json_put_string(json, "source", person_source_names[view.source]);
 	json_put_array(json, "windows");

@@ -138,8 +138,7 @@ static void answer_route(const struct route_test *test)
 		json_put_object(&json, NULL);
 		json_put_text(&json, "upstream", probe->upstream.options.backend->authority);
 		json_put_bool(&json, "ok", !probe->error.data);
-		if (json_put_known(&json, "status", probe->status))
-			text_u64(&json, probe->status);
+		json_put_u64_or_null(&json, "status", probe->status);
 		text_milli(json_put(&json, "latency_ms"), probe->latency_ns / NS_PER_US);
 		json_put_text_or_null(&json, "error", probe->error);
 		text_char(&json, '}');

@@ -140,20 +140,6 @@ static bool read_chat(struct provider_test *test, struct slice *said)
 	return true;
 }
 
-/* Without its query. */
-static void print_url(const struct provider_test *test, struct text *json)
-{
-	const struct provider_settings *provider = test->asked.provider;
-	const struct url_parts url = {
-		.https = provider->tls, .host = slice_of_string(provider->host), .port = provider->port};
-	struct slice path = text_slice(&test->path);
-
-	text_string(json_put(json, "url"), url.https ? "\"https://" : "\"http://");
-	url_add_authority(&url, json);
-	text_json_unquoted(json, slice_cut(&path, '?'));
-	text_char(json, '"');
-}
-
 /* `failure` is NULL when there was an answer. */
 static void answer(struct provider_test *test, const struct upstream_failure *failure)
 {
@@ -172,13 +158,14 @@ static void answer(struct provider_test *test, const struct upstream_failure *fa
 	if (test->connection) {
 		json_put_string(&json, "id", test->connection->id);
 	} else {
-		print_url(test, &json);
+		struct slice path = text_slice(&test->path);
+
+		admin_print_url(&json, "url", test->asked.provider, slice_cut(&path, '?'));
 		json_put_text_or_null(&json, "answer", said);
 	}
 	json_put_string(&json, "provider", test->asked.provider->name);
 	json_put_bool(&json, "ok", ok);
-	if (json_put_known(&json, "status", test->status))
-		text_u64(&json, test->status);
+	json_put_u64_or_null(&json, "status", test->status);
 	text_milli(json_put(&json, "latency_ms"), test->latency_ns / NS_PER_US);
 	text_literal(&json, ",\"error\":");
 	if (ok)

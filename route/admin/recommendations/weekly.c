@@ -73,10 +73,7 @@ void weekly_print_status(const struct weekly *weekly, struct text *json)
 
 	json_put_object(json, "recommendations");
 	json_put_u64(json, "open", count_open(weekly));
-	if (ran_ns)
-		json_put_time(json, "weekly_run_at", ran_ns);
-	else
-		json_put_null(json, "weekly_run_at");
+	json_put_time_or_null(json, "weekly_run_at", ran_ns);
 	text_char(json, '}');
 }
 

@@ -196,10 +196,7 @@ static void print_me(const struct request *request, struct text *json)
 	json_put_string(json, "name", key->name);
 	json_put_string(json, "workspace", key->workspace);
 	json_put_string(json, "team", key->team);
-	if (key->expires_at_ns)
-		json_put_time(json, "expires_at", key->expires_at_ns);
-	else
-		json_put_null(json, "expires_at");
+	json_put_time_or_null(json, "expires_at", key->expires_at_ns);
 	text_char(json, '}');
 	if (json_put_known(json, "user", person && person->user[0])) {
 		text_char(json, '{');

@@ -199,8 +199,7 @@ void mcp_server_print_state(struct request *request, const struct project_settin
 	json_put_string(json, "error", tools->failed ? tools->problem : NULL);
 	json_put_string(json, "warning",
 		server->shared->has_lost_state && !project->servers[index].shared_session ? MCP_LOST_STATE : NULL);
-	if (json_put_known(json, "status", tools->status))
-		text_u64(json, tools->status);
+	json_put_u64_or_null(json, "status", tools->status);
 	if (tools->version)
 		json_put_time(json, "checked_at", tools->finished_ns + request->worker->shard->wall_offset_ns);
 	else

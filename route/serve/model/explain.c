@@ -65,8 +65,7 @@ static void print_explanation(const struct request *request, struct text *json)
 	json_put_text_or_null(json, "requested_model", call->model_name);
 	json_put_text_or_null(json, "model", choice->model);
 	json_put_text(json, "strategy", choice_strategy(call));
-	if (json_put_known(json, "rule", choice->rule))
-		text_u64(json, choice->rule);
+	json_put_u64_or_null(json, "rule", choice->rule);
 	json_put_text(json, "priority", choice_priority_name(choice->priority));
 	print_score(call, json);
 	text_milli(json_put(json, "quality_needed"), choice->quality_milli);
