@@ -312,7 +312,7 @@ void client_print_warnings(const struct client *client)
 		terminal_print_line("", json_string(client->parser, at), stderr);
 }
 
-void client_show(const struct client *client, json_ref value)
+bool client_show(const struct client *client, json_ref value)
 {
 	struct slice raw = json_raw(client->parser, value);
 
@@ -320,6 +320,7 @@ void client_show(const struct client *client, json_ref value)
 		printf("%.*s\n", (int)raw.size, raw.data);
 	else
 		outline_print(client->parser, value, stdout);
+	return true;
 }
 
 bool client_is_id(const char *text)

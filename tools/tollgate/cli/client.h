@@ -73,8 +73,8 @@ bool client_has_text(const struct client *client, json_ref object, const char *p
 /* The first item of the list at `path`, for json_next(); JSON_NONE if the list is empty or missing. */
 json_ref client_first(const struct client *client, json_ref object, const char *path);
 
-/* Prints a line of JSON with --json, else an outline. */
-void client_show(const struct client *client, json_ref value);
+/* Prints a line of JSON with --json, else an outline. Returns true, for a command that ends with it. */
+bool client_show(const struct client *client, json_ref value);
 
 /*
  * Reads a time option: "15m" becomes the Unix second that long ago, in `memory`; any other value is passed to the

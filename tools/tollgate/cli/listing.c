@@ -55,3 +55,14 @@ bool listing_print(struct client *client, const struct listing *listing)
 	table_fini(&table);
 	return good;
 }
+
+bool listing_print_member(const struct client *client, const char *path, const struct table_column *columns)
+{
+	struct table table;
+
+	table_init(&table, columns, terminal_of(stdout));
+	for (json_ref row = client_first(client, 0, path); row != JSON_NONE; row = json_next(client->parser, row))
+		for (const struct table_column *column = columns; column->head; column++)
+			table_add(&table, client_text(client, row, column->path));
+	return table_finish(&table, stdout);
+}

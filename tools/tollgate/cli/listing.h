@@ -17,4 +17,7 @@ struct listing {
 
 bool listing_print(struct client *client, const struct listing *listing); /* false after a line on stderr */
 
+/* Prints the list at `path` in the last response as a table, whose columns all have a path. */
+bool listing_print_member(const struct client *client, const char *path, const struct table_column *columns);
+
 #endif

@@ -97,11 +97,9 @@ static bool change(struct client *client, const struct arguments *arguments)
 	print_body(arguments, scope, is_key || is_person ? id : word, &json);
 	if (json.full)
 		return client_fail(client, "the options are too long");
-	if (!client_ask(client, "POST", verb_is(arguments, "reset") ? "/admin/budgets/reset" : "/admin/budgets/release",
-		    body))
-		return false;
-	client_show(client, 0);
-	return true;
+	return client_ask(client, "POST",
+		       verb_is(arguments, "reset") ? "/admin/budgets/reset" : "/admin/budgets/release", body) &&
+	       client_show(client, 0);
 }
 
 static bool run_verb(struct client *client, const struct arguments *arguments)

@@ -155,10 +155,7 @@ static bool status(struct client *client)
 {
 	if (!client_get(client, "/admin/cluster"))
 		return false;
-	if (!client->json)
-		return print_status(client);
-	client_show(client, 0);
-	return true;
+	return client->json ? client_show(client, 0) : print_status(client);
 }
 
 /* ---- changes ---- */
@@ -242,9 +239,7 @@ static bool run_verb(struct client *client, const struct arguments *arguments)
 		good = stop_node(client, arguments->operand, "/admin/cluster/leave");
 	else
 		good = stop_node(client, arguments->operand, "/admin/drain");
-	if (good)
-		client_show(client, 0);
-	return good;
+	return good && client_show(client, 0);
 }
 
 static int check_usage(const struct arguments *arguments)

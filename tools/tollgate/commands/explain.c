@@ -1,6 +1,7 @@
 /* `tollgate explain`: shows from a receipt why a request was routed as it was, what it cost and where its time went. */
 #include "tools/tollgate/cli/client.h"
 #include "tools/tollgate/cli/commands.h"
+#include "tools/tollgate/cli/listing.h"
 #include "tools/tollgate/cli/table.h"
 
 #include <inttypes.h>
@@ -95,17 +96,6 @@ static void print_head(const struct client *client)
 	fputs("\n\n", stdout);
 }
 
-static bool print_list(const struct client *client, const char *path, const struct table_column *heads)
-{
-	struct table table;
-
-	table_init(&table, heads, terminal_of(stdout));
-	for (json_ref one = client_first(client, 0, path); one != JSON_NONE; one = json_next(client->parser, one))
-		for (const struct table_column *column = heads; column->head; column++)
-			table_add(&table, client_text(client, one, column->path));
-	return table_finish(&table, stdout);
-}
-
 /* Prints whether repeating the ranking gave the same order. */
 static void print_replay(const struct json_parser *p)
 {
@@ -127,7 +117,7 @@ static bool print_cost(const struct client *client)
 	bool has_items = client_first(client, 0, "cost.items") != JSON_NONE;
 
 	fputs(has_items ? "\n" : "", stdout);
-	if (has_items && !print_list(client, "cost.items", item_columns))
+	if (has_items && !listing_print_member(client, "cost.items", item_columns))
 		return false;
 	print_value(client, "\ncost ", "cost.provider_cost_usd");
 	print_value(client, " + fee ", "cost.platform_fee_usd");
@@ -198,15 +188,13 @@ static bool explain(struct client *client, const struct arguments *arguments)
 	snprintf(path, sizeof(path), "/admin/receipts/%.200s/explain", argument(arguments, "receipt"));
 	if (!client_get(client, path))
 		return false;
-	if (client->json) {
-		client_show(client, 0);
-		return true;
-	}
+	if (client->json)
+		return client_show(client, 0);
 	print_head(client);
 	if (calls_no_model(client->parser)) {
 		puts("Nothing was ranked: this is a tool or HTTP call.");
 	} else {
-		if (!print_list(client, "candidates", columns))
+		if (!listing_print_member(client, "candidates", columns))
 			return false;
 		print_replay(client->parser);
 	}

@@ -117,8 +117,7 @@ static bool run_verb(struct client *client, const struct arguments *arguments)
 	if (!write_path(client, arguments, path) ||
 		!tenant_ask(client, &settings, verb_is(arguments, "show") ? "GET" : "PATCH", path, NULL))
 		return false;
-	client_show(client, 0);
-	return true;
+	return client_show(client, 0);
 }
 
 static int check_usage(const struct arguments *arguments)

@@ -255,10 +255,7 @@ static bool show_one(struct receipts *r, const char *id)
 
 	snprintf(path, sizeof(path), "/admin/receipts/%.200s%s", id,
 		argument(r->arguments, "content") ? "/content" : "");
-	if (!client_get(&r->client, path))
-		return false;
-	client_show(&r->client, 0);
-	return true;
+	return client_get(&r->client, path) && client_show(&r->client, 0);
 }
 
 static bool show_many(struct receipts *r, const char *since, const char *until)

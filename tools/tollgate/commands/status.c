@@ -5,10 +5,7 @@
 static bool show_status(struct client *client, const struct arguments *arguments)
 {
 	(void)arguments;
-	if (!client_get(client, "/admin/status"))
-		return false;
-	client_show(client, 0);
-	return true;
+	return client_get(client, "/admin/status") && client_show(client, 0);
 }
 
 const struct command command_status = {

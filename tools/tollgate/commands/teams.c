@@ -50,8 +50,7 @@ static bool run_verb(struct client *client, const struct arguments *arguments)
 	if (verb_is(arguments, "create") ? !tenant_ask(client, arguments, "POST", "/admin/teams", arguments->operand)
 					 : !tenant_ask(client, arguments, method, path, NULL))
 		return false;
-	client_show(client, 0);
-	return true;
+	return client_show(client, 0);
 }
 
 static int check_usage(const struct arguments *arguments)

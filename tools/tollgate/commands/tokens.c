@@ -40,10 +40,7 @@ static bool run_verb(struct client *client, const struct arguments *arguments)
 		return listing_print(client, &(struct listing){.path = "/admin/tokens?limit=1000", .columns = columns});
 	if (arguments->operand)
 		snprintf(path, sizeof(path), "/admin/tokens/%s", arguments->operand);
-	if (!tenant_ask(client, arguments, method, path, NULL))
-		return false;
-	client_show(client, 0);
-	return true;
+	return tenant_ask(client, arguments, method, path, NULL) && client_show(client, 0);
 }
 
 static int check_usage(const struct arguments *arguments)

@@ -3,6 +3,7 @@
 #include "route/settings/load.h"
 #include "tools/tollgate/cli/client.h"
 #include "tools/tollgate/cli/commands.h"
+#include "tools/tollgate/cli/listing.h"
 #include "tools/tollgate/cli/table.h"
 
 #include <stdlib.h>
@@ -79,17 +80,10 @@ static bool print_group(const struct client *client, const char *name, const cha
 
 static bool print_list(const struct client *client, const char *name, const struct table_column *columns)
 {
-	json_ref first = client_first(client, 0, name);
-	struct table table;
-
-	if (first == JSON_NONE)
+	if (client_first(client, 0, name) == JSON_NONE)
 		return true;
 	putchar('\n');
-	table_init(&table, columns, terminal_of(stdout));
-	for (json_ref row = first; row != JSON_NONE; row = json_next(client->parser, row))
-		for (const struct table_column *column = columns; column->head; column++)
-			table_add(&table, client_text(client, row, column->path));
-	return table_finish(&table, stdout);
+	return listing_print_member(client, name, columns);
 }
 
 static void print_ignored(const struct client *client)
@@ -108,10 +102,8 @@ static void print_ignored(const struct client *client)
 
 static bool show(const struct client *client)
 {
-	if (client->json) {
-		client_show(client, 0);
-		return true;
-	}
+	if (client->json)
+		return client_show(client, 0);
 	say(client, 0, "coverage.receipts", " receipts of ");
 	say(client, 0, "coverage.node", " since ");
 	say(client, 0, "coverage.since",
