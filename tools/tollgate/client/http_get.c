@@ -30,6 +30,7 @@ struct exchange {
 	struct http_answer *answer;
 	char *why;
 	int rc;           /* -EINPROGRESS until the call has ended */
+	uint64_t patience_ns;
 	size_t capacity;  /* the bytes that answer->body has room for */
 	bool is_unframed; /* the body ends with the connection */
 	struct target target;
@@ -114,10 +115,13 @@ static void on_data(struct http_call *call, struct slice data, struct buffer *bu
 	int rc = take_piece(x, data);
 
 	(void)buffer;
-	if (rc == 0)
-		return;
-	http_call_cancel(call);
-	fail(x, rc);
+	if (rc < 0) {
+		http_call_cancel(call);
+		fail(x, rc);
+	} else if (x->question->sink) {
+		/* A sink may wait for a pager, which is no silence of the server. The shard's clock stood meanwhile. */
+		http_call_set_idle(call, x->patience_ns + clock_monotonic_ns() - shard_now_ns(&x->shard));
+	}
 }
 
 static void on_head(struct http_call *call)
@@ -261,17 +265,17 @@ static int run_call(struct exchange *x)
 	static const struct http_call_handler handler = {
 		.on_head = on_head, .on_data = on_data, .on_end = on_end, .on_failed = on_failed};
 	const struct http_question *question = x->question;
-	uint64_t patience_ns = (question->timeout_s ? question->timeout_s : PATIENCE_S) * NS_PER_S;
 	char *request;
 	int size = write_request(&request, &x->target, question);
 
 	if (size < 0)
 		return fail_why(-ENOMEM, x->why, HTTP_GET_WHY_BYTES, "out of memory");
+	x->patience_ns = (question->timeout_s ? question->timeout_s : PATIENCE_S) * NS_PER_S;
 	x->call = (struct http_call){.handler = &handler,
 		.origin = x->call.origin,
 		.request_head = slice_of(request, (size_t)size),
 		.closes = true,
-		.timeouts = {patience_ns, patience_ns, patience_ns,
+		.timeouts = {x->patience_ns, x->patience_ns, x->patience_ns,
 			question->sink ? 0 : question->timeout_s * NS_PER_S},
 		.limits = {HEAD_BYTES_MAX, HTTP_HEADERS_MAX, INT64_MAX},
 		.head = &x->head};

@@ -140,11 +140,51 @@ static void test_a_download_that_is_reset_fails(void **state)
 	close(download.listener);
 }
 
+static void *end_download(void *context)
+{
+	struct download *download = context;
+
+	usleep(100000);
+	send(download->fd, "y", 1, MSG_NOSIGNAL);
+	shutdown(download->fd, SHUT_WR);
+	return NULL;
+}
+
+/* As a pager does, it holds the first piece for longer than the server may be silent. The rest comes a little later. */
+static bool hold_download(void *context, const char *bytes, size_t size)
+{
+	struct download *download = context;
+
+	(void)size;
+	pthread_join(download->server, NULL);
+	if (*bytes != 'x')
+		return true;
+	usleep(1100000);
+	return pthread_create(&download->server, NULL, end_download, download) == 0;
+}
+
+static void test_a_slow_sink_is_no_timeout(void **state)
+{
+	char base[BASE_BYTES], why[HTTP_GET_WHY_BYTES];
+	struct download download = {.listener = open_listener(base)};
+	const struct http_question question = {
+		.method = "GET", .path = "/", .timeout_s = 1, .sink = hold_download, .sink_context = &download};
+	struct http_answer answer;
+
+	(void)state;
+	assert_int_equal(pthread_create(&download.server, NULL, begin_download, &download), 0);
+	assert_int_equal(http_ask(base, NULL, &question, &answer, why), 0);
+	http_answer_fini(&answer);
+	close(download.fd);
+	close(download.listener);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_responses),
 		cmocka_unit_test(test_a_download_that_is_reset_fails),
+		cmocka_unit_test(test_a_slow_sink_is_no_timeout),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
