@@ -5,8 +5,6 @@
 #include "core/text.h"
 #include "proto/llm/chat/reading.h"
 
-#include <errno.h>
-
 #define MISSING SLICE("missing_required_parameter")
 #define MISTYPED SLICE("invalid_type")
 

@@ -5,7 +5,6 @@
 #include "core/arena_text.h"
 #include "proto/llm/chat/media_type.h"
 #include "proto/llm/chat/signature.h"
-#include "proto/llm/repair/nesting.h"
 
 /* ---- reading ------------------------------------------------------------------------------------------------ */
 

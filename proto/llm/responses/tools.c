@@ -5,7 +5,6 @@
 #include "proto/llm/responses/responses.h"
 
 #include "proto/llm/openai/custom.h"
-#include "core/arena_text.h"
 #include "proto/llm/chat/deferred.h"
 
 enum { NAMESPACE_BYTES_MAX = 256 }; /* each of its tools gets a copy of the name */

@@ -1,7 +1,6 @@
 /* The slots in which earlier processes have left money of users: see user_spend.h. */
 #include "core/kconfig.h"
 #include "route/metering/limits/terms.h"
-#include "route/metering/limits/unaccounted.h"
 
 #include <stdlib.h>
 #define XXH_INLINE_ALL

@@ -1,6 +1,5 @@
 #include "route/serve/local/history.h"
 
-#include "core/json_write.h"
 #include "route/outputs/sinks/sinks.h"
 #include "route/serve/local/history_absent.h"
 #include "route/serve/request/respond.h"

@@ -2,7 +2,6 @@
 #include "route/serve/model/billing/side_calls.h"
 
 #include "proto/llm/known/side_calls.h"
-#include "route/serve/model/state/queries.h"
 #include "route/serve/request/max_wait.h"
 
 bool side_names(const struct deployment_settings *at, struct slice name, const struct model_settings *model)
