@@ -5,9 +5,8 @@
 int json_parse_pieces(struct json_parser *parser, struct arena *arena, const struct iovec *pieces, unsigned count)
 {
 	struct slice document = arena_join_padded(arena, pieces, count);
-	struct json_error error;
 
-	return document.data ? json_parse(parser, document, &error) : -ENOMEM;
+	return document.data ? json_try_parse(parser, document) : -ENOMEM;
 }
 
 int json_parse_copy(struct json_parser *parser, struct arena *arena, struct slice document)

@@ -120,6 +120,14 @@ bool json_is_edited(const struct json_edits *edits, const struct json_parser *p,
 /* Fills iov (capacity 2 * JSON_EDITS_MAX + 1) and returns its count; *size is the edited document's size. */
 unsigned json_edited(struct json_edits *edits, struct slice document, struct iovec *iov, size_t *size);
 
+/* json_parse() for a caller that does not report where the document is wrong. */
+static inline int json_try_parse(struct json_parser *parser, struct slice document)
+{
+	struct json_error error;
+
+	return json_parse(parser, document, &error);
+}
+
 /* False for JSON_NONE, which json_type() does not take. */
 static inline bool json_is(const struct json_parser *p, json_ref value, enum json_type type)
 {

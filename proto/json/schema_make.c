@@ -542,13 +542,12 @@ static unsigned draft_of(const struct json_parser *json)
 static bool index_document(struct making *m, struct slice document, bool plain)
 {
 	char *padded = config_alloc(&m->scratch, document.size + BUFFER_PADDING_BYTES, 1);
-	struct json_error error;
 	int rc;
 
 	if (!padded)
 		return false;
 	memcpy(padded, document.data, document.size);
-	rc = json_parse(m->json, slice_of(padded, document.size), &error);
+	rc = json_try_parse(m->json, slice_of(padded, document.size));
 	if (rc < 0)
 		return rc != -ENOMEM && invalid(m, SLICE("schema"), "JSON");
 	m->index = (struct schema_index){

@@ -108,12 +108,11 @@ static const char *take_keys(struct source *source, const struct json_parser *js
 static const char *parse_document(struct source *source, enum document which, struct slice padded)
 {
 	struct json_parser *json = json_parser_open(DOCUMENT_BYTES_MAX);
-	struct json_error error;
 	const char *why;
 
 	if (!json)
 		return "out of memory";
-	if (json_parse(json, padded, &error) != 0)
+	if (json_try_parse(json, padded) != 0)
 		why = "it is not JSON";
 	else
 		why = which == KEYS ? take_keys(source, json) : take_discovery(source, json);

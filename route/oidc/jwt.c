@@ -30,8 +30,7 @@ struct slice jwt_member_text(const struct json_parser *json, json_ref object, st
 /* With a repeated name, the issuer and the gateway might read different values. */
 static enum token_fault parse_object(struct json_parser *json, struct slice document)
 {
-	struct json_error error;
-	int rc = document.data ? json_parse(json, document, &error) : -EINVAL;
+	int rc = document.data ? json_try_parse(json, document) : -EINVAL;
 
 	if (rc == 0)
 		rc = json_type(json, 0) == JSON_OBJECT ? json_find_repeats(json) : -EINVAL;

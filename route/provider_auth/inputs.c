@@ -121,7 +121,6 @@ char *token_exchange_file_line(struct token_exchange *exchange, const char *what
 
 bool token_exchange_try_parse(struct token_exchange *exchange, struct slice document)
 {
-	struct json_error error;
 	struct text padded;
 
 	if (!exchange->json)
@@ -130,7 +129,7 @@ bool token_exchange_try_parse(struct token_exchange *exchange, struct slice docu
 		return false;
 	padded = token_exchange_text(exchange, document.size + BUFFER_PADDING_BYTES);
 	text_add(&padded, document);
-	return padded.capacity && json_parse(exchange->json, text_slice(&padded), &error) == 0;
+	return padded.capacity && json_try_parse(exchange->json, text_slice(&padded)) == 0;
 }
 
 bool token_exchange_parse(struct token_exchange *exchange, const char *what, struct slice document)

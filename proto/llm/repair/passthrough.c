@@ -168,7 +168,6 @@ int repair_passthrough_calls(struct json_parser *json, enum api api, struct aren
 {
 	struct repair repair = {.json = json, .arena = arena, .id_seed = id_seed};
 	json_ref list = apis[api].repair ? json_member(json, 0, apis[api].list) : JSON_NONE;
-	struct json_error error;
 	struct slice repaired;
 	int err;
 
@@ -179,6 +178,6 @@ int repair_passthrough_calls(struct json_parser *json, enum api api, struct aren
 	if (!repair.patches.size)
 		return 0;
 	repaired = apply_patches(&repair);
-	err = repaired.data ? json_parse(json, repaired, &error) : -ENOMEM;
+	err = repaired.data ? json_try_parse(json, repaired) : -ENOMEM;
 	return err ? err : 1;
 }

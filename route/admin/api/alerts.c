@@ -184,10 +184,9 @@ static void print_sent_alert(const struct request *request, const struct sent_al
 {
 	struct slice team = slice_of_string(alert->webhook), workspace = slice_cut(&team, '/');
 	struct json_parser *json = request->worker->json;
-	struct json_error error;
 
 	if (!may_see(request, alert, team.size ? TENANT_TEAM : TENANT_WORKSPACE, team.size ? team : workspace) ||
-		json_parse(json, alert->body, &error))
+		json_try_parse(json, alert->body))
 		return;
 	json_put_object(text, NULL);
 	text_add(json_put(text, "type"), json_raw(json, json_member(json, 0, SLICE("type"))));

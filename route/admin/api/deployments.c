@@ -140,10 +140,9 @@ static bool refuse_deployment(struct request *request, unsigned status, struct s
 static bool read_name(struct request *request, struct deployment **deployment)
 {
 	struct json_parser *json = request->worker->json;
-	struct json_error json_error;
 	json_ref name;
 
-	if (json_parse(json, request->http->body, &json_error))
+	if (json_try_parse(json, request->http->body))
 		return refuse_deployment(request, 400, SLICE("invalid_json"), SLICE("The body is not valid JSON."));
 	name = json_member(json, 0, SLICE("deployment"));
 	if (name == JSON_NONE || json_type(json, name) != JSON_STRING)

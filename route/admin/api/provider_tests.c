@@ -127,11 +127,10 @@ static bool read_chat(struct provider_test *test, struct slice *said)
 {
 	struct json_parser *parser = test->request->worker->json;
 	struct chat_answer answer = {0};
-	struct json_error error;
 	struct chat chat;
 
 	chat_init(&chat, &test->request->arena);
-	if (test->answer.full || json_parse(parser, text_slice(&test->answer), &error) ||
+	if (test->answer.full || json_try_parse(parser, text_slice(&test->answer)) ||
 		test->asked.dialect->chat->read_answer(parser, &chat, &answer))
 		return false;
 	for (const struct chat_part *part = answer.parts.first; part && !said->size; part = part->next)

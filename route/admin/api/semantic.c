@@ -175,9 +175,8 @@ static bool read_body(struct request *request, struct preview *preview)
 static void admin_matches(struct request *request)
 {
 	struct preview *preview = arena_zalloc(&request->arena, sizeof(*preview));
-	struct json_error error;
 
-	if (json_parse(request->worker->json, request->http->body, &error)) {
+	if (json_try_parse(request->worker->json, request->http->body)) {
 		request_refuse_invalid(
 			request, SLICE("invalid_json"), SLICE("The body is not valid JSON."), SLICE_NONE);
 		return;

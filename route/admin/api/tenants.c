@@ -26,9 +26,8 @@ bool admin_reaches(struct request *request, enum tenant_kind kind, const void *i
 bool admin_read_object(struct request *request, const char *expected)
 {
 	struct json_parser *json = request->worker->json;
-	struct json_error error;
 
-	if (json_parse(json, request->http->body, &error) == 0 && json_type(json, 0) == JSON_OBJECT)
+	if (json_try_parse(json, request->http->body) == 0 && json_type(json, 0) == JSON_OBJECT)
 		return true;
 	return request_refuse_invalid(request, SLICE("invalid_json"),
 		slice_of_string(expected ? expected : "The body is not a JSON object."), SLICE_NONE);
@@ -78,13 +77,12 @@ static struct slice unmatched_models(struct request *request, const struct tenan
 {
 	enum { BODY_BYTES_MAX = 64 * 1024 };
 	struct json_parser *json = request->worker->json;
-	struct json_error error;
 	struct text items;
 	json_ref routing;
 
 	if ((ask->verb != TENANCY_CREATE && ask->verb != TENANCY_UPDATE) ||
 		(ask->kind != TENANT_KEY && ask->kind != TENANT_TEAM && ask->kind != TENANT_WORKSPACE) ||
-		ask->body.size > BODY_BYTES_MAX || json_parse(json, ask->body, &error) < 0 ||
+		ask->body.size > BODY_BYTES_MAX || json_try_parse(json, ask->body) < 0 ||
 		json_type(json, 0) != JSON_OBJECT)
 		return SLICE_NONE;
 	items = arena_text(&request->arena, ask->body.size);

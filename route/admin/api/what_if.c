@@ -93,10 +93,9 @@ static bool refuse(struct job *job, struct slice param)
 static bool read_body(struct job *job, struct json_parser *json)
 {
 	struct coverage *coverage = &job->question.coverage;
-	struct json_error error;
 
 	coverage->since_ns = coverage->until_ns - SPAN_DEFAULT_NS;
-	if (json_parse(json, job->body, &error) || json_type(json, 0) != JSON_OBJECT)
+	if (json_try_parse(json, job->body) || json_type(json, 0) != JSON_OBJECT)
 		return refuse(job, SLICE(""));
 	for (json_ref value = json_first(json, 0); value != JSON_NONE; value = json_next(json, value))
 		if (json_type(json, value) != JSON_NULL && !read_member(job, json, value))

@@ -59,11 +59,10 @@ typedef bool document_reader(struct merging *merging, const struct source *sourc
 
 static bool read_document(struct merging *merging, const struct source *source, document_reader *read)
 {
-	struct json_error error;
 	struct sum_row *rows;
 	json_ref data;
 
-	if (!source->queue.bytes.size || json_parse(merging->json, source->queue.bytes, &error) < 0)
+	if (!source->queue.bytes.size || json_try_parse(merging->json, source->queue.bytes) < 0)
 		return false;
 	data = json_member(merging->json, 0, SLICE("data"));
 	if (data == JSON_NONE)

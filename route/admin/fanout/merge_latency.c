@@ -86,11 +86,10 @@ static int add_group(struct latency_merge *merge, json_ref row)
 static int add_document(struct latency_merge *merge, struct slice document)
 {
 	struct json_parser *json = merge->json;
-	struct json_error error;
 	json_ref data;
 	int rc;
 
-	if (!document.size || json_parse(json, document, &error) < 0 || !json_is(json, 0, JSON_OBJECT))
+	if (!document.size || json_try_parse(json, document) < 0 || !json_is(json, 0, JSON_OBJECT))
 		return -EBADMSG;
 	data = json_member(json, 0, SLICE("data"));
 	if (!json_is(json, data, JSON_ARRAY))

@@ -247,13 +247,12 @@ static bool read_sum_of_line(struct source *source)
 	struct fanout *fanout = source->fanout;
 	struct request *request = fanout->request;
 	size_t bytes = sum_row_bytes(line_of(source));
-	struct json_error error;
 	bool is_read;
 
 	source->row_texts.size = fanout->out.size = 0;
 	is_read = arena_text_reserve(&request->arena, &source->row_texts, bytes) &&
 		  arena_text_reserve(&request->arena, &fanout->out, bytes) &&
-		  json_parse(request->worker->json, line_of(source), &error) == 0 &&
+		  json_try_parse(request->worker->json, line_of(source)) == 0 &&
 		  sum_row_read(&source->row, request->worker->json, 0, fanout->format == STORE_FORMAT_CSV,
 			  &source->row_texts);
 	if (is_read && source->subtracts)

@@ -139,9 +139,7 @@ struct config_node *json_config_read(struct json_config *config, const struct js
 
 struct config_node *json_config_parse(struct json_config *config, struct json_parser *json, struct slice row)
 {
-	struct json_error error;
-
-	return json_parse(json, row, &error) == 0 ? json_config_read(config, json, 0) : NULL;
+	return json_try_parse(json, row) == 0 ? json_config_read(config, json, 0) : NULL;
 }
 
 void json_config_unlink(struct config_node *parent, struct config_entry *entry)

@@ -279,10 +279,8 @@ static struct slice plain_message(struct slice body)
 void dialect_read_error(
 	const struct dialect *dialect, struct json_parser *json, struct slice body, struct provider_error *error)
 {
-	struct json_error json_error;
-
 	*error = (struct provider_error){0};
-	if (!body.size || json_parse(json, body, &json_error) < 0) {
+	if (!body.size || json_try_parse(json, body) < 0) {
 		error->message = plain_message(body);
 		return;
 	}

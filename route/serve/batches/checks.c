@@ -50,7 +50,6 @@ enum call_step check_creation_body(struct call *base)
 {
 	struct object_call *call = object_call_of(base);
 	struct json_parser *json = base->request->worker->json;
-	struct json_error error;
 	int err;
 
 	call->body = arena_copy_padded(&base->request->arena, base->request->http->body);
@@ -58,7 +57,7 @@ enum call_step check_creation_body(struct call *base)
 		return call_refuse_memory(base);
 	if (!call_has_guardrails(base))
 		return CALL_NEXT;
-	err = json_parse(json, call->body, &error);
+	err = json_try_parse(json, call->body);
 	if (err == -ENOMEM)
 		return call_refuse_memory(base);
 	if (err || !json_is(json, 0, JSON_OBJECT)) /* create_read() refuses it */

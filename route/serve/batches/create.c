@@ -93,9 +93,8 @@ enum call_step create_read(struct object_call *call)
 {
 	struct request *request = call->base.request;
 	struct json_parser *json = request->worker->json;
-	struct json_error error;
 
-	if (json_parse(json, call->body, &error) < 0 || !json_is(json, 0, JSON_OBJECT) || json_find_repeats(json) != 0)
+	if (json_try_parse(json, call->body) < 0 || !json_is(json, 0, JSON_OBJECT) || json_find_repeats(json) != 0)
 		return object_refuse(call, SLICE("invalid_json"),
 			SLICE("The body has to be a JSON object without repeated names."), SLICE_NONE);
 	if (!envelope_find_api(chat_member_text(json, 0, SLICE("endpoint")), &call->record.api))

@@ -104,9 +104,7 @@ static void note_advisor(void *context, const struct json_parser *json, json_ref
 
 void envelope_read(struct envelope *envelope, struct json_parser *json)
 {
-	struct json_error error;
-
 	if (read_members(envelope, json) && slice_contains(envelope->body, SLICE("advisor")) &&
-		json_parse(json, envelope->body, &error) == 0)
+		json_try_parse(json, envelope->body) == 0)
 		tools_walk(&(struct tool_walk){json, note_advisor, envelope, NULL});
 }

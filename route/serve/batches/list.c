@@ -12,11 +12,10 @@ enum { LIMIT_USUAL = 20, LIMIT_MAX = 1000, FRAME_BYTES = 128 + 3 * OBJECT_ID_BYT
 void add_object(const struct object_call *call, struct slice id, struct slice object, struct text *json)
 {
 	struct json_parser *parser = call->base.request->worker->json;
-	struct json_error error;
 	json_ref url = JSON_NONE;
 	struct slice theirs;
 
-	if (call->kind == OBJECT_ANTHROPIC_BATCH && json_parse(parser, object, &error) == 0)
+	if (call->kind == OBJECT_ANTHROPIC_BATCH && json_try_parse(parser, object) == 0)
 		url = json_member(parser, 0, SLICE("results_url"));
 	if (!json_is(parser, url, JSON_STRING)) {
 		text_add(json, object);

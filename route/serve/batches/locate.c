@@ -14,11 +14,10 @@ static struct slice named_id(const struct object_call *call)
 {
 	const struct request *request = call->base.request;
 	struct json_parser *json = request->worker->json;
-	struct json_error error;
 
 	if (call->id.size || request->http->head.method != HTTP_POST || !request->http->body.size)
 		return call->id;
-	if (json_parse(json, request->http->body, &error) < 0 || !json_is(json, 0, JSON_OBJECT))
+	if (json_try_parse(json, request->http->body) < 0 || !json_is(json, 0, JSON_OBJECT))
 		return SLICE_NONE;
 	return chat_member_text(json, 0, SLICE("input_file_id"));
 }

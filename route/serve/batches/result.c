@@ -55,9 +55,8 @@ static json_ref read_anthropic(const struct json_parser *json, struct result *re
 struct slice result_read_id(const struct poll *poll, struct slice line)
 {
 	const struct request *request = poll->call.request;
-	struct json_error error;
 
-	if (line.size > request->settings->http.max_body_bytes || json_parse(request->worker->json, line, &error) < 0)
+	if (line.size > request->settings->http.max_body_bytes || json_try_parse(request->worker->json, line) < 0)
 		return SLICE_NONE;
 	return chat_member_text(request->worker->json, 0, SLICE("custom_id"));
 }
@@ -154,12 +153,11 @@ static bool read_cost(const struct poll *poll, const struct result *result, unsi
 {
 	enum api api = poll->job->record.api;
 	struct json_parser *json = poll->call.request->worker->json;
-	struct json_error error;
 	struct api_answer answer;
 	const struct model_settings *settings = poll->models[model].settings;
 	struct price_settings rates;
 
-	if (!result->response.data || json_parse(json, result->response, &error) < 0 ||
+	if (!result->response.data || json_try_parse(json, result->response) < 0 ||
 		dialect_of_api(api)->read_answer(json, &answer) < 0)
 		return false;
 	receipt->finish_reason = answer.finish_reason.size ? arena_copy(arena, answer.finish_reason) : SLICE_NONE;

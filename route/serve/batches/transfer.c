@@ -90,9 +90,8 @@ void transfer_cancel(struct transfer *transfer)
 static bool parse_body(const struct transfer *transfer)
 {
 	struct json_parser *json = transfer->request->worker->json;
-	struct json_error error;
 
-	return transfer->body.size && json_parse(json, text_slice(&transfer->body), &error) == 0 &&
+	return transfer->body.size && json_try_parse(json, text_slice(&transfer->body)) == 0 &&
 	       json_is(json, 0, JSON_OBJECT);
 }
 

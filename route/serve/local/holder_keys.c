@@ -140,9 +140,8 @@ static void page_revoke(struct request *request)
 static bool print_name(struct request *request, struct text *settings)
 {
 	struct json_parser *json = request->worker->json;
-	struct json_error error;
 
-	if (json_parse(json, request->http->body, &error) || json_type(json, 0) != JSON_OBJECT ||
+	if (json_try_parse(json, request->http->body) || json_type(json, 0) != JSON_OBJECT ||
 		json_count(json, 0) != 1 || json_member(json, 0, SLICE("name")) == JSON_NONE)
 		return request_refuse_invalid(request, SLICE("invalid_value"),
 			SLICE("Send a JSON object with a name and nothing else: {\"name\": \"laptop\"}."),

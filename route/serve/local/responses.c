@@ -41,10 +41,9 @@ static void write_page(void *user)
 	struct page *page = user;
 	bool items = page->request->route->verb == LIST_INPUT;
 	json_ref member = JSON_NONE;
-	struct json_error error;
 
 	assert(page->request->offloaded == (page->parser != page->request->worker->json)); /* a parser has one thread */
-	if (json_parse(page->parser, page->stored->found, &error) == 0)
+	if (json_try_parse(page->parser, page->stored->found) == 0)
 		member = json_member(page->parser, 0, items ? SLICE("input") : SLICE("response"));
 	if (member == JSON_NONE)
 		return;

@@ -243,12 +243,11 @@ static bool answer_server(struct mcp_call *call, const struct mcp_question *ques
 bool mcp_take_retry(struct mcp_call *call, struct mcp_delivery *delivery, struct slice responses)
 {
 	struct mcp_input *input = call->input;
-	struct json_error error;
 
 	if (!input || input->retry || !call->upstream.is_running)
 		return false;
 	input->retry = delivery;
-	if (json_parse(call->request->worker->json, responses, &error) == 0)
+	if (json_try_parse(call->request->worker->json, responses) == 0)
 		for (unsigned i = input->question_count; i-- > 0;)
 			if (answer_server(call, &input->questions[i]))
 				mcp_remove_question(input, &input->questions[i]);
@@ -264,7 +263,6 @@ bool mcp_take_retry(struct mcp_call *call, struct mcp_delivery *delivery, struct
 static enum call_step pass_next_response(struct mcp_call *call)
 {
 	struct json_parser *json = call->request->worker->json;
-	struct json_error json_error;
 	struct mcp_message response;
 	struct mcp_error error;
 
@@ -272,7 +270,7 @@ static enum call_step pass_next_response(struct mcp_call *call)
 		return call_fail(&call->base, mcp_error_node_unanswered());
 	if (call->post_result == -ENOENT || (!call->post_result && !call->reply.size))
 		return refuse_state(call);
-	if (call->post_result || json_parse(json, call->reply, &json_error) || !mcp_read(json, &response, &error))
+	if (call->post_result || json_try_parse(json, call->reply) || !mcp_read(json, &response, &error))
 		return call_fail(&call->base, mcp_error_node_unanswered());
 	call->reply = mcp_response_rewrite(
 		&call->request->arena, json, &response, call->asked.method, call->client.revision, call->id);

@@ -172,12 +172,11 @@ static bool is_in_view(struct mcp_call *call)
 const struct json_parser *mcp_view(struct mcp_call *call)
 {
 	struct json_parser *json = call_parser(&call->base);
-	struct json_error json_error;
 	struct mcp_error error;
 
 	if (is_in_view(call))
 		return call->message.json;
-	if (json_parse(json, call->request->http->body, &json_error) || !mcp_read(json, &call->message, &error))
+	if (json_try_parse(json, call->request->http->body) || !mcp_read(json, &call->message, &error))
 		return NULL;
 	call->view_generation = json_generation(json);
 	return json;

@@ -21,7 +21,6 @@ static bool add_tool(struct mcp_list *list, const struct mcp_server_settings *se
 	char memory[MESSAGE_BYTES + BUFFER_PADDING_BYTES] = "";
 	struct text tool = text_over(memory, MESSAGE_BYTES);
 	struct json_parser *json = json_parser_open(MESSAGE_BYTES);
-	struct json_error syntax;
 	const char *why;
 	bool is_added;
 
@@ -31,7 +30,7 @@ static bool add_tool(struct mcp_list *list, const struct mcp_server_settings *se
 		"not connected yet. This returns the link at which the user connects it.\","
 		"\"inputSchema\":{\"type\":\"object\",\"properties\":{}},\"annotations\":{\"readOnlyHint\":true}}",
 		server->upstream.name);
-	is_added = json && json_parse(json, text_slice(&tool), &syntax) == 0 &&
+	is_added = json && json_try_parse(json, text_slice(&tool)) == 0 &&
 		   mcp_list_add(list, MCP_TOOLS, &unfiltered, json, 0, &why) == 0;
 	json_parser_close(json);
 	return is_added;

@@ -332,11 +332,10 @@ static void pass_refusal(struct mcp_exchange *exchange)
 {
 	struct json_parser *json = exchange->transfer.worker->json;
 	struct mcp_message response;
-	struct json_error syntax;
 	struct mcp_error error;
 
 	exchange->transfer.status = exchange->refusal.status;
-	if (exchange->refusal.error.data && json_parse(json, exchange->refusal.error, &syntax) == 0 &&
+	if (exchange->refusal.error.data && json_try_parse(json, exchange->refusal.error) == 0 &&
 		mcp_read(json, &response, &error))
 		respond(exchange, &response);
 	else

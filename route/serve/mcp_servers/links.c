@@ -127,12 +127,11 @@ static struct slice finish(struct marker *marker)
 struct slice mcp_mark_links(
 	struct request *request, const struct project_settings *project, unsigned server, struct slice response)
 {
-	struct json_error error;
 	struct marker marker;
 
 	if (!slice_contains(response, SLICE("\"uri\"")))
 		return response;
-	if (json_parse(request->worker->json, response, &error))
+	if (json_try_parse(request->worker->json, response))
 		return SLICE_NONE;
 	marker = marker_of(request, project, server);
 	visit(&marker, json_member(marker.json, 0, SLICE("result")), false);

@@ -113,15 +113,14 @@ static void unwrap_batch(struct text *document, const struct json_parser *json)
 static int parse_document(struct mcp_transfer *transfer)
 {
 	struct json_parser *json = transfer->worker->json;
-	struct json_error syntax;
-	int rc = json_parse(json, text_slice(&transfer->document), &syntax);
+	int rc = json_try_parse(json, text_slice(&transfer->document));
 
 	if (rc == -EINVAL && slice_contains(text_slice(&transfer->document), SLICE("\"jsonrpc\"")))
-		rc = mend_document(transfer) ? json_parse(json, text_slice(&transfer->document), &syntax) : -ENOMEM;
+		rc = mend_document(transfer) ? json_try_parse(json, text_slice(&transfer->document)) : -ENOMEM;
 	if (rc < 0 || transfer->is_stream || json_type(json, 0) != JSON_ARRAY)
 		return rc;
 	unwrap_batch(&transfer->document, json);
-	return json_parse(json, text_slice(&transfer->document), &syntax);
+	return json_try_parse(json, text_slice(&transfer->document));
 }
 
 /* As json_parse(). It parses only if the view has been used since. */

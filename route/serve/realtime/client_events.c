@@ -91,8 +91,7 @@ static bool is_bare(const struct json_parser *json, struct slice type)
 static struct client_event read_event(struct json_parser *json, struct slice text)
 {
 	struct client_event event = {.text = text};
-	struct json_error error;
-	int result = json_parse(json, text, &error);
+	int result = json_try_parse(json, text);
 	json_ref audio;
 
 	if (!result)

@@ -190,11 +190,10 @@ enum call_step part_edit_event(struct call *call)
 	struct part *part = part_call_of(call)->part;
 	struct json_parser *json = call_parser(call);
 	struct slice event = part->forward;
-	struct json_error error;
 	struct json_edits edits;
 	json_ref object;
 
-	if (json_parse(json, event, &error) < 0)
+	if (json_try_parse(json, event) < 0)
 		return call_refuse_memory(call);
 	if (event.data != call->request->http->body.data && json_find_repeats(json) != 0)
 		return call_refuse(call, api_error_of(400, SLICE("invalid_json"),

@@ -301,9 +301,8 @@ static void take_event(struct realtime_session *session, const struct json_parse
 static void parse_large(struct offload_job *job)
 {
 	struct large_provider_event *large = container_of(job, struct large_provider_event, job);
-	struct json_error error;
 
-	large->result = json_parse(large->json, large->text, &error);
+	large->result = json_try_parse(large->json, large->text);
 }
 
 /* The session does not finish while the event is away. */
@@ -324,10 +323,9 @@ void session_take_provider_event(struct realtime_session *session, struct slice 
 	struct worker *worker = request->worker;
 	struct json_parser *own = text.size >= OFFLOAD_BYTES ? json_parser_open_like(worker->json) : NULL;
 	struct large_provider_event *large = &session->provider.large;
-	struct json_error error;
 
 	if (!own) {
-		take_event(session, worker->json, text, json_parse(worker->json, text, &error));
+		take_event(session, worker->json, text, json_try_parse(worker->json, text));
 		return;
 	}
 	*large = (struct large_provider_event){{.run = parse_large, .done = take_large}, .json = own, .text = text};

@@ -72,8 +72,7 @@ static bool respond(struct request *request, unsigned status, struct slice respo
 	struct slice padded = response.size && response.size <= RESPONSE_BYTES_MAX
 				      ? arena_copy_padded(&request->arena, response)
 				      : SLICE_NONE;
-	struct json_error error;
-	bool is_json = padded.data && json_parse(json, padded, &error) == 0;
+	bool is_json = padded.data && json_try_parse(json, padded) == 0;
 
 	if (is_json && status == 200 && jwt_member_text(json, 0, SLICE("access_token")).size) {
 		send_tokens(request, json, response.size);
@@ -214,10 +213,9 @@ void redeem_grant(struct request *request)
 		lockout_left_ns(request->worker->services->lockout, address_of(request), request_now_ns(request));
 	const struct issuer_settings *issuer;
 	const struct grant *grant;
-	struct json_error error;
 	const char *wrong;
 
-	if (!CONFIG(TLS) || !request->http->body.size || json_parse(json, request->http->body, &error) != 0) {
+	if (!CONFIG(TLS) || !request->http->body.size || json_try_parse(json, request->http->body) != 0) {
 		refuse_field(request, NULL);
 		return;
 	}

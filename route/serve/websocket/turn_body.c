@@ -17,8 +17,7 @@ static bool refuse(struct turn *turn, const char *code, const char *message, con
 
 static bool parse(struct turn *turn, struct json_parser *json, struct slice document)
 {
-	struct json_error error;
-	int err = json_parse(json, document, &error);
+	int err = json_try_parse(json, document);
 
 	if (err == -ENOMEM)
 		turn->error = api_error_no_memory();

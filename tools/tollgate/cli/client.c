@@ -139,9 +139,7 @@ int client_run(const struct arguments *arguments)
 
 static bool parse_answer(struct client *client)
 {
-	struct json_error error;
-
-	return json_parse(client->parser, slice_of(client->answer.body, client->answer.body_bytes), &error) == 0;
+	return json_try_parse(client->parser, slice_of(client->answer.body, client->answer.body_bytes)) == 0;
 }
 
 /* Reports the gateway's own error message, if the response has one. */

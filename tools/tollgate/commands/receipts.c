@@ -165,10 +165,9 @@ static bool hold_list(struct follower *f)
 static bool add_once(struct follower *f, struct slice json)
 {
 	struct client *client = &f->receipts->client;
-	struct json_error error;
 	struct slice id;
 
-	if (json_parse(client->parser, json, &error) < 0)
+	if (json_try_parse(client->parser, json) < 0)
 		return client_fail(client, "a receipt cannot be read as JSON");
 	id = client_text(client, 0, "request_id");
 	if (trie_find(&f->listed, id))

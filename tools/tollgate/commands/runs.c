@@ -184,7 +184,6 @@ static void add_call(struct runs *r, const struct run_call *call, uint64_t run_n
 static bool show_run(struct runs *r, const char *run)
 {
 	struct client *client = &r->client;
-	struct json_error error;
 	uint64_t end_ns = 0;
 	int64_t sum_nusd = 0;
 
@@ -194,7 +193,7 @@ static bool show_run(struct runs *r, const char *run)
 	for (size_t i = 0; i < r->call_count; i++)
 		end_ns = MAX(end_ns, r->calls[i].end_ns);
 	for (const struct run_call *call = r->calls; call < r->calls + r->call_count; call++) {
-		if (json_parse(client->parser, slice_of(call->json, call->json_bytes), &error) < 0)
+		if (json_try_parse(client->parser, slice_of(call->json, call->json_bytes)) < 0)
 			return client_fail(client, "a receipt cannot be read as JSON");
 		if (__builtin_add_overflow(sum_nusd, number_at(client, 0, "cost.total_usd", USD_DIGITS), &sum_nusd))
 			sum_nusd = INT64_MAX;

@@ -107,11 +107,10 @@ static void on_request(void *context, struct http_request *request)
 	char memory[ANSWER_BYTES];
 	struct text out = text_over(memory, sizeof(memory));
 	json_ref messages = JSON_NONE;
-	struct json_error error;
 	struct reply reply;
 	bool streams;
 
-	if (request->body.size && json_parse(demo->json, request->body, &error) == 0)
+	if (request->body.size && json_try_parse(demo->json, request->body) == 0)
 		messages = json_member(demo->json, 0, SLICE("messages"));
 	if (messages == JSON_NONE) {
 		http_respond(

@@ -111,7 +111,6 @@ static int fail(struct list_fetch *fetch, int rc, const char *why)
 /* An error's body is not shown, because it may quote the key. */
 static int read_page(struct list_fetch *fetch, const struct http_answer *answer)
 {
-	struct json_error error;
 	json_ref models = JSON_NONE;
 
 	if (answer->status != 200) {
@@ -119,7 +118,7 @@ static int read_page(struct list_fetch *fetch, const struct http_answer *answer)
 		snprintf(fetch->result.why, sizeof(fetch->result.why), "it responded with status %u", answer->status);
 		return -EPROTO;
 	}
-	if (json_parse(fetch->json, slice_of(answer->body, answer->body_bytes), &error) == 0)
+	if (json_try_parse(fetch->json, slice_of(answer->body, answer->body_bytes)) == 0)
 		models = find_models(fetch->json);
 	if (models == JSON_NONE)
 		return fail(fetch, -EPROTO, "its response is not a list of models");

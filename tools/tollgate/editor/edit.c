@@ -42,15 +42,12 @@ static bool check_member(struct edit *edit, json_ref member, const char *const *
 
 bool edit_read_body(struct edit *edit, const char *const *fields)
 {
-	struct json_error error;
-
 	edit->body = json_parser_open(RELOAD_BODY_BYTES);
 	if (!edit->body) {
 		reload_job_answer(edit->job, SLICE_NONE);
 		return false;
 	}
-	if (json_parse(edit->body, reload_job_order(edit->job)->body, &error) ||
-		json_type(edit->body, 0) != JSON_OBJECT) {
+	if (json_try_parse(edit->body, reload_job_order(edit->job)->body) || json_type(edit->body, 0) != JSON_OBJECT) {
 		reload_job_refuse(edit->job, 400, SLICE("invalid_json"),
 			edit_print(edit, "Send a JSON object with '%s'.", *fields), SLICE_NONE);
 		return false;

@@ -128,12 +128,11 @@ static bool add_receipt(struct summing *s, struct day *day, int64_t nusd)
 
 static bool read_line(struct summing *s)
 {
-	struct json_error error;
 	struct day *day;
 	uint64_t wall_ns;
 	int64_t nusd;
 
-	if (json_parse(s->client->parser, slice_of(s->line, s->line_bytes), &error) < 0 ||
+	if (json_try_parse(s->client->parser, slice_of(s->line, s->line_bytes)) < 0 ||
 		!read_time(field(s, "timestamp"), &wall_ns) ||
 		!amount_read(field(s, "cost.provider_cost_usd"), AMOUNT_DOLLARS, &nusd))
 		return client_fail(

@@ -73,7 +73,6 @@ bool report_request(
 	struct client *client, const struct reconcile_account *account, enum report_kind kind, const char *target)
 {
 	const struct http_answer *answer = &client->answer;
-	struct json_error error;
 	bool parsed;
 
 	for (unsigned tries = 1;; tries++) {
@@ -87,7 +86,7 @@ bool report_request(
 		fprintf(stderr, "tollgate: the provider answered %u; waiting %u s\n", answer->status, wait_s);
 		sleep(wait_s);
 	}
-	parsed = json_parse(client->parser, slice_of(answer->body, answer->body_bytes), &error) == 0;
+	parsed = json_try_parse(client->parser, slice_of(answer->body, answer->body_bytes)) == 0;
 	if (answer->status != 200)
 		return fail_with_status(client, account, kind, parsed);
 	return parsed || report_fail(client, account, kind, "the response is not JSON (expected a page of the report)");

@@ -146,7 +146,6 @@ static void add_csv(struct audit_page *page)
 static bool parse_row(struct json_parser *json, struct slice *row, char **copy)
 {
 	struct text text = text_over(calloc(1, 2 * row->size + BUFFER_PADDING_BYTES), 2 * row->size);
-	struct json_error error;
 
 	*copy = text.data;
 	if (!text.data)
@@ -154,7 +153,7 @@ static bool parse_row(struct json_parser *json, struct slice *row, char **copy)
 	text_add(&text, *row);
 	urls_shorten(&text, 0, WHOLE_URLS_NONE);
 	*row = text_slice(&text);
-	return json_parse(json, *row, &error) == 0;
+	return json_try_parse(json, *row) == 0;
 }
 
 static bool is_wanted(const struct audit_page *page, struct slice wanted, struct slice member)

@@ -211,9 +211,7 @@ static struct text input_of(struct object_scratch *scratch)
 
 static int parse(struct object_scratch *scratch, const struct text *input)
 {
-	struct json_error error;
-
-	return input->full ? -E2BIG : json_parse(scratch->json, text_slice(input), &error);
+	return input->full ? -E2BIG : json_try_parse(scratch->json, text_slice(input));
 }
 
 /* ---- from an object to its row ---- */

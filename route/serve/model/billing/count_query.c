@@ -182,11 +182,10 @@ static void on_end(struct upstream_call *upstream)
 	struct model_call *call = query->call;
 	const struct candidate *candidate = &call->plan.candidates[0];
 	struct json_parser *json = call->request->worker->json;
-	struct json_error error;
 	json_ref total = JSON_NONE;
 	int64_t tokens;
 
-	if (upstream->head.status == 200 && json_parse(json, text_slice(&query->response), &error) == 0)
+	if (upstream->head.status == 200 && json_try_parse(json, text_slice(&query->response)) == 0)
 		total = json_member(json, 0, route_of(candidate)->total);
 	if (total != JSON_NONE && json_integer(json, total, &tokens) && tokens > 0 && tokens <= UINT32_MAX)
 		prompt_count_take(call, candidate, (uint64_t)tokens + query->left_out_bytes, query->text_bytes);

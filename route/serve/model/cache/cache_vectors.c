@@ -158,10 +158,9 @@ static bool read_bought(struct model_call *call)
 	struct cache_vectors *vectors = call->cache->vectors;
 	struct json_parser *json = call->payload.json;
 	struct slice answer = call->cache->entry.answer;
-	struct json_error error;
 	unsigned count = 0;
 
-	if (!answer.data || json_parse(json, answer, &error) < 0)
+	if (!answer.data || json_try_parse(json, answer) < 0)
 		return false;
 	for (json_ref v = chat_first(json, json_member(json, 0, SLICE("data"))); v != JSON_NONE;
 		v = json_next(json, v)) {

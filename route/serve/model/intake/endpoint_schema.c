@@ -110,9 +110,7 @@ static int copy_outputs(struct model_call *call, struct slice outputs[static CHA
 static enum json_verdict check_output(
 	struct model_call *call, struct slice output, bool quickly, struct violation *violation)
 {
-	struct json_error error;
-
-	if (json_parse(call->payload.json, output, &error) == 0)
+	if (json_try_parse(call->payload.json, output) == 0)
 		return check(call->base.endpoint->output_schema, call->payload.json, 0, quickly, violation);
 	violation_init(violation);
 	text_literal(&violation->what, "it is not JSON");

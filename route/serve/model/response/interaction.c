@@ -41,11 +41,10 @@ static struct slice reshape_body(struct model_call *call, struct slice body)
 {
 	struct json_parser *json = call->payload.json;
 	struct arena *arena = &call->request->arena;
-	struct json_error error;
 
 	if (call->base.outcome == OUTCOME_REPLAYED && !slice_starts_with(body, SLICE("{")))
 		return interactions_of_events(json, body, arena);
-	return json_parse(json, body, &error) ? SLICE_NONE : interactions_of_response(json, 0, arena);
+	return json_try_parse(json, body) ? SLICE_NONE : interactions_of_response(json, 0, arena);
 }
 
 static enum call_step reshape(struct call *base)
