@@ -18,6 +18,11 @@ static inline struct text text_over(void *memory, size_t capacity)
 	return (struct text){(char *)memory, 0, capacity, false};
 }
 
+/* Declares an empty text `name` over `bytes` of the stack. */
+#define LOCAL_TEXT(name, bytes)                                                                                        \
+	char name##_memory[bytes];                                                                                     \
+	struct text name = text_over(name##_memory, sizeof(name##_memory))
+
 static inline struct slice text_slice(const struct text *t)
 {
 	return slice_of(t->data, t->size);

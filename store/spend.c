@@ -229,8 +229,7 @@ static int gather_run(struct kv_walk *walk, const struct store_query *query, str
 	struct slice last = slice_of(state->last, state->last_bytes);
 	bool begins_with_day = state->daily || query->dimension == COUNTER_DAY;
 	size_t end = rows->count + query->limit;
-	char memory[2 * COUNTER_KEY_BYTES_MAX];
-	struct text key = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(key, 2 * COUNTER_KEY_BYTES_MAX);
 	int rc = 0;
 
 	text_add(&key, prefix);
@@ -333,8 +332,7 @@ static int add_workspace(const struct store_query *query, struct slice workspace
 	const struct rows *all, size_t *next, struct rows *rows)
 {
 	const struct spend_export *state = query->spend_export;
-	char memory[COUNTER_KEY_BYTES_MAX];
-	struct text name = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(name, COUNTER_KEY_BYTES_MAX);
 	int rc = 0;
 
 	text_add(&name, workspace);

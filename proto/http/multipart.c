@@ -222,8 +222,7 @@ static int read_head(struct multipart *m, struct multipart_part *part)
  */
 static int read_content(struct multipart *m, struct multipart_part *part)
 {
-	char memory[4 + MULTIPART_BOUNDARY_BYTES_MAX];
-	struct text delimiter = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(delimiter, 4 + MULTIPART_BOUNDARY_BYTES_MAX);
 	struct slice rest = rest_of(m);
 	const char *end;
 

@@ -102,8 +102,7 @@ static int add_place(
 static int add_id(struct schema_index *index, json_ref value)
 {
 	struct slice fragment = text_member(index, value, "$id"), id = slice_cut(&fragment, '#');
-	char memory[URI_BYTES_MAX];
-	struct text uri = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(uri, URI_BYTES_MAX);
 	int rc = 0;
 
 	if (index->draft == 7 && value != 0 && text_member(index, value, "$ref").data)

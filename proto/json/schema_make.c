@@ -124,8 +124,7 @@ static void release_regex(void *regex)
 
 static const struct regex *compile_pattern(struct making *m, struct slice pattern)
 {
-	char memory[128];
-	struct text reason = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(reason, 128);
 	struct regex *regex = pattern.size <= PATTERN_BYTES_MAX ? regex_compile(pattern, &reason) : NULL;
 
 	if (regex && !config_hold(m->memory, regex, release_regex))
@@ -628,8 +627,7 @@ static struct json_schema *make(struct slice document, bool plain, struct text *
 struct json_schema *json_schema_make(struct slice document, struct text *why)
 {
 	struct json_schema *schema = make(document, false, why);
-	char memory[64];
-	struct text ignored = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(ignored, 64);
 
 	if (schema || slice_equal(text_slice(why), SLICE("out of memory")))
 		return schema;

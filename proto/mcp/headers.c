@@ -50,8 +50,7 @@ static bool header_says(struct slice header, struct slice value)
 		return header.data && slice_equal(header, value);
 	header = slice_after(header, ENCODED_BEGIN.size);
 	for (; value.size; value = slice_after(value, GROUP_BYTES)) {
-		char memory[GROUP_CHARACTERS];
-		struct text code = text_over(memory, sizeof(memory));
+		LOCAL_TEXT(code, GROUP_CHARACTERS);
 
 		base64_encode(&code, slice_of(value.data, value.size < GROUP_BYTES ? value.size : GROUP_BYTES));
 		if (!slice_starts_with(header, text_slice(&code)))

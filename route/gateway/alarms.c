@@ -21,8 +21,7 @@ static void follow_alarm(
 	struct gateway *gateway, struct shard *shard, unsigned index, bool holds, const char *name, const char *message)
 {
 	struct alarm_state *state = &gateway->alarms[index];
-	char memory[WEBHOOK_BODY_BYTES];
-	struct text json = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(json, WEBHOOK_BODY_BYTES);
 
 	state->told &= holds;
 	if (!holds || state->told || state->next_ns > shard_now_ns(shard))

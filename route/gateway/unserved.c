@@ -43,8 +43,7 @@ static struct slice print_message(struct request *request, unsigned allowed)
 
 void unserved_refuse(struct request *request, unsigned allowed)
 {
-	char memory[64];
-	struct text allow = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(allow, 64);
 	struct api_error error =
 		api_error_of(allowed ? 405 : 404, allowed ? SLICE("method_not_allowed") : SLICE("unknown_path"),
 			print_message(request, allowed), SLICE_NONE);

@@ -110,8 +110,7 @@ static bool refer_credential(const struct settings *settings, const char *entry,
 
 static bool check_schema(const char *document, const char *member, struct endpoint_complaint *complaint)
 {
-	char memory[192];
-	struct text why = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(why, 192);
 	struct json_schema *schema = document ? json_schema_make(slice_of_string(document), &why) : NULL;
 
 	complaint->member = member;

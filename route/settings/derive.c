@@ -101,8 +101,7 @@ static void derive_workspace(struct settings_load *load)
 
 static char *default_url(struct settings_load *load, const struct provider_settings *provider)
 {
-	char memory[256];
-	struct text url = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(url, 256);
 
 	provider_default_url(provider, &url);
 	assert(!url.full); /* a region has at most 64 bytes */

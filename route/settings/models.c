@@ -184,8 +184,7 @@ static void apply_catalog(struct settings_load *load, const struct catalog_sourc
 /* Quotes the name at load time, so that no call has to. */
 static struct slice quote_name(struct settings_load *load, const char *name)
 {
-	char memory[256];
-	struct text quoted = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(quoted, 256);
 
 	text_json(&quoted, slice_of_string(name));
 	return quoted.full ? SLICE_NONE : slice_of_string(config_copy(load->walk.memory, text_slice(&quoted)));

@@ -45,8 +45,7 @@ static void review_rates(struct settings_load *load, const struct config_node *p
 	const struct price_settings *price, const struct price_settings *listed)
 {
 	for (struct rate rate = {0}; rate_next(&rate);) {
-		char memory[CONFIG_COMPLAINT_BYTES];
-		struct text doubt = text_over(memory, sizeof(memory));
+		LOCAL_TEXT(doubt, CONFIG_COMPLAINT_BYTES);
 
 		if (rate_is_for_tokens(rate) && rate_nusd(price, rate) > 0)
 			print_doubt(&doubt, rate, rate_nusd(price, rate),

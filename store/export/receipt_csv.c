@@ -68,8 +68,7 @@ static void print_list_usd(struct text *csv, const struct receipt *receipt)
 
 static void print_tags(struct text *csv, const struct receipt *receipt)
 {
-	char memory[RECEIPT_BYTES_MAX];
-	struct text tags = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(tags, RECEIPT_BYTES_MAX);
 
 	for (unsigned i = 0; i < receipt->tag_count; i++) {
 		text_string(&tags, i ? "," : "");

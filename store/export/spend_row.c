@@ -139,8 +139,7 @@ void spend_print_row(
 	bool csv = query->format == STORE_FORMAT_CSV;
 	const char *names[PARTS_MAX];
 	unsigned count = part_names(query, names);
-	char memory[64];
-	struct text time = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(time, 64);
 	struct slice parts;
 
 	text_string(text, csv ? "" : "{");

@@ -287,8 +287,7 @@ int breakdown_print(const struct group_sums *sums, struct store_query *query)
 {
 	uint32_t count = sums->names->count;
 	bool csv = query->format == STORE_FORMAT_CSV;
-	char memory[ROW_BYTES];
-	struct text text = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(text, ROW_BYTES);
 	int rc;
 
 	for (uint32_t i = 0; i < count; i++)
@@ -317,8 +316,7 @@ static bool knows_name(const struct search *search, uint32_t group, uint32_t wor
 {
 	const struct breakdown *breakdown = search->state;
 	struct slice second = names_at(&breakdown->groups.names, group), first = slice_cut(&second, '\0');
-	char memory[ROW_BYTES];
-	struct text member = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(member, ROW_BYTES);
 
 	user_names_print(search->kv, names_at(&breakdown->workspaces, workspace),
 		search->query->by == DIMENSION_USER ? first : second, false, &member);

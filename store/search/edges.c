@@ -85,8 +85,7 @@ static int begin(struct search *search)
 int edges_add(struct edges *edges, enum counter_dimension dimension, struct slice prefix, const struct slice *parts,
 	const struct counter *sum)
 {
-	char memory[NAME_BYTES];
-	struct text name = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(name, NAME_BYTES);
 	int number;
 
 	text_char(&name, (char)dimension);
@@ -299,8 +298,7 @@ size_t edges_find(const struct edges *edges, struct slice name)
 
 struct slice edges_user_name(const struct edges *edges, struct slice user)
 {
-	char memory[NAME_BYTES];
-	struct text start = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(start, NAME_BYTES);
 	size_t at;
 
 	text_char(&start, EDGES_USER_NAME);

@@ -82,8 +82,7 @@ static void add_name(const struct axis *axis, uint32_t value, struct text *name)
 
 static int find_group(struct groups *groups, const struct axis *first, const struct axis *second, struct shortcut *pair)
 {
-	char memory[2 * DIMENSION_VALUE_BYTES + 1];
-	struct text name = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(name, 2 * DIMENSION_VALUE_BYTES + 1);
 	int number;
 
 	add_name(first, pair->first, &name);

@@ -52,8 +52,7 @@ static int take(struct search *search)
 
 int histogram_print(const struct buckets *buckets, struct store_query *query)
 {
-	char memory[160];
-	struct text json = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(json, 160);
 	int rc;
 
 	text_char(&json, '{');

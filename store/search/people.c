@@ -17,8 +17,7 @@ enum { ROW_BYTES = 5 * DIMENSION_VALUE_BYTES, MERGED_PEOPLE = 4 * PEOPLE_SEEN_MA
 int people_seen_add(struct people_seen *people, struct slice workspace, struct slice id, uint32_t max)
 {
 	uint32_t known = people->keys.count;
-	char memory[PEOPLE_KEY_BYTES];
-	struct text key = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(key, PEOPLE_KEY_BYTES);
 
 	text_add(&key, workspace);
 	text_char(&key, '\0');

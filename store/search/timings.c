@@ -147,8 +147,7 @@ static int busiest_first(const void *left, const void *right)
 static int print_ranked(
 	const struct timings *timings, const struct ranked *ranked, uint32_t count, struct store_query *query)
 {
-	char memory[ROW_BYTES];
-	struct text json = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(json, ROW_BYTES);
 	int rc;
 
 	groups_print_head(query, &json);

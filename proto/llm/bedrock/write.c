@@ -142,8 +142,7 @@ static void write_format(const struct chat *chat, struct chat_members *m)
 static void write_output(const struct chat *chat, struct text *t)
 {
 	struct chat_members m = {.t = t, .name = "outputConfig"};
-	char memory[24];
-	struct text effort = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(effort, 24);
 
 	write_format(chat, &m);
 	if (chat->effort.data && !slice_equal(chat->effort, SLICE("none"))) {

@@ -46,8 +46,7 @@ static bool wants_key(const struct fit *fit)
 
 struct slice fit_added_cache_key(struct fit *fit)
 {
-	char memory[2 * sizeof(fit->conversation)];
-	struct text key = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(key, 2 * sizeof(fit->conversation));
 
 	if (!wants_key(fit))
 		return SLICE_NONE;

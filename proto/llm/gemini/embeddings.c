@@ -5,8 +5,7 @@
 
 void gemini_write_model(struct text *body, struct slice model)
 {
-	char memory[512];
-	struct text name = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(name, 512);
 
 	if (!model.size || !memchr(model.data, '/', model.size))
 		text_literal(&name, "models/");

@@ -60,8 +60,7 @@ struct slice gemini_cut_mark(struct slice *token)
 
 bool gemini_mark_names(struct slice mark, uint64_t origin)
 {
-	char memory[MARK_BYTES];
-	struct text own = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(own, MARK_BYTES);
 
 	write_mark(&own, origin);
 	return slice_equal(mark, text_slice(&own));

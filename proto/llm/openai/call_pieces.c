@@ -82,8 +82,7 @@ static struct pieced_call *find_call(const struct chat_reader_choice *choice, co
 struct slice call_pieces_list_names(struct slice tools, struct arena *arena)
 {
 	const struct slice key = SLICE("\"name\"");
-	char memory[NAMES_BYTES_MAX];
-	struct text names = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(names, NAMES_BYTES_MAX);
 	const char *at;
 
 	while (!names.full && (at = search_word(tools, key))) {
@@ -192,8 +191,7 @@ static void follow_name(struct chat_reader *reader, struct pieced_call *call)
 
 static void tell_opening(const struct chat_telling *telling, struct pieced_call *call)
 {
-	char memory[CALL_ID_BYTES];
-	struct text made = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(made, CALL_ID_BYTES);
 
 	if (call->told)
 		return;

@@ -80,8 +80,7 @@ static void write_owner(struct text *t, const char *provider)
 
 bool chat_openai_owns_detail(const char *provider, struct slice signature)
 {
-	char memory[FRAME_BYTES];
-	struct text owner = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(owner, FRAME_BYTES);
 
 	write_owner(&owner, provider);
 	return slice_starts_with(signature, text_slice(&owner));

@@ -52,8 +52,7 @@ static void set_member(struct repair *repair, json_ref object, struct slice key,
 
 static void repair_id(struct repair *repair, json_ref call, struct slice key)
 {
-	char memory[CALL_ID_BYTES];
-	struct text id = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(id, CALL_ID_BYTES);
 	uint32_t number = repair->call_count++;
 
 	if (chat_member_text(repair->json, call, key).size)

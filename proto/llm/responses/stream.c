@@ -275,8 +275,7 @@ static void open_part(struct chat_writer *w, int kind, const struct chat_frame *
 /* So that a piece of that kind can follow. */
 static void open_said(struct chat_writer *w, int kind, const struct chat_frame *frame, struct text *out)
 {
-	char memory[EVENT_BYTES];
-	struct text item = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(item, EVENT_BYTES);
 
 	if (w->open == kind && !w->kept.in_signature)
 		return;
@@ -340,8 +339,7 @@ static void write_citation(
 /* From here on the item's encrypted_content grows. */
 static void seal(struct chat_writer *w, struct slice mark, const struct chat_frame *frame, struct text *out)
 {
-	char memory[EVENT_BYTES];
-	struct text item = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(item, EVENT_BYTES);
 
 	if (w->open == CHAT_THINKING && !w->kept.in_signature) {
 		close_part(w, frame, out);
@@ -464,8 +462,7 @@ static void write_arguments(struct chat_writer *w, struct slice piece, const str
 /* The summary is the answer's only item. Its pieces are not told, but each shows that the model still writes. */
 static void write_summary(struct chat_writer *w, struct slice piece, const struct chat_frame *frame, struct text *out)
 {
-	char memory[EVENT_BYTES];
-	struct text item = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(item, EVENT_BYTES);
 
 	if (!w->block_count && chat_is_blank(piece))
 		return;

@@ -150,8 +150,7 @@ static bool read_target(struct request *request, struct webhook_target *target)
 static void admin_alerts_test(struct request *request)
 {
 	struct webhook_shard *webhooks = request->worker->webhooks;
-	char memory[WEBHOOK_BODY_BYTES];
-	struct text body = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(body, WEBHOOK_BODY_BYTES);
 	struct webhook_target target;
 
 	if (!admin_read_object(request, NULL) || !read_target(request, &target))

@@ -77,8 +77,7 @@ static bool read_hash(const struct json_parser *json, uint8_t sha256[static SECR
 static uint64_t guesser_id(const struct request *request)
 {
 	const char *token = request->admin.token ? request->admin.token->id : "";
-	char memory[PERSON_NAME_BYTES + 64];
-	struct text name = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(name, PERSON_NAME_BYTES + 64);
 
 	text_format(&name, "\nlookup %s %s", token, request->person ? request->person->user : "");
 	return lockout_id_of_secret(request->worker->services->lockout, text_slice(&name));

@@ -29,8 +29,7 @@ static void print_change(uint64_t wall_ns, struct slice action, struct slice obj
 
 static void add_change(const struct services *services, uint64_t wall_ns, struct slice action, struct slice object)
 {
-	char memory[LIVE_EVENT_BYTES];
-	struct text json = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(json, LIVE_EVENT_BYTES);
 
 	print_change(wall_ns, action, object, &json);
 	if (!json.full)
@@ -211,8 +210,7 @@ void live_sample(
 {
 	uint64_t before_ns = sampler->sampled_ns, in_flight = 0;
 	struct live_totals totals = {0};
-	char memory[LIVE_EVENT_BYTES];
-	struct text json = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(json, LIVE_EVENT_BYTES);
 
 	sampler->sampled_ns = clock_monotonic_ns();
 	if (!before_ns)

@@ -108,8 +108,7 @@ static void print_failure(struct text *json, struct slice kind, struct slice mes
 static void print_transport_failure(
 	const struct provider_test *test, struct text *json, const struct upstream_failure *failure)
 {
-	char memory[UPSTREAM_CAUSE_BYTES + 64];
-	struct text message = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(message, UPSTREAM_CAUSE_BYTES + 64);
 	struct slice kind = failure->problem == UPSTREAM_NO_TOKEN
 				    ? SLICE("credential")
 				    : slice_of_string(failure_kind_name((enum failure_kind)failure->http));

@@ -56,8 +56,7 @@ static void on_timer(struct timer *timer)
 
 static void write_csv_head(struct request *request, const struct store_query *query)
 {
-	char memory[1024];
-	struct text head = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(head, 1024);
 
 	if (query->kind == STORE_QUERY_SPEND)
 		spend_csv_head(query, &head);
@@ -92,8 +91,7 @@ static bool send_head(struct request *request, const struct store_query *query)
 static bool write_position(struct sending *sending)
 {
 	uint64_t now_ns = request_now_ns(sending->request);
-	char memory[32];
-	struct text event = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(event, 32);
 
 	if (now_ns < sending->keepalive_at_ns)
 		return true;

@@ -38,8 +38,7 @@ bool events_cursor_read(struct fanout *fanout)
 
 static void write_id(struct fanout *fanout)
 {
-	char memory[CURSOR_BYTES * (CONFIG_CLUSTER_MAX_NODES + 1)];
-	struct text id = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(id, CURSOR_BYTES * (CONFIG_CLUSTER_MAX_NODES + 1));
 
 	for (unsigned i = 0; i < fanout->count; i++)
 		text_format(&id, "%s%" PRIu64 "-%" PRIu64, i ? "." : "id: ", short_id(&fanout->sources[i]),
@@ -69,8 +68,7 @@ static struct slice take_event(struct source *source)
 static void write_event(const struct source *source, struct slice event)
 {
 	const char *brace = source->fanout->live ? memchr(event.data, '{', event.size) : NULL;
-	char memory[6 * GOSSIP_NAME_BYTES + 16];
-	struct text member = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(member, 6 * GOSSIP_NAME_BYTES + 16);
 	size_t before = brace ? (size_t)(brace - event.data) + 1 : 0;
 
 	if (brace) {

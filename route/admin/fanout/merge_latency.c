@@ -70,8 +70,7 @@ static void add_name(const struct json_parser *json, json_ref value, struct text
 
 static int add_group(struct latency_merge *merge, json_ref row)
 {
-	char memory[2 * DIMENSION_VALUE_BYTES + 1];
-	struct text name = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(name, 2 * DIMENSION_VALUE_BYTES + 1);
 	int number;
 
 	if (!json_is(merge->json, row, JSON_OBJECT))

@@ -183,8 +183,7 @@ static void print_change(const struct change *change, struct text *json)
 	json_put_bool(json, "made", change->undo[0]);
 	json_put_array(json, "settings");
 	for (struct slice lines = slice_of_string(change->settings); change_next(&lines, &setting);) {
-		char memory[1024];
-		struct text path = text_over(memory, sizeof(memory));
+		LOCAL_TEXT(path, 1024);
 
 		change_print_path(change, setting.path, &path);
 		json_put_object(json, NULL);

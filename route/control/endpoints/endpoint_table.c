@@ -67,8 +67,7 @@ static struct slice join(struct config_memory *memory, const char *project, cons
 /* It passed when the settings were checked. */
 static struct json_schema *compile(struct endpoint_table *table, const char *document)
 {
-	char memory[64];
-	struct text why = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(why, 64);
 	struct json_schema *schema = document ? json_schema_make(slice_of_string(document), &why) : NULL;
 
 	if (document && !schema)
@@ -220,8 +219,7 @@ bool project_glob_counts(
 bool project_may_reach(
 	const struct project_settings *project, const struct key_settings *key, const struct mcp_server_settings *server)
 {
-	char memory[NAME_BYTES_MAX];
-	struct text start = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(start, NAME_BYTES_MAX);
 
 	text_string(&start, project->id);
 	text_char(&start, '/');
@@ -240,8 +238,7 @@ bool project_may_reach(
 bool project_allows(const struct project_settings *project, const struct key_settings *key,
 	const struct mcp_server_settings *server, struct slice name)
 {
-	char memory[2 * NAME_BYTES_MAX];
-	struct text whole = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(whole, 2 * NAME_BYTES_MAX);
 
 	text_string(&whole, project->id);
 	text_char(&whole, '/');

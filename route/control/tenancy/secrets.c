@@ -28,8 +28,7 @@ static bool is_unset(const uint8_t *sha256)
 
 static bool write_later(struct tenancy *tenancy, enum record_table table, struct slice id)
 {
-	char memory[1 + RECORD_ID_BYTES_MAX];
-	struct text name = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(name, 1 + RECORD_ID_BYTES_MAX);
 
 	text_char(&name, (char)table);
 	text_add(&name, id);

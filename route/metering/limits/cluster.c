@@ -219,8 +219,7 @@ static bool name_row(const struct limit_binding *b, const struct budget_scope *s
 		[BUDGET_TAG] = {COUNTER_TAG, true, true},
 		[BUDGET_USER] = {COUNTER_USER, true, true}};
 	struct slice id = slice_of_string(rows[scope->place].has_id ? scope->meter->id : "");
-	char memory[NAME_BYTES_MAX];
-	struct text name = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(name, NAME_BYTES_MAX);
 	struct escrow_terms terms = {0};
 
 	if (scope->meter->match || !b->workspace)

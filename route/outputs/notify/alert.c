@@ -147,8 +147,7 @@ static struct slice team_of(const struct webhook_shard *own, const struct report
 
 static void deliver_to(struct webhook_shard *own, struct webhook_target target, const struct report *r, bool with_spend)
 {
-	char memory[WEBHOOK_BODY_BYTES];
-	struct text body = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(body, WEBHOOK_BODY_BYTES);
 
 	print_body(own, r, with_spend, &body);
 	if (!body.full)

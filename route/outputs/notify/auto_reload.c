@@ -205,8 +205,7 @@ static bool ask(struct reload *reload)
 {
 	const struct key_settings anybody = {.workspace = reload->workspace};
 	const struct workspace_settings *workspace = limit_subject_of(reload->own->snapshot->limits, &anybody)->workspace;
-	char memory[WEBHOOK_BODY_BYTES];
-	struct text json = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(json, WEBHOOK_BODY_BYTES);
 
 	if (!workspace || !workspace->auto_reload_webhook_url)
 		return false;

@@ -88,8 +88,7 @@ static struct counter read_counter(struct unpacker *rows, const struct row *row)
 /* Returns the group's number, or -errno. */
 static int find_group(struct reading *reading, const struct row *row)
 {
-	char memory[2 * DIMENSION_VALUE_BYTES + 1];
-	struct text name = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(name, 2 * DIMENSION_VALUE_BYTES + 1);
 	int number;
 
 	text_add(&name, row->names[HISTORY_FIRST]);

@@ -16,8 +16,7 @@ static int read_request(
 static void print_stream_error(const struct api_error *error, struct slice request_id, const struct chat_frame *frame,
 	struct chat_writer *writer, struct text *out)
 {
-	char memory[8192];
-	struct text object = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(object, 8192);
 	struct api_error own = *error;
 
 	if (!own.code.data)

@@ -39,8 +39,7 @@ static unsigned month_of(struct slice name)
 static bool read_date(struct slice value, uint64_t *wall_ns)
 {
 	enum { DATE_BYTES = 29 };
-	char memory[32];
-	struct text iso = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(iso, 32);
 	unsigned month;
 
 	if (value.size != DATE_BYTES || !slice_ends_with(value, SLICE(" GMT")))

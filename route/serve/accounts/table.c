@@ -17,8 +17,7 @@ enum { SAVED_A_TICK = 8 };
 
 struct account_id account_id_of(const char *key_id, const char *user, const struct mcp_server_settings *server)
 {
-	char memory[512];
-	struct text name = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(name, 512);
 	struct account_id id = {.part = PART_ACCOUNT};
 
 	text_string(&name, server->upstream.full_name);

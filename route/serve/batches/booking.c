@@ -171,8 +171,7 @@ static bool book_line(struct poll *poll, struct slice line)
 {
 	const struct job_record *record = &poll->job->record;
 	struct receipt *receipt = &poll->booking->receipt;
-	char memory[REASON_BYTES];
-	struct text reason = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(reason, REASON_BYTES);
 	struct result result;
 	struct arena arena;
 	bool booked = true;
@@ -300,8 +299,7 @@ static bool book_rest_of_model(struct poll *poll, unsigned model)
 	struct booking *booking = poll->booking;
 	struct receipt *receipt = &booking->receipt;
 	int64_t rest_nusd = MAX(record->models[model].reserved_nusd - booking->earlier_nusd[model], 0);
-	char memory[REASON_BYTES];
-	struct text reason = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(reason, REASON_BYTES);
 
 	if (!mark_booked(booking, rest_hash(record, model)))
 		return true;

@@ -215,8 +215,7 @@ static void take_page(struct poll *poll);
 static void ask_page(struct poll *poll, struct slice after)
 {
 	enum provider_object_kind kind = poll->job->record.kind;
-	char memory[64 + OBJECT_ID_BYTES_MAX];
-	struct text query = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(query, 64 + OBJECT_ID_BYTES_MAX);
 
 	text_literal(&query, "?limit=100");
 	if (after.size)

@@ -135,8 +135,7 @@ static struct slice write_path(const struct transfer *transfer, const struct tra
 	static const char *const collections[PROVIDER_OBJECT_KINDS] = {
 		"/files", "/batches", "/files", "/messages/batches"};
 	struct text path = arena_text(&transfer->request->arena, PATH_BYTES);
-	char memory[PATH_BYTES / 2];
-	struct text resource = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(resource, PATH_BYTES / 2);
 
 	text_string(&resource, collections[ask->kind]);
 	text_string(&resource, ask->id.size ? "/" : "");

@@ -63,8 +63,7 @@ static bool find_holder(struct request *request)
 /* The lockout's table counts these too. No secret has a line feed, so none shares such an id. */
 static uint64_t rate_id(const struct request *request, const char *user)
 {
-	char memory[sizeof(request->key->id) + PERSON_NAME_BYTES + 2];
-	struct text name = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(name, sizeof(request->key->id) + PERSON_NAME_BYTES + 2);
 
 	text_string(&name, request->key->id);
 	text_string(&name, user ? "\n" : "\n\n");

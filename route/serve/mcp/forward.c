@@ -93,8 +93,7 @@ struct api_error mcp_server_error(
 		[MCP_FAILURE_MALFORMED] = SLICE_INIT("malformed"),
 		[MCP_FAILURE_TOO_LARGE] = SLICE_INIT("too_large")};
 	struct api_error error = api_error_of(502, SLICE("upstream_error"), SLICE("The server failed."), SLICE_NONE);
-	char memory[512];
-	struct text advice = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(advice, 512);
 
 	if (failure == MCP_FAILURE_MEMORY)
 		return api_error_no_memory();

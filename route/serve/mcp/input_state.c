@@ -223,8 +223,7 @@ bool mcp_ask_new_client(struct mcp_call *call, const struct mcp_message *request
 static bool answer_server(struct mcp_call *call, const struct mcp_question *question)
 {
 	const struct json_parser *json = call->request->worker->json;
-	char memory[32];
-	struct text key = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(key, 32);
 	struct slice result, response;
 	json_ref member;
 

@@ -254,8 +254,7 @@ static enum call_step settle_with(enum call_step replied)
 
 static enum call_step reply_to_initialize(struct mcp_call *call)
 {
-	char memory[512];
-	struct text members = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(members, 512);
 
 	call->session_id = seal_session(call);
 	if (!call->session_id.data)

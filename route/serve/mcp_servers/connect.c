@@ -65,8 +65,7 @@ void mcp_print_connect_link(
 struct slice mcp_connect_reply(
 	struct request *request, const struct mcp_server_settings *server, struct slice id, enum mcp_revision revision)
 {
-	char memory[MESSAGE_BYTES];
-	struct text message = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(message, MESSAGE_BYTES);
 	struct text json = arena_text(&request->arena, 8 * MESSAGE_BYTES);
 
 	mcp_print_connect_link(request, server, "Connect", &message);

@@ -70,8 +70,7 @@ static void respond(struct mcp_exchange *exchange, const struct mcp_message *res
 
 void mcp_exchange_cancel(struct mcp_exchange *exchange)
 {
-	char memory[NOTICE_BYTES];
-	struct text notice = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(notice, NOTICE_BYTES);
 
 	if (!exchange || exchange->phase == ENDED)
 		return;
@@ -463,8 +462,7 @@ void mcp_answer_alone(
 {
 	const struct mcp_error error = {
 		MCP_METHOD_NOT_FOUND, SLICE("No client can be asked on this stream."), SLICE_NONE};
-	char memory[NOTICE_BYTES];
-	struct text reply = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(reply, NOTICE_BYTES);
 
 	if (request->method == MCP_PING) {
 		text_literal(&reply, "{\"jsonrpc\":\"2.0\",\"result\":{},\"id\":");

@@ -180,8 +180,7 @@ static void tell_update(struct mcp_stream *stream, const struct mcp_feed *feed, 
 {
 	struct text marked = arena_text(arena, uri.size + MCP_LINK_MARK_BYTES_MAX);
 	struct text member = arena_text(arena, FRAME_BYTES + 6 * uri.size);
-	char memory[MCP_URIS_BYTES_MAX];
-	struct text uris = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(uris, MCP_URIS_BYTES_MAX);
 
 	text_add(&marked, uri);
 	mcp_link_print_mark(&marked, uri, feed->server->settings);

@@ -130,8 +130,7 @@ static bool arrange_feeds(struct mcp_stream *stream, const struct mcp_view *view
 
 static int review_all(struct mcp_stream *stream, const struct mcp_view *view)
 {
-	char memory[MCP_URIS_BYTES_MAX];
-	struct text subscribed = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(subscribed, MCP_URIS_BYTES_MAX);
 	int changed = 0;
 
 	for (unsigned kind = 0; kind < MCP_LIST_KINDS; kind++) {

@@ -131,8 +131,7 @@ static void on_response(void *owner, const struct mcp_message *response)
 static void on_failed(void *owner, enum mcp_failure failure, const char *why)
 {
 	struct subscribing *own = owner;
-	char memory[64 + UPSTREAM_CAUSE_BYTES];
-	struct text message = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(message, 64 + UPSTREAM_CAUSE_BYTES);
 
 	(void)failure;
 	if (own->asked.method == MCP_UNSUBSCRIBE) {

@@ -288,8 +288,7 @@ void mcp_view_line_up(const struct mcp_view *view, enum mcp_list_kind kind, stru
 
 unsigned mcp_lineup_rival(const struct mcp_lineup *lineup, unsigned index, const struct mcp_entry *entry, unsigned end)
 {
-	char memory[MCP_NAME_BYTES_MAX];
-	struct text whole = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(whole, MCP_NAME_BYTES_MAX);
 
 	text_add(&whole, prefix_of(lineup->view, lineup->kind, index));
 	text_add(&whole, mcp_entry_name(lineup->lists[index], entry));

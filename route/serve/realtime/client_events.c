@@ -15,8 +15,7 @@ enum { PLAIN_BYTES_MAX = 64, PLAIN_DIGITS_MAX = 8 };
 void session_send_error_body(
 	struct realtime_session *session, unsigned status, struct slice body, struct slice event_id)
 {
-	char memory[2 * EVENT_ID_BYTES_MAX];
-	struct text member = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(member, 2 * EVENT_ID_BYTES_MAX);
 
 	if (event_id.data) {
 		text_literal(&member, ",\"event_id\":");

@@ -106,8 +106,7 @@ void part_keep_rest(const struct call *call, struct limit_use *use)
 
 void part_cancel(struct part *part)
 {
-	char memory[2048];
-	struct text event = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(event, 2048);
 
 	if (part->kind != PART_RESPONSE || !part->id.data || part->over)
 		return;

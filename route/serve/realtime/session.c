@@ -91,8 +91,7 @@ void session_refuse(struct realtime_session *session, unsigned status, struct sl
 
 void session_fail(struct realtime_session *session, struct api_error error)
 {
-	char memory[4096];
-	struct text body = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(body, 4096);
 
 	api_error_print(&error, request_id(session_request(session)), &body);
 	session_refuse(session, error.status, text_or(&body, SLICE("")));

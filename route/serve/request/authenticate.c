@@ -81,8 +81,7 @@ static void audit(struct request *request, enum auth_event event, struct slice r
 
 static void report_lockout(struct request *request, struct slice locked)
 {
-	char memory[CLIENT_ADDRESS_TEXT_BYTES];
-	struct text address = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(address, CLIENT_ADDRESS_TEXT_BYTES);
 
 	client_address_print(request->client, &address);
 	if (request->worker->log) {

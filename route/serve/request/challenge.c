@@ -35,8 +35,7 @@ void challenge_print_public_origin(const struct request *request, struct text *t
 
 bool challenge_has_metadata(const struct request *request)
 {
-	char memory[ORIGIN_BYTES_MAX];
-	struct text origin = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(origin, ORIGIN_BYTES_MAX);
 	struct url_parts url;
 
 	if (!challenge_issuer(&request->settings->access.callers) || !check_name(request->argument))
@@ -48,8 +47,7 @@ bool challenge_has_metadata(const struct request *request)
 /* MCP clients ask for these scopes. The metadata has them too, so a list that is too long for a header is left out. */
 static void print_scopes(const struct strings *scopes, struct text *headers)
 {
-	char memory[SCOPES_BYTES_MAX];
-	struct text words = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(words, SCOPES_BYTES_MAX);
 
 	for (unsigned i = 0; i < scopes->count; i++) {
 		text_string(&words, i ? " " : "");

@@ -56,8 +56,7 @@ static void send_tokens(struct request *request, const struct json_parser *json,
 
 static void refuse_grant(struct request *request, struct slice error)
 {
-	char memory[MESSAGE_BYTES];
-	struct text message = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(message, MESSAGE_BYTES);
 
 	text_literal(&message, "The issuer refused: ");
 	text_add(&message, check_name(error) ? error : SLICE("it gave no usable reason"));

@@ -189,8 +189,7 @@ void request_done(struct request *request)
 void request_log(const struct request *request, const struct log_field *more, unsigned more_count)
 {
 	enum { OWN_FIELDS_MAX = 11 };
-	char memory[CLIENT_ADDRESS_TEXT_BYTES];
-	struct text client = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(client, CLIENT_ADDRESS_TEXT_BYTES);
 	struct log_field fields[OWN_FIELDS_MAX + REQUEST_LOG_FIELDS_MAX];
 	unsigned count = 0;
 

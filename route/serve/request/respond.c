@@ -91,8 +91,7 @@ void response_init_error(struct response *response, struct request *request, con
 
 void respond_no_memory(struct http_request *http, const struct dialect *dialect)
 {
-	char memory[512];
-	struct text body = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(body, 512);
 
 	print_error(dialect, api_error_no_memory(), SLICE_NONE, &body);
 	http_respond(http, 503, SLICE("Content-Type: application/json\r\nRetry-After: 1\r\n"), text_slice(&body));

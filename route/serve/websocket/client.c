@@ -24,8 +24,7 @@ static struct pace *pace_of(const struct client_socket *client)
 static void send_frame(
 	struct client_socket *client, enum websocket_opcode opcode, const struct iovec *pieces, unsigned count)
 {
-	char memory[WEBSOCKET_HEAD_BYTES];
-	struct text head = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(head, WEBSOCKET_HEAD_BYTES);
 
 	if (client->state != SOCKET_OPEN)
 		return;
@@ -83,8 +82,7 @@ static struct slice print_error_head(const struct client_socket *client, unsigne
 void client_socket_send_error_body(struct client_socket *client, unsigned status, struct slice body,
 	struct slice members, struct slice event_members)
 {
-	char memory[128];
-	struct text head = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(head, 128);
 	bool is_whole = slice_starts_with(body, SLICE("{\"error\":{")) && slice_ends_with(body, SLICE("}}"));
 	struct slice error = is_whole ? slice_of(body.data + 1, body.size - strlen("{}}"))
 				      : SLICE("\"error\":{\"message\":\"The call was broken off.\",\"type\":"
@@ -97,8 +95,7 @@ void client_socket_send_error_body(struct client_socket *client, unsigned status
 
 void client_socket_send_error(struct client_socket *client, const struct api_error *error, struct slice event_members)
 {
-	char memory[ERROR_BYTES];
-	struct text body = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(body, ERROR_BYTES);
 	struct api_error explained = *error;
 
 	request_explain_error(client->call.request, &explained);
@@ -422,8 +419,7 @@ bool client_socket_open(struct client_socket *client, enum http_method inner_met
 	struct http_request *http = request->http;
 	struct http_header *inner_headers =
 		arena_alloc(&request->arena, http->head.header_count * sizeof(*inner_headers));
-	char memory[2 * WEBSOCKET_HEADERS_BYTES];
-	struct text headers = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(headers, 2 * WEBSOCKET_HEADERS_BYTES);
 
 	assert(client->state == SOCKET_HANDSHAKE);
 	if (!inner_headers)

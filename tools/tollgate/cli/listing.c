@@ -21,8 +21,7 @@ static struct slice value_at(const struct client *client, json_ref row, const ch
 static void add_row(const struct client *client, const struct listing *listing, json_ref row, struct table *table)
 {
 	for (unsigned i = 0; listing->columns[i].head; i++) {
-		char memory[CELL_BYTES];
-		struct text cell = text_over(memory, sizeof(memory));
+		LOCAL_TEXT(cell, CELL_BYTES);
 
 		if (listing->columns[i].path) {
 			table_add(table, value_at(client, row, listing->columns[i].path, &cell));

@@ -101,8 +101,7 @@ static bool print_configured(struct query *query, const struct settings *setting
 {
 	struct model_index *names = model_index_make(settings);
 	const struct model_settings *model = names ? model_index_find(names, slice_of_string(name)) : NULL;
-	char memory[4 * MODEL_INDEX_OBJECT_BYTES];
-	struct text json = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(json, 4 * MODEL_INDEX_OBJECT_BYTES);
 	uint64_t wall_ns = clock_wall_ns();
 
 	query->memory.failed |= !names;

@@ -46,8 +46,7 @@ static void take_spend(struct key_usage *usage, const struct client *client, jso
 /* A key's windows come with the longest last, which is the one that stays. */
 static void take_budget(struct key_usage *usage, const struct client *client, json_ref row)
 {
-	char memory[TIME_BYTES];
-	struct text budget = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(budget, TIME_BYTES);
 
 	if (!slice_equal(client_text(client, row, "scope"), SLICE("key")) ||
 		client_find(client, row, "match") != JSON_NONE)

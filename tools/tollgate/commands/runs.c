@@ -163,8 +163,7 @@ static const char *path_of_name(const struct client *client)
 static void add_call(struct runs *r, const struct run_call *call, uint64_t run_ns, int64_t sum_nusd)
 {
 	const struct client *client = &r->client;
-	char memory[CELL_BYTES];
-	struct text cell = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(cell, CELL_BYTES);
 
 	text_milli(&cell, (call->start_ns - r->calls[0].start_ns) / NS_PER_MS);
 	table_add(&r->table, text_slice(&cell));

@@ -153,8 +153,7 @@ static bool print_body(const struct arguments *arguments, const char *id, struct
 bool tenant_ask(
 	struct client *client, const struct arguments *arguments, const char *method, const char *path, const char *id)
 {
-	char memory[BODY_BYTES];
-	struct text json = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(json, BODY_BYTES);
 
 	return print_body(arguments, id, &json) &&
 	       client_ask(client, method, path, words_contain("POST PATCH", method) ? json.data : NULL);

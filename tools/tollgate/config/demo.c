@@ -104,8 +104,7 @@ static void write_events(const struct demo *demo, const struct reply *reply, str
 static void on_request(void *context, struct http_request *request)
 {
 	struct demo *demo = context;
-	char memory[ANSWER_BYTES];
-	struct text out = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(out, ANSWER_BYTES);
 	json_ref messages = JSON_NONE;
 	struct reply reply;
 	bool streams;

@@ -117,8 +117,7 @@ static int write_environment(const struct arguments *arguments, struct configura
 {
 	struct starter starter = {
 		.listen = configuration->listen, .data_dir = configuration->data_dir, .is_file = true};
-	static char memory[STARTER_WHOLE_BYTES];
-	struct text yaml = text_over(memory, sizeof(memory));
+	static LOCAL_TEXT(yaml, STARTER_WHOLE_BYTES);
 
 	for (enum starter_key which = 0; which < STARTER_KEYS; which++)
 		starter.keys[which] = key_to_write(configuration, which);

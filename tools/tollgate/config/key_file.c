@@ -55,8 +55,7 @@ static void find_key(struct slice rest, struct slice variable, struct written_ke
 	for (unsigned line = 1; rest.size; line++) {
 		struct slice text = slice_strip(slice_cut(&rest, '\n'), "\r"), name = slice_cut(&text, '='), value;
 		struct slice word = slice_trim(name);
-		char memory[STARTER_KEY_BYTES];
-		struct text quoted = text_over(memory, sizeof(memory));
+		LOCAL_TEXT(quoted, STARTER_KEY_BYTES);
 
 		if (slice_starts_with(word, SLICE("export ")))
 			word = slice_trim(slice_after(word, strlen("export")));

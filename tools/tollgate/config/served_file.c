@@ -11,8 +11,7 @@ enum { SECRET_MEMORY_BYTES = 1 << 20, REFERENCE_BYTES_MAX = 128 };
 /* Encrypts the value of "${NAME}", as the secret of a configuration that has nothing else. */
 static bool add_encrypted(struct slice reference, const char *data_dir, struct text *yaml)
 {
-	char memory[2 * REFERENCE_BYTES_MAX];
-	struct text text = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(text, 2 * REFERENCE_BYTES_MAX);
 	struct config_memory scratch;
 	struct config_report errors;
 	struct config_node *root;

@@ -234,8 +234,7 @@ void retired_check_keys(struct control *control)
 
 static enum key_end judge_person(const struct tenant_index *index, const uint8_t *sha256)
 {
-	char memory[PERSON_DIGEST_BYTES];
-	struct text id = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(id, PERSON_DIGEST_BYTES);
 	const struct person_settings *person;
 
 	text_hex(&id, sha256, SECRET_HASH_BYTES);

@@ -73,8 +73,7 @@ static unsigned take_repeats(struct slice *rest)
 
 static bool write_regex(struct slice rest, struct text *patterns)
 {
-	char memory[MODEL_NAME_BYTES_MAX];
-	struct text pattern = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(pattern, MODEL_NAME_BYTES_MAX);
 
 	if (!take(&rest, "^"))
 		text_char(&pattern, '*');

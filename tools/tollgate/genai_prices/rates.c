@@ -211,8 +211,7 @@ void genai_write_price(struct genai_reader *reader, const json_ref *layers, unsi
 {
 	const struct json_parser *json = reader->json;
 	struct price price = {.above_tokens = INT64_MAX};
-	char memory[1024];
-	struct text fields = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(fields, 1024);
 
 	for (unsigned u = 0; u < UNIT_COUNT; u++) {
 		price.base[u] = price.above[u] = JSON_NONE;

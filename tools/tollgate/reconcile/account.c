@@ -26,8 +26,7 @@ static json_ref find_provider(const struct client *client, const char *name)
 
 static int refuse_provider(struct client *client, const char *name, const char *problem)
 {
-	char memory[512];
-	struct text choices = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(choices, 512);
 
 	for (json_ref row = client_first_row(client); row != JSON_NONE; row = json_next(client->parser, row)) {
 		if (!form_of(client, row))

@@ -299,8 +299,7 @@ static void put_days(const struct comparison *c, struct text *json)
 
 static void put_notes(const struct reconcile_account *account, const struct comparison *c, struct text *json)
 {
-	char memory[NOTES_BYTES];
-	struct text notes = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(notes, NOTES_BYTES);
 
 	write_notes(account, c, &notes);
 	json_put_array(json, "notes");

@@ -67,8 +67,7 @@ bool top_print_rows(enum view_index view, struct rows rows, unsigned selected, s
 
 static void print_member(const char *before, const char *name, const char *value, enum column_kind kind)
 {
-	char memory[6 * TOP_LINE_BYTES + 2];
-	struct text json = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(json, 6 * TOP_LINE_BYTES + 2);
 
 	if (value && kind == COLUMN_NUMBER)
 		text_string(&json, value);

@@ -75,8 +75,7 @@ static void describe_owner(struct model_call *call, struct text *text)
 
 static bool read_request(struct model_call *call, struct call_cache *cache)
 {
-	char memory[256];
-	struct text model = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(model, 256);
 	struct request *request = call->request;
 	struct cache_caller caller = {.workspace = slice_of_string(request->key->workspace),
 		.workspace_created_ns = cache_workspace_created_ns(request),

@@ -207,8 +207,7 @@ static enum call_step check(struct model_call *call)
 
 static enum call_step ask_for_session_map(struct model_call *call)
 {
-	char memory[sizeof("placeholders ") + SESSION_ID_BYTES];
-	struct text id = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(id, sizeof("placeholders ") + SESSION_ID_BYTES);
 	struct stored_content *stored = request_new_stored(call->request);
 
 	text_literal(&id, "placeholders ");
