@@ -64,8 +64,7 @@ static void expand(struct expansion *expansion, struct slice in)
 			return;
 		}
 		if (before && dollar[-1] == '$') {
-			text_add(&expansion->out, slice_of(in.data, before - 1));
-			text_add(&expansion->out, slice_of("${", 2));
+			text_append(&expansion->out, slice_of(in.data, before - 1), slice_of("${", 2));
 			in = slice_after(in, before + 2);
 			continue;
 		}

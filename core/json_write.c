@@ -4,11 +4,8 @@ struct text *json_put(struct text *json, const char *name)
 {
 	if (json->size && !strchr("{[:,", json->data[json->size - 1]))
 		text_char(json, ',');
-	if (name) {
-		text_char(json, '"');
-		text_string(json, name);
-		text_literal(json, "\":");
-	}
+	if (name)
+		text_append(json, "\"", name, "\":");
 	return json;
 }
 

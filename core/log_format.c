@@ -27,16 +27,12 @@ void log_format_json(const struct log_line *line, struct text *text)
 {
 	text_literal(text, "{\"time\":\"");
 	text_rfc3339(text, line->wall_ns);
-	text_literal(text, "\",\"level\":\"");
-	text_string(text, level_names[line->level]);
-	text_literal(text, "\",\"message\":");
-	text_json(text, slice_of_string(line->message));
+	text_append(text, "\",\"level\":\"", level_names[line->level]);
+	text_append(text, "\",\"message\":", QUOTED(slice_of_string(line->message)));
 	for (unsigned i = 0; i < line->field_count; i++) {
 		const struct log_field *field = &line->fields[i];
 
-		text_char(text, ',');
-		text_json(text, slice_of_string(field->name));
-		text_char(text, ':');
+		text_append(text, ",", QUOTED(slice_of_string(field->name)), ":");
 		if (field->type == LOG_FIELD_TEXT)
 			text_json_or_null(text, field->text);
 		else
@@ -68,9 +64,7 @@ void log_format_human(const struct log_line *line, bool colour, struct text *tex
 	for (unsigned i = 0; i < line->field_count; i++) {
 		const struct log_field *field = &line->fields[i];
 
-		text_char(text, ' ');
-		text_string(text, field->name);
-		text_char(text, '=');
+		text_append(text, " ", field->name, "=");
 		if (field->type == LOG_FIELD_TEXT && is_word(field->text))
 			text_add(text, field->text);
 		else if (field->type == LOG_FIELD_TEXT)

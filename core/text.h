@@ -80,4 +80,43 @@ void text_milli(struct text *t, uint64_t value);
 /* Writes at most encoded.size bytes, and returns how many. A bad escape stays as it is. */
 size_t text_percent_decode(struct slice encoded, char *decoded);
 
+/*
+ * Appends up to seven pieces in their order: strings, slices, unsigned numbers, and QUOTED() slices, which text_json()
+ * writes. A piece's type picks its function at compile time, so this suits the request path, and any other type does
+ * not compile. `t` is evaluated for each piece.
+ *
+ *   text_append(json, "{\"id\":", QUOTED(id), ",\"index\":", index, "}");
+ */
+#define text_append(t, ...)                                                                                            \
+	TEXT_EIGHTH(__VA_ARGS__, TEXT_7, TEXT_6, TEXT_5, TEXT_4, TEXT_3, TEXT_2, TEXT_1, )(t, __VA_ARGS__)
+#define QUOTED(string) ((struct text_quoted){string})
+
+struct text_quoted {
+	struct slice string;
+};
+
+static inline void text_add_quoted(struct text *t, struct text_quoted quoted)
+{
+	text_json(t, quoted.string);
+}
+
+/* Inlined, so that a literal's size is a constant. */
+static inline __attribute__((always_inline)) void text_add_chars(struct text *t, const char *string)
+{
+	text_add(t, slice_of_string(string));
+}
+
+/* clang-format off */
+#define TEXT_1(t, piece) _Generic((piece), \
+	char *: text_add_chars, const char *: text_string, struct slice: text_add, struct text_quoted: text_add_quoted, \
+	uint8_t: text_u64, uint16_t: text_u64, uint32_t: text_u64, uint64_t: text_u64)(t, piece)
+/* clang-format on */
+#define TEXT_2(t, piece, ...) (TEXT_1(t, piece), TEXT_1(t, __VA_ARGS__))
+#define TEXT_3(t, piece, ...) (TEXT_1(t, piece), TEXT_2(t, __VA_ARGS__))
+#define TEXT_4(t, piece, ...) (TEXT_1(t, piece), TEXT_3(t, __VA_ARGS__))
+#define TEXT_5(t, piece, ...) (TEXT_1(t, piece), TEXT_4(t, __VA_ARGS__))
+#define TEXT_6(t, piece, ...) (TEXT_1(t, piece), TEXT_5(t, __VA_ARGS__))
+#define TEXT_7(t, piece, ...) (TEXT_1(t, piece), TEXT_6(t, __VA_ARGS__))
+#define TEXT_EIGHTH(a, b, c, d, e, f, g, eighth, ...) eighth
+
 #endif

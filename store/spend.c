@@ -479,13 +479,10 @@ static int print(struct store_query *query, const struct rows *rows, const struc
 	text_literal(&json, "],\"total\":{");
 	spend_print_figures(total, false, &json);
 	text_literal(&json, "},\"next_cursor\":");
-	if (to < rows->count) {
-		text_char(&json, '"');
-		text_u64(&json, to);
-		text_char(&json, '"');
-	} else {
+	if (to < rows->count)
+		text_append(&json, "\"", to, "\"");
+	else
 		text_literal(&json, "null");
-	}
 	text_literal(&json, "}\n");
 	query->json_size = json.size;
 	return json.full ? -ENOMEM : 0;

@@ -14,8 +14,7 @@ static struct slice key_of(char memory[static COUNTER_KEY_BYTES_MAX], struct sli
 {
 	struct text key = text_over(memory, COUNTER_KEY_BYTES_MAX);
 
-	text_add(&key, PREFIX);
-	text_add(&key, workspace);
+	text_append(&key, PREFIX, workspace);
 	text_char(&key, '\0');
 	text_add(&key, user);
 	return text_slice(&key);

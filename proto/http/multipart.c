@@ -226,9 +226,7 @@ static int read_content(struct multipart *m, struct multipart_part *part)
 	struct slice rest = rest_of(m);
 	const char *end;
 
-	text_add(&delimiter, CRLF);
-	text_add(&delimiter, DASHES);
-	text_add(&delimiter, m->boundary);
+	text_append(&delimiter, CRLF, DASHES, m->boundary);
 	end = find(rest, text_slice(&delimiter));
 	if (!end || slice_starts_with(rest, slice_after(text_slice(&delimiter), CRLF.size)))
 		return fail(m, "the boundary behind this part's content");
@@ -274,9 +272,7 @@ void multipart_content_init(struct multipart_content *c, struct slice boundary)
 {
 	struct text t = text_over(c->delimiter, sizeof(c->delimiter));
 
-	text_add(&t, CRLF);
-	text_add(&t, DASHES);
-	text_add(&t, boundary);
+	text_append(&t, CRLF, DASHES, boundary);
 	assert(!t.full);
 	c->size = t.size;
 	c->matched = 0;
@@ -331,36 +327,23 @@ void multipart_write_head(struct text *t, struct slice boundary, const struct mu
 {
 	if (!first)
 		text_add(t, CRLF);
-	text_add(t, DASHES);
-	text_add(t, boundary);
-	text_literal(t, "\r\nContent-Disposition: form-data; name=\"");
-	text_add(t, part->name);
-	if (part->filename.data) {
-		text_literal(t, "\"; filename=\"");
-		text_add(t, part->filename);
-	}
+	text_append(t, DASHES, boundary, "\r\nContent-Disposition: form-data; name=\"", part->name);
+	if (part->filename.data)
+		text_append(t, "\"; filename=\"", part->filename);
 	text_literal(t, "\"");
-	if (part->type.data) {
-		text_literal(t, "\r\nContent-Type: ");
-		text_add(t, part->type);
-	}
+	if (part->type.data)
+		text_append(t, "\r\nContent-Type: ", part->type);
 	text_literal(t, "\r\n\r\n");
 }
 
 void multipart_write_end(struct text *t, struct slice boundary)
 {
-	text_add(t, CRLF);
-	text_add(t, DASHES);
-	text_add(t, boundary);
-	text_literal(t, "--\r\n");
+	text_append(t, CRLF, DASHES, boundary, "--\r\n");
 }
 
 void multipart_write_type(struct text *t, struct slice boundary)
 {
 	bool plain = token_size(boundary) == boundary.size; /* usual, and understood by the simplest of servers */
 
-	text_add(t, TYPE);
-	text_string(t, plain ? "; boundary=" : "; boundary=\"");
-	text_add(t, boundary);
-	text_string(t, plain ? "" : "\"");
+	text_append(t, TYPE, plain ? "; boundary=" : "; boundary=\"", boundary, plain ? "" : "\"");
 }

@@ -13,10 +13,7 @@ static void add_authority(struct text *text, struct slice host, uint16_t port)
 {
 	bool v6 = memchr(host.data, ':', host.size);
 
-	text_string(text, v6 ? "[" : "");
-	text_add(text, host);
-	text_string(text, v6 ? "]:" : ":");
-	text_u64(text, port);
+	text_append(text, v6 ? "[" : "", host, v6 ? "]:" : ":", port);
 }
 
 void http_tunnel_write_request(struct text *request, const struct http_proxy *proxy, struct slice host, uint16_t port)
@@ -25,10 +22,8 @@ void http_tunnel_write_request(struct text *request, const struct http_proxy *pr
 	add_authority(request, host, port);
 	text_literal(request, " HTTP/1.1\r\nHost: ");
 	add_authority(request, host, port);
-	if (proxy->basic[0]) {
-		text_literal(request, "\r\nProxy-Authorization: Basic ");
-		text_string(request, proxy->basic);
-	}
+	if (proxy->basic[0])
+		text_append(request, "\r\nProxy-Authorization: Basic ", proxy->basic);
 	text_literal(request, "\r\nUser-Agent: tollgate\r\n\r\n");
 }
 
@@ -69,19 +64,16 @@ void http_proxy_describe_failure(struct text *text, const struct http_proxy *pro
 {
 	text_literal(text, "proxy ");
 	add_authority(text, slice_of_string(proxy->host), proxy->port);
-	if (error == -EACCES && status) {
+	if (error == -EACCES && status)
 		describe_refusal(text, proxy, status);
-	} else if (error == -ENOENT) {
+	else if (error == -ENOENT)
 		text_literal(text, " has a name that could not be resolved");
-	} else if (error == -ETIMEDOUT) {
+	else if (error == -ETIMEDOUT)
 		text_literal(text, " did not open the tunnel in time");
-	} else if (error == -EPROTO) {
+	else if (error == -EPROTO)
 		text_literal(text, " sent an invalid response to CONNECT");
-	} else if (error == -ECONNRESET || error == -EPIPE) {
+	else if (error == -ECONNRESET || error == -EPIPE)
 		text_literal(text, " closed the connection");
-	} else {
-		text_literal(text, " could not be reached (");
-		text_string(text, strerrordesc_np(-error));
-		text_char(text, ')');
-	}
+	else
+		text_append(text, " could not be reached (", strerrordesc_np(-error), ")");
 }

@@ -224,25 +224,16 @@ static void write_head(struct http_exchange *x, unsigned status, struct slice he
 	if (!memory)
 		return;
 	t = text_over(memory, most);
-	text_literal(&t, "HTTP/1.1 ");
-	text_u64(&t, status);
-	text_char(&t, ' ');
-	text_add(&t, reason);
-	text_literal(&t, "\r\nDate: ");
-	text_add(&t, date_of(x->server));
-	if (x->framing == FRAMING_LENGTH) {
-		text_literal(&t, "\r\nContent-Length: ");
-		text_u64(&t, length);
-	} else if (x->framing == FRAMING_CHUNKED) {
+	text_append(&t, "HTTP/1.1 ", status, " ", reason, "\r\nDate: ", date_of(x->server));
+	if (x->framing == FRAMING_LENGTH)
+		text_append(&t, "\r\nContent-Length: ", length);
+	else if (x->framing == FRAMING_CHUNKED)
 		text_literal(&t, "\r\nTransfer-Encoding: chunked");
-	}
 	if (!x->keep_alive)
 		text_literal(&t, "\r\nConnection: close");
 	else if (x->request.head.minor_version == 0)
 		text_literal(&t, "\r\nConnection: keep-alive");
-	text_literal(&t, "\r\n");
-	text_add(&t, headers);
-	text_literal(&t, "\r\n");
+	text_append(&t, "\r\n", headers, "\r\n");
 	assert(!t.full);
 	output_commit(&x->output, t.size);
 }

@@ -75,8 +75,7 @@ static enum sse_result join(struct sse_parser *parser, struct sse_event *event, 
 		return SSE_NO_MEMORY;
 	if (joined->size == 0)
 		text_add(joined, event->data);
-	text_literal(joined, "\n");
-	text_add(joined, value);
+	text_append(joined, "\n", value);
 	event->data = text_slice(joined);
 	return SSE_MORE;
 }
@@ -151,10 +150,8 @@ static enum sse_result keep(struct sse_parser *parser, struct slice bytes)
 	size_t at = 0;
 
 	make_room(parser, bytes.size); /* a line's end takes no more than it did */
-	for (; find_line(bytes, at, &line); at = line.next) {
-		text_add(pending, slice_of(bytes.data + at, line.end - at));
-		text_literal(pending, "\n");
-	}
+	for (; find_line(bytes, at, &line); at = line.next)
+		text_append(pending, slice_of(bytes.data + at, line.end - at), "\n");
 	parser->line = pending->size;
 	text_add(pending, slice_after(bytes, at));
 	return more_or_full(parser);

@@ -60,8 +60,7 @@ const char *websocket_objection(const struct http_head *request)
 void websocket_add_request_headers(struct text *headers, struct slice key)
 {
 	text_literal(headers, WEBSOCKET_UPGRADE_LINES "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: ");
-	text_add(headers, key);
-	text_literal(headers, "\r\n");
+	text_append(headers, key, "\r\n");
 }
 
 void websocket_add_response_headers(struct text *headers, const struct http_head *request)

@@ -19,8 +19,7 @@ static inline void json_copy_key(struct text *copy, const struct json_parser *p,
 {
 	if (!slice_ends_with(text_slice(copy), SLICE("{")))
 		text_char(copy, ',');
-	text_add(copy, json_key_raw(p, member));
-	text_char(copy, ':');
+	text_append(copy, json_key_raw(p, member), ":");
 }
 
 static inline void json_copy_member(struct text *copy, const struct json_parser *p, json_ref member)

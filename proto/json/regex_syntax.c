@@ -133,15 +133,13 @@ static bool rewrite_property(struct rewriting *r, unsigned char letter)
 		if (slice_equal(name, slice_of_string(categories[i][0])))
 			name = slice_of_string(categories[i][1]);
 	text_string(r->out, letter == 'p' ? "\\p{" : "\\P{");
-	text_add(r->out, name);
-	text_char(r->out, '}');
+	text_append(r->out, name, "}");
 	return true;
 }
 
 static bool write_set(struct rewriting *r, const char *members)
 {
-	text_string(r->out, r->in_class ? "" : "[");
-	text_string(r->out, members);
+	text_append(r->out, r->in_class ? "" : "[", members);
 	/* A hyphen after a set is itself, and begins no range. */
 	text_string(r->out, !r->in_class ? "]" : take(r, "-") ? "\\-" : "");
 	return true;
@@ -250,9 +248,7 @@ static void rewrite_brace(struct rewriting *r)
 		widen(r, 1);
 		return;
 	}
-	text_char(r->out, '{');
-	text_u64(r->out, least);
-	text_string(r->out, last.data ? "," : "");
+	text_append(r->out, "{", least, last.data ? "," : "");
 	if (last.size)
 		text_u64(r->out, most);
 	text_char(r->out, '}');

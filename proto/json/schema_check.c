@@ -67,13 +67,10 @@ static void print_place(const struct place *place, struct text *where)
 		return;
 	print_place(place->parent, where);
 	if (place->name.data) {
-		text_char(where, '.');
-		text_add(where, place->name);
+		text_append(where, ".", place->name);
 		return;
 	}
-	text_char(where, '[');
-	text_u64(where, place->number);
-	text_char(where, ']');
+	text_append(where, "[", place->number, "]");
 }
 
 /* Begins the report, if one is wanted. */
@@ -105,11 +102,8 @@ static bool wrong_for(struct checking *c, const struct subject *s, const char *w
 
 static bool wrong_name(struct checking *c, const struct subject *s, const char *what, struct slice name)
 {
-	if (report(c, s, what)) {
-		text_literal(c->what, " \"");
-		text_add(c->what, name);
-		text_char(c->what, '"');
-	}
+	if (report(c, s, what))
+		text_append(c->what, " \"", name, "\"");
 	return false;
 }
 
@@ -121,8 +115,7 @@ static bool wrong_type(struct checking *c, const struct subject *s, unsigned typ
 		return false;
 	for (unsigned i = 0; i < TYPE_COUNT; i++)
 		if (types & 1u << i) {
-			text_string(c->what, separator);
-			text_add(c->what, schema_type_names[i]);
+			text_append(c->what, separator, schema_type_names[i]);
 			separator = " or ";
 		}
 	return false;

@@ -47,8 +47,7 @@ static void add_path(struct text *uri, size_t origin, struct slice path)
 			uri->size -= uri->size > origin + 1;
 			drop_segment(uri, origin);
 		} else if (!slice_equal(segment, SLICE("."))) {
-			text_add(uri, segment);
-			text_string(uri, path.data ? "/" : "");
+			text_append(uri, segment, path.data ? "/" : "");
 		}
 	}
 }
@@ -61,8 +60,7 @@ static void join(struct slice base, struct slice reference, struct text *uri)
 	if (!reference.size || scheme_length(reference)) {
 		text_add(uri, reference.size ? reference : base);
 	} else if (slice_starts_with(reference, SLICE("//"))) {
-		text_add(uri, slice_of(base.data, scheme_length(base)));
-		text_add(uri, reference);
+		text_append(uri, slice_of(base.data, scheme_length(base)), reference);
 	} else if (reference.data[0] == '/') {
 		text_add(uri, slice_of(base.data, origin));
 		add_path(uri, origin, reference);

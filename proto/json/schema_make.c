@@ -46,9 +46,7 @@ static void quote(struct text *why, struct slice text)
 static bool invalid(struct making *m, struct slice subject, const char *expected)
 {
 	quote(m->why, subject);
-	text_literal(m->why, " is invalid (expected ");
-	text_string(m->why, expected);
-	text_char(m->why, ')');
+	text_append(m->why, " is invalid (expected ", expected, ")");
 	return false;
 }
 
@@ -134,8 +132,7 @@ static const struct regex *compile_pattern(struct making *m, struct slice patter
 		return regex;
 	text_literal(m->why, "the pattern ");
 	quote(m->why, pattern);
-	text_literal(m->why, " is refused: ");
-	text_add(m->why, text_slice(&reason));
+	text_append(m->why, " is refused: ", text_slice(&reason));
 	if (!reason.size)
 		text_string(m->why, regex ? "a schema's patterns may take 32 MiB" : "it is longer than 4096 bytes");
 	return NULL;

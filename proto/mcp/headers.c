@@ -70,14 +70,10 @@ static bool has_name_header(const struct mcp_request *request)
 
 void mcp_headers_write(struct text *head, const struct mcp_request *request, enum mcp_revision revision)
 {
-	text_literal(head, "MCP-Protocol-Version: ");
-	text_add(head, mcp_revision_name(revision));
-	text_literal(head, "\r\n");
+	text_append(head, "MCP-Protocol-Version: ", mcp_revision_name(revision), "\r\n");
 	if (!request || mcp_is_legacy(revision))
 		return;
-	text_literal(head, "Mcp-Method: ");
-	text_add(head, mcp_methods[request->method].name);
-	text_literal(head, "\r\n");
+	text_append(head, "Mcp-Method: ", mcp_methods[request->method].name, "\r\n");
 	if (has_name_header(request)) {
 		text_literal(head, "Mcp-Name: ");
 		write_value(head, request->subject);
@@ -138,8 +134,7 @@ static const char *add_mark(struct mark_search *search, json_ref schema, struct 
 	for (unsigned i = 0; i < depth; i++) {
 		if (slice_contains(search->path[i], slice_of("", 1)))
 			return "an x-mcp-header marks a property whose name holds a NUL";
-		text_add(search->marks, SLICE("\0."));
-		text_add(search->marks, search->path[i]);
+		text_append(search->marks, SLICE("\0."), search->path[i]);
 	}
 	text_add(search->marks, SLICE("\0\0"));
 	return search->marks->full ? "the names that lead to its x-mcp-header marks are too long" : NULL;
@@ -253,9 +248,7 @@ struct slice mcp_param_headers_write(
 			continue;
 		if (!arena_text_reserve(arena, &lines, LINE_BYTES + 2 * marked.value.size))
 			return SLICE_NONE;
-		text_add(&lines, PARAM_HEADER);
-		text_add(&lines, marked.header);
-		text_literal(&lines, ": ");
+		text_append(&lines, PARAM_HEADER, marked.header, ": ");
 		write_value(&lines, marked.value);
 	}
 	return lines.size ? text_slice(&lines) : SLICE("");
@@ -280,16 +273,14 @@ int mcp_param_headers_check(struct arena *arena, const struct http_head *head, s
 		struct text name = text_over(memory, sizeof(memory)), message;
 		struct slice header;
 
-		text_add(&name, PARAM_HEADER);
-		text_add(&name, marked.header);
+		text_append(&name, PARAM_HEADER, marked.header);
 		header = http_header(head, text_slice(&name));
 		if (marked.is_number)
 			header = without_zero_fraction(header);
 		if (marked.value.data ? header_says(header, marked.value) : !header.data || marked.is_other)
 			continue;
 		message = arena_text(arena, 2 * sizeof(memory));
-		text_literal(&message, "The header ");
-		text_add(&message, text_slice(&name));
+		text_append(&message, "The header ", text_slice(&name));
 		text_literal(&message, " must repeat the argument that the tool's schema marks for it.");
 		*error = (struct mcp_error){.code = MCP_HEADER_MISMATCH, .message = text_slice(&message)};
 		return message.full ? -ENOMEM : -EINVAL;

@@ -13,10 +13,8 @@ static struct text begin(struct arena *arena, size_t bytes, struct slice id)
 	struct text json = arena_text(arena, FRAME_BYTES + id.size + bytes + BUFFER_PADDING_BYTES);
 
 	text_literal(&json, "{\"jsonrpc\":\"2.0\"");
-	if (id.data) {
-		text_literal(&json, ",\"id\":");
-		text_add(&json, id);
-	}
+	if (id.data)
+		text_append(&json, ",\"id\":", id);
 	return json;
 }
 
@@ -85,15 +83,9 @@ static struct draft draft_request(struct arena *arena, const struct mcp_request 
 		.copied_bytes_max = copied_bytes_max};
 	struct text *json = &draft.json;
 
-	text_literal(json, ",\"method\":\"");
-	text_add(json, method->name);
-	text_literal(json, "\",\"params\":{");
-	if (method->subject.data) {
-		text_char(json, '"');
-		text_add(json, method->subject);
-		text_literal(json, "\":");
-		text_json(json, request->subject);
-	}
+	text_append(json, ",\"method\":\"", method->name, "\",\"params\":{");
+	if (method->subject.data)
+		text_append(json, "\"", method->subject, "\":", QUOTED(request->subject));
 	add_members(&draft, request->members);
 	if (request->method == MCP_INITIALIZE)
 		write_initialize(json, request, revision);
@@ -218,12 +210,9 @@ void mcp_error_print(struct text *json, struct slice id, const struct mcp_error 
 	text_add(json, id.data ? id : SLICE("null"));
 	text_literal(json, ",\"error\":{\"code\":");
 	text_i64(json, error->code);
-	text_literal(json, ",\"message\":");
-	text_json(json, error->message);
-	if (error->data.data) {
-		text_literal(json, ",\"data\":");
-		text_add(json, error->data);
-	}
+	text_append(json, ",\"message\":", QUOTED(error->message));
+	if (error->data.data)
+		text_append(json, ",\"data\":", error->data);
 	text_literal(json, "}}");
 }
 
@@ -244,8 +233,7 @@ static void replace_by_spaces(char *at, const char *end, char byte)
 
 static void mcp_event_print(struct text *event, struct slice message)
 {
-	text_literal(event, "event: message\ndata: ");
-	text_add(event, message);
+	text_append(event, "event: message\ndata: ", message);
 	if (!event->full) {
 		char *end = event->data + event->size;
 

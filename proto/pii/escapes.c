@@ -82,8 +82,7 @@ size_t pii_unescape(struct slice text, char *plain)
 		size_t same = before_backslash(text.data, text.size);
 		struct escape escape = same < text.size ? read_escape(slice_after(text, same)) : (struct escape){0};
 
-		text_add(&out, slice_of(text.data, same));
-		text_add(&out, slice_of(escape.plain, escape.plain_bytes));
+		text_append(&out, slice_of(text.data, same), slice_of(escape.plain, escape.plain_bytes));
 		text = slice_after(text, same + escape.bytes);
 	}
 	return out.size;

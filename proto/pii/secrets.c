@@ -69,11 +69,8 @@ static const struct maker {
 
 void pii_print_key_prefixes(struct text *expression)
 {
-	for (size_t i = 0; i < COUNT_OF(makers); i++) {
-		text_string(expression, i ? "|\\Q" : "\\Q");
-		text_string(expression, makers[i].prefix);
-		text_literal(expression, "\\E");
-	}
+	for (size_t i = 0; i < COUNT_OF(makers); i++)
+		text_append(expression, i ? "|\\Q" : "\\Q", makers[i].prefix, "\\E");
 }
 
 static bool is_in_token(int c)

@@ -124,8 +124,7 @@ static void note_unconfirmed(struct text *names, const struct gossip_member *mem
 {
 	struct text longer = *names;
 
-	text_string(&longer, names->size ? "," : "");
-	text_json(&longer, slice_of_string(member->is.name));
+	text_append(&longer, names->size ? "," : "", QUOTED(slice_of_string(member->is.name)));
 	if (!longer.full)
 		*names = longer;
 }

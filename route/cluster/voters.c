@@ -60,10 +60,8 @@ static void log_voters(struct cluster *cluster, const struct majority_voters *vo
 	char memory[MAJORITY_VOTERS_MAX * GOSSIP_NAME_BYTES], name[GOSSIP_NAME_BYTES];
 	struct text names = text_over(memory, sizeof(memory));
 
-	for (unsigned i = 0; i < voters->count; i++) {
-		text_string(&names, i ? "," : "");
-		text_string(&names, cluster_node_name(cluster, voters->ids[i], name));
-	}
+	for (unsigned i = 0; i < voters->count; i++)
+		text_append(&names, i ? "," : "", cluster_node_name(cluster, voters->ids[i], name));
 	cluster_say(cluster, LOG_INFO, "cluster voters", LOG_TEXT("voters", text_slice(&names)),
 		LOG_TEXT("takeover", voters->count < MAJORITY_VOTERS_MIN ? SLICE("off") : SLICE("on")));
 }

@@ -451,9 +451,7 @@ static void start_post(struct source *source, struct redemption_post *call)
 	post->body = call->redemption->form;
 	post_begin_head(&head, "POST", post->url.path);
 	text_literal(&head, "Accept: application/json\r\nContent-Type: application/x-www-form-urlencoded\r\n");
-	text_literal(&head, "Authorization: ");
-	text_add(&head, call->redemption->authorization);
-	text_literal(&head, "\r\n");
+	text_append(&head, "Authorization: ", call->redemption->authorization, "\r\n");
 	post_end_head(post, &head);
 	assert(!head.full);
 	if (!post_start(post))
@@ -535,8 +533,7 @@ static bool copy_settings(struct source *source, const struct issuer_settings *s
 	snapshot_tls_trust(settings->tls_ca, settings->tls_insecure, settings->tls_server_name, &text);
 	source->trust = config_copy(&source->memory, text_slice(&text));
 	text.size = 0;
-	text_string(&text, settings->url);
-	text_char(&text, ' ');
+	text_append(&text, settings->url, " ");
 	text_string(&text, settings->jwks_url ? settings->jwks_url : "");
 	for (enum document which = 0; which < DOCUMENTS; which++) {
 		if (wc_Sha256Hash((const byte *)memory, (word32)text.size, (byte *)source->ids[which]) != 0)

@@ -17,8 +17,7 @@ static void print_methods(unsigned allowed, struct text *text)
 
 	for (unsigned i = 0; i < sizeof(names) / sizeof(names[0]); i++)
 		if (allowed & (1u << names[i].method)) {
-			text_string(text, separator);
-			text_string(text, names[i].name);
+			text_append(text, separator, names[i].name);
 			separator = ", ";
 		}
 }

@@ -9,8 +9,7 @@ void discovery_print_url(const char *issuer, struct text *url)
 	struct slice base = slice_of_string(issuer);
 
 	base.size -= slice_ends_with(base, SLICE("/"));
-	text_add(url, base);
-	text_literal(url, "/.well-known/openid-configuration");
+	text_append(url, base, "/.well-known/openid-configuration");
 }
 
 /* An issuer that uses TLS may not send anybody to a URL without it. */

@@ -154,8 +154,7 @@ void person_print_audiences(const struct json_parser *claims, struct text *text)
 			text->size - start + audience.size + strlen(", ''") > PERSON_AUDIENCES_BYTES)
 			continue;
 		text_string(text, text->size > start ? ", '" : "'");
-		text_add(text, audience);
-		text_char(text, '\'');
+		text_append(text, audience, "'");
 	}
 	if (text->size == start)
 		text_literal(text, "none that can be shown");
@@ -235,9 +234,7 @@ static bool print_digest(const char *issuer, struct slice subject, struct text *
 	struct text both = text_over(memory, sizeof(memory));
 	uint8_t digest[WC_SHA256_DIGEST_SIZE];
 
-	text_string(&both, issuer);
-	text_char(&both, '#');
-	text_add(&both, subject);
+	text_append(&both, issuer, "#", subject);
 	if (both.full || wc_Sha256Hash((const byte *)memory, (word32)both.size, digest) != 0)
 		return false;
 	text_literal(user, DIGEST_PREFIX);
@@ -252,8 +249,7 @@ static bool read_user(const struct caller_settings *callers, const struct json_p
 
 	if (!subject.size || subject.size > SUBJECT_BYTES_MAX)
 		return false;
-	text_string(&user, person->issuer->user_prefix);
-	text_add(&user, subject);
+	text_append(&user, person->issuer->user_prefix, subject);
 	if (user.full || !check_label(text_slice(&user)) || is_taken(callers, person->issuer, text_slice(&user))) {
 		user = text_over(person->user, sizeof(person->user) - 1);
 		if (!print_digest(person->issuer->url, subject, &user))

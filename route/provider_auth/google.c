@@ -170,9 +170,7 @@ static const char *user_project_options(struct token_exchange *exchange, const c
 {
 	struct text json = token_exchange_text(exchange, 32 + ESCAPED_BYTES * strlen(project));
 
-	text_literal(&json, "{\"userProject\": ");
-	text_json(&json, slice_of_string(project));
-	text_char(&json, '}');
+	text_append(&json, "{\"userProject\": ", QUOTED(slice_of_string(project)), "}");
 	return token_exchange_encode(exchange, json.data);
 }
 

@@ -42,8 +42,7 @@ void token_exchange_header(struct token_exchange *exchange, const char *name, co
 
 	if (!value)
 		return;
-	text_string(headers, name);
-	text_literal(headers, ": ");
+	text_append(headers, name, ": ");
 	text_string(headers, token_exchange_line(exchange, token_exchange_print(exchange, "the header %s", name),
 				     slice_of_string(value)));
 	text_literal(headers, "\r\n");
@@ -67,9 +66,7 @@ void token_exchange_form(struct token_exchange *exchange, const char *name, cons
 		text_char(body, '&');
 	else
 		token_exchange_header(exchange, "Content-Type", TOKEN_EXCHANGE_FORM_TYPE);
-	text_string(body, name);
-	text_char(body, '=');
-	text_string(body, token_exchange_encode(exchange, value));
+	text_append(body, name, "=", token_exchange_encode(exchange, value));
 }
 
 /* RFC 6749, section 2.3.1. */

@@ -46,9 +46,7 @@ static bool is_clients(struct slice name)
 
 static void add_name(struct text *json, struct slice name)
 {
-	text_string(json, json->size ? "," : "{");
-	text_json(json, name);
-	text_char(json, ':');
+	text_append(json, json->size ? "," : "{", QUOTED(name), ":");
 }
 
 static void add_at_path(struct text *json, const char *path, const char *value)
@@ -56,13 +54,9 @@ static void add_at_path(struct text *json, const char *path, const char *value)
 	struct slice inner = slice_of_string(path);
 
 	add_name(json, slice_cut(&inner, '.'));
-	if (inner.size) {
-		text_char(json, '{');
-		text_json(json, inner);
-		text_char(json, ':');
-	}
-	text_string(json, value);
-	text_string(json, inner.size ? "}" : "");
+	if (inner.size)
+		text_append(json, "{", QUOTED(inner), ":");
+	text_append(json, value, inner.size ? "}" : "");
 }
 
 static void add_common(struct settings_load *load, const struct common_field *field, const struct config_node *node,
@@ -119,8 +113,7 @@ static char *finish_gemini(struct settings_load *load, const struct text *option
 	if (!options->size)
 		return NULL;
 	add_name(json, SLICE("generationConfig"));
-	text_add(json, text_slice(options));
-	text_char(json, '}');
+	text_append(json, text_slice(options), "}");
 	return finish(load, json);
 }
 

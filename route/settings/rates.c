@@ -73,8 +73,7 @@ int64_t rate_nusd(const struct price_settings *price, struct rate rate)
 
 void rate_print_name(struct rate rate, struct text *text)
 {
-	text_string(text, rate.above ? "above." : "");
-	text_string(text, rate.field->name);
+	text_append(text, rate.above ? "above." : "", rate.field->name);
 }
 
 bool rates_exceed(const struct price_settings *price, const struct price_settings *other)

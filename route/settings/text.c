@@ -199,13 +199,9 @@ void url_add_authority(const struct url_parts *url, struct text *text)
 {
 	bool v6 = memchr(url->host.data, ':', url->host.size);
 
-	text_string(text, v6 ? "[" : "");
-	text_add(text, url->host);
-	text_string(text, v6 ? "]" : "");
-	if (url->port != (url->https ? 443 : 80)) {
-		text_char(text, ':');
-		text_u64(text, url->port);
-	}
+	text_append(text, v6 ? "[" : "", url->host, v6 ? "]" : "");
+	if (url->port != (url->https ? 443 : 80))
+		text_append(text, ":", url->port);
 }
 
 bool check_url(struct slice text)
@@ -471,10 +467,8 @@ void print_day_span(const void *field, struct text *json)
 	}
 	text_format(json, "\"%02d:%02d-%02d:%02d", span->from_minute / 60, span->from_minute % 60, span->to_minute / 60,
 		span->to_minute % 60);
-	if (span->zone_name) {
-		text_char(json, ' ');
-		text_string(json, span->zone_name);
-	}
+	if (span->zone_name)
+		text_append(json, " ", span->zone_name);
 	text_char(json, '"');
 }
 

@@ -70,12 +70,8 @@ static void print_tags(struct text *csv, const struct receipt *receipt)
 {
 	LOCAL_TEXT(tags, RECEIPT_BYTES_MAX);
 
-	for (unsigned i = 0; i < receipt->tag_count; i++) {
-		text_string(&tags, i ? "," : "");
-		text_add(&tags, receipt->tags[i].name);
-		text_char(&tags, '=');
-		text_add(&tags, receipt->tags[i].value);
-	}
+	for (unsigned i = 0; i < receipt->tag_count; i++)
+		text_append(&tags, i ? "," : "", receipt->tags[i].name, "=", receipt->tags[i].value);
 	csv_text(csv, text_slice(&tags));
 }
 
@@ -90,8 +86,7 @@ void receipt_csv_row(const struct receipt *r, struct namer namer, struct text *c
 	char id[ULID_TEXT_BYTES];
 
 	ulid_print(&r->request_id, id);
-	text_literal(csv, "req_");
-	text_add(csv, slice_of(id, sizeof(id)));
+	text_append(csv, "req_", slice_of(id, sizeof(id)));
 #define CELL(name, print, value) text_char(csv, ','), print(csv, value);
 	COLUMNS(CELL)
 	csv_add_name(csv, namer, r->key_id);

@@ -46,10 +46,8 @@ void spend_csv_head(const struct store_query *query, struct text *csv)
 	unsigned count = part_names(query, names);
 
 	text_string(csv, has_day(query) ? "day," : "");
-	for (unsigned i = 0; i < count; i++) {
-		text_string(csv, names[i]);
-		text_char(csv, ',');
-	}
+	for (unsigned i = 0; i < count; i++)
+		text_append(csv, names[i], ",");
 	spend_csv_figures_head(csv);
 	text_string(csv, spend_has_key(query->dimension) ? ",key_name" : "");
 	text_string(csv, query->dimension == COUNTER_USER ? ",user_name" : "");
@@ -59,10 +57,8 @@ void spend_csv_head(const struct store_query *query, struct text *csv)
 void spend_csv_figures_head(struct text *csv)
 {
 	text_literal(csv, "requests,prompt_tokens,completion_tokens,spend_usd,");
-	for (unsigned part = 0; part < SAVINGS_PARTS; part++) {
-		text_string(csv, savings_parts[part].field);
-		text_char(csv, ',');
-	}
+	for (unsigned part = 0; part < SAVINGS_PARTS; part++)
+		text_append(csv, savings_parts[part].field, ",");
 	text_literal(csv, "savings_usd");
 }
 
@@ -78,12 +74,8 @@ static void print_usd(const char *name, int64_t nusd, bool csv, struct text *tex
 
 void spend_print_figures(const struct counter *counter, bool csv, struct text *text)
 {
-	text_string(text, csv ? "" : "\"requests\":");
-	text_u64(text, counter->receipts);
-	text_string(text, csv ? "," : ",\"prompt_tokens\":");
-	text_u64(text, counter->prompt_tokens);
-	text_string(text, csv ? "," : ",\"completion_tokens\":");
-	text_u64(text, counter->completion_tokens);
+	text_append(text, csv ? "" : "\"requests\":", counter->receipts, csv ? "," : ",\"prompt_tokens\":");
+	text_append(text, counter->prompt_tokens, csv ? "," : ",\"completion_tokens\":", counter->completion_tokens);
 	print_usd("spend_usd", counter->spend_nusd, csv, text);
 	for (unsigned part = 0; part < SAVINGS_PARTS; part++)
 		print_usd(savings_parts[part].field, counter->savings.nusd[part], csv, text);

@@ -200,8 +200,7 @@ static void print_csv_head(const struct store_query *query, struct text *csv)
 {
 	text_string(csv, dimension_names[query->by]);
 	text_string(csv, query->then == DIMENSION_NONE ? "" : ",");
-	text_add(csv, slice_of_string(dimension_names[query->then]));
-	text_char(csv, ',');
+	text_append(csv, slice_of_string(dimension_names[query->then]), ",");
 	spend_csv_figures_head(csv);
 	text_string(csv, has_dimension(query, DIMENSION_KEY) ? ",key_name" : "");
 	text_string(csv, has_dimension(query, DIMENSION_USER) ? ",user_name" : "");
@@ -210,10 +209,8 @@ static void print_csv_head(const struct store_query *query, struct text *csv)
 
 static void print_cache_figures(const struct group_figures *sum, bool csv, struct text *text)
 {
-	text_string(text, csv ? "," : ",\"cached_tokens\":");
-	text_u64(text, sum->cached_tokens);
-	text_string(text, csv ? "," : ",\"cache_write_tokens\":");
-	text_u64(text, sum->cache_write_tokens);
+	text_append(text, csv ? "," : ",\"cached_tokens\":", sum->cached_tokens);
+	text_append(text, csv ? "," : ",\"cache_write_tokens\":", sum->cache_write_tokens);
 	text_string(text, csv ? "," : ",\"prompt_cache_miss_usd\":");
 	text_usd(text, sum->miss_nusd);
 }

@@ -59,8 +59,7 @@ static void add_guardrail(const struct receipt *receipt, struct text *text)
 	for (struct slice rest = receipt->redactions; rest.size;) {
 		struct slice count = slice_cut(&rest, ',');
 
-		text_string(text, text->size ? "," : "");
-		text_add(text, slice_cut(&count, '='));
+		text_append(text, text->size ? "," : "", slice_cut(&count, '='));
 	}
 }
 
@@ -87,8 +86,7 @@ static struct slice derived_value(const struct receipt *receipt, unsigned dimens
 		text_u64(&text, receipt->status);
 		break;
 	case DIMENSION_STATUS_CLASS:
-		text_u64(&text, receipt->status / 100u);
-		text_literal(&text, "xx");
+		text_append(&text, receipt->status / 100u, "xx");
 		break;
 	case DIMENSION_GUARDRAIL:
 		add_guardrail(receipt, &text);
@@ -102,8 +100,7 @@ static struct slice derived_value(const struct receipt *receipt, unsigned dimens
 		if (dimension - DIMENSION_TAG >= receipt->tag_count)
 			break;
 		text_add(&text, receipt->tags[dimension - DIMENSION_TAG].name);
-		text_literal(&text, "=");
-		text_add(&text, receipt->tags[dimension - DIMENSION_TAG].value);
+		text_append(&text, "=", receipt->tags[dimension - DIMENSION_TAG].value);
 	}
 	return text_slice(&text);
 }

@@ -63,8 +63,7 @@ int histogram_print(const struct buckets *buckets, struct store_query *query)
 		json.size = 0;
 		text_string(&json, i ? ",{\"time\":\"" : "{\"time\":\"");
 		text_rfc3339(&json, (query->filter.since_ns / query->step_ns + i) * query->step_ns);
-		text_literal(&json, "\",\"requests\":");
-		text_u64(&json, buckets->at[i].requests);
+		text_append(&json, "\",\"requests\":", buckets->at[i].requests);
 		json_put_u64(&json, "errors", buckets->at[i].errors);
 		text_char(&json, '}');
 		rc = page_add(query, text_slice(&json));

@@ -26,11 +26,8 @@ static void print_receipt(
 
 	if (query->format == STORE_FORMAT_JSON && query->count)
 		text_char(text, ',');
-	if (query->format == STORE_FORMAT_EVENTS) {
-		text_literal(text, "id: ");
-		text_u64(text, place + 1);
-		text_literal(text, "\ndata: ");
-	}
+	if (query->format == STORE_FORMAT_EVENTS)
+		text_append(text, "id: ", place + 1, "\ndata: ");
 	if (query->format == STORE_FORMAT_CSV)
 		receipt_csv_row(receipt, query->namer, text);
 	else

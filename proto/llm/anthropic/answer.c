@@ -54,25 +54,19 @@ void anthropic_write_usage(const struct usage *usage, struct text *t)
 
 	text_literal(t, "\"usage\":{\"input_tokens\":");
 	text_u64(t, usage->prompt_tokens > cached ? usage->prompt_tokens - cached : 0);
-	text_literal(t, ",\"cache_creation_input_tokens\":");
-	text_u64(t, usage->cache_write_tokens);
-	text_literal(t, ",\"cache_read_input_tokens\":");
-	text_u64(t, usage->cached_tokens);
-	text_literal(t, ",\"output_tokens\":");
-	text_u64(t, usage->completion_tokens);
+	text_append(t, ",\"cache_creation_input_tokens\":", usage->cache_write_tokens);
+	text_append(t, ",\"cache_read_input_tokens\":", usage->cached_tokens);
+	text_append(t, ",\"output_tokens\":", usage->completion_tokens);
 	if (usage->web_searches) {
 		text_literal(t, ",\"server_tool_use\":{\"web_fetch_requests\":0,\"web_search_requests\":");
-		text_u64(t, usage->web_searches);
-		text_char(t, '}');
+		text_append(t, usage->web_searches, "}");
 	}
 	text_char(t, '}');
 }
 
 static void write_thought(struct text *t, struct slice text, struct slice mark, struct slice signature)
 {
-	text_literal(t, "{\"type\":\"thinking\",\"thinking\":");
-	text_json(t, text);
-	text_literal(t, ",\"signature\":");
+	text_append(t, "{\"type\":\"thinking\",\"thinking\":", QUOTED(text), ",\"signature\":");
 	signature_write(t, mark, signature);
 }
 
@@ -112,10 +106,7 @@ static int write_block(struct text *t, const struct chat_part *part, bool cut)
 		whole = chat_is_object(part->arguments);
 		if (!whole && !cut)
 			return -EPROTO;
-		text_literal(t, "{\"type\":\"tool_use\",\"id\":");
-		text_json(t, part->id);
-		text_literal(t, ",\"name\":");
-		text_json(t, part->name);
+		text_append(t, "{\"type\":\"tool_use\",\"id\":", QUOTED(part->id), ",\"name\":", QUOTED(part->name));
 		chat_write_json(t, SLICE("input"), whole ? part->arguments : SLICE("{}"));
 		break;
 	case CHAT_THINKING:
@@ -133,12 +124,10 @@ static int write_block(struct text *t, const struct chat_part *part, bool cut)
 	case CHAT_IMAGE:
 		return -EPROTO;
 	case CHAT_REDACTED_THINKING:
-		text_literal(t, "{\"type\":\"redacted_thinking\",\"data\":");
-		text_json(t, part->text);
+		text_append(t, "{\"type\":\"redacted_thinking\",\"data\":", QUOTED(part->text));
 		break;
 	default:
-		text_literal(t, "{\"type\":\"text\",\"text\":");
-		text_json(t, part->text);
+		text_append(t, "{\"type\":\"text\",\"text\":", QUOTED(part->text));
 		write_citations(t, part->citations);
 		break;
 	}
@@ -152,10 +141,8 @@ int anthropic_write_answer(const struct chat_answer *answer, const struct chat_f
 	bool refuses = chat_find_part(&answer->parts, CHAT_REFUSAL);
 	int err = 0;
 
-	text_literal(body, "{\"id\":");
-	text_json(body, answer->id);
-	text_literal(body, ",\"type\":\"message\",\"role\":\"assistant\",\"model\":");
-	text_add(body, frame->model_json);
+	text_append(body, "{\"id\":", QUOTED(answer->id));
+	text_append(body, ",\"type\":\"message\",\"role\":\"assistant\",\"model\":", frame->model_json);
 	text_literal(body, ",\"content\":[");
 	for (const struct chat_part *part = answer->parts.first; part && !err; before = part, part = part->next) {
 		if (before)

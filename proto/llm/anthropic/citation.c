@@ -31,10 +31,8 @@ void anthropic_write_citation(struct text *t, const struct chat_citation *citati
 {
 	enum chat_source source = citation->source;
 
-	text_literal(t, "{\"type\":");
-	text_json(t, slice_of_string(forms[source].type));
-	text_literal(t, ",\"cited_text\":");
-	text_json(t, citation->quote);
+	text_append(t, "{\"type\":", QUOTED(slice_of_string(forms[source].type)));
+	text_append(t, ",\"cited_text\":", QUOTED(citation->quote));
 	if (forms[source].address)
 		chat_write_text(t, slice_of_string(forms[source].address),
 			citation->address.data ? citation->address : SLICE(""));

@@ -12,13 +12,10 @@ static void close_block(struct text *t, const struct chat_part *part)
 static void write_source(struct text *t, const struct chat_part *part)
 {
 	if (part->url.data) {
-		text_literal(t, "{\"type\":\"url\",\"url\":");
-		text_json(t, chat_source_to_write(part));
+		text_append(t, "{\"type\":\"url\",\"url\":", QUOTED(chat_source_to_write(part)));
 	} else {
-		text_literal(t, "{\"type\":\"base64\",\"media_type\":");
-		text_json(t, part->media_type);
-		text_literal(t, ",\"data\":");
-		text_json(t, chat_source_to_write(part));
+		text_append(t, "{\"type\":\"base64\",\"media_type\":", QUOTED(part->media_type));
+		text_append(t, ",\"data\":", QUOTED(chat_source_to_write(part)));
 	}
 	text_char(t, '}');
 }
@@ -49,23 +46,18 @@ static void write_block(struct text *t, const struct chat_part *part)
 		chat_write_text(t, SLICE("title"), part->name);
 		break;
 	case CHAT_TOOL_CALL:
-		text_literal(t, "{\"type\":\"tool_use\",\"id\":");
-		text_json(t, part->id);
-		text_literal(t, ",\"name\":");
-		text_json(t, part->name);
+		text_append(t, "{\"type\":\"tool_use\",\"id\":", QUOTED(part->id), ",\"name\":", QUOTED(part->name));
 		chat_write_json(t, SLICE("input"), part->arguments);
 		break;
 	case CHAT_TOOL_RESULT:
 		write_result(t, part);
 		break;
 	case CHAT_THINKING:
-		text_literal(t, "{\"type\":\"thinking\",\"thinking\":");
-		text_json(t, part->text);
+		text_append(t, "{\"type\":\"thinking\",\"thinking\":", QUOTED(part->text));
 		chat_write_text(t, SLICE("signature"), part->signature);
 		break;
 	case CHAT_REDACTED_THINKING:
-		text_literal(t, "{\"type\":\"redacted_thinking\",\"data\":");
-		text_json(t, part->text);
+		text_append(t, "{\"type\":\"redacted_thinking\",\"data\":", QUOTED(part->text));
 		break;
 	}
 	close_block(t, part);
@@ -75,8 +67,7 @@ static void write_result(struct text *t, const struct chat_part *part)
 {
 	bool first = true;
 
-	text_literal(t, "{\"type\":\"tool_result\",\"tool_use_id\":");
-	text_json(t, part->id);
+	text_append(t, "{\"type\":\"tool_result\",\"tool_use_id\":", QUOTED(part->id));
 	for (const struct chat_part *inner = part->content.first; inner; inner = inner->next) {
 		if (!is_block(inner))
 			continue;
@@ -134,9 +125,7 @@ static void write_choice(const struct chat *chat, struct text *t)
 
 	if (chat->choice == CHAT_CHOICE_UNSAID && !serial)
 		return;
-	text_literal(t, ",\"tool_choice\":{\"type\":\"");
-	text_string(t, types[chat->choice]);
-	text_char(t, '"');
+	text_append(t, ",\"tool_choice\":{\"type\":\"", types[chat->choice], "\"");
 	if (chat->choice == CHAT_CHOICE_TOOL)
 		chat_write_text(t, SLICE("name"), chat->choice_name);
 	text_string(t, serial ? ",\"disable_parallel_tool_use\":true}" : "}");
@@ -150,8 +139,7 @@ static void write_tools(const struct chat *chat, struct text *t)
 	for (const struct chat_tool *tool = chat->tools; tool; tool = tool->next) {
 		if (tool != chat->tools)
 			text_char(t, ',');
-		text_literal(t, "{\"name\":");
-		text_json(t, tool->name);
+		text_append(t, "{\"name\":", QUOTED(tool->name));
 		chat_write_description(t, tool->description, tool->escaped);
 		text_literal(t, ",\"input_schema\":");
 		chat_write_object_schema(tool, t);
@@ -227,13 +215,9 @@ int anthropic_write_request(
 		chat_write_stops(chat, json_put(body, "stop_sequences"));
 	write_sampling(chat, body);
 	write_output(chat, body);
-	if (chat->user.size) {
-		text_literal(body, ",\"metadata\":{\"user_id\":");
-		text_json(body, chat->user);
-		text_char(body, '}');
-	}
+	if (chat->user.size)
+		text_append(body, ",\"metadata\":{\"user_id\":", QUOTED(chat->user), "}");
 	chat_drop_verbosity(chat);
-	text_add(body, chat->own_members);
-	text_string(body, chat->stream ? ",\"stream\":true}" : "}");
+	text_append(body, chat->own_members, chat->stream ? ",\"stream\":true}" : "}");
 	return 0;
 }

@@ -180,21 +180,13 @@ void event_stream_print(const struct event_stream_message *message, struct text 
 	struct slice payload = message->payload.size ? message->payload : SLICE("{}");
 
 	if (slice_equal(message->type, SLICE("error")) || slice_equal(message->type, SLICE("exception"))) {
-		text_literal(json, "{\"error\":{\"type\":");
-		text_json(json, message->name);
-		if (message->error_message.data) {
-			text_literal(json, ",\"message\":");
-			text_json(json, message->error_message);
-		} else {
-			text_literal(json, ",\"exception\":");
-			text_add(json, payload);
-		}
+		text_append(json, "{\"error\":{\"type\":", QUOTED(message->name));
+		if (message->error_message.data)
+			text_append(json, ",\"message\":", QUOTED(message->error_message));
+		else
+			text_append(json, ",\"exception\":", payload);
 		text_literal(json, "}}");
 		return;
 	}
-	text_char(json, '{');
-	text_json(json, message->name);
-	text_char(json, ':');
-	text_add(json, payload);
-	text_char(json, '}');
+	text_append(json, "{", QUOTED(message->name), ":", payload, "}");
 }

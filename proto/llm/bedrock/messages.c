@@ -76,13 +76,10 @@ static int write_media(struct writing *w, const struct chat_part *part)
 			w, SLICE("This model reads only images of type png, jpeg, gif and webp, and files of type pdf, "
 				 "txt, md, html, csv, doc, docx, xls and xlsx."));
 	text_string(w->t, part->kind == CHAT_IMAGE ? "{\"image\":{\"format\":\"" : "{\"document\":{\"format\":\"");
-	text_string(w->t, format);
-	text_char(w->t, '"');
+	text_append(w->t, format, "\"");
 	if (part->kind == CHAT_FILE)
 		write_document_options(w, part);
-	text_literal(w->t, ",\"source\":{\"bytes\":");
-	text_json(w->t, chat_source_to_write(part));
-	text_literal(w->t, "}}}");
+	text_append(w->t, ",\"source\":{\"bytes\":", QUOTED(chat_source_to_write(part)), "}}}");
 	return 0;
 }
 
@@ -111,10 +108,7 @@ static void write_said(struct writing *w, const struct chat_part *part)
 
 static void write_call(struct writing *w, const struct chat_part *part)
 {
-	text_literal(w->t, "{\"toolUse\":{\"toolUseId\":");
-	text_json(w->t, part->id);
-	text_literal(w->t, ",\"name\":");
-	text_json(w->t, part->name);
+	text_append(w->t, "{\"toolUse\":{\"toolUseId\":", QUOTED(part->id), ",\"name\":", QUOTED(part->name));
 	chat_write_json(w->t, SLICE("input"), part->arguments.size ? part->arguments : SLICE("{}"));
 	text_literal(w->t, "}}");
 }
@@ -125,9 +119,7 @@ static int write_result(struct writing *w, const struct chat_part *result)
 	bool first = true;
 	int err = 0;
 
-	text_literal(w->t, "{\"toolResult\":{\"toolUseId\":");
-	text_json(w->t, result->id);
-	text_literal(w->t, ",\"content\":[");
+	text_append(w->t, "{\"toolResult\":{\"toolUseId\":", QUOTED(result->id), ",\"content\":[");
 	for (const struct chat_part *part = result->content.first; part && !err; part = part->next) {
 		bool is_text = part->kind == CHAT_TEXT;
 
@@ -149,13 +141,10 @@ static int write_result(struct writing *w, const struct chat_part *result)
 static void write_thinking(struct writing *w, const struct chat_part *part)
 {
 	if (part->kind == CHAT_REDACTED_THINKING) {
-		text_literal(w->t, "{\"reasoningContent\":{\"redactedContent\":");
-		text_json(w->t, part->text);
-		text_literal(w->t, "}}");
+		text_append(w->t, "{\"reasoningContent\":{\"redactedContent\":", QUOTED(part->text), "}}");
 		return;
 	}
-	text_literal(w->t, "{\"reasoningContent\":{\"reasoningText\":{\"text\":");
-	text_json(w->t, part->text);
+	text_append(w->t, "{\"reasoningContent\":{\"reasoningText\":{\"text\":", QUOTED(part->text));
 	chat_write_text(w->t, SLICE("signature"), part->signature);
 	text_literal(w->t, "}}}");
 }

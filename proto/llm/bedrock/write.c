@@ -45,9 +45,7 @@ static void write_choice(const struct chat *chat, struct text *t)
 		chat_write_json(t, SLICE("toolChoice"), slice_of_string(choices[chat->choice]));
 	if (chat->choice != CHAT_CHOICE_TOOL)
 		return;
-	text_literal(t, ",\"toolChoice\":{\"tool\":{\"name\":");
-	text_json(t, chat->choice_name);
-	text_literal(t, "}}");
+	text_append(t, ",\"toolChoice\":{\"tool\":{\"name\":", QUOTED(chat->choice_name), "}}");
 }
 
 /*

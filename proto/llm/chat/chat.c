@@ -467,9 +467,7 @@ struct slice chat_event_name(const struct json_parser *p)
 
 static void write_key(struct text *t, struct slice key)
 {
-	text_literal(t, ",\"");
-	text_add(t, key);
-	text_literal(t, "\":");
+	text_append(t, ",\"", key, "\":");
 }
 
 void chat_write_json(struct text *t, struct slice key, struct slice json)

@@ -255,11 +255,7 @@ struct slice chat_event_name(const struct json_parser *p);
 /* A server-sent event that has its name as its `type` too, as those of Messages and Responses do. */
 static inline void chat_open_event(struct text *out, const char *name)
 {
-	text_literal(out, "event: ");
-	text_string(out, name);
-	text_literal(out, "\ndata: {\"type\":\"");
-	text_string(out, name);
-	text_char(out, '"');
+	text_append(out, "event: ", name, "\ndata: {\"type\":\"", name, "\"");
 }
 
 static inline void chat_close_event(struct text *out)

@@ -178,10 +178,7 @@ static int write_vector(const struct json_parser *p, json_ref numbers, uint32_t 
 
 	if (numbers == JSON_NONE || json_type(p, numbers) != JSON_ARRAY)
 		return -EPROTO;
-	text_string(t, index ? ",{" : "{");
-	text_literal(t, "\"object\":\"embedding\",\"index\":");
-	text_u64(t, index);
-	text_literal(t, ",\"embedding\":");
+	text_append(t, index ? ",{" : "{", "\"object\":\"embedding\",\"index\":", index, ",\"embedding\":");
 	good = base64 ? write_base64(p, numbers, t) : write_numbers(p, numbers, t);
 	text_char(t, '}');
 	return good ? 0 : -EPROTO;
@@ -217,13 +214,9 @@ void embeddings_open_answer(struct text *body)
 
 void embeddings_close_answer(const struct chat_frame *frame, struct text *body)
 {
-	text_literal(body, "],\"model\":");
-	text_add(body, frame->model_json);
-	text_literal(body, ",\"usage\":{\"prompt_tokens\":");
-	text_u64(body, frame->usage.prompt_tokens);
-	text_literal(body, ",\"total_tokens\":");
-	text_u64(body, frame->usage.prompt_tokens);
-	text_char(body, '}');
+	text_append(body, "],\"model\":", frame->model_json);
+	text_append(body, ",\"usage\":{\"prompt_tokens\":", frame->usage.prompt_tokens);
+	text_append(body, ",\"total_tokens\":", frame->usage.prompt_tokens, "}");
 	chat_write_frame_members(frame, body);
 	text_char(body, '}');
 }

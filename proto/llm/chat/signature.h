@@ -47,8 +47,7 @@ static inline void signature_write(struct text *t, struct slice mark, struct sli
 {
 	size_t quote = t->size + mark.size;
 
-	text_add(t, mark);
-	text_json(t, bytes);
+	text_append(t, mark, QUOTED(bytes));
 	if (t->full || !mark.size)
 		return;
 	t->data[quote - mark.size] = '"';

@@ -66,9 +66,7 @@ int chat_write_turns(struct chat *chat, chat_is_told *is_told, struct text *t,
 		struct chat_turn_part at = {0};
 		const struct chat_part *part = chat_next_part(&turns, &at);
 
-		text_string(t, count ? ",{\"role\":" : "{\"role\":");
-		text_string(t, roles[turns.role]);
-		text_literal(t, ",\"content\":[");
+		text_append(t, count ? ",{\"role\":" : "{\"role\":", roles[turns.role], ",\"content\":[");
 		while (part && !err) {
 			err = write(context, part);
 			part = chat_next_part(&turns, &at);

@@ -28,9 +28,7 @@ static int write_request(const struct json_parser *p, const struct embeddings *r
 	struct text *body, struct api_problem *problem)
 {
 	(void)problem;
-	text_literal(body, "{\"model\":");
-	text_json(body, model);
-	text_char(body, ',');
+	text_append(body, "{\"model\":", QUOTED(model), ",");
 	write_members(p, request, body);
 	return 0;
 }

@@ -26,9 +26,7 @@ static void write_effort(struct chat *chat, struct text *t)
 		text_literal(t, ",\"thinking\":{\"type\":\"disabled\"}");
 		return;
 	}
-	text_literal(t, ",\"thinking\":{\"type\":\"enabled\",\"token_budget\":");
-	text_u64(t, tokens);
-	text_char(t, '}');
+	text_append(t, ",\"thinking\":{\"type\":\"enabled\",\"token_budget\":", tokens, "}");
 }
 
 /* Tools are forced in capitals; that the model may choose is what it does unasked. */

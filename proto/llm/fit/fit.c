@@ -13,9 +13,7 @@ struct slice fit_join(struct fit *fit, struct slice a, struct slice b, struct sl
 {
 	struct text joined = arena_text(fit->arena, a.size + b.size + c.size + 1);
 
-	text_add(&joined, a);
-	text_add(&joined, b);
-	text_add(&joined, c);
+	text_append(&joined, a, b, c);
 	fit->out_of_memory |= joined.full;
 	return text_or(&joined, SLICE_NONE);
 }

@@ -289,8 +289,7 @@ static void write_definitions(struct reduction *r)
 	for (unsigned i = 0; i < r->moved_count; i++) {
 		json_put(&r->out, NULL);
 		text_literal(&r->out, "\"" MOVED_NAME);
-		text_u64(&r->out, i);
-		text_literal(&r->out, "\":");
+		text_append(&r->out, i, "\":");
 		write_schemas(r, r->moved[i]);
 	}
 	text_char(&r->out, '}');

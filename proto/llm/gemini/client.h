@@ -98,8 +98,7 @@ static inline void gemini_separate(struct text *t)
 static inline void gemini_write_key(struct text *t, struct slice name)
 {
 	gemini_separate(t);
-	text_json(t, name);
-	text_char(t, ':');
+	text_append(t, QUOTED(name), ":");
 }
 
 #endif

@@ -169,17 +169,11 @@ int gemini_write_vectors(const struct json_parser *p, enum gemini_method method,
 	if (order_vectors(p, list, count, vectors) < 0)
 		return -EPROTO;
 	text_string(out, method == GEMINI_EMBED ? "{\"embedding\":" : "{\"embeddings\":[");
-	for (uint32_t i = 0; i < count; i++) {
-		text_string(out, i ? ",{\"values\":" : "{\"values\":");
-		text_add(out, json_raw(p, vectors[i]));
-		text_char(out, '}');
-	}
+	for (uint32_t i = 0; i < count; i++)
+		text_append(out, i ? ",{\"values\":" : "{\"values\":", json_raw(p, vectors[i]), "}");
 	text_string(out, method == GEMINI_EMBED ? "" : "]");
-	if (tokens.data) {
-		text_literal(out, ",\"usageMetadata\":{\"promptTokenCount\":");
-		text_add(out, tokens);
-		text_char(out, '}');
-	}
+	if (tokens.data)
+		text_append(out, ",\"usageMetadata\":{\"promptTokenCount\":", tokens, "}");
 	chat_write_json(out, SLICE("x-llm-gateway"), chat_member_json(p, 0, SLICE("x-llm-gateway")));
 	text_char(out, '}');
 	return 0;

@@ -62,11 +62,8 @@ static void write_signature(struct writing *w, struct slice signature, bool want
 
 static void write_inline(struct writing *w, const struct chat_part *part)
 {
-	text_literal(w->t, "{\"inlineData\":{\"mimeType\":");
-	text_json(w->t, part->media_type);
-	text_literal(w->t, ",\"data\":");
-	text_json(w->t, chat_source_to_write(part));
-	text_char(w->t, '}');
+	text_append(w->t, "{\"inlineData\":{\"mimeType\":", QUOTED(part->media_type));
+	text_append(w->t, ",\"data\":", QUOTED(chat_source_to_write(part)), "}");
 	write_signature(w, part->signature, w->signs_all && w->in_model_turn);
 	text_char(w->t, '}');
 }
@@ -88,8 +85,7 @@ static void write_media(struct writing *w, const struct chat_part *part)
 		write_inline(w, part);
 		return;
 	}
-	text_literal(w->t, "{\"fileData\":{\"fileUri\":");
-	text_json(w->t, chat_source_to_write(part));
+	text_append(w->t, "{\"fileData\":{\"fileUri\":", QUOTED(chat_source_to_write(part)));
 	chat_write_text(w->t, SLICE("mimeType"), type_of_link(w, part));
 	text_literal(w->t, "}}");
 }
@@ -109,13 +105,9 @@ static void write_text(struct writing *w, const struct chat_part *part)
 /* Writes the members that a call and its result share. */
 static void write_call_names(struct writing *w, const struct chat_part *call)
 {
-	if (!w->target->without_call_ids) {
-		text_literal(w->t, "\"id\":");
-		text_json(w->t, call->id);
-		text_char(w->t, ',');
-	}
-	text_literal(w->t, "\"name\":");
-	text_json(w->t, call->name);
+	if (!w->target->without_call_ids)
+		text_append(w->t, "\"id\":", QUOTED(call->id), ",");
+	text_append(w->t, "\"name\":", QUOTED(call->name));
 }
 
 /* The first call of a turn carries the signature of the thought that led to it. */

@@ -34,9 +34,7 @@ static int write_request(const struct json_parser *p, const struct embeddings *r
 	for (uint32_t i = 0; i < request->count; i++, v = json_next(p, v)) {
 		text_string(body, i ? ",{\"model\":" : "{\"model\":");
 		gemini_write_model(body, model);
-		text_literal(body, ",\"content\":{\"parts\":[{\"text\":");
-		text_json(body, json_string(p, v));
-		text_literal(body, "}]}");
+		text_append(body, ",\"content\":{\"parts\":[{\"text\":", QUOTED(json_string(p, v)), "}]}");
 		gemini_write_embedding_options(p, body);
 		if (request->dimensions) {
 			text_literal(body, ",\"outputDimensionality\":");

@@ -160,10 +160,8 @@ struct slice gemini_call_id(const struct json_parser *p, json_ref call, uint32_t
 		text_char(&t, plain ? c : '_');
 	}
 	text_char(&t, '_');
-	if (choice) {
-		text_u64(&t, choice);
-		text_char(&t, '_');
-	}
+	if (choice)
+		text_append(&t, choice, "_");
 	text_u64(&t, number);
 	return text_slice(&t);
 }

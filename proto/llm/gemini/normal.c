@@ -369,8 +369,7 @@ int gemini_write_normal(const struct json_parser *p, const struct gemini_call *c
 	if (json_type(p, 0) != JSON_OBJECT)
 		return chat_refuse(
 			problem, SLICE("invalid_type"), SLICE("The body has to be a JSON object."), SLICE_NONE);
-	text_literal(out, "{\"model\":");
-	text_json(out, call->model);
+	text_append(out, "{\"model\":", QUOTED(call->model));
 	if (call->method == GEMINI_EMBED || call->method == GEMINI_EMBED_BATCH)
 		w.err = gemini_write_inputs(p, call->method, out, problem);
 	else

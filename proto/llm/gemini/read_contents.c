@@ -43,8 +43,7 @@ static int join_text(struct reading *c, struct chat_part *part, struct slice mor
 	c->joined_part = part;
 	if (!arena_text_reserve(c->r.chat->arena, &c->joined, before.size + more.size))
 		return -ENOMEM;
-	text_add(&c->joined, before);
-	text_add(&c->joined, more);
+	text_append(&c->joined, before, more);
 	part->text = text_slice(&c->joined);
 	part->escaped.view = NULL;
 	return 0;
@@ -139,8 +138,7 @@ static struct slice make_call_id(struct reading *c)
 {
 	struct text id = arena_text(c->r.chat->arena, sizeof("call_4294967295"));
 
-	text_literal(&id, "call_");
-	text_u64(&id, c->call_count);
+	text_append(&id, "call_", c->call_count);
 	return text_or(&id, SLICE_NONE);
 }
 

@@ -27,8 +27,7 @@ static void open_text(struct text *t, struct slice text, bool is_thought)
 static void open_image(struct text *t, struct slice media_type, struct slice data)
 {
 	gemini_separate(t);
-	text_literal(t, "{\"inlineData\":{\"mimeType\":");
-	text_json(t, media_type);
+	text_append(t, "{\"inlineData\":{\"mimeType\":", QUOTED(media_type));
 	chat_write_text(t, SLICE("data"), data);
 	text_char(t, '}');
 }
@@ -39,8 +38,7 @@ static void open_call(struct text *t, struct slice id, struct slice name, struct
 	size_t begin;
 
 	gemini_separate(t);
-	text_literal(t, "{\"functionCall\":{\"id\":");
-	text_json(t, id);
+	text_append(t, "{\"functionCall\":{\"id\":", QUOTED(id));
 	chat_write_text(t, SLICE("name"), name);
 	begin = t->size;
 	chat_write_json(t, SLICE("args"), arguments);
@@ -79,8 +77,7 @@ static void close_candidate(struct text *t, uint32_t choice, enum chat_finish fi
 		[CHAT_FINISH_FILTER] = "SAFETY"};
 	bool malformed = lost_call && (finish == CHAT_FINISH_STOP || finish == CHAT_FINISH_TOOLS);
 
-	text_literal(t, "]},\"index\":");
-	text_u64(t, choice);
+	text_append(t, "]},\"index\":", choice);
 	chat_write_text(
 		t, SLICE("finishReason"), slice_of_string(malformed ? "MALFORMED_FUNCTION_CALL" : reasons[finish]));
 	text_char(t, '}');

@@ -11,9 +11,7 @@ void gemini_add_thought(struct text *list, const struct gemini_thought *thought)
 	const uint32_t sizes[] = {htole32((uint32_t)thought->text.size), htole32((uint32_t)thought->signature.size)};
 
 	text_char(list, thought->redacted ? 'R' : 'T');
-	text_add(list, slice_of(sizes, sizeof(sizes)));
-	text_add(list, thought->text);
-	text_add(list, thought->signature);
+	text_append(list, slice_of(sizes, sizeof(sizes)), thought->text, thought->signature);
 }
 
 bool gemini_next_thought(struct slice *list, struct gemini_thought *thought)

@@ -25,10 +25,8 @@ static int write_contents(const struct json_parser *p, const struct embeddings *
 	(void)model, (void)problem;
 	text_literal(body, "{\"requests\":[");
 	for (uint32_t i = 0; i < request->count; i++, input = json_next(p, input)) {
-		text_string(body, i ? "," : "");
-		text_literal(body, "{\"content\":{\"role\":\"user\",\"parts\":[{\"text\":");
-		text_json(body, json_string(p, input));
-		text_literal(body, "}]},\"embedContentConfig\":{");
+		text_append(body, i ? "," : "", "{\"content\":{\"role\":\"user\",\"parts\":[{\"text\":");
+		text_append(body, QUOTED(json_string(p, input)), "}]},\"embedContentConfig\":{");
 		gemini_write_embedding_options(p, body);
 		close_request(request, body);
 	}
@@ -56,8 +54,7 @@ static int write_instances(const struct json_parser *p, const struct embeddings 
 	(void)model, (void)problem;
 	text_literal(body, "{\"instances\":[");
 	for (uint32_t i = 0; i < request->count; i++, input = json_next(p, input)) {
-		text_string(body, i ? ",{\"content\":" : "{\"content\":");
-		text_json(body, json_string(p, input));
+		text_append(body, i ? ",{\"content\":" : "{\"content\":", QUOTED(json_string(p, input)));
 		chat_write_json(body, SLICE("task_type"), chat_member_json(p, options, SLICE("taskType")));
 		chat_write_json(body, SLICE("title"), chat_member_json(p, options, SLICE("title")));
 		text_char(body, '}');

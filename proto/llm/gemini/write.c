@@ -48,14 +48,9 @@ static void write_choice(struct chat *chat, struct text *t)
 		chat_drop(chat, SLICE("parallel_tool_calls"));
 	if (chat->choice == CHAT_CHOICE_UNSAID || !chat->tools)
 		return;
-	text_literal(t, ",\"toolConfig\":{\"functionCallingConfig\":{\"mode\":\"");
-	text_string(t, modes[chat->choice]);
-	text_char(t, '"');
-	if (chat->choice == CHAT_CHOICE_TOOL) {
-		text_literal(t, ",\"allowedFunctionNames\":[");
-		text_json(t, chat->choice_name);
-		text_char(t, ']');
-	}
+	text_append(t, ",\"toolConfig\":{\"functionCallingConfig\":{\"mode\":\"", modes[chat->choice], "\"");
+	if (chat->choice == CHAT_CHOICE_TOOL)
+		text_append(t, ",\"allowedFunctionNames\":[", QUOTED(chat->choice_name), "]");
 	text_literal(t, "}}");
 }
 
@@ -125,13 +120,10 @@ static void write_thinking(struct chat *chat, const struct chat_target *target, 
 		return;
 	}
 	t = chat_put_member(m, "thinkingConfig");
-	if (target->traits.thinking == THINKING_BY_EFFORT) {
-		text_literal(t, "{\"thinkingLevel\":");
-		text_json(t, slice_of_string(efforts[i].level));
-	} else {
-		text_literal(t, "{\"thinkingBudget\":");
-		text_u64(t, budget_tokens(chat, &target->traits));
-	}
+	if (target->traits.thinking == THINKING_BY_EFFORT)
+		text_append(t, "{\"thinkingLevel\":", QUOTED(slice_of_string(efforts[i].level)));
+	else
+		text_append(t, "{\"thinkingBudget\":", budget_tokens(chat, &target->traits));
 	text_string(t, none ? "}" : ",\"includeThoughts\":true}");
 }
 

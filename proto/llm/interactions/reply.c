@@ -164,10 +164,7 @@ struct slice interactions_of_response(const struct json_parser *p, json_ref resp
 
 static void open_event(const char *type, struct text *t)
 {
-	text_literal(t, "event: ");
-	text_string(t, type);
-	text_literal(t, "\ndata: {\"event_type\":");
-	text_json(t, slice_of_string(type));
+	text_append(t, "event: ", type, "\ndata: {\"event_type\":", QUOTED(slice_of_string(type)));
 }
 
 /* `rest` is what follows the step's index. */
@@ -262,9 +259,7 @@ static void write_event(
 		kind->write(p, t);
 	} else {
 		open_step_event(p, "step.delta", ",\"delta\":{\"type\":", t);
-		text_string(t, kind->before);
-		text_add(t, chat_member_json(p, 0, SLICE("delta")));
-		text_string(t, kind->after);
+		text_append(t, kind->before, chat_member_json(p, 0, SLICE("delta")), kind->after);
 	}
 }
 
@@ -278,14 +273,12 @@ struct slice interactions_of_events(struct json_parser *p, struct slice events, 
 	while (events.size) {
 		struct slice line = slice_cut(&events, '\n');
 
-		if (slice_starts_with(line, named)) {
+		if (slice_starts_with(line, named))
 			name = slice_after(line, named.size);
-		} else if (slice_starts_with(line, data)) {
+		else if (slice_starts_with(line, data))
 			write_event(p, name, slice_after(line, data.size), arena, &t);
-		} else if (slice_starts_with(line, SLICE(":"))) {
-			text_add(&t, line);
-			text_literal(&t, "\n\n");
-		}
+		else if (slice_starts_with(line, SLICE(":")))
+			text_append(&t, line, "\n\n");
 	}
 	return text_or(&t, SLICE_NONE);
 }

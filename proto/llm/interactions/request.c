@@ -80,9 +80,7 @@ static int write_choice(const struct interactions_request *r, json_ref choice)
 
 static int write_level(const struct interactions_request *r, json_ref level)
 {
-	text_literal(r->out, ",\"reasoning\":{\"effort\":");
-	text_add(r->out, json_raw(r->p, level));
-	text_char(r->out, '}');
+	text_append(r->out, ",\"reasoning\":{\"effort\":", json_raw(r->p, level), "}");
 	return 0;
 }
 

@@ -92,8 +92,7 @@ struct slice call_pieces_list_names(struct slice tools, struct arena *arena)
 		if (!slice_starts_with(tools, SLICE("\"")))
 			continue;
 		tools = slice_after(tools, 1);
-		text_add(&names, slice_cut(&tools, '"'));
-		text_char(&names, '"');
+		text_append(&names, slice_cut(&tools, '"'), "\"");
 	}
 	return arena_copy(arena, text_or(&names, SLICE("")));
 }

@@ -154,19 +154,12 @@ int chat_openai_read_answer(const struct json_parser *p, struct chat *chat, stru
 
 void chat_openai_write_usage(const struct usage *usage, struct text *t)
 {
-	text_literal(t, "\"usage\":{\"prompt_tokens\":");
-	text_u64(t, usage->prompt_tokens);
-	text_literal(t, ",\"completion_tokens\":");
-	text_u64(t, usage->completion_tokens);
-	text_literal(t, ",\"total_tokens\":");
-	text_u64(t, usage->prompt_tokens + usage->completion_tokens);
-	text_literal(t, ",\"prompt_tokens_details\":{\"cached_tokens\":");
-	text_u64(t, usage->cached_tokens);
-	text_literal(t, ",\"cache_write_tokens\":");
-	text_u64(t, usage->cache_write_tokens);
-	text_literal(t, "},\"completion_tokens_details\":{\"reasoning_tokens\":");
-	text_u64(t, usage->reasoning_tokens);
-	text_literal(t, "}}");
+	text_append(t, "\"usage\":{\"prompt_tokens\":", usage->prompt_tokens);
+	text_append(t, ",\"completion_tokens\":", usage->completion_tokens);
+	text_append(t, ",\"total_tokens\":", usage->prompt_tokens + usage->completion_tokens);
+	text_append(t, ",\"prompt_tokens_details\":{\"cached_tokens\":", usage->cached_tokens);
+	text_append(t, ",\"cache_write_tokens\":", usage->cache_write_tokens);
+	text_append(t, "},\"completion_tokens_details\":{\"reasoning_tokens\":", usage->reasoning_tokens, "}}");
 }
 
 /* All texts of a kind as one string; false when there is none. */
@@ -234,9 +227,7 @@ static void write_choice(struct text *body, const struct chat_answer *answer)
 {
 	enum chat_finish finish = answer->finish == CHAT_FINISH_NONE ? CHAT_FINISH_STOP : answer->finish;
 
-	text_literal(body, "{\"index\":");
-	text_u64(body, answer->choice);
-	text_literal(body, ",\"message\":{\"role\":\"assistant\"");
+	text_append(body, "{\"index\":", answer->choice, ",\"message\":{\"role\":\"assistant\"");
 	if (!write_joined(body, &answer->parts, CHAT_TEXT, ",\"content\":"))
 		text_literal(body, ",\"content\":null");
 	if (!write_joined(body, &answer->parts, CHAT_REFUSAL, ",\"refusal\":"))
@@ -247,20 +238,14 @@ static void write_choice(struct text *body, const struct chat_answer *answer)
 	chat_openai_write_annotations(body, &answer->parts);
 	chat_openai_write_images(body, &answer->parts, false);
 	chat_openai_write_calls(body, &answer->parts);
-	text_literal(body, "},\"logprobs\":null,\"finish_reason\":");
-	text_json(body, chat_finish_name(finish));
-	text_char(body, '}');
+	text_append(body, "},\"logprobs\":null,\"finish_reason\":", QUOTED(chat_finish_name(finish)), "}");
 }
 
 int chat_openai_write_answer(const struct chat_answer *answer, const struct chat_frame *frame, struct text *body)
 {
-	text_literal(body, "{\"id\":");
-	text_json(body, answer->id);
-	text_literal(body, ",\"object\":\"chat.completion\",\"created\":");
-	text_u64(body, frame->created_s);
-	text_literal(body, ",\"model\":");
-	text_add(body, frame->model_json);
-	text_literal(body, ",\"choices\":[");
+	text_append(body, "{\"id\":", QUOTED(answer->id));
+	text_append(body, ",\"object\":\"chat.completion\",\"created\":", frame->created_s);
+	text_append(body, ",\"model\":", frame->model_json, ",\"choices\":[");
 	for (const struct chat_answer *choice = answer; choice; choice = choice->next) {
 		if (choice != answer)
 			text_char(body, ',');

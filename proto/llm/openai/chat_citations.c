@@ -113,8 +113,7 @@ int chat_openai_each_annotation(const struct json_parser *p, json_ref list, chat
 
 void chat_openai_write_page(struct text *t, const struct chat_citation *citation)
 {
-	text_literal(t, "\"url\":");
-	text_json(t, citation->address);
+	text_append(t, "\"url\":", QUOTED(citation->address));
 	chat_write_text(t, SLICE("title"), citation->title.size ? citation->title : citation->address);
 	json_put_u64(t, "start_index", citation->start_index);
 	json_put_u64(t, "end_index", citation->end_index);

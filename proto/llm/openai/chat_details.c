@@ -94,12 +94,9 @@ static struct slice wrap_detail(struct arena *arena, const char *provider, const
 		arena, FRAME_BYTES + d->format.size + d->id.size + d->index.size + d->encrypted.size + d->text.size);
 
 	write_owner(&signature, provider);
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
-		text_char(&signature, '|');
-		text_add(&signature, words[i]);
-	}
-	text_char(&signature, ' ');
-	text_add(&signature, d->text);
+	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+		text_append(&signature, "|", words[i]);
+	text_append(&signature, " ", d->text);
 	return text_or(&signature, SLICE_NONE);
 }
 
@@ -136,8 +133,7 @@ void chat_openai_write_detail(struct text *t, struct slice signature)
 
 	if (!unwrap_detail(signature, &detail))
 		return;
-	text_literal(t, "{\"type\":");
-	text_json(t, detail.type->name);
+	text_append(t, "{\"type\":", QUOTED(detail.type->name));
 	write_if_said(t, detail.type->text_key, detail.text);
 	write_if_said(t, detail.type->encrypted_key, detail.encrypted);
 	write_if_said(t, SLICE("id"), detail.id);

@@ -7,8 +7,7 @@
 
 static void write_tool(const struct chat_openai_flavour *flavour, const struct chat_tool *tool, struct text *t)
 {
-	text_literal(t, "{\"type\":\"function\",\"function\":{\"name\":");
-	text_json(t, tool->name);
+	text_append(t, "{\"type\":\"function\",\"function\":{\"name\":", QUOTED(tool->name));
 	chat_write_description(t, tool->description, tool->escaped);
 	if (!tool->parameters.data && flavour->needs_parameters)
 		text_literal(t, ",\"parameters\":{\"type\":\"object\",\"properties\":{}}");
@@ -24,8 +23,7 @@ static void write_choice(const struct chat_openai_flavour *flavour, const struct
 
 	if (chat->choice == CHAT_CHOICE_TOOL && !word) {
 		text_literal(t, ",\"tool_choice\":{\"type\":\"function\",\"function\":{\"name\":");
-		text_json(t, chat->choice_name);
-		text_literal(t, "}}");
+		text_append(t, QUOTED(chat->choice_name), "}}");
 	} else if (word) {
 		chat_write_text(t, SLICE("tool_choice"), slice_of_string(word));
 	}
@@ -135,8 +133,7 @@ int chat_openai_write_as(const struct chat_openai_flavour *flavour, struct chat 
 {
 	if (chat_check_choices(chat, problem) < 0)
 		return -EINVAL;
-	text_literal(body, "{\"model\":");
-	text_json(body, target->model);
+	text_append(body, "{\"model\":", QUOTED(target->model));
 	if (!chat_openai_write_messages(flavour, chat, body))
 		return chat_refuse(problem, SLICE("invalid_value"),
 			SLICE("This model needs at least one message that is not empty."), SLICE("messages"));

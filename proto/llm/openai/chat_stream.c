@@ -284,22 +284,16 @@ bool chat_openai_find_delta(struct chat_reader *reader, const struct json_parser
 
 static void open_chunk(const struct chat_writer *w, const struct chat_frame *frame, struct text *out)
 {
-	text_literal(out, "data: {\"id\":");
-	text_json(out, slice_of(w->id, w->id_size));
-	text_literal(out, ",\"object\":\"chat.completion.chunk\",\"created\":");
-	text_u64(out, frame->created_s);
-	text_literal(out, ",\"model\":");
-	text_add(out, frame->model_json);
-	text_literal(out, ",\"choices\":[");
+	text_append(out, "data: {\"id\":", QUOTED(slice_of(w->id, w->id_size)));
+	text_append(out, ",\"object\":\"chat.completion.chunk\",\"created\":", frame->created_s);
+	text_append(out, ",\"model\":", frame->model_json, ",\"choices\":[");
 }
 
 static void open_delta(
 	const struct chat_writer *w, const struct chat_frame *frame, const struct chat_event *event, struct text *out)
 {
 	open_chunk(w, frame, out);
-	text_literal(out, "{\"index\":");
-	text_u64(out, event->choice);
-	text_literal(out, ",\"delta\":{");
+	text_append(out, "{\"index\":", event->choice, ",\"delta\":{");
 }
 
 static void close_delta(const struct chat_frame *frame, enum chat_finish finish, struct text *out)
@@ -313,10 +307,7 @@ static void write_text(const struct chat_writer *w, const struct chat_frame *fra
 	const struct chat_event *event, struct text *out)
 {
 	open_delta(w, frame, event, out);
-	text_char(out, '"');
-	text_add(out, key);
-	text_literal(out, "\":");
-	text_json(out, event->text);
+	text_append(out, "\"", key, "\":", QUOTED(event->text));
 	close_delta(frame, CHAT_FINISH_NONE, out);
 }
 
@@ -369,8 +360,7 @@ static void write_call(
 
 		w->kept.form = custom ? CHAT_FORM_CUSTOM : CHAT_FORM_FUNCTION;
 		text_u64(out, (*count)++);
-		text_literal(out, ",\"id\":");
-		text_json(out, event->id);
+		text_append(out, ",\"id\":", QUOTED(event->id));
 		text_string(out, custom ? ",\"type\":\"custom\",\"custom\":{\"name\":"
 					: ",\"type\":\"function\",\"function\":{\"name\":");
 		text_json(out, event->name);
@@ -379,9 +369,7 @@ static void write_call(
 		text_literal(out, "}]");
 	} else {
 		text_u64(out, *count ? *count - 1 : 0);
-		text_literal(out, ",\"function\":{\"arguments\":");
-		text_json(out, event->text);
-		text_literal(out, "}}]");
+		text_append(out, ",\"function\":{\"arguments\":", QUOTED(event->text), "}}]");
 	}
 	close_delta(frame, CHAT_FINISH_NONE, out);
 }
@@ -410,9 +398,7 @@ static bool hold_input(
 	/* The room that the caller made is for the event itself. */
 	reserve(w, out, out->capacity - out->size + ESCAPE_BYTES * held->size + FRAME_BYTES, out);
 	open_delta(w, frame, event, out);
-	text_literal(out, "\"tool_calls\":[{\"index\":");
-	text_u64(out, w->tool_counts[event->choice] - 1);
-	text_literal(out, ",\"custom\":{\"input\":");
+	text_append(out, "\"tool_calls\":[{\"index\":", w->tool_counts[event->choice] - 1, ",\"custom\":{\"input\":");
 	chat_write_custom_input(out, text_slice(held));
 	text_literal(out, "}}]");
 	close_delta(frame, CHAT_FINISH_NONE, out);

@@ -123,9 +123,7 @@ void chat_openai_write_signature(struct text *t, struct slice signature)
 {
 	if (!signature.size)
 		return;
-	text_literal(t, ",\"extra_content\":{\"google\":{\"thought_signature\":");
-	text_json(t, signature);
-	text_literal(t, "}}");
+	text_append(t, ",\"extra_content\":{\"google\":{\"thought_signature\":", QUOTED(signature), "}}");
 }
 
 /* A provider sees only functions, and a client its custom tools too. */
@@ -137,19 +135,13 @@ static void write_calls(struct text *t, const struct chat_parts *parts, bool wit
 	for (const struct chat_part *part = parts->first; part; part = part->next) {
 		if (part->kind != CHAT_TOOL_CALL)
 			continue;
-		text_string(t, first ? ",\"tool_calls\":[" : ",");
-		text_literal(t, "{\"id\":");
-		text_json(t, part->id);
+		text_append(t, first ? ",\"tool_calls\":[" : ",", "{\"id\":", QUOTED(part->id));
 		if (for_client && chat_is_custom(part->origin)) {
-			text_literal(t, ",\"type\":\"custom\",\"custom\":{\"name\":");
-			text_json(t, part->name);
-			text_literal(t, ",\"input\":");
+			text_append(t, ",\"type\":\"custom\",\"custom\":{\"name\":", QUOTED(part->name), ",\"input\":");
 			chat_write_custom_input(t, part->arguments);
 		} else {
-			text_literal(t, ",\"type\":\"function\",\"function\":{\"name\":");
-			text_json(t, part->name);
-			text_literal(t, ",\"arguments\":");
-			text_json(t, part->arguments);
+			text_append(t, ",\"type\":\"function\",\"function\":{\"name\":", QUOTED(part->name));
+			text_append(t, ",\"arguments\":", QUOTED(part->arguments));
 		}
 		text_char(t, '}');
 		chat_openai_write_signature(t, first && !part->signature.size ? placeholder : part->signature);
@@ -234,9 +226,7 @@ static void write_results(const struct chat_openai_flavour *flavour, struct chat
 		if (part->is_error)
 			chat_drop(chat, SLICE("is_error"));
 		separate(t, first);
-		text_literal(t, "{\"role\":\"tool\",\"tool_call_id\":");
-		text_json(t, part->id);
-		text_literal(t, ",\"content\":");
+		text_append(t, "{\"role\":\"tool\",\"tool_call_id\":", QUOTED(part->id), ",\"content\":");
 		write_content(flavour, t, &part->content, true);
 		text_char(t, '}');
 	}

@@ -12,10 +12,7 @@ int chat_add_description(struct chat_reading *r, struct chat_tool *tool, struct 
 	tool->description = chat_unescaped(tool->description, tool->escaped);
 	tool->escaped.view = NULL;
 	description = arena_text(r->chat->arena, tool->description.size + 2 + heading.size + more.size);
-	text_add(&description, tool->description);
-	text_string(&description, description.size ? "\n\n" : "");
-	text_add(&description, heading);
-	text_add(&description, more);
+	text_append(&description, tool->description, description.size ? "\n\n" : "", heading, more);
 	tool->description = text_slice(&description);
 	return description.full ? -ENOMEM : 0;
 }

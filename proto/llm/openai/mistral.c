@@ -18,8 +18,7 @@ static void write_audio(struct text *t, const struct chat_part *part)
 	bool wav = slice_equal(part->media_type, SLICE("audio/wav"));
 	bool with_format = !part->bare && (wav || slice_equal(part->media_type, SLICE("audio/mp3")));
 
-	text_literal(t, "{\"type\":\"input_audio\",\"input_audio\":");
-	text_string(t, with_format ? "{\"data\":" : "");
+	text_append(t, "{\"type\":\"input_audio\",\"input_audio\":", with_format ? "{\"data\":" : "");
 	text_json(t, chat_source_to_write(part));
 	if (with_format)
 		text_string(t, wav ? ",\"format\":\"wav\"}" : ",\"format\":\"mp3\"}");
@@ -28,8 +27,7 @@ static void write_audio(struct text *t, const struct chat_part *part)
 static bool write_part(struct text *t, const struct chat_part *part)
 {
 	if (part->kind == CHAT_THINKING) {
-		text_literal(t, "{\"type\":\"thinking\",\"thinking\":[{\"type\":\"text\",\"text\":");
-		text_json(t, part->text);
+		text_append(t, "{\"type\":\"thinking\",\"thinking\":[{\"type\":\"text\",\"text\":", QUOTED(part->text));
 		text_literal(t, "}]");
 	} else if (part->kind == CHAT_FILE && (part->bare || slice_starts_with(part->media_type, SLICE("audio/")))) {
 		write_audio(t, part);

@@ -185,11 +185,8 @@ static void cap_output(
 	json_ref there = json_member(p, 0, request->output_cap_name);
 	struct text text = text_over(added, OPENAI_ADDED_BYTES);
 
-	if (there == JSON_NONE) {
-		text_char(&text, '"');
-		text_add(&text, request->output_cap_name);
-		text_literal(&text, "\":");
-	}
+	if (there == JSON_NONE)
+		text_append(&text, "\"", request->output_cap_name, "\":");
 	text_u64(&text, request->output_cap);
 	if (there == JSON_NONE)
 		json_insert(edits, p, 0, text_slice(&text));

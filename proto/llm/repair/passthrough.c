@@ -44,9 +44,7 @@ static void set_member(struct repair *repair, json_ref object, struct slice key,
 	repair->no_memory |= !value.data;
 	member = arena_text(repair->arena, key.size + value.size + sizeof(",\"\":"));
 	text_string(&member, json_count(repair->json, object) ? "," : "");
-	text_json(&member, key);
-	text_char(&member, ':');
-	text_add(&member, value);
+	text_append(&member, QUOTED(key), ":", value);
 	add_patch(repair, (struct patch){slice_of(raw.data + raw.size - 1, 0), text_or(&member, SLICE_NONE)});
 }
 
@@ -154,8 +152,7 @@ static struct slice apply_patches(struct repair *repair)
 	for (const struct patch *patch = patches; patch < patches + count; patch++) {
 		size_t kept_bytes = (size_t)(patch->old.data - rest.data);
 
-		text_add(&out, slice_of(rest.data, kept_bytes));
-		text_add(&out, patch->with);
+		text_append(&out, slice_of(rest.data, kept_bytes), patch->with);
 		rest = slice_after(rest, kept_bytes + patch->old.size);
 	}
 	text_add(&out, rest);

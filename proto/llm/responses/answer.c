@@ -137,12 +137,7 @@ const char *responses_status(enum chat_finish finish)
 
 void responses_write_item_id(struct text *t, const char *prefix, const struct chat_frame *frame, uint32_t place)
 {
-	text_char(t, '"');
-	text_string(t, prefix);
-	text_add(t, frame->id);
-	text_char(t, '_');
-	text_u64(t, place);
-	text_char(t, '"');
+	text_append(t, "\"", prefix, frame->id, "_", place, "\"");
 }
 
 static void write_reason(struct text *t, const struct responses_object *object)
@@ -158,45 +153,29 @@ static void write_reason(struct text *t, const struct responses_object *object)
 void responses_open_object(struct text *t, const struct chat_frame *frame, const struct responses_object *object)
 {
 	text_literal(t, "{\"id\":");
-	if (object->id.data) {
+	if (object->id.data)
 		text_json(t, object->id);
-	} else {
-		text_literal(t, "\"resp_");
-		text_add(t, frame->id);
-		text_char(t, '"');
-	}
-	text_literal(t, ",\"object\":\"response\",\"created_at\":");
-	text_u64(t, frame->created_s);
-	text_literal(t, ",\"status\":\"");
-	text_string(t, object->status);
+	else
+		text_append(t, "\"resp_", frame->id, "\"");
+	text_append(t, ",\"object\":\"response\",\"created_at\":", frame->created_s, ",\"status\":\"", object->status);
 	text_string(t, frame->background ? "\",\"background\":true,\"error\":" : "\",\"background\":false,\"error\":");
 	text_add(t, object->error.data ? object->error : SLICE("null"));
 	text_literal(t, ",\"incomplete_details\":");
 	write_reason(t, object);
-	text_literal(t, ",\"model\":");
-	text_add(t, frame->model_json);
-	text_literal(t, ",\"previous_response_id\":");
+	text_append(t, ",\"model\":", frame->model_json, ",\"previous_response_id\":");
 	text_json_or_null(t, frame->previous_id);
 	text_string(t, frame->kept ? ",\"store\":true" : ",\"store\":false");
-	text_add(t, frame->echo);
-	text_literal(t, ",\"output\":[");
+	text_append(t, frame->echo, ",\"output\":[");
 }
 
 static void write_usage(struct text *t, const struct usage *usage)
 {
-	text_literal(t, "{\"input_tokens\":");
-	text_u64(t, usage->prompt_tokens);
-	text_literal(t, ",\"input_tokens_details\":{\"cached_tokens\":");
-	text_u64(t, usage->cached_tokens);
-	text_literal(t, ",\"cache_write_tokens\":");
-	text_u64(t, usage->cache_write_tokens);
-	text_literal(t, "},\"output_tokens\":");
-	text_u64(t, usage->completion_tokens);
-	text_literal(t, ",\"output_tokens_details\":{\"reasoning_tokens\":");
-	text_u64(t, usage->reasoning_tokens);
-	text_literal(t, "},\"total_tokens\":");
-	text_u64(t, usage->prompt_tokens + usage->completion_tokens);
-	text_char(t, '}');
+	text_append(t, "{\"input_tokens\":", usage->prompt_tokens);
+	text_append(t, ",\"input_tokens_details\":{\"cached_tokens\":", usage->cached_tokens);
+	text_append(t, ",\"cache_write_tokens\":", usage->cache_write_tokens);
+	text_append(t, "},\"output_tokens\":", usage->completion_tokens);
+	text_append(t, ",\"output_tokens_details\":{\"reasoning_tokens\":", usage->reasoning_tokens);
+	text_append(t, "},\"total_tokens\":", usage->prompt_tokens + usage->completion_tokens, "}");
 }
 
 void responses_close_object(struct text *t, const struct chat_frame *frame, const struct responses_object *object)
@@ -241,8 +220,7 @@ void responses_write_annotation(struct text *t, const struct chat_citation *cita
 		text_literal(t, "{\"type\":\"file_citation\"");
 		chat_write_text(t, SLICE("file_id"), citation->address);
 		chat_write_text(t, SLICE("filename"), citation->title.data ? citation->title : SLICE(""));
-		text_literal(t, ",\"index\":");
-		text_u64(t, citation->number);
+		text_append(t, ",\"index\":", citation->number);
 	}
 	text_char(t, '}');
 }
@@ -258,8 +236,7 @@ void responses_open_compaction(struct text *t, const struct chat_frame *frame)
 {
 	text_literal(t, "{\"type\":\"compaction\",\"id\":");
 	responses_write_item_id(t, "cmp_", frame, 0);
-	text_literal(t, ",\"encrypted_content\":\"");
-	text_add(t, RESPONSES_SUMMARY_MARK);
+	text_append(t, ",\"encrypted_content\":\"", RESPONSES_SUMMARY_MARK);
 }
 
 static const struct {
@@ -285,19 +262,14 @@ void responses_open_call(struct text *t, const struct chat_frame *frame, uint32_
 {
 	enum chat_tool_form form = form_of(call);
 
-	text_literal(t, "{\"type\":\"");
-	text_string(t, call_forms[form].type);
-	text_literal(t, "\",\"id\":");
+	text_append(t, "{\"type\":\"", call_forms[form].type, "\",\"id\":");
 	responses_write_item_id(t, call_forms[form].id_prefix, frame, place);
-	text_literal(t, ",\"call_id\":");
-	text_json(t, call->id);
+	text_append(t, ",\"call_id\":", QUOTED(call->id));
 	if (call->origin)
 		chat_write_text(t, SLICE("namespace"), call->origin->group);
 	text_string(t, form == CHAT_FORM_SEARCH ? ",\"execution\":" : ",\"name\":");
 	text_json(t, form == CHAT_FORM_SEARCH ? SLICE("client") : call->name);
-	text_literal(t, ",\"");
-	text_string(t, call_forms[form].key);
-	text_literal(t, "\":");
+	text_append(t, ",\"", call_forms[form].key, "\":");
 }
 
 void responses_write_search_arguments(struct text *t, struct slice arguments)
@@ -312,9 +284,7 @@ void responses_write_search_arguments(struct text *t, struct slice arguments)
 
 static void close_item(struct text *t, const char *status)
 {
-	text_literal(t, ",\"status\":\"");
-	text_string(t, status);
-	text_literal(t, "\"}");
+	text_append(t, ",\"status\":\"", status, "\"}");
 }
 
 /* `mark` and `sealed` are its encrypted_content, if there is any. */
@@ -322,11 +292,8 @@ static void write_reasoning(struct text *t, const struct chat_frame *frame, uint
 	struct slice mark, struct slice sealed)
 {
 	responses_open_reasoning(t, frame, place);
-	if (summary.size) {
-		text_literal(t, "{\"type\":\"summary_text\",\"text\":");
-		text_json(t, summary);
-		text_char(t, '}');
-	}
+	if (summary.size)
+		text_append(t, "{\"type\":\"summary_text\",\"text\":", QUOTED(summary), "}");
 	text_char(t, ']');
 	if (sealed.size) {
 		text_literal(t, ",\"encrypted_content\":");
@@ -373,14 +340,10 @@ static bool is_said(const struct chat_part *part)
 static void write_said(struct text *t, const struct chat_part *part)
 {
 	if (part->kind == CHAT_REFUSAL) {
-		text_literal(t, "{\"type\":\"refusal\",\"refusal\":");
-		text_json(t, part->text);
-		text_char(t, '}');
+		text_append(t, "{\"type\":\"refusal\",\"refusal\":", QUOTED(part->text), "}");
 		return;
 	}
-	text_literal(t, "{\"type\":\"output_text\",\"text\":");
-	text_json(t, part->text);
-	text_literal(t, ",\"annotations\":[");
+	text_append(t, "{\"type\":\"output_text\",\"text\":", QUOTED(part->text), ",\"annotations\":[");
 	write_annotations(t, part->citations);
 	text_literal(t, "],\"logprobs\":[]}");
 }

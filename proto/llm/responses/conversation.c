@@ -26,9 +26,7 @@ void responses_list_id(const struct json_parser *p, json_ref item, struct slice 
 		return;
 	}
 	text_string(&list->ids, is_message(p, item) ? "\"msg_" : "\"item_");
-	text_add(&list->ids, list->request_id);
-	text_u64(&list->ids, list->count);
-	text_char(&list->ids, '"');
+	text_append(&list->ids, list->request_id, list->count, "\"");
 }
 
 /* A trigger is spent with its turn. A client's ids need not be unique, so each item is listed under a new one. */
@@ -37,8 +35,7 @@ void responses_list_input(const struct json_parser *p, json_ref first, struct re
 	for (json_ref v = first; v != JSON_NONE; v = json_next(p, v)) {
 		if (json_type(p, v) != JSON_OBJECT || slice_equal(type_of(p, v), SLICE("compaction_trigger")))
 			continue;
-		text_string(&list->items, list->count ? "," : "");
-		text_add(&list->items, json_raw(p, v));
+		text_append(&list->items, list->count ? "," : "", json_raw(p, v));
 		responses_list_id(p, v, SLICE_NONE, list);
 	}
 }
@@ -131,9 +128,7 @@ static void join(struct text *row, struct slice old, const struct text *added)
 void responses_write_stored(
 	const struct responses_stored *stored, const struct responses_items *added, struct text *row)
 {
-	text_literal(row, "{\"conversation\":");
-	text_add(row, stored->object);
-	text_literal(row, ",\"ids\":[");
+	text_append(row, "{\"conversation\":", stored->object, ",\"ids\":[");
 	join(row, stored->ids, &added->ids);
 	text_literal(row, "],\"items\":[");
 	join(row, stored->items, &added->items);
@@ -148,8 +143,7 @@ static void show_text(const struct json_parser *p, json_ref message, json_ref te
 
 	text_string(json, is_output ? "[{\"type\":\"output_text\",\"annotations\":[],\"text\":"
 				    : "[{\"type\":\"input_text\",\"text\":");
-	text_add(json, json_raw(p, text));
-	text_literal(json, "}]");
+	text_append(json, json_raw(p, text), "}]");
 }
 
 void responses_show_item(const struct json_parser *p, json_ref item, struct slice id, struct text *json)
@@ -157,8 +151,7 @@ void responses_show_item(const struct json_parser *p, json_ref item, struct slic
 	json_ref content = is_message(p, item) ? json_member(p, item, SLICE("content")) : JSON_NONE;
 	bool has_status = is_message(p, item) || slice_starts_with(type_of(p, item), SLICE("function_call"));
 
-	text_literal(json, "{\"id\":");
-	text_add(json, id);
+	text_append(json, "{\"id\":", id);
 	if (json_member(p, item, SLICE("type")) == JSON_NONE)
 		text_literal(json, ",\"type\":\"message\"");
 	if (has_status && json_member(p, item, SLICE("status")) == JSON_NONE)
@@ -166,9 +159,7 @@ void responses_show_item(const struct json_parser *p, json_ref item, struct slic
 	for (json_ref m = json_first(p, item); m != JSON_NONE; m = json_next(p, m)) {
 		if (slice_equal(json_key(p, m), SLICE("id")))
 			continue;
-		text_char(json, ',');
-		text_add(json, json_key_raw(p, m));
-		text_char(json, ':');
+		text_append(json, ",", json_key_raw(p, m), ":");
 		if (m == content && json_type(p, m) == JSON_STRING)
 			show_text(p, item, m, json);
 		else

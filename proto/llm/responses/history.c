@@ -75,9 +75,7 @@ static void add_input(struct text *items, struct slice input)
 		text_add(items, slice_of(input.data + 1, input.size - 2));
 		return;
 	}
-	text_literal(items, "{\"role\":\"user\",\"content\":");
-	text_add(items, input);
-	text_char(items, '}');
+	text_append(items, "{\"role\":\"user\",\"content\":", input, "}");
 }
 
 void responses_write_input(struct slice input, struct text *list)
@@ -102,9 +100,7 @@ void responses_begin_kept(struct slice input, struct text *document)
 
 void responses_end_kept(struct slice object, struct text *document)
 {
-	text_literal(document, ",\"response\":");
-	text_add(document, object);
-	text_char(document, '}');
+	text_append(document, ",\"response\":", object, "}");
 }
 
 void responses_write_kept(struct slice input, struct slice object, struct text *document)
@@ -170,8 +166,7 @@ static void add_output(const struct json_parser *p, json_ref item, bool by_id, s
 		text_char(items, '}');
 	} else if (slice_equal(type, SLICE("function_call")) || slice_equal(type, SLICE("custom_tool_call")) ||
 		   (slice_equal(type, SLICE("tool_search_call")) && responses_runs_at_client(p, item))) {
-		text_literal(items, "{\"type\":");
-		text_json(items, type);
+		text_append(items, "{\"type\":", QUOTED(type));
 		chat_write_json(items, SLICE("id"), id);
 		copy_member(p, item, SLICE("call_id"), items);
 		copy_member(p, item, SLICE("name"), items);

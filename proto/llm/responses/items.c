@@ -319,10 +319,8 @@ static struct slice list_found(struct chat_reading *r, const struct chat_tool *f
 	text_add(&list, lead);
 	for (const struct chat_tool *tool = found; tool; tool = tool->next) {
 		text_char(&list, '\n');
-		if (tool->origin && tool->origin->group.size) {
-			text_add(&list, tool->origin->group);
-			text_add(&list, chat_group_joint(tool->origin->group));
-		}
+		if (tool->origin && tool->origin->group.size)
+			text_append(&list, tool->origin->group, chat_group_joint(tool->origin->group));
 		text_add(&list, tool->name);
 	}
 	return text_or(&list, SLICE_NONE);

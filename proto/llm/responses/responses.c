@@ -21,10 +21,7 @@ static void set_member(
 		json_replace(edits, p, there, value);
 		return;
 	}
-	text_string(added, added->size ? ",\"" : "\"");
-	text_add(added, key);
-	text_literal(added, "\":");
-	text_add(added, value);
+	text_append(added, added->size ? ",\"" : "\"", key, "\":", value);
 }
 
 void responses_edit_request(const struct json_parser *p, const struct api_request *request, struct slice model_json,

@@ -85,8 +85,7 @@ static void open_item_event(struct chat_writer *w, const char *type, const struc
 	open_event(w, type, out);
 	text_literal(out, ",\"item_id\":");
 	responses_write_item_id(out, item_prefix(w), frame, w->block_count - 1);
-	text_literal(out, ",\"output_index\":");
-	text_u64(out, w->block_count - 1);
+	text_append(out, ",\"output_index\":", w->block_count - 1);
 }
 
 /* An event about the open part of it. */
@@ -101,11 +100,7 @@ static void write_item_event(
 	struct chat_writer *w, const char *type, struct slice item, const char *rest, struct text *out)
 {
 	open_event(w, type, out);
-	text_literal(out, ",\"output_index\":");
-	text_u64(out, w->block_count - 1);
-	text_literal(out, ",\"item\":");
-	text_add(out, item);
-	text_string(out, rest);
+	text_append(out, ",\"output_index\":", w->block_count - 1, ",\"item\":", item, rest);
 	chat_close_event(out);
 }
 
@@ -152,19 +147,14 @@ static void close_part(struct chat_writer *w, const struct chat_frame *frame, st
 	struct slice text = kept_from(w, w->kept.text_at);
 
 	open_part_event(w, kind->done, frame, out);
-	text_literal(out, ",\"");
-	text_string(out, kind->key);
-	text_literal(out, "\":\"");
-	text_add(out, text);
-	text_string(out, kind->logprobs ? "\",\"logprobs\":[]" : "\"");
+	text_append(out, ",\"", kind->key, "\":\"", text, kind->logprobs ? "\",\"logprobs\":[]" : "\"");
 	chat_close_event(out);
 	if (w->kept.annotation_count)
 		keep_annotations(w, out);
 	else
 		keep(w, kind->close, out);
 	open_part_event(w, kind->part_done, frame, out);
-	text_literal(out, ",\"part\":");
-	text_add(out, kept_from(w, w->kept.part_at));
+	text_append(out, ",\"part\":", kept_from(w, w->kept.part_at));
 	chat_close_event(out);
 }
 
@@ -179,8 +169,7 @@ static void close_arguments(struct chat_writer *w, const struct chat_frame *fram
 	open_item_event(w, "response.function_call_arguments.done", frame, out);
 	text_literal(out, ",\"name\":");
 	text_add(out, slice_of(kept_from(w, w->kept.name_at).data, w->kept.name_bytes));
-	text_literal(out, ",\"arguments\":");
-	text_add(out, arguments);
+	text_append(out, ",\"arguments\":", arguments);
 	chat_close_event(out);
 }
 
@@ -197,8 +186,7 @@ static void close_input(struct chat_writer *w, const struct chat_frame *frame, s
 	keep(w, slice_after(text_slice(out), begin), out);
 	chat_close_event(out);
 	open_item_event(w, "response.custom_tool_call_input.done", frame, out);
-	text_literal(out, ",\"input\":");
-	text_add(out, kept_from(w, w->kept.text_at - 1));
+	text_append(out, ",\"input\":", kept_from(w, w->kept.text_at - 1));
 	chat_close_event(out);
 }
 
@@ -266,9 +254,7 @@ static void open_part(struct chat_writer *w, int kind, const struct chat_frame *
 	keep(w, kinds[kind].open, out);
 	w->kept.text_at = w->kept.output.size;
 	open_part_event(w, kinds[kind].added, frame, out);
-	text_literal(out, ",\"part\":");
-	text_add(out, kinds[kind].open);
-	text_add(out, kinds[kind].close);
+	text_append(out, ",\"part\":", kinds[kind].open, kinds[kind].close);
 	chat_close_event(out);
 }
 
@@ -320,9 +306,7 @@ static void write_citation(
 
 	open_said(w, CHAT_TEXT, frame, out);
 	open_part_event(w, "response.output_text.annotation.added", frame, out);
-	text_literal(out, ",\"annotation_index\":");
-	text_u64(out, kept->annotation_count);
-	text_literal(out, ",\"annotation\":");
+	text_append(out, ",\"annotation_index\":", kept->annotation_count, ",\"annotation\":");
 	begin = out->size;
 	responses_write_annotation(out, citation);
 	if (!arena_text_reserve(kept->arena, &kept->annotations, 1 + out->size - begin)) {
@@ -414,9 +398,7 @@ static void write_tool(
 	seal_output(w, event->signature, RESPONSES_COMMENTARY, frame, out);
 	w->kept.form = call.origin ? call.origin->form : CHAT_FORM_FUNCTION;
 	open_event(w, "response.output_item.added", out);
-	text_literal(out, ",\"output_index\":");
-	text_u64(out, w->block_count);
-	text_literal(out, ",\"item\":");
+	text_append(out, ",\"output_index\":", w->block_count, ",\"item\":");
 	item = out->size;
 	responses_open_call(out, frame, w->block_count, &call);
 	if (out->full)

@@ -259,8 +259,7 @@ static void write_format(const struct chat *chat, struct text *t)
 
 	if (chat->format == CHAT_FORMAT_TEXT && !chat->verbosity.data)
 		return;
-	text_literal(t, ",\"text\":{\"format\":{\"type\":");
-	text_json(t, slice_of_string(types[chat->format]));
+	text_append(t, ",\"text\":{\"format\":{\"type\":", QUOTED(slice_of_string(types[chat->format])));
 	if (chat->format == CHAT_FORMAT_JSON_SCHEMA) {
 		chat_write_text(t, SLICE("name"), chat->schema_name.size ? chat->schema_name : SLICE("answer"));
 		chat_write_text(t, SLICE("description"), chat->schema_description);
@@ -277,11 +276,8 @@ static void write_effort(struct chat *chat, const struct chat_target *target, st
 {
 	if (target->reasoning && !chat->search)
 		text_literal(t, ",\"include\":[\"reasoning.encrypted_content\"]");
-	if (chat->effort.data) {
-		text_literal(t, ",\"reasoning\":{\"effort\":");
-		text_json(t, chat->effort);
-		text_char(t, '}');
-	}
+	if (chat->effort.data)
+		text_append(t, ",\"reasoning\":{\"effort\":", QUOTED(chat->effort), "}");
 }
 
 static void write_sampling(struct chat *chat, struct text *t)
@@ -296,8 +292,7 @@ static void write_sampling(struct chat *chat, struct text *t)
 int responses_write_request(
 	struct chat *chat, const struct chat_target *target, struct text *body, struct api_problem *problem)
 {
-	text_literal(body, "{\"model\":");
-	text_json(body, target->model);
+	text_append(body, "{\"model\":", QUOTED(target->model));
 	if (!write_input(chat, body))
 		return chat_refuse(problem, SLICE("invalid_value"),
 			SLICE("This model needs at least one message that is not empty."), SLICE("messages"));

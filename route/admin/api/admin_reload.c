@@ -52,8 +52,7 @@ const struct reload_order *reload_job_order(const struct reload_job *job)
 
 void reload_job_error(struct reload_job *job, const char *line)
 {
-	text_char(&job->errors, '\n');
-	text_string(&job->errors, line);
+	text_append(&job->errors, "\n", line);
 }
 
 /* Write the item to the returned copy. end_item() keeps the copy if the whole item fit. */
@@ -157,8 +156,7 @@ static void on_audited(struct tenancy_ask *audit)
 	answer->size--; /* Drop the closing brace, to extend the audited object. */
 	if (job->shared) {
 		json_put_array(answer, "unconfirmed");
-		text_add(answer, text_slice(&job->unconfirmed));
-		text_char(answer, ']');
+		text_append(answer, text_slice(&job->unconfirmed), "]");
 	}
 	json_put_u64(answer, "warning_count", job->warnings.count);
 	json_put_array(answer, "warnings");
@@ -188,8 +186,7 @@ static void start_audit(struct reload_job *job)
 	text_char(&job->answer, '{');
 	json_put_u64(&job->answer, "change_count", job->changes.count);
 	json_put_array(&job->answer, "changes");
-	text_add(&job->answer, text_slice(&job->changes.text));
-	text_literal(&job->answer, "]}");
+	text_append(&job->answer, text_slice(&job->changes.text), "]}");
 	job->audit.note = (struct tenancy_note){.kind = "configuration",
 		.verb = verbs[job->order.task],
 		.object = SLICE("file"),

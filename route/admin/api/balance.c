@@ -135,12 +135,8 @@ static bool read_body(struct request *request, struct ledger_post *post)
 
 static void print_transaction(const struct ledger_post *post, struct text *json)
 {
-	text_literal(json, "{\"id\":\"txn_");
-	text_u64(json, post->number);
-	text_literal(json, "\",\"type\":\"");
-	text_string(json, ledger_kind_name(post->kind));
-	text_literal(json, "\",\"workspace\":");
-	text_json(json, post->workspace);
+	text_append(json, "{\"id\":\"txn_", post->number);
+	text_append(json, "\",\"type\":\"", ledger_kind_name(post->kind), "\",\"workspace\":", QUOTED(post->workspace));
 	json_put_usd(json, "amount_usd", post->amount_nusd);
 	json_put_text_or_null(json, "note", post->note);
 	json_put_text_or_null(json, "reference", post->reference);

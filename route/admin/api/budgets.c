@@ -27,8 +27,7 @@ struct page {
 void admin_print_budget(const struct budget_owner *owner, const struct budget_scope *scope, enum budget_window window,
 	uint32_t moment, struct text *json)
 {
-	text_literal(json, "{\"scope\":");
-	text_json(json, slice_of_string(budget_scope_name(owner->place)));
+	text_append(json, "{\"scope\":", QUOTED(slice_of_string(budget_scope_name(owner->place))));
 	json_put_string(json, "id", owner->id);
 	json_put_string(json, "name", owner->name);
 	json_put_string(json, "workspace", owner->workspace);

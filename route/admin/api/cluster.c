@@ -27,8 +27,7 @@ static void print_single_node(const struct request *request, struct text *json)
 	print_self(request, json);
 	text_literal(json, ",\"members\":[{");
 	print_self(request, json);
-	text_literal(json, ",\"state\":\"alive\",\"version\":");
-	text_json(json, slice_of_string(tollgate_version));
+	text_append(json, ",\"state\":\"alive\",\"version\":", QUOTED(slice_of_string(tollgate_version)));
 	text_literal(json, ",\"lag\":0}],\"rights\":{}}\n");
 }
 

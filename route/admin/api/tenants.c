@@ -42,8 +42,7 @@ struct slice admin_with_list(struct request *request, struct slice json, const c
 		return SLICE_NONE;
 	text_add(&text, slice_of(json.data, (size_t)(end - json.data)));
 	text_format(&text, ",\"%s\":[", name);
-	text_add(&text, items);
-	text_literal(&text, "]}");
+	text_append(&text, items, "]}");
 	return text_or(&text, SLICE_NONE);
 }
 
@@ -67,8 +66,7 @@ static void add_unmatched(const struct request *request, json_ref object, struct
 		text_add(&text, json_string(json, match));
 		if (!list_entry_is_idle(request->snapshot->model_index, entry))
 			continue;
-		text_string(items, items->size ? "," : "");
-		text_add(items, json_raw(json, match));
+		text_append(items, items->size ? "," : "", json_raw(json, match));
 	}
 }
 

@@ -108,12 +108,7 @@ static void complain(void *context, unsigned line, unsigned column, const char *
 {
 	struct text *errors = context;
 
-	text_char(errors, '\n');
-	text_u64(errors, line);
-	text_char(errors, ':');
-	text_u64(errors, column);
-	text_literal(errors, ": ");
-	text_string(errors, message);
+	text_append(errors, "\n", line, ":", column, ": ", message);
 }
 
 static int replay(struct job *job)

@@ -96,15 +96,10 @@ static struct slice role_with_bounds(struct request *request)
 	if (!bounds)
 		return role;
 	text = arena_text(&request->arena, (2 * bounds->count + 2) * (TENANT_ID_BYTES_MAX + 1));
-	text_add(&text, role);
-	text_char(&text, ' ');
+	text_append(&text, role, " ");
 	text_add(&text, bounds->of_teams ? PART_BOUND_TO_TEAMS : PART_BOUND_TO_WORKSPACES);
-	for (unsigned i = 0; i < bounds->count; i++) {
-		text_char(&text, ' ');
-		text_add(&text, bounds->ids[i]);
-		text_char(&text, ' ');
-		text_add(&text, bounds->workspaces[i]);
-	}
+	for (unsigned i = 0; i < bounds->count; i++)
+		text_append(&text, " ", bounds->ids[i], " ", bounds->workspaces[i]);
 	return text_or(&text, SLICE_NONE);
 }
 
@@ -120,10 +115,8 @@ static void open_source(struct source *source)
 			[PART_ADDRESS] = client_address_bytes(request->client),
 			[PART_CERTIFICATE] = request->client_certificate}};
 
-	if (source->position) {
-		text_literal(&query, "&cursor=");
-		text_u64(&query, source->position);
-	}
+	if (source->position)
+		text_append(&query, "&cursor=", source->position);
 	message.texts[PART_QUERY] = text_slice(&query);
 	if (request->person)
 		message.texts[PART_PERSON] = slice_of(request->person->user, strlen(request->person->user) + 1);

@@ -228,12 +228,10 @@ static void print_breakdown_csv(const struct merging *merging, size_t to, struct
 		if (slice_equal(name, SLICE("key")))
 			key_place = i + 1;
 		has_users |= slice_equal(name, SLICE("user"));
-		text_add(out, name);
-		text_char(out, ',');
+		text_append(out, name, ",");
 	}
 	spend_csv_figures_head(out);
-	text_string(out, key_place ? ",key_name" : "");
-	text_string(out, has_users ? ",user_name" : "");
+	text_append(out, key_place ? ",key_name" : "", has_users ? ",user_name" : "");
 	text_literal(out, BREAKDOWN_CSV_HEAD_END);
 	for (size_t i = 0; i < to; i++) {
 		struct sum_row row = merging->rows[i];

@@ -72,9 +72,7 @@ static void write_event(const struct source *source, struct slice event)
 	size_t before = brace ? (size_t)(brace - event.data) + 1 : 0;
 
 	if (brace) {
-		text_literal(&member, "\"node\":");
-		text_json(&member, source->member->name);
-		text_char(&member, ',');
+		text_append(&member, "\"node\":", QUOTED(source->member->name), ",");
 		fanout_write(source->fanout, slice_of(event.data, before));
 		fanout_write(source->fanout, text_slice(&member));
 	}

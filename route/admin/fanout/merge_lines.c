@@ -161,8 +161,7 @@ static void print_cursor(const struct list_cursor *cursor, struct text *json)
 {
 	text_format(json, "\"%" PRIu64 "-%" PRIu64 "-%" PRIu64 "-%" PRIu64 "-", cursor->time_us, cursor->node >> 32,
 		cursor->node & UINT32_MAX, cursor->ties);
-	text_add(json, slice_of(cursor->id, sizeof(cursor->id)));
-	text_char(json, '"');
+	text_append(json, slice_of(cursor->id, sizeof(cursor->id)), "\"");
 }
 
 /* Moves the cursor to the source's line. Returns false if an earlier page had that line. */

@@ -22,8 +22,7 @@ enum {
 
 static void add_parameter(struct fanout *fanout, const char *name, uint64_t value)
 {
-	text_string(&fanout->query, name);
-	text_u64(&fanout->query, value);
+	text_append(&fanout->query, name, value);
 }
 
 static void add_until(struct fanout *fanout, uint64_t wall_ns)
@@ -35,8 +34,7 @@ static void pass_cursor(struct fanout *fanout)
 {
 	if (!fanout->cursor.data)
 		return;
-	text_literal(&fanout->query, "&cursor=");
-	text_add(&fanout->query, fanout->cursor);
+	text_append(&fanout->query, "&cursor=", fanout->cursor);
 }
 
 static void limit_page(struct fanout *fanout, uint64_t usual, uint64_t most)
@@ -312,8 +310,7 @@ static void read_query(struct fanout *fanout, bool is_stream)
 			fanout->cursor = value;
 		} else {
 			note_parameter(fanout, name, request_unescape(request, value));
-			text_char(&fanout->query, '&');
-			text_add(&fanout->query, parameter);
+			text_append(&fanout->query, "&", parameter);
 		}
 	}
 	if (is_stream && last_id.size)

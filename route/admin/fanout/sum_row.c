@@ -63,13 +63,10 @@ static struct slice name_text(const struct json_parser *json, json_ref value)
 
 static void print_name(const struct json_parser *json, json_ref value, bool csv, struct text *text)
 {
-	if (csv) {
+	if (csv)
 		csv_text(text, name_text(json, value));
-	} else {
-		text_add(text, json_key_raw(json, value));
-		text_char(text, ':');
-		text_add(text, json_raw(json, value));
-	}
+	else
+		text_append(text, json_key_raw(json, value), ":", json_raw(json, value));
 	text_char(text, ',');
 }
 
@@ -166,10 +163,8 @@ void sum_row_print(const struct sum_row *row, bool csv, struct text *text)
 			continue;
 		text_string(text, comma);
 		comma = ",";
-		if (!csv) {
-			text_json(text, slice_of_string(figure_name(i)));
-			text_char(text, ':');
-		}
+		if (!csv)
+			text_append(text, QUOTED(slice_of_string(figure_name(i))), ":");
 		(is_usd(i) ? text_usd : text_i64)(text, row->figures[i]);
 	}
 	if (!csv && row->user_name.size)

@@ -100,8 +100,7 @@ static void print_access(const struct route *route, struct text *json)
 	text_string(json, schemes[route->access]);
 	if (route->access == ACCESS_KEY && route->permission) {
 		put(json, "\"description\":\"The key needs the scope ");
-		text_string(json, scope_name(route->permission));
-		text_literal(json, ".\"");
+		text_append(json, scope_name(route->permission), ".\"");
 	}
 	if (route->access != ACCESS_ADMIN)
 		return;
@@ -236,12 +235,10 @@ static void print_operation(struct notation *notation, struct operation *operati
 	put(json, "\"");
 	for (size_t i = 0; i < operation->method.size; i++)
 		text_char(json, (char)tolower((unsigned char)operation->method.data[i]));
-	text_literal(json, "\":{\"operationId\":");
-	text_json(json, text_of(operation->described, "id", SLICE("")));
+	text_append(json, "\":{\"operationId\":", QUOTED(text_of(operation->described, "id", SLICE(""))));
 	json_put_text(json, "summary", text_of(operation->described, "summary", SLICE("")));
 	put(json, "\"tags\":[");
-	text_json(json, operation->tag);
-	text_char(json, ']');
+	text_append(json, QUOTED(operation->tag), "]");
 	print_access(operation->route, json);
 	print_parameters(notation, operation);
 	print_body(notation, operation->described);

@@ -86,8 +86,7 @@ static void print_types(struct slice words, bool several, struct text *json)
 static void print_reference(struct notation *notation, struct slice name)
 {
 	put(notation->json, "\"$ref\":\"#/components/schemas/");
-	text_add(notation->json, name);
-	text_char(notation->json, '"');
+	text_append(notation->json, name, "\"");
 	if (names_add(&notation->used, name) < 0)
 		notation->memory->failed = true;
 }

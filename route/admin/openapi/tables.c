@@ -13,16 +13,13 @@
 static void begin_member(struct slice name, bool required, struct text *yaml)
 {
 	put(yaml, "\"");
-	text_add(yaml, name);
-	text_string(yaml, required ? "\": {$is: " : "?\": {$is: ");
+	text_append(yaml, name, required ? "\": {$is: " : "?\": {$is: ");
 }
 
 static void end_member(const char *meaning, struct text *yaml)
 {
-	if (meaning && *meaning) {
-		text_literal(yaml, ", description: ");
-		text_json(yaml, slice_of_string(meaning));
-	}
+	if (meaning && *meaning)
+		text_append(yaml, ", description: ", QUOTED(slice_of_string(meaning)));
 	text_char(yaml, '}');
 }
 
@@ -77,8 +74,7 @@ static void print_part(const struct schema *schema, enum use use, struct text *y
 	for (size_t i = 0; i < COUNT(tables); i++) {
 		if (tables[i].shown != schema)
 			continue;
-		text_string(yaml, tables[i].name);
-		text_string(yaml, suffixes[use]);
+		text_append(yaml, tables[i].name, suffixes[use]);
 		return;
 	}
 	print_fields(schema, use, yaml);
@@ -97,8 +93,7 @@ static void print_bound(const char *opening, const struct schema_field *field, i
 	char decimal[40];
 
 	schema_print_decimal(value, field->digits, decimal, sizeof(decimal));
-	text_string(yaml, opening);
-	text_string(yaml, decimal);
+	text_append(yaml, opening, decimal);
 }
 
 static void print_scalar(const struct schema_field *field, enum use use, struct text *yaml)
@@ -161,11 +156,9 @@ static void print_format(const struct receipt_format *format, struct text *yaml)
 	if (format->items) {
 		bool is_array = slice_equal(first, SLICE("array"));
 
-		text_string(yaml, rest.size ? "{$or: [" : "");
-		text_string(yaml, is_array ? "[" : "");
+		text_append(yaml, rest.size ? "{$or: [" : "", is_array ? "[" : "");
 		print_rows(format->items, format->items + format->item_count, SLICE(""), yaml);
-		text_string(yaml, is_array ? "]" : "");
-		text_string(yaml, rest.size ? ", null]}" : "");
+		text_append(yaml, is_array ? "]" : "", rest.size ? ", null]}" : "");
 		return;
 	}
 	if (slice_equal(first, SLICE("object"))) {
@@ -173,10 +166,8 @@ static void print_format(const struct receipt_format *format, struct text *yaml)
 	} else if (!format->names) {
 		text_add(yaml, first);
 	}
-	for (size_t i = 0; i < format->name_count; i++) {
-		text_string(yaml, i ? " | =" : "=");
-		text_add(yaml, format->names[i]);
-	}
+	for (size_t i = 0; i < format->name_count; i++)
+		text_append(yaml, i ? " | =" : "=", format->names[i]);
 	text_string(yaml, slice_equal(rest, SLICE("or null")) ? " | null" : "");
 }
 

@@ -55,8 +55,7 @@ bool change_picks_item(struct slice path)
 static void print_step(struct slice step, bool is_item, struct text *text)
 {
 	text_char(text, is_item ? '[' : '.');
-	text_add(text, step);
-	text_string(text, is_item ? "]" : "");
+	text_append(text, step, is_item ? "]" : "");
 }
 
 void change_print_path(const struct change *change, struct slice path, struct text *text)

@@ -225,12 +225,10 @@ bool comparison_print(
 	json_put_u64(json, "assumed", comparison->assumed);
 	json_put_u64(json, "without_history", comparison->without_history);
 	json_put_array(json, "ignored");
-	text_add(json, ignored);
-	text_char(json, ']');
+	text_append(json, ignored, "]");
 	print_models(json_put(json, "models"), &comparison->models);
 	json_put_array(json, "differences");
-	text_add(json, text_slice(&comparison->differences));
-	text_char(json, ']');
+	text_append(json, text_slice(&comparison->differences), "]");
 	json_put_bool(json, "has_more", different_count(comparison) > comparison->differences_max);
 	text_literal(json, "}\n");
 	return !json->full && !comparison->differences.full;

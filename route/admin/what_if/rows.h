@@ -14,9 +14,7 @@ static inline struct slice row_name(char memory[static ROW_NAME_BYTES], struct s
 {
 	struct text name = text_over(memory, ROW_NAME_BYTES);
 
-	text_add(&name, first);
-	text_char(&name, ' ');
-	text_add(&name, second);
+	text_append(&name, first, " ", second);
 	return text_slice(&name);
 }
 

@@ -138,8 +138,7 @@ static void add_format(const struct endpoint *endpoint, struct text *text)
 {
 	text_literal(text,
 		",\"response_format\":{\"type\":\"json_schema\",\"json_schema\":{\"name\":\"output\",\"schema\":");
-	text_string(text, endpoint->settings->output_schema);
-	text_literal(text, "}}");
+	text_append(text, endpoint->settings->output_schema, "}}");
 }
 
 /* A stream has its options, so that what is added on the way to a provider finds its place. */
@@ -169,9 +168,7 @@ int endpoint_write_request(const struct endpoint *endpoint, const struct json_pa
 	text = text_over(arena_alloc(arena, capacity + BUFFER_PADDING_BYTES), capacity);
 	if (!text.data)
 		return -ENOMEM;
-	text_literal(&text, "{\"model\":");
-	text_json(&text, slice_of_string(endpoint->settings->model));
-	text_literal(&text, ",\"messages\":[");
+	text_append(&text, "{\"model\":", QUOTED(slice_of_string(endpoint->settings->model)), ",\"messages\":[");
 	if (!add_system(endpoint, json, call, &text, &missing))
 		return refuse_missing(missing, arena, problem);
 	text_add(&text, call->history);

@@ -58,9 +58,7 @@ static struct slice join(struct config_memory *memory, const char *project, cons
 
 	if (!text.data)
 		return slice_of(NULL, 0);
-	text_string(&text, project);
-	text_char(&text, '/');
-	text_string(&text, slug);
+	text_append(&text, project, "/", slug);
 	return text_slice(&text);
 }
 
@@ -221,9 +219,7 @@ bool project_may_reach(
 {
 	LOCAL_TEXT(start, NAME_BYTES_MAX);
 
-	text_string(&start, project->id);
-	text_char(&start, '/');
-	text_string(&start, server->prefix);
+	text_append(&start, project->id, "/", server->prefix);
 	for (unsigned i = 0; i < key->endpoints.count; i++) {
 		const char *glob = key->endpoints.list[i];
 		const struct slice literal = slice_of(glob, strcspn(glob, "*?"));
@@ -240,10 +236,7 @@ bool project_allows(const struct project_settings *project, const struct key_set
 {
 	LOCAL_TEXT(whole, 2 * NAME_BYTES_MAX);
 
-	text_string(&whole, project->id);
-	text_char(&whole, '/');
-	text_string(&whole, server->prefix);
-	text_add(&whole, name);
+	text_append(&whole, project->id, "/", server->prefix, name);
 	if (name.size > NAME_BYTES_MAX || whole.full)
 		return false;
 	for (unsigned i = 0; i < key->endpoints.count; i++)

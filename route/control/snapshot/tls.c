@@ -311,10 +311,8 @@ void snapshot_tls_trust(const char *ca, bool insecure, const char *server_name, 
 	text_string(trust, insecure ? "anybody" : ca ? "ca " : "system");
 	if (ca && !insecure)
 		text_string(trust, ca);
-	if (server_name) {
-		text_char(trust, '\n');
-		text_string(trust, server_name);
-	}
+	if (server_name)
+		text_append(trust, "\n", server_name);
 }
 
 int64_t snapshot_tls_not_after_s(const struct snapshot_tls *tls)

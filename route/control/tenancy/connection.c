@@ -52,10 +52,8 @@ int connection_seal(struct connection_settings *c, struct config_memory *memory)
 	text = text_over(config_alloc(memory, size, 1), size);
 	if (!text.data)
 		return -ENOMEM;
-	for (unsigned i = 0; i < AWS_PARTS; i++) {
-		text_char(&text, '\n');
-		text_add(&text, slice_of_string(parts[i]));
-	}
+	for (unsigned i = 0; i < AWS_PARTS; i++)
+		text_append(&text, "\n", slice_of_string(parts[i]));
 	c->sealed = text.data; /* the memory is zeroed */
 	return 0;
 }

@@ -40,8 +40,7 @@ static bool refuse_unknown(struct tenancy_ask *ask)
 static void print_endpoint(
 	const struct project_settings *project, const struct endpoint_settings *endpoint, struct text *json)
 {
-	text_literal(json, "{\"object\":\"endpoint\",\"project\":");
-	text_json(json, slice_of_string(project->id));
+	text_append(json, "{\"object\":\"endpoint\",\"project\":", QUOTED(slice_of_string(project->id)));
 	schema_print_members(&endpoint_schema, endpoint, json);
 	text_char(json, '}');
 }

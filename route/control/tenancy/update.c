@@ -69,8 +69,7 @@ static void make_id(struct draft *d, struct tenant *tenant)
 	char ulid_text[ULID_TEXT_BYTES];
 
 	ulid_print(&ulid, ulid_text);
-	text_string(&id, d->shape->id_prefix);
-	text_add(&id, slice_of(ulid_text, sizeof(ulid_text)));
+	text_append(&id, d->shape->id_prefix, slice_of(ulid_text, sizeof(ulid_text)));
 	tenant->id[id.size] = '\0';
 }
 

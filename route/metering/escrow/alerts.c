@@ -63,8 +63,7 @@ static struct slice name_scope(const struct escrow_terms *terms, char memory[sta
 	latest_read(&latest->busy, &latest->caller, &caller, sizeof(caller));
 	text_add(&text, id);
 	text_char(&text, '\0');
-	text_add(&text, slice_of(caller.team, strlen(caller.team) + 1));
-	text_string(&text, caller.name);
+	text_append(&text, slice_of(caller.team, strlen(caller.team) + 1), caller.name);
 	return text.full ? id : text_slice(&text);
 }
 

@@ -184,9 +184,7 @@ static bool bind_endpoint(struct limit_binding *b, const char *project, const st
 	char memory[NAME_BYTES_MAX] = {0};
 	struct text name = text_over(memory, sizeof(memory) - 1);
 
-	text_string(&name, project);
-	text_char(&name, '/');
-	text_string(&name, endpoint->slug);
+	text_append(&name, project, "/", endpoint->slug);
 	return bind_named(b, memory, &limits, &budget);
 }
 

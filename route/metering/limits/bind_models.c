@@ -27,8 +27,7 @@ static struct limit_entry *entry_of(const struct limit_binding *b, const struct 
 
 	assert(parent->place <= BUDGET_WORKSPACE); /* the settings of other scopes have no bounds */
 	text_string(&id, parent->place == BUDGET_WORKSPACE ? b->key->workspace : parent->meter->id);
-	text_char(&id, ':');
-	text_string(&id, match);
+	text_append(&id, ":", match);
 	return limit_entry_of(b->book, NULL, places[parent->place], b->key->workspace, memory);
 }
 

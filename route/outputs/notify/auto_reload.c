@@ -195,8 +195,7 @@ static void name(struct reload *reload)
 	char id[ULID_TEXT_BYTES];
 
 	ulid_print(&reload->id, id);
-	text_literal(&reference, "auto_reload_");
-	text_add(&reference, slice_of(id, sizeof(id)));
+	text_append(&reference, "auto_reload_", slice_of(id, sizeof(id)));
 	reload->post.reference = text_slice(&reference);
 }
 
@@ -213,8 +212,7 @@ static bool ask(struct reload *reload)
 	json_put_text(&json, "id", reload->post.reference);
 	text_literal(&json, ",\"type\":\"balance.reload\",\"created_at\":\"");
 	text_rfc3339(&json, shard_wall_ns(reload->own->shard));
-	text_literal(&json, "\",\"workspace\":");
-	text_json(&json, reload->post.workspace);
+	text_append(&json, "\",\"workspace\":", QUOTED(reload->post.workspace));
 	json_put_usd(&json, "amount_usd", reload->post.amount_nusd);
 	json_put_usd(&json, "balance_usd", reload->left_nusd);
 	json_put_usd(&json, "unaccounted_usd", reload->unaccounted_nusd);

@@ -206,8 +206,7 @@ static void write_head(struct exporter *exporter)
 	text_format(&url, "%.*s%s%s%.*s", SLICE_ARGUMENTS(base_path(path)), paths[exporter->signal],
 		query.size ? "?" : "", SLICE_ARGUMENTS(query));
 	post_begin_head(&head, "POST", text_slice(&url));
-	text_literal(&head, "Content-Type: application/x-protobuf\r\n");
-	text_add(&head, text_slice(&target->headers));
+	text_append(&head, "Content-Type: application/x-protobuf\r\n", text_slice(&target->headers));
 	post_end_head(&exporter->post, &head);
 	assert(!url.full && !head.full);
 }

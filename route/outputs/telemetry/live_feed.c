@@ -27,8 +27,7 @@ void live_feed_add(struct live_feed *feed, const char *name, struct slice json)
 	struct text event = text_over(words, sizeof(words));
 
 	text_format(&event, "id: %" PRIu64 "\nevent: %s\ndata: ", id, name);
-	text_add(&event, json);
-	text_literal(&event, "\n\n");
+	text_append(&event, json, "\n\n");
 	if (event.full)
 		return;
 	atomic_store(&slot->id, 0);

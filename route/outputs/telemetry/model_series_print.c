@@ -12,18 +12,13 @@ struct printing {
 
 static void begin_sample(const struct printing *p, const char *suffix, const char *after_labels)
 {
-	text_string(p->text, p->family);
-	text_string(p->text, suffix);
-	text_add(p->text, p->labels);
-	text_string(p->text, after_labels);
+	text_append(p->text, p->family, suffix, p->labels, after_labels);
 }
 
 static void print_count(const struct printing *p, const char *suffix, const char *label, uint64_t count)
 {
 	begin_sample(p, suffix, label);
-	text_literal(p->text, "} ");
-	text_u64(p->text, count);
-	text_char(p->text, '\n');
+	text_append(p->text, "} ", count, "\n");
 }
 
 static void print_billionths(const struct printing *p, const char *suffix, uint64_t value)
@@ -42,9 +37,7 @@ static void print_histogram(
 		below += histogram->buckets[i];
 		begin_sample(p, "_bucket", ",le=\"");
 		metrics_print_billionths(p->text, bounds_ns[i]);
-		text_literal(p->text, "\"} ");
-		text_u64(p->text, below);
-		text_char(p->text, '\n');
+		text_append(p->text, "\"} ", below, "\n");
 	}
 	print_count(p, "_bucket", ",le=\"+Inf\"", count);
 	print_billionths(p, "_sum", histogram->sum);

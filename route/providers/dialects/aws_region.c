@@ -58,8 +58,7 @@ void aws_region_add_host(
 		return;
 	}
 	text_add(text, slice_of(provider->host, strcspn(provider->host, ".") + 1)); /* the service */
-	text_string(text, credential->region);
-	text_char(text, '.');
+	text_append(text, credential->region, ".");
 	text_string(text, slice_ends_with(slice_of_string(provider->host), SLICE(".api.aws"))
 				  ? "api.aws"
 				  : aws_region_domain(credential->region));

@@ -11,9 +11,7 @@ void dialect_authorize_bearer(const struct upstream_request *request, struct tex
 
 	if (!credential || !credential->api_key || !credential->api_key[0])
 		return; /* a server of one's own may want none */
-	text_literal(head, "Authorization: Bearer ");
-	text_string(head, credential->api_key);
-	text_literal(head, "\r\n");
+	text_append(head, "Authorization: Bearer ", credential->api_key, "\r\n");
 }
 
 const struct dialect dialect_openai = {

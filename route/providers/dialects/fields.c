@@ -39,9 +39,7 @@ static int make_list(const struct json_parser *p, json_ref value, struct arena *
 	list = text_over(arena_alloc(arena, raw.size + 2), raw.size + 2);
 	if (!list.data)
 		return -ENOMEM;
-	text_char(&list, '[');
-	text_add(&list, raw);
-	text_char(&list, ']');
+	text_append(&list, "[", raw, "]");
 	json_replace(edits, p, value, text_slice(&list));
 	return 0;
 }

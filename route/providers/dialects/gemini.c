@@ -127,9 +127,7 @@ static void print_quota_failure(const struct api_error *error, struct text *json
 
 static void print_error(const struct api_error *error, struct slice request_id, struct text *json)
 {
-	text_literal(json, "{\"error\":{\"code\":");
-	text_u64(json, error->status);
-	text_literal(json, ",\"message\":");
+	text_append(json, "{\"error\":{\"code\":", error->status, ",\"message\":");
 	text_json(json, error->whole ? error->message : api_error_excerpt(error->message, API_ERROR_MESSAGE_BYTES_MAX));
 	chat_write_text(json, SLICE("status"), status_name(error->status));
 	text_literal(json, ",\"details\":[");
@@ -138,8 +136,7 @@ static void print_error(const struct api_error *error, struct slice request_id, 
 		print_quota_failure(error, json);
 	if (error->retry_after_s) {
 		text_literal(json, "," DETAIL("RetryInfo") ",\"retryDelay\":\"");
-		text_u64(json, error->retry_after_s);
-		text_literal(json, "s\"}");
+		text_append(json, error->retry_after_s, "s\"}");
 	}
 	text_char(json, ']');
 	chat_write_json(json, SLICE("upstream"), error->upstream);

@@ -16,10 +16,8 @@ static void add_host(const struct upstream_request *request, struct text *head)
 	aws_region_add_host(provider, request->credential, head);
 	if (v6)
 		text_char(head, ']');
-	if (provider->port != (provider->tls ? 443 : 80)) {
-		text_char(head, ':');
-		text_u64(head, provider->port);
-	}
+	if (provider->port != (provider->tls ? 443 : 80))
+		text_append(head, ":", provider->port);
 	text_literal(head, "\r\n");
 }
 
@@ -27,10 +25,7 @@ void upstream_add_line(struct text *head, struct slice name, struct slice value)
 {
 	if (value.size == 0)
 		return;
-	text_add(head, name);
-	text_literal(head, ": ");
-	text_add(head, value);
-	text_literal(head, "\r\n");
+	text_append(head, name, ": ", value, "\r\n");
 }
 
 void upstream_add_segment(struct text *head, struct slice name)
@@ -77,8 +72,7 @@ void upstream_add_path(const struct upstream_request *request, struct text *head
 static void add_request_line(const struct upstream_request *request, struct text *head)
 {
 	if (request->list_path.data) {
-		text_literal(head, "GET ");
-		text_add(head, request->list_path);
+		text_append(head, "GET ", request->list_path);
 	} else {
 		text_literal(head, "POST ");
 		upstream_add_path(request, head);
@@ -136,9 +130,7 @@ void upstream_head(const struct upstream_request *request, struct text *head)
 	if (!request->list_path.data) {
 		text_literal(head, "Content-Type: ");
 		text_add(head, request->content_type.data ? request->content_type : SLICE("application/json"));
-		text_literal(head, "\r\nContent-Length: ");
-		text_u64(head, request->body_bytes);
-		text_literal(head, "\r\n");
+		text_append(head, "\r\nContent-Length: ", request->body_bytes, "\r\n");
 	}
 	text_literal(head, "Accept: ");
 	if (request->stream)
@@ -162,13 +154,10 @@ void upstream_add_headers(const struct upstream_request *request, bool has_body,
 	add_host(request, head);
 	request->dialect->authorize(request, head);
 	upstream_add_line(head, SLICE("Content-Type"), request->content_type);
-	if (request->body_bytes == UPSTREAM_CHUNKED) {
+	if (request->body_bytes == UPSTREAM_CHUNKED)
 		text_literal(head, "Transfer-Encoding: chunked\r\n");
-	} else if (has_body) {
-		text_literal(head, "Content-Length: ");
-		text_u64(head, request->body_bytes);
-		text_literal(head, "\r\n");
-	}
+	else if (has_body)
+		text_append(head, "Content-Length: ", request->body_bytes, "\r\n");
 	text_literal(head, "Accept: */*\r\nUser-Agent: tollgate/" TOLLGATE_VERSION "\r\n");
 	add_configured(request, head);
 }

@@ -133,8 +133,7 @@ static void authorize_claude(const struct upstream_request *request, struct text
 
 		if (!beta.size)
 			continue;
-		text_string(head, any ? "," : "anthropic-beta: ");
-		text_add(head, beta);
+		text_append(head, any ? "," : "anthropic-beta: ", beta);
 		any = true;
 	}
 	text_string(head, any ? "\r\n" : "");
@@ -156,8 +155,7 @@ static struct slice write_version(const struct json_parser *p, const struct api_
 
 	if (own != JSON_NONE)
 		json_remove(edits, p, 0, own);
-	text_string(&version, before);
-	text_json(&version, request->body_version);
+	text_append(&version, before, QUOTED(request->body_version));
 	return text_slice(&version);
 }
 

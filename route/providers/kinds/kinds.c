@@ -97,12 +97,10 @@ static void write_cohere_list_prefix(const struct provider_settings *provider, s
 {
 	struct slice prefix = slice_of_string(provider->path_prefix), v2 = SLICE("/v2");
 
-	if (slice_ends_with(prefix, v2)) {
-		text_add(path, slice_of(prefix.data, prefix.size - v2.size));
-		text_literal(path, "/v1");
-	} else {
+	if (slice_ends_with(prefix, v2))
+		text_append(path, slice_of(prefix.data, prefix.size - v2.size), "/v1");
+	else
 		text_add(path, prefix);
-	}
 }
 
 /* Azure's base_url may name the bare resource. */

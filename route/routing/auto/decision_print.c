@@ -103,9 +103,7 @@ void decision_print(const struct receipt *r, struct text *t)
 	char id[ULID_TEXT_BYTES];
 
 	ulid_print(&r->request_id, id);
-	text_literal(t, "{\"request_id\":\"req_");
-	text_add(t, slice_of(id, sizeof(id)));
-	text_char(t, '"');
+	text_append(t, "{\"request_id\":\"req_", slice_of(id, sizeof(id)), "\"");
 	json_put_time(t, "timestamp", r->wall_ns);
 	if (!api_calls_models(r->api))
 		json_put_text_or_null(t, "endpoint", r->endpoint);

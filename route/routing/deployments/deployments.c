@@ -117,9 +117,7 @@ static struct deployment *make_branch(struct deployment *trunk, enum api_family 
 	if (!d)
 		return NULL;
 	name = text_over(d->name, name_bytes);
-	text_string(&name, family_names[family]);
-	text_char(&name, ':');
-	text_string(&name, trunk->name);
+	text_append(&name, family_names[family], ":", trunk->name);
 	d->provider = trunk->provider;
 	d->credential = trunk->credential;
 	d->credential_states = trunk->credential->states + (size_t)family * trunk->group->shard_count;

@@ -387,8 +387,7 @@ static void print_hosted(const struct model_settings *model, struct text *text)
 {
 	text_literal(text, ",\"hosted_name\":\"pr/");
 	text_string(text, slug_of(model)); /* none of its characters needs an escape */
-	text_literal(text, "\",\"free_tokens_per_month\":");
-	text_u64(text, model->free_tokens_per_month);
+	text_append(text, "\",\"free_tokens_per_month\":", model->free_tokens_per_month);
 }
 
 void model_index_print_model(const struct model_index *index, const struct model_settings *model, uint64_t created_s,
@@ -399,8 +398,7 @@ void model_index_print_model(const struct model_index *index, const struct model
 
 	text_char(text, '{');
 	json_put_text(text, "id", listed_name(model));
-	text_literal(text, ",\"object\":\"model\",\"created\":");
-	text_u64(text, created_s);
+	text_append(text, ",\"object\":\"model\",\"created\":", created_s);
 	json_put_string(text, "owned_by", owner);
 	if (model->context_window)
 		json_put_u64(text, "context_window", model->context_window);
@@ -488,8 +486,7 @@ void model_index_print_infos(
 
 void model_index_print_messages_model(const struct model_settings *model, uint64_t created_s, struct text *text)
 {
-	text_literal(text, "{\"type\":\"model\",\"id\":");
-	text_json(text, listed_name(model));
+	text_append(text, "{\"type\":\"model\",\"id\":", QUOTED(listed_name(model)));
 	json_put_text(text, "display_name", listed_name(model));
 	json_put_time(text, "created_at", created_s * NS_PER_S);
 	print_known(text, "max_input_tokens", model->context_window, model->context_window, "");

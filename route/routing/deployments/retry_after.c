@@ -47,12 +47,7 @@ static bool read_date(struct slice value, uint64_t *wall_ns)
 	month = month_of(slice_of(value.data + 8, 3));
 	text_add(&iso, slice_of(value.data + 12, 4));
 	text_string(&iso, month < 10 ? "-0" : "-");
-	text_u64(&iso, month);
-	text_char(&iso, '-');
-	text_add(&iso, slice_of(value.data + 5, 2));
-	text_char(&iso, 'T');
-	text_add(&iso, slice_of(value.data + 17, 8));
-	text_char(&iso, 'Z');
+	text_append(&iso, month, "-", slice_of(value.data + 5, 2), "T", slice_of(value.data + 17, 8), "Z");
 	return month && parse_rfc3339(text_slice(&iso), wall_ns, NULL);
 }
 

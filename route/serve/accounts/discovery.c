@@ -110,8 +110,7 @@ static const char *join(struct flow *flow, json_ref document, const char *name, 
 
 	for (json_ref at = json_is(json, list, JSON_ARRAY) ? json_first(json, list) : JSON_NONE;
 		json_is(json, at, JSON_STRING) && count--; at = json_next(json, at)) {
-		text_string(&words, words.size ? " " : "");
-		text_add(&words, json_string(json, at));
+		text_append(&words, words.size ? " " : "", json_string(json, at));
 	}
 	if (words.full)
 		token_exchange_fail(&flow->exchange, "%s has more than %d bytes", name, VALUE_BYTES_MAX);

@@ -37,8 +37,7 @@ bool account_add_scope(struct text *scope, struct slice more)
 			is_new = !slice_equal(slice_cut(&rest, ' '), word);
 		if (!is_new)
 			continue;
-		text_string(scope, scope->size ? " " : "");
-		text_add(scope, word);
+		text_append(scope, scope->size ? " " : "", word);
 		has_grown = true;
 	}
 	return has_grown;

@@ -20,8 +20,7 @@ struct account_id account_id_of(const char *key_id, const char *user, const stru
 	LOCAL_TEXT(name, 512);
 	struct account_id id = {.part = PART_ACCOUNT};
 
-	text_string(&name, server->upstream.full_name);
-	text_string(&name, user ? "\nuser " : "\nkey ");
+	text_append(&name, server->upstream.full_name, user ? "\nuser " : "\nkey ");
 	text_string(&name, user ? user : key_id);
 	assert(!name.full);
 	sealed_hash(text_slice(&name), id.digest);

@@ -62,9 +62,7 @@ static bool add_output(struct batch_status *status, struct request *request, str
 	json_put_u64(&object, "bytes", 0);
 	json_put_u64(&object, "created_at", request->received_wall_ns / NS_PER_S);
 	text_char(json_put(&object, "filename"), '"');
-	text_add(&object, status->object.id);
-	text_string(&object, name_end);
-	text_literal(&object, "\",\"purpose\":\"batch_output\",\"status\":\"processed\"}");
+	text_append(&object, status->object.id, name_end, "\",\"purpose\":\"batch_output\",\"status\":\"processed\"}");
 	*file = status->object;
 	file->kind = OBJECT_OPENAI_FILE;
 	file->place = ulid_make(&request->worker->shard->rand, request->received_wall_ns);

@@ -303,8 +303,7 @@ static bool book_rest_of_model(struct poll *poll, unsigned model)
 
 	if (!mark_booked(booking, rest_hash(record, model)))
 		return true;
-	text_add(&reason, name_of(booking));
-	text_literal(&reason, ": the batch was given up");
+	text_append(&reason, name_of(booking), ": the batch was given up");
 	fill_receipt(poll, rest_hash(record, model), model, receipt);
 	receipt->reason = text_slice(&reason);
 	receipt->winner = receipt->model;
@@ -364,8 +363,7 @@ static void print_line(const struct receipt *receipt, struct text *text)
 	struct slice reason = receipt->reason;
 	int64_t nusd = receipt_total_nusd(receipt);
 
-	text_add(text, slice_cut(&reason, ':'));
-	text_char(text, ':');
+	text_append(text, slice_cut(&reason, ':'), ":");
 	text_add(text, slice_of(receipt->request_id.bytes + ID_HASH_AT, sizeof(uint64_t)));
 	text_add(text, slice_of(&nusd, sizeof(nusd)));
 }

@@ -37,8 +37,7 @@ static enum call_step fail_line(struct intake *intake, const struct api_error *e
 
 	text_string(&message, is_file(intake) ? "Line " : "requests.");
 	text_u64(&message, is_file(intake) ? intake->line_number : intake->line_number - 1);
-	text_literal(&message, ": ");
-	text_add(&message, error->message);
+	text_append(&message, ": ", error->message);
 	if (message.full)
 		return object_fail_memory(call);
 	return call_fail(&call->base, (struct api_error){.status = error->status,
@@ -73,12 +72,9 @@ static bool open_envelope(struct intake *intake, const struct envelope *envelope
 		    FRAME_BYTES + envelope->custom_id.size + envelope->url.size))
 		return false;
 	text_string(written, is_file(intake) || !intake->call->record.line_count ? "{" : ",{");
-	text_literal(written, "\"custom_id\":");
-	text_add(written, envelope->custom_id);
-	if (is_file(intake)) {
-		text_literal(written, ",\"method\":\"POST\",\"url\":");
-		text_add(written, envelope->url);
-	}
+	text_append(written, "\"custom_id\":", envelope->custom_id);
+	if (is_file(intake))
+		text_append(written, ",\"method\":\"POST\",\"url\":", envelope->url);
 	text_string(written, is_file(intake) ? ",\"body\":" : ",\"params\":");
 	return true;
 }
@@ -230,8 +226,7 @@ static void keep_dropped(struct intake *intake)
 			*all = arena_text(&intake->call->base.request->arena, DROPPED_BYTES_MAX);
 		if (slice_lists(text_slice(all), ',', name) || all->size + name.size >= all->capacity)
 			continue;
-		text_string(all, all->size ? "," : "");
-		text_add(all, name);
+		text_append(all, all->size ? "," : "", name);
 	}
 }
 

@@ -23,11 +23,7 @@ void add_object(const struct object_call *call, struct slice id, struct slice ob
 	}
 	theirs = json_raw(parser, url);
 	text_add(json, slice_of(object.data, (size_t)(theirs.data - object.data)));
-	text_char(json, '"');
-	text_add(json, call->origin);
-	text_literal(json, "/v1/messages/batches/");
-	text_add(json, id);
-	text_literal(json, "/results\"");
+	text_append(json, "\"", call->origin, "/v1/messages/batches/", id, "/results\"");
 	text_add(json, slice_after(object, (size_t)(theirs.data - object.data) + theirs.size));
 }
 

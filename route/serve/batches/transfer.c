@@ -137,8 +137,7 @@ static struct slice write_path(const struct transfer *transfer, const struct tra
 	struct text path = arena_text(&transfer->request->arena, PATH_BYTES);
 	LOCAL_TEXT(resource, PATH_BYTES / 2);
 
-	text_string(&resource, collections[ask->kind]);
-	text_string(&resource, ask->id.size ? "/" : "");
+	text_append(&resource, collections[ask->kind], ask->id.size ? "/" : "");
 	upstream_add_segment(&resource, ask->id);
 	text_add(&resource, ask->suffix);
 	provider_resource_path(transfer->option->provider, transfer->option->credential, text_slice(&resource), &path);

@@ -131,10 +131,7 @@ static void change_object(struct page *page, struct responses_stored *stored, ui
 {
 	struct text json = arena_text(&page->request->arena, page->metadata.size + RESPONSES_ITEM_FRAME_BYTES);
 
-	text_literal(&json, "{\"id\":");
-	text_json(&json, page->id);
-	text_literal(&json, ",\"object\":\"conversation\",\"created_at\":");
-	text_u64(&json, created_s);
+	text_append(&json, "{\"id\":", QUOTED(page->id), ",\"object\":\"conversation\",\"created_at\":", created_s);
 	chat_write_json(&json, SLICE("metadata"), page->metadata);
 	text_char(&json, '}');
 	set_answer(page, &json);
@@ -377,9 +374,7 @@ static void remove_row(struct page *page)
 {
 	struct text json = arena_text(&page->request->arena, RESPONSES_ITEM_FRAME_BYTES);
 
-	text_literal(&json, "{\"id\":");
-	text_json(&json, page->id);
-	text_literal(&json, ",\"object\":\"conversation.deleted\",\"deleted\":true}");
+	text_append(&json, "{\"id\":", QUOTED(page->id), ",\"object\":\"conversation.deleted\",\"deleted\":true}");
 	set_answer(page, &json);
 	stored_remove(&page->stored, on_stored);
 }

@@ -65,8 +65,7 @@ static uint64_t rate_id(const struct request *request, const char *user)
 {
 	LOCAL_TEXT(name, sizeof(request->key->id) + PERSON_NAME_BYTES + 2);
 
-	text_string(&name, request->key->id);
-	text_string(&name, user ? "\n" : "\n\n");
+	text_append(&name, request->key->id, user ? "\n" : "\n\n");
 	text_string(&name, user ? user : "");
 	return lockout_id_of_secret(request->worker->services->lockout, text_slice(&name));
 }

@@ -128,9 +128,7 @@ static void answer_calls(struct request *request, const struct store_query *quer
 {
 	struct text json = arena_text(&request->arena, query->json_size + sizeof("{\"data\":}"));
 
-	text_literal(&json, "{\"data\":");
-	text_add(&json, slice_of(query->json, query->json_size));
-	text_char(&json, '}');
+	text_append(&json, "{\"data\":", slice_of(query->json, query->json_size), "}");
 	history_answer_object(request, text_or(&json, SLICE_NONE));
 }
 

@@ -28,9 +28,7 @@ static struct slice write_items(struct request *request, struct slice inherited,
 {
 	struct text json = arena_text(&request->arena, inherited.size + input.size + FRAME_BYTES);
 
-	text_literal(&json, "{\"object\":\"list\",\"data\":[");
-	text_add(&json, inherited);
-	text_add(&json, slice_after(input, 1));
+	text_append(&json, "{\"object\":\"list\",\"data\":[", inherited, slice_after(input, 1));
 	text_literal(&json, ",\"first_id\":null,\"last_id\":null,\"has_more\":false}");
 	return text_or(&json, SLICE_NONE);
 }
@@ -96,9 +94,7 @@ static void answer_removed(struct request *request)
 {
 	struct text json = arena_text(&request->arena, 6 * ID_BYTES_MAX + FRAME_BYTES);
 
-	text_literal(&json, "{\"id\":");
-	text_json(&json, request->argument);
-	text_literal(&json, ",\"object\":\"response\",\"deleted\":true}");
+	text_append(&json, "{\"id\":", QUOTED(request->argument), ",\"object\":\"response\",\"deleted\":true}");
 	request_answer_json(request, &json);
 }
 

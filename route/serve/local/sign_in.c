@@ -62,9 +62,7 @@ static void print_resource(const struct request *request, struct text *json)
 
 	text_literal(json, "{\"resource\":\"");
 	challenge_print_origin(request, json);
-	text_literal(json, "/mcp/");
-	text_add(json, request->argument);
-	text_char(json, '"');
+	text_append(json, "/mcp/", request->argument, "\"");
 	json_put_array(json, "authorization_servers");
 	for (unsigned i = 0; i < callers->issuer_count; i++)
 		if (callers->issuers[i].key_count)

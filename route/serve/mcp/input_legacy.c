@@ -83,8 +83,7 @@ static enum call_step repeat_request(struct mcp_call *call)
 	text_add(&members, input->members);
 	if (input->responses.size) {
 		members_add(&members, SLICE("\"inputResponses\":{"));
-		text_add(&members, text_slice(&input->responses));
-		text_char(&members, '}');
+		text_append(&members, text_slice(&input->responses), "}");
 	}
 	if (input->state.size) {
 		members_add(&members, SLICE("\"requestState\":"));
@@ -207,8 +206,7 @@ int mcp_take_answer(struct mcp_call *call, const struct mcp_envelope *envelope)
 		    &call->request->arena, &input->responses, 2 + question->name.size + envelope->body.size))
 		return call->request->held.refusal ? -EDQUOT : -ENOMEM; /* the question stays open */
 	members_add(&input->responses, question->name);
-	text_char(&input->responses, ':');
-	text_add(&input->responses, envelope->body);
+	text_append(&input->responses, ":", envelope->body);
 	mcp_remove_question(input, question);
 	if (!input->question_count)
 		mcp_resume(call, repeat_request);
@@ -232,11 +230,9 @@ static enum call_step write_response(struct call *base)
 	struct mcp_server_session session;
 
 	unpack_server_session(call, &u, &session);
-	text_literal(&json, "{\"jsonrpc\":\"2.0\",\"id\":");
-	text_add(&json, unpack_rest(&u));
+	text_append(&json, "{\"jsonrpc\":\"2.0\",\"id\":", unpack_rest(&u));
 	text_add(&json, call->message.kind == MCP_RESULT ? SLICE(",\"result\":") : SLICE(",\"error\":"));
-	text_add(&json, call->answer);
-	text_char(&json, '}');
+	text_append(&json, call->answer, "}");
 	call->reply = text_slice(&json);
 	return json.full ? call_refuse_memory(base) : CALL_NEXT;
 }

@@ -70,8 +70,7 @@ static bool write_state(struct mcp_call *call, enum state_form form, struct slic
 	if (!sealed.data || !arena_text_reserve(arena, members, sealed.size + 32))
 		return false;
 	members_add(members, SLICE("\"requestState\":\""));
-	text_add(members, sealed);
-	text_char(members, '"');
+	text_append(members, sealed, "\"");
 	return true;
 }
 
@@ -85,8 +84,7 @@ static enum call_step restore_server_state(struct mcp_call *call, struct slice s
 {
 	struct text member = arena_text(&call->request->arena, state.size + 32);
 
-	text_literal(&member, "\"requestState\":");
-	text_add(&member, state);
+	text_append(&member, "\"requestState\":", state);
 	call->server_state = text_slice(&member);
 	return member.full ? call_refuse_memory(&call->base) : CALL_NEXT;
 }
@@ -165,12 +163,8 @@ static struct slice write_questions(struct mcp_call *call)
 	for (const struct mcp_question *question = input->questions;
 		question < input->questions + input->question_count; question++) {
 		members_add(&members, SLICE("\"input_"));
-		text_u64(&members, question->number);
-		text_literal(&members, "\":{\"method\":");
-		text_json(&members, mcp_methods[question->method].name);
-		text_literal(&members, ",\"params\":");
-		text_add(&members, question->params);
-		text_char(&members, '}');
+		text_append(&members, question->number, "\":{\"method\":", QUOTED(mcp_methods[question->method].name));
+		text_append(&members, ",\"params\":", question->params, "}");
 	}
 	text_char(&members, '}');
 	pack_address(&address, &call->address);
@@ -227,8 +221,7 @@ static bool answer_server(struct mcp_call *call, const struct mcp_question *ques
 	struct slice result, response;
 	json_ref member;
 
-	text_literal(&key, "input_");
-	text_u64(&key, question->number);
+	text_append(&key, "input_", question->number);
 	member = json_member(json, 0, text_slice(&key));
 	if (!json_is(json, member, JSON_OBJECT))
 		return false;

@@ -98,9 +98,7 @@ static enum call_step reply_with_page(struct mcp_call *call)
 	if (mcp_client_is_legacy(call))
 		return mcp_reply(call, page.members);
 	members = arena_text(&call->request->arena, page.members.size + 64);
-	text_add(&members, page.members);
-	text_literal(&members, ",\"cacheScope\":\"private\",\"ttlMs\":");
-	text_u64(&members, page.ttl_ms);
+	text_append(&members, page.members, ",\"cacheScope\":\"private\",\"ttlMs\":", page.ttl_ms);
 	return members.full ? call_refuse_memory(&call->base) : mcp_reply(call, text_slice(&members));
 }
 

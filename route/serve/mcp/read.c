@@ -216,9 +216,7 @@ struct slice mcp_endpoint_name(struct mcp_call *call)
 	struct slice project = slice_of_string(call->project->id);
 	struct text name = arena_text(&call->request->arena, project.size + 1 + call->asked.subject.size);
 
-	text_add(&name, project);
-	text_char(&name, '/');
-	text_add(&name, call->asked.subject);
+	text_append(&name, project, "/", call->asked.subject);
 	return text_or(&name, SLICE_NONE);
 }
 

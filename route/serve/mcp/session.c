@@ -259,8 +259,7 @@ static enum call_step reply_to_initialize(struct mcp_call *call)
 	call->session_id = seal_session(call);
 	if (!call->session_id.data)
 		return call_refuse_memory(&call->base);
-	text_literal(&members, "\"protocolVersion\":");
-	text_json(&members, mcp_revision_name(call->client.revision));
+	text_append(&members, "\"protocolVersion\":", QUOTED(mcp_revision_name(call->client.revision)));
 	text_literal(&members, ",\"capabilities\":" MCP_OWN_CAPABILITIES ",\"serverInfo\":" MCP_OWN_INFO);
 	return settle_with(mcp_greet(call, text_slice(&members)));
 }

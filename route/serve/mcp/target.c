@@ -74,8 +74,7 @@ static bool rewrite_reference(struct mcp_call *call, struct slice own_name)
 
 	text_add(&member, call->upstream.kind == MCP_PROMPTS ? SLICE("\"ref\":{\"type\":\"ref/prompt\",\"name\":")
 							     : SLICE("\"ref\":{\"type\":\"ref/resource\",\"uri\":"));
-	text_json(&member, own_name);
-	text_char(&member, '}');
+	text_append(&member, QUOTED(own_name), "}");
 	return !member.full && mcp_view_members(call) && mcp_replace_member(call, SLICE("ref"), text_slice(&member));
 }
 

@@ -78,8 +78,7 @@ void mcp_exchange_cancel(struct mcp_exchange *exchange)
 	if (exchange->report.sent && is_legacy(exchange) && !asks(exchange, MCP_LISTEN)) {
 		text_literal(&notice,
 			"{\"jsonrpc\":\"2.0\",\"method\":\"notifications/cancelled\",\"params\":{\"requestId\":");
-		text_add(&notice, exchange->report.id);
-		text_literal(&notice, "}}");
+		text_append(&notice, exchange->report.id, "}}");
 		mcp_notification_post(exchange->server, &exchange->report.session, text_slice(&notice));
 	}
 	end(exchange);
@@ -464,13 +463,10 @@ void mcp_answer_alone(
 		MCP_METHOD_NOT_FOUND, SLICE("No client can be asked on this stream."), SLICE_NONE};
 	LOCAL_TEXT(reply, NOTICE_BYTES);
 
-	if (request->method == MCP_PING) {
-		text_literal(&reply, "{\"jsonrpc\":\"2.0\",\"result\":{},\"id\":");
-		text_add(&reply, request->id);
-		text_char(&reply, '}');
-	} else {
+	if (request->method == MCP_PING)
+		text_append(&reply, "{\"jsonrpc\":\"2.0\",\"result\":{},\"id\":", request->id, "}");
+	else
 		mcp_error_print(&reply, request->id, &error);
-	}
 	mcp_notification_post(server, session, text_or(&reply, SLICE_NONE));
 }
 

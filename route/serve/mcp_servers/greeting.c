@@ -95,8 +95,6 @@ struct slice mcp_with_instructions(
 	if (all.full || !all.size)
 		return all.full ? SLICE_NONE : members;
 	json = arena_text(&request->arena, members.size + 32 + 6 * all.size);
-	text_add(&json, members);
-	text_literal(&json, ",\"instructions\":");
-	text_json(&json, text_slice(&all));
+	text_append(&json, members, ",\"instructions\":", QUOTED(text_slice(&all)));
 	return text_or(&json, SLICE_NONE);
 }

@@ -32,8 +32,7 @@ struct mcp_link mcp_link_read(const struct project_settings *project, struct sli
 void mcp_link_print_mark(struct text *text, struct slice uri, const struct mcp_server_settings *server)
 {
 	text_char(text, slice_contains(uri, SLICE("#")) ? '&' : '#');
-	text_add(text, MCP_LINK_MARK);
-	text_string(text, server->upstream.name);
+	text_append(text, MCP_LINK_MARK, server->upstream.name);
 }
 
 bool mcp_unmark_links(struct arena *arena, const struct mcp_server_settings *server, struct slice *members)

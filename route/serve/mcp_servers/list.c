@@ -105,9 +105,7 @@ static void write_object(
 		members_add(text, json_key_raw(json, member));
 		text_char(text, ':');
 		if (member == name) {
-			text_char(text, '"');
-			text_add(text, prefix);
-			text_add(text, slice_after(raw, 1));
+			text_append(text, "\"", prefix, slice_after(raw, 1));
 		} else if (json_type(json, member) == JSON_OBJECT && name != JSON_NONE &&
 			   (slice_equal(key, SLICE("inputSchema")) || slice_equal(key, SLICE("annotations")))) {
 			write_object(text, json, member, JSON_NONE, SLICE_NONE);

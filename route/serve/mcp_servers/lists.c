@@ -158,13 +158,8 @@ int mcp_lists_page(struct request *request, const struct project_settings *proje
 		text_add(json_put(&json, NULL), entry);
 	}
 	text_char(&json, ']');
-	if (entry.data) {
-		text_literal(&json, ",\"nextCursor\":\"");
-		text_u64(&json, place.server);
-		text_char(&json, '.');
-		text_u64(&json, place.entry);
-		text_char(&json, '"');
-	}
+	if (entry.data)
+		text_append(&json, ",\"nextCursor\":\"", place.server, ".", place.entry, "\"");
 	name_missing_servers(&lineup, &request->arena, &json);
 	*page = (struct mcp_page){text_slice(&json), lineup.ttl_ns / NS_PER_MS};
 	return json.full ? -ENOMEM : 0;

@@ -58,8 +58,7 @@ static struct slice write_subscription_id(const struct mcp_stream *stream, struc
 	struct text json = arena_text(arena, FRAME_BYTES + stream->id.size);
 
 	text_literal(&json, "\"_meta\":{\"" MCP_META "subscriptionId\":");
-	text_add(&json, stream->id);
-	text_char(&json, '}');
+	text_append(&json, stream->id, "}");
 	return text_or(&json, SLICE_NONE);
 }
 

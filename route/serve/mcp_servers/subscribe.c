@@ -49,8 +49,7 @@ static bool tell(struct request *request, const struct mcp_subscriber_key *clien
 	struct mcp_update update = {kind, slice_of_string(client->caller->key_id),
 		slice_of(client->caller->name, MCP_CLIENT_NAME_BYTES), SLICE_NONE};
 
-	text_add(&body, project);
-	text_add(&body, uri);
+	text_append(&body, project, uri);
 	update.body = text_slice(&body);
 	return !body.full && spread(request, &update, done);
 }

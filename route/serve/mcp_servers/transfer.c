@@ -503,8 +503,7 @@ static struct slice write_headers(struct mcp_transfer *transfer)
 		header_add(head, SLICE("Mcp-Session-Id: "), outgoing->session.id);
 	if (outgoing->resumes && transfer->last_event_id.size)
 		header_add(head, SLICE("Last-Event-ID: "), text_slice(&transfer->last_event_id));
-	text_add(head, outgoing->lines[0]);
-	text_add(head, outgoing->lines[1]);
+	text_append(head, outgoing->lines[0], outgoing->lines[1]);
 	return text_or(head, SLICE_NONE);
 }
 

@@ -290,8 +290,7 @@ unsigned mcp_lineup_rival(const struct mcp_lineup *lineup, unsigned index, const
 {
 	LOCAL_TEXT(whole, MCP_NAME_BYTES_MAX);
 
-	text_add(&whole, prefix_of(lineup->view, lineup->kind, index));
-	text_add(&whole, mcp_entry_name(lineup->lists[index], entry));
+	text_append(&whole, prefix_of(lineup->view, lineup->kind, index), mcp_entry_name(lineup->lists[index], entry));
 	for (unsigned i = 0; i < end; i++) {
 		struct slice prefix = prefix_of(lineup->view, lineup->kind, i), name = text_slice(&whole);
 		const struct mcp_entry *first =

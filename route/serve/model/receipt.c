@@ -98,9 +98,7 @@ static struct slice fallback_reason(struct model_call *call)
 	if (!call->choice.automatic)
 		return fallback;
 	reason = arena_text(&call->request->arena, fallback.size + strlen("; ") + call->choice.reason.size);
-	text_add(&reason, fallback);
-	text_literal(&reason, "; ");
-	text_add(&reason, call->choice.reason);
+	text_append(&reason, fallback, "; ", call->choice.reason);
 	return text_or(&reason, fallback);
 }
 

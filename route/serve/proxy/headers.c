@@ -146,8 +146,7 @@ static void add_subprotocols(struct slice list, struct text *text)
 
 		if (slice_starts_with(name, KEY_SUBPROTOCOL))
 			continue;
-		text_string(text, before);
-		text_add(text, name);
+		text_append(text, before, name);
 		before = ",";
 	}
 	text_string(text, text->size > size ? "\r\n" : "");
@@ -279,9 +278,7 @@ static void add_url(const struct proxy_call *call, struct slice url, bool whole,
 		text_literal(text, PROXY_PREFIX);
 		text_string(text, call->base.endpoint->project->id);
 	} else {
-		text_add(text, scheme);
-		text_literal(text, "//");
-		text_add(text, backend->authority);
+		text_append(text, scheme, "//", backend->authority);
 	}
 	text_add(text, path);
 }
@@ -315,8 +312,7 @@ static void add_upstreams_header(
 	const struct proxy_call *call, const struct http_header *header, bool limited, struct text *text)
 {
 	if (has_urls(header->name)) {
-		text_add(text, header->name);
-		text_literal(text, ": ");
+		text_append(text, header->name, ": ");
 		if (is_named(header->name, SLICE("link")))
 			add_links(call, header->value, text);
 		else

@@ -33,8 +33,7 @@ static enum call_step refuse_method(struct proxy_call *call, uint32_t methods)
 	for (unsigned i = 0; route_method_names[i]; i++) {
 		if (!(methods >> i & 1))
 			continue;
-		text_string(&allow, allow.size ? ", " : "Allow: ");
-		text_string(&allow, route_method_names[i]);
+		text_append(&allow, allow.size ? ", " : "Allow: ", route_method_names[i]);
 	}
 	text_literal(&allow, "\r\n");
 	refuse(call, 405, SLICE("method_not_allowed"),

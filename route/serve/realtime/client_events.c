@@ -17,10 +17,8 @@ void session_send_error_body(
 {
 	LOCAL_TEXT(member, 2 * EVENT_ID_BYTES_MAX);
 
-	if (event_id.data) {
-		text_literal(&member, ",\"event_id\":");
-		text_json(&member, event_id);
-	}
+	if (event_id.data)
+		text_append(&member, ",\"event_id\":", QUOTED(event_id));
 	client_socket_send_error_body(&session->client, status, body, text_or(&member, SLICE_NONE), SLICE_NONE);
 }
 

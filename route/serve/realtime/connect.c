@@ -296,8 +296,7 @@ static struct slice write_path(struct arena *arena, const struct candidate *cand
 	text_add(&path, prefix);
 	if (candidate->dialect == &dialect_azure && !slice_ends_with(prefix, SLICE("/v1")))
 		text_string(&path, slice_ends_with(prefix, SLICE("/openai")) ? "/v1" : "/openai/v1");
-	text_string(&path, dialect_path(candidate->dialect, API_REALTIME));
-	text_literal(&path, "?model=");
+	text_append(&path, dialect_path(candidate->dialect, API_REALTIME), "?model=");
 	upstream_add_segment(&path, model);
 	return text_or(&path, SLICE_NONE);
 }

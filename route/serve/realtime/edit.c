@@ -179,8 +179,7 @@ static bool edit_event_id(struct call *call, struct json_edits *edits)
 	if (value != JSON_NONE)
 		return replace_string(call, edits, value, request_id(call->request));
 	member = arena_text(&call->request->arena, sizeof("\"event_id\":\"\"") + REQUEST_ID_BYTES);
-	text_literal(&member, "\"event_id\":");
-	text_json(&member, request_id(call->request));
+	text_append(&member, "\"event_id\":", QUOTED(request_id(call->request)));
 	json_insert(edits, json, 0, text_slice(&member));
 	return !member.full || api_error_refuse_memory(&call->error);
 }

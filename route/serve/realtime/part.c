@@ -110,9 +110,7 @@ void part_cancel(struct part *part)
 
 	if (part->kind != PART_RESPONSE || !part->id.data || part->over)
 		return;
-	text_literal(&event, "{\"type\":\"response.cancel\",\"response_id\":");
-	text_json(&event, part->id);
-	text_char(&event, '}');
+	text_append(&event, "{\"type\":\"response.cancel\",\"response_id\":", QUOTED(part->id), "}");
 	provider_socket_send(part->session, text_slice(&event));
 }
 

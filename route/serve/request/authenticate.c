@@ -61,11 +61,7 @@ static void audit(struct request *request, enum auth_event event, struct slice r
 	if (!note)
 		return;
 	details = text_over(note->details, sizeof(note->details));
-	text_literal(&details, "{\"reason\":");
-	text_json(&details, reason);
-	text_literal(&details, ",\"skipped\":");
-	text_u64(&details, skipped);
-	text_char(&details, '}');
+	text_append(&details, "{\"reason\":", QUOTED(reason), ",\"skipped\":", skipped, "}");
 	note->request = request;
 	note->ask = (struct tenancy_ask){
 		.shard = request->worker->shard, .done = on_audited, .verb = TENANCY_NOTE, .actor.anonymous = true};

@@ -19,8 +19,7 @@ void challenge_print_origin(const struct request *request, struct text *text)
 	struct slice forwarded = request_header(request, SLICE("x-forwarded-proto"));
 	bool https = request->http->over_tls || slice_equal_nocase(slice_cut(&forwarded, ','), SLICE("https"));
 
-	text_string(text, https ? "https://" : "http://");
-	text_add(text, request_header(request, SLICE("host")));
+	text_append(text, https ? "https://" : "http://", request_header(request, SLICE("host")));
 }
 
 void challenge_print_public_origin(const struct request *request, struct text *text)
@@ -49,15 +48,11 @@ static void print_scopes(const struct strings *scopes, struct text *headers)
 {
 	LOCAL_TEXT(words, SCOPES_BYTES_MAX);
 
-	for (unsigned i = 0; i < scopes->count; i++) {
-		text_string(&words, i ? " " : "");
-		text_string(&words, scopes->list[i]);
-	}
+	for (unsigned i = 0; i < scopes->count; i++)
+		text_append(&words, i ? " " : "", scopes->list[i]);
 	if (!words.size || words.full)
 		return;
-	text_literal(headers, ", scope=\"");
-	text_add(headers, text_slice(&words));
-	text_char(headers, '"');
+	text_append(headers, ", scope=\"", text_slice(&words), "\"");
 }
 
 void challenge_print(const struct request *request, struct text *headers)
@@ -72,8 +67,7 @@ void challenge_print(const struct request *request, struct text *headers)
 		text_literal(headers, ", resource_metadata=\"");
 		challenge_print_origin(request, headers);
 		text_literal(headers, CHALLENGE_METADATA_PATH);
-		text_add(headers, request->argument);
-		text_char(headers, '"');
+		text_append(headers, request->argument, "\"");
 		print_scopes(&challenge_issuer(&request->settings->access.callers)->mcp_scopes, headers);
 	}
 	text_literal(headers, "\r\n");

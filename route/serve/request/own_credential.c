@@ -142,10 +142,7 @@ static struct slice secret_in(struct slice value)
 static void add_line(struct request *request, struct text *lines, struct slice name, struct slice value)
 {
 	lines->full |= !arena_text_reserve(&request->arena, lines, name.size + strlen(": \r\n") + value.size);
-	text_add(lines, name);
-	text_literal(lines, ": ");
-	text_add(lines, value);
-	text_literal(lines, "\r\n");
+	text_append(lines, name, ": ", value, "\r\n");
 }
 
 struct slice own_credential_read(struct request *request, const struct deployment_option *option)

@@ -70,16 +70,12 @@ static inline bool request_write_unhurried(struct request *request, struct slice
 /* `name` ends with ": ". */
 static inline void header_add(struct text *headers, struct slice name, struct slice value)
 {
-	text_add(headers, name);
-	text_add(headers, value);
-	text_literal(headers, "\r\n");
+	text_append(headers, name, value, "\r\n");
 }
 
 static inline void header_add_number(struct text *headers, struct slice name, uint64_t value)
 {
-	text_add(headers, name);
-	text_u64(headers, value);
-	text_literal(headers, "\r\n");
+	text_append(headers, name, value, "\r\n");
 }
 
 /* For who has no memory for a request. */

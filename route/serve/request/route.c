@@ -63,9 +63,7 @@ void route_print(const struct route *route, struct text *text)
 		[HTTP_DELETE] = "DELETE "};
 	struct slice rest = route->path;
 
-	text_string(text, methods[route->method]);
-	text_add(text, slice_cut(&rest, '*'));
-	text_string(text, rest.data ? "{id}" : "");
+	text_append(text, methods[route->method], slice_cut(&rest, '*'), rest.data ? "{id}" : "");
 	text_add(text, slice_starts_with(rest, SLICE("*")) ? slice_after(rest, 1) : rest);
 }
 

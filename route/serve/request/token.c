@@ -273,8 +273,7 @@ static struct slice name_audiences(struct request *request, struct slice reason)
 
 	if (message.full || !memory || jwt_read(token, json, memory, &jwt) != TOKEN_GOOD)
 		return reason;
-	text_add(&message, reason);
-	text_add(&message, lead);
+	text_append(&message, reason, lead);
 	person_print_audiences(json, &message);
 	audiences = slice_after(text_slice(&message), reason.size + lead.size);
 	text_char(&message, '.');

@@ -358,9 +358,7 @@ static bool queue_head(struct forward *forward)
 
 	stored_pack_slice(&p, address_of(request->client));
 	stored_pack_slice(&p, request->client_certificate);
-	text_add(&text, head->method_name);
-	text_char(&text, ' ');
-	text_add(&text, head->target);
+	text_append(&text, head->method_name, " ", head->target);
 	text_literal(&text, " HTTP/1.1\r\n" MARK ": 1\r\n");
 	header_add(&text, SLICE("Host: "), http_header(head, SLICE("host")));
 	print_headers(head, &text);

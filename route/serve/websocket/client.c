@@ -67,13 +67,10 @@ static struct slice print_error_head(const struct client_socket *client, unsigne
 	const struct ulid id = ulid_make(&shard->rand, shard_wall_ns(shard));
 	char id_text[ULID_TEXT_BYTES];
 
-	text_literal(head, "{\"type\":\"error\",\"status\":");
-	text_u64(head, status);
+	text_append(head, "{\"type\":\"error\",\"status\":", status);
 	if (client->handler->numbers_events) {
 		ulid_print(&id, id_text);
-		text_literal(head, ",\"event_id\":\"event_");
-		text_add(head, slice_of(id_text, sizeof(id_text)));
-		text_char(head, '"');
+		text_append(head, ",\"event_id\":\"event_", slice_of(id_text, sizeof(id_text)), "\"");
 	}
 	text_char(head, ',');
 	return text_slice(head);

@@ -109,8 +109,7 @@ static struct text print_headers(struct arena *arena, struct slice lines)
 		for (size_t i = 0; i < name.size; i++)
 			text_char(&json, name.data[i] >= 'A' && name.data[i] <= 'Z' ? (char)(name.data[i] | 0x20)
 										    : name.data[i]);
-		text_literal(&json, "\":");
-		text_json(&json, slice_trim(value));
+		text_append(&json, "\":", QUOTED(slice_trim(value)));
 	}
 	text_char(&json, '}');
 	return json;
@@ -183,8 +182,7 @@ static struct slice print_empty_response(struct turn *turn, struct slice id_json
 	struct text json =
 		arena_text(&turn->arena, FRAME_BYTES + message->model_json.size + message->previous_json.size);
 
-	text_literal(&json, "{\"id\":");
-	text_add(&json, id_json);
+	text_append(&json, "{\"id\":", id_json);
 	json_put_string(&json, "object", "response");
 	json_put_u64(&json, "created_at", shard_wall_ns(turn_socket_request(turn)->worker->shard) / NS_PER_S);
 	text_add(json_put(&json, "model"), message->model_json);

@@ -46,8 +46,7 @@ static bool read_lane(struct turn *turn, const struct json_parser *json)
 	if (!is_lane_name(name))
 		return refuse(turn, "invalid_stream_id",
 			"'stream_id' has to be 1 to 256 letters, digits, underscores, dots or hyphens.", "stream_id");
-	text_literal(&member, ",\"stream_id\":");
-	text_json(&member, name);
+	text_append(&member, ",\"stream_id\":", QUOTED(name));
 	turn->message.lane_member = text_slice(&member);
 	return true;
 }
@@ -112,8 +111,7 @@ static void add_new_input(struct turn *turn, const struct json_parser *json)
 
 	if (json_is(json, input, JSON_STRING)) {
 		text_literal(json_put(items, NULL), "{\"role\":\"user\",\"content\":");
-		text_add(items, json_raw(json, input));
-		text_char(items, '}');
+		text_append(items, json_raw(json, input), "}");
 		return;
 	}
 	for (json_ref item = chat_first(json, input); item != JSON_NONE; item = json_next(json, item))
@@ -128,9 +126,7 @@ static void write_whole_input(struct turn *turn, const struct json_parser *json)
 	add_new_input(turn, json);
 	text_literal(body, ",\"input\":");
 	begin = body->size;
-	text_char(body, '[');
-	text_add(body, text_slice(&turn->items));
-	text_char(body, ']');
+	text_append(body, "[", text_slice(&turn->items), "]");
 	turn->message.input = slice_after(text_slice(body), begin);
 }
 
@@ -150,10 +146,8 @@ void turn_write_body(struct turn *turn, struct json_parser *json)
 			continue;
 		json_copy_member(body, json, member);
 	}
-	if (turn->stored_id.size) {
-		text_literal(body, ",\"previous_response_id\":");
-		text_add(body, turn->stored_id);
-	}
+	if (turn->stored_id.size)
+		text_append(body, ",\"previous_response_id\":", turn->stored_id);
 	if (turn->earlier.data)
 		write_whole_input(turn, json);
 	text_char(body, '}');

@@ -199,8 +199,7 @@ static const struct command_verb *read_verb(const struct arguments *arguments, c
 	for (const struct command_verb *verb = arguments->command->verbs; verb->name; verb++) {
 		if (word && strcmp(verb->name, word) == 0)
 			return verb;
-		text_string(&names, names.size ? " " : "");
-		text_string(&names, verb->name);
+		text_append(&names, names.size ? " " : "", verb->name);
 	}
 	if (word)
 		refuse_word(arguments, "unknown subcommand", word, memory);

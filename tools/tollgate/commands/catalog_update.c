@@ -190,9 +190,7 @@ static int send_update(struct update *update)
 	struct client client;
 	int status = client_open(&client, update->arguments) ? read_data(update, PRICE_SOURCE " update") : CLI_FAILED;
 
-	text_literal(&body, "{\"text\":");
-	text_json(&body, text_slice(&update->conversion.yaml));
-	text_char(&body, '}');
+	text_append(&body, "{\"text\":", QUOTED(text_slice(&update->conversion.yaml)), "}");
 	if (status == CLI_DONE)
 		status = body.full ? refuse_data("the data is too big for the catalog") : tell_gateway(&client, update);
 	client_close(&client);

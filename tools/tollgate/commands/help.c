@@ -49,8 +49,7 @@ static void add_word(struct text *text, const char *word)
 {
 	if (!word)
 		return;
-	text_string(text, text->size ? " " : "");
-	text_string(text, word);
+	text_append(text, text->size ? " " : "", word);
 }
 
 const char *help_synopsis(const struct command *command, char line[static HELP_LINE_BYTES])
@@ -102,10 +101,8 @@ const char *help_option_text(const struct command_option *option, char line[stat
 	const char *separator = ": ";
 
 	add_word(&text, option->help);
-	for (struct slice rest = slice_of_string(option->choices); rest.data; separator = ", ") {
-		text_string(&text, separator);
-		text_add(&text, slice_cut(&rest, ' '));
-	}
+	for (struct slice rest = slice_of_string(option->choices); rest.data; separator = ", ")
+		text_append(&text, separator, slice_cut(&rest, ' '));
 	return line;
 }
 

@@ -51,9 +51,7 @@ static void take_budget(struct key_usage *usage, const struct client *client, js
 	if (!slice_equal(client_text(client, row, "scope"), SLICE("key")) ||
 		client_find(client, row, "match") != JSON_NONE)
 		return;
-	text_add(&budget, client_text(client, row, "limit_usd"));
-	text_char(&budget, ' ');
-	text_add(&budget, client_text(client, row, "window"));
+	text_append(&budget, client_text(client, row, "limit_usd"), " ", client_text(client, row, "window"));
 	note(usage, KEY_BUDGET, client_text(client, row, "id"), text_slice(&budget));
 	note_spend(usage, client_text(client, row, "id"), client_text(client, row, "spent_usd"));
 }

@@ -29,15 +29,11 @@ static struct slice row_name(struct spend *s, json_ref row, char memory[static N
 	struct text name = text_over(memory, NAME_BYTES);
 	struct slice own = client_text(&s->client, row, s->by);
 
-	if (json_member(s->client.parser, row, SLICE("workspace")) != JSON_NONE && strcmp(s->by, "workspace") != 0) {
-		text_add(&name, client_text(&s->client, row, "workspace"));
-		text_char(&name, '/');
-	}
+	if (json_member(s->client.parser, row, SLICE("workspace")) != JSON_NONE && strcmp(s->by, "workspace") != 0)
+		text_append(&name, client_text(&s->client, row, "workspace"), "/");
 	text_add(&name, s->table.terminal.width ? readable_name(s, row, own) : own);
-	if (json_member(s->client.parser, row, SLICE("value")) != JSON_NONE) {
-		text_char(&name, '=');
-		text_add(&name, client_text(&s->client, row, "value"));
-	}
+	if (json_member(s->client.parser, row, SLICE("value")) != JSON_NONE)
+		text_append(&name, "=", client_text(&s->client, row, "value"));
 	return text_slice(&name);
 }
 

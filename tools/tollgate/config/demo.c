@@ -76,8 +76,7 @@ static void end_with_usage(const struct reply *reply, struct text *out)
 static void write_whole(const struct demo *demo, const struct reply *reply, struct text *out)
 {
 	begin_object(demo, false, out);
-	text_literal(out, "{\"index\":0,\"message\":{\"role\":\"assistant\",\"content\":");
-	text_json(out, reply->words);
+	text_append(out, "{\"index\":0,\"message\":{\"role\":\"assistant\",\"content\":", QUOTED(reply->words));
 	end_choice(reply, out);
 	end_with_usage(reply, out);
 }
@@ -89,8 +88,7 @@ static void write_events(const struct demo *demo, const struct reply *reply, str
 		begin_object(demo, true, out);
 		text_literal(out, "{\"index\":0,\"delta\":{");
 		text_string(out, at ? "\"content\":" : "\"role\":\"assistant\",\"content\":");
-		text_json(out, slice_of(reply->words.data + at, size));
-		text_literal(out, "},\"finish_reason\":null}]}\n\n");
+		text_append(out, QUOTED(slice_of(reply->words.data + at, size)), "},\"finish_reason\":null}]}\n\n");
 	}
 	begin_object(demo, true, out);
 	text_literal(out, "{\"index\":0,\"delta\":{");
@@ -141,9 +139,7 @@ static void write_error(void *context, struct http_request *request, unsigned st
 {
 	(void)context, (void)request, (void)status, (void)code;
 	text_add(headers, JSON_HEADER);
-	text_literal(body, "{\"error\":{\"message\":");
-	text_json(body, message);
-	text_literal(body, "}}");
+	text_append(body, "{\"error\":{\"message\":", QUOTED(message), "}}");
 }
 
 static int listen_on_loopback(struct demo *demo)

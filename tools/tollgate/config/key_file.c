@@ -116,8 +116,7 @@ static void add_line(
 		text_format(yaml, "%.*s\"%s\"\n", (int)key->column - 1, line.data, starter_keys[which].reference);
 		return;
 	}
-	text_add(yaml, line);
-	text_char(yaml, '\n');
+	text_append(yaml, line, "\n");
 }
 
 bool key_file_split(struct slice whole, const char *path, struct config_memory *memory, struct key_file_split *split)

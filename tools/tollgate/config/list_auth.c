@@ -74,9 +74,7 @@ static void authorize(const struct list_auth *own, const struct token *token, st
 	request.dialect->authorize(&request, headers);
 	if (!credential.quota_project)
 		return;
-	text_literal(headers, "x-goog-user-project: ");
-	text_string(headers, credential.quota_project);
-	text_literal(headers, "\r\n");
+	text_append(headers, "x-goog-user-project: ", credential.quota_project, "\r\n");
 }
 
 bool list_auth_run(const struct list_auth *own, struct text *headers, char why[static HTTP_GET_WHY_BYTES])

@@ -16,8 +16,7 @@ struct slice parts_join(struct slice own, struct slice shared, struct config_mem
 {
 	struct text text = config_text(memory, own.size + shared.size);
 
-	text_add(&text, own);
-	text_add(&text, shared);
+	text_append(&text, own, shared);
 	return text_slice(&text);
 }
 
@@ -74,8 +73,7 @@ static bool cut_lines(struct config_parts *parts, struct slice rest, const struc
 		}
 		if (!is_marker(line)) {
 			text_add(&in_place, part == &own ? line : SLICE(""));
-			text_add(&comments, line);
-			text_char(&comments, '\n');
+			text_append(&comments, line, "\n");
 		}
 		text_char(&in_place, '\n');
 		if (!is_comment && !is_marker(line)) {

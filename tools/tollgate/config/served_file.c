@@ -17,8 +17,7 @@ static bool add_encrypted(struct slice reference, const char *data_dir, struct t
 	struct config_node *root;
 	bool good;
 
-	text_literal(&text, "admin:\n  master_key: ");
-	text_add(&text, reference);
+	text_append(&text, "admin:\n  master_key: ", reference);
 	config_memory_init(&scratch, SECRET_MEMORY_BYTES);
 	config_report_init(&errors, &scratch);
 	root = config_parse(
@@ -66,8 +65,7 @@ static bool add_without_keys(struct slice rest, const char *data_dir, struct tex
 				return false;
 			line = slice_after(line, before + reference.size);
 		}
-		text_add(yaml, line);
-		text_char(yaml, '\n');
+		text_append(yaml, line, "\n");
 	}
 	return !yaml->full;
 }

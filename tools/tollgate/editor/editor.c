@@ -172,8 +172,7 @@ static void review(struct edit *edit, struct slice text, struct text *changes)
 	struct text whole = edit_text(edit, text.size + edit->file.fixed.size);
 	struct settings *settings;
 
-	text_add(&whole, text);
-	text_add(&whole, edit->file.fixed);
+	text_append(&whole, text, edit->file.fixed);
 	config->lists.offline = true;
 	settings = configuration_parse(&config->source, text_slice(&whole), on_error, on_warning, edit);
 	config->lists.offline = false;
@@ -204,9 +203,7 @@ static void check(struct edit *edit)
 	config_report_tell(&edit->errors, print_complaint, &json);
 	text_literal(&json, "],\"warnings\":[");
 	config_report_tell(&edit->warnings, print_complaint, &json);
-	text_literal(&json, "],\"changes\":[");
-	text_add(&json, text_slice(&changes));
-	text_char(&json, ']');
+	text_append(&json, "],\"changes\":[", text_slice(&changes), "]");
 	json_put_text(&json, "diff", diff);
 	text_literal(&json, "}\n");
 	edit_answer(edit, &json);

@@ -104,8 +104,7 @@ static int add(struct edit *edit, struct slice text, struct slice stored, struct
 	text_rfc3339(&content, wall_ns);
 	text_literal(&content, "\",\"actor\":");
 	text_json_or_null(&content, actor);
-	text_char(&content, '\n');
-	text_add(&content, stored);
+	text_append(&content, "\n", stored);
 	return write_version(edit, id + 1, text_slice(&content));
 }
 
@@ -163,8 +162,7 @@ void history_list(struct edit *edit)
 		text_string(&json, count++ ? ",{\"id\":" : "{\"id\":");
 		text_u64(&json, version.id);
 		json_put_text(&json, "version", hash);
-		text_char(&json, ',');
-		text_add(&json, version.members);
+		text_append(&json, ",", version.members);
 		json_put_bool(
 			&json, "current", id == newest && slice_equal(hash, config_version(edit, edit->file.text)));
 		text_char(&json, '}');

@@ -137,8 +137,7 @@ static struct slice join_steps(struct edit *edit, const struct config_node *step
 	for (const struct config_entry *step = steps->first; step; step = step->next) {
 		if (!step->value->text.size || slice_contains(step->value->text, SLICE(" ")))
 			return SLICE_NONE;
-		text_add(&path, step->value->text);
-		text_string(&path, step->next ? " " : "");
+		text_append(&path, step->value->text, step->next ? " " : "");
 	}
 	return path.full ? SLICE_NONE : text_slice(&path);
 }

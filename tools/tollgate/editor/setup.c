@@ -245,11 +245,8 @@ static void replace_sections(struct edit *edit, const struct layout *layout, str
 	struct text yaml = edit_text(edit, edit->file.text.size + 2 * STARTER_BYTES);
 	struct slice end = copy_other_sections(layout, &yaml);
 
-	while (sections.size) {
-		text_add(&yaml, layout->indent);
-		text_add(&yaml, slice_cut(&sections, '\n'));
-		text_string(&yaml, layout->crlf ? "\r\n" : "\n");
-	}
+	while (sections.size)
+		text_append(&yaml, layout->indent, slice_cut(&sections, '\n'), layout->crlf ? "\r\n" : "\n");
 	text_add(&yaml, end);
 	if (yaml.full)
 		edit_answer(edit, &yaml);

@@ -196,9 +196,7 @@ static bool splice(struct yaml_patch *patch, size_t start, size_t end, const str
 	if (patch->memory->failed)
 		return fail(patch, " cannot be edited, since the gateway is out of memory");
 	assert(start <= end && !new->full);
-	text_add(&text, slice_of(patch->text.data, start));
-	text_add(&text, text_slice(new));
-	text_add(&text, slice_after(patch->text, end));
+	text_append(&text, slice_of(patch->text.data, start), text_slice(new), slice_after(patch->text, end));
 	patch->text = text_slice(&text);
 	return true;
 }
@@ -313,9 +311,7 @@ static void print_flow(
 		print_flow(patch, steps, setting, text);
 		text_literal(text, " }");
 	} else {
-		text_string(text, setting->append ? "[" : "");
-		text_add(text, setting->value);
-		text_string(text, setting->append ? "]" : "");
+		text_append(text, setting->append ? "[" : "", setting->value, setting->append ? "]" : "");
 	}
 }
 
@@ -335,8 +331,7 @@ static void print_block(const struct yaml_patch *patch, struct slice steps, cons
 	}
 	if (setting->append)
 		begin_line(patch, indent, text);
-	text_string(text, setting->append ? "- " : " ");
-	text_add(text, setting->value);
+	text_append(text, setting->append ? "- " : " ", setting->value);
 }
 
 /* Has room for a setting in either style. */
@@ -482,8 +477,7 @@ bool yaml_put_before(struct yaml_patch *patch, const struct yaml_setting *settin
 	new = text_for(patch, setting, list->column);
 	at = span_of(patch, next->value).start;
 	if (span_of(patch, list).flow) {
-		text_add(&new, setting->value);
-		text_literal(&new, ", ");
+		text_append(&new, setting->value, ", ");
 	} else {
 		at = line_end(patch->text, line_start(patch->text, before_spaces(patch->text, at)));
 		print_block(patch, SLICE(""), setting, list->column - 1, &new);

@@ -66,8 +66,7 @@ static void write_names(struct section *section, const char *id, const char *pat
 
 		if (is_name && slice_equal(pattern, slice_of_string(id)))
 			continue;
-		text_string(section->yaml, separator);
-		text_add(section->yaml, pattern);
+		text_append(section->yaml, separator, pattern);
 		separator = " ";
 	}
 	text_literal(section->yaml, "\", ");

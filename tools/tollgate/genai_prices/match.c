@@ -89,8 +89,7 @@ static bool write_regex(struct slice rest, struct text *patterns)
 		text_char(&pattern, '*');
 	if (pattern.full || pattern.size == 0)
 		return false;
-	text_char(patterns, ' ');
-	text_add(patterns, text_slice(&pattern));
+	text_append(patterns, " ", text_slice(&pattern));
 	return true;
 }
 
@@ -126,9 +125,7 @@ static bool write_text_rule(struct genai_reader *reader, json_ref value, struct 
 		if (!genai_expect(reader, value, JSON_STRING, forms[i].key) ||
 			!genai_is_literal(json_string(reader->json, value)))
 			return false;
-		text_string(patterns, forms[i].before);
-		text_add(patterns, json_string(reader->json, value));
-		text_string(patterns, forms[i].after);
+		text_append(patterns, forms[i].before, json_string(reader->json, value), forms[i].after);
 		return true;
 	}
 	return false;

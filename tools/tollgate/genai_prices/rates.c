@@ -226,10 +226,8 @@ void genai_write_price(struct genai_reader *reader, const json_ref *layers, unsi
 	if (price.base[0] == JSON_NONE)
 		text_literal(&fields, ", input: 0");
 	write_rates(reader, price.base, price.percent, &fields);
-	if (reader->rules.min_audio_s && memmem(fields.data, fields.size, "per_minute", strlen("per_minute"))) {
-		text_literal(&fields, ", min_audio_s: ");
-		text_u64(&fields, reader->rules.min_audio_s);
-	}
+	if (reader->rules.min_audio_s && memmem(fields.data, fields.size, "per_minute", strlen("per_minute")))
+		text_append(&fields, ", min_audio_s: ", reader->rules.min_audio_s);
 	if (price.incomplete)
 		text_literal(&fields, ", incomplete: true");
 	if (price.above_tokens != INT64_MAX) {

@@ -27,8 +27,7 @@ static void add_place(struct text *unused, char *end, const char *place)
 
 	if (slice_ends_with(slice_of(unused->data, offset), slice_of_string(place)))
 		return;
-	text_char(unused, ' ');
-	text_string(unused, place);
+	text_append(unused, " ", place);
 	if (unused->full)
 		return;
 	memmove(end + 1 + size, end, rest);
@@ -65,8 +64,7 @@ bool genai_cannot_use(struct genai_reader *reader, const char *format, ...)
 	line = memmem(unused->data, unused->size, cause, strlen(cause));
 	if (!line) {
 		line = unused->data + unused->size;
-		text_string(unused, cause);
-		text_literal(unused, ":\n");
+		text_append(unused, cause, ":\n");
 	}
 	if (!unused->full)
 		add_place(unused, rawmemchr(line, '\n'), reader->place);

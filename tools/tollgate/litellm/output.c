@@ -55,8 +55,7 @@ static void write_text(struct text *yaml, const char *text, bool plain)
 			(code >= 0xfffd && code <= 0xffff)) {
 			text_format(yaml, "\\u%04x", code);
 		} else {
-			text_string(yaml, code == '"' || code == '\\' ? "\\" : "");
-			text_add(yaml, slice_of(rest.data, size));
+			text_append(yaml, code == '"' || code == '\\' ? "\\" : "", slice_of(rest.data, size));
 		}
 		rest = slice_after(rest, size ? size : 1);
 	}

@@ -31,8 +31,7 @@ static int refuse_provider(struct client *client, const char *name, const char *
 	for (json_ref row = client_first_row(client); row != JSON_NONE; row = json_next(client->parser, row)) {
 		if (!form_of(client, row))
 			continue;
-		text_string(&choices, choices.size ? ", " : "");
-		text_add(&choices, client_text(client, row, "name"));
+		text_append(&choices, choices.size ? ", " : "", client_text(client, row, "name"));
 	}
 	if (!choices.size)
 		text_literal(&choices, "it has none");

@@ -161,9 +161,7 @@ static void act(struct screen *screen)
 	struct client *client = &screen->top->client;
 
 	snprintf(path, sizeof(path), "/admin/deployments/%s", screen->action);
-	text_literal(&body, "{\"deployment\":");
-	text_json(&body, slice_of_string(screen->target));
-	text_char(&body, '}');
+	text_append(&body, "{\"deployment\":", QUOTED(slice_of_string(screen->target)), "}");
 	if (!client_ask(client, "POST", path, memory))
 		snprintf(screen->message, sizeof(screen->message), "%s", client->error);
 	screen->paused = false;

@@ -57,17 +57,10 @@ bool tenancy_audit_add(struct tenancy *tenancy, const char *verb, const char *ki
 	if (!json.data)
 		return false;
 	ulid_print(&ulid, audit_id);
-	text_literal(&json, "{\"id\":\"aud_");
-	text_add(&json, slice_of(audit_id, sizeof(audit_id)));
-	text_char(&json, '"');
+	text_append(&json, "{\"id\":\"aud_", slice_of(audit_id, sizeof(audit_id)), "\"");
 	json_put_time(&json, "timestamp", now_ns);
 	print_actor(&tenancy->change.ask->actor, &json);
-	text_literal(&json, ",\"action\":\"");
-	text_string(&json, kind);
-	text_char(&json, '.');
-	text_string(&json, verb);
-	text_literal(&json, "\",\"object\":");
-	text_json(&json, id);
+	text_append(&json, ",\"action\":\"", kind, ".", verb, "\",\"object\":", QUOTED(id));
 	json_put_string(&json, "workspace", workspace);
 	text_add(json_put(&json, "before"), before.data ? before : SLICE("null"));
 	text_add(json_put(&json, "after"), after.data ? after : SLICE("null"));

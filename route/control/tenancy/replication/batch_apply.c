@@ -138,8 +138,7 @@ static struct tenant *read_disabled_key(struct applying *a, const struct tenant 
 		return NULL;
 	key = whole->item.key;
 	key.disabled = true;
-	text_add(&row, slice_of(a->row.bytes.data, a->row.meta_bytes));
-	text_char(&row, '{');
+	text_append(&row, slice_of(a->row.bytes.data, a->row.meta_bytes), "{");
 	schema_print_members(tenant_shapes[TENANT_KEY].schema, &key, &row);
 	text_literal(&row, "}}");
 	tenant_give(&whole);

@@ -249,10 +249,8 @@ static int print_row(const char *name, struct copy *copy, struct object_row *row
 		row->meta_bytes = copy->out.size;
 	}
 	copy_map(copy, settings_schema_of(name), json_next(copy->json, meta), JSON_NONE);
-	if ((name[0] == OBJECT_KEY || name[0] == OBJECT_TOKEN) && json_type(copy->json, exact) == JSON_OBJECT) {
-		text_literal(&copy->out, ",\"exact\":");
-		text_add(&copy->out, json_raw(copy->json, exact));
-	}
+	if ((name[0] == OBJECT_KEY || name[0] == OBJECT_TOKEN) && json_type(copy->json, exact) == JSON_OBJECT)
+		text_append(&copy->out, ",\"exact\":", json_raw(copy->json, exact));
 	text_string(&copy->out, is_tenant ? "}" : "");
 	return 0;
 }
@@ -428,9 +426,7 @@ static int edit_json_row(struct edit *edit, struct object_scratch *scratch)
 
 	text_char(&input, '[');
 	text_add(&input, change->before.data ? change->before : SLICE("{}"));
-	text_char(&input, ',');
-	text_add(&input, change->after);
-	text_char(&input, ',');
+	text_append(&input, ",", change->after, ",");
 	print_fields(&input, edit->old, 's');
 	text_char(&input, ']');
 	rc = parse(scratch, &input);

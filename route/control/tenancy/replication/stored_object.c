@@ -145,8 +145,7 @@ struct text stored_object_print(const struct stored_object *stored)
 	if (!text.data)
 		return text;
 	text_char(&text, (char)stored->state);
-	text_add(&text, slice_of(&version, sizeof(version)));
-	text_add(&text, object_bytes(&stored->object));
+	text_append(&text, slice_of(&version, sizeof(version)), object_bytes(&stored->object));
 	return text;
 }
 

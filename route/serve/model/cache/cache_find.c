@@ -38,8 +38,7 @@ static void read_policy(const struct model_call *call, struct cache_policy *poli
 static void add_line(struct model_call *call, struct text *text, struct slice line)
 {
 	text->full |= !arena_text_reserve(&call->request->arena, text, line.size + 1);
-	text_add(text, line);
-	text_char(text, '\n');
+	text_append(text, line, "\n");
 }
 
 /* Includes the model's configuration, so that a reload which changes its responses also changes their keys. */
@@ -54,11 +53,7 @@ static void describe_model(struct model_call *call, const struct model_settings 
 
 static void describe_ranking(const struct call_choice *choice, struct text *text)
 {
-	text_add(text, choice_priority_name(choice->priority));
-	text_char(text, ' ');
-	text_u64(text, choice->quality_milli);
-	text_char(text, ' ');
-	text_u64(text, choice->latency_ns);
+	text_append(text, choice_priority_name(choice->priority), " ", choice->quality_milli, " ", choice->latency_ns);
 }
 
 /* A hit skips the check of whose files a request names, so people do not share the responses to such requests. */

@@ -232,8 +232,7 @@ static struct slice write_body(struct model_call *call)
 	for (unsigned i = 0; i < vectors->count; i++) {
 		if (i)
 			text_char(&body, ',');
-		text_literal(&body, "{\"object\":\"embedding\",\"index\":");
-		text_u64(&body, i);
+		text_append(&body, "{\"object\":\"embedding\",\"index\":", i);
 		chat_write_json(&body, SLICE("embedding"), vectors->texts[i].vector);
 		text_char(&body, '}');
 	}

@@ -94,11 +94,7 @@ static struct model_call *start_call(struct request *request, const char *model,
 	struct text body = arena_text(&request->arena, ESCAPED_BYTES * (strlen(model) + text.size) + FRAME_BYTES);
 	struct model_call *call;
 
-	text_literal(&body, "{\"model\":");
-	text_json(&body, slice_of_string(model));
-	text_literal(&body, ",\"input\":");
-	text_json(&body, text);
-	text_char(&body, '}');
+	text_append(&body, "{\"model\":", QUOTED(slice_of_string(model)), ",\"input\":", QUOTED(text), "}");
 	call = body.full ? NULL : shadow_start(request, &kind, API_EMBEDDINGS, model, text_slice(&body));
 	if (call)
 		call->request->route = &route;

@@ -210,8 +210,7 @@ static enum call_step ask_for_session_map(struct model_call *call)
 	LOCAL_TEXT(id, sizeof("placeholders ") + SESSION_ID_BYTES);
 	struct stored_content *stored = request_new_stored(call->request);
 
-	text_literal(&id, "placeholders ");
-	text_add(&id, slice_of(call->session->id, SESSION_ID_BYTES));
+	text_append(&id, "placeholders ", slice_of(call->session->id, SESSION_ID_BYTES));
 	if (!stored || !stored_name(stored, SEALED_SESSION, text_slice(&id)))
 		return call_refuse_memory(&call->base);
 	call->session_map = stored;

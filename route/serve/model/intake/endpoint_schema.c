@@ -23,13 +23,9 @@ static struct api_error error_of(
 	struct text message = arena_text(&call->request->arena, MESSAGE_BYTES);
 
 	text_add(&message, subject);
-	if (violation->where.size) {
-		text_literal(&message, ", at ");
-		text_add(&message, text_slice(&violation->where));
-	}
-	text_literal(&message, ": ");
-	text_add(&message, text_slice(&violation->what));
-	text_char(&message, '.');
+	if (violation->where.size)
+		text_append(&message, ", at ", text_slice(&violation->where));
+	text_append(&message, ": ", text_slice(&violation->what), ".");
 	return (struct api_error){.status = 422,
 		.type = SLICE("schema_violation"),
 		.code = SLICE("schema_violation"),
@@ -75,8 +71,7 @@ enum call_step endpoint_check_input(struct model_call *call, json_ref input, boo
 	if (verdict != JSON_DIFFERS)
 		return verdict == JSON_MATCHES ? CALL_NEXT : CALL_WAIT;
 	param = arena_text(&call->request->arena, strlen("input") + WHERE_BYTES);
-	text_literal(&param, "input");
-	text_add(&param, text_slice(&violation.where));
+	text_append(&param, "input", text_slice(&violation.where));
 	call->base.error =
 		error_of(call, &violation, SLICE("input"), SLICE("The input does not match this endpoint's schema"));
 	call->base.error.param = text_or(&param, SLICE_NONE);

@@ -50,11 +50,8 @@ static void add_summary(const struct model_call *call, struct text *headers)
 {
 	const struct request *request = call->request;
 
-	text_literal(headers, "x-llm-gateway: {\"request_id\":\"");
-	text_add(headers, request_id(request));
-	text_literal(headers, "\",\"routing_decision\":\"");
-	text_add(headers, choice_strategy(call));
-	text_literal(headers, "\",\"cost_usd\":null,\"latency_ms\":");
+	text_append(headers, "x-llm-gateway: {\"request_id\":\"", request_id(request), "\",\"routing_decision\":\"");
+	text_append(headers, choice_strategy(call), "\",\"cost_usd\":null,\"latency_ms\":");
 	text_milli(headers, (request_now_ns(request) - request->received_ns) / NS_PER_US);
 	text_add(headers, call_used_fallback(call) ? SLICE(",\"fallback_used\":true}\r\n")
 						   : SLICE(",\"fallback_used\":false}\r\n"));

@@ -11,16 +11,11 @@
 
 static void print_usage(const struct usage *usage, struct text *json)
 {
-	text_literal(json, ",\"usage\":{\"prompt_tokens\":");
-	text_u64(json, usage->prompt_tokens);
-	text_literal(json, ",\"completion_tokens\":");
-	text_u64(json, usage->completion_tokens);
-	text_literal(json, ",\"total_tokens\":");
-	text_u64(json, usage->prompt_tokens + usage->completion_tokens);
-	text_literal(json, ",\"cached_tokens\":");
-	text_u64(json, usage->cached_tokens);
-	text_literal(json, ",\"reasoning_tokens\":");
-	text_u64(json, usage->reasoning_tokens);
+	text_append(json, ",\"usage\":{\"prompt_tokens\":", usage->prompt_tokens);
+	text_append(json, ",\"completion_tokens\":", usage->completion_tokens);
+	text_append(json, ",\"total_tokens\":", usage->prompt_tokens + usage->completion_tokens);
+	text_append(json, ",\"cached_tokens\":", usage->cached_tokens);
+	text_append(json, ",\"reasoning_tokens\":", usage->reasoning_tokens);
 	if (usage->estimated)
 		text_literal(json, ",\"estimated\":true}");
 	else
@@ -33,19 +28,15 @@ static void print_output_cap(const struct attempt *attempt, struct text *json)
 
 	if (!tokens)
 		return;
-	text_literal(json, ",\"output_cap\":");
-	text_u64(json, tokens);
+	text_append(json, ",\"output_cap\":", tokens);
 }
 
 void summary_print(const struct model_call *call, const struct attempt *attempt, struct text *json)
 {
 	const struct request *request = call->request;
 
-	text_literal(json, "{\"request_id\":\"");
-	text_add(json, request_id(request));
-	text_literal(json, "\",\"routing_decision\":\"");
-	text_add(json, choice_strategy(call));
-	text_literal(json, "\",\"cost_usd\":");
+	text_append(json, "{\"request_id\":\"", request_id(request));
+	text_append(json, "\",\"routing_decision\":\"", choice_strategy(call), "\",\"cost_usd\":");
 	text_usd(json, call->base.charge.cost.total_nusd);
 	if (call->base.charge.cost.incomplete)
 		text_literal(json, ",\"cost_incomplete\":true");
@@ -71,8 +62,7 @@ struct slice summary_open(const struct dialect *client, struct slice last, struc
 	}
 	brace = memrchr(last.data, '}', last.size);
 	assert(brace); /* the event is an object */
-	text_add(end, slice_of(last.data, (size_t)(brace - last.data)));
-	text_literal(end, ",\"x-llm-gateway\":");
+	text_append(end, slice_of(last.data, (size_t)(brace - last.data)), ",\"x-llm-gateway\":");
 	return slice_after(last, (size_t)(brace - last.data));
 }
 

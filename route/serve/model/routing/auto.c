@@ -160,10 +160,7 @@ static void print_reason(struct model_call *call, unsigned count, bool preferred
 		return;
 	text_add(&reason, orders[call->choice.priority]);
 	text_string(&reason, preferred ? " at a preferred provider, of " : " of ");
-	text_u64(&reason, count);
-	text_literal(&reason, " that fit a ");
-	text_add(&reason, score_bucket_name(score->bucket));
-	text_literal(&reason, " request");
+	text_append(&reason, count, " that fit a ", score_bucket_name(score->bucket), " request");
 	if (score->unsure)
 		text_literal(&reason, " (or an easier one)");
 	for (unsigned i = 0; i < score->reason_count; i++) {

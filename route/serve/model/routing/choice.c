@@ -68,10 +68,8 @@ static struct slice text_of(struct model_call *call, const struct chat_message *
 	if (!joined.data)
 		return only;
 	for (const struct chat_part *part = message->parts.first; part; part = part->next)
-		if (part->kind == CHAT_TEXT && part->text.size) {
-			text_add(&joined, chat_unescaped(part->text, part->escaped));
-			text_char(&joined, '\n');
-		}
+		if (part->kind == CHAT_TEXT && part->text.size)
+			text_append(&joined, chat_unescaped(part->text, part->escaped), "\n");
 	return text_slice(&joined);
 }
 

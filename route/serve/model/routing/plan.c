@@ -570,10 +570,8 @@ static enum call_step write_estimate(struct call *base)
 		return call_refuse_memory(base);
 	text_string(&body, call->payload.api == API_INPUT_TOKENS ? "{\"object\":\"response.input_tokens\"," : "{");
 	text_string(&body, call->payload.api == API_GEMINI_COUNT ? "\"totalTokens\":" : "\"input_tokens\":");
-	text_u64(&body, payload_prompt_tokens(&call->payload));
-	text_literal(&body, ",\"x-llm-gateway\":{\"request_id\":\"");
-	text_add(&body, request_id(call->request));
-	text_literal(&body, "\",\"estimated\":true}}");
+	text_append(&body, payload_prompt_tokens(&call->payload), ",\"x-llm-gateway\":{\"request_id\":\"");
+	text_append(&body, request_id(call->request), "\",\"estimated\":true}}");
 	if (body.full)
 		return call_refuse_memory(base);
 	response_init(&base->response, call->request, 200, MEDIA_JSON);

@@ -48,8 +48,7 @@ enum call_step plan_refuse_unknown(struct model_call *call, struct slice name, s
 	struct text message = arena_text(&call->request->arena, shown.size + NEAR_BYTES + FRAME_BYTES);
 	struct text near = arena_text(&call->request->arena, NEAR_BYTES);
 
-	text_literal(&message, "There is no model \"");
-	text_add(&message, shown);
+	text_append(&message, "There is no model \"", shown);
 	if (shown.size < name.size)
 		text_literal(&message, "...");
 	if (model_index_suggest(call->request->snapshot->model_index, shown, &near) && !near.full)

@@ -41,8 +41,7 @@ struct model_call *shadow_start(
 	request->events = &events;
 	request_hold(original);
 	*shadow = (struct shadow){.kind = kind, .original = original, .call = call};
-	text_add(&reason, kind->reason);
-	text_add(&reason, request_id(original));
+	text_append(&reason, kind->reason, request_id(original));
 	call->base.receipt.reason = text_slice(&reason);
 	call->model_name = slice_of_string(model);
 	call->shadow = shadow;
