@@ -132,11 +132,16 @@ $B/encoder.model: tools/build/embedder/fetch_encoder
 
 # ---- flags ------------------------------------------------------------------------------------------------------------
 
-warnings := -Wall -Wextra -Wshadow -Wconversion -Wno-sign-conversion -Wvla -Werror
+warnings := -Wall -Wextra -Wshadow -Wconversion -Wno-sign-conversion -Wvla
+# A warning stops the build only with the compilers that are tested, and never for what a library's update has deprecated.
+warnings += $(if $(filter bookworm trixie,$(shell tools/build/setup/system 2>/dev/null)),-Werror -Wno-error=deprecated-declarations)
 # gcc counts a cut snprintf as a fault, wherever inlining shows it the size; here cutting is what snprintf is for.
 warnings += $(if $(findstring clang,$(CC)),,-Wno-format-truncation)
 warnings_c := $(warnings) -Wmissing-prototypes -Wstrict-prototypes
 defines := -D_GNU_SOURCE -DLLHTTP_STRICT_MODE=1
+# Only Debian 12 has llhttp's sources. Later systems have a library, without the SIMD scans.
+llhttp_sources := $(wildcard /usr/share/llhttp/llhttp.c)
+defines += $(if $(llhttp_sources),,-Dllhttp_simd_execute=llhttp__internal_execute)
 includes := -I. -isystem $(liburing)/include -isystem $(wolfssl)/include -isystem /usr/share/include/llhttp
 # Lines are enough for a backtrace or a profile, and compile faster. CFLAGS=-g adds variables for a debugger.
 common := -g1 -pthread -fPIE -fno-strict-aliasing -fno-omit-frame-pointer $(STACK_PROTECTOR)
@@ -174,7 +179,7 @@ cc_flags := -std=c++17 $(warnings) $(defines) $(common) $(cc_only) $(includes) -
 # The parser's generated sources are built as they come, without our warnings.
 llhttp_flags := -std=c17 -w $(defines) $(common) -I/usr/share/include/llhttp $(CFLAGS)
 # wolfSSL asks the library for the time (tls/wolfssl_time.c), so the two are one group.
-libs = -Wl,--start-group $(library) $(wolfssl)/lib/libwolfssl.a -Wl,--end-group $(ipsec_mb_library) $(liburing)/lib/liburing.a -lrocksdb -lsimdjson -lre2 -lyaml -lcares -lz -lzstd -lseccomp $(if $(CONFIG_HYPERSCAN),-lcld2 -lhs) $(if $(CONFIG_KAFKA),-lrdkafka) -lstdc++ -lm
+libs = -Wl,--start-group $(library) $(wolfssl)/lib/libwolfssl.a -Wl,--end-group $(ipsec_mb_library) $(liburing)/lib/liburing.a $(if $(llhttp_sources),,-l:libllhttp.a) -lrocksdb -lsimdjson -lre2 -lyaml -lcares -lz -lzstd -lseccomp $(if $(CONFIG_HYPERSCAN),-lcld2 -lhs) $(if $(CONFIG_KAFKA),-lrdkafka) -lstdc++ -lm
 
 # Tests and tools are some hundred programs, and gold links them faster.
 quick_linker := $(if $(CONFIG_LTO)$(CONFIG_SANITIZE_THREADS),,$(if $(wildcard /usr/bin/$(CROSS_COMPILE)ld.gold),-fuse-ld=gold))
@@ -228,7 +233,7 @@ endef
 extra_objs :=
 $(foreach d,$(rooms),$(eval $(call take,$d)))
 
-llhttp := $(addprefix $B/llhttp/,api.o http.o llhttp.o $(if $(x86_64),simd.o))
+llhttp := $(if $(llhttp_sources),$(addprefix $B/llhttp/,api.o http.o llhttp.o $(if $(x86_64),simd.o)))
 library := $B/libtollgate.a
 fuzzed_library := $B/libfuzzed.a
 fuzzed_objs := $(filter-out $B/route/%,$(objs)) $(filter $(fuzzed_rooms:%=$B/route/%/%),$(objs))

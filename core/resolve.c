@@ -11,6 +11,7 @@
  */
 #include "core/resolve.h"
 
+#define CARES_NO_DEPRECATED /* Debian 12's c-ares lacks what replaces ares_getsock() */
 #include <ares.h>
 #include <assert.h>
 #include <errno.h>
