@@ -18,9 +18,7 @@ try_embedder = tools/build/embedder/fetch $B || echo 'going on without embedder.
 
 # ENCODER_FOLDER has a copy of the model's files, for a machine that cannot reach Hugging Face.
 fetch_encoder = tools/build/embedder/fetch_encoder $B $(if $(ENCODER_FOLDER),--copy '$(ENCODER_FOLDER)')
-# Only ggml's major version is pinned. One whose headers no longer suit bert.c must fail here, and not in the build.
-check_ggml = $(CROSS_COMPILE)gcc -std=c17 -D_GNU_SOURCE -I. -isystem $(ggml)/include $(warnings) -fsyntax-only route/content/semantic/bert.c
-build_ggml = tools/build/setup/dependencies $(DEPS) ggml && $(check_ggml) && \
+build_ggml = tools/build/setup/dependencies $(DEPS) ggml && \
 	flock $(ggml) $(MAKE) $(if $Q,-s) -C $(ggml) -f $(CURDIR)/tools/build/setup/ggml.mk
 encoder_is_off = grep -Eqs 'CONFIG_(SEMANTIC_CACHE|SENTENCE_ENCODER) is not set' $(config)
 

@@ -1,4 +1,4 @@
-# Compiles ggml's CPU backend into one object, ggml.o. It runs in DEPS/ggml-MAJOR. All builds share the result, so it takes
+# Compiles ggml's CPU backend into one object, ggml.o. It runs in DEPS/ggml-VERSION. All builds share the result, so it takes
 # neither their CC nor their CFLAGS.
 
 include $(dir $(lastword $(MAKEFILE_LIST)))hardening.mk

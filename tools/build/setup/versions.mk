@@ -1,15 +1,17 @@
 # Everything tollgate is built with, and how old each may be. This is the one place that knows a version:
 # the Makefile includes it, the scripts in this folder read it. Lines are NAME := value, without spaces in the value.
 
-# Built from the source packages of NEXT_RELEASE, because the running release's are too old: liburing 2.3 does not
+# Built from the source packages of SOURCE_RELEASE on every system. Debian 12's are too old: liburing 2.3 does not
 # know the ring set-up used here, wolfSSL 5.5.4 is packaged without AES instructions.
-NEXT_RELEASE := trixie
+SOURCE_RELEASE := trixie
+# If Debian replaces one of these versions, a new build takes it from snapshot.debian.org as of this time.
+SOURCE_SNAPSHOT := 20261230T000000Z
 LIBURING_VERSION := 2.9
 WOLFSSL_VERSION := 5.7.2
 # Likewise, on x86-64: version 1.3 uses VAES only together with AVX-512. tls/gcm.c knows the sizes of its structures.
 INTEL_IPSEC_MB_VERSION := 2.0
-# Only the backports of NEXT_RELEASE have ggml, and they drop old versions. So the newest of this major version is taken.
-GGML_VERSION := 1
+# From the backports of SOURCE_RELEASE.
+GGML_VERSION := 1.1.1
 
 # Taken from the running release, as packages. The least versions are those the code was written and measured with.
 MIN_GCC := 12

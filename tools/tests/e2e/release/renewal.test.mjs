@@ -16,11 +16,13 @@ const standIns = (folder) => ({
     *"source intel-ipsec-mb") to=intel-ipsec-mb-${versionOf("INTEL_IPSEC_MB")} ;;
     *"source c-ares="*) to=c-ares-${WOLFSSL} ;; *) exit ;; esac
     case "$OFFERED" in *broken) exit 1 ;; esac
+    grep -qs snapshot.debian.org parts/next.list || [ "\${to%-*}" != "$REPLACED" ] || to=$REPLACED-99
     mkdir $to && cd $to && mkdir -p debian/patches wolfssl wolfcrypt/src src lib/include lib/x86_64 lib/avx2_t2 && touch debian/copyright && cp ${folder}/configure .
     echo "$DEBIAN_PATCH" >debian/patches/series`,
   configure: `mkdir "\${1#--prefix=}"`,
   make: "",
-  patch: 'case "$OFFERED" in *unpatchable) exit 1 ;; esac; case "$*" in */"$CONFLICT") exit 1 ;; esac',
+  patch: `case "$OFFERED" in *unpatchable) exit 1 ;; esac; case "$*" in */"$CONFLICT") exit 1 ;; esac
+    [ "$REPLACED" != patches ] || grep -qs snapshot.debian.org ../parts/next.list`,
   "dpkg-parsechangelog": 'echo "$OFFERED"',
 });
 
@@ -52,6 +54,47 @@ export const suites = [operatorSuite("renewal", {
     ]) {
       const { code, stderr } = await dependencies(folder, "renew", offered, { CONFLICT, DEBIAN_PATCH });
       assert.deepEqual([code, stderr.includes(`SKIP    ${CONFLICT}`)], [Number(!skipped), skipped], stderr);
+    }
+  },
+
+  async "a new build takes from Debian's snapshot what a point release has replaced, and a built library stays"({ folder }) {
+    for (const REPLACED of ["liburing", "wolfssl", "patches"]) {
+      const deps = fs.mkdtempSync(path.join(folder, REPLACED));
+      const revision = () => fs.readFileSync(path.join(deps, `wolfssl-${WOLFSSL}/revision`), "utf8");
+      const first = await dependencies(deps, "build", "1", { REPLACED });
+      assert.deepEqual([first.code, revision()], [0, `${WOLFSSL}-1\n`], first.stderr);
+      assert.match(first.stderr, /OLDER .*which lack later fixes/);
+      if (REPLACED === "liburing") continue;
+      const later = await dependencies(deps, "renew", "2", { REPLACED });
+      assert.deepEqual([later.code, revision()], [1, `${WOLFSSL}-1\n`], later.stderr);
+    }
+  },
+
+  async "a release refuses each part of which its own suite has a newer revision"({ folder }) {
+    await dependencies(folder, "compare", "1"); // writes the stand-ins
+    fs.writeFileSync(path.join(folder, "apt-cache"), `#!/bin/sh
+      case "$*" in *unknown) exit ;; esac
+      if grep -qs backports ${folder}/.work/parts/*; then echo 'Version: 2-1~bpo1'; else printf 'Version: %s\\n' 1-1+u10 1-1; fi\n`);
+    for (const [parts, code, said] of [
+      ["glibc 1-1+u10\nwolfssl 1-1+u11\nggml 2-1~bpo1", 0, []],
+      ["glibc 1-1+u9\nwolfssl 1-1\nzlib 1-1+u10\nggml 1-2", 1, ["ggml", "glibc", "wolfssl"]],
+      ["unknown 1-1", 1, []],
+    ]) {
+      const result = await run("sh", ["-c", 'echo "$PARTS" | "$@"', "sh", path.join(setup, "dependencies"), folder, "outdated"],
+        { PATH: `${folder}:${process.env.PATH}`, PARTS: parts });
+      assert.deepEqual([result.code, [...result.stderr.matchAll(/NEWER +(\S+)/g)].map((match) => match[1]).sort()], [code, said], result.stderr);
+    }
+  },
+
+  async "a system that the build does not know is told what to do"({ folder }) {
+    const file = path.join(folder, "os-release");
+    for (const [text, codename] of [
+      ["VERSION_CODENAME=trixie", "trixie"], ["VERSION_CODENAME=faye\nDEBIAN_CODENAME=bookworm", "bookworm"],
+      ["VERSION_CODENAME=wilma\nUBUNTU_CODENAME=noble", "noble"], ["VERSION_CODENAME=bullseye", null], ['PRETTY_NAME="Fedora Linux 43"', null],
+    ]) {
+      fs.writeFileSync(file, `${text}\n`);
+      const { code, stdout, stderr } = await run(path.join(setup, "system"), [file]);
+      assert.deepEqual([code, stdout.trim(), /docker run .*make tarball/.test(stderr)], codename ? [0, codename, false] : [1, "", true], stderr);
     }
   },
 
