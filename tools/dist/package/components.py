@@ -33,13 +33,15 @@ LINKED = {
     "-llz4": ("lz4", "BSD-2-Clause", "liblz4-dev"),
     "-lzstd": ("zstd", "(BSD-3-Clause OR GPL-2.0-only) AND MIT", "libzstd-dev"),
     "-lbz2": ("bzip2", "bzip2-1.0.6", "libbz2-dev"),
+    "-lllhttp": ("llhttp", "MIT", "libllhttp-dev"),
 }
 # A cross-build for arm64 has these in their place.
 LINKED_ON_ARM64 = LINKED | {
     "-lhs": ("vectorscan", LINKED["-lhs"][1], "libvectorscan-dev"),
     "-lstdc++": ("gcc-runtime", LINKED["-lstdc++"][1], "libstdc++6-arm64-cross"),
 }
-COMPILED_IN = [("llhttp", "MIT", "node-llhttp"), ("xxhash", "BSD-2-Clause", "libxxhash-dev")]
+XXHASH = ("xxhash", "BSD-2-Clause", "libxxhash-dev")
+LLHTTP_SOURCES = ("llhttp", "MIT", "node-llhttp")  # compiled in, unless its library is linked
 # wolfSSL's licence is that of 5.7.2. Read its LICENSING again for a new version.
 FROM_SOURCE = [("liburing", "MIT"), ("wolfssl", "GPL-2.0-or-later")]
 
@@ -130,12 +132,15 @@ def dashboard() -> Iterator[Component]:
 
 
 def components(deps: Path, linkage: str, libraries: list[str], sysroot: Path | None) -> list[Component]:
-    if unknown := [flag for flag in libraries if flag not in LINKED]:
+    # -l:libNAME.a puts a library into a program that shares the others.
+    linked = {re.sub(r"-l:lib(.*)\.a", r"-l\1", flag): "static" if ":" in flag else linkage for flag in libraries}
+    compiled_in = [XXHASH] if "-lllhttp" in linked else [LLHTTP_SOURCES, XXHASH]
+    if unknown := [flag for flag in linked if flag not in LINKED]:
         sys.exit(f"components: {' '.join(unknown)} is linked, but has no row in LINKED of {__file__}")
     return [
         *(from_source(*row, deps) for row in FROM_SOURCE),
-        *(from_package(*row, "static", sysroot) for row in COMPILED_IN),
-        *(from_link(flag, linkage, deps, sysroot) for flag in libraries),
+        *(from_package(*row, "static", sysroot) for row in compiled_in),
+        *(from_link(flag, how, deps, sysroot) for flag, how in linked.items()),
         *data(),
     ]
 

@@ -6,15 +6,17 @@ PREFIX ?= /usr/local
 version := $(shell sed -n 's/.*define TOLLGATE_VERSION "\(.*\)"/\1/p' core/version.h)
 stage := $B/package
 embedders := $(if $(CONFIG_SEMANTIC_CACHE),$B/embedder.table) $(if $(ggml_object),$B/encoder.model)
-packed := $(stage) $B/training $B/optimised $B/tollgate-static $B/tollgate_*.deb $B/tollgate-*.tar.gz $B/tollgate-*.tgz $B/tollgate-*-image.tar $B/tollgate-seccomp.json \
+packed := $(stage) $B/training $B/optimised $B/tollgate-static $B/tollgate-deb $B/tollgate_*.deb $B/tollgate-*.tar.gz $B/tollgate-*.tgz $B/tollgate-*-image.tar $B/tollgate-seccomp.json \
 	$B/release $B/release.unfinished tools/dist/npm/dist
 
-# ---- the static program, and what each program consists of ------------------------------------------------------------
+# ---- the packages' programs, and what each program consists of ------------------------------------------------------------
 
 libs_shared = $(libs)
 # RocksDB's compressors come by themselves in a dynamic link.
 libs_static = $(filter-out -lrdkafka,$(libs)) -lsnappy -llz4 -lbz2
-components = tools/dist/package/components.py --deps $(DEPS) --linkage $1 --libraries='$(filter -l%,$(libs_$1))' \
+# The Debian package contains the libraries whose names differ between Debian's releases, and shares the others.
+libs_deb = $(foreach l,$(libs),$(if $(filter -lrocksdb -lsimdjson -lre2,$l),$(l:-l%=-l:lib%.a),$l)) -lsnappy -llz4 -lbz2
+components = tools/dist/package/components.py --deps $(DEPS) --linkage $(1:deb=shared) --libraries='$(filter -l%,$(libs_$1))' \
 	$(if $(CONFIG_DASHBOARD),--dashboard) $(if $(CONFIG_SEMANTIC_CACHE),--embedder) $(if $(ggml_object),--encoder) \
 	$(if $(ipsec_mb_library),--ipsec-mb) $(SYSROOT:%=--sysroot %)
 
@@ -43,6 +45,12 @@ $B/tollgate-static: $(static_libraries) $(libraries) $(static_objs) $(library)
 	$(Q)$(CC) $(common) $(links:-pie=-static-pie) $(LDFLAGS) -fuse-ld=bfd -s $(static_objs) \
 		$(addprefix -L,$(dir $(static_libraries))) $(sysroot_libraries) $(libs_static) -o $@
 
+deb_objs := $(tollgate_objs:%/sbom_shared.o=%/sbom_deb.o)
+
+$B/tollgate-deb: $(static_libraries) $(libraries) $(deb_objs) $(library)
+	$(call say,LINK,$@)
+	$(Q)$(CC) $(common) $(links) $(LDFLAGS) $(deb_objs) -L$(DEPS)/simdjson/lib $(libs_deb) -o $@
+
 # ---- the programs of the packages, optimised by a profile and at link time ----------------------------------------------
 
 # The profile comes from the simulated calls of bench/instructions, so it needs no network and is the same each time. Those
@@ -65,12 +73,12 @@ $B/optimised/trained: $B/training/instructions
 	$(Q)rm -rf $(counts) && $<
 	$(Q)touch $@
 
-$B/optimised/tollgate $B/optimised/tollgate-static: $B/optimised/trained always
+$B/optimised/tollgate $B/optimised/tollgate-static $B/optimised/tollgate-deb: $B/optimised/trained always
 	$(Q)$(call make_with,$B/optimised,$(use_profile))
 
 # ---- installing -------------------------------------------------------------------------------------------------------
 
-# usage: $(call install_files,shared|static,PROGRAM,FOLDER,PREFIX)
+# usage: $(call install_files,shared|deb|static,PROGRAM,FOLDER,PREFIX)
 install_files = tools/dist/package/install $2 '$3' '$4' && $(call components,$1) --licenses '$3/share/doc/tollgate/licenses'
 
 install: $B/tollgate
@@ -80,6 +88,13 @@ install: $B/tollgate
 
 # usage: $(call need_line,TEXT,FILE)
 need_line = grep -qF '$1' $2 || { echo '$2 must have $1' >&2; false; }
+
+# A program runs only with the glibc that it was built with, or a later one.
+packing-system:
+	$(Q)[ "$$(tools/build/setup/system)" = bookworm ] || { echo 'The packages are built on Debian 12, so that they run there too.' \
+		'Use a container of debian:12, or make install.' >&2; false; }
+
+deb tarball tarball-arm64 npm npm-files release: packing-system
 
 deb:
 	$(Q)tools/build/setup/packages install deb
@@ -120,8 +135,8 @@ npm-files:
 	$(Q)$(remake) setup-encoder
 	$(Q)$(remake) pack-npm
 
-pack-deb: $(programs_from)/tollgate $(embedders)
-	$(Q)rm -rf $(stage)/deb && $(call install_files,shared,$<,$(stage)/deb/files/usr,/usr)
+pack-deb: $(programs_from)/tollgate-deb $(embedders)
+	$(Q)rm -rf $(stage)/deb && $(call install_files,deb,$<,$(stage)/deb/files/usr,/usr)
 	$(Q)tools/dist/package/deb $(stage)/deb $(version) $B
 
 pack-tarball: root := $(stage)/tollgate-$(version)
@@ -161,6 +176,6 @@ release:
 	$(Q)tools/dist/helm/fetch $B
 	$(Q)$(MAKE) chart && $(MAKE) deb && $(MAKE) image && $(MAKE) npm $(if $(with_arm64),&& $(MAKE) tarball-arm64)
 	$(Q)$(remake) $B/mockllm
-	$(Q)tools/dist/package/release $B $(version) $(if $(with_arm64),arm64)
+	$(Q)DEPS=$(DEPS) tools/dist/package/release $B $(version) $(if $(with_arm64),arm64)
 
-.PHONY: always install release deb tarball tarball-arm64 chart image test-image npm npm-files pack-deb pack-tarball pack-npm test-packages
+.PHONY: always packing-system install release deb tarball tarball-arm64 chart image test-image npm npm-files pack-deb pack-tarball pack-npm test-packages
