@@ -8,6 +8,7 @@
 #include "proto/llm/gemini/client.h"
 #include "proto/llm/openai/chat.h"
 #include "proto/llm/repair/nesting.h"
+#include "route/content/cache/digest.h"
 #include "route/providers/dialects/dialect.h"
 
 enum { FRAME_BYTES = 4096, JSON_BYTES_A_BYTE = 6, OWN_BYTES = 96, GROWTHS_MAX = 5 };
@@ -425,24 +426,40 @@ static bool take_delta(struct playback *playback, const struct chat_dialect *dia
 	       json_string(playback->json, delta->text).size && take_shape(playback, delta->text, delta->sequence);
 }
 
+static void tell_delta(const struct chat_delta *delta, struct slice text, struct chat_sink *sink)
+{
+	for (size_t i = 0; delta->nesting && i < text.size; i++)
+		nesting_step(delta->nesting, text.data[i]);
+	sink->event(sink,
+		&(struct chat_event){.kind = delta->kind, .choice = delta->choice, .text = text, .error = JSON_NONE});
+}
+
 /* False: the line differs from the delta before in more than its text. */
 static bool repeat_delta(struct playback *playback, struct chat_sink *sink)
 {
-	const struct chat_delta *delta = &playback->delta;
-	struct chat_event event = {.kind = delta->kind, .choice = delta->choice, .error = JSON_NONE};
 	char memory[JSON_SHAPE_BYTES_MAX];
 	struct json_filling filling;
 
 	if (!playback->has_shape || playback->line.size > sizeof(memory) ||
 		!json_shape_match(&playback->shape, playback->line, &filling) || !filling.values[VALUE_TEXT].size)
 		return false;
-	event.text = json_filling_string(&filling, VALUE_TEXT, memory);
-	for (size_t i = 0; delta->nesting && i < event.text.size; i++)
-		nesting_step(delta->nesting, event.text.data[i]);
-	if (delta->sequence != JSON_NONE)
+	if (playback->delta.sequence != JSON_NONE)
 		playback->reader.sequence = json_filling_number(&filling, VALUE_SEQUENCE) + 1;
-	sink->event(sink, &event);
+	tell_delta(&playback->delta, json_filling_string(&filling, VALUE_TEXT, memory), sink);
 	return true;
+}
+
+/* The attempt's word counts only if this reader, too, took the event before for a delta. */
+static int collect_run(struct playback *playback, struct slice texts)
+{
+	char *memory = arena_alloc(playback->arena, texts.size);
+
+	if (!memory)
+		return -ENOMEM;
+	if (!playback->has_shape)
+		return -EPROTO;
+	tell_delta(&playback->delta, slice_of(memory, json_unescape(texts, memory)), &playback->collector->sink);
+	return 0;
 }
 
 static int convert_line(struct playback *playback, const struct chat_dialect *dialect)
@@ -464,6 +481,8 @@ static int read_event(struct playback *playback, const struct cache_entry *entry
 	struct slice data = data_of(event);
 	int err;
 
+	if (playback->reads_digest && slice_starts_with(event, DIGEST_RUN_MARK))
+		return collect_run(playback, slice_after(event, DIGEST_RUN_MARK.size));
 	playback->line = data;
 	err = data.data && !entry->stream_bytes ? copy_line(playback, data) : 0; /* a plain event is not padded */
 	if (err || !data.data)

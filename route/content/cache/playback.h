@@ -17,6 +17,7 @@ struct playback {
 	struct json_parser *json;
 	enum api api;
 	bool stream;
+	bool reads_digest; /* The entry's events are the lines of a digest. Only for playback_collect(). */
 	struct chat_frame frame;
 	/* The output so far. The caller may empty it between two reads. */
 	struct text out;

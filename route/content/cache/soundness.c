@@ -130,16 +130,32 @@ static bool is_sound_completion(struct playback *playback, const struct cache_en
 	return found == 0 && seen.begun && seen.has_text == seen.begun && seen.ended == seen.begun && !seen.interrupted;
 }
 
+static struct inspection inspection_of(
+	enum api api, struct cache_wish wish, struct arena *arena, struct json_parser *json)
+{
+	return (struct inspection){.wants_json = wish.json,
+		.playback = {.arena = arena,
+			.json = json,
+			.api = api,
+			.reader = {.arena = arena, .asked = wish.choice_count}}};
+}
+
 bool cache_entry_is_sound(
 	const struct cache_entry *entry, struct cache_wish wish, struct arena *arena, struct json_parser *json)
 {
-	struct inspection inspection = {.wants_json = wish.json,
-		.playback = {.arena = arena,
-			.json = json,
-			.api = entry->api,
-			.reader = {.arena = arena, .asked = wish.choice_count}}};
+	struct inspection inspection = inspection_of(entry->api, wish, arena, json);
 
 	if (entry->api == API_COMPLETIONS)
 		return is_sound_completion(&inspection.playback, entry);
 	return is_sound_chat(&inspection, entry);
+}
+
+bool cache_digest_is_sound(const struct stream_digest *digest, enum api api, struct cache_wish wish,
+	struct arena *arena, struct json_parser *json)
+{
+	const struct cache_entry entry = {.api = api, .streamed = true, .answer = text_slice(&digest->lines)};
+	struct inspection inspection = inspection_of(api, wish, arena, json);
+
+	inspection.playback.reads_digest = true;
+	return entry.answer.size && !digest->is_lost && is_sound_chat(&inspection, &entry);
 }

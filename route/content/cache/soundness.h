@@ -2,6 +2,7 @@
 #ifndef ROUTE_CONTENT_CACHE_SOUNDNESS_H
 #define ROUTE_CONTENT_CACHE_SOUNDNESS_H
 
+#include "route/content/cache/digest.h"
 #include "route/content/cache/entry.h"
 
 /* What the request asked for. */
@@ -16,5 +17,9 @@ struct cache_wish {
  */
 bool cache_entry_is_sound(
 	const struct cache_entry *entry, struct cache_wish wish, struct arena *arena, struct json_parser *json);
+
+/* For a chat. True: so is the stream's entry. False says nothing about it. Overwrites the view. */
+bool cache_digest_is_sound(const struct stream_digest *digest, enum api api, struct cache_wish wish,
+	struct arena *arena, struct json_parser *json);
 
 #endif

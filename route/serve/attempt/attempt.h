@@ -52,6 +52,7 @@ struct attempt_options {
 	uint64_t conversation;            /* is to use the provider's prompt cache; 0: the request stays as it is */
 	const struct attempt *continues;  /* the attempt whose stream broke; NULL: none */
 	const struct usage *usage_before; /* earlier attempts' usage, which the client's report includes */
+	struct stream_digest *digest;     /* follows what the sink gets, for the cache; may be NULL */
 };
 
 enum attempt_state {

@@ -99,8 +99,11 @@ static void pass_edited(struct attempt *attempt, struct slice data, const struct
 			end = json_shape_offset(&run->shape, filling, piece.end);
 		pieces[i] = iovec_of(slice_of(data.data + begin, end - begin));
 	}
-	sink_event(
-		attempt, &(struct event_out){slice_of(run->lead, run->lead_size), pieces, run->piece_count, content});
+	sink_event(attempt, &(struct event_out){.lead = slice_of(run->lead, run->lead_size),
+				    .pieces = pieces,
+				    .count = run->piece_count,
+				    .content = content,
+				    .repeated_text = &filling->values[VALUE_TEXT]});
 }
 
 static struct slice follow_text(const struct chat_delta *delta, const struct json_filling *filling, char *memory)

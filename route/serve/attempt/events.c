@@ -131,7 +131,7 @@ static void forward_named(struct attempt *attempt, struct slice data, const stru
 	if (!write_lead(attempt, &lead))
 		return;
 	event = (struct event_out){
-		text_slice(&lead), attempt->shard->event_pieces, edit_named(attempt, data, read), read->content};
+		text_slice(&lead), attempt->shard->event_pieces, edit_named(attempt, data, read), read->content, NULL};
 	if (read->ended) {
 		if (events_check_content(attempt))
 			events_end_with(attempt, sink_copy_event(attempt, &event));

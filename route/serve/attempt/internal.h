@@ -40,7 +40,8 @@ struct event_out {
 	struct slice lead; /* what stands before the data; empty: the pieces are whole events */
 	const struct iovec *pieces;
 	unsigned count;
-	bool content; /* false: the event may be held back */
+	bool content;                      /* false: the event may be held back */
+	const struct slice *repeated_text; /* as written, if the event repeats the delta before; otherwise NULL */
 };
 void sink_event(struct attempt *attempt, const struct event_out *event);
 struct slice sink_copy_event(struct attempt *attempt, const struct event_out *event); /* into the arena instead */

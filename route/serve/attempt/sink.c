@@ -5,6 +5,7 @@
 #include "route/serve/attempt/internal.h"
 
 #include "core/kconfig.h"
+#include "route/content/cache/digest.h"
 #include "route/serve/upstream/upstream.h"
 
 #include <assert.h>
@@ -139,9 +140,31 @@ static inline void gather(struct attempt *attempt, struct slice bytes)
 	shard->gathered_size += bytes.size;
 }
 
+/* Only deltas that pass are known to repeat, and nothing may come between them and the delta that they repeat. */
+static void digest_bytes(struct attempt *attempt, struct slice bytes)
+{
+	attempt->options.digest->is_lost |= attempt->translates || attempt->stream.run.open;
+	digest_add_events(attempt->options.digest, bytes, &attempt->request->arena);
+}
+
+static __attribute__((noinline)) void digest_event(struct attempt *attempt, const struct event_out *event)
+{
+	if (event->repeated_text) {
+		digest_add_repeat(attempt->options.digest, *event->repeated_text, &attempt->request->arena);
+		return;
+	}
+	digest_bytes(attempt, event->lead);
+	for (unsigned i = 0; i < event->count; i++)
+		digest_bytes(attempt, slice_of(event->pieces[i].iov_base, event->pieces[i].iov_len));
+	if (event->lead.size)
+		digest_bytes(attempt, event_end);
+}
+
 void sink_bytes(struct attempt *attempt, struct slice bytes)
 {
 	assert(attempt->committed);
+	if (attempt->options.digest)
+		digest_bytes(attempt, bytes);
 	gather(attempt, bytes);
 }
 
@@ -192,6 +215,8 @@ void sink_event(struct attempt *attempt, const struct event_out *event)
 		return;
 	if (!sink_commit_stream(attempt))
 		return;
+	if (attempt->options.digest)
+		digest_event(attempt, event);
 	gather(attempt, event->lead);
 	for (unsigned i = 0; i < event->count; i++)
 		gather(attempt, slice_of(event->pieces[i].iov_base, event->pieces[i].iov_len));

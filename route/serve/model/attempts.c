@@ -153,6 +153,8 @@ static void on_ended(struct attempt *attempt)
 	assert(call->base.step == CALL_AWAIT);
 	if (call->cache && call->payload.stream && attempt->state == ATTEMPT_SERVED)
 		cache_record(call, attempt->answer.last);
+	if (attempt->options.digest && attempt->state == ATTEMPT_SERVED)
+		digest_add_events(attempt->options.digest, attempt->answer.last, &call->request->arena);
 	if (attempt->state != ATTEMPT_SERVED) /* the next attempt may change the reservation */
 		unaccounted_end_stream(call);
 	hand_on_place(call, attempt);
@@ -229,6 +231,14 @@ static bool may_make_another(struct model_call *call)
 	return call->attempts.unused && take_retry_budget(call);
 }
 
+static struct stream_digest *digest_of(struct model_call *call)
+{
+	struct call_cache *cache = call->cache;
+
+	return cache && cache->writes && call->payload.stream && payload_is_chat(&call->payload) ? &cache->digest
+												 : NULL;
+}
+
 static struct attempt_options options_of(struct model_call *call, const struct candidate *candidate)
 {
 	return (struct attempt_options){.sink = &sink,
@@ -245,7 +255,8 @@ static struct attempt_options options_of(struct model_call *call, const struct c
 			       call_may_pay_twice(call),
 		.conversation = call->prompt_cache.later_bytes ? prompt_cache_for_attempt(call, candidate->model) : 0,
 		.continues = call->attempts.broken,
-		.usage_before = &call->bill.earlier.usage};
+		.usage_before = &call->bill.earlier.usage,
+		.digest = digest_of(call)};
 }
 
 /* A replay would apply what is noted of a repeat to the deployment's first attempt, so nothing is. */

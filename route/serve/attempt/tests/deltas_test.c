@@ -1,6 +1,9 @@
 /* A delta that repeats the one before is not parsed, and nobody can tell: drawn streams go both ways. */
 #include "route/serve/attempt/tests/models.h"
 
+#include "route/content/cache/playback.h"
+#include "route/content/cache/soundness.h"
+
 enum { STREAMS = 150, EVENTS_MAX = 80, EVENT_BYTES = 2048, HEARD_BYTES = 1 << 18 };
 
 /* In a template, $ stands for a text, # for the event's number, ~ for padding and ^ for spaces. */
@@ -69,7 +72,7 @@ static struct rand dice;
 static struct payload payload;
 static char events[EVENTS_MAX][EVENT_BYTES];
 static unsigned event_count;
-static struct text heard;
+static struct text heard, sent; /* `sent` has only what the client got */
 
 /* ---- drawing a stream ---- */
 
@@ -160,6 +163,7 @@ static void on_bytes(struct attempt *attempt, struct slice bytes)
 {
 	(void)attempt;
 	text_add(&heard, bytes);
+	text_add(&sent, bytes);
 }
 
 static void on_summarize(struct attempt *attempt, struct text *json)
@@ -170,6 +174,9 @@ static void on_summarize(struct attempt *attempt, struct text *json)
 static void on_served(struct attempt *attempt)
 {
 	text_add(&heard, attempt->answer.last);
+	text_add(&sent, attempt->answer.last);
+	if (attempt->options.digest)
+		digest_add_events(attempt->options.digest, attempt->answer.last, &payload.request->arena);
 }
 
 static void on_failed(struct attempt *attempt)
@@ -204,8 +211,10 @@ static unsigned hear_stream(const struct provider *provider, struct attempt_opti
 		.failed = on_failed};
 	const struct candidate candidate = candidate_for(provider);
 	static struct attempt attempt;
+	static char sent_memory[HEARD_BYTES];
 	unsigned repeated = 0;
 
+	sent = text_over(sent_memory, HEARD_BYTES);
 	options.sink = &sink;
 	upstream_count = 0;
 	payload.attempts = NULL;
@@ -298,12 +307,98 @@ SPEC(events_of_responses_are_the_same_parsed_or_repeated)
 	compare_for_all_clients(&responses);
 }
 
+/* ---- the cache's digest of it ---- */
+
+/* All that the cache's judge looks at, as one text. NULL data: the events cannot be read. */
+static struct slice collect(struct slice lines, bool are_digest)
+{
+	const struct cache_entry entry = {.api = payload.api, .streamed = true, .answer = lines};
+	struct arena *arena = &payload.request->arena;
+	struct playback playback = {.arena = arena,
+		.json = payload.json,
+		.api = payload.api,
+		.reads_digest = are_digest,
+		.reader.arena = arena};
+	struct text all = arena_text(arena, lines.size + EVENT_BYTES);
+	struct chat_answer answer;
+
+	if (playback_collect(&playback, &entry, &answer) < 0)
+		return SLICE_NONE;
+	text_u64(&all, answer.finish);
+	text_u64(&all, playback.reader.interrupted);
+	for (const struct chat_part *part = answer.parts.first; part; part = part->next) {
+		text_u64(&all, part->kind);
+		text_json(&all, part->text);
+		text_json(&all, part->name);
+		text_json(&all, part->arguments);
+	}
+	assert_false(all.full);
+	return text_slice(&all);
+}
+
+static void compare_digests(const struct provider *provider, const char *path, const char *body)
+{
+	static char memory[HEARD_BYTES];
+	unsigned verdicts[2] = {0};
+
+	for (uint64_t seed = 1; seed <= 10 * STREAMS; seed++) {
+		const struct cache_wish wish = {.json = seed % 5 == 0, .choice_count = 1};
+		struct stream_digest digest = {0};
+		struct cache_entry entry = {.streamed = true};
+		struct slice short_form;
+		bool is_sound;
+
+		rand_seed(&dice, seed);
+		draw_stream(provider);
+		read_payload(path, body);
+		heard = text_over(memory, HEARD_BYTES);
+		if (!hear_stream(provider, (struct attempt_options){.digest = &digest}, true) || digest.is_lost)
+			continue;
+		entry.api = payload.api;
+		entry.answer = text_slice(&sent);
+		short_form = collect(text_slice(&digest.lines), true);
+		is_sound = cache_digest_is_sound(&digest, payload.api, wish, &payload.request->arena, payload.json);
+		if (!short_form.data) { /* the entry decides */
+			assert_false(is_sound);
+			continue;
+		}
+		if (!slice_equal(short_form, collect(entry.answer, false)) ||
+			is_sound != cache_entry_is_sound(&entry, wish, &payload.request->arena, payload.json))
+			fail_msg("seed %llu, %s", (unsigned long long)seed, path);
+		assert_true(digest.lines.size < sent.size);
+		verdicts[is_sound]++;
+	}
+	print_message("%s: %u sound, %u not\n", path, verdicts[true], verdicts[false]);
+	assert_true(verdicts[false] > STREAMS / 10 && verdicts[true] > STREAMS / 10);
+}
+
+SPEC(a_digest_is_judged_as_its_stream_is)
+{
+	compare_digests(&openai, "/v1/chat/completions",
+		CHAT_WITH("any", ",\"stream\":true,\"tools\":[" TOOL("read") "," TOOL("write") "]"));
+	compare_digests(&anthropic, "/v1/messages", CHAT_WITH("any", ",\"stream\":true,\"max_tokens\":50"));
+	compare_digests(&responses, "/v1/responses", "{\"model\":\"any\",\"input\":\"Hi\",\"stream\":true}");
+}
+
+SPEC(a_long_text_loses_its_digest)
+{
+	static const char word[1000];
+	struct stream_digest digest = {0};
+
+	read_payload("/v1/chat/completions", STREAM("any"));
+	for (unsigned i = 0; i < 100; i++)
+		digest_add_repeat(&digest, slice_of(word, sizeof(word)), &payload.request->arena);
+	assert_true(digest.is_lost && digest.lines.capacity <= 64 * 1024);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(chunks_are_the_same_parsed_or_repeated),
 		TEST(events_of_messages_are_the_same_parsed_or_repeated),
 		TEST(events_of_responses_are_the_same_parsed_or_repeated),
+		TEST(a_digest_is_judged_as_its_stream_is),
+		TEST(a_long_text_loses_its_digest),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

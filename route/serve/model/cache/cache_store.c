@@ -84,10 +84,12 @@ static bool is_sound(struct model_call *call)
 {
 	const struct attempt *attempt = call->attempts.latest;
 	const struct cache_wish wish = {call->cache->wants_json, call->payload.counts.answers};
+	struct arena *arena = &call->request->arena;
 
 	if (call->payload.stream ? attempt->stream.reader.interrupted : attempt->notes.interrupted)
 		return false;
-	return cache_entry_is_sound(&call->cache->entry, wish, &call->request->arena, call->payload.json);
+	return cache_digest_is_sound(&call->cache->digest, call->payload.api, wish, arena, call->payload.json) ||
+	       cache_entry_is_sound(&call->cache->entry, wish, arena, call->payload.json);
 }
 
 /* Leaves the item without a value if the response is not fit to be cached. */

@@ -2,6 +2,7 @@
 #ifndef ROUTE_SERVE_MODEL_STATE_CACHE_H
 #define ROUTE_SERVE_MODEL_STATE_CACHE_H
 
+#include "route/content/cache/digest.h"
 #include "route/content/cache/shard.h"
 #include "route/content/cache/playback.h"
 #include "route/content/cache/policy.h"
@@ -39,6 +40,7 @@ struct call_cache {
 	bool follows;
 	bool lingers;                   /* the client has left, but the call goes on for its followers */
 	struct cache_recorder recorder; /* of the stream from the call's own provider */
+	struct stream_digest digest;    /* of the same, if it may be stored */
 };
 
 static inline bool call_is_cached(const struct model_call *call)
