@@ -1,6 +1,7 @@
 /* A shard in a thread of its own: its loop, from shard_start() to shard_join(). The simulation has another
  * (shard_sim.c). */
 #include "core/shard.h"
+#include "core/shard_yield.h"
 
 #include <sched.h>
 #include <stdio.h>
@@ -46,6 +47,11 @@ int shard_start(struct shard *shard)
 	snprintf(name, sizeof(name), "%s/%u", shard->name, shard->index % 1000);
 	pthread_setname_np(shard->thread, name);
 	return 0;
+}
+
+void shard_yield(void)
+{
+	sched_yield();
 }
 
 void shard_join(struct shard *shard)

@@ -3,6 +3,7 @@
  * virtual time, and going to sleep. Other shards run between and after them; one that sleeps runs again only for a
  * completion, for its deadline, or when it is woken, so that a lost wake-up is seen as a letter that stays unopened.
  */
+#include "core/shard_yield.h"
 #include "core/sim/ring_sim.h"
 #include "core/sim/sim_internal.h"
 
@@ -104,6 +105,10 @@ void sim_shard_kill(struct sim_shard *s)
 	sim_event_cancel(world(s), &s->event);
 	list_remove(&s->link);
 	free(s);
+}
+
+void shard_yield(void)
+{
 }
 
 int shard_start(struct shard *shard)
