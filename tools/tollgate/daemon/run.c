@@ -18,6 +18,7 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
 #include <sys/signalfd.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -133,8 +134,25 @@ static void find_name(struct run *run, const struct cluster_settings *cluster)
 	run->name[NODE_NAME_MAX] = '\0';
 }
 
+/* From Linux 6.12 on, a thread with a shorter time slice may interrupt others when it wakes. A refusal does no harm. */
+static void shorten_slice(void)
+{
+	struct {
+		uint32_t bytes, policy;
+		uint64_t flags;
+		uint32_t nice, priority;
+		uint64_t slice_ns, deadline_ns, period_ns;
+	} own = {0}; /* the kernel's struct sched_attr, which glibc declares only from 2.41 on */
+
+	if (syscall(SYS_sched_getattr, 0, &own, sizeof(own), 0) < 0 || own.policy != SCHED_OTHER)
+		return;
+	own.slice_ns = 100 * NS_PER_US; /* the least that Linux grants */
+	syscall(SYS_sched_setattr, 0, &own, 0);
+}
+
 static void on_shard_started(void *context)
 {
+	shorten_slice(); /* in the shard's thread, and before the seccomp filter */
 	sem_post(&((struct run *)context)->started);
 }
 
