@@ -34,6 +34,7 @@ struct commit {
 	uint64_t committed_ns;
 	bool has_newest;    /* a receipt that needs SCHEMA_NEWEST was gathered */
 	bool schema_raised; /* and its group set SCHEMA_NEWEST */
+	bool took_all;
 	bool pending;
 	bool pending_rows; /* and it is of counters' rows alone: no journal is released */
 	unsigned first;    /* the journal to begin with, so that none waits behind the others for ever */
@@ -253,8 +254,10 @@ static int take_from(struct commit *commit, struct journal *journal, uint64_t *p
 	struct slice record;
 
 	while (journal_next(journal, &next, &record)) {
-		if (!block_builder_fits(&commit->block, record.size))
+		if (!block_builder_fits(&commit->block, record.size)) {
+			commit->took_all = false;
 			return 0;
+		}
 		if (receipt_decode(record, &commit->receipt) < 0)
 			return -EBADMSG;
 		commit->has_newest |= commit->receipt.version >= SCHEMA_NEWEST_RECEIPT_VERSION;
@@ -278,6 +281,7 @@ static int gather(struct commit *commit, struct journal *const *journals, unsign
 	kv_batch_clear(commit->batch);
 	block_builder_clear(&commit->block);
 	index_builder_clear(&commit->index);
+	commit->took_all = true;
 	for (unsigned i = 0; i < count; i++)
 		commit->positions[i] = journal_tail(journals[i]);
 	for (unsigned i = 0; rc == 0 && i < count; i++) {
@@ -285,6 +289,7 @@ static int gather(struct commit *commit, struct journal *const *journals, unsign
 
 		rc = take_from(commit, journals[which], &commit->positions[which]);
 	}
+	commit->took_all &= rc == 0;
 	commit->first = count ? (commit->first + 1) % count : 0;
 	/* What came before a record that cannot be read is counted already and goes out; the next group meets it first.
 	 */
@@ -355,27 +360,40 @@ static void build_batch(struct commit *commit, struct journal *const *journals, 
 	raise_schema(commit);
 }
 
-int commit_group(struct commit *commit, struct journal *const *journals, unsigned count, uint64_t wall_ns, bool sync)
+int commit_gather(struct commit *commit, struct journal *const *journals, unsigned count, uint64_t wall_ns)
 {
 	int rc;
 
 	assert(count <= COMMIT_JOURNALS_MAX);
+	if (commit->pending)
+		return 1;
+	pthread_mutex_lock(&commit->counting);
+	rc = gather(commit, journals, count);
+	commit->pending = rc == 0 && commit->block.count;
+	if (commit->pending)
+		build_batch(commit, journals, count, wall_ns);
+	pthread_mutex_unlock(&commit->counting);
+	return rc < 0 ? rc : commit->pending;
+}
+
+bool commit_took_all(const struct commit *commit)
+{
+	return commit->took_all;
+}
+
+int commit_group(struct commit *commit, struct journal *const *journals, unsigned count, uint64_t wall_ns, bool sync)
+{
+	int rc;
+
 	if (commit->pending_rows) {
 		rc = kv_write(commit->kv, commit->batch, sync);
 		if (rc < 0)
 			return rc;
 		commit->pending = commit->pending_rows = false;
 	}
-	if (!commit->pending) {
-		pthread_mutex_lock(&commit->counting);
-		rc = gather(commit, journals, count);
-		if (rc == 0 && commit->block.count)
-			build_batch(commit, journals, count, wall_ns);
-		pthread_mutex_unlock(&commit->counting);
-		if (rc < 0 || commit->block.count == 0)
-			return rc;
-		commit->pending = true;
-	}
+	rc = commit_gather(commit, journals, count, wall_ns);
+	if (rc <= 0)
+		return rc;
 	/* All its rows are absolute, so a batch that was written although the write failed may be written again. */
 	rc = kv_write(commit->kv, commit->batch, sync);
 	if (rc < 0)

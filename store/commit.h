@@ -34,6 +34,9 @@ void commit_close(struct commit *commit);
  * unchanged. -EBADMSG: a journal holds what this program cannot read.
  */
 int commit_group(struct commit *commit, struct journal *const *journals, unsigned count, uint64_t wall_ns, bool sync);
+/* The first half of commit_group(), which then writes it. 1: a group is pending; 0: there is nothing; -EBADMSG. */
+int commit_gather(struct commit *commit, struct journal *const *journals, unsigned count, uint64_t wall_ns);
+bool commit_took_all(const struct commit *commit); /* the last group left nothing of what the journals held then */
 /* Writes what the counters' rows lack; nothing is pending. 0, or -EIO: then they are, and commit_group() tries them
  * again. */
 int commit_write_counters(struct commit *commit, bool sync);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "core/clock.h"
+#include "core/shard_yield.h"
 
 enum writer_sizes {
 	/* A ring that carries wake-ups alone. */
@@ -163,19 +164,28 @@ void writer_failed(struct writer *writer)
 	index_if_due(writer, DAMAGE_PAUSE_NS);
 }
 
-/* Returns how many groups were written, or -errno. */
-static int drain(struct writer *writer, unsigned groups_max)
+/*
+ * Returns how many groups were written, or -errno. `unhurried`: nobody waits for them. A worker thread that wants this
+ * processor may then have it, but only once, so that the writer keeps up. And what comes meanwhile waits for the next
+ * time, because a group of a few receipts costs nearly as much as a full one.
+ */
+static int drain(struct writer *writer, unsigned groups_max, bool unhurried)
 {
+	struct journals *journals = writer->journals;
 	bool sync = writer->durability == DURABILITY_POWER;
+	uint64_t wall_ns = shard_wall_ns(&writer->shard);
 	int rc = 0;
 
+	if (unhurried && commit_gather(writer->commit, journals->all, journals->count, wall_ns) > 0)
+		shard_yield();
 	for (unsigned i = 0; i < groups_max; i++) {
-		rc = commit_group(writer->commit, writer->journals->all, writer->journals->count,
-			shard_wall_ns(&writer->shard), sync);
+		rc = commit_group(writer->commit, journals->all, journals->count, wall_ns, sync);
 		if (rc <= 0)
 			return rc < 0 ? rc : (int)i;
 		note_group(writer);
 		note_room(writer);
+		if (unhurried && commit_took_all(writer->commit))
+			return (int)i + 1;
 	}
 	return (int)groups_max;
 }
@@ -245,7 +255,7 @@ void writer_restart(struct writer *writer)
 
 /* ---- a turn ---- */
 
-void writer_run(struct writer *writer)
+static void run(struct writer *writer, bool unhurried)
 {
 	int rc;
 
@@ -267,7 +277,7 @@ void writer_run(struct writer *writer)
 		}
 	}
 	follow(writer);
-	rc = drain(writer, GROUPS_A_TURN);
+	rc = drain(writer, GROUPS_A_TURN, unhurried);
 	if (rc >= 0 && reap(writer) < 0)
 		rc = -EIO;
 	send_back_committed(writer);
@@ -283,6 +293,11 @@ void writer_run(struct writer *writer)
 		wake_later(writer, DRAIN_NS);
 	else if (writer->durability != DURABILITY_POWER)
 		sleep_or_watch(writer, rc > 0);
+}
+
+void writer_run(struct writer *writer)
+{
+	run(writer, false);
 }
 
 void writer_run_counters(struct writer *writer)
@@ -322,7 +337,9 @@ static void on_turn_end(struct turn_hook *hook)
 
 static void on_timer(struct timer *timer)
 {
-	writer_run(container_of(timer, struct writer, timer));
+	struct writer *writer = container_of(timer, struct writer, timer);
+
+	run(writer, writer->durability != DURABILITY_POWER && !atomic_load(&writer->failing));
 }
 
 static void on_nudge(struct letter *letter)

@@ -105,6 +105,44 @@ static void write_blocks(struct commit *commit, uint64_t from, uint64_t to, unsi
 	journal_close(journal);
 }
 
+static void append_receipts(struct journal *journal, uint64_t from, uint64_t to)
+{
+	for (uint64_t n = from; n < to; n++) {
+		char *room = journal_reserve(journal, RECEIPT_BYTES_MAX);
+		struct receipt receipt;
+
+		assert_non_null(room);
+		test_receipt(&receipt, n);
+		journal_append(journal, (size_t)receipt_encode(&receipt, room, RECEIPT_BYTES_MAX));
+	}
+}
+
+static void what_comes_after_the_gathering_is_left_for_the_next_group(void **state)
+{
+	enum { FIRST = BLOCK_RECEIPTS_MAX + 10, LATE = 3 };
+	struct world world = make_world();
+	struct commit *commit = open_commit(&world);
+	struct journal *journal;
+	int written;
+
+	(void)state;
+	assert_int_equal(journal_open(&journal, NULL, JOURNAL_BYTES, 1), 0);
+	assert_int_equal(commit_gather(commit, &journal, 1, 0), 0);
+	assert_false(commit_pending(commit));
+	append_receipts(journal, 0, FIRST);
+	written = commit_group(commit, &journal, 1, 0, false);
+	assert_false(commit_took_all(commit));
+	assert_int_equal(commit_gather(commit, &journal, 1, 0), 1);
+	append_receipts(journal, FIRST, FIRST + LATE);
+	assert_int_equal(commit_group(commit, &journal, 1, 0, false), FIRST - written);
+	assert_true(commit_took_all(commit));
+	assert_int_equal(commit_group(commit, &journal, 1, 0, false), LATE);
+	assert_int_equal(commit_total(commit).receipts, FIRST + LATE);
+	journal_close(journal);
+	commit_close(commit);
+	end(&world);
+}
+
 /* The calls of the day, which all of them were on, by key: as exact as the totals. */
 static void expect_recents(const struct commit *commit, uint64_t count)
 {
@@ -505,6 +543,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(counts_survive_a_kill),
+		cmocka_unit_test(what_comes_after_the_gathering_is_left_for_the_next_group),
 		cmocka_unit_test(finds_by_key_among_many),
 		cmocka_unit_test(a_first_page_reaches_rare_receipts),
 		cmocka_unit_test(refuses_other_schemas_untouched),
