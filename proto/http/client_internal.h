@@ -75,6 +75,7 @@ struct http_connection {
 	unsigned address_index; /* of the one under way */
 	bool try_next_address;  /* CLOSING only to connect again */
 	bool lacks_port;        /* one of the addresses had no local port left */
+	bool lacked_descriptor; /* so it asks for one a second time */
 	struct http_tunnel *tunnel; /* while the proxy is being asked */
 	/*
 	 * The request under way. At least two elements, so that the ring reads them when it submits: see

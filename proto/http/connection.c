@@ -100,10 +100,18 @@ int http_connection_connect(struct http_connection *c)
 	c->address_count = c->origin->address_count;
 	c->address_index = choose_address(c->origin);
 	c->address_tries = 1;
-	c->try_next_address = c->lacks_port = false;
+	c->try_next_address = c->lacks_port = c->lacked_descriptor = false;
 	turn_hook_init(&c->resume_hook, on_resume_turn);
 	timer_init(&c->doubt, end_doubt);
 	return connect_to_index(c);
+}
+
+static bool connect_again(struct http_connection *c)
+{
+	c->try_next_address = true;
+	c->state = CONNECTION_CLOSING;
+	stream_close(&c->stream, false);
+	return true;
 }
 
 /* A lack of ports is told whatever the other addresses said, since that one may be in good health. */
@@ -111,6 +119,11 @@ bool http_connection_try_next(struct http_connection *c, int *error)
 {
 	bool is_ipv6 = c->origin->addresses[c->address_index].ss_family == AF_INET6;
 
+	/* Connections that ended in the same turn give their descriptors back only after this one has asked. */
+	if ((*error == -EMFILE || *error == -ENFILE) && !c->lacked_descriptor) {
+		c->lacked_descriptor = true;
+		return connect_again(c);
+	}
 	c->origin->doubtful |= 1u << c->address_index;
 	if (*error == -EADDRNOTAVAIL && is_ipv6 && !(c->origin->proven >> c->address_index & 1))
 		*error = -ENETUNREACH; /* a host without IPv6 says the same */
@@ -121,10 +134,7 @@ bool http_connection_try_next(struct http_connection *c, int *error)
 		return false;
 	c->address_tries++;
 	c->address_index = (c->address_index + 1) % c->address_count;
-	c->try_next_address = true;
-	c->state = CONNECTION_CLOSING;
-	stream_close(&c->stream, false);
-	return true;
+	return connect_again(c);
 }
 
 /*
