@@ -1,11 +1,14 @@
 // A gateway in a container: the choice between io_uring and epoll, and the cgroup's limits. `make test-epoll` runs every suite on epoll.
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import fs from "node:fs";
 import net from "node:net";
+import os from "node:os";
 import path from "node:path";
 import { CHAT, DONE, expectReceiptsOnce, generationsSuite, isRunning } from "../support/generations.mjs";
 import { KEY, chat, run, until } from "../support/harness.mjs";
 import { needNamespaces } from "../support/privileges.mjs";
+import { skip } from "../support/skip.mjs";
 
 const denying = (...options) => [path.join(import.meta.dirname, "../../without_io_uring"), ...options];
 const warnings = (text) => text.match(/using epoll instead of.*/g) ?? [];
@@ -38,6 +41,43 @@ async function firstRefusal(world) {
     return await until(() => text.includes("}") && text, "a refusal");
   } finally {
     for (const socket of sockets) socket.destroy();
+  }
+}
+
+// The nice value and the time slice of each thread, by its name.
+function schedulingOf(pid) {
+  return Object.fromEntries(fs.readdirSync(`/proc/${pid}/task`).map((thread) => {
+    const read = (name) => fs.readFileSync(`/proc/${pid}/task/${thread}/${name}`, "utf8");
+    return [read("comm").trim(), { nice: os.getPriority(Number(thread)), sliceNs: Number(read("sched").match(/^se\.slice +: +(\d+)/m)?.[1]) }];
+  }));
+}
+
+function grantsSlices() {
+  const [major, minor] = os.release().split(".").map(Number);
+  return (major > 6 || (major === 6 && minor >= 12)) && fs.existsSync("/proc/self/sched");
+}
+
+// While the gateway is stopped, `gone` clients come and leave, and one more sends a call. Its connection takes the last descriptor.
+async function callBehindClosedConnections(world, { pid }, gone) {
+  const connect = async () => {
+    const socket = net.connect(world.port, "127.0.0.1");
+    await once(socket, "connect");
+    return socket;
+  };
+  const isStopped = (thread) => /\) T /.test(fs.readFileSync(`/proc/${pid}/task/${thread}/stat`, "utf8"));
+  process.kill(pid, "SIGSTOP");
+  try {
+    await until(() => fs.readdirSync(`/proc/${pid}/task`).every(isStopped), "the stop");
+    const open = new Set(fs.readdirSync(`/proc/${pid}/fd`).map(Number));
+    const limit = Array.from({ length: open.size + gone + 1 }, (_, n) => n).filter((n) => !open.has(n))[gone] + 1;
+    assert.equal((await run("prlimit", ["--pid", String(pid), `--nofile=${limit}:`])).code, 0);
+    for (let i = 0; i < gone; i++) await once((await connect()).destroy(), "close");
+    const socket = await connect(), body = JSON.stringify(chat("m"));
+    const head = `POST ${CHAT} HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer ${KEY}\r\nContent-Type: application/json\r\nConnection: close`;
+    await new Promise((written) => void socket.write(`${head}\r\nContent-Length: ${body.length}\r\n\r\n${body}`, written));
+    return socket.toArray().then((pieces) => Buffer.concat(pieces).toString());
+  } finally {
+    process.kill(pid, "SIGCONT");
   }
 }
 
@@ -102,6 +142,28 @@ const tests = {
     await until(() => !streams.some(({ pid }) => isRunning(pid)), "the end of the old processes");
     assert.deepEqual(load.failed, []);
     await expectReceiptsOnce(world.base, [...load.answered, ...streams.map(({ id }) => id)]);
+  },
+
+  async "a call gets a descriptor that closed connections give back, and 503 if there is none"(world) {
+    for (const [gone, expected] of [[1, /^HTTP\/1.1 200/], [6, /^HTTP\/1.1 200/], [0, /^HTTP\/1.1 503.*gateway_exhausted/s]]) {
+      const child = await world.start({ shards: 1, data: `${world.data}-${gone}` });
+      assert.match(await callBehindClosedConnections(world, child, gone), expected, `behind ${gone}`);
+      child.kill("SIGKILL");
+      await child.allEnded;
+    }
+  },
+
+  async "worker threads ask for a short time slice, and keep their nice value"(world) {
+    const { pid } = await world.start({ wrapper: ["nice", "-n", "3"] });
+    if (!grantsSlices()) skip("it needs Linux 6.12");
+    const threads = schedulingOf(pid), nice = Math.min(os.getPriority() + 3, 19);
+    for (const name of ["shard/0", "shard/1"]) assert.deepEqual(threads[name], { nice, sliceNs: 100000 });
+    assert.ok(threads["store-writer/0"].sliceNs > 100000);
+  },
+
+  async "the gateway serves where it may not choose its time slice"(world) {
+    await world.start({ wrapper: denying("--calls", "sched_setattr") });
+    assert.equal((await world.call(CHAT, chat("m"))).status, 200);
   },
 
   async "shards and the default bounds on bodies follow the cgroup, and a bound that is set stays"(world) {
