@@ -60,6 +60,9 @@ void kv_give_back(struct kv *kv, enum kv_family family, struct slice from, struc
 /* Rewrites a family without its deleted rows, and waits for that. */
 void kv_compact(struct kv *kv, enum kv_family family);
 
+/* Starts the same for KV_META in another thread; closing cancels it. False: the last one still runs, or none can. */
+bool kv_compact_meta_start(struct kv *kv);
+
 /* Removes all rows of a family other than KV_META, without reading them. Nobody else uses the database meanwhile. */
 int kv_clear(struct kv *kv, enum kv_family family);
 

@@ -52,6 +52,8 @@ struct kv {
 		lock; /* held for reading while anything of db is in use by a reader; for writing by kv_reopen() */
 	bool read_only;
 	bool write_failed; /* a database that is not strict would write on behind a torn record */
+	bool has_compactor;
+	pthread_t compactor;
 	char *path;
 	struct kv_mark mark;
 	_Atomic(char *) damage;
@@ -155,11 +157,14 @@ static void close_database(struct kv *kv)
 {
 	if (!kv->db)
 		return;
+	rocksdb_disable_manual_compaction(kv->db);
+	if (kv->has_compactor)
+		pthread_join(kv->compactor, NULL);
 	for (unsigned i = 0; i < KV_FAMILY_COUNT; i++)
 		rocksdb_column_family_handle_destroy(kv->families[i]);
 	rocksdb_close(kv->db);
 	kv->db = NULL;
-	kv->write_failed = false;
+	kv->write_failed = kv->has_compactor = false;
 	kv_mark_end(&kv->mark);
 }
 
@@ -449,6 +454,21 @@ void kv_compact(struct kv *kv, enum kv_family family)
 {
 	if (kv->db)
 		rocksdb_compact_range_cf(kv->db, kv->families[family], NULL, 0, NULL, 0);
+}
+
+static void *compact_meta(void *kv)
+{
+	kv_compact(kv, KV_META);
+	return NULL;
+}
+
+/* kv_give_back() needs no thread, but moves deletions down only one level, and not at all if there is only one. */
+bool kv_compact_meta_start(struct kv *kv)
+{
+	if (kv->has_compactor && pthread_tryjoin_np(kv->compactor, NULL) != 0)
+		return false;
+	kv->has_compactor = kv->db && pthread_create(&kv->compactor, NULL, compact_meta, kv) == 0;
+	return kv->has_compactor;
 }
 
 /* The files go when the dropped family's last handle does. */

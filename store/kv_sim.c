@@ -227,6 +227,11 @@ void kv_compact(struct kv *kv, enum kv_family family)
 	(void)family;
 }
 
+bool kv_compact_meta_start(struct kv *kv)
+{
+	return kv->rows != NULL;
+}
+
 int kv_clear(struct kv *kv, enum kv_family family)
 {
 	struct kv_walk *walk = kv_walk_open(kv, family);

@@ -11,7 +11,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
+#include "core/rand.h"
 #include "store/kv_mark.h"
 
 static char dir[64], path[128];
@@ -163,6 +165,46 @@ static void keeps_its_tables_without_current_and_mark(void **state)
 	expect_damage();
 }
 
+enum { LARGE_ROWS = 64, LARGE_ROW_BYTES = 64 << 10 };
+
+/* Random rows do not compress. Without `filled` they are deleted. */
+static void write_large_rows(struct kv *kv, bool filled)
+{
+	static char value[LARGE_ROW_BYTES];
+	struct kv_batch *batch = kv_batch_open();
+
+	for (unsigned i = 0; i < LARGE_ROWS; i++) {
+		rand_system(value, sizeof(value));
+		if (filled)
+			kv_batch_put(kv, batch, KV_META, slice_of(&i, sizeof(i)), slice_of(value, sizeof(value)));
+		else
+			kv_batch_delete(kv, batch, KV_META, slice_of(&i, sizeof(i)));
+	}
+	assert_int_equal(write_batch(kv, batch), 0);
+	kv_batch_close(batch);
+}
+
+static void compacts_beside_its_writer_until_it_closes(void **state)
+{
+	struct kv *kv = open_kv(false);
+
+	(void)state;
+	write_large_rows(kv, true);
+	assert_true(kv_compact_meta_start(kv));
+	put(kv, KV_META, "key", "value");
+	assert_int_equal(kv_reopen(kv), 0);
+	run_in_dir("test $(cat db/*.sst | wc -c) -gt 4000000");
+	write_large_rows(kv, false);
+	assert_true(kv_compact_meta_start(kv));
+	while (!kv_compact_meta_start(kv)) /* it succeeds once the first has ended */
+		usleep(1000);
+	kv_close(kv);
+	run_in_dir("test $(cat db/*.sst | wc -c) -lt 100000");
+	kv = open_kv(false);
+	expect(kv, KV_META, "key", "value");
+	kv_close(kv);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -170,7 +212,7 @@ int main(void)
 		CONTRACT_CASE(demands_unsynced_writes_only_until_the_next_boot),
 		CONTRACT_CASE(misses_a_flush_that_the_manifest_has_lost),
 		CONTRACT_CASE(flushes_all_families_together), CONTRACT_CASE(keeps_its_tables_without_current_and_mark),
-		CONTRACT_CASES};
+		CONTRACT_CASE(compacts_beside_its_writer_until_it_closes), CONTRACT_CASES};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -137,11 +137,9 @@ static void give_space_back(struct vault *vault)
 
 	if (vault->freed_bytes < WORTH_BYTES || (vault->freed_bytes < vault->totals.bytes && !vault->short_of_disk))
 		return;
-	if (!compaction_fits(
-		    vault->totals.bytes, disk_free_bytes(vault->options.data_dir), vault->options.reserve_bytes))
-		return;
-	kv_compact(vault->kv, KV_META);
-	vault->freed_bytes = 0;
+	if (compaction_fits(vault->totals.bytes, disk_free_bytes(vault->data_dir), vault->options.reserve_bytes) &&
+		kv_compact_meta_start(vault->kv))
+		vault->freed_bytes = 0;
 }
 
 int vault_expire(struct vault *vault, uint64_t now_s, unsigned rows_max)
