@@ -15,13 +15,18 @@ void mailbox_init(struct mailbox *mailbox)
 	atomic_init(&mailbox->asleep, false);
 }
 
-bool mailbox_post(struct mailbox *mailbox, struct letter *letter)
+void mailbox_post_quietly(struct mailbox *mailbox, struct letter *letter)
 {
 	struct letter *top = atomic_load_explicit(&mailbox->posted, memory_order_relaxed);
 
 	do
 		atomic_store_explicit(&letter->next, top, memory_order_relaxed);
 	while (!atomic_compare_exchange_weak(&mailbox->posted, &top, letter));
+}
+
+bool mailbox_post(struct mailbox *mailbox, struct letter *letter)
+{
+	mailbox_post_quietly(mailbox, letter);
 	/* From here on the letter may be gone. The exchange lets one of several senders do the waking. */
 	return atomic_load(&mailbox->asleep) && atomic_exchange(&mailbox->asleep, false);
 }

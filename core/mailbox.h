@@ -34,6 +34,7 @@ void mailbox_init(struct mailbox *mailbox);
 
 /* True when the receiver slept and the caller must wake it. */
 bool mailbox_post(struct mailbox *mailbox, struct letter *letter);
+void mailbox_post_quietly(struct mailbox *mailbox, struct letter *letter); /* leaves the waking to the next sender */
 
 /* Opens every letter that was there; returns how many. */
 unsigned mailbox_open_all(struct mailbox *mailbox);

@@ -364,6 +364,7 @@ void entry_hold(struct vault *vault, const struct vault_entry *entry, struct sli
 		begin_batch(vault);
 	put_row(vault, entry, sealed);
 	group->entries[group->count++] = *entry;
+	group->joined++;
 	group->bytes += entry->bytes;
 }
 

@@ -64,7 +64,7 @@ enum { GROUP_ROWS_MAX = 64, GROUP_BYTES_MAX = 1 << 20 };
  * Whatever needs the batch, the sums or one of these rows calls vault_write_group() first.
  */
 struct vault_group {
-	unsigned count;
+	unsigned count, joined; /* its rows; those of all groups so far, which may wrap */
 	uint64_t bytes;
 	struct vault_quota quotas[VAULT_ACCOUNTS]; /* Only the bounds are read: the names may be gone. */
 	bool failed;                               /* Rows were lost. The vault's thread resets it. */

@@ -36,7 +36,7 @@ struct vault_row {
 	struct sealed_name name;
 	struct slice value;
 	uint32_t ttl_s;
-	bool expendable; /* The write is never synced, and may wait until the end of the thread's turn. */
+	bool expendable; /* The write is never synced, and may wait a few milliseconds for others. */
 	struct vault_quota quotas[VAULT_ACCOUNTS];
 	struct vault_link link;
 };

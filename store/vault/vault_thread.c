@@ -13,9 +13,10 @@
 #include <stdio.h>
 #include <sys/param.h>
 
-enum { ROWS_A_SWEEP = 256 };
+enum { ROWS_A_SWEEP = 256, GATHERED_ROWS_MAX = 16 };
 
 #define SWEEP_NS (60 * NS_PER_S)
+#define GATHER_NS (5 * NS_PER_MS) /* A call keeps its memory while its row waits, and a crash loses the row. */
 
 static uint64_t wall_s(const struct vault_thread *thread)
 {
@@ -102,19 +103,36 @@ void vault_thread_perform(struct vault_thread *thread, struct store_sealed *aske
 		asked->result = perform(thread, asked);
 	if (asked->result == -EIO || asked->result == -ENOSPC)
 		plan_sweep(thread, SWEEP_NS);
-	if (thread->vault->group.count)
+	if (thread->vault->group.count || thread->vault->group.failed)
 		shard_at_turn_end(&thread->shard, &thread->at_turn_end);
 	publish_counts(thread);
 }
 
-static void send_reply(struct letter *message)
+static void send_held_reply(struct letter *message)
 {
 	struct store_sealed *asked = container_of(message, struct store_sealed, letter);
 	struct vault_thread *thread = &asked->store->keeper;
 
-	if (thread->vault->group.failed && asked->row.expendable)
+	if (thread->vault->group.failed)
 		asked->result = -EIO;
 	shard_send(asked->shard, message, on_reply, &thread->shard);
+}
+
+static void stop_gathering(struct timer *timer)
+{
+	atomic_store(&container_of(timer, struct vault_thread, gathering)->room, 0);
+}
+
+/* A row that comes alone costs twice as much as one of a group. If rows are rare, waiting would only add a wake-up. */
+static void gather_if_busy(struct vault_thread *thread)
+{
+	uint64_t now_ns = shard_now_ns(&thread->shard);
+
+	if (now_ns - thread->last_group_ns < 2 * GATHER_NS) {
+		timer_arm(&thread->shard.timers, &thread->gathering, now_ns + GATHER_NS);
+		atomic_store(&thread->room, GATHERED_ROWS_MAX);
+	}
+	thread->last_group_ns = now_ns;
 }
 
 /* Lost rows are not stored again, since a later message may have removed their names. */
@@ -129,22 +147,26 @@ static void end_group(struct turn_hook *hook)
 	publish_counts(thread);
 	mailbox_open_all(&thread->replies);
 	thread->vault->group.failed = false;
+	gather_if_busy(thread);
 }
 
 static void on_message(struct letter *message)
 {
 	struct store_sealed *asked = container_of(message, struct store_sealed, letter);
 	struct vault_thread *thread = &asked->store->keeper;
+	const struct vault_group *group = &thread->vault->group;
+	unsigned joined = group->joined;
 
 	assert_on_shard(&thread->shard);
 	if (thread->forward)
 		asked->result = thread->forward(thread->forward_context, asked);
 	else
 		vault_thread_perform(thread, asked);
-	message->open = send_reply;
-	mailbox_post(&thread->replies, message);
-	if (!thread->vault->group.count)
-		end_group(&thread->at_turn_end);
+	message->open = send_held_reply;
+	if (group->joined != joined && (group->count || group->failed))
+		mailbox_post_quietly(&thread->replies, message);
+	else
+		shard_send(asked->shard, message, on_reply, &thread->shard);
 }
 
 void store_trust_time(struct store *store, uint64_t wall_ns)
@@ -162,11 +184,22 @@ bool store_lacks_cached(const struct store *store, struct slice id)
 	return vault_lacks_cached(store->keeper.vault, id);
 }
 
+/* All messages share one mailbox, so any other one wakes the thread and finds the gathered rows before it. */
 void store_sealed_start(struct store *store, struct store_sealed *sealed)
 {
+	struct vault_thread *thread = &store->keeper;
+	struct shard *from = sealed->shard;
+
 	sealed->store = store;
 	sealed->found = (struct vault_found){0};
-	shard_send(&store->keeper.shard, &sealed->letter, on_message, sealed->shard);
+	sealed->letter.open = on_message;
+	if (!sealed->row.expendable || atomic_load(&thread->room) <= 0) {
+		shard_post(&thread->shard, &sealed->letter, from);
+		return;
+	}
+	mailbox_post_quietly(&thread->shard.mailbox, &sealed->letter);
+	if (atomic_fetch_sub(&thread->room, 1) <= 1) /* or the timer has run meanwhile, and missed the message */
+		ring_wake(thread->shard.ring, from->ring);
 }
 
 void store_sealed_fini(struct store_sealed *sealed)
@@ -200,6 +233,7 @@ int vault_thread_open(struct vault_thread *thread, const struct store_options *o
 	int rc;
 
 	turn_hook_init(&thread->at_turn_end, end_group);
+	timer_init(&thread->gathering, stop_gathering);
 	mailbox_init(&thread->replies);
 	thread->log = options->log ? log_writer_open(options->log) : NULL;
 	thread->vault = vault_open(&vault, now_s);

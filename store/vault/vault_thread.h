@@ -14,8 +14,10 @@ struct vault_thread {
 	struct log_writer *log; /* NULL: no log */
 	struct timer sweep;
 	struct turn_hook at_turn_end;
-	struct mailbox replies; /* They wait here, in order, until the vault has written its group of rows. */
-	uint64_t recover_after_ns;
+	struct mailbox replies; /* to the messages whose rows joined a group, until that is written */
+	struct timer gathering;
+	atomic_int room; /* So many expendable rows may come without waking the thread, since `gathering` will. */
+	uint64_t last_group_ns, recover_after_ns;
 	int (*forward)(void *context, struct store_sealed *asked); /* NULL until store_retire() */
 	void *forward_context;
 	_Atomic uint64_t trusted_s; /* set by store_trust_time() */
