@@ -18,6 +18,7 @@
 #include "store/kv_flushes.h"
 #include "store/kv_log.h"
 #include "core/cgroup.h"
+#include "core/why.h"
 #include "store/kv_mark.h"
 #include "store/schema.h"
 
@@ -50,9 +51,8 @@ struct kv {
 	rocksdb_writeoptions_t *write_options, *sync_options;
 	pthread_rwlock_t
 		lock; /* held for reading while anything of db is in use by a reader; for writing by kv_reopen() */
-	bool read_only;
+	bool read_only, has_compactor;
 	bool write_failed; /* a database that is not strict would write on behind a torn record */
-	bool has_compactor;
 	pthread_t compactor;
 	char *path;
 	struct kv_mark mark;
@@ -209,8 +209,7 @@ static int check_current(const struct kv *kv, char *why, size_t why_bytes)
 {
 	if (disk_has_name(kv->path, "CURRENT") != 0 || disk_each_name(kv->path, is_table, NULL) != 1)
 		return 0;
-	snprintf(why, why_bytes, "%s/CURRENT is missing", kv->path);
-	return -EBADMSG;
+	return fail_why(-EBADMSG, why, why_bytes, "%s/CURRENT is missing", kv->path);
 }
 
 /*
@@ -294,8 +293,7 @@ int kv_open(struct kv **kv, const char *path, bool read_only, char *why, size_t 
 		made->path = strdup(path);
 	if (!made || !made->path) {
 		free(made);
-		snprintf(why, why_bytes, "out of memory");
-		return -ENOMEM;
+		return fail_why(-ENOMEM, why, why_bytes, "out of memory");
 	}
 	pthread_rwlock_init(&made->lock, NULL);
 	made->read_only = read_only;

@@ -175,7 +175,7 @@ struct store_sealed {
 
 /* False while the vault takes nothing: the disk is down to its reserve, or its database does not open. Any thread. */
 bool store_keeps_content(const struct store *store);
-bool store_lacks_cached(const struct store *store, struct slice id); /* as vault_lacks_cached() */
+bool store_lacks_cached(const struct store *store, struct slice id); /* false: a SEALED_CACHE row may have it */
 
 /* When the oldest retired process that still runs began (store/succession.h); 0: there is none. Any thread. */
 uint64_t store_oldest_start_ns(const struct store *store);

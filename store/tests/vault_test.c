@@ -377,7 +377,7 @@ static void expect_cached_rows_known(void)
 		sealed_key(&row.name, key);
 		there = entry_read(vault, slice_of(key, sizeof(key)), &entry) == 0;
 		rows[(uint8_t)id] += there;
-		assert_int_equal(vault_lacks_cached(vault, row.name.id), !there && vault->presence.complete);
+		assert_int_equal(presence_lacks_id(&vault->presence, row.name.id), !there && vault->presence.complete);
 	}
 	for (unsigned id = 0; id <= UINT8_MAX; id++) {
 		struct vault_usage usage;

@@ -464,8 +464,6 @@ int entry_each_expired(struct vault *vault, uint64_t now_s, unsigned rows_max,
 			rc = each(vault, entry);
 		count += rc == 0;
 	}
-	if (rc != -EIO)
-		rc = kv_walk_error(walk);
-	kv_walk_close(walk);
+	rc = kv_walk_finish(walk, rc == -EIO ? rc : 0);
 	return rc < 0 ? rc : (int)count;
 }

@@ -109,7 +109,7 @@ static int sweep_rows(struct vault *vault, struct vault_sweep *sweep, struct kv_
 			return rc;
 		bytes += entry.bytes;
 	}
-	return kv_walk_error(walk);
+	return 0;
 }
 
 int vault_sweep(struct vault *vault, struct vault_sweep *sweep, uint64_t now_s)
@@ -119,8 +119,7 @@ int vault_sweep(struct vault *vault, struct vault_sweep *sweep, uint64_t now_s)
 
 	if (!walk)
 		return vault->unmade ? 0 : -EIO;
-	rc = sweep_rows(vault, sweep, walk, now_s);
-	kv_walk_close(walk);
+	rc = kv_walk_finish(walk, sweep_rows(vault, sweep, walk, now_s));
 	return rc == 0 && vault->options.sync ? totals_sync(vault) : rc;
 }
 
@@ -391,11 +390,6 @@ int vault_get(struct vault *vault, const struct sealed_name *name, uint64_t now_
 	return rc;
 }
 
-bool vault_lacks_cached(const struct vault *vault, struct slice id)
-{
-	return presence_lacks_id(&vault->presence, id);
-}
-
 /* A row that cannot be decrypted counts as absent. */
 int vault_claim(struct vault *vault, const struct vault_row *row, uint64_t now_s, vault_replaces *replaces,
 	struct vault_found *found)
@@ -431,9 +425,4 @@ struct vault_counts vault_counts(const struct vault *vault)
 bool vault_takes_rows(struct vault *vault)
 {
 	return (vault->kv || vault->unmade) && vault_has_room(vault, 0);
-}
-
-bool vault_is_unmade(const struct vault *vault)
-{
-	return vault->unmade;
 }

@@ -85,9 +85,6 @@ int vault_get(struct vault *vault, const struct sealed_name *name, uint64_t now_
 	struct vault_found *found);
 void vault_found_fini(struct vault_found *found);
 
-/* True if no SEALED_CACHE row has this id, false if one may. Any thread may call this. */
-bool vault_lacks_cached(const struct vault *vault, struct slice id);
-
 int vault_remove(struct vault *vault, const struct sealed_name *name); /* -ENOENT if there is no such row */
 
 struct vault_sweep { /* Set the first three members, and zero the rest. */
@@ -111,7 +108,6 @@ int vault_expire(struct vault *vault, uint64_t now_s, unsigned rows_max);
 
 /* Whether its database is open or unmade, and the disk is above its reserve. */
 bool vault_takes_rows(struct vault *vault);
-bool vault_is_unmade(const struct vault *vault);
 
 struct vault_counts {
 	uint64_t rows, bytes;      /* as quotas count them */

@@ -181,7 +181,7 @@ bool store_keeps_content(const struct store *store)
 
 bool store_lacks_cached(const struct store *store, struct slice id)
 {
-	return vault_lacks_cached(store->keeper.vault, id);
+	return presence_lacks_id(&store->keeper.vault->presence, id);
 }
 
 /* All messages share one mailbox, so any other one wakes the thread and finds the gathered rows before it. */
@@ -250,7 +250,7 @@ int vault_thread_open(struct vault_thread *thread, const struct store_options *o
 /* Rows on the disk must expire, and a vault that takes none must be watched. */
 int vault_thread_start(struct vault_thread *thread, struct spawner *spawner)
 {
-	bool idle = vault_is_unmade(thread->vault) && atomic_load(&thread->takes_rows);
+	bool idle = thread->vault->unmade && atomic_load(&thread->takes_rows);
 
 	return idle ? spawner_defer(spawner, &thread->shard) : shard_start(&thread->shard);
 }
