@@ -16,7 +16,7 @@
 enum { ROWS_A_SWEEP = 256, GATHERED_ROWS_MAX = 16 };
 
 #define SWEEP_NS (60 * NS_PER_S)
-#define GATHER_NS (5 * NS_PER_MS) /* A call keeps its memory while its row waits, and a crash loses the row. */
+#define GATHER_NS (10 * NS_PER_MS) /* A call keeps its memory while its row waits, and a crash loses the row. */
 
 static uint64_t wall_s(const struct vault_thread *thread)
 {
