@@ -1,7 +1,8 @@
 """Each thread's processor time a call, and how many worker threads the threads that exist once can keep up with.
 
 A thread's cap is the worker thread's time over its own: with so many busy worker threads, it would fill a core. That is
-a calculation. Here all threads share one core, so they wake more often and find colder caches than near their cap.
+a calculation. Near its cap a thread finds much work at once, while under one worker thread it wakes for little. So the
+vault and the queue are measured again at the lowest priority, where their work piles up, and that gives their caps.
 A thread that is behind leaves out spans or cache entries, so its time is divided only by the calls that it has served.
 """
 
@@ -12,6 +13,7 @@ import glob
 import http.client
 import http.server
 import json
+import os
 import shutil
 import statistics
 import subprocess
@@ -24,15 +26,17 @@ from typing import Any
 
 import bodies
 import markdown
-from field import EVERYTHING_KEY, FEATURE_KEYS, KEY, Field, Load, errors_of
+from field import EVERYTHING_KEY, FEATURE_KEYS, KEY, Field, Load, declared_key, errors_of
 from programs import Programs, say
 
-SMALL, AGENT = "small", "agent"
-CONNECTIONS = {SMALL: 64, AGENT: 16}
+SMALL, AGENT, PACED = "small", "agent", "paced"
+CONNECTIONS = {SMALL: 64, AGENT: 16, PACED: 256}
+ANSWERS = {AGENT: bodies.AT_ONCE, PACED: bodies.PACED}
 WORKER = "shard"
 UNCAPPED = [WORKER, "offload"]  # there are more of them on a larger host
 QUEUE = "queue"  # the first worker thread, while it serves no call itself
 QUEUE_CLIENTS = 12
+LINE_KEYS = [f"gw_virt_line{number}" for number in range(16)]  # each has room for one call, and two clients
 NEW_TOKENS_A_PASS = 100
 FIRST_SERIAL = 10**12
 SERIALS_A_LOAD = 10**8
@@ -50,6 +54,8 @@ class Case:
     done: str = ""  # the metric of work that was done
     done_a_call: int = 1
     loser: str = ""  # the thread that leaves work out
+    piled: str = ""  # the thread that is measured again while its work piles up
+    shapes: Sequence[str] = (SMALL, AGENT, PACED)
 
 
 ISSUER = """identity:
@@ -62,7 +68,9 @@ EVERYTHING = Case(
     lost="tollgate_cache_store_failures_total",
     done='tollgate_cache_requests_total{status="miss"}',
     loser="store-keeper",
+    piled="store-keeper",
 )
+WAITING = Case("Every call waits in one line", "routing: { max_wait_ms: 30000 }\n", piled=QUEUE, shapes=(SMALL, AGENT))
 CASES = {
     "plain": Case("Plain"),
     "everything": EVERYTHING,
@@ -80,9 +88,10 @@ CASES = {
         "receipt_sinks: { bench: { url: RECEIVER/receipts, interval_ms: 200 } }\n",
         done='tollgate_sink_receipts_total{sink="bench"}',
     ),
-    "token": Case("An issuer's token", ISSUER),
-    "new-tokens": Case("A new token for each call", ISSUER),
-    "queue": Case("Every call waits in the queue", "routing: { max_wait_ms: 30000 }\n"),
+    "token": Case("An issuer's token", ISSUER, shapes=(SMALL, AGENT)),
+    "new-tokens": Case("A new token for each call", ISSUER, shapes=(SMALL,)),
+    "queue": WAITING,
+    "lines": replace(WAITING, title=f"Every call waits in one of {len(LINE_KEYS)} lines"),
 }
 
 
@@ -162,22 +171,22 @@ class Trial:
     def metric(self, name: str) -> int:
         return self.field.metric(name, self.target) if name else 0
 
-    def start_load(self, shape: str, connections: int, seconds: float) -> Load:
+    def start_load(self, shape: str, connections: int, seconds: float, key: str) -> Load:
         options = ["--duration", str(seconds), "--warm-up"]
         self.call_count += connections
-        if shape == AGENT:
-            return self.field.start_agents(self.target, bodies.AT_ONCE, connections, options, self.key)
+        if shape in ANSWERS:
+            return self.field.start_agents(self.target, ANSWERS[shape], connections, options, key)
         self.field.loads += 1
         serial = FIRST_SERIAL + self.field.loads * SERIALS_A_LOAD  # so that no request comes twice
         body = json.dumps({"seed": serial, **json.loads(bodies.body(bodies.SMALL))})
         url = f"http://127.0.0.1:{self.field.ports[self.target]['request']}{bodies.CHAT}"
-        return self.field.start_load(url, connections, ["--data", body, "--serial", str(serial), *options], self.key)
+        return self.field.start_load(url, connections, ["--data", body, "--serial", str(serial), *options], key)
 
-    def start_at_second_worker(self, shape: str, seconds: float) -> Load:
+    def start_at_second_worker(self, shape: str, seconds: float, key: str) -> Load:
         """The kernel picks a connection's worker thread, and the time of its warm-up shows which."""
         while True:
             before = self.times_ns()
-            load = self.start_load(shape, 1, seconds)
+            load = self.start_load(shape, 1, seconds, key)
             used = self.times_ns() - before
             if used[f"{WORKER}/1"] > 2 * used[f"{WORKER}/0"]:
                 return load
@@ -208,10 +217,11 @@ class Trial:
         return self.times_ns() - before, {"calls": len(tokens), "errors": errors, "lost": 0}
 
     def call_under_load(self, shape: str, seconds: float) -> tuple[collections.Counter[str], Row]:
-        if self.name == QUEUE:
-            loads = [self.start_at_second_worker(shape, seconds) for _ in range(QUEUE_CLIENTS)]
+        if self.case.piled == QUEUE:
+            keys = [self.key] * QUEUE_CLIENTS if self.name == QUEUE else 2 * LINE_KEYS
+            loads = [self.start_at_second_worker(shape, seconds, key) for key in keys]
         else:
-            loads = [self.start_load(shape, CONNECTIONS[shape], seconds)]
+            loads = [self.start_load(shape, CONNECTIONS[shape], seconds, self.key)]
         lost_before, before = self.metric(self.case.lost), self.times_ns()
         for load in loads:
             load.go()
@@ -222,11 +232,21 @@ class Trial:
         used = self.times_ns() - before
         return used, {"calls": calls, "errors": errors, "lost": self.metric(self.case.lost) - lost_before}
 
+    def name_of(self, thread: str) -> str:
+        return QUEUE if self.case.piled == QUEUE and thread == f"{WORKER}/0" else thread.split("/")[0]
+
+    def pile_up(self) -> None:
+        """From now on, the case's thread runs almost only while no other wants the core."""
+        for task in Path(f"/proc/{self.field.pids[self.target][0]}/task").iterdir():
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it has ended
+                if self.name_of((task / "comm").read_text().strip()) == self.case.piled:
+                    os.sched_setscheduler(int(task.name), os.SCHED_IDLE, os.sched_param(0))
+
     def one_pass(self, shape: str, seconds: float) -> Row:
         used, row = self.call_with_new_tokens() if self.name == "new-tokens" else self.call_under_load(shape, seconds)
         row["us"] = collections.Counter()
         for thread, used_ns in used.items():
-            name = QUEUE if self.name == QUEUE and thread == f"{WORKER}/0" else thread.split("/")[0]
+            name = self.name_of(thread)
             unserved = row["lost"] / self.case.done_a_call if name == self.case.loser else 0
             row["us"][name] += used_ns / 1e3 / max(row["calls"] - unserved, 1)
         return row
@@ -244,11 +264,13 @@ def summary(passes: Sequence[Row]) -> Row:
 @contextlib.contextmanager
 def gateways(field: Field, receiver: Receiver, name: str, targets: Sequence[str]) -> Iterator[None]:
     providers, field.programs = field.programs, Programs()
-    field.shards, field.max_concurrency = (2, QUEUE_CLIENTS // 3) if name == QUEUE else (1, 0)
+    field.shards = 2 if CASES[name].piled == QUEUE else 1
+    field.max_concurrency = QUEUE_CLIENTS // 3 if name == QUEUE else 0
+    line_keys = "".join(declared_key(key, "limits: { concurrency: 1 }") for key in LINE_KEYS)
     field.more_settings = CASES[name].settings.replace("RECEIVER", receiver.url)
     try:
         for target in targets:
-            field.start_gateway(target, False, FEATURE_KEYS)
+            field.start_gateway(target, False, FEATURE_KEYS + line_keys)
         yield
     finally:
         field.programs.stop()
@@ -257,18 +279,33 @@ def gateways(field: Field, receiver: Receiver, name: str, targets: Sequence[str]
             shutil.rmtree(f"{field.directory}/{target}-data", ignore_errors=True)
 
 
+def take_turns(trials: Sequence[Trial], shape: str, passes: int, seconds: float) -> list[Row]:
+    done: dict[Trial, list[Row]] = {trial: [] for trial in trials}
+    for number in range(passes):
+        for trial in trials[:: -1 if number % 2 else 1]:
+            done[trial].append(trial.one_pass(shape, seconds))
+    return [{"case": t.name, "shape": shape, "target": t.target, **summary(each)} for t, each in done.items()]
+
+
+def add_piled_times(rows: Sequence[Row], trials: Sequence[Trial], passes: int, seconds: float) -> None:
+    """The worker thread's time stays that of the earlier passes, since waiting calls keep its memory now."""
+    for trial in trials:
+        trial.pile_up()
+    for row, again in zip(rows, take_turns(trials, rows[0]["shape"], passes, seconds), strict=True):
+        thread = CASES[row["case"]].piled
+        row["us"][f"{thread}, piled up"] = again["us"][thread]
+        row["errors"] += again["errors"]
+
+
 def measure(field: Field, targets: Sequence[str], cases: Sequence[str], passes: int, seconds: float) -> list[Row]:
     receiver, rows = Receiver(field.directory), []
-    for name, shape in ((name, shape) for name in cases for shape in (SMALL, AGENT)):
-        if (name, shape) == ("new-tokens", AGENT):  # a signature costs the same in any call
-            continue
+    for name, shape in ((case, shape) for case in cases for shape in CASES[case].shapes):
         say(f"threads: {name}, {shape}")
         with gateways(field, receiver, name, targets):
-            done: dict[Trial, list[Row]] = {Trial(field, receiver, name, target): [] for target in targets}
-            for number in range(passes):
-                for trial in list(done)[:: -1 if number % 2 else 1]:
-                    done[trial].append(trial.one_pass(shape, seconds))
-        rows += [{"case": name, "shape": shape, "target": t.target, **summary(each)} for t, each in done.items()]
+            trials = [Trial(field, receiver, name, target) for target in targets]
+            rows += take_turns(trials, shape, passes, seconds)
+            if CASES[name].piled and shape != PACED:  # its work is an agent's, and the core is not full enough
+                add_piled_times(rows[-len(trials) :], trials, passes, seconds)
     receiver.shutdown()
     return rows
 
