@@ -87,8 +87,12 @@ size_t text_percent_decode(struct slice encoded, char *decoded);
  *
  *   text_append(json, "{\"id\":", QUOTED(id), ",\"index\":", index, "}");
  */
+#ifdef FOR_CPPCHECK /* which cannot read _Generic */
+void text_append(struct text *t, ...);
+#else
 #define text_append(t, ...)                                                                                            \
 	TEXT_EIGHTH(__VA_ARGS__, TEXT_7, TEXT_6, TEXT_5, TEXT_4, TEXT_3, TEXT_2, TEXT_1, )(t, __VA_ARGS__)
+#endif
 #define QUOTED(string) ((struct text_quoted){string})
 
 struct text_quoted {

@@ -69,8 +69,9 @@ int vault_remove(struct vault *vault, const struct sealed_name *name)
 	struct vault_entry entry;
 	int rc = vault_write_group(vault);
 
-	if (rc == 0)
-		rc = find(vault, name, &entry);
+	if (rc < 0)
+		return rc;
+	rc = find(vault, name, &entry);
 	return rc < 0 ? rc : drop(vault, entry, vault->options.sync);
 }
 

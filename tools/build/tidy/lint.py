@@ -25,7 +25,7 @@ LINTERS = [
 ]
 CPPCHECK = (
     f"cppcheck -j{os.cpu_count()} --quiet --error-exitcode=1 --enable=warning,performance,portability"
-    " --inline-suppr --library=posix --library=gnu --template=gcc -I. -D_GNU_SOURCE -DCONFIG_TLS"
+    " --inline-suppr --library=posix --library=gnu --template=gcc -I. -D_GNU_SOURCE -DCONFIG_TLS -DFOR_CPPCHECK"
 )
 TYPE_CHECKER = "mypy --strict --no-error-summary --scripts-are-modules --follow-imports=silent"
 

@@ -159,7 +159,7 @@ static bool hold_download(void *context, const char *bytes, size_t size)
 	pthread_join(download->server, NULL);
 	if (*bytes != 'x')
 		return true;
-	usleep(1100000);
+	nanosleep(&(struct timespec){.tv_sec = 1, .tv_nsec = 100000000}, NULL);
 	return pthread_create(&download->server, NULL, end_download, download) == 0;
 }
 
