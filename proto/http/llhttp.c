@@ -49,6 +49,10 @@ static struct http_problem problem_of(const llhttp_t *llhttp, enum llhttp_errno 
 	if (error == HPE_UNEXPECTED_CONTENT_LENGTH && llhttp->flags & F_TRANSFER_ENCODING)
 		return (struct http_problem){400, SLICE("framing_ambiguous"),
 			SLICE("Content-Length and Transfer-Encoding must not both be sent.")};
+	/* From version 9 on, llhttp refuses such a line before parser.c sees it. */
+	if (error == HPE_INVALID_HEADER_TOKEN && at && (*at == ' ' || *at == '\t') && at[-1] == '\n')
+		return (struct http_problem){
+			400, SLICE("header_folded"), SLICE("A header's value must not continue on another line.")};
 	while (v->error != error && v->error != HPE_OK)
 		v++;
 	return (struct http_problem){v->status, v->code, v->message};
