@@ -15,12 +15,12 @@ NEED_TOOLS = """
 # These are slow, and some need Chromium or Python's SDKs too.
 SLOW = """
     access/bounds access/endless access/holder access/leaving access/many_keys access/names access/personal_keys
-    access/projects access/tls_chains access/tls_scan access/tokens clients/batches clients/gemini
-    clients/gemini_readme clients/libraries clients/long_answers_python cluster/accidents cluster/batches
-    cluster/budgets cluster/config cluster/deaths cluster/growth cluster/healing cluster/objects cluster/output_caps
-    cluster/payments cluster/projects cluster/queries cluster/runs cluster/standing cluster/totals cluster/voters
-    content/prompt_cache content/semantic_encoder dashboard/accounts dashboard/bad_day dashboard/conversation
-    dashboard/dashboard dashboard/forms dashboard/overview dashboard/sign_in dashboard/tenants mcp/accounts
+    access/projects access/tls_chains access/tls_scan access/tokens clients/batches clients/gemini clients/gemini_readme
+    clients/libraries clients/long_answers_python cluster/accidents cluster/batches cluster/budgets cluster/config
+    cluster/deaths cluster/growth cluster/healing cluster/objects cluster/output_caps cluster/payments cluster/projects
+    cluster/queries cluster/runs cluster/standing cluster/totals cluster/voters content/prompt_cache
+    content/semantic_encoder dashboard/accounts dashboard/bad_day dashboard/conversation dashboard/dashboard
+    dashboard/forms dashboard/other_origin dashboard/overview dashboard/sign_in dashboard/tenants mcp/accounts
     mcp/callers mcp/calls mcp/clients mcp/conformance mcp/differential mcp/issuers mcp/lists mcp/odd_servers mcp/state
     mcp/subscriptions mcp/teams metering/batch_windows metering/budget_zones metering/limits_restarts metering/race
     metering/runs metering/savings metering/statements neighbours/shares operations/busy operations/editor
@@ -28,6 +28,6 @@ SLOW = """
     operations/recommendations_apply operations/recommended operations/what_if outputs/alerts outputs/live outputs/log
     outputs/watch projects/http_cluster projects/http_faults projects/http_large providers/clouds_python
     providers/engines providers/identity release/cluster routing/apart routing/breakers routing/differential
-    sockets/transport store/batch_deaths store/batch_doubts store/clocks store/durability store/exports
-    store/retention translation/background translation/conversations
+    sockets/transport store/batch_deaths store/batch_doubts store/clocks store/durability store/exports store/retention
+    translation/background translation/conversations
 """
