@@ -77,8 +77,11 @@ const tests = {
         response.writeHead(status, JSON_TYPE).end(status === 400 ? '{"error":"unsupported version"}' : errorOf(body.id, -32602, "Unsupported protocol version"));
       const server = await startMcpServer({ revision, intercept, tools: [tool("echo")] }), own = await openMcpGateway(build, { projects: { p: [{ name: "s", server }] } });
       try {
-        for (let n = 0; n < 2; n++) assert.equal(await (await own.connect("p", LEGACY)).say("s_echo"), "echo");
-        assert.equal(server.received("initialize").findLastIndex(({ body }) => body.params.protocolVersion !== revision), offers - 2);
+        const offered = () => server.received("initialize").map(({ body }) => body.params.protocolVersion);
+        assert.equal(await (await own.connect("p", LEGACY)).say("s_echo"), "echo");
+        const first = offered(); // the sessions for the list and for the client may be opened side by side
+        assert.equal(await (await own.connect("p", LEGACY)).say("s_echo"), "echo");
+        assert.deepEqual([new Set(first).size, offered().slice(first.length)], [offers, [revision]]);
       } finally {
         await own.close();
       }
