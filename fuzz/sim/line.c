@@ -41,6 +41,10 @@ static void fail(struct line *line)
 		line->connected(line, -EPROTO);
 }
 
+/* gcc does not see that whoever sets `gone` also clears the pointer to it. */
+#ifndef __clang__
+#pragma GCC diagnostic ignored "-Wdangling-pointer"
+#endif
 static void tell(struct line *line, enum seal_state state, const struct bytes *plain)
 {
 	bool gone = false;

@@ -171,7 +171,7 @@ const tests = {
 
   async "openssl s_client: versions, protocol, certificates by name"(world) {
     const client = (...args) => run("sh", ["-c", `openssl s_client -connect 127.0.0.1:${world.tlsPort} -CAfile '${world.at("issuer.pem")}' "$@" </dev/null 2>&1`, "-", ...args]);
-    const subject = async (name) => (await client("-servername", name)).stdout.match(/subject=CN = (\S+)/)?.[1];
+    const subject = async (name) => (await client("-servername", name)).stdout.match(/subject=CN ?= ?(\S+)/)?.[1];
     const plain = (await client("-servername", "localhost", "-alpn", "http/1.1", "-verify_return_error")).stdout;
     assert.match(plain, /New, TLSv1.3/);
     assert.match(plain, /ALPN protocol: http\/1.1/);

@@ -86,7 +86,9 @@ const issuers = watchedSuite("own servers, issuers", {
   async "an expired one in a file is skipped, and vouches for nobody"(world) {
     const at = (name) => `${world.folder}/${name}`, read = (name) => fs.readFileSync(at(name), "utf8");
     issue(world.folder, "localhost");
-    execFileSync("openssl", ["x509", "-in", at("issuer.pem"), "-signkey", at("issuer.key"), "-days", "-1", "-out", at("expired.pem")], { stdio: "pipe" });
+    execFileSync("openssl", ["x509", "-in", at("issuer.pem"), "-signkey", at("issuer.key"), "-days", "0", "-out", at("expired.pem")], { stdio: "pipe" });
+    const expiredMs = Date.now() + 1000; // OpenSSL 3.5 makes no certificate that ends before it begins
+    await eventually(() => Date.now() > expiredMs, "the issuer's end");
     const port = await world.listen(https.createServer({ cert: read("localhost.pem"), key: read("localhost.key") }, world.provide));
     const secure = `{ address: "127.0.0.1:${await freePort()}", tls: { cert: ${at("localhost.pem")}, key: ${at("localhost.key")}, client_ca: ${at("ca.pem")} } }`;
     const settings = world.settings("", { models: own("safe", "s"),
