@@ -49,7 +49,9 @@ static struct http_problem problem_of(const llhttp_t *llhttp, enum llhttp_errno 
 	if (error == HPE_UNEXPECTED_CONTENT_LENGTH && llhttp->flags & F_TRANSFER_ENCODING)
 		return (struct http_problem){400, SLICE("framing_ambiguous"),
 			SLICE("Content-Length and Transfer-Encoding must not both be sent.")};
-	/* From version 9 on, llhttp refuses such a line before parser.c sees it. */
+	/* These two are for llhttp 9, whose errors differ from those of 8. */
+	if (error == HPE_STRICT && strcmp(llhttp->reason, "Expected CRLF after version") == 0)
+		error = HPE_INVALID_VERSION;
 	if (error == HPE_INVALID_HEADER_TOKEN && at && (*at == ' ' || *at == '\t') && at[-1] == '\n')
 		return (struct http_problem){
 			400, SLICE("header_folded"), SLICE("A header's value must not continue on another line.")};
