@@ -94,7 +94,8 @@ void http_client_free(struct http_client *client)
 	free(client);
 }
 
-static struct http_origin *make_origin(struct http_client *client, struct slice host, uint16_t port, struct slice trust, const struct http_proxy *proxy)
+static struct http_origin *make_origin(struct http_client *client, struct slice host, uint16_t port, struct slice trust,
+	const struct http_proxy *proxy, const struct http_tuning *tuning)
 {
 	struct http_origin *origin = calloc(1, sizeof(*origin) + host.size + trust.size);
 
@@ -112,6 +113,7 @@ static struct http_origin *make_origin(struct http_client *client, struct slice 
 		memcpy(origin->host_bytes + host.size, trust.data, trust.size);
 	origin->trust = slice_of(origin->host_bytes + host.size, trust.size);
 	origin->port = port;
+	origin->tuning = *tuning;
 	origin->holders = 1;
 	list_init(&origin->idle);
 	list_init(&origin->waiting);
@@ -128,8 +130,6 @@ static bool is_same_tuning(const struct http_tuning *a, const struct http_tuning
 struct http_origin *http_client_origin_tuned(struct http_client *client, struct slice host, uint16_t port,
 	struct slice trust, const struct http_proxy *proxy, const struct http_tuning *tuning)
 {
-	struct http_origin *made;
-
 	list_for_each_safe (origin, &client->origins, struct http_origin, link) {
 		if (origin->port == port && slice_equal(origin->trust, trust) &&
 			slice_equal_nocase(origin->host, host) && http_proxy_equal(origin->proxy, proxy) &&
@@ -140,10 +140,7 @@ struct http_origin *http_client_origin_tuned(struct http_client *client, struct 
 		if (!origin->holders) /* only here, where no caller can be using it */
 			free_origin(origin);
 	}
-	made = make_origin(client, host, port, trust, proxy);
-	if (made)
-		made->tuning = *tuning;
-	return made;
+	return make_origin(client, host, port, trust, proxy, tuning);
 }
 
 struct http_origin *http_client_origin_via(struct http_client *client, struct slice host, uint16_t port, struct slice trust, const struct http_proxy *proxy)
@@ -264,10 +261,13 @@ struct http_connection *http_client_connection(struct http_origin *origin)
 	return connection;
 }
 
+/* Keep-alive probes and acknowledgements end at a proxy, so a tunnel whose far side has died would swallow a call. */
 static uint64_t idle_end_ns(const struct http_connection *connection)
 {
 	uint64_t timeout_ns = connection->origin->tuning.idle_timeout_ns;
 
+	if (connection->origin->proxy && timeout_ns > connection->client->idle_timeout_ns)
+		timeout_ns = connection->client->idle_timeout_ns;
 	return timeout_ns ? connection->idle_since_ns + timeout_ns : UINT64_MAX;
 }
 

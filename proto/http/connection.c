@@ -381,6 +381,8 @@ static bool take_head(struct http_connection *c, struct buffer *buffer)
 	struct http_call *call = c->call;
 	uint16_t status = call->head->status;
 
+	if (timer_armed(&c->doubt)) /* Also after 1xx: the peer is alive, and the call can no longer be sent again. */
+		end_doubt(&c->doubt);
 	if (status == 101 && call->upgrade) {
 		c->upgraded = true;
 	} else if (status < 200) {
@@ -393,8 +395,6 @@ static bool take_head(struct http_connection *c, struct buffer *buffer)
 		return true;
 	}
 	c->head_done = true;
-	if (timer_armed(&c->doubt))
-		end_doubt(&c->doubt);
 	settle_head(c, buffer);
 	http_parser_limit_body(c->parser, call->limits.max_body_bytes);
 	call->head_received_ns = shard_now_ns(c->client->shard);

@@ -213,7 +213,7 @@ static const struct schema_field provider_fields[] = {
 			"TCP's congestion control. `auto` asks for `bbr` on connections to other hosts, which "
 			"[sends a long prompt sooner](benchmarks.md#distance). Where the kernel refuses, its own applies."},
 	ROW_MS("idle_connection_ms", struct provider_settings, idle_connection_ns, 1, "300000",
-		"How long an unused connection is kept."),
+		"How long an unused connection is kept. Through a proxy, 60 s at most."),
 	ROW_PART("tls", provider_tls_schema, "How an `https` provider's certificate is verified."),
 	{.name = "proxy",
 		.type = SCHEMA_STRING,

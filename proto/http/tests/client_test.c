@@ -2,6 +2,7 @@
 #include "proto/http/tests/client_bench.h"
 
 #include "core/resolve.h"
+#include "proto/http/proxy.h"
 
 /* ---- answers ------------------------------------------------------------------------------------------------ */
 
@@ -410,6 +411,35 @@ static void test_each_tuning_has_its_own_pool_and_idle_time(void **state)
 	bench_close(&b);
 }
 
+static void test_a_tunnel_is_kept_no_longer_than_an_untuned_connection(void **state)
+{
+	static const struct http_proxy proxy = {.host = "proxy.example", .port = 3128};
+	static const unsigned rows[][2] = {{300, 10}, {2, 2}}; /* seconds: asked for, and kept */
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(rows); i++) {
+		const struct http_tuning tuning = {.idle_timeout_ns = rows[i][0] * NS_PER_S};
+		struct reach r = {0};
+		struct bench b;
+
+		bench_open(&b);
+		b.origin = http_client_origin_tuned(b.client, SLICE("a.example"), 80, SLICE(""), &proxy, &tuning);
+		bench_set_addresses(&b, 1);
+		bench_start(&b, &r);
+		fake_connected(0, 0);
+		for (int exchange = 0; exchange < 2; exchange++) {
+			fake_sent(0, 0);
+			fake_received(0, exchange ? SLICE(OK_ANSWER) : SLICE("HTTP/1.1 200 OK\r\n\r\n"));
+		}
+		assert_int_equal(r.outcome, ENDED);
+		for (unsigned second = 1; second <= rows[i][1]; second++) {
+			fake_turn(&b.shard, NS_PER_S);
+			assert_int_equal(fake_stream_open(0), second < rows[i][1]);
+		}
+		bench_close(&b);
+	}
+}
+
 /* Leaves `r` on connection 0, which had been idle for so long, if it takes that one. */
 static void call_after_pause(struct bench *b, struct reach *r, uint64_t pause_ms)
 {
@@ -453,17 +483,20 @@ static void test_a_billed_call_is_sent_again_only_if_it_went_unheard(void **stat
 	}
 }
 
-static void test_doubt_ends_with_the_head_or_before_a_keep_alive_probe(void **state)
+static void test_doubt_ends_with_any_head_or_before_a_keep_alive_probe(void **state)
 {
+	static const char *const heads[] = {NULL, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n",
+		"HTTP/1.1 100 Continue\r\n\r\n", "HTTP/1.1 102 Processing\r\n\r\n"};
+
 	(void)state;
-	for (int has_head = 0; has_head < 2; has_head++) {
+	for (size_t i = 0; i < COUNT(heads); i++) {
 		struct reach r = {0};
 		struct bench b;
 
 		call_after_pause(&b, &r, 5000);
 		fake_sent(0, 0);
-		if (has_head)
-			fake_received(0, SLICE("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n"));
+		if (heads[i])
+			fake_received(0, slice_of_string(heads[i]));
 		else
 			fake_turn(&b.shard, 59 * NS_PER_S);
 		assert_int_equal(fake_stream_user_timeout_ms(0), 0);
@@ -506,8 +539,9 @@ int main(void)
 		cmocka_unit_test(test_a_call_with_an_effect_avoids_a_connection_that_is_about_to_close),
 		cmocka_unit_test(test_congestion_is_chosen_once_the_connection_stands),
 		cmocka_unit_test(test_each_tuning_has_its_own_pool_and_idle_time),
+		cmocka_unit_test(test_a_tunnel_is_kept_no_longer_than_an_untuned_connection),
 		cmocka_unit_test(test_a_billed_call_is_sent_again_only_if_it_went_unheard),
-		cmocka_unit_test(test_doubt_ends_with_the_head_or_before_a_keep_alive_probe),
+		cmocka_unit_test(test_doubt_ends_with_any_head_or_before_a_keep_alive_probe),
 		cmocka_unit_test(test_a_call_with_an_effect_gains_no_risk_from_a_long_idle_time),
 	};
 
