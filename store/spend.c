@@ -33,22 +33,13 @@ struct rows {
 	size_t names_size, names_capacity;
 };
 
-static int make_room(struct rows *rows, size_t name_bytes)
+static int append_row(struct rows *rows, struct slice name, struct counter counter)
 {
 	if (rows->count == SPEND_ROWS_MAX)
 		return -E2BIG;
 	if (!ARRAY_RESERVE(rows->list, rows->capacity, rows->count + 1) ||
-		!ARRAY_RESERVE(rows->names, rows->names_capacity, rows->names_size + name_bytes))
+		!ARRAY_RESERVE(rows->names, rows->names_capacity, rows->names_size + name.size))
 		return -ENOMEM;
-	return 0;
-}
-
-static int append_row(struct rows *rows, struct slice name, struct counter counter)
-{
-	int rc = make_room(rows, name.size);
-
-	if (rc < 0)
-		return rc;
 	rows->list[rows->count++] = (struct row){rows->names_size, name.size, counter};
 	if (name.size)
 		memcpy(rows->names + rows->names_size, name.data, name.size);
@@ -290,8 +281,7 @@ static int gather_all_time(struct kv_walk *walk, const struct store_query *query
 static int gather_edges(const struct store_query *query, struct slice last, size_t count, struct rows *rows)
 {
 	const struct edges *edges = query->spend_export->edges;
-	char memory[2 + COUNTER_KEY_BYTES_MAX];
-	struct text first = text_over(memory, sizeof(memory));
+	LOCAL_TEXT(first, 2 + COUNTER_KEY_BYTES_MAX);
 	int rc = 0;
 
 	if (!edges)
@@ -300,7 +290,7 @@ static int gather_edges(const struct store_query *query, struct slice last, size
 	text_add(&first, last);
 	text_char(&first, '\0');
 	for (size_t i = edges_find(edges, text_slice(&first));
-		rc == 0 && count-- && i < edges->count && edges->rows[i].name.data[0] == memory[0]; i++)
+		rc == 0 && count-- && i < edges->count && edges->rows[i].name.data[0] == first.data[0]; i++)
 		rc = append_row(rows, slice_after(edges->rows[i].name, 1), edges->rows[i].sum);
 	return rc;
 }
@@ -317,13 +307,16 @@ static int gather_month(struct kv *kv, const struct store_query *query, struct r
 	return rc;
 }
 
-/* Only a call with two values of one tag is in two rows. Its amounts then come off the rest, which keeps their sum. */
-static void subtract(struct counter *rest, const struct counter *part)
+/*
+ * Only a call with two values of one tag is in two rows. Its amounts then come off the rest, which keeps their sum.
+ * Other rows exceed their workspace's only in what a rolled back node has left, and are then the better figure.
+ */
+static void subtract(struct counter *rest, const struct counter *part, bool is_tag)
 {
 	rest->receipts -= MIN(rest->receipts, part->receipts);
 	rest->prompt_tokens -= MIN(rest->prompt_tokens, part->prompt_tokens);
 	rest->completion_tokens -= MIN(rest->completion_tokens, part->completion_tokens);
-	rest->spend_nusd -= part->spend_nusd;
+	rest->spend_nusd -= is_tag ? part->spend_nusd : MIN(rest->spend_nusd, part->spend_nusd);
 	savings_subtract(&rest->savings, &part->savings);
 }
 
@@ -349,7 +342,7 @@ static int add_workspace(const struct store_query *query, struct slice workspace
 			break;
 		if (!slice_starts_with(own, text_slice(&name)))
 			continue;
-		subtract(&rest, &row->counter);
+		subtract(&rest, &row->counter, query->dimension == COUNTER_TAG);
 		rc = append_row(rows, own, row->counter);
 	}
 	return rc == 0 && (rest.receipts || rest.spend_nusd) ? append_row(rows, text_slice(&name), rest) : rc;

@@ -157,7 +157,9 @@ static int add_day(struct summing *summing, bool is_whole_day)
 {
 	const struct store_query *query = summing->query;
 	const struct day_share *share = summing->share;
-	uint32_t summed = summed_rows(query), usable = is_whole_day ? usable_rows(query) : 0;
+	uint32_t summed = summed_rows(query);
+	/* A row that the heir's sheet has left out would count twice. */
+	uint32_t usable = is_whole_day ? usable_rows(query) & ~share->counted_changes.lacking : 0;
 	bool lacks = share->changes.lacking & summed;
 	int rc = 0;
 

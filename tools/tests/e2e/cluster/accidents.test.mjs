@@ -6,11 +6,16 @@ import { openBatchProvider } from "../support/batch_provider.mjs";
 import { batchClients, LINE_NUSD, nusd, refuses, request, secretOf, upstream } from "../support/batch_world.mjs";
 import { served, tokensOf, withMoney } from "../support/cluster_money.mjs";
 import { headsOf, withCluster } from "../support/cluster_world.mjs";
-import { call } from "../support/generations.mjs";
+import { begin } from "../support/generations.mjs";
 import { MASTER_KEY, run, until } from "../support/harness.mjs";
 
 const APP = "app-key", CALL_TOKENS = 30000; // 0.30 USD
 const EXTRA = `  - { name: app, secret: ${APP}, budget: { monthly_usd: 6 } }\n`;
+const TEAMS = `  - { name: red, secret: red-key, team: red }
+  - { name: blue, secret: blue-key, team: blue }
+teams: [{ id: red }, { id: blue }]
+workspaces: [{ id: default, users: { header: X-User } }]
+`;
 const QUIET_MS = 4000; // A node writes a record in every round of 3 s until it has nothing left to publish.
 
 async function command(node, ...words) {
@@ -31,11 +36,15 @@ async function published(cluster) {
   }, "no node writes records");
 }
 
-async function statementOf(node) {
+async function rowsOf(node, by) {
   const month = new Date().toISOString().slice(0, 7);
-  const { text, headers } = await call(node.base, `/admin/statement?month=${month}&format=jsonl`, undefined, { key: MASTER_KEY });
-  const usd = text.split("\n").filter(Boolean).reduce((sum, line) => sum + JSON.parse(line).spend_usd, 0);
-  return { statement: tokensOf(usd), unanswered: headers["x-gateway-unanswered"] };
+  const { text, headers } = await begin(node.base, `/admin/statement?month=${month}&format=jsonl&by=${by}`, undefined, { key: MASTER_KEY });
+  return { rows: (await text).split("\n").filter(Boolean).map((line) => JSON.parse(line)), unanswered: headers["x-gateway-unanswered"] };
+}
+
+async function statementOf(node) {
+  const { rows, unanswered } = await rowsOf(node, "team");
+  return { statement: tokensOf(rows.reduce((sum, row) => sum + row.spend_usd, 0)), unanswered };
 }
 
 // Each node's sums, in tokens, once nothing changes any more.
@@ -86,6 +95,43 @@ const growsAndIsRestored = ({ name, between, before }) => ({ build }) =>
     await spend(n1, 1);
     await spend(n3, 1);
     await expectBill(cluster, provider);
+  });
+
+const serveAs = (node, name, tokens) => served(node, `${name}-key`, tokens, { headers: { "x-user": name } });
+
+// Red has 1,000 tokens in the snapshot and 20,000 after it. `meanwhile` runs while the node is rolled back and alone.
+const servesAfterRollback = ({ meanwhile, expected }) => ({ build }) =>
+  withMoney(build, { nodes: 2, extra: TEAMS }, async (cluster) => {
+    const [n1, n2] = cluster.nodes, snapshot = `${cluster.folder}/snapshot`;
+    await serveAs(n2, "red", 1000);
+    await n2.stop();
+    fs.cpSync(n2.store, snapshot, { recursive: true });
+    await n2.start();
+    const startedMs = Date.now();
+    await cluster.joined();
+    await serveAs(n2, "red", 20000);
+    for (const node of [n2, n1]) await node.stop();
+    await until(() => Date.now() > startedMs + 2000, "a later second than that of the last start");
+    fs.rmSync(n2.store, { recursive: true });
+    fs.renameSync(snapshot, n2.store);
+    await n2.start();
+    n2.gateway.killed = true; // It ends by itself.
+    await meanwhile(n2);
+    await n1.start();
+    assert.equal((await n2.gateway.child.ended).code, 1);
+    await n2.start();
+    await cluster.joined();
+    await published(cluster);
+    const found = { team: {}, user: {} };
+    for (const [by, sums] of Object.entries(found)) {
+      const { rows, unanswered } = await rowsOf(n1, by);
+      assert.equal(unanswered, "n2");
+      for (const row of rows) {
+        const name = row[by]?.length === 128 ? "others" : row[by];
+        sums[name] = (sums[name] ?? 0) + tokensOf(row.spend_usd);
+      }
+    }
+    assert.deepEqual(found, expected);
   });
 
 async function withBatches(build, test) {
@@ -210,6 +256,18 @@ const tests = {
       await spend(n2, 1);
       await expectBill(cluster, provider);
     }),
+
+  "one that served others before it knew of its rollback leaves no row below zero": servesAfterRollback({
+    meanwhile: async (node) => { for (let n = 0; n < 3; n++) await serveAs(node, "blue", 100); },
+    expected: { team: { blue: 300, red: 21000 }, user: { blue: 300, red: 21000 } },
+  }),
+
+  "nor one above the bill, if its totals have no room for all users": servesAfterRollback({
+    meanwhile: (node) => Promise.all(Array.from({ length: 50 }, async (_, lane) => {
+      for (let n = 0; n < 160; n++) await served(node, "blue-key", 1, { headers: { "x-user": `a${lane}-${n}`.padEnd(128, "a") } });
+    })),
+    expected: { team: { blue: 8000, red: 21000 }, user: { others: 8000, red: 1000, "": 12000 } },
+  }),
 
   "a batch that was under way in a backup is booked once": ({ build }) =>
     withBatches(build, async (cluster, provider) => {
