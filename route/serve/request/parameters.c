@@ -15,11 +15,12 @@ struct slice request_unescape(struct request *request, struct slice path)
 bool request_next_parameter(struct request *request, struct slice *rest, struct slice *name, struct slice *value)
 {
 	while (rest->size) {
-		*value = slice_cut(rest, '&');
-		*name = slice_cut(value, '=');
+		struct slice parameter = slice_cut(rest, '&');
+
+		*name = slice_cut(&parameter, '=');
 		if (name->size == 0)
 			continue;
-		*value = request_unescape(request, *value);
+		*value = request_unescape(request, parameter);
 		return true;
 	}
 	return false;

@@ -93,6 +93,8 @@ const tests = {
     const [{ action, object, after }] = (await admin(world, "GET", "/admin/audit?limit=1")).json.data;
     assert.deepEqual([action, object, after.deleted], ["person.forget_accounts", "a/b c", 2]);
     assert.deepEqual([(await admin(world, "DELETE", target)).json.deleted, (await admin(world, "DELETE", "/admin/people/a%00b/accounts")).status], [0, 400]);
+    for (const query of ["?&", "?workspace=default&&", "?workspace=default&=other"]) // a parameter without a name says nothing
+      assert.equal((await admin(world, "DELETE", target + query)).json.workspace, "default", query);
   },
 
   async "a caller cannot connect what they cannot call"(world, key) {
