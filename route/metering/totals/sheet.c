@@ -3,6 +3,7 @@
 
 #include <endian.h>
 #include <errno.h>
+#include <sys/param.h>
 
 enum { FIGURES = 4 + SAVINGS_PARTS, FIGURES_BYTES_MAX = FIGURES * PACK_VARINT_BYTES_MAX };
 enum { ROW_BYTES_MAX = COUNTER_KEY_BYTES_MAX + FIGURES_BYTES_MAX + 2 * PACK_VARINT_BYTES_MAX };
