@@ -72,8 +72,9 @@ void hook_turn_cancel(struct hook_turn *turn)
 
 	for (struct hook_lane *lane = turn->lanes; lane < turn->lanes + turn->lane_count; lane++) {
 		timer_disarm(request_timers(request), &lane->pause);
-		if (upstream_is_running(&lane->upstream))
-			share_tally_give(&turn->call->shard->questions, &turn->owner);
+		if (!upstream_is_running(&lane->upstream))
+			continue;
+		share_tally_give(&turn->call->shard->questions, &turn->owner);
 		upstream_cancel(&lane->upstream);
 	}
 	backend_give_host(&turn->backend, request->worker->shard);
