@@ -23,8 +23,6 @@ LITELLM_CONNECTIONS, LITELLM_CALLS = 2, 4
 
 def takes_part(target, scenario):
     """LiteLLM has only a TLS listener here, and its limits and budgets need a database."""
-    if target == BEFORE:  # an earlier program may know no projects of these kinds
-        return not scenario.project_body
     return target != "litellm" or (scenario.agent and scenario.key != EVERYTHING_KEY)
 
 

@@ -237,8 +237,7 @@ class Field:
                     more_settings=self.more_settings,
                 )
             )
-            if name != BEFORE:
-                file.write(PROJECTS.format(mock=self.mock_port))
+            file.write(PROJECTS.format(mock=self.mock_port))
         command = [self.gateways[name], "run", *["--io", "epoll"] * (name == EPOLL), "-c", path]
         gateway = self.programs.start(name, command, self.target_cpus, self.directory)
         wait_ready(name, gateway, plain, "/readyz", self.directory)
