@@ -7,7 +7,7 @@ import OpenAI from "openai";
 import { KEY, eventually, freePort, run, start } from "../e2e/support/harness.mjs";
 import { operatorSuite } from "../e2e/support/operator.mjs";
 
-const QUESTION = [{ role: "user", content: "What is the capital of France?" }];
+const QUESTION = [{ role: "user", content: "What is the capital of France? Answer with one word." }];
 const PIXEL = "data:image/png;base64,iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==";
 const MORE_THAN_A_BREAKER_TAKES = 12;
 
@@ -57,12 +57,15 @@ async function staysInUse(mistake, code, goodCall) {
 
 const tests = {
   async "llama.cpp chats in each dialect, and the receipts have its counts"(world) {
-    await startChat(world);
+    await startChat(world, "-np", 1);
     await connect(world);
     const common = { model: "smol", temperature: 0 }, chat = { ...common, messages: QUESTION, max_tokens: 16 };
     const responses = { ...common, input: QUESTION, max_output_tokens: 16 };
+    // A cached prompt can get a different answer. One slot and a warm-up call make every compared call use the cache.
+    await world.direct.chat.completions.create(chat);
     const { choices: [{ message }], usage } = await world.direct.chat.completions.create(chat);
     assert.match(message.content, /Paris/);
+    assert.ok(usage.completion_tokens < chat.max_tokens, "the count must differ from the limit, or billing the limit would pass");
     const texts = [
       (await world.openai.chat.completions.create(chat)).choices[0].message.content,
       await world.openai.chat.completions.stream(chat).finalContent(),
