@@ -14,7 +14,7 @@ enum record_class {
 	RECORD_CLASS_STOP = 9,         /* the boot that stopped cleanly, and what operators said of a node */
 	RECORD_CLASS_BUDGET = 11,      /* a budget's resets and fixed windows */
 	RECORD_CLASS_CONFIG = 13,      /* the configuration that a node serves */
-	RECORD_CLASS_TOTALS = 14,      /* a node's sheets of counters */
+	RECORD_CLASS_TOTALS = 14,      /* a node's daily totals */
 	RECORD_CLASS_HEALTH = 16,      /* soft: an open breaker */
 	RECORD_CLASS_COOLDOWN = 17,    /* soft: a provider's cooldown */
 	RECORD_CLASS_LOCKOUT = 18,     /* soft: an address or a secret that is locked out */

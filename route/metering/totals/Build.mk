@@ -1,3 +1,3 @@
-obj-y += ask.o budgets.o nodes.o origin.o publish.o sheet.o
-test-y += sheet_test
-$B/route/metering/totals/tests/sheet_test: $(patsubst %.c,$B/%.o,$(wildcard store/*_sim.c store/sim_*.c))
+obj-y += ask.o budgets.o nodes.o origin.o publish.o day_totals.o
+test-y += day_totals_test
+$B/route/metering/totals/tests/day_totals_test: $(patsubst %.c,$B/%.o,$(wildcard store/*_sim.c store/sim_*.c))

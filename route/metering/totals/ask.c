@@ -1,6 +1,6 @@
 /*
- * What absent nodes add to a query. The cluster's thread copies the parts of their sheets that the query needs, and the
- * store's reader adds those up, since that can take long.
+ * What absent nodes add to a query. The cluster's thread copies the parts of their daily totals that the query needs,
+ * and the store's reader adds those up, since that can take long.
  */
 #include "core/array.h"
 #include "route/cluster/record_classes.h"
@@ -16,13 +16,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-struct copied_share {
-	struct day_share share;
+struct copied_day {
+	struct node_day node_day;
 	size_t node; /* its place in ask->nodes */
 	char *memory;
 };
 
-/* The filters of receipts that a sheet can rule out. The names of teams and users begin with their workspace. */
+/* The filters of receipts that a day's totals can rule out. The names of teams and users begin with their workspace. */
 static const struct {
 	enum dimension filter;
 	enum counter_dimension rows;
@@ -39,7 +39,7 @@ enum { CLOCK_OFFSET_S_MAX = 300 }; /* between the time of a node's records and t
 struct summing {
 	const struct store_query *query;
 	struct edges *sums;
-	const struct day_share *share;
+	const struct node_day *node_day;
 	enum counter_dimension rows; /* those that are being visited */
 };
 
@@ -71,9 +71,9 @@ static enum counter_dimension whole_rows(const struct store_query *query)
 	return query->filter.bounds && query->filter.bounds->of_teams ? COUNTER_TEAM : COUNTER_WORKSPACE;
 }
 
-static bool may_have(const struct day_share *share, enum counter_dimension rows, share_visit *find, void *context)
+static bool may_have(const struct node_day *node_day, enum counter_dimension rows, node_day_visit *find, void *context)
 {
-	return share->changes.lacking >> rows & 1 || day_share_each(share, rows, find, context);
+	return node_day->changes.lacking >> rows & 1 || node_day_each(node_day, rows, find, context);
 }
 
 static bool may_have_calls(struct summing *summing)
@@ -83,16 +83,16 @@ static bool may_have_calls(struct summing *summing)
 	for (unsigned i = 0; i < FILTERS; i++) {
 		struct slice wanted = query->filter.equals[filters[i].filter];
 
-		if (wanted.size && !may_have(summing->share, filters[i].rows, find_name, &wanted))
+		if (wanted.size && !may_have(summing->node_day, filters[i].rows, find_name, &wanted))
 			return false;
 	}
-	return !query->filter.bounds || may_have(summing->share, whole_rows(query), find_within_bounds, summing);
+	return !query->filter.bounds || may_have(summing->node_day, whole_rows(query), find_within_bounds, summing);
 }
 
 /* As in store/search/share.c, a name has the day before it in a daily export, and is the day in a sum by day. */
 static int add(struct summing *summing, enum counter_dimension by, struct slice name, const struct counter *counter)
 {
-	uint32_t day = htobe32(summing->share->day);
+	uint32_t day = htobe32(summing->node_day->day);
 	bool has_day = by == COUNTER_DAY || summing->query->spend_export->daily;
 	int rc = edges_add(
 		summing->sums, by, slice_of(&day, has_day ? sizeof(day) : 0), (struct slice[]){name, {0}}, counter);
@@ -148,31 +148,31 @@ static uint32_t usable_rows(const struct store_query *query)
 		1u << COUNTER_WORKSPACE | 1u << COUNTER_USER | 1u << COUNTER_TAG | 1u << COUNTER_TAG_OVERLAP;
 
 	if (!query->filter.bounds)
-		return SHEET_FULL;
+		return DAY_TOTALS_FULL;
 	return 1u << COUNTER_TEAM | (query->filter.bounds->of_teams ? 0 : of_workspaces);
 }
 
-/* Adds what the day's sheets have for a query of spend. 0: that is all; 1: the node had more; or an error. */
+/* Adds what the day's totals have for a query of spend. 0: that is all; 1: the node had more; or an error. */
 static int add_day(struct summing *summing, bool is_whole_day)
 {
 	const struct store_query *query = summing->query;
-	const struct day_share *share = summing->share;
+	const struct node_day *node_day = summing->node_day;
 	uint32_t summed = summed_rows(query);
-	/* A row that the heir's sheet has left out would count twice. */
-	uint32_t usable = is_whole_day ? usable_rows(query) & ~share->counted_changes.lacking : 0;
-	bool lacks = share->changes.lacking & summed;
+	/* A row that the restored node's totals have left out would count twice. */
+	uint32_t usable = is_whole_day ? usable_rows(query) & ~node_day->counted_changes.lacking : 0;
+	bool lacks = node_day->changes.lacking & summed;
 	int rc = 0;
 
 	for (unsigned rows = COUNTER_DAY; rc == 0 && rows < COUNTER_DIMENSIONS; rows++) {
 		summing->rows = rows;
 		if ((summed & ~usable) >> rows & 1)
-			lacks |= share->base.rows[rows].size || share->changes.rows[rows].size;
+			lacks |= node_day->base.rows[rows].size || node_day->changes.rows[rows].size;
 		if (!((summed & usable) >> rows & 1))
 			continue;
 		if (rows == whole_rows(query))
-			rc = day_share_each(share, rows, add_whole, summing);
+			rc = node_day_each(node_day, rows, add_whole, summing);
 		if (rc == 0 && rows != COUNTER_WORKSPACE)
-			rc = day_share_each(share, rows, add_row, summing);
+			rc = node_day_each(node_day, rows, add_row, summing);
 	}
 	return rc < 0 ? rc : lacks;
 }
@@ -192,29 +192,29 @@ static int print_sums(struct totals_ask *ask, struct edges *sums, struct kv *kv)
 	return query->result;
 }
 
-/* If the sums cannot be made, as with too many rows, every node that has a share is named. */
+/* If the sums cannot be made, as with too many rows, every node that has a part is named. */
 static void add_up(struct store_work *work, struct kv *kv)
 {
 	struct totals_ask *ask = container_of(work, struct totals_ask, work);
 	struct summing summing = {.query = ask->query, .sums = calloc(1, sizeof(struct edges))};
 	int rc = summing.sums ? 0 : -ENOMEM;
 
-	for (struct copied_share *at = ask->shares; rc >= 0 && at < ask->shares + ask->share_count; at++) {
-		summing.share = &at->share;
+	for (struct copied_day *at = ask->node_days; rc >= 0 && at < ask->node_days + ask->node_day_count; at++) {
+		summing.node_day = &at->node_day;
 		if (!may_have_calls(&summing))
 			continue;
 		rc = ask->query->kind != STORE_QUERY_SPEND
 			     ? 1
-			     : add_day(&summing, at->share.day * NS_PER_DAY >= ask->since_ns &&
-							 at->share.changes.end_s <= ask->until_ns / NS_PER_S);
+			     : add_day(&summing, at->node_day.day * NS_PER_DAY >= ask->since_ns &&
+							 at->node_day.changes.end_s <= ask->until_ns / NS_PER_S);
 		ask->nodes[at->node].lacks |= rc != 0;
 	}
 	if (rc >= 0 && summing.sums->count)
 		rc = print_sums(ask, summing.sums, kv);
 	else
 		edges_close(summing.sums);
-	for (size_t i = 0; rc < 0 && i < ask->share_count; i++)
-		ask->nodes[ask->shares[i].node].lacks = true;
+	for (size_t i = 0; rc < 0 && i < ask->node_day_count; i++)
+		ask->nodes[ask->node_days[i].node].lacks = true;
 }
 
 /* ---- on the cluster's thread ---- */
@@ -228,27 +228,28 @@ static uint32_t needed_rows(const struct store_query *query)
 	return rows | (query->filter.bounds ? 1u << whole_rows(query) : 0);
 }
 
-static bool copy_share(struct totals_ask *ask, struct day_share share)
+static bool copy_day(struct totals_ask *ask, struct node_day node_day)
 {
-	struct sheet *sheets[] = {&share.base, &share.changes, &share.counted_base, &share.counted_changes, NULL};
+	struct day_totals *parts[] = {
+		&node_day.base, &node_day.changes, &node_day.counted_base, &node_day.counted_changes, NULL};
 	uint32_t rows = needed_rows(ask->query);
 	struct packer writer;
 	size_t bytes = 0;
 
-	for (struct sheet **sheet = sheets; *sheet; sheet++)
-		bytes += sheet_bytes(*sheet, rows);
-	if (!ARRAY_RESERVE(ask->shares, ask->share_capacity, ask->share_count + 1))
+	for (struct day_totals **day_totals = parts; *day_totals; day_totals++)
+		bytes += day_totals_bytes(*day_totals, rows);
+	if (!ARRAY_RESERVE(ask->node_days, ask->node_day_capacity, ask->node_day_count + 1))
 		return false;
 	writer = packer_over(malloc(bytes), bytes);
 	if (!writer.start)
 		return false;
-	for (struct sheet **sheet = sheets; *sheet; sheet++) {
+	for (struct day_totals **day_totals = parts; *day_totals; day_totals++) {
 		size_t start = packed_bytes(&writer);
 
-		sheet_write(*sheet, rows, &writer);
-		**sheet = sheet_read(slice_after(packed(&writer), start));
+		day_totals_write(*day_totals, rows, &writer);
+		**day_totals = day_totals_read(slice_after(packed(&writer), start));
 	}
-	ask->shares[ask->share_count++] = (struct copied_share){share, ask->node_count - 1, writer.start};
+	ask->node_days[ask->node_day_count++] = (struct copied_day){node_day, ask->node_count - 1, writer.start};
 	return true;
 }
 
@@ -269,10 +270,10 @@ static uint64_t unsent_until_s(const struct totals_ask *ask, const struct totals
 }
 
 /*
- * Records arrive in any order, so a node's word that it has sent everything may have overtaken its sheets. While its
- * log has a gap before that word, calls of any earlier time may be missing.
+ * Records arrive in any order, so a node's word that it has sent everything may have overtaken its daily totals. While
+ * its log has a gap before that word, calls of any earlier time may be missing.
  */
-static bool may_miss_sheets(const struct totals_ask *ask, const struct totals_node *node)
+static bool may_miss_days(const struct totals_ask *ask, const struct totals_node *node)
 {
 	const struct gossip *gossip = cluster_gossip(ask->totals->cluster);
 	char id[TOTALS_ID_BYTES];
@@ -301,46 +302,47 @@ static bool copy_node(struct totals_ask *ask, const struct totals_node *node)
 {
 	struct absent_node *absent = &ask->nodes[ask->node_count++];
 	uint64_t end_day = MIN(node->end_day, (ask->until_ns - 1) / NS_PER_DAY + 1);
-	struct day_share share;
+	struct node_day node_day;
 
 	assert(ask->node_count < ask->totals->node_count); /* it has a place for each node, and omits this one */
 	absent->id = node->id;
 	absent->lacks = !node->is.born_ms || is_in_range(ask, node->is.unsent_since_s, unsent_until_s(ask, node)) ||
-			may_miss_sheets(ask, node) || may_miss_batches(ask, node);
+			may_miss_days(ask, node) || may_miss_batches(ask, node);
 	if (node->is.born_ms)
 		memcpy(absent->name, node->is.name, sizeof(absent->name));
 	else
 		snprintf(absent->name, sizeof(absent->name), "%016" PRIx64, node->id);
 	for (uint64_t day = MAX(node->first_day, ask->since_ns / NS_PER_DAY); day < end_day; day++) {
-		if (!totals_share(ask->totals, node, (uint32_t)day, &share) ||
-			!is_in_range(ask, day * DAY_S, share.changes.end_s))
+		if (!totals_node_day(ask->totals, node, (uint32_t)day, &node_day) ||
+			!is_in_range(ask, day * DAY_S, node_day.changes.end_s))
 			continue;
-		if (share.late_heir && array_has_u64(ask->answered, ask->answered_count, share.late_heir))
-			absent->lacks = true; /* the heir's answer has an unknown part of this share */
-		else if (!copy_share(ask, share))
+		if (node_day.late_restored_node &&
+			array_has_u64(ask->answered, ask->answered_count, node_day.late_restored_node))
+			absent->lacks = true; /* the restored node's answer has an unknown part of this day */
+		else if (!copy_day(ask, node_day))
 			return false;
 	}
 	return true;
 }
 
-/* A node that answers from its store includes what its heir counts too. False: out of memory. */
+/* A node that answers from its store includes what the node restored from it counts too. False: out of memory. */
 static bool copy_surplus(struct totals_ask *ask, const struct totals_node *node)
 {
-	struct day_share counted;
-	const struct totals_node *heir = totals_counted_elsewhere(ask->totals, node, 0, &counted);
-	uint64_t end_day = heir ? MIN(heir->end_day, (ask->until_ns - 1) / NS_PER_DAY + 1) : 0;
+	struct node_day counted;
+	const struct totals_node *restored_node = totals_counted_elsewhere(ask->totals, node, 0, &counted);
+	uint64_t end_day = restored_node ? MIN(restored_node->end_day, (ask->until_ns - 1) / NS_PER_DAY + 1) : 0;
 
-	if (!heir || ask->query->kind != STORE_QUERY_SPEND)
+	if (!restored_node || ask->query->kind != STORE_QUERY_SPEND)
 		return true;
 	ask->has_surplus = true;
 	if (!ask->of_surplus)
 		return true;
-	memcpy(ask->nodes[ask->node_count++].name, heir->is.name, sizeof(heir->is.name));
-	for (uint64_t day = MAX(heir->first_day, ask->since_ns / NS_PER_DAY); day < end_day; day++) {
-		struct day_share surplus = totals_inherited_share(ask->totals, heir, (uint32_t)day);
+	memcpy(ask->nodes[ask->node_count++].name, restored_node->is.name, sizeof(restored_node->is.name));
+	for (uint64_t day = MAX(restored_node->first_day, ask->since_ns / NS_PER_DAY); day < end_day; day++) {
+		struct node_day surplus = totals_inherited_day(ask->totals, restored_node, (uint32_t)day);
 
 		if (surplus.changes.receipts && is_in_range(ask, day * DAY_S, surplus.changes.end_s) &&
-			!copy_share(ask, surplus))
+			!copy_day(ask, surplus))
 			return false;
 	}
 	return true;
@@ -404,7 +406,7 @@ static void on_asked(struct letter *message)
 
 	assert_on_shard(cluster_thread(ask->totals->cluster));
 	ask->result = copy_nodes(ask);
-	shard_send(ask->shard, message, ask->result == 0 && ask->share_count ? on_shard : on_copied,
+	shard_send(ask->shard, message, ask->result == 0 && ask->node_day_count ? on_shard : on_copied,
 		cluster_thread(ask->totals->cluster));
 }
 
@@ -416,8 +418,8 @@ void totals_ask_start(struct totals *totals, struct totals_ask *ask)
 
 void totals_ask_fini(struct totals_ask *ask)
 {
-	for (size_t i = 0; i < ask->share_count; i++)
-		free(ask->shares[i].memory);
-	free(ask->shares);
+	for (size_t i = 0; i < ask->node_day_count; i++)
+		free(ask->node_days[i].memory);
+	free(ask->node_days);
 	free(ask->nodes);
 }

@@ -1,6 +1,6 @@
 /*
- * A node reports its earlier spend to a new budget when it learns of it. An absent node cannot, so its sheets do: they
- * count in each account to which it has never reported.
+ * A node reports its earlier spend to a new budget when it learns of it. An absent node cannot, so its daily totals do:
+ * they count in each account to which it has never reported.
  */
 #include "route/cluster/record_classes.h"
 #include "route/metering/escrow/formats.h"
@@ -72,7 +72,7 @@ static bool has_reported(struct totals *totals, uint64_t node, const struct escr
 	return has_charged(totals, node, *account) || has_charged(totals, node, before);
 }
 
-/* ---- a node's sums over a window, which are kept until its sheets change ---- */
+/* ---- a node's sums over a window, which are kept until its daily totals change ---- */
 
 struct window_sum {
 	struct edges *sums;
@@ -98,7 +98,7 @@ static const struct edges *sums_of(
 	bool only_own = node->is.restored_from && has_reported(totals, node->is.restored_from, account);
 	const uint32_t window[] = {account->first_day, account->kind, dimension, only_own};
 	struct window_sum sum = {trie_get(&node->windows, slice_of(window, sizeof(window))), dimension};
-	struct day_share share;
+	struct node_day node_day;
 	int rc = 0;
 
 	if (sum.sums)
@@ -107,15 +107,15 @@ static const struct edges *sums_of(
 	if (!sum.sums)
 		return NULL;
 	for (uint32_t day = account->first_day; rc == 0 && day < escrow_end_day(account); day++) {
-		if (!totals_share(totals, node, day, &share))
+		if (!totals_node_day(totals, node, day, &node_day))
 			continue;
-		if (only_own && !share.counted_changes.receipts) {
-			struct day_share inherited = totals_inherited_share(totals, node, day);
+		if (only_own && !node_day.counted_changes.receipts) {
+			struct node_day inherited = totals_inherited_day(totals, node, day);
 
-			share.counted_base = inherited.base;
-			share.counted_changes = inherited.changes;
+			node_day.counted_base = inherited.base;
+			node_day.counted_changes = inherited.changes;
 		}
-		rc = day_share_each(&share, dimension, add_row, &sum);
+		rc = node_day_each(&node_day, dimension, add_row, &sum);
 	}
 	if (rc < 0) {
 		edges_close(sum.sums);
@@ -188,11 +188,11 @@ int64_t totals_inherited_nusd(struct totals *totals, const struct escrow_id *acc
 		return -1;
 	sum.name = slice_after(row, 1);
 	for (uint32_t day = account->first_day; day < escrow_end_day(account); day++) {
-		struct day_share share = totals_inherited_share(totals, totals->nodes, day);
+		struct node_day node_day = totals_inherited_day(totals, totals->nodes, day);
 
-		if (share.changes.lacking >> memory[0] & 1)
+		if (node_day.changes.lacking >> memory[0] & 1)
 			return -1;
-		day_share_each(&share, (enum counter_dimension)memory[0], add_named_row, &sum);
+		node_day_each(&node_day, (enum counter_dimension)memory[0], add_named_row, &sum);
 	}
 	return sum.nusd;
 }

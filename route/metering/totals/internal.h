@@ -1,11 +1,11 @@
 /*
  * What the files of this folder share. All of it belongs to the cluster's thread, unless it says otherwise.
  *
- * The records are durable and never expire. Their id is a kind (u8), and for a sheet its day (u32).
+ * The records are durable and never expire. Their id is a kind (u8), and for a day's totals that day (u32).
  *
  *   NODE        its name as a string; restored_from (u64); born_ms, unsent_since_s and unsent_until_s as varints;
  *               store_id (u64); a byte that is 1 until restored_from is final. 0.3.0 writes neither of these two.
- *   BASE        a sheet
+ *   BASE        a day's totals
  *   CHANGES     the rows that differ from a BASE. It counts only beside the one that it names by its receipts.
  *   INHERITED   what a restored store held of its first day, before it served
  */
@@ -15,7 +15,7 @@
 #include "core/clock.h"
 #include "core/trie.h"
 #include "route/cluster/cluster.h"
-#include "route/metering/totals/sheet.h"
+#include "route/metering/totals/day_totals.h"
 #include "route/metering/totals/totals.h"
 
 #include <pthread.h>
@@ -29,7 +29,7 @@ enum { TOTALS_ID_BYTES = 5, DAY_S = 86400 };
 struct node_record { /* zeroed: the node has written none */
 	char name[GOSSIP_NAME_BYTES];
 	uint64_t restored_from, store_id, born_ms;
-	uint64_t unsent_since_s, unsent_until_s; /* calls of that time may be missing in its sheets; 0: none is */
+	uint64_t unsent_since_s, unsent_until_s; /* calls of that time may be missing in its daily totals; 0: none is */
 	uint64_t seeks_origin;                   /* a bool without padding, since records are compared as bytes */
 };
 
@@ -37,8 +37,8 @@ struct node_record { /* zeroed: the node has written none */
 struct totals_node {
 	uint64_t id;
 	struct node_record is;
-	uint32_t first_day, end_day; /* of its sheets */
-	uint64_t absent_until_ns;    /* budgets count its sheets until then */
+	uint32_t first_day, end_day; /* of its daily totals */
+	uint64_t absent_until_ns;    /* budgets count its daily totals until then */
 	struct trie windows;         /* budgets.c: its sums, by the window's kind and first day */
 };
 
@@ -52,7 +52,7 @@ struct listed_day {
 	uint64_t receipts;
 };
 
-/* The state of publish.c. While `working`, the store's reader owns `days`, `memory`, `sheet` and `result`. */
+/* The state of publish.c. While `working`, the store's reader owns `days`, `memory`, `day_totals` and `result`. */
 struct publisher {
 	struct store_work work;
 	bool speaks, working, stopping;
@@ -60,7 +60,7 @@ struct publisher {
 	bool has_published_all; /* a round has got through all days since the start */
 	bool inherits;          /* this is the first round of a restored store */
 	bool published;         /* this round has found new calls */
-	bool rolled_back;       /* the store lacks receipts that its sheets have, so they stay as they are */
+	bool rolled_back;       /* the store lacks receipts that its daily totals have, so they stay as they are */
 	uint64_t started_ns, due_ns, first_receipts, seen_receipts, node_seq;
 	struct listed_day *days; /* those that the round has yet to look at, the oldest first */
 	size_t day_count, day_capacity;
@@ -68,7 +68,7 @@ struct publisher {
 	size_t changes_bytes;          /* sent since the last BASE */
 	uint32_t dimensions;
 	char *memory;
-	struct sheet sheet;
+	struct day_totals day_totals;
 	int result;
 };
 
@@ -85,18 +85,20 @@ struct totals {
 /* nodes.c */
 struct slice totals_id(enum totals_kind kind, uint32_t day, char bytes[static TOTALS_ID_BYTES]);
 void totals_pack_node(const struct node_record *node, struct packer *writer);
-/* Sheets point into records, so they are valid until the next call that changes gossip. */
-void totals_sheets(struct totals *totals, uint64_t node, uint32_t day, struct sheet *base, struct sheet *changes);
-bool totals_share(struct totals *totals, const struct totals_node *node, uint32_t day, struct day_share *share);
-/* These set only the share's `counted` sheets: to what a restored store began with, and to the part of the node's own
- * sheets that another node counts. The second returns the node that has inherited that part, or NULL. */
-void totals_inherited(struct totals *totals, const struct totals_node *heir, uint32_t day, struct day_share *share);
+/* Daily totals point into records, so they are valid until the next call that changes gossip. */
+void totals_of_day(
+	struct totals *totals, uint64_t node, uint32_t day, struct day_totals *base, struct day_totals *changes);
+bool totals_node_day(struct totals *totals, const struct totals_node *node, uint32_t day, struct node_day *node_day);
+/* These set only the day's `counted` totals: to what a restored store began with, and to the part of the node's own
+ * daily totals that another node counts. The second returns the node that has inherited that part, or NULL. */
+void totals_inherited(
+	struct totals *totals, const struct totals_node *restored_node, uint32_t day, struct node_day *node_day);
 const struct totals_node *totals_counted_elsewhere(
-	struct totals *totals, const struct totals_node *node, uint32_t day, struct day_share *share);
-struct day_share totals_inherited_share(struct totals *totals, const struct totals_node *heir, uint32_t day);
+	struct totals *totals, const struct totals_node *node, uint32_t day, struct node_day *node_day);
+struct node_day totals_inherited_day(struct totals *totals, const struct totals_node *restored_node, uint32_t day);
 void totals_forget_sums(struct totals *totals);
 
-/* origin.c: call it once this node's sheets are written. True: cluster_restored_from() has just become final. */
+/* origin.c: call it once this node's daily totals are written. True: cluster_restored_from() has just become final. */
 bool totals_settle_origin(struct totals *totals);
 
 /* publish.c */

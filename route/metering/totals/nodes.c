@@ -61,7 +61,7 @@ void totals_forget_sums(struct totals *totals)
 		trie_fini(&totals->nodes[i].windows);
 }
 
-/* What a restored store has inherited comes off the share of another node, whose sums then change too. */
+/* What a restored store has inherited comes off the part of another node, whose sums then change too. */
 static void on_record(void *context, const struct gossip_record *record, const struct gossip_record *before)
 {
 	struct totals *totals = context;
@@ -92,81 +92,85 @@ static void on_record(void *context, const struct gossip_record *record, const s
 		totals_forget_sums(totals);
 }
 
-static struct sheet sheet_of(struct totals *totals, uint64_t node, enum totals_kind kind, uint32_t day)
+static struct day_totals day_totals_of(struct totals *totals, uint64_t node, enum totals_kind kind, uint32_t day)
 {
 	char id[TOTALS_ID_BYTES];
 	const struct gossip_record *record =
 		gossip_get(cluster_gossip(totals->cluster), RECORD_CLASS_TOTALS, totals_id(kind, day, id), node);
 
-	return record ? sheet_read(record->value) : (struct sheet){0};
+	return record ? day_totals_read(record->value) : (struct day_totals){0};
 }
 
 /* Without changes, `changes` has the base's figures and no rows. So it always has the latest figures. */
-void totals_sheets(struct totals *totals, uint64_t node, uint32_t day, struct sheet *base, struct sheet *changes)
+void totals_of_day(
+	struct totals *totals, uint64_t node, uint32_t day, struct day_totals *base, struct day_totals *changes)
 {
-	*base = sheet_of(totals, node, TOTALS_BASE, day);
-	*changes = sheet_of(totals, node, TOTALS_CHANGES, day);
+	*base = day_totals_of(totals, node, TOTALS_BASE, day);
+	*changes = day_totals_of(totals, node, TOTALS_CHANGES, day);
 	if (!base->receipts || changes->base_receipts != base->receipts)
-		*changes = (struct sheet){.receipts = base->receipts, .end_s = base->end_s, .lacking = base->lacking};
+		*changes =
+			(struct day_totals){.receipts = base->receipts, .end_s = base->end_s, .lacking = base->lacking};
 }
 
 /*
- * A restored store holds calls of the node that was backed up, and the latest such heir counts them. Returns the node
- * whose inheritance `node` must leave out: its heir, or itself if its own backup was restored again. NULL: none.
+ * A restored store holds calls of the node that was backed up, and the latest such node counts them. Returns the node
+ * whose inheritance `node` must leave out: the node restored from it, or itself if its own backup was restored again.
+ * NULL: none.
  */
-static const struct totals_node *find_heir(const struct totals *totals, const struct totals_node *node)
+static const struct totals_node *find_restored_node(const struct totals *totals, const struct totals_node *node)
 {
-	const struct totals_node *heir = NULL;
+	const struct totals_node *restored_node = NULL;
 	bool has_later_twin = false;
 
 	for (const struct totals_node *at = totals->nodes; at < totals->nodes + totals->node_count; at++) {
-		if (at->is.restored_from == node->id && (!heir || at->is.born_ms > heir->is.born_ms))
-			heir = at;
+		if (at->is.restored_from == node->id && (!restored_node || at->is.born_ms > restored_node->is.born_ms))
+			restored_node = at;
 		has_later_twin |= at->is.restored_from == node->is.restored_from && at->is.born_ms > node->is.born_ms;
 	}
-	return !heir && has_later_twin && node->is.restored_from ? node : heir;
+	return !restored_node && has_later_twin && node->is.restored_from ? node : restored_node;
 }
 
-/* Before its first day, all that an heir has is inherited. */
-void totals_inherited(struct totals *totals, const struct totals_node *heir, uint32_t day, struct day_share *share)
+/* Before its first day, all that a restored node has is inherited. */
+void totals_inherited(
+	struct totals *totals, const struct totals_node *restored_node, uint32_t day, struct node_day *node_day)
 {
-	*share = (struct day_share){.day = day};
-	if (day < totals_born_day(heir))
-		totals_sheets(totals, heir->id, day, &share->counted_base, &share->counted_changes);
+	*node_day = (struct node_day){.day = day};
+	if (day < totals_born_day(restored_node))
+		totals_of_day(totals, restored_node->id, day, &node_day->counted_base, &node_day->counted_changes);
 	else
-		share->counted_changes = sheet_of(totals, heir->id, TOTALS_INHERITED, day);
+		node_day->counted_changes = day_totals_of(totals, restored_node->id, TOTALS_INHERITED, day);
 }
 
-struct day_share totals_inherited_share(struct totals *totals, const struct totals_node *heir, uint32_t day)
+struct node_day totals_inherited_day(struct totals *totals, const struct totals_node *restored_node, uint32_t day)
 {
-	struct day_share counted;
+	struct node_day counted;
 
-	totals_inherited(totals, heir, day, &counted);
-	return (struct day_share){.day = day, .base = counted.counted_base, .changes = counted.counted_changes};
+	totals_inherited(totals, restored_node, day, &counted);
+	return (struct node_day){.day = day, .base = counted.counted_base, .changes = counted.counted_changes};
 }
 
 const struct totals_node *totals_counted_elsewhere(
-	struct totals *totals, const struct totals_node *node, uint32_t day, struct day_share *share)
+	struct totals *totals, const struct totals_node *node, uint32_t day, struct node_day *node_day)
 {
-	const struct totals_node *heir = find_heir(totals, node);
+	const struct totals_node *restored_node = find_restored_node(totals, node);
 
-	*share = (struct day_share){.day = day};
-	if (heir)
-		totals_inherited(totals, heir, day, share);
-	return heir;
+	*node_day = (struct node_day){.day = day};
+	if (restored_node)
+		totals_inherited(totals, restored_node, day, node_day);
+	return restored_node;
 }
 
-/* False: the node has no share of that day. */
-bool totals_share(struct totals *totals, const struct totals_node *node, uint32_t day, struct day_share *share)
+/* False: the node has no part of that day. */
+bool totals_node_day(struct totals *totals, const struct totals_node *node, uint32_t day, struct node_day *node_day)
 {
-	const struct totals_node *heir = totals_counted_elsewhere(totals, node, day, share);
+	const struct totals_node *restored_node = totals_counted_elsewhere(totals, node, day, node_day);
 
-	totals_sheets(totals, node->id, day, &share->base, &share->changes);
-	if (heir && !share->counted_changes.receipts && day < totals_born_day(heir) && heir->is.unsent_until_s &&
-		heir->is.unsent_since_s / DAY_S <= day)
-		share->late_heir = heir->id;
-	share->changes.lacking |= share->counted_changes.lacking;
-	return day_share_has_calls(share);
+	totals_of_day(totals, node->id, day, &node_day->base, &node_day->changes);
+	if (restored_node && !node_day->counted_changes.receipts && day < totals_born_day(restored_node) &&
+		restored_node->is.unsent_until_s && restored_node->is.unsent_since_s / DAY_S <= day)
+		node_day->late_restored_node = restored_node->id;
+	node_day->changes.lacking |= node_day->counted_changes.lacking;
+	return node_day_has_calls(node_day);
 }
 
 static void on_tick(void *totals)

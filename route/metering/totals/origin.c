@@ -55,11 +55,11 @@ static bool covers(struct totals *totals, const struct totals_node *node)
 	bool has_any = false;
 
 	for (uint32_t day = self->first_day; day < self->end_day; day++) {
-		struct day_share inherited;
-		struct sheet base, changes;
+		struct node_day inherited;
+		struct day_totals base, changes;
 
 		totals_inherited(totals, self, day, &inherited);
-		totals_sheets(totals, node->id, day, &base, &changes);
+		totals_of_day(totals, node->id, day, &base, &changes);
 		if (changes.receipts < inherited.counted_changes.receipts)
 			return false;
 		has_any |= inherited.counted_changes.receipts > 0;
@@ -84,11 +84,11 @@ static unsigned likeness(const struct totals *totals, const struct totals_node *
 /* The node that brought the receipts comes first. Clocks decide only among those that are restored themselves. */
 static bool comes_before(const struct totals_node *a, const struct totals_node *b)
 {
-	bool a_is_heir = a->is.seeks_origin || a->is.restored_from,
-	     b_is_heir = b->is.seeks_origin || b->is.restored_from;
+	bool a_is_restored = a->is.seeks_origin || a->is.restored_from,
+	     b_is_restored = b->is.seeks_origin || b->is.restored_from;
 
-	if (a_is_heir != b_is_heir)
-		return b_is_heir;
+	if (a_is_restored != b_is_restored)
+		return b_is_restored;
 	return a->is.born_ms != b->is.born_ms ? a->is.born_ms < b->is.born_ms : a->id < b->id;
 }
 

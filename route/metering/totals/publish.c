@@ -1,11 +1,11 @@
 /*
  * Copies this node's counters into its records, in rounds. A round lists the days, and scans each one whose number of
- * receipts differs from its sheet's. That also covers a store's history, and calls that are booked late.
+ * receipts differs from that in its totals. That also covers a store's history, and calls that are booked late.
  *
  * A node that dies cannot say what it had left to send. So it says beforehand that calls of the next seconds may be
  * missing, and takes that back after a round without new calls.
  *
- * A sheet never falls. A store that has less than its sheets was rolled back, and goes on as a restored one.
+ * A day's totals never fall. A store that has less than its totals was rolled back, and goes on as a restored one.
  */
 #include "core/array.h"
 #include "route/cluster/origin.h"
@@ -18,7 +18,7 @@
 #include <stdlib.h>
 
 enum {
-	KEPT_BYTES_MAX = 64 << 20, /* beyond, a node's older days keep only SHEET_BRIEF */
+	KEPT_BYTES_MAX = 64 << 20, /* beyond, a node's older days keep only DAY_TOTALS_BRIEF */
 	ROUND_BYTES_MAX = 4 << 20,
 	UNSENT_S = 10,
 	LONG_CALL_S = 600,
@@ -33,7 +33,8 @@ static uint64_t now_s(struct totals *totals)
 
 /* ---- records ---- */
 
-/* `since_day` is the first day whose sheet may be behind; UINT32_MAX: none is. The next call repeats a failed write. */
+/* `since_day` is the first day whose totals may be behind; UINT32_MAX: none is. The next call repeats a failed
+ * write. */
 static void write_node(struct totals *totals, uint32_t since_day)
 {
 	struct node_record *own = &totals->nodes[0].is, node = *own;
@@ -58,9 +59,10 @@ static void write_node(struct totals *totals, uint32_t since_day)
 		*own = node;
 }
 
-static int write_sheet(struct totals *totals, enum totals_kind kind, uint32_t day, const struct sheet *sheet)
+static int write_day_totals(
+	struct totals *totals, enum totals_kind kind, uint32_t day, const struct day_totals *day_totals)
 {
-	size_t bytes = sheet_bytes(sheet, SHEET_FULL);
+	size_t bytes = day_totals_bytes(day_totals, DAY_TOTALS_FULL);
 	struct packer writer = packer_over(malloc(bytes), bytes);
 	char id[TOTALS_ID_BYTES];
 	struct gossip_record record = {.class = RECORD_CLASS_TOTALS, .id = totals_id(kind, day, id)};
@@ -68,7 +70,7 @@ static int write_sheet(struct totals *totals, enum totals_kind kind, uint32_t da
 
 	if (!writer.start)
 		return -ENOMEM;
-	sheet_write(sheet, SHEET_FULL, &writer);
+	day_totals_write(day_totals, DAY_TOTALS_FULL, &writer);
 	record.value = packed(&writer);
 	rc = gossip_write(cluster_gossip(totals->cluster), &record, NULL);
 	totals->publisher.sent_bytes += record.value.size;
@@ -78,34 +80,34 @@ static int write_sheet(struct totals *totals, enum totals_kind kind, uint32_t da
 	return rc;
 }
 
-/* Each sheet of changes repeats the last one's rows. Once they have cost as much as a new base, that is written. */
+/* Each record of changes repeats the last one's rows. Once they have cost as much as a new base, that is written. */
 static int write_day(struct totals *totals, uint32_t day)
 {
 	struct publisher *publisher = &totals->publisher;
-	struct sheet *sheet = &publisher->sheet, base, changes;
+	struct day_totals *day_totals = &publisher->day_totals, base, changes;
 	uint64_t start_s = (uint64_t)day * DAY_S, time_s = now_s(totals);
-	size_t bytes = sheet_bytes(sheet, SHEET_FULL);
+	size_t bytes = day_totals_bytes(day_totals, DAY_TOTALS_FULL);
 	char *memory = malloc(bytes);
 	int rc;
 
 	if (!memory)
 		return -ENOMEM;
-	totals_sheets(totals, totals->nodes[0].id, day, &base, &changes);
-	sheet->end_s = time_s < start_s ? start_s + DAY_S : MIN(MAX(time_s + 1, changes.end_s), start_s + DAY_S);
-	changes = sheet_changes(&base, sheet, memory);
-	publisher->changes_bytes += sheet_bytes(&changes, SHEET_FULL);
-	if (publisher->changes_bytes < bytes && sheet->receipts >= base.receipts &&
-		publisher->dimensions == SHEET_FULL) {
-		rc = write_sheet(totals, TOTALS_CHANGES, day, &changes);
+	totals_of_day(totals, totals->nodes[0].id, day, &base, &changes);
+	day_totals->end_s = time_s < start_s ? start_s + DAY_S : MIN(MAX(time_s + 1, changes.end_s), start_s + DAY_S);
+	changes = day_totals_changes(&base, day_totals, memory);
+	publisher->changes_bytes += day_totals_bytes(&changes, DAY_TOTALS_FULL);
+	if (publisher->changes_bytes < bytes && day_totals->receipts >= base.receipts &&
+		publisher->dimensions == DAY_TOTALS_FULL) {
+		rc = write_day_totals(totals, TOTALS_CHANGES, day, &changes);
 	} else {
 		publisher->changes_bytes = 0;
-		rc = write_sheet(totals, TOTALS_BASE, day, sheet);
+		rc = write_day_totals(totals, TOTALS_BASE, day, day_totals);
 	}
 	free(memory);
-	if (rc == 0 && publisher->dimensions != SHEET_FULL)
-		rc = write_sheet(totals, TOTALS_CHANGES, day, &(struct sheet){0});
+	if (rc == 0 && publisher->dimensions != DAY_TOTALS_FULL)
+		rc = write_day_totals(totals, TOTALS_CHANGES, day, &(struct day_totals){0});
 	if (rc == 0 && publisher->inherits && day >= totals_born_day(&totals->nodes[0]))
-		rc = write_sheet(totals, TOTALS_INHERITED, day, sheet);
+		rc = write_day_totals(totals, TOTALS_INHERITED, day, day_totals);
 	return rc;
 }
 
@@ -143,22 +145,23 @@ static void scan_day(struct store_work *work, struct kv *kv)
 	struct publisher *publisher = container_of(work, struct publisher, work);
 
 	if (!publisher->memory)
-		publisher->memory = malloc(SHEET_BYTES_MAX);
-	publisher->result = publisher->memory ? sheet_scan(kv, publisher->days[publisher->day_count - 1].day,
-							publisher->dimensions, publisher->memory, &publisher->sheet)
-					      : -ENOMEM;
+		publisher->memory = malloc(DAY_TOTALS_BYTES_MAX);
+	publisher->result = publisher->memory
+				    ? day_totals_scan(kv, publisher->days[publisher->day_count - 1].day,
+					      publisher->dimensions, publisher->memory, &publisher->day_totals)
+				    : -ENOMEM;
 }
 
 /* ---- a round ---- */
 
-/* The first day whose sheet is behind, among those that the round has not published; else `otherwise`. */
+/* The first day whose totals are behind, among those that the round has not published; else `otherwise`. */
 static uint32_t first_unsent_day(struct totals *totals, uint32_t otherwise)
 {
 	const struct publisher *publisher = &totals->publisher;
-	struct sheet base, changes;
+	struct day_totals base, changes;
 
 	for (size_t i = 0; i < publisher->day_count && publisher->days[i].day < otherwise; i++) {
-		totals_sheets(totals, totals->nodes[0].id, publisher->days[i].day, &base, &changes);
+		totals_of_day(totals, totals->nodes[0].id, publisher->days[i].day, &base, &changes);
 		if (changes.receipts != publisher->days[i].receipts)
 			return publisher->days[i].day;
 	}
@@ -171,7 +174,7 @@ static uint32_t first_open_day(struct totals *totals)
 	return (uint32_t)((now_s(totals) - LONG_CALL_S) / DAY_S);
 }
 
-/* The original of a running copy also gets sheets that it never wrote. The alarm about the two says what to do. */
+/* The original of a running copy also gets totals that it never wrote. The alarm about the two says what to do. */
 void totals_note_rollback(struct totals *totals)
 {
 	const struct gossip *gossip = cluster_gossip(totals->cluster);
@@ -183,7 +186,8 @@ void totals_note_rollback(struct totals *totals)
 	cluster_note_rollback(totals->cluster);
 }
 
-/* The next id takes what was served since the rollback for a part of these sheets, so the sums will lack that much. */
+/* The next id takes what was served since the rollback for a part of these daily totals, so the sums will lack that
+ * much. */
 static void admit_calls_after_rollback(struct totals *totals)
 {
 	const struct node_record *own = &totals->nodes[0].is;
@@ -217,26 +221,27 @@ static void start_work(struct totals *totals, void (*run)(struct store_work *wor
 	store_work_start(totals->store, &totals->publisher.work);
 }
 
-/* Goes back to the next day that has new calls, or whose sheet has to become brief. False: there is none. */
+/* Goes back to the next day that has new calls, or whose totals have to become brief. False: there is none. */
 static bool find_next_day(struct totals *totals)
 {
 	struct publisher *publisher = &totals->publisher;
-	struct sheet base, changes;
+	struct day_totals base, changes;
 
 	for (; publisher->day_count && publisher->sent_bytes < ROUND_BYTES_MAX; publisher->day_count--) {
 		const struct listed_day *listed = &publisher->days[publisher->day_count - 1];
 
-		totals_sheets(totals, totals->nodes[0].id, listed->day, &base, &changes);
+		totals_of_day(totals, totals->nodes[0].id, listed->day, &base, &changes);
 		if (changes.receipts > listed->receipts) {
 			totals_note_rollback(totals);
 			return false;
 		}
-		publisher->dimensions = publisher->kept_bytes < KEPT_BYTES_MAX ? SHEET_FULL : SHEET_BRIEF;
+		publisher->dimensions = publisher->kept_bytes < KEPT_BYTES_MAX ? DAY_TOTALS_FULL : DAY_TOTALS_BRIEF;
 		publisher->published |= changes.receipts != listed->receipts;
 		if (changes.receipts != listed->receipts ||
-			sheet_bytes(&base, publisher->dimensions) < sheet_bytes(&base, SHEET_FULL))
+			day_totals_bytes(&base, publisher->dimensions) < day_totals_bytes(&base, DAY_TOTALS_FULL))
 			return true;
-		publisher->kept_bytes += sheet_bytes(&base, SHEET_FULL) + sheet_bytes(&changes, SHEET_FULL);
+		publisher->kept_bytes +=
+			day_totals_bytes(&base, DAY_TOTALS_FULL) + day_totals_bytes(&changes, DAY_TOTALS_FULL);
 	}
 	return false;
 }
@@ -251,7 +256,7 @@ static void on_worked(struct store_work *work)
 	publisher->speaks &= cluster_speaks(totals->cluster);
 	if (publisher->speaks && publisher->result == 0 && work->run == scan_day) {
 		publisher->result = write_day(totals, publisher->days[publisher->day_count - 1].day);
-		publisher->kept_bytes += sheet_bytes(&publisher->sheet, SHEET_FULL);
+		publisher->kept_bytes += day_totals_bytes(&publisher->day_totals, DAY_TOTALS_FULL);
 		publisher->day_count -= publisher->result == 0;
 	} else if (publisher->speaks && publisher->result == 0 && first_unsent_day(totals, UINT32_MAX) != UINT32_MAX) {
 		write_node(totals, first_unsent_day(totals, first_open_day(totals)));
@@ -288,7 +293,8 @@ void totals_publish_start(void *context)
 
 /*
  * A new node has lost no records, and a restored one must note what it has inherited before it serves. Any other waits
- * for a member, however long: it would replace the sheets that show a rollback, and nobody could read them before.
+ * for a member, however long: it would replace the daily totals that show a rollback, and nobody could read them
+ * before.
  */
 static bool may_write(struct totals *totals)
 {

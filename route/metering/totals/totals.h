@@ -22,7 +22,7 @@ void totals_close(struct totals *totals);
 struct absent_node {
 	uint64_t id;
 	char name[GOSSIP_NAME_BYTES];
-	bool lacks; /* it has a share of what was asked, which `query->json` does not have */
+	bool lacks; /* it has a part of what was asked, which `query->json` does not have */
 };
 
 /* What the nodes that did not answer add to a query. Its memory is its owner's, and zeroed at first. */
@@ -47,8 +47,8 @@ struct totals_ask {
 	struct letter message;
 	struct store_work work;
 	uint64_t since_ns, until_ns;
-	struct copied_share *shares;
-	size_t share_count, share_capacity;
+	struct copied_day *node_days;
+	size_t node_day_count, node_day_capacity;
 };
 
 void totals_ask_start(struct totals *totals, struct totals_ask *ask);
@@ -62,7 +62,7 @@ bool totals_name_budget(struct totals *totals, uint64_t budget, enum counter_dim
 /* What absent nodes spent in the account's window and never reported to it. For the cluster's thread. */
 int64_t totals_unreported_nusd(struct totals *totals, const struct escrow_id *account);
 
-/* What this node's store held of the account's window in UTC when it was restored. -1: its sheets do not say. */
+/* What this node's store held of the account's window in UTC when it was restored. -1: its daily totals do not say. */
 int64_t totals_inherited_nusd(struct totals *totals, const struct escrow_id *account);
 
 #endif

@@ -148,7 +148,7 @@ static void tell_taken(struct queue_ticket *ticket, uint64_t now_ns)
 		struct queue_flow *team = team_of(&ticket->seats[i]);
 
 		advance_use(team, now_ns);
-		ticket->places[i].taken_tokens = team->reserved_tokens + team->used_tokens[0] + team->used_tokens[1];
+		ticket->entries[i].taken_tokens = team->reserved_tokens + team->used_tokens[0] + team->used_tokens[1];
 	}
 }
 
@@ -319,21 +319,21 @@ static void count_seat(const struct queue_seat *seat, int change)
  */
 static bool take_seat(struct queue *queue, struct queue_ticket *ticket, uint64_t now_ns)
 {
-	const struct queue_place *place = &ticket->places[ticket->seat_count];
+	const struct queue_entry *entry = &ticket->entries[ticket->seat_count];
 	struct queue_seat *seat = &ticket->seats[ticket->seat_count];
-	struct queue_flow *flow = flow_of(queue, place->line, ticket, now_ns);
+	struct queue_flow *flow = flow_of(queue, entry->line, ticket, now_ns);
 	struct list *before;
 
 	if (!flow)
 		return false;
 	*seat = (struct queue_seat){.ticket = ticket,
 		.flow = flow,
-		.needed = place->need != NEED_NONE,
+		.needed = entry->need != NEED_NONE,
 		.freed_count = flow->line->freed_count - 1};
-	if (place->need == NEED_ROOM && place->room_ns) {
+	if (entry->need == NEED_ROOM && entry->room_ns) {
 		seat->freed_count = flow->line->freed_count;
-		seat->room_ns = place->room_ns;
-		seat->retry_ns = place->retry_ns;
+		seat->room_ns = entry->room_ns;
+		seat->retry_ns = entry->retry_ns;
 	}
 	before = flow->seats.prev;
 	while (before != &flow->seats &&
@@ -369,17 +369,17 @@ static void note_kept_room(struct queue_seat *seat, uint64_t tokens, uint64_t no
 	seat->kept_ns = 0;
 }
 
-static void renew_seat(struct queue_seat *seat, const struct queue_place *place, uint64_t now_ns)
+static void renew_seat(struct queue_seat *seat, const struct queue_entry *entry, uint64_t now_ns)
 {
 	struct queue_line *line = seat->flow->line;
 
-	seat->needed = place->need != NEED_NONE;
-	if (place->need == NEED_ROOM) {
-		seat->room_ns = place->room_ns;
-		seat->retry_ns = place->retry_ns;
+	seat->needed = entry->need != NEED_NONE;
+	if (entry->need == NEED_ROOM) {
+		seat->room_ns = entry->room_ns;
+		seat->retry_ns = entry->retry_ns;
 	}
-	if (place->need == NEED_ROOM && place->tokens && seat->ticket->turn == line)
-		note_kept_room(seat, place->tokens, now_ns);
+	if (entry->need == NEED_ROOM && entry->tokens && seat->ticket->turn == line)
+		note_kept_room(seat, entry->tokens, now_ns);
 	else if (!seat->needed && line->keeper == seat)
 		line->keeper = NULL;
 	if (first_seat(seat->flow) == seat)
@@ -452,9 +452,9 @@ static bool seat_call(struct queue *queue, struct queue_ticket *ticket, uint64_t
 	if (!ticket->counted && !count_call(queue, ticket))
 		return false;
 	for (unsigned i = 0; i < ticket->seat_count; i++)
-		renew_seat(&ticket->seats[i], &ticket->places[i], now_ns);
+		renew_seat(&ticket->seats[i], &ticket->entries[i], now_ns);
 	return_turn(ticket);
-	while (ticket->seat_count < ticket->place_count)
+	while (ticket->seat_count < ticket->entry_count)
 		if (!take_seat(queue, ticket, now_ns))
 			return false;
 	return true;
@@ -471,7 +471,7 @@ bool queue_wait(struct queue *queue, struct queue_ticket *ticket, uint64_t now_n
 {
 	bool seated;
 
-	assert(ticket->workspace && ticket->key && ticket->weight && ticket->place_count <= QUEUE_PLACES_MAX);
+	assert(ticket->workspace && ticket->key && ticket->weight && ticket->entry_count <= QUEUE_ENTRIES_MAX);
 	if (ticket->begun)
 		queue_leave(queue, ticket, 0, now_ns);
 	seated = seat_call(queue, ticket, now_ns);
@@ -485,7 +485,7 @@ bool queue_wait(struct queue *queue, struct queue_ticket *ticket, uint64_t now_n
 	return true;
 }
 
-void queue_begin(struct queue *queue, struct queue_ticket *ticket, uint32_t places, uint64_t now_ns)
+void queue_begin(struct queue *queue, struct queue_ticket *ticket, uint32_t entries, uint64_t now_ns)
 {
 	assert(ticket->turn);
 	stop_waiting(queue, ticket);
@@ -493,7 +493,7 @@ void queue_begin(struct queue *queue, struct queue_ticket *ticket, uint32_t plac
 	for (unsigned i = 0; i < ticket->seat_count; i++) {
 		struct queue_flow *flow = ticket->seats[i].flow;
 
-		if (places >> i & 1) {
+		if (entries >> i & 1) {
 			team_of(&ticket->seats[i])->reserved_tokens += ticket->reserved_tokens;
 			charge(&ticket->seats[i], 0, 1);
 		} else {

@@ -22,7 +22,7 @@
 #include "core/list.h"
 #include "route/routing/queue/board.h"
 
-enum { QUEUE_PLACES_MAX = 32, QUEUE_KEY_CALLS_MAX = 1000, QUEUE_BUCKET_BITS = 13 };
+enum { QUEUE_ENTRIES_MAX = 32, QUEUE_KEY_CALLS_MAX = 1000, QUEUE_BUCKET_BITS = 13 };
 enum { QUEUE_LEVELS = 3 }; /* workspace, team and key */
 
 enum queue_need {
@@ -32,7 +32,7 @@ enum queue_need {
 };
 
 /* What a call says of one line. The times belong to NEED_ROOM. */
-struct queue_place {
+struct queue_entry {
 	uint64_t line;
 	enum queue_need need;
 	uint64_t room_ns;  /* there is no room before; 0: nobody knows */
@@ -61,19 +61,19 @@ struct queue_ticket {
 	uint32_t granted_weight; /* the part of it that counts outside its team */
 	uint64_t arrived_ns, deadline_ns, estimated_tokens;
 	uint64_t reserved_tokens; /* and this before it begins */
-	/* Only queue_wait() reads these. Until the call begins, places are only added, each with a line of its own. */
-	unsigned place_count;
-	struct queue_place places[QUEUE_PLACES_MAX];
+	/* Only queue_wait() reads these. Until the call begins, entries are only added, each with a line of its own. */
+	unsigned entry_count;
+	struct queue_entry entries[QUEUE_ENTRIES_MAX];
 	/* The rest is the queue's. */
 	struct queue_key *counted; /* NULL: it does not wait */
 	struct queue_line *turn;   /* whose turn it has; NULL: none */
 	bool begun;
 	unsigned seat_count;
-	struct queue_seat seats[QUEUE_PLACES_MAX];
+	struct queue_seat seats[QUEUE_ENTRIES_MAX];
 };
 
-/* `place` is an index. It must not call the queue. */
-typedef void queue_give_turn(struct queue_ticket *ticket, unsigned place);
+/* `entry` is an index. It must not call the queue. */
+typedef void queue_give_turn(struct queue_ticket *ticket, unsigned entry);
 
 struct queue {
 	struct queue_board board;
@@ -92,8 +92,8 @@ void queue_init(struct queue *queue, queue_give_turn *give_turn); /* takes zeroe
  */
 bool queue_wait(struct queue *queue, struct queue_ticket *ticket, uint64_t now_ns, uint64_t *room_ns);
 
-/* For a call that has the turn. It is charged at the places whose bits are set, and gives up the others. */
-void queue_begin(struct queue *queue, struct queue_ticket *ticket, uint32_t places, uint64_t now_ns);
+/* For a call that has the turn. It is charged at the entries whose bits are set, and gives up the others. */
+void queue_begin(struct queue *queue, struct queue_ticket *ticket, uint32_t entries, uint64_t now_ns);
 
 /* In any state. `tokens` is what a call that has begun came to. */
 void queue_leave(struct queue *queue, struct queue_ticket *ticket, uint64_t tokens, uint64_t now_ns);

@@ -14,7 +14,7 @@
 #include "proto/http/sse.h"
 #include "proto/json/arena.h"
 #include "proto/json/shape.h"
-#include "route/serve/attempt/cover.h"
+#include "route/serve/attempt/text_limit.h"
 #include "route/serve/attempt/long_answer.h"
 #include "route/serve/attempt/shard.h"
 #include "route/serve/attempt/payload.h"
@@ -47,7 +47,7 @@ struct attempt_options {
 	bool first;                 /* this is the request's first attempt */
 	uint64_t output_cap_tokens; /* sent as the answer's limit; 0: the payload has its own, or needs none */
 	uint64_t sure_cap_tokens;   /* takes its place once the deployment has refused that; 0: none does */
-	struct attempt_cover cover;
+	struct attempt_text_limit text_limit;
 	bool recoverable;                 /* another attempt is to continue its stream, should it break */
 	uint64_t conversation;            /* is to use the provider's prompt cache; 0: the request stays as it is */
 	const struct attempt *continues;  /* the attempt whose stream broke; NULL: none */

@@ -2,7 +2,7 @@
 #include "route/serve/attempt/internal.h"
 
 #include "route/serve/attempt/token.h"
-#include "route/serve/attempt/visit.h"
+#include "route/serve/attempt/deployment_request.h"
 
 /* The trunk's, since what a model refuses is the same for all APIs. */
 static struct deployment_state *state_of(const struct attempt *attempt)
@@ -12,8 +12,8 @@ static struct deployment_state *state_of(const struct attempt *attempt)
 
 enum receipt_verdict attempt_admit(struct attempt *attempt)
 {
-	return visit_begin(&attempt->deployment_call, attempt->request, attempt->candidate, attempt->payload->api,
-		payload_tokens_by_size(attempt->payload));
+	return deployment_request_begin(&attempt->deployment_call, attempt->request, attempt->candidate,
+		attempt->payload->api, payload_tokens_by_size(attempt->payload));
 }
 
 /* NULL: the attempt before went to another candidate, or there is none. */
@@ -85,7 +85,7 @@ enum deployment_outcome deployment_outcome_of(const struct attempt *attempt)
 		return DEPLOYMENT_ANSWERED; /* said in a stream, and of this caller alone */
 	if (failure->kind == FAILURE_TOTAL_TIMEOUT && !attempt->options.first)
 		return DEPLOYMENT_ABANDONED; /* earlier attempts used the time */
-	return visit_outcome(failure);
+	return deployment_request_outcome(failure);
 }
 
 void deployment_leave(struct attempt *attempt, enum deployment_outcome outcome)
@@ -100,10 +100,10 @@ void deployment_leave(struct attempt *attempt, enum deployment_outcome outcome)
 		.tokens = payload_tokens_by_size(attempt->payload)};
 
 	if (attempt->state == ATTEMPT_FAILED) {
-		visit_describe_failure(&end, &attempt->failure, attempt_reached_provider(attempt));
+		deployment_request_describe_failure(&end, &attempt->failure, attempt_reached_provider(attempt));
 		attempt->failure.is_deployments = end.error.data != NULL;
 	}
-	visit_end(&attempt->deployment_call, &end, worker);
+	deployment_request_end(&attempt->deployment_call, &end, worker);
 	if (!attempt->whole.ended_ns)
 		attempt->whole.ended_ns = shard_now_ns(worker->shard);
 }

@@ -221,8 +221,8 @@ static int translate_chat(struct attempt *attempt)
 	attempt->whole.limit_tokens = (uint64_t)chat->max_tokens;
 	note_reasoning(attempt, chat);
 	err = write_anew(attempt, chat, &target);
-	if (!err && attempt->options.cover.client_text_bytes)
-		cover_measure_translation(attempt, chat);
+	if (!err && attempt->options.text_limit.client_text_bytes)
+		text_limit_measure_translation(attempt, chat);
 	return err;
 }
 
@@ -546,8 +546,8 @@ int attempt_write_body(struct attempt *attempt)
 			  ? write_with_defaults(attempt)
 			  : unknown_fields_write_body(attempt, write_with_defaults);
 
-	if (!err && attempt->options.cover.client_text_bytes && !attempt->notes.text_bytes)
-		cover_measure_edits(attempt);
+	if (!err && attempt->options.text_limit.client_text_bytes && !attempt->notes.text_bytes)
+		text_limit_measure_edits(attempt);
 	return err;
 }
 

@@ -13,7 +13,7 @@ struct usage_notes {
 	/* The price of the model that the response names, or else of the attempt's model. NULL: no name was read. */
 	const struct price_settings *answered_price;
 	uint64_t prompt_estimate; /* tokens; 0: not made yet */
-	uint64_t text_bytes;      /* of its request (cover.h); 0: not measured */
+	uint64_t text_bytes;      /* of its request (text_limit.h); 0: not measured */
 	uint32_t signature_bytes; /* of a stream's thoughts */
 	uint8_t last_content;   /* enum chat_event_kind; CHAT_EVENT_START: none yet, or the stream is not taken apart */
 	bool thought;           /* a stream has told of thoughts */

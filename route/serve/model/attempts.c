@@ -15,7 +15,7 @@
 #include "route/serve/model/conversations/background.h"
 #include "route/serve/model/queue/queue.h"
 #include "route/serve/model/replay/levels.h"
-#include "route/serve/model/routing/room.h"
+#include "route/serve/model/routing/capacity.h"
 #include "route/serve/model/routing/prompt_cache.h"
 #include "route/serve/model/replay/recall.h"
 #include "route/serve/model/billing/prompt_count.h"
@@ -252,7 +252,7 @@ static struct attempt_options options_of(struct model_call *call, const struct c
 		.first = call->attempts.count == 0,
 		.output_cap_tokens = call->budget.output_cap_tokens,
 		.sure_cap_tokens = call->budget.sure_cap_tokens,
-		.cover = sent_prompt_cover(call, candidate),
+		.text_limit = sent_prompt_text_limit(call, candidate),
 		.recoverable = call->payload.stream && call->request->settings->routing.more.stream_recovery_continue &&
 			       call_may_pay_twice(call),
 		.conversation = call->prompt_cache.later_bytes ? prompt_cache_for_attempt(call, candidate->model) : 0,
@@ -275,11 +275,11 @@ static enum receipt_verdict take_place(struct model_call *call, struct attempt *
 {
 	enum receipt_verdict verdict;
 
-	if (call_busy_queue(call) && room_attempt_is_taken(call, attempt->candidate))
+	if (call_busy_queue(call) && capacity_attempt_is_taken(call, attempt->candidate))
 		return VERDICT_LIMITED;
 	verdict = attempt_admit(attempt);
 	if (verdict == VERDICT_LIMITED)
-		room_note_full(call, attempt->candidate);
+		capacity_note_full(call, attempt->candidate);
 	return verdict;
 }
 
@@ -403,7 +403,7 @@ static enum admission admit(struct model_call *call, const struct candidate *can
 		credential_subject(call, candidate) && !repeat_is_due(call))
 		levels_note_rates(call, call->limits.credential, plan_attempt_name(candidate));
 	if (admission == ADMISSION_REFUSED && call->limits.credential && call->limits.credential->asked)
-		room_note_limit(call, call->limits.credential);
+		capacity_note_limit(call, call->limits.credential);
 	return admission;
 }
 
@@ -437,7 +437,7 @@ static enum call_step pause_or_give_up(struct model_call *call)
 {
 	if (call->wait && call->limits.credential_busy)
 		return CALL_WAIT;
-	return repeat_pause(call) ? CALL_WAIT : room_or_refusal(call, give_up(call));
+	return repeat_pause(call) ? CALL_WAIT : capacity_or_refusal(call, give_up(call));
 }
 
 /* Nothing more is bought for a client that has left, or whose key has ended while the call could not be cut. */
@@ -516,7 +516,7 @@ static void note_failure(struct model_call *call, const struct attempt *attempt)
 	if (failure->skipped != VERDICT_CHOSEN)
 		call_skip(call, attempt->candidate, failure->skipped);
 	if (failure->kind == FAILURE_RATE_LIMITED)
-		room_note_throttled(call, attempt->candidate);
+		capacity_note_throttled(call, attempt->candidate);
 	receipt_add_attempt(call, attempt);
 	if (is_told(call, attempt))
 		call->attempts.failure = failure;

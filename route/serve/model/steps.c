@@ -23,17 +23,20 @@ static enum call_step queue(struct call *base)
 	return next;
 }
 
-/* Those behind a call that has the turn would wait while it follows another, so it goes alone. */
-static enum call_step share(struct call *base)
+/*
+ * The call at the head of the queue is not coalesced: while it waited for an identical request's response, it would
+ * block every call behind it.
+ */
+static enum call_step coalesce(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 
 	if (!call->wait || !call->wait->has_turn)
-		return step_share(base);
+		return step_coalesce(base);
 	if (!call_is_cached(call))
 		return CALL_ATTEMPT;
 	wait_begin_call(call, NULL);
-	return step_share(base);
+	return step_coalesce(base);
 }
 
 static enum call_step wait_or_refuse(struct call *base)
@@ -78,7 +81,7 @@ const struct call_step_row model_call_steps[CALL_DONE] = {
 	/* A response in the background is stored as running, and its client gets its id. */
 	[CALL_BACKGROUND] = {step_background, step_background_stored, TO(REFUSE)},
 	/* A miss follows an equal call in flight, or leads later ones. */
-	[CALL_SHARE] = {share, step_shared, TO(PLAY) | TO(ATTEMPT)},
+	[CALL_COALESCE] = {coalesce, step_coalesced, TO(PLAY) | TO(ATTEMPT)},
 	/* An equal call may have ended since the miss. */
 	[CALL_LEAD] = {step_lead, step_lead_fetched, TO(ATTEMPT) | TO(ABANDON)},
 	/* A cached or shared response is sent to the client, and joins the normal path after CALL_SETTLE. */

@@ -4,7 +4,7 @@
 #include "route/serve/request/own_credential.h"
 #include "route/routing/deployments/allowed.h"
 #include "route/routing/deployments/retry_after.h"
-#include "route/serve/attempt/visit.h"
+#include "route/serve/attempt/deployment_request.h"
 #include "route/serve/call/revocation.h"
 #include "route/serve/request/parameters.h"
 
@@ -166,8 +166,8 @@ static void leave_deployment(
 	struct deployment_end end = {.outcome = outcome, .took_ns = request_now_ns(request) - http->started_ns};
 
 	if (failure)
-		visit_describe_failure(&end, failure, http->sent_ns || http->head_received_ns);
-	visit_end(&session->provider.deployment_call, &end, request->worker);
+		deployment_request_describe_failure(&end, failure, http->sent_ns || http->head_received_ns);
+	deployment_request_end(&session->provider.deployment_call, &end, request->worker);
 }
 
 void session_cancel_connect(struct call *call)
@@ -221,7 +221,8 @@ static void judge_refusal(struct realtime_session *session)
 
 	if (status == 401 && !upstream->has_newer_token && candidate->credential && candidate->credential->slot)
 		atomic_store(&candidate->option->of->credential->rejected_token, candidate->credential->slot);
-	leave_deployment(session, upstream->has_newer_token ? DEPLOYMENT_ABANDONED : visit_outcome(&failure), &failure);
+	leave_deployment(session,
+		upstream->has_newer_token ? DEPLOYMENT_ABANDONED : deployment_request_outcome(&failure), &failure);
 }
 
 /* The same candidate gets the new token, unless that would take the last attempt from another one. */
@@ -279,7 +280,7 @@ static void on_failed(struct upstream_call *upstream, const struct upstream_fail
 	} else {
 		const struct failure broken = {.kind = (enum failure_kind)failure->http, .cause = failure->connection};
 
-		leave_deployment(session, visit_outcome(&broken), &broken);
+		leave_deployment(session, deployment_request_outcome(&broken), &broken);
 		fail_attempt(session, slice_of_string(failure->cause), 0, failure->connection);
 	}
 }
@@ -341,8 +342,8 @@ static bool start_attempt(struct realtime_session *session, const struct candida
 {
 	assert(!session->provider.open && !session->provider.deployment_call.deployment);
 	session->provider.candidate = candidate;
-	if (visit_begin(&session->provider.deployment_call, session_request(session), candidate, API_REALTIME, 0) !=
-		VERDICT_CHOSEN)
+	if (deployment_request_begin(&session->provider.deployment_call, session_request(session), candidate,
+		    API_REALTIME, 0) != VERDICT_CHOSEN)
 		return false;
 	send_handshake(session, candidate);
 	return true;

@@ -21,9 +21,9 @@ static struct queue_ticket *tickets, *turns[TICKETS_MAX];
 static unsigned ticket_count, turn_count;
 static uint64_t arrivals, now_ns;
 
-static void give_turn(struct queue_ticket *ticket, unsigned place)
+static void give_turn(struct queue_ticket *ticket, unsigned entry)
 {
-	assert_true(place < ticket->place_count);
+	assert_true(entry < ticket->entry_count);
 	turns[turn_count++] = ticket;
 }
 
@@ -54,17 +54,17 @@ static int close_queue(void **state)
 	return 0;
 }
 
-static bool wait_at(struct queue_ticket *ticket, struct queue_place place)
+static bool wait_at(struct queue_ticket *ticket, struct queue_entry entry)
 {
 	uint64_t room_ns;
-	unsigned at = ticket->place_count;
+	unsigned at = ticket->entry_count;
 
-	for (unsigned i = 0; i < ticket->place_count; i++) {
-		ticket->places[i].need = NEED_NONE;
-		at = ticket->places[i].line == place.line ? i : at;
+	for (unsigned i = 0; i < ticket->entry_count; i++) {
+		ticket->entries[i].need = NEED_NONE;
+		at = ticket->entries[i].line == entry.line ? i : at;
 	}
-	ticket->places[at] = place;
-	ticket->place_count += at == ticket->place_count;
+	ticket->entries[at] = entry;
+	ticket->entry_count += at == ticket->entry_count;
 	return queue_wait(queue, ticket, now_ns, &room_ns);
 }
 
@@ -84,7 +84,7 @@ static struct queue_ticket *arrive(uint64_t key, uint64_t line)
 {
 	struct queue_ticket *ticket = make(&tickets[ticket_count++], key, 1);
 
-	assert_true(wait_at(ticket, (struct queue_place){.line = line, .need = NEED_TURN}));
+	assert_true(wait_at(ticket, (struct queue_entry){.line = line, .need = NEED_TURN}));
 	return ticket;
 }
 
@@ -96,7 +96,7 @@ static struct queue_ticket *take_turn(void)
 
 static void find_full(struct queue_ticket *ticket, uint64_t line)
 {
-	assert_true(wait_at(ticket, (struct queue_place){.line = line, .need = NEED_ROOM, .retry_ns = 100}));
+	assert_true(wait_at(ticket, (struct queue_entry){.line = line, .need = NEED_ROOM, .retry_ns = 100}));
 }
 
 /* The provider is full, and then frees one place. */
@@ -161,8 +161,8 @@ SPEC(a_call_behind_room_that_comes_too_late_is_refused)
 			    *hasty = make(&tickets[ticket_count++], 1, 1);
 
 	hasty->deadline_ns = 499;
-	assert_true(wait_at(patient, (struct queue_place){LIMIT, NEED_ROOM, 500, 500, 0, 0}));
-	assert_false(wait_at(hasty, (struct queue_place){.line = LIMIT, .need = NEED_TURN}));
+	assert_true(wait_at(patient, (struct queue_entry){LIMIT, NEED_ROOM, 500, 500, 0, 0}));
+	assert_false(wait_at(hasty, (struct queue_entry){.line = LIMIT, .need = NEED_TURN}));
 	assert_int_equal(queue->waiting_count, 1);
 }
 
@@ -170,7 +170,7 @@ SPEC(a_key_has_a_bound_over_all_lines)
 {
 	for (unsigned i = 0; i < QUEUE_KEY_CALLS_MAX; i++)
 		arrive(1, i % 2 ? PROVIDER : LIMIT);
-	assert_false(wait_at(make(&tickets[ticket_count++], 1, 1), (struct queue_place){.line = 7, .need = NEED_TURN}));
+	assert_false(wait_at(make(&tickets[ticket_count++], 1, 1), (struct queue_entry){.line = 7, .need = NEED_TURN}));
 	arrive(2, PROVIDER);
 	queue_leave(queue, &tickets[5], 0, 0);
 	arrive(1, PROVIDER);
@@ -202,7 +202,7 @@ SPEC(keys_get_tokens_by_their_weights)
 	rand_seed(&rand, SEED);
 	for (unsigned i = 0; i < 9; i++)
 		wait_at(make(&tickets[ticket_count++], 1 + i % 3, 1u << i % 3),
-			(struct queue_place){.line = PROVIDER, .need = NEED_TURN});
+			(struct queue_entry){.line = PROVIDER, .need = NEED_TURN});
 	for (unsigned i = 0; i < 100000; i++) {
 		struct queue_ticket *ticket = take_turn();
 		uint64_t key = ticket->key, size = 1 + rand_below(&rand, sizes[key - 1]);
@@ -210,7 +210,7 @@ SPEC(keys_get_tokens_by_their_weights)
 		queue_begin(queue, ticket, 1, 0);
 		queue_leave(queue, ticket, size, 0);
 		tokens[key - 1] += size;
-		wait_at(make(ticket, key, ticket->weight), (struct queue_place){.line = PROVIDER, .need = NEED_TURN});
+		wait_at(make(ticket, key, ticket->weight), (struct queue_entry){.line = PROVIDER, .need = NEED_TURN});
 	}
 	assert_in_range(tokens[1], tokens[0] * 2 * 98 / 100, tokens[0] * 2 * 102 / 100);
 	assert_in_range(tokens[2], tokens[0] * 4 * 98 / 100, tokens[0] * 4 * 102 / 100);
@@ -228,7 +228,7 @@ static void arrive_as(struct queue_ticket *ticket, const struct caller *caller, 
 	ticket->workspace = WORKSPACE * caller->workspace;
 	ticket->team = TEAM * caller->team;
 	ticket->granted_weight = caller->granted_weight;
-	assert_true(wait_at(ticket, (struct queue_place){.line = PROVIDER, .need = NEED_TURN}));
+	assert_true(wait_at(ticket, (struct queue_entry){.line = PROVIDER, .need = NEED_TURN}));
 }
 
 /* Each caller keeps two calls waiting. `percents` is what each is to get of the turns. */
@@ -279,7 +279,7 @@ static void find_no_tokens(struct queue_ticket *ticket, uint64_t then_ns)
 {
 	assert_ptr_equal(take_turn(), ticket);
 	assert_true(wait_at(
-		ticket, (struct queue_place){.line = LIMIT, .need = NEED_ROOM, .retry_ns = then_ns, .tokens = 60000}));
+		ticket, (struct queue_entry){.line = LIMIT, .need = NEED_ROOM, .retry_ns = then_ns, .tokens = 60000}));
 	queue_look(queue, now_ns = then_ns);
 }
 

@@ -20,7 +20,7 @@ struct count_query {
 	uint64_t wait_ns;
 	struct slice body;       /* NULL data: it could not be written */
 	uint64_t left_out_bytes; /* members that the route does not take, which count a token a byte */
-	uint64_t text_bytes;     /* of the body that is counted (attempt/cover.h) */
+	uint64_t text_bytes;     /* of the body that is counted (attempt/text_limit.h) */
 	struct upstream_call upstream;
 	struct text response;
 	char memory[RESPONSE_BYTES_MAX + BUFFER_PADDING_BYTES];
@@ -133,7 +133,7 @@ static enum call_step write_body(struct call *base)
 	bool was_temporary;
 
 	attempt_init(attempt, &call->shard->attempts, &call->payload, &call->plan.candidates[0],
-		&(struct attempt_options){.cover.client_text_bytes = call->body.prompt.bytes});
+		&(struct attempt_options){.text_limit.client_text_bytes = call->body.prompt.bytes});
 	if (attempt_write_body(attempt) < 0)
 		return CALL_NEXT;
 	query->text_bytes = attempt->notes.text_bytes;

@@ -1,7 +1,7 @@
 /* What a model call adds to the shared limits: its tokens, its candidates' prices, and its credential's settlement. */
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/billing/unaccounted.h"
-#include "route/serve/model/billing/ways.h"
+#include "route/serve/model/billing/service_tier.h"
 
 #include <sys/param.h>
 
@@ -84,7 +84,7 @@ void model_settle(struct call *base, struct limit_use *use)
 
 	unaccounted_end_stream(call);
 	if (call->bill.unpriced.model)
-		ways_warn(call);
+		service_tier_warn(call);
 	use->hosted = call->attempts.latest && call->attempts.latest->candidate->model->hosted;
 	use->unaccounted_nusd = call->bill.unaccounted_nusd;
 	limits->overrun_expected = limits->key.admitted && use->nusd > limits->key.ask.nusd &&

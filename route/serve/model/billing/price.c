@@ -8,7 +8,7 @@
 #include "route/serve/model/billing/output.h"
 #include "route/serve/model/billing/prompt_count.h"
 #include "route/serve/model/billing/sent_prompt.h"
-#include "route/serve/model/billing/ways.h"
+#include "route/serve/model/billing/service_tier.h"
 #include "route/serve/model/replay/recall.h"
 #include "route/serve/model/billing/side_calls.h"
 #include "route/metering/money/budget_bound.h"
@@ -68,7 +68,7 @@ static void bound_payload(struct model_call *call, struct prompt_bound *prompt)
 		if (prompt->files || prompt->images)
 			prompt->asked_window = asked_window(call);
 		call->budget.price_extras = find_extras(call) | default_extras(call);
-		ways_choose(call);
+		service_tier_choose(call);
 		side_bound(call);
 	}
 	prompt->prompts = payload->counts.prompts;
@@ -218,7 +218,7 @@ static enum receipt_verdict price_candidate(
 		unpriced_warn(call->request->worker, model);
 		return VERDICT_PRICE_UNKNOWN;
 	}
-	gap = hourly || !ways_are_named(call) ? PRICE_GAP_NONE : ways_gap_of_request(call, candidate);
+	gap = hourly || !service_tier_is_named(call) ? PRICE_GAP_NONE : service_tier_gap_of_request(call, candidate);
 	if (gap) {
 		pricing->gap = gap;
 		return VERDICT_PRICE_UNKNOWN;
@@ -263,7 +263,7 @@ static enum call_step refuse_all(struct model_call *call, const struct pricing *
 	if (pricing->least_nusd != INT64_MAX)
 		return limit_refuse_per_request(&call->base, pricing->least_nusd);
 	if (pricing->gap)
-		return call_refuse(&call->base, ways_refusal(pricing->gap));
+		return call_refuse(&call->base, service_tier_refusal(pricing->gap));
 	if (pricing->side && side_only_lacks_bound(call))
 		return limit_refuse_unbounded(&call->base, call->base.limits.key.subject,
 			call->body.side.refusal->message, call->body.side.field);

@@ -86,11 +86,11 @@ uint64_t sent_prompt_covered_bytes(const struct model_call *call, const struct c
 	return payload_is_chat(&call->payload) ? bound_for(call, candidate, grown_bytes(call, candidate)).bytes : 0;
 }
 
-struct attempt_cover sent_prompt_cover(const struct model_call *call, const struct candidate *candidate)
+struct attempt_text_limit sent_prompt_text_limit(const struct model_call *call, const struct candidate *candidate)
 {
 	if (!call->base.limits.key.ask.price_count || !candidate->covered_bytes)
-		return (struct attempt_cover){0};
-	return (struct attempt_cover){candidate->covered_bytes, call->body.prompt.bytes};
+		return (struct attempt_text_limit){0};
+	return (struct attempt_text_limit){candidate->covered_bytes, call->body.prompt.bytes};
 }
 
 void sent_prompt_reprice(struct model_call *call, const struct attempt *attempt)

@@ -16,7 +16,7 @@ uint64_t sent_prompt_grown_tokens(const struct model_call *call, const struct ca
 uint64_t sent_prompt_covered_bytes(const struct model_call *call, const struct candidate *candidate);
 
 /* For struct attempt_options. */
-struct attempt_cover sent_prompt_cover(const struct model_call *call, const struct candidate *candidate);
+struct attempt_text_limit sent_prompt_text_limit(const struct model_call *call, const struct candidate *candidate);
 
 /* Raises the price of the attempt's candidate to that of its body. budget_admit() then reserves the difference. */
 void sent_prompt_reprice(struct model_call *call, const struct attempt *attempt);

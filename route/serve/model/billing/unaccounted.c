@@ -3,7 +3,7 @@
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/billing/prompt_count.h"
 #include "route/serve/model/billing/side_calls.h"
-#include "route/serve/model/billing/ways.h"
+#include "route/serve/model/billing/service_tier.h"
 #include "route/metering/money/hourly.h"
 
 #include <assert.h>
@@ -174,7 +174,8 @@ void unaccounted_hold(struct model_call *call, const struct attempt *attempt, bo
 	call->bill.unaccounted_nusd = call->bill.earlier_unaccounted_nusd;
 	if (attempt->usage.estimated && attempt->usage.cost != USAGE_COST_REPORTED)
 		hold(call, attempt, whole);
-	if (attempt->candidate->most_nusd && call->base.limits.key.ask.price_count && ways_note_served(call, attempt))
+	if (attempt->candidate->most_nusd && call->base.limits.key.ask.price_count &&
+		service_tier_note_served(call, attempt))
 		hold_unpriced(call);
 	if (attempt->http.unheard)
 		hold_unheard(call, attempt);

@@ -32,8 +32,8 @@ enum call_step cache_serve(struct model_call *call, enum cache_status status); /
 void cache_wake(void *user); /* the current step of the call whose scope has this `user` */
 struct cache_access cache_access_of(struct request *request);
 
-/* cache_share.c */
-call_step_function step_share, step_shared, step_lead, step_lead_fetched;
+/* cache_coalesce.c */
+call_step_function step_coalesce, step_coalesced, step_lead, step_lead_fetched;
 struct cache_entry cache_entry_of(const struct model_call *call); /* from the latest attempt, without the body */
 bool cache_record(struct model_call *call, struct slice bytes);   /* records a stream; true: it has followers */
 void cache_land(struct model_call *call, enum flight_state state, const struct cache_entry *entry);

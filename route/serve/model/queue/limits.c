@@ -2,7 +2,7 @@
 #include "route/serve/model/queue/queue.h"
 
 #include "route/serve/call/admission.h"
-#include "route/serve/model/routing/room.h"
+#include "route/serve/model/routing/capacity.h"
 
 static struct limit_request *uncached_limit(const struct model_call *call)
 {
@@ -21,9 +21,9 @@ static struct limit_request *awaited_limit(struct model_call *call)
 {
 	struct limit_request *key = &call->base.limits.key, *uncached = uncached_limit(call);
 
-	if (uncached && room_limit_is_taken(call, uncached))
+	if (uncached && capacity_limit_is_taken(call, uncached))
 		return uncached;
-	return room_limit_is_taken(call, key) ? key : NULL;
+	return capacity_limit_is_taken(call, key) ? key : NULL;
 }
 
 /* CALL_NEXT: nobody waits at its limits. A costly call has passed those of requests early, whoever waits there. */
@@ -33,7 +33,7 @@ static __attribute__((noinline)) enum call_step keep_behind(struct model_call *c
 	struct limit_request early = {.subject = admitted_subject(base->limits.admission)},
 			     *awaited = &base->limits.key;
 
-	if (room_limit_is_taken(call, &early)) {
+	if (capacity_limit_is_taken(call, &early)) {
 		base->request->admission = NULL; /* so that the key's subject has that limit again */
 		if (step_find_limits(base) == CALL_REFUSE)
 			return CALL_REFUSE;
@@ -78,14 +78,14 @@ enum call_step limits_wait_or_refuse(struct model_call *call)
 	const struct limit_request *limit = refusing_limit(call);
 
 	if (call->budget.refused_all) /* a deployment that the plan left out for lack of room may be allowed */
-		return room_or_refusal(call, CALL_REFUSE);
+		return capacity_or_refusal(call, CALL_REFUSE);
 	if (!limit)
 		return CALL_REFUSE;
 	if (!call->wait || !call->wait->over) {
-		room_forget(call);
-		room_note_limit(call, limit);
+		capacity_forget(call);
+		capacity_note_limit(call, limit);
 	}
-	if (room_or_refusal(call, CALL_REFUSE) == CALL_QUEUE)
+	if (capacity_or_refusal(call, CALL_REFUSE) == CALL_QUEUE)
 		return CALL_QUEUE;
 	if (limit->ask.may_wait)
 		metric_add(&call->request->worker->limits->metrics.refusals[limit->answer.kind], 1);

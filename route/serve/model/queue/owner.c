@@ -28,15 +28,15 @@ static void on_left(struct letter *letter)
 
 /* ---- on the owner's shard ---- */
 
-static void reply(struct call_wait *wait, int turn_place)
+static void reply(struct call_wait *wait, int turn_entry)
 {
-	wait->turn_place = turn_place;
+	wait->turn_entry = turn_entry;
 	shard_send(wait->home, &wait->reply, on_reply, wait->owner->shard);
 }
 
-static void give_turn(struct queue_ticket *ticket, unsigned place)
+static void give_turn(struct queue_ticket *ticket, unsigned entry)
 {
-	reply(container_of(ticket, struct call_wait, ticket), (int)place);
+	reply(container_of(ticket, struct call_wait, ticket), (int)entry);
 }
 
 /* While nothing waits, a call pays one look at its own shard's pointer. */
@@ -121,7 +121,7 @@ static void on_begins(struct letter *letter)
 	struct node_queue *node = models_of(wait->owner)->own_queue;
 
 	assert_on_shard(wait->owner->shard);
-	queue_begin(&node->queue, &wait->ticket, wait->begun_places, shard_now_ns(node->owner->shard));
+	queue_begin(&node->queue, &wait->ticket, wait->begun_entries, shard_now_ns(node->owner->shard));
 	after_change(node);
 }
 

@@ -4,7 +4,7 @@
 #include "core/seeded_hash.h"
 #include "route/serve/call/revocation.h"
 #include "route/serve/model/response/response.h"
-#include "route/serve/model/routing/room.h"
+#include "route/serve/model/routing/capacity.h"
 #include "route/serve/model/state/cache.h"
 
 /* The real tokens replace the estimate, so it only has to keep a key from taking all free places at once. */
@@ -73,7 +73,7 @@ static void on_replied(struct call_wait *wait)
 
 	if (wait->over || base->step != CALL_QUEUE)
 		return;
-	wait->has_turn = wait->turn_place >= 0;
+	wait->has_turn = wait->turn_entry >= 0;
 	wait->over = !wait->has_turn;
 	if (wait->over && wait->room_ns > now_ns)
 		base->error.retry_after_s = (uint32_t)((wait->room_ns - now_ns + NS_PER_S - 1) / NS_PER_S);
@@ -119,8 +119,8 @@ static bool join(struct model_call *call)
 
 static bool room_comes_in_time(const struct queue_ticket *ticket, uint64_t now_ns)
 {
-	for (const struct queue_place *place = ticket->places; place < ticket->places + ticket->place_count; place++)
-		if (place->need != NEED_NONE && MAX(place->room_ns, now_ns) < ticket->deadline_ns)
+	for (const struct queue_entry *entry = ticket->entries; entry < ticket->entries + ticket->entry_count; entry++)
+		if (entry->need != NEED_NONE && MAX(entry->room_ns, now_ns) < ticket->deadline_ns)
 			return true;
 	return false;
 }
@@ -206,7 +206,7 @@ static void start_over(struct model_call *call)
 	call->base.limits.key.asked = false;
 	call->base.limits.address = NULL;
 	call->base.limits.uncached = NULL;
-	room_forget(call);
+	capacity_forget(call);
 }
 
 enum call_step step_queue_woken(struct call *base)
@@ -218,7 +218,7 @@ enum call_step step_queue_woken(struct call *base)
 		return refuse(call);
 	if (!wait->has_turn || wait->returning_count)
 		return CALL_WAIT;
-	if (room_is_still_lacking(call, (unsigned)wait->turn_place)) {
+	if (capacity_is_still_lacking(call, (unsigned)wait->turn_entry)) {
 		wait->has_turn = false;
 		owner_ask_turn(wait);
 		return CALL_WAIT;
@@ -227,7 +227,7 @@ enum call_step step_queue_woken(struct call *base)
 	if (changes_concern(call))
 		return call_refuse(base, api_error_overloaded(SLICE("settings_changed"),
 						 SLICE("The settings changed while this request waited. Try again.")));
-	wait->places[wait->turn_place].had_turn = true;
+	wait->entries[wait->turn_entry].had_turn = true;
 	start_over(call);
 	return call_is_cached(call) ? CALL_PRICE : CALL_NEXT;
 }
@@ -240,11 +240,11 @@ void wait_begin_call(struct model_call *call, const struct candidate *candidate)
 		return;
 	wait->has_turn = false;
 	unlist(call);
-	wait->begun_places = room_taken_places(call, candidate);
-	wait->ticket.reserved_tokens = room_reserved_tokens(call);
+	wait->begun_entries = capacity_taken_entries(call, candidate);
+	wait->ticket.reserved_tokens = capacity_reserved_tokens(call);
 	owner_tell_begun(wait);
-	for (unsigned i = 0; i < wait->ticket.place_count; i++)
-		wait->places[i].had_turn = false; /* a further attempt is a new claim on room */
+	for (unsigned i = 0; i < wait->ticket.entry_count; i++)
+		wait->entries[i].had_turn = false; /* a further attempt is a new claim on room */
 }
 
 /* ---- the end ---- */

@@ -7,7 +7,7 @@
 #include "route/serve/model/routing/provider_objects.h"
 #include "route/serve/model/routing/prompt_cache.h"
 #include "route/serve/model/replay/recall.h"
-#include "route/serve/model/routing/room.h"
+#include "route/serve/model/routing/capacity.h"
 #include "route/serve/model/routing/sample.h"
 #include "route/serve/model/billing/prompt_miss.h"
 #include "route/serve/model/billing/side_calls.h"
@@ -332,7 +332,7 @@ static enum receipt_verdict judge_room(struct model_call *call, const struct can
 		return VERDICT_CHOSEN; /* the planner passes it over */
 	if (survey->fit_count < FIT_OPTIONS_MAX)
 		call->fit_options[survey->fit_count++] = candidate->option;
-	return call_busy_queue(call) && room_plan_is_taken(call, candidate) ? VERDICT_LIMITED : VERDICT_CHOSEN;
+	return call_busy_queue(call) && capacity_plan_is_taken(call, candidate) ? VERDICT_LIMITED : VERDICT_CHOSEN;
 }
 
 static enum receipt_verdict judge(void *context, struct candidate *candidate)
@@ -620,7 +620,7 @@ static enum call_step make_plan(struct call *base)
 	if (!call->inputs.replayed && (side_check_models(call) == CALL_REFUSE || thread_check(call) == CALL_REFUSE))
 		return CALL_REFUSE;
 	if (plan->verdict_count)
-		room_note_plan(call);
+		capacity_note_plan(call);
 	if (plan->candidate_count > 0) {
 		if (!call_is_paid_by_caller(call)) /* a sample's shadow would be the gateway's to pay */
 			sample_call(call);
@@ -629,7 +629,7 @@ static enum call_step make_plan(struct call *base)
 	if (api_traits[call->payload.api].counts && plan->verdict_count &&
 		plan->verdicts[0].verdict == VERDICT_NO_CAPABILITY)
 		return call->inputs.replayed ? send_estimate(base) : plan_estimate_count(call);
-	return room_or_refusal(call, call_note_refusal(call, plan_refuse_empty(call)));
+	return capacity_or_refusal(call, call_note_refusal(call, plan_refuse_empty(call)));
 }
 
 enum call_step step_plan(struct call *base)

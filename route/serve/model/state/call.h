@@ -84,7 +84,7 @@ struct call_budget {
 	int64_t drawn_nusd;           /* the price of reserved output beyond the least, where tokens may be free */
 	uint32_t answer_count;
 	uint32_t price_extras;               /* enum price_extra */
-	struct way way;                      /* that is reserved for: ways.h */
+	struct way way;                      /* that is reserved for: service_tier.h */
 	bool open_ended;                     /* the answer may be longer than the least */
 	bool bounded;                        /* a bound by model covers some candidate: bounds.c */
 	bool unbounded;                      /* the cost has no bound, so call->body.side.nusd has a reserve for it */
@@ -151,7 +151,7 @@ struct call_bill {
 	struct {
 		const struct model_settings *model; /* NULL: every way that served the call has a price */
 		enum price_gap gap;
-	} unpriced;                    /* ways.h */
+	} unpriced;                    /* service_tier.h */
 	const struct attempt *charged; /* the attempt charged on top of `earlier`; NULL: none */
 };
 

@@ -1,4 +1,4 @@
-/* What a call that lacks room has: routing/room.c notes where, and the files of queue/ let it wait. */
+/* What a call that lacks room has: routing/capacity.c notes where, and the files of queue/ let it wait. */
 #ifndef ROUTE_SERVE_MODEL_STATE_WAIT_H
 #define ROUTE_SERVE_MODEL_STATE_WAIT_H
 
@@ -18,13 +18,13 @@ struct node_queue {
 	atomic_bool freed_posted;
 };
 
-/* What the call alone knows of a place of its ticket. */
-struct wait_place {
+/* What the call alone knows of an entry of its ticket. */
+struct wait_entry {
 	const struct deployment_option *option; /* NULL: the line is a limit's */
 	bool had_turn;                          /* so the call may pass those that wait there */
 };
 
-/* In the call's arena. Once the call has joined the queue, the owner has the ticket, but for its places during a turn.
+/* In the call's arena. Once the call has joined the queue, the owner has the ticket, but for its entries during a turn.
  */
 struct call_wait {
 	struct model_call *call;
@@ -36,15 +36,15 @@ struct call_wait {
 	uint64_t parked_ns;
 	struct list link; /* in shard->waits, from when it parks until it begins or ends */
 	struct timer deadline;
-	struct wait_place places[QUEUE_PLACES_MAX];
+	struct wait_entry entries[QUEUE_ENTRIES_MAX];
 	/* The messages, each with what it carries. */
 	struct worker *owner;
 	struct shard *home;
 	struct letter waits, reply, begins, leaves;
 	void (*replied)(struct call_wait *wait);
-	int turn_place;        /* of the reply; -1: the call may not wait */
-	uint64_t room_ns;      /* of such a reply; 0: not known */
-	uint32_t begun_places; /* a bit for each */
+	int turn_entry;         /* of the reply; -1: the call may not wait */
+	uint64_t room_ns;       /* of such a reply; 0: not known */
+	uint32_t begun_entries; /* a bit for each */
 	uint64_t used_tokens;
 	struct queue_ticket ticket;
 };

@@ -256,7 +256,7 @@ SPEC(a_client_may_leave_at_each_wait)
 	other_joins();
 	storage_replies(-EIO);
 	owner_replies(); /* The join is passed on to the leader. */
-	leave_at(CALL_SHARE);
+	leave_at(CALL_COALESCE);
 	flight_leave(&other);
 	deliver();
 	reach_second_look();

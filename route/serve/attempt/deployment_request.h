@@ -1,9 +1,9 @@
 /*
- * A visit is a request to a deployment as routing sees it: an attempt of a call, or the handshake of a realtime
+ * A request to a deployment as routing sees it: an attempt of a call, or the handshake of a realtime
  * session. Both are admitted, judged and logged here.
  */
-#ifndef ROUTE_SERVE_ATTEMPT_VISIT_H
-#define ROUTE_SERVE_ATTEMPT_VISIT_H
+#ifndef ROUTE_SERVE_ATTEMPT_DEPLOYMENT_REQUEST_H
+#define ROUTE_SERVE_ATTEMPT_DEPLOYMENT_REQUEST_H
 
 #include "route/control/tenancy/tenant_index.h"
 #include "route/routing/deployments/call.h"
@@ -12,7 +12,7 @@
 #include "route/serve/request/request.h"
 
 /* VERDICT_CHOSEN, or why the candidate takes no call now. `tokens` is an estimate of the prompt's size. */
-static inline enum receipt_verdict visit_begin(struct deployment_call *call, const struct request *request,
+static inline enum receipt_verdict deployment_request_begin(struct deployment_call *call, const struct request *request,
 	const struct candidate *candidate, enum api api, uint64_t tokens)
 {
 	bool shared = tenant_workspace_count(request->snapshot->keys) > 1;
@@ -27,12 +27,13 @@ static inline enum receipt_verdict visit_begin(struct deployment_call *call, con
 }
 
 /* What a failure says about its deployment, as far as the failure alone tells. */
-enum deployment_outcome visit_outcome(const struct failure *failure);
+enum deployment_outcome deployment_request_outcome(const struct failure *failure);
 
 /* Completes `end`, whose outcome is set. `reached`: the provider got the request. */
-void visit_describe_failure(struct deployment_end *end, const struct failure *failure, bool reached);
+void deployment_request_describe_failure(struct deployment_end *end, const struct failure *failure, bool reached);
 
 /* Accepts a call that has not begun, or has ended. */
-void visit_end(struct deployment_call *call, const struct deployment_end *end, const struct worker *worker);
+void deployment_request_end(
+	struct deployment_call *call, const struct deployment_end *end, const struct worker *worker);
 
 #endif

@@ -1,4 +1,4 @@
-#include "route/serve/attempt/cover.h"
+#include "route/serve/attempt/text_limit.h"
 
 #include "route/serve/attempt/attempt.h"
 
@@ -14,7 +14,7 @@ static uint64_t media_bytes_of(const struct chat_parts *parts)
 }
 
 /* Translation may drop an image or what stands beside it, so the client's sizes say nothing about such a body. */
-void cover_measure_translation(struct attempt *attempt, const struct chat *chat)
+void text_limit_measure_translation(struct attempt *attempt, const struct chat *chat)
 {
 	uint64_t bytes = iovec_bytes(attempt->body, attempt->http.body_count), media_bytes = 0;
 
@@ -24,15 +24,16 @@ void cover_measure_translation(struct attempt *attempt, const struct chat *chat)
 }
 
 /* Edits leave images and files as they are, so whatever they add is text. */
-void cover_measure_edits(struct attempt *attempt)
+void text_limit_measure_edits(struct attempt *attempt)
 {
 	uint64_t bytes =
-		attempt->options.cover.client_text_bytes + iovec_bytes(attempt->body, attempt->http.body_count);
+		attempt->options.text_limit.client_text_bytes + iovec_bytes(attempt->body, attempt->http.body_count);
 
 	attempt->notes.text_bytes = bytes - MIN(payload_document(attempt->payload).size, bytes);
 }
 
 bool attempt_has_outgrown(const struct attempt *attempt)
 {
-	return attempt->options.cover.text_bytes && attempt->notes.text_bytes > attempt->options.cover.text_bytes;
+	return attempt->options.text_limit.text_bytes &&
+	       attempt->notes.text_bytes > attempt->options.text_limit.text_bytes;
 }

@@ -1,5 +1,5 @@
-/* Sheets against the counters that they were read from. */
-#include "route/metering/totals/sheet.h"
+/* Daily totals against the counters that they were read from. */
+#include "route/metering/totals/day_totals.h"
 
 #include "core/clock.h"
 #include "core/rand.h"
@@ -20,7 +20,7 @@ struct world {
 	struct kv_batch *batch;
 	struct counters *counters;
 	int64_t spend_nusd[KEYS];
-	char memory[3][SHEET_BYTES_MAX], packed[SHEET_BYTES_MAX + SHEET_FRAME_BYTES];
+	char memory[3][DAY_TOTALS_BYTES_MAX], packed[DAY_TOTALS_BYTES_MAX + DAY_TOTALS_FRAME_BYTES];
 };
 
 static int set_up(void **state)
@@ -68,15 +68,15 @@ static void put(void *context, struct slice key, struct slice value)
 	kv_batch_put(world->kv, world->batch, KV_COUNTERS, key, value);
 }
 
-static struct sheet scan(struct world *world, uint32_t dimensions, unsigned place)
+static struct day_totals scan(struct world *world, uint32_t dimensions, unsigned place)
 {
-	struct sheet sheet;
+	struct day_totals day_totals;
 
 	kv_batch_clear(world->batch);
 	counters_take_touched(world->counters, put, world);
 	assert_int_equal(kv_write(world->kv, world->batch, false), 0);
-	assert_int_equal(sheet_scan(world->kv, DAY, dimensions, world->memory[place], &sheet), 0);
-	return sheet;
+	assert_int_equal(day_totals_scan(world->kv, DAY, dimensions, world->memory[place], &day_totals), 0);
+	return day_totals;
 }
 
 static int note_key(void *spend_nusd, struct slice name, const struct counter *counter)
@@ -104,78 +104,80 @@ static void call_at_random(struct world *world, struct rand *rand)
 static void a_base_and_its_changes_give_the_counters(void **state)
 {
 	struct world *world = *state;
-	struct day_share share = {.day = DAY};
+	struct node_day node_day = {.day = DAY};
 	int64_t at_base_nusd[KEYS];
 
 	print_message("seed %d\n", SEED);
 	call_at_random(world, &world->rand);
-	share.base = scan(world, SHEET_FULL, 0);
+	node_day.base = scan(world, DAY_TOTALS_FULL, 0);
 	memcpy(at_base_nusd, world->spend_nusd, sizeof(at_base_nusd));
 	for (unsigned round = 0; round < ROUNDS; round++) {
 		struct packer writer = PACKER(world->packed);
 		int64_t found_nusd[KEYS] = {0};
-		struct sheet now;
+		struct day_totals now;
 
 		call_at_random(world, &world->rand);
-		now = scan(world, SHEET_FULL, 1);
-		share.changes = sheet_changes(&share.base, &now, world->memory[2]);
-		assert_true(share.changes.rows[COUNTER_KEY].size < now.rows[COUNTER_KEY].size);
-		sheet_write(&share.changes, SHEET_FULL, &writer);
-		share.changes = sheet_read(packed(&writer));
-		assert_int_equal(share.changes.base_receipts, share.base.receipts);
-		/* In every other round, an heir counts the base's calls. */
-		share.counted_base = round % 2 ? share.base : (struct sheet){0};
+		now = scan(world, DAY_TOTALS_FULL, 1);
+		node_day.changes = day_totals_changes(&node_day.base, &now, world->memory[2]);
+		assert_true(node_day.changes.rows[COUNTER_KEY].size < now.rows[COUNTER_KEY].size);
+		day_totals_write(&node_day.changes, DAY_TOTALS_FULL, &writer);
+		node_day.changes = day_totals_read(packed(&writer));
+		assert_int_equal(node_day.changes.base_receipts, node_day.base.receipts);
+		/* In every other round, a restored node counts the base's calls. */
+		node_day.counted_base = round % 2 ? node_day.base : (struct day_totals){0};
 		if (round % 2)
 			memcpy(found_nusd, at_base_nusd, sizeof(found_nusd));
-		assert_int_equal(day_share_each(&share, COUNTER_KEY, note_key, found_nusd), 0);
+		assert_int_equal(node_day_each(&node_day, COUNTER_KEY, note_key, found_nusd), 0);
 		assert_memory_equal(found_nusd, world->spend_nusd, sizeof(found_nusd));
 	}
 }
 
-/* An heir that served before it knew of its rollback has calls that the old sheets lack, and lacks some of theirs. */
-static void the_calls_of_an_heir_hide_no_more_than_they_cost(void **state)
+/* A restored node that served before it knew of its rollback has calls that the old daily totals lack, and lacks some
+ * of theirs. */
+static void the_calls_of_a_restored_node_hide_no_more_than_they_cost(void **state)
 {
 	struct world *world = *state;
-	struct day_share share = {.day = DAY};
+	struct node_day node_day = {.day = DAY};
 	int64_t found_nusd[KEYS] = {0};
 
 	call(world, "0", DAY, 90);
 	call(world, "1", DAY, 5);
 	call(world, "1", DAY, 5);
-	share.base = scan(world, SHEET_FULL, 0);
-	share.changes.receipts = share.base.receipts;
+	node_day.base = scan(world, DAY_TOTALS_FULL, 0);
+	node_day.changes.receipts = node_day.base.receipts;
 	counters_close(world->counters);
 	assert_int_equal(counters_open(&world->counters), 0);
 	for (unsigned i = 0; i < 4; i++)
 		call(world, "0", DAY, 0);
 	call(world, "1", DAY, 70);
-	share.counted_changes = scan(world, SHEET_FULL, 1);
-	assert_true(day_share_has_calls(&share));
-	assert_int_equal(day_share_each(&share, COUNTER_KEY, note_key, found_nusd), 0);
+	node_day.counted_changes = scan(world, DAY_TOTALS_FULL, 1);
+	assert_true(node_day_has_calls(&node_day));
+	assert_int_equal(node_day_each(&node_day, COUNTER_KEY, note_key, found_nusd), 0);
 	assert_int_equal(found_nusd[0], 90);
 	assert_int_equal(found_nusd[1], 0);
-	share.counted_changes = share.base;
-	assert_false(day_share_has_calls(&share));
+	node_day.counted_changes = node_day.base;
+	assert_false(node_day_has_calls(&node_day));
 }
 
-static void a_sheet_says_which_rows_it_lacks(void **state)
+static void day_totals_say_which_rows_they_lack(void **state)
 {
-	enum { NAME_BYTES = 120, CALLS = SHEET_DIMENSION_BYTES_MAX / NAME_BYTES };
+	enum { NAME_BYTES = 120, CALLS = DAY_TOTALS_DIMENSION_BYTES_MAX / NAME_BYTES };
 	struct world *world = *state;
 	char name[NAME_BYTES + 1];
-	struct sheet sheet;
+	struct day_totals day_totals;
 
 	for (unsigned i = 0; i < CALLS; i++) {
 		snprintf(name, sizeof(name), "%0*u", NAME_BYTES, i);
 		call(world, name, DAY, 1);
 	}
-	sheet = scan(world, SHEET_FULL, 0);
-	assert_int_equal(sheet.receipts, CALLS);
-	assert_int_equal(sheet.lacking, 1 << COUNTER_KEY);
-	assert_in_range(sheet.rows[COUNTER_KEY].size, SHEET_DIMENSION_BYTES_MAX * 9 / 10, SHEET_DIMENSION_BYTES_MAX);
-	sheet = scan(world, SHEET_BRIEF, 0);
-	assert_int_equal(sheet.lacking, 1 << COUNTER_KEY | 1 << COUNTER_MODEL);
-	assert_true(sheet.rows[COUNTER_WORKSPACE].size && !sheet.rows[COUNTER_KEY].size);
+	day_totals = scan(world, DAY_TOTALS_FULL, 0);
+	assert_int_equal(day_totals.receipts, CALLS);
+	assert_int_equal(day_totals.lacking, 1 << COUNTER_KEY);
+	assert_in_range(day_totals.rows[COUNTER_KEY].size, DAY_TOTALS_DIMENSION_BYTES_MAX * 9 / 10,
+		DAY_TOTALS_DIMENSION_BYTES_MAX);
+	day_totals = scan(world, DAY_TOTALS_BRIEF, 0);
+	assert_int_equal(day_totals.lacking, 1 << COUNTER_KEY | 1 << COUNTER_MODEL);
+	assert_true(day_totals.rows[COUNTER_WORKSPACE].size && !day_totals.rows[COUNTER_KEY].size);
 }
 
 static void call_with_tag(struct world *world, const char *workspace, const char *value)
@@ -199,7 +201,7 @@ static void one_workspace_leaves_room_for_the_tags_of_others(void **state)
 {
 	enum { VALUE_BYTES = 130, MANY = 8000, FEW = 50 };
 	struct world *world = *state;
-	struct day_share share = {.day = DAY};
+	struct node_day node_day = {.day = DAY};
 	char value[VALUE_BYTES + 1];
 	uint64_t counts[4] = {0};
 
@@ -212,9 +214,9 @@ static void one_workspace_leaves_room_for_the_tags_of_others(void **state)
 		call_with_tag(world, "b", value);
 		call_with_tag(world, "d", value);
 	}
-	share.base = scan(world, SHEET_FULL, 0);
-	assert_int_equal(share.base.lacking, 1 << COUNTER_TAG);
-	assert_int_equal(day_share_each(&share, COUNTER_TAG, count_by_first_letter, counts), 0);
+	node_day.base = scan(world, DAY_TOTALS_FULL, 0);
+	assert_int_equal(node_day.base.lacking, 1 << COUNTER_TAG);
+	assert_int_equal(node_day_each(&node_day, COUNTER_TAG, count_by_first_letter, counts), 0);
 	assert_int_equal(counts[1], FEW);
 	assert_int_equal(counts[3], FEW);
 	assert_in_range(counts[0], MANY / 5, MANY - 1);
@@ -225,8 +227,9 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(a_base_and_its_changes_give_the_counters, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(the_calls_of_an_heir_hide_no_more_than_they_cost, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(a_sheet_says_which_rows_it_lacks, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(
+			the_calls_of_a_restored_node_hide_no_more_than_they_cost, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(day_totals_say_which_rows_they_lack, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(one_workspace_leaves_room_for_the_tags_of_others, set_up, tear_down),
 	};
 

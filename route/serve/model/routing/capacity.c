@@ -1,4 +1,4 @@
-#include "route/serve/model/routing/room.h"
+#include "route/serve/model/routing/capacity.h"
 
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/routing/routing.h"
@@ -29,7 +29,7 @@ static unsigned index_of(const struct call_wait *wait, uint64_t line)
 {
 	unsigned i = 0;
 
-	while (i < wait->ticket.place_count && wait->ticket.places[i].line != line)
+	while (i < wait->ticket.entry_count && wait->ticket.entries[i].line != line)
 		i++;
 	return i;
 }
@@ -42,32 +42,32 @@ static uint64_t retry_ns(const struct model_call *call, uint64_t room_ns)
 	return room_ns ? MIN(room_ns, now_ns + pause_ns) : now_ns + MIN(pause_ns, RETRY_MAX_NS);
 }
 
-static void note(struct model_call *call, struct queue_place place, const struct deployment_option *option)
+static void note(struct model_call *call, struct queue_entry entry, const struct deployment_option *option)
 {
 	struct call_wait *wait = wait_of(call);
-	unsigned i = wait ? index_of(wait, place.line) : QUEUE_PLACES_MAX;
+	unsigned i = wait ? index_of(wait, entry.line) : QUEUE_ENTRIES_MAX;
 
-	if (i == QUEUE_PLACES_MAX)
+	if (i == QUEUE_ENTRIES_MAX)
 		return;
-	if (i == wait->ticket.place_count)
-		wait->ticket.place_count++;
-	place.retry_ns = retry_ns(call, place.room_ns);
-	wait->ticket.places[i] = place;
-	wait->places[i] = (struct wait_place){option, false};
+	if (i == wait->ticket.entry_count)
+		wait->ticket.entry_count++;
+	entry.retry_ns = retry_ns(call, entry.room_ns);
+	wait->ticket.entries[i] = entry;
+	wait->entries[i] = (struct wait_entry){option, false};
 }
 
-void room_forget(struct model_call *call)
+void capacity_forget(struct model_call *call)
 {
-	for (unsigned i = 0; call->wait && i < call->wait->ticket.place_count; i++)
-		call->wait->ticket.places[i].need = NEED_NONE;
+	for (unsigned i = 0; call->wait && i < call->wait->ticket.entry_count; i++)
+		call->wait->ticket.entries[i].need = NEED_NONE;
 }
 
-enum call_step room_or_refusal(struct model_call *call, enum call_step refusal)
+enum call_step capacity_or_refusal(struct model_call *call, enum call_step refusal)
 {
 	struct call_wait *wait = call->wait;
 
-	for (unsigned i = 0; wait && !wait->over && i < wait->ticket.place_count; i++)
-		if (wait->ticket.places[i].need != NEED_NONE) {
+	for (unsigned i = 0; wait && !wait->over && i < wait->ticket.entry_count; i++)
+		if (wait->ticket.entries[i].need != NEED_NONE) {
 			wait->refusal = refusal;
 			return CALL_QUEUE;
 		}
@@ -78,13 +78,13 @@ enum call_step room_or_refusal(struct model_call *call, enum call_step refusal)
 
 enum room { ROOM_FREE, ROOM_LACKING, ROOM_CLOSED /* waiting does not help */ };
 
-static struct queue_place full_provider(const struct deployment_option *option)
+static struct queue_entry full_provider(const struct deployment_option *option)
 {
-	return (struct queue_place){.line = line_of_provider(option), .need = NEED_ROOM};
+	return (struct queue_entry){.line = line_of_provider(option), .need = NEED_ROOM};
 }
 
-/* Asks the planner, so that waiting ends when a plan would take the option. Sets `place` for ROOM_LACKING. */
-static enum room look_at(struct model_call *call, const struct deployment_option *option, struct queue_place *place)
+/* Asks the planner, so that waiting ends when a plan would take the option. Sets `entry` for ROOM_LACKING. */
+static enum room look_at(struct model_call *call, const struct deployment_option *option, struct queue_entry *entry)
 {
 	struct plan plan;
 
@@ -93,10 +93,10 @@ static enum room look_at(struct model_call *call, const struct deployment_option
 		return ROOM_FREE;
 	if (!(plan.verdicts_given & (1u << VERDICT_COOLING | 1u << VERDICT_LIMITED)) || plan.overloaded)
 		return ROOM_CLOSED;
-	*place = full_provider(option);
+	*entry = full_provider(option);
 	if (plan.again_ns) {
-		place->line = line_of_deployment(call, option);
-		place->room_ns = plan.again_ns;
+		entry->line = line_of_deployment(call, option);
+		entry->room_ns = plan.again_ns;
 	}
 	return ROOM_LACKING;
 }
@@ -114,50 +114,50 @@ static bool was_freed_meanwhile(const struct model_call *call, const struct depl
 {
 	const struct queue_ticket *ticket = &call->wait->ticket;
 
-	for (unsigned i = 0; i < ticket->place_count; i++)
-		if (ticket->places[i].need == NEED_TURN)
+	for (unsigned i = 0; i < ticket->entry_count; i++)
+		if (ticket->entries[i].need == NEED_TURN)
 			return false;
 	return option->calls_max && (!call->plan.candidate_count || call->plan.verdicts_given & 1u << VERDICT_LIMITED);
 }
 
-void room_note_plan(struct model_call *call)
+void capacity_note_plan(struct model_call *call)
 {
 	if (!wait_of(call))
 		return;
 	for (unsigned i = 0; i < call->body.survey.fit_count; i++) {
 		const struct deployment_option *option = call->fit_options[i];
-		struct queue_place place = full_provider(option);
-		enum room room = is_planned(&call->plan, option) ? ROOM_CLOSED : look_at(call, option, &place);
+		struct queue_entry entry = full_provider(option);
+		enum room room = is_planned(&call->plan, option) ? ROOM_CLOSED : look_at(call, option, &entry);
 
 		if (room == ROOM_LACKING || (room == ROOM_FREE && was_freed_meanwhile(call, option)))
-			note(call, place, option);
+			note(call, entry, option);
 	}
 }
 
-void room_note_full(struct model_call *call, const struct candidate *candidate)
+void capacity_note_full(struct model_call *call, const struct candidate *candidate)
 {
 	note(call, full_provider(candidate->option), candidate->option);
 }
 
-void room_note_throttled(struct model_call *call, const struct candidate *candidate)
+void capacity_note_throttled(struct model_call *call, const struct candidate *candidate)
 {
-	struct queue_place place;
+	struct queue_entry entry;
 
-	if (!wait_of(call) || look_at(call, candidate->option, &place) != ROOM_LACKING || !place.room_ns)
+	if (!wait_of(call) || look_at(call, candidate->option, &entry) != ROOM_LACKING || !entry.room_ns)
 		return;
-	note(call, place, candidate->option);
+	note(call, entry, candidate->option);
 	call->wait->throttled_count++;
 }
 
-bool room_is_still_lacking(struct model_call *call, unsigned index)
+bool capacity_is_still_lacking(struct model_call *call, unsigned index)
 {
-	const struct deployment_option *option = call->wait->places[index].option;
-	struct queue_place place;
+	const struct deployment_option *option = call->wait->entries[index].option;
+	struct queue_entry entry;
 
-	if (!option || look_at(call, option, &place) != ROOM_LACKING ||
-		place.line != call->wait->ticket.places[index].line)
+	if (!option || look_at(call, option, &entry) != ROOM_LACKING ||
+		entry.line != call->wait->ticket.entries[index].line)
 		return false;
-	note(call, place, option);
+	note(call, entry, option);
 	return true;
 }
 
@@ -171,7 +171,7 @@ static bool others_wait(const struct model_call *call, uint64_t line)
 	const struct call_wait *wait = call->wait;
 	unsigned i = wait ? index_of(wait, line) : 0;
 
-	if (state == LINE_EMPTY || (wait && i < wait->ticket.place_count && wait->places[i].had_turn))
+	if (state == LINE_EMPTY || (wait && i < wait->ticket.entry_count && wait->entries[i].had_turn))
 		return false;
 	return state == LINE_CONTENDED || may_wait(call);
 }
@@ -183,7 +183,7 @@ static bool exceeds_share(const struct model_call *call, const struct limit_scop
 {
 	uint64_t weight = MAX(key_granted_weight(call->request->key), 1);
 
-	return scope->place != LIMIT_KEY && scope->place != LIMIT_USER &&
+	return scope->entry != LIMIT_KEY && scope->entry != LIMIT_USER &&
 	       tokens > scope->limits.tpm * weight / (weight + 1);
 }
 
@@ -193,7 +193,7 @@ static uint64_t taken_tokens(const struct model_call *call, const struct limit_s
 	const struct call_wait *wait = call->wait;
 	unsigned i = wait ? index_of(wait, line_of_limit(scope, LIMIT_TPM)) : 0;
 
-	return wait && i < wait->ticket.place_count && scope->place != LIMIT_TEAM ? wait->ticket.places[i].taken_tokens
+	return wait && i < wait->ticket.entry_count && scope->entry != LIMIT_TEAM ? wait->ticket.entries[i].taken_tokens
 										  : 0;
 }
 
@@ -218,14 +218,14 @@ static uint64_t awaited_size_line(
 }
 
 /* The call also holds a seat in the limit's own line, which it has passed, so that its key's calls keep their order. */
-static void note_beyond_share(struct model_call *call, const struct limit_scope *scope, struct queue_place place)
+static void note_beyond_share(struct model_call *call, const struct limit_scope *scope, struct queue_entry entry)
 {
 	uint64_t passed = line_of_limit(scope, LIMIT_TPM);
 
-	note(call, place, NULL);
-	note(call, (struct queue_place){.line = passed, .need = NEED_NONE}, NULL);
-	if (call->wait && index_of(call->wait, passed) < call->wait->ticket.place_count)
-		call->wait->places[index_of(call->wait, passed)].had_turn = true;
+	note(call, entry, NULL);
+	note(call, (struct queue_entry){.line = passed, .need = NEED_NONE}, NULL);
+	if (call->wait && index_of(call->wait, passed) < call->wait->ticket.entry_count)
+		call->wait->entries[index_of(call->wait, passed)].had_turn = true;
 }
 
 /* For a call that others wait ahead of, and that has not tried. */
@@ -237,34 +237,34 @@ static void note_turn(struct model_call *call, const struct limit_subject *subje
 		kind == LIMIT_TPM && !others_wait(call, line) ? awaited_size_line(call, subject, scope) : 0;
 
 	if (size_line)
-		note_beyond_share(call, scope, (struct queue_place){.line = size_line, .need = NEED_TURN});
+		note_beyond_share(call, scope, (struct queue_entry){.line = size_line, .need = NEED_TURN});
 	else
-		note(call, (struct queue_place){.line = line, .need = NEED_TURN}, NULL);
+		note(call, (struct queue_entry){.line = line, .need = NEED_TURN}, NULL);
 }
 
 static void note_full_limit(struct model_call *call, const struct limit_scope *scope, const struct limit_request *limit)
 {
 	const struct limit_answer *answer = &limit->answer;
-	struct queue_place place = {.line = line_of_limit(scope, answer->kind),
+	struct queue_entry entry = {.line = line_of_limit(scope, answer->kind),
 		.need = NEED_ROOM,
 		.room_ns = answer->kind == LIMIT_CONCURRENCY ? 0 : answer->fits_ns,
 		.tokens = answer->kind == LIMIT_TPM ? limit->ask.tokens : 0};
 
-	if (!place.tokens || !exceeds_share(call, scope, taken_tokens(call, scope) + place.tokens)) {
-		note(call, place, NULL);
+	if (!entry.tokens || !exceeds_share(call, scope, taken_tokens(call, scope) + entry.tokens)) {
+		note(call, entry, NULL);
 		return;
 	}
-	place.line = line_of_size(scope, place.tokens);
-	note_beyond_share(call, scope, place);
+	entry.line = line_of_size(scope, entry.tokens);
+	note_beyond_share(call, scope, entry);
 }
 
-void room_note_limit(struct model_call *call, const struct limit_request *limit)
+void capacity_note_limit(struct model_call *call, const struct limit_request *limit)
 {
 	const struct limit_answer *answer = &limit->answer;
 	const struct limit_subject *subject = limit->subject;
 
 	for (unsigned i = 0; i < subject->scope_count; i++) {
-		if (subject->scopes[i].place != answer->place || answer->fits_ns == LIMIT_NEVER_NS)
+		if (subject->scopes[i].entry != answer->entry || answer->fits_ns == LIMIT_NEVER_NS)
 			continue;
 		if (limit->asked)
 			note_full_limit(call, &subject->scopes[i], limit);
@@ -312,7 +312,7 @@ static void keep_behind(struct model_call *call, const struct candidate *candida
 	const struct limit_subject *credential = credential_subject(call, candidate);
 
 	if (line == line_of_deployment(call, option) || line == line_of_provider(option))
-		note(call, (struct queue_place){.line = line, .need = NEED_TURN}, option);
+		note(call, (struct queue_entry){.line = line, .need = NEED_TURN}, option);
 	else
 		note_turn(call, credential, credential->scopes,
 			(enum limit_kind)(line - line_of_limit(credential->scopes, 0)));
@@ -320,7 +320,7 @@ static void keep_behind(struct model_call *call, const struct candidate *candida
 		call->plan.again_ns = request_now_ns(call->request) + NS_PER_S;
 }
 
-bool room_attempt_is_taken(struct model_call *call, const struct candidate *candidate)
+bool capacity_attempt_is_taken(struct model_call *call, const struct candidate *candidate)
 {
 	uint64_t line = awaited_line(call, candidate);
 
@@ -330,30 +330,30 @@ bool room_attempt_is_taken(struct model_call *call, const struct candidate *cand
 }
 
 /* The planner says best why a deployment cannot serve. A replay finds the verdict where the planner's would be. */
-bool room_plan_is_taken(struct model_call *call, const struct candidate *candidate)
+bool capacity_plan_is_taken(struct model_call *call, const struct candidate *candidate)
 {
 	const struct deployment_option *option = candidate->option;
 	uint64_t line = awaited_line(call, candidate);
 	const struct input_health health = {.deployment = plan_fact_name(option),
 		.verdict = VERDICT_LIMITED,
 		.ends = line != line_of_provider(option)};
-	struct queue_place place;
+	struct queue_entry entry;
 
-	if (!line || look_at(call, option, &place) != ROOM_FREE)
+	if (!line || look_at(call, option, &entry) != ROOM_FREE)
 		return false;
 	keep_behind(call, candidate, line);
 	INPUTS_NOTE(&call->inputs, INPUT_HEALTH, &health);
 	return true;
 }
 
-bool room_limit_is_taken(struct model_call *call, struct limit_request *limit)
+bool capacity_limit_is_taken(struct model_call *call, struct limit_request *limit)
 {
 	enum limit_kind kind;
 	const struct limit_scope *scope = awaited_limit(call, limit->subject, &kind);
 
 	if (scope)
 		limit->answer = (struct limit_answer){
-			.kind = kind, .place = scope->place, .limit = limit_setting(&scope->limits, kind)};
+			.kind = kind, .entry = scope->entry, .limit = limit_setting(&scope->limits, kind)};
 	return scope;
 }
 
@@ -378,17 +378,17 @@ static bool takes_room(const struct model_call *call, const struct candidate *ca
 		       has_line(credential_subject(call, candidate), line));
 }
 
-uint32_t room_taken_places(const struct model_call *call, const struct candidate *candidate)
+uint32_t capacity_taken_entries(const struct model_call *call, const struct candidate *candidate)
 {
 	const struct queue_ticket *ticket = &call->wait->ticket;
-	uint32_t places = 0;
+	uint32_t entries = 0;
 
-	for (unsigned i = 0; i < ticket->place_count; i++)
-		places |= (uint32_t)takes_room(call, candidate, ticket->places[i].line) << i;
-	return places;
+	for (unsigned i = 0; i < ticket->entry_count; i++)
+		entries |= (uint32_t)takes_room(call, candidate, ticket->entries[i].line) << i;
+	return entries;
 }
 
-uint64_t room_reserved_tokens(const struct model_call *call)
+uint64_t capacity_reserved_tokens(const struct model_call *call)
 {
 	const struct call_limits *limits = &call->base.limits;
 	const struct limit_request *all[] = {

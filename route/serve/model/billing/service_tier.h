@@ -2,26 +2,26 @@
  * The ways to be served (proto/llm/chat/way.h) under a budget. A call reserves for the way that it asks for, and for
  * the one in which its deployment has served calls unasked. A way that has no price and may cost more is refused.
  */
-#ifndef ROUTE_SERVE_MODEL_BILLING_WAYS_H
-#define ROUTE_SERVE_MODEL_BILLING_WAYS_H
+#ifndef ROUTE_SERVE_MODEL_BILLING_SERVICE_TIER_H
+#define ROUTE_SERVE_MODEL_BILLING_SERVICE_TIER_H
 
 #include "route/serve/model/state/call.h"
 
 /* Sets call->budget.way, from call->body.prompt and the plan. */
-void ways_choose(struct model_call *call);
+void service_tier_choose(struct model_call *call);
 
 /* What the request asks of this candidate that its price does not cover. */
-enum price_gap ways_gap_of_request(const struct model_call *call, const struct candidate *candidate);
-struct api_error ways_refusal(enum price_gap gap);
+enum price_gap service_tier_gap_of_request(const struct model_call *call, const struct candidate *candidate);
+struct api_error service_tier_refusal(enum price_gap gap);
 
 /* Whether the request names a way or a time in the cache. Only then can it have a gap. */
-static inline bool ways_are_named(const struct model_call *call)
+static inline bool service_tier_is_named(const struct model_call *call)
 {
 	return way_pack(call->body.prompt.way) || call->body.prompt.cache_time;
 }
 
 /* Either thread, for a charged attempt with a reservation. True: its way may cost more than its charge. */
-bool ways_note_served(struct model_call *call, const struct attempt *attempt);
-void ways_warn(const struct model_call *call); /* on the shard, if that has set call->bill.unpriced */
+bool service_tier_note_served(struct model_call *call, const struct attempt *attempt);
+void service_tier_warn(const struct model_call *call); /* on the shard, if that has set call->bill.unpriced */
 
 #endif

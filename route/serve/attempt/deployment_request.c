@@ -1,9 +1,9 @@
-#include "route/serve/attempt/visit.h"
+#include "route/serve/attempt/deployment_request.h"
 
 #include "core/clock.h"
 #include "core/log.h"
 
-enum deployment_outcome visit_outcome(const struct failure *failure)
+enum deployment_outcome deployment_request_outcome(const struct failure *failure)
 {
 	if (failure->only_this_call)
 		return DEPLOYMENT_ANSWERED;
@@ -29,7 +29,7 @@ enum deployment_outcome visit_outcome(const struct failure *failure)
 }
 
 /* A request can cause a status up to 501, and a response that is broken, empty, missing or late. */
-void visit_describe_failure(struct deployment_end *end, const struct failure *failure, bool reached)
+void deployment_request_describe_failure(struct deployment_end *end, const struct failure *failure, bool reached)
 {
 	end->may_be_provoked = reached && failure->status <= 501 && failure->kind >= FAILURE_SEND &&
 			       failure->kind != FAILURE_OVERLOADED;
@@ -61,7 +61,7 @@ static void log_change(struct log_writer *log, const struct deployment *deployme
 	log_say(log, change == DEPLOYMENT_BREAKER_CLOSED ? LOG_INFO : LOG_WARN, texts[change], fields, known_count);
 }
 
-void visit_end(struct deployment_call *call, const struct deployment_end *end, const struct worker *worker)
+void deployment_request_end(struct deployment_call *call, const struct deployment_end *end, const struct worker *worker)
 {
 	const struct deployment *deployment = call->deployment;
 	enum deployment_change change = deployment ? deployment_call_end(call, end, worker->health) : DEPLOYMENT_SAME;

@@ -1,4 +1,4 @@
-#include "route/metering/totals/sheet.h"
+#include "route/metering/totals/day_totals.h"
 
 #include <endian.h>
 #include <errno.h>
@@ -9,39 +9,40 @@ enum { ROW_BYTES_MAX = COUNTER_KEY_BYTES_MAX + FIGURES_BYTES_MAX + 2 * PACK_VARI
 enum { WORKSPACE_BYTES_LEAST = 4096 };
 
 /* A later version may add dimensions behind these, and figures behind a row's. */
-struct sheet sheet_read(struct slice bytes)
+struct day_totals day_totals_read(struct slice bytes)
 {
 	struct unpacker reader = unpacker_over(bytes);
-	struct sheet sheet = {.receipts = unpack_varint(&reader)};
+	struct day_totals day_totals = {.receipts = unpack_varint(&reader)};
 
-	sheet.base_receipts = unpack_varint(&reader);
-	sheet.end_s = unpack_varint(&reader);
-	sheet.lacking = (uint32_t)unpack_varint(&reader);
+	day_totals.base_receipts = unpack_varint(&reader);
+	day_totals.end_s = unpack_varint(&reader);
+	day_totals.lacking = (uint32_t)unpack_varint(&reader);
 	for (unsigned dimension = COUNTER_DAY; dimension < COUNTER_DIMENSIONS && unpack_has_more(&reader); dimension++)
-		sheet.rows[dimension] = unpack_string(&reader);
+		day_totals.rows[dimension] = unpack_string(&reader);
 	if (reader.bad)
-		return (struct sheet){0};
-	return sheet;
+		return (struct day_totals){0};
+	return day_totals;
 }
 
-size_t sheet_bytes(const struct sheet *sheet, uint32_t dimensions)
+size_t day_totals_bytes(const struct day_totals *day_totals, uint32_t dimensions)
 {
-	size_t bytes = SHEET_FRAME_BYTES;
+	size_t bytes = DAY_TOTALS_FRAME_BYTES;
 
 	for (unsigned dimension = COUNTER_DAY; dimension < COUNTER_DIMENSIONS; dimension++)
-		bytes += dimensions >> dimension & 1 ? sheet->rows[dimension].size : 0;
+		bytes += dimensions >> dimension & 1 ? day_totals->rows[dimension].size : 0;
 	return bytes;
 }
 
-void sheet_write(const struct sheet *sheet, uint32_t dimensions, struct packer *writer)
+void day_totals_write(const struct day_totals *day_totals, uint32_t dimensions, struct packer *writer)
 {
-	pack_varint(writer, sheet->receipts);
-	pack_varint(writer, sheet->base_receipts);
-	pack_varint(writer, sheet->end_s);
-	pack_varint(writer, sheet->lacking);
+	pack_varint(writer, day_totals->receipts);
+	pack_varint(writer, day_totals->base_receipts);
+	pack_varint(writer, day_totals->end_s);
+	pack_varint(writer, day_totals->lacking);
 	for (unsigned dimension = COUNTER_DAY; dimension < COUNTER_DIMENSIONS; dimension++)
-		pack_string(writer, dimensions >> dimension & 1 && sheet->rows[dimension].size ? sheet->rows[dimension]
-											       : SLICE(""));
+		pack_string(writer, dimensions >> dimension & 1 && day_totals->rows[dimension].size
+					    ? day_totals->rows[dimension]
+					    : SLICE(""));
 }
 
 /* ---- rows ---- */
@@ -92,10 +93,10 @@ static void advance(struct cursor *cursor)
 	cursor->ended = cursor->reader.bad;
 }
 
-static struct cursor first_row(const struct sheet *sheet, enum counter_dimension dimension)
+static struct cursor first_row(const struct day_totals *day_totals, enum counter_dimension dimension)
 {
 	struct cursor cursor = {
-		.reader = unpacker_over(sheet->rows[dimension].size ? sheet->rows[dimension] : SLICE(""))};
+		.reader = unpacker_over(day_totals->rows[dimension].size ? day_totals->rows[dimension] : SLICE(""))};
 
 	advance(&cursor);
 	return cursor;
@@ -181,38 +182,38 @@ static struct slice prefix_of(char key[static COUNTER_KEY_BYTES_MAX], enum count
 }
 
 /* One walk sees one state of the database, so all dimensions count the same calls. Runs have no bound, and no room. */
-int sheet_scan(struct kv *kv, uint32_t day, uint32_t dimensions, char *memory, struct sheet *sheet)
+int day_totals_scan(struct kv *kv, uint32_t day, uint32_t dimensions, char *memory, struct day_totals *day_totals)
 {
-	struct packer writer = packer_over(memory, SHEET_BYTES_MAX);
+	struct packer writer = packer_over(memory, DAY_TOTALS_BYTES_MAX);
 	struct kv_walk *walk = kv_walk_open(kv, KV_COUNTERS);
 	char key[COUNTER_KEY_BYTES_MAX];
 	int rc = 0;
 
-	*sheet = (struct sheet){0};
+	*day_totals = (struct day_totals){0};
 	if (!walk)
 		return -EIO;
 	for (unsigned dimension = COUNTER_DAY; rc == 0 && dimension < COUNTER_DIMENSIONS; dimension++) {
-		size_t start = packed_bytes(&writer), room_bytes = SHEET_BYTES_MAX - start;
+		size_t start = packed_bytes(&writer), room_bytes = DAY_TOTALS_BYTES_MAX - start;
 
-		if (!((SHEET_FULL | 1u << COUNTER_RUN) >> dimension & 1))
+		if (!((DAY_TOTALS_FULL | 1u << COUNTER_RUN) >> dimension & 1))
 			continue;
-		if (room_bytes > SHEET_DIMENSION_BYTES_MAX)
-			room_bytes = SHEET_DIMENSION_BYTES_MAX;
+		if (room_bytes > DAY_TOTALS_DIMENSION_BYTES_MAX)
+			room_bytes = DAY_TOTALS_DIMENSION_BYTES_MAX;
 		rc = scan_dimension(walk, dimension, prefix_of(key, dimension, day),
 			dimensions >> dimension & 1 ? room_bytes : 0, &writer);
-		sheet->rows[dimension] = slice_after(packed(&writer), start);
-		sheet->lacking |= rc == -E2BIG ? 1u << dimension : 0;
+		day_totals->rows[dimension] = slice_after(packed(&writer), start);
+		day_totals->lacking |= rc == -E2BIG ? 1u << dimension : 0;
 		rc = rc == -E2BIG ? 0 : rc;
 	}
 	kv_walk_close(walk);
-	sheet->receipts = read_figures(first_row(sheet, COUNTER_DAY).figures).receipts;
+	day_totals->receipts = read_figures(first_row(day_totals, COUNTER_DAY).figures).receipts;
 	return rc;
 }
 
-struct sheet sheet_changes(const struct sheet *base, const struct sheet *now, char *memory)
+struct day_totals day_totals_changes(const struct day_totals *base, const struct day_totals *now, char *memory)
 {
-	struct packer writer = packer_over(memory, sheet_bytes(now, SHEET_FULL));
-	struct sheet changes = *now;
+	struct packer writer = packer_over(memory, day_totals_bytes(now, DAY_TOTALS_FULL));
+	struct day_totals changes = *now;
 
 	changes.base_receipts = base->receipts;
 	for (unsigned dimension = COUNTER_DAY; dimension < COUNTER_DIMENSIONS; dimension++) {
@@ -230,7 +231,7 @@ struct sheet sheet_changes(const struct sheet *base, const struct sheet *now, ch
 	return changes;
 }
 
-/* ---- a share ---- */
+/* ---- a node's day ---- */
 
 void counter_subtract(struct counter *rest, const struct counter *part)
 {
@@ -259,11 +260,12 @@ static bool keep_excess(struct counter *counter, struct counter counted)
 	return counter->receipts || counter->spend_nusd;
 }
 
-int day_share_each(const struct day_share *share, enum counter_dimension dimension, share_visit *visit, void *context)
+int node_day_each(
+	const struct node_day *node_day, enum counter_dimension dimension, node_day_visit *visit, void *context)
 {
-	struct cursor base = first_row(&share->base, dimension), changes = first_row(&share->changes, dimension);
-	struct cursor counted_base = first_row(&share->counted_base, dimension);
-	struct cursor counted_changes = first_row(&share->counted_changes, dimension);
+	struct cursor base = first_row(&node_day->base, dimension), changes = first_row(&node_day->changes, dimension);
+	struct cursor counted_base = first_row(&node_day->counted_base, dimension);
+	struct cursor counted_changes = first_row(&node_day->counted_changes, dimension);
 	int rc = 0;
 
 	while (rc == 0 && !(base.ended && changes.ended)) {
@@ -287,8 +289,8 @@ static int find_any(void *context, struct slice name, const struct counter *coun
 	return 1;
 }
 
-bool day_share_has_calls(const struct day_share *share)
+bool node_day_has_calls(const struct node_day *node_day)
 {
-	return share->changes.receipts > share->counted_changes.receipts ||
-	       day_share_each(share, COUNTER_WORKSPACE, find_any, NULL);
+	return node_day->changes.receipts > node_day->counted_changes.receipts ||
+	       node_day_each(node_day, COUNTER_WORKSPACE, find_any, NULL);
 }

@@ -164,7 +164,7 @@ static __attribute__((noinline)) enum call_step join(struct model_call *call)
 	return CALL_WAIT;
 }
 
-enum call_step step_share(struct call *base)
+enum call_step step_coalesce(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 
@@ -201,7 +201,7 @@ static enum call_step follow(struct model_call *call)
 	return state == FLIGHT_FAILED ? join(call) : call_provider(call);
 }
 
-enum call_step step_shared(struct call *base)
+enum call_step step_coalesced(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 

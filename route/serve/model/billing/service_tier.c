@@ -1,4 +1,4 @@
-#include "route/serve/model/billing/ways.h"
+#include "route/serve/model/billing/service_tier.h"
 
 #include "proto/llm/fit/rules.h"
 #include "route/serve/model/billing/cost.h"
@@ -25,7 +25,7 @@ static const struct {
 
 /* ---- the request ---- */
 
-void ways_choose(struct model_call *call)
+void service_tier_choose(struct model_call *call)
 {
 	struct way way = call->body.prompt.way;
 
@@ -49,7 +49,7 @@ static bool member_reaches(const struct model_call *call, const struct candidate
 	return !rules->fields || slice_is_among(name, rules->fields);
 }
 
-enum price_gap ways_gap_of_request(const struct model_call *call, const struct candidate *candidate)
+enum price_gap service_tier_gap_of_request(const struct model_call *call, const struct candidate *candidate)
 {
 	const struct prompt_bound *prompt = &call->body.prompt;
 	const struct price_settings *price = &candidate->model->price;
@@ -66,7 +66,7 @@ enum price_gap ways_gap_of_request(const struct model_call *call, const struct c
 	return price_gap_of_cache_time(price_at(price, call->request->received_wall_ns), prompt->cache_time);
 }
 
-struct api_error ways_refusal(enum price_gap gap)
+struct api_error service_tier_refusal(enum price_gap gap)
 {
 	return api_error_of(400, SLICE("price_unknown"), way_gaps[gap].message, way_gaps[gap].member);
 }
@@ -98,7 +98,7 @@ static struct way billed_way(const struct attempt *attempt)
 	return way;
 }
 
-bool ways_note_served(struct model_call *call, const struct attempt *attempt)
+bool service_tier_note_served(struct model_call *call, const struct attempt *attempt)
 {
 	const struct usage *usage = &attempt->usage;
 	const struct price_settings *price;
@@ -120,7 +120,7 @@ bool ways_note_served(struct model_call *call, const struct attempt *attempt)
 	return gap != PRICE_GAP_NONE;
 }
 
-void ways_warn(const struct model_call *call)
+void service_tier_warn(const struct model_call *call)
 {
 	unpriced_warn_of_way(
 		call->request->worker, call->bill.unpriced.model, way_gaps[call->bill.unpriced.gap].setting);
