@@ -34,6 +34,10 @@ setup-libraries:
 setup-node:
 	$(Q)tools/build/setup/node_modules
 
+# A make that is also asked for all packages installs only once.
+setup-node-sdks: $(filter setup-node,$(goals))
+	$(Q)tools/build/setup/node_modules sdks
+
 setup-python:
 	$(Q)tools/build/setup/python_clients
 
@@ -48,32 +52,30 @@ setup-encoder:
 	+$(Q)$(encoder_is_off) || { $(fetch_encoder) && $(build_ggml); } || \
 		echo 'going on without the sentence encoder, so the semantic cache finds fewer rewordings; make setup tries again' >&2
 
-# One queue builds and runs the tests: tools/tests/suites/table.py has its jobs.
-suites = DEPS=$(DEPS) tools/tests/suites/main.py $B
+# One queue builds and runs the tests: tools/tests/suites/table.py has its jobs, and tiers.txt beside it their tiers.
+suites = DEPS=$(DEPS) tools/tests/suites/main.py $B $(if $(filter y,$(KEEP_TIMES)),--keep-times)
 # A library that is fetched now is the newest.
 compare_libraries = [ ! -d $(wolfssl) ] || timeout 30 tools/build/setup/dependencies $(DEPS) compare
 
-test:
+# .ci/run sets TIER=ci.
+TIER := test
+test: choice = --tier $(TIER)
+gate: choice = --tier gate
+test-long: choice = --group long
+test-all: choice = --group all
+test-sanitizers: choice = --group sanitizers
+
+test gate test-long test-all test-sanitizers:
 	$(Q)tools/build/setup/packages install test
 	-$(Q)$(compare_libraries)
-	$(Q)$(suites) --sets short
-
-test-long:
-	$(Q)tools/build/setup/packages install test-long
-	$(Q)$(suites) --sets long
-
-test-all:
-	$(Q)tools/build/setup/packages install test-long
-	$(Q)tools/build/setup/packages install lint
-	-$(Q)$(compare_libraries)
-	$(Q)$(suites) --sets short long lint
+	$(Q)$(suites) $(choice)
 
 test-failed:
 	$(Q)$(suites) --failed
 
 # NAME: of a unit program, an end-to-end file or another job. TEST: part of the names of the tests to run in it.
 check:
-	$(Q)tools/build/setup/packages install $(if $(filter lint,$(NAME)),lint,test)
+	$(Q)tools/build/setup/packages install test
 	$(Q)$(suites) --name '$(NAME)' --test '$(TEST)'
 
 # Every end-to-end test, on a host that denies io_uring.
@@ -121,7 +123,7 @@ threads:
 	$(Q)ln -sf ../embedder.table ../encoder.model $B/threads
 	$(Q)$(MAKE) B=$B/threads DEPS=$(DEPS) UNITY=n CFLAGS='$(unoptimised)' $B/threads/tollgate $B/threads/mockllm
 
-# All faults, at full scale; `make test-long` runs only the quick ones. PART: of a case's name.
+# All faults, at full scale; the gate runs only the quick ones. PART: of a case's name.
 faults:
 	$(Q)tools/build/setup/packages install faults
 	$(Q)tools/build/setup/dependencies $(DEPS)
@@ -179,7 +181,7 @@ sim-compilers:
 	$(Q)$B/clang/cluster-sim --seeds 1-50 | diff -s $B/clang/histories -
 
 sim-check:
-	$(Q)$(suites) --sets sim
+	$(Q)$(suites) --group sim
 
 # The fetches of the embedder and of the dashboard's tools hold a job while they wait. The encoder would delay the first
 # start, so it is set up while the demo serves, and the next make links it. When the demo ends, setpriv signals timeout,
@@ -251,7 +253,7 @@ bench-keep bench-compare: bench-%:
 
 fuzz-programs: $(fuzz_programs)
 
-# Builds of their own, with ASan and UBSan: for the corpora with gcc, for libFuzzer with clang where there is one. test-long
+# Builds of their own, with ASan and UBSan: for the corpora with gcc, for libFuzzer with clang where there is one. The queue
 # also makes the unit tests and the simulation in the first, as the GOALS of `sanitized`.
 sanitized_build = { [ -f $1/.config ] || $(MAKE) B=$1 debug_defconfig; } && ln -sf ../embedder.table ../encoder.model $1 && \
 	$(MAKE) B=$1 DEPS=$(DEPS) $2 $(if $(filter -j% --jobserver%,$(MAKEFLAGS)),,-j$(shell nproc))
@@ -288,22 +290,24 @@ valgrind:
 	$(Q)$(remake) B=$B-valgrind unit-tests
 	$(Q)tools/tests/valgrind $$(cat $B-valgrind/unit-tests)
 
-# Builds of their own. The second half runs although the first has failed.
-test-sanitizers:
-	$(Q)tools/build/setup/packages install test-long
-	$(Q)tools/build/setup/packages install fuzz
-	$(Q)$(remake) setup-libraries setup-node setup-encoder
+# The builds of `make test-sanitizers`.
+tsan-programs:
 	$(Q)$(MAKE) B=$B-tsan DEPS=$(DEPS) threads_defconfig
 	$(Q)$(remake) B=$B-tsan setup-encoder $B-tsan/tollgate $B-tsan/mockllm
+
+asan-programs:
 	$(Q)$(MAKE) B=$B-asan DEPS=$(DEPS) debug_defconfig
-	$(Q)$(remake) B=$B-asan CC=clang CXX=clang++ setup-python setup-promtool setup-encoder $B-asan/embedder.table all unit-tests
-	$(Q)tools/tests/sanitizers $B-tsan; threads=$$?; tools/tests/sanitizers $B-asan && [ $$threads = 0 ]
+	$(Q)$(remake) B=$B-asan CC=clang CXX=clang++ setup-encoder $B-asan/embedder.table all
+
+asan-unit-tests: asan-programs
+	$(Q)$(remake) B=$B-asan CC=clang CXX=clang++ unit-tests
 
 tidy docs:
 	$(Q)tools/build/setup/packages install tidy
 	$(Q)tools/build/setup/dependencies $(DEPS)
 	$(Q)$(remake) $B/reference
 	$(Q)tools/build/tidy/run $B $(if $(filter docs,$@),--write-docs)
+	$(Q)$(if $(filter tidy,$@),$(suites) --budgets)
 
 screenshots:
 	$(Q)tools/build/setup/packages install test-long
@@ -317,9 +321,9 @@ lint:
 	$(Q)tools/build/setup/packages install lint
 	$(Q)[ -x $(linters)/bin/mypy ] || { /usr/bin/python3 -m venv $(linters) && \
 		$(linters)/bin/pip install -q --no-compile ruff==$(RUFF_VERSION) mypy==$(MYPY_VERSION); }
-	$(Q)PATH="$(abspath $(linters))/bin:$$PATH" MYPY_CACHE_DIR=$(linters)/cache tools/build/tidy/lint.py
+	$(Q)PATH="$(abspath $(linters))/bin:$$PATH" MYPY_CACHE_DIR=$(linters)/cache tools/build/tidy/lint.py $(PART)
 
-.PHONY: setup setup-libraries setup-node setup-python setup-promtool setup-embedder setup-encoder \
+.PHONY: gate tsan-programs asan-programs asan-unit-tests setup setup-libraries setup-node setup-node-sdks setup-python setup-promtool setup-embedder setup-encoder \
 	unit unit-tests list-unit-tests test test-long test-all test-failed check minimal threads sanitized plain-twins faults soak sim sim-check sim-compilers \
 	run bench bench-quick bench-lookup bench-micro bench-instructions bench-profile bench-keep bench-compare train fuzz fuzz-builds \
 	fuzz-programs fuzz-smoke strace-check arm64 test-arm64 test-balancer test-chart manifests test-engines test-epoll test-real test-sanitizers valgrind tidy docs screenshots lint

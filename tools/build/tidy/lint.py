@@ -47,19 +47,23 @@ def cppcheck(root: Path, names: list[str], unlinted: list[str]) -> Iterator[list
         yield CPPCHECK.split() + headers + files + [name for name in names if not name.endswith(".c")]
 
 
-def commands(root: Path, unlinted: list[str]) -> Iterator[list[str]]:
-    new = {name: language(root / name) for name in tree.files(root) if name not in unlinted}
+def quick_commands(new: dict[str, str | None]) -> Iterator[list[str]]:
     if "ts" in new.values():
-        yield ["tools/build/setup/node_modules", "dashboard"]  # for the types of its libraries
         yield f"{NODE_TOOLS}/tsc --project tools/dashboard".split()
     for languages, linter in LINTERS:
         if names := [name for name, kind in new.items() if kind in languages]:
             yield linter.split() + names
-    if names := [name for name, kind in new.items() if kind == "c"]:
-        yield from cppcheck(root, names, unlinted)
     typed = [PurePath(name) for name, kind in new.items() if kind == "python" and "/tests/" not in name]
     for folder in sorted({path.parent for path in typed}):  # scripts in different folders share names
         yield TYPE_CHECKER.split() + [str(path) for path in typed if path.parent == folder]
+
+
+def commands(root: Path, unlinted: list[str], part: str | None = None) -> Iterator[list[str]]:
+    new = {name: language(root / name) for name in tree.files(root) if name not in unlinted}
+    if part != "cppcheck":
+        yield from quick_commands(new)
+    if part != "quick" and (names := [name for name, kind in new.items() if kind == "c"]):
+        yield from cppcheck(root, names, unlinted)
 
 
 def follow_moves(root: Path, unlinted: list[str]) -> list[str]:
@@ -77,15 +81,17 @@ def follow_moves(root: Path, unlinted: list[str]) -> list[str]:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--follow-moves", action="store_true", help="update unlinted.txt from git's renames instead")
+    parser.add_argument("part", nargs="?", choices=["quick", "cppcheck"], help="all but cppcheck, which takes longest, or only that")
+    arguments = parser.parse_args()
     listing = tree.ROOT / UNLINTED
     heading, *unlinted = listing.read_text().splitlines()
-    if parser.parse_args().follow_moves:
+    if arguments.follow_moves:
         listing.write_text("\n".join([heading, *follow_moves(tree.ROOT, unlinted)]) + "\n")
         return 0
     if missing := [name for name in unlinted if not (tree.ROOT / name).exists()]:
         print(f"{UNLINTED} lists missing files: {' '.join(missing)}\nEdit it, or run {sys.argv[0]} --follow-moves")
         return 1
-    results = [subprocess.call(command, cwd=tree.ROOT) for command in commands(tree.ROOT, unlinted)]
+    results = [subprocess.call(command, cwd=tree.ROOT) for command in commands(tree.ROOT, unlinted, arguments.part)]
     print(f"linters: {results.count(0)} of {len(results)} runs were clean")
     return 1 if any(results) else 0
 

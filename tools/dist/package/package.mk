@@ -171,6 +171,7 @@ with_arm64 := $(filter y,$(ARM64))
 release:
 	$(Q)$(call need_line,tollgate:$(version),tools/dist/container/compose.yaml)
 	$(Q)rm -rf $B/release $B/release.unfinished
+	$(Q)env -u SOURCE_DATE_EPOCH $(MAKE) gate
 	$(Q)for purpose in deb tarball npm test-packages test-image $(if $(with_arm64),arm64 test-arm64); do \
 		tools/build/setup/packages install $$purpose || exit; done
 	$(Q)tools/dist/helm/fetch $B

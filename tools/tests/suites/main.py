@@ -1,44 +1,67 @@
 #!/usr/bin/python3
-"""Builds what the chosen tests need and runs them, all from one queue. The goals test, test-long, test-all, test-failed and
-check of make call this. It ends with a list of what failed, and with `N passed, N failed`.
+"""Builds what the chosen tests need and runs them, all from one queue. The goals of make that run tests call this. It ends
+with a list of what failed, and with `N passed, N failed`.
 """
 
 import argparse
 import os
 import signal
+import subprocess
 import sys
 import time
+from collections.abc import Callable, Iterable
 from dataclasses import replace
 from pathlib import Path
 
+import builds
+import gate
 import plan
 from job import Job
 from runner import Queue, Results, say
 from table import Table
+from tiers import BUDGETS_S, TABLE, TIERS, Tiers
 
 ROOT = Path(__file__).resolve().parents[3]
+# The goals that choose jobs across the tiers.
+GROUPS: dict[str, Callable[[Table, Tiers], Iterable[Job]]] = {
+    "long": lambda table, tiers: [job for job in table.suites() if tiers.of(job) != "test"],
+    "all": lambda table, _: [*table.linters(), *table.suites()],
+    "e2e": lambda table, _: table.end_to_end(),
+    "sim": lambda table, _: [job for job in table.simulations() if builds.SANITIZED not in job.needs],
+    "sanitizers": lambda table, _: table.sanitizers(),
+}
 
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", help="the build folder, from the top of the checkout")
     choice = parser.add_mutually_exclusive_group(required=True)
-    choice.add_argument("--sets", nargs="+", choices=["short", "long", "lint", "e2e", "sim"], help="run these sets of tests")
+    choice.add_argument("--tier", choices=TIERS, help="run this tier and those before it; the gate leaves out what this tree has passed")
+    choice.add_argument("--group", choices=GROUPS, help="run this group of tests")
     choice.add_argument("--name", help="run the tests of this name, or with this in their name")
     choice.add_argument("--failed", action="store_true", help="run what has failed, and has not passed since")
-    choice.add_argument("--keep-times", action="store_true", help=f"write this build's times to {plan.KEPT_TIMES.name}")
+    choice.add_argument("--budgets", action="store_true", help="only check the table of tiers, and their budgets")
+    parser.add_argument("--keep-times", action="store_true", help=f"write the times of this run to {plan.KEPT_TIMES.name}")
     parser.add_argument("--test", default="", help="within a unit program or an end-to-end file, run only tests with this in their name")
     parser.add_argument("--no-build", action="store_true", help="test the programs as they are")
     parser.add_argument("--list", action="store_true", help="only print the names of the chosen jobs")
-    return parser.parse_args()
+    arguments = parser.parse_args()
+    if arguments.keep_times and arguments.test:
+        parser.error("only the times of whole jobs can be kept, so leave out TEST")
+    return arguments
 
 
-def choose(tests: list[Job], arguments: argparse.Namespace, failed: set[str]) -> list[Job]:
+def choose(table: Table, tiers: Tiers, arguments: argparse.Namespace, failed: set[str]) -> list[Job]:
+    if arguments.group:
+        return list(GROUPS[arguments.group](table, tiers))
+    tests = table.everything()
+    if arguments.tier:
+        return tiers.up_to(arguments.tier, tests)
     if arguments.failed:
         return [job for job in tests if job.name in failed]
-    if arguments.sets:
-        return [job for job in tests if not job.sets.isdisjoint(arguments.sets)]
-    if not (chosen := plan.named(tests, arguments.name) if arguments.name else []):
+    # The name of a test does not also choose its twin of make test-sanitizers, which needs another build.
+    usual = [job for job in tests if builds.SANITIZED_GATEWAYS not in job.needs]
+    if not (chosen := (plan.named(usual, arguments.name) or plan.named(tests, arguments.name)) if arguments.name else []):
         sys.exit(
             f"No test has '{arguments.name}' in its name. Name a unit program or an end-to-end file, as in:\n"
             "  make check NAME=provider_bill TEST=cancelled"
@@ -59,10 +82,35 @@ def print_summary(results: Results, seconds: float) -> None:
     print(results.counts)
 
 
-def main() -> int:
-    began_s = time.monotonic()
-    arguments = parse_arguments()
-    os.chdir(ROOT)
+def check_budgets(tests: list[Job], tiers: Tiers) -> int:
+    kept = plan.read_times(plan.KEPT_TIMES)
+    for tier, budget_s in BUDGETS_S.items():
+        say("TIER", f"{tier}: {tiers.sum_s(tier, tests, kept):.0f} of {budget_s} processor seconds")
+    problems = list(tiers.problems(tests, kept))
+    for problem in problems:
+        print(problem)
+    return 1 if problems else 0
+
+
+def prepared(tests: list[Job], build: str) -> list[Job]:
+    """Installs Debian's packages now, because a make links the programs again after each installation."""
+    for purpose in sorted({purpose for job in tests for purpose in job.packages.split()}):
+        if subprocess.call(["tools/build/setup/packages", "install", purpose]):
+            sys.exit(f"The packages for {purpose} could not be installed.")
+    os.environ["NODE_MODULES_INSTALLED"] = "y"
+    return plan.with_builds(tests, list(builds.jobs(build)))
+
+
+def open_record(arguments: argparse.Namespace) -> gate.Record | None:
+    if arguments.tier not in ("ci", "gate") or arguments.test or arguments.no_build:
+        return None
+    tree = gate.tree_hash()
+    if not tree and arguments.tier == "gate":
+        sys.exit("The gate needs a clone that git can read: it records the tree's hash, and builds the last release from the history.")
+    return gate.Record(Path(arguments.build), tree) if tree else None
+
+
+def set_environment(arguments: argparse.Namespace) -> None:
     # Each make chooses its own number of jobs. The variables of the caller's command line are in the environment too.
     for name in ("MAKEFLAGS", "MAKELEVEL"):
         os.environ.pop(name, None)
@@ -70,26 +118,41 @@ def main() -> int:
     # These only end a test that hangs. On a machine that the queue keeps full, a test takes up to three times as long.
     os.environ.setdefault("E2E_TIMEOUT_MS", "360000")
     os.environ.setdefault("UNIT_TIMEOUT_S", "540")
+    if arguments.tier == "gate":
+        os.environ["E2E_NEEDS_NAMESPACES"] = "1"
+
+
+def main() -> int:
+    began_s = time.monotonic()
+    arguments = parse_arguments()
+    os.chdir(ROOT)
+    set_environment(arguments)
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda number, _: sys.exit(128 + number))
 
-    table = Table(arguments.build)
-    # Listing the other tests takes a make, which may change the build.
-    tests = list(table.end_to_end()) if arguments.sets == ["e2e"] else table.tests()
+    table, tiers = Table(arguments.build), Tiers(TABLE.read_text(encoding="utf-8"))
+    if arguments.budgets:
+        return check_budgets(table.everything(), tiers)
     history = plan.History(Path(arguments.build))
-    if arguments.keep_times:
-        history.keep_times(tests)
-        return 0
-    tests = history.ordered(choose(tests, arguments, history.failed))
+    tests = history.ordered([tiers.equipped(job) for job in choose(table, tiers, arguments, history.failed)])
+    record = open_record(arguments)
+    if record and arguments.tier == "gate":
+        count, tests = len(tests), record.lacking(tests)
+        print(f"The tree {record.tree[:12]} has passed {count - len(tests)} of the gate's {count} jobs.", file=sys.stderr)
     if arguments.list:
         print(*(job.name for job in tests), sep="\n")
         return 0
-    jobs = [replace(job, needs={}) for job in tests] if arguments.no_build else plan.with_builds(tests, list(table.builds()))
-    results = Queue(jobs).run()
+    jobs = [replace(job, needs={}) for job in tests] if arguments.no_build else prepared(tests, arguments.build)
+    try:
+        results = Queue(jobs, record.add if record else None).run()
+    finally:
+        is_recorded = record is not None and record.close()
     if not arguments.test:
         history.record(tests, results)
+    if arguments.keep_times:
+        plan.keep_times(table.everything(), results)
     print_summary(results, time.monotonic() - began_s)
-    return 1 if results.failures else 0
+    return 1 if results.failures or (arguments.tier == "gate" and not is_recorded) else 0
 
 
 if __name__ == "__main__":

@@ -3,12 +3,11 @@
 from dataclasses import replace
 from pathlib import Path, PurePath
 
-from job import Job
+from job import Job, Time
 from runner import Results
 
-# The slow jobs' seconds in one run of make test-all, for a build that has measured none. `--keep-times` writes it.
+# Each job's processor seconds and seconds. The budgets count these, and so does a build that has measured none.
 KEPT_TIMES = Path(__file__).with_name("times.txt")
-KEPT_FROM_S = 10
 
 
 def named(tests: list[Job], name: str) -> list[Job]:
@@ -31,31 +30,38 @@ def with_builds(tests: list[Job], builds: list[Job]) -> list[Job]:
     return jobs
 
 
-def read_times(path: Path) -> dict[str, float]:
+def read_times(path: Path) -> dict[str, Time]:
     lines = path.read_text(encoding="utf-8").splitlines() if path.exists() else []
-    return {name: float(seconds) for seconds, name in (line.split(" ", 1) for line in lines)}
+    return {name: Time(float(processor_s), float(wall_s)) for processor_s, wall_s, name in (line.split(" ", 2) for line in lines)}
 
 
-def write_times(path: Path, times: dict[str, float]) -> None:
-    path.write_text("".join(f"{seconds:.0f} {name}\n" for name, seconds in sorted(times.items())), encoding="utf-8")
+def write_times(path: Path, times: dict[str, Time]) -> None:
+    path.write_text("".join(f"{time.processor_s:.2f} {time.wall_s:.2f} {name}\n" for name, time in sorted(times.items())), encoding="utf-8")
+
+
+def keep_times(all_tests: list[Job], results: Results) -> None:
+    """Replaces the times of the jobs that have just passed, and drops those of jobs that are gone."""
+    times = read_times(KEPT_TIMES) | results.times
+    write_times(KEPT_TIMES, {job.name: times[job.name] for job in all_tests if job.name in times})
 
 
 class History:
     def __init__(self, build: Path) -> None:
-        self.times_file, self.failed_file = build / "test-times", build / "test-failures"
+        self.times_file, self.failed_file = build / "job-times", build / "test-failures"
         self.times = read_times(KEPT_TIMES) | read_times(self.times_file)
         self.failed = set(self.failed_file.read_text(encoding="utf-8").splitlines() if self.failed_file.exists() else [])
 
+    def with_load(self, job: Job) -> Job:
+        time = self.times.get(job.name)
+        return replace(job, load=time.processor_s / time.wall_s) if time and time.wall_s else job
+
     def ordered(self, tests: list[Job]) -> list[Job]:
         """Cheap checks come first. Then come the longest jobs, so that all lanes end together."""
-        return sorted(tests, key=lambda job: (not job.is_cheap, -self.times.get(job.name, 0)))
+        return sorted(map(self.with_load, tests), key=lambda job: (not job.is_cheap, -self.times.get(job.name, Time(0, 0)).wall_s))
 
     def record(self, tests: list[Job], results: Results) -> None:
         names = {job.name for job in tests}
-        self.times |= {name: seconds for name, seconds in results.seconds.items() if name in names}
+        self.times |= {name: time for name, time in results.times.items() if name in names}
         self.failed = (self.failed - names) | (names & results.failures.keys())
         write_times(self.times_file, self.times)
         self.failed_file.write_text("".join(f"{name}\n" for name in sorted(self.failed)), encoding="utf-8")
-
-    def keep_times(self, tests: list[Job]) -> None:
-        write_times(KEPT_TIMES, {job.name: self.times[job.name] for job in tests if self.times.get(job.name, 0) >= KEPT_FROM_S})

@@ -6,14 +6,17 @@ import signal
 import subprocess
 import tempfile
 import time
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import IO
 
-from job import Counts, Job, Lane
+from job import Counts, Job, Lane, Time
 
 CORES = len(os.sched_getaffinity(0))
-WIDTHS = {Lane.BUILD: 1, Lane.COMPUTE: CORES, Lane.TIMED: min(CORES + 1, 8), Lane.BROWSER: 1, Lane.ALONE: 1}
+WIDTHS = {Lane.BUILD: 1, Lane.COMPUTE: CORES, Lane.TIMED: min(4 * CORES, 16), Lane.BROWSER: 1, Lane.ALONE: 1}
 HAVE_DEADLINES = (Lane.TIMED, Lane.BROWSER)
+# A job with deadlines starts while the others need fewer cores than this. Builds and simulations take what they leave.
+LOAD_MAX = 0.75 * CORES
 NICE = {Lane.BUILD: 10, Lane.COMPUTE: 12}
 SKIPPED = 77
 SUMMARY = re.compile(r"^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?\n", re.MULTILINE)
@@ -35,7 +38,7 @@ class Started:
 @dataclass
 class Results:
     counts: Counts = field(default_factory=Counts)
-    seconds: dict[str, float] = field(default_factory=dict)  # of each job that passed
+    times: dict[str, Time] = field(default_factory=dict)  # of each job that passed
     failures: dict[str, list[str]] = field(default_factory=dict)  # a line for each failed test, by its job
     reasons: dict[str, str] = field(default_factory=dict)  # the first lines that a job printed after its first failure
     processor_s: float = 0
@@ -57,8 +60,8 @@ def judge(job: Job, status: int, text: str) -> tuple[Counts, str]:
     failure = f"  FAIL    {job.name}: status {status}\n"
     if not job.counts_tests:
         if status == 0:
-            return (Counts(passed=1), f"  PASS    {job.name}\n") if job.sets else (Counts(), text)
-        if status == SKIPPED and job.sets:
+            return (Counts(passed=1), f"  PASS    {job.name}\n") if job.is_test else (Counts(), text)
+        if status == SKIPPED and job.is_test:
             return Counts(skipped=1), f"  SKIP    {job.name}\n{indented}"
         return Counts(failed=1), failure + indented
     summaries = SUMMARY.findall(text)
@@ -71,19 +74,20 @@ def judge(job: Job, status: int, text: str) -> tuple[Counts, str]:
 
 
 class Queue:
-    def __init__(self, jobs: list[Job]) -> None:
+    def __init__(self, jobs: list[Job], on_end: Callable[[Job, Counts], None] | None = None) -> None:
+        self.on_end = on_end
         self.waiting = list(jobs)
         self.running: dict[int, Started] = {}
         self.results = Results()
 
     def may_start(self, job: Job) -> bool:
         lanes = [each.job.lane for each in self.running.values()]
-        if Lane.ALONE in lanes or not all(name in self.results.seconds for name in job.needs):
+        if Lane.ALONE in lanes or not all(name in self.results.times for name in job.needs):
             return False
         if job.lane == Lane.ALONE:
             return not lanes and all(other.lane == Lane.ALONE for other in self.waiting)
-        with_deadlines = [lane for lane in lanes if lane in HAVE_DEADLINES]
-        if job.lane in HAVE_DEADLINES and len(with_deadlines) >= WIDTHS[Lane.TIMED]:
+        load = sum(each.job.load for each in self.running.values() if each.job.lane in HAVE_DEADLINES)
+        if job.lane in HAVE_DEADLINES and load >= LOAD_MAX:
             return False
         return lanes.count(job.lane) < WIDTHS[job.lane]
 
@@ -108,7 +112,9 @@ class Queue:
             self.results.reasons[job.name] = "".join(REASON.findall(text)[:1])
             self.give_up_on(job.name)
         else:
-            self.results.seconds[job.name] = seconds
+            self.results.times[job.name] = Time(processor_s, seconds)
+        if self.on_end:
+            self.on_end(job, counts)
 
     def step(self) -> None:
         for job in list(self.waiting):
