@@ -183,7 +183,7 @@ static bool exceeds_share(const struct model_call *call, const struct limit_scop
 {
 	uint64_t weight = MAX(key_granted_weight(call->request->key), 1);
 
-	return scope->entry != LIMIT_KEY && scope->entry != LIMIT_USER &&
+	return scope->place != LIMIT_KEY && scope->place != LIMIT_USER &&
 	       tokens > scope->limits.tpm * weight / (weight + 1);
 }
 
@@ -193,7 +193,7 @@ static uint64_t taken_tokens(const struct model_call *call, const struct limit_s
 	const struct call_wait *wait = call->wait;
 	unsigned i = wait ? index_of(wait, line_of_limit(scope, LIMIT_TPM)) : 0;
 
-	return wait && i < wait->ticket.entry_count && scope->entry != LIMIT_TEAM ? wait->ticket.entries[i].taken_tokens
+	return wait && i < wait->ticket.entry_count && scope->place != LIMIT_TEAM ? wait->ticket.entries[i].taken_tokens
 										  : 0;
 }
 
@@ -264,7 +264,7 @@ void capacity_note_limit(struct model_call *call, const struct limit_request *li
 	const struct limit_subject *subject = limit->subject;
 
 	for (unsigned i = 0; i < subject->scope_count; i++) {
-		if (subject->scopes[i].entry != answer->entry || answer->fits_ns == LIMIT_NEVER_NS)
+		if (subject->scopes[i].place != answer->place || answer->fits_ns == LIMIT_NEVER_NS)
 			continue;
 		if (limit->asked)
 			note_full_limit(call, &subject->scopes[i], limit);
@@ -353,7 +353,7 @@ bool capacity_limit_is_taken(struct model_call *call, struct limit_request *limi
 
 	if (scope)
 		limit->answer = (struct limit_answer){
-			.kind = kind, .entry = scope->entry, .limit = limit_setting(&scope->limits, kind)};
+			.kind = kind, .place = scope->place, .limit = limit_setting(&scope->limits, kind)};
 	return scope;
 }
 
