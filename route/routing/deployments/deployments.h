@@ -53,6 +53,7 @@ struct provider_load {
 	_Atomic uint32_t in_flight; /* of all shards; counted where the provider has a bound */
 	struct provider_pool pool;
 	uint64_t next_alert_ns[OUTAGE_ALERTS]; /* as struct deployment_outage */
+	atomic_bool ignored_own_credential;    /* the log has said that a client's own did not fit */
 	char name[];
 };
 

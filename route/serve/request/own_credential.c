@@ -162,3 +162,29 @@ struct slice own_credential_read(struct request *request, const struct deploymen
 		add_line(request, &lines, ACCOUNT_HEADER, request_header(request, ACCOUNT_HEADER));
 	return text_or(&lines, SLICE_NONE);
 }
+
+static bool has_foreign_secret(struct request *request)
+{
+	struct slice gateway_key = key_presented_apart(&request->http->head);
+
+	for (size_t i = 0; gateway_key.data && i < sizeof(carriers) / sizeof(carriers[0]); i++) {
+		struct slice secret = secret_in(request_header(request, carriers[i]));
+
+		if (secret.size && !is_the_gateways(request, secret, gateway_key))
+			return true;
+	}
+	return false;
+}
+
+void own_credential_warn_if_ignored(struct request *request, const struct deployment_option *option)
+{
+	atomic_bool *warned = &option->of->provider->ignored_own_credential;
+	const struct log_field provider = LOG_TEXT("provider", slice_of_string(option->provider->name));
+
+	if (request->worker->log && !atomic_load(warned) && has_foreign_secret(request) &&
+		!atomic_exchange(warned, true))
+		log_say(request->worker->log, LOG_WARN,
+			"a client's own credential was ignored, since it does not look like this provider's, so yours pays or "
+			"the call gets 401: to pass it on, list how it begins in `caller_prefixes`",
+			&provider, 1);
+}

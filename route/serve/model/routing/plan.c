@@ -122,6 +122,9 @@ static const struct deployment_option *find_own_option(
 		if (lines->size || !lines->data)
 			return option;
 	}
+	for (const struct deployment_option *option = options.first; option < options.end; option++)
+		if (credential_is_from_caller(option->credential))
+			own_credential_warn_if_ignored(call->request, option);
 	return NULL;
 }
 

@@ -246,4 +246,27 @@ const tests = {
   },
 };
 
-export const suites = [{ name: "own credential", open: async (build) => ({ build, ...await openWithProvider(build, answer, SETTINGS, { access: true }) }), tests }];
+const UNFITTING = `${[["quiet", "openai"], ["claude", "anthropic"], ["deepseek", "deepseek"], ["local", "openai_compatible"]]
+  .map(([name, kind]) => provider(name, kind, "{ name: own, from_caller: true }", ...(name === "local" ? [] : [COMPANY]))).join("\n")}
+models:
+  - { id: either, deployments: [{ provider: quiet }, { provider: claude }], ${PRICE} }
+${["quiet", "deepseek", "local"].map((name) => `  - { id: ${name}, provider: ${name}, ${PRICE} }`).join("\n")}
+keys: [{ name: app, secret: ${KEY} }]
+`;
+
+const ignored = {
+  async "the log warns once for each provider, and only if no provider of the model took the credential"(world) {
+    const status = async (model, secret) => (await call(world, chat(model, { max_tokens: 9 }), { path: "/v1/messages", headers: { "x-api-key": secret } })).status;
+    const warnings = () => world.gateway.child.output().split("\n").filter((line) => /was ignored.*caller_prefixes/.test(line));
+    assert.deepEqual([await status("quiet", KEY), await status("either", "sk-ant-canary")], [200, 200]);
+    assert.deepEqual([await status("deepseek", OWN), await status("deepseek", OWN), await status("local", OWN)], [200, 200, 401]);
+    await eventually(() => warnings().length >= 2, "the warnings");
+    assert.deepEqual(warnings().map((line) => /quiet|claude|deepseek|local/.exec(line)[0]).sort(), ["deepseek", "local"]);
+    assert.doesNotMatch(world.gateway.child.output(), /canary/);
+  },
+};
+
+export const suites = [
+  { name: "an own credential that does not fit", open: (build) => openWithProvider(build, answer, UNFITTING), tests: ignored },
+  { name: "own credential", open: async (build) => ({ build, ...await openWithProvider(build, answer, SETTINGS, { access: true }) }), tests },
+];
