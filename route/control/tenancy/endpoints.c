@@ -114,6 +114,54 @@ static struct config_node *list_of(const struct config_node *project)
 	return (struct config_node *)(uintptr_t)config_member(project, "endpoints");
 }
 
+/* The keywords of JSON Schema whose members are named by the schema's author, who may call one `default`. */
+static bool has_named_members(struct slice keyword)
+{
+	static const char *const keywords[] = {"properties", "patternProperties", "$defs", "definitions",
+		"dependentSchemas", "dependentRequired", "dependencies", NULL};
+
+	for (const char *const *each = keywords; *each; each++)
+		if (slice_equal(keyword, slice_of_string(*each)))
+			return true;
+	return false;
+}
+
+/*
+ * A merge keeps a null, which a setting reads as not given. A JSON Schema would store it, so each member that the patch
+ * sets to null is taken out of both. Only `default` and `const` can have null as their value. `schema` may be NULL.
+ */
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as the patch, which JSON_CONFIG_DEPTH_MAX bounds */
+static void remove_nulled(struct config_node *schema, struct config_node *patch, bool are_keywords)
+{
+	for (struct config_entry *entry = patch->kind == CONFIG_MAP ? patch->first : NULL, *next; entry; entry = next) {
+		struct slice name = entry->key->text;
+		struct config_entry *old = schema ? json_config_find(schema, name) : NULL;
+
+		next = entry->next;
+		if (are_keywords && (slice_equal(name, SLICE("default")) || slice_equal(name, SLICE("const"))))
+			continue;
+		if (!config_is_null(entry->value)) {
+			remove_nulled(old ? old->value : NULL, entry->value, !are_keywords || !has_named_members(name));
+			continue;
+		}
+		json_config_unlink(patch, entry);
+		if (old)
+			json_config_unlink(schema, old);
+	}
+}
+
+static void merge_endpoint(struct config_node *endpoint, struct config_node *patch)
+{
+	for (struct slice names = SLICE("input_schema output_schema"); names.size;) {
+		struct slice name = slice_cut(&names, ' ');
+		struct config_entry *old = json_config_find(endpoint, name), *change = json_config_find(patch, name);
+
+		if (change)
+			remove_nulled(old ? old->value : NULL, change->value, true);
+	}
+	draft_merge(endpoint, patch);
+}
+
 bool draft_put_endpoint(struct draft *d, struct config_node *project)
 {
 	struct config_node *list = list_of(project), *body = draft_read_body(d);
@@ -130,7 +178,7 @@ bool draft_put_endpoint(struct draft *d, struct config_node *project)
 	if (!entry)
 		return draft_refuse_memory(d);
 	if (patch)
-		draft_merge(entry->value, body);
+		merge_endpoint(entry->value, body);
 	else
 		entry->value = body;
 	json_config_put(list, entry);

@@ -434,6 +434,23 @@ const managed = {
     await done(world, 200, "DELETE", "/shop");
   },
 
+  async "null in a patch removes a member of a schema, but stays the value of default and const"(world) {
+    const text = { type: "string" }, values = { default: null, const: null, enum: [null] };
+    const before = { type: "object", required: ["a"], $defs: { const: text },
+      properties: { a: text, default: text, properties: {}, list: { items: { properties: { x: text, y: text } } } } };
+    const patch = { required: null, $defs: { const: null },
+      properties: { a: null, default: null, absent: null, properties: values, list: { items: { properties: { x: null } } }, b: { type: null, default: { x: null } } } };
+    const after = { type: "object", $defs: {}, properties: { properties: values, list: { items: { properties: { y: text } } }, b: { default: { x: null } } } };
+    await done(world, 201, "PUT", "/patched", {});
+    for (const name of ["input_schema", "output_schema"]) {
+      await done(world, 200, "PUT", "/patched/endpoints/e", { [name]: before });
+      await done(world, 200, "PATCH", "/patched/endpoints/e", { [name]: patch });
+      assert.deepEqual((await done(world, 200, "GET", "/patched/endpoints/e"))[name], after);
+      assert.equal((await done(world, 200, "PATCH", "/patched/endpoints/e", { [name]: null }))[name] ?? null, null);
+    }
+    await done(world, 200, "DELETE", "/patched");
+  },
+
   async "a project and its endpoints are made, changed and removed, in force on every shard before the answer"(world) {
     assert.deepEqual(await everywhere(world, "made", "e"), [404]);
     const project = await done(world, 201, "PUT", "/made", {});
