@@ -143,7 +143,8 @@ defines := -D_GNU_SOURCE -DLLHTTP_STRICT_MODE=1
 # Only Debian 12 has llhttp's sources. Later systems have a library, without the SIMD scans.
 llhttp_sources := $(wildcard /usr/share/llhttp/llhttp.c)
 defines += $(if $(llhttp_sources),,-Dllhttp_simd_execute=llhttp__internal_execute)
-includes := -I. -isystem $(liburing)/include -isystem $(wolfssl)/include -isystem /usr/share/include/llhttp
+fetched_includes := -isystem $(liburing)/include -isystem $(wolfssl)/include
+includes := -I. $(fetched_includes) -isystem /usr/share/include/llhttp
 # Lines are enough for a backtrace or a profile, and compile faster. CFLAGS=-g adds variables for a debugger.
 common := -g1 -pthread -fPIE -fno-strict-aliasing -fno-omit-frame-pointer $(STACK_PROTECTOR)
 links := -pie -pthread -Wl,-z,relro,-z,now -Wl,--as-needed
@@ -253,6 +254,9 @@ ungrouped := $(addprefix $B/,route/content/semantic/bert.o route/content/semanti
 	tools/tollgate/commands/features.o tools/tollgate/commands/version.o core/version.o) $(filter $(objs),$(extra_objs) $(sim_objs))
 # These call what the simulation has no twin of, so it must not get them along with their neighbours.
 ungrouped += $(addprefix $B/,core/ring/% store/succession.o route/gateway/handover.o)
+# Calls use these parts of the settings, so they are optimised more than their neighbours.
+read_by_calls := $(patsubst %,$B/route/settings/%.o,models networks prices proxy rates template_syntax text)
+ungrouped += $(read_by_calls)
 # A fuzz target links just the sources that it calls, so a build for those has them apart anyway.
 ungrouped += $(if $(CONFIG_SANITIZE),$(fuzzed_objs))
 # A unit test may twin only some functions of a source, and get that source too along with a neighbour. The twins come first.
@@ -289,13 +293,28 @@ option_deps = $(Q)tools/build/kconfig/option_deps $B $@ $(@:.o=.d)
 # gcc's profile knows a static function by its object's name, so the two builds of package.mk give an object the same one.
 profile_name = $(PROFILE_COUNTS:%=-dumpbase %/$(subst /,-,$*))
 
+every_obj := $(all_objs) $(unity_objs)
+
+# These are compiled while liburing and wolfSSL are fetched. They cannot see their headers, so a new include fails in every build.
+early_objs := $(filter $(addprefix $B/proto/,json/% language/% llm/% mcp/% pii/%),$(call grouped,$(objs)))
+early_objs := $(filter-out $B/proto/llm/bedrock/%,$(early_objs))
+$(early_objs): private c_flags := $(subst $(fetched_includes),,$(c_flags))
+$(early_objs): private cc_flags := $(subst $(fetched_includes),,$(cc_flags))
 # A renewed or newly patched wolfSSL may have other headers, and -MMD does not follow those of libraries.
-$B/%.o: %.c $B/flags $(wolfssl)/revision | $(auto_conf) $(fetched)
+$(filter-out $(early_objs),$(every_obj)): $(wolfssl)/revision | $(fetched)
+
+# No call passes through these, and -O1 compiles them in little more than half the time. A profile knows better by itself.
+cold := tools/% route/admin/api/% route/admin/openapi/% route/settings/%
+ifeq ($(CONFIG_LTO)$(PROFILE_COUNTS),)
+$(filter-out $(read_by_calls),$(filter $(addprefix $B/,$(cold)),$(every_obj))): private c_flags := $(c_flags:-O3=-O1)
+endif
+
+$B/%.o: %.c $B/flags | $(auto_conf)
 	$(call say,CC,$@) mkdir -p $(@D)
 	$(Q)$(CC) $(c_flags) $(own_flags) $(profile_name) -MMD -MP -MF $(@:.o=.d) -c $< -o $@
 	$(option_deps)
 
-$(unity_objs): %.o: %.c $B/flags $(wolfssl)/revision | $(auto_conf) $(fetched)
+$(unity_objs): %.o: %.c $B/flags | $(auto_conf)
 	$(call say,CC,$@) tools/build/unity/compile $< $(CC) $(c_flags)
 	$(option_deps)
 
@@ -306,7 +325,7 @@ $B/route/content/semantic/bert.o: $(ggml_object)
 # Unoptimised, it would make lookups miss their deadline.
 $B/route/content/semantic/product.o: own_flags = -O3
 
-$B/%.o: %.cc $B/flags | $(auto_conf) $(fetched)
+$B/%.o: %.cc $B/flags | $(auto_conf)
 	$(call say,CXX,$@) mkdir -p $(@D)
 	$(Q)$(CXX) $(cc_flags) $(profile_name) -MMD -MP -MF $(@:.o=.d) -c $< -o $@
 	$(option_deps)

@@ -183,15 +183,15 @@ sim-compilers:
 sim-check:
 	$(Q)$(suites) --group sim
 
-# The fetches of the embedder and of the dashboard's tools hold a job while they wait. The encoder would delay the first
+# The fetches of the libraries, the embedder and the dashboard's tools hold a job while they wait. The encoder would delay the first
 # start, so it is set up while the demo serves, and the next make links it. When the demo ends, setpriv signals timeout,
 # which ends its whole process group.
 lacks_encoder = ! $(encoder_is_off) && ! { [ -e $(ggml)/ggml.o ] && [ -e $B/encoder.model ]; }
 setup_encoder_later = MAKEFLAGS= setpriv --pdeathsig TERM timeout 1h nice $(MAKE) B=$B DEPS=$(DEPS) setup-encoder </dev/null
-run: jobs = $$(($(shell nproc) + 1))
+run: jobs = $$(($(shell nproc) + 2))
 run:
 	$(Q)tools/build/setup/packages install run
-	$(Q)$(remake) PROGRESS=y setup-embedder $B/tollgate $B/mockllm
+	$(Q)$(remake) PROGRESS=y DASHBOARD_OPTIONAL=y setup-embedder $B/tollgate $B/mockllm
 	$(Q)if $(lacks_encoder); then export ENCODER_LOG=$B/encoder.log; $(setup_encoder_later) >$$ENCODER_LOG 2>&1 & fi; \
 		exec tools/dist/demo/run $B
 
