@@ -7,14 +7,12 @@ import unittest
 from pathlib import Path
 
 import plan
-from job import Counts, Job, Lane
-from runner import WIDTHS, Queue, Results
-
-TEST = frozenset(["short"])
+from job import Counts, Job, Lane, Time
+from runner import LOAD_MAX, WIDTHS, Queue, Results, Started
 
 
-def job(name, script="true", lane=Lane.TIMED, needs=(), sets=TEST, **more):
-    return Job(name, ["sh", "-c", script], lane, {each: [] for each in needs}, sets, **more)
+def job(name, script="true", lane=Lane.TIMED, needs=(), **more):
+    return Job(name, ["sh", "-c", script], lane, {each: [] for each in needs}, **more)
 
 
 def run(*jobs):
@@ -43,8 +41,8 @@ class Verdicts(unittest.TestCase):
 
     def test_what_needs_a_failed_build_fails_without_running(self):
         results = run(
-            job("first", "exit 77", Lane.BUILD, sets=frozenset()),
-            job("second", lane=Lane.BUILD, needs=["first"], sets=frozenset()),
+            job("first", "exit 77", Lane.BUILD, is_test=False),
+            job("second", lane=Lane.BUILD, needs=["first"], is_test=False),
             job("test", needs=["second"]),
             job("alone", lane=Lane.ALONE, needs=["first"]),
             job("other"),
@@ -72,6 +70,14 @@ class Lanes(unittest.TestCase):
                 self.assertTrue(all(each in done for each, lane in lanes.items() if lane != Lane.ALONE))
         self.assertEqual(sorted(done), sorted(lanes))
 
+    def test_jobs_that_mostly_wait_leave_room_for_more(self):
+        for load, has_room in [(LOAD_MAX / 4, True), (LOAD_MAX / 2, False)]:
+            queue = Queue([])
+            for pid, lane in enumerate([Lane.TIMED, Lane.TIMED, Lane.BROWSER, Lane.BUILD]):
+                queue.running[pid] = Started(job("running", lane=lane, load=load), None, None, 0)
+            self.assertEqual(queue.may_start(job("next")), has_room)
+            self.assertTrue(queue.may_start(job("simulation", lane=Lane.COMPUTE)))
+
 
 class Plan(unittest.TestCase):
     def test_names(self):
@@ -96,8 +102,9 @@ class Plan(unittest.TestCase):
         build = Path(self.enterContext(tempfile.TemporaryDirectory()))
         tests = [job("quick"), job("slow"), job("cheap", is_cheap=True), job("bad"), job("worse")]
         failures = {"bad": ["bad"], "worse": [], "a build": ["a build"]}
-        plan.History(build).record(tests, Results(seconds={"quick": 1, "slow": 9, "cheap": 1}, failures=failures))
-        plan.History(build).record(tests[3:4], Results(seconds={"bad": 5}))
+        plan.History(build).record(tests, Results(times={"quick": Time(1, 1), "slow": Time(1, 8), "cheap": Time(1, 1)}, failures=failures))
+        plan.History(build).record(tests[3:4], Results(times={"bad": Time(5, 5)}))
         history = plan.History(build)
         self.assertEqual(history.failed, {"worse"})
         self.assertEqual([each.name for each in history.ordered(tests)], ["cheap", "slow", "bad", "quick", "worse"])
+        self.assertEqual(history.ordered(tests)[1].load, 1 / 8)
