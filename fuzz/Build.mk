@@ -10,7 +10,7 @@
 #
 # All are built with ASan and UBSan. fuzz/corpus/NAME/ holds selected inputs, each for a path of its own, and every
 # input that once failed (find-*); fuzz/dictionary/NAME holds words for libFuzzer and AFL++. `make fuzz-smoke`, which
-# `make test-long` runs with a number of inputs, replays the corpora under gcc and, with clang, fuzzes each target.
+# the gate runs with a number of inputs, replays the corpora under gcc and, with clang, fuzzes each target.
 #
 # A new target is a file here, a line below and at least one input in its corpus. One for files of route/serve/ links
 # just those, with the shard and the requests of fixture.h.
