@@ -156,16 +156,21 @@ static struct chat_message *insert_message(struct fit *fit, struct chat_message 
 	return message;
 }
 
-static void insert_empty_turn(struct fit *fit, struct chat_message **link, enum chat_role role)
+static void insert_turn(struct fit *fit, struct chat_message **link, enum chat_role role, struct slice text)
 {
 	struct chat_part *part = fit_alloc(fit, sizeof(*part));
 	struct chat_message *message = part ? insert_message(fit, link, role) : NULL;
 
 	if (!message)
 		return;
-	*part = (struct chat_part){.kind = CHAT_TEXT, .text = SLICE(FIT_EMPTY_TURN)};
+	*part = (struct chat_part){.kind = CHAT_TEXT, .text = text};
 	append(&message->parts, part);
 	fit_note(fit, SLICE("messages.order"));
+}
+
+static void insert_empty_turn(struct fit *fit, struct chat_message **link, enum chat_role role)
+{
+	insert_turn(fit, link, role, SLICE(FIT_EMPTY_TURN));
 }
 
 /* Also sets chat->last_message, which insertions do not keep. */
@@ -332,10 +337,27 @@ static void fit_roles(struct fit *fit, bool prefill)
 	if (!last || last->role != CHAT_ASSISTANT)
 		return;
 	end = last->parts.last;
-	if (!prefill) /* what followed is gone, and the model would continue its last answer */
+	if (fit->answers_anew)
+		insert_turn(fit, &last->next, CHAT_USER, SLICE("Continue."));
+	else if (!prefill) /* what followed is gone, and the model would continue its last answer */
 		insert_empty_turn(fit, &last->next, CHAT_USER);
 	else if (fit->rules->refuses_blank_text && end->kind == CHAT_TEXT)
 		set_text(end, fit_prefill(fit, chat_unescaped(end->text, end->escaped)));
+}
+
+/* A stream may have broken just behind a thought, and Claude refuses a message that ends with one. */
+static void drop_last_thoughts(struct fit *fit, struct chat_parts *parts)
+{
+	struct chat_part *last = NULL;
+
+	for (struct chat_part *part = parts->first; part; part = part->next)
+		if (part->kind != CHAT_THINKING && part->kind != CHAT_REDACTED_THINKING)
+			last = part;
+	if (last == parts->last)
+		return;
+	*(last ? &last->next : &parts->first) = NULL;
+	parts->last = last;
+	fit_note(fit, SLICE("messages.order"));
 }
 
 void fit_conversation(struct fit *fit)
@@ -343,6 +365,8 @@ void fit_conversation(struct fit *fit)
 	struct chat *chat = fit->chat;
 	bool prefill = chat->last_message && chat->last_message->role == CHAT_ASSISTANT;
 
+	if (prefill && fit->answers_anew)
+		drop_last_thoughts(fit, &chat->last_message->parts);
 	for (struct chat_message *m = chat->messages; m; m = m->next) {
 		if (m->role == CHAT_ASSISTANT)
 			fit_unwrap_signatures(fit, &m->parts);

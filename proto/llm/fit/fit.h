@@ -22,6 +22,7 @@ struct fit {
 	bool without_signatures; /* this credential cannot read the history's signatures */
 	uint64_t conversation;   /* names the conversation, which is to use the prompt cache; 0: nothing is added */
 	bool keeps_format;       /* the request is never translated, so no tool can stand in for its format */
+	bool answers_anew;       /* a last message of the assistant is no prefill, and needs a user turn behind it */
 	bool keeps_way; /* it is rewritten in its own API, and was priced at the tier, speed and place it names */
 	/* Results, zero at first. */
 	struct chat *chat;           /* for a passthrough only options and `dropped`; NULL: none was needed */

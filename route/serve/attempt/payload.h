@@ -36,6 +36,8 @@ struct payload {
 	struct slice tools, tool_names; /* as struct chat_reader has them */
 	struct slice token_mark;        /* names the only deployment that can continue its answer; NULL data: none */
 	bool stream;
+	bool has_content;        /* an attempt has streamed some of the answer's text */
+	bool ends_in_history;    /* its last message is the assistant's, and the model is to answer anew behind it */
 	bool without_signatures; /* a provider could not read its signatures: they are left out */
 	bool is_form;            /* the body is announced as one */
 	bool may_be_for_litellm; /* false: it has none of LiteLLM's own fields, as the reading of counts has seen */

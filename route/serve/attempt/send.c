@@ -213,6 +213,7 @@ static int translate_chat(struct attempt *attempt)
 		return -ENOMEM;
 	if (!chat->max_tokens)
 		chat->max_tokens = (int64_t)output_cap_tokens(attempt);
+	fit.answers_anew = attempt->payload->ends_in_history && target.traits.vendor != VENDOR_OPENAI;
 	err = fit_chat(&fit, chat, &attempt->payload->problem);
 	if (err)
 		return err;

@@ -323,6 +323,8 @@ static bool can_serve(struct model_call *call, const struct candidate *candidate
 	if (candidate->provider->drop_logprobs && payload->api == API_CHAT_COMPLETIONS &&
 		(translated || candidate->dialect->lacks & CHAT_LOGPROBS))
 		has |= CHAT_LOGPROBS;
+	if (payload->ends_in_history)
+		has |= CHAT_PREFILL;
 	return chat_check(payload->chat, has, &payload->problem) == 0;
 }
 
@@ -540,7 +542,7 @@ void plan_alone(struct model_call *call, const struct deployment_option *option,
 	plan_option(plan, &wanted, option);
 }
 
-enum call_step plan_candidates(struct model_call *call)
+static enum call_step plan_as_asked(struct model_call *call)
 {
 	struct plan_request wanted = plan_request_of(call);
 	enum call_step next;
@@ -558,6 +560,29 @@ enum call_step plan_candidates(struct model_call *call)
 		add_failover(call, &wanted);
 	plan_end(&call->plan);
 	return CALL_NEXT;
+}
+
+/* In OpenAI's APIs a last message of the assistant is history, which agents send after a stream has broken. */
+static bool may_end_in_history(const struct payload *payload)
+{
+	return (payload->api == API_RESPONSES || payload->api == API_CHAT_COMPLETIONS) && payload->chat &&
+	       payload->chat->needs & CHAT_PREFILL && !payload->chat->prefix;
+}
+
+/* Clients also use such a message as a prefill, so it counts as history only where no candidate can continue it. */
+enum call_step plan_candidates(struct model_call *call)
+{
+	enum call_step next;
+
+	call->payload.ends_in_history = false;
+	next = plan_as_asked(call);
+	if (call->plan.candidate_count || !(call->plan.verdicts_given & 1u << VERDICT_NO_CAPABILITY) ||
+		call->plan.again_ns || call->plan.verdicts_given & 1u << VERDICT_LIMITED ||
+		!may_end_in_history(&call->payload))
+		return next;
+	call->payload.ends_in_history = true;
+	plan_begin(&call->plan);
+	return plan_as_asked(call);
 }
 
 /* ---- the step ---- */

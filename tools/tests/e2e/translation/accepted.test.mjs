@@ -99,6 +99,29 @@ const tests = {
     }
   },
 
+  async "a last assistant message is history in OpenAI's APIs, unless a candidate can continue it"(world) {
+    const said = "I read the test first.", turns = [{ role: "user", content: "Mend it." }, { role: "assistant", content: said }];
+    const lastSent = async () => {
+      const { messages, contents } = await (await fetch(`${world.mock.base}/mock/last`)).json();
+      return JSON.stringify((messages ?? contents).slice(-2));
+    };
+    for (const [target, body, more] of [[CHAT, { messages: turns }, []], ["/v1/responses", { input: turns }, ["mistral/mistral-small-latest", "own/kimi-k2.5"]]]) {
+      for (const model of ["claude/claude-sonnet-4-6", "google/gemini-2.5-pro", "cohere/command-a-03-2025", ...more]) {
+        assert.match((await succeeds(world, { ...body, model }, target)).dropped, /messages\.order/);
+        assert.match(await lastSent(), /I read the test first.*"user".*Continue\./, `${target} at ${model}`);
+      }
+      await succeeds(world, { ...body, model: "claude/claude-sonnet-4-6", "x-fallback-chain": ["claude/claude-sonnet-4-5"] }, target);
+      assert.match(await lastSent(), /Mend it.*I read the test first/);
+    }
+    const thought = { type: "reasoning", summary: [{ type: "summary_text", text: "Hm." }], encrypted_content: "tollgate1.signature.c2lnbmVk" };
+    for (const input of [[turns[0], thought], [...turns, thought]]) {
+      await succeeds(world, { model: "claude/claude-sonnet-4-6", input, reasoning: { effort: "high" } }, "/v1/responses");
+      assert.doesNotMatch(await lastSent(), /thinking/);
+    }
+    for (const [target, last] of [[CHAT, { ...turns[1], prefix: true }], ["/v1/messages", turns[1]]])
+      assert.match(await (await post(world, target, { model: "google/gemini-2.5-pro", max_tokens: 99, messages: [turns[0], last] })).text(), /cannot continue/);
+  },
+
   async "a turn that goes on after pause_turn is no prefill"(world) {
     const search = { type: "server_tool_use", id: "srvtoolu_1", name: "web_search", input: { query: "a" } };
     const ask = (model, thinking, last) => succeeds(world, { model, max_tokens: 4096, thinking, messages: [user({ type: "text", text: "Go." }),
@@ -114,10 +137,10 @@ const tests = {
 
 const provider = (name, kind, path) => `  - { name: ${name}, kind: ${kind}, base_url: "http://127.0.0.1:MOCK${path}", credentials: [{ api_key: upstream-secret }] }\n`;
 const models = ["mistral/mistral-small-latest", "mistral/voxtral-small-latest", "claude/claude-sonnet-4-5", "claude/claude-sonnet-4-6", "azure/gpt-5-nano",
-  "azure/mock", "own/kimi-k2.5", "own/zai-org/GLM-4.7", ...[..."abcd"].map((letter) => `own/databricks-${letter}`)];
+  "google/gemini-2.5-pro", "cohere/command-a-03-2025", "azure/mock", "own/kimi-k2.5", "own/zai-org/GLM-4.7", ...[..."abcd"].map((letter) => `own/databricks-${letter}`)];
 const options = {
   extraProviders: provider("mistral", "mistral", "/mistral/v1") + provider("claude", "anthropic", "/v1") + provider("azure", "azure", "") +
-    provider("own", "openai_compatible", "/v1"),
+    provider("google", "gemini", "/v1beta") + provider("cohere", "cohere", "/v2") + provider("own", "openai_compatible", "/v1"),
   extra: `  - { name: careful, secret: ${CAREFUL_KEY}, budget: { daily_usd: 100 } }\n`,
   extraModels: models.map((id) => `  - { id: ${id}, provider: ${id.split("/")[0]} }\n`).join(""),
 };
