@@ -9,10 +9,14 @@
 
 /* A model may reason in silence for longer than a NAT gateway remembers a connection: 240 s at Azure, 350 s at AWS. */
 enum { KEEPALIVE_IDLE_S = 60 };
+/* A stream may be silent for ten minutes, so only these probes find a dead peer sooner: after two minutes. */
+enum { KEEPALIVE_INTERVAL_S = 10, KEEPALIVE_PROBES = 6 };
 
 const struct tcp_option tcp_options[TCP_OPTION_COUNT] = {
 	{IPPROTO_TCP, TCP_NODELAY, 1},
 	{IPPROTO_TCP, TCP_KEEPIDLE, KEEPALIVE_IDLE_S},
+	{IPPROTO_TCP, TCP_KEEPINTVL, KEEPALIVE_INTERVAL_S},
+	{IPPROTO_TCP, TCP_KEEPCNT, KEEPALIVE_PROBES},
 	{SOL_SOCKET, SO_KEEPALIVE, 1},
 };
 

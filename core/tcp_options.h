@@ -9,7 +9,7 @@ struct tcp_option {
 	int level, name, value;
 };
 
-enum { TCP_OPTION_COUNT = 3, TCP_CONGESTION_BYTES = 16 /* of an algorithm's name, with its NUL */ };
+enum { TCP_OPTION_COUNT = 5, TCP_CONGESTION_BYTES = 16 /* of an algorithm's name, with its NUL */ };
 
 /* It keeps its window through a pause, after which CUBIC and Reno begin with ten segments again. */
 #define TCP_CONGESTION_PREFERRED "bbr"

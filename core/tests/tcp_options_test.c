@@ -23,6 +23,8 @@ static void assert_options_and_close(int socket)
 	assert_int_equal(option_of(socket, IPPROTO_TCP, TCP_NODELAY), 1);
 	assert_int_equal(option_of(socket, SOL_SOCKET, SO_KEEPALIVE), 1);
 	assert_int_equal(option_of(socket, IPPROTO_TCP, TCP_KEEPIDLE), 60);
+	assert_int_equal(
+		option_of(socket, IPPROTO_TCP, TCP_KEEPINTVL) * option_of(socket, IPPROTO_TCP, TCP_KEEPCNT), 60);
 	close(socket);
 }
 

@@ -70,24 +70,22 @@ static const struct schema_field credential_fields[] = {
 };
 static const struct schema credential_schema = SCHEMA(credential_fields);
 
+/* A value that the operator wrote applies to every call, so the member `written` tells it from the default. */
+#define ROW_TIMEOUT(n, m, written, d, text) \
+	{.name = (n), .type = SCHEMA_INTEGER, MEMBER(struct provider_settings, m), PRESENT(struct provider_settings, written), \
+	.min = 1, .max = 86400000, .unit = 1000000, .fallback = (d), .meaning = (text)}
+
 static const struct schema_field timeout_fields[] = {
 	ROW_MS("connect_ms", struct provider_settings, connect_ns, 1, "2000", "The timeout for connecting."),
 	ROW_MS("head_ms", struct provider_settings, head_ns, 1, NULL,
 		"The timeout for a non-streaming response's headers. Unset: `total_ms`."),
-	{.name = "first_token_ms",
-		.type = SCHEMA_INTEGER,
-		MEMBER(struct provider_settings, first_token_ns),
-		PRESENT(struct provider_settings, has_first_token),
-		.min = 1,
-		.max = 86400000,
-		.unit = 1000000,
-		.fallback = "60000",
-		.meaning = "The timeout for a stream's first content. Unless it is set, a model that reasons silently "
-			   "gets `total_ms`."},
-	ROW_MS("idle_ms", struct provider_settings, idle_ns, 1, "60000",
-		"The longest pause after the response headers."),
-	ROW_MS("total_ms", struct provider_settings, total_ns, 1, "600000",
-		"The timeout for the whole request, including earlier attempts."),
+	ROW_TIMEOUT("first_token_ms", first_token_ns, has_first_token, "60000",
+		"The timeout for a stream's first content. Unless it is set, [some streams](routing.md#long-answers) get longer."),
+	ROW_TIMEOUT("idle_ms", idle_ns, has_idle, "60000",
+		"The longest pause after the response headers. Unless it is set, a stream with tools or reasoning gets 600 s."),
+	ROW_TIMEOUT("total_ms", total_ns, has_total, "600000",
+		"The timeout for the whole request, including earlier attempts. Unless it is set, a stream gets two hours "
+		"once it has content."),
 };
 static const struct schema timeout_schema = SCHEMA(timeout_fields);
 

@@ -9,6 +9,9 @@ struct provider_kind;
 struct proxy_rules;
 struct token_slot;
 
+/* How long a stream may last once it has content, unless its provider's total_ms is set. */
+enum { LONG_STREAM_S = 7200 };
+
 struct credential_settings {
 	char *name, *api_key;
 	char *access_key_id, *secret_access_key, *session_token, *region; /* bedrock */
@@ -59,7 +62,7 @@ struct provider_settings {
 	unsigned credential_count;
 	struct credential_settings *credentials;
 	uint64_t connect_ns, head_ns, first_token_ns, idle_ns, total_ns; /* head_ns 0: total_ns */
-	bool has_first_token;                                            /* set in the file, not the default */
+	bool has_first_token, has_idle, has_total;                       /* set in the file, not the default */
 	bool optional, drop_logprobs;
 	enum unknown_fields unknown_fields;
 	unsigned header_count;

@@ -8,6 +8,7 @@
  * A day's totals never fall. A store that has less than its totals was rolled back, and goes on as a restored one.
  */
 #include "core/array.h"
+#include "route/types/provider.h"
 #include "route/cluster/origin.h"
 #include "route/cluster/record_classes.h"
 #include "route/metering/totals/internal.h"
@@ -21,7 +22,6 @@ enum {
 	KEPT_BYTES_MAX = 64 << 20, /* beyond, a node's older days keep only DAY_TOTALS_BRIEF */
 	ROUND_BYTES_MAX = 4 << 20,
 	UNSENT_S = 10,
-	LONG_CALL_S = 600,
 	NODE_BYTES_MAX = GOSSIP_NAME_BYTES + 6 * PACK_VARINT_BYTES_MAX,
 };
 #define ROUND_NS (3 * NS_PER_S)
@@ -171,7 +171,7 @@ static uint32_t first_unsent_day(struct totals *totals, uint32_t otherwise)
 /* A call counts on the day on which it began, so those that end soon after midnight may change the day before. */
 static uint32_t first_open_day(struct totals *totals)
 {
-	return (uint32_t)((now_s(totals) - LONG_CALL_S) / DAY_S);
+	return (uint32_t)((now_s(totals) - LONG_STREAM_S) / DAY_S);
 }
 
 /* The original of a running copy also gets totals that it never wrote. The alarm about the two says what to do. */

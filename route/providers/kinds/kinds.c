@@ -193,6 +193,7 @@ const struct provider_kind provider_kinds[] = {
 	},
 	{
 		.name = "gemini",
+		.whole_tool_calls = true,
 		.telemetry_name = "gcp.gemini",
 		.key_prefixes = "AIza AQ. ya29.",
 		.rules = &fit_gemini,
@@ -206,6 +207,7 @@ const struct provider_kind provider_kinds[] = {
 	},
 	{
 		.name = "mistral",
+		.whole_tool_calls = true,
 		.telemetry_name = "mistral_ai",
 		.rules = &fit_mistral,
 		.url = "https://api.mistral.ai/v1",
@@ -245,6 +247,7 @@ const struct provider_kind provider_kinds[] = {
 	},
 	{
 		.name = "bedrock",
+		.whole_tool_calls = true,
 		.telemetry_name = "aws.bedrock",
 		.key_prefixes = "ABSK bedrock-api-key-",
 		.rules = &fit_bedrock,
@@ -305,6 +308,7 @@ const struct provider_kind provider_kinds[] = {
 	},
 	{
 		.name = "vertex",
+		.whole_tool_calls = true,
 		.telemetry_name = "gcp.vertex_ai",
 		.key_prefixes = "AIza AQ. ya29.",
 		.rules = &fit_gemini,
@@ -330,7 +334,7 @@ const struct provider_kind provider_kinds[] = {
 		.catalog_hosts = "api.deepseek.com", .genai_prices = {12, .id = "deepseek"}, OFFERS(0)},
 	{"xai", "https://api.x.ai/v1", COMPATIBLE, .key_prefixes = "xai-", .dialect = &dialect_openai,
 		.catalog_hosts = "api.x.ai", .genai_prices = {17, .id = "x-ai"}, .telemetry_name = "x_ai",
-		OFFERS(HAS(IMAGES) | HAS(IMAGE_EDITS))},
+		.whole_tool_calls = true, OFFERS(HAS(IMAGES) | HAS(IMAGE_EDITS))},
 	{"perplexity", "https://api.perplexity.ai", COMPATIBLE, .key_prefixes = "pplx-", .dialect = &perplexity,
 		.catalog_hosts = "api.perplexity.ai", .genai_prices = {16, .id = "perplexity"},
 		OFFERS(HAS(EMBEDDINGS))},
@@ -347,7 +351,7 @@ const struct provider_kind provider_kinds[] = {
 		OFFERS(HAS(EMBEDDINGS) | HAS(IMAGES) | HAS(SPEECH) | HAS(TRANSCRIPTIONS))},
 	{"dashscope", "https://dashscope-intl.aliyuncs.com/compatible-mode/v1", COMPATIBLE, .shows_reasoning = true,
 		.dialect = &dialect_openai, .yields_names = true, OFFERS(HAS(EMBEDDINGS))},
-	{"ollama", "http://127.0.0.1:11434/v1", ENGINE,
+	{"ollama", "http://127.0.0.1:11434/v1", ENGINE, .whole_tool_calls = true,
 		OFFERS(HAS(EMBEDDINGS) | HAS(COMPLETIONS) | HAS(SPEECH) | HAS(TRANSCRIPTIONS))},
 	{"vllm", "http://127.0.0.1:8000/v1", ENGINE, .rerank_dialect = &dialect_rerank,
 		OFFERS(HAS(EMBEDDINGS) | HAS(COMPLETIONS) | HAS(TRANSCRIPTIONS) | HAS(TRANSLATIONS) | HAS(RERANK))},

@@ -75,6 +75,7 @@ struct provider_kind {
 	uint32_t image_tokens;        /* the most that one image can count, for reserving money */
 	uint32_t output_tokens_per_s; /* the fastest that its models write; 0: the usual bound */
 	bool shows_reasoning;         /* its streams hold all that a model thinks, as it thinks it */
+	bool whole_tool_calls;        /* its streams may be silent until a tool call is complete */
 	bool image_may_be_recording;  /* the provider reads any medium that an image part holds or names */
 	bool needs_media_types;       /* as in struct chat_target */
 	bool refuses_urls;            /* images and files must be inline */

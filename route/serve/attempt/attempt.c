@@ -41,7 +41,9 @@ static void stop(struct attempt *attempt, enum deployment_outcome outcome)
 
 static void stop_failed(struct attempt *attempt)
 {
-	enum deployment_outcome outcome = attempt->unwritten ? DEPLOYMENT_ABANDONED : deployment_outcome_of(attempt);
+	enum deployment_outcome outcome = attempt->unwritten || timeouts_ended_early(attempt)
+						  ? DEPLOYMENT_ABANDONED
+						  : deployment_outcome_of(attempt);
 
 	attempt->failure.provider_fault = outcome == DEPLOYMENT_FAULT;
 	stop(attempt, attempt->options.repeats && outcome == DEPLOYMENT_FAULT ? DEPLOYMENT_ABANDONED : outcome);
@@ -75,6 +77,8 @@ static void report_served(struct attempt *attempt)
 		body_stop_inflation(attempt);
 	if (attempt->connection.in_use && attempt->connection.pauses)
 		http_call_resume(&attempt->http);
+	if (attempt->connection.in_use)
+		attempt_hurry(attempt);
 	deployment_leave(attempt, deployment_outcome_of(attempt));
 	attempt->options.sink->served(attempt);
 }
@@ -214,6 +218,7 @@ static bool send_request(struct attempt *attempt)
 
 	attempt->started_ns = request_now_ns(request);
 	attempt->whole.ended_ns = 0;
+	attempt->connection.has_content = false;
 	attempt->http = (struct http_call){.handler = &http_handler,
 		.origin = shard_snapshot_origin(request->shard_snapshot, attempt->candidate->deployment->provider,
 			attempt->candidate->credential),
@@ -329,6 +334,7 @@ static void choose_reader(struct attempt *attempt)
 		return;
 	} else if (http_has_media_type(&attempt->head, upstream_stream_type(attempt->candidate->dialect))) {
 		attempt->state = ATTEMPT_STREAMING;
+		timeouts_take_head(attempt);
 		events_begin(attempt);
 	} else if (payload->form && !attempt->request->head_sent) {
 		/* Some transcription models ignore the wish for a stream: the call is a unary one from here on. */
@@ -385,8 +391,8 @@ static void on_data(struct http_call *http, struct slice data, struct buffer *bu
 	if (!attempt_is_receiving(attempt))
 		return;
 	body_data(attempt, data, buffer);
-	if (!http->timeouts.idle_ns && attempt->committed)
-		http_call_set_idle(http, attempt->candidate->provider->idle_ns);
+	if (!attempt->connection.has_content && attempt->committed)
+		timeouts_take_content(attempt);
 	attempt_report(attempt);
 }
 

@@ -146,8 +146,10 @@ struct attempt {
 	struct attempt_options options;
 	enum attempt_state state;
 	struct {
-		unsigned pauses; /* enum attempt_pause */
-		bool in_use;     /* the HTTP client is using `http` */
+		unsigned pauses;  /* enum attempt_pause */
+		bool in_use;      /* the HTTP client is using `http` */
+		bool has_content; /* `http` has the timeouts of a stream that has begun */
+		bool is_hurried;  /* see attempt_hurry() */
 	} connection;
 	bool translates;  /* the gateway writes the answer, and does not just edit it */
 	uint8_t left_out; /* enum refusable_option: what its deployment is known to refuse */
@@ -254,15 +256,13 @@ static inline bool attempt_reached_provider(const struct attempt *attempt)
 	return attempt->http.sent_ns || attempt->http.head_received_ns;
 }
 
-/* A provider's total_ms counts over all attempts. 0: nothing of it is left. */
-static inline uint64_t attempt_time_left_ns(const struct payload *payload, const struct provider_settings *provider)
-{
-	uint64_t spent_ns = request_now_ns(payload->request) - payload->complete_ns;
+/* timeouts.c. A provider's total_ms counts over all attempts. 0: nothing of it is left. */
+uint64_t attempt_time_left_ns(const struct payload *payload, const struct provider_settings *provider);
 
-	return spent_ns < provider->total_ns ? provider->total_ns - spent_ns : 0;
-}
+/* No client waits for the rest of the response, so the longer timeouts of a stream no longer apply. */
+void attempt_hurry(struct attempt *attempt);
 
-/* timeouts.c. For a model that the catalog does not know, the configured `capabilities` decide. */
+/* For a model that the catalog does not know, the configured `capabilities` decide. */
 bool candidate_reasons_for_minutes(const struct candidate *candidate);
 
 /* events_end.c: the error event that ends a stream, after what `attempt` sent (NULL: no attempt was made). */

@@ -1,7 +1,15 @@
-/* How long an attempt waits for its provider. A model that reasons for minutes may be silent before its first token. */
+/*
+ * How long an attempt waits for its provider. A model may be silent for minutes while it reasons or writes a tool call,
+ * and may write for an hour. So streams get longer timeouts than the defaults, but never than the operator has set.
+ */
 #include "route/serve/attempt/internal.h"
 
+#include "core/clock.h"
 #include "route/serve/attempt/upload.h"
+
+#include <sys/param.h>
+
+#define LONG_SILENCE_NS (600 * NS_PER_S)
 
 void timeouts_first_token_expired(struct timer *timer)
 {
@@ -30,26 +38,156 @@ static bool may_be_silent(const struct candidate *candidate)
 	return !candidate->provider->has_first_token && candidate_reasons_for_minutes(candidate);
 }
 
-void timeouts_await_first_token(struct attempt *attempt)
+/* A model of which neither the catalog nor the operator says anything may reason too. */
+static bool may_reason(const struct candidate *candidate)
 {
-	uint64_t wait_ns = attempt->candidate->provider->first_token_ns;
+	const struct model_traits *traits = &candidate->deployment->traits;
 
-	if (attempt->payload->stream && wait_ns && !attempt->committed && !upload_is_open(attempt->payload->upload) &&
-		!may_be_silent(attempt->candidate))
-		timer_arm(request_timers(attempt->request), &attempt->first_token_timer,
-			request_now_ns(attempt->request) + wait_ns);
+	if (traits->thinking == THINKING_UNKNOWN && !candidate->model->capabilities.count)
+		return true;
+	return (traits->thinking != THINKING_UNKNOWN && traits->thinking != THINKING_NEVER) ||
+	       traits->reasons_beyond_limit || candidate_reasons_for_minutes(candidate);
 }
+
+static bool has_tools(const struct payload *payload)
+{
+	return (payload->tools.size && memchr(payload->tools.data, '{', payload->tools.size)) ||
+	       (payload->chat && payload->chat->tools);
+}
+
+static bool may_take_long(const struct attempt *attempt)
+{
+	return attempt->payload->stream && payload_wants_text(attempt->payload) && !attempt->connection.is_hurried;
+}
+
+/* Whether the first content may be a long tool call, of which nothing comes before its end. */
+static bool may_begin_with_whole_call(const struct attempt *attempt)
+{
+	const struct provider_settings *provider = attempt->candidate->provider;
+
+	return provider->kind->whole_tool_calls && !provider->has_first_token && may_take_long(attempt) &&
+	       has_tools(attempt->payload);
+}
+
+/* Without a response's head the provider may be hung, so another candidate gets its turn as soon as usual. */
+static uint64_t first_token_timeout_ns(const struct attempt *attempt)
+{
+	if ((attempt->options.last || attempt->state == ATTEMPT_STREAMING) && may_begin_with_whole_call(attempt))
+		return LONG_SILENCE_NS;
+	return attempt->candidate->provider->first_token_ns;
+}
+
+static uint64_t idle_timeout_ns(const struct attempt *attempt)
+{
+	const struct candidate *candidate = attempt->candidate;
+
+	if (may_take_long(attempt) && !candidate->provider->has_idle &&
+		(has_tools(attempt->payload) || may_reason(candidate)))
+		return LONG_SILENCE_NS;
+	return candidate->provider->idle_ns;
+}
+
+/* A provider with an hourly price keeps its total_ms, since budgets reserve the cost of that time. */
+static uint64_t total_timeout_ns(const struct payload *payload, const struct provider_settings *provider)
+{
+	if (payload->has_content && !provider->has_total && !provider->gpu_price_per_hour_nusd)
+		return LONG_STREAM_S * NS_PER_S;
+	return provider->total_ns;
+}
+
+uint64_t attempt_time_left_ns(const struct payload *payload, const struct provider_settings *provider)
+{
+	uint64_t spent_ns = request_now_ns(payload->request) - payload->complete_ns;
+	uint64_t total_ns = total_timeout_ns(payload, provider);
+
+	return spent_ns < total_ns ? total_ns - spent_ns : 0;
+}
+
+/* ---- from the request to the end ---- */
 
 struct http_timeouts timeouts_of(const struct attempt *attempt)
 {
 	const struct provider_settings *provider = attempt->candidate->provider;
 	uint64_t left_ns = attempt_time_left_ns(attempt->payload, provider);
-	uint64_t whole_head_ns = provider->head_ns ? provider->head_ns : left_ns;
+	/* A request that continues a stream gets the longer time only once it has content itself. */
+	struct http_timeouts timeouts = {
+		.connect_ns = provider->connect_ns, .total_ns = MIN(left_ns, provider->total_ns)};
 
-	if (attempt->payload->stream && may_be_silent(attempt->candidate)) /* attempt.c adds idle_ns later */
-		return (struct http_timeouts){.connect_ns = provider->connect_ns, .total_ns = left_ns};
-	return (struct http_timeouts){.connect_ns = provider->connect_ns,
-		.head_ns = attempt->payload->stream ? provider->first_token_ns : whole_head_ns,
-		.idle_ns = provider->idle_ns,
-		.total_ns = left_ns};
+	if (!attempt->payload->stream) {
+		timeouts.head_ns = provider->head_ns ? provider->head_ns : left_ns;
+		timeouts.idle_ns = provider->idle_ns;
+	} else if (!may_be_silent(attempt->candidate)) {
+		timeouts.head_ns = first_token_timeout_ns(attempt);
+		timeouts.idle_ns = idle_timeout_ns(attempt);
+	}
+	return timeouts;
+}
+
+void timeouts_await_first_token(struct attempt *attempt)
+{
+	if (attempt->payload->stream && attempt->candidate->provider->first_token_ns && !attempt->committed &&
+		!upload_is_open(attempt->payload->upload) && !may_be_silent(attempt->candidate))
+		timer_arm(request_timers(attempt->request), &attempt->first_token_timer,
+			request_now_ns(attempt->request) + first_token_timeout_ns(attempt));
+}
+
+static void move_first_token_timer(struct attempt *attempt)
+{
+	if (timer_armed(&attempt->first_token_timer))
+		timer_arm(request_timers(attempt->request), &attempt->first_token_timer,
+			attempt->http.started_ns + first_token_timeout_ns(attempt));
+}
+
+void timeouts_take_head(struct attempt *attempt)
+{
+	if (may_begin_with_whole_call(attempt))
+		move_first_token_timer(attempt);
+}
+
+/* `total_ns` counts from the call's start. The HTTP client counts from the start of its request, and takes 0 as none.
+ */
+static void change_timeouts(struct attempt *attempt, uint64_t idle_ns, uint64_t total_ns)
+{
+	struct http_call *http = &attempt->http;
+
+	http->timeouts.total_ns =
+		MAX(attempt->payload->complete_ns + total_ns, http->started_ns + 1) - http->started_ns;
+	http_call_set_idle(http, idle_ns);
+}
+
+void timeouts_take_content(struct attempt *attempt)
+{
+	const struct provider_settings *provider = attempt->candidate->provider;
+
+	attempt->connection.has_content = true;
+	if (!may_take_long(attempt)) {
+		http_call_set_idle(&attempt->http, provider->idle_ns);
+		return;
+	}
+	attempt->payload->has_content = true;
+	change_timeouts(attempt, idle_timeout_ns(attempt), total_timeout_ns(attempt->payload, provider));
+}
+
+void attempt_hurry(struct attempt *attempt)
+{
+	const struct provider_settings *provider = attempt->candidate->provider;
+	bool took_long = may_take_long(attempt) && attempt->connection.in_use;
+
+	attempt->connection.is_hurried = true;
+	if (!took_long)
+		return;
+	move_first_token_timer(attempt);
+	change_timeouts(attempt, MIN(attempt->http.timeouts.idle_ns, provider->idle_ns), provider->total_ns);
+}
+
+bool timeouts_ended_early(const struct attempt *attempt)
+{
+	const struct provider_settings *provider = attempt->candidate->provider;
+	enum failure_kind kind = attempt->failure.kind;
+
+	return attempt->connection.is_hurried && attempt->payload->stream &&
+	       ((kind == FAILURE_FIRST_TOKEN_TIMEOUT && !provider->has_first_token &&
+			provider->kind->whole_tool_calls) ||
+		       (kind == FAILURE_IDLE_TIMEOUT && !provider->has_idle) ||
+		       (kind == FAILURE_TOTAL_TIMEOUT && !provider->has_total && attempt->committed));
 }

@@ -7,7 +7,7 @@
 #include <math.h>
 #include <stdlib.h>
 
-enum { SAMPLES_MAX = 2000, CALL_S_MAX = 600 /* the default total_ms */ };
+enum { SAMPLES_MAX = 2000, CALL_S_MAX = 600 /* few calls take longer */ };
 
 #define PAGE "/admin/receipts?limit=1000"
 #define WINDOW_S_MIN 0.001

@@ -225,6 +225,7 @@ bool unfinished_await_usage(struct model_call *call)
 	if (!call->body.usage_wait && !begin_wait(call))
 		return false;
 	timer_disarm(request_timers(call->request), &call->attempts.hedge_timer);
+	attempt_hurry(attempt);
 	attempt_resume(attempt, PAUSE_CLIENT);
 	return true;
 }

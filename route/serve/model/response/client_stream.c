@@ -99,6 +99,33 @@ bool client_stream_commit(struct model_call *call, struct attempt *attempt)
 	return true;
 }
 
+static bool is_from_codex(const struct model_call *call)
+{
+	return call->payload.api == API_RESPONSES &&
+	       (slice_starts_with_nocase(request_header(call->request, SLICE("originator")), SLICE("codex")) ||
+		       slice_starts_with_nocase(request_header(call->request, SLICE("user-agent")), SLICE("codex")));
+}
+
+/*
+ * Codex ignores comments, and gives up after 300 s without an event. It reads nothing of this event but its type, so
+ * the opening events stay held and another attempt can still take over. SDKs would refuse it before `response.created`.
+ */
+static void remind_codex(struct model_call *call, uint64_t period_ns)
+{
+	enum { SILENCE_S = 240 };
+	struct client_stream *stream = &call->stream;
+	uint64_t now_ns = request_now_ns(call->request);
+
+	if (stream->last_write_ns != stream->last_comment_ns)
+		stream->last_event_ns = stream->last_write_ns;
+	stream->last_comment_ns = now_ns;
+	if (now_ns + period_ns <= stream->last_event_ns + SILENCE_S * NS_PER_S || !is_from_codex(call))
+		return;
+	stream->last_event_ns = now_ns;
+	request_write(call->request, SLICE("event: response.in_progress\ndata: {\"type\":\"response.in_progress\","
+					   "\"response\":{\"object\":\"response\",\"status\":\"in_progress\"}}\n\n"));
+}
+
 static void keep_alive(struct timer *timer)
 {
 	struct model_call *call = container_of(timer, struct model_call, stream.keepalive_timer);
@@ -111,6 +138,7 @@ static void keep_alive(struct timer *timer)
 	if (call->stream.last_write_ns + period_ns <= request_now_ns(call->request)) {
 		if (!send_events_head(call))
 			return; /* out of memory: the call fails at its next allocation */
+		remind_codex(call, period_ns);
 		client_stream_send(
 			call, call->request->dialect->refuses_comments ? SLICE("\n\n") : SLICE(": keep-alive\n\n"));
 	}

@@ -136,6 +136,7 @@ struct client_stream {
 	uint64_t first_content_ns; /* 0: the client has seen nothing of any attempt */
 	uint64_t last_content_ns;  /* when the provider's bytes last came */
 	uint64_t last_write_ns;
+	uint64_t last_comment_ns, last_event_ns; /* as of the last keep-alive */
 	struct timer keepalive_timer;
 	struct recording recording; /* for a session or stored content; bytes_max 0: not recorded */
 };

@@ -26,7 +26,7 @@ function served({ path, body }) {
 
 // world.answer(script): script(call, response) gives [status, body, headers], nothing for a good answer, or the
 // response if it writes that itself. world.calls lists what the provider got since.
-export async function openScripted(build, yaml, { routing = PATIENT, shards = 1 } = {}) {
+export async function openScripted(build, yaml, { routing = PATIENT, shards = 1, env } = {}) {
   const port = await freePort(), providerPort = await freePort(), dataDir = temporaryFolder();
   const world = { build, port, dataDir, base: `http://127.0.0.1:${port}`, origin: `http://127.0.0.1:${providerPort}`, calls: [] };
   let script = null;
@@ -46,7 +46,7 @@ data_dir: ${dataDir}/data
 shards: ${shards}
 routing: { ${routing} }
 ${yaml.replaceAll("ORIGIN", world.origin)}`;
-  world.gateway = await startGateway(build, { dataDir, config: world.config });
+  world.gateway = await startGateway(build, { dataDir, config: world.config, env });
   world.answer = async (next = null) => {
     await forgive(world);
     script = next;

@@ -1,0 +1,162 @@
+// Streams that take minutes, under the default timeouts. Each test plays the provider, and moves the gateway's clock.
+import assert from "node:assert/strict";
+import { ownClock } from "../../faults/host.mjs";
+import { KEY, chat, post, until } from "../support/harness.mjs";
+import { frames, gemini } from "../support/scripted.mjs";
+import { EVENTS, STREAM, chunk, event, openScripted } from "../support/scripted_world.mjs";
+import { skip } from "../support/skip.mjs";
+
+const provider = (name, kind, more = "") => `  - { name: ${name}, kind: ${kind}, base_url: "ORIGIN/${name}", ${more}
+      credentials: [{ api_key: upstream-secret${kind === "bedrock" ? ", region: us-east-1" : ""} }] }`;
+const WRITTEN = "timeouts: { first_token_ms: 60000, idle_ms: 60000, total_ms: 600000 },";
+const SETTINGS = `providers:
+${provider("usual", "openai_compatible")}
+${provider("written", "mistral", WRITTEN)}
+${provider("hourly", "openai_compatible", "gpu: { price_per_hour_usd: 1 },")}
+${provider("aws", "bedrock")}
+${provider("google", "gemini")}
+models:
+  - { id: plain, provider: usual, capabilities: [chat, responses, streaming, tools] }
+  - { id: thinker, provider: usual, capabilities: [chat, responses, streaming, reasoning], fallback: [plain], price: { input: 1, output: 2 } }
+  - { id: unknown, provider: usual }
+  - { id: written, provider: written }
+  - { id: hourly, provider: hourly }
+  - { id: claude, provider: aws, upstream_model: "us.anthropic.claude-sonnet-4-6" }
+  - { id: gemini, provider: google, upstream_model: gemini-2.0-flash }
+  - { id: rescued, provider: google, upstream_model: gemini-2.0-flash, fallback: [plain] }
+keys: [{ name: tests, secret: ${KEY} }]
+`;
+const TOOLS = { tools: [{ type: "function", function: { name: "write", parameters: { type: "object" } } }] };
+const CHAT = "/v1/chat/completions", WORD = chunk({ content: "word" });
+
+async function open(build) {
+  const clock = ownClock();
+  if (!clock.env) skip(clock.why);
+  const world = await openScripted(build, `http: { keepalive_timeout_ms: 86400000 }\n${SETTINGS}`,
+    { env: { ...clock.env, FAKETIME_DONT_FAKE_MONOTONIC: "0" }, routing: "breaker: { consecutive_failures: 1 }" });
+  let offsetS = 0;
+  // Each request wakes the only shard. After the second, it has read what was sent before the first, and run its due timers.
+  const settle = async () => { for (let i = 0; i < 2; i++) await (await fetch(`${world.base}/healthz`)).text(); };
+  const pass = async (seconds) => {
+    await settle();
+    clock.set(offsetS += seconds);
+    await settle();
+  };
+  return { ...world, pass, close: () => world.close().finally(clock.close) };
+}
+
+// Resolves once the provider has the request. The test writes that response, and any later attempt is served at once.
+async function begin(world, body, { path = CHAT, ...options } = {}) {
+  const call = { text: "" }, asked = Promise.withResolvers();
+  await world.answer((_, response) => {
+    asked.resolve();
+    return !call.upstream && (call.upstream = response);
+  });
+  call.ended = post(world, path, { ...body, stream: true }, options).then(async (response) => {
+    for await (const piece of response.body) call.text += Buffer.from(piece);
+    return call.text;
+  });
+  call.say = async (bytes = WORD, headers = EVENTS) => {
+    const before = call.text.length;
+    if (!call.upstream.headersSent) call.upstream.writeHead(200, headers);
+    call.upstream.write(bytes);
+    await until(() => /word|"error"/.test(call.text.slice(before)) || call.text.includes('"error"'), "the client has the word");
+  };
+  call.finish = async (bytes = STREAM) => {
+    if (!call.upstream.headersSent) call.upstream.writeHead(200, EVENTS);
+    call.upstream.end(bytes);
+    return /upstream_timeout|Hello|written file/.exec(await call.ended)?.[0] ?? call.text;
+  };
+  await Promise.race([asked.promise, call.ended.then(assert.fail)]);
+  return call;
+}
+
+const SERVED = "Hello", CUT = "upstream_timeout";
+
+const tests = {
+  async "a stream with tools or reasoning may be silent for ten minutes, unless idle_ms is written"(world) {
+    for (const [model, more, seconds, expected] of [["plain", TOOLS, 540, SERVED], ["thinker", {}, 540, SERVED], ["unknown", {}, 540, SERVED],
+      ["plain", TOOLS, 601, CUT], ["plain", {}, 61, CUT], ["plain", { tools: [] }, 61, CUT], ["written", TOOLS, 61, CUT]]) {
+      const call = await begin(world, chat(model, more));
+      await call.say();
+      await world.pass(seconds);
+      assert.equal(await call.finish(), expected, `${model} ${JSON.stringify(more)} after ${seconds} s`);
+    }
+  },
+
+  async "the tools of each API count, also with a prompt of 500 kB"(world) {
+    const text = "A line of code. ".repeat(32000), { name, parameters } = TOOLS.tools[0].function, model = "plain";
+    for (const [path, body] of [
+      ["/v1/messages", { model, max_tokens: 128000, messages: [{ role: "user", content: text }], tools: [{ name, input_schema: parameters }] }],
+      ["/v1/responses", { model, input: text, tools: [{ type: "function", name, parameters }] }],
+      ["/v1beta/models/plain:streamGenerateContent?alt=sse", { contents: [{ parts: [{ text }] }], tools: [{ functionDeclarations: [{ name }] }] }]]) {
+      const call = await begin(world, body, { path });
+      for (let i = 0; i < 2; i++) await call.say().then(() => world.pass(400));
+      assert.equal(await call.finish(), SERVED, path);
+    }
+  },
+
+  async "Claude at Bedrock writes a file for 90 s"(world) {
+    const delta = (text) => ({ contentBlockDelta: { contentBlockIndex: 0, delta: { text } } });
+    const { type, pieces } = frames({ messageStart: { role: "assistant" } }, delta("word"), delta("written file"), { contentBlockStop: { contentBlockIndex: 0 } },
+      { messageStop: { stopReason: "end_turn" } }, { metadata: { usage: { inputTokens: 7, outputTokens: 3 } } });
+    const call = await begin(world, chat("claude", TOOLS));
+    await call.say(Buffer.concat(pieces.slice(0, 2)), { "content-type": type });
+    await world.pass(90);
+    assert.equal(await call.finish(Buffer.concat(pieces.slice(2))), "written file");
+  },
+
+  async "a stream flows for two hours, unless total_ms is written or its time has a price"(world) {
+    for (const [model, pauses, seconds, expected] of [["unknown", 14, 500, SERVED], ["unknown", 15, 500, CUT], ["plain", 22, 30, SERVED],
+      ["written", 21, 30, CUT], ["hourly", 2, 301, CUT]]) {
+      const call = await begin(world, chat(model));
+      for (let i = 0; i < pauses; i++) await call.say().then(() => world.pass(seconds));
+      assert.equal(await call.finish(), expected, `${model} after ${pauses * seconds} s`);
+    }
+    const silent = await begin(world, chat("thinker"));
+    await world.pass(601);
+    assert.equal(await silent.finish(), CUT);
+  },
+
+  async "a tool call in one piece may take ten minutes, once the headers have come or no fallback is left"(world) {
+    const whole = event(gemini([{ text: "written file" }], "STOP"));
+    for (const [model, more, hasHeaders, expected] of [["gemini", TOOLS, false, "written file"], ["rescued", TOOLS, true, "written file"],
+      ["rescued", TOOLS, false, SERVED], ["gemini", {}, true, CUT], ["written", TOOLS, true, CUT], ["plain", TOOLS, true, CUT]]) {
+      const call = await begin(world, chat(model, more));
+      if (hasHeaders) call.upstream.writeHead(200, EVENTS).flushHeaders();
+      await world.pass(500);
+      assert.equal(await call.finish(whole), expected, `${model} ${JSON.stringify(more)} ${hasHeaders}`);
+    }
+  },
+
+  async "reading on for a client that has left gets the usual timeouts, which open no breaker"(world) {
+    for (const [pauses, seconds] of [[1, 61], [21, 30]]) {
+      const leaving = new AbortController(), call = await begin(world, chat("thinker"), { signal: leaving.signal });
+      await call.say();
+      leaving.abort();
+      await assert.rejects(call.ended);
+      await world.pass(1);
+      assert.equal(call.upstream.closed, false);
+      for (let i = 0; i < pauses; i++) {
+        call.upstream.write(WORD);
+        await world.pass(seconds);
+      }
+      await until(() => call.upstream.closed, "the gateway hangs up");
+      assert.equal((await world.ask(CHAT, chat("thinker"))).json.model, "thinker");
+    }
+  },
+
+  async "only Codex gets an event in a long silence, and a fallback can still take over"(world) {
+    for (const [headers, expected] of [[{ originator: "codex_exec" }, 2], [{ "user-agent": "codex_cli_rs/0.177.3" }, 2], [{}, 0]]) {
+      const call = await begin(world, { model: "thinker", input: "Think." }, { path: "/v1/responses", headers });
+      call.upstream.writeHead(200, EVENTS).write(chunk({ role: "assistant" }));
+      for (let i = 0; i < 18; i++) await world.pass(30);
+      call.upstream.destroy();
+      const [before, after] = (await call.ended).split("event: response.created\n");
+      assert.equal(before.split("event: response.in_progress\n").length - 1, expected);
+      assert.match(after, /Hello.*response\.completed/s);
+    }
+  },
+};
+
+export const suites = [{ name: "long streams", open, tests }];
