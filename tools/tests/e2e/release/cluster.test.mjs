@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from "node:util";
 import { CHAT, call, expectSound } from "../support/generations.mjs";
 import { chat, until } from "../support/harness.mjs";
 import { clusterBooks, sharesConfiguration, withRecordedCluster } from "./clusters.mjs";
-import { assertKept, readLines, recorded } from "./recordings.mjs";
+import { RELEASES, assertKept, readLines, recorded } from "./recordings.mjs";
 import { ASKED_AT, ask } from "./stores.mjs";
 
 const statusOf = async (node, secret) => (await call(node.base, CHAT, chat("own/hosted", { max_tokens: 5 }), { key: secret })).status;
@@ -18,7 +18,7 @@ async function assertShown(node, { question, answer }) {
   await until(shows, question.target).catch(() => assert.fail(difference));
 }
 
-export const suites = ["0.1.1", "0.2.0", "0.3.0"].map((release) => ({
+export const suites = Object.keys(RELEASES).filter((release) => RELEASES[release].cluster).map((release) => ({
   name: `release, a cluster of ${release}`,
   open: (build) => ({ build, close() {} }),
   tests: {

@@ -3,7 +3,7 @@
 //
 // usage: tools/tests/node tools/tests/e2e/release/record.mjs RELEASE CHECKOUT stores|backups|cluster|surface|settings
 // CHECKOUT holds that release after `make`: 0.1.0 is commit 4465722 (schema 9), 0.1.1 is f2725b7e (schema 10), 0.2.0 is 5ba87eb5 (schema 11),
-// and 0.3.0 is 94c635e4 (schema 12).
+// 0.3.0 is 94c635e4 (schema 12), and 0.4.0 is f8b0e975 (schema 13).
 // Release 0.1.0 had no backups and no clusters, and its settings are not recorded.
 // The backups are of the store every-row, so record them after it.
 import assert from "node:assert/strict";
@@ -293,8 +293,8 @@ async function writeAccount(world, token) {
   });
   await admin(world, "PUT", "projects/personal", { kind: "mcp", servers: [{ name: "wiki", url: server, identity: { source: "user_oauth" } }] });
   const link = await send(world, { method: "POST", target: "/v1/me/accounts/personal/wiki", key: token });
-  const back = new URLSearchParams({ code: "code", state: new URL(link.body.authorize_url).searchParams.get("state") });
-  await send(world, { target: `/oauth/callback?${back}`, headers: { cookie: link.headers["set-cookie"].split(";")[0] } });
+  const asked = new URL(link.body.authorize_url).searchParams, back = new URLSearchParams({ code: "code", state: asked.get("state") });
+  await send(world, { target: `${new URL(asked.get("redirect_uri")).pathname}?${back}`, headers: { cookie: link.headers["set-cookie"].split(";")[0] } });
   assert.ok((await send(world, toolCall("personal", token))).body.result.content);
   return [{ target: "/v1/me/accounts", key: token }, toolCall("personal", token)];
 }
@@ -343,9 +343,28 @@ async function writeNewFields(world) {
   return [{ target: `/v1beta/interactions/${id}`, key: "demo-key" }];
 }
 
-// What release 0.3.0 also keeps, in a gateway's store and in a cluster's records alike.
+// From release 0.4.0 on: a team's models, users and alerts, a key that its admin made, people's own settings, and a run's unaccounted money.
+async function writeTeam(world) {
+  await admin(world, "POST", "workspaces", { id: "campus", users: { from_body: true }, retention: { client_addresses: false } });
+  await admin(world, "POST", "teams", { id: "lab", workspace: "campus", models: ["test/mock", "own/*"], users: { budget: { monthly_usd: 3 } },
+    alerts: { webhook_url: `${world.peers.url}/alerts` } });
+  await admin(world, "POST", "workspaces/campus/deposits", { amount_usd: 1 });
+  const lead = await admin(world, "POST", "tokens", { name: "lab-lead", role: "admin", teams: ["lab"] });
+  const made = { name: "made-by-lead", workspace: "campus", team: "lab", queue_weight: 2, runs: { max_calls: 5, budget_usd: 1 } };
+  const { id, secret: key } = (await send(world, { target: "/admin/keys", key: lead.secret, body: made })).body;
+  const as = (user) => ({ ...call(key, "test/mock", { user }), headers: { "user-agent": "claude-cli/2.1.0 (external, cli)" } });
+  for (const user of ["cy", "dee", "eve"]) await send(world, as(user));
+  await admin(world, "PATCH", "people/cy?team=lab", { budget: { monthly_usd: 7 }, limits: { rpm: 50 }, until: "2026-12-20T00:00:00Z" });
+  await admin(world, "PATCH", "people/dee?workspace=campus", { disabled: true });
+  await admin(world, "PATCH", "people/eve?workspace=campus", { budget: { monthly_usd: 0 } });
+  await send(world, { ...call(key, "own/unmetered", { max_tokens: 500 }), headers: { "x-gateway-run": "job-8" } });
+  return [...["teams/lab", `keys/${id}`, "people/cy?team=lab", "people/dee?workspace=campus"].map((rest) => ({ target: `/admin/${rest}` })),
+    { target: "/admin/spend?by=run" }, served(as("cy")), refused(as("dee")), refused(as("eve")), refused(call(key, "test/best"))];
+}
+
+// What the releases from 0.3.0 on also keep, in a gateway's store and in a cluster's records alike.
 const writeForPeople = async (world, token) => [...await writeBounds(world), ...await writeUnaccounted(world), ...await writePersonalKeys(world, token),
-  ...await writeAccount(world, token), ...await writeTopUps(world)];
+  ...await writeAccount(world, token), ...await writeTopUps(world), ...isAtLeast("0.4.0") ? await writeTeam(world) : []];
 
 const writeWithPeople = (world) => writeWithPeers(world, async (token) => [...await writeNewFields(world), ...await writeForPeople(world, token)]);
 
@@ -491,22 +510,22 @@ async function recordBackups() {
 
 async function recordSurface() {
   const world = await openSurface(build), surface = {};
-  for (const [name, observe] of Object.entries(SURFACE)) if (release !== "0.1.0" || name !== "operations") surface[name] = await observe(world);
+  for (const [name, observe] of Object.entries(SURFACE)) if (release !== "0.1.0" || !["operations", "schemas"].includes(name)) surface[name] = await observe(world);
   fs.writeFileSync(path.join(output, "surface.json"), `${JSON.stringify(surface, null, 2)}\n`);
   await world.close();
 }
 
-// The release's manual gives the names, and its program tells where each one belongs.
+// The release's manual gives the names, as code or in headings, and its program tells where each one belongs.
 async function recordSettings() {
   const manual = fs.readFileSync(path.join(checkout, release === "0.1.1" ? "docs" : "docs/reference", "configuration.md"), "utf8");
-  const world = await openSurface(build), names = [...new Set(manual.match(/(?<=`)[a-z]\w*(?=`)/g))].sort();
+  const world = await openSurface(build), names = [...new Set(manual.match(/(?<=`)[a-z]\w*(?=`)|(?<=^#+ (?:\w+\.)*)[a-z]\w*/gm))].sort();
   const lines = (await findSettings(world, names)).map((one) => `${JSON.stringify(one)}\n`);
   fs.writeFileSync(path.join(output, "settings.jsonl"), lines.join(""));
   await world.close();
 }
 
 async function recordStores() {
-  await recordStore("every-row", { "0.1.0": writeEverything, "0.1.1": writeWithFacts, "0.2.0": writeWithPeers, "0.3.0": writeWithPeople }[release]);
+  await recordStore("every-row", { "0.1.0": writeEverything, "0.1.1": writeWithFacts, "0.2.0": writeWithPeers }[release] ?? writeWithPeople);
   if (release !== "0.1.0") return;
   await recordStore("receipts-v1", upgrade, path.join(checkout, "store/tests/schemas/schema-1.tar.gz"));
   await recordStore("receipts-v2", upgrade, path.join(checkout, "store/tests/schemas/schema-6.tar.gz"));

@@ -1,4 +1,4 @@
-// A gateway on a recorded store, and the questions that it is asked. record.mjs and release/release.test.mjs share both.
+// A gateway on a recorded store, and the questions that it is asked. record.mjs and suites.mjs share both.
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";

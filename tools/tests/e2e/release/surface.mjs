@@ -1,4 +1,4 @@
-// What a build shows its users, as lists of strings: routes, metrics, response headers, commands and flags.
+// What a build shows its users, as lists of strings: routes, metrics, response headers, commands, flags and the names of types.
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { issue } from "../support/certificates.mjs";
@@ -94,13 +94,18 @@ async function commands(world) {
   return [...found];
 }
 
+const description = async (world) => (await fetch(`${world.base}/openapi.json`)).json();
+
 // "METHOD path" and "METHOD path ?parameter", as the build describes itself. operations/openapi holds that description to the routes.
 async function operations(world) {
-  const { paths } = await (await fetch(`${world.base}/openapi.json`)).json();
+  const { paths } = await description(world);
   return Object.entries(paths).flatMap(([target, methods]) => Object.entries(methods).flatMap(([method, { parameters = [] }]) => {
     const operation = `${method.toUpperCase()} ${target}`;
     return [operation, ...parameters.filter((one) => one.in === "query").map(({ name }) => `${operation} ?${name}`)];
   }));
 }
 
-export const SURFACE = { routes, headers, metrics, commands, operations };
+// A generated client names its types after these.
+const schemas = async (world) => Object.keys((await description(world)).components.schemas).sort();
+
+export const SURFACE = { routes, headers, metrics, commands, operations, schemas };
