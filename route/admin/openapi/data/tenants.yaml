@@ -1,4 +1,4 @@
-# NAMESettings, NAMEInput and NAMEPatch come from the configuration's tables.
+# NAMESettings, NAMEInput and NAMEPatch come from the configuration's tables. NAMEPatch also gets the members of NAMEActions, which are no settings.
 Tenants:
   about: Who may call. A PATCH is a JSON merge patch, in which null restores the default.
   operations:
@@ -9,7 +9,7 @@ Tenants:
       answer: { object: =list, data: [Key], $with: Page }
     POST /admin/keys: { id: createKey, summary: Create a key, body: KeyInput, status: 201, answer: NewKey }
     GET /admin/keys/{id}: { id: getKey, summary: Show a key, answer: Key }
-    PATCH /admin/keys/{id}: { id: updateKey, summary: Change a key, body: { $with: KeyPatch, previous_secret_until?: null -- Ends the replaced secret at once. }, answer: Key }
+    PATCH /admin/keys/{id}: { id: updateKey, summary: Change a key, body: KeyPatch, answer: Key }
     DELETE /admin/keys/{id}: { id: revokeKey, summary: Revoke a key, answer: Key }
     POST /admin/keys/{id}/rotate:
       id: rotateKey
@@ -125,6 +125,7 @@ Tenants:
       revoked_at: time | null
       people: boolean -- It is derived from a team, for the people whom an issuer's rule sends there.
       $with: [KeySettings, Stored]
+    KeyActions: { previous_secret_until?: null -- Ends the replaced secret at once. }
     NewKey: { secret: string -- It is shown only once., $with: Key }
     PersonalKey: { id: string, object: =personal_key, secret_prefix: string, $with: [PersonalKeySettings, Stored] }
     PersonPlace:
