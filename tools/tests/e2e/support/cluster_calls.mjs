@@ -34,7 +34,7 @@ function answer(seen, number, response) {
 }
 
 // `settings` are those of the file, with `keys` by name, and with providers that lack their kind and address.
-export async function openCalls(build, nodes, { keys, providers = [{ name: "own" }], models = [{ id: "own/m", aliases: ["m"], provider: "own", upstream_model: "m" }], ...settings }) {
+export async function openCalls(build, nodes, { keys, providers = [{ name: "own" }], models = [{ id: "own/m", aliases: ["m"], provider: "own", upstream_model: "m" }], ...settings }, env) {
   const seen = [];
   const provider = http.createServer(async (request, response) => {
     const pieces = await request.toArray().catch(() => null);
@@ -50,7 +50,7 @@ export async function openCalls(build, nodes, { keys, providers = [{ name: "own"
     models: models.map((model) => ({ price: { input: 1, output: 1 }, ...model })),
     keys: Object.entries(keys).map(([name, key]) => ({ name, secret: secretOf(name), ...key })), ...settings,
   }).map(([name, value]) => `${name}: ${JSON.stringify(value)}\n`).join("");
-  const cluster = await openCluster(build, { nodes, config });
+  const cluster = await openCluster(build, { nodes, config, env });
   return {
     cluster, nodes: cluster.nodes, seen,
     async hold(node, key, more, headers) {

@@ -28,7 +28,7 @@ export function begin(base, target, body, { key = KEY, headers, ...options } = {
       status: answer.statusCode, headers: answer.headers, id: answer.headers["x-request-id"], reused: request.reusedSocket,
       text: answer.toArray().then((pieces) => Buffer.concat(pieces).toString(), () => null),
     }));
-    request.on("error", reject).end(JSON.stringify(body));
+    request.on("error", reject).end(Buffer.isBuffer(body) ? body : JSON.stringify(body));
   });
 }
 

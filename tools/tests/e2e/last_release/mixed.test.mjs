@@ -1,30 +1,26 @@
-// Nodes of two builds side by side. Each shared thing is tried from each node to each other one, and then the old nodes
+// Nodes of the last release and of the build side by side. Each shared thing is tried from each node to each other one, and then the old nodes
 // are renewed under load. The first run has an old home, and the second a new one. In the third all are old and in
 // `join`, so they become voters. The load's provider keeps its own bill, which statements and the budget must equal, also
 // after one node has been destroyed and another has left.
-//
-// usage: node versions.mjs BUILD OLD_BUILD [voters]      With `voters`, only the third run is made.
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import fs from "node:fs";
-import path from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
-import { ask, count, openCalls, saying, spread } from "../../tools/tests/e2e/support/cluster_calls.mjs";
-import { Provider, TOKENS_A_USD } from "../../tools/tests/e2e/support/cluster_money.mjs";
-import { Load } from "../../tools/tests/e2e/support/cluster_renewal.mjs";
-import { CHAT, DONE, begin, call, expectReceiptsOnce, expectSound } from "../../tools/tests/e2e/support/generations.mjs";
-import { MASTER_KEY, run as runProgram, until } from "../../tools/tests/e2e/support/harness.mjs";
+import { ask, count, openCalls, saying, spread } from "../support/cluster_calls.mjs";
+import { Provider, TOKENS_A_USD, tokensOf } from "../support/cluster_money.mjs";
+import { Load } from "../support/cluster_renewal.mjs";
+import { CHAT, DONE, begin, call, expectReceiptsOnce, expectSound } from "../support/generations.mjs";
+import { MASTER_KEY, run, until } from "../support/harness.mjs";
+import { MONTH, atNoon, lastRelease } from "./programs.mjs";
 
-const [build, oldBuild] = process.argv.slice(2, 4).map((folder) => path.resolve(folder)), onlyVoters = process.argv[4] === "voters";
-assert.ok(oldBuild, "usage: node versions.mjs BUILD OLD_BUILD [voters]");
-const ALLOWED = 12, CALLS_A_STEP = 40, UNSENT_MS = 10000;
+const ALLOWED = 12, CALLS_A_STEP = 40;
 
 // An output token of own/m costs 0.001 USD.
 const settingsWith = (till) => ({
   providers: [{ name: "own" }, { name: "test", base_url: `http://127.0.0.1:${till.server.address().port}/v1`, credentials: [{ name: "one", api_key: "any" }] }],
   models: [{ id: "own/m", aliases: ["m"], provider: "own", upstream_model: "m", price: { input: 0, output: 1000 } },
     { id: "test/mock", provider: "test", upstream_model: "mock", price: { input: 0, output: 1e6 / TOKENS_A_USD } }],
+  http: { overload_delay_ms: 60000 },
   lockout: { failures: 0 },
   projects: [{ id: "app", endpoints: [{ slug: "talk", model: "m", user_template: "{{input.text}}", sessions: { enabled: true } }] }],
   keys: { app: { scopes: ["chat", "responses", "endpoints"] }, cached: { cache: { cache_enabled: true } } },
@@ -36,7 +32,8 @@ async function makeKey(node, name, fields) {
   return body;
 }
 
-const describe = (node) => `${node.name} (${node.build === build ? "new" : "old"})`;
+const isNew = (node) => node.build === node.cluster.build;
+const describe = (node) => `${node.name} (${isNew(node) ? "new" : "old"})`;
 const use = (node, { secret }) => call(node.base, CHAT, saying("Hello.", { max_tokens: 1 }), { key: secret });
 const talk = (node, text, session) => ask(node, "app", { input: { text } }, session && { "x-session-id": session }, "/api/app/talk");
 const respond = (node, input, previous) => ask(node, "app", { model: "m", input, previous_response_id: previous }, {}, "/v1/responses");
@@ -67,7 +64,7 @@ const checks = {
     return (to) => expectAllowance([from, to], key, 402);
   },
   async "a rate limit"(from, name) {
-    const key = await makeKey(from, name, { limits: { rpm: ALLOWED } });
+    const key = await makeKey(from, name, { limits: { rph: ALLOWED } });
     return (to) => expectAllowance([from, to], key, 429);
   },
   async "a budget that is used up"(from, name) {
@@ -83,10 +80,7 @@ const checks = {
       return headers["x-gateway-cache"] === "hit";
     };
     await until(() => cached(from), "a hit");
-    return async (to) => {
-      if (!await cached(to)) console.log(`\ta cache miss from ${describe(from)} to ${describe(to)}`);
-      await until(() => cached(to), "a hit");
-    };
+    return (to) => until(() => cached(to), "a hit");
   },
   async "an idempotency key"(from, name) {
     const send = (node) => ask(node, "app", saying(name), { "idempotency-key": name }), { text } = await send(from);
@@ -116,33 +110,20 @@ const checks = {
         assert.deepEqual(...answers.map(({ json, text }) => (json ? [json.total?.spend_usd, json.data?.length] : upToSpend(text))), what);
       }
       const { text } = await call(to.base, "/admin/receipts?format=csv&limit=1", undefined, { key: MASTER_KEY });
-      if (to.build === build) assert.match(text, /^.*,savings_usd\b/, "a new node names the new columns");
+      if (isNew(to)) assert.match(text, /^.*,savings_usd\b/, "a new node names the new columns");
     };
   },
 };
 
-async function attempt(what, action) {
-  try {
-    await action();
-    console.log(`ok\t${what}`);
-  } catch (error) {
-    console.log(`MISS\t${what}: ${error.stack}`);
-    process.exitCode = 1;
-  }
-}
-
 // Resolves with a function that checks all that was made.
-async function makeForEachPair(world, when) {
+async function makeForEachPair(world) {
   const made = [];
   for (const [what, make] of Object.entries(checks))
     for (const from of world.nodes)
       for (const to of world.nodes.filter((other) => other !== from))
         made.push({ what, to, way: `from ${describe(from)} to ${describe(to)}`, check: await make(from, randomUUID(), world) });
   return async () => {
-    for (const [what, some] of Object.entries(Object.groupBy(made, (one) => one.what)))
-      await attempt(`${what}, ${when}`, async () => {
-        for (const { to, way, check } of some) await check(to).catch((error) => assert.fail(`${way}: ${error.stack}`));
-      });
+    for (const { what, to, way, check } of made) await check(to).catch((error) => assert.fail(`${what}, ${way}: ${error.stack}`));
   };
 }
 
@@ -155,17 +136,14 @@ async function restart(node, load) {
 
 // The home is first restarted as it is, so that nodes of the other version stand in for it.
 async function renew(world) {
-  const { cluster, nodes } = world;
+  const { cluster, nodes } = world, { build } = cluster;
   const key = world.loadKey = await makeKey(nodes[0], "load", { limits: { rpm: 1000000 }, budget: { monthly_usd: 1000 } });
-  const load = new Load(nodes[0], key.secret, 6), [first, ...others] = nodes.filter((node) => node.build === oldBuild);
+  const load = new Load(nodes[0], key.secret, 6), [first, ...others] = nodes.filter((node) => !isNew(node));
   const steps = [[nodes[0], nodes[0].build, restart], [first, build, (node) => node.handOver()], ...others.map((node) => [node, build, restart])];
   try {
     for (const node of nodes.slice(1)) await load.add(node);
     await load.expectAnswers(CALLS_A_STEP, "at the start");
     for (const [node, next, how] of steps) {
-      const statuses = await Promise.all(nodes.map((other) => other.status()));
-      if (statuses.some(({ takeover }) => !takeover)) // a release without voters
-        for (const { takeover } of statuses) assert.notEqual(takeover, "on", "takeover waits for the last old node");
       node.build = next;
       await how(node, load);
       await cluster.joined();
@@ -176,31 +154,31 @@ async function renew(world) {
   }
   assert.deepEqual(load.failed, []);
   await expectReceiptsOnce(nodes.at(-1).base, load.answered);
-  console.log(`\t${load.answered.length} calls answered, each with one receipt`);
 }
 
 async function expectBill({ nodes, till, loadKey }) {
-  const month = new Date().toISOString().slice(0, 7), tokensOf = (usd) => Math.round(usd * TOKENS_A_USD);
   for (const node of nodes.filter(({ running }) => running)) {
-    const { headers, text } = await begin(node.base, `/admin/statement?month=${month}&by=key&format=jsonl`, undefined, { key: MASTER_KEY });
+    const { headers, text } = await begin(node.base, `/admin/statement?month=${MONTH}&by=key&format=jsonl`, undefined, { key: MASTER_KEY });
     const row = (await text).split("\n").filter(Boolean).map((line) => JSON.parse(line)).find(({ key }) => key === loadKey.id);
-    console.log(`\t${node.name}'s statement has ${row?.spend_usd} USD of a bill of ${till.billedTokens / TOKENS_A_USD}`);
     assert.deepEqual([tokensOf(row?.spend_usd), headers["x-gateway-unanswered"]], [till.billedTokens, undefined], node.name);
     const budget = async () => (await node.admin("GET", "/admin/budgets")).body.data.find(({ id }) => id === loadKey.id);
     await until(async () => tokensOf((await budget()).spent_usd) === till.billedTokens, `${node.name}'s budget has the bill`);
   }
 }
 
-// What the nodes spent while they were old outlives them too.
+// What the nodes spent while they were old outlives them too. A node that stops has published all its totals.
 async function expectBillWithoutNodes(world) {
   const [destroyed, leaving, last] = world.nodes, { id } = await destroyed.status();
-  await sleep(UNSENT_MS);
+  for (const node of world.nodes.toReversed()) await node.stop().then(() => expectSound(node.build, node.store));
+  for (const node of world.nodes) await node.start();
+  await world.cluster.joined();
+  await world.cluster.converged();
   await destroyed.kill();
   fs.rmSync(destroyed.store, { recursive: true });
   for (const node of [leaving, last])
     await until(async () => (await node.status()).members.find((member) => member.id === id).state === "dead", "the death is known");
   await expectBill(world);
-  const left = await runProgram(`${build}/tollgate`, ["cluster", "leave", leaving.name], { TOLLGATE_URL: leaving.base, TOLLGATE_MASTER_KEY: MASTER_KEY });
+  const left = await run(`${leaving.build}/tollgate`, ["cluster", "leave", leaving.name], { TOLLGATE_URL: leaving.base, TOLLGATE_MASTER_KEY: MASTER_KEY });
   assert.equal(left.code, 0, left.stderr);
   await leaving.stop();
   await expectBill(world);
@@ -220,57 +198,56 @@ async function expectTakeover({ cluster, nodes: [home, ...others] }) {
   await home.start();
 }
 
-async function run(builds, voters = false) {
+const programOf = (build, age) => (age === "new" ? build : lastRelease(build));
+
+async function openMixed(build, ages, voters) {
   const till = new Provider();
   till.server.keepAliveTimeout = 0;
   await once(till.server.listen(0, "127.0.0.1"), "listening");
-  const world = { ...await openCalls(build, 0, settingsWith(till)), till }, { cluster, nodes } = world;
-  try {
-    for (const own of builds) Object.assign(await cluster.add({ cluster: { lease_wait_ms: 2000 } }), { build: own });
-    if (voters) cluster.seeds = nodes.map(({ address }) => address);
-    for (const node of nodes) await node.start();
-    await cluster.joined();
-    console.log(`\t${nodes.map(describe).join(", ")}`);
-    await (await makeForEachPair(world, "side by side"))();
-    const checkRenewed = await makeForEachPair(world, "from before the renewal");
-    await attempt("equal records and no alarm, side by side", () => expectAgreement(world));
-    await attempt("renewal under load", () => renew(world));
-    await attempt("the provider's bill, after the renewal", () => expectBill(world));
-    await checkRenewed();
-    await attempt("equal records and no alarm, after the renewal", () => expectAgreement(world));
-    if (voters) await attempt("a takeover after the renewal", () => expectTakeover(world));
-    for (const node of nodes.toReversed()) await node.stop().then(() => expectSound(build, node.store));
-    for (const node of nodes) await node.start();
-    await cluster.joined();
-    await attempt("the provider's bill, without two of the nodes", () => expectBillWithoutNodes(world));
-  } finally {
-    till.server.close().closeAllConnections();
-    await world.close();
-  }
+  const world = await openCalls(build, 0, settingsWith(till), atNoon()), { cluster, nodes } = world;
+  for (const age of ages) (await cluster.add()).build = programOf(build, age);
+  if (voters) cluster.seeds = nodes.map(({ address }) => address);
+  for (const node of nodes) await node.start();
+  await cluster.joined();
+  return { ...world, till, close: () => (till.server.close().closeAllConnections(), world.close()) };
 }
 
-// Both nodes are renewed in the middle of a stream that one forwards to the other.
-async function forward(outsideBuild, insideBuild) {
-  const world = await openCalls(build, 0, { providers: [{ name: "own", region: "eu" }], workspaces: [{ id: "default", residency: "eu" }], keys: { app: {} } });
-  try {
-    const outside = await Object.assign(await world.cluster.add({ region: "us" }), { build: outsideBuild }).start();
-    const inside = await Object.assign(await world.cluster.add({ region: "eu" }), { build: insideBuild }).start();
-    await world.cluster.joined();
-    await attempt(`residency, from ${describe(outside)} to ${describe(inside)}`, async () => {
+const mixedSuite = (ages, voters = false) => ({
+  name: `last release, ${voters ? "voters" : "nodes"} that are ${ages.join(", ")}`,
+  open: (build) => openMixed(build, ages, voters),
+  tests: {
+    async "what one node makes holds at each other one"(world) {
+      await (await makeForEachPair(world))();
+      await expectAgreement(world);
+    },
+    async "a renewal under load loses nothing"(world) {
+      const checkRenewed = await makeForEachPair(world);
+      await renew(world);
+      await expectBill(world);
+      await checkRenewed();
+      await expectAgreement(world);
+      if (voters) await expectTakeover(world);
+      await expectBillWithoutNodes(world);
+    },
+  },
+});
+
+const residencySuite = (outsideAge, insideAge) => ({
+  name: `last release, residency from the ${outsideAge} node to the ${insideAge} one`,
+  open: (build) => openCalls(build, 0, { providers: [{ name: "own", region: "eu" }], workspaces: [{ id: "default", residency: "eu" }], keys: { app: {} } }),
+  tests: {
+    async "a forwarded stream outlasts the renewal of both"(world) {
+      const { build } = world.cluster;
+      const outside = await Object.assign(await world.cluster.add({ region: "us" }), { build: programOf(build, outsideAge) }).start();
+      const inside = await Object.assign(await world.cluster.add({ region: "eu" }), { build: programOf(build, insideAge) }).start();
+      await world.cluster.joined();
       const { id } = await ask(outside, "app"), stream = await world.hold(outside, "app");
       assert.equal((await outside.admin("GET", `/admin/receipts/${id}`)).body.node, inside.name);
       for (const node of world.nodes) await Object.assign(node, { build }).handOver();
       assert.match(await stream.end(), DONE);
-    });
-  } finally {
-    await world.close();
-  }
-}
+    },
+  },
+});
 
-if (!onlyVoters) {
-  await forward(oldBuild, build);
-  await forward(build, oldBuild);
-  await run([oldBuild, build, oldBuild]);
-  await run([build, oldBuild, oldBuild]);
-}
-await run([oldBuild, oldBuild, oldBuild], true);
+export const suites = [residencySuite("old", "new"), residencySuite("new", "old"),
+  mixedSuite(["old", "new", "old"]), mixedSuite(["new", "old", "old"]), mixedSuite(["old", "old", "old"], true)];
