@@ -69,7 +69,7 @@ async function assertExplained(world) {
 }
 
 function assertLaterFieldsNull(receipts) {
-  for (const { cost, execution, client, prompt_cache, fallback } of old) {
+  for (const { cost, execution, client, prompt_cache, fallback } of receipts) {
     const fields = [cost.items, execution.tokens.cache_write, execution.service_tier, execution.start_ms, client.address, client.agent, prompt_cache.miss,
       prompt_cache.miss_usd, ...fallback.attempts.flatMap(({ start_ms, cause }) => [start_ms, cause])];
     assert.deepEqual(new Set(fields), new Set([null]));
