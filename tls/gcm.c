@@ -63,10 +63,10 @@ __attribute__((target("avx"))) static void run_cipher(const byte *expanded, word
 	const byte *in, word32 bytes, const byte *nonce, const byte *associated, word32 associated_bytes, byte *tag)
 {
 	const struct cipher *cipher = &ciphers[key_bytes == AES_256_KEY_SIZE];
-	crypt_function *run = decrypts ? cipher->decrypt : cipher->encrypt;
+	crypt_function *transform = decrypts ? cipher->decrypt : cipher->encrypt;
 	_Alignas(AES_BLOCK_SIZE) byte context[CONTEXT_BYTES];
 
-	run(expanded, context, out, in, bytes, nonce, associated, associated_bytes, tag, AES_BLOCK_SIZE);
+	transform(expanded, context, out, in, bytes, nonce, associated, associated_bytes, tag, AES_BLOCK_SIZE);
 	_mm256_zeroupper();
 	explicit_bzero(context, sizeof(context));
 }

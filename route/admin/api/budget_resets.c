@@ -272,7 +272,7 @@ static void print_all(const struct reset *reset, struct text *json)
 }
 
 /* NULL data: out of memory. */
-static struct slice row_of(const struct reset *reset)
+static struct slice row_of_reset(const struct reset *reset)
 {
 	struct text json = arena_text(&reset->request->arena, ROW_JSON_BYTES);
 
@@ -289,7 +289,7 @@ static void on_applied(struct limit_reset *limit)
 {
 	struct reset *reset = container_of(limit, struct reset, limit);
 	struct request *request = reset->request;
-	struct slice json = limit->applied ? row_of(reset) : SLICE_NONE;
+	struct slice json = limit->applied ? row_of_reset(reset) : SLICE_NONE;
 
 	if (limit->unconfirmed)
 		json = admin_with_list(request, json, "unconfirmed", slice_of_string(limit->unconfirmed));
@@ -355,7 +355,7 @@ static void store(struct reset *reset)
 		.note = {.kind = "budget",
 			.verb = reset->releases ? "release" : "reset",
 			.object = slice_of_string(reset->id),
-			.before = row_of(reset),
+			.before = row_of_reset(reset),
 			.workspace = reset->owner.workspace}};
 	if (!reset->all)
 		ask->note.record = reset->limit.record;

@@ -1,6 +1,6 @@
 /*
  * GET /admin/budgets: each budget's current window, from the accounts that admit calls. Their amounts are atomic, so
- * any shard may read them. A cursor is "PART.AFTER": an index into parts[], and the last id or number looked at.
+ * any shard may read them. A cursor is "PART.AFTER": an index into page_parts[], and the last id or number looked at.
  */
 #include "route/admin/api/budgets.h"
 
@@ -174,10 +174,10 @@ static bool print_next_projects(struct page *page)
 }
 
 /* Each returns false when its part has ended. */
-static bool (*const parts[])(struct page *page) = {
+static bool (*const page_parts[])(struct page *page) = {
 	print_next_workspace, print_next_team, print_next_projects, print_next_key};
 
-enum { PARTS = sizeof(parts) / sizeof(parts[0]) };
+enum { PARTS = sizeof(page_parts) / sizeof(page_parts[0]) };
 
 static void print_page(const struct request *request, struct text *json)
 {
@@ -187,7 +187,7 @@ static void print_page(const struct request *request, struct text *json)
 
 	text_literal(json, "{\"data\":[");
 	while (page.cursor.part < PARTS && !is_full(&page))
-		if (!parts[page.cursor.part](&page))
+		if (!page_parts[page.cursor.part](&page))
 			page.cursor = (struct cursor){.part = page.cursor.part + 1};
 	if (page.cursor.part == PARTS) {
 		text_literal(json, "],\"next_cursor\":null}\n");

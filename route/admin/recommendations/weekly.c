@@ -123,7 +123,7 @@ static void save(struct weekly *weekly, struct shard *shard)
 
 /* ---- a run ---- */
 
-static void *work(void *context)
+static void *run_in_thread(void *context)
 {
 	struct run *run = context;
 
@@ -164,7 +164,7 @@ static void start_run(struct weekly *weekly, struct snapshot *snapshot, uint64_t
 		.coverage = {.whole = !weekly->in_cluster, .until_ns = now_ns},
 		.store = weekly->store,
 		.cancelled = &run->cancelled};
-	if (pthread_create(&run->thread, NULL, work, run) != 0)
+	if (pthread_create(&run->thread, NULL, run_in_thread, run) != 0)
 		free_run(weekly);
 }
 

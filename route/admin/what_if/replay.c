@@ -30,7 +30,7 @@ struct rerun {
 
 /* ---- a call's lifecycle ---- */
 
-static void release(struct rerun *rerun)
+static void release_rerun(struct rerun *rerun)
 {
 	if (--rerun->request.holds)
 		return;
@@ -49,7 +49,7 @@ static void end(void *item)
 		limits_settle(&rerun->call->base);
 	if (rerun->drifts)
 		lines_drift_ended(&rerun->lines, &ending->outcome, ending->sign);
-	release(rerun);
+	release_rerun(rerun);
 }
 
 static void end_later(struct what_if_replay *replay, struct ending *ending)
@@ -101,7 +101,7 @@ static struct rerun *begin(struct what_if_replay *replay, const struct receipt *
 	rerun->call = model_call_make(&rerun->request, api_of(receipt));
 	if (rerun->call)
 		return rerun;
-	release(rerun);
+	release_rerun(rerun);
 	return NULL;
 }
 
@@ -416,7 +416,7 @@ int replay_receipt(struct what_if_replay *replay, const struct receipt *receipt,
 		return -ENOMEM;
 	*result = (struct replay_result){.past = outcome_of(receipt), .what_if = outcome_of(receipt)};
 	err = decide(replay, rerun, receipt, result);
-	release(rerun);
+	release_rerun(rerun);
 	return err;
 }
 
@@ -430,7 +430,7 @@ int replay_book(struct what_if_replay *replay, const struct receipt *receipt)
 		return -ENOMEM;
 	refusal = find_caller(replay, rerun, receipt);
 	book(replay, rerun, &past);
-	release(rerun);
+	release_rerun(rerun);
 	return refusal < 0 ? refusal : replay->meters.err;
 }
 
