@@ -96,6 +96,11 @@ static void draw_opening(struct scenario *s, const struct call *call, struct age
 {
 	size_t bytes = pick(s, 100, chance(s, AGENT_HALF) ? 10000 : AGENT_PROMPT_BYTES_MAX);
 
+	if (s->terms.focus.opening.is_open) {
+		*opening = s->terms.focus.opening;
+		opening->call = call->id;
+		return;
+	}
 	*opening = (struct agent_opening){.is_open = true, .call = call->id, .system_bytes = bytes};
 	opening->model = (unsigned)pick(s, MODEL_ONE, MODEL_BOTH);
 	if (opening->model != MODEL_TWO || chance(s, AGENT_HALF / 2))

@@ -277,6 +277,8 @@ static enum misdeed draw_misdeed(struct client *client, const struct call *call,
 		return chance(s, 16384) ? MISDEED_LEAVE_AT_BYTES : MISDEED_LEAVE_LATER;
 	if (call_is_stream(call) && s->terms.flood && chance(s, 32768))
 		return MISDEED_READ_SLOWLY;
+	if (s->terms.focus.leaves_within_ms && !s->following_up)
+		return MISDEED_LEAVE_LATER;
 	/* Their upstream answers soon, so few would otherwise leave while it has the request. */
 	if ((call->kind == CALL_HTTP_GET || call->kind == CALL_HTTP_POST) && chance(s, 16384))
 		return MISDEED_LEAVE_LATER;
@@ -294,7 +296,10 @@ static void begin_misdeed(struct client *client, struct call *call, struct bytes
 
 	switch (client->misdeed) {
 	case MISDEED_LEAVE_LATER:
-		sim_after(s->sim, &client->conduct, pick(s, 0, chance(s, 10000) ? NS_PER_S : 20 * NS_PER_MS));
+		if (s->terms.focus.leaves_within_ms)
+			sim_after(s->sim, &client->conduct, pick(s, 0, s->terms.focus.leaves_within_ms * NS_PER_MS));
+		else
+			sim_after(s->sim, &client->conduct, pick(s, 0, chance(s, 10000) ? NS_PER_S : 20 * NS_PER_MS));
 		break;
 	case MISDEED_LEAVE_AT_BYTES:
 		client->leave_at_bytes = pick(s, 1, 4000);

@@ -76,6 +76,8 @@ static enum usage_told draw_usage(struct scenario *s, struct attempt *attempt)
 {
 	bool always = s->terms.hostile || ((is_race(s) || s->terms.spending.on) && !s->terms.misery);
 
+	if (s->terms.focus.absurd_usage)
+		return USAGE_ABSURD;
 	attempt->usage_known = always || !chance(s, 3000);
 	if (attempt->usage_known)
 		return USAGE_WHOLE;
@@ -297,7 +299,7 @@ static enum day draw_day(struct scenario *s, const struct call *call)
 		return DAY_STATUS;
 	if (!chance(s, s->terms.misery))
 		return DAY_GOOD;
-	day = (enum day)pick(s, DAY_GOOD + 1, DAYS - 1);
+	day = (enum day)(s->terms.focus.bad_day ? s->terms.focus.bad_day : pick(s, DAY_GOOD + 1, DAYS - 1));
 	if (!call_is_stream(call) && (day == DAY_NO_END || day == DAY_ERROR_EVENT))
 		return DAY_STATUS;
 	return day;

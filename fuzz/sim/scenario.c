@@ -10,6 +10,7 @@
 #include "fuzz/sim/audit.h"
 #include "fuzz/sim/bytes.h"
 #include "fuzz/sim/client.h"
+#include "fuzz/sim/focus.h"
 #include "fuzz/sim/gate.h"
 #include "fuzz/sim/intruder.h"
 #include "fuzz/sim/invariants.h"
@@ -236,7 +237,7 @@ static void open_world(struct scenario *s)
 	}
 	if (s->terms.client_tls)
 		s->intruder = intruder_open(s);
-	s->weather_left = (unsigned)pick(s, 0, 40);
+	s->weather_left = s->terms.focus.on ? 0 : (unsigned)pick(s, 0, 40);
 	s->weather.run = on_weather;
 	sim_after(s->sim, &s->weather, pick(s, 0, NS_PER_S));
 }
@@ -274,6 +275,7 @@ static bool run_until(struct scenario *s, uint64_t most_ns, bool (*done)(const s
 			return false;
 		for (unsigned i = 0; i < s->terms.gate_count; i++)
 			gate_look_at_disk(s->gates[i]);
+		focus_after_event(s);
 		invariants_after_event(s);
 	}
 	return !s->broken;
@@ -415,7 +417,7 @@ static void sum_up(const struct scenario *s, struct verdict *verdict)
 	for (unsigned g = 0; g < s->terms.gate_count; g++)
 		for (unsigned l = 0; l < s->gates[g]->life_count; l++)
 			verdict->crashes += s->gates[g]->lives[l].end >= LIFE_KILLED;
-	verdict->all_kinds = s->terms.all_kinds;
+	verdict->all_kinds = s->terms.all_kinds && !s->terms.focus.kind;
 	kinds_count(s, verdict->kinds);
 	waiting_count_shares(s, verdict->share_tokens);
 	verdict->outrun = s->outrun;

@@ -80,6 +80,18 @@ struct waiting_terms {
 	unsigned output_tokens[SHARES];
 };
 
+/* Of focus.h. What is zero is drawn as in other histories. */
+struct focus_terms {
+	bool on;
+	unsigned crash_count, attempts_per_life; /* the gateway dies as an attempt reaches its provider */
+	unsigned leaves_within_ms;               /* every client does, unless its answer comes first */
+	unsigned bad_day;                        /* the only one of plan.h that providers have */
+	bool absurd_usage;
+	bool checks_reservation;      /* of the latest attempt; there must be no faults */
+	struct agent_opening opening; /* of every conversation */
+	const struct kind *kind;      /* of every call */
+};
+
 /* Of conversations.h. */
 enum { CONVERSATIONS_MAX = 2, TURNS_MAX = 8 };
 struct conversation_drawn {
@@ -129,6 +141,7 @@ struct terms {
 	struct race_terms race;
 	struct spending_terms spending;
 	struct waiting_terms waiting;
+	struct focus_terms focus;
 };
 
 struct scenario {
@@ -211,6 +224,8 @@ void scenario_break(struct scenario *s, const char *invariant, const char *forma
 void terms_draw(struct scenario *s);
 void terms_draw_timeouts(struct scenario *s);
 void terms_remove_faults(struct scenario *s); /* reloads stay */
+void terms_make_credentials_scarce(struct scenario *s);
+void terms_fail_early(struct scenario *s);
 bool terms_have_faults(const struct terms *terms);
 void terms_print(const struct scenario *s, FILE *file);
 

@@ -6,6 +6,7 @@
 #include "fuzz/sim/bytes.h"
 #include "fuzz/sim/certificates.h"
 #include "fuzz/sim/tongue.h"
+#include "fuzz/sim/focus.h"
 #include "fuzz/sim/gate.h"
 #include "fuzz/sim/conversations.h"
 #include "fuzz/sim/hostile.h"
@@ -273,10 +274,8 @@ static void draw_budget(struct scenario *s)
 
 /* A sixteenth of the seeds: credentials run out under a wide budget, so money is reserved for calls that nobody gets.
  */
-static void draw_scarce_credentials(struct scenario *s)
+void terms_make_credentials_scarce(struct scenario *s)
 {
-	if (s->seed % 16 != 7 || s->seed >= RACES_FROM)
-		return;
 	s->terms.credential_rpm = 1 + (unsigned)(s->seed / 16 % 8);
 	s->terms.budget_nusd = INT64_C(1000) * 1000000000;
 	s->terms.outages = s->terms.drains = true;
@@ -284,12 +283,10 @@ static void draw_scarce_credentials(struct scenario *s)
 }
 
 /* A sixteenth of the seeds: streams fail so that a keep-alive comes due while their receipts are synced. */
-static void draw_early_failures(struct scenario *s)
+void terms_fail_early(struct scenario *s)
 {
 	struct terms *t = &s->terms;
 
-	if (s->seed % 16 != 15 || s->seed >= RACES_FROM)
-		return;
 	t->durability = DURABILITY_POWER;
 	t->misery = 16000;
 	t->attempts = 1;
@@ -379,7 +376,8 @@ static void draw_terms(struct scenario *s)
 	terms_draw_timeouts(s);
 	draw_limits(s);
 	draw_budget(s);
-	draw_scarce_credentials(s);
+	if (s->seed % 16 == 7 && s->seed < RACES_FROM)
+		terms_make_credentials_scarce(s);
 	draw_tls(s);
 	draw_tongues(s);
 	draw_outages(s);
@@ -431,15 +429,18 @@ void terms_remove_faults(struct scenario *s)
 bool terms_have_faults(const struct terms *t)
 {
 	return t->misery || t->mischief || t->flood || t->hedge_percent || t->resets || t->stalls || t->cuts ||
-	       t->wedges || t->crashes || t->drains || t->full_disks;
+	       t->wedges || t->crashes || t->drains || t->full_disks || t->focus.leaves_within_ms;
 }
 
 void terms_draw(struct scenario *s)
 {
 	draw_terms(s);
 	draw_faults(s);
-	draw_early_failures(s);
-	if (s->seed >= AGENTS_FROM)
+	if (s->seed % 16 == 15 && s->seed < RACES_FROM)
+		terms_fail_early(s);
+	if (s->seed >= FOCUSED_FROM)
+		focus_draw(s);
+	else if (s->seed >= AGENTS_FROM)
 		agents_draw(s);
 	else if (s->seed >= WAITING_FROM)
 		waiting_draw(s);

@@ -132,6 +132,8 @@ struct call *kinds_add_call(struct scenario *s)
 		&kind_websocket, &kind_realtime};
 	const struct kind *kind = drawn[pick(s, 0, sizeof(drawn) / sizeof(*drawn) - 1)];
 
+	if (s->terms.focus.kind)
+		kind = s->terms.focus.kind;
 	if (s->following_up)
 		kind = &kind_background;
 	return kind ? kind->add_call(s) : NULL;
