@@ -367,22 +367,18 @@ $B/instructions: $(instructions_objs) $(filter $B/core/% $B/store/%,$(sim_objs))
 	$(call say,LINK,$@)
 	$(Q)$(call link_sim,$(filter %.o,$^))
 
-# Faults that the simulation has to find: each is a patch for one source file, and this its simulation with the planted object
-# in place of the real one.
-plants := $(patsubst fuzz/sim/plants/%.patch,%,$(wildcard fuzz/sim/plants/*.patch))
-planted_file = $(shell sed -n 's|^+++ b/||p' fuzz/sim/plants/$1.patch)
+# A planted fault is a patch for one source file. $B/plants/NAME/PROGRAM is $B/PROGRAM with the patched object before the library.
+vpath %.patch fuzz/sim/plants fuzz/cluster/plants
+.PRECIOUS: $B/plants/%/planted.o
 
-define plant
-$B/plants/$1/sim: fuzz/sim/plants/$1.patch $2 $B/sim
-	$$(call say,PLANT,$$@) rm -rf $$(@D) && mkdir -p $$(@D)/$$(dir $2)
-	$$(Q)cp $2 $$(@D)/$2
-	$$(Q)patch -s -F0 -p1 -d $$(@D) <$$<
-	$$(Q)$$(CC) $$(c_flags) -c $$(@D)/$2 -o $$(@D)/planted.o
-	$$(Q)$$(call link_sim,$$(quick_linker) $$(sim_objs) $$(@D)/planted.o)
-endef
-$(foreach p,$(plants),$(eval $(call plant,$p,$(call planted_file,$p))))
+$B/plants/%/planted.o: %.patch $(library)
+	$(call say,PLANT,$@) mkdir -p $(@D)
+	$(Q)patch -s -F0 -r - -o $(@D)/planted.c "$$(sed -n 's|^+++ b/||p' $<)" $<
+	$(Q)$(CC) $(c_flags) $(unoptimised) -c $(@D)/planted.c -o $@
 
-plants: $(foreach p,$(plants),$B/plants/$p/sim)
+$B/plants/%/sim: $B/plants/%/planted.o $B/sim
+	$(call say,LINK,$@)
+	$(Q)$(call link_sim,$(quick_linker) -s $(sim_objs) $<)
 
 # A test's own code runs once, so optimising it would cost more time than it saves. The library under test stays optimised.
 unoptimised := -O0 -U_FORTIFY_SOURCE
@@ -423,4 +419,4 @@ distclean: clean
 help:
 	@sed 's/^/  /' tools/build/setup/help.txt
 
-.PHONY: all check-packages menuconfig defconfig olddefconfig savedefconfig plants clean distclean help compile_commands.json
+.PHONY: all check-packages menuconfig defconfig olddefconfig savedefconfig clean distclean help compile_commands.json

@@ -1,5 +1,6 @@
 /* Budgets on whole gateways. audit.c checks P1 and P2; this file has the histories, and P7: what is left is usable. */
 #include "fuzz/cluster/audit.h"
+#include "route/cluster/record_classes.h"
 #include "route/cluster/voters.h"
 #include "store/disk_sim.h"
 #include "store/store_internal.h"
@@ -547,8 +548,22 @@ static void expect_credited(struct machine *machine, const char *usd)
 			(int)credited.size, credited.data, usd);
 }
 
+static void count_record(void *count, const struct gossip_record *record)
+{
+	(void)record;
+	++*(unsigned *)count;
+}
+
+static unsigned count_payments(const struct machine *machine)
+{
+	unsigned count = 0;
+
+	gossip_walk(machine_gossip(machine), RECORD_CLASS_PAYMENT, 0, SIZE_MAX, count_record, &count);
+	return count;
+}
+
 /* The home is cut off at some step of a deposit. One that got 200 outlives it, and one that is repeated counts once. */
-static uint64_t deposits(uint64_t seed)
+static uint64_t cut_deposit(uint64_t seed, bool once_posted)
 {
 	struct machine *home, *other;
 	struct ask *paid;
@@ -565,7 +580,10 @@ static uint64_t deposits(uint64_t seed)
 	home = &run.world->machines[0];
 	other = &run.world->machines[1 + seed % (run.world->machine_count - 1)];
 	paid = deposit(home, 100);
-	world_run(run.world, sim_between(run.world->sim, 0, (seed % 2 ? 15 : 200) * NS_PER_MS));
+	if (once_posted)
+		WORLD_AWAIT(run.world, count_payments(home) == 2);
+	else
+		world_run(run.world, sim_between(run.world->sim, 0, (seed % 2 ? 15 : 200) * NS_PER_MS));
 	world_isolate(home, 20 * NS_PER_S);
 	for (int i = 0; ask_wait(paid)->status != 200; i++) {
 		if (i == 30)
@@ -581,4 +599,97 @@ static uint64_t deposits(uint64_t seed)
 		expect_credited(&run.world->machines[i], "1");
 	return world_close(run.world);
 }
+
+static uint64_t deposits(uint64_t seed)
+{
+	return cut_deposit(seed, false);
+}
 WORKLOAD(deposits, .sampled = true);
+
+/* A script: the cut comes when the home has the payment, and no other node has. */
+static uint64_t posted_deposit(uint64_t seed)
+{
+	return cut_deposit(seed, true);
+}
+WORKLOAD(posted_deposit, .on_request = true);
+
+/* ---- scripts with three nodes, of which n0 is the home ---- */
+
+static struct machine *start_script(struct run *run, uint64_t seed, enum escrow_kind kind, bool votes)
+{
+	open_run(run, seed, 0);
+	run->daily = false;
+	run->audit.kind = kind;
+	run->world->hosted = kind != ESCROW_MONTHLY;
+	run->world->machine_count = 3;
+	run->world->seed_count = votes ? 3 : 1;
+	run->world->region_count = run->world->shard_count = 1;
+	start_run(run, 100);
+	world_run(run->world, 5 * NS_PER_S);
+	return run->world->machines;
+}
+
+static uint64_t end_script(struct run *run)
+{
+	world_heal(run->world);
+	audit_check_books(&run->audit);
+	take_the_rest(run, 0);
+	return world_close(run->world);
+}
+
+/*
+ * n1 borrows for a call while its disk hangs, and for another while the home's disk does. Free tokens have no file of
+ * reservations that could make up for a lost record. The partition keeps n1 from reminding the home of its loan.
+ */
+static uint64_t hanging_disks(uint64_t seed)
+{
+	struct run run;
+	struct machine *n = start_script(&run, seed, ESCROW_ALLOWANCE, false);
+
+	audit_call(&n[1], KEY, 10 * PERCENT_TOKENS, false);
+	die_in_a_sync(&n[1]);
+	world_run(run.world, 2 * NS_PER_S);
+	audit_check_books(&run.audit);
+	audit_call(&n[1], KEY, 40 * PERCENT_TOKENS, false);
+	die_in_a_sync(&n[0]);
+	WORLD_AWAIT(run.world, n[0].crashes);
+	world_isolate(&n[1], 10 * NS_PER_S);
+	world_run(run.world, 5 * NS_PER_S);
+	spend(&n[0], 70 * PERCENT_TOKENS);
+	return end_script(&run);
+}
+WORKLOAD(hanging_disks, .on_request = true);
+
+/* The home announces half of the budget, hears no answer, and is replaced. Its successor must get that money. */
+static uint64_t deaf_home(uint64_t seed)
+{
+	struct run run;
+	struct machine *n = start_script(&run, seed, ESCROW_MONTHLY, true);
+
+	expect_served(spend(&n[0], 1));
+	sim_path_cut(n[1].host, n[0].host, 10 * NS_PER_S);
+	sim_path_cut(n[2].host, n[0].host, 10 * NS_PER_S);
+	audit_call(&n[0], KEY, 50 * PERCENT_TOKENS, false);
+	world_run(run.world, 10 * NS_PER_S);
+	return end_script(&run);
+}
+WORKLOAD(deaf_home, .on_request = true);
+
+/* A node that is cut off cannot borrow for a stream's output. Then both sides are asked for most of the budget. */
+static uint64_t cut_off_borrower(uint64_t seed)
+{
+	struct run run;
+	struct machine *n = start_script(&run, seed, ESCROW_MONTHLY, false);
+
+	expect_served(spend(&n[1], 5 * PERCENT_TOKENS));
+	world_isolate(&n[1], 60 * NS_PER_S);
+	if (ask_wait(ask_call(&n[1], KEY, 50 * PERCENT_TOKENS, true))->status != 503)
+		broken(run.world->sim, SCRIPT_PROPERTY, "the stream did not get 503");
+	expect_served(spend(&n[0], 60 * PERCENT_TOKENS));
+	for (int i = 0; i < 3; i++) {
+		world_run(run.world, 5 * NS_PER_S);
+		spend(&n[1], 60 * PERCENT_TOKENS);
+	}
+	return end_script(&run);
+}
+WORKLOAD(cut_off_borrower, .on_request = true);

@@ -11,7 +11,7 @@
 
 #include "fuzz/cluster/workload.h"
 
-enum { JOBS_MAX = 64, WORKLOADS_MAX = 32, EXIT_BROKEN = 3 };
+enum { JOBS_MAX = 64, WORKLOADS_MAX = 64, EXIT_BROKEN = 3 };
 enum { HISTORIES_FOR_ALL_KINDS = 100 };
 
 struct tally {
@@ -28,7 +28,6 @@ struct job {
 struct run {
 	const char *program, *only;
 	uint64_t from, to, job_count;
-	bool until_broken;
 	struct job *jobs; /* shared with the children */
 	uint64_t running, histories, broken, crashed, hash;
 	struct tally tallies[WORKLOADS_MAX]; /* in the order of the workloads */
@@ -41,12 +40,11 @@ static _Thread_local bool tracing;
 static _Thread_local struct job *own_job; /* in a child */
 
 static const char help[] =
-	"usage: cluster-sim --seeds FROM[-TO] [--only WORKLOAD] [--jobs N] [--trace] [--until-broken]\n"
+	"usage: cluster-sim --seeds FROM[-TO] [--only WORKLOAD] [--jobs N] [--trace]\n"
 	"\n"
 	"Runs one history of each workload for each seed. Beyond seed 300, some run only each 11th unless named.\n"
 	"\n"
-	"  --trace          prints the last events of a history that breaks a property\n"
-	"  --until-broken   ends with the first broken property, as a success: for planted faults\n"
+	"  --trace   prints the last events of a history that breaks a property\n"
 	"\n"
 	"Workloads:";
 
@@ -56,7 +54,7 @@ void broken(const struct sim *sim, const char *property, const char *format, ...
 
 	if (tracing)
 		sim_trace_print(sim, stdout);
-	printf("%s, at %.3f s: ", property, (double)sim_now_ns(sim) / NS_PER_S);
+	printf("seed %" PRIu64 ": %s: at %.3f s, ", own_job->seed, property, (double)sim_now_ns(sim) / NS_PER_S);
 	va_start(arguments, format);
 	vprintf(format, arguments);
 	va_end(arguments);
@@ -75,7 +73,7 @@ static bool read_options(struct run *run, int argc, char **argv)
 {
 	static const struct option names[] = {{"seeds", required_argument, NULL, 's'},
 		{"only", required_argument, NULL, 'o'}, {"jobs", required_argument, NULL, 'j'},
-		{"trace", no_argument, NULL, 't'}, {"until-broken", no_argument, NULL, 'u'}, {0}};
+		{"trace", no_argument, NULL, 't'}, {0}};
 
 	for (int option; (option = getopt_long(argc, argv, "j:", names, NULL)) != -1;) {
 		char *end = NULL;
@@ -90,7 +88,6 @@ static bool read_options(struct run *run, int argc, char **argv)
 			run->only = optarg;
 		}
 		tracing |= option == 't';
-		run->until_broken |= option == 'u';
 		if (option == '?' || (end && *end))
 			return false;
 	}
@@ -197,7 +194,7 @@ int main(int argc, char **argv)
 	mallopt(M_TRIM_THRESHOLD, 1 << 30);
 	run.jobs = mmap(NULL, JOBS_MAX * sizeof(*run.jobs), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	assert(run.jobs != MAP_FAILED);
-	for (uint64_t seed = run.from; seed <= run.to && !(run.until_broken && run.broken); seed++)
+	for (uint64_t seed = run.from; seed <= run.to; seed++)
 		for (const struct workload *const *row = first_workload; row != workloads_end; row++)
 			if (is_due(&run, *row, seed))
 				start(&run, *row, &run.tallies[row - first_workload], seed);
@@ -209,5 +206,5 @@ int main(int argc, char **argv)
 		missing |= print_kinds(*row, &run.tallies[row - first_workload]);
 	printf("%" PRIu64 " histories, %" PRIu64 " broken, %" PRIu64 " crashed, hash %016" PRIx64 "\n", run.histories,
 		run.broken, run.crashed, run.hash);
-	return run.until_broken ? !run.broken : run.broken || run.crashed || missing;
+	return run.broken || run.crashed || missing;
 }

@@ -533,16 +533,31 @@ static void close_node(struct quota_world *world, struct quota_machine *node)
 	stop(node);
 }
 
-/* A first burst fetches a lease, which is about to expire when the flood begins. */
-static uint64_t quotas(uint64_t seed)
+/* Draws until `is_wanted` agrees. NULL takes the first. */
+static struct quota_world *draw_world(uint64_t seed, bool (*is_wanted)(const struct quota_world *world))
 {
-	struct quota_world *world = must(calloc(1, sizeof(*world)));
+	struct rand rand;
+
+	rand_seed(&rand, seed);
+	for (;;) {
+		struct quota_world *world = must(calloc(1, sizeof(*world)));
+
+		world->rand = rand;
+		choose(world);
+		if (!is_wanted || is_wanted(world))
+			return world;
+		rand = world->rand;
+		free(world);
+	}
+}
+
+/* A first burst fetches a lease, which is about to expire when the flood begins. */
+static uint64_t run_story(struct quota_world *world)
+{
 	uint64_t hash;
 
-	rand_seed(&world->rand, seed);
 	world->now_ns = BEGIN_NS;
 	timers_init(&world->timers, BEGIN_NS);
-	choose(world);
 	for (unsigned i = 0; i < world->node_count; i++)
 		open_node(world, i);
 	timer_init(&world->demand, on_demand);
@@ -562,4 +577,21 @@ static uint64_t quotas(uint64_t seed)
 	free(world);
 	return hash;
 }
+
+static uint64_t quotas(uint64_t seed)
+{
+	return run_story(draw_world(seed, NULL));
+}
 WORKLOAD(quotas);
+
+static bool is_hard_takeover(const struct quota_world *world)
+{
+	return world->unheard_ns > NS_PER_S || world->stall_until_ns;
+}
+
+/* Only the takeovers in which the old home's last messages are lost, or its successor hears nobody at first. */
+static uint64_t quota_takeovers(uint64_t seed)
+{
+	return run_story(draw_world(seed, is_hard_takeover));
+}
+WORKLOAD(quota_takeovers, .on_request = true);

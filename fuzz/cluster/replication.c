@@ -267,3 +267,18 @@ static uint64_t replication(uint64_t seed)
 	return sim_trace_hash(sim);
 }
 WORKLOAD(replication);
+
+/* A script: a node is cut off until both sides have declared each other dead, and no seed can bring them together. */
+static uint64_t long_partition(uint64_t seed)
+{
+	struct network *network = network_open(seed, 4, 1);
+
+	converge(network, 30);
+	for (unsigned i = 0; i < network->count; i++)
+		gossip_set_seeds(network->cores[i].gossip, NULL, 0);
+	core_isolate(&network->cores[3], 120 * NS_PER_S);
+	network_run(network, 120 * NS_PER_S);
+	converge(network, 30);
+	return sim_trace_hash(network->sim);
+}
+WORKLOAD(long_partition, .on_request = true);

@@ -6,6 +6,7 @@
 #include <assert.h>
 
 #include "core/seeded_hash.h"
+#include "core/sim/sim_datagram.h"
 #include "fuzz/cluster/world.h"
 #include "route/cluster/majority/internal.h"
 #include "route/cluster/voters.h"
@@ -406,6 +407,15 @@ static void settle(const struct run *run)
 		fail_liveness(run, "the nodes do not all have their leases");
 }
 
+static void await_votes(const struct run *run)
+{
+	if (have_their_votes(run->world))
+		return;
+	if (!world_run_until(run->world, VOTE_BACK_NS, have_their_votes))
+		fail_liveness(run, "a node that lost its disk does not get its vote back");
+	settle(run);
+}
+
 /* Each living node knows one and the same living successor of each victim. */
 static bool are_replaced(struct world *world)
 {
@@ -502,13 +512,176 @@ static uint64_t voters(uint64_t seed)
 		broken(world->sim, "P12 successors", "an epoch ended without a fault");
 	world_heal(world);
 	settle(&run);
-	if (!have_their_votes(world)) {
-		if (!world_run_until(world, VOTE_BACK_NS, have_their_votes))
-			fail_liveness(&run, "a node that lost its disk does not get its vote back");
-		settle(&run);
-	}
+	await_votes(&run);
 	if (!is_beyond_help(&run))
 		check_takeover(&run, sim_between(world->sim, 0, 3));
 	return world_close(world);
 }
 WORKLOAD(voters, .sampled = false);
+
+/* ---- scripts ---- */
+
+#define CUT_NS (60 * NS_PER_S) /* longer than any script */
+
+static struct world *open_script(struct run *run, uint64_t seed, unsigned voter_count)
+{
+	struct world *world = world_open(seed, 0);
+
+	*run = (struct run){.world = world, .strike.run = on_strike};
+	world->context = run;
+	world->stepped = after_step;
+	world->shard_count = world->region_count = 1;
+	world->seed_count = world->machine_count = voter_count;
+	return world;
+}
+
+static struct machine *start_script(struct run *run, uint64_t seed, unsigned voter_count)
+{
+	world_start(open_script(run, seed, voter_count));
+	settle(run);
+	return run->world->machines;
+}
+
+static uint64_t end_script(const struct run *run)
+{
+	world_heal(run->world);
+	settle(run);
+	await_votes(run);
+	return world_close(run->world);
+}
+
+static const struct majority_vote *vote_at(const struct machine *machine)
+{
+	return &majority_at(machine)->own.vote;
+}
+
+static void ask_to_remove(struct machine *asked, const struct machine *voter)
+{
+	sim_process_enter(asked->process);
+	majority_change(majority_at(asked), majority_at(voter)->self, false);
+	sim_process_leave();
+}
+
+static void open_path(struct machine *from, struct machine *to)
+{
+	sim_path_cut(from->host, to->host, 0);
+}
+
+/* n0, n1 and n2 accept a decree, and none learns that it is decided. Then n2, n3 and n4 meet, and want another one. */
+static uint64_t unnoticed_decision(uint64_t seed)
+{
+	struct run run;
+	struct machine *n = start_script(&run, seed, 5);
+	uint64_t number = run.latest.number, round;
+
+	ask_to_remove(&n[0], &n[4]);
+	WORLD_AWAIT(run.world, vote_at(&n[0])->accepted);
+	round = vote_at(&n[0])->proposed.round;
+	FOR_RUNNING (machine, run.world)
+		mute(machine, CUT_NS);
+	open_path(&n[0], &n[1]);
+	open_path(&n[0], &n[2]);
+	WORLD_AWAIT(run.world, vote_at(&n[1])->accepted && vote_at(&n[2])->accepted);
+	mute(&n[0], CUT_NS);
+	for (unsigned i = 2; i < 5; i++)
+		ask_to_remove(&n[i], &n[0]);
+	/* Without a higher promise, n3 and n4 would accept the first decree as soon as they heard of it. */
+	WORLD_AWAIT(run.world, vote_at(&n[3])->promised.round > round && vote_at(&n[4])->promised.round > round);
+	for (unsigned from = 2; from < 5; from++)
+		for (unsigned to = 2; to < 5; to++)
+			open_path(&n[from], &n[to]);
+	WORLD_AWAIT(run.world, run.latest.number > number);
+	return end_script(&run);
+}
+WORKLOAD(unnoticed_decision, .on_request = true);
+
+static void open_both_paths(struct machine *one, struct machine *other)
+{
+	open_path(one, other);
+	open_path(other, one);
+}
+
+/* n2 falls silent. Just as its end is proposed, it gets through to one voter, and asks that for a lease. */
+static void return_during_vote(struct run *run, bool to_proposer)
+{
+	struct machine *n = run->world->machines, *reached;
+	uint64_t number = run->latest.number;
+
+	world_isolate(&n[2], CUT_NS);
+	WORLD_AWAIT(run->world, vote_at(&n[0])->decree.ended || vote_at(&n[1])->decree.ended);
+	reached = (vote_at(&n[0])->decree.ended != 0) == to_proposer ? &n[0] : &n[1];
+	world_isolate(reached, CUT_NS);
+	open_both_paths(reached, &n[2]);
+	for (unsigned ms = 0; ms < 1500 && !is_leased(&n[2]); ms++)
+		world_run(run->world, NS_PER_MS);
+	world_isolate(&n[2], CUT_NS);
+	open_both_paths(&n[0], &n[1]);
+	WORLD_AWAIT(run->world, run->latest.number > number);
+}
+
+static uint64_t late_return(uint64_t seed)
+{
+	struct run run;
+
+	start_script(&run, seed, 3);
+	return_during_vote(&run, true);
+	world_heal(run.world);
+	settle(&run);
+	return_during_vote(&run, false);
+	return end_script(&run);
+}
+WORKLOAD(late_return, .on_request = true);
+
+/* The grants for n2 take seconds to arrive, and then n2 is no longer heard. */
+static uint64_t slow_grants(uint64_t seed)
+{
+	struct run run;
+	struct machine *n = start_script(&run, seed, 3);
+	uint64_t number = run.latest.number;
+
+	sim_link(n[0].host, n[2].host)->delay_ns = sim_link(n[1].host, n[2].host)->delay_ns = 2 * NS_PER_S;
+	world_run(run.world, NS_PER_S);
+	mute(&n[2], CUT_NS);
+	WORLD_AWAIT(run.world, run.latest.number > number);
+	sim_link(n[0].host, n[2].host)->delay_ns = sim_link(n[1].host, n[2].host)->delay_ns = 0;
+	return end_script(&run);
+}
+WORKLOAD(slow_grants, .on_request = true);
+
+static uint64_t lost_disk(uint64_t seed)
+{
+	struct run run;
+
+	machine_lose_disk(&start_script(&run, seed, 3)[1]);
+	return end_script(&run);
+}
+WORKLOAD(lost_disk, .on_request = true);
+
+/* The others hear n1's promise, and not its acceptance. A proposal would show that, so n1's turn never comes. */
+static void hide_first_voters(struct world *world)
+{
+	struct machine *witness = &world->machines[1];
+	struct majority *majority = majority_at(witness);
+
+	after_step(world);
+	if (!majority)
+		return;
+	majority->highest_ns = UINT64_MAX / 2;
+	if (majority->own.vote.accepted)
+		mute(witness, CUT_NS);
+	if (majority->state.voters.count && witness->state == MACHINE_UP)
+		machine_leave(witness);
+}
+
+/* n1 alone learns who the first voters are, and leaves. The vote may begin before world_start() returns. */
+static uint64_t only_witness(uint64_t seed)
+{
+	struct run run;
+	struct world *world = open_script(&run, seed, MAJORITY_VOTERS_MIN);
+
+	world->stepped = hide_first_voters;
+	world_start(world);
+	WORLD_AWAIT(world, run.latest.voters.count && !knows_voters(&run));
+	return end_script(&run);
+}
+WORKLOAD(only_witness, .on_request = true);

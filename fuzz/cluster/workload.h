@@ -23,6 +23,9 @@ struct workload {
 	static const struct workload *const function##_entry __attribute__((used, section("workloads"))) =             \
 		&function##_row
 
+/* A script is a workload that brings about one rare situation in every history. It breaks this if it fails to. */
+#define SCRIPT_PROPERTY "a script reaches its situation"
+
 /* Counts one of the workload's `kinds`. A run of many histories fails if a kind was never served. */
 void served(unsigned kind);
 

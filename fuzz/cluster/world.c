@@ -65,6 +65,13 @@ bool world_run_until(struct world *world, uint64_t most_ns, bool (*done)(struct 
 	return true;
 }
 
+void world_step(struct world *world, uint64_t until_ns, const char *awaited)
+{
+	if (sim_now_ns(world->sim) > until_ns || !sim_step(world->sim))
+		broken(world->sim, SCRIPT_PROPERTY, "it has waited in vain for %s", awaited);
+	after_step(world);
+}
+
 struct machine *world_pick(struct world *world)
 {
 	uint64_t first = sim_between(world->sim, 0, world->machine_count - 1);

@@ -154,6 +154,12 @@ void world_run(struct world *world, uint64_t duration_ns);
 bool world_run_until(struct world *world, uint64_t most_ns, bool (*done)(struct world *world));
 struct machine *world_pick(struct world *world); /* returns a machine that is up, or NULL */
 
+/* For a script: runs the world up to the very event that makes the condition true. That must come within a minute. */
+#define WORLD_AWAIT(world, condition)                                                                                  \
+	for (uint64_t until_ns_ = sim_now_ns((world)->sim) + 60 * NS_PER_S; !(condition);)                             \
+	world_step(world, until_ns_, #condition)
+void world_step(struct world *world, uint64_t until_ns, const char *awaited);
+
 /* traffic.c. `key` and `body` may be NULL. Set `done` and `context` in what is returned. */
 struct ask *ask_http(
 	struct machine *machine, const char *key, const char *method, const char *target, const char *body);

@@ -23,8 +23,8 @@
 
 enum {
 	WORKERS_MAX = 64,
-	FAILURES_SHOWN = 10,
 	LAST_EVENTS = 24,
+	SEEDS_FOR_ALL_KINDS = 32,
 	/* In one process: memory is touched for the first time by the first of them only, a fifth of the cost. Where
 	 * leaks are looked for, each is alone. */
 	SEEDS_TOGETHER = CONFIG(SANITIZE) ? 1 : 8,
@@ -33,7 +33,7 @@ enum {
 
 struct options {
 	uint64_t from, to;
-	bool one, trace, until_broken;
+	bool one, trace;
 	unsigned workers;
 	struct certificates *certificates; /* NULL: the gateway was built without TLS */
 };
@@ -46,14 +46,13 @@ struct worker {
 
 struct totals {
 	uint64_t seeds, failed, requests, served, crashes, receipts, outrun, hedging, events;
-	uint64_t first_failed;
 	bool all_kinds;
 	struct kind_count kinds[OTHER_KINDS];
 	struct share_totals shares;
 };
 
 static const char help[] =
-	"usage: sim --seed N [--trace] | --seeds FROM-TO [-j N] [--until-broken]\n"
+	"usage: sim --seed N [--trace] | --seeds FROM-TO [-j N]\n"
 	"\n"
 	"Runs histories of gateways, clients and providers in a simulated world; a seed is one history, the same each "
 	"time.\n"
@@ -61,8 +60,7 @@ static const char help[] =
 	"  --seed N          that one, in this process; tells its hash\n"
 	"  --trace           prints its last events\n"
 	"  --seeds FROM-TO   all of these (TO included), each in a process of its own\n"
-	"  -j N              so many at once (default: the processors)\n"
-	"  --until-broken    ends with the first seed that breaks an invariant, as a success: for planted faults\n";
+	"  -j N              so many at once (default: the processors)\n";
 
 static double seconds(void)
 {
@@ -94,7 +92,7 @@ static bool read_options(struct options *options, int argc, char **argv)
 {
 	static const struct option names[] = {{"seed", required_argument, NULL, 's'},
 		{"seeds", required_argument, NULL, 'r'}, {"trace", no_argument, NULL, 't'},
-		{"until-broken", no_argument, NULL, 'u'}, {"jobs", required_argument, NULL, 'j'}, {NULL, 0, NULL, 0}};
+		{"jobs", required_argument, NULL, 'j'}, {NULL, 0, NULL, 0}};
 	bool good = argc > 1;
 	const char *end;
 	uint64_t number;
@@ -110,9 +108,6 @@ static bool read_options(struct options *options, int argc, char **argv)
 			break;
 		case 't':
 			options->trace = true;
-			break;
-		case 'u':
-			options->until_broken = true;
 			break;
 		case 'j':
 			good = good && read_number(optarg, &end, &number) && !*end && number >= 1 &&
@@ -235,8 +230,6 @@ static void start_worker(struct worker *worker, const struct certificates *certi
 		return;
 	}
 	close(ends[0]);
-	if (!freopen("/dev/null", "w", stderr)) /* what crashes is told by its parent, and replayed to be seen */
-		_exit(1);
 	work(worker, ends[1], certificates);
 }
 
@@ -270,10 +263,8 @@ static void add(struct totals *totals, const struct verdict *verdict)
 
 static void note_failure(struct totals *totals, const char *program, uint64_t seed, const struct verdict *verdict)
 {
-	if (!totals->failed++ || seed < totals->first_failed)
-		totals->first_failed = seed;
-	if (totals->failed <= FAILURES_SHOWN)
-		say_failed(program, seed, verdict);
+	totals->failed++;
+	say_failed(program, seed, verdict);
 }
 
 /* Of a worker that has ended: what it told, and the seed with which it crashed. */
@@ -332,6 +323,18 @@ static void give_seeds(struct worker *worker, uint64_t *next, uint64_t last)
 	worker->end = *next += left < SEEDS_TOGETHER ? left : SEEDS_TOGETHER;
 }
 
+/* A kind of call that is never served, or never fails, is not under test. */
+static bool lacks_a_kind(const struct totals *totals)
+{
+	for (unsigned i = 0; totals->all_kinds && totals->seeds >= SEEDS_FOR_ALL_KINDS && i < OTHER_KINDS; i++) {
+		if (!totals->kinds[i].served || !totals->kinds[i].failed) {
+			puts("a kind of call was never served, or never failed");
+			return true;
+		}
+	}
+	return false;
+}
+
 static int run_many(const char *program, const struct options *options)
 {
 	struct worker workers[WORKERS_MAX] = {0};
@@ -340,7 +343,7 @@ static int run_many(const char *program, const struct options *options)
 	uint64_t next = options->from;
 
 	do {
-		for (unsigned i = 0; i < options->workers && !(options->until_broken && totals.failed); i++) {
+		for (unsigned i = 0; i < options->workers; i++) {
 			if (workers[i].pid)
 				continue;
 			if (workers[i].seed == workers[i].end)
@@ -363,9 +366,7 @@ static int run_many(const char *program, const struct options *options)
 	       " seeds, %.1f s: %" PRIu64 " seeds broke an invariant\n",
 		totals.requests, totals.served, totals.receipts, totals.outrun, totals.hedging, totals.crashes,
 		totals.seeds, seconds() - begun, totals.failed);
-	if (options->until_broken && totals.failed)
-		printf("broken within %" PRIu64 " seeds\n", totals.first_failed - options->from + 1);
-	return (totals.failed != 0) == options->until_broken ? 0 : 1;
+	return totals.failed || lacks_a_kind(&totals);
 }
 
 int main(int argc, char **argv)

@@ -48,10 +48,19 @@ static struct sim_disk *disk_from_image(const struct accident *accident, bool de
 	return disk;
 }
 
+void accidents_take_image(struct machine *machine)
+{
+	struct accident *accident = &history_of(machine)->accident;
+
+	accident->source = site_of(machine);
+	accident->taken_ns = sim_now_ns(machine->world->sim);
+	accident->image = accident->is_snapshot ? sim_disk_clone(machine->disk) : sim_disk_back_up(machine->disk);
+	accident->config = site_of(machine)->config;
+}
+
 static void take_image(struct sim_event *event)
 {
 	struct history *history = container_of(event, struct history, accident.next);
-	struct accident *accident = &history->accident;
 	struct sim *sim = history->world->sim;
 	struct machine *machine = clients_pick(history);
 
@@ -59,15 +68,12 @@ static void take_image(struct sim_event *event)
 		sim_after(sim, event, NS_PER_S);
 		return;
 	}
-	accident->source = site_of(machine);
-	accident->taken_ns = sim_now_ns(sim);
-	accident->image = accident->is_snapshot ? sim_disk_clone(machine->disk) : sim_disk_back_up(machine->disk);
-	accident->config = site_of(machine)->config;
+	accidents_take_image(machine);
 	event->run = use_image;
 	sim_after(sim, event, sim_between(sim, NS_PER_S, 20 * NS_PER_S));
 }
 
-static void start_copies(struct history *history)
+void accidents_start_copies(struct history *history)
 {
 	struct world *world = history->world;
 
@@ -93,7 +99,7 @@ static void use_image(struct sim_event *event)
 	if (!world->storming || (!world->spare_count && source->machine->state != MACHINE_UP))
 		sim_after(world->sim, event, sim_between(world->sim, NS_PER_S, 8 * NS_PER_S));
 	else if (world->spare_count)
-		start_copies(history);
+		accidents_start_copies(history);
 	else if (source->state == SITE_THERE && !source->asked_to_leave)
 		operator_destroy(source->machine);
 }

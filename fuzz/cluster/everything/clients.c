@@ -302,11 +302,18 @@ static void call(struct machine *machine)
 }
 
 /* Only a cluster that has lost count serves this call, and the bill then shows it. */
+struct order *clients_overreach(struct machine *machine, enum payer payer)
+{
+	struct order *order =
+		clients_call(machine, payer, judge_left_nusd(history_of(machine), payer) + OVERREACH_NUSD);
+
+	order->overreaches = true;
+	return order;
+}
+
 static void overreach(struct machine *machine)
 {
-	enum payer payer = sim_chance(machine->world->sim, ONE_IN_4) ? PAYER_BALANCE : PAYER_BUDGET;
-
-	clients_call(machine, payer, judge_left_nusd(history_of(machine), payer) + OVERREACH_NUSD)->overreaches = true;
+	clients_overreach(machine, sim_chance(machine->world->sim, ONE_IN_4) ? PAYER_BALANCE : PAYER_BUDGET);
 }
 
 static void on_overreach(struct sim_event *event)
@@ -353,14 +360,21 @@ static void respond_in_background(struct machine *machine)
 	send_step(add_stream(machine, ORDER_BACKGROUND), machine, SERVED_BACKGROUND);
 }
 
-static void upload(struct machine *machine)
+struct order *clients_upload(struct machine *machine, unsigned line_tokens)
 {
 	struct order *order = add_order(machine, ORDER_BATCH, PAYER_BUDGET);
 
-	order->max_tokens = order->tokens = (unsigned)sim_between(machine->world->sim, 100, 8000);
-	if (sim_chance(machine->world->sim, ONE_IN_4))
-		order->tokens = order->tokens / 10;
+	order->max_tokens = order->tokens = line_tokens;
 	send_step(order, machine, SERVED_UPLOAD);
+	return order;
+}
+
+static void upload(struct machine *machine)
+{
+	unsigned tokens = (unsigned)sim_between(machine->world->sim, 100, 8000);
+	bool writes_less = sim_chance(machine->world->sim, ONE_IN_4);
+
+	clients_upload(machine, tokens)->tokens = writes_less ? tokens / 10 : tokens;
 }
 
 void clients_act(struct history *history)

@@ -101,7 +101,8 @@ struct order {
 	unsigned max_tokens,
 		tokens; /* of the output, or of each line's: what is asked for, and what the model writes */
 	int64_t deposit_nusd;
-	bool overreaches; /* it asks for more than is left */
+	uint64_t batch_ns; /* how long the provider takes for its batch; 0: that is drawn */
+	bool overreaches;  /* it asks for more than is left */
 
 	/* As the client saw it. */
 	struct ask *first, *latest;
@@ -205,11 +206,18 @@ static inline int64_t price_nusd(int64_t prompt_tokens, int64_t output_tokens)
 	for (struct site * (site) = (history)->sites;                                                                  \
 		(site) < (history)->sites + sizeof((history)->sites) / sizeof(struct site); (site)++)
 
+/* history.c */
+struct history *history_open(struct world *world); /* the caller sets `tick.run` */
+void history_begin(struct history *history);       /* starts the world, and runs it through the calm time */
+uint64_t history_end(struct history *history);     /* heals and judges the world, and returns its hash */
+
 /* clients.c */
 extern const char *const payer_names[PAYERS];
 struct machine *clients_pick(struct history *history); /* as the load balancer does; NULL: no node is up */
 void clients_act(struct history *history);
 struct order *clients_call(struct machine *machine, enum payer payer, int64_t nusd); /* one that costs that much */
+struct order *clients_upload(struct machine *machine, unsigned line_tokens);         /* and goes on to a batch */
+struct order *clients_overreach(struct machine *machine, enum payer payer);
 void clients_overreach_soon(struct history *history);
 void clients_deposit(struct machine *machine);
 bool clients_have_finished(struct world *world);
@@ -218,6 +226,7 @@ bool clients_have_finished(struct world *world);
 void operator_watch(struct history *history); /* call it several times a second */
 void operator_act(struct history *history);
 void operator_destroy(struct machine *machine); /* within seconds */
+void operator_destroy_after(struct machine *machine, uint64_t delay_ns);
 void operator_note_ending(struct machine *machine, bool crash);
 bool operator_may_lack_majority(struct history *history);
 bool operator_sees_alarm(struct machine *machine, struct slice code); /* runs the world */
@@ -225,8 +234,10 @@ bool operator_is_told_of_lost_owner(struct history *history);         /* runs th
 void operator_give_up_the_gone(struct history *history);              /* likewise */
 
 /* accidents.c */
-void accidents_plan(struct history *history);         /* before the world starts */
-void accidents_begin(struct history *history);        /* runs the world until it is a cluster */
+void accidents_plan(struct history *history);  /* before the world starts */
+void accidents_begin(struct history *history); /* runs the world until it is a cluster */
+void accidents_take_image(struct machine *machine);
+void accidents_start_copies(struct history *history); /* on the spare machines */
 bool accidents_replace_disk(struct machine *machine); /* false: no image is meant for it */
 
 /* configs.c */

@@ -79,17 +79,33 @@ static void restart_who_must(struct world *world)
 		machine_restart_if_it_must(&world->machines[i]);
 }
 
-/* The operator takes over the faults after which a node is gone, so that a majority of the voters remains. */
-static struct history *open_history(uint64_t seed)
+struct history *history_open(struct world *world)
 {
-	struct world *world = world_open(seed, (FAULTS_ALL | FAULTS_OF_LEASES) & ~(FAULT_FORGERY | FAULT_NEWER));
 	struct history *history = calloc(1, sizeof(*history));
 
 	if (!history)
 		abort();
 	history->world = world;
-	history->tick.run = on_tick;
 	history->cashier = &world->machines[0];
+	world->more_models =
+		", { id: " PLAIN_MODEL ", provider: p, upstream_model: gpt-4o-mini, price: { input: 1, output: 10 } }"
+		", { id: " HOSTED_MODEL ", provider: p, hosted: true, price: { input: 1, output: 10 } }";
+	world->relays = world->maps_accounts = true;
+	world->context = history;
+	world->configure = configure;
+	world->serve = upstream_serve;
+	world->ending = operator_note_ending;
+	world->stepped = restart_who_must;
+	return history;
+}
+
+/* The operator takes over the faults after which a node is gone, so that a majority of the voters remains. */
+static struct history *draw_history(uint64_t seed)
+{
+	struct world *world = world_open(seed, (FAULTS_ALL | FAULTS_OF_LEASES) & ~(FAULT_FORGERY | FAULT_NEWER));
+	struct history *history = history_open(world);
+
+	history->tick.run = on_tick;
 	world->seed_count = seed % 7 ? MAJORITY_VOTERS_MIN : 1;
 	history->may_destroy = (world->faults & FAULT_DISK_LOSS) && world->seed_count > 1;
 	history->may_leave = world->faults & FAULT_LEAVE;
@@ -101,15 +117,6 @@ static struct history *open_history(uint64_t seed)
 		world->machine_count = 4;
 	if (world->machine_count == world->seed_count)
 		world->faults &= ~(unsigned)FAULT_JOIN;
-	world->more_models =
-		", { id: " PLAIN_MODEL ", provider: p, upstream_model: gpt-4o-mini, price: { input: 1, output: 10 } }"
-		", { id: " HOSTED_MODEL ", provider: p, hosted: true, price: { input: 1, output: 10 } }";
-	world->relays = world->maps_accounts = true;
-	world->context = history;
-	world->configure = configure;
-	world->serve = upstream_serve;
-	world->ending = operator_note_ending;
-	world->stepped = restart_who_must;
 	if (seed / 8 % 2) /* each eighth seed has no faults, and both halves get those */
 		accidents_plan(history);
 	return history;
@@ -138,9 +145,8 @@ static void await_clients(struct history *history)
 		broken(world->sim, "P17 every order ends", "a client still waits after the faults");
 }
 
-static uint64_t everything(uint64_t seed)
+void history_begin(struct history *history)
 {
-	struct history *history = open_history(seed);
 	struct world *world = history->world;
 
 	configs_begin(history);
@@ -149,7 +155,12 @@ static uint64_t everything(uint64_t seed)
 	sim_after(world->sim, &history->tick, 0);
 	accidents_begin(history);
 	world_run(world, CALM_NS);
-	world_storm(world, STORM_NS);
+}
+
+uint64_t history_end(struct history *history)
+{
+	struct world *world = history->world;
+
 	sim_event_cancel(world->sim, &history->tick);
 	sim_event_cancel(world->sim, &history->destruction);
 	sim_event_cancel(world->sim, &history->accident.next);
@@ -170,5 +181,14 @@ static uint64_t everything(uint64_t seed)
 	judge_the_rest(history, PAYER_BUDGET);
 	judge_the_rest(history, PAYER_BALANCE);
 	return world_close(world);
+}
+
+static uint64_t everything(uint64_t seed)
+{
+	struct history *history = draw_history(seed);
+
+	history_begin(history);
+	world_storm(history->world, STORM_NS);
+	return history_end(history);
 }
 WORKLOAD(everything, .kinds = kinds);

@@ -212,20 +212,27 @@ static void on_destruction(struct sim_event *event)
 		sim_event_cancel(history->world->sim, &machine->look);
 }
 
+void operator_destroy_after(struct machine *machine, uint64_t delay_ns)
+{
+	struct history *history = history_of(machine);
+
+	history->may_destroy = false;
+	history->doomed = machine;
+	site_of(machine)->id = id_of(machine);
+	history->destruction.run = on_destruction;
+	sim_after(history->world->sim, &history->destruction, delay_ns);
+}
+
 /* A machine often fails in steps: first its network, and then the rest. It is still asked for something in between. */
 void operator_destroy(struct machine *machine)
 {
 	struct history *history = history_of(machine);
 	struct sim *sim = history->world->sim;
 
-	history->may_destroy = false;
-	history->doomed = machine;
-	site_of(machine)->id = id_of(machine);
 	if (history->accident.image ? machine->world->faults && sim_chance(sim, ONE_IN_4) : !sim_chance(sim, ONE_IN_4))
 		world_isolate(machine, 8 * NS_PER_S);
 	clients_deposit(machine);
-	history->destruction.run = on_destruction;
-	sim_after(sim, &history->destruction, sim_between(sim, 0, 8 * NS_PER_S));
+	operator_destroy_after(machine, sim_between(sim, 0, 8 * NS_PER_S));
 }
 
 static void destroy(struct machine *machine)

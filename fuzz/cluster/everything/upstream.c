@@ -161,7 +161,7 @@ static uint64_t wall_s(const struct connection *connection)
 static void create_batch(const struct connection *connection, struct order *batch)
 {
 	struct sim *sim = connection->world->sim;
-	uint64_t duration_ns = sim_between(sim, NS_PER_S, 15 * NS_PER_S);
+	uint64_t duration_ns = batch->batch_ns ? batch->batch_ns : sim_between(sim, NS_PER_S, 15 * NS_PER_S);
 
 	note_arrival(connection, batch);
 	batch->attempt = (struct attempt){.created_s = wall_s(connection), .ends_ns = batch->arrived_ns + duration_ns};

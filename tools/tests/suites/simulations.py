@@ -1,32 +1,203 @@
-"""The jobs of the two simulations, and of the faults that are planted in them."""
+"""The jobs of the two simulations, and of the faults that are planted in them.
 
+As a program, it prints the jobs that a planted fault may name.
+"""
+
+import re
+import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
-from builds import PLANTS, SANITIZED, SIMULATIONS, lines_of
+from builds import PLANTS, SANITIZED, SIMULATIONS
 from job import Job, Lane
+from tiers import TABLE, Tiers
 
-# Ordinary histories, races, the cache, a hostile workspace, all kinds of call, spending and waiting.
-SHORT_SIMULATION = """
-    1-100 1000000001-1000000020 2000000001-2000000020 3000000001-3000000008 4000000001-4000000012
-    5000000001-5000000016 6000000001-6000000008 7000000001-7000000012 8000000001-8000000024
-"""
+BILLION = 1_000_000_000
+# One gateway's kinds of history, each with the number before its first seed. The counts say up to which of its seeds
+# these go: make test, CI, the gate, and the gate under ASan. CI runs the seeds of make test under ASan too.
+HISTORIES = [
+    ("histories hold", 0, (20, 40, 300, 100)),
+    ("races hold: 64 connections and one key with limits and a budget", BILLION, (6, 30, 100, 20)),
+    ("an agent that loops stops at the budget of its run", BILLION * 3 // 2, (0, 16, 100, 0)),
+    ("repeated questions hold, with the cache on", 2 * BILLION, (8, 20, 80, 20)),
+    ("a hostile tenant hurts no other, and pays", 3 * BILLION, (4, 28, 48, 8)),
+    ("all kinds of call hold", 4 * BILLION, (4, 36, 200, 12)),
+    ("the providers' bill stays within budgets and balances", 5 * BILLION, (4, 16, 200, 16)),
+    ("it does with conversations that are edited and shared", 6 * BILLION, (4, 12, 100, 8)),
+    ("all that holds if calls wait, and keys get tokens by their weights", 7 * BILLION, (2, 26, 100, 12)),
+    ("agents lose no more to a bad minute than it can have cost", 8 * BILLION, (12, 32, 200, 24)),
+]
+# The rows of fuzz/sim/focus.c, each with the billion of its seeds and the number of them in CI.
+FOCUSED = [
+    ("calls race for the end of a budget", 10, 16),
+    ("calls race for the end of a balance", 11, 24),
+    ("calls without a limit race for a budget", 12, 8),
+    ("shards give back the requests of their leases", 13, 6),
+    ("shards reserve the money of their leases", 14, 8),
+    ("a daily limit outlives a crash", 15, 8),
+    ("receipts outlive power cuts", 16, 16),
+    ("credentials run out", 17, 8),
+    ("streams fail as a keep-alive comes due", 18, 8),
+    ("hedged attempts are outrun", 19, 8),
+    ("slow readers leave", 20, 12),
+    ("providers fail over TLS", 21, 16),
+    ("clients leave before the response", 22, 8),
+    ("a provider reasons beyond the limit", 23, 8),
+    ("an edited conversation is reserved for", 24, 12),
+    ("it does if a stream begins with an absurd usage and breaks", 25, 8),
+    ("streams break after fast reasoning", 26, 12),
+    ("a lone agent is served whole", 27, 8),
+    ("bodies grow while their calls wait", 28, 8),
+    ("clients leave background responses", 29, 12),
+    ("clients leave realtime sessions", 30, 8),
+    ("clients leave HTTP calls", 31, 8),
+    ("calls race for a limit on tokens", 32, 8),
+    ("turns on a WebSocket are refused", 33, 8),
+    ("streams are translated", 34, 24),
+    ("calls race for free tokens", 35, 16),
+]
+REPEATED_SEEDS = {
+    "a seed": 17,
+    "a seed with TLS on all sides": 22,
+    "a race": BILLION + 1,
+    "a seed with all kinds of call": 4 * BILLION + 10,
+    "a seed that spends money": 5 * BILLION + 1,
+    "a seed in which calls wait": 7 * BILLION + 1,
+    "a seed with agents' sizes": 8 * BILLION + 1,
+}
+
+# The cluster's workloads, with their seeds in CI. The gate goes on to CLUSTER_SEEDS.
+CLUSTER_SEEDS = 300
+WORKLOADS = {
+    "budgets": 40,
+    "deposits": 10,
+    "detector": 10,
+    "everything": 24,
+    "failover": 54,
+    "fleet": 10,
+    "forgery": 40,
+    "key_cases": 24,
+    "limits": 20,
+    "newcomer": 10,
+    "quota_takeovers": 200,
+    "quotas": 250,
+    "replication": 40,
+    "revocation": 12,
+    "runs": 20,
+    "shares": 40,
+    "takeovers": 16,
+    "voters": 60,
+}
+SCRIPTS = {
+    "busy_snapshot": ("a node that was busy in its snapshot notices the rollback", 8),
+    "cut_off_borrower": ("a borrower that is cut off spends only what it has", 8),
+    "deaf_home": ("what a replaced home has only announced can be spent", 8),
+    "hanging_disks": ("no money is spent or lent before it is on the disk", 20),
+    "inherited_batch": ("a restored node's crash writes off its calls beside an inherited batch", 8),
+    "late_return": ("a node returns during the vote on its end", 8),
+    "long_partition": ("nodes that took each other for dead meet again", 20),
+    "lost_author": ("the author of a change is lost", 8),
+    "lost_disk": ("a voter that has lost its disk gets its vote back", 8),
+    "only_witness": ("the only node that knows the first voters may leave", 8),
+    "overtaken_totals": ("a statement names a node whose last record overtook its totals", 8),
+    "posted_deposit": ("a home is cut off with a deposit that only it has", 8),
+    "restored_batch": ("a restored node books no batch again", 8),
+    "slow_grants": ("a slow grant does not lengthen a lease", 8),
+    "stop_during_batch": ("a node that stops keeps the money of its batch", 16),
+    "unknown_copy": ("a restored node that no member knows takes no file", 12),
+    "unnoticed_decision": ("a decision that nobody has noticed stands", 8),
+}
+# The seeds 1 to 3 of these choose the cluster's size. CI has the smaller ones.
+MEASURES = {"figures": ("figures hold", 2), "budget_bytes": ("the traffic of budgets holds", 1)}
+NEW_SEEDS, NEW_SCRIPTED_SEEDS = 100, 20
+# A history frees many small blocks at once, and malloc() is faster if it may keep them all at hand.
+FAST_MALLOC = ["env", "GLIBC_TUNABLES=glibc.malloc.tcache_count=2000"]
 
 
-def of_script(build: str, script: str, program: str) -> Iterator[Job]:
-    """A job for each check that the script lists. The name of a check with a planted fault ends in that of its patch."""
-    for name in lines_of(script, "--list"):
-        _, is_planted, plant = name.partition("the planted fault ")
-        needs = {PLANTS: [f"{build}/plants/{plant}/{program}"]} if is_planted else {SIMULATIONS: [f"{build}/{program}"]}
-        yield Job(f"{program}: {name}", [script, build, name], Lane.COMPUTE, needs, counts_tests=True)
+def exploring_start() -> int:
+    """The gate explores the seeds after this one. It is beyond the fixed seeds, and within each kind's range."""
+    commit = subprocess.run("git rev-parse --verify HEAD", shell=True, capture_output=True, text=True, check=False).stdout
+    return 1000 + int(commit or "0", 16) % (BILLION // 4)  # An unpacked archive has no commit.
+
+
+def seeded(name: str, program: str, after: int, last: int, *options: str, made_by: str = SIMULATIONS) -> Job:
+    command = [*FAST_MALLOC, program, *options, "--seeds", f"{after + 1}-{last}", "--jobs", "1"]
+    return Job(name, command, Lane.COMPUTE, {made_by: [program]})
+
+
+def of_one_gateway(build: str, start: int) -> Iterator[Job]:
+    sim, sanitized = f"{build}/sim", f"{build}/fuzz-gcc/sim"
+    for name, base, counts in HISTORIES:
+        test, ci, gate, asan = (base + count for count in counts)
+        if test > base:
+            yield seeded(f"sim {base + 1}-{test}", sim, base, test)
+            yield seeded(f"sim {base + 1}-{test} under ASan", sanitized, base, test, made_by=SANITIZED)
+            yield seeded(f"sim {test + 1}-{asan} under ASan, further seeds", sanitized, test, asan, made_by=SANITIZED)
+        yield seeded(f"sim: {name}", sim, test, ci)
+        yield seeded(f"sim: {name}, further seeds", sim, ci, gate)
+        yield seeded(f"sim: {name}, new seeds", sim, base + start, base + start + NEW_SEEDS)
+    for name, billions, count in FOCUSED:
+        base = billions * BILLION
+        yield seeded(f"sim: {name}", sim, base, base + count)
+        yield seeded(f"sim: {name}, new seeds", sim, base + start, base + start + NEW_SCRIPTED_SEEDS)
+    for name, seed in REPEATED_SEEDS.items():
+        yield Job(f"sim: {name} is one history", ["fuzz/sim/check", sim, str(seed)], Lane.COMPUTE, {SIMULATIONS: [sim]})
+
+
+def of_clusters(build: str, start: int) -> Iterator[Job]:
+    sim = f"{build}/cluster-sim"
+
+    def run(name: str, workload: str, after: int, last: int) -> Job:
+        return seeded(f"cluster-sim: {name}", sim, after, last, "--only", workload)
+
+    for workload, count in WORKLOADS.items():
+        yield run(workload, workload, 0, count)
+        yield run(f"{workload}, further seeds", workload, count, CLUSTER_SEEDS)
+        yield run(f"{workload}, new seeds", workload, start, start + NEW_SEEDS)
+    for workload, (name, count) in SCRIPTS.items():
+        yield run(name, workload, 0, count)
+        yield run(f"{name}, new seeds", workload, start, start + NEW_SCRIPTED_SEEDS)
+    for workload, (name, count) in MEASURES.items():
+        yield run(name, workload, 0, count)
+        yield run(f"{name}, further seeds", workload, count, 3)
+    for suffix, seeds in (("", "1-2"), (", further seeds", "3-8")):
+        yield Job(f"cluster-sim: a seed is one history{suffix}", ["fuzz/cluster/check", sim, seeds], Lane.COMPUTE, {SIMULATIONS: [sim]})
+    yield Job("the model of a takeover", ["fuzz/cluster/model"], Lane.COMPUTE, counts_tests=True)
+
+
+def with_plants(build: str, folder: str, real: list[Job]) -> Iterator[Job]:
+    """A planted fault gets the very command of the job that its patch names, with the patched program in it."""
+    yield from real
+    finders = {f"Found by: {job.name}": job for job in real if SIMULATIONS in job.needs}
+    for patch in sorted(Path(folder).glob("*.patch")):
+        name = f"planted fault {patch.stem}"
+        finder = finders.get(patch.read_text(encoding="utf-8").splitlines()[1])
+        if not finder:
+            yield Job(name, ["sh", "-c", 'echo "$0 names no job of its simulation"; exit 1', str(patch)], Lane.COMPUTE)
+            continue
+        [program] = finder.needs[SIMULATIONS]
+        planted = f"{build}/plants/{patch.stem}/{Path(program).name}"
+        command = [planted if word == program else word for word in finder.command]
+        yield Job(name, ["fuzz/plant_is_found", str(patch), *command], Lane.COMPUTE, {PLANTS: [planted]})
 
 
 def jobs(build: str) -> Iterator[Job]:
-    for seeds in SHORT_SIMULATION.split():
-        plain, sanitized = f"{build}/sim", f"{build}/fuzz-gcc/sim"
-        yield Job(f"sim {seeds}", [plain, "--seeds", seeds], Lane.COMPUTE, {SIMULATIONS: [plain]})
-        yield Job(f"sim {seeds} under ASan", [sanitized, "--seeds", seeds], Lane.COMPUTE, {SANITIZED: [sanitized]})
-    yield from of_script(build, "fuzz/sim/check", "sim")
+    start = exploring_start()
+    yield from with_plants(build, "fuzz/sim/plants", list(of_one_gateway(build, start)))
     if "CONFIG_CLUSTER=y" in Path(build, ".config").read_text(encoding="utf-8"):
-        yield from of_script(build, "fuzz/cluster/check", "cluster-sim")
-        yield Job("the model of a takeover", ["fuzz/cluster/model"], Lane.COMPUTE, counts_tests=True)
+        yield from with_plants(build, "fuzz/cluster/plants", list(of_clusters(build, start)))
+
+
+def main() -> None:
+    sources = "".join(path.read_text(encoding="utf-8") for path in Path("fuzz/cluster").rglob("*.c"))
+    # The workload `loans` prints figures for the manual.
+    if unlisted := set(re.findall(r"\nWORKLOAD\((\w+)", sources)) - {*WORKLOADS, *SCRIPTS, *MEASURES, "loans"}:
+        raise SystemExit(f"{__file__} has no job for these workloads: {', '.join(sorted(unlisted))}")
+    real = [*of_one_gateway("build", 0), *of_clusters("build", 0)]
+    for job in Tiers(TABLE.read_text(encoding="utf-8")).up_to("ci", real):
+        if "--seeds" in job.command and SIMULATIONS in job.needs:
+            print(job.name)
+
+
+if __name__ == "__main__":
+    main()
