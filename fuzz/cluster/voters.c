@@ -567,6 +567,12 @@ static void open_path(struct machine *from, struct machine *to)
 	sim_path_cut(from->host, to->host, 0);
 }
 
+static void open_both_paths(struct machine *one, struct machine *other)
+{
+	open_path(one, other);
+	open_path(other, one);
+}
+
 /* n0, n1 and n2 accept a decree, and none learns that it is decided. Then n2, n3 and n4 meet, and want another one. */
 static uint64_t unnoticed_decision(uint64_t seed)
 {
@@ -581,6 +587,7 @@ static uint64_t unnoticed_decision(uint64_t seed)
 		mute(machine, CUT_NS);
 	open_path(&n[0], &n[1]);
 	open_path(&n[0], &n[2]);
+	open_both_paths(&n[3], &n[4]);
 	WORLD_AWAIT(run.world, vote_at(&n[1])->accepted && vote_at(&n[2])->accepted);
 	mute(&n[0], CUT_NS);
 	for (unsigned i = 2; i < 5; i++)
@@ -594,12 +601,6 @@ static uint64_t unnoticed_decision(uint64_t seed)
 	return end_script(&run);
 }
 WORKLOAD(unnoticed_decision, .on_request = true);
-
-static void open_both_paths(struct machine *one, struct machine *other)
-{
-	open_path(one, other);
-	open_path(other, one);
-}
 
 /* n2 falls silent. Just as its end is proposed, it gets through to one voter, and asks that for a lease. */
 static void return_during_vote(struct run *run, bool to_proposer)
