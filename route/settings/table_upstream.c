@@ -79,11 +79,11 @@ static const struct schema_field timeout_fields[] = {
 	ROW_MS("connect_ms", struct provider_settings, connect_ns, 1, "2000", "The timeout for connecting."),
 	ROW_MS("head_ms", struct provider_settings, head_ns, 1, NULL,
 		"The timeout for a non-streaming response's headers. Unset: `total_ms`."),
-	ROW_TIMEOUT("first_token_ms", first_token_ns, has_first_token, "60000",
+	ROW_TIMEOUT("first_token_ms", first_token_ns, written.first_token, "60000",
 		"The timeout for a stream's first content. Unless it is set, [some streams](routing.md#long-answers) get longer."),
-	ROW_TIMEOUT("idle_ms", idle_ns, has_idle, "60000",
+	ROW_TIMEOUT("idle_ms", idle_ns, written.idle, "60000",
 		"The longest pause after the response headers. Unless it is set, a stream with tools or reasoning gets 600 s."),
-	ROW_TIMEOUT("total_ms", total_ns, has_total, "600000",
+	ROW_TIMEOUT("total_ms", total_ns, written.total, "600000",
 		"The timeout for the whole request, including earlier attempts. Unless it is set, a stream gets two hours "
 		"once it has content."),
 };

@@ -55,6 +55,11 @@ static inline bool credential_signs(const struct credential_settings *credential
 
 enum unknown_fields { UNKNOWN_FIELDS_PASS, UNKNOWN_FIELDS_DROP, UNKNOWN_FIELDS_REFUSE };
 
+/* Which timeouts the operator has set. Some streams get more than the default of the others. */
+struct written_timeouts {
+	bool first_token, idle, total;
+};
+
 struct provider_settings {
 	char *name, *base_url, *region, *api_version;
 	char *project, *location; /* vertex; location NULL: global */
@@ -62,7 +67,7 @@ struct provider_settings {
 	unsigned credential_count;
 	struct credential_settings *credentials;
 	uint64_t connect_ns, head_ns, first_token_ns, idle_ns, total_ns; /* head_ns 0: total_ns */
-	bool has_first_token, has_idle, has_total;                       /* set in the file, not the default */
+	struct written_timeouts written;
 	bool optional, drop_logprobs;
 	enum unknown_fields unknown_fields;
 	unsigned header_count;

@@ -49,6 +49,12 @@ struct kind_variants {
 	bool (*takes_chats)(const char *model);
 };
 
+/* What a kind's streams show while the model works. */
+struct kind_streams {
+	bool show_reasoning;  /* they hold all that a model thinks, as it thinks it */
+	bool hold_tool_calls; /* they may be silent until a tool call is complete */
+};
+
 struct provider_kind {
 	const char *name; /* first, as SCHEMA_ROW requires */
 	const char *url;  /* the default base_url; NULL: none. "{region}": one of AWS; at the end, with its domain */
@@ -74,12 +80,11 @@ struct provider_kind {
 	enum output_cap_name output_cap_name;
 	uint32_t image_tokens;        /* the most that one image can count, for reserving money */
 	uint32_t output_tokens_per_s; /* the fastest that its models write; 0: the usual bound */
-	bool shows_reasoning;         /* its streams hold all that a model thinks, as it thinks it */
-	bool whole_tool_calls;        /* its streams may be silent until a tool call is complete */
-	bool image_may_be_recording;  /* the provider reads any medium that an image part holds or names */
-	bool needs_media_types;       /* as in struct chat_target */
-	bool refuses_urls;            /* images and files must be inline */
-	bool call_ids_by_model;       /* only Gemini 3 and later take the ids of tool calls */
+	struct kind_streams streams;
+	bool image_may_be_recording; /* the provider reads any medium that an image part holds or names */
+	bool needs_media_types;      /* as in struct chat_target */
+	bool refuses_urls;           /* images and files must be inline */
+	bool call_ids_by_model;      /* only Gemini 3 and later take the ids of tool calls */
 	struct slice (*body_version)(struct slice asked); /* NULL: the API's version is not in the body */
 
 	/* API versions are dates, so they compare as texts. NULL: the kind has no such rule. */

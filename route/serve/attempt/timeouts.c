@@ -35,7 +35,7 @@ bool candidate_reasons_for_minutes(const struct candidate *candidate)
 /* A first-token timeout that the operator set applies to every model. */
 static bool may_be_silent(const struct candidate *candidate)
 {
-	return !candidate->provider->has_first_token && candidate_reasons_for_minutes(candidate);
+	return !candidate->provider->written.first_token && candidate_reasons_for_minutes(candidate);
 }
 
 /* A model of which neither the catalog nor the operator says anything may reason too. */
@@ -65,7 +65,7 @@ static bool may_begin_with_whole_call(const struct attempt *attempt)
 {
 	const struct provider_settings *provider = attempt->candidate->provider;
 
-	return provider->kind->whole_tool_calls && !provider->has_first_token && may_take_long(attempt) &&
+	return provider->kind->streams.hold_tool_calls && !provider->written.first_token && may_take_long(attempt) &&
 	       has_tools(attempt->payload);
 }
 
@@ -81,7 +81,7 @@ static uint64_t idle_timeout_ns(const struct attempt *attempt)
 {
 	const struct candidate *candidate = attempt->candidate;
 
-	if (may_take_long(attempt) && !candidate->provider->has_idle &&
+	if (may_take_long(attempt) && !candidate->provider->written.idle &&
 		(has_tools(attempt->payload) || may_reason(candidate)))
 		return LONG_SILENCE_NS;
 	return candidate->provider->idle_ns;
@@ -90,7 +90,7 @@ static uint64_t idle_timeout_ns(const struct attempt *attempt)
 /* A provider with an hourly price keeps its total_ms, since budgets reserve the cost of that time. */
 static uint64_t total_timeout_ns(const struct payload *payload, const struct provider_settings *provider)
 {
-	if (payload->has_content && !provider->has_total && !provider->gpu_price_per_hour_nusd)
+	if (payload->has_content && !provider->written.total && !provider->gpu_price_per_hour_nusd)
 		return LONG_STREAM_S * NS_PER_S;
 	return provider->total_ns;
 }
@@ -186,8 +186,8 @@ bool timeouts_ended_early(const struct attempt *attempt)
 	enum failure_kind kind = attempt->failure.kind;
 
 	return attempt->connection.is_hurried && attempt->payload->stream &&
-	       ((kind == FAILURE_FIRST_TOKEN_TIMEOUT && !provider->has_first_token &&
-			provider->kind->whole_tool_calls) ||
-		       (kind == FAILURE_IDLE_TIMEOUT && !provider->has_idle) ||
-		       (kind == FAILURE_TOTAL_TIMEOUT && !provider->has_total && attempt->committed));
+	       ((kind == FAILURE_FIRST_TOKEN_TIMEOUT && !provider->written.first_token &&
+			provider->kind->streams.hold_tool_calls) ||
+		       (kind == FAILURE_IDLE_TIMEOUT && !provider->written.idle) ||
+		       (kind == FAILURE_TOTAL_TIMEOUT && !provider->written.total && attempt->committed));
 }

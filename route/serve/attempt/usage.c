@@ -197,7 +197,7 @@ bool attempt_shows_output(const struct attempt *attempt)
 		(attempt->state == ATTEMPT_FAILED && attempt->failure.too_large))
 		return false;
 	if (attempt->candidate->deployment->traits.thinking == THINKING_NEVER || attempt->notes.reasoning_off ||
-		attempt->candidate->provider->kind->shows_reasoning)
+		attempt->candidate->provider->kind->streams.show_reasoning)
 		return true;
 	if (last != CHAT_EVENT_TEXT && last != CHAT_EVENT_TOOL && last != CHAT_EVENT_ARGUMENTS)
 		return false;
