@@ -78,7 +78,7 @@ static void report_served(struct attempt *attempt)
 	if (attempt->connection.in_use && attempt->connection.pauses)
 		http_call_resume(&attempt->http);
 	if (attempt->connection.in_use)
-		attempt_hurry(attempt);
+		attempt_hurry(attempt, ATTEMPT_GRACE_NS);
 	deployment_leave(attempt, deployment_outcome_of(attempt));
 	attempt->options.sink->served(attempt);
 }

@@ -9,6 +9,7 @@
 #ifndef ROUTE_SERVE_ATTEMPT_ATTEMPT_H
 #define ROUTE_SERVE_ATTEMPT_ATTEMPT_H
 
+#include "core/clock.h"
 #include "proto/llm/bedrock/event_stream.h"
 #include "proto/http/client.h"
 #include "proto/http/sse.h"
@@ -146,10 +147,11 @@ struct attempt {
 	struct attempt_options options;
 	enum attempt_state state;
 	struct {
-		unsigned pauses;  /* enum attempt_pause */
-		bool in_use;      /* the HTTP client is using `http` */
-		bool has_content; /* `http` has the timeouts of a stream that has begun */
-		bool is_hurried;  /* see attempt_hurry() */
+		unsigned pauses;    /* enum attempt_pause */
+		bool in_use;        /* the HTTP client is using `http` */
+		bool has_content;   /* `http` has the timeouts of a stream that has begun */
+		bool is_hurried;    /* see attempt_hurry() */
+		uint64_t shortened; /* 1 << enum failure_kind, of the timeouts that it has taken back */
 	} connection;
 	bool translates;  /* the gateway writes the answer, and does not just edit it */
 	uint8_t left_out; /* enum refusable_option: what its deployment is known to refuse */
@@ -259,8 +261,12 @@ static inline bool attempt_reached_provider(const struct attempt *attempt)
 /* timeouts.c. A provider's total_ms counts over all attempts. 0: nothing of it is left. */
 uint64_t attempt_time_left_ns(const struct payload *payload, const struct provider_settings *provider);
 
-/* No client waits for the rest of the response, so the longer timeouts of a stream no longer apply. */
-void attempt_hurry(struct attempt *attempt);
+/*
+ * No client waits for the rest of the response, so the longer timeouts of a stream no longer apply. One that is near or
+ * beyond total_ms still gets `grace_ns`. The usual grace is enough for a usage or an end that is on its way.
+ */
+#define ATTEMPT_GRACE_NS (5 * NS_PER_S)
+void attempt_hurry(struct attempt *attempt, uint64_t grace_ns);
 
 /* For a model that the catalog does not know, the configured `capabilities` decide. */
 bool candidate_reasons_for_minutes(const struct candidate *candidate);

@@ -123,7 +123,7 @@ struct http_timeouts timeouts_of(const struct attempt *attempt);
 void timeouts_await_first_token(struct attempt *attempt); /* arms the timer if the call has that timeout */
 void timeouts_take_head(struct attempt *attempt);         /* of a stream of events */
 void timeouts_take_content(struct attempt *attempt);
-bool timeouts_ended_early(const struct attempt *attempt); /* by a timeout that attempt_hurry() may have shortened */
+bool timeouts_ended_early(const struct attempt *attempt); /* by a timeout that attempt_hurry() has shortened */
 void timeouts_first_token_expired(struct timer *timer);
 
 /* inflate.c: the collected body becomes plain, and attempt->inflation NULL. */

@@ -37,6 +37,7 @@ struct payload {
 	struct slice token_mark;        /* names the only deployment that can continue its answer; NULL data: none */
 	bool stream;
 	bool has_content;        /* an attempt has streamed some of the answer's text */
+	bool awaited_whole_call; /* an attempt got longer for its first content: see timeouts.c */
 	bool ends_in_history;    /* its last message is the assistant's, and the model is to answer anew behind it */
 	bool without_signatures; /* a provider could not read its signatures: they are left out */
 	bool is_form;            /* the body is announced as one */

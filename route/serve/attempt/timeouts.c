@@ -90,9 +90,12 @@ static uint64_t idle_timeout_ns(const struct attempt *attempt)
 /* A provider with an hourly price keeps its total_ms, since budgets reserve the cost of that time. */
 static uint64_t total_timeout_ns(const struct payload *payload, const struct provider_settings *provider)
 {
-	if (payload->has_content && !provider->written.total && !provider->gpu_price_per_hour_nusd)
+	if (provider->written.total || provider->gpu_price_per_hour_nusd)
+		return provider->total_ns;
+	if (payload->has_content)
 		return LONG_STREAM_S * NS_PER_S;
-	return provider->total_ns;
+	/* A provider that hangs behind its head would otherwise leave no time for a fallback. */
+	return provider->total_ns + (payload->awaited_whole_call ? LONG_SILENCE_NS : 0);
 }
 
 uint64_t attempt_time_left_ns(const struct payload *payload, const struct provider_settings *provider)
@@ -140,8 +143,10 @@ static void move_first_token_timer(struct attempt *attempt)
 
 void timeouts_take_head(struct attempt *attempt)
 {
-	if (may_begin_with_whole_call(attempt))
-		move_first_token_timer(attempt);
+	if (!timer_armed(&attempt->first_token_timer) || !may_begin_with_whole_call(attempt))
+		return;
+	attempt->payload->awaited_whole_call = true;
+	move_first_token_timer(attempt);
 }
 
 /* `total_ns` counts from the call's start. The HTTP client counts from the start of its request, and takes 0 as none.
@@ -168,26 +173,29 @@ void timeouts_take_content(struct attempt *attempt)
 	change_timeouts(attempt, idle_timeout_ns(attempt), total_timeout_ns(attempt->payload, provider));
 }
 
-void attempt_hurry(struct attempt *attempt)
+void attempt_hurry(struct attempt *attempt, uint64_t grace_ns)
 {
 	const struct provider_settings *provider = attempt->candidate->provider;
+	const struct http_timeouts before = attempt->http.timeouts;
+	uint64_t spent_ns = request_now_ns(attempt->request) - attempt->payload->complete_ns;
+	uint64_t total_ns = total_timeout_ns(attempt->payload, provider);
 	bool took_long = may_take_long(attempt) && attempt->connection.in_use;
+	bool awaited_call =
+		took_long && !attempt->committed && first_token_timeout_ns(attempt) > provider->first_token_ns;
 
 	attempt->connection.is_hurried = true;
 	if (!took_long)
 		return;
-	move_first_token_timer(attempt);
-	change_timeouts(attempt, MIN(attempt->http.timeouts.idle_ns, provider->idle_ns), provider->total_ns);
+	if (awaited_call)
+		move_first_token_timer(attempt);
+	change_timeouts(attempt, MIN(before.idle_ns, provider->idle_ns),
+		MIN(total_ns, MAX(provider->total_ns, spent_ns + grace_ns)));
+	attempt->connection.shortened = (uint64_t)awaited_call << FAILURE_FIRST_TOKEN_TIMEOUT |
+					(uint64_t)(before.idle_ns > provider->idle_ns) << FAILURE_IDLE_TIMEOUT |
+					(uint64_t)(total_ns > provider->total_ns) << FAILURE_TOTAL_TIMEOUT;
 }
 
 bool timeouts_ended_early(const struct attempt *attempt)
 {
-	const struct provider_settings *provider = attempt->candidate->provider;
-	enum failure_kind kind = attempt->failure.kind;
-
-	return attempt->connection.is_hurried && attempt->payload->stream &&
-	       ((kind == FAILURE_FIRST_TOKEN_TIMEOUT && !provider->written.first_token &&
-			provider->kind->streams.hold_tool_calls) ||
-		       (kind == FAILURE_IDLE_TIMEOUT && !provider->written.idle) ||
-		       (kind == FAILURE_TOTAL_TIMEOUT && !provider->written.total && attempt->committed));
+	return attempt->connection.shortened >> attempt->failure.kind & 1;
 }

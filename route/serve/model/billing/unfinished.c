@@ -225,7 +225,9 @@ bool unfinished_await_usage(struct model_call *call)
 	if (!call->body.usage_wait && !begin_wait(call))
 		return false;
 	timer_disarm(request_timers(call->request), &call->attempts.hedge_timer);
-	attempt_hurry(attempt);
+	/* A balance needs the usage most, so its call gets the whole time anew. */
+	attempt_hurry(attempt,
+		price_is_hosted(call, attempt->candidate) ? attempt->candidate->provider->total_ns : ATTEMPT_GRACE_NS);
 	attempt_resume(attempt, PAUSE_CLIENT);
 	return true;
 }

@@ -1,6 +1,7 @@
 // Streams that take minutes, under the default timeouts. Each test plays the provider, and moves the gateway's clock.
 import assert from "node:assert/strict";
 import { ownClock } from "../../faults/host.mjs";
+import { receiptOf } from "../support/admin.mjs";
 import { KEY, chat, post, until } from "../support/harness.mjs";
 import { frames, gemini } from "../support/scripted.mjs";
 import { EVENTS, STREAM, chunk, event, openScripted } from "../support/scripted_world.mjs";
@@ -53,6 +54,7 @@ async function begin(world, body, { path = CHAT, ...options } = {}) {
     return !call.upstream && (call.upstream = response);
   });
   call.ended = post(world, path, { ...body, stream: true }, options).then(async (response) => {
+    call.response = response;
     for await (const piece of response.body) call.text += Buffer.from(piece);
     return call.text;
   });
@@ -127,6 +129,24 @@ const tests = {
       await world.pass(500);
       assert.equal(await call.finish(whole), expected, `${model} ${JSON.stringify(more)} ${hasHeaders}`);
     }
+  },
+
+  async "a provider that hangs behind its headers still has its fallback"(world) {
+    const call = await begin(world, chat("rescued", TOOLS));
+    call.upstream.writeHead(200, EVENTS).flushHeaders();
+    await world.pass(601);
+    assert.match(await call.ended, /Hello/);
+  },
+
+  async "a client that leaves after ten minutes is billed by a usage that is on its way"(world) {
+    const leaving = new AbortController(), call = await begin(world, chat("thinker"), { signal: leaving.signal });
+    for (let i = 0; i < 2; i++) await call.say().then(() => world.pass(400));
+    await call.say(chunk({ content: "word" }, "stop"));
+    leaving.abort();
+    await assert.rejects(call.ended);
+    await world.pass(0);
+    call.upstream.end(`${event({ choices: [], usage: { prompt_tokens: 7, completion_tokens: 54321 } })}data: [DONE]\n\n`);
+    assert.equal((await receiptOf(world, call.response)).execution.tokens.completion, 54321);
   },
 
   async "reading on for a client that has left gets the usual timeouts, which open no breaker"(world) {
