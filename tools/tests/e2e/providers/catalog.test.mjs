@@ -42,7 +42,7 @@ const tests = {
     const tools = [{ type: "function", function: { name: "f", parameters: schema } }];
     for (const [model, more, param] of [
       ["claude/claude-opus-5-5", { tools, tool_choice: "required" }, "tool_choice"],
-      ["claude/claude-opus-5-5", { messages: [...messages, { role: "assistant", content: "Hel" }] }, "messages"],
+      ["claude/claude-opus-5-5", { messages: [...messages, { role: "assistant", content: "Hel", prefix: true }] }, "messages"],
       ["claude/claude-opus-5-5", { response_format: { type: "json_object" } }, "response_format"],
       ["openai/gpt-3.5-turbo", { messages: [{ role: "user", content: [{ type: "image_url", image_url: { url: "data:image/png;base64,AAAA" } }] }] }, "messages"]]) {
       const error = await refusal(openai(world).chat.completions.create({ model, messages, ...more }));

@@ -182,7 +182,7 @@ const tests = {
   async "what it cannot do is refused by name before it is called"(world) {
     const before = (await world.mock.stats()).requests;
     for (const [param, more] of [["n", { n: 17 }], ["logprobs", { logprobs: true }], ["stop", { stop: ["1", "2", "3", "4", "5", "6"] }],
-      ["messages", { messages: [...messages, { role: "assistant", content: "Hel" }] }], ["tools", { tools: [{ type: "web_search" }] }]]) {
+      ["messages", { messages: [...messages, { role: "assistant", content: "Hel", prefix: true }] }], ["tools", { tools: [{ type: "web_search" }] }]]) {
       const error = await refusal(openai(world).chat.completions.create({ model: "gemini/mock", messages, ...more }));
       assert.equal(error.status, 400);
       assert.equal(error.code, "unsupported_feature");
