@@ -6,10 +6,21 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+from builds import SANITIZED_GATEWAYS
 from job import Counts, Job
 
+WEAKENING = "LAST_RELEASE BUSY_CALLS MINUTES PART"
 # These change what is built or how hard it is tested, so a run that sets one has a record of its own.
-VARIABLES = "CC CXX CFLAGS CXXFLAGS LDFLAGS UNITY LAST_RELEASE SEED BUSY_CALLS MINUTES PART UNIT_RUNNER E2E_NEEDS_NAMESPACES"
+VARIABLES = f"CC CXX CFLAGS CXXFLAGS LDFLAGS UNITY SEED UNIT_RUNNER E2E_NEEDS_NAMESPACES {WEAKENING}"
+
+
+def obstacle(tree: str) -> str:
+    """Says why the gate cannot run as a whole. Empty: it can."""
+    if not tree:
+        return "The gate needs a clone that git can read: it records the tree's hash, and builds the last release from the history."
+    if names := [name for name in WEAKENING.split() if os.environ.get(name)]:
+        return f"The gate runs each job in full, so leave out {', '.join(names)}. make check runs single jobs."
+    return "The gate needs root, since some tests are skipped without it." if os.geteuid() else ""
 
 
 def tree_hash() -> str:
@@ -24,26 +35,29 @@ def tree_hash() -> str:
 
 class Record:
     def __init__(self, build: Path, tree: str) -> None:
-        settings = [(build / ".config").read_text(encoding="utf-8"), *(os.environ.get(name, "") for name in VARIABLES.split())]
+        settings = [os.geteuid(), (build / ".config").read_text(encoding="utf-8"), *(os.environ.get(name, "") for name in VARIABLES.split())]
         self.tree = tree
         self.file = build / "gate" / f"{tree}-{hashlib.sha256(repr(settings).encode()).hexdigest()[:8]}"
         self.file.parent.mkdir(exist_ok=True)
-        self.before = self.file.read_text(encoding="utf-8") if self.file.exists() else ""
+        self.file.touch()
+        self.before = self.file.read_text(encoding="utf-8")
 
     def lacking(self, tests: list[Job]) -> list[Job]:
-        passed = set(self.before.splitlines())
+        passed = set(self.file.read_text(encoding="utf-8").splitlines())
         return [job for job in tests if job.name not in passed]
 
     def add(self, job: Job, counts: Counts) -> None:
-        """Writes at once, so that a run that is killed loses nothing. A job that skipped all its tests has not passed."""
-        if counts.passed and not counts.failed:
+        """Writes at once, so that a run that is killed loses nothing.
+
+        A job that skipped all its tests has not passed. Only under a sanitizer do some files skip them on purpose.
+        """
+        if (counts.passed or SANITIZED_GATEWAYS in job.needs) and not counts.failed:
             with self.file.open("a", encoding="utf-8") as file:
                 file.write(f"{job.name}\n")
 
-    def close(self) -> bool:
-        """False: files have changed, so nobody knows which tree this run has tested, and its passes are taken back."""
+    def close(self) -> None:
+        """If files have changed, nobody knows which tree this run has tested, so its passes are taken back."""
         if tree_hash() == self.tree:
-            return True
+            return
         self.file.write_text(self.before, encoding="utf-8")
         print("Files have changed during this run, so it does not count for the gate.")
-        return False

@@ -105,8 +105,8 @@ def open_record(arguments: argparse.Namespace) -> gate.Record | None:
     if arguments.tier not in ("ci", "gate") or arguments.test or arguments.no_build:
         return None
     tree = gate.tree_hash()
-    if not tree and arguments.tier == "gate":
-        sys.exit("The gate needs a clone that git can read: it records the tree's hash, and builds the last release from the history.")
+    if arguments.tier == "gate" and (obstacle := gate.obstacle(tree)):
+        sys.exit(obstacle)
     return gate.Record(Path(arguments.build), tree) if tree else None
 
 
@@ -146,13 +146,16 @@ def main() -> int:
     try:
         results = Queue(jobs, record.add if record else None).run()
     finally:
-        is_recorded = record is not None and record.close()
+        if record:
+            record.close()
     if not arguments.test:
         history.record(tests, results)
     if arguments.keep_times:
         plan.keep_times(table.everything(), results)
     print_summary(results, time.monotonic() - began_s)
-    return 1 if results.failures or (arguments.tier == "gate" and not is_recorded) else 0
+    if record and arguments.tier == "gate" and (left := record.lacking(tests)):
+        sys.exit(f"The gate has not passed. It lacks {len(left)} jobs, first of all: {'; '.join(job.name for job in left[:10])}")
+    return 1 if results.failures else 0
 
 
 if __name__ == "__main__":

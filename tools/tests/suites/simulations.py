@@ -21,6 +21,7 @@ HISTORIES = [
     ("an agent that loops stops at the budget of its run", BILLION * 3 // 2, (0, 16, 100, 0)),
     ("repeated questions hold, with the cache on", 2 * BILLION, (8, 20, 80, 20)),
     ("a hostile tenant hurts no other, and pays", 3 * BILLION, (4, 28, 48, 8)),
+    # Only a run of 32 seeds or more checks that each kind was served and has failed.
     ("all kinds of call hold", 4 * BILLION, (4, 36, 200, 12)),
     ("the providers' bill stays within budgets and balances", 5 * BILLION, (4, 16, 200, 16)),
     ("it does with conversations that are edited and shared", 6 * BILLION, (4, 12, 100, 8)),

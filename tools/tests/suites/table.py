@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import cached_property
 from pathlib import Path
 
 import builds
@@ -56,11 +57,12 @@ class Table:
         counter = {builds.SIMULATIONS: self.at("instructions")}
         yield check("instructions of a call, an event and a tick", ["bench/instructions/run", build], counter)
 
+    @cached_property
     def unit_programs(self) -> list[str]:
         return lines_of(*self.make, "list-unit-tests")[-1].split()
 
     def unit_tests(self) -> Iterator[Job]:
-        for name in self.unit_programs():
+        for name in self.unit_programs:
             plain, sanitized = self.at(name, f"fuzz-gcc/{name}")
             yield Job(name, ["tools/tests/unit", plain], Lane.TIMED, {builds.UNIT_TESTS: [plain]}, counts_tests=True)
             command = ["env", "UNIT_TIMEOUT_S=600", "tools/tests/unit", sanitized]
@@ -77,7 +79,7 @@ class Table:
             needs[builds.PYTHON] = []
         else:
             command = ["env", f"JOB_WITHOUT_PYTHON={name}", *command]
-        if name == "outputs/clickhouse":
+        if name.startswith("outputs/clickhouse"):
             needs[builds.CLICKHOUSE] = []
         if name.startswith("last_release/"):
             needs[builds.LAST_RELEASE] = []
@@ -95,6 +97,8 @@ class Table:
         return [job for job in self.files() if builds.LAST_RELEASE not in job.needs]
 
     def simulations(self) -> Iterator[Job]:
+        if not Path(self.build, ".config").exists():
+            lines_of(*self.make, "defconfig")
         return simulations.jobs(self.build)
 
     def other_suites(self) -> Iterator[Job]:
@@ -124,7 +128,7 @@ class Table:
         asan, script = f"{self.build}-asan", "tools/tests/sanitizers"
         needs = {SANITIZED_GATEWAYS: ["tsan-programs"], NODE: []}
         yield Job("sanitizers: threads", [script, f"{self.build}-tsan"], Lane.ALONE, needs, counts_tests=True)
-        for name in self.unit_programs():
+        for name in self.unit_programs:
             command = ["env", "UNIT_TIMEOUT_S=600", "tools/tests/unit", f"{asan}/{name}"]
             yield Job(f"sanitizers: {name}", command, Lane.TIMED, {SANITIZED_GATEWAYS: ["asan-unit-tests"]}, "fuzz", counts_tests=True)
         for job in self.end_to_end():

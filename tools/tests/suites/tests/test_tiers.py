@@ -113,6 +113,11 @@ class Gate(unittest.TestCase):
         with mock.patch.dict(os.environ, LAST_RELEASE="another"):
             self.assertEqual(self.run_gate("true"), ["true"])
 
+    def test_it_refuses_to_run_in_part(self):
+        for tree, variables, user, expected in [("a", {}, 0, "^$"), ("", {}, 0, "clone"), ("a", {"PART": "x"}, 0, "PART"), ("a", {}, 1, "root")]:
+            with mock.patch.dict(os.environ, variables, clear=True), mock.patch("os.geteuid", return_value=user):
+                self.assertRegex(gate.obstacle(tree), expected)
+
     def test_a_run_during_which_files_change_counts_for_no_tree(self):
         self.run_gate(":")
         self.run_gate("true", "touch new")
