@@ -88,6 +88,7 @@ static uint64_t hash_table(const struct schema *schema, uint64_t hash)
 {
 	for (const struct schema_field *field = schema->fields; field < schema->fields + schema->count; field++) {
 		hash = hash_string(field->name, hash_string(field->fallback, hash + field->size));
+		hash += field->present_at != 0; /* hash_struct() then also counts whether the field was written */
 		for (const char *const *name = field->names; name && *name; name++)
 			hash = hash_string(*name, hash);
 		if (field->object)
