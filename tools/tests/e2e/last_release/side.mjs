@@ -56,8 +56,8 @@ async function relay(side, request, response) {
 const outputLimitOf = (sent) => sent.max_tokens ?? sent.max_completion_tokens ?? sent.max_output_tokens ??
   sent.generationConfig?.maxOutputTokens ?? sent.inferenceConfig?.maxTokens ?? Infinity;
 
-// The simulator's texts consist of these words.
-const TEXTS = /(?<=")((tolls|gates|route|paths|lanes|fares|ticks|bytes|token|event|shard|queue|slice|cache|model|proxy) )+(?=")/g;
+// The simulator's texts consist of these words. An answer that comes through a forced tool names a city.
+const TEXTS = /(?<=")((tolls|gates|route|paths|lanes|fares|ticks|bytes|token|event|shard|queue|slice|cache|model|proxy) )+(?=")|(?<=")Bern(?=\\?")/g;
 
 function membersOf({ headers }, text) {
   const events = (text.match(/(?<=^data: ).*/gm) ?? []).map((data) => ({ [parsed(data).type ?? (data === "[DONE]" ? data : "event")]: parsed(data) }));
