@@ -140,6 +140,7 @@ def main() -> int:
         count, tests = len(tests), record.lacking(tests)
         print(f"The tree {record.tree[:12]} has passed {count - len(tests)} of the gate's {count} jobs.", file=sys.stderr)
     if arguments.list:
+        signal.signal(signal.SIGPIPE, signal.SIG_DFL)
         print(*(job.name for job in tests), sep="\n")
         return 0
     jobs = [replace(job, needs={}) for job in tests] if arguments.no_build else prepared(tests, arguments.build)
