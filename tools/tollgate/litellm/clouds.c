@@ -14,6 +14,8 @@ const struct mapping cloud_parameters[] = {
 	 "aws_external_id aws_profile_name aws_web_identity_token azure_ad_token azure_scope tenant_id client_id "
 	 "client_secret",
 		AS_TEXT, .to = "cloud."},
+	{"workspace_id aws_workspace_id anthropic_workspace_id anthropic-workspace-id", AS_TEXT,
+		.to = "cloud.workspace_id"},
 	{"enable_azure_ad_token_refresh", AS_BOOLEAN, .to = "cloud."},
 	{"aws_sts_endpoint", NO_EQUIVALENT, .to = "set AWS_ENDPOINT_URL_STS"},
 	{"azure_username azure_password", NO_EQUIVALENT, .to = "sign in with a client secret or a workload identity"},
@@ -137,7 +139,34 @@ static void complete_aws(struct adapter *a, const struct service *service, struc
 	}
 }
 
+/* A signature must name the region of the host. */
+static void find_mantle_region(struct adapter *a, struct item *draft)
+{
+	const char *url = input_value(a, item_text(draft, "providers.base_url"));
+	const char *region = input_first_set(a, VARIABLES("BEDROCK_MANTLE_REGION", "AWS_REGION_NAME", "AWS_REGION"));
+
+	if (url && globs_match("https://bedrock-mantle.*.api.aws*", url)) {
+		region = strchr(url, '.') + 1;
+		region = adapt_format(a, "%.*s", (int)strcspn(region, "."), region);
+	}
+	draft_default(a, draft, "credentials.region", region ? region : "us-east-1"); /* LiteLLM's default */
+}
+
+static void name_workspace(struct adapter *a, struct item *draft)
+{
+	static const char header[] = "providers.headers.anthropic-workspace-id";
+	const char *variable = input_first_set(a, VARIABLES("ANTHROPIC_AWS_WORKSPACE_ID", "ANTHROPIC_WORKSPACE_ID"));
+
+	put(a, draft, header, take(draft, "workspace_id"));
+	draft_default(a, draft, header, variable ? variable : "${ANTHROPIC_AWS_WORKSPACE_ID}");
+}
+
 /* ---- Azure ---- */
+
+bool clouds_is_azure(const struct service *service)
+{
+	return globs_match("azure*", service->names[0]);
+}
 
 static bool wants_entra(struct adapter *a, const struct item *draft)
 {
@@ -151,6 +180,8 @@ static void complete_azure(struct adapter *a, const struct service *service, str
 {
 	struct item *token, *file;
 
+	if (strcmp(service->kind, "anthropic") == 0) /* it would be sent as Anthropic's version */
+		leave_out(item_remove(item_member(draft, "providers"), "api_version"), "Claude at Azure needs none");
 	draft_default(a, draft, "credentials.api_key", input_first_set(a, service->keys));
 	if (item_find(draft, "credentials.api_key") || !wants_entra(a, draft)) {
 		draft_default(a, draft, "credentials.api_key", adapt_format(a, "${%s}", service->keys[0]));
@@ -237,14 +268,20 @@ static void name_unused(struct adapter *a, const struct service *service, struct
 
 bool clouds_complete(struct adapter *a, const struct service *service, struct item *draft)
 {
-	if (strcmp(service->kind, "bedrock") == 0) {
+	bool at_aws = globs_match("bedrock bedrock_mantle anthropic_aws", service->kind);
+
+	if (strcmp(service->kind, "bedrock_mantle") == 0)
+		find_mantle_region(a, draft);
+	if (strcmp(service->kind, "anthropic_aws") == 0)
+		name_workspace(a, draft);
+	if (at_aws) {
 		skip_unset_beside_keys(a, draft);
 		complete_aws(a, service, draft);
-	} else if (strcmp(service->kind, "azure") == 0) {
+	} else if (clouds_is_azure(service)) {
 		complete_azure(a, service, draft);
 	} else if (strcmp(service->kind, "vertex") == 0) {
 		complete_vertex(a, draft);
 	}
 	name_unused(a, service, draft);
-	return globs_match("bedrock azure vertex", service->kind);
+	return at_aws || clouds_is_azure(service) || strcmp(service->kind, "vertex") == 0;
 }

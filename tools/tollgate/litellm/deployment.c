@@ -3,6 +3,7 @@
 #include "tools/tollgate/litellm/services.h"
 
 #include "route/settings/load.h"
+#include "route/settings/text.h"
 
 #include <stdlib.h>
 
@@ -64,15 +65,6 @@ static const struct mapping shared[] = {
 	{"drop_params", AS_BOOLEAN, "providers.drop_logprobs", DROP_PARAMS_DIFFERENCE},
 	{"default_max_parallel_requests", AS_NUMBER, .to = "providers.max_concurrency"},
 	{0},
-};
-
-static const struct {
-	const char *models, *service;
-} unprefixed[] = {
-	{"gpt-* chatgpt-* o1* o3* o4* ft:* text-embedding-* *-moderation-* dall-e-* whisper-* tts-*", "openai"},
-	{"claude-*", "anthropic"},
-	{"command* embed-*", "cohere"},
-	{"anthropic.* *.anthropic.* amazon.* *.amazon.*", "bedrock"},
 };
 
 /* What LiteLLM puts before a model's name. The first row that matches counts. */
@@ -184,28 +176,6 @@ static bool inherit_credential(struct adapter *a, struct item *name, struct item
 	return false;
 }
 
-/* Takes the service's prefix off *model. */
-static const struct service *find_service(struct adapter *a, struct item *params, const char **model)
-{
-	struct item *custom = item_member(params, "custom_llm_provider");
-	const char *slash = strchr(*model, '/');
-	const struct service *prefixed =
-		slash ? service_find(adapt_format(a, "%.*s", (int)(slash - *model), *model)) : NULL;
-	const struct service *service = custom ? service_find(custom->text) : prefixed;
-
-	adapt_note(custom, ADAPT_UNDERSTOOD, "providers.kind");
-	if (service && service == prefixed)
-		*model = slash + 1;
-	if (custom || slash)
-		return service;
-	for (size_t i = 0; i < sizeof(unprefixed) / sizeof(unprefixed[0]); i++)
-		if (globs_match(unprefixed[i].models, *model))
-			return service_find(unprefixed[i].service);
-	if (item_member(params, "api_base"))
-		return service_find("compatible");
-	return globs_match("gemini-*", *model) ? service_find("vertex") : NULL;
-}
-
 static bool is_kind(const struct service *service, const char *globs)
 {
 	return globs_match(globs, service->kind);
@@ -246,6 +216,20 @@ static void read_azure_url(struct adapter *a, const char *url, struct item *draf
 	}
 }
 
+/* LiteLLM's address of these services may end with the path of one of their APIs, which the gateway chooses itself. */
+static int base_length(const struct service *service, const char *url)
+{
+	static const char *const paths[] = {"/anthropic/v1", "/anthropic", "/openai/v1", "/v1", "/models", NULL};
+	struct slice base = slice_of(url, (size_t)service_base_length(url)), bare = base;
+
+	bare.size -= slice_ends_with(base, SLICE("/"));
+	for (const char *const *path = paths; *path && globs_match("bedrock_mantle azure_ai", service->names[0]);
+		path++)
+		if (slice_ends_with(bare, slice_of_string(*path)))
+			return (int)(bare.size - strlen(*path));
+	return (int)base.size;
+}
+
 static void complete_address(struct adapter *a, const struct service *service, struct item *draft)
 {
 	const char *path = service->path;
@@ -255,7 +239,7 @@ static void complete_address(struct adapter *a, const struct service *service, s
 	if (value && !service_is_gateway(value, a->options->listen))
 		draft_default(a, draft, "providers.base_url", variable);
 	draft_default(a, draft, "providers.base_url", service->litellm_url ? service->litellm_url : service->url);
-	if (is_kind(service, "azure openai_compatible vllm"))
+	if (service->bases[0] && (is_kind(service, "openai_compatible vllm") || clouds_is_azure(service)))
 		draft_default(a, draft, "providers.base_url", adapt_format(a, "${%s}", service->bases[0]));
 	base = item_find(draft, "providers.base_url");
 	if (!base)
@@ -265,13 +249,15 @@ static void complete_address(struct adapter *a, const struct service *service, s
 		read_azure_url(a, value ? value : "", draft);
 		path = choose_azure_api(a, service, draft);
 	}
-	if (value && value[service_base_length(value)])
-		base->text = value = adapt_format(a, "%.*s", service_base_length(value), value);
+	if (value && value[base_length(service, value)])
+		base->text = value = adapt_format(a, "%.*s", base_length(service, value), value);
 	base->text = adapt_format(a, "%s%s", base->text, service_missing_path(value ? value : "", path));
 }
 
 static void complete_key(struct adapter *a, const struct service *service, struct item *draft, bool keyless)
 {
+	if (!service->keys[0])
+		return;
 	draft_default(a, draft, "credentials.api_key", input_first_set(a, service->keys));
 	if (!keyless)
 		draft_default(a, draft, "credentials.api_key", adapt_format(a, "${%s}", service->keys[0]));
@@ -351,7 +337,7 @@ static void complete_model(struct adapter *a, const struct service *service, con
 	if (service == service_find("fireworks") && strcmp(model, "*") != 0)
 		model = fireworks_name(a, model);
 	draft_default(a, draft, "deployments.upstream_model", model);
-	if (base_model && globs_match("azure/?* openai/?* bedrock/?* vertex_ai/?*", base_model->text))
+	if (base_model && globs_match("azure/?* azure_ai/?* openai/?* bedrock/?* vertex_ai/?*", base_model->text))
 		base_model->text = strrchr(base_model->text, '/') + 1;
 	if (item_first(price) && !(item_member(price, "input") && item_member(price, "output")))
 		adapt_note(price->first->origin, ADAPT_CHANGED,
@@ -371,6 +357,23 @@ static struct item *leave_out(struct adapter *a, struct item *entry, const char 
 	return NULL;
 }
 
+/* Returns NULL if it can be called. Earlier releases left such services out, so a bad address must not stop the start.
+ */
+static const char *why_unreachable(struct adapter *a, const struct service *service, const struct item *draft)
+{
+	const char *url = input_value(a, item_text(draft, "providers.base_url"));
+
+	if (service_find(service->names[0]))
+		return NULL;
+	if (!service->bases[0] && !(item_find(draft, "providers.base_url") && item_find(draft, "credentials.api_key")))
+		return "this provider needs api_base and api_key";
+	if (url && !check_url(slice_of(url, (size_t)base_length(service, url))))
+		return "its api_base is no URL";
+	if (url && is_kind(service, "azure") && globs_match("*.models.ai.azure.com* *.inference.*.azure.com*", url))
+		return "its endpoint serves one model (write openai/MODEL)";
+	return NULL;
+}
+
 struct item *deployment_draft(struct adapter *a, struct item *entry)
 {
 	struct item *params = item_member(entry, "litellm_params"), *draft = item_new(a, CONFIG_MAP, entry);
@@ -378,6 +381,7 @@ struct item *deployment_draft(struct adapter *a, struct item *entry)
 	const char *name = input_value(a, item_text(entry, "model_name")),
 		   *model = input_value(a, item_text(params, "model"));
 	const struct service *service;
+	const char *why;
 
 	if (!*item_text(entry, "model_name") || !*item_text(params, "model")) {
 		adapt_error(a, entry->place,
@@ -388,7 +392,7 @@ struct item *deployment_draft(struct adapter *a, struct item *entry)
 		return leave_out(a, entry, "the variable that names it is not set");
 	if (item_member(params, "mock_response"))
 		return leave_out(a, entry, "it is a mock, and would call the provider here");
-	service = find_service(a, params, &model);
+	service = prefixes_find_service(a, params, draft, &model);
 	if (!service && strcmp(model, "*") == 0)
 		return leave_out(a, entry,
 			"it names no provider, and either has a key or an address, or no provider's key is set (write "
@@ -410,6 +414,9 @@ struct item *deployment_draft(struct adapter *a, struct item *entry)
 	read_parameters(a, params, draft);
 	if (credential && !inherit_credential(a, credential, draft))
 		return leave_out(a, entry, "its credential is not in credential_list");
+	why = why_unreachable(a, service, draft);
+	if (why)
+		return leave_out(a, entry, why);
 	inherit(a, draft, a->shared);
 	if (strchr(name, '*') && !strchr(model, '*'))
 		draft_default(a, draft, "models.public_name", name);

@@ -95,6 +95,11 @@ void draft_default(struct adapter *a, struct item *draft, const char *path, cons
 struct service;
 extern const struct mapping cloud_parameters[];
 bool clouds_complete(struct adapter *a, const struct service *service, struct item *draft);
+bool clouds_is_azure(const struct service *service);
+
+/* Takes the service's prefix off *model, and may name the draft's provider. NULL: no service is known. */
+const struct service *prefixes_find_service(
+	struct adapter *a, struct item *params, struct item *draft, const char **model);
 
 /* prices.c. A draft without any price gets the member `unpriced`. */
 #define NO_BUDGET "0 0.0 0.00" /* as LiteLLM reads max_budget */

@@ -37,6 +37,14 @@ static const struct mapping client_credentials[] = {
 	{0},
 };
 
+static const struct mapping consent[] = {
+	{"client_id client_secret", AS_TEXT, .to = "identity."},
+	{"oauth2_flow", NOT_NEEDED, .to = "identity.source is user_oauth"},
+	{"authorization_url token_url registration_url", NO_EQUIVALENT,
+		.to = "user_oauth finds the issuer in the server's metadata"},
+	{0},
+};
+
 /* The auth_types that are one header. */
 static const struct {
 	const char *type, *header, *scheme;
@@ -165,13 +173,49 @@ static bool are_lines(struct adapter *a, const struct item *list)
 	return !list || list->kind != CONFIG_SCALAR || is_line(a, list);
 }
 
+static void add_scopes(struct adapter *a, struct item *scopes, struct item *server)
+{
+	if (scopes && *joined_scopes(a, scopes))
+		item_set(a, server, "identity.scope", item_string(a, joined_scopes(a, scopes), scopes));
+	adapt_note(scopes, ADAPT_UNDERSTOOD, "identity.scope");
+}
+
+/* Without oauth2_flow, a token_url alone may mean either flow. */
+static bool people_sign_in(const struct item *entry)
+{
+	if (item_member(entry, "oauth2_flow"))
+		return strcmp(item_text(entry, "oauth2_flow"), "authorization_code") == 0;
+	return item_member(entry, "authorization_url") || !item_member(entry, "token_url");
+}
+
+static const char *add_user_oauth(struct adapter *a, struct item *entry, struct item *server)
+{
+	struct item *scopes = item_member(entry, "scopes");
+
+	if (!is_line(a, item_member(entry, "client_id")) || !is_line(a, item_member(entry, "client_secret")) ||
+		!are_lines(a, scopes))
+		return "client_id, client_secret or a scope is not one line, or its variable is not set";
+	if (*item_text(entry, "client_secret") && !*item_text(entry, "client_id"))
+		return "it has a client_secret without a client_id";
+	item_set(a, server, "identity.source", item_string(a, "user_oauth", NULL));
+	item_set(a, server, "identity.callback", item_string(a, "own", NULL));
+	rules_apply(a, consent, entry, server);
+	add_scopes(a, scopes, server);
+	adapt_note(item_member(entry, "auth_type"), ADAPT_CHANGED,
+		adapt_format(a,
+			"user_oauth; each caller connects an account at /ui/me, and the redirect URI is "
+			"/oauth/servers/" PROJECT "/%s/callback",
+			entry->name));
+	return NULL;
+}
+
 static const char *add_identity(struct adapter *a, struct item *entry, struct item *server)
 {
 	const char *url = input_value(a, item_text(entry, "token_url"));
 	struct item *scopes = item_member(entry, "scopes"), *method = item_member(entry, "token_endpoint_auth_method");
 
 	if (strcmp(item_text(entry, "oauth2_flow"), "client_credentials") != 0)
-		return "of OAuth's flows, only oauth2_flow: client_credentials has an equivalent";
+		return "it needs oauth2_flow: client_credentials, or authorization_code for user_oauth";
 	if (!url || !check_url(slice_of_string(url)) || !input_value(a, item_text(entry, "client_id")) ||
 		!input_value(a, item_text(entry, "client_secret")))
 		return "token_url, client_id or client_secret is missing, or its variable is not set";
@@ -180,9 +224,7 @@ static const char *add_identity(struct adapter *a, struct item *entry, struct it
 		return "client_id, client_secret, audience or a scope is not one line, or its variable is not set";
 	item_set(a, server, "identity.source", item_string(a, "oauth2", NULL));
 	rules_apply(a, client_credentials, entry, server);
-	if (scopes && *joined_scopes(a, scopes))
-		item_set(a, server, "identity.scope", item_string(a, joined_scopes(a, scopes), scopes));
-	adapt_note(scopes, ADAPT_UNDERSTOOD, "identity.scope");
+	add_scopes(a, scopes, server);
 	if (method && strcmp(method->text, "client_secret_basic") == 0)
 		item_set(a, server, "identity.basic_auth", item_plain(a, "true", method));
 	if (method && globs_match("client_secret_basic client_secret_post", method->text))
@@ -198,11 +240,13 @@ static const char *add_authentication(struct adapter *a, struct item *entry, str
 	if (!*type || strcmp(type, "none") == 0)
 		return NULL;
 	if (strcmp(type, "oauth2") == 0)
-		return add_identity(a, entry, server);
+		return people_sign_in(entry) ? add_user_oauth(a, entry, server) : add_identity(a, entry, server);
+	if (strcmp(type, "oauth2_token_exchange") == 0)
+		return "token_exchange needs single sign-on: translate the file, and see docs/mcp-callers.md";
 	for (size_t row = 0; row < sizeof(schemes) / sizeof(schemes[0]); row++)
 		if (strcmp(type, schemes[row].type) == 0)
 			return add_credential(a, entry, server, row);
-	return "its auth_type has no equivalent: a server gets fixed headers, or tokens of client credentials";
+	return "its auth_type has no equivalent: a server gets fixed headers, or tokens of OAuth";
 }
 
 /* ---- names ---- */

@@ -47,11 +47,18 @@ static const char *rows_of(struct adapter *a, const struct item *draft)
 	return catalog_provider_of(&(struct provider_settings){.kind = kind, .host = (char *)(uintptr_t)host});
 }
 
+static bool is_named(const char *prefix, const struct service *service, const struct item *draft)
+{
+	if (service_find(service->names[0]))
+		return service_find(prefix) == service;
+	return strcmp(prefix, clouds_is_azure(service) ? "azure_ai" : item_text(draft, "name")) == 0;
+}
+
 /* LiteLLM's discount is a fraction, under its own name of the service. */
 static void adapt_discount(struct adapter *a, const struct service *service, struct item *draft)
 {
 	EACH (entry, item_find(a->in, "litellm_settings.cost_discount_config")) {
-		struct item *number = service_find(entry->name) == service ? rules_convert(a, entry, AS_NUMBER) : NULL;
+		struct item *number = is_named(entry->name, service, draft) ? rules_convert(a, entry, AS_NUMBER) : NULL;
 		double fraction = number ? strtod(number->text, NULL) : 0;
 
 		if (!number)

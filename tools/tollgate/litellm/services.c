@@ -57,13 +57,38 @@ const struct service known_services[] = {
 	{.kind = NULL},
 };
 
-const struct service *service_find(const char *name)
+/* `other` stands for each of the smaller services with OpenAI's API, whose addresses and variables are not known. */
+static const struct service file_services[] = {
+	{{"bedrock_mantle"}, "bedrock_mantle", {"BEDROCK_MANTLE_API_KEY", "AWS_BEARER_TOKEN_BEDROCK"},
+		.bases = {"BEDROCK_MANTLE_API_BASE"}},
+	{{"anthropic_aws"}, "anthropic_aws", {"ANTHROPIC_AWS_API_KEY"},
+		{"ANTHROPIC_AWS_BASE_URL", "ANTHROPIC_AWS_API_BASE"}, .path = "/v1"},
+	{{"azure_claude"}, "anthropic", {"AZURE_AI_API_KEY", "AZURE_API_KEY"}, {"AZURE_AI_API_BASE", "AZURE_API_BASE"},
+		.path = "/anthropic/v1"},
+	{{"azure_ai"}, "azure", {"AZURE_AI_API_KEY"}, {"AZURE_AI_API_BASE"}, .path = "/openai/v1"},
+	{{"other"}, .kind = COMPATIBLE},
+	{.kind = NULL},
+};
+
+static const struct service *find_in(const struct service *services, const char *name)
 {
-	for (const struct service *service = known_services; service->kind; service++)
+	for (const struct service *service = services; service->kind; service++)
 		for (const char *const *each = service->names; *each; each++)
 			if (strcmp(*each, name) == 0)
 				return service;
 	return NULL;
+}
+
+const struct service *service_find(const char *name)
+{
+	return find_in(known_services, name);
+}
+
+const struct service *service_of_prefix(const char *prefix)
+{
+	const struct service *service = service_find(prefix);
+
+	return service ? service : find_in(file_services, prefix);
 }
 
 int service_base_length(const char *url)

@@ -26,6 +26,9 @@ extern const struct service known_services[]; /* ends with a row of zeros */
 
 const struct service *service_find(const char *name);
 
+/* Also finds the services that only a LiteLLM file names: their variables alone make no provider. */
+const struct service *service_of_prefix(const char *prefix);
+
 /* Returns the length of `url` without the operation's path, which people often paste from a provider's console. */
 int service_base_length(const char *url);
 

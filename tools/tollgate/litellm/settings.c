@@ -33,7 +33,8 @@ static const struct mapping settings[] = {
 	{"*callback*", NO_EQUIVALENT, .to = "see receipts, /metrics and telemetry.otlp_endpoint"},
 	{"alert*", NO_EQUIVALENT, .to = "see workspaces.alerts.webhook_url"},
 	{"*health_check*", NO_EQUIVALENT, .to = "breakers watch real calls"},
-	{"custom_auth enable_jwt_auth litellm_jwtauth", NO_EQUIVALENT, .to = "clients authenticate with keys"},
+	{"custom_auth enable_jwt_auth litellm_jwtauth", NO_EQUIVALENT,
+		.to = "clients authenticate with keys, or with an issuer's tokens: see docs/sign-in.md"},
 	{0},
 };
 

@@ -2,8 +2,10 @@
 #include "core/config_json.h"
 #include "core/glob.h"
 #include "core/kconfig.h"
+#include "route/providers/kinds/provider_kind.h"
 #include "route/settings/settings.h"
 #include "tools/tollgate/litellm/adapt.h"
+#include "tools/tollgate/litellm/services.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -159,6 +161,28 @@ static const struct example {
 	{ONE("zai/glm-4.6") BUDGET, "*'kind':'zai','timeouts'*'${ZAI_API_KEY}'*", "*2 understood: model:*"},
 	{ONE("dashscope/qwen-plus") BUDGET, "*'kind':'dashscope','base_url':'https://dashscope.aliyuncs.com/*",
 		"*2 understood: model:*"},
+	{ONE("azure_ai/claude-opus-4-7, api_base: 'https://h/anthropic/v1/messages'") BUDGET,
+		"*'kind':'anthropic','base_url':'https://h/anthropic/v1'*'${AZURE_AI_API_KEY}'*",
+		"*2 understood: model:*"},
+	{ONE("azure_ai/claude-x, api_version: v, tenant_id: t, client_id: c, client_secret: s"),
+		"*'${AZURE_AI_API_BASE}/anthropic/v1'*'source':'azure'*", "*left out: api_version*"},
+	{ONE("azure_ai/grok-4, api_base: 'https://h/models'") "litellm_settings: {cost_discount_config: {azure_ai: 0.1}}",
+		"*'kind':'azure','base_url':'https://h/openai/v1'*'discount_percent':10*", "*"},
+	{ONE("azure_ai/x, api_base: 'https://x.eastus.models.ai.azure.com'"), "*", "2 left out: *openai/MODEL*"},
+	{ONE("azure_ai/x, api_base: '<yours>'"), "*", "2 left out: *no URL*"},
+	{ONE("bedrock_mantle/openai.gpt-5.5, api_base: 'https://bedrock-mantle.eu-west-1.api.aws/openai/v1'") BUDGET,
+		"*'bedrock_mantle','base_url':'https://bedrock-mantle.eu-west-1.api.aws',*'region':'eu-west-1'*", "*"},
+	{ONE("bedrock/mantle/anthropic.claude-x, api_key: k"),
+		"*'kind':'bedrock_mantle'*'us-east-1'*'upstream_model':'anthropic.claude-x'*", "*"},
+	{ONE("bedrock/claude_platform/claude-x, workspace_id: w, aws_role_name: r"),
+		"*'kind':'anthropic_aws'*'anthropic-workspace-id':'w'*'role_arn':'r'*'upstream_model':'claude-x'*",
+		"*"},
+	{ONE("scaleway/org/x, api_base: 'http://h/v1', api_key: k") BUDGET,
+		"*'name':'scaleway','kind':'openai_compatible'*'upstream_model':'org/x'}]*", "*budget refuses*"},
+	{ONE("meta/x, custom_llm_provider: nebius, api_base: 'http://h/v1', api_key: k"),
+		"*'name':'nebius'*'upstream_model':'meta/x'*", "*"},
+	{ONE("scaleway/x, api_key: k"), "*", "2 left out: *needs api_base and api_key*"},
+	{ONE("sagemaker/x, api_base: 'http://h', api_key: k"), "*", "2 left out: *serves sagemaker/x*"},
 	{ONE("hosted_vllm/x"), "*'kind':'vllm','base_url':'${HOSTED_VLLM_API_BASE}'*", "*"},
 	{ONE("llamafile/x, api_base: 'http://h'") BUDGET, "*'kind':'llamacpp','base_url':'http://h/v1'*'input':0*",
 		"*"},
@@ -200,7 +224,14 @@ static const struct example {
 	NO_SERVER("disallowed_tools: [delete]", "disallowed_tools cannot*"),
 	NO_SERVER("allowed_tools: a", "*not a list*"),
 	NO_SERVER("allowed_params: {a: [b]}", "allowed_params*"),
-	NO_SERVER("auth_type: oauth2, client_id: i", "of OAuth*"),
+	{SERVER("auth_type: oauth2, authorization_url: 'http://h/a', token_url: 'http://h/t', client_id: i, "
+		"client_secret: s, scopes: [a]"),
+		"*{'source':'user_oauth','callback':'own','client_id':'i','client_secret':'s','scope':'a'}*",
+		"*changed: auth_type: */oauth/servers/tools/wiki/callback*"},
+	{SERVER("auth_type: oauth2"), "*{'source':'user_oauth','callback':'own'}*", "*"},
+	NO_SERVER("auth_type: oauth2, client_secret: s", "*without a client_id*"),
+	NO_SERVER("auth_type: oauth2, client_id: i, token_url: 'http://h/t'", "it needs oauth2_flow*"),
+	NO_SERVER("auth_type: oauth2_token_exchange", "token_exchange*"),
 	NO_SERVER("auth_type: aws_sigv4", "its auth_type*"),
 	NO_SERVER("auth_type: basic, auth_value: os.environ/SLASHED", "a variable*"),
 	{SERVER("allow_all_keys: true"), "*'prefix':'wiki-'}*", "*understood: allow_all_keys*"},
@@ -297,6 +328,18 @@ static void translates_examples(void **state)
 	}
 }
 
+static void every_kind_has_a_prefix(void **state)
+{
+	(void)state;
+	for (const struct provider_kind *kind = provider_kinds; kind->name; kind++) {
+		bool is_any = strcmp(kind->name, "openai_compatible") == 0;
+		const struct service *service = service_of_prefix(is_any ? "openai_like" : kind->name);
+
+		if (!service || strcmp(service->kind, kind->name) != 0)
+			fail_msg("no prefix of a LiteLLM file leads to the kind %s", kind->name);
+	}
+}
+
 static void leaves_our_own_files_alone(void **state)
 {
 	(void)state;
@@ -307,8 +350,8 @@ static void leaves_our_own_files_alone(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(translates_examples), cmocka_unit_test(leaves_our_own_files_alone)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(translates_examples),
+		cmocka_unit_test(every_kind_has_a_prefix), cmocka_unit_test(leaves_our_own_files_alone)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
