@@ -8,6 +8,7 @@ obj-y += routing/provider_objects.o routing/auto.o routing/choice.o routing/plan
 obj-y += routing/capacity.o queue/changes.o queue/limits.o queue/owner.o queue/wait.o
 obj-y += response/array.o response/client_stream.o response/headers.o response/interaction.o response/summary.o
 obj-y += billing/count_policy.o billing/count_query.o billing/prompt_count.o billing/prompt_miss.o billing/prompt_outline.o
+obj-y += billing/prompt_guess.o billing/prompt_turn.o
 obj-y += guardrails/guard_answer.o guardrails/guard_request.o
 obj-y += conversations/background.o conversations/keep.o conversations/keep_conversation.o conversations/traced_content.o
 obj-y += cache/cache_find.o cache/cache_play.o cache/cache_coalesce.o cache/cache_store.o cache/cache_vectors.o

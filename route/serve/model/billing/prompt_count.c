@@ -7,6 +7,7 @@
 
 #include "core/seeded_hash.h"
 #include "route/content/memo/stream.h"
+#include "route/serve/model/billing/prompt_guess.h"
 #include "route/serve/model/billing/sent_prompt.h"
 
 #include <sys/param.h>
@@ -234,6 +235,8 @@ bool prompt_count_find(struct model_call *call)
 	count->unnamed_bytes = json_document(json).size - MIN(naming.bytes, json_document(json).size);
 	if (start.candidate)
 		take_start(call, &start, messages, naming.mark_bytes);
+	if (call->body.turn && call->request->settings->cluster.enabled)
+		call->limits.known_tokens = MAX(call->limits.known_tokens, prompt_guess_known_tokens(call));
 	return true;
 }
 

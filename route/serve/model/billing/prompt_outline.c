@@ -165,7 +165,10 @@ static void add_message(struct walk *walk, json_ref message, struct prompt_outli
 	}
 	start[1] = (uint32_t)join(start[0], hash);
 	if (speaker == SPEAKER_MODEL) {
-		outline->answer_count += !outline->answer_count || outline->answered < outline->message_count;
+		if (!outline->answer_count || outline->answered < outline->message_count) {
+			outline->answer_count++;
+			outline->last_answer = message;
+		}
 		outline->answered = outline->message_count + 1;
 		if (outline->answer_count == 1)
 			outline->first_answer = join(outline->first_answer, hash);
@@ -179,16 +182,27 @@ static void add_message(struct walk *walk, json_ref message, struct prompt_outli
 
 struct prompt_outline prompt_outline_read(const struct json_parser *json, json_ref messages, uint32_t *starts)
 {
-	struct prompt_outline outline = {.starts = starts};
+	struct prompt_outline outline = {.starts = starts, .last_answer = JSON_NONE, .after_mark = JSON_NONE};
 	struct walk walk = {json, JSON_NONE, 0};
 	json_ref mark = json_member(json, 0, SLICE("cache_control"));
 
 	starts[0] = 0;
 	read_members(&walk, &outline);
 	walk.role = 0;
-	for (json_ref message = json_first(json, messages); message != JSON_NONE; message = json_next(json, message))
+	if (walk.mark != JSON_NONE)
+		outline.after_mark = json_first(json, messages);
+	for (json_ref message = json_first(json, messages); message != JSON_NONE; message = json_next(json, message)) {
+		json_ref earlier_mark = walk.mark;
+
 		add_message(&walk, message, &outline);
-	mark = mark == JSON_NONE ? walk.mark : mark;
+		if (walk.mark != earlier_mark)
+			outline.after_mark = json_next(json, message);
+	}
+	if (mark == JSON_NONE)
+		mark = walk.mark;
+	else /* the request's own mark stands at its end */
+		outline.after_mark = JSON_NONE;
+	outline.has_mark = mark != JSON_NONE;
 	outline.asks_for_hour = slice_equal(chat_member_text(json, mark, SLICE("ttl")), SLICE("1h"));
 	return outline;
 }

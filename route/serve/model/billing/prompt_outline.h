@@ -16,7 +16,10 @@ struct prompt_outline {
 	uint32_t answer_count; /* neighbouring messages of the model are one answer */
 	uint32_t answered;     /* the messages up to the end of the last answer */
 	size_t later_bytes;    /* of the first answer, and the messages up to the second */
-	bool asks_for_hour;    /* its last cache mark does */
+	/* The first message of the last answer, and the first after the last cache mark. JSON_NONE: there is none. */
+	json_ref last_answer, after_mark;
+	bool has_mark;
+	bool asks_for_hour; /* its last cache mark does */
 };
 
 /* `messages` is a list. `starts` has room for one more hash than it has elements. */

@@ -3,6 +3,7 @@
 #include "route/serve/model/state/cache.h"
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/attempt/trace.h"
+#include "route/serve/model/billing/prompt_guess.h"
 #include "route/serve/model/billing/savings.h"
 #include "route/serve/model/billing/unaccounted.h"
 #include "route/metering/money/hourly.h"
@@ -37,6 +38,8 @@ void unfinished_charge(struct model_call *call, struct attempt *attempt)
 {
 	attempt_count_unfinished_usage(attempt);
 	cap_estimated_prompt(call, attempt);
+	if (call->body.turn)
+		prompt_guess_usage(call, attempt);
 	bill_charge(call, attempt);
 	cap_estimate(call, attempt);
 	unaccounted_hold(call, attempt, false);

@@ -9,7 +9,7 @@
 #include "route/serve/model/replay/recall.h"
 #include "route/serve/model/routing/capacity.h"
 #include "route/serve/model/routing/sample.h"
-#include "route/serve/model/billing/prompt_miss.h"
+#include "route/serve/model/billing/prompt_turn.h"
 #include "route/serve/model/billing/side_calls.h"
 #include "route/serve/request/own_credential.h"
 #include "route/routing/deployments/affinity.h"
@@ -471,8 +471,8 @@ static void survey_payload(struct model_call *call)
 	inputs_begin(&call->inputs); /* again after the cache's choice, or after planning a form that is now buffered */
 	if (payload->body.size >= PREFIX_BYTES && stored_allows_conversations(call->request->workspace))
 		recall_note_prefix(call);
-	if (payload->body.size >= PROMPT_MISS_BYTES_MIN)
-		prompt_miss_survey(call);
+	if (payload->body.size >= PROMPT_TURN_BYTES_MIN)
+		prompt_turn_survey(call);
 	*survey = (struct survey){.messages = raw_messages(payload)};
 	if (call->request->offloaded && payload_is_chat(payload)) {
 		(void)recall_chat(call);

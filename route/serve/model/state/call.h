@@ -37,7 +37,7 @@ struct model_body {
 	struct prompt_bound prompt; /* price.c */
 	struct side_bound side;
 	struct prompt_count *count; /* NULL: no count of the prompt was looked for. prompt_count.h */
-	struct prompt_turn *turn;   /* NULL: a miss of the prompt cache is not looked for. prompt_miss.h */
+	struct prompt_turn *turn;   /* NULL: the call is no turn of a long conversation. prompt_turn.h */
 	struct grown_size *grown;   /* a list, which outlives a wait. sent_prompt.c */
 };
 

@@ -2,7 +2,7 @@
 #include "route/serve/model/tests/steps_test.h"
 
 #include "route/content/memo/memo.h"
-#include "route/serve/model/billing/prompt_miss.h"
+#include "route/serve/model/billing/prompt_turn.h"
 
 #define MISS_TEST(test) MISS_TEST_WITH(test, "")
 #define MISS_TEST_WITH(test, yaml) cmocka_unit_test_prestate_setup_teardown(test, open_turns, close_turns, yaml)
@@ -124,8 +124,8 @@ SPEC(the_first_reason_that_applies_is_told)
 		{GPT(",'prompt_cache_key':'k'", THREE), 400, MISS_PARAMETERS_CHANGED},
 		{GPT(",'temperature':1,'max_tokens':7", THREE), 300, MISS_EXPIRED},
 		{GPT("", THREE ",{'role':'system','content':'Later'}"), 290, MISS_UNKNOWN},
-		{GPT("", THREE), PROMPT_MISS_KEPT_S - 600, MISS_EXPIRED},
-		{GPT("", THREE), PROMPT_MISS_KEPT_S, MISS_NONE},
+		{GPT("", THREE), PROMPT_TURN_KEPT_S - 600, MISS_EXPIRED},
+		{GPT("", THREE), PROMPT_TURN_KEPT_S, MISS_NONE},
 	};
 
 	for (size_t i = 0; i < COUNT(rows); i++) {
