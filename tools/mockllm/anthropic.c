@@ -3,6 +3,7 @@
  * description of that API, not from the gateway's translation, so that one cannot agree with the other's mistakes.
  */
 #include "tools/mockllm/anthropic_betas.h"
+#include "tools/mockllm/bedrock.h"
 #include "tools/mockllm/rules.h"
 
 #define XXH_INLINE_ALL
@@ -43,6 +44,10 @@ static void write_error(struct mock_connection *c, unsigned status, struct slice
 	char memory[MOCK_ERROR_BYTES];
 	struct text t = text_over(memory, sizeof(memory));
 
+	if (c->request.at_bedrock) {
+		mock_bedrock_error(c, status, headers, message);
+		return;
+	}
 	text_literal(&t, "{\"type\":\"error\",\"error\":{\"type\":\"");
 	text_string(&t, error_type(status));
 	text_literal(&t, "\",\"message\":");
@@ -65,7 +70,7 @@ static bool check_fields(struct mock_connection *c, const struct json_parser *p)
 	static const char *const known[] = {"model", "max_tokens", "messages", "system", "stop_sequences", "stream",
 		"tools", "tool_choice", "thinking", "output_config", "metadata", "service_tier", "speed",
 		"cache_control", "container", "inference_geo", "temperature", "top_p", "top_k", "context_management",
-		"thread", "fallbacks",
+		"thread", "fallbacks", "safeguards",
 		NULL};
 	char memory[256];
 	struct text t = text_over(memory, sizeof(memory));
@@ -222,7 +227,8 @@ static bool check_options(struct mock_connection *c, const struct json_parser *p
 		return refuse(c, "output_config.effort: Input should be 'low', 'medium', 'high', 'xhigh' or 'max'");
 	if (stream != JSON_NONE && json_type(p, stream) != JSON_TRUE && json_type(p, stream) != JSON_FALSE)
 		return refuse(c, "stream: Input should be a valid boolean");
-	c->request.stream = stream != JSON_NONE && json_type(p, stream) == JSON_TRUE;
+	if (!c->request.at_bedrock)
+		c->request.stream = stream != JSON_NONE && json_type(p, stream) == JSON_TRUE;
 	c->request.max_words = (uint32_t)tokens;
 	return true;
 }
@@ -247,7 +253,7 @@ static bool check_prompt(struct mock_connection *c, const struct json_parser *p)
 	struct mock_request *r = &c->request;
 	struct slice messages;
 
-	if (!r->at_vertex && !http_header(&c->head, SLICE("anthropic-version")).size)
+	if (!r->at_vertex && !r->at_bedrock && !http_header(&c->head, SLICE("anthropic-version")).size)
 		return refuse(c, "anthropic-version: header is required");
 	if (!check_messages(c, p) || !check_tools(c, p))
 		return false;
@@ -261,7 +267,8 @@ static bool check_prompt(struct mock_connection *c, const struct json_parser *p)
 
 static bool check(struct mock_connection *c, const struct json_parser *p)
 {
-	return check_fields(c, p) && check_options(c, p) && check_prompt(c, p) && mock_messages_check_betas(c, p);
+	return (c->request.at_bedrock || check_fields(c, p)) && check_options(c, p) && check_prompt(c, p) &&
+	       mock_messages_check_betas(c, p);
 }
 
 /* Counting takes no limit and none of what only an answer depends on. */

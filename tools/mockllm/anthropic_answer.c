@@ -109,6 +109,22 @@ static void write_tool_head(struct text *t, const struct mock_request *r, unsign
 	text_literal(t, "\",\"input\":");
 }
 
+void mock_messages_write_verdicts(struct text *t, const struct mock_request *r, unsigned call_count)
+{
+	if (!r->judges_calls)
+		return;
+	text_literal(t, ",\"safeguard_results\":[{\"type\":\"dangerous_tool_use\",\"status\":{\"type\":\"available\","
+			"\"tool_uses\":{");
+	for (unsigned i = 0; i < call_count; i++) {
+		uint64_t id = r->hash + i;
+
+		text_string(t, i ? ",\"toolu_" : "\"toolu_");
+		text_hex(t, &id, sizeof(id));
+		text_literal(t, "\":{\"type\":\"evaluated\",\"outcome\":\"not_flagged\"}");
+	}
+	text_literal(t, "}}}]");
+}
+
 static void open_message(struct text *t, const struct mock_request *r)
 {
 	text_literal(t, "{\"id\":\"msg_");
@@ -155,6 +171,7 @@ void mock_messages_write(struct mock_connection *c)
 	text_literal(&t, "],\"stop_reason\":\"");
 	text_string(&t, stop_reason(r));
 	text_literal(&t, "\",\"stop_sequence\":null,\"stop_details\":null,\"container\":null");
+	mock_messages_write_verdicts(&t, r, r->plan.tool ? 1u + r->plan.parallel : 0);
 	if (!r->plan.no_usage) {
 		text_char(&t, ',');
 		write_usage(&t, r, output_tokens(r));
@@ -328,7 +345,9 @@ static void add_tail(struct mock_connection *c)
 	t = open_event(memory, "message_delta");
 	text_literal(&t, ",\"delta\":{\"stop_reason\":\"");
 	text_string(&t, stop_reason(r));
-	text_literal(&t, "\",\"stop_sequence\":null}");
+	text_literal(&t, "\",\"stop_sequence\":null");
+	mock_messages_write_verdicts(&t, r, r->plan.tool ? 1u + r->plan.parallel : 0);
+	text_char(&t, '}');
 	if (!r->plan.no_usage) {
 		text_literal(&t, ",\"usage\":{\"output_tokens\":");
 		text_u64(&t, output_tokens(r));

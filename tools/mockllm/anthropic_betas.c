@@ -19,11 +19,13 @@ static bool refuse(struct mock_connection *c, const char *message)
 	return false;
 }
 
-static bool has_beta(const struct mock_connection *c, struct slice name)
+bool mock_messages_has_beta(const struct mock_connection *c, const char *part)
 {
-	struct slice betas = http_header(&c->head, SLICE("anthropic-beta"));
+	json_ref list = mock_find(c->mock->json, 0, "anthropic_beta");
 
-	return betas.size && memmem(betas.data, betas.size, name.data, name.size);
+	if (c->request.at_bedrock)
+		return list != JSON_NONE && slice_contains(json_raw(c->mock->json, list), slice_of_string(part));
+	return slice_contains(http_header(&c->head, SLICE("anthropic-beta")), slice_of_string(part));
 }
 
 static uint64_t name_of_turn(const struct mock_connection *c, struct slice message_id)
@@ -69,7 +71,7 @@ static bool check_thread(struct mock_connection *c, const struct json_parser *p)
 
 	if (thread == JSON_NONE)
 		return true;
-	if (!has_beta(c, SLICE("message-threads-")))
+	if (!mock_messages_has_beta(c, "message-threads-"))
 		return refuse(c, "thread: Extra inputs are not permitted");
 	if (mock_find(p, thread, "?type=create|continue") == JSON_NONE)
 		return refuse(c, "thread: Input tag does not match any of the expected tags");
@@ -85,7 +87,7 @@ static bool check_fallbacks(struct mock_connection *c, const struct json_parser 
 
 	if (fallbacks == JSON_NONE)
 		return true;
-	if (!has_beta(c, SLICE("server-side-fallback-")))
+	if (!mock_messages_has_beta(c, "server-side-fallback-"))
 		return refuse(c, "fallbacks: Extra inputs are not permitted");
 	if (json_type(p, fallbacks) != JSON_ARRAY)
 		return mock_find(p, fallbacks, "?=default") != JSON_NONE ||
@@ -106,5 +108,8 @@ static bool check_advisor(struct mock_connection *c, const struct json_parser *p
 
 bool mock_messages_check_betas(struct mock_connection *c, const struct json_parser *p)
 {
+	c->request.judges_calls = mock_find(p, 0, "safeguards.*") != JSON_NONE;
+	if (c->request.judges_calls && !mock_messages_has_beta(c, "dangerous-tool-use-"))
+		return refuse(c, "safeguards: Extra inputs are not permitted");
 	return check_fallbacks(c, p) && check_advisor(c, p) && check_thread(c, p);
 }

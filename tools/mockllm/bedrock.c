@@ -7,6 +7,7 @@
  * POST /model/NAME/converse, /model/NAME/converse-stream, the name being one segment.
  */
 #include "tools/mockllm/bedrock.h"
+#include "tools/mockllm/invoke.h"
 #include "tools/mockllm/select.h"
 
 #include "core/clock.h"
@@ -17,7 +18,7 @@
 
 #include <assert.h>
 
-enum { BYTES_PER_TOKEN = 4, HEADERS_MAX = 16, SKEW_MAX_S = 300 };
+enum { BYTES_PER_TOKEN = 4, HEADERS_MAX = 32, SKEW_MAX_S = 300 };
 
 #define ACCESS_KEY_ID "AKIDEXAMPLE"
 #define SECRET_ACCESS_KEY "mock-secret/key+1"
@@ -225,7 +226,7 @@ bool mock_bedrock_read_model(struct mock_connection *c)
 
 	c->request.stream = slice_equal(rest, SLICE("converse-stream"));
 	if (!decode(segment, &name) || (!c->request.stream && !slice_equal(rest, SLICE("converse")) &&
-					       c->request.path != MOCK_BEDROCK_EMBED)) {
+					       c->request.path == MOCK_BEDROCK)) {
 		write_typed(c, 404, "UnknownOperationException", SLICE("The operation is not known."));
 		return false;
 	}
@@ -404,7 +405,8 @@ static bool check(struct mock_connection *c, const struct json_parser *p)
 	struct slice raw;
 
 	if (!mock_bedrock_check_names(c, p, 0, known) || !check_messages(c, p, &has_tools) ||
-		!check_tools(c, p, has_tools) || !check_inference(c, p))
+		!check_tools(c, p, has_tools) || !check_inference(c, p) ||
+		!mock_invoke_check_betas(c, p, mock_find(p, 0, "additionalModelRequestFields")))
 		return false;
 	raw = json_raw(p, json_member(p, 0, SLICE("messages")));
 	r->content_hash = XXH3_64bits(raw.data, raw.size);

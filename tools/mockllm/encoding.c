@@ -1,5 +1,5 @@
 /* How a response is encoded: in chunks, and on request with CRLF, in several data lines, compressed or cut anywhere. */
-#include "tools/mockllm/mock.h"
+#include "tools/mockllm/invoke.h"
 
 #include <stdlib.h>
 
@@ -103,7 +103,14 @@ void mock_stream_chunk(struct mock_connection *c, struct slice payload)
 	const struct mock_plan *plan = &c->request.plan;
 	struct text lines = {0};
 
-	if ((plan->crlf || plan->multiline) && c->request.path != MOCK_BEDROCK) {
+	if (c->request.at_bedrock) {
+		lines = mock_invoke_frames(payload);
+		payload = text_slice(&lines);
+		if (!payload.size) {
+			free(lines.data);
+			return;
+		}
+	} else if ((plan->crlf || plan->multiline) && c->request.path != MOCK_BEDROCK) {
 		lines = rewrite_lines(plan, payload);
 		payload = text_slice(&lines);
 	}

@@ -168,6 +168,8 @@ struct mock_request {
 	uint32_t dimensions;
 	bool flagged;
 	bool at_vertex, predicts; /* the second of its two methods for embeddings */
+	bool at_bedrock;          /* Messages through InvokeModel: see invoke.h */
+	bool judges_calls;        /* it has `safeguards` */
 	bool cites;                               /* a document asks for citations */
 	bool compacts;                            /* the Responses API is asked for a compaction item */
 	bool forced;                              /* to call a tool: no text comes before the call */
@@ -296,6 +298,7 @@ bool mock_take_model(struct mock_connection *c, struct slice model);
 #define MOCK_SECOND_SIGNATURE "c2Vjb25k"
 void mock_messages_sign(struct text *t, const struct mock_request *r);
 void mock_messages_plan_thinking(struct mock_request *r, const struct json_parser *p);
+void mock_messages_write_verdicts(struct text *t, const struct mock_request *r, unsigned call_count);
 void mock_messages_write(struct mock_connection *c);
 void mock_count_write(struct mock_connection *c);
 void mock_messages_begin(struct mock_connection *c);

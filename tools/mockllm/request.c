@@ -6,6 +6,7 @@
 #include "core/json_write.h"
 #include "tools/mockllm/bedrock.h"
 #include "tools/mockllm/engines.h"
+#include "tools/mockllm/invoke.h"
 #include "tools/mockllm/kinds.h"
 #include "tools/mockllm/media.h"
 #include "tools/mockllm/prompt_cache.h"
@@ -61,6 +62,8 @@ static enum mock_path find_path(struct slice path)
 		return slice_ends_with(path, SLICE(":batchEmbedContents")) ? MOCK_GEMINI_EMBED : MOCK_GEMINI;
 	if (slice_starts_with(path, SLICE("/v1/models/gemini")))
 		return MOCK_GEMINI;
+	if (mock_invoke_has_path(path))
+		return MOCK_MESSAGES;
 	if (slice_starts_with(path, SLICE("/model/")))
 		return slice_ends_with(path, SLICE("/invoke")) ? MOCK_BEDROCK_EMBED : MOCK_BEDROCK;
 	return slice_starts_with(path, SLICE("/v1/models/")) ? MOCK_MODELS : mock_kind_path(path);
@@ -371,6 +374,8 @@ static bool find_model(struct mock_connection *c, const struct mock_format *form
 {
 	if (c->request.at_vertex)
 		return mock_vertex_read_model(c);
+	if (c->request.at_bedrock)
+		return mock_invoke_read_model(c);
 	if (format && format->read_model)
 		return format->read_model(c);
 	return read_model(c, c->mock->json, c->request.path != MOCK_MODERATIONS);
@@ -427,7 +432,8 @@ bool mock_request_read(struct mock_connection *c, struct slice body)
 	if (engine && r->path == MOCK_COHERE_RERANK)
 		r->path = MOCK_RERANK;
 	r->at_vertex = r->path != MOCK_CHAT && mock_vertex_path(path) != MOCK_UNKNOWN;
-	bearer = authorized(&c->head, r->path);
+	r->at_bedrock = mock_invoke_has_path(path);
+	bearer = authorized(&c->head, r->at_bedrock ? MOCK_BEDROCK : r->path);
 	get = r->path == MOCK_MODELS || r->path == MOCK_STATS || r->path == MOCK_LAST;
 	if (r->path != MOCK_STATS && r->path != MOCK_LAST)
 		mock_record_request(c->mock->record, r, bearer);

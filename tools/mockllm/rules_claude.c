@@ -1,4 +1,5 @@
 /* What Anthropic's Messages and Bedrock's Converse refuse, and what Claude's models refuse through either. */
+#include "tools/mockllm/anthropic_betas.h"
 #include "tools/mockllm/rules.h"
 
 #include <ctype.h>
@@ -87,10 +88,8 @@ static bool is_in_new_version(const struct mock_check *check, json_ref value)
 
 static bool lacks_beta(const struct mock_check *check, json_ref value)
 {
-	struct slice betas = http_header(&check->c->head, SLICE("anthropic-beta"));
-
 	(void)value;
-	return !betas.size || !memmem(betas.data, betas.size, check->rule->words, strlen(check->rule->words));
+	return !mock_messages_has_beta(check->c, check->rule->words);
 }
 
 /* Converse takes this schema as a string. */

@@ -5,7 +5,7 @@
  *   $c the content as a JSON string   $r the same as it is   $p a piece of it   $e it, encrypted
  *   $I input tokens   $F those that no cache has   $C cached   $W written   $O output   $T thinking   $V visible
  *   $A all tokens   $R the list's reasoning item, if there is one   $G Gemini's signature, if the model signs
- *   $S a search's sources, if they are asked for   $+ nothing, but $x counts on
+ *   $S a search's sources, if they are asked for   $+ nothing, but $x counts on   $J Claude's verdict on its call
  *   $Y the tokens that Google Search retrieved   $Z all tokens with those   $B billed searches
  */
 #include "tools/mockllm/script.h"
@@ -33,7 +33,7 @@ struct form {
 #define DELTA(index, delta) EVENT("content_block_delta", ",'index':" index ",'delta':{" delta "}")
 #define STOP(index) EVENT("content_block_stop", ",'index':" index)
 #define FINISH(reason)                                                                                                 \
-	EVENT("message_delta", ",'delta':{'stop_reason':'" reason "','stop_sequence':null},"                           \
+	EVENT("message_delta", ",'delta':{'stop_reason':'" reason "','stop_sequence':null$J},"                         \
 			       "'usage':{'output_tokens':$O,'output_tokens_details':{'thinking_tokens':$T}}")
 
 static const struct form messages = {
@@ -226,6 +226,9 @@ static void write_value(struct writer *w, char letter)
 		break;
 	case 'e':
 		text_hex(&w->t, content.data, content.size);
+		break;
+	case 'J':
+		mock_messages_write_verdicts(&w->t, r, w->turn->kind == MOCK_TURN_CALL);
 		break;
 	case 'R':
 		expand(w, w->turn->thinks ? REASONING "," : NULL);
