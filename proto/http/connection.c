@@ -34,12 +34,16 @@ static void on_resume_turn(struct turn_hook *hook);
  * A NAT or a firewall may forget a connection without a word, and the kernel would then repeat a request for a quarter
  * of an hour. So it is told to give up after some seconds without an acknowledgement, and call.c sends the request
  * again. The doubt ends before the first keep-alive probe, whose loss would otherwise end a call that is well.
+ *
+ * The kernel also gives up on a peer that is alive but reads nothing. It is told to take a request only as fast as that
+ * leaves, so a send that has not ended shows that the peer cannot have the request, and cannot bill it.
  */
 void http_connection_doubt(struct http_connection *c)
 {
 	enum { DOUBT_S = 30 };
-	static const int patience_ms = 3000;
+	static const int patience_ms = 3000, unsent_bytes = 16 * 1024;
 
+	stream_set_option(&c->stream, TCP_NOTSENT_LOWAT, &unsent_bytes, sizeof(unsent_bytes));
 	stream_set_option(&c->stream, TCP_USER_TIMEOUT, &patience_ms, sizeof(patience_ms));
 	timer_arm(&c->client->shard->timers, &c->doubt, shard_now_ns(c->client->shard) + DOUBT_S * NS_PER_S);
 }
@@ -373,8 +377,10 @@ static void on_sent(struct stream *stream, int result)
 	}
 	c->send_error = result;
 	c->send_failed_ns = now_ns;
-	if (c->call)
-		http_call_watch(c->call);
+	if (!c->call)
+		return;
+	c->call->handed_over = false; /* Some of the request never left. */
+	http_call_watch(c->call);
 }
 
 static bool reusable_after(const struct http_head *head, bool head_request)

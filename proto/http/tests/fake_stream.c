@@ -231,6 +231,8 @@ void stream_set_option(struct stream *stream, int name, const void *value, sockl
 {
 	struct fake *f = find(stream);
 
+	if (f->open && name == TCP_NOTSENT_LOWAT)
+		return; /* A test says itself when a send ends. */
 	assert(f->open && (name == TCP_CONGESTION || name == TCP_USER_TIMEOUT));
 	assert(value_bytes == (name == TCP_CONGESTION ? sizeof(f->congestion) : sizeof(f->user_timeout_ms)));
 	memcpy(name == TCP_CONGESTION ? (void *)f->congestion : &f->user_timeout_ms, value, value_bytes);

@@ -153,6 +153,34 @@ async function checkLostAcknowledgements() {
   await until(async () => await heldUsd() > more, "it is held though the second sending found no provider");
 }
 
+// The provider is alive, but reads nothing of a long prompt, which the gateway's kernel has room for.
+async function checkClosedWindow(args) {
+  sysctl("tcp_wmem", "4096 4194304 4194304");
+  const world = await open({ p: {} }, { args, budget: { daily_usd: 10 } });
+  await world.call("p");
+  world.served[0].pause();
+  await sleep(1100);
+  await world.call("p", "word ".repeat(100000));
+  await until(async () => (await world.budget()).spent_usd === 4e-6, "two calls are booked");
+  assert.deepEqual([world.served.length, (await world.budget()).unaccounted_usd], [2, 0]);
+}
+
+// This takes two minutes of real time, since the kernel's probes decide.
+async function checkDeadPeer() {
+  const world = await open({ p: {} }, {});
+  world.server.removeAllListeners("request");
+  const asked = once(world.server, "request"), answer = world.stream("p"), [request, response] = await asked;
+  await request.toArray();
+  response.setHeader("content-type", "text/event-stream").write('data: {"choices":[{"index":0,"delta":{"content":"word"}}]}\n\n');
+  await tool("ip", "rule add pref 20 lookup local");
+  await tool("ip", "rule del pref 0");
+  const beganMs = performance.now();
+  await loseAll(response.socket.remotePort);
+  assert.match(await answer, /word.*broke off/s);
+  const tookS = (performance.now() - beganMs) / 1000;
+  assert.ok(tookS > 100 && tookS < 180, `it took ${tookS} s`);
+}
+
 async function checkRefusal() {
   for (const [slowStart, provider, hints] of [["1", {}, 1], ["0", {}, 0], ["1", { congestion: "system" }, 0]]) {
     sysctl("tcp_slow_start_after_idle", slowStart);
@@ -170,5 +198,6 @@ await tool("ip", `address add ${FAR} dev lo`);
 await tool("ip", "route add local 192.0.2.2 dev lo congctl reno");
 await tool("ip", "route add local 192.0.2.3 dev lo congctl lock reno");
 await { settings: () => Promise.all(RINGS.map(checkSettings)), deaths: () => Promise.all(RINGS.map(checkDeaths)),
+  window: () => Promise.all(RINGS.map(checkClosedWindow)), dead: checkDeadPeer,
   acknowledgements: checkLostAcknowledgements, refusal: checkRefusal }[test]();
 process.exit(0);
