@@ -220,6 +220,19 @@ void deployment_call_accepted(struct deployment_call *call, struct health_shard 
 	show(call->deployment, own->shard);
 }
 
+enum deployment_change deployment_call_take_content(struct deployment_call *call, struct health_shard *own)
+{
+	struct deployment *d = call->deployment;
+
+	call->has_content = true;
+	for (enum closure closure = 0; closure < CLOSURE_COUNT; closure++)
+		if (call->passes >> closure & 1)
+			blame_end_pass(deployment_blame(d, closure), true);
+	if (call->probe && health_pass_probe(&d->health, &call->view->rules, own) == BREAKER_RECOVERED)
+		return DEPLOYMENT_BREAKER_CLOSED;
+	return DEPLOYMENT_SAME;
+}
+
 /* Exact over all shards: who would pass the bound takes its count back. */
 static bool take_place(struct provider_load *provider, uint32_t calls_max)
 {
@@ -362,7 +375,7 @@ static enum deployment_change end_health(const struct deployment_call *call, con
 	struct deployment *d = call->deployment;
 	const struct health_end ended = {
 		.outcome = outcome <= DEPLOYMENT_FAULT ? (enum health_outcome)outcome : HEALTH_ABANDONED,
-		.probe = call->probe,
+		.probe = call->probe && (!call->has_content || outcome == DEPLOYMENT_FAULT),
 		.took_ns = end->took_ns,
 		.latency = &state_of(d, own->shard)->ewma[end->kind][hedge_class(end->tokens)],
 		.rules = &call->view->rules};

@@ -15,6 +15,7 @@ struct deployment_call {               /* zeroed: none */
 	uint32_t pool_max;      /* the concurrency bound of a self-hosted server, else 0 */
 	uint8_t passes, probes; /* 1 << enum closure */
 	bool probe, counted;    /* the first is what health_begin() returned */
+	bool has_content;       /* see deployment_call_take_content() */
 	bool probes_credential; /* the credential is out of use, but the call has no other candidate */
 };
 
@@ -68,6 +69,9 @@ enum deployment_change {
 	DEPLOYMENT_COOLING,
 	DEPLOYMENT_CREDENTIAL_OUT
 };
+
+/* A stream that probes or passes has its first content. It may last for hours, so others do not wait for its end. */
+enum deployment_change deployment_call_take_content(struct deployment_call *call, struct health_shard *own);
 
 /* Ends the call, zeroes it, and sends any change of state to the other shards. */
 enum deployment_change deployment_call_end(

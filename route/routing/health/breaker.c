@@ -6,18 +6,19 @@
 
 bool breaker_allows(const struct breaker *b, uint64_t now_ns)
 {
-	return b->state == BREAKER_CLOSED || (!b->probing && now_ns >= b->until_ns);
+	return b->state == BREAKER_CLOSED || now_ns >= (b->probing ? b->probe_until_ns : b->until_ns);
 }
 
-bool breaker_begin(struct breaker *b)
+bool breaker_begin(struct breaker *b, uint64_t now_ns)
 {
 	if (b->state == BREAKER_CLOSED)
 		return false;
-	assert(!b->probing);
+	assert(!b->probing || now_ns >= b->probe_until_ns);
 	if (b->state == BREAKER_OPEN)
 		b->probes_succeeded = 0;
 	b->state = BREAKER_HALF_OPEN;
 	b->probing = true;
+	b->probe_until_ns = now_ns + BREAKER_PROBE_NS;
 	return true;
 }
 
@@ -142,6 +143,8 @@ void breaker_heard_open(struct breaker *b, uint64_t until_ns, uint32_t doublings
 
 void breaker_heard_probe(struct breaker *b, uint64_t until_ns, uint32_t probes_succeeded)
 {
+	if (b->probing && until_ns > b->probe_until_ns)
+		b->probe_until_ns = until_ns;
 	if (b->state == BREAKER_CLOSED || b->probing)
 		return;
 	b->state = BREAKER_HALF_OPEN;

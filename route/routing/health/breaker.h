@@ -1,8 +1,8 @@
 /*
  * A circuit breaker, of one upstream on one shard. Closed, it counts outcomes and opens at a number of failures in a
  * row or at a share of failures in a window. Open, it lets nothing through until its time is over; then it is half
- * open: one probe at a time, until two have succeeded (closed) or one has failed (open for twice as long). Pure: time
- * and randomness are arguments.
+ * open: one probe at a time, until two have succeeded (closed) or one has failed (open for twice as long). A model may be
+ * silent for minutes, so a slow probe is joined by the next. Pure: time and randomness are arguments.
  */
 #ifndef ROUTE_ROUTING_HEALTH_BREAKER_H
 #define ROUTE_ROUTING_HEALTH_BREAKER_H
@@ -16,6 +16,7 @@ enum breaker_state { BREAKER_CLOSED, BREAKER_OPEN, BREAKER_HALF_OPEN };
 enum { BREAKER_BUCKETS = 10, BREAKER_PROBES_TO_CLOSE = 2, BREAKER_DOUBLINGS_MAX = 20 };
 
 #define BREAKER_OPEN_MAX_NS (UINT64_C(300) * 1000000000)
+#define BREAKER_PROBE_NS (UINT64_C(10) * 1000000000)   /* a probe holds the next one back for this long */
 #define BREAKER_FORGIVE_NS (UINT64_C(60) * 1000000000) /* closed for so long, one doubling is forgotten */
 
 struct breaker_rules {
@@ -29,6 +30,7 @@ struct breaker { /* zeroed: closed, nothing known */
 	bool by_rate; /* open for its share of failures, not for a row of them */
 	uint32_t in_a_row, probes_succeeded, doublings;
 	uint64_t until_ns;  /* not closed: no probe before */
+	uint64_t probe_until_ns; /* while probing: no further probe before */
 	uint64_t closed_ns; /* when it closed after having been open; 0: it never was */
 	struct breaker_bucket {
 		uint64_t turn; /* time / width: of another turn, its counts are old */
@@ -51,7 +53,7 @@ static inline uint64_t doubled_ns(uint64_t first_ns, uint32_t times, uint64_t mo
 bool breaker_allows(const struct breaker *breaker, uint64_t now_ns);
 
 /* A call goes, which breaker_allows() allowed. True: it is the probe, and has to be told so when it ends. */
-bool breaker_begin(struct breaker *breaker);
+bool breaker_begin(struct breaker *breaker, uint64_t now_ns);
 
 /* How a call ended; what began before the breaker opened says nothing about it any more. */
 enum breaker_change breaker_success(

@@ -10,7 +10,6 @@
 #include <string.h>
 
 #define SUCCESS_COUNTS_NS (5 * NS_PER_S) /* a success outweighs what other nodes report for this long */
-#define PROBE_MAX_NS (10 * NS_PER_S)     /* other shards wait this long for the end of a probe */
 #define PROBE_TURN_NS (NS_PER_S / 20)    /* keeps the shards from all probing at once */
 
 bool health_init(struct health *health, const char *name, size_t number, const struct health_group *group)
@@ -134,13 +133,27 @@ static void announce(struct health *health, enum breaker_change change, uint64_t
 bool health_begin(struct health *health, struct health_shard *own)
 {
 	struct health_state *state = &health->states[own->shard->index];
-	bool probe = breaker_allows(&state->breaker, shard_now_ns(own->shard)) && breaker_begin(&state->breaker);
+	uint64_t now_ns = shard_now_ns(own->shard);
+	bool probe = breaker_allows(&state->breaker, now_ns) && breaker_begin(&state->breaker, now_ns);
 
 	if (probe)
-		announce(health, BREAKER_PROBED, PROBE_MAX_NS, own);
+		announce(health, BREAKER_PROBED, BREAKER_PROBE_NS, own);
 	metric_add(&state->in_flight, 1);
 	metric_add(&state->attempts, 1);
 	return probe;
+}
+
+enum breaker_change health_pass_probe(
+	struct health *health, const struct breaker_rules *rules, struct health_shard *own)
+{
+	struct breaker *breaker = &health->states[own->shard->index].breaker;
+	enum breaker_change change = BREAKER_SAME;
+
+	if (breaker->state == BREAKER_HALF_OPEN)
+		change = breaker_success(breaker, rules, true, shard_now_ns(own->shard));
+	if (change != BREAKER_SAME)
+		announce(health, change, 0, own);
+	return change;
 }
 
 static bool succeeded_lately(const struct health *health, const struct health_shard *own)

@@ -85,6 +85,10 @@ static inline struct balance_option health_balance_option(
 /* Counts a call, even one that breaker_allows() would refuse. True: the call is the breaker's probe. */
 bool health_begin(struct health *health, struct health_shard *own);
 
+/* Counts a probe as a success before its end. Only a fault then still ends it as a probe. */
+enum breaker_change health_pass_probe(
+	struct health *health, const struct breaker_rules *rules, struct health_shard *own);
+
 enum health_outcome {
 	HEALTH_SERVED,    /* in `took_ns` */
 	HEALTH_ANSWERED,  /* with a refusal that is not the upstream's fault */

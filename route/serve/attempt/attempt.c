@@ -1,6 +1,7 @@
 /* The life of an attempt: its HTTP call, which part reads the answer, and its one report to the sink. */
 #include "route/serve/attempt/internal.h"
 
+#include "route/serve/attempt/deployment_request.h"
 #include "route/serve/attempt/token.h"
 #include "route/serve/attempt/trace.h"
 #include "route/serve/attempt/upload.h"
@@ -384,6 +385,15 @@ static void on_head(struct http_call *http)
 		take_head(attempt);
 }
 
+static void take_first_content(struct attempt *attempt)
+{
+	struct deployment_call *call = &attempt->deployment_call;
+
+	timeouts_take_content(attempt);
+	if ((call->probe || call->passes) && attempt_is_running(attempt))
+		deployment_request_take_content(call, attempt->request->worker);
+}
+
 static void on_data(struct http_call *http, struct slice data, struct buffer *buffer)
 {
 	struct attempt *attempt = http->user;
@@ -392,7 +402,7 @@ static void on_data(struct http_call *http, struct slice data, struct buffer *bu
 		return;
 	body_data(attempt, data, buffer);
 	if (!attempt->connection.has_content && attempt->committed)
-		timeouts_take_content(attempt);
+		take_first_content(attempt);
 	attempt_report(attempt);
 }
 

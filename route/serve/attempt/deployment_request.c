@@ -61,6 +61,14 @@ static void log_change(struct log_writer *log, const struct deployment *deployme
 	log_say(log, change == DEPLOYMENT_BREAKER_CLOSED ? LOG_INFO : LOG_WARN, texts[change], fields, known_count);
 }
 
+void deployment_request_take_content(struct deployment_call *call, const struct worker *worker)
+{
+	enum deployment_change change = deployment_call_take_content(call, worker->health);
+
+	if (change != DEPLOYMENT_SAME && worker->log)
+		log_change(worker->log, call->deployment, &(struct deployment_end){0}, change);
+}
+
 void deployment_request_end(struct deployment_call *call, const struct deployment_end *end, const struct worker *worker)
 {
 	const struct deployment *deployment = call->deployment;

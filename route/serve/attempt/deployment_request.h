@@ -36,4 +36,7 @@ void deployment_request_describe_failure(struct deployment_end *end, const struc
 void deployment_request_end(
 	struct deployment_call *call, const struct deployment_end *end, const struct worker *worker);
 
+/* As deployment_call_take_content(), and logs a change. */
+void deployment_request_take_content(struct deployment_call *call, const struct worker *worker);
+
 #endif

@@ -196,7 +196,7 @@ static void probes_and_last_resorts(void **state)
 
 	breaker_heard_open(b, NOW, 1, false);
 	expect(w, "m", "b/default/x a/one/x a/two/x a/three/x |");
-	assert_true(breaker_begin(b));
+	assert_true(breaker_begin(b, NOW));
 	expect(w, "m", "a/one/x a/two/x a/three/x | breaker_open");
 	/* All are out: what was only failing too often is tried after all, what failed in a row is not. */
 	for (unsigned i = 0; i < 3; i++)

@@ -20,8 +20,10 @@ static void play(struct breaker *b, struct rand *rand, const char *script, uint6
 
 		if (probe) {
 			assert_true(breaker_allows(b, *now_ns));
-			assert_true(breaker_begin(b));
+			assert_true(breaker_begin(b, *now_ns));
 			assert_false(breaker_allows(b, *now_ns));
+			assert_false(breaker_allows(b, *now_ns + 10 * S - 1));
+			assert_true(breaker_allows(b, *now_ns + 10 * S));
 		}
 		if (*script >= '0' && *script <= '9')
 			*now_ns += (uint64_t)(*script - '0') * S;
@@ -146,13 +148,14 @@ static void what_other_shards_saw(void **state)
 	assert_false(breaker_allows(&breaker, 45 * S));
 	/* It succeeded there, so one more here is enough. */
 	breaker_heard_probe(&breaker, 46 * S, 1);
-	assert_true(breaker_begin(&breaker));
+	assert_true(breaker_begin(&breaker, 46 * S));
 	breaker_heard_probe(&breaker, 60 * S, 0);
+	assert_false(breaker_allows(&breaker, 59 * S));
 	assert_int_equal(breaker_success(&breaker, &defaults, true, 47 * S), BREAKER_RECOVERED);
 	assert_int_equal(breaker.closed_ns, 47 * S);
 	/* A probe that another shard's failure overtakes says nothing. */
 	breaker_heard_open(&breaker, 60 * S, 4, false);
-	assert_true(breaker_begin(&breaker));
+	assert_true(breaker_begin(&breaker, 60 * S));
 	breaker_heard_open(&breaker, 90 * S, 5, false);
 	assert_int_equal(breaker_success(&breaker, &defaults, true, 61 * S), BREAKER_SAME);
 	assert_int_equal(breaker_failure(&breaker, &defaults, true, &rand, 61 * S), BREAKER_SAME);
@@ -186,7 +189,7 @@ static void lives(void **state)
 				assert_false(probing);
 				assert_true(now_ns >= breaker.until_ns);
 			}
-			probe = goes && breaker_begin(&breaker);
+			probe = goes && breaker_begin(&breaker, now_ns);
 			probing = probe;
 			switch (rand_below(&rand, 4)) {
 			case 0:
