@@ -12,6 +12,7 @@ telemetry:
   metrics_token: ${TOLLGATE_METRICS_TOKEN}
 data_dir: ./data # with the systemd unit: /var/lib/tollgate/data
 drain_announce_ms: 5000 # on shutdown, /readyz fails this long while calls are still served
+drain_timeout_ms: 100000 # running calls then get this long to finish
 
 providers:
   - name: openai

@@ -23,6 +23,7 @@ static const char see_also[] =
 static const struct variable {
 	const char *name, *help;
 } variables[] = {
+	{"TOLLGATE_DRAIN_TIMEOUT_MS", "The drain_timeout_ms of a gateway without a configuration file."},
 	{"TOLLGATE_LISTEN", "The default of --listen for run."},
 	{"TOLLGATE_URL", "The gateway that commands ask. Where admin.address is set, the admin API is only there."},
 	{"TOLLGATE_MASTER_KEY", "The master key or admin token that commands send."},

@@ -22,6 +22,7 @@
 #include <sys/stat.h>
 
 #define APP_KEY_PREFIX "gw_virt_"
+#define DRAIN_VARIABLE "TOLLGATE_DRAIN_TIMEOUT_MS"
 
 const struct starter_key_kind starter_keys[STARTER_KEYS] = {
 	[STARTER_MASTER_KEY] = {MASTER_KEY_VARIABLE, "${" MASTER_KEY_VARIABLE "}", "master.key", ""},
@@ -236,7 +237,11 @@ int starter_write(const struct starter *starter, struct text *yaml)
 	if (starter->is_file)
 		add(yaml, "\n# After SIGTERM, /readyz fails this long before calls are refused, so a balancer can "
 			  "react.\n"
-			  "drain_announce_ms: 5000\n");
+			  "drain_announce_ms: 5000\n"
+			  "# Running calls then get this long. The supervisor must wait for both.\n"
+			  "drain_timeout_ms: 100000\n");
+	else if (getenv(DRAIN_VARIABLE)) /* Only whoever starts the gateway knows how long its supervisor waits. */
+		add(yaml, "\ndrain_timeout_ms: ${" DRAIN_VARIABLE "}\n");
 	return rc;
 }
 
