@@ -52,7 +52,7 @@ struct http_settings {
 struct routing_settings {
 	char *default_model, *baseline_model;
 	uint32_t max_attempts, retry_budget_percent;
-	bool fallback_enabled, score_always;
+	bool fallback_enabled, score_always, max_attempts_written;
 	uint32_t retry_pause_ms;
 	struct strings fallback_chain;
 	struct routing_features more;

@@ -100,8 +100,15 @@ static const struct schema_field trial_fields[] = {
 static const struct schema trial_schema = SCHEMA(trial_fields);
 
 static const struct schema_field retry_fields[] = {
-	ROW_INT("max_attempts", struct settings, routing.max_attempts, 1, 20, "3",
-		"The most attempts of a request, including the first."),
+	{.name = "max_attempts",
+		.type = SCHEMA_INTEGER,
+		MEMBER(struct settings, routing.max_attempts),
+		PRESENT(struct settings, routing.max_attempts_written),
+		.min = 1,
+		.max = 20,
+		.fallback = "3",
+		.meaning = "The most attempts of a request, including the first. Unless it is set, a [long "
+			   "conversation](routing.md#conversations) may get one more."},
 	ROW_INT("budget_percent", struct settings, routing.retry_budget_percent, 0, 100, "20",
 		"The maximum retries, as a percentage of a model's requests on a worker thread in the last ten "
 		"seconds. Ten are always allowed."),

@@ -125,7 +125,7 @@ static bool wanted_fallback(const struct traffic *traffic, const struct traffic_
 	if (!blames_provider(receipt->status) || inputs_have(&call->inputs, INPUT_CHAINED))
 		return false;
 	for (size_t at = 0; INPUTS_NEXT(&call->inputs, INPUT_FAILURE, &failure, &at);) {
-		if (failure.flags & FAILED_PAUSE) /* a fallback would have had the repeat's place */
+		if (failure.flags == FAILED_PAUSE) /* a fallback would have had the repeat's place */
 			return true;
 		failed = !(failure.flags & (FAILED_UNWRITTEN | FAILED_FOR_GOOD | FAILED_MIDSTREAM | FAILED_OUTRUN));
 	}

@@ -171,7 +171,13 @@ static const struct candidate *next_candidate(struct trial *trial)
 	struct model_call *call = trial->call;
 	const struct candidate *candidate = call_next_candidate(call);
 
-	if (candidate || !trial->latest || call->attempts.count >= call->request->settings->routing.max_attempts)
+	if (trial->latest && repeat_may_stay(call) &&
+		take_failure(trial, trial->latest, FAILED_PAUSE | FAILED_TRY_SAME)) {
+		repeat_stay(call);
+		repeat_count_stay(call);
+		return trial->latest;
+	}
+	if (candidate || !trial->latest || call_attempts_left(call) <= 0)
 		return candidate;
 	for (unsigned i = call->plan.candidate_count; i-- > 0;) {
 		if (!take_failure(trial, &call->plan.candidates[i], FAILED_PAUSE))

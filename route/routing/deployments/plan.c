@@ -100,10 +100,27 @@ static inline enum receipt_verdict judge_state(const struct plan_request *r, con
 	return VERDICT_CHOSEN;
 }
 
-/* When the cooldown ends that the gateway chose itself, after a 429 without a time. */
-static uint64_t guessed_until_ns(const struct plan_request *r, const struct deployment *d)
+uint64_t plan_cooling_until_ns(const struct deployment *d, unsigned shard)
 {
-	return MAX(d->credential_states[r->shard].cooling.until_ns, d->states[r->shard].cooling.until_ns);
+	return MAX(d->credential_states[shard].cooling.until_ns, d->states[shard].cooling.until_ns);
+}
+
+/* True: the candidate is planned for the end of its cooldown. Nothing is noted, so a replay finds it in good health. */
+static bool await_cooldown(const struct plan_request *r, struct candidate *candidate)
+{
+	struct deployment *d = deployment_of(r, candidate->option);
+	uint64_t ready_ns = plan_cooling_until_ns(d, r->shard), until_ns;
+	struct plan_request then;
+
+	if (ready_ns <= r->now_ns || ready_ns > r->now_ns + PLAN_PATIENCE_NS)
+		return false;
+	then = *r;
+	then.now_ns = ready_ns;
+	if (judge_state(&then, candidate->option, d, false, &until_ns) != VERDICT_CHOSEN ||
+		!r->awaits(r, candidate->option))
+		return false;
+	candidate->ready_ns = ready_ns;
+	return true;
 }
 
 static bool credential_probe_is_due(const struct plan_request *r, const struct deployment_option *option)
@@ -131,9 +148,9 @@ static struct input_health read_health(
 	const struct breaker *breaker = &d->health.states[r->shard].breaker;
 	struct input_health health = {.verdict = judge_state(r, option, d, false, until_ns)};
 
-	if (health.verdict == VERDICT_CHOSEN && guessed_until_ns(r, d) > r->now_ns) {
+	if (health.verdict == VERDICT_CHOSEN && plan_cooling_until_ns(d, r->shard) > r->now_ns) { /* it is a guess */
 		health = (struct input_health){.verdict = VERDICT_COOLING, .last_resort = true};
-		*until_ns = guessed_until_ns(r, d);
+		*until_ns = plan_cooling_until_ns(d, r->shard);
 	} else if (health.verdict == VERDICT_COOLING) {
 		const struct cooling *cooling = &d->states[r->shard].cooling;
 
@@ -204,7 +221,7 @@ static void judge_option(
 		plan->lacks_own_credential = true;
 		return;
 	}
-	if (verdict == VERDICT_CHOSEN)
+	if (verdict == VERDICT_CHOSEN && !(r->awaits && await_cooldown(r, &candidate)))
 		verdict = judge_health(plan, r, &candidate);
 	if (verdict != VERDICT_CHOSEN)
 		plan_verdict(plan, candidate.model, verdict);
@@ -413,6 +430,23 @@ void plan_stay(struct plan *plan, const struct plan_request *r, uint32_t credent
 		}
 }
 
+static double hash_rank(const struct deployment_option *option, uint64_t conversation)
+{
+	const char *name = option->of->name;
+
+	return affinity_rank(XXH3_64bits(name, strlen(name)), option->weight, conversation);
+}
+
+bool plan_hash_prefers(struct deployment_options span, const struct deployment_option *option, uint64_t conversation)
+{
+	double rank = hash_rank(option, conversation);
+
+	for (const struct deployment_option *other = span.first; other < span.end; other++)
+		if (!credential_is_from_caller(other->credential) && hash_rank(other, conversation) > rank)
+			return false;
+	return true;
+}
+
 void plan_stay_by_hash(struct plan *plan, const struct plan_request *r, uint64_t conversation)
 {
 	struct candidate *candidates = plan->candidates;
@@ -420,9 +454,7 @@ void plan_stay_by_hash(struct plan *plan, const struct plan_request *r, uint64_t
 	double best_rank = 0;
 
 	for (unsigned i = 0; i < plan->candidate_count && ranks_alike(r, &candidates[0], &candidates[i]); i++) {
-		const struct deployment_option *option = candidates[i].option;
-		const char *name = option->of->name;
-		double rank = affinity_rank(XXH3_64bits(name, strlen(name)), option->weight, conversation);
+		double rank = hash_rank(candidates[i].option, conversation);
 
 		if (rank > best_rank) {
 			best = i;
@@ -431,6 +463,16 @@ void plan_stay_by_hash(struct plan *plan, const struct plan_request *r, uint64_t
 	}
 	move_up(candidates, best, 0);
 	plan_stay(plan, r, candidates[0].option->of->credential->number); /* which notes the fact */
+}
+
+void plan_skip_awaited(struct plan *plan, const struct plan_request *r)
+{
+	struct candidate *only = plan->candidates;
+
+	assert(plan->candidate_count == 1 && only->ready_ns);
+	plan->candidate_count = 0;
+	only->ready_ns = 0;
+	plan_verdict(plan, only->model, judge_health(plan, r, only));
 }
 
 void plan_end(struct plan *plan)

@@ -6,12 +6,16 @@
 #ifndef ROUTE_ROUTING_DEPLOYMENTS_PLAN_H
 #define ROUTE_ROUTING_DEPLOYMENTS_PLAN_H
 
+#include "core/clock.h"
 #include "route/routing/replay_inputs/replay_inputs.h"
 #include "route/routing/deployments/deployments.h"
 #include "store/receipt.h"
 
 enum { PLAN_DOWN_MAX = 8 };
 enum { PLAN_CANDIDATES_MAX = RECEIPT_CANDIDATES_MAX, PLAN_PROVIDER_EXCLUDED = 255, PLAN_PROVIDER_UNRANKED = 254 };
+
+/* How long a conversation waits for the deployment that has its prompt cache. */
+#define PLAN_PATIENCE_NS (5 * NS_PER_S)
 
 struct candidate {
 	const struct model_settings *model;
@@ -22,6 +26,7 @@ struct candidate {
 	const struct deployment_option *option;
 	bool last_resort;  /* it would be skipped, but nothing else is left */
 	bool probe_due;    /* its breaker is not closed */
+	uint64_t ready_ns; /* it must not be called earlier; 0: at once */
 	int64_t most_nusd; /* what a call of it costs at most; as its call finds, where that is reserved */
 	uint64_t covered_bytes; /* of the text in its request, by most_nusd; 0: any */
 	const struct limit_subject *subject; /* what it is held against, where its call has bounds by model */
@@ -43,6 +48,8 @@ struct plan_request {
 	struct slice conversation;
 	/* VERDICT_CHOSEN, or why what the request holds cannot go there. May change the dialect. NULL: none. */
 	enum receipt_verdict (*judge)(void *context, struct candidate *candidate);
+	/* Whether to wait for an option's short cooldown, and not to skip it. NULL: never. */
+	bool (*awaits)(const struct plan_request *request, const struct deployment_option *option);
 	void *context;
 	const uint8_t
 		*provider_ranks; /* by index: the least first, PLAN_PROVIDER_EXCLUDED: not at all; NULL: all alike */
@@ -92,6 +99,15 @@ void plan_option(struct plan *plan, const struct plan_request *request, const st
 void plan_stay(struct plan *plan, const struct plan_request *request, uint32_t credential);
 /* The same without a memory, so that all nodes of a cluster choose alike. */
 void plan_stay_by_hash(struct plan *plan, const struct plan_request *request, uint64_t conversation);
+
+/* Whether that hash prefers the option to the others of its span, whatever their states. */
+bool plan_hash_prefers(struct deployment_options span, const struct deployment_option *option, uint64_t conversation);
+
+/* For a plan whose only candidate cools down: no cache is at stake, so that is skipped like any other. */
+void plan_skip_awaited(struct plan *plan, const struct plan_request *request);
+
+/* When the cooldown ends that a provider stated or the gateway guessed. */
+uint64_t plan_cooling_until_ns(const struct deployment *deployment, unsigned shard);
 
 /* A model that may not be used at all. */
 void plan_verdict(struct plan *plan, const struct model_settings *model, enum receipt_verdict verdict);

@@ -142,7 +142,7 @@ enum {
 	FAILED_MIDSTREAM = 16,
 	FAILED_OUTRUN = 32,
 	FAILED_BILLED = 64, /* before any content */
-	FAILED_PAUSE = 128  /* no attempt, but the pause after which a failed one was repeated */
+	FAILED_PAUSE = 128  /* no attempt, but the pause before a repeat; with FAILED_TRY_SAME, before a fallback */
 };
 struct input_failure {
 	uint64_t deployment, flags, took_ns, status /* that a client would get */;

@@ -189,12 +189,22 @@ static struct retry_budget *retry_budget_of(const struct model_call *call)
 		request->snapshot->deployments, request->worker->shard->index, call->plan.candidates[0].model);
 }
 
-bool attempts_take_retry(struct model_call *call)
+bool attempts_try_retry(struct model_call *call)
 {
 	const struct request *request = call->request;
+	struct call_repeat *repeat = call->attempts.repeat;
 
-	if (retry_budget_take(retry_budget_of(call), retry_caller(request->key->workspace, call->payload.api),
-		    request->settings->routing.retry_budget_percent, request_now_ns(request)))
+	if (repeat && repeat->prepaid) {
+		repeat->prepaid = false;
+		return true;
+	}
+	return retry_budget_take(retry_budget_of(call), retry_caller(request->key->workspace, call->payload.api),
+		request->settings->routing.retry_budget_percent, request_now_ns(request));
+}
+
+bool attempts_take_retry(struct model_call *call)
+{
+	if (attempts_try_retry(call))
 		return true;
 	if (call->attempts.failure) { /* else a hedge was refused */
 		call->attempts.retry_refused = true;
@@ -324,7 +334,8 @@ static struct attempt *launch(struct model_call *call, const struct candidate *c
 	if (attempt_start(attempt)) {
 		if (call->payload.stream)
 			unaccounted_begin_stream(call, attempt);
-		count_overhead(call, options.first ? call->payload.complete_ns : attempt->started_ns);
+		count_overhead(
+			call, options.first && !candidate->ready_ns ? call->payload.complete_ns : attempt->started_ns);
 		return attempt;
 	}
 	hand_on_place(call, attempt);
@@ -393,6 +404,8 @@ static enum admission admit(struct model_call *call, const struct candidate *can
 		note_skip(call, candidate, VERDICT_CHOSEN);
 		return ADMISSION_REFUSED;
 	}
+	if (candidate->ready_ns && repeat_await(call, candidate))
+		return ADMISSION_PENDING;
 	admission = budget_admit(call, candidate);
 	if (admission == ADMISSION_REFUSED && !repeat_is_due(call))
 		levels_note_extension(call, plan_attempt_name(candidate));
@@ -408,10 +421,13 @@ static enum admission admit(struct model_call *call, const struct candidate *can
 }
 
 /* SDKs may wait out 429 and 503. Their repeats of other faults would multiply the gateway's, or evade its budget. */
-static struct api_error last_error(const struct call_attempts *attempts)
+static struct api_error last_error(const struct model_call *call)
 {
+	const struct call_attempts *attempts = &call->attempts;
 	struct api_error error = failure_error(attempts->failure);
 
+	if (attempts->repeat && attempts->repeat->withheld && call_attempts_left(call) > 0 && !attempts->retry_refused)
+		return error; /* The client decides whether another attempt is worth its money. */
 	if ((error.status == 502 || error.status == 504) && (attempts->count > 1 || attempts->retry_refused))
 		error.final = true;
 	return error;
@@ -422,7 +438,7 @@ static enum call_step give_up(struct model_call *call)
 	const struct api_error *refusal = call->budget.growth.refusal;
 
 	if (call->attempts.failure)
-		return call_fail(&call->base, last_error(&call->attempts));
+		return call_fail(&call->base, last_error(call));
 	if (call->attempts.withdrawn && refusal)
 		return call->request->head_sent ? call_fail(&call->base, *refusal) : call_refuse(&call->base, *refusal);
 	if (budget_refuse_unreachable(call))
@@ -476,6 +492,8 @@ enum call_step step_attempt(struct call *base)
 			if (may_go_on && try_candidate(call, candidate))
 				return CALL_NEXT;
 		}
+		if (repeat_is_due(call)) /* it was not admitted */
+			call->attempts.repeat->due = false;
 		limits_settle_credential(call, &(struct limit_use){.undone = true});
 	}
 	if (api_traits[call->payload.api].counts && call->attempts.failure &&

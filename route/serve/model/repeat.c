@@ -1,11 +1,13 @@
 /*
  * Where no other candidate is left, a call's remaining attempts go to a deployment that has failed it, each after a
- * pause. A repeat is admitted like any other attempt, so it must fit the budgets and the credential's limits.
+ * pause. A long conversation also stays for one repeat before the other candidates, which lack its prompt cache.
+ * A repeat is admitted like any other attempt, so it must fit the budgets and the credential's limits.
  */
 #include "route/serve/model/steps.h"
 
 #include "core/clock.h"
 #include "route/serve/call/revocation.h"
+#include "route/serve/model/billing/billing.h"
 
 #include <sys/param.h>
 
@@ -33,22 +35,19 @@ static bool would_multiply(const struct model_call *call, const struct failure *
 	return count.size && !slice_equal(count, SLICE("0"));
 }
 
-/* Nobody waits for a shadow, and an upload that passed as it came is gone. */
-void repeat_note_failure(struct model_call *call, const struct attempt *attempt)
+/* NULL: out of memory. */
+static struct call_repeat *repeat_of(struct model_call *call)
 {
 	struct call_repeat *repeat = call->attempts.repeat;
 
-	if (call->shadow || call->payload.upload || !failure_may_pass(&attempt->failure) ||
-		would_multiply(call, &attempt->failure))
-		return;
-	if (!repeat) {
-		repeat = call->attempts.repeat = arena_zalloc(&call->request->arena, sizeof(*repeat));
-		if (!repeat)
-			return;
+	if (repeat)
+		return repeat;
+	repeat = call->attempts.repeat = arena_zalloc(&call->request->arena, sizeof(*repeat));
+	if (repeat) {
 		repeat->call = call;
 		timer_init(&repeat->timer, end_pause);
 	}
-	repeat->candidate = attempt->candidate;
+	return repeat;
 }
 
 static uint64_t draw_pause_ns(const struct request *request, unsigned repeats)
@@ -57,6 +56,126 @@ static uint64_t draw_pause_ns(const struct request *request, unsigned repeats)
 
 	return least_ns + rand_below(&request->worker->shard->rand, least_ns / JITTER_PARTS + 1);
 }
+
+/* ---- before the other candidates ---- */
+
+bool repeat_may_stay(const struct model_call *call)
+{
+	if (call->attempts.next_candidate != 1 || !call_next_candidate(call))
+		return false;
+	return !call->request->settings->routing.max_attempts_written ||
+	       call_attempts_left(call) >= (int)call->plan.candidate_count;
+}
+
+void repeat_stay(struct model_call *call)
+{
+	call->attempts.next_candidate = 0;
+	call->budget.asked_for = call->budget.widened_for = NULL;
+}
+
+void repeat_count_stay(struct model_call *call)
+{
+	call->attempts.excused_count += !call->request->settings->routing.max_attempts_written;
+}
+
+/* The deployment's cooldown says how long a 429 or a 503 lasts. */
+static bool may_pass_soon(const struct failure *failure)
+{
+	if (failure->only_this_call || failure->try_same_again)
+		return false;
+	return failure->kind == FAILURE_RATE_LIMITED || failure->kind == FAILURE_OVERLOADED ||
+	       failure->kind == FAILURE_STREAM_ERROR || failure_may_pass(failure);
+}
+
+/* A repeat that fails as slowly must leave most of total_ms to the other candidates. */
+static bool has_time_to_stay(const struct model_call *call, const struct attempt *failed, uint64_t pause_ns)
+{
+	uint64_t took_ns = request_now_ns(call->request) - failed->started_ns;
+
+	return pause_ns <= PLAN_PATIENCE_NS &&
+	       pause_ns + took_ns <= attempt_time_left_ns(&call->payload, failed->candidate->provider) / 4;
+}
+
+/* The repeat and the attempt after it are one retry to the retry budget, from which a 429 is exempt. */
+static void stay_for_cache(struct model_call *call, const struct attempt *failed)
+{
+	const struct deployment *deployment = deployment_for_api(failed->candidate->option->of, call->payload.api);
+	unsigned shard = call->request->worker->shard->index;
+	uint64_t now_ns = request_now_ns(call->request), ready_ns = now_ns + draw_pause_ns(call->request, 0);
+	bool is_exempt = failed->failure.kind == FAILURE_RATE_LIMITED;
+	struct call_repeat *repeat = repeat_of(call);
+
+	ready_ns = MAX(ready_ns, plan_cooling_until_ns(deployment, shard));
+	if (!repeat || deployment->health.states[shard].breaker.state != BREAKER_CLOSED ||
+		!has_time_to_stay(call, failed, ready_ns - now_ns) || !(is_exempt || attempts_try_retry(call)))
+		return;
+	repeat_stay(call);
+	call->plan.candidates[0].ready_ns = ready_ns;
+	repeat->pause_ns = ready_ns - now_ns;
+	repeat->due = repeat->stays = true;
+	repeat->prepaid = !is_exempt;
+}
+
+bool repeat_await(struct model_call *call, const struct candidate *candidate)
+{
+	if (candidate->ready_ns <= request_now_ns(call->request) || !repeat_of(call))
+		return false;
+	timer_arm(request_timers(call->request), &call->attempts.repeat->timer, candidate->ready_ns);
+	return true;
+}
+
+/* ---- after a failure ---- */
+
+/* Whether the deployment had failed before the attempt began, and has served nobody since. */
+static bool was_failing_already(const struct model_call *call, const struct attempt *attempt)
+{
+	const struct shard *shard = call->request->worker->shard;
+	uint64_t since_ns = metric_get(&attempt->candidate->option->of->errors.since_ns);
+
+	return attempt->options.repeats ||
+	       (since_ns && since_ns + (shard_now_ns(shard) - attempt->started_ns) < shard_wall_ns(shard));
+}
+
+/*
+ * Each attempt that the provider hangs up on holds what it may have cost. A lone hang-up is still repeated: that repeat
+ * is likely to be served, which holds nothing more.
+ */
+static bool would_hold_too_much(const struct model_call *call, const struct attempt *attempt)
+{
+	enum { PARTS = 100 };
+	int64_t held_nusd = call->bill.unaccounted_nusd, left_nusd;
+
+	if (!held_nusd || !(attempt_was_hung_up_on(attempt) || attempt_may_be_billed(attempt)) ||
+		!was_failing_already(call, attempt))
+		return false;
+	left_nusd = add_nusd(price_left_nusd(call, attempt->candidate), call->base.limits.key.ask.nusd);
+	return held_nusd > (left_nusd - held_nusd) / PARTS;
+}
+
+/* Nobody waits for a shadow, and an upload that passed as it came is gone. */
+void repeat_note_failure(struct model_call *call, const struct attempt *attempt)
+{
+	const struct failure *failure = &attempt->failure;
+	struct call_repeat *repeat;
+	bool is_dear;
+
+	if (call->shadow || call->payload.upload || would_multiply(call, failure))
+		return;
+	is_dear = would_hold_too_much(call, attempt);
+	if (call->body.survey.is_long && !call->attempts.repeat && !is_dear && may_pass_soon(failure) &&
+		repeat_may_stay(call))
+		stay_for_cache(call, attempt);
+	repeat = failure_may_pass(failure) ? repeat_of(call) : NULL;
+	if (!repeat)
+		return;
+	repeat->withheld = is_dear;
+	if (!is_dear)
+		repeat->candidate = attempt->candidate;
+	else if (repeat->candidate == attempt->candidate)
+		repeat->candidate = NULL;
+}
+
+/* ---- when no candidate is left ---- */
 
 void repeat_rewind(struct model_call *call, const struct candidate *candidate)
 {
@@ -83,6 +202,7 @@ bool repeat_pause(struct model_call *call)
 	repeat_rewind(call, repeat->candidate);
 	repeat->candidate = NULL;
 	repeat->due = true;
+	repeat->stays = false;
 	repeat->count++;
 	timer_arm(request_timers(request), &repeat->timer, request_now_ns(request) + repeat->pause_ns);
 	return true;
@@ -90,10 +210,13 @@ bool repeat_pause(struct model_call *call)
 
 void repeat_note_launch(struct model_call *call, const struct candidate *candidate)
 {
+	struct call_repeat *repeat = call->attempts.repeat;
 	const struct input_failure input = {.deployment = plan_attempt_name(candidate),
-		.flags = FAILED_PAUSE,
-		.took_ns = call->attempts.repeat->pause_ns};
+		.flags = FAILED_PAUSE | (repeat->stays ? FAILED_TRY_SAME : 0),
+		.took_ns = repeat->pause_ns};
 
-	call->attempts.repeat->due = false;
+	if (repeat->stays)
+		repeat_count_stay(call);
+	repeat->due = false;
 	INPUTS_NOTE(&call->inputs, INPUT_FAILURE, &input);
 }

@@ -16,6 +16,7 @@ void model_cancel(struct call *base);
 /* These reorder the candidates left after a failure. The second returns false if none can continue a stream. */
 void attempts_reorder(struct model_call *call, const struct candidate *failed, const struct failure *failure);
 bool attempts_keep_prefill(struct model_call *call);
+bool attempts_try_retry(struct model_call *call);  /* as the next, but a refusal leaves no trace */
 bool attempts_take_retry(struct model_call *call); /* from the retry budget */
 
 /* repeat.c */
@@ -23,6 +24,9 @@ struct call_repeat {
 	struct model_call *call;
 	const struct candidate *candidate; /* the latest whose failure may pass; NULL: none is left */
 	bool due;                          /* the next attempt is a repeat, and has its share of the retry budget */
+	bool stays;                        /* that repeat goes before the other candidates */
+	bool prepaid;                      /* the attempt after it has its share too */
+	bool withheld;                     /* a repeat would have held too much of a budget */
 	unsigned count;
 	uint64_t pause_ns;
 	struct timer timer; /* armed during the pause */
@@ -31,6 +35,10 @@ struct call_repeat {
 void repeat_note_failure(struct model_call *call, const struct attempt *attempt); /* before any content */
 bool repeat_pause(struct model_call *call); /* when no candidate is left; true: CALL_ATTEMPT will be woken */
 void repeat_rewind(struct model_call *call, const struct candidate *candidate); /* makes it the next and last */
+bool repeat_await(struct model_call *call, const struct candidate *candidate);  /* true: as repeat_pause() */
+bool repeat_may_stay(const struct model_call *call); /* whether repeating the first candidate costs no other its turn */
+void repeat_stay(struct model_call *call);           /* makes the first candidate the next again */
+void repeat_count_stay(struct model_call *call);     /* once that attempt is made */
 void repeat_note_launch(struct model_call *call, const struct candidate *candidate);
 
 static inline bool repeat_is_due(const struct model_call *call)

@@ -30,6 +30,9 @@ const struct limit_subject *credential_subject(
 	const struct model_call *call, const struct candidate *candidate); /* or NULL */
 enum admission credential_admit(struct model_call *call, const struct candidate *candidate);
 
+/* count_policy.c: the least that any of the candidate's budgets has left. Only their owner shard knows it exactly. */
+int64_t price_left_nusd(const struct model_call *call, const struct candidate *candidate);
+
 /* price.c */
 call_step_function step_price;
 bool price_is_hosted(const struct model_call *call, const struct candidate *candidate); /* true: the balance pays */

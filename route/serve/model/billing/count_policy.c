@@ -39,18 +39,23 @@ bool prompt_tokens_most(const struct model_call *call, const struct candidate *c
 
 /* ---- when a count is worth its work ---- */
 
-/* The least that any of the candidate's budgets has left. Only their owner shard knows it exactly. */
-static int64_t left_nusd(const struct model_call *call, const struct candidate *candidate)
+int64_t price_left_nusd(const struct model_call *call, const struct candidate *candidate)
 {
 	const struct limit_subject *subject = price_subject(call, candidate);
 	struct portion_ask ask = {.portion = PORTION_LEFT, .wanted = INT64_MAX};
 
-	if (subject->per_request_nusd >= 0)
-		ask.wanted = subject->per_request_nusd;
 	if (call_run_has_budget(&call->base))
 		ask.wanted = MIN(ask.wanted, call_run_left_nusd(&call->base));
 	return portion_of_budgets(subject->budgets, subject->budget_count + price_is_hosted(call, candidate),
 		call_moment(&call->base), &ask);
+}
+
+static int64_t left_nusd(const struct model_call *call, const struct candidate *candidate)
+{
+	int64_t per_request_nusd = price_subject(call, candidate)->per_request_nusd;
+	int64_t nusd = price_left_nusd(call, candidate);
+
+	return per_request_nusd >= 0 ? MIN(nusd, per_request_nusd) : nusd;
 }
 
 static bool is_paid_by_token(const struct model_call *call, const struct candidate *candidate)

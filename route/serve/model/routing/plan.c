@@ -428,6 +428,31 @@ static void stay_with_credential(struct model_call *call, const struct plan_requ
 		plan_stay(plan, wanted, credential);
 }
 
+/* Whether stay_with_credential() would choose this option of the named model, which therefore has the prompt cache. */
+static bool is_worth_awaiting(const struct plan_request *wanted, const struct deployment_option *option)
+{
+	const struct model_call *call = wanted->context;
+	const struct deployment_view *view = wanted->view;
+	uint64_t conversation = prompt_cache_conversation(call, option->model);
+	struct deployment_options span;
+	unsigned model;
+
+	if (option->model != model_index_find(call->request->snapshot->model_index, call->choice.model) ||
+		option->filled_first || option->provider->total_ns < 4 * PLAN_PATIENCE_NS)
+		return false;
+	model = deployment_view_slot(view, option->model);
+	span = deployment_connection_options(view, model, wanted->workspace);
+	if (span.first == span.end)
+		span = deployment_common_options(view, model);
+	if (option < span.first || option >= span.end)
+		return false;
+	if (!conversation)
+		conversation = call->body.survey.conversation ? call->body.survey.conversation : conversation_of(call);
+	if (call->request->worker->services->cluster || span.end - span.first == 1)
+		return plan_hash_prefers(span, option, conversation);
+	return sticky_recall(view->sticky, conversation) == option->of->credential->number;
+}
+
 static bool is_planned(const struct plan *plan, const char *entry)
 {
 	for (unsigned i = 0; i < plan->candidate_count; i++)
@@ -465,6 +490,7 @@ static struct slice raw_messages(const struct payload *payload)
 /* For a large chat, compute here, off the shard, everything that a candidate might need. */
 static void survey_payload(struct model_call *call)
 {
+	enum { LONG_CONVERSATION_BYTES = 32 * 1024 };
 	struct payload *payload = &call->payload;
 	struct survey *survey = &call->body.survey;
 
@@ -479,6 +505,8 @@ static void survey_payload(struct model_call *call)
 		survey->conversation = conversation_of(call);
 		survey->sticky = is_sticky(payload);
 	}
+	if (payload->body.size >= LONG_CONVERSATION_BYTES && payload_is_chat(payload) && !call->shadow)
+		survey->is_long = is_sticky(payload);
 }
 
 enum call_step plan_survey(struct call *base)
@@ -551,6 +579,8 @@ static enum call_step plan_as_asked(struct model_call *call)
 		return call_refuse_memory(&call->base);
 	if (wanted.has_own_credential)
 		return CALL_NEXT;
+	if (call->body.survey.is_long)
+		wanted.awaits = is_worth_awaiting;
 	next = call->choice.automatic ? auto_plan(call, &wanted) : add_with_fallbacks(call, &wanted);
 	if (next != CALL_NEXT)
 		return next;
@@ -558,6 +588,8 @@ static enum call_step plan_as_asked(struct model_call *call)
 		stay_with_credential(call, &wanted);
 	if (call_has_failover(call))
 		add_failover(call, &wanted);
+	if (wanted.awaits && call->plan.candidate_count == 1 && call->plan.candidates[0].ready_ns)
+		plan_skip_awaited(&call->plan, &wanted);
 	plan_end(&call->plan);
 	return CALL_NEXT;
 }

@@ -18,6 +18,7 @@ struct survey {
 	uint64_t conversation; /* see deployments/sticky.h; 0: the payload is small, and is searched on demand */
 	unsigned fit_count;    /* of the call's fit_options */
 	bool sticky;
+	bool is_long;  /* it is a conversation whose prompt cache is worth a short wait */
 	bool excludes; /* the request's hints exclude a provider */
 };
 

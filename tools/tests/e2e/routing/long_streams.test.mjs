@@ -1,11 +1,10 @@
 // Streams that take minutes, under the default timeouts. Each test plays the provider, and moves the gateway's clock.
 import assert from "node:assert/strict";
-import { ownClock } from "../../faults/host.mjs";
 import { receiptOf } from "../support/admin.mjs";
-import { KEY, chat, post, until } from "../support/harness.mjs";
+import { KEY, chat, until } from "../support/harness.mjs";
 import { frames, gemini } from "../support/scripted.mjs";
-import { EVENTS, STREAM, chunk, event, openScripted } from "../support/scripted_world.mjs";
-import { skip } from "../support/skip.mjs";
+import { EVENTS, chunk, event } from "../support/scripted_world.mjs";
+import { CHAT, WORD, begin, openTimed } from "../support/timed_world.mjs";
 
 const provider = (name, kind, more = "") => `  - { name: ${name}, kind: ${kind}, base_url: "ORIGIN/${name}", ${more}
       credentials: [{ api_key: upstream-secret${kind === "bedrock" ? ", region: us-east-1" : ""} }] }`;
@@ -28,50 +27,6 @@ models:
 keys: [{ name: tests, secret: ${KEY} }]
 `;
 const TOOLS = { tools: [{ type: "function", function: { name: "write", parameters: { type: "object" } } }] };
-const CHAT = "/v1/chat/completions", WORD = chunk({ content: "word" });
-
-async function open(build) {
-  const clock = ownClock();
-  if (!clock.env) skip(clock.why);
-  const world = await openScripted(build, `http: { keepalive_timeout_ms: 86400000 }\n${SETTINGS}`,
-    { env: { ...clock.env, FAKETIME_DONT_FAKE_MONOTONIC: "0" }, routing: "breaker: { consecutive_failures: 1 }" });
-  let offsetS = 0;
-  // Each request wakes the only shard. After the second, it has read what was sent before the first, and run its due timers.
-  const settle = async () => { for (let i = 0; i < 2; i++) await (await fetch(`${world.base}/healthz`)).text(); };
-  const pass = async (seconds) => {
-    await settle();
-    clock.set(offsetS += seconds);
-    await settle();
-  };
-  return { ...world, pass, close: () => world.close().finally(clock.close) };
-}
-
-// Resolves once the provider has the request. The test writes that response, and any later attempt is served at once.
-async function begin(world, body, { path = CHAT, ...options } = {}) {
-  const call = { text: "" }, asked = Promise.withResolvers();
-  await world.answer((_, response) => {
-    asked.resolve();
-    return !call.upstream && (call.upstream = response);
-  });
-  call.ended = post(world, path, { ...body, stream: true }, options).then(async (response) => {
-    call.response = response;
-    for await (const piece of response.body) call.text += Buffer.from(piece);
-    return call.text;
-  });
-  call.say = async (bytes = WORD, headers = EVENTS) => {
-    const before = call.text.length;
-    if (!call.upstream.headersSent) call.upstream.writeHead(200, headers);
-    call.upstream.write(bytes);
-    await until(() => /word|"error"/.test(call.text.slice(before)) || call.text.includes('"error"'), "the client has the word");
-  };
-  call.finish = async (bytes = STREAM) => {
-    if (!call.upstream.headersSent) call.upstream.writeHead(200, EVENTS);
-    call.upstream.end(bytes);
-    return /upstream_timeout|Hello|written file/.exec(await call.ended)?.[0] ?? call.text;
-  };
-  await Promise.race([asked.promise, call.ended.then(assert.fail)]);
-  return call;
-}
 
 const SERVED = "Hello", CUT = "upstream_timeout";
 
@@ -179,4 +134,4 @@ const tests = {
   },
 };
 
-export const suites = [{ name: "long streams", open, tests }];
+export const suites = [{ name: "long streams", open: (build) => openTimed(build, SETTINGS), tests }];

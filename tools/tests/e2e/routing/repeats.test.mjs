@@ -16,7 +16,7 @@ ${["x", "y", "storm"].map((id) => `  - { id: ${id}, provider: one, upstream_mode
 keys:
   - { name: app, secret: ${KEY} }
   - { name: rich, secret: rich, budget: { monthly_usd: 100 } }
-  - { name: poor, secret: poor, budget: { monthly_usd: 0.25 } }
+  - { name: poor, secret: poor, budget: { monthly_usd: 0.15 } }
 `;
 
 const ask = (world, model, more, options) => world.ask("/v1/chat/completions", chat(model, { max_tokens: 100, ...more }), options);
@@ -71,9 +71,10 @@ const tests = {
     await earn(world, "x");
     await world.answer(failing(500));
     assert.deepEqual(told(world, await ask(world, "x", {}, { key: "poor" })), [502, "false", 3]);
+    await earn(world, "x");
     await world.answer(breakOff);
     const answer = await ask(world, "x", {}, { key: "poor" });
-    assert.deepEqual(told(world, answer), [502, "false", 2]);
+    assert.deepEqual(told(world, answer), [502, undefined, 1]);
     assert.equal((await receiptOf(world, answer.error.request_id, { wait: false })).routing.candidates.at(-1).verdict, "over_budget");
   },
 

@@ -1,0 +1,119 @@
+// A passing error does not cost a long conversation its prompt cache, and hang-ups do not eat a budget.
+import assert from "node:assert/strict";
+import { receiptOf } from "../support/admin.mjs";
+import { KEY, chat, until } from "../support/harness.mjs";
+import { EVENTS, event, openScripted } from "../support/scripted_world.mjs";
+
+const YAML = `providers:
+  - { name: two, kind: openai_compatible, base_url: ORIGIN/v1, credentials: [{ name: a, api_key: a }, { name: b, api_key: b }] }
+  - { name: one, kind: openai_compatible, base_url: ORIGIN/v1, credentials: [{ api_key: spare }] }
+models:
+  - { id: x, provider: two, fallback: [y] }
+  - { id: y, provider: one, price: { input: 5, output: 5 } }
+keys:
+  - { name: app, secret: ${KEY} }
+  - { name: rich, secret: rich, budget: { monthly_usd: 5000 } }
+  - { name: usual, secret: usual, budget: { monthly_usd: 50 } }
+`;
+const CHAT = "/v1/chat/completions";
+const failing = (status, wait) => () => [status, { error: { message: "No." } }, wait && { "retry-after": wait }];
+const hangUp = (call, response) => (response.socket.destroy(), response);
+const inStream = (type) => () => [200, event({ error: { type, message: "No." } }), EVENTS];
+const turns = (kB) => [{ role: "user", content: "Mend it." }, { role: "assistant", content: "Show me." }, { role: "user", content: "Some code.".repeat(100 * kB) }];
+const ask = (world, model, messages, options) => world.ask(CHAT, chat(model, { messages, stream: true, max_tokens: 100 }), options);
+
+// After good turns, which earn retry budget, the next meets `count` faults. Resolves with the accounts that it reached.
+async function pathOf(world, fault, count, messages = turns(40)) {
+  await world.answer();
+  for (let i = 0; i < 2; i++) await ask(world, "x", messages);
+  await world.answer((...call) => world.calls.length <= count && fault(...call));
+  const { status } = await ask(world, "x", messages);
+  const names = { a: "other", b: "other", spare: "fallback", [world.calls[0].secret]: "own" };
+  return `${world.calls.map(({ secret }) => names[secret]).join(" ")} ${status}`;
+}
+
+const replay = async (world, config) => (await world.admin("POST", "/what-if", { config, limit: 100, until: "2100-01-01T00:00:00Z" })).json;
+
+async function under(world, settings, test) {
+  await world.gateway.reload(world.config.replace(/^routing: .*/m, `routing: { ${settings} }`));
+  await test().finally(() => world.gateway.reload(world.config));
+}
+
+const tests = {
+  async "a long conversation is repeated once at its own account, and still reaches each fallback"(world) {
+    for (const fault of [failing(529), failing(500), failing(429, "1"), failing(429), inStream("overloaded_error"), inStream("server_error")])
+      assert.equal(await pathOf(world, fault, 1), "own own 200");
+    assert.equal(await pathOf(world, failing(529), 1, turns(500)), "own own 200");
+    assert.equal(await pathOf(world, failing(500), 3), "own own other fallback 200");
+    assert.equal(await pathOf(world, failing(500), 9), "own own other fallback 502");
+  },
+
+  async "other calls and lasting errors go on at once"(world) {
+    for (const messages of [turns(8), turns(40).slice(2)]) assert.equal(await pathOf(world, failing(529), 1, messages), "own other 200");
+    for (const fault of [failing(429, "30"), failing(503, "30"), failing(401), failing(404)]) assert.equal(await pathOf(world, fault, 1), "own other 200");
+  },
+
+  async "it waits out a short cooldown that another call has met"(world) {
+    for (const [wait, stays] of [[2, true], [100, false]]) {
+      await world.answer();
+      await ask(world, "x", turns(40));
+      const own = world.calls[0].secret, beganMs = performance.now();
+      // This turn of the same conversation fails everywhere, so that it does not move.
+      await world.answer(({ secret, body }) => !body.stream && (secret === own ? failing(429, `${wait}`)() : failing(400)()));
+      assert.equal((await world.ask(CHAT, chat("x", { messages: turns(8) }))).status, 400);
+      assert.equal((await ask(world, "x", turns(40))).status, 200);
+      assert.deepEqual(world.calls.map(({ secret }) => secret === own), [true, false, stays]);
+      assert.ok(!stays || performance.now() - beganMs >= 1000 * wait);
+    }
+  },
+
+  async "a replay makes the same attempts, and follows a written max_attempts"(world) {
+    await receiptOf(world, (await ask(world, "y", turns(1))).headers["x-request-id"]);
+    const { replayed, differences } = await replay(world, null);
+    assert.deepEqual([differences, replayed.what_if], [[], replayed.past]);
+    const moved = (await replay(world, world.config.replace("pause_ms", "max_attempts: 3, pause_ms"))).differences;
+    assert.equal(moved.filter(({ past, what_if: other }) => past.credential !== other.credential).length, 7);
+  },
+
+  async "written settings keep their meaning, and an open breaker ends the stay"(world) {
+    for (const [retries, expected, more = ""] of [["max_attempts: 1", "own 502"], ["max_attempts: 3", "own other fallback 502"],
+      ["max_attempts: 4, pause_ms: 0", "own own other fallback 502"], ["pause_ms: 60000", "own other fallback 502"],
+      ["pause_ms: 0", "own other fallback 502", ", breaker: { consecutive_failures: 1 }"]]) {
+      await under(world, `retries: { budget_percent: 100, ${retries} }${more}`, async () => assert.equal(await pathOf(world, failing(500), 9), expected, retries));
+    }
+  },
+
+  async "a hang-up that holds over a hundredth of a budget is repeated only if it is the deployment's first"(world) {
+    const attemptsOf = async (key) => {
+      const { status, headers } = await ask(world, "y", turns(200), { key });
+      return [status, headers["x-should-retry"], (await receiptOf(world, headers["x-request-id"])).fallback.attempts.length];
+    };
+    await world.answer();
+    for (let i = 0; i < 5; i++) await ask(world, "y", turns(1));
+    await world.answer(hangUp);
+    for (const count of [2, 1, 1, 1, 1]) assert.deepEqual(await attemptsOf("usual"), [502, undefined, count]);
+    assert.deepEqual(await attemptsOf("rich"), [502, "false", 3]);
+  },
+
+  async "calls that are hung up on together are all repeated"(world) {
+    const held = [];
+    await world.answer((call, response) => void response.setHeader("connection", "close"));
+    for (let i = 0; i < 3; i++) await ask(world, "y", turns(1));
+    await world.answer((call, response) => held.length < 3 && (held.push(response), response));
+    const answers = Array.from({ length: 3 }, () => ask(world, "y", turns(200), { key: "usual" }));
+    await until(() => held.length === 3, "the provider has the calls");
+    for (const response of held) hangUp(null, response);
+    assert.deepEqual((await Promise.all(answers)).map(({ status }) => status), [200, 200, 200]);
+  },
+};
+
+const scarce = {
+  async "the repeat takes no fallback's share of the retry budget"(world) {
+    for (let i = 0; i < 10; i++) assert.equal(await pathOf(world, failing(500), 2), "own own other 200");
+  },
+};
+
+export const suites = [
+  { name: "stays", open: (build) => openScripted(build, YAML), tests },
+  { name: "stays under a retry budget", open: (build) => openScripted(build, YAML, { routing: "retries: { budget_percent: 0, pause_ms: 0 }" }), tests: scarce },
+];
