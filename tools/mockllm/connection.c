@@ -3,6 +3,7 @@
  * in the pieces and at the pace that the plan says. One operation is under way at a time: reading, a delay, or a
  * send. The receive stays open all along, so that a client that leaves is seen at once.
  */
+#include "tools/mockllm/pace.h"
 #include "tools/mockllm/script.h"
 
 #include "core/clock.h"
@@ -74,6 +75,8 @@ static void close_connection(struct mock_connection *c, bool reset, bool aborted
 
 	if (c->state == MOCK_CLOSING)
 		return;
+	if (c->request.paced)
+		mock_pace_end(c);
 	if (c->counted && aborted)
 		mock_record_abort(c->mock->record, c->request.stream, shard_wall_ns(shard));
 	else if (c->counted)
@@ -102,12 +105,22 @@ static size_t piece_bytes(struct mock_connection *c)
 	return SIZE_MAX;
 }
 
+static void wait_until(struct mock_connection *c, uint64_t due_ns)
+{
+	timer_arm(&c->mock->shard.timers, &c->timer, due_ns);
+}
+
 static void send_piece(struct mock_connection *c)
 {
-	size_t left = c->out_size - c->out_sent, size = piece_bytes(c);
+	uint64_t next_ns = 0;
+	size_t left = mock_pace_due_bytes(c, &next_ns) - c->out_sent, size = piece_bytes(c);
 
-	assert(left > 0);
+	assert(c->out_sent < c->out_size);
 	c->state = MOCK_ANSWERING;
+	if (!left) {
+		wait_until(c, next_ns);
+		return;
+	}
 	if (size > left)
 		size = left;
 	c->iov = (struct iovec){c->out + c->out_sent, size};
@@ -115,13 +128,10 @@ static void send_piece(struct mock_connection *c)
 	stream_send(&c->stream, &c->iov, 1);
 }
 
-static void wait_until(struct mock_connection *c, uint64_t due_ns)
-{
-	timer_arm(&c->mock->shard.timers, &c->timer, due_ns);
-}
-
 static void await_request(struct mock_connection *c)
 {
+	if (c->request.paced)
+		mock_pace_end(c);
 	if (c->counted)
 		mock_record_end(c->mock->record);
 	c->counted = false;
@@ -180,6 +190,8 @@ static void begin_answer(struct mock_connection *c)
 {
 	if (c->request.plan.status || c->request.plan.too_long)
 		mock_answer_planned_error(c);
+	else if (c->request.paced)
+		mock_pace_answer(c);
 	else if (c->mock->options->script && mock_script_covers(c->request.path))
 		mock_script_answer(c);
 	else if (c->request.stream)

@@ -27,9 +27,10 @@ static const char usage[] =
 	"  --shards N              threads (1)\n"
 	"  --ttft-ms N             delay before an answer (0)\n"
 	"  --tokens-per-second N   pace of an answer; 0: at once (0)\n"
+	"  --pace                  take a real provider's time, and print its bill (see tools/mockllm/pace.h)\n"
 	"  --cert FILE --key FILE  speak TLS, with these (PEM)\n"
 	"  --script FILE           answer chats with these steps (see tools/mockllm/script.h)\n"
-	"  --prompt-cache-seconds N  bill Claude's prompt cache (with --script, any) and keep entries so long\n"
+	"  --prompt-cache-seconds N  bill Claude's prompt cache (with --script or --pace, any) and keep entries so long\n"
 	"  --answer-bytes N        text of an answer (156, which makes about 700 bytes of JSON)\n\n"
 	"Models: mock, with any of -events-N -words-N -paced-MS -status-NNN -retry-after-S -refuse -reset -stall-head\n"
 	"-stall-body -truncated -invalid-json -drip -cut -no-done -error-event -large-KB -no-usage -tool\n"
@@ -76,7 +77,7 @@ static bool parse_listen(const char *text, struct sockaddr_storage *address)
 
 static bool parse_options(int argc, char **argv, struct mock_options *o)
 {
-	enum { LISTEN, SHARDS, TTFT, PACE, BYTES, CERT, KEY, SCRIPT, PROMPT_CACHE };
+	enum { LISTEN, SHARDS, TTFT, PACE, BYTES, CERT, KEY, SCRIPT, PROMPT_CACHE, REAL_PACE };
 	static const struct option known[] = {
 		{"listen", required_argument, NULL, LISTEN},
 		{"shards", required_argument, NULL, SHARDS},
@@ -87,6 +88,7 @@ static bool parse_options(int argc, char **argv, struct mock_options *o)
 		{"key", required_argument, NULL, KEY},
 		{"script", required_argument, NULL, SCRIPT},
 		{"prompt-cache-seconds", required_argument, NULL, PROMPT_CACHE},
+		{"pace", no_argument, NULL, REAL_PACE},
 		{0},
 	};
 	uint64_t n;
@@ -97,6 +99,10 @@ static bool parse_options(int argc, char **argv, struct mock_options *o)
 
 		if (option == '?')
 			return false;
+		if (option == REAL_PACE) {
+			o->pace = true;
+			continue;
+		}
 		if (option == CERT || option == KEY || option == SCRIPT) {
 			*(option == CERT ? &o->cert : option == KEY ? &o->key : &o->script_path) = optarg;
 			continue;
@@ -117,7 +123,7 @@ static bool parse_options(int argc, char **argv, struct mock_options *o)
 		else if (option == BYTES)
 			o->answer_words = (uint32_t)(n / MOCK_WORD_BYTES + (n % MOCK_WORD_BYTES != 0));
 	}
-	return optind == argc && o->listen.ss_family && !o->cert == !o->key;
+	return optind == argc && o->listen.ss_family && !o->cert == !o->key && !(o->pace && o->script_path);
 }
 
 static void on_quit(struct letter *letter)

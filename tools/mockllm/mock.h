@@ -15,6 +15,7 @@
  *   media.c       OpenAI's images and sound
  *   rerank.c      Cohere's rerank, and that of engines
  *   script.c      the steps of an agent's task, in place of the usual answers;  script_answer.c  their events
+ *   pace.c        a real provider's pace, silences and bill
  *   agent.c       the answer of the benchmarks
  *   record.c      what tests ask for: counters, the last bodies
  */
@@ -31,6 +32,7 @@ enum {
 	MOCK_BODY_MAX_BYTES = 64 << 20,
 	MOCK_WORD_BYTES = 6, /* every token of an answer has this size, so that an event is a copy and a patch */
 	MOCK_MODEL_MAX_BYTES = 200,
+	MOCK_NUMBER_MAX = 1000000, /* in an option of a plan */
 	MOCK_TOOL_NAME_BYTES = 129,
 	MOCK_TOKEN_BYTES = 16, /* of a continuationToken: hexadecimal digits, which are base64 too */
 	MOCK_ERROR_BYTES = 4096, /* bound of an error's body */
@@ -109,6 +111,7 @@ struct mock_plan {
 	uint32_t request_words; /* that Gemini writes before it asks for a further request; 0: all */
 	uint64_t head_delay_ns;
 	uint64_t interval_ns; /* between tokens; 0: as fast as it goes */
+	uint32_t reasoning_tokens, break_percent, turn; /* see pace.h */
 	bool no_usage, tool, parallel, empty_input, thinking, cached, error_first, json, safety, blocked;
 	bool wrong_finish, hidden_thinking, interleaved, too_long, agent;
 	bool gzip, crlf, multiline, frames;
@@ -120,6 +123,7 @@ struct mock_options {
 	unsigned shards;
 	uint64_t ttft_ns, interval_ns;
 	uint32_t answer_words;
+	bool pace;
 	const char *cert, *key; /* paths; NULL: no TLS */
 	struct tls_tickets *tickets;
 	struct tls_server *tls;
@@ -157,7 +161,7 @@ struct mock_request {
 	uint64_t content_hash; /* of messages, prompt or input: text and vectors depend on it, streamed or not */
 	char model_bytes[MOCK_MODEL_MAX_BYTES];
 	struct slice model; /* JSON-safe */
-	bool stream, include_usage, base64;
+	bool stream, include_usage, base64, paced;
 	unsigned choices; /* n */
 	uint32_t max_words;
 	uint32_t written_words; /* by the requests that this one continues */
@@ -188,6 +192,14 @@ struct mock_stream {
 	uint32_t sequence; /* of the Responses API's events */
 };
 
+/* When each part of a paced answer may leave. */
+struct mock_pace {
+	uint64_t started_ns; /* when the model begins to write */
+	bool holds_arguments;
+	struct mock_mark *marks;
+	size_t next, count, capacity;
+};
+
 struct mock_connection {
 	struct stream stream;
 	struct mock_shard *mock;
@@ -204,6 +216,7 @@ struct mock_connection {
 	/* The answer. */
 	struct mock_request request;
 	struct mock_stream events;
+	struct mock_pace pace;
 	char *out;
 	size_t out_size, out_capacity, out_sent;
 	struct iovec iov;

@@ -27,6 +27,9 @@ enum option {
 	LARGE,
 	SLOW,
 	SPLIT,
+	REASONS,
+	BREAKS,
+	TURN,
 };
 
 static const struct {
@@ -54,6 +57,9 @@ static const struct {
 	{SLICE("large-"), LARGE, true},
 	{SLICE("slow-"), SLOW, true},
 	{SLICE("split"), SPLIT, false},
+	{SLICE("reasons-"), REASONS, true},
+	{SLICE("breaks-"), BREAKS, true},
+	{SLICE("turn-"), TURN, true},
 };
 
 /* Options that only set a member of the plan. */
@@ -82,7 +88,7 @@ static const struct {
 	{SLICE("frames"), offsetof(struct mock_plan, frames)},
 };
 
-enum { NUMBER_MAX = 1000000, LARGE_MAX_KB = 65536 };
+enum { LARGE_MAX_KB = 65536 };
 
 static unsigned take_number(struct slice *rest)
 {
@@ -90,8 +96,8 @@ static unsigned take_number(struct slice *rest)
 
 	while (rest->size && rest->data[0] >= '0' && rest->data[0] <= '9') {
 		number = number * 10 + (unsigned)(rest->data[0] - '0');
-		if (number > NUMBER_MAX)
-			number = NUMBER_MAX;
+		if (number > MOCK_NUMBER_MAX)
+			number = MOCK_NUMBER_MAX;
 		*rest = slice_after(*rest, 1);
 	}
 	return number;
@@ -106,6 +112,15 @@ static void apply(struct mock_plan *plan, enum option option, unsigned number)
 		break;
 	case WORDS: /* unlike events, these end at the request's limit */
 		plan->words = number;
+		break;
+	case REASONS:
+		plan->reasoning_tokens = number;
+		break;
+	case BREAKS:
+		plan->break_percent = number;
+		break;
+	case TURN:
+		plan->turn = number;
 		break;
 	case PER_REQUEST:
 		plan->request_words = number;

@@ -9,7 +9,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-enum { BYTES_PER_TOKEN = 4, LOOK_BACK_BLOCKS = 20, LONG_LIFETIMES = 12, SETS = 16384, SET_ENTRIES = 8 };
+enum { BYTES_PER_TOKEN = 4, LOOK_BACK_BLOCKS = 20, SETS = 16384, SET_ENTRIES = 8 };
 enum { FIXED_READ_TOKENS = 100, FIXED_WRITTEN_TOKENS = 20 };
 enum { UNASKED_TOKENS_MIN = 1024, UNASKED_STEP_TOKENS = 128 };
 
@@ -82,7 +82,7 @@ static void add_content(struct prompt *prompt, json_ref value)
 	for (json_ref v = json_first(p, value); v != JSON_NONE; v = json_next(p, v)) {
 		struct slice key = json_type(p, value) == JSON_OBJECT ? json_key(p, v) : SLICE("content");
 
-		if (slice_equal(key, SLICE("content")) || slice_equal(key, SLICE("text"))) {
+		if (mock_listed(key, SLICE("content|text|toolResult|toolUse|reasoningContent|reasoningText"))) {
 			add_content(prompt, v);
 		} else if (!slice_equal(key, SLICE("cache_control")) && !slice_equal(mock_text(p, v), SLICE("text"))) {
 			add_bytes(prompt, key);
@@ -222,8 +222,9 @@ static bool use_entry(struct mock_prompt_cache *cache, const struct prefix *pref
 
 static void put_entry(struct mock_prompt_cache *cache, const struct prefix *prefix, uint64_t from_ns)
 {
+	static const unsigned lifetimes[] = {[MARKED] = 1, [UNMARKED] = 6, [MARKED_LONG] = 12};
 	struct entry *set = cache->sets[prefix->hash % SETS], *oldest = set;
-	uint64_t lifetime_ns = cache->lifetime_ns * (prefix->mark == MARKED_LONG ? LONG_LIFETIMES : 1);
+	uint64_t lifetime_ns = cache->lifetime_ns * lifetimes[prefix->mark];
 
 	for (struct entry *entry = set; entry < set + SET_ENTRIES; entry++)
 		if (entry->until_ns < oldest->until_ns)

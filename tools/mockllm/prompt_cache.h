@@ -25,8 +25,9 @@ struct mock_prompt_cache *mock_prompt_cache_open(uint64_t lifetime_ns); /* free(
 void mock_prompt_cache_bill(struct mock_connection *c, const struct json_parser *p);
 
 /*
- * The same for a script's other APIs, if the simulator has a cache. As at OpenAI, the longest prefix that the account
- * has sent to the model with the same settings is read, from 1,024 tokens on and in steps of 128.
+ * The same for the other APIs of a script or the pace, if the simulator has a cache. As at OpenAI, the longest
+ * prefix that the account has sent to the model with the same settings is read, from 1,024 tokens on and in steps of
+ * 128. Its entry lives six times as long as Claude's.
  */
 void mock_prompt_cache_bill_unasked(struct mock_connection *c, const struct json_parser *p);
 

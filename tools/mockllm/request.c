@@ -9,6 +9,7 @@
 #include "tools/mockllm/invoke.h"
 #include "tools/mockllm/kinds.h"
 #include "tools/mockllm/media.h"
+#include "tools/mockllm/pace.h"
 #include "tools/mockllm/prompt_cache.h"
 #include "tools/mockllm/rules.h"
 #include "tools/mockllm/vertex.h"
@@ -414,6 +415,8 @@ static bool read_body(struct mock_connection *c, struct slice body)
 		return false;
 	mock_plan_make(&r->plan, c->mock->options, mock_plan_name(r->model, body));
 	mock_calls_choose(r, p);
+	if (c->mock->options->pace)
+		mock_pace_plan(c, p);
 	if (r->path == MOCK_MESSAGES)
 		mock_messages_plan_thinking(r, p);
 	if (r->path == MOCK_MESSAGES || r->path == MOCK_BEDROCK)

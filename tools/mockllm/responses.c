@@ -230,7 +230,7 @@ static bool check_input(struct mock_connection *c, const struct json_parser *p)
 	c->request.compacts = mock_find(p, input, "-1.?type=compaction_trigger") != JSON_NONE;
 	raw = json_raw(p, input);
 	c->request.content_hash = XXH3_64bits(raw.data, raw.size);
-	if (c->mock->options->script) /* it bills the tools and the instructions too */
+	if (c->mock->options->script || c->mock->options->pace) /* these bill the tools and the instructions too */
 		raw = c->request.body;
 	c->request.prompt_tokens = (uint32_t)(raw.size / BYTES_PER_TOKEN) + 1;
 	return true;

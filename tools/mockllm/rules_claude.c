@@ -194,7 +194,8 @@ static bool is_of_another_prompt(const struct mock_check *check, json_ref value)
 	struct text own = text_over(memory, sizeof(memory));
 
 	mock_messages_sign(&own, &check->c->request);
-	return signature.size == own.size && !slice_equal(signature, text_slice(&own));
+	return (signature.size == own.size || check->c->mock->options->pace) && /* the pace makes longer ones */
+	       !slice_starts_with(signature, text_slice(&own));
 }
 
 const struct mock_rule mock_anthropic_rules[] = {

@@ -37,6 +37,8 @@ struct mock_turn {
 	struct slice tool, space; /* the second is its namespace; NULL data: none */
 	struct slice content;     /* the text, the arguments or the input; not escaped */
 	bool thinks;
+	bool at_limit;        /* the request's limit ends it */
+	unsigned ping_tokens; /* a paced turn pings after so many silent tokens; 0: never */
 	unsigned billed_searches;
 	bool lists_sources;                                   /* of a search: OpenAI does only on request */
 	uint64_t input_tokens, cached_tokens, written_tokens; /* the first includes the others */

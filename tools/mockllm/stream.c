@@ -156,7 +156,8 @@ void mock_stream_head(struct mock_connection *c)
 	struct text t = text_over(memory, sizeof(memory));
 
 	text_literal(&t, "HTTP/1.1 200 OK\r\nContent-Type: ");
-	text_string(&t, c->request.at_bedrock ? "application/vnd.amazon.eventstream" : "text/event-stream; charset=utf-8");
+	text_string(&t, c->request.at_bedrock || c->request.path == MOCK_BEDROCK ? "application/vnd.amazon.eventstream"
+									 : "text/event-stream; charset=utf-8");
 	text_literal(&t, "\r\nCache-Control: no-cache\r\nTransfer-Encoding: chunked\r\nx-request-id: req_");
 	text_hex(&t, &c->request.hash, sizeof(c->request.hash));
 	if (c->request.plan.gzip)
