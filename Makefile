@@ -285,7 +285,8 @@ endif
 
 # ---- rules ------------------------------------------------------------------------------------------------------------
 
-all: $(library) $(built) | $B/packages $(auto_conf) $(libraries)
+.DEFAULT_GOAL := all
+all: $(library) $(built) $B/clock-keeper | $B/packages $(auto_conf) $(libraries)
 
 # The dependency on the whole configuration becomes one on the options that the file and its headers name.
 option_deps = $(Q)tools/build/kconfig/option_deps $B $@ $(@:.o=.d)
@@ -410,7 +411,7 @@ compile_commands.json: $(auto_conf)
 	done; printf '\n]\n'; } >$@
 
 clean:
-	$(Q)rm -rf $(addprefix $B/,$(rooms) fuzz-gcc fuzz-clang threads profile llhttp include flags packages unit-tests unity.* $(programs) sim cluster-sim clang instructions plants minimal)
+	$(Q)rm -rf $(addprefix $B/,$(rooms) fuzz-gcc fuzz-clang threads profile llhttp include flags packages unit-tests unity.* $(programs) sim cluster-sim clock-* clang instructions plants minimal)
 	$(Q)rm -rf $(library) $(fuzzed_library) $(packed)
 
 distclean: clean
