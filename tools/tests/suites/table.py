@@ -70,7 +70,7 @@ class Table:
 
     def programs(self) -> dict[str, list[str]]:
         """What a test of the running gateway needs."""
-        return {PROGRAMS: self.at("tollgate", "mockllm", "reference", "backfill", "pairs", "loadgen", "lookup"), NODE: []}
+        return {PROGRAMS: self.at("tollgate", "mockllm", "reference", "backfill", "pairs", "loadgen", "lookup", "clock-keeper"), NODE: []}
 
     def file(self, name: str) -> Job:
         needs = self.programs()
@@ -93,8 +93,8 @@ class Table:
         return [self.file(name) for name in names]
 
     def end_to_end(self) -> list[Job]:
-        """The files that need no program but this build's."""
-        return [job for job in self.files() if builds.LAST_RELEASE not in job.needs]
+        """The files that need no program but this build's. The short working day stands for the whole one."""
+        return [job for job in self.files() if builds.LAST_RELEASE not in job.needs and job.name != "working_day/whole"]
 
     def simulations(self) -> Iterator[Job]:
         if not Path(self.build, ".config").exists():

@@ -139,12 +139,12 @@ class Cluster {
 
 // `nodes` is their number, or a list of each one's options; the other options are for all. With `voters`, `join` lists every one of them.
 export async function openCluster(build, { nodes = 2, voters = false, ...options } = {}) {
-  const cluster = new Cluster(build, await startMock(build, 0, options.mockArgs), options);
+  const cluster = new Cluster(build, await startMock(build, 0, options.mockArgs, options.mockEnv), options);
   try {
     for (const own of Array.isArray(nodes) ? nodes : Array(nodes).fill({})) await cluster.add(own);
     if (voters) cluster.seeds = cluster.nodes.map((node) => node.address);
     for (const node of cluster.nodes) await node.start();
-    await cluster.joined();
+    if (options.cluster?.enabled !== false) await cluster.joined();
     if (voters) await cluster.voting();
   } catch (error) {
     await cluster.close();

@@ -88,9 +88,9 @@ export function run(program, args, env = {}) {
   });
 }
 
-export async function startMock(build, port = 0, args = []) {
+export async function startMock(build, port = 0, args = [], env = {}) {
   port ||= await freePort();
-  const { child, match } = await start(`${build}/mockllm`, ["--listen", `127.0.0.1:${port}`, ...args], { ready: /listening on \S*:(\d+)/ });
+  const { child, match } = await start(`${build}/mockllm`, ["--listen", `127.0.0.1:${port}`, ...args], { ready: /listening on \S*:(\d+)/, env });
   const base = `http://127.0.0.1:${match[1]}`;
   return {
     child, base, port: Number(match[1]),

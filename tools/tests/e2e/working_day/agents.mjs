@@ -1,0 +1,147 @@
+// Clients that send, wait and retry as Claude Code and Codex do, on the simulated clock.
+import http from "node:http";
+import { Conversation, MESSAGES, RESPONSES } from "./conversation.mjs";
+
+const SILENCE_S = 300, WHOLE_RESPONSE_S = 600;
+
+// Each reader returns a function that takes bytes, and yields the events that they complete.
+function sseReader() {
+  let rest = "";
+  return function* (bytes) {
+    const lines = (rest + bytes).split("\n");
+    rest = lines.pop();
+    for (const line of lines) if (line.startsWith("data: {")) yield JSON.parse(line.slice(6));
+  };
+}
+
+function bedrockReader() {
+  let rest = Buffer.alloc(0);
+  return function* (bytes) {
+    for (rest = Buffer.concat([rest, bytes]); rest.length >= 4 && rest.length >= rest.readUInt32BE(0); rest = rest.subarray(rest.readUInt32BE(0)))
+      yield JSON.parse(atob(JSON.parse(rest.subarray(12 + rest.readUInt32BE(4), rest.readUInt32BE(0) - 4)).bytes));
+  };
+}
+
+function messageOf(events) {
+  const content = [], inputs = [];
+  for (const { index, content_block: block, delta } of events) {
+    if (block) content[index] = block;
+    for (const name of ["text", "thinking", "signature"]) if (delta?.[name]) content[index][name] = (content[index][name] ?? "") + delta[name];
+    if (delta?.partial_json) inputs[index] = (inputs[index] ?? "") + delta.partial_json;
+  }
+  const { delta, usage } = events.findLast(({ type }) => type === "message_delta");
+  if (delta.stop_reason !== "max_tokens") inputs.forEach((input, index) => (content[index].input = JSON.parse(input)));
+  return { content, usage, ...delta };
+}
+
+const cutAt = ({ output_tokens: tokens }) => ({ problem: `cut short after ${tokens} tokens`, isFinal: true });
+
+const CLAUDE_CODE = {
+  api: MESSAGES,
+  hearsComments: true,
+  request({ model, atBedrock, run }, stream) {
+    const headers = { "user-agent": "claude-cli/2.1.358", "x-claude-code-session-id": run }, limit = { max_tokens: stream ? 128000 : 64000 };
+    if (!atBedrock) return { path: "/v1/messages", headers: { ...headers, "anthropic-version": "2023-06-01" }, fields: { model, stream, ...limit } };
+    return { path: `/model/${model}/invoke${stream ? "-with-response-stream" : ""}`, headers, fields: { anthropic_version: "bedrock-2023-05-31", ...limit } };
+  },
+  answerOf({ events, whole }) {
+    const message = whole ?? (events.at(-1)?.type === "message_stop" && messageOf(events));
+    if (!message) return null;
+    if (message.stop_reason === "max_tokens") return cutAt(message.usage);
+    const last = message.content.at(-1);
+    return { items: [{ role: "assistant", content: message.content }], said: last.text ?? JSON.stringify(last.input) };
+  },
+  // It repeats a broken stream as a request that does not stream.
+  retry({ status, headers }, count) {
+    const wish = headers["x-should-retry"], passes = !status || status === 200 || [408, 409, 429].includes(status) || status >= 500;
+    return count < 10 && (wish ? wish === "true" : passes) && { pauseS: Math.min(0.5 * 2 ** count, 32), withoutStream: status === 200 };
+  },
+};
+
+const CODEX = {
+  api: RESPONSES,
+  hearsComments: false,
+  request: ({ model, run }) => ({ path: "/v1/responses", headers: { originator: "codex_exec", "session-id": run }, fields: { model, stream: true } }),
+  answerOf({ events }) {
+    const { type, response } = events.at(-1) ?? {};
+    if (type === "response.incomplete") return cutAt(response.usage);
+    if (type !== "response.completed") return null;
+    return { items: response.output, said: events.map(({ delta }) => delta ?? "").join("") };
+  },
+  retry: ({ status }, count) => count < 5 && status !== 400 && { pauseS: 0.2 * 2 ** count },
+};
+
+const AGENTS = { "Claude Code": CLAUDE_CODE, Codex: CODEX };
+
+// Resolves with what has come when the response ends, the agent has waited too long, or `esc` is aborted.
+function exchange({ clock, agent, target }, conversation, stream, esc) {
+  const { path, headers, fields } = agent.request(target, stream), body = conversation.body(fields);
+  const got = { headers: {}, events: [], text: "" }, patienceS = stream ? SILENCE_S : WHOLE_RESPONSE_S;
+  const request = http.request(`${target.nextBase()}${path}`, { method: "POST", agent: target.connections, signal: esc,
+    headers: { ...headers, ...target.credential, "content-type": "application/json", "content-length": body.reduce((sum, { length }) => sum + length, 0) } });
+  let heardS = clock.nowS(), cancel;
+  (function watch() {
+    const leftS = heardS + patienceS - clock.nowS();
+    if (leftS > 0) cancel = clock.after(leftS, watch);
+    else request.destroy(new Error(`the agent heard nothing for ${patienceS} s`));
+  })();
+  const noteError = (error) => (got.error ??= error.message);
+  for (const piece of body) request.write(piece);
+  return new Promise((resolve) => request.on("error", noteError).on("close", () => got.status || resolve(got)).on("response", (response) => {
+    const read = stream && response.statusCode === 200 && (target.atBedrock ? bedrockReader() : sseReader());
+    Object.assign(got, { status: response.statusCode, headers: response.headers });
+    response.on("error", noteError).on("close", () => resolve(got)).on("data", (bytes) => {
+      const events = read ? [...read(bytes)] : [];
+      got.events.push(...events);
+      if (!read) got.text += bytes;
+      if (events.length || agent.hearsComments) heardS = clock.nowS();
+    }).on("end", () => !stream && got.status === 200 && (got.whole = JSON.parse(got.text)));
+  }).end()).finally(() => cancel());
+}
+
+const problemOf = ({ status, text, error, events }) =>
+  `${status ?? "no response"}: ${text || error || JSON.stringify(events.at(-1)?.response?.error ?? events.at(-1))}`.slice(0, 400);
+
+// Resolves with `items` and `said` of a whole answer, if one came, and with the `problems` of its requests.
+async function askUntilAnswered(client, conversation, esc) {
+  const problems = [];
+  for (let stream = true; !esc.aborted;) {
+    const got = await exchange(client, conversation, stream, esc), answer = client.agent.answerOf(got);
+    if (answer?.items) return { ...answer, problems };
+    if (esc.aborted) break;
+    const retry = !answer?.isFinal && client.agent.retry(got, problems.length);
+    problems.push(answer?.problem ?? problemOf(got));
+    if (!retry) break;
+    stream &&= !retry.withoutStream;
+    await client.clock.sleep(Number(got.headers["retry-after"] ?? retry.pauseS));
+  }
+  return { problems };
+}
+
+async function playSession(client, { startTokens, turns }) {
+  const { clock, agent, person, outcomes, isPlayed } = client;
+  let conversation;
+  for (const turn of turns.filter(isPlayed)) {
+    await clock.sleep(turn.pauseS);
+    if (!conversation || turn.compactedTokens) conversation = new Conversation(agent.api, turn.id, turn.compactedTokens ?? startTokens);
+    conversation.ask(turn);
+    const esc = new AbortController(), startS = clock.nowS(), cancel = turn.escS && clock.after(turn.escS, () => esc.abort());
+    const { items = [], said = "", problems } = await askUntilAnswered(client, conversation, esc.signal);
+    cancel?.();
+    conversation.answered(items);
+    outcomes.set(turn.id, { person, turn, startS, seconds: clock.nowS() - startS, isWhole: said.length >= 4 * turn.words, problems });
+    await Promise.all((turn.subagents ?? []).map((session) => playSession(client, session)));
+  }
+}
+
+// `targetOf(person)` has `nextBase()`, `credential` and `atBedrock`. Resolves with each turn's outcome, by its id.
+export async function playDay(clock, people, targetOf, isPlayed = () => true) {
+  const outcomes = new Map();
+  await Promise.all(people.map(async (person) => {
+    const connections = new http.Agent({ keepAlive: true });
+    const target = { ...targetOf(person), connections, model: person.seat.model, run: `session-of-${person.name}` };
+    await playSession({ clock, agent: AGENTS[person.seat.agent], target, person, outcomes, isPlayed }, person.session);
+    connections.destroy();
+  }));
+  return outcomes;
+}

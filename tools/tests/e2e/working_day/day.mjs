@@ -1,0 +1,47 @@
+// The suites of one working day. It is played directly, through one node and through three, and each promise is a test.
+import assert from "node:assert/strict";
+import { playDirectly, playThrough } from "./company.mjs";
+import { drawDay } from "./draw.mjs";
+import { PROMISES, reportOf, withinMoney } from "./judge.mjs";
+
+// Known faults, as "SUITE: PROMISE". Each must fail while it is listed, and a release lists none.
+const EXPECTED_FAILURES = [];
+
+const SHOWN_MAX = 30;
+
+// `directTests` get the day as it went without a gateway.
+export function suitesOf(name, size, directTests = {}) {
+  const seed = Number(process.env.SEED ?? 1), people = drawDay({ seed, ...size });
+  let played;
+  const directly = (build) => (played ??= playDirectly(build, people));
+
+  const through = (suite, nodes) => ({
+    name: suite,
+    async open(build) {
+      const direct = withinMoney(await directly(build));
+      const day = await playThrough(build, people, nodes, ({ id }) => direct.outcomes.has(id));
+      console.log([`${suite}, SEED=${seed}`, ...reportOf(direct, day)].join("\n  "));
+      return { direct, day, close() {} };
+    },
+    tests: Object.fromEntries(Object.entries(PROMISES).map(([promise, check]) => [promise, ({ direct, day }) => {
+      const found = [...check(direct, day)];
+      if (EXPECTED_FAILURES.includes(`${suite}: ${promise}`)) assert.ok(found.length, "This holds now, so take it off the expected failures.");
+      else assert.ok(!found.length, [`SEED=${seed}: ${found.length} findings`, ...found.slice(0, SHOWN_MAX)].join("\n"));
+    }])),
+  });
+
+  return [{
+    name: `${name}, directly`,
+    open: async (build) => ({ ...(await directly(build)), close() {} }),
+    tests: {
+      ...directTests,
+      // Otherwise the comparison would hold for a day on which nothing works.
+      "the agents finish their turns, and have the money for most"(day) {
+        const all = [...day.outcomes.values()], failed = all.filter(({ turn, isWhole }) => !turn.escS && !isWhole), paid = withinMoney(day).outcomes;
+        assert.ok(failed.length <= 0.001 * all.length, failed.slice(0, SHOWN_MAX).map(({ turn, problems }) => `turn ${turn.id}: ${[...new Set(problems)]}`).join("\n"));
+        assert.ok(paid.size > 0.75 * all.length, `${paid.size} of ${all.length} turns`);
+        assert.ok(all.every(({ person, turn }) => !person.story || paid.has(turn.id)), "each rare session is played to its end");
+      },
+    },
+  }, through(`${name} on one node`, 1), through(`${name} on three nodes`, 3)];
+}

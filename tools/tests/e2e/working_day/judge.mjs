@@ -1,0 +1,128 @@
+// Compares a day through the gateway with the same day played directly, by the providers' bills and what the agents were told.
+import { budgetUsd, moneyUsd } from "./company.mjs";
+
+// List prices in USD for a million tokens. The judge does not take them from the gateway's catalog.
+const RATES = [
+  { model: /claude-opus-5-5/, fresh: 4, cached: 0.2, written: 5, output: 20 },
+  { model: /claude-sonnet-5-5/, fresh: 2, cached: 0.1, written: 2.5, output: 10 },
+  { model: /gpt-6.3-astra/, aboveTokens: 272000, fresh: 16, cached: 0.8, written: 20, output: 60 },
+  { model: /gpt-6.3-astra/, fresh: 8, cached: 0.4, written: 10, output: 40 },
+];
+const TOLERANCE = 0.02, THRESHOLD = 0.8;
+const ROW_SLACK_USD = 0.1; // for a team of one, most of whose turns are cut
+// The manual's bound of a cut stream, and how long 0.4.0 reads on. The slack covers the clock's steps.
+const TOP_TOKENS_PER_S = 1000, OUTPUT_TOKENS_MAX = 128000, READ_ON_S = 600, SLACK_S = 2;
+
+export const promptTokens = ({ fresh, cached, written }) => fresh + cached + written;
+const sum = (list, valueOf) => list.reduce((total, each) => total + valueOf(each), 0);
+const usdOf = (line, kind, tokens = line[kind]) =>
+  (tokens * RATES.find(({ model, aboveTokens = 0 }) => model.test(line.model) && promptTokens(line) > aboveTokens)[kind]) / 1e6;
+const costUsd = (line) => sum(["fresh", "cached", "written", "output"], (kind) => usdOf(line, kind));
+const uncachedUsd = (line) => usdOf(line, "written", promptTokens(line));
+const mayHoldUsd = (line) =>
+  (line.cut ? uncachedUsd(line) + usdOf(line, "output", Math.min(OUTPUT_TOKENS_MAX, TOP_TOKENS_PER_S * (line.ms / 1000 + SLACK_S))) : 0);
+const usd = (amount) => `${amount.toFixed(2)} USD`;
+const percent = (share) => `${(100 * share).toFixed(2)} %`;
+export const quantile = (values, share) => values.toSorted((a, b) => a - b)[Math.floor(share * (values.length - 1))];
+
+// The direct day up to each person's first turn that their money cannot cover, if its cache has expired. What a gateway may
+// hold for cut attempts, and what it may read on for, counts as spent.
+export function withinMoney({ outcomes, bill }) {
+  const linesOf = Map.groupBy(bill, ({ turn }) => turn), spentUsd = new Map(), kept = new Map();
+  for (const outcome of [...outcomes.values()].sort((a, b) => a.startS - b.startS)) {
+    const { person, turn } = outcome, lines = linesOf.get(turn.id) ?? [];
+    const outputUsd = (line) => usdOf(line, "output", turn.words + turn.reasons);
+    const beforeUsd = (spentUsd.get(person) ?? 0) + sum(lines.filter(({ cut }) => cut), (line) => mayHoldUsd(line) + outputUsd(line));
+    const hasMoney = (beforeUsd + sum(lines, (line) => uncachedUsd(line) + outputUsd(line))) * (1 + TOLERANCE) <= moneyUsd(person);
+    spentUsd.set(person, hasMoney ? beforeUsd + sum(lines, costUsd) : Infinity);
+    if (hasMoney) kept.set(turn.id, outcome);
+  }
+  return { outcomes: kept, bill: bill.filter(({ turn }) => kept.has(turn)) };
+}
+
+const nameOf = ({ person, turn }) => `turn ${turn.id} of ${person.name} (${person.story ?? `${person.seat.agent} at ${person.seat.provider}`})`;
+const afterEsc = ({ outcomes, bill }) => bill.filter(({ turn }) => outcomes.get(turn).turn.escS);
+
+function figuresOf(direct, through) {
+  const escOutputUsd = (day) => sum(afterEsc(day), (line) => usdOf(line, "output"));
+  return {
+    directUsd: sum(direct.bill, costUsd),
+    billUsd: sum(through.bill, costUsd),
+    readOnUsd: Math.max(0, escOutputUsd(through) - escOutputUsd(direct)),
+    delaysS: [...through.outcomes].map(([id, { seconds }]) => seconds - direct.outcomes.get(id).seconds),
+  };
+}
+
+// The gateway's books beside the bill: their sum, and then each team, since errors of opposite signs would cancel in the sum.
+function rowsOf({ outcomes, bill, books }) {
+  const personOf = ({ turn }) => outcomes.get(turn).person, linesOf = Map.groupBy(bill, (line) => personOf(line).team);
+  return [{ name: "all teams", lines: bill, spendUsd: sum(books, (row) => row.spendUsd), heldUsd: sum(books, (row) => row.heldUsd) },
+    ...[...linesOf].map(([team, lines]) => ({ name: personOf(lines[0]).story ?? team, lines, ...books.find((row) => row.team === team) }))];
+}
+
+export function reportOf(direct, through) {
+  const { directUsd, billUsd, readOnUsd, delaysS } = figuresOf(direct, through), [{ spendUsd, heldUsd }] = rowsOf(through);
+  const whole = ({ outcomes }) => sum([...outcomes.values()], ({ isWhole }) => isWhole);
+  return [
+    `${direct.outcomes.size} turns, of which ${whole(direct)} end whole directly and ${whole(through)} through the gateway`,
+    `bill: ${usd(directUsd)} directly and ${usd(billUsd)} through the gateway, of which ${usd(readOnUsd)} were read on after Esc`,
+    `statement: ${usd(spendUsd)}; unaccounted: ${usd(heldUsd)}, or ${percent(heldUsd / billUsd)} of the bill`,
+    `added to a turn: ${[0.5, 0.99, 1].map((share) => quantile(delaysS, share).toFixed(1)).join(", ")} s (median, p99, most); alerts: ${through.alerts.length}`,
+  ];
+}
+
+const linesByPerson = ({ outcomes, bill }) => Map.groupBy(bill, ({ turn }) => outcomes.get(turn).person);
+
+// No provider is down, and everybody stops before their money ends. So only a threshold has a cause.
+function hasCause({ type, text }, through) {
+  const [person, lines] = [...linesByPerson(through)].find(([{ name }]) => name === text.match(/person-\d+/)?.[0]) ?? [];
+  return type === "budget.threshold" && person && sum(lines, (line) => costUsd(line) + mayHoldUsd(line)) >= (THRESHOLD - TOLERANCE) * budgetUsd(person);
+}
+
+// Each yields what speaks against it.
+export const PROMISES = {
+  *"each turn that ends whole directly ends whole"(direct, through) {
+    for (const [id, outcome] of through.outcomes)
+      if (direct.outcomes.get(id).isWhole && !outcome.isWhole) yield `${nameOf(outcome)}: ${outcome.problems[0] ?? "a part is missing"}`;
+  },
+  *"the gateway cuts no attempt of a healthy provider"(direct, through) {
+    for (const [id, lines] of Map.groupBy(through.bill.filter(({ cut }) => cut), ({ turn }) => turn)) {
+      const outcome = through.outcomes.get(id), directly = direct.bill.filter(({ turn, cut }) => cut && turn === id);
+      if (lines.length > directly.length) yield `${nameOf(outcome)}: cut after ${lines.map(({ ms }) => Math.round(ms / 1000)).join(", ")} s`;
+    }
+  },
+  *"the bill is at most 2 % above the direct one"(direct, through) {
+    const { directUsd, billUsd, readOnUsd } = figuresOf(direct, through);
+    if (billUsd - readOnUsd <= (1 + TOLERANCE) * directUsd) return;
+    yield `${usd(billUsd - readOnUsd)} against ${usd(directUsd)}`;
+    const directly = linesByPerson(direct);
+    for (const [person, lines] of linesByPerson(through)) {
+      const moreUsd = sum(lines, costUsd) - sum(directly.get(person), costUsd);
+      if (moreUsd > 0.2) yield `${person.name} (${person.story ?? person.seat.provider}) pays ${usd(moreUsd)} more`;
+    }
+  },
+  *"reading on after Esc lasts no longer than in 0.4.0"(_, through) {
+    for (const { turn, ms } of afterEsc(through)) {
+      const outcome = through.outcomes.get(turn);
+      if (ms / 1000 > Math.max(READ_ON_S, outcome.turn.escS) + SLACK_S) yield `${nameOf(outcome)}: the attempt took ${ms} ms`;
+    }
+  },
+  *"the statement is within 2 % of the bill"(_, through) {
+    for (const { name, lines, spendUsd } of rowsOf(through)) {
+      const billUsd = sum(lines, costUsd), hiddenUsd = sum(lines.filter(({ cut }) => cut), (line) => usdOf(line, "output", line.thinking));
+      if (!(Math.max(spendUsd - billUsd, billUsd - hiddenUsd - spendUsd) <= Math.max(TOLERANCE * billUsd, ROW_SLACK_USD)))
+        yield `${name}: ${usd(spendUsd)} for a bill of ${usd(billUsd)}`;
+    }
+  },
+  *"only what cut attempts can have cost is unaccounted"(_, through) {
+    for (const { name, lines, heldUsd } of rowsOf(through))
+      if (!(heldUsd <= sum(lines, mayHoldUsd))) yield `${name}: ${usd(heldUsd)}, where ${usd(sum(lines, mayHoldUsd))} are allowed`;
+  },
+  *"nobody is billed beyond their budget"(_, through) {
+    for (const [person, lines] of linesByPerson(through))
+      if (sum(lines, costUsd) > moneyUsd(person)) yield `${person.name}: ${usd(sum(lines, costUsd))} of ${usd(moneyUsd(person))}`;
+  },
+  *"no alert is raised without a cause"(_, through) {
+    for (const alert of through.alerts) if (!hasCause(alert, through)) yield `${alert.type}: ${alert.text}`;
+  },
+};
