@@ -13,6 +13,9 @@ enum {
 	UNKNOWN_TOKENS = 262144,    /* of output, that a model without a known limit may write */
 	SMALL_MODEL_TOKENS = 16384, /* sim/one's limit */
 	STOPPING_MS = 300,          /* until a provider notices a disconnect */
+	FLOOR_PROMPT_BYTES = 8192,
+	FLOOR_TOKENS = 32000,
+	FLOOR_WAIT_S = 45,
 };
 
 /* sim/one falls back to sim/two, which is dearer. */
@@ -25,24 +28,55 @@ static int64_t most_nusd_of(
 	return scenario_cost_nusd(s, call->model == MODEL_BOTH ? MODEL_BOTH : MODEL_TWO, &figures);
 }
 
-/* ---- A lone call ---- */
+/* ---- Whole answers ---- */
 
 /* A balance has deposits of its own, and other histories test it. */
-static bool is_lone(const struct scenario *s, const struct call *call)
+static bool is_promised(const struct scenario *s, const struct call *call)
 {
-	return s->terms.client_count == 1 && !terms_have_faults(&s->terms) && call_is_chat(call) &&
+	return !terms_have_faults(&s->terms) && call_is_chat(call) &&
 	       !(s->terms.race.hosted && call->model == MODEL_BOTH);
 }
 
+static bool is_lone(const struct scenario *s, const struct call *call)
+{
+	return s->terms.client_count == 1 && is_promised(s, call);
+}
+
+static bool has_floor(const struct scenario *s, const struct call *call)
+{
+	return is_promised(s, call) && call->body_bytes >= FLOOR_PROMPT_BYTES &&
+	       (call_is_stream(call) || !call->limit_tokens) &&
+	       sim_now_ns(s->sim) - call->sent_ns < FLOOR_WAIT_S * NS_PER_S;
+}
+
 /* By the providers' bill of the other calls, as if all were of one day. */
-static int64_t quarter_left_nusd(const struct scenario *s, const struct call *call)
+static int64_t unbilled_nusd(const struct scenario *s, const struct call *call)
 {
 	int64_t left_nusd = MIN(s->terms.budget_nusd, s->terms.spending.key_budget_nusd);
 
 	for (size_t i = 0; i < s->book.attempt_count; i++)
 		if (s->book.attempts[i].call != call->id)
 			left_nusd -= invoice_attempt_nusd(s, &s->book.attempts[i]);
-	return left_nusd / 4;
+	return left_nusd;
+}
+
+static int64_t quarter_left_nusd(const struct scenario *s, const struct call *call)
+{
+	return unbilled_nusd(s, call) / 4;
+}
+
+/* The manual leaves out the last hundredth of the money. */
+static void check_floor(struct scenario *s, const struct call *call, const struct attempt *attempt)
+{
+	unsigned floor_tokens = attempt->model == MODEL_ONE ? SMALL_MODEL_TOKENS : FLOOR_TOKENS,
+		 limit = attempt->limit_tokens;
+
+	if (limit && limit < floor_tokens && has_floor(s, call) &&
+		most_nusd_of(s, call, MAX(call->body_bytes, attempt->body_bytes), limit + limit / 99) <
+			unbilled_nusd(s, call))
+		scenario_break(s, "parallel calls get their floors",
+			"call %u may write %u tokens, with %lld nano-USD unspent", call->id, limit,
+			(long long)unbilled_nusd(s, call));
 }
 
 static void check_served_whole(struct scenario *s, const struct call *call, const struct attempt *attempt)
@@ -59,6 +93,10 @@ static void check_served_whole(struct scenario *s, const struct call *call, cons
 
 void fairness_check_status(struct scenario *s, const struct call *call)
 {
+	if (call->status == 402 && has_floor(s, call) && !call->may_grow &&
+		most_nusd_of(s, call, call->body_bytes, LEAST_TOKENS) <= unbilled_nusd(s, call))
+		scenario_break(s, "parallel calls get their floors", "call %u got 402, with %lld nano-USD unspent",
+			call->id, (long long)unbilled_nusd(s, call));
 	if (call->status == 402 && is_lone(s, call) && !call->may_grow &&
 		most_nusd_of(s, call, call->body_bytes, call->limit_tokens ? call->limit_tokens : LEAST_TOKENS) <=
 			quarter_left_nusd(s, call))
@@ -95,6 +133,7 @@ static void check_reserved(struct scenario *s, const struct call *call)
 void fairness_check_arrival(struct scenario *s, const struct call *call, const struct attempt *attempt)
 {
 	check_served_whole(s, call, attempt);
+	check_floor(s, call, attempt);
 	if (!terms_have_faults(&s->terms))
 		check_reserved(s, call);
 }

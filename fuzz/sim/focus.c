@@ -239,6 +239,16 @@ static void lone_agent(struct scenario *s)
 	s->terms.budget_nusd = s->terms.spending.key_budget_nusd = USD_NUSD;
 }
 
+/* The budget holds only a few floors at once. */
+static void parallel_agents(struct scenario *s)
+{
+	plain_agents(s, 8, 3, 10000);
+	s->terms.shard_count = (unsigned)pick(s, 1, 3);
+	s->terms.waiting = (struct waiting_terms){0};
+	s->terms.budget_nusd = (int64_t)pick(s, 1, 3) * USD_NUSD;
+	s->terms.spending.key_budget_nusd = (int64_t)pick(s, 1, 3) * USD_NUSD;
+}
+
 /* White space at a conversation's end is not sent, so it is not counted, and makes the next turn's body grow. */
 static void grown_bodies(struct scenario *s)
 {
@@ -291,7 +301,7 @@ void focus_draw(struct scenario *s)
 		leased_money, daily_limit, power_cuts, scarce_credentials, early_failures, hedges, slow_readers,
 		cuts_over_tls, early_leavers, reasoning_beyond_limit, edited_conversations, absurd_usage, cut_reasoning,
 		lone_agent, grown_bodies, background_leavers, realtime_leavers, http_leavers, token_limit,
-		refused_turns, translations, free_tokens};
+		refused_turns, translations, free_tokens, parallel_agents};
 
 	s->terms.focus.on = true;
 	rows[(s->seed - FOCUSED_FROM) / FOCUS_SEEDS % (sizeof(rows) / sizeof(*rows))](s);

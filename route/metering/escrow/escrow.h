@@ -129,9 +129,10 @@ struct escrow_request {
 	unsigned count;
 	uint64_t deadline_ns; /* for other nodes' answers */
 	enum escrow_verdict verdict;
-	unsigned refused; /* the index of the claim that was refused */
-	int64_t spare;    /* what that claim could have had */
-	struct list link; /* private to the escrow */
+	bool lacks_voters; /* so no node can take over from the home */
+	unsigned refused;  /* the index of the claim that was refused */
+	int64_t spare;     /* what that claim could have had */
+	struct list link;  /* private to the escrow */
 };
 
 void escrow_request_start(struct escrow *escrow, struct escrow_request *request);

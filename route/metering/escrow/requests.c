@@ -117,6 +117,7 @@ static void finish(struct escrow *escrow, struct escrow_request *request)
 	}
 	if (request->verdict == ESCROW_ELSEWHERE || request->verdict == ESCROW_HOMELESS)
 		metric_add(&escrow->metrics.refused_elsewhere, 1);
+	request->lacks_voters = !escrow_has_voters(escrow);
 	list_remove(&request->link);
 	request->done(request);
 }

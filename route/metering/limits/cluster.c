@@ -64,6 +64,7 @@ static void reply(struct limit_rights *rights, const struct escrow_request *requ
 	rights->verdict = (uint8_t)request->verdict;
 	rights->refused = (uint8_t)request->refused;
 	rights->spare = request->spare;
+	rights->stays_out_of_reach = request->verdict == ESCROW_ELSEWHERE && request->lacks_voters;
 	shard_send(rights->owner->shard, &rights->message, limit_rights_answered,
 		cluster_thread(rights->owner->book->cluster));
 }

@@ -124,6 +124,8 @@ static void refuse_over_budget(struct limit_request *request, struct limit_shard
 	answer->over_budget = true;
 	if (request->ask.price_count)
 		hold_against(request, &request->ask.prices[0]);
+	for (unsigned i = 0; answer->budget.reserved_nusd > 0 && i < request->ask.price_count; i++)
+		answer->budget.is_passing |= request->ask.prices[i].nusd <= budget_refusal_unspent_nusd(&answer->budget);
 	if (CONFIG(CLUSTER) && owner->clustered)
 		limit_rights_refused(owner, request->subject, request->ask.moment, &answer->budget);
 	else
@@ -246,18 +248,26 @@ static bool decide(struct limit_request *request, struct limit_shard *owner)
 
 /* ---- asking ---- */
 
+void limit_count_over_budget(const struct limit_request *request)
+{
+	if (request->answer.budget.cause != BUDGET_SPENT)
+		metric_add(&request->shard->metrics.unreachable, 1);
+	else if (request->answer.budget.place == BUDGET_BALANCE)
+		metric_add(&request->shard->metrics.balance_refusals, 1);
+	else
+		metric_add(&request->shard->metrics.budget_refusals[request->answer.budget.window], 1);
+}
+
 static void note(struct limit_request *request)
 {
 	request->admitted = request->answer.admitted;
-	if (request->answer.over_budget && request->answer.budget.cause != BUDGET_SPENT)
-		metric_add(&request->shard->metrics.unreachable, 1);
-	else if (request->answer.over_budget && request->answer.budget.place == BUDGET_BALANCE)
-		metric_add(&request->shard->metrics.balance_refusals, 1);
-	else if (request->answer.over_budget)
-		metric_add(&request->shard->metrics.budget_refusals[request->answer.budget.window], 1);
-	else if (!request->answer.admitted && request->answer.place == LIMIT_CREDENTIAL)
+	if (request->admitted || (request->answer.over_budget && request->ask.may_wait_for_money))
+		return;
+	if (request->answer.over_budget)
+		limit_count_over_budget(request);
+	else if (request->answer.place == LIMIT_CREDENTIAL)
 		metric_add(&request->shard->metrics.credentials_limited, 1);
-	else if (!request->answer.admitted && !request->ask.may_wait)
+	else if (!request->ask.may_wait)
 		metric_add(&request->shard->metrics.refusals[request->answer.kind], 1);
 }
 

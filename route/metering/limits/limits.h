@@ -169,6 +169,7 @@ void limit_request_init(struct limit_request *request, struct limit_shard *shard
 /* request->ask says what for; its lease is decided here. 1: request->answer is there. 0: decided() follows. -EAGAIN:
  * the owner shard has not started yet. */
 int limit_request_start(struct limit_request *request, const struct limit_ask *ask);
+void limit_count_over_budget(const struct limit_request *request); /* see ask.may_wait_for_money */
 
 /*
  * What an admitted request came to: the tokens and the money used, or, when nothing was done, that it never was. 1:
@@ -197,9 +198,10 @@ struct limit_extension {
 	int64_t price_nusd;                /* `nusd` with its free part */
 	/* Less than all is welcome too: a portion of what is left, which pays for as large a part of the tokens. */
 	bool flexible;
-	enum portion portion;
-	int64_t held_nusd, counted_nusd; /* all that the request has reserved; what of it counts towards the portion */
-	int64_t spared_nusd;             /* as in struct portion_ask */
+	struct portion_ask portion; /* but for `wanted` and `leased` */
+	bool takes_what_is_near;    /* less is also welcome where the rest stays out of reach; `refusal` then says so */
+	uint8_t lowered_count;      /* the owner's: how often the cluster has offered less */
+	int64_t reachable_nusd;     /* such an offer lowers it to what the request could hold if it were alone */
 	/* Of what is given back: the part that stays held, and whether the balance holds it too. */
 	int64_t unaccounted_nusd;
 	bool balance_pays;

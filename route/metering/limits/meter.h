@@ -74,6 +74,7 @@ struct limit_ask {
 	uint32_t moment; /* budget_moment(): in whose windows it is held against budgets */
 	bool hosted;     /* and against the workspace's balance; likewise */
 	bool may_wait;   /* the asker counts a refusal by a limit, once it is final */
+	bool may_wait_for_money; /* likewise one for money */
 	int64_t unhosted_nusd; /* the part of `nusd` that the balance does not hold */
 	/* Of its candidates, in the order of trying: the first that fits is reserved. 0: nothing costs anything. */
 	unsigned price_count;

@@ -32,40 +32,48 @@ static uint64_t tokens_paid_by(const struct limit_extension *extension, int64_t 
 			  (uint64_t)(extension->price_nusd + 1));
 }
 
-static uint64_t free_portion(const struct limit_extension *extension, bool is_leased)
+/* Free tokens have no floor, since no call waits for them. */
+static uint64_t free_portion(const struct limit_extension *extension)
 {
-	const struct portion_ask ask = {.portion = extension->portion, .wanted = (int64_t)extension->priced_tokens};
+	const struct portion_ask ask = {.portion = extension->portion.portion, .wanted = (int64_t)extension->priced_tokens};
 	uint64_t left = extension->allowance ? allowance_left(extension->allowance, extension->moment) : 0;
 
-	return (uint64_t)(is_leased ? portion_of_leased : portion_of)((struct portion_room){(int64_t)MIN(left, INT64_MAX), 0}, &ask);
+	return (uint64_t)portion_of((struct portion_room){(int64_t)MIN(left, INT64_MAX), 0}, &ask);
 }
 
 static void take_portion(struct limit_extension *extension, bool is_leased)
 {
 	const struct limit_subject *subject = extension->subject;
-	struct portion_ask ask = {
-		.portion = extension->portion, .held = extension->held_nusd, .spared = extension->spared_nusd};
+	struct portion_ask ask = extension->portion;
 	uint64_t free_tokens;
 	int64_t nusd;
 
 	extension->priced_tokens = extension->allowance_tokens;
-	free_tokens = free_portion(extension, is_leased);
-	ask.wanted = allowance_rest_nusd(extension->price_nusd, extension->priced_tokens, free_tokens) +
-		     extension->counted_nusd;
-	nusd = (is_leased ? portion_of_leased_budgets : portion_of_budgets)(
+	extension->lowered_count = 0;
+	free_tokens = free_portion(extension);
+	ask.wanted = allowance_rest_nusd(extension->price_nusd, extension->priced_tokens, free_tokens);
+	ask.leased = is_leased;
+	nusd = portion_of_budgets(
 		subject->budgets, limit_budget_count(subject, extension->balance_nusd > 0), extension->moment, &ask);
 	if (nusd < ask.wanted && free_tokens < extension->priced_tokens)
-		keep_tokens(extension, free_tokens + tokens_paid_by(extension, nusd - extension->counted_nusd));
+		keep_tokens(extension, free_tokens + tokens_paid_by(extension, nusd));
 }
 
-/* The cluster could not give what this node took to be left. The portion is then one of what it has offered. */
+/*
+ * The cluster could not give what this node took to be left. The portion is then one of what it has offered. Another
+ * account may offer still less, and other nodes' calls may come first.
+ */
 static void take_portion_of_spare(struct limit_extension *extension)
 {
-	const struct portion_ask ask = {.portion = extension->portion, .wanted = INT64_MAX};
-	int64_t nusd = portion_of_leased((struct portion_room){MAX(extension->rights.spare, 0), 0}, &ask);
+	enum { OFFERS_TAKEN = 3 };
+	const struct portion_ask ask = {
+		.portion = extension->portion.portion, .wanted = INT64_MAX, .floor = extension->portion.floor};
+	int64_t spare_nusd = MAX(extension->rights.spare, 0);
+	int64_t nusd = portion_of((struct portion_room){spare_nusd, 0}, &ask);
 
+	extension->reachable_nusd = MIN(extension->reachable_nusd, add_nusd(spare_nusd, extension->refusal.reserved_nusd));
 	keep_tokens(extension, extension->rights.tokens + tokens_paid_by(extension, nusd));
-	extension->flexible = false;
+	extension->flexible = ++extension->lowered_count < OFFERS_TAKEN;
 }
 
 /* ---- more money for a request ---- */
@@ -160,17 +168,20 @@ static int take_rights(struct limit_extension *extension)
 static bool is_budget_low(const struct limit_extension *extension)
 {
 	const struct budget_refusal *refusal = &extension->refusal;
-	int64_t left_nusd = refusal->limit_nusd - refusal->used_nusd - refusal->lost_nusd - refusal->reserved_nusd;
+	int64_t left_nusd = budget_refusal_unspent_nusd(refusal) - refusal->reserved_nusd;
 
 	return refusal->cause == BUDGET_SPENT ||
 	       (extension->rights.verdict == ESCROW_ELSEWHERE && extension->rights.spare > left_nusd / 2);
 }
 
-/* Goes on from the cluster's verdict. Only a low budget lowers the amount. False: it waits for another verdict. */
+/* Goes on from the cluster's verdict. False: it waits for another verdict. */
 static bool conclude(struct limit_extension *extension)
 {
-	if (!extension->rights.granted && extension->flexible && is_budget_low(extension)) {
-		extension->refusal.cause = BUDGET_SPENT;
+	while (!extension->rights.granted && extension->flexible && extension->priced_tokens) {
+		if (is_budget_low(extension))
+			extension->refusal.cause = BUDGET_SPENT;
+		else if (!extension->takes_what_is_near || !extension->rights.stays_out_of_reach)
+			break;
 		take_portion_of_spare(extension);
 		if (extension->priced_tokens && take_rights(extension) == 0)
 			return false;

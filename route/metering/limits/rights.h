@@ -23,6 +23,7 @@ struct limit_rights {
 	struct budget_refusal *refusal; /* gets the reason; may be NULL */
 	bool is_fallback;               /* then `refusal` has a reason, which only money out of reach replaces */
 	bool granted;
+	bool stays_out_of_reach; /* it was refused, and no takeover can bring the money back */
 	/* Between the owner shard and the cluster's thread. */
 	bool drawing;         /* free tokens come first */
 	uint8_t verdict;      /* enum escrow_verdict */
@@ -42,7 +43,7 @@ static inline void limit_rights_init(struct limit_rights *rights, struct limit_s
 	rights->moment = moment;
 	rights->done = done;
 	rights->begun_ns = 0;
-	rights->is_fallback = false;
+	rights->is_fallback = rights->stays_out_of_reach = false;
 }
 
 /* On the owner shard. 1: ->granted says; 0: done() follows. */

@@ -207,14 +207,20 @@ struct budget_refusal {
 	const char *name;                 /* its scope's */
 	enum budget_cause cause;
 	int64_t forgiven_nusd; /* a part of both limit_nusd and used_nusd; released money counts as used */
+	bool is_passing;       /* only reservations keep the call out of this account */
 };
 
-/* Whether half of the budget is gone. Before that, a refusal only says that a call is large. */
+static inline int64_t budget_refusal_unspent_nusd(const struct budget_refusal *refusal)
+{
+	return refusal->limit_nusd - add_nusd(refusal->used_nusd, refusal->lost_nusd);
+}
+
+/* Whether it lasts, and half of the budget is gone. Before that, a refusal only says that a call is large. */
 static inline bool budget_refusal_is_alarming(const struct budget_refusal *refusal)
 {
 	int64_t gone_nusd = add_nusd(refusal->used_nusd, refusal->lost_nusd);
 
-	return gone_nusd - refusal->forgiven_nusd >= refusal->limit_nusd - gone_nusd;
+	return !refusal->is_passing && gone_nusd - refusal->forgiven_nusd >= refusal->limit_nusd - gone_nusd;
 }
 
 /* Whether so much more fits into every account; else *refusal. Changes nothing. */

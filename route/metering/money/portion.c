@@ -2,54 +2,33 @@
 
 #include <sys/param.h>
 
-enum { TINY_PARTS = 1024, SMALL_PARTS = 32, LARGE_PARTS = 4 };
+enum { FIRST_PARTS = 4, LEASED_PARTS = 16, FURTHER_PARTS = 32 };
 
 /* Near a budget's end, no second call as large as a counted conversation fits. Its summary needs the rest more. */
-static int64_t large_portion(struct portion_room room, const struct portion_ask *ask, int64_t others)
+static int64_t whole_portion(struct portion_room room, const struct portion_ask *ask, int64_t others)
 {
-	int64_t quarter = room.left / LARGE_PARTS;
+	int64_t quarter = room.left / FIRST_PARTS;
 
-	return ask->spared && ask->held - others > room.left ? room.left - quarter : quarter;
+	if (ask->wanted <= room.left)
+		return ask->wanted;
+	return ask->prompt_counted && ask->held - others > room.left ? room.left - quarter : quarter;
 }
 
-/* The first calls share a quarter. Each further one takes half of what the others have left of a 16th besides. */
-static int64_t shared_portion(struct portion_room room, int64_t others)
+/* The first calls share a part. Each further one takes half of what the others have left of a 16th besides. */
+static int64_t shared_portion(struct portion_room room, const struct portion_ask *ask, int64_t others)
 {
-	int64_t quarter = add_nusd(room.left, room.reserved) / LARGE_PARTS;
+	int64_t part = add_nusd(room.left, room.reserved) / (ask->leased && others ? LEASED_PARTS : FIRST_PARTS);
+	int64_t further = room.left / FURTHER_PARTS - MAX(others - part, 0) / 2;
 
-	return MIN(MAX(quarter - others, room.left / SMALL_PARTS - MAX(others - quarter, 0) / 2), room.left);
-}
-
-static int64_t portion_within(struct portion_room room, const struct portion_ask *ask, bool shares_quarter)
-{
-	int64_t others = MAX(room.reserved - ask->held, 0), most = room.left / TINY_PARTS;
-
-	if (ask->portion == PORTION_MATCHED) /* this displaces at most one call of the same size */
-		most = MAX(most, MIN(ask->held + ask->spared - others, room.left / LARGE_PARTS));
-	if (ask->portion == PORTION_SMALL || ask->portion == PORTION_MATCHED)
-		most = MAX(most, shares_quarter ? shared_portion(room, others) : room.left / SMALL_PARTS - others / 2);
-	else if (ask->portion == PORTION_LARGE)
-		most = ask->wanted <= room.left ? ask->wanted : large_portion(room, ask, others);
-	else if (ask->portion == PORTION_UNSPENT)
-		most = add_nusd(room.left, room.reserved);
-	else if (ask->portion == PORTION_LEFT)
-		most = room.left;
-	return MIN(most, ask->wanted);
+	return MAX(part - others, MAX(further, room.left / PORTION_TINY_PARTS)) - ask->held_output;
 }
 
 int64_t portion_of(struct portion_room room, const struct portion_ask *ask)
 {
-	return portion_within(room, ask, true);
-}
+	int64_t others = MAX(room.reserved - ask->held, 0);
+	int64_t portion = (ask->portion == PORTION_WHOLE ? whole_portion : shared_portion)(room, ask, others);
 
-int64_t portion_of_leased(struct portion_room room, const struct portion_ask *ask)
-{
-	return portion_within(room, ask, false);
-}
-
-static int64_t portion_of_account(struct portion_room room, const struct portion_ask *ask, bool is_leased)
-{
-	return portion_within(room, ask, !is_leased || room.reserved <= ask->held);
+	return MIN(MAX(portion, ask->floor), MIN(room.left, ask->wanted));
 }
 
 static struct portion_room room_of(int64_t limit_nusd, int64_t spent_nusd, int64_t reserved_nusd)
@@ -74,47 +53,56 @@ static struct portion_room window_room(const struct budget_scope *scope, enum bu
 	return room_of(ceiling_nusd, spent_nusd, account->reserved_nusd);
 }
 
-static int64_t portion_of_scope(
-	const struct budget_scope *scope, uint32_t moment, const struct portion_ask *ask, bool is_leased)
+/* Returns the number of the scope's limited accounts. */
+static unsigned rooms_of(
+	const struct budget_scope *scope, uint32_t moment, struct portion_room rooms[static BUDGET_WINDOWS])
 {
 	const struct balance_meter *balance = scope->balance;
-	int64_t least = ask->wanted;
+	unsigned count = 0;
 
 	if (balance)
-		return portion_of_account(
-			room_of(balance->credit_nusd, balance_gone_nusd(balance), balance->reserved_nusd), ask,
-			is_leased);
-	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
-		int64_t own = scope->limits_nusd[window] < 0
-				      ? least
-				      : portion_of_account(window_room(scope, window, moment), ask, is_leased);
-
-		least = MIN(least, own);
-	}
-	return least;
-}
-
-static int64_t least_portion(const struct budget_scope *scopes, unsigned count, uint32_t moment,
-	const struct portion_ask *ask, bool is_leased)
-{
-	int64_t least = ask->wanted;
-
-	for (unsigned i = 0; i < count; i++) {
-		int64_t own = portion_of_scope(&scopes[i], moment, ask, is_leased);
-
-		least = MIN(least, own);
-	}
-	return least;
+		rooms[count++] = room_of(balance->credit_nusd, balance_gone_nusd(balance), balance->reserved_nusd);
+	for (enum budget_window window = 0; !balance && window < BUDGET_WINDOWS; window++)
+		if (scope->limits_nusd[window] >= 0)
+			rooms[count++] = window_room(scope, window, moment);
+	return count;
 }
 
 int64_t portion_of_budgets(
 	const struct budget_scope *scopes, unsigned count, uint32_t moment, const struct portion_ask *ask)
 {
-	return least_portion(scopes, count, moment, ask, false);
+	struct portion_room rooms[BUDGET_WINDOWS];
+	int64_t least = ask->wanted;
+
+	for (const struct budget_scope *scope = scopes; scope < scopes + count; scope++)
+		for (unsigned i = rooms_of(scope, moment, rooms); i--;) {
+			int64_t own = portion_of(rooms[i], ask);
+
+			least = MIN(least, own);
+		}
+	return least;
 }
 
-int64_t portion_of_leased_budgets(
-	const struct budget_scope *scopes, unsigned count, uint32_t moment, const struct portion_ask *ask)
+static int64_t lasting_nusd(const struct budget_scope *scope)
 {
-	return least_portion(scopes, count, moment, ask, true);
+	return scope->balance ? scope->balance->stored_nusd
+			      : scope->meter->stored_nusd[0] + scope->meter->stored_nusd[1];
+}
+
+struct budget_room budget_room_of(const struct budget_scope *scopes, unsigned count, uint32_t moment)
+{
+	struct budget_room least = {INT64_MAX, INT64_MAX, INT64_MAX, NULL};
+	struct portion_room rooms[BUDGET_WINDOWS];
+
+	for (const struct budget_scope *scope = scopes; scope < scopes + count; scope++)
+		for (unsigned i = rooms_of(scope, moment, rooms); i--;) {
+			int64_t passing_nusd = rooms[i].reserved - lasting_nusd(scope);
+
+			if (rooms[i].left <= least.left_nusd)
+				least.tightest = scope;
+			least.left_nusd = MIN(least.left_nusd, rooms[i].left);
+			least.idle_nusd = MIN(least.idle_nusd, rooms[i].left + MAX(passing_nusd, 0));
+			least.unspent_nusd = MIN(least.unspent_nusd, rooms[i].left + rooms[i].reserved);
+		}
+	return least;
 }

@@ -1,7 +1,7 @@
 /*
- * How much of a budget's remainder one call may reserve for an answer that will probably be far shorter. Other calls
- * cannot use what it holds, so it gets only a portion. Pure. Any thread may ask, but only the owner shard's result is
- * exact.
+ * How much of a budget's remainder one call may reserve for an answer that will probably be far shorter. It gets its
+ * floor as far as that is free. Other calls cannot use what it holds, so beyond the floor it gets only a portion. Pure.
+ * Any thread may ask, but only the owner shard's result is exact.
  */
 #ifndef ROUTE_METERING_MONEY_PORTION_H
 #define ROUTE_METERING_MONEY_PORTION_H
@@ -9,24 +9,25 @@
 #include "route/metering/money/budget.h"
 
 enum portion {
-	PORTION_TINY,    /* a 1024th: so little that nobody has to weigh it against other calls */
-	PORTION_SMALL,   /* what other calls leave of a quarter, and else up to a 32nd; a tiny one at least */
-	PORTION_MATCHED, /* a small one, or up to a quarter: as much as the asker holds beyond all other calls */
-	PORTION_LARGE,   /* all that is wanted if it fits, and else a quarter or, near the end, three */
-	PORTION_UNSPENT, /* all that would be left if no call were under way */
-	PORTION_LEFT,    /* all that is left */
+	PORTION_SHARED, /* what other calls leave of a quarter, and then less and less */
+	PORTION_WHOLE,  /* all that is wanted if it fits, and else a quarter or, near the end, three */
 };
+
+enum { PORTION_TINY_PARTS = 1024 }; /* so little of what is left that nobody has to weigh it against other calls */
 
 /* The room in one account, in nano-USD or in tokens. */
 struct portion_room {
 	int64_t left, reserved;
 };
 
+/* `wanted` and `floor` come on top of what the call holds. */
 struct portion_ask {
 	enum portion portion;
-	int64_t wanted;
-	int64_t held;   /* the part of `reserved` that the asking call holds */
-	int64_t spared; /* what it would hold besides, had its prompt not been counted */
+	int64_t wanted, floor;
+	int64_t held;        /* the part of `reserved` that the asking call holds */
+	int64_t held_output; /* the part of that which counts towards the portion */
+	bool prompt_counted;
+	bool leased; /* in a cluster, where a node sees only its own calls, and its death blocks what they hold */
 };
 
 /* Returns at most ask->wanted. */
@@ -36,12 +37,14 @@ int64_t portion_of(struct portion_room room, const struct portion_ask *ask);
 int64_t portion_of_budgets(
 	const struct budget_scope *scopes, unsigned count, uint32_t moment, const struct portion_ask *ask);
 
-/*
- * The same in a cluster, where a node borrows what it reserves, calls wait for that, and its death blocks it. There a
- * small portion is a quarter only for a call that is alone in its accounts at its node.
- */
-int64_t portion_of_leased(struct portion_room room, const struct portion_ask *ask);
-int64_t portion_of_leased_budgets(
-	const struct budget_scope *scopes, unsigned count, uint32_t moment, const struct portion_ask *ask);
+/* Each amount is the least of all accounts, or INT64_MAX if nothing is limited. */
+struct budget_room {
+	int64_t left_nusd;
+	int64_t idle_nusd;    /* what is left once all calls have ended; batches and idle sessions keep theirs */
+	int64_t unspent_nusd; /* what would be left if nothing were reserved */
+	const struct budget_scope *tightest; /* has the least left; NULL: nothing is limited */
+};
+
+struct budget_room budget_room_of(const struct budget_scope *scopes, unsigned count, uint32_t moment);
 
 #endif

@@ -36,11 +36,20 @@ static void read_totals(struct run_claim *claim)
 	totals->taken.calls = MAX(totals->taken.calls - claim->tried.calls, totals->used.calls);
 }
 
-int64_t run_claim_left_nusd(struct run_claim *claim)
+static struct portion_room room_in_run(const struct run_claim *claim)
+{
+	const struct run_totals *totals = &claim->totals;
+	int64_t unspent_nusd = MAX(claim->bounds->budget_nusd - totals->used.nusd, 0);
+	int64_t reserved_nusd = MIN(totals->taken.nusd - totals->used.nusd, unspent_nusd);
+
+	return (struct portion_room){unspent_nusd - reserved_nusd, reserved_nusd};
+}
+
+struct portion_room run_claim_room(struct run_claim *claim)
 {
 	if (run_table_is_mapped(claim->exchange.table))
 		read_totals(claim);
-	return MAX(claim->bounds->budget_nusd - claim->totals.taken.nusd, 0);
+	return room_in_run(claim);
 }
 
 /* The start is known to the second, and the run gets the rest of that second. */
@@ -69,14 +78,11 @@ static enum run_verdict judge(const struct run_claim *claim, struct run_amount t
 
 static int64_t portion_nusd(const struct run_claim *claim)
 {
-	const struct run_totals *totals = &claim->totals;
-	const struct run_ask *ask = &claim->ask;
-	const struct portion_room room = {
-		MAX(claim->bounds->budget_nusd - totals->taken.nusd, 0), totals->taken.nusd - totals->used.nusd};
-	const struct portion_ask wish = {
-		ask->portion, ask->nusd + ask->counted_nusd, claim->held.nusd, ask->spared_nusd};
+	struct portion_ask wish = *claim->ask.portion;
 
-	return MAX(portion_of(room, &wish) - ask->counted_nusd, 0);
+	wish.wanted = claim->ask.nusd;
+	wish.held = claim->held.nusd;
+	return portion_of(room_in_run(claim), &wish);
 }
 
 /* Sets what to claim, and returns the verdict that it would get beside `taken`. */
@@ -85,7 +91,7 @@ static enum run_verdict choose(struct run_claim *claim, struct run_amount taken,
 	const struct run_ask *ask = &claim->ask;
 	enum run_verdict verdict = RUN_GRANTED;
 
-	*amount = (struct run_amount){ask->flexible ? portion_nusd(claim) : ask->nusd, !claim->held.calls};
+	*amount = (struct run_amount){ask->portion ? portion_nusd(claim) : ask->nusd, !claim->held.calls};
 	if (!ask->price_count)
 		return judge(claim, taken, *amount);
 	for (claim->chosen = 0; claim->chosen < ask->price_count; claim->chosen++) {

@@ -20,10 +20,7 @@ struct run_ask {
 	const struct limit_price *prices; /* the first that fits is claimed */
 	unsigned price_count;             /* 0: see below */
 	int64_t nusd;
-	/* Less than `nusd` is welcome too: a portion of what is left, towards which `counted_nusd` counts. */
-	bool flexible;
-	enum portion portion;
-	int64_t counted_nusd, spared_nusd;
+	const struct portion_ask *portion; /* NULL: only all of `nusd` is welcome */
 };
 
 /* It belongs to one shard, and lives until no callback is due. */
@@ -49,7 +46,7 @@ struct run_claim {
 	bool busy, fresh;
 };
 
-int64_t run_claim_left_nusd(struct run_claim *claim); /* of the budget, as far as this node knows */
+struct portion_room run_claim_room(struct run_claim *claim); /* in the budget, as far as this node knows */
 
 /* True: ->verdict says. Only one ask is under way at a time. */
 bool run_claim_ask(struct run_claim *claim, const struct run_ask *ask);

@@ -17,4 +17,11 @@ static inline uint64_t defaults_output_cap_tokens(const struct attempt *attempt)
 /* Calls `write_body` on the payload as if the client had sent the defaults. Returns its result, or -ENOMEM. */
 int defaults_write_body(struct attempt *attempt, int (*write_body)(struct attempt *attempt));
 
+/* From its finish on, the sink gets nothing of such a stream. It is still read to its end, for its usage. */
+static inline bool attempt_fails_at_cap(const struct attempt *attempt)
+{
+	return attempt->payload->fails_at_cap &&
+	       chat_finish_of(slice_of(attempt->finish_reason, attempt->finish_reason_size)) == CHAT_FINISH_LENGTH;
+}
+
 #endif

@@ -2,6 +2,7 @@
 #include "route/serve/attempt/internal.h"
 
 #include "proto/llm/repair/judge.h"
+#include "route/serve/attempt/defaults.h"
 
 /* A caller can ask for an answer beyond the gateway's bounds, so that must not open a breaker. */
 void events_fail_size(struct attempt *attempt, struct slice message)
@@ -86,7 +87,8 @@ static void write_end(struct attempt *attempt)
 		attempt_fail_memory(attempt);
 		return;
 	}
-	sink_bytes(attempt, written);
+	if (!attempt_fails_at_cap(attempt))
+		sink_bytes(attempt, written);
 	if (!lacks_summary(attempt)) {
 		events_end_with(attempt, last.size ? last : attempt->request->dialect->end_event);
 	} else if (attempt_is_running(attempt)) {

@@ -40,6 +40,7 @@ struct payload {
 	bool awaited_whole_call; /* an attempt got longer for its first content: see timeouts.c */
 	bool ends_in_history;    /* its last message is the assistant's, and the model is to answer anew behind it */
 	bool without_signatures; /* a provider could not read its signatures: they are left out */
+	bool fails_at_cap;       /* an answer that reaches the attempt's cap gets an error in place of its finish */
 	bool is_form;            /* the body is announced as one */
 	bool may_be_for_litellm; /* false: it has none of LiteLLM's own fields, as the reading of counts has seen */
 	bool is_mixed;           /* a chat completion with another API's tools, blocks or `system` */

@@ -6,6 +6,7 @@
 
 #include "core/kconfig.h"
 #include "route/content/cache/digest.h"
+#include "route/serve/attempt/defaults.h"
 #include "route/serve/upstream/upstream.h"
 
 #include <assert.h>
@@ -211,7 +212,7 @@ static bool hold_back(struct attempt *attempt, const struct event_out *event)
 
 void sink_event(struct attempt *attempt, const struct event_out *event)
 {
-	if (!attempt->committed && hold_back(attempt, event))
+	if (attempt_fails_at_cap(attempt) || (!attempt->committed && hold_back(attempt, event)))
 		return;
 	if (!sink_commit_stream(attempt))
 		return;

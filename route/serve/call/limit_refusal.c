@@ -147,16 +147,15 @@ struct slice limit_note_of(const struct call *call, const struct api_error *erro
 static bool fits_later(const struct limit_request *limit)
 {
 	const struct budget_refusal *refusal = &limit->answer.budget;
-	int64_t unspent_nusd = refusal->limit_nusd - add_nusd(refusal->used_nusd, refusal->lost_nusd);
+	int64_t unspent_nusd = budget_refusal_unspent_nusd(refusal);
 
 	for (unsigned i = 0; refusal->reserved_nusd > 0 && i < limit->ask.price_count; i++) {
 		const struct limit_price *price = &limit->ask.prices[i];
 		const struct limit_subject *subject = price->subject ? price->subject : limit->subject;
-		const struct portion_ask ask = {.portion = PORTION_UNSPENT, .wanted = price->nusd};
 		unsigned count = subject->budget_count + (price->hosted && subject->has_balance);
 
 		if (price->nusd <= unspent_nusd &&
-			portion_of_budgets(subject->budgets, count, limit->ask.moment, &ask) == price->nusd)
+			price->nusd <= budget_room_of(subject->budgets, count, limit->ask.moment).unspent_nusd)
 			return true;
 	}
 	return false;

@@ -143,9 +143,14 @@ enum call_step call_run_refuse(struct call *call, int64_t most_nusd)
 
 /* ---- admission ---- */
 
-int64_t call_run_left_nusd(const struct call *call)
+struct portion_room call_run_room(const struct call *call)
 {
-	return run_claim_left_nusd(&call->run->claim);
+	return run_claim_room(&call->run->claim);
+}
+
+uint64_t call_run_hash(const struct call *call)
+{
+	return call->run->claim.exchange.id.place;
 }
 
 /* The key's budgets may choose only among prices that the run holds. A dearer candidate can still ask later. */
@@ -210,11 +215,8 @@ bool call_run_is_unreachable(const struct call *call)
 
 bool call_run_extend(struct call *call, const struct limit_extension *more, void (*decided)(struct call *call))
 {
-	const struct run_ask ask = {.nusd = more->nusd - call_run_spare_nusd(call),
-		.flexible = more->flexible,
-		.portion = more->portion,
-		.counted_nusd = more->flexible ? more->counted_nusd : 0,
-		.spared_nusd = more->flexible ? more->spared_nusd : 0};
+	const struct run_ask ask = {
+		.nusd = more->nusd - call_run_spare_nusd(call), .portion = more->flexible ? &more->portion : NULL};
 
 	return ask.nusd <= 0 || ask_run(call, &ask, decided);
 }

@@ -1,4 +1,5 @@
 /* The step that prepares a model's response, and what a model call adds to the shared final steps. */
+#include "route/serve/attempt/defaults.h"
 #include "route/serve/model/conversations/background.h"
 #include "route/serve/model/conversations/keep.h"
 #include "route/serve/model/cache/cache.h"
@@ -52,6 +53,10 @@ enum call_step step_settle(struct call *base)
 	bool ready;
 
 	assert(attempt->state == ATTEMPT_SERVED && !call->attempts.rival);
+	if (attempt_fails_at_cap(attempt) && budget_refuse_unreachable(call)) {
+		bill_charge(call, attempt);
+		return call_fail(base, base->error);
+	}
 	base->outcome = OUTCOME_SERVED;
 	ready = call->request->head_sent ? prepare_stream_end(call, attempt) : prepare_whole(call, attempt);
 	if (call->body.count)

@@ -10,6 +10,7 @@
 #include "route/serve/model/steps.h"
 
 #include "core/clock.h"
+#include "route/serve/attempt/defaults.h"
 #include "route/serve/call/revocation.h"
 #include "route/serve/model/cache/cache.h"
 #include "route/serve/model/conversations/background.h"
@@ -153,7 +154,7 @@ static void on_ended(struct attempt *attempt)
 	struct model_call *call = attempt->options.user;
 
 	assert(call->base.step == CALL_AWAIT);
-	if (call->cache && call->payload.stream && attempt->state == ATTEMPT_SERVED)
+	if (call->cache && call->payload.stream && attempt->state == ATTEMPT_SERVED && !attempt_fails_at_cap(attempt))
 		cache_record(call, attempt->answer.last);
 	if (attempt->options.digest && attempt->state == ATTEMPT_SERVED)
 		digest_add_events(attempt->options.digest, attempt->answer.last, &call->request->arena);
@@ -486,6 +487,8 @@ enum call_step step_attempt(struct call *base)
 
 		if (admission == ADMISSION_PENDING)
 			return CALL_WAIT;
+		if (admission == ADMISSION_CROWDED)
+			return money_wait_for_floor(call, candidate);
 		call->attempts.next_candidate++;
 		if (admission == ADMITTED) {
 			may_go_on = may_make_another(call);

@@ -25,13 +25,13 @@ static enum call_step queue(struct call *base)
 
 /*
  * The call at the head of the queue is not coalesced: while it waited for an identical request's response, it would
- * block every call behind it.
+ * block every call behind it. Nor is one that has left its flight to wait for money.
  */
 static enum call_step coalesce(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 
-	if (!call->wait || !call->wait->has_turn)
+	if (!call->wait || (!call->wait->has_turn && !call->wait->money.since_ns))
 		return step_coalesce(base);
 	if (!call_is_cached(call))
 		return CALL_ATTEMPT;
@@ -77,7 +77,7 @@ const struct call_step_row model_call_steps[CALL_DONE] = {
 	[CALL_PRICE] = {step_price, step_wait, TO(REFUSE)},
 	[CALL_LIMIT_ADDRESS] = {step_limit_address, step_address_decided, TO(REFUSE)},
 	/* The limits, budgets and balance of the key and of all that it belongs to. */
-	[CALL_LIMIT_KEY] = {step_model_limit_key, step_key_decided, TO(REFUSE)},
+	[CALL_LIMIT_KEY] = {step_model_limit_key, step_key_decided, TO(REFUSE) | TO(QUEUE)},
 	/* A response in the background is stored as running, and its client gets its id. */
 	[CALL_BACKGROUND] = {step_background, step_background_stored, TO(REFUSE)},
 	/* A miss follows an equal call in flight, or leads later ones. */

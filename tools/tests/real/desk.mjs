@@ -69,7 +69,7 @@ export async function work(build, task) {
       { ready: /listening/, env: clock }));
     const { editConfig = (text) => text } = task;
     const config = `${editConfig(simulated(section("The gateway").yaml))}${task.moreConfig ?? ""}data_dir: ${home}/data\n`;
-    gateway = await startGateway(build, {
+    gateway = await (task.startGateway ?? startGateway)(build, {
       dataDir: home, config,
       env: { ...clock, TOLLGATE_MASTER_KEY: MASTER_KEY, ...Object.fromEntries(captures(config, /(\w+_API_KEY)/g).map((name) => [name, "made-up"])) },
     });

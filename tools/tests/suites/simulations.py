@@ -56,6 +56,7 @@ FOCUSED = [
     ("turns on a WebSocket are refused", 33, 8),
     ("streams are translated", 34, 24),
     ("calls race for free tokens", 35, 16),
+    ("parallel agents get their floors", 36, 8),
 ]
 REPEATED_SEEDS = {
     "a seed": 17,

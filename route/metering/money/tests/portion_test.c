@@ -17,27 +17,28 @@ static void test_sizes(void **state)
 		struct portion_ask ask;
 		int64_t expected;
 	} table[] = {
-		{{102400, 0}, {PORTION_TINY, 5000, 0, 0}, 100},
-		{{102400, 0}, {PORTION_TINY, 7, 0, 0}, 7},
-		{{102400, 1600}, {PORTION_SMALL, 5000, 1600, 0}, 5000},
-		{{102400, 1600}, {PORTION_SMALL, 50000, 1600, 0}, 26000},
-		{{102400, 9600}, {PORTION_SMALL, 50000, 1600, 0}, 20000},
-		{{96000, 32000}, {PORTION_SMALL, 50000, 0, 0}, 3000},
-		{{92160, 35840}, {PORTION_SMALL, 50000, 0, 0}, 960},
-		{{102400, 90000}, {PORTION_SMALL, 5000, 900, 0}, 100},
-		{{100, 900}, {PORTION_SMALL, 5000, 900, 0}, 100},
-		{{10000, 30000}, {PORTION_MATCHED, 5000, 16000, 0}, 2000},
-		{{4000, 36000}, {PORTION_MATCHED, 5000, 20000, 0}, 1000},
-		{{10240, 27000}, {PORTION_MATCHED, 5000, 900, 0}, 10},
-		{{5000, 0}, {PORTION_LARGE, 5000, 0, 0}, 5000},
-		{{4000, 0}, {PORTION_LARGE, 5000, 0, 0}, 1000},
+		{{102400, 1600}, {PORTION_SHARED, 5000, .held = 1600}, 5000},
+		{{102400, 1600}, {PORTION_SHARED, 50000, .held = 1600}, 26000},
+		{{102400, 1600}, {PORTION_SHARED, 50000, .held = 1600, .held_output = 1000}, 25000},
+		{{102400, 9600}, {PORTION_SHARED, 50000, .held = 1600}, 20000},
+		{{96000, 32000}, {PORTION_SHARED, .wanted = 50000}, 3000},
+		{{92160, 35840}, {PORTION_SHARED, .wanted = 50000}, 960},
+		{{102400, 90000}, {PORTION_SHARED, 5000, .held = 900}, 100},
+		{{100, 900}, {PORTION_SHARED, 5000, .held = 900}, 100},
+		/* In a cluster, alone at its node and beside another call. */
+		{{126000, 2000}, {PORTION_SHARED, 50000, .held = 2000, .leased = true}, 32000},
+		{{126000, 2000}, {PORTION_SHARED, 50000, .held = 1000, .leased = true}, 7000},
+		{{5000, 0}, {PORTION_WHOLE, .wanted = 5000}, 5000},
+		{{4000, 0}, {PORTION_WHOLE, .wanted = 5000}, 1000},
 		/* A counted prompt that holds more than is left, alone and beside another call. */
-		{{4000, 4500}, {PORTION_LARGE, 5000, 4500, 1}, 3000},
-		{{4000, 9000}, {PORTION_LARGE, 5000, 4500, 1}, 1000},
-		{{4000, 2100}, {PORTION_MATCHED, 5000, 100, 2500}, 600},
-		{{10, 30}, {PORTION_LEFT, 5000, 0, 0}, 10},
-		{{10, 30}, {PORTION_UNSPENT, 5000, 0, 0}, 40},
-		{{0, 0}, {PORTION_LARGE, 5000, 0, 0}, 0},
+		{{4000, 4500}, {PORTION_WHOLE, 5000, .held = 4500, .prompt_counted = true}, 3000},
+		{{4000, 9000}, {PORTION_WHOLE, 5000, .held = 4500, .prompt_counted = true}, 1000},
+		{{0, 0}, {PORTION_WHOLE, .wanted = 5000}, 0},
+		/* A floor, as far as it is wanted and free. */
+		{{4000, 0}, {PORTION_WHOLE, 5000, .floor = 1500}, 1500},
+		{{4000, 90000}, {PORTION_SHARED, 5000, .floor = 1500, .held_output = 100}, 1500},
+		{{4000, 90000}, {PORTION_SHARED, 1200, .floor = 1500}, 1200},
+		{{1400, 90000}, {PORTION_SHARED, 5000, .floor = 1500}, 1400},
 	};
 
 	(void)state;
@@ -52,7 +53,7 @@ static void test_the_tightest_account_counts(void **state)
 	struct balance_meter balance = {.credit_nusd = 700, .used_nusd = 500};
 	const struct budget_scope scopes[] = {
 		{.meter = &meter, .limits_nusd = {1000, -1, 1500}}, {.balance = &balance}};
-	const struct portion_ask ask = {PORTION_UNSPENT, 5000, 0, 0};
+	const struct portion_ask ask = {.wanted = 5000, .floor = 5000};
 
 	(void)state;
 	budget_settle(scopes, 1, DAY, 0, 400);
@@ -63,9 +64,26 @@ static void test_the_tightest_account_counts(void **state)
 	assert_int_equal(portion_of_budgets(scopes, 1, DAY + 2, &ask), 0);
 }
 
+static void test_no_call_waits_for_a_batch(void **state)
+{
+	struct budget_accounts accounts = {0};
+	struct budget_meter meter = {.accounts = &accounts};
+	const struct budget_scope scope = {.meter = &meter, .limits_nusd = {1000, -1, 1500}};
+	struct budget_room room;
+
+	(void)state;
+	budget_settle(&scope, 1, DAY, 0, 100);
+	budget_reserve(&scope, 1, DAY, 500);
+	budget_spare(&scope, 1, DAY, 200);
+	room = budget_room_of(&scope, 1, DAY);
+	assert_int_equal(room.left_nusd, 400);
+	assert_int_equal(room.idle_nusd, 700);
+	assert_int_equal(room.unspent_nusd, 900);
+}
+
 static int64_t calls_at_once(int64_t budget, int64_t least)
 {
-	const struct portion_ask ask = {PORTION_SMALL, INT64_MAX, least, 0};
+	const struct portion_ask ask = {PORTION_SHARED, INT64_MAX, .held = least};
 	struct portion_room room = {budget, 0};
 	int64_t calls = 0;
 
@@ -94,6 +112,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_sizes),
 		cmocka_unit_test(test_the_tightest_account_counts),
+		cmocka_unit_test(test_no_call_waits_for_a_batch),
 		cmocka_unit_test(test_small_portions_leave_room),
 	};
 

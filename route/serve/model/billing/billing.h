@@ -5,7 +5,12 @@
 #include "route/serve/model/state/queries.h"
 
 /* Whether a candidate may be called. */
-enum admission { ADMITTED, ADMISSION_PENDING /* CALL_ATTEMPT is woken */, ADMISSION_REFUSED };
+enum admission {
+	ADMITTED,
+	ADMISSION_PENDING, /* CALL_ATTEMPT is woken */
+	ADMISSION_REFUSED,
+	ADMISSION_CROWDED, /* other calls have reserved its floor, and it is to wait for them */
+};
 
 /* bill.c */
 const struct allowance *bill_allowance(
@@ -60,7 +65,7 @@ enum admission budget_admit(struct model_call *call, const struct candidate *can
 /* For a long answer. The first charges the requests so far and prices the next one; the second reserves for that. */
 void budget_price_further(struct model_call *call, struct attempt *attempt);
 enum admission budget_admit_further(struct model_call *call, const struct candidate *candidate);
-/* Whether the last candidate was skipped for money that is out of reach. If so, call->base.error is set. */
+/* Whether the last candidate was skipped or capped for money that is out of reach. If so, call->base.error is set. */
 bool budget_refuse_unreachable(struct model_call *call);
 
 /* Reserves free tokens for an output of `output_tokens`. A replay never caps an output. */

@@ -4,6 +4,7 @@
  */
 #include "route/serve/model/billing/billing.h"
 
+#include "route/serve/model/billing/floor.h"
 #include "route/serve/model/billing/output.h"
 #include "route/serve/model/billing/sent_prompt.h"
 
@@ -225,6 +226,17 @@ static void refuse_growth(struct model_call *call, const struct candidate *candi
 	sent_prompt_keep_refusal(call);
 }
 
+/* Whether only other calls' reservations keep a call from its next attempt after a failure. */
+static bool is_retry_crowded(const struct model_call *call, const struct candidate *candidate)
+{
+	const struct budget_refusal *refusal = &call->limits.extension.refusal;
+	int64_t nusd = least_nusd(call, candidate);
+
+	return call->attempts.failure && !attempt_waits_to_go_on(call->attempts.latest) && floor_is_awaited(call) &&
+	       refusal->cause == BUDGET_SPENT && nusd <= floor_room(call, candidate).idle_nusd &&
+	       (call->budget.run_refused || nusd <= budget_refusal_unspent_nusd(refusal));
+}
+
 static enum admission reserve_least(struct model_call *call, const struct candidate *candidate)
 {
 	struct call_budget *budget = &call->budget;
@@ -240,6 +252,8 @@ static enum admission reserve_least(struct model_call *call, const struct candid
 	budget->asked_for = candidate;
 	if (admission != ADMISSION_REFUSED)
 		return admission;
+	if (may_pay && is_retry_crowded(call, candidate))
+		return ADMISSION_CROWDED;
 	if (budget->growth.of == candidate && call->attempts.withdrawn && !call->attempts.failure)
 		refuse_growth(call, candidate);
 	call_skip(call, candidate, VERDICT_OVER_BUDGET);
@@ -248,22 +262,20 @@ static enum admission reserve_least(struct model_call *call, const struct candid
 
 /* ---- more than the least output ---- */
 
-/* A request with its own limit gets a large portion. A stream with a long prompt is likely an agent writing files. */
-static enum portion portion_for(const struct payload *payload)
+static struct portion_ask portion_for(
+	const struct model_call *call, const struct candidate *candidate, uint64_t paid_tokens)
 {
-	if (payload->counts.output_bounded)
-		return PORTION_LARGE;
-	return payload->stream ? PORTION_MATCHED : PORTION_SMALL;
-}
-
-/* A counted prompt reserves less, which must not shorten the output that is matched to the reservation. */
-static int64_t spared_nusd(const struct model_call *call, const struct candidate *candidate)
-{
+	const struct model_settings *model = candidate->model;
 	const struct call_budget *budget = &call->budget;
+	int64_t floor_nusd = floor_extra_nusd(call, model) - spare_nusd(call, candidate);
 
-	if (!budget->counted.tokens)
-		return 0;
-	return MAX(price_most_nusd(call, candidate->model, budget->uncounted_tokens, 0) - candidate->most_nusd, 0);
+	return (struct portion_ask){.portion = call->payload.counts.output_bounded ? PORTION_WHOLE : PORTION_SHARED,
+		.floor = MAX(floor_nusd, 0),
+		/* Its attempts share one portion. */
+		.held = call->base.limits.key.ask.nusd - call->bill.earlier_unaccounted_nusd,
+		.held_output = output_extra_nusd(call, model, paid_tokens) - output_extra_nusd(call, model, 0),
+		.prompt_counted = budget->counted.tokens &&
+				  price_most_nusd(call, model, budget->uncounted_tokens, 0) > candidate->most_nusd};
 }
 
 /* Sets the extension for as much of the wanted output as `most_nusd` pays for beyond the least. False: no more. */
@@ -271,7 +283,6 @@ static bool ask_for_output(
 	struct model_call *call, const struct candidate *candidate, uint64_t paid_tokens, int64_t most_nusd)
 {
 	const struct model_settings *model = candidate->model;
-	const struct limit_request *key = &call->base.limits.key;
 	struct limit_extension *more = &call->limits.extension;
 	uint64_t wanted = output_whole_tokens(call, candidate->model);
 	uint64_t allowed = output_paid_tokens(call, model, most_nusd);
@@ -282,12 +293,8 @@ static bool ask_for_output(
 	ask_for_tokens(call, candidate, (wanted - paid_tokens) * call->budget.answer_count,
 		output_extra_nusd(call, model, wanted) - spare_nusd(call, candidate));
 	more->flexible = true;
-	more->portion = portion_for(&call->payload);
-	more->held_nusd = key->ask.nusd - call->bill.earlier_unaccounted_nusd; /* its attempts share one portion */
-	more->spared_nusd = spared_nusd(call, candidate);
-	more->counted_nusd = 0;
-	if (more->portion != PORTION_LARGE)
-		more->counted_nusd = output_extra_nusd(call, model, paid_tokens) - output_extra_nusd(call, model, 0);
+	more->portion = portion_for(call, candidate, paid_tokens);
+	more->takes_what_is_near = call->budget.answer_count == 1; /* only the first answer's finish is watched */
 	return true;
 }
 
@@ -306,11 +313,42 @@ static bool is_out_of_reach(const struct model_call *call)
 	return call->limits.extension.refusal.cause != BUDGET_SPENT;
 }
 
+static bool took_what_is_near(const struct model_call *call)
+{
+	const struct limit_extension *more = &call->limits.extension;
+
+	return !call->budget.run_refused && more->takes_what_is_near && more->rights.stays_out_of_reach;
+}
+
+static bool is_crowded(const struct model_call *call, const struct candidate *candidate, uint64_t tokens)
+{
+	int64_t idle_nusd;
+
+	if (tokens >= FLOOR_TOKENS || !floor_is_awaited(call))
+		return false;
+	idle_nusd = add_nusd(floor_withheld_nusd(call, candidate), spare_nusd(call, candidate));
+	return floor_is_missed(call, candidate->model, tokens, MIN(idle_nusd, allowed_nusd(call, candidate)));
+}
+
 /*
  * Where the money is spent, the candidate is called even if nothing more is granted, since the least output is
- * reserved. Money that is only out of reach caps no answer: a client repeats a 503, but goes on with half an answer.
- * A budget that is low with or without that money counts as spent.
+ * reserved. Money that is only out of reach shortens no answer: a client repeats a 503, but goes on with half an
+ * answer. Where no takeover can bring that money back, the 503 is left for the answer that does reach its cap. A budget
+ * that is low with or without that money counts as spent.
  */
+static enum admission cap_output(struct model_call *call, const struct candidate *candidate, uint64_t tokens)
+{
+	if (is_out_of_reach(call) && !took_what_is_near(call)) {
+		call_skip(call, candidate, VERDICT_OVER_BUDGET);
+		return ADMISSION_REFUSED;
+	}
+	if (!is_out_of_reach(call) && is_crowded(call, candidate, tokens))
+		return ADMISSION_CROWDED;
+	output_limit(call, candidate, tokens);
+	call->payload.fails_at_cap = is_out_of_reach(call);
+	return ADMITTED;
+}
+
 static enum admission reserve_output(struct model_call *call, const struct candidate *candidate)
 {
 	uint64_t tokens;
@@ -323,16 +361,14 @@ static enum admission reserve_output(struct model_call *call, const struct candi
 	if (call->budget.widened_for != candidate && tokens < output_whole_tokens(call, candidate->model)) {
 		call->budget.widened_for = candidate;
 		call->limits.extension.refusal.cause = BUDGET_SPENT; /* it may be another candidate's */
+		call->limits.extension.reachable_nusd = INT64_MAX;
 		if (ask_for_output(call, candidate, tokens, allowed_nusd(call, candidate)) &&
 			extend(call) == ADMISSION_PENDING)
 			return ADMISSION_PENDING;
 		tokens = output_paid_tokens(call, candidate->model, spare_nusd(call, candidate));
 	}
-	if (call->budget.widened_for == candidate && is_out_of_reach(call) &&
-		tokens < output_whole_tokens(call, candidate->model)) {
-		call_skip(call, candidate, VERDICT_OVER_BUDGET);
-		return ADMISSION_REFUSED;
-	}
+	if (tokens < output_whole_tokens(call, candidate->model))
+		return cap_output(call, candidate, tokens);
 	output_limit(call, candidate, tokens);
 	return ADMITTED;
 }

@@ -3,6 +3,7 @@
 
 #include "route/metering/money/hourly.h"
 #include "route/serve/model/billing/billing.h"
+#include "route/serve/model/billing/floor.h"
 #include "route/serve/model/billing/output.h"
 
 #include <sys/param.h>
@@ -41,21 +42,19 @@ bool prompt_tokens_most(const struct model_call *call, const struct candidate *c
 
 int64_t price_left_nusd(const struct model_call *call, const struct candidate *candidate)
 {
-	const struct limit_subject *subject = price_subject(call, candidate);
-	struct portion_ask ask = {.portion = PORTION_LEFT, .wanted = INT64_MAX};
-
-	if (call_run_has_budget(&call->base))
-		ask.wanted = MIN(ask.wanted, call_run_left_nusd(&call->base));
-	return portion_of_budgets(subject->budgets, subject->budget_count + price_is_hosted(call, candidate),
-		call_moment(&call->base), &ask);
+	return floor_room(call, candidate).left_nusd;
 }
 
-static int64_t left_nusd(const struct model_call *call, const struct candidate *candidate)
+static struct budget_room room_for_request(const struct model_call *call, const struct candidate *candidate)
 {
 	int64_t per_request_nusd = price_subject(call, candidate)->per_request_nusd;
-	int64_t nusd = price_left_nusd(call, candidate);
+	struct budget_room room = floor_room(call, candidate);
 
-	return per_request_nusd >= 0 ? MIN(nusd, per_request_nusd) : nusd;
+	if (per_request_nusd >= 0) {
+		room.left_nusd = MIN(room.left_nusd, per_request_nusd);
+		room.idle_nusd = MIN(room.idle_nusd, per_request_nusd);
+	}
+	return room;
 }
 
 static bool is_paid_by_token(const struct model_call *call, const struct candidate *candidate)
@@ -76,7 +75,7 @@ static bool is_money_tight(const struct model_call *call)
 	if (!is_paid_by_token(call, first) || !prompt_count_holds(call))
 		return false;
 	return !prompt_tokens_by_size(call, first, &tokens) ||
-	       price_most_nusd(call, first->model, tokens, 0) > left_nusd(call, first) / AMPLE_PROMPTS;
+	       price_most_nusd(call, first->model, tokens, 0) > room_for_request(call, first).left_nusd / AMPLE_PROMPTS;
 }
 
 void prompt_count_note_cut(const struct model_call *call, const struct candidate *candidate)
@@ -91,6 +90,12 @@ static bool is_in_trouble(const struct model_call *call, const struct candidate 
 	return cut_ns && request_now_ns(call->request) < cut_ns + TROUBLE_NS;
 }
 
+/* Whether other agents may need the room for their floors. A node does not see the calls of the others. */
+static bool may_have_company(const struct model_call *call, const struct budget_room *room)
+{
+	return floor_applies(call) && (room->idle_nusd > room->left_nusd || call->request->settings->cluster.enabled);
+}
+
 /*
  * A query delays the call. So it has to free a good part of what is left, or let a call pass that would not fit. A
  * deployment that cuts calls gets a short one sooner, since each try would hold the prompt's whole bound.
@@ -103,18 +108,25 @@ uint64_t prompt_count_query_wait_ns(const struct model_call *call)
 	uint64_t tokens, usual_tokens = prompt_bound_estimate(&call->body.prompt);
 	uint64_t least_output = call->budget.output_tokens;
 	uint64_t whole_output = output_whole_tokens(call, model) * call->budget.answer_count;
+	const struct money_wait *waited = call->wait && call->wait->money.since_ns ? &call->wait->money : NULL;
+	struct budget_room room;
 	int64_t left, gain_nusd;
 
 	if (!is_paid_by_token(call, first) || !prompt_count_holds(call) || !count_query_is_possible(first) ||
 		(call->body.count->is_whole && call->budget.counted.reader == prompt_count_reader(first)))
 		return 0;
-	left = left_nusd(call, first);
-	if (price_most_nusd(call, model, usual_tokens / 2, least_output) > left)
+	room = room_for_request(call, first);
+	left = room.left_nusd;
+	if (price_most_nusd(call, model, usual_tokens / 2, least_output) > room.idle_nusd ||
+		(waited && waited->has_queried))
 		return 0;
 	if (!prompt_tokens_most(call, first, &tokens) || price_most_nusd(call, model, tokens, least_output) > left)
 		return QUERY_WAIT_NS;
 	gain_nusd = price_most_nusd(call, model, tokens, 0) - price_most_nusd(call, model, usual_tokens, 0);
-	if (gain_nusd > left / GAIN_PARTS && price_most_nusd(call, model, tokens, whole_output) > left)
+	if (waited && gain_nusd > left / AMPLE_PROMPTS) /* other nodes may hold what seems to be left */
+		return QUERY_WAIT_NS;
+	if (gain_nusd > left / GAIN_PARTS &&
+		(may_have_company(call, &room) || price_most_nusd(call, model, tokens, whole_output) > left))
 		return QUERY_WAIT_NS;
 	return gain_nusd > left / AMPLE_PROMPTS && is_in_trouble(call, first) ? PRECAUTION_WAIT_NS : 0;
 }

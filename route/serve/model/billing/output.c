@@ -144,19 +144,17 @@ uint64_t output_paid_tokens(const struct model_call *call, const struct model_se
 int64_t output_ample_nusd(const struct model_call *call, const struct candidate *candidate)
 {
 	const struct limit_subject *subject = call->base.limits.key.subject;
-	struct portion_ask ask = {.portion = PORTION_TINY};
-	int64_t extra_nusd;
+	int64_t extra_nusd, whole_nusd, left_nusd;
 
 	if (!call->budget.open_ended || subject->reserve_output_tokens || call->request->settings->cluster.enabled ||
 		candidate->model->hosted || call_run_has_budget(&call->base) || !output_is_priced(call, candidate))
 		return 0;
 	extra_nusd = output_extra_nusd(call, candidate->model, output_whole_tokens(call, candidate->model));
-	ask.wanted = candidate->most_nusd + extra_nusd;
-	if (subject->per_request_nusd >= 0 && ask.wanted > subject->per_request_nusd)
+	whole_nusd = candidate->most_nusd + extra_nusd;
+	if (subject->per_request_nusd >= 0 && whole_nusd > subject->per_request_nusd)
 		return 0;
-	return portion_of_budgets(subject->budgets, subject->budget_count, call_moment(&call->base), &ask) == ask.wanted
-		       ? extra_nusd
-		       : 0;
+	left_nusd = budget_room_of(subject->budgets, subject->budget_count, call_moment(&call->base)).left_nusd;
+	return whole_nusd <= left_nusd / PORTION_TINY_PARTS ? extra_nusd : 0;
 }
 
 /* ---- the cap ---- */
@@ -187,6 +185,7 @@ void output_leave_open(struct model_call *call)
 {
 	call->budget.output_cap_tokens = call->budget.endpoint_cap_tokens;
 	call->budget.sure_cap_tokens = 0;
+	call->payload.fails_at_cap = false;
 }
 
 void output_limit(struct model_call *call, const struct candidate *candidate, uint64_t tokens)

@@ -2,6 +2,7 @@
 #include "route/serve/model/queue/queue.h"
 
 #include "route/serve/call/admission.h"
+#include "route/serve/model/billing/floor.h"
 #include "route/serve/model/routing/capacity.h"
 
 static struct limit_request *uncached_limit(const struct model_call *call)
@@ -54,6 +55,9 @@ enum call_step step_model_limit_key(struct call *base)
 		return step_limit_key(base);
 	if (call_busy_queue(call) && keep_behind(call) == CALL_REFUSE)
 		return CALL_REFUSE;
+	if (floor_applies(call) && money_keep_behind(call) == CALL_QUEUE)
+		return CALL_QUEUE;
+	key->ask.may_wait_for_money = true;
 	if (key->subject->scope_count)
 		key->ask.may_wait = request_max_wait_ms(call->request) > 0;
 	return step_limit_key(base);
@@ -80,7 +84,7 @@ enum call_step limits_wait_or_refuse(struct model_call *call)
 	if (call->budget.refused_all) /* a deployment that the plan left out for lack of room may be allowed */
 		return capacity_or_refusal(call, CALL_REFUSE);
 	if (!limit)
-		return CALL_REFUSE;
+		return money_wait_or_refuse(call);
 	if (!call->wait || !call->wait->over) {
 		capacity_forget(call);
 		capacity_note_limit(call, limit);
@@ -99,8 +103,13 @@ enum call_step limits_free_room(struct model_call *call, call_step_function *set
 {
 	const struct limit_subject *subjects[] = {admitted_subject(&call->base.limits.key),
 		admitted_subject(uncached_limit(call)), admitted_subject(call->limits.credential)};
+	uint64_t lines[MONEY_LINES];
+	/* A call that gives its money back to wait would wake itself. */
+	unsigned line_count = call->base.step != CALL_QUEUE && call->attempts.count ? money_lines(call, lines) : 0;
 	enum call_step next = settle(&call->base);
 
+	for (unsigned i = 0; i < line_count; i++)
+		owner_tell_freed(call, lines[i]);
 	for (size_t s = 0; s < sizeof(subjects) / sizeof(subjects[0]); s++)
 		for (unsigned i = 0; subjects[s] && i < subjects[s]->scope_count; i++) {
 			owner_tell_freed(call, line_of_limit(&subjects[s]->scopes[i], LIMIT_CONCURRENCY));

@@ -3,9 +3,11 @@
 
 #include "core/seeded_hash.h"
 #include "route/serve/call/revocation.h"
+#include "route/serve/model/billing/prompt_count.h"
 #include "route/serve/model/response/response.h"
 #include "route/serve/model/routing/capacity.h"
-#include "route/serve/model/state/cache.h"
+
+#include <errno.h>
 
 /* The real tokens replace the estimate, so it only has to keep a key from taking all free places at once. */
 enum { ESTIMATED_OUTPUT_TOKENS = 256 };
@@ -125,15 +127,9 @@ static bool room_comes_in_time(const struct queue_ticket *ticket, uint64_t now_n
 	return false;
 }
 
-/* A call cannot start over once its response has begun, its upload has passed, or it may have cost money. */
 static bool can_start_over(const struct model_call *call)
 {
-	const struct call_bill *bill = &call->bill;
-
-	if (call->cache && call->cache->lingers) /* it has no client, and its followers wait by themselves */
-		return false;
-	return !call->request->head_sent && !call->payload.upload && !bill->earlier.cost.total_nusd &&
-	       !bill->earlier.usage.prompt_tokens && !bill->unaccounted_nusd && !bill->moved_unaccounted_nusd &&
+	return call_can_start_over(call) &&
 	       call->attempts.count - call->wait->throttled_count < call->request->settings->routing.max_attempts;
 }
 
@@ -164,6 +160,38 @@ static enum call_step refuse(struct model_call *call)
 	return wait->refusal;
 }
 
+static enum call_step refuse_draining(struct model_call *call)
+{
+	return call_refuse(
+		&call->base, api_error_overloaded(SLICE("draining"),
+				     SLICE("This gateway is shutting down. Try again; another will respond.")));
+}
+
+static enum call_step wait_in_line(struct model_call *call)
+{
+	limits_give_back(call);
+	park(call);
+	call->wait->has_turn = false;
+	owner_ask_turn(call->wait);
+	return CALL_WAIT;
+}
+
+static enum call_step wait_for_money(struct model_call *call)
+{
+	struct call_wait *wait = call->wait;
+
+	wait->ticket.deadline_ns = wait->money.since_ns + (wait->money.stage + 1) * MONEY_STAGE_NS;
+	wait->refusal = CALL_REFUSE;
+	if (atomic_load(&call->request->worker->services->draining))
+		return refuse_draining(call);
+	if (!keep_candidates(call))
+		return call_refuse_memory(&call->base);
+	if (!wait->joined && !join(call))
+		return limits_refuse_unasked(&call->base, -EAGAIN);
+	call->base.error = (struct api_error){0}; /* it tries once more before it is refused */
+	return wait_in_line(call);
+}
+
 enum call_step step_queue(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
@@ -172,18 +200,17 @@ enum call_step step_queue(struct call *base)
 
 	if (!wait)
 		return CALL_NEXT; /* on its way from the caches to its first plan */
-	if (!wait->joined)
-		wait->ticket.deadline_ns = request_now_ns(request) + request_max_wait_ms(request) * NS_PER_MS;
+	if (wait->money.is_lacking)
+		return wait_for_money(call);
+	if (!wait->room_deadline_ns)
+		wait->room_deadline_ns = request_now_ns(request) + request_max_wait_ms(request) * NS_PER_MS;
+	wait->ticket.deadline_ns = wait->room_deadline_ns;
 	if (!room_comes_in_time(&wait->ticket, request_now_ns(request)) || !can_start_over(call) ||
 		atomic_load(&request->worker->services->draining) || !keep_candidates(call))
 		return refuse(call);
 	if (!wait->joined && !join(call))
 		return refuse(call);
-	limits_give_back(call);
-	park(call);
-	wait->has_turn = false;
-	owner_ask_turn(wait);
-	return CALL_WAIT;
+	return wait_in_line(call);
 }
 
 /* ---- the turn ---- */
@@ -194,8 +221,12 @@ static void start_over(struct model_call *call)
 	const struct call_budget *budget = &call->budget;
 	uint64_t cap_tokens = budget->answer_count && payload_wants_text(&call->payload) ? budget->endpoint_cap_tokens
 											 : budget->output_cap_tokens;
+	struct money_wait *money = &call->wait->money;
 
-	call->budget = (struct call_budget){.output_cap_tokens = cap_tokens};
+	money->is_lacking = false;
+	money->has_queried |= money->since_ns && call->body.count && call->body.count->query;
+	call->budget = (struct call_budget){.output_cap_tokens = cap_tokens,
+		.counted = money->has_queried ? budget->counted : (struct counted_bound){0}};
 	call->body.prompt = (struct prompt_bound){0};
 	call->body.side = (struct side_bound){0};
 	call->body.count = NULL;
@@ -209,11 +240,49 @@ static void start_over(struct model_call *call)
 	capacity_forget(call);
 }
 
+static enum call_step try_again(struct model_call *call)
+{
+	if (changes_concern(call))
+		return call_refuse(
+			&call->base, api_error_overloaded(SLICE("settings_changed"),
+					     SLICE("The settings changed while this request waited. Try again.")));
+	start_over(call);
+	return call_is_cached(call) ? CALL_PRICE : CALL_NEXT;
+}
+
+static void leave_queue(struct model_call *call, uint64_t used_tokens)
+{
+	unpark(call);
+	unlist(call);
+	call->wait->over = true;
+	call->wait->used_tokens = used_tokens;
+	owner_tell_left(call->wait);
+}
+
+/* The owner has the old ticket until it hears of this, so the call goes on with a new one. */
+static enum call_step end_money_stage(struct model_call *call)
+{
+	const struct call_wait *old = call->wait;
+	struct call_wait *wait = arena_zalloc(&call->request->arena, sizeof(*wait));
+
+	if (!wait)
+		return call_refuse_memory(&call->base);
+	wait->throttled_count = old->throttled_count;
+	wait->room_deadline_ns = old->room_deadline_ns;
+	wait->money = old->money;
+	wait->money.stage++;
+	leave_queue(call, 0);
+	call->wait = wait;
+	return try_again(call);
+}
+
 enum call_step step_queue_woken(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 	struct call_wait *wait = call->wait;
 
+	if (wait->over && wait->money.is_lacking)
+		return wait->returning_count ? CALL_WAIT : end_money_stage(call);
 	if (wait->over)
 		return refuse(call);
 	if (!wait->has_turn || wait->returning_count)
@@ -224,12 +293,8 @@ enum call_step step_queue_woken(struct call *base)
 		return CALL_WAIT;
 	}
 	unpark(call);
-	if (changes_concern(call))
-		return call_refuse(base, api_error_overloaded(SLICE("settings_changed"),
-						 SLICE("The settings changed while this request waited. Try again.")));
 	wait->entries[wait->turn_entry].had_turn = true;
-	start_over(call);
-	return call_is_cached(call) ? CALL_PRICE : CALL_NEXT;
+	return try_again(call);
 }
 
 void wait_begin_call(struct model_call *call, const struct candidate *candidate)
@@ -240,7 +305,7 @@ void wait_begin_call(struct model_call *call, const struct candidate *candidate)
 		return;
 	wait->has_turn = false;
 	unlist(call);
-	wait->begun_entries = capacity_taken_entries(call, candidate);
+	wait->begun_entries = capacity_taken_entries(call, candidate) | money_taken_entries(call);
 	wait->ticket.reserved_tokens = capacity_reserved_tokens(call);
 	owner_tell_begun(wait);
 	for (unsigned i = 0; i < wait->ticket.entry_count; i++)
@@ -256,14 +321,13 @@ void wait_end(struct model_call *call)
 	struct call_wait *wait = call->wait;
 	uint64_t tokens = usage->prompt_tokens + usage->completion_tokens;
 
-	if (!wait->joined)
-		return;
-	unpark(call);
-	unlist(call);
-	histogram_record(&call->shard->metrics.queued_ns, call->base.receipt.queued_ns);
-	wait->over = true;
-	wait->used_tokens = tokens ? tokens : wait->ticket.estimated_tokens;
-	owner_tell_left(wait);
+	timer_disarm(request_timers(call->request), &wait->money_pause);
+	if (wait->joined)
+		leave_queue(call, tokens ? tokens : wait->ticket.estimated_tokens);
+	if (wait->joined || wait->money.since_ns)
+		histogram_record(&call->shard->metrics.queued_ns, call->base.receipt.queued_ns);
+	if (wait->money.has_queried && call->base.outcome == OUTCOME_SERVED)
+		count_query_refund(call);
 }
 
 void wait_drain(struct model_shard *shard)
@@ -271,8 +335,8 @@ void wait_drain(struct model_shard *shard)
 	list_for_each_safe (wait, &shard->waits, struct call_wait, link) {
 		if (!wait->parked) /* it will not park again */
 			continue;
-		wait->call->base.error = api_error_overloaded(
-			SLICE("draining"), SLICE("This gateway is shutting down. Try again; another will respond."));
+		refuse_draining(wait->call);
+		wait->money.is_lacking = false;
 		wait->over = true;
 		call_wake(&wait->call->base, CALL_QUEUE);
 	}

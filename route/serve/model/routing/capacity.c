@@ -10,19 +10,22 @@ enum { RETRY_PARTS = 8 };     /* of the time that it has waited */
 
 /* ---- noting ---- */
 
-/* Nobody waits for a shadow, and the lines of a batch and replays have no queue. */
 static bool may_wait(const struct model_call *call)
 {
-	return request_max_wait_ms(call->request) && !call->shadow && !call->inputs.replayed &&
-	       call->base.kind->steps[CALL_QUEUE].run;
+	return request_max_wait_ms(call->request) && call_has_queue(call);
+}
+
+static struct call_wait *open_wait(struct model_call *call)
+{
+	if (!call->wait)
+		call->wait = arena_zalloc(&call->request->arena, sizeof(*call->wait));
+	return call->wait;
 }
 
 /* NULL: the call may not wait, or memory is out. */
 static struct call_wait *wait_of(struct model_call *call)
 {
-	if (!call->wait && may_wait(call))
-		call->wait = arena_zalloc(&call->request->arena, sizeof(*call->wait));
-	return call->wait;
+	return may_wait(call) ? open_wait(call) : NULL;
 }
 
 static unsigned index_of(const struct call_wait *wait, uint64_t line)
@@ -42,10 +45,10 @@ static uint64_t retry_ns(const struct model_call *call, uint64_t room_ns)
 	return room_ns ? MIN(room_ns, now_ns + pause_ns) : now_ns + MIN(pause_ns, RETRY_MAX_NS);
 }
 
-static void note(struct model_call *call, struct queue_entry entry, const struct deployment_option *option)
+static void set_entry(struct model_call *call, struct queue_entry entry, const struct deployment_option *option)
 {
-	struct call_wait *wait = wait_of(call);
-	unsigned i = wait ? index_of(wait, entry.line) : QUEUE_ENTRIES_MAX;
+	struct call_wait *wait = call->wait;
+	unsigned i = index_of(wait, entry.line);
 
 	if (i == QUEUE_ENTRIES_MAX)
 		return;
@@ -54,6 +57,12 @@ static void note(struct model_call *call, struct queue_entry entry, const struct
 	entry.retry_ns = retry_ns(call, entry.room_ns);
 	wait->ticket.entries[i] = entry;
 	wait->entries[i] = (struct wait_entry){option, false};
+}
+
+static void note(struct model_call *call, struct queue_entry entry, const struct deployment_option *option)
+{
+	if (wait_of(call))
+		set_entry(call, entry, option);
 }
 
 void capacity_forget(struct model_call *call)
@@ -174,6 +183,35 @@ static bool others_wait(const struct model_call *call, uint64_t line)
 	if (state == LINE_EMPTY || (wait && i < wait->ticket.entry_count && wait->entries[i].had_turn))
 		return false;
 	return state == LINE_CONTENDED || may_wait(call);
+}
+
+/* ---- money ---- */
+
+/* A call that has had its turn at one of its budgets does not queue again at the others without having tried. */
+bool capacity_money_is_taken(const struct model_call *call, uint64_t line)
+{
+	struct node_queue *busy = call_busy_queue(call);
+
+	return busy && !(call->wait && call->wait->money.since_ns) &&
+	       board_read(&busy->queue.board, line) == LINE_CONTENDED;
+}
+
+bool capacity_open_money_wait(struct model_call *call)
+{
+	struct call_wait *wait = open_wait(call);
+
+	if (wait && !wait->money.since_ns)
+		wait->money.since_ns = request_now_ns(call->request);
+	return wait;
+}
+
+/* Room elsewhere would only bring the call back here. */
+enum call_step capacity_note_money(struct model_call *call, uint64_t line, enum queue_need need)
+{
+	capacity_forget(call);
+	set_entry(call, (struct queue_entry){.line = line, .need = need}, NULL);
+	call->wait->money.is_lacking = true;
+	return CALL_QUEUE;
 }
 
 /* ---- limits ---- */

@@ -18,6 +18,11 @@ void capacity_note_throttled(struct model_call *call, const struct candidate *ca
 void capacity_note_limit(struct model_call *call, const struct limit_request *limit); /* which has refused */
 void capacity_forget(struct model_call *call);
 
+/* For the line of a budget, a balance or a run, where a call waits whatever `max_wait_ms` says. */
+bool capacity_money_is_taken(const struct model_call *call, uint64_t line);
+bool capacity_open_money_wait(struct model_call *call); /* comes before the next; false: out of memory */
+enum call_step capacity_note_money(struct model_call *call, uint64_t line, enum queue_need need); /* CALL_QUEUE */
+
 /* Looks again at an entry of the call's ticket, without a new plan. False: it may have room. */
 bool capacity_is_still_lacking(struct model_call *call, unsigned entry);
 

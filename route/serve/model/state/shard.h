@@ -39,6 +39,7 @@ struct model_shard {
 	bool aborting;
 	uint64_t rations_paid_ns[MODEL_RATION_SLOTS]; /* by model; when the samples so far are earned: sample.c */
 	uint64_t queries_paid_ns[MODEL_RATION_SLOTS]; /* likewise by key: count_query.c */
+	_Atomic uint32_t floors_end_minute[MODEL_RATION_SLOTS]; /* by workspace, for all shards: queue/money.c */
 };
 
 #endif

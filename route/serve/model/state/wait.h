@@ -4,7 +4,7 @@
 
 #include "route/routing/deployments/family.h"
 #include "route/routing/queue/queue.h"
-#include "route/serve/model/state/call.h"
+#include "route/serve/model/state/cache.h"
 #include "route/serve/request/max_wait.h"
 
 #include <sys/param.h>
@@ -24,6 +24,20 @@ struct wait_entry {
 	bool had_turn;                          /* so the call may pass those that wait there */
 };
 
+/*
+ * What a call may still wait for while other calls have reserved the money. Each of the first two lasts MONEY_STAGE_NS,
+ * and the call then tries out of turn. Many load balancers close a connection that has been silent for a minute.
+ */
+enum money_stage { MONEY_FOR_FLOOR, MONEY_TO_FIT, MONEY_NOT_AT_ALL };
+#define MONEY_STAGE_NS (45 * NS_PER_S)
+
+struct money_wait {
+	enum money_stage stage;
+	uint64_t since_ns; /* 0: it has never lacked money */
+	bool is_lacking;   /* at its last try */
+	bool has_queried;  /* a provider for its prompt's count, which copies the prompt */
+};
+
 /* In the call's arena. Once the call has joined the queue, the owner has the ticket, but for its entries during a turn.
  */
 struct call_wait {
@@ -34,7 +48,10 @@ struct call_wait {
 	unsigned returning_count; /* of reservations that are on their way back */
 	unsigned throttled_count; /* attempts that a provider refused with 429 */
 	uint64_t parked_ns;
-	struct list link; /* in shard->waits, from when it parks until it begins or ends */
+	uint64_t room_deadline_ns; /* by max_wait_ms; 0: it has lacked nothing but money */
+	struct money_wait money;
+	struct timer money_pause; /* of a call that cannot start over, and so waits outside the queue */
+	struct list link;         /* in shard->waits, from when it parks until it begins or ends */
 	struct timer deadline;
 	struct wait_entry entries[QUEUE_ENTRIES_MAX];
 	/* The messages, each with what it carries. */
@@ -48,6 +65,37 @@ struct call_wait {
 	uint64_t used_tokens;
 	struct queue_ticket ticket;
 };
+
+/* Nobody waits for a shadow, and the lines of a batch and replays have no queue. */
+static inline bool call_has_queue(const struct model_call *call)
+{
+	return !call->shadow && !call->inputs.replayed && call->base.kind->steps[CALL_QUEUE].run;
+}
+
+static inline enum money_stage call_money_stage(const struct model_call *call)
+{
+	return call->wait ? call->wait->money.stage : MONEY_FOR_FLOOR;
+}
+
+/* A call cannot start over once its response has begun, its upload has passed, or it may have cost money. */
+static inline bool call_can_start_over(const struct model_call *call)
+{
+	const struct call_bill *bill = &call->bill;
+
+	if (call->cache && call->cache->lingers) /* it has no client, and its followers wait by themselves */
+		return false;
+	return !call->request->head_sent && !call->payload.upload && !bill->earlier.cost.total_nusd &&
+	       !bill->earlier.usage.prompt_tokens && !bill->unaccounted_nusd && !bill->moved_unaccounted_nusd;
+}
+
+/* At its turn a call starts over, so after a failure it would spend its attempts on the same candidates again. */
+static inline bool call_may_queue_for_money(const struct model_call *call)
+{
+	const struct call_wait *wait = call->wait;
+
+	return call_has_queue(call) && call_money_stage(call) != MONEY_NOT_AT_ALL && !(wait && wait->over) &&
+	       call->attempts.count == (wait ? wait->throttled_count : 0) && call_can_start_over(call);
+}
 
 /* NULL: no call waits on this node. */
 static inline struct node_queue *call_busy_queue(const struct model_call *call)

@@ -2,6 +2,9 @@
 #include "route/serve/model/tests/steps_test.h"
 
 #include "route/serve/model/cache/cache.h"
+#include "route/serve/model/billing/floor.h"
+
+#include <stdio.h>
 
 #define WAITING "routing: { max_wait_ms: 100000 }"
 
@@ -129,6 +132,30 @@ SPEC(a_cached_response_waits_at_a_limit_without_a_plan)
 	assert_int_equal(upstream_count, 0);
 }
 
+/* The fixture has one client, so a board of the test's own shows the other call. */
+SPEC(a_call_with_a_floor_keeps_behind_those_that_wait_for_its_budget)
+{
+	static struct node_queue shown;
+	static char body[2 * FLOOR_PROMPT_BYTES];
+	const struct budget_meter *meter;
+
+	ask("rich", CHAT("solo"));
+	pass_ms(0);
+	meter = current_call()->base.limits.key.subject->budgets[0].meter;
+	serve(0);
+	pass_ms(0);
+	board_write(&shown.queue.board, (uintptr_t)meter, LINE_CONTENDED);
+	calls.models->busy_queue = &shown;
+	snprintf(body, sizeof(body), "%-*s", FLOOR_PROMPT_BYTES, STREAM("solo"));
+	ask("rich", body);
+	assert_went(CALL_LIMIT_KEY, CALL_QUEUE);
+	assert_int_equal(fixture_reserved_nusd(), 0);
+	pass_ms(0);
+	provider_streams(0, OPENING WORDS("Hello") CLOSING);
+	provider_ends(0);
+	assert_answer(200, "Hello");
+}
+
 int queue_tests(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -137,6 +164,7 @@ int queue_tests(void)
 		TEST_WITH(a_call_gives_its_money_back_while_it_waits_at_a_credential, WAITING),
 		TEST_WITH(a_client_may_leave_while_its_call_waits, WAITING),
 		TEST_WITH(a_call_waits_out_a_cooldown_that_its_plan_meets, WAITING),
+		TEST_WITH(a_call_with_a_floor_keeps_behind_those_that_wait_for_its_budget, ""),
 		TEST_WITH(room_that_comes_too_late_is_not_waited_for, "routing: { max_wait_ms: 500 }"),
 		TEST_WITH(
 			a_cached_response_waits_at_a_limit_without_a_plan, WAITING "\ncache: { cache_enabled: true }"),

@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import http from "node:http";
-import { admin } from "../support/admin.mjs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { admin, metric } from "../support/admin.mjs";
 import { openCluster } from "../support/cluster_world.mjs";
 import { begin } from "../support/generations.mjs";
 import { LONG_TIMEOUTS, MASTER_KEY, PATIENT, until } from "../support/harness.mjs";
@@ -66,6 +67,8 @@ function membersOf({ headers }, text) {
 }
 
 class Side {
+  #waiting = []; // for each call in the gateway's queue, what takes its request
+
   // The calls go to the last node, which in a cluster is not the owner.
   get node() {
     return this.cluster.nodes.at(-1);
@@ -87,17 +90,27 @@ class Side {
     return (await this.admin("GET", "budgets")).data.find(({ id }) => id === key.id);
   }
 
-  // Resolves once the provider has the request, or the client an answer. The function that it gives finishes the call.
+  // Whether a further call joins the queue before `outcome` is there.
+  async #queuesBefore(outcome) {
+    while (await Promise.race([outcome.then(() => false), sleep(100, true)]))
+      if (await metric(this.node, "tollgate_queue_requests") > this.#waiting.length) return true;
+    return false;
+  }
+
+  // Resolves once the provider has the request, the client an answer, or the call waits. The function that it gives finishes the call.
   async #begin(key, { target, body, type = "application/json", fault }) {
     const arrived = Promise.withResolvers(), gate = Promise.withResolvers();
     this.arrive = (sent) => (arrived.resolve(sent), gate.promise);
     const answered = begin(this.node.base, target, body, { key: key.secret, headers: { "content-type": type } });
-    const sent = await Promise.race([arrived.promise, answered.then(({ text }) => text).then(() => null)]);
-    const atProvider = sent && { sent: pathsOf(sent), outputLimit: outputLimitOf(sent), reservedUsd: (await this.#budget(key)).reserved_usd };
+    const outcome = Promise.race([arrived.promise, answered.then(({ text }) => text).then(() => null)]);
+    const waits = await this.#queuesBefore(outcome);
+    if (waits) this.#waiting.push(arrived.resolve);
+    const reservedUsd = !waits && await outcome ? (await this.#budget(key)).reserved_usd : undefined;
     return async () => {
-      this.arrive = () => fault; // for further attempts
+      this.arrive = (later) => (this.#waiting.shift()?.(later), fault); // for calls that have waited, and further attempts
       gate.resolve(fault);
-      const answer = await answered, text = await answer.text ?? "";
+      const answer = await answered, text = await answer.text ?? "", sent = await (waits && answer.status === 200 ? arrived.promise : outcome);
+      const atProvider = sent && { sent: pathsOf(sent), outputLimit: outputLimitOf(sent), reservedUsd };
       const receipt = sent && await until(async () => {
         const { status, json } = await admin(this.node, "GET", `/admin/receipts/${answer.id}`);
         return status === 200 && json;
@@ -113,6 +126,7 @@ class Side {
     const begun = [], outcomes = [];
     while (begun.length < count) begun.push(await this.#begin(key, request));
     for (const finish of begun) outcomes.push(await finish());
+    this.#waiting = [];
     const settled = await until(() => this.#budget(key).then((budget) => budget.reserved_usd === 0 && budget), "nothing is reserved");
     return outcomes.map((outcome) => ({ ...outcome, unaccountedUsd: settled.unaccounted_usd }));
   }

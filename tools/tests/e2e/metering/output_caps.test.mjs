@@ -150,10 +150,12 @@ const kinds = {
     }
   },
 
-  async "an agent without a limit gets a quarter for its answer, besides its prompt"(world) {
-    const key = await keyWith(world, { daily_usd: 2 }, { limits: { tpm: 100000 } });
-    const answer = await ask(world, "responses", key, { model: "openai/gpt-5", stream: true, input: "word ".repeat(10000) });
-    assert.ok(!answer.short && answer.header > 19900 && answer.header <= 20000, `${answer.header}`);
+  async "an agent without a limit gets a quarter for its answer besides its prompt, or else its floor"(world) {
+    for (const [usd, least, most] of [[4, 39901, 40000], [2, 32000, 32000]]) {
+      const key = await keyWith(world, { daily_usd: usd }, { limits: { tpm: 100000 } });
+      const answer = await ask(world, "responses", key, { model: "openai/gpt-5", stream: true, input: "word ".repeat(10000) });
+      assert.ok(!answer.short && answer.header >= least && answer.header <= most, `${answer.header}`);
+    }
   },
 
   async "every name and spelling of a limit is lowered"(world) {

@@ -1,0 +1,46 @@
+#include "route/serve/model/billing/floor.h"
+
+#include "route/serve/model/billing/billing.h"
+#include "route/serve/model/billing/output.h"
+
+/* The owner shard rounds down to whole tokens at their mean price, which side calls can make higher than the floor's.
+ */
+int64_t floor_extra_nusd(const struct model_call *call, const struct model_settings *model)
+{
+	uint64_t rounding_tokens = call->body.side.growing ? 8 : 1;
+
+	return floor_applies(call) ? output_extra_nusd(call, model, FLOOR_TOKENS + rounding_tokens) : 0;
+}
+
+struct budget_room floor_room(const struct model_call *call, const struct candidate *candidate)
+{
+	const struct limit_subject *subject = price_subject(call, candidate);
+	struct budget_room room = budget_room_of(
+		subject->budgets, subject->budget_count + price_is_hosted(call, candidate), call_moment(&call->base));
+	struct portion_room run;
+
+	if (!call_run_has_budget(&call->base))
+		return room;
+	run = call_run_room(&call->base);
+	return (struct budget_room){.left_nusd = MIN(room.left_nusd, run.left),
+		.idle_nusd = MIN(room.idle_nusd, run.left + run.reserved),
+		.unspent_nusd = MIN(room.unspent_nusd, run.left + run.reserved),
+		.tightest = run.left < room.left_nusd ? NULL : room.tightest};
+}
+
+int64_t floor_withheld_nusd(const struct model_call *call, const struct candidate *candidate)
+{
+	int64_t idle_nusd = floor_room(call, candidate).idle_nusd;
+
+	return MAX(MIN(idle_nusd, call->limits.extension.reachable_nusd) - call->base.limits.key.ask.nusd, 0);
+}
+
+/* No call waits for the last hundredth of the money. */
+bool floor_is_missed(
+	const struct model_call *call, const struct model_settings *model, uint64_t tokens, int64_t idle_nusd)
+{
+	enum { LAST_PARTS = 100 };
+	uint64_t paid_tokens = output_paid_tokens(call, model, idle_nusd - idle_nusd / LAST_PARTS);
+
+	return tokens < MIN(paid_tokens, FLOOR_TOKENS);
+}

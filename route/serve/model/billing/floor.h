@@ -1,0 +1,42 @@
+/*
+ * The output that other calls' reservations must not take from a call: the least of its own limit, its model's,
+ * FLOOR_TOKENS, and what the unspent money pays for. A call that cannot reserve so much waits (../queue/money.c).
+ */
+#ifndef ROUTE_SERVE_MODEL_BILLING_FLOOR_H
+#define ROUTE_SERVE_MODEL_BILLING_FLOOR_H
+
+#include "route/serve/model/state/wait.h"
+
+enum {
+	FLOOR_TOKENS = 32000,
+	FLOOR_PROMPT_BYTES = 8192, /* smaller calls come in crowds, whose floors no budget would hold */
+};
+
+/* False: the least output that it is admitted for is its floor. */
+static inline bool floor_applies(const struct model_call *call)
+{
+	return call->budget.open_ended && call->payload.body.size >= FLOOR_PROMPT_BYTES && !call->shadow &&
+	       call_money_stage(call) == MONEY_FOR_FLOOR;
+}
+
+/* A call that waited outside the queue during its turn would hold up its line. */
+static inline bool floor_is_awaited(const struct model_call *call)
+{
+	return floor_applies(call) && call_has_queue(call) &&
+	       (call_may_queue_for_money(call) || !call->wait || !call->wait->has_turn);
+}
+
+/* What the floor costs beyond the least output, however little is unspent. */
+int64_t floor_extra_nusd(const struct model_call *call, const struct model_settings *model);
+
+/* The room in all that pays for the candidate. `tightest` is NULL if that is the call's run. */
+struct budget_room floor_room(const struct model_call *call, const struct candidate *candidate);
+
+/* After the call has asked for its output: how much more it could reserve if no other call were under way. */
+int64_t floor_withheld_nusd(const struct model_call *call, const struct candidate *candidate);
+
+/* Whether `tokens` are below the floor of a call that could have `idle_nusd` beyond its least output. */
+bool floor_is_missed(
+	const struct model_call *call, const struct model_settings *model, uint64_t tokens, int64_t idle_nusd);
+
+#endif

@@ -1,0 +1,168 @@
+// Other calls' reservations make a call wait, and do not cut it short. The provider's own bill is the judge.
+import assert from "node:assert/strict";
+import { ownClock } from "../../faults/host.mjs";
+import { metric, receiptOf } from "../support/admin.mjs";
+import { until } from "../support/harness.mjs";
+import { FLOOR_TOKENS, claudeCode, codex, openParallelTurns, shortChat } from "../support/parallel_turns.mjs";
+
+const ofKey = (usd) => ({ key: { budget: { monthly_usd: usd } } });
+const ACCOUNTS = {
+  "a key's budget": ofKey,
+  "a team's budget": (usd) => ({ team: { budget: { weekly_usd: usd } } }),
+  "a workspace's budget": (usd) => ({ workspace: { budget: { daily_usd: usd } } }),
+  "a person's budget": (usd) => ({ workspace: { users: { header: "x-user", budget: { daily_usd: usd } } }, team: { budget: { monthly_usd: usd + 1 } } }),
+  "a tag's budget": (usd) => ({ workspace: { tag_budgets: [{ tag: "job=nightly", budget: { daily_usd: usd } }] } }),
+  "a model's budget": (usd) => ({ key: { budget: { models: [{ match: "hosted", daily_usd: usd }] } } }),
+  "a run": (usd) => ({ key: { runs: { budget_usd: usd } } }),
+  "a balance": (usd) => ({ depositUsd: usd }),
+};
+
+async function sendTogether(world, count, turn) {
+  for (let i = 0; i < count; i++) world.send(turn());
+  await world.decided();
+}
+
+async function assertServed(world, usd) {
+  assert.deepEqual((await world.release()).filter(({ status }) => status !== 200), []);
+  assert.ok(world.bill.length === world.calls.length && world.billUsd <= usd, `${world.bill.length} calls cost ${world.billUsd} USD`);
+}
+
+async function assertFloors(world, usd) {
+  await assertServed(world, usd);
+  assert.deepEqual(world.bill.filter(({ limit }) => limit < FLOOR_TOKENS), []);
+}
+
+const waitsUnder = ([name, account]) => [`streams that ${name} cannot hold at once wait for their floors`, async (world) => {
+  await world.openAccount({ depositUsd: 1000, ...account(5) });
+  await sendTogether(world, 6, () => codex(30, "hosted"));
+  assert.ok(world.held.length < 6);
+  await assertFloors(world, 5);
+}];
+
+const anywhere = {
+  ...Object.fromEntries(Object.entries(ACCOUNTS).map(waitsUnder)),
+
+  async "with 50 USD left, eight streams of 120 kB do not wait for each other"(world) {
+    for (const turn of [codex, claudeCode]) for (const runs of [undefined, { budget_usd: 50 }]) {
+      await world.openAccount({ ...ACCOUNTS["a person's budget"](50), key: { runs } });
+      await sendTogether(world, 8, turn);
+      assert.equal(await world.waitingCount(), 0);
+      await assertFloors(world, 50);
+    }
+  },
+
+  async "nor do eight of 500 kB, since their prompts are counted"(world) {
+    await world.openAccount(ofKey(50));
+    for (let i = 0; i < 8; i++) await sendTogether(world, 1, () => codex(500));
+    assert.equal(await world.waitingCount(), 0);
+    await assertFloors(world, 50);
+  },
+
+  async "six streams with a huge limit get their floors of 10 USD"(world) {
+    await world.openAccount(ofKey(10));
+    await sendTogether(world, 6, claudeCode);
+    await assertFloors(world, 10);
+  },
+
+  async "lone streams get what the money pays for, and do not wait for more"(world) {
+    for (const [name, account] of Object.entries(ACCOUNTS)) {
+      await world.openAccount({ depositUsd: 1000, ...account(1) });
+      await world.release();
+      for (let i = 0; i < 3; i++) {
+        const paidTokens = (1 - world.billUsd - 0.11) / 40e-6, node = world.nodes[i % world.nodes.length];
+        const { execution } = await receiptOf(node, (await world.send(codex(10, "hosted"), { node })).id);
+        assert.ok(world.bill[i].limit > 0.98 * paidTokens && execution.queued_ms < 45000, `${name}: ${world.bill[i].limit} of ${paidTokens}`);
+      }
+      await assertServed(world, 1);
+    }
+  },
+
+  async "a crowd of short chats is served, and none counts as refused"(world) {
+    const refusals = () => metric(world.nodes[0], 'tollgate_budget_refusals_total{window="monthly"}'), before = await refusals();
+    await world.openAccount(ofKey(0.25));
+    await sendTogether(world, 40, shortChat);
+    await assertServed(world, 0.25);
+    assert.equal(await refusals(), before);
+  },
+
+  async "a call with a fixed price waits for a floor that has taken its room"(world) {
+    await world.openAccount(ofKey(1));
+    await sendTogether(world, 1, () => codex(10));
+    world.send(shortChat({ max_tokens: 1000 }), { node: world.nodes[0] });
+    await world.decided();
+    await assertServed(world, 1);
+  },
+
+  async "budget.exceeded is sent when the money is spent, and not when it is reserved"(world) {
+    const exceeded = () => world.alerts.find(({ type, workspace }) => type === "budget.exceeded" && workspace === world.id);
+    await world.openAccount(ofKey(3));
+    const { hold } = world;
+    await world.release();
+    while (world.billUsd < 1.5) await world.send(codex(10));
+    world.hold = hold;
+    await sendTogether(world, 3, () => shortChat({ max_tokens: 32000, n: 4 }));
+    await world.release();
+    while ((await world.send(codex(10))).headers["x-should-retry"] !== "false");
+    assert.ok((await until(exceeded, "the alert comes")).spent_usd > 2, JSON.stringify(exceeded()));
+  },
+};
+
+const onOneNode = {
+  async "calls get their turns in order, also if a later one would fit, and one that leaves is passed over"(world) {
+    const leaving = new AbortController();
+    await world.openAccount(ofKey(4));
+    world.countStatus = 500;
+    for (const [kilobytes, options] of [[120], [160, { signal: leaving.signal }], [160], [10]]) {
+      world.send(codex(kilobytes), options);
+      await world.decided();
+    }
+    leaving.abort();
+    await until(async () => await world.waitingCount() === 2, "the call has left");
+    await world.release();
+    assert.deepEqual(world.bill.map(({ turn }) => turn - world.bill[0].turn), [0, 2, 3]);
+    assert.ok(world.countQueries <= 4, `${world.countQueries} queries`);
+  },
+
+  async "a dearer fallback waits for its floor too"(world) {
+    await world.openAccount(ofKey(2));
+    await sendTogether(world, 1, () => codex(10));
+    world.send(codex(10, "failing"));
+    await until(async () => (await world.admin("GET", "budgets")).data.find(({ name }) => name === world.id).reserved_usd > 1.99, "it has taken what is free");
+    await assertFloors(world, 2);
+  },
+};
+
+const late = {
+  async "after 45 s a call is capped, and after 90 s one that does not fit is told to retry"(world) {
+    await world.openAccount(ofKey(2));
+    for (const kilobytes of [10, 300, 10]) await sendTogether(world, 1, () => codex(kilobytes));
+    world.clock.set(46);
+    await until(async () => await world.waitingCount() === 1 && world.held.length === 2, "the small call is sent");
+    world.clock.set(91);
+    await until(async () => await world.waitingCount() === 0, "the large call gives up");
+    const { status, headers } = await world.calls[1], [, , capped] = await world.release();
+    assert.deepEqual([status, headers["x-should-retry"], capped.status, world.bill[1].limit], [402, "true", 200, 1024]);
+    assert.equal(await metric(world.nodes[0], 'tollgate_budget_refusals_total{window="monthly"}'), 1);
+  },
+
+  async "a stop sends a waiting call to another gateway"(world) {
+    await world.openAccount(ofKey(2));
+    for (let i = 0; i < 2; i++) await sendTogether(world, 1, () => codex(10));
+    const stopped = world.nodes[0].stop();
+    assert.equal((await world.calls[1]).json.error.code, "draining");
+    await Promise.all([world.release(), stopped]);
+  },
+};
+
+async function openWithClock(build) {
+  const clock = ownClock();
+  assert.ok(clock.env, clock.why);
+  process.once("exit", clock.close);
+  return Object.assign(await openParallelTurns(build, 1, { env: { ...clock.env, FAKETIME_DONT_FAKE_MONOTONIC: "0" }, shards: 1 }), { clock });
+}
+
+export const suites = [
+  { name: "floors on one node", open: (build) => openParallelTurns(build, 1), tests: { ...anywhere, ...onOneNode } },
+  { name: "floors on three nodes", open: (build) => openParallelTurns(build, 3), tests: anywhere },
+  { name: "floors that do not come", open: openWithClock, tests: late },
+];
