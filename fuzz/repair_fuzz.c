@@ -17,11 +17,12 @@ static void fuzz_calls(struct json_parser *parser)
 	arena_pool_init(&pool, 0);
 	arena_init(&arena, &pool, ARENA_BYTES);
 	for (size_t i = 0; i < sizeof(apis) / sizeof(apis[0]); i++) {
-		int result = repair_passthrough_calls(parser, apis[i], &arena, 1);
+		int result = repair_passthrough_calls(parser, apis[i], &arena, (struct call_ids){.seed = 1});
 
 		if (result == -ENOMEM)
 			break;
-		assert(result >= 0 && repair_passthrough_calls(parser, apis[i], &arena, 1) == 0);
+		assert(result >= 0 &&
+			repair_passthrough_calls(parser, apis[i], &arena, (struct call_ids){.seed = 1}) == 0);
 	}
 	arena_fini(&arena);
 	arena_pool_fini(&pool);

@@ -1,5 +1,7 @@
 /* Whole answers in Anthropic's dialect (Messages), read into the form of a chat and written from it. */
 #include "proto/llm/anthropic/anthropic.h"
+
+#include "core/arena_text.h"
 #include "proto/llm/chat/signature.h"
 
 static int read_block(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref block)
@@ -161,4 +163,14 @@ int anthropic_write_answer(const struct chat_answer *answer, const struct chat_f
 	chat_write_frame_members(frame, body);
 	text_char(body, '}');
 	return err;
+}
+
+struct slice anthropic_add_other_members(const struct json_parser *p, struct slice members, struct arena *arena)
+{
+	static const char *const written[] = {"id", "type", "role", "model", "content", "stop_reason", "stop_sequence",
+		"usage", "x-llm-gateway", NULL};
+	struct text all = arena_text(arena, members.size);
+
+	text_add(&all, members);
+	return !all.full && chat_add_other_members(p, 0, written, arena, &all) ? text_slice(&all) : SLICE_NONE;
 }

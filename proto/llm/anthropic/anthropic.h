@@ -74,4 +74,12 @@ void anthropic_write_search_result(struct text *t, struct slice id, struct slice
 /* `"usage":{...}` */
 void anthropic_write_usage(const struct usage *usage, struct text *t);
 
+/*
+ * For an answer that is written anew in its own API. These keep the message's further members, such as the verdicts of
+ * `safeguards`. The first reads an event (0; -ENOMEM). The second appends a whole answer's to `members`, which is not
+ * empty (NULL data: memory is out).
+ */
+int anthropic_keep_end(const struct json_parser *p, struct chat_writer *w);
+struct slice anthropic_add_other_members(const struct json_parser *p, struct slice members, struct arena *arena);
+
 #endif

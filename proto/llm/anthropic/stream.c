@@ -278,13 +278,34 @@ static void write_start(
 	chat_close_event(out);
 }
 
+int anthropic_keep_end(const struct json_parser *p, struct chat_writer *w)
+{
+	static const char *const of_event[] = {"type", "delta", "usage", NULL};
+	static const char *const of_delta[] = {"stop_reason", "stop_sequence", NULL};
+	struct arena *arena = w->kept.arena;
+
+	if (!chat_is_type(p, 0, "message_delta"))
+		return 0;
+	if (!w->others && !(w->others = arena_zalloc(arena, sizeof(*w->others))))
+		return -ENOMEM;
+	if (!w->others->outer.size && !chat_add_other_members(p, 0, of_event, arena, &w->others->outer))
+		return -ENOMEM;
+	if (w->others->inner.size) /* a further event may repeat their names */
+		return 0;
+	return chat_add_other_members(p, json_member(p, 0, SLICE("delta")), of_delta, arena, &w->others->inner)
+		       ? 0
+		       : -ENOMEM;
+}
+
 static void write_end(struct chat_writer *w, const struct chat_frame *frame, struct text *out)
 {
 	close_block(w, out);
 	chat_open_event(out, "message_delta");
 	text_literal(out, ",\"delta\":{\"stop_reason\":");
 	text_json(out, anthropic_stop_reason(w->finish));
-	text_literal(out, ",\"stop_sequence\":null},");
+	text_literal(out, ",\"stop_sequence\":null");
+	chat_close_inner(w, out);
+	text_char(out, ',');
 	anthropic_write_usage(&frame->usage, out);
 	chat_close_event(out);
 }

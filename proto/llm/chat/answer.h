@@ -122,14 +122,28 @@ struct chat_reader_choice {
 	struct pieced_call *current_call, *last_call; /* of proto/llm/openai/call_pieces.c */
 };
 
+/* What is needed to give each call of an answer an id of its own. */
+struct call_ids {
+	uint64_t seed;     /* makes the ids that are made up differ from those of other answers */
+	struct slice used; /* the ids of the request's history, each between two line feeds; may be empty */
+};
+
+/*
+ * Members that the neutral form has no place for, each as `,"name":value`. They belong to a piece of a tool call and to
+ * its `function`, or to a message_delta and to its `delta`.
+ */
+struct chat_others {
+	struct text outer, inner;
+};
+
 struct chat_reader {
 	/* The caller sets this first group. */
 	struct arena *arena;
 	struct slice tools; /* the client's JSON, which tells a tool's whole name from a piece of it; may be empty */
 	struct slice tool_names; /* the names in `tools`; NULL data: not listed yet */
-	uint64_t id_seed;        /* makes the ids that are made up for calls differ from those of other answers */
-	const char *provider;    /* its name; NULL: its reasoning details are left out */
-	bool passing;            /* the client gets the provider's own events */
+	struct call_ids ids;
+	const char *provider; /* its name; NULL: its reasoning details are left out */
+	bool passing;         /* the client gets the provider's own events */
 
 	bool calls_repaired;                            /* tool calls now differ from the provider's pieces */
 	bool text_seen;                                 /* a chat completion chunk had a text, even an empty one */
@@ -137,6 +151,7 @@ struct chat_reader {
 	bool text_ended;                                /* a block has ended, and no text has come since */
 	bool text_told, image_told, annotated;          /* in chunks of chat completions */
 	struct held_detail *first_detail, *last_detail; /* of proto/llm/openai/chat_details.c */
+	struct chat_others *others;                     /* of the passing call whose event is being told */
 	struct source_marks *marks;                     /* of proto/llm/openai/chat_citations.c */
 	struct usage usage;                             /* present: as far as it is known */
 	uint64_t raw[9];                                /* the provider's own figures, cumulative */
@@ -219,6 +234,7 @@ struct chat_writer {
 	enum chat_finish finish;
 	size_t last_bytes; /* size of the last event, which is sent after the receipt is stored; 0: none */
 	struct chat_stream_output kept;
+	struct chat_others *others; /* the next event with a place for them takes them out; may be NULL */
 	struct gemini_held *gemini; /* one for each choice: see gemini/reply.c */
 };
 

@@ -546,3 +546,29 @@ void chat_write_object_schema(const struct chat_tool *tool, struct text *t)
 {
 	text_add(t, tool->parameters.data ? tool->parameters : SLICE("{\"type\":\"object\",\"properties\":{}}"));
 }
+
+bool chat_add_other_members(const struct json_parser *p, json_ref object, const char *const *known, struct arena *arena,
+	struct text *members)
+{
+	if (!json_is(p, object, JSON_OBJECT))
+		return true;
+	for (json_ref m = json_first(p, object); m != JSON_NONE; m = json_next(p, m)) {
+		if (json_type(p, m) == JSON_NULL || slice_is_among(json_key(p, m), known))
+			continue;
+		if (!arena_text_reserve(arena, members, json_key_raw(p, m).size + json_raw(p, m).size + strlen(",:")))
+			return false;
+		text_append(members, ",", json_key_raw(p, m), ":", json_raw(p, m));
+	}
+	return true;
+}
+
+struct slice chat_join_dropped(struct slice list, struct slice name, struct arena *arena)
+{
+	struct text joined;
+
+	if (!list.size || slice_ends_with(list, name))
+		return list.size ? list : name;
+	joined = arena_text(arena, list.size + 1 + name.size);
+	text_append(&joined, list, ",", name);
+	return text_or(&joined, SLICE_NONE);
+}

@@ -116,6 +116,7 @@ struct chat {
 	struct chat_search_tool *search; /* NULL: none is offered */
 	enum chat_choice choice;
 	struct slice choice_name;
+	json_ref allowed_tools; /* OpenAI's list of the only tools that may be called; 0: all may */
 	int parallel_tools; /* -1: not said */
 	enum chat_format format;
 	struct slice schema_name, schema_description, schema, schema_strict; /* schema, strict: JSON */
@@ -168,8 +169,15 @@ int chat_check(const struct chat *chat, uint32_t has, struct api_problem *proble
 /* The need of that name in a model's list of capabilities; 0: none of a chat's. */
 uint32_t chat_capability(struct slice name);
 
+/* Names in `dropped`: what could have passed in its own API was written from this form, which lacks unknown members. */
+#define CHAT_REQUEST_REWRITTEN SLICE("request.other_fields")
+#define CHAT_RESPONSE_REWRITTEN SLICE("response.other_fields")
+
 /* "a,b,c", as a header can carry it: other characters are "?", and the end is "..." when it does not fit. */
 void chat_print_dropped(const struct chat *chat, struct text *list);
+
+/* Such a list with the name at its end, unless it is there already. NULL data: memory is out. */
+struct slice chat_join_dropped(struct slice list, struct slice name, struct arena *arena);
 
 /* What a request is written for. */
 struct chat_target {
@@ -226,6 +234,10 @@ bool chat_is_true(const struct json_parser *p, json_ref value);
 /* The `text` of each element of a list, as one. The separator has two bytes at most. NULL data: memory is out. */
 struct slice chat_join_texts(const struct json_parser *p, json_ref list, const char *separator, struct arena *arena);
 
+/* Appends `,"name":value` for each member that is neither null nor among `known`. False: memory is out. */
+bool chat_add_other_members(const struct json_parser *p, json_ref object, const char *const *known, struct arena *arena,
+	struct text *members);
+
 static inline bool chat_is_type(const struct json_parser *p, json_ref object, const char *type)
 {
 	return slice_equal(chat_member_text(p, object, SLICE("type")), slice_of_string(type));
@@ -267,6 +279,17 @@ static inline void chat_open_event(struct text *out, const char *name)
 static inline void chat_close_event(struct text *out)
 {
 	text_literal(out, "}\n\n");
+}
+
+/* Closes the inner object of struct chat_others, with the writer's other members on both sides of the brace. */
+static inline void chat_close_inner(struct chat_writer *w, struct text *out)
+{
+	if (!w->others) {
+		text_char(out, '}');
+		return;
+	}
+	text_append(out, text_slice(&w->others->inner), "}", text_slice(&w->others->outer));
+	w->others->inner.size = w->others->outer.size = 0;
 }
 
 /* Whether this is JSON of an object. Empty text is not. */

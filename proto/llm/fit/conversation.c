@@ -259,15 +259,23 @@ static void move_media_to_user(struct fit *fit, struct chat_message *results)
 	}
 }
 
+static bool refuses_user_after_tool(const struct fit *fit)
+{
+	enum model_vendor vendor = fit->target->traits.vendor;
+
+	return fit->rules->refuses_user_after_tool ||
+	       (fit->rules->separates_results_by_vendor && (vendor == VENDOR_META || vendor == VENDOR_MISTRAL));
+}
+
 static void fit_results(struct fit *fit, struct chat_message *results)
 {
 	if (!fit->rules->takes_media_results)
 		move_media_to_user(fit, results);
-	if (fit->rules->refuses_user_after_tool && results->next && results->next->role == CHAT_USER)
+	if (results->next && results->next->role == CHAT_USER && refuses_user_after_tool(fit))
 		insert_empty_turn(fit, &results->next, CHAT_ASSISTANT);
 }
 
-/* A system message that is not marked in_place is moved to the top when the turns are written. */
+/* It never moves to the top, since the provider would then have to cache all that follows again. */
 static void fit_later_system(struct fit *fit, struct chat_message *message)
 {
 	enum fit_later_system rule = fit->rules->later_system;
@@ -277,8 +285,7 @@ static void fit_later_system(struct fit *fit, struct chat_message *message)
 	if (message->in_place)
 		return;
 	fit_note(fit, SLICE("messages.system"));
-	if (rule == FIT_SYSTEM_AS_USER)
-		message->role = CHAT_USER;
+	message->role = CHAT_USER;
 }
 
 /* Joins the texts as paragraphs of one, with the last of their cache marks. Does nothing if a part is no text. */
@@ -331,8 +338,7 @@ static void fit_roles(struct fit *fit, bool prefill)
 	for (struct chat_message *m = *first; m; m = m->next) {
 		if (m->role == CHAT_SYSTEM)
 			fit_later_system(fit, m);
-		if (m->role != CHAT_SYSTEM || m->in_place)
-			last = m;
+		last = m;
 	}
 	if (!last || last->role != CHAT_ASSISTANT)
 		return;
@@ -401,8 +407,7 @@ enum fit_ending fit_ending_of(const struct chat *chat)
 			calling = false;
 		}
 		calling |= chat_find_part(&m->parts, CHAT_TOOL_CALL) != NULL;
-		if (m->role != CHAT_SYSTEM || m->in_place)
-			before = m->role;
+		before = m->role;
 	}
 	if (before == CHAT_ASSISTANT)
 		return FIT_ENDS_IN_PREFILL;

@@ -22,12 +22,17 @@ struct fit {
 	bool without_signatures; /* this credential cannot read the history's signatures */
 	uint64_t conversation;   /* names the conversation, which is to use the prompt cache; 0: nothing is added */
 	bool keeps_format;       /* the request is never translated, so no tool can stand in for its format */
-	bool answers_anew;       /* a last message of the assistant is no prefill, and needs a user turn behind it */
-	bool keeps_way; /* it is rewritten in its own API, and was priced at the tier, speed and place it names */
+	bool untranslatable; /* a tool should stand in for its format, but the neutral form cannot hold the request */
+	bool refuses_agent_messages;
+	bool in_own_api;     /* the client and the provider speak one API */
+	bool lists_call_ids; /* in `call_ids` */
+	bool answers_anew;   /* a last message of the assistant is no prefill, and needs a user turn behind it */
+	bool keeps_way;      /* it is rewritten in its own API, and was priced at the tier, speed and place it names */
 	/* Results, zero at first. */
 	struct chat *chat;           /* for a passthrough only options and `dropped`; NULL: none was needed */
 	struct fit_changes *changes; /* NULL: the answer needs no restoring */
 	struct fit_known_word *seen_ids, *sent_parameters; /* the second by the client's names */
+	struct text call_ids;                              /* of the history, as in struct call_ids */
 	struct fit_grammar {
 		size_t tools, optional, unions;
 	} grammar;              /* what counts against Claude's limits for the strict schemas of one request */

@@ -1,6 +1,8 @@
 /* Names, ids and other single values, the same for translated and passing requests. */
 #include "proto/llm/fit/internal.h"
 
+#include "proto/llm/repair/judge.h"
+
 enum { HASH_BYTES = 6, SUFFIX_BYTES = 1 + 2 * HASH_BYTES, MADE_BYTES_MAX = 64 };
 
 static bool is_letter(char c)
@@ -148,6 +150,8 @@ static struct slice make_unique(struct fit *fit, struct slice id, enum chat_part
 
 struct slice fit_id(struct fit *fit, struct slice id, enum chat_part_kind kind)
 {
+	if (fit->lists_call_ids && kind == CHAT_TOOL_CALL)
+		fit->out_of_memory |= !judge_list_call_id(id, fit->arena, &fit->call_ids);
 	if (fit->rules->needs_unique_ids)
 		id = make_unique(fit, id, kind);
 	return fit_word(fit, &fit->rules->id, id, SLICE("tool_call_id"));

@@ -83,6 +83,7 @@ struct slice fit_added_cache_key(struct fit *fit); /* JSON; NULL data: the reque
 void fit_conversation(struct fit *fit);
 void fit_use_prompt_cache(struct fit *fit);
 void fit_cache_marks(struct fit *fit);
+int fit_allowed_tools(struct fit *fit, struct api_problem *problem);
 int fit_tools(struct fit *fit, struct api_problem *problem);
 
 /* How a conversation ends, which decides whether Claude may think. */

@@ -342,9 +342,20 @@ static struct slice map_metadata(struct passthrough *passthrough, json_ref metad
 	return map_object(passthrough, metadata, map_metadata_member);
 }
 
+static fit_mapper map_choice;
+
+/* Each entry of allowed_tools names its tool as a choice does. */
+static struct slice map_choice_member(struct passthrough *passthrough, json_ref member)
+{
+	if (fit_key_is(passthrough, member, "tools"))
+		return fit_map(passthrough, member, map_choice);
+	return fit_key_is(passthrough, member, "allowed_tools") ? map_choice(passthrough, member)
+								: fit_map_named(passthrough, member);
+}
+
 static struct slice map_choice(struct passthrough *passthrough, json_ref choice)
 {
-	return fit_map(passthrough, choice, fit_map_named);
+	return fit_map(passthrough, choice, map_choice_member);
 }
 
 /* False: a tool has to stand in for it. */

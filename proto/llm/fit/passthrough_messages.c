@@ -168,6 +168,24 @@ static struct slice map_agent_member(struct passthrough *passthrough, json_ref m
 	return fit_key_is(passthrough, member, "content") ? fit_map(passthrough, member, map_agent_part) : FIT_SAME;
 }
 
+/* Its text says who sent it. A user's message has no place for a part that the provider encrypted. */
+static struct slice map_agent_message(struct passthrough *passthrough, json_ref item)
+{
+	const struct json_parser *p = passthrough->p;
+	json_ref content = json_member(p, item, SLICE("content"));
+	bool stays = !passthrough->fit->refuses_agent_messages || content == JSON_NONE;
+	struct slice mapped;
+
+	for (json_ref part = chat_first(p, content); part != JSON_NONE && !stays; part = json_next(p, part))
+		stays = chat_is_type(p, part, "encrypted_content") && !map_agent_part(passthrough, part).data;
+	if (stays)
+		return fit_map(passthrough, item, map_agent_member);
+	fit_note(passthrough->fit, SLICE("agent_message"));
+	mapped = fit_map(passthrough, content, map_agent_part);
+	return fit_join(passthrough->fit, SLICE("{\"type\":\"message\",\"role\":\"user\",\"content\":"),
+		mapped.data ? mapped : json_raw(p, content), SLICE("}"));
+}
+
 static struct slice map_item(struct passthrough *passthrough, json_ref item)
 {
 	struct slice type;
@@ -181,7 +199,7 @@ static struct slice map_item(struct passthrough *passthrough, json_ref item)
 	}
 	type = chat_member_text(passthrough->p, item, SLICE("type"));
 	if (slice_equal(type, SLICE("agent_message")))
-		return fit_map(passthrough, item, map_agent_member);
+		return map_agent_message(passthrough, item);
 	if (slice_equal(type, SLICE("compaction")))
 		return map_compaction(passthrough, item);
 	if (!slice_equal(type, SLICE("reasoning")))

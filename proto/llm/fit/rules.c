@@ -104,6 +104,7 @@ const struct fit_rules fit_bedrock = {
 	.id = {64, "_-", false},
 	.cache_marks = FIT_MARKS_BY_VENDOR,
 	.needs_user_first = true,
+	.separates_results_by_vendor = true,
 	.takes_citations = true,
 	.serves_claude = true,
 };
@@ -113,7 +114,7 @@ static const char *const gemini_fields[] = {"safety_settings", NULL};
 const struct fit_rules fit_gemini = {
 	.name = {64, "_-.:", true},
 	.schema = FIT_SCHEMA_GEMINI,
-	.later_system = FIT_SYSTEM_TO_TOP,
+	.later_system = FIT_SYSTEM_AS_USER,
 	.signatures = FIT_SIGNATURES_GEMINI,
 	.reduces_all_tools = true,
 	.needs_turn = true,

@@ -15,7 +15,7 @@ struct fit_word_rule {
 enum fit_schema_subset { FIT_SCHEMA_CLAUDE = 1, FIT_SCHEMA_GEMINI = 2, FIT_SCHEMA_COHERE = 4 };
 
 /* What becomes of a system message after the conversation has begun. */
-enum fit_later_system { FIT_SYSTEM_STAYS, FIT_SYSTEM_BY_MODEL, FIT_SYSTEM_TO_TOP, FIT_SYSTEM_AS_USER };
+enum fit_later_system { FIT_SYSTEM_STAYS, FIT_SYSTEM_BY_MODEL, FIT_SYSTEM_AS_USER };
 
 /* Whose signatures and encrypted reasoning the provider can read. */
 enum fit_signatures { FIT_SIGNATURES_NONE, FIT_SIGNATURES_CLAUDE, FIT_SIGNATURES_GEMINI, FIT_SIGNATURES_OPENAI };
@@ -38,6 +38,7 @@ struct fit_rules {
 	bool refuses_blank_text;
 	bool refuses_email_user;
 	bool refuses_user_after_tool;
+	bool separates_results_by_vendor; /* Meta's and Mistral's models refuse text in a turn of tool results */
 	bool takes_media_results;
 	bool needs_user_first;
 	bool needs_turn;       /* system messages alone are refused */

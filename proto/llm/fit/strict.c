@@ -15,6 +15,8 @@ struct judging {
 	json_ref root;
 	bool of_tool, by_claude;
 	bool closes_open;       /* no tool can stand in for this format, so it may lose keys that are not listed */
+	bool closes_optional;   /* the request would be refused otherwise, so an optional map may lose all keys */
+	bool in_optional;       /* the innermost property is not required; only with closes_optional */
 	unsigned depth, levels; /* of schemas, and of objects among them */
 	size_t properties, enum_values; /* of this schema */
 	struct fit_grammar grammar;     /* with this schema */
@@ -49,6 +51,27 @@ static bool enforces_each(struct judging *j, json_ref container)
 	return true;
 }
 
+static bool is_required(const struct judging *j, json_ref required, json_ref property)
+{
+	for (json_ref name = chat_first(j->p, required); name != JSON_NONE; name = json_next(j->p, name))
+		if (slice_equal(json_string(j->p, name), json_key(j->p, property)))
+			return true;
+	return false;
+}
+
+/* The caller has spent the work of comparing each property with each required name. */
+static bool enforces_properties(struct judging *j, json_ref properties, json_ref required)
+{
+	bool was_optional = j->in_optional, enforced = true;
+
+	for (json_ref v = chat_first(j->p, properties); v != JSON_NONE && enforced; v = json_next(j->p, v)) {
+		j->in_optional = j->closes_optional && !is_required(j, required, v);
+		enforced = enforces(j, v);
+	}
+	j->in_optional = was_optional;
+	return enforced;
+}
+
 static bool enforces_object(struct judging *j, json_ref schema)
 {
 	json_ref properties = part_of(j, schema, "properties"), required = part_of(j, schema, "required");
@@ -58,7 +81,7 @@ static bool enforces_object(struct judging *j, json_ref schema)
 	bool lists_all = count || (j->of_tool && schema == j->root && (properties != JSON_NONE || !size_of(j, schema)));
 	bool unsaid = others == JSON_NONE || (j->closes_open && count && !size_of(j, others)), enforced;
 
-	if (unsaid ? !j->by_claude || !lists_all : !json_is(j->p, others, JSON_FALSE))
+	if (!j->in_optional && (unsaid ? !j->by_claude || !lists_all : !json_is(j->p, others, JSON_FALSE)))
 		return false;
 	for (json_ref name = chat_first(j->p, required); name != JSON_NONE; name = json_next(j->p, name)) {
 		if (!optional-- || (j->by_claude && !fit_spend(j->fit, count)))
@@ -69,7 +92,8 @@ static bool enforces_object(struct judging *j, json_ref schema)
 	j->grammar.optional += optional;
 	j->properties += count;
 	j->levels++;
-	enforced = (j->by_claude || (!optional && j->levels <= OPENAI_LEVELS_MAX)) && enforces_each(j, properties);
+	enforced = (j->by_claude || (!optional && j->levels <= OPENAI_LEVELS_MAX)) &&
+		   enforces_properties(j, properties, required);
 	j->levels--;
 	return enforced;
 }
@@ -165,9 +189,12 @@ bool fit_claim_strict(struct fit *fit, json_ref schema, bool of_tool)
 	if (!j.by_claude && !fit->rules->strict_needs_all)
 		return true;
 	j.grammar.tools += of_tool;
-	j.closes_open = j.by_claude && !of_tool && (fit->keeps_names || !fit_may_be_object(fit, schema, schema, 0));
+	j.closes_optional =
+		j.by_claude && !of_tool && (fit->untranslatable || !fit_may_be_object(fit, schema, schema, 0));
+	j.closes_open = j.closes_optional || (j.by_claude && !of_tool && fit->keeps_names);
 	enforced = schema == JSON_NONE || enforces(&j, schema);
 	grammar = j.grammar; /* a definition counts where it is used, but even an unused one is checked */
+	j.in_optional = j.closes_optional;
 	if (!enforced || !enforces_each(&j, part_of(&j, schema, "$defs")) ||
 		!enforces_each(&j, part_of(&j, schema, "definitions")))
 		return false;

@@ -87,12 +87,15 @@ static int64_t claude_budget(struct fit *fit, bool limit_lowered)
 	return limit / 2 > CLAUDE_BUDGET_TOKENS_MIN ? limit / 2 : CLAUDE_BUDGET_TOKENS_MIN;
 }
 
-static bool may_think(const struct chat *chat, enum chat_thinking_mode mode, enum fit_ending ending)
+static bool may_think(const struct fit *fit, enum chat_thinking_mode mode, enum fit_ending ending)
 {
+	const struct chat *chat = fit->chat;
+	bool client_forces = chat_forces_tool(chat) && !(fit->changes && fit->changes->format_tool.data);
+
 	if (mode == CHAT_THINKS_BY_BUDGET)
 		return !chat_forces_tool(chat) && ending == FIT_ENDS_PLAINLY;
 	if (mode == CHAT_THINKS_ADAPTIVELY)
-		return ending != FIT_ENDS_IN_PREFILL && (!chat_forces_tool(chat) || chat->thinking.mode == mode);
+		return ending != FIT_ENDS_IN_PREFILL && (!client_forces || chat->thinking.mode == mode);
 	return true;
 }
 
@@ -108,6 +111,17 @@ static struct slice claude_json(struct fit *fit, enum chat_thinking_mode mode, i
 		return SLICE("{\"type\":\"adaptive\"}");
 	return fit_join(
 		fit, SLICE("{\"type\":\"enabled\",\"budget_tokens\":"), fit_number(fit, budget_tokens), SLICE("}"));
+}
+
+/* Where only its budget changes, the client's `thinking` keeps its other members, such as `display`. */
+static struct slice with_other_members(struct fit *fit, struct slice json)
+{
+	static const char *const written[] = {"type", "budget_tokens", NULL};
+	json_ref own = json_member(fit->json, 0, SLICE("thinking"));
+	struct text others = {0};
+
+	fit->out_of_memory |= !chat_add_other_members(fit->json, own, written, fit->arena, &others);
+	return json.size ? fit_join(fit, slice_of(json.data, json.size - 1), text_slice(&others), SLICE("}")) : json;
 }
 
 static void fit_claude_effort(struct fit *fit, enum chat_thinking_mode mode)
@@ -134,7 +148,7 @@ static void fit_claude(struct fit *fit, enum fit_ending ending, bool limit_lower
 	enum chat_thinking_mode mode = claude_mode(chat, &fit->target->traits);
 	int64_t budget_tokens = mode == CHAT_THINKS_BY_BUDGET ? claude_budget(fit, limit_lowered) : 0;
 
-	if (!may_think(chat, mode, ending) || (mode == CHAT_THINKS_BY_BUDGET && !budget_tokens)) {
+	if (!may_think(fit, mode, ending) || (mode == CHAT_THINKS_BY_BUDGET && !budget_tokens)) {
 		fit_note(fit, chat->from_messages ? SLICE("thinking") : effort_param(chat));
 		mode = CHAT_THINKS_UNSAID;
 	}
@@ -144,8 +158,10 @@ static void fit_claude(struct fit *fit, enum fit_ending ending, bool limit_lower
 	if (mode == thinking->mode && budget_tokens == thinking->budget_tokens)
 		return;
 	fit_drop(fit, &thinking->json, SLICE("thinking"));
-	thinking->mode = mode;
 	thinking->json = claude_json(fit, mode, budget_tokens);
+	if (chat->from_messages && mode == CHAT_THINKS_BY_BUDGET && thinking->mode == mode)
+		thinking->json = with_other_members(fit, thinking->json);
+	thinking->mode = mode;
 }
 
 /* ---- all ---- */

@@ -116,6 +116,8 @@ int fit_tools(struct fit *fit, struct api_problem *problem)
 	struct chat *chat = fit->chat;
 	bool all_strict = false;
 
+	if (chat->allowed_tools && fit_allowed_tools(fit, problem) < 0)
+		return -EINVAL;
 	if (!chat->tools && chat_forces_tool(chat)) {
 		chat->choice = CHAT_CHOICE_UNSAID;
 		fit_note(fit, SLICE("tool_choice"));

@@ -55,6 +55,8 @@ const struct known_member known_members[] = {
 	{SLICE_INIT("billing_policy"), MESSAGES},
 	/* Codex sends it, though the SDKs lack it. */
 	{SLICE_INIT("client_metadata"), RESPONSES},
+	/* Claude Code sends it in auto mode. The provider judges only this call's tool calls. */
+	{SLICE_INIT("safeguards"), MESSAGES},
 	/* The others reach nothing beyond their own call. */
 	{SLICE_INIT("access_programs"), RESPONSES},
 	{SLICE_INIT("audio"), CHAT},

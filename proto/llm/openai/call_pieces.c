@@ -14,12 +14,14 @@ struct pieced_call {
 	int64_t index;   /* the provider's */
 	uint32_t number; /* within its choice */
 	struct text id, name, signature;
-	struct text waiting; /* arguments that are not emitted yet */
+	struct text waiting;       /* arguments that are not emitted yet */
+	struct chat_others others; /* that are not emitted yet */
 	struct nesting nesting;
 	bool name_whole, has_arguments, told;
 };
 
 struct piece {
+	json_ref element, function;
 	int64_t index;
 	struct slice id, name, arguments, signature;
 	bool typed;
@@ -34,7 +36,9 @@ static int read_piece(const struct json_parser *json, json_ref element, struct p
 
 	if (!chat_given(json, function) && chat_given(json, json_member(json, element, SLICE("custom"))))
 		return -ENOTSUP;
-	*piece = (struct piece){.index = NO_INDEX,
+	*piece = (struct piece){.element = element,
+		.function = function,
+		.index = NO_INDEX,
 		.id = chat_member_text(json, element, SLICE("id")),
 		.name = chat_member_text(json, function, SLICE("name")),
 		.arguments = chat_openai_arguments(json, function),
@@ -164,6 +168,21 @@ static int keep_opening(struct arena *arena, struct pieced_call *call, const str
 	return append(arena, &call->name, name) ? 0 : -ENOMEM;
 }
 
+/* Of the pieces that wait, only the first one's are kept, since a later one may repeat their names. */
+static bool keep_others(const struct chat_telling *telling, struct chat_others *others, const struct piece *piece)
+{
+	static const char *const of_call[] = {"extra_content", "index", "function", "id", "type", NULL};
+	static const char *const of_function[] = {"arguments", "name", NULL};
+	const char *const *known = piece->signature.size ? of_call : of_call + 1; /* a signature is written there */
+	struct arena *arena = telling->reader->arena;
+
+	telling->reader->others = others;
+	if (others->outer.size || others->inner.size)
+		return true;
+	return chat_add_other_members(telling->p, piece->element, known, arena, &others->outer) &&
+	       chat_add_other_members(telling->p, piece->function, of_function, arena, &others->inner);
+}
+
 /* Tracks the nesting of a piece's arguments and returns them. A leading blank or "null" is skipped. */
 static struct slice follow_arguments(struct pieced_call *call, struct slice arguments)
 {
@@ -195,10 +214,13 @@ static void tell_opening(const struct chat_telling *telling, struct pieced_call 
 	if (call->told)
 		return;
 	call->told = true;
-	if (!call->id.size)
-		judge_make_call_id(telling->reader->id_seed, telling->choice * CALLS_MAX + call->number, &made);
+	if (judge_needs_call_id(telling->reader->ids, text_slice(&call->id))) {
+		judge_make_call_id(telling->reader->ids.seed, telling->choice * CALLS_MAX + call->number, &made);
+		telling->reader->calls_repaired = true;
+	}
+	telling->reader->others = &call->others;
 	chat_tell(telling, (struct chat_event){.kind = CHAT_EVENT_TOOL,
-				   .id = text_slice(call->id.size ? &call->id : &made),
+				   .id = text_slice(made.size ? &made : &call->id),
 				   .name = text_slice(&call->name),
 				   .signature = text_slice(&call->signature),
 				   .error = JSON_NONE});
@@ -226,6 +248,8 @@ static int add_piece(const struct chat_telling *telling, struct pieced_call *cal
 
 	if (err)
 		return err;
+	if (reader->passing && !keep_others(telling, &call->others, piece))
+		return -ENOMEM;
 	if (!call->name_whole && !had_arguments && (!had_name || call->has_arguments))
 		follow_name(reader, call);
 	reader->calls_repaired |= piece->index != call->number || piece->odd_arguments ||

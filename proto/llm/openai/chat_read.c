@@ -82,6 +82,20 @@ static int read_tools(struct chat_reading *r, json_ref value)
 	return chat_read_tools(r, value, read_tool);
 }
 
+/* False: it is no choice of the type allowed_tools, or a malformed one. Fitting leaves out the other tools. */
+static bool read_allowed_tools(struct chat_reading *r, json_ref choice)
+{
+	json_ref allowed = nested_or_flat(r->p, choice, SLICE("allowed_tools"));
+	json_ref tools = json_member(r->p, allowed, SLICE("tools"));
+	bool required = slice_equal(chat_member_text(r->p, allowed, SLICE("mode")), SLICE("required"));
+
+	if (!chat_is_type(r->p, choice, "allowed_tools") || !json_is(r->p, tools, JSON_ARRAY))
+		return false;
+	r->chat->allowed_tools = tools;
+	r->chat->choice = required ? CHAT_CHOICE_REQUIRED : CHAT_CHOICE_AUTO;
+	return true;
+}
+
 int chat_openai_read_choice(struct chat_reading *r, json_ref value)
 {
 	struct slice word = json_type(r->p, value) == JSON_STRING ? json_string(r->p, value)
@@ -104,13 +118,15 @@ int chat_openai_read_choice(struct chat_reading *r, json_ref value)
 			return chat_read_refuse(
 				r, CHAT_INVALID, SLICE("'tool_choice' names no function."), SLICE("tool_choice"));
 	} else if (json_type(r->p, value) == JSON_OBJECT) {
-		chat_need(chat, CHAT_OWN_TOOLS, SLICE("tool_choice"));
+		if (!read_allowed_tools(r, value))
+			chat_need(chat, CHAT_OWN_TOOLS, SLICE("tool_choice"));
 	} else {
 		return chat_read_refuse(r, CHAT_INVALID,
 			SLICE("'tool_choice' has to be auto, none, required, or an object that names a function."),
 			SLICE("tool_choice"));
 	}
-	if (chat_forces_tool(chat))
+	if (chat_forces_tool(chat) &&
+		!chat->allowed_tools) /* untranslated, that list has never needed the capability */
 		chat_need(chat, CHAT_FORCED_TOOLS, SLICE("tool_choice"));
 	if (chat_is_true(r->p, json_member(r->p, value, SLICE("disable_parallel_tool_use"))))
 		chat->parallel_tools = 0;

@@ -364,12 +364,15 @@ static void write_call(
 		text_string(out, custom ? ",\"type\":\"custom\",\"custom\":{\"name\":"
 					: ",\"type\":\"function\",\"function\":{\"name\":");
 		text_json(out, event->name);
-		text_string(out, custom ? ",\"input\":\"\"}" : ",\"arguments\":\"\"}");
+		text_string(out, custom ? ",\"input\":\"\"" : ",\"arguments\":\"\"");
+		chat_close_inner(w, out);
 		chat_openai_write_signature(out, event->signature);
 		text_literal(out, "}]");
 	} else {
 		text_u64(out, *count ? *count - 1 : 0);
-		text_append(out, ",\"function\":{\"arguments\":", QUOTED(event->text), "}}]");
+		text_append(out, ",\"function\":{\"arguments\":", QUOTED(event->text));
+		chat_close_inner(w, out);
+		text_literal(out, "}]");
 	}
 	close_delta(frame, CHAT_FINISH_NONE, out);
 }

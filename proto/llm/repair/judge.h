@@ -6,7 +6,13 @@
 
 enum { CALL_ID_BYTES = 21 };
 
-/* Appends an id for a call that came without one. `seed` differs between answers, `number` within one. */
+/* Adds an id to a list for call_ids.used. False: memory is out. */
+bool judge_list_call_id(struct slice id, struct arena *arena, struct text *used);
+
+/* Whether the call has no id, or that of an earlier call: Claude Code would leave it out of the conversation. */
+bool judge_needs_call_id(struct call_ids ids, struct slice id);
+
+/* Appends an id for a call that needs one. `seed` differs between answers, `number` within one. */
 void judge_make_call_id(uint64_t seed, uint32_t number, struct text *id);
 
 /* Whether the arguments are some server's way to say that there are none. */
@@ -26,6 +32,6 @@ enum chat_finish judge_finish(enum chat_finish said, bool called);
 bool judge_silence_fails(enum chat_finish finish, const struct usage *usage, bool hollow);
 
 /* Gives calls their ids and arguments, and choices their finish reasons. 0; -ENODATA: it is empty; -ENOMEM. */
-int judge_answer(struct chat_answer *answer, struct arena *arena, uint64_t id_seed);
+int judge_answer(struct chat_answer *answer, struct arena *arena, struct call_ids ids);
 
 #endif

@@ -15,7 +15,7 @@ struct patch {
 struct repair {
 	const struct json_parser *json;
 	struct arena *arena;
-	uint64_t id_seed;
+	struct call_ids ids;
 	uint32_t call_count;
 	bool no_memory;
 	struct text patches; /* of struct patch */
@@ -53,9 +53,9 @@ static void repair_id(struct repair *repair, json_ref call, struct slice key)
 	LOCAL_TEXT(id, CALL_ID_BYTES);
 	uint32_t number = repair->call_count++;
 
-	if (chat_member_text(repair->json, call, key).size)
+	if (!judge_needs_call_id(repair->ids, chat_member_text(repair->json, call, key)))
 		return;
-	judge_make_call_id(repair->id_seed, number, &id);
+	judge_make_call_id(repair->ids.seed, number, &id);
 	set_member(repair, call, key, arena_quote(repair->arena, text_slice(&id)));
 }
 
@@ -160,9 +160,9 @@ static struct slice apply_patches(struct repair *repair)
 	return text_slice(&out);
 }
 
-int repair_passthrough_calls(struct json_parser *json, enum api api, struct arena *arena, uint64_t id_seed)
+int repair_passthrough_calls(struct json_parser *json, enum api api, struct arena *arena, struct call_ids ids)
 {
-	struct repair repair = {.json = json, .arena = arena, .id_seed = id_seed};
+	struct repair repair = {.json = json, .arena = arena, .ids = ids};
 	json_ref list = apis[api].repair ? json_member(json, 0, apis[api].list) : JSON_NONE;
 	struct slice repaired;
 	int err;

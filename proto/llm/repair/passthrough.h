@@ -11,6 +11,6 @@
  * The view holds the answer, and afterwards the repaired one, which lies in the arena.
  * 0: it needed nothing; 1: it was repaired; -ENOMEM, -E2BIG.
  */
-int repair_passthrough_calls(struct json_parser *json, enum api api, struct arena *arena, uint64_t id_seed);
+int repair_passthrough_calls(struct json_parser *json, enum api api, struct arena *arena, struct call_ids ids);
 
 #endif

@@ -114,6 +114,16 @@ static void copy_member(const struct json_parser *p, json_ref item, struct slice
 	chat_write_json(t, key, chat_member_json(p, item, key));
 }
 
+/* Copies what follows an item's type and id, but for the members that only an output has. */
+static void copy_input_members(const struct json_parser *p, json_ref item, struct text *t)
+{
+	static const char *const left_out[] = {"type", "id", "status", "created_by", NULL};
+
+	for (json_ref m = json_first(p, item); m != JSON_NONE; m = json_next(p, m))
+		if (chat_given(p, m) && !slice_is_among(json_key(p, m), left_out))
+			text_append(t, ",", json_key_raw(p, m), ":", json_raw(p, m));
+}
+
 static bool is_open_reasoning(const struct json_parser *p, json_ref item)
 {
 	return slice_equal(chat_member_text(p, item, SLICE("type")), SLICE("reasoning")) &&
@@ -147,6 +157,7 @@ static bool has_stored_reasoning(const struct json_parser *p, json_ref response)
  */
 static void add_output(const struct json_parser *p, json_ref item, bool by_id, struct text *items)
 {
+	static const char *const with_ids[] = {"message", "function_call", "custom_tool_call", NULL};
 	struct slice type = chat_member_text(p, item, SLICE("type"));
 	struct slice id = by_id ? chat_member_json(p, item, SLICE("id")) : SLICE_NONE;
 
@@ -157,23 +168,11 @@ static void add_output(const struct json_parser *p, json_ref item, bool by_id, s
 		text_literal(items, "{\"type\":\"reasoning\"");
 		copy_member(p, item, SLICE("summary"), items);
 		text_char(items, '}');
-	} else if (slice_equal(type, SLICE("message"))) {
-		text_literal(items, "{\"type\":\"message\"");
-		chat_write_json(items, SLICE("id"), id);
-		copy_member(p, item, SLICE("role"), items);
-		copy_member(p, item, SLICE("content"), items);
-		copy_member(p, item, SLICE("phase"), items);
-		text_char(items, '}');
-	} else if (slice_equal(type, SLICE("function_call")) || slice_equal(type, SLICE("custom_tool_call")) ||
+	} else if (slice_is_among(type, with_ids) ||
 		   (slice_equal(type, SLICE("tool_search_call")) && responses_runs_at_client(p, item))) {
 		text_append(items, "{\"type\":", QUOTED(type));
 		chat_write_json(items, SLICE("id"), id);
-		copy_member(p, item, SLICE("call_id"), items);
-		copy_member(p, item, SLICE("name"), items);
-		copy_member(p, item, SLICE("arguments"), items);
-		copy_member(p, item, SLICE("input"), items);
-		copy_member(p, item, SLICE("namespace"), items);
-		copy_member(p, item, SLICE("execution"), items);
+		copy_input_members(p, item, items);
 		text_char(items, '}');
 	} else {
 		text_add(items, json_raw(p, item));

@@ -28,6 +28,7 @@ static const struct {
 	{SLICE_INIT("fallbacks"), true},
 	{SLICE_INIT("models"), true},
 	{SLICE_INIT("multi_agent"), true},
+	{SLICE_INIT("safeguards"), true}, /* a verdict holds only for the call that the provider judged */
 	{SLICE_INIT("context_management"), false},
 	{SLICE_INIT("functions"), false},
 	{SLICE_INIT("logprobs"), false},

@@ -13,7 +13,7 @@
 
 enum { FRAME_BYTES = 4096, JSON_BYTES_A_BYTE = 6, OWN_BYTES = 96, GROWTHS_MAX = 5 };
 
-static bool is_edited(const struct cache_entry *entry, enum api api, bool stream)
+bool playback_is_edited(const struct cache_entry *entry, enum api api, bool stream)
 {
 	return entry->api == api && entry->streamed == stream && api != API_RESPONSES;
 }
@@ -75,7 +75,7 @@ bool playback_is_faithful(const struct cache_entry *entry, bool complete, enum a
 {
 	uint64_t lost = 0;
 
-	if (is_edited(entry, api, stream))
+	if (playback_is_edited(entry, api, stream))
 		return true;
 	if (entry->api == API_MESSAGES && api == API_MESSAGES)
 		lost = MARK_STOP_SEQUENCE;
@@ -185,7 +185,7 @@ static void edit_whole(struct playback *playback, struct slice summary)
 	add_edited(playback, &edits);
 }
 
-/* Returns false for the old usage chunk. A new one is written at the end if the client wants it. */
+/* Returns false for the usage chunk, which comes at the end if the client wants it. */
 static bool edit_chunk(struct playback *playback, struct json_edits *edits)
 {
 	const struct json_parser *json = playback->json;
@@ -201,7 +201,7 @@ static bool edit_chunk(struct playback *playback, struct json_edits *edits)
 	return chat_first(json, json_member(json, 0, SLICE("choices"))) != JSON_NONE;
 }
 
-/* Returns false for an event that is left out. */
+/* Returns false for an event that waits for the end. */
 static bool edit_event(struct playback *playback, struct json_edits *edits)
 {
 	if (playback->api != API_MESSAGES)
@@ -257,6 +257,15 @@ static bool keep_edits(struct playback *playback, const struct json_edits *edits
 	return take_shape(playback, text, JSON_NONE);
 }
 
+static int hold_for_end(struct playback *playback, struct slice lead)
+{
+	const struct iovec event[] = {iovec_of(lead), iovec_of(playback->line), iovec_of(SLICE("\n\n"))};
+
+	playback->held = playback->api == API_MESSAGES ? arena_join_padded(playback->arena, event, 3)
+						       : arena_copy(playback->arena, playback->line);
+	return playback->held.data ? 0 : -ENOMEM;
+}
+
 /* `lead` is the part of the event before its data. */
 static int edit_line(struct playback *playback, struct slice lead)
 {
@@ -265,8 +274,10 @@ static int edit_line(struct playback *playback, struct slice lead)
 	if (!repeat_edits(playback, &edits)) {
 		int err = parse(playback, playback->line);
 
-		if (err || !edit_event(playback, &edits))
+		if (err)
 			return err;
+		if (!edit_event(playback, &edits))
+			return hold_for_end(playback, lead);
 		playback->has_shape = keep_edits(playback, &edits);
 	}
 	add(playback, lead);
@@ -312,6 +323,24 @@ static void write_usage_chunk(struct playback *playback)
 	text_literal(out, ",\"choices\":[],");
 	chat_openai_write_usage(&frame->usage, out);
 	text_append(out, ",", frame->members, "}\n\n");
+}
+
+/* The entry has a usage chunk only if its first client asked for one. */
+static int end_with_usage(struct playback *playback)
+{
+	int err;
+
+	if (!playback->held.data) {
+		write_usage_chunk(playback);
+		return 0;
+	}
+	err = parse(playback, playback->held);
+	if (err)
+		return err;
+	add(playback, SLICE("data: "));
+	edit_whole(playback, playback->frame.members);
+	add(playback, SLICE("\n\n"));
+	return 0;
 }
 
 /* ---- writing from the neutral form ---- */
@@ -480,7 +509,7 @@ static int read_event(struct playback *playback, const struct cache_entry *entry
 	err = data.data && !entry->stream_bytes ? copy_line(playback, data) : 0; /* a plain event is not padded */
 	if (err || !data.data)
 		return err;
-	if (!is_edited(entry, playback->api, playback->stream))
+	if (!playback_is_edited(entry, playback->api, playback->stream))
 		return convert_line(playback, dialect_of_api(entry->api)->chat);
 	if (playback->api == API_GEMINI)
 		return edit_gemini_line(playback);
@@ -551,7 +580,7 @@ static int end_whole(struct playback *playback, const struct cache_entry *entry)
 	struct chat_answer answer;
 	int err;
 
-	if (is_edited(entry, playback->api, false)) {
+	if (playback_is_edited(entry, playback->api, false)) {
 		err = parse(playback, entry->answer);
 		if (!err)
 			edit_whole(playback, playback->frame.members);
@@ -574,16 +603,17 @@ static int end_stream(struct playback *playback, const struct cache_entry *entry
 	}
 	if (!entry->streamed)
 		convert_to_events(&answer, &playback->sink);
-	if (!is_edited(entry, playback->api, true))
+	if (!playback_is_edited(entry, playback->api, true))
 		write_event(playback, &(struct chat_event){.kind = CHAT_EVENT_END});
 	else if (playback->api != API_MESSAGES && playback->frame.include_usage)
-		write_usage_chunk(playback);
-	*last = dialect_of_api(playback->api)->end_event;
+		err = end_with_usage(playback);
+	*last = playback->api == API_MESSAGES && playback->held.data ? playback->held
+								     : dialect_of_api(playback->api)->end_event;
 	if (playback->writer.last_bytes) {
 		playback->out.size -= playback->writer.last_bytes;
 		*last = slice_of(playback->out.data + playback->out.size, playback->writer.last_bytes);
 	}
-	return 0;
+	return err;
 }
 
 int playback_end(struct playback *playback, const struct cache_entry *entry, struct slice summary, struct slice *last)

@@ -35,7 +35,7 @@ struct playback {
 	struct chat_delta delta;  /* what that event said, if it was converted */
 	struct json_edits *edits; /* its edits, if it was edited */
 	struct json_shape shape;
-	struct slice held; /* the event of Gemini's that may be the last */
+	struct slice held; /* for the end: Gemini's event that may be the last, message_stop, or a usage chunk */
 };
 
 /* A bit for each of a few features that these whole events have. The marks of a stream are those of its events. */
@@ -43,6 +43,9 @@ uint64_t playback_marks(struct slice events);
 
 /* Whether any choice of the response reached its limit or was filtered. */
 bool playback_has_cut_choice(const struct cache_entry *entry);
+
+/* Whether this client gets the response with all of the provider's members. */
+bool playback_is_edited(const struct cache_entry *entry, enum api api, bool stream);
 
 /* False: this client would lose part of the response or, unless it is `complete`, part of what may follow. */
 bool playback_is_faithful(const struct cache_entry *entry, bool complete, enum api api, bool stream);

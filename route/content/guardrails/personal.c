@@ -329,21 +329,26 @@ static void visit_run(struct walk *walk, const struct walk_run *run)
 	findings_visit_run(((struct pii_editor *)walk->editor)->findings, walk, run);
 }
 
-/* Visit the turns last: they grow, and placeholder numbers must stay stable so that providers' caches stay valid. */
+/*
+ * Placeholder numbers must stay stable, so that providers' caches stay valid. So the turns, which grow, come late, and
+ * after them the context of `safeguards`, which may differ in each request.
+ */
 static void survey_request(struct guard_editor *editor, const struct json_parser *json)
 {
 	struct walk walk = {.editor = editor, .json = json};
-	json_ref turns = json_member(json, 0, SLICE("messages"));
+	json_ref turns = json_member(json, 0, SLICE("messages")), context = json_member(json, 0, SLICE("safeguards"));
 
 	if (turns == JSON_NONE)
 		turns = json_member(json, 0, SLICE("input"));
 	if (turns == JSON_NONE)
 		turns = json_member(json, 0, SLICE("contents"));
 	for (json_ref member = json_first(json, 0); member != JSON_NONE; member = json_next(json, member))
-		if (member != turns)
+		if (member != turns && member != context)
 			walk_member(&walk, member);
 	if (turns != JSON_NONE)
 		walk_member(&walk, turns);
+	if (context != JSON_NONE)
+		walk_member(&walk, context);
 }
 
 static struct slice hide_value(

@@ -161,6 +161,7 @@ const struct dialect dialect_mantle_responses = {
 	.paths = {[API_CHAT_COMPLETIONS] = "/openai/v1/responses", [API_COMPACT] = "/openai/v1/responses/compact"},
 	.authorize = authorize_mantle,
 	.lacks = CHAT_WEB_SEARCH,
+	.refuses_agent_messages = true,
 };
 
 const struct dialect dialect_mantle_chats = {.name = "openai", DIALECT_SPEAKS_OPENAI, .errors = dialect_errors_openai,

@@ -85,6 +85,7 @@ struct dialect {
 		const struct chat_frame *frame, struct chat_writer *writer, struct text *out);
 	struct slice
 		end_event; /* the last event, whole; NULL data: it is the provider's own, or chat->write_event()'s */
+	bool refuses_agent_messages; /* Codex's items of the type agent_message */
 	bool refuses_comments; /* a stream's summary is a member of its last event, and it is kept alive by empty lines */
 	uint8_t patience_s;    /* the longest wait after a 429 that its clients take; 0: as long as most do */
 	struct slice id_header; /* under which the client looks for the request's id; NULL data: x-request-id alone */

@@ -1,6 +1,7 @@
 /* A provider's whole body: collected, judged, and then edited in place or translated into the client's answer. */
 #include "route/serve/attempt/internal.h"
 
+#include "proto/llm/anthropic/anthropic.h"
 #include "proto/llm/fit/restore.h"
 #include "proto/llm/gemini/client.h"
 #include "proto/llm/repair/judge.h"
@@ -154,7 +155,7 @@ static int join_parts(struct attempt *attempt)
 static int judge_chat(struct attempt *attempt, struct chat_answer *chat)
 {
 	enum chat_finish said = chat->finish;
-	int err = judge_answer(chat, &attempt->request->arena, attempt_id_seed(attempt));
+	int err = judge_answer(chat, &attempt->request->arena, attempt_call_ids(attempt));
 
 	return err == -ENODATA && attempt_passes_silence(attempt, said, &chat->usage) ? 0 : err;
 }
@@ -207,7 +208,7 @@ static int repair_calls(struct attempt *attempt, struct api_answer *figures)
 {
 	struct json_parser *json = attempt->payload->json;
 	int repaired = repair_passthrough_calls(
-		json, attempt->payload->api, &attempt->request->arena, attempt_id_seed(attempt));
+		json, attempt->payload->api, &attempt->request->arena, attempt_call_ids(attempt));
 
 	if (repaired <= 0)
 		return repaired;
@@ -362,6 +363,10 @@ static int write_translated(struct attempt *attempt, const struct chat_answer *c
 	struct chat_frame frame;
 	int err;
 
+	if (attempt_rewrites_message(attempt))
+		summary = anthropic_add_other_members(attempt->payload->json, summary, &attempt->request->arena);
+	if (!summary.data)
+		return -ENOMEM;
 	attempt_count_usage(attempt);
 	attempt_frame(attempt, summary, &frame);
 	capacity += frame.echo.size;

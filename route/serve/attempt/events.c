@@ -45,7 +45,7 @@ void events_begin(struct attempt *attempt)
 	}
 	stream->written = text_over(attempt->shard->event_written, STREAM_WRITTEN_BYTES);
 	stream->reader = (struct chat_reader){.arena = arena,
-		.id_seed = attempt_id_seed(attempt),
+		.ids = attempt_call_ids(attempt),
 		.tools = attempt->payload->tools,
 		.tool_names = attempt->payload->tool_names,
 		.provider = attempt->candidate->provider->name,
@@ -78,7 +78,7 @@ static void edit_call_id(struct attempt *attempt, struct json_edits *edits)
 	struct text member = text_over(attempt->shard->event_written, STREAM_WRITTEN_BYTES);
 
 	text_literal(&member, "\"id\":\"");
-	judge_make_call_id(attempt->stream.reader.id_seed, attempt->stream.reader.tool_count, &member);
+	judge_make_call_id(attempt->stream.reader.ids.seed, attempt->stream.reader.tool_count, &member);
 	text_char(&member, '"');
 	if (empty != JSON_NONE)
 		json_remove(edits, json, block, empty);
@@ -139,6 +139,13 @@ static void forward_named(struct attempt *attempt, struct slice data, const stru
 		deltas_remember(attempt, &event, 0);
 }
 
+/* Whether the provider's last event says no more than the one that the dialect has ready. */
+static bool is_usual_end(const struct attempt *attempt)
+{
+	return attempt->request->dialect->end_event.data &&
+	       (attempt->payload->api != API_MESSAGES || json_count(attempt->payload->json, 0) == 1);
+}
+
 /*
  * Content that precedes an error in the same event is sent only if the stream is committed. Otherwise another attempt
  * can still serve the call.
@@ -158,7 +165,7 @@ static void forward_read(struct attempt *attempt, struct slice data)
 		events_fail(attempt, err);
 	else if (read.error != JSON_NONE)
 		provider_error_in_stream(attempt, read.error);
-	else if (read.ended && (attempt->translates || attempt->request->dialect->end_event.data))
+	else if (read.ended && (attempt->translates || is_usual_end(attempt)))
 		events_end(attempt);
 	else if (!attempt->translates)
 		forward_named(attempt, data, &read);

@@ -52,6 +52,16 @@ static bool list_tool_names(struct attempt *attempt)
 	return reader->tool_names.data != NULL;
 }
 
+static bool keep_call_ids(struct attempt *attempt)
+{
+	struct slice *used = &attempt->stream.reader.ids.used;
+	struct slice copy = used->size ? arena_copy(&attempt->request->arena, *used) : SLICE("");
+
+	if (copy.data)
+		attempt->payload->used_call_ids = *used = copy;
+	return copy.data != NULL;
+}
+
 /* The stream may end without usage. Some providers count the prompt in their first event, which needs no estimate. */
 static void keep_prompt_tokens(struct attempt *attempt)
 {
@@ -65,7 +75,7 @@ bool attempt_forget_request(struct attempt *attempt)
 	struct payload *payload = attempt->payload;
 
 	assert(attempt->state == ATTEMPT_STREAMING && attempt->committed && !attempt_needs_request(attempt));
-	if (!list_tool_names(attempt))
+	if (!list_tool_names(attempt) || !keep_call_ids(attempt))
 		return false;
 	keep_prompt_tokens(attempt);
 	if (!needs_temporary_memory(attempt) && reduce_chat(attempt)) {

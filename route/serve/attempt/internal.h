@@ -20,7 +20,7 @@ static inline struct slice attempt_upstream_model(const struct attempt *attempt)
 int attempt_read_billing(struct attempt *attempt);     /* reads the document that had the usage; 0; -ENOMEM */
 void attempt_estimate_prompt(struct attempt *attempt); /* either thread */
 void attempt_set_finish_reason(struct attempt *attempt, struct slice reason);
-uint64_t attempt_id_seed(const struct attempt *attempt); /* for calls that come without an id */
+struct call_ids attempt_call_ids(const struct attempt *attempt);
 void attempt_frame(const struct attempt *attempt, struct slice members, struct chat_frame *frame);
 
 /* sink.c: output to the sink. If one of these returns false or NULL data, the attempt has failed. */
@@ -35,6 +35,13 @@ bool sink_commit_stream(struct attempt *attempt);   /* also sends the held openi
 struct slice sink_summary(struct attempt *attempt); /* SUMMARY_MEMBER and its value */
 void sink_bytes(struct attempt *attempt, struct slice bytes);
 void sink_flush(struct attempt *attempt);
+
+/* Whether the gateway writes a response of Messages anew, although the provider speaks that API too. */
+static inline bool attempt_rewrites_message(const struct attempt *attempt)
+{
+	return attempt->translates && attempt->payload->api == API_MESSAGES &&
+	       attempt->candidate->dialect->chat == &chat_anthropic;
+}
 
 struct event_out {
 	struct slice lead; /* what stands before the data; empty: the pieces are whole events */

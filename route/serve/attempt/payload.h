@@ -34,6 +34,7 @@ struct payload {
 	struct payload_counts counts;
 	struct slice own_credential;    /* the caller's header lines, if the plan is to use them; else NULL data */
 	struct slice tools, tool_names; /* as struct chat_reader has them */
+	struct slice used_call_ids;     /* as struct call_ids has them */
 	struct slice token_mark;        /* names the only deployment that can continue its answer; NULL data: none */
 	bool stream;
 	bool has_content;        /* an attempt has streamed some of the answer's text */

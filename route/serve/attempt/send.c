@@ -79,6 +79,14 @@ static inline struct chat_target target_of(const struct attempt *attempt)
 	return target;
 }
 
+/* OpenAI and Anthropic make random ids, and refer to them in stored responses and in verdicts. */
+static bool may_repeat_call_ids(const struct attempt *attempt, enum model_vendor vendor)
+{
+	if (attempt->candidate->dialect->chat == &chat_responses)
+		return false;
+	return (vendor != VENDOR_OPENAI && vendor != VENDOR_ANTHROPIC) || kind_of(attempt)->rules->is_proxy;
+}
+
 /* Prepares the fitting. payload->chat is set whenever the model lists capabilities or the dialects differ. */
 static struct fit fit_of(const struct attempt *attempt, struct chat_target *target)
 {
@@ -96,6 +104,8 @@ static struct fit fit_of(const struct attempt *attempt, struct chat_target *targ
 		.arena = &attempt->request->arena,
 		.provider = candidate->provider->name,
 		.without_signatures = payload->without_signatures,
+		.refuses_agent_messages = candidate->dialect->refuses_agent_messages,
+		.lists_call_ids = may_repeat_call_ids(attempt, target->traits.vendor),
 		.keeps_way = !dialect_translates(attempt->request->dialect, candidate->dialect) &&
 			     !candidate->dialect->fields,
 		.conversation = attempt->left_out & OPTION_PROMPT_CACHE ? 0 : attempt->options.conversation,
@@ -214,9 +224,11 @@ static int translate_chat(struct attempt *attempt)
 	if (!chat->max_tokens)
 		chat->max_tokens = (int64_t)output_cap_tokens(attempt);
 	fit.answers_anew = attempt->payload->ends_in_history && target.traits.vendor != VENDOR_OPENAI;
+	fit.in_own_api = !dialect_translates(attempt->request->dialect, attempt->candidate->dialect);
 	err = fit_chat(&fit, chat, &attempt->payload->problem);
 	if (err)
 		return err;
+	attempt->payload->used_call_ids = text_slice(&fit.call_ids);
 	keep_changes(attempt, &fit);
 	attempt->notes.uses_prompt_cache = fit.uses_prompt_cache;
 	attempt->whole.limit_tokens = (uint64_t)chat->max_tokens;
@@ -255,6 +267,32 @@ static int add_dropped(struct attempt *attempt, const struct chat *chat)
 	return dropped.full ? -ENOMEM : 0;
 }
 
+/* Planning has not checked that the neutral form can hold all of a request that passes. Sets payload->problem. */
+static int check_own_chat(struct attempt *attempt)
+{
+	const struct candidate *candidate = attempt->candidate;
+	struct payload *payload = attempt->payload;
+
+	if (!payload_chat(payload))
+		return payload->chat_error;
+	return chat_check(payload->chat, dialect_has(candidate->dialect, candidate->model, true), &payload->problem);
+}
+
+/* No tool can stand in for the format of this Messages request, so Claude gets a narrower schema if there is one. */
+static int fit_untranslatable(struct payload *payload, struct fit *fit, struct json_edits *edits)
+{
+	int err;
+
+	fit->untranslatable = true;
+	err = fit_passthrough(fit, payload->api, &payload->asked, edits);
+	if (err != FIT_NEEDS_TRANSLATION)
+		return err;
+	return chat_refuse(&payload->problem, SLICE("unsupported_feature"),
+		SLICE("This model cannot enforce the schema of 'output_config.format', and no tool can stand in for it "
+		      "beside the provider's own tools or options. Simplify the schema, or leave those out."),
+		SLICE("output_config"));
+}
+
 /* Fits a passthrough request by edits. Returns what fit_passthrough() does. */
 static int fit_edits(struct attempt *attempt, struct chat_target *target, struct json_edits *edits)
 {
@@ -267,6 +305,10 @@ static int fit_edits(struct attempt *attempt, struct chat_target *target, struct
 		target->sampling = !(attempt->left_out & OPTION_SAMPLING) && dialect_samples(attempt->candidate->model);
 	target->reasoning = true; /* only the model's traits can rule it out here, not its capabilities */
 	err = fit_passthrough(&fit, payload->api, &payload->asked, edits);
+	if (err == FIT_NEEDS_TRANSLATION && payload->api == API_MESSAGES && payload_chat(payload) &&
+		check_own_chat(attempt) < 0)
+		err = fit_untranslatable(payload, &fit, edits);
+	payload->used_call_ids = text_slice(&fit.call_ids);
 	attempt->notes.uses_prompt_cache = fit.uses_prompt_cache;
 	note_reasoning(attempt, fit.chat);
 	if (attempt->notes.reasoning_off && payload->api == API_RESPONSES)
@@ -345,19 +387,25 @@ static int list_edits(struct attempt *attempt, struct json_edits *edits)
 					      : fit_input_edits(attempt, &target, edits);
 }
 
-/* Translates a chat into its own dialect. Planning has not checked that the neutral form can hold all of it. */
+static int name_rewritten(struct attempt *attempt, struct slice name)
+{
+	attempt->dropped = chat_join_dropped(attempt->dropped, name, &attempt->request->arena);
+	return attempt->dropped.data ? 0 : -ENOMEM;
+}
+
+/* Translates a chat into its own dialect. */
 static int translate_own_chat(struct attempt *attempt)
 {
 	const struct candidate *candidate = attempt->candidate;
 	struct payload *payload = attempt->payload;
+	int err;
 
 	if (!payload_is_chat(payload) || payload->api == API_COMPACT || !candidate->dialect->chat->write_request)
 		return -E2BIG;
-	if (!payload_chat(payload))
-		return payload->chat_error;
-	if (chat_check(payload->chat, dialect_has(candidate->dialect, candidate->model, true), &payload->problem) < 0)
-		return -EINVAL;
-	return translate_chat(attempt);
+	err = check_own_chat(attempt);
+	if (!err)
+		err = translate_chat(attempt);
+	return err ? err : name_rewritten(attempt, CHAT_REQUEST_REWRITTEN);
 }
 
 static int edit_body(struct attempt *attempt)
@@ -381,11 +429,15 @@ static int edit_body(struct attempt *attempt)
 static int write_chat(struct attempt *attempt)
 {
 	bool foreign = payload_must_translate(attempt->payload, attempt->candidate);
+	int err;
 
 	if (attempt->options.recoverable)
 		continuation_prepare(attempt);
 	attempt->translates = foreign || attempt->recovery.possible;
-	return foreign || attempt->options.continues ? translate_chat(attempt) : edit_body(attempt);
+	if (foreign || attempt->options.continues)
+		return translate_chat(attempt);
+	err = edit_body(attempt);
+	return err || !attempt->translates ? err : name_rewritten(attempt, CHAT_RESPONSE_REWRITTEN);
 }
 
 /* The limit and the history lie too deep in Gemini's requests for a list of edits. */

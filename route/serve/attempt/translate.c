@@ -1,6 +1,7 @@
 /* A stream's events, taken apart by the provider's dialect and, where it is another, put together by the client's. */
 #include "route/serve/attempt/internal.h"
 
+#include "proto/llm/anthropic/anthropic.h"
 #include "proto/llm/fit/restore.h"
 #include "proto/llm/openai/call_pieces.h"
 #include "proto/llm/repair/judge.h"
@@ -69,6 +70,8 @@ static void write_event(struct translation *translation, const struct chat_event
 	size_t repeated_bytes = dialect->event_room ? dialect->event_room(writer, event, &translation->frame) : 0;
 	struct text *out = &translation->out;
 
+	if (writer->others)
+		repeated_bytes += writer->others->outer.size + writer->others->inner.size;
 	if (FRAME_BYTES + repeated_bytes + ESCAPE_BYTES * (event->text.size + chat_event_extra_bytes(event)) >
 		(out->capacity - out->size) / 2)
 		make_room(translation, event, repeated_bytes);
@@ -120,10 +123,10 @@ static void take_call(struct translation *translation, struct chat_event *event)
 	struct text id = text_over(translation->call_id, sizeof(translation->call_id));
 
 	stream->called |= 1u << event->choice;
-	if (event->id.size)
+	if (!judge_needs_call_id(stream->reader.ids, event->id))
 		return;
 	translation->result->lacks_call_id = true;
-	judge_make_call_id(stream->reader.id_seed, stream->reader.tool_count, &id);
+	judge_make_call_id(stream->reader.ids.seed, stream->reader.tool_count, &id);
 	event->id = text_slice(&id);
 }
 
@@ -250,6 +253,7 @@ static void on_passing_call(struct chat_sink *sink, const struct chat_event *tol
 	stream->reader.calls_repaired |= translation->result->stops_for_tools;
 	translation->result->content = true;
 	note_finish(translation->attempt, &event);
+	stream->writer.others = stream->reader.others;
 	write_event(translation, &event);
 }
 
@@ -294,6 +298,8 @@ int translate_event(struct attempt *attempt, struct translated *event)
 	err = attempt->candidate->dialect->chat->read_event(&stream->reader, attempt->payload->json, &translation.sink);
 	if (take_usage(attempt, event) < 0 || event->no_memory)
 		err = -ENOMEM;
+	if (!err && !event->content && attempt_rewrites_message(attempt))
+		err = anthropic_keep_end(attempt->payload->json, &stream->writer);
 	if (!attempt->translates)
 		stream->writer.kept.sequence = stream->reader.sequence;
 	return end_reading(&translation, err);

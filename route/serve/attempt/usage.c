@@ -261,9 +261,9 @@ void attempt_set_finish_reason(struct attempt *attempt, struct slice reason)
 	attempt->finish_reason_size = (unsigned)reason.size;
 }
 
-uint64_t attempt_id_seed(const struct attempt *attempt)
+struct call_ids attempt_call_ids(const struct attempt *attempt)
 {
-	return chat_hash(request_id(attempt->request));
+	return (struct call_ids){chat_hash(request_id(attempt->request)), attempt->payload->used_call_ids};
 }
 
 void attempt_frame(const struct attempt *attempt, struct slice members, struct chat_frame *frame)

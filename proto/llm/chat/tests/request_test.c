@@ -48,16 +48,15 @@ static void from_openai_to_anthropic(void **state)
 			"{\"model\":\"up\",\"max_tokens\":5," ANTHROPIC_USER ",\"stream\":true}", NULL},
 		{OPENAI "\"max_completion_tokens\":7,\"max_tokens\":5," USER "}",
 			"{\"model\":\"up\",\"max_tokens\":7," ANTHROPIC_USER "}", NULL},
-		/* What the system says is said first, from wherever it stands; empty texts are no blocks. */
+		/* A later system message becomes the user's, with its cache mark; empty texts are no blocks. */
 		{OPENAI "\"messages\":[{\"role\":\"system\",\"content\":\"a\"},{\"role\":\"user\",\"content\":\"\"},"
 			"{\"role\":\"user\",\"content\":[{\"type\":\"text\",\"text\":\"b\"}]},"
 			"{\"role\":\"developer\",\"content\":[{\"type\":\"text\",\"text\":\"c\",\"cache_control\":"
 			"{\"type\":\"ephemeral\"}}]},{\"role\":\"user\",\"content\":\"d\\n\\u00e9\"}]}",
-			"{\"model\":\"up\",\"max_tokens\":4096,\"system\":[{\"type\":\"text\",\"text\":\"a\"},{"
-			"\"type\":\"text\","
-			"\"text\":\"c\",\"cache_control\":{\"type\":\"ephemeral\"}}],\"messages\":[{\"role\":\"user\","
-			"\"content\":"
-			"[{\"type\":\"text\",\"text\":\"b\"},{\"type\":\"text\",\"text\":\"d\\n\\u00e9\"}]}]}",
+			"{\"model\":\"up\",\"max_tokens\":4096,\"system\":[{\"type\":\"text\",\"text\":\"a\"}],"
+			"\"messages\":[{\"role\":\"user\",\"content\":[{\"type\":\"text\",\"text\":\"b\"},"
+			"{\"type\":\"text\",\"text\":\"c\",\"cache_control\":{\"type\":\"ephemeral\"}},"
+			"{\"type\":\"text\",\"text\":\"d\\n\\u00e9\"}]}]}",
 			"messages.system"},
 		/* Calls and their results: one turn each, results first, images after; arguments that are empty are {}.
 		 */
@@ -165,7 +164,8 @@ static void from_openai_to_anthropic(void **state)
 			"logit_bias,new?field,seed,presence_penalty"},
 		{OPENAI "\"reasoning_effort\":\"minimal\",\"response_format\":{\"type\":\"json_schema\",\"json_"
 			"schema\":{\"name\":"
-			"\"n\",\"strict\":true,\"schema\":{\"type\":\"object\",\"additionalProperties\":false}}}," USER "}",
+			"\"n\",\"strict\":true,\"schema\":{\"type\":\"object\",\"additionalProperties\":false}}}," USER
+			"}",
 			"{\"model\":\"up\",\"max_tokens\":4096," ANTHROPIC_USER
 			",\"output_config\":{\"effort\":\"low\",\"format\":{\"type\":\"json_schema\",\"schema\":{"
 			"\"type\":\"object\",\"additionalProperties\":false}}}}",

@@ -160,7 +160,7 @@ static void conversations(void **state)
 		{&chat_openai, &chat_bedrock, &new_claude, AFTER_HI(CALL "," LATER "," RESULT),
 			"'r'}]}}]},{'role':'system','content':[{'text':'s'}]}]", "messages.order"},
 		{&chat_openai, &chat_anthropic, &budget_claude, AFTER_HI(LATER),
-			"'system':[{'type':'text','text':'s'}]", "messages.system"},
+			"'text':'hi'},{'type':'text','text':'s'}]", "messages.system"},
 		{&chat_openai, &chat_mistral, &unknown, AFTER_HI(CALL "," RESULT "," LATER),
 			"{'role':'assistant','content':'(empty)'},{'role':'user','content':'s'}]",
 			"messages.system,messages.order,tool_call_id"},

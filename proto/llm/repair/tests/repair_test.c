@@ -47,9 +47,9 @@ static void expect_one_pass(enum api api, struct slice answer)
 	struct json_parser *json = json_parser_open(ARENA_BYTES);
 
 	assert_int_equal(json_parse_copy(json, &arena, answer), 0);
-	assert_int_equal(repair_passthrough_calls(json, api, &arena, 1), 1);
+	assert_int_equal(repair_passthrough_calls(json, api, &arena, (struct call_ids){.seed = 1}), 1);
 	assert_int_equal(json_generation(json), 2);
-	assert_int_equal(repair_passthrough_calls(json, api, &arena, 1), 0);
+	assert_int_equal(repair_passthrough_calls(json, api, &arena, (struct call_ids){.seed = 1}), 0);
 	json_parser_close(json);
 }
 

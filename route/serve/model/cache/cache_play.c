@@ -212,6 +212,9 @@ enum call_step step_play(struct call *base)
 		base->overhead_ns = clock_monotonic_ns() - call->payload.complete_ns;
 	if (cache->entry.dropped.size && cache->entry.api == call->payload.api)
 		cache->dropped = arena_copy(arena, cache->entry.dropped);
+	if (!cache->vectors && cache->entry.api == call->payload.api &&
+		!playback_is_edited(&cache->entry, call->payload.api, call->payload.stream))
+		cache->dropped = chat_join_dropped(cache->dropped, CHAT_RESPONSE_REWRITTEN, arena);
 	cache->model_json = arena_quote(arena, cache->entry.model);
 	if (!cache->model_json.data)
 		return fail(call, -ENOMEM);

@@ -60,7 +60,7 @@ const tests = {
       ["anthropic/claude-haiku-4-5", { type: "json_object" }]]) {
       const whole = await openai(world).chat.completions.create({ model, messages, response_format }).withResponse();
       const streamed = await openai(world).chat.completions.stream({ model, messages, response_format }).finalChatCompletion();
-      assert.deepEqual(droppedOf(whole), ["response_format"], model);
+      assert.deepEqual(droppedOf(whole), ["response_format", ...model.startsWith("openai") ? ["request.other_fields", "response.other_fields"] : []], model);
       for (const { choices: [{ message, finish_reason }] } of [whole.data, streamed])
         assert.deepEqual([JSON.parse(message.content), message.tool_calls ?? [], finish_reason], [{ city: "Bern" }, [], "stop"], model);
     }
