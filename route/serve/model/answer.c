@@ -100,6 +100,8 @@ static bool refusal_counts(const struct model_call *call)
 
 enum call_step step_model_refuse(struct call *base)
 {
+	if (base->request->head_sent) /* it was kept alive while it waited for money */
+		return step_model_fail(base);
 	return refusal_counts(model_call_of(base)) ? limits_count_refusal(base) : step_refuse(base);
 }
 

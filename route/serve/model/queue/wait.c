@@ -2,6 +2,7 @@
 #include "route/serve/model/queue/queue.h"
 
 #include "core/seeded_hash.h"
+#include "route/content/stored/conversation.h"
 #include "route/serve/call/revocation.h"
 #include "route/serve/model/billing/prompt_count.h"
 #include "route/serve/model/response/response.h"
@@ -13,6 +14,25 @@
 enum { ESTIMATED_OUTPUT_TOKENS = 256 };
 
 /* ---- parking ---- */
+
+static bool can_be_kept_alive(const struct model_call *call)
+{
+	const struct conversation *conversation = call->payload.conversation;
+
+	return call->payload.stream && call->request->settings->http.keepalive_ns &&
+	       !(conversation && conversation->background);
+}
+
+/* The deadline, or before that the first keep-alive of a stream that waits for money. */
+static uint64_t next_alarm_ns(const struct model_call *call)
+{
+	const struct call_wait *wait = call->wait;
+	uint64_t silence_ns = MAX(MONEY_STAGE_NS, call->request->settings->http.keepalive_ns);
+
+	if (!wait->money.is_lacking || wait->money.keeps_alive || !can_be_kept_alive(call))
+		return wait->ticket.deadline_ns;
+	return MIN(wait->money.since_ns + silence_ns, wait->ticket.deadline_ns);
+}
 
 /* Its bytes go on counting in request->held. */
 static void park(struct model_call *call)
@@ -27,10 +47,11 @@ static void park(struct model_call *call)
 		list_append(&call->shard->waits, &wait->link);
 		metric_add(&call->shard->metrics.queued, 1);
 	}
-	timer_arm(request_timers(call->request), &wait->deadline, wait->ticket.deadline_ns);
+	timer_arm(request_timers(call->request), &wait->deadline, next_alarm_ns(call));
 	if (call->payload.json != call->request->worker->json)
 		payload_close_parser(&call->payload);
-	client_stream_pause(call); /* a keep-alive would take the status from the refusal */
+	if (!wait->money.keeps_alive)
+		client_stream_pause(call); /* a keep-alive would take the status from the refusal */
 }
 
 /* The provider's timeouts count from here. */
@@ -63,6 +84,12 @@ static void on_deadline(struct timer *timer)
 
 	if (request_postpones(wait->call->request, timer))
 		return;
+	if (next_alarm_ns(wait->call) < wait->ticket.deadline_ns) {
+		wait->money.keeps_alive = true;
+		timer_arm(request_timers(wait->call->request), timer, wait->ticket.deadline_ns);
+		client_stream_keep_alive(wait->call);
+		return;
+	}
 	wait->over = true;
 	call_wake(&wait->call->base, CALL_QUEUE);
 }
@@ -179,8 +206,9 @@ static enum call_step wait_in_line(struct model_call *call)
 static enum call_step wait_for_money(struct model_call *call)
 {
 	struct call_wait *wait = call->wait;
+	uint64_t first_stage_ns = can_be_kept_alive(call) ? MONEY_STREAM_STAGE_NS : MONEY_STAGE_NS;
 
-	wait->ticket.deadline_ns = wait->money.since_ns + (wait->money.stage + 1) * MONEY_STAGE_NS;
+	wait->ticket.deadline_ns = wait->money.since_ns + first_stage_ns + wait->money.stage * MONEY_STAGE_NS;
 	wait->refusal = CALL_REFUSE;
 	if (atomic_load(&call->request->worker->services->draining))
 		return refuse_draining(call);
@@ -223,6 +251,7 @@ static void start_over(struct model_call *call)
 											 : budget->output_cap_tokens;
 	struct money_wait *money = &call->wait->money;
 
+	money->try_count += money->is_lacking;
 	money->is_lacking = false;
 	money->has_queried |= money->since_ns && call->body.count && call->body.count->query;
 	call->budget = (struct call_budget){.output_cap_tokens = cap_tokens,
@@ -276,6 +305,16 @@ static enum call_step end_money_stage(struct model_call *call)
 	return try_again(call);
 }
 
+/* Each try takes memory of the request, and in a busy budget some call ends all the time. */
+static bool tries_too_often(const struct model_call *call)
+{
+	enum { PROMPT_TRIES = 64 };
+	const struct call_wait *wait = call->wait;
+
+	return wait->money.is_lacking && wait->money.try_count > PROMPT_TRIES &&
+	       request_now_ns(call->request) < wait->ticket.entries[wait->turn_entry].retry_ns;
+}
+
 enum call_step step_queue_woken(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
@@ -287,7 +326,7 @@ enum call_step step_queue_woken(struct call *base)
 		return refuse(call);
 	if (!wait->has_turn || wait->returning_count)
 		return CALL_WAIT;
-	if (capacity_is_still_lacking(call, (unsigned)wait->turn_entry)) {
+	if (tries_too_often(call) || capacity_is_still_lacking(call, (unsigned)wait->turn_entry)) {
 		wait->has_turn = false;
 		owner_ask_turn(wait);
 		return CALL_WAIT;

@@ -165,6 +165,13 @@ void client_stream_open(struct model_call *call)
 			stream->last_write_ns + request->settings->http.keepalive_ns);
 }
 
+void client_stream_keep_alive(struct model_call *call)
+{
+	client_stream_open(call);
+	call->stream.last_write_ns -= call->request->settings->http.keepalive_ns;
+	keep_alive(&call->stream.keepalive_timer);
+}
+
 void client_stream_pause(struct model_call *call)
 {
 	timer_disarm(request_timers(call->request), &call->stream.keepalive_timer);

@@ -25,17 +25,21 @@ struct wait_entry {
 };
 
 /*
- * What a call may still wait for while other calls have reserved the money. Each of the first two lasts MONEY_STAGE_NS,
- * and the call then tries out of turn. Many load balancers close a connection that has been silent for a minute.
+ * What a call may still wait for while other calls have reserved the money. It tries out of turn as each stage ends.
+ * Many load balancers close a connection that has been silent for a minute. A stream can be kept alive, so its first
+ * stage is longer, and outlasts another agent's long answer.
  */
 enum money_stage { MONEY_FOR_FLOOR, MONEY_TO_FIT, MONEY_NOT_AT_ALL };
 #define MONEY_STAGE_NS (45 * NS_PER_S)
+#define MONEY_STREAM_STAGE_NS (180 * NS_PER_S)
 
 struct money_wait {
 	enum money_stage stage;
 	uint64_t since_ns; /* 0: it has never lacked money */
-	bool is_lacking;   /* at its last try */
-	bool has_queried;  /* a provider for its prompt's count, which copies the prompt */
+	unsigned try_count;
+	bool keeps_alive; /* its head has gone out for that alone */
+	bool is_lacking;  /* at its last try */
+	bool has_queried; /* a provider for its prompt's count, which copies the prompt */
 };
 
 /* In the call's arena. Once the call has joined the queue, the owner has the ticket, but for its entries during a turn.
@@ -84,8 +88,11 @@ static inline bool call_can_start_over(const struct model_call *call)
 
 	if (call->cache && call->cache->lingers) /* it has no client, and its followers wait by themselves */
 		return false;
-	return !call->request->head_sent && !call->payload.upload && !bill->earlier.cost.total_nusd &&
-	       !bill->earlier.usage.prompt_tokens && !bill->unaccounted_nusd && !bill->moved_unaccounted_nusd;
+	if (call->request->head_sent &&
+		(call->stream.first_content_ns || !call->wait || !call->wait->money.keeps_alive))
+		return false;
+	return !call->payload.upload && !bill->earlier.cost.total_nusd && !bill->earlier.usage.prompt_tokens &&
+	       !bill->unaccounted_nusd && !bill->moved_unaccounted_nusd;
 }
 
 /* At its turn a call starts over, so after a failure it would spend its attempts on the same candidates again. */

@@ -134,15 +134,34 @@ const onOneNode = {
 
 const late = {
   async "after 45 s a call is capped, and after 90 s one that does not fit is told to retry"(world) {
-    await world.openAccount(ofKey(2));
-    for (const kilobytes of [10, 300, 10]) await sendTogether(world, 1, () => codex(kilobytes));
-    world.clock.set(46);
-    await until(async () => await world.waitingCount() === 1 && world.held.length === 2, "the small call is sent");
-    world.clock.set(91);
-    await until(async () => await world.waitingCount() === 0, "the large call gives up");
+    await world.openAccount(ofKey(1.6));
+    await sendTogether(world, 1, () => codex(10));
+    for (const more of [{ max_tokens: 32000 }, { messages: claudeCode(10)[1].messages }]) await sendTogether(world, 1, () => shortChat(more));
+    await world.pass(46, 1);
+    await until(() => world.held.length === 2, "the call that may be capped is sent");
+    await world.pass(45, 0);
     const { status, headers } = await world.calls[1], [, , capped] = await world.release();
     assert.deepEqual([status, headers["x-should-retry"], capped.status, world.bill[1].limit], [402, "true", 200, 1024]);
     assert.equal(await metric(world.nodes[0], 'tollgate_budget_refusals_total{window="monthly"}'), 1);
+  },
+
+  async "a stream is kept alive, and gets its floor after an answer of over two minutes"(world) {
+    await world.openAccount(ofKey(2));
+    for (const turn of [codex, claudeCode, codex]) await sendTogether(world, 1, () => turn(10));
+    for (let i = 0; i < 2; i++) await world.pass(65, 2);
+    await assertFloors(world, 2);
+    for (const call of world.calls.slice(1)) assert.match((await call).text, /^(: keep-alive\n\n){2}.*(message_stop|response.completed)/s);
+  },
+
+  async "after 180 s a stream is capped, and after 225 s one that does not fit gets an error event"(world) {
+    await world.openAccount(ofKey(2));
+    for (const kilobytes of [10, 300, 10]) await sendTogether(world, 1, () => codex(kilobytes));
+    await world.pass(181, 1);
+    await until(() => world.held.length === 2, "the small call is sent");
+    await world.pass(45, 0);
+    assert.match((await world.calls[1]).text, /response.failed.*Try again when those requests have ended/s);
+    await world.release();
+    assert.equal(world.bill[1].limit, 1024);
   },
 
   async "a stop sends a waiting call to another gateway"(world) {
@@ -158,7 +177,14 @@ async function openWithClock(build) {
   const clock = ownClock();
   assert.ok(clock.env, clock.why);
   process.once("exit", clock.close);
-  return Object.assign(await openParallelTurns(build, 1, { env: { ...clock.env, FAKETIME_DONT_FAKE_MONOTONIC: "0" }, shards: 1 }), { clock });
+  const world = await openParallelTurns(build, 1, { env: { ...clock.env, FAKETIME_DONT_FAKE_MONOTONIC: "0" }, shards: 1 });
+  let offsetS = 0;
+  // Each look at the queue wakes the only shard, which then runs its due timers.
+  world.pass = async (seconds, waitingCount) => {
+    clock.set(offsetS += seconds);
+    for (let i = 0; i < 3; i++) await until(async () => await world.waitingCount() === waitingCount, `${waitingCount} calls wait`);
+  };
+  return world;
 }
 
 export const suites = [

@@ -9,7 +9,7 @@ import { admin, metric } from "./admin.mjs";
 import { chatAnswer, chatUsage, claudeText, limitOf, named } from "./billed.mjs";
 import { openCluster } from "./cluster_world.mjs";
 import { call } from "./generations.mjs";
-import { LONG_TIMEOUTS, MASTER_KEY, until } from "./harness.mjs";
+import { MASTER_KEY, until } from "./harness.mjs";
 import { EVENTS } from "./scripted_world.mjs";
 
 export const WANTED_TOKENS = 8000, FLOOR_TOKENS = 32000, ASTRA = "gpt-6.3-astra", OPUS = "claude-opus-5-5";
@@ -48,6 +48,7 @@ async function serve(world, request, response) {
   return body.stream ? response.writeHead(200, EVENTS).end(STREAMS[request.url](tokens)) : json(chatAnswer(chatUsage(prompt, tokens[2], 0)));
 }
 
+const TIMEOUTS = "timeouts: { connect_ms: 600000, first_token_ms: 600000 }";
 const configuration = (node, origin, shards) => `listen: [{ address: "127.0.0.1:${node.port}" }]
 admin: { master_key: ${MASTER_KEY} }
 data_dir: ${node.store}
@@ -55,8 +56,9 @@ shards: ${shards}
 private_networks: { allow: [127.0.0.1/32] }
 log: { access: false }
 http: { keepalive_ms: 60000, overload_delay_ms: 60000 }
+keys: [{ name: first, secret: opens-the-table-of-runs-at-the-start, runs: { max_calls: 1 } }]
 providers:
-${["openai", "anthropic"].map((kind) => `  - { name: ${kind}, kind: ${kind}, base_url: "${origin}/v1", ${LONG_TIMEOUTS}, credentials: [{ api_key: made-up }] }`).join("\n")}
+${["openai", "anthropic"].map((kind) => `  - { name: ${kind}, kind: ${kind}, base_url: "${origin}/v1", ${TIMEOUTS}, credentials: [{ api_key: made-up }] }`).join("\n")}
 models:
   - { id: ${OPUS}, provider: anthropic }
   - { id: ${ASTRA}, provider: openai }
