@@ -8,6 +8,7 @@
  */
 #include "fuzz/document.h"
 #include "proto/llm/anthropic/anthropic.h"
+#include "proto/llm/bedrock/invoke.h"
 #include "proto/llm/fit/tests/fitted.h"
 #include "proto/json/arena.h"
 #include "proto/llm/responses/responses.h"
@@ -222,6 +223,26 @@ static void fuzz_passing(struct room *room, const struct chat_dialect *dialect, 
 	assert(edits.full || chat_is_object(json_edited_copy(&edits, json_document(room->parser), &room->arena)));
 }
 
+/* InvokeModel's body is changed in place, so it gets a copy and a parser of its own. */
+static void fuzz_invoke(struct room *room, const struct chat_target *target)
+{
+	static const struct strings none;
+	struct json_parser *json = json_parser_open(OUT_BYTES);
+	struct text body = open_out(room);
+	struct iovec pieces[2];
+	struct chat notes;
+	const struct invoke_request request = {
+		json, body.data, .traits = &target->traits, .extra_betas = &none, .extra_fields = &none, .notes = &notes};
+
+	chat_init(&notes, &room->arena);
+	text_add(&body, json_document(room->parser));
+	assert(json && json_try_parse(json, text_padded(&body)) == 0);
+	assert(invoke_write_body(&request, pieces) == 0);
+	assert(json_parse_pieces(json, &room->arena, pieces, 2) == 0);
+	assert(json_member(json, 0, SLICE("model")) == JSON_NONE && json_member(json, 0, SLICE("messages")) != JSON_NONE);
+	json_parser_close(json);
+}
+
 static void fuzz_request(
 	struct room *room, const struct chat_dialect *from, const struct chat_dialect *to, unsigned choices)
 {
@@ -232,6 +253,8 @@ static void fuzz_request(
 
 	if (json_type(room->parser, 0) != JSON_OBJECT || !is_clients(from))
 		return;
+	if (json_member(room->parser, 0, SLICE("messages")) != JSON_NONE)
+		fuzz_invoke(room, &target);
 	fuzz_passing(room, from, &target);
 	if (from == &chat_anthropic && !chat_member_json(room->parser, 0, SLICE("max_tokens")).data)
 		dropped++; /* the way back adds a limit */

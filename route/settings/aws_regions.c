@@ -97,10 +97,10 @@ void settings_check_aws_region(
 {
 	/* A region that something has named is a copy, and so has another address than the kind's. */
 	if (!provider->aws_region || provider->aws_region != provider->kind->default_region ||
-		(!provider->host_follows_region && url_names_default_region(provider)))
+		(!provider->aws.host_follows_region && url_names_default_region(provider)))
 		return;
 	settings_warning(load, node, "credentials",
 		"provider %s has no AWS region, so its calls %s %s (expected region in its first credential)",
-		provider->name ? provider->name : "", provider->host_follows_region ? "go to" : "are signed for",
+		provider->name ? provider->name : "", provider->aws.host_follows_region ? "go to" : "are signed for",
 		provider->aws_region);
 }

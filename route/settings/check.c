@@ -2,6 +2,7 @@
  */
 #include "core/kconfig.h"
 #include "core/text.h"
+#include "route/providers/dialects/dialect.h"
 #include "route/providers/dialects/aws_region.h"
 #include "route/settings/aws_regions.h"
 #include "route/settings/rule_conditions.h"
@@ -105,6 +106,17 @@ static void check_project(
 			provider->kind->name);
 }
 
+static void check_claude_api(
+	struct settings_load *load, const struct provider_settings *provider, const struct config_node *node)
+{
+	static const char *const names[] = {"claude_api", "extra_betas", "extra_fields", NULL};
+
+	for (const char *const *name = names; *name && !provider->kind->dialect->for_messages; name++)
+		if (!config_is_null(config_member(node, *name)))
+			settings_error(load, node, *name, "%s belongs to bedrock (expected none for kind %s)", *name,
+				provider->kind->name);
+}
+
 static void check_provider(
 	struct settings_load *load, const struct provider_settings *provider, const struct config_node *node)
 {
@@ -116,6 +128,7 @@ static void check_provider(
 			"%s needs CONFIG_TLS, which is not in this build: calls to provider %s will fail",
 			provider->base_url, provider->name ? provider->name : "");
 	check_project(load, provider, node);
+	check_claude_api(load, provider, node);
 	check_credentials(load, provider, node);
 	settings_check_aws_region(load, provider, node);
 	settings_check_headers(load, provider->headers, provider->header_count, provider->credential_count > 0,

@@ -3,6 +3,7 @@
 #include "core/glob.h"
 #include "core/schema_value.h"
 #include "core/text.h"
+#include "proto/llm/bedrock/invoke.h"
 #include "proto/llm/chat/way.h"
 #include "route/settings/load.h"
 
@@ -95,6 +96,7 @@ static void add_field(struct settings_load *load, const struct config_entry *ent
 		text_string(&documents[NATIVE], value);
 		if (strcmp(name, "inference_geo") == 0)
 			defaults->place = way_place_of(entry->value->text);
+		defaults->needs_converse |= bedrock_is_converse_field(entry->key->text);
 		defaults->keeps_cache_long |= strstr(value, "\"1h\"") || strstr(value, "\"12h\"");
 	}
 }

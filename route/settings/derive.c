@@ -1,6 +1,7 @@
 /* What follows from other fields. Runs after wrong fields as well, so each string may be missing. */
 #include "core/ulid.h"
 #include "route/providers/catalog/model_names.h"
+#include "route/providers/dialects/aws_region.h"
 #include "route/settings/sections.h"
 #include "route/settings/models.h"
 #include "route/settings/tables.h"
@@ -129,7 +130,7 @@ static void derive_provider(struct settings_load *load, struct provider_settings
 	struct url_parts parts;
 
 	provider->aws_region = provider_aws_region(provider);
-	provider->host_follows_region = provider->aws_region && !provider->base_url;
+	provider->aws.host_follows_region = provider->aws_region && !provider->base_url;
 	if (!provider->base_url)
 		provider->base_url = default_url(load, provider);
 	if (!provider->base_url || !url_split(slice_of_string(provider->base_url), &parts))
@@ -142,6 +143,8 @@ static void derive_provider(struct settings_load *load, struct provider_settings
 	provider->path_prefix = path_prefix(load, provider, parts.path);
 	provider->port = parts.port;
 	provider->tls = parts.https;
+	if (!provider->aws.claude_api.given && aws_host_is_bedrock(parts.host))
+		provider->aws.claude_api.value = CLAUDE_API_TRY_INVOKE;
 	if (!provider->output_tokens_per_s) { /* the host may tell more than the kind does */
 		const struct provider_kind *kind = provider_kind_find(catalog_provider_of(provider));
 

@@ -70,6 +70,10 @@ static void inherit(struct deployment_settings *deployment, const struct model_s
 		hint->model = model->catalog.model;
 	if (!hint->vendor)
 		hint->vendor = model->catalog.vendor;
+	if (!deployment->bedrock.claude_api.given)
+		deployment->bedrock.claude_api = model->bedrock.claude_api;
+	if (!deployment->bedrock.plain_model)
+		deployment->bedrock.plain_model = model->bedrock.plain_model;
 }
 
 static void derive_deployments(struct settings_load *load, const struct catalog_source *catalog,
@@ -89,6 +93,10 @@ static void derive_deployments(struct settings_load *load, const struct catalog_
 		struct catalog_hint *hint = &deployment->catalog;
 
 		inherit(deployment, model);
+		if (provider && !provider->kind->dialect->for_messages &&
+			(deployment->bedrock.claude_api.given || deployment->bedrock.plain_model))
+			settings_error(load, node, NULL, "%s belongs to bedrock (expected none for kind %s)",
+				deployment->bedrock.plain_model ? "plain_model" : "claude_api", provider->kind->name);
 		if (hint->provider && !catalog_has_provider(catalog, hint->provider))
 			settings_error(load, node, "catalog_provider",
 				"the catalog has no provider \"%s\" (expected one that `tollgate catalog` lists)",

@@ -127,6 +127,14 @@ static const struct schema gpu_schema = SCHEMA(gpu_fields);
 
 static const char *const unknown_fields_names[] = {"pass", "drop", "refuse", NULL}; /* enum unknown_fields */
 
+/* enum claude_api */
+static const char *const provider_claude_apis[] = {"converse", "invoke", NULL};
+static const char *const model_claude_apis[] = {"converse", "invoke", "try_invoke", NULL};
+
+#define ROW_CLAUDE_API(s, m, choices, text) \
+	{.name = "claude_api", .type = SCHEMA_ENUM, MEMBER(s, m.claude_api.value), PRESENT(s, m.claude_api.given), \
+	.names = (choices), .meaning = (text)}
+
 /* An old project's id may begin with its domain, as in example.com:name. */
 static bool check_project_id(struct slice text)
 {
@@ -184,6 +192,13 @@ static const struct schema_field provider_fields[] = {
 	ROW_ENUM("unknown_fields", struct provider_settings, unknown_fields, unknown_fields_names, "pass",
 		"For unknown top-level fields of a JSON request. `drop` names them in `X-Gateway-Dropped`, and "
 		"`refuse` returns 400."),
+	ROW_CLAUDE_API(struct provider_settings, aws, provider_claude_apis,
+		"Bedrock only: the API that gets [Messages for Claude](providers.md#claude-at-bedrock). Unset: "
+		"InvokeModel and then Converse at AWS's own hosts, and Converse elsewhere."),
+	ROW_CHECKED_LIST("extra_betas", struct provider_settings, aws.extra_betas, check_name, EXPECTED_NAME, NULL,
+		"Bedrock only: further betas that a client may send to InvokeModel."),
+	ROW_NAMES("extra_fields", struct provider_settings, aws.extra_fields,
+		"Bedrock only: further fields that a client may send to InvokeModel, at any level of a request."),
 	ROW_BOOL("drop_logprobs", struct provider_settings, drop_logprobs, "false",
 		"Drops a chat completion's `logprobs`, instead of rejecting it, if this kind lacks them."),
 	ROW_DECIMAL("discount_percent", struct provider_settings, discount_ppm, 4, 1000000, "0",
@@ -242,6 +257,9 @@ static const struct schema_field deployment_fields[] = {
 		"Replaces the model's at this provider."),
 	ROW_ENUM("vendor", struct deployment_settings, catalog.vendor, vendor_names, NULL,
 		"Replaces the model's at this provider."),
+	ROW_CLAUDE_API(struct deployment_settings, bedrock, model_claude_apis, "Replaces the model's at this provider."),
+	ROW_TEXT_UP_TO("plain_model", struct deployment_settings, bedrock.plain_model, 256, NULL,
+		"Replaces the model's at this provider."),
 	ROW_DECIMAL("weight", struct deployment_settings, weight_milli, 3, 1000000, "1",
 		"Its share of requests. 0: only when the others fail."),
 };
@@ -273,6 +291,11 @@ static const struct schema_field model_fields[] = {
 		"The name to look up in the catalog. Unset: `upstream_model`."),
 	ROW_ENUM("vendor", struct model_settings, catalog.vendor, vendor_names, NULL,
 		"Its maker, if the name does not tell. Unset: the catalog's."),
+	ROW_CLAUDE_API(struct model_settings, bedrock, model_claude_apis,
+		"Bedrock only: replaces the provider's. `try_invoke` does at any host what is the default at AWS's own."),
+	ROW_TEXT_UP_TO("plain_model", struct model_settings, bedrock.plain_model, 256, NULL,
+		"Bedrock only: the model that gets a call which the profile in `upstream_model` "
+		"[refuses](providers.md#claude-at-bedrock)."),
 	ROW_CHECKED_LIST("aliases", struct model_settings, aliases, check_model_id, EXPECTED_MODEL_ID, NULL,
 		"More names for it."),
 	ROW_CHECKED("public_name", struct model_settings, public_name, check_label, EXPECTED_LABEL, NULL,

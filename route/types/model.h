@@ -6,6 +6,7 @@
 #include "core/slice.h"
 #include "proto/llm/chat/model_traits.h"
 #include "proto/llm/chat/way.h"
+#include "route/types/claude_api.h"
 #include "route/types/prompt_cache.h"
 
 #include <stdbool.h>
@@ -70,6 +71,11 @@ struct catalog_hint {
 	enum model_vendor vendor;
 };
 
+struct bedrock_settings {
+	struct claude_api_setting claude_api; /* replaces the provider's */
+	char *plain_model;                    /* gets a call that upstream_model has refused; NULL: none */
+};
+
 struct deployment_settings {
 	unsigned provider;   /* index into settings->providers */
 	char *provider_name; /* as written */
@@ -78,6 +84,7 @@ struct deployment_settings {
 	struct slice upstream_json; /* upstream_model, quoted; NULL data: not prepared */
 	uint32_t weight_milli;
 	struct catalog_hint catalog;
+	struct bedrock_settings bedrock;
 	struct model_traits traits;
 	const struct price_settings *price; /* NULL: the model's. See deployment_price(). */
 };
@@ -90,6 +97,7 @@ struct model_defaults {
 	uint32_t max_tokens;
 	uint16_t place;        /* way_place_of() its `inference_geo` */
 	bool keeps_cache_long; /* it asks for a time in the cache that has a rate of its own */
+	bool needs_converse;   /* it has a field of Bedrock's Converse, such as a guardrail */
 };
 
 struct model_settings {
@@ -114,6 +122,7 @@ struct model_settings {
 	bool unlisted;               /* The same, and the provider lists others. It is served, but no list shows it. */
 	bool by_name_only;           /* `auto` does not consider it */
 	struct catalog_hint catalog; /* for deployments that have no hint of their own */
+	struct bedrock_settings bedrock; /* likewise */
 	enum prompt_cache prompt_cache;
 	uint64_t free_tokens_per_month;
 	struct model_defaults defaults;

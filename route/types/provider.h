@@ -2,6 +2,7 @@
 #ifndef ROUTE_TYPES_PROVIDER_H
 #define ROUTE_TYPES_PROVIDER_H
 
+#include "route/types/claude_api.h"
 #include "route/types/identity.h"
 #include "route/types/tenant.h"
 
@@ -60,6 +61,12 @@ struct written_timeouts {
 	bool first_token, idle, total;
 };
 
+struct aws_settings {
+	struct claude_api_setting claude_api; /* unless it is given, the host decides its value */
+	struct strings extra_betas, extra_fields;
+	bool host_follows_region; /* there is no base_url in the configuration */
+};
+
 struct provider_settings {
 	char *name, *base_url, *region, *api_version;
 	char *project, *location; /* vertex; location NULL: global */
@@ -90,8 +97,8 @@ struct provider_settings {
 	uint16_t port;
 	bool tls;
 	/* Bedrock only: see route/providers/dialects/aws_region.h. */
-	const char *aws_region;   /* the region of `host`; NULL: unknown */
-	bool host_follows_region; /* there is no base_url in the configuration */
+	const char *aws_region; /* the region of `host`; NULL: unknown */
+	struct aws_settings aws;
 };
 
 #endif

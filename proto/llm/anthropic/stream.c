@@ -88,6 +88,15 @@ static void read_message_delta(struct chat_reader *reader, const struct json_par
 		sink->event(sink, &event);
 }
 
+/* Bedrock may count the prompt cache's tokens only in the last event. */
+static void read_stop(struct chat_reader *reader, const struct json_parser *p)
+{
+	json_ref usage = json_member(p, 0, SLICE("usage"));
+
+	if (usage != JSON_NONE && json_member(p, 0, SLICE("amazon-bedrock-invocationMetrics")) != JSON_NONE)
+		reader->usage = anthropic_read_usage(p, usage, reader->raw);
+}
+
 int anthropic_read_event(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
 {
 	struct slice type = chat_member_text(p, 0, SLICE("type"));
@@ -106,6 +115,7 @@ int anthropic_read_event(struct chat_reader *reader, const struct json_parser *p
 	} else if (slice_equal(type, SLICE("message_delta"))) {
 		read_message_delta(reader, p, sink);
 	} else if (slice_equal(type, SLICE("message_stop"))) {
+		read_stop(reader, p);
 		sink->event(sink, &event);
 	} else if (slice_equal(type, SLICE("error")) || chat_given(p, json_member(p, 0, SLICE("error")))) {
 		event.kind = CHAT_EVENT_ERROR;

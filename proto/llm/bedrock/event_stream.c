@@ -1,6 +1,8 @@
 /* AWS event streams: see event_stream.h. */
 #include "proto/llm/bedrock/event_stream.h"
 
+#include "core/base64.h"
+
 #include "core/arena_text.h"
 
 #include <assert.h>
@@ -175,6 +177,39 @@ enum event_stream_result event_stream_next(
 
 /* ---- writing ------------------------------------------------------------------------------------------------ */
 
+/* Some writers of JSON escape a slash. */
+static struct slice unescape_slashes(struct slice code, char *place)
+{
+	size_t size = 0;
+
+	for (; code.size; code = slice_after(code, 1))
+		if (!slice_starts_with(code, SLICE("\\/")))
+			place[size++] = code.data[0];
+	return slice_of(place, size);
+}
+
+/* The payload is {"bytes":BASE64,"p":PADDING}. It is not parsed, since there is one for each token. */
+static void print_chunk(struct slice payload, struct text *json)
+{
+	const struct slice key = SLICE("\"bytes\"");
+	const char *at = memmem(payload.data, payload.size, key.data, key.size);
+	struct slice rest = at ? slice_after(payload, (size_t)(at - payload.data) + key.size) : SLICE_NONE, code;
+	char *place = json->data + json->size;
+	size_t size;
+
+	slice_cut(&rest, '"');
+	code = slice_cut(&rest, '"');
+	json->full |= code.size > json->capacity - json->size;
+	if (json->full)
+		return;
+	if (slice_contains(code, SLICE("\\")))
+		code = unescape_slashes(code, place);
+	size = base64_decode_lenient(code, place).size;
+	json->size += size;
+	if (!size)
+		text_literal(json, "null");
+}
+
 void event_stream_print(const struct event_stream_message *message, struct text *json)
 {
 	struct slice payload = message->payload.size ? message->payload : SLICE("{}");
@@ -188,5 +223,8 @@ void event_stream_print(const struct event_stream_message *message, struct text 
 		text_literal(json, "}}");
 		return;
 	}
-	text_append(json, "{", QUOTED(message->name), ":", payload, "}");
+	if (slice_equal(message->name, SLICE("chunk")))
+		print_chunk(payload, json);
+	else
+		text_append(json, "{", QUOTED(message->name), ":", payload, "}");
 }

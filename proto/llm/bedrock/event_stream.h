@@ -47,7 +47,8 @@ enum event_stream_result event_stream_next(
 
 /*
  * {"NAME":PAYLOAD}, as the member of a union that the message is. {"error":{"type":NAME,"exception":PAYLOAD}} of an
- * exception, {"error":{"type":NAME,"message":...}} of an error.
+ * exception, {"error":{"type":NAME,"message":...}} of an error. InvokeModel's "chunk" becomes the document that it
+ * holds in base64, or null if it holds none.
  */
 void event_stream_print(const struct event_stream_message *message, struct text *json);
 

@@ -1,6 +1,7 @@
 /* Writes a chat as a request in Bedrock's dialect: tools and options; the conversation is messages.c's. */
 #include "core/json_write.h"
 #include "proto/llm/bedrock/bedrock.h"
+#include "proto/llm/bedrock/invoke.h"
 
 /* Members that only models of one vendor have go apart from the others; those of Anthropic's are known here. */
 static bool is_claude(const struct chat_target *target)
@@ -119,6 +120,8 @@ static void write_additional(struct chat *chat, const struct chat_target *target
 	}
 	if (chat->thinking.json.data)
 		text_add(chat_put_member(&m, "thinking"), chat->thinking.json);
+	if (target->streams_arguments)
+		text_literal(chat_put_member(&m, "anthropic_beta"), "[\"" BETA_STREAMED_ARGUMENTS "\"]");
 	chat_close_members(&m);
 	chat_write_knobs(chat, NULL, t);
 	chat->knobs[CHAT_TOP_K] = top_k; /* a request that outgrows its buffer is written again */

@@ -188,6 +188,7 @@ struct chat_target {
 	bool one_limit_name;        /* the other name is refused or ignored */
 	bool old_version;           /* of the API: it knows no effort or cache fields */
 	bool without_stream_options; /* the provider refuses them */
+	bool streams_arguments;      /* Converse is asked for a tool's arguments as Claude writes them */
 	bool without_call_ids; /* a result answers the call at its position */
 	bool needs_media_types; /* also of what a URL names */
 	struct slice body_version; /* Claude's anthropic_version, in place of the model; NULL data: a header has it */

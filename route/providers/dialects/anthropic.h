@@ -5,9 +5,10 @@
 #include "proto/llm/anthropic/anthropic.h"
 #include "route/providers/dialects/errors.h"
 
-#define DIALECT_ANSWERS_MESSAGES                                                                                       \
+#define DIALECT_READS_MESSAGES                                                                                         \
 	.chat = &chat_anthropic, .read_answer = anthropic_read_figures, .read_items = anthropic_read_items,            \
-	.edit_event = anthropic_edit_event, .event_name = chat_event_name, .errors = dialect_errors_anthropic
+	.edit_event = anthropic_edit_event, .event_name = chat_event_name
+#define DIALECT_ANSWERS_MESSAGES DIALECT_READS_MESSAGES, .errors = dialect_errors_anthropic
 #define DIALECT_ANSWERS_COUNTS                                                                                         \
 	.chat = &chat_anthropic, .read_answer = anthropic_read_counted, .errors = dialect_errors_anthropic
 

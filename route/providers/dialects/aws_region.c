@@ -19,6 +19,24 @@ const char *aws_region_domain(const char *region)
 	return slice_starts_with(name, SLICE("eusc-")) ? "amazonaws.eu" : "amazonaws.com";
 }
 
+/* Customers' own servers have names in these domains too, such as those behind API Gateway. */
+bool aws_host_is_bedrock(struct slice host)
+{
+	static const char *const domains[] = {"amazonaws.com", "amazonaws.com.cn", "amazonaws.eu", "api.aws", NULL};
+	bool names_service = false;
+
+	for (struct slice rest = slice_strip(host, "."); rest.size;) {
+		struct slice label = slice_cut(&rest, '.');
+
+		names_service |= slice_equal_nocase(label, SLICE("bedrock-runtime")) ||
+				 slice_equal_nocase(label, SLICE("bedrock-runtime-fips"));
+		for (const char *const *domain = domains; names_service && *domain; domain++)
+			if (slice_equal_nocase(rest, slice_of_string(*domain)))
+				return true;
+	}
+	return false;
+}
+
 static bool is_configured(const struct provider_settings *provider, const char *region)
 {
 	for (unsigned i = 0; i < provider->credential_count; i++) {
@@ -34,7 +52,7 @@ const char *aws_region_objection(const struct provider_settings *provider, const
 {
 	if (!region || !provider->aws_region || strcmp(region, provider->aws_region) == 0)
 		return NULL;
-	if (!provider->host_follows_region)
+	if (!provider->aws.host_follows_region)
 		return "the provider's base_url serves one region";
 	if (is_configured(provider, region))
 		return NULL;

@@ -10,6 +10,9 @@ enum { AWS_HOST_BYTES = 128 }; /* a region has at most 64 */
 /* What follows the region in a host's name, such as "amazonaws.com". */
 const char *aws_region_domain(const char *region);
 
+/* Whether it is a host of Bedrock's own runtime, or a VPC endpoint of one. */
+bool aws_host_is_bedrock(struct slice host);
+
 /*
  * Why a workspace's connection cannot have this region at this provider; NULL: it can. Workspaces write that field, so
  * it selects among a bounded number of hosts, all of them Amazon's.
@@ -32,7 +35,7 @@ bool aws_region_has_own_host(const struct provider_settings *provider, const cha
 static inline bool aws_region_moves_host(
 	const struct provider_settings *provider, const struct credential_settings *credential)
 {
-	return provider->host_follows_region && credential && aws_region_has_own_host(provider, credential->region);
+	return provider->aws.host_follows_region && credential && aws_region_has_own_host(provider, credential->region);
 }
 
 /* Appends the name of the host that calls with `credential` go to, for a provider of any kind. */

@@ -129,9 +129,32 @@ const struct dialect dialect_bedrock = {
 	.name = "bedrock",
 	.chat = &chat_bedrock,
 	.embeddings_of = embeddings_of,
+	.for_messages = &dialect_bedrock_invoke,
 	.paths = {[API_CHAT_COMPLETIONS] = "/model/", [API_EMBEDDINGS] = "/model/"},
 	.write_path = write_path,
 	.authorize = authorize,
+	.errors = errors,
+	.error_type_header = {"x-amzn-errortype", 16},
+	.read_error = read_error,
+	.event_stream = true,
+};
+
+/* ---- InvokeModel: Claude's Messages, with the signature, the errors and the frames of Converse ---- */
+
+static void write_invoke_path(const struct upstream_request *request, struct text *head)
+{
+	text_literal(head, "/model/");
+	upstream_add_segment(head, request->model);
+	text_string(head, request->stream ? "/invoke-with-response-stream" : "/invoke");
+}
+
+const struct dialect dialect_bedrock_invoke = {
+	.name = "bedrock",
+	DIALECT_READS_MESSAGES,
+	.paths = {[API_CHAT_COMPLETIONS] = "/model/"},
+	.write_path = write_invoke_path,
+	.authorize = authorize,
+	.edit_request = anthropic_edit_request,
 	.errors = errors,
 	.error_type_header = {"x-amzn-errortype", 16},
 	.read_error = read_error,

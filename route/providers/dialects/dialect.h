@@ -52,6 +52,7 @@ struct dialect {
 	const struct embeddings_dialect *embeddings; /* NULL: OpenAI's, or by the model: */
 	const struct embeddings_dialect *(*embeddings_of)(struct slice model);
 	/* To providers. */
+	const struct dialect *for_messages; /* may take its place for a client's Messages to Claude; NULL: none */
 	const char *paths[API_COUNT]; /* behind base_url; NULL: the provider lacks this API */
 	void (*write_path)(const struct upstream_request *request, struct text *head); /* NULL: just that */
 	uint32_t lacks; /* enum chat_need: what these providers refuse, though their dialect can say it */
@@ -94,6 +95,7 @@ struct dialect {
 extern const struct dialect dialect_openai, dialect_responses, dialect_anthropic, dialect_anthropic_count,
 	dialect_azure, dialect_azure_responses, dialect_bedrock, dialect_cohere, dialect_gemini, dialect_mistral;
 extern const struct dialect dialect_responses_count, dialect_interactions, dialect_rerank, dialect_cohere_rerank;
+extern const struct dialect dialect_bedrock_invoke;
 
 /* The members that all dialects share whose providers answer as OpenAI does. */
 #define DIALECT_SPEAKS_OPENAI                                                                                          \

@@ -1,6 +1,7 @@
 /* What follows from a provider's settings and the row of its kind. */
 #include "route/providers/kinds/provider_kind.h"
 
+#include "proto/llm/bedrock/invoke.h"
 #include "proto/llm/fit/rules.h"
 #include "route/providers/dialects/aws_region.h"
 #include "route/providers/dialects/upstream.h"
@@ -120,6 +121,23 @@ const struct dialect *dialect_of_chat(
 	if (serves_responses(provider, kind) && wants_responses(&deployment->traits, chat))
 		return kind->responses_dialect;
 	return kind->dialect;
+}
+
+/* A stored prompt and a prompt router are no single model with a body of its own. */
+enum claude_api provider_claude_api(const struct provider_settings *provider, const struct model_settings *model,
+	const struct deployment_settings *deployment)
+{
+	const struct claude_api_setting *own = &deployment->bedrock.claude_api;
+
+	if (deployment->traits.vendor != VENDOR_ANTHROPIC || model->defaults.needs_converse ||
+		strstr(deployment->upstream_model, ":prompt/") || strstr(deployment->upstream_model, "prompt-router/"))
+		return CLAUDE_API_CONVERSE;
+	return own->given ? own->value : provider->aws.claude_api.value;
+}
+
+bool provider_filters_field(const struct provider_settings *provider, const struct dialect *dialect, struct slice name)
+{
+	return dialect == &dialect_bedrock_invoke && !invoke_is_extra(&provider->aws.extra_fields, name);
 }
 
 static bool version_samples(const struct provider_kind *kind, const char *version)

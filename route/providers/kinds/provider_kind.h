@@ -169,6 +169,13 @@ const struct dialect *dialect_of_call(const struct provider_settings *provider, 
 const struct dialect *dialect_of_chat(const struct provider_settings *provider,
 	const struct deployment_settings *deployment, const struct chat *chat);
 
+/* For a provider whose dialect has `for_messages`: the API that gets Messages for this deployment. */
+enum claude_api provider_claude_api(const struct provider_settings *provider, const struct model_settings *model,
+	const struct deployment_settings *deployment);
+
+/* For a field that InvokeModel is not known to take: whether a request in this dialect loses it. */
+bool provider_filters_field(const struct provider_settings *provider, const struct dialect *dialect, struct slice name);
+
 /* What a request is fitted to and written for, but for `lacks_formats`, which depends on the call's dialect. */
 struct chat_target dialect_target(const struct model_settings *model, const struct deployment_settings *deployment,
 	const struct provider_settings *provider);

@@ -17,6 +17,14 @@ enum { PLAN_CANDIDATES_MAX = RECEIPT_CANDIDATES_MAX, PLAN_PROVIDER_EXCLUDED = 25
 /* How long a conversation waits for the deployment that has its prompt cache. */
 #define PLAN_PATIENCE_NS (5 * NS_PER_S)
 
+/* What follows if Bedrock refuses a call: see route/serve/attempt/bedrock.h. */
+enum second_way {
+	SECOND_WAY_NONE,
+	SECOND_WAY_OPEN,
+	SECOND_WAY_UNFIT, /* Converse cannot express the request, so the next candidate gets it */
+	SECOND_WAY_TAKEN,
+};
+
 struct candidate {
 	const struct model_settings *model;
 	const struct deployment_settings *deployment;
@@ -27,6 +35,7 @@ struct candidate {
 	bool last_resort;  /* it would be skipped, but nothing else is left */
 	bool probe_due;    /* its breaker is not closed */
 	uint64_t ready_ns; /* it must not be called earlier; 0: at once */
+	enum second_way second_way;
 	int64_t most_nusd; /* what a call of it costs at most; as its call finds, where that is reserved */
 	uint64_t covered_bytes; /* of the text in its request, by most_nusd; 0: any */
 	const struct limit_subject *subject; /* what it is held against, where its call has bounds by model */

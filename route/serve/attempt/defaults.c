@@ -5,9 +5,23 @@
 
 #include <errno.h>
 
+/* A client's beta must not displace the operator's. */
+static bool join_betas(struct text *out, const struct json_parser *json, json_ref given, json_ref defaults)
+{
+	struct slice list = json_raw(json, given);
+
+	if (!json_is(json, defaults, JSON_ARRAY) || !json_is(json, given, JSON_ARRAY) || !json_count(json, given) ||
+		!json_count(json, defaults) || !slice_equal(json_key(json, given), SLICE("anthropic_beta")))
+		return false;
+	text_append(out, slice_of(list.data, list.size - 1), ",", slice_after(json_raw(json, defaults), 1));
+	return true;
+}
+
 /* Merges the defaults into `given`, whose values win unless they are null. The configuration bounds the depth. */
 static void add_merged(struct text *out, const struct json_parser *json, json_ref given, json_ref defaults)
 {
+	if (join_betas(out, json, given, defaults))
+		return;
 	if (defaults == JSON_NONE || json_type(json, given) != JSON_OBJECT ||
 		json_type(json, defaults) != JSON_OBJECT) {
 		text_add(out, json_raw(json,

@@ -1,6 +1,7 @@
 /* An attempt as routing knows it: its place at a deployment, and what its end says about that deployment. */
 #include "route/serve/attempt/internal.h"
 
+#include "route/serve/attempt/bedrock.h"
 #include "route/serve/attempt/token.h"
 #include "route/serve/attempt/deployment_request.h"
 
@@ -47,6 +48,8 @@ void deployment_read_head(struct attempt *attempt)
 		deployment_call_accepted(&attempt->deployment_call, attempt->request->worker->health);
 	if (attempt->left_out && !(attempt->left_out & OPTION_DOUBTFUL) && attempt->head.status == 200)
 		remember_refusals(attempt);
+	if (attempt->candidate->second_way == SECOND_WAY_TAKEN && attempt->head.status == 200)
+		bedrock_warn_of_second_way(attempt);
 }
 
 /* Caps follow what budgets have left. One a little below the refused one would only be refused too. */

@@ -25,13 +25,21 @@ struct vectors {
 	bool usage_missing;
 };
 
+/* A profile's ARN does not say whose model it is. */
+static struct slice telling_name(const struct attempt *attempt)
+{
+	const char *plain = attempt->candidate->deployment->bedrock.plain_model;
+
+	return plain ? slice_of_string(plain) : attempt_upstream_model(attempt);
+}
+
 int vectors_open(struct attempt *attempt)
 {
 	if (!attempt->vectors)
 		attempt->vectors = arena_zalloc(&attempt->request->arena, sizeof(*attempt->vectors));
 	if (!attempt->vectors)
 		return -ENOMEM;
-	attempt->vectors->dialect = dialect_embeddings(attempt->candidate->dialect, attempt_upstream_model(attempt));
+	attempt->vectors->dialect = dialect_embeddings(attempt->candidate->dialect, telling_name(attempt));
 	attempt->vectors->batch.base64 = embeddings_want_base64(attempt->payload->json);
 	return attempt->vectors->dialect != NULL;
 }

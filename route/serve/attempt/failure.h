@@ -46,14 +46,16 @@ struct failure {
 	struct slice words;              /* the message of that error; `message` may be this very text */
 	const struct api_error *relayed; /* the provider's refusal of the caller's own credential; NULL: it is none */
 	uint32_t retry_after_s;
-	enum receipt_cause cause;     /* of a connection that failed */
-	bool is_deployments;          /* it is an error of the deployment, and not of the request or the gateway */
-	bool provider_fault;          /* it counts against the deployment's breaker */
-	bool only_this_call;          /* the deployment works, whatever its status says; another may serve the call */
-	bool too_large;               /* the response passed a bound of the gateway's */
-	bool all_models;              /* the rate limit applies to the whole credential */
-	bool try_same_again;          /* the gateway has learnt what to leave out for this candidate */
-	enum receipt_verdict skipped; /* why the candidate took no further batch; else VERDICT_CHOSEN */
+	enum receipt_cause cause; /* of a connection that failed */
+	bool is_deployments;      /* it is an error of the deployment, and not of the request or the gateway */
+	bool provider_fault;      /* it counts against the deployment's breaker */
+	bool only_this_call;      /* the deployment works, whatever its status says; another may serve the call */
+	bool too_large;           /* the response passed a bound of the gateway's */
+	bool all_models;          /* the rate limit applies to the whole credential */
+	bool try_same_again;      /* the gateway has learnt what to leave out for this candidate */
+	bool try_second_way;      /* with that: see bedrock.h */
+	enum failure_kind kind_of_first_way; /* what `kind` would be without a second way */
+	enum receipt_verdict skipped;        /* why the candidate took no further batch; else VERDICT_CHOSEN */
 };
 
 extern const struct failure failure_no_token; /* of a credential that could not be renewed */

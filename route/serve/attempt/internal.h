@@ -11,7 +11,10 @@
 
 static inline struct slice attempt_upstream_model(const struct attempt *attempt)
 {
-	return slice_of_string(attempt->candidate->deployment->upstream_model);
+	const struct deployment_settings *deployment = attempt->candidate->deployment;
+	bool is_plain = attempt->candidate->second_way == SECOND_WAY_TAKEN && deployment->bedrock.plain_model;
+
+	return slice_of_string(is_plain ? deployment->bedrock.plain_model : deployment->upstream_model);
 }
 
 #define SUMMARY_MEMBER "\"x-llm-gateway\":"
@@ -62,7 +65,9 @@ enum refusable_option {
 	OPTION_STREAM_OPTIONS = 4,
 	OPTION_PROMPT_CACHE = 8,
 	OPTION_SEALED_REASONING = 16,
-	OPTIONS_ADDED = OPTION_STREAM_OPTIONS | OPTION_PROMPT_CACHE | OPTION_SEALED_REASONING,
+	OPTION_STREAMED_ARGUMENTS = 64, /* the beta that tells Converse of a client's wish */
+	OPTIONS_ADDED =
+		OPTION_STREAM_OPTIONS | OPTION_PROMPT_CACHE | OPTION_SEALED_REASONING | OPTION_STREAMED_ARGUMENTS,
 	OPTION_HIGH_CAP = 32,  /* an output cap above options.sure_cap_tokens. Its size is remembered likewise. */
 	OPTION_DOUBTFUL = 128, /* the caller may have provoked the refusal, so the deployment remembers nothing */
 };

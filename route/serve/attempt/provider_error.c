@@ -6,6 +6,7 @@
 #include "route/providers/dialects/errors.h"
 #include "route/routing/deployments/retry_after.h"
 #include "route/routing/deployments/secrets.h"
+#include "route/serve/attempt/bedrock.h"
 #include "route/serve/attempt/defaults.h"
 #include "route/serve/attempt/token.h"
 
@@ -97,6 +98,9 @@ static const struct {
 	{OPTION_SEALED_REASONING, SLICE_INIT("reasoning.encrypted_content")},
 	{OPTION_SEALED_REASONING, SLICE_INIT("Encrypted content is not supported")}, /* OpenAI */
 	{OPTION_STREAM_OPTIONS, SLICE_INIT("stream_options")},
+	{OPTION_STREAMED_ARGUMENTS, SLICE_INIT("invalid beta flag")},
+	{OPTION_STREAMED_ARGUMENTS, SLICE_INIT("anthropic_beta")},
+	{OPTION_STREAMED_ARGUMENTS, SLICE_INIT("additionalModelRequestFields")},
 };
 
 /* A caller's own stream_options count as the gateway's if they ask for no more. */
@@ -109,6 +113,8 @@ static unsigned added_options(const struct attempt *attempt)
 		options |= OPTION_STREAM_OPTIONS;
 	if (dialect->chat == &chat_responses && dialect_translates(attempt->request->dialect, dialect))
 		options |= OPTION_SEALED_REASONING;
+	if (attempt->notes.streams_arguments)
+		options |= OPTION_STREAMED_ARGUMENTS;
 	return options;
 }
 
@@ -119,7 +125,7 @@ static unsigned added_options(const struct attempt *attempt)
 static bool refuses_for_all(const struct attempt *attempt, const struct provider_error *error, size_t member)
 {
 	static const char *const words[] = {"nrecognized", "nknown", "nsupported", "not supported", "Extra inputs",
-		"extraneous", "nexpected", "not allow"};
+		"extraneous", "nexpected", "not allow", "invalid beta flag"};
 	const struct slice body = attempt->payload->body;
 
 	if (added_members[member].option == OPTION_STREAM_OPTIONS)
@@ -252,7 +258,7 @@ static void print_address(const struct attempt *attempt, struct text *message)
 	target = slice_cut(&line, ' ');
 	text_append(message, slice_cut(&url, '/'), "//");
 	slice_cut(&url, '/');
-	if (provider->host_follows_region)
+	if (provider->aws.host_follows_region)
 		aws_region_add_host(provider, attempt->candidate->credential, message);
 	else
 		text_add(message, slice_cut(&url, '/'));
@@ -344,7 +350,7 @@ void provider_error_read(struct attempt *attempt, struct error_reading *reading)
 				   : SLICE_NONE;
 }
 
-void provider_error_take(struct attempt *attempt, const struct error_reading *reading)
+static void take_error(struct attempt *attempt, const struct error_reading *reading)
 {
 	const struct provider_error *error = &reading->error;
 	struct failure *failure = &attempt->failure;
@@ -373,6 +379,13 @@ void provider_error_take(struct attempt *attempt, const struct error_reading *re
 		token_rejected(attempt);
 	else if (means == 404 || means == 405 || means / 100 == 3)
 		name_address(attempt);
+}
+
+void provider_error_take(struct attempt *attempt, const struct error_reading *reading)
+{
+	take_error(attempt, reading);
+	if (attempt->candidate->second_way != SECOND_WAY_NONE)
+		bedrock_take_failure(attempt, reading->means);
 }
 
 /*

@@ -4,10 +4,12 @@
  */
 #include "route/serve/attempt/internal.h"
 
+#include "proto/llm/bedrock/invoke.h"
 #include "proto/llm/chat/signature.h"
 #include "proto/llm/fit/fit.h"
 #include "proto/llm/gemini/client.h"
 #include "proto/llm/responses/responses.h"
+#include "route/serve/attempt/bedrock.h"
 #include "route/serve/attempt/defaults.h"
 #include "route/serve/attempt/token.h"
 #include "route/serve/attempt/trace.h"
@@ -87,6 +89,15 @@ static bool may_repeat_call_ids(const struct attempt *attempt, enum model_vendor
 	return (vendor != VENDOR_OPENAI && vendor != VENDOR_ANTHROPIC) || kind_of(attempt)->rules->is_proxy;
 }
 
+static const struct fit_rules *rules_of(const struct attempt *attempt)
+{
+	const struct dialect *dialect = attempt->candidate->dialect;
+
+	if (dialect == &dialect_bedrock_invoke)
+		return &fit_anthropic;
+	return dialect->chat == &chat_responses ? &fit_responses : kind_of(attempt)->rules;
+}
+
 /* Prepares the fitting. payload->chat is set whenever the model lists capabilities or the dialects differ. */
 static struct fit fit_of(const struct attempt *attempt, struct chat_target *target)
 {
@@ -98,7 +109,7 @@ static struct fit fit_of(const struct attempt *attempt, struct chat_target *targ
 	if (target->traits.lacks_native_schema)
 		target->lacks_formats |= CHAT_JSON_SCHEMA;
 	return (struct fit){
-		.rules = candidate->dialect->chat == &chat_responses ? &fit_responses : kind_of(attempt)->rules,
+		.rules = rules_of(attempt),
 		.target = target,
 		.json = payload->json,
 		.arena = &attempt->request->arena,
@@ -210,6 +221,14 @@ static int write_anew(struct attempt *attempt, struct chat *chat, const struct c
 	return 0;
 }
 
+static void ask_for_streamed_arguments(struct attempt *attempt, struct chat *chat, struct chat_target *target)
+{
+	if (attempt->left_out & OPTION_STREAMED_ARGUMENTS)
+		chat_drop(chat, SLICE(BETA_STREAMED_ARGUMENTS));
+	else
+		attempt->notes.streams_arguments = target->streams_arguments = true;
+}
+
 static int translate_chat(struct attempt *attempt)
 {
 	struct chat *chat = payload_take_chat(attempt->payload);
@@ -233,6 +252,8 @@ static int translate_chat(struct attempt *attempt)
 	attempt->notes.uses_prompt_cache = fit.uses_prompt_cache;
 	attempt->whole.limit_tokens = (uint64_t)chat->max_tokens;
 	note_reasoning(attempt, chat);
+	if (attempt->candidate->dialect == &dialect_bedrock && bedrock_streams_arguments(attempt))
+		ask_for_streamed_arguments(attempt, chat, &target);
 	err = write_anew(attempt, chat, &target);
 	if (!err && attempt->options.text_limit.client_text_bytes)
 		text_limit_measure_translation(attempt, chat);
@@ -593,6 +614,17 @@ static int write_head(struct attempt *attempt)
 	return head.full ? -E2BIG : 0;
 }
 
+/* It comes last, so that it also covers defaults and a body that was written anew. It adds nothing to the prompt. */
+static __attribute__((noinline)) int write_for_invoke(struct attempt *attempt)
+{
+	struct chat notes;
+	int err;
+
+	chat_init(&notes, &attempt->request->arena);
+	err = bedrock_write_invoke(attempt, &notes);
+	return err || !notes.dropped_count ? err : add_dropped(attempt, &notes);
+}
+
 int attempt_write_body(struct attempt *attempt)
 {
 	int err = attempt->candidate->provider->unknown_fields == UNKNOWN_FIELDS_PASS
@@ -601,7 +633,7 @@ int attempt_write_body(struct attempt *attempt)
 
 	if (!err && attempt->options.text_limit.client_text_bytes && !attempt->notes.text_bytes)
 		text_limit_measure_edits(attempt);
-	return err;
+	return !err && attempt->candidate->dialect == &dialect_bedrock_invoke ? write_for_invoke(attempt) : err;
 }
 
 /* As Google's SDKs do, it repeats the first request with the token. The limit in it is that of the whole answer. */

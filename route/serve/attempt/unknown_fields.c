@@ -2,6 +2,7 @@
 #include "route/serve/attempt/unknown_fields.h"
 
 #include "core/arena_text.h"
+#include "proto/llm/bedrock/invoke.h"
 #include "proto/llm/fit/rules.h"
 #include "proto/llm/known/members.h"
 #include "route/providers/kinds/provider_kind.h"
@@ -22,7 +23,7 @@ static bool is_known(const struct attempt *attempt, json_ref member)
 		payload_must_translate(attempt->payload, candidate))
 		return true;
 	return member_is_known(payload_body_api(attempt->payload), name) || slice_is_among(name, rules->own_fields) ||
-	       slice_is_among(name, rules->fields);
+	       slice_is_among(name, rules->fields) || invoke_is_extra(&candidate->provider->aws.extra_fields, name);
 }
 
 /* Lists the unknown members as the dropped names of `unknown`. The names point into the JSON view. */

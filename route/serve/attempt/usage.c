@@ -27,7 +27,8 @@ static struct slice find_model_name(const struct json_parser *json)
 	return find_text(json, SLICE("model"), SLICE("modelVersion"));
 }
 
-/* An operator who gave a price or a catalog_model has said what the model costs. */
+/* An operator who gave a price or a catalog_model has said what the model costs. Bedrock's price
+ * depends on the region in the name that was called, which a response lacks. */
 static void read_answered_price(struct attempt *attempt)
 {
 	const struct candidate *candidate = attempt->candidate;
@@ -36,7 +37,8 @@ static void read_answered_price(struct attempt *attempt)
 	struct slice name;
 
 	if (attempt->notes.answered_price ||
-		(price->known && (!price->from_catalog || candidate->deployment->catalog.model)))
+		(price->known && (!price->from_catalog || candidate->deployment->catalog.model ||
+					 candidate->dialect == &dialect_bedrock_invoke)))
 		return;
 	name = find_model_name(attempt->payload->json);
 	if (!name.size)

@@ -1,4 +1,4 @@
-/* Which region a Bedrock provider's credentials get from AWS's variables and shared files. */
+/* Which region a Bedrock provider's credentials get from AWS's variables and shared files, and which API its host. */
 #include "route/settings/settings.h"
 
 #include "core/config_tree.h"
@@ -15,6 +15,7 @@
 #define FOUND "{ name: found, identity: { source: aws } }"
 #define OF(profile) "{ name: " profile ", identity: { source: aws, profile: " profile " } }"
 #define KEYS(more) "{ name: keys, access_key_id: i, secret_access_key: s" more " }"
+#define AT(host) "kind: bedrock, base_url: 'https://" host "'"
 #define PROXY "base_url: 'https://proxy.example',"
 
 static const struct {
@@ -116,9 +117,48 @@ static void test_regions(void **state)
 	assert_true(rmdir(".aws") == 0 && rmdir(home) == 0);
 }
 
+static void test_claude_api(void **state)
+{
+	enum { REFUSED = -1 };
+	static const struct {
+		const char *fields;
+		int api;
+	} rows[] = {
+		{"kind: bedrock", CLAUDE_API_TRY_INVOKE},
+		{AT("bedrock-runtime-fips.us-gov-west-1.amazonaws.com"), CLAUDE_API_TRY_INVOKE},
+		{AT("vpce-0a-b1.bedrock-runtime.eu-west-1.vpce.amazonaws.com"), CLAUDE_API_TRY_INVOKE},
+		{AT("bedrock-runtime.cn-north-1.amazonaws.com.cn:443/"), CLAUDE_API_TRY_INVOKE},
+		{AT("bedrock-runtime.us-east-1.api.aws"), CLAUDE_API_TRY_INVOKE},
+		{AT("a1.execute-api.us-east-1.amazonaws.com"), CLAUDE_API_CONVERSE},
+		{AT("bedrock-runtime.us-east-1.amazonaws.com.example"), CLAUDE_API_CONVERSE},
+		{AT("proxy.example") ", claude_api: invoke", CLAUDE_API_INVOKE},
+		{"kind: bedrock, claude_api: converse", CLAUDE_API_CONVERSE},
+		{"kind: bedrock, extra_betas: ['a\"b']", REFUSED},
+		{"kind: bedrock_mantle, claude_api: invoke", REFUSED},
+		{"kind: anthropic, extra_fields: [a]", REFUSED},
+	};
+
+	(void)state;
+	example = examples;
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		LOCAL_TEXT(yaml, 512);
+		LOCAL_TEXT(said, 1024);
+		struct settings *settings;
+
+		text_append(&yaml, "admin: { master_key: 0123456789abcdef }\nproviders: [{ name: aws, ", rows[i].fields,
+			", credentials: [{ api_key: k }] }]");
+		settings = settings_parse_source(
+			&(struct config_source){.yaml = text_slice(&yaml), .lookup = look_up}, NULL, say, say, &said);
+		if ((settings ? (int)settings->providers->aws.claude_api.value : REFUSED) != rows[i].api)
+			fail_msg("%s: %.*s", rows[i].fields, (int)said.size, said.data);
+		if (settings)
+			settings_free(settings);
+	}
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(test_regions)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(test_regions), cmocka_unit_test(test_claude_api)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -85,6 +85,10 @@ void routes_print(struct text *page)
 {
 	text_literal(page, "\n| Kind | Untranslated chats | Other routes |\n|---|---|---|\n");
 	for (const struct provider_kind *kind = provider_kinds; kind->name; kind++) {
+		const struct provider_kind invoked = {.name = kind->name, .dialect = kind->dialect->for_messages};
+
+		if (invoked.dialect)
+			print_row(page, &invoked, ", Claude through [InvokeModel](providers.md#claude-at-bedrock)");
 		if (kind->variants.for_claude)
 			print_row(page, kind->variants.for_claude, ", Claude");
 		if (kind->variants.for_chats) {

@@ -212,6 +212,26 @@ static void header_types(void **state)
 	}
 }
 
+static void chunks(void **state)
+{
+	static const char *const table[][2] = {
+		{"{\"bytes\":\"eyJhIjoiPz8/In0=\",\"p\":\"abc\"}", "event {\"a\":\"???\"};"},
+		{"{\"p\": \"abc\", \"bytes\" : \"eyJhIjoiPz8\\/In0\\u003d\"}", "event {\"a\":\"???\"};"},
+		{"{\"bytes\":\"\\u00", "event null;"},
+		{"{\"bytes\":\"\\", "event null;"},
+		{"{\"bytes\"", "event null;"},
+		{"", "event null;"},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(table); i++) {
+		LOCAL_TEXT(out, BYTES_MAX);
+
+		event_stream_write(SLICE("event"), SLICE("chunk"), slice_of_string(table[i][0]), &out);
+		expect_record(text_slice(&out), table[i][1], 0, 0, 0);
+	}
+}
+
 int main(void)
 {
 	static const struct CMUnitTest tests[] = {
@@ -220,6 +240,7 @@ int main(void)
 		cmocka_unit_test(written),
 		cmocka_unit_test(too_large),
 		cmocka_unit_test(header_types),
+		cmocka_unit_test(chunks),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -46,6 +46,8 @@ static bool member_reaches(const struct model_call *call, const struct candidate
 
 	if (dialect_translates(call->request->dialect, candidate->dialect))
 		return slice_is_among(name, rules->own_fields);
+	if (provider_filters_field(candidate->provider, candidate->dialect, name))
+		return false;
 	return !rules->fields || slice_is_among(name, rules->fields);
 }
 
@@ -59,7 +61,9 @@ enum price_gap service_tier_gap_of_request(const struct model_call *call, const 
 	if (!member_reaches(call, candidate, SLICE("service_tier")))
 		way.tier = 0;
 	if (!member_reaches(call, candidate, SLICE("speed")))
-		way.speed = way.place = 0;
+		way.speed = 0;
+	if (!member_reaches(call, candidate, SLICE("inference_geo")))
+		way.place = 0;
 	gap = price_gap_of_way(price, way, call->request->received_wall_ns);
 	if (gap || !member_reaches(call, candidate, SLICE("prompt_cache_options")))
 		return gap;

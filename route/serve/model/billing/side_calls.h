@@ -13,6 +13,13 @@ static inline bool side_reaches(const struct model_call *call, const struct cand
 	return !dialect_translates(call->request->dialect, candidate->dialect);
 }
 
+/* The same for another model that `field` names. InvokeModel gets neither fallbacks nor an advisor. */
+static inline bool side_model_reaches(
+	const struct model_call *call, const struct candidate *candidate, struct slice field)
+{
+	return side_reaches(call, candidate) && !provider_filters_field(candidate->provider, candidate->dialect, field);
+}
+
 static inline bool side_is_possible(const struct payload *payload)
 {
 	return api_traits[payload->api].side_calls;

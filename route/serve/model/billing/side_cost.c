@@ -122,13 +122,15 @@ static uint64_t request_limit_tokens(const struct cost_sum *sum)
 	return most ? MIN(tokens, most) : tokens;
 }
 
-/* Returns false if sides->refusal is set. */
+/* Returns false if sides->refusal is set, or if the provider does not hear of this model. */
 static bool find_speaker(struct cost_sum *sum, const struct side_call *side, struct speaker *speaker)
 {
 	const struct settings *settings = sum->call->request->settings;
 	bool inherits = side->kind == SIDE_FALLBACK && !side->max_tokens;
 	const struct model_settings *model = NULL;
 
+	if (!side_model_reaches(sum->call, sum->candidate, side->field))
+		return false;
 	for (unsigned i = 0; i < settings->model_count && !model; i++)
 		if (side_names(sum->candidate->deployment, side->model, &settings->models[i]))
 			model = &settings->models[i];
@@ -247,7 +249,7 @@ static void check_price(void *context, const struct side_call *side)
 		return;
 	for (const struct candidate *candidate = plan->candidates; candidate < plan->candidates + plan->candidate_count;
 		candidate++)
-		if (side_reaches(check->call, candidate) &&
+		if (side_model_reaches(check->call, candidate, side->field) &&
 			(side->fast ||
 				!price_of_name(check->call->request->settings, candidate->deployment, side->model)))
 			refuse(check->sides, unpriced, side);

@@ -35,7 +35,7 @@ static void list_model(void *context, const struct side_call *side)
 	if (side->kind == SIDE_COMPACTION || side->kind == SIDE_AGENTS)
 		return;
 	for (unsigned i = 0; i < models->count; i++)
-		if (slice_equal(models->list[i].name, side->model))
+		if (slice_equal(models->list[i].name, side->model) && slice_equal(models->list[i].field, side->field))
 			return;
 	if (models->count < SIDE_MODELS_MAX)
 		models->list[models->count++] = (struct side_model){side->model, side->field};
@@ -89,13 +89,13 @@ enum call_step side_survey_models(struct model_call *call)
 	return call->body.survey.side_models ? CALL_NEXT : call_refuse_memory(&call->base);
 }
 
-static bool all_candidates_may_use(const struct model_call *call, struct slice name)
+static bool all_candidates_may_use(const struct model_call *call, const struct side_model *model)
 {
 	const struct plan *plan = &call->plan;
 
 	for (unsigned i = 0; i < plan->candidate_count; i++)
-		if (side_reaches(call, &plan->candidates[i]) &&
-			!side_lists_allow(call->request, plan->candidates[i].deployment, name))
+		if (side_model_reaches(call, &plan->candidates[i], model->field) &&
+			!side_lists_allow(call->request, plan->candidates[i].deployment, model->name))
 			return false;
 	return true;
 }
@@ -107,7 +107,7 @@ enum call_step side_check_models(struct model_call *call)
 	if (!models || !has_lists(call->request))
 		return CALL_NEXT;
 	for (unsigned i = 0; i < models->count; i++)
-		if (!all_candidates_may_use(call, models->list[i].name))
+		if (!all_candidates_may_use(call, &models->list[i]))
 			return call_refuse(&call->base,
 				api_error_of(403, SLICE("model_not_allowed"),
 					SLICE("A fallback, a tool or 'svg' reaches a model that this virtual key may "

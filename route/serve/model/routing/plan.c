@@ -3,6 +3,7 @@
 #include "route/serve/model/intake/intake.h"
 #include "route/serve/model/routing/routing.h"
 
+#include "proto/llm/bedrock/invoke.h"
 #include "proto/llm/gemini/client.h"
 #include "route/serve/model/routing/provider_objects.h"
 #include "route/serve/model/routing/prompt_cache.h"
@@ -244,11 +245,56 @@ static enum call_step add_with_fallbacks(struct model_call *call, const struct p
 	return CALL_NEXT;
 }
 
+/* A replay has no body. So where Converse cannot serve the request either, it is told of that as of a skip. */
+static bool fits_invoke(struct model_call *call, const struct candidate *candidate)
+{
+	enum { BEYOND_CONVERSE = CHAT_OWN_TOOLS | CHAT_OWN_PARTS | CHAT_OWN_OPTIONS };
+	const struct chat *chat = recall_chat(call);
+	struct input_skip skip = {plan_attempt_name(candidate), VERDICT_NO_CAPABILITY};
+
+	if (!chat || chat->needs & CHAT_WEB_SEARCH)
+		return false;
+	if (call->inputs.replayed)
+		return !INPUTS_FIND(&call->inputs, INPUT_SKIP, &skip) || skip.verdict != VERDICT_NO_CAPABILITY;
+	if (invoke_takes_request(call->payload.json, chat, &candidate->provider->aws.extra_fields))
+		return true;
+	if (chat->needs & BEYOND_CONVERSE)
+		INPUTS_NOTE(&call->inputs, INPUT_SKIP, &skip);
+	return false;
+}
+
+static void choose_bedrock_api(struct model_call *call, struct candidate *candidate)
+{
+	const struct payload *payload = &call->payload;
+	enum claude_api api = provider_claude_api(candidate->provider, candidate->model, candidate->deployment);
+	struct api_problem problem;
+
+	if (candidate->deployment->bedrock.plain_model)
+		candidate->second_way = SECOND_WAY_OPEN;
+	if (payload->api != API_MESSAGES || api == CLAUDE_API_CONVERSE || !fits_invoke(call, candidate))
+		return;
+	if (api == CLAUDE_API_INVOKE)
+		candidate->second_way = SECOND_WAY_NONE;
+	else if (chat_check(payload->chat, dialect_has(candidate->dialect, candidate->model, true), &problem) == 0)
+		candidate->second_way = SECOND_WAY_OPEN;
+	else
+		candidate->second_way = SECOND_WAY_UNFIT;
+	candidate->dialect = candidate->dialect->for_messages;
+}
+
+void plan_take_second_way(struct candidate *candidate)
+{
+	candidate->dialect = candidate->provider->kind->dialect;
+	candidate->second_way = SECOND_WAY_TAKEN;
+}
+
 /* Some of OpenAI's models take certain chats through the Responses API alone, and only that API has a web search. */
 static void choose_dialect(struct model_call *call, struct candidate *candidate)
 {
 	const struct payload *payload = &call->payload;
 
+	if (candidate->dialect->for_messages)
+		choose_bedrock_api(call, candidate);
 	if (candidate->deployment->traits.responses_api && payload_is_chat(payload) &&
 		payload->request->dialect != &dialect_responses && recall_chat(call))
 		candidate->dialect = dialect_of_chat(candidate->provider, candidate->deployment, payload->chat);
