@@ -423,6 +423,8 @@ struct item *deployment_draft(struct adapter *a, struct item *entry)
 	draft_default(a, draft, "id", item_find(draft, "models.public_name") ? id_of_pattern(a, name) : name);
 	complete_provider(a, service, draft);
 	complete_model(a, service, model, draft);
+	if (is_kind(service, "bedrock"))
+		bedrock_complete_draft(a, params, draft);
 	prices_complete_draft(a, service, draft);
 	return draft;
 }

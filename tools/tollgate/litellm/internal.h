@@ -91,6 +91,9 @@ void deployment_expand_stars(struct adapter *a, struct item *list); /* `list` is
 void deployment_read_shared(struct adapter *a, struct item *section);
 void draft_default(struct adapter *a, struct item *draft, const char *path, const char *text); /* text may be NULL */
 
+/* bedrock.c: for a draft of that kind, once it has its provider and its upstream_model. */
+void bedrock_complete_draft(struct adapter *a, struct item *params, struct item *draft);
+
 /* clouds.c. Completes the credential of a service of AWS, Azure or Google. Returns false for any other. */
 struct service;
 extern const struct mapping cloud_parameters[];
