@@ -1,6 +1,6 @@
 """Calls a cloud's models with its official SDK, at a mock on loopback and with keys that are given, so that no SDK looks for any.
 
-usage: clouds.py URL aws KEY_ID SECRET REQUEST_JSON
+usage: clouds.py URL aws|invoke KEY_ID SECRET REQUEST_JSON
        clouds.py URL vertex TEXTS_JSON
 """
 
@@ -12,11 +12,8 @@ from typing import Any
 REGION = "eu-west-1"
 
 
-def aws(url: str, key_id: str, secret: str, request_json: str) -> None:
-    import anthropic
+def aws_options(key_id: str, secret: str) -> dict[str, Any]:
     import botocore.credentials
-    import openai
-    from openai.providers import bedrock
 
     # Anthropic's SDK uses boto3 only to hold the keys. It signs with botocore.
     def session(region_name: str, **_: Any) -> Any:
@@ -25,7 +22,24 @@ def aws(url: str, key_id: str, secret: str, request_json: str) -> None:
 
     boto3: Any = types.SimpleNamespace(Session=session)
     sys.modules["boto3"] = boto3
-    given: dict[str, Any] = {"aws_access_key": key_id, "aws_secret_key": secret, "aws_region": REGION, "max_retries": 0}
+    return {"aws_access_key": key_id, "aws_secret_key": secret, "aws_region": REGION, "max_retries": 0}
+
+
+def invoke(url: str, key_id: str, secret: str, request_json: str) -> None:
+    import anthropic
+
+    messages = anthropic.AnthropicBedrock(base_url=url, **aws_options(key_id, secret)).beta.messages
+    whole = messages.create(**json.loads(request_json))
+    with messages.stream(**json.loads(request_json)) as stream:
+        print(json.dumps([whole.to_dict(), stream.get_final_message().to_dict()]))
+
+
+def aws(url: str, key_id: str, secret: str, request_json: str) -> None:
+    import anthropic
+    import openai
+    from openai.providers import bedrock
+
+    given = aws_options(key_id, secret)
     for client, model in (
         (anthropic.AnthropicBedrockMantle(base_url=f"{url}/anthropic", **given), "anthropic.claude-opus-5-5"),
         (anthropic.AnthropicAWS(base_url=url, workspace_id="wrkspc_1", **given), "claude-opus-5-5"),
@@ -49,5 +63,5 @@ def vertex(url: str, texts_json: str) -> None:
     print(json.dumps([embedding.values for embedding in response.embeddings or []]))
 
 
-CLOUDS: dict[str, Any] = {"aws": aws, "vertex": vertex}
+CLOUDS: dict[str, Any] = {"aws": aws, "invoke": invoke, "vertex": vertex}
 CLOUDS[sys.argv[2]](sys.argv[1], *sys.argv[3:])

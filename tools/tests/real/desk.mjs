@@ -77,7 +77,7 @@ export async function work(build, task) {
     const bill = () => provider.output().split("\n").filter((line) => line.startsWith("{")).map((line) => JSON.parse(line));
     const receipts = await eventually(async () => {
       const { data } = await getJson(`${GATEWAY}/admin/receipts?limit=1000`);
-      return data.length >= bill().length && data.reverse();
+      return (task.isDirect || data.length >= bill().length) && data.reverse();
     }, "a receipt for each answer of the provider");
     const { data: budgets } = await getJson(`${GATEWAY}/admin/budgets`);
     const metrics = await (await fetch(`${GATEWAY}/metrics`, { headers: { connection: "close" } })).text();

@@ -1,11 +1,13 @@
 // The clouds' own APIs: the gateway sends what the official SDKs send, to the same mocks on loopback.
 import assert from "node:assert/strict";
 import fs from "node:fs";
+import http from "node:http";
 import path from "node:path";
 import { AWS_KEYS, openCloud } from "../support/cloud.mjs";
 import { post, run, startMock, temporaryFolder } from "../support/harness.mjs";
 import { startUpstream } from "../support/http_project.mjs";
 import { withGateway } from "../support/identities.mjs";
+import { AWS_KEYS as MOCK_KEYS } from "../support/invoke_world.mjs";
 
 const TESTS = path.join(import.meta.dirname, "../..");
 const BETAS = ["context-management-2025-06-27", "interleaved-thinking-2025-05-14"];
@@ -45,6 +47,26 @@ const tests = {
     });
     assert.equal(theirs.length, 5);
     assert.deepEqual(cloud.calls.map(essence), theirs);
+  },
+
+  async "Claude at Bedrock's InvokeModel"(world) {
+    const { relay, mock } = world, sent = [], model = "eu.anthropic.claude-haiku-4-5-20251001-v1:0";
+    const request = { ...REQUEST, model, max_tokens: 100, system: "[mock-tool]", tools: [{ name: "weather", input_schema: { type: "object" } }] };
+    relay.handle = async (call, response) => {
+      const body = Buffer.concat(await call.toArray());
+      sent.push({ url: decodeURIComponent(call.url), json: JSON.parse(body) });
+      http.request(mock.base + call.url, { method: "POST", headers: call.headers },
+        (answer) => answer.pipe(response.writeHead(answer.statusCode, answer.headers))).end(body);
+    };
+    const answers = JSON.parse(await python(relay.url, "invoke", MOCK_KEYS.access_key_id, MOCK_KEYS.secret_access_key, JSON.stringify({ ...request, betas: BETAS })));
+    assert.deepEqual(answers.map(({ content, usage }) => [content[1].input, usage.output_tokens]), Array(2).fill([{ city: "Bern" }, 9]));
+    const providers = [{ name: "aws", kind: "bedrock", claude_api: "invoke", base_url: relay.url, credentials: [MOCK_KEYS] }];
+    await withGateway(world, { providers, more: { models: [{ id: model, provider: "aws" }] } }, async (gateway) => {
+      for (const stream of [false, true])
+        assert.match(await (await post(gateway, "/v1/messages", { ...request, stream }, { headers: { "anthropic-beta": BETAS.join() } })).text(), /Bern/);
+    });
+    // The SDK names a newer version, which only refuses more.
+    assert.deepEqual(sent.slice(2), sent.slice(0, 2).map(({ url, json }) => ({ url, json: { ...json, anthropic_version: "bedrock-2023-05-31" } })));
   },
 
   async "Gemini's embeddings at Vertex AI"(world) {
