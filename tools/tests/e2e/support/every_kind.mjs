@@ -10,7 +10,8 @@ const table = fs.readFileSync(new URL("../../../../docs/reference/routes.md", im
 
 // `apis` are the chat APIs that pass untranslated.
 export const KINDS = Array.from(table.matchAll(/^\| `(\w+)`([^|]*) \| ([^|]+) \|/gm), ([, kind, models, apis], at) => ({
-  id: `${kind}-${at}`, kind, upstream: MODELS.find(([pattern]) => pattern.test(kind + models))[1], apis: apis === "none" ? [] : apis.split(", ") }));
+  id: `${kind}-${at}`, kind, upstream: MODELS.find(([pattern]) => pattern.test(kind + models))[1], apis: apis === "none" ? [] : apis.split(", "),
+  model: models.includes("InvokeModel") ? { claude_api: "invoke" } : {} }));
 
 // The YAML for openScripted(). A row may have further settings in `provider` and `model`.
 export function settingsOf(rows, more) {

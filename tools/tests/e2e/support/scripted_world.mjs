@@ -37,7 +37,7 @@ export async function openScripted(build, yaml, { routing = PATIENT, shards = 1,
     const answer = await script?.(call, response) || served(call);
     if (answer === response) return;
     const [status, body, headers] = answer;
-    response.writeHead(status, { "content-type": "application/json", ...headers }).end(typeof body === "string" ? body : JSON.stringify(body));
+    response.writeHead(status, { "content-type": "application/json", ...headers }).end(typeof body === "string" || Buffer.isBuffer(body) ? body : JSON.stringify(body));
   });
   await new Promise((listening) => provider.listen(providerPort, "127.0.0.1", listening));
   world.config = `listen: [{ address: "127.0.0.1:${port}" }]

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { KINDS, settingsOf } from "../support/every_kind.mjs";
 import { PATIENT, postAndRead, until } from "../support/harness.mjs";
+import { streamOf } from "../support/invoke_world.mjs";
 import { APIS, AUTO_BETA, SAFEGUARDS, VERDICTS, markedAnswer, marksIn } from "../support/marked_exchanges.mjs";
 import { openScripted } from "../support/scripted_world.mjs";
 import { connect } from "../support/sockets.mjs";
@@ -37,7 +38,9 @@ async function open(build, routing) {
     if (aside) return aside;
     const answer = markedAnswer(world.api, call.body.stream || /stream/.test(call.path), { sloppy: world.sloppy, auto: "safeguards" in call.body });
     Object.assign(world, { sent: JSON.stringify([call.body, call.headers]), told: answer[1] });
-    return answer;
+    if (!call.path.endsWith("/invoke-with-response-stream")) return answer;
+    const { body, type } = streamOf(answer[1].match(/(?<=^data: ).*/gm).map((json) => JSON.parse(json)));
+    return [200, body, { "content-type": type }];
   });
   return world;
 }
