@@ -130,6 +130,7 @@ void agents_write_body(struct scenario *s, struct call *call, struct bytes *json
 	if (opens)
 		draw_opening(s, call, opening);
 	call->model = opening->model;
+	call->opened_by = opening->call;
 	call->may_grow = opening->has_references;
 	bytes_print(json, "{\"model\":\"%s\"", model_terms[call->model].id);
 	if (call_is_stream(call))
@@ -137,12 +138,13 @@ void agents_write_body(struct scenario *s, struct call *call, struct bytes *json
 	call->limit_tokens = needs_limit(s, call) || chance(s, AGENT_HALF) ? AGENT_OUTPUT_TOKENS : 0;
 	if (call->limit_tokens)
 		bytes_print(json, ",\"max_tokens\":%u", call->limit_tokens);
-	if (call->model == MODEL_ONE && chance(s, AGENT_HALF / 2))
+	if (call->model == MODEL_ONE && !s->terms.spending.agents.caches && chance(s, AGENT_HALF / 2))
 		bytes_add(json, SLICE(",\"service_tier\":\"ultrafast\""));
 	if (opening->has_references)
 		write_tool_with_references(json);
 	bytes_add(json, SLICE(",\"messages\":[{\"role\":\"system\",\"content\":\""));
-	write_repeated(json, opening->call % 4 ? SLICE("word ") : SLICE("w"), opening->system_bytes);
+	write_repeated(json, opening->call % 4 || s->terms.spending.agents.caches ? SLICE("word ") : SLICE("w"),
+		opening->system_bytes);
 	bytes_add(json, SLICE("\"}"));
 	write_question(opening->call, json);
 	if (opening->space_bytes || !opens) {
@@ -189,6 +191,15 @@ unsigned agents_count(const struct scenario *s, struct slice body)
 	return (unsigned)howmany(bytes, s->terms.spending.agents.bytes_per_token);
 }
 
+static int64_t read_cache(struct scenario *s, const struct call *call, const struct attempt *attempt)
+{
+	for (const struct attempt *earlier = s->book.attempts; earlier < attempt; earlier++)
+		if (book_call(&s->book, earlier->call)->opened_by == call->opened_by &&
+			earlier->provider == attempt->provider)
+			return MIN(earlier->figures.prompt, attempt->figures.prompt);
+	return 0;
+}
+
 void agents_draw_output(struct scenario *s, const struct call *call, struct attempt *attempt)
 {
 	unsigned tokens_per_s = s->terms.spending.agents.tokens_per_s[attempt->provider];
@@ -202,5 +213,7 @@ void agents_draw_output(struct scenario *s, const struct call *call, struct atte
 	attempt->tokens_per_s = tokens_per_s;
 	*f = (struct figures){.prompt = call->prompt_tokens, .reasoning = MIN(thought, limit - text)};
 	f->cached = chance(s, AGENT_HALF) ? (int64_t)pick(s, 0, (uint64_t)f->prompt) : 0;
+	if (s->terms.spending.agents.caches)
+		f->cached = read_cache(s, call, attempt);
 	f->completion = text + f->reasoning;
 }

@@ -1,6 +1,8 @@
 /* See bill.h. */
 #include "fuzz/sim/bill.h"
 
+#include "fuzz/sim/invoice.h"
+
 #define SENT_LATE_NS (20 * NS_PER_MS)
 #define WRONG(s, ...) scenario_break((s), "receipts say what happened", __VA_ARGS__)
 
@@ -253,10 +255,30 @@ static void check_told(
 			(long long)whole.prompt, (long long)whole.completion);
 }
 
+/* Elsewhere providers draw their counts and cache reads at random, so that no estimate can follow them. */
+static void check_estimate(struct scenario *s, const struct call *call, const struct receipt *receipt)
+{
+	enum { OFF_PARTS = 4 };
+	int64_t bill_nusd = invoice_call_nusd(s, call), booked_nusd = bill_cost_nusd(receipt), prompts_nusd = 0;
+
+	for (uint32_t n = 1; n <= call->attempt_count; n++) {
+		const struct attempt *attempt = book_attempt(&s->book, call->id, n);
+		const struct figures billed = invoice_figures(s, attempt);
+
+		prompts_nusd += scenario_cost_nusd(s, attempt->model, &(struct figures){.prompt = billed.prompt, .cached = billed.cached});
+	}
+	if (booked_nusd > bill_nusd + bill_nusd / OFF_PARTS || booked_nusd < prompts_nusd - prompts_nusd / OFF_PARTS)
+		scenario_break(s, "an estimate is near the provider's bill",
+			"call %u is booked at %lld nano-USD, and billed %lld, of which %lld for prompts", call->id,
+			(long long)booked_nusd, (long long)bill_nusd, (long long)prompts_nusd);
+}
+
 void bill_check(struct scenario *s, const struct call *call, const struct receipt *receipt)
 {
 	unsigned count = count_outrun(receipt);
 
+	if (receipt->tokens_estimated && s->terms.spending.agents.caches)
+		check_estimate(s, call, receipt);
 	s->outrun += count;
 	if (count > (s->terms.hedge_percent ? 1 : 0))
 		WRONG(s, "call %u: %u attempts were outrun", call->id, count);

@@ -148,6 +148,7 @@ struct call {
 	bool include_usage, chain;
 	uint32_t question, source; /* the marker of its text; the call whose answer it got. Its id, but for repeats.h */
 	bool of_other;             /* workspace */
+	uint32_t opened_by;        /* agents.h: the first call of its conversation */
 	bool may_grow;             /* agents.h: its provider may get much more than the client sent */
 	unsigned limit_tokens;     /* agents.h: the client's own; 0: none */
 	bool of_colleague;         /* conversations.h */

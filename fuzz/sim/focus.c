@@ -232,6 +232,17 @@ static void cut_reasoning(struct scenario *s)
 	s->terms.focus.bad_day = DAY_NO_END;
 }
 
+/* sim/one tells its usage only at the end, and a read from its cache costs half. */
+static void cached_turns(struct scenario *s)
+{
+	plain_agents(s, 1, 16, pick(s, 40000, 100000));
+	s->terms.focus.opening.model = MODEL_ONE;
+	s->terms.spending.agents.caches = true;
+	s->terms.spending.agents.bytes_per_token = strlen("word ");
+	s->terms.misery = ONE_IN_2 / 2;
+	s->terms.focus.bad_day = DAY_NO_END;
+}
+
 static void lone_agent(struct scenario *s)
 {
 	plain_agents(s, 1, 12, 100);
@@ -301,7 +312,7 @@ void focus_draw(struct scenario *s)
 		leased_money, daily_limit, power_cuts, scarce_credentials, early_failures, hedges, slow_readers,
 		cuts_over_tls, early_leavers, reasoning_beyond_limit, edited_conversations, absurd_usage, cut_reasoning,
 		lone_agent, grown_bodies, background_leavers, realtime_leavers, http_leavers, token_limit,
-		refused_turns, translations, free_tokens, parallel_agents};
+		refused_turns, translations, free_tokens, parallel_agents, cached_turns};
 
 	s->terms.focus.on = true;
 	rows[(s->seed - FOCUSED_FROM) / FOCUS_SEEDS % (sizeof(rows) / sizeof(*rows))](s);

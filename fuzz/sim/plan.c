@@ -78,7 +78,7 @@ static enum usage_told draw_usage(struct scenario *s, struct attempt *attempt)
 
 	if (s->terms.focus.absurd_usage)
 		return USAGE_ABSURD;
-	attempt->usage_known = always || !chance(s, 3000);
+	attempt->usage_known = always || s->terms.spending.agents.caches || !chance(s, 3000);
 	if (attempt->usage_known)
 		return USAGE_WHOLE;
 	if (chance(s, 32768))

@@ -47,6 +47,7 @@ enum model_facts { FACTS_NONE, FACTS_OUTPUT, FACTS_OLD_WINDOW, FACTS_OF_CATALOG,
 struct agent_terms {
 	bool on, only_streams;
 	bool knows_output_limit; /* the configuration has that of sim/two */
+	bool caches;             /* providers cache the openings of conversations, and their count is near the estimate */
 	unsigned bytes_per_token;
 	unsigned tokens_per_s[PROVIDERS];
 };

@@ -73,7 +73,8 @@ static void print_provider(const struct scenario *s, unsigned index, const char 
 	bytes_print(yaml, "  - name: p%u\n    kind: %s\n    base_url: %s://%s\n    credentials: [{ name: first, ",
 		index, tongue->kind, t->provider_tls ? "https" : "http", where);
 	print_credential(t, yaml, tongue, index, 'a');
-	if (!t->hostile) { /* where a second one would hide an open breaker */
+	/* A second one would hide an open breaker, or need a prompt cache of its own. */
+	if (!t->hostile && !t->spending.agents.caches) {
 		bytes_print(yaml, "%s, weight: 3 }, { name: second, ", t->calls_at_once ? LIMITS_OF_CREDENTIAL : "");
 		print_credential(t, yaml, tongue, index, 'b');
 	}

@@ -57,6 +57,7 @@ FOCUSED = [
     ("streams are translated", 34, 24),
     ("calls race for free tokens", 35, 16),
     ("parallel agents get their floors", 36, 8),
+    ("cached turns are cut", 37, 8),
 ]
 REPEATED_SEEDS = {
     "a seed": 17,
