@@ -3,6 +3,7 @@
 
 #include "route/providers/dialects/dialect.h"
 #include "route/settings/load.h"
+#include "route/settings/rates.h"
 #include "route/settings/tables.h"
 
 #include <assert.h>
@@ -74,6 +75,7 @@ static const struct schema_field fact_fields[] = {
 	TRAIT_FLAG(wants_reasoning_back),
 	TRAIT_FLAG(makes_images),
 	TRAIT_FLAG(always_searches),
+	TRAIT_FLAG(dearer_search_preview),
 	TRAIT_FLAG(system_in_place),
 	TRAIT_FLAG(takes_cache_breakpoints),
 	TRAIT_FLAG(lacks_prompt_cache),
@@ -170,6 +172,13 @@ void settings_catalog_model(struct schema_walk *walk, const struct catalog_sourc
 	else if (match.map.count)
 		schema_read(walk, &catalog_fact_schema, &match.map, NULL, facts);
 	config_memory_fini(&rows);
+	if (catalog != catalog_built_in && facts->price.flex_as_batch && facts->price.has_cached_input &&
+		!facts->price.variant_count) {
+		struct catalog_model built_in;
+
+		settings_catalog_model(walk, catalog_built_in, provider, model, &built_in);
+		rates_add_batch(&facts->price, &built_in.price, walk->memory);
+	}
 }
 
 void settings_catalog_priced_row(struct schema_walk *walk, const struct catalog_row *row, struct catalog_model *facts)

@@ -336,3 +336,24 @@ struct price_settings rates_complete(const struct price_settings *written, const
 		take_variants(&price, written, rates, &catalog, is_free, added);
 	return price;
 }
+
+void rates_add_batch(struct price_settings *price, const struct price_settings *listed, struct config_memory *memory)
+{
+	const struct price_variant always = {.tier = {"batch", WAY_TIER_BATCH}, .price = *price};
+	const struct price_settings *batch = price_beside(listed, price_variant_way(&always), &always);
+	struct price_variant *variant = batch == listed ? NULL : config_alloc(memory, 1, sizeof(*variant));
+
+	if (!variant)
+		return;
+	*variant = always;
+	for (struct rate rate = {0}; rate_next(&rate);) {
+		if (!rate_is_stated(price, rate))
+			continue;
+		if (rate_is_stated(listed, rate) && rate_is_stated(batch, rate))
+			set(&variant->price, rate, in_ratio(price, rate, get(batch, rate), get(listed, rate)), true);
+		else if (rate_is_for_tokens(rate))
+			set(&variant->price, rate, in_ratio(price, rate, batch->input_pusd, listed->input_pusd), true);
+	}
+	price->variants = variant;
+	price->variant_count = 1;
+}

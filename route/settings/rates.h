@@ -58,4 +58,7 @@ struct price_settings rates_complete(const struct price_settings *written, const
 	const struct price_settings *listed, struct price_factors factors, struct config_memory *memory,
 	struct text *added);
 
+/* Google does not halve every rate. This gives a price without variants one for batches, in the ratios of `listed`. */
+void rates_add_batch(struct price_settings *price, const struct price_settings *listed, struct config_memory *memory);
+
 #endif

@@ -20,6 +20,7 @@ static void read_start(struct chat_reader *reader, const struct json_parser *p, 
 	reader->raw[ANTHROPIC_OUTPUT] = reader->raw[ANTHROPIC_THINKING] = 0;
 	reader->usage.completion_tokens = reader->usage.reasoning_tokens = 0;
 	reader->usage.cost = USAGE_COST_UNTOLD;
+	reader->provider_tools = PROVIDER_TOOLS_IDLE;
 	chat_send_start(reader, sink, chat_member_text(p, message, SLICE("id")));
 }
 
@@ -35,6 +36,8 @@ static int read_block_start(struct chat_reader *reader, const struct json_parser
 
 	reader->in_tool = slice_equal(type, SLICE("tool_use"));
 	reader->usage.itemized = slice_equal(type, SLICE("fallback"));
+	if (!reader->in_tool && !slice_equal(type, SLICE("text")) && !slice_ends_with(type, SLICE("thinking")))
+		reader->provider_tools = PROVIDER_TOOLS_BEGUN;
 	reader->arguments_seen = reader->signature_seen = false;
 	chat_send_text(sink, CHAT_EVENT_THINKING, chat_member_text(p, block, SLICE("thinking")));
 	chat_tell_signature(reader, sink, chat_member_text(p, block, SLICE("signature")));

@@ -117,6 +117,9 @@ struct chat_sink {
 };
 
 /* What is known of one of several choices that come in one stream. */
+/* Of the tools that a provider runs itself. Only Messages and Responses announce each before it runs. */
+enum provider_tools { PROVIDER_TOOLS_UNTOLD, PROVIDER_TOOLS_IDLE, PROVIDER_TOOLS_BEGUN };
+
 struct chat_reader_choice {
 	uint32_t tool_count;                          /* begun */
 	struct pieced_call *current_call, *last_call; /* of proto/llm/openai/call_pieces.c */
@@ -155,6 +158,7 @@ struct chat_reader {
 	struct source_marks *marks;                     /* of proto/llm/openai/chat_citations.c */
 	struct usage usage;                             /* present: as far as it is known */
 	uint64_t raw[9];                                /* the provider's own figures, cumulative */
+	uint8_t provider_tools;                         /* enum provider_tools */
 	bool started, in_tool, arguments_seen;
 	bool interrupted;      /* chat_finish_interrupts() held for some choice */
 	uint32_t tool_count;   /* begun */

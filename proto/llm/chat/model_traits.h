@@ -70,6 +70,7 @@ struct model_traits {
 	bool wants_reasoning_back;    /* wants reasoning_content in the history after a tool call */
 	bool makes_images;            /* generates images, and accepts them in the history */
 	bool always_searches;         /* is billed a web search for each request, which no response reports */
+	bool dearer_search_preview;   /* a search of that tool costs two and a half times the usual one */
 	bool system_in_place;         /* Claude: takes the role "system" among the messages */
 	bool takes_cache_breakpoints; /* OpenAI's prompt_cache_breakpoint */
 	bool lacks_prompt_cache;      /* a Claude that this provider serves without one */

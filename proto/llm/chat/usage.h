@@ -30,14 +30,15 @@ struct usage {
 	uint32_t cache_write_1h_tokens,
 		cache_write_12h_tokens; /* the parts of cache_write_tokens that are kept so long */
 	uint32_t web_searches;
-	uint16_t searches; /* of rerank */
-	struct way way;    /* in which the provider says it served */
-	uint8_t cost;      /* enum usage_cost */
-	bool itemized;     /* the response or event also lists items: see usage_items.h */
-	bool unpriced;     /* the provider charges for something that is not counted here, such as a file search */
-	bool adds_up;      /* its total has output, and leaves no room for reasoning that it does not count */
-	bool present;      /* the provider reported its tokens, and every figure is credible */
-	bool estimated;    /* some figure is the gateway's own */
+	uint16_t searches;   /* of rerank */
+	struct way way;      /* in which the provider says it served */
+	uint8_t cost;        /* enum usage_cost */
+	bool itemized;       /* the response or event also lists items: see usage_items.h */
+	bool search_preview; /* the web searches are those of the tool web_search_preview */
+	bool unpriced;       /* the provider charges for something that is not counted here, such as a file search */
+	bool adds_up;        /* its total has output, and leaves no room for reasoning that it does not count */
+	bool present;        /* the provider reported its tokens, and every figure is credible */
+	bool estimated;      /* some figure is the gateway's own */
 };
 
 static inline void usage_add_medium(struct usage_medium *sum, const struct usage_medium *more)

@@ -53,6 +53,15 @@ static bool is_call(struct slice type)
 	return slice_equal(type, SLICE("function_call")) || slice_equal(type, SLICE("custom_tool_call"));
 }
 
+/* A response repeats the tools of its request. */
+static bool has_search_preview(const struct json_parser *p, json_ref response)
+{
+	for (json_ref v = chat_first(p, json_member(p, response, SLICE("tools"))); v != JSON_NONE; v = json_next(p, v))
+		if (slice_starts_with(chat_member_text(p, v, SLICE("type")), SLICE("web_search_preview")))
+			return true;
+	return false;
+}
+
 /* Tools that the provider runs have prices beside the tokens. Opening a page that a search found has none. */
 static void read_usage(const struct json_parser *p, json_ref response, struct usage *usage)
 {
@@ -75,6 +84,7 @@ static void read_usage(const struct json_parser *p, json_ref response, struct us
 	/* One call may run several billed searches. A count of 0 leaves out discounted ones, which are not free. */
 	if (openai_read_figure(p, searches, SLICE("num_requests"), &billed) && billed)
 		usage->web_searches = (uint32_t)billed;
+	usage->search_preview = usage->web_searches && has_search_preview(p, response);
 }
 
 static bool calls_functions(const struct json_parser *p, json_ref output)
@@ -235,11 +245,20 @@ static void read_item(struct chat_reader *reader, const struct json_parser *p, s
 		.name = chat_member_text(p, item, SLICE("name")),
 		.error = JSON_NONE};
 
-	if (!is_call(chat_member_text(p, item, SLICE("type"))))
+	if (!is_call(chat_member_text(p, item, SLICE("type")))) {
+		if (!chat_is_type(p, item, "message") && !chat_is_type(p, item, "reasoning"))
+			reader->provider_tools = PROVIDER_TOOLS_BEGUN;
 		return;
+	}
 	reader->arguments_seen = false;
 	reader->tool_count++;
 	sink->event(sink, &event);
+}
+
+static void read_created(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
+{
+	reader->provider_tools = PROVIDER_TOOLS_IDLE;
+	chat_send_start(reader, sink, chat_member_text(p, json_member(p, 0, SLICE("response")), SLICE("id")));
 }
 
 int responses_read_event(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
@@ -260,7 +279,7 @@ int responses_read_event(struct chat_reader *reader, const struct json_parser *p
 		return 0;
 	}
 	if (slice_equal(type, SLICE("response.created")))
-		chat_send_start(reader, sink, chat_member_text(p, json_member(p, 0, SLICE("response")), SLICE("id")));
+		read_created(reader, p, sink);
 	else if (slice_equal(type, SLICE("response.output_item.added")))
 		read_item(reader, p, sink);
 	else if (slice_equal(type, SLICE("response.output_item.done")))

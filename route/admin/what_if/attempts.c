@@ -43,6 +43,7 @@ struct input_charge replay_charge_of(const struct receipt *receipt)
 		.cache_write_tokens = receipt->cache_write_tokens,
 		.cache_write_1h_tokens = billed_tokens(receipt, COST_CACHE_WRITE_1H),
 		.cache_write_12h_tokens = billed_tokens(receipt, COST_CACHE_WRITE_12H),
+		.web_searches = billed_tokens(receipt, COST_WEB_SEARCHES),
 		.way = way_pack((struct way){.tier = way_tier_of(receipt->service_tier)}),
 		.reasoning_tokens = receipt->reasoning_tokens,
 		.took_ns = receipt->latency_ns};

@@ -152,11 +152,12 @@ static bool lacks_rate(const struct price_settings *price, const struct usage *u
 }
 
 /* Many prices, listed or written, lack this rate. OpenAI and Anthropic ask the same for all of theirs. */
-static int64_t web_search_nusd(const struct price_settings *price)
+static int64_t web_search_nusd(const struct price_settings *price, const struct usage *usage)
 {
-	enum { USUAL_NUSD = 10000000 };
+	enum { USUAL_NUSD = 10000000, PREVIEW_PERCENT = 250 };
+	int64_t nusd = price->input_pusd && !price->has_web_search ? USUAL_NUSD : price->web_search_nusd;
 
-	return price->input_pusd && !price->has_web_search ? USUAL_NUSD : price->web_search_nusd;
+	return usage->search_preview && price->from_catalog ? nusd * PREVIEW_PERCENT / 100 : nusd;
 }
 
 /* All that is not a token of text at one of the usual rates. */
@@ -164,7 +165,7 @@ static void take_rare(struct tally *tally, const struct price_settings *price, c
 	const struct usage *usage, struct tokens *left)
 {
 	add_pieces(tally, COST_IMAGES, usage->images, price->image_nusd);
-	add_pieces(tally, COST_WEB_SEARCHES, usage->web_searches, web_search_nusd(price));
+	add_pieces(tally, COST_WEB_SEARCHES, usage->web_searches, web_search_nusd(price, usage));
 	add_pieces(tally, COST_SEARCHES, usage->searches, price->per_search_nusd);
 	add_pieces(tally, COST_AUDIO_MINUTES, charged_audio_ms(price, usage->audio_ms), price->per_minute_nusd);
 	add_pieces(tally, COST_CHARACTERS, usage->characters, price->per_million_chars_nusd);

@@ -177,7 +177,7 @@ const struct provider_kind provider_kinds[] = {
 		.batch_dialect = &dialect_openai,
 		.output_cap_name = CAP_MAX_COMPLETION_TOKENS,
 		USUAL,
-		.genai_prices = {1, .id = "openai", .write_12h_percent = 200},
+		.genai_prices = {1, .id = "openai", .write_12h_percent = 250},
 	},
 	{
 		.name = "anthropic",

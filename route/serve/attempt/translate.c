@@ -281,6 +281,7 @@ static int take_usage(struct attempt *attempt, const struct translated *event)
 	bool tells_more = read->itemized || read->present > attempt->usage.present;
 
 	attempt->usage = *read;
+	attempt->notes.provider_tools = attempt->stream.reader.provider_tools;
 	if (!tells_more)
 		return 0;
 	read->itemized = false;

@@ -7,6 +7,7 @@
 #include "route/serve/attempt/media.h"
 #include "route/serve/attempt/upload.h"
 #include "route/metering/money/price_names.h"
+#include "route/metering/money/sale.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -116,8 +117,7 @@ void attempt_count_usage(struct attempt *attempt)
 	}
 	usage->reported_nusd = reported_nusd;
 	usage->cost = cost;
-	if (attempt->candidate->deployment->traits.always_searches && usage->prompt_tokens)
-		usage->web_searches = MAX(usage->web_searches, 1);
+	usage->web_searches = sale_web_searches(&attempt->candidate->deployment->traits, usage);
 	/* Zero output tokens are not believed if the provider sent output. */
 	if (attempt->output_bytes && !usage->completion_tokens) {
 		attempt->notes.prompt_counted = !usage->estimated;
@@ -222,6 +222,19 @@ static bool provider_told_error(const struct attempt *attempt)
 static bool timed_out(enum failure_kind kind)
 {
 	return kind == FAILURE_HEAD_TIMEOUT || kind == FAILURE_FIRST_TOKEN_TIMEOUT || kind == FAILURE_TOTAL_TIMEOUT;
+}
+
+/* The event may be among what a slow client has kept unread, or what a silent network has lost. */
+bool attempt_ran_no_provider_tool(const struct attempt *attempt)
+{
+	const enum model_vendor vendor = attempt->candidate->deployment->traits.vendor;
+	const struct failure *failure = &attempt->failure;
+
+	if (attempt->notes.provider_tools != PROVIDER_TOOLS_IDLE || attempt->usage.web_searches ||
+		attempt->connection.pauses || (vendor != VENDOR_OPENAI && vendor != VENDOR_ANTHROPIC))
+		return false;
+	return attempt->state != ATTEMPT_FAILED ||
+	       !(timed_out(failure->kind) || failure->kind == FAILURE_IDLE_TIMEOUT || failure->too_large);
 }
 
 bool attempt_may_be_billed(const struct attempt *attempt)

@@ -16,6 +16,7 @@ struct usage_notes {
 	uint64_t text_bytes;      /* of its request (text_limit.h); 0: not measured */
 	uint32_t signature_bytes; /* of a stream's thoughts */
 	uint8_t last_content;   /* enum chat_event_kind; CHAT_EVENT_START: none yet, or the stream is not taken apart */
+	uint8_t provider_tools; /* enum provider_tools */
 	bool thought;           /* a stream has told of thoughts */
 	bool reasoning_off;     /* the request that was sent forbids them */
 	bool prompt_counted;    /* the prompt of an estimated usage is the provider's own count */
@@ -36,6 +37,9 @@ void attempt_count_unfinished_usage(struct attempt *attempt); /* of one that fai
  * and not only on its model.
  */
 bool attempt_shows_output(const struct attempt *attempt);
+
+/* Whether its stream would have told of a tool that the provider has begun to run, and has not. */
+bool attempt_ran_no_provider_tool(const struct attempt *attempt);
 
 /* Whether each answer of a stream has its finish reason, so that only the usage is still to come. */
 bool attempt_has_finished(const struct attempt *attempt);

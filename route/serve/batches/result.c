@@ -2,6 +2,7 @@
 #include "route/serve/batches/job.h"
 
 #include "route/metering/money/price_names.h"
+#include "route/metering/money/sale.h"
 #include "route/providers/catalog/model_names.h"
 
 #include <sys/param.h>
@@ -104,36 +105,40 @@ static bool find_advisor_rates(const struct poll *poll, struct slice name, struc
 		price_of_name(poll->call.request->settings, poll->transfer.option->deployment, name), rates);
 }
 
-static struct cost cost_at(
-	const struct poll *poll, const struct price_settings *rates, const struct usage *usage, struct receipt *receipt)
-{
-	const struct job_record *record = &poll->job->record;
+struct line_sale {
+	struct sale sale;
+	const struct poll *poll;
+	struct price_settings advisor;
+};
 
-	return price_cost_itemized(rates, usage,
-		record->models[0].price.size ? record->fee_ppm : call_fee_ppm(&poll->call), &receipt->items);
+/* A job stores no price but those of its models and their advisors. */
+static const struct price_settings *rates_of_item(struct sale *sale, const struct usage_item *item)
+{
+	struct line_sale *line = container_of(sale, struct line_sale, sale);
+
+	if (item->kind != USAGE_ITEM_ADVICE)
+		return sale->price;
+	return find_advisor_rates(line->poll, item->model, &line->advisor) ? &line->advisor : NULL;
 }
 
-/* Compactions and advisors are billed beside the usage. The view holds the response. */
-static void add_items(const struct poll *poll, const struct price_settings *own, struct arena *arena,
-	struct receipt *receipt, struct cost *cost)
+/* The configuration may have lost the model. */
+static const struct model_traits *traits_of(const struct poll *poll, const struct model_settings *model)
 {
-	const struct dialect *dialect = dialect_of_api(poll->job->record.api);
-	const struct request *request = poll->call.request;
-	struct usage_items items = {0};
+	static const struct model_traits none;
 
-	cost->incomplete |= !dialect->read_items || dialect->read_items(request->worker->json, arena, &items) < 0 ||
-			    items.incomplete;
-	for (unsigned i = 0; i < items.count; i++) {
-		const struct usage_item *item = &items.list[i];
-		struct price_settings advisor;
-		bool is_advice = item->kind == USAGE_ITEM_ADVICE, is_priced;
+	for (unsigned i = 0; model && i < model->deployment_count; i++)
+		if (strcmp(model->deployments[i].provider_name, poll->transfer.option->provider->name) == 0)
+			return &model->deployments[i].traits;
+	return &none;
+}
 
-		if (item->kind == USAGE_ITEM_ANSWER || item->waived)
-			continue;
-		is_priced = is_advice && find_advisor_rates(poll, item->model, &advisor);
-		cost_add(cost, cost_at(poll, is_priced ? &advisor : own, &item->usage, receipt));
-		cost->incomplete |= is_advice && !is_priced;
-	}
+static void note_tokens(struct receipt *receipt, struct usage usage)
+{
+	receipt->prompt_tokens = usage.prompt_tokens;
+	receipt->completion_tokens = usage.completion_tokens;
+	receipt->cached_tokens = usage.cached_tokens;
+	receipt->cache_write_tokens = usage.cache_write_tokens;
+	receipt->reasoning_tokens = usage.reasoning_tokens;
 }
 
 /* A job stores the standard rates alone, so those of another speed or place come from the configuration. */
@@ -151,30 +156,36 @@ static void take_rates_of_way(
 static bool read_cost(const struct poll *poll, const struct result *result, unsigned model, struct arena *arena,
 	struct receipt *receipt, struct cost *cost)
 {
-	enum api api = poll->job->record.api;
+	const struct job_record *record = &poll->job->record;
+	const struct dialect *dialect = dialect_of_api(record->api);
+	const struct model_settings *settings = poll->models[model].settings;
 	struct json_parser *json = poll->call.request->worker->json;
 	struct api_answer answer;
-	const struct model_settings *settings = poll->models[model].settings;
+	struct usage_items items = {0};
 	struct price_settings rates;
+	struct line_sale line = {.poll = poll};
 
 	if (!result->response.data || json_try_parse(json, result->response) < 0 ||
-		dialect_of_api(api)->read_answer(json, &answer) < 0)
+		dialect->read_answer(json, &answer) < 0)
 		return false;
+	if (answer.usage.itemized && (!dialect->read_items || dialect->read_items(json, arena, &items) < 0))
+		items.incomplete = true;
 	receipt->finish_reason = answer.finish_reason.size ? arena_copy(arena, answer.finish_reason) : SLICE_NONE;
-	receipt->prompt_tokens = answer.usage.prompt_tokens;
-	receipt->completion_tokens = answer.usage.completion_tokens;
-	receipt->cached_tokens = answer.usage.cached_tokens;
-	receipt->cache_write_tokens = answer.usage.cache_write_tokens;
-	receipt->reasoning_tokens = answer.usage.reasoning_tokens;
-	if (!find_rates(poll, poll->job->record.models[model].price,
+	note_tokens(receipt, sale_counted_usage(&answer.usage, &items));
+	if (!find_rates(poll, record->models[model].price,
 		    settings ? provider_price(settings, poll->transfer.option->provider->name) : NULL, &rates) ||
-		!(answer.usage.present || answer.usage.itemized || api == API_MODERATIONS))
+		!(answer.usage.present || answer.usage.itemized || record->api == API_MODERATIONS))
 		return false;
 	if (answer.usage.way.speed || answer.usage.way.place)
 		take_rates_of_way(poll, settings, answer.usage.way, &rates);
-	*cost = cost_at(poll, &rates, &answer.usage, receipt);
-	if (answer.usage.itemized)
-		add_items(poll, &rates, arena, receipt, cost);
+	answer.usage.way = (struct way){0}; /* the rates are those of its way already */
+	line.sale = (struct sale){.usage = &answer.usage,
+		.items = answer.usage.itemized ? &items : NULL,
+		.traits = traits_of(poll, settings),
+		.price = &rates,
+		.price_of_item = rates_of_item,
+		.fee_ppm = record->models[0].price.size ? record->fee_ppm : call_fee_ppm(&poll->call)};
+	*cost = sale_cost(&line.sale, &receipt->items);
 	return true;
 }
 

@@ -88,6 +88,8 @@ providers:
   models:
   - { names: "gpt-4", refuses_json_mode: true, max_output_tokens: 4096 }
   - { names: "gpt-3.5-turbo", refuses_tools: false }
+  # Reported: 25 USD a thousand at the models that do not reason.
+  - { names: "gpt-4o* gpt-4.1*", dearer_search_preview: true }
 
 - name: "gemini vertex"
   models:

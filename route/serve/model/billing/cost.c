@@ -3,6 +3,7 @@
 #include "route/metering/money/budget.h"
 #include "route/metering/money/hourly.h"
 #include "route/metering/money/price_names.h"
+#include "route/metering/money/sale.h"
 
 #include <sys/param.h>
 
@@ -11,91 +12,50 @@ static bool is_configured(const struct price_settings *price)
 	return price->known && !price->from_catalog;
 }
 
-/* Returns NULL if the named model has no price. */
-static const struct price_settings *price_by_name(
-	const struct model_call *call, const struct candidate *candidate, struct slice name)
+static struct cost charge(const struct model_call *call, const struct price_settings *price, const struct usage *usage)
 {
-	if (candidate->model->price.known && price_name_is_own(candidate->deployment, name))
-		return deployment_price(candidate->model, candidate->deployment);
-	return price_of_name(call->request->settings, candidate->deployment, name);
-}
-
-static struct cost charge(const struct model_call *call, const struct price_settings *price, const struct usage *usage,
-	struct cost_items *billed)
-{
-	return price_charge_itemized(price, usage, call->request->received_wall_ns, call_fee_ppm(&call->base), billed);
-}
-
-/* ---- items ---- */
-
-static void take_away(struct usage *rest, const struct usage *part)
-{
-	rest->prompt_tokens -= MIN(rest->prompt_tokens, part->prompt_tokens);
-	rest->completion_tokens -= MIN(rest->completion_tokens, part->completion_tokens);
-	rest->cached_tokens -= MIN(rest->cached_tokens, part->cached_tokens);
-	rest->cache_write_tokens -= MIN(rest->cache_write_tokens, part->cache_write_tokens);
-	rest->cache_write_1h_tokens -= MIN(rest->cache_write_1h_tokens, part->cache_write_1h_tokens);
-	rest->cache_write_12h_tokens -= MIN(rest->cache_write_12h_tokens, part->cache_write_12h_tokens);
-}
-
-/* An item whose model has no price is charged at the price of the attempt's own model. */
-static struct cost cost_of_item(const struct model_call *call, const struct attempt *attempt,
-	const struct usage_item *item, const struct price_settings *own, struct cost_items *billed)
-{
-	bool is_own = !item->model.size || (item->kind != USAGE_ITEM_ADVICE &&
-						   price_name_is_own(attempt->candidate->deployment, item->model));
-	const struct price_settings *price = is_own ? own : price_by_name(call, attempt->candidate, item->model);
-	struct usage usage = item->usage;
-	struct cost cost;
-
-	usage.way = attempt->usage.way;
-	if (item->kind == USAGE_ITEM_ADVICE) /* the request's speed is its own model's */
-		usage.way.speed = item->usage.way.speed;
-	cost = charge(call, price ? price : own, &usage, billed);
-	cost.incomplete |= !price;
-	return cost;
-}
-
-/* Each item is charged at its own rates, which may depend on its prompt's length. Usage outside the items, such as
- * searches, is added. */
-static struct cost cost_of_items(const struct model_call *call, const struct attempt *attempt,
-	const struct price_settings *own, struct cost_items *billed)
-{
-	const struct usage_items *items = attempt->notes.items;
-	struct usage rest = attempt->usage;
-	struct cost sum = {.incomplete = items->incomplete}, whole;
-
-	for (const struct usage_item *item = items->list; item && item < items->list + items->count; item++) {
-		if (item->kind == USAGE_ITEM_ANSWER)
-			take_away(&rest, &item->usage);
-		if (!item->waived)
-			cost_add(&sum, cost_of_item(call, attempt, item, own, billed));
-	}
-	cost_add(&sum, charge(call, own, &rest, billed));
-	whole = price_with_fee(sum.provider_nusd, call_fee_ppm(&call->base));
-	whole.incomplete = sum.incomplete;
-	whole.source = sum.source;
-	return whole;
+	return price_charge(price, usage, call->request->received_wall_ns, call_fee_ppm(&call->base));
 }
 
 struct usage cost_counted_usage(const struct attempt *attempt)
 {
-	const struct usage_items *items = attempt->notes.items;
-	struct usage usage = attempt->usage;
-
-	for (unsigned i = 0; items && i < items->count; i++)
-		if (items->list[i].kind == USAGE_ITEM_COMPACTION || items->list[i].kind == USAGE_ITEM_EARLIER)
-			usage_add_tokens(&usage, &items->list[i].usage);
-	return usage;
+	return sale_counted_usage(&attempt->usage, attempt->notes.items);
 }
 
-/* ---- the whole ---- */
+struct attempt_sale {
+	struct sale sale;
+	const struct settings *settings;
+	const struct candidate *candidate;
+};
+
+/* An advisor keeps its price where the sale has another model's, even if it is the attempt's own model. */
+static const struct price_settings *price_of_item(struct sale *sale, const struct usage_item *item)
+{
+	const struct attempt_sale *of = container_of(sale, struct attempt_sale, sale);
+	const struct candidate *candidate = of->candidate;
+	bool is_own = price_name_is_own(candidate->deployment, item->model);
+
+	if (is_own && item->kind != USAGE_ITEM_ADVICE)
+		return sale->price;
+	if (is_own && candidate->model->price.known)
+		return deployment_price(candidate->model, candidate->deployment);
+	return price_of_name(of->settings, candidate->deployment, item->model);
+}
 
 static struct cost bill_at_price(const struct model_call *call, const struct attempt *attempt,
 	const struct price_settings *price, struct cost_items *billed)
 {
-	return attempt->notes.items ? cost_of_items(call, attempt, price, billed)
-				    : charge(call, price, &attempt->usage, billed);
+	struct attempt_sale of = {.settings = call->request->settings,
+		.candidate = attempt->candidate,
+		.sale = {.usage = &attempt->usage,
+			.items = attempt->notes.items,
+			.traits = &attempt->candidate->deployment->traits,
+			.price = price,
+			.price_of_item = price_of_item,
+			.wall_ns = call->request->received_wall_ns,
+			.fee_ppm = call_fee_ppm(&call->base)}};
+
+	return sale_cost(&of.sale, billed);
 }
 
 struct cost cost_at_price(
@@ -145,7 +105,7 @@ int64_t cost_saved_at_price_nusd(
 	uncached.cached_tokens = uncached.cache_write_tokens = 0;
 	uncached.cache_write_1h_tokens = uncached.cache_write_12h_tokens = 0;
 	uncached.audio.cached_tokens = uncached.image.cached_tokens = 0;
-	return charge(call, price, &uncached, NULL).total_nusd - charge(call, price, &attempt->usage, NULL).total_nusd;
+	return charge(call, price, &uncached).total_nusd - charge(call, price, &attempt->usage).total_nusd;
 }
 
 int64_t cost_saved_by_prompt_cache_nusd(const struct model_call *call, const struct attempt *attempt)
@@ -158,6 +118,7 @@ int64_t cost_saved_by_prompt_cache_nusd(const struct model_call *call, const str
 bool cost_is_plain(const struct attempt *attempt)
 {
 	return attempt->usage.cost != USAGE_COST_REPORTED && !attempt->notes.items &&
+	       !(attempt->usage.search_preview && attempt->candidate->deployment->traits.dearer_search_preview) &&
 	       cost_own_price(attempt) == deployment_price(attempt->candidate->model, attempt->candidate->deployment);
 }
 
@@ -179,8 +140,7 @@ void cost_note(const struct model_call *call, const struct attempt *attempt, str
 		return;
 	input->items_nusd = nusd + 1;
 	input->by_tokens_nusd =
-		(uint64_t)charge(call, deployment_price(model, attempt->candidate->deployment), &counted, NULL)
-			.provider_nusd;
+		(uint64_t)charge(call, deployment_price(model, attempt->candidate->deployment), &counted).provider_nusd;
 }
 
 /* Stored inputs may hold any number. */

@@ -128,6 +128,8 @@ uint64_t prompt_count_query_wait_ns(const struct model_call *call)
 	if (gain_nusd > left / GAIN_PARTS &&
 		(may_have_company(call, &room) || price_most_nusd(call, model, tokens, whole_output) > left))
 		return QUERY_WAIT_NS;
+	if (gain_nusd > left / GAIN_PARTS && call->payload.stream) /* a single cut would hold that much */
+		return PRECAUTION_WAIT_NS;
 	return gain_nusd > left / AMPLE_PROMPTS && is_in_trouble(call, first) ? PRECAUTION_WAIT_NS : 0;
 }
 

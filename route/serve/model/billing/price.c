@@ -161,7 +161,8 @@ static bool lacks_bound(const struct model_call *call, const struct candidate *c
 
 	if (call->body.side.refusal && refusal_reaches(call, candidate))
 		return side_only_lacks_bound(call);
-	return !prompt_tokens_most(call, candidate, &tokens);
+	/* What a search finds is billed as input. Such a model is still served where no reserve is set. */
+	return candidate->deployment->traits.always_searches || !prompt_tokens_most(call, candidate, &tokens);
 }
 
 static __attribute__((noinline)) void reserve_for_unbounded(struct model_call *call)

@@ -12,7 +12,8 @@
 enum {
 	STOPPING_MS = 256, /* until a provider notices that its connection is closed */
 	MS_PER_S = 1000,
-	UNPRICED_TIMES = 10, /* the standard price; the dearest way in the catalog costs six times that */
+	TOOL_PROMPT_TOKENS = 8192, /* in which a provider describes its own tools to the model */
+	UNPRICED_TIMES = 10,       /* the standard price; the dearest way in the catalog costs six times that */
 };
 
 bool attempt_is_known_to_reason(const struct attempt *attempt)
@@ -40,6 +41,16 @@ static uint64_t written_tokens(const struct attempt *attempt)
 static bool stops_when_cut(const struct model_call *call)
 {
 	return call->payload.stream && payload_wants_text(&call->payload) && !call->background;
+}
+
+/* Whether the call has a reserve for the provider's tools, of which the attempt cannot have spent any. */
+static bool spared_reserve(const struct model_call *call, const struct attempt *attempt)
+{
+	uint64_t tokens;
+
+	return call->body.side.only_tools && stops_when_cut(call) && attempt_ran_no_provider_tool(attempt) &&
+	       !attempt->candidate->deployment->traits.always_searches &&
+	       prompt_tokens_most(call, attempt->candidate, &tokens);
 }
 
 /* For all answers. A deployment that refuses a high cap was sent less than is reserved. */
@@ -95,7 +106,10 @@ static int64_t beyond_charge_nusd(const struct model_call *call, const struct at
 	const struct call_budget *budget = &call->budget;
 	const struct model_settings *model = attempt->candidate->model;
 	const struct usage *usage = &attempt->usage;
-	uint64_t prompt_tokens = attempt->notes.prompt_counted ? usage->prompt_tokens : budget->prompt_tokens;
+	const bool spared = spared_reserve(call, attempt);
+	uint64_t prompt_tokens = attempt->notes.prompt_counted
+					 ? usage->prompt_tokens
+					 : budget->prompt_tokens + (spared ? TOOL_PROMPT_TOKENS : 0);
 	uint64_t unseen = unseen_tokens(call, attempt, whole);
 	int64_t most_nusd = call->body.side.growing /* its side calls may have cost all that was reserved for them */
 				    ? BUDGET_REQUEST_MAX_NUSD
@@ -106,6 +120,8 @@ static int64_t beyond_charge_nusd(const struct model_call *call, const struct at
 
 		most_nusd = MIN(most_nusd, by_output_nusd);
 	}
+	if (spared)
+		most_nusd -= call->body.side.nusd;
 	if (attempt->notes.prompt_counted)
 		return most_nusd - price_tokens_nusd(call, model, prompt_tokens, usage->completion_tokens);
 	if (attempt->long_answer) /* its charge includes its earlier requests */

@@ -21,7 +21,7 @@ void unaccounted_hold_uncharged(struct model_call *call, const struct attempt *a
 
 /*
  * A crash holds a call's whole reservation. Between these two, it holds only what the attempt's stream can have cost by
- * the next start. The second may be repeated, and comes before any of the reservation is given back.
+ * the time of the crash. The second may be repeated, and comes before any of the reservation is given back.
  */
 void unaccounted_begin_stream(struct model_call *call, const struct attempt *attempt);
 void unaccounted_end_stream(struct model_call *call);

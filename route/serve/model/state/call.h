@@ -28,6 +28,7 @@ struct side_bound {
 	const struct sides *growing;     /* NULL: a longer response does not make side calls cost more */
 	const struct api_error *refusal; /* NULL: the cost has a bound */
 	struct slice field;              /* static: what the refusal is about */
+	bool only_tools;                 /* all of it is for tools that the provider runs */
 };
 
 struct model_body {

@@ -1,5 +1,6 @@
 // Flex at Azure, Bedrock and Google, through each way in which a call gets its price. The bills are from the providers' lists.
 import assert from "node:assert/strict";
+import fs from "node:fs";
 import { receiptOf } from "../support/admin.mjs";
 import { chatAnswer, openAccount } from "../support/billed.mjs";
 import { checkEach } from "../support/providers.mjs";
@@ -86,6 +87,15 @@ const tests = {
     assert.deepEqual(json.differences, []);
     assert.deepEqual(json.replayed.what_if, json.replayed.past);
     assert.ok(json.replayed.past.spend_usd > 0);
+  },
+
+  async "a row of a catalog file keeps the built-in ratios of flex"(world) {
+    const file = `${world.dataDir}/catalog.yaml`, price = { input: 1, cached_input: 0.1, output: 6 };
+    const models = [{ names: "gemini-3.1-pro-preview gpt-5.4", price }];
+    fs.writeFileSync(file, JSON.stringify({ source: "our contract", providers: [{ name: "gemini vertex azure", models }] }));
+    await world.gateway.reload(`${world.config}catalog: { file: ${file} }\n`);
+    await checkEach([["gemini", 0.1], ["vertex/gemini-3.1-pro-preview", 0.1], ["azure", 0.05]],
+      ([model, cached]) => assertBooked(world, model, [0.5, cached, 3]));
   },
 };
 

@@ -63,7 +63,7 @@ const spendsExactly = (target, body, answer, billUsd) => async (world) => {
 const tests = {
   "the tier ultrafast": spendsExactly(CHAT, { model: "gpt-6.2-sol", service_tier: "ultrafast" }, ofOpenai("ultrafast"), usd(2, 10, ULTRAFAST_TIMES)),
   "twelve hours in the cache":
-    spendsExactly(CHAT, { model: "gpt-6.2-sol", prompt_cache_options: { ttl: "12h" } }, ofOpenai("default", WRITTEN_FOR_12H), usd(4, 10)),
+    spendsExactly(CHAT, { model: "gpt-6.2-sol", prompt_cache_options: { ttl: "12h" } }, ofOpenai("default", WRITTEN_FOR_12H), usd(5, 10)),
   "inference in the US":
     spendsExactly(MESSAGES, { model: "claude-opus-5-5", inference_geo: "us" }, ofClaude({ inference_geo: "us" }), usd(4, 20, 1.1)),
   "fast mode": spendsExactly(MESSAGES, { model: "claude-opus-5-5", speed: "fast" }, ofClaude({ speed: "fast" }), usd(4, 20, 2)),

@@ -73,9 +73,9 @@ static void data_becomes_rows(void **state)
 		       "{'when':{'service_tier':'fast'},'prices':{'input_mtok':2}},"
 		       "{'when':{'service_tier':'priority'},'prices':{'input_mtok':2}},"
 		       "{'when':{'inference_geo':'eu','service_tier':'warp'},'prices':{'input_mtok':3}}]"),
-			"price: { input: 1, cache_write: 1.25, cache_write_12h: 2 }, price_variants: ["
-			"{ service_tier: priority, price: { input: 2, cache_write: 1.25, cache_write_12h: 4 } }, "
-			"{ service_tier: warp, inference_geo: eu, price: { input: 3, cache_write: 1.25, cache_write_12h: 6 } }]"},
+			"price: { input: 1, cache_write: 1.25, cache_write_12h: 2.5 }, price_variants: ["
+			"{ service_tier: priority, price: { input: 2, cache_write: 1.25, cache_write_12h: 5 } }, "
+			"{ service_tier: warp, inference_geo: eu, price: { input: 3, cache_write: 1.25, cache_write_12h: 7.5 } }]"},
 		{"[{'id':'anthropic','models':[{'id':'m','match':{'equals':'m'},'prices':{'input_mtok':1,"
 		 "'web_searches_kcount':10},'price_variants':[{'when':{'speed':'fast'},'prices':{'input_mtok':2}}]}]}]",
 			"price_variants: [{ speed: fast, price: { input: 2, web_search: 0.01 } }, "
