@@ -5,6 +5,7 @@
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/billing/floor.h"
 #include "route/serve/model/billing/output.h"
+#include "route/serve/model/billing/prompt_turn.h"
 
 #include <sys/param.h>
 
@@ -97,6 +98,17 @@ static bool may_have_company(const struct model_call *call, const struct budget_
 }
 
 /*
+ * OpenAI tells its count only at a stream's end, so any cut would hold a token for each byte of an agent's history. A
+ * node asks once for a conversation, and then goes by the turns' usage.
+ */
+static bool has_uncounted_history(const struct model_call *call, const struct candidate *candidate)
+{
+	return call->payload.stream && call->body.prompt.has_tools && call->body.turn &&
+	       call->body.turn->outline.answer_count && !call->budget.counted.tokens && call->body.count->name.memo &&
+	       candidate->deployment->traits.vendor == VENDOR_OPENAI;
+}
+
+/*
  * A query delays the call. So it has to free a good part of what is left, or let a call pass that would not fit. A
  * deployment that cuts calls gets a short one sooner, since each try would hold the prompt's whole bound.
  */
@@ -130,7 +142,9 @@ uint64_t prompt_count_query_wait_ns(const struct model_call *call)
 		return QUERY_WAIT_NS;
 	if (gain_nusd > left / GAIN_PARTS && call->payload.stream) /* a single cut would hold that much */
 		return PRECAUTION_WAIT_NS;
-	return gain_nusd > left / AMPLE_PROMPTS && is_in_trouble(call, first) ? PRECAUTION_WAIT_NS : 0;
+	if (gain_nusd > left / AMPLE_PROMPTS && (is_in_trouble(call, first) || has_uncounted_history(call, first)))
+		return PRECAUTION_WAIT_NS;
+	return 0;
 }
 
 static bool any_limit_skips_cached(const struct model_call *call)

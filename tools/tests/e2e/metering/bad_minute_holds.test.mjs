@@ -56,7 +56,15 @@ async function hangUpOnFive(world, target, body, tokens, eachUsd) {
 }
 
 const tests = {
-  // This comes first, since a deployment that has cut a call gets its prompts counted anyway.
+  // These two come first, since a deployment that has cut a call gets its prompts counted anyway.
+  async "an agent's history that the node has not seen is counted, once"(world) {
+    const talk = new Conversation(world, await openAccount(world, DAY_USD), CODEX, 120000);
+    for (const queries of [1, 0]) {
+      await talk.goOn().turn("whole", { more: { tools: [{ type: "function", name: "shell", parameters: { type: "object" } }] } });
+      assert.equal(world.calls.filter(isCount).length, queries);
+    }
+  },
+
   async "a long first turn that breaks six times takes no token for each byte"(world) {
     const talk = new Conversation(world, await openAccount(world, DAY_USD), CODEX, 600000), beganMs = performance.now();
     for (let i = 0; i < 6; i++) await talk.turn("break");
