@@ -60,13 +60,13 @@ class Draw {
   // One session in ten has the window of a million tokens. The others are compacted before 200,000.
   session(seat, dayS) {
     const isLarge = this.random() < 0.1, turns = [];
-    const startTokens = valueAt(SHAPE.promptTokens, isLarge ? 0.7 + 0.3 * this.random() : 0.55 * this.random());
+    const startTokens = valueAt(SHAPE.promptTokens, isLarge ? 0.65 + 0.35 * this.random() : 0.35 * this.random());
     let leftS = dayS, tokens = startTokens;
     for (let calls = this.value("calls"); calls > 0; calls--) {
       const turn = this.drawnTurn(seat, turns.length ? this.value("pauseS") : 0);
       if (turns.length && turn.pauseS + secondsOf(turn) > leftS) break;
       leftS -= turn.pauseS + secondsOf(turn);
-      tokens += turn.newTokens;
+      tokens += Math.max(turn.newTokens, turn.words + turn.reasons);
       if (tokens > (isLarge ? 800000 : 195000)) tokens = (turn.compactedTokens = HEAD_TOKENS + 20000) + turn.newTokens;
       turns.push(turn);
     }
