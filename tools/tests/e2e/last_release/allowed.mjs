@@ -9,4 +9,5 @@ export const ALLOWED = [
   { difference: /^bursts, 10 streamed turns of 120 kB, under 1 USD, call \d+: lacks: .*retry.after/, changelog: "wait in place of a 402 that invites a retry" },
   // The header named the lowered limit, which these now keep.
   { difference: /^bursts, 10 streamed turns of 120 kB, under 5 USD, call \d+: lacks: header.x-gateway-dropped/, changelog: "Parallel agents are not cut short" },
+  { difference: /^formats, .*, in Messages: drops: (request|response)\.other_fields$/, changelog: "`request.other_fields` or `response.other_fields`" },
 ];
