@@ -123,12 +123,23 @@ const tests = {
     assert.equal(await wildcards({ OLLAMA_API_BASE: mock.base }), "ollama");
   },
 
+  async "Compose and the package drain as long as the chart, and their supervisors wait for that"(user) {
+    const numberIn = (file, name) => Number(read(`tools/dist/${file}`).match(`${name}[:= "]+(\\d+)`)[1]);
+    const chartMs = numberIn("helm/tollgate/values.yaml", "drain_timeout_ms"), composeMs = numberIn("container/compose.yaml", "TOLLGATE_DRAIN_TIMEOUT_MS");
+    for (const [drainMs, stopS] of [[composeMs, numberIn("container/compose.yaml", "stop_grace_period")],
+      [numberIn("install/tollgate.yaml", "drain_timeout_ms"), numberIn("install/tollgate.service", "TimeoutStopSec")]])
+      assert.ok(drainMs >= chartMs && stopS >= drainMs / 1000 + 15, `${drainMs} ms within ${stopS} s`);
+    const gateway = await start(user, { TOLLGATE_DRAIN_TIMEOUT_MS: `${composeMs}`, TOLLGATE_MASTER_KEY: MASTER_KEY });
+    assert.match(await (await post(user, "/admin/config", undefined, { key: MASTER_KEY, method: "GET" })).text(), /drain_timeout_ms: \$\{TOLLGATE_DRAIN_TIMEOUT_MS\}/);
+    await gateway.stop();
+  },
+
   async "init writes a closed file with new keys, and no provider's key"(user) {
     const env = { AZURE_API_KEY: "hidden-1", AZURE_API_BASE: "https://azure.invalid/openai/", GROQ_API_KEY: " ", AWS_BEARER_TOKEN_BEDROCK: "hidden-2",
       OPENAI_API_KEY: "hidden-3", OPENAI_BASE_URL: "http://localhost:8080/v1", OLLAMA_API_BASE: "http://ollama.invalid" };
     await user.shell("umask 0; tollgate init; tollgate check --strict", env);
     const first = user.read("tollgate.yaml"), keys = user.read("tollgate.secrets.env");
-    for (const part of ['"https://azure.invalid/openai/v1"', '"http://ollama.invalid/v1"', "${OPENAI_API_KEY}", "kind: bedrock", "drain_announce_ms: 5000", "metrics: false", '"127.0.0.1:8080"'])
+    for (const part of ['"https://azure.invalid/openai/v1"', '"http://ollama.invalid/v1"', "${OPENAI_API_KEY}", "kind: bedrock", "drain_announce_ms: 5000", "drain_timeout_ms: 100000", "metrics: false", '"127.0.0.1:8080"'])
       assert.ok(first.includes(part), part);
     assert.doesNotMatch(first, /hidden|groq|localhost|demo/);
     for (const [words, said] of [["init", /exists \(--force/], ["init --force --listen 8080", /ADDRESS:PORT/], ["init -o no/file", /cannot be written/], ["init --force -o .", /not a regular file/]]) {

@@ -1,7 +1,8 @@
 // A passing error does not cost a long conversation its prompt cache, and hang-ups do not eat a budget.
 import assert from "node:assert/strict";
 import { receiptOf } from "../support/admin.mjs";
-import { KEY, chat, until } from "../support/harness.mjs";
+import { ringKey } from "../support/cluster_world.mjs";
+import { KEY, chat, freePort, until } from "../support/harness.mjs";
 import { EVENTS, event, openScripted } from "../support/scripted_world.mjs";
 
 const YAML = `providers:
@@ -39,6 +40,7 @@ async function under(world, settings, test) {
   await test().finally(() => world.gateway.reload(world.config));
 }
 
+const COOLDOWN = "it waits out a short cooldown that another call has met";
 const tests = {
   async "a long conversation is repeated once at its own account, and still reaches each fallback"(world) {
     for (const fault of [failing(529), failing(500), failing(429, "1"), failing(429), inStream("overloaded_error"), inStream("server_error")])
@@ -53,7 +55,7 @@ const tests = {
     for (const fault of [failing(429, "30"), failing(503, "30"), failing(401), failing(404)]) assert.equal(await pathOf(world, fault, 1), "own other 200");
   },
 
-  async "it waits out a short cooldown that another call has met"(world) {
+  async [COOLDOWN](world) {
     for (const [wait, stays] of [[2, true], [100, false]]) {
       await world.answer();
       await ask(world, "x", turns(40));
@@ -113,7 +115,15 @@ const scarce = {
   },
 };
 
+// A node of a cluster finds a conversation's account by a hash.
+async function openNode(build) {
+  const world = await openScripted(build, `${YAML}cluster: { enabled: true, node: n1, home: n1, bind: "127.0.0.1:${await freePort()}", keys: ["${ringKey()}"] }\n`);
+  await until(async () => (await fetch(`${world.base}/readyz`)).ok, "the node is ready");
+  return world;
+}
+
 export const suites = [
+  { name: "stays in a cluster", open: openNode, tests: { [COOLDOWN]: tests[COOLDOWN] } },
   { name: "stays", open: (build) => openScripted(build, YAML), tests },
   { name: "stays under a retry budget", open: (build) => openScripted(build, YAML, { routing: "retries: { budget_percent: 0, pause_ms: 0 }" }), tests: scarce },
 ];
