@@ -10,10 +10,10 @@ import { MASTER_KEY, eventually, run, start, startGateway } from "../e2e/support
 const GATEWAY = "http://127.0.0.1:8080", PROVIDER = "http://127.0.0.1:8000";
 const AGENT_TIMEOUT_S = 240;
 
-function section(heading) {
+function section(heading, url = GATEWAY) {
   const text = read("docs/coding-agents.md").split(/^#+ /m).find((each) => each.startsWith(`${heading}\n`));
   assert.ok(text, `the page has no heading "${heading}"`);
-  return Object.fromEntries(blocks(text).map((block) => [block.kind, block.text]));
+  return Object.fromEntries(blocks(text).map((block) => [block.kind, block.text.replaceAll(GATEWAY, url)]));
 }
 
 function simulated(config) {
@@ -37,9 +37,9 @@ function clockOf(home) {
     FAKETIME_DISABLE_SHM: "1" };
 }
 
-// `keyOptions` change the page's key. The commands `before` and `after` stand around the agent's own.
-async function runAgent(build, home, { heading, settingsFile, options, files, boundsRuns, keyOptions, before = "", after = "", env: own }) {
-  const { sh, toml, json } = section(heading), work = `${home}/work`;
+// `keyOptions` change the page's key. The commands `before` and `after` stand around the agent's own. With `directUrl` it calls that in the gateway's place.
+async function runAgent(build, home, { heading, settingsFile, options, files, boundsRuns, keyOptions, before = "", after = "", env: own, directUrl, timeoutS = AGENT_TIMEOUT_S }) {
+  const { sh, toml, json } = section(heading, directUrl), work = `${home}/work`;
   if (settingsFile) {
     assert.ok(read("docs/coding-agents.md").includes(`\`~/${settingsFile}\``), `the page does not name ${settingsFile}`);
     write(`${home}/${settingsFile}`, toml ?? json);
@@ -51,7 +51,7 @@ async function runAgent(build, home, { heading, settingsFile, options, files, bo
   const settings = sh.trim().split("\n"), command = settings.pop();
   const commands = [`cd ${work}`, "git init -q", `${key}unset TOLLGATE_MASTER_KEY`, ...settings, before, `${command} ${options}`, after].join("\n");
   const env = { ...own, HOME: home, PATH: `${build}:${build}/real/agents/bin:${path.dirname(process.execPath)}:${process.env.PATH}`, TOLLGATE_MASTER_KEY: MASTER_KEY };
-  const result = await run("timeout", ["--signal=KILL", AGENT_TIMEOUT_S, "bash", "-ec", commands], env);
+  const result = await run("timeout", ["--signal=KILL", timeoutS, "bash", "-ec", commands], env);
   const names = fs.readdirSync(work).filter((name) => name !== ".git");
   return { ...result, files: Object.fromEntries(names.map((name) => [name, fs.readFileSync(`${work}/${name}`, "utf8")])) };
 }

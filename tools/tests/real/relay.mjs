@@ -6,9 +6,10 @@ import { work } from "./desk.mjs";
 
 const SIMULATOR = "127.0.0.1:8000";
 
-// As work(). `send(events, response)` writes each stream of the simulator.
+// As work(). `send(events, response)` writes each stream of the simulator. With `task.isDirect` the agent bypasses the gateway.
 export async function workThrough(build, task, send) {
   const relay = http.createServer((request, response) => {
+    if (request.method !== "POST") return void response.writeHead(404).end();
     request.pipe(http.request(`http://${SIMULATOR}${request.url}`, { method: request.method, headers: request.headers }, async (answer) => {
       response.writeHead(answer.statusCode, answer.headers);
       if (answer.headers["content-type"].includes("event-stream")) await send((await text(answer)).split(/(?<=\n\r?\n)/), response);
@@ -17,5 +18,6 @@ export async function workThrough(build, task, send) {
   });
   await once(relay.listen(0, "127.0.0.1"), "listening");
   const editConfig = (config) => config.replaceAll(SIMULATOR, `127.0.0.1:${relay.address().port}`);
-  return work(build, { ...task, editConfig }).finally(() => relay.close().closeAllConnections());
+  const directUrl = task.isDirect ? `http://127.0.0.1:${relay.address().port}` : undefined;
+  return work(build, { ...task, editConfig, directUrl }).finally(() => relay.close().closeAllConnections());
 }
