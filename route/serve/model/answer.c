@@ -66,6 +66,23 @@ enum call_step step_settle(struct call *base)
 	return ready ? CALL_NEXT : call_fail(base, failure_error(&(struct failure){.kind = FAILURE_NO_MEMORY}));
 }
 
+/* An error event has no status. opencode goes by its words, and repeats a turn only after such as these. */
+static struct api_error invite_retry(struct model_call *call, struct api_error error)
+{
+	const struct slice advice = SLICE(" Try again later.");
+	const struct failure *failure = call->attempts.failure;
+	struct text message;
+
+	if (!error.failure.data || !failure || failure->only_this_call || failure->too_large ||
+		failure->kind == FAILURE_CREDENTIAL || (error.status < 500 && error.status != 429) ||
+		memmem(error.message.data, error.message.size, "Try again", strlen("Try again")))
+		return error;
+	message = arena_text(&call->request->arena, error.message.size + advice.size);
+	text_append(&message, error.message, advice);
+	error.message = text_or(&message, error.message);
+	return error;
+}
+
 /* Once the head is sent, a stream ends with an error event, and audio is broken off. */
 void model_end_with_error(struct call *base)
 {
@@ -77,7 +94,7 @@ void model_end_with_error(struct call *base)
 		return;
 	}
 	if (call->payload.stream)
-		base->last_bytes = events_error(&call->payload, call->attempts.latest, base->error);
+		base->last_bytes = events_error(&call->payload, call->attempts.latest, invite_retry(call, base->error));
 	if (call->cache)
 		cache_write_error(call);
 	if (guard_watches_answer(call))

@@ -34,7 +34,7 @@ async function goesOn(build, agent, model, isDirect) {
     const [, begin] = Object.entries(BEGINNINGS).find(([mark]) => events[0].includes(mark));
     return out.write(written(begin(call.tool)), () => out.socket.end());
   });
-  assert.deepEqual([code, files.OWNER, count], [0, "Ada\n", 2], `${code} ${files.OWNER} ${count}\n${stdout}${stderr.slice(-2000)}`);
+  assert.deepEqual([code, files.OWNER, count], [0, "Ada\n", 2], `${stdout}${stderr.slice(-2000)}`);
 }
 
 // Each agent with the model whose API it speaks, and then with others.
@@ -49,7 +49,8 @@ const CAST = [
 ];
 const suite = (name, ...task) => ({ name, open: (build) => ({ build, close() {} }), tests: { "the task is done": ({ build }) => goesOn(build, ...task) } });
 
+// Gemini CLI gives up when its own connection closes, so it finishes only through the gateway.
 export const suites = CAST.flatMap(([name, agent, models]) => [
-  suite(`${name} directly after a broken stream`, agent, models[0], true),
+  ...(agent === GEMINI_CLI ? [] : [suite(`${name} directly after a broken stream`, agent, models[0], true)]),
   ...models.map((model) => suite(`${name} after a broken stream of ${model}`, agent, model, false)),
 ]);

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { post } from "../support/harness.mjs";
 import { atEveryProvider, idsOf, openProviders } from "../support/providers.mjs";
+import { APIS, ask, chunk, events, openScripted } from "../support/scripted.mjs";
 
 const MODELS = {
   ...atEveryProvider(["mock"]),
@@ -34,7 +35,21 @@ const isServed = (requestOf) => async (world) => {
   assert.deepEqual(refused, []);
 };
 
+async function invitesRetry(world) {
+  const word = chunk({ content: "word" }), failing = (type) => events(word, { error: { type, message: "No." } });
+  const rows = [[{ ...events(word), cut: true }, true], [events(word), true], [failing("server_error"), true], [failing("overloaded_error"), true],
+    [failing("invalid_request_error"), false]];
+  for (const api of APIS) for (const [script, invites] of rows) {
+    const { error, raw } = await ask(world, api, "openai_compatible/m", script);
+    assert.equal(error.message.endsWith(" Try again later."), invites, raw);
+  }
+}
+
 export const suites = [{
+  name: "a broken stream",
+  open: openScripted,
+  tests: { "its error has the words after which opencode repeats a turn, unless the request is to blame": invitesRetry },
+}, {
   name: "after a broken stream",
   open: (build) => openProviders(build, MODELS),
   tests: Object.fromEntries(Object.entries(REQUESTS).map(([api, requestOf]) => [api, isServed(requestOf)])),
