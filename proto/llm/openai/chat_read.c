@@ -103,7 +103,7 @@ int chat_openai_read_choice(struct chat_reading *r, json_ref value)
 	bool custom = chat_is_type(r->p, value, "custom");
 	struct chat *chat = r->chat;
 
-	if (slice_equal(word, SLICE("auto"))) {
+	if (slice_equal(word, SLICE("auto")) || slice_equal(word, SLICE("validated"))) { /* Gemini's */
 		chat->choice = CHAT_CHOICE_AUTO;
 	} else if (slice_equal(word, SLICE("none"))) {
 		chat->choice = CHAT_CHOICE_NONE;

@@ -122,6 +122,11 @@ const tests = {
       assert.match(await (await post(world, target, { model: "google/gemini-2.5-pro", max_tokens: 99, messages: [turns[0], last] })).text(), /cannot continue/);
   },
 
+  async "Copilot CLI's tool_choice for Gemini"(world) {
+    const tools = [{ type: "function", function: { name: "read", parameters: { type: "object" } } }];
+    await succeeds(world, { model: "google/gemini-2.5-pro", messages: [{ role: "user", content: "Go." }], tools, tool_choice: "validated" }, CHAT);
+  },
+
   async "a turn that goes on after pause_turn is no prefill"(world) {
     const search = { type: "server_tool_use", id: "srvtoolu_1", name: "web_search", input: { query: "a" } };
     const ask = (model, thinking, last) => succeeds(world, { model, max_tokens: 4096, thinking, messages: [user({ type: "text", text: "Go." }),
