@@ -13,7 +13,7 @@ void headers_add_cost(const struct model_call *call, struct text *headers);
 void client_stream_open(struct model_call *call);                            /* may be repeated */
 bool client_stream_commit(struct model_call *call, struct attempt *attempt); /* false: out of memory */
 bool client_stream_send(struct model_call *call, struct slice bytes);        /* false: the client reads slowly */
-void client_stream_keep_alive(struct model_call *call); /* opens it, and sends the first at once */
+void client_stream_keep_alive(struct model_call *call);                      /* opens it, and sends the first at once */
 void client_stream_pause(struct model_call *call); /* no keep-alive is sent until it is opened again */
 void client_stream_stop_timers(struct model_call *call);
 

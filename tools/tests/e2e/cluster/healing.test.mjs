@@ -76,10 +76,10 @@ const tests = {
     while (provider.billedTokens < 4875000) await served(n1, APP, 128000, { stream: true, reasoning_effort: "high" });
   }),
 
-  "without a takeover, an answer that needs more than the node holds gets 503": ({ build }) =>
-    withBudget(build, { nodes: 2 }, async ({ nodes: [home, other] }, provider) => {
+  "at a voter without a majority, an answer that needs more than the node holds gets 503": ({ build }) =>
+    withBudget(build, VOTERS, async ({ nodes: [home, other, third] }, provider) => {
       await served(other, APP, 100);
-      await home.kill();
+      await Promise.all([home.kill(), third.kill()]);
       await other.reload({ lease_wait_ms: 50 });
       for (const shape of [LONG, [undefined, { stream: true }], [undefined]]) {
         const answer = await call(other, APP, ...shape);
