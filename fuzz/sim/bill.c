@@ -255,11 +255,13 @@ static void check_told(
 			(long long)whole.prompt, (long long)whole.completion);
 }
 
-/* Elsewhere providers draw their counts and cache reads at random, so that no estimate can follow them. */
+/* Providers draw their counts of output at random, and elsewhere their cache reads, so no estimate can follow those. */
 static void check_estimate(struct scenario *s, const struct call *call, const struct receipt *receipt)
 {
-	enum { OFF_PARTS = 4 };
-	int64_t bill_nusd = invoice_call_nusd(s, call), booked_nusd = bill_cost_nusd(receipt), prompts_nusd = 0;
+	enum { OFF_PARTS = 20 };
+	const struct figures output = {.completion = (int64_t)receipt->completion_tokens};
+	int64_t booked_nusd = bill_cost_nusd(receipt) - scenario_cost_nusd(s, model_named(receipt->model), &output);
+	int64_t prompts_nusd = 0;
 
 	for (uint32_t n = 1; n <= call->attempt_count; n++) {
 		const struct attempt *attempt = book_attempt(&s->book, call->id, n);
@@ -267,10 +269,10 @@ static void check_estimate(struct scenario *s, const struct call *call, const st
 
 		prompts_nusd += scenario_cost_nusd(s, attempt->model, &(struct figures){.prompt = billed.prompt, .cached = billed.cached});
 	}
-	if (booked_nusd > bill_nusd + bill_nusd / OFF_PARTS || booked_nusd < prompts_nusd - prompts_nusd / OFF_PARTS)
+	if (MAX(booked_nusd, prompts_nusd) - MIN(booked_nusd, prompts_nusd) > prompts_nusd / OFF_PARTS)
 		scenario_break(s, "an estimate is near the provider's bill",
-			"call %u is booked at %lld nano-USD, and billed %lld, of which %lld for prompts", call->id,
-			(long long)booked_nusd, (long long)bill_nusd, (long long)prompts_nusd);
+			"the prompts of call %u are booked at %lld nano-USD, and billed %lld", call->id,
+			(long long)booked_nusd, (long long)prompts_nusd);
 }
 
 void bill_check(struct scenario *s, const struct call *call, const struct receipt *receipt)
