@@ -200,10 +200,10 @@ void mock_pace_end(struct mock_connection *c)
 	bool cut = written < output_tokens(r) || r->plan.break_percent;
 
 	printf("{\"turn\":%u,\"model\":\"%.*s\",\"fresh\":%u,\"cached\":%u,\"written\":%u,\"written_1h\":%u,"
-	       "\"output\":%" PRIu64 ",\"thinking\":%" PRIu64 ",\"ms\":%" PRIu64 ",\"cut\":%s}\n",
+	       "\"output\":%" PRIu64 ",\"thinking\":%" PRIu64 ",\"ms\":%" PRIu64 ",\"bytes\":%zu,\"cut\":%s}\n",
 		r->plan.turn, (int)r->model.size, r->model.data, r->prompt_tokens, r->cache.read_tokens,
 		r->cache.written_tokens, r->cache.written_1h_tokens, written, MIN(written, r->plan.reasoning_tokens),
-		(uint64_t)((now_ns - MIN(now_ns, from_ns)) / NS_PER_MS), cut ? "true" : "false");
+		(uint64_t)((now_ns - MIN(now_ns, from_ns)) / NS_PER_MS), r->body.size, cut ? "true" : "false");
 	fflush(stdout);
 	free(c->pace.marks);
 	c->pace = (struct mock_pace){0};

@@ -1,5 +1,6 @@
 // Compares a day through the gateway with the same day played directly, by the providers' bills and what the agents were told.
 import { budgetUsd, moneyUsd } from "./company.mjs";
+import { SEATS } from "./draw.mjs";
 
 // List prices in USD for a million tokens. The judge does not take them from the gateway's catalog.
 const RATES = [
@@ -19,25 +20,35 @@ const usdOf = (line, kind, tokens = line[kind]) =>
   (tokens * RATES.find(({ model, aboveTokens = 0 }) => model.test(line.model) && promptTokens(line) > aboveTokens)[kind]) / 1e6;
 const costUsd = (line) => sum(["fresh", "cached", "written", "output"], (kind) => usdOf(line, kind));
 const uncachedUsd = (line) => usdOf(line, "written", promptTokens(line));
+// Bedrock counts no prompt of a new Claude beforehand, and Converse none before its end. At a node that has not seen the
+// conversation, only a token for each byte is safe. The report says what that costs.
+const uncountedUsd = (line) => usdOf(line, "written", line.bytes);
+const toAdmitUsd = (line) => ([SEATS.converse.model, SEATS.invoke.model].includes(line.model) ? uncountedUsd : uncachedUsd)(line);
+const toHoldUsd = (line) => (line.model === SEATS.converse.model ? uncountedUsd : uncachedUsd)(line);
 const mayHoldUsd = (line) =>
-  (line.cut ? uncachedUsd(line) + usdOf(line, "output", Math.min(OUTPUT_TOKENS_MAX, TOP_TOKENS_PER_S * (line.ms / 1000 + SLACK_S))) : 0);
+  (line.cut ? toHoldUsd(line) + usdOf(line, "output", Math.min(OUTPUT_TOKENS_MAX, TOP_TOKENS_PER_S * (line.ms / 1000 + SLACK_S))) : 0);
 const usd = (amount) => `${amount.toFixed(2)} USD`;
 const percent = (share) => `${(100 * share).toFixed(2)} %`;
 export const quantile = (values, share) => values.toSorted((a, b) => a - b)[Math.floor(share * (values.length - 1))];
 
 // The direct day up to each person's first turn that their money cannot cover, if its cache has expired. What a gateway may
 // hold for cut attempts, and what it may read on for, counts as spent.
-export function withinMoney({ outcomes, bill }) {
+export function withinMoney({ outcomes, bill }, promptUsd = toAdmitUsd) {
   const linesOf = Map.groupBy(bill, ({ turn }) => turn), spentUsd = new Map(), kept = new Map();
   for (const outcome of [...outcomes.values()].sort((a, b) => a.startS - b.startS)) {
     const { person, turn } = outcome, lines = linesOf.get(turn.id) ?? [];
     const outputUsd = (line) => usdOf(line, "output", turn.words + turn.reasons);
     const beforeUsd = (spentUsd.get(person) ?? 0) + sum(lines.filter(({ cut }) => cut), (line) => mayHoldUsd(line) + outputUsd(line));
-    const hasMoney = (beforeUsd + sum(lines, (line) => uncachedUsd(line) + outputUsd(line))) * (1 + TOLERANCE) <= moneyUsd(person);
+    const hasMoney = (beforeUsd + sum(lines, (line) => promptUsd(line) + outputUsd(line))) * (1 + TOLERANCE) <= moneyUsd(person);
     spentUsd.set(person, hasMoney ? beforeUsd + sum(lines, costUsd) : Infinity);
     if (hasMoney) kept.set(turn.id, outcome);
   }
   return { outcomes: kept, bill: bill.filter(({ turn }) => kept.has(turn)) };
+}
+
+export function reportOfMoney(day) {
+  const paid = withinMoney(day).outcomes.size;
+  return `people have the money for ${paid} of ${day.outcomes.size} turns, and for ${withinMoney(day, uncachedUsd).outcomes.size - paid} more if Bedrock counted prompts`;
 }
 
 const nameOf = ({ person, turn }) => `turn ${turn.id} of ${person.name} (${person.story ?? `${person.seat.agent} at ${person.seat.provider}`})`;
@@ -82,8 +93,9 @@ function hasCause({ type, text }, through) {
 // Each yields what speaks against it.
 export const PROMISES = {
   *"each turn that ends whole directly ends whole"(direct, through) {
-    for (const [id, outcome] of through.outcomes)
-      if (direct.outcomes.get(id).isWhole && !outcome.isWhole) yield `${nameOf(outcome)}: ${outcome.problems[0] ?? "a part is missing"}`;
+    const failed = [...through.outcomes.values()].filter(({ turn, isWhole }) => direct.outcomes.get(turn.id).isWhole && !isWhole);
+    for (const [first, ...more] of Map.groupBy(failed, ({ person }) => person).values())
+      yield `${nameOf(first)}, and ${more.length} more: ${first.problems[0] ?? "a part is missing"}`;
   },
   *"the gateway cuts no attempt of a healthy provider"(direct, through) {
     for (const [id, lines] of Map.groupBy(through.bill.filter(({ cut }) => cut), ({ turn }) => turn)) {
