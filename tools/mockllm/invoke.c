@@ -101,6 +101,8 @@ static bool check_features(struct mock_connection *c, const struct json_parser *
 		return mock_bedrock_refuse(c, "document.source.base64.media_type: Input should be 'application/pdf'");
 	if (mock_find(p, 0, "tools.*.?name=web_search|web_fetch|code_execution|advisor.type") != JSON_NONE)
 		return mock_bedrock_refuse(c, "The provided request is not valid");
+	if (mock_find(p, 0, "context_management.edits.*.?type=clear_thinking_20251015") != JSON_NONE)
+		return mock_bedrock_refuse(c, "context_management: Extra inputs are not permitted");
 	if (mock_model_is(&c->request, WITHOUT_CACHE) && mock_find(p, 0, "**.cache_control") != JSON_NONE)
 		return mock_bedrock_refuse(c, "cache_control: Extra inputs are not permitted");
 	return true;

@@ -7,7 +7,7 @@
 #include "core/arena_text.h"
 #include "proto/llm/known/tools.h"
 
-enum shape { ANYTHING, ROOT, MESSAGE, BLOCK, TOOL, MARK, CHOICE, THINKING, OUTPUT, METADATA, SHAPES };
+enum shape { ANYTHING, ROOT, MESSAGE, BLOCK, TOOL, MARK, CHOICE, THINKING, OUTPUT, METADATA, CONTEXT, SHAPES };
 
 struct member {
 	const char *name;
@@ -24,7 +24,7 @@ static const struct member of_root[] = {
 	{"thinking", .shape = THINKING},
 	{"output_config", .shape = OUTPUT},
 	{"metadata", .shape = METADATA},
-	{"context_management", .betas = {"context-management-", "compact-"}},
+	{"context_management", CONTEXT, .betas = {"context-management-", "compact-"}},
 	{"model", .is_replaced = true},
 	{"stream", .is_replaced = true},
 	{"anthropic_version", .is_replaced = true},
@@ -125,6 +125,31 @@ static bool takes_member(const struct filter *filter, const struct member *membe
 	return !member->betas[0] || has_beta(filter, member->betas[0]) || has_beta(filter, member->betas[1]);
 }
 
+/*
+ * Claude Code asks a gateway to clear thinking in each request, but never asks Bedrock, which is reported to refuse
+ * that. Without an edit, the whole member goes.
+ */
+static void filter_context(const struct invoke_request *request, json_ref context)
+{
+	static const char *const known[] = {"clear_tool_uses_20250919", "compact_20260112", NULL};
+	const struct json_parser *json = request->json;
+	json_ref edits = json_member(json, context, SLICE("edits"));
+	bool has_edit = false;
+
+	for (json_ref edit = chat_first(json, edits); edit != JSON_NONE; edit = json_next(json, edit)) {
+		struct slice type = chat_member_text(json, edit, SLICE("type"));
+
+		if (!type.size || slice_is_among(type, known) || invoke_is_extra(request->extra_fields, type)) {
+			has_edit = true;
+		} else {
+			invoke_note_dropped(request, type);
+			erase(request, edits, edit);
+		}
+	}
+	if (!has_edit && json_is(json, edits, JSON_ARRAY) && json_count(json, context) == 1)
+		erase(request, 0, context);
+}
+
 static void filter_value(const struct filter *filter, json_ref value, enum shape shape);
 
 static void filter_object(const struct filter *filter, json_ref object, enum shape shape)
@@ -157,6 +182,10 @@ static void filter_value(const struct filter *filter, json_ref value, enum shape
 
 	if (shape == ANYTHING)
 		return;
+	if (shape == CONTEXT) {
+		filter_context(filter->request, value);
+		return;
+	}
 	if (json_type(json, value) == JSON_OBJECT) {
 		filter_object(filter, value, shape);
 		return;

@@ -59,7 +59,7 @@ static void restore_first_refusal(struct attempt *attempt)
 {
 	const struct failure *first = first_refusal(attempt);
 
-	if (!first || first->status != 400)
+	if (!first || (first->status != 400 && first->kind_of_first_way != FAILURE_REFUSED_REQUEST))
 		return;
 	attempt->failure = *first;
 	attempt->failure.kind = first->kind_of_first_way;

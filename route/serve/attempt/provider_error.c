@@ -456,6 +456,8 @@ void provider_error_in_stream(struct attempt *attempt, json_ref error)
 	attempt->failure.only_this_call =
 		reading.cause != CAUSE_UNKNOWN && !(refused && reading.cause == CAUSE_TOO_LONG);
 	attempt->failure.upstream = quote_json(attempt, reading.error.raw);
+	if (refused && !attempt->committed && attempt->candidate->second_way == SECOND_WAY_OPEN)
+		bedrock_take_failure(attempt, 400);
 }
 
 void provider_error_line(struct attempt *attempt, struct slice line)

@@ -42,7 +42,7 @@ async function runs(build, cloud) {
 }
 
 // LiteLLM sends these to Bedrock, and Claude Code only to Anthropic.
-const ALSO_TAKEN = /^(\.context_management|context-management-2025-06-27$|effort-2025-11-24$|mid-conversation-tool-changes-2026-07-01$)/;
+const ALSO_TAKEN = /^(context-management-2025-06-27$|effort-2025-11-24$|mid-conversation-tool-changes-2026-07-01$)/;
 
 function pathsOf(value, path = "") {
   if (typeof value !== "object" || value === null || /\.(input_schema|classifier_context)$/.test(path)) return [path];

@@ -9,6 +9,7 @@ const CLAUDES = [OPUS, SONNET, "eu.anthropic.claude-haiku-4-5-20251001-v1:0", "u
 const STREAMED = "fine-grained-tool-streaming-2025-05-14", DANGEROUS = "dangerous-tool-use-2026-09-03", LONG = "context-1m-2025-08-07";
 const GUARDRAIL = { guardrailIdentifier: "abc", guardrailVersion: "1" }, MARK = { type: "ephemeral" };
 const TOOL = { name: "weather", input_schema: { type: "object", properties: {} } }, EAGER = { eager_input_streaming: true };
+const CLEAR_TOOLS = { type: "clear_tool_uses_20250919" }, CLEAR_THINKING = { type: "clear_thinking_20251015", keep: "all" };
 const SAFEGUARDS = [{ type: "dangerous_tool_use", classifier_context: { scope: "any" } }];
 
 const user = (content) => ({ role: "user", content }), says = (...content) => ({ messages: [user(content)] });
@@ -22,7 +23,7 @@ const configOf = (base_url) => ({
   keys: [{ name: "free", secret: KEY }, { name: "bounded", secret: OTHER_KEY, models: ["tried/*", "converse/*"], budget: { daily_usd: 500 } }],
   providers: [
     ...Object.entries({ proxy: {}, strict: { claude_api: "invoke" },
-      extra: { claude_api: "invoke", extra_betas: ["new-2027"], extra_fields: ["novel", "model"], unknown_fields: "drop" } })
+      extra: { claude_api: "invoke", extra_betas: ["new-2027"], extra_fields: ["novel", "model", CLEAR_THINKING.type], unknown_fields: "drop" } })
       .map(([name, more]) => ({ name, kind: "bedrock", base_url, credentials: [AWS_KEYS], ...more })),
     { name: "anthropic", kind: "anthropic", base_url: `${base_url}/v1`, credentials: [{ api_key: "made-up" }] }],
   models: [
@@ -73,7 +74,7 @@ const answered = () => ({ status: 200, type: "application/json", body: JSON.stri
 
 const tests = {
   async "auto mode's members and known betas arrive, and the verdict comes back"({ ask }) {
-    const fields = { ...says(text("[mock-tool-frames]")), tools: [TOOL], safeguards: SAFEGUARDS, context_management: { edits: [] } };
+    const fields = { ...says(text("[mock-tool-frames]")), tools: [TOOL], safeguards: SAFEGUARDS, context_management: { edits: [CLEAR_TOOLS] } };
     const betas = ["claude-code-20250219", "context-management-2025-06-27", "advanced-tool-use-2025-11-20", "tool-search-tool-2025-10-19", DANGEROUS];
     for (const stream of [false, true]) {
       const response = await ask("strict", { ...fields, stream }, { betas });
@@ -94,6 +95,43 @@ const tests = {
     }
     const { sent, dropped } = await ask("extra", everyLevel(novel), { betas: ["new-2027", "new"], answer: answered });
     assert.deepEqual([sent, dropped], [{ ...known, ...everyLevel(novel), anthropic_beta: ["new-2027"] }, ["new"]]);
+  },
+
+  async "only the context edits that Bedrock is known to take are sent"({ ask }) {
+    const betas = ["context-management-2025-06-27"], editing = (...edits) => ({ thinking: { type: "adaptive" }, context_management: { edits } });
+    for (const [edits, kept] of [[[CLEAR_THINKING]], [[CLEAR_THINKING, CLEAR_TOOLS, CLEAR_THINKING], { edits: [CLEAR_TOOLS] }]]) {
+      const { way, sent, dropped } = await ask("strict", editing(...edits), { betas });
+      assert.deepEqual([way, sent.context_management, dropped], ["200 invoke", kept, [CLEAR_THINKING.type]]);
+    }
+    for (const context_management of [null, 1, [], {}, { edits: 1 }, { edits: [1, {}] }])
+      assert.deepEqual((await ask("strict", { context_management }, { betas, answer: answered })).sent.context_management, context_management);
+    assert.deepEqual((await ask("extra", editing(CLEAR_THINKING), { betas, answer: answered })).sent.context_management.edits, [CLEAR_THINKING]);
+  },
+
+  async "a refusal inside a stream is repeated through Converse, unless content came before it"({ ask }) {
+    const start = { type: "message_start", message: { ...ANSWER, content: [] } }, content = { type: "content_block_start", index: 0, content_block: text("Once") };
+    for (const message of ["invalid beta flag", "The provided request is not valid"]) {
+      for (const [model, before, way] of [["backed", [], "200 invoke converse"], ["backed", [start, content], "200 invoke"], ["strict", [], "400 invoke"]]) {
+        const answer = ({ api }) => api === "invoke" && streamOf([...before, { exception: "validationException", message }]);
+        assert.equal((await ask(model, { stream: true }, { answer })).way, way);
+      }
+    }
+  },
+
+  async "usage in the last event loses nothing that an earlier one told"(world) {
+    const totals = { input_tokens: 1000, output_tokens: 100, cache_creation_input_tokens: 10000 };
+    const usage = { ...totals, cache_creation: { ephemeral_5m_input_tokens: 0, ephemeral_1h_input_tokens: 10000 } };
+    const iterations = [{ type: "compaction", input_tokens: 100000, output_tokens: 1000 }, { type: "message", ...usage }];
+    for (const [more, usd] of [[{}, 0.07095], [{ iterations }, 0.41745]]) {
+      for (const last of [undefined, totals]) {
+        const events = [{ type: "message_start", message: { ...ANSWER, content: [], usage } }, { type: "content_block_start", index: 0, content_block: text("Fine.") },
+          { type: "content_block_stop", index: 0 }, { type: "message_delta", delta: { stop_reason: "end_turn" }, usage: { ...totals, ...more } },
+          { type: "message_stop", usage: last, "amazon-bedrock-invocationMetrics": {} }];
+        const response = await world.ask(`tried/${SONNET}`, { stream: true, context_management: { edits: [{ type: "compact_20260112" }] } },
+          { betas: ["compact-2026-01-12"], answer: () => streamOf(events) });
+        assert.equal((await receiptOf(world, response.header("x-request-id"))).cost.total_usd, usd, JSON.stringify(events.slice(-2)));
+      }
+    }
   },
 
   async "each request that Converse serves is served, for each Claude and under a budget"({ ask }) {
@@ -231,6 +269,8 @@ const liteLlmTests = {
       const response = await ask("profile", {}, { answer });
       assert.deepEqual([response.way, JSON.parse(response.text).error.code], ["400 invoke converse", "context_length_exceeded"]);
     }
+    const inStream = ({ model }) => (model === PROFILE ? streamOf([{ exception: "validationException", message: "No." }]) : refusal(403));
+    assert.equal((await ask("profile", { stream: true }, { answer: inStream })).way, "400 invoke converse");
     assert.equal((await ask("profile")).way, "200 invoke");
   },
 };

@@ -14,10 +14,17 @@ export const refusal = (status, message = "No.") => ({ status, type: "applicatio
 const word = (number) => Buffer.from(Uint32Array.of(number).buffer).reverse();
 const sealed = (...parts) => Buffer.concat([...parts, word(crc32(Buffer.concat(parts)))]);
 
+const header = ([name, value]) => `${String.fromCharCode(name.length)}${name}\x07\0${String.fromCharCode(value.length)}${value}`;
+
+function frameOf(kind, name, json) {
+  const head = Buffer.from([[`:${kind}-type`, name], [":message-type", kind]].map(header).join("")), payload = Buffer.from(JSON.stringify(json));
+  return sealed(sealed(word(16 + head.length + payload.length), word(head.length)), head, payload);
+}
+
+// An event is Anthropic's, or { exception, message }.
 export function streamOf(events) {
-  const head = Buffer.from("\x0b:event-type\x07\0\x05chunk\x0d:message-type\x07\0\x05event");
-  const frames = events.map((event) => Buffer.from(JSON.stringify({ bytes: Buffer.from(JSON.stringify(event)).toString("base64") })))
-    .map((payload) => sealed(sealed(word(16 + head.length + payload.length), word(head.length)), head, payload));
+  const frames = events.map(({ exception, ...event }) => (exception ? frameOf("exception", exception, event)
+    : frameOf("event", "chunk", { bytes: Buffer.from(JSON.stringify(event)).toString("base64") })));
   return { status: 200, type: "application/vnd.amazon.eventstream", body: Buffer.concat(frames) };
 }
 
