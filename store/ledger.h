@@ -79,6 +79,7 @@ typedef int ledger_each_day(void *context, struct slice workspace, ledger_visit_
 struct ledger_elsewhere {
 	ledger_each_day *each_day;
 	void *context;
+	int64_t booked_nusd;   /* by all nodes, as their leases count it; that includes receipts which were lost */
 	int64_t free_tokens[]; /* of each of the query's allowances */
 };
 

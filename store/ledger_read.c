@@ -224,13 +224,16 @@ static int print_allowances(struct text *json, struct kv *kv, const struct store
 
 static int print_balance(struct text *json, struct kv *kv, const struct store_query *query, const struct lines *lines)
 {
+	int64_t used_nusd = lines->used_nusd;
 	int rc;
 
+	if (query->elsewhere && query->elsewhere->booked_nusd > used_nusd)
+		used_nusd = query->elsewhere->booked_nusd;
 	text_char(json, '{');
 	json_put_text(json, "workspace", query->workspace);
-	json_put_usd(json, "balance_usd", lines->credit_nusd - add_nusd(lines->used_nusd, query->unaccounted_nusd));
+	json_put_usd(json, "balance_usd", lines->credit_nusd - add_nusd(used_nusd, query->unaccounted_nusd));
 	json_put_usd(json, "credited_usd", lines->credit_nusd);
-	json_put_usd(json, "used_usd", lines->used_nusd);
+	json_put_usd(json, "used_usd", used_nusd);
 	json_put_usd(json, "unaccounted_usd", query->unaccounted_nusd);
 	rc = print_allowances(json, kv, query);
 	text_literal(json, "}\n");

@@ -251,7 +251,8 @@ void gossip_on_delta(struct gossip *gossip, const struct arrival *from, struct u
 		if (lo > gossip_next_own_seq(gossip, from->peer)) /* an earlier datagram is missing */
 			return;
 		from->peer->returned_seq = MAX(from->peer->returned_seq, MAX(hi, record.seq));
-		from->peer->returned |= (flags & DELTA_LAST) != 0;
+		if (flags & DELTA_LAST)
+			gossip_note_returned(gossip, from->peer);
 		return;
 	}
 	advance(gossip, log, lo, hi);

@@ -151,6 +151,8 @@ void gossip_set_draining(struct gossip *gossip, bool draining);
 /* Announces that this node is leaving. A later boot joins again. */
 void gossip_leave(struct gossip *gossip);
 
+bool gossip_is_replaced(const struct gossip *gossip, uint64_t node); /* another live member has its name */
+
 /* Members in any state. Index 0 is this node. */
 size_t gossip_member_count(const struct gossip *gossip);
 const struct gossip_member *gossip_member_at(const struct gossip *gossip, size_t index);

@@ -45,6 +45,19 @@ uint16_t gossip_schema(const struct gossip *gossip)
 	return schema;
 }
 
+bool gossip_is_replaced(const struct gossip *gossip, uint64_t node)
+{
+	const struct gossip_member *old = gossip_member(gossip, node);
+
+	for (size_t i = 0; old && i < gossip_member_count(gossip); i++) {
+		const struct gossip_member *member = gossip_member_at(gossip, i);
+
+		if (member != old && gossip_is_live(member) && strcmp(member->is.name, old->is.name) == 0)
+			return true;
+	}
+	return false;
+}
+
 bool gossip_bridged(const struct gossip *gossip)
 {
 	return gossip->bridged;
@@ -384,6 +397,8 @@ static void update_peer(struct gossip *gossip, struct gossip_peer *peer, const s
 	if (returns && gossip->started) {
 		gossip_ping(gossip, peer);
 		gossip_heads_soon(gossip, peer);
+		if (!gossip_has_own_records(gossip)) /* calls may be waiting */
+			gossip_ask(gossip, peer, gossip->own.log, gossip_next_own_seq(gossip, peer));
 	}
 }
 

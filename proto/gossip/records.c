@@ -257,6 +257,14 @@ void gossip_follow_horizon(struct gossip *gossip, uint32_t horizon_s)
 	start_sweep(gossip);
 }
 
+static int compare_amounts(const struct gossip *gossip, const struct gossip_record *a, const struct gossip_record *b)
+{
+	uint64_t (*amount)(struct slice value) = gossip->classes[a->class].amount;
+	uint64_t of_a = amount ? amount(a->value) : 0, of_b = amount ? amount(b->value) : 0;
+
+	return (of_a > of_b) - (of_a < of_b);
+}
+
 /* Handles our own record from a peer. If we had lost it, writes the later of the two under a seq that replaces both. */
 static enum applied recover(struct gossip *gossip, const struct gossip_record *found, const struct gossip_row *ours)
 {
@@ -266,10 +274,11 @@ static enum applied recover(struct gossip *gossip, const struct gossip_record *f
 	if (ours) {
 		bool above = ours->record.seq > found->seq;
 		bool later = ours->record.hlc == found->hlc ? above : ours->record.hlc > found->hlc;
+		int order = compare_amounts(gossip, &ours->record, found);
 
-		if (ours->hash == gossip_record_hash(found) || (above && later))
+		if (ours->hash == gossip_record_hash(found) || (above && (order ? order > 0 : later)))
 			return APPLIED_KNOWN;
-		if (later && !gossip->classes[found->class].only_grows)
+		if (order ? order > 0 : later && !gossip->classes[found->class].only_grows)
 			record = ours->record;
 	}
 	gossip_use_seq(gossip, found->seq);
@@ -287,8 +296,13 @@ bool gossip_had_lost_records(const struct gossip *gossip)
 }
 
 /* A node that was rolled back may use a seq again, and be gone before it has mended that. */
-static bool replaces(const struct gossip_record *record, const struct gossip_record *before)
+static bool replaces(
+	const struct gossip *gossip, const struct gossip_record *record, const struct gossip_record *before)
 {
+	int order = compare_amounts(gossip, record, before);
+
+	if (order)
+		return order > 0;
 	return record->seq != before->seq ? record->seq > before->seq : record->hlc > before->hlc;
 }
 
@@ -300,7 +314,7 @@ enum applied gossip_apply(struct gossip *gossip, struct gossip_log *log, const s
 	/* A class never changes its kind. */
 	if (class->kind != GOSSIP_DURABLE || (before && before->log != log))
 		return APPLIED_KNOWN;
-	if (before && !log->own && !replaces(record, &before->record))
+	if (before && !log->own && !replaces(gossip, record, &before->record))
 		return APPLIED_KNOWN;
 	if (!before && has_expired(gossip, record))
 		return APPLIED_KNOWN;
@@ -342,8 +356,10 @@ int gossip_load(struct gossip *gossip, struct slice key, struct slice value)
 	assert(!gossip->started);
 	if (what == SAVED_MEMBER)
 		return gossip_load_member(gossip, value);
+	if (what == SAVED_LOST_FROM && unpack_u64(&content) == own_id(gossip))
+		gossip->own.lost_from = gossip_take_seq(&content, 0);
 	if ((what != SAVED_HEAD && what != SAVED_RECORD) || gossip_names_bulk_log(name))
-		return 0; /* Another version saved it. */
+		return 0; /* Other versions may have saved further keys. */
 	log = gossip_take_log(gossip, &name);
 	if (!log)
 		return name.bad ? -EBADMSG : -ENOMEM;
@@ -353,13 +369,40 @@ int gossip_load(struct gossip *gossip, struct slice key, struct slice value)
 	return content.bad ? -EBADMSG : 0;
 }
 
+/* A node may stop again before a peer has answered. What it wrote meanwhile must not hide what it had lost. */
+static void save_lost_from(struct gossip *gossip)
+{
+	uint8_t bytes[8 + PACK_VARINT_BYTES_MAX];
+	struct packer value = PACKER(bytes);
+
+	pack_u64(&value, own_id(gossip));
+	pack_varint(&value, gossip->own.lost_from);
+	gossip->host.save(gossip->host.context, slice_of(&(char){SAVED_LOST_FROM}, 1), packed(&value));
+}
+
+bool gossip_ran_unanswered(const struct gossip *gossip)
+{
+	return gossip->ran_unanswered;
+}
+
+void gossip_note_returned(struct gossip *gossip, struct gossip_peer *peer)
+{
+	if (!gossip_has_own_records(gossip))
+		gossip->host.save(gossip->host.context, slice_of(&(char){SAVED_LOST_FROM}, 1), SLICE_NONE);
+	peer->returned = true;
+}
+
 void gossip_records_start(struct gossip *gossip)
 {
 	struct own_log *own = &gossip->own;
 	struct gossip_log *log = own->log;
 	uint64_t last = log->count ? log->entries[log->count - 1].seq : 0;
 
-	own->lost_from = last + 1;
+	gossip->ran_unanswered = own->lost_from != 0;
+	if (!gossip->ran_unanswered)
+		own->lost_from = last + 1;
+	if (!gossip_has_own_records(gossip))
+		save_lost_from(gossip);
 	log->head.have = MAX(log->head.have, last);
 	own->written = own->synced = log->head.have;
 }

@@ -38,6 +38,11 @@ struct gossip_class {
 	enum gossip_kind kind;
 	bool regional;   /* soft: only for the members of our region */
 	bool only_grows; /* durable: a record that this node had lost beats what it has written without knowing of it */
+	/*
+	 * Durable, and may be NULL: a figure that no write lowers. Only an origin that was rolled back writes a record
+	 * with less, and that replaces none with more.
+	 */
+	uint64_t (*amount)(struct slice value);
 	void *context;
 	/*
 	 * Called when a record is loaded or arrives from a peer, including one of our own that we had lost. `before` is
@@ -63,6 +68,7 @@ bool gossip_recovered(const struct gossip *gossip);
 /* Whether a peer has returned them, also after those 3 s, or this node knows no other member. */
 bool gossip_has_own_records(const struct gossip *gossip);
 bool gossip_had_lost_records(const struct gossip *gossip); /* a peer has returned one that this node lacked */
+bool gossip_ran_unanswered(const struct gossip *gossip);   /* the last process ended before a peer returned them */
 /* Whether this node holds the durable records that its first peer had, or has found no peer for 3 s. */
 bool gossip_caught_up(const struct gossip *gossip);
 /* Fetches each member's current durable records, skipping members silent for 3 s. Calls progress() when done. */

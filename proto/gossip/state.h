@@ -40,7 +40,7 @@ enum gossip_message_type {
 };
 
 /* The first byte of a saved key. */
-enum { SAVED_HEAD = 'h', SAVED_MEMBER = 'm', SAVED_RECORD = 'r' };
+enum { SAVED_HEAD = 'h', SAVED_LOST_FROM = 'l', SAVED_MEMBER = 'm', SAVED_RECORD = 'r' };
 
 /* A member's `wan` is the index of its group. */
 enum { LAN, WAN, GROUPS };
@@ -176,7 +176,7 @@ struct gossip_log {
 struct own_log {
 	struct gossip_log *log;
 	uint64_t written, syncing, synced;
-	uint64_t lost_from; /* where the saved records ended at the start */
+	uint64_t lost_from; /* where the saved records ended at the first start that no peer has answered */
 };
 
 struct gossip {
@@ -186,7 +186,7 @@ struct gossip {
 	struct gossip_counters counters;
 	uint64_t now_ns, started_ns, alarm_rate_ns[GOSSIP_ALARMS];
 	bool started, cloned, shut_out, bridged, recovered, caught_up, heads_seen, knows_members, progressed;
-	bool had_lost_records;
+	bool had_lost_records, ran_unanswered;
 
 	struct gossip_key keys[GOSSIP_KEYS_MAX];
 	uint64_t packet_seq;
@@ -350,6 +350,7 @@ void gossip_tell_changed(struct gossip *gossip, const struct gossip_row *row, co
 void gossip_tell_expired(struct gossip *gossip, const struct gossip_row *row);
 void gossip_save_head(struct gossip *gossip, const struct gossip_log *log, uint64_t seq);
 void gossip_use_seq(struct gossip *gossip, uint64_t seq);
+void gossip_note_returned(struct gossip *gossip, struct gossip_peer *peer); /* our lost records, if any */
 void gossip_records_start(struct gossip *gossip);
 void gossip_publish(struct gossip *gossip);
 void gossip_begin_sync(struct gossip *gossip);

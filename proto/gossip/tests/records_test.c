@@ -388,6 +388,29 @@ static void catching_up_includes_own_records_that_the_disk_has_lost(void **state
 	assert_start_catches_up(cores, 2);
 }
 
+static void own_records_return_after_a_start_that_no_peer_answered(void **state)
+{
+	struct core *cores = joined(state, 2, 1);
+	size_t backup = cores->saved_count;
+
+	core_write(cores, RECORD(CLASS_DURABLE, "a", "lost"));
+	run_ms(state, 5000);
+	core_crash(cores, 0);
+	core_truncate_disk(cores, backup);
+	core_isolate(cores, 2 * NS_PER_S);
+	core_start(cores);
+	for (int i = 0; i < 3; i++)
+		core_write(cores, RECORD(CLASS_DURABLE, "b", "written alone"));
+	run_ms(state, 1500);
+	core_crash(cores, 0);
+	run_ms(state, 1000);
+	core_start(cores);
+	assert_true(gossip_ran_unanswered(cores->gossip));
+	while (!gossip_has_own_records(cores->gossip))
+		sim_step(cores->network->sim);
+	assert_true(holds(cores, RECORD(CLASS_DURABLE, "a", "lost")));
+}
+
 /* The records fill several datagrams, of which the last may arrive alone. */
 static void own_records_have_returned_only_when_none_is_missing(void **state)
 {
@@ -494,6 +517,7 @@ int main(void)
 		TEST(catching_up_ignores_heads_from_before_it_began),
 		TEST(catching_up_goes_around_a_member_whose_frames_are_lost),
 		TEST(catching_up_includes_own_records_that_the_disk_has_lost),
+		TEST(own_records_return_after_a_start_that_no_peer_answered),
 		TEST(own_records_have_returned_only_when_none_is_missing),
 		TEST(a_record_that_one_member_holds_reaches_all_in_twenty_seconds),
 		TEST(soft_records_keep_their_order_region_and_lifetime),

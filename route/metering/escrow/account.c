@@ -135,9 +135,14 @@ static bool merge_record(struct escrow_account *account, const struct gossip_rec
 	merge_row(&writer->row, &row);
 	note_recorded(writer, &row);
 	writer->reported = escrow_max(writer->reported, escrow_reported_spend(account->escrow, record));
-	while (escrow_entry_read(&entries, &entry))
+	/* After a rollback, a lender's record has loans that this node has spent and forgotten. */
+	writer->loan_skipped = writer != &account->own && !gossip_has_own_records(account->escrow->gossip);
+	while (escrow_entry_read(&entries, &entry)) {
+		if (writer->loan_skipped && entry.node == account->own.node)
+			entry.lent = 0;
 		if (!escrow_merge_entry(account, writer, &entry))
 			return false;
+	}
 	if (!escrow_merge_ceilings(account, row.ceilings) || !escrow_merge_ancestor(account, &row))
 		return false;
 	account->check_limit |= escrow_debt(writer) || writer->forfeited;
@@ -146,6 +151,22 @@ static bool merge_record(struct escrow_account *account, const struct gossip_rec
 	account->check_limit |=
 		account->highest_limit > account->terms.limit && account->terms.id.kind != ESCROW_BALANCE;
 	return true;
+}
+
+void escrow_merge_skipped_loans(struct escrow_account *account)
+{
+	struct escrow *escrow = account->escrow;
+	uint8_t id[ESCROW_ID_BYTES];
+
+	FOR_EACH_HOLDER (lender, account) {
+		const struct gossip_record *record;
+
+		if (!lender->loan_skipped || !gossip_has_own_records(escrow->gossip))
+			continue;
+		record = gossip_get(
+			escrow->gossip, RECORD_CLASS_RIGHTS, escrow_id_write(&account->terms.id, id), lender->node);
+		escrow->broken |= record && !merge_record(account, record);
+	}
 }
 
 /*
@@ -297,6 +318,9 @@ void escrow_account_wake(struct escrow_account *account)
 
 /* ---- records ---- */
 
+static void tell_unaccounted(
+	const struct escrow *escrow, const struct escrow_id *id, const struct gossip_record *record);
+
 static void count_own(struct escrow *escrow, const struct escrow_id *id, struct slice name, int sign)
 {
 	const struct gossip_record *record = gossip_get(escrow->gossip, RECORD_CLASS_RIGHTS, name, escrow->self);
@@ -321,6 +345,8 @@ static bool write_row(struct escrow_account *account, struct slice value)
 	count_own(escrow, id, record.id, -1);
 	rc = gossip_write(escrow->gossip, &record, &escrow->seq);
 	count_own(escrow, id, record.id, 1);
+	if (rc == 0 && !account->terms.meter.share)
+		tell_unaccounted(escrow, id, &record);
 	return rc == 0;
 }
 

@@ -65,6 +65,7 @@ struct escrow_holder {
 	uint64_t served_ns, recalled_ns;
 	uint64_t answer_seq; /* the last LEND to this node waits until this seq is durable */
 	uint64_t chosen_ns;  /* when it was chosen as a peer to ask; 0: it has lent since */
+	bool loan_skipped;   /* its record came before this node had its own ones back */
 	bool recalled;       /* its RETURN is awaited */
 	struct {
 		uint64_t number, sent_ns; /* number 0: it has answered */
@@ -182,6 +183,7 @@ bool escrow_account_save(struct escrow_account *account); /* writes the row if i
 struct escrow_holder *escrow_holder_of(struct escrow_account *account, uint64_t node);
 bool escrow_merge_entry(struct escrow_account *account, struct escrow_holder *writer, const struct escrow_entry *entry);
 bool escrow_merge_ancestor(struct escrow_account *account, const struct escrow_row *row);
+void escrow_merge_skipped_loans(struct escrow_account *account);
 int64_t escrow_lent(const struct escrow_holder *lender, uint64_t node);
 int64_t escrow_version(const struct escrow_holder *holder);
 int64_t escrow_exposure(const struct escrow_holder *holder); /* the most that the node can have spent */

@@ -358,9 +358,12 @@ void escrow_show_spend(struct escrow *escrow, const struct escrow_id *id, int64_
 {
 	struct escrow_meter meter;
 
-	if (escrow->host.find_meter(escrow->host.context, id, &meter) &&
-		begin_share(escrow, meter.share, id->first_day))
-		show(&meter, spent, lost + (meter.share->attached ? own_lost : 0));
+	if (escrow->host.find_meter(escrow->host.context, id, &meter)) {
+		if (begin_share(escrow, meter.share, id->first_day))
+			show(&meter, spent, lost + (meter.share->attached ? own_lost : 0));
+	} else if (spent && id->kind < ESCROW_BALANCE && escrow->host.unmetered) {
+		escrow->host.unmetered(escrow->host.context, id, spent - lost, lost);
+	}
 }
 
 void escrow_publish(struct escrow_account *account)

@@ -65,6 +65,7 @@ static void handle(struct escrow *escrow, uint64_t from, const struct escrow_mes
 	escrow_account_wake(account);
 }
 
+/* A node that was rolled back would spend or lend again what it has forgotten, so messages wait for its records. */
 void escrow_receive(struct escrow *escrow, uint64_t from, uint8_t type, struct slice body)
 {
 	struct escrow_message message;
@@ -72,7 +73,7 @@ void escrow_receive(struct escrow *escrow, uint64_t from, uint8_t type, struct s
 	read_clock(escrow);
 	if (!escrow_message_read(type, body, &message))
 		metric_add(&escrow->metrics.malformed, 1);
-	else if (escrow_may_write(escrow) && from != escrow->self)
+	else if (escrow_may_write(escrow) && from != escrow->self && gossip_has_own_records(escrow->gossip))
 		handle(escrow, from, &message);
 }
 
@@ -184,8 +185,27 @@ static void trim(struct escrow_account *account)
 		escrow_trim(account, excess);
 }
 
+/*
+ * A meter writes off what a crash has left of a block. A person who has neither a receipt nor a reservation here gets
+ * no meter after the start, and their block would count as reserved until their next call at this node.
+ */
+static void write_off_unmetered(struct escrow_account *account)
+{
+	struct escrow_row *row = &account->own.row;
+	int64_t left = escrow_block(&account->own) - row->spent;
+
+	if (left <= 0 || account->terms.meter.share || account->own.floor > row->spent ||
+		account->terms.id.kind >= ESCROW_BALANCE)
+		return;
+	row->spent += left;
+	row->lost = escrow_add(row->lost, left);
+	account->dirty = true;
+}
+
 static void rest(struct escrow_account *account)
 {
+	if (account->used_ns && account->escrow->phase == ESCROW_SERVING) /* a minute has passed */
+		write_off_unmetered(account);
 	if (account->used_ns)
 		escrow_note_use(account->escrow, &account->terms);
 	account->used_ns = 0;
@@ -231,6 +251,7 @@ static void step(struct escrow_account *account)
 
 	account->check_limit |= unreported > account->borrow.unreported;
 	account->borrow.unreported = unreported;
+	escrow_merge_skipped_loans(account);
 	escrow_complete_forfeits(account);
 	escrow_read_holds(account);
 	escrow_read_meter(account);
@@ -464,6 +485,14 @@ const struct escrow_metrics *escrow_metrics(const struct escrow *escrow)
 	return &escrow->metrics;
 }
 
+static uint64_t spent_in_row(struct slice value)
+{
+	struct unpacker entries;
+	struct escrow_row row;
+
+	return escrow_row_read(value, &row, &entries) ? (uint64_t)row.spent : 0;
+}
+
 struct escrow *escrow_open(struct gossip *gossip, const struct escrow_host *host)
 {
 	const struct gossip_identity *self = &gossip_member_at(gossip, 0)->is;
@@ -491,11 +520,12 @@ struct escrow *escrow_open(struct gossip *gossip, const struct escrow_host *host
 	list_init(&escrow->standing.keys.ages);
 	list_init(&escrow->standing.users.ages);
 	escrow->standing.users.of_users = true;
-	class.class = RECORD_CLASS_RIGHTS;
-	class.changed = escrow_rights_changed;
-	class.only_grows = true;
-	gossip_register(gossip, &class);
-	class.only_grows = false;
+	gossip_register(gossip, &(struct gossip_class){.class = RECORD_CLASS_RIGHTS,
+					.kind = GOSSIP_DURABLE,
+					.only_grows = true,
+					.amount = spent_in_row,
+					.context = escrow,
+					.changed = escrow_rights_changed});
 	class.class = RECORD_CLASS_HOLD;
 	class.changed = escrow_hold_changed;
 	gossip_register(gossip, &class);

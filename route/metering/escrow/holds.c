@@ -217,20 +217,6 @@ static bool precedes_forfeit(const struct escrow_account *account, uint64_t node
 	return false;
 }
 
-/* A node whose machine runs under a new id announces nothing more, so its ceiling is as old as its last record. */
-static bool is_replaced(const struct gossip *gossip, uint64_t node)
-{
-	const struct gossip_member *old = gossip_member(gossip, node);
-
-	for (size_t i = 0; old && i < gossip_member_count(gossip); i++) {
-		const struct gossip_member *member = gossip_member_at(gossip, i);
-
-		if (member != old && gossip_is_live(member) && strcmp(member->is.name, old->is.name) == 0)
-			return true;
-	}
-	return false;
-}
-
 static void follow_rollback(const struct escrow_account *account, struct escrow_holder *holder)
 {
 	if (escrow_is_live(account->escrow, holder->node))
@@ -242,7 +228,8 @@ static void follow_rollback(const struct escrow_account *account, struct escrow_
 
 /*
  * A dead node's last record may not have reached the node that forfeits, which then voids only an earlier one. This
- * voids the last one too, unless the holder was granted something that this record does not have.
+ * voids the last one too, unless the holder was granted something that this record does not have. A node whose
+ * machine runs under a new id announces nothing more, so its ceiling is as old as its last record.
  */
 void escrow_complete_forfeits(struct escrow_account *account)
 {
@@ -264,7 +251,7 @@ void escrow_complete_forfeits(struct escrow_account *account)
 			continue;
 		if (escrow_unseen_mints(
 			    holder)) /* the node that forfeited may have had the row from before a rollback */
-			holder->rollback.forfeited |= is_replaced(escrow->gossip, holder->node);
+			holder->rollback.forfeited |= gossip_is_replaced(escrow->gossip, holder->node);
 		else if (holder->forfeited < escrow_version(holder))
 			account->dirty |= escrow_merge_entry(account, &account->own,
 				&(struct escrow_entry){.node = holder->node, .forfeited = escrow_version(holder)});

@@ -25,6 +25,7 @@ enum { ID_BYTES = 16, REPLY_BYTES_MAX = 32, TWINS_MAX = 4096 };
 #define CONFIRM_NS (2 * NS_PER_S) /* for all live members */
 #define STORE_NS (4 * NS_PER_S)   /* for a majority; a payment waits twice within FORWARD_NS */
 #define FORWARD_NS (10 * NS_PER_S)
+#define MOVING_NS (NS_PER_S / 2) /* until a home that stops has named the next one */
 
 /* A payment on its way into this node's ledger: a copy, or a new one at the home. */
 struct payment {
@@ -411,9 +412,19 @@ void escrow_payments_open(struct escrow_service *service)
 
 /* ---- a new payment, at the node that was asked ---- */
 
+static void find_home_again(struct letter *message)
+{
+	struct escrow_payment *payment = container_of(message, struct escrow_payment, message);
+	struct shard *thread = payment->service->thread;
+
+	timer_arm(&thread->timers, &payment->timer, shard_now_ns(thread) + CLUSTER_TICK_MS * NS_PER_MS);
+}
+
+/* A home that is stopping refuses at once. A payment with a reference counts once, so it may follow the workspace. */
 static void on_forwarded(struct cluster_call *call)
 {
-	struct ledger_post *post = container_of(call, struct escrow_payment, call)->post;
+	struct escrow_payment *payment = container_of(call, struct escrow_payment, call);
+	struct ledger_post *post = payment->post;
 	struct unpacker reader = unpacker_over(call->reply ? slice_of(call->reply, call->reply_bytes) : SLICE(""));
 
 	post->repeated = unpack_u8(&reader) != 0;
@@ -422,7 +433,11 @@ static void on_forwarded(struct cluster_call *call)
 	post->state.credit_nusd = escrow_take_amount(&reader);
 	post->result = reader.bad ? -EHOSTUNREACH : call->result;
 	free(call->reply);
-	post->done(post);
+	if (post->result == -EHOSTUNREACH && post->reference.size &&
+		shard_now_ns(post->shard) < payment->begun_ns + MOVING_NS)
+		shard_send(payment->service->thread, &payment->message, find_home_again, post->shard);
+	else
+		post->done(post);
 }
 
 static void forward(struct letter *message)
@@ -451,7 +466,7 @@ static void find_home(struct timer *timer)
 
 	assert_on_shard(service->thread);
 	payment->home = escrow_home(service->escrow, escrow_workspace_hash(payment->post->workspace)).holder;
-	if (!payment->home && now_ns < payment->until_ns) {
+	if (!payment->home && now_ns < payment->begun_ns + FORWARD_NS / 2) {
 		timer_arm(&service->thread->timers, timer, now_ns + CLUSTER_TICK_MS * NS_PER_MS);
 		return;
 	}
@@ -467,7 +482,7 @@ void escrow_pay(struct escrow_service *service, struct escrow_payment *payment, 
 {
 	payment->service = service;
 	payment->post = post;
-	payment->until_ns = shard_now_ns(post->shard) + FORWARD_NS / 2;
+	payment->begun_ns = shard_now_ns(post->shard);
 	timer_init(&payment->timer, find_home);
 	shard_send(service->thread, &payment->message, on_pay, post->shard);
 }

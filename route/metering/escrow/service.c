@@ -313,6 +313,13 @@ static void unaccounted(void *context, const struct escrow_id *id, uint64_t work
 		service->options.unaccounted(service->options.context, id, workspace, nusd);
 }
 
+static void unmetered(void *context, const struct escrow_id *id, int64_t booked_nusd, int64_t lost_nusd)
+{
+	const struct escrow_service *service = context;
+
+	service->options.unmetered(service->options.context, id, booked_nusd, lost_nusd);
+}
+
 static void alert(void *context, const struct escrow_alert *alert)
 {
 	struct escrow_service *service = context;
@@ -499,7 +506,7 @@ struct escrow_service *escrow_service_open(const struct escrow_service_options *
 {
 	struct escrow_service *service = calloc(1, sizeof(*service));
 	const struct escrow_host host = {service, monotonic_ns, wake, find_meter, alert,
-		cluster_majority(options->cluster), unreported_nusd, inherited, unaccounted};
+		cluster_majority(options->cluster), unreported_nusd, inherited, unaccounted, unmetered};
 	const struct cluster_user loans = {service, ESCROW_BORROW, ESCROW_LEND, .message = on_message};
 	const struct cluster_user rest = {service, ESCROW_RECALL, ESCROW_WITNESS, .message = on_message,
 		.start = on_start, .tick = on_tick, .progress = wake, .drain = on_drain, .stop = on_stop,

@@ -19,6 +19,8 @@ struct escrow_service_options {
 	int64_t (*unreported_nusd)(void *context, const struct escrow_id *id);
 	int64_t (*inherited_nusd)(void *context, const struct escrow_id *id); /* as totals_inherited_nusd() */
 	void (*unaccounted)(void *context, const struct escrow_id *id, uint64_t workspace, int64_t nusd);
+	void (*unmetered)(void *context, const struct escrow_id *id, int64_t booked_nusd, int64_t lost_nusd);
+	int64_t (*booked_nusd)(void *context, struct balance_meter *balance); /* by all nodes' leases; 0: unknown */
 };
 
 /* Open before cluster_start(), and close after cluster_stop(). NULL: out of memory. */
@@ -47,7 +49,7 @@ enum { ESCROW_PAYMENT_BYTES_MAX = 512 };
 struct escrow_payment { /* private to the service until the post is done */
 	struct escrow_service *service;
 	struct ledger_post *post;
-	uint64_t home, until_ns;
+	uint64_t home, begun_ns;
 	struct letter message;
 	struct timer timer;
 	struct cluster_call call;
@@ -110,5 +112,8 @@ struct escrow_move {
 	bool begun;
 };
 void escrow_move_start(struct escrow_service *service, struct escrow_move *move);
+
+/* Any thread: a balance's spend by the leases, some seconds ago. The ledger's lines have that, unless it was lost. */
+int64_t escrow_earlier_booked_nusd(struct escrow_service *service, struct slice workspace);
 
 #endif

@@ -24,6 +24,10 @@ struct escrow_tenant {
 	uint64_t usage_ns;               /* when escrow_usage_look() last read the store; 0: never */
 	int64_t total_nusd, hosted_nusd; /* the store's total then; the hosted spend in this node's records */
 
+	uint64_t booked_ns;
+	int64_t booked_nusd; /* the balance's spend by the leases at that time */
+	_Atomic int64_t earlier_booked_nusd;
+
 	struct ledger_state ledger; /* the state after the last row that was published */
 	struct trie payments;       /* the identities of those rows */
 	struct list copies;         /* other nodes' payments that may be missing here, by their number */

@@ -15,6 +15,7 @@
 
 enum { WATCHED_DAYS = 9, HISTORY_DAYS = 3660, DAY_S = 86400 };
 #define LOOK_NS (2 * NS_PER_S)
+#define LINES_LAG_NS (5 * NS_PER_S)
 #define NOTED_ID SLICE("n")
 
 struct day_record {
@@ -145,6 +146,25 @@ int escrow_each_day_elsewhere(void *context, struct slice workspace, ledger_visi
 	return rc;
 }
 
+/* ---- what the leases count ---- */
+
+/* Leases tell of spend sooner than these records, and a balance must not run ahead of its lines. */
+static void sample_booked(struct escrow_service *service, struct escrow_tenant *tenant, uint64_t now_ns)
+{
+	if (!tenant->balance || now_ns - tenant->booked_ns < LINES_LAG_NS)
+		return;
+	tenant->earlier_booked_nusd = tenant->booked_nusd;
+	tenant->booked_nusd = service->options.booked_nusd(service->options.context, tenant->balance);
+	tenant->booked_ns = now_ns;
+}
+
+int64_t escrow_earlier_booked_nusd(struct escrow_service *service, struct slice workspace)
+{
+	const struct escrow_tenant *tenant = escrow_tenant_find(service, escrow_workspace_hash(workspace));
+
+	return tenant ? tenant->earlier_booked_nusd : 0;
+}
+
 /* ---- this node's usage ---- */
 
 /* This node counts the old receipts that the old node has not reported, until it does. */
@@ -222,7 +242,11 @@ void escrow_usage_look(struct escrow_service *service, struct escrow_tenant *ten
 	uint32_t last_day = current_day() + !tenant->usage_ns, recent_days = tenant->usage_ns ? 2 : WATCHED_DAYS;
 	int64_t total_nusd, hosted_nusd;
 
+	sample_booked(service, tenant, now_ns);
 	if (tenant->usage_ns && now_ns - tenant->usage_ns < LOOK_NS && !service->stopping)
+		return;
+	/* After a rollback it would replace higher records, and nobody can read them before a member answers. */
+	if (!gossip_has_own_records(escrow_gossip(service)) && !escrow_usage_inherits(service))
 		return;
 	total_nusd = store_total_nusd(store, COUNTER_WORKSPACE, id, SLICE(""));
 	hosted_nusd = tenant->usage_ns ? 0 : store_total_nusd(store, COUNTER_HOSTED, id, SLICE(""));

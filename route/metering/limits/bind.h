@@ -59,6 +59,7 @@ struct limit_book {
 	struct escrow_service *escrow;
 	struct totals *totals;
 	atomic_bool awaits_owner; /* no workspace has ever had one */
+	atomic_bool has_shared_receipts; /* as totals_have_shared_receipts() last said */
 	unsigned offered_count; /* new budgets without spend of which the escrow was told */
 	unsigned shard_count;
 	bool bounds_runs; /* some key does, or did */

@@ -256,6 +256,18 @@ void budget_states_note_unaccounted(struct limit_book *book, uint32_t workspace,
 	pthread_mutex_unlock(&book->states.lock);
 }
 
+void budget_states_note_elsewhere(
+	struct limit_book *book, uint64_t name, enum budget_window window, struct budget_elsewhere spend)
+{
+	struct budget_state *state;
+
+	pthread_mutex_lock(&book->states.lock);
+	state = is_void(window, spend.first_day) ? NULL : state_of(&book->states, name);
+	if (state && spend.first_day >= state->elsewhere[window].first_day)
+		state->elsewhere[window] = spend;
+	pthread_mutex_unlock(&book->states.lock);
+}
+
 bool budget_states_each_unreleased(struct limit_book *book, uint32_t workspace,
 	bool (*visit)(void *context, const struct budget_reset *release), void *context)
 {
@@ -296,7 +308,9 @@ struct budget_amounts budget_states_amounts(
 	if (state)
 		amounts = (struct budget_amounts){amount_in(&state->resets[BUDGET_PART_RESETS + window], first_day),
 			amount_in(&state->resets[BUDGET_PART_RELEASES + window], first_day),
-			amount_in(&state->unaccounted[window], first_day)};
+			amount_in(&state->unaccounted[window], first_day),
+			state->elsewhere[window].first_day == first_day ? state->elsewhere[window]
+									: (struct budget_elsewhere){0}};
 	pthread_mutex_unlock(&book->states.lock);
 	return amounts;
 }

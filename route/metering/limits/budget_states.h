@@ -23,6 +23,12 @@
 
 enum { BUDGET_STATES_A_WRITE = 256, BUDGET_STATE_BYTES = 128 };
 
+/* What other nodes have spent in a window of a budget without a meter here, such as that of a person. */
+struct budget_elsewhere {
+	uint32_t first_day;
+	int64_t booked_nusd, lost_nusd;
+};
+
 struct budget_state {
 	uint64_t name;
 	struct budget_reset resets[BUDGET_PART_CALENDAR]; /* by their part */
@@ -35,6 +41,7 @@ struct budget_state {
 	/* What the cluster's records hold as unaccounted, as the releases that would free it. It is not stored. */
 	struct budget_reset unaccounted[BUDGET_WINDOWS];
 	uint32_t workspace; /* limit_workspace_tag() */
+	struct budget_elsewhere elsewhere[BUDGET_WINDOWS];
 };
 
 struct budget_states {
@@ -84,8 +91,13 @@ void budget_states_note_unaccounted(struct limit_book *book, uint32_t workspace,
 bool budget_states_each_unreleased(struct limit_book *book, uint32_t workspace,
 	bool (*visit)(void *context, const struct budget_reset *release), void *context);
 
+/* If memory is out, reports go by receipts alone. */
+void budget_states_note_elsewhere(
+	struct limit_book *book, uint64_t name, enum budget_window window, struct budget_elsewhere spend);
+
 struct budget_amounts {
 	int64_t reset_nusd, released_nusd, unaccounted_nusd; /* the last includes what was released */
+	struct budget_elsewhere elsewhere;
 };
 struct budget_amounts budget_states_amounts(
 	struct limit_book *book, uint64_t name, enum budget_window window, uint32_t first_day);

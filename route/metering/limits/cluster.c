@@ -41,6 +41,20 @@ static void on_unaccounted(void *book, const struct escrow_id *id, uint64_t work
 		&(struct budget_reset){id->name, BUDGET_PART_RELEASES + id->kind, id->first_day, nusd, NULL});
 }
 
+static void on_unmetered(void *book, const struct escrow_id *id, int64_t booked_nusd, int64_t lost_nusd)
+{
+	budget_states_note_elsewhere(book, id->name, (enum budget_window)id->kind,
+		(struct budget_elsewhere){id->first_day, booked_nusd, lost_nusd});
+}
+
+static int64_t booked_nusd(void *context, struct balance_meter *balance)
+{
+	const struct limit_book *book = context;
+	const struct escrow_share *share = limit_accounts_shares(&book->accounts, balance);
+
+	return share->attached ? add_nusd(balance->used_nusd, share->used_elsewhere) : 0;
+}
+
 void limit_show_spend(struct limit_book *book, const struct budget_meter *meter)
 {
 	struct escrow_terms terms = {.limit = -1};
@@ -136,6 +150,7 @@ static void on_tick(void *context)
 	struct limit_book *book = context;
 
 	limit_accounts_serve_wants(limit_book_accounts(book), serve_want, book);
+	book->has_shared_receipts = totals_have_shared_receipts(book->totals);
 	book->awaits_owner = escrow_awaits_first_home(escrow_of(book->escrow));
 }
 
@@ -414,8 +429,8 @@ bool limit_book_join(struct limit_book *book, struct cluster *cluster, struct st
 	/* Until the first tick. A store that has served, or that a running process hands over, goes on serving. */
 	book->awaits_owner = !store_counts(store).receipts && cluster_sockets(cluster).listener < 0;
 	book->totals = totals_open(cluster, store);
-	book->escrow = escrow_service_open(&(struct escrow_service_options){
-		cluster, store, book, find_meter, on_alert, unreported_nusd, inherited_nusd, on_unaccounted});
+	book->escrow = escrow_service_open(&(struct escrow_service_options){cluster, store, book, find_meter, on_alert,
+		unreported_nusd, inherited_nusd, on_unaccounted, on_unmetered, booked_nusd});
 	if (!book->totals || !book->escrow)
 		return false;
 	cluster_add_user(cluster, &(struct cluster_user){.context = book, .tick = on_tick});

@@ -343,7 +343,9 @@ struct user_standing limit_user_standing(struct limit_book *book, const char *wo
 		!limit_hash_name(LIMIT_USER, limit_name(memory, LIMIT_USER, slice_of_string(workspace), name), &hash))
 		return all;
 	known = budget_states_amounts(book, hash, window, span.first_day);
-	all.unaccounted_nusd = known.unaccounted_nusd;
+	/* The receipts lack those of a lost node, and have those of a copied one twice. The leases count each once. */
+	all.spent_nusd = MAX(book->has_shared_receipts ? 0 : receipts_nusd, known.elsewhere.booked_nusd);
+	all.unaccounted_nusd = MAX(known.unaccounted_nusd, known.elsewhere.lost_nusd);
 	accounts = user ? user->budget->accounts : limit_accounts_find(&book->accounts, ACCOUNT_BUDGET, hash);
 	if (accounts)
 		add_accounts(book, accounts, window, span.first_day, &all);

@@ -130,6 +130,17 @@ static const struct totals_node *find_restored_node(const struct totals *totals,
 	return !restored_node && has_later_twin && node->is.restored_from ? node : restored_node;
 }
 
+bool totals_have_shared_receipts(const struct totals *totals)
+{
+	for (const struct totals_node *at = totals->nodes; at < totals->nodes + totals->node_count; at++) {
+		const struct gossip_member *member = gossip_member(cluster_gossip(totals->cluster), at->id);
+
+		if (member && gossip_is_live(member) && find_restored_node(totals, at))
+			return true;
+	}
+	return false;
+}
+
 /* Before its first day, all that a restored node has is inherited. */
 void totals_inherited(
 	struct totals *totals, const struct totals_node *restored_node, uint32_t day, struct node_day *node_day)

@@ -193,7 +193,9 @@ static void admit_calls_after_rollback(struct totals *totals)
 	const struct node_record *own = &totals->nodes[0].is;
 	uint32_t unsent_day = own->unsent_until_s ? (uint32_t)(own->unsent_since_s / DAY_S) : UINT32_MAX;
 
-	if (totals->publisher.rolled_back && store_counts(totals->store).receipts != totals->publisher.first_receipts)
+	if (totals->publisher.rolled_back &&
+		(store_counts(totals->store).receipts != totals->publisher.first_receipts ||
+			gossip_ran_unanswered(cluster_gossip(totals->cluster))))
 		write_node(totals, MIN(unsent_day, first_open_day(totals)));
 }
 

@@ -54,6 +54,9 @@ struct totals_ask {
 void totals_ask_start(struct totals *totals, struct totals_ask *ask);
 void totals_ask_fini(struct totals_ask *ask);
 
+/* Whether a live node has receipts that a restored store has too. For the cluster's thread. */
+bool totals_have_shared_receipts(const struct totals *totals);
+
 /* ---- budgets ---- */
 
 /* Says which row of the counters a budget's accounts count. Any thread but a shard's. False: out of memory. */

@@ -344,7 +344,7 @@ void booking_give_up(struct poll *poll)
 	bool lacks_only_errors = booking && booking->next_file > 1 && booking->count >= poll->status.result_count;
 
 	poll->given_up = true;
-	poll_store(poll, do_nothing, lacks_only_errors ? poll_drop_job : booking_start);
+	poll_store(poll, do_nothing, lacks_only_errors ? poll_drop_job : poll_book_if_ours);
 }
 
 /* ---- what was booked before ---- */

@@ -127,7 +127,8 @@ static inline struct poll *poll_of_work(struct records_work *work)
 	return container_of(work, struct poll, work);
 }
 
-void poll_drop_job(struct poll *poll); /* tells the cluster, removes the row, and ends both */
+void poll_book_if_ours(struct poll *poll); /* goes on with booking_start() */
+void poll_drop_job(struct poll *poll);     /* tells the cluster, removes the row, and ends both */
 /* Likewise, but first it logs an error and books what is left of the reservation. */
 void poll_give_up(struct poll *poll, struct slice batch_id, const char *cause);
 

@@ -145,7 +145,9 @@ static void follow_turn(struct poll *poll)
 
 	for (unsigned i = 0; turn == BOOKING_ELSEWHERE && i < job->record.model_count; i++)
 		limit_hold_set(&job->holds[i], poll->call.request->worker->limits, poll->models[i].subject, 0);
-	if (turn == BOOKING_HERE)
+	if (turn == BOOKING_HERE && poll->question.stage == BOOKING_BEGINS)
+		booking_start(poll);
+	else if (turn == BOOKING_HERE)
 		ask_provider(poll);
 	else if (turn == BOOKING_DONE)
 		poll_store(poll, remove_row, poll_end);
@@ -158,8 +160,8 @@ static void on_turn(struct booking_question *question)
 	poll_replied(container_of(question, struct poll, question));
 }
 
-/* A node needs nobody's word to book its own batch. */
-static void ask_cluster(struct poll *poll, bool is_booked)
+/* A node needs nobody's word to follow its own batch. */
+static void ask_cluster(struct poll *poll, enum booking_stage stage)
 {
 	const struct request *request = poll->call.request;
 	struct cluster *cluster = request->worker->services->cluster;
@@ -168,10 +170,11 @@ static void ask_cluster(struct poll *poll, bool is_booked)
 		.done = on_turn,
 		.job = poll->job->record.id,
 		.key_id = slice_of_string(request->key->id),
-		.is_booked = is_booked,
-		.answer = is_booked ? BOOKING_DONE : BOOKING_HERE};
+		.stage = stage,
+		.has_part = poll->job->record.cursor != 0,
+		.answer = stage == BOOKING_ENDED ? BOOKING_DONE : BOOKING_HERE};
 	if (!CONFIG(CLUSTER) || !cluster ||
-		(!is_booked && booking_has_tag(&poll->question.job, cluster_self(cluster)->id))) {
+		(stage == BOOKING_FOLLOWS && booking_has_tag(&poll->question.job, cluster_self(cluster)->id))) {
 		follow_turn(poll);
 		return;
 	}
@@ -180,9 +183,14 @@ static void ask_cluster(struct poll *poll, bool is_booked)
 	cluster_ask_who_books(cluster, &poll->question);
 }
 
+void poll_book_if_ours(struct poll *poll)
+{
+	ask_cluster(poll, BOOKING_BEGINS);
+}
+
 void poll_drop_job(struct poll *poll)
 {
-	ask_cluster(poll, true);
+	ask_cluster(poll, BOOKING_ENDED);
 }
 
 static void on_transfer_done(struct transfer *transfer)
@@ -214,7 +222,7 @@ static void take_batch(struct poll *poll)
 		!slice_equal(poll->status.object.id, poll->job->record.batch_id))
 		poll_fail(poll, poll->transfer.cause);
 	else
-		poll_store(poll, save_status, poll->status.ended ? booking_start : poll_end);
+		poll_store(poll, save_status, poll->status.ended ? poll_book_if_ours : poll_end);
 	if (poll->status.ended) /* a booking that breaks off is soon tried again */
 		poll->job->news_ns = request_now_ns(poll->call.request);
 }
@@ -249,7 +257,7 @@ static void ask_provider(struct poll *poll)
 
 static void ask_provider_if_ours(struct poll *poll)
 {
-	ask_cluster(poll, false);
+	ask_cluster(poll, BOOKING_FOLLOWS);
 }
 
 /* ---- the money ---- */

@@ -17,6 +17,7 @@ static const struct ledger_elsewhere *used_elsewhere(struct request *request, co
 		return NULL;
 	used->each_day = CONFIG(CLUSTER) ? escrow_each_day_elsewhere : NULL;
 	used->context = limit_book_escrow(book);
+	used->booked_nusd = CONFIG(CLUSTER) ? escrow_earlier_booked_nusd(used->context, query->workspace) : 0;
 	for (unsigned i = 0; balance && i < query->allowance_count; i++)
 		used->free_tokens[i] = limit_allowance_elsewhere(book, &balance->allowances[i], query->to_day);
 	return used;
