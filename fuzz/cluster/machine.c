@@ -50,9 +50,10 @@ static struct settings *settings_of(struct machine *machine)
 		world->cluster_yaml ? world->cluster_yaml : "");
 	bytes_print(&yaml,
 		"providers: [{ name: p, kind: openai, base_url: \"http://10.0.2.1:%d/v1\","
-		" credentials: [{ name: c, api_key: up }], output_tokens_per_second: 1000000 }]\n"
+		" credentials: [{ name: c, api_key: up }]%s }]\n"
 		"models: [{ id: " WORLD_MODEL ", provider: p, price: { input: %d, output: %d }%s%s }%s]\n",
-		HTTP_PORT, INPUT_TOKEN_NUSD / 1000, OUTPUT_TOKEN_NUSD / 1000, world->hosted ? ", hosted: true" : "",
+		HTTP_PORT, world->paces_output ? "" : ", output_tokens_per_second: 1000000", INPUT_TOKEN_NUSD / 1000,
+		OUTPUT_TOKEN_NUSD / 1000, world->hosted ? ", hosted: true" : "",
 		world->model_yaml ? world->model_yaml : "", world->more_models ? world->more_models : "");
 	if (world->configure)
 		world->configure(machine, &yaml);

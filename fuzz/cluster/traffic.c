@@ -190,7 +190,8 @@ static void on_ready(struct sim_event *event)
 {
 	struct connection *connection = container_of(event, struct connection, ready);
 
-	sim_peer_send(&connection->peer, connection->answer.data, connection->answer.size);
+	if (connection->answer.size)
+		sim_peer_send(&connection->peer, connection->answer.data, connection->answer.size);
 	connection->request.size = connection->answer.size = 0;
 	if (connection->sent)
 		connection->sent(connection);
@@ -207,6 +208,11 @@ static void on_closed(struct sim_peer *peer, int result)
 	bytes_free(&connection->request);
 	bytes_free(&connection->answer);
 	free(connection);
+}
+
+void provider_hang_up(struct connection *connection)
+{
+	on_closed(&connection->peer, 0);
 }
 
 static struct sim_peer *on_accept(struct sim_listener *listener, const struct sockaddr_storage *from)

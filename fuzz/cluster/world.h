@@ -114,6 +114,7 @@ struct world {
 	bool maps_accounts; /* as the daemon does; otherwise a node shows what others spend only while it has calls */
 	bool exchanges_config; /* the workload serves each node's node_config_exchange() */
 	bool begins_alone;     /* n0 is a gateway without a cluster, and the others wait, until world_grow() */
+	bool paces_output;     /* its provider is no faster than a gateway assumes by default */
 	unsigned spare_count;  /* so many of the last machines are `gone` from the start */
 	/* Set by the workload. Each may be NULL. */
 	void *context;
@@ -167,6 +168,7 @@ struct ask *ask_call(struct machine *machine, const char *key, unsigned max_toke
 struct ask *ask_wait(struct ask *ask); /* runs the world until the request ends; do not call from an event */
 void ask_hang_up(struct ask *ask);
 void provider_open(struct world *world);
+void provider_hang_up(struct connection *connection); /* frees it */
 
 /* machine.c. Enter machine->process before a call into its node that reads a clock or the disk. */
 void machine_open(struct world *world, unsigned index);

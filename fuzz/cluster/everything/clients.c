@@ -6,7 +6,7 @@
 
 #define OVERREACH_NUSD (BUDGET_NUSD / 1000)
 
-const char *const payer_names[PAYERS] = {"budget", "balance", "runs"};
+const char *const payer_names[PAYERS] = {"budget", "balance", "ann", "bob", "runs"};
 
 static void on_next(struct sim_event *event);
 static void on_answer(struct ask *ask);
@@ -105,19 +105,31 @@ static const char *write_request(const struct order *order, struct bytes *target
 	}
 }
 
+static void write_headers(const struct order *order, struct bytes *headers)
+{
+	if (order->step == SERVED_UPLOAD)
+		bytes_print(headers, BATCH_FORM_TYPE);
+	if (order->payer == PAYER_RUNS)
+		bytes_print(headers, "x-gateway-run: job-%u\r\n", order->run);
+	if (payer_is_person(order->payer))
+		bytes_print(headers, "x-user: %s\r\n", payer_names[order->payer]);
+	bytes_add(headers, slice_of("", 1));
+}
+
 static void send_step(struct order *order, struct machine *machine, enum served_kind step)
 {
-	struct bytes target = {0}, body = {0};
-	char key[64], run[48];
+	struct bytes target = {0}, body = {0}, headers = {0};
+	char key[64];
 	const char *method;
 
 	order->step = step;
 	method = write_request(order, &target, &body);
 	bytes_add(&target, slice_of("", 1));
 	bytes_add(&body, slice_of("", 1));
-	snprintf(key, sizeof(key), "sk-%s" KEY_END, payer_names[order->payer]);
-	snprintf(run, sizeof(run), "x-gateway-run: job-%u\r\n", order->run);
-	machine->world->headers = step == SERVED_UPLOAD ? BATCH_FORM_TYPE : order->payer == PAYER_RUNS ? run : NULL;
+	snprintf(key, sizeof(key), "sk-%s" KEY_END,
+		payer_is_person(order->payer) ? "people" : payer_names[order->payer]);
+	write_headers(order, &headers);
+	machine->world->headers = headers.data;
 	order->latest = ask_http(machine, order->kind == ORDER_DEPOSIT ? WORLD_MASTER_KEY : key, method, target.data,
 		*method == 'P' ? body.data : NULL);
 	machine->world->headers = NULL;
@@ -127,6 +139,7 @@ static void send_step(struct order *order, struct machine *machine, enum served_
 		order->first = order->latest;
 	bytes_free(&target);
 	bytes_free(&body);
+	bytes_free(&headers);
 }
 
 static enum served_kind draw_step(struct order *order)
@@ -216,6 +229,8 @@ static bool read_success(struct order *order, const struct ask *ask)
 						    slice_contains(bytes_slice(&ask->body), SLICE("\"error\":"))))
 		return false;
 	served(order->step);
+	if (payer_is_person(order->payer))
+		served(SERVED_PERSON_CALL);
 	if (order->payer == PAYER_RUNS)
 		served(SERVED_RUN_CALL);
 	if (order->kind == ORDER_BACKGROUND)
@@ -285,14 +300,25 @@ void clients_deposit(struct machine *machine)
 	send_step(order, machine, SERVED_DEPOSIT);
 }
 
+/* Bob calls so seldom that some nodes never see him. */
+static enum payer draw_budget(const struct machine *machine)
+{
+	if (sim_chance(machine->world->sim, ONE_IN_2))
+		return PAYER_BUDGET;
+	return sim_chance(machine->world->sim, ONE_IN_4) ? PAYER_BOB : PAYER_ANN;
+}
+
 static enum payer draw_payer(const struct machine *machine)
 {
-	return (enum payer)sim_between(machine->world->sim, 0, PAYERS - 1);
+	if (sim_chance(machine->world->sim, ONE_IN_2))
+		return draw_budget(machine);
+	return sim_chance(machine->world->sim, ONE_IN_2) ? PAYER_BALANCE : PAYER_RUNS;
 }
 
 static void call(struct machine *machine)
 {
-	static const int64_t most_nusd[PAYERS] = {BUDGET_NUSD / 30, TOP_UP_NUSD / 2, RUN_NUSD / 3};
+	static const int64_t most_nusd[PAYERS] = {
+		BUDGET_NUSD / 30, TOP_UP_NUSD / 2, BUDGET_NUSD / 15, BUDGET_NUSD / 5, RUN_NUSD / 3};
 	enum payer payer = draw_payer(machine);
 	struct order *order =
 		clients_call(machine, payer, (int64_t)sim_between(machine->world->sim, 0, (uint64_t)most_nusd[payer]));
@@ -313,7 +339,7 @@ struct order *clients_overreach(struct machine *machine, enum payer payer)
 
 static void overreach(struct machine *machine)
 {
-	clients_overreach(machine, sim_chance(machine->world->sim, ONE_IN_4) ? PAYER_BALANCE : PAYER_BUDGET);
+	clients_overreach(machine, sim_chance(machine->world->sim, ONE_IN_4) ? PAYER_BALANCE : draw_budget(machine));
 }
 
 static void on_overreach(struct sim_event *event)
@@ -360,9 +386,9 @@ static void respond_in_background(struct machine *machine)
 	send_step(add_stream(machine, ORDER_BACKGROUND), machine, SERVED_BACKGROUND);
 }
 
-struct order *clients_upload(struct machine *machine, unsigned line_tokens)
+struct order *clients_upload(struct machine *machine, enum payer payer, unsigned line_tokens)
 {
-	struct order *order = add_order(machine, ORDER_BATCH, PAYER_BUDGET);
+	struct order *order = add_order(machine, ORDER_BATCH, payer);
 
 	order->max_tokens = order->tokens = line_tokens;
 	send_step(order, machine, SERVED_UPLOAD);
@@ -374,7 +400,7 @@ static void upload(struct machine *machine)
 	unsigned tokens = (unsigned)sim_between(machine->world->sim, 100, 8000);
 	bool writes_less = sim_chance(machine->world->sim, ONE_IN_4);
 
-	clients_upload(machine, tokens)->tokens = writes_less ? tokens / 10 : tokens;
+	clients_upload(machine, draw_budget(machine), tokens)->tokens = writes_less ? tokens / 10 : tokens;
 }
 
 void clients_act(struct history *history)

@@ -30,6 +30,10 @@ enum served_kind {
 	SERVED_CALL,
 	SERVED_STREAM,
 	SERVED_CUT_STREAM,
+	SERVED_PERSON_CALL,
+	SERVED_PROVIDER_ERROR,
+	SERVED_HANG_UP,
+	SERVED_REPEATED_CALL,
 	SERVED_RUN_CALL,
 	SERVED_RUN_END,
 	SERVED_BACKGROUND,
@@ -63,8 +67,13 @@ enum served_kind {
 	SERVED_KINDS
 };
 
-/* Each has a key of its name. */
-enum payer { PAYER_BUDGET, PAYER_BALANCE, PAYER_RUNS, PAYERS };
+/* The people share a key, and each has a budget of BUDGET_NUSD. Each of the others has a key of its name. */
+enum payer { PAYER_BUDGET, PAYER_BALANCE, PAYER_ANN, PAYER_BOB, PAYER_RUNS, PAYERS };
+
+static inline bool payer_is_person(enum payer payer)
+{
+	return payer == PAYER_ANN || payer == PAYER_BOB;
+}
 
 enum order_kind { ORDER_CALL, ORDER_STREAM, ORDER_BACKGROUND, ORDER_BATCH, ORDER_DEPOSIT };
 
@@ -81,9 +90,9 @@ struct site {
 	bool is_ready;       /* or has been; until then the load balancer sends it nothing */
 	bool probed;         /* the load balancer is waiting for its /readyz */
 	bool asked_to_leave; /* and it has neither refused nor stopped */
+	bool had_crashed;    /* before it was destroyed */
 	bool left_in_a_storm, forfeited;
 	bool rolled_back;                    /* it is destroyed, and its machine has returned with a snapshot of it */
-	bool ran_unaware;                    /* and that has gone on under its id, since no member told it within 3 s */
 	uint64_t heard_ns;                   /* what it had booked until then has had 10 s to reach the others */
 	uint64_t destroyed_ns, power_cut_ns; /* the last power cut before that */
 	struct config_version config;        /* that is on its disk */
@@ -102,6 +111,7 @@ struct order {
 		tokens; /* of the output, or of each line's: what is asked for, and what the model writes */
 	int64_t deposit_nusd;
 	uint64_t batch_ns; /* how long the provider takes for its batch; 0: that is drawn */
+	bool stalls;       /* the provider holds the last byte of its results back for 10 s */
 	bool overreaches;  /* it asks for more than is left */
 
 	/* As the client saw it. */
@@ -121,6 +131,13 @@ struct order {
 	unsigned lines_served;
 	struct sim_event batch_end;
 	int64_t billed_nusd;
+	int64_t earlier_nusd;              /* the part of that for attempts before the latest */
+	uint64_t attempt_ns, piece_due_ns; /* when the latest attempt arrived; the earliest time for its next piece */
+	uint64_t streamed_ns;              /* the longest that the provider has worked on one attempt */
+	unsigned errors, hang_ups;         /* the attempts that the provider fails: for free, and after it has billed */
+	unsigned hang_up_piece;            /* a stream that fails ends before this piece */
+	bool fails;                        /* its latest attempt does */
+	bool sent_unaware;                 /* by a rolled-back node under its old id, while it may have been cut off */
 
 	bool interrupted;  /* its node stopped while it may have been under way */
 	bool cut_creation; /* its node crashed during the request for its batch, before the provider had that */
@@ -162,6 +179,8 @@ struct history { /* the world's context */
 	uint64_t grown_ns;       /* until then there was a single gateway */
 	uint64_t storm_ended_ns; /* 0: not yet */
 	bool healed;
+
+	unsigned provider_failures[MACHINES_MAX];
 
 	/* The billing system. */
 	struct charge charges[CHARGES_MAX];
@@ -216,7 +235,8 @@ extern const char *const payer_names[PAYERS];
 struct machine *clients_pick(struct history *history); /* as the load balancer does; NULL: no node is up */
 void clients_act(struct history *history);
 struct order *clients_call(struct machine *machine, enum payer payer, int64_t nusd); /* one that costs that much */
-struct order *clients_upload(struct machine *machine, unsigned line_tokens);         /* and goes on to a batch */
+struct order *clients_upload(
+	struct machine *machine, enum payer payer, unsigned line_tokens); /* and goes on to a batch */
 struct order *clients_overreach(struct machine *machine, enum payer payer);
 void clients_overreach_soon(struct history *history);
 void clients_deposit(struct machine *machine);
@@ -228,6 +248,7 @@ void operator_act(struct history *history);
 void operator_destroy(struct machine *machine); /* within seconds */
 void operator_destroy_after(struct machine *machine, uint64_t delay_ns);
 void operator_note_ending(struct machine *machine, bool crash);
+bool operator_sees_unaware(const struct machine *machine); /* of its rollback */
 bool operator_may_lack_majority(struct history *history);
 bool operator_sees_alarm(struct machine *machine, struct slice code); /* runs the world */
 bool operator_is_told_of_lost_owner(struct history *history);         /* runs the world */

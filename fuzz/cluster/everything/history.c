@@ -13,6 +13,10 @@ static const char *const kinds[SERVED_KINDS + 1] = {
 	[SERVED_CALL] = "calls",
 	[SERVED_STREAM] = "whole streams",
 	[SERVED_CUT_STREAM] = "streams whose client left",
+	[SERVED_PERSON_CALL] = "requests of people",
+	[SERVED_PROVIDER_ERROR] = "errors of the provider",
+	[SERVED_HANG_UP] = "attempts on which the provider hung up",
+	[SERVED_REPEATED_CALL] = "attempts after a failure",
 	[SERVED_RUN_CALL] = "calls in a run",
 	[SERVED_RUN_END] = "refusals at a run's bound",
 	[SERVED_BACKGROUND] = "background responses",
@@ -49,13 +53,16 @@ static void configure(struct machine *machine, struct bytes *yaml)
 {
 	(void)machine;
 	bytes_print(yaml,
-		"workspaces: [{ id: default }, { id: shop, auto_reload:"
+		"workspaces: [{ id: default, users: { header: X-User, budget: { monthly_usd: %g } } },"
+		" { id: shop, auto_reload:"
 		" { threshold_usd: %g, amount_usd: %g, webhook_url: \"http://10.0.2.1:%d/charge\" } }]\n"
 		"keys:\n"
 		"  - { name: budget, secret: sk-budget" KEY_END ", budget: { monthly_usd: %g } }\n"
 		"  - { name: balance, secret: sk-balance" KEY_END ", workspace: shop }\n"
+		"  - { name: people, secret: sk-people" KEY_END " }\n"
 		"  - { name: runs, secret: sk-runs" KEY_END ", runs: { budget_usd: %g } }\n",
-		THRESHOLD_NUSD / 1e9, TOP_UP_NUSD / 1e9, HTTP_PORT, BUDGET_NUSD / 1e9, RUN_NUSD / 1e9);
+		BUDGET_NUSD / 1e9, THRESHOLD_NUSD / 1e9, TOP_UP_NUSD / 1e9, HTTP_PORT, BUDGET_NUSD / 1e9,
+		RUN_NUSD / 1e9);
 }
 
 static void on_tick(struct sim_event *event)
@@ -90,7 +97,7 @@ struct history *history_open(struct world *world)
 	world->more_models =
 		", { id: " PLAIN_MODEL ", provider: p, upstream_model: gpt-4o-mini, price: { input: 1, output: 10 } }"
 		", { id: " HOSTED_MODEL ", provider: p, hosted: true, price: { input: 1, output: 10 } }";
-	world->relays = world->maps_accounts = true;
+	world->relays = world->maps_accounts = world->paces_output = true;
 	world->context = history;
 	world->configure = configure;
 	world->serve = upstream_serve;
@@ -178,8 +185,8 @@ uint64_t history_end(struct history *history)
 	judge_statements(history);
 	judge_payments(history);
 	judge_accounts(history);
-	judge_the_rest(history, PAYER_BUDGET);
-	judge_the_rest(history, PAYER_BALANCE);
+	for (enum payer payer = 0; payer < PAYER_RUNS; payer++)
+		judge_the_rest(history, payer);
 	return world_close(world);
 }
 

@@ -19,6 +19,7 @@
 #define PAUSE_NS (3 * NS_PER_S)          /* after which a node without calls may tell the others that it is idle */
 
 enum { PROMPT_BYTES_MAX = 400, UNLIMITED_TOKENS = 25000 /* a quarter of the budget */ };
+enum { ASSUMED_TOKENS_PER_S = 1000 };
 enum month { JANUARY, FEBRUARY, MONTHS };
 
 static uint64_t now_ns(const struct history *history)
@@ -52,7 +53,7 @@ static bool is_exact(const struct order *order)
 		return order->has_batch || !(order->history->world->faults & FAULT_CLOCK);
 	if (!order->arrived_ns)
 		return order->first->status >= 400;
-	if (power_cut_may_lose(order) || (site->state == SITE_DESTROYED && site->machine->crashes > 1))
+	if (order->hang_ups || power_cut_may_lose(order) || site->had_crashed)
 		return false;
 	return order->done_ns || (!order->interrupted && strcmp(order->model, PLAIN_MODEL) != 0);
 }
@@ -65,27 +66,36 @@ static bool has_spread(const struct order *order)
 	return order->done_ns && order->done_ns + booking_ns <= order->site->heard_ns;
 }
 
+/* The attempts that the gateway may have to pay for. After a failure, a repeat may have been on its way. */
+static unsigned count_attempts(const struct order *order)
+{
+	return order->hang_ups + 1;
+}
+
 /* An estimate is at most a token for each byte of the prompt, and all the output that the provider was to make. */
 static int64_t most_booked_nusd(const struct order *order)
 {
-	if (is_exact(order) || order->done_ns || order->kind == ORDER_BATCH)
+	if (is_exact(order) || (order->done_ns && !order->hang_ups) || order->kind == ORDER_BATCH)
 		return order->billed_nusd;
-	return price_nusd(PROMPT_BYTES_MAX, order->arrived_ns && order->kind != ORDER_CALL ? order->tokens : 0) +
+	return count_attempts(order) * price_nusd(PROMPT_BYTES_MAX,
+					       order->arrived_ns && order->kind != ORDER_CALL ? order->tokens : 0) +
 	       (order->kind == ORDER_CALL ? order->billed_nusd : 0);
 }
 
-/* A restored store books the batches that it finds unbooked, and in a storm it may lack the old node's last records. */
-static int64_t most_counted_nusd(const struct order *order)
+static int64_t worst_case_nusd(const struct order *order)
 {
-	const struct world *world = order->history->world;
-	const struct accident *accident = &order->history->accident;
-	bool is_in_image = order->site == accident->source && order->first->sent_ns < accident->taken_ns;
-	bool was_cut_off = (world->faults & FAULTS_OF_LINKS) &&
-			   (!order->done_ns || order->done_ns + PAYMENT_SPREAD_NS > order->site->heard_ns + SPREAD_NS);
-	bool may_count_twice = order->kind == ORDER_BATCH && is_in_image && order->site->state == SITE_DESTROYED &&
-			       (was_cut_off || (world->spare_count > 1 && !has_spread(order)));
+	return count_attempts(order) *
+	       price_nusd(PROMPT_BYTES_MAX, order->max_tokens ? order->max_tokens : UNLIMITED_TOKENS);
+}
 
-	return (1 + may_count_twice) * most_booked_nusd(order);
+/* A node that sees a stream end holds only what a provider can write in that time, and the bytes that it has seen. */
+static int64_t most_held_by_time_nusd(const struct order *order)
+{
+	int64_t tokens = order->tokens + (int64_t)((order->streamed_ns + NS_PER_S) * ASSUMED_TOKENS_PER_S / NS_PER_S);
+
+	if (order->kind != ORDER_STREAM || order->interrupted || order->first->disturbed || power_cut_may_lose(order))
+		return INT64_MAX;
+	return count_attempts(order) * price_nusd(PROMPT_BYTES_MAX, tokens);
 }
 
 /* A batch that no majority has stored is refused after it has reserved, and its node's block shrinks only later. */
@@ -107,7 +117,7 @@ static int64_t most_held_nusd(const struct order *order)
 		return BATCH_LINES * price_nusd(PROMPT_BYTES_MAX, order->max_tokens) / 2;
 	if (is_exact(order) || order->kind == ORDER_BATCH)
 		return 0;
-	return price_nusd(PROMPT_BYTES_MAX, order->max_tokens ? order->max_tokens : UNLIMITED_TOKENS);
+	return MIN(worst_case_nusd(order), most_held_by_time_nusd(order));
 }
 
 static bool is_paid_by(const struct order *order, enum payer payer)
@@ -156,9 +166,7 @@ static bool counts_in(const struct order *order, enum month month)
 /* A forfeit lets that money be spent again which its node had spent without the others knowing. */
 static int64_t binding_nusd(const struct order *order)
 {
-	bool is_in_image = order->done_ns && order->done_ns + NS_PER_S < order->history->accident.taken_ns;
-
-	if (order->site->ran_unaware && !is_in_image) /* it may have replaced its records by those of the snapshot */
+	if (order->sent_unaware) /* under the lease of the snapshot, which may have been spent before */
 		return 0;
 	return order->site->forfeited && !(is_exact(order) && has_spread(order)) ? 0 : order->billed_nusd;
 }
@@ -166,7 +174,7 @@ static int64_t binding_nusd(const struct order *order)
 int64_t judge_left_nusd(struct history *history, enum payer payer)
 {
 	enum month month = now_ns(history) < history->midnight_ns ? JANUARY : FEBRUARY;
-	int64_t nusd = payer == PAYER_BUDGET ? BUDGET_NUSD : paid_in_nusd(history);
+	int64_t nusd = payer == PAYER_BALANCE ? paid_in_nusd(history) : BUDGET_NUSD;
 
 	FOR_EACH_ORDER (order, history)
 		if (order->payer == payer && (payer == PAYER_BALANCE || counts_in(order, month)))
@@ -254,7 +262,8 @@ void judge_status(const struct order *order, const struct ask *ask, bool names_i
 	if (ask->status == 503 && names_id && order->step != SERVED_BATCH && !may_be_unreachable(order, ask))
 		wrong_answer(ask, P19, "its node is up");
 	if (ask->status == 0 || ask->status == 200 || ask->status == 503 || too_late ||
-		(ask->status == 404 && names_id) || (ask->status == 402 && order->kind != ORDER_DEPOSIT))
+		(ask->status == 502 && order->fails) || (ask->status == 404 && names_id) ||
+		(ask->status == 402 && order->kind != ORDER_DEPOSIT))
 		return;
 	wrong_answer(ask, "statuses are what the contract says", "an order");
 }
@@ -350,25 +359,40 @@ static struct slice cut_row(struct slice *rows)
 	return slice_cut(&row, '\r');
 }
 
-static void add_month(struct statement *statement, struct machine *machine, const char *target)
+/* Each of the two statements has one row for all that the other splits up. */
+static void add_rows(struct statement *statement, struct machine *machine, enum month month, bool of_people)
 {
-	struct ask *ask = get(machine, target);
-	struct slice rows = bytes_slice(&ask->body), head = cut_row(&rows);
+	struct slice rows, head;
+	struct ask *ask;
+	char target[64];
 
+	snprintf(target, sizeof(target), "/admin/statement?month=2026-%02d&by=%s", (int)month + 1,
+		of_people ? "user" : "key");
+	ask = get(machine, target);
+	rows = bytes_slice(&ask->body);
+	head = cut_row(&rows);
 	statement->lacks |= wire_header(&ask->wire, "x-gateway-unanswered").size != 0;
 	while (rows.size) {
 		struct slice row = cut_row(&rows);
-		struct slice key = look_string(field_in(head, row, "key_name"));
+		struct slice name = look_string(field_in(head, row, of_people ? "user" : "key_name"));
 		enum payer payer = 0;
 		int64_t nusd;
 
-		while (payer < PAYERS - 1 && !slice_equal(key, slice_of_string(payer_names[payer])))
+		if (of_people ? !name.size : slice_equal(name, SLICE("people")))
+			continue;
+		while (payer < PAYERS - 1 && !slice_equal(name, slice_of_string(payer_names[payer])))
 			payer++;
-		if (!slice_equal(key, slice_of_string(payer_names[payer])) ||
+		if (!slice_equal(name, slice_of_string(payer_names[payer])) ||
 			!look_nusd(field_in(head, row, "spend_usd"), &nusd))
-			wrong_answer(ask, P20, "a row lacks its key or its amount");
+			wrong_answer(ask, P20, "a row lacks its name or its amount");
 		statement->nusd[payer] += nusd;
 	}
+}
+
+static void add_month(struct statement *statement, struct machine *machine, enum month month)
+{
+	add_rows(statement, machine, month, false);
+	add_rows(statement, machine, month, true);
 }
 
 /* A node that has left in an orderly way has handed over all of its totals. */
@@ -427,19 +451,20 @@ static bool check_statement(struct machine *machine, const struct statement *sta
 
 		FOR_EACH_ORDER (order, history) {
 			bool excused = may_be_missing(order->site) && !has_spread(order) &&
-				       (statement->lacks || may_be_unannounced(order) || order->site->ran_unaware);
+				       (statement->lacks || may_be_unannounced(order));
 
 			if (!is_paid_by(order, payer))
 				continue;
+			excused |= order->sent_unaware && statement->lacks;
 			least_nusd += is_exact(order) && !excused ? order->billed_nusd : 0;
-			most_nusd += most_counted_nusd(order);
+			most_nusd += most_booked_nusd(order);
 		}
 		if (nusd >= least_nusd && nusd <= most_nusd)
 			continue;
 		if (!final)
 			return false;
 		broken(machine->world->sim, P20,
-			"%s has %" PRId64 " nano-USD for the key %s, not %" PRId64 " to %" PRId64 ", and names %s node",
+			"%s has %" PRId64 " nano-USD for %s, not %" PRId64 " to %" PRId64 ", and names %s node",
 			machine->name, nusd, payer_names[payer], least_nusd, most_nusd, statement->lacks ? "a" : "no");
 	}
 	return !statement->lacks || may_lack;
@@ -454,9 +479,9 @@ void judge_statements(struct history *history)
 		while (machine->state == MACHINE_UP) {
 			struct statement statement = {0};
 
-			add_month(&statement, machine, "/admin/statement?month=2026-01&by=key");
+			add_month(&statement, machine, JANUARY);
 			if (world->faults & FAULT_MIDNIGHT)
-				add_month(&statement, machine, "/admin/statement?month=2026-02&by=key");
+				add_month(&statement, machine, FEBRUARY);
 			if (check_statement(machine, &statement, now_ns(history) > until_ns)) {
 				served(statement.lacks ? SERVED_LACKING_STATEMENT : SERVED_STATEMENT);
 				break;
@@ -468,17 +493,32 @@ void judge_statements(struct history *history)
 
 /* ---- what budgets and balances show ---- */
 
-static int64_t read_budget(struct machine *machine, const char *name)
+/* A person is shown only once a node that answers has a receipt of theirs. */
+static struct ask *get_person(struct machine *machine, enum payer payer)
 {
-	struct ask *ask = get(machine, "/admin/budgets");
+	struct ask *ask;
+	char target[32];
 
-	return amount_in(ask, look_item(look_member(bytes_slice(&ask->body), "data"), 0), name);
+	snprintf(target, sizeof(target), "/admin/people/%s", payer_names[payer]);
+	ask = ask_wait(ask_http(machine, WORLD_MASTER_KEY, "GET", target, NULL));
+	if (ask->status == 200)
+		return ask;
+	ask_wait(clients_call(machine, payer, 0)->first);
+	return get(machine, target);
+}
+
+static int64_t read_budget(struct machine *machine, enum payer payer, const char *name)
+{
+	struct ask *ask = payer_is_person(payer) ? get_person(machine, payer) : get(machine, "/admin/budgets");
+
+	return amount_in(ask,
+		look_item(look_member(bytes_slice(&ask->body), payer_is_person(payer) ? "windows" : "data"), 0), name);
 }
 
 static int64_t read_unaccounted(struct machine *machine, enum payer payer)
 {
 	return payer == PAYER_BALANCE ? read_balance(machine, "unaccounted_usd")
-				      : read_budget(machine, "unaccounted_usd");
+				      : read_budget(machine, payer, "unaccounted_usd");
 }
 
 /* Spend is no more than the bill. With the unaccounted money, it covers all that a forfeit has not set free. */
@@ -487,15 +527,15 @@ static bool shows_bill(struct machine *machine, enum payer payer, bool final)
 	struct history *history = history_of(machine);
 	enum month month = now_ns(history) < history->midnight_ns ? JANUARY : FEBRUARY;
 	int64_t spent_nusd =
-		payer == PAYER_BALANCE ? read_balance(machine, "used_usd") : read_budget(machine, "spent_usd");
+		payer == PAYER_BALANCE ? read_balance(machine, "used_usd") : read_budget(machine, payer, "spent_usd");
 	int64_t unaccounted_nusd = read_unaccounted(machine, payer), least_nusd = 0, most_nusd = 0;
 
 	FOR_EACH_ORDER (order, history) {
 		if (!is_paid_by(order, payer))
 			continue;
-		if (payer == PAYER_BALANCE ? !power_cut_may_lose(order) : counts_in(order, month))
+		if (payer == PAYER_BALANCE || counts_in(order, month))
 			least_nusd += order->kind != ORDER_BATCH || is_exact(order) ? binding_nusd(order) : 0;
-		most_nusd += most_counted_nusd(order);
+		most_nusd += most_booked_nusd(order);
 	}
 	if (spent_nusd <= most_nusd && spent_nusd + unaccounted_nusd >= least_nusd)
 		return true;
@@ -513,7 +553,7 @@ void judge_accounts(struct history *history)
 	uint64_t until_ns = now_ns(history) + PATIENCE_NS;
 
 	for (struct machine *machine = world->machines; machine < world->machines + world->machine_count; machine++)
-		for (enum payer payer = PAYER_BUDGET; machine->state == MACHINE_UP && payer <= PAYER_BALANCE; payer++)
+		for (enum payer payer = PAYER_BUDGET; machine->state == MACHINE_UP && payer < PAYER_RUNS; payer++)
 			while (!shows_bill(machine, payer, now_ns(history) > until_ns))
 				world_run(world, 2 * NS_PER_S);
 }
@@ -541,12 +581,12 @@ static int64_t unspent_nusd(struct machine *machine, enum payer payer)
 {
 	struct history *history = history_of(machine);
 	int64_t unaccounted_nusd = read_unaccounted(machine, payer), held_nusd = 0;
-	int64_t nusd = payer == PAYER_BUDGET ? BUDGET_NUSD : paid_in_nusd(history);
+	int64_t nusd = payer == PAYER_BALANCE ? paid_in_nusd(history) : BUDGET_NUSD;
 
 	FOR_EACH_ORDER (order, history) {
 		if (!is_paid_by(order, payer))
 			continue;
-		nusd -= most_counted_nusd(order);
+		nusd -= most_booked_nusd(order);
 		held_nusd += most_held_nusd(order);
 	}
 	if (unaccounted_nusd > held_nusd + most_written_off_nusd(history, payer))
@@ -598,7 +638,7 @@ static bool is_calm(const struct ask *ask)
 /* The most that it can have taken of its payer's money at any moment since then. */
 static int64_t most_taken_nusd(const struct order *order, uint64_t since_ns)
 {
-	int64_t worst_nusd = price_nusd(PROMPT_BYTES_MAX, order->max_tokens ? order->max_tokens : UNLIMITED_TOKENS);
+	int64_t worst_nusd = worst_case_nusd(order);
 
 	if (may_be_missing(order->site) && !has_spread(order)) /* its node may have gone with the lease */
 		return order->kind == ORDER_BATCH ? BATCH_LINES * worst_nusd / 2 : worst_nusd;
@@ -634,8 +674,8 @@ static bool may_lack_money(const struct order *refused, const struct ask *ask)
 	FOR_EACH_ORDER (order, history)
 		if (order->payer == refused->payer && (order->payer != PAYER_RUNS || order->run == refused->run))
 			left_nusd -= most_taken_nusd(order, ask->sent_ns);
-	if (ask->status == 503 && refused->payer == PAYER_BUDGET)
-		left_nusd -= most_announced_nusd(history, PAYER_BUDGET);
+	if (ask->status == 503 && refused->payer != PAYER_RUNS)
+		left_nusd -= most_announced_nusd(history, refused->payer);
 	return left_nusd < most_written_off_nusd(history, refused->payer);
 }
 

@@ -6,12 +6,19 @@
 #include "fuzz/cluster/everything/everything.h"
 #include "route/cluster/voters.h"
 
-#define UNAWARE_NS (5 * NS_PER_S / 2) /* the watch, which looks twice a second, sees those that get to 3 s */
 #define CHANGE_NS ((MAJORITY_CHANGE_MS + 1000) * NS_PER_MS)
 
 static uint64_t id_of(const struct machine *machine)
 {
 	return gossip_member_at(machine_gossip(machine), 0)->is.id;
+}
+
+bool operator_sees_unaware(const struct machine *machine)
+{
+	const struct site *site = site_of(machine);
+
+	return machine->node && machine->disks_lost && site[-1].rolled_back && id_of(machine) == site[-1].id &&
+	       world_is_disturbed(machine->world, machine->up_ns + 1);
 }
 
 /* ---- the load balancer ---- */
@@ -43,9 +50,6 @@ void operator_watch(struct history *history)
 		if (calm)
 			site->heard_ns = now_ns - SPREAD_NS;
 		site->machine = machine;
-		if (machine->disks_lost && site[-1].rolled_back && id_of(machine) == site[-1].id &&
-			now_ns >= machine->up_ns + UNAWARE_NS && world_is_disturbed(world, machine->up_ns + 1))
-			site[-1].ran_unaware = true;
 		if (site->is_ready || site->probed)
 			continue;
 		site->probed = true;
@@ -202,6 +206,7 @@ static void on_destruction(struct sim_event *event)
 	if (site->state != SITE_THERE)
 		return;
 	site->state = SITE_DESTROYED;
+	site->had_crashed = machine->crashes > 0;
 	site->power_cut_ns = machine->forgot_ns;
 	site->destroyed_ns = sim_now_ns(history->world->sim);
 	if (accidents_replace_disk(machine))

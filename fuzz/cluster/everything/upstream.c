@@ -6,7 +6,14 @@
 #include "fuzz/sim/kinds/batch_formats.h"
 #include "fuzz/sim/tongue.h"
 
-enum { PIECES = 4 }; /* of a stream's text */
+enum {
+	PIECES = 4,         /* of a stream's text */
+	TOKENS_PER_S = 950, /* a gateway assumes 1,000, by a clock that may be slow */
+	FAILURES_MAX = 4,   /* for each machine; a fifth in a row would open its breaker */
+};
+/* A gateway takes an earlier end for that of an idle connection, and sends the request again without a reservation. */
+#define HANG_UP_MIN_NS (600 * NS_PER_MS)
+#define STREAM_STEP_NS (100 * NS_PER_MS)
 
 static _Noreturn void refuse(const struct connection *connection, const char *what)
 {
@@ -39,16 +46,21 @@ static void answer(struct connection *connection, unsigned status, struct bytes 
 
 static void note_arrival(const struct connection *connection, struct order *order)
 {
-	if (order->arrived_ns)
+	if (order->arrived_ns && !order->fails)
 		refuse(connection, "a request that was sent before");
-	order->arrived_ns = sim_now_ns(connection->world->sim);
+	if (order->fails)
+		served(SERVED_REPEATED_CALL);
+	order->attempt_ns = sim_now_ns(connection->world->sim);
+	order->arrived_ns = order->arrived_ns ? order->arrived_ns : order->attempt_ns;
+	order->earlier_nusd = order->billed_nusd;
+	order->sent_unaware |= operator_sees_unaware(connection->from);
 	order->site = site_of(connection->from);
 	order->site->machine = connection->from;
 }
 
 static void bill(struct order *order, struct figures figures)
 {
-	order->billed_nusd = price_nusd(figures.prompt, figures.completion);
+	order->billed_nusd = order->earlier_nusd + price_nusd(figures.prompt, figures.completion);
 	judge_bill(order);
 }
 
@@ -61,8 +73,7 @@ static struct answer_told told_of(const struct order *order)
 		.model = "one"};
 }
 
-/* Bills what has been sent of a stream, whether or not it arrives, and makes its next piece. */
-static void stream_on(struct connection *connection)
+static void write_piece(struct connection *connection)
 {
 	struct order *order = connection->context;
 	struct sim *sim = connection->world->sim;
@@ -71,11 +82,6 @@ static void stream_on(struct connection *connection)
 	bool last = piece + 1 == PIECES;
 	struct bytes events = {0};
 
-	bill(order, invoice_stream_figures(&order->attempt));
-	if (piece == PIECES) {
-		connection->sent = NULL;
-		return;
-	}
 	order->attempt.deltas_sent++;
 	if (piece == 0)
 		order->tongue->write_event(&events, &told, TOLD_START, 0);
@@ -85,8 +91,53 @@ static void stream_on(struct connection *connection)
 	bytes_print(&connection->answer, "%zx\r\n%.*s\r\n%s", events.size, (int)events.size, events.data,
 		last ? "0\r\n\r\n" : "");
 	bytes_free(&events);
+	order->piece_due_ns = sim_now_ns(sim) + sim_between(sim, 300 * NS_PER_MS, 700 * NS_PER_MS);
+}
+
+/* The model reasons unseen, and then writes. Each step bills what it has made, whether or not that arrives. */
+static void stream_on(struct connection *connection)
+{
+	struct order *order = connection->context;
+	const struct attempt *attempt = &order->attempt;
+	uint64_t now_ns = sim_now_ns(connection->world->sim);
+	int64_t made_tokens = (int64_t)((now_ns - order->attempt_ns) * TOKENS_PER_S / NS_PER_S);
+	struct figures figures = invoice_stream_figures(attempt);
+	bool is_due = now_ns >= order->piece_due_ns;
+
+	figures.completion = MIN(figures.completion, made_tokens + INVOICE_STOPPING_TOKENS);
+	order->streamed_ns = MAX(order->streamed_ns, now_ns - order->attempt_ns);
+	bill(order, figures);
+	connection->sent = NULL;
+	if (attempt->deltas_sent == PIECES)
+		return;
+	if (is_due && order->fails && attempt->deltas_sent == order->hang_up_piece) {
+		provider_hang_up(connection);
+		return;
+	}
+	if (is_due && made_tokens >= invoice_figures_after(attempt, attempt->deltas_sent + 1).completion)
+		write_piece(connection);
 	connection->sent = stream_on;
-	sim_after(sim, &connection->ready, sim_between(sim, 400 * NS_PER_MS, 800 * NS_PER_MS));
+	sim_after(connection->world->sim, &connection->ready, connection->answer.size ? 0 : STREAM_STEP_NS);
+}
+
+/* In a storm some attempts fail, and their repeats more often. Returns whether this one gets an error status. */
+static bool draw_failure(const struct connection *connection, struct order *order)
+{
+	struct sim *sim = connection->world->sim;
+	unsigned *failures = &order->history->provider_failures[connection->from->index];
+	bool is_error;
+
+	order->fails = connection->world->storming && *failures < FAILURES_MAX &&
+		       sim_chance(sim, order->fails ? ONE_IN_2 : ONE_IN_8);
+	if (!order->fails)
+		return false;
+	++*failures;
+	is_error = sim_chance(sim, SIM_ALWAYS / 3);
+	order->errors += is_error;
+	order->hang_ups += !is_error;
+	order->hang_up_piece = (unsigned)sim_between(sim, 0, PIECES - 1);
+	served(is_error ? SERVED_PROVIDER_ERROR : SERVED_HANG_UP);
+	return is_error;
 }
 
 static int64_t output_tokens(const struct order *order, struct slice request)
@@ -104,6 +155,7 @@ static void serve_call(struct connection *connection, const struct tongue *tongu
 {
 	struct slice request = bytes_slice(&connection->request);
 	struct order *order = order_in(connection, request);
+	struct sim *sim = connection->world->sim;
 	struct attempt *attempt = &order->attempt;
 	int64_t tokens = output_tokens(order, request);
 	const struct answer_told told = told_of(order);
@@ -113,6 +165,17 @@ static void serve_call(struct connection *connection, const struct tongue *tongu
 	order->tongue = tongue;
 	*attempt = (struct attempt){
 		.call = order->id, .number = 1, .figures = {.prompt = PROMPT_TOKENS, .completion = tokens}};
+	if (draw_failure(connection, order)) {
+		bytes_print(&body, "{\"error\":{\"message\":\"The server had an error.\",\"type\":\"server_error\"}}");
+		answer(connection, 500, &body, 300 * NS_PER_MS);
+		return;
+	}
+	if (order->kind == ORDER_CALL && order->fails) {
+		connection->sent = provider_hang_up;
+		sim_after(sim, &connection->ready, sim_between(sim, HANG_UP_MIN_NS, 2 * NS_PER_S));
+		bill(order, attempt->figures);
+		return;
+	}
 	if (order->kind == ORDER_CALL) {
 		tongue->write_answer(&body, &told);
 		answer(connection, 200, &body, 300 * NS_PER_MS);
@@ -126,6 +189,7 @@ static void serve_call(struct connection *connection, const struct tongue *tongu
 	bytes_print(&connection->answer,
 		"HTTP/1.1 200 OK\r\ncontent-type: text/event-stream\r\ntransfer-encoding: chunked\r\n\r\n");
 	connection->context = order;
+	order->piece_due_ns = order->attempt_ns + sim_between(sim, 400 * NS_PER_MS, 800 * NS_PER_MS);
 	stream_on(connection);
 }
 
@@ -203,10 +267,18 @@ static void print_results(const struct order *batch, bool good, struct bytes *li
 			"one");
 }
 
+static void end_results_late(struct connection *connection)
+{
+	connection->sent = NULL;
+	bytes_add(&connection->answer, SLICE("\n"));
+	sim_after(connection->world->sim, &connection->ready, 10 * NS_PER_S);
+}
+
 static void serve_batches(struct connection *connection, struct slice target)
 {
 	struct slice request = bytes_slice(&connection->request);
 	struct bytes body = {0};
+	bool stalls = false;
 
 	if (slice_starts_with(target, SLICE("/v1/batches?"))) {
 		print_list(connection->world->context, &body);
@@ -219,6 +291,7 @@ static void serve_batches(struct connection *connection, struct slice target)
 		refuse(connection, "a request for a batch that was never created");
 	} else if (slice_starts_with(target, SLICE("/v1/files/"))) {
 		print_results(order_in(connection, target), slice_contains(target, SLICE("output-")), &body);
+		stalls = order_in(connection, target)->stalls;
 	} else {
 		struct order *batch = order_in(connection, target);
 
@@ -227,6 +300,8 @@ static void serve_batches(struct connection *connection, struct slice target)
 		print_batch(batch, &body);
 	}
 	answer(connection, 200, &body, 300 * NS_PER_MS);
+	connection->answer.size -= stalls;
+	connection->sent = stalls ? end_results_late : NULL;
 }
 
 /* ---- the billing system. It decides each id once, as the manual demands. ---- */
