@@ -8,6 +8,7 @@
 enum { CONFLICTS_MAX = 8, MS_PER_MILLI_MINUTE = 60, MS_PER_S = 1000 };
 
 #define PAUSE_MAX_NS NS_PER_S
+#define TABLE_PAUSE_NS (500 * NS_PER_MS) /* while other nodes make their tables, which are large files */
 
 static struct shard *shard_of(const struct run_claim *claim)
 {
@@ -175,12 +176,14 @@ static bool back_off(struct run_claim *claim)
 {
 	struct shard *shard = shard_of(claim);
 	uint64_t try_ns = shard_now_ns(shard) - claim->tried_ns + NS_PER_MS;
+	uint64_t least_ns = claim->exchange.too_early && !claim->exchange.reached ? TABLE_PAUSE_NS : 0;
 
 	claim->conflicts++;
 	claim->fresh = false;
 	timer_init(&claim->pause, on_paused);
 	timer_arm(&shard->timers, &claim->pause,
-		shard_now_ns(shard) + rand_below(&shard->rand, MIN(try_ns << claim->conflicts, PAUSE_MAX_NS)));
+		shard_now_ns(shard) + least_ns +
+			rand_below(&shard->rand, MIN(try_ns << claim->conflicts, PAUSE_MAX_NS)));
 	return false;
 }
 

@@ -99,8 +99,9 @@ const tests = {
 
   "a voter that cannot store runs is no part of a majority": inCluster(async ({ nodes: [first, ...others] }) => {
     for (const { store } of others) fs.mkdirSync(`${store}/runs.new`);
-    const call = await agentOf(first, { max_calls: 5 });
+    const call = await agentOf(first, { max_calls: 5 }), beganMs = performance.now();
     assert.match((await call(first, "a")).text, /budget_unreachable/);
+    assert.ok(performance.now() - beganMs > 3000, "the call has left the others time to make their tables");
   }, { voters: true }),
 };
 
