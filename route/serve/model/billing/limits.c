@@ -77,12 +77,29 @@ static bool is_expected(const struct model_call *call, int64_t cost_nusd)
 				    call->budget.output_tokens);
 }
 
+/*
+ * A caller can invent a history and hang up, so a guessed cache read takes no greater share of the prompt off a `tpm`
+ * than was left out at the call's admission.
+ */
+static void doubt_guessed_cache(const struct model_call *call, struct limit_use *use)
+{
+	const struct attempt *latest = call->attempts.latest;
+	uint64_t known_tokens;
+
+	if (!latest || !latest->usage.estimated || latest->notes.prompt_counted || !call->limits.prompt_tokens)
+		return;
+	known_tokens = latest->usage.prompt_tokens * call->limits.known_tokens / call->limits.prompt_tokens;
+	use->cached_tokens = MIN(use->cached_tokens, call->bill.earlier.usage.cached_tokens + known_tokens);
+}
+
 void model_settle(struct call *base, struct limit_use *use)
 {
 	struct model_call *call = model_call_of(base);
 	struct call_limits *limits = &base->limits;
 
 	unaccounted_end_stream(call);
+	if (call->body.turn)
+		doubt_guessed_cache(call, use);
 	if (call->bill.unpriced.model)
 		service_tier_warn(call);
 	use->hosted = call->attempts.latest && call->attempts.latest->candidate->model->hosted;

@@ -10,6 +10,7 @@ import { openScripted } from "../support/scripted_world.mjs";
 import { skip } from "../support/skip.mjs";
 
 const LONG_BYTES = 600000, USUAL_BYTES = 120000;
+const TPM = { limits: { tpm: 50000, tpm_counts_cached: false } };
 
 // No tokenizer is at hand, so the count of a cut turn's tokens may be off by a quarter.
 function assertNear(bookedUsd, billUsd, share = 0.25) {
@@ -67,6 +68,18 @@ const everywhere = {
   "invented histories with Esc get past no budget": inventing("esc", { budget: { daily_usd: 1 } }),
   "nor past a run's": inventing("esc", { runs: { budget_usd: 1 } }),
 
+  // Each has over half of the limit, of which a cluster counts an eighth.
+  async "nor past a tpm that leaves out cached tokens"(world) {
+    const { account, nodes } = await begin(world, CLAUDE_CODE, 0, null, TPM);
+    const send = () => new Conversation(world, account, CLAUDE_CODE, USUAL_BYTES, nodes.slice(0, 1)).goOn(100).send("esc");
+    while ((await send()).status === 200) assert.ok(account.calls <= (world.cluster ? 16 : 1), `${account.calls} are served`);
+  },
+
+  async "which an honest conversation with Esc does not use up"(world) {
+    const talk = await begin(world, CLAUDE_CODE, 80000, null, TPM);
+    for (const end of ["whole", "esc", "esc", "esc", "whole"]) await talk.goOn().turn(end);
+  },
+
   // After Esc a balance waits for the usage, so only a stream that breaks is guessed at.
   async "nor past a balance"(world) {
     await admin(world.nodes?.[0] ?? world, "POST", "/admin/workspaces/default/deposits", { amount_usd: 1, reference: "first" });
@@ -118,8 +131,6 @@ const pauses = {
     }
   },
 };
-
-const TPM = { limits: { tpm: 50000, tpm_counts_cached: false } };
 
 const inCluster = {
   async "a node that has seen nothing of the conversation guesses its start"(world) {
