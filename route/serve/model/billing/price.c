@@ -155,14 +155,23 @@ static bool refusal_reaches(const struct model_call *call, const struct candidat
 	return side_reaches(call, candidate) || (call->payload.chat && call->payload.chat->needs & CHAT_WEB_SEARCH);
 }
 
+/*
+ * What a search model finds is billed as input. Such a model is served without a reserve too, so it gets none that no
+ * wait could make room for: one for each line of a batch, or one under a budget for each request.
+ */
+static bool reserves_for_findings(const struct model_call *call, const struct candidate *candidate)
+{
+	return candidate->deployment->traits.always_searches && price_subject(call, candidate)->per_request_nusd < 0 &&
+	       (call->inputs.replayed || call->base.kind == call->shard->kind);
+}
+
 static bool lacks_bound(const struct model_call *call, const struct candidate *candidate)
 {
 	uint64_t tokens;
 
 	if (call->body.side.refusal && refusal_reaches(call, candidate))
 		return side_only_lacks_bound(call);
-	/* What a search finds is billed as input. Such a model is still served where no reserve is set. */
-	return candidate->deployment->traits.always_searches || !prompt_tokens_most(call, candidate, &tokens);
+	return reserves_for_findings(call, candidate) || !prompt_tokens_most(call, candidate, &tokens);
 }
 
 static __attribute__((noinline)) void reserve_for_unbounded(struct model_call *call)

@@ -38,6 +38,12 @@ const calls = {
     assert.deepEqual((await world.admin("POST", "/what-if", { config: null })).json.differences, []);
   },
 
+  async "a search model is served where one request may cost less than the reserve"(world) {
+    const { options } = await openAccount(world, null, { budget: { per_request_usd: 0.05 } });
+    await world.answer(() => [200, SEARCHES.at(-1).answer]);
+    assert.equal((await world.ask("/v1/chat/completions", CHAT, options)).status, 200);
+  },
+
   async "calls to a search model that race for a budget reserve for what they find"(world) {
     const account = await openAccount(world, 1), allAsked = Promise.withResolvers();
     let refused = 0;
@@ -66,6 +72,11 @@ const lines = {
       await world.openai("searcher").batches.retrieve(id);
       assertBooked((await world.booked("searcher"))[0], search);
     }
+  },
+
+  async "a search model's batch may have more lines than the budget has reserves"(world) {
+    await world.gateway.reload(world.config.replace("models:\n", MODELS));
+    await world.submit("searcher", Array.from({ length: 100 }, (_, i) => ({ ...line(`line${i}`, {}, "/v1/chat/completions"), body: CHAT })));
   },
 };
 
