@@ -9,6 +9,7 @@
 #include "route/serve/call/revocation.h"
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/billing/floor.h"
+#include "route/serve/model/queue/tools.h"
 #include "route/serve/model/routing/capacity.h"
 
 enum { FLOOR_HELD_MINUTES = 120 }; /* as long as a stream lasts by default */
@@ -62,27 +63,32 @@ uint32_t money_taken_entries(const struct model_call *call)
 
 /* ---- who waits ---- */
 
-static uint32_t minute_of(const struct model_call *call)
+static uint32_t minute_of(const struct call *call)
 {
 	return (uint32_t)(request_now_ns(call->request) / LIMIT_MINUTE_NS);
 }
 
 /* The first shard keeps these times for the node, once it has started. */
-static _Atomic uint32_t *floors_end_minute(const struct model_call *call)
+static _Atomic uint32_t *floors_end_minute(const struct call *call)
 {
 	const struct services *services = call->request->worker->services;
 	struct worker *first = atomic_load(&services->workers[0]);
 	uint64_t hash = seeded_hash(services->sketch_seed, slice_of_string(call->request->key->workspace));
 
-	return &(first ? call_shard_of(first)->models : call->shard)->floors_end_minute[hash % MODEL_RATION_SLOTS];
+	return &(first ? call_shard_of(first) : call->shard)->models->floors_end_minute[hash % MODEL_RATION_SLOTS];
 }
 
-static void note_floor(const struct model_call *call)
+static void note_floor(const struct call *call)
 {
 	_Atomic uint32_t *end_minute = floors_end_minute(call);
 
 	if (*end_minute < minute_of(call) + FLOOR_HELD_MINUTES)
 		*end_minute = minute_of(call) + FLOOR_HELD_MINUTES;
+}
+
+static bool floors_may_be_held(const struct call *call)
+{
+	return minute_of(call) < *floors_end_minute(call);
 }
 
 /*
@@ -94,7 +100,7 @@ static bool waits_to_fit(const struct model_call *call)
 	const struct conversation *conversation = call->payload.conversation;
 	bool is_patient = call->budget.open_ended && !(conversation && conversation->background);
 
-	return call_may_queue_for_money(call) && (is_patient || minute_of(call) < *floors_end_minute(call));
+	return call_may_queue_for_money(call) && (is_patient || floors_may_be_held(&call->base));
 }
 
 /* ---- waiting outside the queue ---- */
@@ -140,7 +146,7 @@ enum call_step money_keep_behind(struct model_call *call)
 	uint64_t lines[MONEY_LINES];
 	unsigned count = call_busy_queue(call) && call_may_queue_for_money(call) ? money_lines(call, lines) : 0;
 
-	note_floor(call);
+	note_floor(&call->base);
 	for (unsigned i = 0; i < count; i++)
 		if (capacity_money_is_taken(call, lines[i]) && capacity_open_money_wait(call))
 			return capacity_note_money(call, lines[i], NEED_TURN);
@@ -164,19 +170,41 @@ enum call_step money_wait_for_floor(struct model_call *call, const struct candid
 	return capacity_note_money(call, line, NEED_ROOM);
 }
 
-/* 0: the error is no refusal for money that invites a retry. */
+static bool is_refused_by_run(const struct call *call)
+{
+	return slice_equal(call->error.code, SLICE("run_exceeded"));
+}
+
+/* Whether the call's error is a refusal for money that invites a retry. */
+static bool is_refused_for_now(const struct call *call)
+{
+	const struct api_error *error = &call->error;
+
+	if (error->final || !call->limits.asked || call->limits.only_counted)
+		return false;
+	if (is_refused_by_run(call))
+		return slice_equal(error->kind, SLICE("budget_usd"));
+	return slice_equal(error->code, SLICE("budget_exceeded")) ||
+	       slice_equal(error->code, SLICE("insufficient_balance"));
+}
+
+static void count_refusal(const struct call *call)
+{
+	const struct limit_request *key = &call->limits.key;
+
+	if (key->asked && !call->limits.is_undecided && key->answer.over_budget)
+		limit_count_over_budget(key);
+}
+
+/* 0: the call is not refused for now. */
 static uint64_t refusing_line(const struct model_call *call)
 {
-	const struct api_error *error = &call->base.error;
 	const struct limit_request *key = &call->base.limits.key;
 
-	if (error->final || !call->base.limits.asked || call->base.limits.only_counted)
+	if (!is_refused_for_now(&call->base))
 		return 0;
-	if (slice_equal(error->code, SLICE("run_exceeded")))
-		return slice_equal(error->kind, SLICE("budget_usd")) ? line_of_run(call) : 0;
-	if (!slice_equal(error->code, SLICE("budget_exceeded")) &&
-		!slice_equal(error->code, SLICE("insufficient_balance")))
-		return 0;
+	if (is_refused_by_run(&call->base))
+		return line_of_run(call);
 	return line_of_refusal(call, key->admitted ? &call->limits.extension.refusal : &key->answer.budget);
 }
 
@@ -190,12 +218,70 @@ static bool fits_when_idle(const struct model_call *call)
 
 enum call_step money_wait_or_refuse(struct model_call *call)
 {
-	const struct limit_request *key = &call->base.limits.key;
 	uint64_t line = refusing_line(call);
 
 	if (line && waits_to_fit(call) && fits_when_idle(call) && capacity_open_money_wait(call))
 		return capacity_note_money(call, line, NEED_ROOM);
-	if (key->asked && !call->base.limits.is_undecided && key->answer.over_budget)
-		limit_count_over_budget(key);
+	count_refusal(&call->base);
 	return CALL_REFUSE;
+}
+
+/* ---- tools, which have no queue ---- */
+
+struct tool_pause {
+	struct timer timer;
+	struct call *call;
+	call_step_function *ask_again;
+};
+
+static void end_tool_pause(struct timer *timer)
+{
+	const struct tool_pause *pause = container_of(timer, struct tool_pause, timer);
+	struct call *call = pause->call;
+
+	if (call->step == CALL_LIMIT_KEY)
+		revocation_check(call);
+	if (call->step == CALL_LIMIT_KEY)
+		call_resume(call, pause->ask_again);
+	request_release(call->request);
+}
+
+/* The call keeps what its run has granted. */
+static enum call_step pause_tool(struct call *call)
+{
+	struct tool_pause *pause = arena_alloc(&call->request->arena, sizeof(*pause));
+
+	if (!pause)
+		return call_refuse_memory(call);
+	*pause = (struct tool_pause){
+		.call = call, .ask_again = is_refused_by_run(call) ? step_limit_run : limits_ask_key};
+	call->error = (struct api_error){0};
+	request_hold(call->request);
+	timer_init(&pause->timer, end_tool_pause);
+	timer_arm(request_timers(call->request), &pause->timer, request_now_ns(call->request) + PAUSE_NS);
+	return CALL_WAIT;
+}
+
+enum call_step step_tool_limit_key(struct call *call)
+{
+	call->limits.key.ask.may_wait_for_money = true;
+	return is_refused_for_now(call) ? pause_tool(call) : step_limit_key(call);
+}
+
+/* A call keeps the settings that it began with, so a change of them ends its wait. */
+static bool tool_may_wait(const struct call *call)
+{
+	const struct request *request = call->request;
+	const struct snapshot *current = call->shard->revocation.current;
+
+	return request_now_ns(request) < request->received_ns + MONEY_STAGE_NS && floors_may_be_held(call) &&
+	       (!current || current == request->snapshot) && !atomic_load(&request->worker->services->draining);
+}
+
+enum call_step step_tool_wait_or_refuse(struct call *call)
+{
+	if (is_refused_for_now(call) && tool_may_wait(call))
+		return CALL_LIMIT_KEY;
+	count_refusal(call);
+	return step_refuse(call);
 }

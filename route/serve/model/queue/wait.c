@@ -203,6 +203,50 @@ static enum call_step wait_in_line(struct model_call *call)
 	return CALL_WAIT;
 }
 
+static void leave_queue(struct model_call *call, uint64_t used_tokens)
+{
+	unpark(call);
+	unlist(call);
+	call->wait->over = true;
+	call->wait->used_tokens = used_tokens;
+	owner_tell_left(call->wait);
+}
+
+/* The owner has the old ticket until it hears that the call has left, so this makes a new one. False: out of memory. */
+static bool renew_ticket(struct model_call *call)
+{
+	const struct call_wait *old = call->wait;
+	struct call_wait *wait = arena_zalloc(&call->request->arena, sizeof(*wait));
+
+	if (!wait)
+		return false;
+	wait->throttled_count = old->throttled_count;
+	wait->room_deadline_ns = old->room_deadline_ns;
+	wait->money = old->money;
+	if (old->joined)
+		leave_queue(call, 0);
+	call->wait = wait;
+	return true;
+}
+
+/*
+ * A seat holds back the key's later calls, and those may be of other people or runs, who have money. So a call that
+ * lacks money keeps only its seat in that line. False: out of memory.
+ */
+static bool leave_other_lines(struct model_call *call)
+{
+	const struct queue_ticket *old = &call->wait->ticket;
+
+	if (old->entry_count == 1)
+		return true;
+	if (!renew_ticket(call))
+		return false;
+	for (const struct queue_entry *entry = old->entries; entry < old->entries + old->entry_count; entry++)
+		if (entry->need != NEED_NONE)
+			capacity_note_money(call, entry->line, entry->need);
+	return true;
+}
+
 static enum call_step wait_for_money(struct model_call *call)
 {
 	struct call_wait *wait = call->wait;
@@ -229,7 +273,7 @@ enum call_step step_queue(struct call *base)
 	if (!wait)
 		return CALL_NEXT; /* on its way from the caches to its first plan */
 	if (wait->money.is_lacking)
-		return wait_for_money(call);
+		return leave_other_lines(call) ? wait_for_money(call) : call_refuse_memory(base);
 	if (!wait->room_deadline_ns)
 		wait->room_deadline_ns = request_now_ns(request) + request_max_wait_ms(request) * NS_PER_MS;
 	wait->ticket.deadline_ns = wait->room_deadline_ns;
@@ -279,29 +323,11 @@ static enum call_step try_again(struct model_call *call)
 	return call_is_cached(call) ? CALL_PRICE : CALL_NEXT;
 }
 
-static void leave_queue(struct model_call *call, uint64_t used_tokens)
-{
-	unpark(call);
-	unlist(call);
-	call->wait->over = true;
-	call->wait->used_tokens = used_tokens;
-	owner_tell_left(call->wait);
-}
-
-/* The owner has the old ticket until it hears of this, so the call goes on with a new one. */
 static enum call_step end_money_stage(struct model_call *call)
 {
-	const struct call_wait *old = call->wait;
-	struct call_wait *wait = arena_zalloc(&call->request->arena, sizeof(*wait));
-
-	if (!wait)
+	if (!renew_ticket(call))
 		return call_refuse_memory(&call->base);
-	wait->throttled_count = old->throttled_count;
-	wait->room_deadline_ns = old->room_deadline_ns;
-	wait->money = old->money;
-	wait->money.stage++;
-	leave_queue(call, 0);
-	call->wait = wait;
+	call->wait->money.stage++;
 	return try_again(call);
 }
 

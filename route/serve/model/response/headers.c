@@ -1,5 +1,5 @@
 /* The headers of a model call's response, whether it is whole, a stream or an error. Add new headers here. */
-#include "route/serve/model/state/cache.h"
+#include "route/serve/model/state/wait.h"
 #include "route/serve/model/response/response.h"
 #include "route/serve/model/routing/routing.h"
 
@@ -68,6 +68,8 @@ void headers_add_model(const struct model_call *call, struct text *headers)
 		add_providers_own(call, call->attempts.latest, headers);
 	} else if (call_is_cached(call) && call->base.outcome != OUTCOME_REFUSED) {
 		add_route(call, call->cache->model, call->cache->dropped, headers);
+	} else if (call->wait && call->wait->money.keeps_alive && call->plan.candidate_count) {
+		add_route(call, call->plan.candidates[0].model, SLICE_NONE, headers);
 	}
 }
 

@@ -1,9 +1,10 @@
 // Other calls' reservations make a call wait, and do not cut it short. The provider's own bill is the judge.
 import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
 import { ownClock } from "../../faults/host.mjs";
 import { metric, receiptOf } from "../support/admin.mjs";
 import { until } from "../support/harness.mjs";
-import { FLOOR_TOKENS, claudeCode, codex, openParallelTurns, shortChat } from "../support/parallel_turns.mjs";
+import { ASTRA, FLOOR_TOKENS, claudeCode, codex, openParallelTurns, shortChat } from "../support/parallel_turns.mjs";
 
 const ofKey = (usd) => ({ key: { budget: { monthly_usd: usd } } });
 const ACCOUNTS = {
@@ -38,6 +39,22 @@ const waitsUnder = ([name, account]) => [`streams that ${name} cannot hold at on
   assert.ok(world.held.length < 6);
   await assertFloors(world, 5);
 }];
+
+// A floor takes all the money, and then an MCP tool and an HTTP route are called. No metric shows that they wait.
+async function callToolsBesideFloor(world, account) {
+  await world.openAccount(account);
+  const { id, nodes: [node] } = world, url = `${world.origin}/tool`, priced = { name: "web", price: { per_call_usd: 0.01 } };
+  await world.admin("PUT", `projects/${id}-mcp`, { kind: "mcp", workspace: id, servers: [{ ...priced, url }] });
+  await world.admin("PUT", `projects/${id}-http`, { kind: "http", workspace: id, routes: [{ ...priced, path: "/**", methods: ["POST"], upstreams: [url] }] });
+  const body = { jsonrpc: "2.0", id: 1, method: "tools/call", params: { name: "web_find", arguments: {} } };
+  const send = () => Promise.all([`/mcp/${id}-mcp`, `/api/${id}-http/find`].map((target) => world.send([target, body], { node })));
+  await send();
+  world.send(codex(10), { node });
+  await world.decided();
+  const answers = send();
+  await sleep(300);
+  return { answers };
+}
 
 const anywhere = {
   ...Object.fromEntries(Object.entries(ACCOUNTS).map(waitsUnder)),
@@ -93,6 +110,14 @@ const anywhere = {
     await assertServed(world, 1);
   },
 
+  async "so do an MCP tool and an HTTP route"(world) {
+    for (const account of [ofKey, ACCOUNTS["a run"]]) {
+      const { answers } = await callToolsBesideFloor(world, account(1));
+      await world.release();
+      for (const { text } of await answers) assert.match(text, /Found/);
+    }
+  },
+
   async "budget.exceeded is sent when the money is spent, and not when it is reserved"(world) {
     const exceeded = () => world.alerts.find(({ type, workspace }) => type === "budget.exceeded" && workspace === world.id);
     await world.openAccount(ofKey(3));
@@ -123,6 +148,18 @@ const onOneNode = {
     assert.ok(world.countQueries <= 4, `${world.countQueries} queries`);
   },
 
+  async "a person who waits for their own money holds back nobody else of the key"(world) {
+    await world.openAccount({ ...ACCOUNTS["a person's budget"](2), team: { budget: { monthly_usd: 4.6 } } });
+    for (const user of ["bob", "cleo", "ada", "ada", "dan"]) {
+      world.send(codex(10), { user });
+      await world.decided();
+    }
+    assert.equal(await world.waitingCount(), 2);
+    world.held.shift()();
+    await until(() => world.bill.length === 4, "Dan gets the team's money that Bob has freed");
+    await assertFloors(world, 4.6);
+  },
+
   async "a dearer fallback waits for its floor too"(world) {
     await world.openAccount(ofKey(2));
     await sendTogether(world, 1, () => codex(10));
@@ -151,6 +188,14 @@ const late = {
     for (let i = 0; i < 2; i++) await world.pass(65, 2);
     await assertFloors(world, 2);
     for (const call of world.calls.slice(1)) assert.match((await call).text, /^(: keep-alive\n\n){2}.*(message_stop|response.completed)/s);
+    assert.equal((await world.calls[2]).headers["x-gateway-decision"], ASTRA);
+  },
+
+  async "after 45 s a tool is told to retry, and counts as refused once"(world) {
+    const { answers } = await callToolsBesideFloor(world, { key: { budget: { weekly_usd: 1 } } });
+    await until(() => world.pass(46, 0).then(() => Promise.race([answers, sleep(1000)])), "the tools are refused");
+    for (const { text } of await answers) assert.match(text, /Try again when those requests have ended/);
+    assert.equal(await metric(world.nodes[0], 'tollgate_budget_refusals_total{window="weekly"}'), 2);
   },
 
   async "after 180 s a stream is capped, and after 225 s one that does not fit gets an error event"(world) {

@@ -35,10 +35,15 @@ const STREAMS = {
   },
 };
 
+// It answers every method of an MCP server with one tool.
+const TOOL_RESULT = { resultType: "complete", supportedVersions: ["2026-07-28"], capabilities: { tools: {} },
+  tools: [{ name: "find", inputSchema: { type: "object" } }], content: [{ type: "text", text: "Found." }] };
+
 async function serve(world, request, response) {
   const bytes = await text(request), body = JSON.parse(bytes), prompt = Math.ceil(bytes.length / 4), cached = Math.floor(0.95 * prompt);
   const json = (value, status = 200) => response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(value));
   if (request.url === "/hook") return json(world.alerts.push(body));
+  if (request.url.startsWith("/tool")) return json({ jsonrpc: "2.0", id: body.id, result: TOOL_RESULT });
   if (request.url.endsWith("_tokens")) return json({ input_tokens: prompt }, ++world.countQueries && world.countStatus);
   if (!USD_A_MILLION[body.model]) return json({ error: { message: "The server had an error." } }, 500);
   const tokens = body.stream ? [prompt - cached, cached, Math.min(limitOf(body), WANTED_TOKENS)] : [prompt, 0, 10];
@@ -92,8 +97,8 @@ class World {
   }
 
   // Calls go to the nodes in turn.
-  send([target, body], { node = this.nodes[this.calls.length % this.nodes.length], ...options } = {}) {
-    const headers = { "x-gateway-run": "task", "x-user": "ada", "x-gateway-tags": "job=nightly" };
+  send([target, body], { node = this.nodes[this.calls.length % this.nodes.length], user = "ada", ...options } = {}) {
+    const headers = { "x-gateway-run": "task", "x-user": user, "x-gateway-tags": "job=nightly" };
     this.calls.push(call(node.base, target, body, { key: this.secret, headers, ...options }).catch((error) => ({ error })).finally(() => this.endedCount++));
     return this.calls.at(-1);
   }
