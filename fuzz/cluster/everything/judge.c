@@ -674,7 +674,7 @@ static bool may_lack_money(const struct order *refused, const struct ask *ask)
 	FOR_EACH_ORDER (order, history)
 		if (order->payer == refused->payer && (order->payer != PAYER_RUNS || order->run == refused->run))
 			left_nusd -= most_taken_nusd(order, ask->sent_ns);
-	if (ask->status == 503 && refused->payer != PAYER_RUNS)
+	if (ask->status == 503 && (refused->payer == PAYER_BUDGET || payer_is_person(refused->payer)))
 		left_nusd -= most_announced_nusd(history, refused->payer);
 	return left_nusd < most_written_off_nusd(history, refused->payer);
 }
