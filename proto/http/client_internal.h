@@ -72,6 +72,7 @@ struct http_connection {
 	uint64_t idle_since_ns;
 	struct timer doubt; /* armed while the kernel has little patience with the peer: see http_connection_doubt() */
 	bool on_loopback;
+	bool limits_patience;   /* outside a doubt, the kernel gives up after DEAD_PEER_MS */
 	bool closed_idle;       /* counts in the client's idle_closing */
 	unsigned address_count; /* how many to try for this call */
 	unsigned address_tries; /* how many were begun */

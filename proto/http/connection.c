@@ -6,6 +6,7 @@
 #include "proto/http/client_internal.h"
 
 #include "core/clock.h"
+#include "proto/http/dead_peer.h"
 #include "core/kconfig.h"
 #include "core/metrics.h"
 
@@ -48,13 +49,36 @@ void http_connection_doubt(struct http_connection *c)
 	timer_arm(&c->client->shard->timers, &c->doubt, shard_now_ns(c->client->shard) + DOUBT_S * NS_PER_S);
 }
 
+static void set_patience(struct http_connection *c)
+{
+	static const int limited_ms = DEAD_PEER_MS, as_the_system_says = 0;
+
+	stream_set_option(
+		&c->stream, TCP_USER_TIMEOUT, c->limits_patience ? &limited_ms : &as_the_system_says, sizeof(int));
+}
+
 static void end_doubt(struct timer *timer)
 {
-	static const int as_the_system_says = 0;
 	struct http_connection *c = container_of(timer, struct http_connection, doubt);
 
 	timer_disarm(&c->client->shard->timers, timer);
-	stream_set_option(&c->stream, TCP_USER_TIMEOUT, &as_the_system_says, sizeof(as_the_system_says));
+	set_patience(c);
+}
+
+/*
+ * The kernel sends no keep-alive probes while a request is unacknowledged, so a model call that may be silent for long
+ * needs a limit of its own. Other calls have none, since it also ends a busy peer that reads nothing for that time.
+ */
+static void choose_patience(struct http_connection *c)
+{
+	uint64_t idle_ns = c->call->timeouts.idle_ns;
+	bool limits = c->call->billed && !c->on_loopback && (!idle_ns || idle_ns > DEAD_PEER_MS * NS_PER_MS);
+
+	if (limits == c->limits_patience)
+		return;
+	c->limits_patience = limits;
+	if (!timer_armed(&c->doubt))
+		set_patience(c);
 }
 
 static int connect_to_index(struct http_connection *c)
@@ -63,6 +87,7 @@ static int connect_to_index(struct http_connection *c)
 	socklen_t bytes = address->ss_family == AF_INET6 ? sizeof(struct sockaddr_in6) : sizeof(struct sockaddr_in);
 
 	c->state = CONNECTION_CONNECTING;
+	c->limits_patience = false;
 	c->on_loopback = address_is_loopback(address);
 	c->client->counts.connects++;
 	if (c->origin->proxy)
@@ -264,6 +289,7 @@ int http_connection_send(struct http_connection *c)
 		return rc;
 	c->state = CONNECTION_BUSY;
 	call->handed_over = true;
+	choose_patience(c);
 	c->answered = c->interim = c->head_done = c->upgraded = false;
 	c->interim_count = 0;
 	c->send_error = 0;
@@ -379,7 +405,8 @@ static void on_sent(struct stream *stream, int result)
 	c->send_failed_ns = now_ns;
 	if (!c->call)
 		return;
-	c->call->handed_over = false; /* Some of the request never left. */
+	if (c->call->billed) /* A model needs the whole request, whereas any other peer may act on a part. */
+		c->call->handed_over = false;
 	http_call_watch(c->call);
 }
 

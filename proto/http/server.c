@@ -2,10 +2,13 @@
 #include "proto/http/server_internal.h"
 
 #include "core/clock.h"
+#include "proto/http/dead_peer.h"
 #include "proto/http/server_relay.h"
 
 #include <assert.h>
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 
 enum { ACCEPT_RETRY_MS = 100, TICK_S = 10 };
@@ -16,6 +19,19 @@ static void least(uint64_t *tick_ns, uint64_t timeout_ns)
 		*tick_ns = timeout_ns;
 }
 
+/*
+ * A slow stream to a dead client stalls no write, and its unacknowledged bytes keep the kernel from probing. Connections
+ * inherit this limit from their listener.
+ */
+static void set_patience(const struct acceptor *a)
+{
+	const struct http_server *server = a->server;
+
+	if (a->listener >= 0)
+		ring_set_option(server->shard->ring, a->listener, IPPROTO_TCP, TCP_USER_TIMEOUT, &server->patience_ms,
+			sizeof(server->patience_ms));
+}
+
 void http_server_configure(struct http_server *server, const struct http_server_options *options)
 {
 	server->options = *options;
@@ -24,6 +40,10 @@ void http_server_configure(struct http_server *server, const struct http_server_
 	least(&server->tick_ns, options->body_timeout_ns);
 	least(&server->tick_ns, options->keepalive_timeout_ns);
 	least(&server->tick_ns, options->write_stall_timeout_ns);
+	/* The limit also ends a client that reads nothing, so it must not undercut the time allowed for that. */
+	server->patience_ms = options->write_stall_timeout_ns <= DEAD_PEER_MS * NS_PER_MS ? DEAD_PEER_MS : 0;
+	for (const struct acceptor *a = server->acceptors; a; a = a->next)
+		set_patience(a);
 }
 
 int http_server_open(struct http_server **out, struct shard *shard, const struct http_server_options *options,
@@ -99,6 +119,7 @@ int http_server_listen(struct http_server *server, int listener, struct tls_list
 	timer_init(&a->retry, on_retry);
 	a->next = server->acceptors;
 	server->acceptors = a;
+	set_patience(a);
 	if (!server->successor)
 		start_accepting(a);
 	return 0;

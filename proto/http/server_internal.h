@@ -117,6 +117,7 @@ struct http_server {
 	struct shard *shard;
 	struct http_server_options options;
 	uint64_t tick_ns; /* the shortest timeout: how far ahead a connection's timer is armed at most */
+	int patience_ms;  /* the listeners' TCP_USER_TIMEOUT */
 	const struct http_service *service;
 	void *context;
 	struct acceptor *acceptors;

@@ -469,7 +469,7 @@ static void test_a_billed_call_is_sent_again_only_if_it_went_unheard(void **stat
 		struct bench b;
 
 		call_after_pause(&b, &r, rows[i].pause_ms);
-		assert_int_equal(fake_stream_user_timeout_ms(0), rows[i].pause_ms >= 1000 ? 3000 : 0);
+		assert_int_equal(fake_stream_user_timeout_ms(0), rows[i].pause_ms >= 1000 ? 3000 : 120000);
 		if (rows[i].sent == 0)
 			fake_sent(0, 0);
 		fake_turn(&b.shard, rows[i].after_ms * NS_PER_MS);
@@ -501,6 +501,22 @@ static void test_doubt_ends_with_any_head_or_before_a_keep_alive_probe(void **st
 			fake_turn(&b.shard, 59 * NS_PER_S);
 		assert_int_equal(fake_stream_user_timeout_ms(0), 0);
 		assert_true(r.call.active);
+		http_call_cancel(&r.call);
+		bench_close(&b);
+	}
+}
+
+static void test_only_a_call_that_may_be_silent_for_long_keeps_a_limit_after_the_doubt(void **state)
+{
+	(void)state;
+	for (uint64_t idle_s = 60; idle_s <= 600; idle_s *= 10) {
+		struct reach r = {.call = {.billed = true, .timeouts.idle_ns = idle_s * NS_PER_S}};
+		struct bench b;
+
+		call_after_pause(&b, &r, 5000);
+		fake_sent(0, 0);
+		fake_turn(&b.shard, 31 * NS_PER_S);
+		assert_int_equal(fake_stream_user_timeout_ms(0), idle_s == 600 ? 120000 : 0);
 		http_call_cancel(&r.call);
 		bench_close(&b);
 	}
@@ -542,6 +558,7 @@ int main(void)
 		cmocka_unit_test(test_a_tunnel_is_kept_no_longer_than_an_untuned_connection),
 		cmocka_unit_test(test_a_billed_call_is_sent_again_only_if_it_went_unheard),
 		cmocka_unit_test(test_doubt_ends_with_any_head_or_before_a_keep_alive_probe),
+		cmocka_unit_test(test_only_a_call_that_may_be_silent_for_long_keeps_a_limit_after_the_doubt),
 		cmocka_unit_test(test_a_call_with_an_effect_gains_no_risk_from_a_long_idle_time),
 	};
 

@@ -28,6 +28,12 @@ void ring_accept(struct ring *ring, struct accepting *accepting, int listener)
 	w.accepting = accepting;
 }
 
+void ring_set_option(struct ring *ring, int socket, int level, int name, const void *value, socklen_t value_bytes)
+{
+	(void)ring, (void)level, (void)name, (void)value, (void)value_bytes;
+	assert_int_equal(socket, LISTENER);
+}
+
 void ring_cancel(struct ring *ring, struct op *op)
 {
 	(void)ring;

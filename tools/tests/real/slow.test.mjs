@@ -6,7 +6,7 @@ import { run, temporaryFolder } from "../e2e/support/harness.mjs";
 
 const TASKS = [
   ["silence", 90, "Claude Code waits while Claude at Bedrock writes a file in silence for 90 s"],
-  ["dead", 100, "a provider that vanishes in a stream is noticed in about two minutes"],
+  ["dead", 100, "a provider or client that vanishes in a stream is noticed in about two minutes"],
   ["reasoning", 330, "Codex waits while its model reasons for 330 s"],
   ["flow", 660, "Claude Code reads one answer for 11 minutes"],
   ["cluster", 660, "a cluster keeps what its streams hold for 11 minutes"],

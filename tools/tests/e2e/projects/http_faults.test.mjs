@@ -51,6 +51,18 @@ const tests = {
       return budget.spent_usd >= whole && budget.spent_usd === spend?.spend_usd && budget.reserved_usd === 0;
     }, "the budget is settled");
   },
+
+  // The body is more than the kernels hold, so the reset meets a send under way.
+  async "a POST that breaks while it is being sent goes to no other upstream"(world) {
+    const body = Buffer.alloc(16 << 20);
+    world.a.handle = world.b.handle = (request) => setTimeout(UPSTREAMS.reset, 50, request.on("error", () => {}));
+    for (let i = 0; i < 10; i++) {
+      const request = open(world, "POST", `/api/p/half/${i}`, { headers: { "content-length": body.length }, agent: false });
+      const answer = await read(request.end(body)).catch(() => null);
+      assert.equal([...world.a.seen, ...world.b.seen].filter(({ url }) => url === `/half/${i}`).length, 1);
+      if (answer) assert.match(`${answer.body}`, /may have received/);
+    }
+  },
 };
 
 const settings = ({ a, b, dead }) => ({ keys: [{ name: "demo", secret: KEY, limits: { concurrency: 1000 } }], projects: [{ id: "p", kind: "http",

@@ -42,7 +42,7 @@ assert not seccomp.seccomp_load(rules)
 os.execv(sys.argv[1], sys.argv[1:])`];
 
 // A gateway, and one server behind all of its `providers`. That answers with the port from which the call came.
-async function open(providers, { budget, ...options }) {
+async function open(providers, { budget, settings, ...options }) {
   const served = [], port = await freePort(), dataDir = fs.mkdtempSync(path.join(folder, "gateway-"));
   const server = http.createServer({ keepAliveTimeout: 0 }, async (request, response) => {
     const { messages: [{ content }], stream } = JSON.parse((await request.toArray()).join(""));
@@ -58,12 +58,12 @@ async function open(providers, { budget, ...options }) {
     providers: Object.entries(all).map(([name, { host = FAR, ...more }]) =>
       ({ name, kind: "openai_compatible", base_url: `http://${host}:${server.address().port}/v1`, timeouts: { connect_ms: 60000 }, ...more })),
     models: Object.keys(all).map((id) => ({ id, provider: id, price: { input: 1, output: 1 } })),
-    keys: [{ name: "demo", secret: KEY, budget }],
+    keys: [{ name: "demo", secret: KEY, budget }], ...settings,
   });
   const gateway = await startGateway(build, { dataDir, config: config(providers), ...options }), base = `http://127.0.0.1:${port}`;
   const get = (target) => fetch(base + target, { headers: { authorization: `Bearer ${MASTER_KEY}` } });
   const world = {
-    gateway, served, server, reload: (all) => gateway.reload(config(all)),
+    base, gateway, served, server, reload: (all) => gateway.reload(config(all)),
     budget: async () => (await (await get("/admin/budgets")).json()).data[0],
     congestion: async () => (await (await get("/admin/status")).json()).upstream_congestion,
     metric: async (name) => Number((await (await get("/metrics")).text()).match(new RegExp(`^tollgate_upstream_${name} (.*)`, "m"))[1]),
@@ -165,20 +165,60 @@ async function checkClosedWindow(args) {
   assert.deepEqual([world.served.length, (await world.budget()).unaccounted_usd], [2, 0]);
 }
 
-// This takes two minutes of real time, since the kernel's probes decide.
-async function checkDeadPeer() {
-  const world = await open({ p: {} }, {});
-  world.server.removeAllListeners("request");
-  const asked = once(world.server, "request"), answer = world.stream("p"), [request, response] = await asked;
+const WORD = 'data: {"choices":[{"index":0,"delta":{"content":"word"}}]}\n\n';
+
+// Resolves with both ends of a stream that has had its first word.
+async function beginStream(options) {
+  const world = await open({ p: {} }, options), asked = once(world.server.removeAllListeners("request"), "request");
+  const sent = http.request(`${world.base}/v1/chat/completions`, { method: "POST", agent: false, headers: { authorization: `Bearer ${KEY}` } });
+  const answered = once(sent.end(JSON.stringify(chat("p", { stream: true }))), "response"), [request, provider] = await asked;
   await request.toArray();
-  response.setHeader("content-type", "text/event-stream").write('data: {"choices":[{"index":0,"delta":{"content":"word"}}]}\n\n');
+  provider.setHeader("content-type", "text/event-stream").write(WORD);
+  return { provider, client: (await answered)[0] };
+}
+
+async function takesTwoMinutes(what, noticed) {
+  const beganMs = performance.now();
+  await Promise.race([noticed, sleep(180_000).then(() => assert.fail(`${what} is not noticed`))]);
+  assert.ok(performance.now() - beganMs > 100_000, `${what} is given up too soon`);
+}
+
+async function checkDeadProvider() {
+  const { provider, client } = await beginStream({});
+  await loseAll(provider.socket.remotePort);
+  await takesTwoMinutes("a dead provider", client.toArray().then((pieces) => assert.match(pieces.join(""), /word.*broke off/s)));
+}
+
+// The kernel sends no probes while the request is unacknowledged. A reasoning model has ten minutes for its first token.
+async function checkProviderDeadAtRequest(args) {
+  const world = await open({ p: {} }, { args, settings: { models: [{ id: "p", provider: "p", capabilities: ["chat", "streaming", "reasoning"] }] } });
+  const asked = once(world.server.removeAllListeners("request"), "request"), messages = [{ role: "user", content: "word ".repeat(100000) }];
+  const answer = post(world, "/v1/chat/completions", chat("p", { stream: true, messages })).then((response) => response.text());
+  const [{ socket: { remotePort } }] = await Promise.race([asked, answer.then(assert.fail)]);
+  await loseAll(remotePort);
+  await takesTwoMinutes("a provider that died during the request", once(world.server, "request"));
+}
+
+// The gateway's keep-alives stay unacknowledged, and are too small to stall a write.
+async function checkDeadClient(args) {
+  const { provider, client } = await beginStream({ args });
+  await once(spawn("python3", ["-c", DEAFEN], { stdio: ["ignore", "inherit", "inherit", client.socket] }), "exit");
+  await takesTwoMinutes("a dead client", once(provider, "close"));
+}
+
+async function checkPatienceWithClient() {
+  const { provider, client } = await beginStream({ settings: { http: { write_stall_timeout_ms: 600000 } } });
+  provider.end(`${WORD.replace("word", "word".repeat(1000)).repeat(1000)}data: {"choices":[{"index":0,"delta":{},"finish_reason":"stop"}]}\n\ndata: [DONE]\n\n`);
+  await sleep(150_000);
+  assert.match((await client.toArray()).join("").slice(-99), /\[DONE\]/);
+}
+
+// This takes minutes of real time, since the kernel decides.
+async function checkDeadPeers() {
   await tool("ip", "rule add pref 20 lookup local");
   await tool("ip", "rule del pref 0");
-  const beganMs = performance.now();
-  await loseAll(response.socket.remotePort);
-  assert.match(await answer, /word.*broke off/s);
-  const tookS = (performance.now() - beganMs) / 1000;
-  assert.ok(tookS > 100 && tookS < 180, `it took ${tookS} s`);
+  const results = await Promise.allSettled([checkDeadProvider(), checkPatienceWithClient(), ...RINGS.map(checkProviderDeadAtRequest), ...RINGS.map(checkDeadClient)]);
+  assert.deepEqual(results.flatMap(({ reason }) => reason?.message ?? []), []);
 }
 
 async function checkRefusal() {
@@ -198,6 +238,6 @@ await tool("ip", `address add ${FAR} dev lo`);
 await tool("ip", "route add local 192.0.2.2 dev lo congctl reno");
 await tool("ip", "route add local 192.0.2.3 dev lo congctl lock reno");
 await { settings: () => Promise.all(RINGS.map(checkSettings)), deaths: () => Promise.all(RINGS.map(checkDeaths)),
-  window: () => Promise.all(RINGS.map(checkClosedWindow)), dead: checkDeadPeer,
+  window: () => Promise.all(RINGS.map(checkClosedWindow)), dead: checkDeadPeers,
   acknowledgements: checkLostAcknowledgements, refusal: checkRefusal }[test]();
 process.exit(0);
