@@ -96,6 +96,14 @@ static bool has_time_to_stay(const struct model_call *call, const struct attempt
 	       pause_ns + took_ns <= attempt_time_left_ns(&call->payload, failed->candidate->provider) / 4;
 }
 
+/* Whoever has lowered the retry budget wants no more retries than it says, and the fallbacks need those. */
+static bool take_retry_to_stay(struct model_call *call)
+{
+	enum { DEFAULT_PERCENT = 20 };
+
+	return call->request->settings->routing.retry_budget_percent >= DEFAULT_PERCENT && attempts_try_retry(call);
+}
+
 /* The repeat and the attempt after it are one retry to the retry budget, from which a 429 is exempt. */
 static void stay_for_cache(struct model_call *call, const struct attempt *failed)
 {
@@ -107,7 +115,7 @@ static void stay_for_cache(struct model_call *call, const struct attempt *failed
 
 	ready_ns = MAX(ready_ns, plan_cooling_until_ns(deployment, shard));
 	if (!repeat || deployment->health.states[shard].breaker.state != BREAKER_CLOSED ||
-		!has_time_to_stay(call, failed, ready_ns - now_ns) || !(is_exempt || attempts_try_retry(call)))
+		!has_time_to_stay(call, failed, ready_ns - now_ns) || !(is_exempt || take_retry_to_stay(call)))
 		return;
 	repeat_stay(call);
 	call->plan.candidates[0].ready_ns = ready_ns;
@@ -161,7 +169,7 @@ void repeat_note_failure(struct model_call *call, const struct attempt *attempt)
 
 	if (call->shadow || call->payload.upload || would_multiply(call, failure))
 		return;
-	is_dear = would_hold_too_much(call, attempt);
+	is_dear = !call->request->settings->routing.max_attempts_written && would_hold_too_much(call, attempt);
 	if (call->body.survey.is_long && !call->attempts.repeat && !is_dear && may_pass_soon(failure) &&
 		repeat_may_stay(call))
 		stay_for_cache(call, attempt);

@@ -37,6 +37,15 @@ async function goesOn(build, agent, model, isDirect) {
   assert.deepEqual([code, files.OWNER, count], [0, "Ada\n", 2], `${stdout}${stderr.slice(-2000)}`);
 }
 
+// That is longer than the gateway's own repeats last.
+async function outlastsErrors(build, isDirect) {
+  let sinceMs;
+  const isDown = () => performance.now() - (sinceMs ??= performance.now()) < 8000;
+  const task = { ...CLAUDE, options: "", files: {}, script: [{ when: "Copy the address", text: "It is copied." }, TITLE], isDirect, isDown };
+  const { agent: { stdout, stderr } } = await workThrough(build, task, (events, out) => out.end(events.join("")));
+  assert.ok(stdout.includes("It is copied."), `${stdout}${stderr.slice(-2000)}`);
+}
+
 // Each agent with the model whose API it speaks, and then with others.
 const CAST = [
   ["Claude Code", CLAUDE, [ANTHROPIC, ASTRA, GEMINI, LOCAL]],
@@ -53,4 +62,11 @@ const suite = (name, ...task) => ({ name, open: (build) => ({ build, close() {} 
 export const suites = CAST.flatMap(([name, agent, models]) => [
   ...(agent === GEMINI_CLI ? [] : [suite(`${name} directly after a broken stream`, agent, models[0], true)]),
   ...models.map((model) => suite(`${name} after a broken stream of ${model}`, agent, model, false)),
-]);
+]).concat({
+  name: "Claude Code",
+  open: (build) => ({ build, close() {} }),
+  tests: {
+    "it outlasts 8 s of errors directly": ({ build }) => outlastsErrors(build, true),
+    "it outlasts 8 s of errors through the gateway": ({ build }) => outlastsErrors(build, false),
+  },
+});

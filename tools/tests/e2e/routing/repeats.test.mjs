@@ -16,7 +16,7 @@ ${["x", "y", "storm"].map((id) => `  - { id: ${id}, provider: one, upstream_mode
 keys:
   - { name: app, secret: ${KEY} }
   - { name: rich, secret: rich, budget: { monthly_usd: 100 } }
-  - { name: poor, secret: poor, budget: { monthly_usd: 0.15 } }
+  - { name: poor, secret: poor, budget: { monthly_usd: 0.25 } }
 `;
 
 const ask = (world, model, more, options) => world.ask("/v1/chat/completions", chat(model, { max_tokens: 100, ...more }), options);
@@ -66,21 +66,31 @@ const tests = {
     assert.deepEqual([(await ask(world, "backed")).status, world.calls.map(({ body }) => body.model)], [200, ["backed", "y", "backed"]]);
   },
 
-  // Each attempt may cost 0.10 USD.
+  // Each attempt may cost 0.10 USD. With a written max_attempts, nothing but the budget stops the third.
   async "each attempt that may be billed must fit the budget"(world) {
+    await world.gateway.reload(world.config.replace("pause_ms", "max_attempts: 3, pause_ms"));
     await earn(world, "x");
     await world.answer(failing(500));
     assert.deepEqual(told(world, await ask(world, "x", {}, { key: "poor" })), [502, "false", 3]);
-    await earn(world, "x");
     await world.answer(breakOff);
     const answer = await ask(world, "x", {}, { key: "poor" });
-    assert.deepEqual(told(world, answer), [502, undefined, 1]);
+    await world.gateway.reload(world.config);
+    assert.deepEqual(told(world, answer), [502, "false", 2]);
     assert.equal((await receiptOf(world, answer.error.request_id, { wait: false })).routing.candidates.at(-1).verdict, "over_budget");
   },
 
   async "and the credential's limits"(world) {
     await world.answer(failing(500));
     assert.deepEqual(told(world, await ask(world, "rationed")), [502, "false", 2]);
+  },
+
+  async "Claude Code may go on retrying, unless the attempts hold money"(world) {
+    const options = { key: "rich", headers: { "user-agent": "claude-cli/2.1.358 (external, cli)" } };
+    for (const [fault, wish] of [[failing(500), undefined], [breakOff, "false"]]) {
+      await earn(world, "x");
+      await world.answer(fault);
+      assert.deepEqual(told(world, await ask(world, "x", {}, options)), [502, wish, 3]);
+    }
   },
 
   async "a replay makes the same repeats, or fewer"(world) {

@@ -115,6 +115,13 @@ const scarce = {
   },
 };
 
+const lowered = {
+  async "it allows as many retries as it says, and leaves them to the fallbacks"(world) {
+    for (let i = 0; i < 10; i++) assert.equal(await pathOf(world, failing(500), 1), "own other 200");
+    assert.equal(await pathOf(world, failing(429, "1"), 1), "own own 200");
+  },
+};
+
 // A node of a cluster finds a conversation's account by a hash.
 async function openNode(build) {
   const world = await openScripted(build, `${YAML}cluster: { enabled: true, node: n1, home: n1, bind: "127.0.0.1:${await freePort()}", keys: ["${ringKey()}"] }\n`);
@@ -125,5 +132,6 @@ async function openNode(build) {
 export const suites = [
   { name: "stays in a cluster", open: openNode, tests: { [COOLDOWN]: tests[COOLDOWN] } },
   { name: "stays", open: (build) => openScripted(build, YAML), tests },
-  { name: "stays under a retry budget", open: (build) => openScripted(build, YAML, { routing: "retries: { budget_percent: 0, pause_ms: 0 }" }), tests: scarce },
+  { name: "stays under a retry budget", open: (build) => openScripted(build, YAML, { routing: "retries: { pause_ms: 0 }" }), tests: scarce },
+  { name: "a lowered retry budget", open: (build) => openScripted(build, YAML, { routing: "retries: { budget_percent: 19 }" }), tests: lowered },
 ];
