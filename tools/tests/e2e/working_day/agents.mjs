@@ -40,7 +40,8 @@ const CLAUDE_CODE = {
   api: MESSAGES,
   hearsComments: true,
   request({ model, atBedrock, run }, stream) {
-    const headers = { "user-agent": "claude-cli/2.1.358", "x-claude-code-session-id": run }, limit = { max_tokens: stream ? 128000 : 64000 };
+    const headers = { "user-agent": "claude-cli/2.1.358", "x-stainless-retry-count": 0, "x-claude-code-session-id": run };
+    const limit = { max_tokens: stream ? 128000 : 64000 };
     if (!atBedrock) return { path: "/v1/messages", headers: { ...headers, "anthropic-version": "2023-06-01" }, fields: { model, stream, ...limit } };
     return { path: `/model/${model}/invoke${stream ? "-with-response-stream" : ""}`, headers, fields: { anthropic_version: "bedrock-2023-05-31", ...limit } };
   },

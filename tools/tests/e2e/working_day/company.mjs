@@ -122,6 +122,8 @@ export const playThrough = (build, people, nodes, isPlayed) => withOpened(async 
   }));
   const [first] = cluster.nodes;
   await discovery(first);
+  for (const owner of [{}, { workspace: "default" }]) await first.admin("POST", "/admin/alerts/test", owner);
+  assert.deepEqual(webhook.alerts.splice(0).map(({ type }) => type), ["test", "test"], "both webhooks work");
   for (const team of teams) await command(first, "teams", "create", team, ...TEAM_FLAGS);
   for (const person of people) keys.set(person, await keyOf(first, issuer, person));
   let requestCount = 0;

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { playDirectly, playThrough } from "./company.mjs";
 import { drawDay } from "./draw.mjs";
-import { PROMISES, reportOf, reportOfMoney, withinMoney } from "./judge.mjs";
+import { PROMISES, reportOf, turnsLostToBytes, withinMoney } from "./judge.mjs";
 
 // Known faults, as "SUITE: PROMISE". Each must fail while it is listed, and a release lists none.
 const EXPECTED_FAILURES = [];
@@ -38,7 +38,7 @@ export function suitesOf(name, size, directTests = {}) {
       // Otherwise the comparison would hold for a day on which nothing works.
       "the agents finish their turns, and have the money for most"(day) {
         const all = [...day.outcomes.values()], failed = all.filter(({ turn, isWhole }) => !turn.escS && !isWhole), paid = withinMoney(day).outcomes;
-        console.log(`  ${reportOfMoney(day)}`);
+        console.log(`  people have the money for ${paid.size} of ${all.length} turns, and for ${turnsLostToBytes(day)} more if Bedrock counted prompts`);
         assert.ok(failed.length <= 0.001 * all.length, failed.slice(0, SHOWN_MAX).map(({ turn, problems }) => `turn ${turn.id}: ${[...new Set(problems)]}`).join("\n"));
         assert.ok(paid.size > 0.75 * all.length, `${paid.size} of ${all.length} turns`);
         assert.ok(all.every(({ person, turn }) => !person.story || paid.has(turn.id)), "each rare session is played to its end");

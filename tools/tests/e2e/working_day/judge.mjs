@@ -20,8 +20,8 @@ const usdOf = (line, kind, tokens = line[kind]) =>
   (tokens * RATES.find(({ model, aboveTokens = 0 }) => model.test(line.model) && promptTokens(line) > aboveTokens)[kind]) / 1e6;
 const costUsd = (line) => sum(["fresh", "cached", "written", "output"], (kind) => usdOf(line, kind));
 const uncachedUsd = (line) => usdOf(line, "written", promptTokens(line));
-// Bedrock counts no prompt of a new Claude beforehand, and Converse none before its end. At a node that has not seen the
-// conversation, only a token for each byte is safe. The report says what that costs.
+// Bedrock's runtime counts no prompt of a new Claude beforehand, and Converse none before its end. At a node that has not
+// seen the conversation, only a token for each byte is safe. The report says what that costs.
 const uncountedUsd = (line) => usdOf(line, "written", line.bytes);
 const toAdmitUsd = (line) => ([SEATS.converse.model, SEATS.invoke.model].includes(line.model) ? uncountedUsd : uncachedUsd)(line);
 const toHoldUsd = (line) => (line.model === SEATS.converse.model ? uncountedUsd : uncachedUsd)(line);
@@ -46,10 +46,7 @@ export function withinMoney({ outcomes, bill }, promptUsd = toAdmitUsd) {
   return { outcomes: kept, bill: bill.filter(({ turn }) => kept.has(turn)) };
 }
 
-export function reportOfMoney(day) {
-  const paid = withinMoney(day).outcomes.size;
-  return `people have the money for ${paid} of ${day.outcomes.size} turns, and for ${withinMoney(day, uncachedUsd).outcomes.size - paid} more if Bedrock counted prompts`;
-}
+export const turnsLostToBytes = (day) => withinMoney(day, uncachedUsd).outcomes.size - withinMoney(day).outcomes.size;
 
 const nameOf = ({ person, turn }) => `turn ${turn.id} of ${person.name} (${person.story ?? `${person.seat.agent} at ${person.seat.provider}`})`;
 const afterEsc = ({ outcomes, bill }) => bill.filter(({ turn }) => outcomes.get(turn).turn.escS);
@@ -102,6 +99,11 @@ export const PROMISES = {
       const outcome = through.outcomes.get(id), directly = direct.bill.filter(({ turn, cut }) => cut && turn === id);
       if (lines.length > directly.length) yield `${nameOf(outcome)}: cut after ${lines.map(({ ms }) => Math.round(ms / 1000)).join(", ")} s`;
     }
+  },
+  // Subagents near the end of a budget wait for each other.
+  *"19 turns in 20 take no longer"(direct, through) {
+    const delayS = quantile(figuresOf(direct, through).delaysS, 0.95);
+    if (delayS > SLACK_S) yield `one in 20 takes ${delayS} s longer`;
   },
   *"the bill is at most 2 % above the direct one"(direct, through) {
     const { directUsd, billUsd, readOnUsd } = figuresOf(direct, through);

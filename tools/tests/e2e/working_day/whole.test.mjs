@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { suitesOf } from "./day.mjs";
 import { SHAPE } from "./draw.mjs";
-import { promptTokens, quantile } from "./judge.mjs";
+import { promptTokens, quantile, turnsLostToBytes } from "./judge.mjs";
 
 export const suites = suitesOf("a day of 500 people", { people: 500, minutes: 480 }, {
   "the provider sees the recorded shape, to within a quarter"({ bill }) {
@@ -13,4 +13,5 @@ export const suites = suitesOf("a day of 500 people", { people: 500, minutes: 48
       assert.ok(seen.every((value, i) => Math.abs(value / expected[i] - 1) < 0.25));
     }
   },
+  "the allowance for Bedrock leaves out under 2 % of the turns": (day) => assert.ok(turnsLostToBytes(day) < 0.02 * day.outcomes.size),
 });
