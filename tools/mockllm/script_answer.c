@@ -92,7 +92,8 @@ static const struct form converse = {
 	"'incomplete_details':$(null|{'reason':'max_output_tokens'}),'output':[$R" items "],"                          \
 	"'usage':{'input_tokens':$I,'input_tokens_details':{'cached_tokens':$C,'cache_write_tokens':$W},"              \
 	"'output_tokens':$O,'output_tokens_details':{'reasoning_tokens':$T},'total_tokens':$A}," TOOL_USAGE
-#define LAST_ITEM(item) ITEM("done", "$x", item) WHOLE("$(completed|incomplete)", "$(completed|incomplete)", OUTPUT(item))
+#define LAST_ITEM(item)                                                                                                \
+	ITEM("done", "$x", item) WHOLE("$(completed|incomplete)", "$(completed|incomplete)", OUTPUT(item))
 #define REASONING "{'id':'rs_$d','type':'reasoning','summary':[],'encrypted_content':'gAAAA$d$K'}"
 #define PART(text) "{'type':'output_text','annotations':[],'text':" text "}"
 #define MESSAGE(status, parts)                                                                                         \
@@ -156,10 +157,9 @@ static const struct form chat = {
 	.blocks[MOCK_TURN_TEXT] = {NULL, CHOICE("'content':$p", "null"), CHOICE("", "'$(stop|length)'")},
 	.blocks[MOCK_TURN_CALL] = {TOOL_CALL("'id':'call_$d','type':'function','function':{'name':$n,'arguments':''}"),
 		TOOL_CALL("'function':{'arguments':$p}"), CHOICE("", "'$(tool_calls|length)'")},
-	.usage = CHUNK(
-		"'choices':[],'usage':{'prompt_tokens':$I,'completion_tokens':$O,'total_tokens':$A,"
-		"'prompt_tokens_details':{'cached_tokens':$C,'cache_write_tokens':$W},"
-		"'completion_tokens_details':{'reasoning_tokens':$T}}"),
+	.usage = CHUNK("'choices':[],'usage':{'prompt_tokens':$I,'completion_tokens':$O,'total_tokens':$A,"
+		       "'prompt_tokens_details':{'cached_tokens':$C,'cache_write_tokens':$W},"
+		       "'completion_tokens_details':{'reasoning_tokens':$T}}"),
 	.end = "data: [DONE]\n\n",
 };
 
@@ -169,7 +169,7 @@ static const struct form chat = {
 #define DATA(json) "data: " json "\r\n\r\n"
 #define SO_FAR(part) DATA(CANDIDATE(part, "", "'totalTokenCount':$I"))
 #define STOPPED(part, rest, tokens)                                                                                    \
-	CANDIDATE(part, ",'finishReason':'$(STOP|MAX_TOKENS)'" rest,                                                                 \
+	CANDIDATE(part, ",'finishReason':'$(STOP|MAX_TOKENS)'" rest,                                                   \
 		"'cachedContentTokenCount':$C,'candidatesTokenCount':$V,'thoughtsTokenCount':$T," tokens)
 #define FINISHED(part) STOPPED(part, "", "'totalTokenCount':$A")
 #define GROUNDED(part) STOPPED(part, GROUNDING, "'toolUsePromptTokenCount':$Y,'totalTokenCount':$Z")
@@ -186,8 +186,10 @@ static const struct form gemini = {
 	.whole_search = GROUNDED("'text':$c"),
 };
 
-static const struct form *const forms[MOCK_PATHS] = {
-	[MOCK_CHAT] = &chat, [MOCK_MESSAGES] = &messages, [MOCK_RESPONSES] = &responses, [MOCK_GEMINI] = &gemini,
+static const struct form *const forms[MOCK_PATHS] = {[MOCK_CHAT] = &chat,
+	[MOCK_MESSAGES] = &messages,
+	[MOCK_RESPONSES] = &responses,
+	[MOCK_GEMINI] = &gemini,
 	[MOCK_BEDROCK] = &converse};
 
 struct writer {
