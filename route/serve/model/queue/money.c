@@ -163,6 +163,8 @@ enum call_step money_wait_for_floor(struct model_call *call, const struct candid
 		return CALL_WAIT;
 	if (!capacity_open_money_wait(call))
 		return call_fail(&call->base, failure_error(&(struct failure){.kind = FAILURE_NO_MEMORY}));
+	if (call->request->head_sent && call->attempts.count == call->wait->throttled_count)
+		call->wait->money.keeps_alive = true; /* a keep-alive went out before it knew that it has to wait */
 	if (!call_may_queue_for_money(call))
 		return pause_for_money(call);
 	if (!line)
