@@ -260,6 +260,18 @@ static void parallel_agents(struct scenario *s)
 	s->terms.spending.key_budget_nusd = (int64_t)pick(s, 1, 3) * USD_NUSD;
 }
 
+enum { EARLY_KEEP_ALIVE_MS = 1 };
+
+/* A stream's head goes out while another shard decides on its floor. */
+static void early_keep_alives(struct scenario *s)
+{
+	parallel_agents(s);
+	s->terms.requests_each = 1;
+	s->terms.shard_count = 3;
+	s->terms.comment_ms = EARLY_KEEP_ALIVE_MS;
+	s->terms.budget_nusd = USD_NUSD;
+}
+
 /* White space at a conversation's end is not sent, so it is not counted, and makes the next turn's body grow. */
 static void grown_bodies(struct scenario *s)
 {
@@ -312,7 +324,7 @@ void focus_draw(struct scenario *s)
 		leased_money, daily_limit, power_cuts, scarce_credentials, early_failures, hedges, slow_readers,
 		cuts_over_tls, early_leavers, reasoning_beyond_limit, edited_conversations, absurd_usage, cut_reasoning,
 		lone_agent, grown_bodies, background_leavers, realtime_leavers, http_leavers, token_limit,
-		refused_turns, translations, free_tokens, parallel_agents, cached_turns};
+		refused_turns, translations, free_tokens, parallel_agents, cached_turns, early_keep_alives};
 
 	s->terms.focus.on = true;
 	rows[(s->seed - FOCUSED_FROM) / FOCUS_SEEDS % (sizeof(rows) / sizeof(*rows))](s);
@@ -338,6 +350,9 @@ void focus_after_event(struct scenario *s)
 	const struct focus_terms *focus = &s->terms.focus;
 	struct gate *gate = s->gates[0];
 
+	/* Shards are late only once all have started, since until then calls get 503. */
+	if (s->terms.comment_ms == EARLY_KEEP_ALIVE_MS && gate_is_up(gate) && !s->ending)
+		sim_ring_faults(s->sim)->shard_late = ONE_IN_8;
 	if (focus->checks_reservation && s->book.attempt_count)
 		check_reservation(s, &s->book.attempts[s->book.attempt_count - 1]);
 	if (gate->life_count <= focus->crash_count && gate_is_up(gate) && !s->ending &&

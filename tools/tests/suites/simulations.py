@@ -58,6 +58,7 @@ FOCUSED = [
     ("calls race for free tokens", 35, 16),
     ("parallel agents get their floors", 36, 8),
     ("cached turns are cut", 37, 8),
+    ("keep-alives come before floors", 38, 12),
 ]
 REPEATED_SEEDS = {
     "a seed": 17,
