@@ -683,8 +683,9 @@ static uint64_t cut_off_borrower(uint64_t seed)
 
 	expect_served(spend(&n[1], 5 * PERCENT_TOKENS));
 	world_isolate(&n[1], 60 * NS_PER_S);
-	if (ask_wait(ask_call(&n[1], KEY, 50 * PERCENT_TOKENS, true))->status != 503)
-		broken(run.world->sim, SCRIPT_PROPERTY, "the stream did not get 503");
+	if (!slice_contains(bytes_slice(&ask_wait(ask_call(&n[1], KEY, 50 * PERCENT_TOKENS, true))->body),
+		    SLICE("budget_unreachable")))
+		broken(run.world->sim, SCRIPT_PROPERTY, "the stream did not end with budget_unreachable");
 	expect_served(spend(&n[0], 60 * PERCENT_TOKENS));
 	for (int i = 0; i < 3; i++) {
 		world_run(run.world, 5 * NS_PER_S);

@@ -127,6 +127,7 @@ struct ask *ask_wait(struct ask *ask)
 static void write_answer(struct bytes *answer, bool stream, const struct ask *call, int64_t output)
 {
 	enum { CHUNK_TOKENS = 50 };
+	const char *reason = output < call->output_tokens ? "length" : "stop";
 	int64_t input = call->input_tokens;
 	struct bytes body = {0};
 
@@ -134,14 +135,16 @@ static void write_answer(struct bytes *answer, bool stream, const struct ask *ca
 		bytes_print(
 			&body, CHUNK_START "{\"index\":0,\"delta\":{\"content\":\"%0*d\"}}]}\n\n", 4 * CHUNK_TOKENS, 0);
 	if (stream)
-		bytes_add(&body,
-			SLICE(CHUNK_START
-				"{\"index\":0,\"delta\":{\"role\":\"assistant\",\"content\":\"a\"}}]}\n\n" CHUNK_START
-				"{\"index\":0,\"delta\":{},\"finish_reason\":\"stop\"}]}\n\n" CHUNK_START));
+		bytes_print(&body,
+			CHUNK_START
+			"{\"index\":0,\"delta\":{\"role\":\"assistant\",\"content\":\"a\"}}]}\n\n" CHUNK_START
+			"{\"index\":0,\"delta\":{},\"finish_reason\":\"%s\"}]}\n\n" CHUNK_START,
+			reason);
 	else
-		bytes_add(&body, SLICE(ANSWER_START "\"object\":\"chat.completion\",\"choices\":[{\"index\":0,"
-						    "\"message\":{\"role\":\"assistant\",\"content\":\"a\"},"
-						    "\"finish_reason\":\"stop\"}"));
+		bytes_print(&body,
+			ANSWER_START "\"object\":\"chat.completion\",\"choices\":[{\"index\":0,"
+				     "\"message\":{\"role\":\"assistant\",\"content\":\"a\"},\"finish_reason\":\"%s\"}",
+			reason);
 	bytes_print(&body,
 		"],\"usage\":{\"prompt_tokens\":%" PRId64 ",\"completion_tokens\":%" PRId64 ",\"total_tokens\":%" PRId64
 		"}}%s",

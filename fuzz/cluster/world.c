@@ -9,7 +9,6 @@
 #define FEBRUARY_NS (1769904000 * NS_PER_S) /* of 2026 */
 #define LOOK_NS (50 * NS_PER_MS)
 #define PATIENCE_NS (120 * NS_PER_S)
-#define LAST_ANSWER_NS (240 * NS_PER_S) /* a stream waits 225 s for money that a lost node has reserved */
 
 static void on_entered(struct sim_process *process)
 {
@@ -203,7 +202,7 @@ void world_heal(struct world *world)
 		sim_disk_stop_after(machine->disk, UINT64_MAX, false);
 		machine_start_after(machine, 0);
 	}
-	if (!world_run_until(world, LAST_ANSWER_NS, all_answered))
+	if (!world_run_until(world, PATIENCE_NS + world->more_patience_ns, all_answered))
 		broken(world->sim, "every request ends", "%zu are open", world->open_asks);
 	world_converge(world);
 }
