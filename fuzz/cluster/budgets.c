@@ -680,12 +680,14 @@ static uint64_t cut_off_borrower(uint64_t seed)
 {
 	struct run run;
 	struct machine *n = start_script(&run, seed, ESCROW_MONTHLY, false);
+	const struct ask *stream;
 
 	expect_served(spend(&n[1], 5 * PERCENT_TOKENS));
 	world_isolate(&n[1], 60 * NS_PER_S);
-	if (!slice_contains(bytes_slice(&ask_wait(ask_call(&n[1], KEY, 50 * PERCENT_TOKENS, true))->body),
-		    SLICE("budget_unreachable")))
-		broken(run.world->sim, SCRIPT_PROPERTY, "the stream did not end with budget_unreachable");
+	stream = ask_wait(audit_call(&n[1], KEY, 50 * PERCENT_TOKENS, true));
+	if (!slice_contains(bytes_slice(&stream->body), SLICE("budget_unreachable")))
+		broken(run.world->sim, SCRIPT_PROPERTY, "the stream did not end with budget_unreachable: %.*s",
+			(int)stream->body.size, stream->body.data);
 	expect_served(spend(&n[0], 60 * PERCENT_TOKENS));
 	for (int i = 0; i < 3; i++) {
 		world_run(run.world, 5 * NS_PER_S);
