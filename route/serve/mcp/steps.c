@@ -211,6 +211,7 @@ static void on_head(struct request *request)
 		return;
 	}
 	call_init(&call->base, HANDLER_MCP_CALL, &kind, request);
+	call->base.error = (struct api_error){0}; /* step_tool_limit_key() looks for an earlier refusal */
 	memset(&call->request, 0, sizeof(*call) - offsetof(struct mcp_call, request));
 	call->request = request;
 	call->shard = call->base.shard->mcp;

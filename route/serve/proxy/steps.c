@@ -130,6 +130,7 @@ static void on_head(struct request *request)
 		return;
 	}
 	call_init(&call->base, HANDLER_PROXY_CALL, &kind, request);
+	call->base.error = (struct api_error){0}; /* step_tool_limit_key() looks for an earlier refusal */
 	memset((char *)call + sizeof(call->base), 0, sizeof(*call) - sizeof(call->base));
 	request->events = &events;
 	call_start(&call->base, CALL_AUTHENTICATE);
