@@ -14,10 +14,20 @@ static int64_t whole_portion(struct portion_room room, const struct portion_ask 
 	return ask->prompt_counted && ask->held - others > room.left ? room.left - quarter : quarter;
 }
 
+/* In a cluster, small calls that shared a part would outgrow their node's lease, and wait for a loan. */
+static int64_t first_part(struct portion_room room, const struct portion_ask *ask, int64_t others)
+{
+	int64_t unspent = add_nusd(room.left, room.reserved);
+
+	if (!ask->leased || !others)
+		return unspent / FIRST_PARTS;
+	return ask->floor ? unspent / LEASED_PARTS : 0;
+}
+
 /* The first calls share a part. Each further one takes half of what the others have left of a 16th besides. */
 static int64_t shared_portion(struct portion_room room, const struct portion_ask *ask, int64_t others)
 {
-	int64_t part = add_nusd(room.left, room.reserved) / (ask->leased && others ? LEASED_PARTS : FIRST_PARTS);
+	int64_t part = first_part(room, ask, others);
 	int64_t further = room.left / FURTHER_PARTS - MAX(others - part, 0) / 2;
 
 	return MAX(part - others, MAX(further, room.left / PORTION_TINY_PARTS)) - ask->held_output;
