@@ -90,7 +90,7 @@ WORKLOADS = {
     "runs": 20,
     "shares": 40,
     "takeovers": 16,
-    "voters": 60,
+    "voters": 110,
 }
 SCRIPTS = {
     "busy_snapshot": ("a node that was busy in its snapshot notices the rollback", 8),
