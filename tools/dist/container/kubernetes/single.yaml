@@ -108,7 +108,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: tollgate
-          image: localhost/tollgate:0.4.0
+          image: localhost/tollgate:0.5.0
           imagePullPolicy: IfNotPresent
           envFrom:
             - secretRef: { name: "tollgate" }
