@@ -16,6 +16,7 @@ enum { PAGES_MAX = 1000, CURSOR_BYTES_MAX = 8192, WARNINGS_MAX = 8 };
 #define CURSOR_NAME "\"cursor\":"
 #define TTL_DEFAULT_NS (60 * NS_PER_S)
 #define TTL_MAX_NS (300 * NS_PER_S)
+#define PAUSE_NS (100 * NS_PER_MS) /* Others have the thread between two parts of a costly page. */
 
 /* Some servers list a tool only to a client that can answer its questions. */
 const struct mcp_caller mcp_gateway_caller = {.capabilities = MCP_CAN_ALL};
@@ -28,6 +29,11 @@ struct mcp_fetch {
 	struct arena arena; /* of one page */
 	struct mcp_request request;
 	struct mcp_exchange *exchange;
+	struct {
+		struct slice document; /* in the arena; parsing it again gives the same references */
+		json_ref next_entry, cursor;
+	} page;
+	struct timer pause;
 	unsigned page_count;
 	uint64_t first_page, last_page; /* hashes of their entries */
 	/* What was left out. It is logged only if the list is new. */
@@ -44,6 +50,7 @@ static void close_fetch(struct mcp_fetch *fetch)
 {
 	assert(fetch->server->fetches[fetch->kind] == fetch && fetch->server->holds > 0);
 	mcp_exchange_cancel(fetch->exchange);
+	timer_disarm(mcp_timers(fetch->server->own), &fetch->pause);
 	arena_fini(&fetch->arena);
 	fetch->server->fetches[fetch->kind] = NULL;
 	fetch->server->holds--;
@@ -172,22 +179,22 @@ static bool ask_for_page(struct mcp_fetch *fetch)
 	return fetch->exchange != NULL;
 }
 
-/* 0, -E2BIG or -ENOMEM. */
-static int take_entries(struct mcp_fetch *fetch, const struct json_parser *json, json_ref entries)
+/* 0, -E2BIG, -ENOMEM, or -EAGAIN if the globs have used up their steps before the page's end. */
+static int take_entries(struct mcp_fetch *fetch, const struct json_parser *json)
 {
 	const struct mcp_server_settings *settings = fetch->server->settings;
 	size_t steps = 0;
 
-	for (json_ref entry = json_first(json, entries); entry != JSON_NONE; entry = json_next(json, entry)) {
+	for (json_ref entry = fetch->page.next_entry; entry != JSON_NONE; entry = json_next(json, entry)) {
 		const struct slice name = mcp_string(json, entry, mcp_list_traits[fetch->kind].key);
 		const char *why = NULL;
 		int rc;
 
-		steps += fetch->kind == MCP_TOOLS ? glob_list_steps(&settings->tools, name.size) : 0;
-		if (steps > MCP_GLOB_STEPS_MAX) {
-			omit(fetch, name,
-				"the page is too long for so many globs in tools, and the rest is left out too");
-			return -E2BIG;
+		if (fetch->kind == MCP_TOOLS && name.size <= MCP_TOOL_NAME_BYTES_MAX)
+			steps += glob_list_steps(&settings->tools, name.size);
+		if (steps > MCP_GLOB_STEPS_MAX && entry != fetch->page.next_entry) {
+			fetch->page.next_entry = entry;
+			return -EAGAIN;
 		}
 		rc = mcp_list_add(fetch->result.list, fetch->kind, settings, json, entry, &why);
 		if (rc == -E2BIG)
@@ -270,13 +277,42 @@ static bool is_page_again(struct mcp_fetch *fetch, const struct json_parser *jso
 					   json_raw(json, cursor)));
 }
 
+static void take_page(struct mcp_fetch *fetch, const struct json_parser *json)
+{
+	struct mcp_servers *own = fetch->server->own;
+	int rc = take_entries(fetch, json);
+
+	if (!count_entries(fetch))
+		finish(fetch, "its workspace's lists have used up their share of memory");
+	else if (rc == -EAGAIN)
+		timer_arm(mcp_timers(own), &fetch->pause, mcp_now_ns(own) + PAUSE_NS);
+	else if (rc == 0 && json_is(json, fetch->page.cursor, JSON_STRING))
+		turn_page(fetch, json_raw(json, fetch->page.cursor));
+	else
+		finish(fetch, rc == -ENOMEM ? "out of memory" : NULL);
+}
+
+static void on_pause_over(struct timer *timer)
+{
+	struct mcp_fetch *fetch = container_of(timer, struct mcp_fetch, pause);
+	struct mcp_servers *own = fetch->server->own;
+
+	if (mcp_now_ns(own) >= fetch->result.started_ns + MCP_FETCH_NS) {
+		omit(fetch, SLICE_NONE, "the list is too long for so many globs in tools, and the rest is left out");
+		finish(fetch, NULL);
+	} else if (json_try_parse(own->worker->json, fetch->page.document) < 0) {
+		finish(fetch, "out of memory");
+	} else {
+		take_page(fetch, own->worker->json);
+	}
+}
+
 static void on_response(void *owner, const struct mcp_message *response)
 {
 	struct mcp_fetch *fetch = owner;
 	const struct json_parser *json = fetch->server->own->worker->json;
 	json_ref entries = json_member(json, response->body, mcp_list_traits[fetch->kind].member);
 	json_ref cursor = json_member(json, response->body, SLICE("nextCursor"));
-	int rc;
 
 	take_ttl(fetch, json, response->body);
 	if (response->kind == MCP_ERROR || !json_is(json, entries, JSON_ARRAY)) {
@@ -291,13 +327,10 @@ static void on_response(void *owner, const struct mcp_message *response)
 		finish(fetch, NULL);
 		return;
 	}
-	rc = take_entries(fetch, json, entries);
-	if (!count_entries(fetch))
-		finish(fetch, "its workspace's lists have used up their share of memory");
-	else if (rc == 0 && json_is(json, cursor, JSON_STRING))
-		turn_page(fetch, json_raw(json, cursor));
-	else
-		finish(fetch, rc == -ENOMEM ? "out of memory" : NULL);
+	fetch->page.document = json_document(json);
+	fetch->page.next_entry = json_first(json, entries);
+	fetch->page.cursor = cursor;
+	take_page(fetch, json);
 }
 
 /* A server that has kept one shard waiting gets no more patience from the next. */
@@ -325,6 +358,7 @@ uint64_t mcp_fetch_start(struct mcp_server *server, enum mcp_list_kind kind)
 		return 0;
 	fetch->server = server;
 	fetch->kind = kind;
+	timer_init(&fetch->pause, on_pause_over);
 	fetch->result = (struct mcp_cached){
 		.list = mcp_list_make(), .started_ns = mcp_now_ns(server->own), .ttl_ns = TTL_MAX_NS};
 	fetch->result.changes.all = server->shared->lists[kind].changes;

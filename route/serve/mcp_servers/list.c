@@ -128,7 +128,9 @@ int mcp_list_add(struct mcp_list *list, enum mcp_list_kind kind, const struct mc
 	struct text marks, whole;
 
 	list->digest = seeded_hash(list->digest, slice_of(&digest, sizeof(digest)));
-	if (kind == MCP_TOOLS && name.size && !glob_match_any(&server->tools, name))
+	/* A longer name is refused below, and would cost the globs too much. */
+	if (kind == MCP_TOOLS && name.size && name.size <= MCP_TOOL_NAME_BYTES_MAX &&
+		!glob_match_any(&server->tools, name))
 		return 0;
 	*why = check_entry(json, entry, kind);
 	if (*why)
