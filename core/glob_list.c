@@ -191,6 +191,11 @@ const struct glob_list *glob_list_compile_blocks(const struct strings *globs, st
 	return compile(globs, memory, false);
 }
 
+size_t glob_list_bytes(const struct glob_list *list)
+{
+	return sizeof(*list) + list->block_count * sizeof(*list->blocks) + list->stem_count * sizeof(*list->stems);
+}
+
 /* ---- matching ---- */
 
 static inline __attribute__((always_inline)) bool has_any(const struct glob_states *states)

@@ -37,6 +37,8 @@ const void *glob_list_compile(const struct strings *globs, struct config_memory 
 /* The same, with every glob in a block. */
 const struct glob_list *glob_list_compile_blocks(const struct strings *globs, struct config_memory *memory);
 
+size_t glob_list_bytes(const struct glob_list *list); /* what compiling has allocated */
+
 /* Like glob_match_any(), but a glob counts only if it spells out the first `literal_bytes` of the text. */
 bool glob_list_match(const struct strings *globs, struct slice text, size_t literal_bytes);
 

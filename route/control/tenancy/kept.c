@@ -2,6 +2,7 @@
 
 #include "proto/pii/patterns.h"
 #include "route/settings/guardrails.h"
+#include "route/settings/model_list.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -114,17 +115,53 @@ static size_t failover_bytes(const struct project_settings *project)
 	return pair_count * PAIR_BYTES + MIN(pair_count, entry_count * model_count) * UPSTREAM_BYTES;
 }
 
+static size_t compiled_list_bytes(const struct schema_field *field, const struct strings *list)
+{
+	if (!list->compiled)
+		return 0;
+	return glob_list_bytes(list->compiled) +
+	       (field->compile == model_list_compile ? MODEL_LIST_WORDS * sizeof(uint64_t) : 0);
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as the schema */
+static size_t compiled_bytes(const struct schema *schema, const char *base)
+{
+	size_t bytes = 0;
+
+	for (const struct schema_field *field = schema->fields; field < schema->fields + schema->count; field++) {
+		const void *place = base + field->offset, *count = base + field->count_offset;
+
+		if (field->compile == glob_list_compile || field->compile == model_list_compile)
+			bytes += compiled_list_bytes(field, place);
+		if (field->type == SCHEMA_OBJECT)
+			bytes += compiled_bytes(field->object, place);
+		for (size_t i = 0; field->type == SCHEMA_LIST && i < *(const unsigned *)count; i++)
+			bytes += compiled_bytes(
+				field->object, *(char *const *)place + i * field->item_size + field->item_offset);
+	}
+	return bytes;
+}
+
+/*
+ * Release 0.4.0 counted neither compiled lists nor failovers, and what fitted a share then should still fit. So they
+ * count only where they exceed all the rest, and a tenant takes at most twice what it counts as.
+ */
 size_t kept_bytes_of(const struct tenant *tenant)
 {
 	const struct project_settings *project = &tenant->item.project;
-	size_t bytes = kept_own_bytes(tenant) + entry_bytes(tenant);
+	/* A tenant without memory of its own borrows another's lists. */
+	size_t derived_bytes = tenant->memory.pieces
+				       ? compiled_bytes(tenant_shapes[tenant->kind].schema, (const char *)&tenant->item)
+				       : 0;
+	size_t bytes = kept_own_bytes(tenant) + entry_bytes(tenant) - derived_bytes;
 
 	for (unsigned i = 0; metered_name(tenant, i); i++)
 		bytes += METERS_BYTES;
-	if (tenant->kind == TENANT_PROJECT)
-		bytes += (size_t)(project->server_count + project->route_count) * UPSTREAM_BYTES +
-			 failover_bytes(project);
-	return bytes;
+	if (tenant->kind == TENANT_PROJECT) {
+		bytes += (size_t)(project->server_count + project->route_count) * UPSTREAM_BYTES;
+		derived_bytes += failover_bytes(project);
+	}
+	return MAX(bytes, derived_bytes);
 }
 
 /* NULL: it has no such server or route. */

@@ -464,6 +464,61 @@ static void print_workspace_row(const struct workspace_settings *workspace, stru
 		print_without(&workspace_schema.fields[i], workspace, unset, json);
 }
 
+/* Release 0.4.0 does not start with such a row. The spare members are for a rotation and a revocation. */
+static bool has_too_many_members(struct slice json)
+{
+	enum { SPARE_MEMBERS = 16 };
+	size_t count = 0;
+	bool in_string = false;
+
+	for (size_t at = 0; at < json.size; at += json.data[at] == '\\' ? 2 : 1) {
+		in_string ^= json.data[at] == '"';
+		count += !in_string && json.data[at] == ':';
+	}
+	return count + SPARE_MEMBERS >= JSON_CONFIG_VALUES_MAX;
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as the schema */
+static void print_without_nulls(const struct schema *schema, const char *base, struct text *json)
+{
+	for (const struct schema_field *field = schema->fields; field < schema->fields + schema->count; field++) {
+		const size_t start = json->size;
+
+		if (field->file_only || field->print || (field->type != SCHEMA_OBJECT && field->type != SCHEMA_LIST)) {
+			schema_print_members(&(struct schema){field, 1}, base, json);
+			if (slice_ends_with(text_slice(json), SLICE(":null")))
+				json->size = start;
+		} else if (field->type == SCHEMA_OBJECT) {
+			json_put_object(json, field->name);
+			print_without_nulls(field->object, base + field->offset, json);
+			text_char(json, '}');
+		} else {
+			const char *item = *(char *const *)(const void *)(base + field->offset);
+			const unsigned count = *(const unsigned *)(const void *)(base + field->count_offset);
+
+			json_put_array(json, field->name);
+			for (unsigned i = 0; i < count; i++, item += field->item_size) {
+				json_put_object(json, NULL);
+				print_without_nulls(field->object, item + field->item_offset, json);
+				text_char(json, '}');
+			}
+			text_char(json, ']');
+		}
+	}
+}
+
+/* Most members of rules and endpoints are null, which every release reads as it does an absent member. */
+static void print_project_row(const struct project_settings *project, struct text *json)
+{
+	const size_t start = json->size;
+
+	schema_print_members(&project_schema, project, json);
+	if (json->full || !has_too_many_members(text_slice(json)))
+		return;
+	json->size = start;
+	print_without_nulls(&project_schema, (const char *)project, json);
+}
+
 void tenant_print_row(const struct tenant *tenant, struct text *json)
 {
 	const struct schema meta = {meta_fields, tenant_meta_schema.count - !tenant->meta.ungranted_weight};
@@ -482,33 +537,21 @@ void tenant_print_row(const struct tenant *tenant, struct text *json)
 		print_workspace_row(&tenant->item.workspace, json);
 	else if (tenant->kind == TENANT_PERSON)
 		print_person_row(&tenant->item.person, json);
+	else if (tenant->kind == TENANT_PROJECT)
+		print_project_row(&tenant->item.project, json);
 	else
 		schema_print_members(tenant_shapes[tenant->kind].schema, &tenant->item, json);
 	text_literal(json, "}}");
 }
 
-static size_t count_members(struct slice json)
-{
-	size_t count = 0;
-	bool in_string = false;
-
-	for (size_t at = 0; at < json.size; at += json.data[at] == '\\' ? 2 : 1) {
-		in_string ^= json.data[at] == '"';
-		count += !in_string && json.data[at] == ':';
-	}
-	return count;
-}
-
-/* Release 0.4.0 does not start with a row of more members. The spare ones are for a rotation and a revocation. */
 bool tenant_fits(const struct tenant *tenant)
 {
-	enum { SPARE_MEMBERS = 16 };
 	struct text row = text_over(malloc(TENANT_ROW_BYTES_MAX), TENANT_ROW_BYTES_MAX);
 	bool fits;
 
 	if (row.data)
 		tenant_print_row(tenant, &row);
-	fits = row.data && !row.full && count_members(text_slice(&row)) + SPARE_MEMBERS < JSON_CONFIG_VALUES_MAX;
+	fits = row.data && !row.full && !has_too_many_members(text_slice(&row));
 	free(row.data);
 	return fits;
 }
