@@ -99,7 +99,9 @@ static enum call_step send_unless_in_vain(struct call *call)
 
 	_Static_assert(HOOK_QUESTIONS_MAX == 4096, "the message names the limit");
 	own->hook_asked = true;
-	if (turn->check.is_too_large && !turn->settings->fails_open && !turn->settings->only_flags) {
+	/* Where the node remembers what has passed, the client's next attempt checks the rest. */
+	if (turn->check.is_too_large && !turn->check.memory.memo && !turn->settings->fails_open &&
+		!turn->settings->only_flags) {
 		guard_block(&own->guard, "size",
 			"Checking this call would take more than 4,096 requests to a guardrail service. Send fewer or shorter texts.",
 			SLICE_NONE, "");

@@ -144,7 +144,7 @@ const tests = {
     const long = "word ".repeat(20000), refusal = async (...asked) => JSON.parse((await ask(world, ...asked)).raw).error;
     assert.deepEqual([await refusal("azure", "Who?", { model: "nobody" }), await refusal("broke", "Hi"), await refusal("broke", "Hi", { model: "dear" }),
       await refusal("poor", long, { model: "dear" })].map(({ code }) => code), ["model_not_found", "model_not_allowed", "budget_exceeded", "budget_exceeded"]);
-    const response = await post(world, "/v1/embeddings", { model: "echo", input: Array.from({ length: 41000 }, (_, at) => `${at}`) }, { key: "openai-secret" });
+    const response = await post(world, "/v1/embeddings", { model: "echo", input: Array.from({ length: 41000 }, (_, at) => `${at}`) }, { key: "forgetful-secret" });
     assert.match(await response.text(), /more than 4,096 requests/);
     assert.deepEqual([response.status, world.services.asked, world.echo.got], [422, 0, []]);
     for (const model of ["dear", "falls"]) {
