@@ -35,11 +35,16 @@ static bool names_model(const struct settings *settings, const struct model_sett
 	for (unsigned i = 0; i < model->aliases.count; i++)
 		if (same(name, model->aliases.list[i]))
 			return true;
-	for (unsigned i = 0; i < model->deployment_count; i++)
-		if (model->deployments[i].provider < settings->provider_count &&
-			same_pair(name, settings->providers[model->deployments[i].provider].name,
-				model->deployments[i].upstream_model))
+	for (unsigned i = 0; i < model->deployment_count; i++) {
+		const struct deployment_settings *deployment = &model->deployments[i];
+		const char *provider = deployment->provider < settings->provider_count
+					       ? settings->providers[deployment->provider].name
+					       : NULL;
+
+		if (same_pair(name, provider, deployment->upstream_model) ||
+			same_pair(name, provider, deployment->bedrock.plain_model))
 			return true;
+	}
 	return false;
 }
 

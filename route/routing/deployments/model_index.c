@@ -155,6 +155,18 @@ static struct slice listed_name(const struct model_settings *model)
 	return slice_of_string(model->public_name ? model->public_name : model->id);
 }
 
+static bool add_upstream_names(
+	struct model_index *index, const struct model_settings *model, const struct deployment_settings *deployment)
+{
+	const char *const names[] = {deployment->upstream_model, deployment->bedrock.plain_model};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (names[i] &&
+			!add_composed(index, model, index->settings->providers[deployment->provider].name, names[i]))
+			return false;
+	return true;
+}
+
 static bool add_all(struct model_index *index)
 {
 	const struct settings *s = index->settings;
@@ -170,9 +182,7 @@ static bool add_all(struct model_index *index)
 		const struct model_settings *model = &s->models[i];
 
 		for (unsigned d = 0; d < model->deployment_count; d++)
-			if (model->deployments[d].upstream_model &&
-				!add_composed(index, model, s->providers[model->deployments[d].provider].name,
-					model->deployments[d].upstream_model))
+			if (!add_upstream_names(index, model, &model->deployments[d]))
 				return false;
 	}
 	for (unsigned i = 0; i < s->model_count; i++)
@@ -192,7 +202,8 @@ struct model_index *model_index_make(const struct settings *settings)
 	struct model_index *index;
 
 	for (unsigned i = 0; i < settings->model_count; i++)
-		name_count += OWN_NAMES_MAX + settings->models[i].aliases.count + settings->models[i].deployment_count;
+		name_count +=
+			OWN_NAMES_MAX + settings->models[i].aliases.count + 2 * settings->models[i].deployment_count;
 	while (slot_count < 2 * name_count)
 		slot_count *= 2;
 	index = calloc(1, sizeof(*index) + slot_count * sizeof(index->slots[0]));

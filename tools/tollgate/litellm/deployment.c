@@ -426,6 +426,8 @@ struct item *deployment_draft(struct adapter *a, struct item *entry)
 	if (is_kind(service, "bedrock"))
 		bedrock_complete_draft(a, params, draft);
 	prices_complete_draft(a, service, draft);
+	if (!service_find(service->names[0]))
+		draft_default(a, draft, "newer", "true"); /* Release 0.4.0 left its service out. */
 	return draft;
 }
 

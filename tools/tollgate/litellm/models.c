@@ -249,17 +249,49 @@ static void add_model(struct adapter *a, struct item *providers, struct item *gr
 		add_rule(a, group->name, model, item_member(group->origin, "model_name"));
 }
 
+/* Whether the draft would give the model of `first` another price, other limits or fewer defaults. */
+static bool changes_model(const struct item *first, const struct item *draft)
+{
+	EACH (field, item_member(draft, "models"))
+		if (strcmp(field->name, "defaults") != 0 && !item_member(item_member(first, "models"), field->name))
+			return true;
+	EACH (field, item_find(first, "models.defaults"))
+		if (!item_equal(field, item_member(item_find(draft, "models.defaults"), field->name)))
+			return true;
+	return strcmp(item_text(first, "unpriced"), "local") == 0;
+}
+
+static void add_to_group(struct adapter *a, struct item *groups, struct item *draft)
+{
+	struct item *group = item_member(groups, item_text(draft, "id"));
+
+	if (!group) {
+		group = item_new(a, CONFIG_LIST, draft->origin);
+		item_append(a, groups, item_text(draft, "id"), group);
+	}
+	if (item_first(group) && item_member(draft, "newer") && !item_member(group->first, "newer") &&
+		changes_model(group->first, draft))
+		adapt_note(draft->origin, ADAPT_LEFT_OUT,
+			adapt_format(a,
+				"this entry of %.200s, because it would change the price, limits or defaults of the "
+				"others (give all the same, or give it another model_name)",
+				group->name));
+	else
+		item_append(a, group, "", draft);
+}
+
+/* A model's first deployment decides its price. So the entries that release 0.4.0 left out come last. */
 void models_adapt(struct adapter *a)
 {
 	struct item *groups = item_new(a, CONFIG_MAP, NULL), *providers = item_new(a, CONFIG_MAP, NULL);
-	struct item *list = item_member(a->in, "model_list");
+	struct item *list = item_member(a->in, "model_list"), *newer = item_new(a, CONFIG_LIST, NULL);
 	unsigned count = 0;
 
 	if (!adapt_expect(a, list, CONFIG_LIST))
 		return;
 	deployment_expand_stars(a, list);
 	EACH (entry, list) {
-		struct item *draft = deployment_draft(a, entry), *group = item_member(groups, item_text(draft, "id"));
+		struct item *draft = deployment_draft(a, entry);
 
 		if (++count > SETTINGS_MODELS_MAX) {
 			adapt_error(a, entry->place,
@@ -267,14 +299,13 @@ void models_adapt(struct adapter *a)
 					SETTINGS_MODELS_MAX));
 			return;
 		}
-		if (!draft)
-			continue;
-		if (!group) {
-			group = item_new(a, CONFIG_LIST, entry);
-			item_append(a, groups, item_text(draft, "id"), group);
-		}
-		item_append(a, group, "", draft);
+		if (item_member(draft, "newer"))
+			item_append(a, newer, "", draft);
+		else if (draft)
+			add_to_group(a, groups, draft);
 	}
+	EACH (draft, newer)
+		add_to_group(a, groups, item_copy(a, draft));
 	EACH (group, groups)
 		add_model(a, providers, group);
 }
