@@ -154,21 +154,37 @@ static void fill_traits(struct deployment_settings *deployment, const struct mod
 		traits->thinking = THINKING_UNKNOWN;
 }
 
-/* Each deployment has its own traits. The first deployment determines the model's capabilities and list price. */
+static const char *catalog_name(const struct deployment_settings *deployment)
+{
+	return deployment->catalog.model ? deployment->catalog.model : deployment->upstream_model;
+}
+
+static bool shares_catalog_entry(const struct deployment_settings *one, const struct deployment_settings *other)
+{
+	return strcmp(one->catalog.provider, other->catalog.provider) == 0 &&
+	       strcmp(catalog_name(one), catalog_name(other)) == 0;
+}
+
+/*
+ * Each deployment has its own traits and list price. The first deployment determines the model's capabilities, and the
+ * rates that the catalog lacks for another: its lists of the clouds have few tiers.
+ */
 static void apply_catalog(struct settings_load *load, const struct catalog_source *catalog,
 	struct model_settings *model, const struct config_node *node)
 {
 	const struct model_settings configured = *model;
 	struct price_factors *factors = config_alloc(load->scratch, model->deployment_count + 1, sizeof(*factors));
+	struct price_settings *listed = config_alloc(load->scratch, model->deployment_count + 1, sizeof(*listed));
 	struct catalog_model first = {0};
+	bool has_several_prices = false;
 
-	if (!factors)
+	if (!factors || !listed)
 		return;
 	for (unsigned i = 0; i < model->deployment_count; i++) {
 		struct deployment_settings *deployment = &model->deployments[i];
 		const struct provider_settings *provider = settings_provider_of(load->settings, deployment);
 		const struct catalog_hint *hint = &deployment->catalog;
-		const char *name = hint->model ? hint->model : deployment->upstream_model;
+		const char *name = catalog_name(deployment);
 		struct catalog_model facts;
 
 		if (!provider || !hint->provider || !name)
@@ -183,10 +199,21 @@ static void apply_catalog(struct settings_load *load, const struct catalog_sourc
 			first = facts;
 			fill_model(load, model, &facts, provider_kind_of(provider, deployment));
 		}
+		listed[i] = first.price;
+		if (model->price.known || !first.price.known || !facts.served || !facts.price.known ||
+			shares_catalog_entry(deployment, model->deployments))
+			continue;
+		if (facts.traits.vendor == first.traits.vendor)
+			rates_borrow(&facts.price, &first.price, load->walk.memory);
+		listed[i] = facts.price;
+		has_several_prices = true;
 	}
 	if (model->price.known && model->id)
 		price_review_model(load, model, node, &first);
-	settings_price_model(load, model, node, &first.price, factors);
+	if (has_several_prices)
+		settings_price_deployments(load, model, listed, factors);
+	else
+		settings_price_model(load, model, node, &first.price, factors);
 }
 
 /* Quotes the name at load time, so that no call has to. */

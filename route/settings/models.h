@@ -31,6 +31,10 @@ void settings_derive_price(struct price_settings *price);
 void settings_price_model(struct settings_load *load, struct model_settings *model, const struct config_node *node,
 	const struct price_settings *listed, const struct price_factors *factors);
 
+/* The same for a model without a written price, where `listed` has the catalog's price for each deployment. */
+void settings_price_deployments(struct settings_load *load, struct model_settings *model,
+	const struct price_settings *listed, const struct price_factors *factors);
+
 /* Makes the settings' price_lists, once every deployment has its catalog provider. */
 void settings_list_prices(struct settings_load *load, const struct catalog_source *catalog);
 

@@ -39,6 +39,18 @@ static struct price_settings price_with(struct settings_load *load, const struct
 	return price;
 }
 
+/* NULL: out of memory. */
+static const struct price_settings *keep_derived(struct price_settings price, struct config_memory *memory)
+{
+	struct price_settings *kept = config_alloc(memory, 1, sizeof(*kept));
+
+	if (kept) {
+		*kept = price;
+		settings_derive_price(kept);
+	}
+	return kept;
+}
+
 void settings_price_model(struct settings_load *load, struct model_settings *model, const struct config_node *node,
 	const struct price_settings *listed, const struct price_factors *factors)
 {
@@ -60,18 +72,27 @@ void settings_price_model(struct settings_load *load, struct model_settings *mod
 			*own = price_with(load, model, node, listed, factors[i], &nowhere);
 		model->deployments[i].price = own;
 	}
-	if (is_adjusted && listed->known && !model->price.known) {
-		struct price_settings *list_price = config_alloc(memory, 1, sizeof(*list_price));
-
-		if (list_price) {
-			*list_price = *listed;
-			settings_derive_price(list_price);
-		}
-		model->list_price = list_price;
-	}
+	if (is_adjusted && listed->known && !model->price.known)
+		model->list_price = keep_derived(*listed, memory);
 	model->price = price_with(load, model, node, listed, most, &added);
 	if (added.size)
 		model->filled_rates = config_copy(memory, text_slice(&added));
+}
+
+void settings_price_deployments(struct settings_load *load, struct model_settings *model,
+	const struct price_settings *listed, const struct price_factors *factors)
+{
+	struct config_memory *memory = load->walk.memory;
+
+	for (unsigned i = 0; i < model->deployment_count; i++) {
+		const struct price_settings *own = keep_derived(rates_scale(&listed[i], factors[i], memory), memory);
+
+		if (!own)
+			return;
+		model->deployments[i].price = own;
+		model->price = i ? rates_cover(&model->price, own, memory) : *own;
+	}
+	model->list_price = keep_derived(listed[0], memory);
 }
 
 /* ---- names that are known only at call time ---- */

@@ -357,3 +357,115 @@ void rates_add_batch(struct price_settings *price, const struct price_settings *
 	price->variants = variant;
 	price->variant_count = 1;
 }
+
+/* ---- one model at several providers ---- */
+
+static void borrow_long_writes(struct price_settings *price, const struct price_settings *other)
+{
+	for (struct rate rate = {0}; price->has_cache_write && rate_next(&rate);)
+		if (slice_starts_with(slice_of_string(rate.field->name), SLICE("cache_write_")) &&
+			rate_is_stated(other, rate) && !rate_is_stated(price, rate))
+			set(price, rate, in_ratio(other, rate, price->input_pusd, other->input_pusd), true);
+}
+
+static bool has_way(const struct price_settings *price, struct way way)
+{
+	for (unsigned i = 0; i < price->variant_count; i++)
+		if (way_pack(price_variant_way(&price->variants[i])) == way_pack(way))
+			return true;
+	return !way_pack(way);
+}
+
+/* Gives the price an empty list of variants. False: it needs none, or memory is out. */
+static bool make_room(struct price_settings *price, unsigned count, struct config_memory *memory)
+{
+	price->variants = count ? config_alloc(memory, count, sizeof(*price->variants)) : NULL;
+	price->variant_count = 0;
+	return price->variants != NULL;
+}
+
+void rates_borrow(struct price_settings *price, const struct price_settings *other, struct config_memory *memory)
+{
+	struct price_settings own;
+
+	price->flex_as_batch |= other->flex_as_batch;
+	borrow_long_writes(price, other);
+	own = *price;
+	if (!make_room(price, own.variant_count + other->variant_count, memory))
+		return;
+	for (unsigned i = 0; i < own.variant_count; i++) {
+		borrow_long_writes(&own.variants[i].price, other);
+		price->variants[price->variant_count++] = own.variants[i];
+	}
+	for (unsigned i = 0; i < other->variant_count; i++) {
+		struct price_variant variant = other->variants[i];
+		struct price_settings standard = *price_beside(&own, (struct way){0}, &variant);
+		int64_t other_pusd = price_beside(other, (struct way){0}, &variant)->input_pusd;
+		struct price_factors factors = {.pieces = WHOLE_FACTOR};
+
+		if (has_way(&own, price_variant_way(&variant)) || other_pusd <= 0)
+			continue;
+		factors.tokens = (int64_t)((__int128)variant.price.input_pusd * WHOLE_FACTOR / other_pusd);
+		standard.variant_count = 0;
+		variant.price = rates_scale(&standard, factors, memory);
+		price->variants[price->variant_count++] = variant;
+	}
+}
+
+static void raise_rates(struct price_settings *price, const struct price_settings *other)
+{
+	if (other->above_tokens && (!price->above_tokens || other->above_tokens < price->above_tokens))
+		price->above_tokens = other->above_tokens;
+	price->has_above |= other->has_above;
+	price->min_audio_s = MAX(price->min_audio_s, other->min_audio_s);
+	for (struct rate rate = {0}; rate_next(&rate);)
+		if (get(other, rate) > get(price, rate))
+			set(price, rate, get(other, rate), true);
+}
+
+/* A reservation also covers each part of its way, so only the rates of the same way matter here. */
+static void raise_variant(struct price_variant *variant, const struct price_settings *price)
+{
+	const uint64_t way = way_pack(price_variant_way(variant));
+
+	if (!way)
+		raise_rates(&variant->price, price);
+	for (unsigned i = 0; i < price->variant_count; i++)
+		if (way_pack(price_variant_way(&price->variants[i])) == way &&
+			price->variants[i].since_s <= variant->since_s)
+			raise_rates(&variant->price, &price->variants[i].price);
+}
+
+/* Keeps one variant for each way and first day, for all hours. The last that applies decides, so they go by date. */
+static void insert_variant(struct price_settings *price, struct price_variant variant)
+{
+	unsigned at = 0;
+
+	for (; at < price->variant_count && price->variants[at].since_s <= variant.since_s; at++)
+		if (price->variants[at].since_s == variant.since_s &&
+			way_pack(price_variant_way(&price->variants[at])) == way_pack(price_variant_way(&variant)))
+			return;
+	memmove(price->variants + at + 1, price->variants + at, (price->variant_count - at) * sizeof(variant));
+	variant.hours = (struct daily_hours){0};
+	price->variants[at] = variant;
+	price->variant_count++;
+}
+
+struct price_settings rates_cover(
+	const struct price_settings *one, const struct price_settings *other, struct config_memory *memory)
+{
+	struct price_settings price = *one;
+
+	raise_rates(&price, other);
+	if (!make_room(&price, one->variant_count + other->variant_count, memory))
+		return price;
+	for (unsigned i = 0; i < one->variant_count; i++)
+		insert_variant(&price, one->variants[i]);
+	for (unsigned i = 0; i < other->variant_count; i++)
+		insert_variant(&price, other->variants[i]);
+	for (unsigned i = 0; i < price.variant_count; i++) {
+		raise_variant(&price.variants[i], one);
+		raise_variant(&price.variants[i], other);
+	}
+	return price;
+}

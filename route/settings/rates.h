@@ -61,4 +61,14 @@ struct price_settings rates_complete(const struct price_settings *written, const
 /* Google does not halve every rate. This gives a price without variants one for batches, in the ratios of `listed`. */
 void rates_add_batch(struct price_settings *price, const struct price_settings *listed, struct config_memory *memory);
 
+/*
+ * Adds the tiers, speeds, places and longer cache writes that only `other` has, in the ratios of `other`. Neither price
+ * has been through settings_derive_price(), and the variants of `price` must be its own.
+ */
+void rates_borrow(struct price_settings *price, const struct price_settings *other, struct config_memory *memory);
+
+/* A price whose reservations cover a call at either of these two. Its variants lie in `memory`. */
+struct price_settings rates_cover(
+	const struct price_settings *one, const struct price_settings *other, struct config_memory *memory);
+
 #endif

@@ -89,16 +89,23 @@ static bool is_vertex_spelling(struct slice name, struct slice own)
 	       slice_ends_with(name, date);
 }
 
-bool price_name_is_own(const struct deployment_settings *deployment, struct slice name)
+static bool is_spelling_of(const char *model, struct slice name)
 {
-	struct slice own = slice_of_string(deployment->upstream_model);
+	struct slice own = slice_of_string(model);
 	struct model_spellings spellings;
 
 	if (slice_equal(name, own) || slice_equal(model_name_without_date(name), own) || is_vertex_spelling(name, own))
 		return true;
-	model_spellings_of(deployment->upstream_model, &spellings);
+	model_spellings_of(model, &spellings);
 	for (unsigned i = 0; i < spellings.count; i++)
 		if (slice_equal(name, slice_of_string(spellings.list[i])))
 			return true;
 	return false;
+}
+
+/* A response names the model behind an inference profile or an Azure deployment. */
+bool price_name_is_own(const struct deployment_settings *deployment, struct slice name)
+{
+	return is_spelling_of(deployment->upstream_model, name) ||
+	       (deployment->catalog.model && is_spelling_of(deployment->catalog.model, name));
 }
