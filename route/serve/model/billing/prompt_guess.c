@@ -92,6 +92,18 @@ static uint64_t tokens_up_to_answer(const struct prompt_turn *turn, uint64_t tok
 	return turn->outline.answer_count ? tokens - MIN(turn->new_tokens, tokens) : 0;
 }
 
+/* Bedrock may count the cache's tokens only in a stream's last event. Its first count is then no whole prompt. */
+static bool count_lacks_cache(const struct prompt_turn *turn, const struct attempt *attempt)
+{
+	const struct usage *usage = &attempt->usage;
+
+	return attempt->notes.prompt_counted && attempt->candidate->dialect == &dialect_bedrock_invoke &&
+	       !usage->cached_tokens && !usage->cache_write_tokens &&
+	       usage->prompt_tokens < attempt->notes.prompt_estimate / 2 &&
+	       cacheable_tokens(
+		       turn, attempt->candidate, attempt->notes.uses_prompt_cache, attempt->notes.prompt_estimate);
+}
+
 void prompt_guess_usage(const struct model_call *call, struct attempt *attempt)
 {
 	const struct prompt_turn *turn = call->body.turn;
@@ -100,6 +112,10 @@ void prompt_guess_usage(const struct model_call *call, struct attempt *attempt)
 	uint64_t cacheable;
 
 	attempt_count_usage(attempt);
+	if (count_lacks_cache(turn, attempt)) {
+		attempt->notes.prompt_counted = false;
+		usage->prompt_tokens = attempt->notes.prompt_estimate;
+	}
 	if (!usage->estimated || attempt->notes.prompt_counted || attempt->long_answer ||
 		!cost_own_price(attempt)->has_cached_input)
 		return;

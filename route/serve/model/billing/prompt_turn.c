@@ -111,6 +111,9 @@ void prompt_turn_survey(struct model_call *call)
 	turn->outline = prompt_outline_read(json, messages, (uint32_t *)(turn + 1));
 	turn->new_tokens = tokens_from(json, messages, turn->outline.last_answer);
 	turn->unmarked_tokens = tokens_from(json, messages, turn->outline.after_mark);
+	turn->way = (struct way){way_tier_of(chat_member_text(json, 0, SLICE("service_tier"))),
+		way_speed_of(chat_member_text(json, 0, SLICE("speed"))),
+		way_place_of(chat_member_text(json, 0, SLICE("inference_geo")))};
 	find_before(call, turn);
 	call->body.turn = turn;
 }

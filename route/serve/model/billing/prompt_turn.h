@@ -32,6 +32,7 @@ struct prompt_turn {
 	struct sent_turn before; /* zeros: there is none */
 	/* Estimates for the messages from the last answer on, and for those after the last cache mark. */
 	uint64_t new_tokens, unmarked_tokens;
+	struct way way; /* that the request asks for; call->body.prompt has it only under a budget */
 };
 
 /*

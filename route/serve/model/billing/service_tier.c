@@ -51,20 +51,24 @@ static bool member_reaches(const struct model_call *call, const struct candidate
 	return !rules->fields || slice_is_among(name, rules->fields);
 }
 
-enum price_gap service_tier_gap_of_request(const struct model_call *call, const struct candidate *candidate)
+struct way service_tier_as_sent(const struct model_call *call, const struct candidate *candidate, struct way way)
 {
-	const struct prompt_bound *prompt = &call->body.prompt;
-	const struct price_settings *price = &candidate->model->price;
-	struct way way = prompt->way;
-	enum price_gap gap;
-
 	if (!member_reaches(call, candidate, SLICE("service_tier")))
 		way.tier = 0;
 	if (!member_reaches(call, candidate, SLICE("speed")))
 		way.speed = 0;
 	if (!member_reaches(call, candidate, SLICE("inference_geo")))
 		way.place = 0;
-	gap = price_gap_of_way(price, way, call->request->received_wall_ns);
+	return way;
+}
+
+enum price_gap service_tier_gap_of_request(const struct model_call *call, const struct candidate *candidate)
+{
+	const struct prompt_bound *prompt = &call->body.prompt;
+	const struct price_settings *price = deployment_price(candidate->model, candidate->deployment);
+	const struct way way = service_tier_as_sent(call, candidate, prompt->way);
+	enum price_gap gap = price_gap_of_way(price, way, call->request->received_wall_ns);
+
 	if (gap || !member_reaches(call, candidate, SLICE("prompt_cache_options")))
 		return gap;
 	return price_gap_of_cache_time(price_at(price, call->request->received_wall_ns), prompt->cache_time);

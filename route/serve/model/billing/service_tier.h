@@ -10,6 +10,9 @@
 /* Sets call->budget.way, from call->body.prompt and the plan. */
 void service_tier_choose(struct model_call *call);
 
+/* The part of a request's way that the candidate's provider gets. */
+struct way service_tier_as_sent(const struct model_call *call, const struct candidate *candidate, struct way way);
+
 /* What the request asks of this candidate that its price does not cover. */
 enum price_gap service_tier_gap_of_request(const struct model_call *call, const struct candidate *candidate);
 struct api_error service_tier_refusal(enum price_gap gap);

@@ -4,7 +4,9 @@
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/attempt/trace.h"
 #include "route/serve/model/billing/prompt_guess.h"
+#include "route/serve/model/billing/prompt_turn.h"
 #include "route/serve/model/billing/savings.h"
+#include "route/serve/model/billing/service_tier.h"
 #include "route/serve/model/billing/unaccounted.h"
 #include "route/metering/money/hourly.h"
 #include "route/content/stored/idempotency.h"
@@ -34,8 +36,19 @@ static void cap_estimated_prompt(const struct model_call *call, struct attempt *
 	attempt->notes.prompt_estimate = MIN(attempt->notes.prompt_estimate, call->budget.prompt_tokens);
 }
 
+/* Providers name the tier, speed and place with their usage. Without one, they have most likely served as asked. */
+static void assume_asked_way(const struct model_call *call, struct attempt *attempt)
+{
+	const struct way asked =
+		way_or(call->body.prompt.way, call->body.turn ? call->body.turn->way : (struct way){0});
+
+	if (!attempt->usage.present && way_pack(asked))
+		attempt->usage.way = way_or(attempt->usage.way, service_tier_as_sent(call, attempt->candidate, asked));
+}
+
 void unfinished_charge(struct model_call *call, struct attempt *attempt)
 {
+	assume_asked_way(call, attempt);
 	attempt_count_unfinished_usage(attempt);
 	cap_estimated_prompt(call, attempt);
 	if (call->body.turn)
