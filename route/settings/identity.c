@@ -50,9 +50,10 @@ static const struct schema_field identity_fields[] = {
 		MEMBER(struct identity_settings, resource),
 		.max = 2048,
 		.meaning =
-			"`oauth2`, `token_exchange`, `user_oauth`: sent as `resource`. Unset: an MCP server's URL without "
-			"its query, unless `token_exchange` has an `audience`, or the server names one for `user_oauth`. "
-			"`\"\"`: nothing."},
+			"`oauth2`, `token_exchange`, `user_oauth`: the OAuth parameter `resource`, which says what the "
+			"token is for. Unset: an MCP server's URL without its query. But `token_exchange` with an "
+			"`audience` then sends none, and `user_oauth` prefers the one that the server names. `\"\"`: "
+			"nothing."},
 	{.name = "issuer",
 		.type = SCHEMA_STRING,
 		MEMBER(struct identity_settings, issuer),
@@ -66,8 +67,9 @@ static const struct schema_field identity_fields[] = {
 		.type = SCHEMA_PAIRS,
 		MEMBER(struct identity_settings, parameters),
 		.count_offset = offsetof(struct identity_settings, parameter_count),
-		.meaning = "`user_oauth`: more parameters of the request for consent, at most 2,048 bytes. They are "
-			   "public. One that is `\"\"` is not sent."},
+		.meaning =
+			"`user_oauth`: more query parameters for the issuer's consent page, at most 2,048 bytes. The "
+			"person's browser sees them, so put no secret here. One that is `\"\"` is not sent."},
 	{.name = "callback",
 		.type = SCHEMA_STRING,
 		MEMBER(struct identity_settings, callback),

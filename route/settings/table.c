@@ -116,12 +116,13 @@ static const struct schema_field http_fields[] = {
 	ROW_INT("max_json_values", struct settings, http.max_json_values, 1000, 1 << 30, "2000000",
 		"The most JSON values in a request body."),
 	ROW_INT("max_receiving_bytes", struct settings, http.max_receiving_bytes, 1024, 1ll << 40, NULL,
-		"The total of the bodies that a worker thread is receiving. A single one always fits. Unset: 256 MiB, "
-		"or less under a memory limit."),
+		"The most bytes of request bodies above 32 KiB that a worker thread receives at once. One body alone "
+		"may exceed this limit. Unset: 256 MiB, or less under a memory limit."),
 	ROW_INT("max_receiving_bytes_per_workspace", struct settings, http.max_receiving_bytes_per_workspace, 1024,
 		1ll << 40, NULL,
-		"One workspace's part of that, with a quarter more for its teams that use little. Unset: half of that "
-		"default."),
+		"The part of `max_receiving_bytes` that one workspace may use. Teams that each use at most an eighth "
+		"of this limit may together exceed it by a quarter. Unset: half of the default of "
+		"`max_receiving_bytes`."),
 	ROW_INT("max_receiving_bytes_per_ip", struct settings, http.max_receiving_bytes_per_ip, 1024, 1ll << 40, NULL,
 		"One client address's part. Unset: also half."),
 	ROW_MS("head_timeout_ms", struct settings, http.head_timeout_ns, 1, "10000",
@@ -133,8 +134,9 @@ static const struct schema_field http_fields[] = {
 	ROW_MS("write_stall_timeout_ms", struct settings, http.write_stall_timeout_ns, 1, "30000",
 		"How long a client may stop reading before it is disconnected."),
 	ROW_MS("overload_delay_ms", struct settings, http.overload_delay_ns, 1, "250",
-		"An [overload](operations.md#overload) starts when a quarter of a worker thread's requests queue "
-		"longer than this, for a second. A large value turns that off."),
+		"An [overload](operations.md#overload) starts when, for a second, over a quarter of a worker thread's "
+		"requests queue longer than this. The thread then refuses some requests with 503. A large value turns "
+		"that off."),
 	ROW_INT("max_connections", struct settings, http.max_connections, 1, 10000000, "100000",
 		"The most client connections, divided evenly among the worker threads."),
 	ROW_INT("max_connections_per_ip", struct settings, http.max_connections_per_ip, 1, 10000000, "10000",
@@ -171,8 +173,10 @@ static const struct schema_field http_fields[] = {
 		.max = 1000,
 		.unit = 1000000,
 		.fallback = "2",
-		.meaning = "How long a worker thread that forwards 2,000 events a second may delay them, to send them "
-			   "together and save processor time. A stream's first token and end never wait."},
+		.meaning =
+			"How long a busy worker thread may delay the events of streams, to send them together and save "
+			"processor time. A thread is busy if it forwards at least 2,000 events a second. A stream's "
+			"first token and end never wait."},
 };
 static const struct schema http_schema = SCHEMA(http_fields);
 
@@ -255,7 +259,8 @@ static const struct schema_field root_fields[] = {
 		"With less free space in `data_dir`, only receipts and settings are written. Changes need a restart."),
 	ROW_ENUM("durability", struct settings, durability, durabilities, "process",
 		"What a receipt survives once its response has ended: a crash of the `process`, or a `power` failure. "
-		"With `relaxed`, responses do not wait for receipts. Changes need a restart."),
+		"With `relaxed`, a response may end before its receipt is written, so a crash can lose that receipt. "
+		"Changes need a restart."),
 	ROW_INT("shards", struct settings, shards.count, 0, SETTINGS_SHARDS_MAX, "0",
 		"The worker threads. 0: [one for each usable core](operations.md#processor-and-memory-limits). Changes "
 		"need a restart."),

@@ -103,8 +103,9 @@ static const struct schema_field server_fields[] = {
 		.fallback = "false",
 		.meaning = "Only globs of a key's `endpoints` that begin with `PROJECT/` count."},
 	ROW_BOOL("shared_session", struct mcp_server_settings, shared_session, "false",
-		"Clients of 2026-07-28 with the same key and person share a session, and its state, at this legacy "
-		"server. That saves each call's handshake."),
+		"For a server of an older MCP revision that keeps sessions. If true, clients of the revision "
+		"2026-07-28 with the same key and person share a session there, and see each other's state. If false, "
+		"each of their calls opens a new session, which takes a handshake."),
 	ROW_CHECKED("caller_header", struct mcp_server_settings, caller_header, check_name, EXPECTED_NAME, NULL,
 		"A header that names the caller: a person's `user`, or `key:` and a key's id."),
 	ROW_CHECKED_LIST("forward_headers", struct mcp_server_settings, forward_headers, check_name, EXPECTED_NAME,

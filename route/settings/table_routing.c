@@ -111,10 +111,12 @@ static const struct schema_field retry_fields[] = {
 			   "conversation](routing.md#conversations) may get one more."},
 	ROW_INT("budget_percent", struct settings, routing.retry_budget_percent, 0, 100, "20",
 		"The maximum retries, as a percentage of a model's requests on a worker thread in the last ten "
-		"seconds. Ten are always allowed."),
+		"seconds. This limit always allows ten retries in that time. So by default, 200 requests allow 40 "
+		"retries, and 20 requests allow ten."),
 	ROW_INT("pause_ms", struct settings, routing.retry_pause_ms, 0, 60000, "500",
-		"The pause before a failed model call is repeated at the same deployment. Each repeat doubles it, up "
-		"to 16 times."),
+		"The pause before a failed model call is repeated at the same deployment. It doubles with each further "
+		"repeat, up to 16 times this value: by default 0.5, 1, 2, 4 and then always 8 s. Up to a quarter is "
+		"added at random."),
 };
 static const struct schema retry_schema = SCHEMA(retry_fields);
 

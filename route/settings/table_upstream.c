@@ -82,10 +82,12 @@ static const struct schema_field timeout_fields[] = {
 	ROW_TIMEOUT("first_token_ms", first_token_ns, written.first_token, "60000",
 		"The timeout for a stream's first content. Unless it is set, [some streams](routing.md#long-answers) get longer."),
 	ROW_TIMEOUT("idle_ms", idle_ns, written.idle, "60000",
-		"The longest pause after the response headers. Unless it is set, a stream with tools or reasoning gets 600 s."),
+		"The longest pause after the response headers. For a stream with tools or reasoning, the default is "
+		"600 s. A value that you set applies to every call."),
 	ROW_TIMEOUT("total_ms", total_ns, written.total, "600000",
-		"The timeout for the whole request, including earlier attempts. Unless it is set, a stream gets two hours "
-		"once it has content."),
+		"The timeout for the whole request, including earlier attempts. Once a stream has delivered content, "
+		"the default is two hours, unless the provider has an hourly price. A value that you set applies to "
+		"every call."),
 };
 static const struct schema timeout_schema = SCHEMA(timeout_fields);
 
@@ -118,8 +120,9 @@ static const struct schema provider_tls_schema = SCHEMA(provider_tls_fields);
 static const struct schema_field gpu_fields[] = {
 	ROW_DECIMAL("price_per_hour_usd", struct provider_settings, gpu_price_per_hour_nusd, 9,
 		INT64_C(1000000000000000), "0",
-		"The server's hourly cost. Unless it is 0, a request without a model's own price costs its duration at "
-		"this price, divided by `max_concurrency`."),
+		"The server's hourly cost. Unless it is 0, a request to a model without its own price costs its "
+		"duration at this price, divided by `gpu.max_concurrency` (or by 1 if that is 0). At 3.60 USD and a "
+		"concurrency of 10, a request of 10 s costs 0.001 USD."),
 	ROW_INT("max_concurrency", struct provider_settings, gpu_max_concurrency, 0, 1000000, "0",
 		"The most concurrent requests. The gateway lowers it while the server slows down. 0: no limit."),
 };
@@ -193,8 +196,9 @@ static const struct schema_field provider_fields[] = {
 		"For unknown top-level fields of a JSON request. `drop` names them in `X-Gateway-Dropped`, and "
 		"`refuse` returns 400."),
 	ROW_CLAUDE_API(struct provider_settings, aws, provider_claude_apis,
-		"Bedrock only: the API that gets [Messages for Claude](providers.md#claude-at-bedrock). Unset: "
-		"InvokeModel and then Converse at AWS's own hosts, and Converse elsewhere."),
+		"Bedrock only: the API that gets [Messages for Claude](providers.md#claude-at-bedrock). Unset: at "
+		"AWS's own hosts, the gateway tries InvokeModel, and repeats a refused call through Converse. At other "
+		"hosts, it uses Converse."),
 	ROW_CHECKED_LIST("extra_betas", struct provider_settings, aws.extra_betas, check_name, EXPECTED_NAME, NULL,
 		"Bedrock only: further betas that a client may send to InvokeModel."),
 	ROW_NAMES("extra_fields", struct provider_settings, aws.extra_fields,
@@ -206,8 +210,9 @@ static const struct schema_field provider_fields[] = {
 	ROW_BOOL("regional_pricing", struct provider_settings, regional_pricing, "false",
 		"Applies the [regional surcharge](providers.md#discounts-and-surcharges) whatever the host is."),
 	ROW_INT("output_tokens_per_second", struct provider_settings, output_tokens_per_s, 1, 1000000, NULL,
-		"Its models' top speed, which limits what a [stream that is cut](budgets.md#unfinished-requests) can "
-		"have cost. Unset: 1,000; at Groq 2,000; at Cerebras and OpenRouter 5,000."),
+		"The top speed of this provider's models. It slows nothing down: the gateway uses it to work out the "
+		"most that a [stream that is cut](budgets.md#unfinished-requests) can have cost. Unset: 1,000; at Groq "
+		"2,000; at Cerebras and OpenRouter 5,000."),
 	ROW_PART("timeouts", timeout_schema, "Its timeouts."),
 	{.name = "max_concurrency",
 		.type = SCHEMA_INTEGER,
@@ -223,8 +228,9 @@ static const struct schema_field provider_fields[] = {
 		.expected = "auto, system, or the name of an algorithm such as cubic",
 		.fallback = "auto",
 		.meaning =
-			"TCP's congestion control. `auto` asks for `bbr` on connections to other hosts, which "
-			"[sends a long prompt sooner](benchmarks.md#distance). Where the kernel refuses, its own applies."},
+			"TCP's congestion control. `auto` asks for `bbr` on connections to other hosts, which [sends a "
+			"long prompt sooner](benchmarks.md#distance). If the kernel refuses the algorithm, the "
+			"system's default applies."},
 	ROW_MS("idle_connection_ms", struct provider_settings, idle_connection_ns, 1, "300000",
 		"How long an unused connection is kept. Through a proxy, 60 s at most."),
 	ROW_PART("tls", provider_tls_schema, "How an `https` provider's certificate is verified."),
@@ -300,7 +306,7 @@ static const struct schema_field model_fields[] = {
 		"More names for it."),
 	ROW_CHECKED("public_name", struct model_settings, public_name, check_label, EXPECTED_LABEL, NULL,
 		"A [name](providers.md#model-names) that `GET /v1/models` lists in place of the id. It may have "
-		"spaces, and `*` matches any text."),
+		"spaces. With a `*`, as in `claude-*`, this one model serves the requested names that match."),
 	ROW_CHECKED("slug", struct model_settings, slug, check_name, EXPECTED_NAME, NULL,
 		"A `hosted` model is also called `pr/SLUG`. Unset: what follows the last `/` of `id`."),
 	{.name = "price",
@@ -314,8 +320,9 @@ static const struct schema_field model_fields[] = {
 			"has none. An unpriced model counts as free, but budgets refuse it."},
 	ROW_ITEMS("price_variants", SCHEMA_LIST, struct model_settings, price.variants, price.variant_count,
 		price_variant_schema,
-		"Prices by service tier, speed, place, date or time of day. Of those that apply, the last that names "
-		"most of the first three replaces `price`."),
+		"Prices by service tier, speed, place, date or time of day. A variant that matches a request replaces "
+		"`price`. If several match, the one that sets the most of `service_tier`, `speed` and `inference_geo` "
+		"wins. In a tie, the last one wins."),
 	ROW_INT("context_window", struct model_settings, context_window, 1, INT32_MAX, NULL,
 		"Its context window, in tokens. Unset: the catalog's."),
 	ROW_INT("max_output_tokens", struct model_settings, max_output_tokens, 1, INT32_MAX, NULL,
