@@ -347,13 +347,19 @@ static bool have_equal(enum dimension dimension, const struct store_query *a, co
 	return slice_equal(a->filter.equals[dimension], b->filter.equals[dimension]);
 }
 
+/* The queries of a team's people name their workspace in place of a key. */
+static bool are_of_one_key(const struct store_query *a, const struct store_query *b)
+{
+	return have_equal(DIMENSION_KEY, a, b) && have_equal(DIMENSION_WORKSPACE, a, b);
+}
+
 /* The key's next query goes behind those of other keys, so keys take turns. */
 static void let_next_of_key_in(const struct store_query *ended)
 {
 	struct store *store = ended->store;
 
 	for (struct list *at = store->held_back.next; at != &store->held_back; at = at->next) {
-		if (!have_equal(DIMENSION_KEY, linked_query(at), ended))
+		if (!are_of_one_key(linked_query(at), ended))
 			continue;
 		list_remove(at);
 		list_append(&store->clients.waiting, at);
@@ -435,7 +441,7 @@ static bool hold_back(struct store_query *query)
 
 	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
 		for (struct list *at = lists[i]->next; at != lists[i]; at = at->next) {
-			bool same_key = have_equal(DIMENSION_KEY, linked_query(at), query);
+			bool same_key = are_of_one_key(linked_query(at), query);
 
 			of_key += same_key;
 			of_user += same_key && have_equal(DIMENSION_USER, linked_query(at), query);

@@ -5,6 +5,7 @@
 #include "route/admin/api/receipt_query.h"
 #include "route/admin/fanout/internal.h"
 #include "route/metering/limits/cluster.h"
+#include "route/serve/local/holder.h"
 #include "store/spend.h"
 
 enum { GONE_NAMES_MAX = 100 }; /* so that clients accept the header */
@@ -56,9 +57,7 @@ static bool read_filter(struct fanout *fanout, struct store_query *query)
 	if (fanout->default_days && !filter->since_ns)
 		filter->since_ns = end_ns - MIN(end_ns, fanout->default_days * NS_PER_DAY);
 	if (request->key)
-		filter->equals[DIMENSION_KEY] = slice_of_string(request->key->id);
-	if (request->key && request->person)
-		filter->equals[DIMENSION_USER] = slice_of_string(request->person->user);
+		holder_filter(request, filter);
 	return true;
 }
 

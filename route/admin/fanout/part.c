@@ -153,11 +153,14 @@ static char *string_of(struct slice padded)
 static bool set_key(struct request *request, const struct slice *texts)
 {
 	struct key_settings *key = arena_zalloc(&request->arena, sizeof(*key));
+	const struct key_settings *known =
+		tenant_index_item(request->snapshot->keys, TENANT_KEY, texts[PART_CALLER_ID]);
 
 	if (!key || !texts[PART_WORKSPACE].size || texts[PART_CALLER_ID].size >= sizeof(key->id))
 		return false;
 	memcpy(key->id, texts[PART_CALLER_ID].data, texts[PART_CALLER_ID].size);
 	key->workspace = string_of(texts[PART_WORKSPACE]);
+	key->people = known && known->people;
 	request->key = key;
 	request->workspace = tenant_index_item(request->snapshot->keys, TENANT_WORKSPACE, texts[PART_WORKSPACE]);
 	return true;

@@ -16,4 +16,8 @@ extern const struct route page_holder_routes[], page_holder_accounts_routes[], p
  */
 bool holder_admit(struct request *request);
 
+/* Limits a query to the admitted holder's receipts. */
+struct receipt_filter;
+void holder_filter(const struct request *request, struct receipt_filter *filter);
+
 #endif

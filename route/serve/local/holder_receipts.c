@@ -44,6 +44,21 @@ static bool refuse(struct request *request, const char *message, struct slice na
 	return request_refuse_invalid(request, SLICE("invalid_query"), slice_of_string(message), name);
 }
 
+/*
+ * A team's derived key has no secret, so its holder has proved who they are. They see all that their budget counts,
+ * which includes their time in another team.
+ */
+void holder_filter(const struct request *request, struct receipt_filter *filter)
+{
+	struct slice user = request->person ? slice_of_string(request->person->user) : SLICE_NONE;
+
+	filter->equals[DIMENSION_USER] = user;
+	if (request->key->people && user.size)
+		filter->equals[DIMENSION_WORKSPACE] = slice_of_string(request->key->workspace);
+	else
+		filter->equals[DIMENSION_KEY] = slice_of_string(request->key->id);
+}
+
 /* A cluster's members get the holder that the asker has admitted. False: the request was refused. */
 static bool read_query(struct request *request, struct store_query *query)
 {
@@ -64,8 +79,7 @@ static bool read_query(struct request *request, struct store_query *query)
 		filter->since_ns = end_ns - HOLDER_DAYS_DEFAULT * NS_PER_DAY;
 	if (end_ns > filter->since_ns && end_ns - filter->since_ns > DAYS_MAX * NS_PER_DAY)
 		return refuse(request, "A range has at most 93 days. Ask for a shorter one.", SLICE("since"));
-	filter->equals[DIMENSION_KEY] = slice_of_string(request->key->id);
-	filter->equals[DIMENSION_USER] = request->person ? slice_of_string(request->person->user) : SLICE_NONE;
+	holder_filter(request, filter);
 	query->of_client = true;
 	return true;
 }
