@@ -83,7 +83,9 @@ static bool take_id(struct draft *d, struct tenant *tenant)
 			d, 409, SLICE("already_exists"), "id", "The %s \"%s\" already exists.", d->shape->name, id);
 	if (tenant->kind == TENANT_WORKSPACE && !draft_may_take_workspace_id(d, id))
 		return false;
-	if (tenant->kind == TENANT_WORKSPACE && tenancy_workspace_has_past(d->tenancy, slice_of_string(id)))
+	/* A node that has joined since cannot tell whether the others have receipts of an earlier workspace. */
+	if (tenant->kind == TENANT_WORKSPACE &&
+		(d->tenancy->replicator || tenancy_workspace_has_past(d->tenancy, slice_of_string(id))))
 		chosen_retention_inherit(&d->tenancy->tables, slice_of_string(id), &tenant->item.workspace);
 	assert(strlen(id) <= TENANT_ID_BYTES_MAX); /* check_name */
 	memcpy(tenant->id, id, strlen(id) + 1);

@@ -7,6 +7,7 @@
 
 #include "core/schema.h"
 #include "route/control/tenancy/newer_settings.h"
+#include "route/control/tenancy/replication/shared_retention.h"
 #include "route/control/tenancy/sealed/project_secrets.h"
 
 #include <errno.h>
@@ -19,6 +20,7 @@ struct applying {
 	struct slice id;
 	struct stored_object stored;
 	struct object_row row;
+	uint64_t retention_stamp_before;
 };
 
 static void add_record(struct batch *batch, struct record record)
@@ -128,6 +130,10 @@ static int put_tenant(struct applying *a, struct tenant *before, struct tenant *
 		if (rc < 0 || !tenant_sealed(after))
 			return rc;
 	}
+	if (after->kind == TENANT_WORKSPACE &&
+		shared_retention_stamp_of(&a->stored.object) <= a->retention_stamp_before &&
+		!shared_retention_keep_over(a->tenancy, after))
+		return -ENOMEM;
 	/* The name was created again in another workspace. */
 	if (moves && step_tenant(a->tenancy, before, NULL) < 0)
 		return -ENOMEM;
@@ -309,7 +315,13 @@ void batch_apply(struct tenancy_job *job)
 		struct applying a = {
 			.tenancy = tenancy, .batch = batch, .item = item, .id = slice_of_string(item->name + 1)};
 
+		if (strcmp(item->name, SHARED_RETENTION_NAME) == 0) {
+			job->result = shared_retention_exchange(tenancy, item);
+			continue;
+		}
 		job->result = stored_object_read(tenancy, &tenancy->tables, item->name, &a.stored);
+		if (item->name[0] == OBJECT_WORKSPACE)
+			a.retention_stamp_before = shared_retention_stamp_of(&a.stored.object);
 		if (job->result == 0)
 			job->result = copy_override(&a);
 		if (job->result == 0)

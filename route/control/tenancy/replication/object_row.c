@@ -8,6 +8,7 @@
  *   m previous_until_ns                   the number of rotations, so the shorter of two overlaps wins
  *   e       `exact` of a key or a token   as a setting
  *   c       the sealed secrets            the time in ns; it has no value
+ *   l       see shared_retention.h        the time in ms; it has no value
  *   r       the whole row                 the time in ms; of an override that revokes, the highest
  */
 #include "route/control/tenancy/replication/object_row.h"

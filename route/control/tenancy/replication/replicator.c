@@ -9,6 +9,7 @@
 #include "core/json_write.h"
 #include "core/log.h"
 #include "route/cluster/record_classes.h"
+#include "route/control/tenancy/replication/shared_retention.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -118,12 +119,20 @@ void replicator_note_arrival(struct replicator *replicator, struct slice name)
 	replicator_add_name(replicator, &younger->names, name);
 }
 
+static bool read_name(char name[static OBJECT_NAME_BYTES], struct slice id)
+{
+	if (!slice_equal(id, SLICE(SHARED_RETENTION_NAME)))
+		return object_name_read(name, id);
+	memcpy(name, SHARED_RETENTION_NAME, sizeof(SHARED_RETENTION_NAME));
+	return true;
+}
+
 static void note_record(void *context, const struct gossip_record *record)
 {
 	struct replicator *replicator = context;
 	char name[OBJECT_NAME_BYTES];
 
-	if (object_name_read(name, record->id))
+	if (read_name(name, record->id))
 		replicator_note_arrival(replicator, record->id);
 	else
 		replicator_note_mark(replicator, record);
@@ -206,7 +215,7 @@ static void take_names(struct replicator *replicator, struct batch *batch, const
 	char name[OBJECT_NAME_BYTES];
 
 	while (batch->count < most && !batch_is_full(batch) && names->count &&
-		object_name_read(name, trie_first(names)->name)) {
+		read_name(name, trie_first(names)->name)) {
 		struct object object = {0};
 
 		if (merge_records(cluster_gossip(replicator->cluster), slice_of_string(name), &object) < 0 ||
@@ -308,6 +317,8 @@ static void on_tick(void *context)
 		(int64_t)(gossip_time_ms(cluster_gossip(replicator->cluster)) - wall_ms));
 	if (replicator->lost_names)
 		find_lost_names(replicator);
+	if (atomic_exchange(&replicator->tenancy->retention.unshared, false))
+		replicator_note_arrival(replicator, SLICE(SHARED_RETENTION_NAME));
 	replicator_follow_join(replicator);
 	replicator_answer_confirmed(replicator);
 	replicator_work(replicator);

@@ -3,6 +3,7 @@
 
 #include "core/clock.h"
 #include "core/pack.h"
+#include "route/control/tenancy/replication/shared_retention.h"
 #include "route/control/tenancy/sealed/tenant_secrets.h"
 
 #include <errno.h>
@@ -200,6 +201,8 @@ static int add_changed(struct tenancy *tenancy, struct stored_object *stored, st
 	if (tenancy->change.after && !row->before.data)
 		row->created_ns = row->now_ns;
 	rc = object_take_change(&stored->object, row, &tenancy->objects->scratch);
+	if (rc >= 0)
+		rc = shared_retention_stamp(tenancy, row, &stored->object);
 	if (rc < 0)
 		return rc;
 	if (row->new_credential)

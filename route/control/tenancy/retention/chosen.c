@@ -3,26 +3,49 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-bool chosen_retention_put(struct tenant_tables *tables, struct slice id, struct chosen_retention chosen)
+struct chosen_retention chosen_retention_max(struct chosen_retention a, struct chosen_retention b)
 {
-	const struct chosen_retention *old = trie_get(&tables->retentions, id);
-	struct chosen_retention *copy;
+	return (struct chosen_retention){MAX(a.receipts_days, b.receipts_days), MAX(a.kept_bytes, b.kept_bytes),
+		MAX(a.hidden_row_ns, b.hidden_row_ns)};
+}
 
-	if (old && memcmp(old, &chosen, sizeof(chosen)) == 0)
+struct retention_history chosen_retention_history(const struct tenant_tables *tables, struct slice id)
+{
+	const struct retention_history *history = trie_get(&tables->retentions, id);
+
+	return history ? *history : (struct retention_history){0};
+}
+
+bool chosen_retention_put_history(
+	struct tenant_tables *tables, struct slice id, const struct retention_history *history)
+{
+	const struct retention_history *old = trie_get(&tables->retentions, id);
+	struct retention_history *copy;
+
+	if (old && memcmp(old, history, sizeof(*history)) == 0)
 		return true;
 	copy = malloc(sizeof(*copy));
 	if (!copy)
 		return false;
-	*copy = chosen;
+	*copy = *history;
 	return trie_put(&tables->retentions, id, copy, free);
 }
 
-/* The stored row counts too, because a node may get it from its cluster when the file already hides it. */
-static struct chosen_retention find_chosen(const struct tenant_tables *tables, struct slice id)
+bool chosen_retention_put(struct tenant_tables *tables, struct slice id, struct chosen_retention chosen)
 {
-	const struct chosen_retention *had = trie_get(&tables->retentions, id);
+	struct retention_history history = chosen_retention_history(tables, id);
+
+	history.own = chosen;
+	history.peak = chosen_retention_max(history.peak, chosen);
+	return chosen_retention_put_history(tables, id, &history);
+}
+
+/* The stored row counts too, because a node may get it from its cluster when the file already hides it. */
+struct chosen_retention chosen_retention_find(const struct tenant_tables *tables, struct slice id)
+{
+	const struct retention_history history = chosen_retention_history(tables, id);
 	const struct tenant *row = trie_get(&tables->of[TENANT_WORKSPACE], id);
-	struct chosen_retention chosen = had ? *had : (struct chosen_retention){0};
+	struct chosen_retention chosen = chosen_retention_max(history.own, history.shared);
 
 	if (row) {
 		chosen.receipts_days = MAX(chosen.receipts_days, row->item.workspace.receipts_days);
@@ -33,7 +56,7 @@ static struct chosen_retention find_chosen(const struct tenant_tables *tables, s
 
 void chosen_retention_inherit(const struct tenant_tables *tables, struct slice id, struct workspace_settings *workspace)
 {
-	const struct chosen_retention chosen = find_chosen(tables, id);
+	const struct chosen_retention chosen = chosen_retention_find(tables, id);
 
 	if (!workspace->has_receipts_days)
 		workspace->receipts_days = MAX(workspace->receipts_days, (uint32_t)chosen.receipts_days);
@@ -49,15 +72,23 @@ static uint64_t default_of(struct slice name)
 		NULL, 10);
 }
 
+bool chosen_retention_is_long(struct chosen_retention chosen)
+{
+	return chosen.receipts_days > default_of(SLICE("receipts_days")) ||
+	       chosen.kept_bytes > default_of(SLICE("kept_bytes"));
+}
+
 /*
  * A stored row has its defaults written out. They count as defaults when the row returns from behind the file, and as
- * choices once an admin has changed the row again.
+ * choices once an admin has changed the row again at a node that knew the longer retention.
  */
 struct tenant *chosen_retention_apply(const struct tenant_tables *tables, struct tenant *workspace)
 {
-	const struct chosen_retention chosen = find_chosen(tables, slice_of_string(workspace->id));
+	const struct chosen_retention chosen = chosen_retention_find(tables, slice_of_string(workspace->id));
 	const struct workspace_settings *own = &workspace->item.workspace;
-	bool has_returned = chosen.hidden_row_ns == workspace->meta.updated_ns;
+	const struct retention_history history = chosen_retention_history(tables, slice_of_string(workspace->id));
+	bool has_returned = history.own.hidden_row_ns == workspace->meta.updated_ns ||
+			    history.shared.hidden_row_ns == workspace->meta.updated_ns;
 	bool days_unset = workspace->declared
 				  ? !own->has_receipts_days
 				  : has_returned && own->receipts_days == default_of(SLICE("receipts_days"));

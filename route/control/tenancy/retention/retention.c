@@ -38,8 +38,12 @@ static struct known_workspace *know(struct tenancy_retention *retention, struct 
 /* The next index of tenants is made from the tables. False: out of memory. */
 static bool tell_tables(struct tenancy *tenancy, struct slice id, const struct known_workspace *known)
 {
-	return chosen_retention_put(&tenancy->tables, id,
-		(struct chosen_retention){known->receipts_days, known->kept_bytes, known->hidden_row_ns});
+	const struct chosen_retention before = chosen_retention_history(&tenancy->tables, id).own;
+	const struct chosen_retention own = {known->receipts_days, known->kept_bytes, known->hidden_row_ns};
+
+	if (chosen_retention_is_long(chosen_retention_max(before, own)))
+		tenancy->retention.unshared = true;
+	return chosen_retention_put(&tenancy->tables, id, own);
 }
 
 static bool load_row(void *context, struct slice id, struct slice value)
@@ -213,7 +217,9 @@ static void learn_workspace(
 	struct slice id = slice_of_string(workspace->id);
 	const struct tenant *row = trie_get(&tenancy->tables.of[TENANT_WORKSPACE], id);
 	bool is_stored = tenancy_stored(tenancy, TENANT_WORKSPACE, id), declared = known->declared || !is_stored;
-	uint64_t hidden_row_ns = row && !is_stored && !workspace->built_in ? row->meta.updated_ns : known->hidden_row_ns;
+	const struct tenant *current = trie_get(&tenancy->config->tenants->by_id[TENANT_WORKSPACE], id);
+	bool hides_row = row && (is_stored ? current->original != NULL : !workspace->built_in);
+	uint64_t hidden_row_ns = hides_row ? (is_stored ? current : row)->meta.updated_ns : known->hidden_row_ns;
 
 	if (!known->exists && known->receipts_days && tenancy->log && tenancy_workspace_has_past(tenancy, id))
 		log_say(tenancy->log, LOG_WARN,
@@ -254,6 +260,7 @@ void tenancy_retention_learn(struct tenancy *tenancy, bool shorten)
 		if (known->exists && !tenancy_item(tenancy, TENANT_WORKSPACE, at->name)) {
 			known->exists = false;
 			known->unsaved = true;
+			retention->all_known &= tell_tables(tenancy, at->name, known);
 		}
 		changed |= known->unsaved;
 	}

@@ -34,6 +34,7 @@ struct tenancy_retention {
 	bool unsaved, ahead;
 	struct retention_write *write; /* NULL: no write in flight */
 	_Atomic uint64_t ahead_s;      /* any thread may read it */
+	atomic_bool unshared;          /* A long retention may have changed. The cluster's thread clears this. */
 };
 
 struct tenancy_sweep {
