@@ -303,8 +303,8 @@ export function ProviderActions({ config, provider }: { config: Config; provider
         danger
         onSubmit={async () => config.save(`Deleted ${name}`, removeProvider(name, config, await allModels()))}
       >
-        Models that have no other provider go with it, even if Routing or a key still names them. The configuration's
-        history can bring them back.
+        Models that have no other provider go with it, so first take them out of Routing and of keys' lists. The
+        configuration's history can bring them back.
       </FormOpener>
     </>
   );
