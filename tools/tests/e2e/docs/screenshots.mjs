@@ -26,7 +26,7 @@ try {
   await withMakeRun(build, async (demo) => {
     const tutorialUpTo = (heading) => read("docs/tutorial.md").split(`\n## ${heading}\n`)[0];
     await runExamples(demo, "docs/tutorial.md", tutorialUpTo("Set a fallback"));
-    await take("keys", demo, 395, (tab) => tab.open("keys", DEMO_MASTER_KEY));
+    await take("keys", demo, 490, (tab) => tab.open("keys", DEMO_MASTER_KEY));
     await take("receipt", demo, 586, async (tab) => {
       await tab.open("receipts", DEMO_MASTER_KEY);
       await tab.row("broken").getByRole("link").first().click();
