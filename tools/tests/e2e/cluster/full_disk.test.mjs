@@ -1,0 +1,71 @@
+// The disk of a workspace's owner fills up, while the two other voters have room.
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import { smallDisk } from "../../faults/host.mjs";
+import { admin } from "../support/admin.mjs";
+import { CHAT, ask, must, outcome } from "../support/bounds_world.mjs";
+import { openCluster } from "../support/cluster_world.mjs";
+import { KEY, chat, until } from "../support/harness.mjs";
+
+const TAGS = Array.from({ length: 8 }, (_, i) => `tag${i}=${"x".repeat(1000)}`).join(",");
+const call = async (node, key, headers) =>
+  outcome(await ask(node, key, "POST", CHAT, chat("test/mock", { max_tokens: 1 }), headers));
+const createKey = (node, name) => must(admin(node, "POST", "/admin/keys", { name, budget: { monthly_usd: 400 } }));
+
+// The database sets space aside for some 20,000 receipts. This takes most of that back, and receipts use up the rest.
+async function fillOnce(node, disk) {
+  for (const log of fs.globSync(`${disk}/data/db/{*.log,MANIFEST-*}`))
+    execFileSync("fallocate", ["--punch-hole", "--offset", `${fs.statSync(log).size + (log.endsWith(".log") ? 2e5 : 0)}`, "--length", "1G", log]);
+  assert.throws(() => {
+    for (;;) fs.appendFileSync(`${disk}/filler`, Buffer.alloc(1 << 20));
+  }, /ENOSPC/);
+  while (await node.ready())
+    await Promise.all(Array.from({ length: 50 }, () => call(node, KEY, { "x-gateway-tags": TAGS })));
+}
+
+// The database frees a little when it opens again, which can be enough to go on.
+async function fill(node, disk) {
+  const failures = async () => (await must(admin(node, "GET", "/admin/status"))).store.failed_commits;
+  while (await node.ready()) {
+    await fillOnce(node, disk);
+    const before = await failures();
+    await until(async () => (await node.ready()) || (await failures()) >= before + 3, "the store tries again");
+  }
+}
+
+async function open(build) {
+  const disk = await smallDisk(400);
+  assert.ok(disk.path, disk.why);
+  const cluster = await openCluster(build, {
+    nodes: [{ dataDir: `${disk.path}/data` }, {}, {}],
+    voters: true,
+    shards: 1,
+  });
+  return { cluster, disk: disk.path, close: () => cluster.close().finally(disk.close) };
+}
+
+const tests = {
+  async "the others take over and name the node, which returns when it has space"({ cluster, disk }) {
+    const [owner, ...others] = cluster.nodes;
+    const comesTo = (node, key, wanted) =>
+      until(async () => (await call(node, key.secret)).startsWith(wanted), `${wanted} at ${node.name}`);
+    const leaked = await createKey(owner, "leaked");
+    await comesTo(others[0], leaked, "200");
+    await fill(owner, disk);
+
+    const key = await createKey(others[0], "without-leases");
+    for (const node of others) await comesTo(node, key, "200");
+    assert.equal(await owner.ready(), false, "the disk is still full");
+    const isNamed = async () => (await must(admin(others[0], "GET", "/admin/status"))).nodes_dead.includes(owner.name);
+    await until(isNamed, "the status names the node");
+    await must(admin(others[0], "DELETE", `/admin/keys/${leaked.id}`));
+
+    fs.rmSync(`${disk}/filler`);
+    await cluster.joined();
+    await comesTo(owner, key, "200");
+    await comesTo(owner, leaked, "401");
+  },
+};
+
+export const suites = [{ name: "an owner's full disk", open, tests }];
