@@ -87,6 +87,17 @@ bool piece_is_keyword(const struct piece *piece)
 	return piece->traits & TEXT_IN_JSON ? is_token(piece->place->key) : is_keyword(piece->place->key, piece->bytes);
 }
 
+bool piece_is_syntax(const struct piece *piece)
+{
+	static const struct slice parsed[] = {SLICE_INIT("parameters"), SLICE_INIT("input_schema"),
+		SLICE_INIT("output_schema"), SLICE_INIT("schema"), SLICE_INIT("definition"),
+		SLICE_INIT("parametersJsonSchema"), SLICE_INIT("responseSchema"), SLICE_INIT("responseJsonSchema"),
+		SLICE_INIT("thinkingConfig"), SLICE_INIT("toolConfig")};
+
+	return piece_is_keyword(piece) ||
+	       (piece->place && is_listed(piece->place->key, parsed, sizeof(parsed) / sizeof(parsed[0])));
+}
+
 static bool is_followed_by_colon(struct slice json, size_t at)
 {
 	while (++at < json.size && isspace((unsigned char)json.data[at]))

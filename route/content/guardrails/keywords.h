@@ -12,6 +12,9 @@
 bool piece_is_content(const struct piece *piece);
 bool piece_is_keyword(const struct piece *piece);
 
+/* Whether a provider parses the piece's words: it is a keyword, a schema, a grammar or an object of settings. */
+bool piece_is_syntax(const struct piece *piece);
+
 /* `json` is no content, but a schema or settings. `marks` has a byte for each of its own; its keywords' become 0. */
 void keywords_unmark(struct slice json, uint8_t *marks);
 

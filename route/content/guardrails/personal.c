@@ -2,6 +2,7 @@
 
 #include "core/search.h"
 #include "proto/llm/chat/chat.h"
+#include "proto/llm/responses/responses.h"
 #include "proto/pii/stream.h"
 #include "route/content/guardrails/findings.h"
 #include "route/content/guardrails/keywords.h"
@@ -233,7 +234,7 @@ static const struct placeholder *add_numbered(struct guard *guard, const struct 
 		text_char(&name, '<');
 		add_label(&name, kind->name);
 		text_char(&name, '_');
-		text_u64(&name, ++kind->last_number);
+		text_u64(&name, guard->number_offset + ++kind->last_number);
 		text_char(&name, '>');
 	} while (placeholder_find(&guard->placeholders, PLACEHOLDER_NAME, text_slice(&name)));
 	return placeholder_add(&guard->placeholders, text_slice(&name), value);
@@ -372,6 +373,21 @@ static bool is_known(const void *placeholders, enum pii_kind kind, struct slice 
 	       (kind != PII_KIND_API_KEY || slice_starts_with(entry->text[PLACEHOLDER_NAME], SLICE("<API_KEY_")));
 }
 
+static bool is_known_unless_word(const void *placeholders, enum pii_kind kind, struct slice value)
+{
+	for (size_t i = 0; i < value.size; i++)
+		if (!isalpha((unsigned char)value.data[i]) && value.data[i] != '_')
+			return is_known(placeholders, kind, value);
+	return false;
+}
+
+/* After DB_PASSWORD=string, a schema's "type":"string" has to stay, or the provider would refuse every later turn. */
+static struct slice hide_with_repeats(struct guard_editor *editor, const struct piece *piece)
+{
+	((struct pii_editor *)editor)->rules.is_known = piece_is_syntax(piece) ? is_known_unless_word : is_known;
+	return edit_text(editor, piece);
+}
+
 static struct pii_rules request_rules(const struct guard *guard)
 {
 	struct pii_rules rules = guard->policy.rules;
@@ -408,6 +424,30 @@ static void block_provider_conversation(struct guard *guard)
 			"Personal data cannot be masked in a 'conversation' that the provider keeps. "
 			"Use 'previous_response_id'.",
 			SLICE_NONE, "");
+}
+
+/*
+ * A summary that OpenAI has encrypted keeps the placeholders of the turns that it replaces. Their values are gone, and
+ * their numbers must not pass to other values. So each such summary begins a range of its own, by its random start.
+ * A client that still sends the earlier turns keeps its numbers.
+ */
+static uint32_t number_offset(const struct json_parser *json)
+{
+	enum { RANGES = 900, RANGE_NUMBERS = 1000, HASHED_BYTES = 64 };
+
+	for (json_ref item = chat_first(json, json_member(json, 0, SLICE("input")));
+		item != JSON_NONE && json_type(json, item) == JSON_OBJECT; item = json_next(json, item)) {
+		struct slice summary = chat_member_text(json, item, SLICE("encrypted_content"));
+
+		if (json_member(json, item, SLICE("call_id")) != JSON_NONE ||
+			slice_equal(chat_member_text(json, item, SLICE("role")), SLICE("assistant")))
+			break;
+		if (!chat_is_type(json, item, "compaction") || responses_is_plain(SLICE("compaction"), summary))
+			continue;
+		summary.size = summary.size < HASHED_BYTES ? summary.size : HASHED_BYTES;
+		return (uint32_t)(1 + chat_hash(summary) % RANGES) * RANGE_NUMBERS;
+	}
+	return 0;
 }
 
 /* The run of a sealed thought has to be walked in every request, to open the thought. */
@@ -473,6 +513,8 @@ struct slice personal_hide(struct guard *guard, const struct json_parser *reques
 	const bool opens = may_have_sealed_thoughts(request, is_surveyed);
 	struct findings findings;
 
+	if (guard->policy.action == GUARD_MASK)
+		guard->number_offset = number_offset(request);
 	hider->editor.takes = opens ? pass_sealed_thought : NULL;
 	hider->findings = &findings;
 	findings_begin(&findings, &hider->editor, &hider->rules, request);
@@ -492,17 +534,18 @@ struct slice personal_hide(struct guard *guard, const struct json_parser *reques
 	hider->substitute = hide_value;
 	hider->counts = true;
 	hider->rules.is_known = survey.by_words && guard->placeholders.count ? is_known : NULL;
+	if (hider->rules.is_known)
+		hider->editor.edit = hide_with_repeats;
 	findings_rewind(&findings);
 	return write_hidden(&hider->editor, request);
 }
 
 struct slice personal_hide_copy(struct guard *guard, const struct json_parser *copy)
 {
-	struct pii_editor hider = {.editor = {.guard = guard, .edit = edit_text, .of_request = true},
+	struct pii_editor hider = {.editor = {.guard = guard, .edit = hide_with_repeats, .of_request = true},
 		.rules = request_rules(guard),
 		.substitute = hide_value};
 
-	hider.rules.is_known = is_known;
 	return edit_document(&hider.editor, copy);
 }
 
