@@ -87,3 +87,20 @@ uint32_t retry_after_read(const struct http_head *head, uint64_t wall_ns)
 		return seconds_until(then_ns, wall_ns);
 	return read_room(head, wall_ns);
 }
+
+uint32_t retry_after_in_message(struct slice message)
+{
+	const struct slice lead = SLICE(" again in ");
+	const char *found = message.size ? memmem(message.data, message.size, lead.data, lead.size) : NULL;
+	struct slice rest, value;
+	uint64_t ns;
+
+	if (!found)
+		return 0;
+	rest = slice_after(message, (size_t)(found - message.data) + lead.size);
+	value = slice_cut(&rest, ' ');
+	value.size -= slice_ends_with(value, SLICE("."));
+	if (read_number(value, &ns) && !slice_starts_with(rest, SLICE("second")))
+		return 0;
+	return rate_room_duration(value, &ns) ? seconds_of(ns) : 0;
+}

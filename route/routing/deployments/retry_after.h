@@ -13,4 +13,7 @@ enum { RETRY_AFTER_MAX_S = 120 }; /* what is wrong must not put a deployment out
 /* Whole seconds, rounded up; 0: not said, or in the past. */
 uint32_t retry_after_read(const struct http_head *head, uint64_t wall_ns);
 
+/* The same for an error in a stream, which has only its message: "try again in 1m2.5s", or "in 35 seconds". */
+uint32_t retry_after_in_message(struct slice message);
+
 #endif

@@ -450,6 +450,8 @@ void provider_error_in_stream(struct attempt *attempt, json_ref error)
 	attempt_fail(attempt, refused ? FAILURE_REFUSED_REQUEST : kind_in_stream(attempt->payload->json, error),
 		refused ? SLICE_NONE : SLICE("The provider reported an error in its stream."));
 	attempt->failure.words = provider_quote(attempt, reading.error.message);
+	if (attempt->failure.kind == FAILURE_RATE_LIMITED)
+		attempt->failure.retry_after_s = retry_after_in_message(attempt->failure.words);
 	if (refused)
 		take_refusal(attempt, &reading);
 	/* The Responses API and vLLM answer 200 before they find a prompt too long, which others would refuse too. */

@@ -420,12 +420,6 @@ static enum admission admit(struct model_call *call, const struct candidate *can
 	return admission;
 }
 
-/* Claude Code retries for minutes, and outlasts errors that the gateway's repeats do not. Breakers bound its load. */
-static bool client_retries_for_long(const struct model_call *call)
-{
-	return slice_starts_with_nocase(request_header(call->request, SLICE("user-agent")), SLICE("claude-cli/"));
-}
-
 /* SDKs may wait out 429 and 503. Their repeats of other faults would multiply the gateway's, or evade its budget. */
 static struct api_error last_error(const struct model_call *call)
 {
@@ -434,7 +428,7 @@ static struct api_error last_error(const struct model_call *call)
 
 	if (attempts->repeat && attempts->repeat->withheld && call_attempts_left(call) > 0 && !attempts->retry_refused)
 		return error; /* The client decides whether another attempt is worth its money. */
-	if (error.status == 502 && !call->bill.unaccounted_nusd && client_retries_for_long(call))
+	if (error.status == 502 && repeat_is_left_to_client(call))
 		return error;
 	if ((error.status == 502 || error.status == 504) && (attempts->count > 1 || attempts->retry_refused))
 		error.final = true;

@@ -134,6 +134,17 @@ bool repeat_await(struct model_call *call, const struct candidate *candidate)
 
 /* ---- after a failure ---- */
 
+/*
+ * Claude Code retries for minutes, and outlasts errors that the gateway's repeats do not. Breakers bound its load.
+ * With a written max_attempts, each of its retries could hold the money of that many attempts.
+ */
+bool repeat_is_left_to_client(const struct model_call *call)
+{
+	if (call->bill.unaccounted_nusd && call->request->settings->routing.max_attempts_written)
+		return false;
+	return slice_starts_with_nocase(request_header(call->request, SLICE("user-agent")), SLICE("claude-cli/"));
+}
+
 /* Whether the deployment had failed before the attempt began, and has served nobody since. */
 static bool was_failing_already(const struct model_call *call, const struct attempt *attempt)
 {
@@ -148,13 +159,18 @@ static bool was_failing_already(const struct model_call *call, const struct atte
  * Each attempt that the provider hangs up on holds what it may have cost. A lone hang-up is still repeated: that repeat
  * is likely to be served, which holds nothing more.
  */
+static bool would_hold_more(const struct model_call *call, const struct attempt *attempt)
+{
+	return call->bill.unaccounted_nusd && (attempt_was_hung_up_on(attempt) || attempt_may_be_billed(attempt)) &&
+	       was_failing_already(call, attempt);
+}
+
 static bool would_hold_too_much(const struct model_call *call, const struct attempt *attempt)
 {
 	enum { PARTS = 100 };
 	int64_t held_nusd = call->bill.unaccounted_nusd, left_nusd;
 
-	if (!held_nusd || !(attempt_was_hung_up_on(attempt) || attempt_may_be_billed(attempt)) ||
-		!was_failing_already(call, attempt))
+	if (!would_hold_more(call, attempt))
 		return false;
 	left_nusd = add_nusd(price_left_nusd(call, attempt->candidate), call->base.limits.key.ask.nusd);
 	return held_nusd > (left_nusd - held_nusd) / PARTS;
@@ -176,8 +192,8 @@ void repeat_note_failure(struct model_call *call, const struct attempt *attempt)
 	repeat = failure_may_pass(failure) ? repeat_of(call) : NULL;
 	if (!repeat)
 		return;
-	repeat->withheld = is_dear;
-	if (!is_dear)
+	repeat->withheld = is_dear || (would_hold_more(call, attempt) && repeat_is_left_to_client(call));
+	if (!repeat->withheld)
 		repeat->candidate = attempt->candidate;
 	else if (repeat->candidate == attempt->candidate)
 		repeat->candidate = NULL;

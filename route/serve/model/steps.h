@@ -39,6 +39,7 @@ bool repeat_await(struct model_call *call, const struct candidate *candidate);  
 bool repeat_may_stay(const struct model_call *call); /* whether repeating the first candidate costs no other its turn */
 void repeat_stay(struct model_call *call);           /* makes the first candidate the next again */
 void repeat_count_stay(struct model_call *call);     /* once that attempt is made */
+bool repeat_is_left_to_client(const struct model_call *call);
 void repeat_note_launch(struct model_call *call, const struct candidate *candidate);
 
 static inline bool repeat_is_due(const struct model_call *call)

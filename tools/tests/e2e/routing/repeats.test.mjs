@@ -4,12 +4,16 @@ import { receiptOf } from "../support/admin.mjs";
 import { KEY, chat, eventually, post } from "../support/harness.mjs";
 import { EVENTS, chunk, openScripted } from "../support/scripted_world.mjs";
 
+// For each model, the words of its rate limit, and the seconds that the client is told.
+const WAITS = { seconds: ["Please try again in 41.054s. Visit us.", "42"], minutes: ["Please try again in 1m30s.", "90"], instant: ["Please try again in 28ms.", "1"],
+  azure: ["Try again in 35 seconds.", "35"], vague: ["Try again in a while.", "5"], other: ["Try again in 2 days.", "5"] };
+
 const YAML = `providers:
   - { name: one, kind: openai_compatible, base_url: ORIGIN/v1 }
   - { name: brief, kind: openai_compatible, base_url: ORIGIN/v1, timeouts: { total_ms: 30000 } }
   - { name: rationed, kind: openai_compatible, base_url: ORIGIN/v1, credentials: [{ api_key: k, limits: { rpm: 2 } }] }
 models:
-${["x", "y", "storm"].map((id) => `  - { id: ${id}, provider: one, upstream_model: ${id}, price: { input: 0, output: 1000 } }`).join("\n")}
+${["x", "y", "storm", ...Object.keys(WAITS)].map((id) => `  - { id: ${id}, provider: one, upstream_model: ${id}, price: { input: 0, output: 1000 } }`).join("\n")}
   - { id: backed, provider: one, upstream_model: backed, fallback: [y] }
   - { id: brief, provider: brief, upstream_model: brief }
   - { id: rationed, provider: rationed, upstream_model: rationed }
@@ -53,6 +57,15 @@ const tests = {
     }
   },
 
+  async "a rate limit in a stream keeps the wait that its message names"(world) {
+    for (const [model, [words, wait]] of Object.entries(WAITS)) {
+      const error = { code: "rate_limit_exceeded", message: `Rate limit reached. ${words}` };
+      await world.answer((call, response) => response.writeHead(200, EVENTS).end(`data: ${JSON.stringify({ error })}\n\n`));
+      const { status, headers } = await ask(world, model, { stream: true });
+      assert.deepEqual([status, headers["retry-after"]], [429, wait], words);
+    }
+  },
+
   async "a 503 is repeated, but not again for an SDK's own repeat"(world) {
     await earn(world, "x");
     for (const [count, attempts] of [["0", 3], ["1", 1]]) {
@@ -84,13 +97,15 @@ const tests = {
     assert.deepEqual(told(world, await ask(world, "rationed")), [502, "false", 2]);
   },
 
-  async "Claude Code may go on retrying, unless the attempts hold money"(world) {
+  async "Claude Code may go on retrying, and each of its retries holds the money of one attempt"(world) {
     const options = { key: "rich", headers: { "user-agent": "claude-cli/2.1.358 (external, cli)" } };
-    for (const [fault, wish] of [[failing(500), undefined], [breakOff, "false"]]) {
+    for (const [fault, attempts] of [[failing(500), 3], [breakOff, 2]]) {
       await earn(world, "x");
       await world.answer(fault);
-      assert.deepEqual(told(world, await ask(world, "x", {}, options)), [502, wish, 3]);
+      assert.deepEqual(told(world, await ask(world, "x", {}, options)), [502, undefined, attempts]);
     }
+    await world.answer(breakOff);
+    assert.deepEqual(told(world, await ask(world, "x", {}, options)), [502, undefined, 1]);
   },
 
   async "a replay makes the same repeats, or fewer"(world) {
