@@ -12,25 +12,25 @@ enum { SERVICE_SHIFT = 16 };
 /* A minute's window has emptied after so long, unless others go on filling it. */
 #define WINDOW_NS (62 * NS_PER_S)
 
-/* The first member of keys (line 0), lines (key 0) and flows, which share one hash table. */
+/* The first member of callers (line 0), lines (key 0) and flows, which share one hash table. */
 struct queue_node {
 	struct queue_node *next;
 	uint64_t line, key;
 };
 
-struct queue_key {
+struct queue_caller {
 	struct queue_node node;
 	unsigned call_count;
 };
 
-/* One workspace, team or key in one line; or all of them. */
+/* One workspace, team, key or caller in one line; or all of them. */
 struct queue_flow {
 	struct queue_node node;
 	struct queue_line *line;
 	struct queue_flow *parent;  /* NULL: it is the line's `all` */
 	struct list link;           /* in its parent's `ready` or `resting` */
 	struct list ready, resting; /* its members, by whether a first call of theirs needs this line */
-	struct list seats;          /* of a key; the oldest call first */
+	struct list seats;          /* of a caller; the oldest call first */
 	uint64_t level;             /* the virtual time: no ready member has less service */
 	uint64_t served;            /* the service of calls that have left */
 	uint64_t expected;          /* that of calls that have begun, by their estimates */
@@ -97,7 +97,7 @@ static void init_flow(struct queue_flow *flow, struct queue_line *line, struct q
 		list_append(&parent->resting, &flow->link);
 }
 
-/* After a change of a key's first seat or its service. */
+/* After a change of a caller's first seat or its service. */
 static void refile(struct queue_flow *flow)
 {
 	const struct queue_seat *first = first_seat(flow);
@@ -116,12 +116,18 @@ static uint64_t service_of(uint64_t tokens, uint32_t weight)
 	return (MIN(tokens, UINT32_MAX) << SERVICE_SHIFT) / weight;
 }
 
+static struct queue_flow *key_of(const struct queue_seat *seat)
+{
+	return seat->flow->parent;
+}
+
 static void note_weights(struct queue_seat *seat)
 {
 	uint32_t *weight = seat->weights;
 
-	*weight = seat->ticket->weight;
-	for (const struct queue_flow *flow = seat->flow->parent; flow->parent; flow = flow->parent)
+	*weight = 1;
+	*++weight = seat->ticket->weight;
+	for (const struct queue_flow *flow = key_of(seat)->parent; flow->parent; flow = flow->parent)
 		*++weight = MAX(flow->granted_weight, 1);
 }
 
@@ -139,7 +145,7 @@ static void advance_use(struct queue_flow *flow, uint64_t now_ns)
 /* A key without a team stands for itself. */
 static struct queue_flow *team_of(const struct queue_seat *seat)
 {
-	return seat->ticket->team ? seat->flow->parent : seat->flow;
+	return seat->ticket->team ? key_of(seat)->parent : key_of(seat);
 }
 
 static void tell_taken(struct queue_ticket *ticket, uint64_t now_ns)
@@ -275,6 +281,12 @@ static struct queue_flow *member_of(struct queue *queue, struct queue_flow *pare
 	return flow;
 }
 
+/* It differs from the key's id also without a person, since all flows share one table. */
+static uint64_t caller_id(const struct queue_ticket *ticket)
+{
+	return ~(ticket->key ^ ticket->person << 2);
+}
+
 /* A key that moves to another team gets another flow. NULL: out of memory. */
 static struct queue_flow *flow_of(
 	struct queue *queue, uint64_t line_id, const struct queue_ticket *ticket, uint64_t now_ns)
@@ -292,6 +304,7 @@ static struct queue_flow *flow_of(
 	if (ticket->team)
 		flow = member_of(queue, flow, ticket->team);
 	flow = member_of(queue, flow, ticket->key ^ ticket->team << 1);
+	flow = member_of(queue, flow, caller_id(ticket) ^ ticket->team << 1);
 	if (!flow)
 		update(queue, line, now_ns);
 	return flow;
@@ -302,13 +315,14 @@ static struct queue_flow *flow_of(
 /* `change` is 1 or -1. A key's weight counts from its first seat to its last. */
 static void count_seat(const struct queue_seat *seat, int change)
 {
-	struct queue_flow *key = seat->flow;
+	struct queue_flow *key = key_of(seat);
 	uint32_t weight_change = 0;
 
 	if (!key->seat_count)
 		weight_change = seat->ticket->granted_weight;
 	else if (key->seat_count == 1 && change < 0)
 		weight_change = -key->granted_weight;
+	seat->flow->seat_count += (unsigned)change;
 	for (struct queue_flow *flow = key; flow; flow = flow->parent) {
 		flow->seat_count += (unsigned)change;
 		flow->granted_weight += weight_change;
@@ -411,13 +425,13 @@ static void return_turn(struct queue_ticket *ticket)
 
 static bool count_call(struct queue *queue, struct queue_ticket *ticket)
 {
-	struct queue_key *key = find_or_add(queue, 0, ticket->key, sizeof(*key));
+	struct queue_caller *caller = find_or_add(queue, 0, caller_id(ticket), sizeof(*caller));
 
-	if (!key || key->call_count == QUEUE_KEY_CALLS_MAX)
+	if (!caller || caller->call_count == QUEUE_CALLER_CALLS_MAX)
 		return false;
-	key->call_count++;
+	caller->call_count++;
 	queue->waiting_count++;
-	ticket->counted = key;
+	ticket->counted = caller;
 	return true;
 }
 

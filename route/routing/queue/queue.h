@@ -13,8 +13,10 @@
  * if that is more. Whoever comes to a line starts level with the least served of those that wait, so they have neither
  * credit nor debt.
  *
- * A key's calls keep the order of their arrival. A call keeps its seat in a line while it waits in another, and holds
- * back its own key's later calls there. All lines have the same order, so a key's oldest call is never held back.
+ * A key's callers share its part equally. Each person who has signed in is a caller, and all who use its secret are
+ * one. A caller's calls keep the order of their arrival. A call keeps its seat in a line while it waits in another, and
+ * holds back its caller's later calls there. All lines have the same order, so a caller's oldest call is never held
+ * back.
  */
 #ifndef ROUTE_ROUTING_QUEUE_QUEUE_H
 #define ROUTE_ROUTING_QUEUE_QUEUE_H
@@ -22,8 +24,8 @@
 #include "core/list.h"
 #include "route/routing/queue/board.h"
 
-enum { QUEUE_ENTRIES_MAX = 32, QUEUE_KEY_CALLS_MAX = 1000, QUEUE_BUCKET_BITS = 13 };
-enum { QUEUE_LEVELS = 3 }; /* workspace, team and key */
+enum { QUEUE_ENTRIES_MAX = 32, QUEUE_CALLER_CALLS_MAX = 1000, QUEUE_BUCKET_BITS = 13 };
+enum { QUEUE_LEVELS = 4 }; /* workspace, team, key and caller */
 
 enum queue_need {
 	NEED_NONE, /* the call only keeps its seat */
@@ -45,10 +47,10 @@ struct queue_entry {
 struct queue_seat {
 	struct list link; /* in its flow, while it waits */
 	struct queue_ticket *ticket;
-	struct queue_flow *flow; /* its key's; NULL: given up */
+	struct queue_flow *flow; /* its caller's; NULL: given up */
 	bool needed;
 	uint32_t freed_count;           /* its line's, when it last tried */
-	uint32_t weights[QUEUE_LEVELS]; /* by which it is charged, from its key's upwards */
+	uint32_t weights[QUEUE_LEVELS]; /* by which it is charged, from its caller's upwards */
 	uint64_t room_ns, retry_ns;
 	uint64_t tokens, kept_ns; /* the room that it needs, and how long the line has rested for it */
 };
@@ -57,6 +59,7 @@ struct queue_seat {
 struct queue_ticket {
 	/* The caller sets these before it first waits. */
 	uint64_t workspace, team, key; /* all different; only `team` may be 0 */
+	uint64_t person;               /* 0: nobody has signed in */
 	uint32_t weight;
 	uint32_t granted_weight; /* the part of it that counts outside its team */
 	uint64_t arrived_ns, deadline_ns, estimated_tokens;
@@ -65,8 +68,8 @@ struct queue_ticket {
 	unsigned entry_count;
 	struct queue_entry entries[QUEUE_ENTRIES_MAX];
 	/* The rest is the queue's. */
-	struct queue_key *counted; /* NULL: it does not wait */
-	struct queue_line *turn;   /* whose turn it has; NULL: none */
+	struct queue_caller *counted; /* NULL: it does not wait */
+	struct queue_line *turn;      /* whose turn it has; NULL: none */
 	bool begun;
 	unsigned seat_count;
 	struct queue_seat seats[QUEUE_ENTRIES_MAX];
@@ -87,8 +90,8 @@ struct queue {
 void queue_init(struct queue *queue, queue_give_turn *give_turn); /* takes zeroed memory; an empty queue owns none */
 
 /*
- * For a new call, one that has the turn, or one that has begun and was turned away. False: it has left, since its key
- * has too many calls here, memory is out, or *room_ns is past its deadline.
+ * For a new call, one that has the turn, or one that has begun and was turned away. False: it has left, since its
+ * caller has too many calls here, memory is out, or *room_ns is past its deadline.
  */
 bool queue_wait(struct queue *queue, struct queue_ticket *ticket, uint64_t now_ns, uint64_t *room_ns);
 

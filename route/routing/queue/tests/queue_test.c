@@ -168,7 +168,7 @@ SPEC(a_call_behind_room_that_comes_too_late_is_refused)
 
 SPEC(a_key_has_a_bound_over_all_lines)
 {
-	for (unsigned i = 0; i < QUEUE_KEY_CALLS_MAX; i++)
+	for (unsigned i = 0; i < QUEUE_CALLER_CALLS_MAX; i++)
 		arrive(1, i % 2 ? PROVIDER : LIMIT);
 	assert_false(wait_at(make(&tickets[ticket_count++], 1, 1), (struct queue_entry){.line = 7, .need = NEED_TURN}));
 	arrive(2, PROVIDER);
@@ -214,6 +214,25 @@ SPEC(keys_get_tokens_by_their_weights)
 	}
 	assert_in_range(tokens[1], tokens[0] * 2 * 98 / 100, tokens[0] * 2 * 102 / 100);
 	assert_in_range(tokens[2], tokens[0] * 4 * 98 / 100, tokens[0] * 4 * 102 / 100);
+}
+
+/* Three people and the holders of its secret use the first key. */
+SPEC(a_keys_callers_share_its_part_and_do_not_enlarge_it)
+{
+	unsigned served[5] = {0};
+
+	for (unsigned i = 0; i < 500; i++) {
+		struct queue_ticket *ticket = make(&tickets[ticket_count++], i < 400 ? 1 : 2, 1);
+
+		ticket->team = TEAM * ticket->key;
+		ticket->person = i / 100;
+		assert_true(wait_at(ticket, (struct queue_entry){.line = PROVIDER, .need = NEED_TURN}));
+	}
+	for (unsigned i = 0; i < 80; i++)
+		served[serve(1000)->person]++;
+	for (unsigned person = 0; person < 4; person++)
+		assert_in_range(served[person], 9, 11);
+	assert_in_range(served[4], 39, 41);
 }
 
 struct caller {
@@ -321,6 +340,7 @@ int main(void)
 		TEST(a_key_has_a_bound_over_all_lines),
 		TEST(earlier_use_earns_neither_debt_nor_credit),
 		TEST(keys_get_tokens_by_their_weights),
+		TEST(a_keys_callers_share_its_part_and_do_not_enlarge_it),
 		TEST(a_teams_own_keys_and_weights_count_only_within_it),
 		TEST(a_run_of_new_keys_gains_a_team_nothing),
 		TEST(granted_weights_count_across_teams_and_workspaces),

@@ -137,6 +137,7 @@ static bool join(struct model_call *call)
 	ticket->team = id_in_queue(services, TENANT_TEAM, request->key->team);
 	ticket->team ^= ticket->team ? ticket->workspace << 1 : 0; /* an id may be taken again in another workspace */
 	ticket->key = id_in_queue(services, TENANT_KEY, request->key->id);
+	ticket->person = id_in_queue(services, TENANT_PERSON, request->person ? request->person->user : NULL);
 	ticket->granted_weight = key_granted_weight(request->key);
 	ticket->weight = MAX(request->key->queue_weight, 1);
 	ticket->arrived_ns = request->received_ns;
@@ -230,7 +231,7 @@ static bool renew_ticket(struct model_call *call)
 }
 
 /*
- * A seat holds back the key's later calls, and those may be of other people or runs, who have money. So a call that
+ * A seat holds back the caller's later calls, and those may be of other users or runs, who have money. So a call that
  * lacks money keeps only its seat in that line. False: out of memory.
  */
 static bool leave_other_lines(struct model_call *call)
