@@ -255,7 +255,7 @@ enum receipt_verdict deployment_call_begin(
 
 	*call = (struct deployment_call){.deployment = d,
 		.view = ask->view,
-		.workspace = ask->workspace,
+		.party = ask->party,
 		.pool_max = option->filled_first ? option->calls_max : 0,
 		.counted = option->calls_max > 0};
 	verdict = closed ? closure_admit(call, ask->last_resort, shard) : VERDICT_CHOSEN;
@@ -368,7 +368,7 @@ static void forgive(struct deployment *d, const struct shard *shard)
 	metric_set(&credential_of(d, shard)->served_ns, shard_now_ns(shard));
 }
 
-/* A breaker that one workspace has opened closes as soon as another is served. */
+/* A breaker that one party has opened closes as soon as another is served. */
 static enum deployment_change end_health(const struct deployment_call *call, const struct deployment_end *end,
 	enum deployment_outcome outcome, struct health_shard *own)
 {
@@ -407,7 +407,7 @@ enum deployment_change deployment_call_end(
 	struct shard *shard = own->shard;
 	struct deployment *d = call->deployment;
 	enum deployment_outcome outcome =
-		call->workspace || end->outcome != DEPLOYMENT_SERVED ? closure_end(call, end, shard) : end->outcome;
+		call->party || end->outcome != DEPLOYMENT_SERVED ? closure_end(call, end, shard) : end->outcome;
 	enum deployment_change result;
 
 	recent_counts_add(&state_of(d->trunk, shard)->recent, RECENT_ATTEMPTS, shard_now_ns(shard));
@@ -424,7 +424,7 @@ enum deployment_change deployment_call_end(
 	result = end_health(call, end, outcome, own);
 	if (call->probes_credential)
 		end_probe(call, outcome, own);
-	if (outcome == DEPLOYMENT_SERVED && !call->passes) /* else the workspace that is to blame goes on backing off */
+	if (outcome == DEPLOYMENT_SERVED && !call->passes) /* else the party that is to blame goes on backing off */
 		forgive(d, shard);
 	else if (outcome == DEPLOYMENT_THROTTLED)
 		result = cool(d, UPDATE_COOLING, end, own);

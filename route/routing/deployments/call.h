@@ -11,7 +11,7 @@
 struct deployment_call {               /* zeroed: none */
 	struct deployment *deployment; /* the trunk or a branch */
 	const struct deployment_view *view;
-	uint64_t workspace;
+	uint64_t party;
 	uint32_t pool_max;      /* the concurrency bound of a self-hosted server, else 0 */
 	uint8_t passes, probes; /* 1 << enum closure */
 	bool probe, counted;    /* the first is what health_begin() returned */
@@ -22,7 +22,7 @@ struct deployment_call {               /* zeroed: none */
 struct deployment_ask {
 	const struct deployment_view *view;
 	const struct deployment_option *option;
-	uint64_t workspace; /* workspace_number(); 0: the gateway has only one */
+	uint64_t party; /* who is blamed for the failures that the request may cause; 0: the deployment is */
 	uint64_t tokens;
 	enum api api;
 	bool last_resort;

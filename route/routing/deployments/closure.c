@@ -1,4 +1,7 @@
-/* See closure.h. What one workspace makes a provider say closes nothing for the others. */
+/*
+ * See closure.h. What one party makes a provider say closes nothing for the others. A party is a workspace, or a person
+ * or key that takes its place in blame.h and recent_workspaces.h: see deployment_request_party().
+ */
 #include "route/routing/deployments/closure.h"
 
 #include <sys/param.h>
@@ -30,7 +33,7 @@ enum receipt_verdict closure_admit(struct deployment_call *call, bool last_resor
 	struct deployment *d = call->deployment;
 
 	for (enum closure closure = 0; closure < CLOSURE_COUNT; closure++) {
-		enum blame_passes passes = blame_passes(deployment_blame(d, closure), call->workspace);
+		enum blame_passes passes = blame_passes(deployment_blame(d, closure), call->party);
 
 		if (!deployment_is_closed(d, closure, shard->index, shard_now_ns(shard)))
 			continue;
@@ -51,20 +54,20 @@ void closure_begin(const struct deployment_call *call)
 	for (enum closure closure = 0; closure < CLOSURE_COUNT; closure++) {
 		if (call->passes >> closure & 1)
 			blame_begin_pass(deployment_blame(call->deployment, closure));
-		else if (call->probes >> closure & 1 && call->workspace)
-			blame_begin_probe(deployment_blame(call->deployment, closure), call->workspace);
+		else if (call->probes >> closure & 1 && call->party)
+			blame_begin_probe(deployment_blame(call->deployment, closure), call->party);
 	}
 }
 
-/* Whether the latest outcome that other workspaces had at this deployment was a recent success. */
+/* Whether the latest outcome that other parties had at this deployment was a recent success. */
 static bool serves_others(const struct deployment_call *call, uint64_t now_ns)
 {
 	const struct deployment_state *states = call->deployment->states;
 	uint64_t served_ns = 0, failed_ns = 0;
 
 	for (unsigned i = 0; i < call->view->shard_count; i++) {
-		served_ns = MAX(served_ns, recent_workspaces_other_ns(&states[i].served, call->workspace));
-		failed_ns = MAX(failed_ns, recent_workspaces_other_ns(&states[i].failed, call->workspace));
+		served_ns = MAX(served_ns, recent_workspaces_other_ns(&states[i].served, call->party));
+		failed_ns = MAX(failed_ns, recent_workspaces_other_ns(&states[i].failed, call->party));
 	}
 	return served_ns > failed_ns && served_ns + SERVED_COUNTS_NS > now_ns;
 }
@@ -75,16 +78,16 @@ static bool fails_alone(const struct deployment_call *call, const struct deploym
 	struct deployment_state *state = &call->deployment->states[shard->index];
 
 	if (end->outcome == DEPLOYMENT_SERVED)
-		recent_workspaces_note(&state->served, call->workspace, shard_now_ns(shard));
+		recent_workspaces_note(&state->served, call->party, shard_now_ns(shard));
 	if (end->outcome != DEPLOYMENT_FAULT)
 		return false;
-	recent_workspaces_note(&state->failed, call->workspace, shard_now_ns(shard));
+	recent_workspaces_note(&state->failed, call->party, shard_now_ns(shard));
 	return end->may_be_provoked && serves_others(call, shard_now_ns(shard));
 }
 
 /*
- * The faults of a workspace that fails alone do not count. A closed connection does, against that workspace only: it is
- * also how a provider dies behind a proxy, and the workspace must not wait for another to confirm that.
+ * The faults of a party that fails alone do not count. A closed connection does, against that party only: it is
+ * also how a provider dies behind a proxy, and the party must not wait for another to confirm that.
  */
 enum deployment_outcome closure_end(
 	const struct deployment_call *call, const struct deployment_end *end, const struct shard *shard)
@@ -92,7 +95,7 @@ enum deployment_outcome closure_end(
 	static const enum deployment_outcome causes[CLOSURE_COUNT] = {[CLOSURE_BREAKER] = DEPLOYMENT_FAULT,
 		[CLOSURE_REJECTED] = DEPLOYMENT_REJECTED,
 		[CLOSURE_FORBIDDEN] = DEPLOYMENT_FORBIDDEN};
-	bool alone = call->workspace && fails_alone(call, end, shard);
+	bool alone = call->party && fails_alone(call, end, shard);
 	enum deployment_outcome outcome = alone && !end->hung_up ? DEPLOYMENT_ABANDONED : end->outcome;
 
 	if (outcome == DEPLOYMENT_SERVED && !call->passes)
@@ -105,11 +108,11 @@ enum deployment_outcome closure_end(
 			if (passed)
 				blame_end_pass(blame, outcome == DEPLOYMENT_SERVED);
 		} else if (alone) {
-			blame_alone(blame, call->workspace, shard_now_ns(shard));
-		} else if (passed || !end->may_be_provoked || !call->workspace) {
+			blame_alone(blame, call->party, shard_now_ns(shard));
+		} else if (passed || !end->may_be_provoked || !call->party) {
 			blame_upstream(blame, shard_now_ns(shard));
 		} else if (!(call->probes >> closure & 1)) {
-			blame_workspace(blame, call->workspace, shard_now_ns(shard));
+			blame_workspace(blame, call->party, shard_now_ns(shard));
 		}
 	}
 	return outcome;

@@ -9,7 +9,7 @@ enum receipt_verdict closure_admit(struct deployment_call *call, bool last_resor
 
 void closure_begin(const struct deployment_call *call);
 
-/* Returns the outcome as it counts for the deployment. A call without a workspace that was served may skip this. */
+/* Returns the outcome as it counts for the deployment. A call without a party that was served may skip this. */
 enum deployment_outcome closure_end(
 	const struct deployment_call *call, const struct deployment_end *end, const struct shard *shard);
 

@@ -59,10 +59,10 @@ static inline struct deployment *deployment_of(const struct plan_request *r, con
 static __attribute__((noinline)) enum blame_passes passes_of(
 	const struct plan_request *r, struct deployment *d, enum closure closure)
 {
-	return blame_passes(deployment_blame(d, closure), workspace_number(r->workspace));
+	return blame_passes(deployment_blame(d, closure), r->party);
 }
 
-/* Whether the deployment is not closed in this way, or only for another workspace. */
+/* Whether the deployment is not closed in this way, or only for another party. */
 static __attribute__((noinline)) bool passes(const struct plan_request *r, struct deployment *d, enum closure closure)
 {
 	return !deployment_is_closed(d, closure, r->shard, r->now_ns) || passes_of(r, d, closure) >= BLAME_PASS_ONE;
@@ -160,7 +160,7 @@ static struct input_health read_health(
 	} else if (health.verdict == VERDICT_BREAKER_OPEN) {
 		health.last_resort = breaker->by_rate && breaker->state == BREAKER_OPEN;
 	} else if (health.verdict == VERDICT_CHOSEN && breaker->state != BREAKER_CLOSED) {
-		/* Where all of a workspace's calls pass, they must not all be drawn to what may be down. */
+		/* Where all of a party's calls pass, they must not all be drawn to what may be down. */
 		health.probe_due =
 			breaker_allows(breaker, r->now_ns) || passes_of(r, d, CLOSURE_BREAKER) == BLAME_PASS_ONE;
 	}

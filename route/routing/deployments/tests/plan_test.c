@@ -99,6 +99,7 @@ static const char *plan_text(struct world *w, struct plan *plan, const char *mod
 		.tokens = 100,
 		.residency = w->residency,
 		.workspace = w->workspace,
+		.party = workspace_number(w->workspace),
 		.provider_ranks = w->ranked ? w->ranks : NULL};
 	struct text text = text_over(memory, size - 1);
 

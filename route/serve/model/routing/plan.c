@@ -12,6 +12,7 @@
 #include "route/serve/model/routing/sample.h"
 #include "route/serve/model/billing/prompt_turn.h"
 #include "route/serve/model/billing/side_calls.h"
+#include "route/serve/attempt/deployment_request.h"
 #include "route/serve/request/own_credential.h"
 #include "route/routing/deployments/affinity.h"
 #include "route/routing/deployments/failover.h"
@@ -604,6 +605,7 @@ static inline struct plan_request plan_request_of(struct model_call *call)
 		.tokens = payload_tokens_by_size(&call->payload),
 		.residency = request->workspace ? request->workspace->residency : NULL,
 		.workspace = request->workspace ? request->workspace->id : NULL,
+		.party = deployment_request_party(request),
 		.conversation = slice_of(messages.data, MIN(messages.size, AFFINITY_PROMPT_BYTES)),
 		.provider_ranks = call->body.survey.provider_ranks,
 		.judge = judge,

@@ -1,4 +1,4 @@
-// What one API or one workspace makes a provider say closes nothing for others: each route that calls a model, with each kind of failure.
+// What one API, workspace or person makes a provider say closes nothing for others: each route that calls a model, with each kind of failure.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import http from "node:http";
@@ -6,6 +6,7 @@ import { WebSocketServer } from "ws";
 import { admin } from "../support/admin.mjs";
 import { until } from "../support/harness.mjs";
 import { openProjects, send } from "../support/http_project.mjs";
+import { startIssuer } from "../support/issuers.mjs";
 import { MODEL_ROUTES, answerModelRoute } from "../support/model_routes.mjs";
 import { connect } from "../support/sockets.mjs";
 
@@ -61,13 +62,13 @@ async function ask(world, key, [path, body, type]) {
 }
 
 // The first workspace calls a route that fails, often enough to close it. Resolves with whether its last call was kept from the provider.
-async function provoke(world, route, fault) {
+async function provoke(world, route, fault, key = world.culprit ?? ONE) {
   assert.equal((await admin(world, "POST", "/admin/deployments/reset", { deployment: `${PROVIDERS[modelOf(route)][0]}/default/m` })).status, 200);
   let asked;
   world.provider.faults = Array(100).fill(fault);
   for (let n = 0; n <= IN_A_ROW; n++) {
     asked = world.provider.asked;
-    await ask(world, ONE, route);
+    await ask(world, key, route);
   }
   world.provider.faults = [];
   return world.provider.asked === asked;
@@ -157,6 +158,34 @@ const retries = {
   },
 };
 
+// A company has one workspace, and a team's people call as one key.
+async function companySettings(world) {
+  const issuer = await startIssuer();
+  world.closers.push(issuer);
+  [world.culprit, world.colleague] = await Promise.all(["ann", "bob"].map((sub) => issuer.token({ sub, groups: ["search"] })));
+  return settingsWith(BRITTLE, { workspaces: [], teams: [{ id: "search" }], keys: [{ name: "one", secret: ONE }],
+    identity: { issuers: [{ issuer: issuer.url, audience: "tollgate", keys: [{ claim: "groups", value: "search", team: "search" }] }] } })(world);
+}
+
+const company = {
+  async "one person's calls close no route for a colleague"(world) {
+    for (const fault of [500, 401, 403, "closed"])
+      assert.deepEqual(await closedAfter(world, ROUTES, fault, (route) => ask(world, world.colleague, route)), [], `${fault}`);
+  },
+
+  async "nor do an application's"(world) {
+    await provoke(world, chatOf("gpt"), 500, ONE);
+    assert.equal(await ask(world, world.colleague, chatOf("gpt")), 200);
+  },
+
+  async "what two people meet is closed for all"(world) {
+    world.provider.faults = Array(100).fill(500);
+    for (let n = 0; n < IN_A_ROW; n++) for (const key of [world.culprit, world.colleague]) await ask(world, key, chatOf("claude"));
+    world.provider.faults = [];
+    assert.equal(await ask(world, ONE, chatOf("claude")), 503);
+  },
+};
+
 const BRITTLE = { retries: { max_attempts: 1 }, breaker: { consecutive_failures: IN_A_ROW, open_ms: 300000 } };
 const suite = (name, routing, tests, more) => ({ name: `apart, ${name}`, open: (build) => openProjects(build, settingsWith(routing, more)), tests });
 
@@ -164,5 +193,6 @@ export const suites = [
   ...[500, 501, 401, 403, "closed"].map((fault) => suite(`${fault}`, BRITTLE, testsOf(fault))),
   suite("alone", BRITTLE, alone),
   suite("made", BRITTLE, made, { workspaces: [], keys: [{ name: "one", secret: ONE }] }),
+  { name: "apart, company", open: (build) => openProjects(build, companySettings), tests: company },
   suite("retries", { retries: { pause_ms: 0 }, breaker: { consecutive_failures: 1000, min_requests: 1000 } }, retries),
 ];
