@@ -205,6 +205,40 @@ static void neighbours_differ_in_their_traits(void **state)
 	assert_int_equal(traits_of("", "gpt-4o, max_output_tokens: 20000").max_output_tokens, 20000);
 }
 
+/* Claude needs a limit in each request. Without its own, a translated answer would be cut at 4,096 tokens. */
+static void claude_since_4_has_an_output_limit_at_every_provider(void **state)
+{
+	static const char *const providers[] = {"kind: anthropic", "kind: bedrock", "kind: vertex, project: p"};
+	unsigned lacking = 0;
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(providers); i++) {
+		struct settings *settings = load(providers[i], "{ id: 'p/*', provider: p }", NULL);
+
+		assert_true(settings->model_count > 10);
+		for (unsigned m = 0; m < settings->model_count; m++) {
+			const struct model_traits *traits = &settings->models[m].deployments[0].traits;
+
+			if (traits->vendor == VENDOR_ANTHROPIC && traits->thinking > THINKING_NEVER &&
+				!strstr(settings->models[m].id, "claude-3-") && traits->max_output_tokens < 32000) {
+				print_error("%s: %s\n", providers[i], settings->models[m].id);
+				lacking++;
+			}
+		}
+		settings_free(settings);
+	}
+	assert_int_equal(lacking, 0);
+}
+
+static void an_alias_does_not_get_the_window_of_a_retired_model(void **state)
+{
+	struct settings *settings = load_one("kind: gemini", "gemini-pro-latest");
+
+	(void)state;
+	assert_int_equal(settings->models[0].context_window, 1048576);
+	settings_free(settings);
+}
+
 static const struct model_settings *find(const struct settings *settings, const char *id)
 {
 	for (unsigned i = 0; i < settings->model_count; i++)
@@ -265,6 +299,8 @@ int main(void)
 		cmocka_unit_test(what_configurations_leave_open),
 		cmocka_unit_test(every_spelling_finds_its_row),
 		cmocka_unit_test(neighbours_differ_in_their_traits),
+		cmocka_unit_test(claude_since_4_has_an_output_limit_at_every_provider),
+		cmocka_unit_test(an_alias_does_not_get_the_window_of_a_retired_model),
 		cmocka_unit_test(a_wildcard_yields_to_declared_models),
 		cmocka_unit_test(mistakes_are_named_on_their_line),
 	};

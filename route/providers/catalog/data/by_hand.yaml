@@ -22,6 +22,10 @@ providers:
       refuses_temperature_with_top_p: true }
   - { names: "claude-3-7-* claude-*-4 claude-*-4-0 claude-*-4-2025*", use: chat, thinking: budget,
       min_budget_tokens: 1024, lacks_native_schema: true }
+  # models.dev has these limits only under some spellings, such as Vertex AI's names with an "@".
+  - { names: "claude-opus-4-6* claude-sonnet-4-6*", max_output_tokens: 128000 }
+  - { names: "claude-*-4-5* claude-sonnet-4 claude-sonnet-4-0", max_output_tokens: 64000 }
+  - { names: "claude-opus-4 claude-opus-4-[01]", max_output_tokens: 32000 }
   - { names: "claude-3-5-*", max_output_tokens: 8192 }
   - { names: "claude-3-haiku* claude-3-sonnet* claude-3-opus*", max_output_tokens: 4096 }
   - { names: "claude-3-*", use: chat, thinking: never, lacks_native_schema: true, context_window: 200000 }
@@ -90,6 +94,8 @@ providers:
   - { names: "gpt-3.5-turbo", refuses_tools: false }
   # Reported: 25 USD a thousand at the models that do not reason.
   - { names: "gpt-4o* gpt-4.1*", dearer_search_preview: true }
+  - { names: "gpt-4o-search-preview*", price: { input: 2.5, output: 10, web_search: 0.025 } }
+  - { names: "gpt-4o-mini-search-preview*", price: { input: 0.15, cached_input: 0.075, output: 0.6, web_search: 0.025 } }
 
 - name: "gemini vertex"
   models:
@@ -102,6 +108,8 @@ providers:
   - { names: "gemini-2.5-*", refuses_penalties: true, refuses_json_with_tools: true }
   - { names: "gemini-2.5-pro*", thinking: budget, min_budget_tokens: 128, always_thinks: true }
   - { names: "!*-image* !*-tts* !*-live* !*-audio* gemini-[23]*-flash* gemini-flash-*latest", context_window: 1048576 }
+  # Without its "-latest", this name would get the window of Gemini 1.0 Pro.
+  - { names: "gemini-pro-latest", context_window: 1048576 }
 
 - name: "deepseek"
   models:

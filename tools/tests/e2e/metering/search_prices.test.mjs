@@ -8,7 +8,7 @@ import { response } from "../support/scripted.mjs";
 import { openScripted } from "../support/scripted_world.mjs";
 
 const MODELS = `models:
-${["gpt-4o", "gpt-4.1", "gpt-5.2", "gpt-5-search-api"].map((id) => `  - { id: ${id}, provider: openai, upstream_model: up-${id}, catalog_model: ${id} }`).join("\n")}
+${["gpt-4o", "gpt-4.1", "gpt-5.2", "gpt-5-search-api", "gpt-4o-search-preview"].map((id) => `  - { id: ${id}, provider: openai, upstream_model: up-${id}, catalog_model: ${id} }`).join("\n")}
   - { id: written, provider: openai, upstream_model: up-written, catalog_model: gpt-4.1, price: { input: 2, output: 8, web_search: 0.02 } }
 `;
 const CONFIGURATION = `unbounded_reserve_usd: 0.1
@@ -22,6 +22,7 @@ const searching = (model, type, usd) => ({ target: "/v1/responses", usd, body: {
 const SEARCHES = [
   searching("gpt-4o", "web_search_preview", 0.025), searching("gpt-4.1", "web_search_preview_2025_03_11", 0.025),
   searching("gpt-4.1", "web_search", 0.01), searching("gpt-5.2", "web_search_preview", 0.01), searching("written", "web_search_preview", 0.02),
+  { target: "/v1/chat/completions", usd: 0.025, body: { ...CHAT, model: "gpt-4o-search-preview" }, answer: chatAnswer(chatUsage(7, 3, 0)) },
   { target: "/v1/chat/completions", usd: 0.01, body: CHAT, answer: chatAnswer(chatUsage(7, 3, 0)) },
 ];
 
