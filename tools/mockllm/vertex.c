@@ -92,11 +92,16 @@ bool mock_vertex_authorize(struct mock_connection *c)
 
 static bool check_betas(struct mock_connection *c)
 {
-	for (struct slice rest = http_header(&c->head, SLICE("anthropic-beta")); rest.size;)
-		if (is(slice_cut(&rest, ','),
-			    "prompt-caching-scope-2026-01-05|advanced-tool-use-2025-11-20|oauth-2025-04-20|"
-			    "advisor-tool-2026-03-01|redact-thinking-2026-02-12|files-api-2025-04-14"))
+	const char *refused = "prompt-caching-scope-2026-01-05|advanced-tool-use-2025-11-20|oauth-2025-04-20|"
+			      "advisor-tool-2026-03-01|redact-thinking-2026-02-12|files-api-2025-04-14";
+	const char *refused_in_counts = "context-1m-2025-08-07|tool-search-tool-2025-10-19|web-search-2025-03-05";
+
+	for (struct slice rest = http_header(&c->head, SLICE("anthropic-beta")); rest.size;) {
+		struct slice beta = slice_cut(&rest, ',');
+
+		if (is(beta, refused) || (c->request.path == MOCK_COUNT && is(beta, refused_in_counts)))
 			return refuse_as_anthropic(c, "Unexpected value(s) for the `anthropic-beta` header.");
+	}
 	return true;
 }
 

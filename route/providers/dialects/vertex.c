@@ -122,6 +122,13 @@ static struct slice beta_at_vertex(struct slice beta)
 	return beta;
 }
 
+/* Vertex is reported to refuse these when it counts tokens, although it takes them for a message. */
+static bool is_refused_in_counts(struct slice beta)
+{
+	return slice_starts_with(beta, SLICE("tool-search-tool-")) || slice_starts_with(beta, SLICE("web-search-")) ||
+	       slice_starts_with(beta, SLICE("context-1m-"));
+}
+
 static void authorize_claude(const struct upstream_request *request, struct text *head)
 {
 	bool any = false;
@@ -130,7 +137,7 @@ static void authorize_claude(const struct upstream_request *request, struct text
 	for (struct slice rest = request->anthropic_beta; rest.size;) {
 		struct slice beta = beta_at_vertex(slice_cut(&rest, ','));
 
-		if (!beta.size)
+		if (!beta.size || (request->api == API_COUNT_TOKENS && is_refused_in_counts(beta)))
 			continue;
 		text_append(head, any ? "," : "anthropic-beta: ", beta);
 		any = true;
