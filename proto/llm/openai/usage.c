@@ -1,6 +1,8 @@
 /* What a call used, as OpenAI and those that speak like it report it. */
 #include "proto/llm/openai/openai.h"
 
+#include "proto/llm/chat/chat.h"
+
 #include <sys/param.h>
 
 /* Figures beyond this are no count of tokens that one call can have used. */
@@ -82,7 +84,7 @@ static bool read_details(const struct json_parser *p, json_ref object, struct de
 }
 
 struct report {
-	uint64_t input, output;
+	uint64_t input, output, total;
 	struct details of_input, of_output;
 	uint64_t sources; /* of xAI's searches, which have a price each */
 	bool has_cost;
@@ -108,6 +110,8 @@ static bool read_report(const struct json_parser *p, json_ref object, bool respo
 			credible = openai_read_count(p, m, &report->input);
 		else if (slice_equal(key, names->output))
 			credible = openai_read_count(p, m, &report->output);
+		else if (slice_equal(key, SLICE("total_tokens")))
+			(void)openai_read_count(p, m, &report->total); /* the other counts hold without it */
 		else if (slice_equal(key, names->input_details))
 			credible = read_details(p, m, &report->of_input);
 		else if (slice_equal(key, names->output_details))
@@ -120,23 +124,29 @@ static bool read_report(const struct json_parser *p, json_ref object, bool respo
 	return credible;
 }
 
-/* xAI counts reasoning beside the answer's tokens, which shows in its total. */
-static bool counts_reasoning_apart(const struct json_parser *p, json_ref object, const struct report *report)
+/*
+ * xAI counts reasoning beside the answer's tokens, which shows in its total. Gemini counts it in the total alone. What
+ * other models' totals have in addition may be audio or cached input.
+ */
+static uint64_t reasoning_apart_tokens(const struct json_parser *p, const struct report *report)
 {
-	uint64_t total = 0;
+	uint64_t counted = report->input + report->output, reasoning = report->of_output.reasoning;
 
-	return report->of_output.reasoning && openai_read_figure(p, object, SLICE("total_tokens"), &total) &&
-	       total == report->input + report->output + report->of_output.reasoning;
+	if (reasoning)
+		return reasoning > report->output || report->total == counted + reasoning ? reasoning : 0;
+	if (report->total <= counted || report->of_input.cached > report->input ||
+		!slice_contains(chat_member_text(p, 0, SLICE("model")), SLICE("gemini-")))
+		return 0;
+	return report->total - counted;
 }
 
 /* A part that exceeds its whole was counted beside it. Tokens that were both written to a cache and read are reads. */
-static void take_tokens(const struct json_parser *p, json_ref object, struct report *report, struct usage *usage)
+static void take_tokens(const struct json_parser *p, struct report *report, struct usage *usage)
 {
 	const struct details *in = &report->of_input, *out = &report->of_output;
-	uint64_t uncached;
+	uint64_t apart = reasoning_apart_tokens(p, report), uncached;
 
-	if (out->reasoning > report->output || counts_reasoning_apart(p, object, report))
-		report->output += out->reasoning;
+	report->output += apart;
 	if (in->cached > report->input)
 		report->input += in->cached;
 	if (!report->input)
@@ -147,7 +157,7 @@ static void take_tokens(const struct json_parser *p, json_ref object, struct rep
 		.completion_tokens = report->output,
 		.cached_tokens = in->cached,
 		.cache_write_tokens = in->cache_write < uncached ? in->cache_write : uncached,
-		.reasoning_tokens = out->reasoning,
+		.reasoning_tokens = MAX(out->reasoning, apart),
 		.unpriced = report->sources > 0 || in->unpriced};
 	usage->cache_write_12h_tokens = (uint32_t)MIN(in->cache_write_12h, usage->cache_write_tokens);
 	if (in->audio | in->image | out->audio | out->image)
@@ -162,7 +172,7 @@ void openai_read_usage(const struct json_parser *p, json_ref value, bool respons
 
 	if (value == JSON_NONE || !read_report(p, value, responses, &report))
 		return;
-	take_tokens(p, value, &report, usage);
+	take_tokens(p, &report, usage);
 	if (report.has_cost)
 		openai_read_cost(p, value, usage);
 }
