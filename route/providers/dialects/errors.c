@@ -74,6 +74,11 @@ static const struct wording {
 	{CAUSE_FLAGGED, 403, .part = "input was flagged"},                  /* OpenRouter */
 	{CAUSE_FLAGGED, 403, .start = "Content violates usage guidelines"}, /* xAI */
 
+	/* OpenAI's, as a 400, as a 403 or in a stream. */
+	{CAUSE_POLICY, .word = "misalignment_policy_violation"},
+	{CAUSE_POLICY, .word = "cyber_policy"},
+	{CAUSE_POLICY, .word = "bio_policy"},
+
 	{CAUSE_TOO_LONG, .word = "context_length_exceeded"},
 	{CAUSE_TOO_LONG, .word = "too_many_prompt_tokens"}, /* Perplexity */
 	{CAUSE_TOO_LONG, .word = "1261"}, /* Z.ai */
@@ -146,6 +151,23 @@ static const struct wording {
 	{CAUSE_MISTAKE, 500, .start = "invalid format: "}, /* Ollama */
 	{CAUSE_MISTAKE, 500, .part = "no input provided"}, /* Ollama */
 	{CAUSE_MISTAKE, 500, .part = "image: unknown format"}, /* Ollama */
+
+	/* A failed response of OpenAI's may have one of these codes, and no type. */
+	{CAUSE_MISTAKE, 500, .word = "invalid_prompt"},
+	{CAUSE_MISTAKE, 500, .word = "invalid_image"},
+	{CAUSE_MISTAKE, 500, .word = "invalid_image_format"},
+	{CAUSE_MISTAKE, 500, .word = "invalid_image_mode"},
+	{CAUSE_MISTAKE, 500, .word = "invalid_image_url"},
+	{CAUSE_MISTAKE, 500, .word = "invalid_base64_image"},
+	{CAUSE_MISTAKE, 500, .word = "image_too_large"},
+	{CAUSE_MISTAKE, 500, .word = "image_too_small"},
+	{CAUSE_MISTAKE, 500, .word = "image_parse_error"},
+	{CAUSE_MISTAKE, 500, .word = "image_content_policy_violation"},
+	{CAUSE_MISTAKE, 500, .word = "image_file_too_large"},
+	{CAUSE_MISTAKE, 500, .word = "image_file_not_found"},
+	{CAUSE_MISTAKE, 500, .word = "unsupported_image_media_type"},
+	{CAUSE_MISTAKE, 500, .word = "empty_image_file"},
+	{CAUSE_MISTAKE, 500, .word = "failed_to_download_image"},
 
 	{CAUSE_THIS_CALL, 500, .start = "error parsing tool call"}, /* Ollama, of what its model wrote */
 	{CAUSE_THIS_CALL, 500, .start = "failed to parse JSON"}, /* the same */

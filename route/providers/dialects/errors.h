@@ -11,6 +11,7 @@ enum error_cause {
 	CAUSE_UNKNOWN,
 	CAUSE_TOO_LONG,   /* for the model's context */
 	CAUSE_FLAGGED,    /* by moderation */
+	CAUSE_POLICY,     /* a safety policy has stopped it; agents know by its code not to repeat it */
 	CAUSE_OVER_QUOTA, /* this one request needs more tokens or credit than the credential has */
 	CAUSE_ACCOUNT_SPENT,
 	CAUSE_CREDENTIAL_LIMITED, /* a rate limit over all models */

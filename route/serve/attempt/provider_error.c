@@ -282,6 +282,7 @@ static enum failure_kind kind_of(enum error_cause cause, unsigned status)
 	switch (cause) {
 	case CAUSE_TOO_LONG:
 	case CAUSE_FLAGGED:
+	case CAUSE_POLICY:
 	case CAUSE_UNSUPPORTED:
 	case CAUSE_MISTAKE:
 	case CAUSE_OBJECT_GONE:
@@ -402,6 +403,7 @@ static enum failure_kind kind_in_stream(const struct json_parser *json, json_ref
 		{"UNAVAILABLE", FAILURE_OVERLOADED},
 		{"rate_limit_error", FAILURE_RATE_LIMITED},
 		{"rate_limit_exceeded", FAILURE_RATE_LIMITED},
+		{"too_many_requests", FAILURE_RATE_LIMITED},
 		{"RESOURCE_EXHAUSTED", FAILURE_RATE_LIMITED},
 		{"timeout_error", FAILURE_STATUS_TIMEOUT},
 		{"DEADLINE_EXCEEDED", FAILURE_STATUS_TIMEOUT},
@@ -441,11 +443,32 @@ static struct error_reading read_in_stream(struct attempt *attempt, json_ref err
 	return reading;
 }
 
+/*
+ * The Responses API answers 200 before it checks an account's credit or rate. Azure then states the wait in that head,
+ * and its first event of failure may name no error.
+ */
+static void take_limit_in_stream(struct attempt *attempt, const struct provider_error *error)
+{
+	struct failure *failure = &attempt->failure;
+	uint32_t wait_s;
+
+	if (dialect_error_means(attempt->candidate->dialect, 429, error, &wait_s) == 402) {
+		failure->kind = attempt->payload->own_credential.data ? FAILURE_RATE_LIMITED : FAILURE_CREDENTIAL;
+		failure->message = SLICE("The account at the provider has no credit left.");
+	} else if (!attempt->committed && (failure->kind == FAILURE_RATE_LIMITED || !error->message.size) &&
+		   http_header(&attempt->head, SLICE("retry-after")).data) {
+		failure->kind = FAILURE_RATE_LIMITED;
+		failure->retry_after_s =
+			retry_after_read(&attempt->head, shard_wall_ns(attempt->request->worker->shard));
+	}
+}
+
 void provider_error_in_stream(struct attempt *attempt, json_ref error)
 {
 	const struct error_reading reading = read_in_stream(attempt, error);
 	/* A continuation is the gateway's request, so its refusal is not the client's mistake. */
 	bool refused = kind_of(reading.cause, 500) == FAILURE_REFUSED_REQUEST && !attempt->options.continues;
+	bool is_final = reading.cause == CAUSE_TOO_LONG || reading.cause == CAUSE_POLICY;
 
 	attempt_fail(attempt, refused ? FAILURE_REFUSED_REQUEST : kind_in_stream(attempt->payload->json, error),
 		refused ? SLICE_NONE : SLICE("The provider reported an error in its stream."));
@@ -454,9 +477,12 @@ void provider_error_in_stream(struct attempt *attempt, json_ref error)
 		attempt->failure.retry_after_s = retry_after_in_message(attempt->failure.words);
 	if (refused)
 		take_refusal(attempt, &reading);
+	else
+		take_limit_in_stream(attempt, &reading.error);
+	if (reading.cause == CAUSE_POLICY)
+		attempt->recovery.possible = false;
 	/* The Responses API and vLLM answer 200 before they find a prompt too long, which others would refuse too. */
-	attempt->failure.only_this_call =
-		reading.cause != CAUSE_UNKNOWN && !(refused && reading.cause == CAUSE_TOO_LONG);
+	attempt->failure.only_this_call = reading.cause != CAUSE_UNKNOWN && !(refused && is_final);
 	attempt->failure.upstream = quote_json(attempt, reading.error.raw);
 	if (refused && !attempt->committed && attempt->candidate->second_way == SECOND_WAY_OPEN)
 		bedrock_take_failure(attempt, 400);
