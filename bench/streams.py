@@ -16,7 +16,7 @@ from field import EVERYTHING_KEY, FEATURE_KEYS, KEY, Field, Load
 from programs import Programs, allow_files, rss_all_kib, say
 
 BATCH = 500
-OPENED_A_SECOND = 500
+OPENED_A_SECOND = 125  # each takes two TLS handshakes, and a slow core has to keep up
 LARGE_OPENED_A_SECOND = 40  # five times what 500 busy agents start, and all of each prompt is new
 PATIENCE_S = 20  # without a change in the number of open streams
 
