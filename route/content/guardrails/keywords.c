@@ -105,7 +105,7 @@ static bool is_followed_by_colon(struct slice json, size_t at)
 	return at < json.size && json.data[at] == ':';
 }
 
-void keywords_unmark(struct slice json, uint8_t *marks)
+static void unmark(struct slice json, uint8_t *marks, bool (*stays)(struct slice key, struct slice value))
 {
 	struct slice key = SLICE("");
 
@@ -122,7 +122,26 @@ void keywords_unmark(struct slice json, uint8_t *marks)
 		string = slice_of(json.data + begin, at - begin);
 		is_key = is_followed_by_colon(json, at);
 		key = is_key ? string : key;
-		if (is_key ? is_token(string) : is_keyword(key, string))
+		if (is_key ? is_token(string) : stays(key, string))
 			memset(marks + begin, 0, string.size);
 	}
+}
+
+void keywords_unmark(struct slice json, uint8_t *marks)
+{
+	unmark(json, marks, is_keyword);
+}
+
+static bool is_syntax(struct slice key, struct slice value)
+{
+	static const struct slice settings[] = {
+		SLICE_INIT("$schema"), SLICE_INIT("format"), SLICE_INIT("mode"), SLICE_INIT("thinkingLevel")};
+
+	return is_token(value) && (is_listed(key, identifiers, sizeof(identifiers) / sizeof(identifiers[0])) ||
+					  is_listed(key, settings, sizeof(settings) / sizeof(settings[0])));
+}
+
+void keywords_unmark_syntax(struct slice json, uint8_t *marks)
+{
+	unmark(json, marks, is_syntax);
 }

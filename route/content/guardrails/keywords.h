@@ -18,4 +18,7 @@ bool piece_is_syntax(const struct piece *piece);
 /* `json` is no content, but a schema or settings. `marks` has a byte for each of its own; its keywords' become 0. */
 void keywords_unmark(struct slice json, uint8_t *marks);
 
+/* The same for only those that a provider would refuse in other words. Defaults and examples keep their marks. */
+void keywords_unmark_syntax(struct slice json, uint8_t *marks);
+
 #endif

@@ -2,7 +2,6 @@
 
 #include "core/search.h"
 #include "proto/llm/chat/chat.h"
-#include "proto/llm/responses/responses.h"
 #include "proto/pii/stream.h"
 #include "route/content/guardrails/findings.h"
 #include "route/content/guardrails/keywords.h"
@@ -353,11 +352,38 @@ static void survey_request(struct guard_editor *editor, const struct json_parser
 		walk_member(&walk, context);
 }
 
+static bool is_word(struct slice value)
+{
+	for (size_t i = 0; i < value.size; i++)
+		if (!isalpha((unsigned char)value.data[i]) && value.data[i] != '_')
+			return false;
+	return true;
+}
+
+/* `value` lies in the editor's schema. */
+static bool is_syntax_of_schema(struct pii_editor *editor, const struct pii_match *match, struct slice value)
+{
+	const struct slice schema = editor->schema;
+
+	if (match->kind != PII_KIND_API_KEY || !match->by_words || !is_word(value))
+		return false;
+	if (!editor->schema_marks) {
+		editor->schema_marks = guard_alloc(editor->editor.guard, schema.size);
+		if (!editor->schema_marks)
+			return false;
+		memset(editor->schema_marks, 1, schema.size);
+		keywords_unmark_syntax(schema, editor->schema_marks);
+	}
+	return !editor->schema_marks[value.data - schema.data];
+}
+
 static struct slice hide_value(
 	struct pii_editor *editor, const struct pii_match *match, struct slice value, unsigned traits)
 {
 	struct guard *guard = editor->editor.guard;
 
+	if (editor->schema.data && is_syntax_of_schema(editor, match, value))
+		return SLICE_NONE;
 	if (editor->counts)
 		count(guard, match);
 	return guard->policy.action == GUARD_MASK ? placeholder_for(guard, match, as_read(editor, value, traits))
@@ -375,16 +401,19 @@ static bool is_known(const void *placeholders, enum pii_kind kind, struct slice 
 
 static bool is_known_unless_word(const void *placeholders, enum pii_kind kind, struct slice value)
 {
-	for (size_t i = 0; i < value.size; i++)
-		if (!isalpha((unsigned char)value.data[i]) && value.data[i] != '_')
-			return is_known(placeholders, kind, value);
-	return false;
+	return !is_word(value) && is_known(placeholders, kind, value);
 }
 
 /* After DB_PASSWORD=string, a schema's "type":"string" has to stay, or the provider would refuse every later turn. */
 static struct slice hide_with_repeats(struct guard_editor *editor, const struct piece *piece)
 {
-	((struct pii_editor *)editor)->rules.is_known = piece_is_syntax(piece) ? is_known_unless_word : is_known;
+	struct pii_editor *hider = (struct pii_editor *)editor;
+	const bool is_syntax = piece_is_syntax(piece);
+	const bool is_object = (piece->traits & (TEXT_JSON | TEXT_IN_JSON)) == TEXT_JSON;
+
+	hider->rules.is_known = is_syntax && !is_object ? is_known_unless_word : is_known;
+	hider->schema = is_syntax && is_object ? piece->bytes : SLICE_NONE;
+	hider->schema_marks = NULL;
 	return edit_text(editor, piece);
 }
 
@@ -424,30 +453,6 @@ static void block_provider_conversation(struct guard *guard)
 			"Personal data cannot be masked in a 'conversation' that the provider keeps. "
 			"Use 'previous_response_id'.",
 			SLICE_NONE, "");
-}
-
-/*
- * A summary that OpenAI has encrypted keeps the placeholders of the turns that it replaces. Their values are gone, and
- * their numbers must not pass to other values. So each such summary begins a range of its own, by its random start.
- * A client that still sends the earlier turns keeps its numbers.
- */
-static uint32_t number_offset(const struct json_parser *json)
-{
-	enum { RANGES = 900, RANGE_NUMBERS = 1000, HASHED_BYTES = 64 };
-
-	for (json_ref item = chat_first(json, json_member(json, 0, SLICE("input")));
-		item != JSON_NONE && json_type(json, item) == JSON_OBJECT; item = json_next(json, item)) {
-		struct slice summary = chat_member_text(json, item, SLICE("encrypted_content"));
-
-		if (json_member(json, item, SLICE("call_id")) != JSON_NONE ||
-			slice_equal(chat_member_text(json, item, SLICE("role")), SLICE("assistant")))
-			break;
-		if (!chat_is_type(json, item, "compaction") || responses_is_plain(SLICE("compaction"), summary))
-			continue;
-		summary.size = summary.size < HASHED_BYTES ? summary.size : HASHED_BYTES;
-		return (uint32_t)(1 + chat_hash(summary) % RANGES) * RANGE_NUMBERS;
-	}
-	return 0;
 }
 
 /* The run of a sealed thought has to be walked in every request, to open the thought. */
@@ -513,8 +518,6 @@ struct slice personal_hide(struct guard *guard, const struct json_parser *reques
 	const bool opens = may_have_sealed_thoughts(request, is_surveyed);
 	struct findings findings;
 
-	if (guard->policy.action == GUARD_MASK)
-		guard->number_offset = number_offset(request);
 	hider->editor.takes = opens ? pass_sealed_thought : NULL;
 	hider->findings = &findings;
 	findings_begin(&findings, &hider->editor, &hider->rules, request);
@@ -699,6 +702,8 @@ bool personal_concerns_restorer(const struct guard_editor *restorer, struct slic
 		return true;
 	if (!json.size)
 		return false;
+	if (restorer->takes && search_word(json, SLICE("compaction")))
+		return true;
 	return memchr(json.data, '<', json.size) || memchr(json.data, '&', json.size) || has_doubtful_escape(json) ||
 	       search_words(json, json_texts, sizeof(json_texts) / sizeof(json_texts[0]));
 }

@@ -14,6 +14,8 @@ struct pii_editor {
 	bool of_answer, counts;
 	size_t held_bytes; /* held back in all streamed texts together */
 	struct text scratch;
+	struct slice schema;          /* the text that is being hidden, if it is a schema or an object of settings */
+	uint8_t *schema_marks;        /* see keywords_unmark_syntax(); NULL until they are needed */
 	struct thought_sealer sealer; /* used only for screening */
 };
 

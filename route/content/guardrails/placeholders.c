@@ -4,7 +4,7 @@
 
 #include <errno.h>
 
-enum { ROW_BYTES_MAX = 65535, SIZE_BYTES = 2 };
+enum { SIZE_BYTES = 2 };
 
 static struct placeholder **bucket_of(const struct placeholders *map, enum placeholder_side side, struct slice text)
 {
@@ -78,6 +78,15 @@ static size_t row_bytes(const struct placeholder *entry)
 	return 2 * SIZE_BYTES + entry->text[PLACEHOLDER_NAME].size + entry->text[PLACEHOLDER_VALUE].size;
 }
 
+bool placeholders_fit_row(const struct placeholders *map)
+{
+	size_t size = 0;
+
+	for (const struct placeholder *entry = map->latest; entry; entry = entry->earlier)
+		size += row_bytes(entry);
+	return size <= PLACEHOLDERS_ROW_BYTES_MAX;
+}
+
 /* The row is filled from its end, so that the oldest entry comes first. */
 struct slice placeholders_write(const struct placeholders *map)
 {
@@ -85,7 +94,8 @@ struct slice placeholders_write(const struct placeholders *map)
 	size_t size = 0;
 	char *row;
 
-	for (entry = map->latest; entry && size + row_bytes(entry) <= ROW_BYTES_MAX; entry = entry->earlier)
+	for (entry = map->latest; entry && size + row_bytes(entry) <= PLACEHOLDERS_ROW_BYTES_MAX;
+		entry = entry->earlier)
 		size += row_bytes(entry);
 	row = arena_alloc(map->arena, size + 1);
 	entry = map->latest;

@@ -27,7 +27,11 @@ const struct placeholder *placeholder_add(struct placeholders *map, struct slice
 /* Removes all but the oldest `count`. */
 void placeholders_truncate(struct placeholders *map, size_t count);
 
-/* Encodes a session's row: the newest 64 KiB of names and values, each after its size. NULL data: out of memory. */
+enum { PLACEHOLDERS_ROW_BYTES_MAX = 65535 };
+
+bool placeholders_fit_row(const struct placeholders *map);
+
+/* Encodes a row: the newest 64 KiB of names and values, each after its size. NULL data: out of memory. */
 struct slice placeholders_write(const struct placeholders *map);
 int placeholders_read(struct placeholders *map, struct slice row); /* 0; -EBADMSG; -ENOMEM */
 

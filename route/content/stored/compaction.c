@@ -2,13 +2,14 @@
 
 #include "proto/json/arena.h"
 #include "route/content/guardrails/seal.h"
+#include "route/content/guardrails/summaries.h"
 
 #include <errno.h>
 
 /* What is sealed is the item's whole `encrypted_content`, as JSON. */
 static struct seal seal_of(const struct conversation *conversation)
 {
-	return (struct seal){conversation->master_key, conversation->stored.scope.key->workspace, "sealed summary"};
+	return (struct seal){conversation->master_key, conversation->stored.scope.key->workspace, SUMMARY_SEAL_PURPOSE};
 }
 
 /* The view holds the input. */
@@ -100,7 +101,7 @@ int compaction_open(const struct conversation *conversation, struct slice *body)
 
 		if (!code.data)
 			continue;
-		err = seal_open(&seal, scope->arena, code, &plain);
+		err = seal_open(&seal, scope->arena, slice_cut(&code, SUMMARY_TABLE_SEPARATOR), &plain);
 		if (err)
 			return err;
 		old = chat_member_json(json, v, SLICE("encrypted_content"));
@@ -111,4 +112,29 @@ int compaction_open(const struct conversation *conversation, struct slice *body)
 	text_add(&out, slice_after(*body, copied_bytes));
 	*body = text_slice(&out);
 	return 0;
+}
+
+struct slice compaction_last_table(const struct json_parser *request)
+{
+	struct slice table = SLICE_NONE;
+
+	for (json_ref v = json_first(request, json_member(request, 0, SLICE("input"))); v != JSON_NONE;
+		v = json_next(request, v)) {
+		struct slice rest = responses_sealed_summary(request, v);
+
+		slice_cut(&rest, SUMMARY_TABLE_SEPARATOR);
+		if (rest.size)
+			table = rest;
+	}
+	return table;
+}
+
+struct api_error compaction_error(int err)
+{
+	if (err == -ENOMEM)
+		return api_error_no_memory();
+	return api_error_of(400, SLICE("invalid_encrypted_content"),
+		SLICE("A compaction item was altered, or was made for another workspace or under another master key. "
+		      "Send the conversation itself."),
+		SLICE("input"));
 }

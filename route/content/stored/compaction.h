@@ -1,7 +1,7 @@
 /*
  * The result of /v1/responses/compact where the provider has no such call. The model's summary is sealed for the
  * workspace. It is opened before anything else reads a later request, so guardrails and providers see plain text.
- * Both functions overwrite the view, and run on any thread.
+ * Writing and opening overwrite the view, and run on any thread.
  */
 #ifndef ROUTE_CONTENT_STORED_COMPACTION_H
 #define ROUTE_CONTENT_STORED_COMPACTION_H
@@ -17,5 +17,9 @@ int compaction_write(
 
 /* The view holds *body, which is replaced by a copy with its summaries opened. 0; -EBADMSG; -ENOMEM. */
 int compaction_open(const struct conversation *conversation, struct slice *body);
+struct api_error compaction_error(int err);
+
+/* The newest table of placeholders (guardrails/summaries.h) in a request with sealed summaries. NULL data: none. */
+struct slice compaction_last_table(const struct json_parser *request);
 
 #endif

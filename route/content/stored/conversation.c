@@ -153,16 +153,19 @@ static enum stored_progress open_summaries(struct conversation *conversation, st
 	struct slice body = json_document(conversation->stored.scope.json);
 	int err = compaction_open(conversation, &body);
 
-	if (err == -ENOMEM)
-		return stored_refuse(refusal, api_error_no_memory());
 	if (err)
-		return stored_refuse(refusal,
-			api_error_of(400, SLICE("invalid_encrypted_content"),
-				SLICE("A compaction item was altered, or was made for another workspace or under another master key. "
-				      "Send the conversation itself."),
-				SLICE("input")));
+		return stored_refuse(refusal, compaction_error(err));
 	conversation->rewritten = body;
 	return STORED_READY;
+}
+
+/* This is the last step, and `input` stays as it was before it. So a stored turn keeps the table for the next one. */
+static enum stored_progress take_table(struct conversation *conversation, struct slice table, struct api_error *refusal)
+{
+	conversation->summary_table = arena_copy(conversation->stored.scope.arena, table);
+	if (!conversation->summary_table.data)
+		return stored_refuse(refusal, api_error_no_memory());
+	return open_summaries(conversation, refusal);
 }
 
 /*
@@ -175,7 +178,7 @@ static enum stored_progress find_next(
 	const struct stored_scope *scope = &conversation->stored.scope;
 	bool names_object = asked->conversation_id.data && conversation_object_is_own(asked->conversation_id),
 	     has_sealed;
-	struct slice referred;
+	struct slice referred, table;
 
 	if (asked->background != JSON_NONE)
 		return take_background(conversation, asked->background, refusal);
@@ -184,11 +187,14 @@ static enum stored_progress find_next(
 	if (asked->previous_id.data)
 		return want_previous(conversation, asked->previous_id, refusal);
 	referred = responses_referred(scope->json, &has_sealed);
-	if (has_sealed)
+	table = has_sealed ? compaction_last_table(scope->json) : SLICE_NONE;
+	if (has_sealed && !table.data)
 		return open_summaries(conversation, refusal);
 	if (referred.data && stored_allows_conversations(scope->workspace) && conversation->lookups < LOOKUPS_MAX)
 		return want_items(conversation, referred, refusal);
-	return names_object ? want_object(conversation, asked->conversation_id, refusal) : STORED_READY;
+	if (names_object)
+		return want_object(conversation, asked->conversation_id, refusal);
+	return table.data ? take_table(conversation, table, refusal) : STORED_READY;
 }
 
 enum stored_progress conversation_read(struct conversation *conversation, struct api_error *refusal)
@@ -200,6 +206,8 @@ enum stored_progress conversation_read(struct conversation *conversation, struct
 	if (responses_read_conversation(scope->json, &asked, &problem))
 		return stored_refuse(refusal, api_error_invalid(&problem));
 	conversation->rewritten = SLICE_NONE;
+	if (conversation->summary_table.data)
+		return STORED_READY;
 	conversation->store =
 		asked.store && conversation->api == API_RESPONSES && stored_allows_conversations(scope->workspace);
 	conversation->input = asked.input;

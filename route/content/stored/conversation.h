@@ -38,6 +38,7 @@ struct conversation { /* Set kept.scope, `api`, master_key, request_id and may_d
 	bool store;                              /* The response is to be stored. */
 	struct slice previous_id, previous_json; /* plain and quoted; NULL data: no previous response */
 	struct slice input;                      /* points into the request's body */
+	struct slice summary_table;              /* of placeholders, sealed; NULL data: none */
 	unsigned lookups;                        /* responses looked up so far for item references */
 	struct slice history;                    /* the items at the beginning of the input that earlier rows hold */
 	uint64_t link_owner;                     /* kept.owner of the row that `link` names */

@@ -85,10 +85,11 @@ function compacts(build, agent, target, steps) {
 
 // Behind the compaction only the summary has the address.
 const SUMMARY = [{ when: `Maintainer: ${MASKED}`, text: "Handed over: $1" }, writeOwner(CODEX, "Handed over")];
-// OpenAI encrypts its summary, so the gateway cannot put an address back into it.
+// The simulator encrypts its summary as hex. Another address is then the first that the gateway sees.
 const ENCRYPTED_SUMMARY = [
-  { when: "compaction_trigger", text: "Go on" },
-  { when: Buffer.from("Go on").toString("hex"), ...CODEX_6.shell("cut -d ' ' -f 2 TEAM >OWNER && echo copied $((6 * 7))") },
+  { when: `Maintainer: ${MASKED}`, text: "Handed over: $1" },
+  { when: Buffer.from("Handed over: <EMAIL_1>").toString("hex"), ...CODEX_6.shell("printf 'Customer: bob@%s' example.net") },
+  { when: "Customer: <", ...CODEX_6.shell("echo '<EMAIL_1>' >OWNER && echo copied $((6 * 7))") },
 ];
 
 // Claude Code defers NotebookEdit. The simulator refuses to call a tool that it was not offered.

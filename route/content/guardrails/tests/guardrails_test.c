@@ -6,7 +6,6 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <cmocka.h>
 
 #define SPEC(test) static void test(void **state __attribute__((unused)))
@@ -128,32 +127,12 @@ SPEC(a_password_that_is_a_word_leaves_schemas_and_settings_whole)
 		"'input':'PASS=<API_KEY_3>'}");
 }
 
-/* Returns the number that an address gets in a new request with these items. */
-static unsigned long number_after(const char *item, const char *summary)
+SPEC(a_password_that_is_a_word_is_hidden_in_the_texts_of_a_schema)
 {
-	char request[256];
-
-	close_guard(NULL);
-	open_guard(NULL);
-	snprintf(request, sizeof(request),
-		"{'input':[%s,{'type':'compaction','encrypted_content':'%s'},{'output':'a@b.example'}]}", item,
-		summary);
-	assert_true(guard_parse(&guard, tools.json, json_of(request)));
-	return strtoul(strstr(personal_hide(&guard, tools.json).data, "<EMAIL_") + strlen("<EMAIL_"), NULL, 10);
-}
-
-SPEC(a_placeholder_in_an_encrypted_summary_gets_no_other_value)
-{
-	const unsigned long number = number_after("{'role':'user'}", "gAAAAone");
-	char events[128];
-
-	snprintf(events, sizeof(events), CHOICE("'text':'<EMAIL_1> <EMAIL_%lu>'"), number);
-	expect_events(personal_restore_init, events, CHOICE("'text':'<EMAIL_1> a@b.example'"));
-	assert_int_equal(number_after("{'role':'user'}", "gAAAAone"), number);
-	assert_int_not_equal(number_after("{'role':'user'}", "gAAAAtwo"), number);
-	assert_int_equal(number_after("{'role':'user'}", "tollgate1.summary: Go on."), 1);
-	assert_int_equal(number_after("{'role':'assistant'}", "gAAAAone"), 1);
-	assert_int_equal(number_after("{'call_id':'c'}", "gAAAAone"), 1);
+	expect_hidden("{'tools':[{'parameters':{'description':'Use\\nswordfish.','default':'swordfish',"
+		      "'examples':['swordfish'],'required':['swordfish']}}],'input':'PASS=swordfish'}",
+		"{'tools':[{'parameters':{'description':'Use\\n<API_KEY_1>.','default':'<API_KEY_1>',"
+		"'examples':['<API_KEY_1>'],'required':['swordfish']}}],'input':'PASS=<API_KEY_1>'}");
 }
 
 SPEC(a_placeholder_is_restored_in_html_and_markdown_unless_the_user_wrote_it)
@@ -398,7 +377,7 @@ int main(void)
 		TEST(a_name_of_the_protocol_hides_nothing_in_a_users_object),
 		TEST(a_name_of_the_protocol_counts_at_its_place), TEST(a_password_is_hidden_where_it_is_repeated),
 		TEST(a_password_that_is_a_word_leaves_schemas_and_settings_whole),
-		TEST(a_placeholder_in_an_encrypted_summary_gets_no_other_value),
+		TEST(a_password_that_is_a_word_is_hidden_in_the_texts_of_a_schema),
 		TEST(a_placeholder_is_restored_in_html_and_markdown_unless_the_user_wrote_it),
 		TEST(text_under_a_name_of_the_protocol_is_searched), TEST(a_label_does_not_hide_what_its_clause_names),
 		TEST(a_value_in_json_within_json_keeps_its_own_escapes), TEST(a_summary_of_reasoning_comes_in_deltas),

@@ -1,6 +1,8 @@
 /* Guardrails on the response: a stream's events as they pass, and the step for a whole response or a stream's end. */
 #include "route/serve/model/guardrails/guard.h"
 
+#include "route/content/guardrails/summaries.h"
+
 enum { HELD_BYTES_MAX = 16 << 20, MAP_GRACE_S = 10 };
 
 static bool has_hook(const struct guard *guard, enum hook_moment when)
@@ -29,6 +31,8 @@ void guard_watch_answer(struct model_call *call)
 		return;
 	personal_screen_init(&answer->screen, guard);
 	personal_restore_init(&answer->restorer, guard);
+	if (call->payload.conversation)
+		answer->restorer.editor.takes = summary_seal;
 	answer->screened_events.editor = &answer->screen.editor;
 	answer->restored_events.editor = &answer->restorer.editor;
 	answer->restored_events.concerns = personal_concerns_restorer;

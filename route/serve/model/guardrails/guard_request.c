@@ -5,6 +5,8 @@
 #include "route/serve/model/state/cache.h"
 #include "route/serve/model/state/shadow.h"
 #include "route/content/guardrails/hook_check.h"
+#include "route/content/guardrails/summaries.h"
+#include "route/content/stored/compaction.h"
 #include "route/content/stored/conversation.h"
 #include "route/content/stored/session.h"
 
@@ -205,7 +207,7 @@ static enum call_step check(struct model_call *call)
 	return guard_search(&call->base, bytes, check_request, ask_hooks);
 }
 
-/* ---- a session's placeholders, which outlive the messages that it drops ---- */
+/* ---- placeholders that outlive the messages that a session drops or a summary replaces ---- */
 
 static enum call_step ask_for_session_map(struct model_call *call)
 {
@@ -234,6 +236,13 @@ static enum call_step take_session_map(struct model_call *call)
 						SLICE("The session could not be read. Try again in a moment.")));
 }
 
+static enum call_step take_summary_table(struct model_call *call)
+{
+	int err = summary_open_table(&call->base.guard->guard, call->payload.conversation->summary_table);
+
+	return err ? call_refuse(&call->base, compaction_error(err)) : check(call);
+}
+
 static struct slice walk_content(struct call *base, struct guard_editor *editor)
 {
 	struct model_call *call = model_call_of(base);
@@ -252,8 +261,12 @@ static enum call_step begin(struct call *base)
 
 	call->base.guard->model = &call->model_name;
 	call->base.guard->foresees_refusal = guard_foresees_refusal;
-	if (call->session && policy->searches_requests && policy->action == GUARD_MASK)
+	if (!policy->searches_requests || policy->action != GUARD_MASK)
+		return check(call);
+	if (call->session)
 		return ask_for_session_map(call);
+	if (call->payload.conversation && call->payload.conversation->summary_table.data)
+		return take_summary_table(call);
 	return check(call);
 }
 

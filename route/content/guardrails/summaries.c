@@ -1,0 +1,76 @@
+/* See summaries.h. A table is the offset of later numbers, and then a row of placeholders. */
+#include "route/content/guardrails/summaries.h"
+
+#include "proto/llm/responses/conversation.h"
+#include "route/content/guardrails/seal.h"
+
+#include <endian.h>
+#include <errno.h>
+
+enum { TABLE_BYTES_MAX = 2 * PLACEHOLDERS_ROW_BYTES_MAX }; /* sealed, and in base64 */
+
+static struct seal table_seal(const struct guard *guard)
+{
+	return (struct seal){guard->master_key, guard->workspace, "sealed placeholders"};
+}
+
+/* The numbers of placeholders that do not fit the row must not pass to other values. */
+static struct slice seal_table(struct guard *guard)
+{
+	const struct placeholders *map = &guard->placeholders;
+	const uint32_t offset = htole32(guard->number_offset + (placeholders_fit_row(map) ? 0 : (uint32_t)map->count));
+	const struct slice row = placeholders_write(map), mark = slice_of(&(char){SUMMARY_TABLE_SEPARATOR}, 1);
+	const struct iovec plain[] = {iovec_of(slice_of(&offset, sizeof(offset))), iovec_of(row)};
+	const struct seal seal = table_seal(guard);
+
+	return row.data ? seal_text(&seal, guard->arena, mark, plain, 2) : SLICE_NONE;
+}
+
+/* 0.4.0 stops reading at base64's padding, and so ignores the table. A space after the JSON ensures some padding. */
+static struct slice seal_with_padding(struct guard *guard, struct slice json)
+{
+	const struct seal seal = {guard->master_key, guard->workspace, SUMMARY_SEAL_PURPOSE};
+	const struct iovec plain[] = {iovec_of(json), iovec_of(SLICE(" "))};
+	const struct slice sealed = seal_text(&seal, guard->arena, RESPONSES_SEALED_MARK, plain, 1);
+
+	if (!sealed.data || slice_ends_with(sealed, SLICE("=")))
+		return sealed;
+	return seal_text(&seal, guard->arena, RESPONSES_SEALED_MARK, plain, 2);
+}
+
+bool summary_seal(struct walk *walk, const struct place *place)
+{
+	const struct json_parser *json = walk->json;
+	struct guard *guard = walk->editor->guard;
+	struct slice summary, table;
+	struct text both = {0};
+
+	if (!slice_equal(place->key, SLICE("encrypted_content")) ||
+		!chat_is_type(json, place->up->value, "compaction") || !json_string(json, place->value).size ||
+		responses_summary(json, place->up->value).data)
+		return false;
+	summary = guard_allocated(guard, seal_with_padding(guard, json_raw(json, place->value)));
+	table = guard_allocated(guard, seal_table(guard));
+	if (guard_refuses(guard))
+		return true;
+	guard_add(guard, &both, summary);
+	guard_add(guard, &both, table);
+	walk_replace(walk, place->value, text_slice(&both));
+	return true;
+}
+
+int summary_open_table(struct guard *guard, struct slice table)
+{
+	const struct seal seal = table_seal(guard);
+	struct slice plain = SLICE_NONE;
+	uint32_t offset;
+	int err = table.size > TABLE_BYTES_MAX ? -EBADMSG : seal_open(&seal, guard->arena, table, &plain);
+
+	if (err)
+		return err;
+	if (plain.size < sizeof(offset))
+		return -EBADMSG;
+	memcpy(&offset, plain.data, sizeof(offset));
+	guard->number_offset = le32toh(offset);
+	return placeholders_read(&guard->placeholders, slice_after(plain, sizeof(offset)));
+}

@@ -1,0 +1,127 @@
+// A summary that OpenAI has encrypted keeps its placeholders' values at any node, and the last release can go on from it.
+import assert from "node:assert/strict";
+import { named } from "../support/billed.mjs";
+import { KEY, startGateway } from "../support/harness.mjs";
+import { EVENTS, openScripted } from "../support/scripted_world.mjs";
+import { lastRelease } from "./programs.mjs";
+
+const MASKS = "guardrails: { pii_detection_enabled: true, pii_action: mask }";
+const YAML = `providers: [{ name: p, kind: openai, base_url: ORIGIN/v1, credentials: [{ api_key: k }] }]
+models: [{ id: m, provider: p, upstream_model: gpt-6.3-astra }]
+workspaces: [{ id: other }]
+keys:
+  - { name: app, secret: ${KEY}, ${MASKS} }
+  - { name: unguarded, secret: unguarded }
+  - { name: stranger, secret: stranger, workspace: other, ${MASKS} }
+`;
+const ADA = "ada@example.org";
+const BOB = "bob@example.net";
+const TRIGGER = { type: "compaction_trigger" };
+const said = (content) => ({ role: "assistant", content });
+const summaryOf = (encrypted_content = "gAAAAsummary") => ({ id: "cmp_1", type: "compaction", encrypted_content });
+const MESSAGE = { id: "msg_1", type: "message", role: "assistant", content: [{ type: "output_text", text: "<EMAIL_1> <EMAIL_2>" }] };
+let responseCount = 0;
+
+// The provider answers with `item`.
+async function turn(world, body, item, { path = "/v1/responses", key = KEY } = {}) {
+  const object = path.endsWith("compact") ? "response.compaction" : "response";
+  const response = { id: `resp_${++responseCount}`, object, status: "completed", output: [item], usage: { input_tokens: 9, output_tokens: 9 } };
+  const events = [
+    named("response.created", { response: { ...response, status: "in_progress", output: [], usage: null } }),
+    ...["added", "done"].map((state) => named(`response.output_item.${state}`, { output_index: 0, item })),
+    named("response.completed", { response }),
+  ];
+  await world.answer(() => (body.stream ? [200, events.join(""), EVENTS] : [200, response]));
+  const answer = await world.ask(path, { model: "m", ...body }, { key });
+  if (!body.stream) return answer.json;
+  const [done, last] = answer.text.match(/(?<=^data: )\{.*/gm).slice(-2).map((data) => JSON.parse(data));
+  assert.deepEqual([done.item], last.response.output);
+  return last.response;
+}
+
+const compact = (world, input, item = summaryOf()) => turn(world, { input: [...input, TRIGGER], stream: true }, item);
+const sentInput = (world) => world.calls.at(-1).body.input;
+const textOf = ({ output, error }) => error?.code ?? output[0].content[0].text;
+const goOn = async (world, input, options) => textOf(await turn(world, { input }, MESSAGE, options));
+
+async function restart(world, build) {
+  await world.gateway.stop();
+  world.gateway = await startGateway(build, world);
+}
+
+const tests = {
+  async "each kind of compaction keeps its values, at a node that has not seen them"(world) {
+    const input = [said(ADA)];
+    const node = await openScripted(world.build, YAML);
+    try {
+      for (const { output } of [
+        await compact(world, input),
+        await turn(world, { input }, summaryOf(), { path: "/v1/responses/compact" }),
+        await turn(world, { input, context_management: [{ type: "compaction", compact_threshold: 1000 }] }, summaryOf()),
+      ]) {
+        assert.equal(await goOn(node, [...output, said(BOB)]), `${ADA} ${BOB}`);
+        assert.deepEqual(sentInput(node), [summaryOf(), said("<EMAIL_2>")]);
+        assert.equal(await goOn(node, [...input, ...output, said(`${"Notes. ".repeat(80000)}${BOB}`)]), `${ADA} ${BOB}`);
+      }
+    } finally {
+      await node.close();
+    }
+  },
+
+  async "values outlast a second compaction, and a password stays hidden without its name"(world) {
+    const first = await compact(world, [said(`${ADA} DB_PASSWORD=hunter22`)]);
+    const second = await compact(world, [...first.output, said(BOB)]);
+    assert.equal(await goOn(world, [...second.output, said("Try hunter22")]), `${ADA} ${BOB}`);
+    assert.deepEqual(sentInput(world), [summaryOf(), said("Try <API_KEY_1>")]);
+  },
+
+  async "a stored conversation keeps them in each later turn"(world) {
+    let response = await compact(world, [said(ADA)]);
+    for (let i = 0; i < 3; i++) {
+      response = await turn(world, { previous_response_id: response.id, input: BOB }, MESSAGE);
+      assert.equal(textOf(response), `${ADA} ${BOB}`);
+      assert.deepEqual(sentInput(world)[0], summaryOf());
+    }
+  },
+
+  async "the number of a value that the table has no room for goes to no other"(world) {
+    const first = await compact(world, [said(Array.from({ length: 3000 }, (_, i) => `user${i}@example.org`).join(" "))]);
+    for (const { output } of [first, await compact(world, first.output)]) {
+      assert.equal(await goOn(world, [...output, said(`${BOB} user2999@example.org`)]), "<EMAIL_1> <EMAIL_2>");
+      assert.deepEqual(sentInput(world)[1], said("<EMAIL_3001> <EMAIL_3000>"));
+    }
+  },
+
+  async "another workspace can use neither the summary nor its table"(world) {
+    const key = "stranger";
+    const { output } = await compact(world, [said(ADA)]);
+    const own = await turn(world, { input: [said(BOB), TRIGGER] }, summaryOf(), { key });
+    const table = output[0].encrypted_content.split(".").at(-1);
+    for (const item of [output[0], summaryOf(own.output[0].encrypted_content.replace(/[^.]+$/, table))])
+      assert.equal(await goOn(world, [item], { key }), "invalid_encrypted_content");
+  },
+
+  async "a summary without values stays as it is, and one with values opens without guardrails"(world) {
+    assert.deepEqual((await compact(world, [said("Hello")])).output, [summaryOf()]);
+    await goOn(world, (await compact(world, [said(ADA)])).output, { key: "unguarded" });
+    assert.deepEqual(sentInput(world), [summaryOf()]);
+  },
+
+  async "the last release goes on from a summary of any length, and the build from one of the last release"(world) {
+    const items = ["gAAAAa", "gAAAAab", "gAAAAabc"].map((text) => summaryOf(text));
+    const responses = [];
+    for (const item of items) responses.push(await compact(world, [said(ADA)], item));
+    await restart(world, lastRelease(world.build));
+    for (const [i, { id, output }] of responses.entries()) {
+      for (const body of [{ input: [...output, said(ADA)] }, { previous_response_id: id, input: [said(ADA)] }]) {
+        assert.equal(textOf(await turn(world, body, MESSAGE)), `${ADA} <EMAIL_2>`);
+        assert.deepEqual(sentInput(world), [items[i], said("<EMAIL_1>")]);
+      }
+    }
+    const { output } = await compact(world, [said(ADA)]);
+    await restart(world, world.build);
+    assert.equal(await goOn(world, [...output, said(ADA)]), `${ADA} <EMAIL_2>`);
+  },
+};
+
+export const suites = [{ name: "masking and encrypted summaries", open: (build) => openScripted(build, YAML), tests }];
