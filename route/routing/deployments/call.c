@@ -225,9 +225,7 @@ enum deployment_change deployment_call_take_content(struct deployment_call *call
 	struct deployment *d = call->deployment;
 
 	call->has_content = true;
-	for (enum closure closure = 0; closure < CLOSURE_COUNT; closure++)
-		if (call->passes >> closure & 1)
-			blame_end_pass(deployment_blame(d, closure), true);
+	closure_take_content(call);
 	if (call->probe && health_pass_probe(&d->health, &call->view->rules, own) == BREAKER_RECOVERED)
 		return DEPLOYMENT_BREAKER_CLOSED;
 	return DEPLOYMENT_SAME;
@@ -255,7 +253,8 @@ enum receipt_verdict deployment_call_begin(
 
 	*call = (struct deployment_call){.deployment = d,
 		.view = ask->view,
-		.party = ask->party,
+		.workspace = ask->workspace,
+		.caller = ask->caller,
 		.pool_max = option->filled_first ? option->calls_max : 0,
 		.counted = option->calls_max > 0};
 	verdict = closed ? closure_admit(call, ask->last_resort, shard) : VERDICT_CHOSEN;
@@ -407,7 +406,8 @@ enum deployment_change deployment_call_end(
 	struct shard *shard = own->shard;
 	struct deployment *d = call->deployment;
 	enum deployment_outcome outcome =
-		call->party || end->outcome != DEPLOYMENT_SERVED ? closure_end(call, end, shard) : end->outcome;
+		call->workspace || call->passes || end->outcome != DEPLOYMENT_SERVED ? closure_end(call, end, shard)
+										     : end->outcome;
 	enum deployment_change result;
 
 	recent_counts_add(&state_of(d->trunk, shard)->recent, RECENT_ATTEMPTS, shard_now_ns(shard));
@@ -444,11 +444,11 @@ void deployment_reset(struct deployment *deployment, struct health_shard *own)
 	for (unsigned family = 0; family < FAMILY_COUNT; family++) {
 		struct deployment *d = atomic_load(&deployment->branches[family]);
 
-		blame_reset(&deployment->credential->blames[family]);
+		blame_reset(deployment->credential->blames[family]);
 		if (!d)
 			continue;
-		blame_reset(&d->breaker_blame);
-		blame_reset(&d->forbidden_blame);
+		blame_reset(d->breaker_blames);
+		blame_reset(d->forbidden_blames);
 		reset(d, own->shard);
 		broadcast(d, (struct deployment_update){.kind = UPDATE_RESET}, own->group, own->shard);
 		health_reset(&d->health, own);

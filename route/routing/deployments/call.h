@@ -11,21 +11,24 @@
 struct deployment_call {               /* zeroed: none */
 	struct deployment *deployment; /* the trunk or a branch */
 	const struct deployment_view *view;
-	uint64_t party;
-	uint32_t pool_max;      /* the concurrency bound of a self-hosted server, else 0 */
-	uint8_t passes, probes; /* 1 << enum closure */
-	bool probe, counted;    /* the first is what health_begin() returned */
-	bool has_content;       /* see deployment_call_take_content() */
-	bool probes_credential; /* the credential is out of use, but the call has no other candidate */
+	uint64_t workspace;
+	const char *caller;
+	uint32_t pool_max;               /* the concurrency bound of a self-hosted server, else 0 */
+	uint8_t passes, probes;          /* 1 << enum closure */
+	uint8_t passes_as[BLAME_SCOPES]; /* `passes`, by the scope that allows them */
+	bool probe, counted;             /* the first is what health_begin() returned */
+	bool has_content;                /* see deployment_call_take_content() */
+	bool probes_credential;          /* the credential is out of use, but the call has no other candidate */
 };
 
 struct deployment_ask {
 	const struct deployment_view *view;
 	const struct deployment_option *option;
-	uint64_t party; /* who is blamed for the failures that the request may cause; 0: the deployment is */
+	uint64_t workspace; /* party_number(); 0: the gateway has only one */
 	uint64_t tokens;
 	enum api api;
 	bool last_resort;
+	const char *caller; /* a person or a key, borrowed until the call ends; NULL: unknown */
 };
 
 /* VERDICT_CHOSEN, or why the call has not begun. VERDICT_LIMITED: the provider's bound is reached. */

@@ -4,12 +4,14 @@
 
 #include "route/routing/deployments/call.h"
 
-/* Sets call->passes and ->probes, and changes nothing else. VERDICT_CHOSEN, or what keeps the call out. */
+/* Sets call->passes, ->passes_as and ->probes, and nothing else. VERDICT_CHOSEN, or what keeps the call out. */
 enum receipt_verdict closure_admit(struct deployment_call *call, bool last_resort, const struct shard *shard);
 
 void closure_begin(const struct deployment_call *call);
 
-/* Returns the outcome as it counts for the deployment. A call without a party that was served may skip this. */
+void closure_take_content(const struct deployment_call *call);
+
+/* Returns the outcome as it counts for the deployment. A served call without a workspace or a pass may skip this. */
 enum deployment_outcome closure_end(
 	const struct deployment_call *call, const struct deployment_end *end, const struct shard *shard);
 

@@ -76,7 +76,7 @@ struct credential_state {
 
 struct deployment_credential {
 	struct credential_state *states;                   /* by family, and then by the shard's index */
-	struct blame blames[FAMILY_COUNT];                 /* for its rejection */
+	struct blame blames[FAMILY_COUNT][BLAME_SCOPES];   /* for its rejection */
 	uint32_t number;                                   /* from 1 */
 	_Atomic(const struct token_slot *) rejected_token; /* a new token there ends the rejection; never followed */
 	_Atomic uint64_t polls_wait_until_ns;              /* as the provider of its batches has asked */
@@ -111,7 +111,7 @@ struct deployment {
 	struct deployment *trunk;
 	const struct health_group *group;
 	_Atomic(struct deployment *) branches[FAMILY_COUNT]; /* of a trunk, which is the first; NULL: not called yet */
-	struct blame breaker_blame, forbidden_blame;
+	struct blame breaker_blames[BLAME_SCOPES], forbidden_blames[BLAME_SCOPES];
 	struct deployment_errors errors;    /* of a trunk */
 	struct deployment_outage outage;    /* likewise */
 	struct deployment_option *last_use; /* while a view is made; else NULL */

@@ -59,7 +59,11 @@ static inline struct deployment *deployment_of(const struct plan_request *r, con
 static __attribute__((noinline)) enum blame_passes passes_of(
 	const struct plan_request *r, struct deployment *d, enum closure closure)
 {
-	return blame_passes(deployment_blame(d, closure), r->party);
+	enum blame_passes as_workspace =
+		blame_passes(deployment_blame(d, closure, BLAME_WORKSPACE), party_number(r->workspace));
+	enum blame_passes as_caller = blame_passes(deployment_blame(d, closure, BLAME_CALLER), party_number(r->caller));
+
+	return MAX(as_workspace, as_caller);
 }
 
 /* Whether the deployment is not closed in this way, or only for another party. */

@@ -53,7 +53,7 @@ struct plan_request {
 	uint64_t tokens;       /* about what it takes */
 	const char *residency; /* NULL: anywhere */
 	const char *workspace; /* whose own credentials go first; NULL: nobody's */
-	uint64_t party;        /* as in struct deployment_ask */
+	const char *caller;    /* as in struct deployment_ask */
 	/* What tells one conversation from others (route/routing/deployments/affinity.h); NULL data: nothing does. */
 	struct slice conversation;
 	/* VERDICT_CHOSEN, or why what the request holds cannot go there. May change the dialect. NULL: none. */

@@ -7,11 +7,11 @@
 /* Its breaker is not closed, its credential was rejected, or that credential may not use its model. */
 enum closure { CLOSURE_BREAKER, CLOSURE_REJECTED, CLOSURE_FORBIDDEN, CLOSURE_COUNT };
 
-static inline struct blame *deployment_blame(struct deployment *d, enum closure closure)
+static inline struct blame *deployment_blame(struct deployment *d, enum closure closure, enum blame_scope scope)
 {
 	if (closure == CLOSURE_REJECTED)
-		return &d->credential->blames[d->family];
-	return closure == CLOSURE_BREAKER ? &d->breaker_blame : &d->forbidden_blame;
+		return &d->credential->blames[d->family][scope];
+	return closure == CLOSURE_BREAKER ? &d->breaker_blames[scope] : &d->forbidden_blames[scope];
 }
 
 static inline bool deployment_is_closed(
@@ -39,13 +39,13 @@ static inline bool deployment_may_probe(const struct deployment *d, unsigned sha
 	       (s->forbidden_until_ns <= now_ns || s->forbidden_probe_ns <= now_ns);
 }
 
-/* A workspace in blames and retry budgets. 0 for NULL. */
-uint64_t workspace_number(const char *id);
+/* A workspace or a caller in blames and retry budgets. 0 for NULL. */
+uint64_t party_number(const char *id);
 
-/* For retry_budget_take(): a workspace's calls of one family of APIs. */
-static inline uint32_t retry_caller(const char *workspace, enum api api)
+/* For retry_budget_take(): a party's calls of one family of APIs. */
+static inline uint32_t retry_caller(const char *party, enum api api)
 {
-	return (uint32_t)(workspace_number(workspace) >> 32) + api_families[api];
+	return (uint32_t)(party_number(party) >> 32) + api_families[api];
 }
 
 #endif

@@ -12,29 +12,32 @@
 #include "route/serve/attempt/failure.h"
 #include "route/serve/request/request.h"
 
-/*
- * Whose failures are kept from the others. Two parties together can close a deployment for all, so a workspace is
- * divided into its people and keys only if there is no other. 0: the gateway has neither teams nor people.
- */
-static inline uint64_t deployment_request_party(const struct request *request)
+/* Whose failures are kept from their colleagues. A team's people all call as one key. */
+static inline const char *deployment_request_caller(const struct request *request)
 {
-	const struct tenant_index *tenants = request->snapshot->keys;
+	if (request->person)
+		return request->person->user;
+	return request->key ? request->key->id : NULL;
+}
 
-	if (tenant_workspace_count(tenants) > 1)
-		return workspace_number(request->key->workspace);
-	if (!tenants->by_id[TENANT_TEAM].count && !request->settings->access.callers.issuer_count)
-		return 0;
-	return workspace_number(request->person ? request->person->user : request->key->id);
+/* A retry budget withstands one heavy user, so a workspace is divided into its people only if there is no other. */
+static inline uint32_t deployment_request_retrier(const struct request *request, enum api api)
+{
+	bool by_person = request->person && tenant_workspace_count(request->snapshot->keys) <= 1;
+
+	return retry_caller(by_person ? request->person->user : request->key->workspace, api);
 }
 
 /* VERDICT_CHOSEN, or why the candidate takes no call now. `tokens` is an estimate of the prompt's size. */
 static inline enum receipt_verdict deployment_request_begin(struct deployment_call *call, const struct request *request,
 	const struct candidate *candidate, enum api api, uint64_t tokens)
 {
+	bool shared = tenant_workspace_count(request->snapshot->keys) > 1;
 	const struct deployment_ask ask = {.view = request->snapshot->deployments,
 		.option = candidate->option,
 		.api = api,
-		.party = deployment_request_party(request),
+		.workspace = shared ? party_number(request->key->workspace) : 0,
+		.caller = deployment_request_caller(request),
 		.tokens = tokens,
 		.last_resort = candidate->last_resort};
 

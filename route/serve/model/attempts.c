@@ -11,6 +11,7 @@
 
 #include "core/clock.h"
 #include "route/serve/attempt/defaults.h"
+#include "route/serve/attempt/deployment_request.h"
 #include "route/serve/call/revocation.h"
 #include "route/serve/model/cache/cache.h"
 #include "route/serve/model/conversations/background.h"
@@ -197,7 +198,7 @@ bool attempts_try_retry(struct model_call *call)
 		repeat->prepaid = false;
 		return true;
 	}
-	return retry_budget_take(retry_budget_of(call), retry_caller(request->key->workspace, call->payload.api),
+	return retry_budget_take(retry_budget_of(call), deployment_request_retrier(request, call->payload.api),
 		request->settings->routing.retry_budget_percent, request_now_ns(request));
 }
 

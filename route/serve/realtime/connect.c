@@ -93,7 +93,7 @@ static void make_plan(struct request *request, const struct model_settings *mode
 		.api = API_REALTIME,
 		.residency = request->workspace ? request->workspace->residency : NULL,
 		.workspace = request->workspace ? request->workspace->id : NULL,
-		.party = deployment_request_party(request),
+		.caller = deployment_request_caller(request),
 		.judge = judge,
 		.context = request};
 

@@ -37,6 +37,7 @@ struct world {
 	struct credential_state *credential;
 	/* Of the next calls. */
 	uint64_t workspace;
+	const char *caller;
 	enum api api;
 	bool last_resort, provoked;
 };
@@ -83,7 +84,8 @@ static int close_world(void **state)
 /* False: it may not begin; *full says why. */
 static bool begin(struct world *w, struct deployment_call *call, unsigned model, bool *full)
 {
-	const struct deployment_ask ask = {w->view, &w->view->options[model], w->workspace, 10, w->api, w->last_resort};
+	const struct deployment_ask ask = {
+		w->view, &w->view->options[model], w->workspace, 10, w->api, w->last_resort, w->caller};
 	enum receipt_verdict verdict = deployment_call_begin(call, &ask, &w->own);
 
 	*full = verdict == VERDICT_LIMITED;
@@ -449,6 +451,28 @@ static void one_workspace_cannot_take_every_probe(void **state)
 	assert_int_equal(end(w, &pass, DEPLOYMENT_SERVED, 0), DEPLOYMENT_BREAKER_CLOSED);
 }
 
+static void colleagues_cannot_take_another_workspaces_pass(void **state)
+{
+	struct world *w = *state;
+	struct deployment_call probe, pass;
+	bool full;
+
+	w->caller = "first";
+	fail_twice(w, 1);
+	w->provoked = true;
+	w->shard.now_ns += 40 * S;
+	assert_true(begin(w, &probe, 0, &full));
+	w->caller = "second";
+	assert_true(begin(w, &pass, 0, &full));
+	end(w, &probe, DEPLOYMENT_FAULT, 0);
+	w->caller = "third";
+	assert_false(admits(w, 1));
+	assert_true(admits(w, 2));
+	end(w, &pass, DEPLOYMENT_FAULT, 0);
+	assert_false(admits(w, 1));
+	assert_true(admits(w, 2));
+}
+
 /* Both models' calls are the provider's; each end gives its place back. */
 static void a_provider_has_its_bound(void **state)
 {
@@ -521,6 +545,7 @@ int main(void)
 		TEST(one_workspace_opens_a_breaker_for_itself),
 		TEST(a_second_workspace_confirms_a_failure),
 		TEST(one_workspace_cannot_take_every_probe),
+		TEST(colleagues_cannot_take_another_workspaces_pass),
 		TEST(a_provider_has_its_bound),
 		TEST(own_servers_get_what_they_serve),
 	};

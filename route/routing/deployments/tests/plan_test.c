@@ -99,7 +99,6 @@ static const char *plan_text(struct world *w, struct plan *plan, const char *mod
 		.tokens = 100,
 		.residency = w->residency,
 		.workspace = w->workspace,
-		.party = workspace_number(w->workspace),
 		.provider_ranks = w->ranked ? w->ranks : NULL};
 	struct text text = text_over(memory, size - 1);
 
@@ -216,14 +215,14 @@ static void a_breaker_of_another_workspace(void **state)
 	struct deployment *d = find(w, "b/default/x");
 
 	breaker_heard_open(&d->health.states[1].breaker, NOW + 5 * S, 1, false);
-	blame_workspace(&d->breaker_blame, workspace_number("one"), NOW);
+	blame_party(&d->breaker_blames[BLAME_WORKSPACE], party_number("one"), NOW);
 	w->workspace = "one";
 	expect(w, "m", "a/one/x a/two/x a/three/x | breaker_open");
 	w->workspace = "other";
 	expect(w, "m", "a/one/x a/two/x a/three/x b/default/x |");
 	/* The one call that passes beside another workspace's probe is a probe too. */
-	blame_upstream(&d->breaker_blame, NOW);
-	blame_begin_probe(&d->breaker_blame, workspace_number("one"));
+	blame_upstream(&d->breaker_blames[BLAME_WORKSPACE], NOW);
+	blame_begin_probe(&d->breaker_blames[BLAME_WORKSPACE], party_number("one"));
 	expect(w, "m", "b/default/x a/one/x a/two/x a/three/x |");
 }
 

@@ -605,7 +605,7 @@ static inline struct plan_request plan_request_of(struct model_call *call)
 		.tokens = payload_tokens_by_size(&call->payload),
 		.residency = request->workspace ? request->workspace->residency : NULL,
 		.workspace = request->workspace ? request->workspace->id : NULL,
-		.party = deployment_request_party(request),
+		.caller = deployment_request_caller(request),
 		.conversation = slice_of(messages.data, MIN(messages.size, AFFINITY_PROMPT_BYTES)),
 		.provider_ranks = call->body.survey.provider_ranks,
 		.judge = judge,

@@ -150,22 +150,23 @@ const made = {
 };
 
 const retries = {
-  async "one workspace's failing calls leave another its retries"(world) {
+  async "one party's failing calls leave another its retries"(world) {
     world.provider.faults = Array(1000).fill(500);
-    for (let n = 0; n < 20; n++) await ask(world, ONE, chatOf("gpt"));
+    for (let n = 0; n < 20; n++) await ask(world, world.culprit ?? ONE, chatOf("gpt"));
     world.provider.faults = [500];
-    assert.equal(await ask(world, OTHER, chatOf("gpt")), 200);
+    assert.equal(await ask(world, world.colleague ?? OTHER, chatOf("gpt")), 200);
   },
 };
 
-// A company has one workspace, and a team's people call as one key.
-async function companySettings(world) {
+// A team's people call as one key. Each of `others` is a further workspace.
+const companyWith = (routing, others = []) => async (world) => {
   const issuer = await startIssuer();
   world.closers.push(issuer);
   [world.culprit, world.colleague] = await Promise.all(["ann", "bob"].map((sub) => issuer.token({ sub, groups: ["search"] })));
-  return settingsWith(BRITTLE, { workspaces: [], teams: [{ id: "search" }], keys: [{ name: "one", secret: ONE }],
+  return settingsWith(routing, { workspaces: others.map((id) => ({ id })), teams: [{ id: "search" }],
+    keys: [{ name: "one", secret: ONE }, { name: "other", secret: OTHER, workspace: others[0] }],
     identity: { issuers: [{ issuer: issuer.url, audience: "tollgate", keys: [{ claim: "groups", value: "search", team: "search" }] }] } })(world);
-}
+};
 
 const company = {
   async "one person's calls close no route for a colleague"(world) {
@@ -178,6 +179,18 @@ const company = {
     assert.equal(await ask(world, world.colleague, chatOf("gpt")), 200);
   },
 
+  async "an outage is noticed as soon by a lone caller whose colleague has just been served"(world) {
+    assert.equal(await ask(world, world.colleague, chatOf("gemini")), 200);
+    assert.ok(await provoke(world, chatOf("gemini"), 500));
+  },
+
+  async "somebody's stray failure does not make one person's failures everybody's"(world) {
+    const statuses = [];
+    world.provider.faults = [500, null, ...Array(IN_A_ROW).fill(500)];
+    for (const key of [ONE, ONE, ...Array(IN_A_ROW + 1).fill(world.culprit), world.colleague]) statuses.push(await ask(world, key, chatOf("ranker")));
+    assert.deepEqual(statuses.slice(-2), [503, 200]);
+  },
+
   async "what two people meet is closed for all"(world) {
     world.provider.faults = Array(100).fill(500);
     for (let n = 0; n < IN_A_ROW; n++) for (const key of [world.culprit, world.colleague]) await ask(world, key, chatOf("claude"));
@@ -186,6 +199,26 @@ const company = {
   },
 };
 
+const neighbours = {
+  ...company,
+
+  async "two people close nothing for another workspace"(world) {
+    for (const fault of [500, 401, 403, "closed"]) {
+      await provoke(world, chatOf("gpt"), fault);
+      world.provider.faults = [fault];
+      assert.equal(await ask(world, world.colleague, chatOf("gpt")), 502);
+      assert.equal(await ask(world, OTHER, chatOf("gpt")), 200, `${fault}`);
+    }
+  },
+};
+
+const keys = {
+  async "one key's calls close nothing for another key"(world) {
+    for (const fault of [500, 401]) assert.deepEqual(await closedAfter(world, [chatOf("gpt"), REALTIME], fault, (route) => ask(world, OTHER, route)), []);
+  },
+};
+
+const PATIENT = { retries: { pause_ms: 0 }, breaker: { consecutive_failures: 1000, min_requests: 1000 } };
 const BRITTLE = { retries: { max_attempts: 1 }, breaker: { consecutive_failures: IN_A_ROW, open_ms: 300000 } };
 const suite = (name, routing, tests, more) => ({ name: `apart, ${name}`, open: (build) => openProjects(build, settingsWith(routing, more)), tests });
 
@@ -193,6 +226,9 @@ export const suites = [
   ...[500, 501, 401, 403, "closed"].map((fault) => suite(`${fault}`, BRITTLE, testsOf(fault))),
   suite("alone", BRITTLE, alone),
   suite("made", BRITTLE, made, { workspaces: [], keys: [{ name: "one", secret: ONE }] }),
-  { name: "apart, company", open: (build) => openProjects(build, companySettings), tests: company },
-  suite("retries", { retries: { pause_ms: 0 }, breaker: { consecutive_failures: 1000, min_requests: 1000 } }, retries),
+  suite("keys", BRITTLE, keys, { workspaces: [], keys: [{ name: "one", secret: ONE }, { name: "other", secret: OTHER }] }),
+  { name: "apart, company", open: (build) => openProjects(build, companyWith(BRITTLE)), tests: company },
+  { name: "apart, company with a neighbour", open: (build) => openProjects(build, companyWith(BRITTLE, ["other"])), tests: neighbours },
+  { name: "apart, people's retries", open: (build) => openProjects(build, companyWith(PATIENT)), tests: retries },
+  suite("retries", PATIENT, retries),
 ];
