@@ -41,8 +41,10 @@ static bool add_option(struct deployments *deployments, struct deployment_view *
 	const struct credential_settings *credential)
 {
 	const struct provider_settings *provider = &view->settings->providers[deployment->provider];
-	struct deployment *d = deployments_register(
-		deployments, provider->name, credential ? credential->name : "none", deployment->upstream_model);
+	/* Release 0.4.0 ignored LiteLLM's model_id, and stores and metrics have the name that it gave. */
+	const char *plain = deployment->bedrock.plain_model;
+	struct deployment *d = deployments_register(deployments, provider->name, credential ? credential->name : "none",
+		plain ? plain : deployment->upstream_model);
 
 	if (!d)
 		return false;

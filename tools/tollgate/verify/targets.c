@@ -78,11 +78,12 @@ static void read_target(struct verification *v, struct verify_target *target, js
 	read_details(v, target, client_find(c, first, "details"));
 	for (json_ref at = first; at != JSON_NONE; at = json_next(c->parser, at)) {
 		struct verify_upstream *upstream = config_alloc(&v->memory, 1, sizeof(*upstream));
+		struct slice plain = verify_text(c, at, "details.plain_model");
 
 		if (!upstream)
 			return;
 		*upstream = (struct verify_upstream){target->upstreams, keep_text(v, verify_text(c, at, "credential")),
-			keep_text(v, verify_text(c, at, "upstream_model"))};
+			keep_text(v, plain.size ? plain : verify_text(c, at, "upstream_model"))};
 		target->upstreams = upstream;
 	}
 	target->other_providers = config_text(&v->memory, PROVIDER_LIST_BYTES);

@@ -93,6 +93,7 @@ Routing:
       vendor: string
       reasons: boolean -- The catalog knows how to make it reason.
       lacks_prompt_cache: boolean
+      plain_model: string | null -- If set, it replaces `upstream_model` in the deployment's name.
       idle_ms: integer | null -- The provider's timeout, if it is set.
       total_ms: integer | null -- Likewise.
     DeploymentName: { deployment: string -- As provider/credential/model. }
