@@ -169,6 +169,15 @@ static void check_deployment(struct settings_load *load, const struct declared *
 	declared_refer(load, &credentials, deployment->credential, node, "credential");
 }
 
+static void check_empty_price(struct settings_load *load, const struct config_node *node)
+{
+	const struct config_node *price = config_member(node, "price");
+
+	if (price && price->kind == CONFIG_MAP && price->count == 0)
+		settings_error(
+			load, price, NULL, "price is empty (expected at least input or output; null: the catalog's)");
+}
+
 static void check_deployments(struct settings_load *load, const struct declared *providers,
 	struct model_settings *model, const struct config_node *node)
 {
@@ -182,8 +191,10 @@ static void check_deployments(struct settings_load *load, const struct declared 
 	if (model->deployment_count == 0)
 		settings_error(load, node, NULL,
 			"this model has neither \"provider\" nor \"deployments\" (expected one of them)");
-	for (i = 0; i < model->deployment_count; i++, entry = next_entry(entry))
+	for (i = 0; i < model->deployment_count; i++, entry = next_entry(entry)) {
 		check_deployment(load, providers, &model->deployments[i], entry ? entry->value : node);
+		check_empty_price(load, entry ? entry->value : NULL);
+	}
 }
 
 static bool costs_by_the_hour(const struct settings *settings, const struct model_settings *model)
@@ -199,11 +210,7 @@ static bool costs_by_the_hour(const struct settings *settings, const struct mode
 
 static void check_price(struct settings_load *load, const struct model_settings *model, const struct config_node *node)
 {
-	const struct config_node *price = config_member(node, "price");
-
-	if (price && price->kind == CONFIG_MAP && price->count == 0)
-		settings_error(
-			load, price, NULL, "price is empty (expected at least input or output; null: the catalog's)");
+	check_empty_price(load, node);
 	if (!model->price.known && model->id && !model->from_wildcard && !costs_by_the_hour(load->settings, model))
 		settings_warning(load, node, NULL,
 			"model %s has no price: its cost counts as 0, and keys with a budget cannot use it", model->id);

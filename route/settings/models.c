@@ -74,6 +74,8 @@ static void inherit(struct deployment_settings *deployment, const struct model_s
 		deployment->bedrock.claude_api = model->bedrock.claude_api;
 	if (!deployment->bedrock.plain_model)
 		deployment->bedrock.plain_model = model->bedrock.plain_model;
+	if (!deployment->written_price.known) /* as in the short form, so that a cluster finds the two forms equal */
+		deployment->written_price = (struct price_settings){0};
 }
 
 static void derive_deployments(struct settings_load *load, const struct catalog_source *catalog,
@@ -165,20 +167,41 @@ static bool shares_catalog_entry(const struct deployment_settings *one, const st
 	       strcmp(catalog_name(one), catalog_name(other)) == 0;
 }
 
-/*
- * Each deployment has its own traits and list price. The first deployment determines the model's capabilities, and the
- * rates that the catalog lacks for another: its lists of the clouds have few tiers.
- */
+/* The first deployment gives the rates that the catalog lacks for another: its lists of the clouds have few tiers. */
+static struct deployment_listing listing_of(struct settings_load *load, const struct model_settings *model,
+	const struct deployment_settings *deployment, const struct catalog_model *facts,
+	const struct catalog_model *first)
+{
+	struct deployment_listing listing = {.is_listed = facts->served && facts->price.known};
+
+	listing.price = listing.is_listed ? facts->price : first->price;
+	listing.differs =
+		listing.is_listed && first->price.known && !shares_catalog_entry(deployment, model->deployments);
+	if (listing.differs && facts->traits.vendor == first->traits.vendor)
+		rates_borrow(&listing.price, &first->price, load->walk.memory);
+	return listing;
+}
+
+static void find_nodes(
+	const struct model_settings *model, const struct config_node *node, struct deployment_listing *listings)
+{
+	const struct config_node *list = config_member(node, "deployments");
+	const struct config_entry *entry = list && list->kind == CONFIG_LIST ? list->first : NULL;
+
+	for (unsigned i = 0; entry && i < model->deployment_count; i++, entry = entry->next)
+		listings[i].node = entry->value;
+}
+
+/* Each deployment has its own traits and list price. The first deployment determines the model's capabilities. */
 static void apply_catalog(struct settings_load *load, const struct catalog_source *catalog,
 	struct model_settings *model, const struct config_node *node)
 {
 	const struct model_settings configured = *model;
-	struct price_factors *factors = config_alloc(load->scratch, model->deployment_count + 1, sizeof(*factors));
-	struct price_settings *listed = config_alloc(load->scratch, model->deployment_count + 1, sizeof(*listed));
+	struct deployment_listing *listings =
+		config_alloc(load->scratch, model->deployment_count + 1, sizeof(*listings));
 	struct catalog_model first = {0};
-	bool has_several_prices = false;
 
-	if (!factors || !listed)
+	if (!listings)
 		return;
 	for (unsigned i = 0; i < model->deployment_count; i++) {
 		struct deployment_settings *deployment = &model->deployments[i];
@@ -194,26 +217,17 @@ static void apply_catalog(struct settings_load *load, const struct catalog_sourc
 			settings_warning(load, node, "catalog_model", "the catalog has no model \"%s\" at %s", name,
 				hint->provider);
 		fill_traits(deployment, &configured, &facts);
-		factors[i] = price_factors_of(provider, facts.regional_surcharge_percent);
 		if (i == 0 && facts.served) {
 			first = facts;
 			fill_model(load, model, &facts, provider_kind_of(provider, deployment));
 		}
-		listed[i] = first.price;
-		if (model->price.known || !first.price.known || !facts.served || !facts.price.known ||
-			shares_catalog_entry(deployment, model->deployments))
-			continue;
-		if (facts.traits.vendor == first.traits.vendor)
-			rates_borrow(&facts.price, &first.price, load->walk.memory);
-		listed[i] = facts.price;
-		has_several_prices = true;
+		listings[i] = listing_of(load, model, deployment, &facts, &first);
+		listings[i].factors = price_factors_of(provider, facts.regional_surcharge_percent);
 	}
-	if (model->price.known && model->id)
-		price_review_model(load, model, node, &first);
-	if (has_several_prices)
-		settings_price_deployments(load, model, listed, factors);
-	else
-		settings_price_model(load, model, node, &first.price, factors);
+	find_nodes(model, node, listings);
+	if (model->id)
+		price_review_model(load, model, node, listings);
+	settings_price_model(load, model, node, listings);
 }
 
 /* Quotes the name at load time, so that no call has to. */

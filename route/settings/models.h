@@ -26,14 +26,18 @@ void settings_expand_wildcards(struct settings_load *load, const struct catalog_
 /* Fills in the rates that a price leaves out. */
 void settings_derive_price(struct price_settings *price);
 
-/* Gives the model and its deployments their prices. `listed` is the catalog's, and each deployment has its `factors`.
- */
-void settings_price_model(struct settings_load *load, struct model_settings *model, const struct config_node *node,
-	const struct price_settings *listed, const struct price_factors *factors);
+/* What the catalog says of one deployment's price. */
+struct deployment_listing {
+	struct price_settings price; /* the first deployment's, unless `is_listed` */
+	struct price_factors factors;
+	bool is_listed;
+	bool differs; /* it has another entry than the first deployment, and both have a price */
+	const struct config_node *node; /* of the deployment; NULL: the model has the short form */
+};
 
-/* The same for a model without a written price, where `listed` has the catalog's price for each deployment. */
-void settings_price_deployments(struct settings_load *load, struct model_settings *model,
-	const struct price_settings *listed, const struct price_factors *factors);
+/* Gives the model and its deployments their prices. `listings` has one item for each deployment, and at least one. */
+void settings_price_model(struct settings_load *load, struct model_settings *model, const struct config_node *node,
+	const struct deployment_listing *listings);
 
 /* Makes the settings' price_lists, once every deployment has its catalog provider. */
 void settings_list_prices(struct settings_load *load, const struct catalog_source *catalog);

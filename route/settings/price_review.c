@@ -3,7 +3,6 @@
 
 #include "route/providers/catalog/model_names.h"
 #include "route/providers/catalog/price_update.h"
-#include "route/settings/models.h"
 #include "route/settings/rates.h"
 
 #include <stdio.h>
@@ -70,28 +69,42 @@ static bool may_write_text(const struct model_settings *model)
 	return !model->capabilities.count && name && !model_patterns_match("*embed* *rerank* *moderation*", name);
 }
 
-void price_review_model(struct settings_load *load, const struct model_settings *model, const struct config_node *node,
-	const struct catalog_model *facts)
+/* `owner` has the node in which the price is written. */
+static void review_written(struct settings_load *load, const struct model_settings *model, const char *what,
+	const struct price_settings *price, const struct deployment_listing *owner)
 {
-	const struct config_node *place = config_member(node, "price");
-	const struct price_settings none = {0}, *listed = model->from_wildcard ? &none : &facts->price;
-	char what[CONFIG_COMPLAINT_BYTES], memory[32];
+	const struct config_node *place = config_member(owner->node, "price");
+	const struct price_settings none = {0}, *listed = model->from_wildcard ? &none : &owner->price;
+	char memory[32];
 	struct text usd = text_over(memory, sizeof(memory));
+
+	if (!price->known)
+		return;
+	review_rates(load, place, what, price, listed);
+	if (model->from_wildcard || !lacks_output(price, owner->node))
+		return;
+	text_usd(&usd, listed->output_pusd * 1000);
+	if (listed->output_pusd)
+		settings_warning(load, place, NULL,
+			"%s has no output, so the catalog's applies, whose list price is %.*s (expected input and output)",
+			what, SLICE_ARGUMENTS(text_slice(&usd)));
+	else if (!listed->known && may_write_text(model))
+		settings_warning(load, place, NULL,
+			"%s has no output, so output is free (expected its price, or output: 0)", what);
+}
+
+void price_review_model(struct settings_load *load, const struct model_settings *model, const struct config_node *node,
+	const struct deployment_listing *listings)
+{
+	const struct deployment_listing of_model = {.price = listings[0].price, .node = node};
+	char what[CONFIG_COMPLAINT_BYTES];
 
 	/* The models of a wildcard share its node and its name here, so the report keeps each warning once. */
 	snprintf(what, sizeof(what), "the price of model %.200s",
 		model->from_wildcard ? config_member(node, "id")->text.data : model->id);
-	review_rates(load, place, what, &model->price, listed);
-	if (model->from_wildcard || !lacks_output(&model->price, node))
-		return;
-	text_usd(&usd, facts->price.output_pusd * 1000);
-	if (facts->price.output_pusd)
-		settings_warning(load, place, NULL,
-			"%s has no output, so the catalog's applies, whose list price is %.*s (expected input and output)",
-			what, SLICE_ARGUMENTS(text_slice(&usd)));
-	else if (!facts->price.known && may_write_text(model))
-		settings_warning(load, place, NULL,
-			"%s has no output, so output is free (expected its price, or output: 0)", what);
+	review_written(load, model, what, &model->price, &of_model);
+	for (unsigned i = 0; i < model->deployment_count; i++)
+		review_written(load, model, what, &model->deployments[i].written_price, &listings[i]);
 }
 
 /* ---- a catalog file ---- */

@@ -3,11 +3,11 @@
 #define ROUTE_SETTINGS_PRICE_REVIEW_H
 
 #include "route/settings/catalog.h"
-#include "route/settings/load.h"
+#include "route/settings/models.h"
 
-/* Reviews the price that the model has written, before it is completed. `facts` are the catalog's for that model. */
+/* Reviews the prices that the model and its deployments have written, before they are completed. */
 void price_review_model(struct settings_load *load, const struct model_settings *model, const struct config_node *node,
-	const struct catalog_model *facts);
+	const struct deployment_listing *listings);
 
 /* Reviews `catalog.file`, which is the first source of `catalog`, once the wildcards have become models. */
 void price_review_file(struct settings_load *load, const struct catalog_source *catalog);

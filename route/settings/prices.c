@@ -51,9 +51,11 @@ static const struct price_settings *keep_derived(struct price_settings price, st
 	return kept;
 }
 
-void settings_price_model(struct settings_load *load, struct model_settings *model, const struct config_node *node,
-	const struct price_settings *listed, const struct price_factors *factors)
+/* Completes the model's price, and gives it to each deployment at its provider's factors. */
+static void share_price(struct settings_load *load, struct model_settings *model, const struct config_node *node,
+	const struct deployment_listing *listings)
 {
+	const struct price_settings *listed = &listings[0].price;
 	struct config_memory *memory = load->walk.memory;
 	char bytes[1024];
 	struct text added = text_over(bytes, sizeof(bytes)), nowhere = {.full = true};
@@ -61,15 +63,18 @@ void settings_price_model(struct settings_load *load, struct model_settings *mod
 	bool is_adjusted = false;
 
 	for (unsigned i = 0; i < model->deployment_count; i++) {
-		most = (struct price_factors){MAX(most.tokens, factors[i].tokens), MAX(most.pieces, factors[i].pieces)};
-		is_adjusted |= !price_factors_are_whole(factors[i]);
+		const struct price_factors factors = listings[i].factors;
+
+		most = (struct price_factors){MAX(most.tokens, factors.tokens), MAX(most.pieces, factors.pieces)};
+		is_adjusted |= !price_factors_are_whole(factors);
 	}
 	for (unsigned i = 0; listed->known && i < model->deployment_count; i++) {
-		bool is_cheaper = factors[i].tokens < most.tokens || factors[i].pieces < most.pieces;
+		const struct price_factors factors = listings[i].factors;
+		bool is_cheaper = factors.tokens < most.tokens || factors.pieces < most.pieces;
 		struct price_settings *own = is_cheaper ? config_alloc(memory, 1, sizeof(*own)) : NULL;
 
 		if (own)
-			*own = price_with(load, model, node, listed, factors[i], &nowhere);
+			*own = price_with(load, model, node, listed, factors, &nowhere);
 		model->deployments[i].price = own;
 	}
 	if (is_adjusted && listed->known && !model->price.known)
@@ -79,20 +84,50 @@ void settings_price_model(struct settings_load *load, struct model_settings *mod
 		model->filled_rates = config_copy(memory, text_slice(&added));
 }
 
-void settings_price_deployments(struct settings_load *load, struct model_settings *model,
-	const struct price_settings *listed, const struct price_factors *factors)
+/* A deployment that has no price, written or listed, takes the first written one. Returns the node that has it. */
+static const struct config_node *borrow_price(
+	struct model_settings *model, const struct config_node *node, const struct deployment_listing *listings)
+{
+	for (unsigned i = 0; !model->price.known && i < model->deployment_count; i++) {
+		if (!model->deployments[i].written_price.known)
+			continue;
+		model->price = model->deployments[i].written_price;
+		model->borrows_price = true;
+		return listings[i].node;
+	}
+	return node;
+}
+
+/* NULL: the deployment shares the model's price, or memory is out. */
+static const struct price_settings *own_price(const struct model_settings *model, const struct price_settings *written,
+	const struct deployment_listing *listing, struct config_memory *memory)
+{
+	struct text nowhere = {.full = true};
+
+	if (written->known)
+		return keep_derived(
+			rates_complete(written, listing->node, &listing->price, listing->factors, memory, &nowhere),
+			memory);
+	if (model->borrows_price ? listing->is_listed : model->price.from_catalog && listing->differs)
+		return keep_derived(rates_scale(&listing->price, listing->factors, memory), memory);
+	return NULL;
+}
+
+void settings_price_model(struct settings_load *load, struct model_settings *model, const struct config_node *node,
+	const struct deployment_listing *listings)
 {
 	struct config_memory *memory = load->walk.memory;
 
+	share_price(load, model, borrow_price(model, node, listings), listings);
 	for (unsigned i = 0; i < model->deployment_count; i++) {
-		const struct price_settings *own = keep_derived(rates_scale(&listed[i], factors[i], memory), memory);
+		struct deployment_settings *deployment = &model->deployments[i];
+		const struct price_settings *own = own_price(model, &deployment->written_price, &listings[i], memory);
 
 		if (!own)
-			return;
-		model->deployments[i].price = own;
-		model->price = i ? rates_cover(&model->price, own, memory) : *own;
+			continue;
+		deployment->price = own;
+		model->covering_price = keep_derived(rates_cover(model_covering_price(model), own, memory), memory);
 	}
-	model->list_price = keep_derived(listed[0], memory);
 }
 
 /* ---- names that are known only at call time ---- */

@@ -266,6 +266,12 @@ static const struct schema_field deployment_fields[] = {
 	ROW_CLAUDE_API(struct deployment_settings, bedrock, model_claude_apis, "Replaces the model's at this provider."),
 	ROW_TEXT_UP_TO("plain_model", struct deployment_settings, bedrock.plain_model, 256, NULL,
 		"Replaces the model's at this provider."),
+	{.name = "price",
+		.type = SCHEMA_OBJECT,
+		.object = &price_schema,
+		.offset = offsetof(struct deployment_settings, written_price),
+		PRESENT(struct deployment_settings, written_price.known),
+		.meaning = "Replaces the model's `price` and `price_variants` at this deployment."},
 	ROW_DECIMAL("weight", struct deployment_settings, weight_milli, 3, 1000000, "1",
 		"Its share of requests. 0: only when the others fail."),
 };

@@ -86,6 +86,7 @@ struct deployment_settings {
 	struct catalog_hint catalog;
 	struct bedrock_settings bedrock;
 	struct model_traits traits;
+	struct price_settings written_price;
 	const struct price_settings *price; /* NULL: the model's. See deployment_price(). */
 };
 
@@ -108,7 +109,8 @@ struct model_settings {
 	unsigned deployment_count;            /* at least 1 */
 	struct deployment_settings *deployments;
 	struct strings fallback, aliases, capabilities; /* capabilities.count 0: null */
-	struct price_settings price; /* at the dearest of its deployments, so that it bounds a call to any */
+	struct price_settings price; /* as written, or else its first deployment's, at the dearest provider's factors */
+	const struct price_settings *covering_price; /* NULL: no deployment has a written or list price of its own */
 	const struct price_settings *list_price; /* the catalog's, before a provider adjusts it; NULL: see `price` */
 	const char *filled_rates; /* what the catalog added to a configured price, as text; NULL: nothing */
 	uint32_t context_window, max_output_tokens; /* 0: not known */
@@ -116,6 +118,7 @@ struct model_settings {
 	uint32_t quality_milli;
 	bool has_quality; /* The configuration sets the quality. */
 	bool has_catalog_quality;
+	bool borrows_price; /* `price` was written for one of its deployments */
 	bool hosted;
 	bool from_wildcard;
 	bool guessed;                /* The catalog gave a wildcard this model, but the provider does not list it. */
@@ -142,6 +145,12 @@ static inline const struct price_settings *provider_price(const struct model_set
 		if (model->deployments[i].price && strcmp(model->deployments[i].provider_name, provider) == 0)
 			return model->deployments[i].price;
 	return &model->price;
+}
+
+/* A price that bounds a call to any of the model's deployments. */
+static inline const struct price_settings *model_covering_price(const struct model_settings *model)
+{
+	return model->covering_price ? model->covering_price : &model->price;
 }
 
 #endif

@@ -158,6 +158,11 @@ static int find_caller(struct what_if_replay *replay, struct rerun *rerun, const
 	return call->base.endpoint && !endpoint_is_allowed(call->base.endpoint, key) ? 403 : 0;
 }
 
+static bool takes_credential(const struct deployment_settings *deployment, struct slice credential)
+{
+	return !deployment->credential || slice_equal(credential, slice_of_string(deployment->credential));
+}
+
 /* Finds an outcome's model, provider and credential in the replay's configuration. False if the deployment is gone. */
 static bool find_place(const struct model_call *call, const struct outcome *outcome, struct candidate *place)
 {
@@ -172,7 +177,8 @@ static bool find_place(const struct model_call *call, const struct outcome *outc
 
 		if (!slice_equal(outcome->provider, slice_of_string(provider->name)))
 			continue;
-		place->deployment = &model->deployments[i];
+		if (!place->deployment || !takes_credential(place->deployment, outcome->credential))
+			place->deployment = &model->deployments[i];
 		place->provider = provider;
 		for (unsigned k = 0; k < provider->credential_count; k++)
 			if (slice_equal(outcome->credential, slice_of_string(provider->credentials[k].name)))

@@ -4,11 +4,11 @@
 
 #include "route/metering/money/price.h"
 
-/* A price that the operator set wins, even 0. The catalog's price does not, as it is for somebody else's service. */
+/* A price that the operator set for the whole model wins, even 0. Any other price is for somebody else's service. */
 static inline bool hourly_applies(const struct provider_settings *provider, const struct model_settings *model)
 {
 	return provider->gpu_price_per_hour_nusd && !model->hosted &&
-	       (!model->price.known || model->price.from_catalog);
+	       (!model->price.known || model->price.from_catalog || model->borrows_price);
 }
 
 /* No more than the provider's total_ms is charged, so UINT64_MAX gives the most that a call can cost. */

@@ -168,6 +168,7 @@ static bool take_elsewhere(struct failover *failover, const struct provider_sett
 	if (!copy)
 		return false;
 	*copy = *replaces;
+	copy->covering_price = NULL;
 	copy->price = rates_scale(replaces->list_price ? replaces->list_price : &replaces->price,
 		price_factors_of(provider, facts.regional_surcharge_percent), walk.memory);
 	failover->deployment.price = &copy->price;

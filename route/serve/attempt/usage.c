@@ -106,7 +106,8 @@ void attempt_count_usage(struct attempt *attempt)
 	if (has_items(attempt))
 		return;
 	if (payload_is_media(attempt->payload)) {
-		media_count_usage(attempt->payload, &attempt->media, &attempt->candidate->model->price, usage);
+		media_count_usage(attempt->payload, &attempt->media,
+			deployment_price(attempt->candidate->model, attempt->candidate->deployment), usage);
 	} else if (!usage->present) {
 		attempt_estimate_prompt(attempt);
 		*usage = (struct usage){.prompt_tokens = attempt->notes.prompt_estimate,

@@ -28,7 +28,7 @@ static void print_score(const struct model_call *call, struct text *json)
 static void print_candidate(const struct model_call *call, const struct candidate *c, struct text *json)
 {
 	uint64_t ewma_ns = auto_latency_ns(call, c->option);
-	int64_t cost_nusd = auto_usual_cost_nusd(call, c->provider, c->model);
+	int64_t cost_nusd = auto_usual_cost_nusd(call, c);
 
 	json_put_object(json, NULL);
 	json_put_string(json, "model", c->model->id);

@@ -58,13 +58,21 @@ static bool is_connection(const struct candidate *candidate)
 	return candidate->credential && candidate->credential->workspace;
 }
 
+/* A batch stores one price for each model, so its lines are not balanced over deployments whose prices differ. */
+static bool may_replace(const struct candidate *other, const struct candidate *kept)
+{
+	return other->deployment == kept->deployment ||
+	       (kept->model->covering_price && other->model == kept->model && other->provider == kept->provider &&
+		       other->deployment->weight_milli);
+}
+
 /* Files go to a provider's first credential, and a later line may name one. So the batch goes there too. */
 static void keep_first_credential(struct plan *plan)
 {
 	struct candidate *kept = &plan->candidates[0];
 
 	for (const struct candidate *other = kept + 1; other < kept + plan->candidate_count; other++)
-		if (other->deployment == kept->deployment && is_connection(other) == is_connection(kept) &&
+		if (may_replace(other, kept) && is_connection(other) == is_connection(kept) &&
 			other->option < kept->option)
 			*kept = *other;
 	plan->candidate_count = 1;
@@ -114,20 +122,22 @@ static enum call_step price_line(struct call *base)
 static int64_t bound_nusd(struct model_call *call, const struct candidate *candidate)
 {
 	struct model_settings model = *candidate->model;
+	const struct candidate in_batch = {.model = &model, .deployment = candidate->deployment};
 	uint64_t tokens = call->budget.least_tokens;
 
+	model.covering_price = NULL;
 	model.price = price_of_batch(deployment_price(candidate->model, candidate->deployment), call->budget.way,
 		call->request->received_wall_ns);
 	if (call->budget.open_ended) {
 		if (model.max_output_tokens || model.defaults.max_tokens)
-			tokens = output_paid_tokens(call, &model, BUDGET_REQUEST_MAX_NUSD);
+			tokens = output_paid_tokens(call, &in_batch, BUDGET_REQUEST_MAX_NUSD);
 		output_limit(call, candidate, tokens);
 		if (call->budget.sure_cap_tokens) /* a line that is refused cannot be sent again */
 			call->budget.output_cap_tokens = call->budget.sure_cap_tokens;
-		return price_most_nusd(call, &model, call->budget.prompt_tokens, tokens * call->budget.answer_count) +
+		return price_most_nusd(call, &in_batch, call->budget.prompt_tokens, tokens * call->budget.answer_count) +
 		       (call->body.side.growing ? side_extra_nusd(call, tokens) : 0);
 	}
-	return price_most_nusd(call, &model, call->budget.prompt_tokens, call->budget.output_tokens);
+	return price_most_nusd(call, &in_batch, call->budget.prompt_tokens, call->budget.output_tokens);
 }
 
 /* A file outlives the prices of its upload. It needs bound_nusd() first, which settles the output's limit. */

@@ -86,7 +86,10 @@ static int64_t savings_nusd(const struct model_call *call, const struct attempt 
 	baseline = model_index_find(call->request->snapshot->model_index, slice_of_string(name));
 	if (!baseline || !baseline->price.known)
 		return 0;
-	cost = cost_at_price(call, attempt, &baseline->price);
+	if (baseline == attempt->candidate->model && baseline->covering_price)
+		cost = cost_at_price(call, attempt, deployment_price(baseline, attempt->candidate->deployment));
+	else
+		cost = cost_at_price(call, attempt, &baseline->price);
 	return cost.total_nusd - call->base.charge.cost.total_nusd;
 }
 

@@ -66,8 +66,8 @@ static int64_t most_nusd(const struct call *call, const struct model_settings *m
 		most->prompt_tokens, most->completion_tokens, wall_ns, .extras = PRICE_EXTRA_AUDIO};
 	const struct usage time = {.audio_ms = most->audio_ms};
 
-	return add_nusd(price_bound_nusd(&model->price, &tokens, call_fee_ppm(call)),
-		price_cost(price_at(&model->price, wall_ns), &time, call_fee_ppm(call)).total_nusd);
+	return add_nusd(price_bound_nusd(model_covering_price(model), &tokens, call_fee_ppm(call)),
+		price_cost(price_at(model_covering_price(model), wall_ns), &time, call_fee_ppm(call)).total_nusd);
 }
 
 static bool find_limits(struct call *call, const struct model_settings *model)
@@ -109,14 +109,25 @@ enum call_step realtime_set_price(struct call *call, const struct model_settings
 	return CALL_NEXT;
 }
 
+/* The model may be a transcriber, or be of a newer configuration than the session's deployment. */
+static const struct price_settings *price_in_session(
+	const struct model_settings *model, const struct deployment_settings *serving)
+{
+	for (unsigned i = 0; i < model->deployment_count; i++)
+		if (strcmp(model->deployments[i].provider_name, serving->provider_name) == 0 &&
+			strcmp(model->deployments[i].upstream_model, serving->upstream_model) == 0)
+			return deployment_price(model, &model->deployments[i]);
+	return provider_price(model, serving->provider_name);
+}
+
 void realtime_charge(struct call *call, const struct model_settings *model, const struct part *part)
 {
-	const char *provider = part->session->provider.candidate->provider->name;
+	const struct deployment_settings *serving = part->session->provider.candidate->deployment;
 	const struct usage *usage = &part->usage;
 	struct cost cost = {.incomplete = true};
 
 	if (model && model->price.known)
-		cost = price_charge_itemized(provider_price(model, provider), usage, call->request->received_wall_ns,
+		cost = price_charge_itemized(price_in_session(model, serving), usage, call->request->received_wall_ns,
 			call_fee_ppm(call), &call->receipt.items);
 	else if (model)
 		unpriced_warn(call->request->worker, model);

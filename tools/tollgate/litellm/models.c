@@ -141,6 +141,24 @@ static void keep_shared_defaults(struct item *group)
 	}
 }
 
+/* LiteLLM prices each entry by itself. The model gets a price only if all its entries have written the same. */
+static void separate_prices(struct adapter *a, struct item *group)
+{
+	bool are_equal = true;
+
+	EACH (draft, group)
+		are_equal &= item_equal(item_find(draft, "models.price"), item_find(group->first, "models.price"));
+	if (are_equal)
+		return;
+	EACH (draft, group) {
+		const struct item *price = item_remove(item_member(draft, "models"), "price");
+
+		item_remove(draft, "unpriced"); /* it takes the first written price */
+		if (price)
+			item_set(a, draft, "deployments.price", item_copy(a, price));
+	}
+}
+
 static void add_deployment(struct adapter *a, struct item *model, struct item *draft, const char *provider)
 {
 	bool alone = !draft->next && !item_member(model, "deployments") && !item_find(draft, "deployments.weight");
@@ -234,6 +252,7 @@ static void add_model(struct adapter *a, struct item *providers, struct item *gr
 	item_set(a, model, "id", item_string(a, id, NULL));
 	weigh(a, group);
 	keep_shared_defaults(group);
+	separate_prices(a, group);
 	EACH (draft, group) {
 		add_deployment(a, model, draft, provider_for(a, providers, draft));
 		adapt_note(item_member(draft->origin, "model_name"), ADAPT_UNDERSTOOD,

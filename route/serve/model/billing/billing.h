@@ -42,10 +42,10 @@ int64_t price_left_nusd(const struct model_call *call, const struct candidate *c
 call_step_function step_price;
 bool price_is_hosted(const struct model_call *call, const struct candidate *candidate); /* true: the balance pays */
 /* The most that a request of so many tokens costs; and that with all that the request's output limit does not bound. */
-int64_t price_tokens_nusd(const struct model_call *call, const struct model_settings *model, uint64_t prompt_tokens,
+int64_t price_tokens_nusd(const struct model_call *call, const struct candidate *candidate, uint64_t prompt_tokens,
 	uint64_t output_tokens);
-int64_t price_search_nusd(const struct model_call *call, const struct model_settings *model); /* the fee of one */
-int64_t price_most_nusd(const struct model_call *call, const struct model_settings *model, uint64_t prompt_tokens,
+int64_t price_search_nusd(const struct model_call *call, const struct candidate *candidate); /* the fee of one */
+int64_t price_most_nusd(const struct model_call *call, const struct candidate *candidate, uint64_t prompt_tokens,
 	uint64_t output_tokens);
 
 static inline const struct limit_subject *price_subject(

@@ -266,33 +266,31 @@ static enum admission reserve_least(struct model_call *call, const struct candid
 static struct portion_ask portion_for(
 	const struct model_call *call, const struct candidate *candidate, uint64_t paid_tokens)
 {
-	const struct model_settings *model = candidate->model;
 	const struct call_budget *budget = &call->budget;
-	int64_t floor_nusd = floor_extra_nusd(call, model) - spare_nusd(call, candidate);
+	int64_t floor_nusd = floor_extra_nusd(call, candidate) - spare_nusd(call, candidate);
 
 	return (struct portion_ask){.portion = call->payload.counts.output_bounded ? PORTION_WHOLE : PORTION_SHARED,
 		.floor = MAX(floor_nusd, 0),
 		/* Its attempts share one portion. */
 		.held = call->base.limits.key.ask.nusd - call->bill.earlier_unaccounted_nusd,
-		.held_output = output_extra_nusd(call, model, paid_tokens) - output_extra_nusd(call, model, 0),
+		.held_output = output_extra_nusd(call, candidate, paid_tokens) - output_extra_nusd(call, candidate, 0),
 		.prompt_counted = budget->counted.tokens &&
-				  price_most_nusd(call, model, budget->uncounted_tokens, 0) > candidate->most_nusd};
+				  price_most_nusd(call, candidate, budget->uncounted_tokens, 0) > candidate->most_nusd};
 }
 
 /* Sets the extension for as much of the wanted output as `most_nusd` pays for beyond the least. False: no more. */
 static bool ask_for_output(
 	struct model_call *call, const struct candidate *candidate, uint64_t paid_tokens, int64_t most_nusd)
 {
-	const struct model_settings *model = candidate->model;
 	struct limit_extension *more = &call->limits.extension;
 	uint64_t wanted = output_whole_tokens(call, candidate->model);
-	uint64_t allowed = output_paid_tokens(call, model, most_nusd);
+	uint64_t allowed = output_paid_tokens(call, candidate, most_nusd);
 
 	wanted = MIN(wanted, allowed);
 	if (paid_tokens >= wanted)
 		return false;
 	ask_for_tokens(call, candidate, (wanted - paid_tokens) * call->budget.answer_count,
-		output_extra_nusd(call, model, wanted) - spare_nusd(call, candidate));
+		output_extra_nusd(call, candidate, wanted) - spare_nusd(call, candidate));
 	more->flexible = true;
 	more->portion = portion_for(call, candidate, paid_tokens);
 	more->takes_what_is_near = call->budget.answer_count == 1; /* only the first answer's finish is watched */
@@ -306,7 +304,7 @@ static bool narrow(struct model_call *call, int64_t nusd)
 	int64_t reserved_nusd = spare_nusd(call, candidate);
 
 	return ask_for_output(
-		call, candidate, output_paid_tokens(call, candidate->model, reserved_nusd), reserved_nusd + nusd);
+		call, candidate, output_paid_tokens(call, candidate, reserved_nusd), reserved_nusd + nusd);
 }
 
 static bool is_out_of_reach(const struct model_call *call)
@@ -328,7 +326,7 @@ static bool is_crowded(const struct model_call *call, const struct candidate *ca
 	if (tokens >= FLOOR_TOKENS || !floor_is_awaited(call))
 		return false;
 	idle_nusd = add_nusd(floor_withheld_nusd(call, candidate), spare_nusd(call, candidate));
-	return floor_is_missed(call, candidate->model, tokens, MIN(idle_nusd, allowed_nusd(call, candidate)));
+	return floor_is_missed(call, candidate, tokens, MIN(idle_nusd, allowed_nusd(call, candidate)));
 }
 
 /*
@@ -358,7 +356,7 @@ static enum admission reserve_output(struct model_call *call, const struct candi
 		output_leave_open(call);
 		return ADMITTED;
 	}
-	tokens = output_paid_tokens(call, candidate->model, spare_nusd(call, candidate));
+	tokens = output_paid_tokens(call, candidate, spare_nusd(call, candidate));
 	if (call->budget.widened_for != candidate && tokens < output_whole_tokens(call, candidate->model)) {
 		call->budget.widened_for = candidate;
 		call->limits.extension.refusal.cause = BUDGET_SPENT; /* it may be another candidate's */
@@ -366,7 +364,7 @@ static enum admission reserve_output(struct model_call *call, const struct candi
 		if (ask_for_output(call, candidate, tokens, allowed_nusd(call, candidate)) &&
 			extend(call) == ADMISSION_PENDING)
 			return ADMISSION_PENDING;
-		tokens = output_paid_tokens(call, candidate->model, spare_nusd(call, candidate));
+		tokens = output_paid_tokens(call, candidate, spare_nusd(call, candidate));
 	}
 	if (tokens < output_whole_tokens(call, candidate->model))
 		return cap_output(call, candidate, tokens);
@@ -418,7 +416,7 @@ static struct portion_ask expected_output(const struct model_call *call)
 		return (struct portion_ask){0};
 	output = portion_for(call, first, call->budget.least_tokens);
 	output.wanted = output_extra_nusd(
-		call, first->model, output_paid_tokens(call, first->model, allowed_nusd(call, first)));
+		call, first, output_paid_tokens(call, first, allowed_nusd(call, first)));
 	return output;
 }
 
@@ -461,7 +459,7 @@ void budget_price_further(struct model_call *call, struct attempt *attempt)
 		attempt->whole.limit_tokens ? attempt->whole.limit_tokens : output_model_tokens(candidate->model);
 	budget->asked_for = NULL;
 	candidate->most_nusd = add_nusd(attempt->long_answer->cost_nusd,
-		price_most_nusd(call, candidate->model, budget->prompt_tokens, budget->output_tokens));
+		price_most_nusd(call, candidate, budget->prompt_tokens, budget->output_tokens));
 }
 
 enum admission budget_admit_further(struct model_call *call, const struct candidate *candidate)
@@ -481,8 +479,8 @@ void budget_draw_replayed(struct model_call *call, const struct candidate *candi
 	if (!budget->open_ended || output_tokens <= budget->output_tokens || !allowance_of(call, candidate))
 		return; /* also for a receipt that is only priced anew, which has no subject */
 	per_request_nusd = call->base.limits.key.subject->per_request_nusd;
-	nusd = price_most_nusd(call, candidate->model, budget->prompt_tokens, output_tokens) -
-	       price_most_nusd(call, candidate->model, budget->prompt_tokens, budget->output_tokens);
+	nusd = price_most_nusd(call, candidate, budget->prompt_tokens, output_tokens) -
+	       price_most_nusd(call, candidate, budget->prompt_tokens, budget->output_tokens);
 	if (per_request_nusd >= 0 && call->base.limits.key.ask.nusd + nusd > per_request_nusd)
 		return;
 	ask_for_tokens(call, candidate, output_tokens - budget->output_tokens, nusd);

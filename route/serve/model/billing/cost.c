@@ -7,8 +7,10 @@
 
 #include <sys/param.h>
 
-static bool is_configured(const struct price_settings *price)
+static bool is_configured(const struct candidate *candidate)
 {
+	const struct price_settings *price = deployment_price(candidate->model, candidate->deployment);
+
 	return price->known && !price->from_catalog;
 }
 
@@ -84,8 +86,7 @@ static struct cost cost_as_reported(const struct model_call *call, int64_t provi
 
 struct cost cost_of_usage(const struct model_call *call, const struct attempt *attempt, struct cost_items *billed)
 {
-	enum usage_cost told =
-		is_configured(&attempt->candidate->model->price) ? USAGE_COST_UNTOLD : attempt->usage.cost;
+	enum usage_cost told = is_configured(attempt->candidate) ? USAGE_COST_UNTOLD : attempt->usage.cost;
 	struct cost cost;
 
 	if (told == USAGE_COST_REPORTED) {
@@ -159,7 +160,7 @@ struct cost cost_recall(const struct model_call *call, const struct candidate *c
 	if (!input->model || input->model != input_name(slice_of_string(model->id)) ||
 		hourly_applies(candidate->provider, model))
 		return by_tokens;
-	if (input->told_nusd && !is_configured(&model->price))
+	if (input->told_nusd && !is_configured(candidate))
 		return cost_as_reported(call, bounded_nusd(input->told_nusd - 1));
 	if (!input->items_nusd)
 		return by_tokens;

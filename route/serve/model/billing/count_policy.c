@@ -77,7 +77,7 @@ static bool is_money_tight(const struct model_call *call)
 	if (!is_paid_by_token(call, first) || !prompt_count_holds(call))
 		return false;
 	return !prompt_tokens_by_size(call, first, &tokens) ||
-	       price_most_nusd(call, first->model, tokens, 0) > room_for_request(call, first).left_nusd / AMPLE_PROMPTS;
+	       price_most_nusd(call, first, tokens, 0) > room_for_request(call, first).left_nusd / AMPLE_PROMPTS;
 }
 
 void prompt_count_note_cut(const struct model_call *call, const struct candidate *candidate)
@@ -132,16 +132,16 @@ uint64_t prompt_count_query_wait_ns(const struct model_call *call)
 		return 0;
 	room = room_for_request(call, first);
 	left = room.left_nusd;
-	if (price_most_nusd(call, model, usual_tokens / 2, least_output) > room.idle_nusd ||
+	if (price_most_nusd(call, first, usual_tokens / 2, least_output) > room.idle_nusd ||
 		(waited && waited->has_queried))
 		return 0;
-	if (!prompt_tokens_most(call, first, &tokens) || price_most_nusd(call, model, tokens, least_output) > left)
+	if (!prompt_tokens_most(call, first, &tokens) || price_most_nusd(call, first, tokens, least_output) > left)
 		return QUERY_WAIT_NS;
-	gain_nusd = price_most_nusd(call, model, tokens, 0) - price_most_nusd(call, model, usual_tokens, 0);
+	gain_nusd = price_most_nusd(call, first, tokens, 0) - price_most_nusd(call, first, usual_tokens, 0);
 	if (waited && gain_nusd > left / AMPLE_PROMPTS) /* other nodes may hold what seems to be left */
 		return QUERY_WAIT_NS;
 	if (gain_nusd > left / GAIN_PARTS &&
-		(may_have_company(call, &room) || price_most_nusd(call, model, tokens, whole_output) > left))
+		(may_have_company(call, &room) || price_most_nusd(call, first, tokens, whole_output) > left))
 		return QUERY_WAIT_NS;
 	if (gain_nusd > left / GAIN_PARTS && call->payload.stream) /* a single cut would hold that much */
 		return PRECAUTION_WAIT_NS;

@@ -5,11 +5,11 @@
 
 /* The owner shard rounds down to whole tokens at their mean price, which side calls can make higher than the floor's.
  */
-int64_t floor_extra_nusd(const struct model_call *call, const struct model_settings *model)
+int64_t floor_extra_nusd(const struct model_call *call, const struct candidate *candidate)
 {
 	uint64_t rounding_tokens = call->body.side.growing ? 8 : 1;
 
-	return floor_applies(call) ? output_extra_nusd(call, model, FLOOR_TOKENS + rounding_tokens) : 0;
+	return floor_applies(call) ? output_extra_nusd(call, candidate, FLOOR_TOKENS + rounding_tokens) : 0;
 }
 
 struct budget_room floor_room(const struct model_call *call, const struct candidate *candidate)
@@ -37,10 +37,10 @@ int64_t floor_withheld_nusd(const struct model_call *call, const struct candidat
 
 /* No call waits for the last hundredth of the money. */
 bool floor_is_missed(
-	const struct model_call *call, const struct model_settings *model, uint64_t tokens, int64_t idle_nusd)
+	const struct model_call *call, const struct candidate *candidate, uint64_t tokens, int64_t idle_nusd)
 {
 	enum { LAST_PARTS = 100 };
-	uint64_t paid_tokens = output_paid_tokens(call, model, idle_nusd - idle_nusd / LAST_PARTS);
+	uint64_t paid_tokens = output_paid_tokens(call, candidate, idle_nusd - idle_nusd / LAST_PARTS);
 
 	return tokens < MIN(paid_tokens, FLOOR_TOKENS);
 }

@@ -27,7 +27,7 @@ static inline bool floor_is_awaited(const struct model_call *call)
 }
 
 /* What the floor costs beyond the least output, however little is unspent. */
-int64_t floor_extra_nusd(const struct model_call *call, const struct model_settings *model);
+int64_t floor_extra_nusd(const struct model_call *call, const struct candidate *candidate);
 
 /* The room in all that pays for the candidate. `tightest` is NULL if that is the call's run. */
 struct budget_room floor_room(const struct model_call *call, const struct candidate *candidate);
@@ -37,6 +37,6 @@ int64_t floor_withheld_nusd(const struct model_call *call, const struct candidat
 
 /* Whether `tokens` are below the floor of a call that could have `idle_nusd` beyond its least output. */
 bool floor_is_missed(
-	const struct model_call *call, const struct model_settings *model, uint64_t tokens, int64_t idle_nusd);
+	const struct model_call *call, const struct candidate *candidate, uint64_t tokens, int64_t idle_nusd);
 
 #endif

@@ -103,36 +103,36 @@ bool output_is_priced(const struct model_call *call, const struct candidate *can
 	       !hourly_applies(candidate->provider, candidate->model); /* else all of its time is reserved */
 }
 
-static int64_t price_nusd(const struct model_call *call, const struct model_settings *model, uint64_t tokens)
+static int64_t price_nusd(const struct model_call *call, const struct candidate *candidate, uint64_t tokens)
 {
-	int64_t nusd = price_most_nusd(call, model, call->budget.prompt_tokens, tokens * call->budget.answer_count);
+	int64_t nusd = price_most_nusd(call, candidate, call->budget.prompt_tokens, tokens * call->budget.answer_count);
 
 	if (!call->body.side.growing)
 		return nusd;
-	if (tokens >= known_end_tokens(call, model)) /* the request keeps its own limit */
+	if (tokens >= known_end_tokens(call, candidate->model)) /* the request keeps its own limit */
 		tokens = call->payload.counts.output_tokens;
 	return MIN(nusd + side_extra_nusd(call, tokens), BUDGET_REQUEST_MAX_NUSD);
 }
 
-int64_t output_extra_nusd(const struct model_call *call, const struct model_settings *model, uint64_t tokens)
+int64_t output_extra_nusd(const struct model_call *call, const struct candidate *candidate, uint64_t tokens)
 {
-	return price_nusd(call, model, tokens) - price_nusd(call, model, call->budget.least_tokens);
+	return price_nusd(call, candidate, tokens) - price_nusd(call, candidate, call->budget.least_tokens);
 }
 
-uint64_t output_paid_tokens(const struct model_call *call, const struct model_settings *model, int64_t spare_nusd)
+uint64_t output_paid_tokens(const struct model_call *call, const struct candidate *candidate, int64_t spare_nusd)
 {
-	uint64_t paid = call->budget.least_tokens, too_many = output_whole_tokens(call, model);
+	uint64_t paid = call->budget.least_tokens, too_many = output_whole_tokens(call, candidate->model);
 	/* A price at the ceiling may stand for any higher one. */
-	int64_t nusd = MIN(add_nusd(price_nusd(call, model, paid), spare_nusd), BUDGET_REQUEST_MAX_NUSD - 1);
+	int64_t nusd = MIN(add_nusd(price_nusd(call, candidate, paid), spare_nusd), BUDGET_REQUEST_MAX_NUSD - 1);
 
-	if (price_nusd(call, model, too_many) <= nusd)
+	if (price_nusd(call, candidate, too_many) <= nusd)
 		return too_many;
-	if (price_nusd(call, model, paid + 1) > nusd)
+	if (price_nusd(call, candidate, paid + 1) > nusd)
 		return paid;
 	while (paid + 1 < too_many) {
 		uint64_t middle = paid + (too_many - paid) / 2;
 
-		if (price_nusd(call, model, middle) <= nusd)
+		if (price_nusd(call, candidate, middle) <= nusd)
 			paid = middle;
 		else
 			too_many = middle;
@@ -149,7 +149,7 @@ int64_t output_ample_nusd(const struct model_call *call, const struct candidate 
 	if (!call->budget.open_ended || subject->reserve_output_tokens || call->request->settings->cluster.enabled ||
 		candidate->model->hosted || call_run_has_budget(&call->base) || !output_is_priced(call, candidate))
 		return 0;
-	extra_nusd = output_extra_nusd(call, candidate->model, output_whole_tokens(call, candidate->model));
+	extra_nusd = output_extra_nusd(call, candidate, output_whole_tokens(call, candidate->model));
 	whole_nusd = candidate->most_nusd + extra_nusd;
 	if (subject->per_request_nusd >= 0 && whole_nusd > subject->per_request_nusd)
 		return 0;

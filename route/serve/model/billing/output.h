@@ -20,7 +20,7 @@ void output_bound(struct model_call *call);
 bool output_is_priced(const struct model_call *call, const struct candidate *candidate);
 
 /* What an output of `tokens` costs beyond the least output. */
-int64_t output_extra_nusd(const struct model_call *call, const struct model_settings *model, uint64_t tokens);
+int64_t output_extra_nusd(const struct model_call *call, const struct candidate *candidate, uint64_t tokens);
 
 /* The extra cost of the model's longest output, if that is a tiny part of the budgets; otherwise 0. */
 int64_t output_ample_nusd(const struct model_call *call, const struct candidate *candidate);
@@ -32,7 +32,7 @@ uint64_t output_model_tokens(const struct model_settings *model);
 uint64_t output_whole_tokens(const struct model_call *call, const struct model_settings *model);
 
 /* How many tokens the model may write, from the least to all, with `spare_nusd` beyond the least. */
-uint64_t output_paid_tokens(const struct model_call *call, const struct model_settings *model, int64_t spare_nusd);
+uint64_t output_paid_tokens(const struct model_call *call, const struct candidate *candidate, int64_t spare_nusd);
 
 /* Sets the cap of the next attempt, for which `tokens` are reserved. */
 void output_limit(struct model_call *call, const struct candidate *candidate, uint64_t tokens);

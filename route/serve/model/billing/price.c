@@ -20,6 +20,16 @@
 
 /* ---- money ---- */
 
+/* Free tokens are reserved once for all deployments of their model, so that reservation has to cover each. */
+static const struct price_settings *reserved_price(const struct candidate *candidate)
+{
+	const struct model_settings *model = candidate->model;
+
+	if (!model->covering_price)
+		return &model->price;
+	return model->free_tokens_per_month ? model->covering_price : deployment_price(model, candidate->deployment);
+}
+
 static bool may_hold_sound(const struct model_call *call)
 {
 	for (unsigned i = 0; call->body.prompt.has_unsure_image && i < call->plan.candidate_count; i++)
@@ -42,7 +52,7 @@ static uint32_t find_extras(const struct model_call *call)
 	if (payload_is_media(&call->payload))
 		return PRICE_EXTRA_AUDIO;
 	for (unsigned i = 0; i < call->plan.candidate_count; i++)
-		if (price_has_extras(&call->plan.candidates[i].model->price))
+		if (price_has_extras(reserved_price(&call->plan.candidates[i])))
 			return price_extras_read(call->payload.json) | (may_hold_sound(call) ? PRICE_EXTRA_AUDIO : 0);
 	return 0;
 }
@@ -84,23 +94,24 @@ static void bound_payload(struct model_call *call, struct prompt_bound *prompt)
 	}
 }
 
-static int64_t pieces_nusd(const struct model_call *call, const struct model_settings *model, struct usage pieces)
+static int64_t pieces_nusd(const struct model_call *call, const struct candidate *candidate, struct usage pieces)
 {
+	const struct price_settings *price = price_at(reserved_price(candidate), call->request->received_wall_ns);
+
 	pieces.prompt_tokens = pieces.completion_tokens = 0;
-	return price_cost(price_at(&model->price, call->request->received_wall_ns), &pieces, call_fee_ppm(&call->base))
-		.total_nusd;
+	return price_cost(price, &pieces, call_fee_ppm(&call->base)).total_nusd;
 }
 
-int64_t price_search_nusd(const struct model_call *call, const struct model_settings *model)
+int64_t price_search_nusd(const struct model_call *call, const struct candidate *candidate)
 {
-	return pieces_nusd(call, model, (struct usage){.web_searches = 1});
+	return pieces_nusd(call, candidate, (struct usage){.web_searches = 1});
 }
 
-static int64_t search_nusd(const struct model_call *call, const struct model_settings *model)
+static int64_t search_nusd(const struct model_call *call, const struct candidate *candidate)
 {
-	for (unsigned i = 0; i < model->deployment_count; i++)
-		if (model->deployments[i].traits.always_searches)
-			return price_search_nusd(call, model);
+	for (unsigned i = 0; i < candidate->model->deployment_count; i++)
+		if (candidate->model->deployments[i].traits.always_searches)
+			return price_search_nusd(call, candidate);
 	return 0;
 }
 
@@ -113,18 +124,19 @@ static uint64_t unlimited_tokens(const struct model_call *call, const struct mod
 	return call->budget.predicted_tokens;
 }
 
-int64_t price_tokens_nusd(const struct model_call *call, const struct model_settings *model, uint64_t prompt_tokens,
+int64_t price_tokens_nusd(const struct model_call *call, const struct candidate *candidate, uint64_t prompt_tokens,
 	uint64_t output_tokens)
 {
 	const struct price_bound bound = {prompt_tokens, output_tokens, call->request->received_wall_ns,
 		call->budget.price_extras, call->budget.way};
 
-	return add_nusd(price_bound_nusd(&model->price, &bound, call_fee_ppm(&call->base)), search_nusd(call, model));
+	return add_nusd(price_bound_nusd(reserved_price(candidate), &bound, call_fee_ppm(&call->base)), search_nusd(call, candidate));
 }
 
-int64_t price_most_nusd(const struct model_call *call, const struct model_settings *model, uint64_t prompt_tokens,
+int64_t price_most_nusd(const struct model_call *call, const struct candidate *candidate, uint64_t prompt_tokens,
 	uint64_t output_tokens)
 {
+	const struct model_settings *model = candidate->model;
 	uint64_t model_most = (uint64_t)model->max_output_tokens * call->budget.answer_count;
 	uint64_t unlimited = unlimited_tokens(call, model) * call->budget.answer_count;
 	int64_t nusd;
@@ -133,9 +145,9 @@ int64_t price_most_nusd(const struct model_call *call, const struct model_settin
 		output_tokens = model_most;
 	if (__builtin_add_overflow(output_tokens, unlimited, &output_tokens)) /* stored inputs may hold any number */
 		output_tokens = UINT64_MAX;
-	nusd = price_tokens_nusd(call, model, prompt_tokens, output_tokens);
+	nusd = price_tokens_nusd(call, candidate, prompt_tokens, output_tokens);
 	if (payload_is_media(&call->payload))
-		nusd = add_nusd(nusd, pieces_nusd(call, model, recall_media_most(call)));
+		nusd = add_nusd(nusd, pieces_nusd(call, candidate, recall_media_most(call)));
 	nusd = add_nusd(nusd, call->body.side.nusd);
 	return nusd < BUDGET_REQUEST_MAX_NUSD ? nusd : BUDGET_REQUEST_MAX_NUSD;
 }
@@ -205,7 +217,7 @@ static __attribute__((noinline)) void reserve_estimate(const struct model_call *
 	if (prompt_bound_tokens(&prompt, provider_kind_of(candidate->provider, candidate->deployment),
 		    model->context_window, &tokens))
 		candidate->most_nusd =
-			MIN(candidate->most_nusd, price_most_nusd(call, model, tokens, call->budget.output_tokens));
+			MIN(candidate->most_nusd, price_most_nusd(call, candidate, tokens, call->budget.output_tokens));
 }
 
 /* Why candidates were skipped. */
@@ -251,7 +263,7 @@ static enum receipt_verdict price_candidate(
 	}
 	prompt_tokens += sent_prompt_grown_tokens(call, candidate);
 	candidate->most_nusd = hourly ? most_by_the_hour_nusd(call, candidate)
-				      : price_most_nusd(call, model, prompt_tokens, call->budget.output_tokens);
+				      : price_most_nusd(call, candidate, prompt_tokens, call->budget.output_tokens);
 	if (subject->per_request_nusd >= 0 && candidate->most_nusd > subject->per_request_nusd) {
 		if (candidate->most_nusd < pricing->least_nusd)
 			pricing->least_nusd = candidate->most_nusd;

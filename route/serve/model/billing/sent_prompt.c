@@ -100,8 +100,8 @@ void sent_prompt_reprice(struct model_call *call, const struct attempt *attempt)
 	const struct text_bound after = bound_for(call, candidate, attempt->notes.text_bytes + REWRITE_BYTES);
 	struct call_budget *budget = &call->budget;
 	uint64_t output_tokens = budget->least_tokens * budget->answer_count;
-	int64_t nusd = price_most_nusd(call, candidate->model, after.tokens, output_tokens) -
-		       price_most_nusd(call, candidate->model, before.tokens, output_tokens);
+	int64_t nusd = price_most_nusd(call, candidate, after.tokens, output_tokens) -
+		       price_most_nusd(call, candidate, before.tokens, output_tokens);
 
 	assert(after.bytes > candidate->covered_bytes && after.tokens >= before.tokens && nusd >= 0);
 	candidate->covered_bytes = after.bytes;

@@ -62,16 +62,24 @@ struct way service_tier_as_sent(const struct model_call *call, const struct cand
 	return way;
 }
 
-enum price_gap service_tier_gap_of_request(const struct model_call *call, const struct candidate *candidate)
+static enum price_gap gap_at_price(
+	const struct model_call *call, const struct candidate *candidate, const struct price_settings *price)
 {
 	const struct prompt_bound *prompt = &call->body.prompt;
-	const struct price_settings *price = deployment_price(candidate->model, candidate->deployment);
 	const struct way way = service_tier_as_sent(call, candidate, prompt->way);
 	enum price_gap gap = price_gap_of_way(price, way, call->request->received_wall_ns);
 
 	if (gap || !member_reaches(call, candidate, SLICE("prompt_cache_options")))
 		return gap;
 	return price_gap_of_cache_time(price_at(price, call->request->received_wall_ns), prompt->cache_time);
+}
+
+/* A deployment also serves what only its model has a price for. If it bills that, the receipt is incomplete. */
+enum price_gap service_tier_gap_of_request(const struct model_call *call, const struct candidate *candidate)
+{
+	if (!gap_at_price(call, candidate, &candidate->model->price))
+		return PRICE_GAP_NONE;
+	return gap_at_price(call, candidate, deployment_price(candidate->model, candidate->deployment));
 }
 
 struct api_error service_tier_refusal(enum price_gap gap)

@@ -95,7 +95,7 @@ static int64_t most_by_output_nusd(
 	const struct call_budget *budget = &call->budget;
 	uint64_t tokens = written_tokens(attempt) + (unseen + budget->predicted_tokens) * budget->answer_count;
 	int64_t nusd = add_nusd(
-		price_tokens_nusd(call, attempt->candidate->model, prompt_tokens, tokens), call->body.side.nusd);
+		price_tokens_nusd(call, attempt->candidate, prompt_tokens, tokens), call->body.side.nusd);
 
 	return call->body.side.growing ? add_nusd(nusd, side_extra_nusd(call, tokens)) : nusd;
 }
@@ -104,7 +104,7 @@ static int64_t most_by_output_nusd(
 static int64_t beyond_charge_nusd(const struct model_call *call, const struct attempt *attempt, bool whole)
 {
 	const struct call_budget *budget = &call->budget;
-	const struct model_settings *model = attempt->candidate->model;
+	const struct candidate *candidate = attempt->candidate;
 	const struct usage *usage = &attempt->usage;
 	const bool spared = spared_reserve(call, attempt);
 	uint64_t prompt_tokens = attempt->notes.prompt_counted
@@ -113,7 +113,7 @@ static int64_t beyond_charge_nusd(const struct model_call *call, const struct at
 	uint64_t unseen = unseen_tokens(call, attempt, whole);
 	int64_t most_nusd = call->body.side.growing /* its side calls may have cost all that was reserved for them */
 				    ? BUDGET_REQUEST_MAX_NUSD
-				    : price_most_nusd(call, model, prompt_tokens, allowed_tokens(call, attempt));
+				    : price_most_nusd(call, candidate, prompt_tokens, allowed_tokens(call, attempt));
 
 	if (unseen != UINT64_MAX) {
 		int64_t by_output_nusd = most_by_output_nusd(call, attempt, prompt_tokens, unseen);
@@ -121,9 +121,9 @@ static int64_t beyond_charge_nusd(const struct model_call *call, const struct at
 		most_nusd = MIN(most_nusd, by_output_nusd);
 	}
 	if (spared) /* a search may have begun at the cut, too late for the model to read its results */
-		most_nusd -= MAX(call->body.side.nusd - price_search_nusd(call, model), 0);
+		most_nusd -= MAX(call->body.side.nusd - price_search_nusd(call, candidate), 0);
 	if (attempt->notes.prompt_counted)
-		return most_nusd - price_tokens_nusd(call, model, prompt_tokens, usage->completion_tokens);
+		return most_nusd - price_tokens_nusd(call, candidate, prompt_tokens, usage->completion_tokens);
 	if (attempt->long_answer) /* its charge includes its earlier requests */
 		most_nusd = add_nusd(most_nusd, attempt->long_answer->cost_nusd);
 	return most_nusd - (call->base.charge.cost.total_nusd - call->bill.earlier.cost.total_nusd);
@@ -203,7 +203,7 @@ void unaccounted_begin_stream(struct model_call *call, const struct attempt *att
 	hosted = price_is_hosted(call, candidate);
 	reserved_nusd = (hosted ? limit_ask_balance_nusd(&key->ask) : key->ask.nusd) -
 			call->bill.earlier.cost.total_nusd - call->bill.earlier_unaccounted_nusd;
-	whole_nusd = price_most_nusd(call, candidate->model, budget->prompt_tokens, budget->output_tokens);
+	whole_nusd = price_most_nusd(call, candidate, budget->prompt_tokens, budget->output_tokens);
 	at_once_nusd = most_by_output_nusd(call, attempt, budget->prompt_tokens, tokens_within(attempt, STOPPING_MS));
 	in_a_second_nusd = most_by_output_nusd(
 		call, attempt, budget->prompt_tokens, tokens_within(attempt, STOPPING_MS + MS_PER_S));

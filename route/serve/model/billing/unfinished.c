@@ -156,7 +156,7 @@ void unfinished_abort(struct model_shard *shard)
 
 static bool is_paid_by_the_token(const struct candidate *candidate)
 {
-	const struct price_settings *price = &candidate->model->price;
+	const struct price_settings *price = model_covering_price(candidate->model);
 
 	return price->known && (price->input_pusd || price->output_pusd || candidate->most_nusd) &&
 	       !hourly_applies(candidate->provider, candidate->model);

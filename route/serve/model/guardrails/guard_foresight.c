@@ -80,9 +80,16 @@ static bool may_afford(const struct foresight *sight, const struct model_setting
 	for (unsigned i = 0; i < request->settings->provider_count; i++)
 		if (hourly_applies(&request->settings->providers[i], model))
 			return true;
-	return !model->price.known || limit_allowance_of(sight->subject, model) ||
-	       price_cost(price_at(&model->price, request->received_wall_ns), &least, 0).total_nusd <=
-		       unspent_for_model_nusd(sight, model);
+	if (!model->price.known || limit_allowance_of(sight->subject, model))
+		return true;
+	for (unsigned i = 0; i < model->deployment_count; i++) {
+		const struct price_settings *price = deployment_price(model, &model->deployments[i]);
+
+		if (price_cost(price_at(price, request->received_wall_ns), &least, 0).total_nusd <=
+			unspent_for_model_nusd(sight, model))
+			return true;
+	}
+	return false;
 }
 
 static bool may_afford_any(const struct foresight *sight, const struct strings *names)

@@ -40,7 +40,7 @@ static const struct provider_settings *paid_provider(
 }
 
 static int64_t usual_cost_nusd(const struct model_call *call, const struct provider_settings *provider,
-	const struct model_settings *model, uint64_t prompt_tokens)
+	const struct model_settings *model, const struct price_settings *price, uint64_t prompt_tokens)
 {
 	uint64_t asked = asked_output_tokens(call);
 	const struct usage usage = {
@@ -50,13 +50,13 @@ static int64_t usual_cost_nusd(const struct model_call *call, const struct provi
 		return hourly_cost(
 			provider, MIN(usage.completion_tokens, UINT32_MAX) * (NS_PER_S / OWN_TOKENS_PER_S), 0)
 			.total_nusd;
-	return price_cost(price_at(&model->price, call->request->received_wall_ns), &usage, 0).total_nusd;
+	return price_cost(price_at(price, call->request->received_wall_ns), &usage, 0).total_nusd;
 }
 
-int64_t auto_usual_cost_nusd(
-	const struct model_call *call, const struct provider_settings *provider, const struct model_settings *model)
+int64_t auto_usual_cost_nusd(const struct model_call *call, const struct candidate *candidate)
 {
-	return usual_cost_nusd(call, provider, model, payload_tokens_by_size(&call->payload));
+	return usual_cost_nusd(call, candidate->provider, candidate->model,
+		deployment_price(candidate->model, candidate->deployment), payload_tokens_by_size(&call->payload));
 }
 
 /* A conversation that uses the prompt cache is ranked at the size of its first turn, so that its order holds. */
@@ -136,7 +136,7 @@ static struct rank_model describe(
 	const struct model_settings *model = &call->request->settings->models[index];
 	const struct provider_settings *provider = paid_provider(call->request->settings, model);
 	struct rank_model described = {.model = model,
-		.cost_nusd = usual_cost_nusd(call, provider, model, prompt_tokens),
+		.cost_nusd = usual_cost_nusd(call, provider, model, &model->price, prompt_tokens),
 		.latency_ns = ranks_latency(call) ? fastest_ns(call, wanted, index) : 0,
 		.verdict = VERDICT_CHOSEN,
 		.preference = preference_of(model, wanted->provider_ranks)};

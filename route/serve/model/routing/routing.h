@@ -14,8 +14,7 @@ bool choice_shows_score(const struct model_call *call);
 struct slice choice_bucket(const struct model_call *call);
 
 /* auto.c */
-int64_t auto_usual_cost_nusd(
-	const struct model_call *call, const struct provider_settings *provider, const struct model_settings *model);
+int64_t auto_usual_cost_nusd(const struct model_call *call, const struct candidate *candidate);
 uint64_t auto_latency_ns(const struct model_call *call, const struct deployment_option *option); /* 0: not known */
 enum call_step auto_plan(struct model_call *call, const struct plan_request *wanted);
 void auto_fill_receipt(struct model_call *call); /* call after the tried candidates are on the receipt */

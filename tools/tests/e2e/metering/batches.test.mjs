@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { AzureOpenAI } from "openai";
 import { LINE_NUSD, costOf, fileOf, line, many, nusd, openBatchWorld, request, secretOf } from "../support/batch_world.mjs";
 
-const NAMES = ["openai", "azure", "apis", "anthropic", "cancel"];
+const NAMES = ["openai", "azure", "apis", "anthropic", "cancel", "balanced"];
 const open = (build) => openBatchWorld(build, Object.fromEntries(NAMES.map((name) => [name, "budget: { monthly_usd: 10 }"])));
 
 async function runBatch(world, name, client, model, url) {
@@ -49,6 +49,16 @@ const tests = {
     assert.deepEqual(receipts.map(({ routing, execution, cost, error }) => [routing.reason.split(" ")[1], execution.model, nusd(cost.total_usd), error?.code]).sort(),
       [["a", "claude", LINE_NUSD, undefined], ["b", "big", 10 * LINE_NUSD, undefined], ["c", "claude", LINE_NUSD, undefined], ["fail", "claude", 0, "invalid_request_error"]]);
     assert.equal((await batches.delete(id)).type, "message_batch_deleted");
+  },
+
+  async "a model's deployments differ in price, and each line costs what its provider bills"(world) {
+    const deployments = [{ provider: "anthropic", upstream_model: "up-claude" }, { provider: "anthropic", upstream_model: "up-big", price: { input: 20, output: 80 } }];
+    const model = { id: "both", price: { input: 2, output: 8 }, deployments };
+    await world.gateway.reload(world.config.replace("models:\n", `models:\n  - ${JSON.stringify(model)}\n`));
+    const { id } = await world.anthropic("balanced").messages.batches.create({ requests: many(20, (name) => request(name, { model: "both" })) });
+    const billNusd = world.provider.batches.get(id).lines.reduce((sum, { params }) => sum + (params.model === "up-big" ? 10 : 1) * LINE_NUSD, 0);
+    world.provider.end(id);
+    assert.equal(costOf(await world.booked("balanced")), billNusd);
   },
 
   async "a cancelled or expired batch is billed for what it served"(world) {

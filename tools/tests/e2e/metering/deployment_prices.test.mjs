@@ -1,7 +1,7 @@
 // A call costs what the deployment that served it bills, also when it is cut. The rates are from the providers' price lists.
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import { booksOf, chatAnswer, judge, named, openAccount } from "../support/billed.mjs";
+import { booksOf, chatAnswer, judge, limitOf, named, openAccount } from "../support/billed.mjs";
 import { code } from "../support/caching_provider.mjs";
 import { PROFILE, streamOf } from "../support/invoke_world.mjs";
 import { EVENTS, chunk, openScripted } from "../support/scripted_world.mjs";
@@ -30,6 +30,10 @@ const PAIRS = {
   "a rate for long prompts that only the second has": [LISTED.flat, LISTED.long, 30, 30],
   "a rise of the second price": [LISTED.flat, LISTED.dated, 20, 20],
   "a rise of the first price that stays below the second": [LISTED.dated, LISTED.long, 30, 30],
+  "a written price after a list price": [MINI, { ...ASTRA, price: { input: 3, output: 7 } }, 3, 7],
+  "a tier of a written price": [MINI, { ...ASTRA, price: { input: 3, output: 7 } }, 6, 14, PRIORITY],
+  "a list price after a free deployment": [{ ...MINI, price: { input: 0, output: 0 } }, ASTRA, 8, 40],
+  "a written price after none": [at("azure", "ours"), { ...MINI, price: { input: 3, output: 7 } }, 3, 7],
 };
 const evenly = (usd) => ({ input: usd, output: usd });
 const CATALOG = { source: "ours", providers: [{ name: "openai", models: [
@@ -39,6 +43,8 @@ const CATALOG = { source: "ours", providers: [{ name: "openai", models: [
 
 const AWS = "kind: bedrock, base_url: ORIGIN, claude_api: invoke";
 const MODELS = [...Object.values(PAIRS).map((pair, index) => ({ id: `pair-${index}`, deployments: pair.slice(0, 2) })),
+  { id: "spared", deployments: [MINI, { ...ASTRA, weight: 0 }] },
+  { id: "makers", deployments: [{ ...ASTRA, weight: 0 }, LISTED.flat] },
   { id: "astra", ...at("openai", "gpt-6-astra") }, { id: "opus", ...OPUS }, { id: "bedrock", ...GLOBAL },
   { id: "profile", ...at("aws", PROFILE), catalog_model: GLOBAL.upstream_model }];
 const CONFIGURATION = `providers:
@@ -62,14 +68,37 @@ const billsExactly = ([, second, inputUsd, outputUsd, more], index) => async (wo
   const billUsd = (inputUsd * INPUT_TOKENS + outputUsd * OUTPUT_TOKENS) / 1e6;
   const target = second.upstream_model.includes("claude") ? "/v1/messages" : "/v1/chat/completions";
   const body = { model: `pair-${index}`, max_tokens: OUTPUT_TOKENS, messages: [{ role: "user", content: "#".repeat(INPUT_TOKENS) }], ...more };
-  await world.answer((call) => {
-    const isUp = (call.secret ?? call.headers["api-key"]) === second.provider && (call.body.model ?? call.path).includes(second.upstream_model);
-    return isUp ? [200, answerTo(call)] : [500, { message: "Down" }];
-  });
+  const isUp = (call) => (call.secret ?? call.headers["api-key"]) === second.provider && (call.body.model ?? call.path).includes(second.upstream_model);
+  const script = (call) => (isUp(call) ? [200, answerTo(call)] : [500, { message: "Down" }]);
+  await world.answer(script);
   const ample = await openAccount(world, 100), { status, text } = await world.ask(target, body, ample.options);
   assert.equal(status, 200, text);
   assert.ok((await judge(world, { ...ample, billUsd, calls: 1 })).exact);
-  assert.equal((await world.ask(target, body, (await openAccount(world, Number((0.99 * billUsd).toFixed(6)))).options)).status, 402);
+  const short = await openAccount(world, Number((0.99 * billUsd).toFixed(6)));
+  await world.answer(script);
+  const refusal = await world.ask(target, body, short.options);
+  assert.ok(!world.calls.some((call) => isUp(call) && !call.path.includes("count")), "a budget below the bill reached the provider");
+  assert.equal(refusal.status, world.calls.some((call) => !call.path.includes("count")) ? 502 : 402);
+};
+
+const HELLO = { max_tokens: OUTPUT_TOKENS, messages: [{ role: "user", content: "Hi" }] };
+
+const spares = {
+  async "an expensive spare neither refuses nor caps a call to the cheap deployment"(world) {
+    for (const budget of [{ daily_usd: 0.02 }, { per_request_usd: 0.02 }])
+      for (const stream of [false, true]) {
+        const { options } = await openAccount(world, null, { budget });
+        await world.answer();
+        const { status } = await world.ask("/v1/chat/completions", { model: "spared", ...HELLO, stream }, options);
+        assert.deepEqual([status, ...world.calls.map(({ body }) => limitOf(body))], [200, OUTPUT_TOKENS]);
+      }
+  },
+
+  async "another maker's deployment still serves a tier that only the first has a price for"(world) {
+    await world.answer();
+    await world.ask("/v1/chat/completions", { model: "makers", ...HELLO, ...PRIORITY }, (await openAccount(world, 100)).options);
+    assert.deepEqual(world.calls.map(({ body }) => body.model), ["flat"]);
+  },
 };
 
 const iterations = {
@@ -136,4 +165,4 @@ async function open(build) {
 
 const pairs = Object.fromEntries(Object.entries(PAIRS).map(([name, pair], index) => [name, billsExactly(pair, index)]));
 
-export const suites = [{ name: "prices of deployments", open, tests: { ...pairs, ...iterations, ...cuts } }];
+export const suites = [{ name: "prices of deployments", open, tests: { ...pairs, ...spares, ...iterations, ...cuts } }];

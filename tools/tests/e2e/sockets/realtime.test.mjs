@@ -95,10 +95,12 @@ const tests = {
     assert.equal(free.session.got[0].response, undefined);
   },
 
-  async "a response gets the discount of the provider that serves the session"(world) {
-    const { socket, receipts } = await open(world, {}, "cheap-voice");
-    await answer(socket, CREATE, "response.done");
-    assert.equal((await receipts(1))[0].cost.total_usd, (300 * 4 + 100 * 0.4 + 400 * 32 + 200 * 0.4 + 100 * 16 + 200 * 64) / 2e6);
+  async "a response gets the price and the discount of the deployment that serves the session"(world) {
+    for (const model of ["cheap-voice", "two-voices"]) {
+      const { socket, receipts } = await open(world, {}, model);
+      await answer(socket, CREATE, "response.done");
+      assert.equal((await receipts(1))[0].cost.total_usd, (300 * 4 + 100 * 0.4 + 400 * 32 + 200 * 0.4 + 100 * 16 + 200 * 64) / 2e6);
+    }
   },
 
   async "a bound on the model counts its responses"(world) {
@@ -255,6 +257,7 @@ async function settings(world) {
   const { providers, models } = await socketSettings(world);
   providers.push({ ...providers.find(({ name }) => name === "openai"), name: "cheap", discount_percent: 50 });
   models.push({ id: "new-voice", provider: "openai", upstream_model: "gpt-realtime", catalog_provider: "mistral", price: { input: 4, output: 16 } },
+    { id: "two-voices", deployments: [{ provider: "cheap", upstream_model: "gpt-realtime-mini", weight: 0 }, { provider: "cheap", upstream_model: "gpt-realtime" }] },
     { id: "cheap-voice", upstream_model: "gpt-realtime", deployments: [{ provider: "cheap" }, { provider: "openai", weight: 0 }] });
   return world.settings;
 }
