@@ -43,8 +43,19 @@ static uint64_t hash_field(const struct schema_field *field, const char *base, u
 	}
 }
 
+/* Its names hold the addresses of their texts, which differ between nodes. */
+static uint64_t hash_variant(const struct price_variant *variant, uint64_t hash)
+{
+	const uint64_t when[] = {way_pack(price_variant_way(variant)), variant->since_s, variant->hours.from_minute,
+		variant->hours.until_minute};
+
+	return hash_struct(&price_schema, (const char *)&variant->price, XXH64(when, sizeof(when), hash));
+}
+
 static uint64_t hash_struct(const struct schema *schema, const char *base, uint64_t hash)
 {
+	if (schema == &price_variant_schema)
+		return hash_variant((const void *)base, hash);
 	for (const struct schema_field *field = schema->fields; field < schema->fields + schema->count; field++) {
 		if (field->secret)
 			continue;

@@ -68,6 +68,8 @@ static void only_meaning_counts(void **state)
 		{A "," B, "{ id: m, provider: a, price: { input: 1, output: 2, cached_input: 0 } }," W, MODELS},
 		{A "," B, "{ id: m, provider: a, upstream_model: n, price: { input: 1, output: 2 } }," W, MODELS},
 		{A "," B, "{ id: m, provider: b, price: { input: 1, output: 2 } }," W, MODELS},
+		{A "," B, "{ id: m, deployments: [{ provider: a, price: { input: 3 } }], price: { input: 1, output: 2 } }," W,
+			MODELS},
 		{A, M, PROVIDERS | MODELS},
 	};
 	struct settings_meaning first;
@@ -87,9 +89,26 @@ static void only_meaning_counts(void **state)
 	}
 }
 
+#define TIERED(tier) \
+	"{ id: t, provider: a, price: { input: 1 }, price_variants: [{ service_tier: " tier ", price: { input: 2 } }] }"
+
+/* Another order puts the tier's name at another address. */
+static void a_variant_counts_by_its_names(void **state)
+{
+	uint64_t first;
+
+	(void)state;
+	if (!CONFIG(CLUSTER))
+		skip();
+	first = meaning_of(A, M "," TIERED("priority")).of[MEANING_MODELS];
+	assert_int_equal(first, meaning_of(A, TIERED("priority") "," M).of[MEANING_MODELS]);
+	assert_int_not_equal(first, meaning_of(A, M "," TIERED("flex")).of[MEANING_MODELS]);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(only_meaning_counts)};
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(only_meaning_counts), cmocka_unit_test(a_variant_counts_by_its_names)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
