@@ -31,7 +31,7 @@ struct deployment_listing {
 	struct price_settings price; /* the first deployment's, unless `is_listed` */
 	struct price_factors factors;
 	bool is_listed;
-	bool differs; /* it has another entry than the first deployment, and both have a price */
+	bool differs;                   /* it has another entry than the first deployment, and both have a price */
 	const struct config_node *node; /* of the deployment; NULL: the model has the short form */
 };
 

@@ -211,7 +211,8 @@ static void print_details(const struct request *request, const struct model_sett
 	json_put_object(json, "details");
 	if (json_put_known(json, "price", model->price.known))
 		print_price(price_at(deployment_price(model, deployment), request->received_wall_ns), json);
-	json_put_string(json, "catalog_source", source ? source : price_catalog_source(request->settings, model->deployments));
+	json_put_string(
+		json, "catalog_source", source ? source : price_catalog_source(request->settings, model->deployments));
 	json_put_string(json, "plain_model", deployment->bedrock.plain_model);
 	json_put_strings(json, "capabilities", model->capabilities.list, model->capabilities.count);
 	json_put_u64_or_null(json, "context_window", model->context_window);

@@ -134,7 +134,8 @@ static int64_t bound_nusd(struct model_call *call, const struct candidate *candi
 		output_limit(call, candidate, tokens);
 		if (call->budget.sure_cap_tokens) /* a line that is refused cannot be sent again */
 			call->budget.output_cap_tokens = call->budget.sure_cap_tokens;
-		return price_most_nusd(call, &in_batch, call->budget.prompt_tokens, tokens * call->budget.answer_count) +
+		return price_most_nusd(
+			       call, &in_batch, call->budget.prompt_tokens, tokens * call->budget.answer_count) +
 		       (call->body.side.growing ? side_extra_nusd(call, tokens) : 0);
 	}
 	return price_most_nusd(call, &in_batch, call->budget.prompt_tokens, call->budget.output_tokens);

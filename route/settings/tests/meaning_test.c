@@ -68,7 +68,8 @@ static void only_meaning_counts(void **state)
 		{A "," B, "{ id: m, provider: a, price: { input: 1, output: 2, cached_input: 0 } }," W, MODELS},
 		{A "," B, "{ id: m, provider: a, upstream_model: n, price: { input: 1, output: 2 } }," W, MODELS},
 		{A "," B, "{ id: m, provider: b, price: { input: 1, output: 2 } }," W, MODELS},
-		{A "," B, "{ id: m, deployments: [{ provider: a, price: { input: 3 } }], price: { input: 1, output: 2 } }," W,
+		{A "," B,
+			"{ id: m, deployments: [{ provider: a, price: { input: 3 } }], price: { input: 1, output: 2 } }," W,
 			MODELS},
 		{A, M, PROVIDERS | MODELS},
 	};
@@ -89,7 +90,7 @@ static void only_meaning_counts(void **state)
 	}
 }
 
-#define TIERED(tier) \
+#define TIERED(tier)                                                                                                   \
 	"{ id: t, provider: a, price: { input: 1 }, price_variants: [{ service_tier: " tier ", price: { input: 2 } }] }"
 
 /* Another order puts the tier's name at another address. */

@@ -151,7 +151,7 @@ static void separate_prices(struct adapter *a, struct item *group)
 	if (are_equal)
 		return;
 	EACH (draft, group) {
-		const struct item *price = item_remove(item_member(draft, "models"), "price");
+		struct item *price = item_remove(item_member(draft, "models"), "price");
 
 		item_remove(draft, "unpriced"); /* it takes the first written price */
 		if (price)

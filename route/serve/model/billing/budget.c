@@ -415,8 +415,7 @@ static struct portion_ask expected_output(const struct model_call *call)
 		!output_is_priced(call, first))
 		return (struct portion_ask){0};
 	output = portion_for(call, first, call->budget.least_tokens);
-	output.wanted = output_extra_nusd(
-		call, first, output_paid_tokens(call, first, allowed_nusd(call, first)));
+	output.wanted = output_extra_nusd(call, first, output_paid_tokens(call, first, allowed_nusd(call, first)));
 	return output;
 }
 

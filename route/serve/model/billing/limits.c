@@ -75,8 +75,8 @@ static bool is_expected(const struct model_call *call, int64_t cost_nusd)
 
 	return cluster->enabled && cluster->budget_mode == CLUSTER_BUDGET_BOUNDED && latest &&
 	       !latest->candidate->model->hosted &&
-	       cost_nusd <= price_most_nusd(call, latest->candidate, call->budget.prompt_tokens,
-				    call->budget.output_tokens);
+	       cost_nusd <=
+		       price_most_nusd(call, latest->candidate, call->budget.prompt_tokens, call->budget.output_tokens);
 }
 
 /* A node believes one cut history a minute that it has not seen, of each key or signed-in person. */

@@ -130,7 +130,8 @@ int64_t price_tokens_nusd(const struct model_call *call, const struct candidate 
 	const struct price_bound bound = {prompt_tokens, output_tokens, call->request->received_wall_ns,
 		call->budget.price_extras, call->budget.way};
 
-	return add_nusd(price_bound_nusd(reserved_price(candidate), &bound, call_fee_ppm(&call->base)), search_nusd(call, candidate));
+	return add_nusd(price_bound_nusd(reserved_price(candidate), &bound, call_fee_ppm(&call->base)),
+		search_nusd(call, candidate));
 }
 
 int64_t price_most_nusd(const struct model_call *call, const struct candidate *candidate, uint64_t prompt_tokens,

@@ -94,8 +94,8 @@ static int64_t most_by_output_nusd(
 {
 	const struct call_budget *budget = &call->budget;
 	uint64_t tokens = written_tokens(attempt) + (unseen + budget->predicted_tokens) * budget->answer_count;
-	int64_t nusd = add_nusd(
-		price_tokens_nusd(call, attempt->candidate, prompt_tokens, tokens), call->body.side.nusd);
+	int64_t nusd =
+		add_nusd(price_tokens_nusd(call, attempt->candidate, prompt_tokens, tokens), call->body.side.nusd);
 
 	return call->body.side.growing ? add_nusd(nusd, side_extra_nusd(call, tokens)) : nusd;
 }

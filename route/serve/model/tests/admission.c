@@ -140,7 +140,8 @@ SPEC(output_and_prediction_that_overflow_cost_the_most)
 	model = *call->plan.candidates[0].model;
 	model.max_output_tokens = 0;
 	call->budget.predicted_tokens = 1;
-	assert_int_equal(price_most_nusd(call, &(struct candidate){.model = &model}, 0, UINT64_MAX), BUDGET_REQUEST_MAX_NUSD);
+	assert_int_equal(
+		price_most_nusd(call, &(struct candidate){.model = &model}, 0, UINT64_MAX), BUDGET_REQUEST_MAX_NUSD);
 	serve(0);
 }
 

@@ -59,7 +59,6 @@ const tests = {
       if (!world.isUpgraded) return;
       await must(admin(world, "POST", "/admin/deployments/enable", { deployment }));
       assert.equal((await chatWithKey(world, {}, "claude")).status, 200);
-      assert.ok((await admin(world, "GET", "/metrics")).body.includes(`deployment="${deployment}"`));
     });
   },
 

@@ -101,8 +101,8 @@ static const struct example {
 		"*2 changed: order*"},
 	{TWO("seed: 1, top_p: 1", "seed: 2, top_p: 1.0"), "*'defaults':{'top_p':1}*",
 		"*2 left out: seed*3 left out: seed*"},
-	{TWO("input_cost_per_token: 1e-6", "input_cost_per_token: 2e-6"), "*'price':{'input':1}},*'price':{'input':2}}]*",
-		"*3 changed: input_cost*"},
+	{TWO("input_cost_per_token: 1e-6", "input_cost_per_token: 2e-6"),
+		"*'price':{'input':1}},*'price':{'input':2}}]*", "*3 changed: input_cost*"},
 	{ONE("o3") ENTRY("v", "vertex_ai/g") "router_settings: {fallbacks: [m: [v, m]]}", "*'upstream_model':'o3'}],*",
 		"*3 left out: model_list: v,*4 left out: m: there is no model v*"},
 	{ONE("o3") ENTRY(
