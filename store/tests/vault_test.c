@@ -71,7 +71,7 @@ static int tear_down(void **state)
 	return 0;
 }
 
-/* A row's value is its id, whose first letter is its key. Keys a and b share a workspace. */
+/* A row's value is its id, whose first letter is its key. Keys A to Z, a and b share a workspace. */
 static struct vault_row row_of(const char *id)
 {
 	struct slice key = slice_of(id, 1);
@@ -148,6 +148,91 @@ SPEC(a_workspace_pushes_out_no_other)
 	put("a1", ""); /* counted once, and the newest now */
 	put("a2", "");
 	assert_true(serial_of("c1") && !serial_of("b1") && serial_of("a1") && serial_of("a2"));
+}
+
+/* Stores the rows `from` up to `to` of a key in workspace a. A row's id is the key's letter and one byte. */
+static void put_many(char key, char from, char to)
+{
+	for (char id[] = {key, from, '\0'}; id[1] <= to; id[1]++) {
+		put(id, "");
+		assert_true(vault_counts(vault).bytes <= workspace_quota);
+	}
+}
+
+static uint64_t rows_of(char key)
+{
+	struct vault_usage usage;
+
+	assert_int_equal(vault_usage(vault, VAULT_KEY, slice_of(&key, 1), &usage), 0);
+	return usage.rows;
+}
+
+SPEC(a_busy_key_leaves_the_others_their_shares)
+{
+	workspace_quota = 40 * ROW_BYTES;
+	put_many('A', 1, 50);
+	assert_int_equal(rows_of('A'), 40);
+	put_many('B', 1, 1);
+	put_many('C', 1, 1);
+	for (char from = 1; from < 100; from += 50) {
+		put_many('D', from, (char)(from + 49));
+		assert_int_equal(rows_of('A'), (20 - 2) / 2);
+		assert_int_equal(rows_of('B') + rows_of('C'), 2);
+		assert_int_equal(vault_counts(vault).rows, 40);
+		reopen();
+	}
+}
+
+SPEC(idle_keys_leave_a_busy_one_half_of_the_quota)
+{
+	workspace_quota = 40 * ROW_BYTES;
+	for (char key = 'A'; key < 'A' + 9; key++)
+		put_many(key, 1, 4);
+	put_many('Z', 1, 22);
+	assert_int_equal(rows_of('Z'), 22);
+}
+
+SPEC(one_conversation_may_take_the_whole_quota)
+{
+	workspace_quota = 4 * ROW_BYTES;
+	put("b1", "");
+	put("a1", "");
+	put("a2", "a1");
+	put("a3", "a2");
+	put("a4", "a3");
+	expect("a4", "a1,a2,a3,a4");
+	assert_int_equal(vault_counts(vault).bytes, workspace_quota);
+}
+
+SPEC(drawn_keys_lose_nothing_within_their_share)
+{
+	enum { KEYS = 6, SHARE_ROWS = 4, STEPS = 1500 };
+	char last[KEYS][8] = {{0}};
+	struct rand rand;
+
+	print_message("seed %d\n", SEED);
+	rand_seed(&rand, SEED);
+	workspace_quota = 2 * KEYS * SHARE_ROWS * (ROW_BYTES + 3); /* These ids have five letters. */
+	for (unsigned step = 0; step < STEPS; step++) {
+		unsigned key = rand_below(&rand, 4) ? step / 100 % KEYS : (unsigned)rand_below(&rand, KEYS);
+		uint64_t before[KEYS];
+		char id[8];
+
+		for (unsigned i = 0; i < KEYS; i++)
+			before[i] = rows_of((char)('A' + i));
+		snprintf(id, sizeof(id), "%c%04u", 'A' + key, step);
+		put(id, rand_below(&rand, 2) ? last[key] : "");
+		memcpy(last[key], id, sizeof(id));
+		assert_true(serial_of(id) && vault_counts(vault).bytes <= workspace_quota);
+		for (unsigned i = 0; i < KEYS; i++)
+			assert_true(i == key || before[i] > SHARE_ROWS || rows_of((char)('A' + i)) == before[i]);
+		if (rand_below(&rand, 8) == 0)
+			remove_row(last[rand_below(&rand, KEYS)]);
+		if (rand_below(&rand, 200) == 0)
+			reopen();
+		assert_true(vault_expire(vault, ++now_s, 2) >= 0);
+	}
+	assert_true(vault_counts(vault).evicted > 0);
 }
 
 SPEC(what_can_never_fit_pushes_out_nothing)
@@ -548,6 +633,10 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(a_key_pushes_out_its_own_oldest_rows),
 		TEST(a_workspace_pushes_out_no_other),
+		TEST(a_busy_key_leaves_the_others_their_shares),
+		TEST(idle_keys_leave_a_busy_one_half_of_the_quota),
+		TEST(one_conversation_may_take_the_whole_quota),
+		TEST(drawn_keys_lose_nothing_within_their_share),
 		TEST(what_can_never_fit_pushes_out_nothing),
 		TEST(children_keep_what_they_inherit),
 		TEST(a_replacement_holds_to_the_row_that_was_read),

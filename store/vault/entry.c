@@ -127,6 +127,10 @@ static int count_and_write(struct vault *vault, struct run added, struct run rem
 		return rc;
 	}
 	vault->totals = totals;
+	if (added.count)
+		shares_recount(vault, added.entries);
+	if (removed.count)
+		shares_recount(vault, removed.entries);
 	for (unsigned i = 0; i < added.count; i++)
 		presence_count(&vault->presence, added.entries[i].key, 1);
 	for (unsigned i = 0; i < removed.count; i++)

@@ -14,6 +14,7 @@
 #ifndef STORE_VAULT_INTERNAL_H
 #define STORE_VAULT_INTERNAL_H
 
+#include "core/trie.h"
 #include "store/vault/presence.h"
 #include "store/vault/vault.h"
 
@@ -87,6 +88,7 @@ struct vault {
 	size_t history_bytes;
 	unsigned history_hand;
 	struct vault_account_copy accounts[VAULT_ACCOUNTS][ACCOUNT_SLOTS];
+	struct trie shares; /* by the account of a workspace that has overflowed: see shares.c */
 	struct presence presence;
 };
 
@@ -122,6 +124,12 @@ int entry_each_expired(struct vault *vault, uint64_t now_s, unsigned rows_max,
 int history_of(struct vault *vault, const struct vault_entry *entry, struct slice *inherited);
 void history_forget(struct vault *vault, uint64_t serial);
 void history_forget_all(struct vault *vault);
+
+/* shares.c. The first is entry_oldest_beyond() for a workspace whose keys have shares. */
+int shares_oldest_beyond(struct vault *vault, const struct vault_entry *newest, uint64_t bytes_max,
+	struct vault_entry oldest[static GROUP_ROWS_MAX]);
+void shares_recount(struct vault *vault, const struct vault_entry *entry); /* after it was added or removed */
+void shares_forget(struct vault *vault);
 
 /* vault.c */
 bool vault_has_room(struct vault *vault, uint64_t bytes);

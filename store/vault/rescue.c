@@ -162,6 +162,7 @@ void vault_suspend(struct vault *vault)
 {
 	(void)vault_write_group(vault); /* the group remembers a failure */
 	history_forget_all(vault);
+	shares_forget(vault);
 	presence_forget(&vault->presence);
 	memset(vault->accounts, 0, sizeof(vault->accounts));
 	if (vault->kv)

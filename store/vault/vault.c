@@ -241,13 +241,22 @@ static bool fits_quotas(const struct vault_row *row, const struct vault_entry *e
 	return true;
 }
 
+/* The cache's entries all count in one account, which has no shares. */
+static int find_evicted(struct vault *vault, const struct vault_entry *newest, enum vault_account account,
+	uint64_t bytes_max, struct vault_entry oldest[static GROUP_ROWS_MAX])
+{
+	if (account == VAULT_WORKSPACE && newest->key[1] != SEALED_CACHE)
+		return shares_oldest_beyond(vault, newest, bytes_max, oldest);
+	return entry_oldest_beyond(vault, newest, account, bytes_max, oldest);
+}
+
 static int evict_from(
 	struct vault *vault, const struct vault_entry *newest, enum vault_account account, uint64_t bytes_max)
 {
 	struct vault_entry oldest[GROUP_ROWS_MAX];
 	int count;
 
-	while ((count = entry_oldest_beyond(vault, newest, account, bytes_max, oldest)) > 0) {
+	while ((count = find_evicted(vault, newest, account, bytes_max, oldest)) > 0) {
 		int rc = count == 1 ? drop(vault, oldest[0], false)
 				    : entry_delete(vault, oldest, (unsigned)count, false);
 

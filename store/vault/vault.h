@@ -5,6 +5,8 @@
  * continue another: it inherits a piece of its parent's value, and all that the parent inherited. A parent that
  * expires, is removed or is evicted can no longer be read, but stays, and counts, until its last child is gone. One
  * thread uses a vault. After -EIO, call vault_recover() before anything else.
+ *
+ * A workspace over its quota spares the keys that hold little of it: see shares.c.
  */
 #ifndef STORE_VAULT_VAULT_H
 #define STORE_VAULT_VAULT_H

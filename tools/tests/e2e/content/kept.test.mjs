@@ -19,6 +19,7 @@ models: [{ id: mock, provider: mock, price: { input: 1, output: 1 } }]
 workspaces: [{ id: small, retention: { kept_bytes: 350000 } }, { id: large }]
 keys:
   - { name: small, secret: small, workspace: small }
+  - { name: modest, secret: modest, workspace: small }
   - { name: capped, secret: capped, workspace: large, retention: { kept_bytes: 250000 } }
   - { name: large, secret: large, workspace: large }
 ${more}\n` });
@@ -61,6 +62,11 @@ const borders = {
     assert.deepEqual(await statuses(world, "capped", await keep(world, "capped", 4, 100000)), [404, 404, 200, 200]);
     assert.deepEqual(await statuses(world, "large", bystander), [200]);
     assert.equal(await metric(world, "tollgate_sealed_evicted_total"), 4);
+  },
+  "a key that fills its workspace ends no conversation of a key that holds little": async (world) => {
+    const [id] = await keep(world, "modest", 1, 1000);
+    await keep(world, "small", 5, 100000);
+    await respond(world, "modest", { input: "more", previous_response_id: id });
   },
   "a conversation beyond the quota names it": async (world) => {
     assert.match((await respond(world, "capped", { input: "x".repeat(300000) }, 503)).error.message, /retention\.kept_bytes/);

@@ -1,0 +1,203 @@
+/*
+ * Chooses what a full workspace loses: its oldest row, except that a key within its share loses none.
+ *
+ * The shares cover only half of the quota. If they covered all of it, the stale rows of many idle keys would leave a
+ * busy key too little room for the conversations that it still needs.
+ *
+ * The database does not list a workspace's keys, so they are found when it first overflows, and then kept in memory.
+ */
+#include "store/vault/internal.h"
+
+#include "core/array.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+struct key_use {
+	char account[ACCOUNT_BYTES];
+	uint64_t bytes;
+	uint64_t floor_serial; /* It has no older row to lose. */
+};
+
+struct workspace_use {
+	struct key_use *keys;
+	size_t count, capacity;
+};
+
+static struct slice workspace_of(const struct vault_entry *entry)
+{
+	return slice_of(entry->accounts[VAULT_WORKSPACE], ACCOUNT_BYTES);
+}
+
+/* Returns 1, 0 if the key has no row to lose, or an error. The row is oldest[0]. */
+static int find_oldest(
+	struct vault *vault, const char account[static ACCOUNT_BYTES], struct vault_entry oldest[static GROUP_ROWS_MAX])
+{
+	struct vault_entry of_key = {0};
+	struct vault_usage usage;
+	int rc = account_read(vault, account, &usage);
+
+	memcpy(of_key.accounts[VAULT_KEY], account, ACCOUNT_BYTES);
+	return rc < 0 || !usage.bytes ? rc : entry_oldest_beyond(vault, &of_key, VAULT_KEY, usage.bytes - 1, oldest);
+}
+
+/* ---- the keys of a workspace ---- */
+
+static void free_use(void *value)
+{
+	struct workspace_use *use = value;
+
+	free(use->keys);
+	free(use);
+}
+
+/* Reads what the entry's key holds into use->keys[index], which may be one past the end. */
+static int count_key(struct vault *vault, struct workspace_use *use, size_t index, const struct vault_entry *entry)
+{
+	struct vault_usage usage;
+	int rc = account_read(vault, entry->accounts[VAULT_KEY], &usage);
+
+	if (rc < 0)
+		return rc;
+	if (index == use->count) {
+		if (!ARRAY_RESERVE(use->keys, use->capacity, use->count + 1))
+			return -ENOMEM;
+		use->keys[use->count++].floor_serial = entry->serial;
+		memcpy(use->keys[index].account, entry->accounts[VAULT_KEY], ACCOUNT_BYTES);
+	}
+	use->keys[index].bytes = usage.bytes;
+	if (!usage.bytes)
+		use->keys[index] = use->keys[--use->count];
+	return 0;
+}
+
+void shares_recount(struct vault *vault, const struct vault_entry *entry)
+{
+	struct workspace_use *use = trie_get(&vault->shares, workspace_of(entry));
+	size_t index = 0;
+
+	if (!use)
+		return;
+	while (index < use->count && memcmp(use->keys[index].account, entry->accounts[VAULT_KEY], ACCOUNT_BYTES) != 0)
+		index++;
+	if (count_key(vault, use, index, entry) < 0)
+		shares_forget(vault); /* The next eviction reads them again, and reports an error that lasts. */
+}
+
+void shares_forget(struct vault *vault)
+{
+	trie_fini(&vault->shares);
+	vault->shares = (struct trie){0};
+}
+
+struct loading {
+	struct vault *vault;
+	struct slice workspace;
+	struct workspace_use *use;
+};
+
+/* An entry that cannot be decoded may be another workspace's, so it must not stop this one. */
+static int load_key(void *context, struct slice account, struct slice value)
+{
+	const struct loading *loading = context;
+	struct vault_entry oldest[GROUP_ROWS_MAX];
+	int rc;
+
+	(void)value;
+	if (account.size != ACCOUNT_BYTES || account.data[0] != 1 + VAULT_KEY)
+		return 0;
+	rc = find_oldest(loading->vault, account.data, oldest);
+	if (rc > 0 && slice_equal(workspace_of(oldest), loading->workspace))
+		return count_key(loading->vault, loading->use, loading->use->count, oldest);
+	return rc == -EIO ? rc : 0;
+}
+
+static int find_use(struct vault *vault, struct slice workspace, struct workspace_use **use)
+{
+	int rc;
+
+	*use = trie_get(&vault->shares, workspace);
+	if (*use)
+		return 0;
+	*use = calloc(1, sizeof(**use));
+	if (!*use || !trie_put(&vault->shares, workspace, *use, free_use))
+		return -ENOMEM;
+	rc = kv_each(vault->kv, KV_COUNTERS, SLICE(""), load_key, &(struct loading){vault, workspace, *use});
+	if (rc < 0)
+		shares_forget(vault);
+	return rc;
+}
+
+/* ---- choosing ---- */
+
+/* The first round divides the bytes evenly. Each further one passes on what the small keys leave unused. */
+static uint64_t divide(const struct workspace_use *use, uint64_t bytes)
+{
+	enum { ROUNDS = 3 };
+	uint64_t share_bytes = 0;
+
+	for (unsigned round = 0; round < ROUNDS; round++) {
+		uint64_t left_bytes = bytes, larger = 0;
+
+		for (size_t i = 0; i < use->count; i++) {
+			if (use->keys[i].bytes > share_bytes)
+				larger++;
+			else
+				left_bytes -= use->keys[i].bytes;
+		}
+		if (larger)
+			share_bytes = left_bytes / larger;
+	}
+	return share_bytes;
+}
+
+/* Of the keys beyond their share, the one with the lowest floor below `serial`, or NULL. */
+static struct key_use *find_lowest(const struct workspace_use *use, uint64_t share_bytes, uint64_t serial)
+{
+	struct key_use *lowest = NULL;
+
+	for (size_t i = 0; i < use->count; i++) {
+		if (use->keys[i].bytes > share_bytes && use->keys[i].floor_serial < serial) {
+			lowest = &use->keys[i];
+			serial = lowest->floor_serial;
+		}
+	}
+	return lowest;
+}
+
+/* A floor lags when rows have gone, so it is raised until the lowest one is that of a row. */
+static int choose(struct vault *vault, const struct workspace_use *use, const struct vault_entry *newest,
+	uint64_t share_bytes, struct vault_entry oldest[static GROUP_ROWS_MAX])
+{
+	struct key_use *key;
+
+	while ((key = find_lowest(use, share_bytes, newest->serial))) {
+		int rc = find_oldest(vault, key->account, oldest);
+		bool found = rc > 0 && slice_equal(workspace_of(oldest), workspace_of(newest));
+
+		if (rc < 0)
+			return rc;
+		key->floor_serial = found ? oldest->serial : newest->serial;
+		if (key == find_lowest(use, share_bytes, newest->serial))
+			return 1;
+	}
+	return 0;
+}
+
+int shares_oldest_beyond(struct vault *vault, const struct vault_entry *newest, uint64_t bytes_max,
+	struct vault_entry oldest[static GROUP_ROWS_MAX])
+{
+	struct workspace_use *use;
+	struct vault_usage usage;
+	int rc = account_read(vault, newest->accounts[VAULT_WORKSPACE], &usage);
+
+	if (rc < 0 || usage.bytes <= bytes_max)
+		return rc;
+	rc = find_use(vault, workspace_of(newest), &use);
+	if (rc == 0 && use->count > 1)
+		rc = choose(vault, use, newest, divide(use, bytes_max / 2), oldest);
+	if (rc != 0 && rc != -ENOMEM)
+		return rc;
+	/* The quota holds even without memory, or if the newest row's own conversation takes over half of it. */
+	return entry_oldest_beyond(vault, newest, VAULT_WORKSPACE, bytes_max, oldest);
+}
