@@ -321,7 +321,7 @@ DEFINE_REPLY(on_answered, struct store_query, letter)
 /* NULL: the query begins at once. */
 static struct search_queue *queue_of(const struct store_query *query)
 {
-	if (query->of_client)
+	if (query->holder_key.data)
 		return &query->store->clients;
 	if (query->kind == STORE_QUERY_HISTOGRAM || query->kind == STORE_QUERY_BREAKDOWN ||
 		query->kind == STORE_QUERY_LATENCY || query->kind == STORE_QUERY_PEOPLE ||
@@ -347,10 +347,9 @@ static bool have_equal(enum dimension dimension, const struct store_query *a, co
 	return slice_equal(a->filter.equals[dimension], b->filter.equals[dimension]);
 }
 
-/* The queries of a team's people name their workspace in place of a key. */
 static bool are_of_one_key(const struct store_query *a, const struct store_query *b)
 {
-	return have_equal(DIMENSION_KEY, a, b) && have_equal(DIMENSION_WORKSPACE, a, b);
+	return slice_equal(a->holder_key, b->holder_key);
 }
 
 /* The key's next query goes behind those of other keys, so keys take turns. */
@@ -397,7 +396,7 @@ static void start_next(struct search_queue *queue, struct store_query *ended)
 	struct list *next;
 
 	list_remove(&ended->link);
-	if (ended->of_client)
+	if (ended->holder_key.data)
 		let_next_of_key_in(ended);
 	else
 		send_party_back(queue, ended);
@@ -465,7 +464,7 @@ static void on_query_at_reader(struct letter *letter)
 
 	assert_on_shard(&query->store->reader);
 	letter->open = answer_slice;
-	if (query->of_client && hold_back(query))
+	if (query->holder_key.data && hold_back(query))
 		return;
 	if (queue && queue->running_count == SEARCHES_MAX) {
 		list_append(&queue->waiting, &query->link);
@@ -475,7 +474,7 @@ static void on_query_at_reader(struct letter *letter)
 		queue->running_count++;
 		list_append(&queue->running, &query->link);
 	}
-	if (query->of_client || query->filter.bounds) /* even a short one lets those behind it get in line first */
+	if (query->holder_key.data || query->filter.bounds) /* even a short one lets those behind it get in line first */
 		shard_post(&query->store->reader, letter, &query->store->reader);
 	else
 		answer_slice(letter);

@@ -107,7 +107,7 @@ struct store_query {
 	struct slice time_zone;  /* of their days, hours and minutes; NULL data: UTC */
 	bool with_buckets;       /* of latencies */
 	bool of_runs;            /* a breakdown by run has only runs, each with its first call */
-	bool of_client;          /* a key's holder asks, and waits only behind other holders */
+	struct slice holder_key; /* this key's holder asks, and waits only behind other holders; NULL data: none */
 	/* Of spend: by what, in which days (UTC, since 1970, both included; 0 and UINT32_MAX: all time). */
 	enum counter_dimension dimension;
 	uint32_t from_day, to_day;

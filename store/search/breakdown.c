@@ -252,7 +252,7 @@ static void print_first_call(const struct store_query *query, struct kv *kv, uin
 		text_char(json, '{');
 		json_put_time(json, "timestamp", receipt.wall_ns);
 		json_put_text_or_null(json, "agent", receipt.agent);
-		if (!query->of_client) {
+		if (!query->holder_key.data) {
 			json_put_text_or_null(json, "user", receipt.user);
 			json_put_text_or_null(json, "user_name", receipt.user_name);
 		}

@@ -16,6 +16,13 @@ int page_add(struct store_query *query, struct slice bytes)
 	return 0;
 }
 
+/* A person also sees the calls that other keys made in their name, but a message may tell of those keys' budgets. */
+static void print_without_message(const struct store_query *query, struct receipt receipt, struct text *text)
+{
+	receipt.error.message = SLICE_NONE;
+	(query->print ? query->print : receipt_print)(&receipt, text);
+}
+
 static void print_receipt(
 	const struct store_query *query, const struct receipt *receipt, uint64_t place, struct text *text)
 {
@@ -30,6 +37,8 @@ static void print_receipt(
 		text_append(text, "id: ", place + 1, "\ndata: ");
 	if (query->format == STORE_FORMAT_CSV)
 		receipt_csv_row(receipt, query->namer, text);
+	else if (query->holder_key.data && !slice_equal(query->holder_key, receipt->key_id))
+		print_without_message(query, *receipt, text);
 	else
 		(query->print ? query->print : receipt_print)(receipt, text);
 	text_string(text, ends[query->format]);

@@ -621,8 +621,9 @@ static void ask_as_holders(struct world *world, size_t user_count, struct slice 
 		struct store_query *query = &holders->queries[i];
 
 		*query = (struct store_query){
-			.shard = shard, .done = count_holder, .kind = STORE_QUERY_LIST, .limit = 1, .of_client = true};
-		query->filter.equals[DIMENSION_KEY] = i < BUSY_QUERIES ? test_key(0) : last_key;
+			.shard = shard, .done = count_holder, .kind = STORE_QUERY_LIST, .limit = 1};
+		query->holder_key = i < BUSY_QUERIES ? test_key(0) : last_key;
+		query->filter.equals[DIMENSION_WORKSPACE] = SLICE("w"); /* as the people of all its teams ask */
 		query->filter.equals[DIMENSION_USER] = i < BUSY_QUERIES ? slice_of(&users[i % user_count], 1) : SLICE("");
 		store_query_start(world->store, query);
 	}

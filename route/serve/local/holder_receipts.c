@@ -80,7 +80,7 @@ static bool read_query(struct request *request, struct store_query *query)
 	if (end_ns > filter->since_ns && end_ns - filter->since_ns > DAYS_MAX * NS_PER_DAY)
 		return refuse(request, "A range has at most 93 days. Ask for a shorter one.", SLICE("since"));
 	holder_filter(request, filter);
-	query->of_client = true;
+	query->holder_key = slice_of_string(request->key->id);
 	return true;
 }
 

@@ -1,6 +1,6 @@
 // What somebody sees of their own usage after a move between teams.
 import assert from "node:assert/strict";
-import { receiptOf } from "../support/admin.mjs";
+import { admin, receiptOf } from "../support/admin.mjs";
 import { CHAT, ask, must } from "../support/bounds_world.mjs";
 import { openCluster } from "../support/cluster_world.mjs";
 import { KEY, chat } from "../support/harness.mjs";
@@ -38,6 +38,21 @@ const tests = {
     assert.deepEqual((await read(token, "calls")).data.map(({ request_id }) => request_id).sort(), own.sort());
     for (const route of ["spend", "runs"]) assert.equal((await read(token, route)).total.requests, own.length, route);
     assert.deepEqual((await read(KEY, "calls")).data, [], "a key that only claims the name");
+  },
+
+  async "a person does not read what another team's key was told of its budget"({ issuer, nodes }) {
+    const settings = { name: "poor", team: "old", budget: { monthly_usd: 1e-6 } };
+    const { secret } = await must(admin(nodes[0], "POST", "/admin/keys", settings));
+    const headers = { "x-user": "named" };
+    const { id } = await ask(nodes[0], secret, "POST", CHAT, chat("test/mock", { max_tokens: 500 }), headers);
+    await receiptOf(nodes[0], id);
+    const token = await issuer.token({ sub: "named", groups: ["new"] });
+    for (const node of nodes) {
+      const errorFor = async (key) => (await must(ask(node, key, "GET", "/v1/me/calls", undefined, headers))).data[0].error;
+      const told = await errorFor(secret);
+      assert.match(told.message, /budget/);
+      assert.deepEqual(await errorFor(token), { ...told, message: null });
+    }
   },
 };
 
