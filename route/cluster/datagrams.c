@@ -1,8 +1,6 @@
 /* The UDP socket. */
 #include "route/cluster/internal.h"
 
-#include "route/cluster/voters.h"
-
 #include <assert.h>
 #include <stdlib.h>
 
@@ -49,15 +47,6 @@ struct sockaddr_storage cluster_sockaddr_of(const struct gossip_address *address
 	return to.any;
 }
 
-/*
- * A node that cannot store its records, as on a full disk, can grant no lease. If it went on answering, it would stay
- * the owner of its workspaces. So it acts as if it were cut off, where there are voters to replace it.
- */
-static bool stands_aside(const struct cluster *cluster)
-{
-	return cluster->storage.failing && majority_in_force(cluster_majority(cluster));
-}
-
 static void on_received(struct op *op, int result, uint32_t flags, struct buffer *buffer)
 {
 	struct cluster_receive *receive = container_of(op, struct cluster_receive, datagram.op);
@@ -70,7 +59,7 @@ static void on_received(struct op *op, int result, uint32_t flags, struct buffer
 	if (result < 0 || !cluster_listens(cluster))
 		return;
 	from = cluster_address_of(&receive->datagram.peer);
-	if (!cluster_backlogged(cluster) && !stands_aside(cluster))
+	if (!cluster_backlogged(cluster))
 		gossip_receive(cluster_gossip(cluster), &from, slice_of(receive->bytes, (size_t)result));
 	cluster_datagrams_receive(cluster);
 }
@@ -119,7 +108,7 @@ void cluster_datagram_send(void *context, const struct gossip_address *to, struc
 	struct cluster *cluster = context;
 	struct send *send;
 
-	if (!cluster_speaks(cluster) || stands_aside(cluster))
+	if (!cluster_speaks(cluster))
 		return;
 	send = malloc(sizeof(*send) + bytes.size);
 	if (!send) {

@@ -117,9 +117,11 @@ static void check_voters(struct cluster *cluster, const struct majority *majorit
 	unsigned reachable = 0;
 
 	for (unsigned i = 0; i < voters->count; i++) {
-		if (majority_answers(majority, voters->ids[i]))
-			reachable++;
-		else if (in_force && !cluster_has_stopped(cluster, voters->ids[i]))
+		bool answers = majority_answers(majority, voters->ids[i]);
+		bool votes = answers && !majority_is_down(majority, voters->ids[i]); /* A full disk stores no vote. */
+
+		reachable += answers;
+		if (!votes && in_force && !cluster_has_stopped(cluster, voters->ids[i]))
 			dead.node = cluster_node_name(cluster, voters->ids[i], name);
 	}
 	metric_set(&cluster->metrics.voters, voters->count);
@@ -299,6 +301,11 @@ static unsigned list_seeds(void *cluster, uint64_t ids[static GOSSIP_SEEDS_MAX])
 	return cluster_seeds(cluster, ids);
 }
 
+static bool cannot_store(void *cluster)
+{
+	return ((const struct cluster *)cluster)->storage.failing;
+}
+
 static void on_message(void *context, const struct gossip_member *from, uint8_t type, struct slice body)
 {
 	majority_receive(((struct cluster_voters *)context)->majority, from->is.id, type, body);
@@ -344,9 +351,11 @@ int cluster_voters_open(struct cluster *cluster)
 	voters->cluster = cluster;
 	voters->logged_number = UINT64_MAX;
 	list_init(&voters->changes);
-	voters->majority = majority_open(cluster->gossip,
-		&(struct majority_host){
-			.context = cluster, .now_ns = now_ns, .seeds = list_seeds, .changed = cluster_progress});
+	voters->majority = majority_open(cluster->gossip, &(struct majority_host){.context = cluster,
+								  .now_ns = now_ns,
+								  .seeds = list_seeds,
+								  .changed = cluster_progress,
+								  .cannot_store = cannot_store});
 	cluster_add_user(cluster, &(struct cluster_user){.context = voters,
 					  .first_message = MAJORITY_FIRST_MESSAGE,
 					  .last_message = MAJORITY_LAST_MESSAGE,

@@ -85,9 +85,10 @@ static void print_status(const struct request *request, struct text *text)
 	const struct services *services = request->worker->services;
 	const struct settings *settings = request->settings;
 	bool draining = atomic_load(&services->drain_announced);
+	const char *status = store_writable(services->store) ? "serving" : "store_not_writable";
 
 	text_char(text, '{');
-	json_put_string(text, "status", draining ? "draining" : "serving");
+	json_put_string(text, "status", draining ? "draining" : status);
 	json_put_text(text, "version", slice_of_string(tollgate_version));
 	json_put_text(text, "node", services->node);
 	json_put_string(text, "region", settings->region);

@@ -224,12 +224,21 @@ static void on_grant(struct majority *majority, uint64_t from, struct request re
 	take_answer(majority, link, &request);
 }
 
+/*
+ * A node that cannot store its records can lend no money, so it lets its lease run out and the voters replace it. It
+ * still answers and grants, because the other disks may be full too.
+ */
+static bool stands_aside(const struct majority *majority)
+{
+	return majority->host.cannot_store && majority->host.cannot_store(majority->host.context);
+}
+
 static void ask(struct majority *majority, struct majority_link *link)
 {
 	struct request request = {.boot = own_boot(majority),
 		.sent_ms = majority->now_ns / NS_PER_MS,
 		.number = majority->state.number,
-		.grant = !is_deaf(majority, link)};
+		.grant = !is_deaf(majority, link) && !stands_aside(majority)};
 	uint8_t bytes[MESSAGE_BYTES_MAX];
 	struct packer writer = PACKER(bytes);
 

@@ -55,6 +55,8 @@ struct majority_host {
 	unsigned (*seeds)(void *context, uint64_t ids[static GOSSIP_SEEDS_MAX]);
 	/* An answer of the functions below may have changed. It may call them, and may write and send. */
 	void (*changed)(void *context);
+	/* Whether this node's records fail to reach its disk. May be NULL. */
+	bool (*cannot_store)(void *context);
 };
 
 /* ---- for the host ---- */

@@ -52,7 +52,7 @@ Operations:
       id: getStatus
       summary: Show version, counters and the store; a limited admin gets no counters
       answer:
-        status: =serving | =draining
+        status: =serving | =draining | =store_not_writable
         version: string
         node: string
         region: string | null

@@ -1,7 +1,8 @@
-// The disk of a workspace's owner fills up, while the two other voters have room.
+// Disks fill up in a cluster of three voters: that of a workspace's owner, or all of them.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import { smallDisk } from "../../faults/host.mjs";
 import { admin } from "../support/admin.mjs";
 import { CHAT, ask, must, outcome } from "../support/bounds_world.mjs";
@@ -12,6 +13,8 @@ const TAGS = Array.from({ length: 8 }, (_, i) => `tag${i}=${"x".repeat(1000)}`).
 const call = async (node, key, headers) =>
   outcome(await ask(node, key, "POST", CHAT, chat("test/mock", { max_tokens: 1 }), headers));
 const createKey = (node, name) => must(admin(node, "POST", "/admin/keys", { name, budget: { monthly_usd: 400 } }));
+const comesTo = (node, key, wanted) =>
+  until(async () => (await call(node, key.secret)).startsWith(wanted), `${wanted} at ${node.name}`);
 
 // The database sets space aside for some 20,000 receipts. This takes most of that back, and receipts use up the rest.
 async function fillOnce(node, disk) {
@@ -34,22 +37,21 @@ async function fill(node, disk) {
   }
 }
 
-async function open(build) {
-  const disk = await smallDisk(400);
-  assert.ok(disk.path, disk.why);
+async function open(build, count) {
+  const disks = await Promise.all(Array.from({ length: count }, () => smallDisk(400)));
+  for (const disk of disks) assert.ok(disk.path, disk.why);
   const cluster = await openCluster(build, {
-    nodes: [{ dataDir: `${disk.path}/data` }, {}, {}],
+    nodes: [0, 1, 2].map((i) => (disks[i] ? { dataDir: `${disks[i].path}/data` } : {})),
     voters: true,
     shards: 1,
   });
-  return { cluster, disk: disk.path, close: () => cluster.close().finally(disk.close) };
+  const close = () => cluster.close().finally(() => Promise.all(disks.map((disk) => disk.close())));
+  return { cluster, disks: disks.map((disk) => disk.path), close };
 }
 
 const tests = {
-  async "the others take over and name the node, which returns when it has space"({ cluster, disk }) {
+  async "the others take over and name the node, which returns when it has space"({ cluster, disks: [disk] }) {
     const [owner, ...others] = cluster.nodes;
-    const comesTo = (node, key, wanted) =>
-      until(async () => (await call(node, key.secret)).startsWith(wanted), `${wanted} at ${node.name}`);
     const leaked = await createKey(owner, "leaked");
     await comesTo(others[0], leaked, "200");
     await fill(owner, disk);
@@ -57,8 +59,9 @@ const tests = {
     const key = await createKey(others[0], "without-leases");
     for (const node of others) await comesTo(node, key, "200");
     assert.equal(await owner.ready(), false, "the disk is still full");
-    const isNamed = async () => (await must(admin(others[0], "GET", "/admin/status"))).nodes_dead.includes(owner.name);
-    await until(isNamed, "the status names the node");
+    const isNamed = async () =>
+      (await others[0].status()).problems.some(({ alarm, node }) => alarm === "voter_dead" && node === owner.name);
+    await until(isNamed, "an alarm names the node");
     await must(admin(others[0], "DELETE", `/admin/keys/${leaked.id}`));
 
     fs.rmSync(`${disk}/filler`);
@@ -68,4 +71,29 @@ const tests = {
   },
 };
 
-export const suites = [{ name: "an owner's full disk", open, tests }];
+const together = {
+  async "full nodes stay in touch, and serve again once two have space"({ cluster, disks }) {
+    const { nodes } = cluster;
+    const key = await createKey(nodes[0], "early");
+    for (const node of nodes) await comesTo(node, key, "200");
+    await Promise.all(nodes.map((node, i) => fill(node, disks[i])));
+    await sleep(20_000); // By now, silent nodes would have taken each other for dead.
+    for (const node of nodes) {
+      assert.equal((await must(admin(node, "GET", "/admin/cluster"))).takeover, "on");
+      assert.deepEqual((await must(admin(node, "GET", "/admin/status"))).nodes_dead, []);
+      assert.equal((await must(admin(node, "GET", "/admin/status"))).status, "store_not_writable");
+    }
+
+    for (const disk of disks.slice(1)) fs.rmSync(`${disk}/filler`);
+    await until(() => nodes[1].ready(), "the store has recovered");
+    const late = await createKey(nodes[1], "late");
+    for (const node of nodes.slice(1)) await comesTo(node, late, "200");
+    fs.rmSync(`${disks[0]}/filler`);
+    await comesTo(nodes[0], late, "200");
+  },
+};
+
+export const suites = [
+  { name: "an owner's full disk", open: (build) => open(build, 1), tests },
+  { name: "three full disks", open: (build) => open(build, 3), tests: together },
+];
