@@ -211,6 +211,18 @@ static const char *key_of(const struct starter *starter, enum starter_key which)
 	return starter->keys[which] ? starter->keys[which] : starter_keys[which].reference;
 }
 
+/* The editable part may have its own, and a field must not stand twice. */
+static void add_drain_timeout(const struct starter *starter, struct text *yaml)
+{
+	if (slice_contains(text_slice(yaml), SLICE("\ndrain_timeout_ms")))
+		return;
+	if (starter->is_file)
+		add(yaml, "# Running calls then get this long. The supervisor must wait for both.\n"
+			  "drain_timeout_ms: 100000\n");
+	else if (getenv(DRAIN_VARIABLE)) /* Only whoever starts the gateway knows how long its supervisor waits. */
+		add(yaml, "\ndrain_timeout_ms: ${" DRAIN_VARIABLE "}\n");
+}
+
 int starter_write(const struct starter *starter, struct text *yaml)
 {
 	const char *listen = starter->listen ? starter->listen : STARTER_LISTEN;
@@ -237,11 +249,8 @@ int starter_write(const struct starter *starter, struct text *yaml)
 	if (starter->is_file)
 		add(yaml, "\n# After SIGTERM, /readyz fails this long before calls are refused, so a balancer can "
 			  "react.\n"
-			  "drain_announce_ms: 5000\n"
-			  "# Running calls then get this long. The supervisor must wait for both.\n"
-			  "drain_timeout_ms: 100000\n");
-	else if (getenv(DRAIN_VARIABLE)) /* Only whoever starts the gateway knows how long its supervisor waits. */
-		add(yaml, "\ndrain_timeout_ms: ${" DRAIN_VARIABLE "}\n");
+			  "drain_announce_ms: 5000\n");
+	add_drain_timeout(starter, yaml);
 	return rc;
 }
 
