@@ -38,6 +38,16 @@ static struct slice seal_with_padding(struct guard *guard, struct slice json)
 	return seal_text(&seal, guard->arena, RESPONSES_SEALED_MARK, plain, 2);
 }
 
+/* A response repeats the client's tools, in which any number of objects could look like summaries. */
+static bool is_in_output(const struct place *place)
+{
+	for (; place->up; place = place->up)
+		if (!slice_equal(place->key, SLICE("output")) && !slice_equal(place->key, SLICE("item")) &&
+			!slice_equal(place->key, SLICE("response")))
+			return false;
+	return true;
+}
+
 bool summary_seal(struct walk *walk, const struct place *place)
 {
 	const struct json_parser *json = walk->json;
@@ -45,7 +55,7 @@ bool summary_seal(struct walk *walk, const struct place *place)
 	struct slice summary, table;
 	struct text both = {0};
 
-	if (!slice_equal(place->key, SLICE("encrypted_content")) ||
+	if (!slice_equal(place->key, SLICE("encrypted_content")) || !is_in_output(place->up) ||
 		!chat_is_type(json, place->up->value, "compaction") || !json_string(json, place->value).size ||
 		responses_summary(json, place->up->value).data)
 		return false;

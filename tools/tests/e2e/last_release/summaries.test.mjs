@@ -107,6 +107,14 @@ const tests = {
     assert.deepEqual(sentInput(world), [summaryOf()]);
   },
 
+  async "only a summary of the output gets a table, and not its like in a schema that the provider repeats"(world) {
+    const tools = [{ type: "function", name: "f", output_schema: { examples: [summaryOf(), { output: [summaryOf()] }] } }];
+    const output = [summaryOf(null)];
+    await world.answer(() => [200, { id: "resp_echo", object: "response", status: "completed", tools, output, usage: { input_tokens: 9, output_tokens: 9 } }]);
+    const { json } = await world.ask("/v1/responses", { model: "m", input: ADA, tools });
+    assert.deepEqual([json.tools, json.output], [tools, output]);
+  },
+
   async "the last release goes on from a summary of any length, and the build from one of the last release"(world) {
     const items = ["gAAAAa", "gAAAAab", "gAAAAabc"].map((text) => summaryOf(text));
     const responses = [];
