@@ -58,6 +58,7 @@ struct guard { /* Set the first four members and zero the rest. */
 	char *const *found_types; /* of the service whose findings are being hidden */
 	struct json_copy hidden;  /* the request with its values hidden, if personal_hide() made a copy */
 	struct text edited;       /* an editor's result, valid until the next edit */
+	const uint8_t *code_key;  /* see codes.h; NULL: placeholders have no codes */
 	uint32_t number_offset;   /* added to the number of each new placeholder */
 	bool names_conversation;  /* the request does, and a provider keeps that */
 	bool answer_is_json, answer_calls_tools, answer_altered;

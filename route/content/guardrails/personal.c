@@ -3,6 +3,7 @@
 #include "core/search.h"
 #include "proto/llm/chat/chat.h"
 #include "proto/pii/stream.h"
+#include "route/content/guardrails/codes.h"
 #include "route/content/guardrails/findings.h"
 #include "route/content/guardrails/keywords.h"
 
@@ -224,16 +225,19 @@ static const struct placeholder *add_numbered(struct guard *guard, const struct 
 {
 	struct found_kind *kind = guard_kind(guard, kind_name(guard, match));
 	char memory[NAME_BYTES_MAX];
-	struct text name;
+	struct text stem = text_over(memory, sizeof(memory)), name;
+	uint32_t number_in_code = 0;
 
 	if (!kind)
 		return NULL;
+	text_char(&stem, '<');
+	add_label(&stem, kind->name);
+	if (guard->code_key)
+		codes_add(guard, &stem, value);
 	do {
-		name = text_over(memory, sizeof(memory));
-		text_char(&name, '<');
-		add_label(&name, kind->name);
+		name = stem;
 		text_char(&name, '_');
-		text_u64(&name, guard->number_offset + ++kind->last_number);
+		text_u64(&name, guard->code_key ? ++number_in_code : guard->number_offset + ++kind->last_number);
 		text_char(&name, '>');
 	} while (placeholder_find(&guard->placeholders, PLACEHOLDER_NAME, text_slice(&name)));
 	return placeholder_add(&guard->placeholders, text_slice(&name), value);

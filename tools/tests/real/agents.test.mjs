@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { AGENTS, CLAUDE, CODEX, CODEX_6, COPILOT, GEMINI_CLI, OPENCODE, TITLE, costOf } from "./cast.mjs";
 import { work } from "./desk.mjs";
 
-const ADDRESS = "ada@example.org", MASKED = "(<EMAIL_[0-9]+>)";
+const ADDRESS = "ada@example.org", MASKED = "(<EMAIL_[A-Z_]*[0-9]+>)";
 const FILES = { TEAM: `Maintainer: ${ADDRESS}\n` };
 
 const builtIn = (agent) => ({ ...agent, heading: "With its built-in provider", usesSockets: true });
@@ -85,11 +85,12 @@ function compacts(build, agent, target, steps) {
 
 // Behind the compaction only the summary has the address.
 const SUMMARY = [{ when: `Maintainer: ${MASKED}`, text: "Handed over: $1" }, writeOwner(CODEX, "Handed over")];
-// The simulator encrypts its summary as hex. Another address is then the first that the gateway sees.
+// The simulator encrypts its summary as hex, from which the shell reads the placeholder's code. Another address is then the first that the gateway sees.
 const ENCRYPTED_SUMMARY = [
   { when: `Maintainer: ${MASKED}`, text: "Handed over: $1" },
-  { when: Buffer.from("Handed over: <EMAIL_1>").toString("hex"), ...CODEX_6.shell("printf 'Customer: bob@%s' example.net") },
-  { when: "Customer: <", ...CODEX_6.shell("echo '<EMAIL_1>' >OWNER && echo copied $((6 * 7))") },
+  { when: `${Buffer.from("Handed over: <EMAIL_").toString("hex")}(.{16})`,
+    ...CODEX_6.shell("printf 'Customer: bob@%s ' example.net; printf $1 | tr a-f A-F | basenc --base16 -d") },
+  { when: "Customer: <[A-Z_]+1> ([A-Z]{8})", ...CODEX_6.shell("echo '<EMAIL_$1_1>' >OWNER && echo copied $((6 * 7))") },
 ];
 
 // Claude Code defers NotebookEdit. The simulator refuses to call a tool that it was not offered.

@@ -4,6 +4,7 @@
 #include "route/serve/attempt/form.h"
 #include "route/serve/model/state/cache.h"
 #include "route/serve/model/state/shadow.h"
+#include "route/content/guardrails/codes.h"
 #include "route/content/guardrails/hook_check.h"
 #include "route/content/guardrails/summaries.h"
 #include "route/content/stored/compaction.h"
@@ -132,6 +133,8 @@ static void check_request(struct call *base)
 		return;
 	if (guard->policy.limits_tools)
 		guard_check_offered_tools(guard, payload->json);
+	if (payload->conversation && guard->policy.action == GUARD_MASK)
+		codes_begin(guard, payload->json, call->request->key->id);
 	call->base.guard->content = personal_hide(guard, payload->json);
 	if (guard->policy.action == GUARD_REDACT && guard->placeholders.count)
 		redact_kept_turn(call, personal_hide_copy);
