@@ -74,7 +74,7 @@ const tests = {
     assert.match(await user.shell("tollgate reload"), /^added teams.*\nReloaded, with 1 change\.\n$/);
     user.write("tollgate.yaml", file(user, "teams: [{ id: search, zzzzz: 1 }]\n"));
     const { code, stderr } = await user.tollgate("reload");
-    assert.deepEqual([code, /"zzzzz" \(expected one of id, display_name, workspace, budget, limits, models, users, alerts\)/.test(stderr)], [1, true], stderr);
+    assert.deepEqual([code, /"zzzzz" \(expected one of id, display_name, workspace, budget, limits, models, users, people_key, alerts\)/.test(stderr)], [1, true], stderr);
     user.write("tollgate.yaml", file(user, "teams: [{ id: search, zzzzz: 1 }, { id: ads, yyyyy: 1 }]\n"));
     assert.match((await user.tollgate("reload")).stderr, /^tollgate: .*not changed:\n\S*tollgate.yaml:\d+:\d+: .*"zzzzz".*\n\S*tollgate.yaml:\d+:\d+: .*"yyyyy".*\n$/);
     await gateway.stop();
