@@ -63,9 +63,9 @@ const CODE_PATTERNS = [
   String.raw`"(\w+_not_found)"`,
 ].map((pattern) => new RegExp(pattern, "g"));
 
-// These stand in the same places, but are an error's `type`, `kind` or `param`.
+// These stand in the same places, but are an error's `type`, `kind` or `param`, or a provider's code that the gateway only reads.
 const NOT_CODES = ["invalid_request_error", "authentication_error", "permission_error", "not_found_error", "overloaded",
-  "per_request", "max_tokens_per_request", "id", "limit", "after_id", "before_id"];
+  "per_request", "max_tokens_per_request", "id", "limit", "after_id", "before_id", "image_file_not_found"];
 
 export function errorCodes(text) {
   return [...new Set(CODE_PATTERNS.flatMap((pattern) => captures(text, pattern)))].filter((code) => !NOT_CODES.includes(code));
