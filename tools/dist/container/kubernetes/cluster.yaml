@@ -177,4 +177,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: 7463bc3ddccbcd23
+# Checksum of the chart and this file: d1e456deb2c9491d

@@ -142,4 +142,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: a2fc3385130e2afc
+# Checksum of the chart and this file: 98b4347b70fef69f

@@ -176,4 +176,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: 7a684e05af22f73f
+# Checksum of the chart and this file: 5380eb803adb6127

@@ -141,4 +141,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: 6f9ff6efd8b6b8c5
+# Checksum of the chart and this file: 882b0370ae20a064
