@@ -40,9 +40,10 @@ struct slice personal_screen_error(struct guard *guard, struct slice text, unsig
 /* False: the restorer would neither change these bytes nor learn from them, so they need not be parsed. */
 bool personal_concerns_restorer(const struct guard_editor *restorer, struct slice json);
 
+/* An offset counts even without placeholders, because the next summary has to carry it on. */
 static inline bool guard_restores(const struct guard *guard)
 {
-	return guard->policy.action == GUARD_MASK && guard->placeholders.count;
+	return guard->policy.action == GUARD_MASK && (guard->placeholders.count || guard->number_offset);
 }
 
 #endif

@@ -1,6 +1,7 @@
 /* See summaries.h. A table is the offset of later numbers, and then a row of placeholders. */
 #include "route/content/guardrails/summaries.h"
 
+#include "core/seeded_hash.h"
 #include "proto/llm/responses/conversation.h"
 #include "route/content/guardrails/seal.h"
 
@@ -53,7 +54,7 @@ bool summary_seal(struct walk *walk, const struct place *place)
 	const struct json_parser *json = walk->json;
 	struct guard *guard = walk->editor->guard;
 	struct slice summary, table;
-	struct text both = {0};
+	struct text parts = {0};
 
 	if (!slice_equal(place->key, SLICE("encrypted_content")) || !is_in_output(place->up) ||
 		!chat_is_type(json, place->up->value, "compaction") || !json_string(json, place->value).size ||
@@ -63,10 +64,23 @@ bool summary_seal(struct walk *walk, const struct place *place)
 	table = guard_allocated(guard, seal_table(guard));
 	if (guard_refuses(guard))
 		return true;
-	guard_add(guard, &both, summary);
-	guard_add(guard, &both, table);
-	walk_replace(walk, place->value, text_slice(&both));
+	guard_add(guard, &parts, summary);
+	guard_add(guard, &parts, table);
+	guard_add(guard, &parts, slice_of(&(char){SUMMARY_TABLE_SEPARATOR}, 1));
+	guard_add(guard, &parts, json_string(json, place->value));
+	walk_replace(walk, place->value, text_slice(&parts));
 	return true;
+}
+
+/*
+ * The summary still has the lost table's placeholders, so new values need numbers far from those. The hash gives the
+ * same numbers in each turn, and others after a further loss.
+ */
+static uint32_t offset_after_loss(struct slice table)
+{
+	enum { OFFSET_MIN = 100000, OFFSETS = 800000 };
+
+	return OFFSET_MIN + (uint32_t)(seeded_hash(0, table) % OFFSETS);
 }
 
 int summary_open_table(struct guard *guard, struct slice table)
@@ -74,8 +88,15 @@ int summary_open_table(struct guard *guard, struct slice table)
 	const struct seal seal = table_seal(guard);
 	struct slice plain = SLICE_NONE;
 	uint32_t offset;
-	int err = table.size > TABLE_BYTES_MAX ? -EBADMSG : seal_open(&seal, guard->arena, table, &plain);
+	int err;
 
+	if (table.size > TABLE_BYTES_MAX)
+		return -EBADMSG;
+	err = seal_open(&seal, guard->arena, table, &plain);
+	if (err == -EBADMSG) {
+		guard->number_offset = offset_after_loss(table);
+		return 0;
+	}
 	if (err)
 		return err;
 	if (plain.size < sizeof(offset))

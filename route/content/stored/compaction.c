@@ -82,12 +82,43 @@ int compaction_write(
 	return out.full ? -ENOMEM : 0;
 }
 
-/* An opened summary is shorter than a sealed one. */
+struct summary_parts {
+	struct slice sealed, table, copy; /* A summary of the gateway's own has only the first. */
+};
+
+static struct summary_parts parts_of(const struct json_parser *json, json_ref item)
+{
+	struct slice rest = responses_sealed_summary(json, item);
+	const struct slice sealed = slice_cut(&rest, SUMMARY_TABLE_SEPARATOR);
+	const struct slice table = slice_cut(&rest, SUMMARY_TABLE_SEPARATOR);
+
+	return (struct summary_parts){sealed, table, rest};
+}
+
+/*
+ * The copy needs no seal, since the client could send that text by itself. It counts only beside a table: such a
+ * request is opened just once, so copies within copies cost nothing.
+ */
+static int write_opened(const struct conversation *conversation, const struct summary_parts *parts, struct text *out)
+{
+	const struct seal seal = seal_of(conversation);
+	struct slice plain = SLICE_NONE;
+	int err = seal_open(&seal, conversation->stored.scope.arena, parts->sealed, &plain);
+
+	if (err == -EBADMSG && parts->table.size && parts->copy.size) {
+		text_json(out, parts->copy);
+		return 0;
+	}
+	if (!err)
+		text_add(out, plain);
+	return err;
+}
+
+/* An opened summary is shorter than a sealed one, unless the client has altered its copy. */
 int compaction_open(const struct conversation *conversation, struct slice *body)
 {
 	const struct stored_scope *scope = &conversation->stored.scope;
 	const struct json_parser *json = scope->json;
-	const struct seal seal = seal_of(conversation);
 	char *memory = arena_zalloc(scope->arena, body->size + BUFFER_PADDING_BYTES);
 	struct text out = text_over(memory, body->size);
 	size_t copied_bytes = 0;
@@ -96,22 +127,22 @@ int compaction_open(const struct conversation *conversation, struct slice *body)
 		return -ENOMEM;
 	for (json_ref v = json_first(json, json_member(json, 0, SLICE("input"))); v != JSON_NONE;
 		v = json_next(json, v)) {
-		struct slice code = responses_sealed_summary(json, v), plain, old;
+		const struct summary_parts parts = parts_of(json, v);
+		struct slice old;
 		int err;
 
-		if (!code.data)
+		if (!parts.sealed.data)
 			continue;
-		err = seal_open(&seal, scope->arena, slice_cut(&code, SUMMARY_TABLE_SEPARATOR), &plain);
-		if (err)
-			return err;
 		old = chat_member_json(json, v, SLICE("encrypted_content"));
 		text_add(&out, slice_of(body->data + copied_bytes, (size_t)(old.data - body->data) - copied_bytes));
-		text_add(&out, plain);
+		err = write_opened(conversation, &parts, &out);
+		if (err)
+			return err;
 		copied_bytes = (size_t)(old.data - body->data) + old.size;
 	}
 	text_add(&out, slice_after(*body, copied_bytes));
 	*body = text_slice(&out);
-	return 0;
+	return out.full ? -EBADMSG : 0;
 }
 
 struct slice compaction_last_table(const struct json_parser *request)
@@ -120,11 +151,10 @@ struct slice compaction_last_table(const struct json_parser *request)
 
 	for (json_ref v = json_first(request, json_member(request, 0, SLICE("input"))); v != JSON_NONE;
 		v = json_next(request, v)) {
-		struct slice rest = responses_sealed_summary(request, v);
+		const struct summary_parts parts = parts_of(request, v);
 
-		slice_cut(&rest, SUMMARY_TABLE_SEPARATOR);
-		if (rest.size)
-			table = rest;
+		if (parts.table.size)
+			table = parts.table;
 	}
 	return table;
 }

@@ -1,7 +1,7 @@
 // A summary that OpenAI has encrypted keeps its placeholders' values at any node, and the last release can go on from it.
 import assert from "node:assert/strict";
 import { named } from "../support/billed.mjs";
-import { KEY, startGateway } from "../support/harness.mjs";
+import { KEY, MASTER_KEY, startGateway } from "../support/harness.mjs";
 import { EVENTS, openScripted } from "../support/scripted_world.mjs";
 import { lastRelease } from "./programs.mjs";
 
@@ -20,6 +20,9 @@ const TRIGGER = { type: "compaction_trigger" };
 const said = (content) => ({ role: "assistant", content });
 const summaryOf = (encrypted_content = "gAAAAsummary") => ({ id: "cmp_1", type: "compaction", encrypted_content });
 const MESSAGE = { id: "msg_1", type: "message", role: "assistant", content: [{ type: "output_text", text: "<EMAIL_1> <EMAIL_2>" }] };
+const UNRESTORED = MESSAGE.content[0].text;
+const partsOf = ([item]) => item.encrypted_content.split(".");
+const [SEALED, TABLE, COPY] = [2, 3, 4];
 let responseCount = 0;
 
 // The provider answers with `item`.
@@ -44,9 +47,21 @@ const sentInput = (world) => world.calls.at(-1).body.input;
 const textOf = ({ output, error }) => error?.code ?? output[0].content[0].text;
 const goOn = async (world, input, options) => textOf(await turn(world, { input }, MESSAGE, options));
 
-async function restart(world, build) {
+async function restart(world, build, config = world.config) {
   await world.gateway.stop();
-  world.gateway = await startGateway(build, world);
+  world.gateway = await startGateway(build, { ...world, config });
+}
+
+// The same provider and store, while the gateway has another master key.
+async function underMasterKey(world, masterKey, work) {
+  let script;
+  await world.answer(() => script());
+  await restart(world, world.build, world.config.replace(MASTER_KEY, masterKey));
+  try {
+    return await work({ ...world, answer: (next) => (script = next) });
+  } finally {
+    await restart(world, world.build);
+  }
 }
 
 const tests = {
@@ -92,13 +107,48 @@ const tests = {
     }
   },
 
-  async "another workspace can use neither the summary nor its table"(world) {
+  async "another workspace gets none of a table's values"(world) {
     const key = "stranger";
     const { output } = await compact(world, [said(ADA)]);
     const own = await turn(world, { input: [said(BOB), TRIGGER] }, summaryOf(), { key });
-    const table = output[0].encrypted_content.split(".").at(-1);
-    for (const item of [output[0], summaryOf(own.output[0].encrypted_content.replace(/[^.]+$/, table))])
-      assert.equal(await goOn(world, [item], { key }), "invalid_encrypted_content");
+    const mixed = partsOf(own.output).with(TABLE, partsOf(output)[TABLE]);
+    for (const item of [output[0], summaryOf(mixed.join("."))])
+      assert.equal(await goOn(world, [item], { key }), UNRESTORED);
+  },
+
+  async "a conversation goes on after each new master key, and no old placeholder gets a new value"(world) {
+    let response = await compact(world, [said(ADA)]);
+    const lost = ["<EMAIL_1>"];
+    for (const masterKey of [`${MASTER_KEY}-second`, `${MASTER_KEY}-third`]) {
+      await underMasterKey(world, masterKey, async (node) => {
+        const { id, output } = response;
+        assert.equal(await goOn(node, [...output, said(BOB)]), UNRESTORED);
+        const name = sentInput(node)[1].content;
+        const message = { ...MESSAGE, content: [{ type: "output_text", text: `${lost} ${name}` }] };
+        const withoutValues = await compact(node, output);
+        for (const body of [
+          { input: [...output, said(BOB)] },
+          { previous_response_id: id, input: [said(BOB)] },
+          { input: [...withoutValues.output, said(BOB)] },
+        ]) {
+          assert.equal(textOf(await turn(node, body, message)), `${lost} ${BOB}`);
+          assert.deepEqual(sentInput(node), [summaryOf(), said(name)]);
+        }
+        response = await compact(node, [...output, said(BOB)]);
+        assert.equal(textOf(await turn(node, { input: response.output }, message)), `${lost} ${BOB}`);
+        lost.push(name);
+      });
+    }
+  },
+
+  async "the copy of a summary stays one string, and a damaged item without a copy or a table is refused"(world) {
+    const parts = partsOf((await compact(world, [said(ADA)])).output).with(SEALED, "AAAA");
+    for (const copy of ['"}],"model":"other', "a.b\\", "\0\né", parts.join(".")]) {
+      assert.equal(await goOn(world, [summaryOf(parts.with(COPY, copy).join("."))]), `${ADA} <EMAIL_2>`);
+      assert.deepEqual(sentInput(world), [summaryOf(copy)]);
+    }
+    for (const damaged of [parts.with(COPY, ""), parts.with(TABLE, ""), parts.with(TABLE, "A".repeat(140000))])
+      assert.equal(await goOn(world, [summaryOf(damaged.join("."))]), "invalid_encrypted_content");
   },
 
   async "a summary without values stays as it is, and one with values opens without guardrails"(world) {
