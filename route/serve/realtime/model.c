@@ -59,15 +59,35 @@ struct usage realtime_response_most(const struct model_settings *model, uint64_t
 		.completion_tokens = model->max_output_tokens ? model->max_output_tokens : REALTIME_OUTPUT_TOKENS};
 }
 
-static int64_t most_nusd(const struct call *call, const struct model_settings *model, const struct usage *most)
+/* The model may be a transcriber, or be of a newer configuration than the session's deployment. */
+static const struct price_settings *price_in_session(
+	const struct model_settings *model, const struct deployment_settings *serving)
+{
+	const struct price_settings *alike = NULL;
+
+	for (unsigned i = 0; i < model->deployment_count; i++) {
+		const struct deployment_settings *deployment = &model->deployments[i];
+
+		if (strcmp(deployment->provider_name, serving->provider_name) != 0 ||
+			strcmp(deployment->upstream_model, serving->upstream_model) != 0)
+			continue;
+		if (slice_equal(slice_of_string(deployment->credential), slice_of_string(serving->credential)))
+			return deployment_price(model, deployment);
+		if (!alike)
+			alike = deployment_price(model, deployment);
+	}
+	return alike ? alike : provider_price(model, serving->provider_name);
+}
+
+static int64_t most_nusd(const struct call *call, const struct price_settings *price, const struct usage *most)
 {
 	uint64_t wall_ns = call->request->received_wall_ns;
 	const struct price_bound tokens = {
 		most->prompt_tokens, most->completion_tokens, wall_ns, .extras = PRICE_EXTRA_AUDIO};
 	const struct usage time = {.audio_ms = most->audio_ms};
 
-	return add_nusd(price_bound_nusd(model_covering_price(model), &tokens, call_fee_ppm(call)),
-		price_cost(price_at(model_covering_price(model), wall_ns), &time, call_fee_ppm(call)).total_nusd);
+	return add_nusd(price_bound_nusd(price, &tokens, call_fee_ppm(call)),
+		price_cost(price_at(price, wall_ns), &time, call_fee_ppm(call)).total_nusd);
 }
 
 static bool find_limits(struct call *call, const struct model_settings *model)
@@ -85,7 +105,8 @@ static bool find_limits(struct call *call, const struct model_settings *model)
 	return true;
 }
 
-enum call_step realtime_set_price(struct call *call, const struct model_settings *model, const struct usage *most)
+enum call_step realtime_set_price(struct call *call, const struct model_settings *model, const struct usage *most,
+	const struct candidate *candidates, unsigned candidate_count)
 {
 	struct limit_request *key = &call->limits.key;
 	struct limit_price *price = arena_alloc(&call->request->arena, sizeof(*price));
@@ -100,24 +121,17 @@ enum call_step realtime_set_price(struct call *call, const struct model_settings
 						 SLICE("This virtual key has a budget, and this model has no price. "
 						       "Use another model, or tell the gateway's operator."),
 						 SLICE("model")));
-	price->nusd = most_nusd(call, model, most);
+	for (unsigned i = 0; i < candidate_count; i++) {
+		int64_t nusd = most_nusd(call, price_in_session(model, candidates[i].deployment), most);
+
+		price->nusd = MAX(price->nusd, nusd);
+	}
 	if (key->subject->per_request_nusd >= 0 && price->nusd > key->subject->per_request_nusd)
 		return limit_refuse_per_request(call, price->nusd);
 	key->ask = (struct limit_ask){.prices = price, .price_count = 1, .nusd = price->nusd, .hosted = price->hosted};
 	key->ask.may_wait_for_money = true;
 	call->limits.advice = "Use a cheaper model";
 	return CALL_NEXT;
-}
-
-/* The model may be a transcriber, or be of a newer configuration than the session's deployment. */
-static const struct price_settings *price_in_session(
-	const struct model_settings *model, const struct deployment_settings *serving)
-{
-	for (unsigned i = 0; i < model->deployment_count; i++)
-		if (strcmp(model->deployments[i].provider_name, serving->provider_name) == 0 &&
-			strcmp(model->deployments[i].upstream_model, serving->upstream_model) == 0)
-			return deployment_price(model, &model->deployments[i]);
-	return provider_price(model, serving->provider_name);
 }
 
 void realtime_charge(struct call *call, const struct model_settings *model, const struct part *part)

@@ -45,7 +45,9 @@ static enum call_step set_price(struct call *base)
 {
 	struct part_call *call = part_call_of(base);
 
-	return call->part->kind == PART_EVENT ? CALL_ATTEMPT : realtime_set_price(base, call->model, &call->part->most);
+	if (call->part->kind == PART_EVENT)
+		return CALL_ATTEMPT;
+	return realtime_set_price(base, call->model, &call->part->most, call->part->session->provider.candidate, 1);
 }
 
 static enum call_step admit(struct call *base)

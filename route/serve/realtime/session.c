@@ -198,10 +198,10 @@ static enum call_step check_guardrails(struct call *call)
 /* A response that is refused later may have any prompt that fits the model. */
 static enum call_step set_price(struct call *call)
 {
-	const struct model_settings *model = session_of(call)->model;
-	const struct usage most = realtime_response_most(model, UINT64_MAX);
+	const struct realtime_session *session = session_of(call);
+	const struct usage most = realtime_response_most(session->model, UINT64_MAX);
 
-	return realtime_set_price(call, model, &most);
+	return realtime_set_price(call, session->model, &most, session->candidates, session->candidate_count);
 }
 
 static enum call_step settle(struct call *call)

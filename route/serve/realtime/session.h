@@ -192,7 +192,9 @@ void session_advance(struct realtime_session *session);
 
 /* The model of that name in the call's configuration. NULL: call->error says why the call may not use it. */
 const struct model_settings *realtime_find_model(struct call *call, struct slice name);
-enum call_step realtime_set_price(struct call *call, const struct model_settings *model, const struct usage *most);
+/* The call does not reserve again, so it asks for the price at the most expensive of the candidates. */
+enum call_step realtime_set_price(struct call *call, const struct model_settings *model, const struct usage *most,
+	const struct candidate *candidates, unsigned candidate_count);
 void realtime_charge(struct call *call, const struct model_settings *model, const struct part *part);
 void realtime_fill_receipt(struct call *call, const struct model_settings *model, const struct candidate *candidate);
 struct usage realtime_response_most(const struct model_settings *model, uint64_t prompt_tokens);

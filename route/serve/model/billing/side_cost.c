@@ -203,7 +203,7 @@ static int64_t candidate_nusd(struct cost_sum *sum)
 		!prompt_bound_tokens(
 			&call->body.prompt, sum->candidate->provider->kind, model->context_window, &sum->prompt_tokens))
 		return 0;
-	speaker.price = model_covering_price(model);
+	speaker.price = model->covering_price ? deployment_price(model, sum->candidate->deployment) : &model->price;
 	plain_nusd = pass_nusd(sum, &speaker, speaker.output_tokens);
 	add_turn(sum, &speaker);
 	for (const struct side_call *side = sides->list; side < sides->list + sides->count; side++)

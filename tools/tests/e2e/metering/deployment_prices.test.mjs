@@ -44,6 +44,7 @@ const CATALOG = { source: "ours", providers: [{ name: "openai", models: [
 const AWS = "kind: bedrock, base_url: ORIGIN, claude_api: invoke";
 const MODELS = [...Object.values(PAIRS).map((pair, index) => ({ id: `pair-${index}`, deployments: pair.slice(0, 2) })),
   { id: "spared", deployments: [MINI, { ...ASTRA, weight: 0 }] },
+  { id: "compacted", deployments: [OPUS, { ...US, weight: 0, price: evenly(2000) }] },
   { id: "makers", deployments: [{ ...ASTRA, weight: 0 }, LISTED.flat] },
   { id: "astra", ...at("openai", "gpt-6-astra") }, { id: "opus", ...OPUS }, { id: "bedrock", ...GLOBAL },
   { id: "profile", ...at("aws", PROFILE), catalog_model: GLOBAL.upstream_model }];
@@ -92,6 +93,15 @@ const spares = {
         const { status } = await world.ask("/v1/chat/completions", { model: "spared", ...HELLO, stream }, options);
         assert.deepEqual([status, ...world.calls.map(({ body }) => limitOf(body))], [200, OUTPUT_TOKENS]);
       }
+  },
+
+  async "a compaction is reserved, but not at the price of a spare that the key cannot reach"(world) {
+    const body = { model: "compacted", ...HELLO, context_management: { edits: [{ type: "compact_20260112", trigger: { type: "input_tokens", value: 1 } }] } };
+    for (const [budgetUsd, expected] of [[1, 402], [10, 200]]) {
+      const { options } = await openAccount(world, budgetUsd, { routing: { blocked_providers: ["aws"] } });
+      await world.answer((call) => [200, answerTo(call)]);
+      assert.equal((await world.ask("/v1/messages", body, options)).status, expected);
+    }
   },
 
   async "another maker's deployment still serves a tier that only the first has a price for"(world) {

@@ -103,6 +103,22 @@ const tests = {
     }
   },
 
+  async "deployments that differ only in their credential keep their own prices"(world) {
+    const { socket, receipts } = await open(world, {}, "two-accounts");
+    await answer(socket, CREATE, "response.done");
+    assert.equal((await receipts(1))[0].cost.total_usd, RESPONSE_USD);
+  },
+
+  // The largest response costs 0.40 USD, and 40 at the spare.
+  async "a session reserves for a spare that it can reach, and its responses do not"(world) {
+    assert.equal((await connect(world, "/v1/realtime?model=spared", await newKey(world, { budget: { daily_usd: 39 } }))).status, 402);
+    for (const fields of [{ budget: { daily_usd: 41 } }, { budget: { daily_usd: 1 }, routing: { blocked_providers: ["azure"] } }]) {
+      const { socket } = await open(world, fields, "spared");
+      socket.say(CREATE);
+      assert.equal((await socket.next()).type, "response.created");
+    }
+  },
+
   async "a bound on the model counts its responses"(world) {
     const { socket } = await open(world, { budget: { models: [{ match: "voice", daily_usd: 0.5 }] } });
     await answer(socket, CREATE, "response.done");
@@ -256,6 +272,11 @@ const tests = {
 async function settings(world) {
   const { providers, models } = await socketSettings(world);
   providers.push({ ...providers.find(({ name }) => name === "openai"), name: "cheap", discount_percent: 50 });
+  providers.push({ ...providers.find(({ name }) => name === "openai"), name: "accounts", credentials: ["a", "b"].map((name) => ({ name, api_key: PROVIDER_KEY })) });
+  const voice = { ...models.find(({ id }) => id === "voice"), provider: undefined };
+  const spare = { weight: 0, price: { input: 400, output: 1600, audio_input: 3200, audio_output: 6400 } };
+  models.push({ ...voice, id: "spared", deployments: [{ provider: "openai" }, { provider: "azure", ...spare }] },
+    { ...voice, id: "two-accounts", deployments: [{ provider: "accounts", credential: "a", ...spare }, { provider: "accounts", credential: "b" }] });
   models.push({ id: "new-voice", provider: "openai", upstream_model: "gpt-realtime", catalog_provider: "mistral", price: { input: 4, output: 16 } },
     { id: "two-voices", deployments: [{ provider: "cheap", upstream_model: "gpt-realtime-mini", weight: 0 }, { provider: "cheap", upstream_model: "gpt-realtime" }] },
     { id: "cheap-voice", upstream_model: "gpt-realtime", deployments: [{ provider: "cheap" }, { provider: "openai", weight: 0 }] });
