@@ -21,6 +21,7 @@ struct majority_link {
 	uint64_t asked_ns, answered_ns;
 	uint64_t waiting_ns; /* when the oldest unanswered request was sent; 0: there is none */
 	uint64_t until_ns;   /* the end of its grant */
+	bool cannot_store;   /* so its latest answer said */
 	struct majority_silent silent;
 };
 

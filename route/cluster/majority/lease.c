@@ -42,6 +42,11 @@ static bool lists(const struct majority_silent *silent, uint64_t node)
 	return array_has_u64(silent->ids, silent->count, node);
 }
 
+static bool cannot_store(const struct majority *majority)
+{
+	return majority->host.cannot_store && majority->host.cannot_store(majority->host.context);
+}
+
 /* ---- as a voter ---- */
 
 bool majority_granted(const struct majority *majority, uint64_t node)
@@ -135,6 +140,8 @@ static void on_renew(struct majority *majority, uint64_t from, struct request re
 	pack_u8(&writer, (uint8_t)majority->silent.count);
 	for (unsigned i = 0; i < majority->silent.count; i++)
 		pack_u64(&writer, majority->silent.ids[i]);
+	if (cannot_store(majority))
+		pack_u8(&writer, true);
 	gossip_send(majority->gossip, from, MESSAGE_GRANT, packed(&writer));
 }
 
@@ -221,16 +228,24 @@ static void on_grant(struct majority *majority, uint64_t from, struct request re
 		return;
 	link = &majority->links[found - majority->links];
 	link->silent = silent;
+	link->cannot_store = unpack_u8(reader); /* 0 if the message has ended */
 	take_answer(majority, link, &request);
 }
 
 /*
  * A node that cannot store its records can lend no money, so it lets its lease run out and the voters replace it. It
- * still answers and grants, because the other disks may be full too.
+ * still answers and grants, because the other disks may be full too. While too few voters can store a vote, nobody can
+ * replace it, so it keeps its lease and goes on counting rate limits.
  */
 static bool stands_aside(const struct majority *majority)
 {
-	return majority->host.cannot_store && majority->host.cannot_store(majority->host.context);
+	unsigned voter_count = majority->state.voters.count, able = 0;
+
+	if (!cannot_store(majority))
+		return false;
+	for (const struct majority_link *link = majority->links; link < majority->links + voter_count; link++)
+		able += link->voter != majority->self && !link->cannot_store && majority_answers(majority, link->voter);
+	return able >= majority_of(voter_count);
 }
 
 static void ask(struct majority *majority, struct majority_link *link)

@@ -1,4 +1,4 @@
-// Disks fill up in a cluster of three voters: that of a workspace's owner, or all of them.
+// Disks fill up in a cluster of three voters: that of a workspace's owner, two, or all of them.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -37,13 +37,14 @@ async function fill(node, disk) {
   }
 }
 
-async function open(build, count) {
+async function open(build, count, settings) {
   const disks = await Promise.all(Array.from({ length: count }, () => smallDisk(400)));
   for (const disk of disks) assert.ok(disk.path, disk.why);
   const cluster = await openCluster(build, {
     nodes: [0, 1, 2].map((i) => (disks[i] ? { dataDir: `${disks[i].path}/data` } : {})),
     voters: true,
     shards: 1,
+    cluster: settings,
   });
   const close = () => cluster.close().finally(() => Promise.all(disks.map((disk) => disk.close())));
   return { cluster, disks: disks.map((disk) => disk.path), close };
@@ -93,7 +94,25 @@ const together = {
   },
 };
 
+const irreplaceable = {
+  async "a full owner counts rate limits until a majority can replace it"({ cluster, disks }) {
+    const { nodes } = cluster;
+    const RPM = 40;
+    const key = await must(admin(nodes[0], "POST", "/admin/keys", { name: "limited", limits: { rpm: RPM } }));
+    await comesTo(nodes[2], await createKey(nodes[0], "early"), "200");
+    for (const i of [1, 0]) await fill(nodes[i], disks[i]);
+    await sleep(20_000); // By now, a lease that is not renewed has run out.
+    for (let n = 0; n < RPM; n++) assert.equal(await call(nodes[2], key.secret), "200", `call ${n}`);
+
+    fs.rmSync(`${disks[1]}/filler`);
+    await comesTo(nodes[2], await createKey(nodes[2], "late"), "200");
+    fs.rmSync(`${disks[0]}/filler`);
+    await cluster.joined();
+  },
+};
+
 export const suites = [
   { name: "an owner's full disk", open: (build) => open(build, 1), tests },
+  { name: "two full disks", open: (build) => open(build, 2, { lease_wait_ms: 3000, limits_cut_off: "deny" }), tests: irreplaceable },
   { name: "three full disks", open: (build) => open(build, 3), tests: together },
 ];
