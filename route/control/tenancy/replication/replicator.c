@@ -22,11 +22,27 @@ static uint8_t class_of(struct slice name)
 	return name.data[0] == OBJECT_KEY ? RECORD_CLASS_KEY : RECORD_CLASS_OBJECT;
 }
 
-/* A malformed record is skipped, so that it cannot hide the others. */
-static int merge_records(const struct gossip *gossip, struct slice name, struct object *object)
+/* What two nodes have written at the same time may be too large together. */
+static int merge(const struct replicator *replicator, struct slice name, struct object *object, struct slice other)
 {
+	struct log_writer *log = cluster_log(replicator->cluster);
+	int rc = object_merge(object, other);
+
+	if (rc == -E2BIG && log && slice_equal(name, SLICE(SHARED_RETENTION_NAME)))
+		log_say(log, LOG_WARN,
+			"the cluster's record of retentions is full, so one node's values are left out: "
+			"set each workspace's retention explicitly",
+			NULL, 0);
+	return rc;
+}
+
+/* A malformed record is skipped, so that it cannot hide the others. */
+static int merge_records(const struct replicator *replicator, struct slice name, struct object *object)
+{
+	const struct gossip *gossip = cluster_gossip(replicator->cluster);
+
 	for (const struct gossip_record *at = gossip_first(gossip, class_of(name), name); at; at = gossip_next(at))
-		if (object_merge(object, at->value) == -ENOMEM)
+		if (merge(replicator, name, object, at->value) == -ENOMEM)
 			return -ENOMEM;
 	return 0;
 }
@@ -42,10 +58,10 @@ static int write_record(struct replicator *replicator, const char *name, struct 
 	struct gossip *gossip = cluster_gossip(replicator->cluster);
 	struct gossip_record record = {.id = slice_of_string(name), .urgent = seq != NULL};
 	struct object merged = {0};
-	int rc = merge_records(gossip, record.id, &merged);
+	int rc = merge_records(replicator, record.id, &merged);
 
 	if (rc == 0)
-		rc = object_merge(&merged, object);
+		rc = merge(replicator, record.id, &merged, object);
 	record.class = class_of(record.id);
 	record.value = object_bytes(&merged);
 	if (rc > 0 || (rc == 0 && seq))
@@ -218,7 +234,7 @@ static void take_names(struct replicator *replicator, struct batch *batch, const
 		read_name(name, trie_first(names)->name)) {
 		struct object object = {0};
 
-		if (merge_records(cluster_gossip(replicator->cluster), slice_of_string(name), &object) < 0 ||
+		if (merge_records(replicator, slice_of_string(name), &object) < 0 ||
 			!trie_remove(&replicator->arrivals[0].names, slice_of_string(name)) ||
 			!trie_remove(&replicator->arrivals[1].names, slice_of_string(name))) {
 			object_free(&object);

@@ -1,6 +1,7 @@
 #include "route/control/tenancy/replication/shared_retention.h"
 
 #include "core/clock.h"
+#include "core/log.h"
 #include "core/pack.h"
 #include "route/control/tenancy/retention/chosen.h"
 
@@ -99,16 +100,30 @@ static int write_field(struct object *object, struct slice id, struct chosen_ret
 	return object_merge_fields(object, 0, false, &field, 1);
 }
 
-/* A workspace that no longer fits into the object keeps its retention only at the nodes that know it. */
-static bool share(struct tenant_tables *tables, struct slice id, struct batch_item *item)
+static void warn_of_full_object(const struct tenancy *tenancy, struct slice id)
 {
+	if (tenancy->log)
+		log_event(tenancy->log, LOG_WARN,
+			"the cluster's record of retentions is full, so a new node will not learn this workspace's: "
+			"set its retention explicitly",
+			LOG_TEXT("workspace", id));
+}
+
+/* A value that does not fit into the object counts as shared all the same, so that it is reported only once. */
+static bool share(struct tenancy *tenancy, struct slice id, struct batch_item *item)
+{
+	struct tenant_tables *tables = &tenancy->tables;
 	struct retention_history history = chosen_retention_history(tables, id);
 	const struct chosen_retention next = next_shared(&history);
 	bool is_shared = history.shared.receipts_days || needs_sharing(tables, id, history.own);
 
 	if (is_shared && memcmp(&next, &history.shared, sizeof(next)) != 0) {
-		if (write_field(&item->object, id, next) == -ENOMEM)
+		int rc = write_field(&item->object, id, next);
+
+		if (rc == -ENOMEM)
 			return false;
+		if (rc == -E2BIG)
+			warn_of_full_object(tenancy, id);
 		item->store_had_more = true;
 		history.shared = next;
 	}
@@ -122,7 +137,7 @@ int shared_retention_exchange(struct tenancy *tenancy, struct batch_item *item)
 	bool good = take_object(tenancy, object_view(object_bytes(&item->object)));
 
 	for (const struct trie_entry *at = trie_first(known); good && at; at = trie_after(known, at->name))
-		good = share(&tenancy->tables, at->name, item);
+		good = share(tenancy, at->name, item);
 	return good ? 0 : -ENOMEM;
 }
 

@@ -1,8 +1,11 @@
 /* Objects merge to the same bytes in any order, deletions and revocations last, and unknown fields survive a change. */
 #include "core/clock.h"
+#include "core/log.h"
 #include "core/rand.h"
 #include "core/schema.h"
 #include "route/control/tenancy/replication/object_row.h"
+#include "route/control/tenancy/replication/shared_retention.h"
+#include "route/control/tenancy/retention/chosen.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -219,6 +222,36 @@ static void all_of_meta_is_replicated(void **state)
 	}
 }
 
+static void a_retention_that_does_not_fit_is_logged_once(void **state)
+{
+	static char filler[OBJECT_BYTES_MAX - 16];
+	static struct tenant_index tenants;
+	static struct settings_ref config = {.tenants = &tenants};
+	static struct tenancy tenancy = {.config = &config};
+	struct object_field field = {.name = SLICE("other"), .value = slice_of(filler, sizeof(filler))};
+	struct batch_item item = {0};
+	FILE *file = tmpfile();
+	struct log *log;
+
+	(void)state;
+	assert_non_null(file);
+	assert_int_equal(log_open(&log, LOG_WARN, LOG_JSON, fileno(file)), 0);
+	tenancy.log = log_writer_open(log);
+	assert_int_equal(object_merge_fields(&item.object, 0, false, &field, 1), 1);
+	assert_true(trie_put(&tenancy.retention.workspaces, SLICE("late"), NULL, NULL));
+	assert_true(
+		chosen_retention_put(&tenancy.tables, SLICE("late"), (struct chosen_retention){.receipts_days = 400}));
+	for (unsigned round = 0; round < 2; round++)
+		assert_int_equal(shared_retention_exchange(&tenancy, &item), 0);
+	assert_int_equal(log_flush(log), 1);
+
+	trie_fini(&tenancy.tables.retentions);
+	trie_fini(&tenancy.retention.workspaces);
+	object_free(&item.object);
+	log_close(log);
+	assert_int_equal(fclose(file), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -231,6 +264,7 @@ int main(void)
 		cmocka_unit_test(a_deletion_beats_an_update_but_not_a_new_one),
 		cmocka_unit_test(unknown_fields_survive),
 		cmocka_unit_test(all_of_meta_is_replicated),
+		cmocka_unit_test(a_retention_that_does_not_fit_is_logged_once),
 	};
 	int failed;
 
