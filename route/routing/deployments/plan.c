@@ -162,7 +162,7 @@ static struct input_health read_health(
 	} else if (health.verdict == VERDICT_NO_CREDENTIAL) {
 		health.last_resort = credential_probe_is_due(r, option);
 	} else if (health.verdict == VERDICT_BREAKER_OPEN) {
-		health.last_resort = breaker->by_rate && breaker->state == BREAKER_OPEN;
+		health.last_resort = breaker->by_rate; /* until a probe fails */
 	} else if (health.verdict == VERDICT_CHOSEN && breaker->state != BREAKER_CLOSED) {
 		/* Where all of a party's calls pass, they must not all be drawn to what may be down. */
 		health.probe_due =

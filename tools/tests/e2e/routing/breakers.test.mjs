@@ -643,6 +643,27 @@ const unhedged = {
   },
 };
 
+const recovering = {
+  async "calls that have no other deployment still go while a probe is under way"(world) {
+    const { promise: hold, resolve: release } = Promise.withResolvers();
+    let calls = 0;
+    world.provider.behave = () => (calls++ % 2 ? { status: 500 } : {});
+    await times(20, () => ask(world, "t/three"));
+    assert.equal((await deployment(world, "three/default/m")).breaker, "open");
+    world.provider.behave = () => ({ hold });
+    const held = [];
+    await eventually(async () => {
+      held.push(ask(world, "t/three"));
+      return (await deployment(world, "three/default/m")).breaker === "half_open";
+    }, "a probe");
+    await eventually(() => world.provider.now.three, "it arrives");
+    world.provider.behave = () => ({});
+    const beside = await ask(world, "t/three").finally(release);
+    for (const answer of [beside, ...await Promise.all(held)]) assert.equal(answer.status, 200);
+  },
+};
+
+const QUICK_RATE = "{ breaker: { window_ms: 600000, open_ms: 1 }, retries: { max_attempts: 1 } }";
 const RATE = "{ breaker: { consecutive_failures: 1000000, window_ms: 600000, open_ms: 600000 }, retries: { max_attempts: 1 } }";
 const NEVER = "breaker: { consecutive_failures: 1000000, min_requests: 1000000 }";
 const SLOW = "{ breaker: { consecutive_failures: 3, open_ms: 60000 }, retries: { pause_ms: 0 } }";
@@ -660,4 +681,5 @@ export const suites = [
   { name: "breakers without a retry budget", open: world(`{ ${NEVER}, retries: { budget_percent: 100, pause_ms: 0 } }`), tests: unbound },
   { name: "breakers over shards", open: world(SLOW, 2), tests: told },
   { name: "breakers over shards, by share", open: world(RATE, 2), tests: shared },
+  { name: "breakers' probes, by share", open: world(QUICK_RATE), tests: recovering },
 ];
