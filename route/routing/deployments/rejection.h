@@ -42,10 +42,4 @@ static inline bool deployment_may_probe(const struct deployment *d, unsigned sha
 /* A workspace or a caller in blames and retry budgets. 0 for NULL. */
 uint64_t party_number(const char *id);
 
-/* For retry_budget_take(): a party's calls of one family of APIs. */
-static inline uint32_t retry_caller(const char *party, enum api api)
-{
-	return (uint32_t)(party_number(party) >> 32) + api_families[api];
-}
-
 #endif

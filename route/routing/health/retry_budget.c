@@ -1,6 +1,8 @@
 /* Requests and retries by the second: see retry_budget.h. */
 #include "route/routing/health/retry_budget.h"
 
+#include <sys/param.h>
+
 #define SECOND_NS UINT64_C(1000000000)
 
 static struct retry_second *second_of(struct retry_budget *budget, uint64_t now_ns)
@@ -23,35 +25,36 @@ static bool is_recent(const struct retry_second *slot, const struct retry_second
 	return slot->second + RETRY_BUDGET_SECONDS > now->second;
 }
 
-/* The most retries that one other caller is known to have taken. */
-static uint64_t greatest_other(const struct retry_budget *budget, uint32_t caller, const struct retry_second *now)
+/* The most retries that one other party of the scope is known to have taken. */
+static uint64_t greatest_other(
+	const struct retry_budget *budget, struct retrier retrier, enum retry_scope scope, const struct retry_second *now)
 {
 	const struct retry_second *end = budget->seconds + RETRY_BUDGET_SECONDS;
 	uint64_t greatest = 0;
 
 	for (const struct retry_second *one = budget->seconds; one < end; one++) {
+		uint32_t leader = one->votes[scope].leader;
 		uint64_t sum = 0;
 
-		for (const struct retry_second *slot = one; one->leader != caller && slot < end; slot++)
-			if (slot->leader == one->leader && is_recent(slot, now))
-				sum += slot->lead;
+		for (const struct retry_second *slot = one; leader != retrier.parties[scope] && slot < end; slot++)
+			if (slot->votes[scope].leader == leader && is_recent(slot, now))
+				sum += slot->votes[scope].lead;
 		greatest = sum > greatest ? sum : greatest;
 	}
 	return greatest;
 }
 
-static void count_retry(struct retry_second *slot, uint32_t caller)
+static void count_vote(struct retry_vote *vote, uint32_t party)
 {
-	slot->retries++;
-	if (!slot->lead)
-		slot->leader = caller;
-	slot->lead = slot->leader == caller ? slot->lead + 1 : slot->lead - 1;
+	if (!vote->lead)
+		vote->leader = party;
+	vote->lead = vote->leader == party ? vote->lead + 1 : vote->lead - 1;
 }
 
-bool retry_budget_take(struct retry_budget *budget, uint32_t caller, uint32_t percent, uint64_t now_ns)
+bool retry_budget_take(struct retry_budget *budget, struct retrier retrier, uint32_t percent, uint64_t now_ns)
 {
 	struct retry_second *slot = second_of(budget, now_ns);
-	uint64_t requests = 0, retries = 0, most;
+	uint64_t requests = 0, retries = 0, excused = 0;
 
 	for (unsigned i = 0; i < RETRY_BUDGET_SECONDS; i++) {
 		if (!is_recent(&budget->seconds[i], slot))
@@ -59,9 +62,15 @@ bool retry_budget_take(struct retry_budget *budget, uint32_t caller, uint32_t pe
 		requests += budget->seconds[i].requests;
 		retries += budget->seconds[i].retries;
 	}
-	most = requests * percent / 100;
-	if (retries - greatest_other(budget, caller, slot) >= (most > RETRY_BUDGET_FLOOR ? most : RETRY_BUDGET_FLOOR))
+	for (enum retry_scope scope = 0; scope < RETRY_SCOPES; scope++) {
+		uint64_t greatest = greatest_other(budget, retrier, scope, slot);
+
+		excused = MAX(excused, greatest);
+	}
+	if (retries - excused >= MAX(requests * percent / 100, RETRY_BUDGET_FLOOR))
 		return false;
-	count_retry(slot, caller);
+	slot->retries++;
+	for (enum retry_scope scope = 0; scope < RETRY_SCOPES; scope++)
+		count_vote(&slot->votes[scope], retrier.parties[scope]);
 	return true;
 }

@@ -20,12 +20,13 @@ static inline const char *deployment_request_caller(const struct request *reques
 	return request->key ? request->key->id : NULL;
 }
 
-/* A retry budget withstands one heavy user, so a workspace is divided into its people only if there is no other. */
-static inline uint32_t deployment_request_retrier(const struct request *request, enum api api)
+/* Each family of APIs counts by itself. A workspace's callers who have not signed in count as one person. */
+static inline struct retrier deployment_request_retrier(const struct request *request, enum api api)
 {
-	bool by_person = request->person && tenant_workspace_count(request->snapshot->keys) <= 1;
+	uint32_t workspace = (uint32_t)(party_number(request->key->workspace) >> 32) + api_families[api];
+	uint32_t person = request->person ? (uint32_t)party_number(request->person->user) : 0;
 
-	return retry_caller(by_person ? request->person->user : request->key->workspace, api);
+	return (struct retrier){{[RETRY_WORKSPACE] = workspace, [RETRY_PERSON] = workspace ^ person}};
 }
 
 /* VERDICT_CHOSEN, or why the candidate takes no call now. `tokens` is an estimate of the prompt's size. */

@@ -4,7 +4,7 @@
  */
 #include "route/serve/proxy/internal.h"
 
-#include "route/routing/deployments/rejection.h"
+#include "route/serve/attempt/deployment_request.h"
 
 #include <assert.h>
 
@@ -77,7 +77,7 @@ static bool take_retry(const struct proxy_call *call)
 		return false;
 	return call->attempt_count < routing->max_attempts && list_options(call, false, options, indexes) &&
 	       retry_budget_take(&call->upstreams->retry_budgets[shard_index(call)],
-		       retry_caller(request->key->workspace, API_HTTP), routing->retry_budget_percent,
+		       deployment_request_retrier(request, API_HTTP), routing->retry_budget_percent,
 		       request_now_ns(request));
 }
 

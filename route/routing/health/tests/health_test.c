@@ -133,7 +133,8 @@ static bool serve(struct world *w, unsigned shard)
 	if (!w->down[first])
 		return true;
 	second = choose(w, shard, first);
-	if (second == NONE || !retry_budget_take(&w->budgets[shard], 0, RETRY_PERCENT, w->shards[shard].now_ns))
+	if (second == NONE ||
+		!retry_budget_take(&w->budgets[shard], (struct retrier){0}, RETRY_PERCENT, w->shards[shard].now_ns))
 		return false;
 	call(w, shard, second);
 	return !w->down[second];

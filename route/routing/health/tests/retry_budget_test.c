@@ -9,6 +9,11 @@
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define S UINT64_C(1000000000)
 
+static struct retrier key_of(uint32_t workspace)
+{
+	return (struct retrier){{workspace, workspace}};
+}
+
 /* Every call fails and every caller wants two more tries: how much more providers get than clients send. */
 static void total_failure(void **state)
 {
@@ -25,8 +30,8 @@ static void total_failure(void **state)
 			for (uint32_t n = 0; n < table[i].a_second; n++) {
 				retry_budget_request(&budget, s * S);
 				requests++;
-				retries += retry_budget_take(&budget, 1, table[i].percent, s * S);
-				retries += retry_budget_take(&budget, 1, table[i].percent, s * S);
+				retries += retry_budget_take(&budget, key_of(1), table[i].percent, s * S);
+				retries += retry_budget_take(&budget, key_of(1), table[i].percent, s * S);
 			}
 		share = requests * table[i].percent / 100;
 		floor = seconds / RETRY_BUDGET_SECONDS * RETRY_BUDGET_FLOOR;
@@ -40,11 +45,11 @@ static void a_quiet_gateway_has_its_floor(void **state)
 
 	(void)state;
 	for (unsigned i = 0; i < RETRY_BUDGET_FLOOR; i++)
-		assert_true(retry_budget_take(&budget, 1, 0, 1000 * S));
-	assert_false(retry_budget_take(&budget, 1, 0, 1000 * S));
-	assert_false(retry_budget_take(&budget, 1, 0, 1009 * S));
-	assert_true(retry_budget_take(&budget, 1, 0, 1010 * S));
-	assert_true(retry_budget_take(&budget, 1, 0, 5000 * S));
+		assert_true(retry_budget_take(&budget, key_of(1), 0, 1000 * S));
+	assert_false(retry_budget_take(&budget, key_of(1), 0, 1000 * S));
+	assert_false(retry_budget_take(&budget, key_of(1), 0, 1009 * S));
+	assert_true(retry_budget_take(&budget, key_of(1), 0, 1010 * S));
+	assert_true(retry_budget_take(&budget, key_of(1), 0, 5000 * S));
 }
 
 /* A burst of failures is covered by the quiet seconds before it. */
@@ -58,7 +63,7 @@ static void a_burst_is_covered(void **state)
 		for (unsigned n = 0; n < 100; n++)
 			retry_budget_request(&budget, s * S);
 	for (unsigned n = 0; n < 1000; n++)
-		taken += retry_budget_take(&budget, 1, 20, 1009 * S);
+		taken += retry_budget_take(&budget, key_of(1), 20, 1009 * S);
 	assert_int_equal(taken, 200);
 }
 
@@ -70,7 +75,7 @@ static void one_caller_cannot_use_up_the_others(void **state)
 	(void)state;
 	for (unsigned caller = 0; caller < 2; caller++)
 		for (uint64_t n = 0; n < 100; n++)
-			taken[caller] += retry_budget_take(&budget, caller, 0, (1000 + caller) * S);
+			taken[caller] += retry_budget_take(&budget, key_of(caller), 0, (1000 + caller) * S);
 	assert_int_equal(taken[0], RETRY_BUDGET_FLOOR);
 	assert_int_equal(taken[1], RETRY_BUDGET_FLOOR);
 }
@@ -84,9 +89,27 @@ static void all_callers_take_at_most_twice_the_share(void **state)
 			unsigned taken = 0;
 
 			for (uint32_t n = 0; n < 1000; n++)
-				taken += retry_budget_take(&budget, n / run % callers, 0, (1000 + n / 100) * S);
+				taken += retry_budget_take(&budget, key_of(n / run % callers), 0, (1000 + n / 100) * S);
 			assert_in_range(taken, RETRY_BUDGET_FLOOR, 2 * RETRY_BUDGET_FLOOR);
 		}
+}
+
+static void people_leave_retries_to_colleagues_and_neighbours(void **state)
+{
+	static const struct {
+		struct retrier retrier;
+		unsigned shares;
+	} table[] = {{{{1, 1}}, 1}, {{{1, 2}}, 1}, {{{1, 3}}, 0}, {{{2, 4}}, 1}, {{{2, 5}}, 0}, {{{3, 6}}, 0}};
+	struct retry_budget budget = {0};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
+		unsigned taken = 0;
+
+		for (unsigned n = 0; n < 100; n++)
+			taken += retry_budget_take(&budget, table[i].retrier, 0, (1000 + i) * S);
+		assert_int_equal(taken, table[i].shares * RETRY_BUDGET_FLOOR);
+	}
 }
 
 int main(void)
@@ -97,6 +120,7 @@ int main(void)
 		cmocka_unit_test(a_burst_is_covered),
 		cmocka_unit_test(one_caller_cannot_use_up_the_others),
 		cmocka_unit_test(all_callers_take_at_most_twice_the_share),
+		cmocka_unit_test(people_leave_retries_to_colleagues_and_neighbours),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

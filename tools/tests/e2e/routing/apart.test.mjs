@@ -230,5 +230,6 @@ export const suites = [
   { name: "apart, company", open: (build) => openProjects(build, companyWith(BRITTLE)), tests: company },
   { name: "apart, company with a neighbour", open: (build) => openProjects(build, companyWith(BRITTLE, ["other"])), tests: neighbours },
   { name: "apart, people's retries", open: (build) => openProjects(build, companyWith(PATIENT)), tests: retries },
+  { name: "apart, people's retries with a neighbour", open: (build) => openProjects(build, companyWith(PATIENT, ["other"])), tests: retries },
   suite("retries", PATIENT, retries),
 ];
