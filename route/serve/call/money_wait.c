@@ -146,6 +146,9 @@ enum call_step money_pause_or_refuse(
 
 	if (!limit->ask.may_wait_for_money || call->kind->steps[CALL_QUEUE].run)
 		return CALL_REFUSE;
+	/* The key may have ended while the call asked again. */
+	if (call->limits.pause && revocation_refuses(call))
+		return CALL_REFUSE;
 	if (money_is_refused_for_now(call) && may_pause(call) && fits_when_idle(call, limit))
 		pause = pause_of(call);
 	if (!pause)
