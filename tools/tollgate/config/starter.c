@@ -211,10 +211,17 @@ static const char *key_of(const struct starter *starter, enum starter_key which)
 	return starter->keys[which] ? starter->keys[which] : starter_keys[which].reference;
 }
 
+static bool has_drain_timeout(struct slice yaml)
+{
+	return slice_contains(yaml, SLICE("\ndrain_timeout_ms")) ||
+	       slice_contains(yaml, SLICE("\n\"drain_timeout_ms")) ||
+	       slice_contains(yaml, SLICE("\n'drain_timeout_ms"));
+}
+
 /* The editable part may have its own, and a field must not stand twice. */
 static void add_drain_timeout(const struct starter *starter, struct text *yaml)
 {
-	if (slice_contains(text_slice(yaml), SLICE("\ndrain_timeout_ms")))
+	if (has_drain_timeout(text_slice(yaml)))
 		return;
 	if (starter->is_file)
 		add(yaml, "# Running calls then get this long. The supervisor must wait for both.\n"

@@ -144,6 +144,16 @@ const tests = {
     assert.deepEqual(fs.readFileSync(user.at("tollgate.yaml"), "utf8").match(/^drain_timeout_ms.*/gm), ["drain_timeout_ms: 7000"]);
   },
 
+  async "so does one whose name is in quotes"(user) {
+    fs.mkdirSync(user.at("tollgate-data"));
+    for (const name of ['"drain_timeout_ms"', "'drain_timeout_ms'"]) {
+      user.write("tollgate-data/config.yaml", `${name}: 7000\nproviders: [{ name: own, kind: vllm, base_url: 'http://own.invalid/v1' }]\nmodels: [{ id: own, provider: own }]\n`);
+      const gateway = await start(user, { TOLLGATE_DRAIN_TIMEOUT_MS: "100000", TOLLGATE_MASTER_KEY: MASTER_KEY });
+      assert.match(await (await post(user, "/admin/config", undefined, { key: MASTER_KEY, method: "GET" })).text(), /drain_timeout_ms[^:]*: 7000/);
+      await gateway.stop();
+    }
+  },
+
   async "init writes a closed file with new keys, and no provider's key"(user) {
     const env = { AZURE_API_KEY: "hidden-1", AZURE_API_BASE: "https://azure.invalid/openai/", GROQ_API_KEY: " ", AWS_BEARER_TOKEN_BEDROCK: "hidden-2",
       OPENAI_API_KEY: "hidden-3", OPENAI_BASE_URL: "http://localhost:8080/v1", OLLAMA_API_BASE: "http://ollama.invalid" };
