@@ -14,11 +14,11 @@ const firstTask = (agent) => [reads(agent, "Copy the address", 0), reads(agent, 
 const secondTask = (agent) => [reads(agent, "Read on", 2), step("~2~", { text: "Goodbye." })];
 
 const CLAUDE_CODE = {
-  ...CLAUDE, options: "", model: "claude-opus-5-5", provider: "anthropic", fallback: "anthropic/claude-opus-5-6",
+  ...CLAUDE, options: "", model: "claude-opus-5-5", provider: "anthropic", fallback: "anthropic/claude-opus-5-6", cacheLifetimeS: 300,
   readOn: (options = "") => `claude -p --continue --allowedTools=Bash ${options} 'Read on.'`,
 };
 const CODEX = {
-  ...CODEX_6, options: "", model: "gpt-6.3-astra", provider: "openai", fallback: "openai/gpt-5.5",
+  ...CODEX_6, options: "", model: "gpt-6.3-astra", provider: "openai", fallback: "openai/gpt-5.5", cacheLifetimeS: 1800,
   readOn: (options = "") => `codex exec --sandbox workspace-write ${options} resume --last 'Read on.'`,
 };
 // For its newest models, Codex appends a change of its tools to the conversation, which loses nothing.
@@ -103,7 +103,7 @@ const cases = [
     [`${agent.heading} misses after its tools change`, (build) => missesOnce(build, agent, "tools_changed", { after: agent.readOn(options) })]),
   ...[CLAUDE_CODE, CODEX].flatMap((agent) => [
     [`${agent.heading} misses after a pause`, (build) =>
-      missesOnce(build, agent, "expired", { skipsTime: true, after: `echo +400 >~/later && mv ~/later ~/clock\n${agent.readOn()}` })],
+      missesOnce(build, agent, "expired", { skipsTime: true, after: `echo +${agent.cacheLifetimeS + 100} >~/later && mv ~/later ~/clock\n${agent.readOn()}` })],
     [`${agent.heading} misses after a fallback`, (build) => fallsBack(build, agent)]]),
 ];
 
