@@ -119,6 +119,19 @@ static uint64_t stop_during_batch(uint64_t seed)
 }
 WORKLOAD(stop_during_batch, .on_request = true);
 
+/* A power cut ends the only call that a key has made at a node. The node writes it off, and later restarts. */
+static uint64_t restart_after_write_off(uint64_t seed)
+{
+	struct history *history = begin(seed, 0);
+	struct machine *restarted = &history->world->machines[1];
+
+	cut_call(restarted, PAYER_BUDGET);
+	machine_drain(restarted);
+	WORLD_AWAIT(history->world, restarted->state == MACHINE_UP);
+	return history_end(history);
+}
+WORKLOAD(restart_after_write_off, .on_request = true);
+
 /* A power cut ends the only call that a person has made at a node, which then no longer knows that person. */
 static uint64_t forgotten_person(uint64_t seed)
 {

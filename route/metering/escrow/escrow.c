@@ -311,7 +311,10 @@ static void note_zone(struct escrow *escrow, uint64_t id)
 		escrow->broken = true;
 }
 
-/* A crash may have left a block for a budget without a receipt. Only its meter can write that off. NULL: none is. */
+/*
+ * A crash may have left a block for a budget without a receipt. Only its meter can write that off, and show it after
+ * each later start. NULL: there is no such block.
+ */
 static struct escrow_account *open_if_block_is_left(struct escrow *escrow, const struct escrow_terms *terms)
 {
 	uint8_t id[ESCROW_ID_BYTES];
@@ -320,8 +323,7 @@ static struct escrow_account *open_if_block_is_left(struct escrow *escrow, const
 	if (terms->meter.share &&
 		gossip_get(escrow->gossip, RECORD_CLASS_RIGHTS, escrow_id_write(&terms->id, id), escrow->self))
 		account = escrow_account_open(escrow, &terms->id, terms->workspace);
-	return account && !account->terms.meter.share && escrow_block(&account->own) > account->own.row.spent ? account
-													      : NULL;
+	return account && !account->terms.meter.share && escrow_block(&account->own) > 0 ? account : NULL;
 }
 
 static void take_notices(struct escrow *escrow)

@@ -112,6 +112,7 @@ SCRIPTS = {
     "overtaken_totals": ("a statement names a node whose last record overtook its totals", 8),
     "posted_deposit": ("a home is cut off with a deposit that only it has", 8),
     "refused_forecasts": ("a refused key leaves its team's money to the others", 6),
+    "restart_after_write_off": ("a crash's write-off still shows after a restart", 6),
     "restored_batch": ("a restored node books no batch again", 8),
     "round_trips": ("a turn asks its run, its limits and its budgets at once", 4),
     "slow_grants": ("a slow grant does not lengthen a lease", 8),
