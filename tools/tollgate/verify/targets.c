@@ -148,11 +148,13 @@ static void nominate(struct verification *v, struct shortlist **lists, struct sl
 
 	while (*lists && !slice_equal(provider, slice_of_string((*lists)->provider)))
 		lists = &(*lists)->next;
-	if (!*lists && (*lists = config_alloc(&v->memory, 1, sizeof(**lists))))
-		(*lists)->provider = keep_text(v, provider);
 	list = *lists;
-	if (!list)
-		return;
+	if (!list) {
+		list = *lists = config_alloc(&v->memory, 1, sizeof(*list));
+		if (!list)
+			return;
+		list->provider = keep_text(v, provider);
+	}
 	for (place = list->count; place && suits_better(&nominee, &list->nominees[place - 1]); place--)
 		list->nominees[place] = list->nominees[place - 1];
 	list->nominees[place] = nominee;
