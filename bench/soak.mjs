@@ -12,6 +12,8 @@ import { KEY, MASTER_KEY, chat, eventually, openWorld, run } from "../tools/test
 import { metric, quiet, send } from "../tools/tests/faults/world.mjs";
 
 const MB = 1e6, CLIENTS = 32, PAUSE_MS = 100, KEPT_QUOTA_MB = 64;
+// The mock's model may hide reasoning, so under a budget the gateway reads a left stream to its end, for its usage.
+const LEFT_STREAM_MS = 1000 * 20;
 const BOUNDS = { memory_mb: 600, descriptors: 400, kept_mb: 800, receipts_mb: 300 };
 
 const build = path.resolve(process.argv[2]), minutes = Number(process.argv[3] ?? 20), seed = Number(process.argv[4] ?? 1);
@@ -115,7 +117,7 @@ for (let minute = 1; minute <= minutes; minute++) {
 }
 running = false;
 await Promise.all(clients);
-await eventually(async () => await metric(world, "tollgate_requests_in_flight") === 1, "no request left but this one");
+await eventually(async () => await metric(world, "tollgate_requests_in_flight") === 1, "no request left but this one", LEFT_STREAM_MS + 10000);
 const keptMb = await metric(world, "tollgate_sealed_bytes") / MB;
 await world.gateway.stop();
 const check = await run(`${build}/tollgate`, ["check", "--receipts", "-d", data]);
