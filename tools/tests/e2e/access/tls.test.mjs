@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import crypto from "node:crypto";
 import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
 import fs from "node:fs";
 import net from "node:net";
 import path from "node:path";
@@ -399,11 +400,16 @@ const tests = {
 };
 
 // As many handshakes at once as there are addresses; how many stood, and how many were reset.
+// The gateway is stopped until all have connected, so that they come at once however slow this client is.
 async function flood(world, addresses) {
-  const ends = await Promise.all(addresses.map((localAddress) => connect(world, { localAddress }).then((socket) => {
-    socket.on("error", () => {}).destroy();
+  world.gateway.child.kill("SIGSTOP");
+  const sockets = addresses.map((localAddress) => net.connect({ port: world.tlsPort, host: "127.0.0.1", localAddress }));
+  const handshakesEnded = Promise.all(sockets.map((socket) => connect(world, { socket }).then((secure) => {
+    secure.on("error", () => {}).destroy();
     return "stood";
   }, (error) => error.code)));
+  await Promise.all(sockets.map((socket) => once(socket, "connect"))).finally(() => world.gateway.child.kill("SIGCONT"));
+  const ends = await handshakesEnded;
   const stood = ends.filter((end) => end === "stood").length, reset = ends.filter((end) => end === "ECONNRESET").length;
   assert.equal(stood + reset, addresses.length, ends.join(" "));
   return { stood, reset };
