@@ -418,6 +418,7 @@ async function flood(world, addresses) {
 const FLOOD = 150;
 
 // A stream of which much is left to come: the first of it, and a promise of the rest.
+// The promise is wrapped, or the caller would wait for the end of the stream.
 async function beginStream(world, localAddress) {
   const socket = await connect(world, { localAddress });
   const body = JSON.stringify(chat("test/mock-events-20000", { stream: true }));
@@ -432,12 +433,12 @@ async function beginStream(world, localAddress) {
   socket.write(`POST /v1/chat/completions HTTP/1.1\r\nHost: a\r\nConnection: close\r\nAuthorization: Bearer ${KEY}\r\nContent-Type: application/json\r\n` +
     `Content-Length: ${body.length}\r\n\r\n${body}`);
   await begun;
-  return whole;
+  return { whole };
 }
 
 const floods = {
   async "a flood from one address: it gets its share, the rest is refused and counted, a stream goes on"(world) {
-    const whole = await beginStream(world, "127.0.0.2");
+    const { whole } = await beginStream(world, "127.0.0.2");
     const { stood, reset } = await flood(world, Array(FLOOD).fill("127.0.0.1"));
     assert.ok(stood > 0 && reset > 0, `${stood} stood, ${reset} were reset`);
     await eventually(async () => (await failures(world, "server", "rate_of_ip")) === reset, "refused handshakes in the metrics");
@@ -445,7 +446,7 @@ const floods = {
   },
 
   async "a flood from many addresses: a second's worth begins, as many wait, the rest is refused and counted"(world) {
-    const whole = await beginStream(world, "127.0.0.3");
+    const { whole } = await beginStream(world, "127.0.0.3");
     const { stood, reset } = await flood(world, Array.from({ length: FLOOD }, (_, i) => `127.0.1.${i + 1}`));
     assert.ok(stood >= 20 && reset > 0, `${stood} stood, ${reset} were reset`);
     await eventually(async () => (await failures(world, "server", "rate")) === reset, "refused handshakes in the metrics");
