@@ -41,6 +41,7 @@ static uint64_t fingerprint(const struct mcp_servers *own, const struct project_
 	const struct upstream_settings *upstream = &settings->upstream;
 	uint64_t hash = own->worker->services->sketch_seed + settings->max_tools;
 
+	hash = mix(hash, upstream->full_name); /* Two projects with the same server must not share its sessions. */
 	hash = mix(mix(mix(hash, project->workspace), settings->url), settings->prefix);
 	for (unsigned i = 0; i < upstream->header_count; i++)
 		hash = mix(mix(hash, upstream->headers[i].name), upstream->headers[i].value);

@@ -209,8 +209,37 @@ async function openNodes(build) {
   return { nodes: cluster.nodes, servers, close: () => cluster.close().finally(() => closeServers(settings)) };
 }
 
+// The second project comes with a reload, when the only shard has just used the first one's sessions.
+const ofTwoProjects = {
+  "each has its own sessions, and hears of changes": async ({ front, server, servers }) => {
+    const sessionAt = async (project) => (await front.connect(project, MODERN)).say("s_session");
+    const first = await sessionAt("first");
+    await front.reload({ projects: { first: servers, second: servers } });
+    const second = await sessionAt("second");
+    assert.ok(server.sessions.has(first) && server.sessions.has(second), `${first} and ${second}`);
+    assert.notEqual(first, second);
+    const streams = await Promise.all(["first", "second"].map(async (project) => (await front.connect(project, MODERN)).listen()));
+    await eventually(() => {
+      server.changed("tools");
+      return streams.every((stream) => stream.heard("tools/list_changed").length);
+    }, "a change in both projects");
+    await closeAll(front, ...streams);
+  },
+};
+
+async function openFirstProject(build, fields) {
+  const server = await startMcpServer({ revision: LEGACY, tools: [tool("session", (_, { session }) => session.id)] });
+  const servers = [{ name: "s", server, shared_session: true, ...fields }];
+  const front = await openMcpGateway(build, { shards: 1, projects: { first: servers } });
+  return { front, server, servers, close: front.close };
+}
+
 export const suites = [MODERN, LEGACY].flatMap((revision) => [MODERN, LEGACY].map((serverRevision) => ({
   name: `a client of ${revision} and a server of ${serverRevision}`,
   open: (build) => open(build, revision, serverRevision),
   tests: { ...(revision === LEGACY && serverRevision === LEGACY && ofLegacyPair), ...tests, ...(revision === MODERN ? ofModernClient : ofLegacyClient), ...last },
-}))).concat({ name: "a legacy client in a cluster", open: openNodes, tests: inCluster });
+}))).concat(
+  { name: "a legacy client in a cluster", open: openNodes, tests: inCluster },
+  { name: "two projects with one server", open: (build) => openFirstProject(build, {}), tests: ofTwoProjects },
+  { name: "two projects with one server that learns who calls", open: (build) => openFirstProject(build, { caller_header: "x-caller" }), tests: ofTwoProjects },
+);
