@@ -119,6 +119,8 @@ async function callsUntilFull(world, words) {
 
 export async function fullDisk(world) {
   const words = [], refused = [];
+  const hasWarned = () => world.gateway.child.output().includes("the disk of data_dir is filling up");
+  const warnedEarly = hasWarned();
   fill(world.disk);
   const noticed = await callsUntilFull(world, words);
   const before = (await world.mock.stats()).requests;
@@ -129,12 +131,12 @@ export async function fullDisk(world) {
     alive: (await send(world, "GET", "/healthz")).status, readyWhenFull: await ready(world),
   };
   await eventually(() => world.gateway.child.output().includes("the store cannot commit"), "the log tells of the full disk");
-  await eventually(() => world.gateway.child.output().includes("the disk of data_dir is filling up"), "the log warns of the disk");
+  await eventually(hasWarned, "the log warns of the disk");
   free(world.disk);
   await eventually(async () => (await ready(world)) === 200, "ready again once there is space", 15000);
   const after = [];
   await mixed(world, 60, after);
-  return { ...facts, afterwards: tally(after) };
+  return { ...facts, warnedEarly, afterwards: tally(after) };
 }
 
 // The same, but the process is killed while the disk is full, and started again when it is not.

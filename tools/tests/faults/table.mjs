@@ -91,7 +91,7 @@ export const CASES = [
   ...["process", "power"].flatMap((durability) => [
     { name: `a full disk, durability ${durability}`, act: "fullDisk", quick: true, disk: 96, options: { durability }, home: FILLED,
       seen: { noticed: true, until: among(...FULL_ANSWERS), refused: { "503 overloaded": 20 }, providerCalls: 0, alive: 200, readyWhenFull: 503,
-        afterwards: { "200 served": 60 } } },
+        warnedEarly: false, afterwards: { "200 served": 60 } } },
     { name: `SIGKILL while the disk is full, durability ${durability}`, act: "killedWhenFull", disk: 96, options: { durability }, home: FILLED,
       seen: { noticed: true, ready: 200 } },
   ]),

@@ -10,6 +10,9 @@ import { operatorSuite } from "../support/operator.mjs";
 const source = (name) => path.join(import.meta.dirname, "../../..", name);
 const tollgate = (world, args, env) => run(`${world.build}/tollgate`, args, env);
 
+// Whether the gateway logs these lines depends on the machine that runs the test.
+const HOST_LINES = /^tollgate: (warning: using epoll|hint: the kernel refuses BBR|the disk of data_dir is (filling up|full to disk_reserve_bytes)).*\n/gm;
+
 // For each thread of the process; a container may have put filters on all of them already.
 const filterCounts = (pid) => fs.readdirSync(`/proc/${pid}/task`).map((task) => fs.readFileSync(`/proc/${pid}/task/${task}/status`, "utf8"))
   .map((status) => Number(status.match(/^Seccomp_filters:\s*(\d+)/m)[1]));
@@ -48,7 +51,7 @@ const start = {
     const lines = world.said().trim().split("\n").map((line) => JSON.parse(line)).map(({ level, message }) => `${level} ${message}`).join("\n");
     for (const line of [/^warn .*no model none/m, /^info .*; ready$/m, /^error .*"colour"/m, /^info .*reloaded$/m]) assert.match(lines, line);
     await world.start(world.config("log: { format: human, level: error }"));
-    assert.match(world.said(), /^tollgate: data_dir is .*\n(.*using epoll.*\n)?tollgate: serving on .*\ntollgate: the dashboard is at .*\ntollgate .*; ready\n$/);
+    assert.match(world.said().replace(HOST_LINES, ""), /^tollgate: data_dir is .*\ntollgate: serving on .*\ntollgate: the dashboard is at .*\ntollgate .*; ready\n$/);
   },
 
   async "once /readyz is 200, nothing is refused as starting"(world) {
