@@ -28,7 +28,8 @@ async function open(build) {
     models: [{ id: "m", provider: "p", price: { input: 0, output: 100000 } }], workspaces: [hooked("default")], teams: TEAMS.map(hooked),
     keys: TEAMS.map((team) => ({ name: `${team}-agents`, secret: `${team}-key`, team })),
     identity: { issuers: [{ issuer: issuer.url, audience: "tollgate", name_claim: "email", keys: TEAMS.map((team) => ({ claim: "groups", value: team, team, personal_keys: 1 })) }] } });
-  const setTime = (day, hour) => clock.set(Math.round(MONDAY_S + (day * 24 + hour) * 3600 - Date.now() / 1000));
+  // The offset is rounded up, so that the clock is never before the given time.
+  const setTime = (day, hour) => clock.set(Math.ceil(MONDAY_S + (day * 24 + hour) * 3600 - Date.now() / 1000));
   const get = (path) => until(() => must(admin(world, "GET", path)).catch(() => null), "the gateway answers after a step of its clock");
   setTime(0, 0);
   return Object.assign(world, {

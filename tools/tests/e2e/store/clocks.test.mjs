@@ -16,7 +16,7 @@ async function withGateway(build, body) {
   assert.ok(clock.env, clock.why);
   const world = {
     base: `http://127.0.0.1:${port}`,
-    setDay: (day) => clock.set(Math.round(NOON_S + day * DAY_S - Date.now() / 1000)),
+    setDay: (day) => clock.set(Math.ceil(NOON_S + day * DAY_S - Date.now() / 1000)),
     async start(day, extra) {
       if (world.gateway) assert.equal((await world.gateway.stop()).code, 0);
       world.setDay(day);
