@@ -10,7 +10,7 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import tls from "node:tls";
 import { issue } from "../support/certificates.mjs";
-import { KEY, MASTER_KEY, chat, configuration, eventually, freePort, post, raw, run, start, startGateway, temporaryFolder } from "../support/harness.mjs";
+import { KEY, MASTER_KEY, chat, configuration, eventually, freePort, freeze, post, raw, run, start, startGateway, temporaryFolder } from "../support/harness.mjs";
 import { needRoot } from "../support/privileges.mjs";
 import { skip } from "../support/skip.mjs";
 
@@ -402,7 +402,7 @@ const tests = {
 // As many handshakes at once as there are addresses; how many stood, and how many were reset.
 // The gateway is stopped until all have connected, so that they come at once however slow this client is.
 async function flood(world, addresses) {
-  world.gateway.child.kill("SIGSTOP");
+  await freeze(world.gateway.child);
   const sockets = addresses.map((localAddress) => net.connect({ port: world.tlsPort, host: "127.0.0.1", localAddress }));
   const handshakesEnded = Promise.all(sockets.map((socket) => connect(world, { socket }).then((secure) => {
     secure.on("error", () => {}).destroy();

@@ -11,7 +11,7 @@ import { openBatchProvider } from "../support/batch_provider.mjs";
 import { LINE_NUSD, batchClients, costOf, fileOf, line, many, nusd, refuses, request, secretOf, upstream } from "../support/batch_world.mjs";
 import { issue } from "../support/certificates.mjs";
 import { withCluster } from "../support/cluster_world.mjs";
-import { MASTER_KEY, freePort, run, startProcess, temporaryFolder, until, withSocket } from "../support/harness.mjs";
+import { MASTER_KEY, freePort, run, startProcess, temporaryFolder, until, whileStopped, withSocket } from "../support/harness.mjs";
 
 const LINES = 2000; // They reserve more than half of the budget.
 const CLOCK_READ_MS = 1000; // A shard reads the wall clock so often.
@@ -130,12 +130,7 @@ const tests = {
       const send = (usd) => other.client.anthropic("staff").messages.batches.create({ requests: [request("a", { max_tokens: usd * 250000 })] });
       const isWithdrawn = (usd) => refuses(send(usd), 503, /have not confirmed/);
       const { id } = await send(0.001); // This brings a lease of 0.30 USD.
-      home.gateway.child.kill("SIGSTOP");
-      try {
-        await Promise.all([isWithdrawn(0.12), sleep(1000).then(() => isWithdrawn(0.12))]);
-      } finally {
-        home.gateway.child.kill("SIGCONT");
-      }
+      await whileStopped(home.gateway.child, () => Promise.all([isWithdrawn(0.12), sleep(1000).then(() => isWithdrawn(0.12))]));
       await home.cluster.joined();
       provider.end(id);
       assert.deepEqual([(await other.client.booked("staff")).length, provider.batches.size], [1, 1]);

@@ -6,7 +6,7 @@ import fs from "node:fs";
 import http from "node:http";
 import path from "node:path";
 import { openCluster, ringKey } from "../support/cluster_world.mjs";
-import { KEY, MASTER_KEY, OTHER_KEY, chat, post, run, until } from "../support/harness.mjs";
+import { KEY, MASTER_KEY, OTHER_KEY, chat, post, run, until, whileStopped } from "../support/harness.mjs";
 import { here, tar } from "../release/stores.mjs";
 
 const DEPLOYMENT = "mock/primary/mock-tool";
@@ -156,15 +156,12 @@ export const suites = [{
     async "a node that was not reached is named, and takes the key at its first use"(cluster) {
       const [a, b] = cluster.nodes, large = { messages: [{ role: "user", content: "word ".repeat(200000) }] };
       let answers;
-      b.gateway.child.kill("SIGSTOP");
-      try {
+      await whileStopped(b.gateway.child, async () => {
         const [key, token] = await Promise.all([ok(a, "POST", "keys", { name: "new" }), ok(a, "POST", "tokens", { name: "new", role: "viewer" })]);
         assert.deepEqual(key.unconfirmed, ["n2"]);
         answers = [get(b, token.secret, "/admin/spend"), get(b, key.secret), call(b, key.secret, large), call(b, key.secret)];
         await a.status();
-      } finally {
-        b.gateway.child.kill("SIGCONT");
-      }
+      });
       assert.deepEqual(await Promise.all(answers), ["ok", "ok", "ok", "ok"]);
       assert.equal(await call(b, unknownKey(), large), "invalid_api_key");
     },

@@ -1,9 +1,8 @@
 // How many requests a lookup makes, and where rows lie. Each node seals under a key of its own.
 import assert from "node:assert/strict";
-import fs from "node:fs/promises";
 import { metric } from "../support/admin.mjs";
 import { ask, openCalls, saying, settled } from "../support/cluster_calls.mjs";
-import { until } from "../support/harness.mjs";
+import { freeze, until } from "../support/harness.mjs";
 
 const cache = { cache_enabled: true }, scopes = ["chat", "embeddings", "responses", "endpoints"];
 const talking = { model: "m", user_template: "{{input.text}}", sessions: { enabled: true } };
@@ -34,14 +33,6 @@ async function counted(node, service, send) {
   const before = await sent(), answer = await send();
   await settled([node]);
   return { ...answer, requests: await sent() - before };
-}
-
-// The signal takes effect some time after it is sent. The kernel's own workers do not count, and may end at any time.
-function freeze({ gateway: { child } }) {
-  const tasks = `/proc/${child.pid}/task`;
-  const stopped = (task) => fs.readFile(`${tasks}/${task}/stat`, "utf8").then((stat) => /\) [Tt] |\(iou-/.test(stat), () => true);
-  child.kill("SIGSTOP");
-  return until(async () => (await Promise.all((await fs.readdir(tasks)).map(stopped))).every(Boolean), "all threads have stopped");
 }
 
 async function open(build) {
@@ -152,9 +143,9 @@ const tests = {
     const buyer = nodes.at(-1), entries = async (node) => (await node.admin("GET", "/admin/cache")).body.entries;
     const input = Array.from({ length: 90 }, (_, n) => `Late ${n}`), before = await entries(other);
     try {
-      await freeze(owner);
+      await freeze(owner.gateway.child);
       await ask(buyer, "cached", { model: "e", input }, { "cache-control": "no-cache" }, "/v1/embeddings");
-      await freeze(buyer);
+      await freeze(buyer.gateway.child);
       owner.gateway.child.kill("SIGCONT");
       assert.equal((await owner.admin("DELETE", `/admin/cache?node=${owner.name}`)).status, 200);
     } finally {

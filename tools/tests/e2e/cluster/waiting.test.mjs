@@ -5,6 +5,7 @@ import { once } from "node:events";
 import http from "node:http";
 import { openCalls, saying, secretOf, settled } from "../support/cluster_calls.mjs";
 import { CHAT, call } from "../support/generations.mjs";
+import { whileStopped } from "../support/harness.mjs";
 
 const unknownKey = () => `gw_virt_${crypto.randomBytes(32).toString("base64url")}`;
 const LARGE = saying("word ".repeat(400000)); // the gateway stops reading such a body while its caller is unknown
@@ -21,14 +22,7 @@ async function announce(node, key, target, body) {
 }
 
 // A member that is stopped answers neither a lookup nor a node that catches up.
-async function whileSilent({ gateway }, body) {
-  gateway.child.kill("SIGSTOP");
-  try {
-    return await body();
-  } finally {
-    gateway.child.kill("SIGCONT");
-  }
-}
+const whileSilent = ({ gateway }, body) => whileStopped(gateway.child, body);
 
 const tests = {
   async "an unknown secret waits for the members, and a client that leaves does not disturb the others"({ cluster, nodes: [a, b], seen }) {

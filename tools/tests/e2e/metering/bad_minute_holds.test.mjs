@@ -4,7 +4,7 @@ import { ownClock } from "../../faults/host.mjs";
 import { admin } from "../support/admin.mjs";
 import { claudeText, judge, named, openAccount } from "../support/billed.mjs";
 import { CACHING_PROVIDERS, CODEX, Conversation, code } from "../support/caching_provider.mjs";
-import { startGateway, until } from "../support/harness.mjs";
+import { freeze, startGateway, until } from "../support/harness.mjs";
 import { EVENTS, chunk, openScripted } from "../support/scripted_world.mjs";
 import { skip } from "../support/skip.mjs";
 
@@ -120,7 +120,7 @@ async function crashAfter(world, hangS) {
   await world.answer((_, response) => (response.writeHead(200, EVENTS).write(CLAUDE_OPENING), response));
   const calls = Array.from({ length: 5 }, () => world.ask("/v1/messages", body, account.options).catch(() => {}));
   await until(() => world.calls.length === calls.length, "the streams to begin");
-  world.gateway.child.kill("SIGSTOP");
+  await freeze(world.gateway.child);
   world.pass(hangS);
   await Promise.all([world.gateway.kill(), ...calls]);
   world.pass(60);

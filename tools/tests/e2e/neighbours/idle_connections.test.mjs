@@ -4,7 +4,7 @@ import { once } from "node:events";
 import fs from "node:fs";
 import http from "node:http";
 import net from "node:net";
-import { MASTER_KEY, freePort, startProcess, temporaryFolder, until } from "../support/harness.mjs";
+import { MASTER_KEY, freePort, startProcess, temporaryFolder, until, whileStopped } from "../support/harness.mjs";
 import { needRoot } from "../support/privileges.mjs";
 
 const DESCRIPTORS = 400, ROOM = DESCRIPTORS / 4, UPSTREAMS = 6, BURST = 40;
@@ -64,10 +64,8 @@ const tests = {
     const free = DESCRIPTORS - fs.readdirSync(`/proc/${world.pid}/fd`).length, count = world.upstreams[3].together = Math.floor((free + ROOM / 2) / 2);
     const sockets = Array.from({ length: count }, () => net.connect(world.port, "127.0.0.1"));
     await until(() => DESCRIPTORS - fs.readdirSync(`/proc/${world.pid}/fd`).length <= free - count, "all are accepted");
-    process.kill(world.pid, "SIGSTOP");
     const request = "GET /api/p/3 HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer caller-secret\r\n\r\n";
-    await Promise.all(sockets.map((socket) => new Promise((written) => void socket.write(request, written))));
-    process.kill(world.pid, "SIGCONT");
+    await whileStopped(world, () => Promise.all(sockets.map((socket) => new Promise((written) => void socket.write(request, written)))));
     try {
       await Promise.all(sockets.map(async (socket) => assert.match(String(await once(socket, "data")), /^HTTP\/1.1 200/)));
     } finally {

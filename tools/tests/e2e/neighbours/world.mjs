@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { admin } from "../support/admin.mjs";
-import { MASTER_KEY, freePort, start, temporaryFolder } from "../support/harness.mjs";
+import { MASTER_KEY, freePort, start, temporaryFolder, whileStopped } from "../support/harness.mjs";
 import { secretOf } from "../support/mcp_client.mjs";
 import { startNeighbour } from "./neighbour.mjs";
 import { KiB } from "./templates.mjs";
@@ -70,10 +70,7 @@ export async function openNeighbourhood(build) {
     memory: () => memoryOf(world),
     watch: (act, model = "quiet") => world.neighbour.during({ port, key: secretOf("good"), model, shard: world.shard }, act),
     // What `act` does is all there when the gateway next looks, and so is a chat of the neighbour's.
-    async whileStopped(act) {
-      world.gateway.kill("SIGSTOP");
-      await Promise.all([act(), sleep(STOP_MS)]).finally(() => world.gateway.kill("SIGCONT"));
-    },
+    whileStopped: (act) => whileStopped(world.gateway, () => Promise.all([act(), sleep(STOP_MS)])),
     restart: () => stop().then(begin),
     close: () => stop().finally(() => Promise.all([world.upstreams.close(), world.neighbour.close()])),
   };

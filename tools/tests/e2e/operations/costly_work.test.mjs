@@ -5,7 +5,7 @@ import fs from "node:fs";
 import net from "node:net";
 import { gzipSync } from "node:zlib";
 import { admin, metric } from "../support/admin.mjs";
-import { chat, until } from "../support/harness.mjs";
+import { chat, until, whileStopped } from "../support/harness.mjs";
 import { openProjects, send } from "../support/http_project.mjs";
 import { Client } from "../support/mcp_client.mjs";
 import { LEGACY, startMcpServer, tool } from "../support/mcp_server.mjs";
@@ -46,16 +46,6 @@ async function costMs(world, action) {
   return { shard: usedMs(world, "shard/") - shard, offload: usedMs(world, "offload/") - offload };
 }
 
-// All that `action` sends is there when the gateway next looks.
-async function atOnce({ gateway: { child } }, action) {
-  child.kill("SIGSTOP");
-  try {
-    await action();
-  } finally {
-    child.kill("SIGCONT");
-  }
-}
-
 // Sends each request on an open connection of its own, and resolves with the order in which they were counted.
 async function ranks(world, requests, write = "write") {
   const sockets = await Promise.all(requests.map(async () => {
@@ -65,7 +55,7 @@ async function ranks(world, requests, write = "write") {
     return socket;
   }));
   const heads = sockets.map((socket) => new Promise((resolve) => socket.once("data", resolve).once("close", () => resolve(""))));
-  await atOnce(world, async () => {
+  await whileStopped(world.gateway.child, async () => {
     for (const [n, { path, key, input }] of requests.entries()) {
       const body = JSON.stringify({ input });
       await new Promise((sent) => sockets[n][write](
@@ -120,7 +110,7 @@ const turns = {
     const sockets = await Promise.all(Array.from({ length: SOCKETS }, () => connect(world, "/v1/responses", { key })));
     const ids = await Promise.all(sockets.map(async (socket) =>
       (await ask(socket, prewarm({ input: Array(1000).fill({ role: "user", content: "" }) }))).response.id));
-    await atOnce(world, () => Promise.all(sockets.flatMap((socket, at) => Array.from({ length: MESSAGES }, (_, n) => new Promise((sent) =>
+    await whileStopped(world.gateway.child, () => Promise.all(sockets.flatMap((socket, at) => Array.from({ length: MESSAGES }, (_, n) => new Promise((sent) =>
       socket.send(JSON.stringify(prewarm({ previous_response_id: ids[at], stream_id: "fork", model: `m${n}` })), sent))))));
     const moments = [];
     for (const socket of sockets) {

@@ -6,7 +6,7 @@ import net from "node:net";
 import os from "node:os";
 import path from "node:path";
 import { CHAT, DONE, expectReceiptsOnce, generationsSuite, isRunning } from "../support/generations.mjs";
-import { KEY, chat, run, until } from "../support/harness.mjs";
+import { KEY, chat, run, until, whileStopped } from "../support/harness.mjs";
 import { needNamespaces, needRoot } from "../support/privileges.mjs";
 import { skip } from "../support/skip.mjs";
 
@@ -64,21 +64,17 @@ async function callBehindClosedConnections(world, { pid }, gone) {
     await once(socket, "connect");
     return socket;
   };
-  const isStopped = (thread) => /\) T /.test(fs.readFileSync(`/proc/${pid}/task/${thread}/stat`, "utf8"));
-  process.kill(pid, "SIGSTOP");
-  try {
-    await until(() => fs.readdirSync(`/proc/${pid}/task`).every(isStopped), "the stop");
+  const socket = await whileStopped({ pid }, async () => {
     const open = new Set(fs.readdirSync(`/proc/${pid}/fd`).map(Number));
     const limit = Array.from({ length: open.size + gone + 1 }, (_, n) => n).filter((n) => !open.has(n))[gone] + 1;
     assert.equal((await run("prlimit", ["--pid", String(pid), `--nofile=${limit}:`])).code, 0);
     for (let i = 0; i < gone; i++) await once((await connect()).destroy(), "close");
-    const socket = await connect(), body = JSON.stringify(chat("m"));
+    const last = await connect(), body = JSON.stringify(chat("m"));
     const head = `POST ${CHAT} HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer ${KEY}\r\nContent-Type: application/json\r\nConnection: close`;
-    await new Promise((written) => void socket.write(`${head}\r\nContent-Length: ${body.length}\r\n\r\n${body}`, written));
-    return socket.toArray().then((pieces) => Buffer.concat(pieces).toString());
-  } finally {
-    process.kill(pid, "SIGCONT");
-  }
+    await new Promise((written) => void last.write(`${head}\r\nContent-Length: ${body.length}\r\n\r\n${body}`, written));
+    return last;
+  });
+  return Buffer.concat(await socket.toArray()).toString();
 }
 
 const REFUSALS = [

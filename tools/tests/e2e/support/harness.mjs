@@ -88,6 +88,26 @@ export function run(program, args, env = {}) {
   });
 }
 
+// The other threads go on serving until the one that takes SIGSTOP gets a processor, so this waits for all of them.
+// The kernel's own workers do not count, and a thread may end at any time.
+export function freeze({ pid }) {
+  const tasks = `/proc/${pid}/task`;
+  const hasEnded = ({ code }) => code === "ENOENT" || code === "ESRCH";
+  const isStopped = (task) => fs.promises.readFile(`${tasks}/${task}/stat`, "utf8").then((stat) => /\) [Tt] |\(iou-/.test(stat), hasEnded);
+  process.kill(pid, "SIGSTOP");
+  return until(async () => (await Promise.all(fs.readdirSync(tasks).map(isStopped))).every(Boolean), "all threads have stopped");
+}
+
+// The process answers nothing during `body`, and then finds all that `body` has sent.
+export async function whileStopped({ pid }, body) {
+  try {
+    await freeze({ pid });
+    return await body();
+  } finally {
+    if (fs.existsSync(`/proc/${pid}`)) process.kill(pid, "SIGCONT"); // ESRCH would hide the error of `body`
+  }
+}
+
 export async function startMock(build, port = 0, args = [], env = {}) {
   port ||= await freePort();
   const { child, match } = await start(`${build}/mockllm`, ["--listen", `127.0.0.1:${port}`, ...args], { ready: /listening on \S*:(\d+)/, env });
@@ -96,14 +116,7 @@ export async function startMock(build, port = 0, args = [], env = {}) {
     child, base, port: Number(match[1]),
     stats: async () => (await fetch(`${base}/mock/stats`)).json(),
     // No call is answered until `body` is done.
-    async whileStopped(body) {
-      child.kill("SIGSTOP");
-      try {
-        return await body();
-      } finally {
-        child.kill("SIGCONT");
-      }
-    },
+    whileStopped: (body) => whileStopped(child, body),
     last: async () => (await fetch(`${base}/mock/last`)).text(),
     stop: async () => {
       child.kill("SIGTERM");
