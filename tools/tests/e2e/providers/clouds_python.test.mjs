@@ -1,7 +1,6 @@
 // The clouds' own APIs: the gateway sends what the official SDKs send, to the same mocks on loopback.
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import http from "node:http";
 import path from "node:path";
 import { AWS_KEYS, openCloud } from "../support/cloud.mjs";
 import { post, run, startMock, temporaryFolder } from "../support/harness.mjs";
@@ -55,8 +54,7 @@ const tests = {
     relay.handle = async (call, response) => {
       const body = Buffer.concat(await call.toArray());
       sent.push({ url: decodeURIComponent(call.url), json: JSON.parse(body) });
-      http.request(mock.base + call.url, { method: "POST", headers: call.headers },
-        (answer) => answer.pipe(response.writeHead(answer.statusCode, answer.headers))).end(body);
+      mock.forward(call, body, response);
     };
     const answers = JSON.parse(await python(relay.url, "invoke", MOCK_KEYS.access_key_id, MOCK_KEYS.secret_access_key, JSON.stringify({ ...request, betas: BETAS })));
     assert.deepEqual(answers.map(({ content, usage }) => [content[1].input, usage.output_tokens]), Array(2).fill([{ city: "Bern" }, 9]));

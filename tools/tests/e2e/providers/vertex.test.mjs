@@ -13,11 +13,11 @@ const tools = [{ name: "weather", schema: { type: "object", properties: { city: 
 async function open(build) {
   const seen = [], next = [];
   const relay = http.createServer(async (request, response) => {
-    const { url, method, headers } = request, body = Buffer.concat(await Array.fromAsync(request));
+    const { url, headers } = request, body = Buffer.concat(await Array.fromAsync(request));
     if (url === "/token") return response.end(JSON.stringify({ access_token: "issued", token_type: "Bearer", expires_in: 3600 }));
     seen.push({ url, headers, body: JSON.parse(body) });
     if (next.length) return response.writeHead(next[0].status ?? 200, { "content-type": "application/json" }).end(JSON.stringify(next.shift().body));
-    http.request(`${world.mock.base}${url}`, { method, headers }, (answer) => answer.pipe(response.writeHead(answer.statusCode, answer.headers))).end(body);
+    world.mock.forward(request, body, response);
   });
   await new Promise((resolve) => relay.listen(0, "127.0.0.1", resolve));
   const base = `http://127.0.0.1:${relay.address().port}`;

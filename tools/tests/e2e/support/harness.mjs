@@ -117,6 +117,12 @@ export async function startMock(build, port = 0, args = [], env = {}) {
     stats: async () => (await fetch(`${base}/mock/stats`)).json(),
     // No call is answered until `body` is done.
     whileStopped: (body) => whileStopped(child, body),
+    // Passes a call on for a test's relay. The simulator closes a connection without notice after an error in a stream, so
+    // each call has its own. Without "keep-alive", the response would tell the relay's client to close too.
+    forward({ url, method, headers }, body, response) {
+      httpRequest(base + url, { method, headers: { connection: "keep-alive", ...headers }, agent: false },
+        (answer) => answer.pipe(response.writeHead(answer.statusCode, answer.headers))).end(body);
+    },
     last: async () => (await fetch(`${base}/mock/last`)).text(),
     stop: async () => {
       child.kill("SIGTERM");

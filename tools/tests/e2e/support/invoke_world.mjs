@@ -1,7 +1,6 @@
 // A gateway before the simulated Bedrock, with a relay between them that keeps each call and can answer in its place.
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import http from "node:http";
 import { crc32 } from "node:zlib";
 import { freePort, postAndRead, startGateway, startMock, temporaryFolder } from "./harness.mjs";
 import { startUpstream } from "./http_project.mjs";
@@ -38,8 +37,7 @@ export async function openInvokeWorld(build, configOf) {
     const call = { model, api: api.split("-")[0], json: JSON.parse(body), headers: request.headers }, own = intercept?.(call);
     calls.push(call);
     if (own) response.writeHead(own.status, { "content-type": own.type }).end(own.body);
-    else http.request(mock.base + request.url, { method: "POST", headers: request.headers },
-      (answer) => answer.pipe(response.writeHead(answer.statusCode, answer.headers))).end(body);
+    else mock.forward(request, body, response);
   };
   const config = configOf(relay.url), address = `127.0.0.1:${port}`, data_dir = `${dataDir}/data`;
   world.gateway = await startGateway(build, config.model_list
