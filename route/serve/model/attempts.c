@@ -397,6 +397,15 @@ static bool try_candidate(struct model_call *call, const struct candidate *candi
 	return true;
 }
 
+/* A replay holds no unaccounted money. It would ask for less than the call did, so it is told the verdict itself. */
+static void note_over_budget(struct model_call *call, const struct candidate *candidate)
+{
+	if (call->bill.earlier_unaccounted_nusd || call->bill.moved_unaccounted_nusd)
+		note_skip(call, candidate, VERDICT_OVER_BUDGET);
+	else
+		levels_note_extension(call, plan_attempt_name(candidate));
+}
+
 static enum admission admit(struct model_call *call, const struct candidate *candidate)
 {
 	enum admission admission;
@@ -409,7 +418,7 @@ static enum admission admit(struct model_call *call, const struct candidate *can
 		return ADMISSION_PENDING;
 	admission = budget_admit(call, candidate);
 	if (admission == ADMISSION_REFUSED && !repeat_is_due(call))
-		levels_note_extension(call, plan_attempt_name(candidate));
+		note_over_budget(call, candidate);
 	if (admission != ADMITTED)
 		return admission;
 	admission = credential_admit(call, candidate);

@@ -230,9 +230,38 @@ const clustered = {
   },
 };
 
+// An attempt reserves about 0.001 USD, so these budgets pay for one to three. Each key makes one call.
+const NARROW_CALLS = ["monthly_usd", "per_request_usd"].flatMap((field) => ["same", "cheaper", "hosted"].flatMap((fallback) =>
+  [11, 14, 19, 30].map((size) => ({ key: `${field}-${fallback}-${size}`, budget: `${field}: ${size / 10000}`, fallback }))));
+
+const narrow = (origin) => `routing: { ${PATIENT} }
+providers:
+${["steady", ...NARROW_CALLS.map(({ key }) => key)].map((name) => `  - { name: ${name}, kind: openai_compatible, base_url: "${origin}/v1", credentials: [{ name: a, api_key: x }] }`).join("\n")}
+models:
+  - { id: same, provider: steady, upstream_model: mock, price: { input: 0.1, output: 10 } }
+  - { id: cheaper, provider: steady, upstream_model: mock, price: { input: 0.1, output: 5 } }
+  - { id: hosted, provider: steady, upstream_model: mock, hosted: true, price: { input: 0.1, output: 10 } }
+${NARROW_CALLS.map(({ key, fallback }) => `  - { id: ${key}, provider: ${key}, upstream_model: mock-cut, fallback: [${fallback}], price: { input: 0.1, output: 10 } }`).join("\n")}
+keys:
+${NARROW_CALLS.map(({ key, budget }) => `  - { name: ${key}, secret: ${key}, budget: { ${budget} } }`).join("\n")}
+`;
+
+const unaccounted = {
+  async "a fallback that did not fit beside a broken attempt's money does not fit in the replay"(world) {
+    await world.startAt(FIRST_DAY);
+    assert.ok((await admin(world, "POST", "/workspaces/default/deposits", { amount_usd: 1 })).http < 300);
+    for (const { key } of NARROW_CALLS) await (await post(world, "/v1/chat/completions", chat(key, { max_tokens: 100 }), { key })).text();
+    await world.startAt(LATER);
+    const seen = new Set((await allReceipts(world)).flatMap(({ routing }) => routing.candidates.map(({ model, verdict }) => `${model} ${verdict}`)));
+    for (const { fallback } of NARROW_CALLS) assert.ok(seen.has(`${fallback} over_budget`) && seen.has(`${fallback} chosen`), [...seen].join());
+    await assertSame(world, {});
+  },
+};
+
 export const suites = [
   { name: "what if, mixed traffic", open: (build) => openDated(build, mixedConfiguration), tests: mixed },
   { name: "what if, another configuration", open: (build) => openSmall(build), tests: another },
+  { name: "what if, unaccounted money", open: (build) => openDated(build, narrow, { shards: 1 }), tests: unaccounted },
   { name: "what if, the release's store", open: (build) => openStore(build, path.join(here, "0.1.0", "every-row.tar.gz")), tests: older },
   clusterSuite("what if, cluster", { nodes: 1 }, clustered),
 ];
