@@ -34,7 +34,7 @@ export const suites = Object.keys(RELEASES).filter((release) => RELEASES[release
         for (const { question, answer } of calls) assertKept(await ask(cluster.caller, question), answer, question.target ?? question.step);
         for (const node of nodes) assert.deepEqual([await statusOf(node, key), await statusOf(node, revoked)], [200, 401]);
         const [home, ...others] = nodes;
-        await cluster.voting();
+        await cluster.replaceable();
         await home.kill();
         await until(async () => await homeAt(others[0]) !== "n1", "another node is the home");
         const deposit = () => others[0].admin("POST", "/admin/workspaces/acme/deposits", { amount_usd: 1, reference: "inv-2" });

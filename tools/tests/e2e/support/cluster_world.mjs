@@ -120,6 +120,18 @@ class Cluster {
     return eventually(async () => (await Promise.all(nodes.map((node) => node.status()))).every(votes), "all nodes reach all voters", PATIENCE_MS);
   }
 
+  // Resolves when the voters could replace any node. A node shows its first voters before it has synced the records that allow this,
+  // and heads show only what is synced. A move to the present home changes nothing, but is answered when the others have the node's records.
+  async replaceable() {
+    await this.voting();
+    await Promise.all(this.running().map((node) => eventually(async () => {
+      const { workspaces } = (await node.status()).rights;
+      if (!workspaces.length || !workspaces.every(({ home }) => home)) return false;
+      const { status, body } = await node.admin("POST", "/admin/cluster/rehome", { workspace: workspaces[0].workspace, to: workspaces[0].home });
+      return status === 200 && !body.unconfirmed.length;
+    }, `the others have the records of ${node.name}`, PATIENCE_MS)));
+  }
+
   // Resolves when the nodes hold the same records.
   converged(nodes = this.running()) {
     const headsAt = async (node) => headsOf({ heads: (await node.status()).heads.filter(({ log }) => log === "durable") });
@@ -145,7 +157,7 @@ export async function openCluster(build, { nodes = 2, voters = false, ...options
     if (voters) cluster.seeds = cluster.nodes.map((node) => node.address);
     for (const node of cluster.nodes) await node.start();
     if (options.cluster?.enabled !== false) await cluster.joined();
-    if (voters) await cluster.voting();
+    if (voters) await cluster.replaceable();
   } catch (error) {
     await cluster.close();
     throw error;
