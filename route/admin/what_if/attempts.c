@@ -2,6 +2,7 @@
 #include "route/admin/what_if/replay.h"
 
 #include "route/serve/model/billing/cost.h"
+#include "route/serve/model/replay/levels.h"
 #include "route/serve/model/replay/recall.h"
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/routing/routing.h"
@@ -24,6 +25,7 @@ struct trial {
 	bool unanswered;                /* The past call was rejected, or providers failed it. */
 	uint64_t past_lost_ns, lost_ns; /* time lost to failures */
 	const struct candidate *latest;
+	bool repeats; /* The next candidate is a repeat that the past call made. */
 };
 
 static uint64_t billed_tokens(const struct receipt *receipt, enum cost_kind kind)
@@ -172,8 +174,9 @@ static const struct candidate *next_candidate(struct trial *trial)
 	struct model_call *call = trial->call;
 	const struct candidate *candidate = call_next_candidate(call);
 
-	if (trial->latest && repeat_may_stay(call) &&
-		take_failure(trial, trial->latest, FAILED_PAUSE | FAILED_TRY_SAME)) {
+	trial->repeats = trial->latest && repeat_may_stay(call) &&
+			 take_failure(trial, trial->latest, FAILED_PAUSE | FAILED_TRY_SAME);
+	if (trial->repeats) {
 		repeat_stay(call);
 		repeat_count_stay(call);
 		return trial->latest;
@@ -184,6 +187,7 @@ static const struct candidate *next_candidate(struct trial *trial)
 		if (!take_failure(trial, &call->plan.candidates[i], FAILED_PAUSE))
 			continue;
 		repeat_rewind(call, &call->plan.candidates[i]);
+		trial->repeats = true;
 		return &call->plan.candidates[i];
 	}
 	return NULL;
@@ -283,19 +287,44 @@ static bool ask(struct trial *trial, const struct candidate *candidate, const st
 	return admission == ADMITTED;
 }
 
+/* A deployment can have several turns. If the past call made this attempt, a budget's refusal was of another turn. */
+static bool was_made(const struct trial *trial, uint64_t deployment)
+{
+	for (unsigned i = 0; !trial->repeats && i < trial->failure_count; i++)
+		if (trial->failures[i].deployment == deployment)
+			return !(trial->failures[i].flags & FAILED_PAUSE);
+	return trial->repeats;
+}
+
+/* A candidate that was refused must fit beside the money that the past call's earlier attempts left unaccounted. */
+static bool fits_budgets(struct trial *trial, const struct candidate *candidate)
+{
+	struct model_call *call = trial->call;
+	struct input_level held = {.line = level_line(LEVEL_UNACCOUNTED, 0, plan_attempt_name(candidate))};
+	bool fits;
+
+	if (was_made(trial, plan_attempt_name(candidate)))
+		return budget_admit(call, candidate) == ADMITTED;
+	if (trial->latest && INPUTS_FIND(&call->inputs, INPUT_LEVEL, &held))
+		call->bill.earlier_unaccounted_nusd = (int64_t)MIN(held.least, (uint64_t)BUDGET_REQUEST_MAX_NUSD);
+	fits = ask(trial, candidate, call->base.limits.key.subject, budget_admit);
+	call->bill.earlier_unaccounted_nusd = 0;
+	return fits;
+}
+
 static bool admit(struct trial *trial, const struct candidate *candidate)
 {
 	struct model_call *call = trial->call;
 	const struct limit_subject *subject = credential_subject(call, candidate);
 	struct input_skip skip = {.deployment = plan_attempt_name(candidate)};
 
-	if (INPUTS_FIND(&call->inputs, INPUT_SKIP, &skip)) {
+	if (INPUTS_FIND(&call->inputs, INPUT_SKIP, &skip) &&
+		!(skip.verdict == VERDICT_OVER_BUDGET && was_made(trial, skip.deployment))) {
 		call_skip(call, candidate, (enum receipt_verdict)(skip.verdict % VERDICT_COUNT));
 		return false;
 	}
 	/* The budget for the first candidate's first attempt is already reserved. */
-	if ((candidate != call->plan.candidates || trial->latest) &&
-		!ask(trial, candidate, call->base.limits.key.subject, budget_admit))
+	if ((candidate != call->plan.candidates || trial->latest) && !fits_budgets(trial, candidate))
 		return false;
 	replay_guess_output(call, subject, skip.deployment);
 	return ask(trial, candidate, subject, credential_admit);

@@ -397,10 +397,10 @@ static bool try_candidate(struct model_call *call, const struct candidate *candi
 	return true;
 }
 
-/* A replay holds no unaccounted money. It would ask for less than the call did, so it is told the verdict itself. */
+/* A replay does not leave unaccounted money with an earlier payer, so after that it is told the verdict itself. */
 static void note_over_budget(struct model_call *call, const struct candidate *candidate)
 {
-	if (call->bill.earlier_unaccounted_nusd || call->bill.moved_unaccounted_nusd)
+	if (call->bill.moved_unaccounted_nusd)
 		note_skip(call, candidate, VERDICT_OVER_BUDGET);
 	else
 		levels_note_extension(call, plan_attempt_name(candidate));

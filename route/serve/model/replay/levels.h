@@ -15,7 +15,11 @@ enum level_measure {
 	LEVEL_ALLOWANCE,
 	LEVEL_MONTH_SPENT, /* as routing rules see it: without reservations */
 	LEVEL_RATE,        /* + 2 * enum limit_kind, + 1 for a pace, whose level is in nanoseconds */
+
+	LEVEL_UNACCOUNTED = 31, /* what the call's own earlier attempts held when a candidate was refused */
 };
+
+static_assert(LEVEL_RATE + 2 * LIMIT_KINDS <= LEVEL_UNACCOUNTED, "each measure has its own five bits");
 
 static inline uint64_t level_line(unsigned measure, unsigned place, uint64_t name)
 {
