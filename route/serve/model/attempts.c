@@ -397,7 +397,7 @@ static bool try_candidate(struct model_call *call, const struct candidate *candi
 	return true;
 }
 
-/* A replay does not leave unaccounted money with an earlier payer, so after that it is told the verdict itself. */
+/* In a replay, bounds_move() leaves no unaccounted money behind, so after that the replay is told the verdict. */
 static void note_over_budget(struct model_call *call, const struct candidate *candidate)
 {
 	if (call->bill.moved_unaccounted_nusd)

@@ -121,7 +121,7 @@ class Cluster {
   }
 
   // Resolves when the voters could replace any node. A node shows its first voters before it has synced the records that allow this,
-  // and heads show only what is synced. A move to the present home changes nothing, but is answered when the others have the node's records.
+  // and heads show only what is synced. A move to the present owner changes nothing, but is answered when the others have the node's records.
   async replaceable() {
     await this.voting();
     await Promise.all(this.running().map((node) => eventually(async () => {
