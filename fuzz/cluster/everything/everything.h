@@ -273,7 +273,11 @@ void configs_judge(struct history *history); /* runs the world */
 void upstream_serve(struct connection *connection);
 int64_t upstream_batch_nusd(const struct order *batch, unsigned lines);
 
-/* judge.c. The last six run the world, and are for the time after the faults. */
+#define JUDGE_PATIENCE_NS (100 * NS_PER_S) /* the gateway repeats a top-up, and searches for a batch, for a minute */
+
+/* judge.c and judge_voters.c. The last seven run the world, and are for the time after the faults. */
+_Noreturn void judge_fail(const struct ask *ask, const char *property, const char *what);
+bool judge_misses_site(struct history *history);
 int64_t judge_left_nusd(struct history *history, enum payer payer); /* if the batches that run are completed */
 void judge_bill(struct order *order);                               /* its bill has grown */
 void judge_top_up(struct history *history);                         /* a new one is about to be charged */
@@ -281,6 +285,7 @@ bool judge_may_be_unknown(const struct order *order);               /* its id */
 void judge_status(const struct order *order, const struct ask *ask, bool names_id);
 void judge_note_answer(const struct order *order);
 void judge_refusal(const struct order *order, const struct ask *ask);
+struct ask *judge_get(struct machine *machine, const char *target); /* It must get 200. */
 void judge_service(struct history *history);
 void judge_voters(struct history *history);
 void judge_payments(struct history *history);

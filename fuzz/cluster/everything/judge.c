@@ -7,12 +7,10 @@
 #define P18 "P18 each payment counts once"
 #define P19 "P19 an id works at any node"
 #define P20 "P20 a statement equals the bill"
-#define P21 "P21 a cluster has its voters, or says so"
 #define P23 "P23 a budget and a balance show the bill"
 
 #define SLACK_NUSD (BUDGET_NUSD / 200)   /* a prompt's reservation, and what nodes keep of their leases */
 #define CRASH_NUSD INT64_C(50000000)     /* the manual's usual margin of a crash */
-#define PATIENCE_NS (100 * NS_PER_S)     /* the gateway repeats a top-up, and searches for a batch, for a minute */
 #define DRIFTED_NS (2 * NS_PER_S)        /* how far a clock has drifted at midnight, at most */
 #define RECOVERY_NS (10 * NS_PER_S)      /* until the others see that a node is back */
 #define PAYMENT_SPREAD_NS (5 * NS_PER_S) /* until an owner's balance shows a payment */
@@ -27,7 +25,7 @@ static uint64_t now_ns(const struct history *history)
 	return sim_now_ns(history->world->sim);
 }
 
-static _Noreturn void wrong_answer(const struct ask *ask, const char *property, const char *what)
+_Noreturn void judge_fail(const struct ask *ask, const char *property, const char *what)
 {
 	broken(ask->machine->world->sim, property, "%s: %s answered %u %.*s", what, ask->machine->name, ask->status,
 		(int)ask->body.size, ask->body.data);
@@ -266,16 +264,16 @@ void judge_status(const struct order *order, const struct ask *ask, bool names_i
 	bool too_late = order->step == SERVED_BACKGROUND_CANCEL && ask->status == 400;
 
 	if (ask->status == 404 && names_id && !judge_may_be_unknown(order))
-		wrong_answer(ask, P19, "an id that a client was given");
+		judge_fail(ask, P19, "an id that a client was given");
 	if (ask->status == 503 && names_id && !wire_header(&ask->wire, "retry-after").data)
-		wrong_answer(ask, P19, "no Retry-After");
+		judge_fail(ask, P19, "no Retry-After");
 	if (ask->status == 503 && names_id && order->step != SERVED_BATCH && !may_be_unreachable(order, ask))
-		wrong_answer(ask, P19, "its node is up");
+		judge_fail(ask, P19, "its node is up");
 	if (ask->status == 0 || ask->status == 200 || ask->status == 503 || too_late ||
 		(ask->status == 502 && order->fails) || (ask->status == 404 && names_id) ||
 		(ask->status == 402 && order->kind != ORDER_DEPOSIT))
 		return;
-	wrong_answer(ask, "statuses are what the contract says", "an order");
+	judge_fail(ask, "statuses are what the contract says", "an order");
 }
 
 /* ---- payments ---- */
@@ -334,12 +332,12 @@ void judge_top_up(struct history *history)
 			least_nusd);
 }
 
-static struct ask *get(struct machine *machine, const char *target)
+struct ask *judge_get(struct machine *machine, const char *target)
 {
 	struct ask *ask = ask_wait(ask_http(machine, WORLD_MASTER_KEY, "GET", target, NULL));
 
 	if (ask->status != 200)
-		wrong_answer(ask, "a healed node serves", target);
+		judge_fail(ask, "a healed node serves", target);
 	return ask;
 }
 
@@ -348,13 +346,13 @@ static int64_t amount_in(const struct ask *ask, struct slice object, const char 
 	int64_t nusd;
 
 	if (!look_nusd(look_member(object, name), &nusd))
-		wrong_answer(ask, "an answer has its amounts", name);
+		judge_fail(ask, "an answer has its amounts", name);
 	return nusd;
 }
 
 static int64_t read_balance(struct machine *machine, const char *name)
 {
-	struct ask *ask = get(machine, "/admin/workspaces/shop/balance");
+	struct ask *ask = judge_get(machine, "/admin/workspaces/shop/balance");
 
 	return amount_in(ask, bytes_slice(&ask->body), name);
 }
@@ -363,7 +361,7 @@ static int64_t read_balance(struct machine *machine, const char *name)
 void judge_payments(struct history *history)
 {
 	struct world *world = history->world;
-	uint64_t until_ns = now_ns(history) + PATIENCE_NS;
+	uint64_t until_ns = now_ns(history) + JUDGE_PATIENCE_NS;
 
 	for (struct machine *machine = world->machines; machine < world->machines + world->machine_count; machine++) {
 		while (machine->state == MACHINE_UP) {
@@ -415,7 +413,7 @@ static void add_rows(struct statement *statement, struct machine *machine, enum 
 
 	snprintf(target, sizeof(target), "/admin/statement?month=2026-%02d&by=%s", (int)month + 1,
 		of_people ? "user" : "key");
-	ask = get(machine, target);
+	ask = judge_get(machine, target);
 	rows = bytes_slice(&ask->body);
 	head = cut_row(&rows);
 	statement->lacks |= wire_header(&ask->wire, "x-gateway-unanswered").size != 0;
@@ -431,7 +429,7 @@ static void add_rows(struct statement *statement, struct machine *machine, enum 
 			payer++;
 		if (!slice_equal(name, slice_of_string(payer_names[payer])) ||
 			!look_nusd(field_in(head, row, "spend_usd"), &nusd))
-			wrong_answer(ask, P20, "a row lacks its name or its amount");
+			judge_fail(ask, P20, "a row lacks its name or its amount");
 		statement->nusd[payer] += nusd;
 	}
 }
@@ -448,7 +446,7 @@ static bool may_be_missing(const struct site *site)
 	return site->state == SITE_DESTROYED || site->left_in_a_storm;
 }
 
-static bool has_missing_site(struct history *history)
+bool judge_misses_site(struct history *history)
 {
 	FOR_EACH_SITE (site, history)
 		if (may_be_missing(site))
@@ -489,7 +487,7 @@ static bool may_be_unannounced(const struct order *order)
 static bool check_statement(struct machine *machine, const struct statement *statement, bool final)
 {
 	struct history *history = history_of(machine);
-	bool may_lack = has_missing_site(history);
+	bool may_lack = judge_misses_site(history);
 
 	if (statement->lacks && !may_lack && final)
 		broken(machine->world->sim, P20, "%s names a node as missing, and none is", machine->name);
@@ -520,7 +518,7 @@ static bool check_statement(struct machine *machine, const struct statement *sta
 void judge_statements(struct history *history)
 {
 	struct world *world = history->world;
-	uint64_t until_ns = now_ns(history) + PATIENCE_NS;
+	uint64_t until_ns = now_ns(history) + JUDGE_PATIENCE_NS;
 
 	for (struct machine *machine = world->machines; machine < world->machines + world->machine_count; machine++) {
 		while (machine->state == MACHINE_UP) {
@@ -551,12 +549,12 @@ static struct ask *get_person(struct machine *machine, enum payer payer)
 	if (ask->status == 200)
 		return ask;
 	ask_wait(clients_call(machine, payer, 0)->first);
-	return get(machine, target);
+	return judge_get(machine, target);
 }
 
 static int64_t read_budget(struct machine *machine, enum payer payer, const char *name)
 {
-	struct ask *ask = payer_is_person(payer) ? get_person(machine, payer) : get(machine, "/admin/budgets");
+	struct ask *ask = payer_is_person(payer) ? get_person(machine, payer) : judge_get(machine, "/admin/budgets");
 
 	return amount_in(ask,
 		look_item(look_member(bytes_slice(&ask->body), payer_is_person(payer) ? "windows" : "data"), 0), name);
@@ -597,7 +595,7 @@ static bool shows_bill(struct machine *machine, enum payer payer, bool final)
 void judge_accounts(struct history *history)
 {
 	struct world *world = history->world;
-	uint64_t until_ns = now_ns(history) + PATIENCE_NS;
+	uint64_t until_ns = now_ns(history) + JUDGE_PATIENCE_NS;
 
 	for (struct machine *machine = world->machines; machine < world->machines + world->machine_count; machine++)
 		for (enum payer payer = PAYER_BUDGET; machine->state == MACHINE_UP && payer < PAYER_RUNS; payer++)
@@ -647,7 +645,7 @@ static int64_t unspent_nusd(struct machine *machine, enum payer payer)
 void judge_the_rest(struct history *history, enum payer payer)
 {
 	struct machine *machine = clients_pick(history);
-	uint64_t until_ns = now_ns(history) + PATIENCE_NS;
+	uint64_t until_ns = now_ns(history) + JUDGE_PATIENCE_NS;
 
 	for (int64_t nusd; (nusd = unspent_nusd(machine, payer) - SLACK_NUSD) > 0;) {
 		struct ask *ask = ask_wait(clients_call(machine, payer, nusd)->first);
@@ -657,7 +655,7 @@ void judge_the_rest(struct history *history, enum payer payer)
 			break;
 		}
 		if (now_ns(history) > until_ns)
-			wrong_answer(ask, P7, payer_names[payer]);
+			judge_fail(ask, P7, payer_names[payer]);
 		world_run(history->world, 2 * NS_PER_S);
 	}
 	ask_wait(clients_call(machine, payer, judge_left_nusd(history, payer) + SLACK_NUSD)->first);
@@ -675,7 +673,7 @@ static bool is_calm(const struct ask *ask)
 	const struct world *world = history->world;
 	uint64_t since_ns = ask->sent_ns - RECOVERY_NS;
 
-	if (has_missing_site(history) && (world->seed_count == 1 || operator_may_lack_majority(history)))
+	if (judge_misses_site(history) && (world->seed_count == 1 || operator_may_lack_majority(history)))
 		return false;
 	if ((world->faults & (FAULT_LOSS | FAULT_DELAY)) && (world->storming || history->storm_ended_ns >= since_ns))
 		return false;
@@ -732,8 +730,8 @@ void judge_refusal(const struct order *order, const struct ask *ask)
 	if (!is_calm(ask) || (ask->status == 503 && order->step == SERVED_BATCH && may_be_unreachable(order, ask)) ||
 		is_draining(order, ask))
 		return;
-	if ((ask->status == 503 && !has_missing_site(order->history)) || !may_lack_money(order, ask))
-		wrong_answer(ask, P7, "a refusal without a cause");
+	if ((ask->status == 503 && !judge_misses_site(order->history)) || !may_lack_money(order, ask))
+		judge_fail(ask, P7, "a refusal without a cause");
 }
 
 /* Before the operator has done anything about a node that has gone, each of the others serves a small call. */
@@ -742,66 +740,11 @@ void judge_service(struct history *history)
 	struct world *world = history->world;
 	uint64_t due_ns = MAX(history->storm_ended_ns, world->outage_until_ns) + RECOVERY_NS + NS_PER_S;
 
-	if (!has_missing_site(history))
+	if (!judge_misses_site(history))
 		return;
 	if (now_ns(history) < due_ns)
 		world_run(world, due_ns - now_ns(history));
 	for (struct machine *machine = world->machines; machine < world->machines + world->machine_count; machine++)
 		if (machine->state == MACHINE_UP)
 			ask_wait(clients_call(machine, PAYER_BUDGET, SLACK_NUSD / 5)->first);
-}
-
-/* ---- voters ---- */
-
-static bool has_all_voters(struct machine *machine)
-{
-	struct slice status = bytes_slice(&get(machine, "/admin/cluster")->body);
-
-	return slice_equal(look_string(look_member(status, "takeover")), SLICE("on")) &&
-	       !slice_contains(look_member(status, "voters"), SLICE("\"reachable\":false"));
-}
-
-/* Only an operator can replace a voter that stays away, is not in `join`, or was removed by an operator. */
-static bool needs_operator(struct history *history)
-{
-	FOR_EACH_SITE (site, history)
-		if (site_is_gone(site) && (site->machine->gone || site->machine->index >= history->world->seed_count))
-			return true;
-	return history->removed_needed_voter;
-}
-
-/* A voter that has stopped cleanly raises no alarm, and the status shows it as stopped. */
-static bool shows_stopped_voter(struct machine *machine)
-{
-	struct slice status = bytes_slice(&get(machine, "/admin/cluster")->body), member;
-
-	for (unsigned i = 0; (member = look_item(look_member(status, "members"), i)).size; i++)
-		if (slice_equal(look_member(member, "stopped"), SLICE("true")) &&
-			slice_contains(look_member(status, "voters"), look_member(member, "id")))
-			return true;
-	return false;
-}
-
-static bool is_alarmed(struct machine *machine)
-{
-	return shows_stopped_voter(machine) || operator_sees_alarm(machine, SLICE("voter_dead")) ||
-	       operator_sees_alarm(machine, SLICE("voters_missing")) ||
-	       operator_sees_alarm(machine, SLICE("majority_lost"));
-}
-
-void judge_voters(struct history *history)
-{
-	struct world *world = history->world;
-	uint64_t until_ns = now_ns(history) + PATIENCE_NS;
-
-	for (struct machine *machine = world->machines; machine < world->machines + world->machine_count; machine++) {
-		while (world->seed_count > 1 && machine->state == MACHINE_UP && !has_all_voters(machine) &&
-			!(needs_operator(history) && is_alarmed(machine))) {
-			if (now_ns(history) > until_ns)
-				wrong_answer(get(machine, "/admin/cluster"), P21, "a voter is missing");
-			world_run(world, 2 * NS_PER_S);
-		}
-	}
-	if (has_missing_site(history) && !needs_operator(history))
-		served(SERVED_NEW_VOTER);
 }
