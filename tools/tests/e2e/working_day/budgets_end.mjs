@@ -7,8 +7,10 @@ const LEAST_TOKENS = 1024; // of output, for which a call without a limit is adm
 
 const shortenedTokens = ({ problems }) => Number(problems.at(-1)?.match(/^cut short after (\d+)/)?.[1] ?? 0);
 
+// The clock counts whole milliseconds, but 586.04 - 361.04 is less than 225.
+const waitedS = ({ startS, endS }) => Math.round(1000 * (endS - startS)) / 1000;
 // Other calls' reservations may outlast the manual's longest wait. The client is then told to try again.
-const hasWaitedInVain = ({ lacksMoney, stream, startS, endS }) => lacksMoney && endS - startS >= (stream ? 225 : 90);
+const hasWaitedInVain = (request) => request.lacksMoney && waitedS(request) >= (request.stream ? 225 : 90);
 const refusalOf = ({ requests }) => requests.find((request) => request.lacksMoney && !hasWaitedInVain(request));
 // The gateway does not lower the limit of a request that does not stream, so the money has to pay for all of it.
 const leastTokensOf = ({ stream, limit }) => (!stream && limit) || LEAST_TOKENS;
@@ -78,7 +80,8 @@ export const BUDGETS_END_PROMISES = {
   },
   *"nobody is refused while the prompt could be paid"(direct, through) {
     for (const { outcome, tokens, spareUsd } of endingsOf(direct, through))
-      if (!tokens && spareUsd > 0) yield `${nameOf(outcome)}, with ${usd(spareUsd)} to spare: ${outcome.problems[0]}`;
+      if (!tokens && spareUsd > 0)
+        yield `${nameOf(outcome)}, after ${waitedS(refusalOf(outcome))} s and with ${usd(spareUsd)} to spare: ${outcome.problems[0]}`;
   },
   *"no answer is shortened while more of it could be paid"(direct, through) {
     for (const { outcome, tokens, spareUsd } of endingsOf(direct, through))
