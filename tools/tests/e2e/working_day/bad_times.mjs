@@ -14,6 +14,8 @@ const ATTEMPTS_MAX = 3,
 const RETRY_LAG_S = 3; // A retry is sent up to a pause and a step of the clock after it was allowed.
 
 export const sum = (list, valueOf) => list.reduce((total, each) => total + valueOf(each), 0);
+// The clock counts whole milliseconds, but 586.04 - 361.04 is less than 225.
+export const roundedS = (seconds) => Math.round(1000 * seconds) / 1000;
 export const nameOf = ({ person, turn }) =>
   `turn ${turn.id} of ${person.name} (${person.story ?? `${person.seat.agent} at ${person.seat.provider}`})`;
 
@@ -98,7 +100,7 @@ export function lateTurns(direct, through) {
     refusalsOf = Map.groupBy(through.refusals, ({ turn }) => through.outcomes.get(turn).person);
   return [...through.outcomes].flatMap(([id, outcome]) => {
     const { isWhole, seconds } = direct.outcomes.get(id),
-      delayS = outcome.seconds - seconds;
+      delayS = roundedS(outcome.seconds - seconds);
     if (!isWhole || !outcome.isWhole || delayS <= SLACK_S) return [];
     const facts = {
       outcome,
@@ -109,7 +111,7 @@ export function lateTurns(direct, through) {
     const reasons = Object.entries({ ...REASONS, ...through.ownReasons })
       .map(([name, secondsOf]) => ({ name, seconds: secondsOf(facts) }))
       .filter((reason) => reason.seconds);
-    const isExplained = delayS <= SLACK_S + sum(reasons, (reason) => reason.seconds);
+    const isExplained = delayS <= roundedS(SLACK_S + sum(reasons, (reason) => reason.seconds));
     return [{ ...facts, delayS, why: isExplained ? reasons.map(({ name }) => name).join(", and ") : "" }];
   });
 }

@@ -1,5 +1,5 @@
 // The judge's part on `reservations: estimate`, where people work until they are refused. It goes by the providers' bill.
-import { nameOf, sum } from "./bad_times.mjs";
+import { nameOf, roundedS, sum } from "./bad_times.mjs";
 import { budgetUsd, moneyUsd } from "./company.mjs";
 import { TOLERANCE, costUsd, linesByPerson, partOf, uncachedUsd, usd, usdOf } from "./judge.mjs";
 
@@ -7,8 +7,7 @@ const LEAST_TOKENS = 1024; // of output, for which a call without a limit is adm
 
 const shortenedTokens = ({ problems }) => Number(problems.at(-1)?.match(/^cut short after (\d+)/)?.[1] ?? 0);
 
-// The clock counts whole milliseconds, but 586.04 - 361.04 is less than 225.
-const waitedS = ({ startS, endS }) => Math.round(1000 * (endS - startS)) / 1000;
+const waitedS = ({ startS, endS }) => roundedS(endS - startS);
 // Other calls' reservations may outlast the manual's longest wait. The client is then told to try again.
 const hasWaitedInVain = (request) => request.lacksMoney && waitedS(request) >= (request.stream ? 225 : 90);
 const refusalOf = ({ requests }) => requests.find((request) => request.lacksMoney && !hasWaitedInVain(request));
