@@ -24,10 +24,13 @@ static __attribute__((noinline)) struct slice join_lines(struct request *request
 	const struct http_head *head = &request->http->head;
 	struct text list = {0};
 
-	for (const struct http_header *h = head->headers; h < head->headers + head->header_count; h++)
+	for (size_t i = 0; i < head->header_count; i++) {
+		const struct http_header *h = &head->headers[i];
+
 		if (h->value.size && slice_equal_nocase(h->name, name) &&
 			arena_text_reserve(&request->arena, &list, h->value.size + 1))
 			text_append(&list, list.size ? "," : "", h->value);
+	}
 	return text_slice(&list);
 }
 
@@ -36,7 +39,9 @@ struct slice client_betas(struct request *request, struct slice name)
 	const struct http_head *head = &request->http->head;
 	struct slice betas = SLICE_NONE;
 
-	for (const struct http_header *h = head->headers, *end = h + head->header_count; h < end; h++) {
+	for (size_t i = 0; i < head->header_count; i++) {
+		const struct http_header *h = &head->headers[i];
+
 		if (!slice_equal_nocase(h->name, name))
 			continue;
 		if (betas.size)

@@ -8,7 +8,9 @@ static struct slice find_request_id(const struct http_head *head)
 {
 	struct slice id = SLICE_NONE;
 
-	for (const struct http_header *h = head->headers, *end = h + head->header_count; h < end; h++) {
+	for (size_t i = 0; i < head->header_count; i++) {
+		const struct http_header *h = &head->headers[i];
+
 		if ((h->name.data[h->name.size - 1] | 0x20) != 'd')
 			continue;
 		if (slice_equal_nocase(h->name, SLICE("x-request-id")) ||
@@ -37,7 +39,8 @@ struct slice provider_head_limits(struct attempt *attempt, bool relayed)
 	const struct http_head *head = &attempt->head;
 	struct text lines = {0};
 
-	for (const struct http_header *h = head->headers; h < head->headers + head->header_count; h++) {
+	for (size_t i = 0; i < head->header_count; i++) {
+		const struct http_header *h = &head->headers[i];
 		size_t bytes = h->name.size + strlen(": \r\n") + h->value.size;
 
 		if (!tells_limits(h->name, relayed) || lines.size + bytes > LIMIT_HEADERS_BYTES_MAX ||

@@ -47,7 +47,9 @@ void proxy_move_key(struct request *request, const struct project_settings *proj
 		(request->client_certificate.data &&
 			key_id_of_certificate(&request->settings->access.callers, request->client_certificate)))
 		return;
-	for (struct http_header *header = head->headers; header < head->headers + head->header_count; header++) {
+	for (size_t i = 0; i < head->header_count; i++) {
+		struct http_header *header = &head->headers[i];
+
 		if (header->value.size && (slice_equal_nocase(header->name, SLICE("authorization")) ||
 						  is_named_by_route(project, header->name))) {
 			*header = (struct http_header){SLICE("x-gateway-key"), key_in(header->value, &request->arena)};
