@@ -15,6 +15,7 @@ struct write {
 struct book {
 	struct write writes[WRITES_MAX];
 	size_t count;
+	unsigned lost_disks;
 };
 
 static uint64_t number_of(const struct gossip_record *record)
@@ -129,10 +130,13 @@ static void check_nothing_lost(const struct network *network)
 static void check_counters(const struct core *core)
 {
 	const struct gossip_counters *counters = gossip_counters(core->gossip);
+	const struct book *book = core->network->context;
 	struct sim *sim = core->network->sim;
+	/* A node that has lost its disk returns as a new member, and the others still know the old one. */
+	uint64_t members = core->network->count + book->lost_disks;
 	uint64_t up_s = 1 + (sim_now_ns(sim) - core->started_ns) / NS_PER_S;
 	/* A LAN tick may send to each member, a WAN tick to four, and probes with their helpers are six a second. */
-	uint64_t timers_per_s = 5 * core->network->count + 2 * 4 + 6;
+	uint64_t timers_per_s = 5 * members + 2 * 4 + 6;
 	uint64_t trains = 8 * core->network->count; /* one WANT may fetch eight datagrams of each log */
 
 	if (counters->datagrams_sent > counters->datagrams_received + up_s * timers_per_s + trains)
@@ -162,8 +166,11 @@ static void crash(struct core *core)
 
 static void lose_disk(struct core *core)
 {
+	struct book *book = core->network->context;
+
 	if (core->index < 2)
 		return;
+	book->lost_disks++;
 	core_crash(core, 0);
 	core_truncate_disk(core, 0);
 	core->identity.id++;

@@ -237,6 +237,7 @@ static void check_error(struct scenario *s, struct call *call, struct slice json
 	if (!look_string(look_member(error, "type")).size || !look_string(look_member(error, "message")).size ||
 		!look_member(error, "code").data || !look_member(error, "param").data)
 		WRONG(s, call, "answers are well-formed", "an error without type, message, code or param");
+	call->told_starting = slice_equal(look_string(look_member(error, "code")), SLICE("starting"));
 }
 
 void answer_check_error(struct scenario *s, struct call *call, struct slice body)

@@ -90,7 +90,10 @@ static void end_life(struct gate *gate, enum life_end end)
 
 static void on_started(void *context)
 {
-	((struct gate *)context)->started_count++;
+	struct gate *gate = context;
+
+	gate->started_count++;
+	gate->lives[gate->life_count - 1].ready_ns = sim_now_ns(world(gate));
 }
 
 static int open_node(struct gate *gate, char *why, size_t why_bytes)

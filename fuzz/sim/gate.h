@@ -16,6 +16,7 @@ enum life_end { LIFE_GOES_ON, LIFE_DRAINED, LIFE_KILLED, LIFE_POWER_CUT };
 struct life {
 	enum life_end end;
 	uint64_t started_ns, ended_ns;
+	uint64_t ready_ns; /* when its last shard had started */
 	bool aborted; /* the drain took too long, or was told to hurry */
 };
 

@@ -433,6 +433,12 @@ static bool limit_explains(const struct scenario *s, const struct call *call)
 	       call_goes_upstream(call) && (call->attempt_count == 0 || call->kind == CALL_REALTIME_SPEECH);
 }
 
+/* The refusal may reach its client after the gateway is up. */
+static bool came_too_early(const struct scenario *s, const struct call *call)
+{
+	return call->told_starting && call->sent_ns <= s->gates[call->gate]->lives[call->life - 1].ready_ns;
+}
+
 static bool status_is_explained(const struct scenario *s, const struct call *call)
 {
 	const struct terms *t = &s->terms;
@@ -443,7 +449,7 @@ static bool status_is_explained(const struct scenario *s, const struct call *cal
 		return true;
 	if (call->status == 502 && call_may_have_met_close(s, call))
 		return true;
-	if (call->status == 503 && (s->was_full || invariants_gate_was_disturbed(s, call)))
+	if (call->status == 503 && (s->was_full || invariants_gate_was_disturbed(s, call) || came_too_early(s, call)))
 		return true;
 	if (call_is_hostile(s, call) && call_is_served(call))
 		return call->status == 402 || call->status == 503 || /* hostile_check_call() judges a closed model */ (call->status == 502 && call->abuse != ABUSE_LEAVE && call->abuse != ABUSE_NONE);

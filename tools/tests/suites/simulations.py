@@ -127,6 +127,7 @@ SCRIPTS = {
 }
 # The seeds 1 to 3 of these choose the cluster's size. CI has the smaller ones.
 MEASURES = {"figures": ("figures hold", 2), "budget_bytes": ("the traffic of budgets holds", 1)}
+LATE_REFUSAL_SEED, LOST_DISKS_SEED = 8_020_781_915, 20_781_930  # The other fixed seeds lack these rare histories.
 NEW_SEEDS, NEW_SCRIPTED_SEEDS = 100, 20
 # A history frees many small blocks at once, and malloc() is faster if it may keep them all at hand.
 FAST_MALLOC = ["env", "GLIBC_TUNABLES=glibc.malloc.tcache_count=2000"]
@@ -158,6 +159,7 @@ def of_one_gateway(build: str, start: int) -> Iterator[Job]:
         base = billions * BILLION
         yield seeded(f"sim: {name}", sim, base, base + count)
         yield seeded(f"sim: {name}, new seeds", sim, base + start, base + start + NEW_SCRIPTED_SEEDS)
+    yield seeded("sim: a refusal at the start arrives late", sim, LATE_REFUSAL_SEED - 1, LATE_REFUSAL_SEED)
     for name, seed in REPEATED_SEEDS.items():
         yield Job(f"sim: {name} is one history", ["fuzz/sim/check", sim, str(seed)], Lane.COMPUTE, {SIMULATIONS: [sim]})
 
@@ -172,6 +174,7 @@ def of_clusters(build: str, start: int) -> Iterator[Job]:
         yield run(workload, workload, 0, count)
         yield run(f"{workload}, further seeds", workload, count, CLUSTER_SEEDS)
         yield run(f"{workload}, new seeds", workload, start, start + NEW_SEEDS)
+    yield run("a node restarts among many former members", "replication", LOST_DISKS_SEED - 1, LOST_DISKS_SEED)
     for workload, (name, count) in SCRIPTS.items():
         yield run(name, workload, 0, count)
         yield run(f"{name}, new seeds", workload, start, start + NEW_SCRIPTED_SEEDS)
