@@ -138,7 +138,7 @@ const inTime = {
     }),
 
   "changing the zone back and forth opens no window": ({ build }) =>
-    withClock(build, ALONE, Date.parse("2031-06-30T11:00Z"), async ({ nodes: [node] }) => {
+    withClock(build, ALONE, Date.parse("2031-06-30T11:30Z"), async ({ nodes: [node] }) => {
       const key = await makeKey(node, { daily_usd: 0.003, time_zone: "Pacific/Pago_Pago" });
       assert.equal(await useUp([node], key.secret, 100), 300);
       for (const time_zone of ["Pacific/Kiritimati", null, "Etc/GMT+12", "Pacific/Kiritimati"]) {
