@@ -246,12 +246,18 @@ static void handle(struct request *request)
 	request->route->handle(request);
 }
 
+/* Anybody can send a flood to an open page. Admins and health checks have to get through a flood. */
+static bool takes_turns(const struct request *request)
+{
+	return request->key || (request->route->access == ACCESS_OPEN && !request->route->is_health_check);
+}
+
 /* The end of a body that has passed on is little work, and so is the refusal of one that was dropped. */
 static void handle_in_turn(struct request *request)
 {
 	const struct http_request *http = request->http;
 
-	if (!request->key || http->passing || http->dropping || pace_has_time(&request->worker->pace) ||
+	if (!takes_turns(request) || http->passing || http->dropping || pace_has_time(&request->worker->pace) ||
 		!request_postpone(request, handle))
 		handle(request);
 }

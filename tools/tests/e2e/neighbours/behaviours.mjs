@@ -51,7 +51,7 @@ async function watchMemory(world, act) {
 const flood = (world, input, size) =>
   withCallers(world, input, size, async ({ call }) => {
     const keys = input.state || input.prepare || input.key ? [undefined] : Object.keys(BAD_KEYS);
-    const callers = await times(FLOOD.connections, (at) => call(keys[at % keys.length]));
+    const callers = await times(input.connections ?? FLOOD.connections, (at) => call(keys[at % keys.length]));
     const countOf = ({ body }) =>
       Math.min(Math.ceil(FLOOD.bytesEach / body.length), input.socket ? FLOOD.eventsEach : FLOOD.requestsEach);
     return world.watch(() => Promise.all(callers.map((caller) => caller.send(countOf(caller)))));

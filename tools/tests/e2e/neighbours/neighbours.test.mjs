@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { admin } from "../support/admin.mjs";
 import { casesOf } from "./behaviours.mjs";
+import { prepareCallers } from "./callers.mjs";
 import { MESSAGES } from "./messages.mjs";
 import { ROUTES } from "./routes.mjs";
 import { clientMessages } from "./sources.mjs";
@@ -28,6 +29,7 @@ const TRIES = CHOSEN ? 1 : 3;
 // the bound gets more tries, with a pause before each. One try must still keep the bound.
 const TRIES_OF_A_NEAR_MISS = CHOSEN ? 1 : 15,
   PAUSE_MS = 3000;
+const SCRAPES = 200;
 
 const inMiB = (bytes) => `${Math.round(bytes / MiB)} MiB`;
 const figuresOf = ({ stallMs, memory }) =>
@@ -94,6 +96,21 @@ const tests = {
       (await admin(world, "GET", "/metrics")).body.includes("# TYPE tollgate_held_bytes gauge"),
       "there is no gauge tollgate_held_bytes",
     );
+  },
+
+  async "health checks do not wait behind scrapes"(world) {
+    const requests = [...Array(SCRAPES).fill("GET /metrics"), "GET /healthz", "GET /readyz"],
+      callers = [],
+      answered = [];
+    for (const request of requests) callers.push(await (await prepareCallers(world, { request }, {})).call());
+    await world.memory(); // the shard has accepted them all
+    const replies = [];
+    await world.whileStopped(() =>
+      callers.forEach((caller, at) => replies.push(caller.send(1).finally(() => answered.push(requests[at])))),
+    );
+    assert.deepEqual(new Set(await Promise.all(replies)), new Set([null]));
+    const place = answered.findLastIndex((request) => request !== "GET /metrics");
+    assert.ok(place < SCRAPES / 2, `a health check got response ${place + 1} of ${requests.length}`);
   },
 
   ...Object.fromEntries(

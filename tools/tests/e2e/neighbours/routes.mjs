@@ -10,6 +10,7 @@
 //   refusedBy         the kind of provider at which it uses another API than chats do
 //   goesOn            its response comes before the upstream has it
 //   crowds            its leaving causes work, so many leave at once
+//   connections       how many a flood has, if the usual few would cause too little work
 //   upgrades, endless its response has no end
 import assert from "node:assert/strict";
 import { send } from "../support/client.mjs";
@@ -301,7 +302,7 @@ export const ROUTES = {
   "GET /oauth/servers/{project}/{server}/client.json": { request: "GET /oauth/servers/tools/none/client.json" },
   "GET /healthz": {},
   "GET /readyz": {},
-  "GET /metrics": {},
+  "GET /metrics": { connections: 100 },
   "GET /openapi.json": {},
   "GET /ui": { outcome: /accepted|30\d/ },
   "GET /ui/{id}": { request: "GET /ui/index.html" },
