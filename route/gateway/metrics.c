@@ -226,7 +226,7 @@ static void page_metrics(struct request *request)
 }
 
 static const struct route routes[] = {
-	{HTTP_GET, SLICE_INIT("/metrics"), ACCESS_OPEN, .handle = page_metrics},
+	{HTTP_GET, SLICE_INIT("/metrics"), ACCESS_OPEN, .is_costly = true, .handle = page_metrics},
 	{0},
 };
 

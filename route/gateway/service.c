@@ -246,10 +246,10 @@ static void handle(struct request *request)
 	request->route->handle(request);
 }
 
-/* Anybody can send a flood to an open page. Admins and health checks have to get through a flood. */
+/* Admins and health checks have to get through a flood. */
 static bool takes_turns(const struct request *request)
 {
-	return request->key || (request->route->access == ACCESS_OPEN && !request->route->is_health_check);
+	return request->key || request->route->is_costly;
 }
 
 /* The end of a body that has passed on is little work, and so is the refusal of one that was dropped. */
@@ -375,6 +375,9 @@ static void on_gone(void *context, struct http_request *http)
 	struct request *request = http->user;
 
 	(void)context;
+	/* Without a key, only the limits of connections bound how many requests wait. */
+	if (request && request->postponed && !request->key)
+		request_withdraw(request);
 	if (request && (request->postponed || postpones_leaving(request))) /* it hears of this after its turn */
 		return;
 	if (request && !request->gone) /* else work has come back from the offload thread meanwhile, and has told it */

@@ -29,7 +29,7 @@ static void page_readyz(struct request *request)
 }
 
 const struct route page_health_routes[] = {
-	{HTTP_GET, SLICE_INIT("/healthz"), ACCESS_OPEN, .is_health_check = true, .handle = page_healthz},
-	{HTTP_GET, SLICE_INIT("/readyz"), ACCESS_OPEN, .is_health_check = true, .handle = page_readyz},
+	{HTTP_GET, SLICE_INIT("/healthz"), ACCESS_OPEN, .handle = page_healthz},
+	{HTTP_GET, SLICE_INIT("/readyz"), ACCESS_OPEN, .handle = page_readyz},
 	{0},
 };

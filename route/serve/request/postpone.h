@@ -1,7 +1,7 @@
 /*
  * A whole request that waits for its turn on a busy shard (core/pace.h). Its client may leave meanwhile. It is handled
  * all the same and hears of that afterwards, as it would have on an idle shard, so a message that needs no response is
- * not lost.
+ * not lost. Only a request without a key is withdrawn then.
  */
 #ifndef ROUTE_SERVE_REQUEST_POSTPONE_H
 #define ROUTE_SERVE_REQUEST_POSTPONE_H
@@ -14,6 +14,6 @@
  */
 bool request_postpone(struct request *request, void (*handle)(struct request *request));
 
-void request_withdraw(struct request *request); /* of a postponed one, when the server is done with it */
+void request_withdraw(struct request *request); /* of a postponed one, when nobody needs it any more */
 
 #endif

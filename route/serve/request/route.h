@@ -28,7 +28,7 @@ struct route {
 	uint8_t subject, verb;   /* for a handler of several routes */
 	uint8_t bounds;          /* enum route_bounds */
 	bool streams;            /* its handler takes the body as it comes, and bounds it */
-	bool is_health_check;    /* it is answered at once, however busy the shard is */
+	bool is_costly;          /* it waits for its turn on a busy shard even without a key */
 	/* The head is there. NULL: it is a page, whose caller and media type are checked before its body is read. */
 	void (*begin)(struct request *request);
 	void (*handle)(struct request *request);                         /* the body is there */

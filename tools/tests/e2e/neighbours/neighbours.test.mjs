@@ -4,7 +4,7 @@
 // NEIGHBOURS=PATTERN runs only the cases whose names match, once each, and prints their figures.
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { admin } from "../support/admin.mjs";
+import { admin, metric } from "../support/admin.mjs";
 import { casesOf } from "./behaviours.mjs";
 import { prepareCallers } from "./callers.mjs";
 import { MESSAGES } from "./messages.mjs";
@@ -111,6 +111,22 @@ const tests = {
     assert.deepEqual(new Set(await Promise.all(replies)), new Set([null]));
     const place = answered.findLastIndex((request) => request !== "GET /metrics");
     assert.ok(place < SCRAPES / 2, `a health check got response ${place + 1} of ${requests.length}`);
+  },
+
+  // Such scrapes have no connection and no workspace, so nothing else would limit their number.
+  async "a waiting scrape is dropped when its client leaves"(world) {
+    const served = () => metric(world, 'tollgate_pages_total{class="2xx"}'),
+      { call, leave } = await prepareCallers(world, { request: "GET /metrics" }, {}),
+      callers = [];
+    while (callers.length < SCRAPES) callers.push(await call());
+    const before = await served();
+    await world.whileStopped(() => {
+      for (const caller of callers) caller.send(1);
+      return leave();
+    });
+    await world.memory(); // this scrape has waited behind all that were kept
+    const count = (await served()) - before;
+    assert.ok(count > 0 && count < SCRAPES / 2, `${count} of ${SCRAPES} pages were made for nobody`);
   },
 
   ...Object.fromEntries(
