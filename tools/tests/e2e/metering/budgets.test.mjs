@@ -427,8 +427,12 @@ workspaces:
     async "at the threshold and at the end, once, signed, and again after a failure"(world) {
       world.answers.push(500);
       let answer;
-      while ((answer = await call(world, "watched-key", { max_tokens: 50 })).status === 200);
-      assert.equal(answer.status, 402);
+      // At this rate a shard leases money, and settles it a moment later. A refusal for that money raises no alert.
+      await eventually(async () => {
+        while ((answer = await call(world, "watched-key", { max_tokens: 50 })).status === 200);
+        assert.equal(answer.status, 402);
+        return answer.header("x-should-retry") !== "true";
+      }, "the budget refuses for good");
       await eventually(() => world.calls.length >= 3, "two alerts, and one of them again");
       for (let i = 0; i < 20; i++) assert.equal((await call(world, "watched-key", { max_tokens: 500 })).status, 402);
       const told = world.calls.map(({ body }) => JSON.parse(body));
