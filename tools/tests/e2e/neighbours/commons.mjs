@@ -19,7 +19,8 @@ import { MiB } from "./templates.mjs";
 export const MEMORY_BYTES = 1024 * MiB;
 const STALL_MS = 50,
   SANITIZED_TIMES = 5;
-export const boundMs = ({ isSanitized }) => STALL_MS * (isSanitized ? SANITIZED_TIMES : 1);
+export const boundMs = ({ isSanitized }, sanitizedTimes = SANITIZED_TIMES) =>
+  STALL_MS * (isSanitized ? sanitizedTimes : 1);
 const WORKSPACES = { greedy: "ours", honest: "ours", far: "theirs" };
 const PROMPT = zstdCompressSync(
   JSON.stringify(chat("m", { max_tokens: 9, messages: [{ role: "user", content: "Read this file. ".repeat(19000) }] })),

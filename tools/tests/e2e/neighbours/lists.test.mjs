@@ -13,6 +13,7 @@ import { MODEL_COUNT, fill, listsOf, modelId } from "./tenant_lists.mjs";
 
 const CHOSEN = process.env.LISTS && new RegExp(process.env.LISTS);
 const TRIES = 5; // A fault exceeds the bound each time, and chance does not.
+const SANITIZED_TIMES = 10; // ASan slows some cases ninefold. The plain build checks the real bound.
 const TOOL_NAMES = Array.from({ length: 1000 }, (_, n) => `${"a".repeat(60)}${n}`);
 // These share a table with the budgets that have bounds by model, but refuse any.
 const ALWAYS_EMPTY = /(users|tag_budgets\[\])\.budget\.models$/;
@@ -131,7 +132,7 @@ async function largestAccepted(world, kind, { patchOf }, items) {
 async function faultsOf(world, title, makeChange) {
   const acts = Object.entries({ "the change": () => must(makeChange()), ...REQUESTS });
   const leastMs = new Map(acts.map(([name]) => [name, Infinity]));
-  const isOver = ([, ms]) => ms > boundMs(world);
+  const isOver = ([, ms]) => ms > boundMs(world, SANITIZED_TIMES);
   const describe = ([name, ms]) => `${title}, ${name}: ${Math.round(ms)} ms`;
   for (let tries = 0; tries < TRIES && [...leastMs].some(isOver); tries++)
     for (const [name, act] of acts)
