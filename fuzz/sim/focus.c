@@ -317,6 +317,15 @@ static void refused_turns(struct scenario *s)
 	s->terms.focus.bad_day = DAY_STATUS;
 }
 
+/* A 500, 502 or 504 may hide a batch. The gateway searches for it, and writes its claim to a disk that may be full. */
+static void unconfirmed_batches(struct scenario *s)
+{
+	only_kind(s, &kind_batches, 0);
+	s->terms.misery = ONE_IN_2;
+	s->terms.focus.bad_day = DAY_STATUS;
+	s->terms.focus.disk_fills_until_ns = sim_now_ns(s->sim) + DISK_FILLS_NS;
+}
+
 void focus_draw(struct scenario *s)
 {
 	/* tools/tests/suites/simulations.py names each row by its first seed, so add new ones at the end. */
@@ -324,7 +333,8 @@ void focus_draw(struct scenario *s)
 		leased_money, daily_limit, power_cuts, scarce_credentials, early_failures, hedges, slow_readers,
 		cuts_over_tls, early_leavers, reasoning_beyond_limit, edited_conversations, absurd_usage, cut_reasoning,
 		lone_agent, grown_bodies, background_leavers, realtime_leavers, http_leavers, token_limit,
-		refused_turns, translations, free_tokens, parallel_agents, cached_turns, early_keep_alives};
+		refused_turns, translations, free_tokens, parallel_agents, cached_turns, early_keep_alives,
+		unconfirmed_batches};
 
 	s->terms.focus.on = true;
 	rows[(s->seed - FOCUSED_FROM) / FOCUS_SEEDS % (sizeof(rows) / sizeof(*rows))](s);
@@ -345,6 +355,15 @@ static void check_reservation(struct scenario *s, const struct attempt *attempt)
 			(long long)billed_nusd, (long long)reserved_nusd);
 }
 
+static void fill_disk_often(struct scenario *s, struct gate *gate)
+{
+	uint64_t now_ns = sim_now_ns(s->sim);
+	bool is_full = !s->closing && now_ns < s->terms.focus.disk_fills_until_ns && now_ns / NS_PER_S % 3 == 0;
+
+	s->was_full |= is_full;
+	sim_disk_fill(gate->disk, is_full);
+}
+
 void focus_after_event(struct scenario *s)
 {
 	const struct focus_terms *focus = &s->terms.focus;
@@ -353,6 +372,8 @@ void focus_after_event(struct scenario *s)
 	/* Shards are late only once all have started, since until then calls get 503. */
 	if (s->terms.comment_ms == EARLY_KEEP_ALIVE_MS && gate_is_up(gate) && !s->ending)
 		sim_ring_faults(s->sim)->shard_late = ONE_IN_8;
+	if (focus->disk_fills_until_ns)
+		fill_disk_often(s, gate);
 	if (focus->checks_reservation && s->book.attempt_count)
 		check_reservation(s, &s->book.attempts[s->book.attempt_count - 1]);
 	if (gate->life_count <= focus->crash_count && gate_is_up(gate) && !s->ending &&

@@ -10,6 +10,7 @@
 
 #define FOCUSED_FROM UINT64_C(10000000001)
 #define FOCUS_SEEDS UINT64_C(1000000000)
+#define DISK_FILLS_NS (240 * NS_PER_S) /* how long a history's disk fills again and again, if it does */
 
 void focus_draw(struct scenario *s); /* over terms that are drawn */
 void focus_after_event(struct scenario *s);

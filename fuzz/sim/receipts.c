@@ -11,6 +11,7 @@
 #include "store/kv.h"
 #include "store/ledger.h"
 #include "store/receipt_block.h"
+#include "store/records.h"
 
 #define WRONG(s, ...) scenario_break((s), "receipts say what happened", __VA_ARGS__)
 
@@ -165,6 +166,18 @@ static void on_finding(void *context, const char *line)
 		snprintf(findings->first, sizeof(findings->first), "%s", line);
 }
 
+/* A restart would follow such a row as a batch. */
+static void check_no_job_is_left(struct scenario *s, struct kv *kv)
+{
+	const char table = RECORDS_JOBS;
+	struct kv_walk *walk = kv_walk_open(kv, KV_RECORDS);
+
+	kv_walk_seek(walk, slice_of(&table, 1));
+	if (kv_walk_valid(walk) && kv_walk_key(walk).data[0] == table)
+		scenario_break(s, "no job is left", "the store has the row of a job that has ended");
+	kv_walk_close(walk);
+}
+
 uint64_t receipts_check(struct scenario *s, struct gate *gate)
 {
 	struct findings findings = {.scenario = s, .gate = gate};
@@ -190,6 +203,8 @@ uint64_t receipts_check(struct scenario *s, struct gate *gate)
 	for (kv_walk_seek(walk, slice_of("", 0)); kv_walk_valid(walk) && !s->broken; kv_walk_next(walk))
 		count += check_block(s, gate, kv_walk_value(walk));
 	kv_walk_close(walk);
+	if (s->terms.focus.disk_fills_until_ns)
+		check_no_job_is_left(s, kv);
 	kv_close(kv);
 	sim_disk_use(NULL);
 	return count;

@@ -360,6 +360,8 @@ static bool finish_open_work(struct scenario *s)
 	uint64_t until_ns = sim_now_ns(s->sim) + 600 * NS_PER_S;
 
 	s->following_up = true;
+	if (s->terms.focus.disk_fills_until_ns) /* a job that only removes its row reserves nothing */
+		run_until(s, DISK_FILLS_NS + 30 * NS_PER_S, never);
 	sim_step_wall(s->gates[0]->host, s->clock_behind_ns); /* a search for a batch lasts a minute by that clock */
 	if (!run_until(s, 600 * NS_PER_S, nothing_is_reserved))
 		scenario_break(s, "every reservation comes home", "money is reserved ten minutes after the last call");

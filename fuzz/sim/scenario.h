@@ -88,6 +88,7 @@ struct focus_terms {
 	unsigned leaves_within_ms;               /* every client does, unless its answer comes first */
 	unsigned bad_day;                        /* the only one of plan.h that providers have */
 	bool absurd_usage;
+	uint64_t disk_fills_until_ns; /* in every third second, also after the last call */
 	bool checks_reservation;      /* of the latest attempt; there must be no faults */
 	struct agent_opening opening; /* of every conversation */
 	const struct kind *kind;      /* of every call */

@@ -132,6 +132,14 @@ static enum call_step withdraw(struct object_call *call)
 	return object_tell_job(call, JOB_REFUSED, &call->record.id, keep_error);
 }
 
+/* After a restart, a leftover row would search for a batch, and could pay for the one that its client sent again. */
+static enum call_step withdraw_after_write(struct object_call *call)
+{
+	if (call->work.result == 0)
+		return withdraw(call);
+	return object_tell_job(call, JOB_REFUSED_WITH_ROW, &call->record.id, keep_error);
+}
+
 /* The job finds out. A client that tried again by itself might pay for two batches. */
 static enum call_step leave_in_doubt(struct object_call *call)
 {
@@ -180,7 +188,7 @@ static enum call_step take_batch(struct object_call *call)
 	if (may_have_created(transfer))
 		return leave_in_doubt(call);
 	call->row = SLICE_NONE;
-	return object_store(call, write_job_row, withdraw);
+	return object_store(call, write_job_row, withdraw_after_write);
 }
 
 /* ---- the way there ---- */
@@ -191,7 +199,7 @@ static enum call_step ask_provider(struct object_call *call)
 
 	if (call->work.result < 0) {
 		object_fail_store(call);
-		return withdraw(call);
+		return withdraw_after_write(call);
 	}
 	call->then = take_batch;
 	if (!call->intake) {

@@ -56,6 +56,12 @@ void job_note_held(struct job *job)
 	job->lacks_user = false;
 }
 
+static void release_holds(struct job *job)
+{
+	for (unsigned i = 0; i < job->record.model_count; i++)
+		limit_hold_release(&job->holds[i], !job->shard->stopped || job->shard->keeps_money);
+}
+
 static void end_job(struct job *job)
 {
 	job->ended = true;
@@ -63,8 +69,7 @@ static void end_job(struct job *job)
 		poll_end(job->poll);
 		return;
 	}
-	for (unsigned i = 0; i < job->record.model_count; i++)
-		limit_hold_release(&job->holds[i], !job->shard->stopped || job->shard->keeps_money);
+	release_holds(job);
 	timer_disarm(&shard_of(job)->timers, &job->timer);
 	list_remove(&job->link);
 	free(job->memory);
@@ -176,6 +181,12 @@ static bool take_event(struct job_shard *jobs, struct job_message *message)
 	} else if (job && message->event == JOB_REFUSED) {
 		assert(job->creating && !job->poll);
 		end_job(job);
+	} else if (job && message->event == JOB_REFUSED_WITH_ROW) {
+		assert(job->creating && !job->poll);
+		release_holds(job);
+		job->creating = false;
+		job->is_refused = true;
+		plan_poll(job, job->wait_ns);
 	} else if (job && message->event == JOB_SENT) {
 		assert(job->creating);
 		job_set_row(job, message->row); /* without memory, it searches for its batch */

@@ -45,6 +45,7 @@ struct job {
 	bool creating;           /* a call is asking the provider for the batch, and alone writes the row */
 	bool hurried;            /* a client has seen it end during a poll */
 	bool lacks_user;         /* it was loaded, and its end user's budget may not hold its money yet */
+	bool is_refused;         /* it has no batch and holds nothing, and its polls only remove its row */
 	bool ended;
 	bool warned;
 	struct limit_hold holds[]; /* by model */
@@ -80,7 +81,14 @@ struct poll {
 
 /* What a call tells a job. Embedded in the call, which stays until done() runs on its own shard. */
 struct job_message {
-	enum job_event { JOB_CREATING, JOB_SENT, JOB_REFUSED, JOB_SEEN_ENDED, JOB_AWAITS_CLUSTER } event;
+	enum job_event {
+		JOB_CREATING,
+		JOB_SENT,
+		JOB_REFUSED,
+		JOB_REFUSED_WITH_ROW, /* a write has failed, so the row may be in the store */
+		JOB_SEEN_ENDED,
+		JOB_AWAITS_CLUSTER
+	} event;
 	struct ulid id;
 	struct slice row; /* for the first two */
 	uint32_t moment;  /* at which the call's money was reserved */

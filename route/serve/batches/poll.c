@@ -398,6 +398,10 @@ bool poll_start(struct job *job, bool only_holds)
 	job->poll = make_poll(job);
 	if (!job->poll)
 		return false;
+	if (job->is_refused) {
+		poll_store(job->poll, remove_row, poll_end);
+		return true;
+	}
 	job->poll->only_holds = only_holds;
 	job->poll->pending = 1;
 	call_start(&job->poll->call, CALL_USER);

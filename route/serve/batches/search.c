@@ -13,6 +13,7 @@
 #include "route/settings/text.h"
 
 #include <errno.h>
+#include <stdlib.h>
 
 enum { PAGES_MAX = 30 };
 
@@ -77,13 +78,34 @@ static bool note_find(struct poll *poll, json_ref batch)
 
 /* ---- claiming ---- */
 
+enum claimant { CLAIMED_BY_NOBODY, CLAIMED_BY_THIS_JOB, CLAIMED_BY_ANOTHER };
+
+/* Returns an enum claimant or an error. This job's claim may be stored although its write was reported as failed. */
+static int find_claimant(struct records_work *work, struct slice id)
+{
+	const struct job_record *record = &poll_of_work(work)->job->record;
+	struct provider_object stored;
+	char *memory;
+	int standing = provider_object_standing(work->store, &record->owner, id, &stored, &memory);
+	bool is_own = standing >= OBJECT_DELETED && memcmp(&stored.job, &record->id, sizeof(record->id)) == 0;
+
+	free(memory);
+	if (standing < 0)
+		return standing;
+	if (standing == OBJECT_UNKNOWN)
+		return CLAIMED_BY_NOBODY;
+	return is_own ? CLAIMED_BY_THIS_JOB : CLAIMED_BY_ANOTHER;
+}
+
 static int claim(struct records_work *work)
 {
 	const struct poll *poll = poll_of_work(work);
 	const struct record row = job_row(&poll->job->record.id, poll->row);
-	int known = provider_object_is_known(work->store, poll->search->match->id);
+	int claimant = find_claimant(work, poll->search->match->id);
 
-	return known ? -EEXIST : provider_object_add(work, poll->search->match, &row);
+	if (claimant < 0)
+		return claimant;
+	return claimant == CLAIMED_BY_ANOTHER ? -EEXIST : provider_object_add(work, poll->search->match, &row);
 }
 
 static void end_hurried(struct poll *poll)
@@ -188,14 +210,22 @@ static void judge_finds(struct poll *poll)
 		read_next_find(poll);
 }
 
+/* A job that has claimed a find keeps only that one, or it could claim two and bill one. */
 static int drop_claimed(struct records_work *work)
 {
-	for (struct find **link = &poll_of_work(work)->search->finds; *link;) {
-		int known = provider_object_is_known(work->store, (*link)->object.id);
+	struct batch_search *search = poll_of_work(work)->search;
 
-		if (known < 0)
-			return known;
-		if (known)
+	for (struct find **link = &search->finds; *link;) {
+		int claimant = find_claimant(work, (*link)->object.id);
+
+		if (claimant < 0)
+			return claimant;
+		if (claimant == CLAIMED_BY_THIS_JOB) {
+			search->finds = *link;
+			search->finds->next = NULL;
+			return 0;
+		}
+		if (claimant == CLAIMED_BY_ANOTHER)
 			*link = (*link)->next;
 		else
 			link = &(*link)->next;

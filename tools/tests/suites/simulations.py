@@ -60,6 +60,7 @@ FOCUSED = [
     ("parallel agents get their floors", 36, 8),
     ("cached turns are cut", 37, 8),
     ("keep-alives come before floors", 38, 12),
+    ("the disk fills while batches are searched for", 39, 100),
 ]
 REPEATED_SEEDS = {
     "a seed": 17,
