@@ -343,8 +343,9 @@ void jobs_drain(struct job_shard *jobs)
 	}
 	jobs_pause(jobs);
 	jobs->stopped = jobs->keeps_money = true;
-	if (!list_empty(&jobs->jobs)) /* it may have been created since the node agreed to leave */
-		cluster_stay(cluster);
+	list_for_each (job, &jobs->jobs, struct job, link)
+		if (!job->is_refused) /* it may have been created since the node agreed to leave */
+			cluster_stay(cluster);
 }
 
 void jobs_close(struct job_shard *jobs)
