@@ -260,6 +260,8 @@ static void check_unary(struct scenario *s, struct call *call, struct answer *an
 			(int)(body.size < 80 ? body.size : 80), body.data ? body.data : "");
 		return;
 	}
+	if (call->kind == CALL_READY)
+		call->told_starting = slice_equal(look_string(look_member(body, "status")), SLICE("starting"));
 	if (call->kind == CALL_HEALTH || call->kind == CALL_READY)
 		return;
 	if (call->status != 200)
