@@ -187,6 +187,7 @@ struct scenario {
 	struct {
 		char client_session[512];                 /* the last id that a client got */
 		uint32_t sessions_opened, sessions_ended; /* by the legacy server, which ends them in order */
+		uint64_t list_refused_ns[100];            /* when it last refused its list, by the status less 400 */
 	} mcp;
 	struct conversation_drawn conversations[CONVERSATIONS_MAX];
 	struct agent_opening agent_opening;

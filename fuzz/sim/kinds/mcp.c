@@ -203,12 +203,20 @@ static unsigned refusal_of_session(struct scenario *s, const struct incoming *re
 	return number < s->mcp.sessions_ended ? 404 : 0;
 }
 
-/* These statuses say that the server has not read the request. */
+static bool may_be_of_lost_session(unsigned status)
+{
+	return status / 100 == 4 && status != 408 && status != 429;
+}
+
+/* 400 and 404 say that the server has not read the request. So does another 4xx that its list of tools gets next. */
 static bool may_have_run(const struct scenario *s, const struct call *call)
 {
 	const struct attempt *last = book_attempt(&s->book, call->id, call->attempt_count);
 
-	return last && last->status != 400 && last->status != 404;
+	if (!last || last->status == 400 || last->status == 404)
+		return false;
+	return server_of(call) != LEGACY_SERVER || !may_be_of_lost_session(last->status) ||
+	       s->mcp.list_refused_ns[last->status - 400] < last->asked_ns;
 }
 
 static void write_tool_result(
@@ -303,6 +311,9 @@ static const char *serve(struct scenario *s, const struct incoming *incoming, st
 		request.refusal = refusal_of_session(s, &request);
 	if (request.refusal)
 		reply->status = request.refusal;
+	if (request.provider == LEGACY_SERVER && slice_equal(method, SLICE("tools/list")) &&
+		may_be_of_lost_session(request.refusal))
+		s->mcp.list_refused_ns[request.refusal - 400] = sim_now_ns(s->sim);
 	if (slice_equal(method, SLICE("tools/call")))
 		return serve_tool(s, &request, reply);
 	if (!request.refusal && slice_equal(method, SLICE("initialize")))

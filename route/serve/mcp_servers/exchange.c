@@ -356,11 +356,15 @@ static void checked(struct mcp_exchange *exchange, const struct mcp_message *res
 		mcp_exchange_post_own(exchange, TRYING, MCP_INITIALIZE);
 }
 
-/* The session is lost if a new one opens. But a 5xx or a vague error may have come from a tool that brought it down. */
+/*
+ * The session is lost if a new one opens. But a 5xx or a vague error may have come from a tool that brought it down,
+ * and a 408 from a timeout around a tool that ran.
+ */
 static void tried(struct mcp_exchange *exchange, const struct mcp_message *response)
 {
 	struct refusal *refusal = &exchange->refusal;
-	bool is_unread = !exchange->has_begun && refusal->status < 500 && (refusal->status >= 400 || refusal->words);
+	bool may_have_run = exchange->has_begun || refusal->status >= 500 || refusal->status == 408;
+	bool is_unread = !may_have_run && (refusal->status >= 400 || refusal->words);
 	struct mcp_server_session trial = exchange->report.session;
 
 	if (!response || response->kind != MCP_RESULT) {

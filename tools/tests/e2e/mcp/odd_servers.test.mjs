@@ -104,6 +104,7 @@ const tests = {
     for (const [status, message] of [
       [500, "Session not found"],
       [200, "Internal error"],
+      [408, "The handler timed out"],
     ]) {
       const client = await front.connect("plain", LEGACY),
         before = plain.received("tools/call").length;
