@@ -204,14 +204,25 @@ int64_t escrow_outstanding(const struct escrow_account *account)
 	return sum;
 }
 
-int64_t escrow_spent(const struct escrow_account *account)
+static int64_t spent_by_holders(const struct escrow_account *account)
 {
 	int64_t sum = 0;
 
 	FOR_EACH_HOLDER (holder, account)
 		sum = escrow_add(sum, escrow_max(escrow_gone(holder), holder->reported));
-	return escrow_add(
-		escrow_max(sum, account->own.row.spent + account->spent_elsewhere), account->borrow.unreported);
+	return sum;
+}
+
+/* Returns the spend that this node knows of only from the home. */
+static int64_t spent_beyond_holders(const struct escrow_account *account)
+{
+	return escrow_max(0, account->own.row.spent + account->spent_elsewhere - spent_by_holders(account));
+}
+
+int64_t escrow_spent(const struct escrow_account *account)
+{
+	return escrow_add(escrow_max(spent_by_holders(account), account->own.row.spent + account->spent_elsewhere),
+		account->borrow.unreported);
 }
 
 int64_t escrow_unreported(const struct escrow *escrow, const struct escrow_id *id)
@@ -219,14 +230,16 @@ int64_t escrow_unreported(const struct escrow *escrow, const struct escrow_id *i
 	return escrow->host.unreported_nusd ? escrow->host.unreported_nusd(escrow->host.context, id) : 0;
 }
 
+/* A node that is destroyed after a RETURN may have told only the home of its unaccounted money. */
 int64_t escrow_lost(const struct escrow_account *account)
 {
-	int64_t sum = 0;
+	int64_t sum = 0, unseen;
 
 	FOR_EACH_HOLDER (holder, account)
 		sum = escrow_add(sum, holder->row.lost + escrow_min(holder->written_off,
 								 escrow_gone(holder) - escrow_known_spent(holder)));
-	return sum;
+	unseen = account->own.row.lost + account->lost_elsewhere - sum;
+	return unseen > 0 ? escrow_add(sum, escrow_min(unseen, spent_beyond_holders(account))) : sum;
 }
 
 /* ---- opening and closing ---- */

@@ -280,6 +280,7 @@ void escrow_on_lend(struct escrow_account *account, struct escrow_holder *from, 
 		return;
 	account->borrow.silent_ns = 0;
 	account->spent_elsewhere = escrow_max(account->spent_elsewhere, message->spent);
+	account->lost_elsewhere = escrow_max(account->lost_elsewhere, message->lost);
 	if (message->number != account->borrow.number)
 		return;
 	end_borrow(account);

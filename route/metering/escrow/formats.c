@@ -273,6 +273,8 @@ void escrow_message_write(struct packer *writer, const struct escrow_message *me
 		pack_varint(writer, (uint64_t)message->lent);
 		pack_varint(writer, (uint64_t)message->lost);
 	}
+	if (message->type == ESCROW_LEND && message->lost)
+		pack_varint(writer, (uint64_t)message->lost);
 }
 
 static bool is_alert(const struct escrow_message *message)
@@ -304,6 +306,8 @@ bool escrow_message_read(uint8_t type, struct slice body, struct escrow_message 
 	if (type == ESCROW_RETURN && unpack_has_more(&reader)) /* nor what they have lent */
 		message->lent = escrow_take_amount(&reader);
 	if (type == ESCROW_RETURN && unpack_has_more(&reader)) /* nor which part of their spend is unaccounted */
+		message->lost = escrow_take_amount(&reader);
+	if (type == ESCROW_LEND && unpack_has_more(&reader))
 		message->lost = escrow_take_amount(&reader);
 	return !reader.bad && message->workspace && (type != ESCROW_ALERT || is_alert(message));
 }

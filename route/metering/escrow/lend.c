@@ -92,8 +92,10 @@ static void answer(struct escrow_account *account, struct escrow_holder *borrowe
 		.spare = escrow_max(0, pool_for(account, borrower))};
 
 	assert(borrower->ask.number); /* a BORROW is answered once */
-	FOR_EACH_HOLDER (holder, account)
+	FOR_EACH_HOLDER (holder, account) {
 		message.spent = escrow_add(message.spent, holder == borrower ? 0 : holder->row.spent);
+		message.lost = escrow_add(message.lost, holder == borrower ? 0 : holder->row.lost);
+	}
 	borrower->ask.number = 0;
 	escrow_tell_durably(account, borrower->node, &message);
 	borrower->answer_seq = account->saved.seq;

@@ -222,6 +222,21 @@ static void a_forfeit_counts_though_the_home_has_heard_that_all_is_back(void **s
 	assert_true(spends(&nodes[0], LIMIT - 100, LIMIT));
 }
 
+static void unaccounted_money_that_only_the_home_has_heard_of_is_not_shown_as_spend(void **state)
+{
+	(void)state;
+	assert_true(spends(&nodes[1], 100, LIMIT));
+	run_ms(3000);
+	nodes[1].lost = 40;
+	nodes[1].last_message = ESCROW_RETURN;
+	assert_false(spends(&nodes[0], LIMIT, LIMIT));
+	lose(&nodes[1]);
+	assert_true(spends(&nodes[2], 10, LIMIT));
+	run_ms(3000);
+	assert_int_equal(nodes[2].share.used_elsewhere, 100);
+	assert_int_equal(nodes[2].share.lost, 40);
+}
+
 static int64_t whole_meter(void *context, const struct escrow_terms *terms, int64_t reported)
 {
 	(void)context;
@@ -638,6 +653,7 @@ int main(void)
 		TEST(a_forfeit_does_not_free_restored_spend),
 		TEST(a_forfeit_at_another_node_counts_at_the_home),
 		TEST(a_forfeit_counts_though_the_home_has_heard_that_all_is_back),
+		TEST(unaccounted_money_that_only_the_home_has_heard_of_is_not_shown_as_spend),
 		TEST(a_recall_does_not_miss_a_loan_between_peers),
 		TEST(a_loan_that_becomes_known_during_a_recall_is_recalled_too),
 		TEST(a_recall_ends_though_no_record_has_a_loan),
