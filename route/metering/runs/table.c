@@ -579,7 +579,8 @@ int64_t run_table_open_nusd(struct run_table *table, const struct run_id *id, ui
 	{
 		int64_t taken_nusd;
 
-		if (row->writer >> 32 != tag || !copy_row(row, id, now_s, &copy) || is_own(table, &copy))
+		if ((tag != RUN_ANY_TAG && row->writer >> 32 != tag) || !copy_row(row, id, now_s, &copy) ||
+			is_own(table, &copy))
 			continue;
 		taken_nusd = taken_of(&copy).nusd;
 		nusd = add_nusd(nusd, taken_nusd - (int64_t)MIN(copy.used_nusd, (uint64_t)taken_nusd));

@@ -25,6 +25,7 @@ enum {
 	RUN_BUCKET_ROWS = 64, /* all rows of a run are in one bucket */
 	RUN_IDLE_S = 7 * 86400,
 	RUN_PACKED_BYTES_MAX = RUN_BUCKET_ROWS * 48,
+	RUN_ANY_TAG = 0, /* for run_table_open_nusd(); a node's tag is odd */
 };
 
 struct run_table;

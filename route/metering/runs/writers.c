@@ -4,6 +4,8 @@
 #include "route/cluster/record_classes.h"
 #include "store/receipt.h"
 
+#include <sys/param.h>
+
 enum { FORFEIT_ID_BYTES = 16, TAGS_MAX = 16, VALUE_BYTES_MAX = 4 + 4 * TAGS_MAX };
 
 #define TAGS_ID SLICE("tags")
@@ -102,18 +104,46 @@ void run_writers_end_claims(const struct run_exchange *exchange, uint32_t now_s)
 	}
 }
 
-int64_t run_writers_stranded_nusd(const struct run_exchange *exchange, uint32_t now_s)
+static bool may_run_calls(const struct gossip_member *member)
+{
+	return member && (member->state == GOSSIP_ALIVE || member->state == GOSSIP_SUSPECT);
+}
+
+/* Returns what the live members' calls hold of a run. -1: one of them has not published its present tag. */
+static int64_t running_nusd(const struct run_exchange *exchange, uint32_t now_s)
 {
 	const struct gossip *gossip = cluster_gossip(exchange->cluster);
 	int64_t nusd = 0;
 
+	for (size_t i = 0; i < gossip_member_count(gossip); i++) {
+		const struct gossip_member *member = gossip_member_at(gossip, i);
+		const struct gossip_record *record =
+			gossip_get(gossip, RECORD_CLASS_RUN_WRITER, TAGS_ID, member->is.id);
+		struct unpacker tags = unpacker_over(record ? record->value : SLICE(""));
+
+		if (!may_run_calls(member))
+			continue;
+		if (!record || unpack_u32(&tags) != member->is.boot)
+			return -1;
+		nusd = add_nusd(nusd, run_table_open_nusd(exchange->table, &exchange->id, now_s, unpack_u32(&tags)));
+	}
+	return nusd;
+}
+
+/* A power cut may have taken a tag before it was published, so the records alone can miss stranded claims. */
+int64_t run_writers_stranded_nusd(const struct run_exchange *exchange, uint32_t now_s)
+{
+	const struct gossip *gossip = cluster_gossip(exchange->cluster);
+	int64_t nusd = 0, running = running_nusd(exchange, now_s);
+
+	if (running >= 0)
+		return MAX(run_table_open_nusd(exchange->table, &exchange->id, now_s, RUN_ANY_TAG) - running, 0);
 	for (const struct gossip_record *at = gossip_first(gossip, RECORD_CLASS_RUN_WRITER, TAGS_ID); at;
 		at = gossip_next(at)) {
-		const struct gossip_member *member = gossip_member(gossip, at->origin);
 		struct unpacker tags = unpacker_over(at->value);
 
 		unpack_u32(&tags);
-		if (member && (member->state == GOSSIP_ALIVE || member->state == GOSSIP_SUSPECT))
+		if (may_run_calls(gossip_member(gossip, at->origin)))
 			unpack_u32(&tags); /* the present tag's calls may be running */
 		for (uint32_t tag; (tag = unpack_u32(&tags));)
 			nusd = add_nusd(nusd, run_table_open_nusd(exchange->table, &exchange->id, now_s, tag));

@@ -21,7 +21,10 @@ bool run_writers_forfeit(struct cluster *cluster, uint64_t node, uint64_t worksp
 /* Ends the open claims of a run that were forfeited, or whose machine has started anew since. */
 void run_writers_end_claims(const struct run_exchange *exchange, uint32_t now_s);
 
-/* Returns what the open claims of dead nodes hold of a run. No call should wait for that money. */
+/*
+ * Returns what the open claims of dead nodes hold of a run. No call should wait for that money. A node that has just
+ * started counts as dead until its start is heard of here.
+ */
 int64_t run_writers_stranded_nusd(const struct run_exchange *exchange, uint32_t now_s);
 
 #endif
