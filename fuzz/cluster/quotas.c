@@ -407,6 +407,18 @@ static uint64_t renew(struct quota_world *world, struct quota_machine *node)
 	return 2 * world->delay_ns + draw(world, 10 * NS_PER_S);
 }
 
+/* No node begins to stop after the end. One that has begun finishes, since it confirms nothing meanwhile. */
+static void step_renewal(struct quota_world *world)
+{
+	struct quota_machine *node = &world->nodes[world->renewed % world->node_count];
+	bool has_ended = world->now_ns >= world->end_ns;
+
+	if (!has_ended || (node->core && node->draining))
+		timer_arm(&world->timers, &world->change, world->now_ns + renew(world, node));
+	if (has_ended)
+		tell_members(world);
+}
+
 static void restart_home(struct quota_world *world)
 {
 	size_t bytes;
@@ -459,9 +471,8 @@ static void on_change(struct timer *timer)
 		restart_home(world);
 	else if (world->story == TAKEOVER)
 		take_over(world);
-	else if (renews && world->now_ns < world->end_ns)
-		timer_arm(&world->timers, timer,
-			world->now_ns + renew(world, &world->nodes[world->renewed % world->node_count]));
+	else if (renews)
+		step_renewal(world);
 }
 
 /* ---- a seed ---- */
