@@ -216,12 +216,12 @@ static int64_t spent_by_holders(const struct escrow_account *account)
 /* Returns the spend that this node knows of only from the home. */
 static int64_t spent_beyond_holders(const struct escrow_account *account)
 {
-	return escrow_max(0, account->own.row.spent + account->spent_elsewhere - spent_by_holders(account));
+	return escrow_max(0, account->own.row.spent + account->elsewhere.spent - spent_by_holders(account));
 }
 
 int64_t escrow_spent(const struct escrow_account *account)
 {
-	return escrow_add(escrow_max(spent_by_holders(account), account->own.row.spent + account->spent_elsewhere),
+	return escrow_add(escrow_max(spent_by_holders(account), account->own.row.spent + account->elsewhere.spent),
 		account->borrow.unreported);
 }
 
@@ -238,7 +238,7 @@ int64_t escrow_lost(const struct escrow_account *account)
 	FOR_EACH_HOLDER (holder, account)
 		sum = escrow_add(sum, holder->row.lost + escrow_min(holder->written_off,
 								 escrow_gone(holder) - escrow_known_spent(holder)));
-	unseen = account->own.row.lost + account->lost_elsewhere - sum;
+	unseen = account->own.row.lost + account->elsewhere.lost - sum;
 	return unseen > 0 ? escrow_add(sum, escrow_min(unseen, spent_beyond_holders(account))) : sum;
 }
 

@@ -99,9 +99,10 @@ struct escrow_account {
 	int64_t seen_lost;         /* the meter's unaccounted money when it was last read */
 	bool has_seen_lost;
 	int64_t last_taken, last_amount, last_borrowed;
-	int64_t spent_elsewhere; /* the other nodes' spend, as the home reported it */
-	int64_t lost_elsewhere;  /* the part of that which is unaccounted */
-	int64_t highest_limit;   /* the highest limit that any node was seen to have */
+	struct {
+		int64_t spent, lost; /* the second is the unaccounted part of the first */
+	} elsewhere;                 /* at the other nodes, as the home reported it */
+	int64_t highest_limit;       /* the highest limit that any node was seen to have */
 	bool prelent, check_limit;
 
 	struct {

@@ -279,8 +279,8 @@ void escrow_on_lend(struct escrow_account *account, struct escrow_holder *from, 
 	if (!escrow_merge_entry(account, from, &loan) || message->flags & ESCROW_FROM_PEER)
 		return;
 	account->borrow.silent_ns = 0;
-	account->spent_elsewhere = escrow_max(account->spent_elsewhere, message->spent);
-	account->lost_elsewhere = escrow_max(account->lost_elsewhere, message->lost);
+	account->elsewhere.spent = escrow_max(account->elsewhere.spent, message->spent);
+	account->elsewhere.lost = escrow_max(account->elsewhere.lost, message->lost);
 	if (message->number != account->borrow.number)
 		return;
 	end_borrow(account);
