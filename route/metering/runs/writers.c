@@ -104,11 +104,6 @@ void run_writers_end_claims(const struct run_exchange *exchange, uint32_t now_s)
 	}
 }
 
-static bool may_run_calls(const struct gossip_member *member)
-{
-	return member && (member->state == GOSSIP_ALIVE || member->state == GOSSIP_SUSPECT);
-}
-
 /* Returns what the live members' calls hold of a run. -1: one of them has not published its present tag. */
 static int64_t running_nusd(const struct run_exchange *exchange, uint32_t now_s)
 {
@@ -121,7 +116,7 @@ static int64_t running_nusd(const struct run_exchange *exchange, uint32_t now_s)
 			gossip_get(gossip, RECORD_CLASS_RUN_WRITER, TAGS_ID, member->is.id);
 		struct unpacker tags = unpacker_over(record ? record->value : SLICE(""));
 
-		if (!may_run_calls(member))
+		if (!gossip_is_live(member))
 			continue;
 		if (!record || unpack_u32(&tags) != member->is.boot)
 			return -1;
@@ -140,10 +135,11 @@ int64_t run_writers_stranded_nusd(const struct run_exchange *exchange, uint32_t 
 		return MAX(run_table_open_nusd(exchange->table, &exchange->id, now_s, RUN_ANY_TAG) - running, 0);
 	for (const struct gossip_record *at = gossip_first(gossip, RECORD_CLASS_RUN_WRITER, TAGS_ID); at;
 		at = gossip_next(at)) {
+		const struct gossip_member *member = gossip_member(gossip, at->origin);
 		struct unpacker tags = unpacker_over(at->value);
 
 		unpack_u32(&tags);
-		if (may_run_calls(gossip_member(gossip, at->origin)))
+		if (member && gossip_is_live(member))
 			unpack_u32(&tags); /* the present tag's calls may be running */
 		for (uint32_t tag; (tag = unpack_u32(&tags));)
 			nusd = add_nusd(nusd, run_table_open_nusd(exchange->table, &exchange->id, now_s, tag));
