@@ -390,7 +390,8 @@ static uint64_t live(struct scenario *s)
 		scenario_break(s, "the world comes to rest", "a gateway does not get up");
 		return 0;
 	}
-	if (s->terms.all_kinds && !finish_open_work(s))
+	/* A hostile client's last call may outlast drain_timeout_ms, and a call that the drain cuts has no usage. */
+	if ((s->terms.all_kinds || s->terms.hostile) && !finish_open_work(s))
 		return 0;
 	s->closing = true;
 	for (unsigned i = 0; i < s->terms.gate_count; i++)
