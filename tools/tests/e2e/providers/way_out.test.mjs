@@ -240,6 +240,8 @@ async function meet(shared, situation, kind) {
     await tokensFetched(world, 1);
     const earlier = await kind.before?.(gateway);
     if (earlier) expectSuccess(earlier);
+    // After a server's first list, the gateway subscribes to its changes. That request can arrive after the first call has ended.
+    if (kind.usesMcp) await eventually(world.upstream.hasMcpSubscriber, "the gateway has subscribed to the MCP server");
     world.upstream.seen.length = 0;
     await situation({ world, gateway, kind, call: () => kind.call(gateway, earlier) });
   } finally {

@@ -100,6 +100,7 @@ export async function startGuardedUpstream(cloud, certificate) {
 
   return Object.assign(upstream, {
     url: `https://127.0.0.1:${port}`,
+    hasMcpSubscriber: () => mocks.find(({ path }) => path === "/mcp").server.listeners.size > 0,
     showCertificate: (other) => server.setSecureContext(withoutResumption(other)),
     close() {
       for (const each of [server, proxy]) each.close().closeAllConnections();
