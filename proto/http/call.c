@@ -15,6 +15,7 @@
 enum {
 	SEND_FAILED_GRACE_MS = 1000, /* for an answer that the peer sent before it reset the connection */
 	ROUND_TRIP_MAX_MS = 500,     /* a close that crossed the request arrives within this time */
+	SEND_RESULT_MS = 100,        /* a send that has no result after this time waits for its peer */
 	PAUSE_MIN_MS = 1000,         /* a connection that was idle for less is taken to be alive */
 };
 
@@ -365,6 +366,11 @@ void http_call_push(struct http_call *call)
 bool http_call_is_sending(const struct http_call *call)
 {
 	return call->connection && stream_sending(&call->connection->stream);
+}
+
+bool http_call_send_is_in_doubt(const struct http_call *call, uint64_t now_ns)
+{
+	return call->handed_over && !call->sent_ns && now_ns - call->phase_ns <= SEND_RESULT_MS * NS_PER_MS;
 }
 
 void http_call_set_idle(struct http_call *call, uint64_t idle_ns)

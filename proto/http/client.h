@@ -172,6 +172,9 @@ void http_call_push(struct http_call *call);                       /* more was g
 
 bool http_call_is_sending(const struct http_call *call); /* else `sending` of its upload is the caller's again */
 
+/* Whether the send began so lately that the whole request may have left, although sent_ns does not say so. */
+bool http_call_send_is_in_doubt(const struct http_call *call, uint64_t now_ns);
+
 /* "connect timeout", for messages and receipts. */
 const char *http_failure_name(enum http_failure failure);
 

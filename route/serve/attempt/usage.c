@@ -254,8 +254,13 @@ bool attempt_was_hung_up_on(const struct attempt *attempt)
 {
 	enum failure_kind kind = attempt->failure.kind;
 
-	return attempt->state == ATTEMPT_FAILED && attempt->http.handed_over && !attempt->http.head_received_ns &&
-	       (kind == FAILURE_SEND || kind == FAILURE_PROTOCOL) && !api_traits[attempt->payload->api].counts;
+	if (attempt->state != ATTEMPT_FAILED || !attempt->http.handed_over || attempt->http.head_received_ns ||
+		api_traits[attempt->payload->api].counts)
+		return false;
+	if (timed_out(kind))
+		return !upload_is_open(attempt->payload->upload) &&
+		       http_call_send_is_in_doubt(&attempt->http, request_now_ns(attempt->request));
+	return kind == FAILURE_SEND || kind == FAILURE_PROTOCOL;
 }
 
 /* A stream's first event may count the prompt already. That is not billed if an error follows before any output. */

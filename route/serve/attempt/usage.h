@@ -47,7 +47,10 @@ bool attempt_has_finished(const struct attempt *attempt);
 /* Whether the provider may be working on its request, or has done so, and bills that. */
 bool attempt_may_be_billed(const struct attempt *attempt);
 
-/* Whether the connection broke between the request and its response. That is not charged, but may have been billed. */
+/*
+ * Whether the connection broke between the request and its response, or a timeout closed it just as the request left.
+ * That is not charged, but may have been billed.
+ */
 bool attempt_was_hung_up_on(const struct attempt *attempt);
 
 /* Whether the provider bills an attempt that failed before any content. */

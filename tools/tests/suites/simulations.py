@@ -130,7 +130,7 @@ SCRIPTS = {
 MEASURES = {"figures": ("figures hold", 2), "budget_bytes": ("the traffic of budgets holds", 1)}
 # The other fixed seeds lack these rare histories.
 LATE_REFUSAL_SEED, LATE_READYZ_SEED, LOST_DISKS_SEED, LOST_TAG_SEED = 8_020_781_915, 16_095_573_988, 20_781_930, 43_336_397
-LAST_CALL_SEED = 3_139_831_357
+LAST_CALL_SEED, CUT_SEND_SEED = 3_139_831_357, 2_177_820_851
 NEW_SEEDS, NEW_SCRIPTED_SEEDS = 100, 20
 # A history frees many small blocks at once, and malloc() is faster if it may keep them all at hand.
 FAST_MALLOC = ["env", "GLIBC_TUNABLES=glibc.malloc.tcache_count=2000"]
@@ -165,6 +165,7 @@ def of_one_gateway(build: str, start: int) -> Iterator[Job]:
     yield seeded("sim: a refusal at the start arrives late", sim, LATE_REFUSAL_SEED - 1, LATE_REFUSAL_SEED)
     yield seeded("sim: /readyz says starting, and that arrives late", sim, LATE_READYZ_SEED - 1, LATE_READYZ_SEED)
     yield seeded("sim: a hostile client's last call outlasts the drain's timeout", sim, LAST_CALL_SEED - 1, LAST_CALL_SEED)
+    yield seeded("sim: a timeout comes between a send and its result", sim, CUT_SEND_SEED - 1, CUT_SEND_SEED)
     for name, seed in REPEATED_SEEDS.items():
         yield Job(f"sim: {name} is one history", ["fuzz/sim/check", sim, str(seed)], Lane.COMPUTE, {SIMULATIONS: [sim]})
 
