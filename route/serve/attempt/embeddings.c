@@ -153,8 +153,10 @@ void vectors_estimate_usage(struct attempt *attempt)
 	uint64_t sent = attempt_may_be_billed(attempt) ? batch->first + batch->count : vectors->answered;
 	uint64_t untold = vectors->usage_missing ? sent : sent - vectors->answered, tokens;
 
-	if (!untold)
+	if (!untold) {
+		attempt->usage.estimated |= attempt_was_hung_up_on(attempt); /* that batch may have been billed */
 		return;
+	}
 	attempt_estimate_prompt(attempt);
 	tokens = howmany(attempt->notes.prompt_estimate * untold, batch->input_count);
 	attempt->usage = (struct usage){.present = true,

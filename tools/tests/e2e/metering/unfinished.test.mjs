@@ -156,6 +156,22 @@ const leaving = {
     assert.ok(usd > 0.0018 && usd < 0.0026, `${usd}`);
   },
 
+  "of split embeddings, a later batch that the provider hangs up on leaves the cost incomplete": async (world) => {
+    const usageMetadata = { promptTokenCount: 1000, totalTokenCount: 1000 };
+    await world.answer(({ body: { requests } }, response) =>
+      requests[0].content.parts[0].text === "text 0"
+        ? [200, { embeddings: requests.map(() => ({ values: [1] })), usageMetadata }]
+        : response.destroy(),
+    );
+    const input = Array.from({ length: 150 }, (_, i) => `text ${i}`);
+    const { receipt } = await ask(world, "/v1/embeddings", { model: "batched", input }, keyOf("rich"));
+    const servedCount = world.calls.filter(({ body }) => body.requests.length === 100).length;
+    assert.deepEqual(
+      [receipt.status, Math.round(receipt.usd * 1e6), receipt.cost.incomplete],
+      [502, servedCount * 1000, true],
+    );
+  },
+
   "under a budget, a unary call waits for the provider's usage": async (world) => {
     for (const [api, body] of Object.entries(TEXT_APIS)) {
       const left = await leave(world, api, { model: "chat", ...body }, keyOf("rich"));
