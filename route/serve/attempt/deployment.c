@@ -110,13 +110,20 @@ static inline struct deployment_end end_of(const struct attempt *attempt, enum d
 		.tokens = payload_tokens_by_size(attempt->payload)};
 }
 
+/* A provider may stop reading because of what it has read, so a part of a request can provoke a failure too. */
+static bool began_to_send(const struct attempt *attempt)
+{
+	return attempt->http.handed_over || attempt_reached_provider(attempt) ||
+	       (attempt->state == ATTEMPT_FAILED && attempt->failure.kind == FAILURE_SEND);
+}
+
 void deployment_count_overdue(struct attempt *attempt)
 {
 	struct deployment_end end = end_of(attempt, DEPLOYMENT_FAULT);
 	const bool has_head = attempt->http.head_received_ns != 0;
 	const struct failure failure = {.kind = has_head ? FAILURE_FIRST_TOKEN_TIMEOUT : FAILURE_HEAD_TIMEOUT};
 
-	deployment_request_describe_failure(&end, &failure, attempt_reached_provider(attempt));
+	deployment_request_describe_failure(&end, &failure, began_to_send(attempt));
 	end.unanswered = !has_head; /* The call may stand in the provider's queue, so no other is refused for it. */
 	deployment_request_count_overdue(&attempt->deployment_call, &end, attempt->request->worker);
 }
@@ -140,7 +147,7 @@ void deployment_leave(struct attempt *attempt, enum deployment_outcome outcome)
 	struct deployment_end end = end_of(attempt, outcome);
 
 	if (attempt->state == ATTEMPT_FAILED) {
-		deployment_request_describe_failure(&end, &attempt->failure, attempt_reached_provider(attempt));
+		deployment_request_describe_failure(&end, &attempt->failure, began_to_send(attempt));
 		if (is_misdirected(attempt)) {
 			end.error = failure_name(&attempt->failure);
 			end.status = (uint16_t)attempt->failure.status;
