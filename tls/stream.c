@@ -296,6 +296,11 @@ void stream_set_option(struct stream *s, int name, const void *value, socklen_t 
 	ring_set_option(s->shard->ring, s->socket, IPPROTO_TCP, name, value, value_bytes);
 }
 
+bool stream_has_unsent(const struct stream *s)
+{
+	return ring_has_unsent(s->shard->ring, s->socket);
+}
+
 bool stream_closed_before_delivery(const struct stream *s)
 {
 	return s->peer_closed && ring_has_unacknowledged(s->shard->ring, s->socket);

@@ -83,6 +83,9 @@ void stream_resume(struct stream *stream);
 /* As ring_set_option(), for an option of TCP. The stream is connected. */
 void stream_set_option(struct stream *stream, int name, const void *value, socklen_t value_bytes);
 
+/* Whether bytes of a send, even of one that has ended, still wait in the kernel. A reset drops them. A system call. */
+bool stream_has_unsent(const struct stream *stream);
+
 /*
  * Once receiving has ended: whether the peer closed before all that was sent had reached it. An orderly close
  * acknowledges what has come. A reset does not, and so proves nothing. A system call.

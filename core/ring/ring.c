@@ -192,6 +192,14 @@ bool ring_has_unacknowledged(struct ring *ring, int socket)
 	return ioctl(socket, SIOCOUTQ, &bytes) == 0 && bytes > 0;
 }
 
+bool ring_has_unsent(struct ring *ring, int socket)
+{
+	int bytes = 0;
+
+	(void)ring;
+	return ioctl(socket, SIOCOUTQNSD, &bytes) == 0 && bytes > 0;
+}
+
 void ring_close_socket(struct ring *ring, int socket, bool reset)
 {
 	assert(socket >= 0);

@@ -183,6 +183,9 @@ void ring_set_option(struct ring *ring, int socket, int level, int name, const v
 /* Whether the peer has left sent bytes unacknowledged; false if that is not known. A system call: for failures only. */
 bool ring_has_unacknowledged(struct ring *ring, int socket);
 
+/* Likewise, whether the kernel has taken bytes that it has not yet put on the network. */
+bool ring_has_unsent(struct ring *ring, int socket);
+
 /* Ends an operation early: its callback comes with -ECANCELED, or with what it had become by then. */
 void ring_cancel(struct ring *ring, struct op *op);
 

@@ -164,6 +164,13 @@ bool ring_has_unacknowledged(struct ring *ring, int socket)
 	return sim_end_out(open_socket(ring, socket)->end)->unacknowledged_bytes > 0;
 }
 
+/* A simulated socket has no send buffer: it takes only what fits in the peer's window, and that is under way at once. */
+bool ring_has_unsent(struct ring *ring, int socket)
+{
+	open_socket(ring, socket);
+	return false;
+}
+
 void ring_cancel(struct ring *ring, struct op *op)
 {
 	assert(op->in_flight);

@@ -189,6 +189,7 @@ void http_call_start(struct http_client *client, struct http_call *call)
 	call->proxy_status = 0;
 	call->connection = NULL;
 	call->retried = call->paused = call->reused_connection = call->handed_over = call->may_be_stale = false;
+	call->unsent = false;
 	call->active = true;
 	list_init(&call->link);
 	timer_init(&call->timer, on_call_timer);
@@ -204,6 +205,23 @@ void http_call_start(struct http_client *client, struct http_call *call)
 	}
 }
 
+static bool send_has_just_begun(const struct http_call *call, uint64_t now_ns)
+{
+	return now_ns - call->phase_ns <= SEND_RESULT_MS * NS_PER_MS;
+}
+
+void http_call_note_unsent(struct http_call *call)
+{
+	const struct http_connection *c = call->connection;
+
+	/* A model needs the whole request, whereas any other peer may act on a part. */
+	if (!call->billed || !c || c->state != CONNECTION_BUSY || c->answered)
+		return;
+	/* The rest of a send that has just begun may still leave before the reset does. */
+	if (!send_has_just_begun(call, shard_now_ns(c->client->shard)) && stream_has_unsent(&c->stream))
+		call->unsent = true;
+}
+
 /*
  * Takes the call out of everything. The head's buffer is the caller's to give back, after the last callback that may
  * look at the head.
@@ -213,6 +231,7 @@ static struct http_connection *end(struct http_call *call, struct buffer **head_
 	struct http_connection *c;
 
 	assert(call->active);
+	http_call_note_unsent(call);
 	call->active = false;
 	list_remove(&call->link);
 	timer_disarm(&call->origin->client->shard->timers, &call->timer);
@@ -370,7 +389,7 @@ bool http_call_is_sending(const struct http_call *call)
 
 bool http_call_send_is_in_doubt(const struct http_call *call, uint64_t now_ns)
 {
-	return call->handed_over && !call->sent_ns && now_ns - call->phase_ns <= SEND_RESULT_MS * NS_PER_MS;
+	return call->handed_over && !call->sent_ns && send_has_just_begun(call, now_ns);
 }
 
 void http_call_set_idle(struct http_call *call, uint64_t idle_ns)

@@ -96,6 +96,7 @@ struct http_call {
 	uint32_t bytes_in;
 	bool reused_connection;
 	bool handed_over; /* to a connection, which may have sent it all before sent_ns says so */
+	bool unsent;      /* it ended with a part of its request in the kernel's buffer, whatever sent_ns says */
 	bool may_be_stale; /* a budgeted call failed as on a stale connection; its owner may pay to send it again */
 	uint16_t proxy_status; /* with which the proxy refused the tunnel; else 0 */
 	enum tls_cause tls_cause;
@@ -171,6 +172,12 @@ void http_call_set_idle(struct http_call *call, uint64_t idle_ns); /* of one tha
 void http_call_push(struct http_call *call);                       /* more was given to its upload */
 
 bool http_call_is_sending(const struct http_call *call); /* else `sending` of its upload is the caller's again */
+
+/*
+ * Sets `unsent` of a billed call whose request is stuck in the kernel's send buffer. Every end of a call does so; this
+ * is for a caller that reads it just before it cancels. A system call, until the answer has begun.
+ */
+void http_call_note_unsent(struct http_call *call);
 
 /* Whether the send began so lately that the whole request may have left, although sent_ns does not say so. */
 bool http_call_send_is_in_doubt(const struct http_call *call, uint64_t now_ns);

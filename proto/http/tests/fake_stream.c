@@ -244,6 +244,12 @@ void fake_ended_before_delivery(unsigned number)
 	fake_ended(number);
 }
 
+bool stream_has_unsent(const struct stream *stream)
+{
+	assert(find(stream)->open);
+	return false; /* A test says itself when a send ends. */
+}
+
 bool stream_closed_before_delivery(const struct stream *stream)
 {
 	return find(stream)->undelivered;

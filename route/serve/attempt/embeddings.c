@@ -146,6 +146,11 @@ int vectors_read_batch(struct attempt *attempt, struct usage *usage)
 	return vectors->count + vectors->batch.count < vectors->batch.input_count ? keep_batch(attempt) : 0;
 }
 
+uint32_t vectors_kept_count(const struct attempt *attempt)
+{
+	return attempt->vectors ? attempt->vectors->count : 0;
+}
+
 void vectors_estimate_usage(struct attempt *attempt)
 {
 	const struct vectors *vectors = attempt->vectors;

@@ -127,6 +127,7 @@ int vectors_write_request(struct attempt *attempt, struct chat *dropped, struct 
 int vectors_read_batch(struct attempt *attempt, struct usage *usage); /* 1: more texts are left; 0; -errno */
 bool vectors_need_encoding(struct attempt *attempt);
 void vectors_estimate_usage(struct attempt *attempt); /* adds the batches whose usage is not known */
+uint32_t vectors_kept_count(const struct attempt *attempt);
 size_t vectors_kept_bytes(const struct attempt *attempt);
 int vectors_write_answer(struct attempt *attempt, const struct chat_frame *frame, struct text *body);
 

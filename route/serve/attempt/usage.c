@@ -243,7 +243,7 @@ bool attempt_ran_no_provider_tool(const struct attempt *attempt)
 bool attempt_may_be_billed(const struct attempt *attempt)
 {
 	if (api_traits[attempt->payload->api].counts || upload_is_open(attempt->payload->upload) ||
-		provider_told_error(attempt))
+		attempt->http.unsent || provider_told_error(attempt))
 		return false;
 	if (attempt->state != ATTEMPT_FAILED)
 		return attempt->http.handed_over || attempt_reached_provider(attempt);
@@ -255,7 +255,7 @@ bool attempt_was_hung_up_on(const struct attempt *attempt)
 	enum failure_kind kind = attempt->failure.kind;
 
 	if (attempt->state != ATTEMPT_FAILED || !attempt->http.handed_over || attempt->http.head_received_ns ||
-		api_traits[attempt->payload->api].counts)
+		attempt->http.unsent || api_traits[attempt->payload->api].counts)
 		return false;
 	if (timed_out(kind))
 		return !upload_is_open(attempt->payload->upload) &&
@@ -263,12 +263,22 @@ bool attempt_was_hung_up_on(const struct attempt *attempt)
 	return kind == FAILURE_SEND || kind == FAILURE_PROTOCOL;
 }
 
+bool attempt_has_earlier_parts(const struct attempt *attempt)
+{
+	return attempt->long_answer || vectors_kept_count(attempt);
+}
+
+bool attempt_has_only_answered_batches(const struct attempt *attempt)
+{
+	return vectors_kept_count(attempt) && !attempt_may_be_billed(attempt) && !attempt_was_hung_up_on(attempt);
+}
+
 /* A stream's first event may count the prompt already. That is not billed if an error follows before any output. */
 bool attempt_failure_is_billed(const struct attempt *attempt)
 {
 	const struct usage *usage = &attempt->usage;
 
-	if (attempt_may_be_billed(attempt) || attempt->long_answer)
+	if (attempt_may_be_billed(attempt) || attempt_has_earlier_parts(attempt))
 		return true;
 	if (!usage->present)
 		return has_items(attempt);

@@ -53,6 +53,12 @@ bool attempt_may_be_billed(const struct attempt *attempt);
  */
 bool attempt_was_hung_up_on(const struct attempt *attempt);
 
+/* Whether it is a long answer or embeddings in batches, whose earlier requests are billed whatever the latest does. */
+bool attempt_has_earlier_parts(const struct attempt *attempt);
+
+/* Whether the provider has answered earlier batches of embeddings, and surely does not bill the latest. */
+bool attempt_has_only_answered_batches(const struct attempt *attempt);
+
 /* Whether the provider bills an attempt that failed before any content. */
 bool attempt_failure_is_billed(const struct attempt *attempt);
 

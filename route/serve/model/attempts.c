@@ -63,7 +63,8 @@ static void keep_only(struct model_call *call, struct attempt *attempt)
 	call->attempts.latest = attempt;
 	if (!outrun)
 		return;
-	if (attempt_reached_provider(outrun))
+	http_call_note_unsent(&outrun->http);
+	if (attempt_reached_provider(outrun) && !outrun->http.unsent)
 		unfinished_charge_earlier(call, outrun);
 	else
 		unfinished_leave_uncharged(call, outrun);
@@ -86,9 +87,9 @@ void model_cancel(struct call *base)
 	if (rival && attempt_is_receiving(rival))
 		attempt = rival;
 	keep_only(call, attempt);
-	/* Embeddings have the usage of their earlier batches while they wait for the next. */
+	http_call_note_unsent(&attempt->http);
 	if (call->base.outcome == OUTCOME_ABANDONED &&
-		(attempt->usage.present || attempt->long_answer || attempt_may_be_billed(attempt)))
+		(attempt->usage.present || attempt_has_earlier_parts(attempt) || attempt_may_be_billed(attempt)))
 		unfinished_charge(call, attempt);
 	attempt_cancel(attempt, DEPLOYMENT_ABANDONED);
 	hand_on_place(call, attempt);

@@ -142,6 +142,7 @@ static const struct {
 	{SCMP_SYS(ioctl), {1, SCMP_CMP_EQ, FS_IOC_GETVERSION, 0}}, /* RocksDB's identity of a file */
 	{SCMP_SYS(ioctl), {1, SCMP_CMP_EQ, FIONREAD, 0}},          /* getaddrinfo() */
 	{SCMP_SYS(ioctl), {1, SCMP_CMP_EQ, SIOCOUTQ, 0}},          /* ring_has_unacknowledged() */
+	{SCMP_SYS(ioctl), {1, SCMP_CMP_EQ, SIOCOUTQNSD, 0}},       /* ring_has_unsent() */
 };
 
 static int allow(scmp_filter_ctx filter, const int *calls, size_t count)

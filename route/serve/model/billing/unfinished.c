@@ -58,7 +58,7 @@ void unfinished_charge(struct model_call *call, struct attempt *attempt)
 		prompt_guess_usage(call, attempt);
 	bill_charge(call, attempt);
 	cap_estimate(call, attempt);
-	unaccounted_hold(call, attempt, false);
+	unaccounted_hold(call, attempt, attempt_has_only_answered_batches(attempt));
 }
 
 void unfinished_charge_earlier(struct model_call *call, struct attempt *attempt)

@@ -172,6 +172,33 @@ const leaving = {
     );
   },
 
+  "of split embeddings without usage, the answered batches are paid although a later one fails": async (world) => {
+    const heldUsd = async () =>
+      (await world.admin("GET", "/budgets")).json.data.reduce((sum, budget) => sum + budget.unaccounted_usd, 0);
+    const failures = {
+      429: () => [429, { error: { code: 429, message: "Quota exceeded.", status: "RESOURCE_EXHAUSTED" } }],
+      400: () => [400, { error: { code: 400, message: "Invalid text.", status: "INVALID_ARGUMENT" } }],
+      500: () => [500, { error: { code: 500, message: "Internal error.", status: "INTERNAL" } }],
+      "hang-up": (response) => response.destroy(),
+    };
+    const input = Array(250).fill("word ".repeat(10)),
+      embed = () => ask(world, "/v1/embeddings", { model: "batched", input }, keyOf("rich")),
+      vectors = ({ requests }) => [200, { embeddings: requests.map(() => ({ values: [1] })) }];
+    await world.answer(({ body }) => vectors(body));
+    const batchUsd = ((await embed()).receipt.usd * 100) / input.length;
+    assert.ok(batchUsd > 0);
+    for (const [name, fail] of Object.entries(failures)) {
+      await world.answer(({ body }, response) => (body.requests.length === 100 ? vectors(body) : fail(response)));
+      const heldBeforeUsd = await heldUsd(),
+        { status, receipt } = await embed(),
+        billUsd = batchUsd * world.calls.filter(({ body }) => body.requests.length === 100).length,
+        holdsUsd = (await heldUsd()) - heldBeforeUsd;
+      assert.ok(status >= 400 && receipt.cost.incomplete, name);
+      assert.ok(Math.abs(receipt.usd / billUsd - 1) < 0.01, `${name}: ${receipt.usd} for a bill of ${billUsd}`);
+      assert.ok(name === "hang-up" ? holdsUsd >= batchUsd / 2 : holdsUsd === 0, `${name} holds ${holdsUsd}`);
+    }
+  },
+
   "under a budget, a unary call waits for the provider's usage": async (world) => {
     for (const [api, body] of Object.entries(TEXT_APIS)) {
       const left = await leave(world, api, { model: "chat", ...body }, keyOf("rich"));
