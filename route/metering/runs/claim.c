@@ -46,16 +46,17 @@ static struct portion_room room_in_run(const struct run_claim *claim)
 	return (struct portion_room){unspent_nusd - reserved_nusd, reserved_nusd};
 }
 
+/* What a dead node holds counts as spent: no call waits for it, so a token limit must not include it either. */
 struct budget_room run_claim_room(struct run_claim *claim)
 {
 	struct portion_room room;
+	int64_t idle_nusd;
 
 	if (run_table_is_mapped(claim->exchange.table))
 		read_totals(claim);
 	room = room_in_run(claim);
-	return (struct budget_room){.left_nusd = room.left,
-		.idle_nusd = room.left + MAX(room.reserved - claim->exchange.stranded_nusd, 0),
-		.unspent_nusd = room.left + room.reserved};
+	idle_nusd = room.left + MAX(room.reserved - claim->exchange.stranded_nusd, 0);
+	return (struct budget_room){.left_nusd = room.left, .idle_nusd = idle_nusd, .unspent_nusd = idle_nusd};
 }
 
 /*

@@ -96,6 +96,23 @@ const tests = {
     { voters: true },
   ),
 
+  "with estimates, no answer spends what a dead node held of a run": inCluster(
+    async ({ nodes: [first, , third] }, provider) => {
+      const call = await agentOf(first, { budget_usd: 0.01 });
+      await until(async () => (await call(third, "a")).status === 200, "the first call");
+      provider.holdFrom = provider.calls;
+      const open = call(third, "a", { max_tokens: 300 }).catch(() => null);
+      await until(() => provider.held.length, "the held call");
+      await first.cluster.converged();
+      await third.kill();
+      await open;
+      provider.release();
+      assert.equal((await call(first, "a", { stream: true, max_tokens: 128000 })).status, 200);
+      assert.equal(provider.billedTokens, tokensOf(0.01));
+    },
+    { voters: true, extra: "reservations: estimate\n" },
+  ),
+
   "a forfeit frees what a dead node held of a run, in that workspace alone": inCluster(
     async ({ nodes: [first, second, third] }, provider) => {
       const call = await agentOf(first, { budget_usd: 0.01 }),
