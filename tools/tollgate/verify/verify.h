@@ -131,7 +131,7 @@ struct verification {
 	bool has_user_in_body;
 	pthread_t watcher;
 	int64_t max_nusd, spent_nusd, held_nusd;
-	bool expects_held_money, failed_to_save;
+	bool expects_held_money, has_reserved_money, failed_to_save;
 	const char *save_folder;
 	unsigned exchange_count;
 	/* The check under way, and its latest call. */
