@@ -58,7 +58,7 @@ static void advance(struct round *round)
 
 	if (round->exchange &&
 		(!round->open || (reached && !round->exchange->waits_for_all && !round->hears_stopping))) {
-		if (round->exchange->waits_for_all)
+		if (!round->open) /* A reply that is still due may show that a claim was settled. */
 			run_writers_end_claims(round->exchange, now_s());
 		round->exchange->stranded_nusd = run_writers_stranded_nusd(round->exchange, now_s());
 		end(round->exchange, reached);

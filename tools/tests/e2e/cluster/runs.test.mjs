@@ -40,6 +40,21 @@ async function recordsOf(node) {
   return heads.find(({ origin }) => origin === id)?.have ?? 0;
 }
 
+// The node serves one call of the run "a", and dies during a second one of so many tokens.
+async function loseWithCall(node, call, provider, tokens) {
+  await until(async () => (await call(node, "a")).status === 200, "the first call");
+  // A node names its claims to the others at the tick after its first call, and writes that call's totals no earlier.
+  const written = await recordsOf(node);
+  await until(async () => (await recordsOf(node)) > written, "its next record");
+  provider.holdFrom = provider.calls;
+  const open = call(node, "a", { max_tokens: tokens }).catch(() => null);
+  await until(() => provider.held.length, "the held call");
+  await node.cluster.converged();
+  await node.kill();
+  await open;
+  provider.release();
+}
+
 const inCluster =
   (test, options) =>
   ({ build }) =>
@@ -99,14 +114,7 @@ const tests = {
   "with estimates, no answer spends what a dead node held of a run": inCluster(
     async ({ nodes: [first, , third] }, provider) => {
       const call = await agentOf(first, { budget_usd: 0.01 });
-      await until(async () => (await call(third, "a")).status === 200, "the first call");
-      provider.holdFrom = provider.calls;
-      const open = call(third, "a", { max_tokens: 300 }).catch(() => null);
-      await until(() => provider.held.length, "the held call");
-      await first.cluster.converged();
-      await third.kill();
-      await open;
-      provider.release();
+      await loseWithCall(third, call, provider, 300);
       assert.equal((await call(first, "a", { stream: true, max_tokens: 128000 })).status, 200);
       assert.equal(provider.billedTokens, tokensOf(0.01));
     },
@@ -117,17 +125,7 @@ const tests = {
     async ({ nodes: [first, second, third] }, provider) => {
       const call = await agentOf(first, { budget_usd: 0.01 }),
         forfeit = (more) => first.admin("POST", "/admin/cluster/rehome", { lost: "n3", forfeit: true, ...more });
-      await until(async () => (await call(third, "a")).status === 200, "the first call");
-      // A node names its claims to the others at the tick after its first call, and writes that call's totals no earlier.
-      const written = await recordsOf(third);
-      await until(async () => (await recordsOf(third)) > written, "its next record");
-      provider.holdFrom = provider.calls;
-      const open = call(third, "a", { max_tokens: 900 }).catch(() => null);
-      await until(() => provider.held.length, "the held call");
-      await first.cluster.converged();
-      await third.kill();
-      await open;
-      provider.release();
+      await loseWithCall(third, call, provider, 900);
       await until(async () => (await forfeit({ dry_run: true })).status === 200, "its death");
       assert.equal((await forfeit({ workspace: "other" })).status, 200);
       await until(async () => (await call(second, "a")).status === 402, "the refusal");
@@ -136,6 +134,19 @@ const tests = {
       assert.equal(await loop(call, [first, second], "a"), 8);
     },
     { voters: true, extra: "workspaces: [{ id: default }, { id: other }]\n" },
+  ),
+
+  "with estimates, the first answer after a forfeit may spend the freed money": inCluster(
+    async ({ nodes: [first, , third] }, provider) => {
+      const call = await agentOf(first, { budget_usd: 0.5 });
+      await loseWithCall(third, call, provider, 16000);
+      await until(async () => (await first.status()).members.some(({ state }) => state === "dead"), "its death");
+      assert.equal((await first.admin("POST", "/admin/cluster/rehome", { lost: "n3", forfeit: true })).status, 200);
+      provider.billedTokens = 0;
+      assert.equal((await call(first, "a", { max_tokens: undefined })).status, 200);
+      assert.equal(provider.billedTokens, tokensOf(0.5) - 100);
+    },
+    { voters: true, extra: "reservations: estimate\n" },
   ),
 
   "without voters, a member that seems dead stops bounded runs unless the mode allows an overspend": inCluster(
