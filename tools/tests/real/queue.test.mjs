@@ -58,6 +58,7 @@ async function load(name, base, engine) {
     personCalls: person.length,
     personRefused: refusedOf(person),
     personWaitMs: median(person.map(({ waitMs }) => waitMs)),
+    personLongestWaitMs: Math.max(...person.map(({ waitMs }) => waitMs)),
     callMs: median(all.filter(({ ok }) => ok).map(({ servedMs }) => servedMs)),
     busyPercent: (100 * (busyMs(engine) - busyBeforeMs)) / tookMs,
     slotsPercent: (100 * sum(all.map(({ servedMs }) => servedMs))) / (SLOTS * tookMs),
@@ -125,9 +126,10 @@ const through = (world, name, waitMs) =>
 
 export const suites = [
   operatorSuite("queue", {
+    // One call waits behind the flood. The few others meet only its start or its end, so the median is left to chance.
     async "sent directly, the second key waits behind the whole flood"(world) {
-      const { personWaitMs, callMs } = await withEngine(world, (base, engine) => load("directly", base, engine));
-      assert.ok(personWaitMs > 10 * callMs);
+      const { personLongestWaitMs, callMs } = await withEngine(world, (base, engine) => load("directly", base, engine));
+      assert.ok(personLongestWaitMs > 10 * callMs);
     },
 
     async "without waiting, most of the flood is refused"(world) {
