@@ -41,7 +41,7 @@ int64_t portion_of_budgets(
 struct budget_room {
 	int64_t left_nusd;
 	int64_t idle_nusd;    /* what is left once all calls have ended; batches and idle sessions keep theirs */
-	int64_t unspent_nusd; /* what would be left if nothing were reserved */
+	int64_t unspent_nusd; /* what would be left if nothing were reserved but a dead node's part of a run */
 	const struct budget_scope *tightest; /* has the least left; NULL: nothing is limited */
 };
 
