@@ -61,6 +61,7 @@ struct ring {
 	const struct ring_backend *backend;
 	uint32_t features;
 	int event; /* an eventfd that wakes the ring */
+	int descriptor_limit;
 	struct buffer *buffers;
 	char *buffer_memory;
 	size_t buffer_memory_bytes;

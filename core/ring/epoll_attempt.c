@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "core/ring/descriptors.h"
 #include "core/tcp_options.h"
 
 enum { RESUMED_PARTS_MAX = 64, SEND_FLAGS = MSG_DONTWAIT | MSG_NOSIGNAL };
@@ -174,6 +175,11 @@ static void attempt_connect(struct epoll_ring *epoll, struct op *op)
 
 	if (op->socket < 0) {
 		op->socket = socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+		if (op->socket >= descriptors_first_reserved(epoll->ring.descriptor_limit)) {
+			close(op->socket);
+			op->socket = -1;
+			errno = EMFILE;
+		}
 		if (op->socket >= 0 && family != AF_UNIX)
 			tcp_options_set(op->socket); /* a connection also works without them */
 	}

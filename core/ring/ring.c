@@ -2,20 +2,32 @@
 #include "core/ring/backend.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <linux/sockios.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/ioctl.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "core/ring/datagram.h"
+#include "core/ring/descriptors.h"
 
 const struct linger ring_linger_reset = {.l_onoff = 1, .l_linger = 0};
 
+int ring_descriptor_limit(const struct ring *ring)
+{
+	return ring->descriptor_limit;
+}
+
 static int open_parts(struct ring *ring, const struct ring_options *options)
 {
+	struct rlimit files = {.rlim_cur = RLIM_INFINITY};
+
+	getrlimit(RLIMIT_NOFILE, &files);
+	ring->descriptor_limit = files.rlim_cur < INT_MAX ? (int)files.rlim_cur : INT_MAX;
 	ring->buffer_count = options->buffer_count;
 	ring->buffer_bytes = options->buffer_bytes;
 	list_init(&ring->starved);

@@ -14,6 +14,7 @@
 #include <errno.h>
 
 #include "core/clock.h"
+#include "core/ring/descriptors.h"
 #include "core/tcp_options.h"
 
 enum connect_stage { CONNECT_SOCKET, CONNECT_OPTION, CONNECT_CONNECT };
@@ -75,6 +76,8 @@ static void on_connect_completed(struct ring *ring, struct op *op, int result)
 {
 	if (result >= 0 && op->stage == CONNECT_SOCKET)
 		op->socket = result;
+	if (op->stage == CONNECT_SOCKET && result >= descriptors_first_reserved(ring->descriptor_limit))
+		result = -EMFILE;
 	if (result >= 0 && op->cancelled && op->stage != CONNECT_CONNECT)
 		result = -ECANCELED;
 	if (result >= 0 && op->stage != CONNECT_CONNECT) {
@@ -156,8 +159,8 @@ static void wake(struct ring *ring, struct ring *from)
 }
 
 /*
- * Unlike a no-op, a message waits behind the ring's deferred work, of which Linux 6.13 and later do 20 pieces a turn. If
- * it fails, its own completion ends the marker.
+ * Unlike a no-op, a message waits behind the ring's deferred work, of which Linux 6.13 and later do 20 pieces a turn.
+ * If it fails, its own completion ends the marker.
  */
 static void send_marker(struct ring *ring)
 {

@@ -2,12 +2,14 @@
  * The ring over the simulated world: ring.h with the freedom that io_uring has. Its checks are stricter than the real
  * one's: a socket that is used after its close, closed under an operation, or given two sends at once, is an assertion.
  */
+#include "core/ring/descriptors.h"
 #include "core/sim/ring_sim.h"
 
 #include "core/ring/datagram.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <limits.h>
 #include <stdlib.h>
 
 enum { SHUFFLE_REACH = 16, PORT_ANY_FIRST = 20000 };
@@ -164,7 +166,8 @@ bool ring_has_unacknowledged(struct ring *ring, int socket)
 	return sim_end_out(open_socket(ring, socket)->end)->unacknowledged_bytes > 0;
 }
 
-/* A simulated socket has no send buffer: it takes only what fits in the peer's window, and that is under way at once. */
+/* A simulated socket has no send buffer: it takes only what fits in the peer's window, and that is under way at once.
+ */
 bool ring_has_unsent(struct ring *ring, int socket)
 {
 	open_socket(ring, socket);
@@ -184,6 +187,13 @@ void ring_cancel(struct ring *ring, struct op *op)
 		return;
 	}
 	queue(ring, (struct submission){.kind = SUBMIT_CANCEL, .op = op, .socket = op->socket});
+}
+
+/* Simulated sockets are no descriptors. */
+int ring_descriptor_limit(const struct ring *ring)
+{
+	(void)ring;
+	return INT_MAX;
 }
 
 void ring_close_socket(struct ring *ring, int number, bool reset)

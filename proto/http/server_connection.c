@@ -6,12 +6,15 @@
  */
 #include "proto/http/server_internal.h"
 
+#include "core/clock.h"
 #include "core/kconfig.h"
 #include "core/poison.h"
+#include "core/ring/descriptors.h"
 #include "tls/secure.h"
 
 #include <assert.h>
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 static void arm(struct connection *c)
@@ -406,23 +409,83 @@ static void refuse(struct connection *c, unsigned status, struct slice code, str
 	c->server->counts.bad_requests--; /* it was no request */
 }
 
+static void refuse_beyond(struct connection *c, unsigned status, struct slice code, const char *what, unsigned limit)
+{
+	char message[160];
+
+	snprintf(message, sizeof(message), "%s (%u). Try again later.", what, limit);
+	refuse(c, status, code, slice_of_string(message));
+}
+
 /* A refused connection does not count for its address. */
-static void admit(struct connection *c)
+static void admit(struct connection *c, bool has_descriptors)
 {
 	const struct http_server_options *options = &c->server->options;
-	int err = c->server->counts.connections > options->max_connections ? -EMFILE : 0;
+	int err = c->server->counts.connections > options->max_connections ? -ENOSPC : 0;
 
+	if (!err && !has_descriptors)
+		err = -EMFILE;
 	if (!err && options->peers && c->peer.family != AF_UNSPEC && c->phase != PHASE_PREFACE) {
 		err = peers_add(options->peers, &c->peer, options->max_connections_per_ip);
 		c->counted_peer = !err;
 	}
 	if (err == -EUSERS)
-		refuse(c, 429, SLICE("connections_per_ip"), SLICE("This address has too many connections."));
+		refuse_beyond(c, 429, SLICE("connections_per_ip"),
+			"This address has too many connections for 'http.max_connections_per_ip'",
+			options->max_connections_per_ip);
+	else if (err == -EMFILE)
+		refuse_beyond(c, 503, SLICE("connections_exhausted"),
+			"The server has too many connections for its limit of file descriptors, RLIMIT_NOFILE",
+			(unsigned)ring_descriptor_limit(c->server->shard->ring));
 	else if (err)
-		refuse(c, 503, SLICE("connections_exhausted"),
-			SLICE("The server has too many connections; try again later."));
+		refuse_beyond(c, 503, SLICE("connections_exhausted"),
+			"The server has too many connections for a worker thread's part of 'http.max_connections'",
+			options->max_connections);
 	else
 		connection_set_deadline(c, options->head_timeout_ns);
+}
+
+/* A stranger's connection has made no call with a key. This one has waited a second for a request's head. */
+static bool is_idle_stranger(const struct connection *c, uint64_t now_ns)
+{
+	const struct http_server_options *options = &c->server->options;
+	uint64_t timeout_ns =
+		c->phase == PHASE_IDLE && c->served ? options->keepalive_timeout_ns : options->head_timeout_ns;
+
+	return (c->phase == PHASE_IDLE || c->phase == PHASE_HEAD) && !c->sender.caller &&
+	       c->deadline_ns + NS_PER_S <= now_ns + timeout_ns;
+}
+
+/* Closes the oldest idle strangers, and returns whether there were any. A walk is long, so its result lasts a while. */
+static bool sweep_strangers(struct http_server *server)
+{
+	enum { SWEPT_MAX = 256, SWEEP_MS = 50 };
+	const uint64_t now_ns = shard_now_ns(server->shard);
+	unsigned count = 0;
+
+	if (now_ns < server->sweep_after_ns)
+		return server->has_swept;
+	list_for_each_safe (c, &server->connections, struct connection, link) {
+		if (count < SWEPT_MAX && is_idle_stranger(c, now_ns)) {
+			connection_lose(c, false);
+			count++;
+		}
+	}
+	server->sweep_after_ns = now_ns + SWEEP_MS * NS_PER_MS;
+	return server->has_swept = count > 0;
+}
+
+enum descriptor_room { DESCRIPTORS_FREE, DESCRIPTORS_SHORT, DESCRIPTORS_OUT };
+
+/* Below the store's reserve, as many again are left for upstreams. Half of those may serve to tell a client so. */
+static enum descriptor_room find_descriptor_room(struct http_server *server, int socket)
+{
+	const int limit = ring_descriptor_limit(server->shard->ring), reserved = descriptors_reserved(limit);
+	const int left = descriptors_first_reserved(limit) - socket;
+
+	if (left > reserved || (sweep_strangers(server) && left > 0))
+		return DESCRIPTORS_FREE;
+	return left > reserved / 2 ? DESCRIPTORS_SHORT : DESCRIPTORS_OUT;
 }
 
 static int start_stream(struct connection *c, const struct acceptor *a, int socket, const struct sockaddr_storage *peer)
@@ -440,9 +503,11 @@ static int start_stream(struct connection *c, const struct acceptor *a, int sock
 void connection_open(struct acceptor *a, int socket, const struct sockaddr_storage *peer)
 {
 	struct http_server *server = a->server;
+	const enum descriptor_room room = find_descriptor_room(server, socket);
 	struct connection *c = NULL;
 
-	if (server->counts.connections < (uint64_t)server->options.max_connections + REFUSALS_MAX)
+	if (room != DESCRIPTORS_OUT &&
+		server->counts.connections < (uint64_t)server->options.max_connections + REFUSALS_MAX)
 		c = connection_new(server);
 	if (!c || start_stream(c, a, socket, peer) < 0) {
 		free(c);
@@ -458,5 +523,5 @@ void connection_open(struct acceptor *a, int socket, const struct sockaddr_stora
 	server->counts.connections++;
 	server->counts.accepted++;
 	arm(c);
-	admit(c);
+	admit(c, room == DESCRIPTORS_FREE);
 }

@@ -1,10 +1,12 @@
 /* See server_world.h. */
 #include "proto/http/tests/server_world.h"
 
+#include "core/ring/descriptors.h"
 #include "proto/http/tests/malformed.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <limits.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -39,6 +41,12 @@ void ring_cancel(struct ring *ring, struct op *op)
 	(void)ring;
 	op->in_flight = false;
 	op->done(op, -ECANCELED, 0, NULL);
+}
+
+int ring_descriptor_limit(const struct ring *ring)
+{
+	(void)ring;
+	return INT_MAX;
 }
 
 void ring_close_socket(struct ring *ring, int socket, bool reset)
