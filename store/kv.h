@@ -69,6 +69,10 @@ int kv_clear(struct kv *kv, enum kv_family family);
 /* The first report of damage that any call met, which names the file; NULL: none did. */
 const char *kv_damage(struct kv *kv);
 
+/* The database's own words for its latest error; empty if it had none. Any thread. */
+enum { KV_FAILURE_BYTES = 512 };
+void kv_failure(struct kv *kv, char failure[static KV_FAILURE_BYTES]);
+
 /* A row found; its value lives until kv_row_fini(). */
 struct kv_row {
 	struct slice value;

@@ -26,7 +26,9 @@ static const char *const family_names[KV_FAMILY_COUNT] = {
 	"default", "receipts", "index", "counters", "records", "sealed"};
 
 enum kv_sizes {
-	WRITE_BUFFER_BYTES = 32 << 20,
+	WRITE_BUFFERS_BYTES = 48 << 20, /* of all families together */
+	ARENA_BLOCKS = 64,
+	UNREACHED_BUFFER_BYTES = 1 << 30,
 	WAL_BYTES_MAX = 128 << 20,
 	TABLE_FORMAT = 5, /* later libraries default to one that the packages cannot read */
 	BACKGROUND_JOBS = 2,
@@ -35,7 +37,8 @@ enum kv_sizes {
 	BLOOM_BITS = 10,
 	OPEN_FILES_MAX = 256,
 	COMPACTION_BYTES_A_SECOND = 64 << 20,
-	/* A flush or compaction sleeps after each short burst, so a shard on the same processor never waits long for it. */
+	/* A flush or compaction sleeps after each short burst, so a shard on the same processor never waits long for
+	   it. */
 	BURST_BYTES = 256 << 10,
 	BURST_PERIOD_US = 4000,
 };
@@ -57,6 +60,8 @@ struct kv {
 	char *path;
 	struct kv_mark mark;
 	_Atomic(char *) damage;
+	pthread_mutex_t failure_lock;
+	char failure[KV_FAILURE_BYTES];
 };
 
 struct kv_batch {
@@ -91,9 +96,16 @@ static rocksdb_options_t *make_options(void)
 
 	rocksdb_options_set_create_if_missing(options, 1);
 	rocksdb_options_set_create_missing_column_families(options, 1);
-	rocksdb_options_set_write_buffer_size(options, WRITE_BUFFER_BYTES >> shift);
+	/*
+	 * Only the buffers' sum may start a flush. If one family's own bound starts an atomic flush, and the next log
+	 * cannot be made, RocksDB 7.8 leaks a reference, and closing the database then fails an assertion.
+	 */
+	rocksdb_options_set_db_write_buffer_size(options, WRITE_BUFFERS_BYTES >> shift);
+	rocksdb_options_set_write_buffer_size(options, UNREACHED_BUFFER_BYTES);
+	rocksdb_options_set_arena_block_size(options, (WRITE_BUFFERS_BYTES >> shift) / ARENA_BLOCKS);
 	rocksdb_options_set_max_total_wal_size(options, WAL_BYTES_MAX);
-	/* All families flush together, so only the newest log is needed. The mark would not show a gap in an older one. */
+	/* All families flush together, so only the newest log is needed. The mark would not show a gap in an older one.
+	 */
 	rocksdb_options_set_atomic_flush(options, 1);
 	rocksdb_options_set_max_background_jobs(options, BACKGROUND_JOBS);
 	rocksdb_options_set_max_open_files(options, OPEN_FILES_MAX);
@@ -132,6 +144,20 @@ static void note_damage(struct kv *kv, const char *what)
 		free(copy);
 }
 
+static void note_failure(struct kv *kv, const char *what)
+{
+	pthread_mutex_lock(&kv->failure_lock);
+	snprintf(kv->failure, sizeof(kv->failure), "%.*s", (int)sizeof(kv->failure) - 1, what);
+	pthread_mutex_unlock(&kv->failure_lock);
+}
+
+void kv_failure(struct kv *kv, char failure[static KV_FAILURE_BYTES])
+{
+	pthread_mutex_lock(&kv->failure_lock);
+	memcpy(failure, kv->failure, sizeof(kv->failure));
+	pthread_mutex_unlock(&kv->failure_lock);
+}
+
 /* Takes over RocksDB's message, which may be NULL. */
 static int take_error(struct kv *kv, char *error)
 {
@@ -139,6 +165,7 @@ static int take_error(struct kv *kv, char *error)
 		return 0;
 	if (is_damage(error))
 		note_damage(kv, error);
+	note_failure(kv, error);
 	rocksdb_free(error);
 	return -EIO;
 }
@@ -269,7 +296,8 @@ static int begin_mark(struct kv *kv, char *why, size_t why_bytes)
 static int open_database(struct kv *kv, char *why, size_t why_bytes)
 {
 	int vouched = look(kv, why, why_bytes);
-	int rc = vouched < 0 ? vouched : open_files(kv, !kv->read_only, why, why_bytes); /* a reader wants what is left */
+	int rc = vouched < 0 ? vouched
+			     : open_files(kv, !kv->read_only, why, why_bytes); /* a reader wants what is left */
 
 	if (rc == -EBADMSG)
 		note_damage(kv, why);
@@ -296,6 +324,7 @@ int kv_open(struct kv **kv, const char *path, bool read_only, char *why, size_t 
 		return fail_why(-ENOMEM, why, why_bytes, "out of memory");
 	}
 	pthread_rwlock_init(&made->lock, NULL);
+	pthread_mutex_init(&made->failure_lock, NULL);
 	made->read_only = read_only;
 	made->options = make_options();
 	kv_mark_init(&made->mark, made->path);
@@ -316,7 +345,7 @@ int kv_open(struct kv **kv, const char *path, bool read_only, char *why, size_t 
 
 void kv_close(struct kv *kv)
 {
-	if (!kv->read_only && !kv_damage(kv))
+	if (!kv->read_only && !kv_damage(kv) && !kv->write_failed)
 		kv_flush(kv);
 	close_database(kv);
 	kv_mark_fini(&kv->mark);
@@ -326,6 +355,7 @@ void kv_close(struct kv *kv)
 	rocksdb_readoptions_destroy(kv->uncached_options);
 	rocksdb_options_destroy(kv->options);
 	pthread_rwlock_destroy(&kv->lock);
+	pthread_mutex_destroy(&kv->failure_lock);
 	free(kv->damage);
 	free(kv->path);
 	free(kv);
@@ -340,6 +370,8 @@ int kv_reopen(struct kv *kv)
 	close_database(kv);
 	rc = open_database(kv, why, sizeof(why));
 	pthread_rwlock_unlock(&kv->lock);
+	if (rc < 0)
+		note_failure(kv, why);
 	return rc < 0 ? -EIO : 0;
 }
 

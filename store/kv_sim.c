@@ -249,6 +249,12 @@ int kv_clear(struct kv *kv, enum kv_family family)
 	return rc;
 }
 
+void kv_failure(struct kv *kv, char failure[static KV_FAILURE_BYTES])
+{
+	(void)kv;
+	failure[0] = '\0';
+}
+
 /* The simulated disk loses writes, and alters none. */
 const char *kv_damage(struct kv *kv)
 {

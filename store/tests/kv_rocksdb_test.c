@@ -231,14 +231,44 @@ static void gives_space_back_without_waiting_for_a_flush(void **state)
 	kv_close(kv);
 }
 
+/* Several families have rows when the buffers are full, and no descriptor is free for the next log. */
+static void opens_again_after_its_next_log_could_not_be_made(void **state)
+{
+	static char large[1 << 20];
+	struct kv *kv = open_kv(false);
+	struct kv_batch *batch = kv_batch_open();
+	char failure[KV_FAILURE_BYTES];
+	struct rlimit before;
+	unsigned count = 0;
+
+	(void)state;
+	put(kv, KV_COUNTERS, "key", "value");
+	kv_batch_put(kv, batch, KV_META, SLICE("large"), slice_of(large, sizeof(large)));
+	assert_int_equal(getrlimit(RLIMIT_NOFILE, &before), 0);
+	assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, before.rlim_max}), 0);
+	while (count < 100 && kv_write(kv, batch, false) == 0)
+		count++;
+	assert_int_equal(kv_reopen(kv), -EIO);
+	assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);
+	assert_in_range(count, 1, 99);
+	kv_failure(kv, failure);
+	assert_non_null(strstr(failure, "Too many open files"));
+	assert_int_equal(kv_reopen(kv), 0);
+	expect(kv, KV_COUNTERS, "key", "value");
+	assert_int_equal(kv_write(kv, batch, false), 0);
+	kv_batch_close(batch);
+	kv_close(kv);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(keeps_a_large_index_in_memory, contract_setup, contract_teardown),
+		CONTRACT_CASE(opens_again_after_its_next_log_could_not_be_made),
 		CONTRACT_CASE(demands_unsynced_writes_only_until_the_next_boot),
 		CONTRACT_CASE(gives_space_back_without_waiting_for_a_flush),
-		CONTRACT_CASE(misses_a_flush_that_the_manifest_has_lost),
-		CONTRACT_CASE(flushes_all_families_together), CONTRACT_CASE(keeps_its_tables_without_current_and_mark),
+		CONTRACT_CASE(misses_a_flush_that_the_manifest_has_lost), CONTRACT_CASE(flushes_all_families_together),
+		CONTRACT_CASE(keeps_its_tables_without_current_and_mark),
 		CONTRACT_CASE(compacts_beside_its_writer_until_it_closes), CONTRACT_CASES};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -240,6 +240,15 @@ static int rescue(struct vault *vault, uint64_t now_s, char why[static WHY_BYTES
 	return rc;
 }
 
+static void warn_of_failure(const struct vault *vault)
+{
+	char failure[KV_FAILURE_BYTES];
+
+	kv_failure(vault->kv, failure);
+	if (failure[0])
+		warn(vault, "the database of kept content has failed, and is opened again", failure);
+}
+
 int vault_recover(struct vault *vault, uint64_t now_s)
 {
 	bool damaged = vault->kv && kv_damage(vault->kv);
@@ -247,6 +256,8 @@ int vault_recover(struct vault *vault, uint64_t now_s)
 	int rc;
 
 	snprintf(why, sizeof(why), "%s", damaged ? kv_damage(vault->kv) : "");
+	if (vault->kv && !damaged)
+		warn_of_failure(vault);
 	vault_suspend(vault);
 	rc = damaged ? -EBADMSG : open_database(vault, why);
 	if (rc == 0)
