@@ -2,7 +2,7 @@
  * All that this folder asks of the file system besides the database: who may use a data_dir, which names are in it, and
  * files of a fixed size that are mapped. Two implementations are chosen at link time: disk_posix.c and disk_sim.c.
  *
- * Calls return 0 or -errno. None keeps a descriptor but the lock.
+ * Calls return 0 or -errno. Only the lock and a mapping keep a descriptor.
  */
 #ifndef STORE_DISK_H
 #define STORE_DISK_H
@@ -76,6 +76,10 @@ void disk_warm(char *map, size_t bytes);
 void disk_cool(char *map, size_t bytes);
 void disk_unmap(char *map, size_t bytes);
 int disk_sync_map(char *map, size_t bytes);
+
+/* In the last two states, what is stored in a mapping stays in this process until the disk takes it (disk_maps.h). */
+enum disk_state { DISK_WRITES, DISK_FROZEN, DISK_REFUSES };
+enum disk_state disk_state(void);
 
 /*
  * As disk_map(); and disk_is_held() is true of the file, in any process, until disk_release(*hold) or this one's end.

@@ -221,34 +221,6 @@ int disk_remove(const char *path)
 	return unlink(path) < 0 ? -errno : 0;
 }
 
-/* With a NULL `hold`, nothing is held. */
-int disk_map_held(char **map, const char *path, size_t bytes, int *hold)
-{
-	int fd = path ? open(path, O_RDWR | O_CLOEXEC) : -1;
-	void *mapped = MAP_FAILED;
-	int rc;
-
-	*map = NULL;
-	if (path && fd < 0)
-		return -errno;
-	if (!path || !hold || flock(fd, LOCK_EX) == 0)
-		mapped = mmap(
-			NULL, bytes, PROT_READ | PROT_WRITE, path ? MAP_SHARED : MAP_PRIVATE | MAP_ANONYMOUS, fd, 0);
-	rc = mapped == MAP_FAILED ? -errno : 0;
-	if (rc == 0)
-		*map = mapped;
-	if (rc == 0 && hold)
-		*hold = fd;
-	else if (fd >= 0)
-		close(fd); /* the mapping keeps the file */
-	return rc;
-}
-
-int disk_map(char **map, const char *path, size_t bytes)
-{
-	return disk_map_held(map, path, bytes, NULL);
-}
-
 void disk_release(int hold)
 {
 	if (hold >= 0)
@@ -267,11 +239,6 @@ bool disk_is_held(const char *path)
 	return held;
 }
 
-int disk_sync_map(char *map, size_t bytes)
-{
-	return msync(map, bytes, MS_SYNC) < 0 ? -errno : 0;
-}
-
 void disk_warm(char *map, size_t bytes)
 {
 	madvise(map, bytes, MADV_WILLNEED);
@@ -280,11 +247,6 @@ void disk_warm(char *map, size_t bytes)
 void disk_cool(char *map, size_t bytes)
 {
 	madvise(map, bytes, MADV_PAGEOUT); /* an old kernel refuses it */
-}
-
-void disk_unmap(char *map, size_t bytes)
-{
-	munmap(map, bytes);
 }
 
 int disk_rename(const char *from, const char *to)

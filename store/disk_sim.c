@@ -452,6 +452,12 @@ int disk_sync_map(char *map, size_t bytes)
 	return -ENOTSUP;
 }
 
+/* The simulated disk writes in place, and never freezes. */
+enum disk_state disk_state(void)
+{
+	return DISK_WRITES;
+}
+
 void disk_warm(char *map, size_t bytes)
 {
 	(void)map;

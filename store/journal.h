@@ -1,7 +1,7 @@
 /*
  * A shard's journal: a ring of records from one thread (the shard) to another (the writer) in a file that is mapped
  * into memory, so that what was appended survives the death of the process. The file's blocks are written when it is
- * made: a full disk cannot turn a store into SIGBUS (on a file system that writes in place).
+ * made: so a full disk still takes records, if its file system writes in place.
  *
  *   file:   a page of header (magic, version, capacity, generation, checksum), then `capacity` bytes of ring
  *   record: u32 size, u32 kind, u64 checksum, payload, padding to 16 bytes; never split at the ring's end

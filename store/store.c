@@ -13,6 +13,7 @@
 #include "core/spawner.h"
 #include "core/why.h"
 #include "store/disk.h"
+#include "store/failure.h"
 #include "store/journal_list.h"
 #include "store/migrate/schema_9.h"
 #include "store/reader.h"
@@ -88,7 +89,8 @@ static int open_reservations(struct store *store, char *why, size_t why_bytes)
 	for (unsigned number = 1; rc == 0 && number <= reservations_file_count(store->reservations); number++)
 		damage_remember_reservations(store->kv, number, NULL);
 	if (rc == 0 && reservations_damaged(store->reservations))
-		damage_note(&store->damage, "data_dir/reservations was cut or altered, so unaccounted money is forgotten");
+		damage_note(
+			&store->damage, "data_dir/reservations was cut or altered, so unaccounted money is forgotten");
 	return rc;
 }
 
@@ -327,6 +329,19 @@ bool store_writable(const struct store *store)
 	return writer_takes_receipts(&store->writer);
 }
 
+void store_explain_failure(const struct store *store, char *why, size_t why_bytes)
+{
+	char failure[KV_FAILURE_BYTES];
+
+	kv_failure(store->kv, failure);
+	if (disk_state() == DISK_REFUSES)
+		snprintf(why, why_bytes, "the file system takes no more changes to the journals");
+	else if (!atomic_load(&store->writer.failing) && atomic_load(&store->writer.nearly_full_count))
+		snprintf(why, why_bytes, "a journal is nearly full");
+	else
+		snprintf(why, why_bytes, "%s", failure[0] ? failure : "a write has failed");
+}
+
 static struct store_query *query_of(struct letter *letter)
 {
 	return container_of(letter, struct store_query, letter);
@@ -490,7 +505,8 @@ static void on_query_at_reader(struct letter *letter)
 		queue->running_count++;
 		list_append(&queue->running, &query->link);
 	}
-	if (query->holder_key.data || query->filter.bounds) /* even a short one lets those behind it get in line first */
+	if (query->holder_key.data ||
+		query->filter.bounds) /* even a short one lets those behind it get in line first */
 		shard_post(&query->store->reader, letter, &query->store->reader);
 	else
 		answer_slice(letter);

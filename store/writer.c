@@ -7,6 +7,7 @@
 
 #include "core/clock.h"
 #include "core/shard_yield.h"
+#include "store/disk.h"
 
 enum writer_sizes {
 	/* A ring that carries wake-ups alone. */
@@ -76,7 +77,8 @@ static void send_back(struct writer *writer, struct port *port, uint64_t positio
 		port->first = ticket->next;
 		if (!port->first)
 			port->last = NULL;
-		ticket->result = result;
+		/* Only `power` withholds a billed response: its receipt is kept for a later commit either way. */
+		ticket->result = writer->durability == DURABILITY_POWER ? result : 0;
 		ticket->letter.open = on_ticket_back;
 		shard_post(ticket->shard, &ticket->letter, &writer->shard);
 	}
@@ -417,16 +419,14 @@ int writer_append(
 	size = receipt_encode(receipt, room, RECEIPT_BYTES_MAX);
 	assert(size > 0); /* the encoder cuts what would be longer */
 	position = journal_append(port->journal, (size_t)size);
-	if (writer->durability != DURABILITY_POWER) {
-		note_used(writer, port, shard);
-		return 1;
-	}
-	/* While commits fail the receipt is kept for a later one, since its call was made; but no promise is given. */
-	if (atomic_load(&writer->failing)) {
-		note_used(writer, port, shard);
-		return -EAGAIN;
-	}
 	note_used(writer, port, shard);
+	/* While the journal is detached from its file, only a commit makes a receipt survive a crash. */
+	if (writer->durability == DURABILITY_RELAXED ||
+		(writer->durability == DURABILITY_PROCESS && disk_state() == DISK_WRITES))
+		return 1;
+	/* While commits fail the receipt is kept for a later one, since its call was made; but no promise is given. */
+	if (atomic_load(&writer->failing))
+		return writer->durability == DURABILITY_POWER ? -EAGAIN : 1;
 	ticket->shard = shard;
 	ticket->position = position;
 	ticket->result = 0;
@@ -444,7 +444,8 @@ bool writer_writable(const struct writer *writer)
 bool writer_takes_receipts(const struct writer *writer)
 {
 	return !atomic_load_explicit(&writer->failing, memory_order_relaxed) &&
-	       atomic_load_explicit(&writer->nearly_full_count, memory_order_relaxed) == 0;
+	       atomic_load_explicit(&writer->nearly_full_count, memory_order_relaxed) == 0 &&
+	       disk_state() != DISK_REFUSES;
 }
 
 static void init_port(struct port *port, struct writer *writer, struct journal *journal)

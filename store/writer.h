@@ -6,6 +6,7 @@
  *                     IDLE_NS without work it sleeps, and the next append wakes it; it syncs a group within SYNC_NS
  *   power:            each append posts its ticket; a group is what had come by the end of the turn, and tickets go
  *                     back when it is synced
+ *   detached:         while the journals are not in their files (disk_maps.h), `process` posts tickets too
  *   failing:          every RETRY_NS the database is opened again and the same group tried; meanwhile journals fill
  */
 #ifndef STORE_WRITER_H

@@ -134,7 +134,7 @@ enum call_step step_received(struct call *call)
 	if (!store_writable(services->store))
 		return call_refuse(call,
 			api_error_overloaded(SLICE("store_not_writable"),
-				SLICE("The gateway cannot store receipts at the moment. Try again in a moment.")));
+				SLICE("The gateway cannot store receipts in 'data_dir' at the moment. Try again in a moment.")));
 	if (!call->request->http->dropping)
 		return CALL_NEXT;
 	metric_add(&call->shard->metrics.overload_refusals, 1);

@@ -32,6 +32,7 @@
 #include "route/control/tenancy/tenancy.h"
 #include "route/settings/text.h"
 #include "store/succession.h"
+#include "store/disk_maps.h"
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/daemon/control.h"
 #include "tools/tollgate/config/data_dir.h"
@@ -397,9 +398,11 @@ static void say_addresses(const struct run *run)
 
 	for (unsigned i = 0; i < settings->listener_count; i++) {
 		format_address(&settings->listeners[i].address, address);
-		run_say(&run->config, LOG_INFO, "tollgate: serving on %s://%s", settings->listeners[i].has_tls ? "https" : "http", address);
+		run_say(&run->config, LOG_INFO, "tollgate: serving on %s://%s",
+			settings->listeners[i].has_tls ? "https" : "http", address);
 	}
-	run_say(&run->config, LOG_INFO, CONFIG(DASHBOARD) ? "tollgate: the dashboard is at %s/ui/" : "tollgate: the admin API is at %s/admin/",
+	run_say(&run->config, LOG_INFO,
+		CONFIG(DASHBOARD) ? "tollgate: the dashboard is at %s/ui/" : "tollgate: the admin API is at %s/admin/",
 		listener_url(admin_listener(settings), url));
 }
 
@@ -464,7 +467,8 @@ static int run_gateway(const struct arguments *arguments)
 	provider_lists_init(&run.config.lists, run_warn, &run.config);
 	settings = run_config_load(&run.config);
 	if (!settings) {
-		snprintf(why, sizeof(why), "the configuration has errors, which are in the gateway's log. The first: %s",
+		snprintf(why, sizeof(why),
+			"the configuration has errors, which are in the gateway's log. The first: %s",
 			run.config.first_error);
 		control_report_failure(&run.control, why);
 		control_fini(&run.control);
@@ -476,6 +480,7 @@ static int run_gateway(const struct arguments *arguments)
 	host_plan(&run.plan, settings->shards.count);
 	heap_set_up(run.plan.shard_count + SERVICE_THREADS_MAX, run.plan.mappings_limited);
 	find_name(&run, &settings->cluster);
+	disk_maps_catch_faults();
 	rc = open_node(&run, settings, why, sizeof(why));
 	if (rc < 0) {
 		run_say(&run.config, LOG_ERROR, "tollgate: cannot start: %s", why);

@@ -4,6 +4,9 @@
 #include "route/outputs/telemetry/live_feed.h"
 #include "route/outputs/telemetry/telemetry.h"
 #include "store/damage.h"
+#include "store/disk_watch.h"
+#include "store/failure.h"
+#include "store/succession.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -66,11 +69,15 @@ static void watch_store(struct run_watch *watch, const struct process_metrics *p
 	const struct store *store = node_gateway(watch->node)->services.store;
 	uint64_t failed_commits = store_counts(store).failed_commits;
 	bool failing = failed_commits != watch->failed_commits || !store_writable(store);
+	char why[512];
 
-	if (failing && !watch->store_failing)
+	if (failing && !watch->store_failing) {
+		store_explain_failure(store, why, sizeof(why));
 		run_say(watch->config, LOG_ERROR,
-			"tollgate: the store cannot commit, and calls get 503: its disk has %" PRIu64 " bytes free",
-			metric_get(&process->disk_free_bytes));
+			"tollgate: the store cannot commit, and calls get 503: %s; its disk has %" PRIu64 " bytes free",
+			why, metric_get(&process->disk_free_bytes));
+	}
+	disk_watch_share(store_has_predecessors(store) || store_is_retired(store));
 	if (!failing && watch->store_failing)
 		run_say(watch->config, LOG_INFO, "tollgate: the store commits again");
 	watch->failed_commits = failed_commits;
@@ -119,14 +126,19 @@ void run_watch_tick(struct run_watch *watch)
 
 void run_watch_open(struct run_watch *watch, struct run_config *config, struct node *node)
 {
+	int rc = disk_watch_start(node_settings(node)->data_dir);
+
 	*watch = (struct run_watch){.config = config, .node = node};
 	config->log = node_gateway(node)->log;
+	if (rc < 0)
+		run_say(config, LOG_WARN, "tollgate: cannot start the threads that watch the disk: %s", strerror(-rc));
 	process_sampler_open(&watch->sampler, node_settings(node)->data_dir);
 	run_watch_tick(watch);
 }
 
 void run_watch_retire(struct run_watch *watch)
 {
+	disk_watch_share(true);
 	atomic_store(&node_gateway(watch->node)->services.telemetry->live->ended, true);
 }
 
