@@ -125,6 +125,25 @@ static struct slice reference_key(char key[static KEY_BYTES_MAX], const struct l
 	return slice_of(key, prefix.size + post->reference.size);
 }
 
+/* Whether the row that the post repeats has its kind and its amount: 0, or -EEXIST if not, or -EIO. */
+static int compare_with_row(struct kv *kv, struct slice prefix, const struct ledger_post *post)
+{
+	char key[KEY_BYTES_MAX + 8];
+	struct packer p = PACKER(key);
+	struct ledger_row row;
+	struct kv_row found;
+	int rc = -EIO;
+
+	pack_slice(&p, prefix);
+	pack_be64(&p, post->number);
+	if (kv_get(kv, KV_RECORDS, packed(&p), &found) < 0)
+		return -EIO;
+	if (ledger_row_read(found.value, &row))
+		rc = row.kind == post->kind && row.amount_nusd == post->amount_nusd ? 0 : -EEXIST;
+	kv_row_fini(&found);
+	return rc;
+}
+
 /* 1: the reference is known, and whose number it has. */
 static int find_reference(struct kv *kv, struct ledger_post *post)
 {
@@ -186,6 +205,8 @@ static int add_row(struct store *store, struct ledger_post *post)
 
 	if (rc == 0)
 		rc = find_reference(store->kv, post);
+	if (rc > 0 && post->kind != LEDGER_AUTO_RELOAD) /* A top-up's amount may be changed while it is open. */
+		return compare_with_row(store->kv, prefix, post);
 	if (rc != 0)
 		return rc < 0 ? rc : 0;
 	if (post->amount_nusd > LEDGER_SUM_MAX_NUSD - post->state.credit_nusd)

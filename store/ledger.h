@@ -34,7 +34,9 @@ struct ledger_post {
 	enum ledger_kind kind;
 	int64_t amount_nusd; /* above 0 */
 	uint64_t wall_ns;
-	int result; /* 0; -EIO; -ERANGE: the sum would be beyond LEDGER_SUM_MAX_NUSD */
+	/* 0; -EIO; -ERANGE: the sum would be beyond LEDGER_SUM_MAX_NUSD; -EEXIST: the reference has another kind or
+	 * amount */
+	int result;
 	bool repeated;
 	uint64_t number;
 	struct ledger_state state; /* after it */
@@ -69,7 +71,8 @@ struct ledger_day {
 /* Any thread but a shard's. The rows are those after number `after`. A visit that fails ends the walk with its result.
  */
 struct ledger_day ledger_day(const struct store *store, struct slice workspace, uint32_t day);
-bool ledger_has_recent_calls(const struct store *store, struct slice workspace, uint32_t day); /* then or a day before */
+bool ledger_has_recent_calls(
+	const struct store *store, struct slice workspace, uint32_t day); /* then or a day before */
 int ledger_each_row(const struct store *store, struct slice workspace, uint64_t after,
 	int (*visit)(void *context, uint64_t number, const struct ledger_row *row), void *context);
 

@@ -4,6 +4,15 @@
 
 #include "route/types/tenant.h"
 
+/* How far an admin's role reaches. */
+enum admin_span { SPAN_NONE, SPAN_TEAMS, SPAN_WORKSPACES, SPAN_GATEWAY };
+
+/* Whether the role `admin` with the first span outranks a role within its reach. Only an owner outranks an owner. */
+static inline bool admin_outranks(enum admin_span admin, enum admin_role role, enum admin_span span)
+{
+	return role != ROLE_OWNER && (span < admin || (span == admin && role < ROLE_ADMIN));
+}
+
 /* What an admin has set for one end user: in the whole workspace, or for the keys of one team. */
 struct person_settings {
 	char *user, *workspace, *team; /* `team` NULL: in the whole workspace */
@@ -13,7 +22,9 @@ struct person_settings {
 	bool disabled;
 	/* The role of the whole gateway's admin who disabled them. Their own roles up to it have ended. 0: none did. */
 	enum admin_role disabled_by;
-	uint64_t owner_birth_ns;      /* the bounds_birth_ns() of the team, or else of the workspace */
+	enum admin_span
+		offboarded_by;   /* The roles that such an admin outranks have ended, as far as that admin reaches. */
+	uint64_t owner_birth_ns; /* the bounds_birth_ns() of the team, or else of the workspace */
 	char id[PERSON_DIGEST_BYTES]; /* of the three names */
 };
 

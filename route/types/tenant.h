@@ -17,6 +17,7 @@
 struct limit_settings {
 	uint64_t rpm, rph, rpd, tpm, concurrency; /* 0: none */
 	bool smooth, tpm_counts_cached;
+	uint32_t unlimited; /* for people: a bit for each of the five numbers that is none, and is not inherited */
 };
 
 static inline bool limits_are_set(const struct limit_settings *limits)
@@ -36,6 +37,7 @@ struct budget_settings { /* -1: none */
 	int64_t unbounded_reserve_nusd; /* negative: the top-level setting holds; 0: none */
 	uint32_t reserve_output_tokens;
 	bool reserve_output_set; /* reserve_output_tokens was set explicitly. */
+	uint32_t unlimited;      /* as in the limits, for the windows and then per_request_nusd */
 	unsigned model_count;
 	struct model_budget_settings *models;
 	char *time_zone; /* NULL: UTC */

@@ -18,7 +18,7 @@ const struct route *const admin_routes[] = {
 	admin_models_routes,
 	admin_names_routes,
 	admin_people_routes,
-	admin_people_accounts_routes,
+	admin_leaver_routes,
 	admin_projects_routes,
 	admin_provider_tests_routes,
 	admin_receipts_routes,

@@ -35,7 +35,7 @@ extern const struct route admin_me_routes[];
 extern const struct route admin_models_routes[];
 extern const struct route admin_names_routes[];
 extern const struct route admin_people_routes[];
-extern const struct route admin_people_accounts_routes[];
+extern const struct route admin_leaver_routes[];
 extern const struct route admin_projects_routes[];
 extern const struct route admin_provider_tests_routes[];
 extern const struct route admin_receipts_routes[];
@@ -50,6 +50,14 @@ extern const struct route admin_spend_routes[];
 extern const struct route admin_status_routes[];
 extern const struct route admin_tenants_routes[];
 extern const struct route admin_what_if_routes[];
+extern const struct route admin_trail_routes[]; /* Only other members of a cluster ask for these. */
+
+/* `trail` has the members' parts (route/control/tenancy/audit/trail.h), and must live as long as the request. */
+void admin_offboard(struct request *request, struct slice trail);
+
+bool admin_read_if_match(struct request *request, struct tenancy_ask *ask); /* False: out of memory. */
+char *admin_etag(struct request *request); /* where to write the response's ETag; NULL: out of memory */
+void admin_tag_section(struct request *request, enum section section);
 
 /* Hands the request to the tenancy's thread. The route's verb is an enum tenancy_verb, its subject a tenant_kind. */
 void admin_tenancy(struct request *request);

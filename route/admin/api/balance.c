@@ -137,8 +137,8 @@ static bool read_idempotency_key(struct request *request, struct slice *referenc
 		return true;
 	text_literal(&hashed, "sha256:");
 	text_hex(&hashed, hash.bytes, sizeof(hash.bytes));
-	*reference = arena_copy(
-		&request->arena, key.size <= LEDGER_REFERENCE_BYTES_MAX && check_label(key) ? key : text_slice(&hashed));
+	*reference = arena_copy(&request->arena,
+		key.size <= LEDGER_REFERENCE_BYTES_MAX && check_label(key) ? key : text_slice(&hashed));
 	if (!reference->data)
 		request_refuse_memory(request);
 	return reference->data;
@@ -174,6 +174,7 @@ static struct tenancy_note note_of(struct admin_post *post)
 	return (struct tenancy_note){.kind = "balance",
 		.verb = ledger_kind_name(post->post.kind),
 		.object = post->post.workspace,
+		.workspace = post->post.workspace.data, /* a workspace's id, which ends with a NUL */
 		.after = text_slice(&json)};
 }
 
@@ -226,6 +227,11 @@ static void refuse_post(const struct admin_post *post)
 
 	if (request->gone)
 		; /* nobody waits */
+	else if (post->post.result == -EEXIST)
+		page_refuse(request, 409, SLICE("already_exists"),
+			SLICE("This reference is that of a transaction with another type or amount, so nothing was booked. Use a "
+			      "new one."),
+			SLICE("reference"));
 	else if (post->post.result == -ERANGE)
 		request_refuse_invalid(request, SLICE("invalid_value"),
 			SLICE("A workspace can be credited at most one billion USD in total."), SLICE("amount_usd"));

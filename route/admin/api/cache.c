@@ -87,6 +87,7 @@ static void admin_cache(struct request *request)
 
 	if (!count)
 		return;
+	admin_tag_section(request, SECTION_CACHE);
 	*count = (struct count){.request = request,
 		.sealed = {.kind = STORE_SEALED_WORK,
 			.shard = request->worker->shard,

@@ -235,12 +235,15 @@ static void print_window(const struct view *view, enum budget_window window, str
 static void print_person(const struct people_page *page, const struct entry *entry, struct text *json)
 {
 	const struct request *request = page->request;
+	char *etag = page->is_one ? admin_etag(page->request) : NULL;
 	const struct person_settings *own;
 	struct view view;
 
 	open_view(&view, page, entry);
 	own = people_find(
 		&request->snapshot->keys->people, (struct person_place){view.workspace_id, view.id, page->team});
+	if (etag)
+		etag_of_person(own, etag);
 	json_put_text(json, "workspace", view.workspace_id);
 	json_put_text(json, "id", view.id);
 	json_put_text_or_null(json, "name", names_at(&page->seen.labels, view.seen->name));

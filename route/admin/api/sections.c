@@ -11,14 +11,28 @@ static void print_section(const struct request *request, struct text *text)
 		request->settings, text);
 }
 
+void admin_tag_section(struct request *request, enum section section)
+{
+	char *etag = admin_etag(request);
+
+	if (etag)
+		etag_of_section(request->settings, section, etag);
+}
+
+static void show_section(struct request *request)
+{
+	admin_tag_section(request, request->route->subject);
+	request_answer_printed(request, MEDIA_JSON, print_section);
+}
+
 const struct route admin_sections_routes[] = {
-	{ADMIN_PAGE("/admin/routing", ACTION_VIEW, print_section), .subject = SECTION_ROUTING,
+	{ADMIN_ROUTE(HTTP_GET, "/admin/routing", ACTION_VIEW, show_section), .subject = SECTION_ROUTING,
 		.bounds = BOUNDS_NEEDLESS},
 	{ADMIN_ROUTE(HTTP_PATCH, "/admin/routing", ACTION_CHANGE_ROUTING, admin_tenancy), .verb = TENANCY_SECTION,
 		.subject = SECTION_ROUTING},
 	{ADMIN_ROUTE(HTTP_PATCH, "/admin/cache", ACTION_CHANGE_ROUTING, admin_tenancy), .verb = TENANCY_SECTION,
 		.subject = SECTION_CACHE},
-	{ADMIN_PAGE("/admin/guardrails", ACTION_VIEW, print_section), .subject = SECTION_GUARDRAILS,
+	{ADMIN_ROUTE(HTTP_GET, "/admin/guardrails", ACTION_VIEW, show_section), .subject = SECTION_GUARDRAILS,
 		.bounds = BOUNDS_NEEDLESS},
 	{ADMIN_ROUTE(HTTP_PATCH, "/admin/guardrails", ACTION_CHANGE_ROUTING, admin_tenancy), .verb = TENANCY_SECTION,
 		.subject = SECTION_GUARDRAILS},

@@ -33,6 +33,22 @@ bool admin_read_object(struct request *request, const char *expected)
 		slice_of_string(expected ? expected : "The body is not a JSON object."), SLICE_NONE);
 }
 
+bool admin_read_if_match(struct request *request, struct tenancy_ask *ask)
+{
+	const struct slice header = request_header(request, SLICE("if-match"));
+
+	ask->if_match = header.size ? arena_copy(&request->arena, header) : SLICE("");
+	return ask->if_match.data;
+}
+
+char *admin_etag(struct request *request)
+{
+	char *etag = arena_zalloc(&request->arena, ETAG_BYTES);
+
+	request->admin.etag = etag;
+	return etag;
+}
+
 struct slice admin_with_list(struct request *request, struct slice json, const char *name, struct slice items)
 {
 	const char *end = json.size ? memrchr(json.data, '}', json.size) : NULL;
@@ -101,6 +117,8 @@ static void answer(struct request *request, const struct tenancy_ask *ask, struc
 		page_refuse_ask(request, ask);
 		return;
 	}
+	if (ask->etag[0])
+		request->admin.etag = ask->etag;
 	unmatched = unmatched_models(request, ask);
 	if (unmatched.size)
 		json = admin_with_list(request, json, "unmatched_models", unmatched);
@@ -135,6 +153,7 @@ static void delete_next_person(struct tenancy_ask *ask)
 	}
 	ask->done = delete_next_person;
 	ask->kind = TENANT_PERSON;
+	ask->if_match = SLICE_NONE;
 	ask->id = whole->people.after;
 	tenancy_ask_start(services->tenancy, ask);
 }
@@ -239,7 +258,7 @@ static void ask_tenancy(struct request *request, struct slice body)
 		tenancy_split_endpoint(&ask->ask);
 	ask->ask.query = arena_copy(&request->arena, request->http->head.query);
 	ask->ask.body = arena_copy_padded(&request->arena, body);
-	if (ask->ask.query.data && ask->ask.body.data)
+	if (ask->ask.query.data && ask->ask.body.data && admin_read_if_match(request, &ask->ask))
 		start(request, ask);
 	else
 		request_refuse_memory(request);
@@ -268,7 +287,7 @@ void admin_workspace_update(struct request *request, struct slice id, struct sli
 	ask->ask.id = id;
 	ask->ask.query = SLICE("");
 	ask->ask.body = arena_copy_padded(&request->arena, body);
-	if (ask->ask.body.data)
+	if (ask->ask.body.data && admin_read_if_match(request, &ask->ask))
 		start(request, ask);
 	else
 		request_refuse_memory(request);

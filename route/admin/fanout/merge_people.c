@@ -1,6 +1,7 @@
 /* Adds up the members' rows of people as they arrive, and then has the page made on the offload thread. */
 #include "route/admin/fanout/internal.h"
 
+#include "route/control/tenancy/audit/trail.h"
 #include "route/serve/request/offload.h"
 
 #include <errno.h>
@@ -57,4 +58,22 @@ void merge_people(struct fanout *fanout)
 		request_offload(fanout->request, make_page, send_page, fanout);
 	else
 		people_page_refuse(page);
+}
+
+void merge_trails(struct fanout *fanout)
+{
+	size_t bytes = sizeof(TRAIL_MISSING);
+	struct text trail;
+
+	if (!fanout_has_all(fanout))
+		return;
+	for (unsigned i = 0; i < fanout->count; i++)
+		bytes += fanout->sources[i].queue.bytes.size;
+	trail = arena_text(&fanout->request->arena, bytes);
+	for (unsigned i = 0; i < fanout->count; i++)
+		if (!fanout->sources[i].failed)
+			text_add(&trail, fanout->sources[i].queue.bytes);
+	if (fanout_lacks_member(fanout))
+		text_literal(&trail, TRAIL_MISSING);
+	fanout_answer(fanout, 200, MEDIA_JSON, text_or(&trail, SLICE_NONE));
 }

@@ -228,6 +228,13 @@ static void plan_people(struct fanout *fanout)
 		fanout->merge = merge_people;
 }
 
+/* The members tell what their audit logs have of the person. This node then makes the change. */
+static void plan_offboarding(struct fanout *fanout)
+{
+	fanout->respond = admin_offboard;
+	fanout->merge = merge_trails;
+}
+
 static void plan_purge(struct fanout *fanout)
 {
 	pass_cursor(fanout);
@@ -268,6 +275,7 @@ static const struct route_plan {
 	{HTTP_GET, SLICE_INIT("/admin/usage"), .plan = plan_usage, .absent = ABSENT_SPEND},
 	{HTTP_GET, SLICE_INIT("/admin/people"), .plan = plan_people, .absent = ABSENT_CALLS},
 	{HTTP_GET, SLICE_INIT("/admin/people/*"), .plan = plan_people, .absent = ABSENT_CALLS},
+	{HTTP_POST, SLICE_INIT("/admin/people/*/offboard"), .plan = plan_offboarding},
 	{HTTP_GET, SLICE_INIT("/admin/audit"), .plan = plan_audit},
 	{HTTP_GET, SLICE_INIT("/admin/live"), .plan = plan_live},
 	{HTTP_DELETE, SLICE_INIT("/admin/cache"), .plan = plan_purge},
@@ -283,6 +291,10 @@ static const struct route_plan *plan_of(const struct route *route)
 
 bool fanout_find_route(enum http_method method, struct slice path, struct route_match *match)
 {
+	static const struct route *const members_routes[] = {admin_trail_routes, NULL};
+
+	if (route_find(members_routes, method, path, match))
+		return true;
 	return (route_find(page_routes, method, path, match) || route_find(admin_routes, method, path, match)) &&
 	       plan_of(match->route);
 }

@@ -4,6 +4,7 @@
  *   id, summary            its name in an SDK, and one line
  *   route                  the route that serves it, where that has a `**` for several paths
  *   query, headers, sets   objects of its parameters, and of its answer's headers
+ *   tagged                 it is about one stored object: its answer has an ETag, and a write takes If-Match
  *   body, form             its request; `optional` if it may be left out
  *   status                 of success, if not 200; several with spaces between
  *   answer                 its JSON
@@ -194,6 +195,8 @@ static void print_success(struct notation *notation, const struct config_node *d
 	json_put_key(json, status);
 	text_literal(json, "{\"description\":\"Success\",\"headers\":{");
 	notation_each_member(notation, config_member(described, "sets"), print_header);
+	if (config_member(described, "tagged"))
+		put(json, "\"ETag\":{\"schema\":{\"type\":\"string\"}}");
 	text_literal(json, "},\"content\":{");
 	print_content(notation, WHOLE("application/json"), config_member(described, "answer"));
 	print_items(notation, ITEMS("text/event-stream"), config_member(described, "events"));
@@ -215,13 +218,20 @@ static void print_failure(struct notation *notation, const char *opening, const 
 	text_literal(notation->json, "}}");
 }
 
-/* Some client generators do not accept ranges such as 4XX. */
-static void print_responses(struct notation *notation, const struct config_node *described)
+/*
+ * Some client generators do not accept ranges such as 4XX. If-Match is no parameter, since that would move the
+ * arguments of their functions.
+ */
+static void print_responses(struct notation *notation, const struct operation *operation)
 {
+	const struct config_node *described = operation->described;
+
 	put(notation->json, "\"responses\":{");
 	for (struct slice rest = text_of(described, "status", SLICE("200")); rest.size;)
 		print_success(notation, described, slice_cut(&rest, ' '));
 	print_failure(notation, "\"400\":{\"description\":\"The request is not valid\"", described);
+	if (config_member(described, "tagged") && !slice_equal(operation->method, SLICE("GET")))
+		print_failure(notation, "\"412\":{\"description\":\"The header If-Match has a stale ETag\"", described);
 	print_failure(notation, "\"default\":{\"description\":\"Any other error: see ErrorCode\"", described);
 	text_char(notation->json, '}');
 }
@@ -242,7 +252,7 @@ static void print_operation(struct notation *notation, struct operation *operati
 	print_access(operation->route, json);
 	print_parameters(notation, operation);
 	print_body(notation, operation->described);
-	print_responses(notation, operation->described);
+	print_responses(notation, operation);
 	text_char(json, '}');
 	operation->printed = true;
 }

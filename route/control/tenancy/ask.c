@@ -1,6 +1,7 @@
 /* Questions: what is asked by id or as a list, refusals, and memory for answers. */
 #include "route/control/tenancy/internal.h"
 
+#include "route/control/tenancy/audit/trail.h"
 #include "route/control/tenancy/shown_urls.h"
 #include "route/settings/projects.h"
 
@@ -75,6 +76,39 @@ const void *tenancy_find(const struct tenancy *tenancy, const struct tenancy_ask
 	return bounds_item(ask->actor.bounds, tenancy->config->tenants, ask->kind, ask->id);
 }
 
+/* Takes the place from the query as a change does, which refuses what is wrong with it. */
+static void find_person_etag(const struct tenant_index *index, struct tenancy_ask *ask)
+{
+	struct person_place place = {.user = ask->id};
+	struct slice rest = ask->query, name, value;
+	const struct team_settings *team;
+
+	while (tenancy_next_parameter(&rest, &name, &value))
+		*(slice_equal(name, SLICE("team")) ? &place.team : &place.workspace) = value;
+	team = place.team.data ? bounds_item(ask->actor.bounds, index, TENANT_TEAM, place.team) : NULL;
+	if (!place.workspace.data)
+		place.workspace = bounds_default_workspace(ask->actor.bounds, team);
+	if (bounds_cover(ask->actor.bounds, place.workspace, place.team))
+		etag_of_person(people_find(&index->people, place), ask->etag);
+}
+
+void tenancy_find_etag(const struct tenancy *tenancy, struct tenancy_ask *ask)
+{
+	const void *item;
+
+	ask->etag[0] = '\0';
+	if (ask->verb == TENANCY_SECTION)
+		etag_of_section(tenancy->config->settings, ask->section, ask->etag);
+	else if (ask->kind == TENANT_PERSON && ask->verb != TENANCY_REMOVE)
+		find_person_etag(tenancy->config->tenants, ask);
+	else if (!ask->id.size || !(item = tenancy_find(tenancy, ask)))
+		return;
+	else if (ask->part.size)
+		etag_of_endpoint(item, ask->part, ask->etag);
+	else
+		etag_of_tenant(ask->kind, item, ask->etag);
+}
+
 void tenancy_shorten_urls(
 	const struct tenancy_ask *ask, const void *item, bool declared, struct text *json, size_t from)
 {
@@ -100,7 +134,8 @@ void tenancy_print_tenant(const struct tenancy *tenancy, enum tenant_kind kind, 
 	tenant_give(&whole);
 }
 
-static void print_item(const struct tenancy *tenancy, const struct tenancy_ask *ask, const void *item, struct text *text)
+static void print_item(
+	const struct tenancy *tenancy, const struct tenancy_ask *ask, const void *item, struct text *text)
 {
 	enum tenant_kind kind = ask->kind;
 	size_t from = text->size;
@@ -132,8 +167,8 @@ struct list_query {
 	const struct tenancy_ask *ask;
 	enum tenant_kind kind;
 	struct slice workspace, team, status, project_kind, cursor; /* NULL data: any */
-	char search[SEARCH_BYTES_MAX + 1];                         /* empty: any */
-	char user[SEARCH_BYTES_MAX + 1];                           /* likewise */
+	char search[SEARCH_BYTES_MAX + 1];                          /* empty: any */
+	char user[SEARCH_BYTES_MAX + 1];                            /* likewise */
 	struct slice searched; /* the last id of a page that ended before it was full; NULL data: none */
 	unsigned limit;
 	const void *items[LIST_MAX + 1]; /* one beyond the page tells that there are more */
@@ -150,8 +185,7 @@ static bool has_text(const struct key_settings *key, const char *text)
 	const char *prefix = container_of(key, struct tenant, item.key)->meta.secret_prefix;
 
 	return !text[0] || strcasestr(key->name, text) || (key->user && strcasestr(key->user, text)) ||
-	       !strncasecmp(key->id, text, strlen(text)) ||
-	       (prefix && !strncmp(prefix, text, strlen(text)));
+	       !strncasecmp(key->id, text, strlen(text)) || (prefix && !strncmp(prefix, text, strlen(text)));
 }
 
 static bool matches(const struct tenancy *tenancy, const struct list_query *query, const void *item)
@@ -298,12 +332,16 @@ void tenancy_work(struct tenancy *tenancy, struct tenancy_ask *ask)
 			tenancy_show_endpoints(tenancy, ask);
 		else
 			show(tenancy, ask);
+		tenancy_find_etag(tenancy, ask);
 		break;
 	case TENANCY_LIST:
 		list(tenancy, ask);
 		break;
 	case TENANCY_AUDIT:
 		tenancy_audit_list(tenancy, ask);
+		break;
+	case TENANCY_TRAIL:
+		trail_answer(tenancy, ask);
 		break;
 	case TENANCY_RETENTION:
 		tenancy_sweep_show(tenancy, ask);
@@ -320,6 +358,7 @@ void tenancy_work(struct tenancy *tenancy, struct tenancy_ask *ask)
 	case TENANCY_PUT:
 	case TENANCY_REMOVE:
 	case TENANCY_ROTATE:
+	case TENANCY_OFFBOARD:
 	case TENANCY_SECTION:
 		tenancy_change(tenancy, ask);
 		return; /* likewise */

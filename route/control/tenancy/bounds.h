@@ -31,6 +31,11 @@ const void *bounds_walk_next(const struct bounds *bounds, struct tenant_walk *wa
  */
 struct slice bounds_default_workspace(const struct bounds *bounds, const struct team_settings *team);
 
+static inline enum admin_span bounds_span(const struct bounds *bounds)
+{
+	return !bounds ? SPAN_GATEWAY : bounds->of_teams ? SPAN_TEAMS : SPAN_WORKSPACES;
+}
+
 /* Returns the role that decides how much of a tenant's URLs is shown. Only who may change a URL sees all of it. */
 enum admin_role bounds_role_at(enum admin_role role, enum reach reach);
 

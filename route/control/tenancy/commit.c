@@ -1,6 +1,7 @@
 /* Commits a validated change: to the tables, to the store, and to every shard. */
 #include "route/control/tenancy/internal.h"
 
+#include "core/array.h"
 #include "route/routing/deployments/deployments.h"
 #include "route/control/tenancy/edits/carry.h"
 #include "route/control/tenancy/replication/stored_object.h"
@@ -58,6 +59,26 @@ static void forget(struct tenancy *tenancy)
 	tenancy->busy = false;
 }
 
+static void forget_stages(struct tenancy_stages *stages)
+{
+	for (const struct record *record = stages->records; stages->record_count--; record++) {
+		char *memory = (char *)(uintptr_t)record->id.data;
+
+		explicit_bzero(memory, record->id.size + record->value.size);
+		free(memory);
+	}
+	free(stages->records);
+	settings_ref_give(&stages->config);
+	tenant_tables_fini(&stages->tables_before);
+	*stages = (struct tenancy_stages){0};
+}
+
+static void forget_earlier_objects(struct tenancy_replication *replication)
+{
+	free(replication->earlier);
+	*replication = (struct tenancy_replication){.unconfirmed = NULL};
+}
+
 static void undo(struct tenancy *tenancy)
 {
 	struct tenancy_change *change = &tenancy->change;
@@ -77,7 +98,10 @@ static void finish(struct tenancy *tenancy)
 		job->result = change->result;
 	if (change->result < 0 && ask)
 		tenancy_refuse_not_everywhere(ask);
+	else if (ask && !change->note)
+		tenancy_find_etag(tenancy, ask);
 	forget(tenancy);
+	forget_stages(&tenancy->stages);
 	tenancy_store_secrets(tenancy);
 	if (reload)
 		atomic_fetch_sub(&tenancy->unsettled, 1);
@@ -159,11 +183,12 @@ static void abandon(struct tenancy *tenancy)
 	if (!tenancy->change.note)
 		undo(tenancy);
 	forget(tenancy);
+	forget_stages(&tenancy->stages);
 	if (job) {
 		job->result = -EIO;
 		tenancy_job_reply(job);
 	} else {
-		ask->replication.name[0] = '\0';
+		forget_earlier_objects(&ask->replication);
 		tenancy_refuse(ask, 503, SLICE("store_not_writable"), NULL,
 			"The gateway cannot store the change at the moment; nothing was changed. Try again in a "
 			"moment.");
@@ -249,12 +274,17 @@ static int restore_unknown(struct tenancy *tenancy)
 	return 0;
 }
 
-void tenancy_write(struct tenancy *tenancy)
+static int complete_records(struct tenancy *tenancy)
 {
 	int rc = restore_unknown(tenancy);
 
-	if (rc == 0 && tenancy->objects)
-		rc = stored_object_add_to_change(tenancy);
+	return rc == 0 && tenancy->objects ? stored_object_add_to_change(tenancy) : rc;
+}
+
+void tenancy_write(struct tenancy *tenancy)
+{
+	int rc = complete_records(tenancy);
+
 	start_write(tenancy, tenancy->change.records, tenancy->change.record_count, rc);
 }
 
@@ -325,6 +355,85 @@ bool tenancy_begin(struct tenancy *tenancy)
 		spread(tenancy);
 	return true;
 }
+
+/* ---- a change in stages ---- */
+
+static bool keep_records(struct tenancy_stages *stages, const struct tenancy_change *change)
+{
+	if (!ARRAY_RESERVE(stages->records, stages->record_capacity, stages->record_count + change->record_count))
+		return false;
+	for (const struct record *record = change->records; record < change->records + change->record_count; record++) {
+		char *memory = malloc(record->id.size + record->value.size);
+		struct record *kept = &stages->records[stages->record_count];
+
+		assert(!record->owner.data); /* it would not outlive its stage */
+		if (!memory)
+			return false;
+		*kept = (struct record){.table = record->table,
+			.id = slice_of(memcpy(memory, record->id.data, record->id.size), record->id.size)};
+		if (record->value.data)
+			kept->value = slice_of(memcpy(memory + record->id.size, record->value.data, record->value.size),
+				record->value.size);
+		stages->record_count++;
+	}
+	return true;
+}
+
+/* The next stage names its own object. */
+static bool keep_object_name(struct tenancy_replication *replication)
+{
+	struct named_object *kept;
+
+	if (!ARRAY_RESERVE(replication->earlier, replication->earlier_capacity, replication->earlier_count + 1))
+		return false;
+	kept = &replication->earlier[replication->earlier_count++];
+	*kept = (struct named_object){.object.data = NULL};
+	memcpy(kept->name, replication->name, sizeof(kept->name));
+	return true;
+}
+
+bool tenancy_stage(struct tenancy *tenancy)
+{
+	struct tenancy_change *change = &tenancy->change;
+	struct tenancy_stages *stages = &tenancy->stages;
+	bool good = !tenancy->replicator || !stages->config || keep_object_name(&change->ask->replication);
+
+	if (!stages->config) {
+		stages->tables_before = tenant_tables_share(&tenancy->tables);
+		stages->config = settings_ref_borrow(tenancy->config);
+	}
+	change->tables_before = tenant_tables_share(&tenancy->tables);
+	change->config = settings_ref_borrow(stages->config);
+	good = good && tenancy_step(tenancy) && complete_records(tenancy) == 0 && keep_records(stages, change);
+	if (good) {
+		settings_ref_give(&stages->config);
+		stages->config = settings_ref_borrow(change->config);
+	}
+	forget(tenancy);
+	return good;
+}
+
+void tenancy_begin_stages(struct tenancy *tenancy, struct tenancy_ask *ask)
+{
+	const struct tenancy_stages *stages = &tenancy->stages;
+
+	tenancy->change = (struct tenancy_change){.ask = ask,
+		.config = settings_ref_borrow(stages->config),
+		.tables_before = tenant_tables_share(&stages->tables_before)};
+	start_write(tenancy, stages->records, (unsigned)stages->record_count, 0);
+}
+
+void tenancy_undo_stages(struct tenancy *tenancy, struct tenancy_ask *ask)
+{
+	if (tenancy->stages.config) {
+		tenant_tables_fini(&tenancy->tables);
+		tenancy->tables = tenant_tables_share(&tenancy->stages.tables_before);
+	}
+	forget_stages(&tenancy->stages);
+	forget_earlier_objects(&ask->replication);
+}
+
+/* ---- records and jobs ---- */
 
 bool tenancy_add_record(struct tenancy_change *change, enum record_table table, struct slice id, struct text *value)
 {

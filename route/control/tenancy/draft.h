@@ -18,7 +18,8 @@ struct draft {
 	const void *item;    /* as it will be, for the answer; NULL: draft_commit() chooses */
 	const struct tenant *stored;
 	bool ends_previous_secret; /* the patch of a key says so */
-	bool waits; /* for its patterns: it seems refused, and is worked off anew later */
+	bool in_stages;            /* A commit is only a stage: see struct tenancy_stages. */
+	bool waits;                /* for its patterns: it seems refused, and is worked off anew later */
 };
 
 void draft_open(struct draft *draft, struct tenancy *tenancy, struct tenancy_ask *ask);
@@ -101,6 +102,12 @@ bool draft_print_answer(struct draft *draft, unsigned status); /* shows draft->i
  * gets 404. True: it is on its way.
  */
 bool draft_change_person(struct draft *draft);
+/* Fills in the person's id, user, workspace and team from the request. False: refused. */
+bool draft_identify_person(struct draft *draft, struct person_settings *person);
+
+bool draft_offboard(struct draft *draft); /* offboard.c. True: it is on its way. */
+/* update.c: revokes or deletes an item of the ask's kind. `stored` is NULL for a declared one. */
+bool draft_remove(struct draft *draft, const void *item, struct tenant *stored);
 
 /* A patch of a section, whole. True: it is on its way. */
 bool draft_change_section(struct draft *draft);

@@ -87,6 +87,8 @@ bool draft_begin(struct draft *d, bool has_records, unsigned status, tenancy_pri
 {
 	struct tenancy_change *change = &d->tenancy->change;
 
+	if (has_records && d->in_stages)
+		return tenancy_stage(d->tenancy) || draft_refuse_memory(d);
 	if (has_records && tenancy_print_answer(d->tenancy, d->ask, status, print, context))
 		return tenancy_begin(d->tenancy) || draft_refuse_memory(d);
 	tenant_give(&change->after);

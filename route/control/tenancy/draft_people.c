@@ -33,8 +33,7 @@ static bool read_place(struct draft *d, struct person_place *place)
 	return true;
 }
 
-/* Fills in the person's id, user, workspace and team from the request. False: refused. */
-static bool identify(struct draft *d, struct person_settings *person)
+bool draft_identify_person(struct draft *d, struct person_settings *person)
 {
 	const struct tenant_index *index = d->tenancy->config->tenants;
 	const struct bounds *bounds = d->ask->actor.bounds;
@@ -108,13 +107,23 @@ static bool check_patch(struct draft *d, const struct config_node *patch)
 
 /*
  * Returns the role that counts as having disabled the person after this change. Only an owner grants roles, so only
- * an owner ends them or gives them back. Any other admin disables and enables just the person's calls.
+ * an owner's change of `disabled` ends them all or gives them all back.
  */
 static enum admin_role disabler_after(const struct tenancy_actor *actor, enum admin_role before, bool disables)
 {
 	if (actor->role != ROLE_OWNER)
 		return before;
 	return disables ? actor->role : 0;
+}
+
+/* Only an admin who reaches as far as the one who offboarded a person gives their roles back. */
+static enum admin_span offboarder_after(const struct tenancy_ask *ask, enum admin_span before, bool enables)
+{
+	const enum admin_span span = bounds_span(ask->actor.bounds);
+
+	if (span < before)
+		return before;
+	return ask->verb == TENANCY_OFFBOARD ? span : enables ? SPAN_NONE : before;
 }
 
 /* Returns the person's settings with the patch applied. NULL: refused. */
@@ -140,6 +149,8 @@ static struct tenant *read_patched(
 	after->item.person.owner_birth_ns = named->owner_birth_ns;
 	after->item.person.disabled_by =
 		concerns_roles ? disabler_after(&d->ask->actor, disabler, after->item.person.disabled) : disabler;
+	after->item.person.offboarded_by = offboarder_after(
+		d->ask, held ? held->offboarded_by : SPAN_NONE, concerns_roles && !after->item.person.disabled);
 	memcpy(after->id, named->id, sizeof(named->id));
 	tenant_settle(after);
 	return after;
@@ -148,7 +159,7 @@ static struct tenant *read_patched(
 static bool has_settings(const struct person_settings *person)
 {
 	return budget_is_set(&person->budget) || limits_are_set(&person->limits) || person->until_ns ||
-	       person->disabled || person->disabled_by;
+	       person->disabled || person->disabled_by || person->offboarded_by;
 }
 
 static bool may_store(struct draft *d, const struct tenant *after, const struct tenant *before)
@@ -184,7 +195,7 @@ static bool update(struct draft *d)
 	struct tenant *before, *after;
 	bool begun = false, keeps_unknown;
 
-	if (!identify(d, &named))
+	if (!draft_identify_person(d, &named))
 		return false;
 	held = people_find(&d->tenancy->config->tenants->people, person_place_of(&named));
 	before = tenancy_stored(d->tenancy, TENANT_PERSON, slice_of_string(named.id));
@@ -201,7 +212,8 @@ static bool update(struct draft *d)
 	d->item = &after->item;
 	if (has_settings(&after->item.person) || after->meta.unknown.any) {
 		if (may_store(d, after, before))
-			return draft_commit(d, "update", 200, before, held, after);
+			return draft_commit(
+				d, d->ask->verb == TENANCY_OFFBOARD ? "offboard" : "update", 200, before, held, after);
 	} else if (held) {
 		begun = draft_commit(d, "delete", 200, before, held, NULL);
 	} else {
@@ -227,7 +239,7 @@ static const struct person_settings *find_lapsed(const struct draft *d, struct t
 	const struct person_settings *person;
 
 	while ((person = bounds_walk_next(d->ask->actor.bounds, &walk)))
-		if (!person->disabled && !person->disabled_by &&
+		if (!person->disabled && !person->disabled_by && !person->offboarded_by &&
 			person_has_lapsed(person, tenancy_wall_ns(d->tenancy)) &&
 			!tenancy_stored(d->tenancy, TENANT_PERSON, slice_of_string(person->id))->meta.unknown.any)
 			break;

@@ -60,6 +60,14 @@ struct tenancy_change {
 	int result;
 };
 
+/* A change of several objects, which is stored whole or not at all. Each stage changes one. Zeroed: there is none. */
+struct tenancy_stages {
+	struct settings_ref *config; /* after the latest stage */
+	struct tenant_tables tables_before;
+	struct record *records; /* Each id is from malloc(), and the value follows it. */
+	size_t record_count, record_capacity;
+};
+
 struct tenancy {
 	struct shard shard;
 	struct store *store;
@@ -90,6 +98,7 @@ struct tenancy {
 	struct trie replaced;       /* the sums of replaced.h */
 	bool busy;
 	struct tenancy_change change; /* while busy */
+	struct tenancy_stages stages;
 	struct records_write write;
 	struct tenancy_spread *spreads; /* one for each shard */
 	unsigned spreading;
@@ -101,7 +110,7 @@ struct tenancy {
 	void (*after_pruning)(struct tenancy *tenancy);
 	struct tenancy_retention retention;
 	struct tenancy_sweep sweep;
-	atomic_uint unsettled;                 /* reloads and jobs that were begun; their senders count up */
+	atomic_uint unsettled; /* reloads and jobs that were begun; their senders count up */
 	atomic_uint shards_started;
 	bool running;
 	struct ulid last_id; /* of a tenant or an audit record, which are listed by their ids */
@@ -142,6 +151,10 @@ void tenancy_answer(struct tenancy *tenancy, struct tenancy_ask *ask); /* sends 
 
 /* commit.c: the rest of a change that was checked. False: refused, for lack of memory. */
 bool tenancy_begin(struct tenancy *tenancy);
+/* In place of tenancy_begin() for each stage. After the last, or after a refusal, call one of the next two. */
+bool tenancy_stage(struct tenancy *tenancy);
+void tenancy_begin_stages(struct tenancy *tenancy, struct tenancy_ask *ask);
+void tenancy_undo_stages(struct tenancy *tenancy, struct tenancy_ask *ask);
 void tenancy_write(struct tenancy *tenancy);              /* its records, and what follows from them */
 void tenancy_drop_records(struct tenancy_change *change); /* wiped; and the change is none */
 /* Takes over the memory of `value`, also on failure. */
@@ -169,6 +182,8 @@ void tenancy_work(struct tenancy *tenancy, struct tenancy_ask *ask);
 /* Always returns false. */
 bool tenancy_refuse(struct tenancy_ask *ask, unsigned status, struct slice code, const char *param, const char *format,
 	...) __attribute__((format(printf, 5, 6)));
+/* Sets ask->etag to that of its object as it is now. It is empty if the actor can see no such object. */
+void tenancy_find_etag(const struct tenancy *tenancy, struct tenancy_ask *ask);
 void tenancy_refuse_memory(struct tenancy_ask *ask);
 void tenancy_refuse_not_everywhere(struct tenancy_ask *ask);
 void tenancy_refuse_unknown(struct tenancy_ask *ask);

@@ -119,7 +119,8 @@ bool people_disable(const struct people *people, const struct key_settings *key,
 	return may_have_settings(people, user) && is_disabled(people, key, user);
 }
 
-const struct person_settings *people_end_role(const struct people *people, struct slice user, enum admin_role role)
+const struct person_settings *people_end_role(
+	const struct people *people, struct slice user, enum admin_role role, enum admin_span span)
 {
 	struct person_place end = {.user = SLICE("\xff")}; /* of a workspace: no id in UTF-8 comes later */
 
@@ -130,9 +131,22 @@ const struct person_settings *people_end_role(const struct people *people, struc
 
 		if (own && own->disabled_by && own->disabled_by >= role)
 			return own;
+		if (own && own->offboarded_by == SPAN_GATEWAY && admin_outranks(SPAN_GATEWAY, role, span))
+			return own;
 		end.workspace = slice_of_string(first->workspace);
 	}
 	return NULL;
+}
+
+bool people_end_role_at(const struct people *people, struct person_place place, enum admin_role role)
+{
+	const enum admin_span span = place.team.size ? SPAN_TEAMS : SPAN_WORKSPACES;
+	const struct person_settings *here = people_find(people, place);
+	const struct person_settings *above =
+		people_find(people, (struct person_place){place.workspace, place.user, SLICE_NONE});
+
+	return (here && place.team.size && (here->disabled_by || admin_outranks(here->offboarded_by, role, span))) ||
+	       (above && admin_outranks(above->offboarded_by, role, span));
 }
 
 /* Gives `terms` this source's budget and limits, where set and not yet given. Returns whether it gave any. */

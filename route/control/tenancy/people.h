@@ -52,8 +52,12 @@ struct slice person_id_as_listed(struct slice user, struct text *listed);
 /* Whether `user` is disabled in the key's workspace, or in its team. */
 bool people_disable(const struct people *people, const struct key_settings *key, struct slice user);
 
-/* Returns the user's settings, in any workspace, whose `disabled_by` takes this admin role away, or NULL. */
-const struct person_settings *people_end_role(const struct people *people, struct slice user, enum admin_role role);
+/* Returns the user's settings, in any workspace, that take this admin role away in the whole gateway, or NULL. */
+const struct person_settings *people_end_role(
+	const struct people *people, struct slice user, enum admin_role role, enum admin_span span);
+
+/* Whether the user's settings in a team or a workspace take away a role that is limited to that place. */
+bool people_end_role_at(const struct people *people, struct person_place place, enum admin_role role);
 
 /* Returns the person's settings at `place`, even if their `until` has passed, or NULL. */
 const struct person_settings *people_find(const struct people *people, struct person_place place);

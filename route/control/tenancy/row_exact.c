@@ -107,7 +107,7 @@ static void print_person_row(const struct person_settings *person, struct text *
 		budget_is_set(&person->budget), limits_are_set(&person->limits), person->until_ns, person->disabled};
 
 	assert(person_patch_schema.count == sizeof(is_set) / sizeof(is_set[0]));
-	for (unsigned i = 0; i < person_schema.count; i++)
+	for (unsigned i = 0; i < person_schema.count - !person->offboarded_by; i++)
 		if (i >= person_patch_schema.count || is_set[i])
 			schema_print_members(&(struct schema){&person_schema.fields[i], 1}, person, json);
 }

@@ -1,20 +1,14 @@
 /* See shown_urls.h. This code edits JSON text, because the audit log holds settings in no other form. */
 #include "route/control/tenancy/shown_urls.h"
 
-enum { DEPTH_MAX = 8 }; /* the deepest is a hook in an audit record of a project */
-
 #define CUT SLICE("/…")
 
-/* `parent` is the name of the object that has the URL, or of the list that has that object. */
-static const struct {
-	const char *parent, *name;
-	enum whole_urls whole_from;
-} places[] = {
-	{"alerts", "webhook_url", WHOLE_URLS_OF_ALERTS},
-	{"auto_reload", "webhook_url", WHOLE_URLS_ALL},
-	{"hooks", "url", WHOLE_URLS_ALL},
-	{"servers", "url", WHOLE_URLS_ALL},
-	{"routes", "upstreams", WHOLE_URLS_ALL},
+static const struct url_place places[] = {
+	{"alerts", "webhook_url", WHOLE_URLS_OF_ALERTS, "webhook", "alerts"},
+	{"auto_reload", "webhook_url", WHOLE_URLS_ALL, "webhook", "requests for top-ups"},
+	{"hooks", "url", WHOLE_URLS_ALL, "hook", "prompts or responses"},
+	{"servers", "url", WHOLE_URLS_ALL, "upstream", "tool calls"},
+	{"routes", "upstreams", WHOLE_URLS_ALL, "upstream", "requests"},
 };
 
 enum whole_urls whole_urls_of(enum admin_role role, enum tenant_kind kind, bool declared)
@@ -26,16 +20,16 @@ enum whole_urls whole_urls_of(enum admin_role role, enum tenant_kind kind, bool 
 }
 
 /* Returns the position of the closing quote of the string that opens at `at`. */
-static size_t string_end(const struct text *json, size_t at)
+static size_t string_end(struct slice json, size_t at)
 {
-	for (at++; at < json->size && json->data[at] != '"'; at++)
-		at += json->data[at] == '\\';
-	return at < json->size ? at : json->size;
+	for (at++; at < json.size && json.data[at] != '"'; at++)
+		at += json.data[at] == '\\';
+	return at < json.size ? at : json.size;
 }
 
 void url_shorten(struct text *json, size_t from)
 {
-	size_t end = string_end(json, from);
+	size_t end = string_end(text_slice(json), from);
 	const char *slashes = json->full ? NULL : memmem(json->data + from, end - from, "://", 3);
 	size_t path = slashes ? (size_t)(slashes - json->data) + 3 : end;
 
@@ -51,36 +45,47 @@ void url_shorten(struct text *json, size_t from)
 	json->size = path + CUT.size + (json->size - end);
 }
 
-static bool is_hidden(struct slice parent, struct slice name, enum whole_urls whole)
+static const struct url_place *find_place(struct slice parent, struct slice name)
 {
 	for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++)
 		if (slice_equal(name, slice_of_string(places[i].name)) &&
 			slice_equal(parent, slice_of_string(places[i].parent)))
-			return whole < places[i].whole_from;
+			return &places[i];
+	return NULL;
+}
+
+bool url_walk_next(struct url_walk *walk, struct slice json)
+{
+	if (walk->place)
+		walk->at = string_end(json, walk->at) + 1;
+	for (walk->place = NULL; walk->at < json.size; walk->at++) {
+		const char c = json.data[walk->at];
+		size_t end;
+
+		walk->depth += c == '{';
+		walk->depth -= c == '}' && walk->depth;
+		if (c != '"')
+			continue;
+		end = string_end(json, walk->at);
+		if (walk->depth && walk->depth <= URL_DEPTH_MAX && end < json.size) {
+			walk->url = slice_of(json.data + walk->at, end + 1 - walk->at);
+			if (end + 1 < json.size && json.data[end + 1] == ':')
+				walk->names[walk->depth] = slice_of(walk->url.data + 1, walk->url.size - 2);
+			else if ((walk->place = find_place(walk->names[walk->depth - 1], walk->names[walk->depth])))
+				return true;
+		}
+		walk->at = end;
+	}
 	return false;
 }
 
 void urls_shorten(struct text *json, size_t from, enum whole_urls whole)
 {
-	struct slice names[DEPTH_MAX + 1] = {{0}}; /* the current member of each open object, from 1 */
-	unsigned depth = 0;
+	struct url_walk walk = {.at = from};
 
-	for (size_t at = from; whole != WHOLE_URLS_ALL && at < json->size && !json->full; at++) {
-		size_t end;
-
-		depth += json->data[at] == '{';
-		depth -= json->data[at] == '}' && depth;
-		if (json->data[at] != '"')
-			continue;
-		end = string_end(json, at);
-		if (depth && depth <= DEPTH_MAX) {
-			if (end + 1 < json->size && json->data[end + 1] == ':')
-				names[depth] = slice_of(json->data + at + 1, end - at - 1);
-			else if (is_hidden(names[depth - 1], names[depth], whole))
-				url_shorten(json, at);
-		}
-		at = string_end(json, at);
-	}
+	while (whole != WHOLE_URLS_ALL && !json->full && url_walk_next(&walk, text_slice(json)))
+		if (whole < walk.place->whole_from)
+			url_shorten(json, walk.at);
 }
 
 void section_print_for(enum admin_role role, enum section section, const struct settings *settings, struct text *json)

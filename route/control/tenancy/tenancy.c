@@ -133,7 +133,7 @@ void tenancy_ask_start(struct tenancy *tenancy, struct tenancy_ask *ask)
 	ask->tenancy = tenancy;
 	ask->answer = NULL;
 	ask->answer_bytes = 0;
-	ask->param[0] = '\0';
+	ask->param[0] = ask->etag[0] = '\0';
 	ask->replication = (struct tenancy_replication){.unconfirmed = NULL};
 	shard_send(&tenancy->shard, &ask->letter, on_ask, ask->shard);
 }

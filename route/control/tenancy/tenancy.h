@@ -16,6 +16,7 @@
 #include "route/control/tenancy/replication/object.h"
 #include "route/control/access/roles.h"
 #include "route/control/tenancy/bounds.h"
+#include "route/control/tenancy/etag.h"
 #include "route/control/tenancy/settings_ref.h"
 #include "route/control/tenancy/tenant.h"
 #include "store/records.h"
@@ -102,7 +103,9 @@ enum tenancy_verb {
 	TENANCY_PUT, /* made, or changed as by an update */
 	TENANCY_REMOVE,
 	TENANCY_ROTATE,
-	TENANCY_SECTION, /* a patch of one; of no kind */
+	TENANCY_OFFBOARD, /* of a person, named as in an update; the answer ends with its list `still_works` */
+	TENANCY_TRAIL,    /* answers with this node's part of the trail of the person `id`: see audit/trail.h */
+	TENANCY_SECTION,  /* a patch of one; of no kind */
 	TENANCY_AUDIT,
 	TENANCY_RETENTION, /* shows the trusted clock */
 	TENANCY_SWEEP,
@@ -112,13 +115,14 @@ enum tenancy_verb {
 
 enum { TENANCY_MESSAGE_BYTES = 512, TENANCY_PARAM_BYTES = 160, TENANCY_ADDRESS_BYTES = 64 };
 
-#define TENANCY_ACTOR_ENDED "This request's credential was deleted or changed while it was under way. Nothing was changed."
+#define TENANCY_ACTOR_ENDED                                                                                            \
+	"This request's credential was deleted or changed while it was under way. Nothing was changed."
 
 struct tenancy_actor { /* who asks; NULL data: the master key */
 	struct slice id, name;
-	bool anonymous; /* its authentication failed */
-	bool is_person; /* `id` is the end user whom a token names */
-	bool is_token;  /* `id` is that of an admin token which this node has let in */
+	bool anonymous;    /* its authentication failed */
+	bool is_person;    /* `id` is the end user whom a token names */
+	bool is_token;     /* `id` is that of an admin token which this node has let in */
 	bool without_role; /* a person who manages their own keys */
 	enum admin_role role;
 	const struct bounds *bounds;
@@ -145,11 +149,18 @@ struct audit_progress {
 	char last[ULID_TEXT_BYTES]; /* the id of the last record looked at */
 };
 
+struct named_object {
+	char name[TENANT_ID_BYTES_MAX + 2];
+	struct object object;
+};
+
 /* A change on its way to the other members of a cluster. */
 struct tenancy_replication {
 	struct letter message;
 	char name[TENANT_ID_BYTES_MAX + 2]; /* of its object; empty: it has none */
 	struct object object;
+	struct named_object *earlier; /* of a change in stages: the objects before the last; from malloc() */
+	size_t earlier_count, earlier_capacity;
 	uint64_t seq, deadline_ns;
 	char *unconfirmed; /* out: names as JSON with commas between, the asker's to free; NULL: no cluster */
 };
@@ -165,10 +176,13 @@ struct tenancy_ask {
 	struct slice id, query;
 	struct slice part;        /* of a project: an endpoint's slug, empty for all of them; NULL data: the whole */
 	struct slice body;        /* with BUFFER_PADDING_BYTES behind it */
+	struct slice if_match;    /* the header, for a change; empty: there is none */
+	struct slice trail;       /* of TENANCY_OFFBOARD: the other nodes' parts, joined */
 	struct tenancy_note note; /* of TENANCY_NOTE, which is answered without a body: status 200, or why not */
 	/*
 	 * For a change that depends on what it changes; NULL: none. It runs on the tenancy's thread just before the
-	 * change, maybe more than once, and sets `body` and `note`, which is stored in the same batch. False: it refused.
+	 * change, maybe more than once, and sets `body` and `note`, which is stored in the same batch. False: it
+	 * refused.
 	 */
 	bool (*compose)(struct tenancy_ask *ask, struct settings_ref *current);
 	void *context;
@@ -181,7 +195,8 @@ struct tenancy_ask {
 	bool csv;
 	char *answer;
 	size_t answer_bytes;
-	struct slice code; /* static */
+	char etag[ETAG_BYTES]; /* of the object that the answer shows; empty: none */
+	struct slice code;     /* static */
 	char message[TENANCY_MESSAGE_BYTES], param[TENANCY_PARAM_BYTES];
 	struct tenancy_replication replication;
 	struct tenancy *tenancy; /* its own, from here on */

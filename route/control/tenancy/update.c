@@ -108,8 +108,8 @@ static bool prepare_new(struct draft *d, struct tenant *tenant, const struct con
 	if (!draft_check(d, tenant, NULL))
 		return false;
 	if (d->tenancy->tables.of[tenant->kind].count >= most)
-		return draft_refuse(d, 409, SLICE("too_many"), NULL,
-			"There are already %u %ss, which is the limit.", most, d->shape->name);
+		return draft_refuse(d, 409, SLICE("too_many"), NULL, "There are already %u %ss, which is the limit.",
+			most, d->shape->name);
 	touch(d, tenant, NULL);
 	note_weight(d, tenant, NULL);
 	if (!draft_guard_webhooks(d, tenant, NULL))
@@ -249,7 +249,8 @@ static bool take_previous_secret(struct draft *d, struct config_node *patch)
 
 static bool update_stored(struct draft *d, const void *item, struct tenant *before, struct config_node *patch)
 {
-	/* A workspace may keep a longer retention than its row has, and a change of something else must not end that. */
+	/* A workspace may keep a longer retention than its row has, and a change of something else must not end that.
+	 */
 	const void *stored_item = before && before->kind != TENANT_WORKSPACE ? (const void *)&before->item : item;
 	struct key_settings key;
 	struct config_node *tree;
@@ -345,7 +346,7 @@ static bool revoke(struct draft *d, const struct key_settings *key, struct tenan
 	return draft_commit(d, "revoke", 200, before, key, after);
 }
 
-static bool remove_item(struct draft *d, const void *item, struct tenant *before)
+bool draft_remove(struct draft *d, const void *item, struct tenant *before)
 {
 	if (d->ask->kind == TENANT_KEY)
 		return revoke(d, item, before);
@@ -353,7 +354,7 @@ static bool remove_item(struct draft *d, const void *item, struct tenant *before
 		return refuse_declared(d);
 	if ((d->ask->kind == TENANT_TEAM || d->ask->kind == TENANT_WORKSPACE) && draft_is_used(d, before->id))
 		return false;
-	if (d->ask->kind == TENANT_WORKSPACE &&  !draft_may_delete_workspace(d, before->id))
+	if (d->ask->kind == TENANT_WORKSPACE && !draft_may_delete_workspace(d, before->id))
 		return false;
 	return draft_commit(d, "delete", 200, before, item, NULL);
 }
@@ -409,6 +410,20 @@ static bool rotate(struct draft *d, const void *item, struct tenant *before)
 	return draft_commit(d, "rotate", 200, before, item, after);
 }
 
+/* An object that is not there gets its 404 later, unless the change would make it. */
+static bool is_as_its_asker_saw(struct draft *d)
+{
+	struct tenancy_ask *ask = d->ask;
+
+	if (!ask->if_match.size || ask->verb == TENANCY_CREATE)
+		return true;
+	tenancy_find_etag(d->tenancy, ask);
+	if (ask->etag[0] ? etag_matches(ask->if_match, ask->etag) : ask->verb != TENANCY_PUT)
+		return true;
+	return draft_refuse(d, 412, SLICE("precondition_failed"), NULL,
+		"This has changed since you read it, so nothing was written. Read it again, and send its new ETag in If-Match.");
+}
+
 /* True: a change is on its way, and answers when it is current. */
 static bool work(struct draft *d)
 {
@@ -418,8 +433,12 @@ static bool work(struct draft *d)
 
 	if (ask->compose && !ask->compose(ask, d->tenancy->config))
 		return false;
+	if (!is_as_its_asker_saw(d))
+		return false;
 	if (ask->verb == TENANCY_SECTION)
 		return draft_change_section(d);
+	if (ask->verb == TENANCY_OFFBOARD)
+		return draft_offboard(d);
 	if (ask->kind == TENANT_PERSON)
 		return draft_change_person(d);
 	if (ask->verb == TENANCY_CREATE)
@@ -434,13 +453,14 @@ static bool work(struct draft *d)
 	}
 	if (!draft_may_change(d, item) || refuse_if_derived(d, item))
 		return false;
-	if (stored && (ask->verb != TENANCY_REMOVE || ask->part.data) && !draft_knows_settings(d, &stored->meta.unknown))
+	if (stored && (ask->verb != TENANCY_REMOVE || ask->part.data) &&
+		!draft_knows_settings(d, &stored->meta.unknown))
 		return false;
 	if (ask->part.data)
 		return change_endpoint(d, item, stored);
 	if (ask->verb == TENANCY_UPDATE || ask->verb == TENANCY_PUT)
 		return update(d, item, stored);
-	return ask->verb == TENANCY_ROTATE ? rotate(d, item, stored) : remove_item(d, item, stored);
+	return ask->verb == TENANCY_ROTATE ? rotate(d, item, stored) : draft_remove(d, item, stored);
 }
 
 void tenancy_change(struct tenancy *tenancy, struct tenancy_ask *ask)

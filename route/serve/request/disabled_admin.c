@@ -3,16 +3,26 @@
 #include "core/arena_text.h"
 #include "route/control/tenancy/tenant_index.h"
 
-static bool has_lost_team(const struct tenant_index *index, const char *user, const char *id)
+static enum admin_span span_of(const struct admin_bounds *bounds)
 {
-	const struct team_settings *team = tenant_index_item(index, TENANT_TEAM, slice_of_string(id));
-	const struct person_settings *own;
+	return bounds->teams.count ? SPAN_TEAMS : bounds->workspaces.count ? SPAN_WORKSPACES : SPAN_GATEWAY;
+}
 
-	if (!team)
-		return false;
-	own = people_find(&index->people,
-		(struct person_place){slice_of_string(team->workspace), slice_of_string(user), slice_of_string(id)});
-	return own && own->disabled_by;
+/* `id` is that of a team or a workspace, as the span says. */
+static bool has_lost(
+	const struct tenant_index *index, const struct person *person, enum admin_span span, const char *id)
+{
+	struct person_place place = {slice_of_string(id), slice_of_string(person->user), SLICE_NONE};
+
+	if (span == SPAN_TEAMS) {
+		const struct team_settings *team = tenant_index_item(index, TENANT_TEAM, slice_of_string(id));
+
+		if (!team)
+			return false;
+		place.workspace = slice_of_string(team->workspace);
+		place.team = slice_of_string(id);
+	}
+	return people_end_role_at(&index->people, place, person->role);
 }
 
 static bool explain_end(struct request *request, const char *place, const char *id, struct api_error *refusal)
@@ -30,9 +40,10 @@ bool disabled_admin_narrow(struct request *request, struct admin_bounds *bounds,
 {
 	const struct tenant_index *index = request->snapshot->keys;
 	const char *user = request->person->user;
+	const enum admin_span span = span_of(bounds);
 	const struct person_settings *ending =
-		people_end_role(&index->people, slice_of_string(user), request->person->role);
-	struct strings *ids = &bounds->teams, kept = {0};
+		people_end_role(&index->people, slice_of_string(user), request->person->role, span);
+	struct strings *ids = span == SPAN_TEAMS ? &bounds->teams : &bounds->workspaces, kept = {0};
 
 	if (ending)
 		return explain_end(request, "workspace", ending->workspace, refusal);
@@ -42,20 +53,22 @@ bool disabled_admin_narrow(struct request *request, struct admin_bounds *bounds,
 	if (!kept.list)
 		return api_error_refuse_memory(refusal);
 	for (unsigned i = 0; i < ids->count; i++)
-		if (!has_lost_team(index, user, ids->list[i]))
+		if (!has_lost(index, request->person, span, ids->list[i]))
 			kept.list[kept.count++] = ids->list[i];
 	if (!kept.count) /* Empty bounds would mean the whole gateway. */
-		return explain_end(request, "team", ids->list[0], refusal);
+		return explain_end(request, span == SPAN_TEAMS ? "team" : "workspace", ids->list[0], refusal);
 	*ids = kept;
 	return true;
 }
 
 bool disabled_admin_has_lost(const struct request *request, const struct tenant_index *index)
 {
-	const struct strings *ids = &request->admin.token->bounds.teams;
+	const struct strings *ids = admin_bounds_ids(&request->admin.token->bounds);
+	const enum admin_span span = span_of(&request->admin.token->bounds);
 
 	for (unsigned i = 0; i < ids->count; i++)
-		if (has_lost_team(index, request->person->user, ids->list[i]))
+		if (has_lost(index, request->person, span, ids->list[i]))
 			return true;
-	return people_end_role(&index->people, slice_of_string(request->person->user), request->person->role) != NULL;
+	return people_end_role(&index->people, slice_of_string(request->person->user), request->person->role, span) !=
+	       NULL;
 }

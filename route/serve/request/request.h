@@ -82,8 +82,9 @@ struct request {
 		const struct admin_token_settings *token; /* NULL: the master key */
 		const struct bounds *bounds;              /* NULL: the token has none */
 		const struct answer_source *source;       /* NULL: the response does not say who answered */
+		const char *etag;                         /* of the stored object in the response; NULL: none */
 		struct history_request *history;          /* route/serve/local/history.c; NULL: it has asked no table */
-	} admin;                                          /* of an admin route; the last two also of a holder's query */
+	} admin; /* of an admin route; `source` and `history` also of a holder's query */
 	struct {
 		const char *personal_key_id; /* which stands in for the person's token; NULL: none */
 		struct slice disabled_user;  /* whom the request was refused for; NULL data: nobody */

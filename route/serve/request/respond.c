@@ -31,6 +31,8 @@ void response_init(struct response *response, struct request *request, unsigned 
 		header_add(&response->headers, request->dialect->id_header, request_id(request));
 	if (request->admin.source)
 		add_source(request, &response->headers);
+	if (request->admin.etag && status < 300)
+		header_add(&response->headers, SLICE("ETag: "), slice_of_string(request->admin.etag));
 	if (request->identifying.personal_key_id)
 		personal_key_add_header(request, &response->headers);
 	response_allow_page(request, &response->headers);

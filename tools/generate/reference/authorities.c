@@ -253,6 +253,7 @@ static const struct {
 	{"unknown_field", BY_PROTECTION, "The gateway would have to ignore a field that it does not know."},
 	{"immutable_field", BY_PROTECTION, "Other records depend on this field."},
 	{"already_exists", BY_PROTECTION, "Another object has this id."},
+	{"precondition_failed", BY_PROTECTION, "The object has changed since the admin read it."},
 	{"in_use", BY_PROTECTION, "Other objects depend on this one."},
 	{"needs_newer_release", BY_PROTECTION, "This release could not enforce a setting of the object."},
 	{"not_testable", BY_PROTECTION, "A project of this kind has no upstream to test."},

@@ -11,7 +11,7 @@ static const struct command_verb verbs[] = {
 	{"list", NULL, "list people; --workspace, --team and --search filter them"},
 	{"show", "PERSON", "print a person, and the budget that applies to them"},
 	{"update", "PERSON", "change a person's own settings"},
-	{"offboard", "PERSON", "disable them, revoke their own keys and forget their MCP accounts"},
+	{"offboard", "PERSON", "disable them, end their admin role and revoke their own keys"},
 	{0},
 };
 

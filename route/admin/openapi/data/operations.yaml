@@ -156,12 +156,13 @@ Operations:
       id: string
       timestamp: time
       node?: string
-      actor: { kind: =master_key | =token | =person | =anonymous, id: string | null, name: string | null, role: Role | null, client_certificate?: string }
+      actor: { kind: =master_key | =token | =person | =anonymous, id: string | null, name: string | null, role: Role | null, bounds?: object | null -- The teams or workspaces of an admin who signed in., client_certificate?: string }
       address: string
       request_id: string | null
       action: string
       object: string
       workspace: string | null
+      new_urls?: [string] # by an admin who signed in, without their paths
       before: object | null
       after: object | null
 

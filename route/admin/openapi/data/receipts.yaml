@@ -313,6 +313,7 @@ Money:
       summary: Show each workspace's alerts
       answer: { data: [{ workspace: string, threshold_percent: integer, people: boolean, webhook_format: =json | =text | =teams, webhook_url: string | null }] }
     PATCH /admin/alerts:
+      tagged: true
       id: updateAlerts
       summary: Change a workspace's alerts
       body: { workspace: string, threshold_percent?: integer | null, people?: boolean | null, webhook_format?: =json | =text | =teams | null, webhook_url?: string | null }

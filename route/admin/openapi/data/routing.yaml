@@ -1,8 +1,8 @@
 Routing:
   about: Models, deployments, and the choice between them.
   operations:
-    GET /admin/routing: { id: getRouting, summary: Show the routing settings, answer: Routing }
-    PATCH /admin/routing: { id: updateRouting, summary: Change the routing settings, body: RoutingPatch, answer: Routing }
+    GET /admin/routing: { tagged: true, id: getRouting, summary: Show the routing settings, answer: Routing }
+    PATCH /admin/routing: { tagged: true, id: updateRouting, summary: Change the routing settings, body: RoutingPatch, answer: Routing }
     GET /admin/routing/shadow:
       id: getShadows
       summary: Show the results of shadow calls
@@ -134,6 +134,7 @@ Cache and guardrails:
   about: What happens around a call.
   operations:
     GET /admin/cache:
+      tagged: true
       id: getCache
       summary: Show the cache's settings and figures; a limited admin gets no figures
       answer:
@@ -147,6 +148,7 @@ Cache and guardrails:
         savings_usd?: number
         semantic_index?: SemanticIndex
     PATCH /admin/cache:
+      tagged: true
       id: updateCache
       summary: Change the cache's settings
       body: CachePatch
@@ -162,8 +164,8 @@ Cache and guardrails:
       summary: Show what a text would have matched
       body: { key: string, text: string, threshold?: number }
       answer: { object: =list, data: [{ request_id: string, model: string, similarity: number, match: boolean, refused_by: string | null }] }
-    GET /admin/guardrails: { id: getGuardrails, summary: Show the guardrails, answer: Guardrails }
-    PATCH /admin/guardrails: { id: updateGuardrails, summary: Change the guardrails, body: GuardrailPatch, answer: Guardrails }
+    GET /admin/guardrails: { tagged: true, id: getGuardrails, summary: Show the guardrails, answer: Guardrails }
+    PATCH /admin/guardrails: { tagged: true, id: updateGuardrails, summary: Change the guardrails, body: GuardrailPatch, answer: Guardrails }
     GET /admin/guardrails/checks:
       id: listGuardrailChecks
       summary: Show what each kind of hook has done on this node since its start

@@ -8,10 +8,11 @@ Tenants:
       query: [Paging, { workspace?: string, team?: string, user?: string -- The id of the keys' owner., status?: KeyStatus, search?: string -- A part of the name or the owner's id; or the start of the id or the secret's prefix. }]
       answer: { object: =list, data: [Key], $with: Page }
     POST /admin/keys: { id: createKey, summary: Create a key, body: KeyInput, status: 201, answer: NewKey }
-    GET /admin/keys/{id}: { id: getKey, summary: Show a key, answer: Key }
-    PATCH /admin/keys/{id}: { id: updateKey, summary: Change a key, body: KeyPatch, answer: Key }
-    DELETE /admin/keys/{id}: { id: revokeKey, summary: Revoke a key, answer: Key }
+    GET /admin/keys/{id}: { tagged: true, id: getKey, summary: Show a key, answer: Key }
+    PATCH /admin/keys/{id}: { tagged: true, id: updateKey, summary: Change a key, body: KeyPatch, answer: Key }
+    DELETE /admin/keys/{id}: { tagged: true, id: revokeKey, summary: Revoke a key, answer: Key }
     POST /admin/keys/{id}/rotate:
+      tagged: true
       id: rotateKey
       summary: Give a key a new secret
       body: { overlap_seconds?: integer -- How long the old secret still works. }
@@ -36,8 +37,8 @@ Tenants:
       summary: List the keys that people have made for themselves
       query: [Paging, { workspace?: string, team?: string, user?: string -- A person's id. }]
       answer: { object: =list, data: [PersonalKey], $with: Page }
-    GET /admin/personal-keys/{id}: { id: getPersonalKey, summary: Show a person's key, answer: PersonalKey }
-    DELETE /admin/personal-keys/{id}: { id: revokePersonalKey, summary: Revoke a person's key, answer: PersonalKey }
+    GET /admin/personal-keys/{id}: { tagged: true, id: getPersonalKey, summary: Show a person's key, answer: PersonalKey }
+    DELETE /admin/personal-keys/{id}: { tagged: true, id: revokePersonalKey, summary: Revoke a person's key, answer: PersonalKey }
 
     GET /admin/people:
       id: listPeople
@@ -50,9 +51,24 @@ Tenants:
         order?: =id | =used | =last_seen -- With used, those nearest to a limit come first.
         $with: [Paging, OfNode]
       answer: { object: =list, data: [Person], total: integer -- On all pages., truncated: boolean -- People who called long ago may be missing., $with: [Page, Gathered] }
-    GET /admin/people/{id}: { id: getPerson, summary: Show a person, sets: SourceHeaders, query: [PersonPlace, OfNode], answer: { $with: [Person, Gathered] } }
-    PATCH /admin/people/{id}: { id: updatePerson, summary: Change a person's own settings, query: PersonPlace, body: PersonPatch, answer: ChangedPerson }
-    DELETE /admin/people/{id}: { id: deletePerson, summary: Remove a person's own settings, query: PersonPlace, answer: ChangedPerson }
+    GET /admin/people/{id}: { tagged: true, id: getPerson, summary: Show a person, sets: SourceHeaders, query: [PersonPlace, OfNode], answer: { $with: [Person, Gathered] } }
+    PATCH /admin/people/{id}: { tagged: true, id: updatePerson, summary: Change a person's own settings, query: PersonPlace, body: PersonPatch, answer: ChangedPerson }
+    DELETE /admin/people/{id}: { tagged: true, id: deletePerson, summary: Remove a person's own settings, query: PersonPlace, answer: ChangedPerson }
+    POST /admin/people/{id}/offboard:
+      tagged: true
+      id: offboardPerson
+      summary: Disable a person, end their admin role and revoke their own keys, all or nothing
+      query: PersonPlace
+      answer:
+        id: string
+        workspace: string
+        team: string | null
+        disabled: boolean
+        revoked_keys: integer -- Personal keys, and virtual keys that they owned.
+        revoked_personal_keys: integer
+        forgotten_accounts: integer -- At MCP servers.
+        still_works: [StillWorks]
+        $with: Replicated
     DELETE /admin/people/{id}/accounts:
       id: forgetAccounts
       summary: Forget a person's accounts at MCP servers
@@ -71,9 +87,9 @@ Tenants:
       query: [Paging, { workspace?: string }]
       answer: { object: =list, data: [Team], $with: Page }
     POST /admin/teams: { id: createTeam, summary: Create a team, body: TeamInput, status: 201, answer: Team }
-    GET /admin/teams/{id}: { id: getTeam, summary: Show a team, answer: Team }
-    PATCH /admin/teams/{id}: { id: updateTeam, summary: Change a team, body: TeamPatch, answer: Team }
-    DELETE /admin/teams/{id}: { id: deleteTeam, summary: Delete a team, answer: Team }
+    GET /admin/teams/{id}: { tagged: true, id: getTeam, summary: Show a team, answer: Team }
+    PATCH /admin/teams/{id}: { tagged: true, id: updateTeam, summary: Change a team, body: TeamPatch, answer: Team }
+    DELETE /admin/teams/{id}: { tagged: true, id: deleteTeam, summary: Delete a team, answer: Team }
 
     GET /admin/workspaces:
       id: listWorkspaces
@@ -81,9 +97,9 @@ Tenants:
       query: Paging
       answer: { object: =list, data: [Workspace], $with: Page }
     POST /admin/workspaces: { id: createWorkspace, summary: Create a workspace, query: { force?: boolean }, body: WorkspaceInput, status: 201, answer: Workspace }
-    GET /admin/workspaces/{id}: { id: getWorkspace, summary: Show a workspace, answer: Workspace }
-    PATCH /admin/workspaces/{id}: { id: updateWorkspace, summary: Change a workspace, body: WorkspacePatch, answer: Workspace }
-    DELETE /admin/workspaces/{id}: { id: deleteWorkspace, summary: Delete a workspace, query: { force?: boolean }, answer: Workspace }
+    GET /admin/workspaces/{id}: { tagged: true, id: getWorkspace, summary: Show a workspace, answer: Workspace }
+    PATCH /admin/workspaces/{id}: { tagged: true, id: updateWorkspace, summary: Change a workspace, body: WorkspacePatch, answer: Workspace }
+    DELETE /admin/workspaces/{id}: { tagged: true, id: deleteWorkspace, summary: Delete a workspace, query: { force?: boolean }, answer: Workspace }
 
     GET /admin/tokens:
       id: listTokens
@@ -91,8 +107,8 @@ Tenants:
       query: Paging
       answer: { object: =list, data: [Token], $with: Page }
     POST /admin/tokens: { id: createToken, summary: Create a token, body: TokenInput, status: 201, answer: NewToken }
-    GET /admin/tokens/{id}: { id: getToken, summary: Show a token, answer: Token }
-    DELETE /admin/tokens/{id}: { id: deleteToken, summary: Delete a token, answer: Token }
+    GET /admin/tokens/{id}: { tagged: true, id: getToken, summary: Show a token, answer: Token }
+    DELETE /admin/tokens/{id}: { tagged: true, id: deleteToken, summary: Delete a token, answer: Token }
 
     GET /admin/connections:
       id: listConnections
@@ -100,9 +116,9 @@ Tenants:
       query: [Paging, { workspace?: string }]
       answer: { object: =list, data: [Connection], $with: Page }
     POST /admin/connections: { id: createConnection, summary: Create a connection, body: ConnectionInput, status: 201, answer: Connection }
-    GET /admin/connections/{id}: { id: getConnection, summary: Show a connection, answer: Connection }
-    PATCH /admin/connections/{id}: { id: updateConnection, summary: Change a connection, body: ConnectionPatch, answer: Connection }
-    DELETE /admin/connections/{id}: { id: deleteConnection, summary: Delete a connection, answer: Connection }
+    GET /admin/connections/{id}: { tagged: true, id: getConnection, summary: Show a connection, answer: Connection }
+    PATCH /admin/connections/{id}: { tagged: true, id: updateConnection, summary: Change a connection, body: ConnectionPatch, answer: Connection }
+    DELETE /admin/connections/{id}: { tagged: true, id: deleteConnection, summary: Delete a connection, answer: Connection }
     POST /admin/connections/{id}/test:
       id: testConnection
       summary: Call a connection's provider
@@ -133,6 +149,10 @@ Tenants:
     PersonPlace:
       workspace?: string -- By default the team's, or else default.
       team?: string -- The settings that hold for this team's keys alone.
+    StillWorks:
+      kind: =key | =token | =webhook | =hook | =upstream | =configuration | =role | =elsewhere | =accounts | =unanswered | =given
+      id: string | null -- Of the key or token, or of what has the URL.
+      message: string
     OwnSettings: { budget: BudgetSettings | null, limits: LimitSettings | null, until: time | null -- When the budget and the limits end., disabled: boolean }
     ChangedPerson: { id: string, object: =person, workspace: string, team: string | null, $with: [OwnSettings, Replicated] }
     Person:
@@ -164,10 +184,10 @@ Endpoints:
       query: [Paging, { workspace?: string, kind?: =endpoints | =mcp | =http }]
       answer: { object: =list, data: [Project], $with: Page }
     POST /admin/projects: { id: createProject, summary: Create a project, body: ProjectInput, status: 201, answer: Project }
-    GET /admin/projects/{id}: { id: getProject, summary: Show a project, answer: Project }
-    PATCH /admin/projects/{id}: { id: updateProject, summary: Change a project, body: ProjectPatch, answer: Project }
-    DELETE /admin/projects/{id}: { id: deleteProject, summary: Delete a project, answer: Project }
-    PUT /admin/projects/{id}: { id: putProject, summary: Create or change a project, body: ProjectPatch, status: 200 201, answer: Project }
+    GET /admin/projects/{id}: { tagged: true, id: getProject, summary: Show a project, answer: Project }
+    PATCH /admin/projects/{id}: { tagged: true, id: updateProject, summary: Change a project, body: ProjectPatch, answer: Project }
+    DELETE /admin/projects/{id}: { tagged: true, id: deleteProject, summary: Delete a project, answer: Project }
+    PUT /admin/projects/{id}: { tagged: true, id: putProject, summary: Create or change a project, body: ProjectPatch, status: 200 201, answer: Project }
     POST /admin/projects/{id}/test:
       id: testProject
       summary: Ask a project's MCP servers, or the upstreams of one of its HTTP routes
@@ -184,23 +204,27 @@ Endpoints:
       summary: List a project's endpoints
       answer: { object: =list, data: [Endpoint], $with: Page }
     GET /admin/projects/{id}/endpoints/{slug}:
+      tagged: true
       route: GET /admin/projects/{id}
       id: getEndpoint
       summary: Show an endpoint
       answer: Endpoint
     PUT /admin/projects/{id}/endpoints/{slug}:
+      tagged: true
       route: PUT /admin/projects/{id}
       id: putEndpoint
       summary: Create or replace an endpoint
       body: EndpointPatch
       answer: Endpoint
     PATCH /admin/projects/{id}/endpoints/{slug}:
+      tagged: true
       route: PATCH /admin/projects/{id}
       id: updateEndpoint
       summary: Change an endpoint
       body: EndpointPatch
       answer: Endpoint
     DELETE /admin/projects/{id}/endpoints/{slug}:
+      tagged: true
       route: DELETE /admin/projects/{id}
       id: deleteEndpoint
       summary: Delete an endpoint

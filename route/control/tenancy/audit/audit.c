@@ -28,6 +28,35 @@ enum {
 	OBJECT_TEXT_BYTES_MAX = 3 * 128 /* a person's id, percent-encoded */
 };
 
+static void print_bounds(const struct bounds *bounds, struct text *json)
+{
+	if (!json_put_known(json, "bounds", bounds))
+		return;
+	text_char(json, '{');
+	json_put_array(json, bounds->of_teams ? "teams" : "workspaces");
+	for (unsigned i = 0; i < bounds->count; i++)
+		json_put_text(json, NULL, bounds->ids[i]);
+	text_literal(json, "]}");
+}
+
+/* A record has only the hosts of URLs, so its two sides do not show a change of a path, as between two chats' hooks. */
+static void print_new_urls(struct slice before, struct slice after, struct text *json)
+{
+	struct url_walk walk = {0};
+
+	if (!url_walk_next(&walk, after))
+		return;
+	json_put_array(json, "new_urls");
+	do {
+		if (before.data && slice_contains(before, walk.url))
+			continue;
+		text_add(json_put(json, NULL), walk.url);
+		if (!json->full)
+			url_shorten(json, json->size - walk.url.size);
+	} while (url_walk_next(&walk, after));
+	text_char(json, ']');
+}
+
 static void print_actor(const struct tenancy_actor *actor, struct text *json)
 {
 	text_literal(json, ",\"actor\":{\"kind\":");
@@ -40,6 +69,8 @@ static void print_actor(const struct tenancy_actor *actor, struct text *json)
 	json_put_text_or_null(json, "id", actor->id);
 	json_put_text_or_null(json, "name", actor->name);
 	json_put_string(json, "role", actor->anonymous || actor->without_role ? NULL : role_name(actor->role));
+	if (actor->is_person && !actor->without_role)
+		print_bounds(actor->bounds, json);
 	if (actor->client_certificate.data)
 		json_put_text(json, "client_certificate", actor->client_certificate);
 	text_char(json, '}');
@@ -63,6 +94,8 @@ bool tenancy_audit_add(struct tenancy *tenancy, const char *verb, const char *ki
 	print_actor(&tenancy->change.ask->actor, &json);
 	text_append(&json, ",\"action\":\"", kind, ".", verb, "\",\"object\":", QUOTED(id));
 	json_put_string(&json, "workspace", workspace);
+	if (tenancy->change.ask->actor.is_person)
+		print_new_urls(before, after, &json);
 	text_add(json_put(&json, "before"), before.data ? before : SLICE("null"));
 	text_add(json_put(&json, "after"), after.data ? after : SLICE("null"));
 	text_char(&json, '}');
@@ -138,7 +171,8 @@ static void add_csv(struct audit_page *page)
 	add_cell(csv, json_raw(json, json_member(json, 0, SLICE("after"))), true);
 }
 
-/* Records of release 0.1.1 and earlier have whole URLs. A short path grows when it is cut, but never to twice the row. */
+/* Records of release 0.1.1 and earlier have whole URLs. A short path grows when it is cut, but never to twice the row.
+ */
 static bool parse_row(struct json_parser *json, struct slice *row, char **copy)
 {
 	struct text text = text_over(calloc(1, 2 * row->size + BUFFER_PADDING_BYTES), 2 * row->size);
@@ -209,9 +243,8 @@ static bool is_budget_of_bound_team(const struct audit_page *page, struct slice 
 /* A kind of record that is not named here is shown to no bound admin. */
 static bool is_within_bounds(const struct audit_page *page)
 {
-	static const char *const of_one_workspace[] = {
-		"auth", "budget", "connection", "content", "key", "person", "personal_key", "project", "team",
-		"workspace", NULL};
+	static const char *const of_one_workspace[] = {"auth", "budget", "connection", "content", "key", "person",
+		"personal_key", "project", "team", "workspace", NULL};
 	static const char *const with_team[] = {"key", "person", "personal_key", NULL};
 	const struct json_parser *json = page->tenancy->json;
 	struct slice action = chat_member_text(json, 0, SLICE("action")), kind = slice_cut(&action, '.');
@@ -333,7 +366,8 @@ static int print_piece(struct audit_page *page)
 	if (page->csv || page->progress->more)
 		return rc;
 	text_char(&page->text, ']');
-	json_put_text_or_null(&page->text, "next_cursor", page->has_next_page ? slice_of(page->progress->last, ULID_TEXT_BYTES) : SLICE_NONE);
+	json_put_text_or_null(&page->text, "next_cursor",
+		page->has_next_page ? slice_of(page->progress->last, ULID_TEXT_BYTES) : SLICE_NONE);
 	text_char(&page->text, '}');
 	return rc;
 }

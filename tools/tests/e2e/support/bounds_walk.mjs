@@ -203,6 +203,10 @@ export const ENTRIES = {
   })),
   "DELETE /admin/people/{id}": one([200, 200], (things) => [personOf(things), { ...personOf(things), id: SHARED }]),
   "DELETE /admin/personal-keys/{id}": one([200, 200], ({ personal }) => ({ id: personal })),
+  "POST /admin/people/{id}/offboard": one([200, 200], (things) => ({
+    ...personOf(things),
+    id: `${things.label}-leaver`,
+  })),
   "DELETE /admin/keys/{id}": one([200, 200], ({ key }) => ({ id: key })),
   "DELETE /admin/teams/{id}": one([404, 200], ({ emptyTeam }) => ({ id: emptyTeam })),
   "DELETE /admin/workspaces/{id}": one([403, 403], ({ workspace }) => ({ id: workspace, query: "force=true" })),

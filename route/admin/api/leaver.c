@@ -1,0 +1,254 @@
+/*
+ * The routes for somebody who leaves. DELETE /admin/people/{id}/accounts forgets their accounts at the MCP servers of a
+ * workspace, one by one. POST /admin/people/{id}/offboard does so after the tenancy's change, which puts the accounts
+ * out of use.
+ */
+#include "route/admin/api/admin.h"
+
+#include "core/json_write.h"
+#include "core/kconfig.h"
+#include "route/control/tenancy/bounds.h"
+#include "route/serve/accounts/accounts.h"
+#include "route/serve/request/authenticate.h"
+#include "route/settings/text.h"
+
+#include <stdlib.h>
+
+enum { ANSWER_BYTES = 1024 };
+
+struct forgetting {
+	struct account_ask ask;
+	struct request *request;
+	struct admin_ask *audit;
+	const struct workspace_settings *workspace;
+	struct slice user;        /* a NUL follows it */
+	unsigned project, server; /* the next to look at */
+	uint64_t deleted;
+	struct text answer;
+	struct tenancy_ask offboarding; /* which came first, if it has an answer */
+};
+
+/* False: no server is left. */
+static bool find_next_server(struct forgetting *forgetting)
+{
+	const struct settings *settings = forgetting->request->settings;
+	struct account_ask *ask = &forgetting->ask;
+
+	for (; forgetting->project < settings->project_count; forgetting->project++, forgetting->server = 0) {
+		ask->project = &settings->projects[forgetting->project];
+		if (strcmp(ask->project->workspace, forgetting->workspace->id) != 0)
+			continue;
+		while (forgetting->server < ask->project->server_count) {
+			ask->server = &ask->project->servers[forgetting->server++];
+			if (ask->server->upstream.credential.identity.source == SOURCE_USER_OAUTH)
+				return true;
+		}
+	}
+	return false;
+}
+
+static void free_answer(struct tenancy_ask *ask)
+{
+	free(ask->answer);
+	free(ask->replication.unconfirmed);
+}
+
+/* The tenancy's answer with what only this thread knows. NULL data: out of memory. */
+static struct slice print_offboarded(struct forgetting *forgetting, bool has_forgotten_all)
+{
+	struct request *request = forgetting->request;
+	struct tenancy_ask *ask = &forgetting->offboarding;
+	const struct slice unconfirmed = slice_of_string(ask->replication.unconfirmed);
+	struct text json = arena_text(&request->arena, ask->answer_bytes + unconfirmed.size + ANSWER_BYTES);
+
+	text_add(&json, slice_of(ask->answer, ask->answer_bytes - strlen("]}")));
+	if (!has_forgotten_all)
+		text_literal(&json,
+			",{\"kind\":\"accounts\",\"id\":null,\"message\":\"Some of their accounts at MCP servers "
+			"are still stored, and would work if they were enabled. Offboard them again.\"}");
+	text_char(&json, ']');
+	json_put_u64(&json, "forgotten_accounts", forgetting->deleted);
+	if (unconfirmed.data)
+		text_append(&json, ",\"unconfirmed\":[", unconfirmed, "]");
+	text_char(&json, '}');
+	free_answer(ask);
+	return text_or(&json, SLICE_NONE);
+}
+
+static void conclude(struct forgetting *forgetting, bool has_forgotten_all)
+{
+	struct text *json = &forgetting->answer;
+	const bool offboards = forgetting->offboarding.answer;
+	struct slice answer = offboards ? print_offboarded(forgetting, has_forgotten_all) : SLICE_NONE;
+
+	if (offboards && (!forgetting->deleted || !answer.data)) {
+		if (!forgetting->request->gone)
+			request_answer(forgetting->request, 200, MEDIA_JSON, answer);
+		return;
+	}
+	text_char(json, '{');
+	json_put_string(json, "workspace", forgetting->workspace->id);
+	json_put_text(json, "id", forgetting->user);
+	json_put_u64(json, "deleted", forgetting->deleted);
+	text_char(json, '}');
+	admin_ask_note(forgetting->audit,
+		&(struct tenancy_note){.kind = "person",
+			.verb = "forget_accounts",
+			.object = forgetting->user,
+			.after = text_slice(json),
+			.workspace = forgetting->workspace->id},
+		offboards ? answer : text_slice(json));
+}
+
+/* It goes on when the client has left, so that what was forgotten is in the audit log. */
+static void go_on(struct forgetting *forgetting)
+{
+	struct request *request = forgetting->request;
+
+	if (!CONFIG(MCP_GATEWAY) || !forgetting->workspace || !find_next_server(forgetting)) {
+		conclude(forgetting, true);
+		return;
+	}
+	forgetting->ask.id = account_id_of(NULL, forgetting->user.data, forgetting->ask.server);
+	request_hold(request);
+	account_ask_start(request->worker->services->accounts, &forgetting->ask);
+}
+
+static void on_forgotten(struct account_ask *ask)
+{
+	struct forgetting *forgetting = container_of(ask, struct forgetting, ask);
+	struct request *request = forgetting->request;
+
+	forgetting->deleted += ask->was_connected;
+	if (ask->result == 0)
+		go_on(forgetting);
+	else if (forgetting->offboarding.answer)
+		conclude(forgetting, false);
+	else if (!request->gone)
+		request_refuse_overloaded(request, SLICE("overloaded"),
+			arena_format(
+				&request->arena, SLICE(""), "Some accounts may be left: %s. Try again.", ask->why));
+	request_release(request);
+}
+
+/* False: the request was refused. */
+static bool read_request(struct forgetting *forgetting)
+{
+	struct request *request = forgetting->request;
+	struct slice rest = request->http->head.query, name;
+	struct slice workspace = bounds_default_workspace(request->admin.bounds, NULL);
+
+	while (request_next_parameter(request, &rest, &name, &workspace))
+		if (!slice_equal(name, SLICE("workspace")) || !workspace.size)
+			return request_refuse_invalid(
+				request, SLICE("invalid_query"), SLICE("The only parameter is workspace."), name);
+	if (!check_label(forgetting->user))
+		return request_refuse_invalid(request, SLICE("invalid_value"),
+			SLICE("A person's id has 1 to 128 printable characters, and no space at its ends."),
+			SLICE("id"));
+	forgetting->workspace =
+		bounds_item(request->admin.bounds, request->snapshot->keys, TENANT_WORKSPACE, workspace);
+	if (!forgetting->workspace)
+		return page_refuse(request, 404, SLICE("workspace_not_found"),
+			SLICE("There is no workspace with this id."), SLICE("workspace"));
+	return admin_reaches(request, TENANT_WORKSPACE, forgetting->workspace, REACH_BINDING);
+}
+
+/* NULL: refused. */
+static struct forgetting *make_forgetting(struct request *request)
+{
+	struct forgetting *forgetting = arena_alloc(&request->arena, sizeof(*forgetting));
+
+	if (forgetting)
+		*forgetting = (struct forgetting){.ask = {.shard = request->worker->shard,
+							  .done = on_forgotten,
+							  .verb = ACCOUNT_FORGET,
+							  .snapshot = request->snapshot},
+			.request = request,
+			.audit = admin_ask_make(request),
+			.user = arena_copy_padded(&request->arena, request_unescape(request, request->argument)),
+			.answer = arena_text(&request->arena, ANSWER_BYTES)};
+	if (forgetting && forgetting->audit && forgetting->user.data && !forgetting->answer.full)
+		return forgetting;
+	request_refuse_memory(request);
+	return NULL;
+}
+
+static void admin_forget_accounts(struct request *request)
+{
+	struct forgetting *forgetting = make_forgetting(request);
+
+	if (forgetting && read_request(forgetting))
+		go_on(forgetting);
+}
+
+/* ---- offboarding ---- */
+
+/* Accounts belong to no team, so they stay when a person leaves only a team. */
+static const struct workspace_settings *find_left_workspace(struct request *request, struct slice query)
+{
+	struct slice name, workspace = bounds_default_workspace(request->admin.bounds, NULL);
+
+	while (request_next_parameter(request, &query, &name, &workspace))
+		if (slice_equal(name, SLICE("team")))
+			return NULL;
+	return tenant_index_item(request->snapshot->keys, TENANT_WORKSPACE, workspace);
+}
+
+static void on_offboarded(struct tenancy_ask *ask)
+{
+	struct forgetting *forgetting = container_of(ask, struct forgetting, offboarding);
+	struct request *request = forgetting->request;
+
+	if (ask->answer) {
+		forgetting->workspace = find_left_workspace(request, ask->query);
+		go_on(forgetting);
+	} else {
+		free_answer(ask);
+		if (!request->gone)
+			page_refuse_ask(request, ask);
+	}
+	request_release(request);
+}
+
+void admin_offboard(struct request *request, struct slice trail)
+{
+	struct forgetting *forgetting = make_forgetting(request);
+	struct tenancy_ask *ask = forgetting ? &forgetting->offboarding : NULL;
+
+	if (!ask)
+		return;
+	*ask = (struct tenancy_ask){.shard = request->worker->shard,
+		.done = on_offboarded,
+		.verb = TENANCY_OFFBOARD,
+		.kind = TENANT_PERSON,
+		.id = forgetting->user,
+		.query = arena_copy(&request->arena, request->http->head.query),
+		.trail = trail};
+	if (!ask->query.data || !trail.data || !admin_read_if_match(request, ask)) {
+		request_refuse_memory(request);
+		return;
+	}
+	request_actor(request, &ask->actor);
+	request_hold(request);
+	tenancy_ask_start(request->worker->services->tenancy, ask);
+}
+
+static void offboard_alone(struct request *request)
+{
+	admin_offboard(request, SLICE(""));
+}
+
+const struct route admin_leaver_routes[] = {
+	{ADMIN_ROUTE(HTTP_DELETE, "/admin/people/*/accounts", ACTION_CHANGE_TEAMS, admin_forget_accounts),
+		.bounds = BOUNDS_WORKSPACES},
+	{ADMIN_ROUTE(HTTP_POST, "/admin/people/*/offboard", ACTION_CHANGE_TEAMS, offboard_alone),
+		.bounds = BOUNDS_TENANTS},
+	{0},
+};
+
+const struct route admin_trail_routes[] = {
+	{ADMIN_ROUTE(HTTP_GET, "/admin/people/*/offboard", ACTION_CHANGE_TEAMS, admin_tenancy),
+		.subject = TENANT_PERSON, .verb = TENANCY_TRAIL, .bounds = BOUNDS_TENANTS},
+	{0},
+};

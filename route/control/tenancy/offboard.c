@@ -1,0 +1,292 @@
+/*
+ * Offboarding is one change: it disables a person in a workspace or a team, ends their role, and revokes their own keys
+ * there. Only a token tells a person's role, so the check of ranks goes by the audit log. Whatever role they come with
+ * later, people_end_role() judges it by the rank of the admin who offboarded them.
+ */
+#include "route/control/tenancy/draft.h"
+
+#include "core/buffer.h"
+#include "core/json_write.h"
+#include "route/control/tenancy/audit/trail.h"
+#include "route/control/tenancy/shown_urls.h"
+
+#include <stdlib.h>
+
+enum { MESSAGE_BYTES = 1024 };
+
+struct offboarding {
+	struct draft *draft;
+	struct person_settings person; /* only who and where */
+	struct trie trail;
+	bool role_is_known; /* and then the next three are those of their latest change */
+	enum admin_role role;
+	enum admin_span span;
+	struct slice bounds; /* ids, with spaces between */
+	unsigned personal_key_count, virtual_key_count;
+};
+
+/* ---- their role ---- */
+
+static void read_role(struct offboarding *o)
+{
+	struct slice words = SLICE_NONE, span;
+
+	for (const struct trie_entry *line = trie_after(&o->trail, SLICE("role"));
+		line && slice_starts_with(line->name, SLICE("role ")); line = trie_after(&o->trail, line->name))
+		words = slice_after(line->name, strlen("role ")); /* Ids of records begin with the time. */
+	slice_cut(&words, ' ');
+	if (!role_named(slice_cut(&words, ' '), &o->role))
+		return;
+	span = slice_cut(&words, ' ');
+	o->role_is_known = span.size || o->role == ROLE_OWNER;
+	o->span = slice_equal(span, SLICE("teams"))        ? SPAN_TEAMS
+		  : slice_equal(span, SLICE("workspaces")) ? SPAN_WORKSPACES
+							   : SPAN_GATEWAY;
+	o->bounds = words;
+}
+
+/* The place of a team or a workspace in their bounds. NULL data in its workspace: the team is gone. */
+static struct person_place place_of(const struct offboarding *o, struct slice id)
+{
+	const struct team_settings *team = tenancy_item(o->draft->tenancy, TENANT_TEAM, id);
+	const struct slice user = slice_of_string(o->person.user);
+
+	if (o->span == SPAN_WORKSPACES)
+		return (struct person_place){id, user, SLICE_NONE};
+	return (struct person_place){team ? slice_of_string(team->workspace) : SLICE_NONE, user, id};
+}
+
+static bool role_reaches_here(const struct offboarding *o)
+{
+	for (struct slice rest = o->bounds; rest.size;) {
+		const struct person_place place = place_of(o, slice_cut(&rest, ' '));
+
+		if (slice_equal(place.workspace, slice_of_string(o->person.workspace)) &&
+			(!place.team.data || !o->person.team ||
+				slice_equal(place.team, slice_of_string(o->person.team))))
+			return true;
+	}
+	return o->span == SPAN_GATEWAY;
+}
+
+static bool check_rank(const struct offboarding *o)
+{
+	const struct tenancy_actor *actor = &o->draft->ask->actor;
+
+	if (actor->role == ROLE_OWNER || !o->role_is_known || !role_reaches_here(o) ||
+		admin_outranks(bounds_span(actor->bounds), o->role, o->span))
+		return true;
+	return draft_refuse(o->draft, 403, SLICE("role_missing"), NULL,
+		"This person has acted as an admin whom you do not outrank, so nothing was changed. Ask an owner to offboard "
+		"them. You can still disable their calls.");
+}
+
+static bool may_keep_a_role(const struct offboarding *o, const struct people *people)
+{
+	const struct slice user = slice_of_string(o->person.user);
+
+	if (people_end_role(people, user, o->role_is_known ? o->role : ROLE_OWNER, o->span))
+		return false;
+	for (struct slice rest = o->bounds; rest.size;) {
+		const struct person_place place = place_of(o, slice_cut(&rest, ' '));
+
+		if (place.workspace.data && !people_end_role_at(people, place, o->role))
+			return true;
+	}
+	return !o->bounds.size;
+}
+
+/* ---- the stages ---- */
+
+static void turn_to(struct draft *d, enum tenant_kind kind)
+{
+	d->ask->kind = kind;
+	d->shape = &tenant_shapes[kind];
+	d->item = NULL;
+}
+
+static bool is_theirs_here(const struct offboarding *o, enum tenant_kind kind, const void *item)
+{
+	const struct key_settings *key = item;
+
+	if (kind == TENANT_KEY && (key->revoked_at_ns || strcmp(key->user, o->person.user) != 0))
+		return false;
+	return strcmp(tenant_workspace_of(&tenant_shapes[kind], item), o->person.workspace) == 0 &&
+	       (!o->person.team || draft_same_text(tenant_team_of(&tenant_shapes[kind], item), o->person.team));
+}
+
+static bool revoke_keys(struct offboarding *o, struct tenant_walk walk, unsigned *count)
+{
+	struct draft *d = o->draft;
+	const void *item;
+
+	while ((item = tenant_walk_next(&walk))) {
+		if (!is_theirs_here(o, walk.kind, item))
+			continue;
+		turn_to(d, walk.kind);
+		if (!draft_remove(d, item, tenancy_stored(d->tenancy, walk.kind, walk.after)))
+			return false;
+		++*count;
+	}
+	return true;
+}
+
+static bool stage_all(struct offboarding *o)
+{
+	static const char patch[32 + BUFFER_PADDING_BYTES] = "{\"disabled\":true}";
+	struct draft *d = o->draft;
+	const struct tenant_index *index = d->tenancy->config->tenants;
+	char digest[PERSON_DIGEST_BYTES];
+	bool good;
+
+	d->in_stages = true;
+	d->ask->body = slice_of_string(patch);
+	good = draft_change_person(d) &&
+	       revoke_keys(o, tenant_personal_keys(index, o->person.user, digest), &o->personal_key_count) &&
+	       revoke_keys(o, tenant_owned_keys(index), &o->virtual_key_count);
+	turn_to(d, TENANT_PERSON);
+	return good;
+}
+
+/* ---- what still works ---- */
+
+/* `id` has NULL data if the entry is about no one object. */
+static void print_entry(const char *kind, struct slice id, struct slice message, struct text *json)
+{
+	json_put_object(json, NULL);
+	json_put_string(json, "kind", kind);
+	json_put_text_or_null(json, "id", id);
+	json_put_text(json, "message", message);
+	text_char(json, '}');
+}
+
+/* Returns the tenant that a line of the trail names, if it still serves and the actor can see it. */
+static const void *find_serving(
+	const struct offboarding *o, struct slice kind_name, struct slice id, enum tenant_kind *kind)
+{
+	const struct tenancy *tenancy = o->draft->tenancy;
+	const struct key_settings *key;
+	uint64_t expires_ns = 0;
+	const void *item;
+
+	for (*kind = 0; !slice_equal(kind_name, slice_of_string(tenant_shapes[*kind].name)); ++*kind)
+		if (*kind == TENANT_KINDS - 1)
+			return NULL;
+	key = item = bounds_item(o->draft->ask->actor.bounds, tenancy->stages.config->tenants, *kind, id);
+	if (item && *kind == TENANT_KEY)
+		expires_ns = key->revoked_at_ns ? 1 : key->expires_at_ns;
+	else if (item && *kind == TENANT_TOKEN)
+		expires_ns = ((const struct admin_token_settings *)item)->expires_at_ns;
+	return expires_ns && expires_ns <= tenancy_wall_ns(tenancy) ? NULL : item;
+}
+
+static void print_secret(const struct offboarding *o, struct slice words, struct text *json)
+{
+	const struct slice kind_name = slice_cut(&words, ' ');
+	enum tenant_kind kind;
+	const void *item = find_serving(o, kind_name, words, &kind);
+	LOCAL_TEXT(message, MESSAGE_BYTES);
+
+	if (!item)
+		return;
+	text_format(&message, "The %s \"%s\", whose secret they were shown.",
+		kind == TENANT_KEY ? "virtual key" : "admin token", tenant_label_of(&tenant_shapes[kind], item));
+	print_entry(tenant_shapes[kind].name, words, text_slice(&message), json);
+}
+
+static void print_url(const struct offboarding *o, struct slice words, struct text *json)
+{
+	const struct slice kind_name = slice_cut(&words, ' '), id = slice_cut(&words, ' ');
+	struct text settings = text_over(malloc(TENANT_ROW_BYTES_MAX), TENANT_ROW_BYTES_MAX);
+	enum tenant_kind kind;
+	const void *item = find_serving(o, kind_name, id, &kind);
+	struct url_walk walk = {0};
+
+	json->full |= !settings.data;
+	if (!settings.data)
+		return;
+	text_char(&settings, '{');
+	if (item)
+		schema_print_members(tenant_shapes[kind].schema, item, &settings);
+	else if (section_named(id) >= 0 && slice_equal(kind_name, id) && !o->draft->ask->actor.bounds)
+		section_print(section_named(id), draft_settings(o->draft), &settings);
+	urls_shorten(&settings, 0, WHOLE_URLS_NONE);
+	while (url_walk_next(&walk, text_slice(&settings))) {
+		LOCAL_TEXT(message, MESSAGE_BYTES);
+
+		if (!slice_equal(walk.url, words))
+			continue;
+		text_append(&message, "The ", walk.place->kind, " ", words, " of the ",
+			item ? kind_name : SLICE("gateway's"));
+		text_append(&message, " ", id, ", which they set. It still gets ", walk.place->gets, ".");
+		print_entry(walk.place->kind, id, text_slice(&message), json);
+	}
+	free(settings.data);
+}
+
+static void print_trail(const struct offboarding *o, struct text *json)
+{
+	for (const struct trie_entry *line = trie_first(&o->trail); line; line = trie_after(&o->trail, line->name)) {
+		struct slice words = line->name, first = slice_cut(&words, ' ');
+
+		if (slice_equal(first, SLICE("secret")))
+			print_secret(o, words, json);
+		else if (slice_equal(first, SLICE("url")))
+			print_url(o, words, json);
+		else if (slice_equal(first, SLICE("file")))
+			print_entry("configuration", SLICE_NONE,
+				SLICE("Any webhook, hook or secret that they wrote into the configuration file. Its history has their changes."),
+				json);
+		else if (slice_equal(first, SLICE(TRAIL_MISSING)))
+			print_entry("unanswered", SLICE_NONE,
+				SLICE("Whatever they set up at a node that did not respond. Offboard them again when it is back or upgraded."),
+				json);
+	}
+}
+
+static void print_answer(const struct tenancy *tenancy, const void *context, struct text *json)
+{
+	const struct offboarding *o = context;
+	const struct tenant_index *index = tenancy->stages.config->tenants;
+
+	text_char(json, '{');
+	json_put_string(json, "id", o->person.user);
+	json_put_string(json, "workspace", o->person.workspace);
+	json_put_string(json, "team", o->person.team);
+	json_put_bool(json, "disabled", true);
+	json_put_u64(json, "revoked_keys", o->personal_key_count + o->virtual_key_count);
+	json_put_u64(json, "revoked_personal_keys", o->personal_key_count);
+	json_put_array(json, "still_works");
+	if (o->person.team)
+		print_entry("elsewhere", SLICE_NONE,
+			SLICE("Their calls in other teams, and their accounts at MCP servers."), json);
+	else if (o->draft->ask->actor.bounds || tenant_workspace_count(index) > 1)
+		print_entry("elsewhere", SLICE_NONE,
+			SLICE("Their calls in other workspaces, unless they are offboarded there too."), json);
+	print_trail(o, json);
+	if (may_keep_a_role(o, &index->people))
+		print_entry("role", SLICE_NONE,
+			SLICE("Any admin role that is as high as yours or reaches further, until an owner offboards them from a "
+			      "workspace or your issuer takes it away."),
+			json);
+	print_entry("given", SLICE_NONE,
+		SLICE("Shared keys and admin tokens that somebody gave them, and what they set up with such a token."),
+		json);
+	text_literal(json, "]}");
+}
+
+bool draft_offboard(struct draft *d)
+{
+	struct offboarding o = {.draft = d};
+	bool good = draft_identify_person(d, &o.person) && trail_read(d->tenancy, d->ask, &o.trail);
+
+	read_role(&o);
+	good = good && check_rank(&o) && stage_all(&o) &&
+	       tenancy_print_answer(d->tenancy, d->ask, 200, print_answer, &o);
+	trie_fini(&o.trail);
+	if (good)
+		tenancy_begin_stages(d->tenancy, d->ask);
+	else
+		tenancy_undo_stages(d->tenancy, d->ask);
+	return good;
+}
