@@ -21,11 +21,14 @@ static const struct load {
 	const char *name;
 	unsigned max_tokens, output_tokens;
 	unsigned waits_percent; /* the most calls that may wait for a loan */
+	bool estimates;
 } loads[] = {
-	{"small calls", 500, 500, 1},
-	{"fast spending", 5000, 5000, 3},
-	{"reservations of 0.1 %", 10000, 300, 10},
-	{"no max_tokens", 0, 300, 25},
+	{"small calls", 500, 500, 1, false},
+	{"fast spending", 5000, 5000, 3, false},
+	{"reservations of 0.1 %", 10000, 300, 10, false},
+	{"no max_tokens", 0, 300, 25, true},
+	/* These reserve 70 % of the budget on average, so the nodes keep recalling each other's leases. */
+	{"no max_tokens under an exact limit", 0, 300, 60, false},
 };
 
 struct run {
@@ -179,8 +182,7 @@ static uint64_t loaded(uint64_t seed, const struct load *load, bool prints)
 	world->machine_count = NODES;
 	world->region_count = 3;
 	world->seed_count = NODES;
-	/* Under an exact limit, calls without max_tokens would reserve 70 % of the budget on average, and fill it. */
-	world->estimates = !load->max_tokens;
+	world->estimates = load->estimates;
 	start_run(&run, world, ESCROW_MONTHLY);
 	run.audit_billed = world->billed;
 	world->billed = on_billed;

@@ -340,8 +340,11 @@ void escrow_trim(struct escrow_account *account, int64_t excess)
 	spare = escrow_held(&account->own) - escrow_block(&account->own);
 	if (spare <= 0 || gossip_cloned(account->escrow->gossip))
 		return;
-	account->own.row.burnt = escrow_add(account->own.row.burnt, escrow_min(spare, excess));
+	excess = escrow_min(spare, excess);
+	account->own.row.burnt = escrow_add(account->own.row.burnt, excess);
 	account->dirty = true;
+	/* A node that hears of the next loan first would count both, and this node's death would block both. */
+	account->urgent |= account->used_ns && excess > escrow_usual_loan(account, account->terms.limit);
 }
 
 void escrow_give_back(struct escrow_account *account)
