@@ -1,7 +1,7 @@
 # The simulation of clusters, B/cluster-sim. A workload is a file in this list that has a WORKLOAD().
 cluster_sim := main.o world.o machine.o faults.o traffic.o small_lockout.o small_reservations.o
 cluster_sim += fleet.o replication.o forgery.o figures.o quotas.o quotas_bounds.o
-cluster_sim += audit.o budgets.o estimates.o failover.o limits.o revocation.o round_trips.o runs.o shares.o voters.o
+cluster_sim += audit.o budgets.o estimates.o failover.o limits.o lone_calls.o revocation.o round_trips.o runs.o shares.o voters.o
 cluster_sim += everything/history.o everything/clients.o everything/operator.o everything/upstream.o everything/judge.o
 cluster_sim += everything/accidents.o everything/configs.o everything/judge_voters.o everything/scripts.o
 

@@ -184,22 +184,6 @@ static void judge_promise(const struct world *world, const struct agent *person,
 
 /* ---- the agents ---- */
 
-static struct ask *ask_with_file(struct machine *machine, bool streams)
-{
-	char body[320];
-	struct ask *call;
-
-	snprintf(body, sizeof(body),
-		"{\"model\":\"" WORLD_MODEL "\",\"stream\":%s,\"messages\":[{\"role\":\"user\",\"content\":\"%zu\"},"
-		"{\"role\":\"user\",\"content\":[{\"type\":\"file\",\"file\":{\"file_data\":"
-		"\"data:application/pdf;base64,JVBERi0xLjQK\"}}]}]}",
-		streams ? "true" : "false", machine->world->ask_count);
-	call = ask_http(machine, KEY, "POST", "/v1/chat/completions", body);
-	call->input_tokens = (unsigned)sim_between(machine->world->sim, FILE_GUESS_TOKENS, WINDOW_TOKENS);
-	call->provider_ns = sim_between(machine->world->sim, NS_PER_MS, 200 * NS_PER_MS);
-	return call;
-}
-
 static void on_answer(struct ask *call)
 {
 	struct turn *turn = call->context;
@@ -239,9 +223,11 @@ static void take_turn(struct sim_event *event)
 	world->headers = headers;
 	*turn = (struct turn){
 		.agent = agent, .has_file = company->sends_files && sim_chance(world->sim, SIM_ALWAYS / 2)};
-	turn->call = turn->has_file ? ask_with_file(machine, streams)
+	turn->call = turn->has_file ? ask_with_file(machine, KEY, streams)
 				    : ask_call(machine, KEY, streams ? HUGE_TOKENS : 0, streams);
 	world->headers = NULL;
+	if (turn->has_file)
+		turn->call->input_tokens = (unsigned)sim_between(world->sim, FILE_GUESS_TOKENS, WINDOW_TOKENS);
 	turn->call->output_tokens = (unsigned)sim_between(world->sim, 1, most_tokens);
 	if (company->fills_reservations)
 		turn->call->output_tokens = RESERVED_TOKENS;

@@ -94,22 +94,35 @@ struct ask *ask_http(struct machine *machine, const char *key, const char *metho
 	return ask;
 }
 
-struct ask *ask_call(struct machine *machine, const char *key, unsigned max_tokens, bool stream)
+static struct ask *ask_chat(
+	struct machine *machine, const char *key, unsigned max_tokens, bool stream, const char *more)
 {
 	struct world *world = machine->world;
-	char body[256], cap[32] = "";
+	char body[384], cap[32] = "";
 	struct ask *call;
 
 	if (max_tokens)
 		snprintf(cap, sizeof(cap), ",\"max_tokens\":%u", max_tokens);
 	snprintf(body, sizeof(body),
-		"{\"model\":\"" WORLD_MODEL "\",\"messages\":[{\"role\":\"user\",\"content\":\"%zu\"}]%s%s}",
-		world->ask_count, cap, stream ? ",\"stream\":true" : "");
+		"{\"model\":\"" WORLD_MODEL "\",\"messages\":[{\"role\":\"user\",\"content\":\"%zu\"}%s]%s%s}",
+		world->ask_count, more, cap, stream ? ",\"stream\":true" : "");
 	call = ask_http(machine, key, "POST", "/v1/chat/completions", body);
 	call->input_tokens = 8;
 	call->output_tokens = max_tokens ? max_tokens : 16;
 	call->provider_ns = sim_between(world->sim, NS_PER_MS, 200 * NS_PER_MS);
 	return call;
+}
+
+struct ask *ask_call(struct machine *machine, const char *key, unsigned max_tokens, bool stream)
+{
+	return ask_chat(machine, key, max_tokens, stream, "");
+}
+
+struct ask *ask_with_file(struct machine *machine, const char *key, bool stream)
+{
+	return ask_chat(machine, key, 0, stream,
+		",{\"role\":\"user\",\"content\":[{\"type\":\"file\",\"file\":{\"file_data\":"
+		"\"data:application/pdf;base64,JVBERi0xLjQK\"}}]}");
 }
 
 struct ask *ask_wait(struct ask *ask)

@@ -166,6 +166,7 @@ void world_step(struct world *world, uint64_t until_ns, const char *awaited);
 struct ask *ask_http(
 	struct machine *machine, const char *key, const char *method, const char *target, const char *body);
 struct ask *ask_call(struct machine *machine, const char *key, unsigned max_tokens, bool stream); /* 0: no cap */
+struct ask *ask_with_file(struct machine *machine, const char *key, bool stream);                 /* without a cap */
 struct ask *ask_wait(struct ask *ask); /* runs the world until the request ends; do not call from an event */
 void ask_hang_up(struct ask *ask);
 void provider_open(struct world *world);

@@ -43,11 +43,19 @@ static uint64_t free_tokens_for(const struct limit_extension *extension)
 	return extension->has_token_limit && wanted <= left ? wanted : MIN(wanted, left / FREE_PARTS);
 }
 
-static void take_what_is_left(struct limit_extension *extension)
+static bool waits_for_most(const struct limit_extension *extension, int64_t left_nusd, int64_t idle_nusd)
+{
+	return !extension->allowance &&
+	       budget_waits_for_most(left_nusd, idle_nusd, extension->held_nusd, extension->nusd);
+}
+
+static void take_what_is_left(struct limit_extension *extension, bool is_clustered)
 {
 	const struct limit_subject *subject = extension->subject;
 	unsigned count = limit_budget_count(subject, extension->balance_nusd > 0);
-	int64_t left_nusd = budget_room_of(subject->budgets, count, extension->moment).left_nusd;
+	const struct budget_room room = budget_room_of(subject->budgets, count, extension->moment);
+	int64_t left_nusd =
+		is_clustered && waits_for_most(extension, room.left_nusd, room.idle_nusd) ? 0 : room.left_nusd;
 	uint64_t free_tokens;
 
 	extension->priced_tokens = extension->allowance ? extension->allowance_tokens : (uint64_t)extension->price_nusd;
@@ -64,6 +72,9 @@ static void take_offer(struct limit_extension *extension)
 	int64_t passing_nusd = extension->refusal.reserved_nusd - extension->refusal.batches_nusd;
 
 	extension->reachable_nusd = MIN(extension->reachable_nusd, add_nusd(spare_nusd, passing_nusd));
+	if (extension->refusal.cause == BUDGET_SPENT &&
+		waits_for_most(extension, spare_nusd, extension->reachable_nusd))
+		spare_nusd = 0;
 	keep_tokens(extension, extension->rights.tokens + tokens_paid_by(extension, spare_nusd));
 	extension->flexible = ++extension->lowered_count < OFFERS_TAKEN;
 }
@@ -80,7 +91,7 @@ static void set_lone_claims(struct limit_extension *extension)
 			if (subject->budgets[i].limits_nusd[window] >= 0)
 				lone->nusd[i][window] = budget_lone_claim_nusd(
 					budget_window_idle_nusd(&subject->budgets[i], window, extension->moment),
-					lone->held_nusd, extension->nusd);
+					extension->held_nusd, extension->nusd);
 	extension->rights.lone = lone;
 }
 
@@ -89,7 +100,7 @@ static bool lower_lone_claim(struct limit_extension *extension)
 {
 	const struct budget_refusal *refusal = &extension->refusal;
 	struct lone_claim *lone = extension->lone;
-	int64_t nusd = budget_lone_claim_nusd(budget_refusal_idle_nusd(refusal), lone->held_nusd, extension->nusd);
+	int64_t nusd = budget_lone_claim_nusd(budget_refusal_idle_nusd(refusal), extension->held_nusd, extension->nusd);
 
 	if (refusal->cause != BUDGET_SPENT || extension->lowered_count++ == OFFERS_TAKEN)
 		return false;
@@ -117,7 +128,7 @@ static void reserve(struct limit_extension *extension)
 
 	if (extension->lone) {
 		extension->granted = budget_claim_alone(subject->budgets, subject->budget_count, extension->moment,
-			extension->lone->held_nusd, extension->nusd, refusal);
+			extension->held_nusd, extension->nusd, refusal);
 		return;
 	}
 	if (extension->allowance && balances)
@@ -146,7 +157,8 @@ static void shrink(struct limit_extension *extension)
 	extension->granted = false;
 	budget_settle(subject->budgets, subject->budget_count, extension->moment, extension->nusd, 0);
 	if (subject->has_balance)
-		budget_settle(&subject->budgets[subject->budget_count], 1, extension->moment, extension->balance_nusd, 0);
+		budget_settle(
+			&subject->budgets[subject->budget_count], 1, extension->moment, extension->balance_nusd, 0);
 	if (extension->allowance)
 		allowance_settle(extension->allowance, extension->moment, extension->allowance_tokens, 0);
 }
@@ -237,7 +249,7 @@ static bool extend(struct limit_extension *extension)
 	limit_holds_follow(owner, extension->moment);
 	extension->lowered_count = 0;
 	if (extension->flexible) {
-		take_what_is_left(extension);
+		take_what_is_left(extension, owner->clustered);
 		extension->granted = false;
 		if (!extension->priced_tokens)
 			return true;

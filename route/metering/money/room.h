@@ -31,6 +31,14 @@ static inline int64_t budget_nearly_all_nusd(int64_t idle_nusd)
 	return idle_nusd - idle_nusd / LAST_PARTS;
 }
 
+/* A call that leaves a quarter of an account to others fits beside small calls. For a larger one, they have to wait. */
+static inline bool budget_is_most_of(int64_t nusd, int64_t idle_nusd)
+{
+	enum { SPARE_PARTS = 4 };
+
+	return nusd > idle_nusd - idle_nusd / SPARE_PARTS;
+}
+
 /* The rest is for a call that holds `held_nusd` of its budgets, wants `nusd` more, and may run alone. */
 
 /* Returns how much of `nusd` has to be left in an account with so much idle money. It may be negative. */
@@ -39,6 +47,16 @@ static inline int64_t budget_lone_claim_nusd(int64_t idle_nusd, int64_t held_nus
 	int64_t missing_nusd = budget_nearly_all_nusd(idle_nusd) - held_nusd;
 
 	return idle_nusd > 0 && missing_nusd < nusd ? missing_nusd : nusd;
+}
+
+/*
+ * Whether the call needs most of the idle money, and other calls are in its way. In a cluster it then does not take
+ * what is left: its node would hold nearly all of the account for as long as it waits, and could die with that.
+ */
+static inline bool budget_waits_for_most(int64_t left_nusd, int64_t idle_nusd, int64_t held_nusd, int64_t nusd)
+{
+	return left_nusd < nusd && budget_is_most_of(add_nusd(held_nusd, nusd), idle_nusd) &&
+	       add_nusd(held_nusd, left_nusd) < budget_nearly_all_nusd(idle_nusd);
 }
 
 int64_t budget_window_idle_nusd(const struct budget_scope *scope, enum budget_window window, uint32_t moment);

@@ -60,17 +60,6 @@ struct budget_room run_claim_room(struct run_claim *claim)
 	return room_beside(claim, claim->totals.taken.nusd);
 }
 
-int64_t run_claim_elsewhere_nusd(const struct run_claim *claim)
-{
-	const struct run_exchange *exchange = &claim->exchange;
-	int64_t open_nusd;
-
-	if (!is_clustered(claim) || !run_table_is_mapped(exchange->table))
-		return 0;
-	open_nusd = run_table_open_nusd(exchange->table, &exchange->id, now_s(claim), RUN_ANY_TAG);
-	return MAX(open_nusd - exchange->stranded_nusd, 0);
-}
-
 /*
  * Whether the run has passed its max_minutes. The start is known to the second, and the run gets the rest of that
  * second.
@@ -107,14 +96,23 @@ static enum run_verdict judge(const struct run_claim *claim, struct run_amount t
 	return RUN_GRANTED;
 }
 
+static int64_t flexible_nusd(const struct run_claim *claim)
+{
+	const struct budget_room room = room_beside(claim, claim->totals.taken.nusd);
+
+	if (is_clustered(claim) &&
+		budget_waits_for_most(room.left_nusd, room.idle_nusd, claim->held.nusd, claim->ask.nusd))
+		return 0;
+	return MIN(claim->ask.nusd, room.left_nusd);
+}
+
 /* Sets what to claim, and returns the verdict that it would get beside `taken`. */
 static enum run_verdict choose(struct run_claim *claim, struct run_amount taken, struct run_amount *amount)
 {
 	const struct run_ask *ask = &claim->ask;
 	enum run_verdict verdict = RUN_GRANTED;
 
-	*amount = (struct run_amount){
-		ask->is_flexible ? MIN(ask->nusd, left_nusd(claim)) : ask->nusd, !claim->held.calls};
+	*amount = (struct run_amount){ask->is_flexible ? flexible_nusd(claim) : ask->nusd, !claim->held.calls};
 	if (!ask->price_count)
 		return judge(claim, taken, *amount);
 	for (claim->chosen = 0; claim->chosen < ask->price_count; claim->chosen++) {

@@ -49,8 +49,7 @@ struct run_claim {
 	bool busy, fresh;
 };
 
-struct budget_room run_claim_room(struct run_claim *claim);      /* in the budget, as far as this node knows */
-int64_t run_claim_elsewhere_nusd(const struct run_claim *claim); /* what calls at other live nodes hold of it */
+struct budget_room run_claim_room(struct run_claim *claim); /* in the budget, as far as this node knows */
 
 /* Asks the run's limits for room. True: claim->verdict is set already. Only one ask may be under way at a time. */
 bool run_claim_ask(struct run_claim *claim, const struct run_ask *ask);

@@ -13,9 +13,6 @@
 /* Writes the call's first wait into its receipt. `scope` is static. */
 void money_note_wait(struct call *call, const char *scope, int64_t reservation_nusd, uint32_t fitting_tokens);
 
-/* Returns what calls at other live nodes hold of the budget of the call's run, as far as this node knows. */
-int64_t call_run_elsewhere_nusd(const struct call *call);
-
 /* Both read call->error. */
 bool money_is_refused_by_run(const struct call *call);
 bool money_is_refused_for_now(const struct call *call); /* only reservations are in its way */

@@ -153,11 +153,6 @@ struct budget_room call_run_room(const struct call *call)
 	return run_claim_room(&call->run->claim);
 }
 
-int64_t call_run_elsewhere_nusd(const struct call *call)
-{
-	return run_claim_elsewhere_nusd(&call->run->claim);
-}
-
 uint64_t call_run_hash(const struct call *call)
 {
 	return call->run->claim.exchange.id.place;

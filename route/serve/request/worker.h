@@ -45,7 +45,8 @@ struct services {
 	struct courier *courier;     /* NULL: no webhook is called */
 	struct telemetry *telemetry; /* NULL: nothing is counted by model, or traced */
 	struct semantic *semantic;
-	struct cluster *cluster; /* NULL, like the next three: this node is alone */
+	struct cluster *cluster; /* NULL, like the next four: this node is alone */
+	struct lone_waits *lone_waits;
 	struct quota *quota;
 	struct cluster_hints *cluster_hints;
 	struct residency *residency;

@@ -105,6 +105,7 @@ SCRIPTS = {
     "hanging_disks": ("no money is spent or lent before it is on the disk", 20),
     "inherited_batch": ("a restored node's crash writes off its calls beside an inherited batch", 8),
     "late_return": ("a node returns during the vote on its end", 8),
+    "lone_calls": ("a call that needs all of an account gets its turn", 40),
     "lone_rollback": ("a rolled-back node that starts alone erases no spend", 6),
     "lone_witness": ("a restored node waits for the only member that knows of a booking", 6),
     "long_partition": ("nodes that took each other for dead meet again", 20),

@@ -278,6 +278,7 @@ static bool ask_for_rest(struct model_call *call, const struct candidate *candid
 	paid_tokens = allowance_of(call, candidate) ? output_paid_tokens(call, candidate, reserved_nusd) : tokens;
 	ask_for_tokens(call, candidate, (tokens - paid_tokens) * call->budget.answer_count, nusd);
 	more->flexible = true;
+	more->held_nusd = call->base.limits.key.ask.nusd;
 	more->has_token_limit = call->payload.counts.output_bounded;
 	/* Only the first answer's finish is watched. */
 	more->takes_what_is_near = call->budget.open_ended && call->budget.answer_count == 1;
@@ -403,10 +404,8 @@ static enum admission insist(struct model_call *call, const struct candidate *ca
 	call->budget.insisted = true;
 	ask_for_rest(call, candidate, tokens);
 	limits->extension.flexible = limits->extension.granted = false;
-	if (call->budget.estimates && limits->lone) { /* without memory, it has to fit */
-		limits->lone->held_nusd = call->base.limits.key.ask.nusd;
+	if (call->budget.estimates && limits->lone) /* without memory, it has to fit */
 		limits->extension.lone = limits->lone;
-	}
 	return extend(call);
 }
 

@@ -58,7 +58,8 @@ enum call_step step_model_limit_key(struct call *base)
 		return step_limit_key(base);
 	if (call_busy_queue(call) && keep_behind(call) == CALL_REFUSE)
 		return CALL_REFUSE;
-	if (call_busy_queue(call) && money_keep_behind(call) == CALL_QUEUE)
+	if ((call_busy_queue(call) || call->request->worker->services->cluster) &&
+		money_keep_behind(call) == CALL_QUEUE)
 		return CALL_QUEUE;
 	key->ask.may_wait_for_money = true;
 	if (key->subject->scope_count)

@@ -1,12 +1,14 @@
 /*
  * How waiting meets money that other calls have reserved. Each budget, balance and run has up to three lines. Most
  * calls wait in the first, where small calls may pass them. A call that needs most of the account waits in the second,
- * which no call passes, or it would never fit. But if other nodes' calls are in its way, holding back this node's does
- * not help it, so it waits in the third, which all calls pass. A call holds no money while it waits, and no seat in its
- * other accounts' lines.
+ * which no call passes, or it would never fit. Other nodes' later calls wait for it too (lone_waits.h). While some node
+ * does not hear of that, it waits in the third, which all calls pass. A call holds no money while it waits, and no seat
+ * in its other accounts' lines.
  */
 #include "route/serve/model/queue/queue.h"
 
+#include "route/cluster/lone_waits.h"
+#include "route/metering/limits/accounts.h"
 #include "route/serve/call/revocation.h"
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/billing/reservation.h"
@@ -114,6 +116,49 @@ static void note_wait(struct model_call *call, const struct candidate *candidate
 			wanted_nusd(call, candidate), reservation_fitting_tokens(call, candidate, left_nusd));
 }
 
+/* ---- calls that wait at other nodes ---- */
+
+static struct lone_waits *lone_waits_of(const struct model_call *call)
+{
+	return CONFIG(CLUSTER) ? call->request->worker->services->lone_waits : NULL;
+}
+
+/* Returns the name that all nodes have for a budget or balance, or for the call's run if `scope` is NULL. */
+static uint64_t account_in_cluster(const struct model_call *call, const struct budget_scope *scope)
+{
+	if (!scope)
+		return call_run_hash(&call->base);
+	return scope->balance ? limit_accounts_name(scope->balance) : limit_accounts_name(scope->meter->accounts);
+}
+
+/* Whether an older call at another node needs most of the account that has this place in money_lines(). */
+static bool is_wanted_elsewhere(const struct model_call *call, unsigned place)
+{
+	const struct limit_request *key = &call->base.limits.key;
+	bool is_run = place == key->subject->budget_count + key->ask.hosted;
+
+	return lone_waits_of(call) && lone_waits_hold_back(lone_waits_of(call),
+					      account_in_cluster(call, is_run ? NULL : &key->subject->budgets[place]),
+					      call->request->received_ns, request_now_ns(call->request));
+}
+
+/* Asks the other nodes to hold back their later calls. False: not all of them do. */
+static bool tell_other_nodes(struct model_call *call, const struct budget_scope *scope)
+{
+	if (!lone_waits_of(call))
+		return true;
+	call->wait->money.lone_account = account_in_cluster(call, scope);
+	return lone_waits_tell(lone_waits_of(call), call->wait->money.lone_account, call->request->received_ns,
+		call->request->worker->shard);
+}
+
+void money_end_wait(struct model_call *call)
+{
+	if (lone_waits_of(call) && call->wait->money.lone_account)
+		lone_waits_end(lone_waits_of(call), call->wait->money.lone_account, call->request->worker->shard);
+	call->wait->money.lone_account = 0;
+}
+
 /* ---- waiting outside the queue ---- */
 
 /*
@@ -186,16 +231,22 @@ enum call_step money_keep_behind(struct model_call *call)
 {
 	const struct candidate *first = &call->plan.candidates[0];
 	uint64_t lines[MONEY_LINES];
-	bool may_wait =
-		call->base.limits.key.ask.nusd && call_may_queue_for_money(call) && fits_when_idle(call, INT64_MAX);
-	unsigned count = may_wait ? money_lines(call, lines) : 0;
+	unsigned count = 0;
 
-	for (unsigned i = 1; i < count; i += 2)
-		if (capacity_money_is_taken(call, lines[i]) && capacity_open_money_wait(call)) {
+	if (!call_busy_queue(call) &&
+		!(lone_waits_of(call) && lone_waits_exist(lone_waits_of(call), request_now_ns(call->request))))
+		return CALL_NEXT;
+	if (call->base.limits.key.ask.nusd && call_may_queue_for_money(call) && fits_when_idle(call, INT64_MAX))
+		count = money_lines(call, lines);
+	for (unsigned i = 1; i < count; i += 2) {
+		bool is_taken = capacity_money_is_taken(call, lines[i]);
+
+		if ((is_taken || is_wanted_elsewhere(call, i / 2)) && capacity_open_money_wait(call)) {
 			call->wait->money.is_behind_lone_call = true;
 			note_wait(call, first, lines[i - 1], 0);
-			return capacity_note_money(call, lines[i], NEED_TURN);
+			return capacity_note_money(call, lines[i], is_taken ? NEED_TURN : NEED_ROOM);
 		}
+	}
 	for (unsigned i = 0; i < count && !has_small_output(call); i += 2)
 		if (capacity_money_is_taken(call, lines[i]) && capacity_open_money_wait(call)) {
 			note_wait(call, first, lines[i], reservation_room(call, first).left_nusd);
@@ -204,50 +255,23 @@ enum call_step money_keep_behind(struct model_call *call)
 	return CALL_NEXT;
 }
 
-/* A call that leaves one such part of an account to others fits beside small calls, so they may pass it. */
-enum { SPARE_PARTS = 4 };
-
-/* What the cluster's answers to a try tell of other nodes. */
-struct elsewhere {
-	const struct budget_refusal *refusal; /* NULL: the run has refused the call */
-	int64_t idle_nusd;                    /* less their batches; INT64_MAX: not known */
-	int64_t withheld_nusd;                /* is left in all accounts by this node's count, but was not to be had */
-};
-
-/* Returns how much of what this node takes to be left in a budget or balance is reserved at other nodes. */
-static int64_t reserved_elsewhere_nusd(
-	const struct model_call *call, uint64_t line, int64_t left_nusd, const struct elsewhere *elsewhere)
-{
-	const struct budget_refusal *refusal = elsewhere->refusal;
-
-	if (!refusal || line_of_refusal(call, refusal) != line)
-		return elsewhere->withheld_nusd;
-	left_nusd -= MAX(budget_refusal_unspent_nusd(refusal) - refusal->reserved_nusd, 0);
-	return MAX(left_nusd, elsewhere->withheld_nusd);
-}
-
-/* Makes the call wait in one of the lines of the account that lacks the money for the candidate. */
+/*
+ * Makes the call wait in one of the lines of the account that lacks the money for the candidate. `idle_nusd` is what
+ * the cluster's answer has shown of that account's idle money, or INT64_MAX.
+ */
 static enum call_step wait_for_room(
-	struct model_call *call, const struct candidate *candidate, uint64_t line, const struct elsewhere *elsewhere)
+	struct model_call *call, const struct candidate *candidate, uint64_t line, int64_t idle_nusd)
 {
 	const struct budget_scope *scope = scope_at(call, candidate, line);
-	int64_t nusd = wanted_nusd(call, candidate), idle_nusd = INT64_MAX, elsewhere_nusd = 0;
 
-	if (scope) {
-		struct budget_room room = budget_room_of(scope, 1, call_moment(&call->base));
-
-		idle_nusd = room.idle_nusd;
-		elsewhere_nusd = reserved_elsewhere_nusd(call, line, room.left_nusd, elsewhere);
-	} else if (is_line_of_run(call, line)) {
-		idle_nusd = call_run_room(&call->base).idle_nusd;
-		elsewhere_nusd = call_run_elsewhere_nusd(&call->base);
-	}
-	if (nusd <= idle_nusd - idle_nusd / SPARE_PARTS)
+	if (scope)
+		idle_nusd = MIN(idle_nusd, budget_room_of(scope, 1, call_moment(&call->base)).idle_nusd);
+	else
+		idle_nusd = is_line_of_run(call, line) ? call_run_room(&call->base).idle_nusd : INT64_MAX;
+	if (!budget_is_most_of(wanted_nusd(call, candidate), idle_nusd))
 		return capacity_note_money(call, line, NEED_ROOM);
-	nusd = MIN(nusd, budget_nearly_all_nusd(MIN(idle_nusd, elsewhere->idle_nusd))); /* with that it runs alone */
-	if (call->request->settings->cluster.enabled && nusd > idle_nusd - elsewhere_nusd)
-		return capacity_note_money(call, third_line(line), NEED_ROOM);
-	return capacity_note_money(call, second_line(line), NEED_ROOM);
+	return capacity_note_money(
+		call, tell_other_nodes(call, scope) ? second_line(line) : third_line(line), NEED_ROOM);
 }
 
 /*
@@ -290,7 +314,6 @@ enum call_step money_wait_for_rest(struct model_call *call, const struct candida
 	const struct limit_extension *extension = &call->limits.extension;
 	uint64_t line = line_of_refusal(call, &extension->refusal);
 	const struct budget_room room = reservation_room(call, candidate);
-	struct elsewhere elsewhere = {&extension->refusal, INT64_MAX, 0};
 
 	if (call->limits.credential_busy) /* its reply brings the call back here */
 		return CALL_WAIT;
@@ -306,9 +329,8 @@ enum call_step money_wait_for_rest(struct model_call *call, const struct candida
 	note_wait(call, candidate, line, call->base.limits.key.ask.nusd); /* it has taken what was left */
 	if (!line || !call_may_queue_for_money(call))
 		return pause_for_money(call, candidate);
-	if (call->budget.widened_for == candidate && extension->reachable_nusd != INT64_MAX) /* it took an offer */
-		elsewhere = (struct elsewhere){&extension->refusal, extension->reachable_nusd, room.left_nusd};
-	return wait_for_room(call, candidate, line, &elsewhere);
+	return wait_for_room(
+		call, candidate, line, call->budget.widened_for == candidate ? extension->reachable_nusd : INT64_MAX);
 }
 
 static void count_refusal(const struct call *call)
@@ -365,5 +387,5 @@ enum call_step money_wait_or_refuse(struct model_call *call)
 		return CALL_REFUSE;
 	}
 	note_wait(call, first, line, left_at_refusal_nusd(call));
-	return wait_for_room(call, first, line, &(struct elsewhere){refusal_of(call), idle_at_refusal_nusd(call), 0});
+	return wait_for_room(call, first, line, idle_at_refusal_nusd(call));
 }

@@ -24,6 +24,7 @@ enum { MONEY_LINES = 2 * (LIMIT_BUDGETS_MAX + 1) };
 unsigned money_lines(const struct model_call *call, uint64_t lines[static MONEY_LINES]); /* of all that pays for it */
 uint32_t money_taken_entries(const struct model_call *call); /* as capacity_taken_entries() */
 enum call_step money_keep_behind(struct model_call *call);   /* CALL_NEXT: it may try */
+void money_end_wait(struct model_call *call);                /* needs call->wait */
 void money_skip_prices(struct call *base, unsigned count);   /* model_skip_prices() for a call that can wait */
 enum call_step money_wait_for_rest(struct model_call *call, const struct candidate *candidate);
 enum call_step money_wait_or_refuse(struct model_call *call); /* for a call that no rate limit has refused */

@@ -386,6 +386,7 @@ void wait_begin_call(struct model_call *call, const struct candidate *candidate)
 {
 	struct call_wait *wait = call->wait;
 
+	money_end_wait(call);
 	if (!wait->has_turn)
 		return;
 	wait->has_turn = false;
@@ -409,6 +410,7 @@ void wait_end(struct model_call *call)
 	uint64_t tokens = usage->prompt_tokens + usage->completion_tokens;
 
 	timer_disarm(request_timers(call->request), &wait->money_pause);
+	money_end_wait(call);
 	if (wait->joined)
 		leave_queue(call, tokens ? tokens : wait->ticket.estimated_tokens);
 	if (wait->joined || wait->money.since_ns)

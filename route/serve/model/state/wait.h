@@ -37,6 +37,7 @@ struct money_wait {
 	enum money_stage stage;
 	uint64_t since_ns;     /* 0: it has never lacked money */
 	uint64_t skipped_line; /* whose reservations have made this try skip a candidate; 0: none */
+	uint64_t lone_account; /* in which it has told other nodes that it waits; 0: none */
 	unsigned try_count;
 	unsigned earlier_attempts; /* how many the call had made when it last started over */
 	bool keeps_alive;          /* its head has gone out for that alone */

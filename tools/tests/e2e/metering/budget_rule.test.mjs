@@ -114,27 +114,6 @@ const anywhere = {
   },
 };
 
-const onThreeNodes = {
-  async "a call that waits for money at other nodes holds up no call at its own"(world) {
-    const small = short({ max_tokens: 4096 });
-    for (const account of [ofKey(5), ofKey(8), { ...ofKey(5), ...ofPerson(3) }, { key: { runs: { budget_usd: 5 } } }]) {
-      await world.openAccount(account, 10);
-      for (const node of world.nodes.slice(0, 2)) {
-        const count = world.bill.length + 1;
-        world.send(small, { node, user: "bob" });
-        await until(() => world.bill.length === count, "another node's call is sent");
-      }
-      assert.equal(await world.sendTogether(1, withPdf({ stream: true })), 2);
-      for (const body of [small, small, short()]) {
-        const count = world.bill.length + 1;
-        world.send(body, { user: "cleo" });
-        await until(() => world.bill.length === count, "a later call at the PDF's node is sent");
-      }
-      assert.equal((await finish(world, 5)).served, 6);
-    }
-  },
-};
-
 const onOneNode = {
   async "calls reserve what the manual's table says"(world) {
     for (const [body, usd] of [
@@ -304,11 +283,7 @@ const batches = {
 
 export const suites = [
   { name: "the rule on one node", open: (build) => openBilling(build, null, 1), tests: { ...anywhere, ...onOneNode } },
-  {
-    name: "the rule on three nodes",
-    open: (build) => openBilling(build, null, 3),
-    tests: { ...anywhere, ...onThreeNodes },
-  },
+  { name: "the rule on three nodes", open: (build) => openBilling(build, null, 3), tests: anywhere },
   { name: "the rule under exact limits", open: (build) => openBilling(build, "worst_case", 1), tests: exact },
   { name: "the rule over time", open: openBillingWithClock, tests: overTime },
   { name: "the rule for agents", open: (build) => openParallelTurns(build, 1), tests: { ...agents, ...counted } },
