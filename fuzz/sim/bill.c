@@ -163,12 +163,20 @@ static void check_cost_bounds(struct scenario *s, const struct call *call, const
 			(long long)cost, (long long)least, (long long)most);
 }
 
+/* A token has a byte at least, but the file of agents.h shows no page, and so counts as the manual says. */
+static int64_t most_estimated_tokens(const struct call *call)
+{
+	enum { UNREAD_FILE_TOKENS = 33000 };
+
+	return (int64_t)call->body_bytes + (call->has_file ? UNREAD_FILE_TOKENS : 0);
+}
+
 /* Beside what the one that served told, each other has no more of a prompt than was told of it or than its bytes. */
 static void check_failed_rest(
 	struct scenario *s, const struct call *call, const struct receipt *receipt, const struct attempt *served)
 {
 	struct figures whole = figures_of(receipt), rest = less(&whole, &served->figures);
-	int64_t most = (int64_t)(count_billable(receipt) * call->body_bytes);
+	int64_t most = count_billable(receipt) * most_estimated_tokens(call);
 
 	for (uint32_t n = 1; n <= call->attempt_count; n++)
 		most += n == call->served_by ? 0 : book_attempt(&s->book, call->id, n)->figures.prompt;
@@ -236,8 +244,7 @@ static void check_rest(struct scenario *s, const struct call *call, const struct
 			call->id, (long long)rest.prompt, (long long)rest.completion);
 	if (is_nothing(&rest) && was_bought(s, call, receipt, served, outrun))
 		WRONG(s, "call %u: nothing was paid for what was outrun", call->id);
-	/* A token has a byte at least. */
-	if (receipt->tokens_estimated && !told && (rest.prompt == 0 || (size_t)rest.prompt > call->body_bytes))
+	if (receipt->tokens_estimated && !told && (rest.prompt == 0 || rest.prompt > most_estimated_tokens(call)))
 		WRONG(s, "call %u: %lld tokens of a prompt of %zu bytes that was outrun", call->id,
 			(long long)rest.prompt, call->body_bytes);
 }
@@ -267,7 +274,8 @@ static void check_estimate(struct scenario *s, const struct call *call, const st
 		const struct attempt *attempt = book_attempt(&s->book, call->id, n);
 		const struct figures billed = invoice_figures(s, attempt);
 
-		prompts_nusd += scenario_cost_nusd(s, attempt->model, &(struct figures){.prompt = billed.prompt, .cached = billed.cached});
+		prompts_nusd += scenario_cost_nusd(
+			s, attempt->model, &(struct figures){.prompt = billed.prompt, .cached = billed.cached});
 	}
 	if (MAX(booked_nusd, prompts_nusd) - MIN(booked_nusd, prompts_nusd) > prompts_nusd / OFF_PARTS)
 		scenario_break(s, "an estimate is near the provider's bill",

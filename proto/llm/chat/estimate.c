@@ -3,13 +3,13 @@
 
 #include "core/hex.h"
 #include "core/simd.h"
+#include "proto/llm/chat/files.h"
 #include "proto/llm/chat/signature.h"
 
 #include <sys/param.h>
 
 enum {
 	MILLI = 1000,
-	MEDIA_TOKENS = 765,        /* an image of high detail; of other media as good as any figure */
 	MESSAGE_TOKENS = 3,        /* around each message, and to begin the answer */
 	MEDIA_BYTES_LEAST = 256,   /* a longer string that begins with so much of base64's letters alone is no text */
 	TEXT_BYTES_MOST = 1 << 20, /* of a request; what is beyond is taken for four bytes a token */
@@ -257,14 +257,16 @@ struct walk {
 	bool samples;
 	bool plain; /* without vector code */
 	struct runs runs;
+	struct slice key; /* the latest */
+	struct files files;
 	uint64_t tokens, bytes; /* of texts */
 };
 
 /* Members of a request's root that the model reads: those of the conversation, and those that describe tools. */
 static void enter(struct walk *w, struct slice key)
 {
-	static const struct slice said[] = {
-		{"messages", 8}, {"system", 6}, {"input", 5}, {"instructions", 12}, {"prompt", 6}, {"contents", 8}, {"systemInstruction", 17}};
+	static const struct slice said[] = {{"messages", 8}, {"system", 6}, {"input", 5}, {"instructions", 12},
+		{"prompt", 6}, {"contents", 8}, {"systemInstruction", 17}};
 	static const struct slice described[] = {
 		{"tools", 5}, {"functions", 9}, {"response_format", 15}, {"text", 4}, {"output_config", 13}};
 
@@ -425,6 +427,8 @@ static void take_key(struct walk *w, struct slice key, bool *frame)
 {
 	if (w->depth == 1)
 		enter(w, key);
+	w->key = key;
+	files_see_key(&w->files, w->depth, key);
 	*frame = !w->schemas && is_frame(key);
 	if (w->counts && slice_equal(key, SLICE("role")))
 		w->tokens += MESSAGE_TOKENS;
@@ -434,10 +438,14 @@ static void take_key(struct walk *w, struct slice key, bool *frame)
 
 static void take_value(struct walk *w, struct slice value, bool frame)
 {
-	if (!w->counts || frame)
+	const bool counts = w->counts && !frame, media = counts && is_media(value);
+
+	if (w->depth == 1 || (w->counts && !w->schemas))
+		files_see_string(&w->files, w->depth, w->key, value, media);
+	if (!counts)
 		return;
-	if (is_media(value)) /* bare letters may be text after all, which has no more tokens than bytes */
-		w->tokens += names_media(value) ? MEDIA_TOKENS : MIN(value.size, MEDIA_TOKENS);
+	if (media) /* bare letters may be text after all, which has no more tokens than bytes */
+		w->tokens += names_media(value) ? FILES_IMAGE_TOKENS : MIN(value.size, FILES_IMAGE_TOKENS);
 	else
 		count_string(w, value);
 }
@@ -454,14 +462,13 @@ static bool begins_listed_number(const struct walk *w)
 	return at[-1] == '[' || at[-1] == ',';
 }
 
-static uint64_t estimate(struct slice json, bool plain)
+static uint64_t estimate(struct slice json, struct walk w)
 {
-	struct walk w = {.at = json.data,
-		.end = json.data + json.size,
-		.samples = json.size >= SAMPLED_REQUEST_BYTES,
-		.plain = plain};
 	bool frame = false;
 
+	w.at = json.data;
+	w.end = json.data + json.size;
+	w.samples = json.size >= SAMPLED_REQUEST_BYTES;
 	while (w.at < w.end) {
 		char c = *w.at;
 
@@ -474,6 +481,8 @@ static uint64_t estimate(struct slice json, bool plain)
 				take_value(&w, string, frame);
 			continue;
 		}
+		if (c == '}')
+			files_see_end(&w.files, w.depth);
 		if (c == '{' || c == '[')
 			w.depth++;
 		else if (c == '}' || c == ']')
@@ -485,15 +494,20 @@ static uint64_t estimate(struct slice json, bool plain)
 		w.at++;
 	}
 	end_run(&w.runs);
-	return MESSAGE_TOKENS + w.tokens + (w.runs.milli + MILLI - 1) / MILLI;
+	return MESSAGE_TOKENS + w.tokens + files_tokens(&w.files) + (w.runs.milli + MILLI - 1) / MILLI;
 }
 
 uint64_t estimate_request(struct slice json)
 {
-	return estimate(json, false);
+	return estimate(json, (struct walk){0});
+}
+
+uint64_t estimate_messages(struct slice json)
+{
+	return estimate(json, (struct walk){.depth = 2, .counts = true});
 }
 
 uint64_t estimate_request_plain(struct slice json)
 {
-	return estimate(json, true);
+	return estimate(json, (struct walk){.plain = true});
 }

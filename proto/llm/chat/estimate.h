@@ -13,9 +13,10 @@ uint64_t estimate_text(struct slice text);
 
 /*
  * Of a request's body in any dialect, valid JSON: what its messages, prompts, instructions, tools and schemas say, each
- * message's frame, and a flat figure for each image, file or sound, whose bytes are no text.
+ * message's frame, a flat figure for each image, and its files by their pages or size (files.h).
  */
 uint64_t estimate_request(struct slice json);
 uint64_t estimate_request_plain(struct slice json); /* the same without vector code */
+uint64_t estimate_messages(struct slice json);      /* of a request's last messages, from the first one's brace on */
 
 #endif

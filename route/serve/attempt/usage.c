@@ -79,10 +79,19 @@ static bool has_items(const struct attempt *attempt)
 	return items && items->count && !items->of_tools && !attempt->long_answer;
 }
 
+/* A file's estimate may exceed what the model reads, or the bound for which a budget has reserved. */
 void attempt_estimate_prompt(struct attempt *attempt)
 {
-	if (!attempt->notes.prompt_estimate && attempt->payload->body.data && !payload_is_media(attempt->payload))
-		attempt->notes.prompt_estimate = estimate_request(attempt->payload->body);
+	const struct payload *payload = attempt->payload;
+	const struct candidate *candidate = attempt->candidate;
+	uint64_t most_tokens = candidate->model->context_window;
+
+	if (attempt->notes.prompt_estimate || !payload->body.data || payload_is_media(payload))
+		return;
+	most_tokens = most_tokens ? MAX(most_tokens, payload->body.size) : UINT64_MAX;
+	if (candidate->most_nusd && candidate->bound_tokens)
+		most_tokens = candidate->bound_tokens;
+	attempt->notes.prompt_estimate = MIN(estimate_request(payload->body), most_tokens);
 }
 
 /* Estimates output tokens from bytes, but no more than the provider's limit, which is what a budget reserved. */

@@ -138,7 +138,7 @@ enum call_step step_model_abandon(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 
-	if (!unfinished_await_usage(call))
+	if (!unfinished_await_usage(call, money_is_awaited))
 		return step_abandon(base);
 	if (!unfinished_step_aside(call))
 		return CALL_AWAIT;

@@ -1,6 +1,8 @@
 /* Estimates of tokens: the cost of each kind of run, and what of a request is said to the model. */
 #include "proto/llm/chat/estimate.h"
 
+#include "core/base64.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -148,12 +150,127 @@ static void large_media(void **state)
 	free(json);
 }
 
+enum { PAGE = 1500, IMAGE = 765, UNREAD = 32000, STORED = 8000, WORDS_MAX = 40 };
+
+/* Checks a request with one part, in which @ stands for `code`. */
+static void assert_part(const char *part, struct slice code, uint64_t tokens)
+{
+	const char *mark = strchr(part, '@');
+	size_t capacity = code.size + 512;
+	char *json = malloc(capacity);
+	uint64_t found;
+	int size;
+
+	assert_non_null(json);
+	size = snprintf(json, capacity, "{'messages':[{'content':[%.*s%.*s%s,{'type':'text','text':'one'}]}]}",
+		(int)(mark - part), part, (int)code.size, code.data, mark + 1);
+	for (char *quote = json; (quote = strchr(quote, '\'')); quote++)
+		*quote = '"';
+	found = estimate_request(slice_of(json, (size_t)size));
+	if (found < tokens || found > tokens + WORDS_MAX)
+		fail_msg("%s: %llu, not %llu", part, (unsigned long long)found, (unsigned long long)tokens);
+	free(json);
+}
+
+/* Returns `opening`, and `count` times `repeated` with noise between, in base64. The next call reuses the memory. */
+static struct slice encoded(const char *opening, const char *repeated, unsigned count, unsigned noise_bytes)
+{
+	static char plain[1 << 20], memory[BASE64_BYTES(sizeof(plain))];
+	struct text code = text_over(memory, sizeof(memory));
+	char *end = stpcpy(plain, opening);
+
+	for (unsigned i = 0; i < count; i++) {
+		end = stpcpy(end, repeated);
+		for (unsigned j = 0; j < noise_bytes; j++)
+			*end++ = (char)random();
+	}
+	base64_encode(&code, slice_of(plain, (size_t)(end - plain)));
+	return text_slice(&code);
+}
+
+#define PDF_OPENING "%PDF-1.5\n<</Type/Catalog/PageMode/UseNone>> <</Type /Pages>>"
+#define PDF_PAGE "<</Type /Page/Parent 2 0 R>> <</Length 9>>stream\n"
+#define FILE_PART "{'type':'file','file':{'file_data':'data:application/pdf;base64,@'}}"
+
+static void files_count_by_their_pages(void **state)
+{
+	static const char *const parts[] = {FILE_PART, "{'file':{'file_data':'@','filename':'a.pdf'},'type':'file'}",
+		"{'type':'input_file','file_data':'data:application/pdf;base64,@'}",
+		"{'source':{'data':'@','media_type':'application/pdf','type':'base64'},'type':'document'}",
+		"{'type':'tool_result','content':[{'type':'document','source':{'type':'base64','data':'@'}}]}",
+		"{'type':'document_url','document_url':'data:application/pdf;base64,@'}",
+		"{'inlineData':{'data':'@','mimeType':'application/pdf'}}"};
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(parts); i++) {
+		assert_part(parts[i], encoded(PDF_OPENING, PDF_PAGE, 1, 900000), PAGE);
+		assert_part(parts[i], encoded(PDF_OPENING, PDF_PAGE, 600, 44 + (unsigned)i), 600 * PAGE);
+	}
+	assert_part(FILE_PART,
+		encoded("%PDF-1.5\n<</Type/ObjStm/Length 9>> <</Subtype/Image/Length 9>> <</Length1 9/Length 9>>",
+			"<</Length 9>>stream\n", 12, 500),
+		12 * PAGE);
+	assert_part(FILE_PART, encoded("%PDF-1.5\n", "", 1, 500), UNREAD + IMAGE);
+}
+
+static void escapes_hide_no_page(void **state)
+{
+	static char json[1 << 18];
+	struct slice code = encoded(PDF_OPENING, PDF_PAGE, 100, 500);
+	char *end = json;
+
+	(void)state;
+	for (size_t i = 0; i < code.size; i++) {
+		const char plain[] = {code.data[i], 0};
+
+		end = stpcpy(end, plain[0] == '/' ? "\\/" : plain[0] == '+' ? "\\u002B" : plain);
+		end = stpcpy(end, i % 76 == 75 ? "\\r\\n" : "");
+	}
+	assert_part(FILE_PART, slice_of(json, (size_t)(end - json)), 100 * PAGE);
+}
+
+static void other_files_count_by_their_size(void **state)
+{
+	(void)state;
+	assert_part(FILE_PART, encoded("", "one,two,three4\n", 30000, 0), 120000);
+	assert_part(FILE_PART, encoded("PK\3\4", "", 1, 14996), 4000);
+	assert_part(FILE_PART, encoded("PK\3\4", "", 1, 900000), UNREAD + IMAGE);
+	assert_part("{'type':'input_audio','input_audio':{'data':'@'}}", encoded("", "", 1, 960000), 2000);
+	assert_part("{'inlineData':{'mimeType':'image/png','data':'@'}}", encoded("", "", 1, 960000), IMAGE);
+	assert_part("{'type':'redacted_thinking','data':'@'}", encoded("", "", 1, 960000), IMAGE);
+}
+
+static void what_is_only_named_counts_once(void **state)
+{
+	static const struct {
+		const char *part;
+		uint64_t tokens;
+	} table[] = {
+		{"{'type':'file','file':{'file_id':'@'}},{'file_id':'b','type':'input_file'}", UNREAD},
+		{"{'type':'input_file','file_url':'https://example.com/@'}", UNREAD + IMAGE},
+		{"{'type':'document','source':{'type':'file','file_id':'@'}}", UNREAD},
+		{"{'fileData':{'fileUri':'gs://b/@'}}", UNREAD},
+		{"{'type':'item_reference','id':'@'}", STORED},
+		{"{'source':{'type':'file','file_id':'@'},'type':'image'}", IMAGE},
+		{"{'file_id':'@','type':'input_image'}", IMAGE},
+		{"{'fileData':{'fileUri':'gs://b/@','mimeType':'image/png'}}", IMAGE},
+		{"{'type':'tool_use','input':{'file_id':'@'}},{'type':'document','source':{'type':'text','data':'a'}}",
+			0},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(table); i++)
+		assert_part(table[i].part, SLICE("a"), table[i].tokens);
+	assert_int_equal(estimate_request(SLICE("{\"previous_response_id\":\"resp_1\"}")), 3 + STORED);
+	assert_int_equal(estimate_request(SLICE("{\"previous_response_id\":null,\"user\":\"a\"}")), 3);
+}
+
 /* Writes runs of all kinds and lengths, and now and then ends the string. */
 static char *write_runs(char *end, const char *most)
 {
-	static const char *const characters[] = {"a", "n", "u", "z", "A", "Z", "0", "9", " ", " ", ".", "@", "[", "`", "{",
-		"/", ":", "\x7f", "\\n", "\\t", "\\r", "\\b", "\\\\", "\\\"", "\\u0061", "\\u0020", "é", "今", "\n",
-		"\\é"};
+	static const char *const characters[] = {"a", "n", "u", "z", "A", "Z", "0", "9", " ", " ", ".", "@", "[", "`",
+		"{", "/", ":", "\x7f", "\\n", "\\t", "\\r", "\\b", "\\\\", "\\\"", "\\u0061", "\\u0020", "é", "今",
+		"\n", "\\é"};
 	static const char *const between[] = {"\",\"", "\",false,\"", "\",10,\"", "\":\""};
 
 	while (end < most) {
@@ -190,7 +307,9 @@ static void vector_code_counts_as_plain_code_does(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(texts), cmocka_unit_test(requests),
-		cmocka_unit_test(large_media), cmocka_unit_test(large_texts),
+		cmocka_unit_test(large_media), cmocka_unit_test(files_count_by_their_pages),
+		cmocka_unit_test(escapes_hide_no_page), cmocka_unit_test(other_files_count_by_their_size),
+		cmocka_unit_test(what_is_only_named_counts_once), cmocka_unit_test(large_texts),
 		cmocka_unit_test(a_sample_comes_within_five_percent),
 		cmocka_unit_test(vector_code_counts_as_plain_code_does)};
 

@@ -35,6 +35,8 @@ void bill_sum(const struct model_call *call, const struct attempt *attempt, stru
 void limits_settle_credential(struct model_call *call, const struct limit_use *use);
 uint64_t model_tokens(const struct call *base, const struct limit_request *limit);
 unsigned call_caller_slot(const struct model_call *call); /* by its key and signed-in person; callers may share one */
+/* Takes one of the `burst` uses that the caller has in `slots`. One comes back every `each_s`. False: none is left. */
+bool call_take_ration(const struct model_call *call, _Atomic uint32_t *slots, uint32_t each_s, uint32_t burst);
 void model_skip_prices(struct call *base, unsigned count);
 void model_settle(struct call *base, struct limit_use *use);
 

@@ -84,19 +84,19 @@ unsigned call_caller_slot(const struct model_call *call)
 	return hash % MODEL_CALLER_SLOTS;
 }
 
-/* Whether to believe a cut call's guessed cache read. Each key or signed-in person is believed once a minute. */
-static bool take_benefit_of_doubt(const struct model_call *call)
+bool call_take_ration(const struct model_call *call, _Atomic uint32_t *slots, uint32_t each_s, uint32_t burst)
 {
-	_Atomic uint32_t *until_s = &call_first_shard(&call->base)->models->doubted_until_s[call_caller_slot(call)];
-	uint32_t now_s = (uint32_t)(request_now_ns(call->request) / NS_PER_S), seen_s;
+	_Atomic uint32_t *paid_s = &slots[call_caller_slot(call)];
+	uint32_t now_s = (uint32_t)(request_now_ns(call->request) / NS_PER_S), seen_s = *paid_s;
 
-	seen_s = *until_s;
-	return seen_s <= now_s && atomic_compare_exchange_strong(until_s, &seen_s, now_s + LIMIT_MINUTE_NS / NS_PER_S);
+	return seen_s <= now_s + (burst - 1) * each_s &&
+	       atomic_compare_exchange_strong(paid_s, &seen_s, MAX(seen_s, now_s) + each_s);
 }
 
 /*
  * Lowers the cached tokens of a cut call. A caller can invent a history and hang up, so a guessed cache read takes no
- * greater share of the prompt off a `tpm` than was left out at the call's admission.
+ * greater share of the prompt off a `tpm` than was left out at the call's admission. What only another node may
+ * have seen is believed once a minute.
  */
 static void doubt_guessed_cache(struct model_call *call, struct limit_use *use)
 {
@@ -105,7 +105,8 @@ static void doubt_guessed_cache(struct model_call *call, struct limit_use *use)
 
 	if (!latest || !latest->usage.estimated || latest->notes.prompt_counted || !call->limits.prompt_tokens)
 		return;
-	if (call->limits.guessed_tokens && !take_benefit_of_doubt(call))
+	if (call->limits.guessed_tokens && !call_take_ration(call, call_first_shard(&call->base)->models->doubts_paid_s,
+						   LIMIT_MINUTE_NS / NS_PER_S, 1))
 		call->limits.known_tokens -= MIN(call->limits.guessed_tokens, call->limits.known_tokens);
 	call->limits.guessed_tokens = 0; /* the settlement may be repeated */
 	known_tokens = latest->usage.prompt_tokens * call->limits.known_tokens / call->limits.prompt_tokens;

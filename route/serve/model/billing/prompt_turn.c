@@ -6,6 +6,7 @@
 #include "route/serve/model/billing/prompt_turn.h"
 
 #include "core/seeded_hash.h"
+#include "proto/llm/chat/estimate.h"
 
 enum { LIFETIME_S = 300, LONG_LIFETIME_S = 3600 };
 
@@ -95,13 +96,16 @@ static void find_before(const struct model_call *call, struct prompt_turn *turn)
 /* Estimates the messages from `first` on, and notes whether they have a file. */
 static uint64_t tokens_from(struct prompt_turn *turn, const struct json_parser *json, json_ref messages, json_ref first)
 {
+	struct slice all = json_raw(json, messages);
 	struct prompt_bound rest;
 
 	if (first == JSON_NONE)
 		return 0;
 	prompt_bound_read_rest(json, messages, first, &rest);
 	turn->has_file |= rest.files || rest.images;
-	return prompt_bound_estimate(&rest);
+	if (!rest.files)
+		return prompt_bound_estimate(&rest);
+	return estimate_messages(slice_after(all, (size_t)(json_raw(json, first).data - all.data)));
 }
 
 /* The count of the turn before saves a walk through the whole history. */

@@ -5,8 +5,10 @@
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/billing/cost.h"
 #include "route/serve/attempt/trace.h"
+#include "route/serve/model/billing/prompt_count.h"
 #include "route/serve/model/billing/prompt_guess.h"
 #include "route/serve/model/billing/prompt_turn.h"
+#include "route/serve/model/billing/reservation.h"
 #include "route/serve/model/billing/savings.h"
 #include "route/serve/model/billing/service_tier.h"
 #include "route/metering/money/hourly.h"
@@ -29,14 +31,18 @@ static void cap_estimate(
 		*cost = hourly_cap(*cost, MAX(most_nusd, call->bill.earlier.cost.total_nusd), items);
 }
 
-/* Lowers a prompt's estimate to the bound from the provider's count, which is more exact. */
-static void cap_estimated_prompt(const struct model_call *call, struct attempt *attempt)
+/* Prefers the provider's earlier count to an estimate. A file that has come since is bounded only by the window. */
+static void use_earlier_count(const struct model_call *call, struct attempt *attempt)
 {
-	if (attempt->usage.present || attempt->notes.items || !call->budget.counted.tokens ||
-		!attempt->candidate->covered_bytes)
+	const struct counted_bound *counted = &call->budget.counted;
+	uint64_t *tokens = &attempt->notes.prompt_estimate;
+
+	if (attempt->usage.present || attempt->notes.items || attempt->long_answer ||
+		!prompt_is_counted_for(call, attempt->candidate))
 		return;
 	attempt_count_usage(attempt); /* makes the estimate, from which the charge counts again */
-	attempt->notes.prompt_estimate = MIN(attempt->notes.prompt_estimate, call->budget.prompt_tokens);
+	if (*tokens < counted->likely_tokens || counted->tokens < price_window_tokens(call, attempt->candidate))
+		*tokens = MIN(counted->likely_tokens, attempt->candidate->bound_tokens);
 }
 
 /* Gives an attempt without usage the tier, speed and place of its request, since it was most likely served as asked. */
@@ -49,11 +55,16 @@ static void assume_asked_way(const struct model_call *call, struct attempt *atte
 		attempt->usage.way = way_or(attempt->usage.way, service_tier_as_sent(call, attempt->candidate, asked));
 }
 
-void unfinished_charge(struct model_call *call, struct attempt *attempt)
+static void estimate_usage(const struct model_call *call, struct attempt *attempt)
 {
 	assume_asked_way(call, attempt);
 	attempt_count_unfinished_usage(attempt);
-	cap_estimated_prompt(call, attempt);
+	use_earlier_count(call, attempt);
+}
+
+void unfinished_charge(struct model_call *call, struct attempt *attempt)
+{
+	estimate_usage(call, attempt);
 	if (call->body.turn)
 		prompt_guess_usage(call, attempt);
 	bill_charge(call, attempt);
@@ -121,14 +132,16 @@ void unfinished_leave_uncharged(struct model_call *call, const struct attempt *a
 
 /* ---- a crash ---- */
 
-/* Every call pays for this estimate, so it reads none of the prompt. */
+/* Every call pays for this estimate, so it reads none of the prompt. 0: the prompt is light, and has to be read. */
 static uint64_t quick_prompt_tokens(const struct model_call *call)
 {
-	if (call->body.turn)
-		return call->body.turn->tokens;
-	if (call->body.prompt.messages)
-		return prompt_bound_estimate(&call->body.prompt);
-	return howmany(call->payload.body.size, USAGE_BYTES_PER_TOKEN);
+	const struct prompt_bound *prompt = &call->body.prompt;
+
+	if (call->body.turn && !prompt->unbounded.data)
+		return MAX(call->body.turn->tokens, 1);
+	if ((prompt->files || prompt->unbounded.data) && payload_is_light(&call->payload))
+		return 0;
+	return prompt->messages ? prompt_bound_estimate(prompt) : call->payload.body.size / USAGE_BYTES_PER_TOKEN + 1;
 }
 
 /* Works out what unfinished_charge() would charge now, and leaves the attempt as it was. */
@@ -138,11 +151,11 @@ static void charge_so_far(
 	const struct usage usage = attempt->usage;
 	const struct usage_notes notes = attempt->notes;
 	const uint64_t ended_ns = attempt->whole.ended_ns;
+	const uint64_t most_tokens = attempt->candidate->bound_tokens ? attempt->candidate->bound_tokens : UINT64_MAX;
 
 	if (!notes.prompt_estimate)
-		attempt->notes.prompt_estimate = MAX(quick_prompt_tokens(call), 1);
-	assume_asked_way(call, attempt);
-	attempt_count_unfinished_usage(attempt);
+		attempt->notes.prompt_estimate = MIN(quick_prompt_tokens(call), most_tokens);
+	estimate_usage(call, attempt);
 	if (call->body.turn)
 		prompt_guess_usage_so_far(call, attempt);
 	attempt_count_usage(attempt);
@@ -204,17 +217,39 @@ void unfinished_note_pause(struct model_call *call)
 /* ---- the wait ---- */
 
 #define WAIT_MAX_NS (3600 * NS_PER_S)
+#define WAIT_IN_THE_WAY_NS (5 * NS_PER_S)
 
 /* The wait pins the request's head and body, which the attempt still reads. */
 struct usage_wait {
 	struct list link; /* in shard->usage_waits */
 	struct timer timer;
 	struct model_call *call;
+	bool (*is_awaited)(const struct model_call *call);
+	uint64_t watched_until_ns;    /* 0: the timer ends the wait, and does not look for calls that wait */
 	uint64_t output_bytes;        /* of the attempt, when its client left */
 	_Atomic uint8_t *aside_count; /* its caller's; NULL: the call counts in its limits of concurrency */
 	bool is_over;                 /* the gateway hangs up */
 	bool ended;                   /* the call no longer needs the pin */
 };
+
+/*
+ * Whether to hang up for calls that wait for this one's money. Both together could cost two worst cases, so it cannot
+ * be read on beside them. An estimate may be far too low, and here the caller can bring it about, so it has a ration.
+ */
+static bool gives_way(struct usage_wait *wait)
+{
+	enum { RATION_S = 8 * 3600, RATION_BURST = 3, UNSEEN_BYTES_PER_S = 100 * USAGE_BYTES_PER_TOKEN };
+	struct model_call *call = wait->call;
+	struct attempt *attempt = call->attempts.latest;
+	uint64_t took_s = (request_now_ns(call->request) - attempt->whole.begun_ns) / NS_PER_S;
+
+	if (call->base.step != CALL_AWAIT || !attempt_is_running(attempt) || !wait->is_awaited(call) ||
+		!call_take_ration(call, call_first_shard(&call->base)->models->hang_ups_paid_s, RATION_S, RATION_BURST))
+		return false;
+	if (!attempt_shows_output(attempt))
+		attempt->output_bytes = MAX(attempt->output_bytes, took_s * UNSEEN_BYTES_PER_S);
+	return true;
+}
 
 /* Ends the wait for an attempt's usage. Runs from a timer, since interrupting or unpinning may free the call. */
 static void end_wait(struct timer *timer)
@@ -224,6 +259,10 @@ static void end_wait(struct timer *timer)
 
 	if (request_postpones(call->request, timer))
 		return;
+	if (request_now_ns(call->request) < wait->watched_until_ns && !gives_way(wait)) {
+		timer_arm(request_timers(call->request), timer, request_now_ns(call->request) + NS_PER_S);
+		return;
+	}
 	if (!wait->ended) { /* a call that has its usage ends by itself */
 		wait->is_over = true;
 		if (call->base.step == CALL_AWAIT)
@@ -238,6 +277,7 @@ static void end_wait(struct timer *timer)
 
 static void end_wait_soon(struct usage_wait *wait)
 {
+	wait->watched_until_ns = 0;
 	timer_arm(request_timers(wait->call->request), &wait->timer, request_now_ns(wait->call->request));
 }
 
@@ -397,18 +437,29 @@ static bool has_room(const struct model_call *call)
 	return count < WORKSPACE_WAITS_MAX && bytes < WORKSPACE_BYTES_MAX;
 }
 
-static bool begin_wait(struct model_call *call)
+/* Whether no call like this one fits beside it. An exact limit needs the count, and a retry may want the response. */
+static bool fills_budget(const struct model_call *call)
 {
+	return call->budget.estimates && !unfinished_keeps_replay(call) &&
+	       call->base.limits.key.ask.nusd > reservation_room(call, call->attempts.latest->candidate).idle_nusd / 2;
+}
+
+static bool begin_wait(struct model_call *call, bool (*is_awaited)(const struct model_call *call))
+{
+	const uint64_t now_ns = request_now_ns(call->request);
 	struct usage_wait *wait = has_room(call) ? arena_alloc(&call->request->arena, sizeof(*wait)) : NULL;
 
 	if (!wait)
 		return false;
-	*wait = (struct usage_wait){.call = call, .output_bytes = call->attempts.latest->output_bytes};
+	*wait = (struct usage_wait){
+		.call = call, .is_awaited = is_awaited, .output_bytes = call->attempts.latest->output_bytes};
 	list_init(&wait->link);
 	list_append(&call->shard->usage_waits, &wait->link);
 	timer_init(&wait->timer, end_wait);
-	timer_arm(request_timers(call->request), &wait->timer, request_now_ns(call->request) + WAIT_MAX_NS);
 	call->body.usage_wait = wait;
+	wait->watched_until_ns = fills_budget(call) ? now_ns + WAIT_MAX_NS : 0;
+	timer_arm(request_timers(call->request), &wait->timer,
+		now_ns + (wait->watched_until_ns ? WAIT_IN_THE_WAY_NS : WAIT_MAX_NS));
 	http_pin(call->request->http);
 	if (call->base.idempotency && call->payload.stream) /* it is not kept, so a retry need not wait for it */
 		idempotency_close(call->base.idempotency);
@@ -419,7 +470,7 @@ static bool begin_wait(struct model_call *call)
 	return true;
 }
 
-bool unfinished_await_usage(struct model_call *call)
+bool unfinished_await_usage(struct model_call *call, bool (*is_awaited)(const struct model_call *call))
 {
 	struct attempt *attempt = call->attempts.latest;
 
@@ -429,7 +480,7 @@ bool unfinished_await_usage(struct model_call *call)
 		(call->body.usage_wait && call->body.usage_wait->is_over))
 		return false;
 	unfinished_look_for_files(call);
-	if (!unfinished_is_worth_waiting(call, attempt) || (!call->body.usage_wait && !begin_wait(call)))
+	if (!unfinished_is_worth_waiting(call, attempt) || (!call->body.usage_wait && !begin_wait(call, is_awaited)))
 		return false;
 	timer_disarm(request_timers(call->request), &call->attempts.hedge_timer);
 	attempt_read_on(attempt);

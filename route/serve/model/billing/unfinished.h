@@ -31,9 +31,9 @@ void unfinished_note_pause(struct model_call *call);
 
 /*
  * Lets the running attempt go on after the client has left, if its usage is worth waiting for. Returns true if so; the
- * call then makes no other attempt.
+ * call then makes no other attempt. is_awaited() tells whether other calls wait for the money that it has reserved.
  */
-bool unfinished_await_usage(struct model_call *call);
+bool unfinished_await_usage(struct model_call *call, bool (*is_awaited)(const struct model_call *call));
 
 /*
  * For a call that waits. True: it is now one of the eight of its caller that leave their limits of concurrency, so that

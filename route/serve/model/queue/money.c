@@ -84,6 +84,17 @@ uint32_t money_taken_entries(const struct model_call *call)
 	return entries;
 }
 
+bool money_is_awaited(const struct model_call *call)
+{
+	struct node_queue *busy = call_busy_queue(call);
+	uint64_t lines[MONEY_LINES];
+
+	for (unsigned count = busy ? money_lines(call, lines) : 0; count--;)
+		if (board_read(&busy->queue.board, lines[count]) == LINE_CONTENDED)
+			return true;
+	return false;
+}
+
 /* Returns the budget or balance whose first line this is. NULL: it is the run's, or that of another model's budget. */
 static const struct budget_scope *scope_at(
 	const struct model_call *call, const struct candidate *candidate, uint64_t line)

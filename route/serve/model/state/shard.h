@@ -39,7 +39,8 @@ struct model_shard {
 	uint64_t rations_paid_ns[MODEL_RATION_SLOTS]; /* by model; when the samples so far are earned: sample.c */
 	uint64_t queries_paid_ns[MODEL_RATION_SLOTS]; /* likewise by key: count_query.c */
 	/* By call_caller_slot(), for all shards. */
-	_Atomic uint32_t doubted_until_s[MODEL_CALLER_SLOTS]; /* billing/limits.c */
+	_Atomic uint32_t doubts_paid_s[MODEL_CALLER_SLOTS];   /* billing/limits.c */
+	_Atomic uint32_t hang_ups_paid_s[MODEL_CALLER_SLOTS]; /* billing/unfinished.c */
 	_Atomic uint8_t aside_counts[MODEL_CALLER_SLOTS];     /* billing/unfinished.c */
 };
 

@@ -56,6 +56,11 @@ function think(account, body, tokens) {
   return chatUsage(10, output, output - 1);
 }
 
+// The same for a request that is cut. The gateway takes one that is `dropped` without a response to be free.
+function thinkInVain(account, body, tokens, dropped = false) {
+  account.unseenUsd += usd(dropped ? 10 : 0, think(account, body, tokens).completion_tokens);
+}
+
 // Calls one after the other, until the budget refuses.
 async function askUntilRefused(world, account, most, body) {
   while (account.calls < most) {
@@ -143,16 +148,16 @@ const cut = {
     const endings = [
       ["hasty", false, () => {}],
       ["hasty", true, () => {}],
-      ["thinker", false, (response) => setTimeout(() => response.destroy(), 600)],
+      ["thinker", false, (response) => setTimeout(() => response.destroy(), 600), true],
       [
         "thinker",
         true,
         (response) => response.writeHead(200, EVENTS).write(chunk({ content: "Hi" }), () => response.destroy()),
       ],
     ];
-    for (const [model, stream, end] of endings) {
+    for (const [model, stream, end, dropped] of endings) {
       const account = await openAccount(world, 1);
-      await world.answer(({ body }, response) => (think(account, body, 30000), end(response), response));
+      await world.answer(({ body }, response) => (thinkInVain(account, body, 30000, dropped), end(response), response));
       await askUntilRefused(world, account, 4, { model, stream, max_completion_tokens: 30000 });
       assert.ok(!(await judge(world, account)).exact);
     }
@@ -161,7 +166,7 @@ const cut = {
   async "nor do calls that outlast a drain, after the next start"(world) {
     const account = await openAccount(world, 1),
       body = { model: "thinker", max_completion_tokens: 30000 };
-    await world.answer((call, response) => (think(account, call.body, 30000), response));
+    await world.answer((call, response) => (thinkInVain(account, call.body, 30000), response));
     const calls = [1, 2, 3].map(() => world.ask(CHAT, { ...body, messages }, account.options).catch(() => {}));
     await eventually(() => world.calls.length === calls.length, "the calls to reach the provider");
     await Promise.all([world.gateway.stop(), ...calls]);
@@ -177,11 +182,10 @@ const cut = {
       const account = await openAccount(world, 1),
         used = new Set();
       await world.answer(({ body }, response) => {
-        const usage = think(account, body, 30000),
-          { socket } = response;
-        if (used.has(socket)) return (socket[end](), response);
+        const { socket } = response;
+        if (used.has(socket)) return (thinkInVain(account, body, 30000, true), socket[end](), response);
         used.add(socket);
-        return [200, chatAnswer(usage)];
+        return [200, chatAnswer(think(account, body, 30000))];
       });
       await askUntilRefused(world, account, 10, { model: "thinker", max_completion_tokens: 30000 });
       assert.ok((await judge(world, account)).receipts.some(({ status, cost }) => status === 200 && cost.incomplete));
@@ -193,8 +197,8 @@ const cut = {
     for (const model of ["hasty-own", "hasty-hosted"]) {
       const account = await openAccount(world, 1);
       await world.answer(({ body }, response) => {
-        const usage = think(account, body, 30000);
-        return world.calls.length === 1 ? response : [200, chatAnswer(usage)];
+        if (world.calls.length === 1) return (thinkInVain(account, body, 30000), response);
+        return [200, chatAnswer(think(account, body, 30000))];
       });
       await askUntilRefused(world, account, 1, { model, max_completion_tokens: 30000 });
       const { receipts } = await judge(world, account);
@@ -243,15 +247,22 @@ const cut = {
 const shown = {
   async "a stream that shows all of its output is stopped when its client leaves"(world) {
     const streams = [
-      [CHAT, { model: "writer", messages, stream: true, max_tokens: 16000 }, chunk({ content: "Hello" }), usd(10, 100)],
-      ["/v1/messages", TURN, claudeStart + claudeText(0), CACHED_PROMPT_USD + usd(0, 100)],
-      ["/v1/messages", TURN, claudeStart + claudeThought(3000) + claudeText(1), CACHED_PROMPT_USD + usd(0, 1000)],
+      [
+        CHAT,
+        { model: "writer", messages, stream: true, max_tokens: 16000 },
+        chunk({ content: "Hello" }),
+        usd(10, 0),
+        100,
+      ],
+      ["/v1/messages", TURN, claudeStart + claudeText(0), CACHED_PROMPT_USD, 100],
+      ["/v1/messages", TURN, claudeStart + claudeThought(3000) + claudeText(1), CACHED_PROMPT_USD, 1000],
     ];
-    for (const [target, body, opening, billUsd] of streams) {
+    for (const [target, body, opening, promptUsd, outputTokens] of streams) {
       const account = await openAccount(world, 5),
         { response } = await hangUp(world, account, target, body, opening);
       await eventually(() => response.destroyed, "the provider's connection to close");
-      account.billUsd = billUsd;
+      const billUsd = promptUsd + usd(0, outputTokens);
+      Object.assign(account, { billUsd, unseenUsd: usd(0, outputTokens - 1) });
       const { receiptsUsd, exact } = await judge(world, account);
       assert.ok(!exact && receiptsUsd <= billUsd && receiptsUsd >= billUsd - usd(10, 1000), `${receiptsUsd}`);
     }

@@ -238,6 +238,7 @@ const tests = {
     const account = await openAccount(world, 50),
       billUsd = usd(2, 8, 6);
     await call(world, account, CHAT, { model: "gpt-4.1", max_tokens: 32000 }, ofOpenai("warp"), billUsd);
+    account.unseenUsd = billUsd - usd(2, 8, 1); // nothing tells the rate of that way
     const { heldUsd, exact } = await judge(world, account);
     assert.ok(!exact && heldUsd < 2 * billUsd, `${heldUsd} USD are held`);
     await eventually(

@@ -13,7 +13,15 @@ export async function openAccount(world, budgetUsd, more = {}) {
   const budget = budgetUsd ? { monthly_usd: budgetUsd } : undefined;
   const { id, secret } = (await admin(world, "POST", "/admin/keys", { name: "test", budget, ...more })).json;
   const tag = `account=${id}`;
-  return { id, budgetUsd, tag, billUsd: 0, calls: 0, options: { key: secret, headers: { "x-gateway-tags": tag } } };
+  return {
+    id,
+    budgetUsd,
+    tag,
+    billUsd: 0,
+    unseenUsd: 0,
+    calls: 0,
+    options: { key: secret, headers: { "x-gateway-tags": tag } },
+  };
 }
 
 export const waitingCount = (world) => metric(world, "tollgate_queue_requests");
@@ -32,7 +40,8 @@ export async function booksOf(world, account) {
 }
 
 // The receipts are within the budget, and nothing is held. They equal the bill unless one is incomplete.
-// Then the complete ones still do not exceed it.
+// Then the complete ones still do not exceed it, and estimates are near it. They may lack only `unseenUsd`: what the
+// provider billed for output that it never sent, or for a request that it dropped without a response.
 export async function judge(world, account) {
   const books = await booksOf(world, account),
     { billUsd, budgetUsd } = account;
@@ -41,6 +50,12 @@ export async function judge(world, account) {
   assert.ok(billUsd > 0 && books.receiptsUsd <= (budgetUsd ?? Infinity) && books.heldUsd === 0, told);
   const completeUsd = books.receipts.reduce((sum, { cost }) => sum + (cost.incomplete ? 0 : cost.total_usd), 0);
   assert.ok(near(billUsd, completeUsd) || (!books.exact && completeUsd < billUsd), `${told}, complete ${completeUsd}`);
+  const estimatedUsd = books.receiptsUsd - completeUsd,
+    dueUsd = billUsd - completeUsd;
+  assert.ok(
+    books.exact || (estimatedUsd >= 0.75 * (dueUsd - account.unseenUsd) && estimatedUsd <= 1.5 * dueUsd),
+    `${told}, estimates ${estimatedUsd} for ${dueUsd}, of which ${account.unseenUsd} unseen`,
+  );
   return books;
 }
 
