@@ -81,9 +81,24 @@ static bool may_write_text(const struct model_settings *model)
 	return !model->capabilities.count && is_name_of_writer(name);
 }
 
+/* The models of a wildcard share its variants, and the catalog may know some of those models. */
+static void mark_incomplete(struct settings_load *load, struct price_settings *price)
+{
+	struct price_variant *variants =
+		price->variant_count ? config_alloc(load->walk.memory, price->variant_count, sizeof(*variants)) : NULL;
+
+	price->incomplete = true;
+	for (unsigned i = 0; variants && i < price->variant_count; i++) {
+		variants[i] = price->variants[i];
+		variants[i].price.incomplete = true;
+	}
+	if (variants)
+		price->variants = variants;
+}
+
 /* `owner` has the node in which the price is written. */
 static void review_written(struct settings_load *load, const struct model_settings *model, const char *what,
-	const struct price_settings *price, const struct deployment_listing *owner)
+	struct price_settings *price, const struct deployment_listing *owner)
 {
 	const struct config_node *place = config_member(owner->node, "price");
 	const struct price_settings none = {0}, *listed = model->from_wildcard ? &none : &owner->price;
@@ -92,7 +107,10 @@ static void review_written(struct settings_load *load, const struct model_settin
 	if (!price->known)
 		return;
 	review_rates(load, place, what, price, listed);
-	if (missing && !model->from_wildcard && !listed->known && may_write_text(model))
+	if (!missing || owner->price.known || !may_write_text(model))
+		return;
+	mark_incomplete(load, price);
+	if (!model->from_wildcard)
 		settings_newer_error(load, place, NULL,
 			"%s has no %s, and the catalog has none (expected its price, or %s: 0 if it costs nothing)",
 			what, missing, missing);
@@ -123,7 +141,7 @@ void price_review_wildcard(
 		require_rates(load, model->id, entry->value);
 }
 
-void price_review_model(struct settings_load *load, const struct model_settings *model, const struct config_node *node,
+void price_review_model(struct settings_load *load, struct model_settings *model, const struct config_node *node,
 	const struct deployment_listing *listings)
 {
 	const struct deployment_listing of_model = {.price = listings[0].price, .node = node};

@@ -36,11 +36,13 @@ static struct price_settings price_with(struct settings_load *load, const struct
 					      : rates_scale(listed, factors, memory);
 
 	settings_derive_price(&price);
+	if (model->price.known)
+		rates_keep_zeros(&price, node);
 	return price;
 }
 
 /* NULL: out of memory. */
-static const struct price_settings *keep_derived(struct price_settings price, struct config_memory *memory)
+static struct price_settings *keep_derived(struct price_settings price, struct config_memory *memory)
 {
 	struct price_settings *kept = config_alloc(memory, 1, sizeof(*kept));
 
@@ -103,11 +105,16 @@ static const struct price_settings *own_price(const struct model_settings *model
 	const struct deployment_listing *listing, struct config_memory *memory)
 {
 	struct text nowhere = {.full = true};
+	struct price_settings *price;
 
-	if (written->known)
-		return keep_derived(
+	if (written->known) {
+		price = keep_derived(
 			rates_complete(written, listing->node, &listing->price, listing->factors, memory, &nowhere),
 			memory);
+		if (price)
+			rates_keep_zeros(price, listing->node);
+		return price;
+	}
 	if (model->borrows_price ? listing->is_listed : model->price.from_catalog && listing->differs)
 		return keep_derived(rates_scale(&listing->price, listing->factors, memory), memory);
 	return NULL;

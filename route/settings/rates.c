@@ -6,6 +6,7 @@
 
 #include <sys/param.h>
 
+enum { RATE_FREE = -2 }; /* -1 is a rate that is absent */
 enum { WHOLE_PPM = 1000000, WHOLE_FACTOR = 100 * WHOLE_PPM, TOKEN_DIGITS = 6 };
 
 /* ---- one rate ---- */
@@ -53,7 +54,7 @@ bool rate_is_stated(const struct price_settings *price, struct rate rate)
 {
 	if (rate.field->present_at)
 		return ((const char *)price)[rate.field->present_at - 1];
-	return get(price, rate) > 0 && (!rate.above || price->above_tokens);
+	return (get(price, rate) > 0 || get(price, rate) == RATE_FREE) && (!rate.above || price->above_tokens);
 }
 
 static bool has_member(const struct config_node *map, const char *name)
@@ -68,7 +69,7 @@ bool rate_is_written(const struct config_node *price, struct rate rate)
 
 int64_t rate_nusd(const struct price_settings *price, struct rate rate)
 {
-	return get(price, rate) * (rate_is_for_tokens(rate) ? 1000 : 1);
+	return MAX(get(price, rate), 0) * (rate_is_for_tokens(rate) ? 1000 : 1);
 }
 
 void rate_print_name(struct rate rate, struct text *text)
@@ -367,6 +368,41 @@ struct price_settings rates_complete(const struct price_settings *written, const
 		fill_variants(&own, config_member(node, "price_variants"), &without);
 	}
 	return complete_from_catalog(&own, node, listed, factors, memory, added);
+}
+
+/* Whether a 0 in this rate would leave the charge to another rate, or to a usual fee. */
+static bool falls_back(const struct price_settings *price, struct rate rate)
+{
+	size_t offset = rate.field->offset;
+
+	if (offset == offsetof(struct price_settings, per_search_nusd))
+		return price->output_pusd > 0;
+	return rate_is_for_tokens(rate) && !rate.field->present_at && (price->input_pusd || price->output_pusd) &&
+	       offset != offsetof(struct price_settings, input_pusd) &&
+	       offset != offsetof(struct price_settings, output_pusd);
+}
+
+static void keep_zeros(struct price_settings *price, const struct config_node *rates)
+{
+	for (struct rate rate = {0}; rate_next(&rate);)
+		if (rate_is_written(rates, rate) && !get(price, rate) && falls_back(price, rate))
+			set(price, rate, RATE_FREE, true);
+}
+
+/* The written variants are the last ones. */
+void rates_keep_zeros(struct price_settings *price, const struct config_node *node)
+{
+	const struct config_node *list = config_member(node, "price_variants");
+	const struct config_entry *entry = list && list->kind == CONFIG_LIST ? list->first : NULL;
+
+	keep_zeros(price, config_member(node, "price"));
+	for (unsigned i = 0; i < price->variant_count; i++) {
+		keep_zeros(&price->variants[i].price, config_member(node, "price"));
+		if (entry && i + list->count >= price->variant_count) {
+			keep_zeros(&price->variants[i].price, config_member(entry->value, "price"));
+			entry = entry->next;
+		}
+	}
 }
 
 void rates_add_batch(struct price_settings *price, const struct price_settings *listed, struct config_memory *memory)

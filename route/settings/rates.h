@@ -61,6 +61,12 @@ struct price_settings rates_complete(const struct price_settings *written, const
 	const struct price_settings *listed, struct price_factors factors, struct config_memory *memory,
 	struct text *added);
 
+/*
+ * For many rates, 0 means that another one applies. This makes those free that the model `node` has written as 0.
+ * `price` is the result of rates_complete(), and has been through settings_derive_price().
+ */
+void rates_keep_zeros(struct price_settings *price, const struct config_node *node);
+
 /* Google does not halve every rate. This gives a price without variants one for batches, in the ratios of `listed`. */
 void rates_add_batch(struct price_settings *price, const struct price_settings *listed, struct config_memory *memory);
 

@@ -20,7 +20,7 @@ struct price_settings { /* `_pusd`: pico-USD per token (1 USD per million tokens
 	uint32_t min_audio_s;  /* shorter audio is charged as this long */
 	uint64_t above_tokens; /* 0: no tier */
 	int64_t above_input_pusd, above_cached_input_pusd, above_output_pusd;
-	/* In these five, 0 means that there is no separate rate. */
+	/* In these five, and the media's, 0 means that there is no separate rate. A rate below 0 costs nothing. */
 	int64_t above_cache_write_pusd, cache_write_1h_pusd, above_cache_write_1h_pusd;
 	int64_t cache_write_12h_pusd, above_cache_write_12h_pusd;
 	struct medium_price {

@@ -312,10 +312,50 @@ static void flex_keeps_its_ratio_to_a_written_price(void **state)
 	}
 }
 
+static void a_rate_that_is_written_as_zero_costs_nothing(void **state)
+{
+	static const struct {
+		const char *rate;
+		struct usage usage;
+		int64_t nusd; /* of the rest */
+	} rows[] = {
+		{"per_search: 0", {.completion_tokens = 1, .searches = 1}, 2000},
+		{"web_search: 0", {.web_searches = 1}, 0},
+		{"cache_write_1h: 0", {.prompt_tokens = 9, .cache_write_tokens = 9, .cache_write_1h_tokens = 9}, 0},
+		{"cache_write_12h: 0", {.prompt_tokens = 9, .cache_write_tokens = 9, .cache_write_12h_tokens = 9}, 0},
+		{"audio_input: 0", {.prompt_tokens = 9, .audio.prompt_tokens = 8}, 1000},
+		{"audio_output: 0", {.completion_tokens = 9, .audio.completion_tokens = 9}, 0},
+		{"image_input: 0", {.prompt_tokens = 9, .image.prompt_tokens = 9}, 0},
+		{"image_output: 0", {.completion_tokens = 9, .image.completion_tokens = 9}, 0},
+		{"audio_input: 3, cached_audio_input: 0",
+			{.prompt_tokens = 9, .cached_tokens = 9, .audio = {.prompt_tokens = 9, .cached_tokens = 9}}, 0},
+		{"above: { tokens: 5, input: 0 }", {.prompt_tokens = 9}, 0},
+		{"above: { tokens: 5, output: 0 }", {.prompt_tokens = 9, .completion_tokens = 9}, 9000},
+		{"above: { tokens: 5, cache_write: 0 }", {.prompt_tokens = 9, .cache_write_tokens = 9}, 0},
+	};
+	const char *const variant = "price: { input: 7, output: 7 }, price_variants: [{ since: 1970-01-02, ";
+
+	(void)state;
+	for (size_t i = 0; i < 2 * COUNT(rows); i++) {
+		char more[256];
+		struct settings *settings;
+		struct cost cost;
+
+		snprintf(more, sizeof(more), "%sprice: { input: 1, output: 2, %s }%s", i % 2 ? variant : "",
+			rows[i / 2].rate, i % 2 ? " }]" : "");
+		settings = load_model("openai", "m", more);
+		cost = price_charge_itemized(&settings->models[0].price, &rows[i / 2].usage, 9 * NS_PER_DAY, 0, NULL);
+		if (cost.total_nusd != rows[i / 2].nusd || cost.incomplete)
+			fail_msg("%s: %lld", more, (long long)cost.total_nusd);
+		settings_free(settings);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_thousand_usages_cost_what_calc_price_says),
+		cmocka_unit_test(a_rate_that_is_written_as_zero_costs_nothing),
 		cmocka_unit_test(what_has_no_rate_is_incomplete),
 		cmocka_unit_test(only_a_request_that_asks_for_a_dearer_rate_reserves_it),
 		cmocka_unit_test(days_and_hours_begin_and_end_to_the_second),

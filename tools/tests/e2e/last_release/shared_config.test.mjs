@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { openCluster } from "../support/cluster_world.mjs";
-import { until } from "../support/harness.mjs";
+import { chat, post, until } from "../support/harness.mjs";
 import { lastRelease } from "./programs.mjs";
 
 async function open(build) {
@@ -70,6 +70,12 @@ const tests = {
     await expectNote([node], "outdated");
     await old.start();
     await node.cluster.joined();
+    const answer = await post(node, "/v1/chat/completions", chat("half"));
+    const receipt = await until(async () => {
+      const { status, json } = await node.admin("GET", `/admin/receipts/${answer.headers.get("x-request-id")}`);
+      return status === 200 && json;
+    }, "the call has a receipt");
+    assert.deepEqual([answer.status, receipt.cost.incomplete], [200, true]);
     const { message } = (await save(node, note("next"))).json.error;
     for (const cause of [/"kind" is missing/, /has no AWS region/, /has no output/]) assert.match(message, cause);
   },
