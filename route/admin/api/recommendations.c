@@ -262,7 +262,8 @@ static void on_refused(struct file_change *file, const struct api_error *error)
 {
 	struct decision *decision = container_of(file, struct decision, file);
 
-	if (decision->verb == VERB_APPLY && recommendation_rules[decision->found.kind]->may_only_mark)
+	if (decision->verb == VERB_APPLY && recommendation_rules[decision->found.kind]->may_only_mark &&
+		!slice_equal(error->code, SLICE("config_changed")))
 		only_mark(decision, error->message);
 	else
 		request_refuse(decision->report.request, error);

@@ -232,6 +232,7 @@ struct config_basis *basis_make(const struct basis_request *request)
 	config_report_init(&basis->errors, &basis->memory);
 	config_report_init(&basis->warnings, &basis->memory);
 	basis->yaml = request->source.yaml;
+	basis->file_hash = hash_of(basis->yaml);
 	if (slice_contains(basis->yaml, SLICE("cluster"))) { /* Otherwise the text is not read twice, nor kept. */
 		basis->yaml = basis->file = keep(&making, basis->yaml);
 		resolve(&making);

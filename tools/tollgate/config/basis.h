@@ -37,9 +37,10 @@ struct stored_version {
 struct config_basis {
 	struct config_memory memory;
 	struct config_report errors, warnings;
-	struct slice file;   /* as it was read or generated */
-	struct slice yaml;   /* what is loaded */
-	unsigned file_lines; /* Later lines of `yaml` are the shared version's. 0: there are none. */
+	struct slice file;     /* as it was read or generated */
+	struct hash file_hash; /* of that text, which is kept only in a cluster */
+	struct slice yaml;     /* what is loaded */
+	unsigned file_lines;   /* Later lines of `yaml` are the shared version's. 0: there are none. */
 	bool shares;
 	struct hash sections; /* of the file's shared sections, without layout and comments */
 	bool differs;      /* The file has such sections, and they are neither the version's nor the published ones. */

@@ -220,6 +220,21 @@ static void refuse(struct job *job)
 			edit_print(job->edit, "%s%s. Make the change by hand.", path.data, problem), SLICE_NONE);
 }
 
+/* The whole file is loaded, so edits that wait there would take effect unseen. A shared version has none. */
+static bool applies_nothing_else(struct edit *edit, struct slice text)
+{
+	const struct hash hash = hash_of(edit->file.text);
+
+	if (edit->basis->shares || !edit->editor->config->source.path || slice_equal(text, edit->file.text) ||
+		memcmp(&hash, &edit->basis->file_hash, sizeof(hash)) == 0)
+		return true;
+	reload_job_refuse(edit->job, 409, SLICE("config_changed"),
+		"The file has edits that are not in force, which this change would apply too. Reload the file or take "
+		"them back, and try again.",
+		SLICE_NONE);
+	return false;
+}
+
 /* Returns the new text, or NULL data if the job was refused. */
 static struct slice write_text(struct edit *edit, struct text *undo)
 {
@@ -243,7 +258,7 @@ void file_change_plan(struct edit *edit)
 	struct text undo = text_over(order->change->undo, sizeof(order->change->undo) - 1), json;
 	struct slice text = write_text(edit, &undo), diff;
 
-	if (!text.data || !edit_accepts(edit, text))
+	if (!text.data || !edit_accepts(edit, text) || !applies_nothing_else(edit, text))
 		return;
 	if (!order->undoing)
 		undo.data[undo.size] = '\0';
@@ -262,6 +277,6 @@ void file_change_make(struct edit *edit)
 
 	if (text.data && !order->undoing && !slice_equal(text_slice(&undo), slice_of_string(order->change->undo)))
 		config_file_refuse_changed(edit);
-	else if (text.data)
+	else if (text.data && applies_nothing_else(edit, text))
 		config_file_apply(edit, text);
 }

@@ -209,6 +209,10 @@ const tests = {
 
     const applied = file(world),
       edit = (text) => `# Edited later.\n${text.replace("600000", "500000")}`;
+    fs.writeFileSync(world.gateway.file, edit(applied));
+    for (const verb of ["check", "undo"])
+      assert.deepEqual(refusal(await decide(world, fallback, verb)), [409, "config_changed"], "an edit waits");
+    assert.deepEqual([file(world), await statusOf(world, fallback)], [edit(applied), "applied"]);
     await world.gateway.reload(applied.replace('- "small"', "- large"));
     assert.deepEqual(refusal(await decide(world, fallback, "undo")), [409, "setting_changed"]);
     await world.gateway.kill();
