@@ -8,6 +8,7 @@
 #include "core/json_write.h"
 #include "store/export/csv.h"
 #include "store/search/blocks.h"
+#include "store/search/summaries.h"
 #include "store/user_names.h"
 
 enum { ROW_BYTES = 24 * DIMENSION_VALUE_BYTES };
@@ -88,33 +89,32 @@ static void open_parts(struct search *search)
 	}
 }
 
+static int note_workspace(struct breakdown *breakdown, uint32_t group, struct slice name)
+{
+	uint32_t *label = &breakdown->sums[group - 1].label;
+	int number;
+
+	if (slice_equal(name, names_at(&breakdown->workspaces, *label)))
+		return 0;
+	number = names_add(&breakdown->workspaces, name);
+	if (number > 0 && *label)
+		number = names_add(&breakdown->others,
+			slice_of(&(struct group_workspace){group, (uint32_t)number}, sizeof(struct group_workspace)));
+	else if (number > 0)
+		*label = (uint32_t)number;
+	return MIN(number, 0);
+}
+
 static int note_workspaces(struct breakdown *breakdown, size_t rows)
 {
 	const struct column *column = breakdown->workspace;
+	int rc = 0;
 
-	for (size_t row = 0; row < rows; row++) {
-		uint32_t group = breakdown->groups.numbers[row];
-		struct slice name;
-		uint32_t *label;
-		int number;
-
-		if (!group || column->values[row] > column->name_count)
-			continue;
-		name = column->names[column->values[row]];
-		label = &breakdown->sums[group - 1].label;
-		if (slice_equal(name, names_at(&breakdown->workspaces, *label)))
-			continue;
-		number = names_add(&breakdown->workspaces, name);
-		if (number > 0 && *label)
-			number = names_add(
-				&breakdown->others, slice_of(&(struct group_workspace){group, (uint32_t)number},
-							    sizeof(struct group_workspace)));
-		else if (number > 0)
-			*label = (uint32_t)number;
-		if (number < 0)
-			return number;
-	}
-	return 0;
+	for (size_t row = 0; rc == 0 && row < rows; row++)
+		if (breakdown->groups.numbers[row] && column->values[row] <= column->name_count)
+			rc = note_workspace(
+				breakdown, breakdown->groups.numbers[row], column->names[column->values[row]]);
+	return rc;
 }
 
 /* Calls that belong to no run are in no row, and not in the total. */
@@ -182,6 +182,23 @@ static int take(struct search *search)
 			add_row(breakdown, row, &total);
 	breakdown->total = total;
 	return rc;
+}
+
+static int take_summary(struct search *search, const struct summary *summary)
+{
+	struct breakdown *breakdown = search->state;
+	uint32_t known = breakdown->groups.names.count;
+	int number = groups_of_summary(&breakdown->groups, search->query, summary);
+
+	if (number < 0)
+		return number;
+	if ((uint32_t)number > known)
+		breakdown->sums[known] = (struct group){0};
+	figures_add(&breakdown->sums[number - 1].sum, &summary->sum);
+	figures_add(&breakdown->total, &summary->sum);
+	if (!has_dimension(search->query, DIMENSION_USER))
+		return 0;
+	return note_workspace(breakdown, (uint32_t)number, summary->values[DIMENSION_WORKSPACE]);
 }
 
 /* ---- the response ---- */
@@ -301,6 +318,8 @@ int breakdown_print(const struct group_sums *sums, struct store_query *query)
 	figures_print(sums->total, FIGURES_OF_SPEND | FIGURES_OF_CACHE, false, &text);
 	text_char(&text, '}');
 	json_put_bool(&text, "has_more", count > query->limit);
+	if (query->expired_requests)
+		json_put_u64(&text, "expired_requests", query->expired_requests);
 	text_char(&text, '}');
 	return page_add(query, text_slice(&text));
 }
@@ -340,4 +359,4 @@ static int print(struct search *search)
 	return breakdown_print(&sums, search->query);
 }
 
-const struct collector breakdown_collector = {sizeof(struct breakdown), begin, take, print, end};
+const struct collector breakdown_collector = {sizeof(struct breakdown), begin, take, print, end, take_summary};

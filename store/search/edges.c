@@ -282,7 +282,7 @@ static void end(struct search *search)
 	edges_close(((struct summing *)search->state)->edges);
 }
 
-const struct collector edges_collector = {sizeof(struct summing), begin, take, finish, end};
+const struct collector edges_collector = {sizeof(struct summing), begin, take, finish, end, NULL};
 
 size_t edges_find(const struct edges *edges, struct slice name)
 {

@@ -4,11 +4,15 @@
 
 #include "core/clock.h"
 #include "core/json_write.h"
+#include "store/search/summaries.h"
 
 enum { DAY_TEXT_BYTES = 10, HOUR_TEXT_BYTES = 13, MINUTE_TEXT_BYTES = 16 };
 
 #define HOUR_NS (NS_PER_DAY / 24)
 #define MINUTE_NS (60 * NS_PER_S)
+
+static const uint64_t units_ns[DIMENSION_NONE + 1] = {
+	[DIMENSION_DAY] = NS_PER_DAY, [DIMENSION_HOUR] = HOUR_NS, [DIMENSION_MINUTE] = MINUTE_NS};
 
 int groups_begin(struct groups *groups, const struct store_query *query)
 {
@@ -39,8 +43,6 @@ static struct axis open_time(struct search *search, const struct zone *zone, uin
 static unsigned open_axes(struct search *search, const struct zone *zone, enum dimension dimension,
 	struct axis axes[static RECEIPT_TAGS_MAX])
 {
-	static const uint64_t units_ns[DIMENSION_NONE + 1] = {
-		[DIMENSION_DAY] = NS_PER_DAY, [DIMENSION_HOUR] = HOUR_NS, [DIMENSION_MINUTE] = MINUTE_NS};
 	unsigned count = dimension == DIMENSION_TAG ? search->segment.tag_columns : 1;
 
 	*axes = units_ns[dimension] ? open_time(search, zone, units_ns[dimension]) : (struct axis){0};
@@ -80,6 +82,13 @@ static void add_name(const struct axis *axis, uint32_t value, struct text *name)
 	}
 }
 
+static int number_of(struct groups *groups, const struct text *name)
+{
+	int number = name->full ? -EBADMSG : names_add(&groups->names, text_slice(name));
+
+	return number > STORE_GROUPS_MAX ? -E2BIG : number;
+}
+
 static int find_group(struct groups *groups, const struct axis *first, const struct axis *second, struct shortcut *pair)
 {
 	LOCAL_TEXT(name, 2 * DIMENSION_VALUE_BYTES + 1);
@@ -88,11 +97,38 @@ static int find_group(struct groups *groups, const struct axis *first, const str
 	add_name(first, pair->first, &name);
 	text_char(&name, '\0');
 	add_name(second, pair->second, &name);
-	number = name.full ? -EBADMSG : names_add(&groups->names, text_slice(&name));
+	number = number_of(groups, &name);
 	if (number < 0)
 		return number;
 	pair->number = (uint32_t)number;
-	return number > STORE_GROUPS_MAX ? -E2BIG : 0;
+	return 0;
+}
+
+/* False: the summary's calls may differ in this dimension. */
+static bool add_summary_name(
+	const struct zone *zone, enum dimension dimension, const struct summary *summary, struct text *name)
+{
+	const struct axis time = {.unit_ns = units_ns[dimension]};
+	uint64_t first_ns = summary->first_ns + (uint64_t)ahead_ns(zone, summary->first_ns);
+	uint64_t last_ns = summary->last_ns + (uint64_t)ahead_ns(zone, summary->last_ns);
+
+	if (!time.unit_ns) {
+		if (summary->values[dimension].size)
+			text_add(name, summary->values[dimension]);
+		return dimension == DIMENSION_NONE || summaries_have(dimension);
+	}
+	add_name(&time, (uint32_t)(first_ns / time.unit_ns), name);
+	return first_ns / time.unit_ns == last_ns / time.unit_ns && summary->last_ns - summary->first_ns < time.unit_ns;
+}
+
+int groups_of_summary(struct groups *groups, const struct store_query *query, const struct summary *summary)
+{
+	LOCAL_TEXT(name, 2 * DIMENSION_VALUE_BYTES + 1);
+
+	if (!add_summary_name(&groups->zone, query->by, summary, &name))
+		return -ENODATA;
+	text_char(&name, '\0');
+	return add_summary_name(&groups->zone, query->then, summary, &name) ? number_of(groups, &name) : -ENODATA;
 }
 
 int groups_pass(struct groups *groups, const struct search *search, unsigned pass)

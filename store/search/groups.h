@@ -38,6 +38,9 @@ int groups_begin(struct groups *groups, const struct store_query *query); /* 0; 
 unsigned groups_open(struct groups *groups, struct search *search);
 int groups_pass(struct groups *groups, const struct search *search, unsigned pass); /* 0, -E2BIG, -ENOMEM, -EBADMSG */
 
+/* Returns the number of the group that has all of a summary's calls; -ENODATA: there is none; or as groups_pass(). */
+int groups_of_summary(struct groups *groups, const struct store_query *query, const struct summary *summary);
+
 /* The JSON of a response up to its first row, and of a row up to its figures. */
 void groups_print_head(const struct store_query *query, struct text *json);
 void groups_print_names(const struct store_query *query, struct slice name, struct text *json);

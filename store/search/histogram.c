@@ -5,7 +5,7 @@
 
 #include "core/clock.h"
 #include "core/json_write.h"
-#include "store/search/search.h"
+#include "store/search/summaries.h"
 
 static int begin(struct search *search)
 {
@@ -50,6 +50,14 @@ static int take(struct search *search)
 	return rc;
 }
 
+static int take_summary(struct search *search, const struct summary *summary)
+{
+	if (summary->first_ns / search->query->step_ns != summary->last_ns / search->query->step_ns)
+		return -ENODATA;
+	return histogram_add(
+		search->state, search->query, summary->first_ns, summary->sum.counter.receipts, summary->sum.errors);
+}
+
 int histogram_print(const struct buckets *buckets, struct store_query *query)
 {
 	LOCAL_TEXT(json, 160);
@@ -68,7 +76,12 @@ int histogram_print(const struct buckets *buckets, struct store_query *query)
 		text_char(&json, '}');
 		rc = page_add(query, text_slice(&json));
 	}
-	return rc < 0 ? rc : page_add(query, SLICE("]}"));
+	json.size = 0;
+	text_char(&json, ']');
+	if (query->expired_requests)
+		json_put_u64(&json, "expired_requests", query->expired_requests);
+	text_char(&json, '}');
+	return rc < 0 ? rc : page_add(query, text_slice(&json));
 }
 
 static int print(struct search *search)
@@ -76,4 +89,4 @@ static int print(struct search *search)
 	return histogram_print(search->state, search->query);
 }
 
-const struct collector histogram_collector = {sizeof(struct buckets), begin, take, print, NULL};
+const struct collector histogram_collector = {sizeof(struct buckets), begin, take, print, NULL, take_summary};

@@ -78,4 +78,4 @@ static int print(struct search *search)
 	return timings_print(&latency->timings, &latency->groups.names, search->query);
 }
 
-const struct collector latency_collector = {sizeof(struct latency), begin, take, print, end};
+const struct collector latency_collector = {sizeof(struct latency), begin, take, print, end, NULL};

@@ -170,4 +170,4 @@ static int print(struct search *search)
 	return rc == 0 && is_array ? page_add(query, SLICE("]")) : rc;
 }
 
-const struct collector list_collector = {sizeof(struct listing), begin, take, print, release_block};
+const struct collector list_collector = {sizeof(struct listing), begin, take, print, release_block, NULL};

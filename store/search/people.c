@@ -387,4 +387,4 @@ static void end(struct search *search)
 	people_seen_clear(&((struct collecting *)search->state)->people);
 }
 
-const struct collector people_collector = {sizeof(struct collecting), NULL, take, print, end};
+const struct collector people_collector = {sizeof(struct collecting), NULL, take, print, end, NULL};

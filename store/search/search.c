@@ -241,23 +241,27 @@ static int visit_next(struct search *search, const struct collector *collector, 
 
 static int run_slice(struct search *search, const struct collector *collector)
 {
-	struct kv_walk *walk = kv_walk_open(search->kv, KV_INDEX);
+	struct kv_walk *walk;
 	int rc = 0;
 
+	if (search->expired.day < search->expired.end_day)
+		return expired_read_summaries(search, collector);
+	walk = kv_walk_open(search->kv, KV_INDEX);
 	if (!walk)
 		return -EIO;
 	segment_seek_back(walk, search->block);
 	for (unsigned i = 0; rc == 0 && search->block && i < SEGMENTS_A_SLICE; i++)
-		rc = visit_next(search, collector, walk);
+		rc = visit_next(search, search->expired.counts_receipts ? &expired_counter : collector, walk);
 	kv_walk_close(walk);
-	if (rc < 0)
-		return rc;
-	return search->block ? -EAGAIN : collector->print(search);
+	if (rc == 0)
+		rc = search->block ? -EAGAIN : expired_end_walk(search);
+	return rc < 0 ? rc : collector->print(search);
 }
 
 static int open_search(struct kv *kv, struct store_query *query, const struct collector *collector)
 {
 	struct search *search = query->search = malloc(sizeof(*search));
+	int rc;
 
 	if (!search)
 		return -ENOMEM;
@@ -269,7 +273,8 @@ static int open_search(struct kv *kv, struct store_query *query, const struct co
 		.builder = segment_builder_open()};
 	if (!search->state || !search->builder)
 		return -ENOMEM;
-	return collector->begin ? collector->begin(search) : 0;
+	rc = collector->begin ? collector->begin(search) : 0;
+	return rc == 0 && collector->take_summary && !query->of_runs ? expired_begin(search) : rc;
 }
 
 static void close_search(struct search *search, const struct collector *collector)

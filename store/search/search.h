@@ -5,6 +5,7 @@
 #ifndef STORE_SEARCH_SEARCH_H
 #define STORE_SEARCH_SEARCH_H
 
+#include "store/search/expired.h"
 #include "store/search/page.h"
 #include "store/search/segment.h"
 
@@ -16,6 +17,7 @@ struct search {
 	uint64_t block;               /* the newest block still to be searched; 0 if none */
 	struct segment segment;
 	uint8_t matches[SEGMENT_ROWS_MAX]; /* 0 or 1 for each of its rows */
+	struct expired expired;
 	/* Private to search.c. */
 	struct segment_builder *builder;
 	bool stored;
@@ -35,12 +37,16 @@ const struct column *search_column(struct search *search, unsigned number);
  */
 int search_mark_errors(struct search *search, uint8_t marks[static SEGMENT_ROWS_MAX]);
 
+struct summary;
+
 struct collector {
 	size_t state_bytes;
 	int (*begin)(struct search *search); /* may be NULL */
 	int (*take)(struct search *search);
 	int (*print)(struct search *search);
 	void (*end)(struct search *search); /* may be NULL */
+	/* Adds expired calls that all match; -ENODATA: it cannot place them. NULL: it does without such calls. */
+	int (*take_summary)(struct search *search, const struct summary *summary);
 };
 
 extern const struct collector list_collector, histogram_collector, breakdown_collector, latency_collector;

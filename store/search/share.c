@@ -19,7 +19,6 @@ struct share {
 	uint64_t since_ns, until_ns; /* the search covers the whole days of UTC around these */
 	uint64_t missing;            /* of the receipts that the totals count, those not met yet */
 	bool from_totals;
-	struct slice counted; /* only the totals with this last part of their name count; NULL data: all */
 	const struct column *columns[COLUMN_BLOOM]; /* of the current segment */
 };
 
@@ -37,48 +36,65 @@ static int add(struct search *search, enum counter_dimension by, uint32_t day, c
 
 /* ---- the totals ---- */
 
-static int add_total(
-	struct search *search, enum counter_dimension of, uint32_t day, struct slice name, struct slice value)
+/* Some rows of the totals: those within the filter's days and bounds. */
+struct totals {
+	struct kv *kv;
+	const struct receipt_filter *filter;
+	enum counter_dimension of;
+	struct slice counted; /* only the rows with this last part of their name; NULL data: all */
+};
+
+typedef int total_visit(
+	void *context, enum counter_dimension of, uint32_t day, struct slice name, const struct counter *sum);
+
+static int count_total(
+	void *calls, enum counter_dimension of, uint32_t day, struct slice name, const struct counter *sum)
 {
+	(void)of;
+	(void)day;
+	(void)name;
+	*(uint64_t *)calls += sum->receipts;
+	return 0;
+}
+
+static int add_total(
+	void *context, enum counter_dimension of, uint32_t day, struct slice name, const struct counter *sum)
+{
+	struct search *search = context;
 	const struct store_query *query = search->query;
-	struct share *share = search->state;
 	struct slice last = name, workspace = slice_cut(&last, '\0');
 	bool is_whole =
 		(of == COUNTER_TEAM) == bounds_are_of_teams(query->filter.bounds); /* such rows hold each call once */
-	struct counter sum;
-	int rc;
+	int rc = is_whole ? add(search, COUNTER_WORKSPACE, day, (struct slice[]){workspace, {0}}, sum) : 0;
 
-	if (!bounds_cover(query->filter.bounds, workspace, last) ||
-		(share->counted.data && !slice_equal(last.data ? last : name, share->counted)))
-		return 0;
-	rc = counters_read_row(value, &sum);
-	if (rc < 0)
-		return rc;
-	if (!share->from_totals) {
-		share->missing += sum.receipts;
-		return 0;
-	}
-	if (is_whole)
-		rc = add(search, COUNTER_WORKSPACE, day, (struct slice[]){workspace, {0}}, &sum);
 	if (rc == 0 && is_whole && query->dimension == COUNTER_DAY)
-		rc = add(search, COUNTER_DAY, day, &SLICE_NONE, &sum);
+		rc = add(search, COUNTER_DAY, day, &SLICE_NONE, sum);
 	if (rc == 0 && of == COUNTER_TEAM && query->dimension == COUNTER_TEAM)
-		rc = add(search, COUNTER_TEAM, day, (struct slice[]){name, {0}}, &sum);
+		rc = add(search, COUNTER_TEAM, day, (struct slice[]){name, {0}}, sum);
 	return rc;
 }
 
-static int read_totals(struct search *search, enum counter_dimension of)
+static bool selects(const struct totals *totals, struct slice name)
 {
-	uint64_t last_day = (search->filter.until_ns - 1) / NS_PER_DAY;
-	struct kv_walk *walk = kv_walk_open(search->kv, KV_COUNTERS);
+	struct slice last = name, workspace = slice_cut(&last, '\0');
+
+	return bounds_cover(totals->filter->bounds, workspace, last) &&
+	       (!totals->counted.data || slice_equal(last.data ? last : name, totals->counted));
+}
+
+static int read_totals(struct totals totals, total_visit *visit, void *context)
+{
+	uint64_t last_day = (totals.filter->until_ns - 1) / NS_PER_DAY;
+	struct kv_walk *walk = kv_walk_open(totals.kv, KV_COUNTERS);
 	char first[COUNTER_KEY_BYTES_MAX];
-	size_t size = counters_day_key(first, of, (uint32_t)(search->filter.since_ns / NS_PER_DAY), SLICE(""));
+	size_t size = counters_day_key(first, totals.of, (uint32_t)(totals.filter->since_ns / NS_PER_DAY), SLICE(""));
 	int rc = 0;
 
 	if (!walk)
 		return -EIO;
 	for (kv_walk_seek(walk, slice_of(first, size)); rc == 0 && kv_walk_valid(walk); kv_walk_next(walk)) {
 		struct slice key = kv_walk_key(walk);
+		struct counter sum;
 		uint32_t day;
 
 		if (key.size < size || !slice_starts_with(key, slice_of(first, size - DAY_BYTES)))
@@ -86,7 +102,9 @@ static int read_totals(struct search *search, enum counter_dimension of)
 		memcpy(&day, key.data + size - DAY_BYTES, DAY_BYTES);
 		if (be32toh(day) > last_day)
 			break;
-		rc = add_total(search, of, be32toh(day), slice_after(key, size), kv_walk_value(walk));
+		if (selects(&totals, slice_after(key, size)) &&
+			(rc = counters_read_row(kv_walk_value(walk), &sum)) == 0)
+			rc = visit(context, totals.of, be32toh(day), slice_after(key, size), &sum);
 	}
 	return kv_walk_finish(walk, rc);
 }
@@ -112,25 +130,31 @@ static int set_range(struct search *search)
  * Returns the totals that count the receipts which the search will meet. They know one filter at most, and only those
  * of teams tell what is within any bounds. So the search keeps that filter, and take() applies them all.
  */
-static enum counter_dimension choose_counted(struct search *search)
+static struct totals choose_totals(struct kv *kv, struct receipt_filter *filter)
 {
-	static const enum counter_dimension narrowest_first[] = {COUNTER_USER, COUNTER_KEY, COUNTER_TEAM};
-	enum counter_dimension of =
-		bounds_are_of_teams(search->query->filter.bounds) ? COUNTER_TEAM : COUNTER_WORKSPACE;
-	struct share *share = search->state;
+	static const enum counter_dimension narrowest_first[] = {
+		COUNTER_USER, COUNTER_KEY, COUNTER_TEAM, COUNTER_WORKSPACE};
+	struct totals totals = {
+		kv, filter, bounds_are_of_teams(filter->bounds) ? COUNTER_TEAM : COUNTER_WORKSPACE, {0}};
+	struct receipt_filter known = {
+		.since_ns = filter->since_ns, .until_ns = filter->until_ns, .bounds = filter->bounds};
 
-	for (size_t i = 0; i < sizeof(narrowest_first) / sizeof(narrowest_first[0]); i++) {
-		struct slice *wanted = &search->filter.equals[total_names[narrowest_first[i]].second];
+	for (size_t i = 0; !totals.counted.data && i < sizeof(narrowest_first) / sizeof(narrowest_first[0]); i++) {
+		enum counter_dimension of = narrowest_first[i];
+		enum dimension dimension = total_names[of].second;
 
-		if (wanted->data && !share->counted.data &&
-			(!search->filter.bounds || narrowest_first[i] == COUNTER_TEAM)) {
-			of = narrowest_first[i];
-			share->counted = *wanted;
-		} else {
-			*wanted = SLICE_NONE;
+		if (filter->equals[dimension].size && (!filter->bounds || of == COUNTER_TEAM || of == totals.of)) {
+			totals.of = of;
+			totals.counted = known.equals[dimension] = filter->equals[dimension];
 		}
 	}
-	return of;
+	*filter = known;
+	return totals;
+}
+
+int share_count(struct kv *kv, struct receipt_filter *filter, uint64_t *calls)
+{
+	return read_totals(choose_totals(kv, filter), count_total, calls);
 }
 
 static int read_summaries(struct search *search)
@@ -161,11 +185,15 @@ static int begin(struct search *search)
 		return -ENOMEM;
 	share->from_totals = known >> query->dimension & 1 && share->since_ns == search->filter.since_ns &&
 			     share->until_ns == search->filter.until_ns && !spend_needs_receipts(query);
-	rc = read_totals(search, choose_counted(search));
-	if (!share->from_totals)
+	if (!share->from_totals) {
+		rc = share_count(search->kv, &search->filter, &share->missing);
 		return rc == 0 && query->spend_export->is_of_month ? read_summaries(search) : rc;
+	}
 	search->block = 0;
-	return rc == 0 && !of_teams && query->dimension == COUNTER_TEAM ? read_totals(search, COUNTER_TEAM) : rc;
+	rc = read_totals(choose_totals(search->kv, &search->filter), add_total, search);
+	if (rc == 0 && !of_teams && query->dimension == COUNTER_TEAM)
+		rc = read_totals((struct totals){search->kv, &search->filter, COUNTER_TEAM, {0}}, add_total, search);
+	return rc;
 }
 
 /* ---- the receipts ---- */
@@ -233,4 +261,4 @@ static void end(struct search *search)
 	edges_close(((struct share *)search->state)->sums);
 }
 
-const struct collector share_collector = {sizeof(struct share), begin, take, finish, end};
+const struct collector share_collector = {sizeof(struct share), begin, take, finish, end, NULL};

@@ -14,4 +14,7 @@
  */
 extern const struct collector share_collector;
 
+/* Widens a filter of whole days to one that the running totals know, and counts its calls by them. 0 or -errno. */
+int share_count(struct kv *kv, struct receipt_filter *filter, uint64_t *calls);
+
 #endif

@@ -14,7 +14,7 @@ enum {
 	HEAD_BYTES = DAY_KEY_BYTES + 2,
 	NAME_PARTS = 6,
 	KEY_BYTES = HEAD_BYTES + NAME_PARTS * DIMENSION_VALUE_BYTES,
-	FIGURES = 4 + SAVINGS_PARTS,
+	STORED_FIGURES = (FIGURES_OF_SPEND | FIGURES_OF_CACHE | 1 << FIGURE_ERRORS) & ~(1 << FIGURE_SAVINGS),
 	WHOLE_DAY = 255,
 	ROWS_A_DAY = SPEND_ROWS_MAX, /* of each kind, for a workspace; clients choose tags and users */
 	REMOVALS_A_STEP = 2048,
@@ -36,31 +36,36 @@ static struct packer key_of_day(char *memory, size_t bytes, uint32_t day)
 	return key;
 }
 
-static int read_sum(struct slice value, struct counter *sum)
+static int read_sum(struct slice value, struct summary_sum *sum)
 {
 	struct unpacker u = unpacker_over(value);
 
-	sum->receipts = unpack_varint(&u);
-	sum->prompt_tokens = unpack_varint(&u);
-	sum->completion_tokens = unpack_varint(&u);
-	sum->spend_nusd = unpack_signed(&u);
-	for (unsigned part = 0; part < SAVINGS_PARTS; part++)
-		sum->savings.nusd[part] = unpack_signed(&u);
+	*sum = (struct summary_sum){.first_ns = unpack_varint(&u)};
+	sum->last_ns = sum->first_ns + unpack_varint(&u);
+	for (enum figure figure = 0; figure < FIGURE_COUNT; figure++)
+		if (STORED_FIGURES >> figure & 1)
+			*figure_in(&sum->figures, figure) = unpack_signed(&u);
 	return u.bad ? -EBADMSG : 0;
 }
 
-static void put_sum(struct kv *kv, struct kv_batch *batch, struct slice key, const struct counter *sum)
+static void put_sum(struct kv *kv, struct kv_batch *batch, struct slice key, struct summary_sum *sum)
 {
-	char value[FIGURES * PACK_VARINT_BYTES_MAX];
+	char value[(2 + FIGURE_COUNT) * PACK_VARINT_BYTES_MAX];
 	struct packer p = PACKER(value);
 
-	pack_varint(&p, sum->receipts);
-	pack_varint(&p, sum->prompt_tokens);
-	pack_varint(&p, sum->completion_tokens);
-	pack_signed(&p, sum->spend_nusd);
-	for (unsigned part = 0; part < SAVINGS_PARTS; part++)
-		pack_signed(&p, sum->savings.nusd[part]);
+	pack_varint(&p, sum->first_ns);
+	pack_varint(&p, sum->last_ns - sum->first_ns);
+	for (enum figure figure = 0; figure < FIGURE_COUNT; figure++)
+		if (STORED_FIGURES >> figure & 1)
+			pack_signed(&p, *figure_in(&sum->figures, figure));
 	kv_batch_put(kv, batch, KV_INDEX, key, packed(&p));
+}
+
+static void add_sum(struct summary_sum *sum, const struct summary_sum *more)
+{
+	sum->first_ns = sum->figures.counter.receipts ? MIN(sum->first_ns, more->first_ns) : more->first_ns;
+	sum->last_ns = MAX(sum->last_ns, more->last_ns);
+	figures_add(&sum->figures, &more->figures);
 }
 
 /* ---- summing ---- */
@@ -71,7 +76,7 @@ static bool borders_month(uint32_t day)
 }
 
 /* NULL: summaries->error is set. */
-static struct counter *sum_at(struct summaries *summaries, struct slice key)
+static struct summary_sum *sum_at(struct summaries *summaries, struct slice key)
 {
 	uint32_t count = summaries->keys.count;
 	int number = ARRAY_RESERVE(summaries->sums, summaries->capacity, count + 1) ? names_add(&summaries->keys, key)
@@ -82,21 +87,26 @@ static struct counter *sum_at(struct summaries *summaries, struct slice key)
 		return NULL;
 	}
 	if ((uint32_t)number > count)
-		summaries->sums[count] = (struct counter){0};
+		summaries->sums[count] = (struct summary_sum){0};
 	return &summaries->sums[number - 1];
 }
 
 static void add(struct summaries *summaries, const struct receipt *receipt, enum kind kind, uint8_t quarter,
 	const enum dimension *parts, unsigned count)
 {
-	const struct counter call = {.receipts = 1,
-		.prompt_tokens = receipt->prompt_tokens,
-		.completion_tokens = receipt->completion_tokens,
-		.spend_nusd = receipt_total_nusd(receipt),
-		.savings = receipt_savings(receipt)};
+	const struct summary_sum call = {{.counter = {.receipts = 1,
+						  .prompt_tokens = receipt->prompt_tokens,
+						  .completion_tokens = receipt->completion_tokens,
+						  .spend_nusd = receipt_total_nusd(receipt),
+						  .savings = receipt_savings(receipt)},
+						 .errors = receipt->status >= 400,
+						 .cached_tokens = receipt->cached_tokens,
+						 .cache_write_tokens = receipt->cache_write_tokens,
+						 .miss_nusd = receipt->miss_nusd},
+		receipt->wall_ns, receipt->wall_ns};
 	char memory[KEY_BYTES], value[DIMENSION_VALUE_BYTES];
 	struct packer key = key_of_day(memory, sizeof(memory), (uint32_t)(receipt->wall_ns / NS_PER_DAY));
-	struct counter *sum;
+	struct summary_sum *sum;
 
 	pack_u8(&key, (uint8_t)kind);
 	pack_u8(&key, quarter);
@@ -110,7 +120,7 @@ static void add(struct summaries *summaries, const struct receipt *receipt, enum
 	}
 	sum = key.full ? NULL : sum_at(summaries, packed(&key));
 	if (sum)
-		counter_add(sum, &call);
+		add_sum(sum, &call);
 }
 
 void summaries_add(struct summaries *summaries, const struct receipt *receipt, uint64_t now_ns)
@@ -131,31 +141,33 @@ static int count_row(struct summaries *counts, struct kv *kv, struct slice row_k
 {
 	struct slice name = slice_after(row_key, HEAD_BYTES);
 	LOCAL_TEXT(key, KEY_BYTES);
-	struct counter *count;
+	struct summary_sum *sum;
+	uint64_t *count;
 	int rc = 0;
 
 	text_add(&key, slice_of(row_key.data, DAY_KEY_BYTES));
 	text_char(&key, KIND_COUNT);
 	text_char(&key, row_key.data[DAY_KEY_BYTES]);
 	text_add(&key, slice_cut(&name, '\0'));
-	count = sum_at(counts, text_slice(&key));
-	if (!count)
+	sum = sum_at(counts, text_slice(&key));
+	if (!sum)
 		return counts->error;
-	if (!count->receipts)
-		rc = kv_get_numbers(kv, KV_INDEX, text_slice(&key), &count->receipts, 1, 1);
-	return rc < 0 ? rc : ++count->receipts <= ROWS_A_DAY;
+	count = &sum->figures.counter.receipts;
+	if (!*count)
+		rc = kv_get_numbers(kv, KV_INDEX, text_slice(&key), count, 1, 1);
+	return rc < 0 ? rc : ++*count <= ROWS_A_DAY;
 }
 
 static int put_row(
-	struct summaries *counts, struct kv *kv, struct kv_batch *batch, struct slice key, struct counter sum)
+	struct summaries *counts, struct kv *kv, struct kv_batch *batch, struct slice key, struct summary_sum sum)
 {
-	struct counter before;
+	struct summary_sum before;
 	struct kv_row row;
 	int rc = kv_get(kv, KV_INDEX, key, &row);
 
 	if (rc == 0) {
 		if (read_sum(row.value, &before) == 0)
-			counter_add(&sum, &before);
+			add_sum(&sum, &before);
 		kv_row_fini(&row);
 	} else if (rc != -ENOENT || (rc = count_row(counts, kv, key)) <= 0) {
 		return rc;
@@ -172,7 +184,8 @@ int summaries_put(const struct summaries *summaries, struct kv *kv, struct kv_ba
 	for (uint32_t i = 0; rc == 0 && i < summaries->keys.count; i++)
 		rc = put_row(&counts, kv, batch, names_at(&summaries->keys, i + 1), summaries->sums[i]);
 	for (uint32_t i = 0; rc == 0 && i < counts.keys.count; i++)
-		kv_batch_put_numbers(kv, batch, KV_INDEX, names_at(&counts.keys, i + 1), &counts.sums[i].receipts, 1);
+		kv_batch_put_numbers(kv, batch, KV_INDEX, names_at(&counts.keys, i + 1),
+			&counts.sums[i].figures.counter.receipts, 1);
 	summaries_clear(&counts);
 	return rc;
 }
@@ -218,6 +231,42 @@ static void read_name(enum kind kind, struct slice name, struct slice values[sta
 	values[DIMENSION_TAG] = kind == KIND_TAGS ? name : SLICE_NONE;
 }
 
+bool summaries_have(enum dimension dimension)
+{
+	for (unsigned i = 0; i < NAME_PARTS; i++)
+		if (name_parts[i] == dimension)
+			return true;
+	return false;
+}
+
+struct visitor {
+	summary_visit *visit;
+	void *context;
+};
+
+/* `key` begins with the quarter. */
+static int visit_row(void *context, struct slice key, struct slice value)
+{
+	const struct visitor *visitor = context;
+	struct summary_sum sum;
+	struct summary summary;
+
+	if (!key.size || read_sum(value, &sum) < 0)
+		return 0;
+	summary = (struct summary){.sum = sum.figures, .first_ns = sum.first_ns, .last_ns = sum.last_ns};
+	read_name(KIND_CALLS, slice_after(key, 1), summary.values);
+	return visitor->visit(visitor->context, &summary);
+}
+
+int summaries_each(struct kv *kv, uint32_t day, summary_visit *visit, void *context)
+{
+	char memory[DAY_KEY_BYTES + 1];
+	struct packer prefix = key_of_day(memory, sizeof(memory), day);
+
+	pack_u8(&prefix, KIND_CALLS);
+	return kv_each(kv, KV_INDEX, packed(&prefix), visit_row, &(struct visitor){visit, context});
+}
+
 /* `key` begins with the kind. */
 static int read_row(void *context, struct slice key, struct slice value)
 {
@@ -232,6 +281,7 @@ static int read_row(void *context, struct slice key, struct slice value)
 	uint64_t end_ns = start_ns + (quarter == WHOLE_DAY ? NS_PER_DAY : QUARTER_NS);
 	bool is_within = start_ns >= reading->since_ns && end_ns <= reading->until_ns;
 	struct edge_calls calls = {.in_total = kind == KIND_CALLS};
+	struct summary_sum sum;
 
 	if (u.bad || (kind != KIND_CALLS && query->dimension != COUNTER_TAG))
 		return 0;
@@ -241,9 +291,9 @@ static int read_row(void *context, struct slice key, struct slice value)
 	}
 	read_name(kind, slice_after(key, 2), values);
 	if (!bounds_cover(query->filter.bounds, values[DIMENSION_WORKSPACE], values[DIMENSION_TEAM]) ||
-		(!is_within && end_ns > reading->since_ns && start_ns < reading->until_ns) ||
-		read_sum(value, &calls.sum) < 0)
+		(!is_within && end_ns > reading->since_ns && start_ns < reading->until_ns) || read_sum(value, &sum) < 0)
 		return 0;
+	calls.sum = sum.figures.counter;
 	if (kind == KIND_CALLS)
 		*reading->missing -= MIN(*reading->missing, calls.sum.receipts);
 	if (!is_within)

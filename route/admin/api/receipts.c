@@ -101,8 +101,13 @@ static void admin_receipts_histogram(struct request *request)
 
 static void answer_csv(struct request *request, const struct store_query *query)
 {
-	request_answer(request, 200, SLICE("text/csv; charset=utf-8"),
-		arena_copy(&request->arena, slice_of(query->json, query->json_size)));
+	struct response response;
+
+	response_init(&response, request, 200, SLICE("text/csv; charset=utf-8"));
+	if (query->expired_requests)
+		text_append(&response.headers, "x-gateway-expired-requests: ", query->expired_requests, "\r\n");
+	response_set_body(&response, request, arena_copy(&request->arena, slice_of(query->json, query->json_size)));
+	request_send(request, &response);
 }
 
 static void admin_spend_breakdown(struct request *request)

@@ -242,6 +242,8 @@ void fanout_answer(struct fanout *fanout, unsigned status, struct slice media_ty
 	}
 	response_init(&response, fanout->request, status, media_type);
 	add_unanswered_header(fanout, &response.headers);
+	if (fanout->expired_requests && fanout->format == STORE_FORMAT_CSV)
+		text_append(&response.headers, "x-gateway-expired-requests: ", fanout->expired_requests, "\r\n");
 	if (status == 429 || status == 503)
 		text_literal(&response.headers, "Retry-After: 1\r\n");
 	response_set_body(&response, fanout->request, body);

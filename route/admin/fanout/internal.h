@@ -74,6 +74,7 @@ struct fanout {
 	bool resuming;        /* the line of `last` has not come yet */
 	uint64_t lines_asked; /* lines requested from each member for a page */
 	uint64_t rows;
+	uint64_t expired_requests; /* the sum of the members' */
 	struct text out;
 	size_t step_bytes;
 	bool waits_for_client, finished;

@@ -134,9 +134,13 @@ static bool read_sums(struct merging *merging, const struct source *source, json
 {
 	const struct json_parser *json = merging->json;
 	json_ref total = data == JSON_NONE ? 0 : json_member(json, 0, SLICE("total"));
+	json_ref expired = json_member(json, 0, SLICE("expired_requests"));
 	bool csv = source->fanout->format == STORE_FORMAT_CSV;
 	struct sum_row row = {0};
+	int64_t count;
 
+	if (expired != JSON_NONE && json_integer(json, expired, &count) && count > 0)
+		merging->fanout->expired_requests += (uint64_t)count;
 	if (total != JSON_NONE && !sum_row_read(&row, json, total, false, &merging->texts))
 		return false;
 	if (source->subtracts)
@@ -268,7 +272,10 @@ static void print_sums(struct merging *merging)
 	if (!merging->rows)
 		sum_row_print(&merging->total, false, out);
 	for (json_ref at = json_first(json, 0); merging->rows && at != JSON_NONE; at = json_next(json, at))
-		print_member(merging, at, from, to, out);
+		if (!slice_equal(json_key(json, at), SLICE("expired_requests")))
+			print_member(merging, at, from, to, out);
+	if (fanout->expired_requests)
+		json_put_u64(out, "expired_requests", fanout->expired_requests);
 	fanout_print_unanswered(fanout, out);
 	text_literal(out, "}\n");
 }

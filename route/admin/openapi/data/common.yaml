@@ -24,6 +24,8 @@ Common:
       node?: string -- In a cluster, asks this member alone.
     Gathered:
       unanswered?: { $is: [string], description: "In a cluster: the present or former members whose part is missing." }
+    Expired:
+      expired_requests?: { $is: integer, description: "Up to this many requests are missing, since their receipts have expired." }
     SourceHeaders:
       X-Gateway-Source: =clickhouse | =nodes -- Who answered. It is sent only where a receipt sink has `queries`.
     Replicated:

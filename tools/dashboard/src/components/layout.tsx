@@ -1,6 +1,7 @@
 // The frames that pages are made of.
 import { type ComponentChildren, createContext } from "preact";
 import { useContext, useId, useLayoutEffect, useRef } from "preact/hooks";
+import { count } from "../lib/format";
 import type { Resource } from "../lib/hooks";
 import { getPath } from "../lib/json";
 
@@ -89,14 +90,27 @@ export function Unanswered({ of }: { of: unknown }) {
   ) : null;
 }
 
+const expiredOf = (answer: unknown) => Number(getPath(answer, "expired_requests") ?? 0);
+/** How many missing requests an enclosing part of the page has told of already. */
+const ToldExpired = createContext(0);
+
 export function Loaded<T>({ from, children }: { from: Resource<T>; children: (data: T) => ComponentChildren }) {
   const told = [...useContext(Told), ...unansweredOf(from.data)];
+  const expired = expiredOf(from.data);
+  const toldExpired = useContext(ToldExpired);
   return (
     <div class="stack" aria-busy={from.loading}>
       <Failure error={from.error} />
       <Unanswered of={from.data} />
+      {expired > toldExpired && (
+        <Notice tone="warn">
+          This is incomplete. It lacks up to {count(expired)} requests whose receipts have expired.
+        </Notice>
+      )}
       <Told.Provider value={told}>
-        {from.data === undefined ? from.loading && <p class="empty">Loading…</p> : children(from.data)}
+        <ToldExpired.Provider value={Math.max(expired, toldExpired)}>
+          {from.data === undefined ? from.loading && <p class="empty">Loading…</p> : children(from.data)}
+        </ToldExpired.Provider>
       </Told.Provider>
     </div>
   );

@@ -1,7 +1,7 @@
 // Spend over time, and the month's forecast.
 import { FORECAST_BASIS_MS, monthEndUsd } from "../lib/forecast";
 import { DAY_MS, count, day, iso, roundedUsd } from "../lib/format";
-import { type Resource, useList } from "../lib/hooks";
+import { type Resource, useGet, useList } from "../lib/hooks";
 import { type Nusd, approximateUsd } from "../lib/money";
 import type { Spend } from "../lib/objects";
 import { STEPS_MS, everyStep, monthClockMs, spanMs, stepClockMs, useZoned } from "../lib/ranges";
@@ -26,6 +26,7 @@ export interface Breakdown {
   total: Spend;
   has_more: boolean;
   unanswered?: string[];
+  expired_requests?: number;
 }
 
 export interface View {
@@ -48,11 +49,20 @@ export function useDailyTotals(enabled: boolean, by: string, since: Query[string
   return { ...totals, data: data as Breakdown | undefined };
 }
 
+/** A breakdown by day or hour. Expired receipts are summed by UTC's days, so it takes those if they miss less. */
+function useSteps(query: Query): Resource<Breakdown> & { inUtcDays: boolean } {
+  const zoned = useZoned<Breakdown>(BREAKDOWN, query);
+  const missing = zoned.data?.expired_requests ?? 0;
+  const days = useGet<Breakdown>(missing ? withQuery(BREAKDOWN, { ...query, by: "day" }) : null);
+  const inUtcDays = missing > 0 && !!days.data && (days.data.expired_requests ?? 0) < missing;
+  return inUtcDays ? { ...days, inUtcDays } : { ...zoned, loading: zoned.loading || days.loading, inUtcDays };
+}
+
 /** With `daily` it reads the daily totals, which take no filters. */
 export function Forecast({ query, daily = false }: { query: Query; daily?: boolean }) {
   const clockMs = toClock(Date.now());
   const since = iso(fromClock(Math.min(monthClockMs(clockMs, 0), Date.parse(day(clockMs - FORECAST_BASIS_MS)))));
-  const hours = useZoned<Breakdown>(BREAKDOWN, { ...query, by: "hour", since, until: null });
+  const hours = useSteps({ ...query, by: "hour", since, until: null });
   const days = useDailyTotals(daily, "day", since);
   const steps = daily ? days : hours;
   const spent = steps.data?.data.map((row) => ({ startMs: stepClockMs(row.name), usd: approximateUsd(row.spend_usd) }));
@@ -61,6 +71,7 @@ export function Forecast({ query, daily = false }: { query: Query; daily?: boole
       aria-busy={steps.loading}
       title={steps.error?.message ?? "The month so far, and its rest at the last week's rate"}
     >
+      {steps.data?.expired_requests ? "at least " : ""}
       {roundedUsd(monthEndUsd(spent ?? [], clockMs))}
     </span>
   );
@@ -101,16 +112,17 @@ export function DailyTimeline({ since }: { since: string }) {
 
 export function Timeline({ by, then, query, groups }: View) {
   const dimensions = then ? [by, then] : [by];
-  const step = dimensions.find((dimension) => dimension in STEPS_MS) ?? (spanMs(query) <= 2 * DAY_MS ? "hour" : "day");
-  const stepMs = STEPS_MS[step] ?? DAY_MS;
+  const asked = dimensions.find((dimension) => dimension in STEPS_MS) ?? (spanMs(query) <= 2 * DAY_MS ? "hour" : "day");
   const split = dimensions.find((dimension) => !(dimension in STEPS_MS));
-  const timeline = useZoned<Breakdown>(BREAKDOWN, { ...query, by: step, then: split, limit: ROWS_MAX });
+  const timeline = useSteps({ ...query, by: asked, then: split, limit: ROWS_MAX });
+  const step = timeline.inUtcDays ? "day" : asked;
+  const stepMs = STEPS_MS[step] ?? DAY_MS;
   return (
     <Loaded from={timeline}>
       {({ data, has_more }) =>
         data.some((row) => row.spend_usd) && (
           <Chart
-            title={`Spend by ${step}`}
+            title={`Spend by ${step}${timeline.inUtcDays ? " (UTC)" : ""}`}
             about={has_more ? `Only the most expensive ${count(ROWS_MAX)} parts are drawn.` : undefined}
             barMs={stepMs}
             format={roundedUsd}

@@ -95,10 +95,12 @@ export async function change<T>(done: string, method: string, path: string, body
 export async function download(path: string, name: string) {
   const response = await send("GET", path);
   const missing = response.headers.get("x-gateway-unanswered");
+  const expired = response.headers.get("x-gateway-expired-requests");
   const href = URL.createObjectURL(await response.blob());
   Object.assign(document.createElement("a"), { href, download: name }).click();
   URL.revokeObjectURL(href);
   if (missing) warn(`${name} lacks the rows of these nodes, which did not answer: ${missing}.`);
+  else if (expired) warn(`${name} lacks up to ${expired} requests whose receipts have expired.`);
 }
 
 /** A valid token without an admin role may still stand for a key. */

@@ -108,11 +108,7 @@ export function Cost() {
   const view: View = { by, then, query, groups };
   const breakdown = useZoned<Breakdown>(BREAKDOWN, { ...query, by, then });
   return (
-    <Page
-      title="Cost"
-      about={`Sums of the stored receipts. Days are in ${zoneName() ?? "UTC"}.`}
-      actions={<RangePicker />}
-    >
+    <Page title="Cost" about={`Days are in ${zoneName() ?? "UTC"}.`} actions={<RangePicker />}>
       <Filters fields={[...GROUPING, ...filters.fields]} more={filters.more} defaults={{ by }} />
       <Loaded from={{ ...breakdown, loading: breakdown.loading || groups.loading }}>
         {(found) => (

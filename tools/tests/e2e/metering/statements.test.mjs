@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { ownClock } from "../../faults/host.mjs";
 import { call, served, withMoney } from "../support/cluster_money.mjs";
 import { KEY, MASTER_KEY, chat, post, run, until } from "../support/harness.mjs";
+import { get, withClock } from "../support/money_clock.mjs";
 import { openWeek } from "../support/week.mjs";
 
 const MINUTE_MS = 60000,
@@ -17,9 +18,6 @@ function nusdOf(text) {
   const [whole, part = ""] = text.replace("-", "").split(".");
   return BigInt(whole + part.padEnd(9, "0")) * (text.startsWith("-") ? -1n : 1n);
 }
-
-const get = (node, target) =>
-  fetch(`${node.base}/admin/${target}`, { headers: { authorization: `Bearer ${MASTER_KEY}` } });
 
 async function rowsOf(node, target) {
   const answer = await get(node, target),
@@ -106,25 +104,6 @@ const addsUp =
 const sumOf = (rows) => rows.reduce((sum, row) => sum + nusdOf(row.spend_usd), 0n);
 
 // The body gets goTo(), which sets the clock of all nodes.
-function withClock(build, nodeCount, extra, firstMs, body) {
-  const clock = ownClock(),
-    set = (atMs) => clock.set(Math.round((atMs - Date.now()) / 1000));
-  set(firstMs);
-  return withMoney(
-    build,
-    { nodes: nodeCount, cluster: { enabled: nodeCount > 1 }, env: clock.env, extra },
-    ({ nodes }) =>
-      body(nodes, async (atMs) => {
-        set(atMs);
-        for (const node of nodes)
-          await until(
-            async () => Math.abs(Date.parse((await get(node, "status")).headers.get("date")) - atMs) < 5 * MINUTE_MS,
-            "the clock has stepped",
-          );
-      }),
-  ).finally(clock.close);
-}
-
 // The clocks change in the first three of these months.
 const MONTHS = [
   ["Europe/Berlin", "2031-03", "2031-02-28T23:00Z", "2031-03-31T22:00Z"],
