@@ -4,6 +4,8 @@
 #include "tools/tollgate/cli/key_names.h"
 #include "tools/tollgate/cli/person_names.h"
 #include "tools/tollgate/cli/table.h"
+#include "tools/tollgate/cli/terminal.h"
+#include "tools/tollgate/commands/spend_span.h"
 #include "tools/tollgate/reconcile/amount.h"
 
 enum { NAME_BYTES = 512 };
@@ -14,8 +16,25 @@ struct spend {
 	struct table table;
 	const char *by, *since, *until, *node, *team, *key, *user;
 	char key_id[KEY_NAMES_ID_BYTES], user_id[PERSON_NAMES_ID_BYTES];
-	bool savings; /* the table has the savings in place of the spend */
+	bool savings;  /* the table has the savings in place of the spend */
+	bool cuts_day; /* the range begins or ends within a day, and receipts can tell its spend */
 };
+
+/* Fetches the sums of a range that cuts a day. If that is impossible, it leaves them to /admin/spend. */
+static bool get_span(struct spend *s, const char *by)
+{
+	const struct client_filter filters[] = {{"by", by}, {"from", s->since}, {"to", s->until}, {"node", s->node},
+		{"team", s->team}, {"key", s->key}, {"user", s->user}, {0}};
+
+	if (!s->cuts_day)
+		return true;
+	if (!spend_span_get(&s->client, filters, &s->cuts_day))
+		return false;
+	if (!s->cuts_day)
+		terminal_format_line(stderr,
+			"tollgate: warning: receipts of this time have expired, so its first and last day (UTC) count whole");
+	return true;
+}
 
 static struct slice readable_name(struct spend *s, json_ref row, struct slice id)
 {
@@ -93,7 +112,8 @@ static bool add_ungrouped(struct spend *s, const struct client_filter *filters)
 
 	for (unsigned i = 1; columns[i].head; i++)
 		grouped[i] = total_of(&s->client, columns[i].path);
-	if (!client_get_page(&s->client, "/admin/spend?by=workspace&limit=1", filters, cursor))
+	if (!get_span(s, "workspace") ||
+		(!s->cuts_day && !client_get_page(&s->client, "/admin/spend?by=workspace&limit=1", filters, cursor)))
 		return false;
 	if (total_of(&s->client, "requests") <= grouped_calls)
 		return true;
@@ -115,8 +135,10 @@ static bool show(struct spend *s)
 	char cursor[CLIENT_CURSOR_BYTES] = "", memory[NAME_BYTES];
 	struct client *client = &s->client;
 
+	if (!get_span(s, s->by))
+		return false;
 	do {
-		if (!client_get_page(client, "/admin/spend?limit=1000", filters, cursor))
+		if (!s->cuts_day && !client_get_page(client, "/admin/spend?limit=1000", filters, cursor))
 			return false;
 		if (client->json) {
 			client_show(client, 0);
@@ -136,6 +158,11 @@ static bool export_rows(struct spend *s, const char *format, bool daily)
 	const struct client_filter filters[] = {{"format", format}, {"by", s->by}, {"from", s->since}, {"to", s->until},
 		{"node", s->node}, {"team", s->team}, {"key", s->key}, {"user", s->user}, {0}};
 
+	s->cuts_day &= !daily;
+	if (!get_span(s, s->by))
+		return false;
+	if (s->cuts_day)
+		return spend_span_export(&s->client, s->by, strcmp(format, "csv") == 0, &s->names);
 	return client_export(&s->client, daily ? "/admin/usage" : "/admin/spend", filters);
 }
 
@@ -184,6 +211,7 @@ static int show_spend(const struct arguments *arguments)
 		return CLI_USAGE;
 	if (!client_open(&s.client, arguments))
 		return CLI_USAGE;
+	s.cuts_day = spend_span_cuts_day(s.since) || spend_span_cuts_day(s.until);
 	if (!format && argument(arguments, "daily"))
 		format = s.client.json ? "jsonl" : "csv";
 	table_init(&s.table, s.savings ? savings_columns : columns, terminal_of(stdout));
@@ -198,15 +226,15 @@ static int show_spend(const struct arguments *arguments)
 static const struct command_option options[] = {
 	{"by", "WHAT", "what to group by (default: workspace)",
 		.choices = "workspace team key project endpoint model provider tag user run error_code day"},
-	{"since", "TIME", .help = "since that day (UTC): 2026-01-31, or 24h, 7d ago"},
-	{"until", "TIME", .help = "up to that day, which is included"},
+	{"since", "TIME", .help = "since that day (UTC) or time: 2026-01-31, or 24h, 7d ago"},
+	{"until", "TIME", .help = "up to that time, or the end of that day"},
 	{"team", "ID", .help = "of one team"},
 	{"key", "KEY", .help = "of one key, by its name or id"},
 	{"user", "PERSON", .help = "of one end user, by their id or name"},
 	{"node", "NAME", .help = "of one node of a cluster"},
 	{"savings", .help = "show what the gateway saved, with its parts"},
 	{"format", "FORMAT", "export all rows", .choices = "csv jsonl", .excludes = "json"},
-	{"daily", .help = "export a row for each day and name, by default as CSV"},
+	{"daily", .help = "export a row for each whole day and name, by default as CSV"},
 	{0},
 };
 
