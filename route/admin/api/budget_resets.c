@@ -1,28 +1,35 @@
 /*
  * POST /admin/budgets/reset starts one budget's window anew. POST /admin/budgets/release frees its unaccounted money,
- * or a balance's, or all that a workspace holds. Each is stored with its audit record first, and applied then.
+ * or a balance's, or all that a workspace holds. POST /admin/budgets/carry counts what was spent elsewhere in it.
+ * Each is stored with its audit record first, and applied then.
  */
 #include "route/admin/api/budgets.h"
 
 #include "core/json_write.h"
+#include "core/schema_value.h"
 #include "route/metering/limits/reset.h"
 #include "route/metering/limits/unaccounted.h"
 #include "route/metering/limits/user.h"
+#include "route/metering/money/budget_report.h"
+#include "route/metering/money/calendar.h"
 #include "route/serve/request/authenticate.h"
 #include "route/settings/text.h"
 
 #include <errno.h>
 #include <stdlib.h>
 
-enum { ROW_JSON_BYTES = 4096, MESSAGE_BYTES = 256 };
+enum { ROW_JSON_BYTES = 4096, MESSAGE_BYTES = 256, USD_DIGITS = 9 };
+
+#define CARRIED_NUSD_MAX INT64_C(1000000000000000000) /* the highest budget */
 
 /* A release begins as RELEASE_WINDOW, and its body may make it one of the last two. */
-enum operation { RESET_WINDOW, RELEASE_WINDOW, RELEASE_BALANCE, RELEASE_WORKSPACE };
+enum operation { RESET_WINDOW, CARRY_SPEND, RELEASE_WINDOW, RELEASE_BALANCE, RELEASE_WORKSPACE };
 
 struct reset {
 	struct request *request;
 	enum operation operation;
-	const char *scope, *id, *window_name, *workspace, *match, *team; /* of the body; NULL: not given */
+	const char *scope, *id, *window_name, *workspace, *match, *team, *spent; /* of the body; NULL: not given */
+	int64_t spent_nusd;
 	struct budget_owner owner;
 	enum tenant_kind kind;
 	const void *tenant; /* whose settings have the budget */
@@ -46,6 +53,8 @@ static const char **field_of(struct reset *reset, struct slice name)
 		&reset->scope, &reset->id, &reset->window_name, &reset->workspace, &reset->match, &reset->team};
 	int index = slice_index_in(name, names);
 
+	if (reset->operation == CARRY_SPEND && slice_equal(name, SLICE("spent_usd")))
+		return &reset->spent;
 	return index < 0 ? NULL : fields[index];
 }
 
@@ -54,7 +63,7 @@ static bool read_all(struct reset *reset, const struct json_parser *json, json_r
 {
 	enum json_type type = json_type(json, member);
 
-	if (reset->operation == RESET_WINDOW || !slice_equal(json_key(json, member), SLICE("all")))
+	if (reset->operation < RELEASE_WINDOW || !slice_equal(json_key(json, member), SLICE("all")))
 		return false;
 	reset->operation = type == JSON_TRUE ? RELEASE_WORKSPACE : RELEASE_WINDOW;
 	return type == JSON_TRUE || type == JSON_FALSE || type == JSON_NULL;
@@ -96,7 +105,7 @@ static bool read_scope(struct reset *reset)
 	const char *before = "'scope' has to be one of: ";
 
 	for (enum budget_place place = 0; place < BUDGET_PLACES; place++) {
-		if (place == BUDGET_BALANCE && reset->operation == RESET_WINDOW)
+		if (place == BUDGET_BALANCE && reset->operation < RELEASE_WINDOW)
 			continue;
 		reset->owner.place = place;
 		if (reset->scope && strcmp(reset->scope, budget_scope_name(place)) == 0)
@@ -132,6 +141,16 @@ static bool read_names(struct reset *reset)
 		reset->window++;
 	return reset->window < BUDGET_WINDOWS ||
 	       refuse_field(reset->request, "'window' has to be daily, weekly or monthly.", SLICE("window"));
+}
+
+static bool read_spent(struct reset *reset)
+{
+	return reset->operation != CARRY_SPEND ||
+	       (reset->spent && schema_decimal(slice_of_string(reset->spent), USD_DIGITS, &reset->spent_nusd) &&
+		       reset->spent_nusd >= 0 && reset->spent_nusd <= CARRIED_NUSD_MAX) ||
+	       refuse_field(reset->request,
+		       "'spent_usd' has to be a text with an amount from 0 to 1000000000, such as \"12.5\".",
+		       SLICE("spent_usd"));
 }
 
 static bool refuse_unknown(struct request *request)
@@ -322,6 +341,10 @@ static void prepare(struct reset *reset)
 	case RESET_WINDOW:
 		limit_reset_prepare(&reset->limit, reset->budget.meter, reset->window, reset->moment);
 		break;
+	case CARRY_SPEND:
+		limit_carry_prepare(
+			&reset->limit, reset->budget.meter, reset->window, reset->moment, reset->spent_nusd);
+		break;
 	case RELEASE_WINDOW:
 		limit_release_prepare(&reset->limit, reset->budget.meter, reset->window, reset->moment);
 		break;
@@ -332,6 +355,15 @@ static void prepare(struct reset *reset)
 		limit_release_all_prepare(&reset->limit, book, reset->id, reset->request->received_wall_ns);
 		break;
 	}
+}
+
+/* A repeated import changes nothing, and leaves no audit record. */
+static bool is_carried(const struct reset *reset)
+{
+	const struct budget_meter *meter = reset->budget.meter;
+	uint32_t period = budget_period(reset->window, budget_day(meter, reset->window, reset->moment));
+
+	return -budget_reset_nusd(meter, reset->window, period) >= reset->spent_nusd;
 }
 
 /* A release of all stores its records itself, once it has found them. */
@@ -346,7 +378,9 @@ static void store(struct reset *reset)
 		.actor = ask->actor,
 		.verb = TENANCY_NOTE,
 		.note = {.kind = "budget",
-			.verb = reset->operation == RESET_WINDOW ? "reset" : "release",
+			.verb = reset->operation == RESET_WINDOW  ? "reset"
+				: reset->operation == CARRY_SPEND ? "carry"
+								  : "release",
 			.object = slice_of_string(reset->id),
 			.before = row_of_reset(reset),
 			.workspace = reset->owner.workspace}};
@@ -354,6 +388,10 @@ static void store(struct reset *reset)
 		ask->note.record = reset->limit.record;
 	if (!ask->note.before.data) {
 		request_refuse_memory(request);
+		return;
+	}
+	if (reset->operation == CARRY_SPEND && is_carried(reset)) {
+		request_answer(request, 200, MEDIA_JSON, ask->note.before);
 		return;
 	}
 	request_hold(request);
@@ -481,7 +519,7 @@ static void start(struct request *request, enum operation operation)
 	reset->operation = operation;
 	reset->moment = budget_moment(request->received_wall_ns);
 	request_actor(request, &reset->ask.actor);
-	if (!read_body(reset) || !read_names(reset))
+	if (!read_body(reset) || !read_names(reset) || !read_spent(reset))
 		return;
 	if (reset->owner.place == BUDGET_USER)
 		start_for_user(reset);
@@ -492,6 +530,11 @@ static void start(struct request *request, enum operation operation)
 void admin_budget_reset(struct request *request)
 {
 	start(request, RESET_WINDOW);
+}
+
+void admin_budget_carry(struct request *request)
+{
+	start(request, CARRY_SPEND);
 }
 
 void admin_budget_release(struct request *request)

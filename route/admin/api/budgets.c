@@ -240,6 +240,8 @@ static void admin_budgets(struct request *request)
 }
 
 const struct route admin_budgets_routes[] = {
+	{ADMIN_ROUTE(HTTP_POST, "/admin/budgets/carry", ACTION_CHANGE_BALANCE, admin_budget_carry),
+		.bounds = BOUNDS_TENANTS},
 	{ADMIN_ROUTE(HTTP_POST, "/admin/budgets/release", ACTION_CHANGE_BALANCE, admin_budget_release),
 		.bounds = BOUNDS_TENANTS},
 	{ADMIN_ROUTE(HTTP_POST, "/admin/budgets/reset", ACTION_CHANGE_BALANCE, admin_budget_reset),

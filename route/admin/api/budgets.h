@@ -23,6 +23,7 @@ void admin_print_budget(const struct budget_owner *owner, const struct budget_sc
 const struct budget_scope *admin_own_budget(const struct budget_owner *owner);
 
 void admin_budget_reset(struct request *request);
+void admin_budget_carry(struct request *request);
 void admin_budget_release(struct request *request);
 
 #endif

@@ -61,7 +61,7 @@ static int64_t forgiven_in(const struct escrow *escrow, struct escrow_id id, uin
 static int64_t limit_in(const struct escrow *escrow, const struct standing *standing, const struct escrow_id *id)
 {
 	if (standing->configured)
-		return add_nusd(standing->limit, forgiven_in(escrow, *id, id->first_day));
+		return escrow_max(add_nusd(standing->limit, forgiven_in(escrow, *id, id->first_day)), 0);
 	if (id->first_day == standing->limit_day)
 		return standing->limit;
 	return escrow_max(standing->limit - forgiven_in(escrow, *id, standing->limit_day), 0);

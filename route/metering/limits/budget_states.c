@@ -11,7 +11,7 @@
 
 enum { QUARTER_MAX = UINT16_MAX * BUDGET_QUARTERS_A_DAY };
 
-static const char part_letters[] = "012dwmbrz";
+static const char part_letters[] = "012dwmDWMbrz";
 
 struct published_calendar {
 	struct published_calendar *next;
@@ -148,23 +148,40 @@ static bool merge_spans(struct budget_state *state, const struct budget_span spa
 
 /* ---- resets ---- */
 
-/* Forgives the sum of a window's reset and release in the accounts. The meter, if given, also notes the release. */
+static int64_t amount_in(const struct budget_reset *reset, uint32_t first_day)
+{
+	return reset->first_day == first_day ? reset->nusd : 0;
+}
+
+/* Returns what a window's reset has forgiven. Without one, that is the negative of its carried spend. */
+static int64_t reset_in(const struct budget_state *state, enum budget_window window, uint32_t first_day)
+{
+	const struct budget_reset *reset = &state->resets[BUDGET_PART_RESETS + window];
+
+	return reset->first_day == first_day ? reset->nusd
+					     : -amount_in(&state->resets[BUDGET_PART_CARRIED + window], first_day);
+}
+
+/* Forgives the sum of a window's parts in the accounts. The meter, if given, also notes the release. */
 static void forgive(
 	struct budget_accounts *accounts, struct budget_meter *meter, const struct budget_state *state, unsigned part)
 {
 	enum budget_window window = budget_part_window(part);
-	bool is_release = part >= BUDGET_PART_RELEASES;
-	const struct budget_reset *own = &state->resets[part];
-	const struct budget_reset *other =
-		&state->resets[(is_release ? BUDGET_PART_RESETS : BUDGET_PART_RELEASES) + window];
-	uint32_t period = budget_period(window, own->first_day);
+	uint32_t first_day = state->resets[part].first_day, period = budget_period(window, first_day);
+	int64_t released_nusd = amount_in(&state->resets[BUDGET_PART_RELEASES + window], first_day);
+	int64_t reset_nusd = reset_in(state, window, first_day);
 
-	if (!own->nusd || (other->nusd && other->first_day > own->first_day && !is_void(window, other->first_day)))
+	if (!first_day)
 		return;
-	if (is_release && meter)
-		budget_release(meter, window, period, own->nusd);
-	budget_forgive(
-		accounts, window, period, add_nusd(own->nusd, other->first_day == own->first_day ? other->nusd : 0));
+	for (const struct budget_reset *other = &state->resets[window]; other < &state->resets[BUDGET_PART_BALANCE];
+		other += BUDGET_WINDOWS)
+		if (other->first_day > first_day && !is_void(window, other->first_day))
+			return;
+	if (released_nusd && meter)
+		budget_release(meter, window, period, released_nusd);
+	budget_forgive(accounts, window, period, add_nusd(reset_nusd, released_nusd));
+	if (reset_nusd < 0) /* Nothing else lowers what is forgiven. */
+		accounts->forgiven_nusd[window] = released_nusd + reset_nusd;
 }
 
 static void apply(struct limit_book *book, struct budget_state *state, const struct budget_reset *reset)
@@ -295,11 +312,6 @@ bool budget_states_each_unreleased(struct limit_book *book, uint32_t workspace,
 	return good;
 }
 
-static int64_t amount_in(const struct budget_reset *reset, uint32_t first_day)
-{
-	return reset->first_day == first_day ? reset->nusd : 0;
-}
-
 struct budget_amounts budget_states_amounts(
 	struct limit_book *book, uint64_t name, enum budget_window window, uint32_t first_day)
 {
@@ -309,7 +321,7 @@ struct budget_amounts budget_states_amounts(
 	pthread_mutex_lock(&book->states.lock);
 	state = find(&book->states, name);
 	if (state)
-		amounts = (struct budget_amounts){amount_in(&state->resets[BUDGET_PART_RESETS + window], first_day),
+		amounts = (struct budget_amounts){reset_in(state, window, first_day),
 			amount_in(&state->resets[BUDGET_PART_RELEASES + window], first_day),
 			amount_in(&state->unaccounted[window], first_day),
 			state->elsewhere[window].first_day == first_day ? state->elsewhere[window]

@@ -4,9 +4,9 @@
  * agree in whatever order they hear of it. The store has them all (RECORDS_BUDGETS), and budget_gossip.c shares them.
  *
  *   id:       the hash of the budget's name as 16 hex digits, then the part: '0' + window for a reset, 'd', 'w' or 'm'
- *             for a release, 'b' for a balance's release, 'r' for that of a workspace's runs, and 'z' for the calendar
- *   reset:    varint first day, varint nano-USD; a release is the same
- *   calendar: for each window three varints, then the zone's name
+ *             for a release, 'D', 'W' or 'M' for carried spend, 'b' for a balance's release, 'r' for that of a
+ * workspace's runs, and 'z' for the calendar reset:    varint first day, varint nano-USD; a release and carried spend
+ * are the same calendar: for each window three varints, then the zone's name
  *
  * The threads of the tenancy and the cluster share the table under a lock. Shards see only what it puts into accounts
  * and calendars. Private to route/metering/limits.
@@ -96,7 +96,8 @@ void budget_states_note_elsewhere(
 	struct limit_book *book, uint64_t name, enum budget_window window, struct budget_elsewhere spend);
 
 struct budget_amounts {
-	int64_t reset_nusd, released_nusd, unaccounted_nusd; /* the last includes what was released */
+	int64_t reset_nusd, released_nusd,
+		unaccounted_nusd; /* the first is below 0 for carried spend; the last includes what was released */
 	struct budget_elsewhere elsewhere;
 };
 struct budget_amounts budget_states_amounts(

@@ -66,6 +66,14 @@ void limit_release_prepare(
 	prepare(reset, budget_release_of(meter, window, moment));
 }
 
+void limit_carry_prepare(struct limit_reset *reset, const struct budget_meter *meter, enum budget_window window,
+	uint32_t moment, int64_t nusd)
+{
+	uint32_t first_day = budget_first_day(window, budget_day(meter, window, moment));
+
+	prepare(reset, of_account(meter->accounts, BUDGET_PART_CARRIED + window, first_day, nusd));
+}
+
 void limit_release_prepare_balance(
 	struct limit_reset *reset, const struct limit_book *book, struct balance_meter *balance)
 {

@@ -3,6 +3,8 @@
  * limit is that much higher for the rest of the window. So receipts, reservations of calls in flight and a cluster's
  * rights all stay as they are.
  *
+ * Carried spend is what another gateway has spent in a window. It is forgiven in reverse, until the window is reset.
+ *
  * A release forgives the unaccounted money of a window, or of a balance, in the same way. Runs cannot be listed, so a
  * release of all that a workspace holds notes its time, and each run looks at that (route/metering/runs/table.h).
  */
@@ -17,11 +19,12 @@ struct limit_book;
 
 enum { BUDGET_RECORD_ID_BYTES = 17, BUDGET_RESET_BYTES = 20 };
 
-/* What a record is about. The resets and the releases have one for each window. */
+/* What a record is about. The first three have one for each window. */
 enum {
 	BUDGET_PART_RESETS,
 	BUDGET_PART_RELEASES = BUDGET_PART_RESETS + BUDGET_WINDOWS,
-	BUDGET_PART_BALANCE = BUDGET_PART_RELEASES + BUDGET_WINDOWS,
+	BUDGET_PART_CARRIED = BUDGET_PART_RELEASES + BUDGET_WINDOWS,
+	BUDGET_PART_BALANCE = BUDGET_PART_CARRIED + BUDGET_WINDOWS,
 	BUDGET_PART_RUNS, /* its amount is a time in Unix seconds */
 	BUDGET_PART_CALENDAR,
 };
@@ -68,6 +71,8 @@ void limit_reset_prepare(
 	struct limit_reset *reset, const struct budget_meter *meter, enum budget_window window, uint32_t moment);
 void limit_release_prepare(
 	struct limit_reset *reset, const struct budget_meter *meter, enum budget_window window, uint32_t moment);
+void limit_carry_prepare(struct limit_reset *reset, const struct budget_meter *meter, enum budget_window window,
+	uint32_t moment, int64_t nusd);
 void limit_release_prepare_balance(
 	struct limit_reset *reset, const struct limit_book *book, struct balance_meter *balance);
 

@@ -50,10 +50,12 @@ static inline void limit_terms_of_budget(const struct limit_book *book, const st
 	terms->scope_id = meter->id;
 	terms->caller = &meter->caller;
 	terms->calendar = meter->calendar;
-	if (terms->meter.forgiven)
-		terms->meter.released = budget_released_nusd(meter, window, budget_period(window, terms->id.first_day));
-	if (terms->limit >= 0)
-		terms->limit = add_nusd(terms->limit, terms->meter.forgiven);
+	terms->meter.released = budget_released_nusd(meter, window, budget_period(window, terms->id.first_day));
+	if (terms->limit < 0)
+		return;
+	if (terms->meter.forgiven < -terms->limit) /* Carried spend may exceed the limit. */
+		terms->meter.forgiven = -terms->limit;
+	terms->limit = add_nusd(terms->limit, terms->meter.forgiven);
 }
 
 static inline int64_t limit_terms_elsewhere(const struct escrow_terms *terms)

@@ -21,9 +21,7 @@ int64_t budget_booked_nusd(const struct budget_meter *meter, enum budget_window 
 
 int64_t budget_reset_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t period)
 {
-	int64_t forgiven_nusd = budget_forgiven_nusd(meter->accounts, window, period);
-
-	return forgiven_nusd ? MAX(forgiven_nusd - budget_released_nusd(meter, window, period), 0) : 0;
+	return budget_forgiven_nusd(meter->accounts, window, period) - budget_released_nusd(meter, window, period);
 }
 
 int64_t budget_spent_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t moment)
@@ -94,7 +92,7 @@ static int64_t month_percent(const struct budget_scope *scope, uint32_t month)
 		used = add_nusd(used, atomic_load_explicit(&meter->accounts->month_used_nusd, memory_order_relaxed));
 	else if (account->period == month) /* a clock that was ahead has begun a later one */
 		used = add_nusd(used, account->used_nusd);
-	else if (!used)
+	else if (!used && !budget_reset_nusd(meter, BUDGET_MONTHLY, month))
 		return 0; /* nothing was spent in it so far */
 	used = MAX(used - budget_reset_nusd(meter, BUDGET_MONTHLY, month), 0);
 	return limit > 0 ? (int64_t)((__int128)used * 100 / limit) : 100;

@@ -6,8 +6,8 @@
 
 struct text;
 
-int64_t budget_reset_nusd(
-	const struct budget_meter *meter, enum budget_window window, uint32_t period); /* forgiven, not released */
+int64_t budget_reset_nusd(const struct budget_meter *meter, enum budget_window window,
+	uint32_t period); /* forgiven, not released; < 0: carried */
 
 /* Returns what all nodes hold as unaccounted in the window of `moment`, less what was released. Any thread. */
 int64_t budget_unaccounted_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t moment);

@@ -73,8 +73,6 @@ static void make_plan(struct import *im)
 		tree_has(im->workspace, "users.budget.daily_usd"))
 		import_note(im, NULL, IMPORT_WARNING,
 			"the workspace's users.budget (LiteLLM's max_end_user_budget) also binds owners of keys who have no other budget");
-	import_note(
-		im, NULL, IMPORT_WARNING, "spend is not carried over, so each budget's present window begins at zero");
 }
 
 static bool import_database(struct import *im, const struct arguments *arguments)
@@ -101,7 +99,10 @@ static bool import_database(struct import *im, const struct arguments *arguments
 	if (!complete)
 		command_error(arguments, "the import is incomplete (%s); another run adds what is missing",
 			im->gateway.error);
-	return complete;
+	else if (im->has_undecided)
+		command_error(arguments, "keys that LiteLLM does not list still work (run again with --unlisted-keys "
+					 "disable, or with keep if they come from elsewhere)");
+	return complete && !im->has_undecided;
 }
 
 static int run_import(const struct arguments *arguments)
@@ -115,6 +116,7 @@ static int run_import(const struct arguments *arguments)
 		.dry_run = argument(arguments, "dry-run") != NULL,
 		.as_monthly = argument(arguments, "as-monthly") != NULL,
 		.ids_are_emails = !person_id || strcmp(person_id, "email") == 0,
+		.unlisted = argument(arguments, "unlisted-keys"),
 		.json = argument(arguments, "json") != NULL};
 	bool good;
 
@@ -138,6 +140,8 @@ static const struct command_option import_options[] = {
 	{"as-monthly", .help = "accept monthly budgets for those of a lifetime or an unusual duration"},
 	{"person-id", "FIELD", "what becomes a person's id (default: email)", .choices = "email user_id"},
 	{"ignore-member", "NAME", .help = "go on without this unknown member of LiteLLM's; may be repeated"},
+	{"unlisted-keys", "WHAT", "what becomes of imported keys that LiteLLM no longer lists",
+		.choices = "disable keep"},
 	{"models", "FILE", .help = "only write the database's models to this file, as a model_list"},
 	{"force", NULL, "replace that file if it exists", .needs = "models"},
 	{0},
@@ -148,10 +152,10 @@ const struct command command_import = {
 	.summary = "copy LiteLLM's keys, teams and budgets",
 	.description =
 		"Reads a LiteLLM proxy with the key in " IMPORT_KEY_VARIABLE ", and gives the running gateway its "
-		"teams, people and keys. The keys keep their secrets. Nothing changes at LiteLLM, and spend is not "
-		"carried over. A key is imported disabled if one of its restrictions has no equal. If LiteLLM has a member "
+		"teams, people and keys. The keys keep their secrets. Nothing changes at LiteLLM. Budgets keep "
+		"their present spend. A key is imported disabled if one of its restrictions has no equal. If LiteLLM has a member "
 		"that the import does not know, nothing is written until --ignore-member names it.\n"
-		"Another run adds what is missing, and disables the keys that LiteLLM has blocked or deleted. It "
+		"Another run adds what is missing or newly spent, and disables the keys that LiteLLM has blocked or deleted. It "
 		"only lists other differences, so choose the options with --dry-run first.",
 	.examples = "tollgate import litellm https://litellm.example.com --models models.yaml\n"
 		    "tollgate import litellm https://litellm.example.com --as-monthly --dry-run",

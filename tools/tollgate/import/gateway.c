@@ -136,11 +136,22 @@ static bool find_key(struct import *im, struct client *client, struct import_obj
 	return true;
 }
 
+static void plan_to_disable(struct import *im, const struct item *present)
+{
+	struct import_object *key = import_plan(im, IMPORT_KEY, item_text(present, "name"));
+
+	key->id = item_text(present, "id");
+	key->hash = "";
+	key->present = present;
+	key->blocked = "LiteLLM does not list it";
+	key->body = NULL;
+}
+
 /*
  * LiteLLM keeps no record of the keys that end with their user or organization. A stored key without a prefix was made
- * from a hash. It may have come from another proxy, so it is not disabled.
+ * from a hash. It may have come from another proxy, so the operator decides.
  */
-static void warn_of_unlisted_keys(struct import *im)
+static void find_unlisted_keys(struct import *im)
 {
 	struct trie listed = {0};
 
@@ -153,6 +164,11 @@ static void warn_of_unlisted_keys(struct import *im)
 		if (tree_has(row, "secret_prefix") || tree_has(row, "declared") ||
 			strcmp(item_text(row, "status"), "active") != 0 || import_find(&listed, item_text(row, "id")))
 			continue;
+		if (im->unlisted && strcmp(im->unlisted, "disable") == 0) {
+			plan_to_disable(im, row);
+			continue;
+		}
+		im->has_undecided |= !im->unlisted;
 		key = import_subject(im, "key", item_text(row, "name"));
 		key->id = item_text(row, "id");
 		import_note(im, key, IMPORT_WARNING,
@@ -176,6 +192,6 @@ bool import_find_present(struct import *im)
 	}
 	if (!import_each(im, IMPORT_KEY, "looked up", find_key))
 		return fail_reading(im);
-	warn_of_unlisted_keys(im);
+	find_unlisted_keys(im);
 	return true;
 }

@@ -66,6 +66,7 @@ struct import_object {
 	const char *hash;                     /* of a key's secret */
 	struct item *body;                    /* NULL: it is left out */
 	const struct item *present;           /* as the gateway has it; NULL: it is missing */
+	struct item *spent;                   /* in the present windows, by the paths of their budgets; may be NULL */
 	const char *blocked;                  /* why LiteLLM refuses its calls; NULL: it does not */
 	const char *unequal;                  /* a restriction that the gateway has no equal of; NULL: none */
 	const struct item *models;            /* what its keys may call; NULL: all */
@@ -88,6 +89,8 @@ struct import {
 	struct client litellm, gateway;
 	const struct http_proxy *proxy; /* to LiteLLM */
 	bool dry_run, as_monthly, ids_are_emails, json;
+	const char *unlisted; /* --unlisted-keys; NULL: it is not decided */
+	bool has_undecided;   /* there are such keys, and no decision */
 	bool incomplete;      /* the gateway has refused a change */
 	pthread_mutex_t lock; /* see parallel.c */
 	uint64_t now_ns;
@@ -112,7 +115,8 @@ struct import {
 
 	struct import_note *notes;
 	size_t note_count, note_capacity;
-	const char *yaml; /* for the configuration file; may be NULL */
+	struct import_object *spent_tags; /* the tags whose spend is carried */
+	const char *yaml;                 /* for the configuration file; may be NULL */
 };
 
 /* tree.c. Trees have no null members. */

@@ -143,6 +143,16 @@ static void check_settings(struct import *im)
 				"in the settings of its database");
 }
 
+/* Their teams and keys would lose a budget that they share. */
+static void check_group_budgets(struct import *im, enum import_list list, const char *name, const char *id)
+{
+	EACH (row, im->source[list].list)
+		if (item_find(row, "litellm_budget_table.max_budget") || item_member(row, "max_budget") ||
+			tree_has(row, "litellm_budget_table.budget_limits"))
+			members_add_unknown(im, slice_of_string(name),
+				adapt_format(im->trees, "first at %.*s", SHOWN_BYTES, item_text(row, id)));
+}
+
 /* NULL: it is not newer, or did not say. */
 static const char *version_warning(struct import *im)
 {
@@ -171,6 +181,8 @@ bool members_are_decided(struct import *im, const struct arguments *arguments)
 	bool decided = true;
 
 	check_settings(im);
+	check_group_budgets(im, LITELLM_ORGANIZATIONS, "organization_budgets", "organization_id");
+	check_group_budgets(im, LITELLM_PROJECTS, "project_budgets", "project_id");
 	if (warning)
 		import_note(im, NULL, IMPORT_WARNING, "%s", warning);
 	EACH (member, im->unknown.list) {

@@ -61,6 +61,11 @@ static void plan_tag_budget(struct import *im, const struct item *row, struct it
 	if (!item_member(tag->body, "budget"))
 		return;
 	tag->present = pair ? find_tag_budget(present, pair) : NULL;
+	if (pair && tag->spent) {
+		tag->id = pair;
+		tag->next = im->spent_tags;
+		im->spent_tags = tag;
+	}
 	if (tag->present)
 		import_note_differences(im, tag);
 	else if (pair && !find_tag_budget(missing, pair) &&

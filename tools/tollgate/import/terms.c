@@ -59,6 +59,15 @@ static double duration_s(const char *duration)
 	return count > 0 && index >= 0 ? (double)count * seconds[index] : 0;
 }
 
+/* A person has one count for all their budgets, which takes the highest of these amounts. */
+static void carry(struct import *im, struct import_object *object, const char *window, double spent_usd)
+{
+	if (spent_usd <= number_at(object->spent, window))
+		return;
+	object->spent = object->spent ? object->spent : tree_map(im);
+	tree_set_text(im, object->spent, window, usd_text(im, spent_usd));
+}
+
 /* The monthly amount is set without --as-monthly too, so that a key is never enabled without any budget. */
 static void add_as_monthly(struct import *im, struct import_object *object, const char *duration, double usd,
 	double spent_usd, struct item *target)
@@ -69,6 +78,8 @@ static void add_as_monthly(struct import *im, struct import_object *object, cons
 		im->trees, "a budget of %s USD for %s", usd_text(im, usd), *duration ? duration : "a lifetime");
 
 	lower(im, target, MONTHLY, monthly);
+	if (seconds > 0) /* A longer window's spend keeps its proportion, as its budget does. */
+		carry(im, object, MONTHLY, spent_usd * MIN(MONTH_S / seconds, 1));
 	import_note(im, object, IMPORT_CHANGED, "%s becomes %s USD for each month", budget, monthly);
 	if (*duration && seconds <= 0)
 		object->unequal = adapt_format(im->trees, "%s has an unknown duration", budget);
@@ -92,6 +103,8 @@ void terms_add_budget(struct import *im, struct import_object *object, const str
 			*duration ? duration : "a lifetime");
 	/* A zone's midnight is a whole quarter of an hour. A first window may end at any other time. */
 	im->resets_off_utc |= window && reset_ns % NS_PER_DAY && reset_ns % (900 * NS_PER_S) == 0;
+	if (window)
+		carry(im, object, window, spent_usd);
 	if (window || usd <= 0)
 		lower(im, target, window ? window : MONTHLY, usd_text(im, usd));
 	else

@@ -1,4 +1,4 @@
-/* Adds what the gateway lacks, and disables the keys that LiteLLM has ended. It changes nothing else. */
+/* Adds what the gateway lacks, carries spend over, and disables the keys that LiteLLM has ended. Nothing else. */
 #include "tools/tollgate/import/import.h"
 
 #include "core/clock.h"
@@ -189,11 +189,44 @@ static bool add_if_missing(struct import *im, struct client *client, struct impo
 	return im->trees->memory->failed ? client_fail(client, "out of memory") : add_object(im, client, object);
 }
 
+/* The gateway keeps the highest amount, so another run only adds what LiteLLM has spent since. */
+static bool carry_spend(struct import *im, struct client *client, struct import_object *object)
+{
+	static const char *const scopes[IMPORT_KINDS] = {"tag", "team", "user", "key"};
+
+	EACH (spent, object->id && object->body ? item_member(object->spent, "budget") : NULL) {
+		struct item *body = tree_map(im);
+		unsigned status;
+
+		tree_set_text(im, body, "scope", scopes[object->kind]);
+		tree_set_text(im, body, "id", object->id);
+		tree_set_text(im, body, "window",
+			adapt_format(im->trees, "%.*s", (int)strcspn(spent->name, "_"), spent->name));
+		tree_set_text(im, body, "spent_usd", spent->text);
+		if (object->kind == IMPORT_WORKSPACE || object->kind == IMPORT_PERSON)
+			tree_set_text(im, body, "workspace", "default");
+		status = send_change(im, client, "POST", "/admin/budgets/carry", tree_json(im, body));
+		if (status == 404 && client_has_text(client, 0, "error.code", "budget_not_found"))
+			import_note(im, object, IMPORT_LEFT_OUT, "its spend of %s USD, since it has no budget.%s here",
+				spent->text, spent->name);
+		else if (status != 200)
+			return fail_writing(im, client, object);
+	}
+	return true;
+}
+
+static bool add_with_spend(struct import *im, struct client *client, struct import_object *object)
+{
+	return add_if_missing(im, client, object) && carry_spend(im, client, object);
+}
+
 bool import_write(struct import *im)
 {
 	bool good = import_each(im, IMPORT_KEY, NULL, disable_if_ended);
 
 	for (enum import_kind kind = 0; good && kind < IMPORT_KINDS; kind++)
-		good = import_each(im, kind, im->dry_run ? NULL : "processed", add_if_missing);
+		good = import_each(im, kind, im->dry_run ? NULL : "processed", add_with_spend);
+	for (struct import_object *tag = im->spent_tags; good && tag; tag = tag->next)
+		good = carry_spend(im, &im->gateway, tag);
 	return good && !im->incomplete;
 }

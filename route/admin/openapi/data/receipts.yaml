@@ -22,7 +22,7 @@ Receipts:
       summary: Count requests and errors over time
       sets: SourceHeaders
       query: [HistogramQuery, OfNode]
-      answer: { step_seconds: integer, data: [{ time: time, requests: integer, errors: integer }], $with: Gathered }
+      answer: { step_seconds: integer, data: [{ time: time, requests: integer, errors: integer }], $with: [Expired, Gathered] }
     GET /admin/receipts/latency:
       id: getLatency
       summary: Show errors and percentiles of latency by two dimensions
@@ -185,7 +185,7 @@ Own usage:
       summary: Sum the caller's spend
       sets: SourceHeaders
       query: [OwnRange, { by?: =model | =day | =hour, time_zone?: string }]
-      answer: { by: string, then: null, data: [{ name: string | null, then: null, $with: GroupSums }], total: GroupSums, has_more: boolean, $with: Gathered }
+      answer: { by: string, then: null, data: [{ name: string | null, then: null, $with: GroupSums }], total: GroupSums, has_more: boolean, $with: [Expired, Gathered] }
     GET /v1/me/runs:
       id: listOwnRuns
       summary: List the caller's runs, the most expensive first
@@ -264,7 +264,7 @@ Money:
       media: [text/csv]
     GET /admin/spend/breakdown:
       id: getBreakdown
-      summary: Sum kept receipts by two dimensions
+      summary: Sum requests by two dimensions
       sets: SourceHeaders
       query: [BreakdownQuery, OfNode]
       answer:
@@ -273,7 +273,7 @@ Money:
         data: [{ name: string | null, then: string | null, user_name?: string, $with: GroupSums }]
         total: GroupSums
         has_more: boolean
-        $with: Gathered
+        $with: [Expired, Gathered]
       media: [text/csv]
     GET /admin/runs:
       id: listRuns
@@ -292,6 +292,18 @@ Money:
         scope: =workspace | =tag | =team | =endpoint | =key | =user
         id: string
         window: =daily | =weekly | =monthly
+        workspace?: string | null -- Of a user; and needed for a tag that several workspaces have.
+        team?: string | null -- Of a user, the team whose budget the response shows.
+        match?: string | null -- Of a model budget.
+      answer: { $with: [BudgetState, Replicated] }
+    POST /admin/budgets/carry:
+      id: carrySpend
+      summary: Count what was spent elsewhere in a budget's current window
+      body:
+        scope: =workspace | =tag | =team | =endpoint | =key | =user
+        id: string
+        window: =daily | =weekly | =monthly
+        spent_usd: string -- A decimal. The highest amount that was sent for this window counts.
         workspace?: string | null -- Of a user; and needed for a tag that several workspaces have.
         team?: string | null -- Of a user, the team whose budget the response shows.
         match?: string | null -- Of a model budget.

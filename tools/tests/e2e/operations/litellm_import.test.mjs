@@ -48,10 +48,17 @@ async function open(build) {
   return world;
 }
 
+// The tests share a gateway, which thus has keys of other proxies.
+const KEEP = ["--unlisted-keys", "keep"];
+
 // The report gets said(name, verdict), which joins the messages.
 async function imported(world, database, ...args) {
   world.litellm.database = { models: MODELS, ...database };
-  const { code, stdout, stderr } = await runImport(world, world.litellm, ["--json", ...args]);
+  const { code, stdout, stderr } = await runImport(world, world.litellm, [
+    "--json",
+    ...(args.includes(KEEP[0]) ? [] : KEEP),
+    ...args,
+  ]);
   assert.equal(code, 0, stderr);
   const report = JSON.parse(stdout);
   const said = (name, verdict) =>
@@ -153,7 +160,7 @@ const tests = {
     assert.equal(said("core", "spent"), "12.5 of 500 USD for 7d");
     assert.equal(said("app", "spent"), "0.02 of 0.1 USD for 1d");
     assert.match(said("cheap", "warning"), /budget is left out/);
-    assert.match(said(null, "warning"), /customers' budgets do not bind.*begins at zero/s);
+    assert.match(said(null, "warning"), /customers' budgets do not bind/);
 
     const served = await call(world, "laptop", "small", { user: "c1" });
     assert.deepEqual([served.status, (await receiptOf(world, served.id)).user], [200, "u1@example.com"]);
@@ -203,13 +210,13 @@ const tests = {
       ],
       keys: cases.map(([row], i) => key(`models-${i}`, row)),
     };
-    const { said } = await imported(world, database);
+    const { said } = await imported(world, database, "--ignore-member", "organization_budgets");
     for (const [i, [row, names]] of cases.entries())
       assert.deepEqual(await callable(world, `models-${i}`), names, JSON.stringify(row));
     assert.match(said("models-5", "left out"), /retired.*no such model.*smart.*would also allow large/s);
     assert.match(said("models-8", "left out"), /^large of its access group/);
     assert.match(said("o", "warning"), /budget of 100 USD is left out/);
-    await assertSettled(world, database);
+    await assertSettled(world, database, "--ignore-member", "organization_budgets");
     await imported(world, { teams: [team("few", { models: ["small"] })], keys: [key("late", { team_id: "few" })] });
     assert.deepEqual(await callable(world, "late"), ["small"]);
   },
@@ -399,6 +406,52 @@ const tests = {
       [...names, ...declared, "made here"].filter((name) => said(name, "warning")),
       ["vanished"],
     );
+
+    const undecided = await runImport(world, world.litellm);
+    assert.deepEqual([undecided.code, /--unlisted-keys/.test(undecided.stderr)], [1, true]);
+    await imported(world, world.litellm.database, "--unlisted-keys", "disable");
+    assert.deepEqual([await statusOf(world, "vanished"), await statusOf(world, "new")], [401, 200]);
+    assert.equal((await get(world, at.rotated)).status, "active");
+    assert.equal((await runImport(world, world.litellm)).code, 0);
+  },
+
+  async "budgets keep what they have spent, and another run adds only what is new"(world) {
+    const database = (spend) => ({
+      users: [user("spender", { ...usd(10, "30d"), spend })],
+      teams: [team("spending", { ...usd(10, "7d"), spend })],
+      tags: [{ name: "spent", spend, ...linking(usd(10, "1d")) }],
+      keys: [
+        key("of spender", { user_id: "spender" }),
+        key("of spending", { team_id: "spending" }),
+        key("spent", { ...usd(10, "30d"), spend }),
+        key("quarterly", { ...usd(30, "90d"), spend: 3 * spend }),
+        key("over", { ...usd(10, "30d"), spend: 99, budget_reset_at: "2020-01-01T00:00:00Z" }),
+      ],
+    });
+    const names = ["of spender", "of spending", "spent", "quarterly", "over"];
+    const statuses = () => Promise.all(names.map((name) => statusOf(world, name)));
+    for (const spend of [6, 6, 7]) await imported(world, database(spend), "--as-monthly");
+    const { data } = await get(world, "/budgets");
+    assert.deepEqual(
+      ["litellm-spending", "spent=true", "spent", "quarterly", "over"].map(
+        (name) => data.find((row) => row.id === name || row.name === name).spent_usd,
+      ),
+      [7, 7, 7, 7, 0],
+    );
+    assert.deepEqual(await statuses(), [200, 200, 200, 200, 200]);
+    await imported(world, database(10), "--as-monthly");
+    await world.restart();
+    assert.deepEqual(await statuses(), [402, 402, 402, 402, 200]);
+  },
+
+  async "the budget of an organization or a project stops the import"(world) {
+    for (const kind of ["organization", "project"]) {
+      const groups = { [`${kind}s`]: [{ [`${kind}_id`]: "g", ...linking(usd(5, "30d")) }] };
+      world.litellm.database = { models: MODELS, ...groups, keys: [key("grouped")] };
+      const { code, stderr } = await runImport(world, world.litellm, KEEP);
+      assert.deepEqual([code, stderr.includes(`${kind}_budgets (first at g)`)], [1, true], stderr);
+      assert.equal(await statusOf(world, "grouped"), 401);
+    }
   },
 
   async "a wrong key, a failed page or an unknown shape is an error, and nothing is written"(world) {
@@ -563,7 +616,7 @@ const underDeclaredWorkspace = {
       tags: [{ name: NASTY, ...linking(usd(0, "1d")) }],
     };
     const { yaml, notes } = await imported(world, database, "--dry-run");
-    const { code, stdout } = await runImport(world, world.litellm);
+    const { code, stdout } = await runImport(world, world.litellm, KEEP);
     assert.equal(code, 0, stdout);
     assert.doesNotMatch(stdout.replaceAll("\n", ""), /[\p{Cc}\u202e]/u);
     assert.equal(stdout.split("\n").indexOf("workspaces:"), notes.length);

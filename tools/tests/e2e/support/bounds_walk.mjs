@@ -121,6 +121,7 @@ export const ENTRIES = {
   "PATCH /admin/keys/{id}": one([200, 200], ({ key }) => ({ id: key, body: { budget: { monthly_usd: 601 } } })),
   "POST /admin/keys/{id}/rotate": one([200, 200], ({ key }) => ({ id: key, body: {} })),
   "POST /admin/budgets/reset": one([200, 200], budgetOf),
+  "POST /admin/budgets/carry": one([200, 200], (things) => ({ body: { ...budgetOf(things).body, spent_usd: "0.01" } })),
   "POST /admin/budgets/release": one([200, 200], budgetOf),
   "GET /admin/personal-keys": list(({ workspace, team, label }) =>
     ["", `workspace=${workspace}`, `team=${team}`, `user=${label}-person`].map((query) => ({ query })),

@@ -181,6 +181,7 @@ async function tenants(call) {
     if (change) await call("PATCH", at[kind], change);
     for (const target of [at[kind], `/admin/${kind}?limit=50`]) await call("GET", target);
   }
+  await call("POST", "/admin/budgets/carry", { scope: "workspace", id: "w", window: "daily", spent_usd: "0.01" });
   await call("POST", "/admin/budgets/release", { scope: "workspace", id: "w", window: "daily" });
   await call("POST", "/admin/budgets/reset", { scope: "workspace", id: "w", window: "daily" });
   await call("POST", "/admin/budgets/release", { scope: "workspace", id: "w", all: true });
