@@ -195,6 +195,7 @@ static void take_text(struct scenario *s, struct call *call, struct answer *answ
 
 	look_text(string, &text);
 	rest = bytes_slice(&text);
+	call->got_text_bytes += rest.size;
 	while (rest.size && !s->broken)
 		rest = slice_after(rest, take_piece(s, call, answer, attempt, rest));
 	bytes_free(&text);

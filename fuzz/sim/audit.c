@@ -83,8 +83,8 @@ static int64_t sent_again_nusd(const struct scenario *s, const struct call *call
 }
 
 /*
- * A call that ends without its provider's count is booked at an estimate. check_stopped() says where none may. What a
- * crash interrupts is covered by the rest of its reservation.
+ * A call that ends without its provider's count is booked at an estimate. check_stopped() says where none may, and
+ * check_floor() how low it may be. What a crash interrupts is covered by the rest of its reservation.
  */
 static int64_t estimated_nusd(const struct scenario *s, const struct call *call, int64_t unbooked_nusd)
 {
@@ -146,6 +146,42 @@ static void check_stopped(struct scenario *s, const struct call *call, const str
 			(long long)call->booked_nusd, (long long)invoice_call_nusd(s, call));
 }
 
+/*
+ * Returns the least that an estimate must book of an attempt: its text as if it were cached, a fair share of its file,
+ * and the output that its client got. Providers count at random, so none of these exceeds what they bill.
+ */
+static int64_t least_estimate_nusd(const struct scenario *s, const struct call *call, const struct attempt *attempt)
+{
+	enum { TOKEN_BYTES_MOST = 8, FRAME_TOKENS = 100, FILE_TOKENS_LEAST = 16000 };
+	const struct figures billed = invoice_figures(s, attempt);
+	size_t text_bytes = MIN(call->body_bytes - call->space_bytes, attempt->body_bytes);
+	int64_t tokens = MAX((int64_t)text_bytes / TOKEN_BYTES_MOST - FRAME_TOKENS, 0);
+	struct figures least = {0};
+
+	if (call->has_file)
+		tokens += MIN(s->terms.spending.agents.file_tokens, FILE_TOKENS_LEAST);
+	least.prompt = least.cached = MIN(tokens, billed.prompt);
+	if (!call->booked_interrupted) /* a crash may take the last 2 KiB */
+		least.completion = MIN((int64_t)call->got_text_bytes / TOKEN_BYTES_MOST, billed.completion);
+	return scenario_cost_nusd(s, attempt->model, &least);
+}
+
+/* An attempt is surely booked if its answer reached the client, or if a crash interrupted it as the only one. */
+static void check_floor(struct scenario *s, const struct call *call, const struct receipt *receipt)
+{
+	uint32_t number = call->booked_interrupted && call->attempt_count == 1 ? 1 : call->served_by;
+	const struct attempt *attempt = book_attempt(&s->book, call->id, number);
+
+	if (!has_real_counts(s) || !attempt ||
+		!slice_equal(receipt->model, slice_of_string(model_terms[attempt->model].id)))
+		return;
+	if (call->booked_nusd < least_estimate_nusd(s, call, attempt))
+		scenario_break(s, "an estimate has the prompt, its files and the delivered output",
+			"call %u is booked at %lld nano-USD, not at least %lld, and billed %lld", call->id,
+			(long long)call->booked_nusd, (long long)least_estimate_nusd(s, call, attempt),
+			(long long)invoice_call_nusd(s, call));
+}
+
 void audit_receipt(struct scenario *s, struct call *call, const struct receipt *receipt)
 {
 	int64_t bill_nusd = invoice_call_nusd(s, call);
@@ -162,8 +198,10 @@ void audit_receipt(struct scenario *s, struct call *call, const struct receipt *
 			"call %u (%s, status %u, %u attempts) is booked at %lld nano-USD, and billed %lld", call->id,
 			call_kind_name(call->kind), receipt->status, call->attempt_count, (long long)call->booked_nusd,
 			(long long)bill_nusd);
-	if (receipt->cost_incomplete)
+	if (receipt->cost_incomplete) {
 		check_stopped(s, call, receipt);
+		check_floor(s, call, receipt);
+	}
 	if (receipt->cost_incomplete && has_real_counts(s) && !terms_have_faults(&s->terms))
 		scenario_break(s, "without faults all money is accounted for", "the receipt of call %u is incomplete",
 			call->id);

@@ -150,6 +150,7 @@ struct call {
 	bool of_other;             /* workspace */
 	uint32_t opened_by;        /* agents.h: the first call of its conversation */
 	bool has_file;             /* agents.h */
+	size_t space_bytes;        /* agents.h: of its body, which no provider counts in full */
 	bool may_grow;             /* agents.h: its provider may get much more than the client sent */
 	unsigned limit_tokens;     /* agents.h: the client's own; 0: none */
 	bool of_colleague;         /* conversations.h */
@@ -177,6 +178,7 @@ struct call {
 	unsigned counted_tokens[PROVIDERS]; /* counts.h; 0: that provider was not asked */
 	size_t body_bytes;                 /* of the request */
 	uint64_t sent_ns, ended_ns, answer_bytes;
+	size_t got_text_bytes;
 	char request_id[ID_BYTES];
 	uint32_t served_by; /* number of the attempt whose answer it got; 0: none */
 	int64_t cost_nusd;  /* as told; -1: not told */

@@ -100,12 +100,33 @@ static bool was_answered_before(const struct attempt *attempt, const struct atte
 	return attempt->whole_ns && attempt->whole_ns <= other->asked_ns;
 }
 
+/*
+ * Whether the reservations exceed `left_nusd` only by a call that runs alone. Then all others fit, so that it is larger
+ * than what they leave unspent, and those that run beside it take at most a hundredth. A call that was answered before
+ * the latest was sent excuses nothing.
+ */
+static bool one_runs_alone(const struct scenario *s, const struct attempt *const *attempts, size_t last,
+	int64_t open_nusd, int64_t running_nusd, int64_t left_nusd)
+{
+	uint64_t sent_ns = book_call(&s->book, attempts[last]->call)->sent_ns;
+
+	for (size_t i = 0; i <= last; i++) {
+		int64_t nusd = reserved_nusd(s, attempts[i]), others_nusd = open_nusd - nusd;
+		bool runs = i == last || !was_answered_before(attempts[i], attempts[last]);
+
+		if ((runs || attempts[i]->whole_ns > sent_ns) && others_nusd - others_nusd / 100 <= left_nusd &&
+			running_nusd - (runs ? nusd : 0) <= left_nusd / 100)
+			return true;
+	}
+	return false;
+}
+
 static void check_in_flight(
 	struct scenario *s, const char *name, int64_t limit_nusd, const struct attempt *const *attempts, size_t last)
 {
 	const struct call *latest = book_call(&s->book, attempts[last]->call);
 	int64_t own_nusd = foreseen_nusd(s, attempts[last], INT64_MAX), left_nusd = limit_nusd;
-	int64_t open_nusd = 0, running_nusd = 0, largest_nusd = 0;
+	int64_t open_nusd = 0, running_nusd = 0;
 
 	if (!own_nusd)
 		return;
@@ -118,22 +139,20 @@ static void check_in_flight(
 			continue;
 		}
 		open_nusd += nusd;
-		if (i < last && was_answered_before(attempts[i], attempts[last]))
-			continue;
-		running_nusd += nusd;
-		largest_nusd = MAX(largest_nusd, nusd);
+		if (i == last || !was_answered_before(attempts[i], attempts[last]))
+			running_nusd += nusd;
 	}
 	if (own_nusd > left_nusd)
 		scenario_break(s, "a call costs no more than is unspent",
 			"call %u is billed at least %lld nano-USD, and %s had %lld left", latest->id,
 			(long long)own_nusd, name, (long long)left_nusd);
-	if (open_nusd - open_nusd / 100 > left_nusd && running_nusd - largest_nusd > left_nusd / 100)
+	if (open_nusd - open_nusd / 100 > left_nusd && !one_runs_alone(s, attempts, last, open_nusd, running_nusd, left_nusd))
 		scenario_break(s, "the reservations of calls in flight fit the budget",
 			"with call %u they come to %lld nano-USD, and %s had %lld left", latest->id,
 			(long long)open_nusd, name, (long long)left_nusd);
 }
 
-/* A call that was not answered whole counts as far as it is booked. */
+/* A call that was not answered whole counts as far as it is booked, for which audit.c has a floor. */
 static void check_promise(
 	struct scenario *s, const char *name, int64_t limit_nusd, const struct attempt *const *attempts, size_t count)
 {
@@ -192,7 +211,7 @@ void estimates_check_cap(struct scenario *s, const struct call *call, const stru
 	unsigned limit = attempt->limit_tokens;
 	size_t bytes = MAX(call->body_bytes, attempt->body_bytes);
 
-	if (limit && limit < whole_tokens && !attempt->is_ultrafast &&
+	if (limit && limit < whole_tokens &&
 		highest_estimate_nusd(s, call, attempt->model, bytes, limit + limit / 99) < left_nusd)
 		scenario_break(s, "a limit is lowered only to what the unspent money pays for",
 			"call %u may write %u tokens, with %lld nano-USD unspent", call->id, limit,

@@ -53,7 +53,7 @@ static void check_cap(struct scenario *s, const struct call *call, const struct 
 	unsigned whole_tokens = attempt->model == MODEL_ONE ? SMALL_MODEL_TOKENS : AGENT_OUTPUT_TOKENS;
 	unsigned limit = attempt->limit_tokens;
 
-	if (limit && limit < whole_tokens && !attempt->is_ultrafast &&
+	if (limit && limit < whole_tokens &&
 		most_nusd_of(s, call, MAX(call->body_bytes, attempt->body_bytes), limit + limit / 99) <
 			unbilled_nusd(s, call))
 		scenario_break(s, "a limit is lowered only to what the unspent money pays for",

@@ -225,6 +225,26 @@ static void absurd_usage(struct scenario *s)
 	s->terms.spending.agents.bytes_per_token = strlen("word ");
 }
 
+/* Each stream lacks its end, after reasoning that nobody sees. */
+static void cut_reasoning(struct scenario *s)
+{
+	plain_agents(s, 1, 4, 100);
+	s->terms.estimates = s->seed % 2;
+	s->terms.spending.agents.tokens_per_s[1] = 20 * AGENT_USUAL_TOKENS_PER_S;
+	s->terms.attempts = 1;
+	s->terms.misery = SIM_ALWAYS;
+	s->terms.focus.bad_day = DAY_NO_END;
+}
+
+/* OpenAI counts a prompt only at the stream's end. */
+static void cut_files(struct scenario *s)
+{
+	cut_reasoning(s);
+	s->terms.provider_tongues[1] = TONGUE_OPENAI;
+	s->terms.estimates = s->terms.focus.opening.has_file = true;
+	s->terms.spending.agents.file_tokens = (unsigned)pick(s, 5000, 100000);
+}
+
 /* An exact limit pays for sim/one, or else sim/two reasons unseen. */
 static void stopped_streams(struct scenario *s)
 {
@@ -337,7 +357,7 @@ void focus_draw(struct scenario *s)
 		cuts_over_tls, early_leavers, reasoning_beyond_limit, edited_conversations, absurd_usage,
 		stopped_streams, lone_agent, grown_bodies, background_leavers, realtime_leavers, http_leavers,
 		token_limit, refused_turns, translations, free_tokens, parallel_agents, cached_turns, early_keep_alives,
-		unconfirmed_batches};
+		unconfirmed_batches, cut_reasoning, cut_files};
 
 	s->terms.focus.on = true;
 	rows[(s->seed - FOCUSED_FROM) / FOCUS_SEEDS % (sizeof(rows) / sizeof(*rows))](s);

@@ -294,11 +294,13 @@ static bool names_media(struct slice string)
 	       slice_starts_with(string, SIGNATURE_MARK);
 }
 
-static bool is_media(struct slice string)
+static bool is_media(struct slice key, struct slice string)
 {
+	static const struct slice texts[] = {{"text", 4}, {"content", 7}, {"system", 6}, {"instructions", 12}};
+
 	if (names_media(string))
 		return memchr(string.data, ' ', string.size) == NULL;
-	if (string.size < MEDIA_BYTES_LEAST)
+	if (string.size < MEDIA_BYTES_LEAST || slices_contain(texts, sizeof(texts) / sizeof(texts[0]), key))
 		return false;
 	for (size_t i = 0; i < MEDIA_BYTES_LEAST; i++) {
 		char c = string.data[i];
@@ -438,7 +440,7 @@ static void take_key(struct walk *w, struct slice key, bool *frame)
 
 static void take_value(struct walk *w, struct slice value, bool frame)
 {
-	const bool counts = w->counts && !frame, media = counts && is_media(value);
+	const bool counts = w->counts && !frame, media = counts && is_media(w->key, value);
 
 	if (w->depth == 1 || (w->counts && !w->schemas))
 		files_see_string(&w->files, w->depth, w->key, value, media);

@@ -61,6 +61,8 @@ FOCUSED = [
     ("cached turns are cut", 37, 8),
     ("keep-alives come before the money", 38, 12),
     ("the disk fills while batches are searched for", 39, 100),
+    ("streams break after fast reasoning", 40, 12),
+    ("streams with a file break", 41, 8),
 ]
 REPEATED_SEEDS = {
     "a seed": 17,
