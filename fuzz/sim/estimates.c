@@ -146,7 +146,8 @@ static void check_in_flight(
 		scenario_break(s, "a call costs no more than is unspent",
 			"call %u is billed at least %lld nano-USD, and %s had %lld left", latest->id,
 			(long long)own_nusd, name, (long long)left_nusd);
-	if (open_nusd - open_nusd / 100 > left_nusd && !one_runs_alone(s, attempts, last, open_nusd, running_nusd, left_nusd))
+	if (open_nusd - open_nusd / 100 > left_nusd &&
+		!one_runs_alone(s, attempts, last, open_nusd, running_nusd, left_nusd))
 		scenario_break(s, "the reservations of calls in flight fit the budget",
 			"with call %u they come to %lld nano-USD, and %s had %lld left", latest->id,
 			(long long)open_nusd, name, (long long)left_nusd);

@@ -8,7 +8,8 @@
  *   an agent      is refused or capped only by money that is spent, however long it has waited.
  *   held money    comes only from a crash, or from a call that a balance pays for.
  *
- * They allow for what a cut call costs beyond its receipt, for which audit.h has a floor. A balance is judged as in audit.h.
+ * They allow for what a cut call costs beyond its receipt, for which audit.h has a floor. A balance is judged as in
+ * audit.h.
  */
 #ifndef FUZZ_SIM_ESTIMATES_H
 #define FUZZ_SIM_ESTIMATES_H

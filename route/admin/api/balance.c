@@ -21,7 +21,6 @@ struct admin_post {
 	struct request *request;
 	struct ledger_post post;
 	struct escrow_payment payment;
-	struct limit_credit credit;
 	struct admin_ask *audit;
 	struct tenancy_ask unconfirmed; /* the audit record of a payment that is booked, and still refused */
 	char answer[ANSWER_BYTES];
@@ -190,11 +189,6 @@ static void finish(struct admin_post *post)
 	request_release(post->request);
 }
 
-static void credited(struct limit_credit *credit)
-{
-	finish(container_of(credit, struct admin_post, credit));
-}
-
 #define WITH_ADVICE(what, is_repeatable)                                                                               \
 	((is_repeatable) ? SLICE(what " It is safe to try again with the same 'reference'.")                           \
 			 : SLICE(what " Without a 'reference' a repeat would be another payment, so check the "        \
@@ -264,6 +258,7 @@ static void posted(struct ledger_post *ledger)
 {
 	struct admin_post *post = container_of(ledger, struct admin_post, post);
 	struct request *request = post->request;
+	const struct limit_balance *balance;
 
 	if (ledger->result == -EINPROGRESS && !ledger->repeated) {
 		note_unconfirmed(post);
@@ -273,11 +268,10 @@ static void posted(struct ledger_post *ledger)
 		refuse_post(post);
 		return;
 	}
-	post->credit.shard = request->worker->limits;
-	post->credit.state = ledger->state;
-	post->credit.done = credited;
-	if (limit_credit_start(&post->credit, request->snapshot->limits, ledger->workspace) == 1)
-		finish(post);
+	balance = limit_balance_of(request->snapshot->limits, ledger->workspace);
+	if (balance)
+		balance_credit(balance->meter, ledger->state.number, ledger->state.credit_nusd);
+	finish(post);
 }
 
 static void begin_post(struct request *request, enum ledger_kind kind)

@@ -142,7 +142,7 @@ static bool print_next_key(struct page *page)
 {
 	const struct key_settings *key = next_tenant(page, TENANT_KEY);
 
-	if (key && !key->revoked_at_ns && (budget_limits(&key->budget) || key->budget.model_count))
+	if (key && !key->revoked_at_ns && (budget_has_amount(key->budget.nusd) || key->budget.model_count))
 		print_budgets(page, admin_budget_owner(page->request, TENANT_KEY, key));
 	else
 		page->owners++;

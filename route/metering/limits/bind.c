@@ -198,11 +198,6 @@ static bool bind_member(struct limit_binding *b, const struct project_settings *
 		     : bind_endpoint(b, project->id, &project->endpoints[index]);
 }
 
-static bool is_limited(const struct limit_subject *subject)
-{
-	return subject->scope_count || subject->budget_count || subject->has_budget;
-}
-
 /* An endpoint is met before its key is known: only the workspace counts. */
 static bool bind_endpoints(const struct limit_binder *binder, struct limit_subject *first)
 {
@@ -222,7 +217,7 @@ static bool bind_endpoints(const struct limit_binder *binder, struct limit_subje
 			b.workspace = limit_subject_of(table, &anybody)->workspace;
 			if (!bind_member(&b, project, k))
 				return false;
-			if (is_limited(own))
+			if (limit_subject_is_limited(own))
 				table->endpoints = first;
 		}
 	}
@@ -241,10 +236,7 @@ static bool bind_credential(struct limit_book *book, const struct provider_setti
 	entry = limit_entry_under(book, NULL, LIMIT_CREDENTIAL, provider->name, credential->name, &credential->limits);
 	if (!entry)
 		return false;
-	subject->scopes[subject->scope_count++] =
-		(struct limit_scope){&entry->meter, credential->limits, LIMIT_CREDENTIAL};
-	subject->tokens_least = limit_settings_tokens(&credential->limits);
-	subject->counts_tokens = subject->tokens_least > 0;
+	limit_subject_add_scope(subject, (struct limit_scope){&entry->meter, credential->limits, LIMIT_CREDENTIAL});
 	subject->debtors = entry->debtors;
 	subject->owner = limit_owner_of_entry(book, entry);
 	return true;
@@ -274,10 +266,7 @@ static bool bind_addresses(struct limit_book *book, const struct settings *setti
 		return true;
 	if (!limit_book_open_addresses(book))
 		return false;
-	subject->scopes[subject->scope_count++] = (struct limit_scope){NULL, *limits, LIMIT_ADDRESS};
-	subject->tokens_least = limit_settings_tokens(limits);
-	subject->counts_tokens = subject->tokens_least > 0;
-	subject->counts_concurrency = limits->concurrency > 0;
+	limit_subject_add_scope(subject, (struct limit_scope){NULL, *limits, LIMIT_ADDRESS});
 	table->addresses = subject;
 	return true;
 }

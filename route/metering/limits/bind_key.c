@@ -19,20 +19,14 @@
 bool limit_bind_scope(
 	struct limit_binding *b, enum limit_place place, const char *id, const struct limit_settings *limits)
 {
-	struct limit_subject *subject = b->subject;
 	struct limit_entry *entry;
-	uint64_t tokens;
 
 	if (!limit_settings_any(limits))
 		return true;
 	entry = limit_entry_under(b->book, b->store, place, b->key->workspace, id, limits);
-	if (!entry)
-		return false;
-	subject->scopes[subject->scope_count++] = (struct limit_scope){&entry->meter, *limits, place};
-	tokens = limit_settings_tokens(limits);
-	if (tokens && (!subject->tokens_least || tokens < subject->tokens_least))
-		subject->tokens_least = tokens;
-	return true;
+	if (entry)
+		limit_subject_add_scope(b->subject, (struct limit_scope){&entry->meter, *limits, place});
+	return entry != NULL;
 }
 
 static const struct limit_settings *plan_limits(const struct limit_binding *b)
@@ -52,8 +46,8 @@ static int64_t scope_spend_nusd(
 	LOCAL_TEXT(name, NAME_BYTES_MAX);
 
 	assert(kind->counter);
-	return store_spend_nusd(
-		b->store, kind->counter, scope_counter_name(kind, b->key->workspace, id, &name), SLICE(""), from_day, day);
+	return store_spend_nusd(b->store, kind->counter, scope_counter_name(kind, b->key->workspace, id, &name),
+		SLICE(""), from_day, day);
 }
 
 static int64_t account_spend_nusd(const struct limit_binding *b, uint64_t name, uint32_t from_day, uint32_t day)
@@ -125,8 +119,8 @@ int64_t limit_unmarked_nusd(
 bool limit_has_unmarked_spend(const struct limit_binding *b, const struct limit_entry *entry, enum budget_place place,
 	uint32_t from_day, uint32_t day)
 {
-	return scope_spend_nusd(b, place == BUDGET_USER ? BUDGET_WORKSPACE : place, limit_entry_id(entry), from_day, day) >
-	       account_spend_nusd(b, entry->hash, from_day, day);
+	return scope_spend_nusd(b, place == BUDGET_USER ? BUDGET_WORKSPACE : place, limit_entry_id(entry), from_day,
+		       day) > account_spend_nusd(b, entry->hash, from_day, day);
 }
 
 struct budget_meter *limit_meter_make(struct limit_book *book, uint64_t name, enum account_state *found)
@@ -153,7 +147,8 @@ static struct reservation *slot_of(const struct limit_binding *b, const struct b
 }
 
 /* What calls had reserved that an earlier process did not bring to an end. Those of a retired one still go on. */
-void limit_meter_keep(const struct limit_binding *b, struct budget_meter *meter, enum account_state found, uint32_t moment)
+void limit_meter_keep(
+	const struct limit_binding *b, struct budget_meter *meter, enum account_state found, uint32_t moment)
 {
 	struct reservation *kept = slot_of(b, meter, moment);
 	enum interims_left left = store_interims_left(b->store);
@@ -192,7 +187,7 @@ static void begin_marking(const struct limit_binding *b, struct limit_entry *ent
 
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
 		uint32_t start = budget_span_at(budget_calendar_of(meter), window, moment).start;
-		uint32_t period = budget_period(window, budget_day(meter, window, moment));
+		uint32_t period = budget_period_at(meter, window, moment);
 		int64_t marked_nusd =
 			account_spend_nusd(b, entry->hash, start / BUDGET_QUARTERS_A_DAY, budget_utc_day(moment)) -
 			spend_before_nusd(b, entry->hash, start);
@@ -203,8 +198,8 @@ static void begin_marking(const struct limit_binding *b, struct limit_entry *ent
 	meter->is_first = true;
 }
 
-static bool make_budget(
-	const struct limit_binding *b, struct limit_entry *entry, const budget_calendar_slot *calendar, const char *match, bool is_kept)
+static bool make_budget(const struct limit_binding *b, struct limit_entry *entry, const budget_calendar_slot *calendar,
+	const char *match, bool is_kept)
 {
 	enum account_state found = ACCOUNT_STALE;
 	struct budget_meter *meter = user_leftover_take(b->book, entry->hash);
@@ -246,14 +241,6 @@ static void take_for_told(const struct limit_binding *b, const struct budget_sco
 			budget_reached(scope, window, moment, percent, false, &account);
 }
 
-static void note_per_request(struct limit_subject *subject, enum budget_place place, int64_t nusd)
-{
-	if (nusd < 0 || (subject->per_request_nusd >= 0 && subject->per_request_nusd <= nusd))
-		return;
-	subject->per_request_nusd = nusd;
-	subject->per_request_place = place;
-}
-
 /* The first of key, team and workspace that has a budget says how much output is reserved where a request does not. */
 static void note_budget(struct limit_subject *subject, enum budget_place place, const struct budget_settings *budget)
 {
@@ -261,7 +248,7 @@ static void note_budget(struct limit_subject *subject, enum budget_place place, 
 		subject->reserve_output_tokens = budget_set_output_tokens(budget);
 	subject->has_budget = true;
 	limit_note_reserve(subject, place, budget);
-	note_per_request(subject, place, budget->per_request_nusd);
+	limit_note_per_request(subject, place, budget->per_request_nusd);
 }
 
 bool limit_bind_meter(const struct limit_binding *b, struct limit_entry *entry, struct budget_scope *scope,
@@ -300,7 +287,7 @@ bool limit_bind_budget(
 	struct limit_subject *subject = b->subject;
 	struct budget_scope *scope = &subject->budgets[subject->budget_count];
 	/* A user is bound once, so its spend is counted for a budget that may come later. */
-	bool limits = budget && (budget_limits(budget) || place == BUDGET_USER), counts;
+	bool limits = budget && (budget_has_amount(budget->nusd) || place == BUDGET_USER), counts;
 	const budget_calendar_slot *calendar;
 	struct limit_entry *entry;
 
@@ -364,8 +351,9 @@ bool limit_key_has_own(
 {
 	const struct limit_entry *entry;
 
-	if (limit_settings_any(&key->limits) || budget_limits(&key->budget) || key->budget.per_request_nusd >= 0 ||
-		key->budget.model_count || key->budget.unbounded_reserve_nusd > 0 || own_tags(key, workspace))
+	if (limit_settings_any(&key->limits) || budget_has_amount(key->budget.nusd) ||
+		key->budget.per_request_nusd >= 0 || key->budget.model_count ||
+		key->budget.unbounded_reserve_nusd > 0 || own_tags(key, workspace))
 		return true;
 	entry = limit_entry_find(book, LIMIT_KEY, key->workspace, key->id);
 	return entry && entry->budget; /* which goes on counting, since the budget may come back */
@@ -406,8 +394,6 @@ bool limit_bind_caller(struct limit_binding *b)
 	subject->key = b->key;
 	subject->workspace = b->workspace;
 	subject->owner = limit_owner_of_workspace(b->book, b->key->workspace);
-	subject->counts_tokens = limit_counts_tokens(subject->scopes, subject->scope_count);
-	subject->counts_concurrency = limit_counts_concurrency(subject->scopes, subject->scope_count);
 	if (!subject->scope_count && !subject->budget_count && !subject->has_balance)
 		return true;
 	return add_debtors(b);

@@ -288,11 +288,6 @@ bool limit_book_open_addresses(struct limit_book *book)
 	return false;
 }
 
-struct limit_addresses *limit_book_addresses(const struct limit_book *book, unsigned shard)
-{
-	return book->addresses[shard];
-}
-
 struct limit_debtor *limit_book_address_debtor(const struct limit_book *book, unsigned shard, uint64_t address)
 {
 	struct limit_debtor *debtor =

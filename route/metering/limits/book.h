@@ -39,9 +39,6 @@ struct limit_debtor { /* touched by its shard alone; no two share a cache line *
 	unsigned owed_owner;            /* of owed_subject; the next lease may have another */
 };
 
-/* Of the addresses that a shard owns. */
-struct limit_addresses *limit_book_addresses(const struct limit_book *book, unsigned shard);
-
 /* What a shard keeps for an address: for so many at once, so NULL when another one's is in use there. */
 enum { LIMIT_ADDRESS_DEBTORS = 256 };
 struct limit_debtor *limit_book_address_debtor(const struct limit_book *book, unsigned shard, uint64_t address);

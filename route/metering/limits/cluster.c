@@ -269,7 +269,7 @@ bool limit_report_spend(const struct limit_binding *b, struct budget_meter *mete
 	uint32_t moment = budget_moment(clock_wall_ns());
 
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
-		uint32_t period = budget_period(window, budget_day(meter, window, moment));
+		uint32_t period = budget_period_at(meter, window, moment);
 		struct escrow_notice notice = {.only_spend = true, .terms.place = meter->place};
 
 		if (!(windows & 1u << window))
@@ -309,7 +309,7 @@ bool limit_notify_budget(const struct limit_binding *b, const struct budget_scop
 	if (user && limit_user_watched(user) & USER_VARIES)
 		return report_user(b, user);
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
-		uint32_t period = budget_period(window, budget_day(scope->meter, window, moment));
+		uint32_t period = budget_period_at(scope->meter, window, moment);
 		const struct budget_account *account = &scope->meter->accounts->of[window][period & 1];
 		struct escrow_notice notice = {.terms = {.limit = scope->limits_nusd[window], .place = scope->place}};
 

@@ -4,14 +4,15 @@
 
 #include <sys/param.h>
 
-static void add_scopes(struct limit_subject *joined, const struct limit_subject *endpoint)
+void limit_subject_add_scope(struct limit_subject *subject, struct limit_scope scope)
 {
-	for (unsigned i = 0; i < endpoint->scope_count; i++)
-		joined->scopes[joined->scope_count++] = endpoint->scopes[i];
-	if (endpoint->tokens_least && (!joined->tokens_least || endpoint->tokens_least < joined->tokens_least))
-		joined->tokens_least = endpoint->tokens_least;
-	joined->counts_tokens = limit_counts_tokens(joined->scopes, joined->scope_count);
-	joined->counts_concurrency = limit_counts_concurrency(joined->scopes, joined->scope_count);
+	uint64_t tokens = limit_settings_tokens(&scope.limits);
+
+	subject->scopes[subject->scope_count++] = scope;
+	if (tokens && (!subject->tokens_least || tokens < subject->tokens_least))
+		subject->tokens_least = tokens;
+	subject->counts_tokens |= tokens > 0;
+	subject->counts_concurrency |= scope.limits.concurrency > 0;
 }
 
 /* The balance stays behind all that are counted. */
@@ -29,23 +30,20 @@ static void add_budgets(struct limit_subject *joined, const struct limit_subject
 	if (!joined->has_budget)
 		joined->reserve_output_tokens = endpoint->reserve_output_tokens;
 	joined->has_budget = true;
-	if (endpoint->per_request_nusd < 0 ||
-		(joined->per_request_nusd >= 0 && joined->per_request_nusd <= endpoint->per_request_nusd))
-		return;
-	joined->per_request_nusd = endpoint->per_request_nusd;
-	joined->per_request_place = endpoint->per_request_place;
+	limit_note_per_request(joined, endpoint->per_request_place, endpoint->per_request_nusd);
 }
 
 void limit_subject_add(struct limit_subject *subject, const struct limit_subject *more)
 {
-	add_scopes(subject, more);
+	for (unsigned i = 0; i < more->scope_count; i++)
+		limit_subject_add_scope(subject, more->scopes[i]);
 	add_budgets(subject, more);
 }
 
 bool limit_subject_join(struct limit_subject *joined, const struct limit_subject *key,
 	const struct limit_subject *endpoint, const char *name)
 {
-	if (!endpoint->scope_count && !endpoint->budget_count && !endpoint->has_budget)
+	if (!limit_subject_is_limited(endpoint))
 		return false;
 	*joined = *key;
 	joined->endpoint = name;

@@ -66,7 +66,7 @@ static void begin_windows(struct letter *message)
 
 	assert_on_shard(owner->shard);
 	limit_holds_follow(owner, rights->moment);
-	budget_left(rights->subject->budgets, rights->subject->budget_count, rights->moment);
+	budget_begin_periods(rights->subject->budgets, rights->subject->budget_count, rights->moment);
 	shard_send(cluster_thread(owner->book->cluster), message, tell_escrow, owner->shard);
 }
 

@@ -103,8 +103,8 @@ bool limit_hold_is_at(const struct limit_hold *hold, uint32_t moment)
 {
 	for (unsigned i = 0; moment != hold->moment && i < hold->count; i++)
 		for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
-			if (budget_period(window, budget_day(hold->budgets[i].meter, window, moment)) !=
-				budget_period(window, budget_day(hold->budgets[i].meter, window, hold->moment)))
+			if (budget_period_at(hold->budgets[i].meter, window, moment) !=
+				budget_period_at(hold->budgets[i].meter, window, hold->moment))
 				return false;
 	return true;
 }

@@ -3,7 +3,7 @@
 
 #include "core/kconfig.h"
 #include "route/metering/escrow/escrow.h"
-#include "route/metering/limits/book.h"
+#include "route/metering/limits/bind.h"
 #include "route/metering/limits/hold.h"
 #include "route/metering/limits/user_spend.h"
 
@@ -42,7 +42,7 @@ void limit_request_init(
 
 static struct limit_addresses *addresses_of(const struct limit_request *request)
 {
-	return limit_book_addresses(request->shard->book, request->owner);
+	return request->shard->book->addresses[request->owner];
 }
 
 /* On the owner shard: what it is held against. `meter` is an address's, which is found when it is decided. */
@@ -73,7 +73,7 @@ static void find_meter(struct limit_request *request, struct limit_shard *owner)
 /* As for limits: of the least that is left a 4 * shards-th may be lent. */
 static void bound_lease(const struct limit_subject *subject, unsigned shards, struct limit_ask *ask)
 {
-	int64_t left = budget_left(subject->budgets, subject->budget_count, ask->moment);
+	int64_t left = budget_room_of(subject->budgets, subject->budget_count, ask->moment).left_nusd;
 	int64_t requests = ask->nusd ? (left - ask->nusd) / (4 * (int64_t)shards) / ask->nusd : INT64_MAX;
 
 	if (requests < (int64_t)ask->lease)
@@ -129,7 +129,8 @@ static void refuse_over_budget(struct limit_request *request, struct limit_shard
 	if (request->ask.price_count)
 		hold_against(request, &request->ask.prices[0]);
 	for (unsigned i = 0; answer->budget.reserved_nusd > 0 && i < request->ask.price_count; i++)
-		answer->budget.is_passing |= request->ask.prices[i].nusd <= budget_refusal_unspent_nusd(&answer->budget);
+		answer->budget.is_passing |=
+			request->ask.prices[i].nusd <= budget_refusal_unspent_nusd(&answer->budget);
 	answer->budget.is_for_unaccounted = is_kept_out_by_unaccounted(&answer->budget, request->ask.nusd);
 	if (CONFIG(CLUSTER) && owner->clustered)
 		limit_rights_refused(owner, request->subject, request->ask.moment, &answer->budget);
@@ -441,11 +442,13 @@ static void settle_money(
 	const struct budget_scope *balance = &subject->budgets[subject->budget_count];
 
 	assert(!back->allowance || back->free_used_tokens <= back->free_reserved_tokens);
-	budget_settle(subject->budgets, subject->budget_count, back->budget_moment, back->reserved_nusd, back->used_nusd);
+	budget_settle(
+		subject->budgets, subject->budget_count, back->budget_moment, back->reserved_nusd, back->used_nusd);
 	if (back->hosted && subject->has_balance)
 		budget_settle(balance, 1, back->budget_moment, back->balance_reserved_nusd, back->balance_used_nusd);
 	if (back->allowance)
-		allowance_settle(back->allowance, back->budget_moment, back->free_reserved_tokens, back->free_used_tokens);
+		allowance_settle(
+			back->allowance, back->budget_moment, back->free_reserved_tokens, back->free_used_tokens);
 	if ((back->used_nusd || back->balance_used_nusd) && !owner->clustered)
 		owner->hooks->budgets_changed(owner, subject, back->budget_moment, NULL);
 	if (CONFIG(CLUSTER) && subject->unclaimed_user)
@@ -455,8 +458,7 @@ static void settle_money(
 void limit_settle_at(struct limit_shard *owner, const struct limit_subject *subject, struct limit_meter *meter,
 	uint64_t address, const struct limit_return *back)
 {
-	const struct limit_addresses *addresses =
-		address ? limit_book_addresses(owner->book, owner->shard->index) : NULL;
+	const struct limit_addresses *addresses = address ? owner->book->addresses[owner->shard->index] : NULL;
 	struct limit_time time = limit_time_of(owner);
 	struct limit_scope own;
 
@@ -465,11 +467,6 @@ void limit_settle_at(struct limit_shard *owner, const struct limit_subject *subj
 		return; /* it was quiet for so long that its place is another's, and its count forgotten */
 	limit_give_back(scopes_of(subject, meter, &own), subject->scope_count, &time, back);
 	settle_money(owner, subject, back);
-}
-
-static void give_back(struct limit_request *request, struct limit_shard *owner)
-{
-	limit_settle_at(owner, request->subject, request->meter, request->address, &request->back);
 }
 
 static void on_settlement_reply(struct letter *message)
@@ -484,7 +481,7 @@ static void settle_at_owner(struct letter *message)
 	struct limit_request *request = container_of(message, struct limit_request, message);
 	struct limit_shard *owner = owner_of(request);
 
-	give_back(request, owner);
+	limit_settle_at(owner, request->subject, request->meter, request->address, &request->back);
 	shard_send(request->shard->shard, message, on_settlement_reply, owner->shard);
 }
 
@@ -528,7 +525,7 @@ int limit_request_settle(struct limit_request *request, const struct limit_use *
 	if (!tells_anything(&request->back))
 		return 1;
 	if (owner == own) {
-		give_back(request, owner);
+		limit_settle_at(owner, request->subject, request->meter, request->address, &request->back);
 		return 1;
 	}
 	if (request->leased && limit_owe(request))

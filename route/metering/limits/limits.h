@@ -59,11 +59,24 @@ struct limit_subject {
 	struct limit_entry *unclaimed_user; /* whose spend a cluster has to be told of (user_spend.h); NULL: none */
 };
 
+static inline bool limit_subject_is_limited(const struct limit_subject *subject)
+{
+	return subject->scope_count || subject->budget_count || subject->has_budget;
+}
+
 static inline void limit_note_reserve(
 	struct limit_subject *subject, enum budget_place place, const struct budget_settings *budget)
 {
 	subject->reserve_unset |= (uint8_t)((budget->unbounded_reserve_nusd < 0) << place);
 	subject->reserve_zero |= (uint8_t)((budget->unbounded_reserve_nusd == 0) << place);
+}
+
+static inline void limit_note_per_request(struct limit_subject *subject, enum budget_place place, int64_t nusd)
+{
+	if (nusd < 0 || (subject->per_request_nusd >= 0 && subject->per_request_nusd <= nusd))
+		return;
+	subject->per_request_nusd = nusd;
+	subject->per_request_place = place;
 }
 
 /* A bit for each place with a budget that refuses a cost without a bound. `default_nusd` is the top-level setting. */
@@ -118,6 +131,7 @@ bool limit_subject_join(struct limit_subject *joined, const struct limit_subject
 
 /* Adds to a subject what such a one has, and nobody else's requests are held against it from then on. */
 void limit_subject_add(struct limit_subject *subject, const struct limit_subject *more);
+void limit_subject_add_scope(struct limit_subject *subject, struct limit_scope scope);
 
 /*
  * A request has one number of tokens for all scopes of its subject. So where some `tpm` count cache reads and others do
@@ -234,18 +248,6 @@ const struct allowance *limit_allowance_of(const struct limit_subject *subject, 
  * is granted belongs to the request's reservation from then on, or is given back. */
 int limit_extension_start(struct limit_extension *extension);
 int limit_extension_give_back(struct limit_extension *extension); /* 1: done; 0: returned() follows */
-
-/* What the ledger says was paid in, for the shard that decides. Embedded in who waits for it. */
-struct limit_credit {
-	struct letter message;
-	struct limit_shard *shard;
-	struct ledger_state state;
-	void (*done)(struct limit_credit *credit); /* when start() returned 0 */
-	const struct limit_balance *balance;
-};
-
-/* 1: done, or nobody counts this workspace's balance; 0: done() follows. The table lives until then. */
-int limit_credit_start(struct limit_credit *credit, const struct limit_table *table, struct slice workspace);
 
 /*
  * How many tokens an answer has whose request does not say how many it may: the running mean of such answers to this

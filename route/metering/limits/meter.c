@@ -378,19 +378,3 @@ uint64_t limit_settings_tokens(const struct limit_settings *limits)
 	}
 	return least;
 }
-
-bool limit_counts_tokens(const struct limit_scope *scopes, unsigned count)
-{
-	for (unsigned i = 0; i < count; i++)
-		if (limit_settings_tokens(&scopes[i].limits))
-			return true;
-	return false;
-}
-
-bool limit_counts_concurrency(const struct limit_scope *scopes, unsigned count)
-{
-	for (unsigned i = 0; i < count; i++)
-		if (scopes[i].limits.concurrency)
-			return true;
-	return false;
-}

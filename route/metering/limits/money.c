@@ -1,4 +1,4 @@
-/* Money between shards besides a request's own: more for a longer answer or another model, and what was paid in. */
+/* Money between shards besides a request's own: more for a longer answer or another model. */
 #include "route/metering/limits/book.h"
 
 #include "core/kconfig.h"
@@ -320,34 +320,4 @@ int limit_extension_give_back(struct limit_extension *extension)
 		return 0;
 	shrink(extension);
 	return 1;
-}
-
-/* ---- what was paid in ---- */
-
-DEFINE_REPLY(on_credit_reply, struct limit_credit, message)
-
-static void credit_at_owner(struct letter *message)
-{
-	struct limit_credit *credit = container_of(message, struct limit_credit, message);
-	struct limit_shard *owner = limit_owner(credit->shard, credit->balance->owner);
-
-	assert_on_shard(owner->shard);
-	balance_credit(credit->balance->meter, credit->state.number, credit->state.credit_nusd);
-	shard_send(credit->shard->shard, message, on_credit_reply, owner->shard);
-}
-
-int limit_credit_start(struct limit_credit *credit, const struct limit_table *table, struct slice workspace)
-{
-	struct limit_shard *owner;
-
-	credit->balance = table ? limit_balance_of(table, workspace) : NULL;
-	if (!credit->balance)
-		return 1;
-	owner = limit_owner(credit->shard, credit->balance->owner);
-	if (!owner || owner == credit->shard) {
-		balance_credit(credit->balance->meter, credit->state.number, credit->state.credit_nusd);
-		return 1;
-	}
-	shard_send(owner->shard, &credit->message, credit_at_owner, credit->shard->shard);
-	return 0;
 }

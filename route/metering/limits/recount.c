@@ -71,11 +71,9 @@ static int64_t total_nusd_of(const struct store *store, const struct limit_entry
  */
 static int64_t counted_by_escrow_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t moment)
 {
-	uint32_t day = budget_day(meter, window, moment);
-	const struct escrow_share *share =
-		meter->shares ? &meter->shares[2 * window + (budget_period(window, day) & 1)] : NULL;
+	const struct escrow_share *share = budget_share_of(meter, window, budget_period_at(meter, window, moment));
 
-	return share && share->first_day == budget_first_day(window, day) ? MAX(share->offset, 0) : 0;
+	return share ? MAX(share->offset, 0) : 0;
 }
 
 /* Whether the window of `moment` is the one in which a first budget began. */
@@ -83,8 +81,8 @@ static bool is_first_window(const struct limit_entry *entry, enum budget_window 
 {
 	const struct budget_meter *meter = entry->budget;
 
-	return meter->is_first && budget_period(window, budget_day(meter, window, moment)) ==
-					  budget_period(window, budget_day(meter, window, entry->recount.first_moment));
+	return meter->is_first &&
+	       budget_period_at(meter, window, moment) == budget_period_at(meter, window, entry->recount.first_moment);
 }
 
 /* Raises one window's account to its receipts. False: nothing was missing. */

@@ -197,7 +197,7 @@ static int take_money(struct limit_rights *rights)
 	if (rights->granted)
 		return 1;
 	rights->lease = 0;
-	budget_left(subject->budgets, subject->budget_count, rights->moment); /* begins a new window's accounts */
+	budget_begin_periods(subject->budgets, subject->budget_count, rights->moment);
 	count = limit_rights_claims(rights, claims);
 	for (rights->refused = 0; rights->refused < count; rights->refused++) {
 		rights->verdict = ESCROW_EXHAUSTED;

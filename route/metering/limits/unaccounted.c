@@ -31,7 +31,7 @@ void limit_sum_unaccounted(const struct limit_book *book, uint32_t moment, int64
 {
 	memset(sums_nusd, 0, BUDGET_PLACES * sizeof(*sums_nusd));
 	for (const struct budget_meter *meter = book->watched; meter; meter = meter->next_watched) {
-		uint32_t month = budget_period(BUDGET_MONTHLY, budget_day(meter, BUDGET_MONTHLY, moment));
+		uint32_t month = budget_period_at(meter, BUDGET_MONTHLY, moment);
 		int64_t own_nusd = meter->accounts->of[BUDGET_MONTHLY][month & 1].lost_nusd;
 		int64_t held_nusd = budget_unaccounted_nusd(meter, BUDGET_MONTHLY, moment);
 

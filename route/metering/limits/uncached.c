@@ -1,8 +1,6 @@
 /* Limits of tokens that leave out what a provider reads from its cache: `tpm_counts_cached: false`. */
 #include "route/metering/limits/limits.h"
 
-#include <sys/param.h>
-
 enum { COUNTS_CACHED = 1, SKIPS_CACHED = 2 };
 
 static unsigned manner_of(const struct limit_settings *limits)
@@ -31,16 +29,6 @@ bool limit_subject_skips_cached(const struct limit_subject *subject)
 	return manners_of(subject) == SKIPS_CACHED;
 }
 
-static void add_scope(struct limit_subject *subject, struct limit_scope scope)
-{
-	uint64_t tpm = scope.limits.tpm;
-
-	if (limit_settings_any(&scope.limits))
-		subject->scopes[subject->scope_count++] = scope;
-	if (tpm)
-		subject->tokens_least = subject->tokens_least ? MIN(subject->tokens_least, tpm) : tpm;
-}
-
 void limit_subject_split(const struct limit_subject *mixed, struct limit_subject *rest, struct limit_subject *uncached)
 {
 	*rest = *mixed;
@@ -51,7 +39,6 @@ void limit_subject_split(const struct limit_subject *mixed, struct limit_subject
 		.per_request_nusd = -1,
 		.key = mixed->key,
 		.workspace = mixed->workspace,
-		.counts_tokens = true,
 		.debtors = mixed->debtors,
 		.joined = true};
 	for (unsigned i = 0; i < mixed->scope_count; i++) {
@@ -59,9 +46,10 @@ void limit_subject_split(const struct limit_subject *mixed, struct limit_subject
 		const struct limit_settings tokens = {.tpm = scope.limits.tpm, .smooth = scope.limits.smooth};
 
 		if (manner_of(&scope.limits) == SKIPS_CACHED) {
-			add_scope(uncached, (struct limit_scope){scope.meter, tokens, scope.place});
+			limit_subject_add_scope(uncached, (struct limit_scope){scope.meter, tokens, scope.place});
 			scope.limits.tpm = 0;
 		}
-		add_scope(rest, scope);
+		if (limit_settings_any(&scope.limits))
+			limit_subject_add_scope(rest, scope);
 	}
 }

@@ -173,7 +173,7 @@ static void note_call(struct limit_entry *user, const struct limit_user_binding 
 		user->user.first_signed_in = binding->is_person;
 		user->user.stage = LIMIT_USER_PLACED;
 	}
-	if (!budget_limits(binding->terms.budget))
+	if (!budget_has_amount(binding->terms.budget->nusd))
 		return;
 	if (!user->user.caller)
 		user->budget->caller = user->user.caller = calloc(1, sizeof(*user->user.caller));
@@ -316,7 +316,6 @@ void limit_user_join(struct limit_subject *subject, struct limit_entry *user, co
 	memset(&own, 0, offsetof(struct limit_subject, budgets));
 	own.scope_count = terms->limits_source != SOURCE_NONE;
 	own.scopes[0] = (struct limit_scope){&user->meter, *terms->limits, LIMIT_USER};
-	own.tokens_least = limit_settings_tokens(terms->limits);
 	own.budget_count = 1;
 	own.budgets[0] = limit_user_scope(user, budget);
 	own.has_budget = terms->budget_source != SOURCE_NONE;

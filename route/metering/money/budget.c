@@ -21,11 +21,6 @@ const char *budget_window_name(enum budget_window window)
 	return names[window];
 }
 
-bool budget_limits(const struct budget_settings *budget)
-{
-	return budget_has_amount(budget->nusd);
-}
-
 /* The month's number since 1970. */
 static uint32_t month_of(uint32_t day)
 {
@@ -69,13 +64,6 @@ bool budget_is_future(enum budget_window window, uint32_t period)
 	return period > budget_period(window, (uint32_t)(clock_wall_ns() / NS_PER_DAY)) + 1;
 }
 
-static int64_t left_in(const struct budget_account *account, int64_t limit_nusd)
-{
-	int64_t taken = taken_in(account);
-
-	return taken < limit_nusd ? limit_nusd - taken : 0;
-}
-
 /* ---- a balance, which is an account of its own ---- */
 
 static int64_t taken_of(const struct balance_meter *balance)
@@ -83,13 +71,6 @@ static int64_t taken_of(const struct balance_meter *balance)
 	int64_t reserved_nusd = balance->reserved_nusd; /* first: see book() */
 
 	return add_nusd(balance_gone_nusd(balance), reserved_nusd);
-}
-
-static int64_t left_of(const struct balance_meter *balance)
-{
-	int64_t taken = taken_of(balance);
-
-	return taken < balance->credit_nusd ? balance->credit_nusd - taken : 0;
 }
 
 void balance_credit(struct balance_meter *balance, uint64_t number, int64_t credit_nusd)
@@ -122,7 +103,7 @@ static bool balance_fits(const struct budget_scope *scope, int64_t nusd, struct 
 {
 	const struct balance_meter *balance = scope->balance;
 
-	if (left_of(balance) >= nusd)
+	if (MAX(balance->credit_nusd - taken_of(balance), 0) >= nusd)
 		return true;
 	*refusal = (struct budget_refusal){.place = scope->place,
 		.limit_nusd = balance->credit_nusd,
@@ -136,8 +117,8 @@ static bool balance_fits(const struct budget_scope *scope, int64_t nusd, struct 
 
 /* ---- the decision over all scopes ---- */
 
-bool budget_fits(
-	const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd, struct budget_refusal *refusal)
+bool budget_fits(const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd,
+	struct budget_refusal *refusal)
 {
 	for (unsigned i = 0; i < count; i++) {
 		if (scopes[i].balance && !balance_fits(&scopes[i], nusd, refusal))
@@ -150,7 +131,7 @@ bool budget_fits(
 				continue;
 			account = account_of(scopes[i].meter, window, moment);
 			limit = budget_ceiling_nusd(&scopes[i], window, account->period);
-			if (left_in(account, limit) >= nusd)
+			if (MAX(limit - taken_in(account), 0) >= nusd)
 				continue;
 			*refusal = (struct budget_refusal){scopes[i].place, window, limit, account->used_nusd,
 				account->reserved_nusd, account->lost_nusd, scopes[i].meter, scopes[i].name,
@@ -162,25 +143,12 @@ bool budget_fits(
 	return true;
 }
 
-int64_t budget_left(const struct budget_scope *scopes, unsigned count, uint32_t moment)
+void budget_begin_periods(const struct budget_scope *scopes, unsigned count, uint32_t moment)
 {
-	int64_t left = INT64_MAX;
-
-	for (unsigned i = 0; i < count; i++) {
-		if (scopes[i].balance && left_of(scopes[i].balance) < left)
-			left = left_of(scopes[i].balance);
-		for (enum budget_window window = 0; !scopes[i].balance && window < BUDGET_WINDOWS; window++) {
-			const struct budget_account *account;
-			int64_t own;
-
-			if (scopes[i].limits_nusd[window] < 0)
-				continue;
-			account = account_of(scopes[i].meter, window, moment);
-			own = left_in(account, budget_ceiling_nusd(&scopes[i], window, account->period));
-			left = own < left ? own : left;
-		}
-	}
-	return left;
+	for (unsigned i = 0; i < count; i++)
+		for (enum budget_window window = 0; !scopes[i].balance && window < BUDGET_WINDOWS; window++)
+			if (scopes[i].limits_nusd[window] >= 0)
+				account_of(scopes[i].meter, window, moment);
 }
 
 bool budget_reserve(const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd)
@@ -200,7 +168,8 @@ bool budget_reserve(const struct budget_scope *scopes, unsigned count, uint32_t 
 			int64_t limit = scopes[i].limits_nusd[window];
 
 			add_to(&account->reserved_nusd, nusd);
-			within &= limit < 0 || taken_in(account) <= budget_ceiling_nusd(&scopes[i], window, account->period);
+			within &= limit < 0 ||
+				  taken_in(account) <= budget_ceiling_nusd(&scopes[i], window, account->period);
 		}
 		if (balance)
 			keep_balance(&scopes[i]);
@@ -211,8 +180,8 @@ bool budget_reserve(const struct budget_scope *scopes, unsigned count, uint32_t 
 }
 
 /* Each process adds before it looks, so of two that race at least one sees both amounts. */
-bool budget_claim(
-	const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd, struct budget_refusal *refusal)
+bool budget_claim(const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd,
+	struct budget_refusal *refusal)
 {
 	if (budget_reserve(scopes, count, moment, nusd) || nusd == 0)
 		return true;

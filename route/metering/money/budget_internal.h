@@ -43,15 +43,10 @@ static inline void raise_to(_Atomic int64_t *sum_nusd, int64_t nusd)
 		;
 }
 
-static inline uint32_t period_at(const struct budget_meter *meter, enum budget_window window, uint32_t moment)
-{
-	return budget_period(window, budget_day(meter, window, moment));
-}
-
 /* Returns the account for the window of `moment`, emptied if the window is new. A late call reopens no old window. */
 static inline struct budget_account *account_of(struct budget_meter *meter, enum budget_window window, uint32_t moment)
 {
-	uint32_t period = period_at(meter, window, moment);
+	uint32_t period = budget_period_at(meter, window, moment);
 	struct budget_account *account = &meter->accounts->of[window][period & 1];
 
 	if (account->period != period)

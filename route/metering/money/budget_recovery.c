@@ -145,7 +145,7 @@ int64_t budget_keep(struct budget_meter *meter, struct reservation *kept, uint32
 		int64_t idle_nusd = atomic_exchange(&kept->under_way[i].idle_uusd, 0) * NUSD_PER_UUSD;
 
 		for (enum budget_window window = 0; idle_nusd && window < BUDGET_WINDOWS; window++)
-			if (budget_period(window, of_day) == period_at(meter, window, moment))
+			if (budget_period(window, of_day) == budget_period_at(meter, window, moment))
 				meter->idle_nusd[window] += idle_nusd;
 		if (budget_is_future(BUDGET_DAILY, of_day))
 			of_day = budget_day(meter, BUDGET_DAILY, moment);
@@ -155,7 +155,7 @@ int64_t budget_keep(struct budget_meter *meter, struct reservation *kept, uint32
 		atomic_store_explicit(&kept->under_way[i].nusd, 0, memory_order_relaxed);
 	}
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
-		uint32_t period = period_at(meter, window, moment);
+		uint32_t period = budget_period_at(meter, window, moment);
 		int64_t released_nusd = meter->shares ? 0 : budget_released_nusd(meter, window, period);
 
 		if (released_nusd) /* as in balance_keep() */
@@ -166,7 +166,7 @@ int64_t budget_keep(struct budget_meter *meter, struct reservation *kept, uint32
 		account_of(meter, window, moment)->lost_nusd = kept->lost[window].nusd;
 	}
 	meter->kept = kept;
-	return meter->accounts->of[BUDGET_MONTHLY][period_at(meter, BUDGET_MONTHLY, moment) & 1].lost_nusd;
+	return meter->accounts->of[BUDGET_MONTHLY][budget_period_at(meter, BUDGET_MONTHLY, moment) & 1].lost_nusd;
 }
 
 /*
@@ -176,7 +176,7 @@ int64_t budget_keep(struct budget_meter *meter, struct reservation *kept, uint32
 void budget_keep_late(struct budget_meter *meter, struct reservation *kept, uint32_t moment)
 {
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
-		uint32_t period = period_at(meter, window, moment);
+		uint32_t period = budget_period_at(meter, window, moment);
 		const struct budget_account *account = &meter->accounts->of[window][period & 1];
 
 		if (account->period == period && account->lost_nusd)

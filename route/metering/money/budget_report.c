@@ -12,7 +12,7 @@ int64_t balance_unaccounted_nusd(const struct balance_meter *balance)
 
 int64_t budget_booked_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t moment)
 {
-	uint32_t period = period_at(meter, window, moment);
+	uint32_t period = budget_period_at(meter, window, moment);
 	const struct budget_account *account = &meter->accounts->of[window][period & 1];
 
 	return add_nusd(
@@ -26,19 +26,19 @@ int64_t budget_reset_nusd(const struct budget_meter *meter, enum budget_window w
 
 int64_t budget_spent_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t moment)
 {
-	int64_t reset_nusd = budget_reset_nusd(meter, window, period_at(meter, window, moment));
+	int64_t reset_nusd = budget_reset_nusd(meter, window, budget_period_at(meter, window, moment));
 
 	return MAX(budget_booked_nusd(meter, window, moment) - reset_nusd, 0);
 }
 
 int64_t budget_unaccounted_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t moment)
 {
-	uint32_t period = period_at(meter, window, moment);
+	uint32_t period = budget_period_at(meter, window, moment);
 	const struct budget_account *account = &meter->accounts->of[window][period & 1];
-	const struct escrow_share *share = meter->shares ? &meter->shares[2 * window + (period & 1)] : NULL;
+	const struct escrow_share *share = budget_share_of(meter, window, period);
 	int64_t lost_nusd = account->period == period ? account->lost_nusd : 0;
 
-	if (share && budget_period(window, share->first_day) == period)
+	if (share)
 		lost_nusd = MAX(lost_nusd, share->lost);
 	return MAX(lost_nusd - budget_released_nusd(meter, window, period), 0);
 }
@@ -46,12 +46,12 @@ int64_t budget_unaccounted_nusd(const struct budget_meter *meter, enum budget_wi
 int64_t budget_remaining_nusd(const struct budget_scope *scope, enum budget_window window, uint32_t moment)
 {
 	const struct budget_meter *meter = scope->meter;
-	uint32_t period = period_at(meter, window, moment);
+	uint32_t period = budget_period_at(meter, window, moment);
 	const struct budget_account *account = &meter->accounts->of[window][period & 1];
-	const struct escrow_share *share = meter->shares ? &meter->shares[2 * window + (period & 1)] : NULL;
+	const struct escrow_share *share = budget_share_of(meter, window, period);
 	int64_t taken = account->period == period ? taken_in(account) : 0;
 
-	if (share && budget_period(window, share->first_day) == period)
+	if (share)
 		taken = add_nusd(taken, share->elsewhere);
 	return MIN(MAX(budget_ceiling_nusd(scope, window, period) - MAX(taken, 0), 0), scope->limits_nusd[window]);
 }
@@ -75,9 +75,9 @@ void budget_print_window(
 
 int64_t budget_used_elsewhere_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t period)
 {
-	const struct escrow_share *share = meter->shares ? &meter->shares[2 * window + (period & 1)] : NULL;
+	const struct escrow_share *share = budget_share_of(meter, window, period);
 
-	return share && budget_period(window, share->first_day) == period ? share->used_elsewhere : 0;
+	return share ? share->used_elsewhere : 0;
 }
 
 static int64_t month_percent(const struct budget_scope *scope, uint32_t month)
@@ -107,7 +107,7 @@ int64_t budget_month_percent(const struct budget_scope *scopes, unsigned count, 
 
 		if (scopes[i].balance || scopes[i].limits_nusd[BUDGET_MONTHLY] < 0)
 			continue;
-		percent = month_percent(&scopes[i], period_at(scopes[i].meter, BUDGET_MONTHLY, moment));
+		percent = month_percent(&scopes[i], budget_period_at(scopes[i].meter, BUDGET_MONTHLY, moment));
 		most = percent > most ? percent : most;
 	}
 	return most;

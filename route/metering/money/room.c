@@ -20,11 +20,11 @@ static struct account_room room_of(int64_t limit_nusd, int64_t spent_nusd, int64
 		.idle_nusd = MAX(unspent_nusd - MIN(lasting_nusd, reserved_nusd), 0)};
 }
 
-/* Unlike budget_left(), it begins no period: an account of an earlier or a void one counts as empty. */
+/* It begins no period: an account of an earlier or a void one counts as empty. */
 static struct account_room window_room(const struct budget_scope *scope, enum budget_window window, uint32_t moment)
 {
 	const struct budget_meter *meter = scope->meter;
-	uint32_t period = budget_period(window, budget_day(meter, window, moment));
+	uint32_t period = budget_period_at(meter, window, moment);
 	const struct budget_account *account = &meter->accounts->of[window][period & 1];
 	int64_t spent_nusd = budget_used_elsewhere_nusd(meter, window, period);
 	int64_t ceiling_nusd = budget_ceiling_nusd(scope, window, period);

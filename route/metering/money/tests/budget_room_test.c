@@ -65,7 +65,7 @@ static void test_a_large_call_runs_alone_and_counts_whole_in_every_account(void 
 	assert_ptr_equal(refusal.meter, &key);
 	budget_settle(&scopes[1], 1, DAY, 6000, 0);
 	assert_true(budget_claim_alone(scopes, 2, DAY, 30, 4000, &refusal));
-	assert_int_equal(budget_left(&scopes[1], 1, DAY), 10000 - 4040);
+	assert_int_equal(budget_room_of(&scopes[1], 1, DAY).left_nusd, 10000 - 4040);
 	assert_false(budget_fits(scopes, 2, DAY, 1, &refusal));
 	assert_false(budget_claim_alone(scopes, 2, DAY, 10, 4000, &refusal)); /* the other call is not alone */
 	assert_true(budget_claim_alone(scopes, 2, DAY, 4030, 100, &refusal)); /* a second attempt */

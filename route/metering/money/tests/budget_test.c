@@ -5,6 +5,7 @@
 #include "core/rand.h"
 #include "route/metering/money/budget_recovery.h"
 #include "route/metering/money/budget_report.h"
+#include "route/metering/money/room.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -90,27 +91,28 @@ static void test_fits(void **state)
 
 	(void)state;
 	scopes[1].place = BUDGET_WORKSPACE;
-	assert_true(budget_left(scopes, 2, DAY) == 100);
+	assert_true(budget_room_of(scopes, 2, DAY).left_nusd == 100);
 	assert_true(budget_fits(scopes, 2, DAY, 100, &refusal));
 	assert_false(budget_fits(scopes, 2, DAY, 101, &refusal));
 	assert_true(refusal.place == BUDGET_KEY && refusal.window == BUDGET_DAILY && refusal.limit_nusd == 100);
 	budget_reserve(scopes, 2, DAY, 60);
-	assert_true(budget_left(scopes, 2, DAY) == 40);
+	assert_true(budget_room_of(scopes, 2, DAY).left_nusd == 40);
 	assert_false(budget_fits(scopes, 2, DAY, 41, &refusal));
 	assert_true(refusal.used_nusd == 0 && refusal.reserved_nusd == 60);
 	budget_settle(scopes, 2, DAY, 60, 90);
-	assert_true(budget_left(scopes, 2, DAY) == 10);
+	assert_true(budget_room_of(scopes, 2, DAY).left_nusd == 10);
 	assert_true(budget_meter_reserved(&key) == 0);
 	/* The day is another, the month is not. */
-	assert_true(budget_left(scopes, 2, DAY + 1) == 60);
+	assert_true(budget_room_of(scopes, 2, DAY + 1).left_nusd == 60);
 	assert_false(budget_fits(scopes, 2, DAY + 1, 61, &refusal));
 	assert_true(refusal.place == BUDGET_WORKSPACE && refusal.window == BUDGET_MONTHLY && refusal.used_nusd == 90);
 	/* Around midnight both days are open. */
 	budget_reserve(scopes, 2, DAY, 5);
 	budget_reserve(scopes, 2, DAY + 1, 7);
 	budget_settle(scopes, 2, DAY, 5, 4);
-	assert_true(budget_left(scopes, 1, DAY) == 6 && budget_left(scopes, 1, DAY + 1) == 93);
-	assert_true(budget_left(&scopes[1], 1, DAY + 1) == 150 - 94 - 7);
+	assert_true(
+		budget_room_of(scopes, 1, DAY).left_nusd == 6 && budget_room_of(scopes, 1, DAY + 1).left_nusd == 93);
+	assert_true(budget_room_of(&scopes[1], 1, DAY + 1).left_nusd == 150 - 94 - 7);
 }
 
 /* What is spent beyond a reservation is booked, and blocks all but what is free. */
@@ -123,7 +125,7 @@ static void test_overrun(void **state)
 	(void)state;
 	budget_reserve(&scope, 1, DAY, 10);
 	budget_settle(&scope, 1, DAY, 10, 130);
-	assert_true(budget_left(&scope, 1, DAY) == 0);
+	assert_true(budget_room_of(&scope, 1, DAY).left_nusd == 0);
 	assert_false(budget_fits(&scope, 1, DAY, 1, &refusal));
 	assert_true(refusal.used_nusd == 130);
 	assert_true(budget_fits(&scope, 1, DAY, 0, &refusal));
@@ -141,7 +143,7 @@ static void test_nothing(void **state)
 	assert_true(budget_fits(&none, 1, DAY, 0, &refusal));
 	assert_false(budget_fits(&none, 1, DAY, 1, &refusal));
 	assert_true(budget_fits(&unlimited, 1, DAY, INT64_MAX, &refusal));
-	assert_true(budget_left(&unlimited, 1, DAY) == INT64_MAX);
+	assert_true(budget_room_of(&unlimited, 1, DAY).left_nusd == INT64_MAX);
 }
 
 static void test_bring_back(void **state)
@@ -152,10 +154,10 @@ static void test_bring_back(void **state)
 	(void)state;
 	budget_bring_back(&meter, BUDGET_DAILY, DAY, 30);
 	budget_bring_back(&meter, BUDGET_MONTHLY, DAY, 950);
-	assert_true(budget_left(&scope, 1, DAY) == 50);
+	assert_true(budget_room_of(&scope, 1, DAY).left_nusd == 50);
 	/* A call that began days ago does not open an old day again. */
 	budget_reserve(&scope, 1, DAY + 2, 40);
-	assert_true(budget_left(&scope, 1, DAY) == 10);
+	assert_true(budget_room_of(&scope, 1, DAY).left_nusd == 10);
 }
 
 /* A balance has no windows, and only what is paid in makes it larger: each transaction once, in whatever order they
@@ -182,15 +184,15 @@ static void test_lost(void **state)
 	assert_true(budget_fits(&scope, 1, DAY + 1, 93, &refusal));
 	assert_false(budget_fits(&scope, 1, DAY + 1, 94, &refusal));
 	assert_int_equal(refusal.lost_nusd, 7);
-	assert_int_equal(budget_left(&scope, 1, DAY + 1), 93);
+	assert_int_equal(budget_room_of(&scope, 1, DAY + 1).left_nusd, 93);
 	budget_settle(&scope, 1, DAY + 1, 0, 0);
 
 	scope = scope_of(&third, 100, -1, 300);
 	assert_int_equal(budget_keep(&third, &kept, DAY + 2), 47); /* counted once, and not forgotten */
-	assert_int_equal(budget_left(&scope, 1, DAY + 2), 100);
+	assert_int_equal(budget_room_of(&scope, 1, DAY + 2).left_nusd, 100);
 	scope = scope_of(&fourth, -1, -1, 300);
 	assert_int_equal(budget_keep(&fourth, &kept, DAY + 31), 0); /* another month */
-	assert_int_equal(budget_left(&scope, 1, DAY + 31), 300);
+	assert_int_equal(budget_room_of(&scope, 1, DAY + 31).left_nusd, 300);
 }
 
 static void test_a_crash_holds_only_what_is_under_way(void **state)
@@ -208,8 +210,8 @@ static void test_a_crash_holds_only_what_is_under_way(void **state)
 	budget_spare(scopes, 2, DAY, 2);
 	budget_settle(scopes, 2, DAY, 60, 5);
 	assert_false(budget_catch_up(&meter, BUDGET_DAILY, DAY, 5));
-	assert_int_equal(budget_left(scopes, 1, DAY), 100 - 5 - 9);
-	assert_int_equal(budget_left(scopes + 1, 1, DAY), 200 - 5 - 9);
+	assert_int_equal(budget_room_of(scopes, 1, DAY).left_nusd, 100 - 5 - 9);
+	assert_int_equal(budget_room_of(scopes + 1, 1, DAY).left_nusd, 200 - 5 - 9);
 	assert_int_equal(budget_spent_nusd(&meter, BUDGET_DAILY, DAY), 5);
 	assert_int_equal(budget_unaccounted_nusd(&meter, BUDGET_DAILY, DAY + 1), 0);
 	assert_int_equal(budget_unaccounted_nusd(&meter, BUDGET_MONTHLY, DAY + 1), 0);
@@ -247,11 +249,11 @@ static void test_a_release_without_its_file_adds_no_money(void **state)
 	budget_release(&meter, BUDGET_DAILY, DAY, 40);
 	budget_forgive(meter.accounts, BUDGET_DAILY, DAY, 40);
 	budget_keep(&meter, &kept, DAY);
-	assert_int_equal(budget_left(scopes, 1, DAY), 100);
+	assert_int_equal(budget_room_of(scopes, 1, DAY).left_nusd, 100);
 	balance_release(&balance, 40);
 	balance_credit(&balance, 1, 200);
 	balance_keep(&balance, &kept_balance, false);
-	assert_int_equal(budget_left(scopes + 1, 1, DAY), 200);
+	assert_int_equal(budget_room_of(scopes + 1, 1, DAY).left_nusd, 200);
 }
 
 static void test_future_windows_are_void(void **state)
@@ -267,7 +269,7 @@ static void test_future_windows_are_void(void **state)
 		budget_keep(&meter, &kept, today + ahead);
 		budget_reserve(&scope, 1, today + ahead, 30);
 		budget_settle(&scope, 1, today + ahead, 0, 70);
-		assert_int_equal(budget_left(&scope, 1, today), 100);
+		assert_int_equal(budget_room_of(&scope, 1, today).left_nusd, 100);
 		assert_int_equal(budget_keep(&next, &kept, today), 30); /* cut off under a wrong clock */
 	}
 }
@@ -299,14 +301,14 @@ static void test_balance(void **state)
 	balance_credit(&balance, 2, 150);
 	balance_credit(&balance, 1, 100);
 	balance_credit(&balance, 2, 150);
-	assert_true(budget_left(&scope, 1, DAY) == 150);
+	assert_true(budget_room_of(&scope, 1, DAY).left_nusd == 150);
 	budget_reserve(&scope, 1, DAY, 100);
 	assert_false(budget_fits(&scope, 1, DAY + 400, 51, &refusal));
 	assert_true(refusal.reserved_nusd == 100);
 	budget_settle(&scope, 1, DAY, 100, 30);
-	assert_true(budget_left(&scope, 1, DAY + 1) == 120 && balance.reserved_nusd == 0);
+	assert_true(budget_room_of(&scope, 1, DAY + 1).left_nusd == 120 && balance.reserved_nusd == 0);
 	budget_settle(&scope, 1, DAY, 0, 500); /* more than there is: booked, and blocks */
-	assert_true(budget_left(&scope, 1, DAY) == 0);
+	assert_true(budget_room_of(&scope, 1, DAY).left_nusd == 0);
 	assert_true(budget_fits(&scope, 1, DAY, 0, &refusal));
 }
 

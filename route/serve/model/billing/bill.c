@@ -56,7 +56,7 @@ static int64_t prompt_cache_savings_nusd(
 
 	if (!tokens || hourly_applies(candidate->provider, candidate->model))
 		return 0;
-	nusd = cost_saved_by_prompt_cache_nusd(call, attempt);
+	nusd = cost_saved_at_price_nusd(call, attempt, cost_own_price(attempt));
 	return nusd < 0 ? -allowance_rest_nusd(-nusd, tokens, free_tokens)
 			: allowance_rest_nusd(nusd, tokens, free_tokens);
 }

@@ -56,8 +56,7 @@ bool price_is_hosted(const struct model_call *call, const struct candidate *cand
 int64_t price_tokens_nusd(const struct model_call *call, const struct candidate *candidate, uint64_t prompt_tokens,
 	uint64_t output_tokens);
 uint64_t price_window_tokens(
-	const struct model_call *call, const struct candidate *candidate);                   /* bound of any prompt */
-int64_t price_search_nusd(const struct model_call *call, const struct candidate *candidate); /* the fee of one */
+	const struct model_call *call, const struct candidate *candidate); /* bound of any prompt */
 int64_t price_most_nusd(const struct model_call *call, const struct candidate *candidate, uint64_t prompt_tokens,
 	uint64_t output_tokens);
 int64_t price_worst_nusd(const struct model_call *call, const struct candidate *candidate, uint64_t prompt_tokens,

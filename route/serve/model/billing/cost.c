@@ -116,11 +116,6 @@ int64_t cost_saved_at_price_nusd(
 	return charge(call, price, &uncached).total_nusd - charge(call, price, &attempt->usage).total_nusd;
 }
 
-int64_t cost_saved_by_prompt_cache_nusd(const struct model_call *call, const struct attempt *attempt)
-{
-	return cost_saved_at_price_nusd(call, attempt, cost_own_price(attempt));
-}
-
 /* ---- for a replay ---- */
 
 bool cost_is_plain(const struct attempt *attempt)

@@ -16,8 +16,7 @@ struct cost cost_at_price(
 	const struct model_call *call, const struct attempt *attempt, const struct price_settings *price);
 
 /* Returns how much more the attempt would cost, with the fee, had the provider not used its prompt cache. */
-int64_t cost_saved_by_prompt_cache_nusd(const struct model_call *call, const struct attempt *attempt);
-int64_t cost_saved_at_price_nusd(/* the same at another model's price */
+int64_t cost_saved_at_price_nusd(
 	const struct model_call *call, const struct attempt *attempt, const struct price_settings *price);
 
 /* Returns the tokens that receipts and limits count: the attempt's usage, and what it took to compact the prompt. */

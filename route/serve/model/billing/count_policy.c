@@ -27,20 +27,14 @@ bool prompt_is_counted_for(const struct model_call *call, const struct candidate
 	return call->budget.counted.tokens && call->budget.counted.reader == prompt_count_reader(candidate);
 }
 
-bool prompt_tokens_lower(
-	const struct model_call *call, const struct candidate *candidate, bool has_bound, uint64_t *tokens)
+bool prompt_tokens_most(const struct model_call *call, const struct candidate *candidate, uint64_t *tokens)
 {
-	const struct counted_bound *counted = &call->budget.counted;
+	bool has_bound = prompt_tokens_by_size(call, candidate, tokens);
 
 	if (!prompt_is_counted_for(call, candidate))
 		return has_bound;
-	*tokens = has_bound ? MIN(*tokens, counted->tokens) : counted->tokens;
+	*tokens = has_bound ? MIN(*tokens, call->budget.counted.tokens) : call->budget.counted.tokens;
 	return true;
-}
-
-bool prompt_tokens_most(const struct model_call *call, const struct candidate *candidate, uint64_t *tokens)
-{
-	return prompt_tokens_lower(call, candidate, prompt_tokens_by_size(call, candidate, tokens), tokens);
 }
 
 /* ---- when a count is worth its work ---- */

@@ -139,7 +139,6 @@ static enum call_step write_body(struct call *base)
 	struct attempt *attempt = call->attempts.unused;
 	struct arena *arena = &call->request->arena;
 	struct text body;
-	bool was_temporary;
 
 	attempt_init(attempt, &call->shard->attempts, &call->payload, &call->plan.candidates[0],
 		&(struct attempt_options){.text_limit.client_text_bytes = call->body.prompt.bytes});
@@ -147,7 +146,6 @@ static enum call_step write_body(struct call *base)
 		return CALL_NEXT;
 	query->text_bytes = attempt->notes.text_bytes;
 	query->source = arena_join_padded(arena, attempt->body, attempt->http.body_count);
-	was_temporary = arena_use_temporary(arena, call->payload.stream); /* a stream frees it with its request */
 	body = arena_text(arena, query->source.size + FRAME_BYTES);
 	if (query->source.data && json_try_parse(call->payload.json, query->source) == 0) {
 		if (route->members)
@@ -156,7 +154,6 @@ static enum call_step write_body(struct call *base)
 			copy_for_gemini(query, &body);
 		query->body = text_or(&body, SLICE_NONE);
 	}
-	arena_use_temporary(arena, was_temporary);
 	return CALL_NEXT;
 }
 
@@ -167,11 +164,23 @@ static struct count_query *query_of(struct upstream_call *upstream)
 	return container_of(upstream, struct count_query, upstream);
 }
 
+/* A call that is counted often waits for money next, and would hold the query's copies of its prompt all the while. */
+static void free_copy(struct request *request, struct slice *copy)
+{
+	struct arena freed;
+
+	arena_init(&freed, request->arena.pool, SIZE_MAX);
+	request_hand_over(request, copy->data, &freed); /* a small one stays */
+	arena_fini(&freed);
+	*copy = SLICE_NONE;
+}
+
 static enum call_step go_on(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
-	const struct count_query *query = call->body.count->query;
+	struct count_query *query = call->body.count->query;
 
+	free_copy(call->request, &query->body);
 	body_uncount(base);
 	if (query->next == COUNT_ASKS_AGAIN)
 		return count_query_start(call, query->then);
@@ -287,17 +296,6 @@ static struct slice path_of(struct arena *arena, const struct upstream_request *
 	return text_or(&path, SLICE_NONE);
 }
 
-/* A call that is counted often waits for money next, and would hold this copy of its prompt all the while. */
-static void free_source(struct request *request, struct count_query *query)
-{
-	struct arena freed;
-
-	arena_init(&freed, request->arena.pool, SIZE_MAX);
-	request_hand_over(request, query->source.data, &freed); /* a small one stays */
-	arena_fini(&freed);
-	query->source = SLICE_NONE;
-}
-
 static enum call_step send_query(struct call *base)
 {
 	static const struct upstream_handler handler = {.on_data = on_data, .on_end = on_end, .on_failed = on_failed};
@@ -307,7 +305,7 @@ static enum call_step send_query(struct call *base)
 	const struct upstream_request provider = request_of(call, query->body.size);
 	uint64_t wait_ns = MIN(QUERY_WAIT_NS, provider.provider->total_ns / 4);
 
-	free_source(request, query);
+	free_copy(request, &query->source);
 	if (!query->body.data)
 		return go_on(base);
 	metric_add(&call->shard->metrics.count_queries, 1);

@@ -120,16 +120,11 @@ static int64_t pieces_nusd(const struct model_call *call, const struct candidate
 	return price_cost(price, &pieces, call_fee_ppm(&call->base)).total_nusd;
 }
 
-int64_t price_search_nusd(const struct model_call *call, const struct candidate *candidate)
-{
-	return pieces_nusd(call, candidate, (struct usage){.web_searches = 1});
-}
-
 static int64_t search_nusd(const struct model_call *call, const struct candidate *candidate)
 {
 	for (unsigned i = 0; i < candidate->model->deployment_count; i++)
 		if (candidate->model->deployments[i].traits.always_searches)
-			return price_search_nusd(call, candidate);
+			return pieces_nusd(call, candidate, (struct usage){.web_searches = 1});
 	return 0;
 }
 
@@ -294,7 +289,8 @@ static enum receipt_verdict price_candidate(
 	}
 	has_bound = prompt_tokens_by_size(call, candidate, &uncounted_tokens);
 	prompt_tokens = uncounted_tokens;
-	has_bound = prompt_tokens_lower(call, candidate, has_bound, &prompt_tokens);
+	if (prompt_is_counted_for(call, candidate))
+		has_bound = prompt_tokens_most(call, candidate, &prompt_tokens);
 	if (!has_bound && !call->budget.unbounded) {
 		pricing->unbounded = true;
 		return VERDICT_OVER_BUDGET;

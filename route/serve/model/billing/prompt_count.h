@@ -19,12 +19,10 @@ struct prompt_count {
 /* ---- count_policy.c ---- */
 
 /*
- * The first bounds a prompt's tokens by its size. The second lowers that bound to call->budget.counted. The third does
- * both. False: the prompt has no bound, and `tokens` are those of its text.
+ * The first bounds a prompt's tokens by its size. The second lowers that bound to call->budget.counted. False: the
+ * prompt has no bound, and `tokens` are those of its text.
  */
 bool prompt_tokens_by_size(const struct model_call *call, const struct candidate *candidate, uint64_t *tokens);
-bool prompt_tokens_lower(
-	const struct model_call *call, const struct candidate *candidate, bool has_bound, uint64_t *tokens);
 bool prompt_tokens_most(const struct model_call *call, const struct candidate *candidate, uint64_t *tokens);
 
 bool prompt_is_counted_for(const struct model_call *call, const struct candidate *candidate); /* by its provider */

@@ -50,7 +50,8 @@ static int64_t routing_savings_nusd(
 	if (chosen.incomplete || other.incomplete)
 		return 0;
 	if (attempt->notes.uses_prompt_cache) {
-		chosen.total_nusd = add_nusd(chosen.total_nusd, cost_saved_by_prompt_cache_nusd(call, attempt));
+		chosen.total_nusd =
+			add_nusd(chosen.total_nusd, cost_saved_at_price_nusd(call, attempt, cost_own_price(attempt)));
 		other.total_nusd = add_nusd(other.total_nusd, cost_saved_at_price_nusd(call, attempt, reference));
 	}
 	return add_nusd(other.total_nusd, -chosen.total_nusd);

@@ -95,10 +95,10 @@ struct tightest {
 	int64_t left_nusd;
 };
 
-/* Only the owner shard may call budget_left(), since that may begin a new period. */
+/* It begins no period, since only the owner shard may. */
 static int64_t left_nusd(const struct budget_scope *scope, enum budget_window window, uint32_t moment)
 {
-	uint32_t period = budget_period(window, budget_day(scope->meter, window, moment));
+	uint32_t period = budget_period_at(scope->meter, window, moment);
 	const struct budget_account *account = &scope->meter->accounts->of[window][period & 1];
 	int64_t taken_nusd = add_nusd(account->used_nusd, account->reserved_nusd);
 
