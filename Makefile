@@ -257,7 +257,7 @@ UNITY ?= $(if $(CONFIG_LTO)$(PROFILE_COUNTS),n,y)
 ungrouped := $(addprefix $B/,route/content/semantic/bert.o route/content/semantic/product.o route/admin/openapi/data.o \
 	tools/tollgate/commands/features.o tools/tollgate/commands/version.o core/version.o) $(filter $(objs),$(extra_objs) $(sim_objs))
 # These call what the simulation has no twin of, so it must not get them along with their neighbours.
-ungrouped += $(addprefix $B/,core/ring/% store/succession.o route/gateway/handover.o)
+ungrouped += $(addprefix $B/,core/ring/% store/disk_watch.o store/succession.o route/gateway/handover.o)
 # Calls use these parts of the settings, so they are optimised more than their neighbours.
 read_by_calls := $(patsubst %,$B/route/settings/%.o,models networks prices proxy rates template_syntax text)
 ungrouped += $(read_by_calls)
