@@ -317,13 +317,23 @@ export const suites = [
       "beyond the receipts only the totals answer": ({ build }) =>
         withClock(build, async (world, passDays) => {
           await furnish(world, "red");
+          const statementsOf = (key) =>
+            Promise.all(
+              ["key", "team&then=model", "workspace&time_zone=America/Lima"].map(
+                async (by) => `${(await ask(world, key, "GET", `/admin/statement?month=${MONTH}&by=${by}`)).body}`,
+              ),
+            );
+          const own = await statementsOf(MASTER_KEY);
+          for (const other of ["sibling-team", "foreign-team"]) await furnish(world, other);
           const secret = await tokenOf(world, { teams: ["red"] }),
             team = as(world, secret),
             today = await passDays(100);
           await must(admin(world, "POST", `/admin/retention/sweep?confirm_date=${today}`, {}));
           for (const path of ["spend?by=model", "usage?by=key", `statement?month=${MONTH}&by=tag&tag=job`])
             assert.equal(await team("GET", path), "409 receipts_expired", path);
-          assert.equal(await team("GET", `statement?month=${MONTH}&by=key`), "200");
+          assert.deepEqual(await statementsOf(secret), own);
+          assert.match(own[1], /red/);
+          assert.match((await statementsOf(MASTER_KEY))[1], /^(?=[^]*sibling-team)(?=[^]*foreign-team)/);
           assert.equal(await team("GET", `spend?by=model&from=${today}`), "200");
           for (const by of ["team", "workspace", "day"])
             assert.equal((await must(ask(world, secret, "GET", `/admin/spend?by=${by}`))).total.requests, 3, by);

@@ -289,7 +289,12 @@ const tests = {
         const after = await ask(`tried/${model}`, request, options),
           what = `request ${i} for ${model}: ${after.text.slice(0, 300)}`;
         if (model !== OLD) assert.equal(after.way, `200 ${apis}`, what);
-        if (/^(200|422) invoke$/.test(after.way)) continue; // the simulator's answer may break a format's schema
+        if (after.way === "200 invoke") continue;
+        // A tool stands in for the oldest Claude's format, and the simulator's call of it breaks the schema.
+        if (model === OLD && fields.output_config?.format && after.way === "422 invoke") {
+          assert.equal(JSON.parse(after.text).error.code, "schema_violation", what);
+          continue;
+        }
         const before = await ask(`converse/${model}`, request, options);
         assert.deepEqual([after.status, after.sent], [before.status, before.sent], what);
       }

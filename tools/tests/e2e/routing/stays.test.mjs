@@ -107,6 +107,16 @@ const tests = {
     assert.equal(moved.filter(({ past, what_if: other }) => past.credential !== other.credential).length, 9);
   },
 
+  async "it is not repeated before the wait that it was told itself"(world) {
+    const timesMs = [];
+    await world.answer();
+    for (let i = 0; i < 2; i++) await ask(world, "x", turns(40));
+    await world.answer(() => timesMs.push(performance.now()) === 1 && failing(429, "2")());
+    assert.equal((await ask(world, "x", turns(40))).status, 200);
+    assert.equal(world.calls[1].secret, world.calls[0].secret);
+    assert.ok(timesMs[1] - timesMs[0] >= 2000, `${timesMs}`);
+  },
+
   async "written settings keep their meaning, and an open breaker ends the stay"(world) {
     for (const [retries, expected, more = ""] of [
       ["max_attempts: 1", "own 502"],

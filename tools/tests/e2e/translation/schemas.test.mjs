@@ -20,6 +20,11 @@ const MODELS = {
 const PATHS = { chat: "/v1/chat/completions", messages: "/v1/messages", responses: "/v1/responses" };
 // A strict schema passes unchanged in the provider's own API, so the provider may refuse it.
 const OWN_APIS = { chat: /^openai\/gpt-4o/, responses: /^openai\//, messages: /^(anthropic|vertex)\// };
+// So does a format in Messages, unless the model enforces none. A tool then stands in, and the request is rewritten.
+function passesUnchanged(api, model, { strict, format }) {
+  if (api === "messages" && format) return OWN_APIS[api].test(model) && !model.endsWith("/claude-sonnet-4-0");
+  return OWN_APIS[api].test(model) && strict;
+}
 const FORMAT_TOOL = "tollgate_json_answer";
 const ASKED = [{ role: "user", content: "Go on." }];
 
@@ -162,7 +167,7 @@ const drawn = {
       const request = drawRequest(drawer),
         api = Object.keys(PATHS)[draw % 3];
       for (const model of idsOf(MODELS)) {
-        if (OWN_APIS[api].test(model) && (request.strict || (api === "messages" && request.format))) continue;
+        if (passesUnchanged(api, model, request)) continue;
         try {
           const sent = await send(world, api, bodyOf(api, model, request));
           checkSent(request, sent, model);
@@ -284,7 +289,9 @@ const drawn = {
 // ---- the way back, from a Claude that fills each parameter by its place ---------------------------------------------
 
 const YAML = `providers: [{ name: one, kind: anthropic, base_url: ORIGIN/v1, credentials: [{ name: a, api_key: sk-secret-0123 }] }]
-models: [{ id: claude, provider: one, upstream_model: claude-haiku-4-5 }]
+models:
+  - { id: claude, provider: one, upstream_model: claude-haiku-4-5 }
+  - { id: older, provider: one, upstream_model: claude-sonnet-4-0 }
 keys: [{ name: app, secret: ${KEY} }]
 `;
 const INPUT = {
@@ -394,11 +401,8 @@ const restored = {
   "so has the text that a format's tool gives": (world) =>
     inEveryWay(world, async (stream) => {
       for (const [api, dialect] of Object.entries(DIALECTS)) {
-        if (api === "messages") continue; // its format passes unchanged
-        const { text, calls } = await dialect.send(
-          world,
-          dialect.body(ASKED, { model: "claude", schema: SCHEMA, stream }),
-        );
+        const model = api === "messages" ? "older" : "claude"; // a later one gets that API's format unchanged
+        const { text, calls } = await dialect.send(world, dialect.body(ASKED, { model, schema: SCHEMA, stream }));
         assert.deepEqual([JSON.parse(text), calls], [INPUT, []], api);
       }
     }),
