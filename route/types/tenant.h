@@ -88,7 +88,8 @@ struct plan_settings {
 struct workspace_settings {
 	bool built_in; /* This is the implicit workspace `default`. */
 	char *id, *display_name, *plan;
-	char *written; /* see route/settings/written.h; NULL: it is not declared */
+	char *written;    /* see route/settings/written.h; NULL: it is not declared */
+	uint64_t left_ns; /* of a declared one: when this node last saw a workspace with its id go; 0: never */
 	struct budget_settings budget;
 	struct limit_settings limits; /* in addition to the plan's */
 	unsigned tag_budget_count;

@@ -63,6 +63,7 @@ static void print_matches(const struct request *request, struct text *json)
 		if (!cache_entry_decode(preview->items[i].value, &entry))
 			continue;
 		if (entry.stored_ns < cache_workspace_created_ns(request) ||
+			entry.stored_ns < request->workspace->left_ns ||
 			cache_time_is_void(entry.stored_ns, request->received_wall_ns))
 			continue;
 		print_match(&preview->matches[i], &entry, json_put(json, NULL));

@@ -104,9 +104,10 @@ struct tenant *chosen_retention_apply(const struct tenant_tables *tables, struct
 				   : has_returned && (!own->has_kept_bytes || own->kept_bytes == PLAIN_KEPT_BYTES);
 	bool keeps_days = days_unset && chosen.receipts_days > own->receipts_days;
 	bool keeps_bytes = bytes_unset && chosen.kept_bytes > MAX(own->kept_bytes, PLAIN_KEPT_BYTES);
+	uint64_t left_ns = workspace->declared ? history.left_ns : 0; /* a stored one has a date of its own */
 	struct tenant *copy;
 
-	if (!keeps_days && !keeps_bytes)
+	if (!keeps_days && !keeps_bytes && !left_ns)
 		return tenant_borrow(workspace);
 	copy = tenant_of_declared(TENANT_WORKSPACE, own);
 	if (!copy)
@@ -114,6 +115,7 @@ struct tenant *chosen_retention_apply(const struct tenant_tables *tables, struct
 	copy->declared = workspace->declared;
 	copy->meta = workspace->meta;
 	copy->original = tenant_borrow(workspace);
+	copy->item.workspace.left_ns = left_ns;
 	if (keeps_days)
 		copy->item.workspace.receipts_days = (uint32_t)chosen.receipts_days;
 	if (keeps_bytes)

@@ -16,6 +16,7 @@ struct retention_history {
 	struct chosen_retention own;    /* what the workspace has had on this node */
 	struct chosen_retention peak;   /* the largest `own` since the last exchange with the cluster */
 	struct chosen_retention shared; /* what it has had in the cluster: see replication/shared_retention.h */
+	uint64_t left_ns;               /* as in struct workspace_settings */
 };
 
 struct chosen_retention chosen_retention_max(struct chosen_retention a, struct chosen_retention b);
@@ -31,8 +32,8 @@ bool chosen_retention_put_history(
 bool chosen_retention_put(struct tenant_tables *tables, struct slice id, struct chosen_retention chosen);
 
 /*
- * Returns a reference to the workspace, or to a copy with the longer retention that was chosen earlier. The copy has
- * the workspace as its `original`. NULL: out of memory.
+ * Returns a reference to the workspace, or to a copy with the longer retention that was chosen earlier, and with
+ * its `left_ns`. The copy has the workspace as its `original`. NULL: out of memory.
  */
 struct tenant *chosen_retention_apply(const struct tenant_tables *tables, struct tenant *workspace);
 

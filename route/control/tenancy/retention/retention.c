@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-enum { RECORDS_A_WRITE = 512, ROW_BYTES = 32 };
+enum { RECORDS_A_WRITE = 512, ROW_BYTES = 40 };
 
 #define CLOCK_ID SLICE("/clock")
 #define SAVE_NS (600 * NS_PER_S)
@@ -38,12 +38,14 @@ static struct known_workspace *know(struct tenancy_retention *retention, struct 
 /* The next index of tenants is made from the tables. False: out of memory. */
 static bool tell_tables(struct tenancy *tenancy, struct slice id, const struct known_workspace *known)
 {
-	const struct chosen_retention before = chosen_retention_history(&tenancy->tables, id).own;
+	struct retention_history history = chosen_retention_history(&tenancy->tables, id);
 	const struct chosen_retention own = {known->receipts_days, known->kept_bytes, known->hidden_row_ns};
 
-	if (chosen_retention_is_long(chosen_retention_max(before, own)))
+	if (chosen_retention_is_long(chosen_retention_max(history.own, own)))
 		tenancy->retention.unshared = true;
-	return chosen_retention_put(&tenancy->tables, id, own);
+	history.left_ns = known->left_ns;
+	return chosen_retention_put_history(&tenancy->tables, id, &history) &&
+	       chosen_retention_put(&tenancy->tables, id, own);
 }
 
 static bool load_row(void *context, struct slice id, struct slice value)
@@ -70,6 +72,11 @@ static bool load_row(void *context, struct slice id, struct slice value)
 	known->declared = unpack_u8(&u);
 	known->kept_bytes = unpack_u64(&u);
 	known->hidden_row_ns = unpack_u64(&u);
+	known->left_ns = unpack_u64(&u);
+	if (!known->exists && !known->left_ns) { /* an earlier release kept no date */
+		known->left_ns = clock_wall_ns();
+		known->unsaved = true;
+	}
 	loading->good = tell_tables(loading->tenancy, id, known);
 	return loading->good;
 }
@@ -92,7 +99,8 @@ static bool take_audit_time(void *context, struct slice id, struct slice value)
 	return false;
 }
 
-/* A store without a clock is trusted up to the last thing that it recorded. What cannot be read only makes that earlier. */
+/* A store without a clock is trusted up to the last thing that it recorded. What cannot be read only makes that
+ * earlier. */
 static uint64_t first_trusted_ns(const struct store *store)
 {
 	uint64_t last_ns = 0, wall_ns = clock_wall_ns();
@@ -177,6 +185,7 @@ static void add_workspace(struct retention_write *batch, struct slice id, struct
 	pack_u8(&p, known->declared);
 	pack_u64(&p, known->kept_bytes);
 	pack_u64(&p, known->hidden_row_ns);
+	pack_u64(&p, known->left_ns);
 	add_row(batch, id, &p);
 	known->unsaved = false;
 }
@@ -211,8 +220,8 @@ static void learn_days(struct known_workspace *known, uint32_t *days, uint32_t s
 	known->unsaved = true;
 }
 
-static void learn_workspace(
-	struct tenancy *tenancy, struct known_workspace *known, const struct workspace_settings *workspace, bool shorten)
+static void learn_workspace(struct tenancy *tenancy, struct known_workspace *known,
+	const struct workspace_settings *workspace, bool shorten)
 {
 	struct slice id = slice_of_string(workspace->id);
 	const struct tenant *row = trie_get(&tenancy->tables.of[TENANT_WORKSPACE], id);
@@ -259,6 +268,7 @@ void tenancy_retention_learn(struct tenancy *tenancy, bool shorten)
 
 		if (known->exists && !tenancy_item(tenancy, TENANT_WORKSPACE, at->name)) {
 			known->exists = false;
+			known->left_ns = tenancy_wall_ns(tenancy);
 			known->unsaved = true;
 			retention->all_known &= tell_tables(tenancy, at->name, known);
 		}
@@ -292,7 +302,8 @@ static void publish_clock(struct tenancy *tenancy)
 void tenancy_retention_tick(struct tenancy *tenancy)
 {
 	struct tenancy_retention *retention = &tenancy->retention;
-	uint64_t now_ns = MAX(shard_now_ns(&tenancy->shard), retention->ticked_ns), ran_ns = now_ns - retention->ticked_ns;
+	uint64_t now_ns = MAX(shard_now_ns(&tenancy->shard), retention->ticked_ns),
+		 ran_ns = now_ns - retention->ticked_ns;
 	uint64_t saved_after_ns = retention->saved_ns - MIN(retention->started_ns, retention->saved_ns);
 
 	retention->ticked_ns = now_ns;

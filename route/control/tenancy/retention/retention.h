@@ -4,7 +4,7 @@
  *
  *   RECORDS_RETENTION  "/clock"     u64 time, u64 doubted, u64 doubted for, u64 since the sweep (nanoseconds)
  *                      a workspace  u32 receipts_days, u32 audit_days, u8 exists, u8 declared,
- *                                   u64 kept_bytes, u64 hidden_row_ns; a row of release 0.4.0 lacks these two
+ *                                   u64 kept_bytes, u64 hidden_row_ns, u64 left_ns; older rows end earlier
  */
 #ifndef ROUTE_CONTROL_TENANCY_RETENTION_RETENTION_H
 #define ROUTE_CONTROL_TENANCY_RETENTION_RETENTION_H
@@ -20,6 +20,7 @@ struct tenancy_ask;
 struct known_workspace {
 	uint32_t receipts_days, audit_days;
 	uint64_t kept_bytes, hidden_row_ns; /* see chosen.h */
+	uint64_t left_ns;                   /* when it last ceased to exist; 0: never */
 	bool exists;
 	bool declared; /* The file has declared it at some time. */
 	bool unsaved;

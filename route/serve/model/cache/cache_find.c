@@ -291,6 +291,9 @@ enum cache_found cache_judge(struct model_call *call, struct slice value)
 		return CACHE_ABSENT;
 	if (cache_time_is_void(cache->entry.stored_ns, cache->read_wall_ns))
 		return CACHE_ABSENT;
+	if (cache->entry.stored_ns <
+		call->request->workspace->left_ns) /* an earlier workspace with this id stored it */
+		return CACHE_ABSENT;
 	if (cache->entry.stored_ns + cache->policy.max_age_s * NS_PER_S <= wall_ns)
 		return CACHE_UNUSABLE;
 	if (!cache_accepts(call, true))
