@@ -40,12 +40,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	const struct config_source source = {.lookup = look_up, .lookup_context = values};
 	const struct proxy_rules *rules;
 	struct config_memory memory;
-	const char *unusable;
 
 	config_memory_init(&memory, CONFIG_BYTES_MAX);
-	rules = proxy_rules_of_environment(&source, &memory, &unusable);
-	if (rules)
-		check_request(&rules->proxy);
+	rules = proxy_rules_of_environment(&source, &memory);
+	if (rules && rules->proxies[1].port)
+		check_request(&rules->proxies[1]);
 	proxy_choose(rules, true, SLICE("a.example"), 443);
 	proxy_choose(rules, true, SLICE("fd00::1"), 443);
 	assert(!proxy_choose(rules, true, SLICE("localhost"), 443));

@@ -147,19 +147,27 @@ static bool is_bypassed(const char *list, struct slice host, const struct sockad
 	return false;
 }
 
-const struct http_proxy *proxy_choose(const struct proxy_rules *rules, bool https, struct slice host, uint16_t port)
+static bool covers(const struct proxy_rules *rules, struct slice host, uint16_t port)
 {
 	struct sockaddr_storage address;
 	bool is_address;
 
-	if (!rules || (rules->scope == PROXY_FOR_HTTPS && !https))
-		return NULL;
-	if (rules->scope == PROXY_ALWAYS)
-		return &rules->proxy;
+	if (rules->is_own)
+		return true;
 	is_address = resolve_literal(host, port, &address);
 	if (is_address ? address_is_loopback(&address) : is_in_domain(host, SLICE("localhost")))
-		return NULL;
-	return is_bypassed(rules->bypass, host, is_address ? &address : NULL, port) ? NULL : &rules->proxy;
+		return false;
+	return !is_bypassed(rules->bypass, host, is_address ? &address : NULL, port);
+}
+
+const struct http_proxy *proxy_choose(const struct proxy_rules *rules, bool https, struct slice host, uint16_t port)
+{
+	return rules && rules->proxies[https].port && covers(rules, host, port) ? &rules->proxies[https] : NULL;
+}
+
+const char *proxy_find_unusable(const struct proxy_rules *rules, bool https, struct slice host, uint16_t port)
+{
+	return rules && rules->unusable[https] && covers(rules, host, port) ? rules->unusable[https] : NULL;
 }
 
 /* ---- rules ---- */
@@ -180,13 +188,13 @@ bool proxy_rules_copy(struct proxy_rules **copy, const struct proxy_rules *rules
 void proxy_rules_free(struct proxy_rules *rules)
 {
 	if (rules)
-		explicit_bzero(&rules->proxy, sizeof(rules->proxy));
+		explicit_bzero(rules->proxies, sizeof(rules->proxies));
 	free(rules);
 }
 
-/* Returns NULL if `url` names no usable proxy, or when out of memory. */
-static const struct proxy_rules *make_rules(struct config_memory *memory, struct slice url, enum proxy_scope scope,
-	const struct strings *bypass, struct slice more_bypass)
+/* Returns rules that have no proxy yet, or NULL when out of memory. */
+static struct proxy_rules *make_rules(
+	struct config_memory *memory, const struct strings *bypass, struct slice more_bypass)
 {
 	size_t bypass_bytes = more_bypass.size;
 	struct proxy_rules *rules;
@@ -195,13 +203,25 @@ static const struct proxy_rules *make_rules(struct config_memory *memory, struct
 	for (unsigned i = 0; i < bypass->count; i++)
 		bypass_bytes += slice_of_string(bypass->list[i]).size + 1;
 	rules = config_alloc(memory, 1, sizeof(*rules) + bypass_bytes + 1);
-	if (!rules || is_none(url) || !parse_url(url, &rules->proxy))
+	if (!rules)
 		return NULL;
-	rules->scope = scope;
 	list = text_over(rules->bypass, bypass_bytes);
 	for (unsigned i = 0; i < bypass->count; i++)
 		text_append(&list, slice_of_string(bypass->list[i]), ",");
 	text_add(&list, more_bypass);
+	return rules;
+}
+
+/* `bypass` is NULL for a provider's own proxy. Returns NULL for "none", or when out of memory. */
+static const struct proxy_rules *read_setting(
+	struct config_memory *memory, const char *url, const struct strings *bypass)
+{
+	struct proxy_rules *rules = make_rules(memory, bypass ? bypass : &(struct strings){0}, SLICE_NONE);
+
+	if (!rules || is_none(slice_of_string(url)) || !parse_url(slice_of_string(url), &rules->proxies[0]))
+		return NULL;
+	rules->proxies[1] = rules->proxies[0];
+	rules->is_own = !bypass;
 	return rules;
 }
 
@@ -210,24 +230,40 @@ static struct slice variable(const struct config_source *source, const char *nam
 	return slice_trim(slice_of_string(source->lookup ? source->lookup(source->lookup_context, name) : NULL));
 }
 
-/* The name in lower case wins, as it does for curl and Python. */
-static const struct proxy_rules *read_environment(const struct config_source *source, struct config_memory *memory,
-	const struct strings *bypass, const char **unusable)
+/* Returns the first variable that is set for a scheme, in the order of curl and Python, or NULL. */
+static const char *find_variable(const struct config_source *source, bool https)
 {
-	const char *url_name = variable(source, "https_proxy").size ? "https_proxy" : "HTTPS_PROXY";
-	const char *bypass_name = variable(source, "no_proxy").size ? "no_proxy" : "NO_PROXY";
-	struct slice url = variable(source, url_name);
-	const struct proxy_rules *rules =
-		url.size ? make_rules(memory, url, PROXY_FOR_HTTPS, bypass, variable(source, bypass_name)) : NULL;
+	const char *const names[] = {
+		https ? "https_proxy" : "http_proxy", https ? "HTTPS_PROXY" : "HTTP_PROXY", "all_proxy", "ALL_PROXY"};
 
-	*unusable = url.size && !rules ? url_name : NULL;
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (variable(source, names[i]).size)
+			return names[i];
+	return NULL;
+}
+
+static const struct proxy_rules *read_environment(
+	const struct config_source *source, struct config_memory *memory, const struct strings *bypass)
+{
+	const char *const names[] = {find_variable(source, false), find_variable(source, true)};
+	const char *bypass_name = variable(source, "no_proxy").size ? "no_proxy" : "NO_PROXY";
+	struct proxy_rules *rules =
+		names[0] || names[1] ? make_rules(memory, bypass, variable(source, bypass_name)) : NULL;
+
+	for (unsigned i = 0; rules && i < 2; i++) {
+		struct slice url = names[i] ? variable(source, names[i]) : SLICE_NONE;
+
+		if (!url.size || (!is_none(url) && parse_url(url, &rules->proxies[i])))
+			continue;
+		explicit_bzero(&rules->proxies[i], sizeof(rules->proxies[i]));
+		rules->unusable[i] = is_none(url) ? NULL : names[i];
+	}
 	return rules;
 }
 
-const struct proxy_rules *proxy_rules_of_environment(
-	const struct config_source *source, struct config_memory *memory, const char **unusable)
+const struct proxy_rules *proxy_rules_of_environment(const struct config_source *source, struct config_memory *memory)
 {
-	return read_environment(source, memory, &(struct strings){0}, unusable);
+	return read_environment(source, memory, &(struct strings){0});
 }
 
 static void derive_project(struct settings_load *load, const struct project_settings *project)
@@ -237,49 +273,52 @@ static void derive_project(struct settings_load *load, const struct project_sett
 	for (unsigned i = 0; (upstream = project_upstream(project, i)); i++) {
 		upstream->credential.identity.proxy_rules = load->settings->proxy.rules;
 		if (upstream->proxy_url)
-			upstream->proxy_rules = make_rules(load->walk.memory, slice_of_string(upstream->proxy_url),
-				PROXY_ALWAYS, &(struct strings){0}, SLICE_NONE);
+			upstream->proxy_rules = read_setting(load->walk.memory, upstream->proxy_url, NULL);
 	}
 }
 
-static void warn_of_other_variables(struct settings_load *load)
+/* Prompts must not pass by a proxy that the environment asks for, such as one of SOCKS. */
+static void derive_provider(struct settings_load *load, struct provider_settings *provider)
 {
-	static const char *const names[] = {"all_proxy", "ALL_PROXY", "http_proxy", "HTTP_PROXY"};
+	const char *unusable;
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-		if (variable(load->source, names[i]).size)
-			settings_warning(load, NULL, NULL,
-				"%s is ignored, so connections are direct (expected HTTPS_PROXY or proxy.url)",
-				names[i]);
+	provider->proxy_rules = load->settings->proxy.rules;
+	for (unsigned k = 0; k < provider->credential_count; k++)
+		provider->credentials[k].identity.proxy_rules = provider->proxy_rules;
+	if (provider->proxy_url)
+		provider->proxy_rules = read_setting(load->walk.memory, provider->proxy_url, NULL);
+	if (!provider->host)
+		return;
+	unusable = proxy_find_unusable(
+		provider->proxy_rules, provider->tls, slice_of_string(provider->host), provider->port);
+	if (unusable)
+		settings_error(load, NULL, NULL,
+			"%s names a proxy that cannot be used for provider %s (expected " EXPECTED_PROXY_URL
+			", or proxy: { url: none } for direct connections)",
+			unusable, provider->name ? provider->name : "");
 }
 
-/* Earlier releases ignored the variables, so one that cannot be used must not stop the start. */
+static void warn_of_unusable(struct settings_load *load, const struct proxy_rules *rules)
+{
+	for (unsigned i = 0; rules && i < 2; i++)
+		if (rules->unusable[i] && (i == 0 || rules->unusable[i] != rules->unusable[0]))
+			settings_warning(load, NULL, NULL,
+				"%s is ignored, so webhooks and other services are reached directly "
+				"(expected " EXPECTED_PROXY_URL ")",
+				rules->unusable[i]);
+}
+
 void settings_derive_proxies(struct settings_load *load)
 {
 	struct settings *settings = load->settings;
-	struct config_memory *memory = load->walk.memory;
-	const char *unusable = NULL;
 
 	if (settings->proxy.url)
-		settings->proxy.rules = make_rules(memory, slice_of_string(settings->proxy.url), PROXY_FOR_ALL,
-			&settings->proxy.bypass, SLICE_NONE);
+		settings->proxy.rules = read_setting(load->walk.memory, settings->proxy.url, &settings->proxy.bypass);
 	else
-		settings->proxy.rules = read_environment(load->source, memory, &settings->proxy.bypass, &unusable);
-	if (unusable)
-		settings_warning(load, NULL, NULL,
-			"%s is ignored, so connections are direct (expected " EXPECTED_PROXY_URL ")", unusable);
-	else if (!settings->proxy.rules && !settings->proxy.url)
-		warn_of_other_variables(load);
+		settings->proxy.rules = read_environment(load->source, load->walk.memory, &settings->proxy.bypass);
+	warn_of_unusable(load, settings->proxy.rules);
 	for (unsigned i = 0; i < settings->project_count; i++)
 		derive_project(load, &settings->projects[i]);
-	for (unsigned i = 0; i < settings->provider_count; i++) {
-		struct provider_settings *provider = &settings->providers[i];
-
-		provider->proxy_rules = settings->proxy.rules;
-		for (unsigned k = 0; k < provider->credential_count; k++)
-			provider->credentials[k].identity.proxy_rules = provider->proxy_rules;
-		if (provider->proxy_url)
-			provider->proxy_rules = make_rules(memory, slice_of_string(provider->proxy_url), PROXY_ALWAYS,
-				&(struct strings){0}, SLICE_NONE);
-	}
+	for (unsigned i = 0; i < settings->provider_count; i++)
+		derive_provider(load, &settings->providers[i]);
 }

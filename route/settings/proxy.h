@@ -5,32 +5,26 @@
 #include "core/config_tree.h"
 #include "proto/http/proxy.h"
 
-enum proxy_scope {
-	PROXY_FOR_HTTPS, /* from the environment */
-	PROXY_FOR_ALL,   /* proxy.url */
-	PROXY_ALWAYS,    /* a provider's own, which also applies to loopback */
-};
-
-/* One block without pointers. Where rules are NULL, every connection is direct. */
+/* One block. Where rules are NULL, every connection is direct. */
 struct proxy_rules {
-	struct http_proxy proxy;
-	enum proxy_scope scope;
-	char bypass[]; /* entries between commas or spaces */
+	struct http_proxy proxies[2]; /* by whether the URL is https; port 0: none */
+	const char *unusable[2];      /* likewise, the static name of a variable that names no usable proxy; or NULL */
+	bool is_own;                  /* a provider's, which also applies to loopback */
+	char bypass[];                /* entries between commas or spaces */
 };
 
 /* Returns the proxy for this host, which lies in `rules`, or NULL for a direct connection. It resolves no name. */
 const struct http_proxy *proxy_choose(const struct proxy_rules *rules, bool https, struct slice host, uint16_t port);
 
+/* Returns the name of the variable that applies to this host and names no usable proxy, or NULL. */
+const char *proxy_find_unusable(const struct proxy_rules *rules, bool https, struct slice host, uint16_t port);
+
 /* The copy outlives the settings. Returns false when out of memory. Both accept NULL rules. */
 bool proxy_rules_copy(struct proxy_rules **copy, const struct proxy_rules *rules);
 void proxy_rules_free(struct proxy_rules *rules);
 
-/*
- * Returns the rules of HTTPS_PROXY and NO_PROXY, in `memory`. If they name a proxy that cannot be used, it returns NULL
- * and sets *unusable to the variable's name.
- */
-const struct proxy_rules *proxy_rules_of_environment(
-	const struct config_source *source, struct config_memory *memory, const char **unusable);
+/* Returns the rules of HTTPS_PROXY, HTTP_PROXY, ALL_PROXY and NO_PROXY, in `memory`. */
+const struct proxy_rules *proxy_rules_of_environment(const struct config_source *source, struct config_memory *memory);
 
 /* For schema_field.check. */
 bool check_proxy_url(struct slice text); /* or "none" */

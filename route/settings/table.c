@@ -16,8 +16,8 @@ static const char *const log_formats[] = {"json", "human", NULL};               
 const char *const io_choice_names[] = {"auto", "io_uring", "epoll", NULL};
 
 static const struct schema_field key_pair_fields[] = {
-	ROW_REQUIRED_TEXT("cert", struct key_pair_settings, cert, 4096,
-		"PEM file with the certificate, followed by its chain."),
+	ROW_REQUIRED_TEXT(
+		"cert", struct key_pair_settings, cert, 4096, "PEM file with the certificate, followed by its chain."),
 	ROW_REQUIRED_TEXT("key", struct key_pair_settings, key, 4096, "PEM file with its private key."),
 };
 static const struct schema key_pair_schema = SCHEMA(key_pair_fields);
@@ -230,7 +230,7 @@ static const struct schema_field proxy_fields[] = {
 		.secret = true,
 		.check = check_proxy_url,
 		.expected = EXPECTED_PROXY_URL "; or none",
-		.meaning = "The proxy for `http` and `https` URLs. Unset: `HTTPS_PROXY`."},
+		.meaning = "The proxy for `http` and `https` URLs. Unset: `HTTPS_PROXY`, `HTTP_PROXY` or `ALL_PROXY`."},
 	ROW_CHECKED_LIST("bypass", struct settings, proxy.bypass, check_proxy_bypass, EXPECTED_PROXY_BYPASS, NULL,
 		"The hosts that are reached directly."),
 };
@@ -320,7 +320,8 @@ static const struct schema_field root_fields[] = {
 		MEMBER(struct settings, reservations.mode),
 		.names = (const char *const[]){"worst_case", "estimate", NULL},
 		.fallback = "estimate",
-		.meaning = "`worst_case` makes all budgets [exact limits](../budgets.md#exact-limits), which are never passed."},
+		.meaning =
+			"`worst_case` makes all budgets [exact limits](../budgets.md#exact-limits), which are never passed."},
 	ROW_USD("unbounded_reserve_usd", struct settings, reservations.unbounded_nusd,
 		"The default of each budget's `unbounded_reserve_usd`. Unset: 0 with `worst_case`, while "
 		"`estimate` serves such requests without a reserve."),

@@ -26,7 +26,7 @@ static const char *look_up(void *variables, const char *name)
 static void say(void *context, unsigned line, unsigned column, const char *message)
 {
 	(void)context, (void)line, (void)column;
-	snprintf(said, sizeof(said), "%s", message);
+	snprintf(said + strlen(said), sizeof(said) - strlen(said), "%s\n", message);
 }
 
 static struct settings *load(const char *more, const char **variables)
@@ -87,6 +87,14 @@ static void test_environment(void **state)
 		{"", {"https_proxy", "p", "NO_PROXY", "a", "no_proxy", "b,"}, "p", "https://a"},
 		{"", {"https_proxy", "p", "no_proxy", "*"}, "direct", "https://a https://192.0.2.1"},
 		{"proxy: { bypass: [a] }", {"https_proxy", "p", "no_proxy", "b"}, "direct", "https://a https://b"},
+		{"", {"HTTP_PROXY", "http://p"}, "p", "http://a http://10.0.0.1:8000"},
+		{"", {"HTTP_PROXY", "http://p", "NO_PROXY", "b"}, "direct", "https://a http://b http://127.0.0.1"},
+		{"", {"HTTP_PROXY", "upper", "http_proxy", "lower", "all_proxy", "all"}, "lower", "http://a"},
+		{"", {"ALL_PROXY", "http://p"}, "p", "http://a https://a"},
+		{"", {"ALL_PROXY", "p", "NO_PROXY", "a"}, "direct", "http://a https://a https://localhost"},
+		{"", {"ALL_PROXY", "upper", "all_proxy", "lower", "HTTP_PROXY", "p"}, "lower", "https://a"},
+		{"", {"ALL_PROXY", "socks5://s", "HTTP_PROXY", "p", "HTTPS_PROXY", "p"}, "p", "http://a https://a"},
+		{"proxy: { url: none }", {"ALL_PROXY", "socks5://s"}, "direct", "http://a https://a"},
 		{"proxy: { url: none }", {"https_proxy", "p"}, "direct", "https://a"},
 	};
 
@@ -100,17 +108,33 @@ static void test_environment(void **state)
 	}
 }
 
-static void test_other_variables_are_ignored_with_a_warning(void **state)
+static void test_an_unusable_variable_is_an_error_if_it_applies_to_a_provider(void **state)
 {
-	static const char *const names[] = {"HTTP_PROXY", "ALL_PROXY"};
+	static const struct {
+		const char *name, *provider;
+		bool loads;
+	} rows[] = {
+		{"ALL_PROXY", "base_url: 'https://a'", false},
+		{"https_proxy", "base_url: 'https://a'", false},
+		{"HTTP_PROXY", "base_url: 'http://a'", false},
+		{"HTTP_PROXY", "base_url: 'https://a'", true},
+		{"ALL_PROXY", "base_url: 'https://bypassed'", true},
+		{"ALL_PROXY", "base_url: 'http://127.0.0.1:1'", true},
+		{"ALL_PROXY", "base_url: 'https://a', proxy: none", true},
+	};
+	char yaml[256];
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-		struct settings *settings = load("", (const char *[]){names[i], "http://p", NULL});
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		struct settings *settings;
 
-		assert_non_null(strstr(said, names[i]));
-		assert_route(settings->proxy.rules, "direct", "http://a https://a");
-		settings_free(settings);
+		snprintf(yaml, sizeof(yaml), "providers: [{ name: a, kind: openai_compatible, %s }]", rows[i].provider);
+		settings = load(yaml, VARIABLES(rows[i].name, "socks5://u:hush@p", "NO_PROXY", "bypassed"));
+		assert_int_equal(settings != NULL, rows[i].loads);
+		assert_non_null(strstr(said, rows[i].name));
+		assert_null(strstr(said, "hush"));
+		if (settings)
+			settings_free(settings);
 	}
 }
 
@@ -146,7 +170,7 @@ static void test_urls(void **state)
 	(void)state;
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		struct settings *settings = load("proxy: { url: '${URL}' }", VARIABLES("URL", rows[i].url));
-		const struct http_proxy *proxy = &settings->proxy.rules->proxy;
+		const struct http_proxy *proxy = &settings->proxy.rules->proxies[0];
 
 		assert_string_equal(proxy->host, rows[i].host);
 		assert_string_equal(proxy->basic, rows[i].basic);
@@ -155,7 +179,7 @@ static void test_urls(void **state)
 	}
 }
 
-static void test_an_unusable_url_is_an_error_only_in_the_file(void **state)
+static void test_unusable_urls(void **state)
 {
 	static char too_long[2 * HTTP_PROXY_LOGIN_BYTES_MAX];
 	const char *urls[] = {"socks5://u:hush@p:1080", "https://u:hush@p", "http://u:hush@", "http://u:hush@p:0",
@@ -166,7 +190,7 @@ static void test_an_unusable_url_is_an_error_only_in_the_file(void **state)
 	for (size_t i = 0; i < sizeof(urls) / sizeof(urls[0]); i++) {
 		struct settings *settings = load("", VARIABLES("HTTPS_PROXY", urls[i]));
 
-		assert_null(settings->proxy.rules);
+		assert_route(settings->proxy.rules, "direct", "https://a");
 		assert_non_null(strstr(said, "HTTPS_PROXY is ignored"));
 		assert_null(strstr(said, "hush"));
 		settings_free(settings);
@@ -184,10 +208,10 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_bypass),
 		cmocka_unit_test(test_environment),
-		cmocka_unit_test(test_other_variables_are_ignored_with_a_warning),
+		cmocka_unit_test(test_an_unusable_variable_is_an_error_if_it_applies_to_a_provider),
 		cmocka_unit_test(test_a_providers_own_proxy),
 		cmocka_unit_test(test_urls),
-		cmocka_unit_test(test_an_unusable_url_is_an_error_only_in_the_file),
+		cmocka_unit_test(test_unusable_urls),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

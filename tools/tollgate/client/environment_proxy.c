@@ -7,13 +7,15 @@
 
 const struct http_proxy *environment_proxy(const char *url, struct config_memory *memory)
 {
-	const char *unusable;
 	const struct proxy_rules *rules =
-		proxy_rules_of_environment(&(struct config_source){.lookup = config_getenv}, memory, &unusable);
+		proxy_rules_of_environment(&(struct config_source){.lookup = config_getenv}, memory);
 	struct url_parts parts;
+	const char *unusable;
 
+	if (!url_split(slice_of_string(url), &parts))
+		return NULL;
+	unusable = proxy_find_unusable(rules, parts.https, parts.host, parts.port);
 	if (unusable)
 		fprintf(stderr, "tollgate: warning: %s is ignored (expected " EXPECTED_PROXY_URL ")\n", unusable);
-	return url_split(slice_of_string(url), &parts) ? proxy_choose(rules, parts.https, parts.host, parts.port)
-						       : NULL;
+	return proxy_choose(rules, parts.https, parts.host, parts.port);
 }

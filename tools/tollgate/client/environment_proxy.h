@@ -1,4 +1,4 @@
-/* The proxy through which a command reaches a service other than the gateway, by HTTPS_PROXY and NO_PROXY. */
+/* The proxy through which a command reaches a service other than the gateway, by HTTPS_PROXY and its like. */
 #ifndef TOOLS_TOLLGATE_CLIENT_ENVIRONMENT_PROXY_H
 #define TOOLS_TOLLGATE_CLIENT_ENVIRONMENT_PROXY_H
 

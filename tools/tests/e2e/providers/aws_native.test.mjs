@@ -154,8 +154,7 @@ const tests = {
     const providers = [providerOf(world.cloud, "p", { api_key: "unused" })],
       nowhere = "127.0.0.1:1";
     for (const [env, warning] of [
-      [{ ALL_PROXY: `http://${nowhere}` }, /ALL_PROXY is ignored.*expected HTTPS_PROXY/],
-      [{ http_proxy: `http://${nowhere}` }, /http_proxy is ignored/],
+      [{ ALL_PROXY: `socks5://${nowhere}` }, /ALL_PROXY is ignored.*expected http:\/\/HOST/],
       [{ HTTPS_PROXY: `https://${nowhere}` }, /HTTPS_PROXY is ignored.*expected http:\/\/HOST\[:PORT\]/],
       [{ HTTP_PROXY: `http://${nowhere}`, HTTPS_PROXY: `http://${nowhere}` }, /^(?![^]*is ignored)/],
     ])

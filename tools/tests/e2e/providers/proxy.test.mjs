@@ -80,7 +80,7 @@ const cases = {
     assert.deepEqual(world.queries, []);
   },
 
-  async "the variables apply to https alone, also to a list of models and to a download"(world) {
+  async "the variables apply by scheme, also to a list of models and to a download"(world) {
     const providers = {
       secure: SECURE,
       plain: { base_url: "http://known.example/v1" },
@@ -98,8 +98,20 @@ const cases = {
     );
     assert.match(stderr, /proxy proxy.example:3128 wants a user and a password \(status 407\)/);
     await world.gateway.stop();
-    await world.start(world.config({ known: KNOWN }), { HTTPS_PROXY: `socks5://${LOGIN}@proxy.example` });
-    assert.match(world.said(), /HTTPS_PROXY is ignored/);
+    await world.start(world.config({ ...providers, local: { base_url: "http://localhost/v1" } }), {
+      ALL_PROXY: world.proxy.url,
+      HTTP_PROXY: world.other.url,
+      NO_PROXY: "internal",
+    });
+    await tunnelsOf(world);
+    assert.deepEqual(await tunnelsOf(world, "secure", "plain", "bypassed", "local"), [
+      ["llm.example:443"],
+      ["known.example:80"],
+    ]);
+    await world.gateway.stop();
+    const socks = { ALL_PROXY: `socks5://${LOGIN}@proxy.example` };
+    await assert.rejects(world.start(world.config({ known: KNOWN }), socks), /ALL_PROXY names a proxy that cannot be/);
+    await world.start(world.config({ known: KNOWN }, { proxy: { url: "none" } }), socks);
     assert.equal((await call(world, "known")).status, 200);
   },
 
