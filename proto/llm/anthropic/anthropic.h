@@ -53,6 +53,7 @@ struct usage anthropic_read_usage(const struct json_parser *p, json_ref object, 
 void anthropic_note_container(const struct json_parser *p, json_ref holder, struct usage *usage);
 /* Waives the usage if `holder`, a message or the delta at its stream's end, is a refusal that is not billed. */
 void anthropic_note_refusal(const struct json_parser *p, json_ref holder, struct usage *usage);
+bool anthropic_is_free_refusal(const struct json_parser *p, json_ref trigger); /* or its `stop_details` */
 /* Adds what a response or an event says whose usage is `itemized`. `items` begins zeroed. 0; -ENOMEM. */
 int anthropic_read_items(const struct json_parser *p, struct arena *arena, struct usage_items *items);
 

@@ -146,7 +146,7 @@ void anthropic_note_container(const struct json_parser *p, json_ref holder, stru
 /* ---- refusals and iterations ---- */
 
 /* A model that declines before any output is billed only in some categories. One that is not known is billed here. */
-static bool is_free_refusal(const struct json_parser *p, json_ref trigger)
+bool anthropic_is_free_refusal(const struct json_parser *p, json_ref trigger)
 {
 	static const struct slice categories[] = {
 		SLICE_INIT("cyber"), SLICE_INIT("cryptanalysis"), SLICE_INIT("general_harms")};
@@ -161,7 +161,7 @@ static bool is_free_refusal(const struct json_parser *p, json_ref trigger)
 static bool ends_in_free_refusal(const struct json_parser *p, json_ref holder)
 {
 	return slice_equal(chat_member_text(p, holder, SLICE("stop_reason")), SLICE("refusal")) &&
-	       is_free_refusal(p, json_member(p, holder, SLICE("stop_details")));
+	       anthropic_is_free_refusal(p, json_member(p, holder, SLICE("stop_details")));
 }
 
 void anthropic_note_refusal(const struct json_parser *p, json_ref holder, struct usage *usage)
@@ -175,7 +175,7 @@ static void note_refusal(const struct json_parser *p, json_ref block, struct usa
 	if (!slice_equal(chat_member_text(p, block, SLICE("type")), SLICE("fallback")) ||
 		items->refusal_count == REFUSALS_MAX)
 		return;
-	if (is_free_refusal(p, json_member(p, block, SLICE("trigger"))))
+	if (anthropic_is_free_refusal(p, json_member(p, block, SLICE("trigger"))))
 		items->free_refusals |= 1u << items->refusal_count;
 	items->refusal_count++;
 }

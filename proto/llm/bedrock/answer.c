@@ -1,6 +1,7 @@
 /* Answers in Bedrock's dialect, whole and event by event, read into the form of a chat; and the dialect's row. */
 #include "proto/llm/bedrock/bedrock.h"
 
+#include "proto/llm/anthropic/anthropic.h"
 #include "proto/llm/openai/openai.h"
 
 static uint32_t read_written_for_an_hour(const struct json_parser *p, json_ref usage, uint64_t written)
@@ -60,12 +61,28 @@ static struct usage read_usage(const struct json_parser *p, json_ref body)
 	return usage;
 }
 
+/* Converse has no reason of its own for Claude's refusal. */
+static bool is_refusal(struct slice reason)
+{
+	return slice_equal(reason, SLICE("content_filtered")) || slice_equal(reason, SLICE("refusal"));
+}
+
+/* Of an answer or a messageStop, which has those of Claude's own members that the request has asked for. */
+static bool ends_in_free_refusal(const struct json_parser *p, json_ref body)
+{
+	json_ref own = json_member(p, body, SLICE("additionalModelResponseFields"));
+	json_ref delta = json_member(p, own, SLICE("delta"));
+
+	return is_refusal(chat_member_text(p, body, SLICE("stopReason"))) &&
+	       anthropic_is_free_refusal(p, json_member(p, delta == JSON_NONE ? own : delta, SLICE("stop_details")));
+}
+
 /* False for what is no end of an answer but a failure. */
 static bool read_finish(struct slice reason, enum chat_finish *finish)
 {
 	if (slice_equal(reason, SLICE("max_tokens")) || slice_equal(reason, SLICE("model_context_window_exceeded")))
 		*finish = CHAT_FINISH_LENGTH;
-	else if (slice_equal(reason, SLICE("content_filtered")) || slice_equal(reason, SLICE("guardrail_intervened")))
+	else if (is_refusal(reason) || slice_equal(reason, SLICE("guardrail_intervened")))
 		*finish = CHAT_FINISH_FILTER;
 	else
 		*finish = slice_equal(reason, SLICE("tool_use")) ? CHAT_FINISH_TOOLS : CHAT_FINISH_STOP;
@@ -169,6 +186,7 @@ static int read_answer(const struct json_parser *p, struct chat *chat, struct ch
 	int err = 0;
 
 	*answer = (struct chat_answer){.usage = read_usage(p, 0)};
+	answer->usage.waived = answer->usage.present && !answer->usage.completion_tokens && ends_in_free_refusal(p, 0);
 	if (content == JSON_NONE || json_type(p, content) != JSON_ARRAY ||
 		!read_finish(chat_member_text(p, 0, SLICE("stopReason")), &answer->finish))
 		return -EPROTO;
@@ -222,7 +240,8 @@ static void tell_in_text(struct chat_reader *reader, struct chat_sink *sink, str
 	sink->event(sink, &event);
 }
 
-static int tell_citation(struct chat_reader *reader, const struct json_parser *p, json_ref value, struct chat_sink *sink)
+static int tell_citation(
+	struct chat_reader *reader, const struct json_parser *p, json_ref value, struct chat_sink *sink)
 {
 	struct chat_citation citation;
 	int found = value == JSON_NONE ? 0 : read_citation(p, value, reader->arena, &citation);
@@ -249,12 +268,14 @@ static int read_block_delta(
 	return text.size ? 0 : tell_citation(reader, p, json_member(p, delta, SLICE("citation")), sink);
 }
 
-static int read_message_stop(const struct json_parser *p, json_ref body, struct chat_sink *sink)
+static int read_message_stop(
+	struct chat_reader *reader, const struct json_parser *p, json_ref body, struct chat_sink *sink)
 {
 	struct chat_event event = {.kind = CHAT_EVENT_FINISH, .error = JSON_NONE};
 
 	if (!read_finish(chat_member_text(p, body, SLICE("stopReason")), &event.finish))
 		return -EPROTO;
+	reader->free_refusal = ends_in_free_refusal(p, body);
 	sink->event(sink, &event);
 	return 0;
 }
@@ -277,7 +298,7 @@ static int read_event(struct chat_reader *reader, const struct json_parser *p, s
 	if (slice_equal(name, SLICE("contentBlockStart")))
 		return read_block_start(reader, p, body, sink);
 	if (slice_equal(name, SLICE("messageStop")))
-		return read_message_stop(p, body, sink);
+		return read_message_stop(reader, p, body, sink);
 	if (slice_equal(name, SLICE("contentBlockStop"))) {
 		chat_end_call(reader, sink);
 		reader->signature_seen = false;
@@ -287,6 +308,8 @@ static int read_event(struct chat_reader *reader, const struct json_parser *p, s
 	} else if (slice_equal(name, SLICE("metadata"))) {
 		/* The figures come behind the reason, and are the last event. */
 		reader->usage = read_usage(p, body);
+		reader->usage.waived =
+			reader->usage.present && !reader->usage.completion_tokens && reader->free_refusal;
 		sink->event(sink, &(struct chat_event){.kind = CHAT_EVENT_END, .error = JSON_NONE});
 	} else if (slice_equal(name, SLICE("error"))) {
 		sink->event(sink, &(struct chat_event){.kind = CHAT_EVENT_ERROR, .error = body});

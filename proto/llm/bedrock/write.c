@@ -204,6 +204,10 @@ int bedrock_write_request(
 	write_inference(chat, target, body);
 	write_additional(chat, target, body);
 	write_output(chat, body);
+	/* A refusal's category says whether it is billed. Converse ignores a path that the response lacks. */
+	if (is_claude(target) && target->traits.thinking == THINKING_ADAPTIVE)
+		text_literal(
+			body, ",\"additionalModelResponseFieldPaths\":[\"/stop_details\",\"/delta/stop_details\"]");
 	if (chat->user.data)
 		chat_drop(chat, SLICE("user"));
 	chat_drop_verbosity(chat);

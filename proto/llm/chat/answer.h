@@ -160,6 +160,7 @@ struct chat_reader {
 	uint64_t raw[9];                                /* the provider's own figures, cumulative */
 	uint8_t provider_tools;                         /* enum provider_tools */
 	bool started, in_tool, arguments_seen;
+	bool free_refusal;     /* Converse has ended with one, and has yet to say whether there was output */
 	bool interrupted;      /* chat_finish_interrupts() held for some choice */
 	uint32_t tool_count;   /* begun */
 	uint32_t tool_index;   /* the block of the last tool call */

@@ -117,5 +117,7 @@ int fit_chat(struct fit *fit, struct chat *chat, struct api_problem *problem)
 	if (chat->from_messages && !fit->in_own_api)
 		fit_short_answer(fit);
 	fit_options(fit, fit_ending_of(chat));
+	if (chat->hides_thoughts && fit_open_changes(fit))
+		fit->changes->hides_thoughts = true;
 	return fit->out_of_memory ? -ENOMEM : 0;
 }

@@ -44,6 +44,9 @@ struct fit {
 /* 0; -EINVAL with *problem; -ENOMEM. */
 int fit_chat(struct fit *fit, struct chat *chat, struct api_problem *problem);
 
+/* Has the answer cut at these stops (stops.h), which the provider did not get. 0; -ENOMEM, also for NULL stops. */
+int fit_enforce_stops(struct fit *fit, struct fit_stops *stops);
+
 enum { FIT_NEEDS_TRANSLATION = 1 };
 
 /*

@@ -61,3 +61,11 @@ void fit_options(struct fit *fit, enum fit_ending ending)
 		fit_drop(fit, &chat->verbosity, chat->verbosity_param);
 	chat->user = fit_user(fit, chat->user);
 }
+
+int fit_enforce_stops(struct fit *fit, struct fit_stops *stops)
+{
+	if (!stops || !fit_open_changes(fit))
+		return -ENOMEM;
+	fit->changes->stops = stops;
+	return 0;
+}

@@ -3,6 +3,7 @@
 
 #include "core/arena_text.h"
 #include "proto/llm/chat/chat.h"
+#include "proto/llm/fit/stops.h"
 
 struct fit_known_word **fit_link_of(struct fit_known_word **words, uint64_t hash)
 {
@@ -99,11 +100,28 @@ static void restore_format(const struct fit_changes *changes, struct chat_parts 
 	*call = (struct chat_part){.next = call->next, .kind = CHAT_TEXT, .text = call->arguments};
 }
 
+static void remove_thoughts(struct chat_parts *parts)
+{
+	parts->last = NULL;
+	for (struct chat_part **link = &parts->first, *part; (part = *link);) {
+		if (part->kind == CHAT_THINKING || part->kind == CHAT_REDACTED_THINKING) {
+			*link = part->next;
+		} else {
+			parts->last = part;
+			link = &part->next;
+		}
+	}
+}
+
 static void restore_choice(const struct fit_changes *changes, struct chat_answer *answer)
 {
 	bool called = false;
 
 	restore_format(changes, &answer->parts);
+	if (changes->hides_thoughts)
+		remove_thoughts(&answer->parts);
+	if (changes->stops && fit_stops_cut_parts(changes->stops, &answer->parts))
+		answer->finish = CHAT_FINISH_TOOLS; /* unless it has no call before the cut */
 	for (struct chat_part *part = answer->parts.first; part; part = part->next) {
 		if (part->kind != CHAT_TOOL_CALL)
 			continue;
@@ -132,6 +150,9 @@ int fit_restore_event(struct fit_changes *changes, struct arena *arena, struct c
 	struct fit_renaming *renaming = &changes->renamings[event->choice];
 	uint32_t choice = 1u << event->choice;
 
+	if (event->kind == CHAT_EVENT_THINKING || event->kind == CHAT_EVENT_SIGNATURE ||
+		event->kind == CHAT_EVENT_REDACTED)
+		return !changes->hides_thoughts;
 	if (event->kind == CHAT_EVENT_TOOL)
 		*renaming = (struct fit_renaming){0};
 	if (event->kind == CHAT_EVENT_ARGUMENTS &&

@@ -44,6 +44,8 @@ struct fit_changes {
 	struct fit_rename *names, *ids;
 	struct fit_known_word *parameters; /* by the names that were sent */
 	struct slice format_tool;          /* its name; NULL data: there is none */
+	struct fit_stops *stops;           /* see stops.h; NULL: the provider has them all */
+	bool hides_thoughts;               /* and their signatures, which are of no use without them */
 	/* The state of a stream: each of these has a bit for each choice. */
 	uint32_t in_format;         /* the call begun last is of the format tool */
 	uint32_t answered, repeats; /* the format tool was called once, and again */

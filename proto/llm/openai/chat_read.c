@@ -27,7 +27,8 @@ static json_ref nested_or_flat(const struct json_parser *p, json_ref holder, str
 /* A client's tool as Messages or the Responses API has it. */
 static bool is_flat_tool(const struct json_parser *p, json_ref tool)
 {
-	return json_member(p, tool, SLICE("function")) == JSON_NONE && json_member(p, tool, SLICE("name")) != JSON_NONE &&
+	return json_member(p, tool, SLICE("function")) == JSON_NONE &&
+	       json_member(p, tool, SLICE("name")) != JSON_NONE &&
 	       (chat_is_type(p, tool, "function") || chat_is_type(p, tool, "custom") ||
 		       json_member(p, tool, SLICE("input_schema")) != JSON_NONE);
 }
@@ -107,7 +108,8 @@ int chat_openai_read_choice(struct chat_reading *r, json_ref value)
 		chat->choice = CHAT_CHOICE_AUTO;
 	} else if (slice_equal(word, SLICE("none"))) {
 		chat->choice = CHAT_CHOICE_NONE;
-	} else if (slice_equal(word, SLICE("required")) || slice_equal(word, SLICE("any"))) { /* Mistral's, Anthropic's */
+	} else if (slice_equal(word, SLICE("required")) ||
+		   slice_equal(word, SLICE("any"))) { /* Mistral's, Anthropic's */
 		chat->choice = CHAT_CHOICE_REQUIRED;
 	} else if (is_function(r->p, value) || custom || chat_is_type(r->p, value, "tool")) {
 		json_ref tool = nested_or_flat(r->p, value, custom ? SLICE("custom") : SLICE("function"));
@@ -197,10 +199,18 @@ static int read_switch(struct chat_reading *r, json_ref value)
 	bool is_off = json_type(r->p, value) == JSON_FALSE || chat_is_type(r->p, value, "disabled");
 	bool is_on = json_type(r->p, value) == JSON_TRUE || chat_is_type(r->p, value, "enabled");
 
-	if (is_off ? slice_equal(r->field, SLICE("include_thoughts")) : !is_on) /* thoughts are always shown */
+	if (is_off && slice_equal(r->field, SLICE("include_thoughts")))
+		r->chat->hides_thoughts = true;
+	else if (!is_off && !is_on)
 		chat_drop(r->chat, r->field);
 	else if (!r->chat->effort.data)
 		r->chat->effort = is_off ? SLICE("none") : SLICE("medium");
+	return 0;
+}
+
+static int read_exclude(struct chat_reading *r, json_ref value)
+{
+	r->chat->hides_thoughts |= json_type(r->p, value) == JSON_TRUE;
 	return 0;
 }
 
@@ -211,11 +221,13 @@ static int read_budget(struct chat_reading *r, json_ref value)
 	int64_t tokens;
 
 	if (!json_integer(r->p, value, &tokens))
-		return chat_read_refuse(r, CHAT_MISTYPED, SLICE("The budget of thinking has to be an integer."), r->field);
+		return chat_read_refuse(
+			r, CHAT_MISTYPED, SLICE("The budget of thinking has to be an integer."), r->field);
 	r->chat->effort = tokens > 0 ? chat_budget_effort(tokens) : tokens ? SLICE("medium") : SLICE("none");
 	if (tokens <= 0)
 		return 0;
-	json = arena_format(r->chat->arena, SLICE_NONE, "{\"type\":\"enabled\",\"budget_tokens\":%lld}", (long long)tokens);
+	json = arena_format(
+		r->chat->arena, SLICE_NONE, "{\"type\":\"enabled\",\"budget_tokens\":%lld}", (long long)tokens);
 	r->chat->thinking = (struct chat_thinking){json, CHAT_THINKS_BY_BUDGET, tokens, .implies_effort = true};
 	return json.data ? 0 : -ENOMEM;
 }
@@ -240,7 +252,7 @@ static int read_reasoning(struct chat_reading *r, json_ref value)
 	static const struct chat_field members[] = {{"google", read_reasoning, 0}, {"effort", read_effort, 0},
 		{"max_tokens", read_budget, 0}, {"enabled", read_switch, 0}, {"thinking_config", read_reasoning, 0},
 		{"thinking_level", read_effort, 0}, {"thinking_budget", read_budget, 0},
-		{"include_thoughts", read_switch, 0}};
+		{"include_thoughts", read_switch, 0}, {"exclude", read_exclude, 0}};
 	size_t count = slice_equal(r->field, SLICE("extra_body")) ? 1 : sizeof(members) / sizeof(members[0]);
 
 	if (json_type(r->p, value) == JSON_OBJECT)

@@ -7,6 +7,7 @@
 #include "proto/llm/bedrock/invoke.h"
 #include "proto/llm/chat/signature.h"
 #include "proto/llm/fit/fit.h"
+#include "proto/llm/fit/stops.h"
 #include "proto/llm/gemini/client.h"
 #include "proto/llm/responses/responses.h"
 #include "route/serve/attempt/bedrock.h"
@@ -240,15 +241,24 @@ static void ask_for_streamed_arguments(struct attempt *attempt, struct chat *cha
 		attempt->notes.streams_arguments = target->streams_arguments = true;
 }
 
+/* Whether the gateway has to cut the answer in the provider's place. */
+static bool lacks_stops(const struct attempt *attempt, const struct chat *sent)
+{
+	return chat_has_dropped(sent, SLICE("stop")) && !attempt->options.is_batch_line;
+}
+
 static int translate_chat(struct attempt *attempt)
 {
 	struct chat *chat = payload_take_chat(attempt->payload);
 	struct chat_target target = target_of(attempt);
 	struct fit fit = fit_of(attempt, &target);
+	struct fit_stops *stops = NULL;
 	int err;
 
 	if (!chat)
 		return attempt->payload->chat_error;
+	if (chat->stop_count && !(stops = fit_stops_of(chat, fit.arena))) /* fitting and writing may drop them */
+		return -ENOMEM;
 	if (attempt->options.continues && continuation_edit_chat(attempt, chat) < 0)
 		return -ENOMEM;
 	if (!chat->max_tokens)
@@ -258,13 +268,15 @@ static int translate_chat(struct attempt *attempt)
 	if (err)
 		return err;
 	attempt->payload->used_call_ids = text_slice(&fit.call_ids);
-	keep_changes(attempt, &fit);
 	attempt->notes.uses_prompt_cache = fit.uses_prompt_cache;
 	attempt->whole.limit_tokens = (uint64_t)chat->max_tokens;
 	note_reasoning(attempt, chat);
 	if (attempt->candidate->dialect == &dialect_bedrock && bedrock_streams_arguments(attempt))
 		ask_for_streamed_arguments(attempt, chat, &target);
 	err = write_anew(attempt, chat, &target);
+	if (!err && stops && lacks_stops(attempt, chat))
+		err = fit_enforce_stops(&fit, stops);
+	keep_changes(attempt, &fit);
 	if (!err && attempt->options.text_limit.client_text_bytes)
 		text_limit_measure_translation(attempt, chat);
 	return err;
@@ -339,6 +351,10 @@ static int fit_edits(struct attempt *attempt, struct chat_target *target, struct
 		attempt->notes.reasoning_off = !responses_may_change_effort(payload->json);
 	if (err || !fit.chat || !fit.chat->dropped_count)
 		return err;
+	/* Only a response that the neutral form can hold is cut. */
+	if (lacks_stops(attempt, fit.chat) && !fit.keeps_names && check_own_chat(attempt) == 0 &&
+		payload->chat->stop_count && fit_enforce_stops(&fit, fit_stops_of(payload->chat, fit.arena)) < 0)
+		return -ENOMEM;
 	if (fit.changes && !payload_chat(payload)) /* a written response repeats parts of the chat */
 		return payload->chat_error;
 	keep_changes(attempt, &fit);

@@ -3,6 +3,7 @@
 
 #include "proto/llm/anthropic/anthropic.h"
 #include "proto/llm/fit/restore.h"
+#include "proto/llm/fit/stops.h"
 #include "proto/llm/openai/call_pieces.h"
 #include "proto/llm/repair/judge.h"
 
@@ -149,19 +150,47 @@ static void note_finish(struct attempt *attempt, const struct chat_event *event)
 		attempt_set_finish_reason(attempt, chat_finish_name(event->finish));
 }
 
+static void release_doubtful(struct translation *translation, uint32_t choice)
+{
+	struct fit_stops *stops = translation->attempt->changes->stops;
+	struct chat_event held = {.kind = CHAT_EVENT_TEXT, .choice = choice, .error = JSON_NONE};
+
+	held.text = stops ? fit_stops_release(stops, choice) : SLICE_NONE;
+	if (held.text.size)
+		pass_on(translation, &held);
+}
+
+/* False: the event lies behind a stop sequence, or all of its text may begin one. */
+static bool precedes_stop(struct translation *translation, struct chat_event *event)
+{
+	struct attempt *attempt = translation->attempt;
+	int taken;
+
+	if (!attempt->changes->stops)
+		return true;
+	if (event->kind != CHAT_EVENT_TEXT)
+		release_doubtful(translation, event->choice);
+	taken = fit_stops_take_event(attempt->changes->stops, &attempt->request->arena, event);
+	if (taken < 0)
+		attempt->stream.writer.kept.no_memory = translation->out.full = true;
+	return taken > 0;
+}
+
 static void release_text(struct translation *translation, uint32_t choice)
 {
 	struct chat_event held = {.kind = CHAT_EVENT_TEXT, .choice = choice, .error = JSON_NONE};
 
 	held.text = fit_release_text(translation->attempt->changes, choice);
-	if (held.text.size)
+	if (held.text.size && precedes_stop(translation, &held))
 		pass_on(translation, &held);
 }
 
 static void release_texts(struct translation *translation)
 {
-	for (uint32_t choice = 0; translation->attempt->changes && choice < CHAT_CHOICES_MAX; choice++)
+	for (uint32_t choice = 0; translation->attempt->changes && choice < CHAT_CHOICES_MAX; choice++) {
 		release_text(translation, choice);
+		release_doubtful(translation, choice);
+	}
 }
 
 /* False: the client does not get this event, or not yet. */
@@ -178,7 +207,7 @@ static bool restore_event(struct translation *translation, struct chat_event *ev
 		return false;
 	if (event->kind == CHAT_EVENT_TEXT || event->kind == CHAT_EVENT_TOOL || event->kind == CHAT_EVENT_FINISH)
 		release_text(translation, event->choice);
-	return true;
+	return precedes_stop(translation, event);
 }
 
 /* Whether a further request can continue the answer, so that its client gets no finish yet. */

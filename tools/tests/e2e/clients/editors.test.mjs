@@ -238,7 +238,7 @@ const tests = {
       world,
       chat("gemini", { reasoning: { effort: "low", exclude: true }, ...google({ include_thoughts: false }) }),
     );
-    assert.equal(hidden.dropped, "exclude,include_thoughts");
+    assert.equal(hidden.dropped, "");
     assert.equal((await post(world, CHAT, chat("claude", { reasoning: { max_tokens: "9" } }))).status, 400);
   },
 
