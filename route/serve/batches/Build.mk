@@ -1,5 +1,5 @@
 # A client's calls.
-obj-y += create.o checks.o envelope.o file_price.o intake.o lines.o list.o locate.o steps.o upload.o verbs.o waits.o
+obj-y += create.o checks.o envelope.o file_price.o intake.o labels.o lines.o list.o locate.o steps.o upload.o verbs.o waits.o
 # The jobs that see batches through.
 obj-y += booking.o job.o job_record.o result.o poll.o search.o
 # What both use.

@@ -3,6 +3,11 @@
 #include "core/clock.h"
 #include "core/json_write.h"
 
+#include <errno.h>
+#include <stdlib.h>
+
+enum { OUTPUT_OBJECT_BYTES = 256 + 2 * OBJECT_ID_BYTES_MAX };
+
 bool provider_object_id_is_plain(struct slice id)
 {
 	return id.size && id.size <= OBJECT_ID_BYTES_MAX && slice_is_alnum_or(id, "-_");
@@ -54,7 +59,7 @@ static bool add_output(struct batch_status *status, struct request *request, str
 
 	if (!id.size)
 		return true;
-	object = arena_text(&request->arena, 256 + 2 * OBJECT_ID_BYTES_MAX);
+	object = arena_text(&request->arena, OUTPUT_OBJECT_BYTES);
 	text_char(&object, '{');
 	json_put_text(&object, "id", id);
 	json_put_string(&object, "object", "file");
@@ -110,4 +115,25 @@ int batch_status_save(struct records_work *work, const struct batch_status *stat
 	for (unsigned i = 0; !err && i < status->file_count; i++)
 		err = provider_object_add(work, &status->files[i], NULL);
 	return err ? err : provider_object_update(work, &status->object);
+}
+
+int batch_status_save_size(struct records_work *work, const struct provider_object *file, uint64_t bytes)
+{
+	const struct slice unknown = SLICE("\"bytes\":0,");
+	LOCAL_TEXT(sized, OUTPUT_OBJECT_BYTES + sizeof("18446744073709551615"));
+	struct provider_object stored;
+	char *memory;
+	int err = provider_object_find(work->store, &file->owner, file->id, &stored, &memory);
+	const char *at = err ? NULL : memmem(stored.object.data, stored.object.size, unknown.data, unknown.size);
+
+	if (at) {
+		const struct slice before = slice_of(stored.object.data, (size_t)(at - stored.object.data));
+
+		text_append(&sized, before, "\"bytes\":", bytes, ",");
+		text_add(&sized, slice_after(stored.object, before.size + unknown.size));
+		stored.object = text_slice(&sized);
+		err = sized.full ? 0 : provider_object_update(work, &stored);
+	}
+	free(memory);
+	return err == -ENOENT ? 0 : err;
 }

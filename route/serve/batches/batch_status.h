@@ -26,4 +26,7 @@ bool batch_status_read(struct batch_status *status, const struct transfer *trans
 
 int batch_status_save(struct records_work *work, const struct batch_status *status); /* of an object that has its row */
 
+/* Gives one of status->files its size, unless its row has one. */
+int batch_status_save_size(struct records_work *work, const struct provider_object *file, uint64_t bytes);
+
 #endif

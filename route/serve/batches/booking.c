@@ -29,6 +29,7 @@ struct booking {
 	struct store_query query;
 	uint64_t end_cursor;
 	unsigned next_file;
+	uint64_t file_bytes; /* of the one that is being read */
 	struct splitter lines;
 	bool skipping; /* the rest of a line that is too long to be read */
 	unsigned appended;
@@ -230,6 +231,22 @@ static enum split next_line(struct poll *poll, struct slice *line)
 	return booking->skipping && !skipped ? SPLIT_ITEM : split;
 }
 
+static int save_file_size(struct records_work *work)
+{
+	const struct poll *poll = poll_of_work(work);
+
+	return batch_status_save_size(
+		work, &poll->status.files[poll->booking->next_file - 1], poll->booking->file_bytes);
+}
+
+static void end_file(struct poll *poll)
+{
+	if (poll->status.file_count)
+		poll_store(poll, save_file_size, read_next_file);
+	else
+		read_next_file(poll);
+}
+
 static void book_lines(struct poll *poll)
 {
 	struct transfer *transfer = &poll->transfer;
@@ -247,7 +264,7 @@ static void book_lines(struct poll *poll)
 		}
 	}
 	if (split != SPLIT_MORE || poll->pending)
-		await_commit(poll, split == SPLIT_END ? read_next_file : book_lines);
+		await_commit(poll, split == SPLIT_END ? end_file : book_lines);
 	else
 		upstream_pause(&transfer->upstream, false);
 }
@@ -256,6 +273,7 @@ static void on_results(struct transfer *transfer, struct slice piece)
 {
 	struct poll *poll = container_of(transfer, struct poll, transfer);
 
+	poll->booking->file_bytes += piece.size;
 	if (!splitter_add(&poll->booking->lines, &transfer->request->arena, piece))
 		poll_fail(poll, "the gateway is out of memory");
 	else if (!poll->pending)
@@ -280,6 +298,7 @@ static void read_next_file(struct poll *poll)
 	if (ask.kind == OBJECT_OPENAI_BATCH)
 		ask = (struct transfer_ask){
 			.kind = OBJECT_OPENAI_FILE, .id = status->files[file].id, .suffix = SLICE("/content")};
+	poll->booking->file_bytes = 0;
 	poll->transfer.data = on_results;
 	poll_ask(poll, ask, book_lines);
 }

@@ -121,10 +121,10 @@ enum call_step intake_connect(struct intake *intake)
 	struct object_call *call = intake->call;
 	const struct http_head *head = &call->base.request->http->head;
 	bool is_form = intake->form.boundary.data != NULL;
+	const size_t plain_bytes = head->content_length - intake->form.sent_head_bytes + intake->form.head.size;
 	const struct transfer_ask ask = {.method = "POST",
 		.content_type = is_form ? http_header(head, SLICE("content-type")) : MEDIA_JSON,
-		.streamed_bytes =
-			intake->mode == INTAKE_PLAIN && head->has_length ? head->content_length : UPSTREAM_CHUNKED};
+		.streamed_bytes = intake->mode == INTAKE_PLAIN && head->has_length ? plain_bytes : UPSTREAM_CHUNKED};
 
 	if (call->asked_provider)
 		return CALL_NEXT;
@@ -256,6 +256,8 @@ enum call_step intake_pump(struct object_call *call)
 		return call_fail(&call->base, transfer_error(&call->transfer));
 	if (intake->form.boundary.data && intake->form.part == FORM_HEAD)
 		return await_client(intake);
+	if (intake->form.boundary.data && !form_check_name(intake))
+		return call_fail(&call->base, call->base.error);
 	if (intake->mode == INTAKE_UNDECIDED && !decide(intake))
 		return await_client(intake);
 	return intake->mode == INTAKE_PLAIN ? pass_plain(intake) : pass_lines(intake);

@@ -18,6 +18,8 @@ struct upload_form {
 	struct multipart_content content;
 	struct slice unmatched; /* of a boundary that the content may still begin with; NULL data: it does not */
 	struct slice purpose;   /* NULL data: it has not come */
+	size_t file_head_at;    /* in `head`: where the boundary before the file begins */
+	size_t sent_head_bytes; /* the size of `head` as the client sent it; 0: the file's name is not checked yet */
 };
 
 /* How far the current line has come. It lies in the splitter, which is lent until all of it has passed. */
@@ -36,6 +38,7 @@ struct intake {
 	enum { INTAKE_UNDECIDED, INTAKE_PLAIN, INTAKE_LINES } mode;
 	struct upload_form form;
 	struct splitter content;
+	struct text label; /* the document that labels.c checks */
 	/* Of lines. */
 	uint64_t line_number;
 	enum line_stage stage;
@@ -61,10 +64,19 @@ object_step intake_pump;
 /* Sends what precedes the content, unless that was done. Returns CALL_NEXT or CALL_FAIL. */
 enum call_step intake_connect(struct intake *intake);
 
+/* ---- labels.c ---- */
+
+call_step_function labels_open_guard;
+
+/* False: base.error. The first may replace *name, and comes before any custom_id. */
+bool labels_check_file_name(struct intake *intake, struct slice *name);
+bool labels_check_custom_id(struct intake *intake); /* of the current line */
+
 /* ---- upload.c ---- */
 
 bool form_add(struct intake *intake, struct slice piece); /* false: base.error */
 bool form_end(struct intake *intake);                     /* likewise */
+bool form_check_name(struct intake *intake);              /* likewise; may write the head anew, and be repeated */
 object_step upload_finish;
 
 /* ---- lines.c ---- */

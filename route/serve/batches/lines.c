@@ -97,6 +97,8 @@ static enum call_step check_line(struct intake *intake)
 		return refuse_line(intake, envelope->problem, envelope->param);
 	if (is_file(intake) && call->record.line_count && envelope->api != intake->line.api)
 		return refuse_line(intake, SLICE("All lines of a file need the same 'url'."), SLICE("url"));
+	if (!labels_check_custom_id(intake))
+		return fail_line(intake, &call->base.error);
 	if (is_file(intake))
 		intake->line.api = envelope->api;
 	intake->line.betas = call->transfer.anthropic_beta;

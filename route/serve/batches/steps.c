@@ -91,6 +91,8 @@ static enum call_step received(struct call *base)
 
 static enum call_step guard(struct call *base)
 {
+	if (object_call_of(base)->intake)
+		return labels_open_guard(base);
 	return base->request->route->verb == CREATE ? check_creation_body(base) : CALL_NEXT;
 }
 

@@ -1,4 +1,5 @@
-/* An uploaded form. It is read strictly, and all but a batch's lines reaches the provider as it came. See intake.h. */
+/* An uploaded form. It is read strictly, and all but a batch's lines and a hidden name reaches the provider as it came.
+ * See intake.h. */
 #include "route/serve/batches/intake.h"
 
 #include "route/cluster/cluster.h"
@@ -60,6 +61,7 @@ static bool read_head(struct upload_form *form, size_t *content_at)
 			return false;
 	}
 	form->purpose = purpose;
+	form->file_head_at = reader.at;
 	*content_at = ahead.at;
 	return true;
 }
@@ -141,6 +143,32 @@ bool form_end(struct intake *intake)
 			      "otherwise. Send 'purpose' before 'file'."),
 			SLICE("purpose"));
 	return true;
+}
+
+bool form_check_name(struct intake *intake)
+{
+	enum { FRAME_BYTES = 256 };
+	struct upload_form *form = &intake->form;
+	struct multipart_part part;
+	struct multipart reader;
+	struct slice name;
+	struct text head;
+
+	if (form->sent_head_bytes)
+		return true;
+	form->sent_head_bytes = form->head.size;
+	multipart_init(&reader, form->boundary, slice_after(text_slice(&form->head), form->file_head_at));
+	multipart_next_head(&reader, &part);
+	name = part.filename;
+	if (!labels_check_file_name(intake, &part.filename))
+		return false;
+	if (part.filename.data == name.data)
+		return true;
+	head = arena_text(&intake->call->base.request->arena, form->head.size + part.filename.size + FRAME_BYTES);
+	text_add(&head, slice_of(form->head.data, form->file_head_at));
+	multipart_write_head(&head, form->boundary, &part, true);
+	form->head = head;
+	return !head.full || api_error_refuse_memory(&intake->call->base.error);
 }
 
 /* ---- the end ---- */

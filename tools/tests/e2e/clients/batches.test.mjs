@@ -16,7 +16,7 @@ import {
 import { raw, until } from "../support/harness.mjs";
 
 const BUDGET = "budget: { monthly_usd: 10 }";
-const NAMES = ["capped", "deleter", "doubt", "refused"];
+const NAMES = ["sized", "capped", "deleter", "doubt", "refused"];
 const open = (build) =>
   openBatchWorld(
     build,
@@ -32,6 +32,7 @@ const open = (build) =>
       chatter: "workspace: one, scopes: [chat]",
       blocks: "workspace: one, guardrails: { pii_detection_enabled: true, pii_action: block }",
       redacts: "workspace: one, guardrails: { pii_detection_enabled: true, pii_action: redact }",
+      masks: "workspace: one, guardrails: { pii_detection_enabled: true, pii_action: mask, deny_patterns: [falcon] }",
       screens: "workspace: one, guardrails: { pii_detection_enabled: true, pii_action: redact, pii_responses: true }",
     },
     `workspaces: [{ id: one }, { id: two }, { id: lists }, { id: people, users: { header: X-User, budget: { monthly_usd: 0.001 } } }]
@@ -58,6 +59,50 @@ const withFile = (file_id, model = "gpt") => ({
 const MAIL = { messages: [{ role: "user", content: "Write to ada@example.com today." }] };
 
 const tests = {
+  async "guardrails see a file's name"(world) {
+    const named = (name, content = "A note") => new File([content], name),
+      lines = await fileOf([line("a")]).text();
+    for (const [name, sent] of [
+      ["for ada@example.com.jsonl", "for [REDACTED_EMAIL].jsonl"],
+      ["plain.jsonl", "plain.jsonl"],
+    ])
+      for (const key of ["masks", "redacts"])
+        for (const file of [
+          await upload(world, key, named(name, lines)),
+          await upload(world, key, named(name), "user_data"),
+          await world.anthropic(key).files.upload({ file: named(name) }),
+        ]) {
+          assert.equal(world.provider.files.get(file.id).object.filename, sent);
+          assert.match(stored(world, file).toString(), /^A note$|"custom_id":"a"/);
+        }
+    const count = world.provider.files.size;
+    await refuses(upload(world, "blocks", named("ada@example.com.txt"), "user_data"), 422, /guardrail_blocked/);
+    await refuses(upload(world, "masks", named("falcon.jsonl", lines)), 422, /guardrail_blocked/);
+    assert.equal(world.provider.files.size, count);
+  },
+
+  async "guardrails block a custom_id, and never change one"(world) {
+    const lines = [line("a"), line("ada@example.com")];
+    await refuses(upload(world, "blocks", fileOf(lines)), 422, /Line 2.*email/);
+    await refuses(upload(world, "masks", fileOf([line("falcon")])), 422, /Line 1/);
+    await refuses(
+      world.anthropic("masks").messages.batches.create({ requests: [request("falcon")] }),
+      422,
+      /requests.0/,
+    );
+    assert.equal(storedLines(world, await upload(world, "masks", fileOf(lines)))[1].custom_id, "ada@example.com");
+  },
+
+  async "an output file is listed with its size"(world) {
+    const { id } = await world.submit("sized", many(3, line)),
+      client = world.openai("sized");
+    world.provider.end(id);
+    const { output_file_id } = await client.batches.retrieve(id);
+    await world.booked("sized");
+    const listed = (await Array.fromAsync(client.files.list())).find((file) => file.id === output_file_id);
+    assert.equal(listed.bytes, stored(world, listed).length);
+  },
+
   async "a file is uploaded, read, downloaded and deleted unchanged, in both APIs"(world) {
     const bytes = crypto.randomBytes(20e6),
       openai = world.openai("free").files,
