@@ -64,6 +64,7 @@ struct guard { /* Set the first four members and zero the rest. */
 	const uint8_t *tool_code_key; /* the same for deferred tools; NULL until it is needed */
 	uint32_t number_offset;       /* added to the number of each new placeholder */
 	bool names_conversation;      /* the request does, and a provider keeps that */
+	bool never_restores;          /* The client gets the placeholders, so it may send them back. */
 	bool knows_by_words;          /* Only the words around it have revealed some value. */
 	bool answer_is_json, answer_is_summary, answer_calls_tools, answer_altered;
 	struct api_error refusal; /* status 0: none */

@@ -145,10 +145,14 @@ static bool needs_alias(const struct pii_editor *editor)
 static struct slice placeholder_for(struct pii_editor *editor, const struct pii_match *match, struct slice value)
 {
 	struct guard *guard = editor->editor.guard;
-	const struct placeholder *entry = needs_alias(editor)
-						  ? add_numbered(guard, match, value, codes_key_for_tools(guard))
-						  : entry_for(editor, match, value);
+	const struct placeholder *entry;
+	char memory[NAME_BYTES_MAX];
 
+	if (guard->never_restores && match->kind == PII_KIND_PLACEHOLDER &&
+		placeholder_find(&guard->placeholders, PLACEHOLDER_NAME, plain_name(value, memory)))
+		return SLICE_NONE;
+	entry = needs_alias(editor) ? add_numbered(guard, match, value, codes_key_for_tools(guard))
+				    : entry_for(editor, match, value);
 	if (!entry)
 		guard_refuse(guard, api_error_no_memory());
 	return entry && !stands_for_itself(entry) ? entry->text[PLACEHOLDER_NAME] : SLICE_NONE;
@@ -321,9 +325,9 @@ static bool is_known(const void *placeholders, enum pii_kind kind, struct slice 
 
 static bool was_restored(const void *placeholders, enum pii_kind kind, struct slice value)
 {
-	const struct guard *guard = (const void *)((const char *)placeholders - offsetof(struct guard, placeholders));
+	const struct placeholders *map = placeholders;
 
-	return restored_has(guard->restored, kind, value);
+	return restored_has(container_of(map, struct guard, placeholders)->restored, kind, value);
 }
 
 static bool is_known_unless_word(const void *placeholders, enum pii_kind kind, struct slice value)

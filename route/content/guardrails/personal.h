@@ -28,7 +28,8 @@ bool personal_concerns_restorer(const struct guard_editor *restorer, struct slic
 /* An offset counts even without placeholders, because the next summary has to carry it on. */
 static inline bool guard_restores(const struct guard *guard)
 {
-	return guard->policy.action == GUARD_MASK && (guard->placeholders.count || guard->number_offset);
+	return guard->policy.action == GUARD_MASK && (guard->placeholders.count || guard->number_offset) &&
+	       !guard->never_restores;
 }
 
 #endif

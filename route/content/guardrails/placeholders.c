@@ -85,13 +85,13 @@ static size_t row_bytes(const struct placeholder *entry)
 	return 2 * SIZE_BYTES + entry->text[PLACEHOLDER_NAME].size + entry->text[PLACEHOLDER_VALUE].size;
 }
 
-bool placeholders_fit_row(const struct placeholders *map)
+uint32_t placeholders_row_offset(const struct placeholders *map)
 {
 	size_t size = 0;
 
 	for (const struct placeholder *entry = map->latest; entry; entry = entry->earlier)
 		size += row_bytes(entry);
-	return size <= PLACEHOLDERS_ROW_BYTES_MAX;
+	return size <= PLACEHOLDERS_ROW_BYTES_MAX ? 0 : (uint32_t)map->count;
 }
 
 /* The row is filled from its end, so that the oldest entry comes first. */

@@ -31,7 +31,8 @@ void placeholders_truncate(struct placeholders *map, size_t count);
 
 enum { PLACEHOLDERS_ROW_BYTES_MAX = 65535 };
 
-bool placeholders_fit_row(const struct placeholders *map);
+/* What a row adds to the numbers of later placeholders, so that those that do not fit it pass to no other value. */
+uint32_t placeholders_row_offset(const struct placeholders *map);
 
 /* Encodes a row: the newest 64 KiB of names and values, each after its size. NULL data: out of memory. */
 struct slice placeholders_write(const struct placeholders *map);

@@ -9,7 +9,7 @@ enum { IDLE_S = 7 * 86400 };
 
 static uint64_t hash_of(const struct restored *restored, enum pii_kind kind, struct slice value)
 {
-	return seeded_hash(restored->name.hash[1] + kind, value);
+	return seeded_hash(restored->seed + kind, value);
 }
 
 static bool has_hash(const struct restored *restored, uint64_t hash)
@@ -28,16 +28,20 @@ static void read_hashes(struct restored *restored)
 
 	if (!kept.data)
 		return;
+	restored->is_known = true;
 	restored->count = MIN(kept.size / sizeof(*restored->hashes), RESTORED_VALUES_MAX);
 	memcpy(restored->hashes, kept.data, restored_bytes(restored).size);
 }
 
-void restored_open(struct restored *restored, struct memo_name workspace, const char *key_id, struct slice user)
+void restored_open(struct restored *restored, struct memo_name workspace, const char *master_key, const char *key_id,
+	struct slice user)
 {
 	const struct slice caller[] = {slice_of(key_id, strlen(key_id) + 1), user.size ? user : SLICE("")};
 
 	restored->name = workspace;
 	restored->name.longer_s = IDLE_S - MEMO_IDLE_S;
+	restored->seed = seeded_hash(seeded_hash(0, slice_of_string(master_key)), caller[0]);
+	restored->is_known = restored->has_grown = false;
 	restored->count = 0;
 	memo_name_add_joined(&restored->name, caller, 2);
 	read_hashes(restored);
@@ -48,6 +52,31 @@ bool restored_has(const struct restored *restored, enum pii_kind kind, struct sl
 	return has_hash(restored, hash_of(restored, kind, value));
 }
 
+/* False: it is there already. */
+static bool add_hash(struct restored *restored, uint64_t hash)
+{
+	if (has_hash(restored, hash))
+		return false;
+	if (restored->count == RESTORED_VALUES_MAX)
+		memmove(restored->hashes, restored->hashes + 1, --restored->count * sizeof(hash));
+	restored->hashes[restored->count++] = hash;
+	return true;
+}
+
+void restored_add_row(struct restored *restored, struct slice row)
+{
+	bool has_changed = false;
+	uint64_t hash;
+
+	read_hashes(restored);
+	for (; row.size >= sizeof(hash); row = slice_after(row, sizeof(hash))) {
+		memcpy(&hash, row.data, sizeof(hash));
+		has_changed |= add_hash(restored, hash);
+	}
+	if (has_changed || !restored->is_known)
+		memo_put(&restored->name, restored_bytes(restored));
+}
+
 void restored_add(struct restored *restored, enum pii_kind kind, struct slice value)
 {
 	const uint64_t hash = hash_of(restored, kind, value);
@@ -55,10 +84,8 @@ void restored_add(struct restored *restored, enum pii_kind kind, struct slice va
 	if (has_hash(restored, hash))
 		return;
 	read_hashes(restored); /* The caller's other calls may have added some. */
-	if (has_hash(restored, hash))
+	if (!add_hash(restored, hash))
 		return;
-	if (restored->count == RESTORED_VALUES_MAX)
-		memmove(restored->hashes, restored->hashes + 1, --restored->count * sizeof(hash));
-	restored->hashes[restored->count++] = hash;
+	restored->has_grown = true;
 	memo_put(&restored->name, restored_bytes(restored));
 }

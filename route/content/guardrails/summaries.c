@@ -15,11 +15,10 @@ static struct seal table_seal(const struct guard *guard)
 	return (struct seal){guard->master_key, guard->workspace, "sealed placeholders"};
 }
 
-/* The numbers of placeholders that do not fit the row must not pass to other values. */
 static struct slice seal_table(struct guard *guard)
 {
 	const struct placeholders *map = &guard->placeholders;
-	const uint32_t offset = htole32(guard->number_offset + (placeholders_fit_row(map) ? 0 : (uint32_t)map->count));
+	const uint32_t offset = htole32(guard->number_offset + placeholders_row_offset(map));
 	const struct slice row = placeholders_write(map), mark = slice_of(&(char){SUMMARY_TABLE_SEPARATOR}, 1);
 	const struct iovec plain[] = {iovec_of(slice_of(&offset, sizeof(offset))), iovec_of(row)};
 	const struct seal seal = table_seal(guard);

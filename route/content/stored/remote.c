@@ -175,6 +175,14 @@ void stored_remote_copy(struct stored_content *stored)
 		peers_call_start(&search->peers);
 }
 
+void stored_remote_spread(struct stored_content *stored)
+{
+	struct remote_search *search = make_search(stored, PEERS_ALL, 0);
+
+	if (search && search->peers.head.data)
+		peers_call_start(&search->peers);
+}
+
 /* ---- serving, on the cluster's thread ---- */
 
 struct served {

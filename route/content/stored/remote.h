@@ -35,6 +35,9 @@ bool stored_remote_find(struct stored_content *stored);
 /* Copies the row that was just put, which never changes, to a second node of the region, in the background. */
 void stored_remote_copy(struct stored_content *stored);
 
+/* Copies the row that is being put to all other nodes, in the background. */
+void stored_remote_spread(struct stored_content *stored);
+
 /* A session's id ends in its owner's tag, and so do the names of its rows. */
 enum { STORED_TAG_BYTES = 12 };
 void stored_node_tag(const struct cluster_member *member, char tag[static STORED_TAG_BYTES]);

@@ -24,10 +24,11 @@ struct call_guard {
 	bool (*foresees_refusal)(struct call *call, size_t characters);
 	bool is_unchecked; /* It was, so no service was paid. The kind must send nothing of the request. */
 	bool request_passed;
-	bool is_event;               /* of a session: unless it is refused, it counts as no request */
-	struct text reports;         /* the receipt's `checks` */
-	size_t category_bytes;       /* in those */
-	struct answer_guard *answer; /* of a model call; NULL: the response passes unchanged */
+	bool is_event;                       /* of a session: unless it is refused, it counts as no request */
+	struct text reports;                 /* the receipt's `checks` */
+	size_t category_bytes;               /* in those */
+	struct answer_guard *answer;         /* of a model call; NULL: the response passes unchanged */
+	struct stored_content *restored_row; /* of a model call; NULL: it is not being read */
 	/* The work in progress. */
 	bool hook_asked;
 	unsigned next_level, next_hook;

@@ -139,6 +139,42 @@ static void join_event(struct call *base)
 	call->part->forward = text_slice(&event);
 }
 
+/* ---- the session's placeholders: its client's events are checked one at a time ---- */
+
+/* False: out of memory. */
+static bool recall_placeholders(struct part_call *call)
+{
+	const struct session_state *state = &call->part->session->state;
+	struct guard *guard = &call->base.guard->guard;
+
+	guard->never_restores = true;
+	guard->number_offset = state->number_offset;
+	if (placeholders_read(&guard->placeholders, text_slice(&state->placeholders)) < 0)
+		return false;
+	call->recalled_count = guard->placeholders.count;
+	return true;
+}
+
+/* False: out of memory. */
+static bool keep_placeholders(const struct part_call *call)
+{
+	struct realtime_session *session = call->part->session;
+	const struct placeholders *map = &call->base.guard->guard.placeholders;
+	struct text kept = session->state.placeholders;
+	struct slice row;
+
+	if (map->count == call->recalled_count)
+		return true;
+	row = placeholders_write(map);
+	kept.size = 0;
+	if (!row.data || !arena_text_reserve(&session_request(session)->arena, &kept, row.size))
+		return false;
+	text_add(&kept, row);
+	session->state.placeholders = kept;
+	session->state.number_offset += placeholders_row_offset(map);
+	return true;
+}
+
 /* ---- the step ---- */
 
 static void check_event(struct call *base)
@@ -165,6 +201,8 @@ static enum call_step take_content(struct call *base)
 	const struct part_call *call = part_call_of(base);
 	struct slice content = base->guard->content;
 
+	if (!keep_placeholders(call))
+		return call_refuse_memory(base);
 	if (!base->guard->is_event)
 		call->part->session->uncounted_events = 0;
 	return content.data == call->request.data
@@ -187,6 +225,8 @@ static enum call_step check(struct call *base)
 
 	if (next != CALL_NEXT || !call->part->forward.size)
 		return next;
+	if (!recall_placeholders(call))
+		return call_refuse_memory(base);
 	return guard_search(base, call->part->forward.size, check_event, ask_hooks);
 }
 

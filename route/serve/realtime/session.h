@@ -123,6 +123,8 @@ struct session_state {
 	bool limits_output; /* to REALTIME_OUTPUT_TOKENS or fewer */
 	bool has_new_audio; /* since the last response began */
 	const struct model_settings *transcriber, *asked_transcriber;
+	struct text placeholders; /* of the client's events: a row of route/content/guardrails/placeholders.h */
+	uint32_t number_offset;   /* as in struct guard */
 };
 
 struct session_end {
@@ -261,6 +263,7 @@ struct part_call {
 	struct named_objects named;
 	/* The event, as guard.c has taken it apart. */
 	struct slice plain, request; /* the members that guardrails do not see, and the document that they do */
+	size_t recalled_count;       /* the placeholders that earlier events have made */
 	struct slice object_name;    /* static; NULL data: the event has no session, response or item */
 	bool has_rest;               /* the last member of `request` holds the event's other members */
 	bool began;                  /* at the provider */

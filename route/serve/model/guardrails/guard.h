@@ -33,6 +33,12 @@ static inline bool guard_altered_answer(const struct model_call *call)
 
 call_step_function step_guard, step_guard_woken; /* guard_request.c */
 
+/* guard_restored.c, for a call that masks */
+enum call_step guard_recall_restored(
+	struct model_call *call); /* after CALL_WAIT, guard_take_restored() has to follow */
+void guard_take_restored(struct call_guard *own);
+void guard_keep_restored(struct model_call *call); /* when all of the response is restored; nothing waits for it */
+
 /* guard_foresight.c */
 bool guard_foresees_refusal(struct call *base, size_t characters);
 call_step_function guard_refuse_unchecked; /* for a call that has passed its limits after all */

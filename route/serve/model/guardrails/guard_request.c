@@ -4,10 +4,8 @@
 #include "route/serve/attempt/form.h"
 #include "route/serve/model/state/cache.h"
 #include "route/serve/model/state/shadow.h"
-#include "route/serve/request/disabled_user.h"
 #include "route/content/guardrails/codes.h"
 #include "route/content/guardrails/hook_check.h"
-#include "route/content/guardrails/restored.h"
 #include "route/content/guardrails/summaries.h"
 #include "route/content/stored/compaction.h"
 #include "route/content/stored/conversation.h"
@@ -206,23 +204,6 @@ static enum call_step ask_hooks(struct call *base)
 	return guard_ask_hooks(base, take_content);
 }
 
-/* False: out of memory. */
-static bool recall_restored(struct request *request, struct guard *guard)
-{
-	struct memo *memo = request->worker->services->memos.restored;
-	struct memo_name name;
-
-	if (!memo || guard->policy.action != GUARD_MASK || !guard->policy.searches_requests)
-		return true;
-	guard->restored = arena_alloc(&request->arena, sizeof(*guard->restored));
-	if (!guard->restored)
-		return false;
-	name = memo_name_of(memo, slice_of_string(request->key->workspace), 0, request_now_ns(request));
-	memo_name_set_team(&name, request->key->team);
-	restored_open(guard->restored, name, request->key->id, request_user_in_head(request));
-	return true;
-}
-
 static enum call_step check(struct model_call *call)
 {
 	struct guard *guard = &call->base.guard->guard;
@@ -230,8 +211,6 @@ static enum call_step check(struct model_call *call)
 	size_t bytes = payload_document(&call->payload).size;
 
 	bytes = bytes > sent_bytes ? bytes : sent_bytes;
-	if (!recall_restored(call->request, guard))
-		return call_refuse_memory(&call->base);
 	guard->memo = call_memo(call);
 	if (guard->memo.memo && !guard->policy.limits_languages && payload_stays_on_shard(&call->payload))
 		bytes = 0; /* The search leaves the shard by itself if much is new. */
@@ -285,20 +264,27 @@ static struct slice walk_content(struct call *base, struct guard_editor *editor)
 								       : content;
 }
 
-static enum call_step begin(struct call *base)
+static enum call_step recall_placeholders(struct model_call *call)
 {
-	struct model_call *call = model_call_of(base);
-	const struct guard_policy *policy = &call->base.guard->guard.policy;
-
-	call->base.guard->model = &call->model_name;
-	call->base.guard->foresees_refusal = guard_foresees_refusal;
-	if (!policy->searches_requests || policy->action != GUARD_MASK)
-		return check(call);
 	if (call->session)
 		return ask_for_session_map(call);
 	if (call->payload.conversation && call->payload.conversation->summary_table.data)
 		return take_summary_table(call);
 	return check(call);
+}
+
+static enum call_step begin(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	const struct guard_policy *policy = &call->base.guard->guard.policy;
+	enum call_step next;
+
+	call->base.guard->model = &call->model_name;
+	call->base.guard->foresees_refusal = guard_foresees_refusal;
+	if (!policy->searches_requests || policy->action != GUARD_MASK)
+		return check(call);
+	next = guard_recall_restored(call);
+	return next == CALL_NEXT ? recall_placeholders(call) : next;
 }
 
 /* A shadow of a client's call has a payload that already passed the guardrails; a shadow of an admin call does not. */
@@ -318,5 +304,9 @@ enum call_step step_guard_woken(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 
+	if (base->guard->restored_row) {
+		guard_take_restored(base->guard);
+		return recall_placeholders(call);
+	}
 	return base->guard->patterns_wait || base->guard->hook ? step_guard_resume(base) : take_session_map(call);
 }

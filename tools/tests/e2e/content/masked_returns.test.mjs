@@ -1,6 +1,9 @@
 // A secret that only its neighbours revealed, that a response has restored, and that comes back without them.
 import assert from "node:assert/strict";
-import { KEY, OTHER_KEY } from "../support/harness.mjs";
+import { fetchWhole } from "../support/client.mjs";
+import { withCluster } from "../support/cluster_world.mjs";
+import { headOf } from "../support/gateway.mjs";
+import { KEY, OTHER_KEY, eventually } from "../support/harness.mjs";
 import { EVENTS, chunk, openScripted } from "../support/scripted_world.mjs";
 
 const YAML = `
@@ -81,6 +84,28 @@ const tests = {
   async "a short word stays in other conversations"(world) {
     assert.doesNotMatch((await say(world, "ed", "DB_PASSWORD=string")).provider, /string/);
     assert.equal(await isMasked(world, "ed", "string"), false);
+  },
+
+  async "it is masked after a restart"(world) {
+    const value = "r2-cherry-7730";
+    await say(world, "gus", `DB_PASSWORD=${value}`, { stream: true });
+    await world.restart();
+    assert.deepEqual([await isMasked(world, "gus", value), await isMasked(world, "hal", value)], [true, false]);
+  },
+
+  async "it is masked at another node, which has seen the caller before"(world) {
+    const config = (node) => headOf(node) + YAML.replace("ORIGIN", world.origin);
+    await withCluster(world.build, { config }, async ({ nodes }) => {
+      const at = nodes.map((node) =>
+        Object.assign(Object.create(world), { ask: (...more) => fetchWhole(node, ...more) }),
+      );
+      const values = nodes.map((_, n) => `c5-melon-${2000 + n}`);
+      for (const node of at) assert.equal(await isMasked(node, "ida", values[0]), false);
+      for (const [n, value] of values.entries()) {
+        await say(at[n], "ida", `DB_PASSWORD=${value}`);
+        for (const node of at) await eventually(() => isMasked(node, "ida", value), "the copy");
+      }
+    });
   },
 
   async "the last 64 are remembered"(world) {

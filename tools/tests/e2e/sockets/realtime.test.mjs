@@ -358,6 +358,30 @@ const tests = {
     assert.deepEqual([(await socket.next()).error.code, session.got], ["invalid_json", []]);
   },
 
+  async "a value keeps its placeholder throughout a session, and shares it with none"(world) {
+    const guardrails = { pii_detection_enabled: true, pii_action: "mask" };
+    const { socket, session } = await open(world, { guardrails });
+    const rows = [
+      ["I am ann@example.org.", "I am <EMAIL_1>."],
+      ["Ask bob@example.org, not ann@example.org.", "Ask <EMAIL_2>, not <EMAIL_1>."],
+      ["It was sent to <EMAIL_2>.", "It was sent to <EMAIL_2>."], // as the client has heard it
+      ["DB_PASSWORD=k9-lemon-4471", "DB_PASSWORD=<API_KEY_1>"],
+      ["Try k9-lemon-4471 again.", "Try <API_KEY_1> again."],
+    ];
+    for (const [said] of rows) await answer(socket, saying(said), "conversation.item.added");
+    assert.deepEqual(
+      session.got,
+      rows.map(([, got]) => saying(got)),
+    );
+    // These outgrow the session's map, which then forgets the oldest values.
+    const many = Array.from({ length: 3000 }, (_, n) => `user${n}@example.org`);
+    for (const said of [many.join(" "), "I am new@example.org."])
+      await answer(socket, saying(said), "conversation.item.added");
+    const names = JSON.stringify(session.got.slice(rows.length)).match(/<EMAIL_\d+>/g);
+    assert.equal(new Set([...names, "<EMAIL_1>", "<EMAIL_2>"]).size, many.length + 3);
+    await answer(socket, { ...CREATE, response: { conversation: "none" } }, "response.done");
+  },
+
   async "guardrails see the text of events"(world) {
     const guardrails = {
       pii_detection_enabled: true,
@@ -375,7 +399,7 @@ const tests = {
     await answer(socket, saying(`I am bob@example.org.${padding}`), "conversation.item.added");
     assert.deepEqual(
       [session.got[0].session.instructions, session.got[1]],
-      ["Write to <EMAIL_1>.", saying(`I am <EMAIL_1>.${padding}`)],
+      ["Write to <EMAIL_1>.", saying(`I am <EMAIL_2>.${padding}`)],
     );
     for (const event of [
       saying("The forbidden word"),
