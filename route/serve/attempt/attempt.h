@@ -46,7 +46,6 @@ struct attempt_options {
 	bool repeats;               /* the deployment has failed this call, and its breaker has counted that */
 	bool last;                  /* no other candidate would be tried after it */
 	bool unawaited;             /* no client waits for it */
-	bool is_batch_line;         /* its response is never edited */
 	uint64_t caller;            /* deployment_request_caller() */
 	bool first;                 /* this is the request's first attempt */
 	uint64_t output_cap_tokens; /* sent as the answer's limit; 0: the payload has its own, or needs none */

@@ -241,10 +241,10 @@ static void ask_for_streamed_arguments(struct attempt *attempt, struct chat *cha
 		attempt->notes.streams_arguments = target->streams_arguments = true;
 }
 
-/* Whether the gateway has to cut the answer in the provider's place. */
+/* Whether the gateway has to cut the answer. A line of a batch has no sink, and its result is not edited. */
 static bool lacks_stops(const struct attempt *attempt, const struct chat *sent)
 {
-	return chat_has_dropped(sent, SLICE("stop")) && !attempt->options.is_batch_line;
+	return chat_has_dropped(sent, SLICE("stop")) && attempt->options.sink;
 }
 
 static int translate_chat(struct attempt *attempt)

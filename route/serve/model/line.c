@@ -242,7 +242,6 @@ static enum call_step write_line(struct call *base)
 	bound_line(call);
 	attempt_init(&call->first_attempt, &call->shard->attempts, &call->payload, candidate,
 		&(struct attempt_options){.output_cap_tokens = call->budget.output_cap_tokens,
-			.is_batch_line = true,
 			.text_limit = sent_prompt_text_limit(call, candidate)});
 	return call_offload(base, call->payload.body.size, write_body, reprice_line);
 }

@@ -93,6 +93,14 @@ const tests = {
     assert.equal(storedLines(world, await upload(world, "masks", fileOf(lines)))[1].custom_id, "ada@example.com");
   },
 
+  async "a line loses a stop that its model rejects, and is not refused"(world) {
+    await world.gateway.reload(world.config.replace("up-long", "up-long, catalog_model: gpt-5"));
+    const file = await upload(world, "free", fileOf([line("a", { model: "long", stop: "END" })]));
+    await world.gateway.reload(world.config);
+    const [{ body }] = storedLines(world, file);
+    assert.deepEqual([body.model, body.stop], ["up-long", undefined]);
+  },
+
   async "an output file is listed with its size"(world) {
     const { id } = await world.submit("sized", many(3, line)),
       client = world.openai("sized");
