@@ -1,5 +1,6 @@
 #include "route/content/guardrails/personal.h"
 
+#include "core/list.h"
 #include "core/search.h"
 #include "proto/llm/chat/chat.h"
 #include "route/content/guardrails/codes.h"
