@@ -162,7 +162,8 @@ static int64_t least_estimate_nusd(const struct scenario *s, const struct call *
 		tokens += MIN(s->terms.spending.agents.file_tokens, FILE_TOKENS_LEAST);
 	least.prompt = least.cached = MIN(tokens, billed.prompt);
 	if (!call->booked_interrupted) /* a crash may take the last 2 KiB */
-		least.completion = MIN((int64_t)call->got_text_bytes / TOKEN_BYTES_MOST, billed.completion);
+		least.completion = MIN((int64_t)call->got_text_bytes / TOKEN_BYTES_MOST,
+			MAX(billed.completion - attempt->unseen_tokens, 0));
 	return scenario_cost_nusd(s, attempt->model, &least);
 }
 
@@ -177,7 +178,8 @@ static void check_floor(struct scenario *s, const struct call *call, const struc
 		return;
 	if (call->booked_nusd < least_estimate_nusd(s, call, attempt))
 		scenario_break(s, "an estimate has the prompt, its files and the delivered output",
-			"call %u is booked at %lld nano-USD, not at least %lld, and billed %lld", call->id,
+			"call %u (%s, status %u, %zu bytes of text) is booked at %lld nano-USD, not at least %lld, and billed %lld",
+			call->id, call_kind_name(call->kind), receipt->status, call->got_text_bytes,
 			(long long)call->booked_nusd, (long long)least_estimate_nusd(s, call, attempt),
 			(long long)invoice_call_nusd(s, call));
 }
