@@ -100,15 +100,22 @@ static void admin_sign_in_test(struct request *request)
 	const struct json_parser *claims = request->worker->json;
 	struct text json = arena_text(&request->arena, 128);
 	struct person person = {0};
+	int64_t index;
+	json_ref iss;
 
 	if (!admin_read_object(request, NULL))
 		return;
+	/* The file may name an issuer by a variable, whose value its reader does not know. */
+	iss = json_member(claims, 0, SLICE("iss"));
+	if (json_is(claims, iss, JSON_INTEGER) && json_integer(claims, iss, &index) && index >= 0 &&
+		index < callers->issuer_count)
+		person.issuer = &callers->issuers[index];
 	for (unsigned i = 0; i < callers->issuer_count; i++)
 		if (slice_equal(jwt_member_text(claims, 0, SLICE("iss")), slice_of_string(callers->issuers[i].url)))
 			person.issuer = &callers->issuers[i];
 	if (!person.issuer) {
 		request_refuse_invalid(request, SLICE("invalid_value"),
-			SLICE("'iss' must be an issuer of identity.issuers."), SLICE("iss"));
+			SLICE("'iss' must be an issuer of identity.issuers, or its index there."), SLICE("iss"));
 		return;
 	}
 	person_apply_rules(claims, &person);

@@ -1,9 +1,14 @@
 // The frame around every page: the menu, messages, and who may see what.
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { Items } from "./components/affected";
 import { Icon } from "./components/icon";
-import { Notice, Page } from "./components/layout";
-import { ask, toast, warnings } from "./lib/api";
+import { Form } from "./components/form";
+import { Dialog, Notice, Page } from "./components/layout";
+import { NewSecrets } from "./components/new_secrets";
+import { ask, objection, refresh, toast, warnings } from "./lib/api";
+import { forgetDrafts } from "./lib/drafts";
 import { counted } from "./lib/format";
+import { outdatedParts } from "./lib/hooks";
 import { manualOf } from "./lib/manual";
 import { leave } from "./lib/oidc";
 import { navigate, pageName, pageUrl } from "./lib/router";
@@ -65,6 +70,12 @@ function Bounds({ teams, workspaces = [] }: { teams?: string[]; workspaces?: str
   );
 }
 
+/** A session that only runs out keeps its drafts. */
+function signOutForGood() {
+  forgetDrafts();
+  leave();
+}
+
 function Sidebar({ user }: { user: Me }) {
   const [open, setOpen] = useState(false);
   function link(entry: Entry) {
@@ -111,7 +122,7 @@ function Sidebar({ user }: { user: Me }) {
         {user.bounds && <Bounds {...user.bounds} />}
         <div class="row">
           <button onClick={toggleTheme}>{theme.value === "dark" ? "Light" : "Dark"}</button>
-          <button onClick={leave}>Sign out</button>
+          <button onClick={signOutForGood}>Sign out</button>
         </div>
       </div>
     </header>
@@ -126,8 +137,25 @@ function Messages() {
           {text} <button onClick={() => (warnings.value = warnings.value.toSpliced(index, 1))}>Dismiss</button>
         </Notice>
       ))}
+      {outdatedParts.value > 0 && (
+        <Notice tone="warn">
+          A refresh has failed, so this page shows older data. <button onClick={refresh}>Try again</button>
+        </Notice>
+      )}
       {toast.value && <p class="toast">{toast.value}</p>}
     </div>
+  );
+}
+
+function Objection() {
+  if (!objection.value) return null;
+  const { title, text, items, overrule, answer } = objection.value;
+  return (
+    <Dialog title={title} onClose={() => answer(false)}>
+      <Notice tone="bad">{text}</Notice>
+      {items && <Items of={items} />}
+      <Form submit={overrule} danger onCancel={() => answer(false)} onSubmit={() => answer(true)} />
+    </Dialog>
   );
 }
 
@@ -178,6 +206,8 @@ export function App() {
         <Content key={`${user?.role} ${name}`} name={name} />
         {hasMenu && <Manual name={name} />}
         {(user || isHolderPage()) && <Messages />}
+        <Objection />
+        <NewSecrets />
       </main>
     </div>
   );

@@ -10,6 +10,7 @@ import "./lib/direction";
 import { render } from "preact";
 import { App } from "./app";
 import { signIn, toast } from "./lib/api";
+import { reloadLoses } from "./lib/drafts";
 import { browserKeepsDigits } from "./lib/json";
 import { freshSecret, returnFromIssuer } from "./lib/oidc";
 import { followLink, navigate, pageName, param } from "./lib/router";
@@ -23,8 +24,18 @@ async function resumeSession() {
   if (holder.value ? pageName.value !== "me" : param("state") === "me") navigate("/ui/me", "replaceState");
 }
 
+/** The second click of a double click would hit whatever the first has put under the pointer, and so would a held key. */
+function ignoreRepeat(event: MouseEvent | KeyboardEvent) {
+  const isHeld = "repeat" in event && event.repeat && event.key === "Enter";
+  if (event.detail < 2 && (!isHeld || event.target instanceof HTMLTextAreaElement)) return;
+  event.preventDefault();
+  event.stopPropagation();
+}
+
 if (browserKeepsDigits) {
   await resumeSession().catch((error: Error) => signOut(error.message));
+  for (const input of ["click", "keydown"] as const) addEventListener(input, ignoreRepeat, { capture: true });
+  addEventListener("beforeunload", (event) => reloadLoses() && event.preventDefault());
   addEventListener("click", followLink);
   for (const input of ["pointerdown", "keydown"]) addEventListener(input, () => (toast.value = ""));
   render(<App />, root);

@@ -52,7 +52,7 @@ Operations:
     POST /admin/sign-in/test:
       id: testSignIn
       summary: Show which of an issuer's rules a token with these claims would match
-      body: { iss: string, $others: any }
+      body: { iss: string | integer -- An issuer or its index in `identity.issuers`., $others: any }
       answer: { role_rule: integer | null -- Its index in `roles`., key_rule: integer | null -- Its index in `keys`. }
     GET /admin/status:
       id: getStatus

@@ -1,12 +1,12 @@
 // Buttons that do something, open something, or ask first.
 import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
-import { change, download } from "../lib/api";
-import { type Field, fieldText } from "../lib/fields";
+import { useId, useState } from "preact/hooks";
+import { download } from "../lib/api";
+import type { Field } from "../lib/fields";
 import { useTask } from "../lib/hooks";
-import { printJson } from "../lib/json";
 import { withQuery } from "../lib/router";
 import { may } from "../lib/session";
+import { remove, update } from "../lib/writes";
 import { Form, type FormProps } from "./form";
 import { Card, Dialog, Failure } from "./layout";
 
@@ -82,11 +82,7 @@ export function FormOpener({ children, ...props }: OpenerProps & FormProps & { c
           {children && <div>{children}</div>}
           <Form
             {...props}
-            buttons={
-              <button type="button" onClick={close}>
-                Cancel
-              </button>
-            }
+            onCancel={close}
             onSubmit={async (values, patch) => {
               await props.onSubmit(values, patch);
               close();
@@ -98,13 +94,36 @@ export function FormOpener({ children, ...props }: OpenerProps & FormProps & { c
   );
 }
 
-export const Delete = ({ name, path }: { name: string; path: string }) => (
+/** A menu for what cannot be undone, which keeps it from the buttons of every day. */
+export function More({ children }: { children: ComponentChildren }) {
+  const id = useId();
+  function place({ currentTarget: button }: { currentTarget: HTMLElement }) {
+    const { bottom, right } = button.getBoundingClientRect();
+    Object.assign(document.getElementById(id)?.style ?? {}, {
+      top: `${bottom + scrollY}px`,
+      right: `${document.documentElement.clientWidth - right - scrollX}px`,
+    });
+  }
+  return (
+    <>
+      <button type="button" aria-label="More" popovertarget={id} onClick={place}>
+        ⋯
+      </button>
+      <div id={id} class="more" popover="auto">
+        {children}
+      </div>
+    </>
+  );
+}
+
+/** `seen` is the object as the page shows it. */
+export const Delete = ({ name, path, seen }: { name: string; path: string; seen?: object }) => (
   <FormOpener
     label="Delete"
     title={`Delete ${name}?`}
     submit="Delete"
     danger
-    onSubmit={() => change(`Deleted ${name}`, "DELETE", path)}
+    onSubmit={() => remove(`Deleted ${name}`, path, seen)}
   >
     This cannot be undone.
   </FormOpener>
@@ -114,7 +133,7 @@ export const ExportCsv = ({ path, name }: { path: string; name: string }) => (
   <Action label="Export CSV" run={() => download(withQuery(path, { format: "csv" }), `${name}.csv`)} />
 );
 
-/** A section of the configuration that the admin API can patch. The form starts anew when one of its values changes. */
+/** A section of the configuration that the admin API can patch. */
 export function Settings({ path, fields, object }: { path: string; fields: Field[]; object: object }) {
   const allowed = may(`PATCH ${path}`);
   return (
@@ -123,12 +142,11 @@ export function Settings({ path, fields, object }: { path: string; fields: Field
       about={allowed ? "Settings from the configuration file are locked here." : "Your role may not change these."}
     >
       <Form
-        key={printJson(fields.map((field) => fieldText(field, object, {})))}
         fields={fields}
         object={object}
         submit="Save"
         readOnly={!allowed}
-        onSubmit={(_, patch) => change("Saved", "PATCH", path, patch)}
+        onSubmit={(_, patch) => update("Saved", path, object, patch)}
       />
     </Card>
   );

@@ -23,6 +23,7 @@ import { type Refusal, refusingSince } from "../lib/refusals";
 import { pageUrl } from "../lib/router";
 import { may } from "../lib/session";
 import { type Tenants, governs, isDeclared, keyUrl, mayChange, teamUrl, titleOf } from "../lib/tenants";
+import { update } from "../lib/writes";
 import { FormOpener } from "./actions";
 import { Release } from "./release";
 import { type Column, actionsColumn, moneyColumn } from "./table";
@@ -82,7 +83,7 @@ export function Raise({ limit, owner, spent, needed, primary }: RaiseProps) {
       fields={[{ path: "amount", label: "New limit (USD)", kind: "usd", required: true }]}
       object={{ amount }}
       submit="Save"
-      onSubmit={(values) => change(`Saved the budget of ${whose}`, "PATCH", path, patch(values.amount))}
+      onSubmit={(values) => update(`Saved the budget of ${whose}`, path, owner, patch(values.amount))}
     >
       <p>
         The limit{limit.match && ` for the models ${limit.match}`} is <Money of={amount} />

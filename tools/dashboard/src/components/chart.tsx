@@ -6,16 +6,18 @@ import { type Nusd, approximateUsd } from "../lib/money";
 import { theme } from "../lib/theme";
 import { fromClock, inUtc, toClock, zoned } from "../lib/zone";
 import { Card } from "./layout";
-import { PLOT_HEIGHT, type Plotted, plotData, plotOptions } from "./plot";
+import { type Plotted, plotData, plotOptions } from "./plot";
 import { type Column, Table, textColumn } from "./table";
 import { Money } from "./values";
 
 function Canvas({
   label,
+  flat,
   plotted,
   onCursor,
 }: {
   label: string;
+  flat?: boolean;
   plotted: Plotted;
   onCursor: (index: number | null) => void;
 }) {
@@ -28,11 +30,13 @@ function Canvas({
     const element = holder.current;
     if (!element) return;
     const made = (plot.current = new uPlot(
-      plotOptions(() => current.current, element.clientWidth, onCursor),
+      plotOptions(() => current.current, element.clientWidth, element.clientHeight, onCursor),
       plotData(plotted),
       element,
     ));
-    const observer = new ResizeObserver(() => made.setSize({ width: element.clientWidth, height: PLOT_HEIGHT }));
+    const observer = new ResizeObserver(() =>
+      made.setSize({ width: element.clientWidth, height: element.clientHeight }),
+    );
     observer.observe(element);
     return () => {
       observer.disconnect();
@@ -41,7 +45,7 @@ function Canvas({
   }, [theme.value, plotted.barMs, plotted.series.map(({ color }) => color).join()]);
   useLayoutEffect(() => plot.current?.setData(plotData(plotted)), [plotted.timesMs]);
 
-  return <div ref={holder} class="plot" role="img" aria-label={`Chart: ${label}`} />;
+  return <div ref={holder} class={flat ? "plot flat" : "plot"} role="img" aria-label={`Chart: ${label}`} />;
 }
 
 type Value = number | Nusd | null;
@@ -54,6 +58,8 @@ interface Mark {
 export interface ChartProps extends Omit<Plotted, "series" | "marksMs"> {
   title: string;
   about?: string;
+  /** For a page whose table matters more. */
+  flat?: boolean;
   /** Amounts stay exact in the legend and the table. */
   series: { label: string; color?: string; values: Value[] }[];
   /** Changes of settings. The legend names those near the pointer. */
@@ -73,7 +79,7 @@ function marksText(marks: Mark[], timesMs: number[], cursor: number | null) {
   return shown ? counted(shown, "change") : "";
 }
 
-export function Chart({ title, about, series, timesMs, marks = [], onSelect, ...style }: ChartProps) {
+export function Chart({ title, about, flat, series, timesMs, marks = [], onSelect, ...style }: ChartProps) {
   // The plot gets clock times, so that its ticks fall on the zone's hours and days.
   const rest = {
     ...style,
@@ -116,7 +122,7 @@ export function Chart({ title, about, series, timesMs, marks = [], onSelect, ...
         </div>
       ) : (
         <>
-          <Canvas label={title} plotted={{ ...rest, series: drawn }} onCursor={setCursor} />
+          <Canvas label={title} flat={flat} plotted={{ ...rest, series: drawn }} onCursor={setCursor} />
           <ul class="legend">
             {drawn.map(({ label, color }, index) => (
               <li>

@@ -1,8 +1,10 @@
 // The configuration as text: its editor, and differences between two versions.
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { Config } from "../lib/config";
+import { useDraft } from "../lib/drafts";
+import type { Field } from "../lib/fields";
 import { useGet } from "../lib/hooks";
-import { configDraft, may } from "../lib/session";
+import { may } from "../lib/session";
 import { Failure, Notice } from "./layout";
 
 interface ConfigFile {
@@ -14,11 +16,20 @@ interface ConfigFile {
   reason: string | null;
 }
 
-/** A draft keeps the version that it began from, so that applying it cannot undo somebody else's change. */
+const TEXT: Field = { path: "text", label: "the configuration", kind: "prose" };
+
+/** Configuration and What if share the draft, since they call this outside their Page. */
 export function useConfigText() {
   const file = useGet<ConfigFile>(may("GET /admin/config") ? "/admin/config" : null);
-  const { text, version = null } = configDraft.value ?? file.data ?? {};
-  return { file, text: text ?? "", version, edit: (text: string) => void (configDraft.value = { text, version }) };
+  const draft = useDraft("configuration", file.data ? [TEXT] : [], file.data);
+  const { text } = draft.edits;
+  return {
+    file,
+    draft,
+    isEdited: text !== undefined,
+    text: text ?? file.data?.text ?? "",
+    edit: (text: string) => draft.onEdits({ text }),
+  };
 }
 
 /** Why the configuration cannot be changed here, for the role that otherwise could. */

@@ -3,72 +3,67 @@ import { useLayoutEffect, useState } from "preact/hooks";
 import type { Edits, Field } from "../lib/fields";
 import { iso } from "../lib/format";
 import { usePaused } from "../lib/hooks";
-import { isId, nameOf } from "../lib/names";
-import { useKeySearch } from "../lib/objects";
+import { nameOf } from "../lib/names";
 import { RECENT, boundMs, isMonth, monthClockMs, rangeName, useRange } from "../lib/ranges";
-import { navigate, param, params, setParams, urlWith } from "../lib/router";
+import { resolve, useSuggestions } from "../lib/resolve";
+import { type Query, navigate, param, params, setParams, urlWith } from "../lib/router";
 import { chooseUtc, inUtc, localZone, toClock, zonedMinute } from "../lib/zone";
 import { FormOpener } from "./actions";
 import { Input, submitting } from "./form";
 
 const MONTHS = 24;
 
-/** Shows the key's name, and suggests what the gateway finds. A text that fits one key chooses it. */
-function KeyFilter() {
-  const [edit, setEdit] = useState<{ text: string; entered?: boolean }>();
-  const text = edit?.text.trim() ?? "";
-  const { searching, found, named, choices, error } = useKeySearch(edit && text);
-  const fitting = named.length ? named : found;
-  const chosen = !text || isId(text) ? text : fitting.length === 1 ? fitting[0]?.id : undefined;
+/** Its text applies with Enter, or when it loses the focus. It may be a name, or anything else that a page shows. */
+function TextFilter({ field: { path, ...field }, applied }: { field: Field; applied: string }) {
+  const [edit, setEdit] = useState<{ text: string; entered?: boolean; problem?: string }>();
+  const { searching, choices = field.choices, error } = useSuggestions(path, edit?.text);
+  useLayoutEffect(() => setEdit(undefined), [applied]);
   useLayoutEffect(() => {
-    if (!edit?.entered || chosen === undefined) return;
-    setEdit(undefined);
-    setParams({ key: chosen });
-  }, [edit, chosen]);
-  useLayoutEffect(() => setEdit(undefined), [param("key")]);
-  const problem = fitting.length ? "Several keys match. Choose one." : "No key matches.";
+    if (!edit?.entered) return;
+    let isWanted = true;
+    const apply = (query: Query) => {
+      setEdit(undefined);
+      if (Object.entries(query).some(([name, value]) => value !== param(name))) setParams(query);
+    };
+    resolve(path, edit.text).then(
+      (query) => isWanted && apply(query),
+      ({ message }: Error) => isWanted && setEdit({ text: edit.text, problem: message }),
+    );
+    return () => void (isWanted = false);
+  }, [edit]);
+  const enter = () => setEdit((old) => old && (old.entered ? old : { text: old.text, entered: true }));
   return (
-    <div class="field" aria-busy={searching} onChange={() => setEdit((old) => old && { ...old, entered: true })}>
+    <form
+      class={field.wide ? "field wide" : "field"}
+      aria-busy={searching || edit?.entered}
+      onChange={enter}
+      onSubmit={submitting(enter)}
+    >
       <Input
-        field={{
-          label: "Key",
-          placeholder: "Any",
-          choices,
-          hint: error?.message ?? (edit?.entered && !searching ? problem : undefined),
-        }}
-        text={edit?.text ?? nameOf(param("key"))}
+        field={{ ...field, choices, hint: edit?.problem ?? error?.message ?? field.hint }}
+        text={edit?.text ?? nameOf(applied)}
         onText={(text) => setEdit({ text })}
       />
-    </div>
+    </form>
   );
 }
 
-/** A choice applies at once, and a text with Enter or when it loses the focus. */
 export function Filters({ fields, more = [], defaults = {} }: { fields: Field[]; more?: Field[]; defaults?: Edits }) {
   const applied = params([...fields, ...more].map(({ path }) => path));
-  const [edits, setEdits] = useState<Edits>({});
   const [expanded, setExpanded] = useState(false);
-  useLayoutEffect(() => setEdits({}), [JSON.stringify(applied)]);
-  const apply = () => Object.entries(edits).some(([name, text]) => text !== param(name)) && setParams(edits);
   const clear = () => setParams(Object.fromEntries(Object.keys(applied).map((name) => [name, null])));
   return (
-    <form class="filters" role="search" aria-label="Filters" onSubmit={submitting(apply)} onChange={apply}>
-      {[...fields, ...more.filter(({ path }) => expanded || applied[path])].map(({ path, ...field }) =>
-        path === "key" ? (
-          <KeyFilter key={path} />
+    <div class="filters" role="search" aria-label="Filters">
+      {[...fields, ...more.filter(({ path }) => expanded || applied[path])].map((field) => {
+        const { path } = field;
+        const text = applied[path] || defaults[path] || "";
+        return field.kind === "select" ? (
+          <Input key={path} field={field} text={text} onText={(text) => setParams({ [path]: text })} />
         ) : (
-          <Input
-            key={path}
-            field={field}
-            text={edits[path] ?? (applied[path] || defaults[path] || "")}
-            onText={(text) =>
-              field.kind === "select" ? setParams({ [path]: text }) : setEdits({ ...edits, [path]: text })
-            }
-          />
-        ),
-      )}
+          <TextFilter key={path} field={field} applied={text} />
+        );
+      })}
       <div class="row">
-        <button hidden>Apply</button>
         {more.length > 0 && (
           <button type="button" aria-expanded={expanded} onClick={() => setExpanded(!expanded)}>
             More filters
@@ -80,7 +75,7 @@ export function Filters({ fields, more = [], defaults = {} }: { fields: Field[];
           </button>
         )}
       </div>
-    </form>
+    </div>
   );
 }
 

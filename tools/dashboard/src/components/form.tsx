@@ -1,6 +1,7 @@
 // The controls of lib/fields.ts, and forms made of them.
 import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { type Draft, type FieldsOf, useDraft } from "../lib/drafts";
 import {
   type Choice,
   type Edits,
@@ -15,10 +16,10 @@ import {
   splitList,
 } from "../lib/fields";
 import { sentence, words } from "../lib/format";
-import { useTask } from "../lib/hooks";
 import { type JsonObject, getPath, leaves, printJson } from "../lib/json";
 import { isId, nameOf } from "../lib/names";
-import { useKeySearch } from "../lib/objects";
+import { useSuggestions } from "../lib/resolve";
+import { Conflicts, Resumed } from "./drafts";
 import { Card, Failure } from "./layout";
 
 interface InputProps {
@@ -230,7 +231,7 @@ function Rows({ field: { label, hint, terse, item = "row", fields = [] }, text, 
 /** Turns a key's name into its id. Any other text stays as it is, since an empty one would mean every key. */
 function KeyInput({ field, text, invalid, onText }: InputProps) {
   const [typed, setTyped] = useState(text);
-  const { searching, named, choices, error } = useKeySearch(typed.trim());
+  const { searching, named, choices, error } = useSuggestions("key", typed);
   const id = (named.length === 1 && named[0]?.id) || typed.trim();
   useLayoutEffect(() => void (id !== text && onText(id)), [id]);
   const unresolved = id && !isId(id) && !searching;
@@ -336,35 +337,68 @@ export const submitting = (handle: () => void) => (event: Event) => {
 };
 
 export interface FormProps {
-  fields?: Field[] | ((edits: Edits) => Field[]);
+  fields?: FieldsOf;
   /** What the fields start from. onSubmit gets it with the edits, and the edits alone as a merge patch. */
   object?: object;
   submit: string;
   danger?: boolean;
   readOnly?: boolean;
-  buttons?: ComponentChildren;
+  /** It saves nothing, so its draft stays for the next try. */
+  trial?: boolean;
+  onCancel?: () => void;
   onSubmit: (values: JsonObject, patch: JsonObject) => unknown;
 }
 
-export function Form({ fields: given = [], object, submit, danger, readOnly, buttons, onSubmit }: FormProps) {
-  const [edits, setEdits] = useState<Edits>({});
-  const task = useTask();
-  const fields = Array.isArray(given) ? given : given(edits);
-  const send = () => onSubmit(applyEdits(fields, edits, object), patchOf(fields, edits, object));
+/** The props of the Fields that edit a draft. */
+export const editing = ({ fields, edits, onEdits, task }: Draft) => ({ fields, edits, onEdits, error: task.error });
+
+/** What ends a form: what stands against saving, and the buttons. Cancel discards the draft, unlike Escape. */
+export function FormFoot({
+  draft,
+  submit,
+  danger,
+  onCancel,
+}: Pick<FormProps, "submit" | "danger" | "onCancel"> & { draft: Draft }) {
+  function cancel() {
+    draft.discard();
+    onCancel?.();
+  }
   return (
-    <form class="stack" aria-busy={task.busy} onSubmit={submitting(() => task.run(send))}>
-      <Fields fields={fields} object={object} edits={edits} error={task.error} disabled={readOnly} onEdits={setEdits} />
-      {!readOnly && (
-        <div class="stack form-foot">
-          <Failure error={task.error} />
-          <div class="row">
-            <button class={danger ? "danger" : "primary"} aria-disabled={task.busy}>
-              {submit}
-            </button>
-            {buttons}
-          </div>
-        </div>
-      )}
+    <div class="stack form-foot">
+      <Resumed draft={draft} />
+      <Conflicts draft={draft} />
+      <Failure error={draft.task.error} />
+      <div class="row">
+        <button class={danger ? "danger" : "primary"} aria-disabled={draft.task.busy}>
+          {submit}
+        </button>
+        {onCancel && (
+          <button type="button" onClick={cancel}>
+            Cancel
+          </button>
+        )}
+      </div>
+    </div>
+  );
+}
+
+export function Form({
+  fields: given = [],
+  object,
+  readOnly,
+  trial,
+  onSubmit,
+  name,
+  ...foot
+}: FormProps & { name?: string }) {
+  const draft = useDraft(name ?? foot.submit, given, object);
+  const { fields, edits } = draft;
+  const send = () => onSubmit(applyEdits(fields, edits, object), patchOf(fields, edits, object));
+  const submit = trial ? submitting(() => draft.task.run(send)) : draft.submitWith(send);
+  return (
+    <form class="stack" aria-busy={draft.task.busy} onSubmit={submit}>
+      <Fields {...editing(draft)} object={object} disabled={readOnly} />
+      {!readOnly && <FormFoot draft={draft} {...foot} />}
     </form>
   );
 }

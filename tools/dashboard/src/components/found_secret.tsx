@@ -8,7 +8,7 @@ import { may } from "../lib/session";
 import type { KeyForm } from "../lib/tenant_fields";
 import { keyUrl, personUrl } from "../lib/tenants";
 import { Delete } from "./actions";
-import { EndReplaced, Revoke, useKeyActions } from "./keys";
+import { EndReplaced, Revoke, keyActions } from "./keys";
 import { Loaded } from "./layout";
 import { Banner } from "./refusal";
 
@@ -31,7 +31,7 @@ const Verdict = ({ of: { works, replaced }, what, action, children }: VerdictPro
 
 function OfKey({ of, form }: { of: Secret; form: KeyForm }) {
   const found = useList<Key>(withQuery("/admin/keys", { search: of.id }));
-  const { rotate, revoke, dialog } = useKeyActions(form);
+  const { rotate, revoke } = keyActions(form);
   const verdict = (key: Key) => (
     <Verdict
       of={of}
@@ -41,12 +41,7 @@ function OfKey({ of, form }: { of: Secret; form: KeyForm }) {
       The key's page lists the addresses and clients that used it.
     </Verdict>
   );
-  return (
-    <>
-      <Loaded from={found}>{({ data }) => data.map(verdict)}</Loaded>
-      {dialog}
-    </>
-  );
+  return <Loaded from={found}>{({ data }) => data.map(verdict)}</Loaded>;
 }
 
 function OfPersonalKey({ of }: { of: Secret }) {

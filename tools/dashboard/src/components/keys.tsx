@@ -1,92 +1,55 @@
 // Making, handing over, listing and changing keys.
-import { useState } from "preact/hooks";
-import { change } from "../lib/api";
-import { share, useBudgets } from "../lib/budgets";
-import { asCurl } from "../lib/curl";
+import type { ComponentChildren } from "preact";
+import { change, refresh } from "../lib/api";
+import { binding, left, useBudgets } from "../lib/budgets";
 import type { Field } from "../lib/fields";
-import { type ListResource, useList } from "../lib/hooks";
+import type { ListResource } from "../lib/hooks";
 import type { JsonObject } from "../lib/json";
-import { type Key, type Model, chatModelIds } from "../lib/objects";
+import type { Key } from "../lib/objects";
 import { shareUsed } from "../lib/people";
 import { type Refusal, type Refusals, refuserOf, refusingSince } from "../lib/refusals";
-import { withQuery } from "../lib/router";
-import { clientOrigin, may } from "../lib/session";
+import { param } from "../lib/router";
+import { may } from "../lib/session";
 import { type KeyForm, SCOPES, mayActForOwner, usualWorkspace } from "../lib/tenant_fields";
 import { type Tenants, boundTo, keyUrl, personUrl, teamUrl } from "../lib/tenants";
+import { rewrite } from "../lib/writes";
 import { zoned, zonedMinute } from "../lib/zone";
-import { Action, FormOpener } from "./actions";
+import { Action, FormOpener, More } from "./actions";
+import { Affected } from "./affected";
 import { Used } from "./budgets";
 import { LastUse } from "./last_use";
-import { Dialog, Failure } from "./layout";
-import { Declared, Edit, SECRET_NOTE, boundsColumn, useMonthSpend } from "./objects";
+import { Failure } from "./layout";
+import { handOver } from "./new_secrets";
+import { Declared, Edit, boundsColumn, useMonthSpend } from "./objects";
 import { RaiseRefuser } from "./refusal";
 import { ListTable, actionsColumn } from "./table";
-import { Badge, Code, Named, State } from "./values";
+import { Badge, Money, Named, State } from "./values";
 
 type NewSecret = Key & { secret: string };
 
-/** All that the holder of a new secret needs. */
-function HandOver({ of: { id, name, secret }, onClose }: { of: NewSecret; onClose: () => void }) {
-  const models = useList<Model>(withQuery("/admin/models", { key: id }));
-  const [model] = chatModelIds(models.rows.toSorted((a, b) => (a.price?.output ?? 1e9) - (b.price?.output ?? 1e9)));
-  const body = { model, messages: [{ role: "user", content: "Say hello." }] };
-  const own = `${clientOrigin()}/ui/me`;
-  return (
-    <Dialog title={`Hand over ${name}`} onClose={onClose}>
-      <div class="hand-over" aria-busy={models.loading}>
-        <h3>Secret</h3>
-        <p class="muted">Copy it now. {SECRET_NOTE}</p>
-        <Code text={secret} />
-        <h3>Base URL</h3>
-        <p class="muted">For OpenAI's SDKs. Anthropic's and Gemini's take it without /v1.</p>
-        <Code text={`${clientOrigin()}/v1`} />
-        <h3>A first call</h3>
-        <Failure error={models.error} />
-        {model ? (
-          <Code text={asCurl("/v1/chat/completions", body, { key: secret })} />
-        ) : (
-          models.data && <p class="muted">This key may use none of the gateway's chat models.</p>
-        )}
-        <h3>The holder's page</h3>
-        <p class="muted">
-          With the secret,{" "}
-          <a href={own} target="_blank">
-            {own}
-          </a>{" "}
-          shows the key's budgets and requests, and settings for SDKs and coding agents.
-        </p>
-      </div>
-    </Dialog>
-  );
-}
-
+/** The key starts out in the team and the workspace that the page shows. */
 export function NewKey({ tenants, form, team }: { tenants: Tenants; form: KeyForm; team?: string }) {
-  const [made, setMade] = useState<NewSecret>();
   if (!may("POST /admin/keys") || (boundTo() === "team" && !tenants.teams.rows.length)) return null;
-  const start = {
-    scopes: SCOPES,
-    workspace: usualWorkspace(tenants),
-    team: team ?? (boundTo() === "team" ? tenants.teams.rows[0]?.id : undefined),
-  };
+  const shown = tenants.workspace(param("workspace"))?.id;
+  const first = tenants.teams.rows.find((each) => each.workspace === shown) ?? tenants.teams.rows[0];
+  const home = tenants.team(team ?? param("team")) ?? (boundTo() === "team" ? first : undefined);
+  const start = { scopes: SCOPES, workspace: home?.workspace ?? shown ?? usualWorkspace(tenants), team: home?.id };
   const create = async (values: JsonObject) =>
-    setMade(
+    handOver(
       await change<NewSecret>("Created the key", "POST", "/admin/keys", {
         ...values,
         workspace: form.workspaceOf(values),
       }),
     );
   return (
-    <>
-      <FormOpener
-        label="New key"
-        primary
-        fields={(edits) => form.ofNewKey({ ...start, ...edits })}
-        object={start}
-        submit="Create"
-        onSubmit={create}
-      />
-      {made && <HandOver of={made} onClose={() => setMade(undefined)} />}
-    </>
+    <FormOpener
+      label="New key"
+      primary
+      fields={(edits) => form.ofNewKey({ ...start, ...edits }, edits.workspace ?? shown)}
+      object={start}
+      submit="Create"
+      onSubmit={create}
+    />
   );
 }
 
@@ -106,10 +69,8 @@ const OVERLAP: Field = {
 const pathOf = ({ id }: Key) => `/admin/keys/${id}`;
 const mayAct = (key: Key) => key.status !== "revoked" && !key.people && may("PATCH /admin/keys/{id}");
 
-/** Each function gives a key's button, if it has that one. The new secret outlives the button, which a refresh may take away. */
-export function useKeyActions(form: KeyForm) {
-  const [rotated, setRotated] = useState<NewSecret>();
-
+/** Each function gives a key's button, if it has that one. */
+export function keyActions(form: KeyForm) {
   function edit(key: Key) {
     if (key.people && may("PATCH /admin/keys/{id}")) return <Badge>for people</Badge>;
     return mayAct(key) && (key.declared ? <Declared /> : <Edit kind="key" object={key} fields={form.ofKey(key)} />);
@@ -117,8 +78,13 @@ export function useKeyActions(form: KeyForm) {
 
   function rotate(key: Key) {
     async function send({ overlap_seconds }: JsonObject) {
-      const body = { overlap_seconds: Number(overlap_seconds) };
-      setRotated(await change<NewSecret>(`Rotated ${key.name}`, "POST", `${pathOf(key)}/rotate`, body));
+      function body(now: Key) {
+        if (now.secret_prefix === key.secret_prefix) return { overlap_seconds: Number(overlap_seconds) };
+        refresh();
+        throw new Error("Somebody has just rotated this key. Rotating it again replaces their new secret.");
+      }
+      const to = { method: "POST", target: `${pathOf(key)}/rotate` };
+      handOver(await rewrite<Key, NewSecret>(`Rotated ${key.name}`, pathOf(key), body, to));
     }
     return (
       mayAct(key) &&
@@ -137,9 +103,13 @@ export function useKeyActions(form: KeyForm) {
     return mayAct(key) && <Action label={verb} run={run} />;
   }
 
-  const revoke = (key: Key) => mayAct(key) && <Revoke name={key.name} path={pathOf(key)} />;
-  const dialog = rotated && <HandOver of={rotated} onClose={() => setRotated(undefined)} />;
-  return { edit, rotate, toggle, revoke, dialog };
+  const revoke = (key: Key) =>
+    mayAct(key) && (
+      <Revoke name={key.name} path={pathOf(key)}>
+        <Affected filter={{ key: key.id }} by="user" then="agent" />
+      </Revoke>
+    );
+  return { edit, rotate, toggle, revoke };
 }
 
 /** Until when the secret from before the last rotation works, if it still does. */
@@ -161,7 +131,7 @@ export function EndReplaced({ of: key }: { of: Key }) {
   );
 }
 
-export const Revoke = ({ name, path }: { name: string; path: string }) => (
+export const Revoke = ({ name, path, children }: { name: string; path: string; children?: ComponentChildren }) => (
   <FormOpener
     label="Revoke"
     title={`Revoke ${name}?`}
@@ -169,7 +139,10 @@ export const Revoke = ({ name, path }: { name: string; path: string }) => (
     danger
     onSubmit={() => change(`Revoked ${name}`, "DELETE", path)}
   >
-    Its calls are refused and its streams end. This cannot be undone.
+    <div class="stack">
+      <p>Its calls are refused and its streams end. This cannot be undone.</p>
+      {children}
+    </div>
   </FormOpener>
 );
 
@@ -193,16 +166,31 @@ interface TableProps {
 
 export function KeysTable({ list, tenants, form, refusals, empty }: TableProps) {
   const spend = useMonthSpend("key");
-  const { edit, revoke } = useKeyActions(form);
+  const { edit, rotate, toggle, revoke } = keyActions(form);
   const budgets = useBudgets();
-  // The fullest budget of a key comes last, and so it is the one that stays.
-  const ofKeys = budgets.rows.filter(({ scope }) => scope === "key").sort((a, b) => share(a) - share(b));
-  const fullest = new Map(ofKeys.map((each) => [each.id, each]));
-  function used(key: Key) {
-    const budget = fullest.get(key.id);
-    return budget && <Used of={budget} refuses={refusalOf(key)?.scope === "key"} />;
-  }
   const refusalOf = ({ id }: Key) => refusals.rows.find(({ key }) => key.id === id);
+  const budgetOf = (key: Key) =>
+    refusalOf(key) ? refusalOf(key)?.budget : binding(budgets.rows, { ...key, key: key.id });
+  function used(key: Key) {
+    const budget = key.status === "revoked" ? undefined : budgetOf(key);
+    const needed = refusalOf(key)?.needed;
+    const call = needed !== undefined && (
+      <div>
+        The call needed <Money of={needed} />
+      </div>
+    );
+    if (!budget) return call ? <small>{call}</small> : null;
+    const whose = { key: "its own", team: "its team's" }[budget.scope] ?? `the ${budget.scope}'s`;
+    return (
+      <div class="named">
+        <Used of={budget} refuses={!!refusalOf(key)?.budget} />
+        <small>
+          <Money of={left(budget)} /> left of {whose} {budget.window} <Money of={budget.limit_usd} />
+          {call}
+        </small>
+      </div>
+    );
+  }
   const place = ({ workspace, team, user, secret_prefix }: Key) => (
     <>
       {tenants.workspaceName(workspace)}
@@ -232,7 +220,7 @@ export function KeysTable({ list, tenants, form, refusals, empty }: TableProps) 
             sortBy: (key) => (refusalOf(key) ? "" : key.status),
           },
           boundsColumn,
-          list.rows.some(used) && { title: "Used", cell: used, sortBy: ({ id }) => shareUsed(fullest.get(id)) },
+          list.rows.some(used) && { title: "Used", cell: used, sortBy: (key) => shareUsed(budgetOf(key)) },
           { title: zoned("Last used"), cell: ({ id }) => <LastUse id={id} /> },
           list.rows.some((key) => key.expires_at) && {
             title: zoned("Expires"),
@@ -247,7 +235,9 @@ export function KeysTable({ list, tenants, form, refusals, empty }: TableProps) 
                 <>
                   {refusal && <RaiseRefuser of={refusal} primary />}
                   {edit(key)}
-                  {revoke(key)}
+                  {rotate(key)}
+                  {toggle(key)}
+                  {mayAct(key) && <More>{revoke(key)}</More>}
                 </>
               );
             }),

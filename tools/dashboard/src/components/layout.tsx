@@ -1,6 +1,8 @@
 // The frames that pages are made of.
 import { type ComponentChildren, createContext } from "preact";
 import { useContext, useId, useLayoutEffect, useRef } from "preact/hooks";
+import { changesInFlight } from "../lib/api";
+import { Place } from "../lib/drafts";
 import { count } from "../lib/format";
 import type { Resource } from "../lib/hooks";
 import { getPath } from "../lib/json";
@@ -12,10 +14,15 @@ interface FrameProps {
   children?: ComponentChildren;
 }
 
+/** Names a part of the page for the drafts of the forms in it. */
+export function Within({ name, children }: { name?: string; children: ComponentChildren }) {
+  return <Place.Provider value={`${useContext(Place)}/${name ?? ""}`}>{children}</Place.Provider>;
+}
+
 export function Page({ title, about, actions, children }: FrameProps) {
   useLayoutEffect(() => void (document.title = `${title} · tollgate`), [title]);
   return (
-    <>
+    <Within name={title}>
       <div class="heading">
         <div>
           <h1>{title}</h1>
@@ -24,27 +31,35 @@ export function Page({ title, about, actions, children }: FrameProps) {
         <div class="row">{actions}</div>
       </div>
       {children}
-    </>
+    </Within>
   );
 }
 
 export function Card({ title, about, actions, children }: FrameProps) {
   return (
     <section class="card" role="group" aria-label={title}>
-      <div class="heading">
-        <div>
-          <h2>{title}</h2>
-          {about && <p class="muted">{about}</p>}
+      <Within name={title}>
+        <div class="heading">
+          <div>
+            <h2>{title}</h2>
+            {about && <p class="muted">{about}</p>}
+          </div>
+          {actions && <div class="row">{actions}</div>}
         </div>
-        {actions && <div class="row">{actions}</div>}
-      </div>
-      {children}
+        {children}
+      </Within>
     </section>
   );
 }
 
+interface DialogProps extends FrameProps {
+  sheet?: boolean;
+  ignoresEscape?: boolean;
+  onClose: () => void;
+}
+
 /** It is open while it is mounted. The browser keeps the focus inside, and gives it back afterwards. */
-export function Dialog({ title, sheet, onClose, children }: FrameProps & { sheet?: boolean; onClose: () => void }) {
+export function Dialog({ title, sheet, ignoresEscape, onClose, children }: DialogProps) {
   const ref = useRef<HTMLDialogElement>(null);
   const id = useId();
   useLayoutEffect(() => {
@@ -53,15 +68,24 @@ export function Dialog({ title, sheet, onClose, children }: FrameProps & { sheet
     dialog?.querySelector<HTMLElement>("input, select, textarea")?.focus();
     return () => dialog?.close();
   }, []);
+  function onCancel(event: Event) {
+    event.preventDefault();
+    // A form stays for the answer to its change, so that it cannot be opened and sent again meanwhile.
+    if (!ignoresEscape && !changesInFlight.peek()) onClose();
+  }
+  // At a second Escape the browser closes a dialog without asking.
+  const reopen = () => ref.current?.isConnected && !ref.current.open && ref.current.showModal();
   return (
-    <dialog ref={ref} class={sheet ? "sheet" : undefined} aria-labelledby={id} onCancel={onClose}>
+    <dialog ref={ref} class={sheet ? "sheet" : undefined} aria-labelledby={id} onCancel={onCancel} onClose={reopen}>
       <div class="heading">
         <h2 id={id}>{title}</h2>
         <button type="button" class="quiet" aria-label="Close" onClick={onClose}>
           ✕
         </button>
       </div>
-      <div class="stack">{children}</div>
+      <div class="stack">
+        <Within name={title}>{children}</Within>
+      </div>
     </dialog>
   );
 }
@@ -116,8 +140,10 @@ export function Loaded<T>({ from, children }: { from: Resource<T>; children: (da
   );
 }
 
+type Labelled = Record<string, ComponentChildren>;
+
 /** Labelled values, as large tiles or as a list. Those that are null or false are left out. */
-export function Facts({ tiles, of }: { tiles?: boolean; of: Record<string, ComponentChildren> }) {
+export function Facts({ tiles, of, notes = {} }: { tiles?: boolean; of: Labelled; notes?: Labelled }) {
   const shown = Object.entries(of).filter(([, value]) => value || value === 0);
   return (
     <dl class={tiles ? "tiles" : "facts"}>
@@ -125,6 +151,7 @@ export function Facts({ tiles, of }: { tiles?: boolean; of: Record<string, Compo
         <div key={label} class={typeof value === "string" && /\S{24}/.test(value) ? "long" : undefined}>
           <dt>{label}</dt>
           <dd>{value}</dd>
+          {notes[label] && <dd class="note">{notes[label]}</dd>}
         </div>
       ))}
     </dl>

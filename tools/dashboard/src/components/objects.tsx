@@ -1,6 +1,5 @@
 // What the pages of keys, teams, workspaces, tokens and connections share.
 import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
 import { change } from "../lib/api";
 import type { Field } from "../lib/fields";
 import { compact, counted, day, sentence, words } from "../lib/format";
@@ -10,13 +9,13 @@ import type { Bounded, Spend, Stored } from "../lib/objects";
 import { may } from "../lib/session";
 import { DISPLAY_NAME } from "../lib/tenant_fields";
 import { type Kind, governs, isDeclared, mayRename, titleOf } from "../lib/tenants";
+import { update } from "../lib/writes";
 import { Delete, FormOpener } from "./actions";
 import type { FormProps } from "./form";
-import { Dialog, Failure, Loaded, Page, Unanswered } from "./layout";
+import { Failure, Loaded, Page, Unanswered } from "./layout";
+import { SECRET_NOTE, showSecret } from "./new_secrets";
 import { type Column, actionsColumn, moneyColumn } from "./table";
-import { Badge, Code, Money } from "./values";
-
-export const SECRET_NOTE = "The gateway keeps only its hash, and cannot show it again.";
+import { Badge, Money } from "./values";
 
 interface CreateProps {
   kind: Kind;
@@ -27,20 +26,14 @@ interface CreateProps {
 }
 
 export function Create({ kind, fields, defaults, complete = (values) => values }: CreateProps) {
-  const [made, setMade] = useState<{ secret?: string }>();
   if (!may(`POST /admin/${kind}s`) || !governs(kind)) return null;
-  const create = async (values: JsonObject) =>
-    setMade(await change<object>(`Created the ${kind}`, "POST", `/admin/${kind}s`, complete(values)));
+  async function create(values: JsonObject) {
+    const path = `/admin/${kind}s`;
+    const { secret } = await change<{ secret?: string }>(`Created the ${kind}`, "POST", path, complete(values));
+    if (secret) showSecret({ kind: "plain", title: "Copy the secret now", note: SECRET_NOTE, secret });
+  }
   return (
-    <>
-      <FormOpener label={`New ${kind}`} primary fields={fields} object={defaults} submit="Create" onSubmit={create} />
-      {made?.secret && (
-        <Dialog title="Copy the secret now" onClose={() => setMade(undefined)}>
-          <p>{SECRET_NOTE}</p>
-          <Code text={made.secret} />
-        </Dialog>
-      )}
-    </>
+    <FormOpener label={`New ${kind}`} primary fields={fields} object={defaults} submit="Create" onSubmit={create} />
   );
 }
 
@@ -61,7 +54,7 @@ export function Edit({ kind, object, fields, label = "Edit", title }: EditProps)
       fields={fields}
       object={object}
       submit="Save"
-      onSubmit={(_, patch) => change(`Saved ${name}`, "PATCH", `/admin/${kind}s/${object.id}`, patch)}
+      onSubmit={(_, patch) => update(`Saved ${name}`, `/admin/${kind}s/${object.id}`, object, patch)}
     />
   );
 }
@@ -79,7 +72,7 @@ export function editActions(kind: Kind, object: Stored, fields: Field[], more?: 
     <>
       {more}
       {fields.length > 0 && <Edit kind={kind} object={object} fields={fields} />}
-      {!object.built_in && <Delete name={titleOf(object)} path={`/admin/${kind}s/${object.id}`} />}
+      {!object.built_in && <Delete name={titleOf(object)} path={`/admin/${kind}s/${object.id}`} seen={object} />}
     </>
   );
 }

@@ -1,6 +1,4 @@
 // The keys that a person who has signed in makes for themselves.
-import { useState } from "preact/hooks";
-import { setupBlock, setupFiles } from "../lib/agents";
 import { ask, change } from "../lib/api";
 import { DAY_MS, counted, day } from "../lib/format";
 import { type List, useGet } from "../lib/hooks";
@@ -8,9 +6,10 @@ import { chatModelIds } from "../lib/objects";
 import { zoned } from "../lib/zone";
 import { Action, FormOpener } from "./actions";
 import { Revoke } from "./keys";
-import { Card, Dialog, Loaded, Notice } from "./layout";
+import { Card, Loaded, Notice } from "./layout";
+import { showSecret } from "./new_secrets";
 import { Table, actionsColumn, textColumn } from "./table";
-import { Code, State, Time } from "./values";
+import { State, Time } from "./values";
 
 interface OwnKey {
   id: string;
@@ -25,57 +24,17 @@ const leftMs = (key: OwnKey) => Date.parse(key.expires_at) - Date.now();
 const create = async (values: object) =>
   (await change<{ secret: string }>("Created your key", "POST", "/v1/me/keys", values)).secret;
 
-type Setup = Parameters<typeof setupBlock>;
-
-function SetupDialog({ setup, onClose }: { setup: Setup; onClose: () => void }) {
-  const [asFiles, setAsFiles] = useState(false);
-  return (
-    <Dialog title={asFiles ? "Add this to your agents' settings" : "Paste this into your terminal"} onClose={onClose}>
-      <p>
-        {asFiles ? (
-          "Both files are in your home folder, which is %USERPROFILE% on Windows. If one exists, replace its settings " +
-          "of the same names, and put Codex's lines at the top. They hold"
-        ) : (
-          <>
-            Then start <code>claude</code> or <code>codex</code>. Your own settings stay as they are. The block is for
-            bash and zsh, and holds
-          </>
-        )}{" "}
-        your new key, which the gateway cannot show again.
-      </p>
-      <p>
-        <button type="button" onClick={() => setAsFiles(!asFiles)}>
-          {asFiles ? "Show the block for bash and zsh" : "Show files for editors and Windows"}
-        </button>
-      </p>
-      {asFiles ? (
-        Object.entries(setupFiles(...setup)).map(([path, text]) => (
-          <>
-            <h3>{path}</h3>
-            <Code text={text} />
-          </>
-        ))
-      ) : (
-        <Code text={setupBlock(...setup)} />
-      )}
-    </Dialog>
-  );
+async function connectAgent() {
+  const { sees_models } = await ask<{ sees_models: boolean }>("GET", "/v1/me");
+  const models = sees_models ? (await ask<List<{ id: string }>>("GET", "/v1/models")).data : [];
+  const secret = await create({ name: `agents ${day(Date.now())}` });
+  showSecret({ kind: "agents", secret, models: chatModelIds(models) });
 }
 
-function ConnectAgent() {
-  const [setup, setSetup] = useState<Setup>();
-  async function connect() {
-    const { sees_models } = await ask<{ sees_models: boolean }>("GET", "/v1/me");
-    const models = sees_models ? (await ask<List<{ id: string }>>("GET", "/v1/models")).data : [];
-    const secret = await create({ name: `agents ${day(Date.now())}` });
-    setSetup([location.origin, secret, chatModelIds(models)]);
-  }
-  return (
-    <>
-      <Action primary label="Connect your agent" run={connect} />
-      {setup && <SetupDialog setup={setup} onClose={() => setSetup(undefined)} />}
-    </>
-  );
+async function newKey(values: object) {
+  const note =
+    "The gateway cannot show it again. Set TOLLGATE_KEY to it, and take your client's settings from Connect.";
+  showSecret({ kind: "plain", title: "Copy your key now", note, secret: await create(values) });
 }
 
 function Advice({ of, team }: { of: OwnKey; team: string | null }) {
@@ -99,19 +58,18 @@ const actions = (key: OwnKey) => (
 /** `team` is that of the person's sign-in. */
 export function OwnKeys({ max, team }: { max: number; team: string | null }) {
   const keys = useGet<List<OwnKey>>("/v1/me/keys");
-  const [secret, setSecret] = useState<string>();
   return (
     <Card
       title="Your keys"
       about={`A key acts as you, under your budgets. Renewing keeps its secret. You may have ${counted(max, "key")}.`}
       actions={
         <>
-          <ConnectAgent />
+          <Action primary label="Connect your agent" run={connectAgent} />
           <FormOpener
             label="New key"
             fields={[{ path: "name", label: "Name", required: true, wide: true, placeholder: "laptop" }]}
             submit="Create"
-            onSubmit={(values) => create(values).then(setSecret)}
+            onSubmit={newKey}
           />
         </>
       }
@@ -136,12 +94,6 @@ export function OwnKeys({ max, team }: { max: number; team: string | null }) {
           />
         )}
       </Loaded>
-      {secret && (
-        <Dialog title="Copy your key now" onClose={() => setSecret(undefined)}>
-          <p>The gateway cannot show it again. Set TOLLGATE_KEY to it, and take your client's settings from Connect.</p>
-          <Code text={secret} />
-        </Dialog>
-      )}
     </Card>
   );
 }

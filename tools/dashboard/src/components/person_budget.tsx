@@ -1,5 +1,4 @@
 // A person's budget, and the dialog that raises it for them alone.
-import { change } from "../lib/api";
 import { type Window, endOf, isCounted, kindOfBudget, outlook } from "../lib/budgets";
 import type { Choice, Field } from "../lib/fields";
 import { type JsonObject, getPath } from "../lib/json";
@@ -18,6 +17,7 @@ import {
 } from "../lib/people";
 import { type Refusal, refusedSince } from "../lib/refusals";
 import { type Tenants, boundTo, personUrl, useTenants } from "../lib/tenants";
+import { update } from "../lib/writes";
 import { zonedMinute } from "../lib/zone";
 import { Opener } from "./actions";
 import { Used, WiderBudgets, resets } from "./budgets";
@@ -80,7 +80,7 @@ function RaiseForm({ person, window, needed, tenants, onDone }: FormProps) {
     const copied = BUDGET_FIELDS.map(({ path }) => [path.split(".")[1], getPath({ budget: applied }, path) ?? null]);
     const budget = { ...(Object.fromEntries(copied) as JsonObject), [`${window}_usd`]: amount };
     const patch = { budget, until: until === FOR_GOOD ? null : until };
-    await change(`Saved the budget of ${name}`, "PATCH", changePath(person), patch);
+    await update(`Saved the budget of ${name}`, changePath(person), replaced, patch);
     onDone();
   }
 
@@ -112,11 +112,7 @@ function RaiseForm({ person, window, needed, tenants, onDone }: FormProps) {
         fields={fields}
         object={{ amount, until: lasting ? FOR_GOOD : (replaced?.until ?? row?.resets_at ?? FOR_GOOD) }}
         submit="Save"
-        buttons={
-          <button type="button" onClick={onDone}>
-            Cancel
-          </button>
-        }
+        onCancel={onDone}
         onSubmit={save}
       />
     </>

@@ -17,8 +17,6 @@ export interface Plotted {
   onSelect?: (fromMs: number, toMs: number) => void;
 }
 
-export const PLOT_HEIGHT = 180;
-
 /** A canvas cannot read CSS, so an element is asked for the colour of a class. */
 function colorOf(className: string): string {
   const probe = document.body.appendChild(Object.assign(document.createElement("i"), { className }));
@@ -75,6 +73,7 @@ const TICK_STEPS_MS = [1, 5, 15, 30, 60, 120, 300, 900, 1800, 3600, 10_800, 21_6
 export function plotOptions(
   current: () => Plotted,
   width: number,
+  height: number,
   onCursor: (index: number | null) => void,
 ): uPlot.Options {
   const { series, barMs = 0, onSelect } = current();
@@ -106,7 +105,7 @@ export function plotOptions(
 
   return {
     width,
-    height: PLOT_HEIGHT,
+    height,
     legend: { show: false },
     cursor: {
       y: false,

@@ -5,7 +5,7 @@ import { NONE, count } from "../lib/format";
 import type { ListResource } from "../lib/hooks";
 import type { Nusd } from "../lib/money";
 import { namesLoading } from "../lib/names";
-import { Loaded } from "./layout";
+import { Loaded, Within } from "./layout";
 import { Money } from "./values";
 
 const MORE_ROWS = 100;
@@ -90,11 +90,13 @@ export function Table<T>({
             .slice(0, drawn)
             .map((row) => (
               <tr key={rowKey?.(row)}>
-                {shown.map(({ title, cell, right }) => (
-                  <td data-title={title} class={right ? "right" : undefined}>
-                    {cell(row) ?? NONE}
-                  </td>
-                ))}
+                <Within name={rowKey?.(row)}>
+                  {shown.map(({ title, cell, right }) => (
+                    <td data-title={title} class={right ? "right" : undefined}>
+                      {cell(row) ?? NONE}
+                    </td>
+                  ))}
+                </Within>
               </tr>
             ))}
         </tbody>

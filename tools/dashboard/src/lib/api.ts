@@ -26,7 +26,35 @@ effect(() => {
 });
 
 export const refresh = () => void revision.value++;
-export const warn = (text: string) => (warnings.value = [...warnings.value, text]);
+export const warn = (text: string) => (warnings.value = [...new Set([...warnings.value, text])]);
+
+export const changesInFlight = signal(0);
+
+/** The error of a change that was made for an older state. The page loads the new one. */
+export function stale() {
+  refresh();
+  return new ApiError("Somebody has changed this meanwhile, so nothing was done. Look at it, and try again.", 412);
+}
+
+export const isStale = (error: unknown) =>
+  error instanceof ApiError && (error.status === 412 || (error.status === 409 && error.param === "version"));
+
+interface Objection {
+  title: string;
+  text: string;
+  items?: string[];
+  overrule: string; // the button that goes on
+}
+
+/** What stands against the change that is under way, while its user decides. */
+export const objection = signal<Objection & { answer: (overruled: boolean) => void }>();
+
+/** Returns if the user overrules the objection, and otherwise throws its text. */
+export async function objectTo(asked: Objection) {
+  const overruled = await new Promise<boolean>((answer) => (objection.value = { ...asked, answer }));
+  objection.value = undefined;
+  if (!overruled) throw new ApiError(asked.text);
+}
 
 interface Options {
   body?: unknown;
@@ -55,7 +83,8 @@ export async function send(method: string, path: string, { body, key, headers, s
   const response = await fetch(path, {
     method,
     signal,
-    cache: "no-store",
+    // With no-store a browser sends no-cache, which keeps a call from the gateway's own cache.
+    cache: method === "GET" ? "no-store" : "default",
     body: body === undefined ? null : printJson(body),
     headers: { authorization: `Bearer ${bearer}`, "content-type": "application/json", ...headers },
   }).catch(() => {
@@ -77,18 +106,45 @@ interface Caveats {
   unanswered?: string[];
   unmatched_models?: string[];
   not_changed?: string;
+  warnings?: string[];
+  still_works?: { message: string }[];
+  effects?: { path: string; before: string | null; after: string | null }[];
+  effect_count?: number;
+}
+
+const EFFECTS_SHOWN = 5;
+
+/** Says what the gateway has answered: what it did, what else that changes, and what it left undone. */
+function report(done: string, answer: Caveats) {
+  const { warnings = [], effects = [], effect_count = effects.length } = answer;
+  const missing = answer.unconfirmed ?? answer.unanswered;
+  const lines = effects
+    .slice(0, EFFECTS_SHOWN)
+    .map(({ path, before, after }) => `${path}: ${before ?? "none"} → ${after ?? "none"}`);
+  if (effect_count > lines.length) lines.push(`and ${effect_count - lines.length} more`);
+  const caveat =
+    answer.not_changed ??
+    (missing?.length ? `${done}, but these nodes have not confirmed it: ${missing.join(", ")}.` : null) ??
+    (answer.unmatched_models && `${done}, but no model matches ${answer.unmatched_models.join(", ")}.`);
+  if (caveat) warn(caveat);
+  toast.value = [...(caveat ? [] : [done]), ...lines].join("\n");
+  for (const { message } of answer.still_works ?? []) warn(message);
+  for (const line of warnings) warn(line.replace(/^.*?: warning: /, ""));
 }
 
 /** Changes something, and says `done`. */
-export async function change<T>(done: string, method: string, path: string, body?: unknown): Promise<T> {
-  const answer = await ask<T & Caveats>(method, path, { body });
-  const missing = answer.unconfirmed ?? answer.unanswered;
-  if (answer.not_changed) warn(answer.not_changed);
-  else if (missing?.length) warn(`${done}, but these nodes have not confirmed it: ${missing.join(", ")}.`);
-  else if (answer.unmatched_models) warn(`${done}, but no model matches ${answer.unmatched_models.join(", ")}.`);
-  else toast.value = done;
-  refresh();
-  return answer;
+export async function change<T>(done: string, method: string, path: string, body?: unknown, headers = {}): Promise<T> {
+  changesInFlight.value++;
+  try {
+    const answer = await ask<T & Caveats>(method, path, { body, headers });
+    report(done, answer);
+    refresh();
+    return answer;
+  } catch (error) {
+    throw isStale(error) ? stale() : error;
+  } finally {
+    changesInFlight.value--;
+  }
 }
 
 /** Saves an export. The gateway writes its CSV, and guards it against formulas. */

@@ -105,6 +105,12 @@ export function covering(budgets: Budget[], { workspace, team, key, tags }: Spen
   );
 }
 
+/** The one of a key's budgets that has the least left, which is the first to refuse it. */
+export const binding = (budgets: Budget[], spender: Spender) =>
+  covering(budgets, spender)
+    .filter(({ match }) => !match)
+    .sort((a, b) => Number(left(a) - left(b)))[0];
+
 /** Names one limit in the settings of a key, a team or a workspace. `id` matters only for a tag. */
 export type Limit = Pick<Budget, "scope" | "id" | "match" | "window">;
 

@@ -1,5 +1,5 @@
 // The providers and models as the configuration writes them, and changes of single settings there.
-import { ApiError, change, refresh } from "./api";
+import { change } from "./api";
 import { useGet } from "./hooks";
 import { type JsonObject, isObject } from "./json";
 import type { Model } from "./objects";
@@ -58,15 +58,8 @@ export function useConfig() {
   const file = useGet<ConfigFile>(may("PATCH /admin/config") ? "/admin/config" : null);
   const { document, version, writable, reason } = file.data ?? {};
 
-  /** Returns the warnings of the new configuration. */
   async function save(done: string, changes: Change[]) {
-    if (!changes.length) return [];
-    try {
-      return (await change<{ warnings: string[] }>(done, "PATCH", "/admin/config", { version, changes })).warnings;
-    } catch (error) {
-      if (error instanceof ApiError && error.param === "version") refresh();
-      throw error;
-    }
+    if (changes.length) await change(done, "PATCH", "/admin/config", { version, changes });
   }
 
   return {

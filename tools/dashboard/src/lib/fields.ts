@@ -2,6 +2,7 @@
 import { ApiError } from "./api";
 import { iso } from "./format";
 import { type JsonObject, getPath, parseJson, printJson, withPath } from "./json";
+import { merged } from "./merge";
 import { type Nusd, decimalUsd, parseUsd } from "./money";
 import { fromClock, toClock, zoned } from "./zone";
 
@@ -71,7 +72,7 @@ export const splitList = (text: string) =>
 const list = kind<string[]>((items) => items.join(", "), splitList);
 const lines = kind<string[]>(
   (items) => items.join("\n"),
-  (text) => text.split("\n").filter(Boolean),
+  (text) => text.split("\n").filter((line) => line.trim()),
 );
 
 const readNumber = (text: string) => (Number.isFinite(Number(text)) ? Number(text) : expected("a number"));
@@ -152,6 +153,19 @@ const KINDS = {
 export function fieldText(field: Field, object: unknown, edits: Edits): string {
   const value = getPath(object, field.path);
   return edits[field.path] ?? (value == null ? "" : KINDS[field.kind ?? "text"].show(value));
+}
+
+export const holdsSecret = ({ kind, fields = [] }: Field): boolean =>
+  kind === "secret" || kind === "headers" || fields.some(holdsSecret);
+
+/** The text with both people's changes, if the field is a list or has lines. */
+export function mergedText({ kind = "text" }: Field, ...texts: [began: string, mine: string, theirs: string]) {
+  const by = (split: (text: string) => string[]) => merged(split(texts[0]), split(texts[1]), split(texts[2]));
+  if (kind === "rows") return `[${by((text) => parseRows(text).map((row) => printJson(row))).join()}]`;
+  if (kind === "prose") return by((text) => text.split("\n")).join("\n");
+  if (["list", "set", "tags"].includes(kind)) return [...new Set(by(splitList))].join(", ");
+  if (!["lines", "order", "headers"].includes(kind)) return undefined;
+  return [...new Set(by((text) => text.split("\n").filter(Boolean)))].join("\n");
 }
 
 /** An emptied field is null, which restores the default. An emptied set is an empty list. */

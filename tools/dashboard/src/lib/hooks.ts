@@ -1,6 +1,7 @@
 // Loading and acting, with the states that a page has to show.
-import { useEffect, useRef, useState } from "preact/hooks";
-import { ask, revision } from "./api";
+import { type Signal, signal } from "@preact/signals";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { ApiError, ask, objection, revision } from "./api";
 import { withQuery } from "./router";
 
 export interface Resource<T> {
@@ -16,7 +17,29 @@ export interface List<T> {
   truncated?: boolean;
 }
 
-/** Old data stays during a refresh, but never stands under another path. */
+const loadsUnderWay = signal(0);
+/** How many parts of the page show old data, since their refresh has failed. */
+export const outdatedParts = signal(0);
+
+function useCountedIn(counter: Signal<number>, counts: boolean) {
+  useLayoutEffect(() => {
+    if (!counts) return;
+    counter.value++;
+    return () => void counter.value--;
+  }, [counts]);
+}
+
+const LOOK_AGAIN_MS = 20;
+
+/** Returns once the page has drawn what a refresh() has asked for. */
+export async function untilLoaded() {
+  do await new Promise((resolve) => setTimeout(resolve, LOOK_AGAIN_MS));
+  while (loadsUnderWay.peek());
+}
+
+const isGone = (error?: Error) => error instanceof ApiError && [403, 404].includes(error.status);
+
+/** Old data stays during a refresh and when that fails, but never stands under another path. */
 function useLoad<T>(
   path: string | null,
   load: (path: string, signal: AbortSignal) => Promise<T>,
@@ -28,14 +51,24 @@ function useLoad<T>(
     if (!path) return;
     const abort = new AbortController();
     const finish = (result: { data?: T; error?: Error }) =>
-      abort.signal.aborted || setState({ path, stamp, ...result });
+      abort.signal.aborted ||
+      setState((old) => ({
+        path,
+        stamp,
+        data: old?.path === path && !isGone(result.error) ? old.data : undefined,
+        ...result,
+      }));
     load(path, abort.signal).then(
       (data) => finish({ data }),
       (error: Error) => finish({ error }),
     );
     return () => abort.abort();
   }, [path, stamp]);
-  return state?.path === path ? { ...state, loading: state.stamp !== stamp } : { loading: path !== null };
+  const resource: Resource<T> =
+    state?.path === path ? { ...state, loading: state.stamp !== stamp } : { loading: path !== null };
+  useCountedIn(loadsUnderWay, resource.loading);
+  useCountedIn(outdatedParts, !!resource.error && resource.data !== undefined);
+  return resource;
 }
 
 /** A null path loads nothing. With `pauseMs` it asks again that long after each answer, and does not count as loading then. */
@@ -126,5 +159,6 @@ export function useTask() {
     running.current = false;
   }
 
-  return { ...state, run: (task: () => unknown) => void run(task) };
+  // While its user is asked, it is not the task that they wait for.
+  return { ...state, busy: state.busy && !objection.value, run: (task: () => unknown) => void run(task) };
 }

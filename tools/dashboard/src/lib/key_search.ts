@@ -6,6 +6,7 @@ import { ApiError, ask } from "./api";
 import { useList, useLoaded, usePaused } from "./hooks";
 import { isId } from "./names";
 import type { Key } from "./objects";
+import { unwrapped } from "./resolve";
 import { type Query, navigate, param, urlWith, withQuery } from "./router";
 
 /** The gateway itself shows this much of a secret. No more of a text reaches the address or a request. */
@@ -27,18 +28,23 @@ export interface Secret {
 
 const isOpen = (text: string) => text.length <= OPEN_CHARACTERS || isId(text);
 
-async function lookUp(secret_sha256: string, signal: AbortSignal) {
+/** A declared secret may itself look like one with quotes or a name around it, so the whole text is tried too. */
+async function lookUp(hashes: string, signal: AbortSignal): Promise<Secret | null> {
+  const [secret_sha256, other] = hashes.split(" ");
   try {
     return await ask<Secret>("POST", "/admin/keys/lookup", { body: { secret_sha256 }, signal });
   } catch (error) {
-    if (error instanceof ApiError && error.code === "secret_not_found") return null;
+    if (error instanceof ApiError && error.code === "secret_not_found") return other ? lookUp(other, signal) : null;
     throw error;
   }
 }
 
-/** Its data is null if the text is no secret that the admin may know of. */
 // A browser offers its own SHA-256 only to pages that came over https or from localhost.
-const useSecret = (text: string) => useLoaded(text ? bytesToHex(sha256(utf8ToBytes(text))) : null, lookUp);
+const hashOf = (text: string) => bytesToHex(sha256(utf8ToBytes(text)));
+
+/** Its data is null if the text is no secret that the admin may know of. */
+const useSecret = (text: string) =>
+  useLoaded(text ? [...new Set([unwrapped(text), text.trim()])].map(hashOf).join(" ") : null, lookUp);
 
 /** The field's text. A long one stays in this page. */
 function useText() {
@@ -55,16 +61,16 @@ function useText() {
 export function useKeysFound(filters: Query) {
   const field = useText();
   const paused = usePaused(field.text);
-  const text = paused.trim();
+  const text = unwrapped(paused);
   const isLong = !isOpen(text);
-  const long = useSecret(isLong ? text : "");
+  const long = useSecret(isLong ? paused : "");
   const isName = !isLong || long.data === null;
   const search = isLong ? text.slice(0, OPEN_CHARACTERS) : text;
   const named = useList<Key>(
     isName ? withQuery("/admin/keys", { ...filters, search, limit: PAGE_ROWS }) : null,
     isLong ? Infinity : search ? FOUND_ROWS : PAGE_ROWS,
   );
-  const short = useSecret(!isLong && named.data && !named.rows.length ? text : "");
+  const short = useSecret(!isLong && named.data && !named.rows.length && text ? paused : "");
   const fits = ({ id, name, user }: Key) =>
     !isLong || id.startsWith(text) || [name, user].some((each) => each?.toLowerCase().includes(text.toLowerCase()));
   const rows = named.rows.filter(fits).sort((a, b) => Number(a.status === "revoked") - Number(b.status === "revoked"));

@@ -1,8 +1,7 @@
 // Objects of the admin API that several pages show or offer as choices.
 import type { Choice, Field } from "./fields";
-import { useList, usePaused } from "./hooks";
+import { useList } from "./hooks";
 import type { Nusd } from "./money";
-import { withQuery } from "./router";
 import { me } from "./session";
 
 export interface Stored {
@@ -140,6 +139,7 @@ export interface Receipt {
     ttft_ms: number | null;
     routing_overhead_ms: number;
     queued_ms: number;
+    money_wait?: { scope: string; reservation_usd: Nusd; fitting_max_tokens: number | null };
     output_cap: number | null;
     provider_request_id: string | null;
     tokens: {
@@ -223,19 +223,6 @@ export const LIMIT_FIELDS: Field[] = [
 ];
 
 export type KeyPicker = Pick<Field, "kind" | "choices" | "hint">;
-
-const SUGGESTIONS = 20;
-
-/** The keys that the gateway finds for a text, and those with exactly that name. Without a text it asks nothing. */
-export function useKeySearch(text: string | undefined) {
-  const search = usePaused(text ?? "");
-  const path = text === undefined ? null : withQuery("/admin/keys", { search, limit: SUGGESTIONS });
-  const { rows, loading, error } = useList<Key>(path, SUGGESTIONS);
-  const searching = text !== undefined && (search !== text || loading);
-  const found = searching ? [] : rows;
-  const choices = rows.map(({ id, name, workspace }): Choice => [id, `${name} · ${workspace}`]);
-  return { searching, found, named: found.filter(({ name }) => name === text), choices, error };
-}
 
 /** Offers up to a thousand keys as a list, and more through a search. */
 export function useKeys() {

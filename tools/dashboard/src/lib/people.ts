@@ -1,8 +1,8 @@
 // The people of /admin/people: their own settings, and whose budget applies to them.
-import { ApiError, ask, change, toast } from "./api";
+import { ApiError, ask, change } from "./api";
 import { type Window, isCounted, share } from "./budgets";
 import { allOf, useLoaded } from "./hooks";
-import type { Bounded, Key } from "./objects";
+import type { Bounded } from "./objects";
 import { withQuery } from "./router";
 import { may } from "./session";
 import { type Lookup, boundTo, titleOf } from "./tenants";
@@ -56,8 +56,10 @@ export const newcomer = (who: Who): Person => ({
 export const personPath = ({ workspace, id }: Who, team?: string | null, below = "") =>
   withQuery(`/admin/people/${encodeURIComponent(id)}${below}`, { workspace, team });
 
-/** The settings that the admin changes: a team's admin has only those in the team. */
-export const changePath = (who: Who) => personPath(who, boundTo() === "team" ? who.team : null);
+/** A team's admin changes a person only in that team. */
+const teamInCharge = (who: Who) => (boundTo() === "team" ? who.team : null);
+
+export const changePath = (who: Who) => personPath(who, teamInCharge(who));
 
 export const mayChangePerson = ({ team }: Who) => may("PATCH /admin/people/{id}") && (boundTo() !== "team" || !!team);
 
@@ -132,28 +134,6 @@ export const personalKeysPath = (workspace?: string, user?: string) =>
 export const ownedKeysPath = (workspace: string, user: string) =>
   withQuery("/admin/keys?limit=1000", { workspace, user });
 
-/** Tries every step, also after one has failed, and then throws what failed. Any step can be repeated. */
-export async function offboard(who: Who) {
-  const name = nameOfPerson(who);
-  const failures: string[] = [];
-  const step = <T>(what: string, done: Promise<T>) =>
-    done.catch((error: Error) => void failures.push(`${what} failed: ${error.message}`));
-
-  // A disabled person can make no new key, so the list that follows is complete.
-  await step("Disabling", change(`Disabled ${name}`, "PATCH", changePath(who), { disabled: true }));
-  const keys = await step("Listing their keys", allOf<PersonalKey>(personalKeysPath(who.workspace, who.id)));
-  const owned = await step("Listing their virtual keys", allOf<Key>(ownedKeysPath(who.workspace, who.id)));
-  const all = [...(keys ?? []), ...(owned?.filter(({ status }) => status !== "revoked") ?? [])];
-  const isTheirs = ({ user, team }: PersonalKey | Key) =>
-    user === who.id && (boundTo() !== "team" || team === who.team);
-  for (const key of all.filter(isTheirs)) {
-    const path = `/admin/${"status" in key ? "keys" : "personal-keys"}/${key.id}`;
-    await step(`Revoking the key ${key.name}`, change(`Revoked ${key.name}`, "DELETE", path));
-  }
-  if (boundTo() !== "team") {
-    const path = personPath(who, null, "/accounts");
-    await step("Forgetting their accounts", change(`Forgot the accounts of ${name}`, "DELETE", path));
-  }
-  toast.value = failures.length ? "" : `Offboarded ${name}`;
-  if (failures.length) throw new Error(`${failures.join(" ")} The other steps are done, and you can try again.`);
-}
+/** What still works afterwards, such as the shared keys that they made, is among the answer's warnings. */
+export const offboard = (who: Who) =>
+  change(`Offboarded ${nameOfPerson(who)}`, "POST", personPath(who, teamInCharge(who), "/offboard"));

@@ -10,6 +10,7 @@ import { type Profile, budgetOf, loadProfile, nameOfPerson, personId } from "./p
 import { stepClockMs } from "./ranges";
 import { type Quoted, exceeds, quotedIn } from "./refusal_text";
 import { type Query, withQuery } from "./router";
+import { may } from "./session";
 import { type Lookup, type Team, type Workspace, lookupIn } from "./tenants";
 import { shortTime } from "./zone";
 
@@ -22,6 +23,7 @@ interface Streak {
 
 export interface Refusal extends Streak, Limit, Quoted {
   budget?: Budget; // if it has a row with amounts that the admin may see
+  balance?: Nusd; // if that refuses, and the admin may see it
   owner?: Stored; // whose settings have the limit, unless that is a person's, an endpoint's or a balance
   person?: Profile; // whose own budget refuses, while the key serves others
 }
@@ -107,12 +109,17 @@ async function explain(streak: Streak, budgets: Budget[], tenants: Lookup, signa
   const workspace = tenants.workspace(key.workspace);
   const person =
     scope === "user" ? await loadProfile({ workspace: key.workspace, id: user, team }, tenants, signal) : undefined;
+  const asksBalance = scope === "balance" && may("GET /admin/workspaces/{id}/balance");
+  const account = asksBalance
+    ? await ask<{ balance_usd: Nusd }>("GET", `/admin/workspaces/${key.workspace}/balance`, { signal })
+    : undefined;
   const rows = person?.windows.filter(isCounted) ?? budgets;
   return {
     ...streak,
     ...quoted,
     ...limit,
     person,
+    balance: account?.balance_usd,
     budget: rows.find((each) => budgetId(each) === budgetId({ ...limit, workspace: key.workspace })),
     owner: { key, team: tenants.team(team), workspace, tag: workspace }[scope],
   };
@@ -130,12 +137,12 @@ function settingOf(refusal: Refusal, tenants: Lookup) {
   return { amount, startsAt: windowStart(window, timeZone, Date.now()) };
 }
 
-/** False once the request would fit: the budget was raised, reset or removed, or a new window has begun. */
+/** False once the request would fit: the budget was raised, reset or removed, money was deposited, or a new window has begun. */
 function stands(refusal: Refusal, tenants: Lookup) {
-  const { key, receipt, scope, window, needed = 0n, limit, budget, person } = refusal;
+  const { key, receipt, scope, window, needed = 0n, limit, budget, balance, person } = refusal;
   if ((scope === "team" && key.team !== receipt.team) || person?.disabled) return false;
   if (budget) return lacks(budget, needed);
-  if (scope === "balance") return true;
+  if (scope === "balance") return balance === undefined || balance <= 0n || balance < needed;
   const { amount, startsAt } = settingOf(refusal, tenants);
   if (amount == null) return false;
   if (window === "per_request") return amount < needed;

@@ -23,18 +23,20 @@ export const clientKey = signal("");
 export const signOutReason = signal("");
 /** For the menu: as the gateway last counted them, or as their page has just listed them. */
 export const openRecommendations = signal(0);
-/** An edited configuration, which the pages Configuration and What if share. */
-export const configDraft = signal<{ text: string; version: string | null }>();
 
 effect(() =>
   secret.value ? sessionStorage.setItem(STORED_SECRET, secret.value) : sessionStorage.removeItem(STORED_SECRET),
 );
 
-/** A value that lasts as long as the tab. */
-export function stored<T>(name: string) {
+/** A value that lasts as long as the tab. `storable` chooses the part that outlasts a reload. */
+export function stored<T>(name: string, storable = (value: T): T | undefined => value) {
   const key = `tollgate.${name}`;
   const value = signal((JSON.parse(sessionStorage.getItem(key) ?? "null") ?? undefined) as T | undefined);
-  value.subscribe((now) => (now ? sessionStorage.setItem(key, JSON.stringify(now)) : sessionStorage.removeItem(key)));
+  value.subscribe((now) => {
+    const part = now && storable(now);
+    if (part) sessionStorage.setItem(key, JSON.stringify(part));
+    else sessionStorage.removeItem(key);
+  });
   return value;
 }
 
@@ -44,7 +46,7 @@ export const may = (route: string) => me.value?.may.includes(route) ?? false;
 export function signOut(reason = "") {
   batch(() => {
     secret.value = clientKey.value = "";
-    me.value = configDraft.value = undefined;
+    me.value = undefined;
     holder.value = false;
     signOutReason.value = reason;
   });

@@ -207,8 +207,9 @@ export function useKeyForm(tenants: Tenants) {
   return {
     settings,
     ofKey: ({ workspace, user }: Key) => fieldsIn(workspace, user && !mayActForOwner() ? [] : [teamField(workspace)]),
-    ofNewKey: (values: JsonObject) =>
-      fieldsIn(workspaceOf(values), values.team ? [teamField()] : [teamField(), workspaceField(tenants)]),
+    /** Once a workspace is `chosen`, only its teams are offered. Until then a team decides the workspace. */
+    ofNewKey: (values: JsonObject, chosen?: string) =>
+      fieldsIn(workspaceOf(values), [teamField(chosen), ...(values.team ? [] : [workspaceField(tenants)])]),
     workspaceOf,
   };
 }

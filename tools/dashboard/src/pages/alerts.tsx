@@ -6,7 +6,7 @@ import { Card, Facts, Loaded, Page } from "../components/layout";
 import { Declared, Edit } from "../components/objects";
 import { ListTable, Table, actionsColumn, textColumn } from "../components/table";
 import { Named, State, Time } from "../components/values";
-import { ask, change, refresh, toast } from "../lib/api";
+import { ask, refresh, toast } from "../lib/api";
 import { changesOf, useConfig } from "../lib/config";
 import type { Field } from "../lib/fields";
 import { percent } from "../lib/format";
@@ -15,6 +15,7 @@ import { getPath } from "../lib/json";
 import { may } from "../lib/session";
 import { webhookFields } from "../lib/tenant_fields";
 import { type Team, type Tenants, boundTo, isDeclared, titleOf, useTenants } from "../lib/tenants";
+import { ifUnchanged, rewrite } from "../lib/writes";
 import { zoned } from "../lib/zone";
 
 const PAUSE_MS = 5000;
@@ -106,7 +107,16 @@ function Workspaces({ tenants }: { tenants: Tenants }) {
         fields={FIELDS}
         object={settings}
         submit="Save"
-        onSubmit={(_, patch) => change("Saved", "PATCH", "/admin/alerts", { workspace, ...patch })}
+        onSubmit={(_, patch) =>
+          rewrite<List<Settings>>("Saved", "/admin/alerts", ({ data }) => ({
+            workspace,
+            ...ifUnchanged(
+              settings,
+              data.find((each) => each.workspace === workspace),
+              patch,
+            ),
+          }))
+        }
       />
     </>
   );

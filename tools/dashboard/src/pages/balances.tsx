@@ -6,10 +6,11 @@ import { Declared, Edit } from "../components/objects";
 import { Release } from "../components/release";
 import { ListTable, moneyColumn, textColumn } from "../components/table";
 import { Figures, Money, Time } from "../components/values";
-import { change, toast } from "../lib/api";
+import { ask, change, toast } from "../lib/api";
 import type { Field } from "../lib/fields";
+import { day } from "../lib/format";
 import { useGet, useList } from "../lib/hooks";
-import type { Nusd } from "../lib/money";
+import { type Nusd, shortUsd } from "../lib/money";
 import { type Stored, useWorkspaceField } from "../lib/objects";
 import { param } from "../lib/router";
 import { may, me } from "../lib/session";
@@ -38,10 +39,17 @@ const FIELDS: Field[] = [
   { path: "note", label: "Note" },
 ];
 
-async function addCredit(path: string, values: object) {
-  const { repeated } = await change<{ repeated: boolean }>("Credited", "POST", path, values);
-  if (repeated) toast.value = "This reference was used before, so nothing was added";
+async function addCredit(workspace: string, route: string, values: object) {
+  const { repeated } = await change<{ repeated: boolean }>("Credited", "POST", `${workspace}/${route}`, values);
+  if (repeated) return void (toast.value = "This reference was used before, so nothing was added");
+  // The credit is booked, so a failure here is not the form's.
+  const now = await ask<Balance>("GET", `${workspace}/balance`).catch(() => null);
+  if (now) toast.value = `Credited. The balance is now ${shortUsd(now.balance_usd)}`;
 }
+
+/** A line of usage sums a whole day of UTC. */
+const timeOf = ({ type, created_at }: Transaction) =>
+  type === "usage" ? <time>{day(created_at)}, the whole day in UTC</time> : <Time of={created_at} />;
 
 interface Workspace extends Stored {
   auto_reload: { threshold_usd: Nusd | null; amount_usd: Nusd | null; webhook_url: string | null } | null;
@@ -102,8 +110,10 @@ export function Balances() {
         primary={route === "deposits"}
         fields={FIELDS}
         submit={label}
-        onSubmit={(values) => addCredit(`${path}/${route}`, values)}
-      />
+        onSubmit={(values) => addCredit(path, route, values)}
+      >
+        This adds to the balance, which is <Money of={balance.data?.balance_usd} />.
+      </FormOpener>
     );
   const held = balance.data?.unaccounted_usd;
   const release = !!held && governs("workspace") && may("POST /admin/budgets/release") && (
@@ -113,7 +123,7 @@ export function Balances() {
     <Page
       title="Balances"
       about="Prepaid credit, from which a workspace pays for the models that you resell."
-      actions={[release, credit("Refund", "refunds"), credit("Deposit", "deposits")]}
+      actions={[release, credit("Credit back", "refunds"), credit("Deposit", "deposits")]}
     >
       <Filters fields={[useWorkspaceField()]} defaults={me.value?.bounds ? { workspace } : {}} />
       <SilentMembers />
@@ -143,7 +153,7 @@ export function Balances() {
                 list={ledger}
                 empty="There is no transaction yet."
                 columns={[
-                  { title: zoned("Time"), cell: (each) => <Time of={each.created_at} /> },
+                  { title: zoned("Time"), cell: timeOf },
                   textColumn("Type", (each) => each.type),
                   textColumn("Reference", (each) => each.reference),
                   textColumn("Note", (each) => each.note),

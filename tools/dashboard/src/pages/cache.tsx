@@ -79,7 +79,7 @@ function Matches({ keys }: { keys: KeyPicker }) {
   };
   return (
     <Card title="What would have matched" about="The nearest questions in the key's workspace. A search is audited.">
-      <Form fields={fields} submit="Search" onSubmit={search} />
+      <Form trial fields={fields} submit="Search" onSubmit={search} />
       {matches && (
         <Table<Match>
           label="Matches"

@@ -1,14 +1,14 @@
 import { useState } from "preact/hooks";
 import { Action, Opener } from "../components/actions";
 import { ChangeReach } from "../components/cluster";
+import { Conflicts } from "../components/drafts";
 import { Diff, Editor, useConfigText } from "../components/editor";
 import { Form } from "../components/form";
 import { Card, Dialog, Facts, Loaded, Notice, Page } from "../components/layout";
 import { ListTable, actionsColumn, textColumn } from "../components/table";
 import { Badge, Time } from "../components/values";
-import { ask, change, refresh } from "../lib/api";
-import { useGet, useList } from "../lib/hooks";
-import { configDraft } from "../lib/session";
+import { ask, change, isStale, refresh } from "../lib/api";
+import { untilLoaded, useGet, useList } from "../lib/hooks";
 import { zoned } from "../lib/zone";
 
 interface Finding {
@@ -129,22 +129,36 @@ function Sources() {
 }
 
 export function Configuration() {
-  const { file, text, version, edit } = useConfigText();
-  const [check, setCheck] = useState<Check & { text: string }>();
-  const review = async () =>
-    setCheck({ ...(await ask<Check>("POST", "/admin/config/check", { body: { text } })), text });
+  const { file, draft, isEdited, text, edit } = useConfigText();
+  // Apply holds only for the version of the file that was reviewed.
+  const [check, setCheck] = useState<Check & { text: string; version?: string | null }>();
+
+  async function review() {
+    draft.requireSettled();
+    const found = await ask<Check>("POST", "/admin/config/check", { body: { text } });
+    setCheck({ ...found, text, version: file.data?.version });
+  }
 
   function discard() {
-    configDraft.value = undefined;
+    draft.discard();
     setCheck(undefined);
     refresh();
   }
 
-  const apply = () =>
-    change("Applied the configuration", "PUT", "/admin/config", { text: check?.text, version }).then(discard);
+  async function apply() {
+    try {
+      await change("Applied the configuration", "PUT", "/admin/config", { text: check?.text, version: check?.version });
+      discard();
+    } catch (error) {
+      if (!isStale(error) || !isEdited) throw error;
+      await untilLoaded();
+      setCheck(undefined); // the editor asks what to keep
+    }
+  }
+
   const actions = (
     <>
-      {configDraft.value && (
+      {isEdited && (
         <>
           <a href="/ui/what-if">What would it have cost?</a>
           <button onClick={discard}>Discard</button>
@@ -167,6 +181,7 @@ export function Configuration() {
                 about={`Secrets appear as placeholders, and are put back.${current.path ? "" : WITHOUT_FILE}`}
                 actions={actions}
               >
+                <Conflicts draft={draft} />
                 {check?.errors.map((error) => (
                   <Notice tone="bad">{located(error)}</Notice>
                 ))}

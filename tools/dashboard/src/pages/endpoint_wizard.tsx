@@ -1,9 +1,11 @@
 import { useState } from "preact/hooks";
-import { Fields, submitting } from "../components/form";
+import { Conflicts, Resumed } from "../components/drafts";
+import { Fields, editing, submitting } from "../components/form";
 import { Failure } from "../components/layout";
 import { ApiError, ask, change } from "../lib/api";
-import { type Edits, type Field, applyEdits, blames } from "../lib/fields";
-import { useList, useTask } from "../lib/hooks";
+import { useDraft } from "../lib/drafts";
+import { type Field, applyEdits, blames } from "../lib/fields";
+import { useList } from "../lib/hooks";
 import { isId } from "../lib/names";
 import {
   BUDGET_FIELDS,
@@ -15,6 +17,7 @@ import {
 } from "../lib/objects";
 import { rulesField } from "../lib/policies";
 import { may } from "../lib/session";
+import { ifUnchanged, rewrite } from "../lib/writes";
 
 export interface Endpoint extends Bounded {
   slug: string;
@@ -131,27 +134,35 @@ export function Wizard({
   onDone: () => void;
 }) {
   const [at, setAt] = useState(0);
-  const [edits, setEdits] = useState<Edits>({});
-  const task = useTask();
   const all = steps(useChatModels(), useFailoverChoices(), !endpoint);
   const { about, fields = [] } = all[at] ?? {};
   const isLast = at === all.length - 1;
   const base = endpoint ?? { streaming_enabled: true };
 
+  const draft = useDraft(
+    "endpoint",
+    all.flatMap((step) => step.fields),
+    base,
+  );
+  const { edits, task } = draft;
+
   // PUT replaces the whole endpoint, which somebody may have changed or made since the page was loaded.
   async function put() {
-    const { endpoints } = await ask<Project>("GET", `/admin/projects/${project.id}`);
-    const current = endpoint ? endpoints.find((each) => each.slug === endpoint.slug) : base;
-    if (!current) throw new ApiError("This endpoint has been deleted.");
-    const { slug, ...body } = applyEdits(
-      all.flatMap((step) => step.fields),
-      edits,
-      current,
-    );
+    const { slug } = applyEdits(draft.fields, edits, base);
     if (typeof slug !== "string" || /^\.+$/.test(slug)) throw new ApiError("The endpoint needs a name.", 0, "slug");
-    if (!endpoint && endpoints.some((other) => other.slug === slug))
+    const ofProject = `/admin/projects/${project.id}`;
+    const [done, path] = [`Saved ${slug}`, `${ofProject}/endpoints/${encodeURIComponent(slug)}`];
+    // What names an endpoint is no part of its body.
+    const names = { slug: undefined, object: undefined, project: undefined };
+    const over = (object: object) => ({ ...applyEdits(draft.fields, edits, object), ...names });
+    function changed(now: Endpoint) {
+      ifUnchanged(endpoint, now, applyEdits(draft.fields, edits));
+      return over(now);
+    }
+    if (endpoint) return rewrite(done, path, changed, { method: "PUT" });
+    if ((await ask<Project>("GET", ofProject)).endpoints.some((other) => other.slug === slug))
       throw new ApiError(`${project.id} already has an endpoint ${slug}.`, 0, "slug");
-    await change(`Saved ${slug}`, "PUT", `/admin/projects/${project.id}/endpoints/${encodeURIComponent(slug)}`, body);
+    return change(done, "PUT", path, over(base));
   }
 
   function showBlamedStep(error: Error): never {
@@ -161,13 +172,13 @@ export function Wizard({
   }
 
   function advance() {
-    if (isLast) return put().then(onDone, showBlamedStep);
     applyEdits(fields, edits); // throws on a text that cannot be read
     setAt(at + 1);
   }
 
+  const save = draft.submitWith(() => put().then(onDone, showBlamedStep));
   return (
-    <form class="stack" aria-busy={task.busy} onSubmit={submitting(() => task.run(advance))}>
+    <form class="stack" aria-busy={task.busy} onSubmit={isLast ? save : submitting(() => task.run(advance))}>
       <ol class="steps">
         {all.map(({ title }, index) => (
           <li>
@@ -181,7 +192,9 @@ export function Wizard({
       <p class="muted" aria-live="polite">
         {about}
       </p>
-      <Fields fields={fields} object={base} edits={edits} error={task.error} disabled={readOnly} onEdits={setEdits} />
+      <Fields {...editing(draft)} fields={fields} object={base} disabled={readOnly} />
+      <Resumed draft={draft} />
+      <Conflicts draft={draft} />
       <Failure error={task.error} />
       <div class="row">
         <button type="button" disabled={!at} onClick={() => setAt(at - 1)}>

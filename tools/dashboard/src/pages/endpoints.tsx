@@ -45,6 +45,7 @@ function TryOut({ project, endpoint }: { project: Project; endpoint: Endpoint })
     <>
       <ClientKey workspace={project.workspace} />
       <Form
+        trial
         fields={fields}
         object={{ input: exampleInput(endpoint) }}
         submit={canCall() ? "Send" : "Show as curl"}
@@ -68,7 +69,7 @@ function ProjectCard({ project }: { project: Project }) {
       <Opener label={editable ? "Edit" : "View"} title={name(endpoint)} sheet>
         {(close) => <Wizard project={project} endpoint={endpoint} readOnly={!editable} onDone={close} />}
       </Opener>
-      {editable && <Delete name={name(endpoint)} path={`${path}/endpoints/${endpoint.slug}`} />}
+      {editable && <Delete name={name(endpoint)} path={`${path}/endpoints/${endpoint.slug}`} seen={endpoint} />}
     </>
   );
   return (
@@ -81,7 +82,7 @@ function ProjectCard({ project }: { project: Project }) {
             <Opener label="New endpoint" sheet>
               {(close) => <Wizard project={project} onDone={close} />}
             </Opener>
-            <Delete name={`${project.id} with its endpoints`} path={path} />
+            <Delete name={`${project.id} with its endpoints`} path={path} seen={project} />
           </>
         ) : (
           project.declared && <Declared />

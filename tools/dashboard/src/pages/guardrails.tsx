@@ -182,7 +182,7 @@ function TryText() {
       title="Try a text"
       about="The saved settings judge it, with those of a key and its workspace. It is not stored or sent anywhere."
     >
-      <Form fields={fields} submit="Try" onSubmit={run} />
+      <Form trial fields={fields} submit="Try" onSubmit={run} />
       {trial && <Verdict {...trial} />}
     </Card>
   );

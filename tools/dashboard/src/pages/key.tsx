@@ -1,5 +1,5 @@
 // The page of one key: its spend, budgets, errors and settings.
-import { EndReplaced, replacedUntil, useKeyActions } from "../components/keys";
+import { EndReplaced, keyActions, replacedUntil } from "../components/keys";
 import { Failure, Page } from "../components/layout";
 import { Missing } from "../components/objects";
 import { Banner, LastRefusal, RefusalBanner, RefusedPeople, StatusBanner } from "../components/refusal";
@@ -18,7 +18,7 @@ function Details({ of: key }: { of: Key }) {
   const subject = { key: key.id };
   const tenants = useTenants();
   const form = useKeyForm(tenants);
-  const { edit, rotate, toggle, revoke, dialog } = useKeyActions(form);
+  const { edit, rotate, toggle, revoke } = keyActions(form);
   const until = replacedUntil(key);
   const [budgets, refusals, newest] = [useBudgets(), useRefusals(subject), useNewest(subject)];
   const [refusal] = refusals.rows;
@@ -82,7 +82,6 @@ function Details({ of: key }: { of: Key }) {
         fields={key.people ? [] : form.settings}
         object={key}
       />
-      {dialog}
     </Page>
   );
 }

@@ -9,7 +9,6 @@ import { duration, percent, sum } from "../lib/format";
 import { useTask } from "../lib/hooks";
 
 export interface DeploymentRow {
-  key: number;
   stored: DeploymentEntry;
   edits: Edits;
 }
@@ -38,10 +37,10 @@ const defaultName = (id: string, provider = "") => (id.startsWith(`${provider}/`
 
 /** Each row names its model at the provider, since the default would change with the provider. */
 export function rowsOf(id: string, entry: ModelEntry, served?: (provider?: string) => string | undefined) {
-  return (entry.deployments ?? [{ provider: entry.provider }]).map((each, key): DeploymentRow => {
+  return (entry.deployments ?? [{ provider: entry.provider }]).map((each): DeploymentRow => {
     const written = served ? served(each.provider) : (each.upstream_model ?? entry.upstream_model);
     const upstream_model = written ?? defaultName(id, each.provider);
-    return { key, stored: { catalog_model: entry.catalog_model, ...each, upstream_model }, edits: {} };
+    return { stored: { catalog_model: entry.catalog_model, ...each, upstream_model }, edits: {} };
   });
 }
 
@@ -165,7 +164,7 @@ export function Deployments({
 
   function add() {
     const { upstream_model } = { ...rows[0]?.stored, ...rows[0]?.edits };
-    onRows([...rows, { key: Math.max(...rows.map(({ key }) => key)) + 1, stored: { upstream_model }, edits: {} }]);
+    onRows([...rows, { stored: { upstream_model }, edits: {} }]);
   }
 
   return (
@@ -175,7 +174,6 @@ export function Deployments({
       {rows.map((row, index) => (
         <Deployment
           {...each}
-          key={row.key}
           title={`Deployment ${index + 1}`}
           row={row}
           share={rows.length > 1 ? share(row) : undefined}

@@ -1,13 +1,13 @@
 // Adding and changing models, their deployments and their fallbacks.
-import { useState } from "preact/hooks";
 import { FormOpener, Opener } from "../components/actions";
-import { Fields, submitting } from "../components/form";
-import { Failure, Loaded } from "../components/layout";
+import { Fields, FormFoot, editing } from "../components/form";
+import { Loaded } from "../components/layout";
 import { ApiError } from "../lib/api";
 import { type Config, changesOf, declareModels, dropFallbacks, modelPath, pruned, wildcardOf } from "../lib/config";
-import { type Edits, type Field, applyEdits, patchOf } from "../lib/fields";
-import { type List, useGet, useTask } from "../lib/hooks";
-import { type JsonObject, getPath } from "../lib/json";
+import { useDraft } from "../lib/drafts";
+import { type Field, applyEdits, parseRows, patchOf } from "../lib/fields";
+import { type List, useGet } from "../lib/hooks";
+import { type JsonObject, getPath, printJson } from "../lib/json";
 import { type Model, chatModelIds } from "../lib/objects";
 import "../styles/settings.css";
 import { type DeploymentRow, Deployments, placeChanges, placeOf, rowsOf } from "./model_deployments";
@@ -88,6 +88,7 @@ function checkPrice(values: JsonObject, patch: JsonObject) {
 }
 
 const NAME: Field = { path: "id", label: "Name", required: true, wide: true, hint: "What clients ask for" };
+const SERVED_BY: Field = { path: "served_by", label: "Served by", kind: "rows" };
 
 /** Without a `model` it adds one. `first` are the deployments that it starts from. */
 function ModelForm({
@@ -97,14 +98,17 @@ function ModelForm({
   first,
   onDone,
 }: Props & { model?: Model; first: DeploymentRow[]; onDone: () => void }) {
-  const [edits, setEdits] = useState<Edits>({});
-  const [rows, setRows] = useState<DeploymentRow[]>();
-  const task = useTask();
   const object = model && (config.models.find(({ id }) => id === model.id) ?? { fallback: model.fallback });
   const fields = modelFields(
     models.filter((other) => other !== model),
     model,
   );
+  const draft = useDraft("model", [NAME, SERVED_BY, ...fields], {
+    ...object,
+    served_by: first.map(({ stored }) => stored),
+  });
+  const { edits } = draft;
+  const rows = edits.served_by ? parseRows(edits.served_by) : undefined;
 
   function add() {
     const values = applyEdits([NAME, ...fields], edits);
@@ -124,29 +128,19 @@ function ModelForm({
   }
 
   const submit = () => (model ? save(model) : add()).then(onDone);
-  const form = { object, edits, error: task.error, onEdits: setEdits };
+  const form = { ...editing(draft), object };
   return (
-    <form class="stack" aria-busy={task.busy} onSubmit={submitting(() => task.run(submit))}>
-      {!model && <Fields fields={[NAME]} {...form} />}
+    <form class="stack" aria-busy={draft.task.busy} onSubmit={draft.submitWith(submit)}>
+      {!model && <Fields {...form} fields={[NAME]} />}
       <Deployments
         id={model?.id ?? edits.id?.trim() ?? ""}
         providers={config.providers.map(({ name }) => name)}
         testable={!model || chatModelIds([model]).length > 0}
         rows={rows ?? first}
-        onRows={setRows}
+        onRows={(next) => draft.onEdits({ ...edits, served_by: printJson(next) })}
       />
-      <Fields fields={fields} {...form} />
-      <div class="stack form-foot">
-        <Failure error={task.error} />
-        <div class="row">
-          <button class="primary" aria-disabled={task.busy}>
-            {model ? "Save" : "Add"}
-          </button>
-          <button type="button" onClick={onDone}>
-            Cancel
-          </button>
-        </div>
-      </div>
+      <Fields {...form} fields={fields} />
+      <FormFoot draft={draft} submit={model ? "Save" : "Add"} onCancel={onDone} />
     </form>
   );
 }
@@ -154,13 +148,15 @@ function ModelForm({
 export function AddModel(props: Props) {
   return (
     <Opener label="Add model" primary>
-      {(close) => <ModelForm {...props} first={[{ key: 0, stored: {}, edits: {} }]} onDone={close} />}
+      {(close) => <ModelForm {...props} first={[{ stored: {}, edits: {} }]} onDone={close} />}
     </Opener>
   );
 }
 
-interface Served {
+export interface Served {
   name: string;
+  kind: string;
+  base_url: string | null;
   models: { id: string; upstream_model: string }[];
 }
 

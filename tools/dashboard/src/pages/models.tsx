@@ -84,7 +84,7 @@ function DryRun() {
   return (
     <>
       <p class="muted">The router makes its plan. No provider is called, and nothing is spent.</p>
-      <Form fields={fields} submit="Show the route" onSubmit={explain} />
+      <Form trial fields={fields} submit="Show the route" onSubmit={explain} />
       {plan && <PlanView plan={plan} />}
     </>
   );

@@ -16,15 +16,16 @@ import { Table } from "../components/table";
 import { shareColumn } from "../components/usage";
 import { Money } from "../components/values";
 import { refresh, revision } from "../lib/api";
+import { useBudgets } from "../lib/budgets";
 import { DAY_MS, count, day, iso, percent } from "../lib/format";
 import { useGet, useList } from "../lib/hooks";
 import { monthClockMs } from "../lib/ranges";
 import { pageUrl, param, setParams, withQuery } from "../lib/router";
 import { may, me } from "../lib/session";
-import { boundTo } from "../lib/tenants";
+import { boundTo, useTenants } from "../lib/tenants";
 import { fromClock, inUtc, toClock, zoneWords } from "../lib/zone";
 import { type Deployments, Outages, useDeployments } from "./overview_outages";
-import { BudgetsAtRisk, FailingProviders, RecentFailures, failuresOf } from "./overview_troubles";
+import { BudgetsAtRisk, FailingProviders, RecentFailures, failuresOf, widestBudget } from "./overview_troubles";
 
 const SPENDERS_SHOWN = 5;
 const PERIODS = { week: "This week", month: "This month" };
@@ -119,6 +120,8 @@ function Month({
 }: Breakdown & { daily: boolean; starts: ReturnType<typeof useStarts>; deployments: Deployments }) {
   const groups = useGroups();
   const recent = useGet<Breakdown>(withQuery(BREAKDOWN, { by: "error_code", since: starts.lastDay }));
+  const [budgets, tenants] = [useBudgets(), useTenants()];
+  const { failed, refused } = failuresOf(recent.data?.data ?? []);
   const range = { range: starts.monthName };
   const by = data.length > 1 ? "team" : "key";
   const cost = pageUrl("cost", { ...range, by });
@@ -141,7 +144,15 @@ function Month({
           "Requests this month": <a href={pageUrl("receipts", range)}>{count(total.requests)}</a>,
           "Failed in 24 hours": (
             <a href={pageUrl("latency", { range: "24h" })}>
-              {percent(recent.data && failuresOf(recent.data.data) / recent.data.total.requests)}
+              {percent(recent.data && failed / recent.data.total.requests)}
+            </a>
+          ),
+        }}
+        notes={{
+          "Spend this month": widestBudget(budgets.rows, tenants),
+          "Failed in 24 hours": refused > 0 && (
+            <a href={pageUrl("receipts", { status: 402, since: starts.lastDay })}>
+              Budgets refused {count(refused)} more
             </a>
           ),
         }}
@@ -153,7 +164,7 @@ function Month({
           ) : (
             <Timeline by={by} query={{ since: starts.month }} groups={groups} />
           ))}
-        <BudgetsAtRisk />
+        <BudgetsAtRisk budgets={budgets} />
       </div>
       <WhoSpends starts={starts} groups={groups} />
       <div class="heading">

@@ -5,9 +5,9 @@ import { PersonLink } from "../components/person_budget";
 import { BREAKDOWN, type Breakdown, type Row } from "../components/spend";
 import { Table } from "../components/table";
 import { Badge, Money, Named, ReceiptLink, Time } from "../components/values";
-import { type Budget, NEARLY_SPENT, budgetId, isCounted, outlook, share, useBudgets } from "../lib/budgets";
+import { type Budget, NEARLY_SPENT, budgetId, isCounted, left, outlook, share } from "../lib/budgets";
 import { count, counted, percent, sentence, sum } from "../lib/format";
-import { type Resource, useGet, useList } from "../lib/hooks";
+import { type ListResource, type Resource, useGet, useList } from "../lib/hooks";
 import type { Deployment, Receipt } from "../lib/objects";
 import { healthOf, isOut, providerOf, servedElsewhere } from "../lib/outages";
 import { type Person, personId, tightest } from "../lib/people";
@@ -80,8 +80,21 @@ function riskyPerson(person: Person) {
 
 const endsEarly = (budget: Budget) => ["warn", "bad"].includes(outlook(budget).tone);
 
-export function BudgetsAtRisk() {
-  const budgets = useBudgets();
+/** What is left of the fullest budget of a workspace, or else of a team. */
+export function widestBudget(budgets: Budget[], tenants: Tenants) {
+  const of = (scope: string) =>
+    budgets.filter((each) => each.scope === scope && !each.match).sort((a, b) => share(b) - share(a))[0];
+  const budget = of("workspace") ?? of("team");
+  if (!budget) return null;
+  const name = budget.scope === "team" ? tenants.teamName(budget.id) : tenants.workspaceName(budget.id);
+  return (
+    <a href={pageUrl("budgets")}>
+      <Money of={left(budget)} /> left of the {budget.window} <Money of={budget.limit_usd} /> of {name}
+    </a>
+  );
+}
+
+export function BudgetsAtRisk({ budgets }: { budgets: ListResource<Budget> }) {
   const tenants = useTenants();
   const refusals = useRefusals();
   const people = useList<Person>(may("GET /admin/people") ? "/admin/people?order=used" : null);
@@ -135,8 +148,13 @@ export function BudgetsAtRisk() {
   );
 }
 
-/** Takes rows by error_code. */
-export const failuresOf = (rows: Row[]) => sum(rows, (row) => (row.name === null ? 0 : row.requests));
+const BUDGET_CODES = ["budget_exceeded", "run_exceeded", "insufficient_balance"];
+
+/** Takes rows by error_code. A budget that refuses a call does its job, so that is no failure. */
+export function failuresOf(rows: Row[]) {
+  const refused = sum(rows, (row) => (BUDGET_CODES.includes(row.name ?? "") ? row.requests : 0));
+  return { refused, failed: sum(rows, (row) => (row.name === null ? 0 : row.requests)) - refused };
+}
 
 function Latest({ code, since, groups }: { code: string | null; since: string; groups: Groups }) {
   const { rows, loading, error } = useList<Receipt>(

@@ -24,6 +24,7 @@ import { useRefusals } from "../lib/refusals";
 import { param } from "../lib/router";
 import { PERSON_FIELDS } from "../lib/tenant_fields";
 import { type Tenants, boundTo, personUrl, soleTeam, teamUrl, useTenants } from "../lib/tenants";
+import { update } from "../lib/writes";
 
 const otherId = ({ workspace, id, team, disabled }: Person) => (
   <Notice tone="warn">
@@ -44,9 +45,8 @@ function Offboard({ person, others, tenants }: { person: Profile; others?: Perso
       {boundTo() === "team"
         ? `This disables them in the team ${tenants.teamName(person.team ?? "")}, and revokes their own keys of that team. ` +
           "If they leave the company, an admin of the workspace has to offboard them too."
-        : "This disables them, revokes their own keys, and forgets their accounts at MCP servers. " +
-          "Their admin role ends only if an owner offboards them."}{" "}
-      Their calls in flight end, and their receipts stay.
+        : "This disables them, ends their admin role, revokes their own keys, and forgets their accounts at MCP servers."}{" "}
+      Their calls in flight end, and their receipts stay. What still works is listed afterwards.
       {others?.map(otherId)}
     </FormOpener>
   );
@@ -65,7 +65,7 @@ function Own({ person, of, team, tenants }: { person: Profile; of: OwnSettings; 
         fields={PERSON_FIELDS}
         object={of}
         submit="Save"
-        onSubmit={(_, patch) => change(`Saved ${name}`, "PATCH", path, patch)}
+        onSubmit={(_, patch) => update(`Saved ${name}`, path, of, patch)}
       >
         A budget here replaces the default as a whole, and so do rate limits.
       </FormOpener>

@@ -3,12 +3,15 @@ import { AnswerView, ClientKey, canCall, requireClientKey } from "../components/
 import { Fields, Form, Input, submitting } from "../components/form";
 import { Card, Failure, Page } from "../components/layout";
 import { Code } from "../components/values";
+import { ask } from "../lib/api";
 import { type Answer, useChat } from "../lib/chat";
 import { asCurl } from "../lib/curl";
-import { type Edits, type Field, applyEdits } from "../lib/fields";
-import { useTask } from "../lib/hooks";
+import { useDraft } from "../lib/drafts";
+import { type Field, applyEdits } from "../lib/fields";
+import { type List, useLoaded, usePaused } from "../lib/hooks";
 import { type JsonObject, printJson } from "../lib/json";
 import { useChatModels } from "../lib/objects";
+import { clientKey } from "../lib/session";
 
 const PATH = "/v1/chat/completions";
 const DEFAULTS = { stream: true };
@@ -99,12 +102,25 @@ function Side({
   );
 }
 
+/** The models that the key may use. Without a key that may list them, these are all. */
+function useUsableModels() {
+  const all = useChatModels();
+  const key = usePaused(clientKey.value);
+  const own = useLoaded(canCall() && key ? key : null, (_, signal) =>
+    ask<List<{ id: string }>>("GET", "/v1/models", { key, signal }),
+  );
+  const ids = own.data?.data.map(({ id }) => id);
+  return {
+    models: ids ? all.filter((id) => id === "auto" || ids.includes(id)) : all,
+    loading: own.loading || key !== clientKey.value,
+  };
+}
+
 export function Playground() {
-  const models = useChatModels();
+  const { models, loading } = useUsableModels();
   const sides = [useSide("First", models[0]), useSide("Second", models[1])];
-  const [edits, setEdits] = useState<Edits>({});
-  const task = useTask();
-  const form = { object: DEFAULTS, edits, error: task.error, onEdits: setEdits };
+  const { edits, onEdits, task } = useDraft("playground", [PROMPT, ...OPTIONS], DEFAULTS);
+  const form = { object: DEFAULTS, edits, error: task.error, onEdits };
 
   function run() {
     if (canCall()) requireClientKey();
@@ -116,7 +132,7 @@ export function Playground() {
 
   return (
     <Page title="Playground" about="One prompt, two models. These are real calls, with receipts.">
-      <form class="card" onSubmit={submitting(() => task.run(run))}>
+      <form class="card" aria-busy={loading} onSubmit={submitting(() => task.run(run))}>
         <ClientKey />
         <Fields fields={[PROMPT]} {...form} />
         <details>
@@ -124,7 +140,7 @@ export function Playground() {
           <div class="stack">
             <Fields fields={OPTIONS} {...form} />
             <div>
-              <button type="button" onClick={() => setEdits({ ...edits, tools: printJson([EXAMPLE_TOOL], 2) })}>
+              <button type="button" onClick={() => onEdits({ ...edits, tools: printJson([EXAMPLE_TOOL], 2) })}>
                 Use an example tool
               </button>
             </div>

@@ -118,7 +118,7 @@ function Call({ project, fields, object, request }: CallProps) {
   return (
     <>
       <ClientKey workspace={project.workspace} />
-      <Form fields={fields} object={object} submit={canCall() ? "Send" : "Show as curl"} onSubmit={send} />
+      <Form trial fields={fields} object={object} submit={canCall() ? "Send" : "Show as curl"} onSubmit={send} />
       {reply && <ReplyView reply={reply} />}
       {command && <Code text={command} />}
     </>

@@ -8,7 +8,7 @@ import { Create, Declared, boundsColumn } from "../components/objects";
 import { AllowNetwork, isPrivateAddress } from "../components/private_networks";
 import { type Column, Table, actionsColumn, moneyColumn, textColumn } from "../components/table";
 import { Named } from "../components/values";
-import { ApiError, ask, change } from "../lib/api";
+import { ApiError, change } from "../lib/api";
 import type { Field } from "../lib/fields";
 import { useList } from "../lib/hooks";
 import { type JsonObject, getPath, isObject } from "../lib/json";
@@ -17,6 +17,7 @@ import { type HttpRoute, METHODS, type Project, type Server, type Upstream } fro
 import { pageUrl } from "../lib/router";
 import { clientOrigin, may } from "../lib/session";
 import { governs } from "../lib/tenants";
+import { ifUnchanged, rewrite } from "../lib/writes";
 import { ClientSettings, useServerColumns } from "./mcp_servers";
 import { HttpTrial, McpTrial, mayTest } from "./project_trials";
 
@@ -207,10 +208,12 @@ function ProjectCard<T extends Upstream>({ project, of }: { project: Project; of
 
   // A PATCH replaces the whole list, which somebody may have changed since the page was loaded.
   async function save(done: string, name: string | null, make: (list: object[], at: number) => object[]) {
-    const list = of.items(await ask<Project>("GET", path));
-    const at = list.findIndex((item) => item.name === name);
-    if (name && at < 0) throw new ApiError(`This ${of.item} has been deleted.`);
-    await change(done, "PATCH", path, { [`${of.item}s`]: make(list, at) });
+    await rewrite<Project>(done, path, (now) => {
+      const list = of.items(now);
+      const at = list.findIndex((item) => item.name === name);
+      if (name && at < 0) throw new ApiError(`This ${of.item} has been deleted.`);
+      return { [`${of.item}s`]: make(list, at) };
+    });
   }
 
   const moveUp = (item: T) =>
@@ -233,7 +236,9 @@ function ProjectCard<T extends Upstream>({ project, of }: { project: Project; of
         readOnly={!editable}
         submit="Save"
         onSubmit={(_, patch) =>
-          save(`Saved ${item.name}`, item.name, (list, at) => list.with(at, finish(edited(list[at] ?? {}, patch))))
+          save(`Saved ${item.name}`, item.name, (list, at) =>
+            list.with(at, finish(edited(list[at] ?? {}, ifUnchanged(item, list[at], patch)))),
+          )
         }
       />
       {editable && item !== items[0] && <Action label="Move up" run={() => moveUp(item)} />}
@@ -277,7 +282,7 @@ function ProjectCard<T extends Upstream>({ project, of }: { project: Project; of
                 submit="Create"
                 onSubmit={(item) => save(`Created the ${of.item}`, null, (list) => [...list, finish(item)])}
               />
-              <Delete name={`${project.id} with its ${of.item}s`} path={path} />
+              <Delete name={`${project.id} with its ${of.item}s`} path={path} seen={project} />
             </>
           )}
         </>

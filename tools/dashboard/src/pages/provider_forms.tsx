@@ -1,10 +1,10 @@
 // Adding and changing providers and their credentials.
-import { useState } from "preact/hooks";
-import { FormOpener, Opener } from "../components/actions";
-import { Fields, submitting } from "../components/form";
-import { Failure, Loaded } from "../components/layout";
+import { FormOpener, More, Opener } from "../components/actions";
+import { Affected, Items } from "../components/affected";
+import { Fields, FormFoot, editing } from "../components/form";
+import { Loaded } from "../components/layout";
 import { Table, actionsColumn, textColumn } from "../components/table";
-import { ApiError, ask, signIn, warn } from "../lib/api";
+import { ApiError, ask, objectTo, signIn } from "../lib/api";
 import {
   type Change,
   type Config,
@@ -17,9 +17,10 @@ import {
   setOrRemove,
 } from "../lib/config";
 import { API_KEY, newCredential, storedFields, typeOf } from "../lib/credentials";
+import { useDraft } from "../lib/drafts";
 import { type Edits, type Field, applyEdits } from "../lib/fields";
 import { sentence } from "../lib/format";
-import { type List, useGet, useTask } from "../lib/hooks";
+import { type List, useGet } from "../lib/hooks";
 import { type JsonObject, getPath, withPath } from "../lib/json";
 import type { Model } from "../lib/objects";
 import { me, secret } from "../lib/session";
@@ -101,11 +102,11 @@ const URL_HINTS: Record<string, string> = { azure: "It ends in /openai/v1.", bed
 
 const allModels = async () => (await ask<List<Model>>("GET", "/admin/models")).data;
 
-function NewProvider({ config, services, onDone }: { config: Config; services: Service[]; onDone: () => void }) {
-  const [edits, setEdits] = useState<Edits>({ service: services[0]?.name ?? "", all: "true" });
-  const [failed, setFailed] = useState<Edits>();
-  const task = useTask();
-  const service = services.find(({ name }) => name === edits.service);
+const UNVERIFIED = "The provider listed no models at this address, so the test proves nothing. Check the base URL.";
+
+/** The form of a new provider, as far as it is filled in. */
+function providerForm(services: Service[], edits: Edits) {
+  const service = services.find(({ name }) => name === edits.service) ?? services[0];
   const kind = service?.kind;
   const credential = newCredential(kind, edits);
   const { isKey } = credential;
@@ -124,18 +125,27 @@ function NewProvider({ config, services, onDone }: { config: Config; services: S
     ...credential.fields.map((field) => (field === API_KEY ? { ...field, required: service?.needs_key } : field)),
     { path: "all", label: "Serve all its models", kind: "flag" },
   ];
+  return { service, kind, credential, own, fields };
+}
+
+function NewProvider({ config, services, onDone }: { config: Config; services: Service[]; onDone: () => void }) {
+  const start = { service: services[0]?.name, all: true };
+  const draft = useDraft("provider", (edits) => providerForm(services, edits).fields, start);
+  const { edits } = draft;
+  const { service, kind, credential, own, fields } = providerForm(services, edits);
+  const { isKey } = credential;
 
   // Another kind has other types of credential.
-  const edit = (next: Edits) => setEdits(next.service === edits.service ? next : { ...next, type: "" });
+  const edit = (next: Edits) => draft.onEdits(next.service === edits.service ? next : { ...next, type: "" });
 
   /** Returns the URL to configure. */
   async function test(api_key: unknown, base_url: unknown) {
     const trial = await ask<Trial>("POST", "/admin/setup/test", {
       body: { service: service?.name, api_key, base_url },
     });
-    if (trial.ok || failed === edits) return trial.base_url;
-    setFailed(edits);
-    throw new Error(trial.error ?? "The test failed.");
+    if (!trial.ok || !trial.verified)
+      await objectTo({ title: "The test failed", text: trial.error ?? UNVERIFIED, overrule: "Add anyway" });
+    return trial.base_url;
   }
 
   async function add() {
@@ -150,33 +160,23 @@ function NewProvider({ config, services, onDone }: { config: Config; services: S
     const changes: Change[] = [
       { op: "add", path: ["providers"], value: pruned({ name, kind, ...place, base_url, credentials }) },
     ];
-    const { all } = applyEdits(fields, edits);
+    const { all } = applyEdits(fields, edits, start);
     if (all) changes.push({ op: "add", path: ["models"], value: { id: `${name}/*`, provider: name } });
     if (replacesDemo) changes.push(...removeProvider("demo", config, await allModels()));
-    const warnings = await config.save(`Added ${name}`, changes);
-    const unlisted = warnings.find((text) => text.startsWith(`provider ${name} did not list`));
-    if (unlisted && !isKey) warn(`The ${unlisted}.`);
+    await config.save(`Added ${name}`, changes);
     onDone();
     if (me.value?.first_run) await signIn(secret.value); // Setup leaves the menu
   }
 
   return (
-    <form class="stack" aria-busy={task.busy} onSubmit={submitting(() => task.run(add))}>
+    <form class="stack" aria-busy={draft.task.busy} onSubmit={draft.submitWith(add)}>
       <p class="muted">
         {isKey
           ? "The gateway first asks the provider for its models, which tests the key and costs nothing."
           : "This credential is not tested first. If it fails, this page says why."}
       </p>
-      <Fields fields={fields} edits={edits} error={task.error} onEdits={edit} />
-      <Failure error={task.error} />
-      <div class="row">
-        <button class="primary" aria-disabled={task.busy}>
-          {!isKey ? "Add" : failed === edits ? "Add anyway" : "Test and add"}
-        </button>
-        <button type="button" onClick={onDone}>
-          Cancel
-        </button>
-      </div>
+      <Fields {...editing(draft)} object={start} onEdits={edit} />
+      <FormFoot draft={draft} submit={isKey ? "Test and add" : "Add"} onCancel={onDone} />
     </form>
   );
 }
@@ -306,8 +306,17 @@ function Credentials({ config, provider }: { config: Config; provider: ProviderE
   );
 }
 
-export function ProviderActions({ config, provider }: { config: Config; provider: ProviderEntry }) {
+export function ProviderActions({
+  config,
+  provider,
+  models,
+}: {
+  config: Config;
+  provider: ProviderEntry;
+  models: Model[];
+}) {
   const { name } = provider;
+  const own = models.flatMap(({ id, providers }) => (providers.every((each) => each === name) ? id : []));
   return (
     <>
       <Opener label="Credentials" title={`Credentials of ${name}`}>
@@ -321,16 +330,23 @@ export function ProviderActions({ config, provider }: { config: Config; provider
         submit="Save"
         onSubmit={(values, patch) => config.save(`Saved ${name}`, changesOf(providerPath(name), values, patch))}
       />
-      <FormOpener
-        label="Delete"
-        title={`Delete ${name}?`}
-        submit="Delete"
-        danger
-        onSubmit={async () => config.save(`Deleted ${name}`, removeProvider(name, config, await allModels()))}
-      >
-        Models that have no other provider go with it, so first take them out of Routing and of keys' lists. The
-        configuration's history can bring them back.
-      </FormOpener>
+      <More>
+        <FormOpener
+          label="Delete"
+          title={`Delete ${name}?`}
+          submit="Delete"
+          danger
+          onSubmit={async () => config.save(`Deleted ${name}`, removeProvider(name, config, await allModels()))}
+        >
+          <div class="stack">
+            <div>
+              The configuration's history can undo this.{own.length > 0 && " These models go with it:"}
+              <Items of={own} />
+            </div>
+            <Affected filter={{ provider: name }} by="key" then="team" />
+          </div>
+        </FormOpener>
+      </More>
     </>
   );
 }

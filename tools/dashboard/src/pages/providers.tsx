@@ -3,11 +3,11 @@ import { ProviderWords } from "../components/cause";
 import { OneNode } from "../components/cluster";
 import { Locked } from "../components/editor";
 import { Search, searchFinds } from "../components/filters";
-import { Card, Facts, Loaded, Page } from "../components/layout";
+import { Card, Failure, Loaded, Page } from "../components/layout";
 import { Create, editColumn } from "../components/objects";
 import { type Column, ListTable, Table, actionsColumn, numberColumn, textColumn } from "../components/table";
 import { Badge, Named, State } from "../components/values";
-import { ask, change, toast } from "../lib/api";
+import { change } from "../lib/api";
 import { type ProviderEntry, useConfig } from "../lib/config";
 import type { Field } from "../lib/fields";
 import { count, counted, duration, percent } from "../lib/format";
@@ -18,19 +18,14 @@ import { credentialOf, failureText, healthOf, providerOf } from "../lib/outages"
 import { param } from "../lib/router";
 import { may, me } from "../lib/session";
 import { shortTime, zoneWords } from "../lib/zone";
+import type { Served } from "./model_forms";
 import { AddProvider, ProviderActions, credentialName } from "./provider_forms";
+import { ExposedModels, PauseProvider, TestProvider, runTest, useExposedModels } from "./provider_health";
 
 interface Connection extends Stored {
   workspace: string;
   provider: string;
   disabled: boolean;
-}
-
-interface TestResult {
-  ok: boolean;
-  status: number | null;
-  latency_ms: number;
-  error: { message: string | null } | null;
 }
 
 /** A connection's deployments have its id in place of a credential's name. */
@@ -121,12 +116,6 @@ function controls({ deployment, disabled }: Deployment) {
   );
 }
 
-async function test({ id, provider }: Connection) {
-  const result = await ask<TestResult>("POST", `/admin/connections/${id}/test`);
-  if (!result.ok) throw new Error(result.error?.message ?? `${provider} answered ${result.status}.`);
-  toast.value = `${provider} answered in ${duration(result.latency_ms)}`;
-}
-
 function Connections({ providers }: { providers: string[] }) {
   const list = useList<Connection>("/admin/connections");
   const name: Field = { path: "name", label: "Name", required: true };
@@ -157,7 +146,7 @@ function Connections({ providers }: { providers: string[] }) {
           editColumn<Connection>(
             "connection",
             [name, key, { path: "disabled", label: "Disabled", kind: "flag" }],
-            (each) => <Action label="Test" run={() => test(each)} />,
+            (each) => <Action label="Test" run={() => runTest(each.provider, `/admin/connections/${each.id}/test`)} />,
           ),
         ]}
       />
@@ -180,6 +169,7 @@ function Deployments({ rows }: { rows: Deployment[] }) {
 interface Provider {
   name: string;
   entry?: ProviderEntry; // only for the role that may read the configuration
+  served?: Served; // only for the roles that may see its address
   deployments: Deployment[];
 }
 
@@ -215,8 +205,8 @@ function ModelsOf({ name, deployments }: Provider) {
 const PROVIDER_COLUMNS: Column<Provider>[] = [
   {
     title: "Provider",
-    cell: ({ name, entry }) => (
-      <Named name={name} detail={entry && [entry.kind ?? "openai", entry.base_url].filter(Boolean).join(" · ")} />
+    cell: ({ name, entry, served }) => (
+      <Named name={name} detail={[served?.kind ?? entry?.kind, served?.base_url].filter(Boolean).join(" · ")} />
     ),
     sortBy: ({ name }) => name,
   },
@@ -249,21 +239,34 @@ export const Providers = () => (may("GET /admin/deployments") ? <AllProviders />
 function AllProviders() {
   const deployments = useGet<List<Deployment>>("/admin/deployments", 5000);
   const config = useConfig();
-  const rows = deployments.data?.data.filter(isShown) ?? [];
+  const served = useGet<List<Served>>(may("GET /admin/providers") ? "/admin/providers" : null);
+  const all = deployments.data?.data ?? [];
+  const rows = all.filter(isShown);
+  const { models, exposed, loading, error } = useExposedModels(all);
   const names = [...new Set([...config.providers.map(({ name }) => name), ...rows.map(providerOf)])];
   const providers = names.map((name) => ({
     name,
     entry: config.providers.find((each) => each.name === name),
+    served: served.data?.data.find((each) => each.name === name),
     deployments: rows.filter((each) => providerOf(each) === name),
   }));
-  const inState = (state: string) => count(rows.filter((each) => each.state === state).length);
   const finds = (each: Deployment) => searchFinds(each.deployment, titleOf(each), each.models);
   // A rejected credential takes all its deployments out, and its provider's row shows it.
   const singled = rows.filter((each) => (param("q") ? finds(each) : each.state !== "in_use" && !each.rejected));
   const actions = (provider: Provider) => (
     <>
       <ModelsOf {...provider} />
-      {config.editable && provider.entry && <ProviderActions config={config} provider={provider.entry} />}
+      {may("POST /admin/models/test") && provider.served && <TestProvider of={provider.served} models={models} />}
+      {may("POST /admin/deployments/disable") && (
+        <PauseProvider
+          name={provider.name}
+          deployments={all.filter((each) => providerOf(each) === provider.name)}
+          exposed={exposed}
+        />
+      )}
+      {config.editable && provider.entry && (
+        <ProviderActions config={config} provider={provider.entry} models={models} />
+      )}
     </>
   );
   return (
@@ -274,18 +277,11 @@ function AllProviders() {
     >
       <OneNode what="Providers, figures and breakers are those of" />
       <Locked config={config} />
-      <Loaded from={deployments}>
+      <Failure error={error ?? served.error} />
+      <Loaded from={{ ...deployments, loading: deployments.loading || served.loading || loading }}>
         {() => (
           <>
-            <Facts
-              tiles
-              of={{
-                Providers: count(names.length),
-                "Deployments in use": inState("in_use"),
-                "Open breakers": inState("breaker_open"),
-                Disabled: inState("disabled"),
-              }}
-            />
+            {models.length > 0 && <ExposedModels rows={exposed} />}
             <Card title="All providers" about={`Times are in ${zoneWords()}.`} actions={<Search />}>
               <Table<Provider>
                 label="Providers"

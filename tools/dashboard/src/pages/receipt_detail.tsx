@@ -37,6 +37,7 @@ const nonzero = (amount: Nusd) => amount !== 0n && <Money of={amount} />;
 
 function Headline({ receipt }: { receipt: Receipt }) {
   const { execution, cost, error, prompt_cache } = receipt;
+  const wait = execution.money_wait;
   return (
     <>
       <Facts
@@ -50,6 +51,13 @@ function Headline({ receipt }: { receipt: Receipt }) {
         }}
       />
       {error && <Notice tone="bad">{error.message}</Notice>}
+      {wait && (
+        <Notice tone="warn">
+          This call waited for money that other calls had reserved of its {wait.scope}'s budget. It had to reserve{" "}
+          <Money of={wait.reservation_usd} />.
+          {wait.fitting_max_tokens !== null && ` It would not have waited with max_tokens ${wait.fitting_max_tokens}.`}
+        </Notice>
+      )}
       {prompt_cache?.miss && (
         <Notice tone="warn">
           This turn missed the provider's prompt cache, which cost <Money of={prompt_cache.miss_usd} /> more.{" "}

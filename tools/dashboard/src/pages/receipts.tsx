@@ -1,4 +1,6 @@
-import { ExportCsv, FormOpener } from "../components/actions";
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { ExportCsv } from "../components/actions";
 import { Cause, Fallback } from "../components/cause";
 import { Chart } from "../components/chart";
 import { Filters, RangePicker } from "../components/filters";
@@ -7,7 +9,8 @@ import { Card, Loaded, Page } from "../components/layout";
 import { ListTable, moneyColumn, numberColumn, textColumn } from "../components/table";
 import { Badge, Named, State, Time } from "../components/values";
 import { refresh } from "../lib/api";
-import { count, duration, iso, sum } from "../lib/format";
+import type { Field } from "../lib/fields";
+import { count, duration, iso, percent, sum } from "../lib/format";
 import { useGet, useList } from "../lib/hooks";
 import { nameOf } from "../lib/names";
 import type { Receipt } from "../lib/objects";
@@ -18,6 +21,7 @@ import { zoned } from "../lib/zone";
 import { ReceiptDetail } from "./receipt_detail";
 
 const PAGE_ROWS = 50;
+const SEARCH: Field = { path: "search", label: "Search", placeholder: "Person, key, run or request id", wide: true };
 
 function Histogram({ query }: { query: Query }) {
   const histogram = useGet<{ step_seconds: number; data: { time: string; requests: number; errors: number }[] }>(
@@ -27,6 +31,7 @@ function Histogram({ query }: { query: Query }) {
     <Loaded from={histogram}>
       {({ step_seconds, data }) => (
         <Chart
+          flat
           title="Over time"
           about={`${count(sum(data, (bar) => bar.requests))} in all. A bar is ${duration(step_seconds * 1000)}; drag to zoom in.`}
           timesMs={data.map((bar) => Date.parse(bar.time))}
@@ -43,13 +48,14 @@ function Histogram({ query }: { query: Query }) {
   );
 }
 
-function outcome(receipt: Receipt) {
+function outcome(receipt: Receipt, repeats: ComponentChildren) {
   const { status, cache } = receipt;
   return (
     <div class="badges">
       <State of={status} />
       {["hit", "semantic", "shared"].includes(cache.status ?? "") && <Badge>cached</Badge>}
       <Fallback of={receipt} />
+      {repeats}
     </div>
   );
 }
@@ -66,12 +72,41 @@ function caller({ key_id, workspace, team, user, user_name }: Receipt, groups: G
   return key_id && <Named name={groups.link("key", group)} detail={detail} />;
 }
 
+const modelOf = ({ execution, routing, endpoint }: Receipt) => execution.model ?? routing.requested_model ?? endpoint;
+const cachedShare = ({ execution: { tokens } }: Receipt) => (tokens.prompt ? tokens.cached / tokens.prompt : null);
+
+/** One caller's repeats of one error stand behind the newest, until they are unfolded. One that cost money always shows. */
+function useFolded(receipts: Receipt[]) {
+  const [unfolded, setUnfolded] = useState<string[]>([]);
+  const kindOf = (each: Receipt) =>
+    JSON.stringify([each.status, each.error?.code, each.error?.scope, each.key_id, each.user, modelOf(each)]);
+  const folds = (each: Receipt) => each.error && !each.cost.total_usd && !unfolded.includes(kindOf(each));
+  const groups = Map.groupBy(receipts, (each) => (folds(each) ? kindOf(each) : each));
+  function repeats(newest: Receipt) {
+    const hidden = folds(newest) ? (groups.get(kindOf(newest))?.length ?? 1) - 1 : 0;
+    return (
+      hidden > 0 && (
+        <button
+          type="button"
+          class="repeats"
+          title="Show the same errors of this caller"
+          onClick={() => setUnfolded([...unfolded, kindOf(newest)])}
+        >
+          {count(hidden)} more
+        </button>
+      )
+    );
+  }
+  return { rows: [...groups.values()].flatMap((group) => group.slice(0, 1)), repeats };
+}
+
 export function Receipts() {
   const groups = useGroups();
-  const filters = useReceiptFilters(["model", "key", "status", "error_code", "cache", "fallback"]);
+  const filters = useReceiptFilters(["model", "status", "error_code", "cache", "fallback"]);
   const query = { ...filters.query, ...useRange() };
   const path = withQuery("/admin/receipts", query);
   const list = useList<Receipt>(withQuery(path, { limit: PAGE_ROWS }), PAGE_ROWS);
+  const { rows, repeats } = useFolded(list.rows);
   return (
     <Page
       title="Requests"
@@ -83,25 +118,12 @@ export function Receipts() {
         </>
       }
     >
-      <Filters fields={filters.fields} more={filters.more} />
+      <Filters fields={[SEARCH, ...filters.fields]} more={filters.more} />
       <Histogram query={query} />
-      <Card
-        title="Receipts"
-        actions={
-          <>
-            <FormOpener
-              label="Find by id"
-              fields={[{ path: "id", label: "Request id", placeholder: "req_…", required: true, wide: true }]}
-              submit="Open"
-              onSubmit={({ id }) => setParams({ id: String(id) })}
-            />
-            <ExportCsv path={path} name="receipts" />
-          </>
-        }
-      >
+      <Card title="Receipts" actions={<ExportCsv path={path} name="receipts" />}>
         <ListTable<Receipt>
           label="Receipts"
-          list={{ ...list, loading: list.loading || groups.loading }}
+          list={{ ...list, data: list.data && { ...list.data, data: rows }, loading: list.loading || groups.loading }}
           empty="No request matches. Try a longer range or fewer filters."
           columns={[
             {
@@ -113,15 +135,17 @@ export function Receipts() {
               ),
               sortBy: (each) => each.timestamp,
             },
-            { title: "Status", cell: outcome },
+            { title: "Status", cell: (each) => outcome(each, repeats(each)) },
             {
               title: "Error",
               cell: ({ error }) => error && <Cause of={error} />,
               sortBy: (each) => each.error?.code ?? "",
             },
-            textColumn("Model", (each) => each.execution.model ?? each.routing.requested_model ?? each.endpoint),
+            textColumn("Model", modelOf),
             { ...textColumn("Key", (each) => nameOf(each.key_id)), cell: (each) => caller(each, groups) },
             numberColumn("Tokens", (each) => each.execution.tokens.total),
+            numberColumn("Cached", cachedShare, percent),
+            numberColumn("First token", (each) => each.execution.ttft_ms, duration),
             numberColumn("Latency", (each) => each.execution.latency_ms, duration),
             moneyColumn("Cost", (each) => each.cost.total_usd),
           ]}

@@ -57,7 +57,6 @@ function RulesAndBreaker({ current, models }: { current: object; models: Model[]
       {config.editable && <ChangeReach />}
       <Locked config={config} what="They" />
       <Form
-        key={config.file.data?.version}
         fields={[...BREAKER_FIELDS, { ...rules, hint: "The first rule whose conditions are all met applies." }]}
         object={config.editable ? (config.file.data?.document?.routing ?? {}) : current}
         submit="Save"

@@ -1,26 +1,32 @@
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { ChangeReach } from "../components/cluster";
-import { Fields, Form, submitting } from "../components/form";
+import { Fields, Form, editing, submitting } from "../components/form";
 import { Card, Failure, Loaded, Notice, Page } from "../components/layout";
 import { Code } from "../components/values";
 import { ask, change, signIn } from "../lib/api";
 import { asCurl } from "../lib/curl";
+import { type Draft, useDraft } from "../lib/drafts";
 import { type Edits, applyEdits } from "../lib/fields";
 import { count } from "../lib/format";
-import { useGet, useTask } from "../lib/hooks";
-import { clientKey, secret } from "../lib/session";
+import { useGet } from "../lib/hooks";
+import { clientKey, secret, stored } from "../lib/session";
 import { type Service, type Trial, serviceFields } from "./provider_forms";
 
 type Tested = Trial & { body: object };
 
-function Provider({ services, onTrial }: { services: Service[]; onTrial: (trial?: Tested) => void }) {
-  const [edits, setEdits] = useState<Edits>({ service: services[0]?.name ?? "" });
-  const task = useTask();
-  const service = services.find(({ name }) => name === edits.service);
-  const fields = serviceFields(services, service);
+/** It outlasts a reload, and goes when its user leaves the page. */
+const firstCall = stored<{ model: string; key: string }>("first_call");
+
+function useProviderDraft(services: Service[]) {
+  const serviceOf = (edits: Edits) => services.find(({ name }) => name === edits.service) ?? services[0];
+  return useDraft("provider", (edits) => serviceFields(services, serviceOf(edits)));
+}
+
+function Provider({ draft, first, onTrial }: { draft: Draft; first?: Service; onTrial: (trial?: Tested) => void }) {
+  const { fields, edits, task } = draft;
 
   function edit(next: Edits) {
-    setEdits(next);
+    draft.onEdits(next);
     onTrial();
   }
 
@@ -28,6 +34,7 @@ function Provider({ services, onTrial }: { services: Service[]; onTrial: (trial?
     const body = applyEdits(
       fields.filter(({ path }) => edits[path]),
       edits,
+      { service: first?.name },
     );
     const trial = await ask<Trial>("POST", "/admin/setup/test", { body });
     if (!trial.ok) throw new Error(trial.error ?? "The test failed.");
@@ -36,7 +43,7 @@ function Provider({ services, onTrial }: { services: Service[]; onTrial: (trial?
 
   return (
     <form class="stack" aria-busy={task.busy} onSubmit={submitting(() => task.run(test))}>
-      <Fields fields={fields} edits={edits} error={task.error} disabled={task.busy} onEdits={edit} />
+      <Fields {...editing(draft)} disabled={task.busy} onEdits={edit} />
       <Failure error={task.error} />
       <div>
         <button class="primary" aria-disabled={task.busy}>
@@ -47,15 +54,11 @@ function Provider({ services, onTrial }: { services: Service[]; onTrial: (trial?
   );
 }
 
-function FirstCall({ model }: { model: string }) {
+function FirstCall({ of: { model, key } }: { of: { model: string; key: string } }) {
   return (
     <Card title="3. Make the first call" about="This command has a new virtual key, which cannot be shown again.">
       <Code
-        text={asCurl(
-          "/v1/chat/completions",
-          { model, messages: [{ role: "user", content: "Say hello." }] },
-          { key: clientKey.value },
-        )}
+        text={asCurl("/v1/chat/completions", { model, messages: [{ role: "user", content: "Say hello." }] }, { key })}
       />
       <p>
         <a href="/ui/live">Watch it arrive</a>, <a href="/ui/playground">try the playground</a>, or{" "}
@@ -71,7 +74,8 @@ export function Setup() {
   );
   const [trial, setTrial] = useState<Tested>();
   const [saved, setSaved] = useState(false);
-  const [done, setDone] = useState(false);
+  const draft = useProviderDraft(setup.data?.services ?? []);
+  useEffect(() => () => void (firstCall.value = undefined), []);
 
   async function save() {
     if (!saved) await ask("POST", "/admin/setup", { body: trial?.body });
@@ -79,15 +83,16 @@ export function Setup() {
     clientKey.value = (
       await change<{ secret: string }>("The provider is set up", "POST", "/admin/keys", { name: "first" })
     ).secret;
-    setDone(true);
+    firstCall.value = { model: trial?.model ?? "auto", key: clientKey.value };
+    draft.discard();
     await signIn(secret.value);
   }
 
   return (
     <Page title="Setup" about="Three steps from a provider's key to the first response.">
       <ChangeReach />
-      {done ? (
-        <FirstCall model={trial?.model ?? "auto"} />
+      {firstCall.value ? (
+        <FirstCall of={firstCall.value} />
       ) : (
         <Loaded from={setup}>
           {({ first_run, writable, reason, services }) =>
@@ -102,7 +107,7 @@ export function Setup() {
                   title="1. Test a provider's key"
                   about="The test lists the provider's models, which costs nothing."
                 >
-                  <Provider services={services} onTrial={setTrial} />
+                  <Provider draft={draft} first={services[0]} onTrial={setTrial} />
                   <small>
                     Add Vertex AI, or a provider with a cloud identity or AWS keys, on the page{" "}
                     <a href="/ui/providers">Providers</a>.

@@ -6,7 +6,7 @@ import { Locked } from "../components/editor";
 import { Form, Input } from "../components/form";
 import { Card, Facts, Notice, Page } from "../components/layout";
 import { Badge } from "../components/values";
-import { ApiError, ask, warn, warnings } from "../lib/api";
+import { ApiError, ask } from "../lib/api";
 import { type Change, type Config, changesOf, entries, pruned, useConfig } from "../lib/config";
 import { type Choice, type Field, grouped } from "../lib/fields";
 import { counted } from "../lib/format";
@@ -36,14 +36,6 @@ const SELDOM = grouped("More settings", [
   },
   { path: "replaces", label: "Earlier URL, if the same people have moved", placeholder: "None", wide: true },
 ]);
-
-/** Shows the warnings that concern sign-in. */
-async function saveIssuers(config: Config, done: string, changes: Change[]) {
-  for (const line of await config.save(done, changes)) {
-    const text = line.replace(/^.*?: warning: /, "");
-    if (/identity|issuer/.test(text) && !warnings.value.includes(text)) warn(text);
-  }
-}
 
 function useIssuerFields(hasSecret: boolean): Field[] {
   const keys = useList<Key>("/admin/keys?status=active&limit=1000").rows.filter(({ people }) => !people);
@@ -132,12 +124,6 @@ function filledIn(values: JsonObject, fields: Field[]): JsonObject {
   return filled;
 }
 
-const Cancel = ({ onDone }: { onDone: () => void }) => (
-  <button type="button" onClick={onDone}>
-    Cancel
-  </button>
-);
-
 interface Props {
   config: Config;
   issuers: Issuer[];
@@ -151,7 +137,7 @@ function NewIssuer({ config, issuers, onDone }: Props & { onDone: () => void }) 
     const values = filledIn(given, fields);
     const user_prefix = values.user_prefix ?? (issuers.length ? `${String(values.issuer)}#` : null);
     const added: Change = { op: "add", path: ISSUERS_PATH, value: pruned({ ...values, user_prefix }) };
-    await saveIssuers(config, "Added the issuer", [...keepPrefixes(issuers), added]);
+    await config.save("Added the issuer", [...keepPrefixes(issuers), added]);
     onDone();
   }
 
@@ -167,10 +153,11 @@ function NewIssuer({ config, issuers, onDone }: Props & { onDone: () => void }) 
       </Notice>
       <Form
         key={name}
+        name={name}
         fields={fields}
         object={RECIPES[name]?.values}
         submit="Add"
-        buttons={<Cancel onDone={onDone} />}
+        onCancel={onDone}
         onSubmit={add}
       />
     </>
@@ -187,7 +174,7 @@ function EditIssuer({
 
   async function save(values: JsonObject, { client_secret, forget_secret, ...patch }: JsonObject) {
     const changed = client_secret || forget_secret ? { ...patch, client_secret } : patch;
-    await saveIssuers(config, "Saved the issuer", changesOf(path, values, changed));
+    await config.save("Saved the issuer", changesOf(path, values, changed));
     onDone();
   }
 
@@ -196,7 +183,7 @@ function EditIssuer({
       fields={fields}
       object={{ ...issuer, audience: [issuer.audience ?? []].flat(), client_secret: null }}
       submit="Save"
-      buttons={<Cancel onDone={onDone} />}
+      onCancel={onDone}
       onSubmit={save}
     />
   );
@@ -232,7 +219,7 @@ function Rules({ title, rules }: { title: string; rules?: Rule[] | null }) {
 type Matches = Record<"role_rule" | "key_rule", number | null>;
 
 /** Asks the gateway what somebody with the typed claims would get. */
-function RulesTrial({ issuer }: { issuer: Issuer }) {
+function RulesTrial({ issuer, index }: { issuer: Issuer; index: number }) {
   const [matches, setMatches] = useState<Matches>();
   const claims = [...new Set([issuer.roles ?? [], issuer.keys ?? []].flat().flatMap(({ claim }) => claim ?? []))];
   const fields = claims.map((label, at): Field => ({
@@ -244,10 +231,7 @@ function RulesTrial({ issuer }: { issuer: Issuer }) {
   }));
 
   async function test(values: JsonObject) {
-    const body = {
-      ...Object.fromEntries(claims.map((claim, at) => [claim, values[`claim${at}`]])),
-      iss: issuer.issuer,
-    };
+    const body = { ...Object.fromEntries(claims.map((claim, at) => [claim, values[`claim${at}`]])), iss: index };
     setMatches(undefined);
     setMatches(await ask<Matches>("POST", "/admin/sign-in/test", { body }));
   }
@@ -256,7 +240,7 @@ function RulesTrial({ issuer }: { issuer: Issuer }) {
     at === null ? "No, since no rule matches" : `Rule ${at + 1}: ${grantOf(rules?.[at] ?? {})}`;
   return (
     <>
-      <Form fields={fields} submit="Test" onSubmit={test} />
+      <Form trial fields={fields} submit="Test" onSubmit={test} />
       {matches && (
         <Facts
           of={{
@@ -287,7 +271,7 @@ function IssuerCard({ config, issuers, issuer }: Props & { issuer: Issuer }) {
     <Card
       title={issuer.issuer}
       actions={[
-        <Opener label="Test the rules">{() => <RulesTrial issuer={issuer} />}</Opener>,
+        <Opener label="Test the rules">{() => <RulesTrial issuer={issuer} index={issuers.indexOf(issuer)} />}</Opener>,
         config.editable && actions,
       ]}
     >

@@ -8,7 +8,7 @@ import { Table, moneyColumn, numberColumn, textColumn } from "../components/tabl
 import { Figure, Money, Named, ReceiptLink, State, Time } from "../components/values";
 import { ask } from "../lib/api";
 import { useConfig } from "../lib/config";
-import type { Edits } from "../lib/fields";
+import { useDraft } from "../lib/drafts";
 import { count, iso } from "../lib/format";
 import { useList, useTask } from "../lib/hooks";
 import { getPath } from "../lib/json";
@@ -16,7 +16,7 @@ import type { Nusd } from "../lib/money";
 import type { Model } from "../lib/objects";
 import { useRange } from "../lib/ranges";
 import { param, setParams } from "../lib/router";
-import { configDraft, may } from "../lib/session";
+import { may } from "../lib/session";
 import { zoned } from "../lib/zone";
 import "../styles/settings.css";
 import { type Question, anotherModel, anotherPrice, useAnotherBudget } from "./what_if_questions";
@@ -184,18 +184,18 @@ const ABOUT: Record<Kind, string> = {
 };
 
 /** The questions about models change the configuration, so they are for the role that may read it. */
-function useKind(): [Kind, Kind[]] {
+function useKind(isEdited: boolean): [Kind, Kind[]] {
   const offered = (Object.keys(KINDS) as Kind[]).slice(may("GET /admin/config") ? 0 : 2);
-  const first = configDraft.value ? "yaml" : (offered[0] ?? "yaml");
+  const first = isEdited ? "yaml" : (offered[0] ?? "yaml");
   return [offered.find((kind) => kind === param("ask")) ?? first, offered];
 }
 
 export function WhatIf() {
-  const { file, text, edit } = useConfigText();
+  const { file, isEdited, text, edit } = useConfigText();
   const config = useConfig();
   const models = useList<Model>("/admin/models").rows;
-  const [kind, offered] = useKind();
-  const [edits, setEdits] = useState<Edits>({});
+  const [kind, offered] = useKind(isEdited);
+  const { edits, onEdits } = useDraft("what if", []);
   const questions: Record<Kind, Question> = {
     model: anotherModel(config, models, edits),
     price: anotherPrice(config, models, edits),
@@ -233,7 +233,7 @@ export function WhatIf() {
           ))}
         </div>
         <p class="muted">{ABOUT[kind]}</p>
-        <Fields fields={fields} object={object} edits={edits} error={task.error} onEdits={setEdits} />
+        <Fields fields={fields} object={object} edits={edits} error={task.error} onEdits={onEdits} />
         {kind === "yaml" && (
           <div class="short" aria-busy={file.loading}>
             <Editor text={text} onText={edit} />

@@ -136,6 +136,48 @@ export class Tab {
     await this.idle();
   }
 
+  // Clicks an item of the menu of what cannot be undone.
+  async choose(name, within) {
+    await this.click("More", within);
+    await this.click(name, within);
+  }
+
+  // The second click comes when the page has done all for the first, and must not add to `writes.count`.
+  async doubleClick(button, writes = { count: 0 }) {
+    const label = await button.textContent();
+    await button.click();
+    await this.idle();
+    const before = writes.count;
+    await this.page.mouse.down({ clickCount: 2 });
+    await this.page.mouse.up({ clickCount: 2 });
+    await this.idle();
+    assert.equal(writes.count, before, `the second click on ${label} has sent something`);
+  }
+
+  // Shows the repeats of each error on Requests.
+  async unfold() {
+    const folded = this.top.locator(".repeats");
+    while (await folded.count()) await folded.first().click();
+  }
+
+  async reload() {
+    await this.page.reload();
+    await this.idle();
+  }
+
+  // Each GET of the admin API fails, until the function that this returns is called.
+  async failReads({ afterWrite = false } = {}) {
+    let fails = !afterWrite;
+    function answer(route) {
+      const reads = route.request().method() === "GET";
+      fails ||= !reads;
+      return fails && reads ? route.fulfill({ status: 503, body: "" }) : route.fallback();
+    }
+    this.expectFailure("503");
+    await this.page.route(/\/admin\//, answer);
+    return () => this.page.unroute(/\/admin\//, answer);
+  }
+
   async press(...keys) {
     for (const key of keys) await this.page.keyboard.press(key);
     await this.idle();

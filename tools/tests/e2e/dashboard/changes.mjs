@@ -59,7 +59,7 @@ export const changes = {
       [401, 200, 0],
     );
     await tab.go("Keys");
-    await tab.click("Revoke", tab.row("checkout"));
+    await tab.choose("Revoke", tab.row("checkout"));
     await tab.click("Revoke");
     assert.equal(await statusOf(world, second), 401);
 
@@ -123,7 +123,7 @@ export const changes = {
       },
       "Create",
     );
-    await tab.click("Test");
+    await tab.click("Test", tab.card("Connections"));
     await tab.sees("south answered in");
     await tab.row("south").getByText("own-key").first().waitFor();
     assert.doesNotMatch(await tab.top.textContent(), /conn_/);
@@ -320,7 +320,7 @@ export const changes = {
     assert.match(await tab.top.locator(".diff .good").last().textContent(), /south\/down.*fallback: \["/);
     await tab.inspect("recommendations-diff");
     await tab.click("Close");
-    await tab.click("Apply", tab.card(fallback.title));
+    await tab.doubleClick(tab.card(fallback.title).getByRole("button", { name: "Apply" }));
     assert.equal(await statusOf(world, secret, chat("south/down")), 200);
     await tab.click("All");
     await tab.card(trial.title).getByText("Quality is unverified", { exact: true }).waitFor();

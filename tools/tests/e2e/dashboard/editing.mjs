@@ -111,7 +111,7 @@ export const editing = {
       await tab.sees("did not list its models");
       await tab.inspect("provider-form");
       await tab.click("Add anyway");
-      await tab.click("Delete", tab.row("unlisted"));
+      await tab.choose("Delete", tab.row("unlisted"));
       await tab.click("Delete");
       assert.deepEqual(await column(tab, "Providers", "Provider"), [
         `openaiopenai · ${url}`,
@@ -158,7 +158,7 @@ export const editing = {
       assert.doesNotMatch(stored + JSON.stringify(await admin(world, "GET", "config")), /sk-typed/);
 
       await tab.open("providers", null);
-      await tab.click("Delete", tab.row("anthropic"));
+      await tab.choose("Delete", tab.row("anthropic"));
       await tab.click("Delete");
       assert.deepEqual(
         (await admin(world, "GET", "models")).data
@@ -324,7 +324,7 @@ export const editing = {
     await admin(world, "PATCH", "config", { version: (await admin(world, "GET", "config")).version, changes });
     const before = await versions();
     await tab.open("providers");
-    await tab.click("Delete", tab.row("old"));
+    await tab.choose("Delete", tab.row("old"));
     await tab.click("Delete");
     const { data } = await admin(world, "GET", "models");
     assert.deepEqual(

@@ -121,8 +121,8 @@ export const figures = {
     const plot = tab.page.locator(".u-over");
     const { width } = await plot.boundingBox();
     await plot.dragTo(plot, {
-      sourcePosition: { x: width * 0.85, y: 50 },
-      targetPosition: { x: width * 0.95, y: 50 },
+      sourcePosition: { x: width * 0.85, y: 10 },
+      targetPosition: { x: width * 0.95, y: 10 },
       steps: 3,
     });
     await tab.page.waitForURL(/until=/);
@@ -181,11 +181,12 @@ export const figures = {
     await tab.open("balances");
     for (const [button, amount] of [
       ["Deposit", "123456789.123456789"],
-      ["Refund", "0.000000005"],
+      ["Credit back", "0.000000005"],
     ]) {
       await tab.click(button);
       await tab.submit({ "Amount (USD)": amount, Reference: button }, button);
     }
+    await tab.sees("The balance is now $123,456,789.12");
     assert.equal(await tab.fact("Balance"), "$123,456,789.123456794");
     assert.equal((await admin(world, "GET", "workspaces/default/balance")).balance_usd, 123456789123456794n);
     await tab.inspect("balances");

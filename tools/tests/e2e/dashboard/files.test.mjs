@@ -127,7 +127,7 @@ const tests = {
         "accounts.google.com.example.org",
         "login.microsoftonline.com/common",
       ].map((address) => ["a.js", `"https://${address}"`, /outside address/]),
-      ["a.js", "", /120000 bytes/, Buffer.alloc(120000)],
+      ["a.js", "", /130000 bytes/, Buffer.alloc(130000)],
     ])
       assert.match(problems([{ name, plain, brotli }]).join(), problem);
   },

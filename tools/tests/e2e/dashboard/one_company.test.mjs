@@ -19,7 +19,7 @@ models: [{ id: small, provider: cloud, price: { input: 1, output: 2 } }]
 keys: [{ name: app, secret: ${KEY} }]
 identity:
   issuers:
-    - issuer: ${issuer.url}
+    - issuer: "\${COMPANY_ISSUER:-${issuer.url}}"
       audience: tollgate
       name_claim: email
       keys: [{ claim: groups, value: search, team: search, personal_keys: 1 }]

@@ -157,8 +157,10 @@ const month = {
     const lastDay = await receiptsOf(world, `since=${new URL(asked.url()).searchParams.get("since")}`),
       shown = await tab.fact("Failed in 24 hours");
     assert.ok(
-      Math.abs(parseFloat(shown) - (100 * lastDay.filter(({ status }) => status >= 400).length) / lastDay.length) <=
-        0.051,
+      Math.abs(
+        parseFloat(shown) -
+          (100 * lastDay.filter(({ status }) => status >= 400 && status !== 402).length) / lastDay.length,
+      ) <= 0.051,
       shown,
     );
     await tab.inspect("overview-troubles");

@@ -131,6 +131,7 @@ export const reading = {
     assert.equal((await tab.table("Audit"))[0].Object, name + id);
     await tab.inspect("audit-names");
     await tab.go("Requests");
+    await tab.click("More filters");
     for (const [typed, hint] of [
       ["many1", null],
       ["many", "Several keys match"],

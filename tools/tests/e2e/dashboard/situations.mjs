@@ -242,7 +242,7 @@ export const situations = {
         await tab.sees("their latest spend may be missing: n2.");
       }
       await tab.go("Keys");
-      await tab.click("Revoke", tab.row("narrow"));
+      await tab.choose("Revoke", tab.row("narrow"));
       await tab.click("Revoke");
       await tab.sees("Revoked narrow, but these nodes have not confirmed it: n2.");
       await tab.inspect("cluster-incomplete");

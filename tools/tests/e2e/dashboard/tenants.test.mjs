@@ -107,6 +107,7 @@ const tests = {
     assert.match(await banner(tab), /The last request was refused with 404: model not found/);
     await tab.inspect("key");
     await follow(tab, "Model not found");
+    await tab.unfold();
     assert.equal(
       (await tab.table("Receipts")).length,
       failed.filter(({ error }) => error.code === "model_not_found").length,
@@ -286,7 +287,6 @@ const tests = {
     await tab.fill({ "Données Science": true });
     await tab.inspect("token-bound");
     await tab.click("Create");
-    await tab.sees("/metrics");
     const me = await (
       await fetch(`${world.base}/admin/me`, { headers: { authorization: `Bearer ${await tab.code()}` } })
     ).json();
@@ -412,7 +412,7 @@ const tests = {
     await tab.submit({ "Threshold (%)": "50" }, "Save");
     assert.equal((await admin(world, "GET", "workspaces/branch")).alerts.threshold_percent, 50);
     await tab.go("Balances");
-    assert.deepEqual([await tab.fact("Balance"), await buttons(tab.top)], ["$0.00", ["Apply"]]);
+    assert.deepEqual([await tab.fact("Balance"), await buttons(tab.top)], ["$0.00", []]);
   },
 
   ...people,

@@ -1,0 +1,292 @@
+// A page shows the state in force, and an input means what the page shows.
+import assert from "node:assert/strict";
+import { KEY, chat, eventually } from "../support/harness.mjs";
+import { openScripted } from "../support/scripted_world.mjs";
+import { admin, browserSuite } from "./browser.mjs";
+
+const PRICE = "price: { input: 1000, output: 1000 }";
+const CONFIG = `lockout: { failures: 0 }
+providers:
+  - { name: north, kind: openai_compatible, base_url: "ORIGIN/\${NORTH_PATH:-north}/v1", credentials: [{ api_key: sk-north }] }
+  - { name: south, kind: openai_compatible, base_url: ORIGIN/south/v1, credentials: [{ api_key: sk-south }] }
+models:
+  - { id: north/alone, provider: north, ${PRICE} }
+  - { id: north/covered, provider: north, fallback: [south/chat], ${PRICE} }
+  - { id: south/chat, provider: south, ${PRICE} }
+  - { id: resold, provider: south, hosted: true, ${PRICE} }
+workspaces:
+  - { id: default, users: { header: X-User }, budget: { monthly_usd: 500 } }
+  - { id: lab, display_name: The laboratory }
+teams: [{ id: web, display_name: Web shop }, { id: bench, workspace: lab }]
+keys: [{ name: app, secret: ${KEY}, team: web }]
+`;
+
+const say = (world, model, { body, ...options } = {}) =>
+  world.ask("/v1/chat/completions", { ...chat(model), max_tokens: 1, ...body }, options);
+const address = (tab) => Object.fromEntries(new URL(tab.page.url()).searchParams);
+const column = async (tab, table, title) => (await tab.table(table)).map((row) => row[title]);
+
+async function enter(tab, label, text) {
+  await tab.fill({ [label]: text });
+  await tab.press("Enter");
+}
+
+// `filters` names each column's filters, with the part of its cell that each takes. Columns without any say so.
+async function feedCells(tab, table, filters, identify) {
+  const rows = await tab.table(table),
+    titles = Object.keys(rows[0]),
+    cases = new Map();
+  assert.deepEqual(titles, Object.keys(filters));
+  for (const [at, row] of rows.entries())
+    for (const [index, title] of titles.entries())
+      for (const [label, part] of filters[title]) {
+        const cell = tab.top.locator(`table[aria-label=${table}] tbody tr`).nth(at).locator("td").nth(index);
+        const texts = part ? await cell.locator(part).allTextContents() : [row[title]];
+        for (const text of texts.filter((each) => each !== "–")) cases.set(`${label} ${text}`, [label, text, row]);
+      }
+  for (const [label, text, row] of cases.values()) {
+    await enter(tab, label, text);
+    assert.ok(await tab.top.locator("tbody").count(), `${label} finds nothing for ${text}`);
+    assert.ok((await tab.table(table)).map(identify).includes(identify(row)), `${label} misses ${text}`);
+    await tab.click("Clear");
+  }
+  return [...cases.keys()];
+}
+
+const tests = {
+  async "each cell of Requests and of Audit finds its row through its filter"(tab, world) {
+    const key = await admin(world, "POST", "keys", { name: "Night job", workspace: "lab" });
+    await admin(world, "POST", "tokens", { name: "deploy", role: "viewer" });
+    await say(world, "north/alone", { headers: { "x-user": "ada" } });
+    await world.answer(() => [400, { error: { message: "No." } }]);
+    await say(world, "south/chat", { key: key.secret });
+    await world.answer();
+    await tab.open("receipts");
+    await tab.click("More filters");
+    const [team, user] = ["small a[href*='team?']", "small a[href*='person?']"];
+    const caller = [
+      ["Key", "b"],
+      ["Search", "b"],
+      ["Team", team],
+      ["User", user],
+      ["Search", user],
+    ];
+    const none = (...titles) => Object.fromEntries(titles.map((title) => [title, []]));
+    const fed = await feedCells(
+      tab,
+      "Receipts",
+      {
+        ...none("Time (local)", "Status"),
+        ...{ Error: [["Error", "b"]], Model: [["Model"]], Key: caller },
+        ...none("Tokens", "Cached", "First token", "Latency", "Cost"),
+      },
+      (row) => row["Time (local)"] + row.Key,
+    );
+    for (const each of ["Team Web shop", "Search ada", "Search Night job"]) assert.ok(fed.includes(each), each);
+    await enter(tab, "Workspace", "The laboratory");
+    assert.deepEqual(await column(tab, "Receipts", "Key"), ["Night job"]);
+
+    await tab.go("Audit");
+    const audited = await feedCells(
+      tab,
+      "Audit",
+      {
+        ...none("Time (local)"),
+        ...{ Who: [["Who", "b"]], What: [["Action"]], Object: [["Object", "b, small"]], Workspace: [["Workspace"]] },
+        ...none("Actions"),
+      },
+      (row) => row.What + row.Object,
+    );
+    for (const each of ["Who master key", "Object Night job", "Object deploy"]) assert.ok(audited.includes(each), each);
+  },
+
+  async "Requests: one box finds a run or a request, repeats fold, and a row has its cached share"(tab, world) {
+    const usage = { prompt_tokens: 200, completion_tokens: 1, prompt_tokens_details: { cached_tokens: 150 } };
+    await world.answer(() => [
+      200,
+      { choices: [{ index: 0, message: { content: "Hi" }, finish_reason: "stop" }], usage },
+    ]);
+    const headers = { "x-user": "grace", "x-gateway-run": "refactor-7" };
+    await say(world, "north/alone", { headers });
+    for (let n = 0; n < 4; n++) await say(world, "missing", { headers: { "x-user": "grace" } });
+    await world.answer();
+    await tab.open("receipts");
+    await enter(tab, "Search", "grace");
+    assert.deepEqual(await column(tab, "Receipts", "Status"), ["4043 more", "200"]);
+    await tab.click("3 more");
+    assert.equal((await tab.table("Receipts")).length, 5);
+    await tab.click("Clear");
+    await enter(tab, "Search", "refactor-7");
+    assert.deepEqual(await column(tab, "Receipts", "Cached"), ["75%"]);
+    await enter(tab, "Search", "nobody");
+    await tab.sees("No person, key or run matches.");
+    const [{ request_id }] = (await admin(world, "GET", "receipts?run=refactor-7")).data;
+    await enter(tab, "Search", ` "${request_id}"`);
+    assert.deepEqual([address(tab).id, await tab.fact("Run")], [request_id, "refactor-7"]);
+  },
+
+  async "a secret is found with what was copied along with it"(tab) {
+    await tab.open("keys");
+    for (const pasted of [
+      `Bearer ${KEY}`,
+      `"${KEY}"`,
+      `export OPENAI_API_KEY='${KEY}'`,
+      `Authorization: Bearer ${KEY}`,
+    ]) {
+      await tab.fill({ Search: "" });
+      await tab.fill({ Search: pasted });
+      assert.match(await tab.top.locator(".banner").textContent(), /^This is the secret of the key app/, pasted);
+    }
+  },
+
+  async "a new key goes to the workspace that Keys shows, and no team takes it elsewhere"(tab) {
+    await tab.open("keys?workspace=lab");
+    await tab.click("New key");
+    assert.deepEqual(await tab.field("Team").locator("option").allTextContents(), ["None", "bench"]);
+    await tab.submit({ Name: "in the lab" }, "Create");
+    await tab.click("Close");
+    assert.equal(await tab.row("in the lab").count(), 1);
+  },
+
+  async "the playground offers the key's models, and a repeated run hits the cache"(tab, world) {
+    const settings = { name: "narrow", models: ["south/*"], cache: { cache_enabled: true } },
+      { id, secret } = await admin(world, "POST", "keys", settings);
+    await tab.open("playground");
+    await tab.top.getByText("System prompt, tools and options").click();
+    await tab.fill({ "Virtual key": secret, Prompt: "Say hello.", Stream: false, Temperature: "0" });
+    await tab.click("Run");
+    await tab.click("Run");
+    const { data } = await admin(world, "GET", `receipts?key=${id}`);
+    assert.deepEqual(
+      data.map(({ status }) => status),
+      [200, 200, 200, 200],
+    );
+    assert.deepEqual(
+      data.slice(0, 2).map(({ cache }) => cache.status),
+      ["hit", "hit"],
+    );
+  },
+
+  async "a provider whose test proves nothing is added only anyway, and the gateway's warning shows"(tab, world) {
+    const names = async () => (await admin(world, "GET", "providers")).data.map(({ name }) => name);
+    await world.answer(() => [404, { error: { message: "Not here." } }]);
+    await tab.open("providers");
+    await tab.click("Add provider");
+    await tab.submit({ Provider: ["bedrock"], "API key": "key", "Base URL": `${world.origin}/wrong` }, "Test and add");
+    await tab.sees("the test proves nothing");
+    await tab.click("Cancel");
+    assert.deepEqual(await names(), ["north", "south"]);
+    await tab.submit({ Provider: ["compatible"], Name: "lost" }, "Test and add");
+    await tab.click("Add anyway");
+    await tab.page.locator(".messages").getByText("provider lost did not list").waitFor();
+    await tab.choose("Delete", tab.row("lost"));
+    await tab.click("Delete");
+    assert.deepEqual(await names(), ["north", "south"]);
+  },
+
+  async "Providers: the address in force, a test, a pause, and who depends on one"(tab, world) {
+    const exposed = () => tab.card("Models without a healthy fallback").locator("li").allTextContents();
+    await world.answer();
+    await say(world, "north/alone");
+    await tab.open("providers");
+    const north = tab.card("All providers").locator("tr", { hasText: "north" });
+    await north.getByText(`${world.origin}/north/v1`).waitFor();
+    assert.deepEqual(await exposed(), ["north/aloneOnly at north", "south/chat, resoldOnly at south"]);
+    await world.answer();
+    await tab.click("Test", north);
+    await tab.sees("north answered in");
+    assert.deepEqual(
+      world.calls.map(({ secret }) => secret),
+      ["sk-north"],
+    );
+    await tab.choose("Delete", north);
+    assert.match(await tab.top.textContent(), /north\/alone.*north\/covered.*app · Web shop: \d+ request/);
+    await tab.inspect("provider-delete");
+    await tab.press("Escape", "Escape");
+    await tab.click("Pause", north);
+    assert.deepEqual(await tab.top.locator("li").allTextContents(), ["north/alone"]);
+    await tab.click("Pause");
+    world.calls = [];
+    const statuses = async () => [(await say(world, "north/alone")).status, (await say(world, "north/covered")).status];
+    assert.deepEqual([await statuses(), world.calls.map(({ secret }) => secret)], [[503, 200], ["sk-south"]]);
+    assert.equal((await exposed())[0], "north/aloneNo healthy provider");
+    await tab.inspect("provider-paused");
+    await tab.click("Resume", north);
+    await tab.click("Resume");
+    assert.deepEqual(await statuses(), [200, 200]);
+  },
+
+  async "Keys: a row disables at once, and Revoke names who would notice"(tab, world) {
+    const { secret } = await admin(world, "POST", "keys", { name: "in use" });
+    await say(world, "south/chat", { key: secret, headers: { "x-user": "linus", "user-agent": "claude-cli/2" } });
+    await tab.open("keys");
+    await tab.click("Disable", tab.row("in use"));
+    assert.equal((await say(world, "south/chat", { key: secret })).status, 401);
+    await tab.choose("Revoke", tab.row("in use"));
+    assert.deepEqual(await tab.top.locator("li").allTextContents(), ["linus · claude-cli: 1 request"]);
+    await tab.inspect("key-revoke");
+  },
+
+  async "Overview has the budget beside the spend, and counts its refusals apart from failures"(tab, world) {
+    const { secret } = await admin(world, "POST", "keys", { name: "poor", budget: { daily_usd: 0.000001 } });
+    for (let n = 0; n < 3; n++) assert.equal((await say(world, "south/chat", { key: secret })).status, 402);
+    await tab.open("overview");
+    const all = await admin(world, "GET", "receipts?format=jsonl"),
+      failed = all.filter(({ status }) => status >= 400 && status !== 402);
+    assert.ok(Math.abs(parseFloat(await tab.fact("Failed in 24 hours")) - (100 * failed.length) / all.length) <= 0.051);
+    const [budget, refused] = await tab.top.locator(".tiles .note").allTextContents();
+    assert.match(budget, /^\$4\d\d\.\d\d left of the monthly \$500\.00 of default$/);
+    assert.equal(refused, "Budgets refused 3 more");
+    await tab.inspect("overview-budget");
+  },
+
+  async "Keys shows the budget that binds, whose it is, and what a refused call needed"(tab, world) {
+    await admin(world, "POST", "teams", { id: "thrifty", budget: { monthly_usd: 5 } });
+    await admin(world, "POST", "keys", { name: "roomy", team: "thrifty", budget: { daily_usd: 50 } });
+    const { secret } = await admin(world, "POST", "keys", { name: "single", budget: { per_request_usd: 0.000001 } });
+    assert.equal((await say(world, "south/chat", { key: secret })).status, 402);
+    await tab.open("keys");
+    assert.match(await tab.row("roomy").textContent(), /0%\$5\.00 left of its team's monthly \$5\.00/);
+    assert.match(
+      await tab.row("single").textContent(),
+      /Its own budget for one request.*per requestThe call needed \$0\.\d/,
+    );
+    await tab.inspect("keys-binding");
+  },
+
+  async "a deposit takes a key's mark away, and the ledger shows usage as a day"(tab, world) {
+    const { secret } = await admin(world, "POST", "keys", { name: "prepaid", workspace: "lab" });
+    assert.equal((await say(world, "resold", { key: secret })).status, 402);
+    await tab.open("keys");
+    assert.match(await tab.row("prepaid").textContent(), /Refusing/);
+    await admin(world, "POST", "workspaces/lab/deposits", { amount_usd: 10, reference: "first" });
+    await tab.reload();
+    assert.doesNotMatch(await tab.row("prepaid").textContent(), /Refusing/);
+    await say(world, "resold", { key: secret });
+    await tab.open("balances?workspace=lab", null);
+    const usage = (await tab.table("Ledger")).find(({ Type }) => Type === "usage");
+    assert.match(usage["Time (local)"], /^\d{4}-\d\d-\d\d, the whole day in UTC$/);
+  },
+
+  async "a receipt names its wait for money, and the max_tokens that avoids it"(tab, world) {
+    const { id, secret } = await admin(world, "POST", "keys", { name: "tight", budget: { daily_usd: 25 } });
+    const { promise, resolve } = Promise.withResolvers(),
+      long = () => say(world, "south/chat", { key: secret, body: { max_tokens: 16000 } });
+    await world.answer(() => promise);
+    const first = long();
+    await eventually(() => world.calls.length === 1, "the first call at the provider");
+    const second = long(),
+      metrics = async () => (await fetch(`${world.base}/metrics`)).text();
+    await eventually(async () => /^tollgate_queue_requests 1$/m.test(await metrics()), "the second call's wait");
+    resolve();
+    await Promise.all([first, second]);
+    const { request_id, execution } = (await admin(world, "GET", `receipts?key=${id}`)).data.find(
+      (receipt) => receipt.execution.money_wait,
+    );
+    await tab.open(`receipts?id=${request_id}`);
+    await tab.sees(/reserved of its key's budget\. It had to reserve \$16\.\d\d\./);
+    await tab.sees(`would not have waited with max_tokens ${execution.money_wait.fitting_max_tokens}.`);
+  },
+};
+
+export const suites = [browserSuite("meaning", (build) => openScripted(build, CONFIG), tests)];
