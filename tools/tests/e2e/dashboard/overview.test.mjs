@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { chat, post } from "../support/harness.mjs";
 import { admin, browserSuite, nusd } from "./browser.mjs";
-import { TITLES, openMonth, openUnused } from "./worlds.mjs";
+import { TITLES, openBrief, openMonth, openUnused } from "./worlds.mjs";
 
 const AHEAD_MS = 5.5 * 3600e3,
   DAY_MS = 86400e3; // the browser's zone
@@ -324,4 +324,29 @@ const unused = {
   },
 };
 
-export const suites = [browserSuite("a month", openMonth, month), browserSuite("no request yet", openUnused, unused)];
+const brief = {
+  async "Cost counts expired receipts, or says that it lacks them"(tab) {
+    const { world } = tab;
+    await admin(world, "POST", `retention/sweep?confirm_date=${new Date().toISOString().slice(0, 10)}`);
+    const { total } = await admin(world, "GET", "spend");
+    assert.ok((await receiptsOf(world, "")).length < total.requests / 2);
+    const notices = (within) => within.getByText(/This is incomplete. It lacks up to [\d,]+ requests/).count();
+    await tab.open("cost?range=90d&by=model");
+    const rows = await tab.table("Breakdown");
+    assert.equal(
+      rows.reduce((sum, row) => sum + nusd(row.Spend), 0n),
+      total.spend_usd,
+    );
+    await tab.page.getByText("Spend by day (UTC)").first().waitFor();
+    const misses = tab.card("Prompt cache misses"); // The sums do not have their reasons.
+    assert.deepEqual([await notices(tab.page), await notices(misses)], [1, 1]);
+    await tab.open("cost?range=90d&by=agent", null);
+    assert.deepEqual([await notices(tab.page), await notices(misses)], [1, 0]);
+  },
+};
+
+export const suites = [
+  browserSuite("brief retention", openBrief, brief),
+  browserSuite("a month", openMonth, month),
+  browserSuite("no request yet", openUnused, unused),
+];
