@@ -8,6 +8,8 @@
 
 static int read_images(const struct json_parser *p, struct openai_media *media, struct api_problem *problem)
 {
+	static const char *const usual[] = {"auto", "low", "medium", "standard", NULL};
+	const struct slice quality = chat_member_text(p, 0, SLICE("quality"));
 	json_ref n = json_member(p, 0, SLICE("n"));
 	int64_t count = 1;
 
@@ -15,6 +17,7 @@ static int read_images(const struct json_parser *p, struct openai_media *media, 
 		return chat_refuse(problem, SLICE("invalid_value"),
 			SLICE("'n' has to be a number of images from 1 to 10."), SLICE("n"));
 	media->images = (uint32_t)count;
+	media->fine = quality.size && !slice_is_among(quality, usual);
 	media->base64 = slice_equal(chat_member_text(p, 0, SLICE("response_format")), SLICE("b64_json"));
 	return 0;
 }

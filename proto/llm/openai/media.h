@@ -17,6 +17,7 @@ struct openai_media {
 	bool measured;       /* audio_ms is the provider's word */
 	bool plain;          /* a transcription that is asked for as text, which is no JSON */
 	bool base64;         /* images that `response_format` asks for in base64 */
+	bool fine;           /* images that are asked for in a quality above medium */
 	bool events;         /* speech that is asked for as a stream of events */
 };
 

@@ -124,9 +124,10 @@ static struct usage guess_tokens(const struct payload *payload, const struct usa
 		.prompt_tokens = characters / CHARACTERS_PER_TOKEN +
 				 (uint64_t)payload->media.given_images * OPENAI_IMAGE_TOKENS_USUAL +
 				 pieces->audio_ms * HEARD_TOKENS_PER_S / MS_PER_S + 1,
-		.completion_tokens = pieces->images * OPENAI_IMAGE_TOKENS_USUAL +
-				     pieces->characters * SPEECH_TOKENS_PER_100_CHARACTERS / 100 +
-				     pieces->audio_ms * SAID_TOKENS_PER_S / MS_PER_S};
+		.completion_tokens =
+			pieces->images * (payload->media.fine ? OPENAI_IMAGE_TOKENS_MAX : OPENAI_IMAGE_TOKENS_USUAL) +
+			pieces->characters * SPEECH_TOKENS_PER_100_CHARACTERS / 100 +
+			pieces->audio_ms * SAID_TOKENS_PER_S / MS_PER_S};
 }
 
 static uint32_t narrow(uint64_t tokens)

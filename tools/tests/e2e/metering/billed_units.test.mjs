@@ -488,6 +488,19 @@ const calls = {
       assertBooked(await receiptOf(world, (await ask(world, call, mode)).id), usd, true, mode);
   },
 
+  async "an image whose stream breaks is estimated by its quality"(world) {
+    for (const [quality, tokens] of [
+      ["high", 7024],
+      ["low", 1056],
+    ]) {
+      const call = images("generations", "gpt-image-2", {}),
+        stream = sse(named("image_generation.partial_image", { b64_json: PICTURE }));
+      const answer = await ask(world, { ...call, body: { ...call.body, quality }, stream }, "stream");
+      const { cost } = await receiptOf(world, answer.id);
+      assert.ok(Math.abs(cost.total_usd - billOf("gpt-image-2", { imageOut: tokens })) < 0.0001, JSON.stringify(cost));
+    }
+  },
+
   async "file searches are booked if their stream breaks or fails"(world) {
     const [call] = BOOKED["File searches"],
       failed = named("response.failed", { response: { error: { code: "server_error", message: "No." }, output: [] } });
