@@ -34,18 +34,19 @@ void base64_encode_url(struct text *code, struct slice bytes)
 	encode(code, bytes, FIRST_DIGITS "-_", (bytes.size * 4 + 2) / 3);
 }
 
-/* -1: it is no digit. */
+#define EIGHT(c, n)                                                                                                    \
+	[c] = (n), [(c) + 1] = (n) + 1, [(c) + 2] = (n) + 2, [(c) + 3] = (n) + 3, [(c) + 4] = (n) + 4,                 \
+	[(c) + 5] = (n) + 5, [(c) + 6] = (n) + 6, [(c) + 7] = (n) + 7
+
+/* -1: it is no digit. Comparing ranges would mispredict at most digits of a compressed file. */
 static inline int digit_value(char c, bool strict_url)
 {
-	if (c >= 'A' && c <= 'Z')
-		return c - 'A';
-	if (c >= 'a' && c <= 'z')
-		return c - 'a' + 26;
-	if (c >= '0' && c <= '9')
-		return c - '0' + 52;
-	if (c == '-' || (c == '+' && !strict_url))
-		return 62;
-	return c == '_' || (c == '/' && !strict_url) ? 63 : -1;
+	static const uint8_t values_plus_one[256] = {EIGHT('A', 1), EIGHT('I', 9),
+		EIGHT('Q', 17), ['Y'] = 25, ['Z'] = 26, EIGHT('a', 27), EIGHT('i', 35),
+		EIGHT('q', 43), ['y'] = 51, ['z'] = 52,
+		EIGHT('0', 53), ['8'] = 61, ['9'] = 62, ['+'] = 63, ['-'] = 63, ['/'] = 64, ['_'] = 64};
+
+	return strict_url && (c == '+' || c == '/') ? -1 : values_plus_one[(uint8_t)c] - 1;
 }
 
 static inline struct slice decode(struct slice code, uint8_t *bytes, bool strict_url)

@@ -146,7 +146,7 @@ static void fuzz_edits(const struct json_parser *p, uint8_t seed)
 /* Whatever the bytes are: read to their end and no further, and no more tokens than they can hold. */
 static void fuzz_estimate(struct slice bytes)
 {
-	enum { FRAME_TOKENS = 3, MEDIA_TOKENS = 765 };
+	enum { FRAME_TOKENS = 3, MEDIA_TOKENS = 765, NAMED_TOKENS = 40000 }; /* the last for files and stored input */
 	char *exact = malloc(bytes.size ? bytes.size : 1);
 	uint64_t tokens;
 
@@ -154,7 +154,7 @@ static void fuzz_estimate(struct slice bytes)
 	if (bytes.size)
 		memcpy(exact, bytes.data, bytes.size);
 	tokens = estimate_request(slice_of(exact, bytes.size));
-	assert(tokens >= FRAME_TOKENS && tokens <= FRAME_TOKENS + bytes.size * MEDIA_TOKENS);
+	assert(tokens >= FRAME_TOKENS && tokens <= FRAME_TOKENS + NAMED_TOKENS + bytes.size * MEDIA_TOKENS);
 	free(exact);
 }
 
