@@ -12,7 +12,9 @@
 
 #include "core/kconfig.h"
 
+#include <fcntl.h>
 #include <malloc.h>
+#include <stdatomic.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -26,7 +28,16 @@ enum {
 	HEAP_BYTES = 64 << 20,       /* glibc's HEAP_MAX_SIZE on 64-bit machines */
 	MAPPED_ALONE_BYTES =
 		1 << 20, /* from here on an allocation for which a heap has no room is a mapping of its own */
+	SHRINKING_BYTES = 128 << 10, /* glibc shrinks a heap only when at least 64 KiB of it are freed */
+	REGROWN_BYTES = 30 << 20,    /* below the highest threshold for mappings that glibc takes */
+	HANDLES_MAX = 2048,
 };
+
+/* A small allocation in each enrolled thread's heap. Whichever thread calls realloc(), it stays in that heap. */
+static void *_Atomic handles[HANDLES_MAX];
+static atomic_uint handle_count;
+static bool is_set_up;
+static int statm = -1; /* kept open, since descriptors may run out when memory does */
 
 static bool limited; /* like the settings of malloc(), it is written once, before the first thread is made */
 
@@ -35,13 +46,20 @@ bool heap_mappings_are_limited(void)
 	return limited;
 }
 
-void heap_set_up(unsigned threads, bool mappings_limited)
+static void set_padding(int pad_bytes)
 {
-	int pad_bytes = mappings_limited ? MAPPED_ALONE_BYTES : HEAP_BYTES;
-
-	limited = mappings_limited;
 	mallopt(M_TOP_PAD, pad_bytes);
 	mallopt(M_TRIM_THRESHOLD, pad_bytes);
+}
+
+void heap_set_up(unsigned threads, bool mappings_limited)
+{
+	limited = mappings_limited;
+	is_set_up =
+		!CONFIG(SANITIZE) && !CONFIG(SANITIZE_THREADS) && !CONFIG(VALGRIND); /* these have heaps of their own */
+	if (is_set_up && statm < 0)
+		statm = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+	set_padding(mappings_limited ? MAPPED_ALONE_BYTES : HEAP_BYTES);
 	mallopt(M_MMAP_THRESHOLD, MAPPED_ALONE_BYTES);
 	mallopt(M_ARENA_MAX, (int)threads); /* by default 8 a processor, and then they are shared, with locks */
 	if (prctl(PR_SET_THP_DISABLE, 1, THP_EXCEPT_ADVISED, 0, 0) < 0)
@@ -74,4 +92,61 @@ void *heap_table(size_t bytes)
 void heap_settle(void)
 {
 	malloc_trim(0);
+}
+
+/* Heaps with little padding shrink by themselves. */
+static bool has_padded_heaps(void)
+{
+	return is_set_up && !limited;
+}
+
+void heap_enrol_thread(void)
+{
+	static _Thread_local bool is_enrolled;
+	unsigned index = has_padded_heaps() && !is_enrolled ? handle_count++ : HANDLES_MAX;
+
+	is_enrolled = true;
+	if (index < HANDLES_MAX)
+		handles[index] = malloc(1);
+}
+
+static void take_and_free_in_each(size_t bytes)
+{
+	for (unsigned i = 0; i < handle_count && i < HANDLES_MAX; i++) {
+		void *grown = handles[i] ? realloc(handles[i], bytes) : NULL,
+		     *shrunk = grown ? realloc(grown, 1) : NULL;
+
+		if (grown)
+			handles[i] = shrunk ? shrunk : grown;
+	}
+}
+
+/*
+ * malloc_trim() leaves out the end of a thread's heap, which is most of it after a peak. That goes when something is
+ * freed there while the padding is small. The heap is then grown again, untouched, so that its thread maps nothing.
+ */
+void heap_give_back(void)
+{
+	if (has_padded_heaps()) {
+		set_padding(MAPPED_ALONE_BYTES);
+		take_and_free_in_each(SHRINKING_BYTES);
+		set_padding(HEAP_BYTES);
+		mallopt(M_MMAP_THRESHOLD, REGROWN_BYTES + MAPPED_ALONE_BYTES);
+		take_and_free_in_each(REGROWN_BYTES);
+		mallopt(M_MMAP_THRESHOLD, MAPPED_ALONE_BYTES);
+	}
+	heap_settle();
+}
+
+size_t heap_resident_bytes(void)
+{
+	char line[128] = "", *at = line;
+	size_t resident_pages, shared_pages;
+
+	if (statm < 0 || pread(statm, line, sizeof(line) - 1, 0) <= 0)
+		return 0;
+	at += strcspn(line, " "); /* past the size of all mappings */
+	resident_pages = strtoull(at, &at, 10);
+	shared_pages = strtoull(at, &at, 10);
+	return resident_pages > shared_pages ? (resident_pages - shared_pages) * (size_t)sysconf(_SC_PAGESIZE) : 0;
 }

@@ -1,7 +1,7 @@
 /*
  * How the C library's allocator takes memory from the kernel. What a shard does not take from arenas and pools it takes
  * from there, and a shard makes no system call but its ring's: so each thread's heap is mapped whole, when the thread
- * first allocates, and is kept.
+ * first allocates, and only heap_give_back() shrinks it.
  */
 #ifndef CORE_HEAP_H
 #define CORE_HEAP_H
@@ -20,12 +20,22 @@ void heap_set_up(unsigned threads, bool mappings_limited);
 bool heap_mappings_are_limited(void);
 
 /*
- * A large table of zeros for start-up, aligned to a cache line, whose pages take memory only once they are used. calloc()
- * would write to all of them, since it cannot know that a padded heap is untouched. Free it with free(). NULL: no memory.
+ * A large table of zeros for start-up, aligned to a cache line, whose pages take memory only once they are used.
+ * calloc() would write to all of them, since it cannot know that a padded heap is untouched. Free it with free(). NULL:
+ * no memory.
  */
 void *heap_table(size_t bytes);
 
-/* Gives back what start-up took and freed. */
+/* Gives back what a single task, such as start-up, took and freed. */
 void heap_settle(void);
+
+/* Lets heap_give_back() reach all of the calling thread's heap. It may be repeated. */
+void heap_enrol_thread(void);
+
+/* Returns the free pages of all heaps to the kernel. For one thread, whose system calls these are. */
+void heap_give_back(void);
+
+/* The resident memory that no file backs. 0: unknown, or a sanitizer's own would be in it. */
+size_t heap_resident_bytes(void);
 
 #endif

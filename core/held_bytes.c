@@ -9,7 +9,8 @@
 enum { AMOUNT_BITS = 40 };
 
 /* Shares, in percent of what the others leave free. */
-enum { ADDRESS_PERCENT = 20, ARRIVING_PERCENT = 60, BEGUN_PERCENT = 67, ALL_TEAMS_PERCENT = 85 };
+enum { ADDRESS_PERCENT = 20, WAITING_PERCENT = 50, ARRIVING_PERCENT = 60, BEGUN_PERCENT = 67 };
+enum { ALL_TEAMS_ARRIVING_PERCENT = 85, ALL_TEAMS_BEGUN_PERCENT = 90 };
 
 #define AMOUNT_MASK ((UINT64_C(1) << AMOUNT_BITS) - 1)
 
@@ -126,12 +127,23 @@ static size_t count_for(const struct holding *holding, size_t bytes)
 {
 	size_t allowance_bytes = holding->covered_bytes - holding->counted_bytes;
 
+	bytes = MAX(bytes, holding->reserved_bytes);
 	return bytes > allowance_bytes ? roundup(bytes - allowance_bytes, HELD_GRAIN_BYTES) : 0;
 }
 
 void holding_recount(struct holding *holding)
 {
 	if (holding->bytes <= holding->covered_bytes || follow_owner(holding))
+		set_count(holding, count_for(holding, holding->bytes));
+	if (holding->turn && !holding->reserved_bytes) {
+		atomic_store(holding->turn, false);
+		holding->turn = NULL;
+	}
+}
+
+void holding_follow_owner(struct holding *holding)
+{
+	if (follow_owner(holding))
 		set_count(holding, count_for(holding, holding->bytes));
 }
 
@@ -167,13 +179,14 @@ uint64_t held_bytes_share(const struct held_bytes *table, uint64_t id)
 }
 
 /* `count_bytes` is 0 for a team's only holding, which may have any size. */
-static bool workspace_has_room(const struct holding *holding, size_t count_bytes)
+static bool workspace_has_room(const struct holding *holding, size_t count_bytes, enum held_purpose purpose)
 {
 	const _Atomic uint64_t *slot = slot_of(holding, holding->owner.workspace_id, holding->workspace_slot);
 	uint64_t own_bytes = atomic_load(slot) & AMOUNT_MASK;
 
 	return own_bytes - holding->counted_bytes + count_bytes <=
-	       percent_of(left_bytes(holding->owner.table, slot, own_bytes), ALL_TEAMS_PERCENT);
+	       percent_of(left_bytes(holding->owner.table, slot, own_bytes),
+		       purpose == HELD_BEGUN ? ALL_TEAMS_BEGUN_PERCENT : ALL_TEAMS_ARRIVING_PERCENT);
 }
 
 static bool has_room(const struct holding *holding, size_t count_bytes, enum held_purpose purpose)
@@ -187,12 +200,20 @@ static bool has_room(const struct holding *holding, size_t count_bytes, enum hel
 		return true;
 	if (holding->owner.is_address)
 		return wanted_bytes <= percent_of(free_bytes, ADDRESS_PERCENT);
+	if (holding->is_waiting)
+		return wanted_bytes <= percent_of(free_bytes, WAITING_PERCENT);
 	if (holding->owner.workspace_id &&
-		!workspace_has_room(holding, own_bytes == holding->counted_bytes ? 0 : count_bytes))
+		!workspace_has_room(holding, own_bytes == holding->counted_bytes ? 0 : count_bytes, purpose))
 		return false;
 	if (own_bytes == holding->counted_bytes)
 		return free_bytes > 0;
 	return wanted_bytes <= percent_of(free_bytes, purpose == HELD_BEGUN ? BEGUN_PERCENT : ARRIVING_PERCENT);
+}
+
+/* A reservation is an estimate, and rounding alone may exceed it. */
+static bool is_due(const struct holding *holding, size_t more_bytes)
+{
+	return holding->is_paid || holding->bytes + more_bytes <= holding->reserved_bytes + holding->reserved_bytes / 2;
 }
 
 bool holding_count_if_room(struct holding *holding, size_t more_bytes, enum held_purpose purpose)
@@ -202,11 +223,42 @@ bool holding_count_if_room(struct holding *holding, size_t more_bytes, enum held
 	if (!follow_owner(holding))
 		return true;
 	count_bytes = count_for(holding, holding->bytes + more_bytes);
-	if (more_bytes < HELD_TOTAL_BYTES_MAX && has_room(holding, count_bytes, purpose)) {
+	if (more_bytes < HELD_TOTAL_BYTES_MAX &&
+		((purpose == HELD_BEGUN && is_due(holding, more_bytes)) || has_room(holding, count_bytes, purpose))) {
 		set_count(holding, count_bytes);
 		return true;
 	}
 	set_count(holding, count_for(holding, holding->bytes)); /* they may have a new owner */
 	holding->refusal = holding->owner.is_address ? HELD_PER_ADDRESS : HELD_PER_WORKSPACE;
 	return false;
+}
+
+/* A workspace has a turn of its own while any of the total is free, so that no other's slow reader holds it up. */
+static bool take_turn(struct holding *holding)
+{
+	struct held_bytes *table = holding->owner.table;
+	uint64_t id = holding->owner.workspace_id ? holding->owner.workspace_id : holding->owner.id;
+	bool is_full = atomic_load(&table->total_bytes) >= atomic_load(&table->max_bytes);
+	atomic_bool *turn = is_full ? &table->last_turn : &table->turns[id % HELD_BUCKETS];
+
+	if (!holding->turn && !atomic_exchange(turn, true))
+		holding->turn = turn;
+	return holding->turn != NULL;
+}
+
+bool holding_reserve(struct holding *holding, size_t bytes, enum held_purpose purpose)
+{
+	bool fits;
+
+	if (bytes <= holding->reserved_bytes)
+		return true;
+	bytes = MIN(bytes, HELD_TOTAL_BYTES_MAX);
+	if (!follow_owner(holding))
+		return true;
+	fits = bytes <= holding->covered_bytes || has_room(holding, count_for(holding, bytes), purpose) ||
+	       (holding->is_paid && take_turn(holding));
+	if (fits)
+		holding->reserved_bytes = bytes;
+	set_count(holding, count_for(holding, holding->bytes));
+	return fits;
 }

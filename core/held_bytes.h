@@ -6,6 +6,9 @@
  *
  * All threads count in one table, without locks. A holding is what one request or message has, and belongs to one
  * thread at a time. It touches the table only once it outgrows its allowance.
+ *
+ * A holding may reserve bytes ahead, and is then not refused these and half as many more. One that is paid for is
+ * refused nothing, so whoever feeds it has to reserve first, and to wait if that fails.
  */
 #ifndef CORE_HELD_BYTES_H
 #define CORE_HELD_BYTES_H
@@ -25,6 +28,9 @@ struct held_bytes {
 	_Atomic uint64_t slots[HELD_BUCKETS][HELD_WAYS]; /* a part of an owner's id, and its bytes */
 	_Atomic uint64_t total_bytes, max_bytes;
 	_Atomic uint64_t *_Atomic overdrawn; /* the slot that last grew beyond the largest share, or NULL */
+	/* Set while a paid holding has its turn to exceed its share: by workspace, and for when the total is used up.
+	 */
+	atomic_bool turns[HELD_BUCKETS], last_turn;
 };
 
 struct held_owner {
@@ -42,13 +48,17 @@ enum held_refusal { HELD_NOT_REFUSED, HELD_PER_WORKSPACE, HELD_PER_ADDRESS };
 /* Zero it, then set `find_owner`, and `covered_bytes` to the allowance that is never counted. */
 struct holding {
 	size_t bytes;
-	size_t covered_bytes; /* the allowance and `counted_bytes` */
-	size_t counted_bytes; /* in `slot` */
+	size_t covered_bytes;  /* the allowance and `counted_bytes` */
+	size_t counted_bytes;  /* in `slot` */
+	size_t reserved_bytes; /* it counts as having at least these */
+	atomic_bool *turn;     /* of the table; NULL: it has none */
 	/* Asked whenever the count grows. The bytes move to another owner, and stay where they are for nobody. */
 	struct held_owner (*find_owner)(const struct holding *holding);
 	struct held_owner owner;
 	_Atomic uint64_t *slot, *workspace_slot;
 	enum held_refusal refusal; /* the latest */
+	bool is_paid;              /* what has begun is for a response that a provider bills */
+	bool is_waiting;           /* for room, so its owner has a smaller share */
 };
 
 void held_bytes_set_bound(struct held_bytes *table, uint64_t max_bytes);
@@ -58,6 +68,14 @@ bool held_bytes_get(const struct held_bytes *table, uint64_t id, uint64_t *bytes
 
 /* The most that a team may hold now and still take new requests. UINT64_MAX: the table has no bound. */
 uint64_t held_bytes_share(const struct held_bytes *table, uint64_t id);
+
+/*
+ * Lets the holding count as `bytes` in all, unless it has reserved more. False: the owner has no room. Paid holdings
+ * that lack room take turns to exceed their shares, so they cannot all wait for each other.
+ */
+bool holding_reserve(struct holding *holding, size_t bytes, enum held_purpose purpose);
+
+void holding_follow_owner(struct holding *holding); /* for when find_owner() has another answer */
 
 /* For the functions below. */
 bool holding_count_if_room(struct holding *holding, size_t more_bytes, enum held_purpose purpose);
@@ -88,8 +106,17 @@ static inline void holding_give(struct holding *holding, size_t bytes)
 		holding_recount(holding);
 }
 
+static inline void holding_unreserve(struct holding *holding)
+{
+	if (!holding->reserved_bytes)
+		return;
+	holding->reserved_bytes = 0;
+	holding_recount(holding);
+}
+
 static inline void holding_give_all(struct holding *holding)
 {
+	holding->reserved_bytes = 0;
 	holding_give(holding, holding->bytes);
 }
 

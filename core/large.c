@@ -86,6 +86,21 @@ void large_pool_fini(struct large_pool *pool)
 		munmap(pool->huge, pool->huge_bytes);
 }
 
+void large_pool_shed(struct large_pool *pool, bool all)
+{
+	uint64_t stale_at = all ? pool->takes : pool->shed_at;
+
+	for (unsigned class = 0; class < LARGE_CLASSES; class ++)
+		while (pool->free[class] && pool->used_at[class] <= stale_at)
+			munmap(pop(pool, class), class_bytes(class));
+	if (pool->huge && pool->used_at[LARGE_CLASSES] <= stale_at) {
+		munmap(pool->huge, pool->huge_bytes);
+		pool->huge = NULL;
+		pool->huge_bytes = 0;
+	}
+	pool->shed_at = pool->takes;
+}
+
 static void *take_huge(struct large_pool *pool, size_t *bytes)
 {
 	void *block = pool->huge;
@@ -126,10 +141,10 @@ void *large_take(struct large_pool *pool, size_t *bytes)
 		return NULL;
 	if (is_heap_block(*bytes))
 		return malloc(*bytes);
+	pool->used_at[class] = ++pool->takes;
 	if (class == LARGE_CLASSES)
 		return take_huge(pool, bytes);
 	*bytes = class_bytes(class);
-	pool->used_at[class] = ++pool->takes;
 	block = pool->free[class] ? pop(pool, class) : take_reserve(pool, *bytes);
 	return block ? block : map(*bytes);
 }

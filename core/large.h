@@ -22,8 +22,8 @@ enum {
 
 struct large_pool {
 	struct large_block *free[LARGE_CLASSES];
-	uint64_t used_at[LARGE_CLASSES]; /* when one of the class was last wanted, in takes */
-	uint64_t takes;
+	uint64_t used_at[LARGE_CLASSES + 1]; /* when one of the class, or a huge one, was last wanted, in takes */
+	uint64_t takes, shed_at;
 	size_t kept_bytes, kept_max_bytes;
 	char *reserve; /* what nobody has had yet */
 	size_t reserve_bytes;
@@ -33,6 +33,9 @@ struct large_pool {
 
 void large_pool_init(struct large_pool *pool, size_t kept_max_bytes);
 void large_pool_fini(struct large_pool *pool); /* blocks that are out are their owners' still */
+
+/* Gives kept blocks back to the system: all, or those of the sizes that nobody has wanted since the last time. */
+void large_pool_shed(struct large_pool *pool, bool all);
 
 /* At least *bytes, aligned to 16, not zeroed; *bytes becomes what it has. NULL when memory is out. */
 void *large_take(struct large_pool *pool, size_t *bytes);

@@ -1,6 +1,7 @@
 /* A shard in a thread of its own: its loop, from shard_start() to shard_join(). The simulation has another
  * (shard_sim.c). */
 #include "core/shard.h"
+#include "core/heap.h"
 #include "core/shard_yield.h"
 
 #include <sched.h>
@@ -30,6 +31,7 @@ static void *shard_main(void *argument)
 		abort();
 	}
 	pin(shard);
+	heap_enrol_thread();
 	shard_begin(shard);
 	while (!shard->stopping)
 		shard_turn(shard, shard_sleep(shard));

@@ -17,6 +17,7 @@
 #include "store/disk.h"
 #include "store/kv_flushes.h"
 #include "store/kv_log.h"
+#include "core/heap.h"
 #include "core/cgroup.h"
 #include "core/why.h"
 #include "store/kv_mark.h"
@@ -308,6 +309,7 @@ static int open_database(struct kv *kv, char *why, size_t why_bytes)
 
 static void on_tables_changed(void *mark)
 {
+	heap_enrol_thread(); /* it is one of RocksDB's */
 	kv_mark_manifest(mark);
 }
 
@@ -432,9 +434,19 @@ void kv_batch_close(struct kv_batch *batch)
 	free(batch);
 }
 
+/* A batch that is only cleared keeps the memory of its largest row for good. */
 void kv_batch_clear(struct kv_batch *batch)
 {
-	rocksdb_writebatch_clear(batch->rows);
+	enum { KEPT_BYTES_MAX = 4 << 20 };
+	size_t bytes;
+
+	rocksdb_writebatch_data(batch->rows, &bytes);
+	if (bytes <= KEPT_BYTES_MAX) {
+		rocksdb_writebatch_clear(batch->rows);
+		return;
+	}
+	rocksdb_writebatch_destroy(batch->rows);
+	batch->rows = rocksdb_writebatch_create();
 }
 
 /* A batch names a family by its number, which an open database tells; it stays the same when the database is opened

@@ -121,6 +121,51 @@ static void test_one_large_request_fits_an_empty_workspace(void **state)
 	assert_int_equal(table.total_bytes, 170 * MIB);
 }
 
+static void test_what_is_reserved_counts_and_cannot_be_refused(void **state)
+{
+	struct caller early = caller_of(1), others[2] = {0};
+
+	(void)state;
+	assert_true(holding_reserve(&early.held, 20 * MIB, HELD_ARRIVING));
+	assert_int_equal(fill(others, 1, HELD_BEGUN), 67);
+	assert_false(holding_reserve(&early.held, 21 * MIB, HELD_BEGUN));
+	assert_true(holding_take(&early.held, 20 * MIB, HELD_ARRIVING));
+	assert_true(holding_take(&early.held, 10 * MIB, HELD_BEGUN));
+	assert_false(holding_take(&early.held, MIB, HELD_BEGUN));
+	holding_give(&early.held, 25 * MIB);
+	assert_int_equal(bytes_of(1), 67 * MIB);
+	holding_unreserve(&early.held);
+	assert_int_equal(bytes_of(1), 52 * MIB);
+}
+
+static void test_paid_holdings_take_turns_to_exceed_their_share(void **state)
+{
+	struct caller first = caller_of(1), second = caller_of(1), others[2] = {0};
+
+	(void)state;
+	fill(others, 1, HELD_BEGUN);
+	first.held.is_paid = second.held.is_paid = true;
+	assert_true(holding_reserve(&first.held, 10 * MIB, HELD_BEGUN));
+	assert_false(holding_reserve(&second.held, 10 * MIB, HELD_BEGUN));
+	assert_true(holding_take(&second.held, MIB, HELD_BEGUN)); /* what it has in hand */
+	assert_false(holding_take(&second.held, MIB, HELD_ARRIVING));
+	assert_true(holding_reserve(&first.held, 20 * MIB, HELD_BEGUN));
+	holding_give_all(&first.held);
+	assert_true(holding_reserve(&second.held, 10 * MIB, HELD_BEGUN));
+}
+
+static void test_a_turn_that_lasts_holds_up_no_other_workspace(void **state)
+{
+	struct caller slow = caller_of(1), other = caller_of(2), hogs[2][2] = {0};
+
+	(void)state;
+	fill(hogs[0], 1, HELD_BEGUN);
+	fill(hogs[1], 2, HELD_BEGUN);
+	slow.held.is_paid = other.held.is_paid = true;
+	assert_true(holding_reserve(&slow.held, 30 * MIB, HELD_BEGUN));
+	assert_true(holding_reserve(&other.held, 30 * MIB, HELD_BEGUN));
+}
+
 static void test_an_overdraft_narrows_no_other_share(void **state)
 {
 	struct caller hog = caller_of(1), other[2] = {0};
@@ -331,6 +376,9 @@ int main(void)
 		cmocka_unit_test_setup(test_each_workspace_leaves_room_for_the_next, set_up),
 		cmocka_unit_test_setup(test_each_team_leaves_room_for_the_next_and_all_for_another_workspace, set_up),
 		cmocka_unit_test_setup(test_one_large_request_fits_an_empty_workspace, set_up),
+		cmocka_unit_test_setup(test_what_is_reserved_counts_and_cannot_be_refused, set_up),
+		cmocka_unit_test_setup(test_paid_holdings_take_turns_to_exceed_their_share, set_up),
+		cmocka_unit_test_setup(test_a_turn_that_lasts_holds_up_no_other_workspace, set_up),
 		cmocka_unit_test_setup(test_an_overdraft_narrows_no_other_share, set_up),
 		cmocka_unit_test_setup(test_an_address_has_a_small_share_until_its_key_is_known, set_up),
 		cmocka_unit_test_setup(test_an_allowance_and_nobody_are_not_counted, set_up),

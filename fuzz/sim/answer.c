@@ -403,6 +403,7 @@ static void take_comment(struct scenario *s, struct call *call, struct answer *a
 		!slice_equal(look_string(look_member(comment, "request_id")), slice_of(call->request_id, ID_BYTES)))
 		WRONG(s, call, "answers are well-formed", "the summary is malformed, or another request's");
 	note_cost(s, call, look_member(comment, "cost_usd"));
+	call->told_unstored = slice_equal(look_member(comment, "stored"), SLICE("false"));
 }
 
 /* Takes the line with an event's name off, where there is one; false when no data follow. */

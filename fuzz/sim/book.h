@@ -171,6 +171,7 @@ struct call {
 	bool decided;     /* the answer says who was to serve it: it has to have a receipt */
 	bool error_event; /* the stream ended with one */
 	bool got_done;
+	bool told_unstored; /* its summary said that the response was not stored */
 	bool told_starting; /* its error had the code `starting`, or /readyz that status */
 	unsigned status, retry_after_s;
 	unsigned output_max;                /* tokens that its provider may write; 0: any */

@@ -126,6 +126,7 @@ static __attribute__((noinline)) void hold_output(struct http_exchange *x)
 {
 	struct holding *held = &x->output_held;
 
+	held->is_paid = x->request.holding && x->request.holding->is_paid; /* its service holds back until on_drained */
 	if (!x->request.holding || holding_take(held, unsent_bytes(x) - held->bytes, HELD_BEGUN))
 		return;
 	x->output.failed = true;

@@ -98,8 +98,11 @@ void http_resume_body(struct http_request *request)
 
 	if (!passes_bytes(c) || !c->paused)
 		return;
-	if (c->phase == PHASE_BODY)
+	if (c->phase == PHASE_BODY) {
 		connection_set_deadline(c, c->server->options.body_timeout_ns);
+		/* A service that has waited at the head has lowered the limit only now. */
+		http_parser_limit_body(exchange_of(request)->parser, request->body_max_bytes);
+	}
 	resume(c);
 }
 

@@ -202,20 +202,23 @@ static void memory_out(struct http_exchange *x)
 
 static void refuse_body(struct http_exchange *x)
 {
-	enum held_refusal refusal = x->request.holding ? x->request.holding->refusal : HELD_NOT_REFUSED;
-	const struct http_problem problem = held_problem(refusal);
+	const struct holding *holding = x->request.holding;
+	LOCAL_TEXT(message, HELD_MESSAGE_BYTES);
+	struct http_problem problem;
 
-	if (refusal)
-		http_exchange_fail(x, problem.status, problem.code, problem.message);
-	else
+	if (!holding || !holding->refusal) {
 		memory_out(x);
+		return;
+	}
+	problem = held_problem(holding->refusal, holding->owner.table, &message);
+	http_exchange_fail(x, problem.status, problem.code, problem.message);
 }
 
 static size_t room_for_body(const struct http_exchange *x, size_t bytes)
 {
 	size_t capacity = MAX(x->body_capacity ? x->body_capacity * 2 : BODY_FIRST_BYTES, bytes);
 
-	if (x->request.proxied) /* it gathers only until its service has begun */
+	if (x->request.proxied || (x->request.on_hold && !x->request.trusted)) /* until its service has begun */
 		return 2 * bytes;
 	if (x->request.head.has_length && x->request.trusted && bytes >= x->request.head.content_length / TRUSTED_PARTS)
 		return (size_t)x->request.head.content_length;

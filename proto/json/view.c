@@ -46,6 +46,12 @@ struct json_parser *json_parser_open_like(const struct json_parser *other)
 	return json_parser_open(other->max_bytes);
 }
 
+void json_parser_allow(struct json_parser *p, size_t max_document_bytes)
+{
+	assert(max_document_bytes <= UINT32_MAX / 2);
+	p->max_bytes = MAX(p->max_bytes, max_document_bytes);
+}
+
 void json_parser_close(struct json_parser *p)
 {
 	if (!p)
@@ -76,7 +82,9 @@ bool json_spare_keep(struct json_parser *keeper, struct json_parser *p, unsigned
 {
 	enum { TOKENS_KEPT = 1 << 16, TEXTS_KEPT = 1 << 12 };
 
-	assert(!p->holding && !p->spare && p->max_bytes == keeper->max_bytes);
+	assert(!p->holding && !p->spare);
+	if (p->max_bytes != keeper->max_bytes)
+		return false;
 	if (p->document.size && !p->node_count) /* A failed parse may have written any number of tokens. */
 		return false;
 	if (!REUSE_MEMORY || keeper->spare_count >= count_max || p->capacity_bytes > CAPACITY_KEPT ||

@@ -25,6 +25,8 @@ struct node {
 	struct node_shard *shards;
 	struct part_server *parts; /* NULL: no cluster */
 	struct config_exchange *exchange;
+	struct node_memory *memory;          /* NULL: it is not watched */
+	uint64_t last_serial, oldest_serial; /* for the next reload's snapshot */
 };
 
 /* node_services.c. After a failure, node_close() closes what was opened. */

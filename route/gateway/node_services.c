@@ -395,6 +395,7 @@ void node_close(struct node *node)
 	free(node->gateway.services.cache_versions);
 	free(node->gateway.services.held);
 	free(node->gateway.services.mcp_lists);
+	free(node->memory);
 	if (CONFIG(CLUSTER)) {
 		cluster_close(node->gateway.services.cluster);
 		config_exchange_close(node->exchange);

@@ -14,6 +14,7 @@
 #include "route/serve/realtime/realtime.h"
 #include "route/serve/request/authenticate.h"
 #include "route/serve/request/postpone.h"
+#include "route/serve/request/room.h"
 #include "route/serve/residency/residency.h"
 #include "route/serve/websocket/client.h"
 #include "route/serve/websocket/responses.h"
@@ -182,7 +183,7 @@ static void choose_page_dialect(struct request *request)
 	if (request->route && request->route->dialect)
 		request->dialect = request->route->dialect;
 	else if (slice_starts_with(path, SLICE("/v1beta/")) ||
-		(slice_starts_with(path, SLICE("/v1/")) && request_header(request, SLICE("x-goog-api-key")).data))
+		 (slice_starts_with(path, SLICE("/v1/")) && request_header(request, SLICE("x-goog-api-key")).data))
 		request->dialect = &dialect_gemini;
 }
 
@@ -219,10 +220,10 @@ static void begin(struct request *request)
 	request->http->patient = request->route->access != ACCESS_OPEN && !request->settings->http.body_timeout_written;
 	if (CONFIG(CLUSTER) && request->worker->services->residency && forward(request))
 		return;
-	if (request->route->begin)
-		request->route->begin(request);
-	else
+	if (!request->route->begin)
 		begin_page(request);
+	else if (!request_waits_for_room(request, resume))
+		request->route->begin(request);
 }
 
 /* A request is authenticated at its head, and its body may come much later. */
@@ -237,7 +238,8 @@ static bool admin_has_ended(const struct request *request)
 static void handle(struct request *request)
 {
 	if (admin_has_ended(request)) {
-		struct api_error refusal = api_error_of(401, SLICE("invalid_api_key"), SLICE(TENANCY_ACTOR_ENDED), SLICE_NONE);
+		struct api_error refusal =
+			api_error_of(401, SLICE("invalid_api_key"), SLICE(TENANCY_ACTOR_ENDED), SLICE_NONE);
 
 		request_refuse(request, &refusal);
 		return;
@@ -368,8 +370,7 @@ static void on_drained(void *context, struct http_request *http)
 /* A call that is left may be charged by an estimate of its whole prompt, and a client can leave many at once. */
 static bool postpones_leaving(struct request *request)
 {
-	return request->http->body.size > BODY_UNCOUNTED_BYTES && request->key && 
-	       !request->identifying.waits &&
+	return request->http->body.size > BODY_UNCOUNTED_BYTES && request->key && !request->identifying.waits &&
 	       !request->offloaded && !pace_has_time(&request->worker->pace) && request_postpone(request, NULL);
 }
 
@@ -418,15 +419,36 @@ static struct ulid note_server_error(struct worker *worker, struct request *requ
 	return ulid_make(&worker->shard->rand, shard_wall_ns(worker->shard));
 }
 
+/* The HTTP server knows no settings. Returns `message` unless `code` is of a limit. */
+static struct slice name_limit(const struct http_settings *settings, const struct http_request *http, struct slice code,
+	struct slice message, struct text *named)
+{
+	bool is_general = !http || http->body_max_bytes >= settings->max_body_bytes;
+
+	if (slice_equal(code, SLICE("body_too_large")) && is_general)
+		text_append(named, "The body is larger than the ", settings->max_body_bytes,
+			" bytes of http.max_body_bytes.");
+	else if (slice_equal(code, SLICE("body_too_large")))
+		text_append(named, "The body is larger than the ", http->body_max_bytes,
+			" bytes that this path accepts. No setting raises that.");
+	else if (slice_equal(code, SLICE("head_too_large")))
+		text_append(named, message, " The limit is the ", settings->max_head_bytes,
+			" bytes of http.max_head_bytes.");
+	else if (slice_equal(code, SLICE("headers_too_many")))
+		text_append(named, message, " The limit is the ", settings->max_headers, " of http.max_headers.");
+	return named->size ? text_or(named, message) : message;
+}
+
 static void write_error(void *context, struct http_request *http, unsigned status, struct slice code,
 	struct slice message, struct text *headers, struct text *body)
 {
+	struct gateway_shard *gs = context;
+	LOCAL_TEXT(named, 256);
 	const struct api_error error = {.status = status,
 		.type = api_error_type(status),
 		.code = code,
-		.message = message,
+		.message = name_limit(&gs->snapshot->shared->settings->http, http, code, message, &named),
 		.retry_after_s = status == 503 || (http && status == 429)};
-	struct gateway_shard *gs = context;
 	struct request *request = http ? http->user : NULL;
 	const struct dialect *dialect = request ? request->dialect : &dialect_openai;
 	struct ulid id = note_server_error(&gs->calls.worker, request, status, code);

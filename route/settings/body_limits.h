@@ -4,11 +4,13 @@
 
 #include "route/settings/settings.h"
 
-/* `memory_shift` is a shard's (core/shard.h). */
-uint64_t body_limits_receiving_bytes(const struct http_settings *http, unsigned memory_shift);
+#define BODY_LIMITS_NONE (UINT64_C(1) << 60) /* parts of it may be added without overflow */
+
+/* Of arriving bodies. `memory_shift` is a shard's (core/shard.h). */
+uint64_t body_limits_receiving_bytes(const struct http_settings *http);
 uint64_t body_limits_workspace_bytes(const struct http_settings *http, unsigned memory_shift);
 
-/* Sets the largest body, the largest response and a call's memory. `memory_bytes` is the process's; 0: any amount. */
+/* Sets the largest body, the largest responses and a call's memory. `memory_bytes` is the process's; 0: any amount. */
 void body_limits_derive(struct http_settings *http, unsigned memory_shift, uint64_t memory_bytes);
 
 #endif

@@ -37,7 +37,8 @@ enum { SETTINGS_MODELS_MAX = 4096 };
 struct http_settings {
 	uint32_t max_head_bytes, max_headers;
 	uint64_t max_body_bytes, max_file_bytes;
-	uint64_t max_response_bytes, call_memory_bytes; /* derived: body_limits.h */
+	uint64_t max_response_bytes, max_vectors_bytes, call_memory_bytes; /* derived: body_limits.h */
+	uint64_t memory_wait_ns;
 	bool max_body_written, body_timeout_written;
 	bool litellm_user_headers;
 	uint32_t max_json_values;
@@ -132,7 +133,7 @@ struct settings {
 	unsigned provider_count, model_count, plan_count, workspace_count, team_count, key_count;
 	struct provider_settings *providers;
 	struct model_settings *models;
-	char *catalog_file; /* NULL: the built-in catalog alone */
+	char *catalog_file;                   /* NULL: the built-in catalog alone */
 	const struct price_list *price_lists; /* of the providers that models have */
 	struct plan_settings *plans;
 	struct workspace_settings *workspaces;

@@ -123,13 +123,15 @@ static const struct schema_field http_fields[] = {
 		"The most JSON values in a request body."),
 	ROW_INT("max_receiving_bytes", struct settings, http.max_receiving_bytes, 1024, 1ll << 40, NULL,
 		"The most bytes of request bodies above 32 KiB that a worker thread receives at once. One body alone "
-		"may exceed this limit. Unset: 256 MiB, or less under a memory limit."),
+		"may exceed this limit. Unset: only [callers' memory](operations.md#memory-held-for-callers) limits them."),
 	ROW_INT("max_receiving_bytes_per_workspace", struct settings, http.max_receiving_bytes_per_workspace, 1024,
 		1ll << 40, NULL,
 		"The part of `max_receiving_bytes` that one workspace may use. Teams that each use at most an eighth "
-		"of this limit may together exceed it by a quarter. Unset: 128 MiB, or less under a memory limit."),
+		"of this limit may together exceed it by a quarter. Unset: 128 MiB, or less under a memory limit, but only if `max_receiving_bytes` is set."),
 	ROW_INT("max_receiving_bytes_per_ip", struct settings, http.max_receiving_bytes_per_ip, 1024, 1ll << 40, NULL,
 		"One client address's part. Unset: an address has no limit of its own."),
+	ROW_MS("memory_wait_ms", struct settings, http.memory_wait_ns, 0, "45000",
+		"How long a call waits for [memory](operations.md#memory-held-for-callers) before it is refused."),
 	ROW_MS("head_timeout_ms", struct settings, http.head_timeout_ns, 1, "10000",
 		"The timeout for the request line and headers."),
 	{.name = "body_timeout_ms",

@@ -124,6 +124,8 @@ static int count_and_write(struct vault *vault, struct run added, struct run rem
 	}
 	if (rc == 0)
 		rc = kv_write(vault->kv, vault->batch, sync);
+	if (rc == 0)
+		kv_batch_clear(vault->batch); /* it may be large, and the next write may be far off */
 	if (rc < 0) {
 		memset(vault->accounts, 0, sizeof(vault->accounts));
 		return rc;

@@ -132,7 +132,7 @@ static bool end_is_explained(const struct scenario *s, const struct call *call, 
 {
 	if (progress == PROGRESS_COMPLETED)
 		return true;
-	if (call->got_done && !invariants_power_cut_may_lose(s, call))
+	if (call->got_done && !call->told_unstored && !invariants_power_cut_may_lose(s, call))
 		return false;
 	if (progress == PROGRESS_CANCELLED)
 		return call->followed;

@@ -78,3 +78,22 @@ struct slice background_stopped_row(
 	json_replace(&edits, json, json_member(json, response, SLICE("error")), error_json);
 	return json_edited_copy(&edits, row, arena);
 }
+
+struct slice background_unstored_row(struct arena *arena, struct json_parser *json, struct slice response)
+{
+	struct slice row = arena_join_padded(arena,
+		(const struct iovec[]){iovec_of(SLICE(STOPPED_LEAD)), iovec_of(response), iovec_of(SLICE("}"))}, 3);
+	struct json_edits edits;
+	json_ref object, store;
+
+	if (!row.data || json_try_parse(json, row) < 0)
+		return SLICE_NONE;
+	object = json_member(json, 0, SLICE("response"));
+	store = json_member(json, object, SLICE("store"));
+	json_edits_init(&edits);
+	if (store == JSON_NONE)
+		json_insert(&edits, json, object, SLICE("\"store\":false"));
+	else
+		json_replace(&edits, json, store, SLICE("false"));
+	return json_edited_copy(&edits, row, arena);
+}

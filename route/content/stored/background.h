@@ -27,4 +27,7 @@ struct slice background_running_row(struct arena *arena, struct slice response, 
 struct slice background_stopped_row(
 	struct arena *arena, struct json_parser *json, struct slice row, const struct api_error *error);
 
+/* The row of a complete response whose input is too large to store. It says `store: false`. Overwrites the view. */
+struct slice background_unstored_row(struct arena *arena, struct json_parser *json, struct slice response);
+
 #endif

@@ -368,7 +368,7 @@ static struct api_error error_of(const struct conversation *conversation, int er
 		return conversation_object_error(err);
 	if (err == -EINPROGRESS)
 		return api_error_of(400, SLICE("response_not_completed"),
-			SLICE("This response still runs in the background, or has failed or was cancelled."),
+			SLICE("This response still runs in the background, or has failed, was cancelled or was too large to store."),
 			SLICE("previous_response_id"));
 	if (err != -ENOENT)
 		return api_error_overloaded(SLICE("store_failed"),

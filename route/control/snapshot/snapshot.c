@@ -12,8 +12,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+static atomic_uint base_count;
+
+unsigned snapshot_base_count(void)
+{
+	return atomic_load(&base_count);
+}
+
 static void free_own(struct snapshot *snapshot)
 {
+	base_count--;
 	token_slots_give(snapshot->settings);
 	issuers_give(&snapshot->settings->access.callers);
 	deployment_view_free(snapshot->deployments);
@@ -53,6 +61,7 @@ struct snapshot *snapshot_make(struct settings *settings, struct deployments *de
 		settings_free(settings);
 		return NULL;
 	}
+	base_count++;
 	snapshot->settings = settings;
 	snapshot->settings_free = settings_free;
 	snapshot->ref = (struct settings_ref){.settings = settings, .destroy = destroy, .count = 1};
@@ -201,6 +210,8 @@ struct settings_ref *snapshot_make_version(const struct tenancy_version *version
 		.base = snapshot_borrow(base),
 		.ref = {.settings = version->settings, .destroy = destroy, .count = 1},
 		.model_index = base->model_index,
+		.serial = base->serial,
+		.oldest_serial = base->oldest_serial,
 		.tls = base->tls};
 	take_tenants(snapshot, version->tenants);
 	if (version->same_upstream)

@@ -36,6 +36,8 @@ struct snapshot {
 	struct snapshot_tls *tls;   /* NULL without CONFIG_TLS */
 	struct limit_table *limits; /* every snapshot that serves requests has one */
 	bool default_has_keys;      /* some key belongs to the workspace `default` */
+	uint64_t serial;            /* counts reloads */
+	uint64_t oldest_serial;     /* calls with an earlier one have to end, since memory is short */
 	struct settings_ref ref;
 };
 
@@ -52,6 +54,8 @@ struct settings_ref *snapshot_make_version(const struct tenancy_version *version
 
 /* Lets a snapshot from snapshot_make() serve the declared keys, without a tenancy or a store. False: out of memory. */
 bool snapshot_bind_declared(struct snapshot *snapshot, struct limit_book *book);
+
+unsigned snapshot_base_count(void); /* of those that snapshot_make() has made in this process, and that are not freed */
 
 struct snapshot *snapshot_borrow(struct snapshot *snapshot);
 void snapshot_give(struct snapshot **snapshot);

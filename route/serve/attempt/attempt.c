@@ -41,12 +41,22 @@ static void stop(struct attempt *attempt, enum deployment_outcome outcome)
 	attempt_forget_answer(attempt);
 }
 
+static bool has_other_response(const struct attempt *attempt)
+{
+	for (const struct attempt *other = attempt->payload->attempts; other; other = other->earlier)
+		if (other->committed || attempt_is_receiving(other))
+			return true;
+	return false;
+}
+
 static void stop_failed(struct attempt *attempt)
 {
 	enum deployment_outcome outcome = attempt->unwritten || timeouts_ended_early(attempt)
 						  ? DEPLOYMENT_ABANDONED
 						  : deployment_outcome_of(attempt);
 
+	if (!attempt->failure.too_large && !has_other_response(attempt))
+		attempt->request->held.is_paid = false; /* the next request has to fit again */
 	attempt->failure.provider_fault = outcome == DEPLOYMENT_FAULT;
 	stop(attempt, attempt->options.repeats && outcome == DEPLOYMENT_FAULT ? DEPLOYMENT_ABANDONED : outcome);
 	if (!attempt->unwritten)
@@ -183,6 +193,8 @@ static bool send_written(struct attempt *attempt, int err)
 		attempt->unwritten = !vectors_kept_bytes(attempt);
 		return false;
 	}
+	if (!attempt->payload->vectors_size)
+		holding_unreserve(&attempt->request->held);
 	timeouts_await_first_token(attempt);
 	attempt->connection.in_use = true;
 	request_hold(attempt->request);
@@ -378,6 +390,17 @@ static void choose_reader(struct attempt *attempt)
 	}
 }
 
+static void take_success(struct attempt *attempt)
+{
+	const struct http_head *head = &attempt->head;
+
+	attempt->request->held.is_paid = true;
+	choose_reader(attempt);
+	if (head->has_length && head->content_length >= OFFLOAD_BYTES && attempt->state == ATTEMPT_COLLECTING &&
+		head->content_length <= payload_response_bytes_max(attempt->payload))
+		attempt_await_room(attempt, head->content_length);
+}
+
 static void take_head(struct attempt *attempt)
 {
 	assert(attempt->state == ATTEMPT_SENDING);
@@ -385,7 +408,7 @@ static void take_head(struct attempt *attempt)
 	deployment_read_head(attempt);
 	provider_head_read(attempt);
 	if (body_begin(attempt) && attempt->head.status / 100 == 2)
-		choose_reader(attempt);
+		take_success(attempt);
 	attempt_report(attempt);
 }
 

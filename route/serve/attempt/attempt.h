@@ -33,7 +33,6 @@ struct attempt_sink {
 	/* Whole events in the client's dialect, or audio; valid during the call. */
 	void (*bytes)(struct attempt *attempt, struct slice bytes);
 	void (*summarize)(struct attempt *attempt, struct text *json); /* appends the value of `x-llm-gateway` */
-	bool (*may_hold)(struct attempt *attempt, size_t bytes);       /* for one large event; false fails it */
 	void (*unfinished)(struct attempt *attempt); /* it waits for attempt_go_on(): see long_answer.h */
 	void (*served)(struct attempt *attempt);     /* attempt->answer has what bytes() did not get */
 	void (*failed)(struct attempt *attempt);     /* attempt->failure says why */
@@ -71,7 +70,7 @@ enum attempt_state {
 };
 
 /* Why nothing is read from the provider. */
-enum attempt_pause { PAUSE_CLIENT = 1, PAUSE_UPLOAD = 2, PAUSE_OFFLOAD = 4, PAUSE_INFLATION = 8 };
+enum attempt_pause { PAUSE_CLIENT = 1, PAUSE_UPLOAD = 2, PAUSE_OFFLOAD = 4, PAUSE_INFLATION = 8, PAUSE_ROOM = 16 };
 
 struct attempt_answer {
 	struct slice media_type; /* of a whole response or audio; set from commit() on */
@@ -176,6 +175,7 @@ struct attempt {
 	} whole;                       /* over all its requests */
 	struct inflation *inflation;   /* NULL: the answer is not compressed */
 	struct collected collected;
+	struct answer_room *room;        /* NULL: nothing large has arrived. room.c */
 	struct vectors *vectors;         /* of embeddings */
 	struct long_answer *long_answer; /* NULL: it has taken one request so far */
 	struct attempt_recovery recovery;

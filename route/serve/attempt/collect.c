@@ -11,6 +11,7 @@
 #include "route/content/stored/conversation.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 enum { COLLECT_FIRST_BYTES = 16384, GROWTHS_MAX = 5 };
 
@@ -65,26 +66,24 @@ static bool begin_part(struct attempt *attempt, size_t least_bytes)
 	return true;
 }
 
+/* Embeddings get all the room that they are likely to need at once, which spares a copy of them. */
 static bool make_room(struct attempt *attempt, size_t more_bytes)
 {
+	const struct vectors_size *vectors = attempt->payload->vectors_size;
+	size_t capacity = capacity_for(&attempt->head, attempt->collected.body.size + more_bytes);
+
 	if (attempt->collected.capacity >= OFFLOAD_BYTES)
 		return begin_part(attempt, more_bytes);
-	return move_to_arena(attempt, capacity_for(&attempt->head, attempt->collected.body.size + more_bytes));
+	if (vectors && capacity >= OFFLOAD_BYTES && !attempt->head.has_length && !attempt->inflation &&
+		!attempt->translates)
+		capacity = MAX(capacity, vectors->likely_bytes);
+	return move_to_arena(attempt, capacity);
 }
 
 static void fail_size(struct attempt *attempt)
 {
-	attempt_fail_size(
-		attempt, FAILURE_BAD_ANSWER, SLICE("The provider's response is too large: see http.max_body_bytes."));
-}
-
-/* A response beyond the caller's share has been written all the same, so it is billed like one that is too large. */
-static void fail_memory(struct attempt *attempt)
-{
-	if (attempt->request->held.refusal)
-		attempt_fail_size(attempt, FAILURE_NO_MEMORY, SLICE_NONE);
-	else
-		attempt_fail_memory(attempt);
+	attempt_fail_limit(
+		attempt, FAILURE_BAD_ANSWER, "The provider's response", payload_response_bytes_max(attempt->payload));
 }
 
 void collect_data(struct attempt *attempt, struct slice data, struct buffer *buffer)
@@ -93,16 +92,18 @@ void collect_data(struct attempt *attempt, struct slice data, struct buffer *buf
 	size_t size = collected->body.size + data.size;
 	uint64_t whole_bytes = attempt->head.has_length ? attempt->head.content_length : collected->before_bytes + size;
 
-	if (whole_bytes > attempt->request->settings->http.max_response_bytes) {
+	if (whole_bytes > payload_response_bytes_max(attempt->payload)) {
 		fail_size(attempt);
 	} else if (collected->body.size == 0 && buffer && attempt->shard->borrowed_buffers < BUFFERS_KEPT_MAX) {
 		attempt->shard->borrowed_buffers++;
 		*collected = (struct collected){.body = data, .buffer = buffer_borrow(buffer)};
 	} else if (size > collected->capacity && !make_room(attempt, data.size)) {
-		fail_memory(attempt);
+		attempt_fail_memory(attempt);
 	} else {
 		memcpy((char *)(uintptr_t)collected->body.data + collected->body.size, data.data, data.size);
 		collected->body.size += data.size;
+		if (!attempt->head.has_length && whole_bytes >= OFFLOAD_BYTES / 2)
+			attempt_await_room(attempt, whole_bytes);
 	}
 }
 
@@ -271,7 +272,9 @@ int collect_parse(struct attempt *attempt, struct slice document)
 {
 	enum { BYTES_PER_VALUE = 4 };
 	const struct settings *settings = attempt->request->settings;
-	uint32_t values_max = (uint32_t)(settings->http.max_body_bytes / BYTES_PER_VALUE);
+	const struct vectors_size *vectors = attempt->payload->vectors_size;
+	uint32_t values_max =
+		(uint32_t)((vectors ? vectors->max_bytes : settings->http.max_body_bytes) / BYTES_PER_VALUE);
 	struct json_error error;
 
 	if (values_max < settings->http.max_json_values)
@@ -446,7 +449,7 @@ static void fail(struct attempt *attempt, int err)
 	else if (err == -EPROTO)
 		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE_NONE);
 	else
-		fail_memory(attempt);
+		attempt_fail_memory(attempt);
 }
 
 bool collect_commit(struct attempt *attempt, struct reading *reading)

@@ -244,18 +244,8 @@ static void fail_framing(struct attempt *attempt, enum sse_result result)
 		attempt_fail(attempt, FAILURE_BROKEN_STREAM,
 			SLICE("The provider's stream has a message whose checksum is wrong."));
 	else
-		events_fail_size(
-			attempt, SLICE("The provider sent an event that is too large: see http.max_body_bytes."));
-}
-
-/* Asks the sink first, since the memory of an event that spans many reads is held until the stream ends. */
-static void hold_pending(struct attempt *attempt, size_t bytes)
-{
-	if (attempt->options.sink->may_hold(attempt, bytes))
-		return;
-	attempt_fail_size(attempt, FAILURE_NO_MEMORY,
-		SLICE("Too many streams hold large events at once: see http.max_receiving_bytes and its shares. Try "
-		      "again in a moment."));
+		attempt_fail_limit(
+			attempt, FAILURE_BROKEN_STREAM, "An event of the provider's stream", event_bytes_max(attempt));
 }
 
 void events_data(struct attempt *attempt, struct slice data)
@@ -271,7 +261,7 @@ void events_data(struct attempt *attempt, struct slice data)
 			size_t pending_bytes = attempt->stream.sse.pending.size + attempt->stream.messages.pending.size;
 
 			if (pending_bytes > STREAM_EVENT_BYTES)
-				hold_pending(attempt, pending_bytes);
+				attempt_await_room(attempt, pending_bytes);
 			return;
 		}
 		if (result != SSE_EVENT)

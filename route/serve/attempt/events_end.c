@@ -5,18 +5,14 @@
 #include "route/serve/attempt/defaults.h"
 
 /* A caller can ask for an answer beyond the gateway's bounds, so that must not open a breaker. */
-void events_fail_size(struct attempt *attempt, struct slice message)
-{
-	attempt_fail_size(attempt, FAILURE_BROKEN_STREAM, message);
-}
-
 void events_fail(struct attempt *attempt, int err)
 {
 	if (err == -ENOMEM)
 		attempt_fail_memory(attempt);
 	else if (err == -E2BIG)
-		events_fail_size(attempt,
-			SLICE("The provider's stream is too long to repeat at its end, or to fit in one event."));
+		attempt_fail_limit(attempt, FAILURE_BROKEN_STREAM,
+			"The output that one event of this stream has to hold",
+			attempt->request->settings->http.max_body_bytes);
 	else
 		attempt_fail(attempt, FAILURE_BROKEN_STREAM,
 			SLICE("The provider's stream has an event that is malformed or out of place."));

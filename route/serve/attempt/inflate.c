@@ -21,7 +21,7 @@ static int measure(struct attempt *attempt, size_t max_bytes, size_t *bytes)
 		piece = text_over(memory, sizeof(memory));
 		err = gzip_inflate(attempt->inflation->gzip, &input, &piece);
 		*bytes += piece.size;
-		if (*bytes > max_bytes || *bytes > attempt->request->settings->http.max_response_bytes)
+		if (*bytes > max_bytes || *bytes > payload_response_bytes_max(attempt->payload))
 			return -EFBIG;
 	} while (!err && piece.size == sizeof(memory));
 	if (err == -ENOMEM)

@@ -30,6 +30,7 @@ void attempt_frame(const struct attempt *attempt, struct slice members, struct c
 void attempt_fail(struct attempt *attempt, enum failure_kind kind, struct slice message); /* NULL data: the kind's */
 void attempt_fail_memory(struct attempt *attempt);
 void attempt_fail_size(struct attempt *attempt, enum failure_kind kind, struct slice message);
+void attempt_fail_limit(struct attempt *attempt, enum failure_kind kind, const char *what, uint64_t max_bytes);
 void attempt_fail_http(struct attempt *attempt, enum http_failure failure, int error);
 void attempt_serve(struct attempt *attempt);
 void attempt_leave_unfinished(struct attempt *attempt); /* a request for a long answer has ended with a token */
@@ -55,6 +56,12 @@ struct event_out {
 };
 void sink_event(struct attempt *attempt, const struct event_out *event);
 struct slice sink_copy_event(struct attempt *attempt, const struct event_out *event); /* into the arena instead */
+
+/*
+ * room.c: reserves memory for a response, or an event, of so many bytes. The provider is paused while there is none,
+ * and what is in hand is taken all the same.
+ */
+void attempt_await_room(struct attempt *attempt, size_t bytes);
 
 /* deployment.c: what routing knows and learns. */
 void deployment_read_head(struct attempt *attempt);
@@ -209,7 +216,6 @@ int translate_end(struct attempt *attempt, struct slice members, struct slice *w
 
 /* events_end.c */
 void events_fail(struct attempt *attempt, int err); /* `err` is from translate.c or events_parse() */
-void events_fail_size(struct attempt *attempt, struct slice message);
 void events_pass(struct attempt *attempt, const struct translated *event);
 bool events_check_content(struct attempt *attempt); /* at the provider's end; false: the attempt has failed */
 void events_end_with(struct attempt *attempt, struct slice last);

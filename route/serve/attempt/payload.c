@@ -9,6 +9,7 @@
 #include "route/serve/attempt/form.h"
 #include "route/serve/attempt/upload.h"
 #include "route/serve/request/parameters.h"
+#include "route/serve/request/respond.h"
 #include "route/routing/deployments/allowed.h"
 #include "route/content/stored/conversation.h"
 
@@ -26,12 +27,12 @@ static struct api_error error_of_parse(struct request *request, int err, const s
 	struct text message = arena_text(&request->arena, MESSAGE_BYTES);
 
 	if (err == -E2BIG)
-		return api_error_of(413, SLICE("body_too_large"),
-			SLICE("The JSON document is larger than the gateway reads."), SLICE_NONE);
+		return request_error_too_large(request, "The request with all that the gateway adds to it");
 	if (err == -ENOMEM || message.full)
 		return api_error_no_memory();
 	if (err == -ERANGE) {
-		text_format(&message, "The body has more than %u JSON values. Send fewer in one request.",
+		text_format(&message,
+			"The body has more than the %u JSON values of http.max_json_values. Send fewer in one request.",
 			request->settings->http.max_json_values);
 		return api_error_of(413, SLICE("too_many_values"), text_slice(&message), SLICE_NONE);
 	}
@@ -222,6 +223,10 @@ bool payload_offload(struct payload *payload, request_work *work, request_work *
 
 	if (!parser)
 		return false;
+	if (payload->vectors_size &&
+		payload->vectors_size->max_bytes > payload->request->settings->http.max_response_bytes)
+		json_parser_allow(
+			parser, payload->vectors_size->max_bytes + OFFLOAD_BYTES); /* with what is added to it */
 	use_parser(payload, parser);
 	request_offload(payload->request, work, done, user);
 	return true;

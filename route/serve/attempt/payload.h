@@ -28,6 +28,12 @@ struct refused_reasoning {
 	struct slice words;                 /* of its error, which may name that part */
 };
 
+/* What a request for embeddings says of its response's size. */
+struct vectors_size {
+	size_t likely_bytes, max_bytes;
+};
+enum { VECTORS_COPIES = 2 }; /* such a response and its parsed form */
+
 struct payload {
 	struct request *request;
 	struct json_parser *json;
@@ -55,12 +61,13 @@ struct payload {
 	bool only_dropped_tools; /* as in its chat, which a stream does not keep */
 	struct openai_media media;
 	struct rerank rerank;
-	struct form *form;                 /* NULL: the body is JSON */
-	struct upload *upload;             /* NULL: the form was gathered whole */
-	struct conversation *conversation; /* NULL: it is no request of the Responses API */
-	struct attempt *attempts;          /* the attempts that were started, the latest first */
-	struct chat *chat;                 /* NULL: nobody needed it so far */
-	bool chat_current;                 /* `chat` was read from this view, and is unchanged */
+	const struct vectors_size *vectors_size; /* NULL: no large response of embeddings is expected */
+	struct form *form;                       /* NULL: the body is JSON */
+	struct upload *upload;                   /* NULL: the form was gathered whole */
+	struct conversation *conversation;       /* NULL: it is no request of the Responses API */
+	struct attempt *attempts;                /* the attempts that were started, the latest first */
+	struct chat *chat;                       /* NULL: nobody needed it so far */
+	bool chat_current;                       /* `chat` was read from this view, and is unchanged */
 	int chat_error;
 	struct api_problem problem; /* why the payload is no valid chat, or why a candidate cannot serve it */
 };
@@ -139,6 +146,15 @@ static inline bool payload_stays_on_shard(const struct payload *payload)
 {
 	return payload->body.size >= OFFLOAD_BYTES && payload_is_light(payload) &&
 	       payload->generation == json_generation(payload->json);
+}
+
+/* embeddings_size.c. Sets vectors_size from the view. False: no such response could be held, or memory is out. */
+bool payload_measure_vectors(struct payload *payload, struct api_error *refusal);
+
+static inline uint64_t payload_response_bytes_max(const struct payload *payload)
+{
+	return payload->vectors_size ? payload->vectors_size->max_bytes
+				     : payload->request->settings->http.max_response_bytes;
 }
 
 /* The request as JSON: the body, or the fields of a form. */

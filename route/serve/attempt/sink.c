@@ -24,9 +24,14 @@ void attempt_fail(struct attempt *attempt, enum failure_kind kind, struct slice 
 	attempt->state = ATTEMPT_FAILED;
 }
 
+/* A response that has begun is billed, so neither the gateway nor the client is to buy it again. */
 void attempt_fail_memory(struct attempt *attempt)
 {
 	attempt_fail(attempt, FAILURE_NO_MEMORY, SLICE_NONE);
+	if (attempt->failure.status / 100 != 2)
+		return;
+	attempt->recovery.possible = false;
+	attempt->failure.too_large = attempt->failure.only_this_call = true;
 }
 
 /*
@@ -45,6 +50,14 @@ void attempt_fail_size(struct attempt *attempt, enum failure_kind kind, struct s
 	attempt->recovery.possible = false;
 	if (payload_wants_text(attempt->payload))
 		attempt->output_bytes += unread_bytes < UNREAD_BYTES_MAX ? unread_bytes : UNREAD_BYTES_MAX;
+}
+
+void attempt_fail_limit(struct attempt *attempt, enum failure_kind kind, const char *what, uint64_t max_bytes)
+{
+	attempt_fail_size(attempt, kind,
+		arena_format(&attempt->request->arena, SLICE("The response is too large: see http.max_body_bytes."),
+			"%s is too large: see http.max_body_bytes. It may have %llu bytes.", what,
+			(unsigned long long)max_bytes));
 }
 
 static void fail_with_cause(struct attempt *attempt, const char *opening, enum http_failure failure, int error)

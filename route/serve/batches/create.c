@@ -161,7 +161,7 @@ static enum call_step after_adding(struct object_call *call)
 {
 	if (call->work.result == 0)
 		return object_tell_job(call, JOB_SENT, &call->record.id, object_serve_status);
-	call->base.error = call_error_not_stored(&call->base,
+	call->base.error = call_error_not_stored(
 		SLICE("The provider has the batch, but the gateway could not store its id. It will be billed."));
 	return leave_in_doubt(call);
 }

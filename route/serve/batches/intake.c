@@ -214,9 +214,7 @@ static enum call_step begin_line(struct intake *intake, enum split *split)
 	if (*split != SPLIT_ITEM)
 		item = splitter_rest(&intake->content);
 	if (item.size > call->base.request->settings->http.max_body_bytes)
-		return call_fail(&call->base,
-			api_error_of(413, SLICE("body_too_large"),
-				SLICE("One request of the batch is larger than http.max_body_bytes."), SLICE_NONE));
+		return call_fail(&call->base, request_error_too_large(call->base.request, "One request of the batch"));
 	if (*split != SPLIT_ITEM)
 		return CALL_NEXT;
 	splitter_lend(&intake->content);

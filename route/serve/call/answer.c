@@ -57,9 +57,9 @@ static void withhold(struct call *call)
 {
 	call->outcome = OUTCOME_FAILED;
 	call->error = call_error_not_stored(
-		call, call->receipt.stream
-			      ? SLICE("The request's receipt could not be stored, so the stream was not completed.")
-			      : SLICE("The request's receipt could not be stored, so the response was withheld."));
+		call->receipt.stream
+			? SLICE("The request's receipt could not be stored, so the stream was not completed.")
+			: SLICE("The request's receipt could not be stored, so the response was withheld."));
 	prepare_error(call);
 }
 

@@ -11,6 +11,7 @@
 #include "route/serve/request/held.h"
 #include "route/settings/body_limits.h"
 
+#include <inttypes.h>
 #include <sys/param.h>
 
 /* A refusal closes its connection, so a flood comes in waves. This outlasts the handshakes between two of them. */
@@ -58,14 +59,6 @@ bool body_share_is_crowded(const struct call *call)
 	       all->crowded_workspace == seeded_hash(0, workspace_name(call));
 }
 
-static enum call_step refuse_share(struct call *call, struct slice code, struct slice message)
-{
-	struct api_error error = api_error_of(429, code, message, SLICE_NONE);
-
-	error.retry_after_s = 1;
-	return call_refuse(call, error);
-}
-
 static bool fits_workspace(const struct call *call, uint64_t more_bytes)
 {
 	uint64_t held_bytes = tally_get(&call->shard->bodies.by_workspace, workspace_name(call));
@@ -81,7 +74,7 @@ enum lack { LACK_NONE, LACK_IN_WORKSPACE, LACK_AT_ADDRESS, LACK_IN_SHARD };
 static enum lack find_lack(const struct call *call, uint64_t more_bytes)
 {
 	const struct http_settings *http = &call->request->settings->http;
-	uint64_t shard_bytes_max = body_limits_receiving_bytes(http, call->shard->worker.shard->memory_shift);
+	uint64_t shard_bytes_max = body_limits_receiving_bytes(http);
 	struct body_shard *all = &call->shard->bodies;
 
 	if (!fits_workspace(call, more_bytes))
@@ -146,6 +139,32 @@ static enum lack end_uploads_in_the_way(const struct call *call, uint64_t more_b
 	return lack;
 }
 
+static enum call_step refuse_lack(struct call *call, enum lack lack)
+{
+	const struct http_settings *http = &call->request->settings->http;
+	const struct {
+		unsigned status;
+		const char *code, *who, *setting;
+		uint64_t max_bytes;
+	} rows[] = {
+		[LACK_IN_WORKSPACE] = {429, "receiving_per_workspace", "This workspace is sending", "_per_workspace",
+			workspace_bytes_max(call)},
+		[LACK_AT_ADDRESS] = {429, "receiving_per_ip", "This address is sending", "_per_ip",
+			http->max_receiving_bytes_per_ip},
+		[LACK_IN_SHARD] = {503, "receiving_exhausted", "The gateway is receiving", "",
+			http->max_receiving_bytes},
+	};
+	struct api_error error = api_error_of(rows[lack].status, slice_of_string(rows[lack].code),
+		arena_format(&call->request->arena, SLICE("Too many large bodies arrive at once."),
+			"%s more large bodies at once than the %" PRIu64
+			" bytes of http.max_receiving_bytes%s. Try again in a moment.",
+			rows[lack].who, rows[lack].max_bytes, rows[lack].setting),
+		SLICE_NONE);
+
+	error.retry_after_s = 1;
+	return call_refuse(call, lack == LACK_IN_SHARD ? api_error_overloaded(error.code, error.message) : error);
+}
+
 static enum call_step check_room(struct call *call, uint64_t more_bytes)
 {
 	enum lack lack = end_uploads_in_the_way(call, more_bytes);
@@ -155,17 +174,8 @@ static enum call_step check_room(struct call *call, uint64_t more_bytes)
 		if (!call->shard->overload.only_crowded) /* else it names the one that is being shed */
 			all->crowded_workspace = seeded_hash(0, workspace_name(call));
 		all->crowded_until_ns = request_now_ns(call->request) + CROWDED_NS;
-		return refuse_share(call, SLICE("receiving_per_workspace"),
-			SLICE("This workspace is sending too many large bodies at once. Try again in a moment."));
 	}
-	if (lack == LACK_AT_ADDRESS)
-		return refuse_share(call, SLICE("receiving_per_ip"),
-			SLICE("This address is sending too many large bodies at once. Try again in a moment."));
-	if (lack == LACK_IN_SHARD)
-		return call_refuse(
-			call, api_error_overloaded(SLICE("receiving_exhausted"),
-				      SLICE("The gateway is receiving too many large bodies. Try again in a moment.")));
-	return CALL_NEXT;
+	return lack ? refuse_lack(call, lack) : CALL_NEXT;
 }
 
 enum { BODY_COUNTS = 3 };

@@ -28,6 +28,8 @@ static struct api_error error_of(struct call *call, int err)
 
 	if (err == -ENOMEM)
 		return api_error_no_memory();
+	if (err == -EFBIG && call->request->http->body_max_bytes >= call->request->settings->http.max_body_bytes)
+		return request_error_too_large(call->request, "The decompressed body");
 	if (err == -EFBIG)
 		return api_error_of(413, SLICE("body_too_large"),
 			arena_format(arena, too_large, "The decompressed body may have %llu bytes at most. Send less.",

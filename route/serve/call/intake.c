@@ -118,6 +118,8 @@ enum call_step step_authenticate(struct call *call)
 	request->http->metered = request->http->trusted = true;
 	/* A refusal now would close the connection, and the client's next handshake costs more than its body does. */
 	request->http->dropping = !request->internal && !call_finds_capacity(call);
+	if (request->http->dropping)
+		holding_unreserve(&request->held);
 	revocation_watch(call);
 	return CALL_NEXT;
 }

@@ -82,6 +82,8 @@ void call_metrics_print(const struct services *services, struct text *text)
 	print_requests(shards, text);
 	metrics_print_one(text, "tollgate_requests_in_flight", METRICS_GAUGE,
 		"Requests that have begun and not ended, apart from this scrape.", in_flight ? in_flight - 1 : 0);
+	metrics_print_one(text, "tollgate_memory_waits", METRICS_GAUGE, "Calls that wait for memory.",
+		metrics_sum(shards, offsetof(struct call_shard, worker.metrics.memory_waits)));
 	metrics_print_rows(text, shards, rows, sizeof(rows) / sizeof(rows[0]));
 	metrics_print_head(text, "tollgate_guardrail_evictions_total", METRICS_COUNTER,
 		"Texts that a guardrail service had checked, and that the node forgot early for lack of room.");

@@ -215,6 +215,13 @@ void revocation_check(struct call *call)
 
 	if (cut_if_ended(call, end_of(call, key)))
 		return;
+	if (call->request->snapshot->serial < current->oldest_serial) {
+		call->error = api_error_overloaded(SLICE("out_of_memory"),
+			SLICE("This call was ended, because the configurations that open calls use fill over half of "
+			      "the gateway's memory limit."));
+		call_interrupt(call, CALL_CUT);
+		return;
+	}
 	check_at_expiry(shard, key->expires_at_ns);
 	if (check_token(call) == CALL_REFUSE || admit_again(call, current, key) == CALL_REFUSE)
 		call_interrupt(call, CALL_CUT);

@@ -27,7 +27,7 @@ struct refusal_slot {
 	uint32_t status, second, count;
 };
 
-/* Bytes of bodies that are not parsed yet, and of large events of streams: body.c. */
+/* Bytes of bodies that are not parsed yet: body.c. */
 struct body_shard {
 	uint64_t bytes;
 	struct list calls; /* that have such bytes */

@@ -39,13 +39,10 @@ static inline bool call_has_guardrails(const struct call *call)
 }
 
 /* The response was paid for, so SDKs must not send the request again. */
-static inline struct api_error call_error_not_stored(const struct call *call, struct slice message)
+static inline struct api_error call_error_not_stored(struct slice message)
 {
-	return (struct api_error){.status = 503,
-		.code = SLICE("store_not_writable"),
-		.message = message,
-		.retry_after_s = call->request->head_sent ? 0 : 1,
-		.final = true};
+	return (struct api_error){
+		.status = 503, .code = SLICE("store_not_writable"), .message = message, .final = true};
 }
 
 static inline enum call_step step_after_stored(enum stored_progress progress)
@@ -73,6 +70,15 @@ void call_uncount_socket(struct call *call);
 
 bool call_start_offload(struct call *call, call_step_function *work, call_step_function *then);
 request_work call_run_work, call_finish_work; /* for call_kind.offload; both take the call */
+
+/* ---- room.c ---- */
+
+/*
+ * For a step to return. found() follows once the call has reserved so much more memory, or lacking() after
+ * http.memory_wait_ms.
+ */
+enum call_step call_await_room(
+	struct call *call, size_t more_bytes, call_step_function *found, call_step_function *lacking);
 
 /* ---- admission.c ---- */
 

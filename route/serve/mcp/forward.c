@@ -230,6 +230,7 @@ enum call_step mcp_start_exchange(struct mcp_call *call)
 	upstream->exchange = mcp_exchange_start(
 		call->request, call->project, mcp_server_index(call), &upstream->ask, &handler, call);
 	upstream->is_running = upstream->exchange != NULL;
+	call->request->held.is_paid = upstream->is_running && mcp_is_tool_call(call);
 	return upstream->is_running ? CALL_WAIT : call_fail(&call->base, api_error_no_memory());
 }
 

@@ -136,7 +136,9 @@ static enum call_step read_message(struct call *base)
 	if (err == -ERANGE)
 		return call_refuse(
 			base, api_error_of(413, SLICE("too_many_values"),
-				      SLICE("The message has more JSON values than http.max_json_values allows."),
+				      arena_format(&request->arena, SLICE("The message has too many JSON values."),
+					      "The message has more than the %u JSON values of http.max_json_values.",
+					      request->settings->http.max_json_values),
 				      SLICE_NONE));
 	if (err)
 		return err == -EINVAL ? refuse_json(call, &json_error) : call_refuse_memory(base);

@@ -63,7 +63,8 @@ int mcp_send_to_session(struct mcp_call *call, const struct mcp_server_session *
 
 enum call_step mcp_refuse_unsent(struct mcp_call *call, int err)
 {
-	return call_refuse(&call->base, err == -EDQUOT ? held_error(HELD_PER_WORKSPACE) : api_error_no_memory());
+	return call_refuse(
+		&call->base, err == -EDQUOT ? held_error(call->request, HELD_PER_WORKSPACE) : api_error_no_memory());
 }
 
 /* ---- one request to several servers, whose failures are ignored ---- */

@@ -392,10 +392,50 @@ static void on_head(struct upstream_call *upstream)
 	}
 }
 
+static bool needs_room(const struct room_wait *room)
+{
+	struct mcp_transfer *transfer = container_of((struct room_wait *)(uintptr_t)room, struct mcp_transfer, room);
+
+	return transfer->waits_for_room = transfer->upstream.http.active;
+}
+
+static void read_on(struct room_wait *room, bool found)
+{
+	struct mcp_transfer *transfer = container_of(room, struct mcp_transfer, room);
+
+	(void)found; /* it has no deadline but the exchange's own */
+	transfer->waits_for_room = false;
+	upstream_pause(&transfer->upstream, transfer->paused);
+}
+
+/* A tool's result is paid for, so its request is refused no memory. The server is paused while there is none. */
+static void await_room(struct mcp_transfer *transfer)
+{
+	enum { MESSAGE_COPIES = 3, SMALL_BYTES = 128 * 1024 };
+	struct holding *held = transfer->arena->holding;
+	size_t bytes;
+
+	if (!held || !held->is_paid || transfer->received_bytes < SMALL_BYTES || transfer->waits_for_room)
+		return;
+	bytes = held->bytes + MESSAGE_COPIES * (transfer->document.size + transfer->events.pending.size);
+	if (holding_reserve(held, bytes, HELD_BEGUN))
+		return;
+	transfer->room = (struct room_wait){.request = container_of(held, struct request, held),
+		.bytes = bytes,
+		.purpose = HELD_BEGUN,
+		.is_needed = needs_room,
+		.end = read_on};
+	transfer->waits_for_room = true;
+	upstream_pause(&transfer->upstream, true);
+	room_wait_start(&transfer->room);
+}
+
 static void on_data(struct upstream_call *upstream, struct slice data)
 {
 	struct mcp_transfer *transfer = transfer_of(upstream);
 
+	transfer->received_bytes += data.size;
+	await_room(transfer);
 	if (transfer->is_stream)
 		take_events(transfer, data);
 	else
@@ -578,7 +618,7 @@ void mcp_transfer_start(struct mcp_transfer *transfer, const struct mcp_outgoing
 void mcp_transfer_pause(struct mcp_transfer *transfer, bool paused)
 {
 	transfer->paused = paused;
-	upstream_pause(&transfer->upstream, paused);
+	upstream_pause(&transfer->upstream, paused || transfer->waits_for_room);
 }
 
 void mcp_transfer_init(struct mcp_transfer *transfer, struct mcp_server *server, struct arena *arena,

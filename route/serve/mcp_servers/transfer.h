@@ -3,6 +3,7 @@
 #define ROUTE_SERVE_MCP_SERVERS_TRANSFER_H
 
 #include "proto/http/sse.h"
+#include "route/serve/request/room.h"
 #include "route/serve/mcp_servers/channel.h"
 #include "route/serve/upstream/upstream.h"
 
@@ -62,6 +63,9 @@ struct mcp_transfer {
 	uint64_t look_ns;
 	uint64_t generation; /* of the view, when it held `document` */
 	bool *stopped;       /* tells a loop over events to leave the transfer alone */
+	struct room_wait room;
+	uint64_t received_bytes;
+	bool waits_for_room; /* `room` is in use */
 	bool is_stream, has_response, has_bad_event, is_redirected, paused;
 };
 

@@ -75,7 +75,8 @@ static struct api_error invite_retry(struct model_call *call, struct api_error e
 	struct text message;
 
 	if (!error.failure.data || !failure || failure->only_this_call || failure->too_large ||
-		failure->kind == FAILURE_CREDENTIAL || (error.status < 500 && error.status != 429) ||
+		(error.final && error.status == 503) || failure->kind == FAILURE_CREDENTIAL ||
+		(error.status < 500 && error.status != 429) ||
 		memmem(error.message.data, error.message.size, "Try again", strlen("Try again")))
 		return error;
 	message = arena_text(&call->request->arena, error.message.size + advice.size);

@@ -164,11 +164,6 @@ static void on_summarize(struct attempt *attempt, struct text *json)
 		call->bill.summary = slice_after(text_slice(json), from);
 }
 
-static bool on_may_hold(struct attempt *attempt, size_t bytes)
-{
-	return body_hold(attempt->options.user, bytes);
-}
-
 static void on_ended(struct attempt *attempt)
 {
 	struct model_call *call = attempt->options.user;
@@ -189,7 +184,6 @@ static const struct attempt_sink sink = {
 	.commit = on_commit,
 	.bytes = on_bytes,
 	.summarize = on_summarize,
-	.may_hold = on_may_hold,
 	.unfinished = on_ended,
 	.served = on_ended,
 	.failed = on_ended,

@@ -27,6 +27,8 @@ static enum call_step queue(struct call *base)
 	struct model_call *call = model_call_of(base);
 	enum call_step next = step_queue(base);
 
+	if (next == CALL_WAIT)
+		holding_unreserve(&call->request->held);
 	if (next == CALL_WAIT && call->cache)
 		cache_leave_flight(call);
 	return next;
@@ -128,7 +130,7 @@ const struct call_step_row model_call_steps[CALL_DONE] = {
 	   shape. */
 	[CALL_KEEP_TURN] = {step_keep_turn, step_turn_stored, TO(FAIL)},
 	/* The turn is added to the object of /v1/conversations that it names. */
-	[CALL_EXTEND_CONVERSATION] = {step_extend_conversation, step_conversation_replied, TO(FAIL)},
+	[CALL_EXTEND_CONVERSATION] = {step_extend_conversation, step_conversation_replied, TO(KEEP_REPLAY)},
 	/* The response is stored for its Idempotency-Key. If that fails, it is still sent and the key is freed. */
 	[CALL_KEEP_REPLAY] = {step_model_keep_replay, step_go_on, 0},
 	/* The receipt becomes as durable as promised, and reservations are settled. */

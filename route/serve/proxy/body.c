@@ -14,7 +14,8 @@ enum { WINDOW_BYTES = 64 * 1024 };
 enum call_step proxy_refuse_large_body(struct proxy_call *call)
 {
 	struct slice message = arena_format(&call->base.request->arena, SLICE("The body is too large."),
-		"The body is larger than the %" PRIu64 " bytes that this route accepts.", call->route->max_body_bytes);
+		"The body is larger than the %" PRIu64 " bytes of this route's max_body_bytes.",
+		call->route->max_body_bytes);
 
 	return call_refuse(&call->base, api_error_of(413, SLICE("body_too_large"), message, SLICE_NONE));
 }

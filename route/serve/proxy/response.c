@@ -63,6 +63,7 @@ bool proxy_response_begin(struct proxy_call *call)
 	if (call->base.response.headers.full)
 		return api_error_refuse_memory(&call->base.error);
 	call->base.request->status = head->status;
+	call->base.request->held.is_paid = head->status / 100 == 2; /* a slow client pauses the upstream */
 	if (head->status == 101)
 		return upgrade(call);
 	if (has_body && !head->has_length) {

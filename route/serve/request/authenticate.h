@@ -23,6 +23,10 @@ enum identity {
 typedef void request_resume(struct request *request);
 enum identity request_identify(struct request *request, request_resume *resume);
 
+/* For another wait before a request's handler begins. The second is not for a request that is gone. */
+void request_begin_wait(struct request *request);
+void request_end_wait(struct request *request, request_resume *resume);
+
 /*
  * Whether the caller may use the request's route. Sets request->key and ->workspace, or ->admin.token. A key that lacks
  * nothing but the scope, or whose user is disabled, is set although it is refused, so that its refusal leaves a

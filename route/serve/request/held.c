@@ -19,6 +19,12 @@ struct held_owner request_find_owner(const struct holding *held)
 
 	if (request->admin.token || request->master_key)
 		return (struct held_owner){.table = NULL};
+	if (key && held->is_waiting) { /* apart, or those who wait could take the very room that they wait for */
+		struct held_owner owner = workspace_held_owner(services, key->workspace);
+
+		owner.id = seeded_hash(owner.id, SLICE(" waiting"));
+		return owner;
+	}
 	if (key)
 		return team_held_owner(services, key);
 	if (request->gone || !request->client || !services->lockout)
@@ -34,19 +40,33 @@ bool request_hold_in_crowd(struct request *request)
 
 /* ---- refusals and metrics ---- */
 
-struct api_error held_error(enum held_refusal refusal)
+struct api_error held_error(struct request *request, enum held_refusal refusal)
 {
-	const struct http_problem problem = held_problem(refusal);
+	struct text message = arena_text(&request->arena, HELD_MESSAGE_BYTES);
+	const struct http_problem problem = held_problem(refusal, request->worker->services->held, &message);
 	struct api_error error = api_error_of(problem.status, problem.code, problem.message, SLICE_NONE);
 
 	error.retry_after_s = 1;
 	return error;
 }
 
-void request_explain_error(const struct request *request, struct api_error *error)
+void request_explain_error(struct request *request, struct api_error *error)
 {
-	if (request->held.refusal && slice_equal(error->message, SLICE(API_NO_MEMORY_MESSAGE)))
-		*error = held_error(request->held.refusal);
+	bool is_paid = request->held.is_paid || error->final;
+
+	if (!slice_equal(error->message, SLICE(API_NO_MEMORY_MESSAGE)))
+		return;
+	if (request->held.refusal && !is_paid) {
+		*error = held_error(request, request->held.refusal);
+		return;
+	}
+	error->message = arena_format(&request->arena,
+		is_paid ? SLICE("The gateway is out of memory.") : error->message,
+		"The gateway is out of memory, or this call needs more than the %zu MiB that the gateway's memory limit "
+		"leaves for one call. %s",
+		request->arena.max_bytes >> 20, is_paid ? "The provider has answered it." : "Try again in a moment.");
+	error->final = is_paid;
+	error->retry_after_s = is_paid ? 0 : error->retry_after_s;
 }
 
 void held_metrics_print(const struct services *services, const struct snapshot *snapshot, struct text *text)

@@ -35,17 +35,21 @@ static inline struct held_owner team_held_owner(const struct services *services,
 
 bool request_hold_in_crowd(struct request *request); /* for the next function */
 
-/* Call once the key is known. False: the workspace has no room even for a small request. */
-static inline bool request_hold_first_bytes(struct request *request)
+static inline bool request_is_in_crowd(const struct request *request)
 {
-	return metric_get(&request->worker->metrics.in_flight) <= REQUESTS_WITH_ALLOWANCE ||
-	       request_hold_in_crowd(request);
+	return metric_get(&request->worker->metrics.in_flight) > REQUESTS_WITH_ALLOWANCE;
 }
 
-struct api_error held_error(enum held_refusal refusal);
+/* Call once the key is known. False: the request has waited for room in vain, or there is none even for a small one. */
+static inline bool request_hold_first_bytes(struct request *request)
+{
+	return !request->held.refusal && (!request_is_in_crowd(request) || request_hold_in_crowd(request));
+}
 
-/* Replaces an error for lack of memory, if the cause was the caller's share. */
-void request_explain_error(const struct request *request, struct api_error *error);
+struct api_error held_error(struct request *request, enum held_refusal refusal);
+
+/* Lets an error for lack of memory name its limit. If the call was paid for, it invites no retry. */
+void request_explain_error(struct request *request, struct api_error *error);
 
 void held_metrics_print(const struct services *services, const struct snapshot *snapshot, struct text *text);
 

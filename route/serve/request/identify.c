@@ -55,8 +55,7 @@ static struct waiter *make_waiter(struct request *request, request_resume *resum
 	return waiter;
 }
 
-/* Holds the request until end_wait(). */
-static void begin_wait(struct request *request)
+void request_begin_wait(struct request *request)
 {
 	static const struct request_events events = {
 		.body = bound_body, .broken = page_broken, .done = page_done, .freed = page_freed};
@@ -67,6 +66,19 @@ static void begin_wait(struct request *request)
 		request->http->body_max_bytes = request->route->body_bytes_max;
 	request->events = &events;
 	request->identifying.waits = request->identifying.has_waited = true;
+}
+
+void request_end_wait(struct request *request, request_resume *resume)
+{
+	request->identifying.waits = request->http->metered = false;
+	request->events = NULL;
+	resume(request);
+}
+
+/* Holds the request until end_wait(). */
+static void begin_wait(struct request *request)
+{
+	request_begin_wait(request);
 	request_hold(request);
 }
 
@@ -74,11 +86,8 @@ static void end_wait(const struct waiter *waiter)
 {
 	struct request *request = waiter->request;
 
-	if (!request->gone) {
-		request->identifying.waits = request->http->metered = false;
-		request->events = NULL;
-		waiter->resume(request);
-	}
+	if (!request->gone)
+		request_end_wait(request, waiter->resume);
 	request_release(request);
 }
 

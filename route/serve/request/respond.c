@@ -110,6 +110,19 @@ void respond_no_memory(struct http_request *http, const struct dialect *dialect)
 	http_respond(http, 503, SLICE("Content-Type: application/json\r\nRetry-After: 1\r\n"), text_slice(&body));
 }
 
+/* The provider has billed the response, so SDKs must not send the request again. */
+static void respond_paid_without_memory(struct request *request)
+{
+	struct api_error error = api_error_no_memory();
+	LOCAL_TEXT(body, 512);
+
+	error.message = SLICE("The gateway is out of memory. The provider has answered this call.");
+	error.retry_after_s = 0;
+	print_error(request->dialect, error, request_id(request), &body);
+	http_respond(request->http, 503, SLICE("Content-Type: application/json\r\nx-should-retry: false\r\n"),
+		text_slice(&body));
+}
+
 static void capture_begin(struct request *request, const struct response *response)
 {
 	struct capture *capture = request->http->user;
@@ -137,11 +150,13 @@ void request_send(struct request *request, const struct response *response)
 		capture_end(request, !response->headers.full);
 		return;
 	}
-	if (response->headers.full)
-		respond_no_memory(request->http, request->dialect);
-	else
+	if (!response->headers.full)
 		http_respond_borrowed(request->http, request->status, text_slice(&response->headers), response->body,
 			response->body_count);
+	else if (request->held.is_paid)
+		respond_paid_without_memory(request);
+	else
+		respond_no_memory(request->http, request->dialect);
 }
 
 void request_send_head(struct request *request, const struct response *response)
@@ -233,6 +248,15 @@ void request_answer_preflight(struct request *request, struct slice methods)
 		&response.headers, "Access-Control-Max-Age: 600\r\nAccess-Control-Allow-Headers: Authorization, *");
 	header_add(&response.headers, names.size ? SLICE(", ") : SLICE(""), names);
 	request_send(request, &response);
+}
+
+struct api_error request_error_too_large(struct request *request, const char *subject)
+{
+	return api_error_of(413, SLICE("body_too_large"),
+		arena_format(&request->arena, SLICE("The request is larger than http.max_body_bytes."),
+			"%s is larger than the %llu bytes of http.max_body_bytes. Send less.", subject,
+			(unsigned long long)request->settings->http.max_body_bytes),
+		SLICE_NONE);
 }
 
 void request_refuse(struct request *request, const struct api_error *error)

@@ -37,6 +37,8 @@ struct response {
 void response_init(struct response *response, struct request *request, unsigned status, struct slice media_type);
 void response_init_error(struct response *response, struct request *request, const struct api_error *error);
 void response_set_body(struct response *response, struct request *request, struct slice body);
+/* A 413 that names http.max_body_bytes. `subject` begins its sentence. */
+struct api_error request_error_too_large(struct request *request, const char *subject);
 void request_send(struct request *request, const struct response *response);
 
 /* The origin is never named, since a browser sends neither cookies nor a certificate where it is `*`. */

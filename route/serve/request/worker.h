@@ -85,6 +85,7 @@ static inline unsigned status_class(unsigned status)
 }
 
 struct worker_metrics {
+	metric memory_waits;          /* room.h */
 	metric pages[STATUS_CLASSES]; /* requests that are no model call */
 	metric in_flight;
 	metric connections, upstream_connections; /* open ones, a second ago */

@@ -163,6 +163,7 @@ static void pass_head(struct forward *forward, struct slice rest)
 		request_id_print(&request->id, request->id_text);
 	request->status = head->status;
 	request->head_sent = true;
+	request->held.is_paid = head->status / 100 == 2; /* a slow client pauses the other node */
 	if (upgrades) {
 		forward->upgraded = request->http->passing = true;
 		http_upgrade(request->http, text_slice(&headers));

@@ -145,6 +145,16 @@ static void close_for_room(struct client_socket *client, const struct api_error 
 	client_socket_close(client, WEBSOCKET_TRY_LATER, explained.code);
 }
 
+static void close_for_frame(struct client_socket *client, const struct websocket_event *event)
+{
+	LOCAL_TEXT(too_large, 100);
+
+	text_append(&too_large, "A message is larger than the ", (uint64_t)client->reader.message_bytes_max,
+		" bytes of http.max_body_bytes.");
+	client_socket_close(
+		client, event->code, event->code == WEBSOCKET_TOO_LARGE ? text_slice(&too_large) : event->payload);
+}
+
 static void count_bytes(struct client_socket *client)
 {
 	size_t bytes = client->queued_bytes + client->reader.message.size + client->reader.backlog.size;
@@ -209,7 +219,7 @@ static void read_on(struct client_socket *client, bool fed)
 	if (result == WEBSOCKET_BAD && event.code == WEBSOCKET_TRY_LATER)
 		fed = false;
 	else if (result == WEBSOCKET_BAD)
-		client_socket_close(client, event.code, event.payload);
+		close_for_frame(client, &event);
 	if (client->state != SOCKET_OPEN)
 		return;
 	if (!client->call.body.arriving_since_ns && websocket_is_within_message(&client->reader))

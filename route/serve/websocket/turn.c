@@ -223,8 +223,7 @@ static void send_request(struct turn *turn)
 	if (turn->error.status || !is_open(turn)) {
 		turn_end(turn);
 	} else if (turn->earlier.data && turn->body.size > client->reader.message_bytes_max) {
-		turn->error = api_error_of(413, SLICE("body_too_large"),
-			SLICE("The conversation is larger than a request may be. Begin a new one."), SLICE_NONE);
+		turn->error = turn_error_too_large(turn);
 		turn_end(turn);
 	} else if (!turn->message.generates) {
 		turn_answer_unasked(turn);

@@ -124,4 +124,6 @@ void lane_history_keep(struct turn *turn, struct slice id_json, struct slice res
 void lane_history_drop(struct responses_socket *owner, struct lane_history *history);
 const struct lane_history *lane_history_find(const struct responses_socket *owner, struct slice id_json); /* or NULL */
 
+struct api_error turn_error_too_large(struct turn *turn); /* turn_body.c */
+
 #endif

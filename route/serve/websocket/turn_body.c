@@ -15,6 +15,15 @@ static bool refuse(struct turn *turn, const char *code, const char *message, con
 	return false;
 }
 
+struct api_error turn_error_too_large(struct turn *turn)
+{
+	return api_error_of(413, SLICE("body_too_large"),
+		arena_format(&turn->arena, SLICE("The conversation is larger than http.max_body_bytes."),
+			"The conversation is larger than the %zu bytes of http.max_body_bytes. Begin a new one.",
+			(size_t)turn->owner->client.reader.message_bytes_max),
+		SLICE_NONE);
+}
+
 static bool parse(struct turn *turn, struct json_parser *json, struct slice document)
 {
 	int err = json_try_parse(json, document);
@@ -22,8 +31,7 @@ static bool parse(struct turn *turn, struct json_parser *json, struct slice docu
 	if (err == -ENOMEM)
 		turn->error = api_error_no_memory();
 	else if (err == -E2BIG)
-		turn->error = api_error_of(413, SLICE("body_too_large"),
-			SLICE("The conversation is larger than a request may be. Begin a new one."), SLICE_NONE);
+		turn->error = turn_error_too_large(turn);
 	else if (err || json_type(json, 0) != JSON_OBJECT)
 		refuse(turn, "invalid_json", "A message has to be one JSON object.", NULL);
 	return !turn->error.status;

@@ -93,18 +93,18 @@ static void test_body_limits(void **state)
 	static const struct {
 		uint64_t written_mib, written_workspace_mib;
 		unsigned memory_shift;
-		uint64_t memory_mib, body_mib, response_mib, call_mib, receiving_mib;
+		uint64_t memory_mib, body_mib, response_mib, call_mib, vectors_mib;
 	} cases[] = {
-		{0, 0, 0, 0, 100, 100, 500, 256},
-		{0, 0, 1, 2048, 64, 100, 500, 128},
-		{0, 0, 2, 1024, 32, 100, 500, 64},
-		{0, 0, 3, 500, 32, 50, 250, 48},
-		{0, 0, 4, 128, 32, 32, 160, 40},
-		{0, 50, 0, 0, 50, 100, 500, 256},
-		{0, 1, 0, 0, 32, 100, 500, 256},
-		{1, 0, 0, 0, 1, 1, 160, 256},
-		{32, 0, 0, 0, 32, 32, 160, 256},
-		{1024, 0, 4, 128, 1024, 1024, 160, 40},
+		{0, 0, 0, 0, 100, 100, 500, 1024},
+		{0, 0, 1, 3000, 64, 100, 500, 1000},
+		{0, 0, 2, 1020, 32, 100, 500, 340},
+		{0, 0, 3, 480, 32, 48, 240, 160},
+		{0, 0, 4, 120, 32, 32, 160, 40},
+		{0, 50, 0, 0, 50, 100, 500, 1024},
+		{0, 1, 0, 0, 32, 100, 500, 1024},
+		{1, 0, 0, 0, 1, 1, 160, 1024},
+		{32, 0, 0, 0, 32, 32, 160, 1024},
+		{1024, 0, 4, 128, 1024, 1024, 160, 1024},
 	};
 
 	(void)state;
@@ -117,7 +117,7 @@ static void test_body_limits(void **state)
 		assert_int_equal(http.max_body_bytes, cases[i].body_mib << 20);
 		assert_int_equal(http.max_response_bytes, cases[i].response_mib << 20);
 		assert_int_equal(http.call_memory_bytes, cases[i].call_mib << 20);
-		assert_int_equal(body_limits_receiving_bytes(&http, cases[i].memory_shift), cases[i].receiving_mib << 20);
+		assert_int_equal(http.max_vectors_bytes, cases[i].vectors_mib << 20);
 	}
 }
 

@@ -42,7 +42,7 @@ void host_plan(struct host_plan *plan, unsigned shards);
 
 uint64_t host_memory_bytes(const struct host_plan *plan); /* the limit, or else what the machine has */
 
-/* How much memory the gateway may hold for its callers. Call it once the shards have mapped what they need. */
+/* The most memory that the gateway may hold for its callers. Call it once the shards have mapped what they need. */
 uint64_t host_held_bytes(const struct host_plan *plan);
 
 #endif

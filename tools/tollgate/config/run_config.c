@@ -3,6 +3,7 @@
 #include "core/clock.h"
 #include "core/kconfig.h"
 #include "core/log_format.h"
+#include "route/gateway/node_memory.h"
 #include "route/routing/deployments/allowed.h"
 #include "route/settings/exposure.h"
 #include "route/settings/changes.h"
@@ -210,6 +211,23 @@ static void wait_until_current(struct node *node)
 	}
 }
 
+static void note_urgency(void *is_urgent, const char *path, const char *change)
+{
+	static const char *const granting[] = {"keys", "teams", "workspaces", "providers", "models", NULL};
+
+	*(bool *)is_urgent |=
+		strcmp(change, "added") != 0 || !slice_is_among(slice_of(path, strcspn(path, ".")), granting);
+}
+
+/* Any change may take a caller's right away, unless it only adds callers or models. */
+static bool may_be_urgent(const struct settings *before, const struct settings *after)
+{
+	bool is_urgent = false;
+
+	settings_changes(settings_outline(before), settings_outline(after), note_urgency, &is_urgent);
+	return is_urgent;
+}
+
 /* Takes the settings. A node whose stored version has gone would silently go back to its file's sections. */
 static int make_current(struct node *node, struct settings *settings, char *why, size_t why_bytes)
 {
@@ -243,7 +261,9 @@ static enum reload_result reload(struct run_config *config, struct node *node, s
 		settings_changes(
 			settings_outline(node_settings(node)), settings_outline(settings), on_change, config->job);
 	past = in_force_past_take(node);
-	if (!is_edit || effects_allow(node, settings, why, sizeof(why))) {
+	if ((!is_edit || effects_allow(node, settings, why, sizeof(why))) &&
+		node_memory_admit_reload(
+			node, !is_edit || may_be_urgent(node_settings(node), settings), why, sizeof(why))) {
 		rc = make_current(node, settings, why, sizeof(why));
 	} else {
 		settings_free(settings);

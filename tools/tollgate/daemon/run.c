@@ -28,7 +28,7 @@
 #include "core/kconfig.h"
 #include "route/cluster/origin.h"
 #include "route/gateway/handover.h"
-#include "route/gateway/node.h"
+#include "route/gateway/node_memory.h"
 #include "route/control/tenancy/tenancy.h"
 #include "route/settings/text.h"
 #include "store/succession.h"
@@ -303,6 +303,7 @@ static uint64_t serve(struct run *run)
 		bool is_busy = flushed || provider_lists_are_in_round(&run->config.lists);
 		int signal_number = next_signal(run, is_busy ? LOG_FLUSH_MS : LOG_QUIET_MS, &flushed);
 
+		node_memory_tick(run->node);
 		if (signal_number == SIGINT || run->control.must_drain || must_restart(run))
 			return 0;
 		if (signal_number == SIGTERM || atomic_load(&gateway->services.drain_announced))
@@ -494,7 +495,7 @@ static int run_gateway(const struct arguments *arguments)
 		run_watch_open(&run.watch, &run.config, run.node);
 		editor_init(&run.editor, &run.config, run.node);
 		run_config_review(&run.config, run.node, NULL);
-		held_bytes_set_bound(node_gateway(run.node)->services.held, host_held_bytes(&run.plan));
+		node_memory_open(run.node, host_held_bytes(&run.plan));
 		restrict_system_calls(&run);
 		run.control.node = run.node;
 		control_ready(&run.control, node_gateway(run.node));

@@ -313,6 +313,7 @@ Models:
       X-Gateway-Overhead-Us: integer
       X-Gateway-Dropped: string -- What was left out of the request.
       X-Gateway-Output-Cap: integer -- The tokens at which the gateway capped the answer.
+      X-Gateway-Stored: string -- It is false if the turn could not be stored.
       X-RateLimit-Limit: integer
       X-RateLimit-Remaining: integer
       X-RateLimit-Reset: integer -- Unix seconds.
@@ -339,6 +340,7 @@ Models:
       model?: string
       usage?: { $with: TokenCounts, cached_tokens: integer, reasoning_tokens: integer, estimated: boolean }
       output_cap?: integer -- The tokens at which the gateway capped the stream.
+      stored?: boolean -- It is false if the turn of a stream could not be stored.
     Texts: { $or: [string, [string], [integer], [[integer]]] }
     IdPage: { first_id: string | null, last_id: string | null, has_more: boolean }
     TokenCounts: { prompt_tokens: integer, completion_tokens: integer, total_tokens: integer }

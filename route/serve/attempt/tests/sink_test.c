@@ -53,13 +53,6 @@ static void on_served(struct attempt *from)
 	capture(heard.rest, from->answer.last);
 }
 
-static bool on_may_hold(struct attempt *from, size_t bytes)
-{
-	(void)from;
-	(void)bytes;
-	return true;
-}
-
 static void on_failed(struct attempt *from)
 {
 	hear(from, "failed");
@@ -106,7 +99,6 @@ static bool launch(const char *model, struct attempt_options options)
 	static const struct attempt_sink sink = {.commit = on_commit,
 		.bytes = on_bytes,
 		.summarize = on_summarize,
-		.may_hold = on_may_hold,
 		.served = on_served,
 		.failed = on_failed};
 

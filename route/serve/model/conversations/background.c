@@ -6,6 +6,7 @@
 #include "route/content/stored/conversation.h"
 #include "route/content/stored/idempotency.h"
 #include "route/serve/model/billing/unfinished.h"
+#include "route/serve/model/conversations/keep.h"
 
 #include <errno.h>
 
@@ -26,11 +27,15 @@ enum phase {
 	ENDED
 };
 
+/* What its last row has. Each is tried if the store can never take the one before. */
+enum ending { WHOLE_TURN, RESPONSE_ALONE, FAILURE };
+
 /* Its phases run in the order above. It lies in the arena of its call's request. */
 struct background {
 	struct model_call *call;
 	struct list link; /* in shard->backgrounds, until the call has its receipt */
 	enum phase phase;
+	enum ending ending;
 	bool detached; /* The request has no client, and the call owns its first hold. */
 	bool pinned;   /* The client has left a stream. */
 	bool cancelled;
@@ -376,7 +381,7 @@ enum call_step step_background_stored(struct call *base)
 	return CALL_NEXT;
 }
 
-/* ---- an end that the store could not take: the row is failed once the store can, or else by the next start ---- */
+/* ---- an end that the store could not take: it is stored once the store can, or else the next start fails it ---- */
 
 static bool may_succeed_later(const struct stored_content *stored)
 {
@@ -386,9 +391,12 @@ static bool may_succeed_later(const struct stored_content *stored)
 static void on_retried(struct stored_content *stored)
 {
 	struct background *background = container_of(stored, struct background, watch);
+	bool is_refused = background->ending != FAILURE && (stored->result == -E2BIG || stored->result == -EDQUOT);
 
 	arena_fini(&background->watch_arena);
-	if (may_succeed_later(stored))
+	if (is_refused)
+		background->ending = FAILURE;
+	if (is_refused || may_succeed_later(stored))
 		wake_in(background, LOOK_NS);
 	else
 		request_release(background->call->request);
@@ -397,11 +405,15 @@ static void on_retried(struct stored_content *stored)
 static void on_read_again(struct stored_content *stored)
 {
 	static const struct api_error error = {.message = SLICE_INIT("The response could not be stored.")};
-	const struct request *request = container_of(stored, struct background, watch)->call->request;
+	const struct background *background = container_of(stored, struct background, watch);
+	const struct request *request = background->call->request;
 	struct slice row = SLICE_NONE;
 
 	if (stored->result == 0 && background_state_of(stored->found) == BACKGROUND_RUNNING)
-		row = background_stopped_row(stored->scope.arena, request->worker->json, stored->found, &error);
+		row = background->ending == FAILURE || !background->row.data
+			      ? background_stopped_row(
+					stored->scope.arena, request->worker->json, stored->found, &error)
+			      : background->row;
 	if (row.data)
 		stored_replace(stored, row, stored_responses_ttl_s(request->workspace), on_retried);
 	else
@@ -466,10 +478,11 @@ static enum call_step answer(struct call *base)
 	return step_answer(base);
 }
 
-static void withhold(struct call *base, struct slice message)
+static void withhold(struct call *base)
 {
 	base->outcome = OUTCOME_FAILED;
-	base->error = call_error_not_stored(base, message);
+	base->error = call_error_not_stored(
+		SLICE("The request's receipt could not be stored, so the response was withheld."));
 	base->kind->end_with_error(base);
 }
 
@@ -482,6 +495,19 @@ static enum call_step write_result(struct call *base)
 	conversation->link = (struct vault_link){.parent_serial = 0};
 	call->background->row =
 		conversation_write_event(conversation, base->last_bytes) ? SLICE_NONE : conversation->row;
+	return CALL_NEXT;
+}
+
+/* Such a row can be fetched like that of a response that has failed, and cannot be continued. */
+static enum call_step write_response_alone(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	struct arena *arena = &call->request->arena;
+	struct slice response = call->payload.conversation->answer;
+
+	arena->max_bytes += 3 * response.size + OFFLOAD_BYTES; /* the whole turn may have failed at the bound */
+	call->background->row =
+		response.data ? background_unstored_row(arena, call->payload.json, response) : SLICE_NONE;
 	return CALL_NEXT;
 }
 
@@ -499,25 +525,50 @@ static enum call_step store_failure(struct model_call *call)
 {
 	struct background *background = call->background;
 	struct call *base = &call->base;
+	const struct api_error unstored = call_error_not_stored(SLICE("The response could not be stored."));
 	const struct api_error stop = error_of_stop(), *error = &base->error;
 
 	if (base->outcome == OUTCOME_ABANDONED) /* a drain that times out drops the client of a stream */
 		error = call->shard->aborting ? &stop : NULL;
+	if (base->outcome == OUTCOME_SERVED && base->receipt_lost)
+		withhold(base);
 	if (base->outcome == OUTCOME_SERVED)
-		withhold(base,
-			base->receipt_lost
-				? SLICE("The request's receipt could not be stored, so the response was withheld.")
-				: SLICE("The response could not be stored."));
+		error = &unstored;
+	background->ending = FAILURE;
 	background->row = background_stopped_row(
 		&call->request->arena, call->request->worker->json, background->running_row, error);
 	return background->row.data ? store_row(call) : answer(base);
+}
+
+static call_step_function store_result;
+
+/* A client that still reads the stream gets all of it. */
+static enum call_step store_less(struct model_call *call)
+{
+	keep_tell_unstored(call);
+	if (call->background->ending != WHOLE_TURN)
+		return store_failure(call);
+	call->background->ending = RESPONSE_ALONE;
+	return call_offload(&call->base, call->base.last_bytes.size, write_response_alone, store_result);
 }
 
 static enum call_step store_result(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 
-	return call->background->row.data ? store_row(call) : store_failure(call);
+	return call->background->row.data ? store_row(call) : store_less(call);
+}
+
+static enum call_step take_stored_end(struct model_call *call)
+{
+	const struct background *background = call->background;
+
+	if (background->ending == FAILURE || background->end.result == 0 || background->end.result == -ESTALE)
+		return answer(&call->base);
+	if (!may_succeed_later(&background->end))
+		return store_less(call);
+	keep_tell_unstored(call);
+	return answer(&call->base);
 }
 
 static enum call_step read_row(struct model_call *call)
@@ -545,7 +596,7 @@ enum call_step background_end(struct model_call *call)
 	if (background->phase < READING_ROW)
 		return read_row(call);
 	if (background->phase == STORING_END)
-		return served && stored->result < 0 && stored->result != -ESTALE ? store_failure(call) : answer(base);
+		return take_stored_end(call);
 	if (stored->result < 0 || background_state_of(stored->found) != BACKGROUND_RUNNING)
 		return answer(base);
 	if (!served || base->receipt_lost)

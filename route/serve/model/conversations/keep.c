@@ -90,32 +90,47 @@ static struct recorded read_stream(struct model_call *call)
 	return recording_read(&call->stream.recording, &call->request->arena, call->payload.json);
 }
 
-static struct slice why_turn_is_lost(const struct model_call *call, int result)
+/* The summary begins with the request's id, which nothing else in the last event has in this form. */
+static void add_to_summary(struct model_call *call, struct slice member)
 {
-	if (result == -EDQUOT)
-		return SLICE(
-			"The conversation is larger than 'retention.kept_bytes' allows, so its response was withheld. "
-			"Begin a new one, or raise that quota.");
-	if (call->session)
-		return SLICE("The session could not be stored, so the response was withheld.");
-	if (call->payload.stream)
-		return SLICE("The conversation could not be stored, so the stream was not completed.");
-	return SLICE("The conversation could not be stored, so the response was withheld. Set 'store' to false to skip "
-		     "that.");
+	struct slice last = call->base.last_bytes, joined;
+	struct arena *arena = &call->request->arena;
+	LOCAL_TEXT(lead, 32 + REQUEST_ID_BYTES);
+	const char *found;
+	size_t at;
+
+	text_append(&lead, "{\"request_id\":\"", request_id(call->request), "\"");
+	found = last.size ? memmem(last.data, last.size, lead.data, lead.size) : NULL;
+	if (!found)
+		return;
+	at = (size_t)(found - last.data) + lead.size;
+	arena->max_bytes += last.size + ARENA_BLOCK_BYTES; /* storing may have failed at the bound */
+	joined = arena_join_padded(arena,
+		(const struct iovec[]){
+			iovec_of(slice_of(last.data, at)), iovec_of(member), iovec_of(slice_after(last, at))},
+		3);
+	if (joined.data)
+		call->base.last_bytes = joined;
 }
 
-/*
- * A response that is too large for a row, a quota or the call's memory is paid for, and would be as large next time. So
- * its client gets it, and a later turn gets 404. A session's next turn would silently lack this one, so that call
- * fails.
- */
-static enum call_step lose_turn(struct model_call *call)
+void keep_tell_unstored(struct model_call *call)
 {
-	int result = call->session ? call->session->stored.result : call->payload.conversation->stored.result;
+	const struct slice header = SLICE("X-Gateway-Stored: false\r\n");
+	struct text *headers = &call->base.response.headers;
 
-	if (!call->session && (result == -E2BIG || result == -EDQUOT || result == -ENOMEM))
-		return CALL_NEXT;
-	return call_fail(&call->base, call_error_not_stored(&call->base, why_turn_is_lost(call, result)));
+	if (call->is_unstored)
+		return;
+	call->is_unstored = true;
+	if (call->payload.stream)
+		add_to_summary(call, SLICE(",\"stored\":false"));
+	else if (headers->capacity - headers->size >= header.size)
+		text_add(headers, header);
+}
+
+static enum call_step lose_turn(struct call *base)
+{
+	keep_tell_unstored(model_call_of(base));
+	return CALL_NEXT;
 }
 
 static enum call_step write_session(struct call *base)
@@ -138,7 +153,7 @@ static enum call_step keep_session(struct call *base)
 	struct model_call *call = model_call_of(base);
 
 	if (call->session->stored.result < 0)
-		return lose_turn(call);
+		return lose_turn(base);
 	return session_keep(call->session, call_stored_waker(base)) ? CALL_WAIT : CALL_NEXT;
 }
 
@@ -168,7 +183,7 @@ static enum call_step keep_conversation(struct call *base)
 	struct model_call *call = model_call_of(base);
 
 	if (call->payload.conversation->stored.result < 0)
-		return lose_turn(call);
+		return lose_turn(base);
 	conversation_keep(call->payload.conversation, call_stored_waker(base));
 	return CALL_WAIT;
 }
@@ -208,15 +223,31 @@ static enum call_step write_compaction(struct call *base)
 	return err || base->response.headers.full ? call_fail(base, api_error_no_memory()) : CALL_NEXT;
 }
 
+static enum call_step write_turn(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+
+	return call->session ? call_offload(base, turn_bytes(call), write_session, keep_session)
+			     : call_offload(base, turn_bytes(call), write_conversation, keep_conversation);
+}
+
+/* Many long turns may end at once, and each is copied into its row and again to be sealed. */
+static enum call_step keep_turn(struct model_call *call)
+{
+	enum { TURN_COPIES = 2 };
+
+	if (turn_bytes(call) < OFFLOAD_BYTES)
+		return write_turn(&call->base);
+	return call_await_room(&call->base, TURN_COPIES * turn_bytes(call), write_turn, lose_turn);
+}
+
 enum call_step step_keep_turn(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 	const struct conversation *conversation = call->payload.conversation;
 
-	if (call->session)
-		return call_offload(base, turn_bytes(call), write_session, keep_session);
-	if (conversation && conversation->store && !call->background)
-		return call_offload(base, turn_bytes(call), write_conversation, keep_conversation);
+	if (call->session || (conversation && conversation->store && !call->background))
+		return call->is_unstored ? CALL_NEXT : keep_turn(call);
 	if (call->payload.api == API_COMPACT)
 		return call_offload(base, turn_bytes(call), write_compaction, NULL);
 	if (call->payload.api == API_EMBEDDINGS && call->request->dialect == &dialect_gemini)
@@ -232,7 +263,7 @@ static enum call_step session_replied(struct model_call *call)
 		return CALL_WAIT;
 	if (next == SESSION_NEEDS_ROW)
 		return call_offload(&call->base, turn_bytes(call), write_session, keep_session);
-	return call->session->stored.result < 0 ? lose_turn(call) : CALL_NEXT;
+	return call->session->stored.result < 0 ? lose_turn(&call->base) : CALL_NEXT;
 }
 
 enum call_step step_turn_stored(struct call *base)
@@ -243,7 +274,7 @@ enum call_step step_turn_stored(struct call *base)
 		return session_replied(call);
 	if (conversation_needs_whole(call->payload.conversation))
 		return call_offload(base, turn_bytes(call), write_whole_conversation, keep_conversation);
-	return call->payload.conversation->stored.result < 0 ? lose_turn(call) : CALL_NEXT;
+	return call->payload.conversation->stored.result < 0 ? lose_turn(base) : CALL_NEXT;
 }
 
 /* ---- stored content ---- */

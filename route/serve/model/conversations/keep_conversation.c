@@ -6,13 +6,10 @@
 
 #include <errno.h>
 
-/* The response was paid for, so SDKs must not send the request again. */
-static enum call_step fail(struct call *base, int err)
+static enum call_step lose_turn(struct call *base)
 {
-	struct api_error error = conversation_object_error(err);
-
-	error.final = true;
-	return call_fail(base, error);
+	keep_tell_unstored(model_call_of(base));
+	return CALL_KEEP_REPLAY;
 }
 
 static enum call_step list_turn(struct call *base)
@@ -26,7 +23,7 @@ static enum call_step list_turn(struct call *base)
 
 	if (!err && !conversation_object_name(&conversation->stored, conversation->named->id))
 		err = -ENOMEM;
-	return err ? fail(base, err) : CALL_NEXT;
+	return err ? lose_turn(base) : CALL_NEXT;
 }
 
 static enum call_step read_row(struct call *base)
@@ -48,7 +45,7 @@ static enum call_step write_row(struct call *base)
 	if (!err)
 		err = conversation_object_write(&base->request->arena, &stored, &conversation->named->added,
 			base->request->settings->http.max_body_bytes, &conversation->row);
-	return err ? fail(base, err) : CALL_NEXT;
+	return err ? lose_turn(base) : CALL_NEXT;
 }
 
 static enum call_step replace_row(struct call *base)
@@ -82,7 +79,7 @@ enum call_step step_conversation_replied(struct call *base)
 	if (stored->result == -ESTALE && conversation->named->tries < CONVERSATION_CHANGE_TRIES_MAX)
 		return read_row(base);
 	if (stored->result < 0)
-		return stored->result == -ENOENT ? CALL_NEXT : fail(base, stored->result);
+		return stored->result == -ENOENT ? CALL_NEXT : lose_turn(base);
 	if (conversation->row.data)
 		return CALL_NEXT;
 	return call_offload(base, stored->found.size + conversation->named->added.items.size, write_row, replace_row);

@@ -1,5 +1,6 @@
 /* Guardrails on the response: a stream's events as they pass, and the step for a whole response or a stream's end. */
 #include "route/serve/model/guardrails/guard.h"
+#include "route/serve/model/conversations/keep.h"
 
 #include "route/content/guardrails/summaries.h"
 
@@ -200,8 +201,10 @@ static enum call_step keep_session_map(struct model_call *call)
 {
 	struct slice row = placeholders_write(&call->base.guard->guard.placeholders);
 
-	if (!row.data)
-		return call_fail(&call->base, api_error_no_memory());
+	if (!row.data) {
+		keep_tell_unstored(call);
+		return CALL_NEXT;
+	}
 	stored_put(call->session_map, row, (uint32_t)call->base.endpoint->settings->session_ttl_s + MAP_GRACE_S,
 		call_stored_waker(&call->base));
 	return CALL_WAIT;
@@ -257,9 +260,8 @@ enum call_step step_guard_answer_woken(struct call *base)
 
 	if (call->base.guard->hook)
 		return guard_hook_replied(base);
-	if (call->session_map->result < 0)
-		return call_fail(
-			base, call_error_not_stored(base, SLICE("The session's placeholders could not be stored.")));
+	if (call->session_map->result < 0) /* A later turn would give the placeholders in this one to other values. */
+		keep_tell_unstored(call);
 	return CALL_NEXT;
 }
 

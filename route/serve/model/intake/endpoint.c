@@ -45,9 +45,8 @@ static enum call_step refuse_input(struct model_call *call, int err, const struc
 	if (err == -EINVAL)
 		return call_refuse(&call->base, api_error_invalid(problem));
 	if (err == -E2BIG)
-		return call_refuse(&call->base,
-			api_error_of(413, SLICE("body_too_large"),
-				SLICE("The input makes this endpoint's request too large. Send less."), SLICE_NONE));
+		return call_refuse(
+			&call->base, request_error_too_large(call->request, "The endpoint's request with this input"));
 	return call_refuse_memory(&call->base);
 }
 

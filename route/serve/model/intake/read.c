@@ -146,15 +146,31 @@ enum call_step call_read(struct call *base)
 
 static enum call_step read_call(struct call *base)
 {
+	struct payload *payload = &model_call_of(base)->payload;
 	enum call_step next = read_body(base, &base->tags_header);
 
+	if (next == CALL_NEXT && payload->api == API_EMBEDDINGS && !payload_measure_vectors(payload, &base->error))
+		return CALL_REFUSE;
 	return next == CALL_NEXT && body_may_name_user(model_call_of(base)) ? body_user_read(base) : next;
+}
+
+static enum call_step find_user(struct call *base)
+{
+	return model_call_of(base)->body.user && !base->user ? body_user_find(base) : CALL_NEXT;
+}
+
+static enum call_step refuse_room(struct call *base)
+{
+	return call_refuse(base, held_error(base->request, HELD_PER_WORKSPACE));
 }
 
 static enum call_step finish_reading(struct call *base)
 {
+	const struct vectors_size *vectors = model_call_of(base)->payload.vectors_size;
+
 	body_uncount(base);
-	return model_call_of(base)->body.user && !base->user ? body_user_find(base) : CALL_NEXT;
+	return vectors ? call_await_room(base, VECTORS_COPIES * vectors->likely_bytes, find_user, refuse_room)
+		       : find_user(base);
 }
 
 enum call_step step_read(struct call *base)

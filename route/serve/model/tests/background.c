@@ -61,14 +61,31 @@ SPEC(the_result_is_stored_after_the_receipt_though_the_client_leaves)
 	assert_true(row_has("\"status\":\"completed\"") && row_has("Hello"));
 }
 
-SPEC(a_result_that_cannot_be_stored_fails_the_response)
+static void assert_streamed_as_unstored(void)
+{
+	assert_answer(200, "response.completed");
+	assert_contains(client.body, "\"stored\":false");
+}
+
+SPEC(a_result_is_stored_alone_if_its_turn_is_too_large)
+{
+	reach_the_end();
+	storage_replies(0);
+	storage_replies(-E2BIG);
+	storage_replies(0);
+	assert_true(row_has("\"status\":\"completed\"") && row_has("\"store\":false") && !row_has("\"input\""));
+	assert_streamed_as_unstored();
+}
+
+SPEC(a_result_that_cannot_be_stored_fails_only_its_row)
 {
 	reach_the_end();
 	storage_replies(0);
 	storage_replies(-EDQUOT);
+	storage_replies(-EDQUOT);
 	storage_replies(0);
 	assert_true(row_has("\"status\":\"failed\""));
-	assert_answer(200, "response.failed");
+	assert_streamed_as_unstored();
 }
 
 static void reach_the_conversation(void)
@@ -94,12 +111,13 @@ SPEC(a_turn_is_added_after_a_rival_change_though_the_client_leaves)
 	assert_true(row_has("Hi") && row_has("Hello"));
 }
 
-SPEC(a_turn_that_cannot_be_added_is_withheld_and_billed)
+SPEC(a_turn_that_cannot_be_added_is_sent_and_billed)
 {
 	reach_the_conversation();
 	storage_replies(-EIO);
-	assert_went(CALL_EXTEND_CONVERSATION, CALL_FAIL);
-	assert_answer(503, "store_failed");
+	assert_went(CALL_EXTEND_CONVERSATION, CALL_KEEP_REPLAY);
+	assert_answer(200, "Hello");
+	assert_contains(client.headers, "X-Gateway-Stored: false\r\n");
 	assert_int_equal(storage.receipt.provider_cost_nusd, 20000);
 }
 
@@ -109,9 +127,10 @@ int background_tests(void)
 		TEST(nothing_is_bought_for_a_response_that_cannot_be_stored),
 		TEST(a_client_that_leaves_without_the_id_cancels_the_response),
 		TEST(the_result_is_stored_after_the_receipt_though_the_client_leaves),
-		TEST(a_result_that_cannot_be_stored_fails_the_response),
+		TEST(a_result_is_stored_alone_if_its_turn_is_too_large),
+		TEST(a_result_that_cannot_be_stored_fails_only_its_row),
 		TEST(a_turn_is_added_after_a_rival_change_though_the_client_leaves),
-		TEST(a_turn_that_cannot_be_added_is_withheld_and_billed),
+		TEST(a_turn_that_cannot_be_added_is_sent_and_billed),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -218,12 +218,13 @@ static void reach(enum call_step step, const char *path, const char *headers, co
 	assert_int_equal(client.status, 0);
 }
 
-SPEC(keep_turn_withholds_an_answer_that_was_not_kept)
+SPEC(keep_turn_marks_an_answer_that_was_not_kept)
 {
 	reach(CALL_KEEP_TURN, "/api/p/talk", "", INPUT);
 	storage_replies(-EIO);
-	assert_went(CALL_KEEP_TURN, CALL_FAIL);
-	assert_answer(503, "session could not be stored");
+	fixture_settle();
+	assert_answer(200, "Hello");
+	assert_contains(client.headers, "X-Gateway-Stored: false\r\n");
 }
 
 SPEC(a_receipt_written_after_the_client_left_has_its_tags)
@@ -237,12 +238,23 @@ SPEC(a_receipt_written_after_the_client_left_has_its_tags)
 	assert_int_equal(storage.receipt.provider_cost_nusd, 20000);
 }
 
+SPEC(keep_turn_fails_a_summary_that_was_cut_short)
+{
+	post("/v1/responses/compact", "free", "", RESPONSE_WITH(""));
+	provider_answers(0, 200,
+		"{\"id\":\"msg_1\",\"type\":\"message\",\"role\":\"assistant\",\"stop_reason\":\"max_tokens\","
+		"\"content\":[{\"type\":\"text\",\"text\":\"Hel\"}],\"usage\":{\"input_tokens\":1,\"output_tokens\":1}}");
+	assert_went(CALL_KEEP_TURN, CALL_FAIL);
+	assert_answer(502, "summary_incomplete");
+}
+
 SPEC(keep_turn_may_fail_after_the_client_left)
 {
 	reach(CALL_KEEP_TURN, "/api/p/talk", "", INPUT);
 	leave_at(CALL_KEEP_TURN);
 	storage_replies(-EIO);
-	assert_int_equal(storage.receipt.status, 503);
+	assert_int_equal(storage.receipt.status, 200);
+	assert_true(storage.receipt.client_gone);
 }
 
 SPEC(keep_replay_sends_what_it_could_not_keep_and_frees_the_key)
@@ -356,8 +368,9 @@ int ending_tests(void)
 		TEST(settle_breaks_a_stream_off_when_memory_is_out),
 		TEST(check_output_withholds_an_answer_against_the_schema_and_bills_it),
 		TEST(check_output_keeps_a_stream_against_its_strict_format_out_of_the_cache),
-		TEST(keep_turn_withholds_an_answer_that_was_not_kept),
+		TEST(keep_turn_marks_an_answer_that_was_not_kept),
 		TEST(a_receipt_written_after_the_client_left_has_its_tags),
+		TEST(keep_turn_fails_a_summary_that_was_cut_short),
 		TEST(keep_turn_may_fail_after_the_client_left),
 		TEST(keep_replay_sends_what_it_could_not_keep_and_frees_the_key),
 		TEST(keep_replay_keeps_the_answer_for_a_client_that_left),

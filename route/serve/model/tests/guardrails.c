@@ -123,13 +123,14 @@ SPEC(a_placeholder_is_restored_across_reads)
 	assert_lacks(strstr(client.body, "\"stop\""), "<B");
 }
 
-SPEC(a_response_is_withheld_if_its_placeholders_are_not_kept)
+SPEC(a_turn_is_sent_but_not_stored_if_its_placeholders_are_not_kept)
 {
 	post("/api/p/talk", "free", "", "{\"input\":\"ann@example.org\"}");
 	provider_answers(0, 200, ANSWER("<EMAIL_1>"));
 	storage_replies(-EIO);
-	assert_answer(503, "placeholders could not be stored");
-	assert_contains(client.headers, "Retry-After: 1\r\n");
+	assert_null(storage.sealed);
+	assert_answer(200, "ann@example.org");
+	assert_contains(client.headers, "X-Gateway-Stored: false\r\n");
 }
 
 SPEC(a_shadow_is_compared_with_the_masked_answer)
@@ -229,7 +230,7 @@ int guardrails_tests(void)
 		TEST_WITH(text_streams_past_a_hook_for_tool_calls, HOOK("tool_call")),
 #ifdef CONFIG_HYPERSCAN
 		TEST_WITH(a_placeholder_is_restored_across_reads, MASK),
-		TEST_WITH(a_response_is_withheld_if_its_placeholders_are_not_kept, MASK),
+		TEST_WITH(a_turn_is_sent_but_not_stored_if_its_placeholders_are_not_kept, MASK),
 		TEST_WITH(a_shadow_is_compared_with_the_masked_answer,
 			MASK "routing: { shadow_percent: 100, allowed_models: [solo, dear] }"),
 		TEST_WITH(a_request_that_is_slow_to_search_leaves_the_shard, MASK),

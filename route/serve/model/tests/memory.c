@@ -36,6 +36,8 @@ static void sweep(const char *path, const char *key, const char *headers, const 
 		send_head();
 		send_body();
 		play(openai, anthropic);
+		if (client.request->held.is_paid) /* nothing invites a retry of what is billed */
+			assert_true(!strstr(client.headers, "Retry-After") && !strstr(client.body, "Try again"));
 		assert_int_equal(storage.receipt_count, client.request->key != NULL);
 		if (client.request->status == 200)
 			break;

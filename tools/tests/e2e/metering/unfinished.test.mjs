@@ -399,7 +399,7 @@ const oversized = {
     assert.equal((await world.ask(CHAT, body, { key: keyOf("tight") })).status, 402);
   },
 
-  "large events of one workspace's streams share a bound, and give it back": async (world) => {
+  "large events are billed, so no limit on arriving bodies refuses them": async (world) => {
     const body = { model: "alone", stream: true, messages },
       large = chunk({ content: "a".repeat(900000) }),
       open = [];
@@ -413,12 +413,10 @@ const oversized = {
     const held = [await hold(KEY), await hold(KEY), await hold(keyOf("other"))];
     assert.deepEqual(
       held.map(({ status }) => status),
-      [200, 503, 200],
+      [200, 200, 200],
     );
-    await world.answer(() => [200, large + STREAM, EVENTS]);
     for (const response of open) response.end(STREAM);
     for (const { reader } of held) while (!(await reader.read()).done);
-    await eventually(async () => (await world.ask(CHAT, body)).status === 200, "room for a large event");
   },
 };
 

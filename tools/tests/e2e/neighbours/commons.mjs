@@ -79,7 +79,7 @@ function settingsOf(
     log: { access: false },
     drain_timeout_ms: 0,
     admin: { master_key: MASTER_KEY, ...(isSanitized && { stored_bytes: MEMORY_BYTES / 8 }), ...more },
-    http: { overload_delay_ms: 3_600_000 },
+    http: { overload_delay_ms: 3_600_000, memory_wait_ms: 0 }, // A full share shows at once.
     private_networks: { allow: ["127.0.0.1/32"] },
     providers,
     models: providers

@@ -327,7 +327,7 @@ const heldMemory = {
   "calls that wait for their provider": hoarding("429 held_per_workspace", (request, body, sent) =>
     request.end(body, sent),
   ),
-  "bodies that never end": hoarding("429 receiving_per_workspace", (request, body, sent) => request.write(body, sent)),
+  "bodies that never end": hoarding("429 held_per_workspace", (request, body, sent) => request.write(body, sent)),
 };
 
 // ---- a provider's quota ----

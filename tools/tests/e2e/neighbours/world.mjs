@@ -61,7 +61,7 @@ function settingsOf(world) {
     lockout: { failures: 0 },
     drain_timeout_ms: 0,
     routing: { retries: { pause_ms: 0 } },
-    http: { overload_delay_ms: NEVER_MS },
+    http: { overload_delay_ms: NEVER_MS, memory_wait_ms: 0 }, // A full share shows at once.
     providers: providers.map(([name, kind, base_url]) => ({
       name,
       kind,

@@ -90,7 +90,7 @@ const opener = (wrapper) => async (build) => {
       keys: { hog: {}, other: { workspace: "other" } },
       projects: { tools: [{ name: "s", server: mcp }] },
       log: { access: false },
-      http: { overload_delay_ms: 600000 },
+      http: { overload_delay_ms: 600000, memory_wait_ms: 0 }, // memory.test.mjs has the waits
     }),
     { mode: 0o600 },
   );
@@ -214,10 +214,7 @@ const limited = {
     const grown = mappedBytes(world) - before;
     await expectOtherServed(world);
     assert.ok(grown < 32 * MIB, `${grown} bytes`);
-    assert.deepEqual(
-      clients.filter(({ head }) => head),
-      [],
-    );
+    for (const { head } of clients) assert.match(head ?? "held_per_workspace", /held_per_workspace/);
   },
 
   "bodies that stall": (world) =>
@@ -282,11 +279,19 @@ const limited = {
     });
   },
 
-  "responses that the client does not read": (world) =>
-    expectShare(world, async () => {
-      const client = send(world, CHAT, saying("large-openai", "Hello."));
-      return (await headOf(client)) && refusalIn(client);
-    }),
+  async "responses that the client does not read"(world) {
+    let count = 0,
+      client;
+    do {
+      assert.ok(count++ < TRIES_MAX, "no response has waited");
+      client = send(world, CHAT, saying("large-openai", "Hello."));
+      await until(async () => client.head || (await metric(world, "tollgate_memory_waits")), "a response, or a wait");
+    } while (client.head?.startsWith("HTTP/1.1 200"));
+    assert.equal(client.head, null);
+    await expectOtherServed(world);
+    for (const socket of world.clients.filter((each) => each !== client.socket)) socket.destroy();
+    assert.match(await headOf(client), /^HTTP\/1.1 200/);
+  },
 
   async "conversations that sockets remember"(world) {
     const socket = await openSocket(world);

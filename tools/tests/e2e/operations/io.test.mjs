@@ -191,6 +191,8 @@ const tests = {
     await needNamespaces();
     const wrapper = inCgroup(world, { "cpu.max": "50000 100000\n", "memory.max": `${256 << 20}\n` });
     assert.match((await world.start({ wrapper, shards: 0 })).said, / 1 shard sized for 256 MiB, /);
+    world.configure({ shards: 0, more: `http: { max_receiving_bytes: ${256 << 20} }` });
+    assert.equal((await world.admin("/admin/reload", {})).status, 200);
     assert.match(await firstRefusal(world), /^HTTP\/1.1 429.*receiving_per_workspace/s);
     world.configure({
       shards: 0,

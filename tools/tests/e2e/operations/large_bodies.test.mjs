@@ -150,6 +150,12 @@ const sizes = {
 const TIMED_OUT = /^HTTP\/1.1 408.*body_timeout/s,
   SERVED = /^HTTP\/1.1 200/;
 
+// Lets `test` run while a workspace may receive 128 MiB at once.
+const withWorkspaceLimit = (test) => async (world) => {
+  await world.gateway.reload(world.config.replace("http: { ", `http: { max_receiving_bytes: ${256 * MIB}, `));
+  await test(world).finally(() => world.gateway.reload(world.config));
+};
+
 const slowness = {
   async "an upload gets 30 s, and another second for each 64 kB"(world) {
     for (const [seconds, expected] of [
@@ -185,19 +191,18 @@ const slowness = {
     assert.equal(first.text, "");
   },
 
-  async "after its first 30 s, an upload gives way to another team that needs its room, but not to its own team's large body"(
-    world,
-  ) {
-    const slow = await begun(world, RED, 100 * MIB, 99 * MIB),
-      FULL = /^HTTP\/1.1 429.*receiving_per_workspace/s;
-    assert.match(await upload(world, BLUE, 40 * MIB).finish(), FULL);
-    await world.pass(31);
-    assert.match(await upload(world, RED, 40 * MIB).finish(), FULL);
-    assert.match(await upload(world, BLUE, 20 * MIB).finish(), SERVED);
-    assert.equal(slow.text, "");
-    assert.match(await upload(world, BLUE, 40 * MIB).finish(), SERVED);
-    assert.match(await slow.response(), TIMED_OUT);
-  },
+  "after its first 30 s, an upload gives way to another team that needs its room, but not to its own team's large body":
+    withWorkspaceLimit(async (world) => {
+      const slow = await begun(world, RED, 100 * MIB, 99 * MIB),
+        FULL = /^HTTP\/1.1 429.*receiving_per_workspace/s;
+      assert.match(await upload(world, BLUE, 40 * MIB).finish(), FULL);
+      await world.pass(31);
+      assert.match(await upload(world, RED, 40 * MIB).finish(), FULL);
+      assert.match(await upload(world, BLUE, 20 * MIB).finish(), SERVED);
+      assert.equal(slow.text, "");
+      assert.match(await upload(world, BLUE, 40 * MIB).finish(), SERVED);
+      assert.match(await slow.response(), TIMED_OUT);
+    }),
 
   async "a stalled upload keeps its own team's turns out for no more than 30 s"(world) {
     const bound = `max_receiving_bytes_per_workspace: ${8 * MIB}`;
@@ -213,13 +218,13 @@ const slowness = {
     }
   },
 
-  async "a flood does not end the slow upload of a modest team"(world) {
+  "a flood does not end the slow upload of a modest team": withWorkspaceLimit(async (world) => {
     const slow = await begun(world, BLUE, 8 * MIB, 6_400_000);
     await world.pass(31);
     await begun(world, RED, 100 * MIB, 99 * MIB);
     assert.match(await upload(world, RED, 40 * MIB).finish(), /^HTTP\/1.1 429/);
     assert.match(await slow.finish(), SERVED);
-  },
+  }),
 
   async "the upload of a batch, whose timeout begins anew as it goes on, gives way too"(world) {
     await world.gateway.reload(world.config.replace("http: { ", `http: { max_receiving_bytes: ${8 * MIB}, `));
@@ -263,32 +268,26 @@ const openLimited = (shards) => async (build) => {
     wrapper: inCgroup(world, { "memory.max": `${LIMIT_BYTES}\n` }),
   });
   assert.match(world.said(), /sized for 512 MiB/);
-  return Object.assign(world, { shards, provider, closers: [provider] });
+  return Object.assign(world, { provider, closers: [provider] });
 };
 
 const limited = {
-  // No body is ever completed, so a refusal that waited for its body or for a timeout would not come, or be a 408.
-  async "many bodies of the largest size are refused at once, and another workspace is served meanwhile"(world) {
+  async "many bodies of the largest size wait unread, and another workspace is served meanwhile"(world) {
     assert.match(await upload(world, RED, 32 * MIB + 1).response(), /^HTTP\/1.1 413/);
     const flood = Array.from({ length: FLOOD_COUNT }, () => upload(world, RED, 32 * MIB));
-    const refused = () => flood.filter(({ text }) => text.includes("}"));
     const expectTurnServed = async () =>
       assert.equal((await fetchWhole(world, CHAT, TURN, { key: OTHER, headers: { connection: "close" } })).status, 200);
     for (const client of flood) client.send(client.left);
     await until(async () => {
       await expectTurnServed();
-      return refused().length >= FLOOD_COUNT - world.shards;
-    }, "all bodies are refused but one for each worker thread");
-    for (const { text } of refused()) assert.match(text, /^HTTP\/1.1 429.*retry-after: 1.*_per_workspace/is);
-
-    // Each connection finds a worker thread by chance, and at last each thread has all but the end of one body.
-    for (let i = 0; i < 8; i++) {
-      const client = upload(world, RED, 32 * MIB);
-      client.send(client.left);
-      await until(() => client.text || !world.sockets.at(-1).writableLength, "the body is sent, or refused");
-      await expectTurnServed();
-    }
+      const readCount = world.sockets.filter(({ writableLength }) => !writableLength).length - 1;
+      return readCount + (await metric(world, "tollgate_memory_waits")) === FLOOD_COUNT;
+    }, "each body is read, or waits");
     for (let i = 0; i < 8; i++) await expectTurnServed();
+    assert.deepEqual(
+      flood.filter(({ text }) => text),
+      [],
+    );
     assert.ok(peakBytes(world.gateway.child) < LIMIT_BYTES, `${peakBytes(world.gateway.child)} bytes`);
   },
 

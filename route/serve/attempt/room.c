@@ -1,0 +1,76 @@
+/*
+ * Memory for a large response. The provider bills it, so it is never refused: the attempt reads on once it has reserved
+ * what reading, translating and sending will take.
+ */
+#include "route/serve/attempt/internal.h"
+
+#include "route/serve/request/room.h"
+
+#include <sys/param.h>
+
+enum { RESPONSE_COPIES = 4, INFLATION_FACTOR = 4 };
+
+struct answer_room {
+	struct room_wait wait;
+	struct attempt *attempt;
+	size_t before_bytes; /* what the request had when the response turned out large */
+	bool waits;
+};
+
+static bool is_needed(const struct room_wait *wait)
+{
+	return attempt_is_running(((const struct answer_room *)wait)->attempt);
+}
+
+static void read_on(struct room_wait *wait, bool found)
+{
+	struct answer_room *room = container_of(wait, struct answer_room, wait);
+
+	(void)found; /* it has no deadline but the attempt's own */
+	room->waits = false;
+	attempt_resume(room->attempt, PAUSE_ROOM);
+}
+
+static struct answer_room *open_room(struct attempt *attempt)
+{
+	struct request *request = attempt->request;
+	struct answer_room *room = arena_alloc(&request->arena, sizeof(*room));
+
+	if (room)
+		*room = (struct answer_room){
+			{.request = request, .purpose = HELD_BEGUN, .is_needed = is_needed, .end = read_on}, attempt,
+			request->held.bytes, false};
+	return room;
+}
+
+/* A response of unknown length asks for a quarter more than has come, so that it seldom has to ask. */
+static size_t needed_bytes(const struct attempt *attempt, size_t bytes)
+{
+	const struct vectors_size *vectors = attempt->payload->vectors_size;
+	size_t copies = vectors && !attempt->translates ? VECTORS_COPIES : RESPONSE_COPIES, step = OFFLOAD_BYTES;
+
+	if (attempt->state == ATTEMPT_COLLECTING && attempt->head.has_length && !attempt->inflation)
+		return copies * bytes;
+	if (attempt->state == ATTEMPT_COLLECTING && attempt->inflation)
+		bytes *= INFLATION_FACTOR;
+	if (vectors && bytes <= vectors->likely_bytes)
+		return copies * vectors->likely_bytes;
+	while (step < bytes)
+		step += step / 4;
+	return RESPONSE_COPIES * step;
+}
+
+void attempt_await_room(struct attempt *attempt, size_t bytes)
+{
+	struct answer_room *room = attempt->room ? attempt->room : (attempt->room = open_room(attempt));
+
+	if (!room)
+		return;
+	room->wait.bytes = room->before_bytes + needed_bytes(attempt, bytes);
+	if (holding_reserve(&attempt->request->held, room->wait.bytes, HELD_BEGUN))
+		return;
+	attempt_pause(attempt, PAUSE_ROOM);
+	if (!room->waits)
+		room_wait_start(&room->wait);
+	room->waits = true;
+}

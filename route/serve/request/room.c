@@ -1,0 +1,130 @@
+#include "route/serve/request/room.h"
+
+#include "core/clock.h"
+#include "proto/http/server_upgrade.h"
+#include "route/serve/request/offload.h"
+#include "route/serve/request/route.h"
+
+#define POLL_NS (20 * NS_PER_MS)
+
+enum {
+	CALL_BYTES = 48 * 1024,          /* of a call without its body */
+	CHUNKED_BODY_BYTES = 256 * 1024, /* stands for a body of unknown length */
+};
+
+/* A request that waits at its head counts apart from its team until it has the room. */
+static bool reserve(const struct room_wait *wait)
+{
+	struct holding *held = &wait->request->held;
+	bool was_waiting = held->is_waiting;
+
+	held->is_waiting = false;
+	if (holding_reserve(held, wait->bytes, wait->purpose))
+		return true;
+	held->is_waiting = was_waiting;
+	holding_follow_owner(held);
+	return false;
+}
+
+static bool is_overdue(const struct room_wait *wait)
+{
+	const struct request *request = wait->request;
+
+	return wait->deadline_ns &&
+	       (request_now_ns(request) >= wait->deadline_ns || atomic_load(&request->worker->services->draining));
+}
+
+static void look_again(struct room_wait *wait)
+{
+	timer_arm(request_timers(wait->request), &wait->poll, request_now_ns(wait->request) + POLL_NS);
+}
+
+static void on_poll(struct timer *timer)
+{
+	struct room_wait *wait = container_of(timer, struct room_wait, poll);
+	struct request *request = wait->request;
+
+	if (request_postpones(request, timer))
+		return;
+	if (wait->is_needed(wait)) {
+		bool found = reserve(wait);
+
+		if (!found && !is_overdue(wait)) {
+			look_again(wait);
+			return;
+		}
+		wait->end(wait, found);
+	}
+	metric_add(&request->worker->metrics.memory_waits, (uint64_t)-1);
+	request_release(request);
+}
+
+void room_wait_start(struct room_wait *wait)
+{
+	request_hold(wait->request);
+	metric_add(&wait->request->worker->metrics.memory_waits, 1);
+	timer_init(&wait->poll, on_poll);
+	look_again(wait);
+}
+
+/* ---- at the head ---- */
+
+struct head_wait {
+	struct room_wait room;
+	request_resume *resume;
+};
+
+static bool has_client(const struct room_wait *room)
+{
+	return !room->request->gone;
+}
+
+static void end_at_head(struct room_wait *room, bool found)
+{
+	struct request *request = room->request;
+
+	request->http->on_hold = false;
+	request->held.refusal = found ? HELD_NOT_REFUSED : HELD_PER_WORKSPACE;
+	request_end_wait(request, container_of(room, struct head_wait, room)->resume);
+}
+
+/* A body that passes on as it arrives is never whole in memory, and one that is too large is refused at once. */
+static uint64_t body_bytes(const struct request *request)
+{
+	const struct http_head *head = &request->http->head;
+
+	if (request->http->proxied || (head->has_length && head->content_length > request->http->body_max_bytes))
+		return 0;
+	return head->chunked ? CHUNKED_BODY_BYTES : head->has_length ? head->content_length : 0;
+}
+
+bool request_reserve_or_wait(struct request *request, request_resume *resume)
+{
+	struct holding *held = &request->held;
+	const struct room_wait room = {.request = request,
+		.bytes = CALL_BYTES + ROOM_BODY_COPIES * body_bytes(request),
+		.purpose = HELD_ARRIVING,
+		.deadline_ns = room_deadline_ns(request),
+		.is_needed = has_client,
+		.end = end_at_head};
+	struct head_wait *wait;
+
+	if (!request->route->begin || !request->caller.key || http_inner_of(request->http) || held->refusal)
+		return false;
+	if (request_is_in_crowd(request))
+		held->covered_bytes = held->counted_bytes; /* no allowance */
+	if (holding_reserve(held, room.bytes, room.purpose))
+		return false;
+	wait = request->settings->http.memory_wait_ns ? arena_alloc(&request->arena, sizeof(*wait)) : NULL;
+	if (!wait) {
+		held->refusal = HELD_PER_WORKSPACE;
+		return false;
+	}
+	*wait = (struct head_wait){room, resume};
+	held->is_waiting = request->http->on_hold = true;
+	request_begin_wait(request);
+	if (!request->identifying.body_came_early)
+		http_pause_body(request->http);
+	room_wait_start(&wait->room);
+	return true;
+}

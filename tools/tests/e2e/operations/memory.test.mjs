@@ -1,0 +1,379 @@
+// When memory is short, a call waits before it is sent, what the provider has billed reaches the client, and each refusal
+// names its limit. memory_limit.test.mjs has the full sizes.
+import assert from "node:assert/strict";
+import { gzipSync } from "node:zlib";
+import { metric } from "../support/admin.mjs";
+import { read, send } from "../support/client.mjs";
+import { yamlOf } from "../support/gateway.mjs";
+import { until } from "../support/harness.mjs";
+import { LEGACY, startMcpServer, tool } from "../support/mcp_server.mjs";
+import { Client } from "../support/mcp_client.mjs";
+import {
+  CHAT,
+  MIB,
+  ask,
+  begin,
+  expectEmbeddings,
+  expectReloadsBounded,
+  heldBytes,
+  openLimited,
+  patiently,
+  residentBytes,
+  saying,
+  secretOf,
+  skipIfSanitized,
+  tally,
+  uploadAtOnce,
+  waitCount,
+} from "../support/memory_world.mjs";
+import { EVENTS, STREAM, chunk } from "../support/scripted_provider.mjs";
+
+const LIMIT_BYTES = 256 * MIB;
+const RESPONSES = "/v1/responses";
+const LARGE = "a".repeat(12 * MIB);
+const FILLER = Buffer.from(JSON.stringify(saying("f".repeat(2 * MIB - 1000))));
+const TOO_MUCH = Buffer.from(JSON.stringify(saying("f".repeat(24 * MIB))));
+
+const isIdle = async (world) => (await metric(world, "tollgate_requests_in_flight")) + (await heldBytes(world)) === 0;
+
+// Runs `test` while the team t0 has half of all memory in calls at a slow provider, and a large call that waits for room.
+async function whileFull(world, script, test) {
+  const waiting = [],
+    responses = [];
+  let isOpen = false;
+  world.provider.script = (call, response) => {
+    if (call.body.length < FILLER.length - 1000) return script(call, response);
+    call.body = {};
+    return isOpen ? undefined : new Promise((resolve) => waiting.push(resolve));
+  };
+  const free = () => {
+    isOpen = true;
+    for (const answer of waiting.splice(0)) answer();
+  };
+  const start = (body) => {
+    const request = begin(world, CHAT, body.length).end(body);
+    responses.push(read(request).catch(() => ({})));
+    return { request, response: responses.at(-1) };
+  };
+  try {
+    while ((await heldBytes(world)) < (await metric(world, "tollgate_held_limit_bytes")) / 2) {
+      start(FILLER);
+      await until(() => waiting.length === responses.length, "a call reaches the provider");
+    }
+    const last = start(TOO_MUCH);
+    let hasEnded = false;
+    last.response.then(() => (hasEnded = true));
+    await until(async () => hasEnded || (await waitCount(world)), "the large call waits");
+    await test({ last, free, sentCount: () => waiting.length });
+  } finally {
+    free();
+    await Promise.all(responses);
+    await until(() => isIdle(world), "every byte is given back");
+  }
+}
+
+// ---- what is billed ----
+
+const usage = { prompt_tokens: 1, completion_tokens: 1, total_tokens: 2 };
+const ANSWERS = {
+  completions: {
+    choices: [{ index: 0, text: LARGE, message: { role: "assistant", content: LARGE }, finish_reason: "stop" }],
+    usage,
+  },
+  messages: {
+    type: "message",
+    role: "assistant",
+    content: [{ type: "text", text: LARGE }],
+    stop_reason: "end_turn",
+    usage: { input_tokens: 1, output_tokens: 1 },
+  },
+  embeddings: { object: "list", data: [{ object: "embedding", index: 0, embedding: LARGE }], usage },
+  generations: { created: 1, data: [{ b64_json: LARGE }] },
+  rerank: { results: [{ index: 0, relevance_score: 1, document: { text: LARGE } }] },
+  moderations: { results: [{ flagged: false, note: LARGE }] },
+  speech: LARGE,
+  query: LARGE,
+};
+
+// Every other response has no Content-Length.
+function answerLarge({ path, body }) {
+  if (JSON.parse(body).stream) return [200, chunk({ role: "assistant", content: LARGE }) + STREAM, EVENTS];
+  const name = path.split("/").at(-1),
+    text = JSON.stringify(ANSWERS[name]);
+  return [
+    200,
+    text,
+    {
+      ...(name === "speech" && { "content-type": "audio/mpeg" }),
+      ...((answerLarge.isSized = !answerLarge.isSized) && { "content-length": text.length }),
+    },
+  ];
+}
+
+const ROUTES = [
+  [CHAT, saying("Hi")],
+  [CHAT, saying("Hi", "translated")],
+  [CHAT, saying("Hi", "small", { stream: true })],
+  ["/v1/messages", saying("Hi", "translated", { max_tokens: 9 })],
+  ["/v1/messages", saying("Hi", "small", { max_tokens: 9, stream: true })],
+  [RESPONSES, { model: "small", input: "Hi" }],
+  ["/v1/interactions", { model: "small", input: "Hi" }],
+  ["/v1beta/models/small:generateContent", { contents: [{ parts: [{ text: "Hi" }] }] }],
+  ["/v1/completions", { model: "small", prompt: "Hi" }],
+  ["/v1/embeddings", { model: "small", input: "Hi", encoding_format: "base64" }],
+  ["/v1/images/generations", { model: "small", prompt: "Hi" }],
+  ["/v1/rerank", { model: "small", query: "Hi", documents: ["Hi"] }],
+  ["/v1/moderations", { model: "small", input: "Hi" }],
+  ["/v1/audio/speech", { model: "small", input: "Hi", voice: "alloy" }],
+  ["/api/web/query", {}],
+];
+
+const billed = {
+  "large responses reach a team whose share is full, on every route": (world) =>
+    whileFull(world, answerLarge, async () => {
+      const lost = [];
+      for (const [target, body] of ROUTES) {
+        const before = world.provider.calls.length,
+          responses = await Promise.all([1, 2, 3].map(() => ask(world, target, body).catch(({ code }) => ({ code }))));
+        for (const { status, code, body: got } of responses)
+          if (status !== 200 || got.length < LARGE.length) lost.push(`${target} ${body.model}: ${status} ${code}`);
+        assert.ok(world.provider.calls.length - before <= responses.length, `${target} was bought twice`);
+      }
+      assert.deepEqual(lost, []);
+    }),
+
+  "so do the large results of tools": (world) =>
+    whileFull(world, answerLarge, async () => {
+      const headers = { authorization: `Bearer ${secretOf("t0")}` },
+        client = await new Client(world.base, "tools", LEGACY, { headers }).connect(),
+        [name] = await client.list(),
+        replies = await Promise.all([1, 2, 3].map(() => client.call(name, {})));
+      assert.deepEqual(
+        replies.map(({ result, error }) => error ?? result.content[0].text.length),
+        Array(3).fill(LARGE.length),
+      );
+    }),
+
+  "a response waits for one that is not read, and ends if its own client leaves": (world) =>
+    whileFull(world, answerLarge, async () => {
+      const body = JSON.stringify(saying("Hi", "small", { stream: true })),
+        start = () => begin(world, CHAT, body.length).end(body),
+        unread = start();
+      await new Promise((resolve) => unread.on("response", resolve));
+      const before = await waitCount(world),
+        [leaving, staying] = [start(), start()],
+        response = read(staying);
+      await until(async () => (await waitCount(world)) === before + 2, "both wait");
+      leaving.destroy();
+      unread.destroy();
+      assert.match((await response).text.slice(-100), /\[DONE]/);
+    }),
+
+  "embeddings that do not fit together are served one after another": (world) => expectEmbeddings(world, 6, 250),
+
+  "embeddings may exceed the limit on responses": (world) => expectEmbeddings(world, 1, 600),
+
+  async "a response that cannot be stored is sent, and says so"(world) {
+    const input = "a".repeat(20_000),
+      options = { key: "t1" },
+      respond = (more) => ask(world, RESPONSES, { model: "small", input, ...more }, options),
+      conversation = (await ask(world, "/v1/conversations", {}, options)).json.id;
+    world.provider.script = ({ body }) => (JSON.parse(body).stream ? [200, STREAM, EVENTS] : undefined);
+    assert.equal((await respond({ input: "Hi" })).headers["x-gateway-stored"], undefined);
+    for (const more of [{}, { conversation, store: false }]) {
+      const { status, headers } = await respond(more);
+      assert.deepEqual([status, headers["x-gateway-stored"]], [200, "false"]);
+    }
+    for (const more of [{}, { conversation, store: false }, { background: true }])
+      assert.match((await respond({ ...more, stream: true })).text, /"stored":false.*response\.completed/s);
+
+    const { id } = (await respond({ background: true })).json,
+      poll = async () => (await send(world, "GET", `${RESPONSES}/${id}`, { key: secretOf("t1") })).json,
+      ended = await until(() => poll().then((json) => json.status !== "in_progress" && json), "the response ends");
+    assert.deepEqual([ended.status, ended.store, ended.output[0].content[0].text], ["completed", false, "Hello"]);
+    assert.match((await respond({ input: "More", previous_response_id: id })).error.message, /too large to store/);
+  },
+};
+
+// ---- what is not sent yet ----
+
+const small = () => undefined;
+
+async function withSettings(world, more, test) {
+  await world.gateway.reload(yamlOf({ ...world.settings, ...more }));
+  await test().finally(() => world.gateway.reload(yamlOf(world.settings)));
+}
+const withHttp = (world, http, test) => withSettings(world, { http: { ...world.settings.http, ...http } }, test);
+
+const waits = {
+  async "a burst of uploads that does not fit is served"(world) {
+    world.provider.script = undefined;
+    for (const model of ["small", "translated"])
+      assert.deepEqual(tally(await uploadAtOnce(world, 120, 500_000, { teamCount: 1, model })), { 200: 120 });
+  },
+
+  "a call waits unsent until there is room, and another team's does not": (world) =>
+    whileFull(world, small, async ({ last, free, sentCount }) => {
+      const before = sentCount();
+      assert.equal((await ask(world, CHAT, saying("a".repeat(MIB)), { key: "t2" })).status, 200);
+      assert.deepEqual([await waitCount(world), sentCount()], [1, before]);
+      free();
+      assert.equal((await last.response).status, 200);
+    }),
+
+  "a client may leave while its call waits": (world) =>
+    whileFull(world, small, async ({ last }) => {
+      const body = JSON.stringify({ model: "small", input: Array(500).fill("word") }),
+        embedding = begin(world, "/v1/embeddings", body.length).end(body);
+      await until(async () => (await waitCount(world)) === 2, "both wait");
+      embedding.destroy();
+      await until(async () => (await waitCount(world)) === 1, "the embedding has ended");
+      last.request.destroy();
+    }),
+
+  "a key that is revoked while its calls wait buys nothing": (world) =>
+    whileFull(world, small, async ({ last, free }) => {
+      const embedding = ask(world, "/v1/embeddings", { model: "small", input: Array(500).fill("word") });
+      await until(async () => (await waitCount(world)) === 2, "both wait");
+      const before = world.provider.calls.length;
+      await withSettings(world, { keys: world.settings.keys.slice(1) }, async () => {
+        assert.equal((await embedding).status, 401);
+        free();
+        assert.notEqual((await last.response).status, 200);
+      });
+      assert.equal(world.provider.calls.length, before);
+    }),
+
+  "a call that has waited in vain is refused, and is not billed": (world) =>
+    whileFull(world, small, () =>
+      withHttp(world, { memory_wait_ms: 50 }, async () => {
+        const before = world.provider.calls.length;
+        for (const { status, code, error } of [
+          await read(begin(world, CHAT, 30 * MIB)),
+          await ask(world, "/v1/embeddings", { model: "small", input: Array(500).fill("word") }),
+        ]) {
+          assert.deepEqual([status, code], [429, "held_per_workspace"]);
+          assert.match(error.message, /\d+ MiB that the gateway's memory limit/);
+        }
+        assert.equal(world.provider.calls.length, before);
+      }),
+    ),
+
+  "a drain ends the wait": (world) =>
+    whileFull(world, small, async ({ last, free }) => {
+      const stopped = world.stop();
+      assert.notEqual((await last.response).status, 200);
+      free();
+      await stopped;
+      await world.start(yamlOf(world.settings));
+    }),
+};
+
+// ---- refusals ----
+
+async function expectNamed(response, number, setting) {
+  const { text } = await response;
+  assert.ok(text.includes(` ${number} `) && text.includes(setting), `${number} of ${setting}: ${text.slice(-400)}`);
+}
+
+const refusals = {
+  "each refusal for size names its number and its setting": (world) =>
+    withHttp(
+      world,
+      { max_body_bytes: 300_000, max_json_values: 1000, max_head_bytes: 2000, max_headers: 20 },
+      async () => {
+        const long = "a".repeat(400_000),
+          many = Object.fromEntries(Array.from({ length: 30 }, (_, i) => [`x-${i}`, "a"])),
+          gzipped = gzipSync(JSON.stringify(saying(long)));
+        world.provider.script = answerLarge;
+        for (const [refused, number, setting] of [
+          [() => read(begin(world, CHAT, 300_001)), 300_000, "http.max_body_bytes"],
+          [() => read(begin(world, "/mcp/tools", 300_001)), 300_000, "http.max_body_bytes"],
+          [() => read(begin(world, "/api/web/query", 300_001)), 5000, "max_body_bytes"],
+          [
+            () => ask(world, CHAT, gzipped, { headers: { "content-encoding": "gzip" } }),
+            300_000,
+            "http.max_body_bytes",
+          ],
+          [
+            () => ask(world, CHAT, saying("Hi", "small", { values: Array(2000).fill(0) })),
+            1000,
+            "http.max_json_values",
+          ],
+          [() => ask(world, "/mcp/tools", { values: Array(2000).fill(0) }), 1000, "http.max_json_values"],
+          [() => ask(world, CHAT, {}, { headers: { "x-long": long.slice(0, 3000) } }), 2000, "http.max_head_bytes"],
+          [() => ask(world, CHAT, {}, { headers: many }), 20, "http.max_headers"],
+          [() => ask(world, CHAT, saying("Hi")), 300_000, "http.max_body_bytes"],
+          [() => ask(world, CHAT, saying("Hi", "small", { stream: true })), 300_000, "http.max_body_bytes"],
+        ])
+          await expectNamed(refused(), number, setting);
+      },
+    ),
+
+  async "embeddings that could never be held are refused before they are bought"(world) {
+    const before = world.provider.calls.length,
+      body = { model: "small", dimensions: 8192, input: Array(2048).fill("a") };
+    await expectNamed(ask(world, "/v1/embeddings", body), Math.floor(LIMIT_BYTES / 3), "memory limit");
+    assert.equal(world.provider.calls.length, before);
+  },
+
+  async "so does each limit on arriving bodies"(world) {
+    for (const setting of ["max_receiving_bytes", "max_receiving_bytes_per_workspace", "max_receiving_bytes_per_ip"])
+      await withHttp(world, { [setting]: 100_000 }, async () => {
+        const requests = [1, 2, 3].map(() => begin(world, CHAT, MIB)); // two of them share a worker thread
+        for (const request of requests) request.write(" ".repeat(90_000));
+        await expectNamed(Promise.any(requests.map(read)), 100_000, `http.${setting}.`);
+        for (const request of requests) request.destroy();
+        await until(() => isIdle(world), "the uploads end");
+      });
+  },
+};
+
+// ---- the gateway's own memory ----
+
+const own = {
+  async "what a peak has left is given back"(world) {
+    skipIfSanitized(world);
+    const before = residentBytes(world),
+      body = saying("Hi", "small", { values: Array(1.9e6).fill(0) });
+    for (let round = 0; round < 2; round++)
+      await Promise.all(["t0", "t1", "t2"].map((key) => ask(world, CHAT, body, { key })));
+    await patiently(() => residentBytes(world) < before + 30 * MIB, "memory is given back");
+  },
+
+  async "earlier configurations are bounded, and a revocation always succeeds"(world) {
+    skipIfSanitized(world);
+    await expectReloadsBounded(world, LIMIT_BYTES, 3000);
+  },
+};
+
+async function more(world) {
+  const server = await startMcpServer({ revision: LEGACY, tools: [tool("large", () => LARGE)] }),
+    names = ["t0", "t1", "t2"];
+  world.closers.push(server);
+  return {
+    keys: names.map((name) => ({
+      name,
+      team: name,
+      secret: secretOf(name),
+      ...(name === "t1" && { retention: { kept_bytes: 10_000 } }),
+    })),
+    projects: [
+      { id: "tools", kind: "mcp", servers: [{ name: "s", url: server.url }] },
+      {
+        id: "web",
+        kind: "http",
+        routes: [{ name: "query", path: "/query", upstreams: [world.provider.url], max_body_bytes: 5000 }],
+      },
+    ],
+  };
+}
+
+const open = (build) => openLimited(build, LIMIT_BYTES, { more });
+
+export const suites = [
+  { name: "billed responses", open, tests: billed },
+  { name: "waits for memory", open, tests: waits },
+  { name: "refusals for size", open, tests: refusals },
+  { name: "the gateway's own memory", open, tests: own },
+];

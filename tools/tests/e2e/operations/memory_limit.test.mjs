@@ -1,0 +1,100 @@
+// The loads of a company under the chart's limit of 1 GiB, which the kernel enforces. memory.test.mjs has small twins.
+import assert from "node:assert/strict";
+import { openCgroup } from "../scarcity/host.mjs";
+import { eventually } from "../support/harness.mjs";
+import {
+  CHAT,
+  MIB,
+  TEAM_COUNT,
+  ask,
+  expectEmbeddings,
+  expectReloadsBounded,
+  openLimited,
+  patiently,
+  peakBytes,
+  residentBytes,
+  saying,
+  skipIfSanitized,
+  tally,
+  uploadAtOnce,
+  waitCount,
+} from "../support/memory_world.mjs";
+import { needRoot } from "../support/privileges.mjs";
+
+const LIMIT_BYTES = 1024 * MIB;
+const mib = (bytes) => Math.round(bytes / MIB);
+const text = (bytes) => `${"a".repeat(99)}\n`.repeat(bytes / 101);
+const times = (count, make) =>
+  Promise.all(Array.from({ length: count }, (_, i) => make({ key: `t${i % TEAM_COUNT}` }, i)));
+
+// The provider answers none of the calls before all that fit have reached it.
+async function callSlowProvider(world, count, target, body) {
+  const { promise: isOpen, resolve: open } = Promise.withResolvers(),
+    bytes = Buffer.from(JSON.stringify(body));
+  let sentCount = 0;
+  world.provider.script = (call) => {
+    call.body = {};
+    sentCount++;
+    return isOpen;
+  };
+  const responses = times(count, (options) => ask(world, target, bytes, options));
+  await patiently(async () => sentCount + (await waitCount(world)) >= count, "each call is sent, or waits");
+  open();
+  return responses;
+}
+
+const tests = {
+  async "400 uploads of 500 kB at once are all served"(world) {
+    for (const teamCount of [TEAM_COUNT, 1])
+      for (const model of ["small", "translated"]) {
+        assert.deepEqual(tally(await uploadAtOnce(world, 400, 500_000, { teamCount, model })), { 200: 400 });
+        world.provider.calls = [];
+      }
+  },
+
+  "six embedding calls of 68 MB at once are all served": (world) => expectEmbeddings(world, 6, 1000),
+
+  "an embedding call of 2,048 texts is served": (world) => expectEmbeddings(world, 1, 2048),
+
+  async "100 stored responses of 4 MB that end at once are all served"(world) {
+    const responses = await callSlowProvider(world, 100, "/v1/responses", { model: "small", input: text(4e6) });
+    assert.deepEqual(tally(responses), { 200: 100 });
+    assert.equal(responses.filter(({ headers }) => headers["x-gateway-stored"]).length, 0);
+  },
+
+  async "large calls, and then more prompts for a slow provider than fit, are all served"(world) {
+    world.provider.script = (call) => void (call.body = {});
+    const large = await times(12, (options, i) =>
+      i % 2
+        ? ask(world, CHAT, saying(text(30e6), "translated"), options)
+        : ask(world, "/v1/responses", { model: "small", input: text(30e6) }, options),
+    );
+    assert.deepEqual(tally(large), { 200: 12 });
+    assert.deepEqual(tally(await callSlowProvider(world, 400, CHAT, saying(text(2e6)))), { 200: 400 });
+  },
+
+  async "a minute after those peaks, resident memory is within 100 MiB of what it was"(world) {
+    const isBack = () => residentBytes(world) < world.firstBytes + 100 * MIB;
+    await eventually(isBack, "memory is given back", 60_000).finally(() =>
+      console.log(
+        `# MiB: ${mib(world.firstBytes)} before, ${mib(peakBytes(world))} at the peak, ${mib(residentBytes(world))} now`,
+      ),
+    );
+  },
+};
+
+async function open(build) {
+  skipIfSanitized({ build });
+  needRoot("make a cgroup");
+  const world = await openLimited(build, LIMIT_BYTES, { cgroup: await openCgroup(LIMIT_BYTES / MIB) });
+  return Object.assign(world, { firstBytes: residentBytes(world) });
+}
+
+export const suites = [
+  { name: "loads under 1 GiB", open, tests },
+  {
+    name: "reloads under 1 GiB",
+    open,
+    tests: { "reloads of 5,000 keys beside open streams": (world) => expectReloadsBounded(world, LIMIT_BYTES, 5000) },
+  },
+];

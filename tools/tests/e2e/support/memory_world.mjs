@@ -1,0 +1,184 @@
+// A gateway under a memory limit, and the loads that its tests share. The key `tN` belongs to the team `tN`.
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { metric } from "./admin.mjs";
+import { inCgroup } from "./cgroup.mjs";
+import { open, read } from "./client.mjs";
+import { basicsOf, openGateway, yamlOf } from "./gateway.mjs";
+import { chat, eventually } from "./harness.mjs";
+import { needNamespaces } from "./privileges.mjs";
+import { EVENTS, chunk, startProvider } from "./scripted_provider.mjs";
+import { skip } from "./skip.mjs";
+
+export const MIB = 1 << 20;
+export const CHAT = "/v1/chat/completions";
+export const TEAM_COUNT = 20;
+export const secretOf = (name) => `gw_test_${name.padEnd(32, "_")}`;
+export const saying = (content, model = "small", more = {}) =>
+  chat(model, { messages: [{ role: "user", content }], ...more });
+export const patiently = (check, what) => eventually(check, what, 90_000);
+
+export function skipIfSanitized({ build }) {
+  const options = fs.readFileSync(path.join(build, "include/generated/autoconf.h"), "utf8");
+  if (/CONFIG_(SANITIZE(_THREADS)?|VALGRIND) 1/.test(options)) skip("a sanitizer has heaps of its own");
+}
+
+function settingsOf(world, more) {
+  const teams = Array.from({ length: TEAM_COUNT }, (_, i) => ({ id: `t${i}` })),
+    credentials = [{ api_key: "upstream" }],
+    { url } = world.provider;
+  return {
+    ...basicsOf(world),
+    shards: 2,
+    log: { access: false },
+    providers: [
+      { name: "p", kind: "openai_compatible", base_url: `${url}/v1`, credentials },
+      { name: "a", kind: "anthropic", base_url: url, credentials },
+    ],
+    models: [
+      { id: "small", provider: "p", price: { input: 1, output: 1 } },
+      { id: "translated", provider: "a", price: { input: 1, output: 1 } },
+    ],
+    teams,
+    keys: teams.map(({ id }) => ({ name: id, team: id, secret: secretOf(id) })),
+    ...more,
+    http: { overload_delay_ms: 600_000, ...more.http }, // The machine may be busy with other tests.
+  };
+}
+
+// The kernel enforces the limit only with a real `cgroup`, which the world closes. `more(world)` gives further settings.
+export async function openLimited(build, limitBytes, { cgroup, more = () => ({}) } = {}) {
+  if (!cgroup) await needNamespaces();
+  const world = await openGateway(build, undefined, { after: () => cgroup?.close() });
+  world.provider = await startProvider(undefined, { raw: true });
+  world.closers.push(world.provider);
+  world.settings = settingsOf(world, await more(world));
+  await world.start(yamlOf(world.settings), {
+    wrapper: cgroup?.wrapper ?? inCgroup(world, { "memory.max": `${limitBytes}\n` }),
+  });
+  return world;
+}
+
+const statusBytes = (world, name) =>
+  1024 * fs.readFileSync(`/proc/${world.gateway.child.pid}/status`, "utf8").match(`${name}:\\s+(\\d+)`)[1];
+export const residentBytes = (world) => statusBytes(world, "VmRSS");
+export const peakBytes = (world) => statusBytes(world, "VmHWM");
+export const heldBytes = (world) => metric(world, 'tollgate_held_bytes{workspace="default"}', { absent: 0 });
+export const waitCount = (world) => metric(world, "tollgate_memory_waits", { absent: 0 });
+
+// Sends the head of a request on a connection of its own.
+export function begin(world, target, bytes, { key = "t0", headers } = {}) {
+  const all = { "content-type": "application/json", "content-length": bytes, ...headers },
+    request = open(world, "POST", target, { key: secretOf(key), headers: all, agent: false });
+  request.flushHeaders();
+  return request;
+}
+
+export function ask(world, target, body, options) {
+  const bytes = Buffer.isBuffer(body) ? body : Buffer.from(JSON.stringify(body));
+  return read(begin(world, target, bytes.length, options).end(bytes));
+}
+
+export const tally = (responses) =>
+  responses
+    .map(({ status, code }) => `${status}${code ? ` ${code}` : ""}`)
+    .reduce((all, each) => ({ ...all, [each]: (all[each] ?? 0) + 1 }), {});
+
+// Resolves with the responses to `count` uploads, none of which ends before all have sent most of their bodies.
+export async function uploadAtOnce(world, count, bytes, { teamCount, model }) {
+  const body = Buffer.from(JSON.stringify(saying(`${"a".repeat(99)}\n`.repeat(bytes / 101), model))),
+    requests = Array.from({ length: count }, (_, i) => begin(world, CHAT, body.length, { key: `t${i % teamCount}` })),
+    responses = requests.map((request) => read(request).catch(({ code }) => ({ status: code })));
+  let endedCount = 0;
+  for (const response of responses) response.then(() => endedCount++);
+  for (const request of requests) request.write(body.subarray(0, -100));
+  await patiently(
+    async () => endedCount + (await metric(world, "tollgate_requests_in_flight")) >= count,
+    "all have begun",
+  );
+  await patiently(async () => endedCount || (await heldBytes(world)) > (count * bytes) / 2, "most bytes have arrived");
+  for (const request of requests) request.end(body.subarray(-100));
+  return Promise.all(responses);
+}
+
+// As OpenAI prints them: each number on an indented line, and no Content-Length.
+export function serveEmbeddings(world, count, dimensions) {
+  const vector = Buffer.from(`[\n${Array(dimensions).fill("        -0.012345678").join(",\n")}\n]}`);
+  world.provider.calls = [];
+  world.provider.script = (_, response) => {
+    response.writeHead(200, { "content-type": "application/json" }).write('{"object":"list","data":[');
+    for (let i = 0; i < count; i++) {
+      response.write(`${i ? "," : ""}{"object":"embedding","index":${i},"embedding":`);
+      response.write(vector);
+    }
+    response.end(`],"usage":{"prompt_tokens":${count},"total_tokens":${count}}}`);
+    return response;
+  };
+}
+
+export async function expectEmbeddings(world, callCount, textCount) {
+  const body = { model: "small", input: Array(textCount).fill("word"), encoding_format: "float" };
+  serveEmbeddings(world, textCount, 3072);
+  const results = await Promise.all(
+    Array.from({ length: callCount }, async () => {
+      const { status, code, json } = await ask(world, "/v1/embeddings", body);
+      return code ?? `${status} ${json.data.length} ${json.data.at(-1).embedding.length}`;
+    }),
+  );
+  assert.deepEqual(results, Array(callCount).fill(`200 ${textCount} 3072`));
+  assert.equal(world.provider.calls.length, callCount);
+}
+
+// Resolves with a stream's `response` to the client, and a function that lets the provider end it.
+async function openStream(world, key) {
+  let upstream;
+  world.provider.script = (_, response) => {
+    (upstream = response).writeHead(200, EVENTS).write(chunk({ role: "assistant", content: "Hello" }));
+    return response;
+  };
+  const response = ask(world, CHAT, saying("Hello", "small", { stream: true }), { key });
+  await patiently(() => upstream, "the stream has begun");
+  return { response, end: () => upstream.end(`${chunk({}, "stop")}data: [DONE]\n\n`) };
+}
+
+// Resolves with the gateway's line about the reload.
+async function reload(world, settings) {
+  const before = world.said().length;
+  fs.writeFileSync(world.file, yamlOf(settings));
+  world.gateway.child.kill("SIGHUP");
+  return patiently(() => {
+    assert.equal(world.gateway.child.signalCode, null);
+    return world
+      .said()
+      .slice(before)
+      .match(/configuration (reloaded|was not changed).*/)?.[0];
+  }, "the reload");
+}
+
+// Each reload finds a new stream open, which keeps the configuration before it.
+export async function expectReloadsBounded(world, limitBytes, keyCount) {
+  const keys = Array.from({ length: keyCount }, (_, i) => ({ name: `k${i}`, secret: secretOf(`k${i}`) })),
+    reloadFrom = (first) => reload(world, { ...world.settings, keys: [...world.settings.keys, ...keys.slice(first)] }),
+    streams = [];
+  let said;
+  do {
+    streams.push(await openStream(world, "t0"));
+    said = await reloadFrom(0);
+    assert.ok(residentBytes(world) < limitBytes, `${residentBytes(world)} bytes after ${streams.length} reloads`);
+  } while (said.includes("reloaded"));
+  assert.match(said, /open calls still use \d+ earlier configurations.* \d+ MiB, half of its memory limit/);
+  assert.ok((await metric(world, "tollgate_held_limit_bytes")) + residentBytes(world) / 2 < (limitBytes / 4) * 3);
+
+  const urgentCount = streams.length + 2;
+  for (let revoked = 0; revoked < urgentCount; revoked++) {
+    streams.push(await openStream(world, "t0"));
+    assert.match(await reloadFrom(revoked + 1), /reloaded/);
+    assert.equal((await ask(world, CHAT, saying("Hello"), { key: `k${revoked}` })).status, 401);
+  }
+  assert.ok(peakBytes(world) < limitBytes, `${peakBytes(world)} bytes`);
+  for (const { end } of streams) end();
+  assert.match((await streams[0].response).text, /out_of_memory/);
+  assert.match((await streams.at(-1).response).text, /\[DONE]/);
+  await patiently(async () => (await reloadFrom(urgentCount)).includes("reloaded"), "any reload passes again");
+}
