@@ -4,7 +4,18 @@
 //
 // For example: { difference: /^bursts, .*: is refused/, changelog: "Fewer fit at once" }
 export const ALLOWED = [
-  { difference: /: reserves more: /, changelog: "Large bursts under small budgets wait" },
+  // Half of one call's worst case is below 2 USD here. It exceeds the earlier quarter of a budget only in a small one.
+  { difference: /, under [15] USD: reserves more: [01]\./, changelog: "Large bursts under small budgets wait" },
+  // Calls that run together had ever smaller parts of a budget.
+  {
+    difference: /^(bursts|lost connections|a dead owner), .*, under \d+ USD, call \d+: reserves more: /,
+    changelog: "Large bursts under small budgets wait",
+  },
+  // The dearest image has more tokens than were reserved.
+  {
+    difference: /^every route, \/v1\/images\/\w+, under \d+ USD: reserves more: 0\.0[12]/,
+    changelog: "each billed unit",
+  },
   // These calls had a cap, which they no longer need. The second then gets its model's default, as without a budget.
   {
     difference: /, (streamed|call \d+)(, under \d+ USD)?: lacks: header.x-gateway-dropped$/,
