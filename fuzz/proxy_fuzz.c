@@ -43,8 +43,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	config_memory_init(&memory, CONFIG_BYTES_MAX);
 	rules = proxy_rules_of_environment(&source, &memory);
-	if (rules && rules->proxies[1].port)
-		check_request(&rules->proxies[1]);
+	if (rules && !rules->unusable)
+		check_request(&rules->proxy);
 	proxy_choose(rules, true, SLICE("a.example"), 443);
 	proxy_choose(rules, true, SLICE("fd00::1"), 443);
 	assert(!proxy_choose(rules, true, SLICE("localhost"), 443));

@@ -147,12 +147,14 @@ static bool is_bypassed(const char *list, struct slice host, const struct sockad
 	return false;
 }
 
-static bool covers(const struct proxy_rules *rules, struct slice host, uint16_t port)
+static bool covers(const struct proxy_rules *rules, bool https, struct slice host, uint16_t port)
 {
 	struct sockaddr_storage address;
 	bool is_address;
 
-	if (rules->is_own)
+	if (!rules || (rules->scope == PROXY_FOR_HTTPS && !https))
+		return false;
+	if (rules->scope == PROXY_ALWAYS)
 		return true;
 	is_address = resolve_literal(host, port, &address);
 	if (is_address ? address_is_loopback(&address) : is_in_domain(host, SLICE("localhost")))
@@ -162,12 +164,12 @@ static bool covers(const struct proxy_rules *rules, struct slice host, uint16_t 
 
 const struct http_proxy *proxy_choose(const struct proxy_rules *rules, bool https, struct slice host, uint16_t port)
 {
-	return rules && rules->proxies[https].port && covers(rules, host, port) ? &rules->proxies[https] : NULL;
+	return covers(rules, https, host, port) && !rules->unusable ? &rules->proxy : NULL;
 }
 
 const char *proxy_find_unusable(const struct proxy_rules *rules, bool https, struct slice host, uint16_t port)
 {
-	return rules && rules->unusable[https] && covers(rules, host, port) ? rules->unusable[https] : NULL;
+	return covers(rules, https, host, port) ? rules->unusable : NULL;
 }
 
 /* ---- rules ---- */
@@ -188,7 +190,7 @@ bool proxy_rules_copy(struct proxy_rules **copy, const struct proxy_rules *rules
 void proxy_rules_free(struct proxy_rules *rules)
 {
 	if (rules)
-		explicit_bzero(rules->proxies, sizeof(rules->proxies));
+		explicit_bzero(&rules->proxy, sizeof(rules->proxy));
 	free(rules);
 }
 
@@ -218,10 +220,9 @@ static const struct proxy_rules *read_setting(
 {
 	struct proxy_rules *rules = make_rules(memory, bypass ? bypass : &(struct strings){0}, SLICE_NONE);
 
-	if (!rules || is_none(slice_of_string(url)) || !parse_url(slice_of_string(url), &rules->proxies[0]))
+	if (!rules || is_none(slice_of_string(url)) || !parse_url(slice_of_string(url), &rules->proxy))
 		return NULL;
-	rules->proxies[1] = rules->proxies[0];
-	rules->is_own = !bypass;
+	rules->scope = bypass ? PROXY_FOR_ALL : PROXY_ALWAYS;
 	return rules;
 }
 
@@ -230,33 +231,32 @@ static struct slice variable(const struct config_source *source, const char *nam
 	return slice_trim(slice_of_string(source->lookup ? source->lookup(source->lookup_context, name) : NULL));
 }
 
-/* Returns the first variable that is set for a scheme, in the order of curl and Python, or NULL. */
-static const char *find_variable(const struct config_source *source, bool https)
+/* Returns the first of these variables that is set, or NULL. The list ends with NULL. */
+static const char *find_variable(const struct config_source *source, const char *const *names)
 {
-	const char *const names[] = {
-		https ? "https_proxy" : "http_proxy", https ? "HTTPS_PROXY" : "HTTP_PROXY", "all_proxy", "ALL_PROXY"};
-
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-		if (variable(source, names[i]).size)
-			return names[i];
-	return NULL;
+	while (*names && !variable(source, *names).size)
+		names++;
+	return *names;
 }
 
 static const struct proxy_rules *read_environment(
 	const struct config_source *source, struct config_memory *memory, const struct strings *bypass)
 {
-	const char *const names[] = {find_variable(source, false), find_variable(source, true)};
+	/* The order is that of curl and Python. */
+	static const char *const names[] = {"https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY", NULL};
+	const char *name = find_variable(source, names);
 	const char *bypass_name = variable(source, "no_proxy").size ? "no_proxy" : "NO_PROXY";
-	struct proxy_rules *rules =
-		names[0] || names[1] ? make_rules(memory, bypass, variable(source, bypass_name)) : NULL;
+	struct proxy_rules *rules;
 
-	for (unsigned i = 0; rules && i < 2; i++) {
-		struct slice url = names[i] ? variable(source, names[i]) : SLICE_NONE;
-
-		if (!url.size || (!is_none(url) && parse_url(url, &rules->proxies[i])))
-			continue;
-		explicit_bzero(&rules->proxies[i], sizeof(rules->proxies[i]));
-		rules->unusable[i] = is_none(url) ? NULL : names[i];
+	if (!name || is_none(variable(source, name)))
+		return NULL;
+	rules = make_rules(memory, bypass, variable(source, bypass_name));
+	if (!rules)
+		return NULL;
+	rules->scope = PROXY_FOR_HTTPS;
+	if (!parse_url(variable(source, name), &rules->proxy)) {
+		explicit_bzero(&rules->proxy, sizeof(rules->proxy));
+		rules->unusable = name;
 	}
 	return rules;
 }
@@ -298,14 +298,18 @@ static void derive_provider(struct settings_load *load, struct provider_settings
 			unusable, provider->name ? provider->name : "");
 }
 
-static void warn_of_unusable(struct settings_load *load, const struct proxy_rules *rules)
+static void warn_of_ignored(struct settings_load *load, const struct proxy_rules *rules)
 {
-	for (unsigned i = 0; rules && i < 2; i++)
-		if (rules->unusable[i] && (i == 0 || rules->unusable[i] != rules->unusable[0]))
-			settings_warning(load, NULL, NULL,
-				"%s is ignored, so webhooks and other services are reached directly "
-				"(expected " EXPECTED_PROXY_URL ")",
-				rules->unusable[i]);
+	const char *plain = find_variable(load->source, (const char *const[]){"http_proxy", "HTTP_PROXY", NULL});
+
+	if (rules && rules->unusable)
+		settings_warning(load, NULL, NULL,
+			"%s is ignored, so webhooks and other services are reached directly "
+			"(expected " EXPECTED_PROXY_URL ")",
+			rules->unusable);
+	else if (plain && !rules && !load->settings->proxy.url)
+		settings_warning(load, NULL, NULL,
+			"%s is ignored, so connections are direct (expected HTTPS_PROXY or proxy.url)", plain);
 }
 
 void settings_derive_proxies(struct settings_load *load)
@@ -316,7 +320,7 @@ void settings_derive_proxies(struct settings_load *load)
 		settings->proxy.rules = read_setting(load->walk.memory, settings->proxy.url, &settings->proxy.bypass);
 	else
 		settings->proxy.rules = read_environment(load->source, load->walk.memory, &settings->proxy.bypass);
-	warn_of_unusable(load, settings->proxy.rules);
+	warn_of_ignored(load, settings->proxy.rules);
 	for (unsigned i = 0; i < settings->project_count; i++)
 		derive_project(load, &settings->projects[i]);
 	for (unsigned i = 0; i < settings->provider_count; i++)

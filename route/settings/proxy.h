@@ -5,12 +5,22 @@
 #include "core/config_tree.h"
 #include "proto/http/proxy.h"
 
+enum proxy_scope {
+	/*
+	 * From the environment. Plain http usually goes to servers in the house, and proxies such as Squid refuse a
+	 * tunnel to their ports.
+	 */
+	PROXY_FOR_HTTPS,
+	PROXY_FOR_ALL, /* proxy.url */
+	PROXY_ALWAYS,  /* a provider's own, which also applies to loopback */
+};
+
 /* One block. Where rules are NULL, every connection is direct. */
 struct proxy_rules {
-	struct http_proxy proxies[2]; /* by whether the URL is https; port 0: none */
-	const char *unusable[2];      /* likewise, the static name of a variable that names no usable proxy; or NULL */
-	bool is_own;                  /* a provider's, which also applies to loopback */
-	char bypass[];                /* entries between commas or spaces */
+	struct http_proxy proxy;
+	enum proxy_scope scope;
+	const char *unusable; /* the static name of a variable that names no usable proxy; NULL: `proxy` is set */
+	char bypass[];        /* entries between commas or spaces */
 };
 
 /* Returns the proxy for this host, which lies in `rules`, or NULL for a direct connection. It resolves no name. */
@@ -23,7 +33,7 @@ const char *proxy_find_unusable(const struct proxy_rules *rules, bool https, str
 bool proxy_rules_copy(struct proxy_rules **copy, const struct proxy_rules *rules);
 void proxy_rules_free(struct proxy_rules *rules);
 
-/* Returns the rules of HTTPS_PROXY, HTTP_PROXY, ALL_PROXY and NO_PROXY, in `memory`. */
+/* Returns the rules of HTTPS_PROXY, ALL_PROXY and NO_PROXY, in `memory`. */
 const struct proxy_rules *proxy_rules_of_environment(const struct config_source *source, struct config_memory *memory);
 
 /* For schema_field.check. */

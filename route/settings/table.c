@@ -232,7 +232,7 @@ static const struct schema_field proxy_fields[] = {
 		.secret = true,
 		.check = check_proxy_url,
 		.expected = EXPECTED_PROXY_URL "; or none",
-		.meaning = "The proxy for `http` and `https` URLs. Unset: `HTTPS_PROXY`, `HTTP_PROXY` or `ALL_PROXY`."},
+		.meaning = "The proxy for `http` and `https` URLs. Unset: `HTTPS_PROXY` or `ALL_PROXY`, for `https`."},
 	ROW_CHECKED_LIST("bypass", struct settings, proxy.bypass, check_proxy_bypass, EXPECTED_PROXY_BYPASS, NULL,
 		"The hosts that are reached directly."),
 };

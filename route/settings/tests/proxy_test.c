@@ -87,13 +87,12 @@ static void test_environment(void **state)
 		{"", {"https_proxy", "p", "NO_PROXY", "a", "no_proxy", "b,"}, "p", "https://a"},
 		{"", {"https_proxy", "p", "no_proxy", "*"}, "direct", "https://a https://192.0.2.1"},
 		{"proxy: { bypass: [a] }", {"https_proxy", "p", "no_proxy", "b"}, "direct", "https://a https://b"},
-		{"", {"HTTP_PROXY", "http://p"}, "p", "http://a http://10.0.0.1:8000"},
-		{"", {"HTTP_PROXY", "http://p", "NO_PROXY", "b"}, "direct", "https://a http://b http://127.0.0.1"},
-		{"", {"HTTP_PROXY", "upper", "http_proxy", "lower", "all_proxy", "all"}, "lower", "http://a"},
-		{"", {"ALL_PROXY", "http://p"}, "p", "http://a https://a"},
+		{"", {"HTTP_PROXY", "p", "HTTPS_PROXY", "p", "ALL_PROXY", "p"}, "direct",
+			"http://a http://10.0.0.1:8000"},
+		{"", {"ALL_PROXY", "http://p"}, "p", "https://a"},
 		{"", {"ALL_PROXY", "p", "NO_PROXY", "a"}, "direct", "http://a https://a https://localhost"},
 		{"", {"ALL_PROXY", "upper", "all_proxy", "lower", "HTTP_PROXY", "p"}, "lower", "https://a"},
-		{"", {"ALL_PROXY", "socks5://s", "HTTP_PROXY", "p", "HTTPS_PROXY", "p"}, "p", "http://a https://a"},
+		{"", {"ALL_PROXY", "socks5://s", "HTTP_PROXY", "p", "HTTPS_PROXY", "p"}, "p", "https://a"},
 		{"proxy: { url: none }", {"ALL_PROXY", "socks5://s"}, "direct", "http://a https://a"},
 		{"proxy: { url: none }", {"https_proxy", "p"}, "direct", "https://a"},
 	};
@@ -108,6 +107,16 @@ static void test_environment(void **state)
 	}
 }
 
+static void test_http_proxy_alone_is_ignored_with_a_warning(void **state)
+{
+	struct settings *settings = load("", VARIABLES("HTTP_PROXY", "http://p"));
+
+	(void)state;
+	assert_non_null(strstr(said, "HTTP_PROXY is ignored"));
+	assert_route(settings->proxy.rules, "direct", "http://a https://a");
+	settings_free(settings);
+}
+
 static void test_an_unusable_variable_is_an_error_if_it_applies_to_a_provider(void **state)
 {
 	static const struct {
@@ -116,7 +125,7 @@ static void test_an_unusable_variable_is_an_error_if_it_applies_to_a_provider(vo
 	} rows[] = {
 		{"ALL_PROXY", "base_url: 'https://a'", false},
 		{"https_proxy", "base_url: 'https://a'", false},
-		{"HTTP_PROXY", "base_url: 'http://a'", false},
+		{"ALL_PROXY", "base_url: 'http://a'", true},
 		{"HTTP_PROXY", "base_url: 'https://a'", true},
 		{"ALL_PROXY", "base_url: 'https://bypassed'", true},
 		{"ALL_PROXY", "base_url: 'http://127.0.0.1:1'", true},
@@ -170,7 +179,7 @@ static void test_urls(void **state)
 	(void)state;
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		struct settings *settings = load("proxy: { url: '${URL}' }", VARIABLES("URL", rows[i].url));
-		const struct http_proxy *proxy = &settings->proxy.rules->proxies[0];
+		const struct http_proxy *proxy = &settings->proxy.rules->proxy;
 
 		assert_string_equal(proxy->host, rows[i].host);
 		assert_string_equal(proxy->basic, rows[i].basic);
@@ -208,6 +217,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_bypass),
 		cmocka_unit_test(test_environment),
+		cmocka_unit_test(test_http_proxy_alone_is_ignored_with_a_warning),
 		cmocka_unit_test(test_an_unusable_variable_is_an_error_if_it_applies_to_a_provider),
 		cmocka_unit_test(test_a_providers_own_proxy),
 		cmocka_unit_test(test_urls),

@@ -155,6 +155,7 @@ const tests = {
       nowhere = "127.0.0.1:1";
     for (const [env, warning] of [
       [{ ALL_PROXY: `socks5://${nowhere}` }, /ALL_PROXY is ignored.*expected http:\/\/HOST/],
+      [{ http_proxy: `http://${nowhere}` }, /http_proxy is ignored/],
       [{ HTTPS_PROXY: `https://${nowhere}` }, /HTTPS_PROXY is ignored.*expected http:\/\/HOST\[:PORT\]/],
       [{ HTTP_PROXY: `http://${nowhere}`, HTTPS_PROXY: `http://${nowhere}` }, /^(?![^]*is ignored)/],
     ])

@@ -80,7 +80,7 @@ const cases = {
     assert.deepEqual(world.queries, []);
   },
 
-  async "the variables apply by scheme, also to a list of models and to a download"(world) {
+  async "the variables apply to https alone, also to a list of models and to a download"(world) {
     const providers = {
       secure: SECURE,
       plain: { base_url: "http://known.example/v1" },
@@ -104,10 +104,7 @@ const cases = {
       NO_PROXY: "internal",
     });
     await tunnelsOf(world);
-    assert.deepEqual(await tunnelsOf(world, "secure", "plain", "bypassed", "local"), [
-      ["llm.example:443"],
-      ["known.example:80"],
-    ]);
+    assert.deepEqual(await tunnelsOf(world, "secure", "plain", "bypassed", "local"), [["llm.example:443"], []]);
     await world.gateway.stop();
     const socks = { ALL_PROXY: `socks5://${LOGIN}@proxy.example` };
     await assert.rejects(world.start(world.config({ known: KNOWN }), socks), /ALL_PROXY names a proxy that cannot be/);
