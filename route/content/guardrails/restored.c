@@ -41,6 +41,7 @@ void restored_open(struct restored *restored, struct memo_name workspace, const 
 	restored->name = workspace;
 	restored->name.longer_s = IDLE_S - MEMO_IDLE_S;
 	restored->seed = seeded_hash(seeded_hash(0, slice_of_string(master_key)), caller[0]);
+	restored->row_id = seeded_hash(restored->seed, user);
 	restored->is_known = restored->has_grown = false;
 	restored->count = 0;
 	memo_name_add_joined(&restored->name, caller, 2);

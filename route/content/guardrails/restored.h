@@ -15,7 +15,7 @@ enum { RESTORED_VALUES_MAX = 64 };
 
 struct restored {
 	struct memo_name name;
-	uint64_t seed;
+	uint64_t seed, row_id;
 	bool is_known;  /* the memo has an entry for the caller, even an empty one */
 	bool has_grown; /* by restored_add() */
 	size_t count;

@@ -74,6 +74,14 @@ static enum call_step wait_or_refuse(struct call *base)
 	return limits_wait_or_refuse(model_call_of(base)) == CALL_QUEUE ? CALL_QUEUE : step_model_refuse(base);
 }
 
+/* A stream that was stopped or broke off has restored values too. */
+static enum call_step receipt(struct call *base)
+{
+	if (guard_watches_answer(model_call_of(base)))
+		guard_keep_restored(model_call_of(base));
+	return step_model_receipt(base);
+}
+
 /* A step that waits before CALL_SETTLE can also be interrupted from outside: see call_interrupt(). */
 const struct call_step_row model_call_steps[CALL_DONE] = {
 	/* The head: the key, the endpoint that the path names, the media type. */
@@ -134,7 +142,7 @@ const struct call_step_row model_call_steps[CALL_DONE] = {
 	/* The response is stored for its Idempotency-Key. If that fails, it is still sent and the key is freed. */
 	[CALL_KEEP_REPLAY] = {step_model_keep_replay, step_go_on, 0},
 	/* The receipt becomes as durable as promised, and reservations are settled. */
-	[CALL_RECEIPT] = {step_model_receipt, step_go_on, 0},
+	[CALL_RECEIPT] = {receipt, step_go_on, 0},
 	/* Only a response in the background waits here, for its result to be stored. */
 	[CALL_ANSWER] = {step_model_answer, step_model_answer, 0},
 	/* A share of simple requests is sent to a better model too. */

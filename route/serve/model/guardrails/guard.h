@@ -37,7 +37,7 @@ call_step_function step_guard, step_guard_woken; /* guard_request.c */
 enum call_step guard_recall_restored(
 	struct model_call *call); /* after CALL_WAIT, guard_take_restored() has to follow */
 void guard_take_restored(struct call_guard *own);
-void guard_keep_restored(struct model_call *call); /* when all of the response is restored; nothing waits for it */
+void guard_keep_restored(struct model_call *call); /* when no more is restored; nothing waits for it */
 
 /* guard_foresight.c */
 bool guard_foresees_refusal(struct call *base, size_t characters);

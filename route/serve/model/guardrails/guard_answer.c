@@ -215,7 +215,6 @@ static enum call_step release(struct call *base)
 	struct model_call *call = model_call_of(base);
 	struct slice restored = call->base.guard->answer->restored;
 
-	guard_keep_restored(call);
 	if (call->payload.stream) {
 		base->last_bytes = slice_after(restored, summary_offset(restored));
 		client_stream_send(call, slice_of(restored.data, restored.size - base->last_bytes.size));

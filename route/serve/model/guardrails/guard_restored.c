@@ -4,7 +4,6 @@
  */
 #include "route/serve/model/guardrails/guard.h"
 
-#include "core/seeded_hash.h"
 #include "route/content/guardrails/restored.h"
 #include "route/content/stored/remote.h"
 #include "route/serve/request/disabled_user.h"
@@ -19,7 +18,7 @@ static struct stored_content *name_row(struct request *request, const struct res
 	struct stored_content *stored = request_new_stored(request);
 	LOCAL_TEXT(id, sizeof("restored 18446744073709551615"));
 
-	text_append(&id, "restored ", seeded_hash(restored->seed, request_user_in_head(request)));
+	text_append(&id, "restored ", restored->row_id);
 	return stored && stored_name(stored, SEALED_SESSION, text_slice(&id)) ? stored : NULL;
 }
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { fetchWhole } from "../support/client.mjs";
 import { withCluster } from "../support/cluster_world.mjs";
 import { headOf } from "../support/gateway.mjs";
-import { KEY, OTHER_KEY, eventually } from "../support/harness.mjs";
+import { KEY, OTHER_KEY, eventually, post } from "../support/harness.mjs";
 import { EVENTS, chunk, openScripted } from "../support/scripted_world.mjs";
 
 const YAML = `
@@ -91,6 +91,27 @@ const tests = {
     await say(world, "gus", `DB_PASSWORD=${value}`, { stream: true });
     await world.restart();
     assert.deepEqual([await isMasked(world, "gus", value), await isMasked(world, "hal", value)], [true, false]);
+  },
+
+  async "so is one from a stream that was stopped or broke off"(world) {
+    for (const end of ["stopped", "broken"]) {
+      const value = `z9-${end}-1234`,
+        body = { model: "m", stream: true, messages: [{ role: "user", content: `DB_PASSWORD=${value}` }] };
+      let upstream,
+        text = "";
+      await world.answer((_, response) => {
+        response.writeHead(200, EVENTS).write(chunk({ content: "We have used <API_KEY_1> so far. " }));
+        return (upstream = response);
+      });
+      const response = await post(world, "/v1/chat/completions", body, { headers: { "x-user": end } });
+      for await (const piece of response.body) {
+        text += Buffer.from(piece);
+        if (text.includes(value) && end === "stopped") break;
+        if (text.includes(value)) upstream.destroy();
+      }
+      await world.restart();
+      assert.deepEqual([text.includes(value), await isMasked(world, end, value)], [true, true], end);
+    }
   },
 
   async "it is masked at another node, which has seen the caller before"(world) {
