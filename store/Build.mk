@@ -14,5 +14,6 @@ kv_sim_test-y += $(sim_store)
 sealed_test-y += $(sim_store)
 retention_test-y += $(sim_store)
 recovery_sim_test-y += $(sim_store)
-test-y += vault_test
+test-y += vault_test vault_week_test
+vault_week_test-y += $(sim_store)
 vault_test-y += $(sim_store)

@@ -30,6 +30,7 @@ enum kv_sizes {
 	WRITE_BUFFERS_BYTES = 48 << 20, /* of all families together */
 	ARENA_BLOCKS = 64,
 	UNREACHED_BUFFER_BYTES = 1 << 30,
+	CONTENT_TABLE_BYTES = 16 << 20,
 	WAL_BYTES_MAX = 128 << 20,
 	TABLE_FORMAT = 5, /* later libraries default to one that the packages cannot read */
 	BACKGROUND_JOBS = 2,
@@ -258,18 +259,33 @@ static int look(const struct kv *kv, char *why, size_t why_bytes)
 	return rc < 0 ? rc : vouched;
 }
 
+/*
+ * For the family of stored content, whose rows are large and come and go. With levels sized from the last one, about a
+ * tenth of the files is deleted rows, in place of a third. Small tables and first levels bound the room that a
+ * compaction needs, and how long a deleted row waits for one.
+ */
+static rocksdb_options_t *make_compact_options(const struct kv *kv)
+{
+	rocksdb_options_t *options = rocksdb_options_create_copy(kv->options);
+
+	rocksdb_options_set_level_compaction_dynamic_level_bytes(options, 1);
+	rocksdb_options_set_target_file_size_base(options, CONTENT_TABLE_BYTES);
+	rocksdb_options_set_max_bytes_for_level_base(options, 4 * CONTENT_TABLE_BYTES);
+	return options;
+}
+
 /* A database that is not `strict` opens with tables missing or damaged. */
 static int open_files(struct kv *kv, bool strict, char *why, size_t why_bytes)
 {
 	const rocksdb_options_t *options[KV_FAMILY_COUNT];
-	rocksdb_options_t *own = rocksdb_options_create_copy(kv->options);
+	rocksdb_options_t *own = rocksdb_options_create_copy(kv->options), *compact = make_compact_options(kv);
 	char *error = NULL;
 
 	rocksdb_options_set_paranoid_checks(own, strict);
 	/* A compaction that met damaged content would end all writing, that of receipts too. */
 	rocksdb_options_set_disable_auto_compactions(own, 1);
 	for (unsigned i = 0; i < KV_FAMILY_COUNT; i++)
-		options[i] = i == KV_SEALED_9 || kv_damage(kv) ? own : kv->options;
+		options[i] = i == KV_SEALED_9 || kv_damage(kv) ? own : i == KV_META ? compact : kv->options;
 	if (kv->read_only)
 		kv->db = rocksdb_open_for_read_only_column_families(
 			own, kv->path, KV_FAMILY_COUNT, family_names, options, kv->families, 0, &error);
@@ -277,6 +293,7 @@ static int open_files(struct kv *kv, bool strict, char *why, size_t why_bytes)
 		kv->db = rocksdb_open_column_families(
 			own, kv->path, KV_FAMILY_COUNT, family_names, options, kv->families, &error);
 	rocksdb_options_destroy(own);
+	rocksdb_options_destroy(compact);
 	if (!error)
 		return 0;
 	kv->db = NULL;

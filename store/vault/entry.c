@@ -61,11 +61,12 @@ int account_read(struct vault *vault, const char account[static ACCOUNT_BYTES], 
 	uint64_t *numbers;
 	int rc = find_account(vault, account, &numbers);
 
-	*usage = (struct vault_usage){numbers[USED_ROWS], numbers[USED_BYTES]};
+	*usage = (struct vault_usage){numbers[USED_ROWS], numbers[USED_BYTES], numbers[LINKED_ROWS]};
 	return rc;
 }
 
-static int count_in_account(struct vault *vault, const char name[static ACCOUNT_BYTES], int rows, int64_t bytes)
+static int count_in_account(
+	struct vault *vault, const char name[static ACCOUNT_BYTES], int rows, int64_t bytes, int linked_rows)
 {
 	struct slice account = slice_of(name, ACCOUNT_BYTES);
 	uint64_t *numbers;
@@ -76,6 +77,7 @@ static int count_in_account(struct vault *vault, const char name[static ACCOUNT_
 	rc = find_account(vault, name, &numbers);
 	numbers[USED_BYTES] += (uint64_t)bytes;
 	numbers[USED_ROWS] += (uint64_t)rows;
+	numbers[LINKED_ROWS] = (uint64_t)MAX((int64_t)numbers[LINKED_ROWS] + linked_rows, 0);
 	if (numbers[USED_BYTES])
 		kv_batch_put_numbers(vault->kv, vault->batch, KV_COUNTERS, account, numbers, ACCOUNT_NUMBERS);
 	else
@@ -107,6 +109,8 @@ static struct vault_entry sum_of(struct run run)
 static int count_and_write(struct vault *vault, struct run added, struct run removed, bool sync)
 {
 	const struct vault_entry more = sum_of(added), less = sum_of(removed);
+	const int more_linked = more.parent_serial != 0,
+		  less_linked = less.parent_serial != 0; /* Such a run has one. */
 	const struct vault_totals totals = {vault->totals.rows + added.count - removed.count,
 		vault->totals.bytes + more.bytes - less.bytes, MAX(vault->totals.last_serial, more.serial)};
 	int rc = 0;
@@ -118,9 +122,10 @@ static int count_and_write(struct vault *vault, struct run added, struct run rem
 		bool same = memcmp(more.accounts[i], less.accounts[i], ACCOUNT_BYTES) == 0;
 
 		rc = count_in_account(vault, more.accounts[i], (int)(added.count - (same ? removed.count : 0)),
-			(int64_t)(more.bytes - (same ? less.bytes : 0)));
+			(int64_t)(more.bytes - (same ? less.bytes : 0)), more_linked - (same ? less_linked : 0));
 		if (rc == 0 && !same)
-			rc = count_in_account(vault, less.accounts[i], -(int)removed.count, -(int64_t)less.bytes);
+			rc = count_in_account(
+				vault, less.accounts[i], -(int)removed.count, -(int64_t)less.bytes, -less_linked);
 	}
 	if (rc == 0)
 		rc = kv_write(vault->kv, vault->batch, sync);

@@ -5,7 +5,8 @@
  *   KV_RECORDS   row key                                  -> its entry
  *   KV_INDEX     'a', account, serial (be64)              -> row key: an account's rows, oldest first
  *                'x', expiry (be64), serial (be64)        -> row key
- *   KV_COUNTERS  account                                  -> u64 bytes, u64 serial below which it has no row, u64 rows
+ *   KV_COUNTERS  account                                  -> u64 bytes, u64 serial below which it has no row, u64 rows,
+ *                                                            u64 rows with a parent (since 0.7.0, so it may be low)
  *                "all"                                    -> u64 rows, u64 bytes, u64 last serial
  *
  * Entries are not sealed. Whoever can write the database could give a row another parent, but only one of the same
@@ -58,7 +59,7 @@ struct vault_totals {
 	uint64_t rows, bytes, last_serial;
 };
 
-enum { USED_BYTES, FLOOR_SERIAL, USED_ROWS, ACCOUNT_NUMBERS };
+enum { USED_BYTES, FLOOR_SERIAL, USED_ROWS, LINKED_ROWS, ACCOUNT_NUMBERS };
 
 /* A copy of an account's row, which saves several reads at each write. */
 struct vault_account_copy {
@@ -98,6 +99,7 @@ struct vault {
 	uint64_t expired, evicted;
 	uint64_t freed_bytes;                    /* since the last compaction */
 	bool damaged;                            /* at any time since it was opened */
+	bool disk_is_tight;                      /* at the latest vault_has_room() */
 	bool short_of_disk, unavailable, evicts; /* so that each warning is logged once */
 	struct history histories[HISTORY_SLOTS];
 	size_t history_bytes;

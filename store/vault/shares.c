@@ -1,6 +1,9 @@
 /*
- * Chooses what a full workspace loses: its oldest response that was never continued, or else its oldest row. A key
- * within its share loses none.
+ * Chooses what a full workspace loses: a response that was never continued, or else its oldest row. A key within its
+ * share loses none.
+ *
+ * A conversation's first turn looks like an agent's whole history until it is continued. So the keys that hardly ever
+ * continue lose first, and a key whose responses are ten times as large keeps them a tenth as long.
  *
  * The shares cover only half of the quota. If they covered all of it, the stale rows of many idle keys would leave a
  * busy key too little room for the conversations that it still needs.
@@ -17,10 +20,20 @@
 
 enum rows { ALL_ROWS, UNCONTINUED_ROWS, KINDS_OF_ROWS };
 
+enum { UNCONTINUED_A_LINKED_MAX = 64 }; /* in a key that counts as one that continues */
+
+struct candidates {
+	enum rows rows;
+	bool spares_continuing_keys;
+	uint64_t share_bytes;
+};
+
 struct key_use {
 	char accounts[KINDS_OF_ROWS][ACCOUNT_BYTES];
 	uint64_t bytes[KINDS_OF_ROWS];
 	uint64_t floor_serials[KINDS_OF_ROWS]; /* It has no older row to lose. */
+	uint64_t uncontinued_row_bytes;        /* the mean */
+	bool continues;
 };
 
 struct workspace_use {
@@ -58,6 +71,7 @@ static void free_use(void *value)
 /* Reads what the entry's key holds into use->keys[index], which may be one past the end. */
 static int count_key(struct vault *vault, struct workspace_use *use, size_t index, const struct vault_entry *entry)
 {
+	struct vault_usage usages[KINDS_OF_ROWS];
 	struct key_use *key;
 
 	if (index == use->count) {
@@ -70,13 +84,14 @@ static int count_key(struct vault *vault, struct workspace_use *use, size_t inde
 	}
 	key = &use->keys[index];
 	for (enum rows rows = 0; rows < KINDS_OF_ROWS; rows++) {
-		struct vault_usage usage;
-		int rc = account_read(vault, key->accounts[rows], &usage);
+		int rc = account_read(vault, key->accounts[rows], &usages[rows]);
 
 		if (rc < 0)
 			return rc;
-		key->bytes[rows] = usage.bytes;
+		key->bytes[rows] = usages[rows].bytes;
 	}
+	key->uncontinued_row_bytes = usages[UNCONTINUED_ROWS].bytes / MAX(usages[UNCONTINUED_ROWS].rows, 1);
+	key->continues = usages[ALL_ROWS].linked_rows * UNCONTINUED_A_LINKED_MAX >= usages[UNCONTINUED_ROWS].rows;
 	if (!key->bytes[ALL_ROWS])
 		*key = use->keys[--use->count];
 	return 0;
@@ -163,52 +178,72 @@ static uint64_t divide(const struct workspace_use *use, uint64_t bytes)
 	return share_bytes;
 }
 
-/* Of the keys beyond their share, the one with the lowest floor below `serial`, or NULL. */
-static struct key_use *find_lowest(
-	const struct workspace_use *use, enum rows rows, uint64_t share_bytes, uint64_t serial)
+static bool may_lose(const struct key_use *key, const struct candidates *of)
 {
-	struct key_use *lowest = NULL;
-
-	for (struct key_use *key = use->keys; key < use->keys + use->count; key++) {
-		if (key->bytes[ALL_ROWS] > share_bytes && key->bytes[rows] && key->floor_serials[rows] < serial) {
-			lowest = key;
-			serial = key->floor_serials[rows];
-		}
-	}
-	return lowest;
+	return key->bytes[ALL_ROWS] > of->share_bytes && key->bytes[of->rows] &&
+	       !(of->spares_continuing_keys && key->continues);
 }
 
-/* A floor lags when rows have gone, so it is raised until the lowest one is that of a row. */
-static int choose_among(struct vault *vault, const struct workspace_use *use, enum rows rows,
-	const struct vault_entry *newest, uint64_t share_bytes, struct vault_entry oldest[static GROUP_ROWS_MAX])
+/* The key whose floor is the furthest below `serial`, weighted by its rows' size if they are uncontinued; or NULL. */
+static struct key_use *find_loser(const struct workspace_use *use, const struct candidates *of, uint64_t serial)
+{
+	struct key_use *loser = NULL;
+	double highest = 0;
+
+	for (struct key_use *key = use->keys; key < use->keys + use->count; key++) {
+		double weight = (double)(serial - MIN(serial, key->floor_serials[of->rows]));
+
+		if (of->rows == UNCONTINUED_ROWS)
+			weight *= (double)key->uncontinued_row_bytes;
+		if (weight > highest && may_lose(key, of)) {
+			loser = key;
+			highest = weight;
+		}
+	}
+	return loser;
+}
+
+/* A floor lags when rows have gone, so it is raised until the loser's is that of a row. */
+static int choose_among(struct vault *vault, const struct workspace_use *use, const struct candidates *of,
+	const struct vault_entry *newest, struct vault_entry oldest[static GROUP_ROWS_MAX])
 {
 	struct key_use *key;
 
-	while ((key = find_lowest(use, rows, share_bytes, newest->serial))) {
-		int rc = find_oldest(vault, key->accounts[rows], oldest);
+	while ((key = find_loser(use, of, newest->serial))) {
+		int rc = find_oldest(vault, key->accounts[of->rows], oldest);
 		bool found = rc > 0 && slice_equal(workspace_of(oldest), workspace_of(newest));
 
 		if (rc < 0)
 			return rc;
-		key->floor_serials[rows] = found ? oldest->serial : newest->serial;
-		if (key == find_lowest(use, rows, share_bytes, newest->serial))
+		key->floor_serials[of->rows] = found ? oldest->serial : newest->serial;
+		if (key == find_loser(use, of, newest->serial))
 			return 1;
 	}
 	return 0;
 }
 
+static uint64_t bytes_among(const struct workspace_use *use, const struct candidates *of)
+{
+	uint64_t bytes = 0;
+
+	for (const struct key_use *key = use->keys; key < use->keys + use->count; key++)
+		bytes += may_lose(key, of) ? key->bytes[of->rows] : 0;
+	return bytes;
+}
+
 static int choose(struct vault *vault, const struct workspace_use *use, const struct vault_entry *newest,
 	uint64_t bytes_max, struct vault_entry oldest[static GROUP_ROWS_MAX])
 {
-	uint64_t share_bytes = divide(use, bytes_max / 2), uncontinued_bytes = 0;
+	const uint64_t share_bytes = divide(use, bytes_max / 2);
+	const struct candidates first[] = {
+		{UNCONTINUED_ROWS, true, share_bytes}, {UNCONTINUED_ROWS, false, share_bytes}};
+	const struct candidates last = {ALL_ROWS, false, share_bytes};
 	int rc = 0;
 
-	for (size_t i = 0; i < use->count; i++)
-		if (use->keys[i].bytes[ALL_ROWS] > share_bytes)
-			uncontinued_bytes += use->keys[i].bytes[UNCONTINUED_ROWS];
-	if (uncontinued_bytes > bytes_max / UNCONTINUED_PART)
-		rc = choose_among(vault, use, UNCONTINUED_ROWS, newest, share_bytes, oldest);
-	return rc == 0 && use->count > 1 ? choose_among(vault, use, ALL_ROWS, newest, share_bytes, oldest) : rc;
+	for (size_t i = 0; rc == 0 && i < sizeof(first) / sizeof(first[0]); i++)
+		if (bytes_among(use, &first[i]) > bytes_max / UNCONTINUED_PART)
+			rc = choose_among(vault, use, &first[i], newest, oldest);
+	return rc == 0 && use->count > 1 ? choose_among(vault, use, &last, newest, oldest) : rc;
 }
 
 int shares_oldest_of_key(struct vault *vault, const struct vault_entry *newest, uint64_t bytes_max,

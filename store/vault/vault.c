@@ -165,6 +165,7 @@ bool vault_has_room(struct vault *vault, uint64_t bytes)
 		vault->options.warn(vault->options.context,
 			"free disk space is down to disk_reserve_bytes: no content is kept", vault->options.data_dir);
 	vault->short_of_disk = short_of_disk;
+	vault->disk_is_tight = free_bytes < vault->options.tight_bytes;
 	return !short_of_disk && free_bytes - vault->options.reserve_bytes >= bytes;
 }
 
@@ -295,7 +296,9 @@ static void warn_of_eviction(struct vault *vault, const struct vault_entry *evic
 		return;
 	vault->evicts = true;
 	vault->options.warn(vault->options.context,
-		"a quota of retention.kept_bytes is full: stored content is deleted before it expires",
+		vault->disk_is_tight
+			? "the disk or a quota of retention.kept_bytes is nearly full: stored content is deleted before it expires"
+			: "a quota of retention.kept_bytes is full: stored content is deleted before it expires",
 		vault->options.data_dir);
 }
 
@@ -321,16 +324,19 @@ static int evict_from(
 static int evict(
 	struct vault *vault, const struct vault_entry *newest, const struct vault_quota *quotas, uint64_t added_bytes)
 {
+	enum { TIGHT_PART = 8 };
 	int rc = 0;
 
 	for (unsigned i = 0; rc == 0 && i < VAULT_ACCOUNTS; i++) {
+		uint64_t bytes_max = quotas[i].bytes_max;
 		struct vault_usage usage = {0};
 
+		if (quotas[i].is_default && vault->disk_is_tight) /* The rest of the disk is for receipts. */
+			bytes_max = MAX(bytes_max / TIGHT_PART, newest->chain_bytes);
 		if (quotas[i].is_default)
 			rc = account_read(vault, newest->accounts[i], &usage);
 		if (rc == 0 && quotas[i].bytes_max)
-			rc = evict_from(vault, newest, i,
-				MAX(quotas[i].bytes_max, usage.bytes - MIN(usage.bytes, added_bytes)));
+			rc = evict_from(vault, newest, i, MAX(bytes_max, usage.bytes - MIN(usage.bytes, added_bytes)));
 	}
 	return rc;
 }

@@ -55,6 +55,7 @@ struct vault_options {
 	const char *data_dir;
 	const struct sealed *keys; /* must outlive the vault */
 	uint64_t reserve_bytes;    /* nothing is kept while less of the disk is free */
+	uint64_t tight_bytes;      /* While less is free, default quotas stop growing at an eighth. */
 	bool sync;
 	void (*warn)(void *context, const char *message, const char *detail); /* `message` is static */
 	void *context;
@@ -103,6 +104,7 @@ int vault_sweep(struct vault *vault, struct vault_sweep *sweep, uint64_t now_s);
 
 struct vault_usage {
 	uint64_t rows, bytes;
+	uint64_t linked_rows; /* those that continue another */
 };
 int vault_usage(struct vault *vault, enum vault_account kind, struct slice account, struct vault_usage *usage);
 

@@ -6,6 +6,7 @@
 #include "core/spawner.h"
 #include "core/why.h"
 #include "store/disk.h"
+#include "store/failure.h"
 #include "store/migrate/schema_9.h"
 #include "store/retention.h"
 #include "store/store_internal.h"
@@ -15,6 +16,7 @@
 #include <sys/param.h>
 
 enum { ROWS_A_SWEEP = 256, GATHERED_ROWS_MAX = 16 };
+enum { COMPACTION_ROOM_BYTES = 768 << 20 }; /* for its new tables, and deleted rows that wait for one */
 
 #define SWEEP_NS (60 * NS_PER_S)
 #define GATHER_NS (10 * NS_PER_MS) /* A call keeps its memory while its row waits, and a crash loses the row. */
@@ -180,6 +182,11 @@ bool store_keeps_content(const struct store *store)
 	return atomic_load_explicit(&store->keeper.takes_rows, memory_order_relaxed);
 }
 
+uint64_t store_disk_reserve_bytes(const struct store *store)
+{
+	return store->keeper.vault->options.reserve_bytes;
+}
+
 uint64_t store_default_kept_bytes(const struct store *store, size_t workspace_count)
 {
 	uint64_t disk_bytes = store->keeper.disk_bytes;
@@ -229,9 +236,11 @@ static void warn(void *context, const char *message, const char *detail)
 int vault_thread_open(struct vault_thread *thread, const struct store_options *options, const struct sealed *keys,
 	struct kv *receipts, char *why, size_t why_bytes)
 {
+	const uint64_t disk_bytes = disk_size_bytes(options->data_dir);
 	const struct vault_options vault = {.data_dir = options->data_dir,
 		.keys = keys,
 		.reserve_bytes = options->disk_reserve_bytes,
+		.tight_bytes = options->disk_reserve_bytes + MAX(disk_bytes / 10, COMPACTION_ROOM_BYTES),
 		.sync = options->durability == DURABILITY_POWER,
 		.warn = warn,
 		.context = thread};
@@ -243,7 +252,7 @@ int vault_thread_open(struct vault_thread *thread, const struct store_options *o
 	turn_hook_init(&thread->at_turn_end, end_group);
 	timer_init(&thread->gathering, stop_gathering);
 	mailbox_init(&thread->replies);
-	thread->disk_bytes = disk_size_bytes(options->data_dir);
+	thread->disk_bytes = disk_bytes;
 	thread->log = options->log ? log_writer_open(options->log) : NULL;
 	thread->vault = vault_open(&vault, now_s);
 	if (!thread->vault || (options->log && !thread->log))

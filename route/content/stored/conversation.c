@@ -3,6 +3,7 @@
 #include "proto/json/arena.h"
 #include "route/content/stored/background.h"
 #include "route/content/stored/compaction.h"
+#include "route/content/stored/refusals.h"
 
 #include <errno.h>
 
@@ -25,15 +26,6 @@ void conversation_ask(struct conversation *conversation, stored_done *done)
 		stored_get_chain(&conversation->stored, done);
 }
 
-static struct api_error previous_not_found(void)
-{
-	return api_error_of(404, SLICE("previous_response_not_found"),
-		SLICE("There is no response with this id, or it has expired by 'retention.responses_ttl_seconds', was "
-		      "evicted by 'retention.kept_bytes', or was too large to store. Send the whole conversation in "
-		      "'input'."),
-		SLICE("previous_response_id"));
-}
-
 static enum stored_progress want_previous(struct conversation *conversation, struct slice id, struct api_error *refusal)
 {
 	const struct stored_scope *scope = &conversation->stored.scope;
@@ -41,7 +33,7 @@ static enum stored_progress want_previous(struct conversation *conversation, str
 	if (!stored_allows_conversations(scope->workspace))
 		return stored_refuse(refusal, conversation_error_not_stored(SLICE("previous_response_id")));
 	if (slice_contains(id, SLICE(" "))) /* the rows that are no responses have such names */
-		return stored_refuse(refusal, previous_not_found());
+		return stored_refuse(refusal, stored_error_previous_not_found(scope));
 	conversation->wanted = WANTS_PREVIOUS;
 	conversation->previous_id = arena_copy(scope->arena, id);
 	conversation->previous_json = arena_quote(scope->arena, id);
@@ -214,9 +206,8 @@ enum stored_progress conversation_read(struct conversation *conversation, struct
 		asked.store && conversation->api == API_RESPONSES && stored_allows_conversations(scope->workspace);
 	conversation->input = asked.input;
 	if (conversation->store && !store_keeps_content(scope->store))
-		return stored_refuse(refusal, api_error_overloaded(SLICE("store_not_writable"),
-						      SLICE("The gateway cannot store conversations at the moment. Set "
-							    "'store' to false to skip that.")));
+		return stored_refuse(
+			refusal, stored_error_no_room(scope, "conversations", "Set 'store' to false to skip that."));
 	return find_next(conversation, &asked, refusal);
 }
 
@@ -378,7 +369,7 @@ static struct api_error error_of(const struct conversation *conversation, int er
 			SLICE("The item of an 'item_reference' is unknown, or has expired by "
 			      "'retention.responses_ttl_seconds'. Send the item itself."),
 			SLICE("input"));
-	return previous_not_found();
+	return stored_error_previous_not_found(&conversation->stored.scope);
 }
 
 enum stored_progress conversation_merge(

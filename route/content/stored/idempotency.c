@@ -3,6 +3,7 @@
 #include "core/arena_text.h"
 #include "core/clock.h"
 #include "proto/http/multipart.h"
+#include "route/content/stored/refusals.h"
 #include "route/content/stored/remote.h"
 
 #include <errno.h>
@@ -223,8 +224,7 @@ enum stored_progress idempotency_judge(
 	if (result == -ENOMEM)
 		return stored_refuse(refusal, api_error_no_memory());
 	return stored_refuse(refusal,
-		api_error_overloaded(SLICE("store_not_writable"),
-			SLICE("The gateway cannot store an Idempotency-Key at the moment. Try again in a moment.")));
+		stored_error_no_room(&idempotency->stored.scope, "an Idempotency-Key", "Try again in a moment."));
 }
 
 void idempotency_write_row(struct idempotency *idempotency, const struct iovec *pieces, unsigned count, bool streamed)

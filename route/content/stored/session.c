@@ -3,6 +3,7 @@
 #include "proto/llm/chat/chat.h"
 #include "proto/json/arena.h"
 #include "route/content/stored/conversation_object.h"
+#include "route/content/stored/refusals.h"
 #include "route/content/stored/remote.h"
 
 #include <errno.h>
@@ -68,8 +69,7 @@ enum stored_progress session_open(
 			SLICE("X-Session-ID has to be one that this endpoint returned."));
 	if (!store_keeps_content(session->stored.scope.store))
 		return stored_refuse(
-			refusal, api_error_overloaded(SLICE("store_not_writable"),
-					 SLICE("The gateway cannot store sessions at the moment. Try again later.")));
+			refusal, stored_error_no_room(&session->stored.scope, "sessions", "Try again later."));
 	if (id.data)
 		memcpy(session->id, id.data, SESSION_ID_BYTES);
 	else

@@ -1,10 +1,14 @@
 #include "route/content/stored/stored_content.h"
 
 #include "core/arena_text.h"
+#include "route/content/stored/refusals.h"
 #include "route/content/stored/remote.h"
+#include "store/failure.h"
 
 #include <assert.h>
 #include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <sys/param.h>
 
 static bool name_row(struct stored_content *stored, enum sealed_purpose purpose, struct slice owner, struct slice id)
@@ -155,6 +159,30 @@ static uint64_t workspace_quota_bytes(const struct stored_scope *scope)
 	if (!workspace || workspace->has_kept_bytes)
 		return workspace ? workspace->kept_bytes : 0;
 	return MAX(workspace->kept_bytes, store_default_kept_bytes(scope->store, scope->workspace_count));
+}
+
+struct api_error stored_error_no_room(const struct stored_scope *scope, const char *what, const char *advice)
+{
+	return api_error_overloaded(SLICE("store_not_writable"),
+		arena_format(scope->arena, SLICE("The gateway cannot store content at the moment."),
+			"The gateway cannot store %s at the moment: its disk fails, or has less free space than "
+			"'disk_reserve_bytes' (%" PRIu64 "). %s",
+			what, store_disk_reserve_bytes(scope->store), advice));
+}
+
+struct api_error stored_error_previous_not_found(const struct stored_scope *scope)
+{
+	char of_key[64] = "";
+
+	if (scope->key && scope->key->kept_bytes)
+		snprintf(of_key, sizeof(of_key), " or the key's 'kept_bytes' (%" PRIu64 ")", scope->key->kept_bytes);
+	return api_error_of(404, SLICE("previous_response_not_found"),
+		arena_format(scope->arena, SLICE("There is no response with this id."),
+			"There is no response with this id, or it has expired by 'retention.responses_ttl_seconds', was "
+			"evicted by 'retention.kept_bytes' (%" PRIu64 ")%s, or was too large to store. Send the whole "
+			"conversation in 'input'.",
+			workspace_quota_bytes(scope), of_key),
+		SLICE("previous_response_id"));
 }
 
 static struct vault_row row_of(const struct stored_scope *scope, struct slice value, uint32_t ttl_s)

@@ -15,12 +15,16 @@ struct slice stored_unpack_slice(struct unpacker *u)
 	return bytes ? slice_of(bytes, size - 1) : SLICE_NONE;
 }
 
+/* Release 0.6.0 takes any bit for the first, which only a GET looks at. */
+enum { FLAG_WITH_INHERITED = 1, FLAG_DEFAULT_QUOTA = 2 };
+
 void stored_pack(struct packer *p, const struct store_sealed *asked)
 {
 	const struct vault_row *row = &asked->row;
+	const bool has_default_quota = asked->kind != STORE_SEALED_GET && row->quotas[VAULT_WORKSPACE].is_default;
 
 	pack_u8(p, (uint8_t)asked->kind);
-	pack_u8(p, asked->with_inherited);
+	pack_u8(p, (asked->with_inherited ? FLAG_WITH_INHERITED : 0) | (has_default_quota ? FLAG_DEFAULT_QUOTA : 0));
 	pack_u8(p, (uint8_t)row->name.purpose);
 	stored_pack_slice(p, row->name.owner);
 	stored_pack_slice(p, row->name.id);
@@ -39,9 +43,11 @@ void stored_pack(struct packer *p, const struct store_sealed *asked)
 bool stored_unpack(struct unpacker *u, struct store_sealed *asked)
 {
 	struct vault_row *row = &asked->row;
+	uint8_t flags;
 
 	asked->kind = unpack_u8(u);
-	asked->with_inherited = unpack_u8(u);
+	flags = unpack_u8(u);
+	asked->with_inherited = flags & FLAG_WITH_INHERITED;
 	row->name.purpose = unpack_u8(u);
 	row->name.owner = stored_unpack_slice(u);
 	row->name.id = stored_unpack_slice(u);
@@ -50,7 +56,7 @@ bool stored_unpack(struct unpacker *u, struct store_sealed *asked)
 	for (unsigned i = 0; i < VAULT_ACCOUNTS; i++) {
 		row->quotas[i].account = stored_unpack_slice(u);
 		row->quotas[i].bytes_max = unpack_u64(u);
-		row->quotas[i].is_default = false;
+		row->quotas[i].is_default = i == VAULT_WORKSPACE && (flags & FLAG_DEFAULT_QUOTA);
 	}
 	row->link.parent_id = stored_unpack_slice(u);
 	row->link.parent_serial = unpack_u64(u);

@@ -37,6 +37,10 @@ MEMBERS_MAX = 40
 HEADER_LINES_MAX = 200
 WEIGHTS = "route/routing/auto/score_weights.h"
 PROCESS_STATE = {
+    # A handler of signals has no parameter for the files that are mapped.
+    "store/disk_maps.c",
+    # Its threads live as long as the process.
+    "store/disk_watch.c",
     # Its compiled patterns are shared by threads that share nothing else, and a compile may outlast any owner.
     "proto/pii/pattern_sets.c",
     # It remembers how it has set up the process's allocator.

@@ -1,6 +1,7 @@
 /* Twins of the HTTP server, the HTTP client and the store. They fail a test that breaks the real ones' contracts. */
 #include "route/serve/call/tests/fixture.h"
 #include "route/control/snapshot/backend_address.h"
+#include "store/failure.h"
 #include "store/records.h"
 #include "store/retention.h"
 #include "store/succession.h"
@@ -384,6 +385,12 @@ void store_trust_time(struct store *store, uint64_t wall_ns)
 bool store_keeps_content(const struct store *store)
 {
 	return store_writable(store);
+}
+
+uint64_t store_disk_reserve_bytes(const struct store *store)
+{
+	(void)store;
+	return 256 << 20;
 }
 
 uint64_t store_default_kept_bytes(const struct store *store, size_t workspace_count)

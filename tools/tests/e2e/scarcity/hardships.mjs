@@ -6,6 +6,7 @@ import { once } from "node:events";
 import fs from "node:fs";
 import http from "node:http";
 import net from "node:net";
+import { whileStopped } from "../support/harness.mjs";
 import { DESCRIPTORS, inWords } from "./world.mjs";
 
 const MIB = 1 << 20,
@@ -78,6 +79,11 @@ export const HARDSHIPS = {
     assert.deepEqual(ending.calls.filter(({ hasEnded }) => hasEnded).map(inWords), [], "a crash would lose receipts");
     await world.disk.thaw();
     await Promise.all([ending.end(), streams.end(), late.end()]);
+  },
+
+  async "a freeze while the gateway is paused"(world) {
+    await whileStopped(world.node.gateway.child, () => world.disk.freeze().then(world.disk.thaw));
+    await recovers(world);
   },
 
   async "idle connections"(world, below) {
