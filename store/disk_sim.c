@@ -1,6 +1,8 @@
 /* A machine's disk in memory: see disk_sim.h, and sim_names.h for what lies on it. */
 #include "store/disk_sim.h"
 
+#include "store/disk_maps.h"
+
 #include <assert.h>
 #include <errno.h>
 #include <sanitizer/asan_interface.h>
@@ -456,6 +458,16 @@ int disk_sync_map(char *map, size_t bytes)
 enum disk_state disk_state(void)
 {
 	return DISK_WRITES;
+}
+
+/* A simulated file's memory never faults, so there is nothing to detach. */
+void disk_maps_detach(void)
+{
+}
+
+int disk_maps_attach(void)
+{
+	return 0;
 }
 
 void disk_warm(char *map, size_t bytes)
