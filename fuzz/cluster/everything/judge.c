@@ -17,7 +17,7 @@
 #define PAUSE_NS (3 * NS_PER_S)          /* after which a node without calls may tell the others that it is idle */
 
 enum { PROMPT_BYTES_MAX = 400, UNLIMITED_TOKENS = 25000 /* a quarter of the budget */ };
-enum { RESERVED_TOKENS = 16384 };
+enum { RESERVED_TOKENS = 16384, BYTES_A_TOKEN = 4, PROMPT_TOKENS_LEAST = 2 /* for "sim-0" */ };
 enum month { JANUARY, FEBRUARY, MONTHS };
 
 static uint64_t now_ns(const struct history *history)
@@ -154,16 +154,45 @@ static bool counts_in(const struct order *order, enum month month)
 	return (booked_ns ? booked_ns : now_ns(history)) > history->midnight_ns + DRIFTED_NS;
 }
 
+/* Returns the bytes of text that the client of a stream has received. */
+static int64_t delivered_bytes(const struct order *order)
+{
+	struct slice events = bytes_slice(&order->first->body);
+	int64_t bytes = 0;
+
+	while (order->kind == ORDER_STREAM && events.size) {
+		struct slice line = slice_cut(&events, '\n');
+
+		if (events.size && slice_contains(line, SLICE("\"content\":\"")) &&
+			!slice_contains(line, SLICE("\"content\":\"\"")))
+			bytes += order->attempt.delta_bytes;
+	}
+	return bytes;
+}
+
+/*
+ * The least estimate of an order without its provider's count: its prompt, and the text that its client got. An attempt
+ * that got no response at all is free, and a crash may take what a node has seen.
+ */
+static int64_t least_estimate_nusd(const struct order *order)
+{
+	if (order->kind == ORDER_BATCH || !(order->done_ns || delivered_bytes(order)) || may_have_crashed(order))
+		return 0;
+	if (order->done_ns && !order->fails)
+		return order->billed_nusd - order->earlier_nusd;
+	return MIN(order->billed_nusd, price_nusd(PROMPT_TOKENS_LEAST, delivered_bytes(order) / BYTES_A_TOKEN));
+}
+
 /* The part of its bill that it must have reserved or booked. ../estimates.c judges the rest of an estimated call. */
 static int64_t covered_nusd(const struct order *order)
 {
 	if (order->kind != ORDER_BATCH && !is_exact(order) && (order->hang_ups || !order->interrupted) &&
 		(order->hang_ups || !order->done_ns)) /* it has ended without its provider's count */
-		return 0;
+		return least_estimate_nusd(order);
 	if (!order->history->world->estimates || order->payer == PAYER_BALANCE || order->kind == ORDER_BATCH)
 		return order->billed_nusd;
 	if (!order->billed_nusd || !is_exact(order))
-		return 0;
+		return least_estimate_nusd(order);
 	return MAX(MIN(order->billed_nusd - price_nusd(PROMPT_TOKENS, 0), price_nusd(0, RESERVED_TOKENS)),
 		order->billed_nusd / 2);
 }
@@ -498,7 +527,8 @@ static bool check_statement(struct machine *machine, const struct statement *sta
 			if (!is_paid_by(order, payer))
 				continue;
 			excused |= order->sent_unaware && statement->lacks;
-			least_nusd += is_exact(order) && !excused ? order->billed_nusd : 0;
+			if (!excused)
+				least_nusd += is_exact(order) ? order->billed_nusd : least_estimate_nusd(order);
 			most_nusd += most_booked_nusd(order);
 		}
 		if (nusd >= least_nusd && nusd <= most_nusd)
