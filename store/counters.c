@@ -16,7 +16,6 @@ enum counters_bounds {
 	WITH_CACHE_SAVINGS = 0x80,  /* a bit of the version */
 	WITH_OTHER_SAVINGS = 0x40,  /* another */
 	COUNTER_TAGS_MAX = 65536,   /* in each table; beyond, tags add to the rest */
-	WORKSPACE_TAGS_MAX = 8192,  /* of one workspace: in all, and in a day */
 	WORKSPACE_TAGS_LEAST = 128, /* which it gets from a reserve when others have used up the common bound */
 	TAGS_RESERVE = 16384,
 	TAG_OWNER_SLOTS = 65536,

@@ -46,6 +46,7 @@ enum counter_dimension {
 	COUNTER_DIMENSIONS,
 };
 enum { COUNTER_OF_DAY = 0x80 };
+enum { WORKSPACE_TAGS_MAX = 8192 }; /* of one workspace: in all, and in a day */
 
 static inline bool counter_has_days_alone(unsigned dimension)
 {

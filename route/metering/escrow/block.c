@@ -152,6 +152,8 @@ bool escrow_attach(struct escrow_account *account, const struct escrow_terms *te
 	if (lower || list_empty(&account->claims)) /* an old stream must not raise it for the calls that wait */
 		account->terms.limit = terms->limit;
 	account->check_limit |= lower;
+	account->dirty |=
+		terms->limit < 0 && account->own.row.limit; /* from now on, only its daily totals tell its spend */
 	account->highest_limit = escrow_max(account->highest_limit, terms->limit);
 	if (terms->calendar && !account->terms.calendar)
 		note_end(account, terms);

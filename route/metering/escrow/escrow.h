@@ -143,6 +143,9 @@ struct escrow_request {
 
 void escrow_request_start(struct escrow *escrow, struct escrow_request *request);
 
+/* In done(): what dead nodes hold unspent of the claim's account. 0 while its home is dead too. */
+int64_t escrow_stranded_nusd(const struct escrow_claim *claim);
+
 enum { ESCROW_STANDING_MAX = 4096 }; /* accounts with a standing share: so many of end users, and so many others */
 
 /* A limit was set or changed, or it has refused a call. */

@@ -37,6 +37,19 @@ void escrow_refuse(struct escrow_claim *claim, enum escrow_verdict verdict, int6
 	request->spare = escrow_max(spare, 0);
 }
 
+int64_t escrow_stranded_nusd(const struct escrow_claim *claim)
+{
+	const struct escrow_account *account = claim->account;
+	int64_t nusd = 0;
+
+	if (!account || !escrow_is_live(account->escrow, account->workspace->term.holder))
+		return 0;
+	FOR_EACH_HOLDER (holder, account)
+		if (holder != &account->own && !escrow_is_live(account->escrow, holder->node))
+			nusd = escrow_add(nusd, escrow_exposure(holder) - escrow_gone(holder));
+	return nusd;
+}
+
 static void queue(struct escrow *escrow, struct escrow_claim *claim)
 {
 	struct escrow_account *account = escrow_account_open(escrow, &claim->terms.id, claim->terms.workspace);

@@ -83,6 +83,8 @@ static void reply(struct limit_rights *rights, const struct escrow_request *requ
 	if (request->verdict == ESCROW_EXHAUSTED && request->refused < request->count)
 		rights->batches_nusd = escrow_all_holds_nusd(
 			escrow_of(rights->owner->book->escrow), &request->claims[request->refused].terms.id);
+	if (request->verdict == ESCROW_ELSEWHERE && request->refused < request->count && !rights->is_fallback)
+		rights->stranded_nusd = escrow_stranded_nusd(&request->claims[request->refused]);
 	rights->stays_out_of_reach = request->verdict == ESCROW_ELSEWHERE && request->lacks_voters;
 	shard_send(rights->owner->shard, &rights->message, limit_rights_answered,
 		cluster_thread(rights->owner->book->cluster));
@@ -377,13 +379,24 @@ bool limit_notify_workspace(const struct limit_binding *b)
 	       (!balance || notify_balance(b, balance));
 }
 
+/* A budget of which only dead nodes' leases are left counts as spent: they may stay blocked until its window ends. */
+static bool is_alarming(const struct limit_rights *rights, struct budget_refusal refusal, int64_t nusd)
+{
+	if (refusal.cause == BUDGET_SPENT)
+		return !refusal.meter || budget_refusal_is_alarming(&refusal);
+	refusal.limit_nusd -= rights->stranded_nusd;
+	refusal.is_passing = nusd <= budget_refusal_unspent_nusd(&refusal);
+	return refusal.meter && rights->stranded_nusd && budget_refusal_is_alarming(&refusal);
+}
+
 /*
  * Tells the escrow that a budget or a balance has refused a call. This allocates on a shard, as an alert does: once in
  * a budget's window, and once a second for a balance.
  */
-void limit_rights_refused(struct limit_shard *owner, const struct limit_subject *subject, uint32_t moment,
-	const struct budget_refusal *refusal)
+void limit_rights_refused(const struct limit_rights *rights, const struct limit_subject *subject,
+	const struct budget_refusal *refusal, int64_t nusd)
 {
+	struct limit_shard *owner = rights->owner;
 	struct limit_book *book = owner->book;
 	struct escrow_notice notice = {.refused = true,
 		.is_for_unaccounted = refusal->is_for_unaccounted,
@@ -392,10 +405,10 @@ void limit_rights_refused(struct limit_shard *owner, const struct limit_subject 
 			.place = refusal->place}};
 	struct escrow_terms *terms = &notice.terms;
 
-	if (refusal->cause != BUDGET_SPENT || (refusal->meter && !budget_refusal_is_alarming(refusal)))
+	if (!is_alarming(rights, *refusal, nusd))
 		return;
 	if (refusal->meter)
-		limit_terms_of_budget(book, refusal->meter, refusal->window, moment, terms);
+		limit_terms_of_budget(book, refusal->meter, refusal->window, rights->moment, terms);
 	else
 		limit_terms_find(book, subject->balance->meter, ESCROW_BALANCE, 0, terms);
 	if (terms->meter.share->first_day != terms->id.first_day ||

@@ -133,7 +133,7 @@ static void refuse_over_budget(struct limit_request *request, struct limit_shard
 			request->ask.prices[i].nusd <= budget_refusal_unspent_nusd(&answer->budget);
 	answer->budget.is_for_unaccounted = is_kept_out_by_unaccounted(&answer->budget, request->ask.nusd);
 	if (CONFIG(CLUSTER) && owner->clustered)
-		limit_rights_refused(owner, request->subject, request->ask.moment, &answer->budget);
+		limit_rights_refused(&request->rights, request->subject, &answer->budget, request->ask.nusd);
 	else
 		owner->hooks->budgets_changed(owner, request->subject, request->ask.moment, &answer->budget);
 	answer->lease_requests = 0;

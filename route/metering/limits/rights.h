@@ -32,6 +32,7 @@ struct limit_rights {
 	uint8_t free_verdict; /* of the free tokens, if they would have paid for all */
 	int64_t spare;
 	int64_t batches_nusd; /* what all nodes' batches hold of the account that refused */
+	int64_t stranded_nusd; /* what dead nodes hold of it unspent, if it is out of reach */
 	uint64_t wanted_tokens;
 	struct letter message;
 	struct timer retry;
@@ -46,6 +47,7 @@ static inline void limit_rights_init(struct limit_rights *rights, struct limit_s
 	rights->done = done;
 	rights->lone = NULL;
 	rights->begun_ns = 0;
+	rights->stranded_nusd = 0;
 	rights->is_fallback = rights->stays_out_of_reach = false;
 }
 
@@ -54,7 +56,7 @@ int limit_rights_take(struct limit_rights *rights);
 void limit_rights_end(struct limit_rights *rights); /* ends the promises of granted rights */
 
 /* Reports a refusal to the workspace's home, which sends alerts and reloads balances. */
-void limit_rights_refused(struct limit_shard *owner, const struct limit_subject *subject, uint32_t moment,
-	const struct budget_refusal *refusal);
+void limit_rights_refused(const struct limit_rights *rights, const struct limit_subject *subject,
+	const struct budget_refusal *refusal, int64_t nusd);
 
 #endif

@@ -155,6 +155,19 @@ static uint32_t usable_rows(const struct store_query *query)
 	return 1u << COUNTER_TEAM | (query->filter.bounds->of_teams ? 0 : of_workspaces);
 }
 
+static int count_to_tags_max(void *count, struct slice name, const struct counter *counter)
+{
+	(void)name, (void)counter;
+	return ++*(unsigned *)count == WORKSPACE_TAGS_MAX;
+}
+
+/* Tags beyond a day's bound are in no day's rows. Only a sum over all time has them, and only from the node itself. */
+static bool may_lack_tags(const struct store_query *query, const struct node_day *node_day)
+{
+	return query->dimension == COUNTER_TAG && !query->from_day && query->to_day == UINT32_MAX &&
+	       !query->filter.bounds && node_day_each(node_day, COUNTER_TAG, count_to_tags_max, &(unsigned){0});
+}
+
 /* Adds what the day's totals have for a query of spend. 0: that is all; 1: the node had more; or an error. */
 static int add_day(struct summing *summing, bool is_whole_day)
 {
@@ -163,7 +176,7 @@ static int add_day(struct summing *summing, bool is_whole_day)
 	uint32_t summed = summed_rows(query);
 	/* A row that the restored node's totals have left out would count twice. */
 	uint32_t usable = is_whole_day ? usable_rows(query) & ~node_day->counted_changes.lacking : 0;
-	bool lacks = node_day->changes.lacking & summed;
+	bool lacks = node_day->changes.lacking & summed || may_lack_tags(query, node_day);
 	int rc = 0;
 
 	for (unsigned rows = COUNTER_DAY; rc == 0 && rows < COUNTER_DIMENSIONS; rows++) {

@@ -1,6 +1,6 @@
 /*
  * A node reports its earlier spend to a new budget when it learns of it. An absent node cannot, so its daily totals do:
- * they count in each account to which it has never reported.
+ * they count in each account to which it has never reported, or not since the budget was removed.
  */
 #include "route/cluster/record_classes.h"
 #include "route/metering/escrow/formats.h"
@@ -52,27 +52,40 @@ void totals_follow_members(struct totals *totals)
 	}
 }
 
-static bool has_charged(struct totals *totals, uint64_t node, struct escrow_id account)
+/* False: the node has no row of the account. */
+static bool read_row(struct totals *totals, uint64_t node, struct escrow_id account, struct escrow_row *row)
 {
 	uint8_t id[ESCROW_ID_BYTES];
 	const struct gossip_record *record =
 		gossip_get(cluster_gossip(totals->cluster), RECORD_CLASS_RIGHTS, escrow_id_write(&account, id), node);
 	struct unpacker entries;
-	struct escrow_row row;
 
-	return record && escrow_row_read(record->value, &row, &entries) && (row.charged || row.inherited);
+	return record && escrow_row_read(record->value, row, &entries);
 }
 
 /*
  * Whether a node has told the escrow of its spend in this window or the one before. In a time zone, a UTC day also has
- * calls of the window before. A node that knew the budget then has reported all.
+ * calls of the window before. A node that knew the budget then has reported all, unless its last row has no limit: the
+ * budget was removed, and it has told nothing since.
  */
-static bool has_reported(struct totals *totals, uint64_t node, const struct escrow_id *account)
+static bool has_reported(struct totals *totals, uint64_t node, struct escrow_id account)
 {
-	struct escrow_id before = *account;
+	struct escrow_row row;
 
-	before.first_day = budget_first_day((enum budget_window)account->kind, account->first_day - 1);
-	return has_charged(totals, node, *account) || has_charged(totals, node, before);
+	for (unsigned age = 0; age < 2; age++) {
+		if (read_row(totals, node, account, &row) && (!row.limit || row.charged || row.inherited))
+			return row.limit > 0;
+		account.first_day = budget_first_day((enum budget_window)account.kind, account.first_day - 1);
+	}
+	return false;
+}
+
+/* Returns the part of a node's spend that its row covers. */
+static int64_t covered_nusd(struct totals *totals, uint64_t node, const struct escrow_id *account)
+{
+	struct escrow_row row;
+
+	return read_row(totals, node, *account, &row) ? escrow_max(row.spent, row.charged - row.released) : 0;
 }
 
 /* ---- a node's sums over a window, which are kept until its daily totals change ---- */
@@ -101,7 +114,7 @@ static void close_sums(void *sums)
 static const struct edges *sums_of(
 	struct totals *totals, struct totals_node *node, const struct escrow_id *account, uint8_t dimension)
 {
-	bool only_own = node->is.restored_from && has_reported(totals, node->is.restored_from, account);
+	bool only_own = node->is.restored_from && has_reported(totals, node->is.restored_from, *account);
 	const uint32_t window[] = {account->first_day, account->kind, dimension, only_own};
 	struct window_sum sum = {trie_get(&node->windows, slice_of(window, sizeof(window))), dimension};
 	struct node_day node_day;
@@ -164,8 +177,9 @@ int64_t totals_unreported_nusd(struct totals *totals, const struct escrow_id *ac
 
 	for (struct totals_node *node = totals->nodes + 1; node < totals->nodes + totals->node_count; node++)
 		if (account->kind < ESCROW_BALANCE && node->end_day > account->first_day &&
-			now_ns(totals) < node->absent_until_ns && !has_reported(totals, node->id, account))
-			nusd = escrow_add(nusd, spend_nusd(totals, node, account));
+			now_ns(totals) < node->absent_until_ns && !has_reported(totals, node->id, *account))
+			nusd = escrow_add(nusd, escrow_add(spend_nusd(totals, node, account),
+							-covered_nusd(totals, node->id, account)));
 	return nusd;
 }
 
