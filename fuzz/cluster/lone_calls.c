@@ -22,6 +22,7 @@ struct traffic {
 	unsigned sent_count;
 	const struct machine *spared; /* gets no further small calls; may be NULL */
 	uint64_t most_wait_ns;        /* of a small call */
+	uint64_t busy_until_ns;       /* when the provider ends the last call that it has */
 };
 
 static void configure(struct machine *machine, struct bytes *yaml)
@@ -48,6 +49,20 @@ static void expect_served(const struct ask *call, uint64_t most_wait_ns, const c
 	if (call->status != 200 || took_ns > call->provider_ns + most_wait_ns)
 		broken(sim, P26, "%s answered %s with %u after %llu ms: %.*s", call->machine->name, what, call->status,
 			took_ns / NS_PER_MS, (int)call->body.size, call->body.data);
+}
+
+/* A large call has the traffic as its context. */
+static void on_billed(struct ask *call, int64_t nusd)
+{
+	struct world *world = call->machine->world;
+	struct traffic *traffic = world->context;
+	uint64_t now_ns = sim_now_ns(world->sim);
+
+	(void)nusd;
+	if (call->context && now_ns < traffic->busy_until_ns)
+		broken(world->sim, P26, "%s sent a large call while another call ran", call->machine->name);
+	if (traffic->busy_until_ns < now_ns + call->provider_ns)
+		traffic->busy_until_ns = now_ns + call->provider_ns;
 }
 
 static void on_small_answer(struct ask *call)
@@ -85,6 +100,7 @@ static struct ask *send_large(struct machine *machine)
 		world->estimates ? ask_with_file(machine, KEY, streams) : ask_call(machine, KEY, LARGE_TOKENS, streams);
 
 	call->output_tokens = 1;
+	call->context = world->context;
 	return call;
 }
 
@@ -136,6 +152,7 @@ static uint64_t lone_calls(uint64_t seed)
 
 	world->context = &traffic;
 	world->configure = configure;
+	world->billed = on_billed;
 	world->hosted = traffic.account == ACCOUNT_BALANCE;
 	world->estimates = !world->hosted && seed % 3;
 	world->model_yaml = ", max_output_tokens: 1000000, context_window: 3000000";
