@@ -40,7 +40,7 @@ static bool check_language(struct slice text)
 	{.name = "pii_responses", .type = SCHEMA_BOOL, MEMBER(struct guardrails, pii_responses), \
 		.fallback = (off), .absent = -1, .meaning = "Scans responses and streams too."}, \
 	{.name = "deny_patterns", .type = SCHEMA_STRINGS, MEMBER(struct guardrails, deny_patterns), .min = 1, \
-		.max = 1024, .restricts = true, .meaning = "Regular expressions that no request may match."}, \
+		.max = 1024, .restricts = true, .meaning = "Regular expressions that no request may match. Blank ones are dropped."}, \
 	ROW_GLOBS("allowed_tools", struct guardrails, allowed_tools, glob_list_compile, true, \
 		"Names or globs of the tools that may be offered and called. Empty: all."), \
 	{.name = "max_input_bytes", .type = SCHEMA_INTEGER, MEMBER(struct guardrails, max_input_bytes), .min = 1, \
@@ -130,6 +130,11 @@ static const struct patterns *read_patterns(struct schema_walk *walk, struct con
 	return patterns;
 }
 
+static bool is_blank(const char *pattern)
+{
+	return !pattern[strspn(pattern, " \t\r\n")];
+}
+
 static void read_custom(struct schema_walk *walk, struct config_report *report, const struct config_node *node,
 	struct guardrails *level)
 {
@@ -141,9 +146,26 @@ static void read_custom(struct schema_walk *walk, struct config_report *report, 
 		expressions[i] = level->custom[i].pattern;
 		if (!expressions[i])
 			return; /* already reported */
+		if (!walk->stored && is_blank(expressions[i])) {
+			const struct config_node *item = item_of(config_member(node, "pii_custom"), i);
+
+			config_complain(walk->typed ? report : walk->warnings, item->line, item->column,
+				"pii_custom: pattern %u is blank, so it finds every space (expected a regular expression)", i + 1);
+		}
 	}
 	level->custom->compiled = read_patterns(
 		walk, report, node, (struct pattern_source){PATTERN_LIST_CUSTOM, expressions, level->custom_count});
+}
+
+/* A line of only white space is a slip, and would refuse nearly every prompt. A pattern for spaces is written `[ ]`. */
+static void drop_blank(struct strings *patterns)
+{
+	unsigned kept = 0;
+
+	for (unsigned i = 0; i < patterns->count; i++)
+		if (!patterns->list[i] || !is_blank(patterns->list[i]))
+			patterns->list[kept++] = patterns->list[i];
+	patterns->count = kept;
 }
 
 static void read_denied(struct schema_walk *walk, const struct config_node *node, struct strings *denied)
@@ -164,6 +186,7 @@ static void prepare_search(struct schema_walk *walk, const struct config_node *n
 static void finish(struct schema_walk *walk, struct config_report *of_custom, const struct config_node *node,
 	struct guardrails *level)
 {
+	drop_blank(&level->deny_patterns);
 	level->active = guardrails_are_active(level);
 	for (unsigned i = 0; i < level->hook_count; i++)
 		hook_finish(walk, item_of(config_member(node, "hooks"), i), &level->hooks[i]);

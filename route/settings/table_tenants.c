@@ -7,6 +7,7 @@
 #include "route/settings/preferences.h"
 #include "route/settings/tables.h"
 #include "route/settings/text.h"
+#include "route/types/person.h"
 
 const char *const prompt_cache_names[] = {"off", "auto", NULL};
 
@@ -15,6 +16,17 @@ static const char *const environment_names[] = {"prod", "dev", NULL};
 /* In the order of enum key_scope's bits. */
 static const char *const scope_names[] = {"chat", "responses", "embeddings", "moderations", "images", "audio", "models",
 	"endpoints", "receipts", "files", "batches", "realtime", "rerank", NULL};
+
+const char *const person_amount_names[] = {"daily_usd", "weekly_usd", "monthly_usd", "per_request_usd", NULL};
+const char *const person_limit_names[] = {"rpm", "rph", "rpd", "tpm", "concurrency", NULL};
+
+/* It is last, and only in the tables of what people inherit. */
+#define ROW_UNLIMITED(s, field_names)                                                                                  \
+	{                                                                                                              \
+		.name = "unlimited", .type = SCHEMA_FLAGS, MEMBER(s, unlimited), .names = (field_names),               \
+		.meaning = "Only for a person, and in a team's `users`: the fields that have no limit, and are not "   \
+			   "[inherited](teams.md#a-persons-settings)."                                                 \
+	}
 
 #define ROW_LIMIT(n, m, says) ROW_INT(n, struct limit_settings, m, 0, INT64_C(1000000000000), "0", says)
 
@@ -27,8 +39,10 @@ static const struct schema_field limit_fields[] = {
 	ROW_BOOL("smooth", struct limit_settings, smooth, "false",
 		"Spaces requests evenly: with `rpm: 30`, one every two seconds."),
 	ROW_TPM_COUNTS_CACHED(struct limit_settings, tpm_counts_cached),
+	ROW_UNLIMITED(struct limit_settings, person_limit_names),
 };
-const struct schema limit_schema = SCHEMA(limit_fields);
+const struct schema person_limit_schema = SCHEMA(limit_fields);
+const struct schema limit_schema = {limit_fields, sizeof(limit_fields) / sizeof(limit_fields[0]) - 1};
 
 #define ROWS_WINDOWS(s)                                                                                                \
 	ROW_USD("daily_usd", s, nusd[BUDGET_DAILY], "The maximum spend in a day."),                                    \
@@ -70,8 +84,10 @@ static const struct schema_field budget_fields[] = {
 		.max = MODEL_BUDGETS_MAX,
 		.expected = "a list of at most 16 maps { match, monthly_usd }",
 		.meaning = "[Budgets for some models](../budgets.md#model-budgets) of a key, team or workspace."},
+	ROW_UNLIMITED(struct budget_settings, person_amount_names),
 };
-const struct schema budget_schema = SCHEMA(budget_fields);
+const struct schema person_budget_schema = SCHEMA(budget_fields);
+const struct schema budget_schema = {budget_fields, sizeof(budget_fields) / sizeof(budget_fields[0]) - 1};
 
 static void check_model_budgets(
 	struct schema_walk *walk, const struct config_node *list, const struct budget_settings *budget)
@@ -114,11 +130,32 @@ static void finish_budget_of_all_models(struct schema_walk *walk, const struct c
 	finish_budget(walk, node, target);
 }
 
+/* In JSON the value wins, since a form or a node of an earlier release may set one and leave the list as it was. */
+static void settle_unlimited(struct schema_walk *walk, const struct config_node *map, const char *name, uint32_t bit, uint32_t *unlimited)
+{
+	if (*unlimited & bit && !walk->typed)
+		config_complain(walk->errors, map->line, map->column, "%s has a value and is in unlimited (expected one of them)", name);
+	*unlimited &= ~bit;
+}
+
+static void finish_limits_of_person(struct schema_walk *walk, const struct config_node *node, void *target)
+{
+	struct limit_settings *limits = target;
+
+	for (unsigned i = 0; i < PERSON_LIMITS; i++)
+		if (PERSON_LIMIT(limits, i))
+			settle_unlimited(walk, node, person_limit_names[i], 1u << i, &limits->unlimited);
+}
+
 /* A person's spend is one count in a workspace, whichever budget bounds it. */
 static void finish_budget_of_person(struct schema_walk *walk, const struct config_node *node, void *target)
 {
 	const struct config_node *zone = config_member(node, "time_zone");
+	struct budget_settings *budget = target;
 
+	for (unsigned i = 0; i < PERSON_AMOUNTS; i++)
+		if (PERSON_AMOUNT(budget, i) >= 0)
+			settle_unlimited(walk, node, person_amount_names[i], 1u << i, &budget->unlimited);
 	if (!config_is_null(zone))
 		config_complain(walk->errors, zone->line, zone->column,
 			"this budget cannot have a time_zone (expected it in the workspace's users.budget)");
@@ -140,6 +177,11 @@ static bool check_display_name(struct slice name)
 	{                                                                                                              \
 		.name = "budget", .restricts = true, .type = SCHEMA_OBJECT, .offset = offsetof(s, budget),             \
 		.object = &budget_schema, .finish = (finisher), .meaning = (says)                                      \
+	}
+#define ROW_INHERITED(n, s, table, finisher, says)                                                                     \
+	{                                                                                                              \
+		.name = #n, .restricts = true, .type = SCHEMA_OBJECT, .offset = offsetof(s, n), .object = &(table),    \
+		.finish = (finisher), .meaning = (says)                                                                \
 	}
 #define ROW_NAME(n, s, m, d, says)                                                                                     \
 	{                                                                                                              \
@@ -335,9 +377,10 @@ const struct schema workspace_schema = SCHEMA(workspace_fields);
 	}
 
 static const struct schema_field team_user_fields[] = {
-	ROW_BUDGET_WITH(finish_budget_of_person, struct team_user_settings,
-		"Replaces the workspace's `users.budget`. It has no `time_zone` or `models`."),
-	ROW_LIMITS(struct team_user_settings, "Replaces the workspace's `users.limits`."),
+	ROW_INHERITED(budget, struct team_user_settings, person_budget_schema, finish_budget_of_person,
+		"Overrides the workspace's `users.budget`, field by field. It has no `time_zone` or `models`."),
+	ROW_INHERITED(limits, struct team_user_settings, person_limit_schema, finish_limits_of_person,
+		"Overrides the workspace's `users.limits`, field by field."),
 };
 static const struct schema team_user_schema = SCHEMA(team_user_fields);
 
@@ -551,9 +594,10 @@ static const char *const admin_span_names[] = {"nobody", "team_admin", "workspac
 /* What a change may say comes first. The gateway writes the rest. */
 enum { PERSON_PATCH_FIELDS = 4 };
 static const struct schema_field person_fields[] = {
-	ROW_BUDGET_WITH(finish_budget_of_person, struct person_settings,
-		"Their budget, without `time_zone` or `models`. It needs an amount to count."),
-	ROW_LIMITS(struct person_settings, "Their limits, which count if one is above 0."),
+	ROW_INHERITED(budget, struct person_settings, person_budget_schema, finish_budget_of_person,
+		"Their budget, without `time_zone` or `models`. Unset amounts are inherited."),
+	ROW_INHERITED(limits, struct person_settings, person_limit_schema, finish_limits_of_person,
+		"Their limits. Those that are 0 are inherited."),
 	{.name = "until",
 		.type = SCHEMA_PARSED,
 		MEMBER(struct person_settings, until_ns),

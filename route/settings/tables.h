@@ -14,6 +14,7 @@ extern const struct schema settings_schema;
 
 /* Parts that several tables share, or that another file holds. */
 extern const struct schema provider_schema, model_schema, rule_schema, comparison_schema, cache_override_schema;
+extern const struct schema person_limit_schema, person_budget_schema; /* the next two with `unlimited` */
 extern const struct schema limit_schema, budget_schema, workspace_schema, team_schema, key_schema, key_admin_schema,
 	token_schema, connection_schema, connection_input_schema, personal_key_schema, personal_key_shown_schema,
 	person_schema, person_patch_schema;

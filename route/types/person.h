@@ -33,16 +33,36 @@ static inline bool person_has_lapsed(const struct person_settings *person, uint6
 	return person->until_ns && person->until_ns <= wall_ns;
 }
 
-/* Whose budget, or whose limits, apply to a person: the first that is set. */
+/* The fields that are inherited one by one. The bits of `unlimited` have the same order. */
+enum { PERSON_AMOUNTS = BUDGET_WINDOWS + 1, PERSON_LIMITS = 5 };
+extern const char *const person_amount_names[PERSON_AMOUNTS + 1], *const person_limit_names[PERSON_LIMITS + 1];
+
+/* These work for const structs too. */
+#define PERSON_AMOUNT(budget, i) (*((i) < BUDGET_WINDOWS ? &(budget)->nusd[i] : &(budget)->per_request_nusd))
+#define PERSON_LIMIT(limits, i)                                                                                        \
+	(*((i) == 0 ? &(limits)->rpm : (i) == 1 ? &(limits)->rph : (i) == 2 ? &(limits)->rpd : (i) == 3 ? &(limits)->tpm : &(limits)->concurrency))
+
+/* Whether a person's or a team's settings change anything of what they inherit. */
+static inline bool person_budget_is_given(const struct budget_settings *budget)
+{
+	return budget_is_set(budget) || budget->unlimited;
+}
+
+static inline bool person_limits_are_given(const struct limit_settings *limits)
+{
+	return limits_are_set(limits) || limits->unlimited;
+}
+
+/* Whose amount or limit applies to a person: the first that gives one, or says that there is none. */
 enum person_source { SOURCE_OWN, SOURCE_OWN_IN_TEAM, SOURCE_TEAM, SOURCE_WORKSPACE, SOURCE_NONE };
 
-/* What applies to a person's call. It points into a snapshot. Without a source, it points to the workspace's `users`.
- */
+/* What applies to a person's call. Its texts are a snapshot's. */
 struct person_terms {
-	const struct budget_settings *budget; /* Its windows are in the time zone of the workspace's users.budget. */
-	const struct limit_settings *limits;
-	enum person_source budget_source, limits_source;
-	uint64_t until_ns; /* wall, when the first of the two ends; 0: never */
+	struct budget_settings budget; /* Its windows are in the time zone of the workspace's users.budget. */
+	struct limit_settings limits;
+	enum person_source budget_source, limits_source; /* the first that gives any; SOURCE_NONE: nothing limits them */
+	bool has_budget_in_team;                         /* A team's admin may have chosen a part of the budget. */
+	uint8_t amount_sources[PERSON_AMOUNTS], limit_sources[PERSON_LIMITS]; /* of each field that limits them */
 };
 
 static inline bool person_is_bounded(const struct person_terms *terms)

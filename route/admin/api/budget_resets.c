@@ -411,7 +411,7 @@ static bool take_terms(struct reset *reset, const char *team_id)
 		return false;
 	user->terms = people_terms(&index->people, user->workspace, team_id, team, slice_of_string(reset->id),
 		reset->request->received_wall_ns);
-	return user->terms.budget->nusd[reset->window] >= 0;
+	return user->terms.budget.nusd[reset->window] >= 0;
 }
 
 /* A person has one count, so the team only says which limit the row shows. False: no budget limits the window. */
@@ -443,7 +443,7 @@ static void on_user_opened(struct limit_user_opening *opening)
 	} else if (opening->binding.result < 0) {
 		request_refuse_memory(request);
 	} else {
-		reset->budget = limit_user_scope(opening->binding.user, opening->binding.terms.budget);
+		reset->budget = limit_user_scope(opening->binding.user, &opening->binding.terms.budget);
 		store(reset);
 	}
 	request_release(request);

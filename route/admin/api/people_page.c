@@ -16,7 +16,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-enum { PERSON_JSON_BYTES = 2048, CURSOR_BYTES = sizeof(uint64_t) + PEOPLE_KEY_BYTES };
+enum { PERSON_JSON_BYTES = 3072, CURSOR_BYTES = sizeof(uint64_t) + PEOPLE_KEY_BYTES };
 
 #define RANK_WITH_BUDGET (UINT64_C(1) << 63)
 #define WHOLE_BUDGET 1000000000
@@ -32,8 +32,8 @@ struct view {
 	const struct person_seen *seen;
 	struct slice workspace_id;
 	const struct workspace_settings *workspace; /* NULL: it was deleted */
-	const struct budget_settings *budget;       /* NULL: none applies */
-	enum person_source source;
+	const struct budget_settings *budget;       /* in `terms`; NULL: none applies */
+	struct person_terms terms;
 	struct slice id;
 	char id_string[PEOPLE_KEY_BYTES];
 };
@@ -139,8 +139,8 @@ static void open_view(struct view *view, const struct people_page *page, const s
 	const struct tenant_index *index = page->request->snapshot->keys;
 	struct slice team_id = page->team.data ? page->team : names_at(&page->seen.labels, entry->seen->team);
 	const struct team_settings *team = team_id.size ? tenant_index_item(index, TENANT_TEAM, team_id) : NULL;
-	struct person_terms terms = {.budget_source = SOURCE_NONE};
 
+	view->terms = (struct person_terms){.budget_source = SOURCE_NONE};
 	view->page = page;
 	view->seen = entry->seen;
 	view->id = entry->position.key;
@@ -150,10 +150,9 @@ static void open_view(struct view *view, const struct people_page *page, const s
 	if (team && !is_wanted(view->workspace_id, team->workspace))
 		team = NULL; /* it has only taken the id of a deleted one */
 	if (view->workspace)
-		terms = people_terms(&index->people, view->workspace, team ? team->id : NULL, team, view->id,
+		view->terms = people_terms(&index->people, view->workspace, team ? team->id : NULL, team, view->id,
 			page->request->received_wall_ns);
-	view->source = terms.budget_source;
-	view->budget = terms.budget_source == SOURCE_NONE ? NULL : terms.budget;
+	view->budget = view->terms.budget_source == SOURCE_NONE ? NULL : &view->terms.budget;
 }
 
 static bool limits_window(const struct view *view, enum budget_window window)
@@ -232,6 +231,35 @@ static void print_window(const struct view *view, enum budget_window window, str
 	text_char(json, '}');
 }
 
+/* Leaves the entry open, at its value. */
+static struct text *begin_in_force(const char *field, enum person_source source, struct text *json)
+{
+	json_put_object(json, NULL);
+	json_put_string(json, "field", field);
+	json_put_string(json, "source", person_source_names[source]);
+	return json_put(json, "value");
+}
+
+static void print_in_force(const struct view *view, struct text *json)
+{
+	const struct person_terms *terms = &view->terms;
+
+	json_put_array(json, "in_force");
+	for (unsigned i = 0; view->budget && i < PERSON_AMOUNTS; i++) {
+		if (PERSON_AMOUNT(view->budget, i) < 0)
+			continue;
+		text_usd(begin_in_force(person_amount_names[i], terms->amount_sources[i], json), PERSON_AMOUNT(view->budget, i));
+		text_char(json, '}');
+	}
+	for (unsigned i = 0; i < PERSON_LIMITS; i++) {
+		if (!PERSON_LIMIT(&terms->limits, i))
+			continue;
+		text_u64(begin_in_force(person_limit_names[i], terms->limit_sources[i], json), PERSON_LIMIT(&terms->limits, i));
+		text_char(json, '}');
+	}
+	text_char(json, ']');
+}
+
 static void print_person(const struct people_page *page, const struct entry *entry, struct text *json)
 {
 	const struct request *request = page->request;
@@ -250,7 +278,8 @@ static void print_person(const struct people_page *page, const struct entry *ent
 	json_put_text_or_null(json, "team", names_at(&page->seen.labels, view.seen->team));
 	json_put_time_or_null(json, "last_seen", view.seen->last_ns);
 	tenant_print_person_settings(own, request->received_wall_ns, json);
-	json_put_string(json, "source", person_source_names[view.source]);
+	json_put_string(json, "source", person_source_names[view.terms.budget_source]);
+	print_in_force(&view, json);
 	json_put_array(json, "windows");
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
 		if (limits_window(&view, window))

@@ -59,6 +59,8 @@ static const struct {
 	{"Guardrail", &guardrail_schema, NULL},
 	{"Limit", &limit_schema, NULL},
 	{"Budget", &budget_schema, NULL},
+	{"PersonLimit", &person_limit_schema, NULL},
+	{"PersonBudget", &person_budget_schema, NULL},
 	{"Rule", &rule_schema, NULL},
 	{"Comparison", &comparison_schema, NULL},
 	{"Preference", &preference_schema, NULL},

@@ -140,8 +140,32 @@ static void forget_reserve_output_set(const struct config_node *tree, const stru
 		json_config_take(budget, "reserve_output_set");
 }
 
+/* What a patch says of a field of a person's budget or limits replaces both its value and its place in `unlimited`. */
+static void forget_unlimited(const struct config_node *owner, const struct config_node *patch, const char *name)
+{
+	struct config_node *map = (struct config_node *)(uintptr_t)config_member(owner, name);
+	struct config_node *held = (struct config_node *)(uintptr_t)config_member(map, "unlimited");
+	const struct config_node *given = config_member(config_member(patch, name), "unlimited");
+	struct config_entry *next;
+
+	for (struct config_entry *item = held ? held->first : NULL; item; item = next) {
+		next = item->next;
+		if (config_member(config_member(patch, name), item->value->text.data))
+			json_config_unlink(held, item);
+	}
+	for (const struct config_entry *item = map && given ? given->first : NULL; item; item = item->next)
+		if (item->value->kind == CONFIG_SCALAR)
+			json_config_take(map, item->value->text.data);
+}
+
 void draft_merge(struct config_node *tree, const struct config_node *patch)
 {
+	static const char *const inherited[] = {"budget", "limits"};
+
+	for (size_t i = 0; i < sizeof(inherited) / sizeof(inherited[0]); i++) {
+		forget_unlimited(tree, patch, inherited[i]);
+		forget_unlimited(config_member(tree, "users"), config_member(patch, "users"), inherited[i]);
+	}
 	forget_reserve_output_set(tree, patch);
 	forget_reserve_output_set(config_member(tree, "users"), config_member(patch, "users"));
 	json_config_merge(tree, patch);
@@ -292,6 +316,31 @@ static bool check_workspace_fields(struct draft *d, const struct workspace_setti
 		workspace->residency);
 }
 
+/* Returns the field that a top-up lacks to ever run, or NULL if it has all or is off. */
+static const char *top_up_lack(const struct workspace_settings *workspace)
+{
+	if (workspace->auto_reload_threshold_nusd < 0)
+		return workspace->auto_reload_amount_nusd < 0 ? NULL : "auto_reload.threshold_usd";
+	if (workspace->auto_reload_amount_nusd <= 0)
+		return "auto_reload.amount_usd";
+	return workspace->auto_reload_webhook_url ? NULL : "auto_reload.webhook_url";
+}
+
+/* What an earlier release stored does not stand in the way of other changes. */
+static bool check_top_up(struct draft *d, const struct workspace_settings *workspace, const struct workspace_settings *before)
+{
+	const char *lack = top_up_lack(workspace);
+
+	if (!lack || (before && top_up_lack(before) == lack &&
+			     before->auto_reload_threshold_nusd == workspace->auto_reload_threshold_nusd &&
+			     before->auto_reload_amount_nusd == workspace->auto_reload_amount_nusd))
+		return true;
+	return draft_refuse(d, 400, SLICE("missing_field"), lack,
+		"%s is missing (a top-up needs threshold_usd, an amount_usd above 0 and webhook_url; send auto_reload: null to "
+		"turn it off)",
+		lack);
+}
+
 /* NULL: there is none of that name. */
 static const struct provider_settings *find_provider(const struct draft *d, const char *name)
 {
@@ -430,7 +479,7 @@ bool draft_check(struct draft *d, const struct tenant *tenant, const void *befor
 	case TENANT_TEAM:
 		return check_workspace(d, tenant->item.team.workspace);
 	case TENANT_WORKSPACE:
-		return check_workspace_fields(d, &tenant->item.workspace) &&
+		return check_workspace_fields(d, &tenant->item.workspace) && check_top_up(d, &tenant->item.workspace, before) &&
 		       check_preferences(d, &tenant->item.workspace.routing) &&
 		       check_embedder(d, &tenant->item.workspace.cache) &&
 		       check_hooks(d, &tenant->item.workspace.guardrails);

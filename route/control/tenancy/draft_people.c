@@ -158,7 +158,7 @@ static struct tenant *read_patched(
 
 static bool has_settings(const struct person_settings *person)
 {
-	return budget_is_set(&person->budget) || limits_are_set(&person->limits) || person->until_ns ||
+	return person_budget_is_given(&person->budget) || person_limits_are_given(&person->limits) || person->until_ns ||
 	       person->disabled || person->disabled_by || person->offboarded_by;
 }
 

@@ -149,41 +149,79 @@ bool people_end_role_at(const struct people *people, struct person_place place, 
 	       (above && admin_outranks(above->offboarded_by, role, span));
 }
 
-/* Gives `terms` this source's budget and limits, where set and not yet given. Returns whether it gave any. */
-static inline bool offer(struct person_terms *terms, enum person_source source, const struct budget_settings *budget,
-	const struct limit_settings *limits)
+/* A field that is unlimited is none in `over`, so it is taken like any other. */
+static void lay_budget(struct person_terms *terms, enum person_source source, const struct budget_settings *over)
 {
-	if (terms->budget_source == SOURCE_NONE && budget_is_set(budget)) {
-		terms->budget = budget;
-		terms->budget_source = source;
+	for (unsigned i = 0; i < PERSON_AMOUNTS; i++) {
+		if (PERSON_AMOUNT(over, i) < 0 && !(over->unlimited >> i & 1))
+			continue;
+		PERSON_AMOUNT(&terms->budget, i) = PERSON_AMOUNT(over, i);
+		terms->amount_sources[i] = source;
 	}
-	if (terms->limits_source == SOURCE_NONE && limits_are_set(limits)) {
-		terms->limits = limits;
-		terms->limits_source = source;
+	if (over->unbounded_reserve_nusd >= 0)
+		terms->budget.unbounded_reserve_nusd = over->unbounded_reserve_nusd;
+	if (budget_set_output_tokens(over)) {
+		terms->budget.reserve_output_tokens = over->reserve_output_tokens;
+		terms->budget.reserve_output_set = true;
 	}
-	return terms->budget_source == source || terms->limits_source == source;
+	terms->has_budget_in_team |= source == SOURCE_OWN_IN_TEAM;
+	terms->budget_source = SOURCE_NONE;
+	for (unsigned i = 0; i < PERSON_AMOUNTS; i++)
+		if (PERSON_AMOUNT(&terms->budget, i) >= 0 && terms->amount_sources[i] < terms->budget_source)
+			terms->budget_source = terms->amount_sources[i];
 }
 
-static void offer_own(
+/* The two switches come with the limits that they qualify. */
+static void lay_limits(struct person_terms *terms, enum person_source source, const struct limit_settings *over)
+{
+	for (unsigned i = 0; i < PERSON_LIMITS; i++) {
+		if (!PERSON_LIMIT(over, i) && !(over->unlimited >> i & 1))
+			continue;
+		PERSON_LIMIT(&terms->limits, i) = PERSON_LIMIT(over, i);
+		terms->limit_sources[i] = source;
+	}
+	if (over->rpm || over->rph || over->rpd)
+		terms->limits.smooth = over->smooth;
+	if (over->tpm)
+		terms->limits.tpm_counts_cached = over->tpm_counts_cached;
+	terms->limits_source = limits_are_set(&terms->limits) ? source : SOURCE_NONE;
+}
+
+static inline void lay(struct person_terms *terms, enum person_source source, const struct budget_settings *budget,
+	const struct limit_settings *limits)
+{
+	if (person_budget_is_given(budget))
+		lay_budget(terms, source, budget);
+	if (person_limits_are_given(limits))
+		lay_limits(terms, source, limits);
+}
+
+static void lay_own(
 	struct person_terms *terms, enum person_source source, const struct person_settings *own, uint64_t wall_ns)
 {
-	if (!own || person_has_lapsed(own, wall_ns) || !offer(terms, source, &own->budget, &own->limits))
-		return;
-	if (own->until_ns && (!terms->until_ns || own->until_ns < terms->until_ns))
-		terms->until_ns = own->until_ns;
+	if (own && !person_has_lapsed(own, wall_ns))
+		lay(terms, source, &own->budget, &own->limits);
 }
 
 struct person_terms people_terms(const struct people *people, const struct workspace_settings *workspace,
 	const char *team_id, const struct team_settings *team, struct slice user, uint64_t wall_ns)
 {
-	struct person_terms terms = {&workspace->users.budget, &workspace->users.limits, SOURCE_NONE, SOURCE_NONE, 0};
+	const struct user_settings *users = &workspace->users;
+	struct person_terms terms;
 
-	if (may_have_settings(people, user))
-		for (enum person_source source = SOURCE_OWN; source <= SOURCE_OWN_IN_TEAM; source++)
-			offer_own(&terms, source, find_own(people, source, workspace->id, team_id, user), wall_ns);
+	terms.budget = users->budget;
+	terms.limits = users->limits;
+	terms.budget_source = budget_is_set(&users->budget) ? SOURCE_WORKSPACE : SOURCE_NONE;
+	terms.limits_source = limits_are_set(&users->limits) ? SOURCE_WORKSPACE : SOURCE_NONE;
+	terms.has_budget_in_team = false;
+	memset(terms.amount_sources, SOURCE_WORKSPACE, sizeof(terms.amount_sources));
+	memset(terms.limit_sources, SOURCE_WORKSPACE, sizeof(terms.limit_sources));
 	if (team)
-		offer(&terms, SOURCE_TEAM, &team->users.budget, &team->users.limits);
-	offer(&terms, SOURCE_WORKSPACE, &workspace->users.budget, &workspace->users.limits);
+		lay(&terms, SOURCE_TEAM, &team->users.budget, &team->users.limits);
+	if (may_have_settings(people, user)) {
+		lay_own(&terms, SOURCE_OWN_IN_TEAM, find_own(people, SOURCE_OWN_IN_TEAM, workspace->id, team_id, user), wall_ns);
+		lay_own(&terms, SOURCE_OWN, find_own(people, SOURCE_OWN, workspace->id, team_id, user), wall_ns);
+	}
 	return terms;
 }
 

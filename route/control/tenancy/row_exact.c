@@ -104,7 +104,7 @@ static const struct schema person_exact_schema = SCHEMA(person_exact_fields);
 static void print_person_row(const struct person_settings *person, struct text *json)
 {
 	const bool is_set[] = {
-		budget_is_set(&person->budget), limits_are_set(&person->limits), person->until_ns, person->disabled};
+		person_budget_is_given(&person->budget), person_limits_are_given(&person->limits), person->until_ns, person->disabled};
 
 	assert(person_patch_schema.count == sizeof(is_set) / sizeof(is_set[0]));
 	for (unsigned i = 0; i < person_schema.count - !person->offboarded_by; i++)
@@ -128,12 +128,28 @@ void row_exact_print(const struct tenant *tenant, struct text *json)
 	}
 }
 
+/*
+ * Up to release 0.6.0, a budget replaced the inherited one as a whole, and had no `unlimited`. One with the amount of
+ * a window keeps that meaning.
+ */
+static void read_whole_budget(const struct config_node *owner, struct budget_settings *budget)
+{
+	if (!budget_has_amount(budget->nusd) || config_member(config_member(owner, "budget"), "unlimited"))
+		return;
+	for (unsigned i = 0; i < PERSON_AMOUNTS; i++)
+		budget->unlimited |= (uint32_t)(PERSON_AMOUNT(budget, i) < 0) << i;
+}
+
 void row_exact_read(struct schema_walk *walk, const struct config_node *row, struct tenant *tenant)
 {
 	if (tenant->kind == TENANT_KEY)
 		read_scopes(walk, row, &tenant->item.key);
 	if (tenant->kind == TENANT_TOKEN)
 		read_bound_row(walk, row, &tenant->item.token);
-	if (tenant->kind == TENANT_PERSON)
+	if (tenant->kind == TENANT_TEAM)
+		read_whole_budget(config_member(config_member(row, "settings"), "users"), &tenant->item.team.users.budget);
+	if (tenant->kind == TENANT_PERSON) {
 		schema_read(walk, &person_exact_schema, config_member(row, "exact"), row, &tenant->item.person);
+		read_whole_budget(config_member(row, "settings"), &tenant->item.person.budget);
+	}
 }

@@ -520,7 +520,7 @@ static void print_key(const struct key_settings *key, const struct tenant *tenan
 void tenant_print_person_settings(const struct person_settings *person, uint64_t wall_ns, struct text *json)
 {
 	bool holds = person && !person_has_lapsed(person, wall_ns);
-	const bool is_set[] = {holds && budget_is_set(&person->budget), holds && limits_are_set(&person->limits)};
+	const bool is_set[] = {holds && person_budget_is_given(&person->budget), holds && person_limits_are_given(&person->limits)};
 
 	for (size_t i = 0; i < sizeof(is_set) / sizeof(is_set[0]); i++) {
 		const struct schema_field *field = &person_schema.fields[i];

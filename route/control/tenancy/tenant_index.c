@@ -172,7 +172,7 @@ static bool has_rules_for_keys(const struct team_settings *team)
 	if (!team)
 		return false;
 	return team->models.count != 1 || strcmp(team->models.list[0], "*") != 0 ||
-	       budget_is_set(&team->users.budget) || limits_are_set(&team->users.limits);
+	       person_budget_is_given(&team->users.budget) || person_limits_are_given(&team->users.limits);
 }
 
 static bool is_in_use(const struct tenant *tenant)

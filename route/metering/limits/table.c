@@ -131,7 +131,7 @@ bool limit_bind_team(const struct limit_binder *binder, const struct team_settin
 	if (!workspace)
 		return limit_unbind_team(binder->table, team);
 	b.workspace = workspace->workspace;
-	if (CONFIG(CLUSTER) && b.book->cluster && budget_is_set(&team->users.budget) &&
+	if (CONFIG(CLUSTER) && b.book->cluster && person_budget_is_given(&team->users.budget) &&
 		!user_reports_watch_default(&b, USER_VARIES | user_windows_of(team->users.budget.nusd)))
 		return false;
 	group = calloc(1, sizeof(*group));

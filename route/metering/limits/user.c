@@ -151,7 +151,7 @@ static struct limit_entry *bind_meters(const struct limit_user_binding *binding,
 		.key = &anybody,
 		.workspace = binding->workspace};
 	struct limit_entry *user =
-		limit_entry_under(b.book, b.store, LIMIT_USER, workspace, binding->name, binding->terms.limits);
+		limit_entry_under(b.book, b.store, LIMIT_USER, workspace, binding->name, &binding->terms.limits);
 
 	if (!user)
 		return NULL;
@@ -159,7 +159,7 @@ static struct limit_entry *bind_meters(const struct limit_user_binding *binding,
 		user->user.all = all;
 	if (CONFIG(CLUSTER) && b.book->cluster)
 		user->user.watched |= (uint8_t)user_own_windows(b.book, workspace, binding->name);
-	return limit_bind_budget(&b, BUDGET_USER, binding->name, binding->terms.budget) ? user : NULL;
+	return limit_bind_budget(&b, BUDGET_USER, binding->name, &binding->terms.budget) ? user : NULL;
 }
 
 /*
@@ -173,7 +173,7 @@ static void note_call(struct limit_entry *user, const struct limit_user_binding 
 		user->user.first_signed_in = binding->is_person;
 		user->user.stage = LIMIT_USER_PLACED;
 	}
-	if (!budget_has_amount(binding->terms.budget->nusd))
+	if (!budget_has_amount(binding->terms.budget.nusd))
 		return;
 	if (!user->user.caller)
 		user->budget->caller = user->user.caller = calloc(1, sizeof(*user->user.caller));
@@ -308,14 +308,14 @@ struct budget_scope limit_user_scope(const struct limit_entry *user, const struc
 
 void limit_user_join(struct limit_subject *subject, struct limit_entry *user, const struct person_terms *terms)
 {
-	const struct budget_settings *budget = terms->budget;
+	const struct budget_settings *budget = &terms->budget;
 	unsigned watched = limit_user_watched(user);
 	struct limit_subject own;
 
 	/* Only what limit_subject_add() reads is set, since zeroing the arrays would make a call 0.5 % dearer. */
 	memset(&own, 0, offsetof(struct limit_subject, budgets));
 	own.scope_count = terms->limits_source != SOURCE_NONE;
-	own.scopes[0] = (struct limit_scope){&user->meter, *terms->limits, LIMIT_USER};
+	own.scopes[0] = (struct limit_scope){&user->meter, terms->limits, LIMIT_USER};
 	own.budget_count = 1;
 	own.budgets[0] = limit_user_scope(user, budget);
 	own.has_budget = terms->budget_source != SOURCE_NONE;

@@ -89,7 +89,7 @@ static bool bind_and_notify(const struct limit_binding *b, const char *name)
 		.store = b->store,
 		.workspace = b->workspace,
 		.name = name,
-		.terms = {.budget = &users->budget, .limits = &users->limits}};
+		.terms = {.budget = users->budget, .limits = users->limits}};
 
 	limit_user_bind(&binding);
 	return binding.result != -ENOMEM;
@@ -116,7 +116,7 @@ bool user_reports_watch_person(const struct limit_binder *binder, const struct p
 	char memory[NAME_BYTES_MAX];
 	struct slice name = person_name(memory, person->workspace, person->user, person->team);
 
-	if (!is_set || !budget_is_set(&person->budget))
+	if (!is_set || !person_budget_is_given(&person->budget))
 		return trie_remove(&spend->people, name);
 	if (!b.workspace || bits == (uintptr_t)trie_get(&spend->people, name))
 		return true;

@@ -407,6 +407,32 @@ void plan_model(struct plan *plan, const struct plan_request *r, const struct mo
 		plan->candidates[plan->candidate_count++] = choice.candidates[i];
 }
 
+static bool is_disabled(const struct plan_request *r, const struct deployment_option *option)
+{
+	uint64_t until_ns;
+
+	if (r->facts->replayed)
+		return recall_health(r, option, &until_ns).verdict == VERDICT_DISABLED;
+	return atomic_load_explicit(&option->of->disabled, memory_order_relaxed);
+}
+
+bool plan_is_out_of_rotation(const struct plan_request *r, unsigned model)
+{
+	const struct deployment_options spans[] = {
+		deployment_common_options(r->view, model), deployment_connection_options(r->view, model, r->workspace)};
+	unsigned count = 0;
+	uint64_t until_ns;
+
+	for (unsigned i = 0; i < 2; i++)
+		for (const struct deployment_option *option = spans[i].first; option < spans[i].end; option++, count++)
+			if (!is_disabled(r, option))
+				return false;
+	for (unsigned i = 0; i < 2 && !r->facts->replayed; i++)
+		for (const struct deployment_option *option = spans[i].first; option < spans[i].end; option++)
+			read_health(r, option, &until_ns); /* which notes it for a replay */
+	return count;
+}
+
 void plan_option(struct plan *plan, const struct plan_request *r, const struct deployment_option *option)
 {
 	struct choice choice = {.model = option->model};

@@ -107,6 +107,9 @@ void plan_begin(struct plan *plan);
 /* Appends a model's candidates behind those that are there. */
 void plan_model(struct plan *plan, const struct plan_request *request, const struct model_settings *model);
 
+/* Whether an operator has disabled every deployment of the model with this index. */
+bool plan_is_out_of_rotation(const struct plan_request *request, unsigned model);
+
 /* Appends one option, if it can serve. */
 void plan_option(struct plan *plan, const struct plan_request *request, const struct deployment_option *option);
 

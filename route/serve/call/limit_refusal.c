@@ -235,7 +235,7 @@ static bool may_tell_spend(const struct call *call, const struct budget_refusal 
 		return true;
 	return tenant_index_declares(request->snapshot->keys, TENANT_KEY, request->key->id) &&
 	       !call_names_outsider(call) &&
-	       request_user_terms(request, slice_of_string(call_user_name(call))).budget_source != SOURCE_OWN_IN_TEAM;
+	       !request_user_terms(request, slice_of_string(call_user_name(call))).has_budget_in_team;
 }
 
 /* The dashboard reads the tag, the models and the last two amounts of the first sentence from receipts. */

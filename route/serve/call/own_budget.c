@@ -59,7 +59,7 @@ static bool find_persons(const struct request *request, struct own_budget *fulle
 
 	if (!user || terms.budget_source == SOURCE_NONE)
 		return false;
-	scope = limit_user_scope(user, terms.budget);
+	scope = limit_user_scope(user, &terms.budget);
 	return own_budget_of_scope(request, &scope, fullest);
 }
 

@@ -149,7 +149,7 @@ static bool is_ready(const struct call_user *user)
 {
 	enum limit_user_stage stage = user->entry ? limit_user_stage(user->entry) : LIMIT_USER_METERED;
 
-	return stage == LIMIT_USER_KEPT || (stage == LIMIT_USER_PLACED && !budget_has_amount(user->terms.budget->nusd));
+	return stage == LIMIT_USER_KEPT || (stage == LIMIT_USER_PLACED && !budget_has_amount(user->terms.budget.nusd));
 }
 
 /* A name takes its place for good, so a request that its key's limits of requests refuse gets none. */
@@ -319,8 +319,8 @@ static __attribute__((noinline)) void spare_outsider(const struct call *call, st
 
 	if (team)
 		granted_nusd = MAX(granted_nusd, team->budget.unbounded_reserve_nusd);
-	if (call->user->terms.budget_source != SOURCE_OWN_IN_TEAM)
-		granted_nusd = MAX(granted_nusd, call->user->terms.budget->unbounded_reserve_nusd);
+	if (!call->user->terms.has_budget_in_team)
+		granted_nusd = MAX(granted_nusd, call->user->terms.budget.unbounded_reserve_nusd);
 	if (granted_nusd > 0)
 		joined->unbounded_reserve_nusd = MIN(joined->unbounded_reserve_nusd, granted_nusd);
 }

@@ -174,7 +174,7 @@ static void print_windows(const struct request *request, const struct budget_sco
 static void print_budgets(const struct request *request, const struct limit_user_binding *user, struct text *json)
 {
 	const struct limit_subject *subject = request->subject;
-	const struct budget_settings *own = user->terms.budget_source == SOURCE_NONE ? NULL : user->terms.budget;
+	const struct budget_settings *own = user->terms.budget_source == SOURCE_NONE ? NULL : &user->terms.budget;
 	int64_t per_request_nusd = subject->per_request_nusd;
 
 	json_put_array(json, "budgets");
@@ -243,7 +243,7 @@ static bool find_own_budget(const struct request *request, struct own_budget *bu
 
 	if (!user->user)
 		return of_key;
-	scope = limit_user_scope(user->user, user->terms.budget);
+	scope = limit_user_scope(user->user, &user->terms.budget);
 	return own_budget_of_scope(request, &scope, budget) || of_key;
 }
 

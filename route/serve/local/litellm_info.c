@@ -117,11 +117,17 @@ static struct person_terms own_terms(const struct request *request)
 
 static bool user_needs_sums(struct request *request)
 {
-	return asks_for_own_user(request) && !budget_has_amount(own_terms(request).budget->nusd);
+	struct person_terms terms;
+
+	if (!asks_for_own_user(request))
+		return false;
+	terms = own_terms(request);
+	return !budget_has_amount(terms.budget.nusd);
 }
 
 static void respond_with_user(struct request *request, const struct own_budget *budget, struct slice month_usd)
 {
+	const struct person_terms terms = own_terms(request);
 	struct text json = arena_text(&request->arena, INFO_BYTES);
 
 	text_char(&json, '{');
@@ -130,7 +136,7 @@ static void respond_with_user(struct request *request, const struct own_budget *
 	json_put_string(&json, "user_id", request->person->user);
 	json_put_strings(&json, "teams", &request->key->team, request->key->team != NULL);
 	print_money(budget, month_usd, &json);
-	print_limits(own_terms(request).limits, &json);
+	print_limits(&terms.limits, &json);
 	text_literal(&json, "}}\n");
 	request_answer_json(request, &json);
 }
@@ -138,7 +144,7 @@ static void respond_with_user(struct request *request, const struct own_budget *
 static void on_meter(struct request *request)
 {
 	const struct limit_user_binding *user = holder_meter(request);
-	const struct budget_scope scope = limit_user_scope(user->user, user->terms.budget);
+	const struct budget_scope scope = limit_user_scope(user->user, &user->terms.budget);
 	struct own_budget budget = {0};
 
 	respond_with_user(request, own_budget_of_scope(request, &scope, &budget) ? &budget : NULL, SLICE("null"));

@@ -254,6 +254,7 @@ static const struct {
 	{"immutable_field", BY_PROTECTION, "Other records depend on this field."},
 	{"already_exists", BY_PROTECTION, "Another object has this id."},
 	{"precondition_failed", BY_PROTECTION, "The object has changed since the admin read it."},
+	{"overlap_running", BY_PROTECTION, "A rotation would end a secret that was promised more time."},
 	{"in_use", BY_PROTECTION, "Other objects depend on this one."},
 	{"needs_newer_release", BY_PROTECTION, "This release could not enforce a setting of the object."},
 	{"not_testable", BY_PROTECTION, "A project of this kind has no upstream to test."},

@@ -23,6 +23,10 @@ static const struct command_option options[] = {
 		.verbs = "list"},
 	TENANT_LIMIT_OPTIONS("update"),
 	TENANT_BUDGET_OPTIONS("update"),
+	{"unlimited-budget", "FIELD", "an amount that does not bind them, once for each",
+		.choices = "daily_usd weekly_usd monthly_usd per_request_usd", .verbs = "update"},
+	{"unlimited-rate", "FIELD", "a limit that does not bind them, once for each", .choices = "rpm rph rpd tpm concurrency",
+		.verbs = "update"},
 	{"until", "TIME", "when their budget and limits end: 2026-01-31T12:00:00Z, or 12h, 30d from now, or null",
 		.verbs = "update"},
 	{"disabled", "BOOL", "true: refuse their calls", .verbs = "update"},
@@ -177,8 +181,8 @@ const struct command command_people = {
 	.description =
 		"Lists the end users who have receipts, settings or own keys, each with the window of their budget of which "
 		"most is spent. Without a subcommand it lists them. PERSON is an id or a name.\n"
-		"A person's own budget replaces their team's or their workspace's default as a whole. A limit of "
-		"0 removes their own limit, and a budget of null their own amount.\n"
+		"A person's own budget and limits override their team's or their workspace's default field by field. A "
+		"limit of 0, or an amount of null, is inherited again.\n"
 		"offboard covers everybody whose id or name is PERSON, and ends with a list of what still works.",
 	.examples = "tollgate people list --team search --order used\n"
 		    "tollgate people update ada@example.com --monthly-usd 300 --until 14d\n"

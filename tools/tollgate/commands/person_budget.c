@@ -6,6 +6,8 @@
 
 enum { LINE_BYTES = 1024 };
 
+#define UNLIMITED "unlimited" /* in place of an amount */
+
 static const struct {
 	const char *option, *member, *unit;
 } amount_names[SHOWN_AMOUNTS] = {
@@ -26,7 +28,7 @@ bool person_budget_changes(const struct arguments *arguments)
 	for (unsigned i = 0; i < SHOWN_AMOUNTS; i++)
 		if (argument(arguments, amount_names[i].option))
 			return true;
-	return argument(arguments, "until") || argument(arguments, "unbounded-reserve-usd");
+	return argument(arguments, "until") || argument(arguments, "unlimited-budget") || argument(arguments, "unbounded-reserve-usd");
 }
 
 bool person_budget_get(struct client *client, const char *path, const char *member, struct shown_budget *budget)
@@ -37,6 +39,11 @@ bool person_budget_get(struct client *client, const char *path, const char *memb
 	for (unsigned i = 0; i < SHOWN_AMOUNTS; i++)
 		client_copy(client, client_find(client, 0, member), amount_names[i].member, budget->amounts[i],
 			SHOWN_AMOUNT_BYTES);
+	for (json_ref at = client_first(client, client_find(client, 0, member), "unlimited"); at != JSON_NONE;
+		at = json_next(client->parser, at))
+		for (unsigned i = 0; i < SHOWN_AMOUNTS; i++)
+			if (slice_equal(json_string(client->parser, at), slice_of_string(amount_names[i].member)))
+				strcpy(budget->amounts[i], UNLIMITED);
 	client_copy(client, 0, "until", budget->until, sizeof(budget->until));
 	return true;
 }
@@ -53,24 +60,27 @@ static bool get_place(
 	       person_budget_get(client, path, "budget", &chain->of[team ? SOURCE_OWN_IN_TEAM : SOURCE_OWN]);
 }
 
-static bool has_amount(const struct shown_budget *budget)
-{
-	for (unsigned i = 0; i < SHOWN_AMOUNTS; i++)
-		if (*budget->amounts[i])
-			return true;
-	return false;
-}
-
-/* The first budget that still holds after `time`. Times in UTC compare as texts, and "" stands for now. */
-static enum person_source source_after(const struct budget_chain *chain, const char *time)
+/* Whose amount still holds after `time`. Times in UTC compare as texts, and "" stands for now. */
+static enum person_source source_after(const struct budget_chain *chain, unsigned amount, const char *time)
 {
 	enum person_source source = SOURCE_OWN;
 
 	while (source < SOURCE_NONE &&
-		(!has_amount(&chain->of[source]) ||
+		(!*chain->of[source].amounts[amount] ||
 			(*chain->of[source].until && strcmp(chain->of[source].until, time) <= 0)))
 		source++;
 	return source;
+}
+
+/* The amounts of one source that hold after `time`. */
+static struct shown_budget part_after(const struct budget_chain *chain, enum person_source source, const char *time)
+{
+	struct shown_budget part = chain->of[source];
+
+	for (unsigned i = 0; i < SHOWN_AMOUNTS; i++)
+		if (source_after(chain, i, time) != source)
+			*part.amounts[i] = '\0';
+	return part;
 }
 
 static void print_amounts(const struct shown_budget *budget, struct text *line)
@@ -83,36 +93,46 @@ static void print_amounts(const struct shown_budget *budget, struct text *line)
 				amount_names[i].unit);
 }
 
-static void print_source(const struct budget_chain *chain, enum person_source source, const char *time)
+/* Returns when the first of its parts ends, or "". */
+static const char *print_budget_after(const struct budget_chain *chain, const char *time)
 {
 	static const char *const origins[] = {[SOURCE_OWN] = "their own",
 		[SOURCE_OWN_IN_TEAM] = "their own in the team ",
 		[SOURCE_TEAM] = "the default of the team ",
 		[SOURCE_WORKSPACE] = "the workspace's default"};
+	enum person_source last = SOURCE_NONE;
+	const char *end = "";
 	LOCAL_TEXT(line, LINE_BYTES);
 
 	text_format(&line, "Their budget %s%s: ", *time ? "after " : "now", time);
-	print_amounts(&chain->of[source], &line);
-	if (source == SOURCE_NONE)
+	for (enum person_source source = SOURCE_OWN; source < SOURCE_NONE; source++) {
+		const struct shown_budget part = part_after(chain, source, time);
+		LOCAL_TEXT(amounts, LINE_BYTES);
+
+		print_amounts(&part, &amounts);
+		if (!amounts.size)
+			continue;
+		text_append(&line, last == SOURCE_NONE ? "" : ", ", text_slice(&amounts), " (", origins[source],
+			source == SOURCE_OWN_IN_TEAM || source == SOURCE_TEAM ? chain->team : "", ")");
+		last = source;
+		if (*part.until && (!*end || strcmp(part.until, end) < 0))
+			end = chain->of[source].until;
+	}
+	if (last == SOURCE_NONE)
 		text_literal(&line, "none");
-	else
-		text_format(&line, " (%s%s)", origins[source],
-			source == SOURCE_OWN_IN_TEAM || source == SOURCE_TEAM ? chain->team : "");
-	if (source >= SOURCE_WORKSPACE && !*chain->team)
+	if (last >= SOURCE_WORKSPACE && !*chain->team)
 		text_literal(&line, ", unless their team has a default");
 	terminal_print_line("", text_slice(&line), stdout);
+	return end;
 }
 
 static void print_course(const struct budget_chain *chain)
 {
 	const char *time = "";
 
-	do {
-		enum person_source source = source_after(chain, time);
-
-		print_source(chain, source, time);
-		time = chain->of[source].until;
-	} while (*time);
+	do
+		time = print_budget_after(chain, time);
+	while (*time);
 }
 
 static void warn_with_amounts(const char *start, const struct shown_budget *budget, const char *end)
@@ -129,20 +149,13 @@ static void warn_of_surprises(
 	const struct arguments *arguments, const struct budget_chain *chain, const struct shown_budget *before)
 {
 	enum person_source changed = argument(arguments, "team") ? SOURCE_OWN_IN_TEAM : SOURCE_OWN;
-	const struct shown_budget *applying = &chain->of[source_after(chain, "")];
-	struct budget_chain earlier = *chain;
-	struct shown_budget lost;
+	struct shown_budget hiding = part_after(chain, SOURCE_OWN, "");
 
-	earlier.of[changed] = *before;
-	lost = earlier.of[source_after(&earlier, "")];
 	for (unsigned i = 0; i < SHOWN_AMOUNTS; i++)
-		if (*applying->amounts[i] || argument(arguments, amount_names[i].option))
-			*lost.amounts[i] = '\0';
-	warn_with_amounts("the limit of", &lost,
-		"no longer applies, because a person's budget replaces the default as a whole. Set that amount too to keep it.");
-	if (applying < &chain->of[changed])
-		warn_with_amounts("their own budget of", applying,
-			"still applies, because it comes before one in a team. Change it without --team.");
+		if (changed == SOURCE_OWN || !*chain->of[changed].amounts[i])
+			*hiding.amounts[i] = '\0';
+	warn_with_amounts("their own budget of", &hiding,
+		"still applies, because it comes before one in a team. Change it without --team.");
 	if (*chain->of[changed].until && !*before->until)
 		warn_with_amounts("their earlier budget of", before, "does not come back when this one ends.");
 }

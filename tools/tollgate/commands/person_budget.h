@@ -1,6 +1,6 @@
 /*
- * Tells what a change of a person's budget has done. The first of four budgets applies as a whole, so a change can be
- * hidden by another budget, or drop amounts that it does not name.
+ * Tells what a change of a person's budget has done. Each amount comes from the first of four budgets that has it, so a
+ * change can be hidden by another budget.
  */
 #ifndef TOOLS_TOLLGATE_COMMANDS_PERSON_BUDGET_H
 #define TOOLS_TOLLGATE_COMMANDS_PERSON_BUDGET_H

@@ -153,7 +153,7 @@ Tenants:
       kind: =key | =token | =webhook | =hook | =upstream | =configuration | =role | =elsewhere | =accounts | =unanswered | =given
       id: string | null -- Of the key or token, or of what has the URL.
       message: string
-    OwnSettings: { budget: BudgetSettings | null, limits: LimitSettings | null, until: time | null -- When the budget and the limits end., disabled: boolean }
+    OwnSettings: { budget: PersonBudgetSettings | null, limits: PersonLimitSettings | null, until: time | null -- When the budget and the limits end., disabled: boolean }
     ChangedPerson: { id: string, object: =person, workspace: string, team: string | null, $with: [OwnSettings, Replicated] }
     Person:
       workspace: string
@@ -161,7 +161,8 @@ Tenants:
       name: string | null
       team: string | null -- That of their last receipt.
       last_seen: time | null
-      source: =own | =own_in_team | =team | =workspace | null -- Whose budget applies.
+      source: =own | =own_in_team | =team | =workspace | null -- The first that gives them an amount.
+      in_force: [{ field: string -- Of a budget or of limits., value: number, source: =own | =own_in_team | =team | =workspace }]
       windows: [PersonWindow]
       $with: OwnSettings
     PersonWindow:

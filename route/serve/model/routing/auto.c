@@ -20,6 +20,7 @@ enum {
 struct ranked_figures {
 	const struct model_settings *model;
 	struct receipt_figures figures;
+	bool leads_to_fallbacks; /* It was planned, or is disabled. */
 };
 
 static uint64_t asked_output_tokens(const struct model_call *call)
@@ -146,6 +147,8 @@ static struct rank_model describe(
 	} else if (!dialect_model_lists(model, "chat")) {
 		described.verdict = VERDICT_NO_CAPABILITY;
 		described.preference = PLAN_PROVIDER_EXCLUDED; /* so a refusal is about the chat models first */
+	} else if (plan_is_out_of_rotation(wanted, index)) {
+		described.verdict = VERDICT_DISABLED;
 	}
 	return described;
 }
@@ -178,7 +181,8 @@ static void keep_figures(struct model_call *call, const struct rank_model *model
 
 	if (choice->ranked_count < RANKED_MAX)
 		choice->ranked[choice->ranked_count++] =
-			(struct ranked_figures){model->model, decision_figures(model, declared, place)};
+			(struct ranked_figures){model->model, decision_figures(model, declared, place),
+				place || model->verdict == VERDICT_DISABLED};
 }
 
 static void name_skipped(struct model_call *call, struct rank_model *models, unsigned count)
@@ -277,7 +281,30 @@ enum call_step auto_plan(struct model_call *call, const struct plan_request *wan
 	fit = rank_judge(models, count, &rules);
 	plan_best(call, wanted, models, fit, earlier.stayed_model);
 	name_skipped(call, models + fit, count - fit);
-	return CALL_NEXT;
+	return plan_fallbacks(call, wanted);
+}
+
+const struct model_settings *auto_model_with_fallbacks(const struct model_call *call, unsigned *at)
+{
+	const struct call_choice *choice = &call->choice;
+
+	for (; *at < choice->ranked_count; ++*at)
+		if (choice->ranked[*at].leads_to_fallbacks)
+			return choice->ranked[(*at)++].model;
+	return NULL;
+}
+
+bool auto_takes_fallback(const struct model_call *call, const struct model_settings *model)
+{
+	const struct call_choice *choice = &call->choice;
+
+	for (unsigned i = 0; i < choice->ranked_count; i++)
+		if (choice->ranked[i].model == model && choice->ranked[i].leads_to_fallbacks)
+			return false; /* it has been judged */
+	for (unsigned i = 0; i < call->plan.candidate_count; i++)
+		if (call->plan.candidates[i].model == model)
+			return false;
+	return !choice->quality_asked || model->quality_milli >= choice->quality_milli;
 }
 
 /* ---- the receipt ---- */
@@ -297,11 +324,11 @@ static void name_runners_up(struct model_call *call, const struct candidate *win
 	unsigned won_at = place_of(&call->choice, winner->model);
 
 	for (const struct candidate *c = winner + 1; c < call->plan.candidates + call->plan.candidate_count; c++) {
-		unsigned place = won_at > 1 ? place_of(&call->choice, c->model) : 0;
+		unsigned place = place_of(&call->choice, c->model); /* A fallback has none, and has lost no ranking. */
 
-		if (c->model != c[-1].model)
+		if (place && c->model != c[-1].model)
 			call_add_verdict(call, c->model,
-				place && place < won_at ? VERDICT_EXCLUDED : rank_behind(call->choice.priority));
+				place < won_at ? VERDICT_EXCLUDED : rank_behind(call->choice.priority));
 	}
 }
 

@@ -173,7 +173,8 @@ static const struct model_settings *add_named(
 			SLICE("This virtual key may not use this model. GET /v1/models lists those it may."), param);
 		return NULL;
 	}
-	plan_model(&call->plan, wanted, model);
+	if (!call->choice.automatic || auto_takes_fallback(call, model))
+		plan_model(&call->plan, wanted, model);
 	return model;
 }
 
@@ -214,7 +215,7 @@ static void add_declared(struct model_call *call, const struct plan_request *wan
 		const struct model_settings *model =
 			model_index_find(call->request->snapshot->model_index, slice_of_string(names->list[i]));
 
-		if (!model)
+		if (!model || (call->choice.automatic && !auto_takes_fallback(call, model)))
 			continue;
 		if (call_may_use(call, model))
 			plan_model(&call->plan, wanted, model);
@@ -223,27 +224,37 @@ static void add_declared(struct model_call *call, const struct plan_request *wan
 	}
 }
 
-static enum call_step add_with_fallbacks(struct model_call *call, const struct plan_request *wanted)
+enum call_step plan_fallbacks(struct model_call *call, const struct plan_request *wanted)
 {
 	const struct routing_defaults defaults =
 		routing_defaults(call->request->settings, call->request->workspace, call->request->key);
-	const struct model_settings *model = add_named(call, wanted, call->choice.model, SLICE("model"));
+	const struct model_settings *model;
 	json_ref chain = call->payload.asked.chain;
 
-	if (!model)
-		return CALL_REFUSE;
-	call->choice.named = model;
 	if (call->shadow || (call->objects && call->objects->line))
 		return CALL_NEXT;
 	if (chain != JSON_NONE && json_type(call->payload.json, chain) == JSON_ARRAY)
 		return add_chain(call, wanted, chain);
 	if (inputs_have(&call->inputs, INPUT_CHAINED))
 		return add_recalled_chain(call, wanted);
-	if (defaults.fallback_enabled) {
+	if (!defaults.fallback_enabled)
+		return CALL_NEXT;
+	if (!call->choice.automatic)
+		add_declared(call, wanted, &call->choice.named->fallback);
+	for (unsigned at = 0; call->choice.automatic && (model = auto_model_with_fallbacks(call, &at));)
 		add_declared(call, wanted, &model->fallback);
-		add_declared(call, wanted, defaults.fallback_chain);
-	}
+	add_declared(call, wanted, defaults.fallback_chain);
 	return CALL_NEXT;
+}
+
+static enum call_step add_with_fallbacks(struct model_call *call, const struct plan_request *wanted)
+{
+	const struct model_settings *model = add_named(call, wanted, call->choice.model, SLICE("model"));
+
+	if (!model)
+		return CALL_REFUSE;
+	call->choice.named = model;
+	return plan_fallbacks(call, wanted);
 }
 
 /* A replay has no body. So where Converse cannot serve the request either, it is told of that as of a skip. */

@@ -17,6 +17,12 @@ struct slice choice_bucket(const struct model_call *call);
 int64_t auto_usual_cost_nusd(const struct model_call *call, const struct candidate *candidate);
 uint64_t auto_latency_ns(const struct model_call *call, const struct deployment_option *option); /* 0: not known */
 enum call_step auto_plan(struct model_call *call, const struct plan_request *wanted);
+/* Returns the next model whose fallbacks follow the ranked ones, or NULL. `at` is 0 at first. */
+const struct model_settings *auto_model_with_fallbacks(const struct model_call *call, unsigned *at);
+/* False if the model has had its turn, or lacks a quality that the request has asked for. */
+bool auto_takes_fallback(const struct model_call *call, const struct model_settings *model);
+/* plan.c: appends the request's chain, or else the configured fallbacks, to a named model or to the ranked ones. */
+enum call_step plan_fallbacks(struct model_call *call, const struct plan_request *wanted);
 void auto_fill_receipt(struct model_call *call); /* call after the tried candidates are on the receipt */
 
 /* plan_refusal.c */

@@ -199,7 +199,8 @@ const commands = {
   async "an update prints the budget that applies, and what was lost"(world) {
     await served(world, await signIn(world, "di", "search"));
     for (const [options, printed, warned] of [
-      ["--per-request-usd 5", /now: 5 USD a request \(their own\)\n$/, /limit of 100 USD a month no longer applies/],
+      ["--per-request-usd 5", /now: 5 USD a request \(their own\), 100 USD a month \(the default of/, /^$/],
+      ["--unlimited-budget monthly_usd", /now: unlimited USD a month, 5 USD a request \(their own\)\n$/, /^$/],
       ["--per-request-usd null --monthly-usd 20", /now: 20 USD a month \(their own\)\n$/, /^$/],
       [
         "--monthly-usd 40 --until 14d",

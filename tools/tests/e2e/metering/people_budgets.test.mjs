@@ -105,12 +105,12 @@ function shared(options) {
 }
 
 const alone = {
-  async "the first budget that is set applies as a whole, to one count, and changes at once"({ node, provider }) {
+  async "the first amount that is set applies, to one count, and changes at once"({ node, provider }) {
     await served(node, FREE, 300, as("ann"));
     assert.equal(await useUp([node], LAB, 100, as("ann")), 500, "the team's default counts what was spent without it");
     await setPerson(node, "ann?team=lab", { budget: { monthly_usd: usd(1000) } });
     assert.equal(await useUp([node], LAB, 100, as("ann")), 200);
-    await setPerson(node, "ann", { budget: { weekly_usd: usd(1500) } });
+    await setPerson(node, "ann", { budget: { weekly_usd: usd(1500), unlimited: ["monthly_usd"] } });
     await restart(node);
     assert.equal(await useUp([node], LAB, 100, as("ann")), 500, "no monthly amount applies beside her own weekly one");
     await setPerson(node, "ann", { budget: { weekly_usd: usd(1200) } });
