@@ -150,7 +150,8 @@ static void read_custom(struct schema_walk *walk, struct config_report *report, 
 			const struct config_node *item = item_of(config_member(node, "pii_custom"), i);
 
 			config_complain(walk->typed ? report : walk->warnings, item->line, item->column,
-				"pii_custom: pattern %u is blank, so it finds every space (expected a regular expression)", i + 1);
+				"pii_custom: pattern %u is blank, so it finds every space (expected a regular expression)",
+				i + 1);
 		}
 	}
 	level->custom->compiled = read_patterns(

@@ -131,10 +131,12 @@ static void finish_budget_of_all_models(struct schema_walk *walk, const struct c
 }
 
 /* In JSON the value wins, since a form or a node of an earlier release may set one and leave the list as it was. */
-static void settle_unlimited(struct schema_walk *walk, const struct config_node *map, const char *name, uint32_t bit, uint32_t *unlimited)
+static void settle_unlimited(
+	struct schema_walk *walk, const struct config_node *map, const char *name, uint32_t bit, uint32_t *unlimited)
 {
 	if (*unlimited & bit && !walk->typed)
-		config_complain(walk->errors, map->line, map->column, "%s has a value and is in unlimited (expected one of them)", name);
+		config_complain(walk->errors, map->line, map->column,
+			"%s has a value and is in unlimited (expected one of them)", name);
 	*unlimited &= ~bit;
 }
 

@@ -40,7 +40,11 @@ extern const char *const person_amount_names[PERSON_AMOUNTS + 1], *const person_
 /* These work for const structs too. */
 #define PERSON_AMOUNT(budget, i) (*((i) < BUDGET_WINDOWS ? &(budget)->nusd[i] : &(budget)->per_request_nusd))
 #define PERSON_LIMIT(limits, i)                                                                                        \
-	(*((i) == 0 ? &(limits)->rpm : (i) == 1 ? &(limits)->rph : (i) == 2 ? &(limits)->rpd : (i) == 3 ? &(limits)->tpm : &(limits)->concurrency))
+	(*((i) == 0        ? &(limits)->rpm                                                                            \
+		: (i) == 1 ? &(limits)->rph                                                                            \
+		: (i) == 2 ? &(limits)->rpd                                                                            \
+		: (i) == 3 ? &(limits)->tpm                                                                            \
+			   : &(limits)->concurrency))
 
 /* Whether a person's or a team's settings change anything of what they inherit. */
 static inline bool person_budget_is_given(const struct budget_settings *budget)
@@ -60,8 +64,9 @@ enum person_source { SOURCE_OWN, SOURCE_OWN_IN_TEAM, SOURCE_TEAM, SOURCE_WORKSPA
 struct person_terms {
 	struct budget_settings budget; /* Its windows are in the time zone of the workspace's users.budget. */
 	struct limit_settings limits;
-	enum person_source budget_source, limits_source; /* the first that gives any; SOURCE_NONE: nothing limits them */
-	bool has_budget_in_team;                         /* A team's admin may have chosen a part of the budget. */
+	enum person_source budget_source,
+		limits_source;   /* the first that gives any; SOURCE_NONE: nothing limits them */
+	bool has_budget_in_team; /* A team's admin may have chosen a part of the budget. */
 	uint8_t amount_sources[PERSON_AMOUNTS], limit_sources[PERSON_LIMITS]; /* of each field that limits them */
 };
 

@@ -32,7 +32,7 @@ struct reload_job {
 	size_t json_bytes;
 	struct text errors, answer, unconfirmed;
 	bool shared; /* The change was sent to the cluster. */
-	bool edit_ignored;
+	bool edit_ignored, removes_used;
 	struct json_items changes, effects, warnings;
 	struct tenancy_ask audit;
 };
@@ -55,6 +55,11 @@ const struct reload_order *reload_job_order(const struct reload_job *job)
 void reload_job_error(struct reload_job *job, const char *line)
 {
 	text_append(&job->errors, "\n", line);
+}
+
+void reload_job_in_use(struct reload_job *job)
+{
+	job->removes_used = true;
 }
 
 /* Write the item to the returned copy. end_item() keeps the copy if the whole item fit. */
@@ -223,8 +228,8 @@ static void start_audit(struct reload_job *job)
 
 static void refuse_mistakes(const struct reload_job *job)
 {
-	const struct api_error error = {.status = 400,
-		.code = SLICE("invalid_configuration"),
+	const struct api_error error = {.status = job->removes_used ? 409 : 400,
+		.code = job->removes_used ? SLICE("in_use") : SLICE("invalid_configuration"),
 		.message = text_slice(&job->errors),
 		.whole = true};
 
@@ -256,6 +261,27 @@ static void send_rehearsal(struct reload_job *job)
 	request_answer_json(job->request, &job->answer);
 }
 
+static void on_test_audited(struct tenancy_ask *audit)
+{
+	struct reload_job *job = container_of(audit, struct reload_job, audit);
+
+	if (!job->request->gone)
+		send_answer(job);
+	free(job->json);
+	request_release(job->request);
+}
+
+/* A test may have sent a hidden key to a new address, which its answer names. */
+static void audit_test(struct reload_job *job)
+{
+	job->audit.done = on_test_audited;
+	job->audit.note = (struct tenancy_note){.kind = "provider",
+		.verb = "test",
+		.object = SLICE("file"),
+		.after = slice_of(job->json, job->json_bytes)};
+	tenancy_ask_start(job->request->worker->services->tenancy, &job->audit);
+}
+
 static void on_finished(struct letter *message)
 {
 	struct reload_job *job = container_of(message, struct reload_job, message);
@@ -265,6 +291,10 @@ static void on_finished(struct letter *message)
 	explicit_bzero((void *)(uintptr_t)job->order.body.data, job->order.body.size); /* it may hold keys */
 	if (job->result == RELOAD_DONE) {
 		start_audit(job);
+		return;
+	}
+	if (job->order.task == TASK_TEST_PROVIDER && job->json) {
+		audit_test(job);
 		return;
 	}
 	if (!request->gone && job->result == RELOAD_DRAINING)
@@ -277,6 +307,16 @@ static void on_finished(struct letter *message)
 		refuse_mistakes(job);
 	free(job->json);
 	request_release(request);
+}
+
+static bool is_forced(struct request *request)
+{
+	struct slice rest = request->http->head.query, name, value;
+
+	while (request_next_parameter(request, &rest, &name, &value))
+		if (slice_equal(name, SLICE("force")))
+			return slice_equal(value, SLICE("true"));
+	return false;
 }
 
 static struct reload_job *make_job(struct request *request, struct file_change *change)
@@ -299,6 +339,7 @@ static struct reload_job *make_job(struct request *request, struct file_change *
 	request_actor(request, &job->audit.actor);
 	job->order = (struct reload_order){.task = change ? change->task : request->route->verb,
 		.change = change,
+		.is_forced = is_forced(request),
 		.argument = arena_copy(&request->arena, request->argument),
 		.actor = request->admin.token ? job->audit.actor.name : SLICE("master key"),
 		.body = arena_copy_padded(&request->arena, request->http->body)};
@@ -347,6 +388,7 @@ const struct route admin_reload_routes[] = {
 	{EDITOR_ROUTE(PUT, "/admin/config", APPLY)},
 	{EDITOR_ROUTE(PATCH, "/admin/config", PATCH)},
 	{EDITOR_ROUTE(POST, "/admin/config/check", CHECK)},
+	{EDITOR_ROUTE(POST, "/admin/config/test", TEST_PROVIDER)},
 	{EDITOR_ROUTE(POST, "/admin/config/publish", PUBLISH)},
 	{EDITOR_ROUTE(POST, "/admin/config/publish/check", PUBLISH_DRY_RUN)},
 	{EDITOR_ROUTE(GET, "/admin/config/history", LIST_VERSIONS)},

@@ -248,13 +248,15 @@ static void print_in_force(const struct view *view, struct text *json)
 	for (unsigned i = 0; view->budget && i < PERSON_AMOUNTS; i++) {
 		if (PERSON_AMOUNT(view->budget, i) < 0)
 			continue;
-		text_usd(begin_in_force(person_amount_names[i], terms->amount_sources[i], json), PERSON_AMOUNT(view->budget, i));
+		text_usd(begin_in_force(person_amount_names[i], terms->amount_sources[i], json),
+			PERSON_AMOUNT(view->budget, i));
 		text_char(json, '}');
 	}
 	for (unsigned i = 0; i < PERSON_LIMITS; i++) {
 		if (!PERSON_LIMIT(&terms->limits, i))
 			continue;
-		text_u64(begin_in_force(person_limit_names[i], terms->limit_sources[i], json), PERSON_LIMIT(&terms->limits, i));
+		text_u64(begin_in_force(person_limit_names[i], terms->limit_sources[i], json),
+			PERSON_LIMIT(&terms->limits, i));
 		text_char(json, '}');
 	}
 	text_char(json, ']');

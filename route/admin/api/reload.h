@@ -29,6 +29,7 @@ enum reload_task {
 	TASK_CHECK,
 	TASK_APPLY,
 	TASK_PATCH,
+	TASK_TEST_PROVIDER,
 	TASK_LIST_VERSIONS,
 	TASK_SHOW_VERSION,
 	TASK_RESTORE,
@@ -59,6 +60,7 @@ struct reload_order {
 	enum reload_task task;
 	struct slice argument, actor;
 	struct slice body;          /* padded for the JSON parser */
+	bool is_forced;             /* It may remove what is in use. */
 	struct file_change *change; /* of the last two tasks */
 };
 
@@ -66,6 +68,7 @@ struct reload_order {
 struct reload_job *reload_queue_take(struct reload_queue *queue);
 const struct reload_order *reload_job_order(const struct reload_job *job);
 void reload_job_error(struct reload_job *job, const char *line);
+void reload_job_in_use(struct reload_job *job); /* Its errors are refused with 409, and not with 400. */
 void reload_job_warning(struct reload_job *job, const char *line);
 void reload_job_change(struct reload_job *job, const char *path, const char *change);
 void reload_job_effect(struct reload_job *job, const char *path, struct slice before, struct slice after);

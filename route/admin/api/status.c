@@ -6,9 +6,19 @@
 #include "route/admin/api/settings_from.h"
 #include "route/admin/recommendations/weekly.h"
 #include "route/cluster/members.h"
+#include "route/control/tenancy/references.h"
 #include "route/outputs/sinks/sinks.h"
 #include "route/serve/model/shard.h"
+#include "route/serve/request/offload.h"
 #include "route/settings/sinks.h"
+
+enum {
+	STATUS_BYTES_FIRST = 16384,
+	STATUS_BYTES_MAX = 16 << 20,
+	DEAD_BYTES = 16384,       /* Further dead references are left out. */
+	SHARD_KEYS_MAX = 200,     /* More are walked on the offload thread. */
+	WALKED_KEYS_MAX = 100000, /* The status is asked for every few seconds. */
+};
 
 static void print_totals(const struct services *services, struct text *text)
 {
@@ -69,6 +79,7 @@ static void print_failing_sinks(const struct sinks *sinks, const struct telemetr
 	text_char(text, ']');
 }
 
+/* Leaves the object open. */
 static void print_status(const struct request *request, struct text *text)
 {
 	const struct services *services = request->worker->services;
@@ -89,10 +100,8 @@ static void print_status(const struct request *request, struct text *text)
 	json_put_nonempty(text, "upstream_congestion", services->upstream_congestion);
 	json_put_u64(text, "models", settings->model_count);
 	json_put_u64(text, "providers", settings->provider_count);
-	if (request->admin.bounds) { /* the rest is of all workspaces */
-		text_literal(text, "}\n");
+	if (request->admin.bounds) /* the rest is of all workspaces */
 		return;
-	}
 	print_totals(services, text);
 	admin_print_deployments_in_trouble(request, true, text);
 	admin_print_deployments_in_trouble(request, false, text);
@@ -102,12 +111,82 @@ static void print_status(const struct request *request, struct text *text)
 	settings_from_print(request->snapshot, text);
 	print_store(services, text);
 	weekly_print_status(services->weekly, text);
+}
+
+struct dead_references {
+	struct request *request;
+	struct referents all;
+	struct text items;
+};
+
+static void print_if_dead(void *context, const struct reference *reference)
+{
+	struct dead_references *dead = context;
+	struct text json = dead->items;
+
+	if (reference_holds(&dead->all, reference))
+		return;
+	json_put_object(&json, NULL);
+	json_put_string(&json, "kind", reference->kind);
+	json_put_string(&json, "id", reference->id);
+	json_put_string(&json, "name", reference->label);
+	json_put_string(&json, "field", reference->field);
+	json_put_string(&json, "target", reference_target_names[reference->target]);
+	json_put_text(&json, "missing", reference->name);
+	text_char(&json, '}');
+	if (!json.full)
+		dead->items = json;
+}
+
+static void find_dead(void *context)
+{
+	struct dead_references *dead = context;
+
+	references_walk(&dead->all, WALKED_KEYS_MAX, print_if_dead, dead);
+}
+
+static void answer_with_dead(void *context)
+{
+	const struct dead_references *dead = context;
+	struct request *request = dead->request;
+	struct text json = {.full = true};
+
+	if (request->gone)
+		return;
+	for (size_t bytes = STATUS_BYTES_FIRST; json.full && bytes <= STATUS_BYTES_MAX; bytes *= 4) {
+		json = arena_text(&request->arena, bytes + dead->items.size);
+		print_status(request, &json);
+		text_append(&json, ",\"dead_references\":[", text_slice(&dead->items), "]}\n");
+	}
+	request_answer_json(request, &json);
+}
+
+static void print_for_bound_admin(const struct request *request, struct text *text)
+{
+	print_status(request, text);
 	text_literal(text, "}\n");
 }
 
 static void admin_status(struct request *request)
 {
-	request_answer_printed(request, MEDIA_JSON, print_status);
+	const struct snapshot *snapshot = request->snapshot;
+	struct dead_references *dead;
+
+	if (request->admin.bounds) {
+		request_answer_printed(request, MEDIA_JSON, print_for_bound_admin);
+		return;
+	}
+	dead = page_alloc(request, sizeof(*dead));
+	if (!dead)
+		return;
+	*dead = (struct dead_references){request, {request->settings, snapshot->model_index, snapshot->keys},
+		arena_text(&request->arena, DEAD_BYTES)};
+	if (snapshot->keys->by_id[TENANT_KEY].count > SHARD_KEYS_MAX && request_open_parser(request)) {
+		request_offload(request, find_dead, answer_with_dead, dead);
+		return;
+	}
+	find_dead(dead);
+	answer_with_dead(dead);
 }
 
 const struct route admin_status_routes[] = {

@@ -11,3 +11,4 @@ obj-y += abridged.o kept.o replaced.o draft_shares.o
 obj-y += bounds.o draft_bounds.o draft_keys.o draft_people.o draft_upstreams.o sealed/project_secrets.o sealed/tenant_secrets.o
 obj-y += edits/carry.o edits/edit_check.o edits/history.o edits/marks.o replication/shared_carry.o
 obj-y += audit/trail.o etag.o offboard.o
+obj-y += draft_references.o references.o

@@ -266,6 +266,12 @@ static bool check_embedder(struct draft *d, const struct cache_overrides *cache)
 	return draft_refuse(d, 400, SLICE("invalid_value"), param, "%s: %s", param, complaint.message);
 }
 
+static bool check_overrides(struct draft *d, const struct tenant *tenant, const void *before,
+	const struct routing_preferences *preferences, const struct cache_overrides *cache)
+{
+	return !draft_adds_reference(tenant, before) || (check_preferences(d, preferences) && check_embedder(d, cache));
+}
+
 static bool check_hooks(struct draft *d, const struct guardrails *guardrails)
 {
 	struct endpoint_complaint complaint;
@@ -327,7 +333,8 @@ static const char *top_up_lack(const struct workspace_settings *workspace)
 }
 
 /* What an earlier release stored does not stand in the way of other changes. */
-static bool check_top_up(struct draft *d, const struct workspace_settings *workspace, const struct workspace_settings *before)
+static bool check_top_up(
+	struct draft *d, const struct workspace_settings *workspace, const struct workspace_settings *before)
 {
 	const char *lack = top_up_lack(workspace);
 
@@ -388,12 +395,26 @@ static bool check_failover(
 		const char *entry = endpoint->failover.list[i];
 
 		if (!failover_is_configured(draft_settings(d), entry) && !has_failover(before, endpoint->slug, entry))
-			return draft_refuse(d, 400, SLICE("invalid_value"), d->ask->part.size ? "failover" : "endpoints",
+			return draft_refuse(d, 400, SLICE("invalid_value"),
+				d->ask->part.size ? "failover" : "endpoints",
 				"failover: the model of \"%s\" is not configured (expected the upstream_model of a "
 				"configured model at that provider)",
 				entry);
 	}
 	return true;
+}
+
+/* An endpoint whose model is gone does not stand in the way of its neighbours. */
+static bool is_unchanged(
+	const struct project_settings *project, const struct project_settings *before, const char *slug)
+{
+	char old[ETAG_BYTES], new[ETAG_BYTES];
+
+	if (!before)
+		return false;
+	etag_of_endpoint(before, slice_of_string(slug), old);
+	etag_of_endpoint(project, slice_of_string(slug), new);
+	return old[0] && etag_matches(slice_of_string(old), new);
 }
 
 /* A complaint names the endpoint's field where one endpoint alone was sent. */
@@ -413,11 +434,13 @@ static bool check_project(struct draft *d, const struct tenant *tenant, const st
 		return draft_refuse(d, 409, SLICE("too_many"), one ? NULL : "endpoints",
 			"A project has at most %d endpoints: use another project.", PROJECT_ENDPOINTS_MAX);
 	for (unsigned i = 0; i < project->endpoint_count; i++)
-		if (!settings_check_endpoint(draft_settings(d), &project->endpoints[i], &complaint))
+		if (!settings_check_endpoint(draft_settings(d), &project->endpoints[i], &complaint) &&
+			!is_unchanged(project, before, project->endpoints[i].slug))
 			return draft_refuse(d, 400, SLICE("invalid_value"), one ? complaint.member : "endpoints",
 				"%s: %s", complaint.member, complaint.message);
 	for (unsigned i = 0; i < project->endpoint_count; i++)
-		if (!check_failover(d, &project->endpoints[i], before) || !check_hooks(d, &project->endpoints[i].guardrails))
+		if (!check_failover(d, &project->endpoints[i], before) ||
+			!check_hooks(d, &project->endpoints[i].guardrails))
 			return false;
 	if (tenant_row_bytes(tenant) <= TENANT_BYTES_MAX)
 		return true;
@@ -474,14 +497,16 @@ bool draft_check(struct draft *d, const struct tenant *tenant, const void *befor
 		return false;
 	switch (tenant->kind) {
 	case TENANT_KEY:
-		return check_key(d, &tenant->item.key, before) && check_preferences(d, &tenant->item.key.routing) &&
-		       check_embedder(d, &tenant->item.key.cache) && check_hooks(d, &tenant->item.key.guardrails);
+		return check_key(d, &tenant->item.key, before) &&
+		       check_overrides(d, tenant, before, &tenant->item.key.routing, &tenant->item.key.cache) &&
+		       check_hooks(d, &tenant->item.key.guardrails);
 	case TENANT_TEAM:
 		return check_workspace(d, tenant->item.team.workspace);
 	case TENANT_WORKSPACE:
-		return check_workspace_fields(d, &tenant->item.workspace) && check_top_up(d, &tenant->item.workspace, before) &&
-		       check_preferences(d, &tenant->item.workspace.routing) &&
-		       check_embedder(d, &tenant->item.workspace.cache) &&
+		return check_workspace_fields(d, &tenant->item.workspace) &&
+		       check_top_up(d, &tenant->item.workspace, before) &&
+		       check_overrides(
+			       d, tenant, before, &tenant->item.workspace.routing, &tenant->item.workspace.cache) &&
 		       check_hooks(d, &tenant->item.workspace.guardrails);
 	case TENANT_TOKEN:
 		return check_expiry(d, token->expires_at_ns,
@@ -550,32 +575,4 @@ bool draft_check_unchanged(struct draft *d, const struct tenant *tenant, const v
 		return true;
 	return draft_refuse(
 		d, 400, SLICE("immutable_field"), param, "%s cannot change (expected another %s)", param, shape->name);
-}
-
-/* The first that would be left without it. */
-bool draft_is_used(struct draft *d, const char *id)
-{
-	static const struct {
-		enum tenant_kind kind;
-		const char *name, *remedy;
-	} members[] = {{TENANT_KEY, "Key", "revoke"}, {TENANT_TEAM, "Team", "remove"},
-		{TENANT_CONNECTION, "Connection", "remove"}, {TENANT_PROJECT, "Project", "remove"}};
-
-	for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
-		struct tenant_walk walk =
-			tenant_members(d->tenancy->config->tenants, members[i].kind, d->ask->kind, slice_of_string(id));
-		const void *item;
-
-		while ((item = tenant_walk_next(&walk))) {
-			const struct key_settings *key = item;
-
-			if (walk.kind == TENANT_KEY && (key->revoked_at_ns || key->people))
-				continue;
-			draft_refuse(d, 409, SLICE("in_use"), NULL, "%s %s belongs to this %s: %s it first.",
-				members[i].name, tenant_id_of(&tenant_shapes[walk.kind], item), d->shape->name,
-				members[i].remedy);
-			return true;
-		}
-	}
-	return false;
 }

@@ -112,10 +112,14 @@ bool draft_remove(struct draft *draft, const void *item, struct tenant *stored);
 /* A patch of a section, whole. True: it is on its way. */
 bool draft_change_section(struct draft *draft);
 
-/* Whether a team or a workspace is referred to. True: refused, with the first that would be left without it. */
 bool draft_may_take_workspace_id(struct draft *d, const char *id); /* these two: workspace_reuse.c */
 bool draft_may_delete_workspace(struct draft *d, const char *id);
-bool draft_is_used(struct draft *draft, const char *id);
+
+/* draft_references.c */
+bool draft_is_forced(const struct draft *draft);
+bool draft_is_used(struct draft *draft, const char *id); /* a team or a workspace. True: refused, with its users. */
+/* Whether the change names a model or a provider anew. If not, those that are gone must not stand in its way. */
+bool draft_adds_reference(const struct tenant *after, const void *before);
 
 /* NULL is a text of its own. */
 static inline bool draft_same_text(const char *a, const char *b)

@@ -158,8 +158,8 @@ static struct tenant *read_patched(
 
 static bool has_settings(const struct person_settings *person)
 {
-	return person_budget_is_given(&person->budget) || person_limits_are_given(&person->limits) || person->until_ns ||
-	       person->disabled || person->disabled_by || person->offboarded_by;
+	return person_budget_is_given(&person->budget) || person_limits_are_given(&person->limits) ||
+	       person->until_ns || person->disabled || person->disabled_by || person->offboarded_by;
 }
 
 static bool may_store(struct draft *d, const struct tenant *after, const struct tenant *before)

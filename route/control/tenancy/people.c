@@ -219,7 +219,8 @@ struct person_terms people_terms(const struct people *people, const struct works
 	if (team)
 		lay(&terms, SOURCE_TEAM, &team->users.budget, &team->users.limits);
 	if (may_have_settings(people, user)) {
-		lay_own(&terms, SOURCE_OWN_IN_TEAM, find_own(people, SOURCE_OWN_IN_TEAM, workspace->id, team_id, user), wall_ns);
+		lay_own(&terms, SOURCE_OWN_IN_TEAM, find_own(people, SOURCE_OWN_IN_TEAM, workspace->id, team_id, user),
+			wall_ns);
 		lay_own(&terms, SOURCE_OWN, find_own(people, SOURCE_OWN, workspace->id, team_id, user), wall_ns);
 	}
 	return terms;

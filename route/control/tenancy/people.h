@@ -32,8 +32,8 @@ struct slice person_place_print(struct person_place place, char memory[static PE
 extern const char *const person_source_names[SOURCE_NONE + 1]; /* NULL for SOURCE_NONE */
 
 /*
- * Returns the budget and limits that apply to `user`, field by field: their own, else the team's, else the workspace's. `team` is NULL
- * for a key without one. It may also be NULL if it has no `users`, and `team_id` then names it.
+ * Returns the budget and limits that apply to `user`, field by field: their own, else the team's, else the workspace's.
+ * `team` is NULL for a key without one. It may also be NULL if it has no `users`, and `team_id` then names it.
  */
 struct person_terms people_terms(const struct people *people, const struct workspace_settings *workspace,
 	const char *team_id, const struct team_settings *team, struct slice user, uint64_t wall_ns);

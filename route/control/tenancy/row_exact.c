@@ -103,8 +103,8 @@ static const struct schema person_exact_schema = SCHEMA(person_exact_fields);
 /* The row has only what is set, so that two nodes' first changes of a person merge by field. */
 static void print_person_row(const struct person_settings *person, struct text *json)
 {
-	const bool is_set[] = {
-		person_budget_is_given(&person->budget), person_limits_are_given(&person->limits), person->until_ns, person->disabled};
+	const bool is_set[] = {person_budget_is_given(&person->budget), person_limits_are_given(&person->limits),
+		person->until_ns, person->disabled};
 
 	assert(person_patch_schema.count == sizeof(is_set) / sizeof(is_set[0]));
 	for (unsigned i = 0; i < person_schema.count - !person->offboarded_by; i++)
@@ -147,7 +147,8 @@ void row_exact_read(struct schema_walk *walk, const struct config_node *row, str
 	if (tenant->kind == TENANT_TOKEN)
 		read_bound_row(walk, row, &tenant->item.token);
 	if (tenant->kind == TENANT_TEAM)
-		read_whole_budget(config_member(config_member(row, "settings"), "users"), &tenant->item.team.users.budget);
+		read_whole_budget(
+			config_member(config_member(row, "settings"), "users"), &tenant->item.team.users.budget);
 	if (tenant->kind == TENANT_PERSON) {
 		schema_read(walk, &person_exact_schema, config_member(row, "exact"), row, &tenant->item.person);
 		read_whole_budget(config_member(row, "settings"), &tenant->item.person.budget);

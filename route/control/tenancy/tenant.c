@@ -234,11 +234,11 @@ struct tenant *tenant_read(enum tenant_kind kind, const struct config_node *tree
 	return tenant_read_change(kind, tree, document, NULL);
 }
 
-struct tenant *tenant_read_change(
-	enum tenant_kind kind, const struct config_node *tree, struct json_config *document, const struct tenant *before)
+struct tenant *tenant_read_change(enum tenant_kind kind, const struct config_node *tree, struct json_config *document,
+	const struct tenant *before)
 {
-	return read_settings(
-		kind, tree, (struct outdated_reading){.document = document, .before = before ? before->outdated : NULL});
+	return read_settings(kind, tree,
+		(struct outdated_reading){.document = document, .before = before ? before->outdated : NULL});
 }
 
 const struct guardrails *tenant_guardrails(const struct tenant *tenant, unsigned index)
@@ -344,13 +344,9 @@ void tenant_give(struct tenant **tenant)
 	}
 
 static const struct schema_field meta_fields[] = {
-	ROW_TIME("created_ns", created_ns),
-	ROW_TIME("updated_ns", updated_ns),
-	ROW_TIME("revoked_ns", revoked_ns),
-	ROW_TIME("previous_until_ns", previous_until_ns),
-	ROW_SHA256("secret_sha256", secret_sha256),
-	ROW_SHA256("previous_sha256", previous_sha256),
-	ROW_TEXT("secret_prefix", struct tenant_meta, secret_prefix),
+	ROW_TIME("created_ns", created_ns), ROW_TIME("updated_ns", updated_ns), ROW_TIME("revoked_ns", revoked_ns),
+	ROW_TIME("previous_until_ns", previous_until_ns), ROW_SHA256("secret_sha256", secret_sha256),
+	ROW_SHA256("previous_sha256", previous_sha256), ROW_TEXT("secret_prefix", struct tenant_meta, secret_prefix),
 	ROW_BOOL("alert_guarded", struct tenant_meta, alert_guarded, "false"),
 	ROW_BOOL("auto_reload_guarded", struct tenant_meta, auto_reload_guarded, "false"),
 	ROW_INT("ungranted_weight", struct tenant_meta, ungranted_weight, INT32_MIN, INT32_MAX, "0"), /* last */
@@ -520,7 +516,8 @@ static void print_key(const struct key_settings *key, const struct tenant *tenan
 void tenant_print_person_settings(const struct person_settings *person, uint64_t wall_ns, struct text *json)
 {
 	bool holds = person && !person_has_lapsed(person, wall_ns);
-	const bool is_set[] = {holds && person_budget_is_given(&person->budget), holds && person_limits_are_given(&person->limits)};
+	const bool is_set[] = {
+		holds && person_budget_is_given(&person->budget), holds && person_limits_are_given(&person->limits)};
 
 	for (size_t i = 0; i < sizeof(is_set) / sizeof(is_set[0]); i++) {
 		const struct schema_field *field = &person_schema.fields[i];

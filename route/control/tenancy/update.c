@@ -394,7 +394,8 @@ static bool rotate(struct draft *d, const void *item, struct tenant *before)
 		return false;
 	if (!read_overlap(d, &overlap_ns) || !tenancy_may_audit(d->tenancy, d->ask))
 		return false;
-	if (overlap_ns && before->meta.previous_until_ns > stored_objects_now_ns(d->tenancy)) /* a key has two secrets at most */
+	if (overlap_ns &&
+		before->meta.previous_until_ns > stored_objects_now_ns(d->tenancy)) /* a key has two secrets at most */
 		return draft_refuse(d, 409, SLICE("overlap_running"), "overlap_seconds",
 			"The secret before the last rotation still works, and another rotation would end it at once. Wait for "
 			"previous_secret_until, set that to null, or rotate without an overlap.");

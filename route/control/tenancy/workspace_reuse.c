@@ -39,19 +39,9 @@ bool tenancy_workspace_has_past(const struct tenancy *tenancy, struct slice id)
 	return tenancy->replicator && ((known && known->declared) || has_revoked_key(tenancy, id, 0));
 }
 
-static bool is_forced(const struct draft *d)
-{
-	struct slice query = d->ask->query, name, value;
-
-	while (tenancy_next_parameter(&query, &name, &value))
-		if (slice_equal(name, SLICE("force")))
-			return slice_equal(value, SLICE("true"));
-	return false;
-}
-
 bool draft_may_take_workspace_id(struct draft *d, const char *id)
 {
-	if (is_forced(d) || !tenancy_workspace_has_past(d->tenancy, slice_of_string(id)))
+	if (draft_is_forced(d) || !tenancy_workspace_has_past(d->tenancy, slice_of_string(id)))
 		return true;
 	return draft_refuse(d, 409, SLICE("id_was_used"), "id",
 		"An earlier workspace \"%s\" may have left a ledger or receipts. Choose another id, or add ?force=true "
@@ -72,7 +62,7 @@ bool draft_may_delete_workspace(struct draft *d, const char *id)
 	struct text usd = text_over(memory, sizeof(memory) - 1);
 	int64_t left_nusd;
 
-	if (is_forced(d) || strcmp(id, "default") == 0) /* `default` only loses its settings */
+	if (draft_is_forced(d) || strcmp(id, "default") == 0) /* `default` only loses its settings */
 		return true;
 	if (ledger_state(store, slice_of_string(id), &ledger) < 0)
 		return draft_refuse(d, 503, SLICE("store_not_writable"), NULL,

@@ -5,6 +5,8 @@
 
 #include <limits.h>
 
+enum { TEST_TIMEOUT_S = 120 };
+
 static const struct table_column columns[] = {
 	{"DEPLOYMENT", "deployment", COLUMN_NAME, 44, 0},
 	{"STATE", "state", COLUMN_STATE, 13, 0},
@@ -86,6 +88,39 @@ static bool list_deployments(struct client *client, const struct arguments *argu
 	return true;
 }
 
+static bool test_provider(struct client *client, const struct arguments *arguments)
+{
+	char memory[CLIENT_PATH_BYTES] = "";
+	struct text body = text_over(memory, sizeof(memory) - 1);
+	const struct slice name = slice_of_string(arguments->operand),
+			   url = slice_of_string(argument(arguments, "base-url"));
+
+	text_append(&body, "{\"provider\":", QUOTED(name));
+	json_put_string(&body, "credential", argument(arguments, "credential"));
+	if (url.data) {
+		text_literal(&body, ",\"changes\":[{\"op\":\"set\",\"path\":[\"providers\",\"name=");
+		text_json_unquoted(&body, name);
+		text_append(&body, "\",\"base_url\"],\"value\":", QUOTED(url), "}]");
+	}
+	text_char(&body, '}');
+	client->timeout_s = TEST_TIMEOUT_S;
+	if (body.full)
+		return client_fail(client, "the options are too long");
+	if (!client_ask(client, "POST", "/admin/config/test", memory))
+		return false;
+	if (client->json)
+		client_show(client, 0);
+	if (!client_has_text(client, 0, "ok", "true"))
+		return client_fail(client, "%s did not list its models: %.*s", arguments->operand,
+			SLICE_ARGUMENTS(client_text(client, 0, "error")));
+	if (!client_has_text(client, 0, "verified", "true"))
+		return client_fail(
+			client, "%s cannot be asked for its models, so nothing was tested", arguments->operand);
+	if (!client->json)
+		terminal_format_line(stdout, "%s has listed its models. Nothing was changed.", arguments->operand);
+	return true;
+}
+
 static bool run_verb(struct client *client, const struct arguments *arguments)
 {
 	char memory[CLIENT_PATH_BYTES] = "";
@@ -94,6 +129,8 @@ static bool run_verb(struct client *client, const struct arguments *arguments)
 
 	if (verb_is(arguments, "list"))
 		return list_deployments(client, arguments);
+	if (verb_is(arguments, "test"))
+		return test_provider(client, arguments);
 	text_char(&body, '{');
 	json_put_string(&body, "deployment", arguments->operand);
 	text_char(&body, '}');
@@ -112,11 +149,14 @@ static const struct command_verb verbs[] = {
 	{"list", NULL, "list them with their states and last errors (the default)"},
 	{"disable", "NAME", "send no more calls to it, also after a restart"},
 	{"enable", "NAME", "put it back into use, and close its breaker"},
+	{"test", "PROVIDER", "ask a provider for its models, with the gateway's credentials"},
 	{0},
 };
 
 static const struct command_option options[] = {
 	{"all", NULL, .help = "also list those that this node has never called", .verbs = "list"},
+	{"base-url", "URL", "try this address in place of its own, before you save it", .verbs = "test"},
+	{"credential", "NAME", "try only this credential", .verbs = "test"},
 	{0},
 };
 

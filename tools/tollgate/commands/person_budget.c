@@ -28,7 +28,8 @@ bool person_budget_changes(const struct arguments *arguments)
 	for (unsigned i = 0; i < SHOWN_AMOUNTS; i++)
 		if (argument(arguments, amount_names[i].option))
 			return true;
-	return argument(arguments, "until") || argument(arguments, "unlimited-budget") || argument(arguments, "unbounded-reserve-usd");
+	return argument(arguments, "until") || argument(arguments, "unlimited-budget") ||
+	       argument(arguments, "unbounded-reserve-usd");
 }
 
 bool person_budget_get(struct client *client, const char *path, const char *member, struct shown_budget *budget)

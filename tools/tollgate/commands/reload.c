@@ -60,7 +60,8 @@ static bool publish(struct client *client, const struct arguments *arguments)
 		version = client_text(client, 0, "version");
 		snprintf(body, sizeof(body), "{\"version\":\"%.*s\"}", (int)version.size, version.data);
 	}
-	return client_ask(client, "POST", "/admin/config/publish", body);
+	return client_ask(client, "POST",
+		argument(arguments, "force") ? "/admin/config/publish?force=true" : "/admin/config/publish", body);
 }
 
 static const char *summary_of(const struct arguments *arguments, bool is_ignored)
@@ -76,11 +77,12 @@ static const char *summary_of(const struct arguments *arguments, bool is_ignored
 static bool reload(struct client *client, const struct arguments *arguments)
 {
 	bool is_dry_run = argument(arguments, "dry-run"), is_ignored;
+	const char *path = argument(arguments, "force") ? "/admin/reload?force=true" : "/admin/reload";
 
 	client->timeout_s = TIMEOUT_S;
 	if (!(argument(arguments, "publish")
 			    ? publish(client, arguments)
-			    : client_ask(client, "POST", is_dry_run ? "/admin/reload/check" : "/admin/reload", "{}")))
+			    : client_ask(client, "POST", is_dry_run ? "/admin/reload/check" : path, "{}")))
 		return false;
 	is_ignored = client_has_text(client, 0, "edit_ignored", "true");
 	if (client->json)
@@ -97,6 +99,7 @@ static bool reload(struct client *client, const struct arguments *arguments)
 
 static const struct command_option options[] = {
 	{.name = "dry-run", .help = "change nothing, and print what a reload would change"},
+	{.name = "force", .help = "remove a provider, a model or a team even if it is in use"},
 	{.name = "publish", .help = "make the shared sections of this node's file the cluster's next version"},
 	{.name = "yes", .help = "publish even if that undoes changes made through the admin API", .needs = "publish"},
 	{0},

@@ -9,7 +9,7 @@ static const struct command_verb verbs[] = {
 	{"create", "TEAM", "create a team"},
 	{"show", "TEAM", "print a team"},
 	{"update", "TEAM", "change a team"},
-	{"delete", "TEAM", "delete a team that has no keys"},
+	{"delete", "TEAM", "delete a team that no key or sign-in rule uses"},
 	{0},
 };
 
@@ -30,6 +30,7 @@ static const struct command_option options[] = {
 	{"tag", "NAME=VALUE", "a tag for their requests, once for each", .verbs = "create update"},
 	{"prompt-cache", "MODE", "auto: add cache markers to their prompts; null: inherit", .choices = "auto off null",
 		.verbs = "create update"},
+	{"force", NULL, "delete it even if keys or sign-in rules use it", .verbs = "delete"},
 	{0},
 };
 
@@ -51,7 +52,8 @@ static bool run_verb(struct client *client, const struct arguments *arguments)
 	if (verb_is(arguments, "list"))
 		return listing_print(client,
 			&(struct listing){.path = "/admin/teams?limit=1000", .filters = filters, .columns = columns});
-	snprintf(path, sizeof(path), "/admin/teams/%s", arguments->operand);
+	snprintf(path, sizeof(path), "/admin/teams/%s%s", arguments->operand,
+		argument(arguments, "force") ? "?force=true" : "");
 	if (verb_is(arguments, "update"))
 		return tenant_update(client, arguments, path);
 	if (verb_is(arguments, "create") ? !tenant_ask(client, arguments, "POST", "/admin/teams", arguments->operand)

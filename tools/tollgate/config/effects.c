@@ -4,7 +4,9 @@
 #include "route/control/snapshot/snapshot.h"
 #include "route/control/tenancy/edits/edit_check.h"
 #include "route/control/tenancy/personal_use.h"
+#include "route/control/tenancy/references.h"
 #include "route/control/tenancy/shown_urls.h"
+#include "route/routing/deployments/model_index.h"
 #include "tools/tollgate/config/setting.h"
 
 #include <stdarg.h>
@@ -215,12 +217,83 @@ static void warn_of_stopped_keys(const struct review *review, enum tenant_kind k
 		warn(review, "%zu %s %s working, because %s", count, name, count == 1 ? "key stops" : "keys stop", why);
 }
 
+/* ---- what is removed while it is in use ---- */
+
+struct removal {
+	struct referents before, after;
+	struct reference_list *users;
+};
+
+static void note_if_stranded(void *context, const struct reference *reference)
+{
+	const struct removal *removal = context;
+
+	if (reference->target < REFERS_TO_CREDENTIAL && !reference_holds(&removal->after, reference) &&
+		reference_holds(&removal->before, reference) &&
+		!reference_lost_by_list(&removal->before, &removal->after, reference))
+		reference_list_add(removal->users, reference);
+}
+
+/* False: out of memory. */
+static bool list_stranded(const struct review *review, struct reference_list *users)
+{
+	const struct tenancy_version *before = &review->before.version, *after = &review->after.version;
+	struct model_index *models_before = model_index_make(before->settings),
+			   *models_after = model_index_make(after->settings);
+	struct removal removal = {{before->settings, models_before, before->tenants},
+		{after->settings, models_after, after->tenants}, users};
+	const struct trie *keys = &review->stored.of[TENANT_KEY];
+	const bool good = models_before && models_after;
+
+	if (good)
+		references_walk(&removal.after, SIZE_MAX, note_if_stranded, &removal);
+	for (const struct trie_entry *at = good ? trie_first(keys) : NULL; at; at = trie_after(keys, at->name))
+		references_of_tenant(TENANT_KEY, &((const struct tenant *)at->value)->item, note_if_stranded, &removal);
+	if (models_before)
+		model_index_free(models_before);
+	if (models_after)
+		model_index_free(models_after);
+	return good;
+}
+
+static void warn_of_stranded(const struct review *review)
+{
+	char memory[CONFIG_COMPLAINT_BYTES - 64];
+	struct reference_list users = {.text = text_over(memory, sizeof(memory))};
+	const struct slice list = list_stranded(review, &users) ? reference_list_end(&users) : SLICE("");
+
+	if (list.size)
+		warn(review, "this removes what is in use: %.*s", SLICE_ARGUMENTS(list));
+}
+
+bool effects_spare_users(const struct in_force_past *past, const struct settings *next, char *why, size_t why_bytes)
+{
+	struct review review = {.stored = past->stored};
+	char memory[EFFECTS_WHY_BYTES - 256];
+	struct reference_list users = {.text = text_over(memory, sizeof(memory))};
+	const bool is_known = in_force_make(&review.after, next, &past->stored) &&
+			      in_force_make(&review.before, past->file->settings, &past->stored) &&
+			      list_stranded(&review, &users);
+	const struct slice list = reference_list_end(&users);
+
+	in_force_fini(&review.before);
+	in_force_fini(&review.after);
+	if (!is_known)
+		snprintf(why, why_bytes, "there is not enough memory to tell whether it removes what is in use");
+	else
+		snprintf(why, why_bytes,
+			"it removes what is in use: %.*s (change those first, or add ?force=true, or run `tollgate reload --force`)",
+			SLICE_ARGUMENTS(list));
+	return is_known && !users.count;
+}
+
 /* ---- the report ---- */
 
 static void report_difference(struct review *review)
 {
 	if (review->reader.change)
 		tell_changes(review);
+	warn_of_stranded(review);
 	warn_of_stopped_keys(review, TENANT_KEY, "virtual", "a team or a workspace has left the file");
 	warn_of_stopped_keys(review, TENANT_PERSONAL_KEY, "personal",
 		"the issuers' rules no longer accept the claims that were stored with each");

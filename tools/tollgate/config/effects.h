@@ -24,4 +24,9 @@ void effects_predict(struct node *node, const struct settings *next, struct effe
 /* False: `next` would forget what was spent or disabled, and `why` has the line to write. */
 bool effects_allow(struct node *node, const struct settings *next, char *why, size_t why_bytes);
 
+enum { EFFECTS_WHY_BYTES = 4096 };
+
+/* False: `next` itself removes a provider, a model or a team that is in use, and `why` lists the users. */
+bool effects_spare_users(const struct in_force_past *past, const struct settings *next, char *why, size_t why_bytes);
+
 #endif

@@ -3,3 +3,4 @@ tollgate-y += editor.o edit.o api_changes.o config_file.o diff.o export.o file_c
 test-y += secrets_test yaml_patch_test
 secrets_test-y := secrets.o
 yaml_patch_test-y := yaml_patch.o
+obj-y += trial.o

@@ -98,6 +98,11 @@ void file_change_make(struct edit *edit);
 bool edit_encrypt(struct edit *edit, struct slice path, struct config_node *value);
 #define EDIT_NOT_ENCRYPTED " cannot be encrypted, since the gateway cannot read data_dir/kek"
 void config_patch(struct edit *edit);
+/* Makes the body's `changes`. The caller ends `memory`, which is zeroed at first, and holds the patch's text. */
+bool edit_make_changes(struct edit *edit, struct yaml_patch *patch, struct config_memory *memory);
+
+/* trial.c */
+void provider_test(struct edit *edit);
 
 /* export.c */
 void export_stored(struct edit *edit);

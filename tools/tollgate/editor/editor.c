@@ -340,6 +340,7 @@ void editor_serve(const struct editor *editor, struct reload_job *job)
 		[TASK_CHECK] = check,
 		[TASK_APPLY] = apply,
 		[TASK_PATCH] = config_patch,
+		[TASK_TEST_PROVIDER] = provider_test,
 		[TASK_LIST_VERSIONS] = history_list,
 		[TASK_SHOW_VERSION] = show_version,
 		[TASK_RESTORE] = restore,

@@ -259,27 +259,32 @@ static bool has_placeholder(const struct config_node *node)
 	return node->kind == CONFIG_SCALAR && slice_contains(node->text, SLICE(SECRETS_OPENING));
 }
 
+bool edit_make_changes(struct edit *edit, struct yaml_patch *patch, struct config_memory *memory)
+{
+	const struct config_node *changes = read_changes(edit);
+
+	if (!changes || changes->kind != CONFIG_LIST || !changes->count || changes->count > CHANGES_MAX) {
+		refuse_shape(edit);
+		return false;
+	}
+	if (has_placeholder(changes)) {
+		reload_job_refuse(edit->job, 400, SLICE("invalid_value"),
+			"A placeholder is no secret. Leave that setting out, or send a new secret.", SLICE("changes"));
+		return false;
+	}
+	patch->memory = memory;
+	return make_changes(edit, patch, changes);
+}
+
 void config_patch(struct edit *edit)
 {
 	static const char *const fields[] = {"version", "changes", NULL};
 	struct yaml_patch patch = edit_patch(edit);
 	struct config_memory memory = {0};
-	const struct config_node *changes;
 
 	if (!edit_read_body(edit, fields) || !config_file_is_writable(edit) || !config_file_has_version(edit))
 		return;
-	changes = read_changes(edit);
-	if (!changes || changes->kind != CONFIG_LIST || !changes->count || changes->count > CHANGES_MAX) {
-		refuse_shape(edit);
-		return;
-	}
-	if (has_placeholder(changes)) {
-		reload_job_refuse(edit->job, 400, SLICE("invalid_value"),
-			"A placeholder is no secret. Leave that setting out, or send a new secret.", SLICE("changes"));
-		return;
-	}
-	patch.memory = &memory;
-	if (make_changes(edit, &patch, changes))
+	if (edit_make_changes(edit, &patch, &memory))
 		config_file_apply(edit, patch.text);
 	config_memory_fini(&memory);
 }

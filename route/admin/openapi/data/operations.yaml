@@ -78,6 +78,13 @@ Operations:
         deployments_failing?: [string]
         nodes_dead?: [string]
         sinks_failing?: [string]
+        dead_references?:
+          - kind: =section | =issuer | =workspace | =project | =connection | =team | =key
+            id: string
+            name: string | null -- Of a key or a connection, or an endpoint's slug.
+            field: string
+            target: =model | =provider | =region | =team | =credential | =workspace | =plan
+            missing: string
         settings_from?:
           file?: [string -- A section or a field that this node's file sets.]
           setup?: [string -- The same at a gateway that was started without a file.]
@@ -169,11 +176,12 @@ Operations:
 Configuration:
   about: This node's configuration file. Secrets stand as placeholders.
   operations:
-    POST /admin/reload: { id: reload, summary: Read the file again, answer: Reloaded }
+    POST /admin/reload: { id: reload, summary: Read the file again, query: Forced, answer: Reloaded }
     POST /admin/reload/check: { id: checkReload, summary: Show what a reload would change, answer: ReloadReport }
     POST /admin/config/publish:
       id: publishConfig
       summary: Make the shared sections of this node's file the cluster's next version
+      query: Forced
       body: { version?: string -- The present version. It allows undoing changes that were made through the admin API. }
       answer: Reloaded
     POST /admin/config/publish/check: { id: checkPublish, summary: Show what publishing the file would change, answer: ReloadReport }
@@ -193,6 +201,7 @@ Configuration:
     PATCH /admin/config:
       id: patchConfig
       summary: Change single settings of the file and serve it
+      query: Forced
       body:
         $with: BasedOn
         changes:
@@ -200,18 +209,30 @@ Configuration:
             path: [string]
             value?: any
       answer: Reloaded
-    PUT /admin/config: { id: putConfig, summary: Replace the file and serve it, body: { text: string, $with: BasedOn }, answer: Reloaded }
+    PUT /admin/config: { id: putConfig, summary: Replace the file and serve it, query: Forced, body: { text: string, $with: BasedOn }, answer: Reloaded }
     POST /admin/config/check:
       id: checkConfig
       summary: Check a text and compare it with the file
       body: { text: string }
       answer: { ok: boolean, errors: [Complaint], warnings: [Complaint], changes: [Change], diff: string }
+    POST /admin/config/test:
+      id: testProvider
+      summary: Ask a provider for its models, as it would be after some changes
+      body: { provider: string, credential?: string, changes?: [object -- As in PATCH /admin/config. They are not saved.] }
+      answer:
+        provider: string
+        host: string | null
+        port: integer
+        ok: boolean
+        verified: boolean -- The provider has a list of models, and gave it.
+        credential: string | null -- The one that failed.
+        error: string | null
     GET /admin/config/history:
       id: listConfigVersions
       summary: List earlier versions
       answer: { data: [{ id: integer, version: string, time: time, actor: string | null -- Null for an edit on the host., current: boolean }] }
     GET /admin/config/history/{id}: { id: getConfigVersion, summary: Show a version, answer: { text: string | null, diff: string } }
-    POST /admin/config/history/{id}/restore: { id: restoreConfig, summary: Go back to a version, body: BasedOn, answer: Reloaded }
+    POST /admin/config/history/{id}/restore: { id: restoreConfig, summary: Go back to a version, query: Forced, body: BasedOn, answer: Reloaded }
     PUT /admin/catalog:
       id: updatePrices
       summary: Store an update of the catalog's prices and serve it
@@ -230,6 +251,7 @@ Configuration:
     POST /admin/setup: { id: setUp, summary: Save and serve the first provider, body: FirstProvider, answer: Reloaded }
 
   schemas:
+    Forced: { force?: boolean -- Removes a provider or a model or a team that is in use. }
     Writable: { writable: boolean, reason: string | null -- Why it cannot be edited. }
     BasedOn: { version: string -- The file's current version. }
     Complaint: { line: integer -- 0 for the whole file., column: integer, message: string }

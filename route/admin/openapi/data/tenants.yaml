@@ -89,7 +89,7 @@ Tenants:
     POST /admin/teams: { id: createTeam, summary: Create a team, body: TeamInput, status: 201, answer: Team }
     GET /admin/teams/{id}: { tagged: true, id: getTeam, summary: Show a team, answer: Team }
     PATCH /admin/teams/{id}: { tagged: true, id: updateTeam, summary: Change a team, body: TeamPatch, answer: Team }
-    DELETE /admin/teams/{id}: { tagged: true, id: deleteTeam, summary: Delete a team, answer: Team }
+    DELETE /admin/teams/{id}: { tagged: true, id: deleteTeam, summary: Delete a team, query: Forced, answer: Team }
 
     GET /admin/workspaces:
       id: listWorkspaces

@@ -180,9 +180,8 @@ static void keep_figures(struct model_call *call, const struct rank_model *model
 	unsigned declared = (unsigned)(model->model - call->request->settings->models);
 
 	if (choice->ranked_count < RANKED_MAX)
-		choice->ranked[choice->ranked_count++] =
-			(struct ranked_figures){model->model, decision_figures(model, declared, place),
-				place || model->verdict == VERDICT_DISABLED};
+		choice->ranked[choice->ranked_count++] = (struct ranked_figures){model->model,
+			decision_figures(model, declared, place), place || model->verdict == VERDICT_DISABLED};
 }
 
 static void name_skipped(struct model_call *call, struct rank_model *models, unsigned count)
@@ -327,8 +326,8 @@ static void name_runners_up(struct model_call *call, const struct candidate *win
 		unsigned place = place_of(&call->choice, c->model); /* A fallback has none, and has lost no ranking. */
 
 		if (place && c->model != c[-1].model)
-			call_add_verdict(call, c->model,
-				place < won_at ? VERDICT_EXCLUDED : rank_behind(call->choice.priority));
+			call_add_verdict(
+				call, c->model, place < won_at ? VERDICT_EXCLUDED : rank_behind(call->choice.priority));
 	}
 }
 

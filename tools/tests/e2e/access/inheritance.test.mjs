@@ -61,7 +61,9 @@ const tests = {
       assert.deepEqual(Object.keys(schemas[name].properties).sort(), [...BOUNDS[part], ...NO_BOUNDS[part]].sort());
     const { id, key } = await place(world);
     const isMap = (value) => value?.constructor === Object;
-    const [team, workspace] = await Promise.all(["teams", "workspaces"].map((list) => must(admin(world, "GET", `/admin/${list}/${id}`))));
+    const [team, workspace] = await Promise.all(
+      ["teams", "workspaces"].map((list) => must(admin(world, "GET", `/admin/${list}/${id}`))),
+    );
     const shared = Object.keys(key).filter((name) => isMap(workspace[name]) || isMap(team[name]));
     assert.deepEqual(shared.sort(), [...Object.keys(OVERRIDES), ...ADDED].sort());
   },
@@ -111,7 +113,7 @@ const tests = {
         assert.match(await use(), new RegExp(refusal), part);
         continue;
       }
-      const again = () => ask(world, key.secret, "POST", CHAT, chat("m", { max_tokens: 9, temperature: 0 }));
+      const again = () => ask(world, key.secret, "POST", CHAT, chat("m", { max_tokens: 900, temperature: 0 }));
       await until(async () => (await again()).headers["x-gateway-cache"] === "hit", "the cache is still on");
     }
   },

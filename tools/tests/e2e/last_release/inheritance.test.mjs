@@ -35,7 +35,8 @@ const tests = {
     await old.cluster.converged();
     const expect = (node, { secret }, user, status) =>
       until(
-        async () => (await ask(node, secret, "POST", CHAT, chat("m", { max_tokens: 9 }), { "x-user": user })).status === status,
+        async () =>
+          (await ask(node, secret, "POST", CHAT, chat("m", { max_tokens: 9 }), { "x-user": user })).status === status,
         `${user} gets ${status} at ${node.name}`,
       );
     for (const upgrades of [false, true]) {

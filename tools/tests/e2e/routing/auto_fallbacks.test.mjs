@@ -5,18 +5,34 @@ import { CHAT, ask, must } from "../support/bounds_world.mjs";
 import { KEY, startMock } from "../support/harness.mjs";
 import { openProjects } from "../support/http_project.mjs";
 
-const model = (id, quality, more) => ({ id, provider: "mock", upstream_model: `mock-${id}`, quality, price: { input: 1, output: 1 }, ...more });
+const model = (id, quality, more) => ({
+  id,
+  provider: "mock",
+  upstream_model: `mock-${id}`,
+  quality,
+  price: { input: 1, output: 1 },
+  ...more,
+});
 
 async function settings(world) {
   const mock = await startMock(world.build);
   world.closers.push({ close: mock.stop });
   world.a.handle = (_, response) => response.writeHead(500).end("{}");
-  const provider = (name, base) => ({ name, kind: "openai_compatible", base_url: `${base}/v1`, credentials: [{ name: "a", api_key: "upstream" }] });
+  const provider = (name, base) => ({
+    name,
+    kind: "openai_compatible",
+    base_url: `${base}/v1`,
+    credentials: [{ name: "a", api_key: "upstream" }],
+  });
   return { providers: [provider("mock", mock.base), provider("failing", world.a.url)], models: [model("first", 0.9)] };
 }
 
 async function served(world, more) {
-  const answer = await ask(world, KEY, "POST", CHAT, { model: "auto", messages: [{ role: "user", content: "Thanks!" }], ...more });
+  const answer = await ask(world, KEY, "POST", CHAT, {
+    model: "auto",
+    messages: [{ role: "user", content: "Thanks!" }],
+    ...more,
+  });
   return answer.status === 200 ? (await receiptOf(world, answer.id)).execution.model : answer.status;
 }
 
@@ -38,13 +54,26 @@ const tests = {
   async "a disabled model keeps no weaker one out"(world) {
     await world.reload({ models: [model("off", 0.9), weak, weaker] });
     await must(admin(world, "POST", "/admin/deployments/disable", { deployment: "mock/a/mock-off" }));
-    const { id, status } = await ask(world, KEY, "POST", CHAT, { model: "auto", messages: [{ role: "user", content: "Thanks!" }] });
+    const { id, status } = await ask(world, KEY, "POST", CHAT, {
+      model: "auto",
+      messages: [{ role: "user", content: "Thanks!" }],
+    });
     assert.equal(status, 200);
     const { routing } = await receiptOf(world, id);
-    assert.deepEqual(routing.candidates.map((each) => `${each.model} ${each.verdict}`).sort(), ["off disabled", "weak chosen", "weaker below_quality"]);
+    assert.deepEqual(routing.candidates.map((each) => `${each.model} ${each.verdict}`).sort(), [
+      "off disabled",
+      "weak chosen",
+      "weaker below_quality",
+    ]);
     await must(admin(world, "POST", "/admin/deployments/enable", { deployment: "mock/a/mock-off" }));
     assert.equal(await served(world), "off");
   },
 };
 
-export const suites = [{ name: "auto's fallbacks", open: (build) => openProjects(build, (world) => settings(Object.assign(world, { build }))), tests }];
+export const suites = [
+  {
+    name: "auto's fallbacks",
+    open: (build) => openProjects(build, (world) => settings(Object.assign(world, { build }))),
+    tests,
+  },
+];

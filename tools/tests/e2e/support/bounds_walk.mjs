@@ -255,6 +255,7 @@ export const ENTRIES = {
       "GET /admin/setup",
       "POST /admin/setup",
       "POST /admin/setup/test",
+      "POST /admin/config/test",
       "PUT /admin/catalog",
       "DELETE /admin/catalog",
     ].map((name) => [name, closed()]),

@@ -282,7 +282,7 @@ async function configuration(call, world) {
   const { text, version } = await call("GET", "/admin/config"),
     empty = text.slice(0, text.indexOf("routing:"));
   for (const draft of [empty, `${empty}colour: red`]) await call("POST", "/admin/config/check", { text: draft });
-  await call("PUT", "/admin/config", { text: empty, version });
+  await call("PUT", "/admin/config?force=true", { text: empty, version });
   await call("GET", "/admin/setup");
   for (const target of ["setup/test", "setup"])
     await call("POST", `/admin/${target}`, {
@@ -290,6 +290,7 @@ async function configuration(call, world) {
       api_key: "upstream-secret",
       base_url: `${world.mock.base}/v1`,
     });
+  await call("POST", "/admin/config/test", { provider: "openai" });
   await call("PATCH", "/admin/config", {
     version: (await call("GET", "/admin/config")).version,
     changes: [{ op: "set", path: ["region"], value: "north" }],
