@@ -47,6 +47,7 @@ extern const struct route admin_routing_routes[];
 extern const struct route admin_sections_routes[];
 extern const struct route admin_semantic_routes[];
 extern const struct route admin_spend_routes[];
+extern const struct route admin_standing_routes[];
 extern const struct route admin_status_routes[];
 extern const struct route admin_tenants_routes[];
 extern const struct route admin_what_if_routes[];

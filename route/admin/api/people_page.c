@@ -113,6 +113,27 @@ static int add_key_maker(struct people_page *page, struct json_parser *json, con
 	return rc < 0 ? rc : set_label(page, &seen->name, name);
 }
 
+/* An admin who has been shown a key's secret can be offboarded, although they have never called a model. */
+static int add_admin(struct people_page *page, const struct key_settings *key)
+{
+	const struct tenant_meta *meta = &container_of(key, struct tenant, item.key)->meta;
+	struct person_seen *seen = NULL;
+	int rc = meta->maker ? add_owner(page, key->workspace, meta->maker, key->team, &seen) : 0;
+
+	return rc < 0 || !seen || seen->name || !meta->maker_name ? rc : set_label(page, &seen->name, meta->maker_name);
+}
+
+static int add_admins(struct people_page *page)
+{
+	struct tenant_walk walk = {.index = page->request->snapshot->keys, .kind = TENANT_KEY};
+	const struct key_settings *key;
+	int rc = 0;
+
+	while (rc == 0 && (key = bounds_walk_next(page->request->admin.bounds, &walk)))
+		rc = key->revoked_at_ns ? 0 : add_admin(page, key);
+	return rc;
+}
+
 static int add_key_owners(struct people_page *page)
 {
 	struct tenant_walk walk = {.index = page->request->snapshot->keys, .kind = TENANT_PERSONAL_KEY};
@@ -231,6 +252,27 @@ static void print_window(const struct view *view, enum budget_window window, str
 	text_char(json, '}');
 }
 
+/* Whether their calls are refused in the workspace, or in the team that the row is about. Without one, in any team. */
+static bool is_disabled(const struct view *view)
+{
+	const struct request *request = view->page->request;
+	const struct people *people = &request->snapshot->keys->people;
+	const struct slice team =
+		view->page->team.data ? view->page->team : names_at(&view->page->seen.labels, view->seen->team);
+	const struct person_place place = {view->workspace_id, view->id, SLICE_NONE};
+	const struct person_settings *own = people_find(people, place);
+
+	if (own && own->disabled)
+		return true;
+	for (own = people_after(people, place);
+		own && is_wanted(place.workspace, own->workspace) && is_wanted(place.user, own->user);
+		own = people_after(people, person_place_of(own)))
+		if (own->disabled && (!team.size || is_wanted(team, own->team)) &&
+			bounds_cover(request->admin.bounds, place.workspace, slice_of_string(own->team)))
+			return true;
+	return false;
+}
+
 /* Leaves the entry open, at its value. */
 static struct text *begin_in_force(const char *field, enum person_source source, struct text *json)
 {
@@ -279,6 +321,7 @@ static void print_person(const struct people_page *page, const struct entry *ent
 	json_put_text_or_null(json, "name", names_at(&page->seen.labels, view.seen->name));
 	json_put_text_or_null(json, "team", names_at(&page->seen.labels, view.seen->team));
 	json_put_time_or_null(json, "last_seen", view.seen->last_ns);
+	json_put_string(json, "status", is_disabled(&view) ? "disabled" : "active");
 	tenant_print_person_settings(own, request->received_wall_ns, json);
 	json_put_string(json, "source", person_source_names[view.terms.budget_source]);
 	print_in_force(&view, json);
@@ -408,6 +451,8 @@ void people_page_make(struct people_page *page, size_t more_bytes)
 
 	page->is_truncated = page->seen.keys.count >= PEOPLE_SEEN_MAX;
 	page->result = add_people_with_settings(page);
+	if (page->result == 0 && page->request->settings->access.callers.issuer_count)
+		page->result = add_admins(page);
 	if (page->result == 0)
 		page->result = add_key_owners(page);
 	entries = page->result == 0 ? malloc(capacity * sizeof(*entries)) : NULL;

@@ -144,6 +144,7 @@ static int work(struct report *report)
 	if (!json)
 		return -ENOMEM;
 	job->question = (struct what_if){.store = report->services->store,
+		.running = report->request->snapshot,
 		.settings = report->request->snapshot->base->settings,
 		.stored = &report->stored,
 		.coverage = report->coverage,

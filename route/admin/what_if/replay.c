@@ -390,6 +390,13 @@ static void schedule_endings(struct what_if_replay *replay, struct rerun *rerun,
 		end_later(replay, &rerun->own);
 }
 
+/* A key or an endpoint that is gone already is not what the proposed change takes away. */
+static bool caller_is_gone(const struct snapshot *running, const struct receipt *receipt)
+{
+	return !key_find_by_id(running->keys, receipt->key_id) ||
+	       (receipt->endpoint.data && !endpoint_find(running->endpoints, receipt->endpoint));
+}
+
 static int decide(
 	struct what_if_replay *replay, struct rerun *rerun, const struct receipt *receipt, struct replay_result *result)
 {
@@ -402,6 +409,8 @@ static int decide(
 		return refusal;
 	if (receipt->facts.data && !inputs.data)
 		return -ENOMEM;
+	if (refusal && caller_is_gone(replay->running, receipt))
+		inputs = SLICE_NONE;
 	result->replayed = inputs_load(&call->inputs, inputs);
 	if (!result->replayed)
 		price_anew(call, receipt, &result->what_if);

@@ -13,6 +13,7 @@
 
 struct what_if_replay {
 	struct world *world;
+	const struct snapshot *running;
 	struct speeds speeds;
 	struct meters meters;
 	struct timeline endings;
@@ -20,7 +21,7 @@ struct what_if_replay {
 
 struct replay_result {
 	struct outcome past, what_if;
-	bool replayed; /* false if the receipt predates inputs, and was only repriced */
+	bool replayed; /* false if it was only repriced: the receipt predates inputs, or its caller is gone */
 	bool assumed, without_history;
 };
 

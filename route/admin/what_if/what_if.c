@@ -138,6 +138,7 @@ int what_if_run(const struct what_if *question, struct text *json)
 	if (!run)
 		return -ENOMEM;
 	run->question = question;
+	run->replay.running = question->running;
 	run->replay.world = world_open(question->settings, question->stored, &question->budget);
 	run->comparison = comparison_open(question->differences_max);
 	err = run->replay.world && run->comparison ? survey_all(run) : -ENOMEM;

@@ -31,6 +31,7 @@ struct what_if {
 	const struct store *store;
 	struct settings *settings; /* as parsed from a file */
 	const struct tenant_tables *stored;
+	const struct snapshot *running; /* what the gateway serves now */
 	struct other_budget budget;
 	struct coverage coverage;
 	struct text *ignored; /* the items so far */

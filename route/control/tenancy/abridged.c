@@ -78,6 +78,7 @@ struct tenant *tenant_abridge(struct tenant *tenant)
 	memcpy(copy->id, tenant->id, sizeof(copy->id));
 	config_memory_init(&copy->memory, COPY_BYTES_MAX);
 	copy->meta.secret_prefix = copy_text(copy, tenant->meta.secret_prefix);
+	copy->meta.maker = copy->meta.maker_name = NULL;
 	copy_key(copy, &tenant->item.key);
 	if (copy->memory.failed)
 		tenant_give(&copy);

@@ -344,18 +344,25 @@ void tenant_give(struct tenant **tenant)
 	}
 
 static const struct schema_field meta_fields[] = {
-	ROW_TIME("created_ns", created_ns), ROW_TIME("updated_ns", updated_ns), ROW_TIME("revoked_ns", revoked_ns),
-	ROW_TIME("previous_until_ns", previous_until_ns), ROW_SHA256("secret_sha256", secret_sha256),
-	ROW_SHA256("previous_sha256", previous_sha256), ROW_TEXT("secret_prefix", struct tenant_meta, secret_prefix),
+	ROW_TIME("created_ns", created_ns),
+	ROW_TIME("updated_ns", updated_ns),
+	ROW_TIME("revoked_ns", revoked_ns),
+	ROW_TIME("previous_until_ns", previous_until_ns),
+	ROW_SHA256("secret_sha256", secret_sha256),
+	ROW_SHA256("previous_sha256", previous_sha256),
+	ROW_TEXT("secret_prefix", struct tenant_meta, secret_prefix),
 	ROW_BOOL("alert_guarded", struct tenant_meta, alert_guarded, "false"),
 	ROW_BOOL("auto_reload_guarded", struct tenant_meta, auto_reload_guarded, "false"),
-	ROW_INT("ungranted_weight", struct tenant_meta, ungranted_weight, INT32_MIN, INT32_MAX, "0"), /* last */
+	ROW_INT("ungranted_weight", struct tenant_meta, ungranted_weight, INT32_MIN, INT32_MAX, "0"), /* from here on */
+	ROW_TEXT("maker", struct tenant_meta, maker), /* a row may end */
+	ROW_TEXT("maker_name", struct tenant_meta, maker_name),
 };
 const struct schema tenant_meta_schema = SCHEMA(meta_fields);
 
 void tenant_print_row(const struct tenant *tenant, struct text *json)
 {
-	const struct schema meta = {meta_fields, tenant_meta_schema.count - !tenant->meta.ungranted_weight};
+	const unsigned left_out = tenant->meta.maker ? 0 : 2 + !tenant->meta.ungranted_weight;
+	const struct schema meta = {meta_fields, tenant_meta_schema.count - left_out};
 
 	assert(!tenant->abridged);
 	text_literal(json, "{\"meta\":{");

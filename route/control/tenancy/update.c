@@ -26,15 +26,20 @@ static bool refuse_declared(struct draft *d)
 		d->ask->kind == TENANT_KEY ? " Here it can be disabled and revoked." : "");
 }
 
+static char *copy_text(struct tenant *tenant, struct slice text)
+{
+	return text.data ? config_copy(&tenant->memory, text) : NULL;
+}
+
 static void touch(struct draft *d, struct tenant *tenant, const struct tenant_meta *before)
 {
 	uint64_t now_ns = tenancy_wall_ns(d->tenancy);
 
 	if (before) {
 		tenant->meta = *before;
-		tenant->meta.secret_prefix =
-			before->secret_prefix ? config_copy(&tenant->memory, slice_of_string(before->secret_prefix))
-					      : NULL;
+		tenant->meta.secret_prefix = copy_text(tenant, slice_of_string(before->secret_prefix));
+		tenant->meta.maker = copy_text(tenant, slice_of_string(before->maker));
+		tenant->meta.maker_name = copy_text(tenant, slice_of_string(before->maker_name));
 	} else {
 		tenant->meta.created_ns = now_ns;
 	}
@@ -112,6 +117,10 @@ static bool prepare_new(struct draft *d, struct tenant *tenant, const struct con
 			most, d->shape->name);
 	touch(d, tenant, NULL);
 	note_weight(d, tenant, NULL);
+	if (tenant->kind == TENANT_KEY && d->ask->actor.is_person) {
+		tenant->meta.maker = copy_text(tenant, d->ask->actor.id);
+		tenant->meta.maker_name = copy_text(tenant, d->ask->actor.name);
+	}
 	if (!draft_guard_webhooks(d, tenant, NULL))
 		return false;
 	if (tenant->kind == TENANT_PROJECT && !draft_seal_project(d, tenant, NULL))

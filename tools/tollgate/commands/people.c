@@ -36,7 +36,7 @@ static const struct command_option options[] = {
 
 static const struct table_column columns[] = {
 	{"ID", "id", COLUMN_NAME, 36, 0},
-	{"STATUS", NULL, COLUMN_STATE, 8, 1},
+	{"STATUS", "status", COLUMN_STATE, 8, 1},
 	{"WORKSPACE", "workspace", COLUMN_NAME, 12, 5},
 	{"TEAM", "team", COLUMN_NAME, 12, 2},
 	{"SOURCE", "source", COLUMN_WHOLE, 11, 3},
@@ -48,7 +48,7 @@ static const struct table_column columns[] = {
 	{"NAME", "name", COLUMN_NAME, 1, 0},
 	{0},
 };
-enum { STATUS_COLUMN = 1, FIRST_WINDOW_COLUMN = 5 };
+enum { FIRST_WINDOW_COLUMN = 5 };
 
 /* The number is followed by more JSON, which ends it. A missing one reads as 0. */
 static double number_at(const struct client *client, json_ref object, const char *path)
@@ -80,11 +80,7 @@ static void print_cell(void *context, const struct client *client, json_ref pers
 	static const char *const members[] = {"window", "limit_usd", "spent_usd", "unaccounted_usd"};
 
 	(void)context;
-	if (column == STATUS_COLUMN)
-		text_string(cell, client_has_text(client, person, "disabled", "true") ? "disabled" : "active");
-	else
-		text_add(cell,
-			client_text(client, tightest_window(client, person), members[column - FIRST_WINDOW_COLUMN]));
+	text_add(cell, client_text(client, tightest_window(client, person), members[column - FIRST_WINDOW_COLUMN]));
 }
 
 /* The arguments without those that go into the path's query. */

@@ -263,7 +263,7 @@ static void warn_of_stranded(const struct review *review)
 	const struct slice list = list_stranded(review, &users) ? reference_list_end(&users) : SLICE("");
 
 	if (list.size)
-		warn(review, "this removes what is in use: %.*s", SLICE_ARGUMENTS(list));
+		warn(review, "this removes what is in use, which takes --force: %.*s", SLICE_ARGUMENTS(list));
 }
 
 bool effects_spare_users(const struct in_force_past *past, const struct settings *next, char *why, size_t why_bytes)

@@ -75,6 +75,16 @@ Tenants:
       query: { workspace?: string }
       answer: { workspace: string, id: string, deleted: integer -- How many accounts were connected. }
 
+    GET /admin/standing:
+      id: getStanding
+      summary: Show whether keys are refused now, and the budget that binds each
+      query: { keys?: string -- Up to 200 ids with commas between. }
+      answer:
+        data:
+          - id: string
+            refused: =revoked | =disabled | =expired | =orphaned | =user_disabled | =budget | null -- Why all its calls are. Its team or workspace is gone if it is orphaned.
+            budget: BindingBudget | null
+
     GET /admin/names:
       id: getNames
       summary: Find the names of keys, connections and admin tokens
@@ -149,6 +159,17 @@ Tenants:
     PersonPlace:
       workspace?: string -- By default the team's, or else default.
       team?: string -- The settings that hold for this team's keys alone.
+    BindingBudget: # the window with the least left, among those whose spend the admin may see
+      scope: string
+      id: string
+      window: =daily | =weekly | =monthly
+      limit_usd: number
+      spent_usd: number
+      reserved_usd: number
+      unaccounted_usd: number
+      left_usd: number
+      starts_at: time
+      resets_at: time
     StillWorks:
       kind: =key | =token | =webhook | =hook | =upstream | =configuration | =role | =elsewhere | =accounts | =unanswered | =given
       id: string | null -- Of the key or token, or of what has the URL.
@@ -161,6 +182,7 @@ Tenants:
       name: string | null
       team: string | null -- That of their last receipt.
       last_seen: time | null
+      status: =active | =disabled -- In the workspace or in that team.
       source: =own | =own_in_team | =team | =workspace | null -- The first that gives them an amount.
       in_force: [{ field: string -- Of a budget or of limits., value: number, source: =own | =own_in_team | =team | =workspace }]
       windows: [PersonWindow]

@@ -131,6 +131,7 @@ struct audit_page {
 	const struct bounds *bounds;
 	struct slice action, object, workspace; /* NULL data: any */
 	char decoded[OBJECT_TEXT_BYTES_MAX];    /* of `object` */
+	char action_text[OBJECT_TEXT_BYTES_MAX + 1], workspace_text[OBJECT_TEXT_BYTES_MAX + 1];
 	char actor[OBJECT_TEXT_BYTES_MAX + 1];  /* an id, or a part of a name; empty: any */
 	uint64_t since_ns, until_ns;            /* 0: no bound */
 	struct slice cursor;
@@ -191,6 +192,28 @@ static bool is_wanted(const struct audit_page *page, struct slice wanted, struct
 	return !wanted.data || slice_equal(wanted, chat_member_text(page->tenancy->json, 0, member));
 }
 
+/* People know a key, a token or a connection by its name. */
+static bool is_of_wanted_object(const struct audit_page *page)
+{
+	const struct json_parser *json = page->tenancy->json;
+
+	return is_wanted(page, page->object, SLICE("object")) ||
+	       (page->object.size &&
+		       (slice_equal(page->object,
+				chat_member_text(json, json_member(json, 0, SLICE("before")), SLICE("name"))) ||
+			       slice_equal(page->object,
+				       chat_member_text(json, json_member(json, 0, SLICE("after")), SLICE("name")))));
+}
+
+/* Releases up to 0.6.0 named a payment's workspace only as its object. */
+static bool is_in_wanted_workspace(const struct audit_page *page)
+{
+	const bool is_payment =
+		slice_starts_with(chat_member_text(page->tenancy->json, 0, SLICE("action")), SLICE("balance."));
+
+	return is_wanted(page, page->workspace, is_payment ? SLICE("object") : SLICE("workspace"));
+}
+
 static bool is_by_wanted_actor(const struct audit_page *page)
 {
 	const struct json_parser *json = page->tenancy->json;
@@ -198,6 +221,9 @@ static bool is_by_wanted_actor(const struct audit_page *page)
 	struct slice name = chat_member_text(json, actor, SLICE("name"));
 	size_t bytes = strlen(page->actor);
 
+	if (slice_equal(chat_member_text(json, actor, SLICE("kind")), SLICE("master_key")) &&
+		strcasecmp(page->actor, "master key") == 0)
+		return true;
 	for (size_t at = 0; bytes && at + bytes <= name.size; at++)
 		if (strncasecmp(name.data + at, page->actor, bytes) == 0)
 			return true;
@@ -278,8 +304,8 @@ static bool tell_page(void *context, struct slice id, struct slice row)
 	page->bytes += row.size;
 	parsed = parse_row(page->tenancy->json, &row, &copy);
 	if (parsed && (!page->bounds || is_within_bounds(page)) && is_wanted(page, page->action, SLICE("action")) &&
-		is_wanted(page, page->object, SLICE("object")) && is_by_wanted_actor(page) && is_in_wanted_time(page) &&
-		is_wanted(page, page->workspace, SLICE("workspace"))) {
+		is_of_wanted_object(page) && is_by_wanted_actor(page) && is_in_wanted_time(page) &&
+		is_in_wanted_workspace(page)) {
 		if (page->csv)
 			add_csv(page);
 		else if (progress->shown)
@@ -300,6 +326,14 @@ static bool read_text(struct slice value, char decoded[static OBJECT_TEXT_BYTES_
 		return false;
 	decoded[text_percent_decode(value, decoded)] = '\0';
 	return true;
+}
+
+static bool read_filter(struct slice value, char decoded[static OBJECT_TEXT_BYTES_MAX + 1], struct slice *filter)
+{
+	const bool good = read_text(value, decoded);
+
+	*filter = slice_of_string(decoded);
+	return good;
 }
 
 static bool read_bound(struct slice value, uint64_t *wall_ns)
@@ -325,13 +359,13 @@ static bool read_query(struct tenancy_ask *ask, struct audit_page *page)
 		else if (slice_equal(name, SLICE("cursor")))
 			page->cursor = value;
 		else if (slice_equal(name, SLICE("action")))
-			page->action = value;
+			good = read_filter(value, page->action_text, &page->action);
 		else if (slice_equal(name, SLICE("object")))
 			page->object = value.size > sizeof(page->decoded)
 					       ? value
 					       : slice_of(page->decoded, text_percent_decode(value, page->decoded));
 		else if (slice_equal(name, SLICE("workspace")))
-			page->workspace = value;
+			good = read_filter(value, page->workspace_text, &page->workspace);
 		else if (slice_equal(name, SLICE("actor")))
 			good = read_text(value, page->actor);
 		else if (slice_equal(name, SLICE("since")))

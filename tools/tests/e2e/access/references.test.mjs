@@ -52,7 +52,7 @@ const REFERENCES = {
 };
 const MAY_REFER = /model|provider|team|fallback_chain|failover|residency|credential/;
 const NO_REFERENCES = [
-  /(^|\.|allowed_|blocked_|exclude_)models$/, // patterns, which may match nothing
+  /(^|\.|allowed_|blocked_|exclude_)models(\.match)?$/, // patterns, which may match nothing
   /^Routing (rules|breaker)\./, // Only the file has these, and its own check sees them.
   /^(Token teams|PersonalKey team)$/, // They are meant to end with their team.
   /rules\.when\./, // conditions
@@ -85,9 +85,7 @@ async function store(world, schema, field, value) {
     Connection: { name: id, api_key: "own", ...body },
     Project: {
       id,
-      endpoints: [
-        { slug: "e", model: "kept", ...endpoint, ...(rules && { rules: [{ name: "r", when: {}, ...rules }] }) },
-      ],
+      endpoints: [{ slug: "e", model: "kept", ...endpoint, ...(rules && { rules: [{ when: {}, ...rules }] }) }],
     },
   };
   const list = `/admin/${schema.toLowerCase()}s`;

@@ -55,7 +55,11 @@ function checkRequest(world, { name, parameters, requestBody }, url, body) {
     const { schema } =
       parameters.find((each) => each.in === "query" && each.name === parameter) ??
       assert.fail(`${name} lacks ${parameter}`);
-    world.validate(schema, schema.type === "integer" ? Number(text) : text, `${name}: ${parameter}`);
+    world.validate(
+      schema,
+      ["integer", "boolean"].includes(schema.type) ? JSON.parse(text) : text,
+      `${name}: ${parameter}`,
+    );
   }
   if (body instanceof FormData)
     world.validate(requestBody.content["multipart/form-data"].schema, { ...Object.fromEntries(body), file: "" }, name);

@@ -391,6 +391,7 @@ const tests = {
     });
     const dry = await world.command("reload", "--dry-run");
     for (const line of [
+      /in use, which takes --force: the key \S+ \(k\) has the team brief/,
       /^1 virtual key stops/m,
       /^2 personal keys stop/m,
       /token "lead" .* loses the team search/,
@@ -407,7 +408,8 @@ const tests = {
     });
     assert.deepEqual(warnings.map(({ message }) => message).sort(), dry.stderr.trim().split("\n").sort());
     assert.deepEqual([dry.code, await working(), await api(world, "GET", "/admin/audit")], [0, 4, audit]);
-    assert.deepEqual([(await world.command("reload")).stderr, await working()], [dry.stderr, 0]);
+    assert.deepEqual([(await world.command("reload")).code, await working()], [1, 4]);
+    assert.deepEqual([(await world.command("reload", "--force")).stderr, await working()], [dry.stderr, 0]);
 
     await world.gateway.reload(yaml(sectionsOf(world)));
     assert.match(world.gateway.child.output(), /teams.search.budget.monthly_usd: null -> 5/);
@@ -463,7 +465,8 @@ const tests = {
     const unset = [...defaults].filter(
       ([path, value]) => /^(workspaces|teams)/.test(path) && stored.get(path.replace("plain", "search")) === value,
     );
-    const cannotBeSet = /\.(id|object|workspace|users.budget.models)$|^teams.plain.users.budget.time_zone/;
+    // A field with a value cannot be in `unlimited` too.
+    const cannotBeSet = /\.(id|object|workspace|users.budget.models|unlimited)$|^teams.plain.users.budget.time_zone/;
     assert.deepEqual(
       unset.filter(([path]) => !cannotBeSet.test(path)),
       [],

@@ -79,14 +79,15 @@ async function makeKinds(node, issuer) {
   const declared = (await make("keys", undefined, "GET")).data.find(({ name }) => name === "declared");
   await make(`keys/${declared.id}`, { disabled: true }, "PATCH");
   await make(`keys/${declared.id}`, { disabled: false }, "PATCH");
-  const keyed = ({ secret }) => ({ use: (at) => call(at, secret), refusal: "401 disabled_api_key" });
+  const keyed = (made) => ({ use: (at) => call(at, made.secret), refusal: "401 disabled_api_key" });
   return {
     key: {
       table: "k",
       id: key.id,
       inner: (settings) => settings.budget,
       change: async (at) => {
-        await must(admin(at, "POST", `/admin/keys/${key.id}/rotate`, {}));
+        await must(admin(at, "PATCH", `/admin/keys/${key.id}`, { previous_secret_until: null }));
+        key.secret = (await must(admin(at, "POST", `/admin/keys/${key.id}/rotate`, {}))).secret;
         return patch(`keys/${key.id}`, limits)(at);
       },
       ...keyed(key),

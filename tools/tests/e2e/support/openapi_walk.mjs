@@ -189,6 +189,7 @@ async function tenants(call) {
   await call("PATCH", person, { budget: { monthly_usd: 5 }, limits: { rpm: 5 }, until: "2099-01-01T00:00:00Z" });
   for (const target of [person, "/admin/people?order=used", "/admin/personal-keys?user=ada"]) await call("GET", target);
   await call("POST", "/admin/budgets/reset", { scope: "user", workspace: "w", id: "ada", window: "monthly" });
+  await call("GET", `/admin/standing?keys=${(await call("GET", "/admin/keys")).data.map(({ id }) => id)}`);
   await call("POST", "/admin/people/leaver/offboard?workspace=w");
   for (const target of ["/admin/people/ada/accounts?workspace=w", person]) await call("DELETE", target);
   const { secret } = await call("POST", `${at.keys}/rotate`, { overlap_seconds: 60 });
