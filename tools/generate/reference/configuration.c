@@ -73,6 +73,8 @@ static const struct schema_section sections[] = {
 		"addresses.",
 		&limit_schema},
 	{"Budget", "The [budgets](../budgets.md) of workspaces, teams, keys, people and tags.", &budget_schema},
+	{"A person's limits", "Their own, or the default of their team.", &person_limit_schema},
+	{"A person's budget", "Their own, or the default of their team.", &person_budget_schema},
 	{"Comparison", "A rule compares a number with these fields. All that are given must hold.", &comparison_schema},
 };
 

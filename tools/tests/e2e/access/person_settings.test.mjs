@@ -252,7 +252,7 @@ const teams = {
     await expectMissing(token);
     await make(world, "teams", { id: "blue" });
     await expectMissing(token);
-    await must(admin(world, "DELETE", "/admin/teams/blue"));
+    await must(admin(world, "DELETE", "/admin/teams/blue?force=true"));
     await make(world, "teams", { id: "blue", workspace: "ours", models: ["m", "stalled"] });
 
     const [key, ...others] = await derived(),
@@ -288,7 +288,7 @@ const teams = {
 
     const stalled = read(beginStalled(world, token));
     await until(async () => (await must(admin(world, "GET", "/admin/calls"))).data.length, "the call is in flight");
-    await must(admin(world, "DELETE", "/admin/teams/blue"));
+    await must(admin(world, "DELETE", "/admin/teams/blue?force=true"));
     assert.deepEqual([outcome(await stalled), await derived()], ["401 revoked_api_key", []]);
     for (const credential of [token, secret]) await expectMissing(credential);
     await make(world, "teams", { id: "blue", workspace: "ours" });
