@@ -1,6 +1,6 @@
 obj-y += model_list.o
 obj-y += settings.o check.o check_projects.o declared.o derive.o table.o table_features.o
-obj-y += admin_bounds.o body_limits.o
+obj-y += admin_bounds.o body_limits.o grants.o
 obj-y += table_tenants.o table_upstream.o text.o
 obj-y += catalog.o models.o price_update.o price_review.o prices.o rates.o relatives.o table_prices.o wildcards.o
 obj-y += table_cache.o table_cluster.o table_routing.o rule_conditions.o template_syntax.o webhook_rule.o

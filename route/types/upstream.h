@@ -32,7 +32,7 @@ struct mcp_server_settings {
 	char *url;
 	char *prefix;         /* never NULL, but may be empty */
 	struct strings tools; /* globs on the server's own names */
-	bool needs_grant;     /* see project_glob_counts() */
+	bool needs_grant;     /* see grant_may_reach() */
 	bool shared_session;
 	uint32_t max_tools;
 	uint64_t max_response_bytes, total_timeout_ns;

@@ -4,6 +4,7 @@
 #include "core/glob_list.h"
 #include "core/nearest.h"
 #include "route/control/tenancy/keys.h"
+#include "route/settings/grants.h"
 
 #include <stdlib.h>
 
@@ -207,32 +208,11 @@ const struct project_settings *project_find(
 	return project && strcmp(project->workspace, key->workspace) == 0 ? project : NULL;
 }
 
-bool project_glob_counts(
-	const struct project_settings *project, const struct mcp_server_settings *server, const char *glob)
-{
-	return !server->needs_grant ||
-	       (strncmp(glob, project->id, strlen(project->id)) == 0 && glob[strlen(project->id)] == '/');
-}
-
-/* Whether the glob agrees with `start` up to its first wildcard, or to the end of either. */
-static bool may_begin_with(const char *glob, struct slice start)
-{
-	size_t at = 0;
-
-	while (at < start.size && glob[at] == start.data[at])
-		at++;
-	return at == start.size || !glob[at] || glob[at] == '*' || glob[at] == '?';
-}
-
 bool project_may_reach(
 	const struct project_settings *project, const struct key_settings *key, const struct mcp_server_settings *server)
 {
-	LOCAL_TEXT(start, NAME_BYTES_MAX);
-
-	text_append(&start, project->id, "/", server->prefix);
 	for (unsigned i = 0; i < key->endpoints.count; i++)
-		if (may_begin_with(key->endpoints.list[i], text_slice(&start)) &&
-			project_glob_counts(project, server, key->endpoints.list[i]))
+		if (grant_may_reach(key->endpoints.list[i], project, server))
 			return true;
 	return false;
 }

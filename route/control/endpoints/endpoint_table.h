@@ -46,15 +46,11 @@ const struct project_settings *project_find_any(const struct endpoint_table *tab
 const struct project_settings *project_find(
 	const struct endpoint_table *table, struct slice id, const struct key_settings *key);
 
-/* Whether a glob of a key's `endpoints` counts for the server. One that needs a grant ignores the likes of "*". */
-bool project_glob_counts(
-	const struct project_settings *project, const struct mcp_server_settings *server, const char *glob);
-
-/* Whether a glob that counts may match a name that begins with PROJECT/PREFIX. */
+/* Whether a glob of the key's `endpoints` may reach the server (route/settings/grants.h). */
 bool project_may_reach(
 	const struct project_settings *project, const struct key_settings *key, const struct mcp_server_settings *server);
 
-/* Whether a glob that counts matches PROJECT/PREFIXNAME. A name of over 512 bytes never matches. */
+/* Whether such a glob matches PROJECT/PREFIXNAME. A name of over 512 bytes never matches. */
 bool project_allows(const struct project_settings *project, const struct key_settings *key,
 	const struct mcp_server_settings *server, struct slice name);
 

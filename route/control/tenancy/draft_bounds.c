@@ -2,6 +2,7 @@
 #include "route/control/tenancy/draft.h"
 
 #include "route/settings/admin_bounds.h"
+#include "route/settings/grants.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -152,6 +153,35 @@ static bool check_against_workspace(struct draft *d, const struct tenant *tenant
 	return check_endpoints(&c, &tenant->item.project, before);
 }
 
+/* ---- grants ---- */
+
+static bool is_grant(const struct draft *d, const char *glob, const char *workspace)
+{
+	const struct project_settings *project =
+		tenancy_item(d->tenancy, TENANT_PROJECT, slice_of(glob, strcspn(glob, "/")));
+
+	if (!project || strcmp(project->workspace, workspace) != 0)
+		return false;
+	for (unsigned i = 0; i < project->server_count; i++)
+		if (project->servers[i].needs_grant && grant_may_reach(glob, project, &project->servers[i]))
+			return true;
+	return false;
+}
+
+/* Projects are the workspace's, so a team's admin may keep or remove a grant, but not make one. */
+static bool check_grants(struct draft *d, const struct key_settings *key, const struct key_settings *before)
+{
+	for (unsigned i = 0; i < key->endpoints.count; i++) {
+		const char *glob = key->endpoints.list[i];
+
+		if (is_grant(d, glob, key->workspace) && !(before && strings_contain(&before->endpoints, glob)))
+			return draft_refuse(d, 403, SLICE("out_of_bounds"), "endpoints",
+				"endpoints: \"%.200s\" opens a server that needs a grant. Ask an admin of the workspace.",
+				glob);
+	}
+	return true;
+}
+
 /*
  * Refuses a change outside a limited admin's bounds. It comes before the other checks, whose messages would tell what
  * others have.
@@ -171,6 +201,8 @@ bool draft_check_bounds(struct draft *d, const struct tenant *tenant, const void
 	}
 	if (team && !bounds_item(bounds, d->tenancy->config->tenants, TENANT_TEAM, slice_of_string(team)))
 		return refuse(d, "team");
+	if (tenant->kind == TENANT_KEY && bounds->of_teams && !check_grants(d, &tenant->item.key, before))
+		return false;
 	return (tenant->kind != TENANT_KEY && tenant->kind != TENANT_PROJECT && tenant->kind != TENANT_TEAM) ||
 	       check_against_workspace(d, tenant, before);
 }

@@ -75,6 +75,24 @@ const tests = {
     );
   },
 
+  async "a team's admin may keep a grant of an MCP server, but not make one"(world) {
+    const url = `${world.mock.base}/mcp`,
+      servers = [
+        { name: "closed", url, needs_grant: true },
+        { name: "open", url },
+      ];
+    await make(world, "projects", { id: "granted", workspace: "ours", kind: "mcp", servers });
+    const lead = as(world, await tokenOf(world, { teams: ["red"] })),
+      keyWith = (name, ...endpoints) => ({ name, team: "red", workspace: "ours", endpoints });
+    for (const glob of ["granted/*", "granted/closed_read", "granted/c?osed_*"])
+      assert.equal(await lead("POST", "keys", keyWith("refused", "*", glob)), OUT, glob);
+    assert.match(await lead("POST", "keys", keyWith("narrow", "*", "granted/open_*")), /^201/);
+    const platform = await tokenOf(world, { workspaces: ["ours"] }),
+      { id } = await must(ask(world, platform, "POST", "/admin/keys", keyWith("given", "granted/closed_read")));
+    assert.match(await lead("PATCH", `keys/${id}`, { endpoints: ["granted/closed_read", "granted/open_*"] }), /^200/);
+    assert.equal(await lead("PATCH", `keys/${id}`, { endpoints: ["granted/closed_*"] }), OUT);
+  },
+
   async "a rule of roles binds a person"(world) {
     const lead = await world.issuer.token({ groups: ["red-leads"] }),
       platform = await world.issuer.token({ groups: ["platform"] });
