@@ -108,22 +108,26 @@ enum stored_progress session_take_history(struct session *session, struct api_er
 	return STORED_READY;
 }
 
-/* Returns the newest messages within the endpoint's limits, starting at a user message. The view holds the list. */
+/*
+ * Returns the newest messages within the endpoint's limits, starting at a user message. The last such start counts at
+ * any size, since the next question is most likely about it. The view holds the list.
+ */
 static struct slice newest(const struct json_parser *json, const struct endpoint_settings *bounds)
 {
 	uint64_t bytes_max = (uint64_t)bounds->session_tokens_max * USAGE_BYTES_PER_TOKEN;
-	struct slice list = json_raw(json, 0);
+	struct slice list = json_raw(json, 0), kept = SLICE_NONE;
 	uint32_t count = json_count(json, 0);
 
 	for (json_ref m = json_first(json, 0); m != JSON_NONE; m = json_next(json, m), count--) {
 		const char *begin = json_raw(json, m).data;
-		size_t bytes = (size_t)(list.data + list.size - 1 - begin);
 
-		if (count <= bounds->session_messages_max && bytes <= bytes_max &&
-			slice_equal(chat_member_text(json, m, SLICE("role")), SLICE("user")))
-			return slice_of(begin, bytes);
+		if (!slice_equal(chat_member_text(json, m, SLICE("role")), SLICE("user")))
+			continue;
+		kept = slice_of(begin, (size_t)(list.data + list.size - 1 - begin));
+		if (count <= bounds->session_messages_max && kept.size <= bytes_max)
+			break;
 	}
-	return SLICE_NONE;
+	return kept;
 }
 
 static void add_earlier(struct text *list, struct slice messages)

@@ -56,6 +56,16 @@ const tests = {
     assert.deepEqual(lengths, ["first".length, 2 * DELTAS]);
   },
 
+  async "a turn beyond the session's limits is kept until the next one"(world) {
+    await world.answer();
+    const session = await say(world, { input: "first" }),
+      document = "word ".repeat(8000);
+    await say(world, { input: document }, session);
+    const contents = async () => (await historyOf(world, session)).map(({ content }) => content);
+    assert.deepEqual(await contents(), [document, "Hello"]);
+    assert.deepEqual(await contents(), ["next", "Hello"]);
+  },
+
   async "calls that overlap all add their turns"(world) {
     await world.answer();
     const session = await say(world, { input: "first" });
