@@ -14,6 +14,7 @@ import {
   parseRows,
   patchOf,
   splitList,
+  withText,
 } from "../lib/fields";
 import { sentence, words } from "../lib/format";
 import { type JsonObject, getPath, leaves, printJson } from "../lib/json";
@@ -303,7 +304,7 @@ export function Fields({ fields, object, edits, error, disabled, onEdits }: Fiel
           field={shown(field)}
           text={fieldText(field, object, edits)}
           invalid={blames(error, field.path)}
-          onText={(text) => onEdits({ ...edits, [field.path]: text })}
+          onText={(text) => onEdits(withText(edits, field, text, fieldText(field, object, edits)))}
         />
       ))}
     </fieldset>

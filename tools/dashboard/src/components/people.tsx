@@ -70,7 +70,9 @@ export function PeopleTable({ subject, tenants, refusals, search = "", typing }:
 
   function budget(person: Person) {
     const row = tightest(person);
-    return row && <Named name={[<Money of={row.limit_usd} />, ` ${row.window}`]} detail={sourceOf(person, tenants)} />;
+    return (
+      row && <Named name={[<Money of={row.limit_usd} />, ` ${row.window}`]} detail={sourceOf(person, row, tenants)} />
+    );
   }
 
   function used(person: Person) {

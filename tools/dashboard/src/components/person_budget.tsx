@@ -1,14 +1,13 @@
 // A person's budget, and the dialog that raises it for them alone.
 import { type Window, endOf, isCounted, kindOfBudget, outlook } from "../lib/budgets";
 import type { Choice, Field } from "../lib/fields";
-import { type JsonObject, getPath } from "../lib/json";
+import type { JsonObject } from "../lib/json";
 import type { Nusd } from "../lib/money";
-import { BUDGET_FIELDS } from "../lib/objects";
 import {
   type Person,
   type Profile,
   type Who,
-  budgetOf,
+  amountOf,
   changePath,
   mayChangePerson,
   nameOfPerson,
@@ -32,19 +31,24 @@ export const PersonLink = ({ of }: { of: Who }) => (
   <a href={personUrl(of.workspace, of.id, of.team)}>{nameOfPerson(of)}</a>
 );
 
+type Limit = Pick<Window, "window" | "match">;
+
 /** Whether this team's lead could raise it, had an admin with more rights not given the person their own. */
-const isSetForAllTeams = (person: Person) => boundTo() === "team" && person.source === "own" && mayChangePerson(person);
+const isSetForAllTeams = (person: Person, { window, match }: Limit) =>
+  boundTo() === "team" && !match && amountOf(person, window)?.source === "own" && mayChangePerson(person);
 
 /** Why the admin cannot raise this person's budget, or null if they can. */
-export function cannotRaisePerson(person: Person, match: string | null) {
-  if (match) return "The workspace's settings have this budget, for all of its people.";
+export function cannotRaisePerson(person: Person, limit: Limit) {
+  if (limit.match) return "The workspace's settings have this budget, for all of its people.";
   if (!mayChangePerson(person)) return "An admin can raise it.";
-  return isSetForAllTeams(person) ? "It applies in all their teams, so an admin with more rights can raise it." : null;
+  return isSetForAllTeams(person, limit)
+    ? "It applies in all their teams, so an admin with more rights can raise it."
+    : null;
 }
 
 interface RaiseProps {
   person: Person;
-  limit: Pick<Window, "window" | "match">;
+  limit: Limit;
   needed?: Nusd;
 }
 
@@ -58,10 +62,9 @@ interface FormProps {
 
 function RaiseForm({ person, window, needed, tenants, onDone }: FormProps) {
   const name = nameOfPerson(person);
-  const applied = budgetOf(person, tenants);
   const replaced = boundTo() === "team" ? person.inTeam : person.own;
   const row = person.windows.find((each) => each.window === window && !each.match);
-  const amount = getPath(applied, `${window}_usd`) as Nusd | undefined;
+  const amount = amountOf(person, window)?.value;
   const lasting = !!(replaced?.budget ?? replaced?.limits) && !replaced.until;
   const ends = new Map<string, string>();
   if (replaced?.until) ends.set(replaced.until, `Until ${zonedMinute(replaced.until)}, as now`);
@@ -76,10 +79,7 @@ function RaiseForm({ person, window, needed, tenants, onDone }: FormProps) {
   ];
 
   async function save({ amount, until }: JsonObject) {
-    // A budget applies as a whole, so the new one gets the other amounts too.
-    const copied = BUDGET_FIELDS.map(({ path }) => [path.split(".")[1], getPath({ budget: applied }, path) ?? null]);
-    const budget = { ...(Object.fromEntries(copied) as JsonObject), [`${window}_usd`]: amount };
-    const patch = { budget, until: until === FOR_GOOD ? null : until };
+    const patch = { budget: { [`${window}_usd`]: amount }, until: until === FOR_GOOD ? null : until };
     await update(`Saved the budget of ${name}`, changePath(person), replaced, patch);
     onDone();
   }
@@ -103,9 +103,6 @@ function RaiseForm({ person, window, needed, tenants, onDone }: FormProps) {
             </>
           )}
         </p>
-        {person.windows.some(({ match }) => match) && (
-          <p class="muted">The default's model budgets will no longer apply to them.</p>
-        )}
         <WiderBudgets of={person} />
       </div>
       <Form
@@ -119,7 +116,7 @@ function RaiseForm({ person, window, needed, tenants, onDone }: FormProps) {
   );
 }
 
-/** A row of the list lacks the settings that the new budget is copied from. */
+/** A row of the list lacks their own settings, whose end the form offers. */
 function RaiseLoaded({ person, ...form }: Omit<FormProps, "person"> & { person: Person }) {
   return (
     <Loaded from={useProfile(person, form.tenants)}>{(profile) => <RaiseForm person={profile} {...form} />}</Loaded>
@@ -137,8 +134,8 @@ function RaiseDialog({ person, limit: { window }, needed, onDone }: RaiseProps &
 
 export function RaisePerson({ primary, ...props }: RaiseProps & { primary?: boolean }) {
   const { person, limit } = props;
-  if (cannotRaisePerson(person, limit.match))
-    return isSetForAllTeams(person) && !limit.match ? (
+  if (cannotRaisePerson(person, limit))
+    return isSetForAllTeams(person, limit) ? (
       <small>A workspace's admin set this budget, and can raise it.</small>
     ) : null;
   return (
@@ -153,17 +150,20 @@ export function RaisePerson({ primary, ...props }: RaiseProps & { primary?: bool
 }
 
 export function PersonBudget({ person, tenants, refusal }: { person: Profile; tenants: Tenants; refusal?: Refusal }) {
-  const { windows, source } = person;
+  const { windows } = person;
   const counted = windows.filter(isCounted);
-  const until = { own: person.own, own_in_team: person.inTeam }[String(source)]?.until;
+  function source(row: Window) {
+    const until = { own: person.own, own_in_team: person.inTeam }[String(amountOf(person, row.window)?.source)]?.until;
+    return `${sourceOf(person, row, tenants)}${until && !row.match ? `, until ${zonedMinute(until)}` : ""}`;
+  }
+  const locked = windows.find((row) => isSetForAllTeams(person, row));
   const refuses = ({ window, match }: Window) => refusal?.window === window && refusal.match === match;
   const state = (row: Window) =>
     refusal && refuses(row) ? ({ tone: "bad", text: refusedSince(refusal) } as const) : isCounted(row) && outlook(row);
   const amountColumn = (title: string, name: "spent_usd" | "unaccounted_usd") =>
     moneyColumn<Window>(title, (row) => (isCounted(row) ? row[name] : null));
   const about = [
-    source && `${sourceOf(person, tenants)}${until ? `, until ${zonedMinute(until)}` : ""}.`,
-    isSetForAllTeams(person) && cannotRaisePerson(person, null),
+    locked && cannotRaisePerson(person, locked),
     counted.length < windows.length && "It counts their spend in all teams, so you cannot see how much is used.",
   ];
   return (
@@ -190,6 +190,7 @@ export function PersonBudget({ person, tenants, refusal }: { person: Profile; te
           counted.length > 0 && amountColumn("Spent", "spent_usd"),
           counted.some((row) => row.unaccounted_usd) && amountColumn("Unaccounted", "unaccounted_usd"),
           moneyColumn("Limit", (row) => row.limit_usd),
+          { title: "Source", cell: source },
           windows.some(state) && {
             title: "Outlook",
             cell: (row) => {
@@ -197,7 +198,7 @@ export function PersonBudget({ person, tenants, refusal }: { person: Profile; te
               return text && <Badge tone={tone}>{text}</Badge>;
             },
           },
-          windows.some((row) => !cannotRaisePerson(person, row.match) || (isCounted(row) && resets(row, ""))) &&
+          windows.some((row) => !cannotRaisePerson(person, row) || (isCounted(row) && resets(row, ""))) &&
             actionsColumn((row) => (
               <>
                 <RaisePerson person={person} limit={row} />

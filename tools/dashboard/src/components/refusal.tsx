@@ -71,9 +71,9 @@ export function RefusalBanner({ of }: { of: Refusal }) {
     <Banner
       tone="bad"
       title={refusedSince(of)}
-      action={!(of.person && cannotRaisePerson(of.person, of.match)) && <RaiseRefuser of={of} primary />}
+      action={!(of.person && cannotRaisePerson(of.person, of)) && <RaiseRefuser of={of} primary />}
     >
-      <Reason of={of} /> {of.person ? cannotRaisePerson(of.person, of.match) : cannotRaise(of.scope, of.owner)}{" "}
+      <Reason of={of} /> {of.person ? cannotRaisePerson(of.person, of) : cannotRaise(of.scope, of.owner)}{" "}
       <ReceiptLink id={of.receipt.request_id}>See that request</ReceiptLink>
     </Banner>
   );

@@ -2,6 +2,7 @@
 import { batch, effect, signal } from "@preact/signals";
 import { getPath, parseJson, printJson } from "./json";
 import { freshSecret } from "./oidc";
+import { withQuery } from "./router";
 import { type Me, holder, me, secret, signOut } from "./session";
 
 export class ApiError extends Error {
@@ -128,23 +129,40 @@ function report(done: string, answer: Caveats) {
     (answer.unmatched_models && `${done}, but no model matches ${answer.unmatched_models.join(", ")}.`);
   if (caveat) warn(caveat);
   toast.value = [...(caveat ? [] : [done]), ...lines].join("\n");
-  for (const { message } of answer.still_works ?? []) warn(message);
+  const remaining = answer.still_works?.map(({ message }) => `• ${message}`) ?? [];
+  if (remaining.length) warn([`${done}. This may still work:`, ...remaining, ""].join("\n"));
   for (const line of warnings) warn(line.replace(/^.*?: warning: /, ""));
 }
 
-/** Changes something, and says `done`. */
-export async function change<T>(done: string, method: string, path: string, body?: unknown, headers = {}): Promise<T> {
+async function write<T>(method: string, path: string, options: Options) {
   changesInFlight.value++;
   try {
-    const answer = await ask<T & Caveats>(method, path, { body, headers });
-    report(done, answer);
-    refresh();
-    return answer;
+    return await ask<T>(method, path, options);
   } catch (error) {
     throw isStale(error) ? stale() : error;
   } finally {
     changesInFlight.value--;
   }
+}
+
+/** Who uses what a change removes, if `force` overrides them. A workspace's `force` means something else. */
+function usersIn({ code, message }: ApiError) {
+  const [, list] = /in use: (.*)(?: \(change those|\. Revoke, remove).*force=true/s.exec(message) ?? [];
+  return code === "in_use" ? list?.split("; ") : undefined;
+}
+
+/** Changes something, and says `done`. */
+export async function change<T>(done: string, method: string, path: string, body?: unknown, headers = {}): Promise<T> {
+  const answer = await write<T & Caveats>(method, path, { body, headers }).catch(async (error: ApiError) => {
+    const items = usersIn(error);
+    if (!items) throw error;
+    const text = "This removes what is still in use, so calls that need it would fail.";
+    await objectTo({ title: "It is in use", text, items, overrule: "Remove anyway" });
+    return write<T & Caveats>(method, withQuery(path, { force: "true" }), { body, headers });
+  });
+  report(done, answer);
+  refresh();
+  return answer;
 }
 
 /** Saves an export. The gateway writes its CSV, and guards it against formulas. */

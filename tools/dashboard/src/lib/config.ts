@@ -1,5 +1,5 @@
 // The providers and models as the configuration writes them, and changes of single settings there.
-import { change } from "./api";
+import { ask, change, objectTo } from "./api";
 import { useGet } from "./hooks";
 import { type JsonObject, isObject } from "./json";
 import type { Model } from "./objects";
@@ -54,12 +54,29 @@ interface ConfigFile {
 export const entries = <T>(list: unknown, name: string) =>
   (Array.isArray(list) ? list.filter((each) => isObject(each) && typeof each[name] === "string") : []) as T[];
 
+export interface Verdict {
+  ok: boolean;
+  verified: boolean;
+  error: string | null;
+}
+
+const UNVERIFIED = "The provider listed no models, so the test proves nothing. Check the address and the credential.";
+
+/** Returns if a provider has passed its test, or the user goes on anyway. */
+export async function requirePassed({ ok, verified, error }: Verdict, overrule: string) {
+  if (!ok || !verified) await objectTo({ title: "The test did not pass", text: error ?? UNVERIFIED, overrule });
+}
+
 export function useConfig() {
   const file = useGet<ConfigFile>(may("PATCH /admin/config") ? "/admin/config" : null);
   const { document, version, writable, reason } = file.data ?? {};
 
-  async function save(done: string, changes: Change[]) {
-    if (changes.length) await change(done, "PATCH", "/admin/config", { version, changes });
+  /** With `tried`, that provider is first asked for its models as it would be after the changes. */
+  async function save(done: string, changes: Change[], tried?: { provider: string; credential?: string } | false) {
+    if (!changes.length) return;
+    if (tried)
+      await requirePassed(await ask("POST", "/admin/config/test", { body: { ...tried, changes } }), "Save anyway");
+    await change(done, "PATCH", "/admin/config", { version, changes });
   }
 
   return {

@@ -22,6 +22,7 @@ export interface Field {
   group?: string; // the fields of a group are folded under this title
   fields?: Field[]; // of each row, if the kind is rows
   terse?: boolean; // such a row does not list its members without a field
+  clears?: boolean; // each choice of this set names a field beside it, and empties that
   item?: string; // what such a row is called
 }
 
@@ -153,6 +154,12 @@ const KINDS = {
 export function fieldText(field: Field, object: unknown, edits: Edits): string {
   const value = getPath(object, field.path);
   return edits[field.path] ?? (value == null ? "" : KINDS[field.kind ?? "text"].show(value));
+}
+
+/** The edits once a field has this text. */
+export function withText(edits: Edits, { path, clears }: Field, text: string, before: string): Edits {
+  const chosen = clears ? splitList(text).filter((name) => !splitList(before).includes(name)) : [];
+  return { ...edits, ...Object.fromEntries(chosen.map((name) => [path.replace(/\w+$/, name), ""])), [path]: text };
 }
 
 export const holdsSecret = ({ kind, fields = [] }: Field): boolean =>

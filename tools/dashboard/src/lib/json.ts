@@ -13,8 +13,9 @@ export const browserKeepsDigits = "rawJSON" in JSON;
 
 function revive(this: JsonObject, name: string, value: unknown, context?: { source?: string }) {
   if (typeof value !== "number" || !context?.source) return value;
-  // A recommendation's figures are { metric, value }.
-  const unit = name === "value" && typeof this.metric === "string" ? this.metric : name;
+  // A recommendation's figures are { metric, value }, and what is in force for a person is { field, value }.
+  const named = this.metric ?? this.field;
+  const unit = name === "value" && typeof named === "string" ? named : name;
   if (unit.endsWith("_usd") || (unit === "usd" && "kind" in this)) return parseUsd(context.source) ?? value;
   return Math.abs(value) > Number.MAX_SAFE_INTEGER ? JSON.rawJSON(context.source) : value;
 }

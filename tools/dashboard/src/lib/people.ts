@@ -2,6 +2,7 @@
 import { ApiError, ask, change } from "./api";
 import { type Window, isCounted, share } from "./budgets";
 import { allOf, useLoaded } from "./hooks";
+import type { Nusd } from "./money";
 import type { Bounded } from "./objects";
 import { withQuery } from "./router";
 import { may } from "./session";
@@ -22,9 +23,11 @@ export interface Who {
   team?: string | null;
 }
 
+type Source = "own" | "own_in_team" | "team" | "workspace";
+
 export interface Person extends Who, OwnSettings {
   last_seen: string | null;
-  source: "own" | "own_in_team" | "team" | "workspace" | null;
+  in_force: { field: string; value: Nusd | number; source: Source }[];
   windows: Window[];
 }
 
@@ -50,7 +53,7 @@ export const nameOfPerson = ({ name, id }: Who) => name ?? id;
 /** Somebody who has neither receipts nor settings. */
 export const newcomer = (who: Who): Person => ({
   ...who,
-  ...{ budget: null, limits: null, until: null, disabled: false, last_seen: null, source: null, windows: [] },
+  ...{ budget: null, limits: null, until: null, disabled: false, last_seen: null, in_force: [], windows: [] },
 });
 
 export const personPath = ({ workspace, id }: Who, team?: string | null, below = "") =>
@@ -99,19 +102,14 @@ export function useOtherIds(who: Who) {
   });
 }
 
-/** The budget that applies, as it is set. */
-export function budgetOf({ source, own, inTeam, team, workspace }: Profile, tenants: Lookup) {
-  const places = {
-    own,
-    own_in_team: inTeam,
-    team: tenants.team(team)?.users,
-    workspace: tenants.workspace(workspace)?.users,
-  };
-  return source ? places[source]?.budget : null;
-}
+/** The amount that applies in a window, or to one request, and whose setting it is. */
+export const amountOf = ({ in_force }: Person, window: string) =>
+  in_force.find(({ field }) => field === `${window}_usd`) as { value: Nusd; source: Source } | undefined;
 
-/** Whose budget applies: "Default of the team Search". */
-export function sourceOf({ source, team }: Person, tenants: Lookup) {
+/** Whose amount applies: "Default of the team Search". A model's budget is the workspace's. */
+export function sourceOf(person: Person, { window, match }: Pick<Window, "window" | "match">, tenants: Lookup) {
+  const { team } = person;
+  const source = match ? "workspace" : amountOf(person, window)?.source;
   const known = tenants.team(team);
   const ofTeam = known ? titleOf(known) : "their team";
   const texts = {

@@ -3,10 +3,9 @@ import { ApiError, ask } from "./api";
 import { type Budget, type Limit, budgetId, isCounted, kindOfBudget, lacks, locate, windowStart } from "./budgets";
 import { DAY_MS, iso } from "./format";
 import { type List, allOf, useLoaded } from "./hooks";
-import { getPath } from "./json";
 import type { Nusd } from "./money";
 import type { Key, Receipt, Stored } from "./objects";
-import { type Profile, budgetOf, loadProfile, nameOfPerson, personId } from "./people";
+import { type Profile, amountOf, loadProfile, nameOfPerson, personId } from "./people";
 import { stepClockMs } from "./ranges";
 import { type Quoted, exceeds, quotedIn } from "./refusal_text";
 import { type Query, withQuery } from "./router";
@@ -126,11 +125,11 @@ async function explain(streak: Streak, budgets: Budget[], tenants: Lookup, signa
 }
 
 /** The amount of a limit whose spend the admin cannot see, and when its window began. */
-function settingOf(refusal: Refusal, tenants: Lookup) {
+function settingOf(refusal: Refusal) {
   const { person, owner = {}, window, match } = refusal;
   if (person) {
     const row = person.windows.find((each) => each.window === window && each.match === match);
-    const perRequest = getPath(budgetOf(person, tenants), "per_request_usd") as Nusd | null | undefined;
+    const perRequest = amountOf(person, "per_request")?.value;
     return { amount: window === "per_request" ? perRequest : row?.limit_usd, startsAt: row?.starts_at ?? "" };
   }
   const { amount, timeZone } = locate(owner, refusal);
@@ -138,12 +137,12 @@ function settingOf(refusal: Refusal, tenants: Lookup) {
 }
 
 /** False once the request would fit: the budget was raised, reset or removed, money was deposited, or a new window has begun. */
-function stands(refusal: Refusal, tenants: Lookup) {
+function stands(refusal: Refusal) {
   const { key, receipt, scope, window, needed = 0n, limit, budget, balance, person } = refusal;
   if ((scope === "team" && key.team !== receipt.team) || person?.disabled) return false;
   if (budget) return lacks(budget, needed);
   if (scope === "balance") return balance === undefined || balance <= 0n || balance < needed;
-  const { amount, startsAt } = settingOf(refusal, tenants);
+  const { amount, startsAt } = settingOf(refusal);
   if (amount == null) return false;
   if (window === "per_request") return amount < needed;
   return !exceeds(amount, limit) && Date.parse(startsAt) <= Date.parse(receipt.timestamp);
@@ -159,7 +158,7 @@ async function loadRefusals(query: Query, signal: AbortSignal): Promise<Refusal[
   ]);
   const tenants = lookupIn(teams, workspaces);
   const refusals = await inTurns(streaks, (streak) => explain(streak, budgets, tenants, signal));
-  return refusals.filter((each) => stands(each, tenants));
+  return refusals.filter(stands);
 }
 
 export type PersonRefusal = Refusal & Required<Pick<Refusal, "person">>;

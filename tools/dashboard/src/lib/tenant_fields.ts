@@ -52,6 +52,37 @@ const eachPersonFields = (whose: string): Field[] => [
   { path: "users.limits.concurrency", label: `${whose} requests at once`, kind: "limit", placeholder: "No limit" },
 ];
 
+const LIFTABLE = [
+  "daily_usd",
+  "weekly_usd",
+  "monthly_usd",
+  "per_request_usd",
+  "rpm",
+  "rph",
+  "rpd",
+  "tpm",
+  "concurrency",
+];
+
+/** What is left empty comes from the next source, so "no limit" has to be said. */
+function inheriting(prefix: string, fields: Field[]): Field[] {
+  const lifts = (part: string, label: string): Field[] => {
+    const own = fields.filter(({ path }) => path.startsWith(`${prefix}${part}.`));
+    const choices = own.flatMap(({ path }): Choice[] => {
+      const name = path.split(".").at(-1) ?? "";
+      return LIFTABLE.includes(name) ? [[name, name.replace("_usd", "")]] : [];
+    });
+    const inherited = own.map((field) =>
+      field.placeholder?.startsWith("No ") ? { ...field, placeholder: "Inherited" } : field,
+    );
+    return [
+      ...inherited,
+      { path: `${prefix}${part}.unlimited`, label, kind: "set", clears: true, choices, section: own[0]?.section },
+    ];
+  };
+  return [...lifts("budget", "No budget for"), ...lifts("limits", "No limit on")];
+}
+
 export const END_USER_FIELDS: Field[] = [
   { path: "users.header", label: "Header that names the user", placeholder: "Such as X-User-Id" },
   { path: "users.from_body", label: "Also take the user from the body, such as OpenAI's user", kind: "flag" },
@@ -100,7 +131,10 @@ const PEOPLE_KEY_FIELDS = [
 export const useTeamFields = (): Field[] => [
   useModelsField(),
   ...BOUNDS,
-  ...headed("Each person, in place of the workspace's default", eachPersonFields("Each person's")),
+  ...headed(
+    "Each person, in place of the workspace's default",
+    inheriting("users.", eachPersonFields("Each person's")),
+  ),
   ...grouped("Calls of those who sign in", PEOPLE_KEY_FIELDS),
   ...BUDGET_DETAIL_FIELDS,
   ...grouped("Alerts", webhookFields("alerts.")),
@@ -109,7 +143,7 @@ export const useTeamFields = (): Field[] => [
 export const PERSON_FIELDS: Field[] = [
   { path: "until", label: "Budget and limits end", kind: "time" },
   { path: "disabled", label: "Disabled", kind: "flag" },
-  ...BOUNDS,
+  ...inheriting("", BOUNDS),
 ];
 
 export const TAG_BUDGETS_FIELD: Field = {

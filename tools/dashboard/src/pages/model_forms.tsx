@@ -191,8 +191,7 @@ export function ModelActions(props: Props & { model: Model }) {
       </Opener>
       {entry && (
         <FormOpener label="Delete" title={`Delete ${id}?`} submit="Delete" danger onSubmit={remove}>
-          It is no other model's fallback any more, but Routing or a key may still name it. If a wildcard covers it, it
-          stays, with the wildcard's settings.
+          It is no other model's fallback any more. If a wildcard covers it, it stays, with the wildcard's settings.
         </FormOpener>
       )}
     </>

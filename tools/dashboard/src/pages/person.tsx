@@ -67,7 +67,7 @@ function Own({ person, of, team, tenants }: { person: Profile; of: OwnSettings; 
         submit="Save"
         onSubmit={(_, patch) => update(`Saved ${name}`, path, of, patch)}
       >
-        A budget here replaces the default as a whole, and so do rate limits.
+        What you leave empty comes from their team or the workspace.
       </FormOpener>
       {isSet && (
         <FormOpener

@@ -4,16 +4,18 @@ import { Affected, Items } from "../components/affected";
 import { Fields, FormFoot, editing } from "../components/form";
 import { Loaded } from "../components/layout";
 import { Table, actionsColumn, textColumn } from "../components/table";
-import { ApiError, ask, objectTo, signIn } from "../lib/api";
+import { ApiError, ask, signIn } from "../lib/api";
 import {
   type Change,
   type Config,
   type CredentialEntry,
   type ProviderEntry,
+  type Verdict,
   changesOf,
   providerPath,
   pruned,
   removeProvider,
+  requirePassed,
   setOrRemove,
 } from "../lib/config";
 import { API_KEY, newCredential, storedFields, typeOf } from "../lib/credentials";
@@ -32,10 +34,7 @@ export interface Service {
   needs_base_url: boolean;
 }
 
-export interface Trial {
-  ok: boolean;
-  error: string | null;
-  verified: boolean;
+export interface Trial extends Verdict {
   model: string | null;
   model_count: number;
   base_url: string | null;
@@ -102,8 +101,6 @@ const URL_HINTS: Record<string, string> = { azure: "It ends in /openai/v1.", bed
 
 const allModels = async () => (await ask<List<Model>>("GET", "/admin/models")).data;
 
-const UNVERIFIED = "The provider listed no models at this address, so the test proves nothing. Check the base URL.";
-
 /** The form of a new provider, as far as it is filled in. */
 function providerForm(services: Service[], edits: Edits) {
   const service = services.find(({ name }) => name === edits.service) ?? services[0];
@@ -143,8 +140,7 @@ function NewProvider({ config, services, onDone }: { config: Config; services: S
     const trial = await ask<Trial>("POST", "/admin/setup/test", {
       body: { service: service?.name, api_key, base_url },
     });
-    if (!trial.ok || !trial.verified)
-      await objectTo({ title: "The test failed", text: trial.error ?? UNVERIFIED, overrule: "Add anyway" });
+    await requirePassed(trial, "Add anyway");
     return trial.base_url;
   }
 
@@ -224,6 +220,8 @@ const PROVIDER_FIELDS: Field[] = [
   { path: "regional_pricing", label: "Regional pricing", kind: "flag", hint: "For Azure's Data Zones" },
 ];
 
+const ADDRESS = ["base_url", "project", "location"];
+
 export const credentialName = ({ name }: CredentialEntry) => name ?? "default";
 
 function sourceOf(credential: CredentialEntry) {
@@ -239,18 +237,19 @@ function Credentials({ config, provider }: { config: Config; provider: ProviderE
   function actions(credential: CredentialEntry) {
     const name = credentialName(credential);
     const path = [...list, String(credentials.indexOf(credential))];
-    const fields = [...storedFields(provider.kind, credential), ...CREDENTIAL_FIELDS];
+    const signing = storedFields(provider.kind, credential);
+    const fields = [...signing, ...CREDENTIAL_FIELDS];
     const secrets = fields.filter(({ kind }) => kind === "secret");
     // Each field is changed by itself, since a hidden secret beside it cannot be sent back.
     const changeOf = (field: Field, value: unknown) =>
       value === undefined || (value === null && secrets.includes(field))
         ? []
         : setOrRemove([...path, ...field.path.split(".")], value);
-    const save = (_: JsonObject, patch: JsonObject) =>
-      config.save(
-        `Saved ${name}`,
-        fields.flatMap((field) => changeOf(field, getPath(patch, field.path))),
-      );
+    function save(_: JsonObject, patch: JsonObject) {
+      const changesIn = (some: Field[]) => some.flatMap((field) => changeOf(field, getPath(patch, field.path)));
+      const tried = changesIn(signing).length > 0 && { provider: provider.name, credential: name };
+      return config.save(`Saved ${name}`, changesIn(fields), tried);
+    }
     return (
       <>
         <FormOpener
@@ -281,13 +280,9 @@ function Credentials({ config, provider }: { config: Config; provider: ProviderE
 
   function add({ type, ...values }: JsonObject) {
     const { source, fromCaller } = newCredential(provider.kind, { type: String(type) });
-    return config.save("Added the credential", [
-      {
-        op: "add",
-        path: list,
-        value: pruned(withPath({ ...values, from_caller: fromCaller }, "identity.source", source)),
-      },
-    ]);
+    const value = pruned(withPath({ ...values, from_caller: fromCaller }, "identity.source", source));
+    const tried = !fromCaller && { provider: provider.name, credential: String(values.name) };
+    return config.save("Added the credential", [{ op: "add", path: list, value }], tried);
   }
 
   return (
@@ -328,7 +323,13 @@ export function ProviderActions({
         fields={[...placeFields(provider.kind), ...PROVIDER_FIELDS]}
         object={provider}
         submit="Save"
-        onSubmit={(values, patch) => config.save(`Saved ${name}`, changesOf(providerPath(name), values, patch))}
+        onSubmit={(values, patch) =>
+          config.save(
+            `Saved ${name}`,
+            changesOf(providerPath(name), values, patch),
+            ADDRESS.some((path) => path in patch) && { provider: name },
+          )
+        }
       />
       <More>
         <FormOpener

@@ -107,6 +107,7 @@ const tests = {
     );
     const said = await tab.top.getByRole("alert").textContent();
     assert.ok(said.includes(`at ${world.origin}${world.calls[0].path}: it responded with status 404`), said);
+    await tab.click("Cancel");
     await tab.submit({ "Base URL": said.split(" ").at(-1) }, "Test and add");
 
     await tab.go("Models");
@@ -142,8 +143,6 @@ const tests = {
     await within(tab, "Key rule 1", { "Has the value": "staff", "Personal keys each": "2" });
     await tab.inspect("issuer-form");
     await tab.click("Add");
-    await tab.sees("/metrics");
-    await tab.click("Dismiss");
     await discovery(world);
     const { role, bounds } = (await me(["platform"])).json;
     assert.deepEqual([role, bounds, (await me(["staff"])).status], ["admin", { teams: ["leads"] }, 403]);

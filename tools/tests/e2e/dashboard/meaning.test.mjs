@@ -268,6 +268,89 @@ const tests = {
     assert.match(usage["Time (local)"], /^\d{4}-\d\d-\d\d, the whole day in UTC$/);
   },
 
+  async "a person keeps the amounts that they inherit, until one is lifted"(tab, world) {
+    await admin(world, "POST", "workspaces", {
+      id: "firm",
+      users: { header: "X-User", budget: { monthly_usd: 0.000001 } },
+    });
+    const { secret } = await admin(world, "POST", "keys", { name: "firm", workspace: "firm" });
+    await say(world, "south/chat", { key: secret, headers: { "x-user": "ida" } });
+    await tab.open("person?workspace=firm&user=ida");
+    const statusAfter = async (values, lifted) => {
+      await tab.click("Edit", tab.card("Settings"));
+      await tab.fill(values);
+      if (lifted) await tab.top.getByRole("checkbox", { name: lifted }).check();
+      if (lifted) await tab.inspect("person-no-limit");
+      await tab.click("Save");
+      return (await say(world, "south/chat", { key: secret, headers: { "x-user": "ida" } })).status;
+    };
+    assert.equal(await statusAfter({ "USD a request": "5" }), 402);
+    assert.deepEqual(await column(tab, "Their budget", "Source"), ["Default of the workspace"]);
+    assert.equal(await statusAfter({ "USD a month": "0.000002" }), 402);
+    assert.equal(await statusAfter({}, "monthly"), 200);
+    assert.equal(await statusAfter({ "USD a month": "0.000003" }), 402);
+  },
+
+  async "a changed address or key is tried first, and saved after a failure only anyway"(tab, world) {
+    const address = async () => (await admin(world, "GET", "providers")).data[1].base_url;
+    const works = ({ path, secret }) => path.startsWith("/south/") && secret === "sk-south";
+    await world.answer((call) =>
+      works(call) ? [200, { data: [{ id: "chat" }] }] : [401, { error: { message: "No." } }],
+    );
+    await tab.open("providers");
+    const south = tab.card("All providers").locator("tr", { hasText: "south" });
+    await tab.click("Credentials", south);
+    await tab.click("Edit");
+    await tab.submit({ "New API key": "sk-mistyped" }, "Save");
+    await tab.sees("The test did not pass");
+    for (const button of ["Cancel", "Cancel", "Close"]) await tab.click(button);
+    await tab.click("Edit", south);
+    await tab.submit({ "Base URL": `${world.origin}/wrong/v1` }, "Save");
+    await tab.inspect("provider-trial");
+    assert.equal(await address(), `${world.origin}/south/v1`);
+    await tab.click("Save anyway");
+    assert.equal(await address(), `${world.origin}/wrong/v1`);
+    await tab.click("Edit", south);
+    await tab.submit({ "Base URL": `${world.origin}/south/v1` }, "Save");
+    assert.equal(await address(), `${world.origin}/south/v1`);
+    await world.answer();
+  },
+
+  async "what is in use is removed only anyway, and its users are named"(tab, world) {
+    const { version } = await admin(world, "GET", "config"),
+      changes = [
+        { op: "add", path: ["models"], value: { id: "used", provider: "south", price: { input: 1, output: 1 } } },
+      ];
+    await admin(world, "PATCH", "config", { version, changes });
+    await admin(world, "POST", "projects", { id: "shop", endpoints: [{ slug: "greet", model: "used" }] });
+    await admin(world, "POST", "workspaces", { id: "busy" });
+    await admin(world, "POST", "keys", { name: "member", workspace: "busy" });
+    tab.expectFailure("409");
+    await tab.open("models?q=used");
+    await tab.click("Delete");
+    await tab.click("Delete");
+    assert.match(await tab.top.locator("li").textContent(), /shop.*greet.* has the model used/);
+    assert.equal((await say(world, "used")).status, 200);
+    await tab.inspect("in-use");
+    await tab.click("Remove anyway");
+    assert.equal((await say(world, "used")).status, 404);
+    await tab.go("Workspaces");
+    await tab.click("Delete", tab.row("busy"));
+    await tab.click("Delete");
+    assert.match(await tab.top.getByRole("alert").textContent(), /^This workspace is in use: .*member/);
+  },
+
+  async "Offboard lists what still works"(tab, world) {
+    await say(world, "south/chat", { headers: { "x-user": "leaver" } });
+    await tab.open("person?user=leaver");
+    await tab.click("Offboard");
+    const [response] = await Promise.all([tab.page.waitForResponse(/\/offboard/), tab.click("Offboard")]),
+      { still_works } = await response.json();
+    assert.ok(still_works.length);
+    for (const { message } of still_works) await tab.sees(message);
+    assert.equal((await say(world, "south/chat", { headers: { "x-user": "leaver" } })).status, 403);
+  },
+
   async "a receipt names its wait for money, and the max_tokens that avoids it"(tab, world) {
     const { id, secret } = await admin(world, "POST", "keys", { name: "tight", budget: { daily_usd: 25 } });
     const { promise, resolve } = Promise.withResolvers(),

@@ -1,6 +1,6 @@
 // The dashboard of a company with one workspace, on its first afternoon.
 import assert from "node:assert/strict";
-import { KEY, chat } from "../support/harness.mjs";
+import { KEY, chat, eventually } from "../support/harness.mjs";
 import { startIssuer } from "../support/issuers.mjs";
 import { openScripted } from "../support/scripted_world.mjs";
 import { admin, browserSuite, nusd } from "./browser.mjs";
@@ -14,6 +14,7 @@ async function open(build) {
     build,
     `
 webhooks: { allow: [127.0.0.1] }
+reservations: worst_case
 providers: [{ name: cloud, kind: openai_compatible, base_url: "ORIGIN/v1", credentials: [{ api_key: upstream-secret }] }]
 models: [{ id: small, provider: cloud, price: { input: 1, output: 2 } }]
 keys: [{ name: app, secret: ${KEY} }]
@@ -128,8 +129,12 @@ const tests = {
     const { secret } = await admin(world, "POST", "keys", { name: "nightly", budget: { monthly_usd: 0.1 } });
     const caller = { key: secret, headers: { "x-user": "ida" } };
     const call = () => world.ask("/v1/chat/completions", chat("small", { max_tokens: 45000 }), caller);
-    await world.answer((_, response) => world.calls.length > 1 && response.destroy());
-    assert.deepEqual([(await call()).status, (await call()).status], [200, 502]);
+    await world.answer((_, response) => world.calls.length > 1 && response);
+    assert.equal((await call()).status, 200);
+    const cut = call().catch(() => {});
+    await eventually(() => world.calls.length === 2, "the second call at the provider");
+    await world.crash();
+    await cut;
     const budget = (await admin(world, "GET", "budgets")).data.find(({ name }) => name === "nightly");
     const amounts = [budget.spent_usd, nusd("0.1"), budget.unaccounted_usd];
     assert.ok(budget.spent_usd > 0n && budget.unaccounted_usd >= nusd("0.09"));

@@ -96,10 +96,15 @@ export const people = {
     await tab.sees("This changes the budget of Kim alone");
     await tab.submit({ "New limit (USD)": "1" }, "Save");
     assert.doesNotMatch(await tab.row("Kim").textContent(), /Refused/);
-    const { budget, until } = await admin(world, "GET", "people/id%2FKim?team=ranking");
+    const { budget, in_force, until } = await admin(world, "GET", "people/id%2FKim?team=ranking");
     assert.deepEqual(
-      [budget.daily_usd, budget.monthly_usd, Date.parse(until)],
-      [nusd("1"), nusd("3"), Date.parse(error.resets_at)],
+      [
+        budget.daily_usd,
+        budget.monthly_usd,
+        in_force.find(({ field }) => field === "monthly_usd").value,
+        Date.parse(until),
+      ],
+      [nusd("1"), null, 3, Date.parse(error.resets_at)],
     );
     assert.deepEqual(await statuses(world, kim, lee), [200, 402]);
 
@@ -119,10 +124,10 @@ export const people = {
     assert.deepEqual(await statuses(world, ida), [200]);
     await tab.open("person?workspace=firm&user=id%2FIda");
     await tab.click("Edit", tab.card("Settings"));
-    await tab.submit({ "USD a week": "2" }, "Save");
+    await tab.submit({ "USD a week": "2", daily: true }, "Save");
     assert.deepEqual(
       [(await tab.table("Their budget")).map((row) => row.Limit), await statuses(world, ida)],
-      [["$2.00"], [200]],
+      [["$2.00", "$3.00"], [200]],
     );
     await tab.click("Remove");
     await tab.click("Remove");
