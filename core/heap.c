@@ -30,6 +30,7 @@ enum {
 		1 << 20, /* from here on an allocation for which a heap has no room is a mapping of its own */
 	SHRINKING_BYTES = 128 << 10, /* glibc shrinks a heap only when at least 64 KiB of it are freed */
 	REGROWN_BYTES = 30 << 20,    /* below the highest threshold for mappings that glibc takes */
+	UNCACHED_BYTES = 2048,       /* a smaller allocation may come from the thread's cache, and so from any heap */
 	HANDLES_MAX = 2048,
 };
 
@@ -107,7 +108,7 @@ void heap_enrol_thread(void)
 
 	is_enrolled = true;
 	if (index < HANDLES_MAX)
-		handles[index] = malloc(1);
+		handles[index] = malloc(UNCACHED_BYTES);
 }
 
 static void take_and_free_in_each(size_t bytes)

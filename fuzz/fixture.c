@@ -34,6 +34,8 @@ uint64_t resolve_again_ns(const struct resolve_query *query)
 	return NS_PER_DAY;
 }
 
+NOT_REACHED(room_wait_start) /* nothing counts memory here */
+
 void request_release(struct request *request)
 {
 	assert(request->holds > 1);

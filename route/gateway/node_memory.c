@@ -15,6 +15,8 @@
 #define GIVE_BACK_SOON_NS NS_PER_S
 #define WORTH_TRIMMING_BYTES (16 * MIB)
 
+enum { TRIMS_AFTER_PEAK = 3 }; /* what is freed after the first one changes no measure */
+
 /* Parts of the limit, in sixteenths. */
 enum {
 	USABLE_PARTS = 14, /* the rest is for the kernel's buffers, and for what is taken between two ticks */
@@ -36,6 +38,7 @@ struct node_memory {
 	uint64_t least_own_bytes; /* since the heaps were last trimmed */
 	uint64_t measured_ns, given_back_ns;
 	unsigned base_count; /* of configurations, at the last giving back */
+	unsigned trims_due;
 	unsigned shedding_count;
 	struct shedding sheddings[]; /* one for each thread that keeps large blocks */
 };
@@ -129,12 +132,15 @@ void node_memory_tick(struct node *node)
 	is_short = own_bytes + held_bytes(node) > parts_of_limit(node, SHORT_PARTS);
 	memory->least_own_bytes = MIN(memory->least_own_bytes, own_bytes);
 	if (now_ns >= memory->given_back_ns + (is_short ? GIVE_BACK_SOON_NS : GIVE_BACK_NS)) {
-		bool has_grown = own_bytes > memory->least_own_bytes + WORTH_TRIMMING_BYTES;
-
+		if (is_short || own_bytes > memory->least_own_bytes + WORTH_TRIMMING_BYTES ||
+			snapshot_base_count() < memory->base_count)
+			memory->trims_due = TRIMS_AFTER_PEAK;
 		memory->given_back_ns = now_ns;
 		ask_to_shed(memory, is_short);
-		if (is_short || has_grown || snapshot_base_count() < memory->base_count)
+		if (memory->trims_due) {
+			memory->trims_due--;
 			own_bytes = trim(node);
+		}
 		memory->base_count = snapshot_base_count();
 	}
 	set_bound(node, own_bytes);

@@ -250,15 +250,6 @@ void request_answer_preflight(struct request *request, struct slice methods)
 	request_send(request, &response);
 }
 
-struct api_error request_error_too_large(struct request *request, const char *subject)
-{
-	return api_error_of(413, SLICE("body_too_large"),
-		arena_format(&request->arena, SLICE("The request is larger than http.max_body_bytes."),
-			"%s is larger than the %llu bytes of http.max_body_bytes. Send less.", subject,
-			(unsigned long long)request->settings->http.max_body_bytes),
-		SLICE_NONE);
-}
-
 void request_refuse(struct request *request, const struct api_error *error)
 {
 	struct api_error explained = *error;

@@ -37,8 +37,6 @@ struct response {
 void response_init(struct response *response, struct request *request, unsigned status, struct slice media_type);
 void response_init_error(struct response *response, struct request *request, const struct api_error *error);
 void response_set_body(struct response *response, struct request *request, struct slice body);
-/* A 413 that names http.max_body_bytes. `subject` begins its sentence. */
-struct api_error request_error_too_large(struct request *request, const char *subject);
 void request_send(struct request *request, const struct response *response);
 
 /* The origin is never named, since a browser sends neither cookies nor a certificate where it is `*`. */
@@ -82,5 +80,15 @@ static inline void header_add_number(struct text *headers, struct slice name, ui
 
 /* For who has no memory for a request. */
 void respond_no_memory(struct http_request *http, const struct dialect *dialect);
+
+/* A 413 that names http.max_body_bytes. `subject` begins its sentence. */
+static inline struct api_error request_error_too_large(struct request *request, const char *subject)
+{
+	return api_error_of(413, SLICE("body_too_large"),
+		arena_format(&request->arena, SLICE("The request is larger than http.max_body_bytes."),
+			"%s is larger than the %llu bytes of http.max_body_bytes. Send less.", subject,
+			(unsigned long long)request->settings->http.max_body_bytes),
+		SLICE_NONE);
+}
 
 #endif
