@@ -139,6 +139,7 @@ struct order {
 	bool sent_unaware;                 /* by a rolled-back node under its old id, while it may have been cut off */
 
 	bool interrupted;  /* its node stopped while it may have been under way */
+	bool cut_by_stop;  /* its client had left by then, and the stop was no crash, so its node booked an estimate */
 	bool cut_creation; /* its node crashed during the request for its batch, before the provider had that */
 };
 

@@ -186,8 +186,9 @@ static int64_t least_estimate_nusd(const struct order *order)
 /* The part of its bill that it must have reserved or booked. ../estimates.c judges the rest of an estimated call. */
 static int64_t covered_nusd(const struct order *order)
 {
-	if (order->kind != ORDER_BATCH && !is_exact(order) && (order->hang_ups || !order->interrupted) &&
-		(order->hang_ups || !order->done_ns)) /* it has ended without its provider's count */
+	bool lacks_count = order->hang_ups || order->cut_by_stop || (!order->interrupted && !order->done_ns);
+
+	if (order->kind != ORDER_BATCH && !is_exact(order) && lacks_count)
 		return least_estimate_nusd(order);
 	if (!order->history->world->estimates || order->payer == PAYER_BALANCE || order->kind == ORDER_BATCH)
 		return order->billed_nusd;

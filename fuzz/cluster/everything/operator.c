@@ -181,6 +181,7 @@ void operator_note_ending(struct machine *machine, bool crash)
 	FOR_EACH_ORDER (order, history) {
 		if (order->site != site)
 			continue;
+		order->cut_by_stop |= !crash && !order->interrupted && !order->done_ns && order->first->ended;
 		order->interrupted |= !order->done_ns;
 		order->cut_creation |=
 			crash && order->step == SERVED_BATCH && !order->latest->ended && !order->arrived_ns;
