@@ -83,18 +83,20 @@ const tests = {
   },
 };
 
-async function open(build) {
+async function open(build, limitBytes = LIMIT_BYTES) {
   skipIfSanitized({ build });
   needRoot("make a cgroup");
-  const world = await openLimited(build, LIMIT_BYTES, { cgroup: await openCgroup(LIMIT_BYTES / MIB) });
+  const world = await openLimited(build, limitBytes, { cgroup: await openCgroup(limitBytes / MIB) });
   return Object.assign(world, { firstBytes: residentBytes(world) });
 }
 
 export const suites = [
   { name: "loads under 1 GiB", open, tests },
   {
-    name: "reloads under 1 GiB",
-    open,
-    tests: { "reloads of 5,000 keys beside open streams": (world) => expectReloadsBounded(world, LIMIT_BYTES, 5000) },
+    name: "reloads under 512 MiB", // Filling twice as much would outlast a test's time on a busy machine.
+    open: (build) => open(build, LIMIT_BYTES / 2),
+    tests: {
+      "reloads of 5,000 keys beside open streams": (world) => expectReloadsBounded(world, LIMIT_BYTES / 2, 5000),
+    },
   },
 ];
