@@ -95,7 +95,7 @@ async function makeCalls({ named, signedIn }) {
 async function expectList({ nodes, node }) {
   const patch = (target, body) => node.admin("PATCH", `/admin/people/${target}`, body);
   await patch(encodeURIComponent(ODD_ID), { disabled: true });
-  await patch("u-bob", { budget: { weekly_usd: 0.004 } });
+  await patch("u-bob", { budget: { weekly_usd: 0.004, unlimited: ["monthly_usd"] } });
   await patch("u-new?team=ads", { budget: { monthly_usd: 2 } });
 
   const { data, total, truncated, next_cursor, unanswered } = (await get(node, "people")).json;
