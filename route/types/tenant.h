@@ -95,8 +95,7 @@ struct workspace_settings {
 	unsigned tag_budget_count;
 	struct tag_budget_settings *tag_budgets;
 	struct user_settings users;
-	uint32_t platform_fee_ppm; /* parts per million */
-	uint32_t alert_threshold_percent;
+	uint32_t platform_fee_ppm /* parts per million */, alert_threshold_percent;
 	enum webhook_format alert_webhook_format;
 	char *alert_webhook_url;
 	struct strings allow_ips;

@@ -104,9 +104,11 @@ struct tenancy {
 	unsigned spreading;
 	struct timer watch_timer, tick_timer;
 	struct records_write prune_write; /* of audit records whose time is over */
-	struct record *pruned;
-	char (*pruned_ids)[RECORD_ID_BYTES_MAX];
-	unsigned pruned_count;
+	struct {
+		struct record *records;
+		char (*ids)[RECORD_ID_BYTES_MAX];
+		unsigned count;
+	} pruned;
 	void (*after_pruning)(struct tenancy *tenancy);
 	struct tenancy_retention retention;
 	struct tenancy_sweep sweep;

@@ -319,8 +319,8 @@ void tenancy_close(struct tenancy *tenancy)
 	tenancy_free_write(tenancy);
 	trie_fini(&tenancy->secrets.known);
 	trie_fini(&tenancy->secrets.unwritten);
-	free(tenancy->pruned);
-	free(tenancy->pruned_ids);
+	free(tenancy->pruned.records);
+	free(tenancy->pruned.ids);
 	free(tenancy->sweep.list);
 	tenancy_retention_fini(&tenancy->retention);
 	tenant_tables_fini(&tenancy->tables);

@@ -44,7 +44,7 @@ bool person_budget_get(struct client *client, const char *path, const char *memb
 		at = json_next(client->parser, at))
 		for (unsigned i = 0; i < SHOWN_AMOUNTS; i++)
 			if (slice_equal(json_string(client->parser, at), slice_of_string(amount_names[i].member)))
-				strcpy(budget->amounts[i], UNLIMITED);
+				memcpy(budget->amounts[i], UNLIMITED, sizeof(UNLIMITED));
 	client_copy(client, 0, "until", budget->until, sizeof(budget->until));
 	return true;
 }

@@ -465,18 +465,18 @@ static bool tell_old(void *context, struct slice id, struct slice row)
 	free(copy);
 	if (!over)
 		return true;
-	memcpy(tenancy->pruned_ids[tenancy->pruned_count], id.data, id.size);
-	tenancy->pruned[tenancy->pruned_count] = (struct record){
-		.table = RECORDS_AUDIT, .id = slice_of(tenancy->pruned_ids[tenancy->pruned_count], id.size)};
-	return ++tenancy->pruned_count < PRUNED_A_WRITE;
+	memcpy(tenancy->pruned.ids[tenancy->pruned.count], id.data, id.size);
+	tenancy->pruned.records[tenancy->pruned.count] = (struct record){
+		.table = RECORDS_AUDIT, .id = slice_of(tenancy->pruned.ids[tenancy->pruned.count], id.size)};
+	return ++tenancy->pruned.count < PRUNED_A_WRITE;
 }
 
 static void on_pruned(struct records_write *write)
 {
 	struct tenancy *tenancy = container_of(write, struct tenancy, prune_write);
-	bool more = tenancy->pruned_count == PRUNED_A_WRITE && write->result == 0;
+	bool more = tenancy->pruned.count == PRUNED_A_WRITE && write->result == 0;
 
-	tenancy->sweep.audit_records += write->result == 0 ? tenancy->pruned_count : 0;
+	tenancy->sweep.audit_records += write->result == 0 ? tenancy->pruned.count : 0;
 	if (more)
 		tenancy_prune(tenancy, tenancy->after_pruning);
 	else
@@ -485,21 +485,21 @@ static void on_pruned(struct records_write *write)
 
 void tenancy_prune(struct tenancy *tenancy, void (*done)(struct tenancy *tenancy))
 {
-	if (!tenancy->pruned)
-		tenancy->pruned = calloc(PRUNED_A_WRITE, sizeof(*tenancy->pruned));
-	if (!tenancy->pruned_ids)
-		tenancy->pruned_ids = calloc(PRUNED_A_WRITE, sizeof(*tenancy->pruned_ids));
-	tenancy->pruned_count = 0;
-	if (!tenancy->pruned || !tenancy->pruned_ids ||
+	if (!tenancy->pruned.records)
+		tenancy->pruned.records = calloc(PRUNED_A_WRITE, sizeof(*tenancy->pruned.records));
+	if (!tenancy->pruned.ids)
+		tenancy->pruned.ids = calloc(PRUNED_A_WRITE, sizeof(*tenancy->pruned.ids));
+	tenancy->pruned.count = 0;
+	if (!tenancy->pruned.records || !tenancy->pruned.ids ||
 		records_read(tenancy->store, RECORDS_AUDIT, slice_of(NULL, 0), false, tell_old, tenancy) < 0 ||
-		tenancy->pruned_count == 0) {
+		tenancy->pruned.count == 0) {
 		done(tenancy);
 		return;
 	}
 	tenancy->after_pruning = done;
 	tenancy->prune_write = (struct records_write){.shard = &tenancy->shard,
 		.done = on_pruned,
-		.records = tenancy->pruned,
-		.count = tenancy->pruned_count};
+		.records = tenancy->pruned.records,
+		.count = tenancy->pruned.count};
 	records_write_start(tenancy->store, &tenancy->prune_write);
 }

@@ -68,8 +68,8 @@ static void end(struct world *world)
 	store_close(world->tenancy.store);
 	shard_close(&world->tenancy.shard);
 	json_parser_close(world->tenancy.json);
-	free(world->tenancy.pruned);
-	free(world->tenancy.pruned_ids);
+	free(world->tenancy.pruned.records);
+	free(world->tenancy.pruned.ids);
 	snprintf(command, sizeof(command), "rm -rf '%s'", world->dir);
 	assert_int_equal(system(command), 0);
 	free(world);
