@@ -52,7 +52,7 @@ const REFERENCES = {
 };
 const MAY_REFER = /model|provider|team|fallback_chain|failover|residency|credential/;
 const NO_REFERENCES = [
-  /(^|\.|allowed_|blocked_|exclude_)models(\.match)?$/, // patterns, which may match nothing
+  /(^|\.|allowed_|blocked_|exclude_|unmatched_)models(\.match)?$/, // patterns, which may match nothing
   /^Routing (rules|breaker)\./, // Only the file has these, and its own check sees them.
   /^(Token teams|PersonalKey team)$/, // They are meant to end with their team.
   /^Routing (baseline_model|trials\.)/, // They serve measurements, and no call depends on them.
