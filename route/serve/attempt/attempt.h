@@ -156,6 +156,7 @@ struct attempt {
 		bool is_hurried;      /* see attempt_hurry() */
 		bool despite_breaker; /* it was admitted only because no other candidate was left */
 		uint64_t shortened;   /* 1 << enum failure_kind, of the timeouts that it has taken back */
+		struct answer_room *room; /* NULL: nothing large has arrived. room.c */
 	} connection;
 	bool translates;  /* the gateway writes the answer, and does not just edit it */
 	uint8_t left_out; /* enum refusable_option: what its deployment is known to refuse */
@@ -175,7 +176,6 @@ struct attempt {
 	} whole;                       /* over all its requests */
 	struct inflation *inflation;   /* NULL: the answer is not compressed */
 	struct collected collected;
-	struct answer_room *room;        /* NULL: nothing large has arrived. room.c */
 	struct vectors *vectors;         /* of embeddings */
 	struct long_answer *long_answer; /* NULL: it has taken one request so far */
 	struct attempt_recovery recovery;

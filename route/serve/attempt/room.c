@@ -62,8 +62,10 @@ static size_t needed_bytes(const struct attempt *attempt, size_t bytes)
 
 void attempt_await_room(struct attempt *attempt, size_t bytes)
 {
-	struct answer_room *room = attempt->room ? attempt->room : (attempt->room = open_room(attempt));
+	struct answer_room *room = attempt->connection.room;
 
+	if (!room)
+		room = attempt->connection.room = open_room(attempt);
 	if (!room)
 		return;
 	room->wait.bytes = room->before_bytes + needed_bytes(attempt, bytes);

@@ -6,7 +6,7 @@
 #include "route/content/stored/conversation.h"
 #include "route/content/stored/idempotency.h"
 #include "route/serve/model/billing/unfinished.h"
-#include "route/serve/model/conversations/keep.h"
+#include "route/serve/model/response/response.h"
 
 #include <errno.h>
 
@@ -545,7 +545,7 @@ static call_step_function store_result;
 /* A client that still reads the stream gets all of it. */
 static enum call_step store_less(struct model_call *call)
 {
-	keep_tell_unstored(call);
+	summary_tell_unstored(call);
 	if (call->background->ending != WHOLE_TURN)
 		return store_failure(call);
 	call->background->ending = RESPONSE_ALONE;
@@ -567,7 +567,7 @@ static enum call_step take_stored_end(struct model_call *call)
 		return answer(&call->base);
 	if (!may_succeed_later(&background->end))
 		return store_less(call);
-	keep_tell_unstored(call);
+	summary_tell_unstored(call);
 	return answer(&call->base);
 }
 

@@ -1,6 +1,7 @@
 /* The steps that load stored data and store a call's results (route/content/stored/). */
 #include "route/serve/model/guardrails/guard.h"
 #include "route/serve/model/conversations/keep.h"
+#include "route/serve/model/response/response.h"
 
 #include "route/content/stored/compaction.h"
 #include "route/content/stored/session.h"
@@ -90,46 +91,9 @@ static struct recorded read_stream(struct model_call *call)
 	return recording_read(&call->stream.recording, &call->request->arena, call->payload.json);
 }
 
-/* The summary begins with the request's id, which nothing else in the last event has in this form. */
-static void add_to_summary(struct model_call *call, struct slice member)
-{
-	struct slice last = call->base.last_bytes, joined;
-	struct arena *arena = &call->request->arena;
-	LOCAL_TEXT(lead, 32 + REQUEST_ID_BYTES);
-	const char *found;
-	size_t at;
-
-	text_append(&lead, "{\"request_id\":\"", request_id(call->request), "\"");
-	found = last.size ? memmem(last.data, last.size, lead.data, lead.size) : NULL;
-	if (!found)
-		return;
-	at = (size_t)(found - last.data) + lead.size;
-	arena->max_bytes += last.size + ARENA_BLOCK_BYTES; /* storing may have failed at the bound */
-	joined = arena_join_padded(arena,
-		(const struct iovec[]){
-			iovec_of(slice_of(last.data, at)), iovec_of(member), iovec_of(slice_after(last, at))},
-		3);
-	if (joined.data)
-		call->base.last_bytes = joined;
-}
-
-void keep_tell_unstored(struct model_call *call)
-{
-	const struct slice header = SLICE("X-Gateway-Stored: false\r\n");
-	struct text *headers = &call->base.response.headers;
-
-	if (call->is_unstored)
-		return;
-	call->is_unstored = true;
-	if (call->payload.stream)
-		add_to_summary(call, SLICE(",\"stored\":false"));
-	else if (headers->capacity - headers->size >= header.size)
-		text_add(headers, header);
-}
-
 static enum call_step lose_turn(struct call *base)
 {
-	keep_tell_unstored(model_call_of(base));
+	summary_tell_unstored(model_call_of(base));
 	return CALL_NEXT;
 }
 

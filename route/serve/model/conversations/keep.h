@@ -10,9 +10,6 @@ call_step_function step_expand_references, step_references_expanded;
 call_step_function step_keep_turn, step_turn_stored, step_model_keep_replay;
 void keep_content(struct model_call *call);
 
-/* Either thread. The response is paid for, so its client gets it all the same, and learns that it was not stored. */
-void keep_tell_unstored(struct model_call *call);
-
 call_step_function step_extend_conversation, step_conversation_replied; /* keep_conversation.c */
 enum call_step trace_content(
 	struct model_call *call, call_step_function *then); /* traced_content.c, for a step to return */

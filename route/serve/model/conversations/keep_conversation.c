@@ -1,6 +1,7 @@
 /* The step that adds a turn to the object of /v1/conversations that its request names. */
 #include "route/serve/model/conversations/background.h"
 #include "route/serve/model/conversations/keep.h"
+#include "route/serve/model/response/response.h"
 
 #include "route/content/stored/conversation.h"
 
@@ -8,7 +9,7 @@
 
 static enum call_step lose_turn(struct call *base)
 {
-	keep_tell_unstored(model_call_of(base));
+	summary_tell_unstored(model_call_of(base));
 	return CALL_KEEP_REPLAY;
 }
 

@@ -1,6 +1,6 @@
 /* Guardrails on the response: a stream's events as they pass, and the step for a whole response or a stream's end. */
 #include "route/serve/model/guardrails/guard.h"
-#include "route/serve/model/conversations/keep.h"
+#include "route/serve/model/response/response.h"
 
 #include "route/content/guardrails/summaries.h"
 
@@ -202,7 +202,7 @@ static enum call_step keep_session_map(struct model_call *call)
 	struct slice row = placeholders_write(&call->base.guard->guard.placeholders);
 
 	if (!row.data) {
-		keep_tell_unstored(call);
+		summary_tell_unstored(call);
 		return CALL_NEXT;
 	}
 	stored_put(call->session_map, row, (uint32_t)call->base.endpoint->settings->session_ttl_s + MAP_GRACE_S,
@@ -260,7 +260,7 @@ enum call_step step_guard_answer_woken(struct call *base)
 	if (call->base.guard->hook)
 		return guard_hook_replied(base);
 	if (call->session_map->result < 0) /* A later turn would give the placeholders in this one to other values. */
-		keep_tell_unstored(call);
+		summary_tell_unstored(call);
 	return CALL_NEXT;
 }
 

@@ -39,4 +39,7 @@ void summary_print(const struct model_call *call, const struct attempt *attempt,
 struct slice summary_open(const struct dialect *client, struct slice last, struct text *end);
 void summary_close(const struct dialect *client, struct slice rest, struct text *end);
 
+/* Either thread. The response is paid for, so its client gets it all the same, and learns that it was not stored. */
+void summary_tell_unstored(struct model_call *call);
+
 #endif

@@ -72,3 +72,40 @@ void summary_close(const struct dialect *client, struct slice rest, struct text 
 		text_literal(end, "\n\n");
 	text_add(end, rest);
 }
+
+/* The summary begins with the request's id, which nothing else in the last event has in this form. */
+static void add_to_summary(struct model_call *call, struct slice member)
+{
+	struct slice last = call->base.last_bytes, joined;
+	struct arena *arena = &call->request->arena;
+	LOCAL_TEXT(lead, 32 + REQUEST_ID_BYTES);
+	const char *found;
+	size_t at;
+
+	text_append(&lead, "{\"request_id\":\"", request_id(call->request), "\"");
+	found = last.size ? memmem(last.data, last.size, lead.data, lead.size) : NULL;
+	if (!found)
+		return;
+	at = (size_t)(found - last.data) + lead.size;
+	arena->max_bytes += last.size + ARENA_BLOCK_BYTES; /* storing may have failed at the bound */
+	joined = arena_join_padded(arena,
+		(const struct iovec[]){
+			iovec_of(slice_of(last.data, at)), iovec_of(member), iovec_of(slice_after(last, at))},
+		3);
+	if (joined.data)
+		call->base.last_bytes = joined;
+}
+
+void summary_tell_unstored(struct model_call *call)
+{
+	const struct slice header = SLICE("X-Gateway-Stored: false\r\n");
+	struct text *headers = &call->base.response.headers;
+
+	if (call->is_unstored)
+		return;
+	call->is_unstored = true;
+	if (call->payload.stream)
+		add_to_summary(call, SLICE(",\"stored\":false"));
+	else if (headers->capacity - headers->size >= header.size)
+		text_add(headers, header);
+}

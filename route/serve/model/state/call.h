@@ -183,7 +183,7 @@ struct model_call {
 	struct model_body body;
 	struct payload payload;
 	struct slice model_name; /* as asked for */
-	bool is_unstored;        /* its client is told that the turn was not stored: conversations/keep.h */
+	bool is_unstored;        /* its client is told that the turn was not stored: response/summary.c */
 	/* Each is NULL where the call has none. */
 	struct stored_content *session_map; /* the placeholders of a session */
 	struct call_cache *cache;
