@@ -283,6 +283,16 @@ static void parallel_agents(struct scenario *s)
 	s->terms.spending.key_budget_nusd = (int64_t)pick(s, 1, 3) * USD_NUSD;
 }
 
+/* Under the default rule, the budget holds many likely answers, but only a few halves of the longest. */
+static void long_answers(struct scenario *s)
+{
+	s->terms.estimates = true;
+	plain_agents(s, 32, 1, 100);
+	s->terms.spending.agents.file_tokens = 0;
+	s->terms.spending.agents.only_streams = false; /* A stream thinks only briefly. */
+	s->terms.budget_nusd = s->terms.spending.key_budget_nusd = (int64_t)pick(s, 3, 6) * USD_NUSD;
+}
+
 enum { EARLY_KEEP_ALIVE_MS = 1 };
 
 /* A stream's head goes out while another shard decides on its money. */
@@ -357,7 +367,7 @@ void focus_draw(struct scenario *s)
 		cuts_over_tls, early_leavers, reasoning_beyond_limit, edited_conversations, absurd_usage,
 		stopped_streams, lone_agent, grown_bodies, background_leavers, realtime_leavers, http_leavers,
 		token_limit, refused_turns, translations, free_tokens, parallel_agents, cached_turns, early_keep_alives,
-		unconfirmed_batches, cut_reasoning, cut_files};
+		unconfirmed_batches, cut_reasoning, cut_files, long_answers};
 
 	s->terms.focus.on = true;
 	rows[(s->seed - FOCUSED_FROM) / FOCUS_SEEDS % (sizeof(rows) / sizeof(*rows))](s);
