@@ -593,6 +593,12 @@ const struct schema personal_key_shown_schema = {
 
 static const char *const admin_span_names[] = {"nobody", "team_admin", "workspace_admin", "gateway_admin", NULL};
 
+static const struct schema_field afterwards_fields[] = {
+	ROW_INHERITED(budget, struct person_afterwards, person_budget_schema, finish_budget_of_person, NULL),
+	ROW_INHERITED(limits, struct person_afterwards, person_limit_schema, finish_limits_of_person, NULL),
+};
+static const struct schema afterwards_schema = SCHEMA(afterwards_fields);
+
 /* What a change may say comes first. The gateway writes the rest. */
 enum { PERSON_PATCH_FIELDS = 4 };
 static const struct schema_field person_fields[] = {
@@ -614,6 +620,7 @@ static const struct schema_field person_fields[] = {
 	ROW_ID("workspace", struct person_settings, workspace, "The person's workspace."),
 	ROW_NAME("team", struct person_settings, team, NULL, "The team for whose keys the settings hold."),
 	ROW_INT("owner_birth_ns", struct person_settings, owner_birth_ns, 0, INT64_MAX, "0"),
+	ROW_INHERITED(afterwards, struct person_settings, afterwards_schema, NULL, NULL),
 	ROW_ENUM("offboarded_by", struct person_settings, offboarded_by, admin_span_names, "nobody"), /* last */
 };
 const struct schema person_schema = SCHEMA(person_fields);

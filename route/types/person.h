@@ -19,6 +19,10 @@ struct person_settings {
 	struct budget_settings budget;
 	struct limit_settings limits;
 	uint64_t until_ns; /* wall, when the budget and the limits end; 0: never */
+	struct person_afterwards { /* what they had for good before, which returns at until_ns */
+		struct budget_settings budget;
+		struct limit_settings limits;
+	} afterwards;
 	bool disabled;
 	/* The role of the whole gateway's admin who disabled them. Their own roles up to it have ended. 0: none did. */
 	enum admin_role disabled_by;
@@ -55,6 +59,18 @@ static inline bool person_budget_is_given(const struct budget_settings *budget)
 static inline bool person_limits_are_given(const struct limit_settings *limits)
 {
 	return limits_are_set(limits) || limits->unlimited;
+}
+
+static inline bool person_has_afterwards(const struct person_settings *person)
+{
+	return person->until_ns && (person_budget_is_given(&person->afterwards.budget) ||
+					   person_limits_are_given(&person->afterwards.limits));
+}
+
+/* Whether their budget and limits have ended, and nothing has taken their place. */
+static inline bool person_has_ended(const struct person_settings *person, uint64_t wall_ns)
+{
+	return person_has_lapsed(person, wall_ns) && !person_has_afterwards(person);
 }
 
 /* Whose amount or limit applies to a person: the first that gives one, or says that there is none. */

@@ -16,7 +16,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-enum { PERSON_JSON_BYTES = 3072, CURSOR_BYTES = sizeof(uint64_t) + PEOPLE_KEY_BYTES };
+enum { PERSON_JSON_BYTES = 4096, CURSOR_BYTES = sizeof(uint64_t) + PEOPLE_KEY_BYTES };
 
 #define RANK_WITH_BUDGET (UINT64_C(1) << 63)
 #define WHOLE_BUDGET 1000000000
@@ -61,7 +61,7 @@ static int add_people_with_settings(struct people_page *page)
 		const struct person_place place = person_place_of(person);
 		int number;
 
-		if ((person_has_lapsed(person, page->request->received_wall_ns) && !person->disabled) ||
+		if ((person_has_ended(person, page->request->received_wall_ns) && !person->disabled) ||
 			!is_wanted(page->terms.team, person->team) ||
 			!bounds_cover(page->request->admin.bounds, place.workspace, place.team))
 			continue;

@@ -75,7 +75,7 @@ bool draft_identify_person(struct draft *d, struct person_settings *person)
  */
 static struct config_node *tree_of(struct draft *d, const struct person_settings *held)
 {
-	enum { SETTINGS_BYTES = 2048 };
+	enum { SETTINGS_BYTES = 4096 };
 	struct text json =
 		text_over(config_alloc(&d->memory, SETTINGS_BYTES + BUFFER_PADDING_BYTES, 1), SETTINGS_BYTES);
 	struct config_node *tree = NULL;
@@ -126,6 +126,17 @@ static enum admin_span offboarder_after(const struct tenancy_ask *ask, enum admi
 	return ask->verb == TENANCY_OFFBOARD ? span : enables ? SPAN_NONE : before;
 }
 
+/* A change that brings an end lies over what they have had for good. An end alone is the end of that. */
+static void keep_lasting(const struct person_settings *held, uint64_t wall_ns, struct person_settings *after)
+{
+	if (!after->until_ns)
+		return;
+	if (!held->until_ns)
+		after->afterwards = (struct person_afterwards){held->budget, held->limits};
+	else if (person_has_lapsed(held, wall_ns))
+		after->afterwards = held->afterwards;
+}
+
 /* Returns the person's settings with the patch applied. NULL: refused. */
 static struct tenant *read_patched(
 	struct draft *d, const struct person_settings *named, const struct person_settings *held)
@@ -133,6 +144,7 @@ static struct tenant *read_patched(
 	struct config_node *patch = draft_read_body(d);
 	struct config_node *tree = patch && check_patch(d, patch) ? tree_of(d, held) : NULL;
 	bool concerns_roles = tree && json_config_find(patch, SLICE("disabled"));
+	bool keeps_lasting = tree && held && (config_member(patch, "budget") || config_member(patch, "limits"));
 	enum admin_role disabler = held ? held->disabled_by : 0;
 	struct tenant *after;
 
@@ -146,6 +158,8 @@ static struct tenant *read_patched(
 	after = draft_read_tenant(d, tree);
 	if (!after)
 		return NULL;
+	if (keeps_lasting)
+		keep_lasting(held, tenancy_wall_ns(d->tenancy), &after->item.person);
 	after->item.person.owner_birth_ns = named->owner_birth_ns;
 	after->item.person.disabled_by =
 		concerns_roles ? disabler_after(&d->ask->actor, disabler, after->item.person.disabled) : disabler;
@@ -240,7 +254,7 @@ static const struct person_settings *find_lapsed(const struct draft *d, struct t
 
 	while ((person = bounds_walk_next(d->ask->actor.bounds, &walk)))
 		if (!person->disabled && !person->disabled_by && !person->offboarded_by &&
-			person_has_lapsed(person, tenancy_wall_ns(d->tenancy)) &&
+			person_has_ended(person, tenancy_wall_ns(d->tenancy)) &&
 			!tenancy_stored(d->tenancy, TENANT_PERSON, slice_of_string(person->id))->meta.unknown.any)
 			break;
 	return person;

@@ -201,6 +201,8 @@ static void lay_own(
 {
 	if (own && !person_has_lapsed(own, wall_ns))
 		lay(terms, source, &own->budget, &own->limits);
+	else if (own)
+		lay(terms, source, &own->afterwards.budget, &own->afterwards.limits);
 }
 
 struct person_terms people_terms(const struct people *people, const struct workspace_settings *workspace,

@@ -100,7 +100,7 @@ static const struct schema_field person_exact_fields[] = {
 };
 static const struct schema person_exact_schema = SCHEMA(person_exact_fields);
 
-/* The row has only what is set, so that two nodes' first changes of a person merge by field. */
+/* The row has only what is set, `afterwards` too, so that two nodes' first changes of a person merge by field. */
 static void print_person_row(const struct person_settings *person, struct text *json)
 {
 	const bool is_set[] = {person_budget_is_given(&person->budget), person_limits_are_given(&person->limits),
@@ -108,7 +108,9 @@ static void print_person_row(const struct person_settings *person, struct text *
 
 	assert(person_patch_schema.count == sizeof(is_set) / sizeof(is_set[0]));
 	for (unsigned i = 0; i < person_schema.count - !person->offboarded_by; i++)
-		if (i >= person_patch_schema.count || is_set[i])
+		if (i < person_patch_schema.count
+				? is_set[i]
+				: person_schema.fields[i].type != SCHEMA_OBJECT || person_has_afterwards(person))
 			schema_print_members(&(struct schema){&person_schema.fields[i], 1}, person, json);
 }
 

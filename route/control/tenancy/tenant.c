@@ -520,21 +520,38 @@ static void print_key(const struct key_settings *key, const struct tenant *tenan
 	json_put_bool(json, "people", key->people);
 }
 
-void tenant_print_person_settings(const struct person_settings *person, uint64_t wall_ns, struct text *json)
+/* `base` has a budget and limits where the first two fields of `schema` say. NULL: neither is set. */
+static void print_person_terms(const struct schema *schema, const void *base, struct text *json)
 {
-	bool holds = person && !person_has_lapsed(person, wall_ns);
 	const bool is_set[] = {
-		holds && person_budget_is_given(&person->budget), holds && person_limits_are_given(&person->limits)};
+		base && person_budget_is_given((const void *)((const char *)base + schema->fields[0].offset)),
+		base && person_limits_are_given((const void *)((const char *)base + schema->fields[1].offset))};
 
 	for (size_t i = 0; i < sizeof(is_set) / sizeof(is_set[0]); i++) {
-		const struct schema_field *field = &person_schema.fields[i];
+		const struct schema_field *field = &schema->fields[i];
 
 		if (is_set[i])
-			schema_print_members(&(struct schema){field, 1}, person, json);
+			schema_print_members(&(struct schema){field, 1}, base, json);
 		else
 			json_put_string(json, field->name, NULL);
 	}
+}
+
+void tenant_print_person_settings(const struct person_settings *person, uint64_t wall_ns, struct text *json)
+{
+	const struct schema *afterwards = schema_find(&person_schema, SLICE("afterwards"))->object;
+	bool holds = person && !person_has_lapsed(person, wall_ns);
+
+	if (holds)
+		print_person_terms(&person_schema, person, json);
+	else
+		print_person_terms(afterwards, person ? &person->afterwards : NULL, json);
 	print_time_or_null(&(uint64_t){holds ? person->until_ns : 0}, json_put(json, "until"));
+	if (holds && person_has_afterwards(person)) {
+		json_put_object(json, "afterwards");
+		print_person_terms(afterwards, &person->afterwards, json);
+		text_char(json, '}');
+	}
 	json_put_bool(json, "disabled", person && person->disabled);
 }
 

@@ -116,12 +116,7 @@ static bool update_person(
 	struct client *client, const struct arguments *arguments, const char *path, struct listed_person *person)
 {
 	struct arguments settings;
-	struct shown_budget before = {0};
 
-	client->quiet = true;
-	if (person_budget_changes(arguments))
-		person_budget_get(client, path, "budget", &before); /* a failure shows in the requests that follow */
-	client->quiet = false;
 	keep_settings(arguments, &settings);
 	if (!tenant_ask(client, &settings, "PATCH", path, NULL))
 		return false;
@@ -131,7 +126,7 @@ static bool update_person(
 	client->quiet = true;
 	warn_if_unseen(client, path, person);
 	if (person_budget_changes(arguments))
-		person_budget_tell(client, arguments, person, &before);
+		person_budget_tell(client, arguments, person);
 	return true;
 }
 

@@ -32,19 +32,27 @@ bool person_budget_changes(const struct arguments *arguments)
 	       argument(arguments, "unbounded-reserve-usd");
 }
 
-bool person_budget_get(struct client *client, const char *path, const char *member, struct shown_budget *budget)
+static void read_amounts(const struct client *client, const char *member, char amounts[][SHOWN_AMOUNT_BYTES])
+{
+	json_ref budget = client_find(client, 0, member);
+
+	for (unsigned i = 0; i < SHOWN_AMOUNTS; i++)
+		client_copy(client, budget, amount_names[i].member, amounts[i], SHOWN_AMOUNT_BYTES);
+	for (json_ref at = client_first(client, budget, "unlimited"); at != JSON_NONE;
+		at = json_next(client->parser, at))
+		for (unsigned i = 0; i < SHOWN_AMOUNTS; i++)
+			if (slice_equal(json_string(client->parser, at), slice_of_string(amount_names[i].member)))
+				memcpy(amounts[i], UNLIMITED, sizeof(UNLIMITED));
+}
+
+/* GETs a person's own budget, or else the default of a team or workspace. What does not exist has none. */
+static bool person_budget_get(struct client *client, const char *path, const char *member, struct shown_budget *budget)
 {
 	memset(budget, 0, sizeof(*budget));
 	if (!client_get(client, path))
 		return client->answer.status == 404;
-	for (unsigned i = 0; i < SHOWN_AMOUNTS; i++)
-		client_copy(client, client_find(client, 0, member), amount_names[i].member, budget->amounts[i],
-			SHOWN_AMOUNT_BYTES);
-	for (json_ref at = client_first(client, client_find(client, 0, member), "unlimited"); at != JSON_NONE;
-		at = json_next(client->parser, at))
-		for (unsigned i = 0; i < SHOWN_AMOUNTS; i++)
-			if (slice_equal(json_string(client->parser, at), slice_of_string(amount_names[i].member)))
-				memcpy(budget->amounts[i], UNLIMITED, sizeof(UNLIMITED));
+	read_amounts(client, member, budget->amounts);
+	read_amounts(client, "afterwards.budget", budget->afterwards);
 	client_copy(client, 0, "until", budget->until, sizeof(budget->until));
 	return true;
 }
@@ -61,14 +69,22 @@ static bool get_place(
 	       person_budget_get(client, path, "budget", &chain->of[team ? SOURCE_OWN_IN_TEAM : SOURCE_OWN]);
 }
 
-/* Whose amount still holds after `time`. Times in UTC compare as texts, and "" stands for now. */
+/* Times in UTC compare as texts, and "" stands for now. */
+static struct shown_budget budget_after(struct shown_budget budget, const char *time)
+{
+	if (*budget.until && strcmp(budget.until, time) <= 0) {
+		memcpy(budget.amounts, budget.afterwards, sizeof(budget.amounts));
+		*budget.until = '\0';
+	}
+	return budget;
+}
+
+/* Whose amount holds after `time`. */
 static enum person_source source_after(const struct budget_chain *chain, unsigned amount, const char *time)
 {
 	enum person_source source = SOURCE_OWN;
 
-	while (source < SOURCE_NONE &&
-		(!*chain->of[source].amounts[amount] ||
-			(*chain->of[source].until && strcmp(chain->of[source].until, time) <= 0)))
+	while (source < SOURCE_NONE && !budget_after(chain->of[source], time).amounts[amount][0])
 		source++;
 	return source;
 }
@@ -76,7 +92,7 @@ static enum person_source source_after(const struct budget_chain *chain, unsigne
 /* The amounts of one source that hold after `time`. */
 static struct shown_budget part_after(const struct budget_chain *chain, enum person_source source, const char *time)
 {
-	struct shown_budget part = chain->of[source];
+	struct shown_budget part = budget_after(chain->of[source], time);
 
 	for (unsigned i = 0; i < SHOWN_AMOUNTS; i++)
 		if (source_after(chain, i, time) != source)
@@ -146,8 +162,7 @@ static void warn_with_amounts(const char *start, const struct shown_budget *budg
 			stderr, "tollgate: warning: %s %.*s %s", start, (int)amounts.size, amounts.data, end);
 }
 
-static void warn_of_surprises(
-	const struct arguments *arguments, const struct budget_chain *chain, const struct shown_budget *before)
+static void warn_of_surprises(const struct arguments *arguments, const struct budget_chain *chain)
 {
 	enum person_source changed = argument(arguments, "team") ? SOURCE_OWN_IN_TEAM : SOURCE_OWN;
 	struct shown_budget hiding = part_after(chain, SOURCE_OWN, "");
@@ -157,12 +172,9 @@ static void warn_of_surprises(
 			*hiding.amounts[i] = '\0';
 	warn_with_amounts("their own budget of", &hiding,
 		"still applies, because it comes before one in a team. Change it without --team.");
-	if (*chain->of[changed].until && !*before->until)
-		warn_with_amounts("their earlier budget of", before, "does not come back when this one ends.");
 }
 
-void person_budget_tell(struct client *client, const struct arguments *arguments, const struct listed_person *person,
-	const struct shown_budget *before)
+void person_budget_tell(struct client *client, const struct arguments *arguments, const struct listed_person *person)
 {
 	struct budget_chain chain = {.team = person->team};
 
@@ -175,5 +187,5 @@ void person_budget_tell(struct client *client, const struct arguments *arguments
 	}
 	if (!client->json)
 		print_course(&chain);
-	warn_of_surprises(arguments, &chain, before);
+	warn_of_surprises(arguments, &chain);
 }

@@ -13,15 +13,12 @@ enum { SHOWN_AMOUNTS = 4, SHOWN_AMOUNT_BYTES = 32 };
 struct shown_budget {
 	char amounts[SHOWN_AMOUNTS][SHOWN_AMOUNT_BYTES];
 	char until[CLIENT_TIME_BYTES];
+	char afterwards[SHOWN_AMOUNTS][SHOWN_AMOUNT_BYTES];
 };
 
 bool person_budget_changes(const struct arguments *arguments);
 
-/* GETs a person's own budget, or else the default of a team or workspace. What does not exist has none. */
-bool person_budget_get(struct client *client, const char *path, const char *member, struct shown_budget *budget);
-
-/* `before` is the budget that the command has replaced. `person` has the team whose default counts. */
-void person_budget_tell(struct client *client, const struct arguments *arguments, const struct listed_person *person,
-	const struct shown_budget *before);
+/* `person` has the team whose default counts. */
+void person_budget_tell(struct client *client, const struct arguments *arguments, const struct listed_person *person);
 
 #endif

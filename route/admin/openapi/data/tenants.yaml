@@ -174,7 +174,7 @@ Tenants:
       kind: =key | =token | =webhook | =hook | =upstream | =configuration | =role | =elsewhere | =accounts | =unanswered | =given
       id: string | null -- Of the key or token, or of what has the URL.
       message: string
-    OwnSettings: { budget: PersonBudgetSettings | null, limits: PersonLimitSettings | null, until: time | null -- When the budget and the limits end., disabled: boolean }
+    OwnSettings: { budget: PersonBudgetSettings | null, limits: PersonLimitSettings | null, until: time | null -- When the budget and the limits end., afterwards?: { budget: PersonBudgetSettings | null, limits: PersonLimitSettings | null }, disabled: boolean }
     ChangedPerson: { id: string, object: =person, workspace: string, team: string | null, $with: [OwnSettings, Replicated] }
     Person:
       workspace: string

@@ -70,9 +70,7 @@ function RaiseForm({ person, window, needed, tenants, onDone }: FormProps) {
   if (replaced?.until) ends.set(replaced.until, `Until ${zonedMinute(replaced.until)}, as now`);
   if (row) ends.set(row.resets_at, `Until the window ends (${endOf(row)})`);
   const choices: Choice[] = [...ends, [FOR_GOOD, "For good"]];
-  const hint = lasting
-    ? "An end also removes the budget and limits that they have of their own now."
-    : "After the end, the default applies again.";
+  const hint = "After the end, their earlier budget applies again.";
   const fields: Field[] = [
     { path: "amount", label: "New limit (USD)", kind: "usd", required: true },
     { path: "until", label: "How long", kind: "select", choices, hint, wide: true },

@@ -196,20 +196,16 @@ const commands = {
         );
   },
 
-  async "an update prints the budget that applies, and what was lost"(world) {
+  async "an update prints the budget that applies now, and later"(world) {
     await served(world, await signIn(world, "di", "search"));
     for (const [options, printed, warned] of [
       ["--per-request-usd 5", /now: 5 USD a request \(their own\), 100 USD a month \(the default of/, /^$/],
       ["--unlimited-budget monthly_usd", /now: unlimited USD a month, 5 USD a request \(their own\)\n$/, /^$/],
       ["--per-request-usd null --monthly-usd 20", /now: 20 USD a month \(their own\)\n$/, /^$/],
-      [
-        "--monthly-usd 40 --until 14d",
-        /now: 40 .*\nTheir budget after \S+ 100 USD a month \(the default of the team search\)\n$/,
-        /of 20 USD a month does not come back/,
-      ],
+      ["--monthly-usd 40 --until 14d", /now: 40 .*\nTheir budget after \S+ 20 USD a month \(their own\)\n$/, /^$/],
       [
         "--team search --monthly-usd 300",
-        /now: 40 .*\n.* 300 USD a month \(their own in the team search\)\n$/,
+        /now: 40 .*\n.* 20 USD a month \(their own\)\n$/,
         /own budget of 40 USD a month still applies/,
       ],
       ["--monthly-usd null --until null", /now: 300 .*\n$/, /^$/],
