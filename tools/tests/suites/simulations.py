@@ -63,7 +63,7 @@ FOCUSED = [
     ("the disk fills while batches are searched for", 39, 100),
     ("streams break after fast reasoning", 40, 12),
     ("streams with a file break", 41, 8),
-    ("long answers run at once", 42, 48),
+    ("long answers run at once", 42, 96),
 ]
 REPEATED_SEEDS = {
     "a seed": 17,
