@@ -20,9 +20,8 @@ void heap_set_up(unsigned threads, bool mappings_limited);
 bool heap_mappings_are_limited(void);
 
 /*
- * A large table of zeros for start-up, aligned to a cache line, whose pages take memory only once they are used.
- * calloc() would write to all of them, since it cannot know that a padded heap is untouched. Free it with free(). NULL:
- * no memory.
+ * A large table of zeros for start-up, aligned to a cache line, whose pages take memory only once they are used. calloc()
+ * would write to all of them, since it cannot know that a padded heap is untouched. Free it with free(). NULL: no memory.
  */
 void *heap_table(size_t bytes);
 

@@ -39,8 +39,7 @@ enum kv_sizes {
 	BLOOM_BITS = 10,
 	OPEN_FILES_MAX = 256,
 	COMPACTION_BYTES_A_SECOND = 64 << 20,
-	/* A flush or compaction sleeps after each short burst, so a shard on the same processor never waits long for
-	   it. */
+	/* A flush or compaction sleeps after each short burst, so a shard on the same processor never waits long for it. */
 	BURST_BYTES = 256 << 10,
 	BURST_PERIOD_US = 4000,
 };
@@ -106,8 +105,7 @@ static rocksdb_options_t *make_options(void)
 	rocksdb_options_set_write_buffer_size(options, UNREACHED_BUFFER_BYTES);
 	rocksdb_options_set_arena_block_size(options, (WRITE_BUFFERS_BYTES >> shift) / ARENA_BLOCKS);
 	rocksdb_options_set_max_total_wal_size(options, WAL_BYTES_MAX);
-	/* All families flush together, so only the newest log is needed. The mark would not show a gap in an older one.
-	 */
+	/* All families flush together, so only the newest log is needed. The mark would not show a gap in an older one. */
 	rocksdb_options_set_atomic_flush(options, 1);
 	rocksdb_options_set_max_background_jobs(options, BACKGROUND_JOBS);
 	rocksdb_options_set_max_open_files(options, OPEN_FILES_MAX);
@@ -314,8 +312,7 @@ static int begin_mark(struct kv *kv, char *why, size_t why_bytes)
 static int open_database(struct kv *kv, char *why, size_t why_bytes)
 {
 	int vouched = look(kv, why, why_bytes);
-	int rc = vouched < 0 ? vouched
-			     : open_files(kv, !kv->read_only, why, why_bytes); /* a reader wants what is left */
+	int rc = vouched < 0 ? vouched : open_files(kv, !kv->read_only, why, why_bytes); /* a reader wants what is left */
 
 	if (rc == -EBADMSG)
 		note_damage(kv, why);

@@ -71,8 +71,7 @@ struct ledger_day {
 /* Any thread but a shard's. The rows are those after number `after`. A visit that fails ends the walk with its result.
  */
 struct ledger_day ledger_day(const struct store *store, struct slice workspace, uint32_t day);
-bool ledger_has_recent_calls(
-	const struct store *store, struct slice workspace, uint32_t day); /* then or a day before */
+bool ledger_has_recent_calls(const struct store *store, struct slice workspace, uint32_t day); /* then or a day before */
 int ledger_each_row(const struct store *store, struct slice workspace, uint64_t after,
 	int (*visit)(void *context, uint64_t number, const struct ledger_row *row), void *context);
 

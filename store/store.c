@@ -89,8 +89,7 @@ static int open_reservations(struct store *store, char *why, size_t why_bytes)
 	for (unsigned number = 1; rc == 0 && number <= reservations_file_count(store->reservations); number++)
 		damage_remember_reservations(store->kv, number, NULL);
 	if (rc == 0 && reservations_damaged(store->reservations))
-		damage_note(
-			&store->damage, "data_dir/reservations was cut or altered, so unaccounted money is forgotten");
+		damage_note(&store->damage, "data_dir/reservations was cut or altered, so unaccounted money is forgotten");
 	return rc;
 }
 
@@ -505,8 +504,7 @@ static void on_query_at_reader(struct letter *letter)
 		queue->running_count++;
 		list_append(&queue->running, &query->link);
 	}
-	if (query->holder_key.data ||
-		query->filter.bounds) /* even a short one lets those behind it get in line first */
+	if (query->holder_key.data || query->filter.bounds) /* even a short one lets those behind it get in line first */
 		shard_post(&query->store->reader, letter, &query->store->reader);
 	else
 		answer_slice(letter);

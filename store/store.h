@@ -33,7 +33,7 @@ struct store_options {
 	const char *secret, *previous_secret; /* of sealed content: see sealed.h; NULL: none */
 	uint64_t disk_reserve_bytes;          /* below so much free space the vault takes nothing */
 	bool is_alone;                        /* it starts outside a cluster: see replica.h */
-	bool accept_loss;                     /* start with what damage has left: see damage.h */
+	bool accept_loss; /* start with what damage has left: see damage.h */
 	struct log *log;                      /* NULL: no log */
 	struct spawner *spawner;              /* NULL: all threads start at once */
 };
@@ -210,11 +210,11 @@ struct reservation *store_reservation(const struct store *store, uint64_t name, 
 
 struct store_counts {
 	uint64_t receipts, groups, bytes, replayed, failed_commits;
-	uint64_t expired;       /* receipts, since the start */
-	int64_t spend_nusd;     /* sum over all receipts, from the counters */
+	uint64_t expired;   /* receipts, since the start */
+	int64_t spend_nusd; /* sum over all receipts, from the counters */
 	struct savings savings; /* likewise */
 	uint64_t journal_used_bytes;
-	bool damaged;                            /* this process has met damage, in kept content too */
+	bool damaged; /* this process has met damage, in kept content too */
 	uint64_t sealed_rows, sealed_bytes;      /* in the vault */
 	uint64_t sealed_expired, sealed_evicted; /* since the start */
 };

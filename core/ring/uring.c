@@ -159,8 +159,8 @@ static void wake(struct ring *ring, struct ring *from)
 }
 
 /*
- * Unlike a no-op, a message waits behind the ring's deferred work, of which Linux 6.13 and later do 20 pieces a turn.
- * If it fails, its own completion ends the marker.
+ * Unlike a no-op, a message waits behind the ring's deferred work, of which Linux 6.13 and later do 20 pieces a turn. If
+ * it fails, its own completion ends the marker.
  */
 static void send_marker(struct ring *ring)
 {

@@ -166,8 +166,7 @@ bool ring_has_unacknowledged(struct ring *ring, int socket)
 	return sim_end_out(open_socket(ring, socket)->end)->unacknowledged_bytes > 0;
 }
 
-/* A simulated socket has no send buffer: it takes only what fits in the peer's window, and that is under way at once.
- */
+/* A simulated socket has no send buffer: it takes only what fits in the peer's window, and that is under way at once. */
 bool ring_has_unsent(struct ring *ring, int socket)
 {
 	open_socket(ring, socket);

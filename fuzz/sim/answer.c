@@ -367,7 +367,8 @@ static void take_said(struct scenario *s, struct call *call, struct answer *answ
 		take_end(s, call, answer);
 }
 
-void answer_event(struct scenario *s, struct call *call, struct answer *answer, struct slice name, struct slice data)
+void answer_event(
+	struct scenario *s, struct call *call, struct answer *answer, struct slice name, struct slice data)
 {
 	const char *problem;
 	struct said said;

@@ -274,8 +274,7 @@ static void check_estimate(struct scenario *s, const struct call *call, const st
 		const struct attempt *attempt = book_attempt(&s->book, call->id, n);
 		const struct figures billed = invoice_figures(s, attempt);
 
-		prompts_nusd += scenario_cost_nusd(
-			s, attempt->model, &(struct figures){.prompt = billed.prompt, .cached = billed.cached});
+		prompts_nusd += scenario_cost_nusd(s, attempt->model, &(struct figures){.prompt = billed.prompt, .cached = billed.cached});
 	}
 	if (MAX(booked_nusd, prompts_nusd) - MIN(booked_nusd, prompts_nusd) > prompts_nusd / OFF_PARTS)
 		scenario_break(s, "an estimate is near the provider's bill",

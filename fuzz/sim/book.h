@@ -110,13 +110,12 @@ struct attempt {
 	/* For invoice.h. */
 	int64_t unseen_tokens; /* reasoning before the first text, whether or not the figures tell it */
 	unsigned deltas_sent;
-	bool refused; /* with an error, before any work */
-	bool reused,
-		dropped;    /* its connection had served before; its provider reset that, or closed it without a byte */
-	uint64_t closed_ns; /* when that connection ended, if the answer had not; else 0 */
+	bool refused;         /* with an error, before any work */
+	bool reused, dropped; /* its connection had served before; its provider reset that, or closed it without a byte */
+	uint64_t closed_ns;   /* when that connection ended, if the answer had not; else 0 */
 	int64_t paid_in_nusd; /* at most, when it arrived */
 	/* Of agents.h. */
-	unsigned tokens_per_s;                /* 0: it reasons in no time */
+	unsigned tokens_per_s; /* 0: it reasons in no time */
 	unsigned wanted_tokens, limit_tokens; /* without a limit; the request's, or 0 */
 	size_t body_bytes, sent_bytes;        /* of the request; of the answer so far */
 	bool is_ultrafast;
@@ -129,9 +128,9 @@ struct attempt {
 
 enum call_outcome {
 	OUTCOME_WAITING,
-	OUTCOME_WHOLE,    /* an answer with its end */
-	OUTCOME_BROKEN,   /* the connection ended before that */
-	OUTCOME_LEFT,     /* the client went away */
+	OUTCOME_WHOLE,  /* an answer with its end */
+	OUTCOME_BROKEN, /* the connection ended before that */
+	OUTCOME_LEFT,   /* the client went away */
 	OUTCOME_ACCEPTED, /* no client waits for its work: a line of a batch, or a response in the background */
 };
 
@@ -174,11 +173,11 @@ struct call {
 	bool told_unstored; /* its summary said that the response was not stored */
 	bool told_starting; /* its error had the code `starting`, or /readyz that status */
 	unsigned status, retry_after_s;
-	unsigned output_max;                /* tokens that its provider may write; 0: any */
-	unsigned prompt_guess;              /* tokens, in a race */
-	unsigned prompt_tokens;             /* as its latest provider counts them; 0: they are drawn */
+	unsigned output_max;               /* tokens that its provider may write; 0: any */
+	unsigned prompt_guess;             /* tokens, in a race */
+	unsigned prompt_tokens;            /* as its latest provider counts them; 0: they are drawn */
 	unsigned counted_tokens[PROVIDERS]; /* counts.h; 0: that provider was not asked */
-	size_t body_bytes;                  /* of the request */
+	size_t body_bytes;                 /* of the request */
 	uint64_t sent_ns, ended_ns, answer_bytes;
 	size_t got_text_bytes;
 	char request_id[ID_BYTES];

@@ -76,7 +76,7 @@ struct http_exchange {
 	bool upgraded;  /* in PHASE_SERVING: what comes goes to the service, and is not held */
 	struct output output;
 	struct holding output_held; /* apart from the request's, which another thread may be using */
-	struct turn_hook hook;      /* sends what the turn wrote; finishes what is gone */
+	struct turn_hook hook; /* sends what the turn wrote; finishes what is gone */
 };
 
 struct connection {
@@ -166,8 +166,8 @@ void http_origin_received(struct connection *c, struct slice *data);
 struct slice connection_certificate(const struct connection *c);
 
 /* server_request.c */
-struct http_exchange *http_exchange_take(struct connection *c);            /* NULL when memory is out */
-void http_exchange_release(struct http_exchange *x);                       /* on_done, then back to the free list */
+struct http_exchange *http_exchange_take(struct connection *c); /* NULL when memory is out */
+void http_exchange_release(struct http_exchange *x);            /* on_done, then back to the free list */
 struct http_exchange *http_exchange_take_bare(struct http_server *server); /* without a connection or a head */
 bool http_exchange_keep_head(struct http_exchange *x); /* frees its receive buffer; false: out of memory */
 void http_exchange_parse(struct connection *c, struct slice *data, struct buffer *buffer);

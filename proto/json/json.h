@@ -53,7 +53,7 @@ uint64_t json_generation(const struct json_parser *p);
 
 enum json_type json_type(const struct json_parser *p, json_ref value);
 struct slice json_document(const struct json_parser *p);
-uint32_t json_value_count(const struct json_parser *p);             /* at any depth, containers included */
+uint32_t json_value_count(const struct json_parser *p); /* at any depth, containers included */
 struct slice json_raw(const struct json_parser *p, json_ref value); /* the value's bytes in the document */
 struct slice json_string(
 	const struct json_parser *p, json_ref value); /* unescaped; valid until the next parse, as is `document` */

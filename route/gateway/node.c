@@ -30,8 +30,7 @@ static bool use_log_file(struct log *log, const char *file, char *why, size_t wh
 int node_configure_outputs(struct gateway *gateway, const struct settings *settings, char *why, size_t why_bytes)
 {
 	struct courier_change *change = courier_change_make(gateway->services.courier, settings->proxy.rules);
-	struct export_target *target =
-		change ? export_target_make(gateway->exporter, &settings->telemetry, why, why_bytes) : NULL;
+	struct export_target *target = change ? export_target_make(gateway->exporter, &settings->telemetry, why, why_bytes) : NULL;
 	struct sink_set *sinks = target ? sink_set_make(gateway->services.sinks, settings, why, why_bytes) : NULL;
 
 	if (sinks && use_log_file(gateway->log, settings->log.file, why, why_bytes)) {
@@ -83,8 +82,7 @@ int node_open(struct node **node, const struct node_options *options, char *why,
 		return -ENOMEM;
 	}
 	body_limits_derive(&options->settings->http, options->memory_shift, options->memory_bytes);
-	made->config =
-		snapshot_make(options->settings, made->gateway.deployments, made->gateway.tickets, why, why_bytes);
+	made->config = snapshot_make(options->settings, made->gateway.deployments, made->gateway.tickets, why, why_bytes);
 	made->shards = calloc(options->shard_count, sizeof(*made->shards));
 	if (!made->config || !made->shards)
 		return made->config ? -ENOMEM : -EINVAL;
@@ -101,8 +99,7 @@ bool node_lacks_embedder(const struct node *node)
 {
 	const struct cache_settings *cache = &node_settings(node)->cache;
 
-	return CONFIG(SEMANTIC_CACHE) && cache->semantic && !cache->embedding_model &&
-	       !semantic_has_embedder(node->gateway.services.semantic);
+	return CONFIG(SEMANTIC_CACHE) && cache->semantic && !cache->embedding_model && !semantic_has_embedder(node->gateway.services.semantic);
 }
 
 const struct deployment_view *node_deployments(const struct node *node)

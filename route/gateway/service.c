@@ -183,7 +183,7 @@ static void choose_page_dialect(struct request *request)
 	if (request->route && request->route->dialect)
 		request->dialect = request->route->dialect;
 	else if (slice_starts_with(path, SLICE("/v1beta/")) ||
-		 (slice_starts_with(path, SLICE("/v1/")) && request_header(request, SLICE("x-goog-api-key")).data))
+		(slice_starts_with(path, SLICE("/v1/")) && request_header(request, SLICE("x-goog-api-key")).data))
 		request->dialect = &dialect_gemini;
 }
 
@@ -238,8 +238,7 @@ static bool admin_has_ended(const struct request *request)
 static void handle(struct request *request)
 {
 	if (admin_has_ended(request)) {
-		struct api_error refusal =
-			api_error_of(401, SLICE("invalid_api_key"), SLICE(TENANCY_ACTOR_ENDED), SLICE_NONE);
+		struct api_error refusal = api_error_of(401, SLICE("invalid_api_key"), SLICE(TENANCY_ACTOR_ENDED), SLICE_NONE);
 
 		request_refuse(request, &refusal);
 		return;
@@ -370,7 +369,8 @@ static void on_drained(void *context, struct http_request *http)
 /* A call that is left may be charged by an estimate of its whole prompt, and a client can leave many at once. */
 static bool postpones_leaving(struct request *request)
 {
-	return request->http->body.size > BODY_UNCOUNTED_BYTES && request->key && !request->identifying.waits &&
+	return request->http->body.size > BODY_UNCOUNTED_BYTES && request->key && 
+	       !request->identifying.waits &&
 	       !request->offloaded && !pace_has_time(&request->worker->pace) && request_postpone(request, NULL);
 }
 

@@ -133,7 +133,7 @@ struct settings {
 	unsigned provider_count, model_count, plan_count, workspace_count, team_count, key_count;
 	struct provider_settings *providers;
 	struct model_settings *models;
-	char *catalog_file;                   /* NULL: the built-in catalog alone */
+	char *catalog_file; /* NULL: the built-in catalog alone */
 	const struct price_list *price_lists; /* of the providers that models have */
 	struct plan_settings *plans;
 	struct workspace_settings *workspaces;

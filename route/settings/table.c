@@ -16,8 +16,8 @@ static const char *const log_formats[] = {"json", "human", NULL};               
 const char *const io_choice_names[] = {"auto", "io_uring", "epoll", NULL};
 
 static const struct schema_field key_pair_fields[] = {
-	ROW_REQUIRED_TEXT(
-		"cert", struct key_pair_settings, cert, 4096, "PEM file with the certificate, followed by its chain."),
+	ROW_REQUIRED_TEXT("cert", struct key_pair_settings, cert, 4096,
+		"PEM file with the certificate, followed by its chain."),
 	ROW_REQUIRED_TEXT("key", struct key_pair_settings, key, 4096, "PEM file with its private key."),
 };
 static const struct schema key_pair_schema = SCHEMA(key_pair_fields);
@@ -322,8 +322,7 @@ static const struct schema_field root_fields[] = {
 		MEMBER(struct settings, reservations.mode),
 		.names = (const char *const[]){"worst_case", "estimate", NULL},
 		.fallback = "estimate",
-		.meaning =
-			"`worst_case` makes all budgets [exact limits](../budgets.md#exact-limits), which are never passed."},
+		.meaning = "`worst_case` makes all budgets [exact limits](../budgets.md#exact-limits), which are never passed."},
 	ROW_USD("unbounded_reserve_usd", struct settings, reservations.unbounded_nusd,
 		"The default of each budget's `unbounded_reserve_usd`. Unset: 0 with `worst_case`, while "
 		"`estimate` serves such requests without a reserve."),

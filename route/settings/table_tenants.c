@@ -99,8 +99,7 @@ static void check_model_budgets(
 			continue;
 		if (!budget_has_amount(bound->nusd))
 			config_complain(walk->errors, list->line, list->column,
-				"entry %u of models has no amount (expected daily_usd, weekly_usd or monthly_usd)",
-				i + 1);
+				"entry %u of models has no amount (expected daily_usd, weekly_usd or monthly_usd)", i + 1);
 		for (unsigned k = 0; k < i; k++)
 			if (budget->models[k].match && strcmp(budget->models[k].match, bound->match) == 0)
 				config_complain(walk->errors, list->line, list->column,
@@ -199,7 +198,7 @@ static bool check_display_name(struct slice name)
 #define ROW_URL(n, s, m, says)                                                                                         \
 	{                                                                                                              \
 		.name = (n), .type = SCHEMA_STRING, MEMBER(s, m), .check = check_url, .expected = EXPECTED_URL,        \
-		FROM_VARIABLE(s, m##_from_variable), .meaning = (says)                                                 \
+		FROM_VARIABLE(s, m##_from_variable), .meaning = (says)                                                                                      \
 	}
 
 const char *const webhook_format_names[] = {"json", "text", "teams", NULL};
@@ -481,9 +480,8 @@ static const struct schema_field key_fields[] = {
 		PRESENT(struct key_settings, id_written),
 		.parse = parse_key_id,
 		.expected = "vk_ and 26 letters and digits, as `tollgate keys list` shows",
-		.meaning =
-			"Its id, which [keeps its spend](../keep-it-in-git.md#rename-or-move-something) under a new name. "
-			"Unset: it derives from `name` and `workspace`."},
+		.meaning = "Its id, which [keeps its spend](../keep-it-in-git.md#rename-or-move-something) under a new name. "
+			   "Unset: it derives from `name` and `workspace`."},
 	ROW_REQUIRED("name", struct key_settings, name, check_label, EXPECTED_LABEL, "Its name."),
 	ROW_NAME("workspace", struct key_settings, workspace, "default", "Its workspace."),
 	ROW_NAME("team", struct key_settings, team, NULL, "Its team, in the same workspace."),
@@ -493,8 +491,7 @@ static const struct schema_field key_fields[] = {
 		MEMBER(struct key_settings, user),
 		.check = check_label,
 		.expected = EXPECTED_LABEL,
-		.meaning =
-			"Its owner: the id of the person for whom all its calls count, whatever a header or body says."},
+		.meaning = "Its owner: the id of the person for whom all its calls count, whatever a header or body says."},
 	{.name = "environment",
 		.type = SCHEMA_STRING,
 		MEMBER(struct key_settings, environment),
@@ -641,8 +638,8 @@ static const struct schema_field connection_fields[] = {
 	ROW_CONNECTION_SECRET(session_token, "Bedrock only: the token of temporary AWS credentials."),
 	ROW_REQUIRED("name", struct connection_settings, name, check_label, EXPECTED_LABEL, "The connection's name."),
 	ROW_NAME("workspace", struct connection_settings, workspace, "default", "The workspace whose calls use it."),
-	ROW_REQUIRED(
-		"provider", struct connection_settings, provider, check_name, EXPECTED_NAME, "The provider's name."),
+	ROW_REQUIRED("provider", struct connection_settings, provider, check_name, EXPECTED_NAME,
+		"The provider's name."),
 	ROW_CHECKED("region", struct connection_settings, region, check_name, EXPECTED_NAME, NULL,
 		"Bedrock only: the AWS region, which selects the host. Unset: the provider's."),
 	ROW_CHECKED("api_version", struct connection_settings, api_version, check_name, EXPECTED_NAME, NULL,

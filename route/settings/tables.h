@@ -138,9 +138,9 @@ extern const char *const admin_role_names[], *const prompt_cache_names[];
 	ROW_USD("unbounded_reserve_usd", s, unbounded_reserve_nusd,                                                    \
 		"What a request [of unknown cost](../budgets.md#web-search), such as a web search, reserves "          \
 		"besides. 0: it is refused. Unset: the top-level `unbounded_reserve_usd`.")
-#define ROW_TPM_COUNTS_CACHED(s, m) ROW_BOOL("tpm_counts_cached", s, m, "true", "Counts prompt cache reads in `tpm`.")
-bool reserve_output_is_set(
-	const struct schema_walk *walk, const struct config_node *budget, uint32_t tokens, bool said);
+#define ROW_TPM_COUNTS_CACHED(s, m)                                                                                    \
+	ROW_BOOL("tpm_counts_cached", s, m, "true", "Counts prompt cache reads in `tpm`.")
+bool reserve_output_is_set(const struct schema_walk *walk, const struct config_node *budget, uint32_t tokens, bool said);
 
 void user_settings_derive(struct user_settings *users); /* `header` and `required`, from what was written */
 

@@ -267,8 +267,8 @@ int main(void)
 		CONTRACT_CASE(opens_again_after_its_next_log_could_not_be_made),
 		CONTRACT_CASE(demands_unsynced_writes_only_until_the_next_boot),
 		CONTRACT_CASE(gives_space_back_without_waiting_for_a_flush),
-		CONTRACT_CASE(misses_a_flush_that_the_manifest_has_lost), CONTRACT_CASE(flushes_all_families_together),
-		CONTRACT_CASE(keeps_its_tables_without_current_and_mark),
+		CONTRACT_CASE(misses_a_flush_that_the_manifest_has_lost),
+		CONTRACT_CASE(flushes_all_families_together), CONTRACT_CASE(keeps_its_tables_without_current_and_mark),
 		CONTRACT_CASE(compacts_beside_its_writer_until_it_closes), CONTRACT_CASES};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

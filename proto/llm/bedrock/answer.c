@@ -240,8 +240,7 @@ static void tell_in_text(struct chat_reader *reader, struct chat_sink *sink, str
 	sink->event(sink, &event);
 }
 
-static int tell_citation(
-	struct chat_reader *reader, const struct json_parser *p, json_ref value, struct chat_sink *sink)
+static int tell_citation(struct chat_reader *reader, const struct json_parser *p, json_ref value, struct chat_sink *sink)
 {
 	struct chat_citation citation;
 	int found = value == JSON_NONE ? 0 : read_citation(p, value, reader->arena, &citation);

@@ -44,9 +44,9 @@ enum chat_need {
 	CHAT_OWN_TOOLS = 1 << 10, /* tools that the provider itself runs, custom tools, deprecated functions */
 	CHAT_OWN_PARTS = 1 << 11, /* parts of a message that the form does not know, files by id */
 	CHAT_AUDIO_OUTPUT = 1 << 12,
-	CHAT_OWN_OPTIONS = 1 << 13,  /* web search, moderation, containers ... */
+	CHAT_OWN_OPTIONS = 1 << 13, /* web search, moderation, containers ... */
 	CHAT_IMAGE_OUTPUT = 1 << 14, /* no dialect has it by itself: see makes_images in model_traits.h */
-	CHAT_FILE_URLS = 1 << 15,    /* a document or sound that the provider fetches */
+	CHAT_FILE_URLS = 1 << 15, /* a document or sound that the provider fetches */
 	CHAT_WEB_SEARCH = 1 << 16,
 	CHAT_SEARCH_OPTIONS = 1 << 17, /* a web search that is limited by domain, or offered beside functions */
 	CHAT_NEEDS = 18,
@@ -73,8 +73,8 @@ struct chat_tool {
 	json_ref parameters_value;             /* in the view; 0: they are not there */
 	const struct chat_tool_origin *origin; /* NULL: a plain function */
 	enum chat_tool_offer offer;
-	struct slice strict;        /* JSON true or false; NULL data: not said */
-	struct slice cache_control; /* JSON */
+	struct slice strict;                   /* JSON true or false; NULL data: not said */
+	struct slice cache_control;            /* JSON */
 };
 
 /* A web search that the provider runs. The slices are JSON; NULL data: not said, or an empty list. */
@@ -109,15 +109,15 @@ struct chat_thinking {
 struct chat {
 	struct arena *arena;
 	const char *provider; /* of an answer's parts, as in struct chat_reader */
-	int err;              /* -ENOMEM, -E2BIG: what was added since is missing */
-	unsigned part_count;  /* of CHAT_PARTS_MAX */
+	int err;             /* -ENOMEM, -E2BIG: what was added since is missing */
+	unsigned part_count; /* of CHAT_PARTS_MAX */
 	struct chat_message *messages, *last_message;
 	struct chat_tool *tools, *last_tool;
 	struct chat_search_tool *search; /* NULL: none is offered */
 	enum chat_choice choice;
 	struct slice choice_name;
 	json_ref allowed_tools; /* OpenAI's list of the only tools that may be called; 0: all may */
-	int parallel_tools;     /* -1: not said */
+	int parallel_tools; /* -1: not said */
 	enum chat_format format;
 	struct slice schema_name, schema_description, schema, schema_strict; /* schema, strict: JSON */
 	json_ref schema_value;
@@ -143,9 +143,9 @@ struct chat {
 	bool prefix;             /* Mistral's mark on the last message: the answer repeats and continues it */
 	bool tools_unsettled;    /* some are deferred, or may be there twice: see deferred.h */
 	bool only_dropped_tools; /* it offers tools, but only such as its own API's provider runs or defines */
-	bool compacts;           /* it asks for a summary of itself, which the client gets as a compaction item */
-	struct slice echo;       /* JSON members of the request that its answers repeat, in the arena */
-	uint32_t needs;          /* enum chat_need */
+	bool compacts;      /* it asks for a summary of itself, which the client gets as a compaction item */
+	struct slice echo;  /* JSON members of the request that its answers repeat, in the arena */
+	uint32_t needs;     /* enum chat_need */
 	struct slice need_params[CHAT_NEEDS]; /* static: the field of each */
 	unsigned dropped_count;
 	struct slice dropped[CHAT_DROPPED_MAX]; /* each once */
@@ -188,20 +188,20 @@ struct slice chat_join_dropped(struct slice list, struct slice name, struct aren
 
 /* What a request is written for. */
 struct chat_target {
-	struct slice model;          /* the provider's name of it */
-	int64_t max_tokens_default;  /* for Claude, which needs a limit */
-	bool keeps_no_limit;         /* that is a mere guess, or the operator's defaults have a limit */
-	bool keeps_no_effort;        /* the operator's defaults say how much the model reasons */
-	bool sampling, reasoning;    /* the model takes such fields */
-	bool max_completion_tokens;  /* the name that the limit has there */
-	bool one_limit_name;         /* the other name is refused or ignored */
-	bool old_version;            /* of the API: it knows no effort or cache fields */
+	struct slice model; /* the provider's name of it */
+	int64_t max_tokens_default; /* for Claude, which needs a limit */
+	bool keeps_no_limit;        /* that is a mere guess, or the operator's defaults have a limit */
+	bool keeps_no_effort;       /* the operator's defaults say how much the model reasons */
+	bool sampling, reasoning;   /* the model takes such fields */
+	bool max_completion_tokens; /* the name that the limit has there */
+	bool one_limit_name;        /* the other name is refused or ignored */
+	bool old_version;           /* of the API: it knows no effort or cache fields */
 	bool without_stream_options; /* the provider refuses them */
 	bool streams_arguments;      /* Converse is asked for a tool's arguments as Claude writes them */
-	bool without_call_ids;       /* a result answers the call at its position */
-	bool needs_media_types;      /* also of what a URL names */
-	struct slice body_version;   /* Claude's anthropic_version, in place of the model; NULL data: a header has it */
-	uint32_t lacks_formats;      /* CHAT_JSON_OBJECT, CHAT_JSON_SCHEMA: a forced tool stands in */
+	bool without_call_ids; /* a result answers the call at its position */
+	bool needs_media_types; /* also of what a URL names */
+	struct slice body_version; /* Claude's anthropic_version, in place of the model; NULL data: a header has it */
+	uint32_t lacks_formats;     /* CHAT_JSON_OBJECT, CHAT_JSON_SCHEMA: a forced tool stands in */
 	struct model_traits traits;
 };
 

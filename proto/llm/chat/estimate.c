@@ -265,8 +265,8 @@ struct walk {
 /* Members of a request's root that the model reads: those of the conversation, and those that describe tools. */
 static void enter(struct walk *w, struct slice key)
 {
-	static const struct slice said[] = {{"messages", 8}, {"system", 6}, {"input", 5}, {"instructions", 12},
-		{"prompt", 6}, {"contents", 8}, {"systemInstruction", 17}};
+	static const struct slice said[] = {
+		{"messages", 8}, {"system", 6}, {"input", 5}, {"instructions", 12}, {"prompt", 6}, {"contents", 8}, {"systemInstruction", 17}};
 	static const struct slice described[] = {
 		{"tools", 5}, {"functions", 9}, {"response_format", 15}, {"text", 4}, {"output_config", 13}};
 

@@ -27,8 +27,7 @@ static json_ref nested_or_flat(const struct json_parser *p, json_ref holder, str
 /* A client's tool as Messages or the Responses API has it. */
 static bool is_flat_tool(const struct json_parser *p, json_ref tool)
 {
-	return json_member(p, tool, SLICE("function")) == JSON_NONE &&
-	       json_member(p, tool, SLICE("name")) != JSON_NONE &&
+	return json_member(p, tool, SLICE("function")) == JSON_NONE && json_member(p, tool, SLICE("name")) != JSON_NONE &&
 	       (chat_is_type(p, tool, "function") || chat_is_type(p, tool, "custom") ||
 		       json_member(p, tool, SLICE("input_schema")) != JSON_NONE);
 }
@@ -108,8 +107,7 @@ int chat_openai_read_choice(struct chat_reading *r, json_ref value)
 		chat->choice = CHAT_CHOICE_AUTO;
 	} else if (slice_equal(word, SLICE("none"))) {
 		chat->choice = CHAT_CHOICE_NONE;
-	} else if (slice_equal(word, SLICE("required")) ||
-		   slice_equal(word, SLICE("any"))) { /* Mistral's, Anthropic's */
+	} else if (slice_equal(word, SLICE("required")) || slice_equal(word, SLICE("any"))) { /* Mistral's, Anthropic's */
 		chat->choice = CHAT_CHOICE_REQUIRED;
 	} else if (is_function(r->p, value) || custom || chat_is_type(r->p, value, "tool")) {
 		json_ref tool = nested_or_flat(r->p, value, custom ? SLICE("custom") : SLICE("function"));
@@ -221,13 +219,11 @@ static int read_budget(struct chat_reading *r, json_ref value)
 	int64_t tokens;
 
 	if (!json_integer(r->p, value, &tokens))
-		return chat_read_refuse(
-			r, CHAT_MISTYPED, SLICE("The budget of thinking has to be an integer."), r->field);
+		return chat_read_refuse(r, CHAT_MISTYPED, SLICE("The budget of thinking has to be an integer."), r->field);
 	r->chat->effort = tokens > 0 ? chat_budget_effort(tokens) : tokens ? SLICE("medium") : SLICE("none");
 	if (tokens <= 0)
 		return 0;
-	json = arena_format(
-		r->chat->arena, SLICE_NONE, "{\"type\":\"enabled\",\"budget_tokens\":%lld}", (long long)tokens);
+	json = arena_format(r->chat->arena, SLICE_NONE, "{\"type\":\"enabled\",\"budget_tokens\":%lld}", (long long)tokens);
 	r->chat->thinking = (struct chat_thinking){json, CHAT_THINKS_BY_BUDGET, tokens, .implies_effort = true};
 	return json.data ? 0 : -ENOMEM;
 }

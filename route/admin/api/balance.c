@@ -136,8 +136,8 @@ static bool read_idempotency_key(struct request *request, struct slice *referenc
 		return true;
 	text_literal(&hashed, "sha256:");
 	text_hex(&hashed, hash.bytes, sizeof(hash.bytes));
-	*reference = arena_copy(&request->arena,
-		key.size <= LEDGER_REFERENCE_BYTES_MAX && check_label(key) ? key : text_slice(&hashed));
+	*reference = arena_copy(
+		&request->arena, key.size <= LEDGER_REFERENCE_BYTES_MAX && check_label(key) ? key : text_slice(&hashed));
 	if (!reference->data)
 		request_refuse_memory(request);
 	return reference->data;

@@ -134,8 +134,7 @@ void tenancy_print_tenant(const struct tenancy *tenancy, enum tenant_kind kind, 
 	tenant_give(&whole);
 }
 
-static void print_item(
-	const struct tenancy *tenancy, const struct tenancy_ask *ask, const void *item, struct text *text)
+static void print_item(const struct tenancy *tenancy, const struct tenancy_ask *ask, const void *item, struct text *text)
 {
 	enum tenant_kind kind = ask->kind;
 	size_t from = text->size;
@@ -167,8 +166,8 @@ struct list_query {
 	const struct tenancy_ask *ask;
 	enum tenant_kind kind;
 	struct slice workspace, team, status, project_kind, cursor; /* NULL data: any */
-	char search[SEARCH_BYTES_MAX + 1];                          /* empty: any */
-	char user[SEARCH_BYTES_MAX + 1];                            /* likewise */
+	char search[SEARCH_BYTES_MAX + 1];                         /* empty: any */
+	char user[SEARCH_BYTES_MAX + 1];                           /* likewise */
 	struct slice searched; /* the last id of a page that ended before it was full; NULL data: none */
 	unsigned limit;
 	const void *items[LIST_MAX + 1]; /* one beyond the page tells that there are more */
@@ -185,7 +184,8 @@ static bool has_text(const struct key_settings *key, const char *text)
 	const char *prefix = container_of(key, struct tenant, item.key)->meta.secret_prefix;
 
 	return !text[0] || strcasestr(key->name, text) || (key->user && strcasestr(key->user, text)) ||
-	       !strncasecmp(key->id, text, strlen(text)) || (prefix && !strncmp(prefix, text, strlen(text)));
+	       !strncasecmp(key->id, text, strlen(text)) ||
+	       (prefix && !strncmp(prefix, text, strlen(text)));
 }
 
 static bool matches(const struct tenancy *tenancy, const struct list_query *query, const void *item)

@@ -395,8 +395,7 @@ static bool check_failover(
 		const char *entry = endpoint->failover.list[i];
 
 		if (!failover_is_configured(draft_settings(d), entry) && !has_failover(before, endpoint->slug, entry))
-			return draft_refuse(d, 400, SLICE("invalid_value"),
-				d->ask->part.size ? "failover" : "endpoints",
+			return draft_refuse(d, 400, SLICE("invalid_value"), d->ask->part.size ? "failover" : "endpoints",
 				"failover: the model of \"%s\" is not configured (expected the upstream_model of a "
 				"configured model at that provider)",
 				entry);
@@ -439,8 +438,7 @@ static bool check_project(struct draft *d, const struct tenant *tenant, const st
 			return draft_refuse(d, 400, SLICE("invalid_value"), one ? complaint.member : "endpoints",
 				"%s: %s", complaint.member, complaint.message);
 	for (unsigned i = 0; i < project->endpoint_count; i++)
-		if (!check_failover(d, &project->endpoints[i], before) ||
-			!check_hooks(d, &project->endpoints[i].guardrails))
+		if (!check_failover(d, &project->endpoints[i], before) || !check_hooks(d, &project->endpoints[i].guardrails))
 			return false;
 	if (tenant_row_bytes(tenant) <= TENANT_BYTES_MAX)
 		return true;

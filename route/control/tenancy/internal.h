@@ -112,7 +112,7 @@ struct tenancy {
 	void (*after_pruning)(struct tenancy *tenancy);
 	struct tenancy_retention retention;
 	struct tenancy_sweep sweep;
-	atomic_uint unsettled; /* reloads and jobs that were begun; their senders count up */
+	atomic_uint unsettled;                 /* reloads and jobs that were begun; their senders count up */
 	atomic_uint shards_started;
 	bool running;
 	struct ulid last_id; /* of a tenant or an audit record, which are listed by their ids */

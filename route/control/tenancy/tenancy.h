@@ -115,14 +115,13 @@ enum tenancy_verb {
 
 enum { TENANCY_MESSAGE_BYTES = 512, TENANCY_PARAM_BYTES = 160, TENANCY_ADDRESS_BYTES = 64 };
 
-#define TENANCY_ACTOR_ENDED                                                                                            \
-	"This request's credential was deleted or changed while it was under way. Nothing was changed."
+#define TENANCY_ACTOR_ENDED "This request's credential was deleted or changed while it was under way. Nothing was changed."
 
 struct tenancy_actor { /* who asks; NULL data: the master key */
 	struct slice id, name;
-	bool anonymous;    /* its authentication failed */
-	bool is_person;    /* `id` is the end user whom a token names */
-	bool is_token;     /* `id` is that of an admin token which this node has let in */
+	bool anonymous; /* its authentication failed */
+	bool is_person; /* `id` is the end user whom a token names */
+	bool is_token;  /* `id` is that of an admin token which this node has let in */
 	bool without_role; /* a person who manages their own keys */
 	enum admin_role role;
 	const struct bounds *bounds;
@@ -181,8 +180,7 @@ struct tenancy_ask {
 	struct tenancy_note note; /* of TENANCY_NOTE, which is answered without a body: status 200, or why not */
 	/*
 	 * For a change that depends on what it changes; NULL: none. It runs on the tenancy's thread just before the
-	 * change, maybe more than once, and sets `body` and `note`, which is stored in the same batch. False: it
-	 * refused.
+	 * change, maybe more than once, and sets `body` and `note`, which is stored in the same batch. False: it refused.
 	 */
 	bool (*compose)(struct tenancy_ask *ask, struct settings_ref *current);
 	void *context;

@@ -234,11 +234,11 @@ struct tenant *tenant_read(enum tenant_kind kind, const struct config_node *tree
 	return tenant_read_change(kind, tree, document, NULL);
 }
 
-struct tenant *tenant_read_change(enum tenant_kind kind, const struct config_node *tree, struct json_config *document,
-	const struct tenant *before)
+struct tenant *tenant_read_change(
+	enum tenant_kind kind, const struct config_node *tree, struct json_config *document, const struct tenant *before)
 {
-	return read_settings(kind, tree,
-		(struct outdated_reading){.document = document, .before = before ? before->outdated : NULL});
+	return read_settings(
+		kind, tree, (struct outdated_reading){.document = document, .before = before ? before->outdated : NULL});
 }
 
 const struct guardrails *tenant_guardrails(const struct tenant *tenant, unsigned index)

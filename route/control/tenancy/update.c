@@ -113,8 +113,8 @@ static bool prepare_new(struct draft *d, struct tenant *tenant, const struct con
 	if (!draft_check(d, tenant, NULL))
 		return false;
 	if (d->tenancy->tables.of[tenant->kind].count >= most)
-		return draft_refuse(d, 409, SLICE("too_many"), NULL, "There are already %u %ss, which is the limit.",
-			most, d->shape->name);
+		return draft_refuse(d, 409, SLICE("too_many"), NULL,
+			"There are already %u %ss, which is the limit.", most, d->shape->name);
 	touch(d, tenant, NULL);
 	note_weight(d, tenant, NULL);
 	if (tenant->kind == TENANT_KEY && d->ask->actor.is_person) {
@@ -258,8 +258,7 @@ static bool take_previous_secret(struct draft *d, struct config_node *patch)
 
 static bool update_stored(struct draft *d, const void *item, struct tenant *before, struct config_node *patch)
 {
-	/* A workspace may keep a longer retention than its row has, and a change of something else must not end that.
-	 */
+	/* A workspace may keep a longer retention than its row has, and a change of something else must not end that. */
 	const void *stored_item = before && before->kind != TENANT_WORKSPACE ? (const void *)&before->item : item;
 	struct key_settings key;
 	struct config_node *tree;
@@ -363,7 +362,7 @@ bool draft_remove(struct draft *d, const void *item, struct tenant *before)
 		return refuse_declared(d);
 	if ((d->ask->kind == TENANT_TEAM || d->ask->kind == TENANT_WORKSPACE) && draft_is_used(d, before->id))
 		return false;
-	if (d->ask->kind == TENANT_WORKSPACE && !draft_may_delete_workspace(d, before->id))
+	if (d->ask->kind == TENANT_WORKSPACE &&  !draft_may_delete_workspace(d, before->id))
 		return false;
 	return draft_commit(d, "delete", 200, before, item, NULL);
 }
@@ -467,8 +466,7 @@ static bool work(struct draft *d)
 	}
 	if (!draft_may_change(d, item) || refuse_if_derived(d, item))
 		return false;
-	if (stored && (ask->verb != TENANCY_REMOVE || ask->part.data) &&
-		!draft_knows_settings(d, &stored->meta.unknown))
+	if (stored && (ask->verb != TENANCY_REMOVE || ask->part.data) && !draft_knows_settings(d, &stored->meta.unknown))
 		return false;
 	if (ask->part.data)
 		return change_endpoint(d, item, stored);

@@ -46,8 +46,8 @@ static int64_t scope_spend_nusd(
 	LOCAL_TEXT(name, NAME_BYTES_MAX);
 
 	assert(kind->counter);
-	return store_spend_nusd(b->store, kind->counter, scope_counter_name(kind, b->key->workspace, id, &name),
-		SLICE(""), from_day, day);
+	return store_spend_nusd(
+		b->store, kind->counter, scope_counter_name(kind, b->key->workspace, id, &name), SLICE(""), from_day, day);
 }
 
 static int64_t account_spend_nusd(const struct limit_binding *b, uint64_t name, uint32_t from_day, uint32_t day)
@@ -119,8 +119,8 @@ int64_t limit_unmarked_nusd(
 bool limit_has_unmarked_spend(const struct limit_binding *b, const struct limit_entry *entry, enum budget_place place,
 	uint32_t from_day, uint32_t day)
 {
-	return scope_spend_nusd(b, place == BUDGET_USER ? BUDGET_WORKSPACE : place, limit_entry_id(entry), from_day,
-		       day) > account_spend_nusd(b, entry->hash, from_day, day);
+	return scope_spend_nusd(b, place == BUDGET_USER ? BUDGET_WORKSPACE : place, limit_entry_id(entry), from_day, day) >
+	       account_spend_nusd(b, entry->hash, from_day, day);
 }
 
 struct budget_meter *limit_meter_make(struct limit_book *book, uint64_t name, enum account_state *found)
@@ -147,8 +147,7 @@ static struct reservation *slot_of(const struct limit_binding *b, const struct b
 }
 
 /* What calls had reserved that an earlier process did not bring to an end. Those of a retired one still go on. */
-void limit_meter_keep(
-	const struct limit_binding *b, struct budget_meter *meter, enum account_state found, uint32_t moment)
+void limit_meter_keep(const struct limit_binding *b, struct budget_meter *meter, enum account_state found, uint32_t moment)
 {
 	struct reservation *kept = slot_of(b, meter, moment);
 	enum interims_left left = store_interims_left(b->store);
@@ -198,8 +197,8 @@ static void begin_marking(const struct limit_binding *b, struct limit_entry *ent
 	meter->is_first = true;
 }
 
-static bool make_budget(const struct limit_binding *b, struct limit_entry *entry, const budget_calendar_slot *calendar,
-	const char *match, bool is_kept)
+static bool make_budget(
+	const struct limit_binding *b, struct limit_entry *entry, const budget_calendar_slot *calendar, const char *match, bool is_kept)
 {
 	enum account_state found = ACCOUNT_STALE;
 	struct budget_meter *meter = user_leftover_take(b->book, entry->hash);

@@ -129,8 +129,7 @@ static void refuse_over_budget(struct limit_request *request, struct limit_shard
 	if (request->ask.price_count)
 		hold_against(request, &request->ask.prices[0]);
 	for (unsigned i = 0; answer->budget.reserved_nusd > 0 && i < request->ask.price_count; i++)
-		answer->budget.is_passing |=
-			request->ask.prices[i].nusd <= budget_refusal_unspent_nusd(&answer->budget);
+		answer->budget.is_passing |= request->ask.prices[i].nusd <= budget_refusal_unspent_nusd(&answer->budget);
 	answer->budget.is_for_unaccounted = is_kept_out_by_unaccounted(&answer->budget, request->ask.nusd);
 	if (CONFIG(CLUSTER) && owner->clustered)
 		limit_rights_refused(&request->rights, request->subject, &answer->budget, request->ask.nusd);
@@ -442,13 +441,11 @@ static void settle_money(
 	const struct budget_scope *balance = &subject->budgets[subject->budget_count];
 
 	assert(!back->allowance || back->free_used_tokens <= back->free_reserved_tokens);
-	budget_settle(
-		subject->budgets, subject->budget_count, back->budget_moment, back->reserved_nusd, back->used_nusd);
+	budget_settle(subject->budgets, subject->budget_count, back->budget_moment, back->reserved_nusd, back->used_nusd);
 	if (back->hosted && subject->has_balance)
 		budget_settle(balance, 1, back->budget_moment, back->balance_reserved_nusd, back->balance_used_nusd);
 	if (back->allowance)
-		allowance_settle(
-			back->allowance, back->budget_moment, back->free_reserved_tokens, back->free_used_tokens);
+		allowance_settle(back->allowance, back->budget_moment, back->free_reserved_tokens, back->free_used_tokens);
 	if ((back->used_nusd || back->balance_used_nusd) && !owner->clustered)
 		owner->hooks->budgets_changed(owner, subject, back->budget_moment, NULL);
 	if (CONFIG(CLUSTER) && subject->unclaimed_user)

@@ -38,10 +38,10 @@ struct limit_subject {
 	bool has_budget;          /* some account is limited: what has no bound or no price is refused */
 	int64_t per_request_nusd; /* the least of all; -1: none */
 	enum budget_place per_request_place;
-	uint32_t reserve_output_tokens;      /* 0: nobody has set it */
-	int64_t unbounded_reserve_nusd;      /* the largest of all; 0: nobody has set it */
+	uint32_t reserve_output_tokens; /* 0: nobody has set it */
+	int64_t unbounded_reserve_nusd; /* the largest of all; 0: nobody has set it */
 	uint8_t reserve_unset, reserve_zero; /* a bit for each place with a budget that has not set it, or has 0 */
-	const struct key_settings *key;      /* without an id where keys share the subject */
+	const struct key_settings *key;                 /* without an id where keys share the subject */
 	const struct workspace_settings *workspace;     /* NULL: unknown */
 	struct budget_scope budgets[LIMIT_BUDGETS_MAX]; /* behind those that are counted, the balance */
 	bool has_balance;
@@ -55,7 +55,7 @@ struct limit_subject {
 	/* The budgets of its workspace's tags, in the settings' order, and which of them hold all its requests. */
 	const struct limit_subject *tags;
 	uint32_t own_tags;
-	bool bounds_models;                 /* some of its budgets do */
+	bool bounds_models; /* some of its budgets do */
 	struct limit_entry *unclaimed_user; /* whose spend a cluster has to be told of (user_spend.h); NULL: none */
 };
 
@@ -180,8 +180,7 @@ static inline void limit_request_clear(struct limit_request *request)
 	request->asked = request->admitted = request->leased = request->has_left = false;
 }
 
-/* `address` says whose (an id of route/control/access/lockout.h) when the subject is that of addresses, else it is 0.
- */
+/* `address` says whose (an id of route/control/access/lockout.h) when the subject is that of addresses, else it is 0. */
 void limit_request_init(struct limit_request *request, struct limit_shard *shard, const struct limit_subject *subject,
 	uint64_t address);
 
@@ -230,12 +229,12 @@ struct limit_extension {
 	int64_t price_nusd;                /* `nusd` with its free part */
 	/* Less than all is welcome too: what is left, which pays for as large a part of the tokens. */
 	bool flexible;
-	bool has_token_limit;    /* the request's own; it then gets all free tokens that it wants, if they fit */
-	struct lone_claim *lone; /* NULL: it may not run alone. Never with `flexible`, a balance or free tokens */
-	bool takes_what_is_near; /* less is also welcome where the rest stays out of reach; `refusal` then says so */
-	uint8_t lowered_count;   /* the owner's: how often the cluster has offered less */
-	int64_t reachable_nusd;  /* such an offer lowers it to what the request could hold if it were alone */
-	uint64_t priced_tokens;  /* the owner's: what price_nusd pays for; nano-USD if nothing is free */
+	bool has_token_limit;       /* the request's own; it then gets all free tokens that it wants, if they fit */
+	struct lone_claim *lone;    /* NULL: it may not run alone. Never with `flexible`, a balance or free tokens */
+	bool takes_what_is_near;    /* less is also welcome where the rest stays out of reach; `refusal` then says so */
+	uint8_t lowered_count;      /* the owner's: how often the cluster has offered less */
+	int64_t reachable_nusd;     /* such an offer lowers it to what the request could hold if it were alone */
+	uint64_t priced_tokens;          /* the owner's: what price_nusd pays for; nano-USD if nothing is free */
 	void (*decided)(struct limit_extension *extension);  /* when start() returned 0 */
 	void (*returned)(struct limit_extension *extension); /* when give_back() returned 0 */
 	struct limit_rights rights;
@@ -244,8 +243,8 @@ struct limit_extension {
 /* What a subject's workspace has free of a model in a month; NULL: nothing. */
 const struct allowance *limit_allowance_of(const struct limit_subject *subject, const struct model_settings *model);
 
-/* All but message and granted is set; the amounts come back as granted. 1: ->granted says; 0: decided() follows. What
- * is granted belongs to the request's reservation from then on, or is given back. */
+/* All but message and granted is set; the amounts come back as granted. 1: ->granted says; 0: decided() follows. What is granted belongs to the request's
+ * reservation from then on, or is given back. */
 int limit_extension_start(struct limit_extension *extension);
 int limit_extension_give_back(struct limit_extension *extension); /* 1: done; 0: returned() follows */
 

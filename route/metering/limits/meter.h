@@ -53,14 +53,14 @@ struct limit_price {
 };
 
 struct limit_ask {
-	uint64_t tokens;         /* reserved for this request */
-	uint32_t lease;          /* how many requests like it the asker would like to admit by itself */
-	int64_t nusd;            /* what it costs at most; the first price, then the one that was chosen */
-	uint32_t moment;         /* budget_moment(): in whose windows it is held against budgets */
-	bool hosted;             /* and against the workspace's balance; likewise */
-	bool may_wait;           /* the asker counts a refusal by a limit, once it is final */
+	uint64_t tokens; /* reserved for this request */
+	uint32_t lease;  /* how many requests like it the asker would like to admit by itself */
+	int64_t nusd;    /* what it costs at most; the first price, then the one that was chosen */
+	uint32_t moment; /* budget_moment(): in whose windows it is held against budgets */
+	bool hosted;     /* and against the workspace's balance; likewise */
+	bool may_wait;   /* the asker counts a refusal by a limit, once it is final */
 	bool may_wait_for_money; /* likewise one for money */
-	int64_t unhosted_nusd;   /* the part of `nusd` that the balance does not hold */
+	int64_t unhosted_nusd; /* the part of `nusd` that the balance does not hold */
 	/* Of its candidates, in the order of trying: the first that fits is reserved. 0: nothing costs anything. */
 	unsigned price_count;
 	const struct limit_price *prices;  /* good until the answer is there */
@@ -125,7 +125,7 @@ struct limit_return {
 	bool ended;                        /* one request in flight less */
 	int64_t reserved_nusd;             /* not reserved any more */
 	int64_t used_nusd;                 /* spent, whatever had been reserved */
-	uint32_t budget_moment;            /* ask.moment */
+	uint32_t budget_moment;               /* ask.moment */
 	bool hosted;                       /* ask.hosted */
 	int64_t balance_reserved_nusd;     /* of reserved_nusd, what the balance held */
 	int64_t balance_used_nusd;         /* of used_nusd, what the balance pays */

@@ -157,8 +157,7 @@ static void shrink(struct limit_extension *extension)
 	extension->granted = false;
 	budget_settle(subject->budgets, subject->budget_count, extension->moment, extension->nusd, 0);
 	if (subject->has_balance)
-		budget_settle(
-			&subject->budgets[subject->budget_count], 1, extension->moment, extension->balance_nusd, 0);
+		budget_settle(&subject->budgets[subject->budget_count], 1, extension->moment, extension->balance_nusd, 0);
 	if (extension->allowance)
 		allowance_settle(extension->allowance, extension->moment, extension->allowance_tokens, 0);
 }

@@ -117,8 +117,8 @@ static bool balance_fits(const struct budget_scope *scope, int64_t nusd, struct 
 
 /* ---- the decision over all scopes ---- */
 
-bool budget_fits(const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd,
-	struct budget_refusal *refusal)
+bool budget_fits(
+	const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd, struct budget_refusal *refusal)
 {
 	for (unsigned i = 0; i < count; i++) {
 		if (scopes[i].balance && !balance_fits(&scopes[i], nusd, refusal))
@@ -168,8 +168,7 @@ bool budget_reserve(const struct budget_scope *scopes, unsigned count, uint32_t 
 			int64_t limit = scopes[i].limits_nusd[window];
 
 			add_to(&account->reserved_nusd, nusd);
-			within &= limit < 0 ||
-				  taken_in(account) <= budget_ceiling_nusd(&scopes[i], window, account->period);
+			within &= limit < 0 || taken_in(account) <= budget_ceiling_nusd(&scopes[i], window, account->period);
 		}
 		if (balance)
 			keep_balance(&scopes[i]);
@@ -180,8 +179,8 @@ bool budget_reserve(const struct budget_scope *scopes, unsigned count, uint32_t 
 }
 
 /* Each process adds before it looks, so of two that race at least one sees both amounts. */
-bool budget_claim(const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd,
-	struct budget_refusal *refusal)
+bool budget_claim(
+	const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd, struct budget_refusal *refusal)
 {
 	if (budget_reserve(scopes, count, moment, nusd) || nusd == 0)
 		return true;

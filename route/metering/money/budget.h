@@ -2,8 +2,7 @@
  * Budgets: what a key, a team and a workspace may spend in a day, week (from Monday) and month. Before a call its
  * price is reserved in all accounts at once, or in none; afterwards what it came to takes the reservation's place,
  * so that calls that run at the same time never overspend together. Pure; of a process only one shard, the scope's
- * owner, touches its accounts. Amounts are atomic because retired processes share them
- * (route/metering/limits/accounts.h).
+ * owner, touches its accounts. Amounts are atomic because retired processes share them (route/metering/limits/accounts.h).
  *
  * A request belongs to the day in which it was received, as its receipt does, so that what was spent is the sum of the
  * receipts of a window, whenever it is asked.
@@ -46,7 +45,7 @@ struct budget_accounts { /* zeroed: nothing was spent */
 	_Atomic uint16_t forgiven_period[BUDGET_WINDOWS];
 };
 
-struct budget_calendar;                                               /* calendar.h */
+struct budget_calendar; /* calendar.h */
 typedef _Atomic(const struct budget_calendar *) budget_calendar_slot; /* holds NULL for UTC */
 
 /* For the alerts about a user's budget: the team and the user's name, as the latest call had them. Either may be "". */
@@ -61,11 +60,11 @@ struct latest_caller {
 
 struct budget_meter {
 	struct budget_accounts *accounts;
-	struct reservation *_Atomic kept;    /* what is reserved, where a death does not lose it; NULL: nowhere */
-	_Atomic int64_t stored_nusd[2];      /* by the day's parity: what a death does not lose (budget_spare()) */
-	const char *id;                      /* of its scope; empty for a workspace */
-	struct budget_meter *_Atomic bounds; /* the next in the list of its scope's bounds by model, which only grows */
-	const char *match;                   /* the models that it counts; NULL: all */
+	struct reservation *_Atomic kept;      /* what is reserved, where a death does not lose it; NULL: nowhere */
+	_Atomic int64_t stored_nusd[2];        /* by the day's parity: what a death does not lose (budget_spare()) */
+	const char *id;                        /* of its scope; empty for a workspace */
+	struct budget_meter *_Atomic bounds;   /* the next in the list of its scope's bounds by model, which only grows */
+	const char *match;                     /* the models that it counts; NULL: all */
 	const budget_calendar_slot *calendar;  /* NULL: UTC */
 	const struct escrow_share *shares;     /* in the order of accounts->of; NULL: there is no cluster */
 	int64_t notified_nusd[BUDGET_WINDOWS]; /* the limits of which the cluster was told last */
@@ -75,8 +74,7 @@ struct budget_meter {
 	_Atomic int64_t released_nusd[BUDGET_WINDOWS];
 	_Atomic uint16_t released_period[BUDGET_WINDOWS];
 	atomic_bool is_first; /* receipts name its account, to tell them from earlier calls' (limits/recount.h) */
-	int64_t held_nusd,
-		told_nusd; /* on the owner shard: the sum of its holds, and what the cluster was told of it */
+	int64_t held_nusd, told_nusd; /* on the owner shard: the sum of its holds, and what the cluster was told of it */
 	/* For route/metering/limits: the list of the meters that may have unaccounted money. */
 	atomic_bool watched;
 	enum budget_place place;
@@ -105,9 +103,9 @@ struct budget_scope {
 	struct budget_meter *meter;
 	int64_t limits_nusd[BUDGET_WINDOWS]; /* -1: none; counted all the same */
 	enum budget_place place;
-	const char *name;                       /* of a user, or a tag's "name=value"; for as long as the meter lives */
-	struct balance_meter *balance;          /* of BUDGET_BALANCE, instead of a meter and its limits */
-	struct reservation *kept;               /* the balance's, as a meter has one */
+	const char *name;              /* of a user, or a tag's "name=value"; for as long as the meter lives */
+	struct balance_meter *balance; /* of BUDGET_BALANCE, instead of a meter and its limits */
+	struct reservation *kept;      /* the balance's, as a meter has one */
 	const struct budget_settings *settings; /* for its bounds by model; NULL: it has none */
 };
 
@@ -211,9 +209,9 @@ struct budget_refusal {
 	const struct budget_meter *meter; /* NULL: of a balance */
 	const char *name;                 /* its scope's */
 	enum budget_cause cause;
-	int64_t forgiven_nusd;   /* a part of both limit_nusd and used_nusd; released money counts as used */
-	int64_t batches_nusd;    /* the part of reserved_nusd that a cluster's batches are known to hold */
-	bool is_passing;         /* only reservations keep the call out of this account */
+	int64_t forgiven_nusd; /* a part of both limit_nusd and used_nusd; released money counts as used */
+	int64_t batches_nusd;  /* the part of reserved_nusd that a cluster's batches are known to hold */
+	bool is_passing;       /* only reservations keep the call out of this account */
 	bool is_for_unaccounted; /* the call would fit but for the unaccounted money */
 };
 
@@ -231,8 +229,8 @@ static inline bool budget_refusal_is_alarming(const struct budget_refusal *refus
 }
 
 /* Whether so much more fits into every account; else *refusal. Changes nothing. */
-bool budget_fits(const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd,
-	struct budget_refusal *refusal);
+bool budget_fits(
+	const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd, struct budget_refusal *refusal);
 
 /* Empties the limited accounts whose window is new. For the owner shard, before another thread reads them. */
 void budget_begin_periods(const struct budget_scope *scopes, unsigned count, uint32_t moment);
@@ -241,8 +239,8 @@ void budget_begin_periods(const struct budget_scope *scopes, unsigned count, uin
 bool budget_reserve(const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd);
 
 /* Reserves what budget_fits() allowed. False, with nothing reserved: another process has taken the room since. */
-bool budget_claim(const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd,
-	struct budget_refusal *refusal);
+bool budget_claim(
+	const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd, struct budget_refusal *refusal);
 
 /* Takes a reservation back, or a part of it, and books what was spent. */
 void budget_settle(

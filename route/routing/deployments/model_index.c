@@ -101,8 +101,8 @@ static bool is_callable(const struct model_index *index, const struct model_sett
 {
 	const struct deployment_settings *first = model->deployments;
 
-	return !model->from_wildcard || model_name_is_callable(&index->settings->providers[first->provider],
-						slice_of_string(first->upstream_model));
+	return !model->from_wildcard ||
+	       model_name_is_callable(&index->settings->providers[first->provider], slice_of_string(first->upstream_model));
 }
 
 /*
@@ -456,8 +456,7 @@ bool model_index_shows(
 	return lists_allow_model(index, viewer.routing, viewer.workspace, viewer.key, model);
 }
 
-static bool is_listed(
-	const struct model_index *index, struct model_index_viewer viewer, const struct model_settings *model)
+static bool is_listed(const struct model_index *index, struct model_index_viewer viewer, const struct model_settings *model)
 {
 	return !model->unlisted && model_index_shows(index, viewer, model);
 }
@@ -504,8 +503,7 @@ static void print_info(const struct model_settings *model, uint64_t wall_ns, str
 	print_known(text, "input_cost_per_token", model->price.known, price->input_pusd, per_token);
 	print_known(text, "output_cost_per_token", model->price.known, price->output_pusd, per_token);
 	print_known(text, "cache_read_input_token_cost", price->has_cached_input, price->cached_input_pusd, per_token);
-	print_known(
-		text, "cache_creation_input_token_cost", price->has_cache_write, price->cache_write_pusd, per_token);
+	print_known(text, "cache_creation_input_token_cost", price->has_cache_write, price->cache_write_pusd, per_token);
 	json_put_bool(text, "supports_function_calling", dialect_model_lists(model, "tools"));
 	json_put_bool(text, "supports_vision", dialect_model_lists(model, "vision"));
 	json_put_bool(text, "supports_reasoning", dialect_model_lists(model, "reasoning"));

@@ -72,8 +72,8 @@ __attribute__((noinline)) bool plan_passes(const struct plan_request *r, struct 
 }
 
 /* What does; `until_ns` is when to look again, 0 where nothing says so. */
-static inline enum receipt_verdict judge_state(
-	const struct plan_request *r, const struct deployment_option *option, struct deployment *d, uint64_t *until_ns)
+static inline enum receipt_verdict judge_state(const struct plan_request *r, const struct deployment_option *option,
+	struct deployment *d, uint64_t *until_ns)
 {
 	const struct deployment_state *s = &d->states[r->shard];
 	const struct credential_state *c = &d->credential_states[r->shard];
@@ -197,7 +197,7 @@ static enum receipt_verdict judge_health(struct plan *plan, const struct plan_re
 {
 	uint64_t until_ns;
 	const struct input_health health = r->facts->replayed ? recall_health(r, candidate->option, &until_ns)
-							      : read_health(r, candidate->option, &until_ns);
+							     : read_health(r, candidate->option, &until_ns);
 
 	candidate->probe_due = health.probe_due;
 	if (health.overloaded)
@@ -563,6 +563,6 @@ void plan_count_served(const struct plan *plan, const struct candidate *served, 
 {
 	for (const struct plan_down *down = plan->down; down < plan->down + plan->down_count; down++)
 		if (down->trunk != served->option->of && plan->candidates + down->place <= served)
-			recent_counts_add(&down->trunk->states[shard->index].recent, RECENT_SERVED_ELSEWHERE,
-				shard_now_ns(shard));
+			recent_counts_add(
+				&down->trunk->states[shard->index].recent, RECENT_SERVED_ELSEWHERE, shard_now_ns(shard));
 }

@@ -32,15 +32,15 @@ struct candidate {
 	const struct credential_settings *credential; /* NULL: none needed */
 	const struct dialect *dialect;
 	const struct deployment_option *option;
-	bool last_resort;    /* it would be skipped, and so it stands behind all others */
+	bool last_resort;  /* it would be skipped, and so it stands behind all others */
 	uint8_t skipped_for; /* the enum receipt_verdict of a last resort that the call has not tried yet; else 0 */
-	bool probe_due;      /* its breaker is not closed */
-	uint64_t ready_ns;   /* it must not be called earlier; 0: at once */
+	bool probe_due;    /* its breaker is not closed */
+	uint64_t ready_ns; /* it must not be called earlier; 0: at once */
 	enum second_way second_way;
-	int64_t most_nusd;       /* what a call of it costs at most; as its call finds, where that is reserved */
+	int64_t most_nusd; /* what a call of it costs at most; as its call finds, where that is reserved */
 	int64_t unreserved_nusd; /* where most_nusd is only an estimate: what the worst case adds to it */
-	uint64_t bound_tokens;   /* where most_nusd is only an estimate: the most that the prompt can have */
-	uint64_t covered_bytes;  /* of the text in its request, by most_nusd; 0: any */
+	uint64_t bound_tokens;  /* where most_nusd is only an estimate: the most that the prompt can have */
+	uint64_t covered_bytes; /* of the text in its request, by most_nusd; 0: any */
 	const struct limit_subject *subject; /* what it is held against, where its call has bounds by model */
 };
 
@@ -53,11 +53,11 @@ struct plan_request {
 	enum api api;
 	bool stream;
 	bool has_own_credential; /* otherwise credentials with `from_caller` are passed over */
-	uint64_t tokens;         /* about what it takes */
-	const char *residency;   /* NULL: anywhere */
-	const char *workspace;   /* whose own credentials go first; NULL: nobody's */
-	uint64_t caller;         /* as in struct deployment_ask */
-	uint64_t max_wait_ns;    /* for which the call would queue; 0: it does not */
+	uint64_t tokens;       /* about what it takes */
+	const char *residency; /* NULL: anywhere */
+	const char *workspace; /* whose own credentials go first; NULL: nobody's */
+	uint64_t caller;       /* as in struct deployment_ask */
+	uint64_t max_wait_ns;  /* for which the call would queue; 0: it does not */
 	/* What tells one conversation from others (route/routing/deployments/affinity.h); NULL data: nothing does. */
 	struct slice conversation;
 	/* VERDICT_CHOSEN, or why what the request holds cannot go there. May change the dialect. NULL: none. */
@@ -79,7 +79,7 @@ struct plan { /* plan_begin() empties it */
 	bool overloaded;                /* a deployment was skipped that cools down after a 503 */
 	bool lacks_token;               /* one was skipped because its credential could not be renewed */
 	bool lacks_own_credential;      /* one was passed over that the caller's own credential would have opened */
-	uint8_t resort_kind;            /* the best enum last_resort so far; `resorts` has those of this kind */
+	uint8_t resort_kind; /* the best enum last_resort so far; `resorts` has those of this kind */
 	uint8_t resort_count, down_count;
 	struct candidate candidates[PLAN_CANDIDATES_MAX];
 	struct candidate resorts[PLAN_RESORTS_MAX];
@@ -130,8 +130,7 @@ uint64_t plan_cooling_until_ns(const struct deployment *deployment, unsigned sha
 /* Whether the deployment is not closed in this way, or only for another party. */
 bool plan_passes(const struct plan_request *request, struct deployment *deployment, enum closure closure);
 
-/* Whether a call has another candidate to go to after this one. A last resort is not worth leaving a healthy one for.
- */
+/* Whether a call has another candidate to go to after this one. A last resort is not worth leaving a healthy one for. */
 static inline bool plan_has_other(const struct plan *plan, const struct candidate *candidate, unsigned next)
 {
 	return next < plan->candidate_count && (candidate->last_resort || !plan->candidates[next].last_resort);

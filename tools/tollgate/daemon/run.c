@@ -399,11 +399,9 @@ static void say_addresses(const struct run *run)
 
 	for (unsigned i = 0; i < settings->listener_count; i++) {
 		format_address(&settings->listeners[i].address, address);
-		run_say(&run->config, LOG_INFO, "tollgate: serving on %s://%s",
-			settings->listeners[i].has_tls ? "https" : "http", address);
+		run_say(&run->config, LOG_INFO, "tollgate: serving on %s://%s", settings->listeners[i].has_tls ? "https" : "http", address);
 	}
-	run_say(&run->config, LOG_INFO,
-		CONFIG(DASHBOARD) ? "tollgate: the dashboard is at %s/ui/" : "tollgate: the admin API is at %s/admin/",
+	run_say(&run->config, LOG_INFO, CONFIG(DASHBOARD) ? "tollgate: the dashboard is at %s/ui/" : "tollgate: the admin API is at %s/admin/",
 		listener_url(admin_listener(settings), url));
 }
 
@@ -468,8 +466,7 @@ static int run_gateway(const struct arguments *arguments)
 	provider_lists_init(&run.config.lists, run_warn, &run.config);
 	settings = run_config_load(&run.config);
 	if (!settings) {
-		snprintf(why, sizeof(why),
-			"the configuration has errors, which are in the gateway's log. The first: %s",
+		snprintf(why, sizeof(why), "the configuration has errors, which are in the gateway's log. The first: %s",
 			run.config.first_error);
 		control_report_failure(&run.control, why);
 		control_fini(&run.control);

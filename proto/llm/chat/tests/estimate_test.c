@@ -269,9 +269,9 @@ static void what_is_only_named_counts_once(void **state)
 /* Writes runs of all kinds and lengths, and now and then ends the string. */
 static char *write_runs(char *end, const char *most)
 {
-	static const char *const characters[] = {"a", "n", "u", "z", "A", "Z", "0", "9", " ", " ", ".", "@", "[", "`",
-		"{", "/", ":", "\x7f", "\\n", "\\t", "\\r", "\\b", "\\\\", "\\\"", "\\u0061", "\\u0020", "é", "今",
-		"\n", "\\é"};
+	static const char *const characters[] = {"a", "n", "u", "z", "A", "Z", "0", "9", " ", " ", ".", "@", "[", "`", "{",
+		"/", ":", "\x7f", "\\n", "\\t", "\\r", "\\b", "\\\\", "\\\"", "\\u0061", "\\u0020", "é", "今", "\n",
+		"\\é"};
 	static const char *const between[] = {"\",\"", "\",false,\"", "\",10,\"", "\":\""};
 
 	while (end < most) {

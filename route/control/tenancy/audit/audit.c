@@ -172,8 +172,7 @@ static void add_csv(struct audit_page *page)
 	add_cell(csv, json_raw(json, json_member(json, 0, SLICE("after"))), true);
 }
 
-/* Records of release 0.1.1 and earlier have whole URLs. A short path grows when it is cut, but never to twice the row.
- */
+/* Records of release 0.1.1 and earlier have whole URLs. A short path grows when it is cut, but never to twice the row. */
 static bool parse_row(struct json_parser *json, struct slice *row, char **copy)
 {
 	struct text text = text_over(calloc(1, 2 * row->size + BUFFER_PADDING_BYTES), 2 * row->size);
@@ -269,8 +268,9 @@ static bool is_budget_of_bound_team(const struct audit_page *page, struct slice 
 /* A kind of record that is not named here is shown to no bound admin. */
 static bool is_within_bounds(const struct audit_page *page)
 {
-	static const char *const of_one_workspace[] = {"auth", "budget", "connection", "content", "key", "person",
-		"personal_key", "project", "team", "workspace", NULL};
+	static const char *const of_one_workspace[] = {
+		"auth", "budget", "connection", "content", "key", "person", "personal_key", "project", "team",
+		"workspace", NULL};
 	static const char *const with_team[] = {"key", "person", "personal_key", NULL};
 	const struct json_parser *json = page->tenancy->json;
 	struct slice action = chat_member_text(json, 0, SLICE("action")), kind = slice_cut(&action, '.');
@@ -400,8 +400,7 @@ static int print_piece(struct audit_page *page)
 	if (page->csv || page->progress->more)
 		return rc;
 	text_char(&page->text, ']');
-	json_put_text_or_null(&page->text, "next_cursor",
-		page->has_next_page ? slice_of(page->progress->last, ULID_TEXT_BYTES) : SLICE_NONE);
+	json_put_text_or_null(&page->text, "next_cursor", page->has_next_page ? slice_of(page->progress->last, ULID_TEXT_BYTES) : SLICE_NONE);
 	text_char(&page->text, '}');
 	return rc;
 }

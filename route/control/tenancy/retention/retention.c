@@ -99,8 +99,7 @@ static bool take_audit_time(void *context, struct slice id, struct slice value)
 	return false;
 }
 
-/* A store without a clock is trusted up to the last thing that it recorded. What cannot be read only makes that
- * earlier. */
+/* A store without a clock is trusted up to the last thing that it recorded. What cannot be read only makes that earlier. */
 static uint64_t first_trusted_ns(const struct store *store)
 {
 	uint64_t last_ns = 0, wall_ns = clock_wall_ns();
@@ -220,8 +219,8 @@ static void learn_days(struct known_workspace *known, uint32_t *days, uint32_t s
 	known->unsaved = true;
 }
 
-static void learn_workspace(struct tenancy *tenancy, struct known_workspace *known,
-	const struct workspace_settings *workspace, bool shorten)
+static void learn_workspace(
+	struct tenancy *tenancy, struct known_workspace *known, const struct workspace_settings *workspace, bool shorten)
 {
 	struct slice id = slice_of_string(workspace->id);
 	const struct tenant *row = trie_get(&tenancy->tables.of[TENANT_WORKSPACE], id);
@@ -302,8 +301,7 @@ static void publish_clock(struct tenancy *tenancy)
 void tenancy_retention_tick(struct tenancy *tenancy)
 {
 	struct tenancy_retention *retention = &tenancy->retention;
-	uint64_t now_ns = MAX(shard_now_ns(&tenancy->shard), retention->ticked_ns),
-		 ran_ns = now_ns - retention->ticked_ns;
+	uint64_t now_ns = MAX(shard_now_ns(&tenancy->shard), retention->ticked_ns), ran_ns = now_ns - retention->ticked_ns;
 	uint64_t saved_after_ns = retention->saved_ns - MIN(retention->started_ns, retention->saved_ns);
 
 	retention->ticked_ns = now_ns;
