@@ -1,18 +1,37 @@
 /*
- * Each page is an object with `/Type /Page`, but a file may compress its objects. It cannot hide its streams, and each
- * page has one. So those streams that are no image, font or part of the file's structure then stand for the pages.
+ * Each page is an object with `/Type /Page`. A file may keep its objects in compressed streams of the type `/ObjStm`.
+ * Its other streams say nothing about its pages, since a chart may have one for each letter.
  */
 #include "proto/llm/chat/pdf.h"
 
 #include "core/base64.h"
 
 #include <ctype.h>
+#include <stdalign.h>
 #include <sys/param.h>
 
-enum { PIECE_DIGITS = 4096, NAME_BYTES_MAX = 16 }; /* the first are whole groups of four */
+#define ZLIB_CONST
+#include <zlib.h>
+
+enum {
+	PIECE_DIGITS = 4096,          /* whole groups of four */
+	ZLIB_BYTES = 48 * 1024,       /* its window and its state */
+	INFLATED_BYTES_PER_DIGIT = 4, /* these two bound the work that a file can cause */
+	INFLATED_BYTES_MAX = 16 << 20,
+};
+
+/* These stand in this order before the first byte of an object stream. */
+static const struct slice openings[] = {SLICE_INIT("/ObjStm"), SLICE_INIT("stream"), SLICE_INIT("\n")};
+enum { OPENING_COUNT = sizeof(openings) / sizeof(openings[0]) };
 
 struct census {
-	uint64_t pages, streams, other_streams;
+	uint64_t page_count;
+	size_t plain_matched, inflated_matched, opening_matched; /* see skip_word() */
+	unsigned opening_count;                                  /* that were found; all: an object stream is open */
+	size_t inflatable_bytes;
+	z_stream zlib;
+	char *memory; /* the rest of ZLIB_BYTES */
+	size_t memory_bytes;
 };
 
 /*
@@ -43,37 +62,95 @@ static struct slice take_digits(struct slice *code, char memory[static PIECE_DIG
 	return slice_of(memory, digits.size);
 }
 
-/* `at` follows a slash, and has NAME_BYTES_MAX bytes. */
-static void count_name(const char *at, struct census *census)
+/*
+ * Takes `bytes` off up to the end of `word`, whose first byte occurs in it only once. False: they end before that, and
+ * `matched` keeps for the next piece how much of the word they had.
+ */
+static bool skip_word(struct slice *bytes, struct slice word, size_t *matched)
 {
-	static const struct slice others[] = {
-		SLICE_INIT("Subtype"), SLICE_INIT("Length1"), SLICE_INIT("ObjStm"), SLICE_INIT("XRef")};
-	struct slice name = slice_of(at, 0);
+	while (bytes->size && *matched < word.size) {
+		const char *at = *matched ? bytes->data : memchr(bytes->data, word.data[0], bytes->size);
 
-	while (name.size < NAME_BYTES_MAX - 1 && isalnum((uint8_t)at[name.size]))
-		name.size++;
-	census->pages += slice_equal(name, SLICE("Page"));
-	census->streams += slice_equal(name, SLICE("Length"));
-	census->other_streams += slices_contain(others, sizeof(others) / sizeof(others[0]), name);
+		*matched = at && *at == word.data[*matched] ? *matched + 1 : 0;
+		*bytes = slice_after(*bytes, at ? (size_t)(at - bytes->data) + (*matched > 0) : bytes->size);
+	}
+	if (!bytes->size) /* the caller may want the byte that follows */
+		return false;
+	*matched = 0;
+	return true;
+}
+
+static void count_pages(struct census *census, struct slice bytes, size_t *matched)
+{
+	while (skip_word(&bytes, SLICE("/Page"), matched))
+		census->page_count += !isalnum((uint8_t)bytes.data[0]);
+}
+
+/* Takes what belongs to the open object stream off `bytes`. An encrypted one ends at once, with an error. */
+static void inflate_objects(struct census *census, struct slice *bytes)
+{
+	char objects[PIECE_DIGITS];
+	z_stream *zlib = &census->zlib;
+	int result;
+
+	zlib->next_in = (const Bytef *)bytes->data;
+	zlib->avail_in = (unsigned)bytes->size;
+	do {
+		size_t size = MIN(sizeof(objects), census->inflatable_bytes);
+
+		zlib->next_out = (Bytef *)objects;
+		zlib->avail_out = (unsigned)size;
+		result = inflate(zlib, Z_NO_FLUSH);
+		size -= zlib->avail_out;
+		census->inflatable_bytes -= size;
+		count_pages(census, slice_of(objects, size), &census->inflated_matched);
+	} while (result == Z_OK);
+	*bytes = slice_of(zlib->next_in, zlib->avail_in);
+	if (result != Z_BUF_ERROR) {
+		inflateReset(zlib);
+		census->opening_count = 0;
+	}
+}
+
+static void count_compressed_pages(struct census *census, struct slice bytes)
+{
+	while (bytes.size && census->inflatable_bytes)
+		if (census->opening_count == OPENING_COUNT)
+			inflate_objects(census, &bytes);
+		else
+			census->opening_count +=
+				skip_word(&bytes, openings[census->opening_count], &census->opening_matched);
+}
+
+static void *allocate(void *context, unsigned count, unsigned size)
+{
+	struct census *census = context;
+	size_t bytes = roundup((size_t)count * size, alignof(max_align_t));
+
+	return bytes <= census->memory_bytes ? census->memory + (census->memory_bytes -= bytes) : NULL;
+}
+
+static void leave_on_stack(void *context, void *memory)
+{
+	(void)context;
+	(void)memory;
 }
 
 uint64_t pdf_count_pages(struct slice code)
 {
-	char digits[PIECE_DIGITS], piece[PIECE_DIGITS + 2 * NAME_BYTES_MAX];
-	struct census census = {0};
-	size_t size = 0;
+	alignas(max_align_t) char memory[ZLIB_BYTES];
+	char digits[PIECE_DIGITS], piece[PIECE_DIGITS];
+	struct census census = {.zlib = {.zalloc = allocate, .zfree = leave_on_stack, .opaque = &census},
+		.memory = memory,
+		.memory_bytes = sizeof(memory)};
 
+	if (inflateInit(&census.zlib) == Z_OK)
+		census.inflatable_bytes = MIN(code.size * INFLATED_BYTES_PER_DIGIT, INFLATED_BYTES_MAX);
 	while (code.size) {
-		const char *end;
+		struct slice bytes = base64_decode_lenient(take_digits(&code, digits), piece);
 
-		size += base64_decode_lenient(take_digits(&code, digits), piece + size).size;
-		memset(piece + size, 0, NAME_BYTES_MAX);
-		end = piece + size -
-		      (code.size ? MIN(size, NAME_BYTES_MAX) : 0); /* a name may go on in the next piece */
-		for (const char *at = piece; (at = memchr(at, '/', (size_t)(end - at)));)
-			count_name(++at, &census);
-		size -= (size_t)(end - piece);
-		memmove(piece, end, size);
+		count_pages(&census, bytes, &census.plain_matched);
+		count_compressed_pages(&census, bytes);
 	}
-	return census.pages ? census.pages : census.streams - MIN(census.other_streams, census.streams);
+	return census.page_count;
 }

@@ -1,4 +1,4 @@
-/* How many pages a PDF has, by the names that its objects show. It inflates nothing, and reads each byte once. Pure. */
+/* Counts a PDF's pages by the names in its objects. Its time is linear in the size, and it allocates nothing. Pure. */
 #ifndef PROTO_LLM_CHAT_PDF_H
 #define PROTO_LLM_CHAT_PDF_H
 

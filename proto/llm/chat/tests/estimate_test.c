@@ -2,12 +2,14 @@
 #include "proto/llm/chat/estimate.h"
 
 #include "core/base64.h"
+#include "proto/llm/chat/pdf.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <cmocka.h>
+#include <zlib.h>
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
@@ -206,11 +208,41 @@ static void files_count_by_their_pages(void **state)
 		assert_part(parts[i], encoded(PDF_OPENING, PDF_PAGE, 1, 900000), PAGE);
 		assert_part(parts[i], encoded(PDF_OPENING, PDF_PAGE, 600, 44 + (unsigned)i), 600 * PAGE);
 	}
-	assert_part(FILE_PART,
-		encoded("%PDF-1.5\n<</Type/ObjStm/Length 9>> <</Subtype/Image/Length 9>> <</Length1 9/Length 9>>",
-			"<</Length 9>>stream\n", 12, 500),
-		12 * PAGE);
 	assert_part(FILE_PART, encoded("%PDF-1.5\n", "", 1, 500), UNREAD + IMAGE);
+}
+
+/* Returns a PDF with three object streams of `page_count` pages each, and `noise_bytes` before each, in base64. */
+static struct slice compressed(unsigned page_count, unsigned noise_bytes)
+{
+	static char objects[1 << 20], plain[1 << 18], memory[BASE64_BYTES(sizeof(plain))];
+	struct text code = text_over(memory, sizeof(memory));
+	char *objects_end = objects, *end = stpcpy(plain, "%PDF-1.5\n");
+
+	for (unsigned i = 0; i < page_count; i++)
+		objects_end = stpcpy(objects_end, "<</Type/Page/Parent 2 0 R>> <</Type/Pages>>");
+	for (unsigned i = 0; i < 3; i++) {
+		uLongf size = sizeof(plain) / 8;
+
+		end = stpcpy(end, "<</Length 9>>stream\n");
+		end = (char *)memset(end, 'x', noise_bytes) + noise_bytes;
+		end = stpcpy(end, i ? "<</Type/ObjStm/N 9>>stream\r\n" : "<< /N 9 /Type /ObjStm >>\nstream\n");
+		assert_int_equal(compress((Bytef *)end, &size, (Bytef *)objects, (uLong)(objects_end - objects)), Z_OK);
+		end = stpcpy(end + size, "\nendstream\n");
+	}
+	base64_encode(&code, slice_of(plain, (size_t)(end - plain)));
+	return text_slice(&code);
+}
+
+static void compressed_pages_count_and_other_streams_do_not(void **state)
+{
+	struct slice bomb;
+
+	(void)state;
+	for (unsigned noise_bytes = 2900; noise_bytes < 3100; noise_bytes++) /* a piece ends at each byte */
+		assert_part(FILE_PART, compressed(100, noise_bytes), 300 * PAGE);
+	assert_part(FILE_PART, encoded("%PDF-1.5\n", "<</Type/ObjStm/Length 9>>stream\n", 12, 500), UNREAD + IMAGE);
+	bomb = compressed(20000, 0);
+	assert_in_range(pdf_count_pages(bomb), 1, bomb.size / 10);
 }
 
 static void escapes_hide_no_page(void **state)
@@ -309,6 +341,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(texts), cmocka_unit_test(requests),
 		cmocka_unit_test(large_media), cmocka_unit_test(files_count_by_their_pages),
+		cmocka_unit_test(compressed_pages_count_and_other_streams_do_not),
 		cmocka_unit_test(escapes_hide_no_page), cmocka_unit_test(other_files_count_by_their_size),
 		cmocka_unit_test(what_is_only_named_counts_once), cmocka_unit_test(large_texts),
 		cmocka_unit_test(a_sample_comes_within_five_percent),

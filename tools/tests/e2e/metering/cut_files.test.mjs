@@ -72,6 +72,7 @@ const cut = {
           [50, 1, { pageBytes: 2000000 }],
           [50, 12, {}],
           [50, 60, { compressed: true }],
+          [50, 10, { compressed: true, glyphCount: 280 }],
           [undefined, 60, { pageBytes: 20000 }],
         ]) {
           const account = await openAccount(world, budgetUsd);
