@@ -84,17 +84,6 @@ uint32_t money_taken_entries(const struct model_call *call)
 	return entries;
 }
 
-bool money_is_awaited(const struct model_call *call)
-{
-	struct node_queue *busy = call_busy_queue(call);
-	uint64_t lines[MONEY_LINES];
-
-	for (unsigned count = busy ? money_lines(call, lines) : 0; count--;)
-		if (board_read(&busy->queue.board, lines[count]) == LINE_CONTENDED)
-			return true;
-	return false;
-}
-
 /* Returns the budget or balance whose first line this is. NULL: it is the run's, or that of another model's budget. */
 static const struct budget_scope *scope_at(
 	const struct model_call *call, const struct candidate *candidate, uint64_t line)
@@ -142,15 +131,27 @@ static uint64_t account_in_cluster(const struct model_call *call, const struct b
 	return scope->balance ? limit_accounts_name(scope->balance) : limit_accounts_name(scope->meter->accounts);
 }
 
-/* Whether an older call at another node needs most of the account that has this place in money_lines(). */
-static bool is_wanted_elsewhere(const struct model_call *call, unsigned place)
+/* Whether a call that came to another node before `before_ns` needs most of the account at `place` in money_lines(). */
+static bool is_wanted_elsewhere(const struct model_call *call, unsigned place, uint64_t before_ns)
 {
 	const struct limit_request *key = &call->base.limits.key;
 	bool is_run = place == key->subject->budget_count + key->ask.hosted;
 
 	return lone_waits_of(call) && lone_waits_hold_back(lone_waits_of(call),
 					      account_in_cluster(call, is_run ? NULL : &key->subject->budgets[place]),
-					      call->request->received_ns, request_now_ns(call->request));
+					      before_ns, request_now_ns(call->request));
+}
+
+bool money_is_awaited(const struct model_call *call)
+{
+	struct node_queue *busy = call_busy_queue(call);
+	uint64_t lines[MONEY_LINES];
+
+	for (unsigned count = money_lines(call, lines); count--;)
+		if ((busy && board_read(&busy->queue.board, lines[count]) == LINE_CONTENDED) ||
+			is_wanted_elsewhere(call, count / 2, request_now_ns(call->request)))
+			return true;
+	return false;
 }
 
 /* Asks the other nodes to hold back their later calls. False: not all of them do. */
@@ -252,7 +253,8 @@ enum call_step money_keep_behind(struct model_call *call)
 	for (unsigned i = 1; i < count; i += 2) {
 		bool is_taken = capacity_money_is_taken(call, lines[i]);
 
-		if ((is_taken || is_wanted_elsewhere(call, i / 2)) && capacity_open_money_wait(call)) {
+		if ((is_taken || is_wanted_elsewhere(call, i / 2, call->request->received_ns)) &&
+			capacity_open_money_wait(call)) {
 			call->wait->money.is_behind_lone_call = true;
 			note_wait(call, first, lines[i - 1], 0);
 			return capacity_note_money(call, lines[i], is_taken ? NEED_TURN : NEED_ROOM);

@@ -23,7 +23,7 @@ enum call_step limits_free_room(struct model_call *call, call_step_function *set
 enum { MONEY_LINES = 2 * (LIMIT_BUDGETS_MAX + 1) };
 unsigned money_lines(const struct model_call *call, uint64_t lines[static MONEY_LINES]); /* of all that pays for it */
 uint32_t money_taken_entries(const struct model_call *call); /* as capacity_taken_entries() */
-bool money_is_awaited(const struct model_call *call);        /* by a call at this node, in one of those lines */
+bool money_is_awaited(const struct model_call *call);        /* in one of those lines, or as lone_waits.h tells */
 enum call_step money_keep_behind(struct model_call *call);   /* CALL_NEXT: it may try */
 void money_end_wait(struct model_call *call);                /* needs call->wait */
 void money_skip_prices(struct call *base, unsigned count);   /* model_skip_prices() for a call that can wait */

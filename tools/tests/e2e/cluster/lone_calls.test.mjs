@@ -73,6 +73,23 @@ const tests = {
     await expectAllServed(world);
   },
 
+  async "a stopped call gives way when its user asks again at another node"(world) {
+    await world.openAccount(ofKey(5), 10);
+    const stop = new AbortController(),
+      stopped = fetch(`${world.nodes[0].base}/v1/chat/completions`, {
+        method: "POST",
+        headers: { authorization: `Bearer ${world.key.secret}`, "content-type": "application/json" },
+        body: JSON.stringify({ ...withPdf(), stream: true }),
+        signal: stop.signal,
+      });
+    await until(() => pdfCount(world) === 1, "the first PDF is sent");
+    stop.abort();
+    await assert.rejects(stopped);
+    world.send(withPdf());
+    await until(() => pdfCount(world) === 2, "the second PDF is sent");
+    await expectAllServed(world);
+  },
+
   async "the others go on when its node has died"(world) {
     const [first, , last] = world.nodes;
     await world.openAccount(ofKey(5), 10);
