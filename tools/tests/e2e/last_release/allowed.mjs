@@ -8,7 +8,17 @@ export const ALLOWED = [
   { difference: /, under [15] USD: reserves more: [01]\./, changelog: "Large bursts under small budgets wait" },
   // Calls that run together had ever smaller parts of a budget.
   {
-    difference: /^(bursts|lost connections|a dead owner), .*, under \d+ USD, call \d+: reserves more: /,
+    difference: /^(bursts|lost connections|a dead owner), .*, under \d+ USD, call \d+: reserves more: [01]\./,
+    changelog: "Large bursts under small budgets wait",
+  },
+  // Here the figure is the sum of all calls so far, which stays within the budget.
+  {
+    difference: /^bursts, 100 short chats, under 5 USD, call \d+: reserves more: [2-4]\./,
+    changelog: "Large bursts under small budgets wait",
+  },
+  // This call's worst case has the rates of a long prompt, and half of it is 2.69 USD.
+  {
+    difference: /^responses, gpt-5.4, a turn of 500 kB, .*, under 5 USD: reserves more: 2\.69/,
     changelog: "Large bursts under small budgets wait",
   },
   // The dearest image has more tokens than were reserved.
