@@ -42,9 +42,12 @@ async function longestAnswers(world, mostUsd, more) {
 
 async function assertWhole(world, count, body, waveCount) {
   await world.sendTogether(count, body);
-  const { served, cut, waves } = await finish(world, Infinity);
-  // Only the first wave is exact. A later one may be released before all its calls have had their turn.
-  assert.deepEqual([served, cut, Math.ceil(count / waves[0])], [count, 0, waveCount]);
+  const firstCount = await world.settled();
+  world.held.splice(0).forEach((answer) => answer());
+  // What the first wave has spent may leave room for one call less.
+  await until(() => world.held.length >= Math.min(count - firstCount, firstCount - 1), "the second wave is as large");
+  const { served, cut } = await finish(world, Infinity);
+  assert.deepEqual([served, cut, Math.ceil(count / firstCount)], [count, 0, waveCount]);
 }
 
 const anywhere = {

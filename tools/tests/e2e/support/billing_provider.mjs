@@ -123,13 +123,19 @@ class World {
     return this.held.length;
   }
 
+  // The same, once no further call gets its turn.
+  async settled() {
+    for (let count; count !== (count = await this.decided());) await sleep(WAVE_MS);
+    return this.held.length;
+  }
+
   // Answers all calls that are at the provider at once, until none is left. Resolves with the number of each wave.
   async releaseInWaves() {
     const waves = [];
     while (this.endedCount < this.calls.length) {
       const endedBefore = this.endedCount;
       await until(() => this.held.length || this.endedCount === this.calls.length, "a wave begins");
-      for (let count; count !== (count = await this.decided());) await sleep(WAVE_MS);
+      await this.settled();
       const wave = this.held.splice(0);
       wave.forEach((answer) => answer());
       await until(() => this.endedCount >= endedBefore + wave.length, "the wave has ended");
