@@ -18,7 +18,7 @@ struct person_settings {
 	char *user, *workspace, *team; /* `team` NULL: in the whole workspace */
 	struct budget_settings budget;
 	struct limit_settings limits;
-	uint64_t until_ns; /* wall, when the budget and the limits end; 0: never */
+	uint64_t until_ns;         /* wall, when the budget and the limits end; 0: never */
 	struct person_afterwards { /* what they had for good before, which returns at until_ns */
 		struct budget_settings budget;
 		struct limit_settings limits;

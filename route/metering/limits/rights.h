@@ -31,7 +31,7 @@ struct limit_rights {
 	uint8_t refused;      /* the index of the claim that was refused */
 	uint8_t free_verdict; /* of the free tokens, if they would have paid for all */
 	int64_t spare;
-	int64_t batches_nusd; /* what all nodes' batches hold of the account that refused */
+	int64_t batches_nusd;  /* what all nodes' batches hold of the account that refused */
 	int64_t stranded_nusd; /* what dead nodes hold of it unspent, if it is out of reach */
 	uint64_t wanted_tokens;
 	struct letter message;

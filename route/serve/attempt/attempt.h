@@ -150,12 +150,12 @@ struct attempt {
 	struct attempt_options options;
 	enum attempt_state state;
 	struct {
-		unsigned pauses;      /* enum attempt_pause */
-		bool in_use;          /* the HTTP client is using `http` */
-		bool has_content;     /* `http` has the timeouts of a stream that has begun */
-		bool is_hurried;      /* see attempt_hurry() */
-		bool despite_breaker; /* it was admitted only because no other candidate was left */
-		uint64_t shortened;   /* 1 << enum failure_kind, of the timeouts that it has taken back */
+		unsigned pauses;          /* enum attempt_pause */
+		bool in_use;              /* the HTTP client is using `http` */
+		bool has_content;         /* `http` has the timeouts of a stream that has begun */
+		bool is_hurried;          /* see attempt_hurry() */
+		bool despite_breaker;     /* it was admitted only because no other candidate was left */
+		uint64_t shortened;       /* 1 << enum failure_kind, of the timeouts that it has taken back */
 		struct answer_room *room; /* NULL: nothing large has arrived. room.c */
 	} connection;
 	bool translates;  /* the gateway writes the answer, and does not just edit it */

@@ -109,7 +109,10 @@ const tests = {
   async "the walk has every field of a stored object that names a provider, a model or a team"(world) {
     const { schemas } = (await must(admin(world, "GET", "/openapi.json"))).components;
     for (const [name, walked] of Object.entries(REFERENCES)) {
-      const fields = fieldsOf(schemas, schemas[`${name}Settings`] ?? schemas[`${name}Patch`] ?? schemas[`${name}Input`] ?? schemas[name]).filter(
+      const fields = fieldsOf(
+        schemas,
+        schemas[`${name}Settings`] ?? schemas[`${name}Patch`] ?? schemas[`${name}Input`] ?? schemas[name],
+      ).filter(
         (field) =>
           MAY_REFER.test(field) &&
           !NO_REFERENCES.some((pattern) => pattern.test(`${name} ${field}`) || pattern.test(field)),

@@ -1,5 +1,4 @@
 // People's budgets in a cluster of which one node runs the last release, where a budget replaced the inherited one.
-import assert from "node:assert/strict";
 import { admin } from "../support/admin.mjs";
 import { CHAT, ask, must, openTogether } from "../support/bounds_world.mjs";
 import { chat, until } from "../support/harness.mjs";
