@@ -65,6 +65,10 @@ static void make_plan(struct import *im)
 	import_plan_people(im);
 	import_plan_keys(im);
 	import_plan_tag_budgets(im);
+	for (struct import_object *team = im->objects[IMPORT_TEAM].first; team; team = team->next)
+		terms_inherit_no_window(im, item_find(team->body, "users.budget"));
+	for (struct import_object *person = im->objects[IMPORT_PERSON].first; person; person = person->next)
+		terms_inherit_no_window(im, item_member(person->body, "budget"));
 	if (im->resets_off_utc && !*im->time_zone)
 		import_note(im, NULL, IMPORT_WARNING,
 			"some of LiteLLM's budgets do not reset at midnight UTC, as these will. For another zone, first "

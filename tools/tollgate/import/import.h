@@ -172,6 +172,8 @@ void terms_add_budget(struct import *im, struct import_object *object, const str
 	const struct item *spender, struct item *target);
 void terms_add_budgets(struct import *im, struct import_object *object, const struct item *row, struct item *target);
 void terms_take_model_limits(struct import *im, struct import_object *key, struct item *metadata);
+void terms_inherit_no_window(
+	struct import *im, struct item *budget); /* of a person, or a team's `users`; may be NULL */
 void terms_set_time_zone(struct import *im, struct item *target);
 void terms_raise_budget(struct import *im, struct item *target, const struct item *usual, const char *increase_usd);
 

@@ -248,6 +248,19 @@ void terms_raise_budget(struct import *im, struct item *target, const struct ite
 			usd_text(im, strtod(window->text, NULL) + strtod(increase_usd, NULL)));
 }
 
+/* At LiteLLM a budget replaces the default one, whereas the gateway would add the default's other windows. */
+void terms_inherit_no_window(struct import *im, struct item *budget)
+{
+	static const char *const windows[] = {"daily_usd", "weekly_usd", "monthly_usd"};
+	struct item *others = tree_list(im);
+
+	for (size_t i = 0; budget && i < sizeof(windows) / sizeof(windows[0]); i++)
+		if (!item_member(budget, windows[i]))
+			tree_add_text(im, others, windows[i]);
+	if (others->first)
+		item_set(im->trees, budget, "unlimited", others);
+}
+
 void terms_set_time_zone(struct import *im, struct item *target)
 {
 	if (*im->time_zone && item_member(target, "budget"))

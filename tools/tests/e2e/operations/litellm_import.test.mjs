@@ -274,6 +274,17 @@ const tests = {
     assert.deepEqual(await Promise.all(ids.map((id) => statusOf(world, `${id}-2`))), [402, 402, 402]);
   },
 
+  async "a member's own budget replaces the team's default, also one of another window"(world) {
+    const usual = { budget_id: "tiny", ...usd(0.000001, "1d") },
+      team_memberships = [member("monthly", usd(40, "30d")), member("daily", usual)];
+    await imported(world, {
+      budgets: [usual],
+      teams: [team("windows", { metadata: { team_member_budget_id: "tiny" }, team_memberships })],
+      keys: ["monthly", "daily"].map((id) => key(`window-${id}`, { user_id: id, team_id: "windows" })),
+    });
+    assert.deepEqual([await statusOf(world, "window-monthly"), await statusOf(world, "window-daily")], [200, 402]);
+  },
+
   async "a team's permissions, of which LiteLLM lists only the id, close MCP and are reported"(world) {
     const permitted = { object_permission_id: "p", object_permission: null };
     const { said } = await imported(world, {
