@@ -207,7 +207,7 @@ enum stored_progress conversation_read(struct conversation *conversation, struct
 	conversation->input = asked.input;
 	if (conversation->store && !store_keeps_content(scope->store))
 		return stored_refuse(
-			refusal, stored_error_no_room(scope, "conversations", "Set 'store' to false to skip that."));
+			refusal, stored_error_no_room(scope, "a conversation", "Set 'store' to false to skip that."));
 	return find_next(conversation, &asked, refusal);
 }
 

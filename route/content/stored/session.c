@@ -69,7 +69,7 @@ enum stored_progress session_open(
 			SLICE("X-Session-ID has to be one that this endpoint returned."));
 	if (!store_keeps_content(session->stored.scope.store))
 		return stored_refuse(
-			refusal, stored_error_no_room(&session->stored.scope, "sessions", "Try again later."));
+			refusal, stored_error_no_room(&session->stored.scope, "a session", "Try again later."));
 	if (id.data)
 		memcpy(session->id, id.data, SESSION_ID_BYTES);
 	else

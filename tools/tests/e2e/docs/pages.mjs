@@ -90,6 +90,7 @@ const CODE_PATTERNS = [
   String.raw`\bapi_error_(?:of\(\s*(?:\d+|STATUS_\w+),|overloaded\()\s*${LITERAL}`,
   String.raw`_error"(?:\)|, \d+\})?,\s*${LITERAL},\s*${SENTENCE}`, // in a table, between type and message
   String.raw`\b[45]\d\d,\s*\w+ \? ${LITERAL}`, // one of two, after the status
+  String.raw`\b[45]\d\d,\s*\w+ \? SLICE\("\w+"\) : ${LITERAL}`, // and the other
   String.raw`"(\w+_not_found)"`,
 ].map((pattern) => new RegExp(pattern, "g"));
 
