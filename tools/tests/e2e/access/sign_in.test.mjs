@@ -280,7 +280,7 @@ const use = {
     const record = (await admin(world, "GET", "/admin/audit")).json.data.find((row) =>
       JSON.stringify(row).includes(key.id),
     );
-    assert.deepEqual(record.actor, { kind: "person", id: "ada", name: "ada@example.com", role: "admin" });
+    assert.deepEqual(record.actor, { kind: "person", id: "ada", name: "ada@example.com", role: "admin", bounds: null });
   },
 
   async "a rule may name a key of the admin API, and a reload applies to tokens that were seen"(world) {

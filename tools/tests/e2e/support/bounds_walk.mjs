@@ -380,6 +380,7 @@ export async function expectUnmoved(world, kind) {
       : /\/(stream|cluster|content|calls|budgets|people.*)$/;
   const targets = Object.keys(ENTRIES)
     .filter((name) => name.startsWith("GET") && !moving.test(name))
+    .filter((name) => world.nodes.length === 1 || !name.endsWith("/standing")) // It shows a budget.
     .flatMap((name) => requestsOf(name, own));
   async function readAll() {
     const answers = {};
