@@ -2,6 +2,8 @@
 
 #include "core/clock.h"
 #include "core/heap.h"
+#include "core/kconfig.h"
+#include "route/control/snapshot/tls.h"
 #include "route/gateway/node_internal.h"
 
 #include <inttypes.h>
@@ -156,6 +158,8 @@ bool node_memory_admit_reload(struct node *node, bool is_urgent, char *why, size
 
 	if (!node->memory || count <= USUAL_COUNT || measure_own_bytes(node) <= parts_of_limit(node, RELOAD_PARTS))
 		return true;
+	if (CONFIG(TLS) && snapshot_tls_is_outdated(node->config->tls, node->config->settings))
+		is_urgent = true;
 	own_bytes = trim(node);
 	set_bound(node, own_bytes);
 	if (is_urgent && own_bytes > parts_of_limit(node, ENDING_PARTS))
@@ -164,8 +168,8 @@ bool node_memory_admit_reload(struct node *node, bool is_urgent, char *why, size
 		return true;
 	snprintf(why, why_bytes,
 		"open calls still use %u earlier configurations, and with them the gateway itself takes more than %" PRIu64
-		" MiB, half of its memory limit. Reload again when they have ended. A reload that changes or removes "
-		"something is not refused",
+		" MiB, half of its memory limit. Reload again when they have ended, or with --force. A reload that "
+		"changes or removes something is not refused",
 		count - 1, parts_of_limit(node, RELOAD_PARTS) / MIB);
 	return false;
 }

@@ -1,6 +1,7 @@
 /* See tls.h. */
 #include "route/control/snapshot/tls.h"
 
+#include "core/clock.h"
 #include "core/redact.h"
 #include "core/why.h"
 #include "route/settings/hooks.h"
@@ -12,6 +13,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 enum { DAY_S = 86400, WARN_DAYS = 30, NAME_BYTES = 32, LINE_BYTES = 4608 };
 
@@ -25,6 +27,7 @@ struct hook_client {
 
 struct snapshot_tls {
 	unsigned listener_count, provider_count;
+	uint64_t files_stamp; /* from before the files were read */
 	struct tls_server **servers;
 	struct tls_client **clients;
 	struct tls_client *webhook; /* NULL: none */
@@ -241,6 +244,37 @@ static int check_issuer_cas(struct snapshot_tls *tls, const struct caller_settin
 	return rc;
 }
 
+static uint64_t stamp_file(const char *path)
+{
+	struct stat file;
+
+	if (!path || stat(path, &file) < 0)
+		return 0;
+	return file.st_ino + (uint64_t)file.st_ctim.tv_sec * NS_PER_S + (uint64_t)file.st_ctim.tv_nsec;
+}
+
+/* Changes when a file of a listener, or a provider's CA, is written or replaced. A new key has a new certificate. */
+static uint64_t stamp_files(const struct settings *settings)
+{
+	uint64_t stamp = 0;
+
+	for (unsigned i = 0; i < settings_listener_total(settings); i++) {
+		const struct listener_settings *listener = settings_listener(settings, i);
+
+		stamp += stamp_file(listener->tls_cert) + stamp_file(listener->tls_client_ca);
+		for (unsigned j = 0; j < listener->tls_more_count; j++)
+			stamp += stamp_file(listener->tls_more[j].cert);
+	}
+	for (unsigned i = 0; i < settings->provider_count; i++)
+		stamp += stamp_file(settings->providers[i].tls_ca);
+	return stamp;
+}
+
+bool snapshot_tls_is_outdated(const struct snapshot_tls *tls, const struct settings *settings)
+{
+	return tls->files_stamp != stamp_files(settings);
+}
+
 int snapshot_tls_make(struct snapshot_tls **out, const struct settings *settings, const struct tls_tickets *tickets,
 	char *why, size_t why_bytes)
 {
@@ -250,6 +284,7 @@ int snapshot_tls_make(struct snapshot_tls **out, const struct settings *settings
 	snprintf(why, why_bytes, "out of memory");
 	if (!tls)
 		return rc;
+	tls->files_stamp = stamp_files(settings);
 	tls->listener_count = settings_listener_total(settings);
 	tls->provider_count = settings->provider_count;
 	tls->servers = calloc(settings_listener_total(settings) + 1, sizeof(struct tls_server *));

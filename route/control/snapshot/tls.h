@@ -20,6 +20,9 @@ int snapshot_tls_make(struct snapshot_tls **tls, const struct settings *settings
 	char *why, size_t why_bytes);
 void snapshot_tls_free(struct snapshot_tls *tls); /* accepts NULL */
 
+/* Whether a listener's certificate or client CA, or a provider's CA, has changed since `tls` was made of `settings`. */
+bool snapshot_tls_is_outdated(const struct snapshot_tls *tls, const struct settings *settings);
+
 /* The results are borrowed from `tls`, by index in the settings. NULL: no TLS. */
 struct tls_server *snapshot_tls_server(const struct snapshot_tls *tls, unsigned listener);
 struct tls_client *snapshot_tls_client(const struct snapshot_tls *tls, unsigned provider);

@@ -72,6 +72,7 @@ void attempt_await_room(struct attempt *attempt, size_t bytes)
 	if (holding_reserve(&attempt->request->held, room->wait.bytes, HELD_BEGUN))
 		return;
 	attempt_pause(attempt, PAUSE_ROOM);
+	timer_disarm(request_timers(attempt->request), &attempt->first_token_timer); /* the provider is not late */
 	if (!room->waits)
 		room_wait_start(&room->wait);
 	room->waits = true;

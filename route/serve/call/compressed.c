@@ -6,8 +6,10 @@
 
 #include "core/buffer.h"
 #include "proto/http/content_coding.h"
+#include "route/serve/request/room.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 enum call_step body_accept_coding(struct call *call, struct slice header_value)
 {
@@ -78,10 +80,26 @@ static enum call_step replace(struct call *call)
 	return call->body.decompressed(call);
 }
 
+static enum call_step refuse_share(struct call *call)
+{
+	return call_refuse(call, held_error(call->request, HELD_PER_WORKSPACE));
+}
+
+static enum call_step start_decoding(struct call *call)
+{
+	return call_offload(call, OFFLOAD_BYTES, decode, replace);
+}
+
+/* These calls have memory while they wait, so large ones that asked for all their copies would wait for each other. */
 static enum call_step make_room(struct call *call)
 {
-	return body_hold(call, call->body.plain_bytes) ? call_offload(call, OFFLOAD_BYTES, decode, replace)
-						       : CALL_REFUSE;
+	enum { COPIES_AHEAD_BYTES = 4 << 20 };
+	size_t plain_bytes = call->body.plain_bytes;
+	size_t copies_bytes = MIN((ROOM_BODY_COPIES - 1) * plain_bytes, COPIES_AHEAD_BYTES);
+
+	if (!body_hold(call, plain_bytes))
+		return CALL_REFUSE;
+	return call_await_room(call, plain_bytes + copies_bytes, start_decoding, refuse_share);
 }
 
 enum call_step body_decompress(struct call *call, call_step_function *then)

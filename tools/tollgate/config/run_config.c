@@ -243,13 +243,17 @@ static int make_current(struct node *node, struct settings *settings, char *why,
 	return -ESTALE;
 }
 
+static bool is_forced(const struct run_config *config)
+{
+	return config->job && reload_job_order(config->job)->is_forced;
+}
+
 static bool may_apply_edit(const struct run_config *config, struct node *node, const struct in_force_past *past,
 	const struct settings *settings, char why[static EFFECTS_WHY_BYTES])
 {
 	if (!effects_allow(node, settings, why, EFFECTS_WHY_BYTES))
 		return false;
-	if ((config->job && reload_job_order(config->job)->is_forced) ||
-		effects_spare_users(past, settings, why, EFFECTS_WHY_BYTES))
+	if (is_forced(config) || effects_spare_users(past, settings, why, EFFECTS_WHY_BYTES))
 		return true;
 	if (config->job)
 		reload_job_in_use(config->job);
@@ -275,8 +279,9 @@ static enum reload_result reload(struct run_config *config, struct node *node, s
 			settings_outline(node_settings(node)), settings_outline(settings), on_change, config->job);
 	past = in_force_past_take(node);
 	if ((!is_edit || may_apply_edit(config, node, &past, settings, why)) &&
-		node_memory_admit_reload(
-			node, !is_edit || may_be_urgent(node_settings(node), settings), why, sizeof(why))) {
+		node_memory_admit_reload(node,
+			!is_edit || is_forced(config) || may_be_urgent(node_settings(node), settings), why,
+			sizeof(why))) {
 		rc = make_current(node, settings, why, sizeof(why));
 	} else {
 		settings_free(settings);

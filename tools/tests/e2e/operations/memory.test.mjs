@@ -3,9 +3,10 @@
 import assert from "node:assert/strict";
 import { gzipSync } from "node:zlib";
 import { metric } from "../support/admin.mjs";
+import { issue } from "../support/certificates.mjs";
 import { read, send } from "../support/client.mjs";
 import { yamlOf } from "../support/gateway.mjs";
-import { until } from "../support/harness.mjs";
+import { MASTER_KEY, freePort, until } from "../support/harness.mjs";
 import { LEGACY, startMcpServer, tool } from "../support/mcp_server.mjs";
 import { Client } from "../support/mcp_client.mjs";
 import {
@@ -169,6 +170,28 @@ const billed = {
       assert.match((await response).text.slice(-100), /\[DONE]/);
     }),
 
+  "a provider's timeouts do not end a stream that waits for room": (world) =>
+    whileFull(world, answerLarge, () => {
+      const [first, ...others] = world.settings.providers,
+        timeouts = { first_token_ms: 3000, idle_ms: 3000 };
+      return withSettings(world, { providers: [{ ...first, timeouts }, ...others] }, async () => {
+        const body = JSON.stringify(saying("Hi", "small", { stream: true })),
+          unread = begin(world, CHAT, body.length).end(body);
+        await new Promise((resolve) => unread.on("response", resolve));
+        const waitsBefore = await waitCount(world),
+          response = ask(world, CHAT, Buffer.from(body));
+        await until(async () => (await waitCount(world)) > waitsBefore, "the response waits");
+        // A later call's timeout shows that the time has passed.
+        world.provider.script = (_, silent) => silent;
+        assert.equal((await ask(world, CHAT, Buffer.from(body), { key: "t2" })).status, 504);
+        world.provider.script = answerLarge;
+        const callCount = world.provider.calls.length;
+        unread.destroy();
+        assert.match((await response).text.slice(-300), /\[DONE]/);
+        assert.equal(world.provider.calls.length, callCount);
+      });
+    }),
+
   "embeddings that do not fit together are served one after another": (world) => expectEmbeddings(world, 6, 250),
 
   "embeddings may exceed the limit on responses": (world) => expectEmbeddings(world, 1, 600),
@@ -219,6 +242,17 @@ const waits = {
       assert.deepEqual([await waitCount(world), sentCount()], [1, before]);
       free();
       assert.equal((await last.response).status, 200);
+    }),
+
+  "compressed bodies wait for the room that they need when they are plain": (world) =>
+    whileFull(world, small, async ({ free }) => {
+      let hasEnded = false;
+      const body = gzipSync(TOO_MUCH),
+        responses = [1, 2, 3].map(() => ask(world, CHAT, body, { headers: { "content-encoding": "gzip" } }));
+      Promise.any(responses).then(() => (hasEnded = true));
+      await until(async () => hasEnded || (await waitCount(world)) >= 3, "two of them wait");
+      free();
+      assert.deepEqual(tally(await Promise.all(responses)), { 200: 3 });
     }),
 
   "a client may leave while its call waits": (world) =>
@@ -341,9 +375,13 @@ const own = {
     await patiently(() => residentBytes(world) < before + 30 * MIB, "memory is given back");
   },
 
-  async "earlier configurations are bounded, and a revocation always succeeds"(world) {
+  async "earlier configurations are bounded, and a revocation or a renewed certificate always succeeds"(world) {
     skipIfSanitized(world);
-    await expectReloadsBounded(world, LIMIT_BYTES, 3000);
+    await expectReloadsBounded(world, LIMIT_BYTES, 3000, async (reload) => {
+      issue(world.folder, "localhost");
+      assert.match(await reload(), /reloaded/);
+      assert.equal((await send(world, "POST", "/admin/reload?force=true", { key: MASTER_KEY })).status, 200);
+    });
   },
 };
 
@@ -371,9 +409,22 @@ async function more(world) {
 
 const open = (build) => openLimited(build, LIMIT_BYTES, { more });
 
+async function withCertificate(world) {
+  const tls = { cert: `${world.folder}/localhost.pem`, key: `${world.folder}/localhost.key` };
+  issue(world.folder, "localhost");
+  return {
+    ...(await more(world)),
+    listen: [{ address: `127.0.0.1:${world.port}` }, { address: `127.0.0.1:${await freePort()}`, tls }],
+  };
+}
+
 export const suites = [
   { name: "billed responses", open, tests: billed },
   { name: "waits for memory", open, tests: waits },
   { name: "refusals for size", open, tests: refusals },
-  { name: "the gateway's own memory", open, tests: own },
+  {
+    name: "the gateway's own memory",
+    open: (build) => openLimited(build, LIMIT_BYTES, { more: withCertificate }),
+    tests: own,
+  },
 ];

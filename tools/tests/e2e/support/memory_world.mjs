@@ -156,8 +156,9 @@ async function reload(world, settings) {
   }, "the reload");
 }
 
-// Each reload finds a new stream open, which keeps the configuration before it.
-export async function expectReloadsBounded(world, limitBytes, keyCount) {
+// Each reload finds a new stream open, which keeps the configuration before it. Once reloads are refused,
+// `whenRefused` gets a function that tries the same one again.
+export async function expectReloadsBounded(world, limitBytes, keyCount, whenRefused = () => {}) {
   const keys = Array.from({ length: keyCount }, (_, i) => ({ name: `k${i}`, secret: secretOf(`k${i}`) })),
     reloadFrom = (first) => reload(world, { ...world.settings, keys: [...world.settings.keys, ...keys.slice(first)] }),
     streams = [];
@@ -169,6 +170,7 @@ export async function expectReloadsBounded(world, limitBytes, keyCount) {
   } while (said.includes("reloaded"));
   assert.match(said, /open calls still use \d+ earlier configurations.* \d+ MiB, half of its memory limit/);
   assert.ok((await metric(world, "tollgate_held_limit_bytes")) + residentBytes(world) / 2 < (limitBytes / 4) * 3);
+  await whenRefused(() => reloadFrom(0));
 
   const urgentCount = streams.length + 2;
   for (let revoked = 0; revoked < urgentCount; revoked++) {
