@@ -158,7 +158,7 @@ static void print_target(struct text *out, const struct table *table)
 {
 	text_literal(out, "](#");
 	for (const char *c = table->title; *c; c++)
-		if (*c != '.')
+		if (*c != '.' && *c != '\'')
 			text_char(out, *c == ' ' ? '-' : (char)tolower((unsigned char)*c));
 	text_char(out, ')');
 }
