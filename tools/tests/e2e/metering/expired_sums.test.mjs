@@ -57,8 +57,11 @@ const outlastReceipts =
         return [total.requests, expired_requests];
       };
       const before = await answers();
-      await sweep("2032-01-10");
-      assert.equal((await json(node, `receipts?${RANGE}`)).data.length, 4);
+      // A sweep that the clock's jump has started may still go by the earlier date.
+      await until(async () => {
+        await sweep("2032-01-10");
+        return (await json(node, `receipts?${RANGE}`)).data.length === 4;
+      }, "only the other workspace's receipts are left");
       assert.deepEqual(await answers(), before);
 
       for (const query of ["by=tag", "by=model&then=status", "status=200", "min_cost_usd=0.000001"])

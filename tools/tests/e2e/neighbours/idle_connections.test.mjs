@@ -37,9 +37,12 @@ async function call(world, at, agent = false) {
   return response.statusCode;
 }
 
-async function burst(world, at) {
+async function burst(world, at, agent = false) {
   world.upstreams[at].together = BURST;
-  assert.deepEqual(new Set(await Promise.all(Array.from({ length: BURST }, () => call(world, at)))), new Set([200]));
+  assert.deepEqual(
+    new Set(await Promise.all(Array.from({ length: BURST }, () => call(world, at, agent)))),
+    new Set([200]),
+  );
 }
 
 // The connections from clients that the gateway has accepted and not closed. State 0A is that of its listener.
@@ -64,18 +67,20 @@ const tests = {
   },
 
   async "a call that finds no descriptor gets one of theirs"(world) {
-    needRoot("count the gateway's descriptors");
     const agent = new http.Agent({ keepAlive: true });
-    await burst(world, 0);
-    assert.equal(await call(world, 1, agent), 200);
-    const free = () => DESCRIPTORS - fs.readdirSync(`/proc/${world.pid}/fd`).length;
-    // Those that wait to be accepted are too few to take all that is closed.
-    const crowd = Array.from({ length: free() + BURST / 2 }, () =>
-      net.connect(world.port, "127.0.0.1").on("error", () => {}),
+    await burst(world, 0, agent);
+    let isFull = false;
+    const crowd = Array.from({ length: DESCRIPTORS }, () =>
+      net
+        .connect(world.port, "127.0.0.1")
+        .on("error", () => {})
+        .on("close", () => (isFull = true))
+        .resume(),
     );
     try {
-      await until(() => !free(), "every descriptor is taken");
-      assert.equal(await call(world, 2, agent), 200);
+      await until(() => isFull, "connections are refused");
+      // Clients leave a sixteenth of the descriptors to upstreams, which is less than a burst needs.
+      await burst(world, 1, agent);
     } finally {
       for (const each of [agent, ...crowd]) each.destroy();
     }
