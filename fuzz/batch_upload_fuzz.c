@@ -66,6 +66,20 @@ void call_interrupt(struct call *call, enum call_step way_out)
 	run.next = way_out;
 }
 
+/* The fixture has no guardrails. */
+bool labels_check_custom_id(struct intake *intake)
+{
+	(void)intake;
+	return true;
+}
+
+bool labels_check_file_name(struct intake *intake, struct slice *name)
+{
+	(void)intake;
+	(void)name;
+	return true;
+}
+
 void object_wake(struct object_call *call)
 {
 	run.next = intake_pump(call);
