@@ -183,7 +183,7 @@ const tests = {
         .split(",")
         .sort()
         .join(),
-      "frequency_penalty,stop",
+      "frequency_penalty,response.other_fields,stop",
     );
     assert.equal((await call("moonshot/kimi-k2.6", { temperature: 0.2 })).get("x-gateway-dropped"), "temperature");
     await gateway.stop();
