@@ -57,7 +57,7 @@ FOCUSED = [
     ("turns on a WebSocket are refused", 33, 8),
     ("streams are translated", 34, 24),
     ("calls race for free tokens", 35, 16),
-    ("parallel agents get whole answers", 36, 8),
+    ("parallel agents get whole answers", 36, 64),
     ("cached turns are cut", 37, 8),
     ("keep-alives come before the money", 38, 12),
     ("the disk fills while batches are searched for", 39, 100),
