@@ -355,7 +355,7 @@ const tests = {
     withBatches(build, async (cluster, provider) => {
       const [n1, n2, n3] = cluster.nodes,
         { id } = await n2.status();
-      await send(n2, 0.9);
+      await send(n2, 1.8);
       await published(cluster);
       await n2.stop();
       fs.rmSync(n2.store, { recursive: true });
@@ -373,7 +373,7 @@ const tests = {
           (await node.admin("GET", "/admin/spend?to=2020-01-31")).headers["x-gateway-unanswered"],
           undefined,
         );
-        await refuses(send(node, 0.9), 402, /budget/);
+        await refuses(send(node, 1.8), 402, /budget/);
       }
       assert.equal(provider.batches.size, 1);
       await send(n3, 0.05);

@@ -85,7 +85,7 @@ const tests = {
     await tab.click("New key");
     await tab.submit({ Name: "by ada" }, "Create");
     const [record] = (await admin(world, "GET", "/admin/audit")).json.data;
-    assert.deepEqual(record.actor, { kind: "person", id: "ada", name: "ada@example.com", role: "admin" });
+    assert.deepEqual(record.actor, { kind: "person", id: "ada", name: "ada@example.com", role: "admin", bounds: null });
     await tab.open("audit", null);
     await tab.row("ada@example.com").first().waitFor();
     const [logout] = await Promise.all([
