@@ -90,17 +90,23 @@ const pileUp = (world, input, leaves) =>
     }),
   );
 
+// A free model's streams are not read on, so the gateway gives them all up, and estimates their prompts, at once.
 const leaveInCrowd = (world, input) =>
-  withCallers(world, input, { shape: "text", bytes: ON_SHARD_BYTES.at(-1) }, async ({ call, leave }) => {
-    const { gate } = world.upstreams;
-    gate.shut();
-    await times(CROWD, async () => void (await call()).send(1));
-    await until(() => gate.waiting.size === CROWD, "all calls have reached the provider");
-    return world.watch(async () => {
-      await world.whileStopped(leave);
-      await until(() => gate.waiting.size === 0, "the gateway has given all calls up");
-    });
-  });
+  withCallers(
+    world,
+    { ...input, model: "gratis" },
+    { shape: "text", bytes: ON_SHARD_BYTES.at(-1) },
+    async ({ call, leave }) => {
+      const { gate } = world.upstreams;
+      gate.shut();
+      await times(CROWD, async () => void (await call()).send(1));
+      await until(() => gate.waiting.size === CROWD, "all calls have reached the provider");
+      return world.watch(async () => {
+        await world.whileStopped(leave);
+        await until(() => gate.waiting.size === 0, "the gateway has given all calls up");
+      });
+    },
+  );
 
 // The neighbour is silent during the refusals, since each of its chats would reset a breaker's count.
 async function meetRefusals(world, input, refusal) {

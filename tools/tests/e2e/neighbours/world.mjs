@@ -38,6 +38,7 @@ function providersOf({ upstreams: { url, batches }, neighbour }) {
   );
   return [
     ["gpt", "openai", `${url}/v1`],
+    ["gratis", "openai", `${url}/v1`],
     ["claude", "anthropic", url],
     ["gemini", "gemini", `${url}/v1beta`],
     ["local", "openai_compatible", `${url}/v1`],
@@ -68,7 +69,12 @@ function settingsOf(world) {
       base_url,
       credentials: [{ api_key: `secret-${name}` }],
     })),
-    models: providers.map(([id]) => ({ id, provider: id, upstream_model: "up-model", price: { input: 1, output: 1 } })),
+    models: providers.map(([id]) => ({
+      id,
+      provider: id,
+      upstream_model: "up-model",
+      price: id === "gratis" ? { input: 0, output: 0 } : { input: 1, output: 1 },
+    })),
     workspaces: [{ id: "default" }, { id: "good" }],
     keys: [
       { name: "good", workspace: "good" },
