@@ -84,6 +84,7 @@ const tests = {
     await tab.page.reload();
     await tab.click("New key");
     await tab.submit({ Name: "by ada" }, "Create");
+    await tab.click("Close");
     const [record] = (await admin(world, "GET", "/admin/audit")).json.data;
     assert.deepEqual(record.actor, { kind: "person", id: "ada", name: "ada@example.com", role: "admin", bounds: null });
     await tab.open("audit", null);
