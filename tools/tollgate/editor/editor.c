@@ -65,14 +65,6 @@ static const char *print_document(struct edit *edit, struct slice shown)
 	return json ? json : "null";
 }
 
-static void print_issuers(const struct caller_settings *callers, struct text *json)
-{
-	json_put_array(json, "issuers_in_force");
-	for (unsigned i = 0; i < callers->issuer_count; i++)
-		json_put_string(json, NULL, callers->issuers[i].url);
-	text_char(json, ']');
-}
-
 static void show(struct edit *edit)
 {
 	struct slice text = hidden(edit, edit->file.text);
@@ -90,7 +82,6 @@ static void show(struct edit *edit)
 	json_put_text_or_null(&json, "text", text);
 	json_put_text(&json, "fixed_text", edit->file.fixed);
 	text_string(json_put(&json, "document"), document);
-	print_issuers(&node_settings(edit->editor->node)->access.callers, &json);
 	json_put_text_or_null(&json, "version", config_version(edit, edit->file.text));
 	text_string(&json, edit->file.read_only ? ",\"writable\":false,\"reason\":" : ",\"writable\":true,\"reason\":");
 	text_json_or_null(&json, slice_of_string(reason));

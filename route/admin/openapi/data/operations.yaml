@@ -196,7 +196,6 @@ Configuration:
         text: string | null
         fixed_text: string -- What the options add to the text of a gateway without a file.
         document: object | null -- The text as JSON.
-        issuers_in_force: [string -- An issuer of identity.issuers with its variables expanded.]
         version: string | null
         $with: Writable
     PATCH /admin/config:
