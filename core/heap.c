@@ -58,7 +58,7 @@ void heap_set_up(unsigned threads, bool mappings_limited)
 	limited = mappings_limited;
 	is_set_up =
 		!CONFIG(SANITIZE) && !CONFIG(SANITIZE_THREADS) && !CONFIG(VALGRIND); /* these have heaps of their own */
-	if (is_set_up && statm < 0)
+	if (statm < 0)
 		statm = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
 	set_padding(mappings_limited ? MAPPED_ALONE_BYTES : HEAP_BYTES);
 	mallopt(M_MMAP_THRESHOLD, MAPPED_ALONE_BYTES);
@@ -139,15 +139,24 @@ void heap_give_back(void)
 	heap_settle();
 }
 
-size_t heap_resident_bytes(void)
+bool heap_read_process_memory(struct process_memory *memory)
 {
+	const size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE);
 	char line[128] = "", *at = line;
-	size_t resident_pages, shared_pages;
 
 	if (statm < 0 || pread(statm, line, sizeof(line) - 1, 0) <= 0)
+		return false;
+	memory->virtual_bytes = strtoull(at, &at, 10) * page_bytes;
+	memory->resident_bytes = strtoull(at, &at, 10) * page_bytes;
+	memory->of_files_bytes = strtoull(at, &at, 10) * page_bytes;
+	return true;
+}
+
+size_t heap_resident_bytes(void)
+{
+	struct process_memory memory;
+
+	if (!is_set_up || !heap_read_process_memory(&memory) || memory.resident_bytes < memory.of_files_bytes)
 		return 0;
-	at += strcspn(line, " "); /* past the size of all mappings */
-	resident_pages = strtoull(at, &at, 10);
-	shared_pages = strtoull(at, &at, 10);
-	return resident_pages > shared_pages ? (resident_pages - shared_pages) * (size_t)sysconf(_SC_PAGESIZE) : 0;
+	return memory.resident_bytes - memory.of_files_bytes;
 }

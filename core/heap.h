@@ -34,6 +34,14 @@ void heap_enrol_thread(void);
 /* Returns the free pages of all heaps to the kernel. For one thread, whose system calls these are. */
 void heap_give_back(void);
 
+struct process_memory {
+	size_t virtual_bytes, resident_bytes;
+	size_t of_files_bytes; /* resident, and backed by files */
+};
+
+/* The kernel's figures. False before heap_set_up(), and without /proc. */
+bool heap_read_process_memory(struct process_memory *memory);
+
 /* The resident memory that no file backs. 0: unknown, or a sanitizer's own would be in it. */
 size_t heap_resident_bytes(void);
 

@@ -21,11 +21,11 @@ enum {
 
 static struct {
 	char data_dir[PATH_MAX];
-	atomic_int held_file, probed_file; /* both without a name; -1: not made yet */
-	atomic_int hold_end;               /* the end of the pipe whose closing ends the holder's write; -1: none */
-	atomic_uint probe_steps;           /* odd while the prober may be waiting for the disk */
+	atomic_int file;         /* without a name, and always empty; -1: not made yet */
+	atomic_int hold_end;     /* the end of the pipe whose closing ends the holder's write; -1: none */
+	atomic_uint probe_steps; /* odd while the prober may be waiting for the disk */
 	atomic_bool is_shared;
-} disk_watch = {.held_file = -1, .probed_file = -1, .hold_end = -1};
+} disk_watch = {.file = -1, .hold_end = -1};
 
 void disk_watch_share(bool is_shared)
 {
@@ -47,9 +47,9 @@ static void *run_holder(void *unused)
 		ssize_t size = -1;
 		int ends[2];
 
-		if (disk_watch.held_file >= 0 && pipe2(ends, O_CLOEXEC) == 0) {
+		if (disk_watch.file >= 0 && pipe2(ends, O_CLOEXEC) == 0) {
 			atomic_store(&disk_watch.hold_end, ends[1]);
-			size = splice(ends[0], NULL, disk_watch.held_file, NULL, 1, 0);
+			size = splice(ends[0], NULL, disk_watch.file, NULL, 1, 0);
 			end_hold();
 			close(ends[0]);
 		}
@@ -85,13 +85,10 @@ static bool can_watch_freezes(void)
 		       found.f_type == BTRFS_SUPER_MAGIC);
 }
 
-/* A full disk may have no room for them yet. Nothing is held before the prober has its file. */
-static void make_unnamed_files(void)
+/* A full disk may have no room for it yet. */
+static void make_unnamed_file(void)
 {
-	if (disk_watch.probed_file < 0)
-		disk_watch.probed_file = open(disk_watch.data_dir, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
-	if (disk_watch.probed_file >= 0 && disk_watch.held_file < 0)
-		disk_watch.held_file = open(disk_watch.data_dir, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+	disk_watch.file = open(disk_watch.data_dir, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
 }
 
 /* Worker threads wait during an attempt, and a full btrfs takes long to refuse one. */
@@ -107,12 +104,12 @@ static void *run_prober(void *unused)
 	for (unsigned look = 1;; look++) {
 		usleep(LOOK_US);
 		disk_watch.probe_steps++;
-		if (disk_watch.probed_file >= 0 && write(disk_watch.probed_file, "", 0) < 0)
+		if (disk_watch.file >= 0 && write(disk_watch.file, "", 0) < 0)
 			end_hold();
 		if (may_attach(look))
 			(void)disk_maps_attach();
-		if (disk_watch.held_file < 0 && look % LOOKS_A_RETRY == 0 && can_watch_freezes())
-			make_unnamed_files();
+		if (disk_watch.file < 0 && look % LOOKS_A_RETRY == 0 && can_watch_freezes())
+			make_unnamed_file();
 		disk_watch.probe_steps++;
 		if (look % LOOKS_A_HOLD == 0) /* So even a freeze that the probe misses is only delayed. */
 			end_hold();
@@ -139,7 +136,7 @@ int disk_watch_start(const char *data_dir)
 	snprintf(disk_watch.data_dir, sizeof(disk_watch.data_dir), "%s", data_dir);
 	watches_freezes = can_watch_freezes();
 	if (watches_freezes)
-		make_unnamed_files();
+		make_unnamed_file();
 	rc = start_watcher("disk-prober", run_prober);
 	if (rc == 0 && watches_freezes)
 		rc = start_watcher("disk-guard", run_guard);

@@ -5,14 +5,19 @@
 #ifndef CORE_RING_DESCRIPTORS_H
 #define CORE_RING_DESCRIPTORS_H
 
+#include <sys/param.h>
+
 struct ring;
 
 /* The limit when the ring was opened; INT_MAX: there is none. */
 int ring_descriptor_limit(const struct ring *ring);
 
+/* A sixteenth of those that an idle gateway leaves, so that the reserve never takes the only ones for calls. */
 static inline int descriptors_reserved(int limit)
 {
-	return limit / 16 < 64 ? limit / 16 : 64;
+	enum { USED_AT_REST = 64, RESERVED_MAX = 64 };
+
+	return MIN(MAX(limit - USED_AT_REST, 0) / 16, RESERVED_MAX);
 }
 
 /* A connect that gets a socket in the reserve ends with -EMFILE. */

@@ -5,15 +5,16 @@
 #include "core/metrics.h"
 
 #include <dirent.h>
+#include <limits.h>
 
 struct process_metrics {
 	metric cpu_ns, resident_bytes, virtual_bytes, open_fds, max_fds, disk_free_bytes, disk_bytes;
 };
 
-/* The sampler keeps its files open, to work even when descriptors run out. A figure it cannot read keeps its value. */
+/* The sampler opens nothing later, to work even when descriptors run out. A figure it cannot read keeps its value. */
 struct process_sampler {
 	DIR *fds;
-	int statm, data_dir;
+	char data_dir[PATH_MAX];
 };
 
 void process_sampler_open(struct process_sampler *sampler, const char *data_dir);

@@ -14,7 +14,7 @@ const times = (count, make) => Array.from({ length: count }, make);
 const post = (world, target, body, agent) =>
   send(world, "POST", target, { agent, body: JSON.stringify(body), headers: { "content-type": "application/json" } });
 
-async function open(build, io) {
+async function open(build, io, limit = LIMIT) {
   const provider = await startProvider(),
     world = await openGateway(build);
   world.closers.push(provider);
@@ -25,7 +25,7 @@ http: { overload_delay_ms: 600000, head_timeout_ms: 600000 }
 providers: [{ name: p, kind: openai_compatible, base_url: "${provider.url}/v1", credentials: [{ api_key: made-up }] }]
 models: [{ id: m, provider: p, price: { input: 1, output: 1 } }]
 keys: [{ name: caller, secret: ${KEY} }]`;
-  await world.start(config, { wrapper: ["prlimit", `--nofile=${LIMIT}`] });
+  await world.start(config, { wrapper: ["prlimit", `--nofile=${limit}`] });
   return Object.assign(world, { provider });
 }
 
@@ -76,4 +76,18 @@ const tests = {
   },
 };
 
-export const suites = ["auto", "epoll"].map((io) => ({ name: `io: ${io}`, open: (build) => open(build, io), tests }));
+// On epoll, the count at rest does not depend on the kernel.
+const smallLimit = {
+  name: "a limit of 70",
+  open: (build) => open(build, "epoll", 70),
+  tests: {
+    async "the reserve leaves the last descriptors to a call"(world) {
+      assert.equal((await post(world, CHAT, chat("m"), false)).status, 200);
+    },
+  },
+};
+
+export const suites = [
+  ...["auto", "epoll"].map((io) => ({ name: `io: ${io}`, open: (build) => open(build, io), tests })),
+  smallLimit,
+];
