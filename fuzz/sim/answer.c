@@ -239,6 +239,7 @@ static void check_error(struct scenario *s, struct call *call, struct slice json
 		!look_member(error, "code").data || !look_member(error, "param").data)
 		WRONG(s, call, "answers are well-formed", "an error without type, message, code or param");
 	call->told_starting = slice_equal(look_string(look_member(error, "code")), SLICE("starting"));
+	call->told_no_money = slice_equal(look_string(look_member(error, "code")), SLICE("budget_exceeded"));
 }
 
 void answer_check_error(struct scenario *s, struct call *call, struct slice body)

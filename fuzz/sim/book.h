@@ -172,6 +172,7 @@ struct call {
 	bool got_done;
 	bool told_unstored; /* its summary said that the response was not stored */
 	bool told_starting; /* its error had the code `starting`, or /readyz that status */
+	bool told_no_money; /* its error was a budget's refusal, also behind the head of a stream */
 	unsigned status, retry_after_s;
 	unsigned output_max;               /* tokens that its provider may write; 0: any */
 	unsigned prompt_guess;             /* tokens, in a race */

@@ -65,7 +65,7 @@ void fairness_check_status(struct scenario *s, const struct call *call)
 {
 	unsigned tokens = call->limit_tokens && !call_is_stream(call) ? call->limit_tokens : LEAST_TOKENS;
 
-	if (call->status != 402 || !is_promised(s, call))
+	if ((call->status != 402 && !call->told_no_money) || !is_promised(s, call))
 		return;
 	if (sim_now_ns(s->sim) - call->sent_ns >= MONEY_WAIT_S * NS_PER_S)
 		scenario_break(s, "no call waits for ever", "call %u has waited for all its time", call->id);

@@ -59,7 +59,7 @@ FOCUSED = [
     ("calls race for free tokens", 35, 16),
     ("parallel agents get whole answers", 36, 64),
     ("cached turns are cut", 37, 8),
-    ("keep-alives come before the money", 38, 12),
+    ("keep-alives come before the money", 38, 128),
     ("the disk fills while batches are searched for", 39, 100),
     ("streams break after fast reasoning", 40, 12),
     ("streams with a file break", 41, 8),
