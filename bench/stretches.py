@@ -3,19 +3,16 @@
 
 usage: bench/stretches.py TOLLGATE [CASE-PART]
 
-A stretch is what the shard's thread uses between two calls of io_uring_enter, in which it serves nobody else. The thread is
-stopped with ptrace at each system call to read its clock. The cost is that of all threads, in calls that are not traced.
+A stretch is a turn of the shard (turns.py), in which it serves nobody else.
+The cost is that of all threads, in calls that are not traced.
 The stretch is a median. The first time is shown apart, since memory that a process touches for the first time costs more.
 """
-import ctypes
 import gzip
 import http.client
 import http.server
 import json
 import os
-import signal
 import statistics
-import struct
 import sys
 import tempfile
 import threading
@@ -26,18 +23,16 @@ from contextlib import closing, suppress
 from pathlib import Path
 
 from programs import Programs, free_port, processor_ns, rss_kib, wait_ready
+from turns import turns_ns
 
 MB, ROUNDS = 1_000_000, 5
 CROWD, GATHER_S = 12, 0.02  # the shard is held so long before each turn, so that the crowd's responses arrive in one
-PTRACE_DETACH, PTRACE_SYSCALL, PTRACE_SEIZE, PTRACE_INTERRUPT, PTRACE_GET_SYSCALL_INFO = 17, 24, 0x4206, 0x4207, 0x420E
-TRACESYSGOOD, ALL_THREADS, SYSCALL_ENTRY, IO_URING_ENTER = 1, 0x40000000, 1, 426
 CHAT, MESSAGES, EMBEDDINGS = "/v1/chat/completions", "/v1/messages", "/v1/embeddings"
 LINE = "The quick brown fox jumps over the lazy dog, and the dog, being lazy, lets it pass without a word.\n"
 MCP_REVISION = "2026-07-28"
 HEADERS = {"/v1/files": {"content-type": "multipart/form-data; boundary=b"},
            "/mcp/tools": {"mcp-protocol-version": MCP_REVISION, "mcp-method": "tools/call", "mcp-name": "f"}}
 MASTER_KEY = os.urandom(16).hex()
-libc = ctypes.CDLL(None, use_errno=True)
 
 
 class Provider(http.server.BaseHTTPRequestHandler):
@@ -189,32 +184,13 @@ def prepare(port: int, name: str, path: str, body: bytes) -> Callable[[], int]:
     return lambda: read_answer(send(port, page, None, MASTER_KEY if "admin" in page else "keeping-key"))
 
 
-def ptrace(request: int, thread: int, address: int = 0, data: int = 0) -> None:
-    if libc.ptrace(request, thread, ctypes.c_void_p(address), ctypes.c_void_p(data)) < 0:
-        raise SystemExit(f"bench: ptrace: {os.strerror(ctypes.get_errno())}")
-
-
 def longest_stretch_ns(task: Path, call: Callable[[], int]) -> int:
-    thread, info = int(task.name), ctypes.create_string_buffer(128)
-    longest_ns, left_ns, in_ring = 0, 0, True
-    ptrace(PTRACE_SEIZE, thread, 0, TRACESYSGOOD)
-    ptrace(PTRACE_INTERRUPT, thread)
-    with ThreadPoolExecutor(1) as pool:
-        client = pool.submit(call)
-        while True:
-            stop = os.WSTOPSIG(os.waitpid(thread, ALL_THREADS)[1])
-            ptrace(PTRACE_GET_SYSCALL_INFO, thread, len(info), ctypes.addressof(info))
-            used_ns = int((task / "schedstat").read_text().split()[0])
-            if in_ring:
-                left_ns = used_ns
-            longest_ns = max(longest_ns, used_ns - left_ns)
-            in_ring = struct.unpack_from("B23xQ", info) == (SYSCALL_ENTRY, IO_URING_ENTER)
-            if in_ring and client.done():
-                break
-            if in_ring and "twelve" in Provider.case:
+    with ThreadPoolExecutor(1) as pool, closing(turns_ns(task)) as turns:
+        longest_ns, client = next(turns), pool.submit(call)
+        while not client.done():
+            if "twelve" in Provider.case:
                 time.sleep(GATHER_S)
-            ptrace(PTRACE_SYSCALL, thread, 0, 0 if stop & 0x7F == signal.SIGTRAP else stop)
-    ptrace(PTRACE_DETACH, thread)
+            longest_ns = max(longest_ns, next(turns))
     client.result()
     return longest_ns
 

@@ -1,0 +1,68 @@
+// The benchmark of breadth: README.md.
+import fs from "node:fs";
+import path from "node:path";
+import { parseArgs } from "node:util";
+import { measure } from "./measure.mjs";
+import { openClock, openCounter } from "./meters.mjs";
+import { lineOf, tableOf } from "./table.mjs";
+
+const USAGE = "usage: bench/breadth/run BUILD [--seed N] [--scale FACTOR] [--instructions] [--list] [NAME-PART...]";
+const LARGE = 10;
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    seed: { type: "string", default: "1" },
+    scale: { type: "string", default: "1" },
+    instructions: { type: "boolean" },
+    list: { type: "boolean" },
+  },
+});
+const [build, ...parts] = positionals,
+  seed = Number(values.seed),
+  scale = Number(values.scale);
+
+const files = fs.globSync(`${import.meta.dirname}/rows/*.mjs`).sort();
+const rows = (await Promise.all(files.map((file) => import(file))))
+  .flatMap((area) => area.rows)
+  .filter(({ name }) => !parts.length || parts.some((part) => name.includes(part)));
+if (!build || !rows.length || !(seed >= 1 && scale > 0)) {
+  console.error(rows.length ? USAGE : `No row has such a name.\n${USAGE}`);
+  process.exit(2);
+}
+if (values.list) {
+  console.log(rows.map(({ name }) => name).join("\n"));
+  process.exit(0);
+}
+
+const meter = values.instructions ? openCounter() : openClock();
+const results = new Map(rows.map((row) => [row, { row }]));
+const print = console.log;
+console.log = console.error; // The tests' library tells what it does, and the standard output is for the table.
+
+function fail(row, error) {
+  results.get(row).error = error;
+  process.exitCode = 1;
+  console.error(`${row.name}: ${error.stack.slice(0, 1000)}`);
+}
+
+async function measureScene(together, isLarge) {
+  const sizeOf = ({ size }) => Math.ceil(size * scale) * (isLarge ? LARGE : 1);
+  for (const row of together) results.get(row).size = sizeOf(row);
+  const world = await together[0].scene({ build: path.resolve(build), size: sizeOf(together[0]), seed });
+  for (const row of together) {
+    await measure(meter, row, world, { size: sizeOf(row), seed, isLarge }).then(
+      (figures) => Object.assign(results.get(row), figures),
+      (error) => fail(row, error),
+    );
+    if (isLarge) console.error(lineOf(results.get(row)));
+  }
+  await world.close();
+}
+
+for (const together of Map.groupBy(rows, (row) => (row.scene.isShared ? row.scene : row)).values())
+  for (const isLarge of [false, true])
+    await measureScene(together, isLarge).catch((error) => together.forEach((row) => fail(row, error)));
+meter.close();
+print(`Costs are in ${meter.unit}, with the seed ${seed}.\n\n${tableOf([...results.values()])}`);
+process.exit();
