@@ -158,7 +158,7 @@ static const char *reject_name(unsigned index)
 static const char *service_name(unsigned index)
 {
 	static const char *const names[] = {"gossip", "identity", "escrow", "cache", "kept", "objects", "query",
-		"forward", "runs", "mcp", "config", "accounts"};
+		"forward", "runs", "mcp", "config", "accounts", "device_codes"};
 
 	_Static_assert(sizeof(names) / sizeof(names[0]) == CLUSTER_SERVICES, "a name for each service");
 	return names[index];

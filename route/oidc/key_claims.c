@@ -60,11 +60,13 @@ void key_claims_print(const struct issuer_settings *issuer, const struct json_pa
 	text_char(json, '}');
 }
 
-bool key_claims_read(const struct caller_settings *callers, const struct json_parser *claims, const char *user,
-	uint64_t wall_ns, struct person *person)
+bool key_claims_read(const struct caller_settings *callers, const struct json_parser *claims,
+	const struct personal_key_settings *key, uint64_t wall_ns, struct person *person)
 {
-	if (person_read(callers, claims, wall_ns, person) != TOKEN_GOOD || strcmp(person->user, user) != 0 ||
+	if (person_read(callers, claims, wall_ns, person) != TOKEN_GOOD || strcmp(person->user, key->user) != 0 ||
 		person->projects || !person->key_rule || !person->key_rule->personal_keys)
+		return false;
+	if (key->team_chosen && !person_choose_team(claims, slice_of_string(key->team), person))
 		return false;
 	person->has_role = false;
 	person->expires_at_ns -= person->issuer->clock_skew_ns; /* that time is the gateway's own */

@@ -14,8 +14,11 @@ enum { KEY_CLAIMS_FRAME_BYTES = 64 }; /* what they may need beyond the size of a
 void key_claims_print(const struct issuer_settings *issuer, const struct json_parser *claims, uint64_t expires_at_ns,
 	struct text *json);
 
-/* As person_read(), but false unless the claims still stand for `user`, under a rule that allows personal keys. */
-bool key_claims_read(const struct caller_settings *callers, const struct json_parser *claims, const char *user,
-	uint64_t wall_ns, struct person *person);
+/*
+ * As person_read(), but false unless the claims still stand for the key's user, under a rule that allows personal keys
+ * and names the team that was chosen for it, if one was.
+ */
+bool key_claims_read(const struct caller_settings *callers, const struct json_parser *claims,
+	const struct personal_key_settings *key, uint64_t wall_ns, struct person *person);
 
 #endif

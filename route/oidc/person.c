@@ -309,6 +309,66 @@ static void read_name(const struct json_parser *json, struct person *person)
 	memcpy(person->name, person->user, sizeof(person->name));
 }
 
+/* ---- several teams ---- */
+
+const struct claim_rule *person_next_team(
+	const struct json_parser *claims, const struct person *person, const struct claim_rule *after)
+{
+	const struct claim_rule *end = person->issuer->keys + person->issuer->key_count;
+
+	if (!person->key_rule || !person->key_rule->personal_keys)
+		return NULL;
+	for (const struct claim_rule *rule = after ? after + 1 : person->key_rule; rule < end; rule++)
+		if (rule->team && rule->personal_keys && rule_matches(rule, claims))
+			return rule;
+	return NULL;
+}
+
+bool person_choose_team(const struct json_parser *claims, struct slice team, struct person *person)
+{
+	const struct claim_rule *rule = NULL;
+
+	do
+		rule = person_next_team(claims, person, rule);
+	while (rule && !slice_equal(team, slice_of_string(rule->team)));
+	if (!rule)
+		return false;
+	person->key_rule = rule;
+	person->key_id = rule->key_id;
+	return true;
+}
+
+static void find_further_roles(const struct json_parser *json, struct person *person)
+{
+	const struct claim_rule *rules = person->issuer->roles;
+
+	for (unsigned i = (unsigned)(person->role_rule - rules) + 1; i < person->issuer->role_count; i++)
+		if (rules[i].role == person->role && rule_matches(&rules[i], json))
+			person->further_roles[i / 64] |= UINT64_C(1) << i % 64;
+}
+
+static void add_teams(struct strings *all, const struct strings *teams)
+{
+	for (unsigned i = 0; i < teams->count && all->count < ADMIN_BOUNDS_MAX; i++)
+		if (!strings_contain(all, teams->list[i]))
+			all->list[all->count++] = teams->list[i];
+}
+
+struct admin_bounds person_bounds(const struct person *person, char *memory[static ADMIN_BOUNDS_MAX])
+{
+	struct admin_bounds bounds = {.teams.list = memory};
+
+	if (!person->role_rule->continues)
+		return person->role_rule->bounds;
+	add_teams(&bounds.teams, &person->role_rule->bounds.teams);
+	for (unsigned i = 0; i < person->issuer->role_count; i++)
+		if (person->further_roles[i / 64] >> i % 64 & 1)
+			add_teams(&bounds.teams, &person->issuer->roles[i].bounds.teams);
+	return bounds;
+}
+
+/* ---- the whole ---- */
+
 void person_apply_rules(const struct json_parser *json, struct person *person)
 {
 	const struct issuer_settings *issuer = person->issuer;
@@ -320,6 +380,8 @@ void person_apply_rules(const struct json_parser *json, struct person *person)
 	person->key_id = key ? key->key_id : NULL;
 	person->has_role = role != NULL;
 	person->role = role ? role->role : ROLE_VIEWER;
+	if (role && role->continues)
+		find_further_roles(json, person);
 }
 
 enum token_fault person_read(const struct caller_settings *callers, const struct json_parser *claims, uint64_t wall_ns,

@@ -18,6 +18,7 @@ struct person {
 	const struct issuer_settings *issuer;
 	const char *key_id;                            /* NULL: no rule gives a key */
 	const struct claim_rule *key_rule, *role_rule; /* those that matched, or NULL */
+	uint64_t further_roles[CLAIM_RULES_MAX / 64];  /* as bits: the rules that add their teams to role_rule's */
 	bool has_role;
 	enum admin_role role;
 	/* The claim that the token's issuer left out, and without which the rules can give no key, or no role. */
@@ -32,6 +33,20 @@ enum token_fault person_read(const struct caller_settings *callers, const struct
 
 /* The part of person_read() that finds the key and the role. `person` has its issuer, and is otherwise zeroed. */
 void person_apply_rules(const struct json_parser *json, struct person *person);
+
+/*
+ * The teams that may pay for a person's personal keys: the next matching rule that names a team and allows such keys.
+ * `after` is NULL for the first. There is none unless the person's own rule allows them, so a rule that shuts somebody
+ * out cannot be passed by.
+ */
+const struct claim_rule *person_next_team(
+	const struct json_parser *claims, const struct person *person, const struct claim_rule *after);
+
+/* Makes the first such rule for `team` the person's own. False: there is none, and nothing has changed. */
+bool person_choose_team(const struct json_parser *claims, struct slice team, struct person *person);
+
+/* The bounds of the person's role, with the teams that later rules add. The result may point into `memory`. */
+struct admin_bounds person_bounds(const struct person *person, char *memory[static ADMIN_BOUNDS_MAX]);
 
 /* Appends at most PERSON_AUDIENCES_BYTES: the audiences that these claims name, as far as a log can hold them. */
 void person_print_audiences(const struct json_parser *claims, struct text *text);

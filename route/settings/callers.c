@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-enum { RULES_MAX = 1024, PREFIX_BYTES_MAX = 128, CERTIFICATE_NAME_BYTES_MAX = 160 };
+enum { PREFIX_BYTES_MAX = 128, CERTIFICATE_NAME_BYTES_MAX = 160 };
 
 /* ---- tables ---- */
 
@@ -62,6 +62,8 @@ static const struct schema_field role_rule_fields[] = {
 		.required = true,
 		.meaning = "The role in the admin API and the dashboard."},
 	ROWS_BOUNDS(struct claim_rule),
+	ROW_BOOL("continue", struct claim_rule, continues, "false",
+		"Later matching rules of the same role add their `teams` to this one's."),
 };
 static const struct schema role_rule_schema = SCHEMA(role_rule_fields);
 
@@ -273,8 +275,8 @@ static void check_rules(struct settings_load *load, struct claim_rule *rules, un
 {
 	const struct config_entry *entry = first_entry(issuer, name);
 
-	if (count > RULES_MAX) {
-		settings_error(load, issuer, name, "there are %u rules (expected at most %u)", count, RULES_MAX);
+	if (count > CLAIM_RULES_MAX) {
+		settings_error(load, issuer, name, "there are %u rules (expected at most %u)", count, CLAIM_RULES_MAX);
 		return;
 	}
 	for (unsigned i = 0; i < count; i++) {
@@ -284,9 +286,12 @@ static void check_rules(struct settings_load *load, struct claim_rule *rules, un
 		if (has_claim != !!rules[i].claim || has_value != has_claim || has_value != !!rules[i].value)
 			settings_error(
 				load, node, NULL, "\"claim\" and \"value\" go together (expected both, or neither)");
-		else if (!has_claim && i + 1 < count)
+		else if (!has_claim && i + 1 < count && !rules[i].continues)
 			settings_warning(
 				load, node, NULL, "this rule matches everybody, so those after it are never used");
+		if (rules[i].continues && !rules[i].bounds.teams.count)
+			settings_error(load, node, "continue",
+				"later rules can add only teams (expected \"teams\" beside it)");
 		if (strcmp(name, "keys") == 0)
 			check_key_rule(load, &rules[i], node);
 		else

@@ -322,13 +322,15 @@ static const struct schema_field root_fields[] = {
 		MEMBER(struct settings, reservations.mode),
 		.names = (const char *const[]){"worst_case", "estimate", NULL},
 		.fallback = "estimate",
-		.meaning = "`worst_case` makes all budgets [exact limits](../budgets.md#exact-limits), which are never passed."},
+		.meaning =
+			"`worst_case` makes all budgets [exact limits](../budgets.md#exact-limits), which are never passed."},
 	ROW_USD("unbounded_reserve_usd", struct settings, reservations.unbounded_nusd,
 		"The default of each budget's `unbounded_reserve_usd`. Unset: 0 with `worst_case`, while "
 		"`estimate` serves such requests without a reserve."),
 	ROW_CHECKED("refusal_note", struct settings, for_people.refusal_note, check_note,
 		"1 to 256 printable characters", NULL, "Ends the message of each 402, to say whom to ask."),
 	ROW_PART("identity", callers_schema, "Lets callers [sign in](sign-in.md) with a token in place of a key."),
+	ROW_AGENTS(struct settings, "What coding agents fetch after they have signed in."),
 	ROW_PART("routing", routing_schema, "How a model is chosen, and what happens when it fails."),
 	ROW_PART("cache", cache_schema, "The response cache."),
 	{.name = "guardrails",

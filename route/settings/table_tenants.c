@@ -414,6 +414,36 @@ static const struct schema_field people_key_fields[] = {
 };
 static const struct schema people_key_schema = SCHEMA(people_key_fields);
 
+static const struct schema_field agent_fields[] = {
+	{.name = "claude_code",
+		.restricts = true,
+		.type = SCHEMA_ANY,
+		MEMBER(struct agent_settings, claude_code),
+		.meaning = "A map of Claude Code's [managed settings](sign-in.md#managed-settings)."},
+};
+const struct schema agents_schema = SCHEMA(agent_fields);
+
+/* A value of another kind in a team's settings would take the place of the company's `permissions.deny`. */
+void finish_agents(struct schema_walk *walk, const struct config_node *node, void *target)
+{
+	static const struct {
+		const char *name;
+		enum config_kind kind;
+	} path[] = {{"claude_code", CONFIG_MAP}, {"permissions", CONFIG_MAP}, {"deny", CONFIG_LIST}};
+
+	(void)target;
+	for (size_t i = 0; i < sizeof(path) / sizeof(path[0]); i++) {
+		node = config_member(node, path[i].name);
+		if (config_is_null(node))
+			return;
+		if (node->kind == path[i].kind)
+			continue;
+		config_complain(walk->errors, node->line, node->column, "%s is of the wrong kind (expected a %s)",
+			path[i].name, path[i].kind == CONFIG_MAP ? "map" : "list");
+		return;
+	}
+}
+
 static const struct schema_field team_fields[] = {
 	ROW_ID("id", struct team_settings, id, "Its unique name."),
 	ROW_DISPLAY_NAME(struct team_settings),
@@ -437,6 +467,7 @@ static const struct schema_field team_fields[] = {
 		.offset = offsetof(struct team_settings, alerts),
 		.object = &alert_webhook_schema,
 		.meaning = "[Alerts](budgets.md#alerts) about the team, its keys and its people."},
+	ROW_AGENTS(struct team_settings, "Is laid over the top-level `agents`. Only an owner may change it."),
 };
 const struct schema team_schema = SCHEMA(team_fields);
 
@@ -582,6 +613,10 @@ static const struct schema_field personal_key_fields[] = {
 		.print = print_time_or_null,
 		.expected = EXPECTED_RFC3339,
 		.meaning = "When it stops working."},
+	ROW_BOOL("team_chosen", struct personal_key_settings, team_chosen, "false",
+		"Whether its maker chose that team."),
+	ROW_BOOL("device_flow", struct personal_key_settings, device_flow, "false",
+		"Whether an agent's sign-in made it."),
 	{.name = "claims", .type = SCHEMA_STRING, MEMBER(struct personal_key_settings, claims), .required = true},
 };
 const struct schema personal_key_schema = SCHEMA(personal_key_fields);

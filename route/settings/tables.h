@@ -149,6 +149,13 @@ extern const struct schema alert_webhook_schema;
 	{                                                                                                              \
 		.name = (n), .type = SCHEMA_OBJECT, .object = &(part), .meaning = "" __VA_ARGS__                       \
 	}
+#define ROW_AGENTS(s, says)                                                                                            \
+	{                                                                                                              \
+		.name = "agents", .restricts = true, .type = SCHEMA_OBJECT, .offset = offsetof(s, agents),             \
+		.object = &agents_schema, .finish = finish_agents, .meaning = (says)                                   \
+	}
+extern const struct schema agents_schema;
+schema_finish finish_agents;
 #define ROW_CACHE(s, says)                                                                                             \
 	{                                                                                                              \
 		.name = "cache", .type = SCHEMA_OBJECT, .offset = offsetof(s, cache), PRESENT(s, cache.given),         \

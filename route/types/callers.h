@@ -4,7 +4,7 @@
 
 #include "route/types/tenant.h"
 
-enum { ISSUERS_MAX = 16, AUDIENCES_MAX = 64 };
+enum { ISSUERS_MAX = 16, AUDIENCES_MAX = 64, CLAIM_RULES_MAX = 1024 };
 
 /* A row of an issuer's `keys` or `roles`. */
 struct claim_rule {
@@ -14,6 +14,7 @@ struct claim_rule {
 	uint32_t personal_keys, personal_keys_days;
 	enum admin_role role;
 	struct admin_bounds bounds;
+	bool continues; /* later rules of its role add their teams */
 };
 
 struct issuer_settings {

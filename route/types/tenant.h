@@ -115,6 +115,11 @@ struct workspace_settings {
 	struct guardrails guardrails;
 };
 
+/* What the company's coding agents fetch from the gateway. */
+struct agent_settings {
+	char *claude_code; /* a JSON object; NULL: none */
+};
+
 struct team_settings {
 	char *id, *display_name, *workspace;
 	char *written; /* as in a workspace */
@@ -122,6 +127,7 @@ struct team_settings {
 	struct limit_settings limits;
 	struct strings models;
 	struct alert_settings alerts;
+	struct agent_settings agents;
 	struct team_user_settings {
 		struct budget_settings budget;
 		struct limit_settings limits;
@@ -222,6 +228,8 @@ struct personal_key_settings {
 	char *name, *user;
 	char *key_id, *workspace, *team;  /* of the rule's key, when this one was made */
 	uint64_t expires_at_ns;           /* wall */
+	bool team_chosen;                 /* Its maker named `team`, so the first matching rule does not decide. */
+	bool device_flow;                 /* An agent's sign-in made it, so a later one may replace it. */
 	char *claims;                     /* JSON: see route/oidc/key_claims.h */
 	char id[3 + 26 + 1];              /* pk_ + ULID */
 	char person[PERSON_DIGEST_BYTES]; /* of `user`, which is too long to name a group of the index */

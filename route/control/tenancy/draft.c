@@ -499,7 +499,8 @@ bool draft_check(struct draft *d, const struct tenant *tenant, const void *befor
 		       check_overrides(d, tenant, before, &tenant->item.key.routing, &tenant->item.key.cache) &&
 		       check_hooks(d, &tenant->item.key.guardrails);
 	case TENANT_TEAM:
-		return check_workspace(d, tenant->item.team.workspace);
+		return draft_may_set_agents(d, &tenant->item.team, before) &&
+		       check_workspace(d, tenant->item.team.workspace);
 	case TENANT_WORKSPACE:
 		return check_workspace_fields(d, &tenant->item.workspace) &&
 		       check_top_up(d, &tenant->item.workspace, before) &&

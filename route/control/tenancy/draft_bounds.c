@@ -40,6 +40,15 @@ bool draft_may_patch(struct draft *d, const void *item, const struct config_node
 	return true;
 }
 
+bool draft_may_set_agents(struct draft *d, const struct team_settings *after, const struct team_settings *before)
+{
+	if (role_may(d->ask->actor.role, ACTION_CONFIGURE) ||
+		draft_same_text(after ? after->agents.claude_code : NULL, before ? before->agents.claude_code : NULL))
+		return true;
+	return draft_refuse(d, 403, SLICE("role_missing"), "agents",
+		"agents: these settings run commands on developers' machines, so only an owner may change or remove them.");
+}
+
 /* ---- what the workspace sets ---- */
 
 struct comparison {

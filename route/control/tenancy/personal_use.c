@@ -11,7 +11,7 @@ const struct key_settings *personal_key_use(const struct personal_key_settings *
 	const struct key_settings *acts_as = NULL;
 
 	if (claims && json_try_parse(json, slice_of_string(claims)) == 0 && json_type(json, 0) == JSON_OBJECT &&
-		key_claims_read(&settings->access.callers, json, key->user, wall_ns, person))
+		key_claims_read(&settings->access.callers, json, key, wall_ns, person))
 		acts_as = tenant_index_item(tenants, TENANT_KEY, slice_of_string(person->key_id));
 	free(claims);
 	if (!acts_as || strcmp(tenant_key_status(acts_as, wall_ns), "active") != 0 ||

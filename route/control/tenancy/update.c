@@ -360,6 +360,8 @@ bool draft_remove(struct draft *d, const void *item, struct tenant *before)
 		return revoke(d, item, before);
 	if (!before)
 		return refuse_declared(d);
+	if (d->ask->kind == TENANT_TEAM && !draft_may_set_agents(d, NULL, item))
+		return false;
 	if ((d->ask->kind == TENANT_TEAM || d->ask->kind == TENANT_WORKSPACE) && draft_is_used(d, before->id))
 		return false;
 	if (d->ask->kind == TENANT_WORKSPACE &&  !draft_may_delete_workspace(d, before->id))

@@ -9,6 +9,7 @@
 #include "route/serve/call/own_budget.h"
 #include "route/serve/call/scope_name.h"
 #include "route/serve/call/user.h"
+#include "route/serve/local/holder_keys.h"
 #include "route/serve/local/pages.h"
 #include "route/serve/request/personal_key.h"
 #include "route/serve/request/user_header.h"
@@ -121,6 +122,7 @@ struct binding {
 	struct limit_user_opening opening; /* its terms have a budget only if the holder has one as an end user */
 	struct request *request;
 	void (*respond)(struct request *request);
+	struct strings teams; /* for GET /v1/me */
 };
 
 const struct limit_user_binding *holder_meter(const struct request *request)
@@ -204,6 +206,7 @@ static void print_me(const struct request *request, struct text *json)
 {
 	const struct key_settings *key = request->key;
 	const struct person *person = request->person;
+	const struct binding *binding = request_handler(request, HANDLER_HOLDER_BINDING);
 
 	text_literal(json, "{\"key\":{");
 	json_put_string(json, "id", key->id);
@@ -223,6 +226,7 @@ static void print_me(const struct request *request, struct text *json)
 	json_put_u64(json, "personal_keys",
 		person && person->key_rule && !request->identifying.personal_key_id ? person->key_rule->personal_keys
 										    : 0);
+	json_put_strings(json, "teams", binding->teams.list, binding->teams.count);
 	print_budgets(request, holder_meter(request), json);
 	text_literal(json, "}\n");
 }
@@ -358,7 +362,7 @@ static void page_me(struct request *request)
 {
 	struct binding *binding = admit_with_terms(request, answer);
 
-	if (!binding)
+	if (!binding || !holder_find_teams(request, &binding->teams))
 		return;
 	/* A user's meter counts all keys of the workspace, and any of them can name anybody. So a name opens no meter.
 	 */

@@ -1,5 +1,5 @@
 /* /v1/me/keys: a person who has signed in lists, makes, renews and revokes keys of their own. */
-#include "route/serve/local/holder.h"
+#include "route/serve/local/holder_keys.h"
 
 #include "core/clock.h"
 #include "core/json_write.h"
@@ -13,12 +13,16 @@
 
 #include <stdlib.h>
 
-enum { BODY_BYTES = 4096, FRAME_BYTES = 2048, JSON_BYTES_A_BYTE = 6 };
+enum { FRAME_BYTES = 2048, JSON_BYTES_A_BYTE = 6 };
 
 struct change {
 	struct tenancy_ask ask;
 	struct request *request;
-	struct slice new_key; /* its settings, while an expired key is removed first; NULL data: none */
+	holder_key_made *respond;
+	void *context;
+	struct slice new_key;                        /* its settings, while others are removed first; NULL data: none */
+	const struct personal_key_settings *removed; /* the last of those */
+	unsigned replaced_count;                     /* how many working keys have yet to go */
 };
 
 static bool refuse_off(struct request *request, struct slice message)
@@ -35,8 +39,7 @@ static bool admit(struct request *request)
 		request, SLICE("Only a person who has signed in manages personal keys. Send the issuer's token."));
 }
 
-/* As admit(), for somebody who wants a key to work from now on. */
-static bool admit_maker(struct request *request)
+bool holder_admit_maker(struct request *request)
 {
 	if (!admit(request))
 		return false;
@@ -71,6 +74,98 @@ static void page_keys(struct request *request)
 		request_answer_printed(request, MEDIA_JSON, print_keys);
 }
 
+/* ---- the choice of a team ---- */
+
+/* Leaves the token's claims in the shard's view. Its signature was checked when the request began. False: refused. */
+static bool view_claims(struct request *request)
+{
+	struct slice token = key_presented(&request->http->head);
+	char *memory = arena_alloc(&request->arena, jwt_memory_bytes(token));
+	struct jwt jwt;
+
+	return (memory && jwt_read(token, request->worker->json, memory, &jwt) == TOKEN_GOOD) ||
+	       request_refuse_memory(request);
+}
+
+/* NULL: the rule's team does not exist, or the person is disabled there. */
+static const struct key_settings *key_of_rule(const struct request *request, const struct claim_rule *rule)
+{
+	const struct tenant_index *index = request->snapshot->keys;
+	const struct key_settings *key = key_find_by_id(index, slice_of_string(rule->key_id));
+
+	return key && !people_disable(&index->people, key, slice_of_string(request->person->user)) ? key : NULL;
+}
+
+bool holder_find_teams(struct request *request, struct strings *teams)
+{
+	const struct person *person = request->person;
+	const struct claim_rule *rule = NULL;
+
+	*teams = (struct strings){0};
+	if (!person || !person->key_rule || request->identifying.personal_key_id)
+		return true;
+	teams->list = page_alloc(request, person->issuer->key_count * sizeof(*teams->list));
+	if (!teams->list || !view_claims(request))
+		return false;
+	while ((rule = person_next_team(request->worker->json, person, rule)))
+		if (!strings_contain(teams, rule->team) && key_of_rule(request, rule))
+			teams->list[teams->count++] = rule->team;
+	return true;
+}
+
+/* ---- keys that give up their place ---- */
+
+static bool works(const struct request *request, const struct personal_key_settings *key)
+{
+	return key->expires_at_ns > request->received_wall_ns;
+}
+
+/* Ids rise with the time, and so does the walk. `after` is NULL for the oldest. */
+static const struct personal_key_settings *next_of_device_flow(
+	const struct request *request, const struct personal_key_settings *after)
+{
+	char person[PERSON_DIGEST_BYTES];
+	struct tenant_walk walk = tenant_personal_keys(request->snapshot->keys, request->person->user, person);
+	const struct personal_key_settings *key;
+
+	do
+		key = tenant_walk_next(&walk);
+	while (key && !(key->device_flow && works(request, key) && (!after || strcmp(key->id, after->id) > 0)));
+	return key;
+}
+
+/* More than one has to go after the limit was lowered. None goes unless that makes room. */
+static unsigned count_replaced(const struct request *request)
+{
+	char person[PERSON_DIGEST_BYTES];
+	struct tenant_walk walk = tenant_personal_keys(request->snapshot->keys, request->person->user, person);
+	unsigned count = 0, by_hand = 0, max = request->person->key_rule->personal_keys;
+
+	for (const struct personal_key_settings *key; (key = tenant_walk_next(&walk));) {
+		count += works(request, key);
+		by_hand += works(request, key) && !key->device_flow;
+	}
+	return count >= max && by_hand < max ? count + 1 - max : 0;
+}
+
+const struct personal_key_settings *holder_replaced_key(const struct request *request)
+{
+	return count_replaced(request) ? next_of_device_flow(request, NULL) : NULL;
+}
+
+/* NULL: the person has none. */
+static const struct personal_key_settings *find_expired(const struct request *request)
+{
+	char person[PERSON_DIGEST_BYTES];
+	struct tenant_walk walk = tenant_personal_keys(request->snapshot->keys, request->person->user, person);
+	const struct personal_key_settings *key;
+
+	do
+		key = tenant_walk_next(&walk);
+	while (key && (works(request, key) || tenant_item_is_refused(key)));
+	return key;
+}
+
 /* ---- a change ---- */
 
 static void ask(struct change *change, enum tenancy_verb verb, struct slice id, struct slice body)
@@ -90,26 +185,50 @@ static void ask(struct change *change, enum tenancy_verb verb, struct slice id, 
 	tenancy_ask_start(change->request->worker->services->tenancy, &change->ask);
 }
 
+static void go_on_making(struct change *change)
+{
+	struct slice settings = change->new_key;
+
+	if (change->replaced_count) {
+		change->replaced_count--;
+		change->removed = next_of_device_flow(change->request, change->removed);
+		ask(change, TENANCY_REMOVE, slice_of_string(change->removed->id), SLICE_NONE);
+	} else {
+		change->new_key = SLICE_NONE;
+		ask(change, TENANCY_CREATE, SLICE_NONE, settings);
+	}
+}
+
+static void pass_answer(void *context, const struct tenancy_ask *done)
+{
+	struct request *request = context;
+
+	if (request->gone)
+		return;
+	if (done->answer)
+		request_answer(request, done->status, MEDIA_JSON,
+			arena_copy(&request->arena, slice_of(done->answer, done->answer_bytes)));
+	else
+		page_refuse_ask(request, done);
+}
+
 static void on_changed(struct tenancy_ask *done)
 {
 	struct change *change = container_of(done, struct change, ask);
 	struct request *request = change->request;
-	struct slice new_key = change->new_key;
+	/* A key that only this client could have learnt is not made for one that has left. */
+	bool goes_on = change->new_key.data && !(request->gone && change->respond == pass_answer);
 
 	assert_on_shard(request->worker->shard);
-	assert(!new_key.data || done->verb != TENANCY_CREATE); /* a new key waits only for a removal */
-	change->new_key = SLICE_NONE;
-	if (!request->gone && !new_key.data && done->answer)
-		request_answer(request, done->status, MEDIA_JSON,
-			arena_copy(&request->arena, slice_of(done->answer, done->answer_bytes)));
-	else if (!request->gone && !new_key.data)
-		page_refuse_ask(request, done);
+	assert(!change->new_key.data || done->verb != TENANCY_CREATE); /* a new key waits only for a removal */
+	if (!goes_on)
+		change->respond(change->context, done);
 	if (done->answer)
 		explicit_bzero(done->answer, done->answer_bytes);
 	free(done->answer);
 	free(done->replication.unconfirmed);
-	if (!request->gone && new_key.data)
-		ask(change, TENANCY_CREATE, SLICE_NONE, new_key);
+	if (goes_on)
+		go_on_making(change);
 	request_release(request);
 }
 
@@ -121,6 +240,8 @@ static struct change *make_change(struct request *request)
 	if (!change)
 		return NULL;
 	change->request = request;
+	change->respond = pass_answer;
+	change->context = request;
 	change->ask.shard = request->worker->shard;
 	change->ask.done = on_changed;
 	change->ask.personal_keys_max = request->person->key_rule->personal_keys;
@@ -152,93 +273,129 @@ static void page_revoke(struct request *request)
 
 /* ---- making one ---- */
 
-/* The tenancy checks the name itself. False: refused. */
-static bool print_name(struct request *request, struct text *settings)
+/* A member that is absent or null leaves `text` alone. False: it is no text. */
+static bool read_text(struct request *request, const char *name, struct slice *text, unsigned *count)
+{
+	const struct json_parser *json = request->worker->json;
+	json_ref member = json_member(json, 0, slice_of_string(name));
+
+	*count += member != JSON_NONE;
+	if (member == JSON_NONE || json_type(json, member) == JSON_NULL)
+		return true;
+	if (json_type(json, member) != JSON_STRING)
+		return false;
+	*text = arena_copy_padded(&request->arena, json_string(json, member));
+	return text->data;
+}
+
+bool holder_read_order(struct request *request, struct key_order *order)
 {
 	struct json_parser *json = request->worker->json;
+	bool is_named = order->name.data;
+	unsigned count = 0;
 
-	if (json_try_parse(json, request->http->body) || json_type(json, 0) != JSON_OBJECT ||
-		json_count(json, 0) != 1 || json_member(json, 0, SLICE("name")) == JSON_NONE)
-		return request_refuse_invalid(request, SLICE("invalid_value"),
-			SLICE("Send a JSON object with a name and nothing else: {\"name\": \"laptop\"}."),
-			SLICE("name"));
-	text_add(json_put(settings, "name"), json_raw(json, json_member(json, 0, SLICE("name"))));
-	return true;
+	if (is_named && !request->http->body.size)
+		return true;
+	if (json_try_parse(json, request->http->body) == 0 && json_type(json, 0) == JSON_OBJECT &&
+		(is_named || read_text(request, "name", &order->name, &count)) && order->name.data &&
+		read_text(request, "team", &order->team, &count) && json_count(json, 0) == count)
+		return true;
+	return request_refuse_invalid(request, SLICE("invalid_value"),
+		is_named ? SLICE("Send a JSON object with a team or nothing: {\"team\": \"web\"}.")
+			 : SLICE("Send a JSON object with a name, and a team or nothing else: {\"name\": \"laptop\"}."),
+		is_named ? SLICE("team") : SLICE("name"));
 }
 
-/* The token's signature was checked when the request began. False: out of memory. */
-static bool print_owner(struct request *request, struct slice token, struct text *settings)
+/* With the claims in view. NULL: the person may not choose that team. */
+static const struct claim_rule *find_rule(const struct request *request, struct slice team)
 {
-	const struct person *person = request->person;
+	struct person person = *request->person;
+
+	if (!team.data)
+		return person.key_rule;
+	if (!person_choose_team(request->worker->json, team, &person) || !key_of_rule(request, person.key_rule))
+		return NULL;
+	return person.key_rule;
+}
+
+/* With the claims in view. `order` is NULL for a renewal. NULL data: refused. */
+static struct slice print_settings(
+	struct request *request, const struct claim_rule *rule, const struct key_order *order)
+{
+	const struct key_settings *key = key_find_by_id(request->snapshot->keys, slice_of_string(rule->key_id));
+	size_t token_bytes = key_presented(&request->http->head).size;
 	uint64_t expires_at_ns =
-		(request->received_wall_ns / NS_PER_S) * NS_PER_S + person->key_rule->personal_keys_days * NS_PER_DAY;
-	struct text claims = arena_text(&request->arena, token.size + KEY_CLAIMS_FRAME_BYTES);
-	char *memory = arena_alloc(&request->arena, jwt_memory_bytes(token));
-	struct jwt jwt;
+		(request->received_wall_ns / NS_PER_S) * NS_PER_S + rule->personal_keys_days * NS_PER_DAY;
+	struct text claims = arena_text(&request->arena, token_bytes + KEY_CLAIMS_FRAME_BYTES);
+	struct text settings =
+		arena_text(&request->arena, KEY_ORDER_BODY_BYTES + FRAME_BYTES + JSON_BYTES_A_BYTE * token_bytes);
+	struct slice padded = SLICE_NONE;
 
-	if (!memory || jwt_read(token, request->worker->json, memory, &jwt) != TOKEN_GOOD)
-		return false;
-	key_claims_print(person->issuer, request->worker->json, expires_at_ns, &claims);
-	json_put_string(settings, "user", person->user);
-	json_put_string(settings, "key_id", request->key->id);
-	json_put_string(settings, "workspace", request->key->workspace);
-	json_put_string(settings, "team", request->key->team);
-	json_put_time(settings, "expires_at", expires_at_ns);
-	json_put_text(settings, "claims", text_slice(&claims));
-	return !claims.full;
-}
-
-/* NULL data: refused. */
-static struct slice print_settings(struct request *request, enum tenancy_verb verb)
-{
-	struct slice token = key_presented(&request->http->head), padded = SLICE_NONE;
-	struct text settings = arena_text(&request->arena, BODY_BYTES + FRAME_BYTES + JSON_BYTES_A_BYTE * token.size);
-
+	key_claims_print(request->person->issuer, request->worker->json, expires_at_ns, &claims);
 	text_char(&settings, '{');
-	if (verb == TENANCY_CREATE && !print_name(request, &settings))
-		return SLICE_NONE;
-	if (print_owner(request, token, &settings)) {
-		text_char(&settings, '}');
-		padded = settings.full ? SLICE_NONE : arena_copy_padded(&request->arena, text_slice(&settings));
+	if (order) {
+		json_put_text(&settings, "name", order->name);
+		json_put_bool(&settings, "team_chosen", order->team.data != NULL);
+		json_put_bool(&settings, "device_flow", order->device_flow);
 	}
+	json_put_string(&settings, "user", request->person->user);
+	json_put_string(&settings, "key_id", key->id);
+	json_put_string(&settings, "workspace", key->workspace);
+	json_put_string(&settings, "team", key->team);
+	json_put_time(&settings, "expires_at", expires_at_ns);
+	json_put_text(&settings, "claims", text_slice(&claims));
+	text_char(&settings, '}');
+	if (!claims.full && !settings.full)
+		padded = arena_copy_padded(&request->arena, text_slice(&settings));
 	if (!padded.data)
 		request_refuse_memory(request);
 	return padded;
 }
 
-/* NULL: the person has none. */
-static const struct personal_key_settings *find_expired(const struct request *request)
+struct slice holder_print_key(struct request *request, const struct key_order *order)
 {
-	char person[PERSON_DIGEST_BYTES];
-	struct tenant_walk walk = tenant_personal_keys(request->snapshot->keys, request->person->user, person);
-	const struct personal_key_settings *key;
+	const struct claim_rule *rule;
 
-	do
-		key = tenant_walk_next(&walk);
-	while (key && (key->expires_at_ns > request->received_wall_ns || tenant_item_is_refused(key)));
-	return key;
+	if (!view_claims(request))
+		return SLICE_NONE;
+	rule = find_rule(request, order->team);
+	if (rule)
+		return print_settings(request, rule, order);
+	request_refuse_invalid(request, SLICE("invalid_value"),
+		SLICE("No rule lets you make a key for this team. GET /v1/me lists your teams."), SLICE("team"));
+	return SLICE_NONE;
 }
 
 /* A new key takes the place of an expired one, so that a person's rows do not pile up. */
+bool holder_make_key(
+	struct request *request, struct slice settings, bool device_flow, holder_key_made *made, void *context)
+{
+	const struct personal_key_settings *expired = find_expired(request);
+	struct change *change = make_change(request);
+
+	if (!change)
+		return false;
+	change->respond = made;
+	change->context = context;
+	change->new_key = settings;
+	change->replaced_count = device_flow ? count_replaced(request) : 0;
+	if (expired)
+		ask(change, TENANCY_REMOVE, slice_of_string(expired->id), SLICE_NONE);
+	else
+		go_on_making(change);
+	return true;
+}
+
 static void page_create(struct request *request)
 {
-	const struct personal_key_settings *expired;
-	struct change *change;
+	struct key_order order = {.device_flow = false};
 	struct slice settings;
 
-	if (!admit_maker(request))
+	if (!holder_admit_maker(request) || !holder_read_order(request, &order))
 		return;
-	settings = print_settings(request, TENANCY_CREATE);
-	change = settings.data ? make_change(request) : NULL;
-	if (!change)
-		return;
-	expired = find_expired(request);
-	if (expired) {
-		change->new_key = settings;
-		ask(change, TENANCY_REMOVE, slice_of_string(expired->id), SLICE_NONE);
-	} else {
-		ask(change, TENANCY_CREATE, SLICE_NONE, settings);
-	}
+	settings = holder_print_key(request, &order);
+	if (settings.data)
+		holder_make_key(request, settings, false, pass_answer, request);
 }
 
 /* ---- renewing one ---- */
@@ -252,7 +409,7 @@ static bool check_renewable(struct request *request, const struct personal_key_s
 		people_disable(&request->snapshot->keys->people, acts_as, slice_of_string(key->user)))
 		return page_refuse(request, 409, SLICE("key_not_renewable"),
 			SLICE("This key has stopped working, so it cannot be renewed. Make a new one."), SLICE("id"));
-	if (strcmp(key->workspace, request->key->workspace) != 0)
+	if (!key->team_chosen && strcmp(key->workspace, request->key->workspace) != 0)
 		return page_refuse(request, 409, SLICE("key_not_renewable"),
 			SLICE("You have moved to another workspace. Revoke this key, and make a new one."),
 			SLICE("id"));
@@ -261,13 +418,20 @@ static bool check_renewable(struct request *request, const struct personal_key_s
 
 static void page_renew(struct request *request)
 {
-	const struct personal_key_settings *key = admit_maker(request) ? find_own(request) : NULL;
+	const struct personal_key_settings *key = holder_admit_maker(request) ? find_own(request) : NULL;
+	const struct claim_rule *rule;
 	struct change *change;
 	struct slice settings;
 
-	if (!key || !check_renewable(request, key))
+	if (!key || !check_renewable(request, key) || !view_claims(request))
 		return;
-	settings = print_settings(request, TENANCY_UPDATE);
+	rule = find_rule(request, key->team_chosen ? slice_of_string(key->team) : SLICE_NONE);
+	if (!rule) {
+		page_refuse(request, 409, SLICE("key_not_renewable"),
+			SLICE("You have left this key's team. Revoke this key, and make a new one."), SLICE("id"));
+		return;
+	}
+	settings = print_settings(request, rule, NULL);
 	change = settings.data ? make_change(request) : NULL;
 	if (change)
 		ask(change, TENANCY_UPDATE, slice_of_string(key->id), settings);
@@ -275,8 +439,9 @@ static void page_renew(struct request *request)
 
 const struct route page_holder_keys_routes[] = {
 	{HTTP_GET, SLICE_INIT("/v1/me/keys"), ACCESS_KEY, UINT32_MAX, .handle = page_keys},
-	{HTTP_POST, SLICE_INIT("/v1/me/keys"), ACCESS_KEY, UINT32_MAX, BODY_BYTES, .handle = page_create},
-	{HTTP_POST, SLICE_INIT("/v1/me/keys/*/renew"), ACCESS_KEY, UINT32_MAX, BODY_BYTES, .handle = page_renew},
+	{HTTP_POST, SLICE_INIT("/v1/me/keys"), ACCESS_KEY, UINT32_MAX, KEY_ORDER_BODY_BYTES, .handle = page_create},
+	{HTTP_POST, SLICE_INIT("/v1/me/keys/*/renew"), ACCESS_KEY, UINT32_MAX, KEY_ORDER_BODY_BYTES,
+		.handle = page_renew},
 	{HTTP_DELETE, SLICE_INIT("/v1/me/keys/*"), ACCESS_KEY, UINT32_MAX, .handle = page_revoke},
 	{0},
 };

@@ -389,6 +389,7 @@ static bool authenticate_person(struct request *request, struct api_error *refus
 {
 	const struct person *person = request->person;
 	struct admin_token_settings *token;
+	char **teams;
 
 	if (!check_admin(request, NULL, refusal)) {
 		audit(request, AUTH_WRONG_ADMIN_KEY, refusal->code, NULL);
@@ -403,11 +404,12 @@ static bool authenticate_person(struct request *request, struct api_error *refus
 		return refuse(
 			refusal, 403, SLICE("role_missing"), SLICE("Your role does not allow this. Ask an owner."));
 	token = arena_alloc(&request->arena, sizeof(*token));
-	if (!token)
+	teams = arena_alloc(&request->arena, ADMIN_BOUNDS_MAX * sizeof(*teams));
+	if (!token || !teams)
 		return api_error_refuse_memory(refusal);
 	*token = (struct admin_token_settings){.name = (char *)(uintptr_t)person->name,
 		.role = person->role,
-		.bounds = person->role_rule->bounds,
+		.bounds = person_bounds(person, teams),
 		.id = "person"};
 	return disabled_admin_narrow(request, &token->bounds, refusal) && admit(request, token, refusal);
 }

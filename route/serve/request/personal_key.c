@@ -19,8 +19,7 @@ static int read_person(const struct request *request, const struct snapshot *sna
 	if (rc == -ENOMEM)
 		return rc;
 	if (rc == 0 && json_type(json, 0) == JSON_OBJECT &&
-		key_claims_read(
-			&snapshot->settings->access.callers, json, key->user, request->received_wall_ns, person))
+		key_claims_read(&snapshot->settings->access.callers, json, key, request->received_wall_ns, person))
 		return 0;
 	return -EPERM;
 }
@@ -102,6 +101,11 @@ struct api_error personal_key_refusal(struct request *request)
 			request, arena_format(&request->arena, message,
 					 "This personal key lacks the claim '%s', which a rule here now needs.",
 					 person.key_needs));
+	else if (key->team_chosen && person.key_rule && person.key_rule->personal_keys)
+		message = with_advice(
+			request, arena_format(&request->arena, message,
+					 "This personal key is for the team '%s', which no rule gives you any more.",
+					 key->team));
 	return api_error_of(403, SLICE("key_missing"), message, SLICE_NONE);
 }
 

@@ -28,6 +28,7 @@ struct route {
 	uint8_t subject, verb;   /* for a handler of several routes */
 	uint8_t bounds;          /* enum route_bounds */
 	bool streams;            /* its handler takes the body as it comes, and bounds it */
+	bool takes_form;         /* its body is a URL-encoded form, and not JSON */
 	bool is_costly;          /* it waits for its turn on a busy shard even without a key */
 	/* The head is there. NULL: it is a page, whose caller and media type are checked before its body is read. */
 	void (*begin)(struct request *request);

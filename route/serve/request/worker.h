@@ -56,6 +56,7 @@ struct services {
 	struct reload_queue *reloads;      /* NULL: there is no file to read again */
 	struct peers *peers, *admin_peers; /* apart, so that an address's calls do not keep it from admin.address */
 	struct cache_versions *cache_versions;
+	struct device_codes *device_codes;
 	struct held_bytes *held;      /* held.h; NULL: nothing is counted */
 	struct held_bytes *mcp_lists; /* likewise, for the lists of the MCP servers that the admin API has added */
 	struct offload offload;

@@ -105,6 +105,7 @@ Own usage:
         sees_calls: boolean -- Whether the key has the scope receipts.
         sees_models: boolean -- Whether it has the scope models.
         personal_keys: integer -- How many keys of their own the caller may hold.
+        teams: { $is: [string], description: The teams that they may choose for such a key. }
         budgets:
           - scope: =key | =team | =workspace | =tag | =user
             match: string | null -- The models that it applies to.
@@ -125,7 +126,7 @@ Own usage:
     POST /v1/me/keys:
       id: createOwnKey
       summary: Make a key that acts as the person who has signed in
-      body: { name: string }
+      body: { name: string, team?: "string -- Which of their teams pays. Unset: that of their first rule." }
       status: 201
       answer: { secret: string -- It is shown only once., $with: PersonalKey }
     POST /v1/me/keys/{id}/renew: { id: renewOwnKey, summary: "Give such a key the claims, team and lifetime of this sign-in", answer: PersonalKey }

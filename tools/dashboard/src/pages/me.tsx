@@ -37,6 +37,7 @@ interface Holder extends Allowance {
   sees_calls: boolean;
   sees_models: boolean;
   personal_keys: number;
+  teams: string[];
 }
 
 interface Call {
@@ -316,7 +317,9 @@ function Overview() {
         {data && (
           <>
             {refused && <WhyRefused of={refused} />}
-            {!bearer() && data.personal_keys > 0 && <OwnKeys max={data.personal_keys} team={data.key.team} />}
+            {!bearer() && data.personal_keys > 0 && (
+              <OwnKeys max={data.personal_keys} team={data.key.team} teams={data.teams} />
+            )}
             <Accounts bearer={bearer()} />
             <OwnBudgets {...data} refused={refused} />
             {data.sees_calls ? (

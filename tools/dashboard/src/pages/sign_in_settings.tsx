@@ -81,6 +81,7 @@ function useIssuerFields(hasSecret: boolean): Field[] {
         },
         bound("teams", "Only these teams", teams),
         bound("workspaces", "Or only these workspaces", useIds("/admin/workspaces")),
+        { path: "continue", label: "Add the teams of later rules", kind: "flag" },
       ],
     },
     {
