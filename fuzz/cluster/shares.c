@@ -151,9 +151,15 @@ static double percent_of(const struct run *run, int64_t amount)
 	return 100 * (double)amount / (double)run->audit.bound;
 }
 
-/* What a death would write off is what the survivors' records say, so each node is seen from another region. */
+/*
+ * What a death would write off is what the survivors' records say, so each node is seen from another region.
+ *
+ * A node borrows ahead for a call, which may then reserve what another call frees before that loan arrives. So it can
+ * hold one reservation more than it ever needed, until its peak is over. Only reservations above 1 % make that show.
+ */
 static void check_held(struct run *run, unsigned look, int64_t reservation)
 {
+	const unsigned ahead_count = run->audit.world->estimates;
 	struct audit *audit = &run->audit;
 	struct machine *machines = audit->world->machines;
 	int64_t held[NODES], beyond[NODES];
@@ -163,7 +169,7 @@ static void check_held(struct run *run, unsigned look, int64_t reservation)
 
 		held[i] = audit_books(audit, &machines[(i + 1) % NODES], 0).nodes[node - audit->nodes].held -
 			  node->used[0];
-		beyond[i] = held[i] - recent_calls(run, look, i) * reservation;
+		beyond[i] = held[i] - (recent_calls(run, look, i) + ahead_count) * reservation;
 	}
 	run->most_held = escrow_max(run->most_held, sum_of_top_two(held));
 	run->most_beyond = escrow_max(run->most_beyond, sum_of_top_two(beyond));
@@ -175,6 +181,8 @@ static void check_held(struct run *run, unsigned look, int64_t reservation)
 /* Five nodes in three regions. The load ends early, so that the last looks see no call at all. */
 static uint64_t loaded(uint64_t seed, const struct load *load, bool prints)
 {
+	const unsigned reserved_tokens =
+		(load->max_tokens ? load->max_tokens : MODEL_TOKENS) / (load->estimates ? 2 : 1);
 	struct world *world = world_open(seed, 0);
 	uint64_t borrows = 0;
 	struct run run;
@@ -199,7 +207,7 @@ static uint64_t loaded(uint64_t seed, const struct load *load, bool prints)
 			run.most_in_flight[look][i] = run.in_flight[i];
 		}
 		world_run(world, LOOK_NS);
-		check_held(&run, look, amount_of(&run, (load->max_tokens ? load->max_tokens : MODEL_TOKENS) + 10));
+		check_held(&run, look, amount_of(&run, reserved_tokens + 10));
 	}
 	if (prints)
 		printf("%s: two nodes hold up to %.2f %%, %.2f %% beyond recent calls; %u of %u calls wait; %" PRIu64
