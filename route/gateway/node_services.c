@@ -30,6 +30,7 @@
 #include "route/outputs/telemetry/exporter.h"
 #include "route/control/access/lockout.h"
 #include "route/serve/accounts/accounts.h"
+#include "route/serve/local/device_codes.h"
 #include "route/serve/mcp_servers/servers.h"
 #include "tls/ticket.h"
 
@@ -178,6 +179,8 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 	/* The tenancy's thread sweeps the accounts from its first tick on. */
 	if (CONFIG(MCP_GATEWAY) && accounts_open(&gateway->services, gateway->log) < 0)
 		return fail_why(-EIO, why, why_bytes, "the accounts at MCP servers cannot be read");
+	if (device_codes_open(&gateway->services) < 0)
+		return fail_why(-ENOMEM, why, why_bytes, "memory is out");
 	limit_users_fit_memory(gateway->limits, node->options.memory_bytes);
 	held_bytes_set_bound(gateway->services.mcp_lists, memory_bytes_of(node) / MCP_LISTS_MEMORY_PARTS);
 	rc = tenancy_open(&gateway->services.tenancy, &tenancy, why, why_bytes);
@@ -376,6 +379,7 @@ void node_close(struct node *node)
 		mcp_registry_close(node->gateway.mcp_registry);
 		accounts_close(node->gateway.services.accounts);
 	}
+	device_codes_close(node->gateway.services.device_codes);
 	peers_close(node->gateway.services.peers);
 	peers_close(node->gateway.services.admin_peers);
 	courier_close(node->gateway.services.courier);

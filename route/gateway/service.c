@@ -163,7 +163,8 @@ static void begin_page(struct request *request)
 	}
 	request->master_key = request->route->access == ACCESS_ADMIN && !request->admin.token;
 	request->http->body_max_bytes = request->route->body_bytes_max;
-	if (request->route->body_bytes_max && !request_check_media_type(request, false, &refusal))
+	if (request->route->body_bytes_max && !request->route->takes_form &&
+		!request_check_media_type(request, false, &refusal))
 		request_refuse(request, &refusal);
 }
 

@@ -5,7 +5,7 @@
  *   route                  the route that serves it, where that has a `**` for several paths
  *   query, headers, sets   objects of its parameters, and of its answer's headers
  *   tagged                 it is about one stored object: its answer has an ETag, and a write takes If-Match
- *   body, form             its request; `optional` if it may be left out
+ *   body, form, fields     its request, as JSON, multipart or URL-encoded; `optional` if it may be left out
  *   status                 of success, if not 200; several with spaces between
  *   answer                 its JSON
  *   events, lines          each server-sent event's data, each JSON line
@@ -163,13 +163,15 @@ static void print_content(struct notation *notation, const char *opening, const 
 
 static void print_body(struct notation *notation, const struct config_node *described)
 {
-	if (!config_member(described, "body") && !config_member(described, "form"))
+	if (!config_member(described, "body") && !config_member(described, "form") &&
+		!config_member(described, "fields"))
 		return;
 	put(notation->json,
 		config_member(described, "optional") ? "\"requestBody\":{" : "\"requestBody\":{\"required\":true");
 	put(notation->json, "\"content\":{");
 	print_content(notation, WHOLE("application/json"), config_member(described, "body"));
 	print_content(notation, WHOLE("multipart/form-data"), config_member(described, "form"));
+	print_content(notation, WHOLE("application/x-www-form-urlencoded"), config_member(described, "fields"));
 	text_literal(notation->json, "}}");
 }
 

@@ -1,10 +1,13 @@
 /* The routes of the clients' pages, and the refusal that pages share. */
 #include "route/serve/local/pages.h"
 
+#include "core/json_write.h"
 #include "route/control/tenancy/tenancy.h"
+#include "route/serve/local/device_flow.h"
 #include "route/serve/local/holder.h"
 #include "route/serve/local/litellm_info.h"
 #include "route/serve/local/sign_in.h"
+#include "route/serve/request/challenge.h"
 
 const struct route *const page_routes[] = {
 	page_health_routes,
@@ -17,6 +20,10 @@ const struct route *const page_routes[] = {
 	page_holder_accounts_routes,
 	page_holder_keys_routes,
 	page_holder_receipts_routes,
+	page_holder_devices_routes,
+	page_device_flow_routes,
+	page_managed_settings_routes,
+	page_opencode_routes,
 	page_litellm_info_routes,
 	page_dashboard_routes,
 	page_sign_in_routes,
@@ -35,6 +42,17 @@ void *page_alloc(struct request *request, size_t bytes)
 void page_print(struct request *request)
 {
 	request_answer_printed(request, MEDIA_JSON, request->route->print);
+}
+
+/* A Host that is too long for a name is cut. It is the client's own, and spoils only that client's response. */
+void page_put_url(const struct request *request, struct text *json, const char *name, const char *path)
+{
+	LOCAL_TEXT(origin, 280);
+
+	challenge_print_public_origin(request, &origin);
+	text_char(json_put(json, name), '"');
+	text_json_unquoted(json, text_slice(&origin));
+	text_append(json, path, "\"");
 }
 
 bool page_refuse(struct request *request, unsigned status, struct slice code, struct slice message, struct slice param)

@@ -8,7 +8,8 @@
 
 extern const struct route *const page_routes[];
 extern const struct route page_balance_routes[], page_conversations_routes[], page_dashboard_routes[],
-	page_health_routes[], page_models_routes[], page_receipts_routes[], page_responses_routes[];
+	page_health_routes[], page_managed_settings_routes[], page_models_routes[], page_opencode_routes[],
+	page_receipts_routes[], page_responses_routes[];
 
 /* Ends a request with an error of its status's usual type. Returns false, for a failed check to return. */
 bool page_refuse(struct request *request, unsigned status, struct slice code, struct slice message, struct slice param);
@@ -17,6 +18,9 @@ bool page_refuse(struct request *request, unsigned status, struct slice code, st
 void *page_alloc(struct request *request, size_t bytes);
 
 void page_print(struct request *request); /* a handler: responds with the JSON that its route prints */
+
+/* As json_put_string(), for the gateway's public address followed by `path`. */
+void page_put_url(const struct request *request, struct text *json, const char *name, const char *path);
 
 struct tenancy_ask;
 void page_refuse_ask(struct request *request, const struct tenancy_ask *ask); /* sends the tenancy's error */

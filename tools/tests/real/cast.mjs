@@ -12,7 +12,17 @@ const PRICES = {
 const SEARCH_PRICES = { "gpt-6.3-astra": 10_000_000, "gemini-3.1-pro-preview": 14_000_000 };
 
 export const CLAUDE = { heading: "Claude Code", shell: (command) => ({ tool: "Bash", input: { command } }) };
+// The page's settings, and two providers that reach the other models by Messages and by Chat Completions.
+function withOtherModels(text) {
+  const settings = JSON.parse(text),
+    { options } = settings.provider.anthropic,
+    models = Object.fromEntries(Object.keys(PRICES).map((id) => [id, {}]));
+  settings.provider.tollgate = { npm: "@ai-sdk/anthropic", options, models };
+  settings.provider["tollgate-chat"] = { npm: "@ai-sdk/openai-compatible", options, models };
+  return JSON.stringify(settings);
+}
 export const OPENCODE = {
+  editSettings: withOtherModels,
   heading: "opencode",
   settingsFile: ".config/opencode/opencode.json",
   shell: (command) => ({ tool: "bash", input: { command, description: "A step of the task" } }),

@@ -54,6 +54,7 @@ async function runAgent(
   {
     heading,
     settingsFile,
+    editSettings = (text) => text,
     options,
     files,
     boundsRuns,
@@ -72,7 +73,7 @@ async function runAgent(
       read("docs/coding-agents.md").includes(`\`~/${settingsFile}\``),
       `the page does not name ${settingsFile}`,
     );
-    write(`${home}/${settingsFile}`, toml ?? json);
+    write(`${home}/${settingsFile}`, editSettings(toml ?? json));
   }
   fs.mkdirSync(work);
   for (const [name, text] of Object.entries(files)) write(`${work}/${name}`, text);

@@ -140,7 +140,7 @@ const cases = {
       reads: "NOTES",
       env: {
         OPENCODE_CONFIG_CONTENT: JSON.stringify({
-          provider: { tollgate: { models: { "claude-opus-5-5": { limit: { context: 20000, output: 4000 } } } } },
+          provider: { anthropic: { models: { "claude-opus-5-5": { limit: { context: 20000, output: 4000 } } } } },
         }),
       },
     }),

@@ -11,6 +11,43 @@ Operations:
       id: getResourceMetadata
       summary: Tell an MCP client where it gets a token (RFC 9728)
       answer: { resource: string, authorization_servers: [string], scopes_supported?: [string], bearer_methods_supported: [string] }
+    GET /.well-known/oauth-authorization-server:
+      id: getSignInMetadata
+      summary: Tell an agent where it signs in (RFC 8414)
+      answer:
+        issuer: string
+        device_authorization_endpoint: string
+        token_endpoint: string
+        revocation_endpoint: string
+        grant_types_supported: [string]
+        response_types_supported: [string]
+        token_endpoint_auth_methods_supported: [string]
+    POST /oauth/device_authorization:
+      id: beginDeviceFlow
+      summary: Begin an agent's sign-in (RFC 8628)
+      optional: true
+      fields: { surface?: string -- The agent's name. }
+      answer:
+        device_code: string
+        user_code: string
+        verification_uri: string
+        verification_uri_complete: string
+        expires_in: integer
+        interval: integer
+    POST /oauth/token:
+      id: pollDeviceFlow
+      summary: Get the personal key of a confirmed code, or one of OAuth's errors
+      fields: { grant_type: string, device_code: string }
+      answer: { access_token: string, token_type: =Bearer, expires_in: integer, email: string }
+    POST /oauth/revoke:
+      id: revokeBySecret
+      summary: Revoke a personal key by its secret (RFC 7009)
+      fields: { token: string }
+      answer: object
+    GET /.well-known/opencode:
+      id: getOpencodeSignIn
+      summary: Tell opencode how it signs in
+      answer: { auth: { env: string, command: [string] }, remote_config: { url: string, headers: object } }
     POST /admin/issuers/token:
       id: redeemGrant
       summary: Get the dashboard's tokens from an issuer that has a client_secret

@@ -131,6 +131,32 @@ Own usage:
       answer: { secret: string -- It is shown only once., $with: PersonalKey }
     POST /v1/me/keys/{id}/renew: { id: renewOwnKey, summary: "Give such a key the claims, team and lifetime of this sign-in", answer: PersonalKey }
     DELETE /v1/me/keys/{id}: { id: revokeOwnKey, summary: Revoke such a key, answer: PersonalKey }
+    GET /v1/me/device-codes/{id}:
+      id: getDeviceCode
+      summary: Show what has asked for a user code
+      answer:
+        user_code: string
+        surface: string | null -- What the agent calls itself.
+        user_agent: string | null
+        address: string
+        same_address: boolean -- Whether this request came from there too.
+        replaces: string | null -- The name of the key that a confirmation would revoke.
+    POST /v1/me/device-codes/{id}:
+      id: confirmDeviceCode
+      summary: Confirm a user code, and give its agent a personal key
+      optional: true
+      body: { team?: string }
+      status: 201
+      answer: PersonalKey
+    DELETE /v1/me/device-codes/{id}: { id: denyDeviceCode, summary: Deny a user code, answer: { denied: boolean } }
+    GET /managed/settings:
+      id: getManagedSettings
+      summary: Get the company's settings for Claude Code
+      answer: { uuid: string, checksum: string, settings: object }
+    GET /v1/me/opencode:
+      id: getOpencodeConfig
+      summary: Get the caller's models as an opencode.json
+      answer: { provider: object, model?: string }
     GET /v1/me/accounts:
       id: listOwnAccounts
       summary: List the MCP servers at which the caller can connect an account

@@ -29,9 +29,12 @@ const create = async (values: object) =>
 
 async function connectAgent(choice: object) {
   const { sees_models } = await ask<{ sees_models: boolean }>("GET", "/v1/me");
-  const models = sees_models ? (await ask<List<{ id: string }>>("GET", "/v1/models")).data : [];
+  const models = sees_models
+    ? (await ask<List<{ id: string; context_window?: number }>>("GET", "/v1/models")).data
+    : [];
   const secret = await create({ name: `agents ${day(Date.now())}`, ...choice });
-  showSecret({ kind: "agents", secret, models: chatModelIds(models) });
+  const windows = Object.fromEntries(models.map(({ id, context_window }) => [id, context_window]));
+  showSecret({ kind: "agents", secret, models: chatModelIds(models), windows });
 }
 
 async function newKey(values: object) {
@@ -109,7 +112,7 @@ export function OwnKeys({ max, team, teams }: Teams & { max: number }) {
             label="Your keys"
             rows={data}
             rowKey={({ id }) => id}
-            empty="You have no key yet. Connect your agent makes one, with the settings for Claude Code and Codex."
+            empty="You have no key yet. Connect your agent makes one, with the settings for Claude Code, Codex and opencode."
             columns={[
               textColumn("Name", ({ name }) => name),
               data.some((key) => key.team) && textColumn("Team", (key) => key.team),

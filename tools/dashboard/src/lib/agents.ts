@@ -1,6 +1,6 @@
-// The block that a developer pastes into bash or zsh to connect Claude Code and Codex. It writes files of its own, which
-// both agents lay over the developer's settings, so it never has to edit their JSON or TOML. Editors and Windows get
-// the same settings as files.
+// The block that a developer pastes into bash or zsh to connect Claude Code, Codex and opencode. It writes files of its
+// own, which the agents lay over the developer's settings, so it never has to edit their JSON or TOML. Editors and
+// Windows get the same settings as files.
 
 /** The model that each agent asks for by itself, and the next best families. */
 const MODELS: Record<string, { usual: string; families: RegExp[] }> = {
@@ -47,20 +47,30 @@ function claudeVariables(origin: string, secret: string, ids: string[]): Record<
   };
 }
 
-/** Lines of TOML. `key` is the provider's member that gives the key. */
-function codexSettings(origin: string, key: string, ids: string[]) {
+/** The context window of each model that has a known one, in tokens. */
+export type Windows = Record<string, number | undefined>;
+
+/** Lines of TOML. `key` is the provider's member that gives the key. Codex guesses the window of a model that it lacks. */
+function codexSettings(origin: string, key: string, ids: string[], windows: Windows) {
   const model = otherModel("Codex", ids);
+  const tokens = model && windows[model];
   return [
     ...(model ? [`model = ${json(model)}`] : []),
+    ...(typeof tokens === "number" ? [`model_context_window = ${tokens}`] : []),
     'model_provider = "tollgate"',
     `model_providers.tollgate = { name = "tollgate", base_url = ${json(`${origin}/v1`)}, ${key} }`,
   ];
 }
 
 /** What to put into the agents' own settings, by each file's path in the home folder. It needs no shell or variable. */
-export const setupFiles = (origin: string, secret: string, ids: string[]) => ({
+export const setupFiles = (origin: string, secret: string, ids: string[], windows: Windows = {}) => ({
   ".claude/settings.json": json({ promptCacheTtl: "1h", env: claudeVariables(origin, secret, ids) }, null, 2),
-  ".codex/config.toml": codexSettings(origin, `http_headers = { Authorization = "Bearer ${secret}" }`, ids).join("\n"),
+  ".codex/config.toml": codexSettings(
+    origin,
+    `http_headers = { Authorization = "Bearer ${secret}" }`,
+    ids,
+    windows,
+  ).join("\n"),
 });
 
 /**
@@ -105,9 +115,9 @@ const codexFunction = (settings: string[]) => `function codex { (
 ) }`;
 
 /** Each value stands within one line of a quoted here-document, as JSON or as a quoted word, so it stays text. */
-export function setupBlock(origin: string, secret: string, ids: string[]) {
+export function setupBlock(origin: string, secret: string, ids: string[], windows: Windows = {}) {
   const env = claudeVariables(origin, secret, ids);
-  const codex = codexSettings(origin, 'env_key = "TOLLGATE_KEY"', ids);
+  const codex = codexSettings(origin, 'env_key = "TOLLGATE_KEY"', ids, windows);
   return `sh -eu <<'SETUP' && . ~/.config/tollgate/shell
 umask 077
 codex=\${CODEX_HOME:-$HOME/.codex}
@@ -117,6 +127,7 @@ cat >shell <<'END'
 export TOLLGATE_KEY=${secret}
 ${claudeFunctions(env)}
 ${codexFunction(codex)}
+function opencode { env OPENCODE_CONFIG="\${OPENCODE_CONFIG:-$HOME/.config/tollgate/opencode.json}" opencode "$@"; }
 END
 cat >status <<'END'
 url = ${json(`${origin}/v1/me?format=text`)}
@@ -135,7 +146,11 @@ END
 case \${SHELL-} in *zsh) rc=\${ZDOTDIR:-$HOME}/.zshrc ;; *) rc=$HOME/.bashrc ;; esac
 grep -qs tollgate/shell "$rc" || printf '\\n%s\\n' '. ~/.config/tollgate/shell' >>"$rc"
 curl -fsSm 10 -K status
-echo 'Connected. Start claude or codex.'
+curl -fsm 10 -o opencode.json -K - <<'END' || echo 'opencode is not connected, since this key cannot list the models.'
+url = ${json(`${origin}/v1/me/opencode`)}
+header = "Authorization: Bearer ${secret}"
+END
+echo 'Connected. Start claude, codex or opencode.'
 SETUP
 `;
 }

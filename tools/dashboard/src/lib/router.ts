@@ -8,6 +8,7 @@ addEventListener("popstate", () => (address.value = new URL(location.href)));
 
 export const pageName = computed(() => address.value.pathname.split("/")[2] ?? "");
 export const param = (name: string) => address.value.searchParams.get(name) ?? "";
+export const hasParam = (name: string) => address.value.searchParams.has(name);
 export const params = (names: string[]) => Object.fromEntries(names.map((name) => [name, param(name)]));
 
 /** Leaves out what is empty. URLSearchParams would write a space as "+", which the gateway reads as a plus. */

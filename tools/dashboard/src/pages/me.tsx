@@ -4,6 +4,7 @@ import { Accounts } from "../components/accounts";
 import { Action } from "../components/actions";
 import { type CallError, Cause } from "../components/cause";
 import { Chart } from "../components/chart";
+import { DeviceCode } from "../components/device_code";
 import { RangePicker } from "../components/filters";
 import { Form, Input } from "../components/form";
 import { Card, Facts, Failure, Loaded, Notice, Page } from "../components/layout";
@@ -21,7 +22,7 @@ import type { Nusd } from "../lib/money";
 import { type Spend, chatModelIds } from "../lib/objects";
 import { leave, secretExpiry } from "../lib/oidc";
 import { type Range, STEPS_MS, everyStep, spanMs, stepClockMs, useRange, useZoned } from "../lib/ranges";
-import { param, urlWith, withQuery } from "../lib/router";
+import { hasParam, param, urlWith, withQuery } from "../lib/router";
 import { clientKey, holder, me, secret, signOutReason } from "../lib/session";
 import { SNIPPETS } from "../lib/snippets";
 import { theme, toggleTheme } from "../lib/theme";
@@ -335,6 +336,13 @@ function Overview() {
   );
 }
 
+function AgentSignIn() {
+  const { data, error } = useGet<Holder>("/v1/me");
+  const code = param("user_code");
+  if (!data) return <Failure error={error} />;
+  return <DeviceCode key={code} code={code} name={data.user?.name ?? ""} team={data.key.team} teams={data.teams} />;
+}
+
 async function enter(key: string) {
   await ask("GET", "/v1/me", { key }).catch((error: Error) => {
     const isAdminAddress = error instanceof ApiError && error.status === 404;
@@ -346,7 +354,19 @@ async function enter(key: string) {
 export function Me() {
   // The token of a person with an admin role may stand for a key too. If it does not, that must not end the session.
   const asPerson = useGet<Holder>(me.value && secretExpiry() ? "/v1/me" : null, 0, secret.value);
-  if (clientKey.value || holder.value || (me.value && asPerson.data)) return <Overview key={clientKey.value} />;
+  const isPerson = holder.value || (me.value && asPerson.data);
+  if (hasParam("user_code"))
+    return isPerson ? (
+      <AgentSignIn />
+    ) : (
+      <div class="card stack sign-in" aria-busy={asPerson.loading}>
+        <Page title="Sign in your agent" about="First sign in yourself. You then confirm your agent's code.">
+          {signOutReason.value && <Notice tone="warn">{signOutReason.value}</Notice>}
+          {asPerson.error ? <Notice>{asPerson.error.message}</Notice> : <IssuerButtons />}
+        </Page>
+      </div>
+    );
+  if (clientKey.value || isPerson) return <Overview key={clientKey.value} />;
   return (
     <div class="card stack sign-in" aria-busy={asPerson.loading}>
       <Page title="Your usage" about="See your spend, budgets and models. The key is forgotten when you leave.">

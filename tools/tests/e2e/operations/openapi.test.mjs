@@ -63,6 +63,8 @@ function checkRequest(world, { name, parameters, requestBody }, url, body) {
   }
   if (body instanceof FormData)
     world.validate(requestBody.content["multipart/form-data"].schema, { ...Object.fromEntries(body), file: "" }, name);
+  else if (body instanceof URLSearchParams)
+    world.validate(requestBody.content["application/x-www-form-urlencoded"].schema, Object.fromEntries(body), name);
   else if (body) world.validate(requestBody.content["application/json"].schema, body, `the body of ${name}`);
   else assert.ok(!requestBody?.required, name);
 }
@@ -105,7 +107,7 @@ const caller =
   (world, base = world.base) =>
   async (method, target, body, { key, headers, status } = {}) => {
     const url = new URL(target, base),
-      isForm = body instanceof FormData;
+      isForm = body instanceof FormData || body instanceof URLSearchParams;
     const operation =
       world.operations.find(({ pattern }) => pattern.test(`${method} ${url.pathname}`)) ??
       assert.fail(`${method} ${target} is not described`);
@@ -125,6 +127,21 @@ const caller =
     operation.succeeded ||= response.ok;
     return checkAnswer(world, operation, response, text);
   };
+
+async function walkDeviceFlow(call, own, person) {
+  const form = (path, fields) => call("POST", `/oauth/${path}`, new URLSearchParams(fields));
+  const begin = () => form("device_authorization", { surface: "claude_code" });
+  const { user_code, device_code } = await begin();
+  await call("GET", `/v1/me/device-codes/${user_code}`, undefined, person);
+  await call("POST", `/v1/me/device-codes/${user_code}`, {}, person);
+  await call("DELETE", `/v1/me/device-codes/${(await begin()).user_code}`, undefined, person);
+  const grant_type = "urn:ietf:params:oauth:grant-type:device_code";
+  const { access_token: key } = await form("token", { grant_type, device_code });
+  await own.reload({ agents: { claude_code: { model: "m" } } });
+  for (const path of ["/managed/settings", "/v1/me/opencode"]) await call("GET", path, undefined, { key });
+  for (const name of ["oauth-authorization-server", "opencode"]) await call("GET", `/.well-known/${name}`);
+  await form("revoke", { token: key });
+}
 
 async function node(args, env) {
   const { code, stdout, stderr } = await run(process.execPath, args, env);
@@ -239,6 +256,7 @@ const tests = {
         await call("GET", `/admin/personal-keys/${id}`, undefined, lead);
         await call("DELETE", `${path}/${id}`, undefined, by);
       }
+      await walkDeviceFlow(call, own, person);
       await call("POST", "/admin/alerts/test", { workspace: "ours" });
       await call("GET", "/admin/alerts/sent");
       for (const path of ["me", "status", "cache", "cluster", "spend"])

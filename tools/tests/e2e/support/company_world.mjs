@@ -36,17 +36,21 @@ const configOf = (node, issuer, sections, rules) =>
   });
 
 // configure(sections, rules) reloads the file with other top-level sections and other members of the issuer.
-export const openCompany = (build) =>
-  openGateway(build, async (world) => {
-    Object.assign(world, { mock: await startMock(build), issuer: await startIssuer(), nodes: [world] });
-    world.closers.push({ close: world.mock.stop }, world.issuer);
-    world.configure = async (sections, rules) => {
-      fs.writeFileSync(world.file, configOf(world, world.issuer, sections, rules));
-      const { status, text } = await admin(world, "POST", "/admin/reload");
-      assert.equal(status, 200, text);
-    };
-    return configOf(world, world.issuer);
-  });
+export const openCompany = (build, options) =>
+  openGateway(
+    build,
+    async (world) => {
+      Object.assign(world, { mock: await startMock(build), issuer: await startIssuer(), nodes: [world] });
+      world.closers.push({ close: world.mock.stop }, world.issuer);
+      world.configure = async (sections, rules) => {
+        fs.writeFileSync(world.file, configOf(world, world.issuer, sections, rules));
+        const { status, text } = await admin(world, "POST", "/admin/reload");
+        assert.equal(status, 200, text);
+      };
+      return configOf(world, world.issuer);
+    },
+    options,
+  );
 
 export async function openCompanyCluster(build, sections) {
   const issuer = await startIssuer(),

@@ -1,0 +1,179 @@
+/*
+ * GET /managed/settings: the company's settings for Claude Code, with those of the caller's team laid over them. They
+ * are printed with sorted keys and without spaces, because Claude Code computes their checksum so.
+ */
+#include "route/serve/local/pages.h"
+
+#include "core/json_write.h"
+#include "proto/json/arena.h"
+#include "route/control/tenancy/keys.h"
+
+#include <stdlib.h>
+
+enum { FRAME_BYTES = 256 };
+
+struct overlay {
+	const struct json_parser *json; /* views both settings, as the two items of a list */
+	struct arena *arena;
+	json_ref united; /* the company's permissions.deny */
+	struct text text;
+};
+
+/* One of the two may be JSON_NONE. */
+struct member {
+	struct slice key;
+	json_ref below, above;
+};
+
+static void print_value(struct overlay *o, json_ref below, json_ref above);
+
+static int compare_members(const void *a, const void *b)
+{
+	return slice_compare(((const struct member *)a)->key, ((const struct member *)b)->key);
+}
+
+/* A null counts as unset. */
+static json_ref set_member(const struct json_parser *json, json_ref object, struct slice key)
+{
+	json_ref member = json_is(json, object, JSON_OBJECT) ? json_member(json, object, key) : JSON_NONE;
+
+	return json_is(json, member, JSON_NULL) ? JSON_NONE : member;
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as a configuration may be */
+static void print_object(struct overlay *o, json_ref below, json_ref above)
+{
+	const struct json_parser *json = o->json;
+	size_t most = json_count(json, above) + (below == JSON_NONE ? 0 : json_count(json, below)), count = 0;
+	struct member *members = arena_alloc(o->arena, (most + 1) * sizeof(*members));
+
+	if (!members) {
+		o->text.full = true;
+		return;
+	}
+	for (json_ref at = json_first(json, above); at != JSON_NONE; at = json_next(json, at))
+		if (json_type(json, at) != JSON_NULL)
+			members[count++] =
+				(struct member){json_key(json, at), set_member(json, below, json_key(json, at)), at};
+	for (json_ref at = below == JSON_NONE ? JSON_NONE : json_first(json, below); at != JSON_NONE;
+		at = json_next(json, at))
+		if (json_type(json, at) != JSON_NULL && set_member(json, above, json_key(json, at)) == JSON_NONE)
+			members[count++] = (struct member){json_key(json, at), JSON_NONE, at};
+	qsort(members, count, sizeof(*members), compare_members);
+	text_char(&o->text, '{');
+	for (size_t i = 0; i < count; i++) {
+		json_put_key(&o->text, members[i].key);
+		print_value(o, members[i].below, members[i].above);
+	}
+	text_char(&o->text, '}');
+}
+
+static bool lists(const struct json_parser *json, json_ref list, json_ref item)
+{
+	for (json_ref at = json_first(json, list); at != JSON_NONE; at = json_next(json, at))
+		if (slice_equal(json_raw(json, at), json_raw(json, item)))
+			return true;
+	return false;
+}
+
+/* `except` may be JSON_NONE. */
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as a configuration may be */
+static void print_items(struct overlay *o, json_ref list, json_ref except)
+{
+	for (json_ref at = json_first(o->json, list); at != JSON_NONE; at = json_next(o->json, at)) {
+		if (except != JSON_NONE && lists(o->json, except, at))
+			continue;
+		json_put(&o->text, NULL);
+		print_value(o, JSON_NONE, at);
+	}
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as a configuration may be */
+static void print_value(struct overlay *o, json_ref below, json_ref above)
+{
+	enum json_type type = json_type(o->json, above);
+
+	if (!json_is(o->json, below, type) || (type == JSON_ARRAY && below != o->united))
+		below = JSON_NONE;
+	if (type == JSON_OBJECT) {
+		print_object(o, below, above);
+	} else if (type == JSON_ARRAY) {
+		text_char(&o->text, '[');
+		if (below != JSON_NONE)
+			print_items(o, below, JSON_NONE);
+		print_items(o, above, below);
+		text_char(&o->text, ']');
+	} else {
+		text_add(&o->text, json_raw(o->json, above));
+	}
+}
+
+/* NULL data: memory ran out. */
+static struct slice lay_over(struct request *request, struct slice company, struct slice team)
+{
+	const struct iovec pieces[] = {
+		iovec_of(SLICE("[")), iovec_of(company), iovec_of(SLICE(",")), iovec_of(team), iovec_of(SLICE("]"))};
+	struct json_parser *json = request->worker->json;
+	struct overlay o = {json, &request->arena, JSON_NONE, arena_text(&request->arena, company.size + team.size)};
+	json_ref below;
+
+	if (json_parse_pieces(json, &request->arena, pieces, sizeof(pieces) / sizeof(pieces[0])) < 0)
+		return SLICE_NONE;
+	below = json_first(json, 0);
+	o.united = set_member(json, set_member(json, below, SLICE("permissions")), SLICE("deny"));
+	print_value(&o, below, json_next(json, below));
+	return text_or(&o.text, SLICE_NONE);
+}
+
+/* The same settings have the same uuid at each node. */
+static void answer(struct request *request, struct slice settings, const uint8_t *sha256)
+{
+	static const unsigned uuid_parts[] = {4, 2, 2, 2, 6};
+	struct text json = arena_text(&request->arena, settings.size + FRAME_BYTES);
+	struct response response;
+	LOCAL_TEXT(etag, FRAME_BYTES);
+	bool is_known;
+
+	text_literal(&etag, "\"sha256:");
+	text_hex(&etag, sha256, SECRET_HASH_BYTES);
+	text_char(&etag, '"');
+	text_append(&json, "{\"checksum\":", text_slice(&etag), ",\"uuid\":");
+	for (size_t i = 0, at = 0; i < sizeof(uuid_parts) / sizeof(uuid_parts[0]); at += uuid_parts[i++]) {
+		text_char(&json, i ? '-' : '"');
+		text_hex(&json, sha256 + at, uuid_parts[i]);
+	}
+	text_append(&json, "\",\"settings\":", settings, "}\n");
+	is_known = slice_equal(request_header(request, SLICE("if-none-match")), text_slice(&etag));
+	response_init(&response, request, is_known ? 304 : 200, MEDIA_JSON);
+	header_add(&response.headers, SLICE("ETag: "), text_slice(&etag));
+	text_literal(&response.headers, "Cache-Control: private, no-cache\r\n");
+	if (!is_known)
+		response_set_body(&response, request, text_or(&json, SLICE_NONE));
+	request_send(request, &response);
+}
+
+static void page_settings(struct request *request)
+{
+	const char *id = request->key->team, *company = request->settings->agents.claude_code;
+	const struct team_settings *team =
+		id ? tenant_index_item(request->snapshot->keys, TENANT_TEAM, slice_of_string(id)) : NULL;
+	const char *own = team ? team->agents.claude_code : NULL;
+	uint8_t sha256[SECRET_HASH_BYTES];
+	struct slice settings;
+
+	if (!company && !own) {
+		page_refuse(request, 404, SLICE("settings_not_found"), SLICE("No agents.claude_code is set here."),
+			SLICE_NONE);
+		return;
+	}
+	settings = lay_over(request, slice_of_string(company ? company : "{}"), slice_of_string(own ? own : "{}"));
+	if (settings.data && secret_hash(settings, sha256))
+		answer(request, settings, sha256);
+	else
+		request_refuse_memory(request);
+}
+
+const struct route page_managed_settings_routes[] = {
+	{HTTP_GET, SLICE_INIT("/managed/settings"), ACCESS_KEY, UINT32_MAX, .handle = page_settings},
+	{0},
+};
