@@ -1,32 +1,15 @@
 // Agents' runs, of which a company has hundreds of thousands.
-import { chat, startMock } from "../../../tools/tests/e2e/support/harness.mjs";
-import { headOf, openGateway } from "../../../tools/tests/e2e/support/gateway.mjs";
-import { admin, ask, command, inParallel } from "../ask.mjs";
+import { openWeek } from "../../../tools/tests/e2e/support/week.mjs";
+import { admin, command, inParallel } from "../ask.mjs";
+import { asCompany, companyCall } from "../company.mjs";
 import { randomOf } from "../measure.mjs";
 
-const PEOPLE = 500;
-
-// Each call is a run of its own. They are real calls, so that any release can be measured.
+// Each call is a run of its own. They are real calls, since an earlier release's backfill makes no runs.
 async function runs({ build, size, seed }) {
-  const mock = await startMock(build),
+  const world = await openWeek(build, { receipts: 0, edit: asCompany }),
     random = randomOf(seed);
-  const configure = (world) => `${headOf(world)}shards: 1
-log: { access: false }
-http: { overload_delay_ms: 86400000 }
-providers: [{ name: mock, kind: openai_compatible, base_url: "${mock.base}/v1", credentials: [{ api_key: upstream-secret }] }]
-models: [{ id: mock, provider: mock, price: { input: 3, output: 15 } }]
-keys: ${JSON.stringify(Array.from({ length: PEOPLE }, (_, n) => ({ name: `person-${n}`, secret: `secret-${n}` })))}
-`;
-  const world = await openGateway(build, configure, { after: mock.stop });
   await inParallel(size, (n) =>
-    ask(world, "POST", "/v1/chat/completions", {
-      key: `secret-${n % PEOPLE}`,
-      headers: { "x-gateway-run": `${random().toFixed(24).slice(2)}-${n}` },
-      body: chat("mock", {
-        user: `person-${n % PEOPLE}`,
-        messages: [{ role: "user", content: "word ".repeat(1 + random() * 200) }],
-      }),
-    }),
+    companyCall(world, n, random, { "x-gateway-run": `${random().toFixed(24).slice(2)}-${n}` }),
   );
   return world;
 }
