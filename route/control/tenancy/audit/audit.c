@@ -172,18 +172,31 @@ static void add_csv(struct audit_page *page)
 	add_cell(csv, json_raw(json, json_member(json, 0, SLICE("after"))), true);
 }
 
-/* Records of release 0.1.1 and earlier have whole URLs. A short path grows when it is cut, but never to twice the row. */
-static bool parse_row(struct json_parser *json, struct slice *row, char **copy)
+/* Parses a copy, which the caller frees. It has room for show_row(). */
+static bool parse_row(struct json_parser *json, struct slice row, struct text *copy)
 {
-	struct text text = text_over(calloc(1, 2 * row->size + BUFFER_PADDING_BYTES), 2 * row->size);
-
-	*copy = text.data;
-	if (!text.data)
+	*copy = text_over(malloc(2 * row.size + BUFFER_PADDING_BYTES), 2 * row.size);
+	if (!copy->data)
 		return false;
-	text_add(&text, *row);
-	urls_shorten(&text, 0, WHOLE_URLS_NONE);
-	*row = text_slice(&text);
-	return json_try_parse(json, *row) == 0;
+	text_add(copy, row);
+	memset(copy->data + copy->size, 0, BUFFER_PADDING_BYTES);
+	return json_try_parse(json, text_slice(copy)) == 0;
+}
+
+/* Records of release 0.1.1 and earlier have whole URLs. A short path grows when it is cut, but never to twice the row.
+ */
+static bool show_row(struct audit_page *page, struct text *row)
+{
+	urls_shorten(row, 0, WHOLE_URLS_NONE);
+	if (!page->csv) {
+		text_append(&page->text, slice_of(",", page->progress->shown > 0), text_slice(row));
+		return true;
+	}
+	memset(row->data + row->size, 0, BUFFER_PADDING_BYTES);
+	if (json_try_parse(page->tenancy->json, text_slice(row)) < 0)
+		return false;
+	add_csv(page);
+	return true;
 }
 
 static bool is_wanted(const struct audit_page *page, struct slice wanted, struct slice member)
@@ -289,7 +302,7 @@ static bool tell_page(void *context, struct slice id, struct slice row)
 {
 	struct audit_page *page = context;
 	struct audit_progress *progress = page->progress;
-	char *copy = NULL;
+	struct text copy;
 	bool parsed;
 
 	if (id.size != ULID_TEXT_BYTES || slice_equal(id, page->cursor))
@@ -302,19 +315,14 @@ static bool tell_page(void *context, struct slice id, struct slice row)
 	progress->looked_at++;
 	page->rows++;
 	page->bytes += row.size;
-	parsed = parse_row(page->tenancy->json, &row, &copy);
+	parsed = parse_row(page->tenancy->json, row, &copy);
 	if (parsed && (!page->bounds || is_within_bounds(page)) && is_wanted(page, page->action, SLICE("action")) &&
 		is_of_wanted_object(page) && is_by_wanted_actor(page) && is_in_wanted_time(page) &&
 		is_in_wanted_workspace(page)) {
-		if (page->csv)
-			add_csv(page);
-		else if (progress->shown)
-			text_char(&page->text, ',');
-		if (!page->csv)
-			text_add(&page->text, row);
+		parsed = show_row(page, &copy);
 		progress->shown++;
 	}
-	free(copy);
+	free(copy.data);
 	memcpy(progress->last, id.data, ULID_TEXT_BYTES);
 	page->failed = page->failed || !parsed;
 	return !page->text.full;
@@ -450,7 +458,7 @@ static bool tell_old(void *context, struct slice id, struct slice row)
 	struct tenancy *tenancy = context;
 	struct ulid ulid;
 	uint64_t made_ns;
-	char *copy = NULL;
+	struct text copy;
 	bool over;
 
 	if (!ulid_parse(id, &ulid))
@@ -458,10 +466,10 @@ static bool tell_old(void *context, struct slice id, struct slice row)
 	made_ns = ulid_wall_ns(&ulid);
 	if (made_ns + AUDIT_DAYS_LEAST * NS_PER_DAY > tenancy->sweep.now_ns)
 		return false; /* nor are those behind it */
-	over = parse_row(tenancy->json, &row, &copy) &&
+	over = parse_row(tenancy->json, row, &copy) &&
 	       made_ns + kept_days(tenancy, chat_member_text(tenancy->json, 0, SLICE("workspace"))) * NS_PER_DAY <=
 		       tenancy->sweep.now_ns;
-	free(copy);
+	free(copy.data);
 	if (!over)
 		return true;
 	memcpy(tenancy->pruned.ids[tenancy->pruned.count], id.data, id.size);
