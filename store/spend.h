@@ -5,7 +5,10 @@
 #include "store/kv.h"
 #include "store/store.h"
 
-enum { SPEND_ROWS_MAX = 262144 }; /* days times names; beyond, the range has to be narrower */
+enum {
+	SPEND_NAMES_MAX = 1000000, /* that one query holds in memory; beyond, its range has to be narrower */
+	SPEND_ROWS_MAX = 262144,   /* of edges, of a day's summaries, and of what other nodes or ClickHouse sum */
+};
 
 /* An export goes by name, `limit` rows a query, so that new spend cannot move a row from one piece to another. */
 struct spend_export {
@@ -15,7 +18,7 @@ struct spend_export {
 	bool is_of_month; /* any statement, whose expired receipts count too: search/summaries.h */
 	bool names_teams; /* a row of CSV ends with the name that the query's namer has for its workspace, NUL and team */
 	struct slice tag;
-	struct rows *statement; /* all its rows: the first piece gathers them, for spend_export_fini() */
+	struct spend_rows *statement; /* all its rows: the first piece gathers them, for spend_export_fini() */
 	struct edges *edges; /* of days in the query's time zone: the first piece sums them, for spend_export_fini() */
 	bool has_all_in_edges; /* the caller has made `edges`, and the counters are not read */
 	size_t last_bytes;

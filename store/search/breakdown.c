@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "core/array.h"
 #include "core/json_write.h"
 #include "store/export/csv.h"
 #include "store/search/blocks.h"
@@ -20,6 +21,7 @@ struct group_workspace {
 struct breakdown {
 	struct groups groups;
 	struct group *sums; /* indexed by the name's number minus one */
+	size_t sum_count, sum_capacity;
 	struct figure_sums total;
 	const struct column *prompt, *completion, *cost, *cached, *cache_write, *miss;
 	/* A user's name is that in a workspace of the matching receipts, so that no other workspace's name shows. */
@@ -44,8 +46,7 @@ static int begin(struct search *search)
 {
 	struct breakdown *breakdown = search->state;
 
-	breakdown->sums = malloc(STORE_GROUPS_MAX * sizeof(*breakdown->sums));
-	return breakdown->sums ? groups_begin(&breakdown->groups, search->query) : -ENOMEM;
+	return groups_begin(&breakdown->groups, search->query);
 }
 
 static void end(struct search *search)
@@ -137,16 +138,26 @@ static void note_first_call(const struct breakdown *breakdown, size_t row, struc
 	}
 }
 
+/* Gives each new group its sums. */
+static int make_sums(struct breakdown *breakdown)
+{
+	if (!ARRAY_RESERVE(breakdown->sums, breakdown->sum_capacity, breakdown->groups.names.count))
+		return -ENOMEM;
+	while (breakdown->sum_count < breakdown->groups.names.count)
+		breakdown->sums[breakdown->sum_count++] = (struct group){0};
+	return 0;
+}
+
 static int add_pass(struct search *search, unsigned pass)
 {
 	struct breakdown *breakdown = search->state;
 	const struct groups *groups = &breakdown->groups;
-	uint32_t known = groups->names.count;
 	int rc = groups_pass(&breakdown->groups, search, pass);
 
+	if (rc == 0)
+		rc = make_sums(breakdown);
 	if (rc < 0)
 		return rc;
-	memset(&breakdown->sums[known], 0, (groups->names.count - known) * sizeof(*breakdown->sums));
 	for (size_t row = 0; row < search->segment.rows; row++)
 		if (groups->numbers[row])
 			add_row(breakdown, row, &breakdown->sums[groups->numbers[row] - 1].sum);
@@ -187,13 +198,12 @@ static int take(struct search *search)
 static int take_summary(struct search *search, const struct summary *summary)
 {
 	struct breakdown *breakdown = search->state;
-	uint32_t known = breakdown->groups.names.count;
 	int number = groups_of_summary(&breakdown->groups, search->query, summary);
 
 	if (number < 0)
 		return number;
-	if ((uint32_t)number > known)
-		breakdown->sums[known] = (struct group){0};
+	if (make_sums(breakdown) < 0)
+		return -ENOMEM;
 	figures_add(&breakdown->sums[number - 1].sum, &summary->sum);
 	figures_add(&breakdown->total, &summary->sum);
 	if (!has_dimension(search->query, DIMENSION_USER))
@@ -210,6 +220,29 @@ static int dearest_first(const void *left, const void *right)
 	if (a->sum.counter.spend_nusd != b->sum.counter.spend_nusd)
 		return a->sum.counter.spend_nusd < b->sum.counter.spend_nusd ? 1 : -1;
 	return slice_compare(a->name, b->name);
+}
+
+/* Sorts the dearest `limit` groups to the front, over the others. Most are cheaper than those so far, and are skipped.
+ */
+static void choose_dearest(const struct group_sums *sums, size_t limit)
+{
+	struct group *groups = sums->groups;
+	bool is_trimmed = false;
+	size_t kept = 0;
+
+	for (uint32_t i = 0; i < sums->names->count; i++) {
+		groups[i].name = names_at(sums->names, i + 1);
+		if (is_trimmed && dearest_first(&groups[i], &groups[limit - 1]) > 0)
+			continue;
+		groups[kept++] = groups[i];
+		if (kept == 2 * limit) {
+			qsort(groups, kept, sizeof(*groups), dearest_first);
+			kept = limit;
+			is_trimmed = true;
+		}
+	}
+	if (kept)
+		qsort(groups, kept, sizeof(*groups), dearest_first);
 }
 
 void breakdown_print_csv_head_end(bool has_keys, bool has_users, struct text *csv)
@@ -301,9 +334,7 @@ int breakdown_print(const struct group_sums *sums, struct store_query *query)
 	LOCAL_TEXT(text, ROW_BYTES);
 	int rc;
 
-	for (uint32_t i = 0; i < count; i++)
-		sums->groups[i].name = names_at(sums->names, i + 1);
-	qsort(sums->groups, count, sizeof(*sums->groups), dearest_first);
+	choose_dearest(sums, query->limit);
 	(csv ? print_csv_head : groups_print_head)(query, &text);
 	for (rc = page_add(query, text_slice(&text)); rc == 0 && query->count < MIN(count, query->limit);
 		query->count++) {

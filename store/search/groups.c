@@ -5,6 +5,7 @@
 #include "core/clock.h"
 #include "core/json_write.h"
 #include "store/search/summaries.h"
+#include "store/spend.h"
 
 enum { DAY_TEXT_BYTES = 10, HOUR_TEXT_BYTES = 13, MINUTE_TEXT_BYTES = 16 };
 
@@ -86,7 +87,7 @@ static int number_of(struct groups *groups, const struct text *name)
 {
 	int number = name->full ? -EBADMSG : names_add(&groups->names, text_slice(name));
 
-	return number > STORE_GROUPS_MAX ? -E2BIG : number;
+	return number > SPEND_NAMES_MAX ? -E2BIG : number;
 }
 
 static int find_group(struct groups *groups, const struct axis *first, const struct axis *second, struct shortcut *pair)

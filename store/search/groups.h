@@ -61,7 +61,7 @@ struct group_sums {
 	struct kv *kv;
 };
 
-int breakdown_print(const struct group_sums *sums, struct store_query *query);      /* sorts the groups; 0, -ENOMEM */
+int breakdown_print(const struct group_sums *sums, struct store_query *query);      /* spoils the groups; 0, -ENOMEM */
 void breakdown_print_csv_head_end(bool has_keys, bool has_users, struct text *csv); /* what follows the dimensions */
 
 #endif

@@ -31,7 +31,7 @@ static int add(struct search *search, enum counter_dimension by, uint32_t day, c
 	uint32_t name = htobe32(day);
 	int rc = edges_add(share->sums, by, slice_of(&name, has_day ? DAY_BYTES : 0), parts, sum);
 
-	return share->sums->count > SPEND_ROWS_MAX ? -E2BIG : rc;
+	return share->sums->count > SPEND_NAMES_MAX ? -E2BIG : rc;
 }
 
 /* ---- the totals ---- */
@@ -241,7 +241,7 @@ static int take(struct search *search)
 		if (wall_ns >= share->since_ns && wall_ns < share->until_ns && is_wanted(search, row))
 			rc = edges_add_call(share->sums, search, share->columns, row);
 	}
-	return share->sums->count > SPEND_ROWS_MAX ? -E2BIG : rc;
+	return share->sums->count > SPEND_NAMES_MAX ? -E2BIG : rc;
 }
 
 static int finish(struct search *search)

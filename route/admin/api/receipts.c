@@ -117,7 +117,7 @@ static void admin_spend_breakdown(struct request *request)
 	if (!receipt_query_read(request, &query))
 		return;
 	if (!query.limit)
-		query.limit = query.format == STORE_FORMAT_CSV ? STORE_GROUPS_MAX : GROUPS_DEFAULT;
+		query.limit = query.format == STORE_FORMAT_CSV ? UINT32_MAX : GROUPS_DEFAULT;
 	page_ask_store(request, &query, query.format == STORE_FORMAT_CSV ? answer_csv : page_answer_found);
 }
 

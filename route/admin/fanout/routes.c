@@ -17,8 +17,7 @@ enum {
 	PAGE_ROWS_DEFAULT = 100,
 	PAGE_ROWS_MAX = 1000,
 	BREAKDOWN_ROWS_DEFAULT = 1000,
-	BREAKDOWN_ROWS_MAX = 65536,
-	ALL_SUM_ROWS = 1000000,
+	ALL_SUM_ROWS = SPEND_NAMES_MAX,
 };
 
 static void add_parameter(struct fanout *fanout, const char *name, uint64_t value)
@@ -165,7 +164,7 @@ static void plan_statement(struct fanout *fanout)
 
 static void plan_breakdown(struct fanout *fanout)
 {
-	limit_page(fanout, BREAKDOWN_ROWS_DEFAULT, BREAKDOWN_ROWS_MAX);
+	limit_page(fanout, fanout->format == STORE_FORMAT_CSV ? ROWS_ALL : BREAKDOWN_ROWS_DEFAULT, ROWS_ALL);
 	pass_cursor(fanout);
 	add_parameter(fanout, "&format=json&limit=", ALL_SUM_ROWS);
 	if (fanout->format != STORE_FORMAT_JSONL)

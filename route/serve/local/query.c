@@ -81,8 +81,7 @@ void page_refuse_query(struct request *request, const struct store_query *query)
 			SLICE("time_zone"));
 	else if (query->result == -E2BIG && query->kind < STORE_QUERY_SPEND)
 		request_refuse_overloaded(request, SLICE("range_too_large"),
-			SLICE("These receipts fall into too many groups; 65,536 are the most. Ask for fewer days, or add "
-			      "a filter."));
+			SLICE("These receipts fall into too many groups. Ask for fewer days, or add a filter."));
 	else if (query->result == -ENODATA && spend_needs_receipts(query))
 		page_refuse(request, 409, SLICE("receipts_expired"),
 			SLICE("With then, team, key or user this sum comes from receipts, and some of those days' have expired "

@@ -1,6 +1,7 @@
 /*
  * backfill: makes a store with a past. It copies random receipts of a stopped gateway into a new data_dir, spread over
- * the last days with a rhythm of day and night. Only ids, times, latencies and further end users are invented.
+ * the last days with a rhythm of day and night. Only ids, times, latencies, further end users and,
+ * if asked for, runs are invented.
  */
 #include "core/clock.h"
 #include "store/commit.h"
@@ -16,9 +17,10 @@ enum { SAMPLES_MAX = 65536, GROUP_RECEIPTS = 8, JOURNAL_BYTES = 1 << 20, BUSIEST
 
 struct backfill {
 	struct rand rand;
-	uint64_t count, days;
+	uint64_t count, days, runs;
 	unsigned sample_count;
 	struct slice samples[SAMPLES_MAX]; /* records, from the heap */
+	struct slice sample;               /* the one that was copied last */
 };
 
 static void *allocate(size_t count, size_t size)
@@ -117,13 +119,23 @@ static void invent_user(struct backfill *fill, struct receipt *receipt, struct t
 	receipt->user = text_slice(&name);
 }
 
-static void append_copy(struct backfill *fill, struct journal *journal, uint64_t wall_ns)
+/* A run is some consecutive receipts, all copies of one. */
+static void append_copy(struct backfill *fill, struct journal *journal, uint64_t number, uint64_t wall_ns)
 {
+	const uint64_t run = number * fill->runs / fill->count;
 	char *room = journal_reserve(journal, RECEIPT_BYTES_MAX), user[256];
+	LOCAL_TEXT(run_name, 64);
 	struct receipt receipt;
 
-	if (!room || receipt_decode(fill->samples[rand_below(&fill->rand, fill->sample_count)], &receipt) < 0)
+	if (!fill->runs || !number || run != (number - 1) * fill->runs / fill->count)
+		fill->sample = fill->samples[rand_below(&fill->rand, fill->sample_count)];
+	if (!room || receipt_decode(fill->sample, &receipt) < 0)
 		errx(1, "a receipt cannot be copied");
+	if (fill->runs) {
+		/* As with agents' sessions, the order of the names is not that of time. */
+		text_format(&run_name, "%08x-run-%020llu", (uint32_t)run * 2654435761u, (unsigned long long)run);
+		receipt.run = text_slice(&run_name);
+	}
 	receipt.wall_ns = wall_ns;
 	receipt.request_id = ulid_make(&fill->rand, wall_ns);
 	invent_latencies(&fill->rand, &receipt);
@@ -143,7 +155,7 @@ static void write_copies(struct backfill *fill, struct commit *commit, struct jo
 	for (uint64_t i = 0; i < fill->count; i++) {
 		bool ends_group = (i + 1) % GROUP_RECEIPTS == 0 || i + 1 == fill->count;
 
-		append_copy(fill, journal, times_ns[i]);
+		append_copy(fill, journal, i, times_ns[i]);
 		if (ends_group && commit_group(commit, &journal, 1, times_ns[i], false) < 0)
 			errx(1, "the receipts cannot be written");
 	}
@@ -186,11 +198,12 @@ int main(int argc, char **argv)
 {
 	struct backfill *fill;
 
-	if (argc != 6)
-		errx(2, "usage: backfill DATA_DIR NEW_DATA_DIR RECEIPTS DAYS SEED");
+	if (argc != 6 && argc != 7)
+		errx(2, "usage: backfill DATA_DIR NEW_DATA_DIR RECEIPTS DAYS SEED [RUNS]");
 	fill = allocate(1, sizeof(*fill));
 	fill->count = read_number(argv[3], 1000000000);
 	fill->days = read_number(argv[4], 3650);
+	fill->runs = argc == 7 ? read_number(argv[6], fill->count) : 0;
 	rand_seed(&fill->rand, read_number(argv[5], UINT32_MAX));
 	read_samples(fill, argv[1]);
 	write_store(fill, argv[2]);

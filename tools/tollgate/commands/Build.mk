@@ -1,5 +1,5 @@
 tollgate-y += commands.o completion.o help.o manpage.o
-tollgate-y += catalog.o catalog_update.o check.o cluster.o explain.o keys.o receipts.o runs.o spend.o spend_span.o status.o what_if.o
+tollgate-y += catalog.o catalog_update.o check.o cluster.o explain.o keys.o receipts.o runs.o spend.o spend_list.o spend_span.o status.o what_if.o
 tollgate-y += budgets.o deployments.o key_usage.o models.o people.o reload.o statement.o teams.o tenant_body.o tokens.o
 tollgate-y += audit.o offboard.o person_budget.o
 tollgate-y += export.o features.o health.o library_versions.o version.o

@@ -8,6 +8,7 @@
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/cli/key_names.h"
 #include "tools/tollgate/cli/table.h"
+#include "tools/tollgate/commands/spend_list.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
@@ -85,6 +86,9 @@ static void find_people(struct runs *r)
 	client->quiet = false;
 	if (!good)
 		terminal_format_line(stderr, "tollgate: warning: the runs' people cannot be read: %s", client->error);
+	else if (client_has_text(client, 0, "has_more", "true"))
+		terminal_format_line(
+			stderr, "tollgate: warning: only the 65,536 most expensive runs show their person");
 	for (json_ref row = good ? client_first_row(client) : JSON_NONE; good && row != JSON_NONE;
 		row = json_next(client->parser, row)) {
 		bool has_name = client_find(client, row, "first.user_name") != JSON_NONE;
@@ -109,8 +113,12 @@ static struct slice run_cell(struct runs *r, json_ref row, const char *path)
 	return slice_of_string(person ? person : "-");
 }
 
-static void add_run(struct runs *r, json_ref row)
+static void add_run(void *context, json_ref row)
 {
+	struct runs *r = context;
+
+	if (r->key && !client_has_text(&r->client, row, "key", r->key))
+		return;
 	if (r->client.json) {
 		client_show(&r->client, row);
 		return;
@@ -121,20 +129,13 @@ static void add_run(struct runs *r, json_ref row)
 
 static bool list_runs(struct runs *r)
 {
-	const struct client_filter filters[] = {{"from", r->since}, {"to", r->until}, {"node", r->node}, {0}};
-	char cursor[CLIENT_CURSOR_BYTES] = "";
+	const struct client_filter filters[] = {
+		{"by", "run"}, {"from", r->since}, {"to", r->until}, {"node", r->node}, {0}};
 	struct client *client = &r->client;
 
 	if (!client->json)
 		find_people(r);
-	do {
-		if (!client_get_page(client, "/admin/spend?by=run&limit=1000", filters, cursor))
-			return false;
-		for (json_ref row = client_first_row(client); row != JSON_NONE; row = json_next(client->parser, row))
-			if (!r->key || slice_equal(client_text(client, row, "key"), slice_of_string(r->key)))
-				add_run(r, row);
-	} while (*cursor);
-	return client->json || table_print(&r->table, stdout);
+	return spend_list_read(client, filters, add_run, r) && (client->json || table_print(&r->table, stdout));
 }
 
 /* ---- one run ---- */

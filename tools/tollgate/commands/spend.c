@@ -5,6 +5,7 @@
 #include "tools/tollgate/cli/person_names.h"
 #include "tools/tollgate/cli/table.h"
 #include "tools/tollgate/cli/terminal.h"
+#include "tools/tollgate/commands/spend_list.h"
 #include "tools/tollgate/commands/spend_span.h"
 #include "tools/tollgate/reconcile/amount.h"
 
@@ -25,14 +26,16 @@ static bool get_span(struct spend *s, const char *by)
 {
 	const struct client_filter filters[] = {{"by", by}, {"from", s->since}, {"to", s->until}, {"node", s->node},
 		{"team", s->team}, {"key", s->key}, {"user", s->user}, {0}};
+	const char *obstacle;
 
 	if (!s->cuts_day)
 		return true;
-	if (!spend_span_get(&s->client, filters, &s->cuts_day))
+	if (!spend_span_get(&s->client, filters, &obstacle))
 		return false;
-	if (!s->cuts_day)
-		terminal_format_line(stderr,
-			"tollgate: warning: receipts of this time have expired, so its first and last day (UTC) count whole");
+	s->cuts_day = !obstacle;
+	if (obstacle)
+		terminal_format_line(
+			stderr, "tollgate: warning: %s, so its first and last day (UTC) count whole", obstacle);
 	return true;
 }
 
@@ -62,6 +65,13 @@ static void add_row(struct spend *s, struct slice name, json_ref figures)
 	table_add(&s->table, name);
 	for (const struct table_column *column = s->table.columns + 1; column->head; column++)
 		table_add(&s->table, client_text(&s->client, figures, column->path));
+}
+
+static void add_named_row(void *spend, json_ref row)
+{
+	char memory[NAME_BYTES];
+
+	add_row(spend, row_name(spend, row, memory), row);
 }
 
 static bool has_savings(struct spend *s, const struct table_column *columns)
@@ -132,21 +142,20 @@ static bool show(struct spend *s)
 {
 	const struct client_filter filters[] = {{"by", s->by}, {"from", s->since}, {"to", s->until}, {"node", s->node},
 		{"team", s->team}, {"key", s->key}, {"user", s->user}, {0}};
-	char cursor[CLIENT_CURSOR_BYTES] = "", memory[NAME_BYTES];
+	char cursor[CLIENT_CURSOR_BYTES] = "";
 	struct client *client = &s->client;
 
 	if (!get_span(s, s->by))
 		return false;
-	do {
-		if (!s->cuts_day && !client_get_page(client, "/admin/spend?limit=1000", filters, cursor))
-			return false;
-		if (client->json) {
-			client_show(client, 0);
-			return true;
-		}
+	if (client->json)
+		return (s->cuts_day || client_get_page(client, "/admin/spend?limit=1000", filters, cursor)) &&
+		       client_show(client, 0);
+	if (s->cuts_day) {
 		for (json_ref row = client_first_row(client); row != JSON_NONE; row = json_next(client->parser, row))
-			add_row(s, row_name(s, row, memory), row);
-	} while (*cursor);
+			add_named_row(s, row);
+	} else if (!spend_list_read(client, filters, add_named_row, s)) {
+		return false;
+	}
 	if (words_contain("team user project endpoint run", s->by) && !add_ungrouped(s, filters + 1))
 		return false;
 	add_row(s, SLICE("total"), client_find(client, 0, "total"));

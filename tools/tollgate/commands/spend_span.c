@@ -4,8 +4,8 @@
 #include "core/json_write.h"
 #include "route/serve/request/parameters.h"
 #include "store/export/csv.h"
-#include "store/export/figures.h"
 #include "tools/tollgate/cli/terminal.h"
+#include "tools/tollgate/commands/spend_list.h"
 
 #include <stdlib.h>
 
@@ -39,16 +39,6 @@ static bool ask_breakdown(struct client *client, const struct client_filter *giv
 	for (unsigned i = 3; given[i].name && i + 2 < FILTERS_MAX; i++)
 		filters[i + 1] = given[i];
 	return client_get_page(client, "/admin/spend/breakdown?limit=65536", filters, cursor);
-}
-
-static struct figure_sums figures_of(const struct json_parser *json, json_ref object)
-{
-	struct figure_sums sums = {0};
-	uint32_t set = 0;
-
-	for (json_ref at = json_first(json, object); at != JSON_NONE; at = json_next(json, at))
-		(void)figures_read(&sums, &set, json_key(json, at), json_raw(json, at));
-	return sums;
 }
 
 /* ---- the order of rows ---- */
@@ -107,13 +97,13 @@ static void print_row(const struct row *row, const char *by, const struct figure
 static void print_sums(
 	const struct client *client, const char *by, const struct row *rows, size_t count, struct text *json)
 {
-	struct figure_sums total = figures_of(client->parser, client_find(client, 0, "total"));
+	struct figure_sums total = spend_figures_of(client->parser, client_find(client, 0, "total"));
 
 	text_char(json, '{');
 	json_put_string(json, "by", by);
 	json_put_array(json, "data");
 	for (const struct row *row = rows; row < rows + count; row++) {
-		struct figure_sums sums = figures_of(client->parser, row->object);
+		struct figure_sums sums = spend_figures_of(client->parser, row->object);
 
 		if (row->names[0].data) {
 			print_row(row, by, &sums, json);
@@ -149,12 +139,16 @@ static bool rewrite_answer(struct client *client, const char *by)
 	       client_fail(client, "out of memory");
 }
 
-bool spend_span_get(struct client *client, const struct client_filter *filters, bool *is_whole)
+bool spend_span_get(struct client *client, const struct client_filter *filters, const char **obstacle)
 {
+	*obstacle = NULL;
 	if (!ask_breakdown(client, filters))
 		return false;
-	*is_whole = client_find(client, 0, "expired_requests") == JSON_NONE;
-	return !*is_whole || rewrite_answer(client, filters[0].value);
+	if (client_find(client, 0, "expired_requests") != JSON_NONE)
+		*obstacle = "receipts of this time have expired";
+	else if (client_has_text(client, 0, "has_more", "true"))
+		*obstacle = "this time has over 65,536 rows";
+	return *obstacle || rewrite_answer(client, filters[0].value);
 }
 
 /* ---- as an export ---- */
@@ -173,7 +167,7 @@ static void print_line(struct text *line, bool csv)
 static void print_cells(
 	const struct client *client, const struct row *row, const char *const *members, struct text *csv)
 {
-	const struct figure_sums sums = figures_of(client->parser, row->object);
+	const struct figure_sums sums = spend_figures_of(client->parser, row->object);
 
 	for (unsigned i = 0; i < NAMES_MAX; i++) {
 		if (!members[i])

@@ -10,10 +10,10 @@
 bool spend_span_cuts_day(const char *time); /* accepts NULL */
 
 /*
- * Leaves the client with the sums, as /admin/spend would give them. *is_whole is false, and the client has nothing of
- * use, if receipts have expired that they need. `filters` are those of /admin/spend, and begin with by, from and to.
+ * Leaves the client with the sums, as /admin/spend would give them. If a breakdown cannot tell them, *obstacle says
+ * why, and the client has nothing of use. `filters` are those of /admin/spend, and begin with by, from and to.
  */
-bool spend_span_get(struct client *client, const struct client_filter *filters, bool *is_whole);
+bool spend_span_get(struct client *client, const struct client_filter *filters, const char **obstacle);
 
 /* Prints the rows that spend_span_get() has left, as an export does. False: out of memory. */
 bool spend_span_export(struct client *client, const char *by, bool csv, struct key_names *names);

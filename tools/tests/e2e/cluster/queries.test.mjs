@@ -305,7 +305,7 @@ export const suites = [
         assert.equal((await json(a, `/v1/receipts/${kept}`, KEY)).node, "n2");
         for (const target of [`receipts/${lost}`, "spend?node=n3"])
           assert.equal(await refusal(a, `/admin/${target}`), "503 node_unanswered");
-        assert.match((await command(a, "spend")).stderr, /did not respond: "n3"/);
+        assert.match((await command(a, "spend")).stderr, /did not respond: n3\n/);
         assert.match((await command(a, "receipts", "--format", "csv")).stderr, /did not respond/);
         assert.match((await command(a, "keys", "revoke", key.id)).stderr, /not confirmed by: .*"n3"/);
       },
@@ -318,6 +318,7 @@ export const suites = [
         assert.equal(filled.code, 0, filled.stderr);
         await large.start();
         await cluster.joined([a, large]);
+        assert.ok((await text(a, "/admin/spend/breakdown?by=minute&format=csv")).split("\n").length > 1400);
         const answer = await get(a, "/admin/receipts?format=jsonl");
         assert.deepEqual(answer.headers.get("x-gateway-unanswered").split(",").sort(), ["n2", "n3"]);
         await large.kill();
