@@ -22,11 +22,12 @@ enum record_table {
 	RECORDS_ISSUERS = 'i',   /* the latest documents of each OIDC issuer: route/gateway/issuers.c */
 	RECORDS_OBJECTS = 'j',   /* route/control/tenancy/replication/stored_object.h */
 	RECORDS_KEYS = 'k',
-	RECORDS_LEDGER = 'l',          /* and 'r': rows of the ledger's own (ledger.h) */
-	RECORDS_SECRETS = 's',         /* the SHA-256 of secrets that exist or existed */
+	RECORDS_LEDGER = 'l',  /* and 'r': rows of the ledger's own (ledger.h) */
+	RECORDS_SECRETS = 's', /* the SHA-256 of secrets that exist or existed */
+	RECORDS_SCIM_USERS = 'S',
 	RECORDS_NOTICES = 'n',         /* what was told of keys and workspaces: route/outputs/notify/watch.h */
 	RECORDS_RECOMMENDATIONS = 'R', /* that were applied or dismissed */
-	RECORDS_ACCOUNTS = 'm', /* at MCP servers: names of sealed rows, see route/serve/accounts/table.c */
+	RECORDS_ACCOUNTS = 'm',        /* at MCP servers: names of sealed rows, see route/serve/accounts/table.c */
 	RECORDS_TOKENS = 'o',
 	RECORDS_PEOPLE = 'U', /* the settings of end users */
 	RECORDS_PERSONAL_KEYS = 'P',
@@ -35,7 +36,8 @@ enum record_table {
 	RECORDS_TOP_UPS = 'T',  /* a workspace's open top-up: route/outputs/notify/auto_reload.h */
 	RECORDS_SECTIONS = 'u', /* route/control/tenancy/stored_section.h */
 	RECORDS_WORKSPACES = 'w',
-	RECORDS_WHOLE_TEAMS = 'V', /* these two stay reserved, and a start empties them: route/control/tenancy/migrate.h */
+	RECORDS_WHOLE_TEAMS =
+		'V', /* these two stay reserved, and a start empties them: route/control/tenancy/migrate.h */
 	RECORDS_WHOLE_WORKSPACES = 'W',
 	RECORDS_OVERRIDES = 'x', /* of what the configuration declares */
 };

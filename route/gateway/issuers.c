@@ -196,6 +196,8 @@ static void reply(struct signature_check *check)
 {
 	if (check->fault == TOKEN_UNKNOWN_KEY && atomic_load(&check->issuer->failing))
 		check->fault = TOKEN_ISSUER_DOWN;
+	if (check->fault == TOKEN_GOOD && check->user)
+		issuer_note_sign_in(check->issuer, check->user);
 	shard_send(check->shard, &check->letter, check->done, check->issuer->key_fetch_thread);
 }
 
@@ -509,6 +511,7 @@ static void free_source(struct source *source)
 	key_set_free(source->keys);
 	tls_client_give(&source->trusted);
 	config_memory_fini(&source->memory);
+	trie_fini(&source->issuer.signed_in);
 	pthread_mutex_destroy(&source->issuer.lock);
 	free(source);
 }

@@ -3,11 +3,13 @@
 
 #include "core/kconfig.h"
 #include "route/admin/api/admin.h"
+#include "route/admin/api/scim.h"
 #include "route/gateway/metrics.h"
 #include "route/gateway/shard.h"
 #include "route/gateway/unserved.h"
 #include "route/admin/fanout/fanout.h"
 #include "route/admin/openapi/openapi.h"
+#include "route/providers/dialects/scim.h"
 #include "route/serve/batches/batches.h"
 #include "route/serve/mcp/shard.h"
 #include "route/serve/proxy/proxy.h"
@@ -109,6 +111,8 @@ struct route_match service_find_route(enum http_method method, struct slice path
 	for (size_t i = 0; rooms[i]; i++)
 		if (route_find(rooms[i], method, path, &match))
 			return match;
+	if (route_find(scim_routes, method, path, &match)) /* SCIM has a description of its own too */
+		return match;
 	/* Google's newer libraries call under /v1 what the older ones call under /v1beta. */
 	if (slice_starts_with(path, SLICE("/v1/models/")) &&
 		route_find_below(model_call_routes, SLICE("/v1beta"), method, slice_after(path, strlen("/v1")), &match))
@@ -183,6 +187,8 @@ static void choose_page_dialect(struct request *request)
 
 	if (request->route && request->route->dialect)
 		request->dialect = request->route->dialect;
+	else if (slice_starts_with(path, SLICE(SCIM_PATH)))
+		request->dialect = &dialect_scim;
 	else if (slice_starts_with(path, SLICE("/v1beta/")) ||
 		(slice_starts_with(path, SLICE("/v1/")) && request_header(request, SLICE("x-goog-api-key")).data))
 		request->dialect = &dialect_gemini;
@@ -458,7 +464,7 @@ static void write_error(void *context, struct http_request *http, unsigned statu
 	request_id_print(&id, id_text);
 	if (error.retry_after_s)
 		header_add_number(headers, SLICE("Retry-After: "), error.retry_after_s);
-	header_add(headers, SLICE("Content-Type: "), MEDIA_JSON);
+	header_add(headers, SLICE("Content-Type: "), dialect == &dialect_scim ? MEDIA_SCIM : MEDIA_JSON);
 	header_add(headers, SLICE("x-request-id: "), slice_of(id_text, sizeof(id_text)));
 	if (request)
 		response_allow_page(request, headers);

@@ -1,5 +1,7 @@
 #include "route/oidc/issuer.h"
 
+#include <stdlib.h>
+
 void signature_check_start(struct signature_check *check)
 {
 	shard_send(check->issuer->key_fetch_thread, &check->letter, check->issuer->check, check->shard);
@@ -10,6 +12,49 @@ void redemption_start(struct redemption *redemption)
 	struct issuer *issuer = redemption->issuer;
 
 	shard_send(issuer->key_fetch_thread, &redemption->letter, issuer->redeem, redemption->shard);
+}
+
+static struct slice lower_case(const char *user, char memory[static PERSON_NAME_BYTES])
+{
+	size_t size = 0;
+
+	for (; user[size] && size < PERSON_NAME_BYTES; size++)
+		memory[size] = (char)tolower((unsigned char)user[size]);
+	return slice_of(memory, size);
+}
+
+/* Whoever finds no memory here is noted with their next token. */
+void issuer_note_sign_in(struct issuer *issuer, const char *user)
+{
+	enum { SIGNED_IN_MAX = 100000 };
+	char memory[PERSON_NAME_BYTES], *copy = issuer->signed_in.count < SIGNED_IN_MAX ? strdup(user) : NULL;
+
+	pthread_mutex_lock(&issuer->lock);
+	if (copy)
+		(void)trie_put(&issuer->signed_in, lower_case(user, memory), copy, free);
+	pthread_mutex_unlock(&issuer->lock);
+}
+
+bool issuer_find_signed_in(struct issuer *issuer, const char *user, char spelling[static PERSON_NAME_BYTES])
+{
+	const char *found;
+
+	pthread_mutex_lock(&issuer->lock);
+	found = trie_get(&issuer->signed_in, lower_case(user, spelling));
+	if (found)
+		memcpy(spelling, found, strlen(found) + 1);
+	pthread_mutex_unlock(&issuer->lock);
+	return found != NULL;
+}
+
+struct trie issuer_signed_in(struct issuer *issuer)
+{
+	struct trie version;
+
+	pthread_mutex_lock(&issuer->lock);
+	version = trie_share(&issuer->signed_in);
+	pthread_mutex_unlock(&issuer->lock);
+	return version;
 }
 
 void issuer_discovery(struct issuer *issuer, struct discovery *copy)

@@ -7,9 +7,10 @@
 
 #include "core/metrics_print.h"
 #include "core/shard.h"
+#include "core/trie.h"
 #include "route/oidc/discovery.h"
 #include "route/oidc/jwt.h"
-#include "route/types/callers.h"
+#include "route/oidc/person.h"
 
 struct issuer {
 	_Atomic uint64_t generation; /* counts the different sets of keys; 0: there is none yet */
@@ -19,8 +20,9 @@ struct issuer {
 	struct shard *key_fetch_thread;
 	void (*check)(struct letter *letter);  /* opens a signature_check on the key fetch thread */
 	void (*redeem)(struct letter *letter); /* opens a redemption there */
-	pthread_mutex_t lock;                  /* of `discovery`, which the key fetch thread alone writes */
+	pthread_mutex_t lock;                  /* of the next two, which the key fetch thread alone writes */
 	struct discovery discovery;
+	struct trie signed_in; /* the ids of those whose tokens this process has verified, by their lower case */
 };
 
 /* It is embedded in its owner, and the key fetch thread's until done() runs on `shard`. */
@@ -30,6 +32,7 @@ struct signature_check {
 	void (*done)(struct letter *letter);
 	struct issuer *issuer;
 	struct jwt jwt;
+	const char *user; /* for `signed_in`; NULL: the issuer has no use for that */
 	bool suspect; /* its sender's address has just sent several forged tokens */
 	/* The reply. */
 	enum token_fault fault;
@@ -53,7 +56,10 @@ struct redemption {
 
 void redemption_start(struct redemption *redemption);
 
-/* It takes a lock, so it is not for calls. */
+/* These take a lock, so they are not for shards that serve a call. */
+void issuer_note_sign_in(struct issuer *issuer, const char *user);
+bool issuer_find_signed_in(struct issuer *issuer, const char *user, char spelling[static PERSON_NAME_BYTES]);
+struct trie issuer_signed_in(struct issuer *issuer); /* a version, for trie_fini() */
 void issuer_discovery(struct issuer *issuer, struct discovery *copy);
 
 void issuers_give(const struct caller_settings *callers); /* when their configuration ends */

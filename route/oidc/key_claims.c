@@ -3,6 +3,7 @@
 #include "core/clock.h"
 #include "core/json_write.h"
 #include "proto/json/json.h"
+#include "route/oidc/jwt.h"
 
 #define LEFT_OUT "_claim_names"
 
@@ -22,7 +23,7 @@ static bool is_rewritten(struct slice name)
 static bool is_kept(const struct issuer_settings *issuer, struct slice name)
 {
 	const char *const always[] = {
-		"iss", "aud", "client_id", "sub", "hasgroups", issuer->user_claim, issuer->name_claim};
+		"iss", "aud", "client_id", "sub", "iat", "hasgroups", issuer->user_claim, issuer->name_claim};
 
 	for (size_t i = 0; i < sizeof(always) / sizeof(always[0]); i++)
 		if (leads_into(always[i], name))
@@ -58,6 +59,37 @@ void key_claims_print(const struct issuer_settings *issuer, const struct json_pa
 			text_add(json_put_key(json, json_key(claims, at)), json_raw(claims, at));
 	print_left_out(issuer, claims, json);
 	text_char(json, '}');
+}
+
+/* Keycloak and Entra ID name the client in `azp`, Okta in `cid`. An ID token need only have it as its audience. */
+static bool is_for_client(const struct json_parser *claims, struct slice client)
+{
+	static const char *const names[] = {"azp", "client_id", "cid", "appid"};
+	json_ref audience = json_member(claims, 0, SLICE("aud"));
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (json_member(claims, 0, slice_of_string(names[i])) != JSON_NONE)
+			return slice_equal(jwt_member_text(claims, 0, slice_of_string(names[i])), client);
+	if (json_is(claims, audience, JSON_ARRAY) && json_count(claims, audience) == 1)
+		audience = json_first(claims, audience);
+	return json_is(claims, audience, JSON_STRING) && slice_equal(json_string(claims, audience), client);
+}
+
+bool key_claims_are_whole(const struct person *person, const struct json_parser *claims)
+{
+	return person->issuer->client_id && !person->projects &&
+	       is_for_client(claims, slice_of_string(person->issuer->client_id)) &&
+	       !person_lacks_claims(person->issuer, claims);
+}
+
+uint64_t key_claims_issued_ns(const struct json_parser *claims)
+{
+	const json_ref issued = json_member(claims, 0, SLICE("iat"));
+	double seconds = 0;
+
+	if (issued == JSON_NONE || !json_number(claims, issued, &seconds) || seconds < 0 || seconds > 1e10)
+		return 0;
+	return (uint64_t)seconds * NS_PER_S;
 }
 
 bool key_claims_read(const struct caller_settings *callers, const struct json_parser *claims,

@@ -21,4 +21,12 @@ void key_claims_print(const struct issuer_settings *issuer, const struct json_pa
 bool key_claims_read(const struct caller_settings *callers, const struct json_parser *claims,
 	const struct personal_key_settings *key, uint64_t wall_ns, struct person *person);
 
+/*
+ * Whether a token's claims may replace those of its owner's keys. A token of another client may lack their groups, and
+ * so may one whose issuer has marked claims as left out.
+ */
+bool key_claims_are_whole(const struct person *person, const struct json_parser *claims);
+
+uint64_t key_claims_issued_ns(const struct json_parser *claims); /* of a token or a key; 0: they have no `iat` */
+
 #endif

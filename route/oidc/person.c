@@ -111,6 +111,14 @@ static const struct claim_rule *first_match(
 	return NULL;
 }
 
+bool person_lacks_claims(const struct issuer_settings *issuer, const struct json_parser *claims)
+{
+	for (unsigned i = 0; i < issuer->key_count; i++)
+		if (is_left_out(claims, slice_of_string(issuer->keys[i].claim)))
+			return true;
+	return is_left_out(claims, SLICE("groups"));
+}
+
 /* Prints the claim's text, or those of its list, as far as a log can hold them. */
 static void print_texts(const struct json_parser *claims, json_ref claim, struct text *text)
 {
@@ -271,21 +279,36 @@ static bool print_digest(const char *issuer, struct slice subject, struct text *
 	return true;
 }
 
-static bool read_user(const struct caller_settings *callers, const struct json_parser *json, struct person *person)
+bool person_make_id(const struct caller_settings *callers, const struct issuer_settings *issuer, struct slice subject,
+	char id[static PERSON_NAME_BYTES])
 {
-	struct slice subject = claim_text(json, person->issuer->user_claim);
-	struct text user = text_over(person->user, sizeof(person->user) - 1);
+	struct text user = text_over(id, PERSON_NAME_BYTES - 1);
 
 	if (!subject.size || subject.size > SUBJECT_BYTES_MAX)
 		return false;
-	text_append(&user, person->issuer->user_prefix, subject);
-	if (user.full || !check_label(text_slice(&user)) || is_taken(callers, person->issuer, text_slice(&user))) {
-		user = text_over(person->user, sizeof(person->user) - 1);
-		if (!print_digest(person->issuer->url, subject, &user))
+	text_append(&user, issuer->user_prefix, subject);
+	if (user.full || !check_label(text_slice(&user)) || is_taken(callers, issuer, text_slice(&user))) {
+		user = text_over(id, PERSON_NAME_BYTES - 1);
+		if (!print_digest(issuer->url, subject, &user))
 			return false;
 	}
-	person->user[user.size] = '\0';
+	id[user.size] = '\0';
 	return true;
+}
+
+size_t person_prefix_bytes(const struct caller_settings *callers, struct slice id)
+{
+	size_t bytes = 0;
+
+	if (slice_starts_with(id, SLICE(DIGEST_PREFIX)))
+		return id.size;
+	for (unsigned i = 0; i < callers->issuer_count; i++) {
+		const struct slice prefix = slice_of_string(callers->issuers[i].user_prefix);
+
+		if (prefix.size > bytes && slice_starts_with(id, prefix))
+			bytes = prefix.size;
+	}
+	return bytes;
 }
 
 static bool take_name(struct slice name, struct person *person)
@@ -399,7 +422,7 @@ enum token_fault person_read(const struct caller_settings *callers, const struct
 		return TOKEN_AUDIENCE;
 	if (json_member(claims, 0, SLICE("cnf")) != JSON_NONE) /* it counts only with a proof (RFC 7800) */
 		return TOKEN_UNSUPPORTED;
-	if (!read_user(callers, claims, person))
+	if (!person_make_id(callers, person->issuer, claim_text(claims, person->issuer->user_claim), person->user))
 		return TOKEN_CLAIMS;
 	read_name(claims, person);
 	person_apply_rules(claims, person);

@@ -48,6 +48,15 @@ bool person_choose_team(const struct json_parser *claims, struct slice team, str
 /* The bounds of the person's role, with the teams that later rules add. The result may point into `memory`. */
 struct admin_bounds person_bounds(const struct person *person, char *memory[static ADMIN_BOUNDS_MAX]);
 
+/* Whether the issuer has marked the groups as left out, or a claim that a rule of keys reads. */
+bool person_lacks_claims(const struct issuer_settings *issuer, const struct json_parser *claims);
+
+/* Makes the id of whoever has `subject` in the issuer's user_claim. False: nobody can have that. */
+bool person_make_id(const struct caller_settings *callers, const struct issuer_settings *issuer, struct slice subject,
+	char id[static PERSON_NAME_BYTES]);
+/* How much of an id is its issuer's prefix. All of a digest counts. */
+size_t person_prefix_bytes(const struct caller_settings *callers, struct slice id);
+
 /* Appends at most PERSON_AUDIENCES_BYTES: the audiences that these claims name, as far as a log can hold them. */
 void person_print_audiences(const struct json_parser *claims, struct text *text);
 

@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-enum { PREFIX_BYTES_MAX = 128, CERTIFICATE_NAME_BYTES_MAX = 160 };
+enum { PREFIX_BYTES_MAX = 128, CERTIFICATE_NAME_BYTES_MAX = 160, SCIM_TOKEN_BYTES_MIN = 16 };
 
 /* ---- tables ---- */
 
@@ -80,6 +80,26 @@ static const struct schema_field issuer_tls_fields[] = {
 };
 static const struct schema issuer_tls_schema = SCHEMA(issuer_tls_fields);
 
+static bool check_scim_token(struct slice text)
+{
+	return text.size >= SCIM_TOKEN_BYTES_MIN && check_secret(text);
+}
+
+const char *const scim_id_from_names[] = {"userName", "externalId", NULL};
+
+static const struct schema_field scim_fields[] = {
+	{.name = "token",
+		.type = SCHEMA_STRING,
+		MEMBER(struct issuer_settings, scim.token),
+		.check = check_scim_token,
+		.expected = "at least 16 printable ASCII characters without spaces",
+		.secret = true,
+		.meaning = "The bearer token that the issuer sends. It opens nothing else. Unset: SCIM is off."},
+	ROW_ENUM("id_from", struct issuer_settings, scim.id_from, scim_id_from_names, "userName",
+		"The attribute that has the value of `user_claim`."),
+};
+static const struct schema scim_schema = SCHEMA(scim_fields);
+
 static const struct schema_field issuer_fields[] = {
 	{.name = "issuer",
 		.type = SCHEMA_STRING,
@@ -146,6 +166,7 @@ static const struct schema_field issuer_fields[] = {
 		.count_offset = offsetof(struct issuer_settings, parameter_count),
 		.meaning =
 			"More parameters for the dashboard's sign-in, such as `resource` or `audience`. They are public."},
+	ROW_RESTRICTING_PART("scim", scim_schema, "Lets the issuer [offboard people](sign-in.md#scim)."),
 };
 static const struct schema issuer_schema = SCHEMA(issuer_fields);
 
@@ -165,6 +186,27 @@ static const struct schema_field certificate_fields[] = {
 		"One of the certificate's alternative names."),
 };
 const struct schema certificate_schema = SCHEMA(certificate_fields);
+
+#define ROW_SCIM_NAMES(n, m)                                                                                           \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_STRINGS, MEMBER(struct scim_user_settings, m)                              \
+	}
+
+/* The audit log shows the first fields, and so nothing else that the issuer knows of a person. */
+enum { SCIM_USER_SHOWN_FIELDS = 5 };
+static const struct schema_field scim_user_fields[] = {
+	ROW_REQUIRED_TEXT("issuer", struct scim_user_settings, issuer, 512),
+	ROW_REQUIRED_TEXT("user_name", struct scim_user_settings, names[SCIM_FROM_USER_NAME], 4096),
+	ROW_TEXT("external_id", struct scim_user_settings, names[SCIM_FROM_EXTERNAL_ID]),
+	ROW_BOOL("active", struct scim_user_settings, active, "false"),
+	ROW_BOOL("deleted", struct scim_user_settings, deleted, "false"),
+	ROW_SCIM_NAMES("earlier_user_names", earlier_names[SCIM_FROM_USER_NAME]),
+	ROW_SCIM_NAMES("earlier_external_ids", earlier_names[SCIM_FROM_EXTERNAL_ID]),
+	ROW_SCIM_NAMES("disabled_keys", disabled_keys),
+	{.name = "attributes", .type = SCHEMA_STRING, MEMBER(struct scim_user_settings, attributes), .required = true},
+};
+const struct schema scim_user_schema = SCHEMA(scim_user_fields);
+const struct schema scim_user_shown_schema = {scim_user_fields, SCIM_USER_SHOWN_FIELDS};
 
 /* ---- checks ---- */
 
@@ -318,6 +360,28 @@ static bool is_exposed(const char *url)
 	       !slice_equal(parts.host, SLICE("::1"));
 }
 
+static bool is_text(const char *text, const char *wanted)
+{
+	return text && strcmp(text, wanted) == 0;
+}
+
+/* Whether the SCIM token of `issuer` would open anything else. */
+static bool shares_scim_token(const struct settings *settings, const struct issuer_settings *issuer)
+{
+	const char *token = issuer->scim.token;
+	bool shares = is_text(settings->admin.master_key, token) || is_text(settings->telemetry.metrics_token, token);
+	uint8_t sha256[sizeof(settings->keys->secret_sha256)] = {0};
+
+	parse_secret(slice_of_string(token), sha256, NULL);
+	for (const struct issuer_settings *other = settings->access.callers.issuers; other < issuer; other++)
+		shares |= is_text(other->scim.token, token);
+	for (unsigned i = 0; i < settings->key_count; i++)
+		shares |= memcmp(settings->keys[i].secret_sha256, sha256, sizeof(sha256)) == 0;
+	for (unsigned i = 0; i < settings->admin_token_count; i++)
+		shares |= memcmp(settings->admin_tokens[i].secret_sha256, sha256, sizeof(sha256)) == 0;
+	return shares;
+}
+
 static void check_issuer(struct settings_load *load, struct issuer_settings *issuer, const struct config_node *node)
 {
 	const struct config_node *audience = config_member(node, "audience");
@@ -329,6 +393,9 @@ static void check_issuer(struct settings_load *load, struct issuer_settings *iss
 	if (issuer->client_secret && !issuer->client_id)
 		settings_error(
 			load, node, "client_secret", "this secret has no client (expected \"client_id\" beside it)");
+	if (issuer->scim.token && shares_scim_token(load->settings, issuer))
+		settings_error(load, config_member(node, "scim"), "token",
+			"this token is also another secret of this file (expected one of its own)");
 	if (!config_member(node, "mcp_scopes")) /* with `openid`: Okta and Cognito give `email` only beside it */
 		issuer->mcp_scopes = issuer->scopes;
 	if (issuer->tls_insecure || is_exposed(issuer->jwks_url ? issuer->jwks_url : issuer->url))

@@ -17,6 +17,24 @@ struct claim_rule {
 	bool continues; /* later rules of its role add their teams */
 };
 
+enum scim_id_from { SCIM_FROM_USER_NAME, SCIM_FROM_EXTERNAL_ID, SCIM_ID_SOURCES };
+
+struct scim_settings {
+	char *token; /* NULL: SCIM is off */
+	enum scim_id_from id_from;
+};
+
+/* A user whom an issuer has sent by SCIM. A deleted one keeps only their names, which stay blocked. */
+struct scim_user_settings {
+	char *issuer;
+	char *names[SCIM_ID_SOURCES]; /* NULL: they have no externalId */
+	struct strings earlier_names[SCIM_ID_SOURCES];
+	bool active, deleted;
+	struct strings disabled_keys; /* the virtual keys that SCIM disabled, each as ID@TIME of that change */
+	char *attributes;             /* all that was sent, as a JSON object */
+	char id[32 + 1];
+};
+
 struct issuer_settings {
 	char *url; /* exactly as the `iss` of its tokens */
 	struct strings audiences;
@@ -35,6 +53,7 @@ struct issuer_settings {
 	struct strings scopes, mcp_scopes;
 	unsigned parameter_count;
 	struct named_value *parameters;
+	struct scim_settings scim;
 	struct issuer *state; /* route/oidc/issuer.h; NULL until a node uses these settings */
 };
 

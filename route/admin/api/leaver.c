@@ -1,12 +1,13 @@
 /*
  * The routes for somebody who leaves. DELETE /admin/people/{id}/accounts forgets their accounts at the MCP servers of a
  * workspace, one by one. POST /admin/people/{id}/offboard does so after the tenancy's change, which puts the accounts
- * out of use.
+ * out of use, and so does SCIM.
  */
 #include "route/admin/api/admin.h"
 
 #include "core/json_write.h"
 #include "core/kconfig.h"
+#include "route/admin/api/scim.h"
 #include "route/control/tenancy/bounds.h"
 #include "route/serve/accounts/accounts.h"
 #include "route/serve/request/authenticate.h"
@@ -26,6 +27,10 @@ struct forgetting {
 	uint64_t deleted;
 	struct text answer;
 	struct tenancy_ask offboarding; /* which came first, if it has an answer */
+	/* For SCIM, which has no `workspace`. */
+	const struct trie *people;
+	leavers_forgotten *done;
+	void *context;
 };
 
 /* False: no server is left. */
@@ -36,7 +41,7 @@ static bool find_next_server(struct forgetting *forgetting)
 
 	for (; forgetting->project < settings->project_count; forgetting->project++, forgetting->server = 0) {
 		ask->project = &settings->projects[forgetting->project];
-		if (strcmp(ask->project->workspace, forgetting->workspace->id) != 0)
+		if (forgetting->workspace && strcmp(ask->project->workspace, forgetting->workspace->id) != 0)
 			continue;
 		while (forgetting->server < ask->project->server_count) {
 			ask->server = &ask->project->servers[forgetting->server++];
@@ -100,18 +105,20 @@ static void conclude(struct forgetting *forgetting, bool has_forgotten_all)
 		offboards ? answer : text_slice(json));
 }
 
+static void forget_account(struct forgetting *forgetting)
+{
+	forgetting->ask.id = account_id_of(NULL, forgetting->user.data, forgetting->ask.server);
+	request_hold(forgetting->request);
+	account_ask_start(forgetting->request->worker->services->accounts, &forgetting->ask);
+}
+
 /* It goes on when the client has left, so that what was forgotten is in the audit log. */
 static void go_on(struct forgetting *forgetting)
 {
-	struct request *request = forgetting->request;
-
-	if (!CONFIG(MCP_GATEWAY) || !forgetting->workspace || !find_next_server(forgetting)) {
+	if (CONFIG(MCP_GATEWAY) && forgetting->workspace && find_next_server(forgetting))
+		forget_account(forgetting);
+	else
 		conclude(forgetting, true);
-		return;
-	}
-	forgetting->ask.id = account_id_of(NULL, forgetting->user.data, forgetting->ask.server);
-	request_hold(request);
-	account_ask_start(request->worker->services->accounts, &forgetting->ask);
 }
 
 static void on_forgotten(struct account_ask *ask)
@@ -180,6 +187,55 @@ static void admin_forget_accounts(struct request *request)
 
 	if (forgetting && read_request(forgetting))
 		go_on(forgetting);
+}
+
+/* ---- SCIM's leavers ---- */
+
+static void go_on_with_leavers(struct forgetting *forgetting)
+{
+	while (!forgetting->user.size || !find_next_server(forgetting)) {
+		const struct trie_entry *next = trie_after(forgetting->people, forgetting->user);
+
+		forgetting->user = next ? arena_copy(&forgetting->request->arena, next->name) : SLICE_NONE;
+		forgetting->project = forgetting->server = 0;
+		if (!forgetting->user.data) {
+			forgetting->done(forgetting->context, !next);
+			return;
+		}
+	}
+	forget_account(forgetting);
+}
+
+static void on_leaver_forgotten(struct account_ask *ask)
+{
+	struct forgetting *forgetting = container_of(ask, struct forgetting, ask);
+	struct request *request = forgetting->request;
+
+	if (ask->result == 0)
+		go_on_with_leavers(forgetting);
+	else
+		forgetting->done(forgetting->context, false);
+	request_release(request);
+}
+
+void admin_forget_leavers(struct request *request, const struct trie *people, leavers_forgotten *done, void *context)
+{
+	const bool has_work = CONFIG(MCP_GATEWAY) && people->count;
+	struct forgetting *forgetting = has_work ? arena_alloc(&request->arena, sizeof(*forgetting)) : NULL;
+
+	if (!forgetting) {
+		done(context, !has_work);
+		return;
+	}
+	*forgetting = (struct forgetting){.ask = {.shard = request->worker->shard,
+						  .done = on_leaver_forgotten,
+						  .verb = ACCOUNT_FORGET,
+						  .snapshot = request->snapshot},
+		.request = request,
+		.people = people,
+		.done = done,
+		.context = context};
+	go_on_with_leavers(forgetting);
 }
 
 /* ---- offboarding ---- */

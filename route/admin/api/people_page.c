@@ -262,7 +262,7 @@ static bool is_disabled(const struct view *view)
 	const struct person_place place = {view->workspace_id, view->id, SLICE_NONE};
 	const struct person_settings *own = people_find(people, place);
 
-	if (own && own->disabled)
+	if ((own && own->disabled) || (view->workspace && scim_blocks_in(&people->scim, view->id, view->workspace->id)))
 		return true;
 	for (own = people_after(people, place);
 		own && is_wanted(place.workspace, own->workspace) && is_wanted(place.user, own->user);

@@ -60,7 +60,8 @@ static void print_stored(const struct snapshot *snapshot, struct text *json)
 		[TENANT_CONNECTION] = "connections",
 		[TENANT_PROJECT] = "projects",
 		[TENANT_PERSONAL_KEY] = "personal_keys",
-		[TENANT_PERSON] = "people"};
+		[TENANT_PERSON] = "people",
+		[TENANT_SCIM_USER] = "scim_users"};
 	_Static_assert(sizeof(names) / sizeof(names[0]) == TENANT_KINDS, "each kind needs a name");
 
 	json_put_array(json, "store");

@@ -3,6 +3,7 @@
 
 #include "core/json_write.h"
 #include "core/version.h"
+#include "route/admin/api/scim.h"
 #include "route/admin/api/settings_from.h"
 #include "route/admin/recommendations/weekly.h"
 #include "route/cluster/members.h"
@@ -117,6 +118,7 @@ struct dead_references {
 	struct request *request;
 	struct referents all;
 	struct text items;
+	struct text scim; /* the other part of the status that takes a long walk */
 };
 
 static void print_if_dead(void *context, const struct reference *reference)
@@ -143,6 +145,7 @@ static void find_dead(void *context)
 	struct dead_references *dead = context;
 
 	references_walk(&dead->all, WALKED_KEYS_MAX, print_if_dead, dead);
+	scim_print_status(dead->request, &dead->scim);
 }
 
 static void answer_with_dead(void *context)
@@ -154,8 +157,10 @@ static void answer_with_dead(void *context)
 	if (request->gone)
 		return;
 	for (size_t bytes = STATUS_BYTES_FIRST; json.full && bytes <= STATUS_BYTES_MAX; bytes *= 4) {
-		json = arena_text(&request->arena, bytes + dead->items.size);
+		json = arena_text(&request->arena, bytes + dead->items.size + dead->scim.size);
 		print_status(request, &json);
+		if (dead->scim.size)
+			text_append(&json, ",\"scim\":[", text_slice(&dead->scim), "]");
 		text_append(&json, ",\"dead_references\":[", text_slice(&dead->items), "]}\n");
 	}
 	request_answer_json(request, &json);
@@ -170,6 +175,7 @@ static void print_for_bound_admin(const struct request *request, struct text *te
 static void admin_status(struct request *request)
 {
 	const struct snapshot *snapshot = request->snapshot;
+	const size_t scim_count = scim_issuer_count(request->settings);
 	struct dead_references *dead;
 
 	if (request->admin.bounds) {
@@ -180,8 +186,9 @@ static void admin_status(struct request *request)
 	if (!dead)
 		return;
 	*dead = (struct dead_references){request, {request->settings, snapshot->model_index, snapshot->keys},
-		arena_text(&request->arena, DEAD_BYTES)};
-	if (snapshot->keys->by_id[TENANT_KEY].count > SHARD_KEYS_MAX && request_open_parser(request)) {
+		arena_text(&request->arena, DEAD_BYTES),
+		arena_text(&request->arena, 1 + scim_count * SCIM_STATUS_BYTES)};
+	if ((scim_count || snapshot->keys->by_id[TENANT_KEY].count > SHARD_KEYS_MAX) && request_open_parser(request)) {
 		request_offload(request, find_dead, answer_with_dead, dead);
 		return;
 	}

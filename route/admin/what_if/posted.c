@@ -24,7 +24,7 @@ static const char *const unread_sections[] = {"listen", "data_dir", "disk_reserv
 static const char *const unread_fields[] = {"tls", "address", "headers", "allow_ips", "input_schema", "output_schema",
 	"table_file", "encoder_file", "guardrails", "alerts", "auto_reload", NULL};
 static const char *const secrets[] = {"master_key", "secret", "secret_sha256", "api_key", "access_key_id",
-	"secret_access_key", "session_token", "organization", "api_key_file", "client_secret", NULL};
+	"secret_access_key", "session_token", "organization", "api_key_file", "client_secret", "token", NULL};
 static const char *const tag_maps[] = {"tags", "key_tag", NULL}; /* maps whose keys the operator chooses */
 
 static bool is_among(const struct config_entry *entry, const char *const *names)

@@ -161,7 +161,8 @@ static bool bind_limits(struct snapshot *snapshot, const struct tenancy_version 
 			&binder, version->tenants, TENANT_KEY, key_find_by_id(version->tenants, version->id));
 	if (version->kind == TENANT_PERSON)
 		return bind_changed_person(&binder, version);
-	return version->kind == TENANT_TOKEN || version->kind == TENANT_PERSONAL_KEY || bind_group(&binder, version);
+	return version->kind == TENANT_TOKEN || version->kind == TENANT_PERSONAL_KEY ||
+	       version->kind == TENANT_SCIM_USER || bind_group(&binder, version);
 }
 
 /* ---- snapshots that serve ---- */

@@ -359,6 +359,8 @@ void tenancy_work(struct tenancy *tenancy, struct tenancy_ask *ask)
 	case TENANCY_REMOVE:
 	case TENANCY_ROTATE:
 	case TENANCY_OFFBOARD:
+	case TENANCY_SCIM:
+	case TENANCY_FOLLOW:
 	case TENANCY_SECTION:
 		tenancy_change(tenancy, ask);
 		return; /* likewise */

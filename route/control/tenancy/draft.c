@@ -517,6 +517,7 @@ bool draft_check(struct draft *d, const struct tenant *tenant, const void *befor
 	case TENANT_PERSONAL_KEY:
 		return check_personal_key(d, &tenant->item.personal_key, before);
 	case TENANT_PERSON: /* draft_people.c */
+	case TENANT_SCIM_USER:
 	case TENANT_KINDS:
 		break;
 	}

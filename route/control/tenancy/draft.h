@@ -88,7 +88,10 @@ bool draft_check_section_patterns(struct draft *draft, struct stored_section *se
 /* Checks the webhooks that a workspace changes, and marks them as guarded in its meta. False: refused. */
 bool draft_guard_webhooks(struct draft *draft, struct tenant *after, const void *before);
 
-/* Replaces `before` (NULL: new), shown as `item_before`, by `after` (NULL: deleted), which it owns. False: refused. */
+/*
+ * Replaces `before` (NULL: new), shown as `item_before`, by `after` (NULL: deleted), which it owns. Without a verb, the
+ * audit log gets no record. False: refused.
+ */
 bool draft_commit(struct draft *draft, const char *verb, unsigned status, struct tenant *before,
 	const void *item_before, struct tenant *after);
 /* Stores that a key of the configuration file is disabled or revoked, as `after` says. False: refused. */
@@ -108,6 +111,16 @@ bool draft_change_person(struct draft *draft);
 bool draft_identify_person(struct draft *draft, struct person_settings *person);
 
 bool draft_offboard(struct draft *draft); /* offboard.c. True: it is on its way. */
+/*
+ * offboard.c, as stages: offboards the people with a name of `user` whom `next` blocks, and enables the keys in the
+ * user's `disabled_keys` whose owners it does not. It sets that list anew, in the draft's memory, and adds
+ * each known spelling of those people's ids to `offboarded`. False: refused.
+ */
+bool draft_offboard_scim_user(
+	struct draft *draft, const struct scim_index *next, struct scim_user_settings *user, struct trie *offboarded);
+bool draft_scim(struct draft *draft);         /* scim/users.c. True: it is on its way. */
+bool draft_follow_owner(struct draft *draft); /* follow_owner.c. Likewise. */
+bool draft_set_key_disabled(struct draft *draft, const struct key_settings *key, bool disabled); /* update.c */
 /* update.c: revokes or deletes an item of the ask's kind. `stored` is NULL for a declared one. */
 bool draft_remove(struct draft *draft, const void *item, struct tenant *stored);
 

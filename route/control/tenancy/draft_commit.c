@@ -116,7 +116,7 @@ bool draft_commit(struct draft *d, const char *verb, unsigned status, struct ten
 	else
 		good = tenancy_add_record(change, d->shape->table, slice_of_string(before->id), NULL);
 	good = good && add_secrets(change, before, after) &&
-	       add_audit(d, verb, item_before, before, after ? &after->item : NULL, after);
+	       (!verb || add_audit(d, verb, item_before, before, after ? &after->item : NULL, after));
 	return draft_begin(d, good, status, print_changed, d);
 }
 

@@ -70,6 +70,8 @@ static size_t entry_bytes(const struct tenant *tenant)
 
 	if (tenant->kind == TENANT_PERSON)
 		return METERS_BYTES;
+	if (tenant->kind == TENANT_SCIM_USER)
+		return 0;
 	if (tenant->kind != TENANT_KEY)
 		return OTHER_KIND_BYTES;
 	if (!tenant->meta.revoked_ns || budget_has_amount(key->budget.nusd))

@@ -2,15 +2,21 @@
  * Offboarding is one change: it disables a person in a workspace or a team, ends their role, and revokes their own keys
  * there. Only a token tells a person's role, so the check of ranks goes by the audit log. Whatever role they come with
  * later, people_end_role() judges it by the rank of the admin who offboarded them.
+ *
+ * When SCIM offboards somebody, its record of the user is what disables them and ends their role: see scim/index.h.
  */
 #include "route/control/tenancy/draft.h"
 
+#include "core/array.h"
 #include "core/buffer.h"
 #include "core/json_write.h"
 #include "route/control/tenancy/audit/trail.h"
 #include "route/control/tenancy/shown_urls.h"
+#include "route/oidc/issuer.h"
+#include "route/oidc/person.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum { MESSAGE_BYTES = 1024 };
 
@@ -115,16 +121,20 @@ static bool is_theirs_here(const struct offboarding *o, enum tenant_kind kind, c
 	       (!o->person.team || draft_same_text(tenant_team_of(&tenant_shapes[kind], item), o->person.team));
 }
 
+static bool revoke_key(struct draft *d, const struct tenant_walk *walk, const void *item)
+{
+	turn_to(d, walk->kind);
+	return draft_remove(d, item, tenancy_stored(d->tenancy, walk->kind, walk->after));
+}
+
 static bool revoke_keys(struct offboarding *o, struct tenant_walk walk, unsigned *count)
 {
-	struct draft *d = o->draft;
 	const void *item;
 
 	while ((item = tenant_walk_next(&walk))) {
 		if (!is_theirs_here(o, walk.kind, item))
 			continue;
-		turn_to(d, walk.kind);
-		if (!draft_remove(d, item, tenancy_stored(d->tenancy, walk.kind, walk.after)))
+		if (!revoke_key(o->draft, &walk, item))
 			return false;
 		++*count;
 	}
@@ -146,6 +156,136 @@ static bool stage_all(struct offboarding *o)
 	       revoke_keys(o, tenant_owned_keys(index), &o->virtual_key_count);
 	turn_to(d, TENANT_PERSON);
 	return good;
+}
+
+/* ---- by SCIM ---- */
+
+struct scim_offboarding {
+	struct draft *draft;
+	const struct scim_index *next;
+	const struct issuer_settings *issuer;
+	struct trie *offboarded;
+	struct trie done;     /* the ids of the keys that have a stage, since two names may be one person's */
+	char **disabled_keys; /* from malloc() */
+	size_t disabled_count, disabled_capacity;
+};
+
+/* Any later change of a key changes its mark. Then an admin has decided about it, and SCIM leaves it alone. */
+static char *print_mark(struct draft *d, const struct key_settings *key)
+{
+	const struct tenant *stored = trie_get(&d->tenancy->tables.of[TENANT_KEY], slice_of_string(key->id));
+	const struct tenant_override *override = tenant_tables_override(&d->tenancy->tables, key);
+	const uint64_t changed_ns = MAX(stored ? stored->meta.updated_ns : 0, override ? override->updated_ns : 0);
+	struct text mark = config_text(&d->memory, sizeof(key->id) + 32);
+
+	text_append(&mark, key->id, "@", changed_ns);
+	return mark.data;
+}
+
+static bool keep_mark(struct scim_offboarding *o, char *mark)
+{
+	if (!mark || !ARRAY_RESERVE(o->disabled_keys, o->disabled_capacity, o->disabled_count + 1))
+		return draft_refuse_memory(o->draft);
+	o->disabled_keys[o->disabled_count++] = mark;
+	return true;
+}
+
+static bool review_mark(struct scim_offboarding *o, char *mark)
+{
+	struct draft *d = o->draft;
+	const struct key_settings *key = tenancy_item(d->tenancy, TENANT_KEY, slice_of(mark, strcspn(mark, "@")));
+
+	if (!key || !key->user || key->revoked_at_ns || tenant_item_is_refused(key) ||
+		!draft_same_text(mark, print_mark(d, key)))
+		return !d->memory.failed || draft_refuse_memory(d);
+	if (scim_blocks_in(o->next, slice_of_string(key->user), key->workspace))
+		return keep_mark(o, mark);
+	turn_to(d, TENANT_KEY);
+	return draft_set_key_disabled(d, key, false);
+}
+
+static bool disable_key(struct scim_offboarding *o, const struct key_settings *key)
+{
+	if (key->disabled || key->revoked_at_ns || !scim_blocks_in(o->next, slice_of_string(key->user), key->workspace))
+		return true;
+	turn_to(o->draft, TENANT_KEY);
+	return draft_set_key_disabled(o->draft, key, true) && keep_mark(o, print_mark(o->draft, key));
+}
+
+static bool note_spelling(struct scim_offboarding *o, struct slice person)
+{
+	return !scim_blocker(o->next, person) || trie_put(o->offboarded, person, NULL, NULL) ||
+	       draft_refuse_memory(o->draft);
+}
+
+static bool end_keys(struct scim_offboarding *o, enum tenant_kind kind, const char *person)
+{
+	char digest[PERSON_DIGEST_BYTES];
+	struct tenant_walk walk = {o->draft->tenancy->config->tenants, kind, GROUP_ANY_CASE,
+		.owner = slice_of_string(tenant_any_case_digest(person, digest))};
+	const void *item;
+
+	while ((item = tenant_walk_next(&walk))) {
+		const char *owner = kind == TENANT_KEY ? ((const struct key_settings *)item)->user
+						       : ((const struct personal_key_settings *)item)->user;
+
+		if (!scim_is_same_person(o->next, owner, person) || trie_find(&o->done, walk.after))
+			continue;
+		if (!trie_put(&o->done, walk.after, NULL, NULL))
+			return draft_refuse_memory(o->draft);
+		if (!note_spelling(o, slice_of_string(owner)) ||
+			!(kind == TENANT_KEY ? disable_key(o, item) : revoke_key(o->draft, &walk, item)))
+			return false;
+	}
+	return true;
+}
+
+/* Accounts at MCP servers are stored under a hash of the id, so each spelling must be known or guessed. */
+static bool note_spellings(struct scim_offboarding *o, const char *person)
+{
+	const struct slice id = slice_of_string(person);
+	const size_t prefix_bytes = person_prefix_bytes(o->next->callers, id);
+	char signed_in[PERSON_NAME_BYTES];
+	LOCAL_TEXT(lower, PERSON_NAME_BYTES);
+
+	text_add(&lower, slice_of(person, prefix_bytes));
+	scim_print_lower(slice_after(id, prefix_bytes), &lower);
+	return note_spelling(o, id) && note_spelling(o, text_slice(&lower)) &&
+	       (!o->issuer->state || !issuer_find_signed_in(o->issuer->state, person, signed_in) ||
+		       note_spelling(o, slice_of_string(signed_in)));
+}
+
+/* Lifting a block revokes personal keys too: another node may have made one before it heard of the block. */
+static bool offboard_name(struct scim_offboarding *o, const char *name)
+{
+	const struct scim_index *index = &o->draft->tenancy->config->tenants->people.scim;
+	char person[PERSON_NAME_BYTES];
+
+	if (!person_make_id(index->callers, o->issuer, slice_of_string(name), person) ||
+		(!scim_blocker(o->next, slice_of_string(person)) && !scim_blocker(index, slice_of_string(person))))
+		return true;
+	return note_spellings(o, person) && end_keys(o, TENANT_PERSONAL_KEY, person) && end_keys(o, TENANT_KEY, person);
+}
+
+bool draft_offboard_scim_user(
+	struct draft *d, const struct scim_index *next, struct scim_user_settings *user, struct trie *offboarded)
+{
+	struct scim_offboarding o = {d, next, scim_issuer_of(next, user), .offboarded = offboarded};
+	struct strings *marks = &user->disabled_keys;
+	const char *name;
+	bool good = true;
+
+	for (unsigned i = 0; good && i < marks->count; i++)
+		good = review_mark(&o, marks->list[i]);
+	for (unsigned i = 0; good && (name = scim_user_name(o.issuer, user, i)); i++)
+		good = offboard_name(&o, name);
+	*marks = (struct strings){.list = config_alloc(&d->memory, o.disabled_count + 1, sizeof(char *))};
+	for (; marks->list && marks->count < o.disabled_count; marks->count++)
+		marks->list[marks->count] = o.disabled_keys[marks->count];
+	free(o.disabled_keys);
+	trie_fini(&o.done);
+	turn_to(d, TENANT_SCIM_USER);
+	return good && (marks->list || draft_refuse_memory(d));
 }
 
 /* ---- what still works ---- */

@@ -114,6 +114,8 @@ __attribute__((noinline)) static bool is_disabled_as_listed(
 
 bool people_disable(const struct people *people, const struct key_settings *key, struct slice user)
 {
+	if (people->scim.blocked.count && scim_blocks_in(&people->scim, user, key->workspace))
+		return true;
 	if (people->filter && atomic_load_explicit(&people->filter->has_listed_ids, memory_order_relaxed))
 		return is_disabled_as_listed(people, key, user);
 	return may_have_settings(people, user) && is_disabled(people, key, user);
@@ -259,7 +261,7 @@ struct people people_share(const struct people *people)
 {
 	if (people->filter)
 		atomic_fetch_add_explicit(&people->filter->references, 1, memory_order_relaxed);
-	return (struct people){trie_share(&people->by_place), people->filter};
+	return (struct people){trie_share(&people->by_place), people->filter, scim_index_share(&people->scim)};
 }
 
 void people_fini(struct people *people)
@@ -267,4 +269,5 @@ void people_fini(struct people *people)
 	if (people->filter && atomic_fetch_sub_explicit(&people->filter->references, 1, memory_order_acq_rel) == 1)
 		free(people->filter);
 	trie_fini(&people->by_place);
+	scim_index_fini(&people->scim);
 }

@@ -6,11 +6,13 @@
 #define ROUTE_CONTROL_TENANCY_PEOPLE_H
 
 #include "core/trie.h"
+#include "route/control/tenancy/scim/index.h"
 #include "route/types/person.h"
 
 struct people {                       /* zeroed: nobody has settings */
 	struct trie by_place;         /* the index owns the values */
 	struct people_filter *filter; /* spares most calls a walk through the trie */
+	struct scim_index scim;
 };
 
 /* Whom some settings are for. An empty `team` stands for the whole workspace. */
@@ -49,7 +51,7 @@ static inline struct person_terms people_terms_with_key(const struct people *peo
 struct text;
 struct slice person_id_as_listed(struct slice user, struct text *listed);
 
-/* Whether `user` is disabled in the key's workspace, or in its team. */
+/* Whether `user` is disabled in the key's workspace or in its team, by an admin or by SCIM. */
 bool people_disable(const struct people *people, const struct key_settings *key, struct slice user);
 
 /* Returns the user's settings, in any workspace, that take this admin role away in the whole gateway, or NULL. */

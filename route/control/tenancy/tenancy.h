@@ -105,6 +105,8 @@ enum tenancy_verb {
 	TENANCY_ROTATE,
 	TENANCY_OFFBOARD, /* of a person, named as in an update; the answer ends with its list `still_works` */
 	TENANCY_TRAIL,    /* answers with this node's part of the trail of the person `id`: see audit/trail.h */
+	TENANCY_SCIM,     /* `context` is a struct scim_ask: see scim/users.h */
+	TENANCY_FOLLOW,   /* a person's own keys take the claims of their new token, which are the body */
 	TENANCY_SECTION,  /* a patch of one; of no kind */
 	TENANCY_AUDIT,
 	TENANCY_RETENTION, /* shows the trusted clock */
@@ -122,6 +124,7 @@ struct tenancy_actor { /* who asks; NULL data: the master key */
 	bool anonymous; /* its authentication failed */
 	bool is_person; /* `id` is the end user whom a token names */
 	bool is_token;  /* `id` is that of an admin token which this node has let in */
+	bool is_scim;   /* `id` is an issuer */
 	bool without_role; /* a person who manages their own keys */
 	enum admin_role role;
 	const struct bounds *bounds;

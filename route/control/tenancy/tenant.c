@@ -8,6 +8,7 @@
 #include "core/rand.h"
 #include "route/control/tenancy/row_exact.h"
 #include "route/control/tenancy/people.h"
+#include "route/settings/callers.h"
 #include "route/settings/guardrails.h"
 #include "route/settings/projects.h"
 
@@ -117,6 +118,11 @@ const struct tenant_shape tenant_shapes[TENANT_KINDS] = {
 		.item_bytes = sizeof(struct person_settings),
 		MADE_ID(struct person_settings),
 		.workspace_at = offsetof(struct person_settings, workspace)},
+	[TENANT_SCIM_USER] = {.name = "scim_user",
+		.table = RECORDS_SCIM_USERS,
+		.schema = &scim_user_schema,
+		.item_bytes = sizeof(struct scim_user_settings),
+		MADE_ID(struct scim_user_settings)},
 };
 
 static struct tenant *wrap(enum tenant_kind kind, const void *item)
@@ -193,6 +199,8 @@ struct tenant *tenant_refused(struct tenant *tenant)
 		refused->item.connection.disabled = true;
 	else if (tenant->kind == TENANT_PERSON)
 		refused->item.person.disabled = true;
+	else if (tenant->kind == TENANT_SCIM_USER)
+		refused->item.scim_user.active = false;
 	else if (tenant->kind == TENANT_PROJECT)
 		refused->item.project.endpoint_count = refused->item.project.server_count =
 			refused->item.project.route_count = 0;
@@ -585,7 +593,11 @@ void tenant_print(
 		json_put_bool(json, "built_in", !tenant && ((const struct workspace_settings *)item)->built_in);
 	if (kind == TENANT_TOKEN || kind == TENANT_PERSONAL_KEY)
 		json_put_string(json, "secret_prefix", tenant ? tenant->meta.secret_prefix : NULL);
-	schema_print_members(kind == TENANT_PERSONAL_KEY ? &personal_key_shown_schema : shape->schema, item, json);
+	if (kind == TENANT_SCIM_USER)
+		schema_print_members(&scim_user_shown_schema, item, json);
+	else
+		schema_print_members(
+			kind == TENANT_PERSONAL_KEY ? &personal_key_shown_schema : shape->schema, item, json);
 }
 
 /* ---- secrets ---- */

@@ -25,6 +25,7 @@ enum tenant_kind {
 	TENANT_PROJECT,
 	TENANT_PERSONAL_KEY,
 	TENANT_PERSON,
+	TENANT_SCIM_USER,
 	TENANT_KINDS
 };
 
@@ -69,6 +70,7 @@ struct tenant {
 		struct project_settings project;
 		struct personal_key_settings personal_key;
 		struct person_settings person;
+		struct scim_user_settings scim_user;
 	} item;
 };
 

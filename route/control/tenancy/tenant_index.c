@@ -7,6 +7,8 @@
 #include "route/control/tenancy/tables.h"
 
 #include <stdlib.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 enum { GROUP_NAME_BYTES = 2 * TENANT_ID_BYTES_MAX + 3 };
 
@@ -66,6 +68,17 @@ const void *tenant_walk_next(struct tenant_walk *walk)
 	return &tenant->item;
 }
 
+const char *tenant_any_case_digest(const char *user, char memory[static PERSON_DIGEST_BYTES])
+{
+	struct text hex = text_over(memory, PERSON_DIGEST_BYTES - 1);
+	LOCAL_TEXT(lower, PERSON_PLACE_BYTES);
+
+	scim_print_lower(slice_of_string(user), &lower);
+	text_hex(&hex, &(uint64_t){XXH3_64bits(lower.data, lower.size)}, sizeof(uint64_t));
+	memory[hex.size] = '\0';
+	return memory;
+}
+
 /* ---- adding and removing a tenant ---- */
 
 /* Adds the tenant to its owner's group, or removes it. `owner` is NULL if the tenant is in no such group. */
@@ -111,13 +124,21 @@ static bool link_replaced(struct tenant_index *index, struct tenant *key, bool i
 	       (in ? trie_put(&index->keys_by_replaced, name, key, NULL) : trie_remove(&index->keys_by_replaced, name));
 }
 
+static bool link_owner(struct tenant_index *index, struct tenant *key, const char *user, bool in)
+{
+	char digest[PERSON_DIGEST_BYTES];
+
+	return !user || link_group(index, key, GROUP_ANY_CASE, tenant_any_case_digest(user, digest), in);
+}
+
 static bool link_personal_key(struct tenant_index *index, struct tenant *tenant, bool in)
 {
 	struct trie *by_secret = &index->personal_keys_by_secret;
 	struct slice secret = secret_hash_slice(tenant->meta.secret_sha256);
 
 	return (in ? trie_put(by_secret, secret, tenant, NULL) : trie_remove(by_secret, secret)) &&
-	       link_group(index, tenant, GROUP_PERSON, tenant->item.personal_key.person, in);
+	       link_group(index, tenant, GROUP_PERSON, tenant->item.personal_key.person, in) &&
+	       link_owner(index, tenant, tenant->item.personal_key.user, in);
 }
 
 /*
@@ -156,6 +177,8 @@ static bool link_tenant(struct tenant_index *index, struct tenant *tenant, bool 
 		return link_personal_key(index, tenant, in);
 	if (tenant->kind == TENANT_PERSON)
 		return link_person(index, tenant, in);
+	if (tenant->kind == TENANT_SCIM_USER)
+		return scim_index_link(&index->people.scim, &tenant->item.scim_user, in);
 	if (tenant->kind != TENANT_KEY)
 		return true;
 	if (key->previous_until_ns && !link_secret(index, tenant, key->previous_sha256, in))
@@ -163,6 +186,7 @@ static bool link_tenant(struct tenant_index *index, struct tenant *tenant, bool 
 	return link_secret(index, tenant, key->secret_sha256, in) && link_replaced(index, tenant, in) &&
 	       link_group(index, tenant, GROUP_TEAM, key->team, in) &&
 	       link_group(index, tenant, GROUP_OWNED, key->user ? "" : NULL, in) &&
+	       link_owner(index, tenant, key->user, in) &&
 	       link_group(index, tenant, GROUP_EXPIRING, key->expires_at_ns || key->previous_until_ns ? "" : NULL, in);
 }
 
@@ -331,6 +355,7 @@ struct tenant_index *tenant_index_share(const struct tenant_index *previous)
 	index->personal_keys_by_secret = trie_share(&previous->personal_keys_by_secret);
 	index->groups = trie_share(&previous->groups);
 	index->people = people_share(&previous->people);
+	index->people.scim.tenants = index;
 	return index;
 }
 
@@ -338,13 +363,15 @@ struct tenant_index *tenant_index_make(const struct settings *base, const struct
 {
 	/* People and keys come last, since they look for their teams and workspaces. */
 	static const enum tenant_kind order[] = {TENANT_WORKSPACE, TENANT_TEAM, TENANT_TOKEN, TENANT_CONNECTION,
-		TENANT_PROJECT, TENANT_PERSONAL_KEY, TENANT_PERSON, TENANT_KEY};
+		TENANT_PROJECT, TENANT_PERSONAL_KEY, TENANT_PERSON, TENANT_SCIM_USER, TENANT_KEY};
 	static const struct tenant_tables nothing;
 	struct tenant_index *index = tenant_index_share(&(struct tenant_index){0});
 	bool good = index != NULL;
 
 	_Static_assert(sizeof(order) / sizeof(order[0]) == TENANT_KINDS, "each kind has its turn");
 	tables = tables ? tables : &nothing;
+	if (good)
+		index->people.scim.callers = &base->access.callers;
 	for (unsigned i = 0; good && i < TENANT_KINDS; i++)
 		good = enter_kind(index, base, tables, order[i]);
 	if (good && settle_team_keys(index, base, tables, SLICE_NONE))

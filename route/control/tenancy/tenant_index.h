@@ -45,6 +45,7 @@ enum tenant_group {
 	GROUP_TEAM,
 	GROUP_EXPIRING, /* keys that expire, or whose previous secret does */
 	GROUP_PERSON,   /* personal keys, by tenant_person_digest() */
+	GROUP_ANY_CASE, /* personal keys and keys with a `user`, by tenant_any_case_digest() */
 	GROUP_OWNED,    /* keys with a `user` */
 };
 
@@ -92,5 +93,8 @@ static inline struct tenant_walk tenant_personal_keys(
 	return (struct tenant_walk){
 		.index = index, .kind = TENANT_PERSONAL_KEY, .group = GROUP_PERSON, .owner = slice_of_string(memory)};
 }
+
+/* Prints a short name that all spellings of `user` share. Other users may have it too. */
+const char *tenant_any_case_digest(const char *user, char memory[static PERSON_DIGEST_BYTES]);
 
 #endif

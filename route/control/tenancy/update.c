@@ -167,6 +167,22 @@ static bool refuse_if_revoked(struct draft *d, const void *item)
 	return true;
 }
 
+bool draft_set_key_disabled(struct draft *d, const struct key_settings *key, bool disabled)
+{
+	struct tenant *before = tenancy_stored(d->tenancy, TENANT_KEY, slice_of_string(key->id)), *after;
+	struct key_settings declared = *key;
+
+	declared.disabled = disabled;
+	if (!before)
+		return draft_commit_override(d, "update", key, &declared);
+	after = tenant_copy(before, d->tenancy->json);
+	if (!after)
+		return draft_refuse_memory(d);
+	after->item.key.disabled = disabled;
+	after->meta.updated_ns = tenancy_wall_ns(d->tenancy);
+	return draft_commit(d, "update", 200, before, key, after);
+}
+
 static bool refuse_if_derived(struct draft *d, const void *item)
 {
 	if (d->ask->kind != TENANT_KEY || !((const struct key_settings *)item)->people)
@@ -454,6 +470,10 @@ static bool work(struct draft *d)
 		return draft_change_section(d);
 	if (ask->verb == TENANCY_OFFBOARD)
 		return draft_offboard(d);
+	if (ask->verb == TENANCY_SCIM)
+		return draft_scim(d);
+	if (ask->verb == TENANCY_FOLLOW)
+		return draft_follow_owner(d);
 	if (ask->kind == TENANT_PERSON)
 		return draft_change_person(d);
 	if (ask->verb == TENANCY_CREATE)

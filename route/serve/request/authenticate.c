@@ -438,10 +438,36 @@ static bool authenticate_admin(struct request *request, struct slice secret, str
 	return admit(request, token, refusal);
 }
 
+const struct issuer_settings *request_scim_issuer(const struct request *request)
+{
+	const struct caller_settings *callers = &request->settings->access.callers;
+	const struct slice secret = key_presented(&request->http->head);
+	const struct issuer_settings *found = NULL;
+
+	for (unsigned i = 0; i < callers->issuer_count; i++)
+		if (callers->issuers[i].scim.token &&
+			same_secret(secret, slice_of_string(callers->issuers[i].scim.token)))
+			found = &callers->issuers[i];
+	return found;
+}
+
+static bool authenticate_scim(struct request *request, struct api_error *refusal)
+{
+	const struct slice wanted =
+		SLICE("Send the token of identity.issuers[].scim as 'Authorization: Bearer TOKEN'.");
+	const struct slice secret = key_presented(&request->http->head);
+
+	if (!secret.data)
+		return refuse(refusal, 401, SLICE("invalid_api_key"), wanted);
+	return request_scim_issuer(request) || refuse_unknown(request, secret, wanted, refusal);
+}
+
 bool request_authenticate(struct request *request, struct api_error *refusal)
 {
 	if (request->route->access == ACCESS_KEY)
 		return authenticate_key(request, refusal);
+	if (request->route->access == ACCESS_SCIM)
+		return authenticate_scim(request, refusal);
 	return request->route->access == ACCESS_OPEN ||
 	       authenticate_admin(request, key_presented(&request->http->head), refusal);
 }

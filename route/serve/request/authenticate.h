@@ -34,6 +34,9 @@ void request_end_wait(struct request *request, request_resume *resume);
  */
 bool request_authenticate(struct request *request, struct api_error *refusal);
 
+/* The issuer whose SCIM token the request has, or NULL. The client must not have left. */
+const struct issuer_settings *request_scim_issuer(const struct request *request);
+
 /* Compares in a time that does not depend on where the first difference is. */
 bool same_secret(struct slice a, struct slice b);
 

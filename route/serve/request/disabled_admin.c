@@ -45,6 +45,11 @@ bool disabled_admin_narrow(struct request *request, struct admin_bounds *bounds,
 		people_end_role(&index->people, slice_of_string(user), request->person->role, span);
 	struct strings *ids = span == SPAN_TEAMS ? &bounds->teams : &bounds->workspaces, kept = {0};
 
+	if (scim_blocker(&index->people.scim, slice_of_string(user))) {
+		*refusal = api_error_of(403, SLICE("user_disabled"),
+			SLICE("Your admin role ended when your identity provider deactivated you."), SLICE_NONE);
+		return false;
+	}
 	if (ending)
 		return explain_end(request, "workspace", ending->workspace, refusal);
 	if (!ids->count)
@@ -66,6 +71,8 @@ bool disabled_admin_has_lost(const struct request *request, const struct tenant_
 	const struct strings *ids = admin_bounds_ids(&request->admin.token->bounds);
 	const enum admin_span span = span_of(&request->admin.token->bounds);
 
+	if (scim_blocker(&index->people.scim, slice_of_string(request->person->user)))
+		return true;
 	for (unsigned i = 0; i < ids->count; i++)
 		if (has_lost(index, request->person, span, ids->list[i]))
 			return true;

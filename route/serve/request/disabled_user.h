@@ -24,7 +24,7 @@ static inline struct slice request_user_in_head(const struct request *request)
 
 static inline bool snapshot_has_people(const struct snapshot *snapshot)
 {
-	return snapshot->keys->people.by_place.count;
+	return snapshot->keys->people.by_place.count | snapshot->keys->people.scim.blocked.count;
 }
 
 static inline struct api_error user_disabled_error(void)

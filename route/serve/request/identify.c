@@ -221,7 +221,7 @@ static enum identity identify_token(struct request *request, struct slice secret
 {
 	const struct snapshot *snapshot = request->snapshot;
 
-	if (request->route->access == ACCESS_KEY && is_behind(request))
+	if (request->route->access != ACCESS_ADMIN && is_behind(request))
 		return wait_for_catch_up(request, resume);
 	if (request->token_fault || token_recall(request, secret))
 		return IDENTITY_SETTLED;

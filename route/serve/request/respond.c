@@ -2,6 +2,7 @@
 #include "route/serve/request/respond.h"
 
 #include "route/serve/request/capture.h"
+#include "route/providers/dialects/scim.h"
 #include "route/serve/request/challenge.h"
 #include "route/serve/request/held.h"
 #include "route/serve/request/personal_key.h"
@@ -91,7 +92,7 @@ void response_init_error(struct response *response, struct request *request, con
 	told.retry_after_s = named_wait_s(request->dialect, error);
 	print_error(request->dialect, told, request_id(request), &body);
 	request->cause = error->code.size ? arena_copy(&request->arena, error->code) : api_error_type(error->status);
-	response_init(response, request, error->status, MEDIA_JSON);
+	response_init(response, request, error->status, request->dialect == &dialect_scim ? MEDIA_SCIM : MEDIA_JSON);
 	response_set_body(response, request, text_or(&body, SLICE_NONE));
 	if (told.retry_after_s)
 		header_add_number(&response->headers, SLICE("Retry-After: "), told.retry_after_s);

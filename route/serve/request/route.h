@@ -7,7 +7,7 @@
 
 #include "route/serve/request/request.h"
 
-enum route_access { ACCESS_OPEN, ACCESS_KEY, ACCESS_ADMIN };
+enum route_access { ACCESS_OPEN, ACCESS_KEY, ACCESS_ADMIN, ACCESS_SCIM };
 
 /* What an admin route does for an admin who is bound to teams or workspaces. The default keeps them out. */
 enum route_bounds {

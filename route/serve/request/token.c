@@ -4,7 +4,11 @@
 #include "core/clock.h"
 #include "route/control/access/lockout.h"
 #include "route/control/tenancy/shard.h"
+#include "route/control/tenancy/tenancy.h"
 #include "route/oidc/issuer.h"
+#include "route/oidc/key_claims.h"
+#include "route/serve/request/authenticate.h"
+#include "route/serve/request/route.h"
 #include "tls/secret_heap.h"
 
 #include <stdlib.h>
@@ -57,6 +61,7 @@ struct verification {
 	uint64_t address; /* by which forgeries are counted */
 	void (*done)(void *user);
 	void *user;
+	struct following *following; /* NULL: no key follows this token */
 };
 
 /* ---- the cache ---- */
@@ -187,6 +192,56 @@ static uint16_t *checks_of_address(struct token_cache *cache, const struct verif
 	return &cache->checks_of_address[(verification->address >> 32) % ADDRESS_BUCKETS];
 }
 
+/* It has the person's own keys take the claims of their new token. */
+struct following {
+	struct tenancy_ask ask;
+	struct verification *verification;
+};
+
+/* A page may show those keys. A call or an admin never waits for the store. */
+static bool awaits_following(const struct request *request)
+{
+	return request->route->access == ACCESS_KEY && !request->route->begin;
+}
+
+static void on_followed(struct tenancy_ask *ask)
+{
+	struct verification *verification = container_of(ask, struct following, ask)->verification;
+	struct request *request = verification->request;
+
+	free(ask->replication.unconfirmed);
+	if (awaits_following(request))
+		verification->done(verification->user);
+	request_release(request);
+}
+
+/* It runs while the client is still there. False: out of memory. */
+static bool prepare_following(struct verification *verification, const struct json_parser *claims)
+{
+	struct request *request = verification->request;
+	const struct person *person = &verification->person;
+	char digest[PERSON_DIGEST_BYTES];
+	struct tenant_walk keys = tenant_personal_keys(request->snapshot->keys, person->user, digest);
+	struct following *following;
+
+	if (!key_claims_are_whole(person, claims) || !tenant_walk_next(&keys))
+		return true;
+	verification->following = following = arena_alloc(&request->arena, sizeof(*following));
+	if (!following)
+		return false;
+	following->verification = verification;
+	following->ask = (struct tenancy_ask){.shard = request->worker->shard,
+		.done = on_followed,
+		.verb = TENANCY_FOLLOW,
+		.kind = TENANT_PERSONAL_KEY,
+		.body = arena_copy_padded(&request->arena, json_document(claims))};
+	request_actor(request, &following->ask.actor);
+	following->ask.actor.is_person = following->ask.actor.without_role = true;
+	following->ask.actor.id = slice_of_string(person->user);
+	following->ask.actor.name = slice_of_string(person->name);
+	return following->ask.body.data != NULL;
+}
+
 static void on_checked(struct letter *letter)
 {
 	static const struct lockout_settings rules = {FORGERIES_OF_SUSPECT, SUSPICION_NS, SUSPICION_NS};
@@ -203,6 +258,12 @@ static void on_checked(struct letter *letter)
 			request->worker->services->lockout, &rules, verification->address, request_now_ns(request));
 	else if (!remember(cache, verification))
 		request->token_fault = TOKEN_BUSY;
+	if (!request->token_fault && verification->following) {
+		request_hold(request);
+		tenancy_ask_start(request->worker->services->tenancy, &verification->following->ask);
+		if (awaits_following(request))
+			return;
+	}
 	verification->done(verification->user);
 }
 
@@ -217,9 +278,10 @@ static enum token_fault read_token(struct token_cache *cache, struct slice token
 	if (!memory || !verification->token.data)
 		return TOKEN_BUSY;
 	fault = jwt_read(verification->token, cache->json, memory, &verification->check.jwt);
-	return fault ? fault
-		     : person_read(&request->settings->access.callers, cache->json, request->received_wall_ns,
-			       &verification->person);
+	if (!fault)
+		fault = person_read(&request->settings->access.callers, cache->json, request->received_wall_ns,
+			&verification->person);
+	return fault || prepare_following(verification, cache->json) ? fault : TOKEN_BUSY;
 }
 
 /* Forgeries are counted in the lockout's table, under an id of their own: a suspect is served last, and not refused. */
@@ -239,6 +301,7 @@ static enum token_fault start_check(struct token_cache *cache, struct verificati
 	check->shard = request->worker->shard;
 	check->done = on_checked;
 	check->issuer = verification->person.issuer->state;
+	check->user = verification->person.issuer->scim.token ? verification->person.user : NULL;
 	signature_check_start(check);
 	return TOKEN_GOOD;
 }

@@ -110,7 +110,7 @@ class Handler(BaseHTTPRequestHandler):
         if not grant or (grant["code_challenge"], grant["redirect_uri"]) != (challenge, fields["redirect_uri"]):
             self.answer(400, {"error": "invalid_grant"})
             return
-        access_token = self.server.token(grant, aud=AUDIENCE)
+        access_token = self.server.token(grant, aud=AUDIENCE, azp=grant["client_id"])
         id_token = self.server.token(grant, aud=grant["client_id"], nonce=grant["nonce"])
         self.answer(200, {"token_type": "Bearer", "access_token": access_token, "id_token": id_token})
 

@@ -195,9 +195,7 @@ const tests = {
     await world.issuer.move("mobile");
     await tab.page.evaluate(() => sessionStorage.clear());
     await signIn(tab, world);
-    await tab.sees("Your team has changed");
     await look("5-moved");
-    await tab.click("Renew");
     assert.deepEqual(
       (await tab.table("Your keys")).map((row) => row.Team),
       ["mobile"],

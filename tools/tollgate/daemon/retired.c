@@ -113,6 +113,7 @@ void retired_answer_kept(struct control *control, struct control_request *reques
 
 /* A row without an id asks about a person's settings, and has their id in place of a secret's hash. */
 #define SECRET_ROW_ID "*" /* such a row asks whether a secret still works */
+#define SCIM_ROW_MARK '!' /* before a key's id: whether SCIM blocks the person with that hash in its workspace */
 struct key_row {
 	char id[31]; /* padded with NULs */
 	uint8_t secret_sha256[SECRET_HASH_BYTES];
@@ -130,13 +131,13 @@ struct keys {
 	struct gateway_shard *shard; /* the shard whose snapshot is used */
 };
 
-static_assert(sizeof(((struct key_settings *)NULL)->id) <= sizeof(((struct key_row *)NULL)->id), "an id fits its row");
+static_assert(sizeof(((struct key_settings *)NULL)->id) < sizeof(((struct key_row *)NULL)->id), "an id fits its row");
 
-enum { ROWS_A_CALL = 4 };
+enum { ROWS_A_CALL = 5 };
 
-/* The key's row comes first. Its user has one for the workspace, and one for the key's team. Returns their number. */
-static unsigned rows_of(const struct key_settings *key, struct slice user, const uint8_t *secret_sha256,
-	struct key_row rows[static ROWS_A_CALL])
+/* The key's row comes first. Its user has rows for the workspace, the key's team and SCIM. Returns their number. */
+static unsigned rows_of(const struct keys *keys, const struct key_settings *key, struct slice user,
+	const uint8_t *secret_sha256, struct key_row rows[static ROWS_A_CALL])
 {
 	unsigned count = !user.size ? 1 : key->team ? 3 : 2;
 	struct person_place place = {slice_of_string(key->workspace), user, SLICE_NONE};
@@ -148,6 +149,11 @@ static unsigned rows_of(const struct key_settings *key, struct slice user, const
 	for (unsigned i = 1; i < count; i++) {
 		secret_hash(person_place_print(place, memory), rows[i].secret_sha256);
 		place.team = slice_of_string(key->team);
+	}
+	if (user.size) {
+		rows[count].id[0] = SCIM_ROW_MARK;
+		memcpy(rows[count].id + 1, key->id, strlen(key->id));
+		scim_hash_person(&keys->shard->snapshot->shared->keys->people.scim, user, rows[count++].secret_sha256);
 	}
 	if (secret_sha256) {
 		memcpy(rows[count].id, SECRET_ROW_ID, sizeof(SECRET_ROW_ID));
@@ -166,7 +172,7 @@ static enum key_end note_key(void *context, const struct key_settings *key, stru
 	struct keys *keys = context;
 
 	if (keys->count + ROWS_A_CALL <= keys->capacity)
-		keys->count += rows_of(key, user, sha256, &keys->list->rows[keys->count]);
+		keys->count += rows_of(keys, key, user, sha256, &keys->list->rows[keys->count]);
 	return KEY_END_NONE;
 }
 
@@ -174,7 +180,7 @@ static enum key_end look_up_key(void *context, const struct key_settings *key, s
 {
 	const struct keys *keys = context;
 	struct key_row wanted[ROWS_A_CALL];
-	unsigned count = rows_of(key, user, sha256, wanted);
+	unsigned count = rows_of(keys, key, user, sha256, wanted);
 
 	for (unsigned i = 0; i < count; i++) {
 		const struct key_row *row =
@@ -188,11 +194,13 @@ static enum key_end look_up_key(void *context, const struct key_settings *key, s
 
 static void list_keys(struct gateway_shard *gs, void *keys)
 {
+	((struct keys *)keys)->shard = gs;
 	revocation_check_by(&gs->calls, note_key, keys);
 }
 
 static void cut_calls(struct gateway_shard *gs, void *keys)
 {
+	((struct keys *)keys)->shard = gs;
 	revocation_check_by(&gs->calls, look_up_key, keys);
 }
 
@@ -248,6 +256,14 @@ static enum key_end judge_person(const struct tenant_index *index, const uint8_t
 	return person && person->disabled ? KEY_END_USER_DISABLED : KEY_END_NONE;
 }
 
+static enum key_end judge_by_scim(const struct tenant_index *index, struct slice key_id, const uint8_t *sha256)
+{
+	const struct key_settings *key = tenant_index_item(index, TENANT_KEY, key_id);
+
+	return key && scim_blocks_hash_in(&index->people.scim, sha256, key->workspace) ? KEY_END_USER_DISABLED
+										       : KEY_END_NONE;
+}
+
 static void judge_keys(void *context)
 {
 	const struct keys *keys = context;
@@ -261,6 +277,8 @@ static void judge_keys(void *context)
 		if (slice_equal(id, SLICE(SECRET_ROW_ID)))
 			row->end = revocation_secret_works(current, row->secret_sha256, wall_ns) ? KEY_END_NONE
 												 : KEY_END_STALE;
+		else if (row->id[0] == SCIM_ROW_MARK)
+			row->end = (uint8_t)judge_by_scim(current->keys, slice_after(id, 1), row->secret_sha256);
 		else if (id.size)
 			row->end = (uint8_t)revocation_key_end(
 				revocation_find_key(current, id, row->secret_sha256), wall_ns);

@@ -115,6 +115,11 @@ Operations:
         deployments_failing?: [string]
         nodes_dead?: [string]
         sinks_failing?: [string]
+        scim?:
+          - issuer: string
+            users: integer
+            unmatched_people: integer -- Those who hold a personal key or have signed in at this node, and match no user.
+            unmatched_examples: [string]
         dead_references?:
           - kind: =section | =issuer | =workspace | =project | =connection | =team | =key
             id: string
@@ -200,7 +205,7 @@ Operations:
       id: string
       timestamp: time
       node?: string
-      actor: { kind: =master_key | =token | =person | =anonymous, id: string | null, name: string | null, role: Role | null, bounds?: object | null -- The teams or workspaces of an admin who signed in., client_certificate?: string }
+      actor: { kind: =master_key | =token | =person | =scim | =anonymous, id: string | null, name: string | null, role: Role | null, bounds?: object | null -- The teams or workspaces of an admin who signed in., client_certificate?: string }
       address: string
       request_id: string | null
       action: string

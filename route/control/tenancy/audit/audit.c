@@ -62,6 +62,8 @@ static void print_actor(const struct tenancy_actor *actor, struct text *json)
 	text_literal(json, ",\"actor\":{\"kind\":");
 	if (actor->anonymous)
 		text_literal(json, "\"anonymous\"");
+	else if (actor->is_scim)
+		text_literal(json, "\"scim\"");
 	else if (actor->is_person)
 		text_literal(json, "\"person\"");
 	else

@@ -40,6 +40,7 @@ const struct object_shape object_shapes[OBJECT_KINDS] = {
 	[OBJECT_PERSONAL_KEY] = {"personal_key", RECORDS_PERSONAL_KEYS, TENANT_PERSONAL_KEY,
 		ID_BYTES(personal_key_settings)},
 	[OBJECT_PERSON] = {"person", RECORDS_PEOPLE, TENANT_PERSON, ID_BYTES(person_settings)},
+	[OBJECT_SCIM_USER] = {"scim_user", RECORDS_SCIM_USERS, TENANT_SCIM_USER, ID_BYTES(scim_user_settings)},
 };
 
 static bool make_name(char name[static OBJECT_NAME_BYTES], unsigned kind, struct slice id)

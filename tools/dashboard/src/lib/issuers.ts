@@ -23,6 +23,7 @@ export interface Issuer {
   name_claim?: string;
   scopes?: string[];
   mcp_scopes?: string[];
+  scim?: { token?: string | null; id_from?: string } | null;
   roles?: Rule[] | null;
   keys?: Rule[] | null;
 }

@@ -5,6 +5,7 @@ import { ChangeReach } from "../components/cluster";
 import { Locked } from "../components/editor";
 import { Form, Input } from "../components/form";
 import { Card, Facts, Notice, Page } from "../components/layout";
+import { EditScim, UnmatchedPeople } from "../components/scim";
 import { Badge } from "../components/values";
 import { ApiError, ask } from "../lib/api";
 import { type Change, type Config, changesOf, entries, pruned, useConfig } from "../lib/config";
@@ -263,6 +264,7 @@ function IssuerCard({ config, issuers, issuer }: Props & { issuer: Issuer }) {
       <Opener label="Edit" title="Edit the issuer">
         {(close) => <EditIssuer config={config} issuer={issuer} path={path} onDone={close} />}
       </Opener>
+      <EditScim config={config} issuer={issuer} path={path} />
       <FormOpener label="Delete" title={`Delete ${issuer.issuer}?`} submit="Delete" danger onSubmit={remove}>
         Its tokens stop working at once, also yours if you signed in there. The master key keeps working.
       </FormOpener>
@@ -283,6 +285,7 @@ function IssuerCard({ config, issuers, issuer }: Props & { issuer: Issuer }) {
           "Client secret": issuer.client_secret ? "Stored, hidden" : "None",
           "User claim": issuer.user_claim ?? "sub",
           "Name claim": issuer.name_claim,
+          SCIM: issuer.scim?.token ? `On, by ${issuer.scim.id_from ?? "userName"}` : "Off",
         }}
       />
       <div class="columns">
@@ -310,6 +313,7 @@ export function SignInSettings() {
     >
       {config.editable && <ChangeReach />}
       <Locked config={config} what="Issuers" />
+      {issuers.some(({ scim }) => scim?.token) && <UnmatchedPeople />}
       {issuers.map((issuer) => (
         <IssuerCard key={issuer.issuer} config={config} issuers={issuers} issuer={issuer} />
       ))}

@@ -166,6 +166,26 @@ const tests = {
     const kept = fs.readFileSync((await admin(world, "GET", "config")).path, "utf8") + (await tab.page.content());
     assert.doesNotMatch(kept, /s\+cret/);
 
+    const scim = async (key) => (await world.ask("/scim/v2/Users", undefined, { method: "GET", key })).status;
+    const [first, second] = ["first-scim-token-0123456789", "second-scim-token-0123456789"];
+    for (const [fields, statuses] of [
+      [{ Token: first }, [200, 401]],
+      [{ "Attribute with the value of the user claim": ["externalId"] }, [200, 401]],
+      [{ "New token": second }, [401, 200]],
+    ]) {
+      await tab.click("SCIM");
+      await tab.submit(fields, "Save");
+      assert.deepEqual([await scim(first), await scim(second)], statuses);
+    }
+    await caller();
+    await tab.open("sign-in-settings");
+    for (const text of ["On, by externalId", "SCIM cannot offboard 1 of those"]) await tab.sees(text);
+    const shown = [await admin(world, "GET", "config"), await admin(world, "GET", "audit"), await tab.page.content()];
+    assert.doesNotMatch(JSON.stringify(shown) + fs.readFileSync(shown[0].path, "utf8"), /scim-token/);
+    await tab.click("SCIM");
+    await tab.submit({ "Turn SCIM off, which lifts its blocks": true }, "Save");
+    assert.equal(await scim(second), 401);
+
     await tab.click("Add issuer");
     await tab.fill({ "Start from": ["Entra ID"] });
     await tab.fill({ Issuer: `${issuer.url}/second`, "Client id": "abc", "Belongs to the team": ["leads"] });

@@ -1,0 +1,110 @@
+/*
+ * Personal keys follow their owner: they take the claims of each later token, and keep their expiry. The time of a
+ * token is stored even if its claims are the same, so that an older token cannot bring back a group.
+ */
+#include "route/control/tenancy/draft.h"
+
+#include "core/buffer.h"
+#include "route/oidc/key_claims.h"
+
+struct following {
+	struct draft *draft;
+	struct person owner;
+	uint64_t issued_ns;
+	unsigned count;
+};
+
+static bool view(struct draft *d, struct slice claims)
+{
+	struct text padded = config_text(&d->memory, claims.size + BUFFER_PADDING_BYTES);
+
+	text_add(&padded, claims);
+	return !padded.full && json_try_parse(d->tenancy->json, text_slice(&padded)) == 0;
+}
+
+/* Returns the key that the claims in view let it act as, or NULL. */
+static const struct key_settings *acts_as(const struct draft *d, const struct personal_key_settings *key)
+{
+	struct person person;
+
+	if (!key_claims_read(
+		    &draft_settings(d)->access.callers, d->tenancy->json, key, tenancy_wall_ns(d->tenancy), &person))
+		return NULL;
+	return tenancy_item(d->tenancy, TENANT_KEY, slice_of_string(person.key_id));
+}
+
+/* A key cannot leave the workspace under which it is stored. Its claims alone decide what it acts as. */
+static bool note_key(struct tenant *tenant, const struct key_settings *now)
+{
+	struct personal_key_settings *key = &tenant->item.personal_key;
+
+	if (!now || strcmp(now->workspace, key->workspace) != 0)
+		return true;
+	key->key_id = config_copy(&tenant->memory, slice_of_string(now->id));
+	key->team = now->team ? config_copy(&tenant->memory, slice_of_string(now->team)) : NULL;
+	return !tenant->memory.failed;
+}
+
+static bool take_claims(struct draft *d, const struct issuer_settings *issuer, struct tenant *after)
+{
+	struct personal_key_settings *key = &after->item.personal_key;
+	struct text claims = config_text(&d->memory, d->ask->body.size + KEY_CLAIMS_FRAME_BYTES);
+
+	if (json_try_parse(d->tenancy->json, d->ask->body) != 0)
+		return false;
+	key_claims_print(issuer, d->tenancy->json, key->expires_at_ns, &claims);
+	key->claims = claims.full ? NULL : config_copy(&after->memory, text_slice(&claims));
+	return key->claims && view(d, text_slice(&claims));
+}
+
+static bool follow(struct following *f, struct tenant *before)
+{
+	struct draft *d = f->draft;
+	const struct personal_key_settings *key = &before->item.personal_key;
+	const struct key_settings *earlier, *now;
+	struct tenant *after;
+	uint64_t issued_ns;
+
+	if (key->expires_at_ns <= tenancy_wall_ns(d->tenancy) || before->meta.unknown.critical)
+		return true;
+	if (!view(d, slice_of_string(key->claims)))
+		return draft_refuse_memory(d);
+	issued_ns = key_claims_issued_ns(d->tenancy->json);
+	if (f->issued_ns <= (issued_ns ? issued_ns : before->meta.updated_ns))
+		return true;
+	earlier = acts_as(d, key);
+	after = tenant_copy(before, d->tenancy->json);
+	if (!after || !take_claims(d, f->owner.issuer, after) || !note_key(after, now = acts_as(d, key))) {
+		tenant_give(&after);
+		return draft_refuse_memory(d);
+	}
+	after->meta.updated_ns = tenancy_wall_ns(d->tenancy);
+	d->item = NULL;
+	f->count++;
+	return draft_commit(d, now == earlier ? NULL : "follow", 200, before, key, after);
+}
+
+bool draft_follow_owner(struct draft *d)
+{
+	struct following f = {.draft = d};
+	char digest[PERSON_DIGEST_BYTES];
+	struct tenant_walk keys;
+	bool good = true;
+
+	d->ask->status = 200;
+	if (json_try_parse(d->tenancy->json, d->ask->body) != 0 ||
+		person_read(&draft_settings(d)->access.callers, d->tenancy->json, tenancy_wall_ns(d->tenancy),
+			&f.owner) != TOKEN_GOOD ||
+		!key_claims_are_whole(&f.owner, d->tenancy->json))
+		return false;
+	f.issued_ns = key_claims_issued_ns(d->tenancy->json);
+	keys = tenant_personal_keys(d->tenancy->config->tenants, f.owner.user, digest);
+	d->in_stages = true;
+	while (good && tenant_walk_next(&keys))
+		good = follow(&f, tenancy_stored(d->tenancy, TENANT_PERSONAL_KEY, keys.after));
+	if (good && f.count)
+		tenancy_begin_stages(d->tenancy, d->ask);
+	else
+		tenancy_undo_stages(d->tenancy, d->ask);
+	return good && f.count;
+}

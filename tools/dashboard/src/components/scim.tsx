@@ -1,0 +1,82 @@
+// An issuer's SCIM, by which it offboards people.
+import { Opener } from "./actions";
+import { Form } from "./form";
+import { Notice } from "./layout";
+import { type Config, setOrRemove } from "../lib/config";
+import type { Field } from "../lib/fields";
+import { useGet } from "../lib/hooks";
+import type { Issuer } from "../lib/issuers";
+import type { JsonObject } from "../lib/json";
+
+function fieldsOf(isOn: boolean): Field[] {
+  const off: Field = { path: "off", label: "Turn SCIM off, which lifts its blocks", kind: "flag", wide: true };
+  return [
+    {
+      path: "token",
+      label: isOn ? "New token" : "Token",
+      kind: "secret",
+      required: !isOn,
+      wide: true,
+      placeholder: isOn ? "Unchanged" : undefined,
+      hint: "Make one with openssl rand -hex 32, and give it to the issuer too. It is never shown again.",
+    },
+    {
+      path: "id_from",
+      label: "Attribute with the value of the user claim",
+      kind: "select",
+      choices: ["externalId"],
+      placeholder: "userName",
+      wide: true,
+    },
+    ...(isOn ? [off] : []),
+  ];
+}
+
+/** `path` is the issuer's in the configuration. */
+export function EditScim({ config, issuer, path }: { config: Config; issuer: Issuer; path: string[] }) {
+  const save = ({ token, id_from, off }: JsonObject) =>
+    config.save("Saved SCIM", [
+      off || !issuer.scim?.token
+        ? setOrRemove([...path, "scim"], off ? null : { token, id_from })
+        : setOrRemove([...path, "scim", "id_from"], id_from),
+      ...(token && !off ? [setOrRemove([...path, "scim", "token"], token)] : []),
+    ]);
+  return (
+    <Opener label="SCIM" title="Let the issuer offboard people">
+      {(close) => (
+        <>
+          <Notice>
+            Give the issuer the path <code>/scim/v2</code> of the URL at which people call models.
+          </Notice>
+          <Form
+            fields={fieldsOf(Boolean(issuer.scim?.token))}
+            object={{ id_from: issuer.scim?.id_from === "externalId" ? "externalId" : null }}
+            submit="Save"
+            onCancel={close}
+            onSubmit={(values) => save(values).then(close)}
+          />
+        </>
+      )}
+    </Opener>
+  );
+}
+
+interface Status {
+  scim?: { issuer: string; unmatched_people: number; unmatched_examples: string[] }[];
+}
+
+export function UnmatchedPeople() {
+  const all = useGet<Status>("/admin/status").data?.scim ?? [];
+  return (
+    <>
+      {all
+        .filter(({ unmatched_people }) => unmatched_people)
+        .map(({ issuer, unmatched_people, unmatched_examples }) => (
+          <Notice key={issuer} tone="warn">
+            SCIM cannot offboard {unmatched_people} of those who signed in at {issuer}, such as {unmatched_examples[0]},
+            because no user matches them. Check the attribute, and whom the issuer sends.
+          </Notice>
+        ))}
+    </>
+  );
+}
